@@ -144,15 +144,15 @@ func (c *Copier) Take(item *origin.Item) error {
 	if !chosen || c.choice.Match != "" && !resp.Match([]byte(c.choice.Match), p.Key) {
 		return nil
 	}
-	if c.to.Sharded() && db != 0 {
-		return fmt.Errorf("the source has keys in database %d, and a cluster has only database 0: choose one with --db %d:0", db, db)
+	if c.to.oneDatabase() && db != 0 {
+		return fmt.Errorf("the source has keys in database %d, and a cluster with several shards has only database 0: choose one with --db %d:0", db, db)
 	}
 	if p.Skipped != "" {
 		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped})
 		return nil
 	}
 	to := c.pipes[c.to.of(p.Key)]
-	if err := to.turnTo(db); err != nil { // a cluster has only one
+	if err := to.turnTo(db); err != nil {
 		return err
 	}
 	if len(p.Payload) > longestWord {

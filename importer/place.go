@@ -20,11 +20,12 @@ type Dial func(ctx context.Context, addr string) (net.Conn, error)
 
 // Place is where keys are: a server, or the nodes of a cluster that may be written to.
 type Place struct {
-	ctx   context.Context
-	dial  Dial
-	nodes []*node
-	slots []*node  // the node of each slot; nil: a single server
-	all   []string // addresses of the nodes of a cluster, also of those that only follow
+	ctx    context.Context
+	dial   Dial
+	nodes  []*node
+	slots  []*node  // the node of each slot; nil: a single server
+	shards int      // of a cluster of streamd; 0 for others
+	all    []string // addresses of the nodes of a cluster, also of those that only follow
 }
 
 // node is a connection to one server.
@@ -44,7 +45,10 @@ func Open(ctx context.Context, dial Dial, addr string) (*Place, error) {
 		return nil, err
 	}
 	info, err := first.do("INFO", "cluster")
-	if err == nil && fields(info.Text)["cluster_enabled"] == "1" {
+	if about := fields(info.Text); err == nil && about["cluster_enabled"] == "1" {
+		for about["cluster_shard"+strconv.Itoa(p.shards)] != "" {
+			p.shards++
+		}
 		err = p.findNodes(ctx, dial, first)
 	}
 	if err != nil {
@@ -57,7 +61,7 @@ func Open(ctx context.Context, dial Dial, addr string) (*Place, error) {
 // reopen connects anew to the nodes of a cluster, because other ones may have the keys now.
 func (p *Place) reopen() error {
 	var failed error
-	for _, addr := range p.all {
+	for _, addr := range slices.Concat(p.all, p.Addrs()) {
 		next, err := Open(p.ctx, p.dial, addr)
 		if err == nil {
 			p.Close()
@@ -95,8 +99,12 @@ func (p *Place) Close() {
 	}
 }
 
-// Sharded reports whether the keys are in a cluster, which has only database 0.
+// Sharded reports whether the keys are in a cluster.
 func (p *Place) Sharded() bool { return p.slots != nil }
+
+// oneDatabase reports whether there is only database 0. Of clusters, only one of streamd with a
+// single shard has more.
+func (p *Place) oneDatabase() bool { return p.Sharded() && p.shards != 1 }
 
 func (p *Place) connect(ctx context.Context, dial Dial, addr string) (*node, error) {
 	conn, err := dial(ctx, addr)
@@ -172,7 +180,7 @@ func (p *Place) of(key []byte) *node {
 
 // databases returns the databases that have keys.
 func (p *Place) databases() ([]int, error) {
-	if p.Sharded() {
+	if p.oneDatabase() {
 		return []int{0}, nil
 	}
 	v, err := p.nodes[0].do("INFO", "keyspace")

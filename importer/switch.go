@@ -43,8 +43,8 @@ type switchover struct {
 // If there is an error, it says which server accepts writes. When ctx ends, Switch still completes a
 // switch that it cannot take back, so the places must not depend on ctx.
 func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err error) {
-	if old.Sharded() || next.Sharded() {
-		return 0, errors.New("only a single server can take over from a single one yet")
+	if len(old.nodes) > 1 {
+		return 0, errors.New("--switch takes over from a single server, and this is a cluster")
 	}
 	s := &switchover{old: old, next: next, pause: askAgain}
 	if err := s.check(); err != nil {
@@ -67,22 +67,22 @@ func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err er
 // writes.
 func (s *switchover) check() error {
 	from, to := s.old.nodes[0].addr, s.next.nodes[0].addr
-	source, err := s.old.replication()
+	source, err := s.old.nodes[0].replication()
 	if err != nil {
 		return err
 	}
-	state, err := s.next.replication()
+	next, err := s.next.Following()
 	switch {
 	case err != nil:
 		return err
-	case state["role"] != "slave":
+	case next.Addr == "":
 		return fmt.Errorf("%s follows nobody: `streamd import %s --to %s --follow` changes that", to, from, to)
-	case state["master_link_status"] != "up":
-		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: wait until INFO says master_link_status:up", to)
+	case !next.Up:
+		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: `streamd import %s --to %s --follow` shows how far it is", to, from, to)
 	case source["role"] != "master":
 		return fmt.Errorf("%s follows %s:%s itself: switch from that one", from, source["master_host"], source["master_port"])
-	case source["master_replid"] != state["master_replid"]:
-		return fmt.Errorf("%s does not follow %s, but %s:%s", to, from, state["master_host"], state["master_port"])
+	case source["master_replid"] != next.id:
+		return fmt.Errorf("%s does not follow %s, but %s", to, from, next.Addr)
 	}
 	for i, setting := range refusing {
 		v, err := s.old.ask("CONFIG", "GET", setting.name)
@@ -109,15 +109,55 @@ func (s *switchover) takeOver(ctx context.Context) error {
 		return s.restore(err)
 	}
 	// Without an answer, nobody knows whether the new server accepts writes. To ask twice does no harm.
-	_, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE")
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, new(resp.Error)):
+	if s.next.shards > 0 {
+		err = s.releaseShards()
+	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); refused(err) {
 		return s.restore(err)
+	}
+	if err == nil {
+		return nil
 	}
 	return fmt.Errorf("%w; %s refuses writes, and nobody knows whether %s accepts them. If it does not, type REPLICAOF NO ONE there, or at the old one: %s",
 		err, s.old.nodes[0].addr, s.next.nodes[0].addr, s.restoring())
+}
+
+// refused reports whether a server has answered that it did not carry out a command.
+func refused(err error) bool {
+	var e resp.Error
+	return errors.As(err, &e) && e.Code() != "INDOUBT"
+}
+
+// releaseShards has all shards of a cluster accept writes. Once one may have begun to, there is no way
+// back, so it goes on through changes of leaders.
+func (s *switchover) releaseShards() (err error) {
+	for try := range mostAsked {
+		if try > 0 {
+			time.Sleep(s.pause)
+			_ = s.next.reopen() // if that fails, so do the commands
+		}
+		err = nil
+		for _, n := range s.next.nodes {
+			_, failed := n.ask("REPLICAOF", "NO", "ONE")
+			err = errors.Join(err, failed)
+		}
+		if err == nil {
+			if err = s.awaitReleased(); err == nil {
+				return nil
+			}
+		}
+	}
+	return err
+}
+
+// awaitReleased returns an error if a shard still follows, because its leader was not asked. Nodes
+// hear a moment later of the shards that others lead.
+func (s *switchover) awaitReleased() error {
+	for began := time.Now(); time.Since(began) < askAgain; time.Sleep(time.Millisecond) {
+		if f, err := s.next.following(); err != nil || f.Addr == "" {
+			return err
+		}
+	}
+	return errors.New("a shard still follows")
 }
 
 // restore has the old server accept writes again, after an error.
@@ -136,8 +176,9 @@ func (s *switchover) restoring() string {
 }
 
 // ask sends a command to a single server, and waits for the answer for a limited time.
-func (p *Place) ask(words ...string) (resp.Value, error) {
-	n := p.nodes[0]
+func (p *Place) ask(words ...string) (resp.Value, error) { return p.nodes[0].ask(words...) }
+
+func (n *node) ask(words ...string) (resp.Value, error) {
 	_ = n.conn.SetDeadline(time.Now().Add(answerTime)) // it fails if the connection is closed, as the command does
 	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
 	return n.do(words...)
@@ -163,14 +204,14 @@ func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.V
 	return v, err
 }
 
-func (p *Place) replication() (map[string]string, error) {
-	v, err := p.ask("INFO", "replication")
+func (n *node) replication() (map[string]string, error) {
+	v, err := n.ask("INFO", "replication")
 	return fields(v.Text), err
 }
 
 // awaitLast waits until the new server has all that the old one has written.
 func (s *switchover) awaitLast(ctx context.Context) error {
-	state, err := s.old.replication()
+	state, err := s.old.nodes[0].replication()
 	if err != nil {
 		return err
 	}
@@ -181,12 +222,11 @@ func (s *switchover) awaitLast(ctx context.Context) error {
 	ctx, done := context.WithTimeout(ctx, switchTime)
 	defer done()
 	for {
-		state, err := s.next.replication()
+		next, err := s.next.Following()
 		if err != nil {
 			return err
 		}
-		at, _ := strconv.ParseInt(state["slave_repl_offset"], 10, 64) // 0 if it has none
-		if at >= want {
+		if next.offset >= want {
 			return nil
 		}
 		select {
@@ -194,7 +234,7 @@ func (s *switchover) awaitLast(ctx context.Context) error {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return errors.New("interrupted")
 			}
-			return fmt.Errorf("%s is still %d bytes behind after %s", s.next.nodes[0].addr, want-at, switchTime)
+			return fmt.Errorf("%s is still %d bytes behind after %s", s.next.nodes[0].addr, want-next.offset, switchTime)
 		case <-time.After(time.Millisecond):
 		}
 	}

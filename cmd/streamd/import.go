@@ -45,11 +45,12 @@ dir, and with appendonly yes, loads it.
 sent since the server started, types of keys, settings, functions, modules, users. It changes nothing. Of more than 100,000 keys it looks at a
 sample.
 
---follow has the server at --to follow SOURCE, with REPLICAOF, and shows how far it is. The server must be empty, and reach SOURCE at the same
-address. Clients can only read there until --switch. Ctrl-C ends only the display, and the same command shows it again. The login for SOURCE
-becomes masteruser and masterauth of the server, and --tls its tls-replication. A server that starts again has them only from its configuration.
+--follow has the server or cluster at --to follow SOURCE, with REPLICAOF, and shows how far it is. The target must be empty, and reach SOURCE at
+the same address. Clients can only read there until --switch. Ctrl-C ends only the display, and the same command shows it again. The login for
+SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. A node that starts again has them only from its
+configuration, or when the command is repeated.
 
---scan is for services that forbid replication, and with --follow for clusters too. It reads with SCAN and DUMP, then again what has changed. Stop
+--scan is for services that forbid replication, and with --follow for a Redis Cluster too. It reads with SCAN and DUMP, then again what has changed. Stop
 the writers, and run it once more.
 
 --switch ends a move with REPLICAOF: the server at --to has followed OLD, and takes over. OLD holds back writes for less than a second, until

@@ -23,6 +23,8 @@ func (x *importRun) followSource(ctx context.Context, to *importer.Place) error 
 		case ctx.Err() != nil:
 			x.say("%s goes on following %s: the same command shows again how far it is", x.target.addr, x.source.addr)
 			return nil
+		case err != nil && to.Sharded(): // the cluster elects another leader
+			f.Trouble = err.Error()
 		case err != nil:
 			return fmt.Errorf("%w; the same command shows again how far it is", err)
 		case f.Addr == "":
@@ -43,15 +45,20 @@ func (x *importRun) beginFollowing(ctx context.Context, to *importer.Place) erro
 	if err != nil || x.source.network != "" {
 		return errors.New("--follow needs HOST:PORT of the source, because the target connects to it")
 	}
-	if !to.Sharded() {
-		f, err := to.Following()
-		if err != nil || f.Addr == x.source.addr {
-			return err
-		}
-		if f.Addr != "" {
-			return fmt.Errorf("%s follows %s already", x.target.addr, f.Addr)
-		}
+	f, err := to.Following()
+	if err == nil && f.Addr == "" {
+		err = x.checkSingle(ctx)
 	}
+	if err != nil {
+		return err
+	}
+	return importer.Follow(to, importer.Source{
+		Host: host, Port: port, User: x.source.user, Password: x.source.password, TLS: x.source.secure != nil,
+	})
+}
+
+// checkSingle returns an error if the source cannot be reached, or has only a part of the keys.
+func (x *importRun) checkSingle(ctx context.Context) error {
 	from, err := importer.Open(ctx, x.source.dial, x.source.addr)
 	if err != nil {
 		return err
@@ -60,21 +67,21 @@ func (x *importRun) beginFollowing(ctx context.Context, to *importer.Place) erro
 	if n := len(from.Addrs()); n > 1 {
 		return fmt.Errorf("--follow takes a single server, and %s is one of %d primaries: import without it, or add --scan", x.source.addr, n)
 	}
-	return importer.Follow(to, importer.Source{
-		Host: host, Port: port, User: x.source.user, Password: x.source.password, TLS: x.source.secure != nil,
-	})
+	return nil
 }
 
-// followingText describes how far a server is: "following 10.0.0.2:6379, 0 bytes behind".
+// followingText describes how far a server is: "following 10.0.0.2:6379, 0 bytes and 0 s behind".
 func followingText(f *importer.Following) string {
 	text := "connecting to " + f.Addr
 	switch {
 	case f.Up:
-		text = fmt.Sprintf("following %s, %s bytes behind", f.Addr, thousands(float64(f.Behind)))
+		text = fmt.Sprintf("following %s, %s bytes and %d s behind", f.Addr, thousands(float64(f.Behind)), f.BehindSeconds)
 	case f.Loading && f.Total > 0:
 		text = fmt.Sprintf("loading %s of %s", mebibytes(f.Loaded), mebibytes(f.Total))
 	case f.Loading:
 		text = "loading, " + mebibytes(f.Loaded) + " so far"
+	case f.Remote:
+		text = "the leaders follow " + f.Addr + ", and know how far they are"
 	case f.Trouble != "":
 		text = "no connection: " + f.Trouble
 	}

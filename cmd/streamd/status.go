@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/importer"
 	"github.com/streamd/streamd/server/admin"
 )
 
@@ -29,7 +30,8 @@ type serverStatus struct {
 	MemoryBytes       int64                `json:"memory_bytes"`
 	MemoryMaxBytes    int64                `json:"memory_max_bytes"` // 0: no limit
 	LogBytes          int64                `json:"log_bytes"`
-	DeadLetters       int64                `json:"dead_letters"` // number since the server started
+	DeadLetters       int64                `json:"dead_letters"`     // number since the server started
+	Source            *importer.Following  `json:"source,omitempty"` // the Redis that is followed
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
 }
 
@@ -95,6 +97,9 @@ func (a *asker) serverStatus() (s *serverStatus, err error) {
 		return s, err
 	}
 	_, sharded := info["cluster_shard0"]
+	if f := importer.FollowingIn(info, sharded); f.Addr != "" && info["cluster_waiting_for"] == "" {
+		s.Source = &f
+	}
 	if _, waits := info["cluster_waiting_for"]; sharded || waits {
 		if s.Cluster, err = a.status(); err != nil {
 			return s, err
@@ -119,6 +124,9 @@ func (s *serverStatus) write(w io.Writer) error {
 	}
 	t.row("memory", memory)
 	t.row("log", mebibytes(s.LogBytes))
+	if s.Source != nil {
+		t.row("source", followingText(s.Source))
+	}
 	if s.DeadLetters > 0 {
 		t.row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))
 	}

@@ -53,7 +53,7 @@ func (h rigHost) NowMicros() int64        { return h.rig.nowMS*1000 + 45 }
 func (h rigHost) Drop(s *session.Session) { h.rig.node.Drop(s) }
 func (h rigHost) Resume()                 { h.rig.resumed++ }
 
-func (h rigHost) Follow(source string) (<-chan struct{}, error) {
+func (h rigHost) Follow(source string) (<-chan error, error) {
 	if source == "" {
 		return nil, nil
 	}

@@ -376,6 +376,9 @@ func infoReplication(r *infoReport) {
 		if shard := t.MainShard(t.Self); shard >= 0 {
 			replid = t.Shards[shard].ID // the history that all its replicas share
 		}
+		if f := r.node.Host.Following(); f != nil {
+			infoClusterFollowing(r, f)
+		}
 	} else if f := r.node.Host.Following(); f != nil {
 		infoFollowing(r, f)
 		offset, replid = f.Offset, cmp.Or(f.ID, replid)

@@ -3,21 +3,20 @@ package admin
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/session"
 )
 
-const errClusterFollows resp.Error = "ERR REPLICAOF not allowed in cluster mode. `streamd import` copies the keys of a Redis into a cluster."
-
 // changesSource has the log say who has replaced the data of this server.
 var changesSource = &command.Audit{Changes: func([][]byte) bool { return true }}
 
 // replicaOf is REPLICAOF: it makes this server copy another one, or accept writes again.
 func replicaOf(c *command.Ctx) {
-	if c.Node.ClusterMode() {
-		c.W.Error(errClusterFollows)
+	if c.S.Deny && c.Node.Topology.Load() != nil { // the outcome would be unknown
+		c.W.Error(resp.Error("ERR Command not allowed inside a transaction"))
 		return
 	}
 	host, port := string(c.Args[1]), string(c.Args[2])
@@ -34,7 +33,9 @@ func replicaOf(c *command.Ctx) {
 		c.W.Error(err)
 	case done != nil && !c.S.Deny: // else a transaction, which cannot wait: Sentinel sends one
 		c.Later = func(context.Context) func(*resp.Writer) {
-			<-done
+			if err := <-done; err != nil {
+				return func(w *resp.Writer) { w.Error(err) }
+			}
 			return (*resp.Writer).OK
 		}
 	case done == nil && source != "":
@@ -47,6 +48,33 @@ func replicaOf(c *command.Ctx) {
 // infoFollowing writes the part of INFO replication that only replicas have in Redis. slave_priority is
 // 0 so that no Sentinel makes this server the master when the source stops.
 func infoFollowing(r *infoReport, f *session.Following) {
+	r.text("role", "slave")
+	infoSource(r, f, "")
+	r.zeros("slave_priority")
+	r.flag("slave_read_only", true)
+	r.flag("replica_announced", true)
+	r.zeros("connected_slaves")
+}
+
+// infoClusterFollowing tells of the source of a cluster. Redis's fields describe the leader of the
+// shard there, so those about the source begin with import_.
+func infoClusterFollowing(r *infoReport, f *session.Following) {
+	shards := make([]string, len(f.Shards))
+	for i, at := range f.Shards {
+		shards[i] = strconv.Itoa(at)
+	}
+	r.text("import_shards", strings.Join(shards, " "))
+	r.text("import_master_replid", f.ID)
+	infoSource(r, f, "import_")
+}
+
+// infoSource writes how far the copy of a source is. Redis's fields get the prefix.
+func infoSource(r *infoReport, f *session.Following, prefix string) {
+	r.text(prefix+"master_host", f.Host)
+	r.text(prefix+"master_port", f.Port)
+	if prefix != "" && len(f.Shards) == 0 {
+		return // the leaders have the connections
+	}
 	link := "down"
 	if f.Up() {
 		link = "up"
@@ -55,32 +83,26 @@ func infoFollowing(r *infoReport, f *session.Following) {
 	if f.HeardMS >= 0 {
 		heard = f.HeardMS / 1000
 	}
-	r.text("role", "slave")
-	r.text("master_host", f.Host)
-	r.text("master_port", f.Port)
-	r.text("master_link_status", link)
-	r.number("master_last_io_seconds_ago", heard)
-	r.flag("master_sync_in_progress", f.State == "sync")
-	r.number("slave_read_repl_offset", max(f.Received, f.Offset))
-	r.number("slave_repl_offset", f.Offset)
+	r.text(prefix+"master_link_status", link)
+	r.number(prefix+"master_last_io_seconds_ago", heard)
+	r.flag(prefix+"master_sync_in_progress", f.State == "sync")
+	r.number(prefix+"slave_read_repl_offset", max(f.Received, f.Offset))
+	r.number(prefix+"slave_repl_offset", f.Offset)
 	if f.State == "sync" {
-		r.number("master_sync_total_bytes", f.TotalBytes)
-		r.number("master_sync_read_bytes", f.LoadedBytes)
-		r.number("master_sync_left_bytes", f.TotalBytes-f.LoadedBytes)
-		r.line("master_sync_perc", "%.2f", 100*share(f.LoadedBytes, f.TotalBytes))
-		r.number("master_sync_last_io_seconds_ago", heard)
+		r.number(prefix+"master_sync_total_bytes", f.TotalBytes)
+		r.number(prefix+"master_sync_read_bytes", f.LoadedBytes)
+		r.number(prefix+"master_sync_left_bytes", f.TotalBytes-f.LoadedBytes)
+		r.line(prefix+"master_sync_perc", "%.2f", 100*share(f.LoadedBytes, f.TotalBytes))
+		r.number(prefix+"master_sync_last_io_seconds_ago", heard)
 	}
 	if !f.Up() {
-		r.number("master_link_down_since_seconds", f.LostMS/1000)
+		r.number(prefix+"master_link_down_since_seconds", f.LostMS/1000)
 	}
 	if f.Trouble != "" && !f.Up() {
-		r.text("master_link_trouble", f.Trouble)
+		r.text(prefix+"master_link_trouble", f.Trouble)
 	}
 	r.number("import_skipped", f.Left)
-	r.zeros("slave_priority")
-	r.flag("slave_read_only", true)
-	r.flag("replica_announced", true)
-	r.zeros("connected_slaves")
+	r.number("import_behind_seconds", f.BehindMS/1000)
 }
 
 // followingRole answers ROLE while another server is copied.

@@ -1,339 +1,208 @@
 package executor
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
-	"time"
+	"sync"
 
-	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/command"
-	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/origin"
-	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/server/shard"
 )
 
-// A server outside of clusters can follow a Redis or Valkey, as its replicas do. Clients may then
-// only read. Where the keys come from is a part of the state (machine.Source), so the server goes on
-// where it was after a restart.
+// A shard can follow a Redis or Valkey, as its replicas do. Clients may then only read. The source
+// and the position in it are a part of the state (machine.Source). So a server goes on where it was
+// after a restart, and so does the next leader of a shard in a cluster.
 
-// following is the source that this server copies. The executor's lock guards it.
+// following holds the connections to sources. The executor's lock guards it.
 type following struct {
-	wanted   string       // host and port of the source, with a blank between them; "": none
-	turn     int          // grows with each REPLICAOF, and when the server stops: earlier ones do nothing more
-	on       bool         // clients may not write
-	loading  bool         // the keys are not complete: clients may not read either
-	link     *origin.Link // nil while files are loaded
-	progress func() origin.Progress
-	sink     *sink
-	stop     func()        // ends the conversation
-	over     chan struct{} // closed when the conversation has ended, and all that it brought is carried out
-	trouble  string        // why there is no link; "": there is one, or it was never tried
-	lost     time.Time     // when the link was lost, or the server began to follow
-	since    time.Time     // when the snapshot began
+	feeds    map[*shard.Shard]*feed // of the shards that follow and are led here
+	turn     int                    // grows with each REPLICAOF: earlier ones do nothing more
+	changing bool                   // the last REPLICAOF waits for the end of the feeds before it
+	closed   bool                   // the server stops: no feed begins any more
+	running  sync.WaitGroup         // the goroutines of all feeds, also of those that were dropped
 }
 
-// linkAgain is the pause before the next attempt to follow the source. Each snapshot that could not
-// be taken doubles it, up to linkLater, because a snapshot costs the source much.
 const (
-	linkAgain = time.Second
-	linkLater = 5 * time.Minute
+	errLeadsNone resp.Error = "ERR this node leads no shard: send REPLICAOF to each leader, as `streamd import` does"
+	errOvertaken resp.Error = "ERR another REPLICAOF came before this one was done"
 )
 
-// Follow carries out REPLICAOF. addr is the host and port of the source, with a blank between them, or
-// "" to follow nobody. The rest of the work runs on a goroutine, also if the client cannot wait for it:
-// it closes done. If there is no such work, done is nil.
-func (h host) Follow(addr string) (done <-chan struct{}, err error) {
-	ex := h.ex
-	f := &ex.following
+// Follow carries out REPLICAOF for the shards that are led here. addr is the host and port of the
+// source, with a blank between them, or "" to follow nobody. The rest of the work runs on a
+// goroutine, also if the client cannot wait for its outcome. Without such work, outcome is nil.
+func (h host) Follow(addr string) (outcome <-chan error, err error) {
+	ex, f := h.ex, &h.ex.following
+	led := slices.DeleteFunc(slices.Clone(ex.shards), func(sh *shard.Shard) bool { return !sh.Leads() })
+	other := func(sh *shard.Shard) bool { return sh.Machine.Source().Addr != addr }
 	switch {
-	case f.sink != nil && f.sink.files:
+	case len(led) == 0:
+		return nil, errLeadsNone
+	case LoadsFiles(led[0].Machine):
 		return nil, resp.ErrLoading
-	case addr == f.wanted:
-		return nil, nil
-	case ex.actions.under > maxActions-2: // one for the work, and one for the client that waits
-		return nil, errManyActions
-	case !f.on:
-		if n := keysOf(ex.shards[0].Machine); n > 0 {
-			return nil, resp.Error(fmt.Sprintf("ERR this server has %d keys, which would be lost: FLUSHALL first", n))
-		}
-		ex.refuseWrites(true)
+	case !f.changing && !slices.ContainsFunc(led, other) && (addr != "" || !ex.replicated):
+		return nil, nil // a cluster answers NO ONE only when that is known to be committed
 	}
-	f.wanted = addr
+	if err := ex.mayFollow(led, addr); err != nil {
+		return nil, err
+	}
+	if !ex.replicated {
+		ex.node.Settings.SetSource(addr)
+	}
+	before := map[*shard.Shard]*feed{}
+	for _, sh := range led {
+		if before[sh] = f.feeds[sh]; addr != "" {
+			ex.nameSource(sh, addr, true)
+		}
+	}
 	f.turn++
-	ex.node.Settings.SetSource(addr)
-	over, before := make(chan struct{}), *f
+	f.changing = true
+	turn, result := f.turn, make(chan error, 1)
 	ex.actions.under++
-	ex.actions.done.Go(func() {
-		defer close(over)
-		before.end()
-		ex.Lock()
-		defer ex.Unlock()
-		if ex.actions.under--; f.turn == before.turn {
-			ex.change(addr)
+	ex.actions.done.Go(func() { result <- ex.changeSource(before, addr, turn) })
+	return result, nil
+}
+
+// mayFollow returns an error if shards cannot go over to a source, or to none.
+func (ex *Executor) mayFollow(shards []*shard.Shard, addr string) error {
+	if ex.actions.under > maxActions-2 { // one for the work, and one for the client that waits
+		return errManyActions
+	}
+	own := int64(0)
+	for _, sh := range shards {
+		if err := sh.Writable(); err != nil {
+			return err
 		}
-	})
-	return over, nil
-}
-
-// change goes over to another source, or to none, when everything that the one before has sent is
-// carried out.
-func (ex *Executor) change(addr string) {
-	ex.BeginBatch()
-	defer ex.EndBatch()
-	source := ex.shards[0].Machine.Source()
-	if addr == "" {
-		ex.takeOver(source)
-		return
+		if !sh.Machine.Follows() {
+			own += keysOf(sh.Machine)
+		}
 	}
-	source.Addr, source.Typed = addr, true
-	ex.beginFollowing(source)
-}
-
-// end ends the conversation with the source, and returns when everything that has come is carried
-// out. It may be called twice.
-func (f *following) end() {
-	if f.stop != nil {
-		f.stop()
-		<-f.over
-	}
-}
-
-// ResumeSource goes on with the source that the state or the configuration names. Call it once, before
-// clients are served.
-func (ex *Executor) ResumeSource() {
-	ex.Lock()
-	defer ex.Unlock()
-	ex.BeginBatch()
-	defer ex.EndBatch()
-	source, wanted := ex.shards[0].Machine.Source(), ex.node.Settings.Source()
-	keys := keysOf(ex.shards[0].Machine)
 	switch {
-	case wanted == "" && source.Addr == "":
-		return
-	case wanted == "" && source.Typed:
-		ex.node.Settings.SetSource(source.Addr)
-	case wanted == "":
-		ex.logger.Info("replicaof is not set any more: this server takes over", "source", source.Addr, "keys", keys)
-		ex.takeOver(source)
-		return
-	case source.Addr == "" && keys > 0:
-		ex.logger.Error("replicaof is set, but this server has keys of its own. It does not follow, and accepts writes", "replicaof", wanted, "keys", keys)
-		ex.node.Settings.SetSource("")
-		return
-	case source.Addr != wanted:
-		source.Addr, source.Typed = wanted, false
+	case addr == "":
+		return nil
+	case own > 0:
+		return resp.Error(fmt.Sprintf("ERR this server has %d keys, which would be lost: FLUSHALL first", own))
 	}
-	ex.following.wanted = source.Addr
-	ex.refuseWrites(true)
-	ex.beginFollowing(source)
+	return ex.node.Topology.Load().MayLog(machine.NewestLevel) // a source may send any command
 }
 
-// refuseWrites makes clients read only, or ends that. Nothing changes by time alone meanwhile.
-func (ex *Executor) refuseWrites(yes bool) {
-	ex.following.on, ex.shards[0].Follows = yes, yes
-	if !yes {
-		return
-	}
+// nameSource writes the address of the source into the state. Clients can only read from then on.
+func (ex *Executor) nameSource(sh *shard.Shard, addr string, typed bool) {
+	source, apply := sh.Machine.Source(), ex.applier(sh)
+	source.Addr, source.Typed = addr, typed
+	apply.Source(source, ex.nowMS)
 	for _, w := range slices.Clone(ex.parked.due) {
-		if w.kind == waitData && w.spec.Flags&command.Write != 0 {
+		if w.shard == sh && w.kind == waitData && w.spec.Flags&command.Write != 0 {
 			ex.finish(w, func(to *resp.Writer) { to.Error(resp.ErrUnblockedRole) })
 		}
 	}
 }
 
-// takeOver makes the keys this server's own.
-func (ex *Executor) takeOver(source machine.Source) {
-	f, apply := &ex.following, ex.applier()
+// changeSource ends the feeds that shards had before a REPLICAOF, and lets them carry out what has
+// come. Then the shards go over to addr, or to no source. It returns when the log has the change.
+func (ex *Executor) changeSource(before map[*shard.Shard]*feed, addr string, turn int) (err error) {
+	for _, feed := range before {
+		feed.end()
+	}
+	f := &ex.following
+	ex.Lock()
+	if ex.actions.under--; f.turn != turn {
+		ex.Unlock()
+		return errOvertaken
+	}
+	f.changing = false
+	waits := ex.ownRound(new(int), func() {
+		for _, sh := range ex.shards {
+			feed, asked := before[sh]
+			if asked && sh.Leads() && f.feeds[sh] == feed {
+				ex.dropFeed(sh)
+				if sh.Show(); addr == "" {
+					ex.takeOver(sh)
+				}
+			} else if asked { // another node has led meanwhile, and may have committed less than came here
+				err = shard.ErrUnknown
+			}
+			ex.resumeFeed(sh)
+		}
+	})
+	ex.Unlock()
+	if err != nil {
+		return err
+	}
+	return ex.awaitFate(waits, ex.actions.ctx.Done())
+}
+
+// ResumeSource goes on with the source that the state or the configuration of a single server
+// names. Call it once, before clients are served.
+func (ex *Executor) ResumeSource() {
+	ex.Lock()
+	defer ex.Unlock()
+	ex.BeginBatch()
+	defer ex.EndBatch()
+	sh, wanted := ex.shards[0], ex.node.Settings.Source()
+	source, keys := sh.Machine.Source(), keysOf(sh.Machine)
+	switch {
+	case wanted == source.Addr:
+	case wanted == "" && source.Typed:
+		ex.node.Settings.SetSource(source.Addr)
+	case wanted == "":
+		ex.logger.Info("replicaof is not set any more: this server takes over", "source", source.Addr, "keys", keys)
+		ex.takeOver(sh)
+	case source.Addr == "" && keys > 0:
+		ex.logger.Error("replicaof is set, but this server has keys of its own. It does not follow, and accepts writes", "replicaof", wanted, "keys", keys)
+		ex.node.Settings.SetSource("")
+	default:
+		ex.nameSource(sh, wanted, false)
+	}
+	ex.resumeFeed(sh)
+}
+
+// takeOver makes the keys of a shard its own. The shard has no feed any more.
+func (ex *Executor) takeOver(sh *shard.Shard) {
+	source, apply := sh.Machine.Source(), ex.applier(sh)
+	if source.Addr == "" {
+		return
+	}
+	sh.KeepTogether(true)
+	defer sh.KeepTogether(false)
 	if source.Partial {
 		ex.logger.Error("the snapshot of the source was not complete: the keys that had come are deleted", "source", source.Addr)
 		apply.Clear(ex.nowMS)
 	}
 	apply.Source(machine.Source{}, ex.nowMS)
-	ex.load(false)
-	ex.refuseWrites(false)
-	*f = following{turn: f.turn}
-	ex.logger.Info("this server accepts writes", "followed", source.Addr, "keys", keysOf(ex.shards[0].Machine))
+	ex.logger.Info("this server accepts writes", "followed", source.Addr, "keys", keysOf(sh.Machine))
 	ex.stir()
 }
 
-func (ex *Executor) applier() follow.Applier {
-	return follow.Applier{
-		Shard: ex.shards[0], Table: ex.table,
-		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: ex.shards[0].Machine.Source().Left},
-		Publish: func(channel, message []byte, sharded bool) {
-			if sharded {
-				ex.node.PubSub.PublishShard(channel, message)
-			} else {
-				ex.node.PubSub.Publish(channel, message)
-			}
-		},
+// refusesCopy returns an error if a command has to stay away from shards that follow a source: it
+// writes, or it reads while keys are still missing. across means that it is about all shards.
+func (ex *Executor) refusesCopy(c *call, flags command.Flags, across bool) error {
+	shards := ex.shards
+	if !across {
+		shards = shards[c.shard.At : c.shard.At+1]
 	}
-}
-
-// beginFollowing starts the goroutines that copy a source.
-func (ex *Executor) beginFollowing(source machine.Source) {
-	f := &ex.following
-	apply := ex.applier()
-	apply.Source(source, ex.nowMS)
-	if source.Partial {
-		ex.logger.Warn("the snapshot of the source was not complete: it is loaded anew", "source", source.Addr)
-		ex.load(true)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	f.link, f.sink, f.stop, f.over = &origin.Link{Addr: joined(source.Addr)}, newSink(ex, apply), cancel, make(chan struct{})
-	f.progress, f.lost = f.link.Progress, ex.now()
-	go f.sink.run()
-	go ex.runLink(ctx, f.link, f.sink, f.over)
-}
-
-// joined returns an address as package net has it.
-func joined(addr string) string {
-	host, port, _ := strings.Cut(addr, " ")
-	return net.JoinHostPort(host, port)
-}
-
-// runLink follows the source until ctx ends. After each conversation it begins another one.
-func (ex *Executor) runLink(ctx context.Context, link *origin.Link, sink *sink, over chan struct{}) {
-	defer close(over)
-	defer sink.close()
-	for pause := linkAgain; ctx.Err() == nil; {
-		stored, snapshots := sink.Stored(), link.Progress().Snapshots
-		from, options := ex.prepareLink(link)
-		var err error
-		if link.TLS = nil; options != nil {
-			link.TLS, err = certs.ToSource(*options)
-		}
-		if err == nil {
-			err = link.Follow(ctx, from, sink)
-		}
-		if sink.drain() != nil || ctx.Err() != nil {
-			return
-		}
-		ex.linkLost(err)
-		if link.Progress().Snapshots == snapshots || sink.Stored() != stored {
-			pause = linkAgain
-		} else {
-			pause = min(2*pause, linkLater)
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+	for _, sh := range shards {
+		switch {
+		case !sh.Machine.Follows():
+		case flags&command.Write != 0 && c.spec.Step != command.StepEval:
+			return resp.ErrReadOnly
+		case !sh.Machine.Source().Partial:
+		case ex.replicated && touchesData(c.s, c.spec), !ex.replicated && refusesLoading(c.spec, flags):
+			return resp.ErrLoading
 		}
 	}
+	return nil
 }
 
-// prepareLink gives the link what the settings say. It returns the position to go on from, and the
-// options of TLS, nil without TLS.
-func (ex *Executor) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
-	ex.Lock()
-	defer ex.Unlock()
-	st := ex.node.Settings
-	link.User, link.Password = st.SourceLogin()
-	link.Timeout, link.Port, link.SpoolDir = st.SourceTimeout(), st.Port(), st.Dir()
-	link.SpoolRoom = spoolRoom(link.SpoolDir)
-	link.Synced = st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
-	if st.SourceTLS() {
-		options := st.TLS()
-		encrypt = &options
-	}
-	if s := ex.shards[0].Machine.Source(); !s.Partial && s.ID != "" {
-		from = origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}
-	}
-	return from, encrypt
-}
-
-// logRoom is how much of the disk the link's temporary files leave to the log, besides room for a
-// snapshot.
-const logRoom = 256 << 20
-
-// spoolRoom returns the SpoolRoom of a link. What is in its files can only leave them for the log: if
-// that had no room, it would wait for ever.
-func spoolRoom(dir string) func(bytes int64) bool {
-	return func(bytes int64) bool {
-		free, _, ok := aof.DiskSpace(dir)
-		return !ok || free-bytes >= logRoom+readHeap().live // a snapshot is smaller than the heap
-	}
-}
-
-// linkLost notes why a conversation has ended, and logs it unless the one before ended alike.
-func (ex *Executor) linkLost(err error) {
-	ex.Lock()
-	defer ex.Unlock()
-	f := &ex.following
-	if f.trouble == "" {
-		f.lost = ex.now()
-	}
-	if err == nil {
-		err = errors.New("the source has ended it")
-	}
-	if f.trouble != err.Error() {
-		f.trouble = err.Error()
-		ex.logger.Warn("the source cannot be followed at the moment", "reason", f.trouble)
-	}
-}
-
-// load notes that a snapshot of the source begins or is complete.
-func (ex *Executor) load(begins bool) {
-	f, m := &ex.following, ex.shards[0].Machine
-	if f.loading == begins {
-		return
-	}
-	f.loading = begins
-	if begins {
-		f.since, m.Observer = ex.now(), nil // who watches keys hears when all are there
-		return
-	}
-	m.Observer = observer{ex, ex.shards[0]}
-	for db := range m.Databases() {
-		m.Observer.Flushed(db)
-	}
-}
-
-// Following returns what INFO and ROLE tell of the source, nil without one.
-func (h host) Following() *session.Following {
-	f := &h.ex.following
-	if !f.on || f.wanted == "" && f.link == nil {
-		return nil
-	}
-	name, port, _ := strings.Cut(f.wanted, " ")
-	s := h.ex.shards[0].Machine.Source()
-	out := &session.Following{Host: name, Port: port, ID: s.ID, Offset: s.Offset, Left: s.Left, Trouble: f.trouble, Loading: f.loading, State: "connecting", HeardMS: -1}
-	if f.link == nil {
-		return out
-	}
-	p := f.link.Progress()
-	out.LoadedBytes, out.TotalBytes = p.Loaded, p.Total
-	switch p.Stage {
-	case origin.Loading:
-		out.State = "sync"
-	case origin.Following:
-		out.State, out.Offset, out.Received = "connected", max(s.Offset, p.Taken), p.Received
-	}
-	if !out.Up() {
-		out.LostMS = h.ex.now().Sub(f.lost).Milliseconds()
-	}
-	if !p.Heard.IsZero() {
-		out.HeardMS = max(h.ex.now().Sub(p.Heard).Milliseconds(), 0)
-	}
-	return out
-}
-
-// quitFollowing ends the conversation at once. The next start goes on with it.
+// quitFollowing ends all feeds at once. The next start, or the next leader, goes on with them.
 func (ex *Executor) quitFollowing() {
 	ex.Lock()
 	ex.following.turn++
-	f := ex.following
-	ex.Unlock()
-	if f.stop != nil {
-		f.sink.end()
-		f.end()
+	ex.following.closed = true
+	for _, sh := range ex.shards {
+		ex.dropFeed(sh)
 	}
+	ex.Unlock()
+	ex.following.running.Wait()
 }

@@ -151,8 +151,10 @@ func (ex *Executor) admit(c *call) error {
 		}
 		return resp.ErrReadOnly // a command with keys would have been sent to a leader
 	}
-	if ex.following.on && flags&command.Write != 0 && spec.Step != command.StepEval {
-		return resp.ErrReadOnly
+	if across || c.shard.Machine.Follows() {
+		if err := ex.refusesCopy(c, flags, across); err != nil {
+			return err
+		}
 	}
 	if flags&command.Write != 0 && !across || spec.Traits.Has(command.ChecksLog) && !ex.replicated {
 		if err := c.shard.Writable(); err != nil && (!spec.Frees || !c.shard.HasLastRoom()) {
@@ -162,7 +164,7 @@ func (ex *Executor) admit(c *call) error {
 	if err := ex.fits(s, spec, flags); err != nil {
 		return err
 	}
-	if (ex.loading || ex.following.loading) && refusesLoading(spec, flags) {
+	if ex.loading && refusesLoading(spec, flags) {
 		return resp.ErrLoading
 	}
 	return nil

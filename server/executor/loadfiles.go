@@ -20,29 +20,25 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 	defer ex.Unlock()
 	ex.BeginBatch()
 	defer ex.EndBatch()
-	ex.refuseWrites(true)
-	k, over, result := newSink(ex, ex.applier()), make(chan struct{}), make(chan error, 1)
-	k.files = true
+	sh, result := ex.shards[0], make(chan error, 1)
+	f := ex.newFeed(sh, files.Progress)
+	k := f.sink
+	k.files, f.stop = true, k.end
 	k.apply.Source(machine.Source{Addr: fromFiles + files.Names()[0], Partial: true}, ex.nowMS)
-	f := &ex.following
-	f.sink, f.over, f.stop, f.progress = k, over, k.end, files.Progress
-	ex.load(true)
-	go k.run()
-	go func() {
-		defer close(over)
-		defer k.close()
+	f.mute(true)
+	f.start(func() {
 		err := files.Load(k)
 		if err == nil {
 			err = k.drain()
 		}
 		if err == nil {
 			err = k.alone(false, func() {
-				source := ex.shards[0].Machine.Source()
-				source.Partial = false
-				ex.takeOver(source)
+				k.apply.Source(position(sh.Machine.Source(), origin.Position{}), ex.nowMS)
+				ex.dropFeed(sh)
+				ex.takeOver(sh)
 			})
 		}
 		result <- err
-	}()
+	})
 	return result
 }

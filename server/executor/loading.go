@@ -92,13 +92,13 @@ func (l loadingHost) SettingChanged(name string) error {
 }
 
 // Save, Background and Reload are refused, because they need the state.
-func (l loadingHost) Save() error                            { return resp.ErrLoading }
-func (l loadingHost) Background(string) error                { return resp.ErrLoading }
-func (l loadingHost) Reload(bool) error                      { return resp.ErrLoading }
-func (l loadingHost) SetActiveExpire(bool)                   {}
-func (l loadingHost) Follow(string) (<-chan struct{}, error) { return nil, resp.ErrLoading }
-func (l loadingHost) Following() *session.Following          { return nil }
-func (l loadingHost) ShardChecks(int) (int64, uint64)        { return 0, 0 }
+func (l loadingHost) Save() error                         { return resp.ErrLoading }
+func (l loadingHost) Background(string) error             { return resp.ErrLoading }
+func (l loadingHost) Reload(bool) error                   { return resp.ErrLoading }
+func (l loadingHost) SetActiveExpire(bool)                {}
+func (l loadingHost) Follow(string) (<-chan error, error) { return nil, resp.ErrLoading }
+func (l loadingHost) Following() *session.Following       { return nil }
+func (l loadingHost) ShardChecks(int) (int64, uint64)     { return 0, 0 }
 
 // Shutdown ends the server without a snapshot: everything is on the disk already.
 func (l loadingHost) Shutdown(bool) error { return l.h.Shutdown(false) }

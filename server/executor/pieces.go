@@ -204,7 +204,7 @@ func (ex *Executor) mayGoOn(w *waiter) (ready bool, err error) {
 	if !w.part.Whole().Kind.Writes() {
 		return true, nil
 	}
-	if ex.following.on {
+	if w.shard.Machine.Follows() {
 		return false, errCutOff
 	}
 	switch err = w.shard.Writable(); {

@@ -47,6 +47,39 @@ func (ex *Executor) EndRound(seen *int) (index uint64, doubt bool) {
 	return 0, false
 }
 
+// ownRound runs f as a round of the server itself, and returns the waits of its changes. seen is for
+// EndRound. The caller holds the lock.
+func (ex *Executor) ownRound(seen *int, f func()) []Wait {
+	ex.InRound(true)
+	defer ex.InRound(false)
+	ex.BeginBatch()
+	ex.author = nil
+	f()
+	ex.serveReady()
+	ex.node.Tracking.Flush()
+	ex.stir()
+	ex.EndBatch()
+	index, _ := ex.EndRound(seen)
+	ex.keepMessages(index)
+	return ex.Waits(index)
+}
+
+// awaitFate returns the fate of changes once it is known, or that it is unknown when stop is closed.
+// The caller does not hold the lock.
+func (ex *Executor) awaitFate(waits []Wait, stop <-chan struct{}) error {
+	for {
+		more := ex.settled.next()
+		if known, fate := Combine(ex.Settled, waits, true); known {
+			return fate
+		}
+		select {
+		case <-more:
+		case <-stop:
+			return shard.ErrUnknown
+		}
+	}
+}
+
 // Settled reports whether the fate of replies that wait for w is known. With a nil fate they may
 // leave; otherwise each of them is replaced by that error. It is safe without the lock.
 func (ex *Executor) Settled(w Wait) (settled bool, fate error) {

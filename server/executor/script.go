@@ -207,11 +207,8 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 	if err := r.permit(spec, args); err != nil {
 		return spec, err
 	}
-	switch {
-	case r.readOnly && (writes || spec.Traits.Has(command.Publishes)):
+	if r.readOnly && (writes || spec.Traits.Has(command.Publishes)) {
 		return spec, errCallRO
-	case writes && ex.following.on:
-		return spec, resp.ErrReadOnly
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
 		if err := ex.outOfMemory(); err != nil {
@@ -220,6 +217,9 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 	}
 	if err := r.locate(spec, args, writes); err != nil {
 		return spec, err
+	}
+	if writes && r.c.shard.Machine.Follows() {
+		return spec, resp.ErrReadOnly
 	}
 	if writes {
 		if err := ex.roomInLog(r.c.shard, costBytes(args)); err != nil {

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,18 +26,22 @@ const (
 	sinkLook = 16
 	// retryRoom is how often the sink looks whether the disk or the memory has room again.
 	retryRoom = 100 * time.Millisecond
+	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take memory.
+	sinkAhead = 8
 )
 
 // sink carries out what a source sends (origin.Sink). The goroutine of the link fills a batch while
 // that of the sink carries out the one before.
 type sink struct {
 	ex         *Executor
+	feed       *feed
 	apply      follow.Applier
 	files      bool          // the source ends, and its keys are complete only then
 	seen       int           // see EndRound
 	over       chan struct{} // closed by end
 	done       chan struct{} // closed when run has returned
 	complained time.Time     // see complain
+	rounds     [][]Wait      // of the last rounds, the oldest first; see alone
 
 	mu      sync.Mutex // guards all below; taken while the executor's lock is held, never the reverse
 	changed sync.Cond
@@ -69,8 +74,8 @@ type taken struct {
 	at       origin.Position
 }
 
-func newSink(ex *Executor, apply follow.Applier) *sink {
-	k := &sink{ex: ex, apply: apply, over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
+func newSink(f *feed, apply follow.Applier) *sink {
+	k := &sink{ex: f.ex, feed: f, apply: apply, over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
 	k.changed.L = &k.mu
 	if s := apply.Shard.Machine.Source(); s.ID != "" && !s.Partial {
 		k.stored = []mark{{at: origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}}}
@@ -190,7 +195,7 @@ func (k *sink) Begin(full bool) error {
 	}
 	return k.alone(false, func() {
 		ex, sh := k.ex, k.apply.Shard
-		if ex.following.trouble = ""; !full {
+		if k.feed.trouble = ""; !full {
 			ex.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
 			return
 		}
@@ -200,7 +205,7 @@ func (k *sink) Begin(full bool) error {
 		k.apply.Clear(ex.nowMS)
 		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, ex.nowMS)
 		sh.KeepTogether(false)
-		ex.load(true)
+		k.feed.mute(true)
 	})
 }
 
@@ -211,13 +216,15 @@ func (k *sink) Loaded(at origin.Position, functions int) error {
 	}
 	return k.alone(false, func() {
 		ex, sh := k.ex, k.apply.Shard
-		k.apply.Left.Functions(functions)
+		if sh.At == 0 { // the other shards get the same snapshot
+			k.apply.Left.Functions(functions)
+		}
 		if k.files {
 			return // commands may follow that belong to the same files
 		}
 		k.apply.Source(position(sh.Machine.Source(), at), ex.nowMS)
 		k.note(at)
-		ex.load(false)
+		k.feed.mute(false)
 		ex.logger.Info("all keys of the source are here", "source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
 	})
 }
@@ -240,7 +247,7 @@ func (k *sink) Stored() origin.Position {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for len(k.stored) > 1 {
-		if known, fate := k.ex.Settled(Wait{Index: k.stored[1].index}); !known || fate != nil {
+		if known, fate := k.apply.Shard.Settled(k.stored[1].index); !known || fate != nil {
 			break
 		}
 		k.stored = k.stored[1:]
@@ -248,7 +255,7 @@ func (k *sink) Stored() origin.Position {
 	if len(k.stored) == 0 {
 		return origin.Position{}
 	}
-	if known, fate := k.ex.Settled(Wait{Index: k.stored[0].index}); !known || fate != nil {
+	if known, fate := k.apply.Shard.Settled(k.stored[0].index); !known || fate != nil {
 		return origin.Position{}
 	}
 	return k.stored[0].at
@@ -394,20 +401,28 @@ func (k *sink) room(grows bool) error {
 	return nil
 }
 
-// complain logs once a minute that the copy cannot go on.
+// complain logs once a minute that the copy cannot go on. A leader that hands over has no reason to.
 func (k *sink) complain(err error) {
-	if now := time.Now(); now.Sub(k.complained) >= time.Minute {
+	if now := time.Now(); now.Sub(k.complained) >= time.Minute && !passes(err) {
 		k.complained = now
 		k.ex.logger.Error("what the source sends has to wait", "reason", err)
 	}
 }
 
 // alone runs f under the lock, as a round of its own. It first waits until the disk and the memory
-// have room; grows says whether f needs memory.
+// have room, and until replicas have kept up; grows says whether f needs memory.
 func (k *sink) alone(grows bool, f func()) error {
 	ex := k.ex
+	if len(k.rounds) == sinkAhead {
+		_ = ex.awaitFate(k.rounds[0], k.over) // a round fails only if this node stops leading, which ends the sink
+		k.rounds = slices.Delete(k.rounds, 0, 1)
+	}
 	for {
 		ex.Lock()
+		if k.ended() { // under the lock: the shard may have another leader now
+			ex.Unlock()
+			return errUnfollowed
+		}
 		err := k.room(grows)
 		if err == nil {
 			break
@@ -417,20 +432,11 @@ func (k *sink) alone(grows bool, f func()) error {
 		select {
 		case <-time.After(retryRoom):
 		case <-k.over:
-			return errUnfollowed
 		}
 	}
 	defer ex.Unlock()
-	ex.InRound(true)
-	defer ex.InRound(false)
-	ex.BeginBatch()
-	ex.author = nil
-	f()
-	ex.serveReady()
-	ex.node.Tracking.Flush()
-	ex.stir()
-	ex.EndBatch()
-	index, _ := ex.EndRound(&k.seen)
-	ex.keepMessages(index)
+	if waits := ex.ownRound(&k.seen, f); ex.replicated {
+		k.rounds = append(k.rounds, waits)
+	}
 	return nil
 }

@@ -122,6 +122,9 @@ func (ex *Executor) periodic(second bool) {
 	if second {
 		ex.closeIdle()
 		ex.tickSave()
+		for _, f := range ex.following.feeds {
+			f.look(ex.batchStart)
+		}
 	}
 }
 

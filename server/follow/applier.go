@@ -3,6 +3,7 @@ package follow
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/streamd/streamd/rdb"
@@ -20,13 +21,23 @@ type Applier struct {
 	// Publish sends a message of the source to the clients that listen here; nil: nobody does.
 	Publish func(channel, message []byte, sharded bool)
 	Left    Left
+	// ShardOf returns the place of the shard that has a key; nil: there is only one shard.
+	ShardOf func(key []byte) int
 
-	op machine.Op
-	w  resp.Writer
+	keys [][]byte
+	op   machine.Op
+	w    resp.Writer
 }
 
 // Key adds a key of a snapshot, or a part of one. draft is what Ahead has returned for it, or nil.
 func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
+	if !a.has(p.Key) {
+		return
+	}
+	if a.ShardOf != nil && p.DB != 0 {
+		a.Left.key(p.DB, p.Key, errDatabase.Error())
+		return
+	}
 	if p.Skipped != "" {
 		a.Left.key(p.DB, p.Key, p.Skipped)
 		return
@@ -41,7 +52,7 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 // Ahead returns a draft for a large key, nil for others. The draft is complete when work has
 // returned, which needs no lock. The part must not change until then.
 func (a *Applier) Ahead(p *rdb.Part) (draft *machine.Draft, work func()) {
-	if p.Skipped != "" || p.DB >= a.Shard.Machine.Databases() {
+	if p.Skipped != "" || !a.has(p.Key) || p.DB >= a.Shard.Machine.Databases() {
 		return nil, nil
 	}
 	op := &machine.Op{}
@@ -55,16 +66,19 @@ func (a *Applier) Ahead(p *rdb.Part) (draft *machine.Draft, work func()) {
 
 // Command carries out a command in a database.
 func (a *Applier) Command(db int, args [][]byte, nowMS int64) {
-	if err := a.command(db, args, nowMS); err != nil {
+	spec, err := a.Table.Find(args)
+	if a.keys = a.keys[:0]; err == nil && a.ShardOf != nil {
+		a.keys, err = spec.KeysOf(args, a.keys)
+	}
+	if err == nil && (len(a.keys) == 0 || slices.ContainsFunc(a.keys, a.has)) {
+		err = a.command(spec, db, args, nowMS)
+	}
+	if err != nil && a.answersFor(a.keys) {
 		a.Left.command(db, args, err)
 	}
 }
 
-func (a *Applier) command(db int, args [][]byte, nowMS int64) error {
-	spec, err := a.Table.Find(args)
-	if err != nil {
-		return err
-	}
+func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64) error {
 	if spec.Parse == nil {
 		return a.other(spec, args)
 	}
@@ -86,6 +100,11 @@ func (a *Applier) command(db int, args [][]byte, nowMS int64) error {
 		return nil // an idempotent XADD that the source knew already, as all others come with their id
 	}
 	op.DB, op.AtMS = db, nowMS
+	if a.ShardOf != nil {
+		if err := a.narrow(op); err != nil {
+			return err
+		}
+	}
 	if err := command.ResolveRelative(op, spec.Name); err != nil {
 		return err
 	}
@@ -103,7 +122,7 @@ func sizeOf(args [][]byte) (n int) {
 func (a *Applier) other(spec *command.Spec, args [][]byte) error {
 	switch spec.Name {
 	case "publish", "spublish":
-		if a.Publish != nil {
+		if a.Publish != nil && a.answersFor(a.keys) {
 			a.Publish(args[1], args[2], spec.Name == "spublish")
 		}
 		return nil

@@ -50,10 +50,11 @@ func one(value func(v *view) int64) func(*view, *values) {
 	return func(v *view, out *values) { out.set(float64(value(v))) }
 }
 
-// ofSource is one for a server that follows another one. Others do not have the metric.
+// ofSource is one for a server that follows another one. Others do not have the metric, and in a
+// cluster only leaders have it.
 func ofSource(value func(*session.Following) float64) func(*view, *values) {
 	return func(v *view, out *values) {
-		if f := v.Host.Following(); f != nil {
+		if f := v.Host.Following(); f != nil && len(f.Shards) > 0 {
 			out.set(value(f))
 		}
 	}
@@ -84,7 +85,8 @@ func nodeMetrics() []metric[*view] {
 			}
 			return 0
 		})},
-		{"streamd_source_behind_bytes", gauge, "With replicaof: bytes that the source has sent and that are not carried out yet.", nil, ofSource(func(f *session.Following) float64 { return float64(max(f.Received-f.Offset, 0)) })},
+		{"streamd_source_behind_bytes", gauge, "With replicaof: bytes that the source has sent and that are not stored yet.", nil, ofSource(func(f *session.Following) float64 { return float64(max(f.Received-f.Offset, 0)) })},
+		{"streamd_source_behind_seconds", gauge, "With replicaof: how long the oldest of these bytes has waited; without a connection, the time since it was lost.", nil, ofSource(func(f *session.Following) float64 { return float64(f.BehindMS / 1000) })},
 		{"streamd_source_silent_seconds", gauge, "With replicaof: time since the source sent something, -1 without a connection. It sends something every ten seconds.", nil, ofSource(func(f *session.Following) float64 { return math.Floor(float64(f.HeardMS) / 1000) })},
 		{"streamd_source_left_out", gauge, "With replicaof: keys and commands of the source that could not be copied.", nil, ofSource(func(f *session.Following) float64 { return float64(f.Left) })},
 

@@ -22,6 +22,9 @@ type Source struct {
 // Source returns where the keys come from.
 func (m *Machine) Source() Source { return m.source }
 
+// Follows reports whether the keys are copied from another server.
+func (m *Machine) Follows() bool { return m.source.Addr != "" }
+
 // SourceOp makes op set the source to s. If only the position differs from before, the op is short.
 func SourceOp(op *Op, before, s *Source) {
 	op.Reset()

@@ -44,7 +44,7 @@ func (c *conversation) follow(known string) error {
 		return err
 	}
 	c.now, c.item = c.at, Item{At: c.at}
-	c.link.progress.follow(c.at.Offset, c.in.used())
+	c.link.progress.follow(c.at.Offset, c.in.used(), c.acks.offset)
 	c.acks.begin(c.at, known)
 	if c.at.ID != known {
 		if err := c.take(Item{At: c.at}); err != nil {

@@ -28,17 +28,20 @@ type Progress struct {
 	// Received is the offset of the last byte that has come, Taken that of the last one that the
 	// sink has taken. Until Following, both are those of the conversation before.
 	Received, Taken int64
-	Heard           time.Time // when the last byte came; zero without a connection
+	// Stored is the offset up to which the sink has stored everything, 0 until Following.
+	Stored int64
+	Heard  time.Time // when the last byte came; zero without a connection
 }
 
 // progress is what Progress is made from.
 type progress struct {
 	loaded, taken atomic.Int64
 
-	mu     sync.Mutex // guards all below
-	known  Progress   // without the numbers above, and Received only until Following
-	spool  *spool     // nil: no connection
-	before int64      // offset of the source in front of the first byte of this connection, while Following
+	mu     sync.Mutex   // guards all below
+	known  Progress     // without the numbers above, and Received only until Following
+	spool  *spool       // nil: no connection
+	stored func() int64 // returns Stored, while Following
+	before int64        // offset of the source in front of the first byte of this connection, while Following
 }
 
 // Progress returns how far the link is. Any goroutine may ask.
@@ -52,7 +55,7 @@ func (l *Link) Progress() Progress {
 		var received int64
 		received, now.Heard = p.spool.status()
 		if now.Stage == Following {
-			now.Received = p.before + received
+			now.Received, now.Stored = p.before+received, p.stored()
 		}
 	}
 	return now
@@ -92,9 +95,9 @@ func (p *progress) load(total int64) {
 }
 
 // follow notes that commands come, and that used bytes of the connection came before offset.
-func (p *progress) follow(offset, used int64) {
+func (p *progress) follow(offset, used int64, stored func() int64) {
 	p.taken.Store(offset)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.known.Stage, p.before = Following, offset-used
+	p.known.Stage, p.before, p.stored = Following, offset-used, stored
 }

@@ -190,8 +190,8 @@ type Host interface {
 	// read from replicas, of those held here. A reply that uses it is a hint: it waits for nothing.
 	Shown(s *Session) []*machine.Machine
 	// Follow carries out REPLICAOF: source is a host and port with a blank between them, or "" to follow
-	// nobody. done is closed when that has happened; nil: it was so before.
-	Follow(source string) (done <-chan struct{}, err error)
+	// nobody. outcome gets the result when that is in the log; nil: it was so before.
+	Follow(source string) (outcome <-chan error, err error)
 	// Following returns how the source is being copied, nil without one.
 	Following() *Following
 }

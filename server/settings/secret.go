@@ -21,7 +21,7 @@ func Find(name string) *Row {
 // Secret reports whether only CONFIG GET may show a value. It must appear neither in a log, nor in
 // MONITOR, nor in a list of processes.
 func (r *Row) Secret() bool {
-	return strings.HasSuffix(r.Name, "pass") || r.Name == "masterauth" || r.Name == "masteruser"
+	return strings.HasSuffix(r.Name, "pass") || r.Name == "masterauth" || r.Name == "masteruser" || r.Name == "import-user"
 }
 
 // IsSecret reports whether the value of a directive, given by any of its names, is or contains a

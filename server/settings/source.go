@@ -13,6 +13,8 @@ import (
 func sourceRows() []Row {
 	return []Row{
 		{Name: "replicaof", Alias: "slaveof", Kind: Master, When: AtStart, Doc: "Host and port of a Redis or Valkey whose keys this server copies, and goes on copying. Clients may only read meanwhile. REPLICAOF changes it."},
+		{Name: "import-user", Kind: String, Doc: "User at that server, with `import-pass`; empty: `default`."},
+		{Name: "import-pass", Kind: String, Doc: "Its password. Empty: a single server takes `masteruser` and `masterauth`, a node of a cluster does not log in."},
 		{Name: "tls-replication", Kind: Bool, Default: "no", Doc: "Connect to it with TLS, and show it the certificate in `tls-client-cert-file` or `tls-cert-file`."},
 		{Name: "repl-timeout", Kind: Int, Default: "60", Min: 1, Max: maxInt, Doc: "Seconds of silence after which the connection to it counts as broken."},
 	}
@@ -32,7 +34,7 @@ func (s *Settings) checkSource() error {
 		return fmt.Errorf("replicaof %s: give a host and a port", source)
 	}
 	if s.ClusterEnabled() {
-		return errors.New("replicaof " + source + ": a cluster cannot follow a Redis. `streamd import` copies its keys into a cluster")
+		return errors.New("replicaof " + source + ": a cluster takes its source from the command, not from the settings of its nodes. Type `streamd import HOST:PORT --to NODE --follow`")
 	}
 	return nil
 }
@@ -45,8 +47,11 @@ func (s *Settings) Source() string { return s.text("replicaof") }
 func (s *Settings) SetSource(source string) { s.store(s.index["replicaof"], source) }
 
 // SourceLogin returns the user and password for the source. An empty user is the default one, an empty
-// password none.
+// password none. In a cluster, masterauth is for other nodes and must not reach the source.
 func (s *Settings) SourceLogin() (user, pass string) {
+	if pass = s.text("import-pass"); pass != "" || s.ClusterEnabled() {
+		return s.text("import-user"), pass
+	}
 	return s.text("masteruser"), s.text("masterauth")
 }
 

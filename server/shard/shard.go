@@ -44,9 +44,6 @@ type Shard struct {
 	group    journal.Group   // the journal of a cluster; nil: the shard stands alone
 	joining  *pendingGroup   // the same again: what Join completes
 
-	// Follows means that the keys are copied from another server. Only that decides what falls due.
-	Follows bool
-
 	lastMS   int64      // the newest time that an op was given; never goes back
 	frame    []byte     // the open frame: aof.HeaderSize bytes of room, then ops
 	together bool       // see KeepTogether

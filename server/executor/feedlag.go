@@ -1,0 +1,88 @@
+package executor
+
+import (
+	"cmp"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/streamd/streamd/server/origin"
+	"github.com/streamd/streamd/server/session"
+)
+
+// arrival says that the bytes of a source up to an offset had come at a time.
+type arrival struct {
+	offset int64
+	at     time.Time
+}
+
+// look returns the progress of a feed, and how long the oldest byte that is not stored has waited.
+// It is called at least once a second, and is exact to that. Without a link, the wait counts from
+// when the link was lost.
+func (f *feed) look(now time.Time) (p origin.Progress, behind time.Duration) {
+	const unknown = math.MaxInt64
+	switch p = f.progress(); {
+	case p.Stage != origin.Following:
+		f.arrivals = append(f.arrivals[:0], arrival{unknown, f.lost})
+	case len(f.arrivals) > 0 && f.arrivals[0].offset == unknown:
+		f.arrivals[0].offset = p.Received
+	case len(f.arrivals) == 0 || now.Sub(f.arrivals[len(f.arrivals)-1].at) >= time.Second/2:
+		f.arrivals = append(f.arrivals, arrival{p.Received, now})
+	}
+	for len(f.arrivals) > 0 && f.arrivals[0].offset <= p.Stored {
+		f.arrivals = f.arrivals[1:]
+	}
+	if len(f.arrivals) > 0 {
+		behind = max(now.Sub(f.arrivals[0].at), 0)
+	}
+	return p, behind
+}
+
+// Following returns what INFO and ROLE tell of the source, nil without one. Of several shards that
+// are led here it describes the one that is furthest behind, and adds up what they have left out.
+func (h host) Following() (out *session.Following) {
+	var led []int
+	left := int64(0)
+	for _, sh := range h.ex.shards {
+		if !sh.Machine.Follows() || LoadsFiles(sh.Machine) {
+			continue
+		}
+		s := sh.Machine.Source()
+		name, port, _ := strings.Cut(s.Addr, " ")
+		one := &session.Following{Host: name, Port: port, ID: s.ID, Loading: s.Partial, State: "connecting", HeardMS: -1}
+		f := h.ex.following.feeds[sh]
+		if f == nil {
+			out = cmp.Or(out, one)
+			continue
+		}
+		f.describe(one)
+		if len(led) == 0 || out.Up() && (!one.Up() || one.Offset < out.Offset) {
+			out = one
+		}
+		led, left = append(led, sh.At), left+s.Left
+	}
+	if out != nil {
+		out.Shards, out.Left = led, left
+	}
+	return out
+}
+
+// describe fills in how far the feed is.
+func (f *feed) describe(out *session.Following) {
+	now := f.ex.now()
+	p, behind := f.look(now)
+	out.Offset = f.sink.Stored().Offset
+	out.Trouble, out.BehindMS, out.LoadedBytes, out.TotalBytes = f.trouble, behind.Milliseconds(), p.Loaded, p.Total
+	switch p.Stage {
+	case origin.Loading:
+		out.State = "sync"
+	case origin.Following:
+		out.State, out.Offset, out.Received = "connected", p.Stored, p.Received
+	}
+	if !out.Up() {
+		out.LostMS = now.Sub(f.lost).Milliseconds()
+	}
+	if !p.Heard.IsZero() {
+		out.HeardMS = max(now.Sub(p.Heard).Milliseconds(), 0)
+	}
+}
