@@ -75,6 +75,8 @@ func newFile(r io.Reader, size, largest, portion int) (*File, error) {
 	switch {
 	case strings.HasPrefix(head, "VCS"):
 		return nil, FormError("the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it")
+	case err == nil && redis && version >= valkey:
+		return nil, FormError(fmt.Sprintf("the RDB file has version %d, which no known Redis writes", version))
 	case err != nil || version == 0 || redis == (version >= valkey):
 		return nil, fmt.Errorf("this is no RDB file: it begins with %q", head)
 	}

@@ -288,6 +288,7 @@ func TestMarks(t *testing.T) {
 		{"nothing", "REDIS0012", "", ""},
 		{"database and sizes", "REDIS0012", "fe03 fb0505" + text, "3 k: v"},
 		{"expiry", "REDIS0003", "fd 01000000" + text, "0 k until 1000: v"},
+		{"use in the RAM of Redis Enterprise", "REDIS0012", "6b 4043" + text, "0 k: v"},
 		{"slots", "REDIS0012", "f4 05 01 00" + text, "0 k: v"},
 		{"functions of a release candidate", "REDIS0010", "f6 0161 0162 01 0163 0164" + text, "0 k: v"},
 		{"a module's data", "REDIS0012", "f7 81 0000000000000002 0202 0503616263 0105 0300000000 040000000000000000 00" + text, "0 k: v"},
@@ -322,6 +323,7 @@ func TestFilesRefused(t *testing.T) {
 	}{
 		{nil, "read the beginning of the RDB file: unexpected EOF"},
 		{[]byte("*1\r\n$4\r\nPING\r\n"), `this is no RDB file: it begins with "*1\r\n$4\r\nP"`},
+		{fileOf(t, "REDIS0099"), "the RDB file has version 99, which no known Redis writes"},
 		{fileOf(t, "VCS000001"), "the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it"},
 		{damaged, "the RDB file is damaged: its checksum is wrong"},
 		{fileOf(t, "REDIS0018", text, "40 016b"), "key 'k' cannot be read or passed over: type 64 of RDB version 18 is not known here"},

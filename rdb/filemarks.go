@@ -27,6 +27,8 @@ const (
 	markDB         = 254
 	markEnd        = 255
 
+	markUseInRAM = 107 // of Redis Enterprise with flash storage: when the next key was used
+
 	markCommandValkey = 242
 	markImportValkey  = 243
 )
@@ -42,6 +44,8 @@ func (f *File) mark(kind byte) bool {
 		f.part.DeadlineMS = int64(binary.LittleEndian.Uint32(in.take(4))) * 1000
 	case markIdle:
 		f.part.IdleS = int64(in.length())
+	case markUseInRAM:
+		in.length()
 	case markFreq:
 		f.part.Freq = int64(in.byte())
 	case markDB:

@@ -24,6 +24,7 @@ type FileOptions struct {
 type Files struct {
 	names   []string // in the order of the changes
 	total   int64    // bytes of all
+	dump    bool     // the only file is a dump, not a log that begins with a snapshot
 	read    atomic.Int64
 	leftOut string
 }
@@ -48,7 +49,7 @@ func Open(path string, o FileOptions) (*Files, error) {
 			return nil, err
 		}
 	}
-	f := &Files{names: []string{path}}
+	f := &Files{names: []string{path}, dump: strings.HasSuffix(path, ".rdb") || filepath.Base(path) == o.DBFilename}
 	if strings.HasSuffix(path, manifestSuffix) {
 		if f.names, err = readManifest(path); err != nil {
 			return nil, err

@@ -65,6 +65,9 @@ func (f *Files) load(sink Sink, name string, first, last bool) error {
 		if l.in, err = loadSnapshot(sink, name, &in, last); err != nil {
 			return err
 		}
+		if f.dump { // Redis ignores what follows, such as the mark behind a replica's snapshot
+			return nil
+		}
 	case first:
 		if err := sink.Loaded(Position{}, 0); err != nil {
 			return err

@@ -49,6 +49,7 @@ func TestOpen(t *testing.T) {
 		"both/appendonly.aof": log,
 
 		"old/appendonly.aof": snapshotOfMock + log,
+		"marked/dump.rdb":    snapshotOfMock + strings.Repeat("6c", 20),
 
 		"new/dump.rdb": snapshotOfMock,
 		"new/appendonlydir/appendonly.aof.manifest":     manifestOfTest,
@@ -83,6 +84,7 @@ func TestOpen(t *testing.T) {
 		{"both/appendonly.aof", FileOptions{}, "0: SET a 1"},
 		{"both/dump.rdb", FileOptions{AppendOnly: true}, "2 k"},
 		{"old", FileOptions{}, "2 k, 0: SET a 1"},
+		{"marked", FileOptions{}, "2 k"},
 		{"new", FileOptions{}, "2 k"},
 		{"new", FileOptions{AppendOnly: true}, all},
 		{"new/appendonlydir", FileOptions{}, all},
