@@ -26,7 +26,7 @@ func hashRows() []Spec {
 			Complexity: "O(N) for N fields", Parse: hashSetParser("hmset", machine.HashOK)},
 		{Name: "hsetnx", Arity: 4, Flags: Write | DenyOOM | Fast, Since: "2.0.0", Keys: keyAt(1, KeyRW|KeyInsert),
 			Args: "key field value", Summary: "Sets a field unless the hash has it.",
-			Parse: hashSetParser("hsetnx", machine.HashNX|machine.HashTold)},
+			Parse: hashSetParser("hsetnx", machine.ElementsNX|machine.HashTold)},
 		{Name: "hget", Arity: 3, Flags: ReadOnly | Fast, Since: "2.0.0", Keys: keyAt(1, KeyRO|KeyAccess),
 			Args: "key field", Summary: "Reads one field; nil if it is missing.", Parse: itemsParser(machine.HashGet, 0)},
 		{Name: "hmget", Arity: -3, Flags: ReadOnly | Fast, Since: "2.0.0", Keys: keyAt(1, KeyRO|KeyAccess),

@@ -52,7 +52,7 @@ func fieldExpiryRows() []Spec {
 		getter("hpexpiretime", "Tells the Unix millisecond at which fields expire: -1 never, -2 no field.", machine.TTLAbsolute|machine.TTLInMS),
 		{Name: "hpersist", Arity: -5, Flags: Write | Fast, Since: "7.4.0", Keys: keyAt(1, KeyRW|KeyUpdate),
 			Args: "key " + fields, Summary: "Removes the deadlines of fields, which then stay.",
-			Parse: fieldsParser(machine.HashExpire, machine.HashPersist)},
+			Parse: fieldsParser(machine.HashExpire, machine.ElementsPersist)},
 		{Name: "hgetdel", Arity: -5, Flags: Write | Fast, Frees: true, Since: "8.0.0", Keys: keyAt(1, KeyRW|KeyAccess|KeyDelete),
 			Args: "key " + fields, Summary: "Returns the values of fields and removes them.",
 			Parse: fieldsParser(machine.HashDel, machine.HashValued)},
@@ -105,7 +105,7 @@ func fieldTime(text []byte, op *machine.Op, name string, unitMS int64, relative 
 		return invalidExpire(name)
 	}
 	op.N[0] = n * unitMS
-	op.Flags |= machine.HashAt
+	op.Flags |= machine.ElementsAt
 	if relative {
 		op.Flags |= machine.Relative
 	}
@@ -193,9 +193,9 @@ func parseHSetEx(args [][]byte, op *machine.Op) (int64, error) {
 // fieldOptions reads the options of HGETEX and HSETEX, including FIELDS.
 func fieldOptions(c ArgReader, op *machine.Op, name string) error {
 	sets := op.Kind == machine.HashSet
-	keep, keepWord, onlyOne, each := machine.HashPersist, "PERSIST", errGetOneExpiry, int64(1)
+	keep, keepWord, onlyOne, each := machine.ElementsPersist, "PERSIST", errGetOneExpiry, int64(1)
 	if sets {
-		keep, keepWord, onlyOne, each = machine.HashKeepTTL, "KEEPTTL", errSetOneExpiry, 2
+		keep, keepWord, onlyOne, each = machine.ElementsKeepTTL, "KEEPTTL", errSetOneExpiry, 2
 	}
 	for c.More() {
 		if c.Keyword("FIELDS", 0) {
@@ -214,7 +214,7 @@ func fieldOptions(c ArgReader, op *machine.Op, name string) error {
 		unitMS, relative, isTime := timeWord(word)
 		switch {
 		case isTime || resp.Is(word, keepWord):
-			if op.Flags&(machine.HashAt|keep) != 0 {
+			if op.Flags&(machine.ElementsAt|keep) != 0 {
 				return onlyOne
 			}
 			if !isTime {
@@ -228,12 +228,12 @@ func fieldOptions(c ArgReader, op *machine.Op, name string) error {
 				return err
 			}
 		case sets && (resp.Is(word, "FXX") || resp.Is(word, "FNX")):
-			if op.Flags&(machine.HashNX|machine.HashXX) != 0 {
+			if op.Flags&(machine.ElementsNX|machine.ElementsXX) != 0 {
 				return errFNXOrFXX
 			}
-			op.Flags |= machine.HashXX
+			op.Flags |= machine.ElementsXX
 			if word[1]|0x20 == 'n' {
-				op.Flags ^= machine.HashXX | machine.HashNX
+				op.Flags ^= machine.ElementsXX | machine.ElementsNX
 			}
 		default:
 			return unknownArgument(word)

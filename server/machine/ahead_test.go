@@ -39,7 +39,7 @@ func TestLongTextsAreTaken(t *testing.T) {
 		"HSET": {
 			{Kind: HashSet, Args: words("f1", "LONG")},
 			{Kind: HashSet, Args: words("f2", "LONG", "f3", "short")},
-			{Kind: HashSet, Flags: HashXX, Args: words("f3", "LONG")},
+			{Kind: HashSet, Flags: ElementsXX, Args: words("f3", "LONG")},
 			{Kind: HashSet, Args: words("f4", "a", "f5", "b", "f1", "short")},
 		},
 		twice: {

@@ -21,13 +21,9 @@ type Collection interface {
 	AppendPacked(dst []byte) []byte // appends the value in the form for a packedKey
 }
 
-// Fields is the value of a hash as the keyspace sees it: fields that can expire.
+// Fields is the value of a hash as SORT sees it.
 type Fields interface {
-	Collection
 	Get(field []byte) (value []byte, deadlineMS int64, found bool)
-	NextDue() int64                 // returns when the next field expires, 0 for never
-	Due(nowMS int64, limit int) int // counts the fields that have expired at nowMS, up to limit
-	Listed() *int64                 // points to the time at which the hash is in the due queue
 }
 
 // CollectionOf is a collection that can be copied, and shared with an image, in constant time.

@@ -271,13 +271,11 @@ func (m *Machine) NumStuck() (n int64) {
 
 // unschedule removes o from the due queue. The deadline of the key stays.
 func (m *Machine) unschedule(o *Object) {
-	switch o.kind {
-	case TypeStream:
+	if o.kind == TypeStream {
 		m.Reschedule(o, Never)
 		o.countStuck(0)
-	case TypeHash:
-		m.listFields(o, fieldsOf(o), 0)
 	}
+	o.listElements(0)
 }
 
 // Reschedule puts o into the due queue at ms, or removes it if ms is never.
@@ -291,44 +289,4 @@ func (m *Machine) Reschedule(o *Object, ms int64) {
 		o.home.due.streams.Set(due{o.DueMS, o.key})
 		m.streamDue = min(m.streamDue, o.DueMS)
 	}
-}
-
-// MaxFieldDeadlineMS is the last deadline that a command can give a field, as in Redis.
-const MaxFieldDeadlineMS = 1<<46 - 1
-
-// fieldsOf returns the value of a hash.
-func fieldsOf(o *Object) Fields { return o.Items.(Fields) }
-
-// faded reports whether all fields of a hash have expired at the time of the query.
-func (m *Machine) faded(o *Object) bool {
-	h := fieldsOf(o)
-	ms := h.NextDue()
-	return ms != 0 && ms <= m.readMS && h.Due(m.readMS, h.Len()) == h.Len()
-}
-
-// listFields puts a hash into the due queue at ms, when its next field expires. 0 removes it.
-func (m *Machine) listFields(o *Object, h Fields, ms int64) {
-	listed := h.Listed()
-	if *listed == ms {
-		return
-	}
-	if *listed != 0 {
-		o.home.due.fields.Delete(due{*listed, o.key})
-	}
-	if *listed = ms; ms != 0 {
-		o.home.due.fields.Set(due{ms, o.key})
-	}
-}
-
-// ExpiredFields returns how many fields of the hash at key have expired at nowMS but are still
-// there. It counts up to limit.
-func (m *Machine) ExpiredFields(db int, key []byte, nowMS int64, limit int) int {
-	if m.dbs[db].due.fields.Len() == 0 {
-		return 0
-	}
-	o, _, _ := m.seek(db, key) // packed hashes have no fields that expire
-	if o == nil || o.kind != TypeHash {
-		return 0
-	}
-	return fieldsOf(o).Due(nowMS, limit)
 }

@@ -124,21 +124,26 @@ const (
 	InsertAfter Flags = 1 << 0
 )
 
-// Options of HashSet.
+// Options of ops that add fields to a hash or members to a set, with deadlines.
 const (
-	HashNX      Flags = 1 << 0 // only if none of the fields exists
-	HashXX      Flags = 1 << 1 // only if all fields exist
-	HashKeepTTL Flags = 1 << 2
-	HashAt      Flags = 1 << 3 // N[0] is a deadline; HashExpire has the flag too
-	HashTold    Flags = 1 << 4 // HSETNX and HSETEX: the answer is 1 if the fields were set, else 0
-	HashOK      Flags = 1 << 5 // HMSET: the answer is OK
+	ElementsNX      Flags = 1 << 0 // only if none of the elements exists
+	ElementsXX      Flags = 1 << 1 // only if all elements exist
+	ElementsKeepTTL Flags = 1 << 2
+	ElementsAt      Flags = 1 << 3 // N[0] is a deadline
 )
 
-// Options of HashDel and HashExpire. HashExpire has ExpireNX, ExpireXX, ExpireGT and ExpireLT, too.
+// ElementsPersist removes the deadlines of fields or members. Ops that can have it have ElementsAt,
+// ExpireNX, ExpireXX, ExpireGT and ExpireLT, too.
+const ElementsPersist Flags = 1 << 1
+
+// Further options of HashSet.
 const (
-	HashValued  Flags = 1 << 0 // HGETDEL and HGETEX: the answer has the values
-	HashPersist Flags = 1 << 1 // removes the deadline
+	HashTold Flags = 1 << 4 // HSETNX and HSETEX: the answer is 1 if the fields were set, else 0
+	HashOK   Flags = 1 << 5 // HMSET: the answer is OK
 )
+
+// HashValued says that the answer to a HashDel or HashExpire has the values: HGETDEL and HGETEX.
+const HashValued Flags = 1 << 0
 
 // Options of commands about sets.
 const (

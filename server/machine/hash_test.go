@@ -24,15 +24,15 @@ func (g *randomOps) hashOp(op *Op) {
 	case 2:
 		op.Kind, op.Args = HashIncrFloat, append(op.Args, fmt.Appendf(nil, "%g", g.r.NormFloat64()))
 	case 3, 4:
-		op.Kind, op.Args, op.Flags, op.N[0] = HashExpire, append(op.Args, field()), HashAt|g.oneOf(ExpireNX, ExpireXX, ExpireGT, ExpireLT, HashValued), deadline
+		op.Kind, op.Args, op.Flags, op.N[0] = HashExpire, append(op.Args, field()), ElementsAt|g.oneOf(ExpireNX, ExpireXX, ExpireGT, ExpireLT, HashValued), deadline
 	case 5:
-		op.Kind, op.Flags = HashExpire, HashPersist|g.oneOf(HashValued)
+		op.Kind, op.Flags = HashExpire, ElementsPersist|g.oneOf(HashValued)
 	case 6, 7:
 		op.Kind, op.Args, op.N[0] = HashExpired, nil, int64(1+g.r.IntN(5))
 	case 8:
-		op.Kind, op.Args, op.Flags, op.N[0] = HashSet, append(op.Args, g.text(), field(), g.text()), HashTold|HashAt|g.oneOf(HashNX, HashXX, HashKeepTTL), deadline
+		op.Kind, op.Args, op.Flags, op.N[0] = HashSet, append(op.Args, g.text(), field(), g.text()), HashTold|ElementsAt|g.oneOf(ElementsNX, ElementsXX, ElementsKeepTTL), deadline
 	default:
-		op.Kind, op.Args, op.Flags = HashSet, append(op.Args, g.text(), field(), g.text()), g.oneOf(HashOK, HashNX, HashXX, HashKeepTTL)
+		op.Kind, op.Args, op.Flags = HashSet, append(op.Args, g.text(), field(), g.text()), g.oneOf(HashOK, ElementsNX, ElementsXX, ElementsKeepTTL)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestFieldsDue(t *testing.T) {
 				if o.kind != TypeHash {
 					return
 				}
-				h := fieldsOf(o)
+				h := o.Items.(Expiring)
 				if h.Len() == 0 {
 					t.Fatalf("%s is empty", o.key)
 				}
@@ -79,7 +79,7 @@ func TestExpiredFieldsAreNotThere(t *testing.T) {
 		x := newWorld(t)
 		x.do(Op{Kind: SetParams, N: x.m.params.list(), Args: list("hash-max-listpack-entries", entries)})
 		x.want(on(HashSet, "h", "a", "1", "b", "2", "c", "3"), ":3")
-		x.want(on(HashExpire, "h", "a", "b").with(HashAt, x.nowMS+10), "*2 :1 :1")
+		x.want(on(HashExpire, "h", "a", "b").with(ElementsAt, x.nowMS+10), "*2 :1 :1")
 		x.nowMS += 10
 		x.want(on(HashGet, "h", "a"), "$-1")
 		x.want(on(HashMGet, "h", "a", "c"), "*2 $-1 $1 3")
@@ -94,7 +94,7 @@ func TestExpiredFieldsAreNotThere(t *testing.T) {
 		x.want(on(HashExpired, "h").with(0, 9), "")
 		x.want(on(HashExpired, "h").with(0, 9), "")
 		x.wantHeard()
-		x.want(on(HashExpire, "h", "c").with(HashAt, x.nowMS+10), "*1 :1")
+		x.want(on(HashExpire, "h", "c").with(ElementsAt, x.nowMS+10), "*1 :1")
 		x.nowMS += 10
 		x.want(Op{Kind: Exists, Args: list("h")}, ":0")
 		x.want(on(Type, "h"), "+none")
@@ -121,15 +121,15 @@ func TestEventsNameFields(t *testing.T) {
 			want string // events without their key
 		}{
 			{on(HashSet, "h", "a", "1", "b", "2", "a", "3"), "hset [a b a]"},
-			{on(HashSet, "h", "a", "1").with(HashNX), ""},
-			{on(HashSet, "h", "c", "1", "d", "1").with(HashAt|HashTold, later), "hset [c d], hexpire [c d]"},
-			{on(HashSet, "h", "e", "1").with(HashAt|HashTold, past), "hset [e], hdel [e]"},
+			{on(HashSet, "h", "a", "1").with(ElementsNX), ""},
+			{on(HashSet, "h", "c", "1", "d", "1").with(ElementsAt|HashTold, later), "hset [c d], hexpire [c d]"},
+			{on(HashSet, "h", "e", "1").with(ElementsAt|HashTold, past), "hset [e], hdel [e]"},
 			{on(HashIncr, "h", "n").with(0, 1), "hincrby [n]"},
 			{on(HashIncrFloat, "h", "n", "1"), "hincrbyfloat [n]"},
-			{on(HashExpire, "h", "b", "none", "a").with(HashAt, later), "hexpire [b a]"},
-			{on(HashExpire, "h", "b", "n").with(HashAt|ExpireNX, later), "hexpire [n]"},
-			{on(HashExpire, "h", "a", "b").with(HashPersist | HashValued), "hpersist [a b]"},
-			{on(HashExpire, "h", "b", "none").with(HashAt, past), "hdel [b]"},
+			{on(HashExpire, "h", "b", "none", "a").with(ElementsAt, later), "hexpire [b a]"},
+			{on(HashExpire, "h", "b", "n").with(ElementsAt|ExpireNX, later), "hexpire [n]"},
+			{on(HashExpire, "h", "a", "b").with(ElementsPersist | HashValued), "hpersist [a b]"},
+			{on(HashExpire, "h", "b", "none").with(ElementsAt, past), "hdel [b]"},
 			{on(HashDel, "h", "none", "n", "n"), "hdel [n]"},
 			{on(HashDel, "h", "none"), ""},
 			{on(HashExpired, "h").with(0, 9), "hexpired [d c]"}, // the order of the hash, as in Redis

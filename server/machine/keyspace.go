@@ -18,6 +18,7 @@ type Object struct {
 	home        *database
 	deadlineMS  int64  // Unix ms at which the key expires, 0 never
 	counted     int64  // its part of database.bytes
+	listedMS    int64  // its time in dueQueue.fields: when its next element expires; 0 never
 	epoch       uint32 // of the machine when it was made or last given to an image
 	usedS       uint32 // Unix s of the last access; no part of the state
 	kind        ValueType
@@ -250,8 +251,7 @@ func (m *Machine) settled(o *Object) {
 	case o.kind == TypeStream && o.timed():
 		m.Schedule(o)
 	case o.kind == TypeHash:
-		h := fieldsOf(o)
-		m.listFields(o, h, h.NextDue())
+		o.listElements(o.Items.(Expiring).NextDue())
 	}
 }
 
@@ -288,14 +288,19 @@ func (m *Machine) Event(db int, class byte, name string, key []byte) {
 	}
 }
 
-// FieldsEvent raises an event about fields of the hash at the key of op.
-func (m *Machine) FieldsEvent(op *Op, name string, fields [][]byte) {
+// ElementsEvent raises an event about fields or members of the value at the key of op.
+func (m *Machine) ElementsEvent(op *Op, class byte, name string, elements [][]byte) {
 	if m.Observer != nil {
-		m.Observer.Event(op.DB, 'h', name, op.Key, fields)
+		m.Observer.Event(op.DB, class, name, op.Key, elements)
 	}
 }
 
-// HearsFields reports whether fields have to be gathered for hashEvent.
+// FieldsEvent is ElementsEvent for a hash.
+func (m *Machine) FieldsEvent(op *Op, name string, fields [][]byte) {
+	m.ElementsEvent(op, 'h', name, fields)
+}
+
+// HearsFields reports whether fields or members have to be gathered for ElementsEvent.
 func (m *Machine) HearsFields() bool { return m.Observer != nil && m.Observer.HearsFields() }
 
 // gone is what an observer hears when o is deleted, replaced or renamed away.

@@ -318,7 +318,7 @@ func (op *Op) DeadlineMS() int64 {
 	case Set, GetEx, MSet, IncrEx, ExpireAt, Restore:
 		return op.N[0]
 	case HashSet, HashExpire:
-		if op.Flags&HashAt != 0 {
+		if op.Flags&ElementsAt != 0 {
 			return op.N[0]
 		}
 	}

@@ -37,7 +37,7 @@ func (m *Machine) queryType(op *Op, w *resp.Writer) Result {
 
 // live tells whether o is there as far as a query is concerned.
 func (m *Machine) live(o *Object) bool {
-	return (o.deadlineMS == 0 || o.deadlineMS > m.readMS) && (o.kind != TypeHash || !m.faded(o))
+	return !m.Passed(o.deadlineMS) && (!m.Passed(o.listedMS) || !m.faded(o))
 }
 
 func (m *Machine) queryKeys(op *Op, w *resp.Writer) Result {

@@ -31,7 +31,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	if op.Flags&(machine.HashNX|machine.HashXX) != 0 && !fieldsAllow(op, h) {
+	if op.Flags&(machine.ElementsNX|machine.ElementsXX) != 0 && !fieldsAllow(op, h) {
 		w.Int(0)
 		return 0
 	}
@@ -42,8 +42,8 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	} else if h.Len() == 0 {
 		h.Expect(op.Args)
 	}
-	created, gone := int64(0), op.Flags&machine.HashAt != 0 && op.N[0] <= op.AtMS
-	keep, made := op.Flags&(machine.HashKeepTTL|machine.HashAt) != 0, machine.MadeItems[*T](op)
+	created, gone := int64(0), op.Flags&machine.ElementsAt != 0 && op.N[0] <= op.AtMS
+	keep, made := op.Flags&(machine.ElementsKeepTTL|machine.ElementsAt) != 0, machine.MadeItems[*T](op)
 	for i := 0; i < len(op.Args); i += 2 {
 		field, value := op.Args[i], op.Args[i+1]
 		isNew, taken := false, false
@@ -59,7 +59,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		switch {
 		case gone:
 			h.Delete(field)
-		case op.Flags&machine.HashAt != 0:
+		case op.Flags&machine.ElementsAt != 0:
 			h.SetDeadline(field, op.N[0])
 		}
 	}
@@ -76,7 +76,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	switch {
 	case gone:
 		m.FieldsEvent(op, "hdel", fields)
-	case op.Flags&machine.HashAt != 0:
+	case op.Flags&machine.ElementsAt != 0:
 		m.FieldsEvent(op, "hexpire", fields)
 	}
 	m.Shrunk(op.DB, op.Key, o)
@@ -129,7 +129,7 @@ func fieldsAllow(op *machine.Op, h *T) bool {
 		if h != nil {
 			_, _, found = h.Get(op.Args[i])
 		}
-		if found == (op.Flags&machine.HashNX != 0) {
+		if found == (op.Flags&machine.ElementsNX != 0) {
 			return false
 		}
 	}

@@ -11,10 +11,6 @@ type T struct {
 	// elements without one are at the end.
 	timed  bool
 	shared bool // an image uses the bytes of small, too
-
-	// listedMS is the time at which the hash is in the due queue of the keyspace. It is no part of
-	// the value and is not copied.
-	listedMS int64
 }
 
 // headBytes is the size of a T without its elements.
@@ -69,7 +65,6 @@ func (t *T) Encoding() string {
 func (t *T) Clone() *T {
 	t.shared = true
 	c := *t
-	c.listedMS = 0
 	if t.large != nil {
 		c.large = t.large.clone()
 	}
@@ -300,7 +295,3 @@ func (t *T) Expire(nowMS int64, limit int, gone func(field []byte)) (n int) {
 	t.n -= uint32(n)
 	return n
 }
-
-// Listed returns a pointer to the time at which the hash is in the due queue. The keyspace keeps it
-// there.
-func (h *T) Listed() *int64 { return &h.listedMS }

@@ -19,12 +19,12 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.HashSet: {
 		Name: "HSET", Also: "HMSET, HSETNX, HSETEX", Apply: applySet, Words: wordsSet,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 2 && len(op.Args)%2 == 0 && machine.AtMostOne(op.Flags&(machine.HashNX|machine.HashXX))
+			return len(op.Args) >= 2 && len(op.Args)%2 == 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX))
 		},
 		Fields2: machine.OpFields{Key: "key", Args: "field, value, …", N0: "deadline of the fields in Unix ms"},
-		Flags2: []machine.OpFlag{{machine.HashNX, "FNX"}, {machine.HashXX, "FXX"}, {machine.HashKeepTTL, "KEEPTTL"}, {machine.HashAt, "PXAT"}, {machine.HashTold, "HSETNX, HSETEX"},
+		Flags2: []machine.OpFlag{{machine.ElementsNX, "FNX"}, {machine.ElementsXX, "FXX"}, {machine.ElementsKeepTTL, "KEEPTTL"}, {machine.ElementsAt, "PXAT"}, {machine.HashTold, "HSETNX, HSETEX"},
 			{machine.HashOK, "HMSET"}},
-		Long: machine.LongSpec{Texts: &machine.LongTexts{Without: machine.HashXX}},
+		Long: machine.LongSpec{Texts: &machine.LongTexts{Without: machine.ElementsXX}},
 	},
 	machine.HashDel: {
 		Name: "HDEL", Also: "HGETDEL", Apply: applyDel, Words: wordsDel,
@@ -44,10 +44,10 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.HashExpire: {
 		Name: "HPEXPIREAT", Also: "HEXPIRE, HPEXPIRE, HEXPIREAT, HPERSIST, HGETEX", Apply: applyExpire, Words: wordsExpire,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && machine.AtMostOne(op.Flags&(machine.HashAt|machine.HashPersist))
+			return len(op.Args) >= 1 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
 		},
 		Fields2: machine.OpFields{Key: "key", Args: "fields", N0: "deadline in Unix ms"},
-		Flags2: []machine.OpFlag{{machine.HashValued, "HGETEX"}, {machine.HashPersist, "PERSIST"}, {machine.HashAt, "PXAT"}, {machine.ExpireNX, "NX"}, {machine.ExpireXX, "XX"}, {machine.ExpireGT, "GT"},
+		Flags2: []machine.OpFlag{{machine.HashValued, "HGETEX"}, {machine.ElementsPersist, "PERSIST"}, {machine.ElementsAt, "PXAT"}, {machine.ExpireNX, "NX"}, {machine.ExpireXX, "XX"}, {machine.ExpireGT, "GT"},
 			{machine.ExpireLT, "LT"}},
 	},
 	machine.HashImport: {
@@ -57,7 +57,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "key", Args: "field, value, …"},
 	},
 	machine.HashExpired: {
-		Name: "fields-expired", Apply: applyExpired,
+		Name: "fields-expired", Apply: machine.RemoveExpired[*T]('h', "hexpired"),
 		What:    "The deadline of some fields passed, and this is when they go: nothing else removes expired fields.",
 		Fits:    func(op *machine.Op) bool { return op.N[0] >= 1 },
 		Fields2: machine.OpFields{Key: "key", N0: "how many fields at most"},
@@ -126,7 +126,7 @@ func wordsSet(op *machine.Op, w *machine.Words) {
 		name = "HSET"
 	case op.Flags == machine.HashOK:
 		name = "HMSET"
-	case op.Flags == machine.HashNX|machine.HashTold && len(op.Args) == 2:
+	case op.Flags == machine.ElementsNX|machine.HashTold && len(op.Args) == 2:
 		name = "HSETNX"
 	}
 	*w = (*w)[:0]
@@ -137,10 +137,10 @@ func wordsSet(op *machine.Op, w *machine.Words) {
 		return
 	}
 	w.Bytes(op.Key)
-	w.Flag(op, machine.HashNX, "FNX")
-	w.Flag(op, machine.HashXX, "FXX")
-	w.Flag(op, machine.HashKeepTTL, "KEEPTTL")
-	if op.Flags&machine.HashAt != 0 {
+	w.Flag(op, machine.ElementsNX, "FNX")
+	w.Flag(op, machine.ElementsXX, "FXX")
+	w.Flag(op, machine.ElementsKeepTTL, "KEEPTTL")
+	if op.Flags&machine.ElementsAt != 0 {
 		w.Add("PXAT")
 		w.Int(op.N[0])
 	}
@@ -178,19 +178,19 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 		*w = (*w)[:0]
 		w.Add("HGETEX")
 		w.Bytes(op.Key)
-		w.Flag(op, machine.HashPersist, "PERSIST")
-		if op.Flags&machine.HashAt != 0 {
+		w.Flag(op, machine.ElementsPersist, "PERSIST")
+		if op.Flags&machine.ElementsAt != 0 {
 			w.Add("PXAT")
 			w.Int(op.N[0])
 		}
-	case op.Flags&machine.HashPersist != 0:
+	case op.Flags&machine.ElementsPersist != 0:
 		*w = (*w)[:0]
 		w.Add("HPERSIST")
 		w.Bytes(op.Key)
 	default:
 		w.Bytes(op.Key)
 		w.Int(op.N[0])
-		w.Flags(op, []machine.OpFlag{{machine.ExpireNX, "NX"}, {machine.ExpireXX, "XX"}, {machine.ExpireGT, "GT"}, {machine.ExpireLT, "LT"}})
+		w.Flags(op, machine.ExpiryConditions())
 	}
 	fields(w, op, 1)
 }

@@ -10,21 +10,9 @@ import (
 )
 
 // readLive returns the hash at the key of a query, without fields that have expired. It returns nil
-// if no field is left. Expired fields still exist on nodes that do not order the log.
+// if no field is left.
 func readLive(m *machine.Machine, op *machine.Op) (*T, error) {
-	_, h, err := machine.ReadItems[*T](m, op.DB, op.Key)
-	if h == nil || err != nil {
-		return nil, err
-	}
-	if ms := h.NextDue(); ms == 0 || ms > m.AsOfMS() {
-		return h, nil
-	}
-	h = h.Clone()
-	h.Expire(m.AsOfMS(), h.Len(), nil)
-	if h.Len() == 0 {
-		return nil, nil
-	}
-	return h, nil
+	return machine.ReadLive[*T](m, op.DB, op.Key)
 }
 
 // valueOf returns the value of a field, and whether it exists. h may be nil.
@@ -261,21 +249,7 @@ func queryTTL(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		if h != nil {
 			_, ms, found = h.Get(field)
 		}
-		switch {
-		case !found:
-			w.Int(fieldMissing)
-			continue
-		case ms == 0:
-			w.Int(fieldTimeless)
-			continue
-		}
-		if op.Flags&machine.TTLAbsolute == 0 {
-			ms -= m.AsOfMS()
-		}
-		if op.Flags&machine.TTLInMS == 0 {
-			ms = (ms + 999) / 1000
-		}
-		w.Int(ms)
+		w.Int(m.ElementTTL(op, ms, found))
 	}
 	return 0
 }

@@ -1,0 +1,154 @@
+package machine
+
+import (
+	"bytes"
+
+	"github.com/streamd/streamd/resp"
+)
+
+// Expiring is a collection whose elements can have deadlines: a hash with its fields, or a set with
+// its members. It looks at no clock: an element stays until an op removes it.
+type Expiring interface {
+	Collection
+	// NextDue returns the earliest deadline, 0 if there is none.
+	NextDue() int64
+	// Due returns how many elements have expired at nowMS. It counts up to limit.
+	Due(nowMS int64, limit int) int
+	// Expire removes elements that have expired at nowMS, at most limit, and returns how many. It
+	// calls gone with the name of each, which is valid only during the call. gone may be nil.
+	Expire(nowMS int64, limit int, gone func(name []byte)) int
+}
+
+// MaxFieldDeadlineMS is the last deadline that a command can give a field or a member, as in Redis.
+const MaxFieldDeadlineMS = 1<<46 - 1
+
+// Replies of HEXPIRE, SEXPIRE and their relatives for each element.
+const (
+	ElementMissing    = -2
+	ElementTimeless   = -1
+	ElementNot        = 0 // a condition did not hold
+	ElementDone       = 1
+	ElementGoneAtOnce = 2 // the deadline had passed, so the element was deleted
+)
+
+// ExpiryConditions are the flags for NX, XX, GT and LT.
+func ExpiryConditions() []OpFlag {
+	return []OpFlag{{ExpireNX, "NX"}, {ExpireXX, "XX"}, {ExpireGT, "GT"}, {ExpireLT, "LT"}}
+}
+
+// ElementFate returns the reply for an element with the deadline ms, 0 for none. The reply also
+// tells what op does to the element.
+func ElementFate(op *Op, ms int64) int64 {
+	switch {
+	case op.Flags&ElementsPersist != 0 && ms == 0:
+		return ElementTimeless
+	case op.Flags&ElementsPersist != 0:
+		return ElementDone
+	case op.Flags&ElementsAt == 0 || !ExpiryAllowed(ms, op):
+		return ElementNot
+	case op.N[0] <= op.AtMS:
+		return ElementGoneAtOnce
+	}
+	return ElementDone
+}
+
+// ElementTTL returns the reply of HTTL, STTL or a relative for an element with the deadline ms, 0
+// for none.
+func (m *Machine) ElementTTL(op *Op, ms int64, found bool) int64 {
+	switch {
+	case !found || m.Passed(ms):
+		return ElementMissing
+	case ms == 0:
+		return ElementTimeless
+	}
+	if op.Flags&TTLAbsolute == 0 {
+		ms -= m.readMS
+	}
+	if op.Flags&TTLInMS == 0 {
+		ms = (ms + 999) / 1000
+	}
+	return ms
+}
+
+// Passed reports whether a deadline has passed at the time of the query. 0 stands for none.
+func (m *Machine) Passed(deadlineMS int64) bool { return deadlineMS != 0 && deadlineMS <= m.readMS }
+
+// faded reports whether all elements of o have expired at the time of the query. Some have.
+func (m *Machine) faded(o *Object) bool {
+	items := o.Items.(Expiring)
+	return items.Due(m.readMS, items.Len()) == items.Len()
+}
+
+// LiveItems returns the collection of o without the elements that have expired at the time of the
+// query. They still exist on nodes that do not order the log; then the result is a copy.
+func (m *Machine) LiveItems(o *Object) Collection {
+	if !m.Passed(o.listedMS) {
+		return o.Items
+	}
+	var live Object
+	valueTypes[o.kind].clone(o, &live)
+	live.Items.(Expiring).Expire(m.readMS, o.Items.Len(), nil)
+	return live.Items
+}
+
+// ReadLive is ReadItems without the elements that have expired. It returns nil if the key does not
+// exist, or if no element is left.
+func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
+	o, items, err := ReadItems[C](m, db, key)
+	if o != nil && m.Passed(o.listedMS) {
+		items = m.LiveItems(o).(C)
+	}
+	return items, err
+}
+
+// RemoveExpired returns the Apply of an op that removes up to N[0] elements whose deadline has
+// passed, and raises an event of a class for them. The node that orders the log proposes such ops,
+// in Shard.ExpireFields.
+func RemoveExpired[C Expiring](class byte, event string) func(*Machine, *Op, *resp.Writer) Result {
+	return func(m *Machine, op *Op, _ *resp.Writer) Result {
+		o := m.Lookup(op.DB, op.Key)
+		if o == nil {
+			return 0
+		}
+		items, ok := o.Items.(C)
+		if !ok || items.Due(op.AtMS, 1) == 0 {
+			return 0
+		}
+		m.WillChange(o)
+		var gone [][]byte
+		var note func([]byte)
+		if m.HearsFields() {
+			note = func(name []byte) { gone = append(gone, bytes.Clone(name)) }
+		}
+		items.Expire(op.AtMS, int(op.N[0]), note)
+		m.ElementsEvent(op, class, event, gone)
+		m.Shrunk(op.DB, op.Key, o)
+		return Changed
+	}
+}
+
+// listElements puts o into the due queue at ms, when its next element expires. 0 removes it.
+func (o *Object) listElements(ms int64) {
+	if o.listedMS == ms {
+		return
+	}
+	if o.listedMS != 0 {
+		o.home.due.fields.Delete(due{o.listedMS, o.key})
+	}
+	if o.listedMS = ms; ms != 0 {
+		o.home.due.fields.Set(due{ms, o.key})
+	}
+}
+
+// ExpiredFields returns how many fields or members of the value at key have expired at nowMS but
+// are still there. It counts up to limit.
+func (m *Machine) ExpiredFields(db int, key []byte, nowMS int64, limit int) int {
+	if m.dbs[db].due.fields.Len() == 0 {
+		return 0
+	}
+	o, _, _ := m.seek(db, key) // packed values have no elements that expire
+	if o == nil || o.listedMS == 0 {
+		return 0
+	}
+	return o.Items.(Expiring).Due(nowMS, limit)
+}
