@@ -144,6 +144,8 @@ func show(v Value) string {
 			if item += "=" + string(v.Texts[i+1]); v.DeadlinesMS != nil && v.DeadlinesMS[i/2] != 0 {
 				item += fmt.Sprint("@", v.DeadlinesMS[i/2])
 			}
+		case v.Type == Set && v.DeadlinesMS != nil && v.DeadlinesMS[i] != 0:
+			item += fmt.Sprint("@", v.DeadlinesMS[i])
 		case v.Type == SortedSet:
 			item += fmt.Sprint("=", v.Scores[i])
 		}
@@ -297,10 +299,10 @@ func TestMarks(t *testing.T) {
 		{"shared names in a listpack", "REDIS0015", "f2 05 02 0161 0162 1e 016b 0f 0f000000 0300 0501 817802 817902 ff", "0 k: a=x b=y"},
 		{"an array", "REDIS0014", "1c 016b 04 0109 00000161 0101 0000000000000000 0202 0000000000000000 0503 0162" + text, "0 k: an array\n0 k: v"},
 		{"a module's value", "REDIS0012", "07 016b 81 45e25238df912c03 0502c061 00" + text, "0 k: a value of the module type ReJSON-RL\n0 k: v"},
-		{"members that expire", "REDIS0017", "22 016b 0000000000000000 0161 23 016c 0000000000000000 01 00 0161" + text,
-			"0 k: a set whose members expire\n0 k: v\n0 l: a set whose members expire"},
+		{"members that expire", "REDIS0017", "22 016b 0500000000000000 11 11000000 0400 816102 0501 816202 0001 ff" +
+			"23 016c 0500000000000000 03 00 0161 01 0162 03 0163" + text, "0 k: a@5 b\n0 k: v\n0 l: a b@5 c@7"},
 		{"a bitmap and a rate limiter", "REDIS0017", "21 016b 05 0161 24 016c 05", "0 k: a compressed bitmap\n0 l: a rate limiter"},
-		{"members that expire, in Valkey", "VALKEY082", "18 016b 01 0161 0000000000000000" + text, "0 k: a set whose members expire\n0 k: v"},
+		{"members that expire, in Valkey", "VALKEY082", "18 016b 02 0161 0500000000000000 0162 ffffffffffffffff" + text, "0 k: a@5 b\n0 k: v"},
 		{"paths", "VALKEY081", "17 016b 01 0161 01 0162 0163" + text, "0 k: a hash of paths\n0 k: v"},
 	} {
 		f, err := NewFile(bytes.NewReader(fileOf(t, test.head, test.body)))

@@ -21,10 +21,6 @@ const (
 
 const version74 = 12
 
-// maxDeadlineMS is the latest deadline that Redis can store with a field: 48 bits, of which the
-// last value means none.
-const maxDeadlineMS = 1<<48 - 2
-
 // AppendHash appends the payload of a hash with n fields, which next returns one after the other.
 // soonestMS is their earliest deadline, or 0 if there are none. In that case the payload has the
 // form that all releases read.
@@ -39,10 +35,7 @@ func AppendHash(dst []byte, n int, soonestMS int64, next func() (field, value []
 	for range n {
 		field, value, ms := next()
 		if soonestMS != 0 {
-			if ms != 0 {
-				ms -= soonestMS - 1
-			}
-			dst = appendLength(dst, uint64(ms))
+			dst = appendDeadline(dst, ms, soonestMS)
 		}
 		if dst = appendText(appendText(dst, field), value); tooLong(dst, from) {
 			return dst
@@ -91,11 +84,7 @@ func (r *reader) timedHash(v *Value, kind byte) {
 		soonest = r.ms()
 	}
 	for n := r.count(3); n > 0 && !r.bad; n-- {
-		ms := r.number()
-		if ms != 0 && soonest <= maxDeadlineMS && ms <= maxDeadlineMS {
-			ms += soonest - 1
-		}
-		v.DeadlinesMS = append(v.DeadlinesMS, ms)
+		v.DeadlinesMS = append(v.DeadlinesMS, r.deadline(soonest))
 		v.Texts = append(v.Texts, r.text(), r.text())
 	}
 }
@@ -161,12 +150,7 @@ func (v *Value) soundHash() bool {
 	for i := 0; i < len(v.Texts); i += 2 {
 		seen[string(v.Texts[i])] = struct{}{}
 	}
-	for _, ms := range v.DeadlinesMS {
-		if ms < 0 || ms > maxDeadlineMS {
-			return false
-		}
-	}
-	return len(seen) == len(v.Texts)/2
+	return len(seen) == len(v.Texts)/2 && v.soundDeadlines()
 }
 
 // A length in a zipmap has one byte, or zipmapLong and four more bytes.

@@ -15,11 +15,8 @@ const (
 	typeHashRefPack   = 30 // as typeHashNamesPack, but the names are those of a template in the file
 	typeHashRef       = 32 // as typeHashNames
 	typeBitmap        = 33
-	typeSetTimedPack  = 34
-	typeSetTimed      = 35
 	typeLimiter       = 36
 	typePathsValkey   = 23
-	typeSetValkey     = 24 // each member with its deadline
 	numTypes          = 37
 	layoutOfGroups    = "*(tll*(888l)*(t8*(88)))"
 	layoutOfGroups70  = "*(tlll*(888l)*(t8*(88)))"

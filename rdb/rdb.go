@@ -69,22 +69,16 @@ func otherType(kind byte, version uint16) string {
 		return "a module's type"
 	case version >= valkey && kind == typePathsValkey:
 		return "a hash of paths"
-	case version >= valkey && kind == 24:
-		return setWithDeadlines
 	case version >= valkey:
 	case kind == typeArray:
 		return "an array"
 	case kind == typeBitmap:
 		return "a compressed bitmap"
-	case kind == typeSetTimedPack, kind == typeSetTimed:
-		return setWithDeadlines
 	case kind == typeLimiter:
 		return "a rate limiter"
 	}
 	return ""
 }
-
-const setWithDeadlines = "a set whose members expire"
 
 // Type is that of a value, whichever form a release wrote it in.
 type Type uint8
@@ -105,7 +99,7 @@ type Value struct {
 	Text        []byte    // of a string
 	Texts       [][]byte  // the elements of a list, members of a set or sorted set, or a hash's fields, each with its value behind it
 	Scores      []float64 // of the members of a sorted set
-	DeadlinesMS []int64   // of the fields of a hash, 0 none; nil: no field has one
+	DeadlinesMS []int64   // of the fields of a hash or members of a set, 0 none; nil: none has one
 	Stream      *stream.Stream
 	Groups      *groups.Set // beside Stream
 	Packed      bool        // the members of a set were in a listpack
@@ -195,11 +189,18 @@ func Decode(payload []byte) (Value, error) {
 	r := reader{b: payload[:end]}
 	var v Value
 	kind := r.byte()
+	if kind == asValkeySet { // no payload has this number
+		return Value{}, refusal(kind, version)
+	}
 	if version >= valkey && kind > typeStream72 {
-		if kind != typeHashValkey {
+		switch kind {
+		case typeHashValkey:
+			kind = asValkey
+		case typeSetValkey:
+			kind = asValkeySet
+		default:
 			return Value{}, refusal(kind, version)
 		}
-		kind = asValkey
 	}
 	switch kind {
 	case typeString:
@@ -219,6 +220,8 @@ func Decode(payload []byte) (Value, error) {
 		r.sortedSet(kind, &v)
 	case typeSet, typeSetInts, typeSetListpack:
 		v.Type, v.Texts, v.Packed = Set, r.members(kind), kind == typeSetListpack
+	case typeSetTimedPack, typeSetTimed, asValkeySet:
+		r.timedSet(kind, &v)
 	case typeList, typeListZiplist, typeListQuicklist, typeListNodes:
 		v.Type, v.Texts = List, r.list(kind)
 	default:

@@ -1,0 +1,30 @@
+package rdb
+
+import "slices"
+
+// maxDeadlineMS is the latest deadline that Redis can store with a field or a member: 48 bits, of
+// which the last value means none.
+const maxDeadlineMS = 1<<48 - 2
+
+// appendDeadline appends the deadline of an element, counted from just before the earliest one. 0
+// stands for none.
+func appendDeadline(dst []byte, ms, soonestMS int64) []byte {
+	if ms != 0 {
+		ms -= soonestMS - 1
+	}
+	return appendLength(dst, uint64(ms))
+}
+
+// deadline reads what appendDeadline wrote.
+func (r *reader) deadline(soonestMS int64) int64 {
+	ms := r.number()
+	if ms != 0 && soonestMS <= maxDeadlineMS && ms <= maxDeadlineMS {
+		ms += soonestMS - 1
+	}
+	return ms
+}
+
+// soundDeadlines reports whether Redis can store the deadlines of all elements.
+func (v *Value) soundDeadlines() bool {
+	return !slices.ContainsFunc(v.DeadlinesMS, func(ms int64) bool { return ms < 0 || ms > maxDeadlineMS })
+}
