@@ -295,3 +295,13 @@ func (t *T) Expire(nowMS int64, limit int, gone func(field []byte)) (n int) {
 	t.n -= uint32(n)
 	return n
 }
+
+// Soonest returns the field with the earliest deadline; NextDue must not be 0. Of several such
+// fields it returns the first in the order of the hash, however the blocks are arranged.
+func (t *T) Soonest() []byte {
+	if t.large != nil {
+		return t.large.soonest()
+	}
+	e, _ := read(t.small, 0, true)
+	return e.field
+}

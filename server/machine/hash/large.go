@@ -387,6 +387,16 @@ func (l *large) nextDue() int64 {
 	return first.ms
 }
 
+func (l *large) soonest() []byte {
+	first, _ := l.due.Min()
+	s, _ := l.blocks.Get(slot{place: first.place})
+	for i := 0; ; i++ {
+		if e := s.b.element(i); e.deadlineMS == first.ms {
+			return e.field
+		}
+	}
+}
+
 func (l *large) countDue(nowMS int64, limit int) (n int) {
 	if l.due == nil {
 		return 0

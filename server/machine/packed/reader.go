@@ -22,9 +22,10 @@ func Damaged(format string, args ...any) error {
 // Reader reads the parts of an encoded list, hash, set or sorted set, and not a byte more. After
 // the first error it returns zeros.
 type Reader struct {
-	Err error
-	r   io.Reader
-	one [1]byte
+	Err     error
+	Version byte // of the encoding, once Head has read it
+	r       io.Reader
+	one     [1]byte
 }
 
 // NewReader returns a Reader of r.
@@ -34,6 +35,7 @@ func NewReader(r io.Reader) *Reader { return &Reader{r: r} }
 // versions up to known, and forms up to lastForm.
 func (in *Reader) Head(known, lastForm byte) (form byte) {
 	version, form := in.Byte(), in.Byte()
+	in.Version = version
 	switch {
 	case in.Err != nil:
 	case version == 0:

@@ -10,12 +10,12 @@ func (s *Set) Same(image *Set) bool {
 	if s.form == formMany {
 		return s.tree.root.node == image.tree.root.node
 	}
-	return s.size == image.size && bytes.Equal(s.small, image.small)
+	return s.size == image.size && bytes.Equal(s.small, image.small) && sameDeadlines(s, image)
 }
 
-// Changes returns the members that were added or removed since image was made of s. It looks only
-// at nodes that have changed. ok is false if it would have to look at more than `most` members, or
-// if one of the two is small.
+// Changes returns the members that were added, removed or given another deadline since image was
+// made of s. It looks only at nodes that have changed. ok is false if it would have to look at more
+// than `most` members, or if one of the two is small.
 func (s *Set) Changes(image *Set, most int) (members [][]byte, ok bool) {
 	if s.form != formMany || image.form != formMany {
 		return nil, s.Same(image)
@@ -46,9 +46,9 @@ func (s *Set) Changes(image *Set, most int) (members [][]byte, ok bool) {
 	for _, leaf := range now {
 		for i := range leaf.n {
 			text := leaf.text(i)
-			if _, both := had[string(text)]; both {
-				delete(had, string(text))
-			} else {
+			_, both := had[string(text)]
+			delete(had, string(text))
+			if !both || s.Deadline(text) != image.Deadline(text) {
 				members = append(members, text)
 			}
 		}

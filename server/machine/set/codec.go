@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"math"
+	"slices"
 
+	"github.com/streamd/streamd/server/machine/hash"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -17,14 +20,22 @@ import (
 // section is written with its sign, and each other one as the difference from the one before.
 // Lengths and integers are varints, the other numbers little-endian. A section ends with the member
 // with which it reaches sectionBytes.
+//
+// Version 2 is for sets with deadlines, which have the form for few or for many. Each text is
+// followed by its deadline in Unix ms, a varint, 0 for none.
 const (
-	codecVersion = 1
+	plainVersion = 1
+	timedVersion = 2
 	sectionBytes = 16 << 10
 )
 
 // EncodeTo writes s. Equal sets of the same form give equal bytes, whatever changes led to them.
 func (s *Set) EncodeTo(w io.Writer) error {
-	if _, err := w.Write([]byte{codecVersion, byte(s.form)}); err != nil {
+	version := byte(plainVersion)
+	if s.deadlines != nil {
+		version = timedVersion
+	}
+	if _, err := w.Write([]byte{version, byte(s.form)}); err != nil {
 		return err
 	}
 	b := make([]byte, 4, min(s.SizeBytes()+64, sectionBytes+1024))
@@ -33,6 +44,9 @@ func (s *Set) EncodeTo(w io.Writer) error {
 		switch n := c.number(); {
 		case s.form != formInts:
 			b = append(binary.AppendUvarint(b, uint64(len(c.Text()))), c.Text()...)
+			if version == timedVersion {
+				b = binary.AppendUvarint(b, uint64(s.Deadline(c.Text())))
+			}
 		case len(b) == 4:
 			b, last = binary.AppendVarint(b, n), n
 		default:
@@ -61,10 +75,12 @@ func writeSection(w io.Writer, b []byte) error {
 }
 
 // DecodeFrom reads one set from r, and not a byte more. Whatever the bytes are, it returns only
-// sets that Add and Remove can produce.
+// sets that Add, Remove and SetDeadline can produce.
 func DecodeFrom(r io.Reader) (*Set, error) {
 	d := decoder{in: packed.NewReader(r)}
-	if d.form = form(d.in.Head(codecVersion, byte(formMany))); d.in.Err == nil && d.form < formInts {
+	d.form = form(d.in.Head(timedVersion, byte(formMany)))
+	d.timed = d.in.Version == timedVersion
+	if d.in.Err == nil && (d.form < formInts || d.timed && d.form == formInts) {
 		return nil, packed.Damaged("it has no form")
 	}
 	for {
@@ -92,6 +108,10 @@ type decoder struct {
 	numbers []int64
 	texts   treeBuilder // for formMany
 	few     Set         // for formFew
+
+	timed bool    // each member has its deadline behind it
+	many  Set     // collects the deadlines for formMany
+	fewMS []int64 // the deadlines for formFew, of all members
 }
 
 // section reads the next section.
@@ -117,11 +137,49 @@ func (d *decoder) member() error {
 	}
 	text := d.b[:n]
 	d.b = d.b[n:]
+	if d.timed {
+		if err := d.deadline(text); err != nil {
+			return err
+		}
+	}
 	if d.form == formFew {
 		d.few.addFew(text)
 		return nil
 	}
 	return d.texts.add(text)
+}
+
+// deadline reads the deadline of a member from the section.
+func (d *decoder) deadline(text []byte) error {
+	n, size := binary.Uvarint(d.b)
+	if size <= 0 || n > math.MaxInt64 {
+		return packed.Damaged("a deadline is malformed")
+	}
+	d.b = d.b[size:]
+	ms := int64(n)
+	if d.form == formFew {
+		if i := len(d.fewMS) - 1; i >= 0 && ms != 0 && (d.fewMS[i] == 0 || d.fewMS[i] > ms) {
+			return packed.Damaged("its deadlines are not in order")
+		}
+		d.fewMS = append(d.fewMS, ms)
+	} else if ms != 0 {
+		d.many.form = formMany
+		d.many.putDeadline(text, ms)
+	}
+	return nil
+}
+
+// timeFew gives few members their deadlines. It goes backwards, because a deadline is put before
+// equal ones.
+func (d *decoder) timeFew() {
+	d.few.deadlines = hash.New()
+	at := len(d.few.small)
+	for _, ms := range slices.Backward(d.fewMS) {
+		var text []byte
+		if text, at = packed.Prev(d.few.small, at); ms != 0 {
+			d.few.putDeadline(text, ms)
+		}
+	}
 }
 
 func (d *decoder) integer(n uint64) error {
@@ -147,8 +205,14 @@ func (d *decoder) set() (*Set, error) {
 			return nil, packed.Damaged("a member comes twice")
 		}
 		s.small = bytes.Clone(s.small) // frees the unused capacity
+		if d.timed {
+			d.timeFew()
+		}
 	default:
-		s.tree = d.texts.tree()
+		s.tree, s.deadlines = d.texts.tree(), d.many.deadlines
+		if d.timed && s.deadlines == nil {
+			return nil, packed.Damaged("it has no deadlines")
+		}
 	}
 	if s.Len() == 0 {
 		return nil, packed.Damaged("it has no members")

@@ -9,9 +9,12 @@ import (
 // The form of a small set in a packedKey: size of an integer u8, 0 for texts | number of members
 // uvarint, only for texts | members.
 
-// PackedBytes returns the length of that form. It returns 0 for a set with the form for many, which
-// cannot be packed.
+// PackedBytes returns the length of that form. It returns 0 for a set with the form for many or
+// with deadlines, which cannot be packed.
 func (s *Set) PackedBytes() int {
+	if s.deadlines != nil {
+		return 0
+	}
 	switch s.form {
 	case formInts:
 		return 1 + len(s.small)

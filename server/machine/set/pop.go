@@ -4,6 +4,11 @@ import "github.com/streamd/streamd/server/machine/packed"
 
 // RemoveRank removes the member with a rank. It calls see with the member first, unless see is nil.
 func (s *Set) RemoveRank(rank int, see func(text []byte)) {
+	if s.deadlines != nil {
+		c := s.From(rank)
+		c.Next()
+		s.dropDeadline(c.Text())
+	}
 	if s.form == formMany {
 		s.tree.removeAt(rank, see)
 		return
@@ -38,12 +43,16 @@ func (s *Set) RemoveRanks(ranks []int, l *Limits) {
 // packed if it is small.
 func (s *Set) keepOthers(ranks []int, l *Limits) {
 	rest := Set{form: formFew}
+	if s.deadlines != nil {
+		rest.AllowDeadlines(l)
+	}
 	at := 0
 	for text := range s.All() {
 		if len(ranks) > 0 && ranks[0] == at {
 			ranks = ranks[1:]
 		} else {
 			rest.Add(text, l)
+			rest.SetDeadline(text, s.Deadline(text), l)
 		}
 		at++
 	}

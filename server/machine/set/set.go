@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine/hash"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -35,12 +36,16 @@ const (
 // Set is a set of texts. Only one goroutine may use a Set while it changes. Others may read an
 // image, which Freeze returns.
 type Set struct {
-	small  []byte // for formInts and formFew
-	tree   *tree  // for formMany
-	n      uint32 // for formFew: the number of members
-	form   form
-	size   uint8 // for formInts: bytes of each integer
-	shared bool  // a copy uses the same bytes in small, so they must not change
+	small []byte // for formInts and formFew
+	tree  *tree  // for formMany
+	// deadlines has a field without a value for each member that has a deadline. It is nil for
+	// formInts. For formFew it is small, and stays when its last field goes (listpackex). For
+	// formMany it is large, or nil if no member has a deadline.
+	deadlines *hash.T
+	n         uint32 // for formFew: the number of members
+	form      form
+	size      uint8 // for formInts: bytes of each integer
+	shared    bool  // a copy uses the same bytes in small, so they must not change
 }
 
 // New returns an empty set.
@@ -92,6 +97,9 @@ func (s *Set) SizeBytes() int64 {
 	if s.tree != nil {
 		size += treeBytes + s.tree.bytes
 	}
+	if s.deadlines != nil {
+		size += s.deadlines.SizeBytes()
+	}
 	return size
 }
 
@@ -101,6 +109,9 @@ func (s *Set) Encoding() string {
 	case formInts:
 		return "intset"
 	case formFew:
+		if s.deadlines != nil {
+			return "listpackex"
+		}
 		return "listpack"
 	}
 	return "hashtable"
@@ -115,6 +126,9 @@ func (s *Set) Clone() *Set {
 	c := *s
 	if s.tree != nil {
 		c.tree = s.tree.copy()
+	}
+	if s.deadlines != nil {
+		c.deadlines = s.deadlines.Clone()
 	}
 	return &c
 }
@@ -158,7 +172,7 @@ func (s *Set) findFew(text []byte) (from, end int) {
 	return 0, 0
 }
 
-// Add adds a copy of text, and reports whether it is new.
+// Add adds a copy of text, and reports whether it is new. An old member keeps its deadline.
 func (s *Set) Add(text []byte, l *Limits) bool {
 	switch s.form {
 	case formInts:
@@ -210,8 +224,17 @@ func (s *Set) addFew(text []byte) {
 	s.n++
 }
 
-// Remove removes text, and reports whether it was a member.
+// Remove removes text with its deadline, and reports whether it was a member.
 func (s *Set) Remove(text []byte) bool {
+	found := s.remove(text)
+	if found && s.deadlines != nil {
+		s.dropDeadline(text)
+	}
+	return found
+}
+
+// remove is Remove, but leaves the deadlines as they are.
+func (s *Set) remove(text []byte) bool {
 	switch s.form {
 	case formInts:
 		n, ok := resp.ParseInt(text)
@@ -256,10 +279,16 @@ func (s *Set) becomeMany() {
 	for c := s.Members(); c.Next(); {
 		t.add(c.Text())
 	}
+	deadlines := s.deadlines
 	*s = Set{tree: t, form: formMany}
+	if deadlines != nil && deadlines.Len() > 0 {
+		deadlines.Enlarge()
+		s.deadlines = deadlines
+	}
 }
 
-// becomeInts gives a set the form for integers, if it has only integers and not too many.
+// becomeInts gives a set the form for integers, if it has not too many members. All must be
+// integers without a deadline.
 func (s *Set) becomeInts(l *Limits) {
 	if s.form == formInts || int64(s.Len()) > min(l.IntsetEntries, mostInts) {
 		return

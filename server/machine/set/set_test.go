@@ -344,6 +344,10 @@ func FuzzDecode(f *testing.F) {
 			}
 			var b bytes.Buffer
 			_ = s.EncodeTo(&b)
+			f.Add(bytes.Clone(b.Bytes()))
+			s.SetDeadline(fmt.Appendf(nil, text, 1), 1000, &usual)
+			b.Reset()
+			_ = s.EncodeTo(&b)
 			f.Add(b.Bytes())
 		}
 	}

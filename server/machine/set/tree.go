@@ -61,6 +61,17 @@ func (t *tree) has(text []byte) bool {
 	return found
 }
 
+// touch copies the nodes on the way to text if they are shared, as a change of the member would. So
+// Same and Changes notice when only its deadline changes.
+func (t *tree) touch(text []byte) {
+	h, v := hashOf(text), t.own(t.root.node)
+	for t.root.node = v; v.below != nil; {
+		b := &v.below[max(v.upTo(h, text)-1, 0)]
+		b.node = t.own(b.node)
+		v = b.node
+	}
+}
+
 // add adds a copy of text, and reports whether it is new.
 func (t *tree) add(text []byte) bool {
 	left, right := t.insert(t.root.node, hashOf(text), text)
