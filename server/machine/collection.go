@@ -168,7 +168,7 @@ func ReadItems[C Collection](m *Machine, db int, key []byte) (o *Object, items C
 	return o, items, err
 }
 
-// QueryLen answers LLEN, SCARD and ZCARD.
+// QueryLen answers LLEN and ZCARD.
 func QueryLen[C Collection](m *Machine, op *Op, w *resp.Writer) Result {
 	o, items, err := ReadItems[C](m, op.DB, op.Key)
 	switch {

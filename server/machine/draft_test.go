@@ -15,15 +15,21 @@ import (
 // replays what that one logs.
 type storeRig struct {
 	t                       *testing.T
-	r                       *rand.Rand
+	r, timing               *rand.Rand
 	whole, drafted, replica *Machine
 }
 
 func newStoreRig(t *testing.T, seed uint64) *storeRig {
 	x := &storeRig{t: t, r: rand.New(rand.NewPCG(seed, 1)), whole: New(1), drafted: New(1), replica: New(1)}
+	x.timing = rand.New(rand.NewPCG(seed, 2))
 	for i, n := range []int{5200, 5200, 4500, 40} {
 		x.do(x.members("z", i, i*700, n))
 		x.do(x.members("s", i, i*700, n))
+		if seed%2 == 1 {
+			timed := x.members("s", i, i*900, n/2)
+			timed.Kind, timed.Flags, timed.N[0] = SExpire, ElementsAt, int64(1000+i)
+			x.do(timed)
+		}
 	}
 	return x
 }
@@ -82,6 +88,9 @@ func (x *storeRig) change() {
 		if x.r.IntN(3) == 0 {
 			op.Kind, op.Scores = map[Kind]Kind{ZAdd: ZRem, SAdd: SRem}[op.Kind], nil
 		}
+		if op.Kind == SAdd {
+			x.time(op)
+		}
 		if x.r.IntN(4) == 0 {
 			op.Key = []byte("to") // some ops store into one of their sources
 		}
@@ -95,6 +104,18 @@ func (x *storeRig) change() {
 		x.do(&Op{Kind: Del, Args: list([]string{"z3", "s3"}[x.r.IntN(2)]), AtMS: 1})
 	case 2:
 		x.do(&Op{Kind: Copy, Key: []byte("z3"), Group: []byte("s3"), N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1})
+	}
+}
+
+// time may turn an SADD into an op that sets or removes deadlines.
+func (x *storeRig) time(op *Op) {
+	switch x.timing.IntN(4) {
+	case 0:
+		op.Kind, op.Flags, op.N[0] = SAddEx, ElementsAt, int64(1000+x.timing.IntN(9))
+	case 1:
+		op.Kind, op.Flags, op.N[0] = SExpire, ElementsAt, int64(1000+x.timing.IntN(9))
+	case 2:
+		op.Kind = SAddEx
 	}
 }
 

@@ -8,14 +8,14 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// dueQueue says what falls due in one database without a command, and when. Fields of hashes
-// expire, as keys do (deadlines.go), and streams do what their options ask for (StreamDue). The
-// queue alone changes nothing: the node that orders the log looks here and proposes the ops, and
-// replicas wait for them.
+// dueQueue says what falls due in one database without a command, and when. Fields of hashes and
+// members of sets expire, as keys do (deadlines.go), and streams do what their options ask for
+// (StreamDue). The queue alone changes nothing: the node that orders the log looks here and
+// proposes the ops, and replicas wait for them.
 //
 // The trees are ordered by time, then by key.
 type dueQueue struct {
-	fields  dueTree          // hashes with fields that expire, each at its earliest deadline
+	fields  dueTree          // hashes and sets with deadlines, each at its earliest one
 	streams dueTree          // streams with something to do, each at that time or earlier
 	stuck   map[string]int64 // stuck entries by stream; nil if there were never any
 }
@@ -74,18 +74,18 @@ const Never = math.MaxInt64
 // Volatile returns how many keys of db expire.
 func (m *Machine) Volatile(db int) int64 { return int64(m.dbs[db].keys.due.keys) }
 
-// VolatileHashes returns how many hashes of db have fields that expire.
+// VolatileHashes returns how many hashes and sets of db have elements that expire.
 func (m *Machine) VolatileHashes(db int) int64 { return int64(m.dbs[db].due.fields.Len()) }
 
-// AnyExpired reports whether a key or field of db may have expired at nowMS. Every command calls
-// it.
+// AnyExpired reports whether a key, field or member of db may have expired at nowMS. Every command
+// calls it.
 func (m *Machine) AnyExpired(db int, nowMS int64) bool {
 	d := m.dbs[db]
 	ms, ok := d.keys.due.next()
 	return ok && ms <= nowMS || anyDue(d.due.fields, nowMS)
 }
 
-// AnyFieldExpired is AnyExpired for fields alone.
+// AnyFieldExpired is AnyExpired for fields and members alone.
 func (m *Machine) AnyFieldExpired(db int, nowMS int64) bool {
 	return anyDue(m.dbs[db].due.fields, nowMS)
 }
@@ -98,8 +98,8 @@ func anyDue(tree dueTree, nowMS int64) bool {
 	return first.ms <= nowMS
 }
 
-// NextExpiry returns when the next key or field expires, or an earlier time. ok is false if none
-// ever does.
+// NextExpiry returns when the next key, field or member expires, or an earlier time. ok is false if
+// none ever does.
 func (m *Machine) NextExpiry() (ms int64, ok bool) {
 	ms, ok = m.soonest(func(q dueQueue) dueTree { return q.fields })
 	for _, d := range m.dbs {
@@ -184,7 +184,7 @@ func (m *Machine) Expired(nowMS int64, limit int, visit func(db int, key []byte)
 	}
 }
 
-// FieldsExpired does the same for hashes with fields whose deadline has passed.
+// FieldsExpired does the same for hashes and sets with elements whose deadline has passed.
 func (m *Machine) FieldsExpired(nowMS int64, limit int, visit func(db int, key []byte)) {
 	m.visitDue(func(q dueQueue) dueTree { return q.fields }, nowMS, limit, visit)
 }

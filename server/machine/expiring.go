@@ -152,3 +152,11 @@ func (m *Machine) ExpiredFields(db int, key []byte, nowMS int64, limit int) int 
 	}
 	return o.Items.(Expiring).Due(nowMS, limit)
 }
+
+// ExpiryKind returns the kind of op that removes the expired elements of the value at key.
+func (m *Machine) ExpiryKind(db int, key []byte) Kind {
+	if o, _, _ := m.seek(db, key); o != nil && o.kind == TypeSet {
+		return SExpired
+	}
+	return HashExpired
+}

@@ -109,6 +109,7 @@ const (
 	CopyReplace    Flags = 1 << 29
 	RestoreReplace Flags = 1 << 29
 	RestoreJoin    Flags = 1 << 0 // the elements of the payload join those of the key
+	RestoreTimed   Flags = 1 << 1 // the payload is a set whose members have deadlines
 )
 
 // Options of commands about lists.

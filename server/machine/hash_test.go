@@ -36,8 +36,8 @@ func (g *randomOps) hashOp(op *Op) {
 	}
 }
 
-// TestFieldsDue compares the due queue with the fields that expire, after random changes of the
-// keys.
+// TestFieldsDue compares the due queue with the fields and members that expire, after random
+// changes of the keys.
 func TestFieldsDue(t *testing.T) {
 	x := newWorld(t)
 	gen := newRandomOps(7)
@@ -47,10 +47,10 @@ func TestFieldsDue(t *testing.T) {
 		for db, d := range x.m.dbs {
 			hashes := 0
 			d.keys.each(func(o *Object) {
-				if o.kind != TypeHash {
+				h, ok := o.Items.(Expiring)
+				if !ok {
 					return
 				}
-				h := o.Items.(Expiring)
 				if h.Len() == 0 {
 					t.Fatalf("%s is empty", o.key)
 				}

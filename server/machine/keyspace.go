@@ -250,7 +250,7 @@ func (m *Machine) settled(o *Object) {
 	switch {
 	case o.kind == TypeStream && o.timed():
 		m.Schedule(o)
-	case o.kind == TypeHash:
+	case o.kind == TypeHash || o.kind == TypeSet:
 		o.listElements(o.Items.(Expiring).NextDue())
 	}
 }

@@ -145,7 +145,7 @@ var firstKinds = map[Kind]OpSpec{
 			return len(op.Args) == 1 && op.N[0] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin
 		},
 		Fields: OpFields{Key: "key", Args: "the payload, as DUMP returns it (package `rdb`)", N0: "deadline in Unix ms (0 none)", N1: "IDLETIME in s"},
-		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}}, Flags3: []OpFlag{{RestoreJoin, "JOIN"}},
+		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}}, Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
 		Long: LongSpec{Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
 	},
 	Check: {

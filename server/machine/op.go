@@ -81,6 +81,8 @@ const (
 	SMove            Kind = 87
 	SPop             Kind = 88
 	SStore           Kind = 89
+	SAddEx           Kind = 90
+	SExpire          Kind = 91
 	ZAdd             Kind = 92 // sorted sets have 92 to 104
 	ZRem             Kind = 93
 	ZRemRangeByRank  Kind = 94
@@ -101,7 +103,8 @@ const (
 	PFAdd            Kind = 109
 	PFMerge          Kind = 110
 	Follow           Kind = 120
-	lastWrite             = Follow
+	SExpired         Kind = 121
+	lastWrite             = SExpired
 	firstQuery            = XLen
 	// Queries of strings and keys are refused at once if Err is set. All others look at their key
 	// first.
@@ -173,6 +176,7 @@ const (
 	SRandMember                   // Key SetCounted: N[0]=count
 	SCombine                      // Args=keys N[0]=how N[1]=LIMIT
 	SScan                         // Key N[0]=cursor (as uint64) N[1]=COUNT Args[0]=pattern
+	STTL                          // Key Args=members; TTLInMS, TTLAbsolute
 )
 
 // Kinds that only read sorted sets. The fields of a range are those of ZRangeStore.
@@ -312,12 +316,12 @@ func (op *Op) ClockMS() int64 {
 	return op.AtMS
 }
 
-// DeadlineMS returns the deadline that op sets for a key or for fields, 0 if it sets none.
+// DeadlineMS returns the deadline that op sets for a key, fields or members, 0 if it sets none.
 func (op *Op) DeadlineMS() int64 {
 	switch op.Kind {
 	case Set, GetEx, MSet, IncrEx, ExpireAt, Restore:
 		return op.N[0]
-	case HashSet, HashExpire:
+	case HashSet, HashExpire, SAddEx, SExpire:
 		if op.Flags&ElementsAt != 0 {
 			return op.N[0]
 		}
@@ -405,10 +409,10 @@ type Observer interface {
 	Changed(db int, key []byte, c Change)
 	// Flushed is called when a whole database was emptied or swapped (db -1: all).
 	Flushed(db int)
-	// Event is a keyspace event: class is its letter in notify-keyspace-events. fields are those of a hash that it is about, none unless
-	// HearsFields. They are valid during the call only.
+	// Event is a keyspace event: class is its letter in notify-keyspace-events. fields are the fields or members that it is about, none
+	// unless HearsFields. They are valid during the call only.
 	Event(db int, class byte, name string, key []byte, fields [][]byte)
-	// HearsFields reports whether anybody wants to know which fields of hashes events are about.
+	// HearsFields reports whether anybody wants to know which fields or members events are about.
 	HearsFields() bool
 	// Trouble is for the log: something keeps the server from doing what the options of key ask for.
 	Trouble(key []byte, what string)

@@ -58,6 +58,8 @@ func (g *randomOps) next() Op {
 		g.listOp(&op)
 	} else if g.r.IntN(6) == 0 {
 		g.zsetOp(&op)
+	} else if g.r.IntN(7) == 0 {
+		g.setOp(&op)
 	} else if g.r.IntN(4) == 0 {
 		g.hashOp(&op)
 	} else if g.r.IntN(3) == 0 {
@@ -193,7 +195,8 @@ func (g *randomOps) keyOp(op *Op) {
 			op.Kind = []Kind{FlushDB, FlushAll}[g.r.IntN(2)]
 		} else {
 			op.Kind, op.N = SetParams, [4]int64{int64(g.r.IntN(5000)), int64(g.r.IntN(150)), 100, 100}
-			op.Args = list("hash-max-listpack-entries", g.oneText("1", "5", "20"), "zset-max-listpack-entries", g.oneText("1", "5", "20"))
+			op.Args = list("hash-max-listpack-entries", g.oneText("1", "5", "20"), "zset-max-listpack-entries", g.oneText("1", "5", "20"),
+				"set-max-listpack-entries", g.oneText("1", "5", "20"))
 		}
 	case 10:
 		op.Kind, op.Args, op.N[0] = SetRange, [][]byte{g.text()}, int64(g.r.IntN(80))

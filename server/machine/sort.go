@@ -137,7 +137,7 @@ func (m *Machine) sort(op *Op) (all []sortable, err error) {
 	if draft, ok := m.Drafted(op).(*sorted); ok {
 		return draft.all, draft.err
 	}
-	return m.sortItems(op, &valueTypes[o.kind].sort, o.Items)
+	return m.sortItems(op, &valueTypes[o.kind].sort, m.LiveItems(o))
 }
 
 // sortItems returns copies of the elements of a collection that SORT answers, in their order. It

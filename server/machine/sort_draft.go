@@ -48,11 +48,12 @@ func (m *Machine) planSort(op *Op) Plan {
 	if o == nil || valueTypes[o.kind].sort.Elements == nil || len(op.Consumer) > 0 {
 		return nil
 	}
-	from, to := op.sortRange(o.Items.Len())
+	items := m.LiveItems(o)
+	from, to := op.sortRange(items.Len())
 	if op.looksUp() && (to-from)*len(op.Args) > MostAtOnce {
 		return nil
 	}
-	return &sortPlan{op, &valueTypes[o.kind].sort, o.Items, m.params}
+	return &sortPlan{op, &valueTypes[o.kind].sort, items, m.params}
 }
 
 // longSort answers a SORT of very many elements from an image. It returns nil if the SORT looks up

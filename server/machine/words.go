@@ -40,6 +40,14 @@ func (w *Words) Bytes(b ...[]byte) { *w = append(*w, b...) }
 // Int adds a number.
 func (w *Words) Int(n int64) { w.Add(strconv.FormatInt(n, 10)) }
 
+// Counted adds a keyword, the number of elements and their arguments, of which every element has
+// `each`.
+func (w *Words) Counted(keyword string, args [][]byte, each int) {
+	w.Add(keyword)
+	w.Int(int64(len(args) / each))
+	w.Bytes(args...)
+}
+
 // Option adds a name and its number n. It adds nothing if n is none.
 func (w *Words) Option(name string, n, none int64) {
 	if n != none {

@@ -144,15 +144,7 @@ func wordsSet(op *machine.Op, w *machine.Words) {
 		w.Add("PXAT")
 		w.Int(op.N[0])
 	}
-	fields(w, op, 2)
-}
-
-// fields adds FIELDS, the number of fields, and the arguments of op. Each field has `each`
-// arguments.
-func fields(w *machine.Words, op *machine.Op, each int) {
-	w.Add("FIELDS")
-	w.Int(int64(len(op.Args) / each))
-	w.Bytes(op.Args...)
+	w.Counted("FIELDS", op.Args, 2)
 }
 
 func wordsDel(op *machine.Op, w *machine.Words) {
@@ -164,7 +156,7 @@ func wordsDel(op *machine.Op, w *machine.Words) {
 	*w = (*w)[:0]
 	w.Add("HGETDEL")
 	w.Bytes(op.Key)
-	fields(w, op, 1)
+	w.Counted("FIELDS", op.Args, 1)
 }
 
 func wordsIncr(op *machine.Op, w *machine.Words) {
@@ -192,5 +184,5 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 		w.Int(op.N[0])
 		w.Flags(op, machine.ExpiryConditions())
 	}
-	fields(w, op, 1)
+	w.Counted("FIELDS", op.Args, 1)
 }

@@ -71,6 +71,7 @@ func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
+// applyMove carries out SMOVE. The member takes its deadline along, or the lack of one.
 func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	from, s, err := machine.ItemsAt[*Set](m, op.DB, op.Key)
 	if from == nil && err == nil {
@@ -85,7 +86,8 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		return machine.Refuse(w, err)
 	}
 	text := op.Args[0]
-	if !s.Has(text) {
+	deadlineMS, found := s.Find(text)
+	if !found {
 		w.Int(0)
 		return 0
 	}
@@ -100,16 +102,27 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	l := limitsOf(m.Limits())
 	if to == nil {
 		other = NewFor(text, 1, &l)
-		other.Add(text, &l)
 		m.Create(op.DB, op.Group, machine.TypeSet, other)
 	} else {
 		m.WillChange(to)
-		if !other.Add(text, &l) {
-			return machine.Changed
-		}
 	}
-	m.Changed(op.DB, op.Group, machine.Dirty)
-	m.Event(op.DB, 's', "sadd", op.Group)
+	if deadlineMS != 0 {
+		other.AllowDeadlines(&l)
+	}
+	persisted := deadlineMS == 0 && other.Deadline(text) != 0
+	added := other.Add(text, &l)
+	other.SetDeadline(text, deadlineMS, &l)
+	if added || persisted || deadlineMS != 0 {
+		m.Changed(op.DB, op.Group, machine.Dirty)
+	}
+	if added {
+		m.Event(op.DB, 's', "sadd", op.Group)
+	}
+	if deadlineMS != 0 {
+		m.Event(op.DB, 's', "sexpire", op.Group)
+	} else if persisted {
+		m.Event(op.DB, 's', "spersist", op.Group)
+	}
 	return machine.Changed
 }
 
@@ -174,6 +187,9 @@ func applyStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	default:
 		result = Diff(sets, true, &l)
 	}
+	if draft == nil {
+		result.inherit(op.N[0], sets, &l)
+	}
 	w.Int(int64(result.Len()))
 	if result.Len() > 0 {
 		m.Store(op.DB, op.Key, machine.TypeSet, result)
@@ -187,11 +203,12 @@ func applyStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	return 0
 }
 
-// setsOf returns the sets at the keys in Args, nil for each key that does not exist.
+// setsOf returns the sets at the keys in Args, nil for each key that does not exist. A query gets
+// them without the members that have expired.
 func setsOf(m *machine.Machine, op *machine.Op) ([]*Set, error) {
 	sets := make([]*Set, len(op.Args))
 	for i, key := range op.Args {
-		_, s, err := machine.ReadItems[*Set](m, op.DB, key)
+		s, err := machine.ReadLive[*Set](m, op.DB, key)
 		if err != nil {
 			return nil, err
 		}

@@ -85,13 +85,17 @@ func (p *storePlan) Changes(image machine.Plan, most int) (members [][]byte, ok 
 }
 
 func (p *storePlan) Compute(*atomic.Bool) machine.Collection {
+	var result *Set
 	switch p.how {
 	case machine.SetInter:
-		return Inter(p.sets)
+		result = Inter(p.sets)
 	case machine.SetUnion:
-		return Union(p.sets, false, &p.limits)
+		result = Union(p.sets, false, &p.limits)
+	default:
+		result = Diff(p.sets, false, &p.limits)
 	}
-	return Diff(p.sets, false, &p.limits)
+	result.inherit(p.how, p.sets, &p.limits)
+	return result
 }
 
 func (p *storePlan) Update(result machine.Collection, members [][]byte) {
@@ -99,6 +103,7 @@ func (p *storePlan) Update(result machine.Collection, members [][]byte) {
 	for _, text := range members {
 		if p.has(text) {
 			s.Add(text, &p.limits)
+			s.SetDeadline(text, inherited(p.how, p.sets, text), &p.limits)
 		} else {
 			s.Remove(text)
 		}
@@ -123,9 +128,12 @@ func (p *storePlan) stored(result machine.Collection) *Set {
 	s := result.(*Set)
 	switch p.how {
 	case machine.SetInter:
-		return s.AsStoredInter(&p.limits)
-	case machine.SetUnion:
-		return s
+		s = s.AsStoredInter(&p.limits)
+	case machine.SetDiff:
+		s = s.AsStoredDiff(p.sets, &p.limits)
 	}
-	return s.AsStoredDiff(p.sets, &p.limits)
+	if s != result { // a new set, without deadlines
+		s.inherit(p.how, p.sets, &p.limits)
+	}
+	return s
 }

@@ -1,11 +1,8 @@
 package set
 
 import (
-	"bytes"
 	"iter"
-	"slices"
 
-	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -37,15 +34,44 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "destination", Args: "keys", N0: "0 SINTERSTORE, 1 SUNIONSTORE, 2 SDIFFSTORE"},
 		Long:    machine.LongSpec{Pieces: machine.StoringArgs, Plan: planStore},
 	},
+	machine.SAddEx: {
+		Name: "SADDEX", Since: 3, Apply: applyAddEx, Words: wordsAddEx,
+		Fits: func(op *machine.Op) bool {
+			return len(op.Args) >= 1 && op.N[0] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX)) &&
+				machine.AtMostOne(op.Flags&(machine.ElementsKeepTTL|machine.ElementsAt))
+		},
+		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline of the members in Unix ms"},
+		Flags:  addExFlags,
+	},
+	machine.SExpire: {
+		Name: "SPEXPIREAT", Also: "SEXPIRE, SPEXPIRE, SEXPIREAT, SPERSIST", Since: 3, Apply: applyExpire, Words: wordsExpire,
+		Fits: func(op *machine.Op) bool {
+			return len(op.Args) >= 1 && op.N[0] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
+		},
+		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline in Unix ms"},
+		Flags:  append([]machine.OpFlag{{machine.ElementsPersist, "SPERSIST"}, {machine.ElementsAt, "with a deadline"}}, machine.ExpiryConditions()...),
+	},
+	machine.SExpired: {
+		Name: "members-expired", Since: 3, Apply: machine.RemoveExpired[*Set]('s', "sexpired"),
+		What:   "The deadline of some members passed, and this is when they go, the earliest first: nothing else removes expired members.",
+		Fits:   func(op *machine.Op) bool { return op.N[0] >= 1 },
+		Fields: machine.OpFields{Key: "key", N0: "how many members at most"},
+	},
+}
+
+// addExFlags has the options of SADDEX. The last one is followed by the deadline.
+var addExFlags = []machine.OpFlag{
+	{machine.ElementsNX, "MNX"}, {machine.ElementsXX, "MXX"}, {machine.ElementsKeepTTL, "KEEPTTL"}, {machine.ElementsAt, "PXAT"},
 }
 
 var queries = map[machine.Kind]machine.QuerySpec{
-	machine.SCard:       {Answer: machine.QueryLen[*Set]},
+	machine.SCard:       {Answer: queryCard},
 	machine.SIsMember:   {Answer: queryIsMember},
 	machine.SMembers:    {Answer: queryMembers},
 	machine.SRandMember: {Answer: queryRandom},
 	machine.SCombine:    {Answer: queryCombine, Long: machine.LongSpec{Aside: longCombine}},
 	machine.SScan:       {Answer: queryScan},
+	machine.STTL:        {Answer: queryTTL},
 }
 
 func wordsPop(op *machine.Op, w *machine.Words) {
@@ -59,6 +85,25 @@ func wordsStore(op *machine.Op, w *machine.Words) {
 	(*w)[0] = []byte([...]string{"SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"}[op.N[0]])
 	w.Bytes(op.Key)
 	w.Bytes(op.Args...)
+}
+
+func wordsAddEx(op *machine.Op, w *machine.Words) {
+	w.Bytes(op.Key)
+	if w.Flags(op, addExFlags); op.Flags&machine.ElementsAt != 0 {
+		w.Int(op.N[0])
+	}
+	w.Counted("MEMBERS", op.Args, 1)
+}
+
+func wordsExpire(op *machine.Op, w *machine.Words) {
+	w.Bytes(op.Key)
+	if op.Flags&machine.ElementsPersist != 0 {
+		(*w)[0] = []byte("SPERSIST")
+	} else {
+		w.Int(op.N[0])
+		w.Flags(op, machine.ExpiryConditions())
+	}
+	w.Counted("MEMBERS", op.Args, 1)
 }
 
 // Type returns the row of sets, which package types registers.
@@ -79,33 +124,6 @@ func sorted(s *Set, from, to int, _ bool) iter.Seq[[]byte] {
 			}
 		}
 	}
-}
-
-func dump(dst []byte, s *Set) []byte {
-	if size, integers := s.Integers(); size > 0 {
-		return rdb.AppendIntegers(dst, size, integers)
-	}
-	return rdb.AppendSet(dst, s.Len(), s.All())
-}
-
-func parts(s *Set) iter.Seq[[]byte] {
-	members := func(yield func([]byte) bool) {
-		for text := range s.All() {
-			if !yield(bytes.Clone(text)) {
-				return
-			}
-		}
-	}
-	return machine.InParts(members, func(text []byte) int { return len(text) }, func(part [][]byte) []byte {
-		return rdb.AppendSet(nil, len(part), slices.Values(part))
-	})
-}
-
-// join adds the members of a payload to a set, which gets the form that it has in Redis.
-func join(s *Set, v *rdb.Value, p *machine.Params) *Set {
-	limits := limitsOf(&p.Packed)
-	s.Load(v.Texts, v.Packed, &limits)
-	return s
 }
 
 func limitsOf(l *machine.PackedLimits) Limits {

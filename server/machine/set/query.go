@@ -9,6 +9,20 @@ import (
 	"github.com/streamd/streamd/server/machine/choice"
 )
 
+// queryCard answers SCARD. Unlike in Redis, members that have expired never count.
+func queryCard(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, s, err := machine.ReadItems[*Set](m, op.DB, op.Key)
+	switch {
+	case err != nil:
+		return machine.Refuse(w, err)
+	case o == nil:
+		w.Int(0)
+	default:
+		w.Int(int64(s.Len() - s.Due(m.AsOfMS(), s.Len())))
+	}
+	return 0
+}
+
 // queryIsMember answers SISMEMBER and SMISMEMBER.
 func queryIsMember(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, s, err := machine.ReadItems[*Set](m, op.DB, op.Key)
@@ -19,7 +33,7 @@ func queryIsMember(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		w.Array(len(op.Args))
 	}
 	for _, text := range op.Args {
-		if o != nil && s.Has(text) {
+		if o != nil && s.Has(text) && !m.Passed(s.Deadline(text)) {
 			w.Int(1)
 		} else {
 			w.Int(0)
@@ -29,11 +43,11 @@ func queryIsMember(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 }
 
 func queryMembers(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
-	o, s, err := machine.ReadItems[*Set](m, op.DB, op.Key)
+	s, err := machine.ReadLive[*Set](m, op.DB, op.Key)
 	switch {
 	case err != nil:
 		return machine.Refuse(w, err)
-	case o == nil:
+	case s == nil:
 		w.Set(0)
 	default:
 		w.Set(s.Len())
@@ -66,7 +80,7 @@ func putMembers(w *resp.Writer, s *Set) {
 }
 
 func queryRandom(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
-	_, s, err := machine.ReadItems[*Set](m, op.DB, op.Key)
+	s, err := machine.ReadLive[*Set](m, op.DB, op.Key)
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
@@ -177,7 +191,8 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	var scratch [20]byte
 	c, next := s.Scan(uint64(op.N[0]), min(op.N[1], machine.MostAtOnce))
 	w.Bulk(strconv.AppendUint(scratch[:0], next, 10))
-	if op.Args[0] == nil {
+	pattern := op.Args[0]
+	if pattern == nil && !m.Passed(s.NextDue()) {
 		w.Array(c.Left())
 		rest := memberRest{c}
 		rest.Append(w, math.MaxInt)
@@ -185,7 +200,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	mark, n := w.Begin(), 0
 	for c.Next() {
-		if text := c.Text(); resp.Match(op.Args[0], text) {
+		if text := c.Text(); (pattern == nil || resp.Match(pattern, text)) && !m.Passed(s.Deadline(text)) {
 			w.Bulk(text)
 			n++
 		}

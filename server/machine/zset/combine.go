@@ -88,7 +88,7 @@ func sourcesOf(m *machine.Machine, op *machine.Op) (*combination, error) {
 			continue
 		}
 		m.Touch(o)
-		switch items := o.Items.(type) {
+		switch items := m.LiveItems(o).(type) {
 		case *T:
 			s.items = items
 		case *set.Set:

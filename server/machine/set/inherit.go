@@ -1,0 +1,40 @@
+package set
+
+import (
+	"slices"
+
+	"github.com/streamd/streamd/server/machine"
+)
+
+// inherited returns the deadline that a member gets when a STORE combines sets. It is the earliest
+// of its deadlines for an intersection, the latest for a union, and that in the first set for a
+// difference. As in Redis, a set in which the member has no deadline does not count.
+func inherited(how int64, sets []*Set, text []byte) (deadlineMS int64) {
+	for _, s := range bequeathing(how, sets) {
+		if s == nil {
+			continue
+		}
+		if ms := s.Deadline(text); ms != 0 && (deadlineMS == 0 || ms > deadlineMS == (how == machine.SetUnion)) {
+			deadlineMS = ms
+		}
+	}
+	return deadlineMS
+}
+
+// bequeathing returns the sets whose deadlines go into the result.
+func bequeathing(how int64, sets []*Set) []*Set {
+	if how == machine.SetDiff {
+		return sets[:1]
+	}
+	return sets
+}
+
+// inherit gives the members of s, which is the result of combining sets, their deadlines.
+func (s *Set) inherit(how int64, sets []*Set, l *Limits) {
+	if !slices.ContainsFunc(bequeathing(how, sets), func(from *Set) bool { return from != nil && from.NextDue() != 0 }) {
+		return
+	}
+	for text := range s.Freeze().All() {
+		s.SetDeadline(text, inherited(how, sets, text), l)
+	}
+}
