@@ -2,7 +2,7 @@ package shard
 
 import "github.com/streamd/streamd/server/machine"
 
-// ExpireBudget bounds the keys, and the fields of hashes, removed in one go, so that a million deadlines at one instant do not stall anybody.
+// ExpireBudget bounds the keys, and the fields and members, removed in one go, so that a million deadlines at one instant do not stall anybody.
 const ExpireBudget = 1000
 
 // Expire removes a key whose deadline has passed, by an op of its own, so that other ops need no clock to know what exists. It tells
@@ -19,7 +19,8 @@ func (s *Shard) Expire(db int, key []byte, nowMS int64) bool {
 	return true
 }
 
-// ExpireFields does the same for fields of a hash, at most so many, and returns how many.
+// ExpireFields does the same for fields of a hash or members of a set, at most so many, and returns
+// how many.
 func (s *Shard) ExpireFields(db int, key []byte, most int, nowMS int64) int {
 	if !s.mayExpire() {
 		return 0
@@ -34,7 +35,7 @@ func (s *Shard) ExpireFields(db int, key []byte, most int, nowMS int64) int {
 func (s *Shard) expireFields(db int, key []byte, most int, nowMS int64) {
 	op := &s.own
 	op.Reset()
-	op.Kind, op.DB, op.Key, op.N[0] = machine.HashExpired, db, key, int64(most)
+	op.Kind, op.DB, op.Key, op.N[0] = s.Machine.ExpiryKind(db, key), db, key, int64(most)
 	s.Propose(op, nil, nowMS)
 }
 
@@ -67,7 +68,7 @@ func (s *Shard) ExpireDue(nowMS int64) (removed int) {
 	return removed
 }
 
-// ExpireFieldsDue does the same for fields of hashes.
+// ExpireFieldsDue does the same for fields of hashes and members of sets.
 func (s *Shard) ExpireFieldsDue(nowMS int64) (removed int) {
 	s.Machine.FieldsExpired(nowMS, ExpireBudget, func(db int, key []byte) {
 		n := s.Machine.ExpiredFields(db, key, nowMS, ExpireBudget-removed)
