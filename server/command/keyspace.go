@@ -265,6 +265,9 @@ func parseRestore(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.Restore, args[1]
 	payload, mended := rdb.Portable(args[3]) // an older release may have a replica, or read the log
 	op.Args, op.Mended = append(op.Args, payload), mended
+	if rdb.IsTimedSet(payload) {
+		op.Flags |= machine.RestoreTimed
+	}
 	absolute, idle, frequency := false, int64(-1), int64(-1)
 	for c := ReadArgs(args, 4); c.More(); {
 		switch {

@@ -14,14 +14,15 @@ func ResolveRelative(op *machine.Op, name string) error {
 		return nil
 	}
 	last := int64(math.MaxInt64)
-	if op.Kind == machine.HashSet || op.Kind == machine.HashExpire {
+	keyFirst := op.Kind == machine.HashExpire || op.Kind == machine.SExpire
+	if keyFirst || op.Kind == machine.HashSet || op.Kind == machine.SAddEx {
 		last = machine.MaxFieldDeadlineMS
 	}
 	if op.N[0] > 0 && op.N[0] > last-op.AtMS {
-		if op.Kind != machine.GetEx && op.Kind != machine.HashExpire {
+		if op.Kind != machine.GetEx && !keyFirst {
 			return invalidExpire(name)
 		}
-		op.Err = invalidExpire(name) // GETEX, HEXPIRE and HGETEX look at the key first
+		op.Err = invalidExpire(name) // GETEX, HEXPIRE, HGETEX and SEXPIRE look at the key first
 		op.Flags &^= machine.Relative
 		return nil
 	}

@@ -49,6 +49,7 @@ func setRows() []Spec {
 			Parse:      itemsScanParser(machine.SScan, 0)},
 	}
 	rows = append(rows, setAlgebraRows()...)
+	rows = append(rows, memberExpiryRows()...)
 	for i := range rows {
 		rows[i].Group, rows[i].Cats = "set", CatSet
 	}
