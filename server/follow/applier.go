@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/set"
 	"github.com/streamd/streamd/server/shard"
 )
 
@@ -107,6 +108,10 @@ func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64
 	}
 	if err := command.ResolveRelative(op, spec.Name); err != nil {
 		return err
+	}
+	if members := set.Renewed(a.Shard.Machine, op, nowMS); members != nil {
+		persist := machine.Op{Kind: machine.SExpire, Flags: machine.ElementsPersist, DB: db, Key: op.Key, Args: members}
+		a.Shard.Propose(&persist, nil, nowMS)
 	}
 	return a.propose(nowMS)
 }
