@@ -94,3 +94,21 @@ func (ex *Executor) fieldsBehind(sh *shard.Shard, db int, key []byte) bool {
 	ex.node.Stats.ExpiredFields += removed
 	return removed > 0
 }
+
+// sourcesBehind removes expired members from the sets that op reads, before its draft is brought up
+// to date: afterwards they would spoil the draft. It reports whether more are left.
+func (ex *Executor) sourcesBehind(sh *shard.Shard, op *machine.Op) bool {
+	if op.Kind == machine.Restore || !sh.Machine.AnyFieldExpired(op.DB, ex.nowMS) {
+		return false
+	}
+	before := ex.author
+	ex.author = nil
+	defer func() { ex.author = before }()
+	for _, key := range append([][]byte{op.Key}, op.Args...) {
+		if ex.fieldsBehind(sh, op.DB, key) {
+			return true
+		}
+		ex.expireKey(sh, op.DB, key)
+	}
+	return false
+}

@@ -86,6 +86,9 @@ func (ex *Executor) runPieces(c *call, p *machine.Pieces, blockMS int64, across 
 // piece carries out the next piece of a command, and reports whether there may be another.
 func (ex *Executor) piece(w *waiter) (more bool) {
 	p := w.part
+	if p.HasDraft() && ex.sourcesBehind(w.shard, p.Whole()) {
+		return true
+	}
 	if work := p.Aside(w.shard.Machine, ex.nowMS); work != nil {
 		ex.workAside(w, work)
 		return true
