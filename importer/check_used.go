@@ -35,7 +35,7 @@ func (c *checker) commands() error {
 			key, number, _ := strings.Cut(part, "=")
 			counts[key], _ = strconv.ParseInt(number, 10, 64) // 0 for usec_per_call, which is not used
 		}
-		if calls := counts["calls"] - counts["failed_calls"]; calls > 0 && table.Lookup([]byte(name)) == nil {
+		if calls := counts["calls"] - counts["failed_calls"]; calls > 0 && (table.Lookup([]byte(name)) == nil || c.hasOwn(name)) {
 			missing = append(missing, use{name, calls})
 		}
 	}
@@ -63,6 +63,12 @@ func (c *checker) commands() error {
 		c.add("commands", some(ofOperators), "nothing, unless scripts or tools of yours send them: they run the old server", false)
 	}
 	return nil
+}
+
+// hasOwn reports whether the server's command of this name is another one than that of Redis and
+// streamd. The SADDEX of Dragonfly takes other arguments.
+func (c *checker) hasOwn(name string) bool {
+	return name == "saddex" && c.info["dragonfly_version"] != ""
 }
 
 // operation returns those commands that are for operators and replicas, as the server itself says.

@@ -74,8 +74,9 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 			return bytes.Equal(a.name, b.name) && bytes.Equal(a.value, b.value) && a.deadlineMS == b.deadlineMS
 		})
 	default:
-		same = slices.EqualFunc(members(a), members(b), func(a, b member) bool {
-			return a.score == b.score && bytes.Equal(a.name, b.name)
+		nowMS := time.Now().UnixMilli()
+		same = slices.EqualFunc(members(a, nowMS), members(b, nowMS), func(a, b member) bool {
+			return a.score == b.score && a.deadlineMS == b.deadlineMS && bytes.Equal(a.name, b.name)
 		})
 	}
 	if !same {
@@ -98,19 +99,25 @@ func withoutCount(text []byte) []byte {
 
 // member is one of a set or sorted set.
 type member struct {
-	name  []byte
-	score float64
+	name       []byte
+	score      float64
+	deadlineMS int64
 }
 
-// members returns the members in the order of their names.
-func members(v *rdb.Value) []member {
+// members returns the members in the order of their names. It leaves out those that have expired at
+// nowMS, because each server removes them when it gets round to it.
+func members(v *rdb.Value, nowMS int64) []member {
 	all := make([]member, len(v.Texts))
 	for i, name := range v.Texts {
 		all[i].name = name
 		if v.Scores != nil {
 			all[i].score = v.Scores[i]
 		}
+		if v.DeadlinesMS != nil {
+			all[i].deadlineMS = v.DeadlinesMS[i]
+		}
 	}
+	all = slices.DeleteFunc(all, func(x member) bool { return x.deadlineMS != 0 && x.deadlineMS <= nowMS })
 	slices.SortFunc(all, func(a, b member) int { return bytes.Compare(a.name, b.name) })
 	return all
 }
