@@ -123,14 +123,7 @@ func (r *reader) namedHash(v *Value, kind byte) {
 }
 
 // pack reads the elements of a listpack.
-func (r *reader) pack() (texts [][]byte) {
-	u := unpack(r.text())
-	for !u.bad && len(u.b) > 0 {
-		texts = append(texts, u.text())
-	}
-	r.bad = r.bad || u.bad
-	return texts
-}
+func (r *reader) pack() [][]byte { return r.appendPack(r.emptyList(), r.text()) }
 
 func (r *reader) timedPack(v *Value, kind byte) {
 	if kind == typeHashPackTimed {
@@ -145,13 +138,7 @@ func (r *reader) timedPack(v *Value, kind byte) {
 }
 
 // soundHash reports whether each field occurs once, with a valid deadline.
-func (v *Value) soundHash() bool {
-	seen := make(map[string]struct{}, len(v.Texts)/2)
-	for i := 0; i < len(v.Texts); i += 2 {
-		seen[string(v.Texts[i])] = struct{}{}
-	}
-	return len(seen) == len(v.Texts)/2 && v.soundDeadlines()
-}
+func (v *Value) soundHash() bool { return distinct(v.Texts, 2) && v.soundDeadlines() }
 
 // A length in a zipmap has one byte, or zipmapLong and four more bytes.
 const (

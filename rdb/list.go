@@ -29,7 +29,7 @@ func AppendList(dst []byte, n int, next func() []byte) []byte {
 
 // list reads a list of any type. It refuses an empty one.
 func (r *reader) list(kind byte) (texts [][]byte) {
-	switch kind {
+	switch texts = r.emptyList(); kind {
 	case typeList:
 		for n := r.count(1); n > 0 && !r.bad; n-- {
 			texts = append(texts, r.text())
@@ -65,14 +65,7 @@ func (r *reader) node(texts [][]byte) [][]byte {
 	case nodePlain:
 		return append(texts, b)
 	case nodePacked:
-		u := unpack(b)
-		for len(u.b) > 0 {
-			texts = append(texts, u.text())
-		}
-		if u.bad {
-			r.fail()
-		}
-		return texts
+		return r.appendPack(texts, b)
 	}
 	r.fail()
 	return texts

@@ -28,3 +28,8 @@ func Recount(payload []byte) []byte {
 	}
 	return append(counted, payload[end:]...)
 }
+
+// IsCollection reports whether a payload has neither a string nor a stream.
+func IsCollection(payload []byte) bool {
+	return len(payload) > 0 && payload[0] != typeString && !isStream(payload[0])
+}

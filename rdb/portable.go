@@ -76,6 +76,9 @@ func recount(value []byte) (counted []byte, said, there uint64) {
 	if r.bad {
 		return nil, 0, 0
 	}
+	if said == there {
+		return value, said, there
+	}
 	return append(appendLength(value[:from:from], there), r.b...), said, there
 }
 

@@ -68,8 +68,9 @@ func appendMS(b []byte, ms int64) []byte { return binary.LittleEndian.AppendUint
 
 // reader takes fields off b. After the first that does not fit bad is set, and all others are zero.
 type reader struct {
-	b   []byte
-	bad bool
+	b    []byte
+	bad  bool
+	room *Decoder // memory to use again; may be nil
 }
 
 func (r *reader) fail() {

@@ -176,21 +176,27 @@ func streamRoom(s *stream.Stream, g *groups.Set) int {
 }
 
 // Decode reads a payload. Whatever its bytes are, the value is one that could have come about by commands.
-func Decode(payload []byte) (Value, error) {
+func Decode(payload []byte) (v Value, err error) {
+	if err := decode(payload, &v, nil); err != nil {
+		return Value{}, err
+	}
+	return v, nil
+}
+
+func decode(payload []byte, v *Value, room *Decoder) error {
 	end := len(payload) - tailBytes
 	if end < 0 {
-		return Value{}, ErrChecksum
+		return ErrChecksum
 	}
 	// Zero stands for none, as in Redis since 8.4.
 	if want := binary.LittleEndian.Uint64(payload[end+2:]); want != 0 && want != sum(payload[:end+2]) {
-		return Value{}, ErrChecksum
+		return ErrChecksum
 	}
 	version := binary.LittleEndian.Uint16(payload[end:])
-	r := reader{b: payload[:end]}
-	var v Value
+	r := reader{b: payload[:end], room: room}
 	kind := r.byte()
 	if kind == asValkeySet { // no payload has this number
-		return Value{}, refusal(kind, version)
+		return refusal(kind, version)
 	}
 	if version >= valkey && kind > typeStream72 {
 		switch kind {
@@ -199,7 +205,7 @@ func Decode(payload []byte) (Value, error) {
 		case typeSetValkey:
 			kind = asValkeySet
 		default:
-			return Value{}, refusal(kind, version)
+			return refusal(kind, version)
 		}
 	}
 	switch kind {
@@ -215,22 +221,22 @@ func Decode(payload []byte) (Value, error) {
 		}
 	case typeHash, typeHashZipmap, typeHashZiplist, typeHashListpack, typeHashTimedEarly, typeHashPackTimedOld, typeHashTimed, typeHashPackTimed,
 		typeHashNamesPack, typeHashNames, asValkey:
-		r.hash(kind, &v)
+		r.hash(kind, v)
 	case typeZSet, typeZSetBinary, typeZSetZiplist, typeZSetListpack:
-		r.sortedSet(kind, &v)
+		r.sortedSet(kind, v)
 	case typeSet, typeSetInts, typeSetListpack:
 		v.Type, v.Texts, v.Packed = Set, r.members(kind), kind == typeSetListpack
 	case typeSetTimedPack, typeSetTimed, asValkeySet:
-		r.timedSet(kind, &v)
+		r.timedSet(kind, v)
 	case typeList, typeListZiplist, typeListQuicklist, typeListNodes:
 		v.Type, v.Texts = List, r.list(kind)
 	default:
-		return Value{}, refusal(kind, version)
+		return refusal(kind, version)
 	}
 	if r.bad || len(r.b) > 0 {
-		return Value{}, ErrFormat
+		return ErrFormat
 	}
-	return v, nil
+	return nil
 }
 
 // refusal is the error for a type that is not read.

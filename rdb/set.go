@@ -52,24 +52,12 @@ func (r *reader) members(kind byte) (all [][]byte) {
 	case typeSetInts:
 		return r.integers()
 	case typeSetListpack:
-		list := unpack(r.text())
-		for !list.bad && len(list.b) > 0 {
-			all = append(all, list.text())
-		}
-		r.bad = r.bad || list.bad
+		all = r.pack()
 	}
-	if len(all) == 0 || !distinct(all) {
+	if len(all) == 0 || !distinct(all, 1) {
 		r.fail()
 	}
 	return all
-}
-
-func distinct(texts [][]byte) bool {
-	seen := make(map[string]struct{}, len(texts))
-	for _, text := range texts {
-		seen[string(text)] = struct{}{}
-	}
-	return len(seen) == len(texts)
 }
 
 // integers reads a set of integers, and returns them as texts.

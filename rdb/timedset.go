@@ -75,7 +75,7 @@ func (r *reader) timedSet(kind byte, v *Value) {
 			v.DeadlinesMS = append(v.DeadlinesMS, r.valkeyDeadline())
 		}
 	}
-	if len(v.Texts) == 0 || !distinct(v.Texts) || !v.soundDeadlines() {
+	if len(v.Texts) == 0 || !distinct(v.Texts, 1) || !v.soundDeadlines() {
 		r.fail()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"slices"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -58,32 +59,20 @@ func (r *reader) sortedSet(kind byte, v *Value) {
 		}
 		r.pairs(pairs, v)
 	case typeZSetListpack:
-		var pairs [][]byte
-		u := unpack(r.text())
-		for !u.bad && len(u.b) > 0 {
-			pairs = append(pairs, u.text())
-		}
-		r.bad = r.bad || u.bad
-		r.pairs(pairs, v)
+		r.pairs(r.pack(), v)
 	}
-	seen := make(map[string]struct{}, len(v.Texts))
-	for i, text := range v.Texts {
-		if seen[string(text)] = struct{}{}; i < len(v.Scores) && math.IsNaN(v.Scores[i]) {
-			r.fail()
-		}
-	}
-	if len(seen) == 0 || len(seen) != len(v.Texts) {
+	if len(v.Texts) == 0 || !distinct(v.Texts, 1) || slices.ContainsFunc(v.Scores, math.IsNaN) {
 		r.fail()
 	}
 }
 
-// pairs separates members and scores.
+// pairs separates members and scores. The members take the place of texts.
 func (r *reader) pairs(texts [][]byte, v *Value) {
 	if len(texts)%2 != 0 {
 		r.fail()
 		return
 	}
-	for ; len(texts) > 0; texts = texts[2:] {
+	for v.Texts = texts[:0]; len(texts) > 0; texts = texts[2:] {
 		score, ok := resp.ParseDouble(texts[1])
 		if !ok {
 			r.fail()

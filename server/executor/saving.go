@@ -216,6 +216,9 @@ func (ex *Executor) tickSave() {
 	if v.running || ex.now().Sub(v.lastTry) < 5*time.Second && v.lastErr != nil {
 		return
 	}
+	if !ex.replicated && ex.shards[0].Machine.Source().Partial {
+		return // a start does not use a part of a source's keys, and the log is no larger than they are
+	}
 	for _, p := range ex.node.Settings.SavePoints() {
 		if ex.changes()-v.changes >= max(p.Changes, 1) && ex.now().Sub(v.last) >= time.Duration(p.Seconds)*time.Second {
 			_ = ex.startSave(false) // the error is in lastErr and in the log

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine/choice"
 )
@@ -62,14 +63,15 @@ type Machine struct {
 
 	rollout rollout
 
-	streamDue int64    // no item of a stream in a due queue is earlier
-	dues      []dueKey // scratch of visitSoonest
-	dueBuf    []byte   // the key that visitSoonest shows
-	keyBuf    []byte   // scratch of walks
-	packBuf   []byte   // scratch of packed
-	packing   Object   // scratch of addString
-	replay    Op       // of Replay
-	foreseen  *Draft   // of the first op that Replay will carry out, nil none
+	streamDue int64       // no item of a stream in a due queue is earlier
+	dues      []dueKey    // scratch of visitSoonest
+	dueBuf    []byte      // the key that visitSoonest shows
+	keyBuf    []byte      // scratch of walks
+	packBuf   []byte      // scratch of packed
+	packing   Object      // the value for addPacked
+	decoder   rdb.Decoder // scratch of restoreSmall
+	replay    Op          // of Replay
+	foreseen  *Draft      // of the first op that Replay will carry out, nil none
 }
 
 // New returns an empty machine.

@@ -183,6 +183,31 @@ func (m *Machine) packHead(hash uint64, o *Object) []byte {
 	return b
 }
 
+// addPacked puts the value in m.packing at a key that does not exist, as a packed key. It reports
+// whether it did: the value has to be small, and there have to be many keys.
+func (m *Machine) addPacked(db int, key []byte) bool {
+	o, d := &m.packing, m.dbs[db]
+	o.key, o.home, o.epoch = unsafe.String(unsafe.SliceData(key), len(key)), d, m.epoch
+	if len(m.recent) < mostRecent || m.saved.on || o.packedBytes() == 0 {
+		*o = Object{}
+		return false
+	}
+	hash := m.hash(o.key)
+	p := m.packed(hash, o)
+	b := d.keys.grow(hash)
+	b.packed = add(b.packed, p)
+	if d.slots != nil {
+		b = d.slots.table(o.key).grow(hash)
+		b.packed = add(b.packed, p)
+	}
+	if d.bytes += o.sizeBytes(); o.deadlineMS != 0 {
+		d.keys.expires(hash, o.deadlineMS)
+	}
+	*o = Object{}
+	m.Event(db, 'n', "new", key)
+	return true
+}
+
 // findPacked returns the packedKey of key, nil if there is none.
 func findPacked[K string | []byte](b *bucket, hash uint64, key K) *packedKey {
 	for i := range b.packed {

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"slices"
-	"unsafe"
 
 	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/rdb"
@@ -189,28 +188,10 @@ func (m *Machine) createString(db int, key, text []byte) *Object {
 // addString is createString for a new string that is probably not changed soon, as most are not. If
 // there are many keys, a small string is packed at once.
 func (m *Machine) addString(db int, key, text []byte, deadlineMS int64) {
-	o, d := &m.packing, m.dbs[db]
-	*o = Object{
-		key: unsafe.String(unsafe.SliceData(key), len(key)), kind: TypeString, str: text,
-		home: d, deadlineMS: deadlineMS, epoch: m.epoch, usedS: m.nowS,
-	}
-	if len(m.recent) < mostRecent || m.saved.on || o.packedBytes() == 0 {
+	m.packing = Object{kind: TypeString, str: text, deadlineMS: deadlineMS, usedS: m.nowS}
+	if !m.addPacked(db, key) {
 		m.SetDeadline(m.createString(db, key, text), deadlineMS)
-		return
 	}
-	hash := m.hash(o.key)
-	p := m.packed(hash, o)
-	b := d.keys.grow(hash)
-	b.packed = add(b.packed, p)
-	if d.slots != nil {
-		b = d.slots.table(o.key).grow(hash)
-		b.packed = add(b.packed, p)
-	}
-	if d.bytes += o.sizeBytes(); deadlineMS != 0 {
-		d.keys.expires(hash, deadlineMS)
-	}
-	*o = Object{}
-	m.Event(db, 'n', "new", key)
 }
 
 // cloneString lets two keys share a long string. An op that writes to it copies it first.
