@@ -103,8 +103,8 @@ func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
 
 // RemoveExpired returns the Apply of an op that removes up to N[0] elements whose deadline has
 // passed, and raises an event of a class for them. The node that orders the log proposes such ops,
-// in Shard.ExpireFields.
-func RemoveExpired[C Expiring](class byte, event string) func(*Machine, *Op, *resp.Writer) Result {
+// in Shard.ExpireFields. remove takes the elements out, and calls gone with each unless that is nil.
+func RemoveExpired[C Expiring](class byte, event string, remove func(items C, op *Op, gone func([]byte))) func(*Machine, *Op, *resp.Writer) Result {
 	return func(m *Machine, op *Op, _ *resp.Writer) Result {
 		o := m.Lookup(op.DB, op.Key)
 		if o == nil {
@@ -120,7 +120,7 @@ func RemoveExpired[C Expiring](class byte, event string) func(*Machine, *Op, *re
 		if m.HearsFields() {
 			note = func(name []byte) { gone = append(gone, bytes.Clone(name)) }
 		}
-		items.Expire(op.AtMS, int(op.N[0]), note)
+		remove(items, op, note)
 		m.ElementsEvent(op, class, event, gone)
 		m.Shrunk(op.DB, op.Key, o)
 		return Changed

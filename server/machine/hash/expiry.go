@@ -63,3 +63,20 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	m.Shrunk(op.DB, op.Key, o)
 	return machine.Changed
 }
+
+// removeExpired removes the fields that an op fields-expired stands for. Their order counts only if
+// some expired ones stay.
+func removeExpired(h *T, op *machine.Op, gone func([]byte)) {
+	limit := int(op.N[0])
+	if h.large == nil || limit >= h.Len() || h.Due(op.AtMS, limit+1) <= limit || !op.Improved(machine.ExpiredInOrder, 3) {
+		h.Expire(op.AtMS, limit, gone)
+		return
+	}
+	var field []byte
+	for range limit {
+		if field = append(field[:0], h.Soonest()...); gone != nil {
+			gone(field)
+		}
+		h.Delete(field)
+	}
+}

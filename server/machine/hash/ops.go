@@ -57,10 +57,11 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "key", Args: "field, value, …"},
 	},
 	machine.HashExpired: {
-		Name: "fields-expired", Apply: machine.RemoveExpired[*T]('h', "hexpired"),
+		Name: "fields-expired", Apply: machine.RemoveExpired[*T]('h', "hexpired", removeExpired),
 		What:    "The deadline of some fields passed, and this is when they go: nothing else removes expired fields.",
 		Fits:    func(op *machine.Op) bool { return op.N[0] >= 1 },
 		Fields2: machine.OpFields{Key: "key", N0: "how many fields at most"},
+		Flags3:  []machine.OpFlag{{machine.ExpiredInOrder, "the earliest first"}},
 	},
 }
 

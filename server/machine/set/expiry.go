@@ -163,3 +163,6 @@ func Renewed(m *machine.Machine, op *machine.Op, nowMS int64) (members [][]byte)
 	}
 	return members
 }
+
+// removeExpired removes the members that an op members-expired stands for.
+func removeExpired(s *Set, op *machine.Op, gone func([]byte)) { s.Expire(op.AtMS, int(op.N[0]), gone) }

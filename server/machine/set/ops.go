@@ -52,7 +52,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags:  append([]machine.OpFlag{{machine.ElementsPersist, "SPERSIST"}, {machine.ElementsAt, "with a deadline"}}, machine.ExpiryConditions()...),
 	},
 	machine.SExpired: {
-		Name: "members-expired", Since: 3, Apply: machine.RemoveExpired[*Set]('s', "sexpired"),
+		Name: "members-expired", Since: 3, Apply: machine.RemoveExpired[*Set]('s', "sexpired", removeExpired),
 		What:   "The deadline of some members passed, and this is when they go, the earliest first: nothing else removes expired members.",
 		Fits:   func(op *machine.Op) bool { return op.N[0] >= 1 },
 		Fields: machine.OpFields{Key: "key", N0: "how many members at most"},
