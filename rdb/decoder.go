@@ -15,7 +15,7 @@ type Decoder struct {
 // Decode is the function of that name. The value is valid until the next call.
 func (d *Decoder) Decode(payload []byte) (*Value, error) {
 	d.value, d.digits, d.lent = Value{Scores: d.scores[:0]}, d.digits[:0], false
-	if err := decode(payload, &d.value, d); err != nil {
+	if err := decodeTo(payload, &d.value, d); err != nil {
 		return nil, err
 	}
 	d.texts, d.scores = d.value.Texts, d.value.Scores

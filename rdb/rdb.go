@@ -177,13 +177,13 @@ func streamRoom(s *stream.Stream, g *groups.Set) int {
 
 // Decode reads a payload. Whatever its bytes are, the value is one that could have come about by commands.
 func Decode(payload []byte) (v Value, err error) {
-	if err := decode(payload, &v, nil); err != nil {
+	if err := decodeTo(payload, &v, nil); err != nil {
 		return Value{}, err
 	}
 	return v, nil
 }
 
-func decode(payload []byte, v *Value, room *Decoder) error {
+func decodeTo(payload []byte, v *Value, room *Decoder) error {
 	end := len(payload) - tailBytes
 	if end < 0 {
 		return ErrChecksum

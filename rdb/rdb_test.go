@@ -44,6 +44,13 @@ func decode(t testing.TB, payload []byte) Value {
 			t.Fatalf("%x: %v", payload, err)
 		}
 	}
+	var d Decoder
+	for range 2 { // the second time it has memory to use again
+		if again, err := d.Decode(payload); err != nil || show(*again) != show(v) {
+			t.Fatalf("%x: a Decoder reads another value: %v", payload, err)
+		}
+		d.Release()
+	}
 	return v
 }
 

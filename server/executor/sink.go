@@ -371,6 +371,9 @@ func (k *sink) keys(items []taken, at int, draft *machine.Draft) int {
 		if n > 1 && len(p.Payload) >= sinkLarge {
 			break
 		}
+		if n%machine.MostPrefetched == 1 {
+			k.prefetch(items[at:min(at+machine.MostPrefetched, len(items))])
+		}
 		k.apply.Key(p, draft, k.ex.nowMS)
 		at, draft = at+1, nil
 		if n%sinkLook == 0 && k.ex.readClock() >= sinkTurn || k.apply.Shard.FrameFull() {
@@ -378,6 +381,15 @@ func (k *sink) keys(items []taken, at int, draft *machine.Draft) int {
 		}
 	}
 	return at
+}
+
+// prefetch prepares the lookups of the next keys of a snapshot.
+func (k *sink) prefetch(items []taken) {
+	var keys [machine.MostPrefetched][]byte
+	for i := range items {
+		keys[i] = items[i].part.Key
+	}
+	k.apply.Shard.Machine.Prefetch(items[0].part.DB, keys[:len(items)])
 }
 
 // grows reports whether an item needs memory. Of a transaction, the first item counts.

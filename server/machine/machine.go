@@ -63,15 +63,16 @@ type Machine struct {
 
 	rollout rollout
 
-	streamDue int64       // no item of a stream in a due queue is earlier
-	dues      []dueKey    // scratch of visitSoonest
-	dueBuf    []byte      // the key that visitSoonest shows
-	keyBuf    []byte      // scratch of walks
-	packBuf   []byte      // scratch of packed
-	packing   Object      // the value for addPacked
-	decoder   rdb.Decoder // scratch of restoreSmall
-	replay    Op          // of Replay
-	foreseen  *Draft      // of the first op that Replay will carry out, nil none
+	streamDue  int64       // no item of a stream in a due queue is earlier
+	dues       []dueKey    // scratch of visitSoonest
+	dueBuf     []byte      // the key that visitSoonest shows
+	keyBuf     []byte      // scratch of walks
+	packBuf    []byte      // scratch of packed
+	packing    Object      // the value for addPacked
+	prefetched uint32      // keeps the compiler from dropping the reads of Prefetch
+	decoder    rdb.Decoder // scratch of restoreSmall
+	replay     Op          // of Replay
+	foreseen   *Draft      // of the first op that Replay will carry out, nil none
 }
 
 // New returns an empty machine.
