@@ -37,6 +37,15 @@ func TestRollback(t *testing.T) {
 		x.m.Trace()
 		plain.m.Trace()
 		gen, undone := newRandomOps(seed), newRandomOps(seed+1000)
+		// Without its flag, Resumed rolls changes out, which a savepoint cannot take back. It is never
+		// part of a script.
+		nextUndone := func() Op {
+			op := undone.next()
+			if op.Kind == Resumed {
+				op.Flags = ResumedUnasked
+			}
+			return op
+		}
 		for round := range 40 {
 			for range gen.r.IntN(60) {
 				op := gen.next()
@@ -54,10 +63,10 @@ func TestRollback(t *testing.T) {
 			x.m.Savepoint()
 			undone.nowMS = gen.nowMS
 			for range gen.r.IntN(60) {
-				x.do(undone.next())
+				x.do(nextUndone())
 			}
 			if round%4 == 1 {
-				for _, op := range []Op{{Kind: SwapDB, N: [4]int64{0, 1}}, {Kind: FlushDB, DB: 1}, undone.next(), {Kind: SwapDB, N: [4]int64{1, 2}}, undone.next(), {Kind: FlushAll}, undone.next()} {
+				for _, op := range []Op{{Kind: SwapDB, N: [4]int64{0, 1}}, {Kind: FlushDB, DB: 1}, nextUndone(), {Kind: SwapDB, N: [4]int64{1, 2}}, nextUndone(), {Kind: FlushAll}, nextUndone()} {
 					op.AtMS = undone.nowMS
 					x.do(op)
 				}
