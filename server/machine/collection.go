@@ -198,9 +198,10 @@ func (m *Machine) Store(db int, key []byte, kind ValueType, items Collection) {
 		m.Changed(db, key, m.Create(db, key, kind, items).came())
 		return
 	}
-	m.remove(old)
+	blessed := m.remove(old)
 	o := &Object{key: string(key), kind: kind, Items: items}
 	m.insert(db, o)
+	m.blessIf(blessed, o)
 	m.overwritten(db, key, old.kind, kind)
 	m.Changed(db, key, old.gone()|o.came())
 }

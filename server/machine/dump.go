@@ -122,7 +122,9 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	}
 	o := v.value
 	o.key, o.deadlineMS = string(op.Key), op.N[0]
+	blessed := old != nil && m.isBlessed(old)
 	m.place(op.DB, o, old, "restore")
+	m.blessIf(blessed, o)
 	o.usedS = uint32(max(int64(m.nowS)-op.N[1], 0))
 	return Changed
 }

@@ -211,6 +211,9 @@ const ResumedUnasked Flags = 1 << 0
 // depends on where a large hash keeps them, which differs between replicas.
 const ExpiredInOrder Flags = 1 << 0
 
+// BlessClear makes Bless take the mark away.
+const BlessClear Flags = 1 << 0
+
 // Options of Follow.
 const (
 	FollowOn      Flags = 1 << 0 // only the position changes
@@ -241,6 +244,7 @@ const (
 	RangeReverse    Flags = 1 << 0 // XREVRANGE
 	PendingConsumer Flags = 1 << 0 // XPENDING with a consumer
 	InfoFull        Flags = 1 << 0 // XINFO STREAM FULL
+	ScanBlessed     Flags = 1 << 0 // BLESS SCAN
 	TTLInMS         Flags = 1 << 0 // the answer is in milliseconds
 	TTLAbsolute     Flags = 1 << 1 // the answer is a time, not a duration
 )

@@ -27,6 +27,7 @@ type Image struct {
 	object Object // of the packed key that is being encoded
 	one    Frozen // the key that is being encoded
 
+	blessed []blessedImage
 	rollout uint32 // the newest change for all streams that it has
 }
 
@@ -83,6 +84,7 @@ func (m *Machine) Freeze() *Image {
 	for i, d := range m.dbs {
 		d.frozen = i
 	}
+	img.blessed = m.freezeBlessed()
 	m.image = img
 	return img
 }

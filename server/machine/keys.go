@@ -57,7 +57,6 @@ func (m *Machine) applyRename(op *Op, w *resp.Writer) Result {
 		m.remove(old)
 		change |= old.gone()
 	}
-	m.remove(o)
 	m.adopt(op.DB, to, o)
 	m.Event(op.DB, 'g', "rename_from", from)
 	m.Event(op.DB, 'g', "rename_to", to)
@@ -74,12 +73,15 @@ func (m *Machine) applyRename(op *Op, w *resp.Writer) Result {
 	return Changed
 }
 
-// adopt gives the value and expiry of o, which was just removed, to key, which does not exist.
+// adopt removes o, and gives its value, expiry and mark to key, which does not exist.
 func (m *Machine) adopt(db int, key []byte, o *Object) {
-	m.insert(db, &Object{
+	blessed := m.remove(o)
+	adopted := &Object{
 		key: string(key), kind: o.kind, form: o.form, str: o.str, StreamBody: o.StreamBody, Items: o.Items, shared: o.shared,
 		deadlineMS: o.deadlineMS,
-	})
+	}
+	m.insert(db, adopted)
+	m.blessIf(blessed, adopted)
 	m.Event(db, 'n', "new", key)
 }
 
@@ -121,6 +123,7 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 	}
 	valueTypes[o.kind].clone(o, copied)
 	m.place(db, copied, old, "copy_to")
+	m.blessIf(m.isBlessed(o), copied)
 	w.Int(1)
 	return Changed
 }
@@ -165,7 +168,6 @@ func (m *Machine) applyMove(op *Op, w *resp.Writer) Result {
 		w.Int(0)
 		return 0
 	}
-	m.remove(o)
 	m.adopt(db, op.Key, o)
 	m.Event(op.DB, 'g', "move_from", op.Key)
 	m.Event(db, 'g', "move_to", op.Key)

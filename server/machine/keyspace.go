@@ -59,10 +59,12 @@ func (o *Object) Key() string { return o.key }
 type database struct {
 	keys   table
 	due    dueQueue
-	bytes  int64      // sum of sizeBytes of the keys, as they were before the op under way
+	bytes  int64      // sum of sizeBytes of the keys and their marks, as they were before the op under way
 	frozen int        // its number when the last image was taken
 	slots  *slotIndex // nil: not asked for
 	walk   rolloutWalk
+
+	blessed *blessedNames // nil: no key has the mark of BLESS
 }
 
 func (m *Machine) newDatabase() *database {
@@ -169,8 +171,9 @@ func (m *Machine) put(d *database, o *Object) {
 	}
 }
 
-// remove takes o out of the keyspace. Its value may go on living under another object.
-func (m *Machine) remove(o *Object) {
+// remove takes o out of the keyspace. Its value may go on living under another object. It
+// reports whether the key had the mark of BLESS.
+func (m *Machine) remove(o *Object) (blessed bool) {
 	m.WillChange(o)
 	d := o.home
 	hash := m.hash(o.key)
@@ -184,6 +187,7 @@ func (m *Machine) remove(o *Object) {
 	m.unschedule(o)
 	d.bytes -= o.counted
 	o.home, o.counted = nil, 0
+	return d.blessed != nil && d.unbless(hash, o.key)
 }
 
 // WillChange must be called before anything of o changes. Images and savepoints that need the old
@@ -196,7 +200,7 @@ func (m *Machine) WillChange(o *Object) {
 // save gives a savepoint o as it is.
 func (m *Machine) save(o *Object) {
 	if m.saved.on && !o.saved {
-		m.saved.save(o)
+		m.saved.save(o, m.isBlessed(o))
 	}
 }
 

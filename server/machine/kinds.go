@@ -121,6 +121,7 @@ var firstKinds = map[Kind]OpSpec{
 		Name: "PERSIST", Apply: (*Machine).applyPersist,
 		Fields: OpFields{Key: "key"},
 	},
+	Bless:    blessRow,
 	FlushDB:  {Name: "FLUSHDB", Apply: (*Machine).applyFlushDB},
 	FlushAll: {Name: "FLUSHALL", Apply: (*Machine).applyFlushAll},
 	SwapDB: {

@@ -186,6 +186,7 @@ var keyQueries = map[Kind]QuerySpec{
 	Keys:        {Answer: (*Machine).queryKeys},
 	Scan:        {Answer: (*Machine).queryScan},
 	RandomKey:   {Answer: (*Machine).queryRandomKey},
+	BlessGet:    {Answer: (*Machine).queryBlessed},
 	DBSize:      {Answer: (*Machine).queryDBSize},
 	ObjectInfo:  {Answer: (*Machine).queryObject},
 	MemoryUsage: {Answer: (*Machine).queryMemoryUsage},

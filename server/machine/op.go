@@ -102,6 +102,7 @@ const (
 	BitOp            Kind = 108
 	PFAdd            Kind = 109
 	PFMerge          Kind = 110
+	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
 	lastWrite             = SExpired
@@ -200,6 +201,9 @@ const (
 
 // SortRO is Sort without a destination.
 const SortRO Kind = 215
+
+// BlessGet reads the mark of Key. Scan with ScanBlessed lists the marked keys.
+const BlessGet Kind = 216
 
 // Kinds that only read bits of strings, HyperLogLogs and pairs of strings.
 const (

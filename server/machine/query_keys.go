@@ -72,7 +72,7 @@ func (m *Machine) MatchKeys(op *Op, w *resp.Writer, nowMS int64) (n int) {
 // cursor is of.
 const ScanTags = 1<<6 - 1
 
-// queryScan is SCAN: the cursor is a lower bound of hashes.
+// queryScan is SCAN and BLESS SCAN: the cursor is a lower bound of hashes.
 func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 	var pattern, kind []byte
 	if len(op.Args) > 0 {
@@ -83,7 +83,7 @@ func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 	}
 	found := make([]*Object, 0, 64)
 	count := int(min(max(op.N[1], 1), 1<<30))
-	next := m.dbs[op.DB].keys.walk(uint64(op.N[0]), count, func(o *Object) {
+	visit := func(o *Object) {
 		if !m.live(o) || kind != nil && !bytes.EqualFold(kind, []byte(o.kind.String())) {
 			return
 		}
@@ -91,7 +91,13 @@ func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 		if pattern == nil || resp.Match(pattern, m.keyBuf) {
 			found = append(found, o)
 		}
-	})
+	}
+	var next uint64
+	if d := m.dbs[op.DB]; op.Flags&ScanBlessed != 0 {
+		next = m.walkBlessed(d, uint64(op.N[0]), count, visit)
+	} else {
+		next = d.keys.walk(uint64(op.N[0]), count, visit)
+	}
 	if next == 0 {
 		next = uint64(op.N[3])
 	} else {

@@ -167,7 +167,7 @@ func (g *randomOps) groupOp(op *Op) {
 }
 
 func (g *randomOps) keyOp(op *Op) {
-	switch g.r.IntN(23) {
+	switch g.r.IntN(25) {
 	case 17:
 		op.Kind, op.Args, op.Flags = Restore, [][]byte{rdb.AppendString(nil, g.text())}, g.oneOf(RestoreReplace, RestoreJoin)
 	case 0:
@@ -180,6 +180,8 @@ func (g *randomOps) keyOp(op *Op) {
 		op.Kind, op.N[0], op.Flags = ExpireAt, g.nowMS+int64(g.r.IntN(60)-5), g.oneOf(ExpireNX, ExpireXX, ExpireGT, ExpireLT)
 	case 5:
 		op.Kind = Persist
+	case 18, 19:
+		op.Kind, op.Flags = Bless, g.flag(BlessClear)&g.flag(BlessClear)
 	case 6:
 		op.Kind = Expire
 	case 7:

@@ -135,7 +135,11 @@ func (in *snapshotReader) state(m *Machine, version byte) error {
 		if kind == 0 {
 			break
 		}
-		if err := in.key(m, ValueType(kind)); err != nil {
+		if kind == blessedRecord && version >= 4 {
+			if err := in.blessed(m); err != nil {
+				return err
+			}
+		} else if err := in.key(m, ValueType(kind)); err != nil {
 			return err
 		}
 		sum.add(in.hashed.sum())
@@ -148,7 +152,7 @@ func (in *snapshotReader) state(m *Machine, version byte) error {
 			return badSnapshot("key %q comes twice", key)
 		}
 	}
-	return nil
+	return m.checkBlessed()
 }
 
 func (in *snapshotReader) header(m *Machine, version byte) error {

@@ -34,6 +34,8 @@ type savedKey struct {
 	now  *Object       // the object that has the key and changes
 	was  *Object       // the key as it was; nil: it did not exist
 	undo func(*Object) // undoes one change of the object; used instead of was
+
+	blessed bool // was had the mark of BLESS
 }
 
 // mostSavedKeys bounds how much room is kept for the next savepoint.
@@ -84,6 +86,7 @@ func (m *Machine) Rollback() {
 		}
 		if k.was != nil {
 			m.putBack(k.home, k.was)
+			m.blessIf(k.blessed, k.was)
 		}
 	}
 	m.settle()
@@ -92,7 +95,7 @@ func (m *Machine) Rollback() {
 }
 
 // save keeps an image of o, which is about to change.
-func (s *savepoint) save(o *Object) {
+func (s *savepoint) save(o *Object, blessed bool) {
 	was := &Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form}
 	if o.kind == TypeString {
 		was.str, was.shared, o.shared = slices.Clip(o.str), true, true
@@ -103,7 +106,7 @@ func (s *savepoint) save(o *Object) {
 		was.Rules, was.seen, was.Rejected, was.DueMS = o.Rules, o.seen, o.Rejected, o.DueMS
 	}
 	o.saved = true
-	s.keys = append(s.keys, savedKey{home: o.home, now: o, was: was})
+	s.keys = append(s.keys, savedKey{home: o.home, now: o, was: was, blessed: blessed})
 }
 
 // NeedsUndo reports whether the savepoint still has to learn how to undo a change of o. WillChange
@@ -127,7 +130,7 @@ func (m *Machine) willWrite(o *Object, from, n int) {
 	switch {
 	case !m.saved.on || o.saved:
 	case len(o.str) < leastNotedBytes:
-		m.saved.save(o)
+		m.save(o)
 	default:
 		m.saved.bytes(o, from, n)
 	}

@@ -14,10 +14,11 @@ import (
 //
 //	"STRMSNAP" | version | databases | last ms | ops | 4 parameters | [policies] | [limits] | [source] | XXH3-64 of all this, u64 LE
 //	per key:  type u8 | db | key | deadline | value
+//	per mark of BLESS:  255 u8 | db | key
 //	end:      0 u8 | number of keys | digest 20 bytes
 //
 // Version 2 has the policies, behind the length of their encoding, version 3 also the limits of packed values that are not the usual ones: their number, and
-// names and values as texts, version 4 the source of the keys. Each is written only if there are some. Numbers are varints. The value of a string is its form u8 and its bytes; that of a stream is the encoding of the stream, then
+// names and values as texts, version 4 the source of the keys and the marks. Each is written only if there are some. Numbers are varints. The value of a string is its form u8 and its bytes; that of a stream is the encoding of the stream, then
 // that of its groups, that of any other type its encoding, each in chunks of at most 64 KiB behind their length, a chunk of length 0 at the end.
 const (
 	snapshotMagic   = "STRMSNAP"
@@ -35,16 +36,19 @@ type Encoder struct {
 	out objectWriter
 	sum digest
 	err error
+
+	blessed []blessedImage
 }
 
 // NewEncoder begins the snapshot of img.
 func NewEncoder(w io.Writer, img *Image) *Encoder {
 	e := &Encoder{w: bufio.NewWriterSize(w, chunkBytes), sum: digest{params: img.header.params, policies: img.header.policies}}
 	e.out = objectWriter{w: e.w, h: xxh3.New()}
+	e.blessed = img.blessed
 	h := &img.header
 	version, limits := byte(1), h.params.Packed.names()
 	switch {
-	case h.source != Source{}:
+	case h.source != Source{} || len(img.blessed) > 0:
 		version = 4
 	case len(limits) > 0:
 		version = 3
@@ -94,6 +98,9 @@ func (e *Encoder) Objects(keys *Taken) error {
 func (e *Encoder) Close() error {
 	if e.err != nil {
 		return e.err
+	}
+	if e.out.blessed(e.blessed, &e.sum); e.out.err != nil {
+		return e.out.err
 	}
 	sum := e.sum.total()
 	b := binary.AppendUvarint([]byte{0}, e.sum.n)
@@ -259,6 +266,7 @@ func DigestAll(machines ...*Machine) [20]byte {
 				sum.add(out.object(&f))
 			})
 		}
+		out.blessed(m.freezeBlessed(), &sum)
 	}
 	return sum.total()
 }

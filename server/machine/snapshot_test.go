@@ -43,6 +43,11 @@ func checkSize(t testing.TB, m *Machine) {
 				t.Errorf("key %q: home %v, open %v", o.key, o.home == d, o.open)
 			}
 		})
+		if d.blessed != nil {
+			for _, name := range d.blessed.Items() {
+				want += name.sizeBytes()
+			}
+		}
 		volatile := 0
 		d.keys.each(func(o *Object) {
 			if o.deadlineMS == 0 {
@@ -58,6 +63,9 @@ func checkSize(t testing.TB, m *Machine) {
 		if volatile != d.keys.due.keys {
 			t.Errorf("%d keys expire, counted %d", volatile, d.keys.due.keys)
 		}
+	}
+	if err := m.checkBlessed(); err != nil {
+		t.Error(err)
 	}
 	if got := m.SizeBytes(); got != want {
 		t.Errorf("%d bytes are accounted for, counted %d", got, want)

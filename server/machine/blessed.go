@@ -1,0 +1,117 @@
+package machine
+
+import (
+	"strings"
+
+	"github.com/tidwall/btree"
+)
+
+// BLESS marks a key that Redis must not evict. Nothing is evicted here, so the mark is only kept
+// and told. It is no part of an Object: a database has the names of its marked keys, and other keys
+// pay nothing for them.
+//
+// The mark stays when a value is overwritten, goes along with RENAME, MOVE and COPY, and ends with
+// its key.
+
+// blessedNames has the names of the marked keys of a database, in the order of their hashes. Each
+// of these keys exists. A database without such keys has nil.
+type blessedNames = btree.BTreeG[blessedName]
+
+type blessedName struct {
+	hash uint64
+	key  string
+}
+
+// blessedOverhead is the memory of a blessedName in a tree at its usual fill, without the text.
+const blessedOverhead = 40
+
+func (a blessedName) less(b blessedName) bool {
+	return a.hash < b.hash || a.hash == b.hash && a.key < b.key
+}
+
+func (a blessedName) sizeBytes() int64 { return blessedOverhead + int64(len(a.key)) }
+
+// isBlessed reports whether o, which is in the keyspace, has the mark.
+func (m *Machine) isBlessed(o *Object) bool {
+	return o.home.blessed != nil && m.hasBlessed(o.home, o.key)
+}
+
+func (m *Machine) hasBlessed(d *database, key string) bool {
+	_, found := d.blessed.Get(blessedName{m.hash(key), key})
+	return found
+}
+
+// bless gives the mark to a key of d, and reports whether the key lacked it. Call WillChange
+// before, unless the op has created the key.
+func (m *Machine) bless(d *database, key string) bool {
+	if d.blessed == nil {
+		d.blessed = btree.NewBTreeGOptions(blessedName.less, btree.Options{NoLocks: true})
+	}
+	name := blessedName{m.hash(key), strings.Clone(key)} // key may be part of a packed key
+	_, had := d.blessed.Set(name)
+	if !had {
+		d.bytes += name.sizeBytes()
+	}
+	return !had
+}
+
+// unbless takes the mark from a key of d, and reports whether the key had it. Call WillChange
+// before.
+func (d *database) unbless(hash uint64, key string) bool {
+	name, had := d.blessed.Delete(blessedName{hash, key})
+	if !had {
+		return false
+	}
+	if d.bytes -= name.sizeBytes(); d.blessed.Len() == 0 {
+		d.blessed = nil
+	}
+	return true
+}
+
+// blessIf gives the mark to o, which the op has created, if the key that o comes from had it.
+func (m *Machine) blessIf(blessed bool, o *Object) {
+	if blessed {
+		m.bless(o.home, o.key)
+	}
+}
+
+// Blessed returns how many keys have the mark of BLESS, in all databases.
+func (m *Machine) Blessed() (n int64) {
+	for _, d := range m.dbs {
+		if d.blessed != nil {
+			n += int64(d.blessed.Len())
+		}
+	}
+	return n
+}
+
+// walkBlessed is table.walk for the marked keys of d. Keys with the same hash come in one call.
+func (m *Machine) walkBlessed(d *database, cursor uint64, count int, visit func(*Object)) (next uint64) {
+	if d.blessed == nil {
+		return 0
+	}
+	last := uint64(0)
+	d.blessed.Ascend(blessedName{hash: cursor}, func(name blessedName) bool {
+		if count <= 0 && name.hash != last {
+			next = name.hash
+			return false
+		}
+		count, last = count-1, name.hash
+		visit(d.keys.head(name.hash, name.key))
+		return true
+	})
+	return next
+}
+
+// head returns a key as bucket.head does, nil if the table does not have it.
+func (t *table) head(hash uint64, key string) *Object {
+	b := t.bucket(hash)
+	for i := range b.len() {
+		if b.hash(i) == hash {
+			if o := b.head(i); o.key == key {
+				return o
+			}
+		}
+	}
+	return nil
+}
