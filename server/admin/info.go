@@ -335,6 +335,7 @@ func infoStats(r *infoReport) {
 	r.text("expired_stale_perc", "0.00")
 	r.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds", "evicted_keys", "evicted_clients",
 		"total_eviction_exceeded_time", "current_eviction_exceeded_time")
+	r.number("blessed_keys", blessedKeys(r.node.Host.Shown(r.session)))
 	r.number("keyspace_hits", s.KeyspaceHits)
 	r.number("keyspace_misses", s.KeyspaceMisses)
 	r.number("pubsub_channels", int64(r.node.PubSub.Len(session.Channel)))

@@ -81,6 +81,13 @@ func keyCount(machines []*machine.Machine) (n int64) {
 	return n
 }
 
+func blessedKeys(machines []*machine.Machine) (n int64) {
+	for _, m := range machines {
+		n += m.Blessed()
+	}
+	return n
+}
+
 func sizeBytes(machines []*machine.Machine) (n int64) {
 	for _, m := range machines {
 		n += m.SizeBytes()
@@ -132,10 +139,12 @@ func memoryStats(c *command.Ctx) {
 		}
 		n++
 		c.W.BulkString(fmt.Sprintf("db.%d", db))
-		c.W.Map(2)
+		c.W.Map(3)
 		c.W.BulkString("overhead.hashtable.main")
 		c.W.Int(0)
 		c.W.BulkString("overhead.hashtable.expires")
+		c.W.Int(0)
+		c.W.BulkString("overhead.hashtable.blessed")
 		c.W.Int(0)
 	}
 	number("overhead.db.hashtable.lut", 0)

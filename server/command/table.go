@@ -82,6 +82,7 @@ func rows(others []Spec) []Spec {
 		others, // before keyspaceRows, which add MEMORY USAGE to its container
 		scriptingRows(),
 		keyspaceRows(),
+		blessRows(),
 		transactionRows(),
 		introspectRows(),
 	} {
