@@ -47,6 +47,7 @@ type Part struct {
 	DeadlineMS int64  // 0: none. All parts of a key have it
 	IdleS      int64  // since the last use; -1: unknown
 	Freq       int64  // how often the key is used, as Redis counts it for LFU; -1: unknown
+	Blessed    bool   // the key has the mark of BLESS. All parts of a key have it
 	Joins      bool   // what is in Payload joins what the parts before brought
 	More       bool   // another part of the key follows
 	Skipped    string // the reason why the key cannot be taken, such as "an array". Payload is nil

@@ -74,6 +74,9 @@ func keysOf(t testing.TB, f *File) (lines []string, parts int) {
 		if p.DeadlineMS != 0 {
 			due = fmt.Sprintf(" until %d", p.DeadlineMS)
 		}
+		if p.Blessed {
+			due += " blessed"
+		}
 		lines = append(lines, fmt.Sprintf("%d %s%s: %s", p.DB, p.Key, due, shown))
 	}
 }
@@ -294,7 +297,7 @@ func TestMarks(t *testing.T) {
 		{"slots", "REDIS0012", "f4 05 01 00" + text, "0 k: v"},
 		{"functions of a release candidate", "REDIS0010", "f6 0161 0162 01 0163 0164" + text, "0 k: v"},
 		{"a module's data", "REDIS0012", "f7 81 0000000000000002 0202 0503616263 0105 0300000000 040000000000000000 00" + text, "0 k: v"},
-		{"key data, no eviction", "REDIS0017", "f3 01 6b6d6574 0205 00 f1" + text, "0 k: v"},
+		{"key data, no eviction", "REDIS0017", "f3 01 6b6d6574 0205 00 f1" + text + "00 016c 0176", "0 k blessed: v\n0 l: v"},
 		{"shared names", "REDIS0015", "f2 05 02 0161 0162 20 016b 05 0178 0179", "0 k: a=x b=y"},
 		{"shared names in a listpack", "REDIS0015", "f2 05 02 0161 0162 1e 016b 0f 0f000000 0300 0501 817802 817902 ff", "0 k: a=x b=y"},
 		{"an array", "REDIS0014", "1c 016b 04 0109 00000161 0101 0000000000000000 0202 0000000000000000 0503 0162" + text, "0 k: an array\n0 k: v"},

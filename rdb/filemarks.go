@@ -98,6 +98,7 @@ func (f *File) rareMark(kind byte) {
 		in.passText()
 		f.functions++
 	case redis && kind == markNoEviction:
+		f.part.Blessed = true
 	case redis && kind == markTemplate:
 		f.template()
 	case redis && kind == markKeyData:

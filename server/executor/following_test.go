@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// source is a primary with the key k, which sends some commands behind its snapshot.
+// source is a primary with the blessed key k, which sends some commands behind its snapshot.
 type source struct {
 	listener net.Listener
 	running  sync.WaitGroup
@@ -56,7 +56,7 @@ func (p *source) serve(conn net.Conn) {
 		answer := "+OK\r\n"
 		switch {
 		case string(v.Elems[0].Text) == "PSYNC":
-			const snapshot = "REDIS0009\xfe\x00\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+			const snapshot = "REDIS0017\xfe\x00\xf1\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 			answer = "+FULLRESYNC " + strings.Repeat("1", 40) + " 0\r\n$" + strconv.Itoa(len(snapshot)) + "\r\n" + snapshot + p.commands
 		case string(v.Elems[1%len(v.Elems)].Text) == "ACK":
 			continue
@@ -129,6 +129,22 @@ func TestFollowKeepsDeliveryTimes(t *testing.T) {
 	r.until("GET n", `"1"`)
 	r.client("b").heard()
 	r.talk("b: XPENDING s g - + 10\nb< *1[*4[\"1-1\", \"ann\", :0, :1]]")
+}
+
+// TestFollowBlessed: marks of BLESS come with the snapshot and as commands.
+func TestFollowBlessed(t *testing.T) {
+	from := newSource(t, "SELECT 0", "SET l v", "BLESS SET l NO-EVICT", "INCR n")
+	r := newRig(t)
+	r.say("a", from.replicaof())
+	r.until("GET n", `"1"`)
+	r.talk(`
+		b: BLESS GET k
+		b: BLESS GET l
+		b: BLESS GET n
+		b< *1["NO-EVICT"] *1["NO-EVICT"] *0[]`)
+	if r.say("b", "INFO stats"); !strings.Contains(r.client("b").heard(), `blessed_keys:2\r`) {
+		t.Error("INFO does not count two keys")
+	}
 }
 
 // TestFollowBeyondMaxmemory: the source decides what there is no memory for.

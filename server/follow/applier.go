@@ -47,6 +47,8 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	a.op.Draft = draft
 	if err := a.propose(nowMS); err != nil {
 		a.Left.key(p.DB, p.Key, err.Error())
+	} else if p.Blessed && !p.Joins {
+		a.Command(p.DB, [][]byte{[]byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT")}, nowMS)
 	}
 }
 
