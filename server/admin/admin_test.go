@@ -290,7 +290,7 @@ func TestSlowlogAndLatency(t *testing.T) {
 	s := r.client("a")
 	s.Name = "me"
 	r.node.Slowlog.Add(r.node, session.NewSlowEntry(r.node, s, split("GET k")), 15*time.Millisecond, r.nowMS)
-	if got, want := reply(r, "a", "SLOWLOG", "GET"), `*1[*7[:0, :1700000000, :15000, *2["GET", "k"], "10.0.0.1:5000", "me", :2]]`; got != want {
+	if got, want := reply(r, "a", "SLOWLOG", "GET"), `*1[*8[:0, :1700000000, :15000, *2["GET", "k"], "10.0.0.1:5000", "me", :2, :0]]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	r.node.Latency.Add("command", r.nowMS, 20)

@@ -43,7 +43,7 @@ func slowlogGet(c *command.Ctx) {
 	c.W.Array(len(entries))
 	for i := range entries {
 		e := &entries[i]
-		c.W.Array(7)
+		c.W.Array(8)
 		c.W.Int(e.ID)
 		c.W.Int(e.UnixSec)
 		c.W.Int(e.Micros)
@@ -54,5 +54,6 @@ func slowlogGet(c *command.Ctx) {
 		c.W.BulkString(e.Addr)
 		c.W.BulkString(e.Name)
 		c.W.Int(int64(e.Argc))
+		c.W.Int(e.CPUMicros)
 	}
 }

@@ -23,6 +23,7 @@ const (
 // timing measures how long commands take.
 type timing struct {
 	untimed untimed
+	cpu     cpuClock
 	coarse  bool // quick commands may share a reading of the clock
 }
 
@@ -117,8 +118,9 @@ func (ex *Executor) runTimed(c *call) Outcome {
 	shares := ex.timing.coarse && quick(spec, args)
 	if !shares {
 		ex.EndBatch()
+		ex.readCPU()
 	}
-	failures, before := s.W.Failed, s.W.Len()
+	failures, before, cpu := s.W.Failed, s.W.Len(), ex.timing.cpu.used
 	out := ex.run(c)
 	if out != Parked {
 		ex.count(s, spec, failures)
@@ -130,7 +132,7 @@ func (ex *Executor) runTimed(c *call) Outcome {
 		return out
 	}
 	took := ex.settle()
-	ex.examine(s, spec, args, took, out == Parked)
+	ex.examine(s, spec, args, took, cpu, out == Parked)
 	ex.lookCloser()
 	return out
 }
@@ -146,8 +148,8 @@ func (ex *Executor) count(s *session.Session, spec *command.Spec, failures int) 
 }
 
 // examine shows a command to monitors. If the command was slow, it adds it to the slow log, unless
-// it waits.
-func (ex *Executor) examine(s *session.Session, spec *command.Spec, args [][]byte, took time.Duration, waits bool) {
+// it waits. cpu is the processor time of the process before the command.
+func (ex *Executor) examine(s *session.Session, spec *command.Spec, args [][]byte, took, cpu time.Duration, waits bool) {
 	n := ex.node
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
 		ex.feedMonitors(s, spec, args)
@@ -160,7 +162,10 @@ func (ex *Executor) examine(s *session.Session, spec *command.Spec, args [][]byt
 		return
 	}
 	if ex.slow(spec, took) {
-		n.Slowlog.Add(n, session.NewSlowEntry(n, s, spec.Redacted(args, nil)), took, ex.nowMS)
+		computed := ex.cpuSince(cpu, took)
+		entry := session.NewSlowEntry(n, s, spec.Redacted(args, nil))
+		entry.CPUMicros = computed.Microseconds()
+		n.Slowlog.Add(n, entry, took, ex.nowMS)
 	}
 	if limit := n.Settings.LatencyMillis(); limit > 0 && took.Milliseconds() >= limit {
 		event := "command"

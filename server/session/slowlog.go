@@ -25,6 +25,8 @@ type SlowEntry struct {
 	Addr    string
 	Name    string
 	Argc    int // how many arguments the command had
+
+	CPUMicros int64 // how much of Micros it has computed at most; 0: not measured
 }
 
 // NewSlowEntry describes a command of s that may turn out to be slow. Its secrets are hidden already.

@@ -187,6 +187,9 @@ func (s *Settings) LatencyMillis() int64 { return s.latencyMillis.Load() }
 // LatencyTracking tells whether histograms are kept.
 func (s *Settings) LatencyTracking() bool { return s.latencyTracking.Load() != 0 }
 
+// OffCPUTracking reports whether the slow log tells the processor time of commands.
+func (s *Settings) OffCPUTracking() bool { return s.offCPUTracking.Load() != 0 }
+
 // DebugAllowed tells whether a client, local or not, may use DEBUG.
 func (s *Settings) DebugAllowed(local bool) bool {
 	n := s.debugCommand.Load() // no, yes, local
