@@ -44,6 +44,7 @@ func infoSections() []infoSection {
 		{"Cluster", true, infoCluster},
 		{"Keyspace", true, infoKeyspace},
 		{"Keysizes", true, func(*infoReport) {}},
+		{"Streams", false, infoStreams},
 		{"Runtime", false, infoRuntime},
 		{"Queues", false, infoQueues},
 		{"Health", false, infoHealth},

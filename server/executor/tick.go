@@ -17,6 +17,8 @@ type ticks struct {
 	next   time.Time     // when periodic is to run next
 	in     time.Duration // longest time to sleep before next, even if the clock was set back
 	expire time.Duration // age at which the removal of expired keys continues; 0: none are left
+
+	counting bool // stream-stats has streams left to count
 }
 
 // NextTick returns how long the loop may sleep: until the next deadline of a waiter or the next
@@ -80,7 +82,7 @@ func (ex *Executor) tickAfter() time.Duration {
 	if !ex.node.Stats.Quiet() {
 		return tickEvery
 	}
-	if len(ex.orphans) > 0 {
+	if len(ex.orphans) > 0 || ex.ticks.counting {
 		return tickEvery
 	}
 	after := restEvery
@@ -117,6 +119,7 @@ func (ex *Executor) periodic(second bool) {
 	for _, sh := range ex.shards {
 		sh.Machine.Rest(ex.nowMS)
 	}
+	ex.countStreams()
 	ex.watchMemory()
 	ex.expireSome()
 	if second {
@@ -124,6 +127,21 @@ func (ex *Executor) periodic(second bool) {
 		ex.tickSave()
 		for _, f := range ex.following.feeds {
 			f.look(ex.batchStart)
+		}
+	}
+}
+
+// countedAtOnce is how many keys one tick looks at for stream-stats: a millisecond or two.
+const countedAtOnce = 20_000
+
+// countStreams lets the machines count their streams, or stop it, as stream-stats says.
+func (ex *Executor) countStreams() {
+	ex.ticks.counting = false
+	for _, sh := range ex.shards {
+		if !ex.node.Settings.StreamStats() {
+			sh.Machine.StopCounting()
+		} else if !ex.ticks.counting { // one shard after another
+			ex.ticks.counting = sh.Machine.CountStreams(countedAtOnce)
 		}
 	}
 }

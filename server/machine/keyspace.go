@@ -65,6 +65,7 @@ type database struct {
 	walk   rolloutWalk
 
 	blessed *blessedNames // nil: no key has the mark of BLESS
+	census  *streamCensus // nil: its streams are not counted
 }
 
 func (m *Machine) newDatabase() *database {
@@ -209,6 +210,9 @@ func (m *Machine) changePart(o *Object) {
 	m.show(o)
 	o.still = false
 	if !o.open {
+		if m.counted(o) {
+			o.home.census.leave(o)
+		}
 		o.open = true
 		m.open = append(m.open, o)
 	}
@@ -231,6 +235,9 @@ const mostOpen = 1024
 func (m *Machine) settle() {
 	for i, o := range m.open {
 		o.open = false
+		if m.counted(o) {
+			o.home.census.enter(o)
+		}
 		m.settled(o)
 		m.open[i] = nil
 	}

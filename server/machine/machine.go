@@ -49,6 +49,8 @@ type Machine struct {
 	random  choice.Random // state of RANDOMKEY's generator; no part of the state
 	slotted bool          // keys are indexed by slot; no part of the state
 
+	counting bool // databases may have a streamCensus; no part of the state
+
 	readMS        int64  // Query: keys with a deadline up to it are not there; 0 in Apply
 	nowS          uint32 // of the op under way, for idle times
 	atMS          int64  // likewise; 0 while a snapshot is read

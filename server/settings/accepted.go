@@ -201,7 +201,7 @@ func idleNames() []string {
 		lua-enable-deprecated-api lua-enable-insecure-api lua-replicate-commands max-new-tls-connections-per-cycle
 		min-string-size-avoid-copy-reply mptcp prefetch-batch-max-size priority-preemptive-poll-interval-us rdb-key-save-delay
 		rdb-version-check rdma-completion-vector rdma-rx-size repl-mptcp repl-rdb-channel replica-full-sync-buffer-limit req-res-logfile
-		slot-migration-max-failover-repl-bytes slowlog-entry-max-string-len stream-stats tls-auto-reload-interval tls-groups
+		slot-migration-max-failover-repl-bytes slowlog-entry-max-string-len tls-auto-reload-interval tls-groups
 		ts-chunk-size-bytes ts-compaction-policy ts-duplicate-policy ts-encoding ts-ignore-max-time-diff ts-ignore-max-val-diff
 		ts-num-threads ts-retention-policy unixsocketgroup use-exit-on-panic watchdog-period`)
 }

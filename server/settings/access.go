@@ -190,6 +190,9 @@ func (s *Settings) LatencyTracking() bool { return s.latencyTracking.Load() != 0
 // OffCPUTracking reports whether the slow log tells the processor time of commands.
 func (s *Settings) OffCPUTracking() bool { return s.offCPUTracking.Load() != 0 }
 
+// StreamStats reports whether the histograms of INFO streams are kept.
+func (s *Settings) StreamStats() bool { return s.streamStats.Load() != 0 }
+
 // DebugAllowed tells whether a client, local or not, may use DEBUG.
 func (s *Settings) DebugAllowed(local bool) bool {
 	n := s.debugCommand.Load() // no, yes, local

@@ -195,7 +195,6 @@ func TestRefused(t *testing.T) {
 // misspelt names can still be refused.
 func TestNewestSettings(t *testing.T) {
 	const text = `tls-groups X25519:prime256v1
-stream-stats yes
 bitmap-default-roaring yes
 search-timeout 500
 ts-num-threads 3

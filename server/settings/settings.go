@@ -24,7 +24,7 @@ type Settings struct {
 	// What is read without the node's lock.
 	port, tcpKeepAlive, timeout, maxClients, reservedClients, maxClientsPerAddress, protectedMode, appendOnly, appendFsync, rewritePercentage, rewriteMinSize,
 	databases, shutdownTimeout, maxMemory, queryBufferLimit, nodeMaxBytes, nodeMaxEntries, idmpDuration, idmpMaxSize, maxDelay,
-	logLevel, slowlogMicros, slowlogMaxLen, slowlogMaxArgc, latencyMillis, latencyTracking, offCPUTracking, hideUserData, scriptMillis, debugCommand, clusterCompat,
+	logLevel, slowlogMicros, slowlogMaxLen, slowlogMaxArgc, latencyMillis, latencyTracking, offCPUTracking, streamStats, hideUserData, scriptMillis, debugCommand, clusterCompat,
 	clusterEnabled, clusterPort, announcePort, tlsPort, announceTLSPort, announceBusPort, endpointType, fullCoverage, readsWhenDown, shardChannelsWhenDown,
 	maxStaleness, holdTimeout, forward, forwardConnections, forwardBuffer, trackedKeys, stopWrites, atTerm, atInterrupt,
 	tlsCluster, tlsUser, httpPort, metricsStreams, metricsWithoutLogin atomic.Int64

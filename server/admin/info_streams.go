@@ -1,0 +1,51 @@
+package admin
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/streamd/streamd/server/machine"
+)
+
+// infoStreams writes histograms of the streams in each database, if stream-stats is on. It counts
+// some keys first, so that the figures of a small server are complete as soon as the setting is on.
+func infoStreams(r *infoReport) {
+	if !r.node.Settings.StreamStats() {
+		return
+	}
+	shown := r.node.Host.Shown(r.session)
+	for _, m := range shown {
+		m.CountStreams(machine.MostAtOnce)
+	}
+	for db := range r.node.Machines[0].Databases() {
+		if stats := machine.StreamStatsOf(shown, db); stats != nil {
+			prefix := "db" + strconv.Itoa(db) + "_stream_distrib_"
+			r.histogram(prefix+"streams_cgroups", &stats.Groups)
+			r.histogram(prefix+"cgroups_pel", &stats.Pending)
+			r.histogram(prefix+"cgroups_consumers", &stats.Consumers)
+		}
+	}
+}
+
+// histogram writes the places of h that are not empty, such as 0=3,2=1,4K=1. It writes no line if
+// all are empty.
+func (r *infoReport) histogram(name string, h *machine.Histogram) {
+	var parts []string
+	for place, n := range h {
+		if n != 0 {
+			parts = append(parts, placeName(place)+"="+strconv.FormatInt(n, 10))
+		}
+	}
+	if parts != nil {
+		r.text(name, strings.Join(parts, ","))
+	}
+}
+
+// placeName returns the least number that a place of a histogram counts: 0, 1, 2, 4 … 512, 1K, 2K.
+func placeName(place int) string {
+	if place == 0 {
+		return "0"
+	}
+	power := place - 1
+	return strconv.Itoa(1<<(power%10)) + []string{"", "K", "M", "G", "T", "P", "E"}[power/10]
+}
