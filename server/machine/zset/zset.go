@@ -14,7 +14,7 @@ type T struct {
 	large  *large
 	n      int
 	shared bool // another set uses the bytes of small, too, so they must not change
-	many   bool // OBJECT ENCODING answers skiplist
+	many   bool // OBJECT ENCODING answers btree
 }
 
 // large is the form for many members.
@@ -46,7 +46,7 @@ func (t *T) Len() int { return t.n }
 // Encoding returns the answer of OBJECT ENCODING.
 func (t *T) Encoding() string {
 	if t.many {
-		return "skiplist"
+		return "btree"
 	}
 	return "listpack"
 }
