@@ -8,4 +8,4 @@
 package resp
 
 // RedisVersion is the release whose behaviour HELLO, INFO and scripts announce: clients choose features by it.
-const RedisVersion = "8.10.0"
+const RedisVersion = "8.12.0"

@@ -2,14 +2,14 @@ package acl
 
 import "strings"
 
-// redisCommands lists, sorted, the commands and subcommands of Redis 8.10 that this server does not
+// redisCommands lists, sorted, the commands and subcommands of Redis 8.12 that this server does not
 // have. ACL files of Redis name them in rules, which are kept without effect. Remove a command from
 // the list when this server gets it.
 const redisCommands = " " +
 	"_ft.config _ft.config|get _ft.config|help _ft.config|set _ft.debug arcount ardel ardelrange arget argetrange argrep " +
 	"arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset backup backup|abort backup|cleanup " +
 	"backup|help backup|list backup|seal backup|start backup|status bf.add bf.card bf.debug bf.exists bf.info bf.insert " +
-	"bf.loadchunk bf.madd bf.mexists bf.reserve bf.scandump cf.add cf.addnx " +
+	"bf.loadchunk bf.madd bf.mexists bf.reserve bf.scandump bitconvert bitrangeintarray bitroarop cf.add cf.addnx " +
 	"cf.compact cf.count cf.debug cf.del cf.exists cf.info cf.insert cf.insertnx cf.loadchunk cf.mexists cf.reserve " +
 	"cf.scandump cluster|migration cluster|slot-stats cluster|syncslots cms.incrby cms.info cms.initbydim cms.initbyprob " +
 	"cms.merge cms.query fcall fcall_ro ft._aliasaddifnx ft._aliasdelifx ft._alterifnx ft._createifnx ft._dropifx " +
@@ -30,7 +30,7 @@ const redisCommands = " " +
 	"ts.mrevrange ts.nrange ts.nrevrange ts.queryindex ts.querylabels ts.range ts.read ts.revrange vadd vcard vdim vemb " +
 	"vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "
 
-// redisCategories lists the categories of Redis 8.10 that the command table does not have. Rules
+// redisCategories lists the categories of Redis 8.12 that the command table does not have. Rules
 // with them are kept without effect, too.
 const redisCategories = " array bloom cms cuckoo json search tdigest timeseries topk "
 

@@ -439,7 +439,7 @@ func TestInfo(t *testing.T) {
 	reply(r, "a", "CONFIG", "SET", "latency-tracking-info-percentiles", "50 99 99.9")
 	all := ask("everything")
 	for _, field := range []string{
-		"redis_version:8.10.0", "redis_mode:standalone", "tcp_port:6379", "connected_clients:1", "used_memory:3145728", "used_memory_human:3.00M",
+		"redis_version:8.12.0", "redis_mode:standalone", "tcp_port:6379", "connected_clients:1", "used_memory:3145728", "used_memory_human:3.00M",
 		"total_blocking_keys:2", "total_blocking_keys_on_nokey:1", "aof_enabled:1", "aof_current_size:1234", "rdb_last_save_time:5",
 		"role:master", "latency_percentiles_usec_xadd:p50=", "second_repl_offset:-1", "maxmemory_policy:noeviction",
 	} {

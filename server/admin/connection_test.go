@@ -193,7 +193,7 @@ func TestPingEchoQuitSelect(t *testing.T) {
 
 func TestHello(t *testing.T) {
 	r := newRig(t)
-	hello2 := "*14·$6·server·$5·redis·$7·version·$6·8.10.0·$5·proto·:2·$2·id·:1·$4·mode·$10·standalone·$4·role·$6·master·$7·modules·*0"
+	hello2 := "*14·$6·server·$5·redis·$7·version·$6·8.12.0·$5·proto·:2·$2·id·:1·$4·mode·$10·standalone·$4·role·$6·master·$7·modules·*0"
 	hello3 := "%7·" + strings.Replace(strings.TrimPrefix(hello2, "*14·"), "proto·:2", "proto·:3", 1)
 	r.talk([][3]string{
 		{"a", "HELLO", hello2},

@@ -30,7 +30,7 @@ func TestDocsPage(t *testing.T) {
 }
 
 // TestCommandInfoPage compares the output of COMMAND INFO, by which clients route commands, with
-// that of Redis 8.10. testdata/command-info.txt has a line for each command of Redis: arity, flags,
+// that of Redis 8.12. testdata/command-info.txt has a line for each command of Redis: arity, flags,
 // first and last key and the step between them, tips.
 func TestCommandInfoPage(t *testing.T) {
 	r := newRig(t)

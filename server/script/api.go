@@ -51,7 +51,7 @@ func redisConstants() map[string]lua.LValue {
 	return values
 }
 
-// versionNumber returns a release such as 8.10.0 as the number 0x00080a00.
+// versionNumber returns a release such as 8.12.0 as the number 0x00080c00.
 func versionNumber(release string) (n int) {
 	for part := range strings.SplitSeq(release, ".") {
 		i, _ := strconv.Atoi(part)

@@ -242,7 +242,7 @@ func (r *Row) percents(value string) (string, error) {
 
 // allEvents are the classes that A stands for; eventOrder all letters in the order of their canonical form.
 const (
-	allEvents   = "g$lshzxetda"
+	allEvents   = "g$lshzxetdab"
 	eventOrder  = allEvents + "n"
 	eventOthers = "KEmocSTIV"
 )
