@@ -181,7 +181,7 @@ func (g *randomOps) keyOp(op *Op) {
 	case 5:
 		op.Kind = Persist
 	case 18, 19:
-		op.Kind, op.Flags = Bless, g.flag(BlessClear)&g.flag(BlessClear)
+		op.Kind, op.Flags = Bless, g.flag(g.flag(BlessClear))
 	case 6:
 		op.Kind = Expire
 	case 7:
