@@ -186,9 +186,6 @@ var masks = []struct {
 	{name: "payloads", until: never, applies: is("DUMP"), mask: shapeOnly},
 	{name: "sizes in memory", until: never, applies: is("MEMORY"), mask: shapeOnly},
 	{name: "idle time of keys, wrong for shared integers", until: never, applies: is("OBJECT", "IDLETIME"), mask: shapeOnly},
-	{name: "8.12 keeps large sorted sets in a btree", until: "8.12", applies: is("OBJECT", "ENCODING"), mask: func(v *resp.Value) {
-		v.Text = bytes.Replace(v.Text, []byte("skiplist"), []byte("btree"), 1)
-	}},
 	{name: "help texts are free", until: never, applies: is("XGROUP", "HELP"), mask: firstLine},
 	{name: "help texts are free", until: never, applies: is("XINFO", "HELP"), mask: firstLine},
 	{name: "versions and ids", until: never, applies: is("HELLO"), mask: func(v *resp.Value) { drop(v, "version", "id") }},

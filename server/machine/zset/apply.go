@@ -19,7 +19,7 @@ const leastUndone = 256
 // willChangeMember is Machine.WillChange for an op that gives a member a score or removes it. was
 // is what Find returned before the change.
 func willChangeMember(m *machine.Machine, o *machine.Object, set *T, member []byte, was Place) {
-	if !m.NeedsUndo(o) || set.Len() < leastUndone || set.Encoding() != "btree" {
+	if !m.NeedsUndo(o) || set.Len() < leastUndone || set.Encoding() != "skiplist" {
 		m.WillChange(o)
 		return
 	}

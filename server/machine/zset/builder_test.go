@@ -20,7 +20,7 @@ func TestBuilder(t *testing.T) {
 		}
 		s := b.Set()
 		check(t, s, want)
-		if s.Encoding() != "btree" {
+		if s.Encoding() != "skiplist" {
 			t.Errorf("%d members: %s", n, s.Encoding())
 		}
 		for range min(n, 2000) {

@@ -11,7 +11,7 @@ import (
 
 // An encoded set. The bytes depend only on its members, their scores and its encoding:
 //
-//	version u8 | encoding u8, 0 listpack, 1 btree | members uvarint | runs
+//	version u8 | encoding u8, 0 listpack, 1 skiplist | members uvarint | runs
 //	run:     size uvarint | members
 //	member:  score u64 | length uvarint | text
 //

@@ -7,7 +7,7 @@ import (
 )
 
 // The form of a set in a packedKey: number of members and, in the last bit, whether it is a
-// btree, uvarint | members.
+// skiplist, uvarint | members.
 
 func (t *T) packedHead() uint64 {
 	head := uint64(t.n) << 1

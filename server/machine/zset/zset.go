@@ -14,7 +14,7 @@ type T struct {
 	large  *large
 	n      int
 	shared bool // another set uses the bytes of small, too, so they must not change
-	many   bool // OBJECT ENCODING answers btree
+	many   bool // OBJECT ENCODING answers skiplist
 }
 
 // large is the form for many members.
@@ -46,7 +46,7 @@ func (t *T) Len() int { return t.n }
 // Encoding returns the answer of OBJECT ENCODING.
 func (t *T) Encoding() string {
 	if t.many {
-		return "btree"
+		return "skiplist"
 	}
 	return "listpack"
 }

@@ -191,18 +191,18 @@ func TestEncoding(t *testing.T) {
 		t.Error("128 members are many")
 	}
 	add(s, "one more", 0)
-	if s.Encoding() != "btree" {
+	if s.Encoding() != "skiplist" {
 		t.Error("129 members are few")
 	}
 	s = New()
 	if add(s, strings.Repeat("x", 64), 1); s.Encoding() != "listpack" {
 		t.Error("64 bytes are many")
 	}
-	if add(s, strings.Repeat("x", 65), 1); s.Encoding() != "btree" {
+	if add(s, strings.Repeat("x", 65), 1); s.Encoding() != "skiplist" {
 		t.Error("65 bytes are few")
 	}
 	s = New()
-	if s.Expect(129, 1, Limits{128, 64}); s.Encoding() != "btree" {
+	if s.Expect(129, 1, Limits{128, 64}); s.Encoding() != "skiplist" {
 		t.Error("129 expected members are few")
 	}
 }
