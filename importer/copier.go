@@ -52,7 +52,7 @@ func (c *Copier) connect() {
 	for _, n := range c.to.nodes {
 		c.pipes[n] = &pipe{node: n, refused: func(r request, reason resp.Error) {
 			c.keys.Add(-1)
-			c.left(Left{r.db, r.key, string(reason)})
+			c.left(Left{r.from, r.key, string(reason)})
 		}}
 	}
 }
@@ -121,6 +121,12 @@ func (c *Copier) mend(err error) error {
 		err = nil
 		for _, r := range again {
 			p := c.pipes[c.to.of(r.key)]
+			if r.selects {
+				continue
+			}
+			if err == nil {
+				err = p.turnTo(r.db)
+			}
 			if err != nil { // keep it for the next attempt
 				p.queued = append(p.queued, r)
 				continue
@@ -151,25 +157,48 @@ func (c *Copier) Take(item *origin.Item) error {
 		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped})
 		return nil
 	}
-	to := c.pipes[c.to.of(p.Key)]
-	if err := to.turnTo(db); err != nil {
-		return err
-	}
 	if len(p.Payload) > longestWord {
 		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload))})
 		return nil
 	}
 	if p.Joins || p.More {
-		if !p.Joins {
-			if err := c.drain(); err != nil {
-				return err
-			}
-			to = c.pipes[c.to.of(p.Key)]
-		}
-		return c.takePart(to, p)
+		return c.takePart(db, p)
 	}
 	c.keys.Add(1)
-	return c.mend(to.put(request{db: p.DB, key: bytes.Clone(p.Key)}, restore(p.Key, p, "REPLACE")...))
+	if err := c.send(db, p, restore(p.Key, p, "REPLACE")...); err != nil {
+		return err
+	}
+	return c.bless(db, p)
+}
+
+// send sends a command on the key of a part to the node that has it, in a database of the target.
+func (c *Copier) send(db int, p *rdb.Part, words ...[]byte) error {
+	to, err := c.pipeTo(db, p.Key)
+	if err != nil {
+		return err
+	}
+	return c.mend(to.put(request{db: db, from: p.DB, key: bytes.Clone(p.Key)}, words...))
+}
+
+// pipeTo returns the pipe to the node that has a key, with a database selected.
+func (c *Copier) pipeTo(db int, key []byte) (*pipe, error) {
+	for {
+		to := c.pipes[c.to.of(key)]
+		if to.db == db {
+			return to, nil
+		}
+		if err := c.mend(to.turnTo(db)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// bless gives a key the mark of BLESS, if it has it at the source.
+func (c *Copier) bless(db int, p *rdb.Part) error {
+	if !p.Blessed {
+		return nil
+	}
+	return c.send(db, p, []byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT"))
 }
 
 // longestWord is the longest argument that a server takes, unless its proto-max-bulk-len is set. At a
@@ -183,13 +212,20 @@ func restore(name []byte, p *rdb.Part, how string) [][]byte {
 
 // takePart puts a large value together under a temporary name, and gives it its own when it is whole.
 // So nobody sees a half of it. If a part is refused, the key is left out.
-func (c *Copier) takePart(to *pipe, p *rdb.Part) error {
+func (c *Copier) takePart(db int, p *rdb.Part) error {
 	how := "JOIN"
 	if !p.Joins {
-		how, c.part, c.partDB = "REPLACE", temporary(p.Key), to.db
+		if err := c.drain(); err != nil {
+			return err
+		}
+		how, c.part, c.partDB = "REPLACE", temporary(p.Key), db
 	}
 	if c.part == nil {
 		return nil
+	}
+	to, err := c.pipeTo(db, p.Key)
+	if err != nil {
+		return err
 	}
 	refusal, err := to.ask(restore(c.part, p, how)...)
 	if err == nil && refusal == "" && !p.More {
@@ -200,6 +236,7 @@ func (c *Copier) takePart(to *pipe, p *rdb.Part) error {
 		if err == nil && refusal == "" {
 			c.part = nil
 			c.keys.Add(1)
+			return c.bless(db, p)
 		}
 	}
 	if err != nil {

@@ -29,9 +29,11 @@ type pipe struct {
 
 // request is a command under way. key is nil if a refusal of it ends the import.
 type request struct {
-	db   int
-	key  []byte
-	text []byte // what is sent
+	db      int // of the target
+	from    int // the database of the source
+	key     []byte
+	text    []byte // what is sent
+	selects bool   // the command is a SELECT, which is of no use on another connection
 }
 
 // put sends a command, at once or with later ones.
@@ -58,7 +60,7 @@ func (p *pipe) turnTo(db int) error {
 		return nil
 	}
 	p.db = db
-	return p.put(request{}, []byte("SELECT"), fmt.Append(nil, db))
+	return p.put(request{selects: true}, []byte("SELECT"), fmt.Append(nil, db))
 }
 
 // advance sends the queued commands, then reads the replies to those sent before.
