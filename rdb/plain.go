@@ -29,6 +29,9 @@ func Recount(payload []byte) []byte {
 	return append(counted, payload[end:]...)
 }
 
+// IsString reports whether a payload has a string.
+func IsString(payload []byte) bool { return len(payload) > 0 && payload[0] == typeString }
+
 // IsCollection reports whether a payload has neither a string nor a stream.
 func IsCollection(payload []byte) bool {
 	return len(payload) > 0 && payload[0] != typeString && !isStream(payload[0])

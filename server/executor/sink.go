@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
@@ -24,6 +23,8 @@ const (
 	// at the clock.
 	sinkTurn = time.Millisecond
 	sinkLook = 16
+	// sinkLarge is the size from which on a key has a round of its own.
+	sinkLarge = 64 << 10
 	// retryRoom is how often the sink looks whether the disk or the memory has room again.
 	retryRoom = 100 * time.Millisecond
 	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take memory.
@@ -36,12 +37,13 @@ type sink struct {
 	ex         *Executor
 	feed       *feed
 	apply      follow.Applier
-	files      bool          // the source ends, and its keys are complete only then
-	seen       int           // see EndRound
-	over       chan struct{} // closed by end
-	done       chan struct{} // closed when run has returned
-	complained time.Time     // see complain
-	rounds     [][]Wait      // of the last rounds, the oldest first; see alone
+	restorer   *machine.Restorer // for the goroutine that calls Take
+	files      bool              // the source ends, and its keys are complete only then
+	seen       int               // see EndRound
+	over       chan struct{}     // closed by end
+	done       chan struct{}     // closed when run has returned
+	complained time.Time         // see complain
+	rounds     [][]Wait          // of the last rounds, the oldest first; see alone
 
 	mu      sync.Mutex // guards all below; taken while the executor's lock is held, never the reverse
 	changed sync.Cond
@@ -56,26 +58,8 @@ type mark struct {
 	index uint64
 }
 
-// batch holds copies of items.
-type batch struct {
-	buf   []byte // what the items refer to
-	args  [][]byte
-	items []taken
-	open  bool // the last item belongs to a transaction that goes on
-}
-
-// taken is a copy of an origin.Item.
-type taken struct {
-	part     rdb.Part
-	isPart   bool
-	together bool
-	args     [][]byte
-	db       int
-	at       origin.Position
-}
-
 func newSink(f *feed, apply follow.Applier) *sink {
-	k := &sink{ex: f.ex, feed: f, apply: apply, over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
+	k := &sink{ex: f.ex, feed: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
 	k.changed.L = &k.mu
 	if s := apply.Shard.Machine.Source(); s.ID != "" && !s.Partial {
 		k.stored = []mark{{at: origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}}}
@@ -83,43 +67,13 @@ func newSink(f *feed, apply follow.Applier) *sink {
 	return k
 }
 
-func (b *batch) own(text []byte) []byte {
-	from := len(b.buf)
-	b.buf = append(b.buf, text...)
-	return b.buf[from:len(b.buf):len(b.buf)]
-}
-
-func (b *batch) add(item *origin.Item) {
-	if b.buf == nil {
-		b.buf = make([]byte, 0, sinkBytes)
-	}
-	t := taken{together: item.Together, db: item.DB, at: item.At}
-	if item.Part != nil {
-		t.part, t.isPart = *item.Part, true
-		t.part.Key, t.part.Payload = b.own(item.Part.Key), b.own(item.Part.Payload)
-	}
-	from := len(b.args)
-	for _, arg := range item.Command {
-		b.args = append(b.args, b.own(arg))
-	}
-	t.args = b.args[from:len(b.args):len(b.args)]
-	b.items, b.open = append(b.items, t), item.Together
-}
-
-func (b *batch) full() bool { return len(b.buf) >= sinkBytes || len(b.items) >= sinkItems }
-
-// reset empties the batch, and keeps its usual room.
-func (b *batch) reset() {
-	clear(b.args)
-	clear(b.items)
-	b.args, b.items, b.open = b.args[:0], b.items[:0], false
-	if b.buf = b.buf[:0]; cap(b.buf) > 2*sinkBytes {
-		b.buf = nil
-	}
-}
-
-// Take implements origin.Sink.
+// Take implements origin.Sink. It reads the value of a key, so that this work needs neither the lock
+// nor the goroutine of the sink.
 func (k *sink) Take(item *origin.Item) error {
+	var draft machine.Draft
+	if item.Part != nil {
+		draft = k.apply.Ahead(item.Part, k.restorer)
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for k.filling.full() && !k.filling.open && !k.ended() {
@@ -129,7 +83,7 @@ func (k *sink) Take(item *origin.Item) error {
 		return errUnfollowed
 	}
 	waits := len(k.filling.items) == 0 || k.filling.open
-	k.filling.add(item)
+	k.filling.add(item, &draft)
 	if waits && !k.filling.open {
 		k.changed.Broadcast()
 	}
@@ -152,15 +106,6 @@ func (k *sink) drain() error {
 		return errUnfollowed
 	}
 	return nil
-}
-
-// dropOpen drops the transaction at the end.
-func (b *batch) dropOpen() {
-	n := len(b.items)
-	for n > 0 && b.items[n-1].together {
-		n--
-	}
-	b.items, b.open = b.items[:n], false
 }
 
 // end makes the goroutine of the sink return, and the methods return errors. It may be called twice.
@@ -200,7 +145,7 @@ func (k *sink) Begin(full bool) error {
 			return
 		}
 		source := sh.Machine.Source()
-		k.apply.Left.Count = 0
+		k.apply.Left.Count, k.restorer = 0, sh.Machine.NewRestorer()
 		sh.KeepTogether(true)
 		k.apply.Clear(ex.nowMS)
 		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, ex.nowMS)
@@ -293,37 +238,19 @@ func (k *sink) run() {
 		b, k.filling, k.busy = k.filling, b, true
 		k.mu.Unlock()
 		for at := 0; at < len(b.items); {
-			draft := k.ahead(&b.items[at])
-			if k.alone(k.grows(&b.items[at]), func() { at = k.turn(b.items, at, draft) }) != nil {
+			if k.alone(k.grows(&b.items[at]), func() { at = k.turn(b.items, at) }) != nil {
 				return
 			}
 		}
 	}
 }
 
-// ahead decodes a large key without the lock.
-func (k *sink) ahead(t *taken) *machine.Draft {
-	if !t.isPart || len(t.part.Payload) < sinkLarge {
-		return nil
-	}
-	k.ex.Lock()
-	draft, work := k.apply.Ahead(&t.part)
-	k.ex.Unlock()
-	if work != nil {
-		work()
-	}
-	return draft
-}
-
-// sinkLarge is the size from which on keys are decoded without the lock.
-const sinkLarge = 64 << 10
-
-// turn carries out some items, from at on, and returns where to go on. draft is for the first. Changes
-// by commands are in the same frame of the log as the position behind them.
-func (k *sink) turn(items []taken, at int, draft *machine.Draft) int {
+// turn carries out some items, from at on, and returns where to go on. Changes by commands
+// are in the same frame of the log as the position behind them.
+func (k *sink) turn(items []taken, at int) int {
 	ex, sh := k.ex, k.apply.Shard
 	if items[at].isPart {
-		return k.keys(items, at, draft)
+		return k.keys(items, at)
 	}
 	sh.KeepTogether(true)
 	defer sh.KeepTogether(false)
@@ -365,18 +292,18 @@ func (k *sink) divide(cost int) {
 }
 
 // keys is turn for the keys of a snapshot.
-func (k *sink) keys(items []taken, at int, draft *machine.Draft) int {
+func (k *sink) keys(items []taken, at int) int {
 	for n := 1; at < len(items) && items[at].isPart; n++ {
-		p := &items[at].part
-		if n > 1 && len(p.Payload) >= sinkLarge {
+		t := &items[at]
+		large := len(t.part.Payload) >= sinkLarge
+		if n > 1 && large {
 			break
 		}
 		if n%machine.MostPrefetched == 1 {
 			k.prefetch(items[at:min(at+machine.MostPrefetched, len(items))])
 		}
-		k.apply.Key(p, draft, k.ex.nowMS)
-		at, draft = at+1, nil
-		if n%sinkLook == 0 && k.ex.readClock() >= sinkTurn || k.apply.Shard.FrameFull() {
+		k.apply.Key(&t.part, &t.draft, k.ex.nowMS)
+		if at++; large || n%sinkLook == 0 && k.ex.readClock() >= sinkTurn || k.apply.Shard.FrameFull() {
 			break
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
@@ -30,7 +29,7 @@ type Applier struct {
 	w    resp.Writer
 }
 
-// Key adds a key of a snapshot, or a part of one. draft is what Ahead has returned for it, or nil.
+// Key adds a key of a snapshot, or a part of one. draft is what Ahead has returned for it.
 func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	if !a.has(p.Key) {
 		return
@@ -44,7 +43,9 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 		return
 	}
 	keyOp(&a.op, p)
-	a.op.Draft = draft
+	if !rdb.IsString(p.Payload) {
+		a.op.Draft = draft
+	}
 	if err := a.propose(nowMS); err != nil {
 		a.Left.key(p.DB, p.Key, err.Error())
 	} else if p.Blessed && !p.Joins {
@@ -52,19 +53,14 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	}
 }
 
-// Ahead returns a draft for a large key, nil for others. The draft is complete when work has
-// returned, which needs no lock. The part must not change until then.
-func (a *Applier) Ahead(p *rdb.Part) (draft *machine.Draft, work func()) {
-	if p.Skipped != "" || !a.has(p.Key) || p.DB >= a.Shard.Machine.Databases() {
-		return nil, nil
+// Ahead reads the value of a key, and returns its draft. It mends the payload of p if that is needed.
+// It needs no lock, and may run beside the other methods.
+func (a *Applier) Ahead(p *rdb.Part, r *machine.Restorer) machine.Draft {
+	if p.Skipped != "" || rdb.IsString(p.Payload) || !a.has(p.Key) {
+		return machine.Draft{}
 	}
-	op := &machine.Op{}
-	keyOp(op, p)
-	draft, run := a.Shard.Machine.Ahead(op)
-	if run == nil {
-		return nil, nil
-	}
-	return draft, func() { run(new(atomic.Bool)) }
+	p.Payload = rdb.Recount(p.Payload)
+	return r.Draft(p.Payload, p.Joins)
 }
 
 // Command carries out a command in a database.

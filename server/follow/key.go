@@ -14,7 +14,7 @@ func keyOp(op *machine.Op, p *rdb.Part) {
 		op.Kind, op.Args = machine.Set, append(op.Args, text)
 		return
 	}
-	op.Kind, op.Args, op.N[1] = machine.Restore, append(op.Args, rdb.Recount(p.Payload)), max(p.IdleS, 0)
+	op.Kind, op.Args, op.N[1] = machine.Restore, append(op.Args, p.Payload), max(p.IdleS, 0)
 	if op.Flags = machine.RestoreReplace; p.Joins {
 		op.Flags = machine.RestoreJoin
 	}

@@ -22,6 +22,7 @@ type Draft struct {
 
 	entry *stream.Packed // packed entry of an XADD, which has no plan; else nil
 	made  *made          // result of a write with long texts, which has no plan; else nil
+	small prepacked      // small value of a RESTORE, which has no plan
 }
 
 // Ahead returns a draft for an op with long arguments, nil if it needs none. The draft is complete

@@ -129,30 +129,6 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	return Changed
 }
 
-// restoreSmall carries out a RESTORE of a small collection to a new key, and reports whether it did.
-// It packs the key at once and leaves little garbage, because an import brings millions of them.
-func (m *Machine) restoreSmall(op *Op) bool {
-	payload := op.Args[0]
-	if len(payload) > mostPackedBytes/2 || !rdb.IsCollection(payload) || op.N[0] != 0 && op.N[0] <= op.AtMS {
-		return false
-	}
-	defer m.decoder.Release()
-	v, err := m.decoder.Decode(payload)
-	if err != nil {
-		return false
-	}
-	o := &m.packing
-	*o = Object{kind: kindOfPayload(v), deadlineMS: op.N[0], usedS: uint32(max(int64(m.nowS)-op.N[1], 0))}
-	valueTypes[o.kind].load(o, v, &m.params)
-	change := o.came()
-	if !m.addPacked(op.DB, op.Key) {
-		return false
-	}
-	m.Event(op.DB, 'g', "restore", op.Key)
-	m.Changed(op.DB, op.Key, change)
-	return true
-}
-
 // join carries out a RESTORE with JOIN for a key that exists. The key keeps its deadline.
 func (m *Machine) join(op *Op, o *Object, v *rdb.Value, w *resp.Writer) Result {
 	if o.kind != kindOfPayload(v) {
