@@ -223,8 +223,8 @@ func some(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// Rates measured between two servers on a busy machine with two cores: 500,000 keys of a few bytes, and
-// 300 MB in values of 100 KB.
+// Rates measured between two servers on a busy machine with two cores: 500,000 keys of a few bytes,
+// and 300 MB in values of 100 KB.
 const (
 	copiedKeys  = 120_000  // a second
 	copiedBytes = 30 << 20 // a second

@@ -52,12 +52,12 @@ func difference(from, to image, exact bool) string {
 	return valueDifference(&a, &b, from.payload[0] > typeStream70)
 }
 
-// typeStream70 is the type of streams in the payloads of Redis 7.0. That release does not replicate how
-// many entries a group has read, so a copy that follows it cannot know.
+// typeStream70 is the type of streams in the payloads of Redis 7.0. That release does not replicate
+// how many entries a group has read, so a copy that follows it cannot know.
 const typeStream70 = 19
 
-// valueDifference compares what two payloads hold. Their encodings may differ. reads reports whether
-// the numbers of entries that groups have read count.
+// valueDifference compares what two payloads hold. Their encodings may differ. reads reports
+// whether the numbers of entries that groups have read count.
 func valueDifference(a, b *rdb.Value, reads bool) string {
 	same := false
 	switch {

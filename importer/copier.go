@@ -34,7 +34,8 @@ type Copier struct {
 	keys   atomic.Int64
 }
 
-// ErrLoaded is the error with which a Copier ends the conversation with a source behind the snapshot.
+// ErrLoaded is the error with which a Copier ends the conversation with a source behind the
+// snapshot.
 var ErrLoaded = errors.New("the snapshot is complete")
 
 var _ origin.Sink = (*Copier)(nil)
@@ -100,8 +101,9 @@ const (
 	mendPause = 500 * time.Millisecond
 )
 
-// mend goes on after an error that means that other nodes of a cluster have the keys now. It finds these
-// nodes, and sends again what nobody has answered for. A key can come twice: the copies are the same.
+// mend goes on after an error that means that other nodes of a cluster have the keys now. It finds
+// these nodes, and sends again what nobody has answered for. A key can come twice: the copies are
+// the same.
 func (c *Copier) mend(err error) error {
 	for try := 0; err != nil && c.to.Sharded() && elsewhere(err); try++ {
 		if try == mostMends || c.to.ctx.Err() != nil {
@@ -201,8 +203,8 @@ func (c *Copier) bless(db int, p *rdb.Part) error {
 	return c.send(db, p, []byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT"))
 }
 
-// longestWord is the longest argument that a server takes, unless its proto-max-bulk-len is set. At a
-// longer one it closes the connection.
+// longestWord is the longest argument that a server takes, unless its proto-max-bulk-len is set. At
+// a longer one it closes the connection.
 const longestWord = 512 << 20
 
 // restore returns the command that makes a key of a part.
@@ -210,8 +212,8 @@ func restore(name []byte, p *rdb.Part, how string) [][]byte {
 	return [][]byte{[]byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload, []byte(how), []byte("ABSTTL")}
 }
 
-// takePart puts a large value together under a temporary name, and gives it its own when it is whole.
-// So nobody sees a half of it. If a part is refused, the key is left out.
+// takePart puts a large value together under a temporary name, and gives it its own when it is
+// whole. So nobody sees a half of it. If a part is refused, the key is left out.
 func (c *Copier) takePart(db int, p *rdb.Part) error {
 	how := "JOIN"
 	if !p.Joins {
@@ -277,7 +279,8 @@ func (c *Copier) Close() error {
 	}
 }
 
-// ask sends a command and waits for the answer. refusal is an error that is about this command only.
+// ask sends a command and waits for the answer. refusal is an error that is about this command
+// only.
 func (p *pipe) ask(words ...[]byte) (refusal string, err error) {
 	if err := p.drain(); err != nil {
 		return "", err

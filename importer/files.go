@@ -7,8 +7,8 @@ import (
 )
 
 // CheckFiles reads files to their end, and returns an error if a Copier cannot copy them: they are
-// damaged, or have commands. An ordinary client cannot repeat commands, because the clock of the target
-// deletes keys whose times to live the next command would have renewed.
+// damaged, or have commands. An ordinary client cannot repeat commands, because the clock of the
+// target deletes keys whose times to live the next command would have renewed.
 func CheckFiles(files *origin.Files) error { return files.Load(fileCheck{}) }
 
 // fileCheck is an origin.Sink that keeps nothing, and refuses commands.

@@ -67,8 +67,8 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 	return f
 }
 
-// Following asks a server whom it follows, and how far it is. Of a cluster it describes the shard that
-// is furthest behind.
+// Following asks a server whom it follows, and how far it is. Of a cluster it describes the shard
+// that is furthest behind.
 func (p *Place) Following() (Following, error) {
 	f, err := p.following()
 	if p.shards > 0 && (err != nil || f.Addr != "" && len(f.shards) < p.shards) && p.reopen() == nil {
@@ -139,8 +139,8 @@ func Follow(to *Place, source Source) error {
 	return nil
 }
 
-// giveLogin tells a server how it logs in at the source. In a cluster any node may lead later, so all
-// are told.
+// giveLogin tells a server how it logs in at the source. In a cluster any node may lead later, so
+// all are told.
 func (p *Place) giveLogin(source Source) (failed error) {
 	set := []string{"CONFIG", "SET"}
 	if source.Password != "" {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// batchBytes and batchRequests bound what is sent to a node before the replies to the batch before
-	// are read. So the node always has work, and at most two batches to answer.
+	// batchBytes and batchRequests bound what is sent to a node before the replies to the batch
+	// before are read. So the node always has work, and at most two batches to answer.
 	batchBytes    = 1 << 20
 	batchRequests = 1000
 )
@@ -99,8 +99,8 @@ func (p *pipe) drain() error {
 	return nil
 }
 
-// ofOneKey reports whether an error is about a command, and not about the state of the server, which
-// would refuse all others too.
+// ofOneKey reports whether an error is about a command, and not about the state of the server,
+// which would refuse all others too.
 func ofOneKey(reason resp.Error) bool {
 	code, _, _ := strings.Cut(string(reason), " ")
 	return code == "ERR" || code == "WRONGTYPE" || code == "BUSYKEY"

@@ -327,7 +327,8 @@ func (n *node) readImage() (i image, err error) {
 	return i, nil
 }
 
-// gone is the answer to PTTL and PEXPIRETIME if there is no such key. It can have expired behind the DUMP.
+// gone is the answer to PTTL and PEXPIRETIME if there is no such key. It can have expired behind
+// the DUMP.
 const gone = -2
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// Scanner copies keys with SCAN and DUMP, from a source that lets nobody follow it. Each pass compares
-// all keys with their copies, and copies those that differ.
+// Scanner copies keys with SCAN and DUMP, from a source that lets nobody follow it. Each pass
+// compares all keys with their copies, and copies those that differ.
 type Scanner struct {
 	*Verifier
 	copier  *Copier

@@ -11,27 +11,29 @@ import (
 )
 
 const (
-	// pauseTime is how long the old server holds back writes at most. It lets them go by itself if this
-	// program dies.
+	// pauseTime is how long the old server holds back writes at most. It lets them go by itself if
+	// this program dies.
 	pauseTime = 10 * time.Second
 	// switchTime is how long the new server may take for the last writes.
 	switchTime = 5 * time.Second
 	// answerTime is how long a server may take for an answer.
 	answerTime = 5 * time.Second
-	// mostAsked is how often a server whose answer got lost is asked again, after a pause of askAgain.
+	// mostAsked is how often a server whose answer got lost is asked again, after a pause of
+	// askAgain.
 	mostAsked = 20
 	askAgain  = 500 * time.Millisecond
 )
 
-// refusing are settings with which a server refuses all writes, in the order in which they are changed.
-// If min-replicas-max-lag is 0, the other one has no effect.
+// refusing are settings with which a server refuses all writes, in the order in which they are
+// changed. If min-replicas-max-lag is 0, the other one has no effect.
 var refusing = [...]struct{ name, value string }{
 	{"min-replicas-max-lag", "10"},
 	{"min-replicas-to-write", "2147483647"},
 }
 
-// switchover has one server take over from the one that it follows. Both places live longer than the
-// context of Switch: an interruption between two steps would leave both servers writable, or neither.
+// switchover has one server take over from the one that it follows. Both places live longer than
+// the context of Switch: an interruption between two steps would leave both servers writable, or
+// neither.
 type switchover struct {
 	old, next *Place
 	before    [len(refusing)]string // values of the settings
@@ -39,9 +41,9 @@ type switchover struct {
 }
 
 // Switch has a server that follows another take over from it. The old server holds back its writes
-// until the last one has arrived, and refuses all from then on. paused is how long clients had to wait.
-// If there is an error, it says which server accepts writes. When ctx ends, Switch still completes a
-// switch that it cannot take back, so the places must not depend on ctx.
+// until the last one has arrived, and refuses all from then on. paused is how long clients had to
+// wait. If there is an error, it says which server accepts writes. When ctx ends, Switch still
+// completes a switch that it cannot take back, so the places must not depend on ctx.
 func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err error) {
 	if len(old.nodes) > 1 {
 		return 0, errors.New("--switch takes over from a single server, and this is a cluster")
@@ -63,8 +65,8 @@ func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err er
 	return time.Since(began), err
 }
 
-// check returns an error if the new server does not follow the old one, or the old one cannot refuse
-// writes.
+// check returns an error if the new server does not follow the old one, or the old one cannot
+// refuse writes.
 func (s *switchover) check() error {
 	from, to := s.old.nodes[0].addr, s.next.nodes[0].addr
 	source, err := s.old.nodes[0].replication()
@@ -108,7 +110,8 @@ func (s *switchover) takeOver(ctx context.Context) error {
 	if err = s.awaitLast(ctx); err != nil {
 		return s.restore(err)
 	}
-	// Without an answer, nobody knows whether the new server accepts writes. To ask twice does no harm.
+	// Without an answer, nobody knows whether the new server accepts writes. To ask twice does no
+	// harm.
 	if s.next.shards > 0 {
 		err = s.releaseShards()
 	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); refused(err) {
@@ -127,8 +130,8 @@ func refused(err error) bool {
 	return errors.As(err, &e) && e.Code() != "INDOUBT"
 }
 
-// releaseShards has all shards of a cluster accept writes. Once one may have begun to, there is no way
-// back, so it goes on through changes of leaders.
+// releaseShards has all shards of a cluster accept writes. Once one may have begun to, there is no
+// way back, so it goes on through changes of leaders.
 func (s *switchover) releaseShards() (err error) {
 	for try := range mostAsked {
 		if try > 0 {

@@ -61,14 +61,15 @@ type doubt struct {
 }
 
 const (
-	// settleTime is how long a key and its copy must both stay the same before they count as different.
-	// What changes meanwhile was written to, or is on its way.
+	// settleTime is how long a key and its copy must both stay the same before they count as
+	// different. A key that changes meanwhile was written to, or its change is on its way.
 	settleTime = time.Second
 	// mostLooks bounds how often a key that keeps changing is looked at.
 	mostLooks = 30
 )
 
-// Run compares all keys, and returns those that differ. Keys that change meanwhile are compared again.
+// Run compares all keys, and returns those that differ. Keys that change meanwhile are compared
+// again.
 func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) {
 	if err := v.walk(ctx, v.from, v.choice.target, v.inBatches(v.compare)); err != nil {
 		return nil, err
@@ -126,8 +127,8 @@ func (v *Verifier) fitting(db, other int, keys [][]byte) (int, error) {
 	return v.to.fitting(other, keys[:n])
 }
 
-// inBatches returns a visit that calls another one with as many keys at a time as can be compared at
-// once.
+// inBatches returns a visit that calls another one with as many keys at a time as can be compared
+// at once.
 func (v *Verifier) inBatches(visit func(db, other int, keys [][]byte) error) func(db, other int, keys [][]byte) error {
 	return func(db, other int, keys [][]byte) error {
 		for len(keys) > 0 {
@@ -177,8 +178,8 @@ func (v *Verifier) findExtra(db, other int, keys [][]byte) error {
 	return nil
 }
 
-// lookAgain compares the keys in doubt. It returns those that differ as they did before, or all that
-// differ if this is the last look.
+// lookAgain compares the keys in doubt. It returns those that differ as they did before, or all
+// that differ if this is the last look.
 func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 	doubts := v.doubts
 	v.doubts = nil
@@ -222,8 +223,8 @@ func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 
 func (v *Verifier) exact() bool { return v.from.nodes[0].clocks && v.to.nodes[0].clocks }
 
-// hash returns the same number as long as neither image changes. Deadlines that were computed from a
-// time to live vary a little.
+// hash returns the same number as long as neither image changes. Deadlines that were computed from
+// a time to live vary a little.
 func (v *Verifier) hash(from, to image) uint64 {
 	unit := int64(1)
 	if !v.exact() {

@@ -30,7 +30,8 @@ func TestFitting(t *testing.T) {
 	}
 }
 
-// TestRenewedDeadline: a key whose time to live is renewed again and again does not count as settled.
+// TestRenewedDeadline: a key whose time to live is renewed again and again does not count as
+// settled.
 func TestRenewedDeadline(t *testing.T) {
 	s := &scriptedServer{}
 	v := NewVerifier(s.place(), s.place(), Selection{})

@@ -14,8 +14,8 @@ import (
 //
 //	REDIS0011 or VALKEY080 | mark … | type u8, key, value | mark … | 255 | CRC-64, or 0 for none
 //
-// It finds the end of a value without making anything of it, so most payloads have the very bytes of
-// the file. It never holds more than 16 MiB of a value, unless a single element is larger.
+// It finds the end of a value without making anything of it, so most payloads have the very bytes
+// of the file. It never holds more than 16 MiB of a value, unless a single element is larger.
 type File struct {
 	in        input
 	version   uint16
@@ -53,8 +53,8 @@ type Part struct {
 	Skipped    string // the reason why the key cannot be taken, such as "an array". Payload is nil
 }
 
-// FormError says that a file has a form which is not read. The server writes it again in the same form
-// until somebody changes its settings.
+// FormError says that a file has a form which is not read. The server writes it again in the same
+// form until somebody changes its settings.
 type FormError string
 
 func (e FormError) Error() string { return string(e) }
@@ -85,8 +85,8 @@ func newFile(r io.Reader, size, largest, portion int) (*File, error) {
 	return f, nil
 }
 
-// Notes returns what the file tells of itself, such as redis-ver, repl-id and repl-offset. All notes are
-// known when Next has returned io.EOF.
+// Notes returns what the file tells of itself, such as redis-ver, repl-id and repl-offset. All
+// notes are known when Next has returned io.EOF.
 func (f *File) Notes() map[string]string { return f.notes }
 
 // Functions returns how many libraries of functions were left out.
@@ -97,8 +97,8 @@ func (f *File) Rest() io.Reader {
 	return io.MultiReader(strings.NewReader(string(f.in.buf[f.in.at:f.in.end])), f.in.src)
 }
 
-// Next returns the next key, or the next part of a large one. At the end of the file it compares the
-// checksum and returns io.EOF.
+// Next returns the next key, or the next part of a large one. At the end of the file it compares
+// the checksum and returns io.EOF.
 func (f *File) Next() (*Part, error) {
 	if f.err != nil {
 		return nil, f.err
@@ -164,8 +164,8 @@ func (f *File) payload(b []byte) {
 	f.part.Payload = binary.LittleEndian.AppendUint64(b, 0)
 }
 
-// sharedNames reads a hash whose fields have the names of a template. Its payload has these names in
-// it, as those that DUMP returns.
+// sharedNames reads a hash whose fields have the names of a template. Its payload has these names
+// in it, as those that DUMP returns.
 func (f *File) sharedNames(kind byte) {
 	in := &f.in
 	const explicit = 1 // the names come one by one

@@ -221,8 +221,8 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// TestSqueezedParts: a compressed string is whole wherever the buffer ends, also close to the end of
-// the file.
+// TestSqueezedParts: a compressed string is whole wherever the buffer ends, also close to the end
+// of the file.
 func TestSqueezedParts(t *testing.T) {
 	for size := 1; size < 200; size++ {
 		text := bytes.Repeat([]byte("x"), size)
@@ -286,7 +286,8 @@ func TestStreamsInParts(t *testing.T) {
 	}
 }
 
-// TestMarks: all that stands between keys is read or passed over, and so are the values that are not taken.
+// TestMarks: all that stands between keys is read or passed over, and so are the values that are
+// not taken.
 func TestMarks(t *testing.T) {
 	const text = " 00 016b 0176 "
 	for _, test := range []struct{ name, head, body, want string }{

@@ -33,8 +33,8 @@ const (
 	markImportValkey  = 243
 )
 
-// mark reads what follows a mark, or the key that kind begins. It reports whether Next has something to
-// return.
+// mark reads what follows a mark, or the key that kind begins. It reports whether Next has
+// something to return.
 func (f *File) mark(kind byte) bool {
 	in := &f.in
 	switch kind {

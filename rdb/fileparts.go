@@ -3,8 +3,8 @@ package rdb
 // frontBytes is room for the type of a value, eight bytes and the number of its elements.
 const frontBytes = 1 + 8 + 9
 
-// parts returns a function that reads the next part of a large value and reports whether another one
-// follows.
+// parts returns a function that reads the next part of a large value and reports whether another
+// one follows.
 func (f *File) parts(kind byte, fields []field) func() (more bool) {
 	switch list := &fields[len(fields)-1]; {
 	case kind == typeString:
@@ -37,8 +37,8 @@ func (f *File) listParts(kind byte, element []field, timed bool) func() (more bo
 	}
 }
 
-// keepElements begins a value with as many of the next elements as a part has room for. left are those
-// that follow in the file.
+// keepElements begins a value with as many of the next elements as a part has room for. left are
+// those that follow in the file.
 func (f *File) keepElements(left *uint64, element []field) (n uint64) {
 	in := &f.in
 	in.keep(noLimit, make([]byte, frontBytes)...)

@@ -7,9 +7,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// largeStream reads a stream in parts: some of its nodes each, then some pending entries of its groups
-// each, at last its counters. A part has the last id and the counters that the stream has with it, but
-// its number of entries is that of its own nodes.
+// largeStream reads a stream in parts: some of its nodes each, then some pending entries of its
+// groups each, at last its counters. A part has the last id and the counters that the stream has
+// with it, but its number of entries is that of its own nodes.
 type largeStream struct {
 	file  *File
 	kind  byte
@@ -196,8 +196,8 @@ func (x *largeStream) takeGroups(set *groups.Set) (more bool) {
 	return true
 }
 
-// finishGroups adds to the last part how far the groups have read. In the parts before they have read
-// nothing, so that no entry counts as done while the pending ones are on their way.
+// finishGroups adds to the last part how far the groups have read. In the parts before they have
+// read nothing, so that no entry counts as done while the pending ones are on their way.
 func (x *largeStream) finishGroups(set *groups.Set) {
 	for _, p := range x.progress {
 		g := set.Get(p.name)
@@ -235,8 +235,8 @@ func (x *largeStream) readGroup() {
 	}
 }
 
-// estimate returns how many entries were added up to id, for a file that does not tell it: -1 if that is
-// unknown.
+// estimate returns how many entries were added up to id, for a file that does not tell it: -1 if
+// that is unknown.
 func (x *largeStream) estimate(id stream.ID) int64 {
 	switch {
 	case id == x.last || x.length == 0 && x.last.Less(id):
@@ -274,8 +274,8 @@ func (c *consumerInFile) addTo(g *groups.Group) *groups.Consumer {
 	return added
 }
 
-// claim reads an id and returns the pending entry of the group with that id. Each of them can be had
-// once.
+// claim reads an id and returns the pending entry of the group with that id. Each of them can be
+// had once.
 func (x *largeStream) claim() *pending {
 	id, g := idOf(x.file.in.take(idBytes)), &x.group
 	if g.at >= len(g.entries) || g.entries[g.at].id != id {

@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/pages"
 )
 
-// errLarge ends the walk over a value that is larger than input.limit, or that has a text of more than
-// longestText bytes.
+// errLarge ends the walk over a value that is larger than input.limit, or that has a text of more
+// than longestText bytes.
 var errLarge = errors.New("rdb: a text of more than 1 GiB")
 
 // longestText is the size of the longest text that is read in one piece. A longer one is a string,

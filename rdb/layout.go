@@ -184,8 +184,8 @@ func (in *input) passArray() {
 	}
 }
 
-// moduleName returns the name that is in the number of a module's type: nine characters of six bits,
-// then ten bits of a version.
+// moduleName returns the name that is in the number of a module's type: nine characters of six
+// bits, then ten bits of a version.
 func moduleName(id uint64) string {
 	const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	var name [9]byte

@@ -20,9 +20,9 @@ func unsqueeze(in []byte, size uint64) ([]byte, bool) {
 	return out, ok && len(rest) == 0 && uint64(len(out)) == size
 }
 
-// expand decompresses bytes of in until out has enough bytes, or up to 263 more. It returns the bytes
-// of in that it did not use. If more bytes will follow in, it leaves the last ones, which may be
-// incomplete.
+// expand decompresses bytes of in until out has enough bytes, or up to 263 more. It returns the
+// bytes of in that it did not use. If more bytes will follow in, it leaves the last ones, which may
+// be incomplete.
 func expand(out, in []byte, enough int, more bool) (_, rest []byte, ok bool) {
 	least := 1
 	if more {

@@ -2,8 +2,8 @@ package rdb
 
 import "encoding/binary"
 
-// TextOf returns the text in a payload that has no checksum and holds a string. ok is false for other
-// payloads. The text may be a part of the payload.
+// TextOf returns the text in a payload that has no checksum and holds a string. ok is false for
+// other payloads. The text may be a part of the payload.
 func TextOf(payload []byte) (text []byte, ok bool) {
 	end := len(payload) - tailBytes
 	if end < 2 || payload[0] != typeString || binary.LittleEndian.Uint64(payload[end+2:]) != 0 {

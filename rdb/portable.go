@@ -82,8 +82,8 @@ func recount(value []byte) (counted []byte, said, there uint64) {
 	return append(appendLength(value[:from:from], there), r.b...), said, there
 }
 
-// entriesOfNode reads a node of a stream and returns how many entries it has. It decompresses only the
-// beginning.
+// entriesOfNode reads a node of a stream and returns how many entries it has. It decompresses only
+// the beginning.
 func (r *reader) entriesOfNode() uint64 {
 	const enough = packHead + 1 + 8 + 1 // bytes, for the longest number
 	var node []byte

@@ -45,8 +45,8 @@ var (
 	ErrFormat   = errors.New("rdb: malformed value")
 )
 
-// UnknownError is a type that no release known here has, in a payload of a later one, or a mark in a
-// file.
+// UnknownError is a type that no release known here has, in a payload of a later one, or a mark in
+// a file.
 type UnknownError struct {
 	Kind    byte
 	Version uint16

@@ -31,8 +31,8 @@ func (s scaled) times(by scaled) scaled {
 const (
 	firstPower = -348 // of ten, in powers
 	powerStep  = 8
-	// leastScale and mostScale bound the exponent of a number that was multiplied by a power of ten.
-	// Then its whole part has at most 32 bits.
+	// leastScale and mostScale bound the exponent of a number that was multiplied by a power of
+	// ten. Then its whole part has at most 32 bits.
 	leastScale = -60
 	mostScale  = -32
 )

@@ -6,8 +6,8 @@ import (
 )
 
 // AppendDouble appends f in the form in which Redis writes scores. Whole numbers up to 2^62 are
-// written in full, and others with digits that identify them. Very large and very small numbers have
-// an exponent.
+// written in full, and others with digits that identify them. Very large and very small numbers
+// have an exponent.
 func AppendDouble(b []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):

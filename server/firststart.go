@@ -37,8 +37,8 @@ type sourceFiles struct {
 	again bool // an earlier start has loaded a part of them
 }
 
-// findSource returns the files that a Redis has left in the data directory, nil if there is nothing to
-// load. fresh means that the directory had no data of this server. An error leaves it so: call
+// findSource returns the files that a Redis has left in the data directory, nil if there is nothing
+// to load. fresh means that the directory had no data of this server. An error leaves it so: call
 // findSource before anything is logged.
 func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error) {
 	_, data := s.filesOfRedis()

@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// TestFailedFirstStart: if files of a Redis are missing, each start fails, until they are back. None
-// begins without data.
+// TestFailedFirstStart: if files of a Redis are missing, each start fails, until they are back.
+// None begins without data.
 func TestFailedFirstStart(t *testing.T) {
 	dir := t.TempDir()
 	logs := filepath.Join(dir, "appendonlydir")
@@ -26,7 +26,8 @@ func TestFailedFirstStart(t *testing.T) {
 	}
 	write("appendonly.aof.manifest", "file appendonly.aof.1.incr.aof seq 1 type i\n")
 	open := func() (*server.Server, error) {
-		// the parameters of the state differ from the defaults, so that the log has something at once
+		// the parameters of the state differ from the defaults, so that the log has something at
+		// once
 		st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: dir},
 			{Name: "unixsocket", Value: filepath.Join(dir, "s")}, {Name: "stream-node-max-entries", Value: "7"}})
 		if err != nil {

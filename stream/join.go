@@ -65,8 +65,8 @@ func (s *Stream) Parts(sizeBytes int64) iter.Seq[*Stream] {
 }
 
 // likeNewest makes the newest node, which has the live entries of n, as full as n: deleted entries
-// take room, too. If n begins with deleted entries that are not above end, the newest node begins with
-// its first live one, so that it does not overlap those before.
+// take room, too. If n begins with deleted entries that are not above end, the newest node begins
+// with its first live one, so that it does not overlap those before.
 func (s *Stream) likeNewest(n *node, end ID) {
 	l := &s.nodes
 	last := len(l.chunks) - 1

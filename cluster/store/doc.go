@@ -16,17 +16,17 @@
 //
 // # Failures
 //
-// What cannot be written, synced or read as it was written ends the store: it calls fatal, which
-// ends the process in production, and from then on all its methods fail. The cluster goes on
-// without this node. If the node went on with whatever is on its disk, it could break promises that
-// it has made to other nodes.
+// A failed write or sync, or a read of other bytes than were written, ends the store: it calls
+// fatal, which ends the process in production, and from then on all its methods fail. The cluster
+// goes on without this node. If the node went on with whatever is on its disk, it could break
+// promises that it has made to other nodes.
 //
 // # Locks
 //
 // A goroutine takes them in this order: GroupLog.storing (one change of a group's log at a time),
-// NodeLog.mu (which groups there are), GroupLog.mu (where the group's entries are). Whoever has
-// NodeLog.mu only tries to get the storing of another group. With Stable.mu, Snapshots.mu and
-// lateSyncs.mu held no other lock is taken.
+// NodeLog.mu (which groups there are), GroupLog.mu (where the group's entries are). A goroutine
+// that has NodeLog.mu only tries to get the storing of another group. With Stable.mu, Snapshots.mu
+// and lateSyncs.mu held no other lock is taken.
 //
 // There is one goroutine, NodeLog.run: it syncs what a leader has written, and notes once a second
 // what is synced.

@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/importer"
 )
 
-// followSource has the target follow the source, and shows how far it is until the user ends that. The
-// target goes on by itself.
+// followSource has the target follow the source, and shows how far it is until the user ends that.
+// The target goes on by itself.
 func (x *importRun) followSource(ctx context.Context, to *importer.Place) error {
 	if err := x.beginFollowing(ctx, to); err != nil {
 		return err

@@ -110,7 +110,8 @@ func (x *importRun) progressPause() time.Duration {
 	return progressEvery
 }
 
-// watch shows the progress until the returned function is called. text gets the time since the call.
+// watch shows the progress until the returned function is called. text gets the time since the
+// call.
 func (x *importRun) watch(text func(since time.Duration) string) (stop func()) {
 	over, ended := make(chan struct{}), make(chan struct{})
 	began := time.Now()

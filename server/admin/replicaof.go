@@ -45,8 +45,8 @@ func replicaOf(c *command.Ctx) {
 	}
 }
 
-// infoFollowing writes the part of INFO replication that only replicas have in Redis. slave_priority is
-// 0 so that no Sentinel makes this server the master when the source stops.
+// infoFollowing writes the part of INFO replication that only replicas have in Redis.
+// slave_priority is 0 so that no Sentinel makes this server the master when the source stops.
 func infoFollowing(r *infoReport, f *session.Following) {
 	r.text("role", "slave")
 	infoSource(r, f, "")

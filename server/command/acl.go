@@ -88,8 +88,8 @@ func (s *Spec) DeniedTo(u *acl.User, args [][]byte, room *acl.Need) *acl.Denial 
 	return d
 }
 
-// StillDeniedTo is DeniedTo for a command that has waited for its keys, such as XREADGROUP or BLMOVE.
-// op is what was parsed of it.
+// StillDeniedTo is DeniedTo for a command that has waited for its keys, such as XREADGROUP or
+// BLMOVE. op is what was parsed of it.
 func (s *Spec) StillDeniedTo(u *acl.User, op *machine.Op, room *acl.Need) *acl.Denial {
 	room.Command, room.Args, room.Keys, room.Channels = s.ID, nil, room.Keys[:0], nil
 	for _, key := range op.Args {

@@ -71,8 +71,8 @@ func readMoveCount(c ArgReader, op *machine.Op) (err error) {
 	return err
 }
 
-// parseZMoveMember reads ZMOVEMEMBER. Its options may stand before and behind the members. A command
-// of the least length is an error without members, because no option may come twice.
+// parseZMoveMember reads ZMOVEMEMBER. Its options may stand before and behind the members. A
+// command of the least length is an error without members, because no option may come twice.
 func parseZMoveMember(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key, op.Group = machine.ZMoveMember, args[1], args[2]
 	for c := ReadArgs(args, 3); c.More(); {

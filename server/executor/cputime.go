@@ -9,7 +9,8 @@ const (
 	// leastCPUMeasured is how long a command must take for the slow log to tell its processor time,
 	// as in Redis.
 	leastCPUMeasured = 10 * time.Millisecond
-	// cpuReadEvery bounds how often the processor time is read before commands: it is a system call.
+	// cpuReadEvery bounds how often the processor time is read before commands: it is a system
+	// call.
 	cpuReadEvery = time.Millisecond
 )
 

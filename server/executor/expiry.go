@@ -35,7 +35,7 @@ func (ex *Executor) expireOf(sh *shard.Shard, op *machine.Op) {
 	for _, key := range op.Args {
 		ex.expireKey(sh, op.DB, key)
 	}
-	// What moves to an expired destination would be deleted with it.
+	// Elements that move to an expired destination would be deleted with it.
 	if op.Kind == machine.ListMove || op.Kind == machine.ZMove {
 		ex.expireKey(sh, op.DB, op.Group)
 	}

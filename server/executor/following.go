@@ -17,11 +17,11 @@ import (
 
 // following holds the connections to sources. The executor's lock guards it.
 type following struct {
-	feeds    map[*shard.Shard]*feed // of the shards that follow and are led here
-	turn     int                    // grows with each REPLICAOF: earlier ones do nothing more
-	changing bool                   // the last REPLICAOF waits for the end of the feeds before it
-	closed   bool                   // the server stops: no feed begins any more
-	running  sync.WaitGroup         // the goroutines of all feeds, also of those that were dropped
+	links    map[*shard.Shard]*sourceLink // of the shards that follow and are led here
+	turn     int                          // grows with each REPLICAOF: earlier ones do nothing more
+	changing bool                         // the last REPLICAOF waits for the end of the links before it
+	closed   bool                         // the server stops: no link begins any more
+	running  sync.WaitGroup               // the goroutines of all links, also of those that were dropped
 }
 
 const (
@@ -50,9 +50,9 @@ func (h host) Follow(addr string) (outcome <-chan error, err error) {
 	if !ex.replicated {
 		ex.node.Settings.SetSource(addr)
 	}
-	before := map[*shard.Shard]*feed{}
+	before := map[*shard.Shard]*sourceLink{}
 	for _, sh := range led {
-		if before[sh] = f.feeds[sh]; addr != "" {
+		if before[sh] = f.links[sh]; addr != "" {
 			ex.nameSource(sh, addr, true)
 		}
 	}
@@ -99,11 +99,11 @@ func (ex *Executor) nameSource(sh *shard.Shard, addr string, typed bool) {
 	}
 }
 
-// changeSource ends the feeds that shards had before a REPLICAOF, and lets them carry out what has
+// changeSource ends the links that shards had before a REPLICAOF, and lets them carry out what has
 // come. Then the shards go over to addr, or to no source. It returns when the log has the change.
-func (ex *Executor) changeSource(before map[*shard.Shard]*feed, addr string, turn int) (err error) {
-	for _, feed := range before {
-		feed.end()
+func (ex *Executor) changeSource(before map[*shard.Shard]*sourceLink, addr string, turn int) (err error) {
+	for _, link := range before {
+		link.end()
 	}
 	f := &ex.following
 	ex.Lock()
@@ -114,16 +114,16 @@ func (ex *Executor) changeSource(before map[*shard.Shard]*feed, addr string, tur
 	f.changing = false
 	waits := ex.ownRound(new(int), func() {
 		for _, sh := range ex.shards {
-			feed, asked := before[sh]
-			if asked && sh.Leads() && f.feeds[sh] == feed {
-				ex.dropFeed(sh)
+			link, asked := before[sh]
+			if asked && sh.Leads() && f.links[sh] == link {
+				ex.dropLink(sh)
 				if sh.Show(); addr == "" {
 					ex.takeOver(sh)
 				}
 			} else if asked { // another node has led meanwhile, and may have committed less than came here
 				err = shard.ErrUnknown
 			}
-			ex.resumeFeed(sh)
+			ex.resumeLink(sh)
 		}
 	})
 	ex.Unlock()
@@ -155,10 +155,10 @@ func (ex *Executor) ResumeSource() {
 	default:
 		ex.nameSource(sh, wanted, false)
 	}
-	ex.resumeFeed(sh)
+	ex.resumeLink(sh)
 }
 
-// takeOver makes the keys of a shard its own. The shard has no feed any more.
+// takeOver makes the keys of a shard its own. The shard has no link any more.
 func (ex *Executor) takeOver(sh *shard.Shard) {
 	source, apply := sh.Machine.Source(), ex.applier(sh)
 	if source.Addr == "" {
@@ -195,13 +195,13 @@ func (ex *Executor) refusesCopy(c *call, flags command.Flags, across bool) error
 	return nil
 }
 
-// quitFollowing ends all feeds at once. The next start, or the next leader, goes on with them.
+// quitFollowing ends all links at once. The next start, or the next leader, goes on with them.
 func (ex *Executor) quitFollowing() {
 	ex.Lock()
 	ex.following.turn++
 	ex.following.closed = true
 	for _, sh := range ex.shards {
-		ex.dropFeed(sh)
+		ex.dropLink(sh)
 	}
 	ex.Unlock()
 	ex.following.running.Wait()

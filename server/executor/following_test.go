@@ -119,8 +119,8 @@ func TestFollowInTurn(t *testing.T) {
 	}
 }
 
-// TestFollowKeepsDeliveryTimes: a key whose deadline has passed, and which the source has yet to delete,
-// does not make deliveries older than they are.
+// TestFollowKeepsDeliveryTimes: a key whose deadline has passed, and which the source has yet to
+// delete, does not make deliveries older than they are.
 func TestFollowKeepsDeliveryTimes(t *testing.T) {
 	from := newSource(t, "SELECT 0", "SET old v PXAT 1", "XADD s 1-1 f v", "XGROUP CREATE s g 0",
 		"XCLAIM s g ann 0 1-1 TIME 1700000000000 RETRYCOUNT 1 FORCE JUSTID LASTID 1-1", "INCR n")

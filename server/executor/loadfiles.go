@@ -13,15 +13,15 @@ const fromFiles = "file:"
 // LoadsFiles reports whether a state has only a part of what LoadFiles loads.
 func LoadsFiles(m *machine.Machine) bool { return strings.HasPrefix(m.Source().Addr, fromFiles) }
 
-// LoadFiles makes the data of a Redis this server's own. Clients are answered LOADING until outcome has
-// the result. After an error the state is incomplete, and the files have to be loaded again.
+// LoadFiles makes the data of a Redis this server's own. Clients are answered LOADING until outcome
+// has the result. After an error the state is incomplete, and the files have to be loaded again.
 func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 	ex.Lock()
 	defer ex.Unlock()
 	ex.BeginBatch()
 	defer ex.EndBatch()
 	sh, result := ex.shards[0], make(chan error, 1)
-	f := ex.newFeed(sh, files.Progress)
+	f := ex.newLink(sh, files.Progress)
 	k := f.sink
 	k.files, f.stop = true, k.end
 	k.apply.Source(machine.Source{Addr: fromFiles + files.Names()[0], Partial: true}, ex.nowMS)
@@ -34,7 +34,7 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 		if err == nil {
 			err = k.alone(false, func() {
 				k.apply.Source(position(sh.Machine.Source(), origin.Position{}), ex.nowMS)
-				ex.dropFeed(sh)
+				ex.dropLink(sh)
 				ex.takeOver(sh)
 			})
 		}

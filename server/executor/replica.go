@@ -140,14 +140,14 @@ func (r replica) Lead(on bool) {
 		ex.stir()
 		sh.Lead(on, ex.nowMS)
 		if !on {
-			ex.dropFeed(sh)
+			ex.dropLink(sh)
 			ex.cutPieces(sh)
 			ex.orphans[sh] = ex.age
 			ex.offerHeld()
 			return
 		}
 		ex.takePolicies(ex.node.Topology.Load(), sh)
-		ex.resumeFeed(sh)
+		ex.resumeLink(sh)
 		delete(ex.orphans, sh)
 		ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
 		ex.leaderFound(ex.node.Topology.Load())

@@ -47,8 +47,8 @@ func (ex *Executor) EndRound(seen *int) (index uint64, doubt bool) {
 	return 0, false
 }
 
-// ownRound runs f as a round of the server itself, and returns the waits of its changes. seen is for
-// EndRound. The caller holds the lock.
+// ownRound runs f as a round of the server itself, and returns the waits of its changes. seen is
+// for EndRound. The caller holds the lock.
 func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	ex.InRound(true)
 	defer ex.InRound(false)
@@ -64,8 +64,8 @@ func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	return ex.Waits(index)
 }
 
-// awaitFate returns the fate of changes once it is known, or that it is unknown when stop is closed.
-// The caller does not hold the lock.
+// awaitFate returns the fate of changes once it is known, or that it is unknown when stop is
+// closed. The caller does not hold the lock.
 func (ex *Executor) awaitFate(waits []Wait, stop <-chan struct{}) error {
 	for {
 		more := ex.settled.next()

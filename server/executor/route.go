@@ -177,7 +177,7 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 	}
 	for _, sh := range ex.shards {
 		ex.takePolicies(t, sh)
-		ex.resumeFeed(sh)
+		ex.resumeLink(sh)
 		if level := t.MostLogged(); level != sh.Level {
 			if sh.Level = level; sh.Leads() && sh.Writable() == nil {
 				sh.ProposeParams(ex.nowMS)

@@ -264,7 +264,7 @@ func (ex *Executor) logStatus() session.LogStatus {
 	}
 	st.Refuses = ex.shards[0].Refuses()
 	st.DelayedFsyncs = ex.shards[0].DelayedFsyncs()
-	if f := ex.following.feeds[ex.shards[0]]; f != nil && f.muted != nil && !ex.replicated {
+	if f := ex.following.links[ex.shards[0]]; f != nil && f.muted != nil && !ex.replicated {
 		p := f.progress()
 		st.Loading, st.LoadingSince, st.LoadingBytes, st.LoadedBytes = true, f.since.Unix(), p.Total, p.Loaded
 	}

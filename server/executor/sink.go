@@ -19,15 +19,16 @@ const (
 	// sinkBytes and sinkItems bound a batch: the source waits while the one before is carried out.
 	sinkBytes = 1 << 20
 	sinkItems = 4096
-	// sinkTurn is how long the sink holds the lock at a time, and sinkLook after how many items it looks
-	// at the clock.
+	// sinkTurn is how long the sink holds the lock at a time, and sinkLook after how many items it
+	// looks at the clock.
 	sinkTurn = time.Millisecond
 	sinkLook = 16
 	// sinkLarge is the size from which on a key has a round of its own.
 	sinkLarge = 64 << 10
 	// retryRoom is how often the sink looks whether the disk or the memory has room again.
 	retryRoom = 100 * time.Millisecond
-	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take memory.
+	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take
+	// memory.
 	sinkAhead = 8
 )
 
@@ -35,7 +36,7 @@ const (
 // that of the sink carries out the one before.
 type sink struct {
 	ex         *Executor
-	feed       *feed
+	link       *sourceLink
 	apply      follow.Applier
 	restorer   *machine.Restorer // for the goroutine that calls Take
 	files      bool              // the source ends, and its keys are complete only then
@@ -58,8 +59,8 @@ type mark struct {
 	index uint64
 }
 
-func newSink(f *feed, apply follow.Applier) *sink {
-	k := &sink{ex: f.ex, feed: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
+func newSink(f *sourceLink, apply follow.Applier) *sink {
+	k := &sink{ex: f.ex, link: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
 	k.changed.L = &k.mu
 	if s := apply.Shard.Machine.Source(); s.ID != "" && !s.Partial {
 		k.stored = []mark{{at: origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}}}
@@ -67,8 +68,8 @@ func newSink(f *feed, apply follow.Applier) *sink {
 	return k
 }
 
-// Take implements origin.Sink. It reads the value of a key, so that this work needs neither the lock
-// nor the goroutine of the sink.
+// Take implements origin.Sink. It reads the value of a key, so that this work needs neither the
+// lock nor the goroutine of the sink.
 func (k *sink) Take(item *origin.Item) error {
 	var draft machine.Draft
 	if item.Part != nil {
@@ -108,7 +109,8 @@ func (k *sink) drain() error {
 	return nil
 }
 
-// end makes the goroutine of the sink return, and the methods return errors. It may be called twice.
+// end makes the goroutine of the sink return, and the methods return errors. It may be called
+// twice.
 func (k *sink) end() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -140,7 +142,7 @@ func (k *sink) Begin(full bool) error {
 	}
 	return k.alone(false, func() {
 		ex, sh := k.ex, k.apply.Shard
-		if k.feed.trouble = ""; !full {
+		if k.link.trouble = ""; !full {
 			ex.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
 			return
 		}
@@ -150,7 +152,7 @@ func (k *sink) Begin(full bool) error {
 		k.apply.Clear(ex.nowMS)
 		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, ex.nowMS)
 		sh.KeepTogether(false)
-		k.feed.mute(true)
+		k.link.mute(true)
 	})
 }
 
@@ -169,7 +171,7 @@ func (k *sink) Loaded(at origin.Position, functions int) error {
 		}
 		k.apply.Source(position(sh.Machine.Source(), at), ex.nowMS)
 		k.note(at)
-		k.feed.mute(false)
+		k.link.mute(false)
 		ex.logger.Info("all keys of the source are here", "source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
 	})
 }
@@ -340,7 +342,8 @@ func (k *sink) room(grows bool) error {
 	return nil
 }
 
-// complain logs once a minute that the copy cannot go on. A leader that hands over has no reason to.
+// complain logs once a minute that the copy cannot go on. A leader that hands over has no reason
+// to.
 func (k *sink) complain(err error) {
 	if now := time.Now(); now.Sub(k.complained) >= time.Minute && !passes(err) {
 		k.complained = now

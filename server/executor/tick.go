@@ -125,7 +125,7 @@ func (ex *Executor) periodic(second bool) {
 	if second {
 		ex.closeIdle()
 		ex.tickSave()
-		for _, f := range ex.following.feeds {
+		for _, f := range ex.following.links {
 			f.look(ex.batchStart)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// Applier changes a shard as another server has changed its own keys. Whoever holds the shard's lock
-// may use it.
+// Applier changes a shard as another server has changed its own keys. The caller holds the shard's
+// lock.
 type Applier struct {
 	Shard *shard.Shard
 	Table *command.Table
@@ -53,8 +53,8 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	}
 }
 
-// Ahead reads the value of a key, and returns its draft. It mends the payload of p if that is needed.
-// It needs no lock, and may run beside the other methods.
+// Ahead reads the value of a key, and returns its draft. It mends the payload of p if that is
+// needed. It needs no lock, and may run beside the other methods.
 func (a *Applier) Ahead(p *rdb.Part, r *machine.Restorer) machine.Draft {
 	if p.Skipped != "" || rdb.IsString(p.Payload) || !a.has(p.Key) {
 		return machine.Draft{}
@@ -145,8 +145,8 @@ func (a *Applier) propose(nowMS int64) error {
 }
 
 // before returns the time at which a.op is carried out: now, but before all deadlines that have
-// passed, because only the source removes a key. Changes of streams look at no deadline, but note the
-// time, from which a delivery counts.
+// passed, because only the source removes a key. Changes of streams look at no deadline, but note
+// the time, from which a delivery counts.
 func (a *Applier) before(nowMS int64) int64 {
 	op, m := &a.op, a.Shard.Machine
 	if op.Kind <= machine.XIdmpRecord {

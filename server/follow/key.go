@@ -5,8 +5,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// keyOp makes op the one that adds a key of a snapshot, or a part of one. Most keys are short strings,
-// for which the op of SET is the quickest.
+// keyOp makes op the one that adds a key of a snapshot, or a part of one. Most keys are short
+// strings, for which the op of SET is the quickest.
 func keyOp(op *machine.Op, p *rdb.Part) {
 	op.Reset()
 	op.DB, op.Key, op.N[0] = p.DB, p.Key, p.DeadlineMS

@@ -27,8 +27,8 @@ func (a *Applier) answersFor(keys [][]byte) bool {
 	return a.has(keys[0])
 }
 
-// narrow reduces the op of a command to the part of this shard. It returns an error if the op cannot
-// be divided.
+// narrow reduces the op of a command to the part of this shard. It returns an error if the op
+// cannot be divided.
 func (a *Applier) narrow(op *machine.Op) error {
 	switch {
 	case op.Kind == machine.FlushAll, op.Kind == machine.FlushDB:

@@ -71,7 +71,7 @@ func (c *conn) Seal(index uint64) {
 	}
 }
 
-// addSpans adds release points for output that begins at out[from] and has spans.
+// addSpans adds a release point for each span of the replies that begin at out[from].
 func (k *chunk) addSpans(from int, spans []session.ReplySpan) {
 	for i := range spans {
 		r := &spans[i]

@@ -235,8 +235,8 @@ func (m *Machine) Schedule(o *Object) {
 // timed reports whether anything of o, a stream, may fall due.
 func (o *Object) timed() bool { return o.Rules != nil || o.Groups.Ruled() || o.Stream.NumDelayed() > 0 }
 
-// NextDue returns when something of o falls due next, or an earlier time. What was due at nowMS has
-// been done.
+// NextDue returns when something of o falls due next, or an earlier time. The work that was due at
+// nowMS has been done.
 func (o *Object) NextDue(nowMS int64) int64 {
 	if !o.timed() {
 		o.countStuck(0)

@@ -103,7 +103,8 @@ func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
 
 // RemoveExpired returns the Apply of an op that removes up to N[0] elements whose deadline has
 // passed, and raises an event of a class for them. The node that orders the log proposes such ops,
-// in Shard.ExpireFields. remove takes the elements out, and calls gone with each unless that is nil.
+// in Shard.ExpireFields. remove takes the elements out, and calls gone with each unless that is
+// nil.
 func RemoveExpired[C Expiring](class byte, event string, remove func(items C, op *Op, gone func([]byte))) func(*Machine, *Op, *resp.Writer) Result {
 	return func(m *Machine, op *Op, _ *resp.Writer) Result {
 		o := m.Lookup(op.DB, op.Key)

@@ -207,8 +207,8 @@ const CheckTraced Flags = 1 << 26
 // has to search for one.
 const ResumedUnasked Flags = 1 << 0
 
-// ExpiredInOrder has HashExpired remove the fields with the earliest deadlines. Without it, the choice
-// depends on where a large hash keeps them, which differs between replicas.
+// ExpiredInOrder has HashExpired remove the fields with the earliest deadlines. Without it, the
+// choice depends on where a large hash keeps them, which differs between replicas.
 const ExpiredInOrder Flags = 1 << 0
 
 // BlessClear makes Bless take the mark away.

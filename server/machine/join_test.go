@@ -172,8 +172,8 @@ func TestPartsOfLarge(t *testing.T) {
 	}
 }
 
-// joinEntry joins the entry 5-0 to the stream s. Its 99 predecessors are not in the payload. A consumer
-// has had it for long in the group g, which has read up to last.
+// joinEntry joins the entry 5-0 to the stream s. Its 99 predecessors are not in the payload. A
+// consumer has had it for long in the group g, which has read up to last.
 func (d *dialogue) joinEntry(last uint64) {
 	d.t.Helper()
 	s, x, id := stream.New(), groups.New(), stream.ID{MS: 5}
@@ -192,8 +192,8 @@ func (d *dialogue) joinEntry(last uint64) {
 	}
 }
 
-// TestJoinedGroups: a stream with groups goes on as if the entries of the payload had been added and
-// delivered now.
+// TestJoinedGroups: a stream with groups goes on as if the entries of the payload had been added
+// and delivered now.
 func TestJoinedGroups(t *testing.T) {
 	d := newDialogue(t)
 	d.run([][2]string{

@@ -276,8 +276,8 @@ type Op struct {
 	// no difference.
 	KeepRef bool
 
-	// Copied says that another server has carried out the command and sends it on. Parsing accepts then
-	// what only servers send.
+	// Copied says that another server has carried out the command and sends it on. Parsing accepts
+	// then what only servers send.
 	Copied bool
 
 	// Found is what the pieces of a query before this one have found, to which it adds; nil: it is whole.
@@ -413,8 +413,9 @@ type Observer interface {
 	Changed(db int, key []byte, c Change)
 	// Flushed is called when a whole database was emptied or swapped (db -1: all).
 	Flushed(db int)
-	// Event is a keyspace event: class is its letter in notify-keyspace-events. fields are the fields or members that it is about, none
-	// unless HearsFields. They are valid during the call only.
+	// Event is a keyspace event: class is its letter in notify-keyspace-events. fields are the
+	// fields or members that it is about, none unless HearsFields. They are valid during the call
+	// only.
 	Event(db int, class byte, name string, key []byte, fields [][]byte)
 	// HearsFields reports whether anybody wants to know which fields or members events are about.
 	HearsFields() bool

@@ -5,9 +5,9 @@ import "github.com/zeebo/xxh3"
 // MostPrefetched is how many keys Prefetch takes at a time.
 const MostPrefetched = 16
 
-// Prefetch brings the buckets of some keys into the processor's cache, for ops that follow. It changes
-// nothing of the state. In a large table each lookup waits for the memory three times in a row; here
-// the waits of all keys overlap.
+// Prefetch brings the buckets of some keys into the processor's cache, for ops that follow. It
+// changes nothing of the state. In a large table each lookup waits for the memory three times in a
+// row; here the waits of all keys overlap.
 func (m *Machine) Prefetch(db int, keys [][]byte) {
 	if db >= len(m.dbs) {
 		return

@@ -2,8 +2,8 @@ package machine
 
 import "github.com/streamd/streamd/rdb"
 
-// An import brings millions of keys by RESTORE. Their payloads can be read on another goroutine, and
-// small values become packed keys at once, with little garbage.
+// An import brings millions of keys by RESTORE. Their payloads can be read on another goroutine,
+// and small values become packed keys at once, with little garbage.
 
 // Restorer makes the drafts of RESTORE ops. It needs no lock; one goroutine at a time may use it.
 type Restorer struct {
@@ -31,8 +31,8 @@ type prepacked struct {
 func (p *prepacked) PackedBytes() int               { return len(p.text) }
 func (p *prepacked) AppendPacked(dst []byte) []byte { return append(dst, p.text...) }
 
-// Draft returns the draft for a RESTORE of a payload. joins says that the key will exist, and the op
-// has JOIN. Call Keep before the next call.
+// Draft returns the draft for a RESTORE of a payload. joins says that the key will exist, and the
+// op has JOIN. Call Keep before the next call.
 func (r *Restorer) Draft(payload []byte, joins bool) (d Draft) {
 	if o := &r.scratch; !joins && loadSmall(o, payload, &r.decoder, r.params) && o.Items.PackedBytes() > 0 {
 		r.room = o.Items.AppendPacked(r.room[:0])
@@ -45,8 +45,8 @@ func (r *Restorer) Draft(payload []byte, joins bool) (d Draft) {
 	return Draft{plan: plan, result: plan.value()}
 }
 
-// Keep ties a draft of a Restorer to the copy of the payload that the op will have. own copies a text
-// to memory that lasts as long.
+// Keep ties a draft of a Restorer to the copy of the payload that the op will have. own copies a
+// text to memory that lasts as long.
 func (d *Draft) Keep(payload []byte, own func([]byte) []byte) {
 	if plan, ok := d.plan.(*restorePlan); ok {
 		plan.payload = payload
@@ -78,7 +78,8 @@ func loadSmall(o *Object, payload []byte, decoder *rdb.Decoder, params *Params) 
 	return true
 }
 
-// restoreSmall carries out a RESTORE of a small collection to a new key, and reports whether it did.
+// restoreSmall carries out a RESTORE of a small collection to a new key, and reports whether it
+// did.
 func (m *Machine) restoreSmall(op *Op) bool {
 	o := &m.packing
 	switch d := op.Draft; {

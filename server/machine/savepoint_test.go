@@ -37,8 +37,8 @@ func TestRollback(t *testing.T) {
 		x.m.Trace()
 		plain.m.Trace()
 		gen, undone := newRandomOps(seed), newRandomOps(seed+1000)
-		// Without its flag, Resumed rolls changes out, which a savepoint cannot take back. It is never
-		// part of a script.
+		// Without its flag, Resumed rolls changes out, which a savepoint cannot take back. It is
+		// never part of a script.
 		nextUndone := func() Op {
 			op := undone.next()
 			if op.Kind == Resumed {

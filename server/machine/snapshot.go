@@ -17,9 +17,12 @@ import (
 //	per mark of BLESS:  255 u8 | db | key
 //	end:      0 u8 | number of keys | digest 20 bytes
 //
-// Version 2 has the policies, behind the length of their encoding, version 3 also the limits of packed values that are not the usual ones: their number, and
-// names and values as texts, version 4 the source of the keys and the marks. Each is written only if there are some. Numbers are varints. The value of a string is its form u8 and its bytes; that of a stream is the encoding of the stream, then
-// that of its groups, that of any other type its encoding, each in chunks of at most 64 KiB behind their length, a chunk of length 0 at the end.
+// Version 2 has the policies, behind the length of their encoding, version 3 also the limits of
+// packed values that are not the usual ones: their number, and names and values as texts, version 4
+// the source of the keys and the marks. Each is written only if there are some. Numbers are
+// varints. The value of a string is its form u8 and its bytes; that of a stream is the encoding of
+// the stream, then that of its groups, that of any other type its encoding, each in chunks of at
+// most 64 KiB behind their length, a chunk of length 0 at the end.
 const (
 	snapshotMagic   = "STRMSNAP"
 	snapshotVersion = 4

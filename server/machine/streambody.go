@@ -42,13 +42,14 @@ type StreamSpec struct {
 	Load func(*rdb.Value, *Params) *StreamBody                      // makes a value from a payload of DUMP
 	Join func(*Machine, *Object, *rdb.Value) error                  // adds the entries and groups of a payload to a stream
 
-	// Parts returns payloads that Join makes a stream of again. It returns nil if there can be none.
+	// Parts returns payloads that Join makes a stream of again. It returns nil if there can be
+	// none.
 	Parts func(*stream.Stream, *groups.Set, *Params) iter.Seq[[]byte]
 	// Govern computes the rules in force for a stream and its groups from their own options and the
 	// policies. It reports whether readers may get more entries than before.
 	Govern func(*Machine, *Object) (more bool)
-	// Due returns when something of a stream falls due next, or an earlier time. What was due at
-	// nowMS has been done.
+	// Due returns when something of a stream falls due next, or an earlier time. The work that was
+	// due at nowMS has been done.
 	Due func(o *Object, nowMS int64) int64
 	// Awaits reports whether it makes a difference to a stream that the server answers nobody for a
 	// while.

@@ -43,9 +43,9 @@ type streamCensus struct {
 	stats  StreamStats
 	cursor uint64 // the walk has counted the streams with smaller hashes
 	walked bool   // the walk has counted all streams
-	// crowded has the streams with many groups, because no op shall take time for each group. A value
-	// is what the stream has added to stats; nil: nothing, it is counted when stats are next read.
-	// Streams with many groups are never packed, so their objects stay.
+	// crowded has the streams with many groups, because no op shall take time for each group. A
+	// value is what the stream has added to stats; nil: nothing, it is counted when stats are next
+	// read. Streams with many groups are never packed, so their objects stay.
 	crowded map[*Object]*StreamStats
 }
 

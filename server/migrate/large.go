@@ -19,8 +19,8 @@ type Large interface {
 	Payloads() iter.Seq[[]byte]
 	// Temporary returns a name for the value while it is not complete, in the slot of the key.
 	Temporary() string
-	// Remove deletes the key here. It returns 1 if that was done, 0 if the key has changed since the
-	// image was made, and -1 if it no longer exists.
+	// Remove deletes the key here. It returns 1 if that was done, 0 if the key has changed since
+	// the image was made, and -1 if it no longer exists.
 	Remove(ctx context.Context) (int64, error)
 }
 

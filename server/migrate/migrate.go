@@ -29,8 +29,8 @@ type Order struct {
 // Source is the server that has the keys. Do runs a command with all rights.
 type Source interface {
 	Do(ctx context.Context, args ...string) (resp.Value, error)
-	// Large returns an image of the value at key, nil if it is small or missing. What the image has
-	// is stored once a command on the key has been answered.
+	// Large returns an image of the value at key, nil if it is small or missing. The data of the
+	// image is stored once a command on the key has been answered.
 	Large(key string) Large
 }
 

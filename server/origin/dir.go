@@ -12,7 +12,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// FileOptions says how the Redis that wrote the files was configured. An empty name means the default.
+// FileOptions says how the Redis that wrote the files was configured. An empty name means the
+// default.
 type FileOptions struct {
 	AppendOnly     bool   // appendonly yes: in its directory, the log has later changes than the dump
 	DBFilename     string // dbfilename, "dump.rdb"
@@ -29,8 +30,8 @@ type Files struct {
 	leftOut string
 }
 
-// Open finds the data of a Redis. The path is that of a file, which can be a dump, a log or the manifest
-// of a log, or that of a directory:
+// Open finds the data of a Redis. The path is that of a file, which can be a dump, a log or the
+// manifest of a log, or that of a directory:
 //
 //	dump.rdb                             a snapshot
 //	appendonly.aof                       commands, or a snapshot with commands behind it; before 7.0
@@ -72,7 +73,8 @@ func Open(path string, o FileOptions) (*Files, error) {
 
 const manifestSuffix = ".manifest"
 
-// find returns the file in a directory that has the data, or the manifest of the files that have it.
+// find returns the file in a directory that has the data, or the manifest of the files that have
+// it.
 func (o *FileOptions) find(dir string) (string, error) {
 	name := func(set, usual string) string {
 		if set != "" {
@@ -100,8 +102,8 @@ func (o *FileOptions) find(dir string) (string, error) {
 	return "", fmt.Errorf("%s has no data of a Redis, such as a dump.rdb or an appendonlydir: %w", dir, fs.ErrNotExist)
 }
 
-// readManifest returns the files of a log: the base, if there is one, and then the increments. A line
-// is a list of words and their values, of which later releases may have more:
+// readManifest returns the files of a log: the base, if there is one, and then the increments. A
+// line is a list of words and their values, of which later releases may have more:
 //
 //	file appendonly.aof.1.base.rdb seq 1 type b
 func readManifest(path string) (names []string, err error) {

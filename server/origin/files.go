@@ -20,13 +20,13 @@ func (f *Files) Progress() Progress {
 	return Progress{Stage: Loading, Loaded: f.read.Load(), Total: f.total}
 }
 
-// LeftOut says what Load left out because the last command of a log is incomplete, "" for nothing. A
-// Redis that stopped while it wrote leaves such a log behind.
+// LeftOut says what Load left out because the last command of a log is incomplete, "" for nothing.
+// A Redis that stopped while it wrote leaves such a log behind.
 func (f *Files) LeftOut() string { return f.leftOut }
 
-// Load hands the data to the sink: first the snapshot, if the files begin with one, then the commands.
-// The position in Loaded is that of the source if a replica can go on behind the files. Load returns
-// errors of the sink as they are.
+// Load hands the data to the sink: first the snapshot, if the files begin with one, then the
+// commands. The position in Loaded is that of the source if a replica can go on behind the files.
+// Load returns errors of the sink as they are.
 func (f *Files) Load(sink Sink) error {
 	f.read.Store(0)
 	f.leftOut = ""

@@ -118,7 +118,7 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// TestTornLog: a log may end anywhere if it is the last one. What is incomplete is left out.
+// TestTornLog: a log may end anywhere if it is the last one. An incomplete command is left out.
 func TestTornLog(t *testing.T) {
 	commands := []string{"SELECT 3", "SET a 1", "MULTI", "SET b 2", "SET c 3", "EXEC", "SET d 4"}
 	log := snapshotOfMock + requests(commands...)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// collector is a Sink that keeps what it gets as text. What it took is stored at once.
+// collector is a Sink that keeps what it gets as text. Each item counts as stored at once.
 type collector struct {
 	mu      sync.Mutex
 	changed *sync.Cond

@@ -18,8 +18,8 @@ const (
 // errNotRedis is returned for an answer that is no line of text.
 var errNotRedis = errors.New("it does not speak the Redis protocol")
 
-// commandLimits let pass what a primary may have taken from its clients. Its proto-max-bulk-len can be
-// above the one here: then the sink leaves the command out.
+// commandLimits let pass what a primary may have taken from its clients. Its proto-max-bulk-len can
+// be above the one here: then the sink leaves the command out.
 var commandLimits = resp.Limits{MaxArgs: math.MaxInt32, MaxBulk: 4 << 30}
 
 // input cuts what a primary sends into lines, a snapshot and commands.

@@ -36,8 +36,8 @@ func TestLongCommands(t *testing.T) {
 	}
 }
 
-// TestAnnouncedLength: an argument may be longer than clients may send here. Its announced length alone
-// takes little memory.
+// TestAnnouncedLength: an argument may be longer than clients may send here. Its announced length
+// alone takes little memory.
 func TestAnnouncedLength(t *testing.T) {
 	in := input{from: strings.NewReader("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$4294967296\r\nx")}
 	if _, _, err := in.command(); !errors.Is(err, io.EOF) || cap(in.buf) > 2*mostAhead {

@@ -32,8 +32,8 @@ func (f *keptFile) Write(b []byte) (n int, err error) {
 	return n, f.err
 }
 
-// keep writes a snapshot to a temporary file, and reads it to the end meanwhile: a damaged one, or one
-// in an unknown form, is an error. The file is returned at its beginning.
+// keep writes a snapshot to a temporary file, and reads it to the end meanwhile: a damaged one, or
+// one in an unknown form, is an error. The file is returned at its beginning.
 func (c *conversation) keep(data io.Reader) (*os.File, error) {
 	file, err := os.CreateTemp(c.link.SpoolDir, "received-*.tmp")
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// snapshot hands on the keys that the source has. If the sink has a whole copy already, it keeps that
-// until the new snapshot has come and is known to be intact.
+// snapshot hands on the keys that the source has. If the sink has a whole copy already, it keeps
+// that until the new snapshot has come and is known to be intact.
 func (c *conversation) snapshot(hasCopy bool) error {
 	data, err := c.frame()
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestUnreadableSnapshot: the error tells whether another attempt can help, or only another setting.
+// TestUnreadableSnapshot: the error tells whether another attempt can help, or only another
+// setting.
 func TestUnreadableSnapshot(t *testing.T) {
 	for _, test := range []struct {
 		snapshot string

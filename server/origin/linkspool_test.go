@@ -108,8 +108,8 @@ func (b broken) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// TestSpoolWithoutFiles: if the source had to wait because no file could be written, the error of the
-// connection tells why.
+// TestSpoolWithoutFiles: if the source had to wait because no file could be written, the error of
+// the connection tells why.
 func TestSpoolWithoutFiles(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "missing")
 	for _, test := range []struct {

@@ -189,8 +189,8 @@ type Host interface {
 	// Shown are the machines whose keys s is shown by commands that name none: of the shards led here, or, if there are none or s asked to
 	// read from replicas, of those held here. A reply that uses it is a hint: it waits for nothing.
 	Shown(s *Session) []*machine.Machine
-	// Follow carries out REPLICAOF: source is a host and port with a blank between them, or "" to follow
-	// nobody. outcome gets the result when that is in the log; nil: it was so before.
+	// Follow carries out REPLICAOF: source is a host and port with a blank between them, or "" to
+	// follow nobody. outcome gets the result when that is in the log; nil: it was so before.
 	Follow(source string) (outcome <-chan error, err error)
 	// Following returns how the source is being copied, nil without one.
 	Following() *Following

@@ -31,7 +31,8 @@ func eventChannel(to []byte, prefix string, db int) []byte {
 	return append(strconv.AppendInt(append(to, prefix...), int64(db), 10), "__:"...)
 }
 
-// NotifiesFields reports whether there are subscribers, and channels that tell them which fields or members an event is about.
+// NotifiesFields reports whether there are subscribers, and channels that tell them which fields or
+// members an event is about.
 func (n *Node) NotifiesFields() bool {
 	if !n.Settings.Notify('h') && !n.Settings.Notify('s') || n.PubSub.Len(Channel)+n.PubSub.Len(Pattern) == 0 {
 		return false

@@ -39,15 +39,15 @@ func (s *Settings) checkSource() error {
 	return nil
 }
 
-// Source returns the host and port of the server that this one follows, with a blank between them. ""
-// means none.
+// Source returns the host and port of the server that this one follows, with a blank between them.
+// "" means none.
 func (s *Settings) Source() string { return s.text("replicaof") }
 
 // SetSource changes what Source returns, as REPLICAOF does.
 func (s *Settings) SetSource(source string) { s.store(s.index["replicaof"], source) }
 
-// SourceLogin returns the user and password for the source. An empty user is the default one, an empty
-// password none. In a cluster, masterauth is for other nodes and must not reach the source.
+// SourceLogin returns the user and password for the source. An empty user is the default one, an
+// empty password none. In a cluster, masterauth is for other nodes and must not reach the source.
 func (s *Settings) SourceLogin() (user, pass string) {
 	if pass = s.text("import-pass"); pass != "" || s.ClusterEnabled() {
 		return s.text("import-user"), pass

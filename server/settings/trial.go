@@ -2,9 +2,9 @@ package settings
 
 import "strings"
 
-// Trial reads the settings of another server, as CONFIG GET answers them. refused has a sentence for
-// each setting with which this server would not start, and warnings one for each that does something
-// else here. idle names those that ask for something and have no effect.
+// Trial reads the settings of another server, as CONFIG GET answers them. refused has a sentence
+// for each setting with which this server would not start, and warnings one for each that does
+// something else here. idle names those that ask for something and have no effect.
 func Trial(pairs []Pair) (refused, warnings, idle []string) {
 	l := newLoader()
 	for _, p := range pairs {

@@ -2,7 +2,8 @@ package shard
 
 import "github.com/streamd/streamd/server/machine"
 
-// ExpireBudget bounds the keys, and the fields and members, removed in one go, so that a million deadlines at one instant do not stall anybody.
+// ExpireBudget bounds the keys, and the fields and members, removed in one go, so that a million
+// deadlines at one instant do not stall anybody.
 const ExpireBudget = 1000
 
 // Expire removes a key whose deadline has passed, by an op of its own, so that other ops need no clock to know what exists. It tells

@@ -41,8 +41,8 @@ func (s *Shard) Stamp(kind machine.Kind, nowMS int64) int64 {
 // Propose stamps op, applies it, writes its reply to w and, if it changed anything, adds it to the
 // open frame.
 func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Result {
-	// An op that needs a draft gets a frame of its own, so that replicas can make a draft too before
-	// they apply the op.
+	// An op that needs a draft gets a frame of its own, so that replicas can make a draft too
+	// before they apply the op.
 	alone := s.group != nil && !s.together && op.Draft.Slow()
 	if s.FrameFull() && !s.together || alone {
 		_ = s.Commit() // an error is logged, and counted in failures

@@ -55,8 +55,8 @@ func keepWriting(source *process) (rounds *atomic.Int64, stop func()) {
 	}
 }
 
-// TestClusterFollows: a cluster copies a Redis through the death of a leader without a new snapshot,
-// and takes over from it.
+// TestClusterFollows: a cluster copies a Redis through the death of a leader without a new
+// snapshot, and takes over from it.
 func TestClusterFollows(t *testing.T) {
 	t.Parallel()
 	for _, shards := range []int{1, 3} {

@@ -14,8 +14,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// sources returns the servers that tests follow: the installed Redis, and those whose paths stand in
-// STREAMD_SOURCES, with colons between them.
+// sources returns the servers that tests follow: the installed Redis, and those whose paths stand
+// in STREAMD_SOURCES, with colons between them.
 func sources(t *testing.T) []string {
 	return append(filepath.SplitList(os.Getenv("STREAMD_SOURCES")), tool(t, "redis-server"))
 }
@@ -265,8 +265,8 @@ PUBLISH news hello
 FUNCTION LOAD #!lua name=l redis.register_function('f',function()return 1 end)
 `
 
-// TestFollow: a follower has what its source has, from the snapshot and by commands, and after either
-// of them was killed.
+// TestFollow: a follower has what its source has, from the snapshot and by commands, and after
+// either of them was killed.
 func TestFollow(t *testing.T) {
 	t.Parallel()
 	eachSource(t, func(t *testing.T, source *process) {
@@ -357,8 +357,8 @@ func TestFollowKilled(t *testing.T) {
 	})
 }
 
-// TestFirstStart: a server takes over what a Redis has left in its directory, once, and changes none of
-// its files.
+// TestFirstStart: a server takes over what a Redis has left in its directory, once, and changes
+// none of its files.
 func TestFirstStart(t *testing.T) {
 	t.Parallel()
 	for _, logs := range []string{"yes", "no"} {

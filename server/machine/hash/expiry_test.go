@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// TestReplicasExpireAlike: a hash and its copy from a snapshot lose the same fields, also if only some
-// of the expired ones go.
+// TestReplicasExpireAlike: a hash and its copy from a snapshot lose the same fields, also if only
+// some of the expired ones go.
 func TestReplicasExpireAlike(t *testing.T) {
 	h := New()
 	for i := range 5000 {

@@ -400,7 +400,7 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-// FuzzDecode decodes damaged bytes. What is accepted must be encoded to the same bytes.
+// FuzzDecode decodes damaged bytes. An accepted hash must be encoded to the same bytes.
 func FuzzDecode(f *testing.F) {
 	for _, n := range []int{0, 1, 3, 40, 100} {
 		h := New()

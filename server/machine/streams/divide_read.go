@@ -84,7 +84,7 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 	return n, true
 }
 
-// nextDelivery goes on in the stream under way, or begins the next one.
+// nextDelivery makes the next piece of an XREADGROUP, for the present stream or the next one.
 func nextDelivery(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 	d, whole, op := progress(p), p.Whole(), &p.Piece
 	if !p.Begun() {

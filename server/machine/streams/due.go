@@ -78,8 +78,8 @@ func (l *lifeOf) removeStale() (changed bool) {
 	return len(stale) > 0
 }
 
-// due returns when something of o falls due next, or an earlier time. What was due at nowMS has
-// been done.
+// due returns when something of o falls due next, or an earlier time. The work that was due at
+// nowMS has been done.
 func due(o *machine.Object, nowMS int64) int64 {
 	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS))
 	if id, ok := o.Stream.FirstDelayed(); ok {

@@ -74,8 +74,8 @@ func joinStream(m *machine.Machine, o *machine.Object, v *rdb.Value) error {
 	return nil
 }
 
-// recount adds n to the entries-read of the groups that are not in joined, so that their lag fits the
-// new counters of the stream.
+// recount adds n to the entries-read of the groups that are not in joined, so that their lag fits
+// the new counters of the stream.
 func recount(o *machine.Object, joined *groups.Set, n int64) {
 	if n == 0 {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// What the rules of a stream remove. MAXLEN, MAXBYTES and MAXAGE remove the oldest entries when
+// The rules of a stream remove entries. MAXLEN, MAXBYTES and MAXAGE remove the oldest entries when
 // there are too many, when they are too large together, or when they are too old. DELETEACKED
 // removes the entries that no group needs any more (release.go). XADD and XACK do their part at
 // once, and StreamDue does the rest.
@@ -166,8 +166,8 @@ func maxID(a, b stream.ID) stream.ID {
 	return a
 }
 
-// retentionDue returns when retain has something to do again, or an earlier time. What was due at
-// nowMS has been done.
+// retentionDue returns when retain has something to do again, or an earlier time. The work that was
+// due at nowMS has been done.
 func retentionDue(o *machine.Object, nowMS int64) int64 {
 	r, s, marks := o.Rules, o.Stream, &o.Groups.Marks
 	if r == nil {

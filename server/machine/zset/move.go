@@ -13,15 +13,15 @@ type mover struct {
 	op  *machine.Op
 	to  *machine.Object // the destination; nil: it does not exist yet
 	set *T              // its value
-	// most is how many members will come at most. Redis chooses the encoding of a new destination by
-	// it.
+	// most is how many members will come at most. Redis chooses the encoding of a new destination
+	// by it.
 	most int
 
 	created, changed bool
 }
 
-// beginMove finds the two sorted sets of ZMOVE or ZMOVEMEMBER. If there is nothing to move, it writes
-// the reply, and source is nil.
+// beginMove finds the two sorted sets of ZMOVE or ZMOVEMEMBER. If there is nothing to move, it
+// writes the reply, and source is nil.
 func beginMove(m *machine.Machine, op *machine.Op, key []byte, w *resp.Writer) (source *machine.Object, x mover, res machine.Result) {
 	source, _, err := machine.ItemsAt[*T](m, op.DB, key)
 	if err != nil {
@@ -178,9 +178,9 @@ func (x *mover) wants(member []byte) bool {
 	return !has && x.op.Flags&machine.ScoreXX == 0 || has && x.op.Flags&machine.ScoreNX == 0
 }
 
-// movedInPieces divides a ZMOVE of very many members, as ZPOPMIN is. All pieces together move no more
-// members than there are before the first one. Without that limit, two clients that move everything
-// to and fro would never end.
+// movedInPieces divides a ZMOVE of very many members, as ZPOPMIN is. All pieces together move no
+// more members than there are before the first one. Without that limit, two clients that move
+// everything to and fro would never end.
 var movedInPieces = &machine.PieceSpec{
 	Many: func(m *machine.Machine, op *machine.Op, most int64) bool { return movable(m, op) > most },
 	Next: func(p *machine.Pieces, m *machine.Machine, _ int64) bool {

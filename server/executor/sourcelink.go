@@ -16,9 +16,9 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// feed brings the data of a source to one shard. It lasts until the source changes or another node
-// leads the shard. The executor's lock guards the fields that change.
-type feed struct {
+// sourceLink brings the data of a source to one shard. It lasts until the source changes or another
+// node leads the shard. The executor's lock guards the fields that change.
+type sourceLink struct {
 	ex       *Executor
 	shard    *shard.Shard
 	sink     *sink
@@ -27,8 +27,8 @@ type feed struct {
 	over     chan struct{} // closed when the conversation has ended, and the sink has done its work
 
 	muted    machine.Observer // the observer of the shard while a snapshot is loaded, else nil
-	trouble  string           // why there is no link; "": there is one, or it was never tried
-	lost     time.Time        // when the link was lost, or the feed began
+	trouble  string           // why there is no connection; "": there is one, or it was never tried
+	lost     time.Time        // when the connection was lost, or first tried
 	since    time.Time        // when the snapshot began
 	arrivals []arrival        // see look
 }
@@ -40,9 +40,9 @@ const (
 	linkLater = 5 * time.Minute
 )
 
-// resumeFeed begins the feed of a shard that follows a source and is led here, unless it has one.
-func (ex *Executor) resumeFeed(sh *shard.Shard) {
-	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.feeds[sh] != nil || all.changing || all.closed {
+// resumeLink begins the link of a shard that follows a source and is led here, unless it has one.
+func (ex *Executor) resumeLink(sh *shard.Shard) {
+	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
 		return
 	}
 	if t := ex.node.Topology.Load(); ex.several() && (t == nil || len(t.Shards) != len(ex.shards)) {
@@ -52,64 +52,64 @@ func (ex *Executor) resumeFeed(sh *shard.Shard) {
 	host, port, _ := strings.Cut(source.Addr, " ")
 	link := &origin.Link{Addr: net.JoinHostPort(host, port)}
 	ctx, cancel := context.WithCancel(context.Background())
-	f := ex.newFeed(sh, link.Progress)
-	f.stop = cancel
+	l := ex.newLink(sh, link.Progress)
+	l.stop = cancel
 	if source.Partial {
 		ex.logger.Warn("the snapshot of the source was not complete: it is loaded anew", "source", source.Addr)
-		f.mute(true)
+		l.mute(true)
 	}
-	f.start(func() { f.runLink(ctx, link) })
+	l.start(func() { l.run(ctx, link) })
 }
 
-func (ex *Executor) newFeed(sh *shard.Shard, progress func() origin.Progress) *feed {
-	f := &feed{ex: ex, shard: sh, progress: progress, over: make(chan struct{}), lost: ex.now()}
-	f.sink = newSink(f, ex.applier(sh))
-	if ex.following.feeds == nil {
-		ex.following.feeds = map[*shard.Shard]*feed{}
+func (ex *Executor) newLink(sh *shard.Shard, progress func() origin.Progress) *sourceLink {
+	l := &sourceLink{ex: ex, shard: sh, progress: progress, over: make(chan struct{}), lost: ex.now()}
+	l.sink = newSink(l, ex.applier(sh))
+	if ex.following.links == nil {
+		ex.following.links = map[*shard.Shard]*sourceLink{}
 	}
-	ex.following.feeds[sh] = f
-	return f
+	ex.following.links[sh] = l
+	return l
 }
 
 // start runs the sink, and beside it fill, which gives the sink what the source has.
-func (f *feed) start(fill func()) {
-	go f.sink.run()
-	f.ex.following.running.Go(func() {
-		defer close(f.over)
-		defer f.sink.close()
+func (l *sourceLink) start(fill func()) {
+	go l.sink.run()
+	l.ex.following.running.Go(func() {
+		defer close(l.over)
+		defer l.sink.close()
 		fill()
 	})
 }
 
 // end ends the conversation with the source, and returns when everything that has come is carried
-// out. The caller does not hold the lock. It may be called twice, and with a nil feed.
-func (f *feed) end() {
-	if f != nil {
-		f.stop()
-		<-f.over
+// out. The caller does not hold the lock. It may be called twice, and with a nil link.
+func (l *sourceLink) end() {
+	if l != nil {
+		l.stop()
+		<-l.over
 	}
 }
 
-// dropFeed ends the feed of a shard without waiting. The feed changes nothing any more.
-func (ex *Executor) dropFeed(sh *shard.Shard) {
-	if f := ex.following.feeds[sh]; f != nil {
-		delete(ex.following.feeds, sh)
-		f.sink.end()
-		f.stop()
-		f.mute(false)
+// dropLink ends the link of a shard without waiting. The link changes nothing any more.
+func (ex *Executor) dropLink(sh *shard.Shard) {
+	if l := ex.following.links[sh]; l != nil {
+		delete(ex.following.links, sh)
+		l.sink.end()
+		l.stop()
+		l.mute(false)
 	}
 }
 
 // mute stops telling clients of changes when a snapshot begins, or tells them that all keys have
 // changed when it is over.
-func (f *feed) mute(on bool) {
-	m := f.shard.Machine
+func (l *sourceLink) mute(on bool) {
+	m := l.shard.Machine
 	switch {
-	case on == (f.muted != nil):
+	case on == (l.muted != nil):
 	case on:
-		f.since, f.muted, m.Observer = f.ex.now(), m.Observer, nil
+		l.since, l.muted, m.Observer = l.ex.now(), m.Observer, nil
 	default:
-		m.Observer, f.muted = f.muted, nil
+		m.Observer, l.muted = l.muted, nil
 		for db := range m.Databases() {
 			m.Observer.Flushed(db)
 		}
@@ -135,12 +135,12 @@ func (ex *Executor) applier(sh *shard.Shard) follow.Applier {
 	return a
 }
 
-// runLink follows the source until ctx ends. After each conversation it begins another one.
-func (f *feed) runLink(ctx context.Context, link *origin.Link) {
-	sink := f.sink
+// run follows the source until ctx ends. After each conversation it begins another one.
+func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
+	sink := l.sink
 	for pause := linkAgain; ctx.Err() == nil; {
 		stored, snapshots := sink.Stored(), link.Progress().Snapshots
-		from, options := f.prepareLink(link)
+		from, options := l.prepareLink(link)
 		var err error
 		if link.TLS = nil; options != nil {
 			link.TLS, err = certs.ToSource(*options)
@@ -151,7 +151,7 @@ func (f *feed) runLink(ctx context.Context, link *origin.Link) {
 		if sink.drain() != nil || ctx.Err() != nil {
 			return
 		}
-		f.linkLost(err)
+		l.linkLost(err)
 		if link.Progress().Snapshots == snapshots || sink.Stored() != stored {
 			pause = linkAgain
 		} else {
@@ -166,8 +166,8 @@ func (f *feed) runLink(ctx context.Context, link *origin.Link) {
 
 // prepareLink gives the link what the settings say. It returns the position to go on from, and the
 // options of TLS, nil without TLS.
-func (f *feed) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
-	ex := f.ex
+func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
+	ex := l.ex
 	ex.Lock()
 	defer ex.Unlock()
 	st := ex.node.Settings
@@ -179,7 +179,7 @@ func (f *feed) prepareLink(link *origin.Link) (from origin.Position, encrypt *ce
 		options := st.TLS()
 		encrypt = &options
 	}
-	if s := f.shard.Machine.Source(); !s.Partial && s.ID != "" {
+	if s := l.shard.Machine.Source(); !s.Partial && s.ID != "" {
 		from = origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}
 	}
 	return from, encrypt
@@ -189,8 +189,8 @@ func (f *feed) prepareLink(link *origin.Link) (from origin.Position, encrypt *ce
 // snapshot.
 const logRoom = 256 << 20
 
-// spoolRoom returns the SpoolRoom of a link. What is in its files can only leave them for the log: if
-// that had no room, it would wait for ever.
+// spoolRoom returns the SpoolRoom of a link. The bytes in its files can only go to the log. If the
+// log had no room, they would wait for ever.
 func spoolRoom(dir string) func(bytes int64) bool {
 	return func(bytes int64) bool {
 		free, _, ok := aof.DiskSpace(dir)
@@ -199,18 +199,18 @@ func spoolRoom(dir string) func(bytes int64) bool {
 }
 
 // linkLost notes why a conversation has ended, and logs it unless the one before ended alike.
-func (f *feed) linkLost(err error) {
-	ex := f.ex
+func (l *sourceLink) linkLost(err error) {
+	ex := l.ex
 	ex.Lock()
 	defer ex.Unlock()
-	if f.trouble == "" {
-		f.lost = ex.now()
+	if l.trouble == "" {
+		l.lost = ex.now()
 	}
 	if err == nil {
 		err = errors.New("the source has ended it")
 	}
-	if f.trouble != err.Error() {
-		f.trouble = err.Error()
-		ex.logger.Warn("the source cannot be followed at the moment", "reason", f.trouble)
+	if l.trouble != err.Error() {
+		l.trouble = err.Error()
+		ex.logger.Warn("the source cannot be followed at the moment", "reason", l.trouble)
 	}
 }

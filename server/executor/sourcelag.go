@@ -16,24 +16,24 @@ type arrival struct {
 	at     time.Time
 }
 
-// look returns the progress of a feed, and how long the oldest byte that is not stored has waited.
+// look returns the progress of a link, and how long the oldest byte that is not stored has waited.
 // It is called at least once a second, and is exact to that. Without a link, the wait counts from
 // when the link was lost.
-func (f *feed) look(now time.Time) (p origin.Progress, behind time.Duration) {
+func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duration) {
 	const unknown = math.MaxInt64
-	switch p = f.progress(); {
+	switch p = l.progress(); {
 	case p.Stage != origin.Following:
-		f.arrivals = append(f.arrivals[:0], arrival{unknown, f.lost})
-	case len(f.arrivals) > 0 && f.arrivals[0].offset == unknown:
-		f.arrivals[0].offset = p.Received
-	case len(f.arrivals) == 0 || now.Sub(f.arrivals[len(f.arrivals)-1].at) >= time.Second/2:
-		f.arrivals = append(f.arrivals, arrival{p.Received, now})
+		l.arrivals = append(l.arrivals[:0], arrival{unknown, l.lost})
+	case len(l.arrivals) > 0 && l.arrivals[0].offset == unknown:
+		l.arrivals[0].offset = p.Received
+	case len(l.arrivals) == 0 || now.Sub(l.arrivals[len(l.arrivals)-1].at) >= time.Second/2:
+		l.arrivals = append(l.arrivals, arrival{p.Received, now})
 	}
-	for len(f.arrivals) > 0 && f.arrivals[0].offset <= p.Stored {
-		f.arrivals = f.arrivals[1:]
+	for len(l.arrivals) > 0 && l.arrivals[0].offset <= p.Stored {
+		l.arrivals = l.arrivals[1:]
 	}
-	if len(f.arrivals) > 0 {
-		behind = max(now.Sub(f.arrivals[0].at), 0)
+	if len(l.arrivals) > 0 {
+		behind = max(now.Sub(l.arrivals[0].at), 0)
 	}
 	return p, behind
 }
@@ -50,12 +50,12 @@ func (h host) Following() (out *session.Following) {
 		s := sh.Machine.Source()
 		name, port, _ := strings.Cut(s.Addr, " ")
 		one := &session.Following{Host: name, Port: port, ID: s.ID, Loading: s.Partial, State: "connecting", HeardMS: -1}
-		f := h.ex.following.feeds[sh]
-		if f == nil {
+		l := h.ex.following.links[sh]
+		if l == nil {
 			out = cmp.Or(out, one)
 			continue
 		}
-		f.describe(one)
+		l.describe(one)
 		if len(led) == 0 || out.Up() && (!one.Up() || one.Offset < out.Offset) {
 			out = one
 		}
@@ -67,12 +67,12 @@ func (h host) Following() (out *session.Following) {
 	return out
 }
 
-// describe fills in how far the feed is.
-func (f *feed) describe(out *session.Following) {
-	now := f.ex.now()
-	p, behind := f.look(now)
-	out.Offset = f.sink.Stored().Offset
-	out.Trouble, out.BehindMS, out.LoadedBytes, out.TotalBytes = f.trouble, behind.Milliseconds(), p.Loaded, p.Total
+// describe fills in how far the link is.
+func (l *sourceLink) describe(out *session.Following) {
+	now := l.ex.now()
+	p, behind := l.look(now)
+	out.Offset = l.sink.Stored().Offset
+	out.Trouble, out.BehindMS, out.LoadedBytes, out.TotalBytes = l.trouble, behind.Milliseconds(), p.Loaded, p.Total
 	switch p.Stage {
 	case origin.Loading:
 		out.State = "sync"
@@ -80,7 +80,7 @@ func (f *feed) describe(out *session.Following) {
 		out.State, out.Offset, out.Received = "connected", p.Stored, p.Received
 	}
 	if !out.Up() {
-		out.LostMS = now.Sub(f.lost).Milliseconds()
+		out.LostMS = now.Sub(l.lost).Milliseconds()
 	}
 	if !p.Heard.IsZero() {
 		out.HeardMS = max(now.Sub(p.Heard).Milliseconds(), 0)
