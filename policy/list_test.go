@@ -59,10 +59,14 @@ func TestRules(t *testing.T) {
 		"MAXLEN", "5", "MAXAGE", "2s", "MAXBYTES", "1kb", "TRIMMODE", "ACKED", "DELETEACKED", "yes", "GROUPIDLE", "1m", "OVERFLOW", "REJECT", "DELAYFIELD", "in")}
 	group := Policy{Name: "g", Match: "s*", Group: "g*", Whole: true, Values: values(t, "VISIBILITY", "30s", "BACKOFF", "1s,1m", "MAXDELIVER", "3", "DLQ", "x", "CONSUMERTTL", "1h")}
 	l := listOf(stream, group)
-	if got, want := l.StreamRules("s1", Values{}), (&StreamRules{5, 2000, 1024, Acked, true, 60000, true, "in"}); !reflect.DeepEqual(got, want) {
+	if got, want := l.StreamRules("s1", Values{}), (&StreamRules{
+		MaxLen: 5, MaxAgeMS: 2000, MaxBytes: 1024, TrimMode: Acked, DeleteAcked: true, GroupIdleMS: 60000, Reject: true, DelayField: "in",
+	}); !reflect.DeepEqual(got, want) {
 		t.Errorf("rules of a stream: %+v, want %+v", got, want)
 	}
-	if got, want := l.GroupRules("s1", "g1", Values{}), (&GroupRules{30000, []int64{1000, 60000}, 3, "x", true, 3600000, false}); !reflect.DeepEqual(got, want) {
+	if got, want := l.GroupRules("s1", "g1", Values{}), (&GroupRules{
+		VisibilityMS: 30000, BackoffMS: []int64{1000, 60000}, MaxDeliver: 3, DeadLetters: "x", OtherSlot: true, ConsumerTTLMS: 3600000,
+	}); !reflect.DeepEqual(got, want) {
 		t.Errorf("rules of a group: %+v, want %+v", got, want)
 	}
 	if l.StreamRules("s1", Values{}) != l.StreamRules("s2", Values{}) || l.GroupRules("s1", "g1", Values{}) != l.GroupRules("s2", "g2", Values{}) {
