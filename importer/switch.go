@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/admin"
 )
 
 const (
@@ -114,7 +115,9 @@ func (s *switchover) takeOver(ctx context.Context) error {
 	// harm.
 	if s.next.shards > 0 {
 		err = s.releaseShards()
-	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); refused(err) {
+	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); errors.Is(err, admin.ErrNoSource) {
+		return nil // with cluster-compat: an earlier attempt has arrived
+	} else if refused(err) {
 		return s.restore(err)
 	}
 	if err == nil {
@@ -141,6 +144,9 @@ func (s *switchover) releaseShards() (err error) {
 		err = nil
 		for _, n := range s.next.nodes {
 			_, failed := n.ask("REPLICAOF", "NO", "ONE")
+			if errors.Is(failed, admin.ErrNoSource) { // an earlier attempt has arrived
+				_, failed = n.ask("DBSIZE") // a read is answered when all that it saw is committed
+			}
 			err = errors.Join(err, failed)
 		}
 		if err == nil {

@@ -350,7 +350,7 @@ func TestClusterOfOneNode(t *testing.T) {
 		{"a", "READONLY", "+OK"},
 		{"a", "READWRITE", "+OK"},
 		{"a", "ASKING", "+OK"},
-		{"a", "REPLICAOF NO ONE", "-ERR REPLICAOF not allowed in cluster mode. `streamd import` copies the keys of a Redis into a cluster."},
+		{"a", "REPLICAOF NO ONE", "-ERR REPLICAOF not allowed in cluster mode."},
 	} {
 		if got := reply(r, tt.client, strings.Fields(tt.command)...); got != tt.want {
 			t.Errorf("%s\n got %s\nwant %s", tt.command, got, tt.want)

@@ -109,7 +109,7 @@ func TestClusterQueries(t *testing.T) {
 			`cluster_forward_commands:0\r\ncluster_forward_retries:0\r\ncluster_forward_in_doubt:0\r\ncluster_forward_connections:0\r\ncluster_forward_bytes:0\r\n` +
 			`cluster_pubsub_sent:0\r\ncluster_pubsub_dropped:0\r\ncluster_pubsub_received:0\r\n"`},
 		{"a", "ROLE", `*3["master", :100, *1[*3["10.0.0.2", "7002", "99"]]]`},
-		{"a", "REPLICAOF NO ONE", "-ERR REPLICAOF not allowed in cluster mode. `streamd import` copies the keys of a Redis into a cluster."},
+		{"a", "REPLICAOF NO ONE", "-ERR REPLICAOF not allowed in cluster mode."},
 		{"a", "READONLY", "+OK"},
 		{"a", "ASKING", "+OK"},
 	})

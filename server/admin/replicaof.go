@@ -10,6 +10,9 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
+// ErrNoSource answers REPLICAOF NO ONE in a cluster that follows nobody, in the words of Redis.
+const ErrNoSource resp.Error = "ERR REPLICAOF not allowed in cluster mode."
+
 // changesSource has the log say who has replaced the data of this server.
 var changesSource = &command.Audit{Changes: func([][]byte) bool { return true }}
 
@@ -25,6 +28,10 @@ func replicaOf(c *command.Ctx) {
 		source = ""
 	} else if n, ok := resp.ParseInt(c.Args[2]); !ok || n < 1 || n > 65535 {
 		c.W.Error(resp.Error("ERR Invalid master port"))
+		return
+	}
+	if source == "" && c.Node.ClusterMode() && c.Node.Host.Following() == nil {
+		c.W.Error(ErrNoSource)
 		return
 	}
 	done, err := c.Node.Host.Follow(source)

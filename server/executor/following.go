@@ -41,8 +41,8 @@ func (h host) Follow(addr string) (outcome <-chan error, err error) {
 		return nil, errLeadsNone
 	case LoadsFiles(led[0].Machine):
 		return nil, resp.ErrLoading
-	case !f.changing && !slices.ContainsFunc(led, other) && (addr != "" || !ex.replicated):
-		return nil, nil // a cluster answers NO ONE only when that is known to be committed
+	case !f.changing && !slices.ContainsFunc(led, other):
+		return nil, nil
 	}
 	if err := ex.mayFollow(led, addr); err != nil {
 		return nil, err
