@@ -167,7 +167,7 @@ func TestRefused(t *testing.T) {
 		{"replicaof 10.0.0.1 6379", ""},
 		{"slaveof 10.0.0.1", "replicaof 10.0.0.1: give a host and a port"},
 		{"slaveof 10.0.0.1 redis", "replicaof 10.0.0.1 redis: give a host and a port"},
-		{"cluster-enabled yes\ncluster-insecure-peers yes\nreplicaof 10.0.0.1 6379", "replicaof 10.0.0.1 6379: a cluster cannot follow a Redis. `streamd import` copies"},
+		{"cluster-enabled yes\ncluster-insecure-peers yes\nreplicaof 10.0.0.1 6379", "replicaof 10.0.0.1 6379: a cluster takes its source from the command"},
 		{"replicaof no one", ""},
 		{"replicaof 10.0.0.1 6379\nslaveof NO ONE", ""}, // the last line counts
 		{"loadmodule /usr/lib/redis/modules/search.so", "loadmodule: modules cannot be loaded"},
