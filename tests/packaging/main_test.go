@@ -22,6 +22,10 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	// With the recorded profile, packaging/dist would compile for minutes longer.
+	if err := os.Setenv("PGO", "off"); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	if dir, err := scratch(); err == nil {
 		_ = os.RemoveAll(dir)
@@ -64,12 +68,8 @@ func build(source, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	profile, err := filepath.Abs("../../packaging/streamd.pgo")
-	if err != nil {
-		return "", err
-	}
 	path := filepath.Join(dir, name)
-	cmd := exec.Command("go", "build", "-trimpath", "-pgo="+profile, "-o", path, "./cmd/streamd")
+	cmd := exec.Command("go", "build", "-trimpath", "-pgo=off", "-o", path, "./cmd/streamd")
 	cmd.Dir, cmd.Env = source, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s: %w\n%s", source, err, out)
