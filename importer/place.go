@@ -117,7 +117,8 @@ func (p *Place) connect(ctx context.Context, dial Dial, addr string) (*node, err
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
-	n.clocks = v.Err() == nil // not before Redis 7.0
+	// Redis has the command since 7.0. A node of a cluster that knows it may answer MOVED.
+	n.clocks = v.Err() == nil || elsewhere(v.Err())
 	return n, nil
 }
 

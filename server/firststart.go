@@ -51,7 +51,16 @@ func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error
 	if err != nil && again {
 		return nil, fmt.Errorf("the last start did not finish loading the files of a Redis. Put them back, or empty %s: %w", dir, err)
 	}
-	return &sourceFiles{files, again}, err
+	if err != nil {
+		return nil, s.unreadable(err)
+	}
+	return &sourceFiles{files, again}, nil
+}
+
+// unreadable explains why a start fails with the files of a Redis.
+func (s *Server) unreadable(err error) error {
+	return fmt.Errorf("%s has files that are not streamd's, and they cannot be loaded as those of a Redis: %w. "+
+		"Give the server another dir to start without them", s.settings.Dir(), err)
 }
 
 // copySource loads the files that findSource has found. Without any, it goes on following a running
@@ -76,7 +85,7 @@ func (s *Server) copySource(files *sourceFiles) error {
 	select {
 	case err := <-outcome:
 		if err != nil {
-			return fmt.Errorf("load the files of a Redis: %w", err)
+			return s.unreadable(err)
 		}
 		if left := files.LeftOut(); left != "" {
 			s.logger.Warn("the end of the Redis's log was incomplete", "left_out", left)

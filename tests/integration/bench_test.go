@@ -78,7 +78,7 @@ func TestBenchLoads(t *testing.T) {
 	for _, s := range specs {
 		s = brief(s)
 		r, err := bench.Run(context.Background(), target, s, nil)
-		for err == nil && (r.Ops == 0 || r.P50 == 0) && s.Measure < time.Minute { // a slow machine, which ended no whole batch
+		for err == nil && (r.Ops == 0 || r.P50 == 0 || r.CPUMicros == 0) && s.Measure < time.Minute { // a slow machine, which ended no whole batch
 			s.Measure *= 4
 			r, err = bench.Run(context.Background(), target, s, nil)
 		}
