@@ -19,6 +19,13 @@ func copyOne(dst, src []byte) { copy(dst, src) }
 // Copy copies text of any size in pieces, so that the garbage collector can stop it in between.
 // Only goroutines that need the same lock are held up.
 func Copy(dst, src []byte) int {
+	if len(src) <= copyPiece {
+		return copy(dst, src)
+	}
+	return copyPieces(dst, src)
+}
+
+func copyPieces(dst, src []byte) int {
 	n := min(len(dst), len(src))
 	for at := 0; at < n; at += copyPiece {
 		copyOne(dst[at:n], src[at:min(at+copyPiece, n)])

@@ -141,7 +141,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		if err := ex.outOfMemory(); err != nil {
+		if err := ex.outOfMemory(c.shard, s.DB); err != nil {
 			return err
 		}
 	}

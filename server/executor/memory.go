@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/shard"
 )
 
 const (
@@ -27,8 +28,20 @@ type heapWatch struct {
 	released   int64         // bytes of clients' buffers that were freed since gaveBack
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
 	before     int64         // bytes on the heap at the last check
-	marked     func()        // ends what announceMarking began, nil if it is not under way
+	last       memorySum
+	marked     func() // ends what announceMarking began, nil if it is not under way
 }
+
+// memorySum is the memory of all databases but one. While commands write to that one, and the process
+// is far from its limit, outOfMemory adds up the others only for every sumEvery commands.
+type memorySum struct {
+	shard  *shard.Shard
+	db     int
+	others int64
+	left   int // commands until the next sum
+}
+
+const sumEvery = 32
 
 // usedMemory returns the bytes in use, for maxmemory and INFO. It adds the estimates of the
 // machines, so that deleted data counts as free at once, as in Redis. Buffers of connections do not
@@ -43,13 +56,19 @@ func (ex *Executor) usedMemory() int64 {
 
 // outOfMemory returns the error for commands that add to keys and values (command.DenyOOM), nil if
 // there is memory. They are refused if keys and values use more than maxmemory, or the process uses
-// nearly all that it may.
-func (ex *Executor) outOfMemory() error {
+// nearly all that it may. sh and db say where the command is likely to write.
+func (ex *Executor) outOfMemory(sh *shard.Shard, db int) error {
 	limit, process := ex.node.Settings.MaxMemory(), ex.process.most
 	if limit == 0 && process == 0 {
 		return nil
 	}
-	switch used := ex.usedMemory(); {
+	own, last := sh.Machine.BytesOf(db), &ex.heap.last
+	if last.left--; limit == 0 && last.left > 0 && last.shard == sh && last.db == db && last.others+own < process/2 {
+		return nil
+	}
+	used := ex.usedMemory()
+	*last = memorySum{sh, db, used - own, sumEvery}
+	switch {
 	case limit > 0 && used > limit:
 		return resp.ErrOOM
 	case process > 0 && used > process:

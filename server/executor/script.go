@@ -144,7 +144,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 	case f&script.NoWrites == 0 && spec.Flags&command.ReadOnly != 0:
 		return errScriptRO
 	case f&(script.NoWrites|script.AllowOOM) == 0:
-		if err := ex.outOfMemory(); err == resp.ErrOOM {
+		if err := ex.outOfMemory(ex.shards[0], 0); err == resp.ErrOOM {
 			return errScriptOOM
 		} else if err != nil {
 			return err
@@ -211,7 +211,7 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 		return spec, errCallRO
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.outOfMemory(); err != nil {
+		if err := ex.outOfMemory(r.c.shard, r.c.s.DB); err != nil {
 			return spec, err
 		}
 	}

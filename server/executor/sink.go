@@ -29,7 +29,7 @@ const (
 	retryRoom = 100 * time.Millisecond
 	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take
 	// memory.
-	sinkAhead = 8
+	sinkAhead = 24
 )
 
 // sink carries out what a source sends (origin.Sink). The goroutine of the link fills a batch while

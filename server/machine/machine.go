@@ -234,6 +234,9 @@ func (m *Machine) Has(db int, key []byte) bool {
 	return o != nil || p != nil
 }
 
+// BytesOf is SizeBytes for one database.
+func (m *Machine) BytesOf(db int) int64 { return m.dbs[db].bytes }
+
 // SizeBytes estimates the memory that keys and values take.
 func (m *Machine) SizeBytes() int64 {
 	n := int64(0)

@@ -266,7 +266,9 @@ func (m *Machine) packIdle() {
 	if len(m.recent) > mostRecent {
 		m.packOldest(&m.recent, mostRecent)
 	}
-	m.packStreams(packedAtOnce)
+	if len(m.recentStreams) > mostRecentStreams {
+		m.packStreams(packedAtOnce)
+	}
 }
 
 // Rest packs small streams that have not been used for a while. The executor calls it from time to
