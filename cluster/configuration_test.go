@@ -2,7 +2,9 @@ package cluster_test
 
 import (
 	"context"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/cluster"
 )
@@ -46,5 +48,33 @@ func TestConfigurationOfASnapshot(t *testing.T) {
 		if got := cluster.Configured(n.node); got != want {
 			t.Errorf("it is entry %d, want %d", got, want)
 		}
+	})
+}
+
+// TestVoteOfANodeThatMissedAChange: a node votes for a candidate that became a voter while the node
+// was away. Otherwise a majority that is alive could be without a leader for ever.
+func TestVoteOfANodeThatMissedAChange(t *testing.T) {
+	in(t, func(k *nodeKit) {
+		a, b, c := k.get("a"), k.get("b"), k.get("c")
+		k.must(a.open(context.Background(), func(o *cluster.NodeOptions) { o.Bootstrap, o.Replicas = true, 5 }))
+		k.must(b.open(context.Background(), joining(a.address())))
+		k.must(c.open(context.Background(), joining(a.address())))
+		k.voters("a", "b", "c")
+		k.same()
+		k.net.Partition([]string{"c"}, []string{"a", "b", "d", "e"})
+		for _, name := range []string{"d", "e"} {
+			k.must(k.get(name).open(context.Background(), joining(a.address())))
+		}
+		k.wait("five voters", func() bool {
+			replicas := a.node.View().Shard(1).Replicas
+			return len(replicas) == 5 && !slices.ContainsFunc(replicas, func(r cluster.ReplicaView) bool { return !r.Votes })
+		})
+		k.must(k.leader().toy.Write("before"))
+		<-time.After(time.Second) // d and e both get the last change
+		a.crash()
+		b.crash()
+		k.net.HealAll()
+		k.must(k.leader().toy.Write("after"))
+		k.wait("both writes on c", func() bool { return slices.Equal(c.toy.Words(), []string{"before", "after"}) })
 	})
 }

@@ -182,7 +182,7 @@ func (n *Node) absence(id uint16, told *absence) (a absence, voters []string, sa
 		return a, voters, false
 	}
 	if n.net.PeerDown(a.Leader) && t.Idle() {
-		a.LastTerm, a.LastIndex = g.LastEntry()
+		a.LastTerm, a.LastIndex = peer.LastEntry(g.Raft())
 		a.Gone, a.Ready = true, a.Term == term // whether it stands already or not, so that no other does beside it
 	}
 	a.at = time.Now()

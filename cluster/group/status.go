@@ -2,7 +2,6 @@ package group
 
 import (
 	"context"
-	"strconv"
 
 	"github.com/hashicorp/raft"
 )
@@ -54,20 +53,6 @@ func (g *Group) SyncedBy(id raft.ServerID) uint64 {
 
 // Snapshots returns the store that the group was opened with.
 func (g *Group) Snapshots() raft.SnapshotStore { return g.snapshots }
-
-// LastEntry returns term and index of the end of the log, as votes compare them.
-func (g *Group) LastEntry() (term, index uint64) {
-	stats := g.raft.Stats()
-	number := func(name string) uint64 {
-		n, _ := strconv.ParseUint(stats[name], 10, 64) // Raft writes it as a number
-		return n
-	}
-	term, index = number("last_log_term"), number("last_log_index")
-	if at := number("last_snapshot_index"); at > index {
-		return number("last_snapshot_term"), at
-	}
-	return term, index
-}
 
 // Follows reports whether this node follows leader in a term and does not lead itself. With "" as
 // leader it reports whether the node knows of no leader.

@@ -142,6 +142,7 @@ func (t *Transport) take(q *peerRequest, data io.Reader) error {
 		boundCommit(m)
 		t.skipSnapshot(m)
 	}
+	t.admitCandidate(q.command)
 	t.waiting++
 	t.bytes += q.size
 	// Invariant: each queue has room for all that are waiting, so neither send waits.

@@ -68,6 +68,10 @@ func storage() []mutant {
 func raftRules() []mutant {
 	return []mutant{
 		{
+			name: "a node votes only for voters that it knows", pkg: "cluster", test: "TestVoteOfANodeThatMissedAChange", long: true,
+			edits: []edit{{"cluster/peer/transport.go", "t.admitCandidate(q.command)", ""}},
+		},
+		{
 			name: "the feature level rises before all members know it", pkg: "cluster", test: "TestLevelRises",
 			edits: []edit{{"cluster/level.go", "if n.levelOf(m.ID) <= s.Level {", "if n.levelOf(m.ID) < 0 {"}},
 		},
