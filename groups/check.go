@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -57,14 +58,14 @@ func (ix *index) check(x *Set) (err error) {
 	if ix.asked != nil {
 		ix.ask(x, math.MaxInt)
 	}
-	if n := x.Len(); len(ix.places) != n || ix.read.Len() != n || ix.asked != nil && ix.asked.Len() != n {
+	if n := x.Len(); len(ix.places) != n || btrees.Of(ix.read).Len() != n || ix.asked != nil && btrees.Of(ix.asked).Len() != n {
 		return fmt.Errorf("the index has %d of %d groups", len(ix.places), n)
 	}
 	pending, dues := map[stream.ID]int32{}, 0
 	x.Ascend(func(g *Group) bool {
 		p := ix.places[string(g.name)]
-		_, read := ix.read.Get(readItem{g.Idle(), g.last, p.name})
-		_, due := ix.due.Get(timeItem{p.dueMS, p.name})
+		_, read := btrees.Of(ix.read).Get(readItem{g.Idle(), g.last, p.name})
+		_, due := btrees.Of(ix.due).Get(timeItem{p.dueMS, p.name})
 		switch {
 		case !read:
 			err = fmt.Errorf("group %q is not indexed where it has read to", g.name)
@@ -86,8 +87,8 @@ func (ix *index) check(x *Set) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case dues != ix.due.Len():
-		return fmt.Errorf("%d groups are due, indexed %d", dues, ix.due.Len())
+	case dues != btrees.Of(ix.due).Len():
+		return fmt.Errorf("%d groups are due, indexed %d", dues, btrees.Of(ix.due).Len())
 	case ix.pending != nil && !maps.Equal(pending, ix.pending):
 		return fmt.Errorf("%d entries are pending in counted groups, indexed %d", len(pending), len(ix.pending))
 	}
@@ -107,11 +108,11 @@ func (g *Group) check() error {
 	}
 	sealed, aged := 0, [kinds]int{}
 	if g.sealed != nil {
-		sealed = g.sealed.Len()
+		sealed = btrees.Of(g.sealed).Len()
 	}
 	for k, age := range g.age {
 		if age != nil {
-			aged[k] = age.Len()
+			aged[k] = btrees.Of(age).Len()
 		}
 	}
 	switch {
@@ -186,7 +187,7 @@ func (g *Group) checkSegment(seg *segment, c *counts) error {
 	}
 	if seg.sealed {
 		c.sealed++
-		if item, ok := g.sealed.Get(sealedSegment{first: seg.first}); !ok || item.seg != seg || seg.firstID().Less(seg.first) {
+		if item, ok := btrees.Of(g.sealed).Get(sealedSegment{first: seg.first}); !ok || item.seg != seg || seg.firstID().Less(seg.first) {
 			return fmt.Errorf("wrong key %v", seg.first)
 		}
 		for k, oldest := range seg.oldest {
@@ -194,7 +195,7 @@ func (g *Group) checkSegment(seg *segment, c *counts) error {
 				continue
 			}
 			c.aged[k]++
-			if _, ok := g.age[k].Get(agedSegment{oldest, seg.first}); !ok {
+			if _, ok := btrees.Of(g.age[k]).Get(agedSegment{oldest, seg.first}); !ok {
 				return fmt.Errorf("not filed under %d", oldest)
 			}
 		}
@@ -224,7 +225,7 @@ func (g *Group) checkSegment(seg *segment, c *counts) error {
 		}
 		if e.isNacked() {
 			unowned++
-			if id, ok := g.zone.Get(uint64(e.since)); !ok || id != e.id {
+			if id, ok := btrees.MapOf(g.zone).Get(uint64(e.since)); !ok || id != e.id {
 				return fmt.Errorf("%v is not in the zone", e.id)
 			}
 		} else if e.owner != 0 && (g.table[e.owner] == nil || seg.owners&ownerBit(e.owner) == 0) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -131,7 +132,7 @@ func (e *encoder) group(g *Group, askedMS int64) {
 		e.flush(encodeChunk)
 	}
 	if g.zone != nil {
-		g.zone.Scan(func(_ uint64, id stream.ID) bool {
+		btrees.MapOf(g.zone).Scan(func(_ uint64, id stream.ID) bool {
 			e.id(id)
 			e.flush(encodeChunk)
 			return true

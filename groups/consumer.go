@@ -1,6 +1,9 @@
 package groups
 
-import "github.com/streamd/streamd/stream"
+import (
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/stream"
+)
 
 // Consumer is one consumer of a group. SeenMS and ActiveMS may be set by whoever may change the group. See the package
 // comment for how long a pointer to it is valid.
@@ -39,11 +42,11 @@ func (c *Consumer) Name() []byte { return c.name }
 func (c *Consumer) Pending() int64 { return c.pending }
 
 // NumConsumers returns the number of consumers.
-func (g *Group) NumConsumers() int { return g.names.Len() }
+func (g *Group) NumConsumers() int { return btrees.MapOf(&g.names).Len() }
 
 // Consumer returns the consumer of that name, or nil.
 func (g *Group) Consumer(name []byte) *Consumer {
-	number, ok := g.names.Get(text(name))
+	number, ok := btrees.MapOf(&g.names).Get(text(name))
 	if !ok {
 		return nil
 	}
@@ -52,7 +55,7 @@ func (g *Group) Consumer(name []byte) *Consumer {
 
 // ConsumerFrom returns the first consumer whose name is name or behind it, nil if there is none.
 func (g *Group) ConsumerFrom(name string) (c *Consumer) {
-	g.names.Ascend(name, func(_ string, number uint32) bool {
+	btrees.MapOf(&g.names).Ascend(name, func(_ string, number uint32) bool {
 		c = g.table[number]
 		return false
 	})
@@ -74,7 +77,7 @@ func (g *Group) AddConsumer(name []byte, nowMS int64) *Consumer {
 		c.number = uint32(len(g.table))
 		g.table = append(g.table, c)
 	}
-	if _, replaced := g.names.Set(text(c.name), c.number); replaced {
+	if _, replaced := btrees.MapOf(&g.names).Set(text(c.name), c.number); replaced {
 		panic("groups: a consumer was added twice")
 	}
 	g.charge(consumerOverheadBytes + int64(len(name)))
@@ -95,7 +98,7 @@ func (g *Group) DeleteConsumer(name []byte) (pending int64, existed bool) {
 	if g.ext != nil && g.ext.askedMS != 0 {
 		g.ext.askedMS = max(g.ext.askedMS, c.SeenMS) // as AskedMS goes on to say
 	}
-	g.names.Delete(text(name))
+	btrees.MapOf(&g.names).Delete(text(name))
 	g.table[c.number] = nil
 	g.vacant = append(g.vacant, c.number)
 	g.charge(-consumerOverheadBytes - int64(len(name)))
@@ -105,5 +108,5 @@ func (g *Group) DeleteConsumer(name []byte) (pending int64, existed bool) {
 // Ascend calls visit for each consumer in bytewise order of the names until it returns false. Consumers must not be added
 // or deleted during the walk.
 func (g *Group) Ascend(visit func(*Consumer) bool) {
-	g.names.Scan(func(_ string, number uint32) bool { return visit(g.table[number]) })
+	btrees.MapOf(&g.names).Scan(func(_ string, number uint32) bool { return visit(g.table[number]) })
 }

@@ -1,6 +1,9 @@
 package groups
 
-import "github.com/streamd/streamd/stream"
+import (
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/stream"
+)
 
 // PendingCursor walks pending entries in id order:
 //
@@ -102,7 +105,7 @@ func (c *PendingCursor) leap(seg *segment) *segment {
 		if age == nil {
 			continue
 		}
-		age.Scan(func(item agedSegment) bool {
+		btrees.Of(age).Scan(func(item agedSegment) bool {
 			if item.oldest > c.maxSinceMS {
 				return false
 			}
@@ -114,7 +117,7 @@ func (c *PendingCursor) leap(seg *segment) *segment {
 		})
 	}
 	if g.zone != nil {
-		g.zone.Scan(func(_ uint64, id stream.ID) bool {
+		btrees.MapOf(g.zone).Scan(func(_ uint64, id stream.ID) bool {
 			if after.Less(id) && id.Less(next) {
 				next, found = id, true
 			}

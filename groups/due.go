@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -52,12 +53,12 @@ func (x *Set) Due(nowMS int64) int64 {
 	}
 	if ix := x.indexed(); ix != nil {
 		ix.nowMS = nowMS
-		if first, ok := ix.due.Min(); ok {
+		if first, ok := btrees.Of(ix.due).Min(); ok {
 			next = first.ms
 		}
 		return next
 	}
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		next = min(next, g.Due(nowMS))
 		return true
 	})
@@ -73,7 +74,7 @@ func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 	var names []string
 	ix := x.indexed()
 	if ix == nil {
-		x.groups.Scan(func(name string, g *Group) bool {
+		btrees.MapOf(&x.groups).Scan(func(name string, g *Group) bool {
 			if g.Rules() != nil {
 				names = append(names, name)
 			}
@@ -84,7 +85,7 @@ func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 		for name := range ix.watch {
 			names = append(names, name)
 		}
-		ix.due.Scan(func(at timeItem) bool {
+		btrees.Of(ix.due).Scan(func(at timeItem) bool {
 			if at.ms <= nowMS && !ix.watch[at.name] {
 				names = append(names, at.name)
 			}
@@ -93,7 +94,7 @@ func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 		slices.Sort(names)
 	}
 	for _, name := range names {
-		g, _ := x.groups.Get(name)
+		g, _ := btrees.MapOf(&x.groups).Get(name)
 		g = x.owned(g)
 		visit(g)
 		if x.index != nil {
@@ -117,7 +118,7 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 	var idle []string
 	ix := x.indexed()
 	if ix == nil {
-		x.groups.Scan(func(name string, g *Group) bool {
+		btrees.MapOf(&x.groups).Scan(func(name string, g *Group) bool {
 			if !g.Idle() && x.AskedMS(g)+idleMS <= nowMS {
 				idle = append(idle, name)
 			}
@@ -125,21 +126,21 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 		})
 	} else {
 		ix.askedFor(x, idleMS)
-		for first, ok := ix.asked.Min(); ok && first.ms <= nowMS; first, ok = ix.asked.Min() {
-			g, _ := x.groups.Get(first.name)
+		for first, ok := btrees.Of(ix.asked).Min(); ok && first.ms <= nowMS; first, ok = btrees.Of(ix.asked).Min() {
+			g, _ := btrees.MapOf(&x.groups).Get(first.name)
 			next := nowMS + idleMS // an idle group may be asked at once
 			if !g.Idle() {
 				if next = x.AskedMS(g) + idleMS; next <= nowMS {
 					idle, next = append(idle, first.name), nowMS+idleMS
 				}
 			}
-			ix.asked.Delete(first)
-			ix.asked.Set(timeItem{next, first.name})
+			btrees.Of(ix.asked).Delete(first)
+			btrees.Of(ix.asked).Set(timeItem{next, first.name})
 			ix.places[first.name].askedMS = next
 		}
 	}
 	for _, name := range idle {
-		g, _ := x.groups.Get(name)
+		g, _ := btrees.MapOf(&x.groups).Get(name)
 		x.owned(g).SetIdle(nowMS)
 	}
 	return int64(len(idle))
@@ -151,9 +152,9 @@ func (ix *index) askedFor(x *Set, idleMS int64) {
 		ix.ask(x, math.MaxInt)
 		return
 	}
-	ix.asked, ix.idleMS, ix.asking = newTree(timeLess), idleMS, stepwise{}
-	asked := make([]timeItem, 0, x.groups.Len())
-	x.groups.Scan(func(name string, g *Group) bool {
+	ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, stepwise{}
+	asked := make([]timeItem, 0, btrees.MapOf(&x.groups).Len())
+	btrees.MapOf(&x.groups).Scan(func(name string, g *Group) bool {
 		p := ix.places[name]
 		p.askedMS = x.askedBound(g, idleMS)
 		asked = append(asked, timeItem{p.askedMS, p.name})
@@ -179,12 +180,12 @@ func (x *Set) NextIdle(idleMS int64) int64 {
 	}
 	if ix := x.indexed(); ix != nil {
 		ix.askedFor(x, idleMS)
-		if first, ok := ix.asked.Min(); ok {
+		if first, ok := btrees.Of(ix.asked).Min(); ok {
 			next = first.ms
 		}
 		return next
 	}
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		if !g.Idle() {
 			next = min(next, x.AskedMS(g)+idleMS)
 		}
@@ -201,7 +202,7 @@ func (x *Set) Needs(id stream.ID, unlessIdle bool) (needs bool) {
 	}
 	ix := x.indexed()
 	if ix == nil {
-		x.groups.Scan(func(_ string, g *Group) bool { return ask(g) })
+		btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool { return ask(g) })
 		return needs
 	}
 	unread := func(g *Group) bool { return g.last.Less(id) && ask(g) }
@@ -212,7 +213,7 @@ func (x *Set) Needs(id stream.ID, unlessIdle bool) (needs bool) {
 		return needs
 	}
 	if unlessIdle && ix.lowest(true) != stream.MaxID { // only idle groups may have it pending
-		x.groups.Scan(func(_ string, g *Group) bool { return ask(g) })
+		btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool { return ask(g) })
 		return needs
 	}
 	return true
@@ -228,7 +229,7 @@ func (x *Set) ReadTo(unlessIdle bool) stream.ID {
 		return ix.lowest(true)
 	}
 	last := stream.MaxID
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		if g.last.Less(last) && (!unlessIdle || !g.Idle()) {
 			last = g.last
 		}
@@ -246,7 +247,7 @@ func (x *Set) EachIdle(visit func(*Group)) {
 		})
 		return
 	}
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		if g.Idle() {
 			visit(g)
 		}

@@ -3,8 +3,7 @@ package groups
 import (
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -19,7 +18,7 @@ type Group struct {
 
 	// names finds a consumer's number; table holds the consumers by number, nil where a number is vacant. Number 0 is
 	// nobody. Invariant: a vacant number owns no pending entry, so that it may be given again.
-	names  btree.Map[string, uint32]
+	names  btrees.Map[string, uint32]
 	table  []*Consumer
 	vacant []uint32
 
@@ -28,9 +27,9 @@ type Group struct {
 	// tail is the segment that holds the highest ids and takes appends; nil before the first one. It is in no tree.
 	tail *segment
 	// sealed holds the segments before the tail by their first id; nil while there never was one.
-	sealed *btree.BTreeG[sealedSegment]
+	sealed *btrees.Tree[sealedSegment]
 	// age orders the sealed segments that have an entry of a kind by segment.oldest; nil while there never was one.
-	age [kinds]*btree.BTreeG[agedSegment]
+	age [kinds]*btrees.Tree[agedSegment]
 	// recent is the sealed segment of the last change, a shortcut for changes in id order.
 	recent *segment
 	// hint is the slot at which the next change is expected, in whatever segment it is.
@@ -40,7 +39,7 @@ type Group struct {
 	dataSince int64
 
 	// zone holds the NACKed entries by the position at which they were given back; nil while there never was one.
-	zone     *btree.Map[uint64, stream.ID]
+	zone     *btrees.Map[uint64, stream.ID]
 	nextZone uint64 // the position given next, minus 1
 
 	// version counts the changes to the layout: a cursor that finds another one seeks its place again.
@@ -136,9 +135,9 @@ func (g *Group) charge(sizeBytes int64) {
 func (g *Group) copyFor(x *Set) *Group {
 	c := *g
 	c.home, c.epoch = x, x.epoch
-	c.names = *g.names.Copy()
+	c.names = *btrees.CopyMap(&g.names)
 	c.table = make([]*Consumer, len(g.table))
-	slab := make([]Consumer, g.names.Len())
+	slab := make([]Consumer, btrees.MapOf(&g.names).Len())
 	for number, consumer := range g.table {
 		if consumer != nil {
 			slab[0] = *consumer
@@ -147,18 +146,18 @@ func (g *Group) copyFor(x *Set) *Group {
 	}
 	c.vacant = slices.Clone(g.vacant)
 	if g.sealed != nil {
-		c.sealed = g.sealed.Copy()
+		c.sealed = btrees.Copy(g.sealed)
 	}
 	for k, age := range g.age {
 		if age != nil {
-			c.age[k] = age.Copy()
+			c.age[k] = btrees.Copy(age)
 		}
 	}
 	if g.ext != nil {
 		c.ext = g.ext.copy()
 	}
 	if g.zone != nil {
-		c.zone = g.zone.Copy()
+		c.zone = btrees.CopyMap(g.zone)
 	}
 	c.version++
 	return &c

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -43,7 +44,7 @@ func (w *walk) visitZone(visit func(Pending) bool) bool {
 	from, end := uint64(0), g.nextZone
 	for {
 		n := 0
-		g.zone.Ascend(from, func(place uint64, id stream.ID) bool {
+		btrees.MapOf(g.zone).Ascend(from, func(place uint64, id stream.ID) bool {
 			if n == len(batch) || place > end {
 				return false
 			}
@@ -137,7 +138,7 @@ func (w *walk) begin(k kind) {
 		w.push(front{next: position{t.oldest[k], t.firstID()}, tail: true, kind: k})
 	}
 	if w.g.age[k] != nil {
-		w.coming[k], w.more[k] = w.g.age[k].Min()
+		w.coming[k], w.more[k] = btrees.Of(w.g.age[k]).Min()
 	}
 }
 

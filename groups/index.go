@@ -4,8 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -25,10 +24,10 @@ type index struct {
 	touched *Group
 	at      *place // entry of touched in places
 
-	read  *btree.BTreeG[readItem] // all groups, ordered by how far they have read; idle ones come last
-	due   *btree.BTreeG[timeItem] // groups with something to do, by its time or an earlier one
-	asked *btree.BTreeG[timeItem] // all groups, by the time when they become idle or an earlier one; nil: not needed
-	watch map[string]bool         // groups to check whenever anything is due, because they have stuck entries or lose consumers
+	read  *btrees.Tree[readItem] // all groups, ordered by how far they have read; idle ones come last
+	due   *btrees.Tree[timeItem] // groups with something to do, by its time or an earlier one
+	asked *btrees.Tree[timeItem] // all groups, by the time when they become idle or an earlier one; nil: not needed
+	watch map[string]bool        // groups to check whenever anything is due, because they have stuck entries or lose consumers
 
 	idleMS int64
 
@@ -79,17 +78,13 @@ func timeLess(a, b timeItem) bool { return a.ms < b.ms || a.ms == b.ms && a.name
 // noTime means that nothing falls due.
 const noTime = math.MaxInt64
 
-func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
-	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
-}
-
 // indexed returns the complete index. It returns nil if there are few groups, or if they belong to
 // an image.
 func (x *Set) indexed() *index {
 	if x.frozen {
 		return nil
 	}
-	if x.groups.Len() <= FewGroups {
+	if btrees.MapOf(&x.groups).Len() <= FewGroups {
 		x.index = nil
 		return nil
 	}
@@ -115,7 +110,7 @@ func (s *stepwise) step(x *Set, count int, visit func(*Group)) (n int) {
 		return 0
 	}
 	s.running = false
-	x.groups.Ascend(s.next, func(name string, g *Group) bool {
+	btrees.MapOf(&x.groups).Ascend(s.next, func(name string, g *Group) bool {
 		if n == count {
 			s.running, s.next = true, name
 			return false
@@ -135,7 +130,7 @@ var slowGroups = 1000
 // whether there is more to do. Without Prepare, the first use of the index makes all of it. idleMS
 // is the value for later calls of Disregard, 0 if there will be none.
 func (x *Set) Prepare(idleMS int64, count int) (more bool) {
-	if x.groups.Len() <= max(FewGroups, slowGroups) || x.frozen {
+	if btrees.MapOf(&x.groups).Len() <= max(FewGroups, slowGroups) || x.frozen {
 		return false
 	}
 	if x.index == nil {
@@ -149,7 +144,7 @@ func (x *Set) Prepare(idleMS int64, count int) (more bool) {
 		return ix.placing.running
 	}
 	if ix.asked == nil || ix.idleMS != idleMS {
-		ix.asked, ix.idleMS, ix.asking = newTree(timeLess), idleMS, stepwise{running: true}
+		ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, stepwise{running: true}
 	}
 	ix.ask(x, count)
 	return ix.asking.running
@@ -157,7 +152,7 @@ func (x *Set) Prepare(idleMS int64, count int) (more bool) {
 
 // unprepared reports whether Prepare has more to do.
 func (x *Set) unprepared(idleMS int64) bool {
-	if x.groups.Len() <= max(FewGroups, slowGroups) || x.frozen {
+	if btrees.MapOf(&x.groups).Len() <= max(FewGroups, slowGroups) || x.frozen {
 		return false
 	}
 	ix := x.index
@@ -177,24 +172,24 @@ func (ix *index) place(x *Set, count int) int {
 func (ix *index) ask(x *Set, count int) {
 	ix.asking.step(x, count, func(g *Group) {
 		p := ix.places[text(g.name)]
-		ix.asked.Delete(timeItem{p.askedMS, p.name}) // new groups are in asked already
+		btrees.Of(ix.asked).Delete(timeItem{p.askedMS, p.name}) // new groups are in asked already
 		p.askedMS = x.askedBound(g, ix.idleMS)
-		ix.asked.Set(timeItem{p.askedMS, p.name})
+		btrees.Of(ix.asked).Set(timeItem{p.askedMS, p.name})
 	})
 }
 
 func emptyIndex() *index {
-	return &index{places: map[string]*place{}, read: newTree(readLess), due: newTree(timeLess), watch: map[string]bool{}}
+	return &index{places: map[string]*place{}, read: btrees.New(readLess), due: btrees.New(timeLess), watch: map[string]bool{}}
 }
 
 // newIndex makes the complete index. No command runs meanwhile, so the trees are built from sorted
 // items, which is quicker.
 func newIndex(x *Set) *index {
-	n := x.groups.Len()
+	n := btrees.MapOf(&x.groups).Len()
 	ix := emptyIndex()
 	ix.places = make(map[string]*place, n)
 	places, read, due := make([]place, 0, n), make([]readItem, 0, n), []timeItem(nil)
-	x.groups.Scan(func(name string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(name string, g *Group) bool {
 		places = append(places, place{name: name, last: g.last, idle: g.Idle(), watched: g.watched(), dueMS: g.Due(0)})
 		p := &places[len(places)-1]
 		ix.places[name] = p
@@ -212,7 +207,7 @@ func newIndex(x *Set) *index {
 	return ix
 }
 
-func load[T any](to *btree.BTreeG[T], items []T, less func(a, b T) bool) {
+func load[T any](to *btrees.Tree[T], items []T, less func(a, b T) bool) {
 	slices.SortFunc(items, func(a, b T) int {
 		if less(a, b) {
 			return -1
@@ -220,7 +215,7 @@ func load[T any](to *btree.BTreeG[T], items []T, less func(a, b T) bool) {
 		return 1 // all items differ
 	})
 	for _, item := range items {
-		to.Load(item)
+		btrees.Of(to).Load(item)
 	}
 }
 
@@ -236,9 +231,9 @@ const indexBytes = 256
 func (ix *index) add(g *Group) {
 	p := &place{name: string(g.name), last: g.last, idle: g.Idle(), dueMS: noTime, counted: ix.pending != nil && g.pending == 0}
 	ix.places[p.name] = p
-	ix.read.Set(readItem{p.idle, p.last, p.name})
+	btrees.Of(ix.read).Set(readItem{p.idle, p.last, p.name})
 	if ix.asked != nil {
-		ix.asked.Set(timeItem{0, p.name})
+		btrees.Of(ix.asked).Set(timeItem{0, p.name})
 	}
 	if ix.pending != nil && !p.counted {
 		ix.uncounted = append(ix.uncounted, p.name)
@@ -267,9 +262,9 @@ func (ix *index) settle() {
 // because an unnecessary check costs less than moving the item with each change.
 func (ix *index) update(p *place, g *Group, exact bool) {
 	if idle := g.Idle(); idle != p.idle || g.last != p.last {
-		ix.read.Delete(readItem{p.idle, p.last, p.name})
+		btrees.Of(ix.read).Delete(readItem{p.idle, p.last, p.name})
 		p.idle, p.last = idle, g.last
-		ix.read.Set(readItem{p.idle, p.last, p.name})
+		btrees.Of(ix.read).Set(readItem{p.idle, p.last, p.name})
 	}
 	if watched := g.watched(); watched != p.watched {
 		if p.watched = watched; watched {
@@ -279,9 +274,9 @@ func (ix *index) update(p *place, g *Group, exact bool) {
 		}
 	}
 	if due := g.Due(ix.nowMS); due < p.dueMS || exact && due != p.dueMS {
-		ix.due.Delete(timeItem{p.dueMS, p.name})
+		btrees.Of(ix.due).Delete(timeItem{p.dueMS, p.name})
 		if p.dueMS = due; due != noTime {
-			ix.due.Set(timeItem{due, p.name})
+			btrees.Of(ix.due).Set(timeItem{due, p.name})
 		}
 	}
 }
@@ -295,10 +290,10 @@ func (ix *index) remove(g *Group) {
 	}
 	delete(ix.places, p.name)
 	delete(ix.watch, p.name)
-	ix.read.Delete(readItem{p.idle, p.last, p.name})
-	ix.due.Delete(timeItem{p.dueMS, p.name})
+	btrees.Of(ix.read).Delete(readItem{p.idle, p.last, p.name})
+	btrees.Of(ix.due).Delete(timeItem{p.dueMS, p.name})
 	if ix.asked != nil {
-		ix.asked.Delete(timeItem{p.askedMS, p.name})
+		btrees.Of(ix.asked).Delete(timeItem{p.askedMS, p.name})
 	}
 	switch {
 	case ix.pending == nil:
@@ -342,7 +337,7 @@ func (ix *index) changePending(id stream.ID, n int32) {
 // isPending reports whether any group has id pending.
 func (ix *index) isPending(x *Set, id stream.ID) bool {
 	if ix.pending == nil {
-		ix.pending, ix.uncounted, ix.large = map[stream.ID]int32{}, x.groups.Keys(), nil
+		ix.pending, ix.uncounted, ix.large = map[stream.ID]int32{}, btrees.MapOf(&x.groups).Keys(), nil
 		for _, p := range ix.places {
 			p.counted = false
 		}
@@ -351,7 +346,7 @@ func (ix *index) isPending(x *Set, id stream.ID) bool {
 		last := len(ix.uncounted) - 1
 		name := ix.uncounted[last]
 		ix.uncounted = ix.uncounted[:last]
-		g, _ := x.groups.Get(name)
+		g, _ := btrees.MapOf(&x.groups).Get(name)
 		if g.pending > largeGroup {
 			ix.large = append(ix.large, name)
 			continue
@@ -362,7 +357,7 @@ func (ix *index) isPending(x *Set, id stream.ID) bool {
 		ix.places[name].counted = true
 	}
 	held := func(name string) bool {
-		g, _ := x.groups.Get(name)
+		g, _ := btrees.MapOf(&x.groups).Get(name)
 		return g.holds(id)
 	}
 	return ix.pending[id] > 0 || slices.ContainsFunc(ix.large, held) || slices.ContainsFunc(ix.uncounted, held)
@@ -371,11 +366,11 @@ func (ix *index) isPending(x *Set, id stream.ID) bool {
 // eachRead visits either the idle groups or the others, ordered by how far they have read, until
 // visit returns false.
 func (ix *index) eachRead(x *Set, idle bool, visit func(*Group) bool) {
-	ix.read.Ascend(readItem{idle: idle}, func(at readItem) bool {
+	btrees.Of(ix.read).Ascend(readItem{idle: idle}, func(at readItem) bool {
 		if at.idle != idle {
 			return false
 		}
-		g, _ := x.groups.Get(at.name)
+		g, _ := btrees.MapOf(&x.groups).Get(at.name)
 		return visit(g)
 	})
 }
@@ -384,7 +379,7 @@ func (ix *index) eachRead(x *Set, idle bool, visit func(*Group) bool) {
 // there are none.
 func (ix *index) lowest(idle bool) stream.ID {
 	lowest := stream.MaxID
-	ix.read.Ascend(readItem{idle: idle}, func(at readItem) bool {
+	btrees.Of(ix.read).Ascend(readItem{idle: idle}, func(at readItem) bool {
 		if at.idle == idle {
 			lowest = at.last
 		}

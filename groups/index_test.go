@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
@@ -233,7 +234,7 @@ func TestPrepareTakesSteps(t *testing.T) {
 	for ; x.Prepare(50, 100); steps++ {
 		had := 0
 		if x.index.asked != nil {
-			had = x.index.asked.Len()
+			had = btrees.Of(x.index.asked).Len()
 		}
 		if most := 105 * steps; len(x.index.places)+had > most {
 			t.Fatalf("%d places and %d times after %d steps", len(x.index.places), had, steps)

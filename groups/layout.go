@@ -1,8 +1,7 @@
 package groups
 
 import (
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -155,15 +154,15 @@ func (g *Group) file(seg *segment, k kind, oldest int64) {
 		return
 	}
 	if g.age[k] == nil {
-		g.age[k] = btree.NewBTreeGOptions(agedLess, btree.Options{NoLocks: true})
+		g.age[k] = btrees.New(agedLess)
 	}
-	g.age[k].Set(agedSegment{oldest, seg.first})
+	btrees.Of(g.age[k]).Set(agedSegment{oldest, seg.first})
 }
 
 // unfile takes seg out of the age tree of a kind.
 func (g *Group) unfile(seg *segment, k kind) {
 	if seg.oldest[k] != noSince {
-		g.age[k].Delete(agedSegment{seg.oldest[k], seg.first})
+		btrees.Of(g.age[k]).Delete(agedSegment{seg.oldest[k], seg.first})
 	}
 }
 
@@ -188,10 +187,10 @@ func (g *Group) newTail(n int, id stream.ID) { g.tail = g.take(n, id) }
 // seal puts seg into the trees, where it stays until it is empty.
 func (g *Group) seal(seg *segment) {
 	if g.sealed == nil {
-		g.sealed = btree.NewBTreeGOptions(sealedLess, btree.Options{NoLocks: true})
+		g.sealed = btrees.New(sealedLess)
 	}
 	seg.first, seg.sealed = seg.firstID(), true
-	g.sealed.Set(sealedSegment{seg.first, seg})
+	btrees.Of(g.sealed).Set(sealedSegment{seg.first, seg})
 	for k := range kinds {
 		g.file(seg, k, seg.oldest[k])
 	}
@@ -203,7 +202,7 @@ func (g *Group) seal(seg *segment) {
 // detach takes seg, which the group owns, out of the group and keeps it for the next one that is needed.
 func (g *Group) detach(seg *segment) {
 	if seg.sealed {
-		g.sealed.Delete(sealedSegment{first: seg.first})
+		btrees.Of(g.sealed).Delete(sealedSegment{first: seg.first})
 		for k := range kinds {
 			g.unfile(seg, k)
 		}
@@ -235,7 +234,7 @@ func (g *Group) own(seg *segment) *segment {
 	if seg == g.tail {
 		g.tail = c
 	} else {
-		g.sealed.Set(sealedSegment{seg.first, c})
+		btrees.Of(g.sealed).Set(sealedSegment{seg.first, c})
 	}
 	return c
 }
@@ -295,7 +294,7 @@ func (g *Group) floor(id stream.ID) (seg *segment) {
 	if g.sealed == nil {
 		return nil
 	}
-	g.sealed.Descend(sealedSegment{first: id}, func(item sealedSegment) bool {
+	btrees.Of(g.sealed).Descend(sealedSegment{first: id}, func(item sealedSegment) bool {
 		seg = item.seg
 		return false
 	})
@@ -305,7 +304,7 @@ func (g *Group) floor(id stream.ID) (seg *segment) {
 // firstSegment returns the segment with the lowest ids, or nil when nothing is pending.
 func (g *Group) firstSegment() *segment {
 	if g.sealed != nil {
-		if item, ok := g.sealed.Min(); ok {
+		if item, ok := btrees.Of(g.sealed).Min(); ok {
 			return item.seg
 		}
 	}
@@ -315,7 +314,7 @@ func (g *Group) firstSegment() *segment {
 // lastSealed returns the sealed segment with the highest ids, or nil.
 func (g *Group) lastSealed() *segment {
 	if g.sealed != nil {
-		if item, ok := g.sealed.Max(); ok {
+		if item, ok := btrees.Of(g.sealed).Max(); ok {
 			return item.seg
 		}
 	}
@@ -327,7 +326,7 @@ func (g *Group) segmentAfter(seg *segment) (next *segment) {
 	if seg == g.tail {
 		return nil
 	}
-	g.sealed.Ascend(sealedSegment{first: seg.first}, func(item sealedSegment) bool {
+	btrees.Of(g.sealed).Ascend(sealedSegment{first: seg.first}, func(item sealedSegment) bool {
 		if item.first == seg.first {
 			return true
 		}

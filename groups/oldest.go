@@ -1,5 +1,7 @@
 package groups
 
+import "github.com/streamd/streamd/btrees"
+
 // OldestSince returns the smallest SinceMS of all pending entries, or 0 if one of them is NACKed.
 // It returns false if nothing is pending.
 func (g *Group) OldestSince() (ms int64, ok bool) {
@@ -18,7 +20,7 @@ func (g *Group) oldest(k kind) int64 {
 		oldest = g.exactOldest(t, k)
 	}
 	if g.age[k] != nil {
-		for item, ok := g.age[k].Min(); ok && item.oldest < oldest; item, ok = g.sealedAfter(k, item) {
+		for item, ok := btrees.Of(g.age[k]).Min(); ok && item.oldest < oldest; item, ok = g.sealedAfter(k, item) {
 			oldest = min(oldest, g.exactOldest(g.floor(item.first), k))
 		}
 	}
@@ -32,7 +34,7 @@ func (g *Group) bound(k kind) int64 {
 		bound = t.oldest[k]
 	}
 	if g.age[k] != nil {
-		if item, ok := g.age[k].Min(); ok {
+		if item, ok := btrees.Of(g.age[k]).Min(); ok {
 			bound = min(bound, item.oldest)
 		}
 	}
@@ -63,7 +65,7 @@ func (g *Group) mayTighten(seg *segment) bool {
 
 // sealedAfter returns the item that follows item in an age tree. item itself may have been removed.
 func (g *Group) sealedAfter(k kind, item agedSegment) (next agedSegment, ok bool) {
-	g.age[k].Ascend(item, func(other agedSegment) bool {
+	btrees.Of(g.age[k]).Ascend(item, func(other agedSegment) bool {
 		if other == item {
 			return true
 		}

@@ -1,8 +1,7 @@
 package groups
 
 import (
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -24,7 +23,7 @@ func (g *Group) NumNacked() int64 {
 	if g.zone == nil {
 		return 0
 	}
-	return int64(g.zone.Len())
+	return int64(btrees.MapOf(g.zone).Len())
 }
 
 // FirstPending returns the lowest pending id.
@@ -106,10 +105,10 @@ func (g *Group) Nack(id stream.ID, count int64) {
 // appendZone gives id the next place in the zone. An older place is given up by the caller.
 func (g *Group) appendZone(id stream.ID) int64 {
 	if g.zone == nil {
-		g.zone = new(btree.Map[uint64, stream.ID])
+		g.zone = new(btrees.Map[uint64, stream.ID])
 	}
 	g.nextZone++
-	g.zone.Set(g.nextZone, id)
+	btrees.MapOf(g.zone).Set(g.nextZone, id)
 	g.charge(zoneBytes)
 	return int64(g.nextZone)
 }
@@ -211,7 +210,7 @@ func (g *Group) forget(seg *segment, i int) {
 	seg.release(i)
 	if e.isNacked() {
 		seg.unowned--
-		g.zone.Delete(uint64(e.since))
+		btrees.MapOf(g.zone).Delete(uint64(e.since))
 		g.charge(-zoneBytes)
 		return
 	}

@@ -3,15 +3,14 @@ package groups
 import (
 	"unsafe"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/stream"
 )
 
 // Set holds the groups of one stream by name, in bytewise order. The zero value is an empty set. A Set must not be copied
 // by value: its groups point back to it.
 type Set struct {
-	groups btree.Map[string, *Group]
+	groups btrees.Map[string, *Group]
 
 	// epoch is what own groups and segments are marked with. Freeze and Clone raise it, and then nothing is owned until
 	// it is copied.
@@ -58,12 +57,12 @@ const groupOverheadBytes = 320
 func text(name []byte) string { return unsafe.String(unsafe.SliceData(name), len(name)) }
 
 // Len returns the number of groups.
-func (x *Set) Len() int { return x.groups.Len() }
+func (x *Set) Len() int { return btrees.MapOf(&x.groups).Len() }
 
 // Get returns the group of that name, or nil. The pointer may be used for changes until the next Freeze or Clone. On a
 // frozen image the group is for reading only.
 func (x *Set) Get(name []byte) *Group {
-	g, ok := x.groups.Get(text(name))
+	g, ok := btrees.MapOf(&x.groups).Get(text(name))
 	if !ok {
 		return nil
 	}
@@ -76,7 +75,7 @@ func (x *Set) owned(g *Group) *Group {
 		return g
 	}
 	g = g.copyFor(x)
-	x.groups.Set(text(g.name), g)
+	btrees.MapOf(&x.groups).Set(text(g.name), g)
 	return g
 }
 
@@ -84,11 +83,11 @@ func (x *Set) owned(g *Group) *Group {
 func (x *Set) Create(name []byte, last stream.ID, entriesRead int64) *Group {
 	g := &Group{name: append([]byte{}, name...), home: x, epoch: x.epoch, last: last, entriesRead: entriesRead}
 	g.charge(groupOverheadBytes + int64(len(name)))
-	if _, replaced := x.groups.Set(text(g.name), g); replaced {
+	if _, replaced := btrees.MapOf(&x.groups).Set(text(g.name), g); replaced {
 		panic("groups: a group was created twice")
 	}
 	switch {
-	case x.groups.Len() == 1:
+	case btrees.MapOf(&x.groups).Len() == 1:
 		x.lowest, x.atLowest = last, 1
 	case x.atLowest > 0:
 		x.arrived(last)
@@ -101,7 +100,7 @@ func (x *Set) Create(name []byte, last stream.ID, entriesRead int64) *Group {
 
 // Destroy removes a group with its consumers and pending entries, and tells whether it existed.
 func (x *Set) Destroy(name []byte) bool {
-	g, ok := x.groups.Delete(text(name))
+	g, ok := btrees.MapOf(&x.groups).Delete(text(name))
 	if !ok {
 		return false
 	}
@@ -120,13 +119,13 @@ func (x *Set) Destroy(name []byte) bool {
 // Ascend calls visit for each group in bytewise order of the names until it returns false. The groups are for reading
 // only, and the set must not change during the walk.
 func (x *Set) Ascend(visit func(*Group) bool) {
-	x.groups.Scan(func(_ string, g *Group) bool { return visit(g) })
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool { return visit(g) })
 }
 
 // From returns the first group whose name is name or behind it, nil if there is none. It is for
 // reading only.
 func (x *Set) From(name string) (g *Group) {
-	x.groups.Ascend(name, func(_ string, first *Group) bool {
+	btrees.MapOf(&x.groups).Ascend(name, func(_ string, first *Group) bool {
 		g = first
 		return false
 	})
@@ -135,7 +134,7 @@ func (x *Set) From(name string) (g *Group) {
 
 // Referenced tells whether a group has not read id yet (its LastID is smaller) or has it pending.
 func (x *Set) Referenced(id stream.ID) bool {
-	if x.groups.Len() == 0 {
+	if btrees.MapOf(&x.groups).Len() == 0 {
 		return false
 	}
 	return x.lowestLast().Less(id) || x.Pending(id)
@@ -146,7 +145,7 @@ func (x *Set) Pending(id stream.ID) (pending bool) {
 	if ix := x.indexed(); ix != nil {
 		return ix.isPending(x, id)
 	}
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		pending = g.holds(id)
 		return !pending
 	})
@@ -156,7 +155,7 @@ func (x *Set) Pending(id stream.ID) (pending bool) {
 // UnreadFrom returns the lowest id that some group has not read yet, whether or not there is such an entry: Referenced is true from there on.
 // It is 0-0 if there is none.
 func (x *Set) UnreadFrom() stream.ID {
-	if x.groups.Len() == 0 {
+	if btrees.MapOf(&x.groups).Len() == 0 {
 		return stream.ID{}
 	}
 	from, _ := x.lowestLast().Next()
@@ -169,7 +168,7 @@ func (x *Set) Drop(id stream.ID) {
 		return
 	}
 	found := x.found[:0]
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		if g.holds(id) {
 			found = append(found, g)
 		}
@@ -185,7 +184,7 @@ func (x *Set) Drop(id stream.ID) {
 // Update calls visit for each group, in no order. visit may change it.
 func (x *Set) Update(visit func(*Group)) {
 	shared := x.found[:0] // with an image or a clone
-	x.groups.Scan(func(_ string, g *Group) bool {
+	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 		if g.epoch == x.epoch && g.home == x {
 			visit(g)
 		} else {
@@ -211,7 +210,7 @@ func (x *Set) lowestLast() stream.ID {
 			return x.ReadTo(false)
 		}
 		x.lowest = stream.MaxID
-		x.groups.Scan(func(_ string, g *Group) bool {
+		btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
 			x.arrived(g.last)
 			return true
 		})
@@ -243,7 +242,7 @@ func (x *Set) moved(from, to stream.ID) {
 
 // SizeBytes estimates the memory of the set.
 func (x *Set) SizeBytes() int64 {
-	if n := x.groups.Len(); n > FewGroups {
+	if n := btrees.MapOf(&x.groups).Len(); n > FewGroups {
 		return x.sizeBytes + indexBytes*int64(n)
 	}
 	return x.sizeBytes
@@ -265,7 +264,7 @@ func (x *Set) Clone() *Set { return x.share() }
 func (x *Set) share() *Set {
 	x.epoch++
 	return &Set{
-		groups: *x.groups.Copy(), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
+		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
 		ruled: x.ruled, losing: x.losing, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
 }

@@ -1,5 +1,7 @@
 package groups
 
+import "github.com/streamd/streamd/btrees"
+
 const (
 	// mostSmallBytes bounds the memory of a small set.
 	mostSmallBytes = 8 << 10
@@ -8,7 +10,9 @@ const (
 )
 
 // Small reports whether the set has so little content that Encode and Decode take next to no time.
-func (x *Set) Small() bool { return x.groups.Len() <= FewGroups && x.sizeBytes <= mostSmallBytes }
+func (x *Set) Small() bool {
+	return btrees.MapOf(&x.groups).Len() <= FewGroups && x.sizeBytes <= mostSmallBytes
+}
 
 // Plain reports whether src is exactly one valid encoding of a simple set: with few groups and
 // consumers, and without options or NACKed entries. Millions of streams have such sets. It checks

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // Check verifies the invariants of the stream from the bytes up, for tests.
@@ -179,7 +181,7 @@ func (x *Idempotency) check() error {
 	}
 	var err error
 	var iids, memory int64
-	x.byPID.Scan(func(p pidItem) bool {
+	btrees.Of(x.byPID).Scan(func(p pidItem) bool {
 		memory += producerBytes + int64(len(p.pid))
 		for i, r := range p.recs[p.head:] {
 			iids++
@@ -188,13 +190,13 @@ func (x *Idempotency) check() error {
 				err = fmt.Errorf("producer %q does not find iid %q", p.pid, r.IID)
 			}
 		}
-		aged, ok := x.byAge.Get(p.producer)
+		aged, ok := btrees.Of(x.byAge).Get(p.producer)
 		if !ok || aged != p.producer || p.head == len(p.recs) || p.oldest != p.oldestMS() || len(p.at) != len(p.recs)-p.head {
 			err = fmt.Errorf("producer %q is malformed", p.pid)
 		}
 		return true
 	})
-	if err == nil && (iids != x.iids || memory != x.memory || x.byAge.Len() != x.byPID.Len()) {
+	if err == nil && (iids != x.iids || memory != x.memory || btrees.Of(x.byAge).Len() != btrees.Of(x.byPID).Len()) {
 		err = fmt.Errorf("%d iids of %d bytes, counted %d of %d", iids, memory, x.iids, x.memory)
 	}
 	return err
@@ -210,7 +212,7 @@ func (q *delayQueue) check() error {
 	var err error
 	var n, memory int64
 	var first, last ID
-	q.pages.Scan(func(x delayItem) bool {
+	btrees.Of(q.pages).Scan(func(x delayItem) bool {
 		p := x.page
 		memory += p.memory()
 		places := p.places(nil)

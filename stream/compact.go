@@ -1,5 +1,7 @@
 package stream
 
+import "github.com/streamd/streamd/btrees"
+
 const (
 	// sparseShare: a sealed block of which at most this part of the entries is live is written anew without the others. What one
 	// deletion costs by that is a small part of an entry.
@@ -44,6 +46,6 @@ func (s *Stream) compact(b *block) {
 	s.memory += n.memory() - b.memory()
 	s.packed += int64(len(n.buf)) - (int64(len(b.buf)) - int64(b.start))
 	s.dead -= int64(b.dead)
-	s.tree.Delete(item{first: b.base})
-	s.tree.Set(item{n.base, n})
+	btrees.Of(s.tree).Delete(item{first: b.base})
+	btrees.Of(s.tree).Set(item{n.base, n})
 }

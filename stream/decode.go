@@ -9,6 +9,8 @@ import (
 	"io"
 	"math"
 	"slices"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // ErrDamaged is what every error of Decode wraps, but for those of the reader and ErrNewer.
@@ -273,7 +275,7 @@ func (d *decoder) producer(x *Idempotency) error {
 		return damaged("producer")
 	}
 	if x.byPID != nil {
-		if p, _ := x.byPID.Max(); string(p.pid) > string(pid) {
+		if p, _ := btrees.Of(x.byPID).Max(); string(p.pid) > string(pid) {
 			return damaged("producers are out of order")
 		}
 	}

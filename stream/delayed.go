@@ -5,8 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/pages"
 )
 
@@ -22,7 +21,7 @@ const (
 // delayQueue holds the entries of a stream that are added later, by the ids promised for them. It
 // has them in pages, which copies of a stream share as they share blocks.
 type delayQueue struct {
-	pages    *btree.BTreeG[delayItem] // nil until there is a page
+	pages    *btrees.Tree[delayItem] // nil until there is a page
 	epoch    uint64
 	promised uint64 // number of seqs given out, from PromisedSeq on; the id of a cancelled entry is not used again
 	first    ID     // lowest id; 0-0 if there is none
@@ -43,7 +42,7 @@ func (q *delayQueue) fork() delayQueue {
 	c := *q
 	c.views = nil
 	if q.pages != nil {
-		c.pages = q.pages.Copy()
+		c.pages = btrees.Copy(q.pages)
 	}
 	return c
 }
@@ -139,7 +138,7 @@ func (s *Stream) EachDelayed(from ID, visit func(id ID, fields [][]byte) bool) {
 func (q *delayQueue) each(from ID, visit func(p *delayPage, at delayPlace) bool) {
 	var places []delayPlace
 	first, _ := q.floor(from)
-	q.pages.Ascend(first, func(x delayItem) bool {
+	btrees.Of(q.pages).Ascend(first, func(x delayItem) bool {
 		places = x.page.places(places[:0])
 		for _, at := range places {
 			if !at.id.Less(from) && !visit(x.page, at) {
@@ -155,11 +154,11 @@ func (q *delayQueue) floor(id ID) (x delayItem, ok bool) {
 	if q.pages == nil {
 		return x, false
 	}
-	if x, ok = q.pages.Max(); ok && !id.Less(x.from) { // with equal delays, the ids come in order
+	if x, ok = btrees.Of(q.pages).Max(); ok && !id.Less(x.from) { // with equal delays, the ids come in order
 		return x, true
 	}
 	x, ok = delayItem{}, false
-	q.pages.Descend(delayItem{from: id}, func(found delayItem) bool {
+	btrees.Of(q.pages).Descend(delayItem{from: id}, func(found delayItem) bool {
 		x, ok = found, true
 		return false
 	})
@@ -195,7 +194,7 @@ func (q *delayQueue) roomFor(x delayItem, size int) *delayPage {
 		return p
 	}
 	more := int(p.used) / 8 // little, because few entries may follow
-	if last, _ := q.pages.Max(); last.page == p {
+	if last, _ := btrees.Of(q.pages).Max(); last.page == p {
 		more = int(p.used) // new entries mostly go to the last page
 	}
 	more = max(size, min(more, mostDelayPage-int(p.used)), leastPiece)
@@ -207,7 +206,7 @@ func (q *delayQueue) roomFor(x delayItem, size int) *delayPage {
 		c := *p
 		c.epoch, c.shared, c.full = q.epoch, true, slices.Clip(p.full)
 		p = &c
-		q.pages.Set(delayItem{x.from, p})
+		btrees.Of(q.pages).Set(delayItem{x.from, p})
 	}
 	if len(p.buf) > 0 {
 		p.full = append(p.full, p.buf)
@@ -229,15 +228,15 @@ func (q *delayQueue) rebuild(x delayItem, size int) *delayPage {
 func (q *delayQueue) before(id ID) delayItem {
 	if q.pages == nil {
 		less := func(a, b delayItem) bool { return a.from.Less(b.from) }
-		q.pages = btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+		q.pages = btrees.New(less)
 	}
-	x, ok := q.pages.PopMin()
+	x, ok := btrees.Of(q.pages).PopMin()
 	if !ok {
 		x.page = &delayPage{base: id.MS, epoch: q.epoch, sorted: true}
 		q.memory += x.page.memory()
 	}
 	x.from = id
-	q.pages.Set(x)
+	btrees.Of(q.pages).Set(x)
 	return x
 }
 
@@ -245,7 +244,7 @@ func (q *delayQueue) before(id ID) delayItem {
 func (q *delayQueue) split(x delayItem, id ID, size int) {
 	p, right := x.page, &delayPage{base: id.MS, epoch: q.epoch, sorted: true}
 	if p.last.Less(id) {
-		if last, _ := q.pages.Max(); last.page == p && size < mostDelayPage/4 {
+		if last, _ := btrees.Of(q.pages).Max(); last.page == p && size < mostDelayPage/4 {
 			right.buf = pages.NewBuffer(mostDelayPage) // the new page will be filled as well
 		}
 	} else {
@@ -263,18 +262,18 @@ func (q *delayQueue) split(x delayItem, id ID, size int) {
 		}
 	}
 	q.memory += right.memory()
-	q.pages.Set(delayItem{id, right})
+	btrees.Of(q.pages).Set(delayItem{id, right})
 }
 
 // replace replaces the page in x by p.
 func (q *delayQueue) replace(x delayItem, p *delayPage) {
 	q.memory += p.memory() - x.page.memory()
-	q.pages.Set(delayItem{x.from, p})
+	btrees.Of(q.pages).Set(delayItem{x.from, p})
 }
 
 // front returns the first page, after it has sorted the page's entries.
 func (q *delayQueue) front() delayItem {
-	x, _ := q.pages.Min()
+	x, _ := btrees.Of(q.pages).Min()
 	if p := x.page; !p.front || p.epoch != q.epoch {
 		x.page = q.rebuild(x, 0)
 		x.page.front = true
@@ -288,7 +287,7 @@ func (q *delayQueue) remove(x delayItem, at delayPlace) {
 	q.n--
 	if p.n == 1 {
 		q.memory -= p.memory()
-		q.pages.Delete(x)
+		btrees.Of(q.pages).Delete(x)
 	} else {
 		if p.epoch != q.epoch || p.shared || !p.front && p.memory() > 2*int64(p.used)+leastPiece+delayPageBytes {
 			p = q.rebuild(x, 0)

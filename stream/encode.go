@@ -6,6 +6,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // An encoded stream is a row of sections, each
@@ -71,7 +73,7 @@ func (e *encoder) stream(s *Stream) {
 // eachBlock visits the blocks, oldest first.
 func (s *Stream) eachBlock(visit func(b *block)) {
 	if s.tree != nil {
-		s.tree.Scan(func(at item) bool {
+		btrees.Of(s.tree).Scan(func(at item) bool {
 			visit(at.block)
 			return true
 		})
@@ -142,7 +144,7 @@ func putHeadOf(section, rest []byte) {
 func (e *encoder) header(s *Stream) {
 	blocks := 0
 	if s.tree != nil {
-		blocks = s.tree.Len()
+		blocks = btrees.Of(s.tree).Len()
 	}
 	tail := 0
 	if s.tail != nil {

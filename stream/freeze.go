@@ -1,6 +1,10 @@
 package stream
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/streamd/streamd/btrees"
+)
 
 // Freeze returns an image of the stream that another goroutine may read while the stream goes on. It costs little whatever
 // the stream's size: blocks and nodes are shared and copied on first change.
@@ -17,7 +21,7 @@ func (s *Stream) fork() *Stream {
 	c.idmp = s.idmp.fork()
 	c.ext = s.ext.fork()
 	if s.tree != nil {
-		c.tree = s.tree.Copy()
+		c.tree = btrees.Copy(s.tree)
 	}
 	if s.tail != nil {
 		// The struct of the tail is ours alone, and so is the room behind its buffer: what the copy appends goes elsewhere.

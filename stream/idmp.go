@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
+	"github.com/streamd/streamd/btrees"
 )
 
 // Defaults of stream-idmp-duration and stream-idmp-maxsize, and their bounds.
@@ -35,8 +35,8 @@ type Idempotency struct {
 	memory     int64
 	epoch      uint64
 
-	byPID *btree.BTreeG[pidItem]   // by pid; nil until one is known
-	byAge *btree.BTreeG[*producer] // the same, by oldest, then pid: who expires first
+	byPID *btrees.Tree[pidItem]   // by pid; nil until one is known
+	byAge *btrees.Tree[*producer] // the same, by oldest, then pid: who expires first
 }
 
 // producer is the iids of one pid. Invariant: it has at least one while it is in the trees.
@@ -77,7 +77,7 @@ func (x *Idempotency) fork() Idempotency {
 	x.epoch++
 	c := *x
 	if x.byPID != nil {
-		c.byPID, c.byAge = x.byPID.Copy(), x.byAge.Copy()
+		c.byPID, c.byAge = btrees.Copy(x.byPID), btrees.Copy(x.byAge)
 	}
 	return c
 }
@@ -113,7 +113,7 @@ func (x *Idempotency) Each(visit func(pid []byte, iids []Recorded)) {
 	if x.byPID == nil {
 		return
 	}
-	x.byPID.Scan(func(p pidItem) bool {
+	btrees.Of(x.byPID).Scan(func(p pidItem) bool {
 		visit(p.pid, p.recs[p.head:])
 		return true
 	})
@@ -127,7 +127,7 @@ func (x *Idempotency) Producers() int {
 	if x.byPID == nil {
 		return 0
 	}
-	return x.byPID.Len()
+	return btrees.Of(x.byPID).Len()
 }
 
 // Iids is the number of iids of all producers.
@@ -140,7 +140,7 @@ func (x *Idempotency) Tracked(nowMS int64) (producers int, iids int64) {
 	if cutoff < 0 || x.byAge == nil {
 		return producers, iids
 	}
-	x.byAge.Scan(func(p *producer) bool {
+	btrees.Of(x.byAge).Scan(func(p *producer) bool {
 		if p.oldest > uint64(cutoff) {
 			return false
 		}
@@ -169,15 +169,15 @@ func (x *Idempotency) Lookup(pid, iid []byte) (ID, bool) {
 // Record remembers an iid that Lookup does not find, and forgets the producer's oldest if it holds too many.
 func (x *Idempotency) Record(pid, iid []byte, id ID) {
 	if x.byPID == nil {
-		x.byPID = btree.NewBTreeGOptions(byPID, btree.Options{NoLocks: true})
-		x.byAge = btree.NewBTreeGOptions(byAge, btree.Options{NoLocks: true})
+		x.byPID = btrees.New(byPID)
+		x.byAge = btrees.New(byAge)
 	}
 	p := x.producer(pid)
 	fresh := p == nil
 	if fresh {
 		p = &producer{pid: bytes.Clone(pid), epoch: x.epoch, at: map[string]int{}, oldest: id.MS, sorted: true}
 		x.memory += producerBytes + int64(len(pid))
-		x.byPID.Set(pidItem{p.pid, p})
+		btrees.Of(x.byPID).Set(pidItem{p.pid, p})
 	} else {
 		p = x.own(p)
 	}
@@ -195,9 +195,9 @@ func (x *Idempotency) Record(pid, iid []byte, id ID) {
 		oldest = p.oldestMS()
 	}
 	if fresh || oldest != before {
-		x.byAge.Delete(p)
+		btrees.Of(x.byAge).Delete(p)
 		p.oldest = oldest
-		x.byAge.Set(p)
+		btrees.Of(x.byAge).Set(p)
 	}
 }
 
@@ -208,20 +208,20 @@ func (x *Idempotency) Expire(nowMS int64) {
 		return
 	}
 	for {
-		p, ok := x.byAge.Min()
+		p, ok := btrees.Of(x.byAge).Min()
 		if !ok || p.oldest > uint64(cutoff) {
 			return
 		}
 		p = x.own(p)
-		x.byAge.Delete(p)
+		btrees.Of(x.byAge).Delete(p)
 		x.expire(p, uint64(cutoff))
 		if p.head == len(p.recs) {
-			x.byPID.Delete(pidItem{pid: p.pid})
+			btrees.Of(x.byPID).Delete(pidItem{pid: p.pid})
 			x.memory -= producerBytes + int64(len(p.pid))
 			continue
 		}
 		p.oldest = p.oldestMS()
-		x.byAge.Set(p)
+		btrees.Of(x.byAge).Set(p)
 	}
 }
 
@@ -297,7 +297,7 @@ func (x *Idempotency) producer(pid []byte) *producer {
 	if x.byPID == nil {
 		return nil
 	}
-	at, _ := x.byPID.Get(pidItem{pid: pid})
+	at, _ := btrees.Of(x.byPID).Get(pidItem{pid: pid})
 	return at.producer
 }
 
@@ -310,7 +310,7 @@ func (x *Idempotency) own(p *producer) *producer {
 	c.epoch = x.epoch
 	c.recs = slices.Clone(p.recs)
 	c.at = maps.Clone(p.at)
-	x.byPID.Set(pidItem{c.pid, &c})
-	x.byAge.Set(&c)
+	btrees.Of(x.byPID).Set(pidItem{c.pid, &c})
+	btrees.Of(x.byAge).Set(&c)
 	return &c
 }

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/pages"
 )
 
@@ -127,9 +126,9 @@ func (s *Stream) adopt(l *blockLoad, tail bool) error {
 	s.memory += b.memory()
 	if !tail {
 		if s.tree == nil {
-			s.tree = btree.NewBTreeGOptions(itemLess, btree.Options{NoLocks: true})
+			s.tree = btrees.New(itemLess)
 		}
-		s.tree.Set(item{b.base, b})
+		btrees.Of(s.tree).Set(item{b.base, b})
 		return nil
 	}
 	var room [8][]byte

@@ -1,5 +1,7 @@
 package stream
 
+import "github.com/streamd/streamd/btrees"
+
 // floor returns the last block whose base is not above id, nil if there is none.
 func (s *Stream) floor(id ID) *block {
 	if s.tail != nil && !id.Less(s.tail.base) {
@@ -7,7 +9,7 @@ func (s *Stream) floor(id ID) *block {
 	}
 	var found *block
 	if s.tree != nil {
-		s.tree.Descend(item{first: id}, func(at item) bool {
+		btrees.Of(s.tree).Descend(item{first: id}, func(at item) bool {
 			found = at.block
 			return false
 		})
@@ -19,7 +21,7 @@ func (s *Stream) floor(id ID) *block {
 func (s *Stream) ceiling(id ID) *block {
 	var found *block
 	if s.tree != nil {
-		s.tree.Ascend(item{first: id}, func(at item) bool {
+		btrees.Of(s.tree).Ascend(item{first: id}, func(at item) bool {
 			found = at.block
 			return false
 		})
@@ -33,7 +35,7 @@ func (s *Stream) ceiling(id ID) *block {
 // oldest returns the first block, nil if the stream is empty.
 func (s *Stream) oldest() *block {
 	if s.tree != nil {
-		if at, ok := s.tree.Min(); ok {
+		if at, ok := btrees.Of(s.tree).Min(); ok {
 			return at.block
 		}
 	}
@@ -45,7 +47,7 @@ func (s *Stream) newest() *block {
 	if s.tail != nil || s.tree == nil {
 		return s.tail
 	}
-	at, _ := s.tree.Max()
+	at, _ := btrees.Of(s.tree).Max()
 	return at.block
 }
 
@@ -56,7 +58,7 @@ func (s *Stream) own(b *block) *block {
 	}
 	c := *b
 	c.epoch = s.epoch
-	s.tree.Set(item{c.base, &c})
+	btrees.Of(s.tree).Set(item{c.base, &c})
 	return &c
 }
 
@@ -77,7 +79,7 @@ func (s *Stream) drop(b *block) {
 	if b == s.tail {
 		s.tail = nil
 	} else {
-		s.tree.Delete(item{first: b.base})
+		btrees.Of(s.tree).Delete(item{first: b.base})
 	}
 	if b.epoch == s.epoch && b.bufEpoch == s.epoch && cap(b.buf) <= wideBlock {
 		s.spare[0], s.spare[1] = b, s.spare[0]

@@ -5,7 +5,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/tidwall/btree"
+	"github.com/streamd/streamd/btrees"
 )
 
 // Errors of Append.
@@ -25,10 +25,10 @@ func itemLess(a, b item) bool { return a.first.Less(b.first) }
 // Stream is an append-only sequence of entries with the counters that Redis keeps with it. The zero value is not ready:
 // use New. Who may use it and what an image of it shares is said in the package documentation.
 type Stream struct {
-	tree  *btree.BTreeG[item] // sealed blocks; nil until there is one
-	tail  *block              // the block being written, above all of tree; nil if empty
-	spare [2]*block           // blocks that left the stream, for reuse as a tail; shared with nobody
-	forms ring                // forms of the tail
+	tree  *btrees.Tree[item] // sealed blocks; nil until there is one
+	tail  *block             // the block being written, above all of tree; nil if empty
+	spare [2]*block          // blocks that left the stream, for reuse as a tail; shared with nobody
+	forms ring               // forms of the tail
 
 	nodes nodeList
 	// masterForm is the offset in the tail of a form equal to the newest node's master, -1 if none is known.

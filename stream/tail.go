@@ -4,8 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/pages"
 )
 
@@ -34,7 +33,7 @@ func (s *Stream) newTail(id ID, packed int) *block {
 	if s.tree != nil && cap(b.buf) < limit {
 		// A stream with a sealed block will fill this one too.
 		b.buf = pages.NewBuffer(limit)
-		if last, ok := s.tree.Max(); ok && cap(index) == 0 {
+		if last, ok := btrees.Of(s.tree).Max(); ok && cap(index) == 0 {
 			index = make([]uint32, 0, len(last.block.index)+1)
 		}
 	}
@@ -73,9 +72,9 @@ func (s *Stream) seal() {
 		s.refit(b, used)
 	}
 	if s.tree == nil {
-		s.tree = btree.NewBTreeGOptions(itemLess, btree.Options{NoLocks: true})
+		s.tree = btrees.New(itemLess)
 	}
-	s.tree.Set(item{b.base, b})
+	btrees.Of(s.tree).Set(item{b.base, b})
 	s.tail = nil
 }
 

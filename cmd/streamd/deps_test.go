@@ -16,7 +16,7 @@ const module = "github.com/streamd/streamd/"
 // doors names the packages through which each foreign module is used.
 var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
-	"github.com/tidwall/btree":          {"stream", "groups", "server/machine", "server/machine/hash"},
+	"github.com/tidwall/btree":          {"btrees"},
 	"github.com/redis/go-redis":         {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
@@ -33,7 +33,7 @@ var doors = map[string][]string{
 
 // pure rooms hold state machines: their outcome is a function of their input. Packages below them
 // are pure, too.
-var pure = []string{"policy", "server/acl", "stream", "groups", "rdb", "server/machine"}
+var pure = []string{"btrees", "policy", "server/acl", "stream", "groups", "rdb", "server/machine"}
 
 var impure = []string{"time", "context", "sync", "os", "net", "math/rand", "math/rand/v2", "log/slog"}
 

@@ -3,7 +3,7 @@ package machine
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
+	"github.com/streamd/streamd/btrees"
 )
 
 // BLESS marks a key that Redis must not evict. Nothing is evicted here, so the mark is only kept
@@ -15,7 +15,7 @@ import (
 
 // blessedNames has the names of the marked keys of a database, in the order of their hashes. Each
 // of these keys exists. A database without such keys has nil.
-type blessedNames = btree.BTreeG[blessedName]
+type blessedNames = btrees.Tree[blessedName]
 
 type blessedName struct {
 	hash uint64
@@ -37,7 +37,7 @@ func (m *Machine) isBlessed(o *Object) bool {
 }
 
 func (m *Machine) hasBlessed(d *database, key string) bool {
-	_, found := d.blessed.Get(blessedName{m.hash(key), key})
+	_, found := btrees.Of(d.blessed).Get(blessedName{m.hash(key), key})
 	return found
 }
 
@@ -45,10 +45,10 @@ func (m *Machine) hasBlessed(d *database, key string) bool {
 // before, unless the op has created the key.
 func (m *Machine) bless(d *database, key string) bool {
 	if d.blessed == nil {
-		d.blessed = btree.NewBTreeGOptions(blessedName.less, btree.Options{NoLocks: true})
+		d.blessed = btrees.New(blessedName.less)
 	}
 	name := blessedName{m.hash(key), strings.Clone(key)} // key may be part of a packed key
-	_, had := d.blessed.Set(name)
+	_, had := btrees.Of(d.blessed).Set(name)
 	if !had {
 		d.bytes += name.sizeBytes()
 	}
@@ -58,11 +58,11 @@ func (m *Machine) bless(d *database, key string) bool {
 // unbless takes the mark from a key of d, and reports whether the key had it. Call WillChange
 // before.
 func (d *database) unbless(hash uint64, key string) bool {
-	name, had := d.blessed.Delete(blessedName{hash, key})
+	name, had := btrees.Of(d.blessed).Delete(blessedName{hash, key})
 	if !had {
 		return false
 	}
-	if d.bytes -= name.sizeBytes(); d.blessed.Len() == 0 {
+	if d.bytes -= name.sizeBytes(); btrees.Of(d.blessed).Len() == 0 {
 		d.blessed = nil
 	}
 	return true
@@ -79,7 +79,7 @@ func (m *Machine) blessIf(blessed bool, o *Object) {
 func (m *Machine) Blessed() (n int64) {
 	for _, d := range m.dbs {
 		if d.blessed != nil {
-			n += int64(d.blessed.Len())
+			n += int64(btrees.Of(d.blessed).Len())
 		}
 	}
 	return n
@@ -91,7 +91,7 @@ func (m *Machine) walkBlessed(d *database, cursor uint64, count int, visit func(
 		return 0
 	}
 	last := uint64(0)
-	d.blessed.Ascend(blessedName{hash: cursor}, func(name blessedName) bool {
+	btrees.Of(d.blessed).Ascend(blessedName{hash: cursor}, func(name blessedName) bool {
 		if count <= 0 && name.hash != last {
 			next = name.hash
 			return false

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // blessedRecord begins the record of a marked key in a snapshot of version 4, where a key has its
@@ -23,7 +25,7 @@ type blessedImage struct {
 func (m *Machine) freezeBlessed() (images []blessedImage) {
 	for i, d := range m.dbs {
 		if d.blessed != nil {
-			images = append(images, blessedImage{i, d.blessed.Copy()})
+			images = append(images, blessedImage{i, btrees.Copy(d.blessed)})
 		}
 	}
 	return images
@@ -32,7 +34,7 @@ func (m *Machine) freezeBlessed() (images []blessedImage) {
 // blessed writes the records of marked keys and adds their hashes to sum.
 func (x *objectWriter) blessed(images []blessedImage, sum *digest) {
 	for _, image := range images {
-		image.names.Scan(func(name blessedName) bool {
+		btrees.Of(image.names).Scan(func(name blessedName) bool {
 			x.buf = binary.AppendUvarint(append(x.buf[:0], blessedRecord), uint64(image.db))
 			x.buf = append(binary.AppendUvarint(x.buf, uint64(len(name.key))), name.key...)
 			x.put(x.buf)
@@ -61,7 +63,7 @@ func (in *snapshotReader) blessed(m *Machine) error {
 func (m *Machine) checkBlessed() (err error) {
 	for _, d := range m.dbs {
 		if d.blessed != nil && err == nil {
-			d.blessed.Scan(func(name blessedName) bool {
+			btrees.Of(d.blessed).Scan(func(name blessedName) bool {
 				if d.keys.head(name.hash, name.key) == nil {
 					err = badSnapshot("the blessed key %q is missing", name.key)
 				}

@@ -1,14 +1,14 @@
 package machine
 
-import "github.com/tidwall/btree"
+import "github.com/streamd/streamd/btrees"
 
 // deadlines finds the keys that expire. It has an item for each bucket of the table, not for each
 // key: the bucket and a time before which none of its keys expires. So some twenty keys share an
 // item, and the item can stay when the deadline of a key moves or is removed. When the time has
 // come, expired looks at all keys of the bucket, and relist puts the bucket at its next deadline.
 type deadlines struct {
-	keys    int                      // number of keys that expire
-	buckets *btree.BTreeG[dueBucket] // soonest first; nil if no key has had a deadline
+	keys    int                     // number of keys that expire
+	buckets *btrees.Tree[dueBucket] // soonest first; nil if no key has had a deadline
 }
 
 // dueBucket is an item of deadlines: a bucket and its dueMS.
@@ -20,9 +20,9 @@ type dueBucket struct {
 func (d *deadlines) set(x dueBucket) {
 	if d.buckets == nil {
 		less := func(a, b dueBucket) bool { return a.ms < b.ms || a.ms == b.ms && a.low < b.low }
-		d.buckets = btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+		d.buckets = btrees.New(less)
 	}
-	d.buckets.Set(x)
+	btrees.Of(d.buckets).Set(x)
 }
 
 // next returns a time before which no key expires. ok is false if no key has a deadline.
@@ -30,7 +30,7 @@ func (d *deadlines) next() (ms int64, ok bool) {
 	if d.keys == 0 {
 		return 0, false
 	}
-	first, _ := d.buckets.Min()
+	first, _ := btrees.Of(d.buckets).Min()
 	return first.ms, true
 }
 
@@ -43,7 +43,7 @@ func (t *table) list(b *bucket, hash uint64, ms int64) {
 		return
 	}
 	if b.dueMS != 0 {
-		t.due.buckets.Delete(dueBucket{b.dueMS, b.low(hash)})
+		btrees.Of(t.due.buckets).Delete(dueBucket{b.dueMS, b.low(hash)})
 	}
 	if b.dueMS = ms; ms != 0 {
 		t.due.set(dueBucket{ms, b.low(hash)})
@@ -66,7 +66,7 @@ func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)
 		return nil
 	}
 	n := 0
-	t.due.buckets.Scan(func(x dueBucket) bool {
+	btrees.Of(t.due.buckets).Scan(func(x dueBucket) bool {
 		if x.ms > nowMS || n >= limit || len(looked) == limit {
 			return false
 		}

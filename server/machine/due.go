@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidwall/btree"
+	"github.com/streamd/streamd/btrees"
 )
 
 // dueQueue says what falls due in one database without a command, and when. Fields of hashes and
@@ -22,14 +22,14 @@ type dueQueue struct {
 
 // dueTree is a tree that is allocated with its first item, because there may be a million
 // databases.
-type dueTree struct{ items *btree.BTreeG[due] }
+type dueTree struct{ items *btrees.Tree[due] }
 
 // Len returns how many items there are.
 func (t dueTree) Len() int {
 	if t.items == nil {
 		return 0
 	}
-	return t.items.Len()
+	return btrees.Of(t.items).Len()
 }
 
 // Min returns the first item. The bool is false if there is none.
@@ -37,28 +37,28 @@ func (t dueTree) Min() (due, bool) {
 	if t.items == nil {
 		return due{}, false
 	}
-	return t.items.Min()
+	return btrees.Of(t.items).Min()
 }
 
 // Scan visits the items in order until visit returns false.
 func (t dueTree) Scan(visit func(due) bool) {
 	if t.items != nil {
-		t.items.Scan(visit)
+		btrees.Of(t.items).Scan(visit)
 	}
 }
 
 // Set adds an item.
 func (t *dueTree) Set(x due) {
 	if t.items == nil {
-		t.items = btree.NewBTreeGOptions(func(a, b due) bool { return a.ms < b.ms || a.ms == b.ms && a.key < b.key }, btree.Options{NoLocks: true})
+		t.items = btrees.New(func(a, b due) bool { return a.ms < b.ms || a.ms == b.ms && a.key < b.key })
 	}
-	t.items.Set(x)
+	btrees.Of(t.items).Set(x)
 }
 
 // Delete removes an item.
 func (t *dueTree) Delete(x due) {
 	if t.items != nil {
-		t.items.Delete(x)
+		btrees.Of(t.items).Delete(x)
 	}
 }
 

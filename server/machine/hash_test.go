@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -56,7 +57,7 @@ func TestFieldsDue(t *testing.T) {
 				}
 				if ms := h.NextDue(); ms != 0 {
 					hashes++
-					if _, ok := d.due.fields.items.Get(due{ms, o.key}); !ok {
+					if _, ok := btrees.Of(d.due.fields.items).Get(due{ms, o.key}); !ok {
 						t.Fatalf("%s is due at %d, and is not in the queue", o.key, ms)
 					}
 				}

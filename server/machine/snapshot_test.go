@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // snapshot returns the machine's image, encoded.
@@ -44,7 +46,7 @@ func checkSize(t testing.TB, m *Machine) {
 			}
 		})
 		if d.blessed != nil {
-			for _, name := range d.blessed.Items() {
+			for _, name := range btrees.Of(d.blessed).Items() {
 				want += name.sizeBytes()
 			}
 		}
@@ -56,7 +58,7 @@ func checkSize(t testing.TB, m *Machine) {
 			volatile++
 			hash := m.hash(o.key)
 			b := d.keys.bucket(hash)
-			if _, listed := d.keys.due.buckets.Get(dueBucket{b.dueMS, b.low(hash)}); !listed || b.dueMS > o.deadlineMS {
+			if _, listed := btrees.Of(d.keys.due.buckets).Get(dueBucket{b.dueMS, b.low(hash)}); !listed || b.dueMS > o.deadlineMS {
 				t.Errorf("key %q expires at %d, its bucket is listed at %d: %v", o.key, o.deadlineMS, b.dueMS, listed)
 			}
 		})

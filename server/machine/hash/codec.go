@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -138,7 +139,7 @@ func (t *T) take(run []byte, timed bool, n uint64) bool {
 // append adds e as the last element. It returns false if e does not belong there.
 func (l *large) append(e *element) bool {
 	hash := xxh3.Hash(e.field)
-	s, _ := l.blocks.Max()
+	s, _ := btrees.Of(l.blocks).Max()
 	n := len(s.b.index)
 	if n > 0 {
 		last := place{field: s.b.field(n - 1)}
@@ -151,7 +152,7 @@ func (l *large) append(e *element) bool {
 			if last.hash == hash {
 				s.field = bytes.Clone(e.field)
 			}
-			l.blocks.Set(s)
+			btrees.Of(l.blocks).Set(s)
 			l.bytes += s.b.size()
 			n = 0
 		}

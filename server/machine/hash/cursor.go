@@ -1,8 +1,9 @@
 package hash
 
 import (
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // Cursor walks the elements of a hash or of an image. The hash must not change meanwhile. A Cursor
@@ -12,7 +13,7 @@ type Cursor struct {
 	data   []byte // elements being walked; of a large hash, one block
 	at     int
 	timed  bool
-	blocks *btree.BTreeG[slot]
+	blocks *btrees.Tree[slot]
 	block  int // number of the next block
 }
 
@@ -30,7 +31,7 @@ func (c *Cursor) Next() bool {
 		if c.blocks == nil {
 			return false
 		}
-		s, ok := c.blocks.GetAt(c.block)
+		s, ok := btrees.Of(c.blocks).GetAt(c.block)
 		if !ok {
 			return false
 		}
@@ -73,7 +74,7 @@ func (t *T) Scan(cursor uint64, count int, visit func(c *Cursor)) (next uint64) 
 	}
 	last := cursor // cursor of the element visited last
 	from := t.large.seek(cursor<<scanShift, nil)
-	t.large.blocks.Ascend(from, func(s slot) bool {
+	btrees.Of(t.large.blocks).Ascend(from, func(s slot) bool {
 		c := Cursor{data: s.b.data, timed: s.b.timed}
 		if i := s.b.first(cursor << scanShift); i < len(s.b.index) {
 			c.at = s.b.at(i)
@@ -101,7 +102,7 @@ func (t *T) Scan(cursor uint64, count int, visit func(c *Cursor)) (next uint64) 
 // Places returns the number of places for elements. In a large hash some places are empty.
 func (t *T) Places() int {
 	if t.large != nil {
-		return t.large.blocks.Len() * maxElements
+		return btrees.Of(t.large.blocks).Len() * maxElements
 	}
 	return t.Len()
 }
@@ -110,7 +111,7 @@ func (t *T) Places() int {
 func (t *T) At(place int) (field, value []byte, found bool) {
 	var e element
 	if t.large != nil {
-		s, _ := t.large.blocks.GetAt(place / maxElements)
+		s, _ := btrees.Of(t.large.blocks).GetAt(place / maxElements)
 		if place %= maxElements; place >= len(s.b.index) {
 			return nil, nil, false
 		}

@@ -10,6 +10,8 @@ import (
 	"testing/iotest"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // model is a simple hash, made of a slice.
@@ -116,7 +118,7 @@ func checkSize(t *T) error {
 		return nil
 	}
 	n, due := int64(0), 0
-	t.large.blocks.Scan(func(s slot) bool {
+	btrees.Of(t.large.blocks).Scan(func(s slot) bool {
 		n += s.b.size()
 		if s.b.dueMS != 0 {
 			due++
@@ -126,8 +128,8 @@ func checkSize(t *T) error {
 	if n != t.large.bytes {
 		return fmt.Errorf("%d bytes accounted, %d there", t.large.bytes, n)
 	}
-	if t.large.due != nil && t.large.due.Len() != due {
-		return fmt.Errorf("%d blocks listed as due, %d are", t.large.due.Len(), due)
+	if t.large.due != nil && btrees.Of(t.large.due).Len() != due {
+		return fmt.Errorf("%d blocks listed as due, %d are", btrees.Of(t.large.due).Len(), due)
 	}
 	return nil
 }

@@ -3,8 +3,9 @@ package hash
 import (
 	"bytes"
 
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // large keeps the elements of a large hash in blocks. The blocks are in a tree that is copied on
@@ -16,9 +17,9 @@ import (
 // order of their bytes, so they do not make the hash slow.
 type large struct {
 	epoch  uint64
-	blocks *btree.BTreeG[slot]
-	due    *btree.BTreeG[dueBlock] // by earliest deadline; nil if there were never any
-	bytes  int64                   // memory of the blocks
+	blocks *btrees.Tree[slot]
+	due    *btrees.Tree[dueBlock] // by earliest deadline; nil if there were never any
+	bytes  int64                  // memory of the blocks
 }
 
 // slot is a block and its place. The block has the elements from its place up to the place of the
@@ -52,9 +53,9 @@ const (
 
 func newLarge() *large {
 	l := &large{}
-	l.blocks = btree.NewBTreeGOptions(func(a, b slot) bool { return a.less(b.place) }, btree.Options{NoLocks: true})
+	l.blocks = btrees.New(func(a, b slot) bool { return a.less(b.place) })
 	first := slot{b: &block{}}
-	l.blocks.Set(first)
+	btrees.Of(l.blocks).Set(first)
 	l.bytes = first.b.size()
 	return l
 }
@@ -63,9 +64,9 @@ func newLarge() *large {
 func (l *large) clone() *large {
 	l.epoch++
 	c := *l
-	c.blocks = l.blocks.Copy()
+	c.blocks = btrees.Copy(l.blocks)
 	if l.due != nil {
-		c.due = l.due.Copy()
+		c.due = btrees.Copy(l.due)
 	}
 	return &c
 }
@@ -80,7 +81,7 @@ func (b *block) size() int64 {
 
 // seek returns the block in which a field is or belongs.
 func (l *large) seek(hash uint64, field []byte) (s slot) {
-	l.blocks.Descend(slot{place: place{hash, field}}, func(found slot) bool {
+	btrees.Of(l.blocks).Descend(slot{place: place{hash, field}}, func(found slot) bool {
 		s = found
 		return false
 	})
@@ -109,7 +110,7 @@ func (l *large) edit(s *slot) {
 	b.index = append(make([]uint64, 0, len(b.index)+4), b.index...)
 	b.data = append(room(len(b.data) + 32)[:0], b.data...)
 	s.b = &b
-	l.blocks.Set(*s)
+	btrees.Of(l.blocks).Set(*s)
 }
 
 // done ends a change of the block of s, which edit began. It splits the block if that has become
@@ -123,7 +124,7 @@ func (l *large) done(s slot) {
 		if xxh3.Hash(s.b.field(n-1)) == upper.hash {
 			upper.field = bytes.Clone(first)
 		}
-		l.blocks.Set(upper)
+		btrees.Of(l.blocks).Set(upper)
 		if upper.b.full() {
 			l.done(upper)
 		} else {
@@ -140,7 +141,7 @@ func (l *large) list(s slot) {
 		if ms != s.b.dueMS {
 			l.unlist(s)
 			if ms != 0 {
-				l.dues().Set(dueBlock{ms, s.place})
+				btrees.Of(l.dues()).Set(dueBlock{ms, s.place})
 			}
 			s.b.dueMS = ms
 		}
@@ -153,16 +154,16 @@ func (l *large) list(s slot) {
 
 func (l *large) unlist(s slot) {
 	if s.b.dueMS != 0 {
-		l.due.Delete(dueBlock{s.b.dueMS, s.place})
+		btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.place})
 		s.b.dueMS = 0
 	}
 }
 
-func (l *large) dues() *btree.BTreeG[dueBlock] {
+func (l *large) dues() *btrees.Tree[dueBlock] {
 	if l.due == nil {
-		l.due = btree.NewBTreeGOptions(func(a, b dueBlock) bool {
+		l.due = btrees.New(func(a, b dueBlock) bool {
 			return a.ms < b.ms || a.ms == b.ms && a.less(b.place)
-		}, btree.Options{NoLocks: true})
+		})
 	}
 	return l.due
 }
@@ -253,17 +254,17 @@ func (l *large) beside(s slot, i int) slot {
 // move gives a block another place. The block does not change.
 func (l *large) move(s slot, to place) {
 	if ms := s.b.dueMS; ms != 0 {
-		l.due.Delete(dueBlock{ms, s.place})
-		l.due.Set(dueBlock{ms, to})
+		btrees.Of(l.due).Delete(dueBlock{ms, s.place})
+		btrees.Of(l.due).Set(dueBlock{ms, to})
 	}
-	l.blocks.Delete(s)
-	l.blocks.Set(slot{to, s.b})
+	btrees.Of(l.blocks).Delete(s)
+	btrees.Of(l.blocks).Set(slot{to, s.b})
 }
 
 // empty adds an empty block at a place. Call done after filling it.
 func (l *large) empty(at place) slot {
 	s := slot{at, &block{epoch: l.epoch}}
-	l.blocks.Set(s)
+	btrees.Of(l.blocks).Set(s)
 	return s
 }
 
@@ -272,7 +273,7 @@ func (l *large) empty(at place) slot {
 func (l *large) partAt(s slot, i int, hash uint64, field []byte) slot {
 	if i < len(s.b.index) {
 		upper := slot{successor(hash, field), s.b.cutOff(i)}
-		l.blocks.Set(upper)
+		btrees.Of(l.blocks).Set(upper)
 		l.done(upper)
 	}
 	if i == 0 {
@@ -289,7 +290,7 @@ func (l *large) cut(s *slot, i int) {
 	if s.b.alone() { // edit might copy the long element
 		l.bytes -= s.b.size()
 		if s.b.dueMS != 0 {
-			l.due.Delete(dueBlock{s.b.dueMS, s.place})
+			btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.place})
 		}
 		*s = l.empty(s.place)
 		return
@@ -318,18 +319,18 @@ func (l *large) shrunk(s slot) {
 		return
 	}
 	next, prev := s, s
-	l.blocks.Ascend(s, func(x slot) bool {
+	btrees.Of(l.blocks).Ascend(s, func(x slot) bool {
 		next = x
 		return x.b == s.b
 	})
-	l.blocks.Descend(s, func(x slot) bool {
+	btrees.Of(l.blocks).Descend(s, func(x slot) bool {
 		prev = x
 		return x.b == s.b
 	})
 	switch empty := len(s.b.index) == 0; {
 	case empty && prev.b != s.b:
 		l.unlist(s)
-		l.blocks.Delete(s)
+		btrees.Of(l.blocks).Delete(s)
 		return
 	case empty && next.b != s.b:
 		l.unlist(s)
@@ -355,9 +356,9 @@ func (b *block) fits(upper *block) bool {
 // join moves the elements of next, the block behind s, into s. edit was called for s.
 func (l *large) join(s, next slot) {
 	l.bytes -= next.b.size()
-	l.blocks.Delete(next)
+	btrees.Of(l.blocks).Delete(next)
 	if next.b.dueMS != 0 {
-		l.due.Delete(dueBlock{next.b.dueMS, next.place})
+		btrees.Of(l.due).Delete(dueBlock{next.b.dueMS, next.place})
 	}
 	s.b.join(next.b)
 	l.done(s)
@@ -380,16 +381,16 @@ func (l *large) setDeadline(field []byte, ms int64) {
 }
 
 func (l *large) nextDue() int64 {
-	if l.due == nil || l.due.Len() == 0 {
+	if l.due == nil || btrees.Of(l.due).Len() == 0 {
 		return 0
 	}
-	first, _ := l.due.Min()
+	first, _ := btrees.Of(l.due).Min()
 	return first.ms
 }
 
 func (l *large) soonest() []byte {
-	first, _ := l.due.Min()
-	s, _ := l.blocks.Get(slot{place: first.place})
+	first, _ := btrees.Of(l.due).Min()
+	s, _ := btrees.Of(l.blocks).Get(slot{place: first.place})
 	for i := 0; ; i++ {
 		if e := s.b.element(i); e.deadlineMS == first.ms {
 			return e.field
@@ -401,11 +402,11 @@ func (l *large) countDue(nowMS int64, limit int) (n int) {
 	if l.due == nil {
 		return 0
 	}
-	l.due.Scan(func(x dueBlock) bool {
+	btrees.Of(l.due).Scan(func(x dueBlock) bool {
 		if x.ms > nowMS {
 			return false
 		}
-		s, _ := l.blocks.Get(slot{place: x.place})
+		s, _ := btrees.Of(l.blocks).Get(slot{place: x.place})
 		for i := range s.b.index {
 			if e := s.b.element(i); e.due(nowMS) {
 				n++
@@ -422,8 +423,8 @@ func (l *large) expire(nowMS int64, limit int, gone func(field []byte)) (n int) 
 		if ms == 0 || ms > nowMS {
 			break
 		}
-		first, _ := l.due.Min()
-		s, _ := l.blocks.Get(slot{place: first.place})
+		first, _ := btrees.Of(l.due).Min()
+		s, _ := btrees.Of(l.blocks).Get(slot{place: first.place})
 		l.edit(&s)
 		n += s.b.expire(nowMS, limit-n, gone)
 		l.shrunk(s)
