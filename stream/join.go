@@ -3,25 +3,79 @@ package stream
 import (
 	"bytes"
 	"iter"
+
+	"github.com/streamd/streamd/btrees"
 )
 
 // Join appends the entries of other, which stay in the same nodes, and takes over its counters. It
 // reports whether that is possible: the entries have to be above all of s. If not, s is unchanged.
+// s may share memory with other afterwards, so other must not be changed any more.
 func (s *Stream) Join(other *Stream) bool {
 	if other.lastID.Less(s.lastLive) || other.length > 0 && !s.lastLive.Less(other.first) {
 		return false
 	}
-	s.lastID = s.lastLive // ids behind the last entry may have been given out, and come back now
-	other.nodes.each(func(n *node) bool {
-		s.take(other, n)
-		return true
-	})
+	if other.packed >= leastShared && s.endsBefore(other) {
+		s.share(other)
+	} else {
+		s.lastID = s.lastLive // ids behind the last entry may have been given out, and come back now
+		other.nodes.each(func(n *node) bool {
+			s.take(other, n)
+			return true
+		})
+	}
 	added := other.added
 	if added >= 0 {
 		added = max(added, s.length)
 	}
 	s.SetID(other.lastID, other.maxDeleted, added)
 	return true
+}
+
+// leastShared is the size from which on Join shares the blocks of a stream. It copies the entries
+// of a smaller one, whose blocks are small, too.
+const leastShared = 4 * maxBlock
+
+// endsBefore reports whether all blocks and nodes of s, with their deleted entries, are below those
+// of other, which has entries.
+func (s *Stream) endsBefore(other *Stream) bool {
+	b := s.newest()
+	return b == nil || b.last.Less(other.oldest().base) && s.nodes.newest().last.Less(other.nodes.oldest().first)
+}
+
+// share appends the blocks and nodes of other. s begins a new epoch, so it copies a block before it
+// changes it, as if other were an image.
+func (s *Stream) share(other *Stream) {
+	if s.tail != nil {
+		s.seal()
+	}
+	if s.tree == nil {
+		s.tree = btrees.New(itemLess)
+	}
+	s.epoch = max(s.epoch, other.epoch) + 1
+	other.eachBlock(func(b *block) {
+		s.memory += b.memory()
+		if b == other.tail {
+			own := *b
+			own.epoch, b = s.epoch, &own
+			s.refit(b, len(b.buf))
+		}
+		btrees.Of(s.tree).Set(item{b.base, b})
+	})
+	other.nodes.each(func(n *node) bool {
+		own := *n
+		if last := s.nodes.newest(); last != nil && bytes.Equal(last.master.names, n.master.names) {
+			own.master = last.master
+		}
+		s.nodes.push(own, s.epoch)
+		return true
+	})
+	if s.length == 0 {
+		s.first = other.first
+	}
+	s.length += other.length
+	s.packed += other.packed
+	s.dead += other.dead
+	s.lastLive, s.masterForm = other.lastLive, -1
 }
 
 // take appends the entries of a node of another stream, as a node of their own.

@@ -19,6 +19,9 @@ func TestJoin(t *testing.T) {
 			var gone []ID
 			for n := r.IntN(20) * int(lim.NodeMaxEntries); n >= 0; n-- { // whole nodes but for the last
 				fields := [][]byte{fmt.Append(nil, "f", r.IntN(2)), fmt.Append(nil, id)}
+				if seed%4 == 0 { // some parts are so large that their blocks are shared
+					fields[1] = bytes.Repeat(fields[1], r.IntN(12_000))
+				}
 				if err := part.Append(ID{MS: id}, fields, lim); err != nil {
 					t.Fatal(err)
 				}
@@ -42,6 +45,7 @@ func TestJoin(t *testing.T) {
 			part.SetID(whole.LastID(), whole.MaxDeletedID(), added)
 			image := parts.Freeze()
 			before := image.Encode(nil)
+			given := part.Encode(nil)
 			if !parts.Join(part) {
 				t.Fatalf("%d: entries up to %v do not join those up to %v", seed, part.LastID(), image.LastID())
 			}
@@ -50,6 +54,15 @@ func TestJoin(t *testing.T) {
 			}
 			if part.Len() > 0 && parts.Join(part) {
 				t.Fatalf("%d: the same entries twice", seed)
+			}
+			if last := parts.LastEntryID(); part.Len() > 1 && r.IntN(2) == 0 {
+				for _, id := range []ID{part.FirstID(), last} {
+					parts.Delete(id)
+					whole.Delete(id)
+				}
+			}
+			if !bytes.Equal(part.Encode(nil), given) {
+				t.Fatalf("%d: the part has changed", seed)
 			}
 			if err := parts.Check(); err != nil {
 				t.Fatalf("%d: %v", seed, err)

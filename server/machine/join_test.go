@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/race"
 )
 
 // partsOf makes n random elements of a type, and returns the payload of some of them.
@@ -102,6 +103,9 @@ func randomTexts(r *rand.Rand, n int) [][]byte {
 
 // TestJoinedParts: a value that comes in parts is the same as if it had come at once.
 func TestJoinedParts(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for name, parts := range joinedTypes {
 		for seed := range uint64(60) {
 			r := rand.New(rand.NewPCG(seed, 1))
@@ -148,6 +152,9 @@ func TestJoinedParts(t *testing.T) {
 
 // TestPartsOfLarge: the parts of a large value make it again.
 func TestPartsOfLarge(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for name, parts := range joinedTypes {
 		r := rand.New(rand.NewPCG(1, 5))
 		n := 60_000

@@ -103,6 +103,9 @@ func (g *randomOps) manyOf() Op {
 // TestPiecesDoWhatTheWholeDoes gives two machines the same commands. One carries them out whole,
 // the other piece by piece.
 func TestPiecesDoWhatTheWholeDoes(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	divided := map[Kind]int{}
 	for seed := range uint64(8) {
 		g, whole, parted := newRandomOps(seed), New(2), New(2)

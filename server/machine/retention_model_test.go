@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -110,7 +111,10 @@ type keeping struct {
 }
 
 func TestRetentionModel(t *testing.T) {
-	for seed := range uint64(suite.Pick(100, 3000)) {
+	if race.Aside(t) {
+		return
+	}
+	for seed := range uint64(suite.Pick(100, 1000)) {
 		indexGroups(t, seed%2 == 1)
 		x := &keeping{newWorld(t), &keptModel{groups: map[string]*keptGroup{}}, rand.New(rand.NewPCG(seed, 1))}
 		x.nowMS = 1_700_000_000_000

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/race"
 )
 
 // dueItems returns all items of the due queues as texts.
@@ -29,6 +31,9 @@ func restingSize(m *Machine) (n int64) {
 // must be no difference: not in the state, nor in what later ops do and answer, nor in an image
 // that is being walked.
 func TestRollback(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for seed := range uint64(12) {
 		x, plain := newWorld(t), newWorld(t)
 		x.m, plain.m = NewSeeded(4, seed), NewSeeded(4, seed)

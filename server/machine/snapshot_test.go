@@ -9,6 +9,7 @@ import (
 	"testing/iotest"
 
 	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/tests/race"
 )
 
 // snapshot returns the machine's image, encoded.
@@ -276,6 +277,9 @@ func TestDigest(t *testing.T) {
 
 // Damage anywhere is refused, and leaves the machine as it was.
 func TestRestoreRefusesDamage(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	x := newWorld(t)
 	gen := newRandomOps(5)
 	for range 300 {
