@@ -11,7 +11,7 @@ import (
 // number stops all goroutines for a moment.
 const spareFor = time.Second
 
-// spareProcessor gives Go one processor more than the machine has while there is background work.
+// spareProcessor gives Go more processors than the machine has while there is background work.
 // Otherwise this work and the garbage collector could use all processors. Go's scheduler takes a
 // processor away only after 10 to 20 ms, and clients would wait that long. With a spare processor
 // the kernel decides which thread runs, and it knows that background work has a low priority.
@@ -30,9 +30,19 @@ func (p *spareProcessor) begin() (end func()) {
 	defer p.mu.Unlock()
 	if p.works++; !p.added {
 		p.added = true
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+		runtime.GOMAXPROCS(withSpare(runtime.GOMAXPROCS(0)))
 	}
 	return p.end
+}
+
+// withSpare returns how many processors Go gets instead of n. It avoids 2, 3 and 6. The garbage
+// collector takes a quarter of the processors, and with these numbers it takes its share in slices
+// of each. A loop that is queued behind such a slice waits for up to a quarter of the whole run.
+func withSpare(n int) int {
+	if n == 5 {
+		return 7
+	}
+	return max(n+1, 4)
 }
 
 func (p *spareProcessor) end() {

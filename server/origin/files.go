@@ -87,15 +87,15 @@ func loadSnapshot(sink Sink, name string, from io.Reader, last bool) (rest *inpu
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	for {
-		part, err := file.Next()
+	for item := new(Item); ; {
+		item.Part, err = file.Next()
 		if err == io.EOF {
 			break
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if err := sink.Take(&Item{Part: part}); err != nil {
+		if err := sink.Take(item); err != nil {
 			return nil, err
 		}
 	}
