@@ -103,6 +103,16 @@ func (c *conn) last() *chunk {
 	return &c.chunk
 }
 
+// addChunk adds an empty chunk to the output. Each connection grows its queue in steps of another
+// size: thousands of subscribers get the same chunks, and would all grow theirs in the same round.
+func (c *conn) addChunk() *chunk {
+	if n := len(c.queue); n == cap(c.queue) {
+		c.queue = append(make([]chunk, 0, n+1+n/2+c.fd%(n+1)), c.queue...)
+	}
+	c.queue = append(c.queue, chunk{})
+	return c.last()
+}
+
 // put adds text to the output. The spans say when it may be sent; without spans it may be sent once
 // index is settled. If owned is true, put may keep the memory of text. The caller holds the lock.
 func (c *conn) put(text []byte, owned bool, index uint64, answers int, spans []session.ReplySpan) {
@@ -110,8 +120,7 @@ func (c *conn) put(text []byte, owned bool, index uint64, answers int, spans []s
 	c.l.node.Stats.NetOut += int64(len(text))
 	at := c.last()
 	if len(at.later) > 0 || len(at.out) > 0 && (at.shared || at.text()+len(text) > keepOut) {
-		c.queue = append(c.queue, chunk{})
-		at = c.last()
+		at = c.addChunk()
 	}
 	from := 0
 	if len(at.out) == 0 && owned {
@@ -154,8 +163,7 @@ func (c *conn) putShared(shared *session.SharedText) {
 		return
 	default:
 		if len(at.out) > 0 || len(at.later) > 0 {
-			c.queue = append(c.queue, chunk{})
-			at = c.last()
+			at = c.addChunk()
 		}
 		at.out, at.shared = text, true
 	}

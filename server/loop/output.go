@@ -16,9 +16,12 @@ const (
 	keepOut = 64 << 10
 	// stuckFor is how long a client may take nothing of a reply that goes on.
 	stuckFor = time.Minute
-	// sentBytes is how much a round sends besides replies. Once it has sent as much of those, each connection gets only its next chunk: clients
-	// that catch up on much read as fast as it is written.
+	// sentBytes is the amount of replies in a round after which each connection gets only its next
+	// chunk: clients that catch up on much read as fast as it is written.
 	sentBytes = 2 << 20
+	// bulkBytes is how much a round sends besides replies. Other clients wait for it, and a kernel
+	// whose sockets are full needs 10 ms and more for a megabyte.
+	bulkBytes = 256 << 10
 	// sendCost is how many bytes could be sent in the time that a call of the kernel takes.
 	sendCost = 4 << 10
 )
@@ -116,13 +119,13 @@ func (c *conn) sendLater() {
 	}
 }
 
-// catchUp sends messages, and output to clients that were slow to read. Others do not wait for all of it: what exceeds sentBytes leaves in the
+// catchUp sends messages, and output to clients that were slow to read. Others do not wait for all of it: what exceeds bulkBytes leaves in the
 // next rounds.
 func (l *Loop) catchUp() {
 	l.turn++
 	l.sent = sentBytes // each connection gets its next chunk only, to which more messages are added meanwhile
 	i := 0
-	for ; i < len(l.bulk) && l.sent < 2*sentBytes; i++ {
+	for ; i < len(l.bulk) && l.sent < sentBytes+bulkBytes; i++ {
 		c := l.bulk[i]
 		c.inBulk = false
 		if c.write(); !c.closed {

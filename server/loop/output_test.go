@@ -121,7 +121,7 @@ func TestMessagesLeaveInTurns(t *testing.T) {
 	}
 	const size = 60 << 10
 	var told []*conn
-	for range 3 * sentBytes / (size + sendCost) {
+	for range 3 * bulkBytes / (size + sendCost) {
 		c := &conn{l: l, s: asks.s, unsolicited: true}
 		ready(c, size)
 		told = append(told, c)
