@@ -1,8 +1,6 @@
 package streams
 
 import (
-	"strconv"
-
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/server/machine"
@@ -15,7 +13,7 @@ import (
 //	                 ▲            ▼ fail: VISIBILITY is over, or XNACK
 //	                 └── due ◀── waits for its BACKOFF
 //
-// After MAXDELIVER deliveries the entry becomes a dead letter (bury). If there is no place for the
+// After MAXDELIVER deliveries the entry becomes a dead letter (deadletters.go). If there is no place for the
 // dead letter, the entry is stuck until there is one (stuck.go). Every command that delivers, takes
 // over or gives back pending entries uses the functions of this file. Package groups calls an entry
 // that waits, is due or is stuck a retry.
@@ -121,91 +119,6 @@ const (
 	reasonMaxDeliver = "maxdeliver"
 	reasonFatal      = "fatal"
 )
-
-// Fields that are added to those of an entry when it becomes a dead letter.
-const (
-	deadStream     = "dlq-stream"
-	deadGroup      = "dlq-group"
-	deadConsumer   = "dlq-consumer"
-	deadID         = "dlq-id"
-	deadDeliveries = "dlq-deliveries"
-	deadReason     = "dlq-reason"
-	deadAt         = "dlq-at"
-	deadFields     = 7 // how many fields are added
-)
-
-// bury makes p a dead letter: p leaves the group and is appended to the dead-letter stream. It
-// returns false if p stays pending, because that stream cannot take it, or because p is already a
-// dead letter of another stream.
-func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
-	l.lone = false
-	if l.rules.DeadLetters == "" {
-		return false
-	}
-	find := finder{s: l.o.Stream}
-	if !find.find(p.ID) {
-		l.lose(p.ID)
-		return true
-	}
-	fields := find.c.Fields(nil)
-	if from, dead := fieldOf(fields, deadStream); dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
-		l.lone = true
-		l.trouble("'" + p.ID.String() + "' is a dead letter already. XGROUP CFGSET key group DLQ key names a stream for it")
-		return false
-	}
-	key, to, ok := l.grave()
-	if !ok {
-		return false
-	}
-	owner := []byte(nil)
-	if p.Owner != nil {
-		owner = p.Owner.Name()
-	}
-	fields = append(fields,
-		[]byte(deadStream), l.key, []byte(deadGroup), l.g.Name(), []byte(deadConsumer), owner, []byte(deadID), []byte(p.ID.String()),
-		[]byte(deadDeliveries), strconv.AppendInt(nil, p.Count, 10), []byte(deadReason), []byte(reason), []byte(deadAt), strconv.AppendInt(nil, l.op.AtMS, 10))
-	if !addNow(l.m, l.op, key, to, fields) {
-		l.lone = !storable(fields)
-		l.trouble("'" + string(key) + "' has no room for entries")
-		return false
-	}
-	l.g.Counters().DeadLetters++
-	l.m.Event(l.op.DB, 't', "xdeadletter", l.key)
-	l.leave(p.ID)
-	return true
-}
-
-// grave returns the key of the dead-letter stream and the stream, which is nil if it does not exist
-// yet. ok is false if that key cannot take dead letters.
-func (l *lifeOf) grave() (key []byte, to *machine.Object, ok bool) {
-	key = []byte(l.rules.DeadLetterKey(string(l.key)))
-	if !l.rules.OtherSlot && machine.Slot(key) != machine.Slot(l.key) {
-		l.trouble("'" + string(key) + "' may be in another shard. XGROUP CFGSET key group DLQ key names another stream")
-		return key, nil, false
-	}
-	to = l.m.Unexpired(l.op, key)
-	if to != nil && (to.Type() != machine.TypeStream || to == l.o) {
-		l.trouble("'" + string(key) + "' is no stream that can take them")
-		return key, nil, false
-	}
-	return key, to, true
-}
-
-func (l *lifeOf) trouble(why string) {
-	if !l.again {
-		trouble(l.m, l.key, "dead letters stay in the group: "+why)
-	}
-}
-
-// fieldOf returns the value of a field. If several fields have the name, it takes the last one.
-func fieldOf(fields [][]byte, name string) (value []byte, ok bool) {
-	for i := len(fields) - 2; i >= 0; i -= 2 {
-		if string(fields[i]) == name {
-			return fields[i+1], true
-		}
-	}
-	return nil, false
-}
 
 // addNow appends an entry that the server itself adds to the stream o, and creates the stream if o
 // is nil. It returns false if the entry does not fit.
