@@ -18,8 +18,8 @@ type Need struct {
 	Patterns bool // Channels are patterns of PSUBSCRIBE, which must be allowed literally
 }
 
-// Key is a key that a command uses. A command that neither reads nor writes the value, as EXISTS
-// does, needs the right to one of both.
+// Key is a key that a command uses. A command such as EXISTS, which neither reads nor writes the
+// value, needs either the read or the write permission.
 type Key struct {
 	Name          []byte
 	Reads, Writes bool
@@ -64,13 +64,14 @@ func (u *User) MayHear(channel []byte, pattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.hears(channel, pattern) })
 }
 
-// MayRead reports whether the user may read a key with any command.
+// MayRead reports whether the user may read a key. It checks only the key patterns, not the
+// commands.
 func (u *User) MayRead(key []byte) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allKeys || s.opens(&Key{Name: key, Reads: true}) })
 }
 
-// MayUse is a quick check whether the user may run a command with one key. If it returns false,
-// call Denies, which also looks at first arguments and returns the reason.
+// MayUse reports whether a quick check allows the user to run a command with one key. If it returns
+// false, call Denies, which also looks at first arguments and returns the reason.
 func (u *User) MayUse(command int, key *Key) bool {
 	for _, s := range u.selectors {
 		if s.commands.has(command) && (s.allKeys || s.opens(key)) {
@@ -90,8 +91,8 @@ func (u *User) ReadsAll(n *Need) bool {
 }
 
 // Denies returns nil if the user has the rights that a command needs. If no selector allows
-// everything, the reason comes from the selector that allowed most, as in Redis: a key rather than
-// the command, a channel rather than a key, and the last of several keys.
+// everything, the reason comes from the selector that passed the most checks, as in Redis. The
+// command is checked first, then each key, then each channel.
 func (u *User) Denies(n *Need) *Denial {
 	reason, at := Command, 0
 	for _, s := range u.selectors {
@@ -115,8 +116,8 @@ func (u *User) Denies(n *Need) *Denial {
 	return d
 }
 
-// denies returns the kind of right that the selector does not give, and the index of the key or
-// channel; 0 if it allows everything.
+// denies returns the kind of right that is missing, and the index of the refused key or channel.
+// reason is 0 if the selector allows everything.
 func (s *selector) denies(n *Need) (reason Reason, at int) {
 	if !s.commands.has(n.Command) && !s.allowsWith(n) {
 		return Command, 0
@@ -147,7 +148,7 @@ func (s *selector) allowsWith(n *Need) bool {
 	return len(n.Args) > 1 && slices.ContainsFunc(args, func(arg string) bool { return arg == lower(string(n.Args[1])) })
 }
 
-// opens reports whether the selector allows a key for the use that k names.
+// opens reports whether the selector allows the key k with the access (read, write) that k needs.
 func (s *selector) opens(k *Key) bool {
 	for i := range s.keys {
 		p := &s.keys[i]
@@ -158,7 +159,8 @@ func (s *selector) opens(k *Key) bool {
 	return false
 }
 
-// hears reports whether the selector allows a channel. A pattern must be among the rules literally.
+// hears reports whether the selector allows a channel. A pattern is allowed only if a rule has
+// exactly the same pattern.
 func (s *selector) hears(channel []byte, pattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(allowed glob) bool {
 		if pattern {

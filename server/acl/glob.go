@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// glob is a pattern as in resp.Match. Most patterns are a name, or the beginning of names, and
-// these are matched more quickly.
+// glob is a pattern as in resp.Match. Most patterns are a literal name or a prefix followed by '*',
+// and both forms have a fast path.
 type glob struct {
 	text  []byte
 	plain int  // number of bytes of text before the first special character

@@ -29,8 +29,8 @@ func readHash(digits string) (h hash, ok bool) {
 }
 
 // Accepts reports whether a password is one of the user's, or the user needs none. It returns false
-// for a nil user, which stands for one that does not exist. The time that it takes depends neither
-// on the result nor on the number of passwords. Check Enabled afterwards.
+// for a nil user, which stands for an unknown user. Its running time depends neither on the result
+// nor on the number of passwords. Check Enabled afterwards.
 func (u *User) Accepts(password []byte) bool {
 	given := hash(sha256.Sum256(password))
 	var known []hash

@@ -3,8 +3,8 @@ package acl
 import "strings"
 
 // redisCommands lists, sorted, the commands and subcommands of Redis 8.12 that this server does not
-// have. ACL files of Redis name them in rules, which are kept without effect. Remove a command from
-// the list when this server gets it.
+// have. An ACL file from Redis may name them. Such rules are kept, but have no effect. Remove a
+// command from the list when this server gets it.
 const redisCommands = " " +
 	"_ft.config _ft.config|get _ft.config|help _ft.config|set _ft.debug arcount ardel ardelrange arget argetrange argrep " +
 	"arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset backup backup|abort backup|cleanup " +
@@ -31,14 +31,14 @@ const redisCommands = " " +
 	"vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "
 
 // redisCategories lists the categories of Redis 8.12 that the command table does not have. Rules
-// with them are kept without effect, too.
+// that name them are kept, but have no effect.
 const redisCategories = " array bloom cms cuckoo json search tdigest timeseries topk "
 
 func redisHas(command string) bool { return isWord(redisCommands, command) }
 
 func redisHasCategory(name string) bool { return isWord(redisCategories, name) }
 
-// redisHasParts reports whether Redis has subcommands of a command that this server does not have.
+// redisHasParts reports whether this server lacks any of the subcommands that command has in Redis.
 func redisHasParts(command string) bool {
 	return !hasSpace(command) && strings.Contains(redisCommands, " "+command+"|")
 }

@@ -69,12 +69,13 @@ func lower(s string) string {
 	return string(b)
 }
 
-// hasSpace reports whether a name or pattern has a character that a line cannot contain.
+// hasSpace reports whether a name or pattern has white space or a zero byte, which would break its
+// line in an ACL file.
 func hasSpace(s string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return isSpace(r) || r == 0 }) >= 0
 }
 
-// checkSize returns an error for more rules than a user can have.
+// checkSize returns an error if rules exceed MaxRules or MaxLineBytes.
 func checkSize(rules []string) error {
 	size := 0
 	for _, rule := range rules {

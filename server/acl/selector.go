@@ -16,12 +16,12 @@ type selector struct {
 	allChannels bool
 	channels    []glob
 
-	// commands has a bit for each allowed command. Those in firstArgs are allowed only with one of
-	// these first arguments.
+	// commands has a bit for each allowed command. A command in firstArgs is allowed only if its
+	// first argument is one of those listed for it.
 	commands  commandSet
 	firstArgs map[int][]string
-	// rules lead from no commands to the present ones or, if future is set, from all commands.
-	// Rules that a later one has overridden are not kept.
+	// rules holds the command rules that follow -@all, or +@all if future is set. A rule is dropped
+	// when a later rule overrides it.
 	rules  []string
 	future bool
 }
@@ -75,7 +75,7 @@ func (s *selector) setAll(on bool) {
 	s.future, s.rules, s.firstArgs = on, nil, nil
 }
 
-// size returns the number of rules and patterns, and about how long their text is.
+// size returns the number of rules and patterns, and the approximate length of their text.
 func (s *selector) size() (n, bytes int) {
 	bytes = len("() ~* resetchannels -@all ")
 	for _, k := range s.keys {
@@ -230,7 +230,7 @@ func (s *selector) allowCommand(id int, on bool) {
 }
 
 // remember adds a rule about commands to the list for ACL LIST. It removes earlier rules about the
-// same command or a part of it.
+// same command, its subcommands or its first arguments.
 func (s *selector) remember(name string, on bool) {
 	s.rules = slices.DeleteFunc(s.rules, func(rule string) bool {
 		rest, ok := strings.CutPrefix(rule[1:], name)
@@ -243,7 +243,7 @@ func (s *selector) remember(name string, on bool) {
 	s.rules = append(s.rules, sign+name)
 }
 
-// String returns the rules that make this selector from an empty one.
+// String returns the rules that turn an empty selector into s.
 func (s *selector) String() string {
 	words := make([]string, 0, 3)
 	if keys := s.keyRules(); keys != "" {

@@ -65,9 +65,9 @@ func Unlimited(v Vocabulary) *User {
 	return &User{v: v, name: DefaultUser, enabled: true, noPass: true, selectors: []*selector{s}}
 }
 
-// With returns a copy of the user to which the rules were applied in their order, as by ACL
-// SETUSER. If one is wrong, none is applied, and the error is a *RuleError. allChannels is the
-// present acl-pubsub-default, with which new selectors, and "reset", begin.
+// With applies the rules in order to a copy of the user, as ACL SETUSER does, and returns the copy.
+// If a rule is wrong, none is applied, and the error is a *RuleError. allChannels is the current
+// acl-pubsub-default, which applies to new selectors and after "reset".
 func (u *User) With(allChannels bool, rules ...string) (*User, error) {
 	if err := checkSize(rules); err != nil {
 		return nil, err

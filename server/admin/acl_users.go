@@ -57,11 +57,12 @@ func aclDelUser(c *command.Ctx) {
 	}, func(w *resp.Writer) { w.Int(int64(deleted)) })
 }
 
-// errNothing ends a change of the cluster's users that would change nothing.
+// errNothing aborts an update of the cluster's users if the update would have no effect.
 var errNothing = errors.New("nothing to change")
 
-// changeUsers applies the changes that change returns, to the users of this node or of the cluster.
-// A nil user is deleted. change may be called again with other users, and without the lock.
+// changeUsers calls change and applies its result to the users of this node or of the cluster. A
+// nil user in the result is deleted. change may run without the lock, and may be called again with
+// a different set of users.
 func changeUsers(c *command.Ctx, change func(all session.UserSet) (session.UserSet, error), reply func(w *resp.Writer)) {
 	n, s := c.Node, c.S
 	if n.Topology.Load() == nil {

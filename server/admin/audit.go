@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// auditWord is the length up to which an argument is examined. A longer one is not the name of a
-// setting or a rule.
+// auditWord is the length up to which an argument is examined. A longer argument cannot be the name
+// of a setting or of a rule.
 const auditWord = 64
 
 func wordOf(arg []byte) string { return string(arg[:min(len(arg), auditWord)]) }

@@ -90,8 +90,8 @@ func topology(c *command.Ctx) *session.Topology {
 	})
 }
 
-// known returns a node with an address for this client. If this node does not know its own address,
-// it uses the one that the client has connected to.
+// known returns node i as this client should see it. If i is this node and its own IP is unknown,
+// known fills in the address that the client has connected to.
 func known(c *command.Ctx, t *session.Topology, i int) session.ClusterNode {
 	n := t.Nodes[i]
 	if n.IP == "" && i == t.Self && !c.S.Unix {
@@ -118,7 +118,8 @@ func unknownNode(id []byte) resp.Error {
 // maxIDBytes is longer than the id of any node.
 const maxIDBytes = 64
 
-// lowerCase returns an id in lower case, as ids are written, or "" if the text is too long for one.
+// lowerCase returns an id in lower case, as ids are written, or "" if the text is too long to be an
+// id.
 func lowerCase(id []byte) string {
 	if len(id) > maxIDBytes {
 		return ""

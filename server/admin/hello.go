@@ -64,7 +64,7 @@ func readGreeting(args [][]byte) (g greeting, err error) {
 	return g, nil
 }
 
-// answer applies the arguments after the login, and replies.
+// answer runs after the login, if any. It sets the client's name and protocol, and replies.
 func (g *greeting) answer(c *command.Ctx) {
 	if !c.S.Authenticated {
 		c.W.Error(errHelloAuth)
@@ -111,9 +111,9 @@ func writeHello(c *command.Ctx) {
 	w.Array(0)
 }
 
-// login logs the connection in as user and then calls then. If the password is wrong it answers
-// WRONGPASS and changes nothing. Both may happen later, see session.Node.LoginDelay; in that case
-// then gets a Ctx without arguments.
+// login logs the connection in as user and runs the callback then. If the password is wrong it
+// answers WRONGPASS and changes nothing. Either outcome may be delayed (see
+// session.Node.LoginDelay). After a delay, the callback gets a Ctx without arguments.
 func login(c *command.Ctx, user, pass []byte, then func(c *command.Ctx)) {
 	if c.Node.UsersUnread {
 		c.W.Error(resp.ErrLoading)

@@ -7,8 +7,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// infoStreams writes histograms of the streams in each database, if stream-stats is on. It counts
-// some keys first, so that the figures of a small server are complete as soon as the setting is on.
+// infoStreams writes histograms of the streams in each database, if stream-stats is on. It first
+// runs one step of the count, so that a small server has complete figures as soon as the setting is
+// on.
 func infoStreams(r *infoReport) {
 	if !r.node.Settings.StreamStats() {
 		return
@@ -27,8 +28,8 @@ func infoStreams(r *infoReport) {
 	}
 }
 
-// histogram writes the places of h that are not empty, such as 0=3,2=1,4K=1. It writes no line if
-// all are empty.
+// histogram writes the non-empty buckets of h, such as 0=3,2=1,4K=1. It writes no line if all are
+// empty.
 func (r *infoReport) histogram(name string, h *machine.Histogram) {
 	var parts []string
 	for place, n := range h {
@@ -41,7 +42,7 @@ func (r *infoReport) histogram(name string, h *machine.Histogram) {
 	}
 }
 
-// placeName returns the least number that a place of a histogram counts: 0, 1, 2, 4 … 512, 1K, 2K.
+// placeName returns the lower bound of a histogram bucket: 0, 1, 2, 4 … 512, 1K, 2K.
 func placeName(place int) string {
 	if place == 0 {
 		return "0"

@@ -108,8 +108,8 @@ func unsubscriber(kind session.Kind, verb string) func(*command.Ctx) {
 }
 
 // confirm sends the confirmation of a subscription, with the client's number of subscriptions. A
-// nil name means that there was none to end. Confirmations are pushes, so CLIENT REPLY OFF and SKIP
-// do not suppress them.
+// nil name means that the client had no subscription to end. Confirmations are pushes, so CLIENT
+// REPLY OFF and SKIP do not suppress them.
 func confirm(c *command.Ctx, kind session.Kind, verb string, name []byte) {
 	start := c.W.Len()
 	c.W.Push(3)

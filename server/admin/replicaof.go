@@ -10,10 +10,10 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// ErrNoSource answers REPLICAOF NO ONE in a cluster that follows nobody, in the words of Redis.
+// ErrNoSource answers REPLICAOF NO ONE in a cluster that follows no source, in the words of Redis.
 const ErrNoSource resp.Error = "ERR REPLICAOF not allowed in cluster mode."
 
-// changesSource has the log say who has replaced the data of this server.
+// changesSource is the audit of REPLICAOF: the server's log records who replaced its data.
 var changesSource = &command.Audit{Changes: func([][]byte) bool { return true }}
 
 // replicaOf is REPLICAOF: it makes this server copy another one, or accept writes again.
@@ -38,7 +38,7 @@ func replicaOf(c *command.Ctx) {
 	switch {
 	case err != nil:
 		c.W.Error(err)
-	case done != nil && !c.S.Deny: // else a transaction, which cannot wait: Sentinel sends one
+	case done != nil && !c.S.Deny: // a transaction (Sentinel sends one) cannot wait
 		c.Later = func(context.Context) func(*resp.Writer) {
 			if err := <-done; err != nil {
 				return func(w *resp.Writer) { w.Error(err) }
@@ -63,8 +63,8 @@ func infoFollowing(r *infoReport, f *session.Following) {
 	r.zeros("connected_slaves")
 }
 
-// infoClusterFollowing tells of the source of a cluster. Redis's fields describe the leader of the
-// shard there, so those about the source begin with import_.
+// infoClusterFollowing writes the INFO fields about the source that a cluster copies. They have the
+// prefix import_, because in a cluster Redis's own fields describe the leader of the shard.
 func infoClusterFollowing(r *infoReport, f *session.Following) {
 	shards := make([]string, len(f.Shards))
 	for i, at := range f.Shards {
@@ -75,12 +75,13 @@ func infoClusterFollowing(r *infoReport, f *session.Following) {
 	infoSource(r, f, "import_")
 }
 
-// infoSource writes how far the copy of a source is. Redis's fields get the prefix.
+// infoSource writes the progress of copying a source. It puts prefix before the field names that
+// come from Redis.
 func infoSource(r *infoReport, f *session.Following, prefix string) {
 	r.text(prefix+"master_host", f.Host)
 	r.text(prefix+"master_port", f.Port)
 	if prefix != "" && len(f.Shards) == 0 {
-		return // the leaders have the connections
+		return // only shard leaders connect to the source
 	}
 	link := "down"
 	if f.Up() {

@@ -113,7 +113,7 @@ func parseBitPos(args [][]byte, op *machine.Op) (_ int64, err error) {
 		return notBlocking, nil
 	}
 	end := c.Next()
-	if err := c.bitUnit(op); err != nil { // Redis judges it first
+	if err := c.bitUnit(op); err != nil { // Redis checks the unit before the end
 		return notBlocking, err
 	}
 	n, ok := resp.ParseInt(end)
@@ -155,7 +155,8 @@ func parseBitOp(args [][]byte, op *machine.Op) (int64, error) {
 	return notBlocking, resp.ErrSyntax
 }
 
-// parseBitField reads BITFIELD. One that only has GET changes nothing, so it is a query.
+// parseBitField reads BITFIELD. A BITFIELD with only GET operations changes nothing, so it is a
+// query.
 func parseBitField(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.BitFieldGet, args[1]
 	op.Args = append(op.Args, args[2:]...)

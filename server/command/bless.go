@@ -10,8 +10,9 @@ const defaultBlessCount = 1024
 
 const errBlessCount resp.Error = "ERR value is out of range, value must between 1 and 9223372036854775807"
 
-// blessRows are BLESS and its subcommands. Redis gives GET and SCAN no flag readonly. Here they
-// need it to reach a node that has the keys, so it is hidden.
+// blessRows are BLESS and its subcommands. In Redis, BLESS GET and BLESS SCAN lack the readonly
+// flag. Here they need the flag to reach a node that has the keys, so they have it as a hidden
+// flag.
 func blessRows() []Spec {
 	const since = "8.12.0"
 	rows := []Spec{

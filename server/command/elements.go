@@ -8,7 +8,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Errors of the commands on deadlines of fields and members. elements.err fills in the words in
+// Errors of the expiry commands for hash fields and set members. elements.err fills in the words in
 // braces.
 const (
 	errElementsWord    = "ERR Mandatory argument {KEYWORD} is missing or not at the right position"
@@ -32,8 +32,8 @@ const (
 	errGetOneExpiry  resp.Error = "ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified"
 )
 
-// elements describes the commands on deadlines of fields, or those on deadlines of members. They
-// differ only in their words and in the kinds of their ops.
+// elements describes a family of expiry commands: for hash fields or for set members. The two
+// families differ only in their words and in the kinds of their ops.
 type elements struct {
 	prefix        string // first letter of the commands
 	noun          string // what an element is called
@@ -43,18 +43,18 @@ type elements struct {
 	expire, ttl   machine.Kind
 }
 
-// err returns an error in the words of e.
+// err returns pattern as an error, with its placeholders replaced by the words of e.
 func (e *elements) err(pattern string) error {
 	words := strings.NewReplacer("{KEYWORD}", e.keyword, "{noun}", e.noun, "{Noun}", e.keyword[:1]+e.noun[1:], "{NX}", e.ifNone, "{XX}", e.ifAll)
 	return resp.Error(words.Replace(pattern))
 }
 
-// grammar returns how a command names its elements.
+// grammar returns the syntax of a command's list of elements.
 func (e *elements) grammar() string {
 	return e.keyword + " num" + e.noun + "s " + e.noun + " [" + e.noun + " ...]"
 }
 
-// rows returns the commands that set, tell and remove deadlines, followed by others.
+// rows returns the commands that set, read and remove deadlines, followed by the rows in others.
 func (e *elements) rows(others []Spec) []Spec {
 	plural := e.noun + "s"
 	setter := func(name, arg, when string, unitMS int64, relative bool) Spec {
@@ -176,7 +176,8 @@ func (e *elements) expireOptions(c ArgReader, op *machine.Op) error {
 	return nil
 }
 
-// list consumes a number and that many elements, each followed by each-1 values.
+// list consumes a count and that many elements. The parameter each is the number of arguments per
+// element.
 func (e *elements) list(c *ArgReader, op *machine.Op, each int64, invalid string) error {
 	n, ok := resp.ParseInt(c.Next())
 	switch {

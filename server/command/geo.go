@@ -51,7 +51,8 @@ func geoRows() []Spec {
 	return rows
 }
 
-// radiusKeys are the keys of GEORADIUS and GEORADIUSBYMEMBER, whose options begin at an index.
+// radiusKeys are the keys of GEORADIUS and GEORADIUSBYMEMBER, whose options begin at the index
+// options.
 func radiusKeys(options int) []KeySpec {
 	keys := keyAt(1, KeyRO|KeyAccess)
 	for _, keyword := range []string{"STORE", "STOREDIST"} {

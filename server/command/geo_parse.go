@@ -75,7 +75,7 @@ func parseGeoDist(args [][]byte, op *machine.Op) (int64, error) {
 	return notBlocking, nil
 }
 
-// searchForm says how a command names an area.
+// searchForm describes the syntax of a command that searches an area.
 type searchForm struct {
 	options  int                                      // index of the first option
 	centre   func(s *areaReader, args [][]byte) error // reads what comes before the options; nil: there is nothing
@@ -87,7 +87,7 @@ type searchForm struct {
 type areaReader struct {
 	searchForm
 	op     *machine.Op
-	place  geo.Place // the centre, if it is no member
+	place  geo.Place // the centre, if it is given as coordinates
 	placed bool      // place was given
 	unit   float64   // in metres
 	size   []float64 // the radius, or the width and height of a box

@@ -73,7 +73,7 @@ func discardFieldset(c *Ctx) {
 	}
 }
 
-// parseImport reads HIMPORT SET. importFields adds the fields and values.
+// parseImport reads the key of HIMPORT SET. importFields adds the fields and values later.
 func parseImport(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key, op.Err = machine.HashImport, args[2], ErrNoFieldset
 	return notBlocking, nil

@@ -33,7 +33,7 @@ func itemsParser(kind machine.Kind, flags machine.Flags) parser {
 }
 
 // randomParser reads HRANDFIELD and ZRANDMEMBER: a count, and a word that asks for values or
-// scores. counted and more are the flags for these two.
+// scores. The flag counted is set if a count is given, and the flag more if the word is given.
 func randomParser(kind machine.Kind, counted machine.Flags, word string, more machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
 		op.Kind, op.Key = kind, args[1]
@@ -59,7 +59,8 @@ func randomParser(kind machine.Kind, counted machine.Flags, word string, more ma
 }
 
 // itemsScanParser reads HSCAN, SSCAN and ZSCAN. The machine checks the type of the key before it
-// reports errors in the options. noValues is the flag for NOVALUES, or 0 if that is refused.
+// reports errors in the options. noValues is the flag for NOVALUES, or 0 if the command does not
+// accept that option.
 func itemsScanParser(kind machine.Kind, noValues machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
 		op.Kind, op.Key = kind, args[1]

@@ -214,7 +214,8 @@ func parsePopFrom(c ArgReader, op *machine.Op) error {
 	return err
 }
 
-// readEnds reads LEFT or RIGHT once for each flag. It sets the flag for LEFT.
+// readEnds reads one word, LEFT or RIGHT, for each flag in left. It sets the flag if the word is
+// LEFT.
 func readEnds(c *ArgReader, op *machine.Op, left ...machine.Flags) error {
 	for _, flag := range left {
 		switch {
@@ -227,8 +228,8 @@ func readEnds(c *ArgReader, op *machine.Op, left ...machine.Flags) error {
 	return nil
 }
 
-// parseListMove reads the keys of LMOVE and related commands and, if the command has them, the
-// ends.
+// parseListMove reads the keys of LMOVE and related commands and, if ends is true, their two LEFT
+// or RIGHT arguments.
 func parseListMove(args [][]byte, op *machine.Op, ends bool) (rest ArgReader, err error) {
 	op.Kind, op.Group, op.N[0] = machine.ListMove, args[2], 1
 	op.Args = append(op.Args, args[1])

@@ -23,7 +23,7 @@ const (
 
 const setOptions = "option value [option value ...]"
 
-// optionRows are the commands about the options of streams and groups that Redis does not have.
+// optionRows are the commands about the options of streams and groups. Redis does not have them.
 func optionRows() []Spec {
 	rows := []Spec{
 		{Name: "xcfgget", Arity: 2, Flags: ReadOnly | Fast, Keys: keyAt(1, KeyRO),
@@ -92,8 +92,9 @@ func (c *ArgReader) option(op *machine.Op, scope policy.Scope, from int) (found 
 	return true, nil
 }
 
-// mustOption consumes an option of the scope. If there is none it returns an error, except for the
-// words in others, which the caller handles.
+// mustOption consumes an option of the scope. It returns an error if the next argument is not such
+// an option. others lists the caller's own keywords, which the error may suggest for a misspelt
+// word.
 func (c *ArgReader) mustOption(op *machine.Op, scope policy.Scope, from int, others ...string) error {
 	found, err := c.option(op, scope, from)
 	if found || err != nil {
@@ -117,9 +118,9 @@ func optionNames(scope policy.Scope) (names []string) {
 }
 
 // slip returns an error that explains why the next argument is not an option of the scope: its
-// value is missing, it belongs to the other scope, or it is misspelt. A misspelt word may also be
-// meant for one of others. slip returns nil if the word resembles none of them; the caller then
-// answers as Redis does.
+// value is missing, it belongs to the other scope, or it is misspelt. For a misspelt word, slip
+// suggests an option or one of the keywords in others. It returns nil if the word resembles none of
+// them; the caller then answers as Redis does.
 func (c *ArgReader) slip(scope policy.Scope, others ...string) error {
 	word := c.args[c.at]
 	if o, known := policy.Find(word); known && o.Scope()&scope != 0 {
@@ -135,7 +136,8 @@ func (c *ArgReader) slip(scope policy.Scope, others ...string) error {
 }
 
 // misplacedOption returns an error that says where the next argument belongs, if it is an option of
-// streams or groups. MAXLEN is excluded, because Redis uses this word too.
+// streams or groups. MAXLEN is such an option, so a caller must exclude it where Redis uses that
+// word too.
 func (c *ArgReader) misplacedOption() error {
 	o, known := policy.Find(c.args[c.at])
 	switch {
@@ -173,7 +175,7 @@ func checkDeadLetters(op *machine.Op) error {
 	return nil
 }
 
-// slotOfDeadLetters returns an error if the dead-letter stream may be in another shard than the
+// slotOfDeadLetters returns an error if the dead-letter stream may be in a different shard from its
 // stream.
 func slotOfDeadLetters(op *machine.Op) error {
 	if dlq := deadLettersOf(op); dlq != nil && machine.Slot(dlq) != machine.Slot(op.Key) {
@@ -246,7 +248,8 @@ func parseXPolicySet(args [][]byte, op *machine.Op) (int64, error) {
 	return notBlocking, nil
 }
 
-// policyOption consumes an option of a policy. It also explains a pattern that lacks its MATCH.
+// policyOption consumes an option of a policy. If a pattern is given without MATCH, the error says
+// so.
 func (c *ArgReader) policyOption(op *machine.Op, scope policy.Scope, from int) error {
 	word := c.args[c.at]
 	if resp.Is(op.Key, "MATCH") && op.Args[0] == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// queueRows are the commands that show the state of queues, which Redis does not have.
+// queueRows are the commands that show the state of queues. Redis does not have these commands.
 func queueRows() []Spec {
 	return []Spec{
 		{Name: "xtrace", Arity: 3, Flags: ReadOnly, Since: unreleasedSince, Keys: keyAt(1, KeyRO|KeyAccess),

@@ -5,7 +5,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// retryRows are the commands about entries that were not processed, which Redis does not have.
+// retryRows are the commands about entries that were not processed. Redis does not have these
+// commands.
 func retryRows() []Spec {
 	return []Spec{
 		{Name: "xgroup|due", Arity: -4, Flags: ReadOnly, Since: sinceBroker, Keys: keyAt(2, KeyRO|KeyAccess),

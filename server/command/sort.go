@@ -86,8 +86,8 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 	return notBlocking, nil
 }
 
-// sortAcrossSlots returns an error for a SORT whose patterns may name keys in another slot than the
-// key. A cluster with several shards refuses it.
+// sortAcrossSlots returns an error for a SORT whose patterns may name keys outside the slot of the
+// sorted key. A cluster with several shards refuses such a SORT.
 func sortAcrossSlots(op *machine.Op) error {
 	slot := machine.Slot(op.Key)
 	if len(op.Consumer) > 0 && slotOfPattern(op.Consumer) != slot {

@@ -29,8 +29,8 @@ const (
 	// Debugs means that enable-debug-command decides whether the command is allowed. It is never
 	// allowed while data is loaded.
 	Debugs
-	// NamesClient means that the command names a client by its id, which is another client on other
-	// nodes.
+	// NamesClient means that the command names a client by its id. On another node the same id
+	// means a different client.
 	NamesClient
 	// Selects means that the command changes the connection's database.
 	Selects
@@ -47,12 +47,12 @@ func (s *Spec) connected() bool {
 }
 
 // Audit says how the server's log shows a command that affects security, or that attackers use to
-// take over such servers. Refusals are always logged.
+// take over Redis servers. Refusals are always logged.
 type Audit struct {
 	// Changes reports whether the command changed the protection of the server; nil: it never does.
 	Changes func(args [][]byte) bool
-	// Plain reports whether the argument at an index above 2 cannot be a secret; nil: any may be
-	// one.
+	// Plain reports whether args[at] is safe to log, for at > 2. If Plain is nil, every such
+	// argument may be a secret.
 	Plain func(args [][]byte, at int) bool
 	// NoNames means that the command names no users, keys or hosts. Its arguments are logged even
 	// with hide-user-data-from-log.
@@ -61,8 +61,8 @@ type Audit struct {
 
 var hidden = []byte("(redacted)")
 
-// Redacted returns args as MONITOR and the slow log show them. If an argument has to be hidden, the
-// list is copied to room.
+// Redacted returns args as MONITOR and the slow log show them. If an argument has to be hidden,
+// args is first copied into the buffer room.
 func (s *Spec) Redacted(args, room [][]byte) [][]byte {
 	if s.Secrets == nil {
 		return args

@@ -59,7 +59,7 @@ func readMoveEnd(c *ArgReader, op *machine.Op) error {
 	return nil
 }
 
-// readMoveCount reads [COUNT count], behind which nothing may stand.
+// readMoveCount reads [COUNT count], which must end the command.
 func readMoveCount(c ArgReader, op *machine.Op) (err error) {
 	switch {
 	case !c.More():
@@ -71,8 +71,9 @@ func readMoveCount(c ArgReader, op *machine.Op) (err error) {
 	return err
 }
 
-// parseZMoveMember reads ZMOVEMEMBER. Its options may stand before and behind the members. A
-// command of the least length is an error without members, because no option may come twice.
+// parseZMoveMember reads ZMOVEMEMBER. Its options may come before or after the members. A missing
+// MEMBERS needs no check of its own: NX and XX may each appear only once, so they cannot fill the
+// command's minimum length.
 func parseZMoveMember(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key, op.Group = machine.ZMoveMember, args[1], args[2]
 	for c := ReadArgs(args, 3); c.More(); {

@@ -87,8 +87,8 @@ func rankParser(name string, flags machine.Flags) parser {
 	}
 }
 
-// rangeForm says how a command names a range: flags follows from the command's name, and any allows
-// options that choose the form.
+// rangeForm describes the syntax of a range command. The field flags holds the flags that the
+// command's name implies. The field any allows the options REV, BYSCORE and BYLEX.
 type rangeForm struct {
 	kind  machine.Kind
 	flags machine.Flags
@@ -248,7 +248,8 @@ func parseZMPop(args [][]byte, op *machine.Op) (int64, error) {
 	return notBlocking, readPops(args, 1, op)
 }
 
-// parseBZMPop reads BZMPOP. Errors in other arguments come before one in the timeout.
+// parseBZMPop reads BZMPOP. It checks the timeout last, so errors in other arguments take
+// precedence.
 func parseBZMPop(args [][]byte, op *machine.Op) (int64, error) {
 	if err := readPops(args, 2, op); err != nil {
 		return notBlocking, err

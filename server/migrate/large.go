@@ -9,15 +9,15 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// A large value is sent in parts, of which RESTORE with JOIN makes it under a temporary name. The
-// name has a deadline, which each part extends: if the connection breaks, nothing stays. At the end
-// a script gives the value its name and its own time to live.
+// A large value is sent in parts. RESTORE with JOIN assembles them under a temporary key. That key
+// has a deadline, which each part extends, so nothing is left behind if the connection breaks. At
+// the end a script renames the key and sets the value's real time to live.
 
 // Large is an image of a large value.
 type Large interface {
 	// Payloads returns its parts in their order.
 	Payloads() iter.Seq[[]byte]
-	// Temporary returns a name for the value while it is not complete, in the slot of the key.
+	// Temporary returns a name for the incomplete value. The name is in the same slot as the key.
 	Temporary() string
 	// Remove deletes the key here. It returns 1 if that was done, 0 if the key has changed since
 	// the image was made, and -1 if it no longer exists.
@@ -33,8 +33,8 @@ const errBusy resp.Error = "ERR Target instance replied with error: BUSYKEY Targ
 // errLost is the reply if the incomplete value has disappeared from the other server.
 const errLost resp.Error = "IOERR the other server took so long for a part of the value that the others have expired"
 
-// place is a script that gives a complete value its name. The arguments are whether it may replace
-// another one, and its time to live in ms, 0 for none.
+// place is a script that renames a complete value to its final key. ARGV[1] says whether it may
+// replace an existing key. ARGV[2] is the time to live in ms, 0 for none.
 const place = `if ARGV[1] == '0' and redis.call('EXISTS', KEYS[2]) == 1 then
   redis.call('DEL', KEYS[1])
   return 0
@@ -51,8 +51,8 @@ func (o *Order) large(source Source, p *payload) Large {
 	return source.Large(p.key)
 }
 
-// moveLarge moves a large value. It returns whether the key exists, and the key again if it must be
-// copied again.
+// moveLarge moves a large value. found reports whether the key exists. again holds the key if it
+// must be copied once more.
 func (o *Order) moveLarge(ctx context.Context, source Source, to *target, value Large, p payload) (found bool, again []payload, err error) {
 	replace := o.Replace || p.tries > 0
 	deadline, err := ask(ctx, source, "PEXPIRETIME", p.key)

@@ -29,8 +29,8 @@ type Order struct {
 // Source is the server that has the keys. Do runs a command with all rights.
 type Source interface {
 	Do(ctx context.Context, args ...string) (resp.Value, error)
-	// Large returns an image of the value at key, nil if it is small or missing. The data of the
-	// image is stored once a command on the key has been answered.
+	// Large returns an image of the value at key, nil if it is small or missing. The data in the
+	// image is known to be stored only after a later command on the key has been answered.
 	Large(key string) Large
 }
 
@@ -56,7 +56,7 @@ type payload struct {
 	key, dump, ttl string
 	deadline       string // as returned by PEXPIRETIME
 	tries          int    // number of earlier copies, which are outdated
-	whole          bool   // the other server takes no parts
+	whole          bool   // send in one piece: the other server does not accept parts
 }
 
 // Run carries out the order. found reports whether any of the keys existed. If err is not nil, some
@@ -115,7 +115,7 @@ func (o *Order) Run(ctx context.Context, source Source) (found bool, err error) 
 	return found, nil
 }
 
-// nextBatch reads the first of the remaining keys, up to a large one.
+// nextBatch dumps a batch of keys from the front of left. It stops before the first large value.
 func (o *Order) nextBatch(ctx context.Context, source Source, left []payload) (batch, rest []payload, err error) {
 	for size := 0; len(left) > 0 && len(batch) < batchKeys && size < batchBytes; left = left[1:] {
 		p := left[0]
@@ -170,8 +170,9 @@ func (o *Order) removeCopied(ctx context.Context, source Source, to *target, cop
 	return again, nil
 }
 
-// removed ends the copy of a key that was to be deleted here: 1 if it was, 0 if it has changed, and
-// -1 if it no longer exists. removed adds the key to again if it must be copied again.
+// removed handles the result of deleting a copied key from this server. result is 1 if the key was
+// deleted, 0 if it has changed, and -1 if it no longer exists. removed adds the key to again if it
+// must be copied again.
 func (p *payload) removed(result int64, to *target, again []payload) ([]payload, error) {
 	switch {
 	case result > 0:

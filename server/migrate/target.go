@@ -20,7 +20,7 @@ const (
 type target struct {
 	conn   net.Conn
 	client *resp.Client
-	stop   func() bool // stops closing the connection when the order ends
+	stop   func() bool // cancels the callback that closes conn when the context ends
 }
 
 // patient limits the time of each read and write of a connection.
@@ -35,7 +35,7 @@ func (p patient) Read(b []byte) (int, error) {
 }
 
 func (p patient) Write(b []byte) (n int, err error) {
-	const portion = 64 << 10 // the timeout holds for each portion, for the sake of slow lines
+	const portion = 64 << 10 // each portion gets the full timeout, to allow for slow links
 	for n < len(b) && err == nil {
 		_ = p.SetWriteDeadline(time.Now().Add(p.timeout))
 		var done int
@@ -97,7 +97,7 @@ func (t *target) reply() error {
 	return err
 }
 
-// answer reads a reply. An error that the other server has answered is an error here.
+// answer reads a reply. An error reply from the other server is returned as err.
 func (t *target) answer() (v resp.Value, err error) {
 	if v, err = t.client.Read(); err != nil {
 		return v, errReading

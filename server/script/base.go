@@ -123,7 +123,7 @@ func getMetatable(L *lua.LState) int {
 }
 
 // setMetatable carries out setmetatable. It refuses everything but tables: all strings, for
-// example, share one metatable, which later scripts would find changed.
+// example, share one metatable, so a change to it would affect later scripts.
 func setMetatable(L *lua.LState) int {
 	t, meta := checkTable(L, 1), L.Get(2)
 	if L.GetTop() < 2 || meta.Type() != lua.LTNil && meta.Type() != lua.LTTable {
@@ -186,8 +186,8 @@ func next(L *lua.LState) int {
 	return 2
 }
 
-// pairs returns next, which is its upvalue, and ipairs returns nextIndex. Making a closure for each
-// call would cost more than the loop.
+// pairs and ipairs return the iterator that they hold as an upvalue: next and nextIndex. Making a
+// closure for each call would cost more than the loop.
 func pairs(L *lua.LState) int {
 	t := checkTable(L, 1)
 	L.Push(L.Get(lua.UpvalueIndex(1)))
@@ -215,8 +215,8 @@ func nextIndex(L *lua.LState) int {
 	return 2
 }
 
-// pcall and xpcall have guarded as their upvalue. pcall works as in Lua, but of errors from Redis
-// it returns only the text, as Redis did before version 7.
+// pcall and xpcall hold the function guarded as their upvalue. pcall works as in Lua, but returns
+// only the text of a Redis error, as Redis did before version 7.
 func pcall(L *lua.LState) int {
 	f := checkAny(L, 1)
 	if f.Type() != lua.LTFunction && L.GetMetaField(f, "__call") == lua.LNil {
@@ -338,8 +338,8 @@ func collectGarbage(L *lua.LState) int {
 	return 1
 }
 
-// mathFunctions are the functions of Lua's library math without the random ones. Those of
-// gopher-lua are less exact: their logarithm of 1000, for example, is below 3.
+// mathFunctions are the functions of Lua's math library, except the random ones. The versions in
+// gopher-lua are less exact: its log10(1000), for example, is below 3.
 func mathFunctions() map[string]lua.LGFunction {
 	functions := map[string]lua.LGFunction{
 		"frexp": func(L *lua.LState) int {

@@ -31,8 +31,8 @@ func unbind(p *lua.FunctionProto) {
 	}
 }
 
-// compiled returns the code of a function as the compiler made it. A bound function keeps it after
-// the code that runs.
+// compiled returns the code of a function as the compiler made it. In a bound function, p.Code
+// holds the bound code first and this original code after it.
 func compiled(p *lua.FunctionProto) []uint32 { return p.Code[len(p.Code)-len(p.DbgSourcePositions):] }
 
 // bindGlobals returns a copy of a function, and of the functions in it, in which globals and the
@@ -98,8 +98,8 @@ func (v *environment) bindFunctions(p *lua.FunctionProto) {
 	}
 }
 
-// capture sets the outer variables that a function uses. words names their registers. ok is false
-// if one of them is not a constant.
+// capture sets the outer variables that a function uses. words are the code words after CLOSURE,
+// which name the variables' registers. ok is false if a variable is not a constant.
 func capture(function *lua.LFunction, words []uint32, values map[int]lua.LValue) (ok bool) {
 	for n := range function.Upvalues {
 		value, ok := values[decode(words[n]).b]
@@ -120,7 +120,7 @@ func loadConstant(p *lua.FunctionProto, pc, register int, value lua.LValue) {
 
 // flow describes how control passes through the instructions of a function.
 type flow struct {
-	data    []bool // data[i]: word i is no instruction, but belongs to the one before
+	data    []bool // data[i]: word i is an operand of the preceding instruction
 	targets []bool // targets[i]: a jump leads to instruction i
 	jumps   []int  // jumps[i]: jumps that skip or repeat instruction i; if 0, it runs exactly once
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Lua's errors name the variable that caused them: attempt to index local 'user' (a nil value).
-// Those of gopher-lua do not, and have different words. But gopher-lua keeps the code of the
-// function and its position, from which the variable can be found as Lua finds it.
+// gopher-lua's errors do not, and are worded differently. But gopher-lua keeps the function's code
+// and program counter, so the variable can be found in the same way as in Lua.
 
 // place is the present position in a function of a script.
 type place struct {
@@ -36,8 +36,8 @@ func placeOf(L *lua.LState, level int) (p place, ok bool) {
 	return place{L, frame, fn, int(pc) - 1}, pc > 0
 }
 
-// instruction is an instruction of gopher-lua (opcode.go). Operands from isConstant on are
-// constants, the others are registers.
+// instruction is an instruction of gopher-lua (opcode.go). An operand >= isConstant is a constant,
+// and a smaller operand is a register.
 type instruction struct{ op, a, b, c, bx int }
 
 const isConstant = 1 << 8
@@ -155,8 +155,8 @@ func isNumber(v lua.LValue) bool {
 	return ok
 }
 
-// blameOperand ends an operator that a Go function carries out with an error about operand n,
-// counted from 1.
+// blameOperand raises an error about operand n, counted from 1. It is for operators that are
+// implemented by a Go function.
 func blameOperand(L *lua.LState, problem string, n int) {
 	name := ""
 	if at, ok := placeOf(L, 1); ok {
@@ -207,8 +207,8 @@ func inLuasWords(L *lua.LState, text string) string {
 	return where + problem
 }
 
-// whereInScript returns the present line of the script, also while a program runs that the script
-// has loaded.
+// whereInScript returns the current line of the script itself, even while code loaded by the script
+// is running.
 func whereInScript(L *lua.LState) string {
 	for level := 0; ; level++ {
 		if where := L.Where(level); where == "" || strings.HasPrefix(where, sourceName+":") {

@@ -8,8 +8,9 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// These functions check the arguments of library functions. Those of gopher-lua refuse strings
-// where a number is expected, but all of ARGV are strings. The errors have Lua's words.
+// These functions check the arguments of library functions. gopher-lua's own checks refuse a string
+// where a number is expected, but every element of ARGV is a string. The errors are worded as in
+// Lua.
 
 // fail ends a library function with an error that begins with the position of its call in the
 // script.

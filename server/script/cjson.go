@@ -24,7 +24,7 @@ type jsonSettings struct {
 
 var jsonDefaults = jsonSettings{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, invalidDecoded: true, keepBuffer: true}
 
-// arrayMark is a field of a metatable that makes its table a list, even if it is empty.
+// arrayMark is the metatable field that makes cjson encode a table as a list, even an empty table.
 const arrayMark = "__is_cjson_array"
 
 // newJSON adds the functions of cjson to t. They use the given settings.
@@ -70,7 +70,7 @@ func newJSON(L *lua.LState, t *lua.LTable, s *jsonSettings) {
 	t.RawSetString("_VERSION", lua.LString("2.1.0"))
 }
 
-// most returns an error for more than n arguments.
+// most raises an error if the call has more than n arguments.
 func most(L *lua.LState, n int) {
 	if L.GetTop() > n {
 		argError(L, n+1, "found too many arguments")

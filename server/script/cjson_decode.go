@@ -7,8 +7,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// jsonReader parses the texts that lua-cjson accepts. These are more than JSON: strings may have
-// any byte but 0, and numbers may have the forms of C.
+// jsonReader parses the texts that lua-cjson accepts. They are a superset of JSON: strings may
+// contain any byte but 0, and numbers may be written as in C.
 type jsonReader struct {
 	*jsonSettings
 	L     *lua.LState
@@ -66,7 +66,7 @@ func (r *jsonReader) byteAt(i int) byte {
 	return 0
 }
 
-// next reads a token. The kind of an invalid token is the description of the error.
+// next reads a token. For an invalid token, the field kind holds the description of the error.
 func (r *jsonReader) next() jsonToken {
 	if r.steps++; r.steps%stepsPerLook == 0 {
 		goOn(r.L)

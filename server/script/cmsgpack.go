@@ -11,12 +11,12 @@ import (
 // The library does not support its binary, extension and timestamp types.
 
 const (
-	// deepestPacked is the depth from which on nested tables are written as nil.
+	// deepestPacked limits nesting: tables at this depth or deeper are written as nil.
 	deepestPacked = 16
 	// deepestUnpacked is the depth that Lua's stack allows in the original library.
 	deepestUnpacked = 4000
-	// trustedSize is the largest number of entries for which a table gets room in advance, because
-	// a text may claim any number.
+	// trustedSize is the largest number of entries that are preallocated for a table, because the
+	// input may claim any size.
 	trustedSize = 32
 )
 
@@ -79,8 +79,9 @@ func (w *msgpackWriter) value(v lua.LValue, depth int) {
 	}
 }
 
-// size writes the size of a value. Below bound it is part of the byte small. Otherwise a byte comes
-// first that gives the length of the size, which is 1 only for strings.
+// size writes the size of a value. A size below bound is ORed into the type byte small. A larger
+// size follows a type byte that says how many bytes the size takes. Only strings have a form with a
+// one-byte size.
 func (w *msgpackWriter) size(n int, small byte, bound int, first byte) {
 	if first == 0xd9 && n >= bound && n <= math.MaxUint8 {
 		w.b = append(w.b, first, byte(n))
@@ -152,9 +153,9 @@ func (w *msgpackWriter) table(t *lua.LTable, depth int) {
 	}
 }
 
-// msgpackUnpack returns the values in a text from an offset on, at most limit of them. Before them
-// it returns the offset of the next value, -1 at the end. With neither limit nor offset it returns
-// all values and no offset.
+// msgpackUnpack decodes at most limit values from a text, starting at offset. It returns the offset
+// of the next value (-1 at the end of the text), followed by the values. With neither limit nor
+// offset it returns all values and no offset.
 func msgpackUnpack(L *lua.LState, limit, offset int) int {
 	text := checkText(L, 1)
 	switch {

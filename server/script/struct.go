@@ -15,7 +15,7 @@ func structFunctions() map[string]lua.LGFunction {
 	return map[string]lua.LGFunction{"pack": structPack, "unpack": structUnpack, "size": structSize}
 }
 
-// structFormat is a format that was read in part.
+// structFormat is the state of parsing a format string.
 type structFormat struct {
 	L    *lua.LState
 	rest string
@@ -28,7 +28,7 @@ func newStructFormat(L *lua.LState) *structFormat {
 	return &structFormat{L: L, rest: format, most: 1}
 }
 
-// number reads a number from the format. It returns otherwise if there is none.
+// number reads a number from the format. If there is none, it returns the default value otherwise.
 func (f *structFormat) number(otherwise int) int {
 	end := len(f.rest) - len(strings.TrimLeft(f.rest, "0123456789"))
 	if end == 0 {
@@ -44,8 +44,8 @@ func (f *structFormat) number(otherwise int) int {
 	return n
 }
 
-// next reads an option. It returns the size of its value, and the gap before the value that the
-// alignment needs at a position.
+// next reads an option. It returns the size of its value, and the padding needed to align that
+// value at position.
 func (f *structFormat) next(position int) (option byte, size, gap int) {
 	option, f.rest = f.rest[0], f.rest[1:]
 	switch option {

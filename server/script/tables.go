@@ -31,7 +31,7 @@ func changeable(L *lua.LState) *lua.LTable {
 	return t
 }
 
-// goOn ends a long library function if its script has to end.
+// goOn raises an error if the script has to stop. Long-running library functions call it.
 func goOn(L *lua.LState) {
 	if err := L.Context().Err(); err != nil {
 		fail(L, "%s", err)

@@ -2,13 +2,13 @@ package session
 
 import "weak"
 
-// feed holds messages for clients that all get the same ones, such as the subscribers of a channel:
-// once in RESP2 and once in RESP3. Their connections refer to this memory, so a message is in
-// memory once, however many clients are slow to read it.
+// feed holds messages for clients that all get the same ones, such as the subscribers of a channel.
+// It has one copy in RESP2 and one in RESP3. The connections refer to these copies, so a message
+// takes the same memory however many clients are slow to read it.
 type feed [2]sharedFrames
 
 // sharedFrames appends frames to buffers whose written part never changes. So the unread messages
-// of a client are a few contiguous texts, and not one text a message.
+// of a client form a few contiguous slices, not one slice per message.
 type sharedFrames struct {
 	buf   weak.Pointer[sharedBuffer] // the newest buffer; freed when no connection refers to it
 	used  int                        // bytes of buf that are used
@@ -17,7 +17,7 @@ type sharedFrames struct {
 
 type sharedBuffer [16 << 10]byte
 
-// add returns a copy of frame, which must not be changed, and its place in the feed.
+// add returns a copy of frame and its place in the feed. The copy must not be changed.
 func (f *sharedFrames) add(frame []byte) ([]byte, Place) {
 	at := Place{f, f.total}
 	f.total += int64(len(frame))

@@ -7,8 +7,8 @@ type Fieldset struct {
 	Order  []int    // indexes in Fields, in the order in which hashes store them
 }
 
-// fieldsetBytes is about how much memory a fieldset takes besides its texts, and fieldBytes how
-// much each field takes.
+// fieldsetBytes is the approximate memory overhead of a fieldset, and fieldBytes is the overhead of
+// each field.
 const (
 	fieldsetBytes = 128
 	fieldBytes    = 32

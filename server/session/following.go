@@ -1,20 +1,20 @@
 package session
 
-// Following says how far this server is with copying another one, its source.
+// Following describes this server's progress in copying another server, its source.
 type Following struct {
 	Host, Port string
 	State      string // in the words of ROLE: connecting, sync, connected
-	Trouble    string // why there is no link, "" if that is unknown or there is one
+	Trouble    string // why the link is down; "" if it is up or the reason is unknown
 	ID         string // replication id of the source, "" while it is unknown
-	Offset     int64  // of the last byte of the source that is stored here
-	Received   int64  // of the last byte that has come
-	Left       int64  // how much could not be copied
-	BehindMS   int64  // for how long the oldest byte that is not stored has waited
-	Shards     []int  // the shards that are led here and follow, by their places in the Topology
+	Offset     int64  // replication offset of the last byte that is stored here
+	Received   int64  // replication offset of the last byte received
+	Left       int64  // number of items, such as keys and commands, that could not be copied
+	BehindMS   int64  // age of the oldest byte that was received but is not stored yet
+	Shards     []int  // Topology indexes of the shards that are led here and copy the source
 	HeardMS    int64  // for how long the source has been silent, -1 without a link
 	LostMS     int64  // for how long there has been no link
 
-	Loading                 bool // a snapshot is being taken
+	Loading                 bool // the source's snapshot is not fully loaded yet
 	LoadedBytes, TotalBytes int64
 }
 

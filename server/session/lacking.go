@@ -5,8 +5,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// LogLacking logs that op has left an option without another one that it needs. It may be called
-// from any goroutine.
+// LogLacking logs that after op, an option is set but a second option that it depends on is not. It
+// may be called from any goroutine.
 func (n *Node) LogLacking(op *machine.Op, l policy.Lack) {
 	fields := []any{"key", n.Settings.ForLog(string(op.Key))}
 	switch {

@@ -23,9 +23,9 @@ func (t *Topology) MostLogged() int {
 	return t.Level
 }
 
-// MayLog returns nil if all nodes understand ops of a feature level (docs/format/cluster.md), else
-// an error that names a node that does not. For a single server, whose topology is nil, the answer
-// is always nil.
+// MayLog returns nil if all nodes understand ops of a feature level (docs/format/cluster.md), and
+// otherwise an error that names a node without that level. For a single server, whose topology is
+// nil, the answer is always nil.
 func (t *Topology) MayLog(level int) error {
 	if t == nil || level <= t.Level {
 		return nil

@@ -13,13 +13,13 @@ import (
 
 // A node that forwards commands (cluster-forward) logs in at the client port of another node. Its
 // user name contains spaces, so no real user can have it. The password is derived from the
-// cluster's secret and the id of the other node, so a machine that poses as one node cannot use it
-// at others. The user name also names the user for whom the connection works. The connection has
-// the rights of that user, also in scripts and while it waits for data.
+// cluster's secret and the id of the other node, so a machine that poses as one node cannot reuse
+// the password at other nodes. The user name also names the user for whom the connection works. The
+// connection has the rights of that user, also in scripts and while it waits for data.
 
-// peerLogin is the beginning of the user name with which a node logs in at another one. After it
-// come the revision of the users that the first node knows, a space, and the user for whom the
-// connection works. If the user is missing, the connection works for the node itself.
+// peerLogin is the beginning of the user name with which a node logs in at another one. The prefix
+// is followed by the revision of the user list that the connecting node has, a space, and the user
+// for whom the connection works. If the user is missing, the connection works for the node itself.
 const peerLogin = "streamd node "
 
 // Secret is a key that only the nodes of a cluster know.
@@ -41,16 +41,17 @@ func (t *Topology) PeerLogin(node, user string) (name, password string) {
 	return peerLogin + strconv.FormatUint(t.Users.Revision, 10) + " " + user, t.peerPassword(node)
 }
 
-// peerPassword returns the password with which nodes log in at one of them.
+// peerPassword returns the password with which other nodes log in at node.
 func (t *Topology) peerPassword(node string) string {
 	mac := hmac.New(sha256.New, t.Secret)
 	mac.Write([]byte("client port of " + node)) // never fails
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// LoginPeer logs a session in if its name is that of another node; is reports whether it is. If
-// this node does not know the user or revision yet, it refuses with an error after which the other
-// node tries again.
+// LoginPeer handles a login by another node of the cluster. The result is reports whether name and
+// password belong to such a login. If this node does not have the cluster's secret or the given
+// revision of the users yet, the error is TRYAGAIN, and the other node retries. An unknown user is
+// an error too.
 func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error) {
 	rest, is := bytes.CutPrefix(name, []byte(peerLogin))
 	t := n.Topology.Load()

@@ -6,15 +6,15 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 )
 
-// staleTooLongMS is the age from which the state of a follower counts as behind. A follower learns
-// once a second how old its state is.
+// staleTooLongMS is the age above which a follower's state counts as stale. A follower learns once
+// a second how old its state is.
 const staleTooLongMS = 5000
 
 // Unready returns the reason why a node is not ready to be used, "" if it is ready. A node that is
 // not ready still answers some commands.
 //
-// When the nodes of a cluster are restarted one after the other, the next one may be restarted when
-// all are ready: each has then caught up, and hears a majority.
+// In a rolling restart, the next node may be restarted once all nodes are ready. Each node has then
+// caught up and is in contact with a majority.
 func (n *Node) Unready() string {
 	log := n.Host.LogStatus()
 	t := n.Topology.Load()

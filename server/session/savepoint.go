@@ -1,8 +1,8 @@
 package session
 
-// savepoint can undo what clients were told, and what the node has recorded, because of changes
-// since Node.Savepoint. Messages and invalidations need no steps: until the command ends they wait
-// in a list, which is cut off.
+// savepoint can undo the side effects of the changes since Node.Savepoint: output for clients, and
+// the node's own records. Messages and invalidations need no undo steps. They wait in a list until
+// the command ends, and a rollback truncates that list.
 type savepoint struct {
 	on     bool
 	steps  []func() // each undoes one action; the last one runs first
@@ -11,8 +11,8 @@ type savepoint struct {
 	stats  Stats
 }
 
-// undo adds a step that undoes an action. Callers check s.on first, because making the function has
-// a cost.
+// undo adds a step that undoes an action. Callers check s.on first, because creating the closure
+// has a cost.
 func (s *savepoint) undo(step func()) { s.steps = append(s.steps, step) }
 
 // Savepoint begins to record how to undo messages and notes, until Release or Rollback.
@@ -37,8 +37,8 @@ func (n *Node) Release() {
 	s.steps = s.steps[:0]
 }
 
-// Rollback ends the savepoint and undoes everything done since. Only monitors are still shown the
-// commands that were carried out.
+// Rollback ends the savepoint and undoes everything done since. The one exception is MONITOR, which
+// still shows the commands that ran.
 func (n *Node) Rollback() {
 	s := &n.saved
 	s.on = false

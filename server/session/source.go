@@ -6,7 +6,7 @@ import "net/netip"
 // all addresses in it.
 const ipv6Site = 64
 
-// Source returns the origin to which a connection from remote ("ip:port") is counted: its IPv4
+// Source returns the origin under which a connection from remote ("ip:port") is counted: its IPv4
 // address, or its IPv6 network. It returns the zero Addr for connections from this machine, over
 // loopback, unix sockets or inside the process.
 func Source(remote string) netip.Addr {

@@ -68,15 +68,15 @@ func (n *Node) ClusterHasUsers() bool { return n.users.revision > 0 }
 
 // ChangeUsers changes the users of this node: new or changed users by name, and nil for users to
 // delete. Commands, files and the cluster all use it. Sessions get the new rights of their user at
-// once. A session is closed if its user was deleted, or if the user who made one of its
-// subscriptions may no longer listen to it. by is the session that asked for the change, or nil; it
-// gets its answer before it is closed.
+// once. A session is closed if its user was deleted. It is also closed if one of its subscriptions
+// is no longer allowed for the user who made that subscription. by is the session that asked for
+// the change, or nil; it gets its answer before it is closed.
 func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 	all, err := n.users.all.Changed(changes)
 	if err != nil {
 		return err
 	}
-	n.Tracking.broadcast() // earlier changes are still announced by the old rights
+	n.Tracking.broadcast() // send pending invalidations under the old rights
 	n.users.all = all
 	rights := make(map[string]*acl.User, len(changes))
 	for name, u := range changes {
@@ -98,8 +98,8 @@ func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 	return nil
 }
 
-// ReplaceUsers replaces all users of this node, as ChangeUsers does for some. Users that are not in
-// all are deleted.
+// ReplaceUsers replaces all users of this node, as ChangeUsers does for some. Users missing from
+// the set all are deleted.
 func (n *Node) ReplaceUsers(by *Session, all UserSet) error {
 	changes := maps.Clone(all)
 	for name, before := range n.users.all {
@@ -142,8 +142,9 @@ func mayListen(s *Session, changes UserSet) bool {
 	return true
 }
 
-// expel closes the connection of a session whose user was deleted. Until then the session keeps its
-// rights, because it may be in the middle of a transaction.
+// expel closes the connection of a session whose user was deleted or lost the right to a
+// subscription. Until then the session keeps its rights, because it may be in the middle of a
+// transaction.
 func (n *Node) expel(s, by *Session, reason string) {
 	switch {
 	case s == by:
@@ -155,8 +156,8 @@ func (n *Node) expel(s, by *Session, reason string) {
 	}
 }
 
-// EndExpelled closes a session that has got the answer to its ACL SETUSER or DELUSER, if its own
-// user was deleted meanwhile.
+// EndExpelled is called once s has the answer to its ACL SETUSER or DELUSER. It closes s if s was
+// expelled in the meantime, for example because its own user was deleted.
 func (n *Node) EndExpelled(s *Session) {
 	s.ChangesUsers = false
 	if s.expelled != "" {
@@ -184,8 +185,9 @@ func (n *Node) TakeUsers(list facts.Users) {
 }
 
 // ReadUsers reads lines of an ACL file without the word "user", as UserSet.Lines returns them.
-// Another release may have written them. A user whose rules cannot be read is in unread, and in all
-// without any rights. A default user without a line gets no rights either.
+// Another release may have written them. If a user's rules cannot be parsed, the error is in
+// unread, and the user is returned without any rights. A default user without a line gets no rights
+// either.
 func ReadUsers(commands acl.Vocabulary, lines []string) (all UserSet, unread map[string]error) {
 	all, unread = make(UserSet, len(lines)), map[string]error{}
 	for _, line := range lines {
@@ -207,9 +209,9 @@ func ReadUsers(commands acl.Vocabulary, lines []string) (all UserSet, unread map
 	return all, unread
 }
 
-// ChangeLines applies change to users in the form of lines, as ReadUsers takes them. Lines of
-// unchanged users are kept as they are, because another release may have written rules that this
-// one does not understand.
+// ChangeLines applies change to the users in lines, which have the format that ReadUsers reads.
+// Lines of unchanged users are kept as they are, because another release may have written rules
+// that this one does not understand.
 func ChangeLines(commands acl.Vocabulary, lines []string, change func(UserSet) (UserSet, error)) ([]string, error) {
 	before, unread := ReadUsers(commands, lines)
 	changes, err := change(before)

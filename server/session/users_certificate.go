@@ -2,7 +2,7 @@ package session
 
 import "github.com/streamd/streamd/server/acl"
 
-// LoginByCertificate logs in s, a new session, as the user that its certificate names. If that user
+// LoginByCertificate logs the new session s in as the user that its certificate names. If that user
 // does not exist or is off, s stays as it is, and ACL LOG gets an entry.
 func (n *Node) LoginByCertificate(s *Session, name string) {
 	if u := n.User(name); u == nil || !u.Enabled() || !n.ActAs(s, name) {

@@ -62,7 +62,8 @@ func ConfiguredUsers(commands acl.Vocabulary, st *settings.Settings) (UserSet, e
 	return all, errors.Join(wrong...)
 }
 
-// ruleNumber returns the position of a wrong rule that cannot be quoted.
+// ruleNumber returns "rule N: " for a wrong rule that must not be quoted because it may contain a
+// password. Otherwise it returns "".
 func ruleNumber(rules []string, err error) string {
 	var e *acl.RuleError
 	if !errors.As(err, &e) || e.Unknown() {
@@ -74,8 +75,8 @@ func ruleNumber(rules []string, err error) string {
 	return ""
 }
 
-// unsaidDefault returns the default user of a configuration that has no line for it, but may have
-// requirepass.
+// unsaidDefault returns the default user for a configuration without a "user default" line. The
+// user gets the password in requirepass, if that is set.
 func unsaidDefault(commands acl.Vocabulary, st *settings.Settings) (*acl.User, error) {
 	return acl.Unlimited(commands).With(st.AllChannels(), passwordRules(st.RequirePass())...)
 }
@@ -190,7 +191,8 @@ func (e userFileError) Error() string { return string(e) }
 // mostWrongLines is the largest number of lines that a userFileError lists.
 const mostWrongLines = 30
 
-// readUserFile adds the users of an ACL file to all. The default user may be there already.
+// readUserFile adds the users of an ACL file to the set all, which may already contain the default
+// user.
 func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all UserSet) error {
 	file, err := textfile.Read(path, maxUserFileBytes)
 	if err != nil {

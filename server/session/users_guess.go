@@ -6,21 +6,21 @@ import (
 )
 
 // Guessing passwords is slowed down. After some failures in a short time, further answers to logins
-// from the same place are delayed, by at most maxLoginDelayMS. This includes logins with the right
-// password, because an early answer would reveal that it was right.
+// from the same address are delayed, by at most maxLoginDelayMS. This includes logins with the
+// right password, because an early answer would reveal that it was right.
 const (
 	freeGuesses     = 10
 	guessWindowMS   = 10_000
 	maxLoginDelayMS = 1000
 	delayStepMS     = 100 // each delayed answer adds this to the delay of the next one
 
-	maxGuessers    = 10_000 // most places to remember; the longest without a failure goes first
-	guessLogMS     = 60_000 // shortest time between two log lines about the same place
-	maxGuessLines  = 20     // most log lines about all places together within guessLogMS
+	maxGuessers    = 10_000 // most addresses tracked; the least recently failed is dropped first
+	guessLogMS     = 60_000 // shortest time between two log lines about the same address
+	maxGuessLines  = 20     // most log lines about all addresses together within guessLogMS
 	maxLoggedBytes = 64     // most bytes of a name in the log
 )
 
-// guessers tracks the places from which logins have failed.
+// guessers tracks the addresses from which logins have failed.
 type guessers struct {
 	by     map[netip.Addr]*list.Element
 	recent list.List // list of *guesser, the latest failure first
@@ -38,8 +38,8 @@ type guesser struct {
 	loggedMS int64
 }
 
-// within reports whether a time is in the past by less than ms. It returns false for a time in the
-// future, after a clock was set back.
+// within reports whether thenMS is less than ms milliseconds before nowMS. It returns false for a
+// time in the future, after a clock was set back.
 func within(thenMS, nowMS, ms int64) bool { return thenMS > 0 && thenMS <= nowMS && nowMS-thenMS < ms }
 
 // LoginDelay returns by how many milliseconds the answer to a login of s has to be delayed. It is
@@ -67,7 +67,7 @@ func (n *Node) LoginDelay(s *Session, name []byte) int64 {
 	return min(int64(g.late)*delayStepMS, maxLoginDelayMS)
 }
 
-// mayLog limits the log lines about all places together, so that an attacker with many addresses
+// mayLog limits the log lines about all addresses together, so that an attacker with many addresses
 // cannot fill the log.
 func (g *guessers) mayLog(nowMS int64) bool {
 	if !within(g.linesSinceMS, nowMS, guessLogMS) {
@@ -98,7 +98,7 @@ func (g *guessers) failed(from netip.Addr, nowMS int64) {
 	at.next = (at.next + 1) % freeGuesses
 }
 
-// succeeded forgets the failures of a place after a login with the right password.
+// succeeded forgets the failures of an address after a login with the right password.
 func (g *guessers) succeeded(from netip.Addr) {
 	if place := g.by[from]; place != nil {
 		delete(g.by, from)

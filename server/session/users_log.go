@@ -22,7 +22,7 @@ const (
 	mergeMS = 60_000
 	// mergeDepth is how many of the newest entries are searched for an equal one.
 	mergeDepth = 10
-	// maxRefusalBytes bounds the part of a client's texts that is kept.
+	// maxRefusalBytes is how many bytes of an object or user name an entry keeps.
 	maxRefusalBytes = 1024
 )
 

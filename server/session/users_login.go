@@ -34,8 +34,8 @@ func (n *Node) Login(s *Session, command, name, password []byte) bool {
 	return true
 }
 
-// ActAs logs s in as a user without a password, for callers that have verified who it is. It
-// reports whether the user exists.
+// ActAs logs s in as a user without checking a password. The caller must have verified the client's
+// identity. It reports whether the user exists.
 func (n *Node) ActAs(s *Session, name string) bool {
 	u := n.users.all[name]
 	if u == nil {
@@ -47,7 +47,7 @@ func (n *Node) ActAs(s *Session, name string) bool {
 }
 
 // become changes the user of s. Existing subscriptions stay with the user who made them, and
-// earlier changes of keys are still announced by the old rights.
+// pending tracking invalidations are sent under the old rights.
 func (n *Node) become(s *Session, name string, rights *acl.User) {
 	n.Tracking.broadcast()
 	if name != s.User {

@@ -1,8 +1,8 @@
 package session
 
-// Returned calls take, which replaces the users of a node that was away, and then closes the
-// sessions of users that have changed. Those clients logged in with the old users, perhaps with a
-// password that is no longer valid.
+// Returned updates a node that comes back to its cluster. It calls take, which replaces the node's
+// users. Then it closes the sessions whose user has changed. Those clients logged in with the old
+// users, perhaps with a password that is no longer valid.
 func (n *Node) Returned(take func()) {
 	before := n.Users()
 	take()

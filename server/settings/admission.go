@@ -34,9 +34,9 @@ func (s *Settings) HasPriority(addr netip.Addr) bool {
 	return false
 }
 
-// ReservedClients returns how many places of maxclients are kept for clients with priority. If
-// maxclients-reserved is not set, it is at most 1 % of maxclients, so that small limits stay
-// usable. The caller holds the node's lock.
+// ReservedClients returns how many of the maxclients connections are reserved for clients with
+// priority. If maxclients-reserved is not set, it is at most 1 % of maxclients, so that small
+// limits stay usable. The caller holds the node's lock.
 func (s *Settings) ReservedClients() int {
 	reserved, all := int(s.reservedClients.Load()), s.MaxClients()
 	if !s.set[s.index["maxclients-reserved"]] {

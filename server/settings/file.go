@@ -32,7 +32,7 @@ func (l *loader) file(path string) error {
 	return nil
 }
 
-// text carries out directives, one a line.
+// text carries out the directives in data, one per line.
 func (l *loader) text(name string, data []byte) {
 	text, err := textfile.Decode(data)
 	if err != nil {
@@ -129,7 +129,7 @@ func harmless(name string, args []string) bool {
 	return name != "sentinel" && name != "loadmodule" && len(args) == 1 && args[0] == ""
 }
 
-// names returns the names of all settings, to find the one that a mistyped name is meant for.
+// names returns the names of all settings, as candidates for correcting a mistyped name.
 func (s *Settings) names() []string {
 	names := []string{"include"}
 	for name := range s.index {
@@ -198,8 +198,8 @@ func userLine(line string) bool {
 }
 
 // commentAt returns the index of a comment after the value of a directive, -1 if there is none. A #
-// inside a word, in quotes or at the beginning of the value belongs to the value, as in Redis,
-// which does not have such comments.
+// inside a word, in quotes or at the beginning of the value belongs to the value. The same is true
+// in Redis, which has no trailing comments.
 func commentAt(line string) int {
 	quote, word, inside := byte(0), 0, false
 	for i := 0; i < len(line); i++ {

@@ -13,7 +13,8 @@ type problem struct {
 	err error
 }
 
-// mostProblems bounds the list of errors, which is longer only if the file is not a configuration.
+// mostProblems limits how many errors are listed. A file with more errors is probably not a
+// configuration file.
 const mostProblems = 30
 
 func (l *loader) problem(where string, err error) {

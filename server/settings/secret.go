@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// known returns Settings for looking up rows, which are the same in all Settings. They must not be
-// changed.
+// known returns a shared Settings value for looking up rows, which are the same in every Settings.
+// Callers must not change it.
 var known = sync.OnceValue(New)
 
 // Find returns the row of a setting by any of its names, nil if there is none.
@@ -31,8 +31,8 @@ func IsSecret(name string) bool {
 	return r != nil && r.Secret() || strings.EqualFold(name, "user")
 }
 
-// Tellable reports whether the value of a setting may appear in the log. That of an unknown setting
-// may not, because its name may be misspelt.
+// Tellable reports whether the value of a setting may appear in the log. It returns false for an
+// unknown name, which may be a misspelling of a secret setting.
 func Tellable(name string) bool {
 	r := Find(name)
 	return r != nil && !r.Secret()

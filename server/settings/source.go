@@ -46,8 +46,9 @@ func (s *Settings) Source() string { return s.text("replicaof") }
 // SetSource changes what Source returns, as REPLICAOF does.
 func (s *Settings) SetSource(source string) { s.store(s.index["replicaof"], source) }
 
-// SourceLogin returns the user and password for the source. An empty user is the default one, an
-// empty password none. In a cluster, masterauth is for other nodes and must not reach the source.
+// SourceLogin returns the user and password for the source. An empty user means the default user,
+// and an empty password means that there is none. In a cluster, masterauth is for other nodes and
+// must not reach the source.
 func (s *Settings) SourceLogin() (user, pass string) {
 	if pass = s.text("import-pass"); pass != "" || s.ClusterEnabled() {
 		return s.text("import-user"), pass

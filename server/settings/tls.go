@@ -28,8 +28,8 @@ func tlsRows() []Row {
 		{Name: "tls-cluster", Kind: Bool, Default: "no", When: NextStart, Doc: "Insist that nodes of a cluster encrypt what they say to each other. They do with `cluster-tls-cert-file`, whatever stands here; `yes` refuses to start without it, and has `cluster-forward` use the TLS ports.", word: func(s *Settings) *atomic.Int64 { return &s.tlsCluster }},
 	}
 	return append(rows,
-		// These settings of Redis have no effect: the server's preference always counts, clients
-		// keep the sessions, and no key exchange needs parameters.
+		// These settings of Redis have no effect: the server's cipher preference always applies,
+		// TLS sessions are stored by the clients, and no key exchange needs DH parameters.
 		either("tls-prefer-server-ciphers", "", "no"),
 		number("tls-session-cache-size", "", "20480", 0, maxInt),
 		number("tls-session-cache-timeout", "", "300", 0, maxInt),
@@ -90,6 +90,6 @@ func (s *Settings) AnnounceTLSPort() int {
 // TLSCluster reports whether nodes encrypt the connections between them.
 func (s *Settings) TLSCluster() bool { return s.tlsCluster.Load() != 0 }
 
-// CertificateUsers reports whether a client's certificate logs it in, as the user that its common
-// name names.
+// CertificateUsers reports whether a client's certificate logs it in, as the user given by the
+// certificate's common name.
 func (s *Settings) CertificateUsers() bool { return s.tlsUser.Load() != 0 }

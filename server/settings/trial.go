@@ -2,9 +2,10 @@ package settings
 
 import "strings"
 
-// Trial reads the settings of another server, as CONFIG GET answers them. refused has a sentence
-// for each setting with which this server would not start, and warnings one for each that does
-// something else here. idle names those that ask for something and have no effect.
+// Trial checks the settings of another server, given as CONFIG GET returns them. refused has a
+// message for each setting that would keep this server from starting. warnings has a message for
+// each setting that behaves differently here. idle names the settings that differ from their
+// default but have no effect here.
 func Trial(pairs []Pair) (refused, warnings, idle []string) {
 	l := newLoader()
 	for _, p := range pairs {

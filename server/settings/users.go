@@ -55,7 +55,8 @@ func (l *loader) user(where string, words []string) error {
 	return nil
 }
 
-// checkUsers returns an error for users in two places, because those in one of them would be lost.
+// checkUsers records a problem if the configuration has both an aclfile and user lines, because one
+// of the two sets of users would be lost.
 func (l *loader) checkUsers() {
 	if at := l.s.index["aclfile"]; l.s.values[at] != "" && len(l.s.users) > 0 {
 		first := l.s.users[0]
