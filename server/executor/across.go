@@ -14,7 +14,7 @@ import (
 // In a cluster with several shards, a command that names no key covers all shards that this node
 // leads, as it covers the slots of a node in Redis Cluster. For READONLY connections, and on a node
 // that leads no shard, it covers all shards that the node holds. The reply waits for every shard
-// that it tells of.
+// whose state it reports.
 
 const errFlushQueued resp.Error = "ERR FLUSHALL, FLUSHDB and XPOLICY are not allowed in a transaction of a cluster with several shards"
 
@@ -55,8 +55,9 @@ func (ex *Executor) presentableAcross(s *session.Session, flags command.Flags) e
 	return nil
 }
 
-// clusterRefuses returns the error for an op that a cluster does not carry out, because it has
-// several shards or a node that would not understand the op. err is the error of parsing the op.
+// clusterRefuses returns an error if the cluster cannot carry out op, either because it has several
+// shards or because one of its nodes would not understand the op. err is the error of parsing the
+// op.
 func clusterRefuses(t *session.Topology, op *machine.Op, err error) error {
 	if !t.Whole() {
 		err = command.ClusterRefuses(op, err)
@@ -180,8 +181,8 @@ func (ex *Executor) randomKey(op *machine.Op, s *session.Session, shards []*shar
 	s.W.Null()
 }
 
-// scan carries out SCAN. The lowest bits of a cursor name the shard; the others are the cursor of
-// that shard's machine. A shard that has left this node is skipped.
+// scan carries out SCAN. The lowest bits of a cursor name the shard; the remaining bits are the
+// cursor of that shard's machine. A shard that has left this node is skipped.
 func (ex *Executor) scan(op *machine.Op, s *session.Session, shards []*shard.Shard) {
 	at := op.N[0] & machine.ScanTags
 	op.N[0] &^= machine.ScanTags

@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// waitAction waits for an action that runs without the lock.
+// waitAction is the waitKind of a command that waits for an action, which runs without the lock.
 const waitAction = waitSync + 1
 
 // maxActions bounds the number of actions under way, each of which has a goroutine.
@@ -20,7 +20,8 @@ const (
 	errQueuedWait  resp.Error = "ERR Command not allowed inside a transaction"
 )
 
-// actions are the commands that take longer than the lock may be held.
+// actions tracks the commands that run on goroutines of their own, because they would hold the lock
+// for too long.
 type actions struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -30,7 +31,7 @@ type actions struct {
 
 func (a *actions) init() { a.ctx, a.cancel = context.WithCancel(context.Background()) }
 
-// await parks s and runs later on a goroutine of its own, which returns the answer. If the client
+// await parks s and starts a goroutine that calls later(ctx) to get the answer. If the client
 // leaves, its answer is dropped; the cluster still completes what it has begun.
 func (ex *Executor) await(s *session.Session, spec *command.Spec, later command.Later) Outcome {
 	switch {
@@ -63,8 +64,8 @@ func (ex *Executor) delay(s *session.Session, spec *command.Spec, c *command.Ctx
 	return Parked
 }
 
-// answerAside answers a query without the lock. If the reply tells of changes that are not settled
-// yet, it waits for them.
+// answerAside answers a query without the lock. If the reply reports changes that are not settled
+// yet, the reply is held until they are.
 func (ex *Executor) answerAside(c *call, find func() func(*resp.Writer)) Outcome {
 	s, sh, since := c.s, c.shard, c.shard.Index()
 	sh.Show()
@@ -83,7 +84,7 @@ func (ex *Executor) answerAside(c *call, find func() func(*resp.Writer)) Outcome
 }
 
 // giveWay runs f on a goroutine of low priority, and waits for it. f must never take the lock,
-// because it might then hold it for long.
+// because a low-priority goroutine might hold the lock for a long time.
 func (ex *Executor) giveWay(f func()) {
 	done := make(chan struct{})
 	ex.options.Background(func() {

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// auditWithin is the time in which at most auditMost lines of each kind are logged. Changes and
-	// refusals are counted apart: anybody can be refused, and must neither fill the disk with such
-	// lines nor keep changes out of the log.
+	// At most auditMost lines of each kind are logged within auditWithin. Changes and refusals are
+	// counted separately: anybody can provoke refusals, and their lines must neither fill the disk
+	// nor keep changes out of the log.
 	auditWithin = time.Minute
 	auditMost   = 100
-	// auditWord is how many bytes of one word a line shows at most, and auditText about how many of
-	// the whole command and of its answer.
+	// auditWord is the most bytes that a log line shows of one argument. auditText is the
+	// approximate limit for the whole command, and for its answer.
 	auditWord = 64
 	auditText = 512
 )
 
-// audit limits the lines about security in the log: changes of settings that protect the server,
-// and refused attempts.
+// audit rate-limits the log lines about security. These lines report changes of settings that
+// protect the server, and refused attempts.
 type audit struct{ changes, refusals auditBudget }
 
 // auditBudget counts the lines of one kind that may still be logged.
@@ -32,8 +32,8 @@ type auditBudget struct {
 	omitted int
 }
 
-// take reports whether a line may be logged, and how many were left out before it. last is true for
-// the last line before others are left out.
+// take reports whether a line may be logged, and how many were left out before it. last is true if
+// this line uses up the budget.
 func (b *auditBudget) take(age time.Duration) (ok, last bool, omitted int) {
 	if age >= b.until {
 		omitted = b.omitted
@@ -47,8 +47,8 @@ func (b *auditBudget) take(age time.Duration) (ok, last bool, omitted int) {
 	return true, b.lines == auditMost, omitted
 }
 
-// audit logs the command under way if it concerns security: a change that was made, or begun if the
-// cluster has to make it, or a command that was refused.
+// audit logs the current command if it concerns security and has either made a change or been
+// refused. A change that the cluster has to make is logged when it begins.
 func (ex *Executor) audit(c *call, refused bool) {
 	told := ex.auditOf(c.spec, c.args)
 	if told == nil || !refused && (told.Changes == nil || !told.Changes(c.args)) {
@@ -83,8 +83,8 @@ func (ex *Executor) audit(c *call, refused bool) {
 	ex.logger.Log(ex.actions.ctx, level, message, fields...)
 }
 
-// auditOf returns how the log shows a command, nil if it does not log it. spec is nil for a command
-// that does not exist.
+// auditOf returns the rules for showing a command in the log, or nil if the command is not logged.
+// spec is nil for a command that does not exist.
 func (ex *Executor) auditOf(spec *command.Spec, args [][]byte) *command.Audit {
 	switch {
 	case spec == nil:
@@ -101,8 +101,8 @@ func (ex *Executor) auditOf(spec *command.Spec, args [][]byte) *command.Audit {
 }
 
 // auditLine returns a command without its secrets. It also hides arguments that may be secrets: in
-// a mistyped command a password may follow an unknown word. If names are hidden, only commands
-// without names (CONFIG) show more than the command and its subcommand.
+// a mistyped command a password may follow an unknown word. With hideNames, a line shows only the
+// command and its subcommand, unless the command contains no names (CONFIG).
 func auditLine(told *command.Audit, args [][]byte, hideNames bool) string {
 	var b strings.Builder
 	for i, word := range args {

@@ -12,20 +12,20 @@ import (
 
 // ClientOptions describe a Client to the server.
 type ClientOptions struct {
-	// User is the user that the Client acts for. The caller has verified it. With "" the Client
-	// must send AUTH where a password is set.
+	// User is the user that the Client acts for. The caller has verified it. If User is "" and a
+	// password is set, the Client must send AUTH.
 	User  string
 	DB    int
 	RESP3 bool
 	Local bool // the Client may run commands that are for clients on this machine only
 	// Trusted means that the Client acts for the server itself, after the gate has checked the
-	// command of a user. Every command and key is open to it.
+	// command of a user. Such a Client may use every command and key.
 	Trusted bool
 	// From is the address, IP:PORT, of the user's machine. Failed logins are counted against it. ""
 	// means this process.
 	From string
-	// Certificate is the common name of the verified certificate that From has shown. It logs the
-	// Client in if there is a user with that name.
+	// Certificate is the common name of the verified certificate that the user's machine has
+	// presented. If a user has that name, the Client is logged in as that user.
 	Certificate string
 }
 
@@ -42,7 +42,8 @@ type Client struct {
 
 var (
 	// ErrClientClosed means that the Client was closed by its owner or by the server (CLIENT KILL,
-	// QUIT), or that the server ends. A command that was under way may have been carried out.
+	// QUIT), or that the server is stopping. A command that was under way may have been carried
+	// out.
 	ErrClientClosed = errors.New("the client is closed")
 	// ErrNotDone means that a command was not carried out and will not be.
 	ErrNotDone = errors.New("the command was not carried out")
@@ -53,7 +54,7 @@ func (ex *Executor) NewClient(o ClientOptions) *Client { return &Client{conn: ne
 
 // Do runs a command and returns its reply, which may be an error (resp.Value.Err). It returns when
 // a client on a socket would get the reply: a blocking command has been served, and the changes
-// that the reply tells of are as durable as the server promises.
+// that the reply reports are as durable as the server promises.
 //
 // If err is not nil there is no reply, because ctx has ended or the Client is closed. Unless err is
 // ErrNotDone, the command may have been carried out. Concurrent calls run one after the other.
@@ -61,8 +62,8 @@ func (c *Client) Do(ctx context.Context, args ...string) (resp.Value, error) {
 	return c.doIf(ctx, nil, args...)
 }
 
-// doIf is Do for a command that is carried out only if a condition holds just before. If not, the
-// answer is 0. The condition is asked under the lock; nil always holds.
+// doIf is like Do, but carries out the command only if holds returns true just before. Otherwise
+// the reply is 0. holds is called under the lock; nil means no condition.
 func (c *Client) doIf(ctx context.Context, holds func() bool, args ...string) (resp.Value, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -32,10 +32,10 @@ type clientConn struct {
 
 const errNeedsConnection resp.Error = "ERR this command needs a connection on which more than one reply can be sent"
 
-// clientPiece is the size from which on a long reply is built without the lock.
+// clientPiece is the size at or above which a reply is built without the lock.
 const clientPiece = 48 << 10
 
-// inProcess is the address of a Client that has no other.
+// inProcess is the address of a Client whose ClientOptions.From is empty.
 const inProcess = "in-process:0"
 
 func newClientConn(ex *Executor, o ClientOptions) *clientConn {
@@ -61,7 +61,7 @@ func newClientConn(ex *Executor, o ClientOptions) *clientConn {
 	return c
 }
 
-// answer is a reply that may leave once the fate of its changes is known.
+// answer is a reply that is held until the fate of its changes (committed or lost) is known.
 type answer struct {
 	text    []byte
 	gaps    []resp.Gap
@@ -91,9 +91,9 @@ func (c *clientConn) carryOut(ctx context.Context, args []string) (r answer, err
 	}
 }
 
-// round does for this client what a loop's round does for many. It carries out request, or offers
-// the last command again if the gate has asked for it. Then it commits the frame and takes the
-// reply, if there is one.
+// round is this client's equivalent of a loop's round. It carries out request, or retries the last
+// command if the gate has asked for a retry. Then it commits the frame and takes the reply, if
+// there is one.
 func (c *clientConn) round(request [][]byte) (r answer, done bool, err error) {
 	ex := c.ex
 	ex.Lock()

@@ -2,15 +2,15 @@ package executor
 
 import "time"
 
-// batchClock gives the commands of a batch their time. It reads the wall clock once for a batch,
-// and after that only the time that has passed since, which costs half as much.
+// batchClock supplies the time for the commands of a batch. It reads the wall clock once per batch.
+// After that it reads only the elapsed time, which costs half as much.
 type batchClock struct {
 	now  func() time.Time
 	real bool // now is time.Now
 
 	batchStart time.Time     // wall clock at the beginning of the batch
 	startMS    int64         // batchStart in Unix ms, rounded down
-	startRest  time.Duration // the rest of batchStart below a millisecond
+	startRest  time.Duration // sub-millisecond part of batchStart
 	at         time.Duration // time of the command under way, counted from batchStart
 	nowMS      int64         // time of the command under way in Unix ms
 	lastMono   time.Duration // time of the last call of advance, counted from batchStart
@@ -44,12 +44,12 @@ func (c *batchClock) startBatch() {
 	c.lastMono = 0
 }
 
-// leastJumpMS is the smallest jump of the wall clock for which deliveries get more time. Smaller
-// ones come from a clock that is being corrected.
+// leastJumpMS is how far the wall clock must jump forward before consumers get more time for their
+// deliveries. Smaller jumps come from clock corrections.
 const leastJumpMS = 1000
 
-// clockSet notes that the wall clock was set. Consumers could not use the time that a jump forward
-// skips, so their deliveries are extended by it.
+// clockSet notes that the wall clock was set. If the clock jumped forward, deliveries are extended
+// by the skipped time, which consumers could not use.
 func (c *batchClock) clockSet(offsetMS int64) {
 	if jump := offsetMS - c.offsetMS; c.offsetMS != 0 && jump >= leastJumpMS {
 		c.jumpedMS += jump
@@ -58,8 +58,8 @@ func (c *batchClock) clockSet(offsetMS int64) {
 }
 
 // readClock sets the time of the command under way to the present, and returns how long ago the
-// batch began. Within EXEC and scripts the time of the command stays, so that no key expires
-// halfway.
+// batch began. Within EXEC and scripts the time of the command does not advance, so that no key
+// expires halfway.
 func (c *batchClock) readClock() time.Duration {
 	var mono time.Duration
 	if c.real {

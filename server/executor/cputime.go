@@ -6,19 +6,20 @@ import (
 )
 
 const (
-	// leastCPUMeasured is how long a command must take for the slow log to tell its processor time,
-	// as in Redis.
+	// leastCPUMeasured is how long a command must take for the slow log to report its processor
+	// time, as in Redis.
 	leastCPUMeasured = 10 * time.Millisecond
-	// cpuReadEvery bounds how often the processor time is read before commands: it is a system
-	// call.
+	// cpuReadEvery limits how often the processor time is read before commands, because each
+	// reading is a system call.
 	cpuReadEvery = time.Millisecond
 )
 
-// cpuClock tells the slow log how long a command has computed at most (off-cpu-tracking). It reads
-// the time of the whole process, because a goroutine may go on in another thread.
+// cpuClock gives the slow log an upper bound for the processor time of a command
+// (off-cpu-tracking). It reads the time of the whole process, because a goroutine may move to
+// another thread.
 type cpuClock struct {
 	used time.Duration // processor time at the last reading; 0: there was none
-	next time.Duration // age of the executor from which on it is read again
+	next time.Duration // age of the executor at which the next reading is due
 }
 
 // readCPU keeps the last reading fresh. It is called before commands that may take long, so quick
@@ -30,7 +31,8 @@ func (ex *Executor) readCPU() {
 }
 
 // cpuSince returns an upper bound for the processor time of a command that has just ended, 0 if it
-// is not measured. before is a reading from before the command, and took its duration.
+// is not measured. The argument before is a reading from before the command; took is the duration
+// of the command.
 func (ex *Executor) cpuSince(before, took time.Duration) time.Duration {
 	if took < leastCPUMeasured || !ex.node.Settings.OffCPUTracking() {
 		return 0
@@ -42,8 +44,8 @@ func (ex *Executor) cpuSince(before, took time.Duration) time.Duration {
 	return min(max(now-before, time.Microsecond), took)
 }
 
-// processTime returns how long all threads of the process have computed, 0 if the system does not
-// tell.
+// processTime returns the processor time of all threads of the process, or 0 if the system does not
+// report it.
 func processTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {

@@ -8,7 +8,8 @@
 //	                 │ run       Local │ shard.Query │ shard.Propose
 //	                 ▼ wake      parked reads whose keys changed, first come first served
 //
-// A command under way is a call, which names its shard. There is no current shard beside that.
+// A command in progress is represented by a call, which names its shard. The executor has no other
+// notion of a current shard.
 //
 // One lock, Executor's, guards the shards, all sessions and every registry in session.Node. A loop
 // holds it while it executes commands; the snapshot goroutine takes it for short steps. No code

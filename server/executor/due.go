@@ -10,16 +10,16 @@ import (
 )
 
 // Streams change by themselves at certain times: delayed entries arrive, deliveries fail, old
-// entries are deleted (machine.StreamDue). The loop that ticks wakes up for the next of these
-// changes. If many are due at one instant, they are made in pieces. Only commands on the same
-// stream wait until all are made, so that they find them made. Expired fields of a hash are treated
-// in the same way.
+// entries are deleted (machine.StreamDue). The loop that calls Tick wakes up for the next of these
+// changes. If many are due at once, they are made in pieces. Commands on that stream wait until all
+// its due changes are made, so that they see the result; other commands do not wait. Expired fields
+// of a hash are treated in the same way.
 const (
 	dueWithin  = time.Millisecond // longest time that one piece takes
 	dueStreams = 64               // streams handled between two readings of the clock
 
-	// After a change for all streams, idle streams catch up in portions of rollOutStreams, one
-	// every rollOutEvery. Each stream takes 5 µs or less, so this uses a quarter of the time at
+	// After a change that affects all streams, idle streams catch up in portions of rollOutStreams,
+	// one every rollOutEvery. Each stream takes 5 µs or less, so this uses a quarter of the time at
 	// most.
 	rollOutStreams = 64
 	rollOutEvery   = time.Millisecond
@@ -38,8 +38,8 @@ func (ex *Executor) nextDue(now time.Time, wait time.Duration) time.Duration {
 	return wait
 }
 
-// tickStreams makes changes that are due in streams, for a limited time. Then it offers the
-// commands again that waited for them.
+// tickStreams makes changes that are due in streams, for a limited time. Then it retries the
+// commands that waited for these changes.
 func (ex *Executor) tickStreams() {
 	if ex.loading {
 		return
@@ -67,7 +67,7 @@ func (ex *Executor) tickStreams() {
 	}
 }
 
-// forgiveJump prolongs deliveries by the time that the wall clock was set forward.
+// forgiveJump prolongs deliveries by the amount that the wall clock has jumped forward.
 func (ex *Executor) forgiveJump() {
 	if ex.jumpedMS == 0 {
 		return
@@ -109,8 +109,8 @@ func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte) (more bool) {
 }
 
 // mustCatchUp makes the changes that are due in the streams and hashes of a command, before it
-// runs. It reports whether there are too many for one step: then the command waits and is offered
-// again.
+// runs. It reports whether there are too many changes for one step. In that case the command waits
+// and is retried later.
 func (ex *Executor) mustCatchUp(c *call) bool {
 	if !c.shard.TimeCounts() {
 		return false

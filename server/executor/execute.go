@@ -56,9 +56,10 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	return out
 }
 
-// answered counts the reply that was written to s since its writer held before bytes, or drops it
-// if CLIENT REPLY asks for that. With several shards, seen has a bit for each shard that the reply
-// tells of, and changes reports whether the command may have changed them.
+// answered counts the reply that was just written to s, or drops it if CLIENT REPLY asks for that.
+// The argument before is the length of the writer before that reply. With several shards, seen has
+// a bit for each shard that the reply depends on, and changes is true if the command may have
+// changed those shards.
 func (ex *Executor) answered(s *session.Session, before int, seen uint64, changes bool) {
 	switch {
 	case s.W.Len() <= before:
@@ -75,7 +76,7 @@ func (ex *Executor) answered(s *session.Session, before int, seen uint64, change
 // run carries out one admitted command.
 func (ex *Executor) run(c *call) Outcome {
 	spec := c.spec
-	// The commands that a script calls set seen themselves.
+	// EVAL does not set c.seen here; the commands that its script calls do.
 	if spec.Flags&(command.Write|command.ReadOnly) != 0 && spec.Step != command.StepEval {
 		if ex.several() {
 			if len(spec.Keys) == 0 && spec.Parse != nil {

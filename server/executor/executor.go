@@ -22,8 +22,8 @@ type Options struct {
 	Table   *command.Table
 	Log     *aof.Log        // the log on disk, for snapshots; nil in a cluster
 	Journal journal.Journal // takes all changes; nil with appendonly no
-	// Replicated means that Log and Journal are nil and that Join will bring groups. Until then no
-	// command on keys is carried out.
+	// Replicated means that Log and Journal are nil and that Join will supply the Raft groups.
+	// Until then no command on keys is carried out.
 	Replicated bool
 	Logger     *slog.Logger
 	// Clock returns the time; nil: time.Now. Tests replace it.
@@ -33,20 +33,20 @@ type Options struct {
 	// Exit is called once, when a shutdown may close the connections. It sends the pending replies
 	// and then closes the server.
 	Exit func()
-	// Sooner is called when a new deadline is the earliest one, because the loop that ticks may
-	// have to wake up earlier.
+	// Sooner is called when a new deadline is the earliest one, because the loop that calls Tick
+	// may have to wake up earlier.
 	Sooner func()
-	// Background runs long work, such as writing a snapshot, on a goroutine of low priority; nil:
-	// on an ordinary one. That work never takes the executor's lock.
+	// Background runs long work, such as writing a snapshot, on a goroutine of low priority. The
+	// work never takes the executor's lock. If Background is nil, an ordinary goroutine is used.
 	Background func(func())
-	// Beside is called when other work begins beside the commands, and end when it is done; nil:
-	// nobody needs to know.
+	// Beside is called when other work begins to run alongside the commands. The function that it
+	// returns is called when that work is done. Beside may be nil.
 	Beside func() (end func())
 	// SharedHeap means that the process uses its heap for more than this executor, so the executor
 	// does not run the garbage collector.
 	SharedHeap bool
-	// MemoryLimit returns how many bytes the process may use before the system ends it, 0 if
-	// unknown. With nil this executor does not watch the limit.
+	// MemoryLimit returns how many bytes the process may use before the system kills it, 0 if
+	// unknown. If MemoryLimit is nil, this executor does not watch the limit.
 	MemoryLimit func() int64
 	// Changed applies a setting that belongs to the server or its loops.
 	Changed func(name string) error
@@ -83,7 +83,7 @@ type Executor struct {
 	leaving     leaving
 	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned
 	nextTrouble time.Duration                  // age at which Trouble writes to the log again
-	nextRollOut time.Duration                  // age at which idle streams catch up further
+	nextRollOut time.Duration                  // age at which the next idle streams catch up
 	noExpire    bool                           // set by DEBUG SET-ACTIVE-EXPIRE 0
 
 	movedTo int // place in the Topology of the node that the last MOVED named
@@ -95,7 +95,7 @@ type Executor struct {
 	actions   actions
 	staging   map[*session.Session]*staging // commands whose arguments are written ahead, by session
 	audited   audit
-	lacking   auditBudget // limits log lines about options that need another one
+	lacking   auditBudget // limits log lines about options that lack a companion option
 	save      saving
 	misses    int64 // keys that reads did not find
 	heap      heapWatch
@@ -105,19 +105,19 @@ type Executor struct {
 	stopping  bool // no command runs any more; in a cluster set after the loops have stopped
 }
 
-// call is a command that is being carried out. The next command uses its memory again.
+// call is a command that is being carried out. The next command reuses its memory.
 type call struct {
 	s    *session.Session
 	spec *command.Spec
 	args [][]byte // valid until the open frame is committed
 
-	// shard has the keys of the command, once placed is true. Before that, and for commands without
-	// keys, it is the first shard.
+	// shard is the shard that holds the command's keys, once placed is true. Before that, and for
+	// commands without keys, it is the first shard.
 	shard  *shard.Shard
 	placed bool
 
-	// With several shards: seen has a bit for each shard that the reply tells of, and changes is
-	// true if the command may have changed them.
+	// With several shards: seen has a bit for each shard that the reply depends on, and changes is
+	// true if the command may have changed those shards.
 	seen    uint64
 	changes bool
 
@@ -182,8 +182,8 @@ func (ex *Executor) setShards(list []*shard.Shard) {
 	ex.settling.Store(&list)
 }
 
-// Split gives the executor n shards, as its cluster has. It must be called before the first
-// command.
+// Split gives the executor n shards, the number of shards in its cluster. It must be called before
+// the first command.
 func (ex *Executor) Split(n int) {
 	ex.Lock()
 	defer ex.Unlock()

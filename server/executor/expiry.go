@@ -30,7 +30,8 @@ func (ex *Executor) expireBefore(c *call) {
 	}
 }
 
-// expireOf removes the expired keys among those of op, which runs later than its command came.
+// expireOf removes those keys of op that have expired. It is for ops that run some time after their
+// command arrived.
 func (ex *Executor) expireOf(sh *shard.Shard, op *machine.Op) {
 	for _, key := range op.Args {
 		ex.expireKey(sh, op.DB, key)
@@ -95,8 +96,9 @@ func (ex *Executor) fieldsBehind(sh *shard.Shard, db int, key []byte) bool {
 	return removed > 0
 }
 
-// sourcesBehind removes expired members from the sets that op reads, before its draft is brought up
-// to date: afterwards they would spoil the draft. It reports whether more are left.
+// sourcesBehind removes expired members from the sets that op reads. It must run before the draft
+// of op is brought up to date, because a later removal would invalidate the draft. It reports
+// whether more expired members are left.
 func (ex *Executor) sourcesBehind(sh *shard.Shard, op *machine.Op) bool {
 	if op.Kind == machine.Restore || !sh.Machine.AnyFieldExpired(op.DB, ex.nowMS) {
 		return false

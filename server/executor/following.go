@@ -11,17 +11,20 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// A shard can follow a Redis or Valkey, as its replicas do. Clients may then only read. The source
-// and the position in it are a part of the state (machine.Source). So a server goes on where it was
-// after a restart, and so does the next leader of a shard in a cluster.
+// A shard can follow a Redis or Valkey server (the source) like a replica. Clients may then only
+// read. The source and the replication position are part of the state (machine.Source). So a server
+// resumes at that position after a restart, and so does the next leader of a shard in a cluster.
 
 // following holds the connections to sources. The executor's lock guards it.
 type following struct {
-	links    map[*shard.Shard]*sourceLink // of the shards that follow and are led here
-	turn     int                          // grows with each REPLICAOF: earlier ones do nothing more
-	changing bool                         // the last REPLICAOF waits for the end of the links before it
-	closed   bool                         // the server stops: no link begins any more
-	running  sync.WaitGroup               // the goroutines of all links, also of those that were dropped
+	// links has the link of each shard that is led here and follows a source.
+	links map[*shard.Shard]*sourceLink
+	// turn is incremented by each REPLICAOF, which cancels any earlier REPLICAOF.
+	turn int
+	// changing is true while the last REPLICAOF waits for the previous links to end.
+	changing bool
+	closed   bool           // the server is stopping, so no new link starts
+	running  sync.WaitGroup // the goroutines of all links, including dropped links
 }
 
 const (
@@ -30,8 +33,8 @@ const (
 )
 
 // Follow carries out REPLICAOF for the shards that are led here. addr is the host and port of the
-// source, with a blank between them, or "" to follow nobody. The rest of the work runs on a
-// goroutine, also if the client cannot wait for its outcome. Without such work, outcome is nil.
+// source, separated by a space, or "" to stop following. The rest of the work runs on a goroutine,
+// even if the client cannot wait for the outcome. If no work is left, outcome is nil.
 func (h host) Follow(addr string) (outcome <-chan error, err error) {
 	ex, f := h.ex, &h.ex.following
 	led := slices.DeleteFunc(slices.Clone(ex.shards), func(sh *shard.Shard) bool { return !sh.Leads() })
@@ -64,7 +67,7 @@ func (h host) Follow(addr string) (outcome <-chan error, err error) {
 	return result, nil
 }
 
-// mayFollow returns an error if shards cannot go over to a source, or to none.
+// mayFollow returns an error if the shards cannot switch to the source addr ("": no source).
 func (ex *Executor) mayFollow(shards []*shard.Shard, addr string) error {
 	if ex.actions.under > maxActions-2 { // one for the work, and one for the client that waits
 		return errManyActions
@@ -99,8 +102,9 @@ func (ex *Executor) nameSource(sh *shard.Shard, addr string, typed bool) {
 	}
 }
 
-// changeSource ends the links that shards had before a REPLICAOF, and lets them carry out what has
-// come. Then the shards go over to addr, or to no source. It returns when the log has the change.
+// changeSource ends the links that the shards had before a REPLICAOF, and waits until the links
+// have applied all that they received. Then the shards switch to addr, or stop following if addr is
+// "". It returns when the change is in the log.
 func (ex *Executor) changeSource(before map[*shard.Shard]*sourceLink, addr string, turn int) (err error) {
 	for _, link := range before {
 		link.end()
@@ -120,7 +124,7 @@ func (ex *Executor) changeSource(before map[*shard.Shard]*sourceLink, addr strin
 				if sh.Show(); addr == "" {
 					ex.takeOver(sh)
 				}
-			} else if asked { // another node has led meanwhile, and may have committed less than came here
+			} else if asked { // another node has led meanwhile, so some received data may be lost
 				err = shard.ErrUnknown
 			}
 			ex.resumeLink(sh)
@@ -133,8 +137,8 @@ func (ex *Executor) changeSource(before map[*shard.Shard]*sourceLink, addr strin
 	return ex.awaitFate(waits, ex.actions.ctx.Done())
 }
 
-// ResumeSource goes on with the source that the state or the configuration of a single server
-// names. Call it once, before clients are served.
+// ResumeSource makes a single server resume following the source named in its state or
+// configuration. Call it once, before clients are served.
 func (ex *Executor) ResumeSource() {
 	ex.Lock()
 	defer ex.Unlock()
@@ -158,7 +162,8 @@ func (ex *Executor) ResumeSource() {
 	ex.resumeLink(sh)
 }
 
-// takeOver makes the keys of a shard its own. The shard has no link any more.
+// takeOver makes a shard stop following, so that it owns its keys and accepts writes. The link of
+// the shard has already been dropped.
 func (ex *Executor) takeOver(sh *shard.Shard) {
 	source, apply := sh.Machine.Source(), ex.applier(sh)
 	if source.Addr == "" {
@@ -175,8 +180,8 @@ func (ex *Executor) takeOver(sh *shard.Shard) {
 	ex.stir()
 }
 
-// refusesCopy returns an error if a command has to stay away from shards that follow a source: it
-// writes, or it reads while keys are still missing. across means that it is about all shards.
+// refusesCopy returns an error if a command would write to a shard that follows a source, or read
+// such a shard while keys are still missing. across means that the command covers all shards.
 func (ex *Executor) refusesCopy(c *call, flags command.Flags, across bool) error {
 	shards := ex.shards
 	if !across {
@@ -195,7 +200,8 @@ func (ex *Executor) refusesCopy(c *call, flags command.Flags, across bool) error
 	return nil
 }
 
-// quitFollowing ends all links at once. The next start, or the next leader, goes on with them.
+// quitFollowing ends all links at once. Following resumes after the next start, or on the next
+// leader.
 func (ex *Executor) quitFollowing() {
 	ex.Lock()
 	ex.following.turn++

@@ -30,7 +30,8 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		ex.exec(c)
 		return Done
 	case s.Upstream.Pending > 0 && redirects(err):
-		// The command may get another answer once all forwarded commands before it are answered.
+		// The command may get a different answer once all forwarded commands before it are
+		// answered.
 		return Again
 	case ex.hold(c, err):
 		return Again

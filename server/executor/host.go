@@ -16,8 +16,8 @@ var _ session.Host = host{}
 // NowMS returns the time of the command under way.
 func (h host) NowMS() int64 { return h.ex.nowMS }
 
-// NowMicros returns the present time. Within a transaction or script it returns the time when that
-// began.
+// NowMicros returns the present time. Within a transaction or script it returns the time when the
+// transaction or script began.
 func (h host) NowMicros() int64 {
 	h.ex.readClock()
 	return h.ex.batchStart.Add(h.ex.at).UnixMicro()
@@ -68,7 +68,7 @@ func (h host) BlockedKeys() (keys, onNoKey int) {
 	return keys, onNoKey
 }
 
-// Heard publishes messages that came from another node. It takes the lock.
+// Heard publishes messages that came from another node. The caller holds the lock.
 func (ex *Executor) Heard(b []byte) {
 	ex.BeginBatch()
 	defer ex.EndBatch()
@@ -118,7 +118,7 @@ func (h host) Background(kind string) error { return h.ex.background(kind == "re
 // Reload drops the state and builds it again from a snapshot.
 func (h host) Reload(save bool) error { return h.ex.reload(save) }
 
-// ShardChecks counts the checks of a replica, and returns the log entry of the last.
+// ShardChecks counts the checks of a replica, and returns the log index of the last check.
 func (h host) ShardChecks(at int) (count int64, index uint64) {
 	if at >= len(h.ex.shards) {
 		return 0, 0 // this node does not know all shards of the cluster yet

@@ -7,14 +7,15 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// fromFiles begins the Addr of a machine.Source that consists of the files of a Redis.
+// fromFiles is the prefix of machine.Source.Addr when the source is the files of a Redis.
 const fromFiles = "file:"
 
-// LoadsFiles reports whether a state has only a part of what LoadFiles loads.
+// LoadsFiles reports whether the state of m is incomplete because LoadFiles has not finished.
 func LoadsFiles(m *machine.Machine) bool { return strings.HasPrefix(m.Source().Addr, fromFiles) }
 
-// LoadFiles makes the data of a Redis this server's own. Clients are answered LOADING until outcome
-// has the result. After an error the state is incomplete, and the files have to be loaded again.
+// LoadFiles imports the files of a Redis into this server. Clients are answered LOADING until the
+// result is sent on outcome. After an error the state is incomplete, and the files have to be
+// loaded again.
 func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 	ex.Lock()
 	defer ex.Unlock()

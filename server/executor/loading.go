@@ -17,7 +17,7 @@ import (
 // state is complete, its Executor takes over the clients, see HandOver.
 //
 // o.Node has an empty machine until then. read returns how many bytes were read so far, and how
-// many there are.
+// many there are in total.
 func NewLoading(o Options, read func() (read, all int64)) *Executor {
 	o.Log, o.Journal = nil, nil
 	ex := New(o)
@@ -26,8 +26,8 @@ func NewLoading(o Options, read func() (read, all int64)) *Executor {
 	return ex
 }
 
-// HandOver releases the sessions, for an Executor that is made next with the same node. No loop may
-// run.
+// HandOver releases the sessions, so that the next Executor with the same node can take them over.
+// No loop may be running.
 func (ex *Executor) HandOver() {
 	for _, s := range ex.paused {
 		s.Paused = false
@@ -79,8 +79,8 @@ func (l loadingHost) BlockedKeys() (keys, onNoKey int) { return l.h.BlockedKeys(
 // Shown returns the empty machine.
 func (l loadingHost) Shown(s *session.Session) []*machine.Machine { return l.h.Shown(s) }
 
-// Propose does nothing. CONFIG SET proposes parameters of the machine, but those are proposed from
-// the settings once the log is open.
+// Propose does nothing. CONFIG SET proposes parameters of the machine, but these parameters are
+// proposed again from the settings once the log is open.
 func (l loadingHost) Propose(*machine.Op, *resp.Writer) machine.Result { return 0 }
 
 // SettingChanged applies a setting that is not part of the logged state.
@@ -111,8 +111,8 @@ func (l loadingHost) UsedMemory() int64 {
 	return int64(heap[0].Value.Uint64())
 }
 
-// MostMemory returns maxmemory. After loading there may be a lower limit, which leaves room for all
-// that is not keys and values.
+// MostMemory returns maxmemory. After loading there may be a lower limit, which leaves room for
+// memory other than keys and values.
 func (l loadingHost) MostMemory() int64 { return l.h.ex.node.Settings.MaxMemory() }
 
 // LogStatus reports how much of the state was read.

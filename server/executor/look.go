@@ -54,8 +54,8 @@ func (ex *Executor) Look(see func(*session.Node)) {
 // Table returns the command table.
 func (ex *Executor) Table() *command.Table { return ex.table }
 
-// lookKeys is how many keys, or empty databases, EachStream looks at in one step under the lock:
-// some hundred microseconds.
+// lookKeys is how many keys, or empty databases, EachStream looks at in one step under the lock. A
+// step takes a few hundred microseconds.
 const lookKeys = 256
 
 // streamWalk is the position of a walk over all streams.
@@ -65,8 +65,8 @@ type streamWalk struct {
 }
 
 // EachStream calls visit with a summary of each stream that this node leads and that the client's
-// user may read. It takes the lock for one step at a time and releases it for as long between two
-// steps, so it uses half of a core at most.
+// user may read. It takes the lock for one step at a time, and after each step pauses for as long
+// as the step took. So it uses half of a core at most.
 func (c *Client) EachStream(ctx context.Context, visit func(db int, s streams.Brief)) error {
 	for at := (streamWalk{}); ; {
 		began := time.Now()
@@ -110,8 +110,7 @@ func (ex *Executor) lookStep(at *streamWalk, s *session.Session, visit func(db i
 	return true
 }
 
-// mayRead reports whether the user of s may read a stream. Unlike a refused command, a refusal is
-// not recorded.
+// mayRead reports whether the user of s may read a stream. It does not record a refusal in ACL LOG.
 func (ex *Executor) mayRead(s *session.Session, key string) bool {
 	if s.Rights == nil {
 		return true

@@ -8,8 +8,9 @@ import (
 // restBytes is the memory that a server uses besides keys and values.
 const restBytes = 1 << 20
 
-// memorySum is the memory of all databases but one. While commands write to that one, and the process
-// is far from its limit, outOfMemory adds up the others only for every sumEvery commands.
+// memorySum caches the memory use of all databases except the one that commands are writing to.
+// While they keep writing to that database and the process is far from its limit, outOfMemory
+// recomputes the sum only once in sumEvery commands.
 type memorySum struct {
 	shard  *shard.Shard
 	db     int
@@ -31,8 +32,8 @@ func (ex *Executor) usedMemory() int64 {
 }
 
 // outOfMemory returns the error for commands that add to keys and values (command.DenyOOM), nil if
-// there is memory. They are refused if keys and values use more than maxmemory, or the process uses
-// nearly all that it may. sh and db say where the command is likely to write.
+// there is memory. Such commands are refused if keys and values use more than maxmemory, or if the
+// process is close to its memory limit. sh and db say where the command is likely to write.
 func (ex *Executor) outOfMemory(sh *shard.Shard, db int) error {
 	limit, process := ex.node.Settings.MaxMemory(), ex.process.most
 	if limit == 0 && process == 0 {
@@ -53,6 +54,6 @@ func (ex *Executor) outOfMemory(sh *shard.Shard, db int) error {
 	return nil
 }
 
-// LetGo drops the memory of the last command, which is kept to save the next one an allocation. It
-// refers to the client's input.
+// LetGo drops the memory of the last command, because that memory refers to the client's input.
+// Normally it is kept to save the next command an allocation.
 func (ex *Executor) LetGo() { ex.call = call{shard: ex.call.shard} }

@@ -10,19 +10,19 @@ import (
 // errProcessFull answers commands that could make the system kill the process.
 const errProcessFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine."
 
-// fullShare is the share, in percent, of the process's memory limit up to which commands may add
-// data. The rest is for garbage until it is collected, for snapshots, and for the kernel's buffers
-// of sockets.
+// fullShare is the percentage of the process's memory limit up to which commands may add data. The
+// rest is for garbage until it is collected, for snapshots, and for the kernel's buffers of
+// sockets.
 const fullShare = 80
 
-// inputShare is the share, in percent, of the same limit up to which large requests are accepted.
-// Beyond it they are refused before they have arrived.
+// inputShare is the percentage of the process's memory limit up to which large requests are
+// accepted. Above it, they are refused before they have arrived completely.
 const inputShare = 90
 
 // processMemory tracks the memory of the whole process: keys and values, and all requests and
 // replies.
 type processMemory struct {
-	live int64 // bytes that the last run of the garbage collector left
+	live int64 // live bytes after the last run of the garbage collector
 	used int64 // bytes of keys and values at the last run of the garbage collector
 	most int64 // most bytes that keys and values may use; 0: the process has no known limit
 	full bool  // keys and values use more than `most`, and the log has said so
@@ -30,7 +30,7 @@ type processMemory struct {
 	// room is how many bytes the buffers of large requests may use, 0 without a known limit. input
 	// is how many they use now. Loops access both without the lock.
 	room, input atomic.Int64
-	held        int64       // input at the last run of the garbage collector
+	held        int64       // value of input at the last run of the garbage collector
 	refused     atomic.Bool // a large request was refused since memory was last given back
 }
 
@@ -49,12 +49,12 @@ func (ex *Executor) HasRoom(size int) bool {
 	return false
 }
 
-// Freed tells that large requests use size bytes less, because these are garbage now or belong to a
-// value. Any goroutine may call it.
+// Freed records that large requests use size fewer bytes, because those bytes are now garbage or
+// belong to a value. Any goroutine may call it.
 func (ex *Executor) Freed(size int) { ex.process.input.Add(int64(-size)) }
 
-// RefuseLarge answers a request whose bytes were skipped: either it is tooLarge for the log, or the
-// process has no memory for it.
+// RefuseLarge answers a request whose bytes were skipped. The request was either too large for the
+// log (tooLarge), or the process had no memory for it.
 func (ex *Executor) RefuseLarge(s *session.Session, tooLarge bool) {
 	why := errProcessFull
 	if tooLarge {

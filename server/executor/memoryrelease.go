@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// leastGarbage is the amount of garbage for which it is worth to run the garbage collector.
+	// leastGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
 	leastGarbage = 32 << 20
-	// longMark is the size of a heap from which on the garbage collector marks for so long that
-	// clients would notice.
+	// longMark is the heap size above which the garbage collector's mark phase takes long enough
+	// for clients to notice.
 	longMark = 128 << 20
 )
 
@@ -24,10 +24,10 @@ type heapWatch struct {
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
 	before     int64         // bytes on the heap at the last check
 	last       memorySum
-	marked     func() // ends what announceMarking began, nil if it is not under way
+	marked     func() // end function from Options.Beside, see announceMarking; or nil
 }
 
-// Released counts bytes of clients that are no longer needed.
+// Released counts bytes of client buffers that are no longer needed.
 func (ex *Executor) Released(bytes int) { ex.heap.released += int64(bytes) }
 
 // watchMemory records the peak, and runs the garbage collector once the heap has grown beyond
@@ -56,10 +56,11 @@ func (ex *Executor) watchMemory() {
 }
 
 // announceMarking calls Options.Beside shortly before Go's garbage collector begins to mark a large
-// heap, and ends that when it is done. The collector may use all processors for up to 20 ms at a
-// time, and the loops would wait.
+// heap, and calls the returned end function when marking is done. The collector may use all
+// processors for up to 20 ms at a time, and the loops would wait.
 func (ex *Executor) announceMarking(h goHeap) {
-	// Go begins at the earliest when 70 % of what it allows since the last run are allocated.
+	// Go starts marking at the earliest when the heap has grown 70 % of the way from its live size
+	// to its goal.
 	begins := h.live + (h.goal-h.live)*7/10
 	soon := h.all + 3*max(h.all-ex.heap.before, 0)
 	switch near := h.all > longMark && soon >= begins && soon > h.all; {
@@ -74,9 +75,10 @@ func (ex *Executor) announceMarking(h goHeap) {
 // giveBackEvery is the shortest time between two returns of memory to the system.
 const giveBackEvery = 10 * time.Second
 
-// giveBack returns memory to the system in three cases: most of what the last run of the garbage
-// collector left was deleted since; clients used more than the state does; or much was written and
-// the writes have stopped. Go by itself would need minutes for that on an idle server.
+// giveBack returns memory to the system in three cases. First, most of the data that survived the
+// last garbage collection has been deleted since. Second, clients have freed more buffer memory
+// than the state uses. Third, much was written and the writes have stopped. Go by itself would need
+// minutes for that on an idle server.
 func (ex *Executor) giveBack(used int64, h goHeap) {
 	calm := h.all >= ex.heap.before && h.all-ex.heap.before < leastGarbage/512
 	ex.heap.before = h.all
@@ -103,7 +105,7 @@ func (ex *Executor) giveBack(used int64, h goHeap) {
 // goHeap holds Go's figures about its heap.
 type goHeap struct {
 	all  int64 // bytes on the heap, garbage included
-	live int64 // bytes that the last run of the garbage collector left
+	live int64 // live bytes after the last run of the garbage collector
 	free int64 // bytes that could be returned to the system
 	goal int64 // size at which the next run of the garbage collector should be done
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // leaving holds the keys that a MIGRATE is about to delete here. Meanwhile nobody else may migrate
-// or restore them. Otherwise a key that is sent to the server where it already is, or twice to the
-// same server, would be deleted together with its copy.
+// or restore them. Otherwise a key could be deleted together with its copy, if it is sent to the
+// server that already holds it, or twice to the same server.
 type leaving map[session.WatchKey]struct{}
 
 // refuse returns an error if a key cannot be restored or migrated now.

@@ -39,8 +39,8 @@ type largeValue struct {
 
 func (v largeValue) Payloads() iter.Seq[[]byte] { return v.parts.Payloads }
 
-// Temporary returns a name that begins with the key, so that the same rights and policies hold for
-// it.
+// Temporary returns a name that begins with the key, so that the same rights and policies apply to
+// both names.
 func (v largeValue) Temporary() string {
 	slot := machine.Slot([]byte(v.key))
 	for n := rand.Uint64(); ; n++ {

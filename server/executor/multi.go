@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// runStep carries out commands that control others or wait for them: transactions, scripts and
-// WAIT.
+// runStep carries out commands that control other commands or wait for them: transactions, scripts
+// and WAIT.
 func (ex *Executor) runStep(c *call) Outcome {
 	s := c.s
 	switch c.spec.Step {
@@ -140,7 +140,7 @@ type transaction struct {
 
 func (tx transaction) left(sh *shard.Shard) int { return tx.room - (sh.FrameBytes() - tx.from) }
 
-// begin keeps the ops of c in one frame, and the time unchanged, until end.
+// begin freezes the time and keeps the ops of c in one frame, until end is called.
 func (ex *Executor) begin(c *call, tx transaction) {
 	ex.readClock()
 	ex.inExec, ex.tx = true, tx

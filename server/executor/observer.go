@@ -50,8 +50,8 @@ func (o observer) Event(db int, class byte, name string, key []byte, fields [][]
 // HearsFields implements machine.Observer.
 func (o observer) HearsFields() bool { return o.ex.node.NotifiesFields() }
 
-// troubleEvery is the shortest time between two log lines about options that cannot be followed: a
-// million entries may have the same trouble.
+// troubleEvery is the shortest time between two log lines about stream options that cannot be
+// obeyed. A million entries may have the same problem.
 const troubleEvery = 10 * time.Second
 
 // Trouble implements machine.Observer.

@@ -5,16 +5,16 @@ import "github.com/streamd/streamd/server/machine"
 // opStep holds the steps that the executor adds for one kind of op.
 type opStep struct {
 	// before completes an op that has just been parsed. It returns an error if the client may not
-	// have it carried out. nil: there is nothing to do.
+	// run the op. The field is nil if there is nothing to do.
 	before func(ex *Executor, c *call) error
-	// tells is the name of the command if its reply tells of keys that it does not name. The reply
-	// then covers only those that the user may read. "" for other commands.
+	// tells is the name of the command if its reply mentions keys that are not among its arguments.
+	// The reply then includes only keys that the user may read. For other commands tells is "".
 	tells string
 	// noKey is set for reads that concern no single key. They count neither as hit nor as miss.
 	noKey bool
 }
 
-// opSteps has an entry for each kind of op that needs one.
+// opSteps has an entry for each kind of op that needs extra steps.
 var opSteps = [256]opStep{
 	machine.XAdd:        {before: boundDelay},
 	machine.XPolicySet:  {before: setWhole},
@@ -37,8 +37,8 @@ func boundDelay(ex *Executor, c *call) error {
 	return nil
 }
 
-// setWhole marks an XPOLICY SET for a keyspace with one shard. With several shards the cluster
-// sends it to all of them.
+// setWhole marks an XPOLICY SET as applying to a keyspace with one shard. With several shards, the
+// cluster sends the command to every shard instead.
 func setWhole(_ *Executor, c *call) error {
 	c.op.Flags |= machine.PolicyWhole
 	return nil

@@ -15,23 +15,23 @@ import (
 
 // A long command is carried out in pieces, and other commands run in between: XREADGROUP over a
 // long backlog, XACK of a million ids, KEYS. machine.Pieces says which commands are divided, and
-// how. The client is parked meanwhile. Each tick carries out some pieces, of all such commands in
-// turn.
+// how. The client is parked meanwhile. Each tick carries out some pieces, taking all such commands
+// in turn.
 //
-// A STORE command with very many members has one piece only. Its result is built before that,
-// without the lock, see machine.Draft.
+// A STORE command with very many members has one piece only. Its result is built before that piece
+// runs, without the lock, see machine.Draft.
 //
-// Commands are not divided in transactions and scripts, nor while the disk is full, when the size
-// of each command is checked against the room that is left.
+// Commands are not divided in transactions and scripts, nor while the disk is full. On a full disk,
+// the size of each command is checked against the room that is left.
 
-// waitPieces waits for the remaining pieces of a command.
+// waitPieces is the waitKind of a command that has pieces left to run.
 const waitPieces = waitAction + 1
 
 const (
 	turnTime   = time.Millisecond // how long a tick works on pieces
 	turnPieces = 16               // how many pieces a tick carries out at most
 	// stalledFor is the pause after a tick in which no piece could run, because writes are paused
-	// or too many wait to be replicated.
+	// or too many writes wait to be replicated.
 	stalledFor = 10 * time.Millisecond
 )
 
@@ -45,7 +45,7 @@ const errCutOff resp.Error = "INDOUBT this was being carried out in pieces when 
 // partly is the state of a command in pieces.
 type partly struct {
 	*machine.Pieces
-	across []*shard.Shard // shards that the command turns to after the present one
+	across []*shard.Shard // shards that the command visits after the current shard
 	seen   uint64         // has the Bit of each shard that the command uses
 	since  uint64         // index of the command's first change in a group's journal; 0: none
 	last   uint64         // index of the command's last change in the group's journal
@@ -61,8 +61,8 @@ func newPieces(c *call, p *machine.Pieces, across []*shard.Shard) *waiter {
 	return &waiter{s: c.s, spec: c.spec, kind: waitPieces, shard: c.shard, part: &partly{Pieces: p, across: across, seen: c.seen | c.shard.Bit()}}
 }
 
-// runPieces carries out the first piece of a command. The command is done if that was all;
-// otherwise its client is parked.
+// runPieces carries out the first piece of a command. If that was the only piece, the command is
+// done; otherwise its client is parked.
 func (ex *Executor) runPieces(c *call, p *machine.Pieces, blockMS int64, across ...*shard.Shard) Outcome {
 	s, w := c.s, newPieces(c, p, across)
 	if p.HasDraft() {
@@ -124,7 +124,7 @@ func (ex *Executor) piece(w *waiter) (more bool) {
 	return !p.Over() || len(p.across) > 0
 }
 
-// refusePiece checks a piece again, because a condition that held when its command came may have
+// refusePiece checks a piece again, because a condition that held when its command arrived may have
 // changed.
 func (ex *Executor) refusePiece(w *waiter, op *machine.Op) error {
 	if op.Kind == machine.Restore {
@@ -199,7 +199,7 @@ func (ex *Executor) tickPieces() {
 }
 
 // mayGoOn reports whether a command in pieces may continue now. It returns an error if the command
-// never can.
+// can never continue.
 func (ex *Executor) mayGoOn(w *waiter) (ready bool, err error) {
 	if w.part.aside || w.part.HasDraft() && ex.actions.under >= maxActions || ex.mustPause(w.s, w.spec) {
 		return false, nil
@@ -220,8 +220,8 @@ func (ex *Executor) mayGoOn(w *waiter) (ready bool, err error) {
 }
 
 // inStep reports whether the changes that a command in pieces made in earlier rounds are committed.
-// Without this wait they would gather in one log entry, which a follower would have to apply at
-// once.
+// If the command did not wait for that, its changes would pile up in one log entry, which a
+// follower would have to apply at once.
 func (ex *Executor) inStep(w *waiter) bool {
 	last, sh := w.part.last, w.shard
 	if last == 0 || last == sh.Index() && sh.FrameBytes() > 0 {

@@ -9,15 +9,15 @@ import (
 
 const errTooLarge resp.Error = "ERR command is too large for the log: it takes 1 GiB at once, in a cluster 32 MiB"
 
-// TooLarge reports whether a command is refused because its arguments have size bytes. Any
-// goroutine may call it.
+// TooLarge reports whether a write command with size bytes of arguments is too large for the log.
+// Any goroutine may call it.
 func (ex *Executor) TooLarge(name []byte, size int) bool {
 	spec := ex.table.Lookup(name)
 	return spec != nil && spec.Flags&command.Write != 0 && size > shard.MaxCommand(ex.replicated)
 }
 
-// costBytes returns how much of a frame a command may take: the size of its arguments, and what
-// their encoding adds at most.
+// costBytes returns an upper bound for the bytes that a command takes in a frame: the size of its
+// arguments plus the overhead of their encoding.
 func costBytes(args [][]byte) int {
 	total := 64 * len(args)
 	for _, arg := range args {
@@ -26,8 +26,8 @@ func costBytes(args [][]byte) int {
 	return total
 }
 
-// roomInLog returns an error if the log has no room for an op. It is for ops that are larger than
-// the arguments of their command, which the gate has checked.
+// roomInLog returns an error if the log has no room for an op. The gate checks only the arguments
+// of a command, so ops that are larger than these arguments need this check.
 func (ex *Executor) roomInLog(sh *shard.Shard, cost int) error {
 	room := sh.MaxCommand()
 	if ex.inExec {

@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// queue holds the clients that wait for one key. Those that wait for the same thing form a line.
+// queue holds the clients that wait for one key. Clients with the same wish form a line.
 type queue struct {
 	key   session.WatchKey
 	shard *shard.Shard
@@ -28,8 +28,8 @@ type wish struct {
 }
 
 // line is a heap of the clients with the same wish at one key, in the order in which they are
-// served. If the first client cannot be served, no other in the line can. Readers of a stream are
-// ordered by the ids after which they read, readers of a group by their arrival.
+// served. If the first client cannot be served, no other client in the line can. Readers of a
+// stream are ordered by the ids after which they read, readers of a group by their arrival.
 type line struct {
 	queue *queue
 	wish  wish
@@ -96,8 +96,8 @@ func (o *openLines) Pop() any {
 	return l
 }
 
-// wishOf returns the wish of op, which is the same at all its keys. known may have the same group
-// name, which then need not be copied.
+// wishOf returns the wish of op, which is the same at all its keys. If the group name equals
+// known.wish.group, that string is reused to avoid a copy.
 func wishOf(op *machine.Op, known *line) wish {
 	switch op.Kind {
 	case machine.XRead:
@@ -170,8 +170,8 @@ func (ex *Executor) lineFor(w *waiter, key []byte, what wish) *line {
 	return l
 }
 
-// leave removes w from all its lines. With CLAIM, the next client in a line then has to look for
-// entries that were pending too long.
+// leave removes w from all its lines. With CLAIM, the next client in a line takes over the search
+// for entries that have been pending too long.
 func (ex *Executor) leave(w *waiter) {
 	for i := range w.spots {
 		p := &w.spots[i]

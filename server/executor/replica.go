@@ -13,14 +13,14 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// In a cluster the leader's shard carries out commands as on a single server, but gives its changes
-// to a group instead of a log of its own. The shards of the other nodes apply the entries that the
-// group gives them.
+// In a cluster the leader's shard carries out commands as on a single server, but appends its
+// changes to a Raft group instead of a log of its own. The shards of the other nodes apply the
+// entries that the group gives them.
 
 const errNotCaughtUp resp.Error = "TRYAGAIN this node does not know yet what of its state is committed"
 
-// Join gives each shard its group. All shards get theirs under the lock, so no command finds only
-// some of them. No shard is led here before a group says so. Join is called once.
+// Join gives each shard its group. It holds the lock throughout, so no command sees only some of
+// the shards joined. This node leads no shard until the shard's group says so. Join is called once.
 func (ex *Executor) Join(groups ...journal.Group) {
 	ex.Lock()
 	defer ex.Unlock()
@@ -30,8 +30,8 @@ func (ex *Executor) Join(groups ...journal.Group) {
 }
 
 // presentable returns an error if s must not see this node's state of a shard. READONLY
-// connections, and commands without keys, may see the committed state of a replica. All others may
-// only see the state of a leader.
+// connections, and commands without keys, may see the committed state of a replica. All other
+// commands may only see the state of a leader.
 func (ex *Executor) presentable(sh *shard.Shard, s *session.Session) error {
 	switch t := ex.node.Topology.Load(); {
 	case sh.Leads():
@@ -46,7 +46,7 @@ func (ex *Executor) presentable(sh *shard.Shard, s *session.Session) error {
 	return nil
 }
 
-// shouldLead reports whether the other nodes take this node for the leader of a shard.
+// shouldLead reports whether the other nodes consider this node the leader of a shard.
 func (ex *Executor) shouldLead(t *session.Topology, sh *shard.Shard) bool {
 	if ex.several() {
 		return sh.At < len(t.Shards) && t.Shards[sh.At].Leader == t.Self
@@ -63,7 +63,7 @@ func (ex *Executor) mayShow(c *call, flags command.Flags, across bool) error {
 	return ex.presentable(c.shard, c.s)
 }
 
-// Replica returns a shard in the form that its group needs.
+// Replica returns a shard as the journal.Host for its group.
 func (ex *Executor) Replica(at int) journal.Host { return replica{ex, ex.shards[at]} }
 
 // replica is a journal.Host. It takes the executor's lock, and serves the waiters of changed keys.
@@ -129,8 +129,8 @@ func (r replica) Restore(load func(journal.State) error) error {
 }
 
 // Lead implements journal.Host. When this node stops leading, clients that wait for data are sent
-// to the next leader as soon as it is known (SetTopology). If there is none after a while, they get
-// an error.
+// to the next leader as soon as it is known (SetTopology). If no leader is known after a while, the
+// clients get an error.
 func (r replica) Lead(on bool) {
 	ex, sh := r.ex, r.sh
 	r.batch(func() {
@@ -194,8 +194,8 @@ func (ex *Executor) tickOrphans() {
 	}
 }
 
-// orphan reports whether w waits for something that only a leader can serve, and this node does not
-// lead.
+// orphan reports whether w waits for something that only a leader can serve, while this node does
+// not lead the shard of w.
 func orphan(w *waiter) bool {
 	if w.shard.Leads() || w.kind == waitAction || w.kind == waitPieces {
 		return false

@@ -10,11 +10,11 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// The rights of a user with limits are checked when a command comes, and again if it is carried out
-// later: by EXEC, by a script, or at the end of a wait. If Session.Rights is nil, the client may do
-// everything, and none of these checks runs.
+// The rights of a user with limits are checked when a command arrives, and again if it is carried
+// out later: by EXEC, by a script, or at the end of a wait. If Session.Rights is nil, the client
+// may do everything, and none of these checks runs.
 
-// permit returns an error if the user of a session may not run a command that has just come.
+// permit returns an error if the user of a session may not run a command that has just arrived.
 func (ex *Executor) permit(c *call) error {
 	d := c.spec.DeniedTo(c.s.Rights, c.args, &ex.need)
 	if d == nil {
@@ -75,8 +75,8 @@ func (ex *Executor) deniedInScript(s *session.Session, d *acl.Denial) error {
 	return resp.Error("ERR ACL failure in script: " + missing(s, d)).Safe()
 }
 
-// mayCall carries out redis.acl_check_cmd. known is false if the arguments name no command; may is
-// true if the user may run it.
+// mayCall carries out redis.acl_check_cmd. known is false if the arguments name no command; the
+// result may is true if the user may run the command.
 func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 	spec, _ := r.ex.table.Find(args)
 	if spec == nil {
@@ -87,13 +87,13 @@ func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 }
 
 // permitRedrive returns an error if the user may not write to the streams to which dead letters
-// would be returned. The letters name these streams, not the command.
+// would be returned. The names of these streams come from the dead letters, not from the command.
 func permitRedrive(ex *Executor, c *call) error {
 	return ex.permitTargets(c.s, c.spec, c.shard, &c.op)
 }
 
-// permitTargets does the check of permitRedrive at any time during an XREDRIVE, because the stream
-// may have other letters by then.
+// permitTargets does the check for permitRedrive. It is repeated during an XREDRIVE, because the
+// stream may hold other dead letters by then.
 func (ex *Executor) permitTargets(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op) error {
 	if s.Rights == nil {
 		return nil
@@ -135,8 +135,9 @@ const (
 	errSortGet resp.Error = "ERR GET option of SORT denied due to insufficient ACL permissions."
 )
 
-// permitSort returns an error if the user may not have SORT look up other keys. Their names depend
-// on the data, so this needs the right to read all keys. It also marks a SORT that a script calls.
+// permitSort returns an error if the user may not use SORT to look up other keys. The names of
+// these keys depend on the data, so the user needs the right to read all keys. It also marks a SORT
+// that a script calls.
 func permitSort(ex *Executor, c *call) error {
 	s, spec, op := c.s, c.spec, &c.op
 	if s.Scripted {

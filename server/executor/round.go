@@ -16,10 +16,10 @@ func (ex *Executor) FrameFull() bool { return ex.call.shard.FrameFull() }
 func (ex *Executor) RoundOver() bool { return slices.ContainsFunc(ex.shards, (*shard.Shard).RoundOver) }
 
 // Ahead reports whether a loop must keep the lock between two parts of its round. In a cluster,
-// other goroutines that take the lock rely on all changes having been appended. Besides, reads of
-// this round must be confirmed by the same loop while this node is still in the same term as
-// leader, which EndRound could not check later. Ending the round instead would split it into
-// several log entries.
+// other goroutines that take the lock expect that all changes have been appended. Also, the same
+// loop must confirm the reads of this round while this node is still leader in the same term.
+// EndRound could not check that later. Ending the round, instead of keeping the lock, would split
+// the round into several log entries.
 func (ex *Executor) Ahead() bool { return slices.ContainsFunc(ex.shards, (*shard.Shard).Unconfirmed) }
 
 // WillSync reports whether the end of the round syncs the log. A sync costs the same for any number
@@ -29,11 +29,11 @@ func (ex *Executor) WillSync() bool { return !ex.replicated && ex.shards[0].Will
 // EndRound ends a loop's round, under the lock. It writes one frame for all ops that a shard was
 // given since the last round, whichever loop executed them. The replies that the loop has gathered
 // since its last EndRound may leave when index is settled. If doubt is true they must not leave,
-// because ops that they tell of, or saw, may be lost. seen points to a counter of the loop, zero at
-// first, with which a failure in another loop's round is noticed too.
+// because they report or depend on ops that may be lost. seen points to the loop's count of log
+// failures, initially zero. The count lets the loop also notice a failure in another loop's round.
 //
-// With several shards index is 0, which is right for replies that tell of no shard; Seal finds the
-// others.
+// With several shards index is 0, which is right for replies that depend on no shard. Seal finds
+// the indexes for all other replies.
 func (ex *Executor) EndRound(seen *int) (index uint64, doubt bool) {
 	if !ex.several() {
 		index, doubt = ex.shards[0].EndRound(seen)
@@ -47,8 +47,8 @@ func (ex *Executor) EndRound(seen *int) (index uint64, doubt bool) {
 	return 0, false
 }
 
-// ownRound runs f as a round of the server itself, and returns the waits of its changes. seen is
-// for EndRound. The caller holds the lock.
+// ownRound runs f as a round of the server itself, and returns the log positions that must settle
+// for its changes. seen is passed to EndRound. The caller holds the lock.
 func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	ex.InRound(true)
 	defer ex.InRound(false)
@@ -64,8 +64,8 @@ func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	return ex.Waits(index)
 }
 
-// awaitFate returns the fate of changes once it is known, or that it is unknown when stop is
-// closed. The caller does not hold the lock.
+// awaitFate waits until the fate of changes is known, and returns it. If stop is closed first, it
+// returns shard.ErrUnknown. The caller does not hold the lock.
 func (ex *Executor) awaitFate(waits []Wait, stop <-chan struct{}) error {
 	for {
 		more := ex.settled.next()
@@ -86,7 +86,8 @@ func (ex *Executor) Settled(w Wait) (settled bool, fate error) {
 	return (*ex.settling.Load())[w.Shard].Settled(w.Index)
 }
 
-// Wait names the index in the journal of one shard whose fate a reply waits for.
+// Wait is a position in the journal of one shard. A reply is held until the fate of that position
+// is known.
 type Wait struct {
 	Shard int // place of the shard in the Topology
 	Index uint64
@@ -106,16 +107,15 @@ func (ex *Executor) Waits(index uint64) (waits []Wait) {
 	return waits
 }
 
-// Seal records, for the output that the last round has written to s, which log indexes it waits
-// for. The output can then be taken later. index is the result of EndRound. The caller holds the
-// lock.
+// Seal records the log indexes that must settle before the last round's output to s may be sent.
+// The output can then be taken later. index is the result of EndRound. The caller holds the lock.
 func (ex *Executor) Seal(s *session.Session, index uint64) {
 	s.SealShared(index)
 	s.ReplySpans = ex.SealSpans(s.ReplySpans, s.W.Len(), s.Answers, index)
 }
 
-// SealSpans does what Seal does for output that was already taken from the session: size bytes with
-// that many answers. It returns the completed spans.
+// SealSpans does what Seal does for output that was already taken from the session. size is its
+// length in bytes, and answers its number of replies. It returns the completed spans.
 func (ex *Executor) SealSpans(spans []session.ReplySpan, size, answers int, index uint64) []session.ReplySpan {
 	if !ex.several() {
 		end := 0
@@ -162,7 +162,7 @@ func WaitsOf(r *session.ReplySpan) (waits []Wait) {
 	return waits
 }
 
-// outbox holds the output of a round besides the replies of its loop.
+// outbox holds the output of a round, apart from the replies to the loop's own clients.
 type outbox struct {
 	inRound  bool      // the lock is held for a round
 	foreign  []Sealed  // outputs of other loops that the round has written to
@@ -170,7 +170,8 @@ type outbox struct {
 }
 
 // Message holds messages that clients published in a round. They are sent to other nodes when the
-// round is committed, because a subscriber may then look for the changes made before.
+// round is committed, because a subscriber that gets a message may look for the changes that
+// preceded it.
 type Message struct {
 	Waits []Wait
 	Bytes []byte
@@ -194,21 +195,21 @@ func (ex *Executor) keepMessages(index uint64) {
 	}
 }
 
-// Sealed is an output to which a loop has written that does not own it.
+// Sealed is an output that belongs to one loop and was written to by another loop.
 type Sealed interface {
-	// Seal is called with the result of EndRound when that loop's round is over. The owner then
-	// calls Executor.Seal.
+	// Seal is called with the result of EndRound when the writing loop's round is over. The owner
+	// then calls Executor.Seal.
 	Seal(index uint64)
 }
 
-// InRound notes whether the lock is held for a round, of a loop or of a Client. Other goroutines
-// write only output that is certain already.
+// InRound notes whether the lock is held for a round, of a loop or of a Client. Outside of rounds,
+// goroutines write only output that is already settled.
 func (ex *Executor) InRound(yes bool) { ex.outbox.inRound = yes }
 
 // Foreign notes that the round under way has written to another loop's output. In a cluster, the
 // log index that this output waits for is known when this round ends, not when the other loop looks
-// at it. Foreign reports whether it will call Seal then; one call of Foreign a round is enough. The
-// caller holds the lock.
+// at it. Foreign reports whether to.Seal will be called at the end of the round. One call of
+// Foreign per round is enough. The caller holds the lock.
 func (ex *Executor) Foreign(to Sealed) bool {
 	if !ex.outbox.inRound || !ex.replicated {
 		return false
@@ -230,8 +231,8 @@ func (ex *Executor) seal(index uint64) {
 func (ex *Executor) Replicated() bool { return ex.replicated }
 
 // Combine returns the fate of replies that depend on several shards; settled is Executor.Settled.
-// It is known once the fates of all waits are. If these differ and the command may have changed
-// something, the outcome is in doubt.
+// The combined fate is known once the fate of every wait is known. If these fates differ and the
+// command may have changed something, the outcome is in doubt.
 func Combine(settled func(Wait) (bool, error), waits []Wait, changes bool) (known bool, fate error) {
 	for i, w := range waits {
 		known, err := settled(w)

@@ -97,7 +97,8 @@ func (ex *Executor) startSave(rewrite bool) error {
 	return nil
 }
 
-// runSave writes the snapshots one after the other, and then starts the next step that waited.
+// runSave writes the snapshots one after the other, and then starts the shutdown or snapshot that
+// was waiting.
 func (ex *Executor) runSave(list []*shard.Snapshot, changes int64) {
 	defer close(ex.save.done)
 	run, end := ex.aside()
@@ -116,7 +117,7 @@ func (ex *Executor) runSave(list []*shard.Snapshot, changes int64) {
 	if ex.save.thenStop {
 		ex.save.thenStop = false
 		if ex.Shutdown(true) != nil && ex.shards[0].Logged() { // Shutdown has logged the error
-			_ = ex.Shutdown(false) // the client expects the end, and the log has everything
+			_ = ex.Shutdown(false) // the client expects a shutdown, and the log has everything
 		}
 		return
 	}
@@ -184,8 +185,8 @@ func (ex *Executor) saveNow() error {
 
 // reload builds the state again, as a restart would. With save it reads a snapshot that it first
 // writes to disk (DEBUG RELOAD). Without save (DEBUG LOADAOF), or while another snapshot is being
-// written, it reads the data on disk. Inside a transaction, whose ops must stay in one frame, and
-// without a log, it uses an image of the state in memory.
+// written, it reads the data on disk. It uses an in-memory image of the state instead if there is
+// no log, or inside a transaction, whose ops must stay in one frame.
 func (ex *Executor) reload(save bool) (err error) {
 	sh := ex.call.shard
 	from := sh.Machine
@@ -217,7 +218,7 @@ func (ex *Executor) tickSave() {
 		return
 	}
 	if !ex.replicated && ex.shards[0].Machine.Source().Partial {
-		return // a start does not use a part of a source's keys, and the log is no larger than they are
+		return // a restart discards a partial copy, and the log is no larger than that copy
 	}
 	for _, p := range ex.node.Settings.SavePoints() {
 		if ex.changes()-v.changes >= max(p.Changes, 1) && ex.now().Sub(v.last) >= time.Duration(p.Seconds)*time.Second {

@@ -11,9 +11,9 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// A script runs like a transaction whose commands are not known before. EXEC and scripts use the
-// same code on the same session, and their ops go into one frame. The log and the replicas get the
-// changes, never the script.
+// A script runs like a transaction whose commands are not known in advance. EXEC and scripts use
+// the same code on the same session, and their ops go into one frame. The log and the replicas get
+// the changes, never the script.
 
 // Errors of EVAL and of the commands in scripts.
 const (
@@ -37,8 +37,10 @@ type scripted struct {
 	c        *call // call of the EVAL; spec and args are replaced while the script calls a command
 	readOnly bool
 	allowOOM bool
-	wrote    bool // the script may have written: no command of it is refused for lack of memory now
-	run      script.Run
+	// wrote is true once the script may have written. From then on its commands are not refused for
+	// lack of memory.
+	wrote bool
+	run   script.Run
 
 	// Values of the session before the script's first change.
 	lastWrite uint64
@@ -114,7 +116,7 @@ func (ex *Executor) prepareScript(spec *command.Spec, args [][]byte) (keys int, 
 	return int(n), sc, err
 }
 
-// findScript returns the script that EVAL contains, or EVALSHA names by its hash.
+// findScript returns the script that EVAL contains, or that EVALSHA names by its hash.
 func (ex *Executor) findScript(spec *command.Spec, text []byte) (*script.Script, error) {
 	if spec.WithText == "" {
 		return ex.node.Scripts.Load(text, false)
@@ -125,8 +127,8 @@ func (ex *Executor) findScript(spec *command.Spec, text []byte) (*script.Script,
 	return nil, errNoScript
 }
 
-// writesNothing reports whether the script of a command declares that it does not write. The script
-// is not compiled for that.
+// writesNothing reports whether the script of a command declares that it does not write. It does
+// not compile the script.
 func (ex *Executor) writesNothing(spec *command.Spec, text []byte) bool {
 	if spec.WithText != "" {
 		return ex.node.Scripts.Declares(text, script.NoWrites)
@@ -191,7 +193,7 @@ func (r *scripted) mayGoOn() {
 }
 
 // admit checks a command of the script. It makes only the checks of the gate that depend on the
-// command; the others were made for the script.
+// command; the other checks were made for the script as a whole.
 func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 	ex := r.ex
 	spec, err := ex.table.Find(args)
@@ -230,9 +232,9 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 	return spec, nil
 }
 
-// locate finds the shard of a command if there are several. All commands of a script must use the
-// same shard, so that the script is carried out whole or not at all. It is the shard of the keys
-// that EVAL names, or else of the first command with keys.
+// locate finds the shard of a command in a cluster with several shards. All commands of a script
+// must use the same shard, so that the script is carried out whole or not at all. It is the shard
+// of the keys that EVAL names, or else of the first command with keys.
 func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error {
 	ex, c := r.ex, r.c
 	if !ex.several() {

@@ -16,35 +16,36 @@ import (
 var errUnfollowed = errors.New("it is not followed any more")
 
 const (
-	// sinkBytes and sinkItems bound a batch: the source waits while the one before is carried out.
+	// sinkBytes and sinkItems bound a batch. When a batch is full, the source waits until the
+	// previous batch has been applied.
 	sinkBytes = 1 << 20
 	sinkItems = 4096
-	// sinkTurn is how long the sink holds the lock at a time, and sinkLook after how many items it
-	// looks at the clock.
+	// sinkTurn is how long the sink holds the lock at a time. The sink reads the clock every
+	// sinkLook items.
 	sinkTurn = time.Millisecond
 	sinkLook = 16
-	// sinkLarge is the size from which on a key has a round of its own.
+	// sinkLarge is the size at or above which a key gets a round of its own.
 	sinkLarge = 64 << 10
-	// retryRoom is how often the sink looks whether the disk or the memory has room again.
+	// retryRoom is how often the sink checks whether the disk or the memory has room again.
 	retryRoom = 100 * time.Millisecond
 	// sinkAhead is how many rounds of the sink may wait to be replicated. More would only take
 	// memory.
 	sinkAhead = 24
 )
 
-// sink carries out what a source sends (origin.Sink). The goroutine of the link fills a batch while
-// that of the sink carries out the one before.
+// sink applies what a source sends (origin.Sink). The link's goroutine fills one batch while the
+// sink's goroutine applies the previous batch.
 type sink struct {
 	ex         *Executor
 	link       *sourceLink
 	apply      follow.Applier
 	restorer   *machine.Restorer // for the goroutine that calls Take
-	files      bool              // the source ends, and its keys are complete only then
+	files      bool              // loading files: keys are complete only after the last file
 	seen       int               // see EndRound
 	over       chan struct{}     // closed by end
 	done       chan struct{}     // closed when run has returned
 	complained time.Time         // see complain
-	rounds     [][]Wait          // of the last rounds, the oldest first; see alone
+	rounds     [][]Wait          // waits of the last rounds, oldest first; see alone
 
 	mu      sync.Mutex // guards all below; taken while the executor's lock is held, never the reverse
 	changed sync.Cond
@@ -68,8 +69,8 @@ func newSink(f *sourceLink, apply follow.Applier) *sink {
 	return k
 }
 
-// Take implements origin.Sink. It reads the value of a key, so that this work needs neither the
-// lock nor the goroutine of the sink.
+// Take implements origin.Sink. It decodes the value of a key right away, so that decoding needs
+// neither the lock nor the goroutine of the sink.
 func (k *sink) Take(item *origin.Item) error {
 	var draft machine.Draft
 	if item.Part != nil {
@@ -91,8 +92,8 @@ func (k *sink) Take(item *origin.Item) error {
 	return nil
 }
 
-// drain waits until everything that has come is carried out. A transaction whose end has not come
-// did not happen.
+// drain waits until everything received has been applied. It drops a transaction whose end has not
+// arrived.
 func (k *sink) drain() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -109,8 +110,8 @@ func (k *sink) drain() error {
 	return nil
 }
 
-// end makes the goroutine of the sink return, and the methods return errors. It may be called
-// twice.
+// end makes the goroutine of the sink return, and makes the sink's methods return errors. It may be
+// called twice.
 func (k *sink) end() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -120,7 +121,7 @@ func (k *sink) end() {
 	k.changed.Broadcast()
 }
 
-// close is end, and returns when nothing is carried out any more.
+// close calls end, and waits until the goroutine of the sink has returned.
 func (k *sink) close() {
 	k.end()
 	<-k.done
@@ -167,7 +168,7 @@ func (k *sink) Loaded(at origin.Position, functions int) error {
 			k.apply.Left.Functions(functions)
 		}
 		if k.files {
-			return // commands may follow that belong to the same files
+			return // the same files may still contain commands
 		}
 		k.apply.Source(position(sh.Machine.Source(), at), ex.nowMS)
 		k.note(at)
@@ -183,7 +184,7 @@ func keysOf(m *machine.Machine) (n int64) {
 	return n
 }
 
-// position returns a source that is complete up to a position.
+// position returns s, marked as complete up to the position at.
 func position(s machine.Source, at origin.Position) machine.Source {
 	s.ID, s.Offset, s.DB, s.Partial = at.ID, at.Offset, at.DB, false
 	return s
@@ -208,8 +209,8 @@ func (k *sink) Stored() origin.Position {
 	return k.stored[0].at
 }
 
-// note remembers that the open frame, or the one before, contains everything up to a position. The
-// caller holds the executor's lock.
+// note records that the log has everything up to the source position at, as of the open frame or
+// the previous frame. The caller holds the executor's lock.
 func (k *sink) note(at origin.Position) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -247,8 +248,9 @@ func (k *sink) run() {
 	}
 }
 
-// turn carries out some items, from at on, and returns where to go on. Changes by commands
-// are in the same frame of the log as the position behind them.
+// turn applies some items, starting at index at, and returns the index of the next item. The
+// changes of a command are logged in the same frame as the source position that follows the
+// command.
 func (k *sink) turn(items []taken, at int) int {
 	ex, sh := k.ex, k.apply.Shard
 	if items[at].isPart {
@@ -290,10 +292,10 @@ func (k *sink) divide(cost int) {
 	s := sh.Machine.Source()
 	s.Partial = true
 	k.apply.Source(s, k.ex.nowMS)
-	_ = sh.Commit() // an error is logged, and refuses what follows
+	_ = sh.Commit() // an error is logged, and later writes are refused
 }
 
-// keys is turn for the keys of a snapshot.
+// keys does the work of turn for the keys of a snapshot.
 func (k *sink) keys(items []taken, at int) int {
 	for n := 1; at < len(items) && items[at].isPart; n++ {
 		t := &items[at]
@@ -321,7 +323,7 @@ func (k *sink) prefetch(items []taken) {
 	k.apply.Shard.Machine.Prefetch(items[0].part.DB, keys[:len(items)])
 }
 
-// grows reports whether an item needs memory. Of a transaction, the first item counts.
+// grows reports whether an item needs memory. For a transaction, the first item decides.
 func (k *sink) grows(t *taken) bool {
 	if len(t.args) == 0 {
 		return t.isPart
@@ -330,8 +332,8 @@ func (k *sink) grows(t *taken) bool {
 	return err == nil && spec.Flags&command.DenyOOM != 0
 }
 
-// room returns an error while nothing can be carried out because the disk is full, or nothing that
-// grows because of the memory. maxmemory is the business of the source: its replicas ignore theirs.
+// room returns an error if the disk is full, or if grows is true and the process is short of
+// memory. It ignores maxmemory, as replicas of Redis do: enforcing that limit is up to the source.
 func (k *sink) room(grows bool) error {
 	if err := k.apply.Shard.Writable(); err != nil {
 		return err
@@ -342,8 +344,8 @@ func (k *sink) room(grows bool) error {
 	return nil
 }
 
-// complain logs once a minute that the copy cannot go on. A leader that hands over has no reason
-// to.
+// complain logs once a minute that the copy cannot go on. It ignores the errors of a leader that is
+// handing over.
 func (k *sink) complain(err error) {
 	if now := time.Now(); now.Sub(k.complained) >= time.Minute && !passes(err) {
 		k.complained = now
@@ -352,7 +354,7 @@ func (k *sink) complain(err error) {
 }
 
 // alone runs f under the lock, as a round of its own. It first waits until the disk and the memory
-// have room, and until replicas have kept up; grows says whether f needs memory.
+// have room, and until replicas have caught up; grows says whether f needs memory.
 func (k *sink) alone(grows bool, f func()) error {
 	ex := k.ex
 	if len(k.rounds) == sinkAhead {

@@ -8,16 +8,16 @@ import (
 
 // batch holds copies of items.
 type batch struct {
-	buf   []byte // what the items refer to
+	buf   []byte // bytes that the items refer to
 	args  [][]byte
 	items []taken
-	open  bool // the last item belongs to a transaction that goes on
+	open  bool // the last item belongs to an unfinished transaction
 }
 
 // taken is a copy of an origin.Item.
 type taken struct {
 	part     rdb.Part
-	draft    machine.Draft // of part
+	draft    machine.Draft // draft of the value in part
 	isPart   bool
 	together bool
 	args     [][]byte
@@ -52,7 +52,7 @@ func (b *batch) add(item *origin.Item, draft *machine.Draft) {
 
 func (b *batch) full() bool { return len(b.buf) >= sinkBytes || len(b.items) >= sinkItems }
 
-// reset empties the batch, and keeps its usual room.
+// reset empties the batch, and keeps its buffer unless that has grown unusually large.
 func (b *batch) reset() {
 	clear(b.args)
 	clear(b.items)
@@ -62,7 +62,7 @@ func (b *batch) reset() {
 	}
 }
 
-// dropOpen drops the transaction at the end.
+// dropOpen drops the unfinished transaction at the end of the batch.
 func (b *batch) dropOpen() {
 	n := len(b.items)
 	for n > 0 && b.items[n-1].together {

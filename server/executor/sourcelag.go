@@ -10,15 +10,15 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// arrival says that the bytes of a source up to an offset had come at a time.
+// arrival records when the bytes of a source up to an offset had been received.
 type arrival struct {
 	offset int64
 	at     time.Time
 }
 
-// look returns the progress of a link, and how long the oldest byte that is not stored has waited.
-// It is called at least once a second, and is exact to that. Without a link, the wait counts from
-// when the link was lost.
+// look returns the progress of a link, and how long the oldest received byte has been waiting to be
+// stored. It is called at least once a second, so the result is accurate to a second. While the
+// link is down, the wait counts from when the link was lost.
 func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duration) {
 	const unknown = math.MaxInt64
 	switch p = l.progress(); {
@@ -38,8 +38,9 @@ func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duratio
 	return p, behind
 }
 
-// Following returns what INFO and ROLE tell of the source, nil without one. Of several shards that
-// are led here it describes the one that is furthest behind, and adds up what they have left out.
+// Following returns what INFO and ROLE report about the source, or nil if there is no source. If
+// several shards are led here, it describes the shard that is furthest behind, and adds up the
+// items that all of them have left out.
 func (h host) Following() (out *session.Following) {
 	var led []int
 	left := int64(0)
@@ -67,7 +68,7 @@ func (h host) Following() (out *session.Following) {
 	return out
 }
 
-// describe fills in how far the link is.
+// describe writes the progress of the link to out.
 func (l *sourceLink) describe(out *session.Following) {
 	now := l.ex.now()
 	p, behind := l.look(now)

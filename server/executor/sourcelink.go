@@ -34,13 +34,14 @@ type sourceLink struct {
 }
 
 // linkAgain is the pause before the next attempt to follow the source. Each snapshot that could not
-// be taken doubles it, up to linkLater, because a snapshot costs the source much.
+// be loaded doubles the pause, up to linkLater, because a snapshot is expensive for the source.
 const (
 	linkAgain = time.Second
 	linkLater = 5 * time.Minute
 )
 
-// resumeLink begins the link of a shard that follows a source and is led here, unless it has one.
+// resumeLink begins the link of a shard that follows a source and is led here, unless the shard has
+// a link already.
 func (ex *Executor) resumeLink(sh *shard.Shard) {
 	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
 		return
@@ -71,7 +72,8 @@ func (ex *Executor) newLink(sh *shard.Shard, progress func() origin.Progress) *s
 	return l
 }
 
-// start runs the sink, and beside it fill, which gives the sink what the source has.
+// start runs the sink and fill, each on its own goroutine. fill feeds the sink with the data of the
+// source.
 func (l *sourceLink) start(fill func()) {
 	go l.sink.run()
 	l.ex.following.running.Go(func() {
@@ -81,8 +83,8 @@ func (l *sourceLink) start(fill func()) {
 	})
 }
 
-// end ends the conversation with the source, and returns when everything that has come is carried
-// out. The caller does not hold the lock. It may be called twice, and with a nil link.
+// end ends the conversation with the source, and returns when everything received has been applied.
+// The caller does not hold the lock. It may be called twice, and with a nil link.
 func (l *sourceLink) end() {
 	if l != nil {
 		l.stop()
@@ -90,7 +92,7 @@ func (l *sourceLink) end() {
 	}
 }
 
-// dropLink ends the link of a shard without waiting. The link changes nothing any more.
+// dropLink ends the link of a shard without waiting. From then on the link makes no more changes.
 func (ex *Executor) dropLink(sh *shard.Shard) {
 	if l := ex.following.links[sh]; l != nil {
 		delete(ex.following.links, sh)
@@ -100,8 +102,8 @@ func (ex *Executor) dropLink(sh *shard.Shard) {
 	}
 }
 
-// mute stops telling clients of changes when a snapshot begins, or tells them that all keys have
-// changed when it is over.
+// mute(true) stops notifying clients of changes, when a snapshot begins to load. mute(false), after
+// the snapshot, tells clients that all keys have changed.
 func (l *sourceLink) mute(on bool) {
 	m := l.shard.Machine
 	switch {
@@ -164,8 +166,8 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 	}
 }
 
-// prepareLink gives the link what the settings say. It returns the position to go on from, and the
-// options of TLS, nil without TLS.
+// prepareLink configures the link from the settings. It returns the position to resume from, and
+// the TLS options, which are nil without TLS.
 func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
 	ex := l.ex
 	ex.Lock()
@@ -185,12 +187,12 @@ func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encry
 	return from, encrypt
 }
 
-// logRoom is how much of the disk the link's temporary files leave to the log, besides room for a
-// snapshot.
+// logRoom is how much disk space the link's temporary files must leave free for the log, in
+// addition to room for a snapshot.
 const logRoom = 256 << 20
 
-// spoolRoom returns the SpoolRoom of a link. The bytes in its files can only go to the log. If the
-// log had no room, they would wait for ever.
+// spoolRoom returns the SpoolRoom function of a link. The link's temporary files can only be
+// emptied into the log. If they left no room for the log, their data would wait for ever.
 func spoolRoom(dir string) func(bytes int64) bool {
 	return func(bytes int64) bool {
 		free, _, ok := aof.DiskSpace(dir)
@@ -198,7 +200,8 @@ func spoolRoom(dir string) func(bytes int64) bool {
 	}
 }
 
-// linkLost notes why a conversation has ended, and logs it unless the one before ended alike.
+// linkLost notes why a conversation has ended, and logs the reason unless the previous conversation
+// ended for the same reason.
 func (l *sourceLink) linkLost(err error) {
 	ex := l.ex
 	ex.Lock()

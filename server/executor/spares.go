@@ -8,7 +8,7 @@ const (
 	spareRoom  = 128 // most elements or bytes that a kept object may have room for
 )
 
-// next returns the object that take would return, and leaves it there.
+// next returns the object that take would return, without removing it.
 func (s *spares[T]) next() *T {
 	if len(s.list) == 0 {
 		s.list = append(s.list, new(T))

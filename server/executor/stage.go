@@ -9,9 +9,9 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// stagedCommand is the size from which on the arguments of a write are put into the log's next file
-// before the command is carried out. Writing this much takes about as long as other commands may be
-// delayed.
+// stagedCommand is the size at or above which the arguments of a write are put into the log's next
+// file before the command is carried out. Writing this many bytes takes about the longest
+// acceptable delay for other commands.
 const stagedCommand = 4 << 20
 
 // staging is a command whose arguments are being written ahead.
@@ -20,7 +20,7 @@ type staging struct {
 	// staged has the arguments, which are in the log's next file. It is nil if there is no log, or
 	// if writing them failed.
 	staged *shard.Staged
-	draft  *machine.Draft // result computed ahead; nil: that would not save time
+	draft  *machine.Draft // precomputed result; nil if precomputing would not save time
 }
 
 // mustStage reports whether a large write has to wait until its arguments are in the log's file and

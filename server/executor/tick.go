@@ -4,8 +4,8 @@ import "time"
 
 const (
 	tickEvery = 100 * time.Millisecond
-	// restEvery is the time between ticks on an idle server. Waking the process costs more than its
-	// work then.
+	// restEvery is the time between ticks on an idle server. On such a server, waking the process
+	// costs more than the work of the tick.
 	restEvery = time.Second
 	// authSeconds is how long a connection may stay unauthenticated if a password is set.
 	authSeconds = 10
@@ -13,9 +13,10 @@ const (
 
 // ticks holds the times of regular work.
 type ticks struct {
-	last   time.Time     // when periodic last ran
-	next   time.Time     // when periodic is to run next
-	in     time.Duration // longest time to sleep before next, even if the clock was set back
+	last time.Time // when periodic last ran
+	next time.Time // when periodic is to run next
+	// in is the longest sleep until the next run of periodic, even if the clock was set back.
+	in     time.Duration
 	expire time.Duration // age at which the removal of expired keys continues; 0: none are left
 
 	counting bool // stream-stats has streams left to count
@@ -94,7 +95,7 @@ func (ex *Executor) tickAfter() time.Duration {
 	return max(after, tickEvery)
 }
 
-// stir ends the slow ticks of an idle server, because something happens.
+// stir makes an idle server go back from slow ticks to normal ticks. It is called on activity.
 func (ex *Executor) stir() {
 	if ex.ticks.in <= tickEvery {
 		return
@@ -131,10 +132,12 @@ func (ex *Executor) periodic(second bool) {
 	}
 }
 
-// countedAtOnce is how many keys one tick looks at for stream-stats: a millisecond or two.
+// countedAtOnce is how many keys one tick looks at for stream-stats. This takes a millisecond or
+// two.
 const countedAtOnce = 20_000
 
-// countStreams lets the machines count their streams, or stop it, as stream-stats says.
+// countStreams makes the machines count their streams if stream-stats is on, and stop counting if
+// it is off.
 func (ex *Executor) countStreams() {
 	ex.ticks.counting = false
 	for _, sh := range ex.shards {
@@ -146,8 +149,8 @@ func (ex *Executor) countStreams() {
 	}
 }
 
-// If very many keys expire at one instant, they are removed for expireFor at a time, and others are
-// served at least three times as long in between.
+// If very many keys expire at one instant, they are removed for expireFor at a time, and clients
+// are served for at least three times as long in between.
 const (
 	expireFor   = 5 * time.Millisecond
 	expireEvery = 4 * expireFor

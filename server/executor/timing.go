@@ -8,10 +8,10 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// Reading the clock costs a fifth of an XADD. So quick commands share one reading with their
-// neighbours, and each counts with its share of the time. Commands are timed one by one if more
-// precision is needed: with MONITOR, or with a threshold of the slow log or latency monitor below
-// Redis's default.
+// Reading the clock costs a fifth as much as an XADD. So quick commands share one reading with
+// their neighbours, and each is charged an equal share of the time. Commands are timed one by one
+// if more precision is needed: with MONITOR, or with a threshold of the slow log or latency monitor
+// below Redis's default.
 const (
 	sharedMost  = 16 // most commands that share a reading of the clock
 	quickArgs   = 32 // a quick command has at most this many arguments
@@ -137,8 +137,8 @@ func (ex *Executor) runTimed(c *call) Outcome {
 	return out
 }
 
-// count notes that a command has ended. failures is the number of errors that its session had got
-// before. settle adds the time.
+// count notes that a command has ended. failures is the error count of its session before the
+// command. settle adds the time.
 func (ex *Executor) count(s *session.Session, spec *command.Spec, failures int) {
 	failed := s.W.Failed != failures
 	if failed && spec.Step != command.StepEval { // eval counts each error of a script once, whoever caught it
@@ -147,8 +147,8 @@ func (ex *Executor) count(s *session.Session, spec *command.Spec, failures int) 
 	ex.timing.untimed.add(spec.ID, failed)
 }
 
-// examine shows a command to monitors. If the command was slow, it adds it to the slow log, unless
-// it waits. cpu is the processor time of the process before the command.
+// examine shows a command to monitors. It also adds a slow command to the slow log, unless the
+// command is parked. cpu is the processor time of the process before the command.
 func (ex *Executor) examine(s *session.Session, spec *command.Spec, args [][]byte, took, cpu time.Duration, waits bool) {
 	n := ex.node
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
@@ -185,9 +185,9 @@ func (ex *Executor) feedMonitors(s *session.Session, spec *command.Spec, args []
 	ex.node.FeedMonitors(s, spec.Redacted(args, room[:0]), ex.batchStart.Add(ex.lastMono).UnixMicro())
 }
 
-// examineLater prepares the slow log entry of a command that waits for data or replicas. It is
-// added when the wait ends, which itself does not count. This is needed only if the limit of the
-// slow log is low.
+// examineLater prepares the slow log entry of a command that waits for data or replicas. The entry
+// is added when the wait ends; the time spent waiting does not count. This is needed only if the
+// threshold of the slow log is low.
 func (ex *Executor) examineLater(s *session.Session, spec *command.Spec, args [][]byte, took time.Duration) {
 	w, limit := ex.parked.bySession[s], ex.node.Settings.SlowlogMicros()
 	if w == nil || w.kind == waitAction || w.kind == waitPieces || limit < 0 || limit >= closeMicros || spec.Flags&command.SkipSlowlog != 0 {
@@ -197,7 +197,7 @@ func (ex *Executor) examineLater(s *session.Session, spec *command.Spec, args []
 	w.slow, w.took = &entry, took
 }
 
-// slow reports whether a command belongs into the slow log, and counts it if so.
+// slow reports whether a command belongs in the slow log, and counts it if so.
 func (ex *Executor) slow(spec *command.Spec, took time.Duration) bool {
 	limit := ex.node.Settings.SlowlogMicros()
 	if limit < 0 || took.Microseconds() < limit || spec.Flags&command.SkipSlowlog != 0 {

@@ -34,9 +34,10 @@ type waiter struct {
 	op    *machine.Op // waitData: the command, with '$' replaced by an id
 	own   machine.Op  // memory for op
 	texts []byte      // memory for the texts of op
-	spots []spot      // places of the waiter in the lines at its keys
+	spots []spot      // the waiter's place in a line at each of its keys
 
-	due     time.Duration // age of the Executor at the next check: end, or earlier with CLAIM
+	// due is the age of the Executor at the next check: the deadline, or earlier with CLAIM.
+	due     time.Duration
 	end     time.Duration // deadline as an age of the Executor, or never
 	heapPos int           // index in parking.due; -1 once removed
 
@@ -63,11 +64,11 @@ type parking struct {
 	due       dueHeap
 	syncs     map[*waiter]struct{} // waiters that a sync here or on a replica can end
 	ready     []session.WatchKey   // keys with waiters that the command under way has changed
-	served    []session.WatchKey   // the previous ready, whose memory is used again
+	served    []session.WatchKey   // the previous ready slice, kept for reuse
 	turn      uint64               // number of the last waiter that joined a line
 	open      openLines            // scratch memory of serveKey
 
-	// Most clients that were served soon wait again for the same data. So their objects are kept
+	// After being served, most clients soon wait for the same data again. So their objects are kept
 	// for the next waiter.
 	queues  spares[queue]
 	lines   spares[line]
@@ -99,7 +100,7 @@ func (ex *Executor) park(s *session.Session, spec *command.Spec, sh *shard.Shard
 	ex.parkWait(w, blockMS)
 }
 
-// never is the deadline of a waiter without one.
+// never is the value of waiter.end if there is no deadline.
 const never time.Duration = math.MaxInt64
 
 // after returns the age that the executor will have in ms milliseconds.
@@ -245,7 +246,7 @@ func (ex *Executor) serveReady() {
 }
 
 // serveKey serves the waiters of one key that can be served, in the order in which they came. Its
-// cost does not depend on the number of the others.
+// cost does not depend on the number of waiters that cannot be served.
 func (ex *Executor) serveKey(q *queue) {
 	kind := ""
 	if q.ready&machine.Ready != 0 {
@@ -271,7 +272,7 @@ func (ex *Executor) serveKey(q *queue) {
 	ex.tidy(q)
 }
 
-// retry runs a parked command again if it can be served now, and reports whether it was.
+// retry runs a parked command again if it can be served now, and reports whether it was served.
 func (ex *Executor) retry(w *waiter) bool {
 	if orphan(w) {
 		return false
@@ -315,8 +316,8 @@ func (ex *Executor) retry(w *waiter) bool {
 	return true
 }
 
-// tickWaiters answers the waiters whose deadline has passed, and checks others whose due time has
-// come.
+// tickWaiters answers the waiters whose deadline has passed, and checks other waiters whose due
+// time has come.
 func (ex *Executor) tickWaiters() {
 	for len(ex.parked.due) > 0 {
 		w := ex.parked.due[0]
@@ -349,7 +350,7 @@ func (ex *Executor) timeout(w *waiter) {
 		ex.finish(w, w.answer)
 		return
 	}
-	w.shard.Show() // the reply tells that there is no data
+	w.shard.Show() // the reply reveals that there is no data
 	ex.finish(w, func(to *resp.Writer) {
 		switch {
 		case orphan(w):

@@ -9,24 +9,24 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// holding keeps commands that wait for their shard to have a leader. A leader is being elected, is
-// taking over, or is about to announce itself. If such commands were refused at once, clients would
-// repeat them a few times within a tenth of a second, which is less than an election takes, and
-// then give up.
+// holding keeps commands that wait for their shard to have a leader. This happens while a leader is
+// being elected, is taking over, or is about to announce itself. If such commands were refused at
+// once, clients would repeat them a few times within a tenth of a second, which is less than an
+// election takes, and then give up.
 //
-// Commands are held from the first one that finds no leader until a deadline. Later ones are
-// refused at once, because a part of a cluster without a majority must say so and not hang.
+// Holding begins with the first command that finds no leader, and ends at a deadline. Later
+// commands are refused at once, because nodes without a majority must report an error and not hang.
 type holding struct {
 	list  []*session.Session // in the order in which they came
-	until time.Duration      // age of the Executor at which the first in list is refused
+	until time.Duration      // age of the Executor at which the first command in list is refused
 	// outages has the shards without a leader for which commands were held. The value is the age of
-	// the Executor from which on such commands are refused at once. The key nil stands for commands
+	// the Executor after which such commands are refused at once. The key nil stands for commands
 	// without keys, which need all shards.
 	outages map[*shard.Shard]time.Duration
 }
 
 // hold keeps a command that would be refused with err, to offer it again later. It reports whether
-// it does.
+// the command is held.
 func (ex *Executor) hold(c *call, err error) bool {
 	limit := ex.node.Settings.HoldTimeout()
 	if limit == 0 || !passes(err) {
@@ -66,7 +66,7 @@ func (ex *Executor) holdUntilTick(s *session.Session) {
 	ex.options.Sooner()
 }
 
-// passes reports whether an error is one that ends when the next leader is found.
+// passes reports whether an error is temporary and will end when the next leader is found.
 func passes(err error) bool {
 	switch err {
 	case resp.ErrClusterDown, resp.ErrClusterReadOnly, errNotCaughtUp, // no leader, or this node is taking over or catching up
@@ -109,7 +109,7 @@ func (ex *Executor) hasLeader(t *session.Topology, sh *shard.Shard) bool {
 	return ex.replicated && sh.Leads() || !ex.shouldLead(t, sh) && sh.Clean()
 }
 
-// tickHeld offers held commands again whose time is over.
+// tickHeld offers the held commands again once the earliest deadline has passed.
 func (ex *Executor) tickHeld() {
 	if len(ex.held.list) > 0 && ex.age >= ex.held.until {
 		ex.offerHeld()

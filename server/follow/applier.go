@@ -13,12 +13,13 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// Applier changes a shard as another server has changed its own keys. The caller holds the shard's
-// lock.
+// Applier applies the changes of another server, the source, to a shard. The caller holds the
+// shard's lock.
 type Applier struct {
 	Shard *shard.Shard
 	Table *command.Table
-	// Publish sends a message of the source to the clients that listen here; nil: nobody does.
+	// Publish sends a message of the source to the subscribers on this server. It is nil if nobody
+	// listens.
 	Publish func(channel, message []byte, sharded bool)
 	Left    Left
 	// ShardOf returns the place of the shard that has a key; nil: there is only one shard.
@@ -53,8 +54,8 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	}
 }
 
-// Ahead reads the value of a key, and returns its draft. It mends the payload of p if that is
-// needed. It needs no lock, and may run beside the other methods.
+// Ahead reads the value of a key, and returns its draft. It repairs the payload of p if necessary.
+// It needs no lock, and may run concurrently with the other methods.
 func (a *Applier) Ahead(p *rdb.Part, r *machine.Restorer) machine.Draft {
 	if p.Skipped != "" || rdb.IsString(p.Payload) || !a.has(p.Key) {
 		return machine.Draft{}
@@ -94,9 +95,9 @@ func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64
 	case op.Err != nil:
 		return op.Err
 	case !op.Kind.Writes():
-		return nil // PFCOUNT has only noted its result in the source
+		return nil // PFCOUNT has only cached its result in the source
 	case op.Kind == machine.XAdd && op.Flags&(machine.AddAutoID|machine.AddAutoSeq) != 0:
-		return nil // an idempotent XADD that the source knew already, as all others come with their id
+		return nil // a duplicate of an idempotent XADD; every other XADD comes with its id
 	}
 	op.DB, op.AtMS = db, nowMS
 	if a.ShardOf != nil {
@@ -144,9 +145,9 @@ func (a *Applier) propose(nowMS int64) error {
 	return nil
 }
 
-// before returns the time at which a.op is carried out: now, but before all deadlines that have
-// passed, because only the source removes a key. Changes of streams look at no deadline, but note
-// the time, from which a delivery counts.
+// before returns the time at which a.op is carried out. This is nowMS, or just before the earliest
+// deadline that has passed, because only the source may expire a key. Stream ops always get nowMS:
+// they check no deadline, and they record the time as the start of a delivery.
 func (a *Applier) before(nowMS int64) int64 {
 	op, m := &a.op, a.Shard.Machine
 	if op.Kind <= machine.XIdmpRecord {
@@ -164,7 +165,7 @@ func (a *Applier) before(nowMS int64) int64 {
 	return nowMS
 }
 
-// Source notes where the keys come from, and how far the copy is.
+// Source notes where the keys come from, and how far the copy has progressed.
 func (a *Applier) Source(s machine.Source, nowMS int64) {
 	before := a.Shard.Machine.Source()
 	if s.Addr != "" {

@@ -1,11 +1,11 @@
-// Package follow carries out on a shard what package origin brings from a Redis or Valkey: the keys
-// of a snapshot, and the commands behind it.
+// Package follow applies to a shard the data that package origin receives from a Redis or Valkey:
+// the keys of a snapshot, and the commands that follow the snapshot.
 //
 //	origin.Item ─▶ Applier ─▶ machine.Op ─▶ shard.Propose ─▶ state and log
 //
-// The ops are those of clients' commands. So what arrives is logged like any write, and the
-// position in the source, a part of the state (machine.Source), is logged with it.
+// The ops are the same as for clients' commands, so the received data is logged like any write. The
+// position in the source is part of the state (machine.Source), and is logged with the data.
 //
-// Time alone changes nothing in what is copied: the source decides when a key has expired, and then
-// sends a DEL. Until then its commands may still use the key.
+// Time alone changes nothing in the copied data: the source decides when a key has expired, and
+// then sends a DEL. Until then the source's commands may still use the key.
 package follow

@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// keyOp makes op the one that adds a key of a snapshot, or a part of one. Most keys are short
+// keyOp fills in op so that it adds a key of a snapshot, or a part of a key. Most keys are short
 // strings, for which the op of SET is the quickest.
 func keyOp(op *machine.Op, p *rdb.Part) {
 	op.Reset()

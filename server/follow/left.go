@@ -7,12 +7,13 @@ import (
 	"github.com/streamd/streamd/server/command"
 )
 
-// mostLogged is how many lines the log gets about what is left out.
+// mostLogged is the most lines that are logged about skipped keys and commands.
 const mostLogged = 1000
 
-// Left notes what cannot be taken from the source, such as the values of modules.
+// Left counts and logs the items that cannot be copied from the source, such as the values of
+// modules.
 type Left struct {
-	Count  int64 // since the last snapshot began
+	Count  int64 // items left out since the last snapshot began
 	Logger *slog.Logger
 	// ForLog returns a name as the log may show it.
 	ForLog func(string) string
@@ -30,7 +31,7 @@ func (l *Left) command(db int, args [][]byte, reason error) {
 	l.note("a command of the source is left out", "db", db, "command", string(bytes.ToUpper(command.Shown(args[0]))), "key", key, "reason", reason)
 }
 
-// Functions notes libraries of functions.
+// Functions records that n function libraries were left out.
 func (l *Left) Functions(n int) {
 	if n > 0 {
 		l.Count += int64(n) - 1

@@ -18,8 +18,8 @@ var (
 // has reports whether a key belongs to this shard.
 func (a *Applier) has(key []byte) bool { return a.ShardOf == nil || a.ShardOf(key) == a.Shard.At }
 
-// answersFor reports whether this shard does what only one may do for a command with these keys: to
-// publish its message, or to count it as left out.
+// answersFor reports whether this shard is responsible for a command with these keys. Only the
+// responsible shard publishes the command's message, or counts the command as left out.
 func (a *Applier) answersFor(keys [][]byte) bool {
 	if len(keys) == 0 {
 		return a.Shard.At == 0
@@ -27,8 +27,8 @@ func (a *Applier) answersFor(keys [][]byte) bool {
 	return a.has(keys[0])
 }
 
-// narrow reduces the op of a command to the part of this shard. It returns an error if the op
-// cannot be divided.
+// narrow reduces the op of a command to the part that concerns this shard. It returns an error if
+// the op cannot be divided.
 func (a *Applier) narrow(op *machine.Op) error {
 	switch {
 	case op.Kind == machine.FlushAll, op.Kind == machine.FlushDB:

@@ -51,8 +51,8 @@ func (ln *Listener) hasPriority(c *conn) bool {
 	return err == nil && c.l.settings.HasPriority(at.Addr().Unmap())
 }
 
-// tell logs why connections are refused, with the address of one of them. It logs at most one line
-// a minute; told is the time of the last one.
+// tell logs why connections are refused, with the address of one refused client. It logs at most
+// one line a minute; told is the time of the last line.
 func (ln *Listener) tell(told *time.Time, why, remote string) {
 	if time.Since(*told) > time.Minute {
 		*told = time.Now()

@@ -7,10 +7,11 @@ import (
 )
 
 // A write that this node forwards must not arrive long after its client has given up and sent it
-// elsewhere, because its IDMP token may be forgotten by then. A process that was stopped has such
-// writes in its own buffers and in the kernel's. So each write has the time of its arrival, by this
-// machine's monotonic clock, and is refused if it is too old when it is about to be sent. Writes
-// that the kernel has already taken cannot be stopped: TCP may deliver them some seconds later.
+// elsewhere, because its IDMP token may be forgotten by then. A process that was suspended may hold
+// such writes in its own buffers and in the kernel's. So each write carries its time of arrival,
+// from this machine's monotonic clock, and is refused if it is too old when it is about to be sent.
+// Writes that the kernel has already taken cannot be stopped: TCP may deliver them some seconds
+// later.
 
 const errLate resp.Error = "TRYAGAIN this waited too long on its way to the leader of the shard; nothing was done"
 
@@ -18,8 +19,8 @@ const errLate resp.Error = "TRYAGAIN this waited too long on its way to the lead
 // old their input is.
 const awayFor = 250 * time.Millisecond
 
-// lateAfter returns the age from which a write is not sent any more. It is a little longer than
-// commands are held and offered again.
+// lateAfter returns the age at which a write is too old to be forwarded. This is a little longer
+// than the time for which commands are held and retried.
 func (l *Loop) lateAfter() time.Duration { return l.patience() + leastPatience }
 
 // begin records when a round began.
@@ -29,7 +30,8 @@ func (l *Loop) begin() {
 	l.began = now
 }
 
-// dateInput records since when the input that was just read may have waited in the kernel.
+// dateInput records when the input that was just read arrived, allowing for the time that it may
+// have waited in the kernel.
 func (c *conn) dateInput() {
 	c.came = c.l.began
 	if !c.l.away {
@@ -38,8 +40,9 @@ func (c *conn) dateInput() {
 	c.came = c.came.Add(-silence(c.fd))
 }
 
-// stillWanted gives waiting input a new time of arrival, because the client has just got replies.
-// It waited for those, not because this process was stopped, so the client has not given up.
+// stillWanted resets the arrival time of waiting input, because the client has just got replies.
+// The input was waiting for these replies, not for a suspended process, so the client has not given
+// up.
 func (c *conn) stillWanted() {
 	if !c.l.away {
 		c.came = c.l.began

@@ -14,12 +14,13 @@ import (
 const aheadBytes = 16 << 20
 
 // mostUnasked bounds by how much the unsent replies of a client may exceed its requests. Beyond
-// that the client has to read before its next commands are carried out. A client that only writes
-// is not held up, because its requests are larger than their replies.
+// this bound the client has to read before its next commands are carried out. A client that only
+// writes is not held up, because its requests are larger than their replies.
 const mostUnasked = 1 << 20
 
-// chunk is a part of a connection's output: text, and after it the rest of a reply that is made
-// while it is sent. A connection has a list of chunks, so that long output need not be copied.
+// chunk is a part of a connection's output: text, followed by the rest of a reply that is generated
+// while it is being sent. A connection has a list of chunks, so that long output need not be
+// copied.
 type chunk struct {
 	out           []byte // the unsent text is out[sent:]
 	shared        bool   // other connections use out as well: it must not be changed, nor recycled
@@ -27,8 +28,9 @@ type chunk struct {
 	free          int            // out[:free] may be sent
 	releasePoints []releasePoint // for out[free:], in order
 	later         []part         // rest of a reply, to be sent after out
-	laterText     int            // size of the text in later, in bytes
-	laterKeeps    int            // about how many other bytes of memory later keeps in use
+	laterText     int            // size of the text in the field later, in bytes
+	// laterKeeps estimates the bytes of memory, besides text, that the field later keeps in use.
+	laterKeeps int
 }
 
 // compact removes the sent text from the front of out, once it is at least half of out. Otherwise
@@ -46,7 +48,7 @@ func (k *chunk) compact() {
 }
 
 // passSettled lets settled output be sent, up to the first output that was refused. This keeps the
-// list of release points short, however long the client takes nothing.
+// list of release points short, even if the client reads nothing for a long time.
 func (k *chunk) passSettled(settled func(executor.Wait) (bool, error)) {
 	n := 0
 	for ; n < len(k.releasePoints); n++ {
@@ -58,7 +60,7 @@ func (k *chunk) passSettled(settled func(executor.Wait) (bool, error)) {
 	k.releasePoints = slices.Delete(k.releasePoints, 0, n)
 }
 
-// text returns how many bytes are made and not sent.
+// text returns how many bytes have been generated but not sent.
 func (k *chunk) text() int { return len(k.out) - k.sent + k.laterText }
 
 // isEmpty reports whether everything was sent.
@@ -70,29 +72,29 @@ func (k *chunk) dropLater() { k.later, k.laterText, k.laterKeeps = nil, 0, 0 }
 // owes reports whether the connection has unsent output.
 func (c *conn) owes() bool { return !c.isEmpty() || len(c.queue) > 0 }
 
-// waiting returns how many bytes of output are made and not sent.
+// waiting returns how many bytes of output have been generated but not sent.
 func (c *conn) waiting() int { return c.text() + c.queueText }
 
-// goesOn reports whether some reply is not made completely yet.
+// goesOn reports whether some reply has not been generated completely yet.
 func (c *conn) goesOn() bool { return len(c.later) > 0 || c.queueLater > 0 }
 
-// mustRead reports whether the client has to take replies before the server makes more. A client
-// that has sent very much may be unable to read before it has written everything. Such a client
-// must read only when client-query-buffer-limit of replies wait, and is closed when it sends that
-// much again without reading.
+// mustRead reports whether the client has to read replies before the server generates more. A
+// client that has sent a lot may be unable to read until it has written everything. Such a client
+// has to read only once its unsent replies exceed client-query-buffer-limit. It is disconnected if
+// it then sends that much again without reading.
 func (c *conn) mustRead() bool {
 	return c.mayWait() || int64(c.counted()) > c.l.settings.QueryBufferLimit()
 }
 
-// mayWait reports whether the client has sent so little input that the input can wait until replies
-// were taken.
+// mayWait reports whether the client has sent so little input that the input can wait until the
+// client has read its replies.
 func (c *conn) mayWait() bool {
 	return int64(len(c.in)-c.start) < min(aheadBytes, c.l.settings.QueryBufferLimit()/2)
 }
 
-// counted returns the size for client-output-buffer-limit. It leaves out the rest of the reply that
-// is being sent, which is made only as the client takes it, but includes the rests of later
-// replies. The caller holds the lock.
+// counted returns the output size that counts against client-output-buffer-limit. It leaves out the
+// ungenerated part of the reply that is being sent, because that part is generated only as the
+// client reads. It includes the ungenerated parts of later replies. The caller holds the lock.
 func (c *conn) counted() int { return c.waiting() + c.queueKeeps + c.s.Unsent() }
 
 // last returns the chunk that is sent last.
@@ -103,8 +105,9 @@ func (c *conn) last() *chunk {
 	return &c.chunk
 }
 
-// addChunk adds an empty chunk to the output. Each connection grows its queue in steps of another
-// size: thousands of subscribers get the same chunks, and would all grow theirs in the same round.
+// addChunk adds an empty chunk to the output. Each connection grows its queue in steps of a
+// different size. Otherwise thousands of subscribers, which get the same chunks, would all grow
+// their queues in the same round.
 func (c *conn) addChunk() *chunk {
 	if n := len(c.queue); n == cap(c.queue) {
 		c.queue = append(make([]chunk, 0, n+1+n/2+c.fd%(n+1)), c.queue...)
@@ -146,8 +149,8 @@ func (c *conn) put(text []byte, owned bool, index uint64, answers int, spans []s
 	}
 }
 
-// aloneShared is the size from which a single shared text gets a chunk of its own. Smaller ones are
-// copied, because a chunk would take as much memory.
+// aloneShared is the size at or above which a single shared text gets a chunk of its own. Smaller
+// texts are copied, because a chunk would take as much memory.
 const aloneShared = 512
 
 // putShared adds text that other connections send as well. It may be sent once its index is
@@ -191,7 +194,7 @@ func (c *conn) putLater(later []part) {
 	}
 }
 
-// next continues with the next chunk, after one was sent completely.
+// next continues with the next chunk, after the current chunk was sent completely.
 func (c *conn) next() {
 	c.chunk, c.queue[0] = c.queue[0], chunk{}
 	c.queueText -= c.text()
@@ -205,8 +208,7 @@ func (c *conn) next() {
 }
 
 // releaseAll releases the settled output of all chunks. It also finds refusals in output that the
-// client has not read yet, because the server has to act on them earlier than the client can see
-// them.
+// client has not read yet, because the server has to act on a refusal before the client can see it.
 func (c *conn) releaseAll(settled func(executor.Wait) (bool, error)) {
 	c.release(settled)
 	for i := 0; i < len(c.queue) && len(c.releasePoints) == 0; i++ {
@@ -234,7 +236,7 @@ func (c *conn) release(settled func(executor.Wait) (bool, error)) {
 }
 
 // caughtUp updates the figures about unsent output, after some was sent or an attempt was made. It
-// continues to carry out commands if these had to wait for the client to read.
+// also resumes commands that were waiting for the client to read.
 func (c *conn) caughtUp() {
 	chunks := len(c.queue)
 	if !c.isEmpty() {

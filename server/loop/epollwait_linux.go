@@ -12,11 +12,11 @@ import (
 
 // sleeper waits for an epoll descriptor, or until it is woken.
 //
-// The loop of a single server sleeps in the kernel, because hardly any other goroutine runs there.
-// In a node of a cluster a command passes through a dozen goroutines. There the loop waits like
-// these do, and Go wakes it when a connection is ready. So one thread can carry a command all the
-// way. A loop with a thread of its own would have to be woken by another thread, and would wake
-// others.
+// On a single server the loop sleeps in the kernel, because hardly any other goroutine runs. On a
+// node of a cluster a command passes through a dozen goroutines. There the loop parks like any
+// other goroutine, and Go wakes it when a connection is ready. So one thread can carry a command
+// all the way. A loop with a thread of its own would have to be woken by another thread, and would
+// have to wake other threads in turn.
 type sleeper struct {
 	fd     int
 	events []unix.EpollEvent
@@ -94,7 +94,7 @@ func (s *sleeper) look() (int, error) {
 }
 
 // emptied notes that the cause of an event is gone. If there was only one event, the next look can
-// wait until something new comes. If there were several, more are probably ready by now.
+// wait until something new comes. If there were several events, more are probably ready by now.
 func (s *sleeper) emptied() {
 	if s.unread == 1 {
 		s.unread = 0

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fdWatch lets Go's network poller watch a descriptor, together with all others.
+// fdWatch lets Go's network poller watch a descriptor, together with all other descriptors of the
+// process.
 type fdWatch struct {
 	file *os.File
 	news atomic.Bool   // the descriptor has become ready since the loop last looked
@@ -31,7 +32,8 @@ func watchFD(fd int) (*fdWatch, error) {
 	}
 	go func() {
 		// Read calls the function at once, and again whenever something new has come. Calling Read
-		// again instead would need a look each time, because Read forgets earlier events.
+		// anew for each event would require polling the descriptor each time, because Read forgets
+		// earlier events.
 		_ = raw.Read(func(uintptr) bool {
 			w.news.Store(true)
 			w.ring()

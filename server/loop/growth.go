@@ -6,11 +6,11 @@ import (
 )
 
 const (
-	// growAside is the size from which a goroutine enlarges an input buffer, so that other clients
-	// need not wait for the allocation and the copy.
+	// growAside is the size at or above which a separate goroutine enlarges an input buffer, so
+	// that other clients need not wait for the allocation and the copy.
 	growAside = 1 << 20
-	// growMost is the largest factor by which a buffer grows at once for an argument of known
-	// length, so that announcing a length alone takes no memory.
+	// growMost is the largest factor by which a buffer grows in one step for an argument of known
+	// length. So a client cannot use up memory merely by announcing a length.
 	growMost = 8
 )
 
@@ -94,8 +94,8 @@ func (l *Loop) takeGrown() {
 			continue
 		}
 		c.growing = false
-		// Requests at the front may have been carried out while the buffer was copied. Only rest
-		// bytes are left.
+		// Requests at the front may have been carried out while the buffer was copied. The variable
+		// rest counts the bytes that are left.
 		if rest := len(c.in) - c.start; rest > 0 {
 			c.in, c.start = *grown, len(*grown)-rest
 		}

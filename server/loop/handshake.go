@@ -17,8 +17,8 @@ import (
 const (
 	// handshakeTime is the longest time for a client's handshake.
 	handshakeTime = 10 * time.Second
-	// mostHandshakes bounds the handshakes under way for a loop. At the limit, the oldest one is
-	// ended if it has taken longer than slowHandshake. If it has not, new connections wait in the
+	// mostHandshakes bounds the handshakes under way for a loop. At the limit, the oldest handshake
+	// is aborted if it has taken longer than slowHandshake. Otherwise new connections wait in the
 	// kernel.
 	mostHandshakes = 512
 	slowHandshake  = time.Second
@@ -145,8 +145,8 @@ func (hs *handshakes) take() bool {
 	return true
 }
 
-// full reports whether no further handshake may begin now. At the limit, it ends the oldest one if
-// that is slow.
+// full reports whether no further handshake may begin now. At the limit, it aborts the oldest
+// handshake if that one is slow.
 func (hs *handshakes) full() bool {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()

@@ -5,8 +5,9 @@ import "time"
 // poller tells a loop which of its sockets are ready. Only the loop may call its methods, except
 // for wake.
 type poller interface {
-	// add begins to watch a socket for events, and change replaces these events. An end or an error
-	// of the connection is always reported. Events are repeated until their cause is gone.
+	// add begins to watch a socket for events, and change replaces these events. The end of the
+	// connection, or an error on it, is always reported. Events are repeated until their cause is
+	// gone.
 	add(fd int, events uint32) error
 	change(fd int, events uint32)
 	// remove stops watching a socket until it is added again. close closes a socket, watched or
@@ -17,8 +18,8 @@ type poller interface {
 	// wait returns the sockets that are ready. It waits timeout ms at most, or for ever if that is
 	// -1. The list is valid until the next call.
 	wait(timeout int) ([]event, error)
-	// emptied may be called for a socket that had only input, once all of it was read. It only
-	// saves time.
+	// emptied may be called after all input was read from a socket that had no other event. The
+	// call is only an optimization.
 	emptied()
 	// wake ends the present wait, or the next one. It may be called from any goroutine.
 	wake()

@@ -1,7 +1,7 @@
 package loop
 
-// newPoller returns epoll, or with asElsewhere the poller of other systems. clustered is true for a
-// node of a cluster.
+// newPoller returns an epoll poller, or the portable poller of other systems if asElsewhere is
+// true. clustered is true for a node of a cluster.
 func newPoller(asElsewhere, clustered bool) (poller, error) {
 	if asElsewhere {
 		return newPortable(), nil

@@ -13,14 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fewSockets is the number of sockets up to which all are checked in every look. On few cores the
-// goroutines may be late to report a socket, and every ready client should be part of the round.
+// With at most fewSockets sockets, every look polls all of them. On few cores the goroutines may be
+// late to report a socket, and every ready client should be part of the round.
 const fewSockets = 64
 
 // portable is the poller of systems without epoll. For each socket, a goroutine waits in Go's
 // network poller, which reports once that something has happened, but not what. The loop then asks
-// the system for the state of that socket. It asks again at every wait while the state has an event
-// that the loop wants. So events are repeated until their cause is gone.
+// the system for the state of that socket. It asks again at every wait, as long as the socket has
+// an event that the loop watches for. So events are repeated until their cause is gone.
 type portable struct {
 	sockets map[int]*watched
 	asked   []*watched // sockets whose state was asked for in the last look
@@ -45,7 +45,7 @@ var _ poller = (*portable)(nil)
 type watched struct {
 	fd      int
 	file    *os.File        // owns the descriptor fd
-	raw     syscall.RawConn // connection of file
+	raw     syscall.RawConn // raw connection of the file
 	events  uint32
 	ignored bool // the socket was removed, but not closed
 	closed  bool
@@ -135,7 +135,7 @@ func (p *portable) stir(s *watched) {
 	}
 }
 
-// tell stirs a socket and wakes the loop. It is for other goroutines than the loop's.
+// tell stirs a socket and wakes the loop. It is for goroutines other than the loop's.
 func (p *portable) tell(s *watched) {
 	p.stir(s)
 	p.ring()
@@ -182,8 +182,8 @@ func (p *portable) wait(timeout int) ([]event, error) {
 	}
 }
 
-// choose selects the sockets for the next look, at most maxEvents of the stirred ones; left is true
-// if there are more.
+// choose selects the sockets for the next look. It takes at most maxEvents stirred sockets; left is
+// true if more are stirred.
 func (p *portable) choose() (left bool) {
 	p.looks++
 	p.mu.Lock()
@@ -243,8 +243,8 @@ func poll(polls []unix.PollFd) error {
 	}
 }
 
-// ask appends the questions about the socket, one for each direction: macOS does not answer for one
-// direction when the other has ended.
+// ask appends the poll(2) entries for the socket, one for each direction. They are separate because
+// macOS does not answer for one direction when the other has ended.
 func (s *watched) ask(polls []unix.PollFd) []unix.PollFd {
 	if s.closed || s.ignored {
 		return polls

@@ -9,17 +9,18 @@ import (
 )
 
 // Some client libraries send a whole pipeline again if its first command gets an error such as
-// TRYAGAIN. So after such an error, the writes that the client had sent behind that command are
+// TRYAGAIN. So after such an error, the writes that the client had sent after that command are
 // refused as well. Otherwise they would be carried out twice.
 //
 // All input that arrives before the client can have read the error belongs to that pipeline. The
 // server can only guess when the client has read it. It relies on two facts: the client's machine
-// acknowledges the error, and a client that is writing a pipeline does not pause. So the client has
-// read the error if input comes after a pause that is longer than a round trip, and during which
-// all output was acknowledged and no request was incomplete. A client that never pauses does not
-// wait for answers before it sends more, and is served again after refusalMost.
+// acknowledges the error, and a client that is writing a pipeline does not pause. So the error
+// counts as read if input comes after a pause longer than a round trip. During that pause all
+// output must have been acknowledged, and no request may have been incomplete. A client that never
+// pauses does not wait for answers before it sends more. Its writes are accepted again after
+// refusalMost.
 const (
-	refusalPause = 5 * time.Millisecond // shortest pause, apart from two round trips
+	refusalPause = 5 * time.Millisecond // shortest pause, to which two round trips are added
 	refusalMost  = time.Second
 )
 
@@ -54,7 +55,8 @@ func (c *conn) refusedThere(line []byte) {
 	}
 }
 
-// heard records that input has come, before it is read. dry is true if no earlier input was left.
+// heard records that input has arrived. It is called before the input is read. dry is true if no
+// earlier input was left.
 func (r *refusal) heard(c *conn, dry bool) {
 	now := time.Now()
 	if dry && c.waiting() == 0 && now.Sub(r.last) >= refusalPause+2*roundTrip(c.fd) {

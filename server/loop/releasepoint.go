@@ -16,13 +16,13 @@ type releasePoint struct {
 	end     int
 	index   uint64
 	answers int             // number of replies since the previous release point
-	shard   int             // place in the Topology of the shard whose log has index
+	shard   int             // place in the Topology of the shard that index refers to
 	also    []executor.Wait // further log entries that this output waits for
-	changes bool            // the command may have changed the shards in also
+	changes bool            // the command may have changed the shards listed in `also`
 }
 
-// fate returns what executor.Executor.Settled returns, for everything that a release point waits
-// for.
+// fate combines the results of executor.Executor.Settled for all log entries that a release point
+// waits for.
 func (m *releasePoint) fate(settled func(executor.Wait) (bool, error)) (known bool, fate error) {
 	first := executor.Wait{Shard: m.shard, Index: m.index}
 	if len(m.also) == 0 {
@@ -45,9 +45,9 @@ func (m *releasePoint) joins(o *releasePoint) bool {
 	return m.index == o.index && m.shard == o.shard && len(m.also) == 0
 }
 
-// behind removes pushes from the session's writer that follow an unfinished reply and depend on
-// other shards. They have to be added later, because they would be sent here without a release
-// point.
+// behind removes and returns the pushes that follow an unfinished reply in the session's writer and
+// depend on other shards. They have to be added to the output later, because otherwise they would
+// be sent without a release point.
 func (c *conn) behind() (rest []byte, spans []session.ReplySpan) {
 	w, all := &c.s.W, c.s.ReplySpans
 	at := slices.IndexFunc(all, func(r session.ReplySpan) bool { return r.End >= w.Gaps[0].At })
@@ -95,8 +95,8 @@ func (k *chunk) addSpans(from int, spans []session.ReplySpan) {
 	}
 }
 
-// release lets settled output be sent, after it has replaced lost replies with errors. It returns
-// the last of these errors after which clients send commands again.
+// release replaces lost replies with errors, and then lets the settled output be sent. If any of
+// these errors make clients resend their commands, it returns the last such error.
 func (k *chunk) release(settled func(executor.Wait) (bool, error)) (refused resp.Error) {
 	n := 0
 	for ; n < len(k.releasePoints); n++ {
@@ -116,7 +116,8 @@ func (k *chunk) release(settled func(executor.Wait) (bool, error)) (refused resp
 	return refused
 }
 
-// replace replaces all replies up to release point n, the first one not released, with an error.
+// replace replaces each reply of release point n with an error. n must be the first release point
+// that is not released yet.
 func (k *chunk) replace(n int, fate error) {
 	if n == len(k.releasePoints)-1 {
 		k.dropLater() // the last reply is unfinished

@@ -16,7 +16,7 @@ const (
 )
 
 // GiveUpAfter makes the kernel close a connection if sent data is not acknowledged within patience.
-// FreeBSD before 14 does not support it, which is no error.
+// FreeBSD before 14 does not support the option; GiveUpAfter returns no error then.
 func GiveUpAfter(fd int, patience time.Duration) error {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, maxUnackTime, int(patience.Seconds()))
 	return nil
@@ -25,6 +25,6 @@ func GiveUpAfter(fd int, patience time.Duration) error {
 // unacknowledged returns how many bytes of output the kernel still has.
 func unacknowledged(fd int) (int, error) { return unix.IoctlGetInt(fd, fionWrite) }
 
-// roundTrip returns refusalMost, because this system does not tell the round trip time. So a client
-// never counts as having read an error before refusalMost is over.
+// roundTrip returns refusalMost, because this system does not report the round trip time. So a
+// client never counts as having read an error before refusalMost is over.
 func roundTrip(int) time.Duration { return refusalMost }

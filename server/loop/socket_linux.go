@@ -56,13 +56,13 @@ func GiveUpAfter(fd int, patience time.Duration) error {
 	return os.NewSyscallError("setsockopt TCP_USER_TIMEOUT", unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(patience.Milliseconds())))
 }
 
-// acknowledge makes the kernel acknowledge received data at once. Otherwise it would wait for
-// output to send along, and a client that waits for the acknowledgement before it sends more would
-// lose 40 ms.
+// acknowledge makes the kernel acknowledge received data at once. Otherwise the kernel would wait
+// for output to carry the acknowledgement, and a client that waits for the acknowledgement before
+// it sends more would lose 40 ms.
 func acknowledge(fd int) { _ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, 1) }
 
-// unpaced turns off pacing for connections within the machine. They have no congestion, but on
-// systems that use BBR by default each reply would wait for a timer.
+// unpaced turns off pacing for connections within the machine. Such connections have no congestion,
+// but on systems that use BBR by default each reply would wait for a timer.
 func unpaced(fd int) { _ = unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") }
 
 // unacknowledged returns how many bytes of output the kernel still has.

@@ -61,6 +61,6 @@ func acknowledge(int) {}
 // unpaced does nothing. Only Linux may pace connections within the machine.
 func unpaced(int) {}
 
-// silence returns 0, as if the newest input had just come, because these systems do not tell its
+// silence returns 0, as if the newest input had just come, because these systems do not report its
 // age.
 func silence(int) time.Duration { return 0 }

@@ -36,9 +36,10 @@ type tlsLayer struct {
 	ended error // why no more input will come: io.EOF or another error; nil: more may come
 }
 
-// receive calls receive(2) and decrypts the data. p must have room for half a read buffer at least.
-// Then all received records fit, and none is left unread without an event of the poller. At the end
-// of the connection it returns 0 bytes and no error, and over returns true.
+// receive calls receive(2) and decrypts the data. p must have room for at least half a read buffer.
+// Then all received records fit into p, and no data is left waiting that the poller would not
+// report. At the end of the connection receive returns 0 bytes and no error, and the method over
+// returns true.
 func (t *tlsLayer) receive(l *Loop, fd int, p []byte) (int, error) {
 	if t == nil {
 		return receive(fd, p)
@@ -76,7 +77,7 @@ func (t *tlsLayer) receive(l *Loop, fd int, p []byte) (int, error) {
 func (t *tlsLayer) over() bool { return t != nil && t.ended != nil }
 
 // send encrypts p and sends it. Encrypted data cannot be taken back. So after EAGAIN, p must begin
-// with the same bytes again; they count as sent once all their records are.
+// with the same bytes again; these bytes count as sent once all their records have been sent.
 func (t *tlsLayer) send(l *Loop, fd int, p []byte) (int, error) {
 	if t == nil {
 		return send(fd, p)
@@ -145,7 +146,7 @@ func (x *upstreamConn) shaken(h *handshake) {
 	x.flush()
 }
 
-// gone returns how many bytes the other node may have got.
+// gone returns how many bytes the other node may have received.
 func (x *upstreamConn) gone() int64 { return x.left + x.tls.begun() }
 
 // trouble returns the error that broke the connection, "" if there was none.
@@ -156,7 +157,8 @@ func (t *tlsLayer) trouble() string {
 	return "TLS: " + strings.TrimPrefix(t.ended.Error(), "tls: ")
 }
 
-// begun returns how many bytes the other side may have got that send has not counted yet.
+// begun returns how many bytes send has encrypted but not yet counted as sent. The other side may
+// have received them already.
 func (t *tlsLayer) begun() int64 {
 	if t == nil {
 		return 0
@@ -179,7 +181,8 @@ func (t *tlsLayer) flush(l *Loop, fd int) error {
 	return nil
 }
 
-// close announces the end of the connection, if the socket takes it. The caller closes the socket.
+// close announces the end of the connection, if the socket accepts the announcement. The caller
+// closes the socket.
 func (t *tlsLayer) close(l *Loop, fd int) {
 	if t == nil {
 		return
@@ -191,7 +194,7 @@ func (t *tlsLayer) close(l *Loop, fd int) {
 	t.wire.out = nil
 }
 
-// errMore is the error for reading when all received data was read.
+// errMore is the error that tlsWire.Read returns when no received data is left.
 var errMore net.Error = moreError{}
 
 type moreError struct{}
@@ -203,9 +206,9 @@ func (moreError) Temporary() bool { return true } // crypto/tls remembers all ot
 // tlsWire is the connection that a tls.Conn uses: the socket during the handshake, and memory
 // afterwards.
 //
-// Read returns data of one record at a time, so that the tls.Conn never has the beginning of the
-// next one. So it has no unread data when the handshake ends, and the loop can take over the
-// socket.
+// Read returns data of one record at a time, so the tls.Conn never buffers the beginning of the
+// next record. It therefore has no unread data when the handshake ends, and the loop can take over
+// the socket.
 type tlsWire struct {
 	socket net.Conn // during the handshake; nil afterwards
 	turns  turns    // limits the handshakes that compute at the same time

@@ -21,7 +21,7 @@ import (
 type greeter struct {
 	sockets   map[int]bool // descriptors that listen for TLS clients
 	paused    bool         // no connections are accepted, until fewer handshakes are under way
-	toldSince time.Time    // beginning of the minute in which told is counted
+	toldSince time.Time    // start of the minute in which logged failures are counted
 	told      int          // number of failed handshakes that were logged since toldSince
 }
 
@@ -99,8 +99,8 @@ const (
 	mostTold = 10
 )
 
-// tellHandshake logs why a handshake has failed. A client that only checked whether the port is
-// open is logged at level debug.
+// tellHandshake logs why a handshake has failed. If the client only checked whether the port is
+// open, the line has level debug.
 func (ln *Listener) tellHandshake(remote string, err error) {
 	level := slog.LevelInfo
 	if errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET) || errors.Is(err, net.ErrClosed) {

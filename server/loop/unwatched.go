@@ -10,10 +10,10 @@ import (
 )
 
 // Unwatched returns a TCP connection whose reads and writes bypass Go's scheduler on Linux. They
-// never block: Go waits until the socket is ready, and the call itself only copies. Otherwise each
-// call would wake the thread with which the scheduler watches calls that may block, and an idle
-// node does little else than send and receive heartbeats. Any other connection is returned
-// unchanged.
+// never block: Go waits until the socket is ready, and the call itself only copies. Ordinary calls
+// would each wake the scheduler's monitor thread, which watches for blocking calls. This matters on
+// an idle node, which does little but send and receive heartbeats. A connection that is not TCP is
+// returned unchanged.
 func Unwatched(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -32,7 +32,7 @@ type unwatched struct {
 }
 
 // maxCopyBytes is the most that one call copies. During the call the processor does nothing else,
-// and cannot even follow the garbage collector's requests.
+// and cannot even respond to the garbage collector's requests.
 const maxCopyBytes = 64 << 10
 
 // Read implements io.Reader.

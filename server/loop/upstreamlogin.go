@@ -39,10 +39,10 @@ func (x *upstreamConn) prepare(s *session.Session) {
 	}
 }
 
-// login returns the user and password with which this node logs in at another one. It takes the
+// login returns the user and password with which this node logs in to another node. It takes the
 // first of these that is set: masteruser and masterauth; the login that all nodes of the cluster
-// know; requirepass of this node, for nodes that are too old for the cluster's login, because nodes
-// have the same settings. Without a password no login is needed.
+// know; requirepass of this node. requirepass is for nodes that are too old for the cluster's
+// login, and works because all nodes have the same settings. Without a password no login is needed.
 func (x *upstreamConn) login() (name, password string) {
 	if name, password = x.l.settings.MasterLogin(); password != "" {
 		return name, password

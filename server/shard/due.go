@@ -10,8 +10,8 @@ import (
 const DueBudget = 500
 
 // StreamDue makes the changes that are due in the stream at key, for at most DueBudget entries.
-// waiting has the group and consumer of each client that blocks in a read of the stream. It reports
-// whether more is due.
+// waiting has the group and consumer of each client that blocks in a read of the stream. StreamDue
+// reports whether more changes are due.
 func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, nowMS int64) (more bool) {
 	if !s.mayExpire() {
 		return false
@@ -28,8 +28,8 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, nowMS int64) (mo
 	return ok && due <= nowMS
 }
 
-// BeginServing is called when this shard begins to carry out commands, after a start or because
-// another node has led it before.
+// BeginServing is called when this shard begins to carry out commands, after a start or after
+// taking over from another leader.
 func (s *Shard) BeginServing(nowMS int64) {
 	s.ProposeParams(nowMS)
 	if away := nowMS - s.Machine.LastMS(); away > 0 && s.Machine.Awaits() {

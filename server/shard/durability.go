@@ -11,8 +11,9 @@ import (
 // This file has the differences between a shard on a single server and one that a group replicates.
 
 // ErrInDoubt answers a round whose frame did not become durable. Client libraries do not retry
-// after it, as they would after a redirect or a closed connection. ErrUnknown is the same error in
-// a cluster. errRefused answers a round that is certainly not in the log, so clients may retry it.
+// after this error, although they do after a redirect or a closed connection. ErrUnknown is the
+// same error in a cluster. errRefused answers a round that is certainly not in the log, so clients
+// may retry it.
 const (
 	ErrInDoubt resp.Error = "INDOUBT the log could not be written: the command may or may not survive a restart"
 	ErrUnknown resp.Error = "INDOUBT the leader of the shard changed before this was known to be replicated: it may or may not survive"
@@ -72,8 +73,7 @@ func (s *Shard) Refuses() error {
 	return s.log.Fits(largeWrite) // a disk that is getting full refuses large writes first
 }
 
-// largeWrite is the size of a write that must fit into the log, or the shard counts as refusing
-// writes.
+// If a write of largeWrite bytes does not fit into the log, the shard counts as refusing writes.
 const largeWrite = 1 << 20
 
 // Overloaded reports whether writes are refused only because too many wait to be replicated.
@@ -107,8 +107,8 @@ func (s *Shard) HasLastRoom() bool {
 // ShortOfRoom reports whether the disk is full, so that Fits must be called before each write.
 func (s *Shard) ShortOfRoom() bool { return s.log != nil && s.journal != nil && s.log.Troubled() }
 
-// Fits returns an error if the open frame cannot take that many more bytes while the disk is full.
-// The frame has to fit into the rest of the last segment, or the log fails.
+// Fits returns an error if the open frame cannot grow by the given number of bytes while the disk
+// is full. The frame has to fit into the rest of the last segment, or the log fails.
 func (s *Shard) Fits(bytes int) error { return logRefuses(s.log.Fits(len(s.frame) + bytes)) }
 
 // MaxCommand returns the largest size of the arguments of a write command or a transaction.
@@ -131,8 +131,8 @@ func (s *Shard) RoundOver() bool {
 	return s.FrameFull()
 }
 
-// Unconfirmed reports whether the round has made changes or shown state that its end must append or
-// confirm. This is needed in a cluster only.
+// Unconfirmed reports whether the round has changes to append, or reads to confirm, when it ends.
+// This is needed in a cluster only.
 func (s *Shard) Unconfirmed() bool { return s.group != nil && (s.saw || s.FrameBytes() > 0) }
 
 // WillSync reports whether the round ends with a sync: something was changed, and the replies wait
@@ -144,8 +144,8 @@ func (s *Shard) WillSync() bool {
 
 // EndRound commits the changes of a round, whichever loop executed it. Replies that depend on the
 // shard may leave when index is settled. If doubt is true they must not leave, because the changes
-// may be lost. seen points to a counter of the loop, zero at first, with which a failure in another
-// loop's round is noticed too.
+// may be lost. seen points to the loop's count of log failures, initially zero. The count lets the
+// loop also notice a failure in another loop's round.
 func (s *Shard) EndRound(seen *int) (index uint64, doubt bool) {
 	_ = s.Commit() // an error is counted in failures
 	if s.group != nil {
@@ -175,7 +175,8 @@ func (s *Shard) Failures() int {
 	return s.failures
 }
 
-// broken reports whether the log has failed. Nothing that is not settled by now becomes durable.
+// broken reports whether the log has failed. If so, changes that are not settled yet will never
+// become durable.
 func (s *Shard) broken() bool { return s.journal != nil && s.journal.Err() != nil }
 
 // confirm returns the index that the replies of the round wait for. A frame that is committed also

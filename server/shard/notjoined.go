@@ -8,8 +8,8 @@ import (
 )
 
 // pendingGroup is the group of a shard whose node may not belong to a cluster yet. It passes all
-// calls on to the real group once Join has brought it. It is not replaced then, because loops use
-// it without the lock to ask whether replies may leave.
+// calls on to the real group once Join has supplied that group. The pendingGroup stays in place
+// even then, because loops use it without the lock to ask whether replies may leave.
 type pendingGroup struct{ joined atomic.Pointer[journal.Group] }
 
 var _ journal.Group = (*pendingGroup)(nil)
@@ -42,7 +42,7 @@ func (d *pendingGroup) Copies(index uint64) int64   { return d.to().Copies(index
 func (d *pendingGroup) IndexOf(index uint64) uint64 { return d.to().IndexOf(index) }
 func (d *pendingGroup) Applying() uint64            { return d.to().Applying() }
 
-// errNoGroup is the fate of everything that needs a group before there is one.
+// errNoGroup is the error for operations that need a group before the node has joined one.
 var errNoGroup = errors.New("this node is not in a cluster yet")
 
 // noGroup answers for a shard whose Raft group this node has not joined yet. It refuses all

@@ -5,19 +5,19 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// A cluster with several shards keeps its policies in the group of its members. The leader of each
-// shard copies them to the shard's own log. Their revision tells which ones are newer, because a
-// new leader may know older ones than the leader before it.
+// A cluster with several shards keeps its policies in the Raft group of its members. The leader of
+// each shard copies the policies to the shard's own log. A revision number shows which policies are
+// newer, because a new leader may know older policies than the previous leader did.
 
-// loggedPolicies are the policies in the state, and the journal index that must be settled before
-// they are certain; 0 if they are.
+// loggedPolicies holds the policies in the state, and the journal index that must be settled before
+// they count as committed. The index is 0 if they are known to be committed.
 type loggedPolicies struct {
 	list  policy.List
 	index uint64
 }
 
-// ProposePolicies replaces the shard's policies by the cluster's, unless the shard's have the same
-// or a later revision. It reports whether it did.
+// ProposePolicies replaces the shard's policies by the cluster's, unless the shard already has the
+// same or a later revision. It reports whether it replaced them.
 func (s *Shard) ProposePolicies(all policy.List, nowMS int64) bool {
 	if all.Revision <= s.Machine.Policies().Revision {
 		return false
@@ -38,8 +38,8 @@ func (s *Shard) notePolicies() {
 	}
 }
 
-// Policies returns the cluster's policies that are in force here and committed. It returns none
-// while newer ones are not committed yet. It is safe without the lock.
+// Policies returns the cluster's policies that are in force here and committed. It returns an empty
+// list while newer policies are not committed yet. It is safe without the lock.
 func (s *Shard) Policies() policy.List {
 	p := s.policies.Load()
 	if p == nil {

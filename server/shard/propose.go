@@ -15,15 +15,15 @@ const (
 	// gains nothing.
 	fullFrame = 1 << 20
 	// fullEntry is the size of the open frame at which a round should end in a cluster. Carrying
-	// out this much takes about as long as the fixed cost of a log entry. So the next entry is
-	// filled while this one is on its way.
+	// out this many bytes of ops takes about as long as the fixed cost of a log entry. So the next
+	// entry is filled while this one is on its way.
 	fullEntry = 32 << 10
 	// maxAlone bounds the arguments of one write command or transaction on a single server. They
 	// must fit into one frame, together with the ops that expire their keys and the earlier
 	// contents of the frame.
 	maxAlone = aof.MaxPayload/2 - fullFrame
-	// maxReplicated bounds the same arguments in a cluster, where heartbeats must not wait long
-	// behind an entry.
+	// maxReplicated bounds the arguments of one write command or transaction in a cluster, where
+	// heartbeats must not wait long behind an entry.
 	maxReplicated = 32 << 20
 )
 
@@ -74,10 +74,10 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	return res
 }
 
-// limitEntriesRead lowers the entries-read of groups that an XSETID has left above the
-// entries-added of the stream. It uses ops of its own, because replicas of release 0.1.0 do not
-// change the groups at an XSETID, and all replicas must stay the same. Observers are not told of
-// these ops: to clients they are part of the XSETID.
+// limitEntriesRead lowers a group's entries-read if an XSETID has left it above the stream's
+// entries-added. It uses ops of its own, because replicas of release 0.1.0 do not change the groups
+// at an XSETID, and all replicas must stay the same. Observers are not told of these ops: to
+// clients they are part of the XSETID.
 func (s *Shard) limitEntriesRead(set *machine.Op, nowMS int64) {
 	observer := s.Machine.Observer
 	s.Machine.Observer = nil
@@ -108,7 +108,7 @@ func (s *Shard) Query(op *machine.Op, w *resp.Writer, nowMS int64) machine.Resul
 	return s.Machine.Query(op, w, nowMS)
 }
 
-// Show notes that a client sees the state in another way than by Query.
+// Show notes that a client sees the state by some means other than Query.
 func (s *Shard) Show() { s.saw = true }
 
 // KeepTogether starts or ends a series of ops that belong together. The open frame is not committed

@@ -28,7 +28,7 @@ const (
 	// stepKeys is how many keys a snapshot reads under the lock before it releases the lock.
 	stepKeys = 256
 	// steps is how many times a snapshot reads stepKeys keys before it writes the result. A
-	// low-priority goroutine writes it, and may have to wait for its turn each time.
+	// low-priority goroutine does the writing, and may have to wait to be scheduled for each write.
 	steps = 16
 )
 
@@ -68,8 +68,8 @@ func (s *Shard) BeginSnapshot() (*Snapshot, error) {
 	return &Snapshot{s, img, out}, nil
 }
 
-// Write writes the snapshot, which the next start then uses. It takes lock, the shard's own, for a
-// few keys at a time, and passes the other work to run.
+// Write writes the snapshot, which the next start then uses. The argument lock is the shard's lock,
+// which Write holds for a few keys at a time. All other work is passed to the function run.
 func (n *Snapshot) Write(lock sync.Locker, run Runner) error {
 	if n.img == nil {
 		return n.s.group.Snapshot()
@@ -125,8 +125,8 @@ func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Ru
 	return run(enc.Close)
 }
 
-// Freeze commits the open frame, calls now, and returns an image of the state at that moment. The
-// group makes its snapshots from it.
+// Freeze commits the open frame, calls the function now, and returns an image of the state at that
+// moment. The group makes its snapshots from it.
 func (s *Shard) Freeze(now func()) (journal.Image, error) {
 	if err := s.Commit(); err != nil {
 		return nil, err

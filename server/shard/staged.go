@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// largeArgument is the size from which on an argument is written ahead, and not copied to the open
-// frame.
+// largeArgument is the size at or above which an argument is written ahead, and not copied to the
+// open frame.
 const largeArgument = 1 << 20
 
 // Staged is an op whose large arguments are written to the log's next file before its command is
@@ -23,9 +23,10 @@ func (s *Staged) Drop() {
 	}
 }
 
-// Stage prepares to write the large arguments of op ahead of its command. run does this without the
-// lock, and returns nil if it fails. The arguments must not change before run has returned. Stage
-// returns nil if there is nothing to write ahead, or if the shard has no log or is replicated.
+// Stage prepares to write the large arguments of op ahead of its command. The returned function run
+// does the writing without the lock, and returns nil if it fails. The arguments must not change
+// before run has returned. Stage returns nil if there is nothing to write ahead, or if the shard
+// has no log or is replicated.
 func (s *Shard) Stage(op *machine.Op, nowMS int64) (run func() *Staged) {
 	if _, can := s.journal.(stager); !can || s.log == nil {
 		return nil
