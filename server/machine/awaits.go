@@ -7,8 +7,8 @@ import "github.com/streamd/streamd/resp"
 type Awaits struct {
 	Type  ValueType       // type of the keys
 	Least func(*Op) int64 // returns how many elements are enough; nil: 1
-	// Nothing writes the reply for a client that cannot wait; nil: a null array. Clients that have
-	// waited in vain always get a null array.
+	// Nothing writes the reply for a client that cannot wait; nil: a null array. Clients whose wait
+	// times out always get a null array.
 	Nothing func(*Op, *resp.Writer)
 }
 
@@ -37,8 +37,9 @@ func (op *Op) Nothing(w *resp.Writer) {
 	w.NullArray()
 }
 
-// Servable tells whether op, whose client waits, would answer something now, be it an error. It changes nothing, so a parked command
-// that would come back empty costs no record in the log. A key whose deadline has passed by nowMS is not there.
+// Servable reports whether a blocked op would get a reply now, even an error. It changes nothing,
+// so a blocked command that would still find nothing costs no record in the log. A key whose
+// deadline has passed by nowMS counts as missing.
 func (m *Machine) Servable(op *Op, nowMS int64) bool {
 	if op.Err != nil {
 		return true

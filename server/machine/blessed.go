@@ -6,15 +6,15 @@ import (
 	"github.com/streamd/streamd/btrees"
 )
 
-// BLESS marks a key that Redis must not evict. Nothing is evicted here, so the mark is only kept
-// and told. It is no part of an Object: a database has the names of its marked keys, and other keys
-// pay nothing for them.
+// BLESS marks a key that Redis must not evict. streamd evicts nothing, so it only stores and
+// reports the mark. The mark is not part of an Object: each database keeps the names of its marked
+// keys, so unmarked keys need no extra memory.
 //
 // The mark stays when a value is overwritten, goes along with RENAME, MOVE and COPY, and ends with
 // its key.
 
 // blessedNames has the names of the marked keys of a database, in the order of their hashes. Each
-// of these keys exists. A database without such keys has nil.
+// of these keys exists. The tree is nil if the database has no marked keys.
 type blessedNames = btrees.Tree[blessedName]
 
 type blessedName struct {
@@ -68,7 +68,8 @@ func (d *database) unbless(hash uint64, key string) bool {
 	return true
 }
 
-// blessIf gives the mark to o, which the op has created, if the key that o comes from had it.
+// blessIf marks o if blessed is true. The op has just created o, and blessed says whether the key
+// that o was made from had the mark.
 func (m *Machine) blessIf(blessed bool, o *Object) {
 	if blessed {
 		m.bless(o.home, o.key)
@@ -85,7 +86,8 @@ func (m *Machine) Blessed() (n int64) {
 	return n
 }
 
-// walkBlessed is table.walk for the marked keys of d. Keys with the same hash come in one call.
+// walkBlessed is table.walk for the marked keys of d. Keys with the same hash are visited in the
+// same call.
 func (m *Machine) walkBlessed(d *database, cursor uint64, count int, visit func(*Object)) (next uint64) {
 	if d.blessed == nil {
 		return 0
@@ -103,7 +105,7 @@ func (m *Machine) walkBlessed(d *database, cursor uint64, count int, visit func(
 	return next
 }
 
-// head returns a key as bucket.head does, nil if the table does not have it.
+// head returns the object of key, as bucket.head does, or nil if the table does not have the key.
 func (t *table) head(hash uint64, key string) *Object {
 	b := t.bucket(hash)
 	for i := range b.len() {

@@ -2,7 +2,7 @@ package machine
 
 import "github.com/streamd/streamd/resp"
 
-// blessRow is the row of BLESS SET and BLESS CLEAR.
+// blessRow is the OpSpec of BLESS SET and BLESS CLEAR.
 var blessRow = OpSpec{
 	Name: "BLESS SET", Also: "BLESS CLEAR", Apply: (*Machine).applyBless, Words: wordsBless, Since: 3,
 	Fields: OpFields{Key: "key"}, Flags: []OpFlag{{BlessClear, "CLEAR"}},

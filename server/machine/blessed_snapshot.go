@@ -8,14 +8,15 @@ import (
 	"github.com/streamd/streamd/btrees"
 )
 
-// blessedRecord begins the record of a marked key in a snapshot of version 4, where a key has its
-// type. These records follow the keys, and count like keys at the end and in the digest:
+// blessedRecord is the first byte of a marked key's record in a snapshot of version 4. It takes the
+// place of the type byte of a key's record. These records follow the keys. They count as keys in
+// the total at the end of the snapshot and in the digest:
 //
 //	255 u8 | db | key
 const blessedRecord = 255
 
-// blessedImage has the marked keys of one database as they were. It never changes and needs no
-// lock.
+// blessedImage has the marked keys of one database as they were when the image was made. It never
+// changes and needs no lock.
 type blessedImage struct {
 	db    int
 	names *blessedNames
@@ -59,7 +60,8 @@ func (in *snapshotReader) blessed(m *Machine) error {
 	return nil
 }
 
-// checkBlessed returns an error if a snapshot that was read whole has marked a key that it lacks.
+// checkBlessed returns an error if a marked key does not exist. It is called after the whole
+// snapshot has been read.
 func (m *Machine) checkBlessed() (err error) {
 	for _, d := range m.dbs {
 		if d.blessed != nil && err == nil {

@@ -17,7 +17,7 @@ type Collection interface {
 	SizeBytes() int64
 	Encoding() string
 	EncodeTo(w io.Writer) error
-	PackedBytes() int               // bytes that AppendPacked appends; 0: it cannot
+	PackedBytes() int               // bytes that AppendPacked appends; 0: cannot be packed
 	AppendPacked(dst []byte) []byte // appends the value in the form for a packedKey
 }
 
@@ -33,7 +33,7 @@ type CollectionOf[C any] interface {
 	Clone() C
 }
 
-// CollectionSpec is the row of a type whose values are collections.
+// CollectionSpec describes a type whose values are collections.
 type CollectionSpec[C CollectionOf[C]] struct {
 	Type    ValueType
 	Name    string // the answer of TYPE
@@ -42,16 +42,16 @@ type CollectionSpec[C CollectionOf[C]] struct {
 	Queries map[Kind]QuerySpec
 
 	Decode func(io.Reader) (C, error)        // reads what EncodeTo wrote
-	Unpack func([]byte) C                    // reads what AppendPacked wrote; never writes to it
+	Unpack func([]byte) C                    // reads the output of AppendPacked; never modifies it
 	Dump   func(dst []byte, v C) []byte      // appends the payload of DUMP; nil: DUMP refuses
 	New    func() C                          // makes an empty value
-	Parts  func(C) iter.Seq[[]byte]          // returns payloads that Join makes a value of again
+	Parts  func(C) iter.Seq[[]byte]          // splits a value into payloads that Join reassembles
 	Join   func(C, *rdb.Value, *Params) C    // adds the elements of a payload of DUMP; returns the value
 	Sort   SortSpec[C]                       // for SORT; empty: the type cannot be sorted
-	Sorted func(texts [][]byte, p *Params) C // SORT with STORE, which makes lists
+	Sorted func(texts [][]byte, p *Params) C // makes the list that SORT with STORE stores
 }
 
-// Row returns the row of the type, for Register.
+// Row returns the TypeSpec to pass to Register.
 func (s CollectionSpec[C]) Row() TypeSpec {
 	t := TypeSpec{
 		number:   s.Type,
@@ -113,14 +113,14 @@ func (s CollectionSpec[C]) read(in *snapshotReader, o *Object) error {
 
 // SortSpec says how SORT reads the values of a type.
 type SortSpec[C any] struct {
-	// Elements returns the elements with the places from … to-1. With back, places count from the
-	// end.
+	// Elements returns the elements at positions from … to-1. If back is true, positions count from
+	// the end.
 	Elements func(v C, from, to int, back bool) iter.Seq[[]byte]
 	// Same reports whether v is unchanged since image was made of it.
 	Same func(v, image C) bool
 	// Unordered says that the elements have no order of their own, as in sets. BY with a constant
-	// tells SORT not to sort. As in Redis, it sorts unordered elements all the same if the result
-	// is stored or goes to a script.
+	// tells SORT not to sort. As in Redis, SORT still sorts unordered elements if the result is
+	// stored or goes to a script.
 	Unordered bool
 }
 
@@ -216,8 +216,8 @@ func (m *Machine) Shrunk(db int, key []byte, o *Object) {
 	m.Changed(db, key, Dirty)
 }
 
-// RankRange returns the places from … to-1 that the two indexes of a command stand for. Negative
-// indexes count from the end; with reverse, all indexes do.
+// RankRange converts the two indexes of a command to the positions from … to-1. Negative indexes
+// count from the end; with reverse, all indexes do.
 func RankRange(first, last int64, size int, reverse bool) (from, to int) {
 	n := int64(size)
 	if first < 0 {

@@ -2,10 +2,11 @@ package machine
 
 import "github.com/streamd/streamd/btrees"
 
-// deadlines finds the keys that expire. It has an item for each bucket of the table, not for each
-// key: the bucket and a time before which none of its keys expires. So some twenty keys share an
-// item, and the item can stay when the deadline of a key moves or is removed. When the time has
-// come, expired looks at all keys of the bucket, and relist puts the bucket at its next deadline.
+// deadlines finds the keys that expire. It has one item per bucket of the table, not per key. An
+// item holds the bucket and a lower bound for the deadlines of its keys. So about twenty keys share
+// an item, and the item can stay when a key's deadline is postponed or removed. When an item's time
+// has come, table.expired checks all keys of the bucket, and table.relist schedules the bucket for
+// its next deadline.
 type deadlines struct {
 	keys    int                     // number of keys that expire
 	buckets *btrees.Tree[dueBucket] // soonest first; nil if no key has had a deadline
@@ -37,7 +38,8 @@ func (d *deadlines) next() (ms int64, ok bool) {
 // low returns the smallest hash that can be in b. hash is any hash in b.
 func (b *bucket) low(hash uint64) uint64 { return hash &^ (1<<(64-b.depth) - 1) }
 
-// list puts b into the deadlines at ms, or removes it if ms is 0. hash is any hash in b.
+// list schedules b in t.due for the time ms, or removes it from t.due if ms is 0. hash is any hash
+// in b.
 func (t *table) list(b *bucket, hash uint64, ms int64) {
 	if b.dueMS == ms {
 		return
@@ -58,9 +60,9 @@ func (t *table) expires(hash uint64, ms int64) {
 	}
 }
 
-// expired visits the keys whose deadline has passed at nowMS. It stops after the bucket in which it
-// has met limit of them, or after limit buckets. It returns a hash of each bucket that it looked
-// at: call relist for them once the keys are gone.
+// expired visits the keys whose deadline has passed at nowMS. It stops at the end of a bucket once
+// it has visited limit keys or checked limit buckets. It returns one hash for each bucket that it
+// checked. Call relist with each hash after the keys are deleted.
 func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)) (looked []uint64) {
 	if t.due.keys == 0 {
 		return nil
@@ -82,7 +84,7 @@ func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)
 	return looked
 }
 
-// relist puts the bucket that holds hash at the earliest deadline of its keys.
+// relist schedules the bucket that holds hash for the earliest deadline of its keys.
 func (t *table) relist(hash uint64) {
 	b, first := t.bucket(hash), int64(0)
 	b.eachDeadline(func(ms int64, _ string) {

@@ -4,7 +4,7 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// How commands are divided into pieces. XREADGROUP is in divide_read.go.
+// This file divides commands into pieces. Package streams divides the stream commands.
 
 func manyArgs(_ *Machine, op *Op, most int64) bool { return int64(len(op.Args)) > most }
 
@@ -18,7 +18,7 @@ func nextArgs(p *Pieces, _ *Machine, _ int64) bool {
 
 func manyKeys(m *Machine, op *Op, most int64) bool { return m.Len(op.DB) > most }
 
-// nextKeys goes on at the cursor where the last piece stopped.
+// nextKeys continues at the cursor where the last piece stopped.
 func nextKeys(p *Pieces, _ *Machine, _ int64) bool {
 	p.Piece.N[1] = p.Size
 	return true
@@ -29,7 +29,7 @@ func TookKeys(p *Pieces, m *Machine, w *resp.Writer, res Result) {
 	p.Ended = p.Piece.N[0] == 0
 }
 
-// Restart lets KEYS or XQUEUES, which has finished with one machine, go on with another one.
+// Restart lets KEYS or XQUEUES continue on the next machine after it has finished with one.
 func (p *Pieces) Restart() { p.Ended = false }
 
 // Taking returns the PieceSpec for ops that remove N[0] elements from the value at a key and answer

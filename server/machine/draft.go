@@ -9,16 +9,16 @@ import (
 )
 
 // Draft is the result of an op that takes long, computed before the op is carried out: for example
-// what a STORE of very many members will store. It is computed from images of the sources and
-// without the lock. If the sources change meanwhile, the draft is brought up to date for the
-// changed members, until so few are left that it takes no time. Then the op is carried out like any
-// other. Apply uses a draft only if it was made of exactly what the keys have now, so the outcome
-// never depends on whether there is a draft.
+// the result of a STORE command with very many members. A draft is computed from images of the
+// sources, without the lock. If the sources change meanwhile, the draft is updated for the changed
+// members. This repeats until so few changes remain that the update is quick. Then the op is
+// carried out like any other. Apply uses a draft only if its images match the current values of the
+// keys exactly, so the outcome never depends on whether there is a draft.
 type Draft struct {
-	plan    Plan       // the images that result was made of; nil: there is no result yet
-	result  Collection // all members, in the form for many
+	plan    Plan       // the images from which result was computed; nil: no result yet
+	result  Collection // all members, in the encoding for large collections
 	begun   int        // how often the result was computed from the beginning
-	givenUp bool       // the sources changed too much too often
+	givenUp bool       // the draft was abandoned because the sources kept changing
 
 	entry *stream.Packed // packed entry of an XADD, which has no plan; else nil
 	made  *made          // result of a write with long texts, which has no plan; else nil
@@ -50,7 +50,7 @@ func (op *Op) Packed() *stream.Packed {
 	return op.Draft.entry
 }
 
-// Plan says what a STORE stores: from which collections, and how they are combined.
+// Plan describes the result of a STORE command: the source collections, and how they are combined.
 type Plan interface {
 	// Freeze returns the same plan with images of the collections.
 	Freeze() Plan
@@ -65,13 +65,13 @@ type Plan interface {
 	Update(result Collection, members [][]byte)
 }
 
-// mostBegun is how often a draft is computed from the beginning. If the sources have changed too
-// much each time, the op is carried out without a draft.
+// mostBegun is the maximum number of times that a draft is computed from scratch. If the sources
+// have changed too much each time, the op is carried out without a draft.
 const mostBegun = 3
 
-// catchUp brings the draft up to date with the sources of op. If that takes long it returns the
-// work, which needs no lock; call catchUp again when the work is done. The draft is ready when
-// catchUp returns nil.
+// catchUp brings the draft up to date with the sources of op. If the update would take long,
+// catchUp returns it as a function to run without the lock. Call catchUp again when the work is
+// done. The draft is ready when catchUp returns nil.
 func (d *Draft) catchUp(m *Machine, op *Op) (work func(stopped *atomic.Bool)) {
 	now := m.planOf(op)
 	if d.givenUp || now == nil || d.plan != nil && now.Same(d.plan) {
@@ -103,9 +103,8 @@ func (d *Draft) catchUp(m *Machine, op *Op) (work func(stopped *atomic.Bool)) {
 	}
 }
 
-// Foresee prepares for the Replay of a frame that begins with an op that takes long. It returns the
-// work to do before Replay, without the lock, as Pieces.Aside does. It returns nil if Replay will
-// not take long.
+// Foresee prepares the Replay of a frame whose first op is slow. It returns the work to do before
+// Replay, without the lock, as Pieces.Aside does. It returns nil if Replay will not take long.
 func (m *Machine) Foresee(frame []byte) (work func(stopped *atomic.Bool)) {
 	op := &Op{}
 	if _, err := DecodeOp(frame, op); err != nil || op.DB >= len(m.dbs) {
@@ -124,8 +123,8 @@ func (m *Machine) Foresee(frame []byte) (work func(stopped *atomic.Bool)) {
 // MayForesee reports whether a frame may need Foresee.
 func MayForesee(frame []byte) bool { return len(frame) > 0 && drafts(Kind(frame[0])) }
 
-// planOf returns the plan of op, nil if op is not worth a draft. Observers hear nothing: they are
-// told when op is carried out.
+// planOf returns the plan of op, nil if op is not worth a draft. Observers are not notified until
+// op is carried out.
 func (m *Machine) planOf(op *Op) Plan {
 	if op.Err != nil {
 		return nil
@@ -151,14 +150,14 @@ func (m *Machine) Drafted(op *Op) Collection {
 	return nil
 }
 
-// StoringArgs is for ops with a Plan that combine the values at the keys in Args, store the result,
-// and answer with a number.
+// StoringArgs is the PieceSpec for ops that combine the values at the keys in Args, store the
+// result, and answer with a number. These ops have a Plan.
 var StoringArgs = &PieceSpec{
 	Many: func(m *Machine, op *Op, most int64) bool { return m.WeightOf(op) > most && m.planOf(op) != nil },
 	Next: nextStored, Took: TookNumber, Answer: AnswerNumber,
 }
 
-// StoringKey is the same for ops that store what they make of the value at Key.
+// StoringKey is StoringArgs for ops that compute their result from the value at Key.
 var StoringKey = &PieceSpec{
 	Many: func(m *Machine, op *Op, most int64) bool {
 		return m.weightAt(op.DB, op.Key) > most && m.planOf(op) != nil
@@ -166,7 +165,8 @@ var StoringKey = &PieceSpec{
 	Next: nextStored, Took: TookNumber, Answer: AnswerNumber,
 }
 
-// StoringTexts is StoringArgs for strings, of which only long ones have a Plan.
+// StoringTexts is StoringArgs for ops on strings. Such an op has a Plan only if the strings are
+// long.
 var StoringTexts = &PieceSpec{
 	Many: func(m *Machine, op *Op, _ int64) bool { return m.planOf(op) != nil },
 	Next: nextStored, Took: TookNumber, Answer: AnswerNumber,
@@ -186,7 +186,7 @@ func (m *Machine) weightAt(db int, key []byte) int64 {
 	if o, _, _ := m.seek(db, key); o != nil && m.live(o) {
 		return valueTypes[o.kind].weight(o)
 	}
-	return 0 // a packed key has few elements at most
+	return 0 // a packed key has only a few elements
 }
 
 // IsLong reports whether the value at op's key has so many elements that looking at all of them

@@ -8,16 +8,16 @@ import (
 	"github.com/streamd/streamd/btrees"
 )
 
-// dueQueue says what falls due in one database without a command, and when. Fields of hashes and
-// members of sets expire, as keys do (deadlines.go), and streams do what their options ask for
-// (StreamDue). The queue alone changes nothing: the node that orders the log looks here and
-// proposes the ops, and replicas wait for them.
+// dueQueue schedules the work in one database that time triggers, not a command. Fields of hashes
+// and members of sets expire, as keys do (deadlines.go), and streams apply their options
+// (StreamDue). The queue itself changes nothing. The node that orders the log reads the queue and
+// proposes the ops, and replicas wait for those ops.
 //
 // The trees are ordered by time, then by key.
 type dueQueue struct {
-	fields  dueTree          // hashes and sets with deadlines, each at its earliest one
-	streams dueTree          // streams with something to do, each at that time or earlier
-	stuck   map[string]int64 // stuck entries by stream; nil if there were never any
+	fields  dueTree          // hashes and sets, each at the earliest deadline of its elements
+	streams dueTree          // streams with timed work, each at its due time or earlier
+	stuck   map[string]int64 // number of stuck entries per stream; nil if there were never any
 }
 
 // dueTree is a tree that is allocated with its first item, because there may be a million
@@ -68,7 +68,7 @@ type due struct {
 	key string
 }
 
-// Never is the time of something that does not fall due.
+// Never is the due time of something that is not scheduled.
 const Never = math.MaxInt64
 
 // Volatile returns how many keys of db expire.
@@ -99,7 +99,7 @@ func anyDue(tree dueTree, nowMS int64) bool {
 }
 
 // NextExpiry returns when the next key, field or member expires, or an earlier time. ok is false if
-// none ever does.
+// nothing has a deadline.
 func (m *Machine) NextExpiry() (ms int64, ok bool) {
 	ms, ok = m.soonest(func(q dueQueue) dueTree { return q.fields })
 	for _, d := range m.dbs {
@@ -110,7 +110,8 @@ func (m *Machine) NextExpiry() (ms int64, ok bool) {
 	return ms, ok
 }
 
-// NextStreamDue returns when something of a stream may fall due. ok is false if nothing ever does.
+// NextStreamDue returns the earliest time at which a stream may have work due. ok is false if no
+// stream has work scheduled.
 func (m *Machine) NextStreamDue() (ms int64, ok bool) {
 	if ms, ok = m.soonest(func(q dueQueue) dueTree { return q.streams }); !ok {
 		ms = Never
@@ -119,8 +120,8 @@ func (m *Machine) NextStreamDue() (ms int64, ok bool) {
 	return ms, ok
 }
 
-// AnyStreamDue reports whether something of a stream may be due at nowMS. Streams that have yet to
-// catch up (RollOut) do not count. Every command calls it.
+// AnyStreamDue reports whether any stream may have work due at nowMS. It ignores streams that
+// RollOut has not reached yet. Every command calls it.
 func (m *Machine) AnyStreamDue(nowMS int64) bool {
 	return m.streamDue <= nowMS && m.lookStreamDue(nowMS)
 }
@@ -130,8 +131,8 @@ func (m *Machine) lookStreamDue(nowMS int64) bool {
 	return ok && ms <= nowMS
 }
 
-// StreamDueMS returns when something of the stream at key may fall due. ok is false if nothing
-// does.
+// StreamDueMS returns when the stream at key may have work due. ok is false if it has no work
+// scheduled.
 func (m *Machine) StreamDueMS(db int, key []byte) (ms int64, ok bool) {
 	if m.dbs[db].due.streams.Len() == 0 && !m.RollingOut() {
 		return 0, false
@@ -154,7 +155,7 @@ func (m *Machine) soonest(of func(dueQueue) dueTree) (ms int64, ok bool) {
 	return ms, ok
 }
 
-// dueKey is a key of which something is due.
+// dueKey is a key that has work due.
 type dueKey struct {
 	ms  int64
 	db  int
@@ -184,13 +185,13 @@ func (m *Machine) Expired(nowMS int64, limit int, visit func(db int, key []byte)
 	}
 }
 
-// FieldsExpired does the same for hashes and sets with elements whose deadline has passed.
+// FieldsExpired is like Expired, but visits hashes and sets that have expired elements.
 func (m *Machine) FieldsExpired(nowMS int64, limit int, visit func(db int, key []byte)) {
 	m.visitDue(func(q dueQueue) dueTree { return q.fields }, nowMS, limit, visit)
 }
 
-// StreamsDue does the same for streams that may have something to do. The op StreamDue finds out
-// whether they have.
+// StreamsDue is like Expired, but visits streams that may have work due. The op StreamDue finds out
+// whether they really do.
 func (m *Machine) StreamsDue(nowMS int64, limit int, visit func(db int, key []byte)) {
 	m.visitDue(func(q dueQueue) dueTree { return q.streams }, nowMS, limit, visit)
 }
@@ -224,18 +225,19 @@ func (m *Machine) visitSoonest(limit int, visit func(db int, key []byte)) {
 	}
 }
 
-// Schedule puts o, a stream that an op has changed, into the due queue. An item that is too early
-// stays: to look once in vain costs less than to move the item with each command.
+// Schedule puts o, a stream that an op has changed, into the due queue. If o is already queued for
+// an earlier time, its item stays: one needless check costs less than moving the item with each
+// command.
 func (m *Machine) Schedule(o *Object) {
 	if next := o.NextDue(m.atMS); next < o.DueMS || o.DueMS == 0 && next != Never {
 		m.Reschedule(o, next)
 	}
 }
 
-// timed reports whether anything of o, a stream, may fall due.
+// timed reports whether the stream o can have scheduled work.
 func (o *Object) timed() bool { return o.Rules != nil || o.Groups.Ruled() || o.Stream.NumDelayed() > 0 }
 
-// NextDue returns when something of o falls due next, or an earlier time. The work that was due at
+// NextDue returns when o next has work due, or an earlier time. It assumes that the work due at
 // nowMS has been done.
 func (o *Object) NextDue(nowMS int64) int64 {
 	if !o.timed() {
@@ -259,7 +261,8 @@ func (o *Object) countStuck(n int64) {
 	}
 }
 
-// NumStuck returns how many entries are stuck in all streams: their dead letters have no place.
+// NumStuck returns how many entries are stuck in all streams. An entry is stuck if it should become
+// a dead letter, but no stream can take it.
 func (m *Machine) NumStuck() (n int64) {
 	for _, d := range m.dbs {
 		for _, some := range d.due.stuck {
@@ -278,7 +281,7 @@ func (m *Machine) unschedule(o *Object) {
 	o.listElements(0)
 }
 
-// Reschedule puts o into the due queue at ms, or removes it if ms is never.
+// Reschedule puts o into the due queue at ms, or removes it if ms is Never.
 func (m *Machine) Reschedule(o *Object, ms int64) {
 	if o.DueMS != 0 {
 		o.home.due.streams.Delete(due{o.DueMS, o.key})

@@ -7,7 +7,7 @@ import (
 )
 
 // Expiring is a collection whose elements can have deadlines: a hash with its fields, or a set with
-// its members. It looks at no clock: an element stays until an op removes it.
+// its members. It never reads the clock: an element stays until an op removes it.
 type Expiring interface {
 	Collection
 	// NextDue returns the earliest deadline, 0 if there is none.
@@ -22,7 +22,7 @@ type Expiring interface {
 // MaxFieldDeadlineMS is the last deadline that a command can give a field or a member, as in Redis.
 const MaxFieldDeadlineMS = 1<<46 - 1
 
-// Replies of HEXPIRE, SEXPIRE and their relatives for each element.
+// Per-element replies of HEXPIRE, SEXPIRE and related commands.
 const (
 	ElementMissing    = -2
 	ElementTimeless   = -1
@@ -36,8 +36,8 @@ func ExpiryConditions() []OpFlag {
 	return []OpFlag{{ExpireNX, "NX"}, {ExpireXX, "XX"}, {ExpireGT, "GT"}, {ExpireLT, "LT"}}
 }
 
-// ElementFate returns the reply for an element with the deadline ms, 0 for none. The reply also
-// tells what op does to the element.
+// ElementFate returns op's reply for an element whose deadline is ms (0: no deadline). The reply
+// also tells the caller what to do to the element.
 func ElementFate(op *Op, ms int64) int64 {
 	switch {
 	case op.Flags&ElementsPersist != 0 && ms == 0:
@@ -52,8 +52,8 @@ func ElementFate(op *Op, ms int64) int64 {
 	return ElementDone
 }
 
-// ElementTTL returns the reply of HTTL, STTL or a relative for an element with the deadline ms, 0
-// for none.
+// ElementTTL returns the reply of HTTL, STTL or a related command for an element whose deadline is
+// ms (0: no deadline).
 func (m *Machine) ElementTTL(op *Op, ms int64, found bool) int64 {
 	switch {
 	case !found || m.Passed(ms):
@@ -70,17 +70,19 @@ func (m *Machine) ElementTTL(op *Op, ms int64, found bool) int64 {
 	return ms
 }
 
-// Passed reports whether a deadline has passed at the time of the query. 0 stands for none.
+// Passed reports whether a deadline has passed at the time of the query. 0 means no deadline.
 func (m *Machine) Passed(deadlineMS int64) bool { return deadlineMS != 0 && deadlineMS <= m.readMS }
 
-// faded reports whether all elements of o have expired at the time of the query. Some have.
+// faded reports whether all elements of o have expired at the time of the query. It is called only
+// if at least one has expired.
 func (m *Machine) faded(o *Object) bool {
 	items := o.Items.(Expiring)
 	return items.Due(m.readMS, items.Len()) == items.Len()
 }
 
 // LiveItems returns the collection of o without the elements that have expired at the time of the
-// query. They still exist on nodes that do not order the log; then the result is a copy.
+// query. Expired elements may still exist on nodes that do not order the log. In that case the
+// result is a copy.
 func (m *Machine) LiveItems(o *Object) Collection {
 	if !m.Passed(o.listedMS) {
 		return o.Items
@@ -101,10 +103,10 @@ func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
 	return items, err
 }
 
-// RemoveExpired returns the Apply of an op that removes up to N[0] elements whose deadline has
-// passed, and raises an event of a class for them. The node that orders the log proposes such ops,
-// in Shard.ExpireFields. remove takes the elements out, and calls gone with each unless that is
-// nil.
+// RemoveExpired returns the Apply function for an op that removes up to N[0] expired elements. The
+// op raises a keyspace event of the given class for them. The node that orders the log proposes
+// such ops, in Shard.ExpireFields. remove must delete the elements and, unless gone is nil, call
+// gone with each.
 func RemoveExpired[C Expiring](class byte, event string, remove func(items C, op *Op, gone func([]byte))) func(*Machine, *Op, *resp.Writer) Result {
 	return func(m *Machine, op *Op, _ *resp.Writer) Result {
 		o := m.Lookup(op.DB, op.Key)

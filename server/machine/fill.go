@@ -6,9 +6,9 @@ import (
 )
 
 // filler puts a very large number of packed keys into a table while a snapshot is read. A table
-// keeps its keys in the order of their hashes, so each single key would go to another place in
-// memory. A filler first collects the keys in parts of the hash space. Then it builds the buckets
-// of one part while they are in the processor's cache, each with exactly the room that it needs.
+// keeps its keys in the order of their hashes, so inserting them one by one would touch memory at
+// random. A filler first partitions the keys by hash. Then it builds the buckets of one part while
+// they are in the processor's cache, each with exactly the room that it needs.
 type filler struct {
 	d     *database
 	parts [1 << fillBits]fillPart
@@ -26,7 +26,8 @@ const (
 	fillChunk = 128 // 3 KB, which Go allocates without waste
 )
 
-// leastFilled is the number of keys from which on a database is read with a filler. Tests set less.
+// leastFilled is the minimum number of keys for which a database is read with a filler. Tests lower
+// it.
 var leastFilled = 1 << 13
 
 func (f *filler) add(p packedKey) {
@@ -41,8 +42,8 @@ func (f *filler) add(p packedKey) {
 	f.n++
 }
 
-// finish puts all keys into the table. It returns the name of a key that came twice, "" if none
-// did.
+// finish puts all keys into the table. It returns the name of a duplicate key, or "" if there is
+// none.
 func (f *filler) finish() (twice string) {
 	t := &f.d.keys
 	t.n += f.n
@@ -69,8 +70,8 @@ func (f *filler) finish() (twice string) {
 	return ""
 }
 
-// fill puts keys into the table. They are in the order of their hashes and are counted already. If
-// a key comes twice, fill returns it, and the table cannot be used any more.
+// fill puts keys into the table. The keys must be sorted by hash and already counted in t.n. If
+// there is a duplicate key, fill returns it, and the table cannot be used any more.
 func (t *table) fill(keys []packedKey) (twice string, found bool) {
 	for len(keys) > 0 {
 		hash := keys[0].hash()

@@ -1,13 +1,13 @@
 package machine
 
-// Flags are the options of an Op that are on or off. Each kind of op has its own: the row of the
-// kind names the flags that it may have, and the same bit means something else in
-// another kind. A new flag takes any bit that is free in its row. Flags of kinds that write are
-// frozen at release, because they are in the log.
+// Flags are the options of an Op that are on or off. Each kind of op has its own flags, which its
+// OpSpec lists, so the same bit can mean different things in different kinds. A new flag takes any
+// bit that is free in its OpSpec. The flags of kinds that write must not change after a release,
+// because they are in the log.
 type Flags uint32
 
 // Relative says that N[0], a deadline, is counted from now. It is the only flag that means the same
-// for all kinds, and no row has it. Parsing sets it, and the sequencer makes N[0] absolute
+// for all kinds, and no OpSpec lists it. Parsing sets it, and the sequencer makes N[0] absolute
 // (command.ResolveRelative) before the op is applied and logged.
 const Relative Flags = 1 << 31
 
@@ -18,7 +18,7 @@ const (
 	RefAcked  Flags = 1 << 4
 )
 
-// RefKeep is KEEPREF in an XADD or XTRIM to a stream whose TRIMMODE is another one.
+// RefKeep is KEEPREF in an XADD or XTRIM to a stream whose TRIMMODE is not KEEPREF.
 const RefKeep Flags = 1 << 13
 
 // Trim options of XADD and XTRIM.
@@ -55,9 +55,9 @@ const (
 	NackDelay   Flags = 1 << 17 // N[2] is a duration in ms
 )
 
-// Strict enforces MAXDELIVER also for an entry whose dead letter has no place. Every op that
-// delivers an entry, gives it back or fails its delivery can have it. Apply sets it where it makes
-// a difference.
+// Strict enforces MAXDELIVER even if no stream can take the entry's dead letter. Every op that
+// delivers an entry, gives it back or fails its delivery can have this flag. Apply sets the flag
+// only where it makes a difference.
 const Strict Flags = 1 << 18
 
 // Options of XREDRIVE and XPOLICY SET.
@@ -70,7 +70,7 @@ const (
 const (
 	GroupMkStream Flags = 1 << 17
 	GroupDollar   Flags = 1 << 18 // the id is $
-	GroupStart    Flags = 1 << 19 // the group knows that older entries were there when it began
+	GroupStart    Flags = 1 << 19 // the group records that it started after existing entries
 )
 
 // Options of SET, MSET and the like.
@@ -82,7 +82,7 @@ const (
 	SetReplyInt Flags = 1 << 28 // SETNX, MSETNX, MSETEX: the answer is 1 or 0
 )
 
-// Conditions on the value that SET and DELEX find. At most one is set.
+// Conditions of SET and DELEX on the key's current value. At most one is set.
 const (
 	IfEq  Flags = 1 << 1
 	IfNe  Flags = 1 << 2
@@ -108,7 +108,7 @@ const (
 	ExpireLT       Flags = 1 << 25
 	CopyReplace    Flags = 1 << 29
 	RestoreReplace Flags = 1 << 29
-	RestoreJoin    Flags = 1 << 0 // the elements of the payload join those of the key
+	RestoreJoin    Flags = 1 << 0 // adds the payload's elements to the key's value
 	RestoreTimed   Flags = 1 << 1 // the payload is a set whose members have deadlines
 )
 
@@ -133,8 +133,8 @@ const (
 	ElementsAt      Flags = 1 << 3 // N[0] is a deadline
 )
 
-// ElementsPersist removes the deadlines of fields or members. Ops that can have it have ElementsAt,
-// ExpireNX, ExpireXX, ExpireGT and ExpireLT, too.
+// ElementsPersist removes the deadlines of fields or members. Ops that allow this flag also allow
+// ElementsAt, ExpireNX, ExpireXX, ExpireGT and ExpireLT.
 const ElementsPersist Flags = 1 << 1
 
 // Further options of HashSet.
@@ -164,10 +164,10 @@ const (
 
 // Options of ranges of sorted sets. Queries have RangeReverse, too.
 const (
-	RangeByScore Flags = 1 << 1 // Scores has the ends
-	RangeByLex   Flags = 1 << 2 // Args has the ends, as in the command
-	RangeAbove   Flags = 1 << 3 // leaves out the lower end
-	RangeBelow   Flags = 1 << 4 // leaves out the upper end
+	RangeByScore Flags = 1 << 1 // Scores has the bounds
+	RangeByLex   Flags = 1 << 2 // Args has the bounds, as in the command
+	RangeAbove   Flags = 1 << 3 // the lower bound is exclusive
+	RangeBelow   Flags = 1 << 4 // the upper bound is exclusive
 	RangeScores  Flags = 1 << 5 // WITHSCORES
 	RandomCount  Flags = 1 << 6 // ZRANDMEMBER has a count
 	ScoreList    Flags = 1 << 6 // ZMSCORE
@@ -177,7 +177,7 @@ const (
 const (
 	GeoNear      Flags = 1 << 0 // ASC: the nearest come first
 	GeoFar       Flags = 1 << 1 // DESC
-	GeoAny       Flags = 1 << 2 // COUNT takes those that are found first
+	GeoAny       Flags = 1 << 2 // ANY: COUNT takes the first matches found
 	GeoDistances Flags = 1 << 3 // STOREDIST: distances become the scores
 	GeoRadius    Flags = 1 << 4 // sent as GEORADIUS or GEORADIUSBYMEMBER
 	GeoWithDist  Flags = 1 << 5
@@ -203,12 +203,12 @@ const (
 // CheckTraced says that a Check has a digest in N[0].
 const CheckTraced Flags = 1 << 26
 
-// ResumedUnasked lets Resumed count as a change even if no delivery was under way, so that nobody
-// has to search for one.
+// ResumedUnasked makes a Resumed op count as a change even if no delivery was under way, so that
+// Apply need not search for a delivery.
 const ResumedUnasked Flags = 1 << 0
 
-// ExpiredInOrder has HashExpired remove the fields with the earliest deadlines. Without it, the
-// choice depends on where a large hash keeps them, which differs between replicas.
+// ExpiredInOrder makes HashExpired remove the fields with the earliest deadlines. Without this
+// flag, the choice depends on the memory layout of a large hash, which differs between replicas.
 const ExpiredInOrder Flags = 1 << 0
 
 // BlessClear makes Bless take the mark away.
@@ -233,7 +233,7 @@ const (
 // Options of queries about strings.
 const (
 	BitsEnd      Flags = 1 << 0 // the range has an end
-	BitsNotBytes Flags = 1 << 1 // the range is one of bits
+	BitsNotBytes Flags = 1 << 1 // the range counts bits, not bytes
 	LCSLen       Flags = 1 << 0
 	LCSIndexes   Flags = 1 << 1 // IDX
 	LCSLengths   Flags = 1 << 2 // WITHMATCHLEN

@@ -6,8 +6,9 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// OpSpec is the row of a kind of op that changes state. The codec, Apply, `streamd inspect` and
-// docs/format/ops.md take all that they know about the kind from it.
+// OpSpec describes a kind of op that changes state. It is that kind's row in the table of ops. The
+// codec, Apply, `streamd inspect` and docs/format/ops.md take all that they know about the kind
+// from it.
 //
 // A new option of a command is an entry in Fields3 or Flags3 of its row. A new kind has Since: 3.
 //
@@ -16,8 +17,8 @@ import (
 // op has a version, and a program refuses the versions that it does not know:
 //
 // - version 1: the op has nothing but Fields and Flags, as in the first release
-// - version 2: it has something of Fields2 or Flags2, which 0.2.0 brought
-// - version 3: it has something of Fields3 or Flags3, or its Level is 3
+// - version 2: it uses a field of Fields2 or a flag of Flags2, which were added in 0.2.0
+// - version 3: it uses a field of Fields3 or a flag of Flags3, or its Level is 3
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -25,25 +26,25 @@ type OpSpec struct {
 	Also  string // other commands that are logged as this kind
 	What  string // what the op does, if its name does not say so
 	Apply func(*Machine, *Op, *resp.Writer) Result
-	Fits  func(*Op) bool    // reports whether the op has all that Apply uses unchecked; nil: always
+	Fits  func(*Op) bool    // reports whether the op meets Apply's preconditions; nil: always
 	Words func(*Op, *Words) // appends the arguments as a client writes them; nil: Words.plain does
-	// Misfit returns what is wrong with an op that does not fit, if a later release may have
-	// written it: policy.ErrUnknownOption, wrapped. nil: such an op is damaged.
+	// Misfit explains why an op fails Fits. It returns a wrapped policy.ErrUnknownOption if a later
+	// release may have written the op. If Misfit is nil, an op that fails Fits is damaged.
 	Misfit func(*Op) error
 
 	Fields, Fields2, Fields3 OpFields
 	Flags, Flags2, Flags3    []OpFlag
-	Since                    int // feature level that brought the kind, if 3 or later
-	// Level returns the feature level of what an op has in Args, where a later release may bring
-	// more. nil: such an op needs no higher level than its fields and flags.
+	Since                    int // feature level that added the kind, if 3 or later
+	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
+	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
 
 	Awaits Awaits // for commands that can wait until there is something to take
 	Long   LongSpec
 }
 
-// OpFields says what each field of an op holds. A kind does not have the fields whose text is
-// empty.
+// OpFields says what each field of an op holds. An empty text means that the kind does not use the
+// field.
 type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores string }
 
 // list returns the texts in the order in which an encoded op has the fields.
@@ -62,7 +63,7 @@ type OpFlag = struct {
 
 var paramFields = OpFields{N0: "stream-node-max-bytes", N1: "stream-node-max-entries", N2: "stream-idmp-duration", N3: "stream-idmp-maxsize"}
 
-// QuerySpec is the row of a kind that only reads.
+// QuerySpec describes a kind of op that only reads.
 type QuerySpec struct {
 	// Answer writes the reply. It answers for the time that Machine.Query was given.
 	Answer func(*Machine, *Op, *resp.Writer) Result
@@ -72,8 +73,8 @@ type QuerySpec struct {
 // Register fills these tables.
 var (
 	opKinds [lastWrite + 1]OpSpec                         // the rows of ops
-	opRules [256]opRule                                   // what is checked with every op
-	queries [256]func(*Machine, *Op, *resp.Writer) Result // what answers each query
+	opRules [256]opRule                                   // the checks for each kind of op
+	queries [256]func(*Machine, *Op, *resp.Writer) Result // the handler of each query
 )
 
 func registerOps(ops map[Kind]OpSpec, some map[Kind]QuerySpec) {
@@ -93,7 +94,8 @@ func registerOps(ops map[Kind]OpSpec, some map[Kind]QuerySpec) {
 	}
 }
 
-// firstKinds has the rows for keys of any type and the shard itself. In the texts, keys are names.
+// firstKinds describes the ops that work on keys of any type or on the shard itself. In the
+// descriptions, "key" means the name of a key.
 var firstKinds = map[Kind]OpSpec{
 	Del: {
 		Name: "DEL", Also: "UNLINK", Apply: (*Machine).applyDel,
@@ -171,14 +173,15 @@ var firstKinds = map[Kind]OpSpec{
 	},
 }
 
-// opRule is the part of a row that the codec and Apply need with every op.
+// opRule is the part of a row that the codec and Apply need for every op.
 type opRule struct {
 	fields uint16 // presence bits of the fields that the kind may have
 	flags  Flags
-	// first is what an op of version 1 may have: flags << 16 | fields | anyOp. It is 0 if the first
-	// release does not have the kind.
+	// first is the mask of the flags and fields that an op of version 1 may have: flags << 16 |
+	// fields | anyOp. It is 0 if the first release does not have the kind.
 	first uint64
-	// second is what an op of version 1 or 2 may have, in the form of first.
+	// second is the mask of the flags and fields that an op of version 1 or 2 may have, in the same
+	// layout as first.
 	second uint64
 	fits   func(*Op) bool
 	level  func(*Op) int                            // nil: 1 or 2
@@ -224,15 +227,15 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", uint8(k))
 }
 
-// wellFormed reports whether Apply can use op without further checks. It has no flag that its kind
-// does not know, the right number of arguments and ids, and numbers in their range. DecodeOp and
-// Apply both check it: damage that the log's checksums missed is found here, and no op gets into
-// the log that could not be read back.
+// wellFormed reports whether Apply can use op without further checks. A well-formed op has only
+// flags that its kind knows, the right number of arguments and ids, and numbers within their
+// ranges. DecodeOp checks this to find damage that the log's checksums missed. Apply checks it so
+// that no op gets into the log that could not be read back.
 func (r *opRule) wellFormed(op *Op) bool {
 	return op.Flags&^r.flags == 0 && (r.fits == nil || r.fits(op))
 }
 
-// OneArg reports whether op has exactly one argument. Many rows have it as Fits.
+// OneArg reports whether op has exactly one argument. Many kinds use it as OpSpec.Fits.
 func OneArg(op *Op) bool { return len(op.Args) == 1 }
 
 // SomeArgs reports whether op has at least one argument.

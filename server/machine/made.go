@@ -11,7 +11,7 @@ import (
 // the lock, on an empty machine: there the texts are copied and packed in their final form. The
 // second time, on the real state, the op takes over the long texts and copies none.
 
-// longText is the length from which on a text is copied ahead.
+// longText is the minimum length of a text that is copied ahead, without the lock.
 const longText = 1 << 20
 
 // made is the machine on which an op was carried out ahead.
@@ -20,12 +20,14 @@ type made struct {
 	of []byte // the string before an APPEND or SETRANGE
 }
 
-// LongTexts is for ops that take over long texts from where they were carried out ahead.
+// LongTexts says how to carry out an op ahead, on an empty machine, so that the real run can take
+// over the long texts.
 type LongTexts struct {
-	// Without has the flags that are left out ahead, because these conditions do not hold on an
-	// empty machine.
+	// Without has the flags to clear for the run on the empty machine, because their conditions do
+	// not hold there.
 	Without Flags
-	// Edits says that the op writes into the string at its key, so the machine gets that string.
+	// Edits says that the op writes into the string at its key, so the empty machine is given that
+	// string first.
 	Edits bool
 }
 
@@ -59,8 +61,8 @@ func (op *Op) madeAt(key []byte) *Object {
 	return op.Draft.made.m.Find(0, key)
 }
 
-// MadeItems returns the collection that op has made ahead of its long texts, nil if there is none.
-// The op may take texts over from it.
+// MadeItems returns the collection that op built from its long texts when it was carried out ahead,
+// or nil if there is none. The op may take over texts from the collection.
 func MadeItems[C Collection](op *Op) (items C) {
 	if o := op.madeAt(op.Key); o != nil {
 		items, _ = o.Items.(C)
@@ -77,7 +79,7 @@ func (op *Op) MadeText(key []byte, n int) []byte {
 	return nil
 }
 
-// write puts text into the string o at a position. A gap behind the old end is filled with zeros.
+// write puts text into the string o at a position. A gap after the old end is filled with zeros.
 func (o *Object) write(op *Op, at int, text []byte) {
 	size := max(len(o.str), at+len(text))
 	if made := op.MadeText(op.Key, size); made != nil && SameText(o.str, op.Draft.made.of) {
@@ -88,8 +90,8 @@ func (o *Object) write(op *Op, at int, text []byte) {
 	pages.Copy(o.str[at:], text)
 }
 
-// SameText reports whether a string is unchanged since it was shared. A long one has the same
-// address then, because whoever changes a shared string copies it first.
+// SameText reports whether a string is unchanged since it was shared. For a long string it compares
+// addresses, because every op copies a shared string before changing it.
 func SameText(is, was []byte) bool {
 	if len(is) != len(was) || len(is) < leastNotedBytes {
 		return string(is) == string(was)

@@ -7,24 +7,24 @@ import (
 	"unsafe"
 )
 
-// packedKey is a key with a small value that has not been used lately. It is one text without
-// pointers: it takes half as much memory as an object with its parts, and the garbage collector has
-// nothing to scan.
+// packedKey is a key with a small value that has not been used lately. It is stored as one string
+// that contains no pointers. So it takes half as much memory as an object with its parts, and the
+// garbage collector has nothing to scan.
 //
 //	kind u8 | length of the key u8 | key | deadline u64 | epoch u32 | value
 //
 // The first byte also has Object.form<<3 and the bits below. The value is written by AppendPacked
 // of its type.
 //
-// Only a key that expires has a deadline. The epoch is that of the object. It is there only while
-// an image is being walked that has yet to come to the key, and keeps the image from showing later
+// Only a key that expires has a deadline. The epoch is the object's epoch. It is stored only while
+// the walk of an image has not reached the key yet, and it keeps the image from showing later
 // changes.
 //
 // An op that may change the key turns it into an object (Machine.unpack). packIdle packs the object
-// again when many others were used since. A query gets an object for itself. The text never
+// again after many other keys have been used. A query gets a temporary object. The text never
 // changes, so images and long replies may refer to parts of it.
 //
-// smallstream.go has what is different for streams.
+// smallstream.go describes how packed streams differ.
 type packedKey struct {
 	upper uint32 // upper half of the hash
 	usedS uint32 // time of the last use, as in Object
@@ -32,8 +32,9 @@ type packedKey struct {
 }
 
 const (
-	// mostPackedKey and mostPackedBytes bound the length of a key and of its whole text. A larger
-	// one would save little, and each change after a pause would copy it.
+	// mostPackedKey and mostPackedBytes bound the length of a key and of its whole text. Packing a
+	// larger key would save little, and the first change after each idle period would have to copy
+	// it.
 	mostPackedKey   = 255
 	mostPackedBytes = 1 << 10
 
@@ -45,9 +46,9 @@ const (
 	_ = 7 - lastType
 )
 
-// mostRecent and mostRecentStreams are how many keys stay objects after they were used. Unpacking a
-// stream takes as long as an XADD, so up to mostUsedStreams stay objects for packStreamsAfterS
-// seconds. Tests set other limits.
+// mostRecent and mostRecentStreams are how many of the most recently used keys and streams stay
+// unpacked. Unpacking a stream takes as long as an XADD, so streams used in the last
+// packStreamsAfterS seconds stay unpacked too, up to mostUsedStreams. Tests set other limits.
 var (
 	mostRecent        = 1 << 8
 	mostRecentStreams = 1 << 13
@@ -56,7 +57,7 @@ var (
 
 const (
 	mostUsedStreams = 1 << 17
-	packedAtOnce    = 64 // packed after one op, when many streams are not in use any more
+	packedAtOnce    = 64 // maximum number of idle streams packed after one op
 	packedInRest    = 1000
 )
 
@@ -81,14 +82,13 @@ func (p *packedKey) unpack() *Object {
 	return o
 }
 
-// unpackTo makes o the object of the key.
+// unpackTo unpacks the key and its value into o.
 func (p *packedKey) unpackTo(o *Object) {
 	value := p.unpackHead(o)
 	valueTypes[o.kind].unpack(o, value)
 }
 
-// unpackHead makes o the object of the key, but without its value. It returns the value in packed
-// form.
+// unpackHead unpacks the key into o, but not its value. It returns the value in packed form.
 func (p *packedKey) unpackHead(o *Object) (value []byte) {
 	head := p.text[0]
 	*o = Object{key: p.key(), kind: ValueType(head & 7), form: head >> 3 & 7, usedS: p.usedS}
@@ -162,13 +162,14 @@ func (m *Machine) packed(hash uint64, o *Object) packedKey {
 	return m.packedWith(hash, o, b)
 }
 
-// packedWith returns o as a packedKey, whose text begins with what packHead returned.
+// packedWith returns o as a packedKey with the given text. The text must begin with the result of
+// packHead.
 func (m *Machine) packedWith(hash uint64, o *Object, text []byte) packedKey {
 	m.packBuf = text
 	return packedKey{uint32(hash >> 32), o.usedS, string(text)}
 }
 
-// packHead returns the text of o up to its value.
+// packHead returns the part of o's packed text that comes before the value.
 func (m *Machine) packHead(hash uint64, o *Object) []byte {
 	b := append(m.packBuf[:0], byte(o.kind)|byte(o.form)<<3, byte(len(o.key)))
 	b = append(b, o.key...)
@@ -184,7 +185,7 @@ func (m *Machine) packHead(hash uint64, o *Object) []byte {
 }
 
 // addPacked puts the value in m.packing at a key that does not exist, as a packed key. It reports
-// whether it did: the value has to be small, and there have to be many keys.
+// whether it did so. It packs only small values, and only if there are many keys.
 func (m *Machine) addPacked(db int, key []byte) bool {
 	o, d := &m.packing, m.dbs[db]
 	o.key, o.home, o.epoch = unsafe.String(unsafe.SliceData(key), len(key)), d, m.epoch
@@ -284,8 +285,8 @@ func (m *Machine) packStreams(most int) {
 	}
 }
 
-// keepsOldest reports whether the oldest of the recent streams is in use. If it is, it becomes the
-// newest.
+// keepsOldest reports whether the first stream in m.recentStreams is still in use. If so, it moves
+// that stream to the end of the list.
 func (m *Machine) keepsOldest() bool {
 	o := m.recentStreams[0]
 	if o.home == nil || m.nowS-o.usedS >= packStreamsAfterS || len(m.recentStreams) > mostUsedStreams {
@@ -296,7 +297,7 @@ func (m *Machine) keepsOldest() bool {
 	return true
 }
 
-// packOldest packs the oldest of some recent keys until `most` are left.
+// packOldest packs the oldest keys of the list `recent` until `most` are left.
 func (m *Machine) packOldest(recent *[]*Object, most int) {
 	for len(*recent) > most {
 		o := (*recent)[0]
@@ -312,7 +313,7 @@ func (m *Machine) packOldest(recent *[]*Object, most int) {
 		}
 		hash := m.hash(o.key)
 		if o.kind == TypeStream && (o.Rejected > 0 || o.seen != o.home.walk.seenAt(hash)) {
-			continue // pack it after StreamDue has counted them, or RollOut has come to it
+			continue // wait until StreamDue has counted o.Rejected and RollOut has reached o
 		}
 		p := m.packed(hash, o)
 		if o.kind == TypeStream {

@@ -26,7 +26,7 @@ var packedNames = [...]string{
 	"set-max-listpack-entries", "set-max-listpack-value", "zset-max-listpack-entries", "zset-max-listpack-value",
 }
 
-// DefaultPacked returns the limits of Redis.
+// DefaultPacked returns the default limits of Redis.
 func DefaultPacked() PackedLimits {
 	return PackedLimits{ListSize: -2, HashEntries: 512, HashValue: 64, Intset: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128, ZSetValue: 64}
 }
@@ -35,8 +35,7 @@ func (l *PackedLimits) all() [len(packedNames)]*int64 {
 	return [...]*int64{&l.ListSize, &l.HashEntries, &l.HashValue, &l.Intset, &l.SetEntries, &l.SetValue, &l.ZSetEntries, &l.ZSetValue}
 }
 
-// names returns the names of the limits that differ from those of Redis, each with its value behind
-// it.
+// names returns name/value pairs for the limits that differ from the defaults of Redis.
 func (l PackedLimits) names() (list [][]byte) {
 	usual := DefaultPacked()
 	for i, n := range l.all() {
@@ -47,7 +46,7 @@ func (l PackedLimits) names() (list [][]byte) {
 	return list
 }
 
-// readPacked reads what names returned. ok is false if names cannot have written it.
+// readPacked parses the result of PackedLimits.names. ok is false if list is malformed.
 func readPacked(list [][]byte) (l PackedLimits, ok bool) {
 	l = DefaultPacked()
 	if len(list)%2 != 0 {
@@ -64,8 +63,8 @@ func readPacked(list [][]byte) (l PackedLimits, ok bool) {
 	return l, true
 }
 
-// NewParams returns the parameters for the values of the settings, which are in the order of the
-// fields.
+// NewParams builds Params from the values of the settings. The values are in the order of the
+// fields of Params and PackedLimits.
 func NewParams(numbers [4]int64, packed [len(packedNames)]int64) Params {
 	p := Params{NodeMaxBytes: numbers[0], NodeMaxEntries: numbers[1], IdmpDuration: numbers[2], IdmpMaxsize: numbers[3]}
 	for i, n := range p.Packed.all() {

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// PartBytes is about how long the payload of a part of a large value is.
+	// PartBytes is the approximate payload size of one part of a large value.
 	PartBytes = 1 << 20
-	// leastInParts is the size from which on a value is sent to another server in parts.
+	// leastInParts is the minimum size of a value that is sent to another server in parts.
 	leastInParts = 16 << 20
 )
 
 // Parts is an image of a large value, which can be read in parts and without the lock. RESTORE with
-// JOIN makes the value of them again.
+// JOIN reassembles the value from the parts.
 type Parts struct {
 	// Payloads returns the parts in their order, as payloads of DUMP.
 	Payloads iter.Seq[[]byte]

@@ -10,13 +10,13 @@ const (
 	// PieceSize is how many entries, ids or keys one piece handles. Each takes a microsecond or
 	// less.
 	PieceSize = 1000
-	// MostAtOnce is how many an op may handle without being divided.
+	// MostAtOnce is how many entries, ids or keys an op may handle without being divided.
 	MostAtOnce = 4 * PieceSize
 )
 
-// Pieces is a command that handles so much that other clients would wait too long for it. It is
-// carried out in pieces. Each piece is an op or a query that a client could have sent, so the log
-// may end after any of them: the state is one that smaller commands would have left.
+// Pieces carries out a large command in pieces, so that other clients do not wait too long. Each
+// piece is an op or a query that a client could have sent, so the log may end after any piece:
+// smaller commands could have produced the same state.
 //
 //	for work := p.Aside(m, nowMS); work != nil; work = p.Aside(m, nowMS) {
 //		work(stopped) // without the lock
@@ -37,30 +37,29 @@ type Pieces struct {
 	Ended    bool       // no piece follows
 	refusal  resp.Error // error of the first piece
 	begun    bool       // a piece was carried out
-	Progress any        // what the functions of the PieceSpec note from piece to piece
+	Progress any        // state that the functions of the PieceSpec keep between pieces
 	draft    *Draft     // for a STORE, which is a single piece
 }
 
 // Found is what the pieces of a query have found so far.
 type Found interface{ SizeBytes() int }
 
-// PieceSpec says how ops of a kind are divided. For ops that take elements out of one value, Taking
-// returns one. For ops that store what they make of other values, use StoringArgs or StoringKey.
+// PieceSpec says how ops of a kind are divided. For ops that remove elements from one value, use
+// Taking. For ops that store a result computed from other values, use StoringArgs or StoringKey.
 type PieceSpec struct {
-	// Many reports whether op handles more than `most` entries, ids or keys. It may be wrong by
-	// a few.
+	// Many reports whether op handles more than `most` entries, ids or keys. The count may be
+	// slightly off.
 	Many func(m *Machine, op *Op, most int64) bool
 	// Next makes the next piece. It returns false if there is none.
 	Next func(p *Pieces, m *Machine, nowMS int64) bool
-	// Took takes the answer of a piece from w. The answer is no error.
+	// Took takes the answer of a piece from w. The answer is never an error.
 	Took func(p *Pieces, m *Machine, w *resp.Writer, res Result)
 	// Answer writes the answer to the whole op.
 	Answer func(p *Pieces, w *resp.Writer) Result
 }
 
-// firstPieces has the kinds of this package that can be divided. Each other kind is about one key
-// or entry, costs the same however many there are, or promises to be done at once, as MSET and MGET
-// do.
+// firstPieces has the kinds of this package that can be divided. Every other kind handles one key
+// or entry, has a constant cost, or must be atomic, like MSET and MGET.
 var firstPieces = map[Kind]*PieceSpec{
 	Del:    {manyArgs, nextArgs, TookNumber, AnswerNumber},
 	Exists: {manyArgs, nextArgs, TookNumber, AnswerNumber},
@@ -68,23 +67,25 @@ var firstPieces = map[Kind]*PieceSpec{
 	Keys:   {manyKeys, nextKeys, TookKeys, AnswerList},
 }
 
-// LongSpec says how ops of a kind are carried out that would keep other clients waiting too long.
+// LongSpec says, for one kind of op, how to carry out a large op without keeping other clients
+// waiting too long.
 type LongSpec struct {
 	// Pieces says how the op is divided; nil: it is carried out whole.
 	Pieces *PieceSpec
-	// Plan returns how the op makes what it stores, so that a Draft can be made ahead; nil: the op
-	// is small. Observers hear nothing of it.
+	// Plan returns the plan for computing the value that the op stores, so that a Draft can be made
+	// ahead. It returns nil if the op is small. Observers are not notified of this call.
 	Plan func(*Machine, *Op) Plan
-	// Aside returns a function that finds the answer to a query without the lock; nil: the query is
-	// small. That function returns another one, which writes the reply. Neither may look at the
-	// machine: they have images.
+	// Aside returns a function that computes the answer to a query without the lock, or nil if the
+	// query is small. The returned function in turn returns the function that writes the reply.
+	// Both must read only images, never the machine.
 	Aside func(*Machine, *Op) func() (answer func(*resp.Writer))
-	// Texts says how the op is carried out ahead if it has long texts (made.go); nil: it is not.
+	// Texts says how the op is carried out ahead if it has long texts (made.go); nil: it is never
+	// carried out ahead.
 	Texts *LongTexts
 }
 
-// longSpecs has the LongSpec of each kind, and mayBeLong the answers of MayBeLong. Register fills
-// them.
+// longSpecs has the LongSpec of each kind, and mayBeLong has the results of MayBeLong. Register
+// fills them.
 var (
 	longSpecs [256]LongSpec
 	mayBeLong [256]bool
@@ -104,8 +105,8 @@ func registerLong(k Kind, long LongSpec) {
 // before Aside.
 func (m *Machine) InPieces(op *Op) *Pieces { return m.divide(op, PieceSize, MostAtOnce) }
 
-// divide is InPieces for pieces of another size. whole is the number up to which an op is not
-// divided.
+// divide is InPieces for pieces of another size. An op is divided only if it handles more than
+// `whole` entries, ids or keys.
 func (m *Machine) divide(op *Op, size, whole int64) *Pieces {
 	rule := longSpecs[op.Kind].Pieces
 	if rule == nil || op.Err != nil || !rule.Many(m, op, whole) {
@@ -123,8 +124,8 @@ func (m *Machine) divide(op *Op, size, whole int64) *Pieces {
 // InPieces, Bound or Aside must look at it.
 func (k Kind) MayBeLong() bool { return mayBeLong[k] }
 
-// Bound limits op to what other clients can wait for. It is for commands that may do less than the
-// client asked for.
+// Bound limits the work of op so that other clients do not wait too long. It is for commands that
+// may do less than the client asked for.
 func (op *Op) Bound() {
 	switch op.Kind {
 	case Scan:
@@ -144,8 +145,8 @@ func (m *Machine) LimitRead(op *Op) {
 	}
 }
 
-// mostMaxSize is the largest MAXSIZE. It is as much as the loop writes of long replies in one
-// round.
+// mostMaxSize is the largest MAXSIZE. It equals the number of bytes of long replies that the event
+// loop writes in one round.
 const mostMaxSize = 256 << 10
 
 // Aside returns work to do before Next is called, nil if there is none. The work takes long and
@@ -176,7 +177,7 @@ func (p *Pieces) Begun() bool { return p.begun }
 // Over reports whether no piece follows. If it returns false, Next may still return nil.
 func (p *Pieces) Over() bool { return p.Ended }
 
-// Took takes the answer to the piece that Next returned from w, which must have nothing else. If a
+// Took reads from w the answer to the piece that Next returned. w must contain nothing else. If a
 // piece after the first is refused, its key or group was deleted meanwhile, and the command ends
 // there.
 func (p *Pieces) Took(m *Machine, w *resp.Writer, res Result) {

@@ -6,9 +6,9 @@ import (
 	"github.com/streamd/streamd/policy"
 )
 
-// The policies set options for all streams and groups whose names match (package streams). They are
-// here because snapshots have them, and because a change of them reaches each stream before anybody
-// looks at it (rollout.go).
+// The policies set options for all streams and groups whose names match (package streams). This
+// package stores the policies because snapshots contain them, and because a policy change must
+// reach each stream before the stream is next read (rollout.go).
 
 // encodePolicies returns the policies in the form of snapshots, "" if there are none.
 func (m *Machine) encodePolicies() string {
@@ -27,12 +27,12 @@ func ReadPolicies(encoded []byte) (policy.List, error) {
 	return all, err
 }
 
-// Policies returns the policies. Reading them needs the lock of the machine, except for the
-// revision and what All has returned.
+// Policies returns the policies. Reading them needs the lock of the machine, except for reading the
+// revision or a result of All.
 func (m *Machine) Policies() policy.List { return m.policies }
 
-// SetPolicies replaces the policies. changed has each changed policy as it was and as it is: other
-// streams than those that it applies to keep their rules.
+// SetPolicies replaces the policies. changed has the old and the new version of each changed
+// policy. Streams that match none of these keep their rules.
 func (m *Machine) SetPolicies(all policy.List, changed ...policy.Policy) {
 	before := m.policies
 	m.policies = all

@@ -5,9 +5,9 @@ import "github.com/zeebo/xxh3"
 // MostPrefetched is how many keys Prefetch takes at a time.
 const MostPrefetched = 16
 
-// Prefetch brings the buckets of some keys into the processor's cache, for ops that follow. It
-// changes nothing of the state. In a large table each lookup waits for the memory three times in a
-// row; here the waits of all keys overlap.
+// Prefetch brings the buckets of some keys into the processor's cache, for ops that follow. It does
+// not change the state. In a large table each lookup has three cache misses in a row. Prefetch
+// overlaps the misses of all keys.
 func (m *Machine) Prefetch(db int, keys [][]byte) {
 	if db >= len(m.dbs) {
 		return
@@ -25,7 +25,7 @@ func (m *Machine) Prefetch(db int, keys [][]byte) {
 		packed[i] = buckets[i].packed
 	}
 	for _, list := range packed[:len(keys)] {
-		for i := 0; i < len(list); i += 2 { // nearly three fit into a line of the cache
+		for i := 0; i < len(list); i += 2 { // nearly three packed keys fit into a cache line
 			m.prefetched += list[i].upper
 		}
 	}

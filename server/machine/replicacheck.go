@@ -8,14 +8,14 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// trace sums up what ops have done, so that replicas can be compared. A replica applies the same
-// ops as the leader, and the next Check tells whether both have done the same. It looks only at the
-// key that each op was about, so it costs little. It is no part of the state.
+// trace is a digest of the effects of ops, so that replicas can be compared. A replica applies the
+// same ops as the leader, and the next Check tells whether both have done the same. The digest
+// covers only the key of each op, so it costs little. It is not part of the state.
 type trace struct {
 	on    bool
 	whole bool   // sum covers all ops since the last Check
 	sum   uint64 // digest of the ops since the last Check
-	count int64  // Checks that were compared and found no difference
+	count int64  // number of Checks whose digests were compared and matched
 }
 
 // tracedBytes is how much of a string goes into the digest.
@@ -25,14 +25,16 @@ const tracedBytes = 64
 // applied the same ops.
 var ErrDiverged = errors.New("this copy of the data is not what the leader's is, although both were made by the same log")
 
-// Trace lets the machine sum up what ops do, for Check. It can compare from the second Check on.
+// Trace makes the machine keep a digest of the effects of ops, for Check. Digests are compared
+// starting with the second Check.
 func (m *Machine) Trace() { m.trace.on = true }
 
-// Checks returns how many Checks this machine could compare and found no difference.
+// Checks returns the number of Checks whose digest this machine has compared and found equal to its
+// own.
 func (m *Machine) Checks() int64 { return m.trace.count }
 
-// CheckOp makes op a Check. A replica that applies it finds out whether its state still equals this
-// one.
+// CheckOp makes op a Check. A replica that applies it finds out whether its state still equals the
+// state of m.
 func (m *Machine) CheckOp(op *Op) {
 	op.Kind, op.N = Check, [4]int64{}
 	if m.trace.on && m.trace.whole {
@@ -41,7 +43,7 @@ func (m *Machine) CheckOp(op *Op) {
 }
 
 // applyCheck compares the digests and begins a new one. A machine that has not seen all ops since
-// the last Check cannot compare, and begins with this one.
+// the last Check cannot compare. It only starts its digest at this Check.
 func (m *Machine) applyCheck(op *Op, w *resp.Writer) Result {
 	t := &m.trace
 	if op.Flags&CheckTraced != 0 && t.whole && t.sum != uint64(op.N[0]) {
@@ -61,8 +63,8 @@ func (t *trace) note(v uint64) {
 	t.sum ^= t.sum >> 32
 }
 
-// account adds op and its result to the digest, and what can be read quickly of its key after the
-// op.
+// account adds op and its result to the digest. It also adds those properties of the op's key that
+// are cheap to read after the op.
 func (m *Machine) account(op *Op, res Result) {
 	t := &m.trace
 	t.note(uint64(op.Kind) | uint64(res)<<8)

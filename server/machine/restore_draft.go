@@ -6,22 +6,21 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// leastForeseen is the length from which on the payload of a RESTORE is read ahead, without the
-// lock.
+// leastForeseen is the minimum length of a RESTORE payload that is decoded ahead, without the lock.
 const leastForeseen = 64 << 10
 
 // restorePlan is the plan of a RESTORE, which makes a value from a payload.
 type restorePlan struct {
 	payload []byte
 	params  Params
-	joins   bool // the elements join those of the key
+	joins   bool // the elements are added to the key's existing value
 }
 
 // restored is the draft of a RESTORE.
 type restored struct {
 	Collection
-	value *Object    // has no key yet
-	more  *rdb.Value // what joins the value of the key; then there is no new value
+	value *Object    // the new value; it has no key yet
+	more  *rdb.Value // elements to add to the existing key; if set, value is nil
 	err   error      // the error of rdb.Decode
 }
 

@@ -7,7 +7,7 @@ import "github.com/streamd/streamd/rdb"
 
 // Restorer makes the drafts of RESTORE ops. It needs no lock; one goroutine at a time may use it.
 type Restorer struct {
-	params  *Params // of the machine when the Restorer was made; a draft is of no use with others
+	params  *Params // copy of the machine's Params; the drafts are useless if those change
 	decoder rdb.Decoder
 	scratch Object
 	room    []byte // the last packed value
@@ -19,8 +19,8 @@ func (m *Machine) NewRestorer() *Restorer {
 	return &Restorer{params: &params}
 }
 
-// prepacked is a small collection in the form for a packedKey. It has no other methods of a
-// Collection than those that addPacked calls.
+// prepacked is a small collection in the form for a packedKey. It implements only the Collection
+// methods that addPacked calls.
 type prepacked struct {
 	Collection
 	params *Params // nil: there is no value
@@ -45,8 +45,8 @@ func (r *Restorer) Draft(payload []byte, joins bool) (d Draft) {
 	return Draft{plan: plan, result: plan.value()}
 }
 
-// Keep ties a draft of a Restorer to the copy of the payload that the op will have. own copies a
-// text to memory that lasts as long.
+// Keep ties a draft of a Restorer to the copy of the payload that the op will have. own must copy a
+// text to memory that lasts as long as that payload.
 func (d *Draft) Keep(payload []byte, own func([]byte) []byte) {
 	if plan, ok := d.plan.(*restorePlan); ok {
 		plan.payload = payload
@@ -54,7 +54,7 @@ func (d *Draft) Keep(payload []byte, own func([]byte) []byte) {
 	d.small.text = own(d.small.text)
 }
 
-// Slow reports whether an op would take long without this draft, which may be nil.
+// Slow reports whether the op would take long without its draft d. d may be nil.
 func (d *Draft) Slow() bool {
 	if d == nil || d.small.params != nil {
 		return false
@@ -63,7 +63,8 @@ func (d *Draft) Slow() bool {
 	return !restores || len(plan.payload) >= leastForeseen
 }
 
-// loadSmall gives o the value of a payload, and reports whether that is a small collection.
+// loadSmall decodes a payload into o if the payload is a small collection, and reports whether it
+// did.
 func loadSmall(o *Object, payload []byte, decoder *rdb.Decoder, params *Params) bool {
 	if len(payload) > mostPackedBytes/2 || !rdb.IsCollection(payload) {
 		return false

@@ -2,8 +2,8 @@ package machine
 
 import "github.com/streamd/streamd/resp"
 
-// applyResumed extends the deliveries under way by the time during which the server answered
-// nobody.
+// applyResumed extends the deliveries under way by the time during which the server was
+// unavailable.
 func (m *Machine) applyResumed(op *Op, w *resp.Writer) Result {
 	w.OK()
 	if !op.Improved(ResumedUnasked, 3) && !m.anyAwaits() {
@@ -16,13 +16,12 @@ func (m *Machine) applyResumed(op *Op, w *resp.Writer) Result {
 	return Changed
 }
 
-// Awaits reports whether it makes a difference that the server answers nobody for a while: it does
-// if a consumer holds an entry of a group with VISIBILITY, or if GROUPIDLE would take a group for
-// idle.
+// Awaits reports whether downtime of the server would affect any stream. It would if a consumer
+// holds an entry of a group with VISIBILITY, or if GROUPIDLE could treat a group as idle.
 func (m *Machine) Awaits() bool { return m.RollingOut() || m.anyAwaits() }
 
-// anyAwaits is Awaits for the streams that have caught up with all changes. Each stream for which
-// the time matters is in the due queue.
+// anyAwaits is Awaits for the streams that have caught up with all changes. Every stream that
+// downtime would affect is in the due queue.
 func (m *Machine) anyAwaits() (found bool) {
 	for _, d := range m.dbs {
 		d.due.streams.Scan(func(x due) bool {

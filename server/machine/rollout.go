@@ -6,21 +6,22 @@ import (
 	"github.com/streamd/streamd/policy"
 )
 
-// Some changes are for all streams: other policies, or a time during which the server answered
-// nobody. Such a change is rolled out. It is noted here and reaches a stream when somebody looks at
-// the stream (find). A walk between commands (RollOut) brings it to the others. The state is the
-// same as if all streams had been changed at once, because a change acts as of its own time, and
-// nothing reads a stream that has not caught up. So how far the walk has come shows nowhere:
-// neither in a digest nor in an image, which has each stream with all changes made before Freeze.
+// Some changes affect all streams: a change of the policies, or a period of server downtime. Such a
+// change is rolled out lazily. It is recorded here and applied to a stream when the stream is
+// looked up (find). A walk between commands (RollOut) applies it to the remaining streams. The
+// state is the same as if all streams had been changed at once, because a change is applied as of
+// its own time, and nothing reads a stream that has not caught up. So the progress of the walk is
+// visible neither in a digest nor in an image. An image has each stream with all changes made
+// before Freeze.
 
-// rollout has the changes that have yet to reach some streams. It is no part of the state.
+// rollout has the changes that have yet to reach some streams. It is not part of the state.
 type rollout struct {
 	changes []wideChange // oldest first
-	// last is the number of the newest change. A savepoint takes back changes, but their numbers
-	// are not used again.
+	// last is the number of the newest change. A rollback to a savepoint undoes changes, but their
+	// numbers are not used again.
 	last    uint32
-	reached uint32 // all streams have caught up with this one
-	db      int    // the database in which the walk is
+	reached uint32 // number of the newest change that has reached all streams
+	db      int    // the database that RollOut is walking
 }
 
 // wideChange is a change for all streams.
@@ -29,11 +30,12 @@ type wideChange struct {
 	atMS     int64           // time of its op
 	before   policy.List     // the policies before the change
 	policies policy.List     // the policies after the change
-	changed  []policy.Policy // each changed policy, as it was and as it is
-	awayMS   int64           // how long the server answered nobody; 0: a change of policies
+	changed  []policy.Policy // the old and the new version of each changed policy
+	awayMS   int64           // how long the server was unavailable; 0: a change of policies
 }
 
-// mostChanges bounds how many changes are remembered. With one more, all streams catch up at once.
+// mostChanges bounds how many changes are remembered. When a further change arrives, all streams
+// catch up at once.
 const mostChanges = 1000
 
 // after reports whether change a came after b. It is right even after the numbers have overflowed.
@@ -59,8 +61,8 @@ func (m *Machine) rollOutAll() {
 // RollingOut reports whether some streams may have yet to catch up.
 func (m *Machine) RollingOut() bool { return m.rollout.reached != m.rollout.last }
 
-// RollOut lets about count streams catch up, and reports whether more may have to. It is called
-// between ops.
+// RollOut applies the outstanding changes to about count streams, and reports whether more streams
+// may need them. It is called between ops.
 func (m *Machine) RollOut(count int) (more bool) {
 	r := &m.rollout
 	for ; count > 0 && m.RollingOut(); count-- {
@@ -136,7 +138,8 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 			continue
 		}
 		m.save(o)
-		// An image made after the change gets the stream with the change, others get it as it was.
+		// An image made after the change must see the changed stream. An earlier image must see the
+		// stream as it was.
 		if m.image == nil || after(c.number, m.image.rollout) {
 			m.show(o)
 		}
@@ -146,7 +149,7 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 		} else {
 			more = streams().Govern(m, o) || more
 		}
-		m.settled(o) // between ops, nothing else calls it
+		m.settled(o) // between ops, nothing else calls settled
 	}
 	o.seen = to
 	m.policies, m.atMS = policies, atMS
@@ -157,7 +160,7 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 	}
 }
 
-// concerns reports whether c changes anything of o. o has caught up with all changes before c.
+// concerns reports whether c affects o. o has caught up with all changes before c.
 func (c *wideChange) concerns(o *Object) bool {
 	if c.awayMS > 0 {
 		return streams().Awaits(o)

@@ -10,14 +10,15 @@ import (
 // savepoint can undo what ops have done since Machine.Savepoint. It keeps an image of each key from
 // before its first change. An image shares the value, as in snapshots: a key that does not change
 // costs nothing, and a large value costs only the parts that change. Scripts for queues mostly
-// push, pop or score one element. For these changes it keeps how to undo them, which costs less
-// than a copy of the part around the element.
+// push, pop or score one element. For these changes the savepoint keeps an undo function, which
+// costs less than copying the part that holds the element.
 type savepoint struct {
 	on   bool
 	keys []savedKey // in the order of their first changes
 	// dbs has all databases as they were before one was emptied or swapped; nil: none was.
 	dbs []*database
-	// flushed has the recent objects that emptying a database took out of the list.
+	// flushed has the objects that were removed from the lists of recently used keys when a
+	// database was emptied.
 	flushed []*Object
 
 	lastMS   int64
@@ -31,18 +32,18 @@ type savepoint struct {
 // savedKey is a key before a change.
 type savedKey struct {
 	home *database
-	now  *Object       // the object that has the key and changes
+	now  *Object       // the live object of the key, which ops change
 	was  *Object       // the key as it was; nil: it did not exist
-	undo func(*Object) // undoes one change of the object; used instead of was
+	undo func(*Object) // undoes one change of the object; if set, `was` is unused
 
-	blessed bool // was had the mark of BLESS
+	blessed bool // the key had the mark of BLESS before the change
 }
 
 // mostSavedKeys bounds how much room is kept for the next savepoint.
 const mostSavedKeys = 1 << 10
 
-// Savepoint makes the machine remember its state until Release or Rollback. Observers hear of
-// changes as always.
+// Savepoint makes the machine remember its state until Release or Rollback. Observers are notified
+// of changes as usual.
 func (m *Machine) Savepoint() {
 	s := &m.saved
 	s.on, s.lastMS, s.ops, s.params, s.policies, s.trace = true, m.lastMS, m.ops, m.params, m.policies, m.trace
@@ -62,7 +63,7 @@ func (m *Machine) Release() {
 	s.on, s.dbs, s.flushed, s.policies, s.changes = false, nil, nil, policy.List{}, nil
 }
 
-// Rollback restores the state of the last Savepoint. Observers hear nothing of it.
+// Rollback restores the state of the last Savepoint. Observers are not notified.
 func (m *Machine) Rollback() {
 	s := &m.saved
 	s.on, m.last = false, nil
@@ -109,23 +110,24 @@ func (s *savepoint) save(o *Object, blessed bool) {
 	s.keys = append(s.keys, savedKey{home: o.home, now: o, was: was, blessed: blessed})
 }
 
-// NeedsUndo reports whether the savepoint still has to learn how to undo a change of o. WillChange
-// gives it a copy of the value. If undoing the change costs less, call WillChangeWithUndo instead.
+// NeedsUndo reports whether the savepoint still needs a way to undo a change of o. WillChange saves
+// a copy of the value for that purpose. If undoing the change costs less, call WillChangeWithUndo
+// instead.
 func (m *Machine) NeedsUndo(o *Object) bool { return m.saved.on && !o.saved }
 
-// WillChangeWithUndo is WillChange for a change that undo takes back. Call it only if NeedsUndo
-// returns true.
+// WillChangeWithUndo is WillChange for a change that the function undo can reverse. Call it only if
+// NeedsUndo returns true.
 func (m *Machine) WillChangeWithUndo(o *Object, undo func(*Object)) {
 	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, undo: undo})
 	m.changePart(o)
 }
 
-// leastNotedBytes is the length from which on a string is not copied as a whole: only the bytes
-// that change are kept.
+// leastNotedBytes is the minimum length of a string for which a savepoint keeps only the bytes that
+// change, instead of a whole copy.
 const leastNotedBytes = 4 << 10
 
-// willWrite is WillChange for an op that writes n bytes into a string, at a position or behind
-// its end.
+// willWrite is WillChange for an op that writes n bytes into a string, starting at position `from`,
+// which may be past its end.
 func (m *Machine) willWrite(o *Object, from, n int) {
 	switch {
 	case !m.saved.on || o.saved:
@@ -148,7 +150,7 @@ func (s *savepoint) bytes(o *Object, from, n int) {
 	}})
 }
 
-// created notes that o is the first object at its key.
+// created records that the key of o did not exist before.
 func (s *savepoint) created(o *Object) {
 	o.saved = true
 	s.keys = append(s.keys, savedKey{home: o.home, now: o})

@@ -9,11 +9,11 @@ import (
 
 // A small stream that has not been used lately is a packedKey with this value:
 //
-//	when something of it falls due, as in StreamBody, varint | stream, as AppendSmall writes it | groups, encoded
+//	StreamBody.DueMS, varint | stream, as AppendSmall writes it | groups, encoded
 //
-// The options in force are computed again when the stream is unpacked. A packed stream does not say
-// which changes for all streams have reached it: that follows from how far the walk has come
-// (rollout.go). A stream for which it would not follow is not packed.
+// The options in force are computed again when the stream is unpacked. A packed stream does not
+// record which rolled-out changes have reached it. The position of the walk (rollout.go) implies
+// that. A stream is not packed while that position would imply the wrong changes.
 
 func (b *StreamBody) appendPacked(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(b.DueMS))
@@ -40,8 +40,8 @@ func (x *objectWriter) packedStream(b []byte) {
 	x.chunkOf(b)
 }
 
-// sizeBytes estimates the memory of a packed stream. For other types it is known before they are
-// packed.
+// sizeBytes estimates the memory of a packed stream. For other types, the packed size is known
+// before packing.
 func (p *packedKey) sizeBytes() int64 { return packedOverhead + int64(allocated(len(p.text))) }
 
 // RestingBytes estimates the memory that o would take if it had not been used for a while.
@@ -67,7 +67,8 @@ func (o *Object) mayPack() bool {
 	return o.Stream.Small() && o.Groups.Small() && len(o.key) <= mostPackedKey
 }
 
-// seenAt returns the newest change for all streams that has reached packed streams with this hash.
+// seenAt returns the number of the newest rolled-out change that has reached the packed streams
+// with this hash.
 func (w *rolloutWalk) seenAt(hash uint64) uint32 {
 	if hash < w.cursor {
 		return w.to
@@ -75,8 +76,8 @@ func (w *rolloutWalk) seenAt(hash uint64) uint32 {
 	return w.reached
 }
 
-// behind reports whether a change for all streams, up to number `to`, concerns a packed stream and
-// has not reached it.
+// behind reports whether p is a stream that still lacks a rolled-out change that affects it. It
+// considers only the changes up to number `to`.
 func (m *Machine) behind(d *database, p *packedKey, to uint32) bool {
 	if !m.RollingOut() || p.kind() != TypeStream {
 		return false
@@ -84,8 +85,7 @@ func (m *Machine) behind(d *database, p *packedKey, to uint32) bool {
 	seen := d.walk.seenAt(p.hash())
 	for i := range m.rollout.changes {
 		c := &m.rollout.changes[i]
-		// A stream for which a pause matters has a time when it falls due, so its first byte is not
-		// 0.
+		// A stream that downtime affects has a due time, so the first byte of its value is not 0.
 		if after(c.number, seen) && !after(c.number, to) && (c.awayMS > 0 && p.value()[0] != 0 || applyTo(c.changed, p.key())) {
 			return true
 		}
@@ -93,18 +93,19 @@ func (m *Machine) behind(d *database, p *packedKey, to uint32) bool {
 	return false
 }
 
-// governUnpacked computes the rules in force for a stream that was just unpacked. They are those
-// that it had when it was packed.
+// governUnpacked computes the rules in force for a stream that was just unpacked. The result equals
+// the rules that the stream had when it was packed.
 func (m *Machine) governUnpacked(o *Object, hash uint64) {
 	o.seen = o.home.walk.seenAt(hash)
 	policies, atMS := m.policies, m.atMS
-	// With an atMS of 0, no rule begins anew: all of them applied before the stream was packed.
+	// With an atMS of 0, no rule is treated as new: all of them applied before the stream was
+	// packed.
 	m.policies, m.atMS = m.rollout.policiesAt(o.seen, policies), 0
 	streams().Govern(m, o)
 	m.policies, m.atMS = policies, atMS
 }
 
-// policiesAt returns the policies that were in force after the change seen.
+// policiesAt returns the policies that were in force after the change with the number `seen`.
 func (r *rollout) policiesAt(seen uint32, now policy.List) policy.List {
 	for i := range r.changes {
 		if c := &r.changes[i]; after(c.number, seen) {

@@ -78,8 +78,8 @@ func answerSorted(w *resp.Writer, rows [][]byte, err error) Result {
 	return 0
 }
 
-// textsRest is the part of a list of texts that is not written yet. Nobody changes the texts. A nil
-// text is a null.
+// textsRest is the part of a list of texts that is not written yet. The texts never change. A nil
+// text is written as a null reply.
 type textsRest struct{ texts [][]byte }
 
 // Append implements resp.Rest.
@@ -94,8 +94,8 @@ func (r *textsRest) Append(w *resp.Writer, limit int) (more bool) {
 	return len(r.texts) > 0
 }
 
-// applySort carries out SORT. The patterns of BY and GET may lead to keys that have expired and
-// were not removed, because nobody knew their names before. Such keys count as missing.
+// applySort carries out SORT. The patterns of BY and GET may name keys that have expired but still
+// exist, because their names were not known before the op ran. Such keys count as missing.
 func (m *Machine) applySort(op *Op, w *resp.Writer) Result {
 	m.readMS = op.AtMS
 	if op.Flags&SortStore == 0 {
@@ -126,7 +126,8 @@ func (m *Machine) applySort(op *Op, w *resp.Writer) Result {
 	return Changed
 }
 
-// sort returns copies of the elements that SORT answers, or for which GET looks up keys.
+// sort returns copies of the sorted elements. SORT either answers with them or substitutes them
+// into the GET patterns.
 func (m *Machine) sort(op *Op) (all []sortable, err error) {
 	o := m.Lookup(op.DB, op.Key)
 	if o == nil {
@@ -141,7 +142,7 @@ func (m *Machine) sort(op *Op) (all []sortable, err error) {
 }
 
 // sortItems returns copies of the elements of a collection that SORT answers, in their order. It
-// needs the machine only if keys are looked up for the sorting.
+// uses m only if BY looks up keys.
 func (m *Machine) sortItems(op *Op, how *sortSpec, items Collection) (all []sortable, err error) {
 	if how.Elements == nil {
 		return nil, resp.ErrWrongType
@@ -209,7 +210,7 @@ func (m *Machine) weigh(op *Op, all []sortable, by []byte, alpha bool) error {
 }
 
 // sortOrder returns the function that compares two elements. Elements with the same score are
-// ordered by their texts. With ALPHA, elements with the same text to sort by keep their order.
+// ordered by their texts. With ALPHA, elements with equal weights keep their order.
 func sortOrder(alpha bool) func(a, b sortable) int {
 	if !alpha {
 		return func(a, b sortable) int {
@@ -249,9 +250,9 @@ func (m *Machine) sortedRows(op *Op, all []sortable) [][]byte {
 	return rows
 }
 
-// lookupPattern puts text in the place of the first `*` of a pattern, and returns a copy of the
-// string at that key. If the pattern has `->`, it returns the field of a hash that is named behind
-// it. The pattern `#` returns text itself.
+// lookupPattern substitutes text for the first `*` of a pattern, and returns a copy of the string
+// at the resulting key. If the pattern has `->`, it returns the hash field named after the arrow.
+// The pattern `#` returns text itself.
 func (m *Machine) lookupPattern(op *Op, pattern, text []byte) (value []byte, found bool) {
 	if string(pattern) == "#" {
 		return text, true

@@ -22,7 +22,7 @@ type sorted struct {
 	err    error
 }
 
-// looksUp reports whether GET needs other keys than the one that is sorted.
+// looksUp reports whether a GET pattern reads keys other than the sorted key.
 func (op *Op) looksUp() bool {
 	for _, pattern := range op.Args {
 		if string(pattern) != "#" {
@@ -41,8 +41,8 @@ func (op *Op) sortRange(n int) (from, to int) {
 	return from, from + int(min(op.N[1], int64(n-from)))
 }
 
-// planSort returns the plan of a SORT. It returns nil if BY looks up keys, or if GET does for very
-// many elements.
+// planSort returns the plan of a SORT. It returns nil if BY looks up keys, or if GET looks up very
+// many keys.
 func (m *Machine) planSort(op *Op) Plan {
 	o := m.Lookup(op.DB, op.Key)
 	if o == nil || valueTypes[o.kind].sort.Elements == nil || len(op.Consumer) > 0 {
@@ -108,8 +108,8 @@ func manySorted(m *Machine, op *Op, most int64) bool {
 	return m.planOf(op) != nil
 }
 
-// tookReply and answerReply pass on the answer to the only piece. If it is a list, its head is
-// written separately, because only elements can be written later.
+// tookReply and answerReply pass on the answer to the only piece. If it is a list, its header is
+// written separately, because only the writing of elements can be deferred.
 func tookReply(p *Pieces, m *Machine, w *resp.Writer, res Result) {
 	if w.Buf[0] == '*' {
 		p.At = 1

@@ -6,15 +6,15 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Source says which other server the keys are copied from, and how far the copy is. The op Follow
-// changes it, in the same frame of the log as the keys. So after a crash the copy goes on exactly
-// where it was.
+// Source says which other server the keys are copied from, and how far the copy has progressed. The
+// op Follow changes it, in the same frame of the log as the keys. So after a crash the copy resumes
+// exactly where it stopped.
 type Source struct {
 	Addr    string // host and port, or the path of files; "": the keys are this server's own
 	Typed   bool   // a command has chosen the source, not the configuration
 	Partial bool   // a snapshot of the source is being loaded: some keys are still missing
 	ID      string // replication id of the source; "": there is no position yet
-	Offset  int64  // of the last byte that the keys contain
+	Offset  int64  // replication offset of the last byte applied to the keys
 	DB      int    // the database that is selected in the source's commands
 	Left    int64  // how much could not be copied: keys, commands, libraries of functions
 }
@@ -25,7 +25,8 @@ func (m *Machine) Source() Source { return m.source }
 // Follows reports whether the keys are copied from another server.
 func (m *Machine) Follows() bool { return m.source.Addr != "" }
 
-// SourceOp makes op set the source to s. If only the position differs from before, the op is short.
+// SourceOp turns op into a Follow op that sets the source to s. If s differs from `before` only in
+// its position, the op omits the address and the id.
 func SourceOp(op *Op, before, s *Source) {
 	op.Reset()
 	op.Kind, op.N[0], op.N[1], op.N[2] = Follow, s.Offset, int64(s.DB), s.Left

@@ -9,31 +9,30 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// StreamBody is the value of a stream. The keyspace has it, and not package streams, because it
-// packs idle streams (smallstream.go) and brings changes for all streams to each of them
-// (rollout.go).
+// StreamBody is the value of a stream. It is defined here and not in package streams, because the
+// keyspace packs idle streams (smallstream.go) and rolls out changes to all streams (rollout.go).
 type StreamBody struct {
 	Stream *stream.Stream
 	Groups *groups.Set
-	Rules  *policy.StreamRules // in force; nil: none. StreamSpec.Govern sets it
-	seen   uint32              // the newest change for all streams that has reached it (rollout.go). It is no part of the state
-	// Rejected counts XADDs that OVERFLOW REJECT refused here since StreamDue counted them. It is
-	// no part of the state.
+	Rules  *policy.StreamRules // rules in force, set by StreamSpec.Govern; nil: none
+	seen   uint32              // newest change applied (rollout.go); not part of the state
+	// Rejected counts the XADDs that OVERFLOW REJECT refused on this node and that StreamDue has
+	// not yet added to the stream's counter. It is not part of the state.
 	Rejected int64
-	DueMS    int64 // its item in the due queue, 0 none
+	DueMS    int64 // time of the stream's item in the due queue; 0: not queued
 
-	first groups.Set // what Groups is at first
+	first groups.Set // the set that Groups points to initially
 }
 
-// newStreamBody returns one without groups, and with no stream yet.
+// newStreamBody returns a StreamBody with no groups and a nil Stream.
 func newStreamBody() *StreamBody {
 	b := &StreamBody{}
 	b.Groups = &b.first
 	return b
 }
 
-// StreamSpec is the row of the type stream: its ops and queries, and the functions that the
-// keyspace calls.
+// StreamSpec describes the stream type: its ops and queries, and the functions that the keyspace
+// calls.
 type StreamSpec struct {
 	Ops     map[Kind]OpSpec
 	Queries map[Kind]QuerySpec
@@ -42,29 +41,28 @@ type StreamSpec struct {
 	Load func(*rdb.Value, *Params) *StreamBody                      // makes a value from a payload of DUMP
 	Join func(*Machine, *Object, *rdb.Value) error                  // adds the entries and groups of a payload to a stream
 
-	// Parts returns payloads that Join makes a stream of again. It returns nil if there can be
-	// none.
+	// Parts splits a stream into payloads that Join reassembles. It returns nil if the stream
+	// cannot be dumped.
 	Parts func(*stream.Stream, *groups.Set, *Params) iter.Seq[[]byte]
 	// Govern computes the rules in force for a stream and its groups from their own options and the
 	// policies. It reports whether readers may get more entries than before.
 	Govern func(*Machine, *Object) (more bool)
-	// Due returns when something of a stream falls due next, or an earlier time. The work that was
-	// due at nowMS has been done.
+	// Due returns when a stream next has work due, or an earlier time. It assumes that the work due
+	// at nowMS has been done.
 	Due func(o *Object, nowMS int64) int64
-	// Awaits reports whether it makes a difference to a stream that the server answers nobody for a
-	// while.
+	// Awaits reports whether downtime of the server would affect a stream.
 	Awaits func(*Object) bool
-	// Resume extends what goes on in a stream by awayMS, the time up to nowMS during which the
-	// server answered nobody.
+	// Resume extends a stream's running timeouts by awayMS, the length of a downtime that ended at
+	// nowMS.
 	Resume func(o *Object, nowMS, awayMS int64)
 	// Servable reports whether an XREAD or XREADGROUP would answer something now.
 	Servable func(*Machine, *Op) bool
 }
 
-// streams returns the row of the type stream.
+// streams returns the registered StreamSpec.
 func streams() *StreamSpec { return valueTypes[TypeStream].stream }
 
-// Row returns the row of the type, for Register.
+// Row returns the TypeSpec to pass to Register.
 func (s *StreamSpec) Row() TypeSpec {
 	return TypeSpec{
 		number:   TypeStream,
@@ -122,8 +120,9 @@ func (m *Machine) Rejected(db int, key []byte) int64 {
 	return 0
 }
 
-// WalkStreams visits the streams among some count keys of a database. It returns from where to go
-// on, 0 at the end. Packed streams come without their values. visit must not change the keyspace.
+// WalkStreams scans about count keys of a database and visits the streams among them. It returns
+// the cursor for the next call, or 0 at the end. It does not unpack the values of packed streams.
+// visit must not change the keyspace.
 func (m *Machine) WalkStreams(db int, from uint64, count int, visit func(key string)) (next uint64) {
 	return m.dbs[db].keys.walk(from, count, func(o *Object) {
 		if o.kind == TypeStream && m.live(o) {

@@ -6,15 +6,15 @@ import (
 	"github.com/streamd/streamd/groups"
 )
 
-// StreamStats are the histograms of INFO streams. They are no part of the state.
+// StreamStats are the histograms of INFO streams. They are not part of the state.
 type StreamStats struct {
 	Groups    Histogram // for each stream, how many groups it has
 	Pending   Histogram // for each group, how many entries are pending
 	Consumers Histogram // for each group, how many consumers it has
 }
 
-// Histogram counts numbers by their size. Place 0 counts zeros, and place i the numbers from
-// 1<<(i-1) up to twice as much.
+// Histogram counts numbers by their magnitude. Bucket 0 counts zeros. Bucket i counts the numbers
+// from 1<<(i-1) to 1<<i - 1.
 type Histogram [64]int64
 
 // count adds a stream with its groups, or takes it away if sign is -1.
@@ -36,16 +36,17 @@ func (s *StreamStats) join(other *StreamStats, sign int64) {
 	}
 }
 
-// streamCensus keeps the StreamStats of a database up to date. A stream leaves them before an op
-// changes it, and enters again afterwards. The streams from before the census began enter when a
-// walk between ops comes to them (Machine.CountStreams).
+// streamCensus keeps the StreamStats of a database up to date. A stream is subtracted from the
+// stats before an op changes it, and added again afterwards. Streams that existed before the census
+// began are added when a walk between ops reaches them (Machine.CountStreams).
 type streamCensus struct {
 	stats  StreamStats
 	cursor uint64 // the walk has counted the streams with smaller hashes
 	walked bool   // the walk has counted all streams
-	// crowded has the streams with many groups, because no op shall take time for each group. A
-	// value is what the stream has added to stats; nil: nothing, it is counted when stats are next
-	// read. Streams with many groups are never packed, so their objects stay.
+	// crowded has the streams with many groups. They are counted lazily, so that an op does not
+	// spend time on every group. Each map value is what the stream has added to stats. A nil value
+	// means that the stream will be counted when stats is next read. Streams with many groups are
+	// never packed, so the pointers stay valid.
 	crowded map[*Object]*StreamStats
 }
 
@@ -68,7 +69,7 @@ func (c *streamCensus) leave(o *Object) {
 	}
 }
 
-// counted reports whether o is a stream that a census has, or must have.
+// counted reports whether o is a stream that the census of its database includes, or must include.
 func (m *Machine) counted(o *Object) bool {
 	return o.kind == TypeStream && o.home != nil && o.home.census != nil && m.censusReached(o)
 }
@@ -77,9 +78,9 @@ func (m *Machine) censusReached(o *Object) bool {
 	return o.home.census.walked || m.hash(o.key) < o.home.census.cursor
 }
 
-// CountStreams lets the machine keep StreamStats from now on. It looks at about budget keys, fewer
-// if they are streams, and reports whether some streams are not counted yet. It is called between
-// ops, again and again, because databases may be replaced.
+// CountStreams makes the machine keep StreamStats from now on. It looks at about budget keys, fewer
+// if they are streams, and reports whether some streams are not counted yet. It is called
+// repeatedly between ops, because databases may be replaced.
 func (m *Machine) CountStreams(budget int) (more bool) {
 	m.counting = true
 	for _, d := range m.dbs {
@@ -99,7 +100,8 @@ func (m *Machine) CountStreams(budget int) (more bool) {
 	return false
 }
 
-// step counts the streams of the next bucket, and returns for how many plain keys that took time.
+// step counts the streams of the next bucket, and returns the cost. One unit of cost is the time
+// needed for a key that is not a stream.
 func (c *streamCensus) step(t *table) (cost int) {
 	b := t.bucket(c.cursor)
 	for i := range b.len() {
@@ -109,7 +111,7 @@ func (c *streamCensus) step(t *table) (cost int) {
 		}
 		if o := b.object(i); o.kind == TypeStream {
 			c.enter(o)
-			cost += 4 * streamSteps // to unpack one takes longer than to encode it
+			cost += 4 * streamSteps // unpacking a stream takes longer than encoding it
 		}
 	}
 	c.cursor = b.after(c.cursor)
@@ -127,8 +129,8 @@ func (m *Machine) StopCounting() {
 	}
 }
 
-// StreamStatsOf returns the histograms of a database of several machines, nil if none counts its
-// streams. They cover the streams that CountStreams has come to.
+// StreamStatsOf returns the histograms of database db, summed over machines. It returns nil if no
+// machine counts the streams of db. The histograms cover the streams that CountStreams has reached.
 func StreamStatsOf(machines []*Machine, db int) (sum *StreamStats) {
 	for _, m := range machines {
 		if db >= len(m.dbs) || m.dbs[db].census == nil {

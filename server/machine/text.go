@@ -8,26 +8,27 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Package strings has the ops and queries of strings. The keyspace itself has their texts, because
-// packed keys and images hold them without a value of their own.
+// Package strings has the ops and queries of strings. The keyspace itself stores the texts, because
+// packed keys and images hold a text directly, without a separate value object.
 
-// MaxStringBytes is the longest string, 512 MiB.
+// MaxStringBytes is the maximum length of a string, 512 MiB.
 const MaxStringBytes = 512 << 20
 
-// StringSpec is the row of strings.
+// StringSpec describes the string type.
 type StringSpec struct {
 	Ops     map[Kind]OpSpec
 	Queries map[Kind]QuerySpec
 
-	// LastForm is the largest form of a string, at most 7. A form is what a string keeps of how it
-	// was made, beside its text. Forms are in snapshots, and 0 is that of a string that SET made.
+	// LastForm is the highest form number of a string, at most 7. A form is a number stored beside
+	// the text that records how the string was made. Snapshots contain forms. A string made by SET
+	// has form 0.
 	LastForm uint8
 	Encoding func(text []byte, form uint8) string // the answer of OBJECT ENCODING
 	Dump     func(dst, text []byte) []byte        // appends the payload of DUMP
 	Load     func(v *rdb.Value) []byte            // makes a text from a payload of DUMP
 }
 
-// Row returns the row of strings, for Register.
+// Row returns the TypeSpec to pass to Register.
 func (s StringSpec) Row() TypeSpec {
 	return TypeSpec{
 		number:   TypeString,
@@ -52,13 +53,13 @@ func (s StringSpec) Row() TypeSpec {
 // Text returns the text of a string. It is valid until the next op, or longer after KeepText.
 func (o *Object) Text() []byte { return o.str }
 
-// KeepText makes the next change copy the text of a string, so that the text that Text has returned
-// never changes. A goroutine without the lock may read it then.
+// KeepText ensures that the slice returned by Text never changes: the next write to the string
+// copies it first. A goroutine may then read the slice without the lock.
 func (o *Object) KeepText() { o.shared = true }
 
-// SetString makes key a string with a copy of text, whatever it was. old is the object at key, nil
-// if there is none. The key expires at deadlineMS. If that is 0, it does not expire, or with keep,
-// its old deadline stays.
+// SetString stores a copy of text at key, replacing a value of any type. old is the object at key,
+// or nil if there is none. The key expires at deadlineMS. If deadlineMS is 0, the key keeps its old
+// deadline if keep is true, and otherwise does not expire.
 func (m *Machine) SetString(db int, key, text []byte, old *Object, keep bool, deadlineMS int64) {
 	if old == nil {
 		m.addString(db, key, text, deadlineMS)
@@ -137,7 +138,7 @@ func joinText(m *Machine, o *Object, v *rdb.Value) error {
 	if o.shared || cap(o.str) < size {
 		room := size
 		if size > longText {
-			room += size / 4 // more parts will follow, and few of them shall copy the whole string
+			room += size / 4 // more parts will follow; spare room avoids most copies
 		}
 		str := make([]byte, len(o.str), room)
 		pages.Copy(str, o.str)
@@ -147,8 +148,8 @@ func joinText(m *Machine, o *Object, v *rdb.Value) error {
 	return nil
 }
 
-// setText replaces the text of o by a copy of text. It keeps the memory of the old text, unless an
-// image needs that or it is far too large.
+// setText replaces the text of o by a copy of text. It reuses the old buffer, unless an image
+// shares the buffer or it is far too large.
 func (o *Object) setText(text []byte, form uint8) {
 	if o.shared || cap(o.str) < len(text) || cap(o.str) > 2*len(text)+64 {
 		o.str, o.shared = pages.Clone(text), false
@@ -185,7 +186,7 @@ func (m *Machine) createString(db int, key, text []byte) *Object {
 	return o
 }
 
-// addString is createString for a new string that is probably not changed soon, as most are not. If
+// addString is createString for the usual case: a new string that will probably not change soon. If
 // there are many keys, a small string is packed at once.
 func (m *Machine) addString(db int, key, text []byte, deadlineMS int64) {
 	m.packing = Object{kind: TypeString, str: text, deadlineMS: deadlineMS, usedS: m.nowS}

@@ -21,28 +21,28 @@ const (
 	lastType             = TypeHash
 )
 
-// TypeSpec is the row of a type: its ops, its queries, and what the keyspace needs to know of its
-// values. CollectionSpec.Row returns one.
+// TypeSpec describes a value type: its ops, its queries, and the functions that the keyspace calls
+// on its values. CollectionSpec.Row returns one.
 type TypeSpec struct {
 	number  ValueType
 	name    string // the answer of TYPE
 	awaited bool   // clients can wait for keys of this type, and are woken when one appears
 	ops     map[Kind]OpSpec
 	queries map[Kind]QuerySpec
-	stream  *StreamSpec // of streams, else nil
+	stream  *StreamSpec // nil for every type but streams
 
 	encoding func(*Object) string                    // the answer of OBJECT ENCODING
-	weight   func(*Object) int64                     // about how many elements a walk over the value meets
+	weight   func(*Object) int64                     // approximate number of elements in the value
 	freeze   func(*Object, *Frozen)                  // gives an image the value, in constant time
 	clone    func(from, to *Object)                  // for COPY
-	unpack   func(*Object, []byte)                   // reads a packed value; nobody may write to it
+	unpack   func(*Object, []byte)                   // reads packed bytes; never modifies them
 	write    func(*objectWriter, *Frozen)            // writes the value into a snapshot
 	read     func(*snapshotReader, *Object) error    // reads the value from a snapshot
 	dump     func(*Frozen, *Params) ([]byte, error)  // for DUMP
 	load     func(*Object, *rdb.Value, *Params)      // for RESTORE
 	join     joiner                                  // for RESTORE with JOIN
 	parts    cutter                                  // for MIGRATE of large values
-	note     func(t *trace, o *Object, group []byte) // adds to a Check what can be read quickly
+	note     func(t *trace, o *Object, group []byte) // adds cheap properties to the digest for Check
 
 	sort    sortSpec                                   // for SORT
 	ofTexts func(texts [][]byte, p *Params) Collection // makes a list for SORT with STORE
@@ -59,7 +59,7 @@ type cutter func(*Frozen, *Params) iter.Seq[[]byte]
 var valueTypes [lastType + 1]TypeSpec
 
 // Register fills the tables of types, ops and queries. Package types calls it once when a program
-// starts. The packages of types import this one, so this one cannot import them.
+// starts. This package cannot import the packages that implement the types, because they import it.
 func Register(types ...TypeSpec) {
 	if registered() {
 		panic("machine: the types are registered twice")
@@ -77,8 +77,8 @@ func Register(types ...TypeSpec) {
 
 func registered() bool { return valueTypes[TypeString].name != "" }
 
-// mustBeRegistered panics if the program has not registered the types. Otherwise it would take its
-// own log for that of a later release.
+// mustBeRegistered panics if the program has not registered the types. Without the types, the
+// program would mistake its own log for the log of a later release.
 func mustBeRegistered() {
 	if !registered() {
 		panic("machine: no types of values are registered: import server/machine/types")

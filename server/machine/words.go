@@ -8,8 +8,8 @@ import (
 )
 
 // Command returns op as a command that does the same, word by word. If clients cannot send such a
-// command, its name is in lower case. The words alias op. An XADD has the id that it got: `*` and
-// `ms-*` are not in an op.
+// command, its name is in lower case. The words alias op. An XADD keeps its `*` or `ms-*`, because
+// Apply computes the id.
 func (op *Op) Command() [][]byte {
 	var w Words
 	row := &opKinds[op.Kind]
@@ -40,15 +40,15 @@ func (w *Words) Bytes(b ...[]byte) { *w = append(*w, b...) }
 // Int adds a number.
 func (w *Words) Int(n int64) { w.Add(strconv.FormatInt(n, 10)) }
 
-// Counted adds a keyword, the number of elements and their arguments, of which every element has
-// `each`.
+// Counted adds a keyword, the number of elements, and args. Every element consists of `each`
+// arguments.
 func (w *Words) Counted(keyword string, args [][]byte, each int) {
 	w.Add(keyword)
 	w.Int(int64(len(args) / each))
 	w.Bytes(args...)
 }
 
-// Option adds a name and its number n. It adds nothing if n is none.
+// Option adds a name and its number n. It adds nothing if n equals `none`.
 func (w *Words) Option(name string, n, none int64) {
 	if n != none {
 		w.Add(name)

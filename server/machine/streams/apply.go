@@ -7,14 +7,16 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Limits of one entry: the bytes and the number of its fields and values. The second keeps the entry's size in memory, which
-// has some bytes for each, within what a stream takes.
+// Limits of one entry: the total bytes of its fields and values, and their number. Each field and
+// value needs some extra bytes in memory, so the limit on their number keeps the entry within the
+// size that a stream accepts.
 const (
 	maxEntryBytes  = 1 << 30
 	maxEntryFields = 1 << 24
 )
 
-// applyXAdd appends, then trims. `*` and `ms-*` become an id here, from the op's time and the stream's last id.
+// applyXAdd appends, then trims. It resolves `*` and `ms-*` to an id, using the op's time and the
+// stream's last id.
 func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err != nil {
@@ -59,7 +61,8 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return machine.Changed
 }
 
-// beginAdd prepares o for the entry id of an XADD that cannot fail any more, and notes the idempotent id, if there is one. It makes the stream if o is nil.
+// beginAdd prepares o for adding the entry id, once the XADD can no longer fail. It records the
+// idempotent id, if there is one. It creates the stream if o is nil.
 func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, id stream.ID) *machine.Object {
 	if o == nil {
 		o = m.CreateStream(op.DB, op.Key)
@@ -73,8 +76,9 @@ func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 	return o
 }
 
-// addEntry appends a checked entry to o, at key, for which change was called, and does all that follows from it. at has the database and the time; trim
-// has the options of an XADD or XTRIM, nil none.
+// addEntry appends a validated entry to o, the stream at key. Then it trims the stream and notifies
+// observers. The caller has called WillChange. The op `at` supplies the database and the time. The
+// op `trim` supplies the trim options of an XADD or XTRIM, and is nil if there are none.
 func addEntry(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, id stream.ID, fields [][]byte, trim *machine.Op) {
 	if err := o.Stream.AppendPacked(id, fields, at.Packed(), m.NodeLimits()); err != nil {
 		panic("machine: append of a checked entry: " + err.Error())
@@ -89,7 +93,7 @@ func addEntry(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object,
 	m.Changed(at.DB, key, machine.Dirty|machine.Ready)
 }
 
-// idempotentID returns what names an XADD for its producer.
+// idempotentID returns the id that identifies an XADD among those of its producer.
 func idempotentID(op *machine.Op) []byte {
 	if op.Flags&machine.AddIdmpAuto != 0 {
 		return stream.AutoIdentity(nil, op.Args)
@@ -97,7 +101,8 @@ func idempotentID(op *machine.Op) []byte {
 	return op.Consumer
 }
 
-// repeated answers an XADD that was done before with the id it got then. Only the count of duplicates changes.
+// repeated reports whether an XADD is a duplicate of an earlier one. If so, it answers with the id
+// of the original entry and counts the duplicate. It adds no entry.
 func repeated(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, w *resp.Writer) bool {
 	if o == nil {
 		return false
@@ -116,7 +121,8 @@ func repeated(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 	return true
 }
 
-// expired tells whether the idempotent id recorded with an entry id is no longer valid at cutoffMS.
+// expired reports whether the idempotent id recorded with an entry id is no longer valid at
+// cutoffMS.
 func expired(id stream.ID, cutoffMS int64) bool {
 	return cutoffMS >= 0 && id.MS <= uint64(cutoffMS)
 }
@@ -141,7 +147,7 @@ func nextID(s *stream.Stream, op *machine.Op) (id stream.ID, err error) {
 	return id, nil
 }
 
-// storable tells whether an entry of these fields is within the limits.
+// storable reports whether an entry of these fields is within the limits.
 func storable(fields [][]byte) bool {
 	var n int64
 	for _, f := range fields {
@@ -158,7 +164,7 @@ const (
 	trimLimitUnlimited = 0
 )
 
-// trimLimit returns LIMIT, or what stands for it.
+// trimLimit returns the LIMIT of op, or the default if op has none.
 func trimLimit(m *machine.Machine, op *machine.Op) int64 {
 	per := m.NodeLimits().NodeMaxEntries
 	switch {
@@ -193,7 +199,8 @@ func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 	return o.Stream.Trim(t)
 }
 
-// references returns what trimming by XADD or XTRIM does about groups: what op says, else what TRIMMODE says.
+// references returns how trimming by XADD or XTRIM treats entries that groups refer to. An option
+// of op overrides the stream's TRIMMODE.
 func references(o *machine.Object, op *machine.Op) policy.References {
 	switch {
 	case op.Flags&machine.RefAcked != 0:
@@ -206,7 +213,8 @@ func references(o *machine.Object, op *machine.Op) policy.References {
 	return policy.KeepRef
 }
 
-// keepReferences has the log say that an XADD or XTRIM names KEEPREF, where that makes a difference.
+// keepReferences sets the logged flag RefKeep if an XADD or XTRIM has KEEPREF and the stream has a
+// different TRIMMODE.
 func keepReferences(op *machine.Op, rules *policy.StreamRules) {
 	if op.KeepRef && rules != nil && rules.TrimMode != policy.KeepRef {
 		op.Flags |= machine.RefKeep
@@ -263,8 +271,9 @@ func applyXDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return changedIf(removed+cancelled > 0)
 }
 
-// applyXDelEx deletes with regard to references. An error of the options has no IDs beside it and wins over a missing key;
-// an error of an id stands beside as many IDs as the command counted and does not.
+// applyXDelEx deletes entries, taking the references of groups into account. If an option is
+// invalid, op.IDs is empty, and op.Err is answered even if the key is missing. If an id is invalid,
+// op.IDs has as many ids as the command announced, and op.Err is answered only if the key exists.
 func applyXDelEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err == nil && (o != nil || len(op.IDs) == 0) {
@@ -304,7 +313,7 @@ func applyXDelEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return changedIf(removed || dropped)
 }
 
-// existingStream finds the stream of a command that insists on it.
+// existingStream returns the stream at op's key, or an error if the key does not exist.
 func existingStream(m *machine.Machine, op *machine.Op) (*machine.Object, error) {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err == nil && o == nil {
@@ -398,8 +407,8 @@ const (
 	errIdmpOtherID resp.Error = "ERR IID already exists for this producer with a different stream ID"
 )
 
-// applyXIdmpRecord restores one idempotent id. One that has expired but was not swept yet is still known; the next XADD
-// sweeps.
+// applyXIdmpRecord restores one idempotent id. An expired id still counts as known until the next
+// XADD removes it.
 func applyXIdmpRecord(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := existingStream(m, op)
 	if err == nil && !o.Stream.Has(op.IDs[0]) {

@@ -10,7 +10,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// applyXGroupCreate makes a group, and its stream with MKSTREAM once nothing can fail any more.
+// applyXGroupCreate creates a group. With MKSTREAM it also creates the stream, but only after all
+// checks have passed.
 func applyXGroupCreate(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
 	switch {
@@ -75,7 +76,8 @@ func applyXGroupSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	return machine.Changed
 }
 
-// ReadAhead returns, for each group of a stream that has read more than was ever added to it, the op that lowers its entries-read to that.
+// ReadAhead finds the groups of a stream whose entries-read exceeds the stream's entries-added. For
+// each such group it returns an op that lowers entries-read to entries-added.
 func ReadAhead(m *machine.Machine, db int, key []byte) (ops []*machine.Op) {
 	o, err := lookupStream(m, db, key)
 	if err != nil || o == nil {
@@ -91,7 +93,8 @@ func ReadAhead(m *machine.Machine, db int, key []byte) (ops []*machine.Op) {
 	return ops
 }
 
-// namedGroup finds the group that an XGROUP subcommand is about, or returns the error of the state, or else of the arguments.
+// namedGroup finds the group that an XGROUP subcommand names. An error about the key or the group
+// takes precedence over an error in the arguments.
 func namedGroup(m *machine.Machine, op *machine.Op) (*machine.Object, *groups.Group, error) {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err != nil {
@@ -205,8 +208,9 @@ const (
 	deleteKept   = 2 // ACKED and still referenced
 )
 
-// applyXAckDel acknowledges and deletes. An error of the options has no IDs beside it and wins over a missing key; an error
-// of an id stands beside as many IDs as the command counted and does not.
+// applyXAckDel acknowledges and deletes entries. If an option is invalid, op.IDs is empty, and
+// op.Err is answered even if the key or group is missing. If an id is invalid, op.IDs has as many
+// ids as the command announced, and op.Err is answered only if the group exists.
 func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, g, err := lookupGroup(m, op.DB, op.Key, op.Group)
 	if err == nil && (g != nil || len(op.IDs) == 0) {
@@ -249,7 +253,7 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	return changedIf(acked)
 }
 
-// entriesDeleted tells the world that entries of op's key went.
+// entriesDeleted notifies observers that entries were deleted from the stream at op's key.
 func entriesDeleted(m *machine.Machine, op *machine.Op) {
 	m.Event(op.DB, 't', "xdel", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty)
@@ -281,7 +285,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	return changedIf(nacked > 0)
 }
 
-// errNackDelay refuses a delay where nothing would come of it.
+// errNackDelay is the reply to an XNACK with DELAY in a group where the delay would have no effect.
 const errNackDelay resp.Error = "ERR DELAY needs a group with VISIBILITY: XGROUP CFGSET key group VISIBILITY duration"
 
 // giveBack is XNACK for one entry.
@@ -304,7 +308,7 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	}
 }
 
-// nackCount returns the delivery count that XNACK leaves behind.
+// nackCount returns the delivery count that an entry has after XNACK.
 func nackCount(op *machine.Op, count int64) int64 {
 	switch mode := op.N[0]; {
 	case op.N[1] >= 0:

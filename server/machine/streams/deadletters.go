@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Fields that are added to those of an entry when it becomes a dead letter.
+// Fields that are appended to an entry when it becomes a dead letter.
 const (
 	deadStream     = "dlq-stream"
 	deadGroup      = "dlq-group"

@@ -11,8 +11,8 @@ import (
 )
 
 // A delayed entry is part of its stream's value, but not yet one of its entries. XADD puts it there
-// and answers the id that the entry will have. StreamDue calls promote when the entry is due, which
-// appends it.
+// and answers the id that the entry will have. When the entry is due, StreamDue calls promote to
+// append it to the stream.
 
 // delayedTo returns when the entry of an XADD is due.
 func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err error) {
@@ -32,8 +32,8 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 	return op.ClockMS() + ms, err
 }
 
-// delayed carries out an XADD that delays its entry, and reports whether op is one. o is nil if the
-// stream does not exist.
+// delayed reports whether op is an XADD that delays its entry, and if so carries it out. o is nil
+// if the stream does not exist.
 func delayed(m *machine.Machine, o *machine.Object, rules *policy.StreamRules, op *machine.Op, iid []byte, w *resp.Writer) (res machine.Result, yes bool) {
 	dueMS, err := delayedTo(op, rules)
 	if err == nil && dueMS <= op.ClockMS() {

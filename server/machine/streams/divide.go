@@ -9,10 +9,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// How commands are divided into pieces. XREADGROUP is in divide_read.go.
+// This file divides stream commands into pieces. XREADGROUP is in divide_read.go.
 
-// Ops with a list of ids. The first answer with a number, the others with a list that has an
-// element for each id.
+// PieceSpecs for ops with a list of ids. countedIDs answers with a number. listedIDs answers with a
+// list that has an element for each id.
 var (
 	countedIDs = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookNumber, Answer: machine.AnswerNumber}
 	listedIDs  = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: answerEach}
@@ -20,8 +20,8 @@ var (
 
 func manyIDs(_ *machine.Machine, op *machine.Op, most int64) bool { return int64(len(op.IDs)) > most }
 
-// nextIDs gives the piece the next ids of the list. The last id of an XCLAIM may be its LASTID:
-// only the first piece has that.
+// nextIDs gives the piece the next ids of the list. The last id of an XCLAIM may be its LASTID,
+// which only the first piece gets.
 func nextIDs(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	ids, first := p.Whole().IDs, p.At
 	last := len(ids)
@@ -50,14 +50,14 @@ func manyDead(m *machine.Machine, op *machine.Op, most int64) bool {
 	return o != nil && (manyIDs(m, op, most) || len(op.IDs) == 0 && o.Stream.Len() > most)
 }
 
-// redriving is how far an XREDRIVE in pieces has got.
+// redriving is the progress of an XREDRIVE that is divided into pieces.
 type redriving struct {
 	from    stream.ID // dead letters before this id are done
-	letters bool      // there was a dead letter
+	letters bool      // at least one dead letter was found
 }
 
-// nextDead looks at some more entries and names the dead letters among them that can go back. COUNT
-// counts only those.
+// nextDead scans more entries and gives the next piece the ids of the dead letters that can be
+// redriven. Only these dead letters count towards COUNT.
 func nextDead(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 	if len(p.Whole().IDs) > 0 {
 		return nextIDs(p, m, nowMS)
@@ -100,11 +100,11 @@ func answerEach(p *machine.Pieces, w *resp.Writer) machine.Result {
 	return machine.AnswerList(p, w)
 }
 
-// always is for commands whose cost nobody can foretell.
+// always is the PieceSpec.Many for commands whose cost cannot be predicted.
 func always(*machine.Machine, *machine.Op, int64) bool { return true }
 
 // manyListed reports whether an XPENDING lists so many entries that it is divided. A list of all
-// pending entries is not: it is written from an image, whatever its length.
+// pending entries is never divided: it is written from an image, whatever its length.
 func manyListed(m *machine.Machine, op *machine.Op, most int64) bool {
 	if op.N[0] <= most || allPending(op) {
 		return false
@@ -122,7 +122,7 @@ func allPending(op *machine.Op) bool {
 	return op.IDs[0] == stream.MinID && op.IDs[1] == stream.MaxID && op.N[1] <= 0
 }
 
-// nextPending goes on after the last entry listed.
+// nextPending continues after the last entry listed.
 func nextPending(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	p.Piece.N[0] = min(p.Whole().N[0]-p.N, p.Size)
 	return p.Piece.N[0] > 0
@@ -136,9 +136,9 @@ func tookPending(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mach
 	p.Piece.IDs = []stream.ID{next, p.Whole().IDs[1]}
 }
 
-// manyReferred reports whether an XTRIM removes so many entries from groups, too, that it is
-// divided. Other XTRIMs stay whole. Without references, whole blocks are removed at once. With
-// ACKED, each piece would have to check again all entries that stay.
+// manyReferred reports whether op is an XTRIM with DELREF that may remove enough entries to be
+// divided. Other XTRIMs are never divided. KEEPREF removes whole blocks at once. With ACKED, each
+// piece would have to recheck all the entries that stay.
 func manyReferred(m *machine.Machine, op *machine.Op, most int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil || op.KeepRef || references(o, op) != policy.DelRef {

@@ -6,23 +6,23 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// An XREADGROUP in pieces reads one stream after the other; each piece has a COUNT of its own. Of
-// each stream it delivers at most as many entries as there were when its turn began. So it ends
-// even if clients add entries faster than it reads.
+// An XREADGROUP in pieces reads one stream after the other; each piece has a COUNT of its own. From
+// each stream it delivers at most as many entries as were available when it started on that stream.
+// So it ends even if clients add entries faster than it reads.
 
-// delivering is how far an XREADGROUP in pieces has got.
+// delivering is the progress of an XREADGROUP that is divided into pieces.
 type delivering struct {
-	open    bool         // the turn of the stream at p.at has begun
-	again   bool         // a stream before was read by an id, not by `>`: that turns CLAIM off
+	open    bool         // reading of the stream at index Pieces.At has begun
+	again   bool         // a stream was read with an id instead of `>`, which turns CLAIM off
 	left    int64        // entries that this stream may still deliver
-	after   stream.ID    // last entry read of the consumer's history
+	after   stream.ID    // last entry read from the consumer's history
 	beganMS int64        // when the command began
 	streams []fromStream // streams that delivered something
 }
 
 // fromStream is the part of the reply for one stream.
 type fromStream struct {
-	at      int // place of the stream in the command
+	at      int // index of the stream in the command
 	n       int64
 	entries resp.Joined
 }
@@ -37,8 +37,8 @@ func progress(p *machine.Pieces) *delivering {
 	return d
 }
 
-// manyDelivered reports whether an XREADGROUP delivers so many entries that it is divided. One with
-// MAXSIZE is not divided: Bound limits it.
+// manyDelivered reports whether an XREADGROUP delivers so many entries that it is divided. An
+// XREADGROUP with MAXSIZE is not divided: Bound limits it.
 func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
 	if op.N[0] > 0 && op.N[0] <= most/int64(len(op.Args)) || op.N[1] > 0 && op.N[1] <= most || op.N[2] > 0 {
 		return false
@@ -54,7 +54,7 @@ func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
 	return all > most
 }
 
-// backlog returns how many entries XREADGROUP has to deliver of stream i of op, or a few more. ok
+// backlog returns how many entries XREADGROUP has to deliver from stream i of op, or a few more. ok
 // is false if the stream or its group does not exist.
 func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 	o := m.StreamAt(op.DB, op.Args[i])
@@ -84,7 +84,7 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 	return n, true
 }
 
-// nextDelivery makes the next piece of an XREADGROUP, for the present stream or the next one.
+// nextDelivery makes the next piece of an XREADGROUP, for the current stream or the next one.
 func nextDelivery(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 	d, whole, op := progress(p), p.Whole(), &p.Piece
 	if !p.Begun() {
@@ -94,7 +94,7 @@ func nextDelivery(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 		d.open, d.after = true, whole.IDs[p.At]
 		d.again = d.again || d.after != stream.MaxID
 		d.left, _ = backlog(m, whole, p.At)
-		d.left = max(d.left, 1) // even if there is nothing to read, the consumer has asked
+		d.left = max(d.left, 1) // even an empty read must mark the consumer as seen
 	}
 	op.Args, op.IDs = whole.Args[p.At:p.At+1], []stream.ID{d.after}
 	op.N = [4]int64{min(d.left, p.Size), 0, 0, whole.N[3]}
@@ -137,7 +137,7 @@ func tookDelivery(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mac
 	p.Ended = p.At == len(p.Whole().Args) || p.Whole().N[1] > 0 && p.N >= p.Whole().N[1]
 }
 
-// answerDelivery writes the reply that a whole XREADGROUP would give.
+// answerDelivery writes the reply that an undivided XREADGROUP would give.
 func answerDelivery(p *machine.Pieces, w *resp.Writer) machine.Result {
 	d := progress(p)
 	if len(d.streams) == 0 {

@@ -1,23 +1,23 @@
-// Package streams has all that streams and their groups do.
+// Package streams implements the commands and the timed work of streams and consumer groups.
 //
 //	ops.go         one row for each op and query (Type)
 //	apply.go       XADD, XTRIM, XDEL and others that change entries
 //	apply_group.go XGROUP, XACK, XNACK
-//	deliver.go     XREADGROUP; redeliver.go has what it delivers again
+//	deliver.go     XREADGROUP; redeliver.go: its retries
 //	claim.go       XCLAIM, XAUTOCLAIM
 //	query*.go      the queries, and trace.go and queues.go for XTRACE and XQUEUES
 //	policies.go    options and policies, and the rules that follow from them
-//	due.go         what a stream does by itself when its time has come
+//	due.go         the timed work that a stream does without a command
 //	retry.go       the life of an entry in a group with VISIBILITY; stuck.go, redrive.go: dead letters
 //	retention.go   which entries are removed; release.go: when no group needs them any more
 //	delay.go       entries that arrive later
 //	divide*.go     how long commands are divided into pieces
 //
-// The structures are in packages stream and groups. The value of a key is a machine.StreamBody. The
-// keyspace has it, because it packs idle streams, freezes streams for snapshots, and brings other
-// policies to each stream when somebody looks at it. For that it calls the functions that Type puts
-// into the machine.StreamSpec.
+// The structures are in packages stream and groups. The value of a key is a machine.StreamBody.
+// Package machine defines that type, because the keyspace packs idle streams, freezes streams for
+// snapshots, and applies policy changes to a stream when it is looked up. For these tasks the
+// keyspace calls the functions that Type puts into the machine.StreamSpec.
 //
-// An op looks at the stream first and calls Machine.WillChange before it changes anything. From
-// there on nothing may fail.
+// An op looks at the stream first and calls Machine.WillChange before it changes anything. After
+// that call nothing may fail.
 package streams

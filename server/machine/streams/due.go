@@ -6,10 +6,10 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// applyStreamDue does what falls due of a stream and its groups at op's time: it promotes delayed
-// entries, fails deliveries that took too long, and trims. It handles about N[0] entries at most
-// and answers how many. The node that orders the log proposes the op when the due queue says so,
-// and proposes it again while more is due than one op handles.
+// applyStreamDue does the work that is due for a stream and its groups at op's time: it promotes
+// delayed entries, fails deliveries that took too long, and trims. It handles about N[0] entries at
+// most and answers how many. The node that orders the log proposes the op when the due queue says
+// so, and proposes it again while more is due than one op handles.
 func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -44,8 +44,8 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	return changedIf(n > 0 || changed)
 }
 
-// blockedIn notes that consumers are asking for entries. waiting has the names of groups and
-// consumers, in turns, that block in a read of o.
+// blockedIn marks the consumers that are blocked in a read of o as seen at nowMS. waiting has pairs
+// of a group name and a consumer name.
 func blockedIn(o *machine.Object, waiting [][]byte, nowMS int64) (changed bool) {
 	for i := 0; i+1 < len(waiting); i += 2 {
 		if g := o.Groups.Get(waiting[i]); g != nil {
@@ -78,8 +78,8 @@ func (l *lifeOf) removeStale() (changed bool) {
 	return len(stale) > 0
 }
 
-// due returns when something of o falls due next, or an earlier time. The work that was due at
-// nowMS has been done.
+// due returns when o next has work due, or an earlier time. It assumes that the work due at nowMS
+// has been done.
 func due(o *machine.Object, nowMS int64) int64 {
 	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS))
 	if id, ok := o.Stream.FirstDelayed(); ok {
@@ -88,7 +88,7 @@ func due(o *machine.Object, nowMS int64) int64 {
 	return next
 }
 
-// awaits is Awaits for one stream.
+// awaits reports whether downtime of the server would affect o.
 func awaits(o *machine.Object) (found bool) {
 	if watchesIdle(o) {
 		return true
@@ -102,7 +102,7 @@ func awaits(o *machine.Object) (found bool) {
 	return found
 }
 
-// resume extends the deliveries of o by awayMS, a time that ended at nowMS.
+// resume extends the deliveries of o by awayMS, the length of a downtime that ended at nowMS.
 func resume(o *machine.Object, nowMS, awayMS int64) {
 	if o.Groups.Ruled() {
 		var holding [][]byte

@@ -27,8 +27,8 @@ func dumpStream(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, err
 	return rdb.AppendStream(nil, s, g, usual), nil
 }
 
-// errNotBehind is the reply to a RESTORE with JOIN whose entries have no place behind those of the
-// stream.
+// errNotBehind is the reply to a RESTORE with JOIN whose ids are not greater than the ids of the
+// stream's entries.
 const errNotBehind resp.Error = "ERR The entries of the payload must have greater IDs than those of the stream"
 
 // joinStream adds the entries and groups of a payload to a stream, whose counters become those of

@@ -37,12 +37,12 @@ type GroupFigures struct {
 	Pending   int64
 	Retries   int64 // pending entries that wait to be delivered again
 	Nacked    int64 // pending entries that were given back and have no consumer
-	Stuck     int64 // retries whose dead letters have no place
-	OldestMS  int64 // when the entry that was held longest was delivered; 0: none is held
+	Stuck     int64 // retries whose dead letters no stream can take
+	OldestMS  int64 // delivery time of the entry held longest; 0: none is held
 	Counters  groups.Counters
 }
 
-// figuresOf measures a group of o. It leaves out OldestMS, which may take longer.
+// figuresOf measures a group of o. It leaves out OldestMS, which can be slow to compute.
 func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	lag, known := g.Lag(o.Stream)
 	if !known {
@@ -58,8 +58,9 @@ func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 // wait meanwhile.
 const mostBriefGroups = 10_000
 
-// Walk visits the streams among some count keys of a database. It returns from where to go
-// on, 0 at the end. A stream that exists all the time is visited once.
+// Walk scans about count keys of a database and visits the streams among them. It returns the
+// cursor for the next call, or 0 at the end. A stream that exists during the whole walk is visited
+// once.
 func Walk(m *machine.Machine, db int, from uint64, count int, nowMS int64, visit func(Brief)) (next uint64) {
 	m.AsOf(nowMS)
 	return m.ReadStreams(db, from, count, func(o *machine.Object) {
@@ -76,8 +77,8 @@ func Walk(m *machine.Machine, db int, from uint64, count int, nowMS int64, visit
 	})
 }
 
-// Measure measures a stream and those mostGroups of its groups that are furthest behind. ok
-// is false if the stream does not exist.
+// Measure returns the figures of a stream and of the groups with the largest lag, at most
+// mostGroups of them. ok is false if the stream does not exist.
 func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64) (f Figures, ok bool) {
 	m.AsOf(nowMS)
 	o := m.Lookup(db, []byte(key))
@@ -96,7 +97,7 @@ func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64
 	return f, true
 }
 
-// mostBehind returns the count groups of o that have most to read, in the order of their names.
+// mostBehind returns the count groups of o that have the largest lag, in the order of their names.
 func mostBehind(o *machine.Object, count int) []*groups.Group {
 	type behind struct {
 		g   *groups.Group

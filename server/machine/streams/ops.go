@@ -2,7 +2,7 @@ package streams
 
 import "github.com/streamd/streamd/server/machine"
 
-// Type returns the row of the type, for machine.Register.
+// Type returns the TypeSpec of streams, for machine.Register.
 func Type() machine.TypeSpec {
 	s := machine.StreamSpec{
 		Ops: ops, Queries: queries, Dump: dumpStream, Load: loadStream, Join: joinStream, Parts: partsOf,
@@ -21,8 +21,8 @@ var (
 // behindClock describes N[3] of XADD and XIDMPRECORD.
 const behindClock = "by how many ms `at` is ahead of the clock: durations are counted from that"
 
-// ops has the rows of the ops. In the texts, keys, groups and consumers are names, and ids are ids
-// of entries.
+// ops describes the stream ops. In the descriptions, "key", "group" and "consumer" mean names, and
+// "id" means the id of an entry.
 var ops = map[machine.Kind]machine.OpSpec{
 	machine.XAdd: {
 		Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,

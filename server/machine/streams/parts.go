@@ -13,8 +13,8 @@ import (
 // pendingsInPart is how many pending entries a part of a stream has at most.
 const pendingsInPart = machine.PartBytes / 64
 
-// partsOf returns payloads of which joinStream makes a stream again: first those with the entries,
-// then those with the groups.
+// partsOf splits a stream into payloads that joinStream reassembles. The payloads with the entries
+// come first, then the payloads with the groups.
 func partsOf(s *stream.Stream, g *groups.Set, p *machine.Params) iter.Seq[[]byte] {
 	if s.NumDelayed() > 0 {
 		return nil
@@ -50,9 +50,9 @@ type groupCutter struct {
 	n     int // pending entries in part
 }
 
-// add adds a group. If it has many pending entries, several parts have some of them each. Only the
-// last of these says how far the group has read. Until then, the other server must not take entries
-// for acknowledged whose pending entry is still to come.
+// add adds a group. If the group has many pending entries, they are spread over several parts. Only
+// the last part says how far the group has read. Otherwise the receiving server would treat an
+// entry as acknowledged while its pending entry is still to come.
 func (x *groupCutter) add(from *groups.Group) bool {
 	g := x.part.Create(from.Name(), stream.ID{}, 0)
 	put := func(p groups.Pending) bool {

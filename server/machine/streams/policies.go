@@ -9,11 +9,11 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Options come from two places: a stream or group has its own, which are part of its value, and
-// policies set them for all whose names match. The options in force follow from both. They are kept
-// ready in StreamBody.Rules and Group.Rules, and govern computes them anew whenever its sources
-// change. A change of the policies reaches each stream before anybody looks at it
-// (server/machine/rollout.go).
+// Options come from two places. A stream or group has its own options, which are part of its value.
+// Policies set options for all streams and groups whose names match. The options in force follow
+// from both. They are cached in StreamBody.Rules and Group.Rules, and govern recomputes them
+// whenever either source changes. A change of the policies reaches each stream before the stream is
+// next read (server/machine/rollout.go).
 
 const errManyPolicies resp.Error = "ERR there are 1000 policies: delete one, or have one match more"
 
@@ -41,14 +41,14 @@ func SetsOptions(k machine.Kind) bool {
 	return k == machine.XCfgSet || k == machine.XGroupCreate || k == machine.XGroupCfgSet || k == machine.XPolicySet
 }
 
-// levelOfOptions returns the feature level of the programs that know the options in op.
+// levelOfOptions returns the feature level that a program needs to understand the options in op.
 func levelOfOptions(op *machine.Op) int {
 	pairs, _ := optionsOf(op)
 	return policy.Level(pairs)
 }
 
-// checkOptions returns an error if the options of op are not in the form in which parsing writes
-// them.
+// checkOptions returns an error if the options of op are not in the canonical form that the parser
+// produces.
 func checkOptions(op *machine.Op) error {
 	if op.Kind == machine.SetPolicies {
 		if len(op.Args) != 1 {
@@ -176,7 +176,8 @@ func PolicyOf(op *machine.Op) policy.Policy {
 		Values: changeOptions(op, policy.Values{})}
 }
 
-// applySetPolicies takes over policies of another shard. It keeps a policy that is as new or newer.
+// applySetPolicies takes over policies of another shard. It keeps the current policies if their
+// revision is the same or newer.
 func applySetPolicies(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	all, err := machine.ReadPolicies(op.Args[0])
 	if err != nil {

@@ -44,8 +44,8 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	return 0
 }
 
-// missing marks, in replies that show options, an option that another one needs and that is not
-// set.
+// missing is the label, in replies that show options, for an option that is not set although
+// another option needs it.
 const missing = "missing"
 
 // infoMissing adds a last pair to a map if some options need others that are not set.
@@ -138,8 +138,8 @@ func settingsAt(m *machine.Machine, op *machine.Op) []policy.Setting {
 	return m.Policies().Explain(scope, string(op.Key), string(op.Group), own)
 }
 
-// Lacking returns the options that need another one which is not set, if op, which has been
-// applied, set or removed one of the two.
+// Lacking returns the options that need another option that is not set. It lists only the cases in
+// which op set or removed one of the two options. Call it after op has been applied.
 func Lacking(m *machine.Machine, op *machine.Op) (list []policy.Lack) {
 	if op.Kind == machine.XPolicySet {
 		p := PolicyOf(op)

@@ -19,26 +19,27 @@ type queueFigures struct {
 	grouped bool
 	group   GroupFigures
 
-	unread   int64 // entries that the group has yet to read: exact, while Lag is what Redis answers
+	unread   int64 // exact number of unread entries; group.Lag is the figure that Redis answers
 	delayed  int64 // delayed entries of the stream
 	dead     int64 // dead letters of the group that still exist, or unknownCount
-	oldestMS int64 // age of the oldest unfinished entry; 0: none, or its id is no time
+	oldestMS int64 // age of the oldest unfinished entry; 0: none, or its id is not a timestamp
 }
 
 // left returns how many entries still have to be done.
 func (q *queueFigures) left() int64 {
 	if !q.grouped {
-		return 0 // without a group, nobody said that the entries are work
+		return 0 // without a group, the entries are not known to be work
 	}
 	return q.unread + q.group.Pending + max(q.dead, 0)
 }
 
-// compare puts the queue first that has less to do.
+// compare orders queues by their remaining work, least first.
 func (q *queueFigures) compare(o *queueFigures) int {
 	return cmp.Or(cmp.Compare(q.left(), o.left()), cmp.Compare(q.delayed, o.delayed), cmp.Compare(o.key, q.key), cmp.Compare(o.group.Name, q.group.Name))
 }
 
-// topQueues is a heap of the queues with the most to do. The one with the least of them is on top.
+// topQueues is a heap of the queues with the most to do. It is a min-heap: the root has the least
+// to do.
 type topQueues []queueFigures
 
 func (h topQueues) Len() int           { return len(h) }
@@ -105,7 +106,7 @@ func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group
 // unknownCount is answered as null.
 const unknownCount = -1
 
-// ageOf returns the age of an entry by the time in its id, 0 if the id is no time.
+// ageOf returns the age of an entry by the time in its id, 0 if the id is not a timestamp.
 func ageOf(m *machine.Machine, id stream.ID) int64 {
 	if at := timeOf(id); at > 0 {
 		return max(m.AsOfMS()-at, 0)
@@ -141,7 +142,7 @@ func queryXQueues(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 }
 
 // findQueues looks at some more keys. Without COUNT it writes their queues and returns how many it
-// has written. With COUNT it collects those with the most to do.
+// has written. With COUNT it collects the queues with the most to do.
 func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer) (written int) {
 	measured := 0
 	measure := func(o *machine.Object, g *groups.Group) {
@@ -182,7 +183,7 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 	return written
 }
 
-// nextQueues goes on at the cursor where the last piece stopped.
+// nextQueues continues at the cursor where the last piece stopped.
 func nextQueues(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	findMore(p)
 	p.Piece.N[2] = p.Size

@@ -10,9 +10,9 @@ import (
 // million may be due at once.
 const mostAgain = 10000
 
-// again delivers the entries that are to be delivered again in a group with VISIBILITY. Entries
-// that XNACK gave back before the group had VISIBILITY come first, then the retries that are due,
-// the longest due first. With claiming, each entry has four elements.
+// again redelivers entries in a group with VISIBILITY. Entries that XNACK gave back before the
+// group had VISIBILITY come first, then the retries that are due, the most overdue first. If
+// claiming is true, each entry of the reply has four elements.
 func (d *delivery) again(claiming bool) (n int) {
 	if !d.life.retries() {
 		return 0
@@ -72,7 +72,7 @@ func (d *delivery) spent(p *groups.Pending, find *finder) bool {
 	return true
 }
 
-// passes reports whether there may be an entry, from an id on, that `>` does not deliver.
+// passes reports whether `>` may have to skip an entry whose id is `from` or greater.
 func (d *delivery) passes(from stream.ID) bool {
 	if d.g.PassesAny() {
 		return true
@@ -84,7 +84,7 @@ func (d *delivery) passes(from stream.ID) bool {
 	return any && !last.Less(from)
 }
 
-// passOver reports whether `>` does not deliver id, because the entry is not for this group or is
+// passOver reports whether `>` skips the entry id, because the entry is not for this group or is
 // already pending. If so, the entry counts as read.
 func (d *delivery) passOver(id stream.ID) bool {
 	if !d.g.PassesOver(id) {

@@ -28,7 +28,7 @@ func wordsXRedrive(op *machine.Op, w *machine.Words) {
 // how many it took.
 const redriveMost = 100_000
 
-// mostTaken returns how many dead letters op takes at most if it names none.
+// mostTaken returns how many dead letters op takes at most if it has no ids.
 func mostTaken(op *machine.Op) int64 {
 	if op.N[0] > 0 {
 		return op.N[0]
@@ -37,7 +37,7 @@ func mostTaken(op *machine.Op) int64 {
 }
 
 // applyXRedrive returns dead letters to the groups that they come from, or with TO adds them to
-// another stream for all its groups. Dead letters that cannot go stay.
+// another stream for all its groups. Dead letters that cannot be moved stay in their stream.
 func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err == nil {
@@ -106,15 +106,15 @@ func nameLetters(op *machine.Op, ids []stream.ID) {
 // chosenLetters has dead letters that an XREDRIVE can take.
 type chosenLetters struct {
 	ids   []stream.ID
-	any   bool      // there was a dead letter
-	stays bool      // there was one that cannot go, and the server's log says so
+	any   bool      // at least one dead letter was found
+	stays bool      // a dead letter cannot be moved; the server's log reports it
 	next  stream.ID // id from which to go on
 	ended bool      // all entries were looked at
 	err   error     // all entries were looked at, and none is a dead letter
 }
 
 // chooseLetters finds entries of o that an XREDRIVE can take, at most `most` of them. It begins at
-// the id from and looks at no more than `look` entries. The state does not change.
+// the id `from` and looks at no more than `look` entries. The state does not change.
 func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from stream.ID, most, look int64) (chosen chosenLetters) {
 	c := o.Stream.Scan(from, stream.MaxID)
 	for chosen.next = from; ; look-- {
@@ -152,7 +152,7 @@ func noLetters(key []byte) resp.Error {
 	return resp.Error(fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it", key)).Safe()
 }
 
-// canGo reports whether XREDRIVE can take a dead letter of the stream from.
+// canGo reports whether XREDRIVE can move a dead letter out of the stream `from`.
 func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter) bool {
 	if op.Flags&machine.RedriveTo == 0 {
 		return letter.stream != nil && whyStays(m, op.DB, from, letter) == ""
@@ -161,8 +161,8 @@ func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter dead
 	return o == nil || o.Type() == machine.TypeStream && o.Stream.LastID() != stream.MaxID
 }
 
-// whyStays returns why a dead letter of the stream from cannot go back, in the words of XTRACE. It
-// returns "" if it can.
+// whyStays returns why a dead letter in the stream `from` cannot go back, in the words of XTRACE.
+// It returns "" if it can.
 func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLetter) string {
 	switch o := m.UnexpiredAt(db, letter.stream, max(m.AtMS(), m.AsOfMS())); {
 	case o == nil || o.Type() != machine.TypeStream:
@@ -178,12 +178,12 @@ func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLette
 // deadLetter is an entry of a dead-letter stream.
 type deadLetter struct {
 	fields        [][]byte // fields of the original entry
-	stream, group []byte   // where the entry was pending; nil: this is no dead letter
+	stream, group []byte   // where the entry was pending; nil: not a dead letter
 	id            stream.ID
 }
 
-// readDeadLetter splits the fields that bury has put together. If the entry is no dead letter,
-// stream is nil.
+// readDeadLetter splits the fields that bury has put together. If the entry is not a dead letter,
+// the result's stream field is nil.
 func readDeadLetter(fields [][]byte) deadLetter {
 	own := len(fields) - 2*deadFields
 	if own < 0 || string(fields[own]) != deadStream {
@@ -209,9 +209,9 @@ func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 	return addNow(m, op, op.Group, to, letter.fields)
 }
 
-// redriveBack makes a dead letter of the stream from pending again in the group that it comes from.
-// It is due at once and counts as never delivered. If the original entry is gone, a new one is
-// added, which `>` delivers to no group.
+// redriveBack makes a dead letter in the stream `from` pending again in its original group. It is
+// due at once and counts as never delivered. If the original entry is gone, a new entry is added,
+// and `>` skips it in every group.
 func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter) bool {
 	if letter.stream == nil {
 		return false
@@ -258,7 +258,7 @@ func passOver(m *machine.Machine, o *machine.Object, id stream.ID) {
 	}
 }
 
-// queryXGroupDue lists the entries of a group that are to be delivered again, the first due first.
+// queryXGroupDue lists the entries of a group that are to be delivered again, ordered by due time.
 // Each has its id, last consumer, number of deliveries, and the ms until it is due.
 func queryXGroupDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	nowMS := m.AsOfMS()
@@ -292,7 +292,7 @@ func appendDue(w *resp.Writer, p groups.Pending, nowMS int64) {
 	w.Bulk(ownerName(p))
 	w.Int(p.Count)
 	if p.Stuck != 0 {
-		w.Int(-1) // stuck: its dead letter needs a place first
+		w.Int(-1) // stuck until a stream can take its dead letter
 	} else {
 		w.Int(max(p.SinceMS-nowMS, 0))
 	}

@@ -7,9 +7,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// RedriveTargets returns, each once, the streams that dead letters come from: those that an
-// XREDRIVE without TO looks at. The client must be allowed to write to each, even if a dead letter
-// cannot go back. Otherwise the answer would tell whether such a stream or group exists.
+// RedriveTargets returns the source streams of the dead letters that an XREDRIVE without TO looks
+// at, without duplicates. The client must be allowed to write to each of these streams, even if a
+// dead letter cannot go back. Otherwise the answer would tell whether such a stream or group
+// exists.
 func RedriveTargets(m *machine.Machine, op *machine.Op) (targets [][]byte) {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err != nil || o == nil || op.Flags&machine.RedriveTo != 0 {
@@ -38,6 +39,6 @@ func RedriveTargets(m *machine.Machine, op *machine.Op) (targets [][]byte) {
 	for c := o.Stream.Scan(stream.MinID, last); c.Next(); {
 		add(&c)
 	}
-	nameLetters(op, chosen.ids) // the op takes these, even if others can go by then
+	nameLetters(op, chosen.ids) // the op takes only these ids, even if more become movable
 	return targets
 }

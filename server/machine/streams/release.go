@@ -8,9 +8,10 @@ import (
 )
 
 // Groups keep entries from being removed. An entry is needed while some group has yet to read it or
-// has it pending. Groups that GROUPIDLE disregards need nothing. If the stream has a rule that asks
-// for it, an entry is checked when a group is done with it (acknowledged). When a group is done
-// with many entries at once, all entries have to be checked again (letGo), in pieces.
+// has it pending. Groups that have been idle for GROUPIDLE are disregarded: they need no entries.
+// If the stream has a rule that asks for it, an entry is checked when a group is done with it
+// (acknowledged). When a group is done with many entries at once, all entries have to be checked
+// again (letGo), in pieces.
 
 // needed reports whether some group needs the entry id of o.
 func needed(o *machine.Object, id stream.ID) bool {
@@ -38,10 +39,10 @@ func received(o *machine.Object, id stream.ID) bool {
 	return received
 }
 
-// eachUnneeded calls visit for the entries that all groups have read and none needs, from an id on.
-// It ends when visit returns false or limit entries were looked at. visit may remove the entry. It
-// returns how many entries were looked at and the id at which it stopped, MaxID at the end of the
-// stream.
+// eachUnneeded calls visit for each entry that all groups have read and no group needs, starting at
+// the id `from`. It ends when visit returns false or limit entries were looked at. visit may remove
+// the entry. It returns how many entries were looked at and the id at which it stopped, MaxID at
+// the end of the stream.
 func eachUnneeded(o *machine.Object, from stream.ID, limit int64, visit func(stream.ID) bool) (n int64, at stream.ID) {
 	end := readTo(o)
 	c := o.Stream.Scan(from, end)
@@ -77,7 +78,7 @@ func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 		return
 	}
 	if !r.DeleteAcked {
-		// retain looks at the entry again, and removes it if there is no room for it.
+		// retain looks at the entry again, and removes it if the stream is over its limits.
 		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, id)
 		return
 	}
@@ -127,8 +128,8 @@ func letGo(o *machine.Object) {
 	o.Groups.Marks = marks
 }
 
-// review removes entries for DELETEACKED that letGo has marked. It returns how many entries it
-// looked at.
+// review rechecks the entries that letGo has marked, and removes them as DELETEACKED requires. It
+// returns how many entries it looked at.
 func review(o *machine.Object, limit int64) int64 {
 	marks := &o.Groups.Marks
 	if marks.Review.IsZero() || limit <= 0 {
@@ -149,7 +150,8 @@ func review(o *machine.Object, limit int64) int64 {
 	return max(n, 1) // the mark has moved, and that counts as a change
 }
 
-// groupBegins notes what retention has to know of g, a new group of o.
+// groupBegins records the start position and time of g, a new group of o, if the retention rules
+// need them.
 func groupBegins(m *machine.Machine, o *machine.Object, g *groups.Group) {
 	if o.Rules == nil {
 		return
@@ -180,10 +182,10 @@ func asked(m *machine.Machine, o *machine.Object, g *groups.Group) {
 	}
 }
 
-// newRules begins to apply the rules of o, which had other rules before.
+// newRules puts o.Rules into effect. `before` has the rules that o had until now.
 func newRules(m *machine.Machine, o *machine.Object, before *policy.StreamRules) {
 	r := o.Rules
-	// While a snapshot is read, atMS is 0: the snapshot has the results of all that follows.
+	// While a snapshot is read, atMS is 0: the snapshot already has the effects of the code below.
 	if m.AtMS() == 0 || r == before || r != nil && before != nil && *r == *before {
 		return
 	}
@@ -200,8 +202,8 @@ func newRules(m *machine.Machine, o *machine.Object, before *policy.StreamRules)
 	}
 }
 
-// disregard finds the groups that nobody has asked for entries for GROUPIDLE. It returns how many
-// are newly disregarded.
+// disregard marks the groups that no client has asked for entries within GROUPIDLE. It returns how
+// many are newly disregarded.
 func disregard(m *machine.Machine, o *machine.Object, nowMS int64) (n int64) {
 	idle := o.Rules.GroupIdleMS
 	if idle == 0 {
@@ -218,8 +220,8 @@ func watchesIdle(o *machine.Object) bool {
 	return o.Rules != nil && o.Rules.GroupIdleMS > 0 && o.Groups.Len() > 0
 }
 
-// askedLater moves the times at which the groups were last asked by extraMS, but not beyond nowMS:
-// during that time nobody could ask.
+// askedLater adds extraMS to the time at which each group was last asked for entries, but does not
+// go beyond nowMS. extraMS is the length of a downtime, during which no client could ask.
 func askedLater(o *machine.Object, nowMS, extraMS int64) {
 	o.Groups.Update(func(g *groups.Group) {
 		if !g.Idle() {
@@ -229,7 +231,7 @@ func askedLater(o *machine.Object, nowMS, extraMS int64) {
 }
 
 // idleDue returns when disregard has to look again. It looks at least four times during GROUPIDLE,
-// so that groups with blocked readers are known to ask.
+// so that groups with blocked readers do not count as idle.
 func idleDue(o *machine.Object, nowMS int64) int64 {
 	if !watchesIdle(o) {
 		return machine.Never

@@ -57,8 +57,8 @@ func full(o *machine.Object) bool {
 	return !r.Reject && (r.MaxLen > 0 && s.Len() > r.MaxLen || r.MaxBytes > 0 && s.DataBytes() > r.MaxBytes && s.Len() > 1)
 }
 
-// firstTimeMS is the smallest id that is taken for a time. A smaller one would be a time before
-// 2001: it is a counter, and the entry has no age.
+// firstTimeMS is the smallest ms part of an id that is treated as a timestamp. A smaller value
+// would be a time before 2001, so it is treated as a counter, and the entry has no age.
 const firstTimeMS = 1_000_000_000_000
 
 // youngFrom returns the smallest id that is not too old at nowMS.
@@ -145,7 +145,7 @@ func trimUnneeded(o *machine.Object, young stream.ID, limit int64) int64 {
 	return max(n, 1) // the mark has moved, and that counts as a change
 }
 
-// trimOne removes an entry that no group needs, because there is no room for it.
+// trimOne removes an entry that no group needs, because the stream is over its limits.
 func trimOne(o *machine.Object, id stream.ID) {
 	o.Stream.TrimEntry(id)
 	o.Stream.Counters().Trimmed++
@@ -166,8 +166,8 @@ func maxID(a, b stream.ID) stream.ID {
 	return a
 }
 
-// retentionDue returns when retain has something to do again, or an earlier time. The work that was
-// due at nowMS has been done.
+// retentionDue returns when retain has something to do again, or an earlier time. It assumes that
+// the work due at nowMS has been done.
 func retentionDue(o *machine.Object, nowMS int64) int64 {
 	r, s, marks := o.Rules, o.Stream, &o.Groups.Marks
 	if r == nil {

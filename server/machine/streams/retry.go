@@ -13,12 +13,12 @@ import (
 //	                 ▲            ▼ fail: VISIBILITY is over, or XNACK
 //	                 └── due ◀── waits for its BACKOFF
 //
-// After MAXDELIVER deliveries the entry becomes a dead letter (deadletters.go). If there is no place for the
-// dead letter, the entry is stuck until there is one (stuck.go). Every command that delivers, takes
-// over or gives back pending entries uses the functions of this file. Package groups calls an entry
-// that waits, is due or is stuck a retry.
+// After MAXDELIVER deliveries the entry becomes a dead letter (deadletters.go). If no stream can
+// take the dead letter, the entry is stuck until a stream can (stuck.go). Every command that
+// delivers, takes over or gives back pending entries uses the functions of this file. In package
+// groups, a "retry" is an entry that waits, is due or is stuck.
 //
-// lifeOf has the entries of one group while an op is carried out.
+// lifeOf manages the pending entries of one group while an op is carried out.
 type lifeOf struct {
 	m     *machine.Machine
 	op    *machine.Op // the op under way, with the database and the time
@@ -27,7 +27,8 @@ type lifeOf struct {
 	g     *groups.Group
 	rules *policy.GroupRules // nil: as in Redis
 	again bool               // bury was called before and has reported its trouble
-	// lone says why bury has last failed: because of the entry, not of the dead-letter stream.
+	// lone is true if the last call of bury failed because of the entry itself, not because of the
+	// dead-letter stream.
 	lone bool
 }
 
@@ -46,8 +47,8 @@ func (l *lifeOf) waits(p *groups.Pending) bool {
 }
 
 // spent reports whether p was delivered as often as it may be. If so, p has become a dead letter or
-// is stuck. Ops of 0.2.0 have no stuck entries: there, an entry that cannot become a dead letter is
-// delivered again.
+// is stuck. Ops logged by 0.2.0 never make entries stuck: with such ops, an entry that cannot
+// become a dead letter is delivered again.
 func (l *lifeOf) spent(p *groups.Pending) bool {
 	return l.atLimit(p) && (l.bury(p, reasonMaxDeliver) || l.stick(p, 0))
 }
@@ -120,8 +121,8 @@ const (
 	reasonFatal      = "fatal"
 )
 
-// addNow appends an entry that the server itself adds to the stream o, and creates the stream if o
-// is nil. It returns false if the entry does not fit.
+// addNow appends a server-generated entry to the stream o, and creates the stream if o is nil. It
+// returns false if the entry does not fit.
 func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte) bool {
 	if !storable(fields) {
 		return false

@@ -6,13 +6,13 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// An entry is stuck if it has failed for good, but there is no place for its dead letter. It stays
-// in its group and is not delivered. StreamDue tries to bury it again every groups.StuckEvery. It
-// tries only one entry as long as that fails; once one succeeds, the others follow. Tries that fail
+// An entry is stuck if it has failed for good, but no stream can take its dead letter. It stays in
+// its group and is not delivered. StreamDue tries to bury it again every groups.StuckEvery. If the
+// dead-letter stream refuses the first entry, StreamDue does not try the others. Failed attempts
 // are not logged.
 
-// stick marks p as stuck, because it cannot become a dead letter. With ops of 0.2.0 it does nothing
-// and returns false.
+// stick marks p as stuck, because it cannot become a dead letter. For an op logged by 0.2.0 it does
+// nothing and returns false.
 func (l *lifeOf) stick(p *groups.Pending, why groups.Stuck) bool {
 	if !l.op.Improved(machine.Strict, 3) {
 		return false
@@ -28,8 +28,8 @@ func (l *lifeOf) stick(p *groups.Pending, why groups.Stuck) bool {
 	return true
 }
 
-// unstick tries to make dead letters of stuck entries, at most limit. It frees those that may be
-// delivered again by now. It returns how many are not stuck any more.
+// unstick tries to make dead letters of stuck entries, at most limit. It frees the entries that are
+// no longer at the MAXDELIVER limit. It returns how many are not stuck any more.
 func (l *lifeOf) unstick(limit int64) (n int64) {
 	if limit <= 0 {
 		return 0
@@ -49,7 +49,7 @@ func (l *lifeOf) unstick(limit int64) (n int64) {
 		case l.lone:
 			l.g.PutStuck(p.ID, p.Owner, p.SinceMS, p.Count, p.Stuck|groups.StuckLone)
 		default:
-			return false // there is no place for the others either
+			return false // the dead-letter stream cannot take the other entries either
 		}
 		n++
 		return n < limit
@@ -57,7 +57,7 @@ func (l *lifeOf) unstick(limit int64) (n int64) {
 	return n
 }
 
-// free makes a stuck entry one that may be delivered again.
+// free makes a stuck entry deliverable again.
 func (l *lifeOf) free(p *groups.Pending) {
 	switch {
 	case l.retries():

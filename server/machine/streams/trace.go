@@ -8,32 +8,34 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// XTRACE tells what the stream and its groups know of one entry. Each row of the reply has five elements: a time in Unix ms, an event or state, a group, a
-// consumer, deliveries. The rows of events have the time at which it happened, those of states when that will be over; 0: not known, or no time ends it.
+// XTRACE reports what a stream and its groups know about one entry. Each row of the reply has five
+// elements: a time in Unix ms, an event or state, a group, a consumer, and the number of
+// deliveries. For an event, the time is when it happened. For a state, the time is when the state
+// will end. A time of 0 means that the time is unknown, or that the state has no scheduled end.
 
 // Events and states of XTRACE.
 const (
 	traceAdded      = "added"
-	traceDelivered  = "delivered"   // and held by the consumer since
+	traceDelivered  = "delivered"   // the consumer has held the entry since that time
 	traceNack       = "nack"        // given back; some consumer has to claim it
-	traceDeadLetter = "dead-letter" // and a moved-to row follows
+	traceDeadLetter = "dead-letter" // a moved-to row follows this row
 
-	traceMovedTo   = "moved-to"   // group and consumer are the stream and the id that the entry has there
-	traceMovedFrom = "moved-from" // likewise: the entry is a dead letter of that one
+	traceMovedTo   = "moved-to"   // the group and consumer columns have the new stream and id
+	traceMovedFrom = "moved-from" // the group and consumer columns have the original stream and id
 	traceDelayed   = "delayed"
 	traceUnread    = "unread"
 	traceRetry     = "retry"
 	traceStuck     = "dead-letter-waiting"
-	traceSkipped   = "skipped" // the group began behind it, or it is meant for another group
-	traceAcked     = "acked"   // the group has read it and holds it no longer
+	traceSkipped   = "skipped" // the group began after the entry, or the entry is for another group
+	traceAcked     = "acked"   // the group has read the entry, which is no longer pending
 	traceRemoved   = "deleted"
 	traceUnclear   = "unknown"
 	traceNever     = "never"
 
-	// Why XREDRIVE passes a dead letter over.
+	// Reasons why XREDRIVE skips a dead letter.
 	traceNoStream = "stream-gone"
 	traceNoGroup  = "group-gone"
-	traceRefused  = "not-taken" // the stream has no ids left, or is that of the dead letters
+	traceRefused  = "not-taken" // the stream has no ids left, or is the dead-letter stream itself
 )
 
 // found is what the pieces of a query have found so far.
@@ -48,7 +50,7 @@ const figuresBytes = 160
 // SizeBytes returns about how much memory the queues take.
 func (f *found) SizeBytes() int { return figuresBytes * len(f.queues) }
 
-// foundBy returns what the pieces before op have found. whole reports that op is no piece.
+// foundBy returns what the pieces before op have found. whole is true if op is an undivided query.
 func foundBy(op *machine.Op) (f *found, whole bool) {
 	if op.Found == nil {
 		return &found{}, true
@@ -56,7 +58,7 @@ func foundBy(op *machine.Op) (f *found, whole bool) {
 	return op.Found.(*found), false
 }
 
-// findMore has the next piece add to what those before have found.
+// findMore returns what the earlier pieces have found. The next piece adds to it.
 func findMore(p *machine.Pieces) *found {
 	if p.Piece.Found == nil {
 		p.Piece.Found = &found{}
@@ -67,28 +69,31 @@ func findMore(p *machine.Pieces) *found {
 // letterSearch looks for the dead letters of one entry in the streams where they may be.
 type letterSearch struct {
 	begun bool
-	keys  []string  // streams that are left
-	from  stream.ID // where to go on in the first of them
+	keys  []string  // streams that remain to be searched
+	from  stream.ID // where to continue in keys[0]
 	left  int64     // how many entries may still be looked at
-	cut   bool      // not all were looked at: there were too many, or the client may not read them
+	cut   bool      // incomplete search: too many entries, or a stream the client may not read
 	found []tracedLetter
 }
 
-// mostLetters bounds the search. Each takes a tenth of a microsecond.
+// mostLetters is the maximum number of dead letters that one search examines. Each takes a tenth of
+// a microsecond.
 const mostLetters = 100_000
 
 // tracedLetter is a dead letter of the entry that is traced.
 type tracedLetter struct {
-	key             string // of the stream that has it
+	key             string // key of the dead-letter stream
 	id              stream.ID
 	group, consumer string
 	atMS, count     int64
 }
 
-// skewMS is how much earlier than its entry a dead letter may seem to be: ids that clients choose may be of a clock that is ahead.
+// skewMS is how much older than its original entry a dead letter may appear to be. A client that
+// chooses its own ids may use a clock that is ahead.
 const skewMS = 24 * 3600 * 1000
 
-// lettersFrom returns the id from which on the dead letters of an entry are: they are never older than it.
+// lettersFrom returns the smallest id that a dead letter of the entry id can have. A dead letter is
+// never older than its entry, apart from skewMS.
 func lettersFrom(id stream.ID) stream.ID {
 	if id.MS < firstTimeMS || id.MS > lastTimeMS {
 		return stream.MinID
@@ -96,8 +101,10 @@ func lettersFrom(id stream.ID) stream.ID {
 	return stream.ID{MS: id.MS - skewMS}
 }
 
-// begin finds the streams that may have dead letters of the entry id of o: those of the groups that had some and do not have it any more. Of an entry that is
-// gone, groups that are gone may have made one.
+// begin finds the streams that may have dead letters of the entry id of o. These are the
+// dead-letter streams of the groups that have produced dead letters and no longer need the entry.
+// If the entry is gone, begin also adds the default dead-letter stream, because a group that no
+// longer exists may have put the entry there.
 func (s *letterSearch) begin(m *machine.Machine, o *machine.Object, id stream.ID) {
 	s.begun, s.from, s.left = true, lettersFrom(id), mostLetters
 	seen := map[string]bool{o.Key(): true}
@@ -137,7 +144,7 @@ func (s *letterSearch) count(m *machine.Machine, db int) (n int64) {
 	return n
 }
 
-// look looks at most entries more.
+// look continues the search and examines up to `most` entries.
 func (s *letterSearch) look(m *machine.Machine, op *machine.Op, most int64) {
 	var fields [][]byte
 	for ; len(s.keys) > 0; s.keys, s.from = s.keys[1:], lettersFrom(op.IDs[0]) {
@@ -176,7 +183,7 @@ func numberOf(fields [][]byte, name string) int64 {
 	return n
 }
 
-// has tells whether a dead letter of the group was found.
+// has reports whether a dead letter of the group was found.
 func (s *letterSearch) has(group []byte) bool {
 	for i := range s.found {
 		if s.found[i].group == string(group) {
@@ -202,10 +209,11 @@ func (t *traceWriter) row(ms int64, event, group, consumer string, deliveries in
 	t.w.Int(deliveries)
 }
 
-// lastTimeMS is the largest id that is taken for a time: larger ones are in microseconds, or no times at all.
+// lastTimeMS is the largest ms part of an id that is treated as a timestamp. Larger values are in
+// microseconds, or are not times at all.
 const lastTimeMS = 100 * firstTimeMS
 
-// timeOf is the time that an id tells, 0 if it tells none.
+// timeOf returns the timestamp in an id, or 0 if the id is not a timestamp.
 func timeOf(id stream.ID) int64 {
 	if id.MS < firstTimeMS || id.MS > lastTimeMS {
 		return 0
@@ -213,7 +221,8 @@ func timeOf(id stream.ID) int64 {
 	return int64(id.MS)
 }
 
-// queryXTrace answers XTRACE. Of a piece with N[0] it only looks at so many dead letters more.
+// queryXTrace answers XTRACE. If op is a piece with N[0] > 0, it only searches the next N[0] dead
+// letters and writes no rows.
 func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := infoStream(m, op)
 	if err == nil {
@@ -245,7 +254,7 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return 0
 }
 
-// entry tells what became of the entry itself.
+// entry writes the rows that say what became of the entry itself.
 func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearch) {
 	s := o.Stream
 	find := finder{s: s}
@@ -259,7 +268,7 @@ func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearc
 		}
 	case s.IsDelayed(id):
 		t.row(int64(id.MS), traceDelayed, "", "", 0)
-	case len(search.found) > 0: // that says enough
+	case len(search.found) > 0: // the dead-letter rows below say enough
 	case search.cut && s.Fate(id) != stream.Never:
 		t.row(0, traceUnclear, "", "", 0)
 	default:
@@ -272,7 +281,8 @@ func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearc
 	}
 }
 
-// wayBack tells why XREDRIVE cannot take the entry back, if it is a dead letter, to whoever may read the stream that it comes from.
+// wayBack writes a row with the reason if the entry is a dead letter that XREDRIVE cannot move
+// back. It writes the row only if the client may read the entry's original stream.
 func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Object) {
 	find := finder{s: o.Stream}
 	if !find.find(op.IDs[0]) {
@@ -287,7 +297,7 @@ func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Obj
 	}
 }
 
-// group tells what holds for the entry in a group.
+// group writes the state of the entry in the group g.
 func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, search *letterSearch) {
 	name := string(g.Name())
 	p, pending := g.Get(id)
@@ -315,7 +325,8 @@ func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, se
 	}
 }
 
-// neverRead reports whether nobody has read anything from g yet: what it has passed is behind its start.
+// neverRead reports whether no consumer has read from g yet. In that case, all entries up to g's
+// last id were skipped, not delivered.
 func neverRead(g *groups.Group) bool {
 	read := g.EntriesRead() >= 0 || g.NumPending() > 0
 	g.Ascend(func(c *groups.Consumer) bool {
@@ -325,7 +336,7 @@ func neverRead(g *groups.Group) bool {
 	return !read
 }
 
-// manyLetters tells of an XTRACE that has to look for the entry among many dead letters.
+// manyLetters reports whether an XTRACE has to look for the entry among many dead letters.
 func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -336,7 +347,8 @@ func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 	return search.count(m, op.DB) > most
 }
 
-// nextLetters looks at some dead letters more, or answers when all were looked at.
+// nextLetters makes a piece that searches more dead letters. When the search is complete, it makes
+// the last piece, which writes the reply.
 func nextLetters(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	search := &findMore(p).letters
 	if p.Piece.N[0] = p.Size; search.begun && len(search.keys) == 0 {
@@ -345,7 +357,8 @@ func nextLetters(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	return true
 }
 
-// answerTrace refuses what every XTRACE without a row is about: the stream was deleted meanwhile.
+// answerTrace writes the reply of a divided XTRACE. If there are no rows, the stream was deleted
+// meanwhile, and the reply is an error.
 func answerTrace(p *machine.Pieces, w *resp.Writer) machine.Result {
 	if p.N == 0 {
 		return machine.Refuse(w, resp.ErrNoSuchKey)
