@@ -7,14 +7,15 @@ import (
 	"path/filepath"
 )
 
-// mending lets a replay continue behind damage that has destroyed no data, because the rest of the
-// files proves what the damaged bytes must be. It collects the corrections that a repair writes.
+// mending lets a replay continue past damage that has destroyed no data. That is the case if the
+// rest of the files prove what the damaged bytes must be. mending collects the corrections that a
+// repair writes.
 type mending struct {
 	list  []mend
 	seals []seal
 }
 
-// seal is a mark that says that a later segment has synced frames. If a repair removes that
+// seal is a mark frame that says that a later segment has synced frames. If a repair removes that
 // segment, it has to correct the mark.
 type seal struct {
 	file   string
@@ -49,13 +50,13 @@ type mend struct {
 	offset   int64
 	what     string
 	bytes    []byte // bytes that are written at offset
-	snapshot []byte // header with which the snapshot file is written again; nil: bytes is written
+	snapshot []byte // new header of a snapshot file; nil: write the field bytes instead
 }
 
 func (m *mending) add(one mend) { m.list = append(m.list, one) }
 
-// correct returns a copy of b with one byte changed so that valid accepts it. It returns nil if
-// there is no such copy, or more than one.
+// correct changes one byte in a copy of b so that valid accepts the copy, and returns the copy. It
+// returns nil if there is no such copy, or more than one.
 func correct(b []byte, valid func([]byte) bool) (found []byte) {
 	try := bytes.Clone(b)
 	for i := range try {
@@ -73,8 +74,8 @@ func correct(b []byte, valid func([]byte) bool) (found []byte) {
 	return found
 }
 
-// snapshotHeader finds the header of a snapshot in which one byte is wrong. The checksums of the
-// chunks and the digest in the trailer prove that it is the right one.
+// snapshotHeader restores a snapshot header in which one byte is wrong. The checksums of the chunks
+// and the digest in the trailer prove that the restored header is right.
 func (m *mending) snapshotHeader(p *replay, snap snapshotFile, damage error) (*SnapshotReader, error) {
 	f, err := p.fs.Open(filepath.Join(p.dir, snap.name), false)
 	if err != nil {
@@ -109,8 +110,8 @@ func (m *mending) snapshotHeader(p *replay, snap snapshotFile, damage error) (*S
 }
 
 // segmentHeader finds the seed of a segment whose header is damaged: the first frame has the right
-// checksum only with that seed. The proof is that this frame is the next one of the log, and that
-// its payload matches its header.
+// checksum only with that seed. The seed is proven right if this frame is the next one in the log
+// and its payload matches its header.
 func (m *mending) segmentHeader(p *replay, i int, damage error) (*segmentReader, error) {
 	f, err := p.fs.Open(filepath.Join(p.dir, p.live[i].name), false)
 	if err != nil {
@@ -163,8 +164,8 @@ func rewind(sum uint32, b []byte) (seed uint32) {
 	return ^crc
 }
 
-// highBytes returns, for each value of the highest byte, the entry of the checksum's table with
-// that byte. Each value occurs once.
+// highBytes maps the highest byte of each entry in the CRC table to the index of that entry. No two
+// entries have the same highest byte.
 func highBytes() (from [256]byte) {
 	for i, entry := range castagnoli() {
 		from[entry>>24] = byte(i)
@@ -172,9 +173,9 @@ func highBytes() (from [256]byte) {
 	return from
 }
 
-// wrongByte finds the one byte of b that can be wrong. diff is the checksum of b xor the right
-// checksum. The original byte is b[at] xor by. By accident, random damage looks like one wrong byte
-// in 255 times len(b) of 2^32 cases.
+// wrongByte finds the single wrong byte of b that would explain a bad checksum. diff is the
+// checksum of b xor the right checksum. The original byte is b[at] xor by. Random damage is
+// mistaken for one wrong byte with a probability of 255 * len(b) / 2^32.
 func wrongByte(b []byte, diff uint32) (at int, by byte, ok bool) {
 	table, from := castagnoli(), highBytes()
 	for i := len(b) - 1; i >= 0; i-- {
@@ -191,7 +192,7 @@ func wrongByte(b []byte, diff uint32) (at int, by byte, ok bool) {
 }
 
 // certain reports whether one wrong byte in a text of that length explains a bad checksum beyond
-// doubt. In a text over 4 KiB only one wrong bit does, in a text over 128 KiB nothing.
+// doubt. Over 4 KiB, only a single wrong bit is certain enough. Over 128 KiB, no correction is.
 func certain(length int, by byte) bool {
 	return length <= 4<<10 || length <= 128<<10 && by&(by-1) == 0
 }
@@ -203,8 +204,8 @@ func saltOf(seed uint32) uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// frame restores the bytes at off if no data is lost there: a frame with one wrong byte, or marks,
-// which carry no data.
+// frame restores the damaged bytes at off if no data is lost. It can restore a frame with one wrong
+// byte, and mark frames, which carry no data.
 func (m *mending) frame(p *replay, r *segmentReader, off int64) (mended bool, err error) {
 	if m == nil || !p.chained || r.size-off < HeaderSize || r.mended[off] != nil {
 		return false, nil
@@ -247,7 +248,7 @@ func (m *mending) frame(p *replay, r *segmentReader, off int64) (mended bool, er
 	return true, nil
 }
 
-// payload restores a payload with one wrong byte, behind a header with the right checksum.
+// payload restores a payload with one wrong byte, if the frame's header has the right checksum.
 func (m *mending) payload(p *replay, r *segmentReader, off int64) (mended bool, err error) {
 	h, _, reason, err := r.frame(off)
 	if err != nil || reason != badPayload || p.check(&h) != "" {

@@ -13,9 +13,9 @@ type owed struct {
 	why    error  // wraps journal.ErrNoSpace; nil while nothing is owed
 }
 
-// passes reports whether an error of a write or a rename is a shortage that can end without a
-// restart. The next attempt overwrites the part that was written. A failed sync never passes,
-// whatever its reason, because nobody knows after it what is on the disk.
+// passes reports whether the error of a write or a rename is temporary: a shortage that can end
+// without a restart. The next attempt overwrites the part that was written. A failed sync is never
+// temporary, whatever its cause, because the contents of the disk are unknown afterwards.
 func passes(err error) bool {
 	for _, cause := range [...]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE} {
 		if errors.Is(err, cause) {

@@ -6,17 +6,17 @@ import (
 	"syscall"
 )
 
-// GiveAway gives a file that root has just created to the owner of its directory, if possible.
-// Otherwise a server that root started by hand could not be started as a service of another user
-// later.
+// GiveAway changes the owner of a file that root has just created to the owner of its directory, if
+// possible. Otherwise, once root had started the server by hand, the server could no longer run as
+// a service of another user.
 func GiveAway(f *os.File) {
 	if uid, gid, ok := ownerBeside(f.Name()); ok {
 		_ = f.Chown(uid, gid) // fails on a file system without owners, and in some containers
 	}
 }
 
-// ownerBeside returns the owner of the directory that has path. ok is false if that is the user of
-// this process, or if the process may not give files away.
+// ownerBeside returns the owner of the directory that contains path. ok is false if this process
+// runs as that owner, or may not change the owner of files.
 func ownerBeside(path string) (uid, gid int, ok bool) {
 	if os.Geteuid() != 0 {
 		return 0, 0, false

@@ -10,8 +10,8 @@ type heard struct {
 	all      int64
 }
 
-// hear returns fs, or a file system that reports progress while the snapshot and the segments of
-// names are read.
+// hear wraps fs so that it reports progress while the snapshot and the segments in names are read.
+// Without Options.Progress it returns fs itself.
 func (o *Options) hear(fs FS, names *layout) (FS, error) {
 	if o.Progress == nil {
 		return fs, nil
@@ -28,7 +28,7 @@ func (o *Options) hear(fs FS, names *layout) (FS, error) {
 	return h, h.tell(0)
 }
 
-// dataIn returns how many bytes a start reads of a file, or 0 if that is unknown. It ignores
+// dataIn returns how many bytes of a file are read at startup, or 0 if that is unknown. It ignores
 // errors, because reading the file will report them.
 func dataIn(fs FS, path string) int64 {
 	f, err := fs.Open(path, false)
@@ -66,7 +66,7 @@ type heardFile struct {
 
 var _ sparse = (*heardFile)(nil)
 
-// ReadAt implements File. It fails if Options.Progress returns an error, which ends the start.
+// ReadAt implements File. It fails if Options.Progress returns an error, which aborts the startup.
 func (f *heardFile) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(b, off)
 	f.read = max(f.read, off+int64(n))

@@ -3,10 +3,10 @@ package aof
 import "time"
 
 const (
-	// syncWeight: the newest sync has a weight of 1/syncWeight in the average.
+	// syncWeight sets the weight of the newest sync in the average duration: 1/syncWeight.
 	syncWeight = 8
-	// maxSample limits the weight of one slow sync in the average, in multiples of InlineSyncLimit,
-	// so that it is soon forgotten.
+	// maxSample caps the duration of one sync before it enters the average, so that a slow sync is
+	// soon forgotten. The cap is in multiples of InlineSyncLimit.
 	maxSample = 4
 	// unwatchedBytes is the largest write that is made without telling Go's scheduler.
 	unwatchedBytes = 64 << 10
@@ -28,9 +28,9 @@ func (l *Log) quick() bool { return l.average.Load() <= int64(l.opts.InlineSyncL
 //
 // Go watches calls that may block, so that other goroutines can use the processor meanwhile. For a
 // sync of 0.1 ms this costs more than the sync itself: a watching thread wakes up, and another
-// thread takes over and finds nothing to do. So a node with little work and a quick disk does
-// without. If its disk suddenly hangs, the whole process hangs as if it had been stopped, and the
-// other nodes elect a leader.
+// thread takes over and finds nothing to do. So a node with little work and a quick disk bypasses
+// the scheduler. If its disk suddenly hangs, the whole process hangs as if it had been stopped, and
+// the other nodes elect a leader.
 type unwatchedFile interface {
 	WriteUnwatched(b []byte, off int64) error
 	SyncUnwatched() error

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// repair makes the corrections that examine found. After each step, examine would judge the
-// directory to be as good as before or better.
+// repair makes the corrections that examine found. No step leaves the directory in a state that
+// examine would judge worse than before.
 func (p *examination) repair(report *CheckReport) error {
 	for _, name := range p.bad {
 		if err := p.setAside(name); err != nil {
@@ -80,8 +80,8 @@ func (p *examination) asideName(name string) string {
 	}
 }
 
-// edit keeps a copy of a segment, then writes the corrections, and zeros from offset cut on unless
-// cut is negative. Afterwards the file has its full length.
+// edit saves a copy of a segment, then writes the corrections to the segment. Unless cut is
+// negative, it also zeroes the segment from offset cut on. Afterwards the file has its full length.
 func (p *examination) edit(name string, mends []mend, cut int64) error {
 	if len(mends) == 0 && cut < 0 {
 		return nil
@@ -139,7 +139,7 @@ func (p *examination) keepCopy(f File, name string, size int64) error {
 	return aside.Sync()
 }
 
-// rewriteSnapshot writes a snapshot with an intact body again, with the right header.
+// rewriteSnapshot rewrites a snapshot whose body is intact, and gives it the right header.
 func (p *examination) rewriteSnapshot(m mend) error {
 	f, err := p.fs.Open(filepath.Join(p.dir, m.file), false)
 	if err != nil {

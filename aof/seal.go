@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// seal writes a mark to the segment before the last one, which says that the last one has synced
+// seal writes a mark to the second-to-last segment. The mark says that the last segment has synced
 // entries. Without the mark, a log that has lost its last file would look like a shorter complete
 // log. Each segment is sealed once, before its first frame counts as synced. In a shared log the
 // base has this information. The caller holds syncMu; target is the newest entry on disk.
@@ -16,7 +16,7 @@ func (l *Log) seal(last *segment, target uint64) error {
 	}
 	l.mu.Lock()
 	at := slices.Index(l.segments, last)
-	if at < 1 { // last follows a snapshot, which a start does not accept without it
+	if at < 1 { // last follows a snapshot, and startup fails if last is missing
 		last.sealed = true
 		l.mu.Unlock()
 		return nil

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// Short is a segment that has lost its end, which had no frames yet: a copy was incomplete, or a
-// file system lost it.
+// Short is a segment file that was truncated in the part that held no frames yet. The cause is an
+// incomplete copy, or a file system that lost the end of the file.
 type Short struct {
 	File string
 	Size int64
@@ -20,8 +20,8 @@ func (s Short) String() string {
 
 func (r *segmentReader) short() bool { return r.size < r.made }
 
-// shortness returns the beginning of the reason why a segment is refused, "" if the segment is not
-// short.
+// shortness returns a prefix for the message that refuses a segment. It returns "" if the segment
+// is not short.
 func (r *segmentReader) shortness() string {
 	if !r.short() {
 		return ""
@@ -29,9 +29,9 @@ func (r *segmentReader) shortness() string {
 	return fmt.Sprintf("the file ends at %d of %d bytes, ", r.size, r.made)
 }
 
-// unwritten reports whether the part that is left of a short file shows that no frame followed the
-// last one, which ends at off. Frames have no gaps between them, so zeros where the next one would
-// begin are enough.
+// unwritten reports whether the remainder of a short file proves that no frame was written after
+// off, the end of the last frame. Frames have no gaps between them, so zeros where the next frame
+// would begin are proof enough.
 func (r *segmentReader) unwritten(off int64) bool { return r.size-off > minHeaderLead }
 
 func (p *replay) noteShort(r *segmentReader) {

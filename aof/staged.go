@@ -28,8 +28,8 @@ func (f *SplitFrame) size() int {
 }
 
 // Staged is a frame whose large texts are written to disk before the frame has its place in the
-// log. They are in a file that becomes the next segment, with this frame as its first. So
-// AppendStaged has only the small rest to write.
+// log. The texts go to a file that becomes the next segment, with this frame as its first frame. So
+// AppendStaged only has to write the small remainder.
 type Staged struct {
 	log  *Log
 	file File
@@ -44,8 +44,8 @@ type stagedText struct {
 	sum      uint32
 }
 
-// stagedPiece is how many bytes are written and summed at a time. The garbage collector may have to
-// wait for the end of a piece, and the whole process waits with it.
+// stagedPiece is how many bytes are written and checksummed at a time. The garbage collector may
+// have to wait for the end of a piece, and the whole process waits with it.
 const stagedPiece = 1 << 20
 
 // Stage writes and syncs the large texts of a frame, for a later call of AppendStaged. It may be
@@ -101,7 +101,7 @@ func (s *Staged) Drop() {
 }
 
 // holds reports whether f has large texts of the same sizes at the same places as the staged frame.
-// The texts themselves are the same.
+// It assumes that their contents are the same.
 func (s *Staged) holds(f SplitFrame) bool {
 	if len(f.Large) != len(s.at) || int64(segmentHeaderSize+f.size()) != s.size {
 		return false
@@ -179,8 +179,8 @@ func (s *Staged) writeSmall(f SplitFrame) error {
 }
 
 // joinSums returns the checksum of the concatenation of two texts with the checksums a and b; the
-// second text has size bytes. The result is a times x to the power of 8 size, plus b, in the field
-// of the checksum's polynomial.
+// second text has size bytes. The result is a * x^(8*size) + b, in the field of the checksum's
+// polynomial.
 func joinSums(a, b uint32, size int) uint32 {
 	power := uint32(1) << (31 - 8) // x⁸: lower powers are in higher bits
 	for ; size > 0; size >>= 1 {

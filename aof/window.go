@@ -11,7 +11,7 @@ const (
 	// windowFrame is the longest frame that is copied to the window. For longer ones a write costs
 	// less than the page faults.
 	windowFrame = 1 << 10
-	// windowAfter is how many short frames in a row make a window worth its cost.
+	// windowAfter is how many short frames must come in a row before mapping a window pays off.
 	windowAfter = 16
 )
 
@@ -24,7 +24,7 @@ type mapper interface {
 	Unmap([]byte)
 }
 
-// window maps the part of a segment behind its tail. Frames that are copied there are as safe as
+// window maps the part of a segment after its tail. Frames that are copied there are as safe as
 // written ones: they are in the kernel's cache, so they survive the process, and the next sync
 // includes them. But copying needs no system call, which is most of the cost of a short frame.
 //
@@ -57,8 +57,8 @@ func (w *window) put(s *segment, frame []byte) bool {
 	return w.copy(frame, s.tail)
 }
 
-// open maps the part of a segment from its tail on. It first writes zeros behind the tail, which
-// are there on disk already, so that the kernel need not read these pages.
+// open maps the part of a segment from its tail on. It first writes zeros after the tail. The disk
+// has zeros there already, but the write saves the kernel from reading these pages.
 func (w *window) open(s *segment) bool {
 	f, ok := s.file.(mapper)
 	if !ok {
@@ -81,7 +81,7 @@ func (w *window) open(s *segment) bool {
 }
 
 // close ends the window. It must be called before the next segment begins, because a mapped file
-// keeps its room on the disk after it was removed.
+// keeps its disk space after it was removed.
 func (w *window) close() {
 	if w.file != nil {
 		w.file.Unmap(w.bytes)
@@ -90,8 +90,8 @@ func (w *window) close() {
 }
 
 // copy copies a frame to its place in the file, and returns false if that is not possible. Writing
-// to mapped memory causes a fault if somebody has cut off the file, or if the disk cannot read a
-// page. The caller then writes the frame, which reports the error.
+// to mapped memory causes a fault if somebody has truncated the file, or if the disk cannot read a
+// page. The caller then falls back to a normal write, which reports the error.
 func (w *window) copy(frame []byte, at int64) (ok bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

@@ -6,7 +6,7 @@ import "context"
 // The node tells the cluster of it soon after.
 func (n *Node) SetTLSPort(port int) { n.tlsPort.Store(int32(port)) }
 
-// readableAt returns m without the fields that programs of a feature level do not know. Each node
+// readableAt returns m without the fields that are unknown at the given feature level. Each node
 // sends the missing fields once the level has risen.
 func (m Member) readableAt(level int) Member {
 	if level < UsersLevel {
@@ -15,8 +15,8 @@ func (m Member) readableAt(level int) Member {
 	return m
 }
 
-// correctRecord sends the cluster this node's addresses if the cluster's record has others. The
-// addresses of the start are sent by arrive.
+// correctRecord sends the cluster this node's addresses if they differ from the cluster's record.
+// At startup, the method arrive sends the addresses.
 func (n *Node) correctRecord(state *metaState) {
 	m := state.find(n.identity.NodeID)
 	if m == nil || state.Level < UsersLevel || m.Client == n.record().Client || !n.correcting.CompareAndSwap(false, true) {

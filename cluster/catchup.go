@@ -4,7 +4,7 @@ import "context"
 
 // catchUpWithMeta runs after a start and fetches what the meta group decided while this node was
 // down. Only the leader of the meta group has to answer. It does not matter whether the cluster
-// takes this node for a member or has heard of its start.
+// counts this node as a member, or knows that it has started.
 func (n *Node) catchUpWithMeta() {
 	for n.ctx.Err() == nil && !n.current.Load() {
 		ctx, cancel := context.WithTimeout(n.ctx, answerWithin)

@@ -2,14 +2,14 @@ package cluster
 
 import "time"
 
-// A node may lose the connection to one other node alone. It then learns from the nodes that still
-// hear that node whether it runs and which groups it leads. It sends clients there, but makes no
-// calls of its own, which would not arrive.
+// A node may lose its connection to just one peer. It then learns from the nodes that still hear
+// the peer whether the peer is running and which groups it leads. The node redirects clients to the
+// peer, but does not call the peer itself, because the calls would not arrive.
 
 // otherNode is what a node reports about another one.
 type otherNode struct {
 	Node string `json:"node"`
-	// SilentMS is how long the other node has been silent. It is a duration and no time of day,
+	// SilentMS is how long the other node has been silent. It is a duration, not a timestamp,
 	// because clocks may differ.
 	SilentMS int64             `json:"silentMS"`
 	Leads    map[uint16]uint64 `json:"leads,omitempty"` // the other node's groups, with their terms
@@ -50,8 +50,8 @@ func (w *watch) eachTold(do func(o *otherNode, silent time.Duration)) {
 	}
 }
 
-// silence returns for how long nobody has heard a node: neither this one nor the nodes that it
-// hears. Time before this node began to listen does not count. Called with mu held.
+// silence returns how long node id has been silent, both to this node and to the nodes that report
+// to this node. Time before this node began to listen does not count. Called with mu held.
 func (w *watch) silence(id string) time.Duration {
 	least := time.Since(w.began)
 	if p := w.peers[id]; p != nil {
@@ -65,8 +65,8 @@ func (w *watch) silence(id string) time.Duration {
 	return least
 }
 
-// toldLeader returns the node that leads a group according to recent reports of others, or "" if
-// there is none.
+// toldLeader returns the node that leads a group according to recent reports of other nodes, or ""
+// if there is none.
 func (n *Node) toldLeader(group uint16) (id string, term uint64) {
 	w := &n.watch
 	w.mu.Lock()
@@ -83,8 +83,8 @@ func (n *Node) toldLeader(group uint16) (id string, term uint64) {
 }
 
 // listens notes that this node receives reports. After a pause, for example when the process was
-// stopped, the silence of all others is counted from now on, because it was this node that did not
-// hear.
+// stopped, the silence of all other nodes is counted from now on, because the gap was this node's
+// own fault.
 func (w *watch) listens() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

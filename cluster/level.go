@@ -7,13 +7,13 @@ import (
 )
 
 // FeatureLevel is the feature level of this program: it says which log entries, snapshots and
-// messages the program understands. docs/format/cluster.md lists what each level has brought. A
-// release raises it by one if it writes something that the release before cannot read.
+// messages the program understands. docs/format/cluster.md lists what each level introduced. A
+// release raises the level by one if it writes something that the previous release cannot read.
 const FeatureLevel = 3
 
 const (
-	// firstLevel is the level of release 0.1.0, which does not report one, and of a cluster that
-	// has just begun.
+	// firstLevel is the level of a new cluster. It is also the level of release 0.1.0, which
+	// reports no level.
 	firstLevel = 1
 	// UsersLevel is the feature level that introduced the users of a cluster and the TLS ports of
 	// its nodes.
@@ -44,8 +44,8 @@ func (s *metaState) understood(node string, level int) error {
 	return nil
 }
 
-// levelOf returns the feature level that a member has reported, or 0 while it is not heard, because
-// it may come back with another program. Called with watch.mu held.
+// levelOf returns the feature level that a member has reported. It returns 0 while the member is
+// silent, because the member may come back with another program. Called with watch.mu held.
 func (n *Node) levelOf(id string) int {
 	if id == n.identity.NodeID {
 		return n.options.Level

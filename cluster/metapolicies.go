@@ -13,9 +13,9 @@ import (
 	"github.com/streamd/streamd/policy"
 )
 
-// In a cluster with several shards the meta group keeps their policies. Each change raises their
-// revision, which goes on from the old cluster's when a new cluster is made from a backup. A shard
-// takes over policies whose revision is higher than its own.
+// In a cluster with several shards the meta group keeps their policies. Each change raises the
+// revision of the policies. A cluster that is made from a backup continues from the old cluster's
+// revision. A shard takes over policies whose revision is higher than its own.
 
 const (
 	// policiesLevel is the feature level that introduced policies in the meta group.
@@ -35,9 +35,9 @@ type metaPolicy struct {
 	Options map[string]metaText `json:"options,omitempty"` // values by the names of their options
 }
 
-// metaText is a text that comes from a client. JSON has no bytes that are not UTF-8, and needs six
-// bytes for some others. A text with such bytes is written as an array with its Base64 if that is
-// shorter.
+// metaText is a text that comes from a client. JSON cannot hold invalid UTF-8, and escapes some
+// other characters with six bytes each. So the text is written as an array with one Base64 string
+// if it is invalid UTF-8, or if that form is shorter.
 type metaText string
 
 // MarshalJSON implements json.Marshaler.

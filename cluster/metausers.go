@@ -67,8 +67,8 @@ func (u *metaUsers) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// setUsers replaces the users. u.Revision is the revision that the new ones were made from; the
-// change is refused if there has been another one since.
+// setUsers replaces the users. u.Revision is the revision that the new users are based on. The
+// change is refused if the users have changed since that revision.
 func (s *metaState) setUsers(u facts.Users) (changed bool, err error) {
 	switch {
 	case s.Level < UsersLevel:
@@ -95,8 +95,8 @@ func (secret) String() string { return "(not shown)" }
 func (secret) GoString() string { return "(not shown)" }
 
 // hideSecret returns the operation as it is written to the log, with the secret in a field that
-// release 0.1.0 knows. A node of that release that comes back too late can then read on up to
-// metaRaise, which tells it that it must be upgraded.
+// release 0.1.0 knows. A node of that release that returns after the level has risen can then read
+// the log up to metaRaise. There it learns that it must be upgraded.
 func (o *metaOp) hideSecret() *metaOp {
 	if o.Kind != metaSetSecret {
 		return o

@@ -18,14 +18,14 @@ import (
 // takes.
 const enforceWithin = 5 * time.Second
 
-// DoubtError means that a change may have been made or not.
+// DoubtError means that it is unknown whether a change was made.
 type DoubtError struct{ cause error }
 
 func (e *DoubtError) Error() string { return e.cause.Error() }
 func (e *DoubtError) Unwrap() error { return e.cause }
 
 // SetPolicy adds a policy, or replaces the one with the same name. It returns nil once the policy
-// is in force in all shards, and a *DoubtError if the policy may be set or not.
+// is in force in all shards, and a *DoubtError if it is unknown whether the policy was set.
 func (n *Node) SetPolicy(ctx context.Context, p policy.Policy) error {
 	if err := (&metaState{Policies: metaPolicies{policy.List{}.With(p)}}).checkPolicies(); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (n *Node) DeletePolicy(ctx context.Context, name string) (found bool, err e
 // call.
 func (n *Node) Policies(ctx context.Context) (policy.List, error) {
 	if n.host.committed.Load().Level < policiesLevel {
-		return policy.List{}, nil // an older leader does not know the question
+		return policy.List{}, nil // an older leader does not know this request
 	}
 	s, err := n.newest(ctx)
 	if err != nil {
@@ -123,9 +123,10 @@ func (n *Node) enforced(ctx context.Context, revision uint64) error {
 	}
 }
 
-// withoutPolicies returns the shards that no node has reported to have the policies of a revision
-// or later ones. Once a shard has committed them, each of its later leaders has them. So it does
-// not matter which node reported it, and when.
+// withoutPolicies returns the shards that may still lack the given revision of the policies: no
+// node has reported that revision or a later one for them. Once a shard has committed a revision,
+// all its later leaders have that revision. So it does not matter which node made a report, or
+// when.
 func (n *Node) withoutPolicies(revision uint64) (late []Placement) {
 	for _, p := range n.host.committed.Load().Shards {
 		if n.groupState(p.Group).Policies < revision && n.watch.policies(p.Group) < revision {
@@ -148,7 +149,7 @@ func (w *watch) policies(group uint16) (revision uint64) {
 }
 
 // restoredPolicies returns the policies of a new cluster that is made from a backup. The shards in
-// a backup are as of different moments, so their policies may differ: the newest count.
+// a backup were saved at different moments, so their policies may differ. The newest revision wins.
 func (n *Node) restoredPolicies() (newest metaPolicies) {
 	for at := range n.identity.Shards {
 		if p := n.options.Policies(at); p.Revision > newest.Revision {

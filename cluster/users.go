@@ -14,7 +14,7 @@ import (
 // before the call.
 func (n *Node) Users(ctx context.Context) (facts.Users, error) {
 	if n.host.committed.Load().Level < UsersLevel {
-		return facts.Users{}, nil // an older leader does not know the question
+		return facts.Users{}, nil // an older leader does not know this request
 	}
 	s, err := n.newest(ctx)
 	if err != nil {
@@ -24,8 +24,9 @@ func (n *Node) Users(ctx context.Context) (facts.Users, error) {
 }
 
 // ChangeUsers replaces the users of the cluster by the result of change, and returns when this
-// node's View has them. If somebody else has changed them meanwhile, it calls change again. An
-// error of change is returned as it is. A *DoubtError means that the users may be changed or not.
+// node's View has them. If somebody else has changed them meanwhile, it calls change again. If
+// change returns an error, ChangeUsers returns it unwrapped. A *DoubtError means that it is unknown
+// whether the users were changed.
 func (n *Node) ChangeUsers(ctx context.Context, change func(facts.Users) (lines []string, err error)) error {
 	ctx, cancel := context.WithTimeout(ctx, requestWithin)
 	defer cancel()
@@ -103,8 +104,8 @@ func (n *Node) changeUsers(ctx context.Context, to metaUsers) (stale bool, err e
 // client ports; nil while there is none. It must not be shown to anybody, nor logged.
 func (n *Node) Secret() []byte { return n.host.committed.Load().Secret }
 
-// makeSecret has the leader of the meta group make the secret, once all programs of the cluster
-// know it.
+// makeSecret generates the secret and proposes it. The leader of the meta group calls makeSecret
+// once the cluster has reached UsersLevel.
 func (n *Node) makeSecret(ctx context.Context) error {
 	key := make(secret, secretBytes)
 	rand.Read(key) // never fails: crypto/rand ends the process instead

@@ -1,8 +1,9 @@
 package groups
 
-// AskedMS returns when g, a group of x, was last asked for entries: when one of its consumers was
-// last seen, or the time of SetAskedMS or HeedRequests, whichever is latest. Deleted consumers
-// count only after one of these two was called, because other groups have no field for it.
+// AskedMS returns when g, a group of x, was last asked for entries. The result is the latest of the
+// times when its consumers were seen and the time given to SetAskedMS or HeedRequests. A deleted
+// consumer counts only if SetAskedMS or HeedRequests was called before, because the group otherwise
+// has no field to keep the time in.
 func (x *Set) AskedMS(g *Group) int64 {
 	if asked := g.askedMS(); asked != 0 {
 		return asked
@@ -24,8 +25,8 @@ func (g *Group) askedMS() int64 {
 	return asked
 }
 
-// notedMS returns what the encoding of g, a group of x, stores about its last request, 0 for
-// nothing.
+// notedMS returns the time of the last request that is encoded for g, a group of x. It returns 0 if
+// no time is encoded.
 func (x *Set) notedMS(g *Group) int64 {
 	if x.askedFrom != 0 && (g.ext == nil || g.ext.askedMS == 0) {
 		return x.AskedMS(g)
@@ -36,24 +37,24 @@ func (x *Set) notedMS(g *Group) int64 {
 	return g.ext.askedMS
 }
 
-// SetAskedMS records a request of the group that is not recorded with one of its consumers.
+// SetAskedMS records the time of a request to the group that none of its consumers records.
 func (g *Group) SetAskedMS(ms int64) {
 	g.mustOwn()
 	g.extend().askedMS = ms
 	g.home.noted = true
 }
 
-// noteAsked is called before a consumer of the group is seen, comes or goes. From then on askedFrom
-// no longer applies to the group.
+// noteAsked is called before a consumer of the group is seen, added or deleted. From then on
+// askedFrom no longer applies to the group.
 func (g *Group) noteAsked() {
 	if g.home.askedFrom != 0 && (g.ext == nil || g.ext.askedMS == 0) {
 		g.SetAskedMS(g.home.AskedMS(g))
 	}
 }
 
-// HeedRequests makes all groups record from nowMS on when they were asked, and makes none of them
-// idle. A group without a known request counts as asked at nowMS. The first call takes as long for
-// many groups as for few.
+// HeedRequests makes all groups record the times of their requests from nowMS on, and clears their
+// idle state. A group without a known request counts as asked at nowMS. The cost of the first call
+// does not depend on the number of groups.
 func (x *Set) HeedRequests(nowMS int64) {
 	if !x.noted && x.askedFrom == 0 {
 		x.askedFrom = nowMS
@@ -72,7 +73,7 @@ func (x *Set) HeedRequests(nowMS int64) {
 	})
 }
 
-// IgnoreRequests makes no group idle. The recorded times stay.
+// IgnoreRequests clears the idle state of all groups. The recorded times stay.
 func (x *Set) IgnoreRequests() {
 	x.Update(func(g *Group) {
 		g.noteAsked()

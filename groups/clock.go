@@ -2,8 +2,8 @@ package groups
 
 import "math"
 
-// restart prolongs deliveries made before atMS: they count as made extraMS later, but not after
-// atMS.
+// restart gives more time to deliveries made before atMS. Each delivery time moves forward by
+// extraMS, but not beyond atMS.
 type restart struct{ atMS, extraMS int64 }
 
 const (
@@ -11,8 +11,8 @@ const (
 	restartBytes = 16
 )
 
-// Restart makes entries that were delivered before atMS count as delivered up to extraMS later, but
-// not after atMS. HeldSince uses this. Several calls add up.
+// Restart gives more time to entries that were delivered before atMS. HeldSince then moves their
+// delivery times forward by extraMS, but not beyond atMS. Several calls add up.
 func (g *Group) Restart(atMS, extraMS int64) {
 	g.mustOwn()
 	if extraMS <= 0 {
@@ -20,8 +20,8 @@ func (g *Group) Restart(atMS, extraMS int64) {
 	}
 	x := g.extend()
 	if n := len(x.restarts); n == maxRestarts {
-		// Merge the two oldest. Deliveries before either get the extra time of both, which is
-		// rather too much than too little.
+		// Merge the two oldest. A delivery before either restart gets the extra time of both,
+		// because too much time is safer than too little.
 		a, b := x.restarts[0], x.restarts[1]
 		x.restarts[1] = restart{max(a.atMS, b.atMS), later(a.extraMS, b.extraMS)}
 		x.restarts = append(x.restarts[:0], x.restarts[1:]...)
@@ -32,7 +32,7 @@ func (g *Group) Restart(atMS, extraMS int64) {
 }
 
 // HeldSince returns the time from which VISIBILITY counts for an entry that was delivered at
-// sinceMS. The result is never earlier for a later delivery.
+// sinceMS. A later sinceMS never gives an earlier result.
 func (g *Group) HeldSince(sinceMS int64) int64 {
 	if g.ext == nil {
 		return sinceMS

@@ -8,16 +8,16 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// StuckEvery is how often stuck entries are checked for a dead-letter stream that was made
-// meanwhile, in ms.
+// StuckEvery is the interval, in ms, at which the server checks whether a dead-letter stream for
+// stuck entries has been created.
 const StuckEvery = 1000
 
-// StaleChecks is how many times within a CONSUMERTTL or GROUPIDLE the server looks for consumers or
-// groups that were not asked for so long.
+// StaleChecks is how many times per CONSUMERTTL or GROUPIDLE period the server looks for consumers
+// or groups that have had no request for that long.
 const StaleChecks = 4
 
-// Due returns the next time after nowMS at which a rule of the group has something to do, or an
-// earlier time. It returns math.MaxInt64 if there is none.
+// Due returns the next time after nowMS at which a rule of the group has something to do, or a
+// lower bound for that time. It returns math.MaxInt64 if no rule has anything to do.
 func (g *Group) Due(nowMS int64) int64 {
 	r, next := g.Rules(), int64(noTime)
 	if r == nil {
@@ -27,8 +27,8 @@ func (g *Group) Due(nowMS int64) int64 {
 		if since, held := g.HeldBound(); held {
 			next = g.HeldSince(since) + r.VisibilityMS
 		}
-		// Blocked readers wait for the next retry. If one is due already, no reader waits, or it
-		// would have got the entry.
+		// Blocked readers wait for the next retry. If a retry is due already, no reader is blocked,
+		// because a blocked reader would have received the entry.
 		if due, waits := g.FirstRetry(); waits && due > nowMS {
 			next = min(next, due)
 		}
@@ -113,7 +113,8 @@ func (x *Set) LosesConsumers() bool { return x.losing > 0 }
 // NumStuck counts the stuck entries of all groups.
 func (x *Set) NumStuck() int64 { return x.stuck }
 
-// Disregard makes groups idle that were not asked for idleMS. It returns how many have become idle.
+// Disregard marks a group as idle if it has had no request for idleMS. It returns how many groups
+// have become idle.
 func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 	var idle []string
 	ix := x.indexed()
@@ -146,7 +147,7 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 	return int64(len(idle))
 }
 
-// askedFor prepares the index for finding groups that were not asked for idleMS.
+// askedFor prepares the index for finding groups that have had no request for idleMS.
 func (ix *index) askedFor(x *Set, idleMS int64) {
 	if ix.asked != nil && ix.idleMS == idleMS {
 		ix.ask(x, math.MaxInt)
@@ -172,7 +173,8 @@ func (x *Set) askedBound(g *Group, idleMS int64) int64 {
 	return x.AskedMS(g) + idleMS
 }
 
-// NextIdle returns the next time at which Disregard makes a group idle, or an earlier time.
+// NextIdle returns the next time at which Disregard makes a group idle, or a lower bound for that
+// time.
 func (x *Set) NextIdle(idleMS int64) int64 {
 	next := int64(noTime)
 	if x.unprepared(idleMS) {
@@ -212,7 +214,7 @@ func (x *Set) Needs(id stream.ID, unlessIdle bool) (needs bool) {
 	if needs || !ix.isPending(x, id) {
 		return needs
 	}
-	if unlessIdle && ix.lowest(true) != stream.MaxID { // only idle groups may have it pending
+	if unlessIdle && ix.lowest(true) != stream.MaxID { // id may be pending only in idle groups
 		btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool { return ask(g) })
 		return needs
 	}

@@ -2,8 +2,8 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
-// DueCursor walks the entries that wait for another delivery: first those with a due time, the
-// earliest first, then the stuck ones. The group must not change meanwhile.
+// DueCursor walks the entries that wait for another delivery. It visits the entries with a due
+// time, earliest first, and then the stuck entries. The group must not change meanwhile.
 type DueCursor struct {
 	w  walk
 	at int // index of the entry in the batch

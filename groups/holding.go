@@ -2,15 +2,17 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
-// Retention needs to know of a group whether it still needs an entry, whether it ever received it,
-// and whether it is in use at all.
+// Retention asks three things about a group: whether it still needs an entry, whether it ever
+// received the entry, and whether the group is in use at all.
 
 // Marks are positions that save retention from checking all entries of a stream again and again.
 type Marks struct {
-	// HeldTo: every entry below it that all groups have read is still needed by some group.
+	// HeldTo is the id up to which retention has nothing to remove. Every entry below HeldTo is
+	// still needed by some group, even if all groups have read it.
 	HeldTo stream.ID
-	// Review: from here on there may be entries that no group needs any more, although nobody has
-	// checked them one by one, for example after a group was destroyed. 0-0: there are none.
+	// Review is the id from which retention must check the entries again, for example after a group
+	// was destroyed. Entries from Review on may no longer be needed by any group. 0-0: no check is
+	// needed.
 	Review stream.ID
 }
 
@@ -53,8 +55,8 @@ func (g *Group) SetStart(id stream.ID) {
 	}
 }
 
-// Idle reports whether the group was made idle and has not been asked since. A request at the very
-// time of SetIdle counts as later.
+// Idle reports whether the group was made idle and has not been asked since. A request in the same
+// millisecond as SetIdle counts as coming after SetIdle.
 func (g *Group) Idle() bool { return g.ext != nil && g.ext.idleMS != 0 && g.askedMS() < g.ext.idleMS }
 
 // SetIdle makes the group idle at ms, because it was not asked for too long. With 0 the group is

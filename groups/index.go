@@ -8,13 +8,13 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// FewGroups is the number of groups up to which a set checks all of them instead of using an index.
-// This is as fast, and takes no memory. Only tests change it.
+// FewGroups is the largest number of groups for which a set uses no index. Scanning so few groups
+// is as fast as an index, and takes no memory. Only tests change it.
 var FewGroups = 16
 
 // index finds the relevant groups among very many: those that need an entry, or have something to
-// do at a time. A set makes it when it first needs it. After a Clone or Freeze only one side keeps
-// it. It is not part of the state.
+// do at a given time. A set builds the index on first use. After a Clone or Freeze only one of the
+// two copies keeps the index. The index is not part of the state.
 //
 // mustOwn marks a group that is about to change as touched. The group gets its new place in the
 // index when another group is touched or the index is used.
@@ -25,18 +25,18 @@ type index struct {
 	at      *place // entry of touched in places
 
 	read  *btrees.Tree[readItem] // all groups, ordered by how far they have read; idle ones come last
-	due   *btrees.Tree[timeItem] // groups with something to do, by its time or an earlier one
-	asked *btrees.Tree[timeItem] // all groups, by the time when they become idle or an earlier one; nil: not needed
-	watch map[string]bool        // groups to check whenever anything is due, because they have stuck entries or lose consumers
+	due   *btrees.Tree[timeItem] // groups with work to do, by a lower bound for its due time
+	asked *btrees.Tree[timeItem] // all groups, by a lower bound for when they go idle; nil: unused
+	watch map[string]bool        // groups with stuck entries or CONSUMERTTL; see Group.watched
 
 	idleMS int64
 
-	placing stepwise // adds groups to places, if Prepare makes the index
-	asking  stepwise // adds groups to asked, if Prepare makes it
+	placing stepwise // the walk with which Prepare adds groups to places
+	asking  stepwise // the walk with which Prepare adds groups to asked
 
-	// pending counts, for each id, the counted groups that have it pending; nil: not needed. Groups
-	// that are not counted yet are in uncounted, and groups with too many pending entries are in
-	// large.
+	// pending maps an id to the number of groups that have it pending; nil: not needed. Two lists
+	// name the groups that it leaves out: `uncounted` has the groups that are not counted yet, and
+	// `large` has the groups with too many pending entries to count.
 	pending          map[stream.ID]int32
 	uncounted, large []string
 }
@@ -126,9 +126,9 @@ func (s *stepwise) step(x *Set, count int, visit func(*Group)) (n int) {
 // milliseconds. Only tests change it.
 var slowGroups = 1000
 
-// Prepare makes the next part of the index of very many groups, for about count of them. It reports
-// whether there is more to do. Without Prepare, the first use of the index makes all of it. idleMS
-// is the value for later calls of Disregard, 0 if there will be none.
+// Prepare builds the index of a very large set in steps. Each call adds about count groups. It
+// reports whether there is more to do. Without Prepare, the first use of the index builds the whole
+// index. idleMS is the value for later calls of Disregard, 0 if there will be none.
 func (x *Set) Prepare(idleMS int64, count int) (more bool) {
 	if btrees.MapOf(&x.groups).Len() <= max(FewGroups, slowGroups) || x.frozen {
 		return false
@@ -159,7 +159,7 @@ func (x *Set) unprepared(idleMS int64) bool {
 	return ix == nil || ix.placing.running || idleMS > 0 && (ix.asked == nil || ix.idleMS != idleMS || ix.asking.running)
 }
 
-// place adds at most count groups to places, if Prepare makes the index.
+// place adds at most count groups to places, if Prepare is still building places.
 func (ix *index) place(x *Set, count int) int {
 	return ix.placing.step(x, count, func(g *Group) {
 		if ix.places[text(g.name)] == nil { // else the group was added when it changed
@@ -168,7 +168,7 @@ func (ix *index) place(x *Set, count int) int {
 	})
 }
 
-// ask adds at most count groups to asked, if Prepare makes it.
+// ask adds at most count groups to asked, if Prepare is still building that tree.
 func (ix *index) ask(x *Set, count int) {
 	ix.asking.step(x, count, func(g *Group) {
 		p := ix.places[text(g.name)]
@@ -317,8 +317,8 @@ const (
 	countedAtOnce = 5000
 )
 
-// count notes that an entry of a counted group became pending (n = 1) or is no longer pending (n =
-// -1).
+// count adds n to the number of counted groups that have id pending. n is 1 when the entry becomes
+// pending in a group, and -1 when it stops being pending.
 func (ix *index) count(id stream.ID, n int32) {
 	if n += ix.pending[id]; n == 0 {
 		delete(ix.pending, id)

@@ -13,7 +13,7 @@ func (g *Group) OldestSince() (ms int64, ok bool) {
 }
 
 // oldest returns the smallest time of all entries of a kind, noSince if there are none. Afterwards
-// bound is exact too, unless the group is read-only.
+// the method bound returns the exact time too, unless the group is read-only.
 func (g *Group) oldest(k kind) int64 {
 	oldest := noSince
 	if t := g.liveTail(); t != nil {

@@ -149,7 +149,7 @@ func (g *Group) PassesOver(id stream.ID) bool {
 // PassesAny reports whether any id is excluded.
 func (g *Group) PassesAny() bool { return g.ext != nil && len(g.ext.passed) > 0 }
 
-// forgetPassed removes the ids that LastID has passed.
+// forgetPassed removes the ids up to LastID from the ids that PassOver has excluded.
 func (g *Group) forgetPassed() {
 	x := g.ext
 	n := 0

@@ -2,9 +2,9 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
-// PutRetry makes id an entry whose delivery has failed, and that may be delivered again from dueMS
-// on. owner is the last consumer that had it, or nil if no consumer is responsible for it. If id is
-// not pending, PutRetry adds it.
+// PutRetry records that the delivery of entry id has failed. The entry may be delivered again from
+// dueMS on. owner is the last consumer that had it, or nil if no consumer is responsible for it. If
+// id is not pending, PutRetry adds it.
 func (g *Group) PutRetry(id stream.ID, owner *Consumer, dueMS, count int64) {
 	g.putRetry(id, owner, min(dueMS, stuckFrom-1), count)
 }
@@ -42,8 +42,8 @@ func (g *Group) FirstRetry() (dueMS int64, ok bool) {
 	return g.oldest(retry), true
 }
 
-// ByDue calls visit for the entries that wait for another delivery and are due at maxMS, the
-// earliest due time first, equal ones ordered by id, until visit returns false. visit may
+// ByDue calls visit for each entry whose next delivery is due at maxMS or earlier, until visit
+// returns false. The entries come in the order of their due times, then of their ids. visit may
 // acknowledge its entry, Put it, or PutRetry it with a time after maxMS. Nothing else in the group
 // may change.
 func (g *Group) ByDue(maxMS int64, visit func(Pending) bool) {
@@ -70,10 +70,10 @@ func (g *Group) OldestHeld() (sinceMS int64, ok bool) {
 	return g.oldest(held), true
 }
 
-// ByHeld calls visit for the entries that were delivered at maxSinceMS or before and are still
-// held, the oldest delivery first, equal ones ordered by id, until visit returns false. visit may
-// do the same as in ByDue, with any time. Afterwards HeldBound is above maxSinceMS, unless such an
-// entry is left.
+// ByHeld calls visit for each entry that was delivered at maxSinceMS or earlier and is still held,
+// until visit returns false. The entries come in the order of their delivery times, then of their
+// ids. visit may make the same changes as in ByDue, and may pass any time to PutRetry. Afterwards
+// HeldBound is above maxSinceMS, unless such an entry is left.
 func (g *Group) ByHeld(maxSinceMS int64, visit func(Pending) bool) {
 	if g.bound(held) > maxSinceMS {
 		return
@@ -83,9 +83,9 @@ func (g *Group) ByHeld(maxSinceMS int64, visit func(Pending) bool) {
 }
 
 // ReleaseOwned turns all entries of c into retries without an owner. They are due at dueMS, and
-// have one delivery less, because they were not processed. Entries whose delivery has failed
-// already stay unchanged if strict returns true; it is called when the first one is found. The
-// result is the number of entries.
+// their delivery count goes down by one, because they were not processed. If strict returns true,
+// entries whose delivery has already failed keep their due time and count. strict is not called
+// until such an entry is found. ReleaseOwned returns the number of entries.
 func (g *Group) ReleaseOwned(c *Consumer, dueMS int64, strict func() bool) int64 {
 	g.mustOwn()
 	n := c.pending

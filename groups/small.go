@@ -39,7 +39,7 @@ func Plain(src []byte) bool {
 	return d.err == nil && len(d.src) == 0 && n <= uint64(FewGroups)
 }
 
-// plainGroup checks a group, after its entries-read was read.
+// plainGroup checks the part of a group's encoding that follows the entries-read counter.
 func (d *decoder) plainGroup() bool {
 	var pending, owned [mostPlainConsumers + 1]uint64
 	consumers := d.count(4)

@@ -2,28 +2,28 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
-// Stuck says why a retry does not wait for a time: its delivery has failed for good, and its dead
-// letter cannot be stored. 0: the retry is not stuck.
+// Stuck says why a retry is stuck. A stuck retry has no due time: its delivery has failed for good,
+// and its dead letter cannot be stored. 0: the retry is not stuck.
 type Stuck uint8
 
 // Bits of Stuck. StuckDead is always set.
 const (
 	StuckDead  Stuck = 1 << iota // the entry is to become a dead letter
 	StuckFatal                   // XNACK FATAL was sent: the delivery count does not matter
-	StuckLone                    // no change of the dead-letter stream helps, only other options
+	StuckLone                    // only new options help, not a change to the dead-letter stream
 )
 
 // A stuck entry is stored as a retry with an impossibly late due time: the bits from stuckShift on
-// are its Stuck, and the bits below are the time since when it is stuck. So it never appears among
-// the entries that are due, and code that does not know of stuck entries keeps it.
+// are its Stuck, and the bits below are the time when it got stuck. So it never appears among the
+// entries that are due, and code that does not know of stuck entries keeps it.
 const (
 	stuckShift = 58
 	stuckFrom  = int64(StuckDead) << stuckShift
 	loneFrom   = int64(StuckLone) << stuckShift
 )
 
-// PutStuck makes id a stuck entry since sinceMS, whether it is pending or not. owner is the last
-// consumer that had it, or nil.
+// PutStuck records that entry id has been stuck since sinceMS, whether it is pending or not. owner
+// is the last consumer that had it, or nil.
 func (g *Group) PutStuck(id stream.ID, owner *Consumer, sinceMS, count int64, why Stuck) {
 	g.putRetry(id, owner, min(max(sinceMS, 0), stuckFrom-1)|int64(why|StuckDead)<<stuckShift, count)
 }
@@ -37,8 +37,8 @@ func (g *Group) NumStuck() int64 {
 }
 
 // EachStuck calls visit for the stuck entries, the longest stuck first, until visit returns false.
-// With lone it visits only those with StuckLone, otherwise only the others. visit may do the same
-// as in ByDue, with any time.
+// If lone is true it visits only the entries with StuckLone, otherwise only the entries without it.
+// visit may make the same changes as in ByDue, and may pass any time to PutRetry.
 func (g *Group) EachStuck(lone bool, visit func(Pending) bool) {
 	if g.NumStuck() == 0 {
 		return

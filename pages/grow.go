@@ -9,9 +9,9 @@ import (
 // end of a copy, and the whole process waits with it.
 const copyPiece = 1 << 20
 
-// copyOne copies one piece. A goroutine can be stopped at calls of functions that are not inlined,
-// but not within the built-in copy. Without this function a loop over pieces would hardly ever
-// stop.
+// copyOne copies one piece. A goroutine can be preempted at calls of functions that are not
+// inlined, but not within the built-in copy. Without this function a loop over pieces could hardly
+// ever be preempted.
 //
 //go:noinline
 func copyOne(dst, src []byte) { copy(dst, src) }
@@ -40,7 +40,7 @@ func Grow(b []byte, size int) []byte {
 		n := min(len(b), copyPiece)
 		grown, b = append(grown, b[:n]...), b[n:]
 		if len(b) > 0 {
-			runtime.Gosched() // to goroutines that answer clients
+			runtime.Gosched() // yield to goroutines that answer clients
 		}
 	}
 	return grown

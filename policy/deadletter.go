@@ -6,8 +6,8 @@ import "strings"
 // the group's stream.
 func (r *GroupRules) DeadLetterKey(key string) string { return DeadLetterKey(r.DeadLetters, key) }
 
-// DeadLetterKey inserts key into a value of DLQ. `{*}` is replaced by the key in braces, or by the
-// key itself if that has a hash tag. Any other `*` is replaced by the key.
+// DeadLetterKey inserts key into pattern, a value of the DLQ option. `{*}` is replaced by the key
+// in braces, or by the key itself if that has a hash tag. Any other `*` is replaced by the key.
 func DeadLetterKey(pattern, key string) string {
 	tagged := key
 	if !hasTag(key) {

@@ -16,8 +16,8 @@ var ErrUnknownOption = errors.New("an option that this streamd does not know")
 // ErrDamaged is returned by ReadValues for bytes that Append cannot have written.
 var ErrDamaged = errors.New("policy: damaged options")
 
-// byName has the options in the order of the encoding, which does not depend on the order of the
-// table.
+// byName lists the options in the order in which they are encoded. That order does not depend on
+// the order of the table.
 var byName = func() []Option {
 	all := make([]Option, numOptions)
 	for i := range all {
@@ -90,9 +90,9 @@ func recall(name, text string) (Option, error) {
 	return o, nil
 }
 
-// Changed returns v after a change in the form of an op: name, value, name, … The value Default
-// removes an option. It returns the same errors as ReadValues. An option that belongs to none of
-// the scopes counts as damage.
+// Changed returns v with the changes in pairs applied. pairs alternates names and values, as in an
+// op. The value Default removes an option. Changed returns the same errors as ReadValues. An option
+// that belongs to none of the given scopes counts as damage.
 func (v Values) Changed(pairs [][]byte, of Scope) (Values, error) {
 	if len(pairs)%2 != 0 {
 		return v, ErrDamaged

@@ -34,8 +34,8 @@ type List struct {
 // MaxPolicies bounds the number of policies, because each new stream is compared with all of them.
 const MaxPolicies = 1000
 
-// rulesByPolicies caches the rules that streams and groups without own options share. The key is
-// the list of policies that apply.
+// rulesByPolicies caches the rules that streams and groups without options of their own share. The
+// key is the list of policies that apply.
 type rulesByPolicies struct {
 	streams map[string]*StreamRules
 	groups  map[string]*GroupRules
@@ -51,10 +51,10 @@ func newList(policies []Policy) List {
 // Len counts the policies.
 func (l List) Len() int { return len(l.policies) }
 
-// IsZero reports whether there are no policies, and never were any in a cluster.
+// IsZero reports whether l has neither policies nor a cluster revision.
 func (l List) IsZero() bool { return len(l.policies) == 0 && l.Revision == 0 }
 
-// All returns the policies by name. The caller must not change them.
+// All returns the policies, sorted by name. The caller must not change them.
 func (l List) All() []Policy { return l.policies }
 
 func (l List) find(name string) (int, bool) {
@@ -164,9 +164,9 @@ func remembered[R any](known map[string]*R, id []byte, resolve func() *R) *R {
 	return r
 }
 
-// Explain returns all options of a scope, in the order of the table, with the values in force for
-// the stream at key, or with OfGroups for a group of it. own has the own options of that stream or
-// group.
+// Explain returns all options of scope s with the values in force, in the order of the table. The
+// values are those of the stream at key or, if s is OfGroups, those of the named group. own has the
+// options set on that stream or group itself.
 func (l List) Explain(s Scope, key, group string, own Values) []Setting {
 	chosen, _ := l.applying(s, key, group)
 	r := resolver{own, chosen}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Lack is an option that is set without another one that it needs.
+// Lack describes an option that is set while an option that it depends on is missing.
 type Lack struct {
 	Option Option
 	Needs  string // the missing option, or several of which one is enough
@@ -16,7 +16,7 @@ func (l Lack) String() string {
 	return l.Option.String() + " without " + l.Needs + ": " + table[l.Option].alone
 }
 
-// Lacking returns the options that lack another one. settings is the result of Explain.
+// Lacking returns the options that depend on a missing option. settings is the result of Explain.
 func Lacking(settings []Setting) (list []Lack) {
 	for _, s := range settings {
 		if r := s.Option.Row(); s.does() && len(r.needs) > 0 && !slices.ContainsFunc(r.needs, func(v Value) bool { return holds(settings, v) }) {
@@ -26,8 +26,9 @@ func Lacking(settings []Setting) (list []Lack) {
 	return list
 }
 
-// Lacking returns the options of p that need another option which neither p nor another policy for
-// the same keys sets. Options that are set on a stream or group itself do not count.
+// Lacking returns the options of p that depend on a missing option. An option is missing if neither
+// p nor another policy for the same keys sets it. Options that are set on a stream or group itself
+// do not count.
 func (l List) Lacking(p *Policy) (list []Lack) {
 	for _, scope := range []Scope{OfStreams, OfGroups} {
 		for _, lack := range Lacking(l.Explain(scope, p.Match, p.Group, p.Values)) {
@@ -46,16 +47,16 @@ func (s Setting) does() bool {
 	return (s.set || s.from != nil) && (s.Text != r.Default || r.defaultActs)
 }
 
-// holds reports whether an option has the value v. If v has no value, any value but the default
-// counts.
+// holds reports whether an option has the value that v names. If v.Text is empty, any value but the
+// default counts.
 func holds(settings []Setting, v Value) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
 		return s.Option == v.Option && (s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
 	})
 }
 
-// Needs returns the options, with their values if necessary, of which this one needs at least one;
-// "" if it needs none.
+// Needs lists the options that this option depends on, with their values where the value matters.
+// Any one of them is enough. Needs returns "" if there are none.
 func (r *Row) Needs() string {
 	var names []string
 	for _, v := range r.needs {

@@ -7,11 +7,11 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Option is an option of streams or groups: its index in the table. Logs and snapshots have its
-// name, so the order of the table may change.
+// Option is an option of streams or groups: its index in the table. Logs and snapshots store the
+// option's name, so the order of the table may change.
 type Option uint8
 
-// Options of streams, then those of groups, which begin with VISIBILITY.
+// The options of streams come first. The options of groups follow, beginning with VISIBILITY.
 const (
 	MaxLen Option = iota
 	MaxAge
@@ -30,7 +30,7 @@ const (
 	numOptions = iota
 )
 
-// Scope says to what an option belongs. It may combine several scopes.
+// Scope says whether an option belongs to streams or to groups. A value may combine both.
 type Scope uint8
 
 // The scopes.
@@ -47,13 +47,13 @@ type Row struct {
 	kind    *kind
 	words   []string // possible values of a choice
 
-	// needs has options of which at least one must be set, too. A Value without a text stands for
-	// any value but the default.
+	// needs lists the options that this option depends on. At least one of them must be set. A
+	// Value without a text stands for any value but the default.
 	needs       []Value
 	alone       string // effect of the option if none of needs is set
 	defaultActs bool   // the default value does not switch the option off
 
-	Since int // feature level that brought the option, if 3 or later
+	Since int // feature level that introduced the option, if 3 or later
 }
 
 // Limits of values. They are so low that the sum of a time and some durations, or of some counts or
@@ -137,10 +137,10 @@ func Find(name []byte) (Option, bool) {
 	return 0, false
 }
 
-// Level returns the feature level of the programs that know all options in a change, which has the
-// form of an op: name, value, name, …
+// Level returns the lowest feature level that knows all options in pairs. pairs alternates names
+// and values, as in an op.
 func Level(pairs [][]byte) int {
-	level := 2 // which brought options
+	level := 2 // the level that introduced options
 	for i := 0; i < len(pairs); i += 2 {
 		if o, known := Find(pairs[i]); known {
 			level = max(level, table[o].Since)

@@ -41,7 +41,8 @@ type GroupRules struct {
 	DeadLetters   string // pattern for DeadLetterKey; "": the group has no dead letters
 	OtherSlot     bool   // the DLQ may be in another slot than the stream
 	ConsumerTTLMS int64
-	// OwnDeadLetters: the DLQ was set for this very group, and not by a policy or by default.
+	// OwnDeadLetters reports whether the DLQ was set on the group itself, rather than by a policy
+	// or by default.
 	OwnDeadLetters bool
 }
 
@@ -55,7 +56,7 @@ type Setting struct {
 	Option Option
 	Text   string
 	from   *Policy // policy with the value; nil: set directly, or the default
-	unfit  bool    // the DLQ of policy from may be in another shard, so it is not used
+	unfit  bool    // the DLQ of the policy in `from` may be in another shard, so it is not used
 	set    bool    // the option is set on the stream or group itself
 }
 

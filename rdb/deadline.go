@@ -2,12 +2,12 @@ package rdb
 
 import "slices"
 
-// maxDeadlineMS is the latest deadline that Redis can store with a field or a member: 48 bits, of
-// which the last value means none.
+// maxDeadlineMS is the latest deadline that Redis can store with a field or a member. Redis uses 48
+// bits, and the highest value means no deadline.
 const maxDeadlineMS = 1<<48 - 2
 
-// appendDeadline appends the deadline of an element, counted from just before the earliest one. 0
-// stands for none.
+// appendDeadline appends the deadline of an element as an offset from soonestMS-1. soonestMS is the
+// earliest deadline. 0 means no deadline.
 func appendDeadline(dst []byte, ms, soonestMS int64) []byte {
 	if ms != 0 {
 		ms -= soonestMS - 1

@@ -9,10 +9,10 @@ type Decoder struct {
 	texts  [][]byte
 	scores []float64
 	digits []byte
-	lent   bool // a list of the present value uses texts
+	lent   bool // the field texts is in use by the current value
 }
 
-// Decode is the function of that name. The value is valid until the next call.
+// Decode works like the package-level function Decode. The value is valid until the next call.
 func (d *Decoder) Decode(payload []byte) (*Value, error) {
 	d.value, d.digits, d.lent = Value{Scores: d.scores[:0]}, d.digits[:0], false
 	if err := decodeTo(payload, &d.value, d); err != nil {
@@ -22,7 +22,7 @@ func (d *Decoder) Decode(payload []byte) (*Value, error) {
 	return &d.value, nil
 }
 
-// Release lets go of the payload that the last value refers to.
+// Release drops the references to the last payload, so that its memory can be freed.
 func (d *Decoder) Release() {
 	clear(d.texts[:cap(d.texts)])
 	d.value = Value{}
@@ -55,9 +55,9 @@ func (r *reader) appendPack(texts [][]byte, pack []byte) [][]byte {
 	return texts
 }
 
-// distinct reports whether the texts at the places 0, step, 2*step … differ from each other.
+// distinct reports whether the texts at the indexes 0, step, 2*step … differ from each other.
 func distinct(texts [][]byte, step int) bool {
-	const few = 16 // comparing each with each is quicker than a map
+	const few = 16 // for so few texts, comparing all pairs is quicker than a map
 	if len(texts) <= few*step {
 		for i := step; i < len(texts); i += step {
 			for j := 0; j < i; j += step {

@@ -10,24 +10,24 @@ import (
 	"strings"
 )
 
-// File reads a whole RDB file: marks, and keys with their values.
+// File reads a whole RDB file: opcodes, here called marks, and keys with their values.
 //
 //	REDIS0011 or VALKEY080 | mark … | type u8, key, value | mark … | 255 | CRC-64, or 0 for none
 //
-// It finds the end of a value without making anything of it, so most payloads have the very bytes
-// of the file. It never holds more than 16 MiB of a value, unless a single element is larger.
+// File finds the end of a value without decoding it, so most payloads contain the file's bytes
+// unchanged. File never holds more than 16 MiB of a value, unless a single element is larger.
 type File struct {
 	in        input
 	version   uint16
 	db        int
 	notes     map[string]string
 	functions int
-	templates map[uint64][]byte // the names of fields that hashes share: their number, then texts
+	templates map[uint64][]byte // field names that hashes share, encoded as a count and the names
 	key       []byte
 	part      Part
 	next      func() (more bool) // makes the next part of a large value; nil: a key is next
-	largest   int                // bytes of a value that comes whole
-	portion   int                // bytes of a part, about
+	largest   int                // size in bytes of the largest value that is not split
+	portion   int                // approximate size of a part, in bytes
 	err       error
 }
 
@@ -36,30 +36,30 @@ const (
 	inputBytes   = 256 << 10
 	largestWhole = 16 << 20
 	portionBytes = 1 << 20
-	noLimit      = math.MaxInt32 // for values that come whole. Only damaged ones are larger
+	noLimit      = math.MaxInt32 // for values that are not split; only a damaged value is larger
 )
 
 // Part is a key, or a part of a large one. It is valid until the next call of Next.
 type Part struct {
 	DB         int
 	Key        []byte
-	Payload    []byte // as RESTORE takes it, without a checksum
-	DeadlineMS int64  // 0: none. All parts of a key have it
-	IdleS      int64  // since the last use; -1: unknown
+	Payload    []byte // the value as RESTORE takes it, without a checksum
+	DeadlineMS int64  // when the key expires, set in all its parts; 0: never
+	IdleS      int64  // seconds since the key was last used; -1: unknown
 	Freq       int64  // how often the key is used, as Redis counts it for LFU; -1: unknown
-	Blessed    bool   // the key has the mark of BLESS. All parts of a key have it
-	Joins      bool   // what is in Payload joins what the parts before brought
+	Blessed    bool   // the key is marked with BLESS NO-EVICT; set in all its parts
+	Joins      bool   // Payload is to be added to the earlier parts of the key
 	More       bool   // another part of the key follows
-	Skipped    string // the reason why the key cannot be taken, such as "an array". Payload is nil
+	Skipped    string // why the key is skipped, such as "an array"; Payload is then nil
 }
 
-// FormError says that a file has a form which is not read. The server writes it again in the same
-// form until somebody changes its settings.
+// FormError says that a file has an unsupported format. Retrying does not help: the source server
+// writes the same format until its settings are changed.
 type FormError string
 
 func (e FormError) Error() string { return string(e) }
 
-// NewFile reads the first bytes of an RDB file, and refuses others.
+// NewFile reads the first bytes of an RDB file. It refuses any other kind of file.
 func NewFile(r io.Reader) (*File, error) { return newFile(r, inputBytes, largestWhole, portionBytes) }
 
 func newFile(r io.Reader, size, largest, portion int) (*File, error) {
@@ -85,14 +85,14 @@ func newFile(r io.Reader, size, largest, portion int) (*File, error) {
 	return f, nil
 }
 
-// Notes returns what the file tells of itself, such as redis-ver, repl-id and repl-offset. All
-// notes are known when Next has returned io.EOF.
+// Notes returns the file's auxiliary fields, such as redis-ver, repl-id and repl-offset. All notes
+// are known when Next has returned io.EOF.
 func (f *File) Notes() map[string]string { return f.notes }
 
 // Functions returns how many libraries of functions were left out.
 func (f *File) Functions() int { return f.functions }
 
-// Rest returns a reader of what follows the file. Next has returned io.EOF before.
+// Rest returns a reader of what follows the file. Call it only after Next has returned io.EOF.
 func (f *File) Rest() io.Reader {
 	return io.MultiReader(strings.NewReader(string(f.in.buf[f.in.at:f.in.end])), f.in.src)
 }
@@ -164,8 +164,8 @@ func (f *File) payload(b []byte) {
 	f.part.Payload = binary.LittleEndian.AppendUint64(b, 0)
 }
 
-// sharedNames reads a hash whose fields have the names of a template. Its payload has these names
-// in it, as those that DUMP returns.
+// sharedNames reads a hash whose field names come from a template. It puts the names into the
+// payload, as DUMP does.
 func (f *File) sharedNames(kind byte) {
 	in := &f.in
 	const explicit = 1 // the names come one by one

@@ -8,9 +8,9 @@ import (
 	"math"
 )
 
-// Marks stand between keys. They are numbered from 255 down, types of values from 0 up.
+// Marks are the opcodes between keys. Marks are numbered from 255 down, and value types from 0 up.
 const (
-	markFirst      = 128 // below are types
+	markFirst      = 128 // lower numbers are value types
 	markNoEviction = 241 // the next key stays when memory is full
 	markTemplate   = 242 // names of fields, which hashes refer to
 	markKeyData    = 243 // what modules keep about the next key
@@ -27,14 +27,14 @@ const (
 	markDB         = 254
 	markEnd        = 255
 
-	markUseInRAM = 107 // of Redis Enterprise with flash storage: when the next key was used
+	markUseInRAM = 107 // when the next key was used; Redis Enterprise with flash storage writes it
 
 	markCommandValkey = 242
 	markImportValkey  = 243
 )
 
-// mark reads what follows a mark, or the key that kind begins. It reports whether Next has
-// something to return.
+// mark reads the data after the byte kind: the operands of a mark, or a key and its value. It
+// reports whether Next has something to return.
 func (f *File) mark(kind byte) bool {
 	in := &f.in
 	switch kind {
@@ -115,7 +115,7 @@ func (f *File) rareMark(kind byte) {
 	}
 }
 
-// template reads names of fields for hashes that refer to them.
+// template reads a list of field names that later hashes refer to.
 func (f *File) template() {
 	in := &f.in
 	id, n := in.length(), in.length()
@@ -129,7 +129,7 @@ func (f *File) template() {
 	f.templates[id] = names
 }
 
-// end compares the checksum behind the last key.
+// end verifies the checksum after the last key.
 func (f *File) end() {
 	const summed = 5 // the first version with a checksum
 	if f.version >= summed {

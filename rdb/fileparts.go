@@ -1,6 +1,7 @@
 package rdb
 
-// frontBytes is room for the type of a value, eight bytes and the number of its elements.
+// frontBytes is the space for the header of a value: its type, an optional deadline of eight bytes,
+// and its element count.
 const frontBytes = 1 + 8 + 9
 
 // parts returns a function that reads the next part of a large value and reports whether another
@@ -14,7 +15,7 @@ func (f *File) parts(kind byte, fields []field) func() (more bool) {
 	case list.kind == '*':
 		return f.listParts(kind, list.items, len(fields) > 1)
 	}
-	return func() bool { // one packed text: no release makes large ones unless it is configured to
+	return func() bool { // one packed text, which is large only if the source was configured so
 		f.in.keep(noLimit, kind)
 		f.in.passFields(fields)
 		f.payload(f.in.kept())
@@ -22,7 +23,8 @@ func (f *File) parts(kind byte, fields []field) func() (more bool) {
 	}
 }
 
-// listParts is for values that are a list of elements, behind eight bytes if timed.
+// listParts splits a value that is a sequence of elements. If timed is true, a deadline of eight
+// bytes precedes the sequence.
 func (f *File) listParts(kind byte, element []field, timed bool) func() (more bool) {
 	in := &f.in
 	front := []byte{kind}
@@ -37,8 +39,8 @@ func (f *File) listParts(kind byte, element []field, timed bool) func() (more bo
 	}
 }
 
-// keepElements begins a value with as many of the next elements as a part has room for. left are
-// those that follow in the file.
+// keepElements begins a value and reads as many elements into it as fit in one part. *left is the
+// number of elements that remain in the file.
 func (f *File) keepElements(left *uint64, element []field) (n uint64) {
 	in := &f.in
 	in.keep(noLimit, make([]byte, frontBytes)...)
@@ -50,7 +52,8 @@ func (f *File) keepElements(left *uint64, element []field) (n uint64) {
 	return n
 }
 
-// counted ends a value of n elements that keepElements has begun. Front and n go before them.
+// counted ends a value of n elements that keepElements has begun. It puts front and n before the
+// elements.
 func (in *input) counted(front []byte, n uint64) []byte {
 	var room [frontBytes]byte
 	head := appendLength(append(room[:0], front...), n)
@@ -59,7 +62,7 @@ func (in *input) counted(front []byte, n uint64) []byte {
 	return value
 }
 
-// textParts is for strings.
+// textParts splits a string.
 func (f *File) textParts() func() (more bool) {
 	in := &f.in
 	first := in.byte()
@@ -75,13 +78,13 @@ func (f *File) textParts() func() (more bool) {
 	}
 }
 
-// squeezedParts is for compressed strings.
+// squeezedParts splits a compressed string.
 func (f *File) squeezedParts() func() (more bool) {
 	in := &f.in
 	packed, size := in.squeezed()
 	var text []byte
 	return func() bool {
-		text = append(text[:0], text[max(len(text)-farthest, 0):]...) // copies may refer to it
+		text = append(text[:0], text[max(len(text)-farthest, 0):]...) // for back-references
 		from := len(text)
 		for packed > 0 && in.err == nil && len(text) < from+f.portion {
 			have := in.buf[in.at:min(in.end, in.at+int(min(packed, uint64(in.size))))]

@@ -7,26 +7,27 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// largeStream reads a stream in parts: some of its nodes each, then some pending entries of its
-// groups each, at last its counters. A part has the last id and the counters that the stream has
-// with it, but its number of entries is that of its own nodes.
+// largeStream reads a stream in parts. The first parts each hold some of its nodes. The next parts
+// each hold some pending entries of its groups. The last part has the final counters. Each part
+// carries the last id and the counters of the stream up to and including that part, but its entry
+// count covers only its own nodes.
 type largeStream struct {
 	file  *File
 	kind  byte
-	nodes uint64 // that follow
+	nodes uint64 // number of nodes that are not read yet
 
-	length      uint64 // of the nodes so far, later of the whole stream
+	length      uint64 // entries in the nodes read so far; in the end, in the whole stream
 	first, last stream.ID
-	deleted     stream.ID // the highest one
+	deleted     stream.ID // highest deleted id
 	added       int64
 
-	groups    uint64 // that follow
+	groups    uint64 // number of groups that are not read yet
 	group     groupInFile
-	consumers uint64 // of group, that follow. From typeStream88 on, the last one is nobody
+	consumers uint64 // unread consumers of group; from typeStream88 on, plus one for NACKed entries
 	consumer  *consumerInFile
-	pending   uint64 // ids of consumer, that follow
+	pending   uint64 // number of consumer's pending ids that are not read yet
 
-	progress []groupProgress // of all groups so far
+	progress []groupProgress // progress of all groups read so far
 }
 
 // groupProgress says how far a group has read.
@@ -38,12 +39,13 @@ type groupProgress struct {
 
 type groupInFile struct {
 	groupProgress
-	entries []pending // by id; given: to a consumer, or to nobody
-	at      int       // behind the entry that was asked for last
-	left    int       // entries that nobody has asked for
+	entries []pending // sorted by id; claim sets `given` in each
+	at      int       // index after the entry that claim returned last
+	left    int       // number of entries that claim has not returned yet
 }
 
-// consumerInFile is a consumer, or nobody if it has no name in the file.
+// consumerInFile is a consumer. If nobody is true, it stands for the list of NACKed entries, which
+// have no owner.
 type consumerInFile struct {
 	nobody           bool
 	name             []byte
@@ -128,10 +130,10 @@ func (x *largeStream) count(nodes []byte) (length uint64) {
 	return length
 }
 
-// numbers reads what stands between the nodes and the groups.
+// numbers reads the counters between the nodes and the groups.
 func (x *largeStream) numbers() {
 	in := &x.file.in
-	in.length() // Redis before 5.0.0 could miscount it
+	in.length() // Redis before 5.0.0 could miscount this length
 	x.last, x.added = in.pair(), int64(x.length)
 	if x.kind >= typeStream70 {
 		in.pair() // the first entry's id
@@ -150,7 +152,7 @@ func (in *input) pair() stream.ID {
 const pendingBytes = idBytes + 8 + 2 + idBytes
 
 // takeGroups adds the next groups, consumers and pending entries to set, as many as a part has room
-// for. It reports whether others follow.
+// for. It reports whether more follow.
 func (x *largeStream) takeGroups(set *groups.Set) (more bool) {
 	in := &x.file.in
 	var g *groups.Group
@@ -179,7 +181,7 @@ func (x *largeStream) takeGroups(set *groups.Set) (more bool) {
 			c = x.consumer.addTo(g)
 			size += len(x.consumer.name)
 		case x.group.left > 0:
-			in.fail() // nobody has these entries
+			in.fail() // these pending entries belong to no consumer
 		case x.groups > 0:
 			x.groups--
 			x.readGroup()
@@ -196,8 +198,9 @@ func (x *largeStream) takeGroups(set *groups.Set) (more bool) {
 	return true
 }
 
-// finishGroups adds to the last part how far the groups have read. In the parts before they have
-// read nothing, so that no entry counts as done while the pending ones are on their way.
+// finishGroups puts the read positions of the groups into the last part. In earlier parts the
+// groups appear to have read nothing. So no entry counts as acknowledged before all pending entries
+// have arrived.
 func (x *largeStream) finishGroups(set *groups.Set) {
 	for _, p := range x.progress {
 		g := set.Get(p.name)
@@ -235,8 +238,8 @@ func (x *largeStream) readGroup() {
 	}
 }
 
-// estimate returns how many entries were added up to id, for a file that does not tell it: -1 if
-// that is unknown.
+// estimate returns how many entries were added up to id, or -1 if that is unknown. It is for old
+// files, which do not store the number.
 func (x *largeStream) estimate(id stream.ID) int64 {
 	switch {
 	case id == x.last || x.length == 0 && x.last.Less(id):
@@ -261,7 +264,7 @@ func (x *largeStream) readConsumer() {
 	x.consumer, x.pending = c, in.length()
 }
 
-// addTo adds the consumer to a group that may have it. It returns nil for nobody.
+// addTo adds the consumer to g, unless g has it already. It returns nil if c.nobody is true.
 func (c *consumerInFile) addTo(g *groups.Group) *groups.Consumer {
 	if c.nobody {
 		return nil
@@ -274,8 +277,8 @@ func (c *consumerInFile) addTo(g *groups.Group) *groups.Consumer {
 	return added
 }
 
-// claim reads an id and returns the pending entry of the group with that id. Each of them can be
-// had once.
+// claim reads an id and returns the pending entry of the group with that id. Claiming an entry
+// twice is a format error.
 func (x *largeStream) claim() *pending {
 	id, g := idOf(x.file.in.take(idBytes)), &x.group
 	if g.at >= len(g.entries) || g.entries[g.at].id != id {

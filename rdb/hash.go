@@ -106,7 +106,7 @@ func (r *reader) namedHash(v *Value, kind byte) {
 	var values [][]byte
 	if kind == typeHashNamesPack {
 		if values = r.pack(); len(values) > 0 {
-			values = values[1:] // skip the number of the names on the original server
+			values = values[1:] // skip the id that the name list had on the source server
 		}
 	} else {
 		for range names {

@@ -15,17 +15,18 @@ import (
 // than longestText bytes.
 var errLarge = errors.New("rdb: a text of more than 1 GiB")
 
-// longestText is the size of the longest text that is read in one piece. A longer one is a string,
-// which comes in parts, or a damaged length, which must not bring the rest of the file into memory.
+// longestText is the size of the longest text that is read in one piece. A longer text is either a
+// string value, which is read in parts, or has a damaged length. A damaged length must not pull the
+// rest of the file into memory.
 const longestText = 1 << 30
 
-// input reads a file through a buffer. After an error, err is set and all that is read is zero.
+// input reads a file through a buffer. After an error, err is set and all reads return zeros.
 //
 //	buf   │ read │ of the value │ not read yet │
 //	      0      from           at             end
 type input struct {
 	src     io.Reader
-	size    int // of the buffer, at least 64 bytes
+	size    int // size of the buffer, at least 64 bytes
 	buf     []byte
 	at, end int
 	err     error
@@ -36,8 +37,8 @@ type input struct {
 
 	value    []byte // the bytes of a value that are no longer in buf
 	from     int    // the value goes on at buf[from]; -1: nothing is kept
-	unpacked int    // bytes that the texts of the value will need in addition when they are decompressed
-	limit    int    // bytes of a value, decompressed
+	unpacked int    // extra bytes that the value's texts need once they are decompressed
+	limit    int    // largest allowed size of a value, in bytes after decompression
 }
 
 func newInput(src io.Reader, size int) input {
@@ -51,7 +52,7 @@ func (in *input) fill(n int) bool {
 	}
 	in.settle()
 	rest := in.buf[in.at:in.end]
-	if len(in.buf) != in.size { // it was the memory of a large value
+	if len(in.buf) != in.size { // buf was the memory of a large value
 		in.buf = make([]byte, in.size)
 	}
 	in.before += int64(in.at)
@@ -87,14 +88,14 @@ func (in *input) settle() {
 	}
 }
 
-// keep begins a value with front. All that is read from now on belongs to it. A walk over more than
-// limit bytes ends with errLarge.
+// keep starts collecting a value, which begins with the bytes in front. Everything that is read
+// from now on is added to the value. Reading more than limit bytes fails with errLarge.
 func (in *input) keep(limit int, front ...byte) {
 	in.value, in.from, in.unpacked, in.limit = append(in.value[:0], front...), in.at, 0, limit
 }
 
-// kept ends the value and returns it, with room for what ends a payload. It is valid until the next
-// call of keep.
+// kept ends the value and returns it, with spare capacity for a payload's trailer. The value is
+// valid until the next call of keep.
 func (in *input) kept() []byte {
 	in.value = pages.Room(pages.Append(in.value, in.buf[in.from:in.at]), tailBytes)
 	in.from = -1
@@ -104,7 +105,8 @@ func (in *input) kept() []byte {
 // valueBytes is the size of the value so far, decompressed.
 func (in *input) valueBytes() int { return len(in.value) + in.at - in.from + in.unpacked }
 
-// again ends the value, so that all behind the given number of its bytes is read a second time.
+// again stops collecting the value and rewinds the input. The value is then read a second time,
+// except for its first `front` bytes.
 func (in *input) again(front int) {
 	if errors.Is(in.err, errLarge) {
 		in.err = nil
@@ -158,7 +160,8 @@ func (in *input) pass(n uint64) {
 	in.at += int(n)
 }
 
-// bytes appends the next n bytes to dst, as they come: the announced length alone takes no memory.
+// bytes appends the next n bytes to dst. dst grows only as the bytes arrive, so a large n alone
+// allocates nothing.
 func (in *input) bytes(dst []byte, n uint64) []byte {
 	if n > longestText {
 		in.stop(errLarge)

@@ -2,12 +2,12 @@ package rdb
 
 // field is a part of a value's layout.
 type field struct {
-	kind  byte    // a letter of layouts
-	bytes uint64  // of '8': those of several in a row
-	items []field // of '*'
+	kind  byte    // one of the letters described at layouts
+	bytes uint64  // for kind '8': total size of a run of such fields
+	items []field // for kind '*': the fields that are repeated
 }
 
-// Types that this server does not have, or only in payloads of DUMP.
+// Types that this server does not support, or supports only in the form that DUMP returns.
 const (
 	typeModuleEarly   = 6 // release candidates of 4.0
 	typeModule        = 7
@@ -31,7 +31,7 @@ const (
 //	l      a length
 //	8      eight bytes
 //	d      a score in decimal
-//	*( )   a length, and so many times what is in parentheses
+//	*( )   a count, then that many repetitions of the part in parentheses
 //	a      an array
 var layouts = compile([numTypes]string{
 	typeString:           "t",
@@ -146,7 +146,7 @@ const (
 	moduleText
 )
 
-// passModule reads the parts of a module's value, up to the mark behind them.
+// passModule reads the parts of a module's value, up to their end mark.
 func (in *input) passModule() {
 	for in.err == nil {
 		switch in.length() {
@@ -166,8 +166,8 @@ func (in *input) passModule() {
 	}
 }
 
-// passArray reads an array: how many elements it has, where the next one would go, then of each
-// element the index, its kind and the value.
+// passArray reads an array: the element count, the position of the next insert, and then the index,
+// kind and value of each element.
 func (in *input) passArray() {
 	n := in.length()
 	if in.length() == 1 {
@@ -184,8 +184,8 @@ func (in *input) passArray() {
 	}
 }
 
-// moduleName returns the name that is in the number of a module's type: nine characters of six
-// bits, then ten bits of a version.
+// moduleName returns the name encoded in the id of a module type. The id has nine characters of six
+// bits each, then a version of ten bits.
 func moduleName(id uint64) string {
 	const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	var name [9]byte

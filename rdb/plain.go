@@ -14,9 +14,9 @@ func TextOf(payload []byte) (text []byte, ok bool) {
 	return text, !r.bad && len(r.b) == 0
 }
 
-// Recount returns a payload without a checksum in which the number of a stream's entries is right.
-// Redis before 5.0.0 could miscount them, and later versions have kept the number. Other payloads
-// are returned as they are.
+// Recount corrects the entry count in a stream's payload that has no checksum. Redis before 5.0.0
+// could miscount the entries, and later versions have kept the wrong count. Recount returns any
+// other payload unchanged.
 func Recount(payload []byte) []byte {
 	end := len(payload) - tailBytes
 	if end < 1 || !isStream(payload[0]) || binary.LittleEndian.Uint64(payload[end+2:]) != 0 {

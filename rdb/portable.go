@@ -5,9 +5,10 @@ import (
 	"fmt"
 )
 
-// Portable converts a payload to a form that every release of this server reads, because it will be
-// logged and replicated: with a checksum, of a version up to that of 8.10, and of an older type. It
-// returns any other payload unchanged, and also one that Decode refuses.
+// Portable converts a payload to a form that every release of this server can read, because the
+// payload will be logged and replicated. That form has a checksum, an RDB version no newer than
+// that of Redis 8.10, and one of the older types. Portable returns a payload unchanged if it needs
+// no conversion, has no such form, or is one that Decode refuses.
 //
 // mended is not empty if the payload of a stream had a wrong number of entries, which was
 // corrected. Redis before 5.0.0 could miscount them, and later versions have kept the number.
@@ -63,8 +64,8 @@ func (v *Value) appendHash() []byte {
 }
 
 // recount compares the number of entries that a stream's value states (said) with the number in its
-// nodes (there). It returns the value with the second one. If a number cannot be read, both are 0,
-// and Decode reports the error.
+// nodes (there). It returns the value with the count corrected to the number in its nodes. If a
+// number cannot be read, both are 0, and Decode reports the error.
 func recount(value []byte) (counted []byte, said, there uint64) {
 	r := reader{b: value[1:]}
 	for n := r.count(1 + idBytes + 1); n > 0 && !r.bad; n-- {

@@ -15,8 +15,8 @@ const (
 	typeSetListpack = 20 // 7.2
 )
 
-// intsHead is the size of the header before the integers of a set: the size of each integer, which
-// is 2, 4 or 8, and their number, both u32.
+// intsHead is the size of an intset's header. The header has two u32: the size of each integer (2,
+// 4 or 8), and the number of integers.
 const intsHead = 8
 
 // AppendSet appends the payload of a set with n members.

@@ -43,7 +43,8 @@ func unzip(b []byte) (texts [][]byte, ok bool) {
 	return texts, !r.bad
 }
 
-// zipped reads an element after the size of the one before. It returns a text, or nil and a number.
+// zipped reads one element. The caller has already read the size of the previous element. It
+// returns a text, or nil and a number.
 func (r *reader) zipped() (text []byte, n int64) {
 	head := r.byte()
 	width := 0

@@ -17,7 +17,8 @@ const (
 	typeZSetListpack = 17 // 7.0
 )
 
-// A score in decimal follows its length. These lengths stand for a score of their own.
+// A decimal score is preceded by its length. These special lengths stand for NaN and the
+// infinities, and no digits follow them.
 const (
 	decimalNaN = 253 + iota
 	decimalInf
@@ -66,7 +67,7 @@ func (r *reader) sortedSet(kind byte, v *Value) {
 	}
 }
 
-// pairs separates members and scores. The members take the place of texts.
+// pairs separates members and scores. The list of members reuses the memory of texts.
 func (r *reader) pairs(texts [][]byte, v *Value) {
 	if len(texts)%2 != 0 {
 		r.fail()

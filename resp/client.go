@@ -2,8 +2,8 @@ package resp
 
 import "io"
 
-// Client sends requests over a connection and reads the replies. Deadlines are the business of the
-// connection. A Client belongs to one goroutine.
+// Client sends requests over a connection and reads the replies. The caller sets any deadlines on
+// the connection. A Client belongs to one goroutine.
 type Client struct {
 	*Reader
 	conn io.Writer

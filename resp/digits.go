@@ -6,9 +6,10 @@ import (
 	"math/bits"
 )
 
-// Redis finds the digits of a number with the algorithm Grisu2 (Florian Loitsch, 2010). They always
-// identify the number, but for one number in 2,000 they are not the fewest or not the nearest that
-// do. strconv has the fewest, so clients would see other texts than with Redis.
+// Redis finds the digits of a number with the algorithm Grisu2 (Florian Loitsch, 2010). These
+// digits always parse back to the same number. But for one number in 2,000 they are not the
+// shortest or not the closest such digits. strconv gives the shortest, so with strconv clients
+// would see different text than with Redis.
 
 // scaled is the number bits * 2^exp.
 type scaled struct {
@@ -29,7 +30,7 @@ func (s scaled) times(by scaled) scaled {
 }
 
 const (
-	firstPower = -348 // of ten, in powers
+	firstPower = -348 // decimal exponent of powers[0]
 	powerStep  = 8
 	// leastScale and mostScale bound the exponent of a number that was multiplied by a power of
 	// ten. Then its whole part has at most 32 bits.
@@ -55,8 +56,8 @@ var powers = func() (list [87]scaled) {
 	return list
 }()
 
-// powerFor returns the power of ten that brings a number with this exponent to the scale of digits,
-// and its exponent to the base ten.
+// powerFor returns the power of ten that scales a number with the binary exponent exp to between
+// leastScale and mostScale. ten is the decimal exponent of that power.
 func powerFor(exp int) (power scaled, ten int) {
 	i := (int(float64(-(exp+len(powers)))*math.Log10(2)) - firstPower) / powerStep
 	for {
@@ -128,8 +129,10 @@ func generate(digits []byte, value, upper scaled, room uint64, zeros int) ([]byt
 	}
 }
 
-// approach lowers the last digit, which is worth unit, as long as the number stays within room and
-// comes nearer to the one that is above below the upper bound. behind is how far it is below.
+// approach decrements the last digit as long as the digits get closer to the exact value and stay
+// within room of the upper bound. unit is the weight of the last digit. `above` is the distance
+// from the exact value to the upper bound, and `behind` is the distance from the digits to that
+// bound.
 func approach(digits []byte, room, behind, unit, above uint64) {
 	for behind < above && room-behind >= unit && (behind+unit < above || above-behind > behind+unit-above) {
 		digits[len(digits)-1]--

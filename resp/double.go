@@ -6,8 +6,8 @@ import (
 )
 
 // AppendDouble appends f in the form in which Redis writes scores. Whole numbers up to 2^62 are
-// written in full, and others with digits that identify them. Very large and very small numbers
-// have an exponent.
+// written in full, and other numbers with enough digits to parse back to f. Very large and very
+// small numbers have an exponent.
 func AppendDouble(b []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -31,8 +31,8 @@ func AppendDouble(b []byte, f float64) []byte {
 	return appendDigits(b, digits, zeros, most)
 }
 
-// appendDigits appends digits followed by that many zeros. If zeros is negative, that many digits
-// come after the decimal point. most is the limit for the form with an exponent.
+// appendDigits appends the number digits * 10^zeros. If zeros is negative, -zeros digits come after
+// the decimal point. most is the largest number of digits in the form with an exponent.
 func appendDigits(b, digits []byte, zeros, most int) []byte {
 	exponent := zeros + len(digits) - 1
 	size := max(exponent, -exponent)

@@ -1,6 +1,6 @@
 package resp
 
-// Joined joins several replies to one, for a command that is carried out in pieces. It owns the
+// Joined joins several replies into one, for a command that is carried out in pieces. It owns the
 // memory of the replies.
 type Joined struct {
 	parts []Rest

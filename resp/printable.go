@@ -48,9 +48,10 @@ func Blanked(text string) string {
 }
 
 // Printable returns text in a form that is safe on a terminal. Letters of any language stay.
-// Escapes such as \u001b, \u202e or \xff replace characters that would control the terminal, end
-// the line, reorder the text around them, or are invalid. Characters in keep stay as well.
-// Printable text is returned unchanged, so calling Printable twice does no harm.
+// Printable escapes characters that would control the terminal, end the line or reorder the text
+// around them, and invalid bytes. The escapes look like \u001b, \u202e or \xff. Characters in keep
+// are not escaped. Text that is already safe is returned unchanged, so calling Printable twice does
+// no harm.
 func Printable(text, keep string) string {
 	var b strings.Builder
 	done := 0

@@ -13,13 +13,13 @@ const (
 	// PromisedSeq is the first seq in the ids of delayed entries. The ids that `*` makes never get
 	// that far.
 	PromisedSeq = 1 << 40
-	// maxPromised bounds the number of these ids, because clients in Java and JavaScript need a seq
-	// below 2^53.
+	// maxPromised bounds the number of ids promised to delayed entries, because clients in Java and
+	// JavaScript need a seq below 2^53.
 	maxPromised = 1<<53 - PromisedSeq
 )
 
-// delayQueue holds the entries of a stream that are added later, by the ids promised for them. It
-// has them in pages, which copies of a stream share as they share blocks.
+// delayQueue holds the delayed entries of a stream, ordered by the ids promised for them. The
+// entries are stored in pages. Copies of a stream share the pages, as they share blocks.
 type delayQueue struct {
 	pages    *btrees.Tree[delayItem] // nil until there is a page
 	epoch    uint64
@@ -30,8 +30,8 @@ type delayQueue struct {
 	views    [][]byte // memory for results of TakeDelayed
 }
 
-// delayItem is a page in the tree. The ids of its entries are from `from` on, and below `from` of
-// the next page.
+// delayItem is a page in the tree. The ids of its entries are at least `from`, and lower than the
+// next page's `from`.
 type delayItem struct {
 	from ID
 	page *delayPage
@@ -48,7 +48,8 @@ func (q *delayQueue) fork() delayQueue {
 }
 
 // PromiseID returns the id for an entry that is due at dueMS. No other delayed entry of the stream
-// ever has the same id. An explicit id may already be higher. It returns false if no ids are left.
+// ever has the same id. The stream may already have an entry with a higher, explicit id. PromiseID
+// returns false if no ids are left.
 func (s *Stream) PromiseID(dueMS uint64) (ID, bool) {
 	promised := uint64(0)
 	if s.ext != nil {
@@ -193,7 +194,7 @@ func (q *delayQueue) roomFor(x delayItem, size int) *delayPage {
 	if p.epoch == q.epoch && len(p.buf)+size <= cap(p.buf) {
 		return p
 	}
-	more := int(p.used) / 8 // little, because few entries may follow
+	more := int(p.used) / 8 // add little room, because only a few entries may follow
 	if last, _ := btrees.Of(q.pages).Max(); last.page == p {
 		more = int(p.used) // new entries mostly go to the last page
 	}
@@ -224,7 +225,7 @@ func (q *delayQueue) rebuild(x delayItem, size int) *delayPage {
 	return p
 }
 
-// before returns the first page, whose range it extends down to id.
+// before extends the range of the first page down to id, and returns that page.
 func (q *delayQueue) before(id ID) delayItem {
 	if q.pages == nil {
 		less := func(a, b delayItem) bool { return a.from.Less(b.from) }
@@ -271,7 +272,7 @@ func (q *delayQueue) replace(x delayItem, p *delayPage) {
 	btrees.Of(q.pages).Set(delayItem{x.from, p})
 }
 
-// front returns the first page, after it has sorted the page's entries.
+// front sorts the entries of the first page, and returns that page.
 func (q *delayQueue) front() delayItem {
 	x, _ := btrees.Of(q.pages).Min()
 	if p := x.page; !p.front || p.epoch != q.epoch {

@@ -2,13 +2,13 @@ package stream
 
 import "slices"
 
-// delayPage packs delayed entries into a few buffers without pointers, its pieces:
+// delayPage packs delayed entries into a few pointer-free buffers, called pieces:
 //
 //	entry = ms above base, zigzag | seq above PromisedSeq | size of the texts | texts
 //	texts = 2 × number of fields, 1 more with a note | field, value … | note                 (each after its length; numbers are varints)
 //
 // Entries are in the order in which they were added. So adding one of ten million entries touches
-// only the end of a page, and not other memory that no cache has. Only the first page, from which
+// only the end of a page, and avoids cache misses elsewhere. Only the first page, from which
 // entries are taken, is sorted and has one piece.
 type delayPage struct {
 	buf    []byte   // last piece of the page
@@ -104,13 +104,13 @@ func (p *delayPage) find(id ID) (at delayPlace, ok bool) {
 	return at, false
 }
 
-// size returns the size of an entry whose texts have that many bytes.
+// size returns the encoded size of an entry. texts is the size of its texts in bytes.
 func (p *delayPage) size(id ID, texts int) int {
 	return uvarintSize(zigzag(int64(id.MS-p.base))) + uvarintSize(id.Seq-PromisedSeq) + uvarintSize(uint64(texts)) + texts
 }
 
-// add adds an entry to the last piece, which must have room. It returns the memory for the texts,
-// which have that many bytes.
+// add adds an entry to the last piece, which must have room. texts is the size of the entry's texts
+// in bytes. add returns the buffer into which the caller writes them.
 func (p *delayPage) add(id ID, texts int) []byte {
 	from, used, size := len(p.buf), len(p.buf), p.size(id, texts)
 	switch {

@@ -1,6 +1,6 @@
 package stream
 
-// Fate says what a stream knows of an id that no entry has now.
+// Fate says what a stream knows about an id that is not in the stream.
 type Fate uint8
 
 // Values of Fate.

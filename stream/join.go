@@ -7,9 +7,10 @@ import (
 	"github.com/streamd/streamd/btrees"
 )
 
-// Join appends the entries of other, which stay in the same nodes, and takes over its counters. It
-// reports whether that is possible: the entries have to be above all of s. If not, s is unchanged.
-// s may share memory with other afterwards, so other must not be changed any more.
+// Join appends the entries of other to s, keeping their division into nodes, and takes over the
+// counters of other. It reports whether that is possible: the new ids must be above those of all
+// entries in s. If not, s is unchanged. s may share memory with other afterwards, so other must not
+// be changed any more.
 func (s *Stream) Join(other *Stream) bool {
 	if other.lastID.Less(s.lastLive) || other.length > 0 && !s.lastLive.Less(other.first) {
 		return false
@@ -17,7 +18,7 @@ func (s *Stream) Join(other *Stream) bool {
 	if other.packed >= leastShared && s.endsBefore(other) {
 		s.share(other)
 	} else {
-		s.lastID = s.lastLive // ids behind the last entry may have been given out, and come back now
+		s.lastID = s.lastLive // allow ids above the last entry again, even if they were given out
 		other.nodes.each(func(n *node) bool {
 			s.take(other, n)
 			return true
@@ -31,12 +32,12 @@ func (s *Stream) Join(other *Stream) bool {
 	return true
 }
 
-// leastShared is the size from which on Join shares the blocks of a stream. It copies the entries
-// of a smaller one, whose blocks are small, too.
+// leastShared is the smallest size of a stream whose blocks Join shares. Join copies the entries of
+// a smaller stream, because such a stream has small blocks.
 const leastShared = 4 * maxBlock
 
-// endsBefore reports whether all blocks and nodes of s, with their deleted entries, are below those
-// of other, which has entries.
+// endsBefore reports whether all blocks and nodes of s, including their deleted entries, are below
+// those of other. other must not be empty.
 func (s *Stream) endsBefore(other *Stream) bool {
 	b := s.newest()
 	return b == nil || b.last.Less(other.oldest().base) && s.nodes.newest().last.Less(other.nodes.oldest().first)
@@ -80,7 +81,7 @@ func (s *Stream) share(other *Stream) {
 
 // take appends the entries of a node of another stream, as a node of their own.
 func (s *Stream) take(other *Stream, n *node) {
-	var end ID // of the nodes of s, which may have deleted entries there
+	var end ID // last id in the nodes of s; it may belong to a deleted entry
 	if newest := s.nodes.newest(); newest != nil {
 		end = newest.last
 	}
@@ -98,8 +99,8 @@ func (s *Stream) take(other *Stream, n *node) {
 	}
 }
 
-// Parts returns the entries of s in streams of about sizeBytes, which have its counters. Join makes
-// s of them again.
+// Parts splits the entries of s into streams of about sizeBytes each. Every part has the counters
+// of s. Joining the parts with Join restores s.
 func (s *Stream) Parts(sizeBytes int64) iter.Seq[*Stream] {
 	return func(yield func(*Stream) bool) {
 		part, more := New(), true
@@ -118,9 +119,10 @@ func (s *Stream) Parts(sizeBytes int64) iter.Seq[*Stream] {
 	}
 }
 
-// likeNewest makes the newest node, which has the live entries of n, as full as n: deleted entries
-// take room, too. If n begins with deleted entries that are not above end, the newest node begins
-// with its first live one, so that it does not overlap those before.
+// likeNewest makes the newest node count as full as n, because deleted entries take room in a node
+// too. The newest node already has the live entries of n. If n begins with deleted entries whose
+// ids are not above end, the newest node begins with its first live entry instead, so that it does
+// not overlap earlier nodes.
 func (s *Stream) likeNewest(n *node, end ID) {
 	l := &s.nodes
 	last := len(l.chunks) - 1

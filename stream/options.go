@@ -71,7 +71,7 @@ func (s *Stream) Counted() Counters {
 	return s.ext.counters
 }
 
-// Counters returns the counters for changing them.
+// Counters returns a pointer through which the counters can be changed.
 func (s *Stream) Counters() *Counters { return &s.extend().counters }
 
 // DataBytes returns the size of the live entries: the packed size of their ids, fields and values.

@@ -22,7 +22,8 @@ const (
 	mostSmallNodes = 16
 )
 
-// Small reports whether AppendSmall may be called, as for nearly all streams with few entries.
+// Small reports whether AppendSmall may be called. That is true for nearly all streams with few
+// entries.
 func (s *Stream) Small() bool {
 	return s.packed <= mostSmall && s.memory <= mostSmallRoom && s.nodes.count <= mostSmallNodes && s.idmp.memory <= mostSmall &&
 		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.options.SizeBytes() <= mostSmall)
@@ -47,7 +48,8 @@ func ReadSmall(src []byte) (s *Stream, rest []byte) {
 	return s, d.src[smallHead:]
 }
 
-// smallParts has the parts of nearly all small streams, so that they need a single allocation.
+// smallParts bundles the structs that a typical small stream consists of, so that the stream needs
+// only one allocation.
 type smallParts struct {
 	stream Stream
 	block  block
@@ -59,7 +61,7 @@ type smallParts struct {
 	checks bool // the stream is read from a snapshot
 }
 
-// SmallLoader converts encodings of small streams to texts. It allocates nothing for each stream.
+// SmallLoader converts encodings of small streams to texts. It makes no allocation per stream.
 type SmallLoader struct {
 	parts smallParts
 	text  []byte

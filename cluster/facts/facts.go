@@ -1,5 +1,5 @@
-// Package facts has what a node knows of its cluster, in the types that package cluster and the
-// commands for clients share.
+// Package facts defines the types for what a node knows about its cluster. Package cluster and the
+// client commands share these types.
 package facts
 
 import (
@@ -21,36 +21,36 @@ type Users struct {
 	Lines    []string
 }
 
-// Health says how a node seems to be, seen from another one.
+// Health is the state of another node as this node sees it.
 type Health uint8
 
 const (
 	Online  Health = iota
-	Suspect        // this node has not heard it for a while
-	Failed         // no node that this one hears has heard it either
+	Suspect        // this node has not heard from the node for a while
+	Failed         // nor has any node that this node hears from
 )
 
 func (h Health) String() string { return [...]string{"online", "suspect", "failed"}[h] }
 
-// Contact describes how a node and this one reach each other.
+// Contact describes the contact between this node and a peer.
 type Contact struct {
 	Health    Health
-	Connected bool      // this node has heard it lately; always true of this node itself
-	Asked     time.Time // when the question was sent that waits for an answer; zero: none waits
-	Heard     time.Time // when this node heard it last; zero: never
+	Connected bool      // the peer was heard lately; always true for this node itself
+	Asked     time.Time // when the unanswered request to the peer was sent; zero: there is none
+	Heard     time.Time // when this node last heard from the peer; zero: never
 
-	Level    int   // feature level of its program, 0 while this node does not hear it
-	LogBytes int64 // size of its log on disk, for all shards
+	Level    int   // feature level of the peer's program; 0 while the peer is silent
+	LogBytes int64 // size of the peer's log on disk, for all shards
 
-	RTT        time.Duration   // of the last exchange that this node began; zero: none yet
-	Links      []peer.LinkView // connections between the two
-	Reconnects int64           // how often this node had to connect to it again
+	RTT        time.Duration   // round-trip time of this node's last request; zero: none yet
+	Links      []peer.LinkView // connections between this node and the peer
+	Reconnects int64           // how often this node had to reconnect to the peer
 }
 
-// AskedMS returns Asked in Unix milliseconds, 0 if no question waits.
+// AskedMS returns Asked in Unix milliseconds, 0 if no request is unanswered.
 func (c *Contact) AskedMS() int64 { return unixMS(c.Asked) }
 
-// HeardMS returns Heard in Unix milliseconds, 0 if this node has never heard it.
+// HeardMS returns Heard in Unix milliseconds, 0 if this node has never heard from the peer.
 func (c *Contact) HeardMS() int64 { return unixMS(c.Heard) }
 
 func unixMS(t time.Time) int64 {

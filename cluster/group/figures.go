@@ -32,7 +32,7 @@ type Follower struct {
 	Votes  bool
 	Synced uint64        // newest entry that the follower has on its disk, as reported in this term
 	Behind uint64        // number of the leader's entries after Synced
-	Late   time.Duration // age of the first entry after Synced, as of at most 250 ms ago; 0: none
+	Late   time.Duration // age of the first entry after Synced, up to 250 ms stale; 0: none
 	Heard  time.Time     // when the follower last answered in this term; zero: never
 }
 
@@ -81,12 +81,13 @@ type lateness struct {
 }
 
 type late struct {
-	next     uint64    // the first entry that the follower did not have
+	next     uint64    // index of the first entry that the follower lacked
 	appended time.Time // when the leader appended the entry `next`
 	seen     time.Time // when Measure first found that the follower lacked `next`
 }
 
-// of returns how late follower id is. The follower has synced everything up to the entry synced.
+// The method of returns how late follower id is. synced is the index up to which the follower has
+// synced the log.
 func (l *lateness) of(id raft.ServerID, synced uint64) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,8 +98,8 @@ func (l *lateness) of(id raft.ServerID, synced uint64) time.Duration {
 	case at.next == synced+1:
 		return max(time.Since(at.appended), 0)
 	}
-	// The follower has got the entry `next` since Measure saw that it was missing. So this is how
-	// late the follower was.
+	// The follower has received the entry `next` after Measure found it missing. So return how late
+	// the follower was at that time.
 	return max(at.seen.Sub(at.appended), 0)
 }
 
@@ -126,8 +127,8 @@ func (g *Group) Measure() {
 	l.mu.Unlock()
 }
 
-// appendedAt returns when the leader got the entry behind synced. It returns now if nobody can
-// tell, because the entry is no longer in the log or the follower has not answered in this term.
+// appendedAt returns when the leader got the entry after synced. It returns now if that time is
+// unknown, because the entry is no longer in the log or the follower has not answered in this term.
 func (g *Group) appendedAt(synced uint64, now time.Time) time.Time {
 	var log raft.Log
 	if synced == 0 || g.logs.GetLog(synced+1, &log) != nil || log.AppendedAt.IsZero() {

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// newLogger returns a logger that passes Raft's messages on to logger at level debug. The group and
-// the node log themselves what matters to operators.
+// newLogger returns a logger that passes Raft's messages on to logger at level debug. Events that
+// matter to operators are logged by the group and the node.
 func newLogger(logger *slog.Logger) hclog.Logger {
 	if !logger.Enabled(context.Background(), slog.LevelDebug) {
 		return hclog.NewNullLogger()

@@ -11,12 +11,12 @@ import (
 
 // proposals tracks the fate of everything that the leader of a group has carried out. There are two
 // kinds of items. A frame has changes, which are in the state from the moment it is appended. A
-// confirmation has none: it is for replies that only read. Each item has a sequence number, in the
-// order in which the items saw the state. No number is used twice while the process lives.
+// confirmation has no changes: it is for replies that only read. Each item has a sequence number,
+// in the order in which the items saw the state. No number is used twice while the process lives.
 //
 //	written   in the queue, not given to Raft yet
 //	sent      given to Raft: it may be in the log, and it may be committed
-//	settled   its fate is known, or clients have waited for it as long as they are going to
+//	settled   its fate is known, or clients have stopped waiting for it
 type proposals struct {
 	onSettled func() // called without mu held, whenever settled has grown
 	limit     int    // most bytes of ops in a log entry; a longer frame gets an entry of its own
@@ -25,11 +25,11 @@ type proposals struct {
 	lostUpTo atomic.Uint64 // highest sequence number in fates; all settled items above it were done
 	queued   atomic.Int64  // bytes of the frames in queue
 	refused  atomic.Int64  // frames and confirmations that were refused
-	doubted  atomic.Int64  // frames and confirmations that were answered in doubt
+	doubted  atomic.Int64  // frames and confirmations that were answered with journal.ErrInDoubt
 
 	mu      sync.Mutex
 	written uint64
-	items   []item // by sequence number; an item leaves when it is settled and closed
+	items   []item // by sequence number; an item is removed once it is settled and closed
 	fates   []fate // outcomes of items that were not done; grows only when the leader changes
 	queue   []pendingEntry
 	taken   uint64 // sequence number of the last frame or start given to Raft
@@ -39,12 +39,12 @@ type proposals struct {
 	awaited []*awaited
 }
 
-// item is a frame or a confirmation whose fate is open.
+// item is a frame or a confirmation whose fate is not known yet.
 type item struct {
 	seq      uint64
 	confirm  bool
 	sent     bool // the frame was given to Raft
-	answered bool // the item's replies may be sent, once those of earlier items may
+	answered bool // the item's replies may be sent as soon as all earlier items are answered
 	noted    bool // fates has an error for this item
 	closed   bool // the item is known to be done or lost
 }
@@ -79,7 +79,8 @@ func kick(ch chan struct{}) {
 	}
 }
 
-// append adds a copy of a frame: ops, with store.EntryHeader bytes of room before them.
+// append adds a copy of a frame. frame consists of store.EntryHeader spare bytes, followed by the
+// ops.
 func (p *proposals) append(frame []byte) uint64 {
 	p.mu.Lock()
 	p.written++
@@ -117,7 +118,8 @@ func (p *proposals) confirm() uint64 {
 }
 
 // start gives a sequence number to the entry that begins a leader's term. All frames appended later
-// continue that entry. So start returns 0 while the queue has frames that continue an earlier one.
+// continue that entry. So start returns 0 while the queue still has frames that continue an earlier
+// entry.
 func (p *proposals) start() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -219,8 +221,8 @@ func (p *proposals) lose(seq uint64) {
 }
 
 // doubt answers all open items up to seq, and everything that saw their changes, with
-// journal.ErrInDoubt. A frame that was given to Raft stays open for the state: it may still be
-// committed.
+// journal.ErrInDoubt. A frame that was given to Raft is answered but not closed, because it may
+// still be committed.
 func (p *proposals) doubt(seq uint64) {
 	p.mu.Lock()
 	found := false
@@ -267,7 +269,7 @@ func (p *proposals) close(match func(*item) bool, err error) {
 	}
 }
 
-// answer gives an item the fate err, unless its replies have left already.
+// answer gives an item the fate err, unless its replies were sent already.
 func (p *proposals) answer(it *item, err error) {
 	it.answered = true
 	if !it.noted && it.seq > p.settled.Load() {
@@ -283,7 +285,7 @@ func (p *proposals) open(seq uint64) bool {
 	return found && !p.items[i].closed
 }
 
-// note records a fate other than done for a sequence number, which is higher than all those
+// note records that the item seq was not done, and why. seq is higher than all sequence numbers
 // recorded before.
 func (p *proposals) note(seq uint64, err error) {
 	if err == journal.ErrInDoubt {
@@ -319,8 +321,8 @@ func (p *proposals) advance() bool {
 	return true
 }
 
-// tell answers each awaited whose frames all have a fate. Once a frame is lost, it tells all of
-// them that their frames were not done.
+// tell notifies each waiter in p.awaited whose frames all have a known fate. Once a frame is lost,
+// tell notifies all waiters that their frames were not done.
 func (p *proposals) tell(dirty bool) {
 	p.awaited = slices.DeleteFunc(p.awaited, func(m *awaited) bool {
 		if !dirty && p.pending(m.seq) {

@@ -36,16 +36,16 @@ func (g *Group) Leads() bool { return g.leading.Load() }
 // Applied returns the newest entry whose effects are in the state, 0 while the state is freed.
 func (g *Group) Applied() uint64 { return g.reached.Load() }
 
-// MembersEntry returns the newest entry that says who the members are. Raft makes a change of
-// members only if it is asked with this index.
+// MembersEntry returns the index of the newest configuration entry. Raft accepts a membership
+// change only if the request names this index.
 func (g *Group) MembersEntry() uint64 { return g.configured.Load() }
 
 // StillLeads returns nil once it is certain that this node led the group at a moment after the call
 // began.
 func (g *Group) StillLeads(ctx context.Context) error { return g.options.Peers.Confirm(ctx, g.raft) }
 
-// SyncedBy returns the newest entry that another node has on its disk, as far as that node has said
-// since this node leads.
+// SyncedBy returns the newest entry that another node has on its disk, according to that node's
+// answers since this node became the leader.
 func (g *Group) SyncedBy(id raft.ServerID) uint64 {
 	synced, _ := g.options.Peers.Copied(id, g.term.Load())
 	return synced
@@ -54,8 +54,8 @@ func (g *Group) SyncedBy(id raft.ServerID) uint64 {
 // Snapshots returns the store that the group was opened with.
 func (g *Group) Snapshots() raft.SnapshotStore { return g.snapshots }
 
-// Follows reports whether this node follows leader in a term and does not lead itself. With "" as
-// leader it reports whether the node knows of no leader.
+// Follows reports whether this node follows leader in the given term and does not lead itself. With
+// "" as leader it reports whether the node knows of no leader.
 func (g *Group) Follows(leader raft.ServerID, term uint64) bool {
 	_, now := g.raft.LeaderWithID()
 	return now == leader && g.raft.CurrentTerm() == term && g.raft.State() != raft.Leader

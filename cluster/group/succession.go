@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// succession remembers the present and the previous leader of the group, so that a change of the
-// leader is one line in the log.
+// succession remembers the present and the previous leader of the group, so that a change of leader
+// can be logged in one line.
 type succession struct {
 	mu     sync.Mutex // guards the fields below
 	leader string     // the last known leader
@@ -19,7 +19,8 @@ type succession struct {
 	took   time.Duration
 }
 
-// leaves notes that the group has no known leader. heard is when the last one was last heard.
+// leaves notes that the group has no known leader. heard is when the previous leader was last
+// heard.
 func (s *succession) leaves(heard time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,7 +46,7 @@ func (s *succession) follows(leader string, now time.Time) bool {
 }
 
 // watchLeader notes who leads. Raft's main goroutine calls it when it learns of a leader or loses
-// it, and waits for it to return.
+// one, and waits until watchLeader returns.
 func (g *Group) watchLeader(o *raft.Observation) bool {
 	news, ok := o.Data.(raft.LeaderObservation)
 	self := string(g.options.Node)
@@ -64,7 +65,7 @@ func (g *Group) watchLeader(o *raft.Observation) bool {
 }
 
 // logSuccession logs who leads. more is the time that the new leader needed after its election.
-// Operators ask about shards, so changes in the small group of the members are logged at level
+// Operators ask about shards, so changes in the meta group (Options.Small) are logged at level
 // debug.
 func (g *Group) logSuccession(more time.Duration) {
 	s := &g.succession

@@ -1,11 +1,11 @@
 package group
 
-// A node from which a shard was moved away frees the shard's state, which takes memory, but keeps
-// log, vote and snapshot. Raft relies on everything that a replica has confirmed. Suppose the node
-// had forgotten it and got the shard again. It could then help a node that was cut off since before
-// the move to a majority of former members. Besides, the removal that this node has heard of may
-// never be committed. Keeping the log loses nothing: the state is built again from the disk before
-// another entry is applied.
+// When a shard is moved away, its old node frees the shard's state to save memory. The node keeps
+// the log, the vote and the snapshot, because Raft relies on everything that a replica has
+// confirmed. Suppose the node forgot them and later got the shard again. Its vote could then give a
+// majority of former members to a node that has been cut off since before the move. Besides, the
+// removal that this node has heard of may never be committed. As long as the log is kept, nothing
+// is lost: the state is rebuilt from the disk before another entry is applied.
 
 // KeepState tells the host to keep the state of the shard in memory, or to free it. A leader always
 // keeps it. So does the node that led last, until it has seen the term of another leader begin.

@@ -9,10 +9,10 @@ import (
 
 // This file counts, for WAIT, how many other nodes have a write on their disks.
 
-// maxRemembered is how many of the newest entries frameIndex remembers at least.
+// maxRemembered is the minimum number of recent entries that frameIndex remembers.
 const maxRemembered = 4096
 
-// frameIndex remembers in which log entry each frame of this node is.
+// frameIndex maps each frame of this node to the log entry that contains it.
 type frameIndex struct {
 	mu   sync.Mutex // guards list; no other lock is taken while it is held
 	list []proposed // ascending by seq and by index
@@ -32,9 +32,9 @@ func (w *frameIndex) note(seq, index uint64) {
 	w.list = append(w.list, proposed{seq, index})
 }
 
-// of returns the index of the entry that has a frame, or 0 if it is not applied yet. For a frame
-// that is too old to be remembered it returns the index of a later entry: a node with that entry
-// has the frame too.
+// The method of returns the index of the entry that contains frame seq, or 0 if that entry is not
+// applied yet. For a frame that is too old to be remembered it returns the index of a later entry:
+// a node with that entry has the frame too.
 func (w *frameIndex) of(seq uint64) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -80,7 +80,7 @@ func (g *Group) Copies(seq uint64) (n int64) {
 }
 
 // copied is called when another replica has more on its disk than before. It wakes the host once if
-// Copies was called since the last time.
+// Copies was called since the last wake-up.
 func (g *Group) copied() {
 	if g.copiesWanted.Load() && g.copiesWanted.Swap(false) {
 		g.options.Settled()

@@ -23,7 +23,7 @@ type Host struct {
 	words   []string
 	leads   bool
 	knew    []string      // copy of words, made when the host last began to lead
-	settled chan struct{} // closed and replaced when further fates are known
+	settled chan struct{} // closed and replaced when more writes or reads are settled
 	Hold    chan struct{} // if not nil, no further entries are applied until it is closed
 }
 
@@ -87,14 +87,14 @@ func (h *Host) Wake() {
 	h.settled = make(chan struct{})
 }
 
-// Next returns a channel that is closed when further fates are known.
+// Next returns a channel that is closed when more writes or reads are settled.
 func (h *Host) Next() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.settled
 }
 
-// Leads reports whether the host carries out words.
+// Leads reports whether the host leads, and so accepts writes.
 func (h *Host) Leads() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -114,7 +114,7 @@ func (h *Host) Words() []string {
 // ErrNotLeader says that another host has to be asked.
 var ErrNotLeader = errors.New("not the leader")
 
-// Write carries out a word and waits for its fate.
+// Write appends a word and waits for the outcome.
 func (h *Host) Write(word string) error {
 	h.mu.Lock()
 	if !h.leads {
@@ -130,7 +130,8 @@ func (h *Host) Write(word string) error {
 	return h.fate(index)
 }
 
-// Read returns the last words as a client may see them: once they are committed.
+// Read returns the last words. It waits until they are committed, because a client must not see
+// them earlier.
 func (h *Host) Read(most int) ([]string, error) {
 	h.mu.Lock()
 	if !h.leads {

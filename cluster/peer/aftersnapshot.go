@@ -5,21 +5,21 @@ import "github.com/hashicorp/raft"
 // This file corrects what Raft v1.8.0 gets wrong when the log of a follower differs from its
 // leader's.
 
-// afterSnapshot corrects what Raft takes for the end of its log after it has installed a snapshot.
-// Raft drops the log that the snapshot replaced, but still takes the last entry of that log for the
-// newest. If that entry is behind the snapshot's end, and only a deposed leader had it, Raft
-// refuses the entries that follow the snapshot. The leader then sends the same snapshot again and
-// again, until the node is restarted.
+// afterSnapshot corrects Raft's record of its last log entry after Raft has installed a snapshot.
+// Raft drops the log that the snapshot replaced, but still treats the last entry of that log as the
+// newest. If that entry is past the snapshot's end, and only a deposed leader had it, Raft refuses
+// the entries that follow the snapshot. The leader then sends the same snapshot again and again,
+// until the node is restarted.
 //
 // So afterSnapshot hands Raft the entry that the snapshot ends with, in the name and term of the
-// leader that sent the snapshot. The log claims to have another entry at that index
-// (Log.MaskSnapshotEnd). Raft therefore cuts off that entry with all behind it, and takes the new
-// one for the last. The log does not store the new entry, because the snapshot has it. If another
+// leader that sent the snapshot. The log pretends to have a different entry at that index
+// (Log.MaskSnapshotEnd). Raft therefore truncates the log from that index on, and treats the new
+// entry as the last. The log does not store the new entry, because the snapshot has it. If another
 // term has begun meanwhile, Raft refuses the entry, and the next leader sends a snapshot of its
 // own.
 //
-// It runs on the goroutine that answers. The queue to Raft has room: the snapshot's request was in
-// it, and its answer is not counted yet.
+// afterSnapshot runs on the goroutine that sends Raft's answers. The queue to Raft has room: the
+// snapshot's request had a place in the queue, and still counts as unanswered.
 func (t *Transport) afterSnapshot(q *peerRequest, a raft.RPCResponse) {
 	m, ok := q.command.(*raft.InstallSnapshotRequest)
 	if !ok || a.Error != nil || t.log == nil || m.LastLogIndex <= 1 {
@@ -40,19 +40,20 @@ func (t *Transport) afterSnapshot(q *peerRequest, a raft.RPCResponse) {
 	}
 }
 
-// boundCommit lowers the commit index in a request to the last entry that the request has or
-// follows. Raft would apply the leader's commit index to all entries of this node, but entries
-// behind those of the request may come from a deposed leader. Such requests occur: a leader that is
-// slow to read its commit index asks about older entries and reports newer ones as committed.
+// boundCommit lowers the commit index in a request to the request's last entry, or to PrevLogEntry
+// if the request has no entries. Raft would apply the leader's commit index to all entries of this
+// node, but entries after those of the request may come from a deposed leader. Such requests occur:
+// a leader that is slow to read its commit index asks about older entries and reports newer ones as
+// committed.
 func boundCommit(m *raft.AppendEntriesRequest) {
 	m.LeaderCommitIndex = min(m.LeaderCommitIndex, m.PrevLogEntry+uint64(len(m.Entries)))
 }
 
 // skipSnapshot removes from a request the entries that are in this node's newest snapshot and no
 // longer in its log. Raft does not find the entry before them and would refuse the request. If the
-// answers to its last requests were lost, the leader would then ask about ever older entries, and
-// would commit nothing with this node. All entries in a snapshot are committed, so every leader has
-// the same ones.
+// answers to the leader's last requests were lost, the leader would then ask about ever older
+// entries, and would commit nothing with this node. All entries in a snapshot are committed, so
+// every leader has the same ones.
 func (t *Transport) skipSnapshot(m *raft.AppendEntriesRequest) {
 	if t.log == nil || len(m.Entries) == 0 {
 		return
@@ -68,11 +69,11 @@ func (t *Transport) skipSnapshot(m *raft.AppendEntriesRequest) {
 	m.PrevLogEntry, m.PrevLogTerm = index, term
 }
 
-// has reports whether this node has the last entry of an offered snapshot, in its log or in its own
-// snapshot, and so all entries before it. Raft must not see such a snapshot: it would go back to it
-// and drop what it has confirmed since, or refuse it for ever. Such a snapshot comes from a leader
-// that removed an unreachable replica and added it again: it may still be sending to the old
-// replica.
+// has reports whether this node already has the last entry of an offered snapshot, in its log or in
+// its own snapshot. The node then has all earlier entries too. Raft must not see such a snapshot.
+// Raft would either roll back to it and drop the entries confirmed since, or refuse it for ever.
+// Such a snapshot comes from a leader that removed an unreachable replica and added it again: the
+// leader may still be sending to the old replica.
 func (t *Transport) has(m *raft.InstallSnapshotRequest) bool {
 	r := t.bound.Load()
 	if t.log == nil || r == nil || r.CurrentTerm() != m.Term {

@@ -8,14 +8,15 @@ import (
 )
 
 // admitCandidate lets Raft vote for a candidate that became a voter in entries that this node does
-// not have yet. Raft v1.8.0 refuses each candidate that is no voter in its own configuration. If
+// not have yet. Raft v1.8.0 refuses each candidate that is not a voter in its own configuration. If
 // the leader dies while this node is behind, and the majority needs this node, nobody wins: this
-// node refuses the others, and they refuse it for its shorter log. The protocol needs no such
-// check (Ongaro's thesis, 4.1).
+// node refuses the others, and they refuse it for its shorter log. The protocol needs no such check
+// (Ongaro's thesis, 4.1).
 //
 // Raft looks up the request's ID in the configuration, and records the vote for its Addr. So
 // admitCandidate replaces the ID with that of a known voter. It does so only if the candidate's log
-// is newer; otherwise this node knows best who votes, and a removed node is still refused.
+// is newer than this node's. Otherwise this node's configuration is at least as recent as the
+// candidate's, and a removed node is still refused.
 func (t *Transport) admitCandidate(request any) {
 	var header *raft.RPCHeader
 	var term, index uint64

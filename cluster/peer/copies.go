@@ -18,18 +18,18 @@ type copies struct {
 	mu    sync.Mutex // guards term and peers; no other lock is taken while it is held
 	term  uint64
 	peers map[raft.ServerID]peerCopy
-	moved func() // called without mu when synced of a replica has grown; set before Raft starts
+	moved func() // called without mu when a replica has synced more; set before Raft starts
 }
 
-// peerCopy is what this node knows of one replica in the term of copies.
+// peerCopy is what this node knows of one replica in the term copies.term.
 type peerCopy struct {
 	synced uint64    // the replica has everything up to this entry on its disk; 0: unknown
 	heard  time.Time // when the replica last answered
 }
 
 // answered notes the answer to a request with entries. A follower syncs the entries before it
-// confirms them, and confirms them only if its log before them is the same as here. A heartbeat
-// names no entry, so its answer says nothing about the log.
+// confirms them, and confirms them only if its log matches the leader's up to these entries. A
+// heartbeat names no entry, so its answer says nothing about the log.
 func (c *copies) answered(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, at time.Time) {
 	synced := args.PrevLogEntry
 	if n := len(args.Entries); n > 0 {
@@ -45,7 +45,8 @@ func (c *copies) installed(id raft.ServerID, args *raft.InstallSnapshotRequest, 
 	c.note(id, args.Term, at, !resp.Success, args.LastLogIndex, resp.Term <= args.Term)
 }
 
-// note takes one answer. A silent answer says nothing about the log, only that the node is there.
+// note records one answer. If silent is true, the answer shows only that the node is alive, and
+// says nothing about its log.
 func (c *copies) note(id raft.ServerID, term uint64, at time.Time, silent bool, synced uint64, has bool) {
 	c.mu.Lock()
 	if term < c.term {
@@ -72,7 +73,7 @@ func (c *copies) note(id raft.ServerID, term uint64, at time.Time, silent bool, 
 	}
 }
 
-// of returns what this node knows of a replica in a term.
+// The method of returns what this node knows of a replica in a term.
 func (c *copies) of(id raft.ServerID, term uint64) peerCopy {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,8 +83,8 @@ func (c *copies) of(id raft.ServerID, term uint64) peerCopy {
 	return c.peers[id]
 }
 
-// Copied returns the newest entry up to which another node has synced this leader's log, as far as
-// it has said in this term, and when that node last answered.
+// Copied returns the newest entry up to which another node has synced this leader's log, according
+// to that node's answers in this term. It also returns when that node last answered.
 func (t *Transport) Copied(id raft.ServerID, term uint64) (synced uint64, heard time.Time) {
 	p := t.copies.of(id, term)
 	return p.synced, p.heard

@@ -1,5 +1,6 @@
-// Package peer connects the nodes of a cluster. It carries Raft's messages, one Transport for each
-// group, and calls, whose contents it does not know. It knows what is on the disk only through Log.
+// Package peer connects the nodes of a cluster. It carries Raft's messages, with one Transport for
+// each group. It also carries calls, whose contents it does not interpret. It reaches the disk only
+// through Log.
 //
 //	raft ── Transport (one for each group) ──┐                         ┌── Transport ── raft
 //	        Net.Call ────────────────────────┤                         ├── the Handler of Net.Handle
@@ -9,34 +10,37 @@
 //	                       link ── outConn ──┼── call ─────▶ inConn ───┘
 //	                                         └── snapshot ─▶ inConn        one connection each
 //
-// docs/format/peers.md describes the bytes: wire.go has the frames, messages.go what is in them,
-// handshake.go what comes before the first.
+// docs/format/peers.md describes the wire format. wire.go has the frames, messages.go has their
+// contents, and handshake.go has the exchange before the first frame.
 //
 // With TLS a certificate proves the name of a node, not its id. Options.Vouch says which id belongs
-// to which name. A node whose id it does not know is a stranger: it may make the calls of
-// Net.HandleOpen, for example to join, and nothing else (vouch.go).
+// to which name. A node whose id Options.Vouch does not know is a stranger: it may make the calls
+// of Net.HandleOpen, for example to join, and nothing else (vouch.go).
 //
-// readbarrier.go proves for a read that this node still leads. copies.go remembers what other nodes
-// have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go and
-// heldanswers.go do what Raft v1.8.0 leaves undone between nodes; each says why it is needed.
+// readbarrier.go proves that this node still leads, which a read needs. copies.go remembers what
+// other nodes have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go and
+// heldanswers.go fill gaps in how Raft v1.8.0 communicates between nodes; each file says why it is
+// needed.
 //
 // # Goroutines
 //
-// No goroutine only sends: whoever has a frame writes it, with the frames that others have added
-// meanwhile. A reader never waits for a group or a handler; a request that is too much is refused.
+// There is no dedicated sending goroutine. A goroutine that has a frame writes the frame itself,
+// together with any frames that other goroutines have added meanwhile. A reading goroutine never
+// waits for a group or a handler. It refuses a request for which there is no room.
 //
-//	Net.Serve, Net.watch          accept connections; end what has timed out
-//	Net.lookAtFiles               with TLS: looks whether the files of the certificate can still be read
+//	Net.Serve, Net.watch          accept connections; enforce timeouts
+//	Net.lookAtFiles               with TLS: checks that the certificate's files can still be read
 //	outConn.read, Net.accepted    one for each connection: read answers; read requests
 //	Transport.answer              one for each group: sends what Raft answers
-//	Transport.tellCommitted       one for a follower that has to hear what is committed
-//	heartbeatBatch.leave's        one for each connection, for a moment: write the heartbeats that have waited for each other
+//	Transport.tellCommitted       one for a follower that must be told the commit index
+//	heartbeatBatch.leave's        one for each connection, short-lived: writes the batch
 //
-// Besides, there is one for each attempt to connect and for each call that is handled, and there
-// are two for each snapshot that is sent. All end at Net.Close, which waits for them.
+// There is also one goroutine for each attempt to connect and for each call that is handled, and
+// there are two for each snapshot that is sent. All end at Net.Close, which waits for them.
 //
 // # Locks
 //
-// A goroutine takes them in this order: link.mu or Transport.mu, Net.mu, wireConn.mu. With any
-// other lock of the package held, readBarrier.mu among them, no further one is taken.
+// A goroutine takes the locks in this order: link.mu or Transport.mu, Net.mu, wireConn.mu. A
+// goroutine that holds any other lock of the package, including readBarrier.mu, takes no further
+// lock.
 package peer

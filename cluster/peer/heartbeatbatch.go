@@ -6,8 +6,8 @@ import (
 )
 
 // heartbeatBatch collects the connections on which heartbeats wait to be sent, and writes to all of
-// them at the same moment. Waking an idle node costs more than the node's work after that, and the
-// answers then arrive together as well.
+// them at the same moment. Batching helps because waking an idle node costs more than the work that
+// the node then does. The answers to a batch also arrive together.
 type heartbeatBatch struct {
 	wait time.Duration
 

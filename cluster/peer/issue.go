@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// This file issues certificates for the port of clients. They do not name a node, see
-// certificateName.
+// This file issues certificates for the client port. They do not name a node, see certificateName.
 
 // SaveServer issues a certificate for a server that clients reach by the names and addresses in
 // hosts. It writes <name>.crt and <name>.key to a directory, and replaces no file.
@@ -28,13 +27,13 @@ func (a *Authority) SaveServer(dir, name string, hosts []string, now time.Time) 
 			t.DNSNames = append(t.DNSNames, strings.ToLower(host))
 		}
 	}
-	// The server is also a client where it forwards commands to other servers.
+	// The server is also a client when it forwards commands to other servers.
 	t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	return a.save(dir, name, t)
 }
 
 // SaveClient issues a certificate for a client and writes it as SaveServer does. With
-// tls-auth-clients-user, name is the user that the certificate logs in.
+// tls-auth-clients-user, name is the user as whom the certificate's holder is logged in.
 func (a *Authority) SaveClient(dir, name string, now time.Time) error {
 	t, err := certificateTemplate(name, now)
 	if err != nil {

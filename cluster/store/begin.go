@@ -9,7 +9,7 @@ import (
 )
 
 // The first node of a cluster creates the groups of the cluster, and may crash at any point. Until
-// its identity says that all groups have begun, each start does what is missing.
+// its identity says that all groups have begun, each start completes the missing steps.
 
 // BeginGroup makes a node the only member of a group, unless the group has members already.
 // raft.BootstrapCluster does the same, but it stores the term first and refuses a group that has a
@@ -32,8 +32,8 @@ func BeginGroup(id raft.ServerID, log *GroupLog, stable *Stable, snapshots *Snap
 	return log.StoreLog(&raft.Log{Index: 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(alone)})
 }
 
-// hasMembers reports whether a group has members here. It has them if it has any entry or snapshot,
-// because the first entry names the members, and so does each snapshot.
+// hasMembers reports whether a group has members on this node. Any entry or snapshot proves that it
+// does, because the first entry names the members, and so does each snapshot.
 func hasMembers(log *GroupLog, snapshots *Snapshots) (bool, error) {
 	last, err1 := log.LastIndex()
 	list, err2 := snapshots.List()
@@ -41,8 +41,8 @@ func hasMembers(log *GroupLog, snapshots *Snapshots) (bool, error) {
 }
 
 // HoldsNothing reports whether a node has neither an entry nor a snapshot of any group. Such a node
-// has never heard from a member of its cluster. A node that has something of a shard, but not the
-// record of the members yet, is already a member.
+// has never heard from a member of its cluster. A node with an entry or a snapshot of any shard is
+// already a member, even if it does not have the membership record yet.
 func HoldsNothing(fs aof.FS, dir string, logs *NodeLog, shards int, fatal func(error)) (bool, error) {
 	for id := range FirstShard + shards {
 		if last, err := logs.Group(uint16(id)).LastIndex(); last > 0 || err != nil {

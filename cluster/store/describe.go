@@ -8,14 +8,15 @@ import (
 	"github.com/streamd/streamd/aof"
 )
 
-// Record is one record of a group in a node's log, in a form for people.
+// Record is one record of a group in a node's log, in human-readable form.
 type Record struct {
 	Text  string // description of the record, without the ops
 	Group uint16
 	Ops   []byte // ops of an entry; nil for other records
 }
 
-// Meta reports whether the ops are lines of JSON of the members' group, and not ops of a shard.
+// Meta reports whether the ops are JSON lines of the meta group (MembersGroup), rather than ops of
+// a shard.
 func (r *Record) Meta() bool { return r.Group == MembersGroup }
 
 // DescribeRecord decodes the payload of a group's frame. The ops of the result share the memory of

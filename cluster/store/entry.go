@@ -15,13 +15,13 @@ import (
 //	└─────────┴──────┴──────────┴──────────┴──────┴──────┴─────┘
 //
 // A leader carries out ops before they are in the log. So an entry counts only if it continues the
-// state for which its ops were made. The field prev repeats the field last of the entry before.
-// Each replica compares both fields and the proposer with the newest entry that has counted. If
-// they differ, it skips the entry.
+// state for which its ops were made. An entry's `prev` repeats the `last` of the previous entry.
+// Each replica compares an entry's `prev` and `proposer` with the `last` and `proposer` of the
+// newest entry that counted. If they differ, the replica skips the entry.
 //
-// This matters when a leader loses its office and wins it back at once. Raft may then have lost one
-// of its entries, but take the next. Skipping that one keeps its ops from a state that they were not
-// made for.
+// This matters when a leader loses the leadership and wins it back at once. Raft may then have lost
+// one of the leader's entries, but accept the next. Skipping that next entry keeps its ops from
+// being applied to the wrong state.
 const (
 	// EntryHeader is how many bytes come before the ops.
 	EntryHeader  = 32

@@ -2,14 +2,14 @@ package store
 
 import "sync/atomic"
 
-// Failure records the first write, sync or read that went wrong. It ends a store, a group or a
-// node.
+// Failure records the first write, sync or read that went wrong. A failure ends a store, a group or
+// a node.
 //
-// hashicorp/raft logs some such errors, steps down and goes on, although nobody knows what is on
-// disk of its log or its vote. A second sync would report success for data that the kernel has
-// already thrown away. With other errors it panics, and the operator does not find the cause in the
-// output. So code that meets a failure gets no answer before fatal has returned, and in production
-// fatal ends the process.
+// hashicorp/raft logs some such errors, steps down and goes on, although the state of its log or
+// its vote on disk is unknown. A second sync would report success for data that the kernel has
+// already thrown away. On other errors Raft panics, and the operator does not find the cause in the
+// output. So a call that meets a failure blocks until fatal has returned. In production fatal ends
+// the process.
 type Failure struct {
 	cause atomic.Pointer[error]
 	fatal func(error)

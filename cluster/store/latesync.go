@@ -9,10 +9,10 @@ import (
 
 // A leader syncs an entry while its followers write and sync theirs. So a commit takes as long as
 // the slower of the two, not as long as both together (Ongaro, Consensus: Bridging Theory and
-// Practice, 10.2.1). Raft v1.8.0 does not know this: once StoreLogs returns, it sends the entries
-// and counts its own node among those that have them. So StoreLogs returns before the sync, and the
-// transport calls Sync before it hands Raft a follower's answer. While there is another voter,
-// nothing is committed without such an answer.
+// Practice, 10.2.1). Raft v1.8.0 does not support this: once StoreLogs returns, it sends the
+// entries and counts its own node among those that have them. So StoreLogs returns before the sync,
+// and the transport calls Sync before it hands Raft a follower's answer. While there is another
+// voter, nothing is committed without such an answer.
 
 // lateSyncs lists the writes of a group's log that may not be synced yet.
 type lateSyncs struct {
@@ -31,9 +31,9 @@ type lateWrite struct{ last, position uint64 }
 // Sync has returned for the entries that the answer is about.
 func (g *GroupLog) SyncLater(allowed func() bool) { g.late.allowed = allowed }
 
-// leavesSync reports whether StoreLogs may return before the write that ends at position is synced.
-// If so, it has told NodeLog.run to sync it. An entry that changes the members is always synced
-// first: from then on another majority may be enough, and this node may be that majority.
+// leavesSync reports whether StoreLogs may return without syncing the write that ends at position.
+// If so, leavesSync has asked NodeLog.run to sync the write. An entry that changes the members is
+// always synced first, because it changes the quorum, and this node alone may be the new quorum.
 func (g *GroupLog) leavesSync(logs []*raft.Log, position uint64) bool {
 	if g.late.allowed == nil || !g.late.allowed() {
 		return false

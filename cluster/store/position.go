@@ -8,14 +8,15 @@ import (
 	"io"
 )
 
-// Position says which log entries a state contains: all those up to Index that count.
+// Position says which log entries a state contains: all entries up to Index, except those that
+// Chain.Counts skips.
 type Position struct {
 	Index uint64
 	Chain Chain // the newest entry up to Index that counted
 }
 
-// The state in a snapshot of a group begins with its position, which can be above the index that
-// Raft gives the snapshot: the leader carries commands out before they are in the log.
+// The state in a snapshot of a group begins with its position. The position can be above the index
+// that Raft gives the snapshot, because the leader carries out commands before they are in the log.
 //
 //	0            8       16         24     32      36
 //	┌────────────┬───────┬──────────┬──────┬───────┬───────┐
@@ -23,8 +24,8 @@ type Position struct {
 //	│  8 bytes   │  u64  │   u64    │ u64  │  u32  │   …   │
 //	└────────────┴───────┴──────────┴──────┴───────┴───────┘
 //
-// crc is the CRC-32C of what is before it. The state has a digest of its own; a replica with a
-// wrong position would leave entries out.
+// crc is the CRC-32C of the bytes before it. The state has its own digest. The position needs a
+// checksum too, because a replica with a wrong position would skip entries.
 const (
 	positionMagic   = "STREAMDG"
 	positionCovered = 32

@@ -12,7 +12,7 @@ type element struct {
 	Element
 	sent  int64 // the element was added after this time; never: nobody added it
 	known int64 // the element was there at this time
-	proof int   // operation that returned at known
+	proof int   // index of the operation that returned at the time `known`
 	shown int64 // latest time at which the element was still there
 	taker int   // operation whose answer says that it took the element, or -1
 	out   int64 // the element may be gone from this time on
@@ -49,7 +49,7 @@ type view struct {
 	from, to int64
 	shown    []Element
 	limited  bool   // there may be more elements after the shown ones
-	missed   string // element that was looked for alone, and not found
+	missed   string // the single element that the operation looked for and did not find
 }
 
 // collections checks lists, sets and sorted sets. Q1: an element that appears was added before. Q2:
@@ -202,8 +202,8 @@ func (c *collection) peek(i int, o *Op) {
 	}
 }
 
-// putInDoubt handles elements whose Put is in doubt and that were seen: they were added before the
-// end of the doubt.
+// putInDoubt handles elements that were seen although their Put is in doubt. Such an element was
+// added before the period of doubt ended.
 func (c *collection) putInDoubt() {
 	for _, e := range c.elements {
 		if e.put.until != 0 && e.known != never {
@@ -212,7 +212,7 @@ func (c *collection) putInDoubt() {
 	}
 }
 
-// moved handles elements that are here although no confirmed command has moved them. It assigns
+// moved handles elements that are in c although no confirmed command has moved them. It assigns
 // each of them to a move in doubt.
 func (j *judge) moved(c *collection) {
 	if c.source == nil {
@@ -248,7 +248,7 @@ func (j *judge) vanished(c *collection) {
 			missing = append(missing, e)
 		}
 	}
-	// The element that was seen last gets the command that was in doubt the longest.
+	// The element that was seen last is assigned to the command whose period of doubt ended last.
 	slices.SortFunc(missing, func(a, b *element) int { return cmp.Or(compareInt(b.shown, a.shown), cmp.Compare(a.Value, b.Value)) })
 	takes := slices.SortedFunc(slices.Values(c.takes), func(a, b doubt) int { return compareInt(b.until, a.until) })
 	for i, e := range missing {

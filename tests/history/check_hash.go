@@ -7,17 +7,17 @@ import (
 	"strconv"
 )
 
-// fieldValue is a value that a field of a hash had, during one period without a break, because
-// every write has a different value.
+// fieldValue is a value that a field of a hash had. Every write has a different value, so the field
+// had the value for one unbroken period.
 type fieldValue struct {
 	text  string
 	n     int64 // the value as a number, in a counter
 	sent  int64 // the field got the value after this time; never: nobody wrote the value
 	known int64 // the field had the value at some time before this
-	proof int   // operation that returned at known
+	proof int   // index of the operation that returned at the time `known`
 	shown int64 // the field had the value at some time after this
-	last  int   // operation that began at shown
-	until int64 // latest effect of the write, if that is in doubt; else never
+	last  int   // index of the operation that began at the time `shown`
+	until int64 // for a write in doubt, the latest time it can take effect; else never
 }
 
 // field is one field of a hash.

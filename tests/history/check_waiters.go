@@ -15,9 +15,9 @@ func (j *judge) atLeast(o *Op) int64 {
 	return max(0, o.BlockMS*int64(time.Millisecond)-int64(j.lim.IdleSlack))
 }
 
-// waiters checks the answers to clients that waited for elements of lists and sorted sets. Q5: of
-// the clients that wait for the same, the first one is served first. Q6: a wait does not end too
-// early without an element, and a client that cannot be served here gets the reason.
+// waiters checks the answers to clients that waited for elements of lists and sorted sets. Q5:
+// clients that wait on the same key are served in the order of their arrival. Q6: a wait does not
+// end too early without an element, and a client that cannot be served here gets the reason.
 func (j *judge) waiters() {
 	sent := map[string]int64{} // by value: when an element was added
 	at := map[string][]int{}   // by key: the answered commands that waited there
@@ -49,8 +49,8 @@ func (j *judge) waiters() {
 	}
 }
 
-// sendsAway reports whether a refusal is a valid end of a wait: an error that tells the client to
-// go elsewhere or try again, or the client had left.
+// sendsAway reports whether a refusal is a valid end of a wait. It is valid if the error tells the
+// client to go elsewhere or try again, or if the client had already left.
 func sendsAway(text string) bool {
 	return slices.ContainsFunc([]string{"MOVED ", unblocked, "CLUSTERDOWN ", "TRYAGAIN ", "READONLY ", ErrNotSent.Error()},
 		func(begin string) bool { return strings.HasPrefix(text, begin) })

@@ -34,10 +34,10 @@ func servedKeys(run *Run) map[string]*served {
 	return keys
 }
 
-// doubt returns the period in which o, which is in doubt, may have had its effect. It ends when a
-// later command is served that was sent after the answer INDOUBT: the leader that served it has the
-// log entry, or nobody can commit that entry any more. After a lost connection there is no end,
-// because the server may still read the command at any time.
+// doubt returns the period in which o, which is in doubt, may have had its effect. The period ends
+// when the server answers a command that was sent after o's INDOUBT reply. By then, either the
+// leader has o's log entry, or nobody can commit that entry any more. After a lost connection the
+// period has no end, because the server may still read the command at any time.
 func (s *served) doubt(o *Op) doubt {
 	if o.Class != InDoubt || s == nil {
 		return doubt{o.Invoke, never}

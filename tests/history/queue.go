@@ -14,8 +14,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Queue is a load on a stream whose options make it a job queue, and the judge of the answers to
-// its clients:
+// Queue is a workload for a stream whose options make it a job queue. It checks the answers to its
+// clients against these rules:
 //
 //   - an added job is worked on to the end, or becomes a dead letter, exactly once;
 //   - an acknowledged job is never delivered again, and is not a dead letter;
@@ -70,7 +70,7 @@ func (q *Queue) Setup(ctx context.Context, c Client) error {
 
 func ms(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) + "ms" }
 
-// Produce adds a job, one in three with a delay.
+// Produce adds a job. One job in three has a delay.
 func (q *Queue) Produce(ctx context.Context, c Client, r *rand.Rand) {
 	delay := time.Duration(0)
 	if r.IntN(3) == 0 {
@@ -146,8 +146,8 @@ func (q *Queue) deliver(v resp.Value, asked time.Time) (jobs []*queueJob, err er
 	return jobs, err
 }
 
-// tooEarly returns a description of how much too early a delivery is that is answered now, "" if it
-// is not. Servers have times in whole milliseconds.
+// tooEarly describes by how much a delivery that was answered at now came too early. It returns ""
+// if the delivery was not early. It allows for servers keeping times in whole milliseconds.
 func (q *Queue) tooEarly(j *queueJob, now time.Time) string {
 	const grain = time.Millisecond
 	if wait := j.due.Sub(now) - grain; wait > 0 {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// jobQueue is a key in which job libraries keep jobs, with their commands for it.
+// jobQueue is a key in which job libraries keep jobs, and the commands that they use on that key.
 type jobQueue struct {
 	key    string
 	put    string
@@ -81,8 +81,8 @@ func (k *Worker) race(ctx context.Context, q jobQueue) {
 	}
 }
 
-// finish removes a job that the worker has taken from the list of active jobs. If the answer is in
-// doubt, it tries again.
+// finish removes one of the worker's jobs from the list of active jobs. If the answer is in doubt,
+// it tries again.
 func (k *Worker) finish(ctx context.Context) {
 	if len(k.active) == 0 {
 		k.take(ctx)

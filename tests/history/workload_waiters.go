@@ -16,7 +16,8 @@ var waitQueues = []jobQueue{
 }
 
 const (
-	// waitersEach is the number of clients of Plan.Waiters for each one that adds elements.
+	// waitersEach sets the mix of clients in Plan.Waiters: one client in waitersEach adds elements,
+	// and the others wait.
 	waitersEach = 10
 	mostWaitMS  = 6000
 )

@@ -1,8 +1,8 @@
 // This program uses a job queue as the documentation of github.com/hibiken/asynq says: `asynq
-// HOST:PORT QUEUE add COUNT PAUSE_MS`, and `work [CRASH_AFTER]`. Of twenty jobs two fail at first,
-// and one is due a second later. A worker does one job at a time. With CRASH_AFTER it kills itself
-// after it has begun that many jobs. Several addresses, separated by commas, are the nodes of a
-// cluster.
+// HOST:PORT QUEUE add COUNT PAUSE_MS`, and `work [CRASH_AFTER]`. In every twenty jobs, one fails on
+// its first attempt, and one is delayed by a second. A worker does one job at a time. With
+// CRASH_AFTER it kills itself after it has begun that many jobs. Several addresses, separated by
+// commas, are the nodes of a cluster.
 package main
 
 import (

@@ -87,7 +87,7 @@ func (q *queue) enqueue(jobs []redis.XMessage) {
 	}
 }
 
-// reclaim takes over entries that were pending for long, one by one.
+// reclaim takes over entries that have been pending for too long, one by one.
 func (q *queue) reclaim(ctx context.Context) {
 	for range time.Tick(min(q.idle, time.Second)) {
 		pending, err := q.client.XPendingExt(ctx, &redis.XPendingExtArgs{

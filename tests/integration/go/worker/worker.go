@@ -17,7 +17,8 @@ import (
 type Queue interface {
 	Publish(ctx context.Context, stream string, texts []string) error
 	// Work calls do for each job, until that is no longer possible. It takes over jobs that other
-	// workers have held for idle. 0 means the framework's own default.
+	// workers have held for at least the duration idle. An idle of 0 means the framework's own
+	// default.
 	Work(ctx context.Context, stream string, idle time.Duration, do func(text string) error) error
 }
 
