@@ -1,5 +1,5 @@
-// Package bitmap reads, changes and combines strings of bits, as the bitmap commands see them: bit
-// 0 is the highest of the first byte, and bits behind the end are 0.
+// Package bitmap reads, changes and combines bit strings for the bitmap commands. Bit 0 is the
+// highest bit of the first byte, and bits past the end read as 0.
 package bitmap
 
 import (
@@ -7,7 +7,7 @@ import (
 	"math/bits"
 )
 
-// Get returns the bit at a place.
+// Get returns the bit at a bit offset.
 func Get(b []byte, at int64) int {
 	if at>>3 >= int64(len(b)) {
 		return 0
@@ -15,7 +15,7 @@ func Get(b []byte, at int64) int {
 	return int(b[at>>3]>>(7-at&7)) & 1
 }
 
-// Set changes the bit at a place, which must be in b.
+// Set changes the bit at a bit offset, which must be within b.
 func Set(b []byte, at int64, bit int) {
 	mask := byte(0x80) >> (at & 7)
 	if bit == 0 {
@@ -40,7 +40,8 @@ func Count(b []byte) int64 {
 	return int64(n)
 }
 
-// CountRange returns how many bits from first to last are 1. Both must be in b.
+// CountRange counts the 1 bits between the offsets first and last, inclusive. Both offsets must be
+// within b.
 func CountRange(b []byte, first, last int64) int64 {
 	if first > last {
 		return 0
@@ -50,8 +51,8 @@ func CountRange(b []byte, first, last int64) int64 {
 	return n - int64(bits.OnesCount8(b[last>>3]&(0x7f>>(last&7))))
 }
 
-// Find returns the place of the first bit from first to last that is as asked for, -1 if there is
-// none. Both ends must be in b.
+// Find returns the offset of the first bit that equals `bit`, or -1 if there is none. It searches
+// the offsets first to last, which must both be within b.
 func Find(b []byte, bit int, first, last int64) int64 {
 	if first > last {
 		return -1

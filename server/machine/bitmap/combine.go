@@ -6,10 +6,12 @@ import (
 	"github.com/streamd/streamd/pages"
 )
 
-// Operation is a way to make one string of bits out of several. The numbers are in the log.
+// Operation is a BITOP operation, which combines several bit strings into one. Its numeric values
+// are stored in the log.
 type Operation int64
 
-// Operations. The first string is a, all others together are the rest.
+// Operations, each with the condition for a 1 bit in the result. "a" is the first string, and "the
+// rest" are all other strings.
 const (
 	And   Operation = iota // in all strings
 	Or                     // in any string
@@ -23,13 +25,13 @@ const (
 	lastOperation = One
 )
 
-// names has the words of BITOP.
+// names holds the BITOP keyword of each operation.
 var names = [lastOperation + 1]string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"}
 
 // Known reports whether there is such an operation.
 func (o Operation) Known() bool { return o >= 0 && o <= lastOperation }
 
-// String returns the word of BITOP.
+// String returns the operation's BITOP keyword.
 func (o Operation) String() string { return names[o] }
 
 // Operations returns all operations.
@@ -40,7 +42,7 @@ func Operations() (all [lastOperation + 1]Operation) {
 	return all
 }
 
-// Takes reports whether an operation can be done with so many strings.
+// Takes reports whether the operation accepts this number of input strings.
 func (o Operation) Takes(strings int) bool {
 	switch o {
 	case Not:
@@ -51,11 +53,11 @@ func (o Operation) Takes(strings int) bool {
 	return strings >= 1
 }
 
-// piece is how many bytes of all strings are combined before the next ones, so that the result
-// stays in the processor's cache.
+// piece is how many bytes Combine processes at a time across all strings, so that the partial
+// result stays in the CPU cache.
 const piece = 8 << 10
 
-// Combine returns what an operation makes of strings: as many bytes as the longest has.
+// Combine applies an operation to strings. The result is as long as the longest string.
 func Combine(o Operation, strings [][]byte) []byte {
 	size := 0
 	for _, s := range strings {
@@ -72,13 +74,13 @@ func Combine(o Operation, strings [][]byte) []byte {
 	return result
 }
 
-// combine fills result, whose bytes are 0, with the bytes of the combined strings from position
-// `at` on. For the operation One, twice must be as long as result.
+// combine fills result with the combined bytes of the strings, starting at byte offset `at`. result
+// must be zeroed. For the operation One, the buffer `twice` must be as long as result.
 func combine(o Operation, result []byte, strings [][]byte, at int, twice []byte) {
 	part := func(s []byte) []byte { return s[min(at, len(s)):min(at+len(result), len(s))] }
 	first, rest := part(strings[0]), strings[1:]
 	switch o {
-	case Diff, Diff1, AndOr: // the rest comes together first
+	case Diff, Diff1, AndOr: // the other strings are ORed first
 	default:
 		copy(result, first)
 	}
@@ -110,7 +112,7 @@ func combine(o Operation, result []byte, strings [][]byte, at int, twice []byte)
 	}
 }
 
-// The functions below change a by b. If b is shorter, zeros follow it.
+// The functions below combine b into a, in place. A shorter b counts as padded with zeros.
 
 func and(a, b []byte) {
 	clear(a[len(b):])
@@ -158,8 +160,8 @@ func invert(a []byte) {
 	}
 }
 
-// addOnce adds the string b. Then a has the bits that are set in any string, and twice those that
-// are set in more than one.
+// addOnce merges the string b into a and `twice`. Afterwards a has the bits that are set in any
+// string so far, and `twice` has the bits that are set in more than one.
 func addOnce(a, twice, b []byte) {
 	a, twice = a[:len(b)], twice[:len(b)]
 	for ; len(a) >= 8 && len(b) >= 8 && len(twice) >= 8; a, twice, b = a[8:], twice[8:], b[8:] {

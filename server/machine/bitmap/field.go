@@ -6,17 +6,17 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// MostBytes is the longest string of bits, 512 MiB.
+// MostBytes is the maximum length of a bit string, 512 MiB.
 const MostBytes = 512 << 20
 
-// Errors of what clients write.
+// Errors for invalid arguments.
 const (
 	errType     resp.Error = "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
 	errPlace    resp.Error = "ERR bit offset is not an integer or out of range"
 	errOverflow resp.Error = "ERR Invalid OVERFLOW type specified"
 )
 
-// Field is an operation of BITFIELD on the integer at a place.
+// Field is one BITFIELD operation on the integer at a bit offset.
 type Field struct {
 	Type     Integer
 	At       int64
@@ -32,10 +32,10 @@ type Fields struct {
 	overflow Overflow
 }
 
-// ReadFields begins with the words after the key.
+// ReadFields returns a reader of BITFIELD's operations. words are the arguments after the key.
 func ReadFields(words [][]byte) Fields { return Fields{words: words} }
 
-// Next returns the next operation. ok is false behind the last one, and if there is an error.
+// Next returns the next operation. ok is false if no operation is left or if there is an error.
 func (f *Fields) Next() (field Field, ok bool, err error) {
 	for f.option("OVERFLOW", 1) {
 		if err := f.setOverflow(); err != nil {
@@ -73,10 +73,11 @@ func (f *Fields) Next() (field Field, ok bool, err error) {
 	return field, true, nil
 }
 
-// End returns the place behind the integer.
+// End returns the bit offset just past the integer.
 func (f *Field) End() int64 { return f.At + int64(f.Type.Bits) }
 
-// option consumes a word if at least so many others follow.
+// option consumes the next argument if it equals word and at least `others` arguments follow it. It
+// reports whether it consumed the argument.
 func (f *Fields) option(word string, others int) bool {
 	if len(f.words) <= others || !resp.Is(f.words[0], word) {
 		return false
@@ -109,11 +110,10 @@ func ParseInteger(text []byte) (t Integer, ok bool) {
 	return t, true
 }
 
-// ParsePlace reads the place of a bit.
+// ParsePlace parses a bit offset.
 func ParsePlace(text []byte) (int64, error) { return parsePlace(text, 0) }
 
-// parsePlace reads a place. If size is not 0, it can also be a number of integers with so many
-// bits, after a '#'.
+// parsePlace parses a bit offset. If size is not 0, it also accepts "#n", which means n*size bits.
 func parsePlace(text []byte, size int) (int64, error) {
 	unit := int64(1)
 	if size > 0 && len(text) > 0 && text[0] == '#' {

@@ -2,23 +2,23 @@ package bitmap
 
 import "math"
 
-// Integer is a type of integers of 1 to 64 bits within a string of bits: the highest bit first.
+// Integer is a BITFIELD integer type of 1 to 64 bits. The highest bit is stored first.
 type Integer struct {
-	Bits   int // at most 63 without a sign
+	Bits   int // at most 63 if unsigned
 	Signed bool
 }
 
-// Overflow says what becomes of a number that an Integer has no room for.
+// Overflow says what happens to a number that does not fit in an Integer.
 type Overflow uint8
 
 // Ways to handle an overflow.
 const (
 	Wrap     Overflow = iota // keeps the low bits
-	Saturate                 // takes the nearest number there is room for
+	Saturate                 // takes the nearest number that fits
 	Fail                     // changes nothing
 )
 
-// Get reads the integer at a place.
+// Get reads the integer at a bit offset.
 func (t Integer) Get(b []byte, at int64) int64 {
 	n := uint64(0)
 	for left := t.Bits; left > 0; {
@@ -32,7 +32,7 @@ func (t Integer) Get(b []byte, at int64) int64 {
 	return t.low(n)
 }
 
-// Put writes the low bits of n at a place. All of them must be in b.
+// Put writes the low bits of n at a bit offset. The whole integer must lie within b.
 func (t Integer) Put(b []byte, at, n int64) {
 	for left := t.Bits; left > 0; {
 		take := min(left, 8-int(at&7))
@@ -54,8 +54,8 @@ func (t Integer) low(n uint64) int64 {
 	return int64(n << unused >> unused)
 }
 
-// Add returns n+by as a number that t has room for. It returns false if there was an overflow and o
-// is Fail. If t has no sign, a negative n is above its range.
+// Add returns n+by, wrapped or saturated to fit t. ok is false if the sum overflows and o is Fail.
+// If t is unsigned, a negative n counts as too large.
 func (t Integer) Add(n, by int64, o Overflow) (sum int64, ok bool) {
 	least, most := int64(0), int64(math.MaxInt64>>(64-t.Bits))
 	if t.Signed {

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Choice is a random order of the places of a collection. Each place comes once, or with again any
-// number of times.
+// Choice is a random sequence of places (positions) in a collection. Each place occurs once, unless
+// `again` allows repeats.
 type Choice struct {
 	random Random
 	places uint64
 	again  bool      // a place may come more than once
-	come   uint64    // places returned so far, if each comes once
+	come   uint64    // places returned so far; unused with `again`
 	keys   [6]uint64 // select the permutation of the places
 }
 
@@ -21,7 +21,7 @@ func One(seed uint64, places int) int {
 	return r.Below(uint64(places))
 }
 
-// Many returns a Choice of several places. With again, a place may come more than once.
+// Many returns a Choice of several places. If `again` is set, places may repeat.
 func Many(seed uint64, places int, again bool) Choice {
 	c := Choice{random: Random(seed), places: uint64(places), again: again}
 	for i := range c.keys {
@@ -30,7 +30,8 @@ func Many(seed uint64, places int, again bool) Choice {
 	return c
 }
 
-// Next returns the next place. If each place comes only once, the caller stops when all have come.
+// Next returns the next place. If places may not repeat, the caller must stop once Next has
+// returned all of them.
 func (c *Choice) Next() int {
 	if c.again {
 		return c.random.Below(c.places)
@@ -50,7 +51,8 @@ func (c *Choice) Sorted(count int) []int {
 }
 
 // permuted maps i to another number below n, a different one for each i. The permutation is a
-// Feistel network over the next power of four. A result that is too large goes through it again.
+// Feistel network over the next power of four. A result of n or more goes through the network
+// again.
 func permuted(i, n uint64, keys *[6]uint64) uint64 {
 	half := max(bits.Len64(n-1)+1, 2) / 2
 	mask := uint64(1)<<half - 1

@@ -6,7 +6,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// mostRepeated bounds a reply that repeats elements and cannot be written in parts, as in scripts.
+// mostRepeated is the maximum number of elements in a reply with repeats, if the reply cannot be
+// written in parts (in a script, for example).
 const mostRepeated = 1 << 24
 
 // Source is a collection from which a command returns random elements.
@@ -19,9 +20,9 @@ type Source interface {
 	Image() Source                      // returns an image, which never changes
 }
 
-// Reply answers SRANDMEMBER and the like commands of other types. from is nil if the key does not
+// Reply answers SRANDMEMBER and similar commands of other types. from is nil if the key does not
 // exist. Without a count the reply is one element. A positive count asks for that many different
-// elements; with a negative one, elements may repeat.
+// elements; with a negative count, elements may repeat.
 func Reply(w *resp.Writer, from Source, counted bool, count int64, seed uint64) error {
 	switch {
 	case !counted && from == nil:
@@ -46,7 +47,7 @@ func Reply(w *resp.Writer, from Source, counted bool, count int64, seed uint64) 
 
 // Rest is the part of a list of chosen elements that is not written yet.
 type Rest struct {
-	From   Source // an image, if the rest is written later
+	From   Source // must be an image if the rest is written later
 	Choice Choice
 	Left   int64
 }
@@ -70,5 +71,6 @@ func (r *Rest) Append(w *resp.Writer, limit int) (more bool) {
 	return r.Left > 0
 }
 
-// Costs tells the loop that this reply takes 8 times as long to write as others of its length.
+// Costs tells the event loop that this reply takes 8 times as long to write as other replies of the
+// same length.
 func (r *Rest) Costs() int { return 8 }

@@ -8,7 +8,7 @@ type Area struct {
 	from   spot // the centre
 	radius float64
 	box    bool
-	width  float64 // of a box; radius is then the distance of its corners
+	width  float64 // for a box, whose radius is the distance from centre to corner
 	height float64
 }
 
@@ -17,9 +17,9 @@ func Circle(centre Place, radius float64) *Area {
 	return &Area{centre: centre, from: centre.spot(), radius: radius}
 }
 
-// Box returns the area of all places that are at most half the height north or south of the centre,
-// and, measured along their own latitude, at most half the width east or west of it. Both are in
-// metres.
+// Box returns a box around the centre. A place is inside if it is at most height/2 north or south
+// of the centre, and at most width/2 east or west of it, measured along the place's own latitude.
+// width and height are in metres.
 func Box(centre Place, width, height float64) *Area {
 	return &Area{centre: centre, from: centre.spot(), box: true, width: width, height: height, radius: math.Hypot(width/2, height/2)}
 }
@@ -27,7 +27,7 @@ func Box(centre Place, width, height float64) *Area {
 // Distance returns the metres from the centre to a place, and whether the place is in the area.
 func (a *Area) Distance(p Place) (metres float64, inside bool) {
 	up := earthRadius * math.Abs(radians(p.Latitude)-a.from.latitude)
-	if a.box && up > a.height/2 || up > a.radius*1.000001 { // rounding may make the way to a place in a circle a little longer
+	if a.box && up > a.height/2 || up > a.radius*1.000001 { // the margin allows for rounding
 		return 0, false
 	}
 	to := p.spot()

@@ -2,17 +2,17 @@ package geo
 
 import "math"
 
-// Range has the scores from First up to End, which is not included.
+// Range is a range of scores, from First (inclusive) to End (exclusive).
 type Range struct{ First, End float64 }
 
-// cell is one of the 2^n columns and 2^n rows into which the map is cut.
+// cell is one rectangle of a grid that divides the map into 2^n columns and 2^n rows.
 type cell struct {
 	x, y uint32
 	n    int
 }
 
-// next returns a cell some columns and rows away. The map has no edges here: the last column and
-// the last row are followed by the first.
+// next returns the cell that is `east` columns and `north` rows away. The grid wraps around at the
+// edges of the map.
 func (c cell) next(east, north int) cell {
 	last := uint32(1)<<c.n - 1
 	if east != 0 {
@@ -32,7 +32,7 @@ func (c cell) scores() Range {
 func (c cell) southWest() (west, south float64) { return corner(c.x, c.y, c.n) }
 func (c cell) northEast() (east, north float64) { return corner(c.x+1, c.y+1, c.n) }
 
-// bounds are the outermost degrees of an area. They can be beyond the edges of the map.
+// bounds is the bounding box of an area, in degrees. It may extend beyond the edges of the map.
 type bounds struct{ west, south, east, north float64 }
 
 func (a *Area) bounds() bounds {
@@ -50,26 +50,26 @@ func (a *Area) bounds() bounds {
 }
 
 // side returns how far the area can reach to the east and west, in radians. far is the cosine of
-// its latitude that is next to a pole.
+// the area's latitude that is closest to a pole.
 func (a *Area) side(far float64) float64 {
 	if !a.box {
 		return a.radius / earthRadius / far
 	}
-	// The shortest way between two places of one latitude leaves the latitude, so that a wide box
-	// reaches further than its width divided by the length of the latitude.
+	// The shortest path between two places on one latitude does not follow that latitude. So a wide
+	// box spans more longitude than its width would, measured along the latitude.
 	if across := sine(min(a.width/4/earthRadius, math.Pi/2)) / far; across < 1 {
 		return 2 * arcsine(across)
 	}
 	return math.MaxFloat64 * degree
 }
 
-// neighbours are the cells around one in the order in which Redis searches them: by how many
-// columns they are east, and by how many rows they are north.
+// neighbours lists a cell and the eight cells around it, in the order in which Redis searches them.
+// Each entry is an offset in columns to the east and rows to the north.
 var neighbours = [...]struct{ east, north int }{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
-// Ranges returns the scores that places in the area can have: those of the cell with the centre,
-// and of its neighbours. The size of the cells and their order are those of Redis, because replies
-// that are not sorted show them.
+// Ranges returns the score ranges that cover the area: the ranges of the centre's cell and of its
+// neighbours. The size and order of the cells are the same as in Redis, because they determine the
+// order of unsorted replies.
 func (a *Area) Ranges() []Range {
 	b := a.bounds()
 	n := a.cuts()
@@ -86,7 +86,7 @@ func (a *Area) Ranges() []Range {
 			continue
 		}
 		next := centre.next(to.east, to.north)
-		if i > 0 && next == last { // with two columns, the one in the east is also the one in the west
+		if i > 0 && next == last { // with two columns, east and west are the same cell
 			continue
 		}
 		all, last = append(all, next.scores()), next
@@ -99,8 +99,7 @@ func (a *Area) cell(n int) cell {
 	return cell{x, y, n}
 }
 
-// cuts returns into how many columns the map is cut, as a power of two, so that a cell is about as
-// large as the area.
+// cuts returns n such that, in a grid of 2^n columns, a cell is about as large as the area.
 func (a *Area) cuts() int {
 	const halfMap = 20037726.37 // metres on the map from its middle to an edge
 	if a.radius == 0 {

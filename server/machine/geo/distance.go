@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// earthRadius is the radius of the earth in metres that Redis computes with.
+// earthRadius is Redis's value for the radius of the earth, in metres.
 const earthRadius = 6372797.560856
 
 // spot is a place in radians.
@@ -44,7 +44,7 @@ func (s *spot) eastward(t *spot) float64 {
 	return arc(s.cosine * s.cosine * across * across)
 }
 
-// arc returns the metres between two places for which the haversine formula gives a.
+// arc converts a, the haversine of the angle between two places, to their distance in metres.
 func arc(a float64) float64 { return float64(2 * earthRadius * arcsine(min(math.Sqrt(a), 1))) }
 
 // AppendDistance appends a distance with four digits after the point.
@@ -61,8 +61,8 @@ var units = []struct {
 	metres float64
 }{{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}}
 
-// Unit returns the metres of a unit, whose name may be in any case. It returns 0 if there is no
-// such unit.
+// Unit returns the length of a unit in metres. The name is case-insensitive. Unit returns 0 if
+// there is no such unit.
 func Unit(name string) (metres float64) {
 	for _, unit := range units {
 		if strings.EqualFold(unit.name, name) {
@@ -72,7 +72,7 @@ func Unit(name string) (metres float64) {
 	return 0
 }
 
-// UnitName returns the name of the unit that has so many metres, "" if there is none.
+// UnitName returns the name of the unit with this length in metres, or "" if there is none.
 func UnitName(metres float64) string {
 	for _, unit := range units {
 		if unit.metres == metres {

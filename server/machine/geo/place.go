@@ -2,13 +2,13 @@ package geo
 
 import "math"
 
-// Limits of what has a score: the square map of the web ends there.
+// Only places within these limits have a score. They are the edges of the square Web Mercator map.
 const (
 	maxLongitude = 180
 	maxLatitude  = 85.05112878
 )
 
-// steps is how often a score cuts the map into halves, in each direction.
+// steps is how many times a score halves the map along each axis.
 const steps = 26
 
 // Place is a place on the earth, in degrees.
@@ -25,15 +25,15 @@ func (p Place) Score() float64 {
 	return float64(interleave(x, y))
 }
 
-// at returns the column and the row of a place, if the map ends at a latitude and is cut into 2^n
-// columns and rows. The last column begins at the limit itself, as in Redis.
+// at returns the column and row of a place in a grid of 2^n columns and rows. The map ends at
+// ±latitude. As in Redis, a place exactly on the upper limit gets column or row 2^n.
 func (p Place) at(n int, latitude float64) (x, y uint32) {
 	count := float64(uint64(1) << n)
 	return uint32((p.Longitude + maxLongitude) / (2 * maxLongitude) * count), uint32((p.Latitude + latitude) / (2 * latitude) * count)
 }
 
-// PlaceOf returns the place that a score stands for: the middle of the smallest cell. Every score
-// has one, also one that no place has.
+// PlaceOf returns the place that a score stands for: the middle of the smallest cell. It accepts
+// any score, even a score that Score never returns.
 func PlaceOf(score float64) Place {
 	x, y := separate(bitsOf(score))
 	west, south := corner(x, y, steps)
@@ -50,8 +50,8 @@ func corner(x, y uint32, n int) (west, south float64) {
 	return -maxLongitude + float64(float64(x)/count*(2*maxLongitude)), -maxLatitude + float64(float64(y)/count*(2*maxLatitude))
 }
 
-// bitsOf returns a score as a whole number. Negative and very large ones become what Redis makes of
-// them on most processors, on all of them here.
+// bitsOf converts a score to an integer. For negative and very large scores, the result in Redis
+// depends on the processor. bitsOf always returns what Redis gets on most processors.
 func bitsOf(score float64) uint64 {
 	const half = 1 << 63
 	switch {
@@ -65,7 +65,7 @@ func bitsOf(score float64) uint64 {
 	return half
 }
 
-// interleave returns the bits of x and y in turns, that of x before that of y.
+// interleave alternates the bits of x and y. In each pair, the bit of x is the higher one.
 func interleave(x, y uint32) uint64 { return spread(x)<<1 | spread(y) }
 
 // separate is the reverse of interleave.
@@ -91,8 +91,8 @@ func gather(b uint64) uint32 {
 	return uint32(b | b>>16)
 }
 
-// AppendHash appends the geohash of a place as other programs write it: 11 characters, on a map
-// that ends at the poles. The last character is always 0, because there are no more bits.
+// AppendHash appends the standard geohash of a place: 11 characters, on a map that ends at the
+// poles. The last character is always 0, because there are no more bits.
 func (p Place) AppendHash(b []byte) []byte {
 	const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz"
 	x, y := p.at(steps, 90)
@@ -106,5 +106,5 @@ func (p Place) AppendHash(b []byte) []byte {
 // degree is one degree in radians.
 const degree = math.Pi / 180
 
-// radians converts degrees.
+// radians converts degrees to radians.
 func radians(degrees float64) float64 { return float64(degrees * degree) }

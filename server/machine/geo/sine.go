@@ -2,11 +2,12 @@ package geo
 
 import "math"
 
-// The sines of package math differ in their last digit between processors, and from those of Redis.
-// These are the same everywhere, and rounded correctly but for one in about a hundred thousand, so
-// that distances that are stored have Redis's digits.
+// The trigonometric functions of package math differ in their last digit between processors, and
+// also differ from Redis's. The functions in this file give the same results everywhere. All but
+// about one result in 100,000 are rounded correctly, so stored distances have the same digits as in
+// Redis.
 
-// sum is a number in two parts: low is less than the last digit of high.
+// sum is the extended-precision number high+low. low is smaller than the last digit of high.
 type sum struct{ high, low float64 }
 
 func (s sum) round() float64 { return s.high + s.low }
@@ -36,16 +37,16 @@ func (s sum) times(t sum) sum {
 
 func (s sum) negative() sum { return sum{-s.high, -s.low} }
 
-// perRadian is how many entries turns has for each radian.
+// perRadian is the number of entries per radian in the table `turns`.
 const perRadian = 128
 
-// pi in two parts.
+// pi is π in extended precision.
 var pi = sum{math.Pi, 1.2246467991473532e-16}
 
 // turn has the sine and cosine of an angle.
 type turn struct{ sin, cos sum }
 
-// turns has the turns of the angles 0, 1/128, 2/128 … up to a quarter.
+// turns is a table of sines and cosines for the angles 0, 1/128, 2/128 … up to π/2.
 var turns = makeTurns()
 
 func makeTurns() (all [perRadian*11/7 + 2]turn) {
@@ -59,8 +60,8 @@ func makeTurns() (all [perRadian*11/7 + 2]turn) {
 	return all
 }
 
-// split returns the turn next to an angle between 0 and a quarter, and the small angle `rest` that
-// is left. sin is the sine of rest minus rest, and cos is its cosine minus 1.
+// split returns the table entry nearest to an angle between 0 and π/2, and the small remaining
+// angle `rest`. sin is sin(rest)-rest, and cos is cos(rest)-1.
 func split(angle float64) (near *turn, rest, sin, cos float64) {
 	n := int(float64(angle*perRadian) + 0.5)
 	rest = angle - float64(n)/perRadian
@@ -113,7 +114,7 @@ func arcsine(s float64) float64 {
 	return all.high + (all.low + low)
 }
 
-// rootOf returns the cosine that belongs to a sine: the root of 1-s².
+// rootOf returns the square root of 1-s², the cosine of the angle whose sine is s.
 func rootOf(s float64) sum {
 	square := twoProduct(s, s)
 	left := twoSum(1, -square.high)

@@ -83,8 +83,8 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	return machine.Changed
 }
 
-// fieldsSet returns the fields among the arguments of op, in which fields and values take turns.
-// Events name them. It returns nil if no observer wants to know them.
+// fieldsSet returns the field names for the events of op, whose arguments alternate between fields
+// and values. It returns nil if no observer needs the names.
 func fieldsSet(m *machine.Machine, op *machine.Op) [][]byte {
 	if !m.HearsFields() {
 		return nil
@@ -97,7 +97,7 @@ func fieldsSet(m *machine.Machine, op *machine.Op) [][]byte {
 }
 
 // findHash returns the hash at the key of op, nil if there is none. The error is resp.ErrWrongType
-// if the key has another type, or else that of the arguments.
+// if the key has another type, otherwise op.Err, the error in the arguments.
 func findHash(m *machine.Machine, op *machine.Op) (*machine.Object, *T, error) {
 	o, h, err := machine.ItemsAt[*T](m, op.DB, op.Key)
 	if err == nil {

@@ -7,21 +7,21 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Sizes at which blocks change. A block is split when it has more than maxElements elements, or
-// several that take more than maxBytes. A block with fewer than minElements is joined to a
-// neighbour, unless the result would soon be split again.
+// Thresholds for splitting and joining blocks. A block is split when it has more than maxElements
+// elements, or when it has at least two elements and exceeds maxBytes. A block with fewer than
+// minElements is joined to a neighbour, unless the result would soon be split again.
 const (
 	maxElements = 64
 	minElements = 16
 	maxBytes    = 8 << 10
 )
 
-// block is a piece of a large hash. Its elements are in the order of the hashes of their fields,
-// then of the fields themselves.
+// block is a piece of a large hash. Its elements are sorted by the XXH3 hash of their field, then
+// by the field itself.
 type block struct {
-	epoch uint64 // of the hash when the block was made or copied
-	// index has a number for each element: the upper half is that of the hash of its field, the
-	// lower half is the position of the element in data.
+	epoch uint64 // the hash's epoch when the block was made or copied
+	// index has one entry per element. The upper 32 bits are the upper 32 bits of the field's XXH3
+	// hash. The lower 32 bits are the element's offset in data.
 	index []uint64
 	data  []byte
 	dueMS int64 // deadline under which the block is listed in large.due, 0 for none
@@ -48,7 +48,7 @@ func (b *block) field(i int) []byte {
 	return b.data[start : start+f]
 }
 
-// find returns the place of a field: where it is, or where it belongs.
+// find returns the index of a field, or the index at which it would be inserted.
 func (b *block) find(hash uint64, field []byte) (i int, found bool) {
 	i = b.first(hash)
 	for ; i < len(b.index) && b.index[i]>>32 == hash>>32; i++ {
@@ -63,8 +63,8 @@ func (b *block) find(hash uint64, field []byte) (i int, found bool) {
 	return i, false
 }
 
-// first returns the place of the first element whose hash is not below hash, comparing the upper
-// halves only.
+// first returns the index of the first element whose hash is at least `hash`. It compares only the
+// upper 32 bits.
 func (b *block) first(hash uint64) int {
 	key := hash >> 32 << 32
 	low, high := 0, len(b.index)
@@ -78,7 +78,7 @@ func (b *block) first(hash uint64) int {
 	return low
 }
 
-// insert puts e at place i.
+// insert inserts e at index i.
 func (b *block) insert(i int, hash uint64, e *element) {
 	if e.deadlineMS != 0 {
 		b.time()
@@ -105,11 +105,11 @@ func (b *block) put(i, from, to int, e *element) {
 // shift adds `by` to the positions of all elements from i on.
 func (b *block) shift(i, by int) {
 	for ; i < len(b.index); i++ {
-		b.index[i] += uint64(by) // `by` may be negative, but no position becomes so
+		b.index[i] += uint64(by) // `by` may be negative, but positions never go negative
 	}
 }
 
-// cut removes the elements between two places.
+// cut removes the elements with indexes from `from` up to, but not including, `to`.
 func (b *block) cut(from, to int) {
 	if from == to {
 		return
@@ -120,7 +120,7 @@ func (b *block) cut(from, to int) {
 	b.shift(from, start-end)
 }
 
-// time gives the elements room for deadlines, if they have none yet.
+// time adds room for a deadline to each element, unless the block already has that room.
 func (b *block) time() {
 	if !b.timed {
 		b.retime(true)
@@ -154,8 +154,8 @@ func (b *block) soonest() (ms int64) {
 	return ms
 }
 
-// expire removes elements that are due, at most limit, and returns how many. It calls gone with the
-// field of each, unless gone is nil.
+// expire removes up to limit expired elements and returns how many it removed. If gone is not nil,
+// expire calls it with each removed field.
 func (b *block) expire(nowMS int64, limit int, gone func(field []byte)) (n int) {
 	kept, to := b.index[:0], 0
 	for i, x := range b.index {
@@ -179,8 +179,8 @@ func (b *block) full() bool {
 	return len(b.index) > maxElements || len(b.data) > maxBytes && len(b.index) > 1
 }
 
-// alone reports whether b has a single element because that element is long. No other element is
-// put into such a block, so that the long one does not have to be moved.
+// alone reports whether b holds just one element, which is longer than maxBytes. No other element
+// is put into such a block, so that the long element never has to be moved.
 func (b *block) alone() bool { return len(b.index) == 1 && len(b.data) > maxBytes }
 
 // split removes the upper half of b and returns it as a new block.

@@ -19,7 +19,7 @@ import (
 //	version u8 = 1 | form u8 | number of elements uvarint | runs, each: length uvarint | elements
 //
 // Elements are written as in memory (element.go), in the order in which the hash has them. A run
-// ends with the element with which it reaches runBytes, or with the last element.
+// ends after the element that brings it to at least runBytes, or after the last element.
 const (
 	codecVersion = 1
 	runBytes     = 32 << 10

@@ -10,7 +10,7 @@ import (
 // may be copied.
 type Cursor struct {
 	element
-	data   []byte // elements being walked; of a large hash, one block
+	data   []byte // elements being walked; for a large hash, the current block
 	at     int
 	timed  bool
 	blocks *btrees.Tree[slot]
@@ -59,9 +59,9 @@ func (c *Cursor) Due(nowMS int64) bool { return c.due(nowMS) }
 const scanShift = 64 - 53
 
 // Scan visits about count elements and returns the cursor for the next call, 0 at the end. The
-// first cursor is 0. The cursor is a lower bound of hashes, so an element that exists all the time
-// is visited once, whatever other elements come and go. A small hash is visited as a whole, as in
-// Redis.
+// first cursor is 0. The cursor is a lower bound for the hashes of the fields still to visit. So an
+// element that exists throughout the scan is visited once, even if other elements are added or
+// removed. A small hash is visited as a whole, as in Redis.
 func (t *T) Scan(cursor uint64, count int, visit func(c *Cursor)) (next uint64) {
 	if t.large == nil {
 		for c := t.Cursor(); c.Next(); {
@@ -99,7 +99,8 @@ func (t *T) Scan(cursor uint64, count int, visit func(c *Cursor)) (next uint64) 
 	return next
 }
 
-// Places returns the number of places for elements. In a large hash some places are empty.
+// Places returns the number of places (positions) that At accepts. In a large hash some places are
+// empty.
 func (t *T) Places() int {
 	if t.large != nil {
 		return btrees.Of(t.large.blocks).Len() * maxElements

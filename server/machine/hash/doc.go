@@ -1,15 +1,16 @@
-// Package hash has all of hashes: the value, its ops and queries, and its part in DUMP and expiry.
+// Package hash implements the hash type: the value, its ops and queries, and its support for DUMP
+// and expiry.
 //
 //	ops.go     one row for each op and query (Type)
-//	apply.go   the ops; expiry.go has those about deadlines of fields
+//	apply.go   the ops; expiry.go has the ops on deadlines of fields
 //	query.go   the queries
 //	hash.go    the value: fields with their values, some of them with a deadline
 //
-// A small hash is one piece of bytes, in the same order as in Redis. A large one has blocks of some
-// dozen elements, in the order of their hashes (large.go). The value looks at no clock: an element
-// stays until Expire or another op removes it.
+// A small hash is one byte slice, with the elements in the same order as in Redis. A large hash has
+// blocks of a few dozen elements, sorted by the hashes of their fields (large.go). The value never
+// reads a clock: an element stays until Expire or another op removes it.
 //
 // Only one goroutine may use a T while it changes. An image, which Freeze returns, never changes
-// and may be read by others. Texts that a method returns are part of the hash, and valid until it
-// changes.
+// and may be read by other goroutines. Byte slices that a method returns point into the hash, and
+// are valid until the hash changes.
 package hash

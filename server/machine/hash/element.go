@@ -11,12 +11,12 @@ import (
 //
 //	length of the field uvarint | length of the value uvarint | field | value | deadline u64 LE
 //
-// A deadline of 0 stands for none. If no element of a piece has a deadline, the piece has no room
-// for deadlines.
+// A deadline of 0 stands for none. A small hash or a block that is not timed omits the deadline
+// from all its elements.
 
 const deadlineBytes = 8
 
-// element is a field with its value. Both are part of the bytes from which the element was read.
+// element is a field with its value. Both point into the bytes from which the element was read.
 type element struct {
 	field, value []byte
 	deadlineMS   int64
@@ -72,8 +72,8 @@ func read(b []byte, at int, timed bool) (e element, next int) {
 	return e, end
 }
 
-// check is read for bytes that may be damaged. ok is false unless a whole element is there, as
-// appendElement writes it.
+// check is like read, but for bytes that may be damaged. ok is true only if b holds a complete
+// element at `at`, exactly as appendElement writes it.
 func check(b []byte, at int, timed bool) (e element, next int, ok bool) {
 	f, n := binary.Uvarint(b[at:])
 	if n <= 0 || n != packed.UvarintSize(f) {
@@ -113,8 +113,8 @@ func retime(b []byte, was, is bool) []byte {
 	return fit(to)
 }
 
-// splice replaces the bytes between from and to with size bytes to be filled in. It moves
-// everything to new memory if keep is set, if there is no room, or if there is far too much.
+// splice replaces b[from:to] with size bytes, which the caller fills in. It copies b to new memory
+// if keep is set, or if the capacity of b is too small or far too large.
 func splice(b []byte, from, to, size int, keep bool) []byte {
 	was := len(b)
 	n := was + size - (to - from)
@@ -131,8 +131,8 @@ func splice(b []byte, from, to, size int, keep bool) []byte {
 	return moved
 }
 
-// room returns n bytes. Their capacity is what the allocator gives anyway, and a little more for
-// long ones.
+// room allocates n bytes. The capacity is rounded up to the allocator's size class, and long slices
+// get a little extra.
 func room(n int) []byte { return pages.Room(nil, n+n/32)[:n] }
 
 // fit returns b, copied if much of its memory is unused.

@@ -13,7 +13,7 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	w.Array(len(op.Args))
 	updated, deleted := 0, 0
-	var changed [][]byte // for the event; an op either deletes all fields that it changes, or none
+	var changed [][]byte // fields for the event; either all were deleted or all were updated
 	hears := m.HearsFields()
 	for _, field := range op.Args {
 		answer := int64(machine.ElementMissing)
@@ -64,8 +64,8 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
-// removeExpired removes the fields that an op fields-expired stands for. Their order counts only if
-// some expired ones stay.
+// removeExpired removes the expired fields for a fields-expired op. The order of removal matters
+// only if the op's limit leaves some expired fields in place.
 func removeExpired(h *T, op *machine.Op, gone func([]byte)) {
 	limit := int(op.N[0])
 	if h.large == nil || limit >= h.Len() || h.Due(op.AtMS, limit+1) <= limit || !op.Improved(machine.ExpiredInOrder, 3) {

@@ -16,8 +16,8 @@ type T struct {
 // headBytes is the size of a T without its elements.
 const headBytes = 56
 
-// Limits say how long a hash stays small. With more elements, or a longer field or value, it
-// becomes large and stays large.
+// Limits holds the size limits of a small hash. A hash with more elements, or with a longer field
+// or value, becomes large and stays large.
 type Limits struct {
 	Entries int // hash-max-listpack-entries
 	Bytes   int // hash-max-listpack-value
@@ -26,8 +26,8 @@ type Limits struct {
 // New returns an empty hash.
 func New() *T { return &T{} }
 
-// Expect makes room in an empty hash for these fields and values, which take turns. It does nothing
-// if they are too long for a small hash.
+// Expect reserves memory in an empty hash for pairs, a list of alternating fields and values. It
+// does nothing if they are too long for a small hash.
 func (t *T) Expect(pairs [][]byte) {
 	n := 0
 	for _, text := range pairs {
@@ -138,9 +138,9 @@ func (t *T) Set(field, value []byte, keep bool, limits Limits) (created bool) {
 	return false
 }
 
-// Take is Set for a value that is already in another hash, from, which nobody else uses. size is
-// the length of the value. A long value moves over without being copied. If ok is false, nothing
-// was done, and the caller has to use Set.
+// Take is like Set, but moves a long value out of the hash `from` instead of copying it. Nobody
+// else may use `from`. size is the length of the value. If ok is false, nothing was done, and the
+// caller has to use Set.
 func (t *T) Take(from *T, field []byte, size int) (created, ok bool) {
 	if from.large == nil {
 		return false, false
@@ -228,7 +228,8 @@ func (t *T) SetDeadline(field []byte, ms int64) {
 	t.put(to, to, &e)
 }
 
-// before returns the position in a small hash behind the elements with a deadline before ms.
+// before returns the offset in a small hash just past the last element whose deadline is earlier
+// than ms.
 func (t *T) before(ms int64) int {
 	for at := 0; at < len(t.small); {
 		e, next := read(t.small, at, true)
@@ -261,7 +262,7 @@ func (t *T) Due(nowMS int64, limit int) int {
 	return n
 }
 
-// smallDue does the same for a small hash. It also returns where the expired elements end.
+// smallDue is Due for a small hash. It also returns where the expired elements end.
 func (t *T) smallDue(nowMS int64, limit int) (n, end int) {
 	if !t.timed {
 		return 0, 0
@@ -276,8 +277,9 @@ func (t *T) smallDue(nowMS int64, limit int) (n, end int) {
 	return n, end
 }
 
-// Expire removes elements that have expired at nowMS, at most limit, and returns how many. It calls
-// gone with the field of each, which is valid only during the call. gone may be nil.
+// Expire removes up to limit elements that have expired at nowMS, and returns how many it removed.
+// If gone is not nil, Expire calls it with each removed field. The field is valid only during that
+// call.
 func (t *T) Expire(nowMS int64, limit int, gone func(field []byte)) (n int) {
 	if t.large != nil {
 		n = t.large.expire(nowMS, limit, gone)
@@ -296,8 +298,9 @@ func (t *T) Expire(nowMS int64, limit int, gone func(field []byte)) (n int) {
 	return n
 }
 
-// Soonest returns the field with the earliest deadline; NextDue must not be 0. Of several such
-// fields it returns the first in the order of the hash, however the blocks are arranged.
+// Soonest returns the field with the earliest deadline; NextDue must not be 0. If several fields
+// have that deadline, Soonest returns the first in the hash's order. The result does not depend on
+// the block boundaries.
 func (t *T) Soonest() []byte {
 	if t.large != nil {
 		return t.large.soonest()

@@ -9,21 +9,21 @@ import (
 )
 
 // large keeps the elements of a large hash in blocks. The blocks are in a tree that is copied on
-// write. A block of an earlier epoch than that of the hash may be shared, and is copied before it
+// write. A block whose epoch is older than the hash's may be shared, and is copied before it
 // changes.
 //
 // Elements are in the order of the XXH3-64 of their fields, without a seed, so that the order is
-// the same on all nodes. Somebody may choose fields that all have the same hash. These are in the
-// order of their bytes, so they do not make the hash slow.
+// the same on all nodes. A client could choose fields that all have the same XXH3 value. Such
+// fields are sorted by their bytes, so they do not slow down lookups.
 type large struct {
 	epoch  uint64
 	blocks *btrees.Tree[slot]
-	due    *btrees.Tree[dueBlock] // by earliest deadline; nil if there were never any
+	due    *btrees.Tree[dueBlock] // blocks by earliest deadline; nil until a deadline is set
 	bytes  int64                  // memory of the blocks
 }
 
-// slot is a block and its place. The block has the elements from its place up to the place of the
-// next block.
+// slot is a block with its lower bound (place). The block holds the elements from that bound up to
+// the bound of the next block.
 type slot struct {
 	place
 	b *block
@@ -60,7 +60,8 @@ func newLarge() *large {
 	return l
 }
 
-// clone returns a copy. After that, each of the two copies a block before changing it.
+// clone returns a copy. Afterwards, both l and the copy must duplicate a block before they change
+// it.
 func (l *large) clone() *large {
 	l.epoch++
 	c := *l
@@ -79,7 +80,7 @@ func (b *block) size() int64 {
 	return n
 }
 
-// seek returns the block in which a field is or belongs.
+// seek returns the block that holds a field, or would hold it.
 func (l *large) seek(hash uint64, field []byte) (s slot) {
 	btrees.Of(l.blocks).Descend(slot{place: place{hash, field}}, func(found slot) bool {
 		s = found
@@ -113,8 +114,8 @@ func (l *large) edit(s *slot) {
 	btrees.Of(l.blocks).Set(*s)
 }
 
-// done ends a change of the block of s, which edit began. It splits the block if that has become
-// too large.
+// done completes a change that edit began. It splits the block of s if the block has become too
+// large.
 func (l *large) done(s slot) {
 	for s.b.full() {
 		upper := slot{b: s.b.split()}
@@ -134,7 +135,7 @@ func (l *large) done(s slot) {
 	l.list(s)
 }
 
-// list updates the hash's count of memory and its index of deadlines after a change of a block.
+// list updates the hash's memory count and its index of deadlines after a block has changed.
 func (l *large) list(s slot) {
 	if s.b.timed {
 		ms := s.b.soonest()
@@ -197,8 +198,8 @@ func (l *large) set(e *element, keep bool) (created bool) {
 }
 
 // give removes a block with a single long element, and returns it so that another hash can take it
-// over. It returns nil if field has no such block, if its value has another size than size, or if
-// it has a deadline.
+// over. It returns nil if field is not in such a block, if the block is shared, if the length of
+// the value is not size, or if the field has a deadline.
 func (l *large) give(field []byte, size int) *block {
 	hash := xxh3.Hash(field)
 	s := l.seek(hash, field)
@@ -212,8 +213,7 @@ func (l *large) give(field []byte, size int) *block {
 	return b
 }
 
-// take adds a block that give has returned, with its only element. It reports whether the field is
-// new.
+// take adds a single-element block that give has returned. It reports whether the field is new.
 func (l *large) take(b *block) (created bool) {
 	field := b.field(0)
 	hash := xxh3.Hash(field)
@@ -234,13 +234,13 @@ func (l *large) take(b *block) (created bool) {
 	return !found
 }
 
-// successor returns the place right behind a field: no other field fits between them.
+// successor returns the place immediately after a field: no other field sorts between the two.
 func successor(hash uint64, field []byte) place {
 	return place{hash, append(bytes.Clone(field), 0)}
 }
 
-// beside returns a new empty block next to s, whose single long element stays where it is. The
-// block is before s if i is 0, else behind it. Call done after filling it.
+// beside returns a new empty block next to s, whose single long element stays where it is. The new
+// block goes before s if i is 0, otherwise after s. Call done after filling it.
 func (l *large) beside(s slot, i int) slot {
 	field := s.b.field(0)
 	hash := xxh3.Hash(field)
@@ -251,7 +251,7 @@ func (l *large) beside(s slot, i int) slot {
 	return l.empty(s.place)
 }
 
-// move gives a block another place. The block does not change.
+// move gives a block another lower bound. The block's contents do not change.
 func (l *large) move(s slot, to place) {
 	if ms := s.b.dueMS; ms != 0 {
 		btrees.Of(l.due).Delete(dueBlock{ms, s.place})
@@ -268,7 +268,7 @@ func (l *large) empty(at place) slot {
 	return s
 }
 
-// partAt returns an empty block for a long element that belongs at place i of s. It splits s there,
+// partAt returns an empty block for a long element that belongs at index i of s. It splits s there,
 // so that the other elements can change without moving the long one.
 func (l *large) partAt(s slot, i int, hash uint64, field []byte) slot {
 	if i < len(s.b.index) {
@@ -311,8 +311,8 @@ func (l *large) delete(field []byte) bool {
 	return true
 }
 
-// shrunk does what done does, for a block that has lost elements. If few are left, it joins them to
-// a neighbour. If none is left, it removes the block.
+// shrunk is like done, for a block that has lost elements. It joins the block to a neighbour if few
+// elements are left, and removes the block if it is empty.
 func (l *large) shrunk(s slot) {
 	if len(s.b.index) >= minElements {
 		l.done(s)
@@ -353,7 +353,8 @@ func (b *block) fits(upper *block) bool {
 	return len(b.index)+len(upper.index) <= maxElements*3/4 && len(b.data)+len(upper.data) <= maxBytes*3/4
 }
 
-// join moves the elements of next, the block behind s, into s. edit was called for s.
+// join moves the elements of next, the block after s, into s. The caller must have called edit for
+// s.
 func (l *large) join(s, next slot) {
 	l.bytes -= next.b.size()
 	btrees.Of(l.blocks).Delete(next)

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Type returns the row of hashes, which package types registers.
+// Type returns the TypeSpec for hashes. Package types registers it.
 func Type() machine.TypeSpec {
 	return machine.CollectionSpec[*T]{
 		Type: machine.TypeHash, Name: "hash", Ops: ops, Queries: queries,

@@ -8,8 +8,8 @@ import (
 
 // The form of a hash in a packedKey: number of elements uvarint | elements.
 
-// PackedBytes returns the length of that form. It returns 0 for a hash that is large or has
-// deadlines, which cannot be packed.
+// PackedBytes returns the length of t in a packedKey. It returns 0 if t cannot be packed because it
+// is large or has deadlines.
 func (t *T) PackedBytes() int {
 	if t.large != nil || t.timed {
 		return 0

@@ -86,7 +86,7 @@ func queryStrLen(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return 0
 }
 
-// elementsRest is the part of a reply with fields, values or both that is not written yet.
+// elementsRest is the unwritten part of a reply that lists fields, values or both.
 type elementsRest struct {
 	c     Cursor // walks an image
 	what  machine.Flags
@@ -106,13 +106,14 @@ func (r *elementsRest) Append(w *resp.Writer, limit int) (more bool) {
 			w.Bulk(r.c.Field())
 		}
 		if r.what&machine.HashValues != 0 {
-			w.BulkLater(r.c.Value()) // the cursor walks an image, so the bytes stay
+			w.BulkLater(r.c.Value()) // the cursor walks an image, so the bytes stay valid
 		}
 	}
 	return true
 }
 
-// putElements writes all elements of h. If they are many, it writes the rest later, from an image.
+// putElements writes all elements of h. If they do not all fit in the reply, it writes the rest
+// later, from an image.
 func putElements(w *resp.Writer, h *T, what machine.Flags, pairs bool) {
 	rest, room := elementsRest{h.Cursor(), what, pairs}, math.MaxInt
 	if fillsReply(w, h) {

@@ -5,12 +5,13 @@ import (
 	"math"
 )
 
-// histogram has the number of registers with each value.
+// histogram counts, for each value, the registers that hold it.
 type histogram [64]uint32
 
-// addDense adds registers of 6 bits, eight of which are in six bytes.
+// addDense counts the registers of the dense encoding. It reads eight 6-bit registers from every
+// six bytes.
 func (h *histogram) addDense(b []byte) {
-	var other histogram // two of them, because a processor waits when one number is raised twice in a row
+	var other histogram // a second histogram avoids CPU stalls on repeated increments of a counter
 	var last [8]byte
 	copy(last[:], b[len(b)-6:])
 	for i := 0; i < registers; i += 8 {

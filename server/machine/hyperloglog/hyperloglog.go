@@ -1,5 +1,5 @@
-// Package hyperloglog estimates how many different elements were added to a string, in the format
-// of Redis, byte for byte.
+// Package hyperloglog estimates how many distinct elements were added to a HyperLogLog string. The
+// string has the same format as in Redis, byte for byte.
 //
 //	"HYLL" | encoding 1 | 0 0 0 | count 8 | registers
 //
@@ -11,8 +11,8 @@
 //	01nnnnnn nnnnnnnn    n+1 registers are 0
 //	1vvvvvnn             n+1 registers are v+1
 //
-// An element selects a register by its hash, and raises it to one more than the number of zeros
-// that follow in the hash.
+// The hash of an element selects a register. Adding the element raises that register to one more
+// than the number of trailing zeros in the rest of the hash.
 package hyperloglog
 
 import (
@@ -23,7 +23,7 @@ import (
 
 const (
 	registers = 1 << indexBits
-	indexBits = 14 // of the hash, which select the register
+	indexBits = 14 // bits of the hash that select the register
 	valueBits = 64 - indexBits
 
 	headBytes  = 16
@@ -40,13 +40,13 @@ const (
 	mostSparse = 3000
 )
 
-// Errors of strings that have another content.
+// Errors for strings that are not valid HyperLogLogs.
 var (
 	ErrOther   = errors.New("hyperloglog: the string is no HyperLogLog")
 	ErrCorrupt = errors.New("hyperloglog: the runs of registers are damaged")
 )
 
-// New returns a string to which nothing was added.
+// New returns an empty HyperLogLog string.
 func New() []byte {
 	b := make([]byte, headBytes, headBytes+16)
 	copy(b, "HYLL")
@@ -55,8 +55,8 @@ func New() []byte {
 	return appendRun(b, 0, registers)
 }
 
-// Check returns an error if b was not made by this package or by Redis. Count, Merge and AddTo
-// trust their strings, so check these first.
+// Check returns an error if b was not made by this package or by Redis. Count, Merge and AddTo do
+// not validate their input, so call Check first.
 func Check(b []byte) error {
 	if err := checkHead(b); err != nil || b[atEncoding] == dense {
 		return err
@@ -67,7 +67,7 @@ func Check(b []byte) error {
 	return nil
 }
 
-// checkHead is Check without a look at the runs of registers.
+// checkHead is like Check, but does not validate the runs of registers.
 func checkHead(b []byte) error {
 	if len(b) < headBytes || string(b[:4]) != "HYLL" || b[atEncoding] > sparse ||
 		b[atEncoding] == dense && len(b) != denseBytes {
@@ -76,9 +76,9 @@ func checkHead(b []byte) error {
 	return nil
 }
 
-// Add adds elements and returns the string, which may have moved. It reports whether a register
-// changed. Before the first change it calls own, which returns b as a string that may be written
-// to. If there is an error, nothing has changed.
+// Add adds elements and returns the string, which may have been reallocated. It reports whether a
+// register changed. Before the first change it calls own, which must return a writable version of
+// b. If there is an error, nothing has changed.
 func Add(b []byte, elements [][]byte, own func() []byte) (_ []byte, changed bool, err error) {
 	if err := checkHead(b); err != nil {
 		return b, false, err
@@ -109,7 +109,8 @@ func Add(b []byte, elements [][]byte, own func() []byte) (_ []byte, changed bool
 	return b, changed, nil
 }
 
-// valueAt returns a register. If b is sparse, its run is at a place that seek has returned.
+// valueAt returns the value of a register. If b is sparse, `at` must be the place of the register's
+// run, as returned by seek.
 func valueAt(b []byte, index int, at place) uint8 {
 	if b[atEncoding] == dense {
 		return denseAt(b, index)
@@ -117,7 +118,8 @@ func valueAt(b []byte, index int, at place) uint8 {
 	return runAt(b, at.at).value
 }
 
-// raise sets a register that is lower than value. Its place is as for valueAt.
+// raise sets a register to value, which must be higher than its current value. `at` has the same
+// meaning as in valueAt.
 func raise(b []byte, index int, value uint8, at place) []byte {
 	if b[atEncoding] == sparse {
 		if longer, fits := raiseSparse(b, index, value, at); fits {

@@ -2,13 +2,14 @@ package hyperloglog
 
 import "encoding/binary"
 
-// Registers are those of several strings together: the largest of each.
+// Registers is the union of several HyperLogLog strings. Each register holds its maximum over all
+// the strings.
 type Registers struct {
 	values [registers]uint8
 	dense  bool // one of the strings was dense
 }
 
-// Merge adds a string.
+// Merge adds a HyperLogLog string to the union.
 func (r *Registers) Merge(b []byte) {
 	if b[atEncoding] == dense {
 		r.dense = true
@@ -26,7 +27,8 @@ func (r *Registers) Merge(b []byte) {
 	}
 }
 
-// mergeDense adds registers of 6 bits, four of which are in three bytes.
+// mergeDense merges the registers of the dense encoding. It reads four 6-bit registers from every
+// three bytes.
 func (r *Registers) mergeDense(b []byte) {
 	for i := 0; i < registers; i, b = i+4, b[3:] {
 		four, v := uint32(b[0])|uint32(b[1])<<8|uint32(b[2])<<16, r.values[i:i+4]
@@ -37,13 +39,13 @@ func (r *Registers) mergeDense(b []byte) {
 	}
 }
 
-// AddTo raises the registers of b, which it may write to. It returns the string, which may have
-// moved, and is dense if one of the merged strings was.
+// AddTo merges r into b, which must be writable. It returns the resulting string, which may have
+// been reallocated. The result is dense if any of the merged strings was dense.
 func (r *Registers) AddTo(b []byte) []byte {
 	if r.dense && b[atEncoding] == sparse {
 		b = toDense(b)
 	}
-	at, last := start, start // what is before last does not change any more
+	at, last := start, start // the runs before `last` are final
 	for i, value := range r.values {
 		if value == 0 {
 			continue

@@ -6,18 +6,18 @@ import "slices"
 type run struct {
 	value uint8
 	n     int // number of registers
-	size  int // bytes; 0: the string ends within the run
+	size  int // length in bytes; 0 if the run is truncated
 }
 
 const (
 	longRun   = 0x40 // marks a run of zeros that has two bytes
-	valueRun  = 0x80 // marks a run of another value
+	valueRun  = 0x80 // marks a run of a non-zero value
 	mostShort = 64   // the longest run of zeros in one byte
 	mostValue = 32   // the largest value of a run
-	mostEqual = 4    // the longest run of a value
+	mostEqual = 4    // the longest run of a non-zero value
 )
 
-// runAt reads the run at a place.
+// runAt reads the run at a byte offset.
 func runAt(b []byte, at int) run {
 	switch c := b[at]; {
 	case c&valueRun != 0:
@@ -30,7 +30,7 @@ func runAt(b []byte, at int) run {
 	return run{}
 }
 
-// spans has the number of registers in a run that begins with each byte, 0 for a run of two bytes.
+// spans maps the first byte of a run to its number of registers, or to 0 for a two-byte run.
 var spans = func() (all [256]uint8) {
 	for c := range all {
 		if c&valueRun != 0 || c&longRun == 0 {
@@ -42,15 +42,16 @@ var spans = func() (all [256]uint8) {
 
 // place is the beginning of a run.
 type place struct {
-	at     int // in the string
+	at     int // byte offset in the string
 	first  int // the first register of the run
-	before int // where the run before it begins; at, if there is none
+	before int // offset of the previous run; equal to `at` for the first run
 }
 
 var start = place{headBytes, 0, headBytes}
 
-// seek returns the place of the run that has a register, and that of the run before. It looks from
-// a place on. If there is no such run, it returns the end of the string.
+// seek returns the place of the run that contains register `index`, and the place of the previous
+// run. The search starts at `from`. If no run contains the register, found is the end of the
+// string.
 func seek(b []byte, index int, from place) (found, last place) {
 	last = from
 	for from.at < len(b) {
@@ -69,7 +70,7 @@ func seek(b []byte, index int, from place) (found, last place) {
 	return from, last
 }
 
-// appendRun appends a run, nothing if n is 0.
+// appendRun appends a run of n registers. It appends nothing if n is 0.
 func appendRun(b []byte, value uint8, n int) []byte {
 	switch n--; {
 	case n < 0:
@@ -99,8 +100,8 @@ func raiseSparse(b []byte, index int, value uint8, p place) (_ []byte, fits bool
 	return join(slices.Replace(b, p.at, p.at+r.size, parts...), p.before), true
 }
 
-// join joins runs of equal values near a place. Like Redis, it takes five steps at most, so some
-// runs stay apart.
+// join merges adjacent runs of the same value, starting at offset `at`. Like Redis, it takes at
+// most five steps, so some runs stay unmerged.
 func join(b []byte, at int) []byte {
 	for steps := 5; steps > 0 && at < len(b); steps-- {
 		r := runAt(b, at)

@@ -10,9 +10,9 @@ import (
 
 func limitOf(m *machine.Machine) Limit { return Limit(m.Limits().ListSize) }
 
-// willChangeEnd is Machine.WillChange for an op that changes one end of a list: it either removes
-// the text off, or adds n texts. Scripts often do that with queues, and undoing it costs less than
-// a copy.
+// willChangeEnd is Machine.WillChange for an op that changes one end of a list. The op either
+// removes one element, whose text is `off`, or adds n elements. Scripts often use queues this way,
+// and undoing such a change costs less than copying the list.
 func willChangeEnd(m *machine.Machine, o *machine.Object, left bool, n int, off []byte) {
 	if !m.NeedsUndo(o) {
 		m.WillChange(o)
@@ -41,7 +41,8 @@ func toPush(m *machine.Machine, db int, key []byte, o *machine.Object, l *List, 
 	return l
 }
 
-// pushed ends an op that has added elements at one end of a list.
+// pushed records the change and raises the event after an op has added elements at one end of a
+// list.
 func pushed(m *machine.Machine, db int, key []byte, left bool) {
 	m.Changed(db, key, machine.Dirty|machine.Ready)
 	if left {
@@ -51,7 +52,8 @@ func pushed(m *machine.Machine, db int, key []byte, left bool) {
 	}
 }
 
-// popped ends an op that has removed elements from one end of o. An empty list is deleted.
+// popped raises the event after an op has removed elements from one end of o. It deletes the list
+// if it is empty.
 func popped(m *machine.Machine, db int, key []byte, o *machine.Object, left bool) {
 	if left {
 		m.Event(db, 'l', "lpop", key)
@@ -82,7 +84,7 @@ func applyPush(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return machine.Changed
 }
 
-// applyPop removes elements from the first of its keys that exists.
+// applyPop removes elements from the first existing key of op.
 func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	for _, key := range op.Args {
 		o, l, err := machine.ItemsAt[*List](m, op.DB, key)
@@ -177,8 +179,8 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return machine.Changed
 }
 
-// moveElements removes all elements before it adds the first, because source and destination may be
-// the same list. The reply has the elements in their new order.
+// moveElements moves several elements. It removes them all from source before it adds any, because
+// source and destination may be the same list. The reply has the elements in their new order.
 func moveElements(m *machine.Machine, op *machine.Op, source, destination *List, w *resp.Writer) {
 	left, toLeft, limit := op.Flags&machine.ListLeft != 0, op.Flags&machine.MoveToLeft != 0, limitOf(m)
 	n, before := int(min(op.N[0], int64(source.Len()))), source.Freeze()
@@ -244,8 +246,9 @@ func applyInsert(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
-// applyRemove removes elements that are equal to Args[0]. A positive N[0] removes the first N[0] of
-// them, a negative one the last -N[0], and 0 removes all.
+// applyRemove removes elements that are equal to Args[0]. If N[0] is positive, it removes the first
+// N[0] matches. If N[0] is negative, it removes the last -N[0] matches. If N[0] is 0, it removes
+// all.
 func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, l, err := machine.ItemsAt[*List](m, op.DB, op.Key)
 	if err != nil {

@@ -89,8 +89,8 @@ func (l *List) read(in *packed.Reader, left uint64) error {
 	return nil
 }
 
-// missing returns how many more bytes to read, so that b becomes a whole node, or a whole element
-// if its first one is longer.
+// missing returns how many more bytes to read so that b fills a node. If the first element of b is
+// longer than a node, it returns the bytes needed to complete that element.
 func missing(b []byte) int {
 	n := 0
 	if length, size := binary.Uvarint(b); size > 0 {
@@ -99,8 +99,8 @@ func missing(b []byte) int {
 	return max(n, nodeBytes) - len(b)
 }
 
-// scan returns the whole elements at the beginning of b as a node. The node is empty if b has only
-// a part of one. ok is false if b is malformed.
+// scan returns the whole elements at the beginning of b as a node. The node is empty if b holds
+// only part of an element. ok is false if b is malformed.
 func scan(b []byte) (nd node, ok bool) {
 	at := 0
 	for at < len(b) {

@@ -11,8 +11,8 @@ type Cursor struct {
 	back bool
 }
 
-// Cursor returns a cursor whose first Next returns the i-th element. It walks to the last element,
-// or with back to the first.
+// Cursor returns a cursor whose first Next returns the i-th element. The cursor walks towards the
+// last element, or towards the first if `back` is set.
 func (l *List) Cursor(i int, back bool) Cursor {
 	c := Cursor{l: l, back: back}
 	if i < 0 || i >= l.Len() {
@@ -65,7 +65,7 @@ func (c *Cursor) behind() bool {
 	return true
 }
 
-// before moves to the node before, and reports whether there is one.
+// before moves to the previous node, and reports whether there is one.
 func (c *Cursor) before() bool {
 	at := spot{part: c.at.part, node: c.at.node - 1}
 	if at.node < 0 {

@@ -2,9 +2,9 @@ package list
 
 import "github.com/streamd/streamd/resp"
 
-// Limit is list-max-listpack-size: up to which size a list is a listpack. A positive limit is a
-// number of elements, and 0 counts as 1. The limits -1 to -5 stand for 4, 8, 16, 32 and 64 KiB, and
-// smaller ones count as -5.
+// Limit is list-max-listpack-size: the maximum size of a list that is a listpack. A positive limit
+// is a number of elements, and 0 counts as 1. The limits -1 to -5 stand for 4, 8, 16, 32 and 64
+// KiB, and smaller ones count as -5.
 type Limit int
 
 // DefaultLimit is the default of Redis.
@@ -26,8 +26,8 @@ func (l Limit) exceeded(n, bytes int) bool {
 	return bytes > safeBytes || n > max(int(l), 1)
 }
 
-// half reports whether a quicklist has become short enough to be a listpack again. That is at half
-// the limit, so that a list does not change back and forth.
+// half reports whether a quicklist has become short enough to be a listpack again. The threshold is
+// half the limit, so that a list does not change back and forth.
 func (l Limit) half(n, bytes int) bool {
 	if l < 0 {
 		return bytes <= l.bytes()/2
@@ -51,7 +51,7 @@ func redisBytes(text []byte) int {
 	default:
 		n += 5
 	}
-	size := 1 // size of the length behind the element
+	size := 1 // size of the length field after the element
 	for n > 127 && n >= 1<<(7*size)-1 && size < 5 {
 		size++
 	}
@@ -82,7 +82,7 @@ func (l *List) Encoding() string {
 	return "listpack"
 }
 
-// SetEncoding restores what Encoding returned before changes that were undone.
+// SetEncoding restores an earlier result of Encoding, when a change is undone.
 func (l *List) SetEncoding(name string) { l.quick = name == "quicklist" }
 
 // grow decides, before texts are added, whether the list becomes a quicklist. As in Redis, only the
@@ -100,8 +100,8 @@ func (l *List) grow(limit Limit, texts ...[]byte) {
 }
 
 // shrink decides, after elements were removed, whether the list becomes a listpack again. Redis
-// does that only if the quicklist has a single node. Where its nodes would begin is not known here,
-// so the size of the whole list decides.
+// does that only if the quicklist has a single node. This package does not track Redis's node
+// boundaries, so it uses the size of the whole list instead.
 func (l *List) shrink(limit Limit) {
 	if l.quick {
 		now := l.sums()
@@ -109,7 +109,8 @@ func (l *List) shrink(limit Limit) {
 	}
 }
 
-// Settle gives a list that was built at once, and not pushed, the same encoding as in Redis.
+// Settle sets the encoding that Redis chooses for a list that is loaded as a whole, rather than
+// pushed element by element.
 func (l *List) Settle(limit Limit) {
 	now := l.sums()
 	l.quick = limit.exceeded(now.n, now.redis+listpackBytes)

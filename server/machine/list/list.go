@@ -20,7 +20,7 @@ type List struct {
 // New returns an empty list.
 func New() *List { return &List{} }
 
-// sums has the totals of some elements.
+// sums holds the count and total size of a group of elements.
 type sums struct {
 	n     int
 	bytes int // size in package packed
@@ -46,7 +46,7 @@ func (l *List) Len() int {
 	return int(l.tail.n) + l.rest.n
 }
 
-// Memory that SizeBytes counts beside the elements.
+// Overhead that SizeBytes adds to the size of the elements.
 const (
 	listBytes   = 80
 	restBytes   = 96

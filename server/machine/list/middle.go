@@ -59,8 +59,8 @@ func (l *List) Set(limit Limit, i int, text []byte) {
 	l.shrink(limit)
 }
 
-// Insert puts text before or behind the first element that is equal to pivot. It returns false if
-// there is none.
+// Insert puts text before the first element that equals pivot, or after it if `behind` is set. It
+// returns false if no element equals pivot.
 func (l *List) Insert(limit Limit, pivot, text []byte, behind bool) bool {
 	at := spot{}
 	for nd := l.node(at); ; nd = l.node(at) {
@@ -126,8 +126,8 @@ func (r *rest) halve(i int) {
 	r.parts = slices.Insert(r.parts, i+1, second)
 }
 
-// Remove removes elements that are equal to text, at most `most`, from the front or with last from
-// the back. It returns how many it has removed.
+// Remove removes up to `most` elements that are equal to text, and returns how many it removed. It
+// starts at the front, or at the back if `last` is set.
 func (l *List) Remove(limit Limit, text []byte, most int, last bool) int {
 	left := most
 	if last {

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// nodeBytes is how much a node holds at most, unless it has a single long element.
+// nodeBytes is the maximum size of a node, unless the node has a single long element.
 const nodeBytes = 8 << 10
 
 // node has a few elements, packed in b[from:]. There may be room before and behind them.
@@ -24,7 +24,8 @@ func (nd *node) size() int { return len(nd.b) - int(nd.from) }
 func (nd *node) sums() sums { return sums{int(nd.n), nd.size(), int(nd.redis)} }
 
 // fits reports whether an element of size bytes should be pushed into this node, not into a new
-// one. If the other elements have to be moved for that, there must be room for many more.
+// one. If the push would move the existing elements, the node must also have room left for many
+// more.
 func (nd *node) fits(size int, front bool) bool {
 	held := nd.size()
 	if nd.n == 0 || held+size <= nodeBytes*3/4 {
@@ -104,8 +105,8 @@ func (nd *node) pop(front bool) (text []byte) {
 	return text
 }
 
-// place returns the position of the i-th element in b. i may be the number of elements, for the
-// end.
+// place returns the position of the i-th element in b. If i is the number of elements, it returns
+// the end of b.
 func (nd *node) place(i int) int {
 	if i > int(nd.n)/2 {
 		at := len(nd.b)
@@ -132,7 +133,7 @@ func (nd *node) find(text []byte) int {
 	return -1
 }
 
-// replace puts text at place i. With n = 1 it replaces the element there, with n = 0 it inserts.
+// replace puts text at index i. With n = 1 it replaces the element there, with n = 0 it inserts.
 func (nd *node) replace(i, n int, text []byte, epoch uint64) {
 	nd.own(epoch)
 	from := nd.place(i)

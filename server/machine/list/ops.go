@@ -8,7 +8,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Type returns the row of lists, which package types registers.
+// Type returns the TypeSpec for lists. Package types registers it.
 func Type() machine.TypeSpec {
 	return machine.CollectionSpec[*List]{
 		Type: machine.TypeList, Name: "list", Awaited: true, Ops: ops, Queries: queries,
@@ -143,7 +143,7 @@ func nothingMoved(op *machine.Op, w *resp.Writer) {
 	}
 }
 
-// end returns LEFT or RIGHT for an end of a list. The flag left stands for LEFT.
+// end returns "LEFT" if op has the flag `left`, otherwise "RIGHT".
 func end(op *machine.Op, left machine.Flags) string {
 	if op.Flags&left != 0 {
 		return "LEFT"

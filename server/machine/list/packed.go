@@ -6,8 +6,11 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// The form of a short list in a packedKey: number of elements and, in the last bit, whether it is a
-// quicklist, uvarint | their size in a listpack uvarint | elements.
+// A short list in a packedKey:
+//
+//	head uvarint | size of the elements in a listpack uvarint | elements
+//
+// head is the number of elements shifted left by one. Its lowest bit is set for a quicklist.
 
 func (l *List) packedHead() uint64 {
 	head := uint64(l.tail.n) << 1
@@ -17,8 +20,8 @@ func (l *List) packedHead() uint64 {
 	return head
 }
 
-// PackedBytes returns the length of that form. It returns 0 for a longer list, which cannot be
-// packed.
+// PackedBytes returns the length of l in a packedKey. It returns 0 if l cannot be packed because it
+// has more than one node.
 func (l *List) PackedBytes() int {
 	if !l.alone() {
 		return 0

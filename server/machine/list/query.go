@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// elementAt returns the place of the element that an index of a command stands for. A negative
-// index counts from the end. ok is false if there is no such element.
+// elementAt converts a command's index argument to a position in l. A negative index counts from
+// the end. ok is false if there is no such element.
 func elementAt(l *List, index int64) (at int, ok bool) {
 	if index < 0 {
 		index += int64(l.Len())
@@ -16,7 +16,7 @@ func elementAt(l *List, index int64) (at int, ok bool) {
 	return int(index), index >= 0 && index < int64(l.Len())
 }
 
-// elementsIn returns the place of the first element from start to stop, and the number of elements.
+// elementsIn converts the index range start to stop into a first position and a number of elements.
 // Negative indexes count from the end.
 func elementsIn(l *List, start, stop int64) (from, n int) {
 	from, to := machine.RankRange(start, stop, l.Len(), false)
@@ -27,7 +27,7 @@ func elementsIn(l *List, start, stop int64) (from, n int) {
 type elementRest struct {
 	c     Cursor // walks an image
 	left  int
-	later bool // the reply refers to bytes of the list, which must stay
+	later bool // the reply refers to bytes of the list, which must not change
 }
 
 // Append implements resp.Rest.
@@ -42,8 +42,8 @@ func (r *elementRest) Append(w *resp.Writer, limit int) (more bool) {
 	return r.left > 0
 }
 
-// answerElements writes an array of n elements, beginning at a place. With `back` it walks towards
-// the front.
+// answerElements writes an array of n elements, beginning at position `at`. With `back` it walks
+// towards the front.
 func answerElements(w *resp.Writer, l *List, at, n int, back bool) {
 	if w == nil { // w is nil when a log is replayed
 		return

@@ -10,7 +10,7 @@ type rest struct {
 	sums
 	epoch uint64
 	parts []part // no part is empty
-	spare []byte // memory of a node that became empty, for the next one
+	spare []byte // memory of a node that became empty, kept for the next new node
 }
 
 // part is a group of nodes with their totals. The totals help to find the i-th element without
@@ -25,8 +25,8 @@ type chunk struct {
 	nodes []node // no node is empty
 }
 
-// own returns the rest ready to be changed, copied if it is shared. The parts have an own of their
-// own.
+// own returns l.rest ready to be changed, and copies it first if it is shared. The nodes of each
+// part stay shared until rest.own copies them.
 func (l *List) own() *rest {
 	switch r := l.rest; {
 	case r == nil:
@@ -61,8 +61,8 @@ func (r *rest) keep(nd node) {
 	}
 }
 
-// fresh returns an empty node for an element of size bytes. In longer lists, the node has its full
-// size from the beginning.
+// fresh returns an empty node for an element of size bytes. In longer lists, the node is allocated
+// at full size right away.
 func (r *rest) fresh(size int, front bool) node {
 	nd := node{epoch: r.epoch}
 	switch {

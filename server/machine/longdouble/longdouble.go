@@ -15,7 +15,7 @@ const (
 	mantissaBits = 64
 	// maxText bounds the length of a number as text. maxExponent and maxNegExponent are the decimal
 	// exponents of the largest long double (1.19e4932) and of the smallest denormal one
-	// (3.6e-4951). To compute with longer texts or larger exponents would take too long.
+	// (3.6e-4951). Computing with longer texts or larger exponents would take too long.
 	maxText        = 5 << 10
 	maxExponent    = 4932
 	maxNegExponent = 4951
@@ -50,7 +50,7 @@ func Add(a, b []byte) ([]byte, error) {
 	return Text(sum), nil
 }
 
-// TooLarge reports whether x is infinite, or would be as a long double.
+// TooLarge reports whether x is infinite or would overflow a long double.
 func TooLarge(x *big.Float) bool { return x.IsInf() || x.MantExp(nil) > 16384 }
 
 // Text returns x with at most 17 decimals, without zeros at the end and without an exponent.
@@ -77,7 +77,7 @@ func Parse(text []byte) (*big.Float, error) {
 	}
 	base := 10
 	if len(digits) > 2 && digits[0] == '0' && digits[1]|0x20 == 'x' {
-		base, digits = 0, digits[2:] // Parse sees the prefix
+		base, digits = 0, digits[2:] // with base 0, big.Float.Parse reads the 0x prefix itself
 	}
 	if len(text) > maxText || !plain(digits, base != 10) {
 		return nil, resp.ErrNotFloat

@@ -4,10 +4,10 @@
 //	length uvarint | text | length again, its bytes in reverse
 //
 // The second length makes it possible to walk backwards. A position is an offset in the bytes: 0 is
-// the first element, and len(b) is behind the last. Texts that a function returns are part of b,
-// and valid until b changes.
+// the first element, and len(b) is just past the last. Texts that a function returns point into b,
+// and are valid until b changes.
 //
-// Reader reads the encodings of these types.
+// Reader helps to decode encoded lists, hashes, sets and sorted sets.
 package packed
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/streamd/streamd/pages"
 )
 
-// Size returns how many bytes an element takes whose text has n bytes.
+// Size returns the size in bytes of an element with a text of n bytes.
 func Size(n int) int { return n + 2*UvarintSize(uint64(n)) }
 
 // UvarintSize returns how many bytes n takes as a uvarint.
@@ -58,7 +58,7 @@ func Next(b []byte, at int) (text []byte, next int) {
 	return b[at+size : end : end], end + size
 }
 
-// Prev returns the element before a position, and its position. There must be one.
+// Prev returns the element before a position, and that element's position. The element must exist.
 func Prev(b []byte, at int) (text []byte, prev int) {
 	n, size, shift := 0, 0, 0
 	for {
@@ -77,8 +77,7 @@ func Prev(b []byte, at int) (text []byte, prev int) {
 // Insert puts an element at a position. It may move b to other memory.
 func Insert(b []byte, at int, text []byte) []byte { return Replace(b, at, at, text) }
 
-// Replace puts an element in the place of the elements between two positions. text must not be part
-// of b.
+// Replace replaces the elements between two positions with one element. text must not be part of b.
 func Replace(b []byte, from, to int, text []byte) []byte {
 	size := Size(len(text))
 	old := len(b)
@@ -99,8 +98,8 @@ func Replace(b []byte, from, to int, text []byte) []byte {
 // Delete removes the elements between two positions.
 func Delete(b []byte, from, to int) []byte { return append(b[:from], b[to:]...) }
 
-// Count returns the number of elements in bytes that may be damaged. ok is false if they are no
-// valid sequence.
+// Count returns the number of elements in b, which may be damaged. ok is false if b is not a valid
+// sequence.
 func Count(b []byte) (n int, ok bool) {
 	for at := 0; at < len(b); n++ {
 		length, size := binary.Uvarint(b[at:])

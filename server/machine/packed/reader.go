@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// ErrDamaged means that no program can have written the bytes. ErrNewer means that a later release
-// has written them.
+// ErrDamaged means that the bytes are not a valid encoding. ErrNewer means that a later release has
+// written them.
 var (
 	ErrDamaged = errors.New("damaged")
 	ErrNewer   = errors.New("unknown encoding")
@@ -23,7 +23,7 @@ func Damaged(format string, args ...any) error {
 // the first error it returns zeros.
 type Reader struct {
 	Err     error
-	Version byte // of the encoding, once Head has read it
+	Version byte // version of the encoding; set by Head
 	r       io.Reader
 	one     [1]byte
 }
@@ -31,8 +31,8 @@ type Reader struct {
 // NewReader returns a Reader of r.
 func NewReader(r io.Reader) *Reader { return &Reader{r: r} }
 
-// Head reads the version and the form, with which each of these encodings begins. It accepts
-// versions up to known, and forms up to lastForm.
+// Head reads the first two bytes of an encoding: its version and its form. It accepts versions up
+// to `known`, and forms up to lastForm.
 func (in *Reader) Head(known, lastForm byte) (form byte) {
 	version, form := in.Byte(), in.Byte()
 	in.Version = version

@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Unions, intersections and differences. The result has the form and, while it is small, the order
-// that it has in Redis. A nil set stands for a key that does not exist.
+// Unions, intersections and differences. The result has the same form as in Redis. A small result
+// also has the same order. A nil set stands for a key that does not exist.
 
 // inter visits the members that all sets have, in the order of the smallest set, until visit
 // returns false.
@@ -96,7 +96,7 @@ func StoredInter(sets []*Set, l *Limits) *Set {
 }
 
 // Union returns the members that at least one of the sets has. stored says that the result will be
-// stored, and so needs the form that it has in Redis.
+// stored, and so needs the same form as in Redis.
 func Union(sets []*Set, stored bool, l *Limits) *Set {
 	result := newResult(sets, stored)
 	large := slices.MaxFunc(sets, func(a, b *Set) int { return a.len() - b.len() })
@@ -155,7 +155,7 @@ func (s *Set) addAll(from *Set, l *Limits) {
 }
 
 // Diff returns the members of the first set that no other set has. stored says that the result will
-// be stored, and so needs the form that it has in Redis.
+// be stored, and so needs the same form as in Redis.
 func Diff(sets []*Set, stored bool, l *Limits) *Set {
 	result := newResult(sets, stored)
 	first, rest := sets[0], sets[1:]
@@ -205,8 +205,8 @@ func DiffCard(sets []*Set, limit int64) int64 { return count(diff, sets, limit) 
 
 // subtracts reports how a difference is computed. If true, the members of the other sets are
 // removed from a copy of the first set. If false, each member of the first set is looked up in all
-// others. The first is less work if the other sets are small. The form of the result depends on it,
-// so the border is the same as in Redis.
+// others. Removing is less work if the other sets are small. The form of the result depends on the
+// method, so the threshold is the same as in Redis.
 func subtracts(sets []*Set) bool {
 	look, take := 0, 0
 	for _, s := range sets {

@@ -31,8 +31,8 @@ func applyAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		m.Event(op.DB, 's', "sadd", op.Key)
 		return machine.Changed
 	}
-	// As in Redis, Expect counts members that exist already, so the form may change although none
-	// was added.
+	// As in Redis, Expect also counts arguments that are already members, so the form may change
+	// even if nothing was added.
 	if s.Encoding() != form {
 		return machine.Changed | machine.Quiet
 	}
@@ -71,7 +71,8 @@ func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
-// applyMove carries out SMOVE. The member takes its deadline along, or the lack of one.
+// applyMove carries out SMOVE. The member keeps its deadline. If it has none in the source, it has
+// none in the destination either.
 func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	from, s, err := machine.ItemsAt[*Set](m, op.DB, op.Key)
 	if from == nil && err == nil {
@@ -203,8 +204,8 @@ func applyStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	return 0
 }
 
-// setsOf returns the sets at the keys in Args, nil for each key that does not exist. A query gets
-// them without the members that have expired.
+// setsOf returns the sets at the keys in Args, nil for each key that does not exist. For a query,
+// the sets exclude expired members.
 func setsOf(m *machine.Machine, op *machine.Op) ([]*Set, error) {
 	sets := make([]*Set, len(op.Args))
 	for i, key := range op.Args {

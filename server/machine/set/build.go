@@ -7,17 +7,17 @@ import (
 )
 
 // buildFill is how many members or branches a node gets when a tree is built in order. The rest of
-// its room is for later members, so that it is not split soon.
+// its room is for later members, so that the node does not have to be split soon.
 const buildFill = fan * 7 / 8
 
-// treeBuilder builds a tree from members that come in order. That is quicker than looking for the
-// place of each.
+// treeBuilder builds a tree from members that come in order. That is quicker than searching the
+// tree for each member's position.
 type treeBuilder struct {
 	leaves []*node
 	last   uint32 // hash of the last member
 }
 
-// add adds a copy of text. It returns an error if text does not come after the members before.
+// add adds a copy of text. It returns an error if text does not sort after the previous member.
 func (b *treeBuilder) add(text []byte) error {
 	h := hashOf(text)
 	var leaf *node

@@ -2,7 +2,7 @@ package set
 
 import "bytes"
 
-// Same reports whether s is unchanged since image was made of it. It takes constant time.
+// Same reports whether s is unchanged since `image` was taken from it. It takes constant time.
 func (s *Set) Same(image *Set) bool {
 	if s.form != image.form || s.Len() != image.Len() {
 		return false
@@ -13,9 +13,9 @@ func (s *Set) Same(image *Set) bool {
 	return s.size == image.size && bytes.Equal(s.small, image.small) && sameDeadlines(s, image)
 }
 
-// Changes returns the members that were added, removed or given another deadline since image was
-// made of s. It looks only at nodes that have changed. ok is false if it would have to look at more
-// than `most` members, or if one of the two is small.
+// Changes returns the members that were added, removed or given another deadline since `image` was
+// taken from s. It looks only at nodes that have changed. ok is false if it would have to look at
+// more than `most` members, or if the two sets differ and either is small.
 func (s *Set) Changes(image *Set, most int) (members [][]byte, ok bool) {
 	if s.form != formMany || image.form != formMany {
 		return nil, s.Same(image)
@@ -80,7 +80,7 @@ func differing(a, b []*node) (onlyA, onlyB []*node) {
 	return onlyA, onlyB
 }
 
-// height returns how many levels are below nodes, which are all on one level.
+// height returns the number of tree levels below the given nodes, which must all be on one level.
 func height(nodes []*node) (levels int) {
 	if len(nodes) == 0 {
 		return 0
@@ -101,13 +101,14 @@ func below(nodes []*node) (all []*node) {
 	return all
 }
 
-// Many reports whether s has the form for many, and more members than any other form can have.
+// Many reports whether s is stored as a tree (formMany) and has too many members for an intset or a
+// listpack.
 func (s *Set) Many(l *Limits) bool {
 	return s != nil && s.form == formMany && int64(s.Len()) > max(l.IntsetEntries, l.ListpackEntries)
 }
 
 // AsStoredInter returns s, which is the intersection of some sets, in the form that StoredInter
-// would have given it. s and the smallest of the sets have the form for many.
+// would have given it. Both s and the smallest input set must be trees (formMany).
 func (s *Set) AsStoredInter(l *Limits) *Set {
 	if s.Many(l) {
 		return s
@@ -116,7 +117,7 @@ func (s *Set) AsStoredInter(l *Limits) *Set {
 }
 
 // AsStoredDiff returns s, which is the difference of sets, in the form that Diff would have given
-// it for storing. s and the first of the sets have the form for many.
+// it for storing. Both s and sets[0] must be trees (formMany).
 func (s *Set) AsStoredDiff(sets []*Set, l *Limits) *Set {
 	if s.Many(l) || subtracts(sets) {
 		return s
@@ -124,8 +125,8 @@ func (s *Set) AsStoredDiff(sets []*Set, l *Limits) *Set {
 	return Diff([]*Set{s}, true, l)
 }
 
-// ChangesOf is Changes for sets that may be small or nil. If such sets have at most `few` members
-// together, it returns all of them.
+// ChangesOf is Changes for sets that may be small or nil. If Changes cannot compare the two sets,
+// and they have at most min(most, few) members together, ChangesOf returns all their members.
 func ChangesOf(now, then *Set, most, few int) (members [][]byte, ok bool) {
 	all := 0
 	for _, s := range []*Set{now, then} {

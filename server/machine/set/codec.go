@@ -16,13 +16,13 @@ import (
 //	version u8 | form u8 | section … | 0 u32
 //	section: its size u32 | members
 //
-// Members are in the order of the set. A text is its length and its bytes. The first integer of a
-// section is written with its sign, and each other one as the difference from the one before.
-// Lengths and integers are varints, the other numbers little-endian. A section ends with the member
-// with which it reaches sectionBytes.
+// Members are in the order of the set. A text is written as its length followed by its bytes. The
+// first integer of a section is written as a signed value, and each later integer as the difference
+// from the previous one. Lengths and integers are varints; the other numbers are little-endian. A
+// section ends after the member that brings it to at least sectionBytes.
 //
-// Version 2 is for sets with deadlines, which have the form for few or for many. Each text is
-// followed by its deadline in Unix ms, a varint, 0 for none.
+// Version 2 is for sets with deadlines, which are always formFew or formMany. Each text is followed
+// by its deadline in Unix ms, a varint, 0 for none.
 const (
 	plainVersion = 1
 	timedVersion = 2
@@ -67,7 +67,7 @@ func (s *Set) EncodeTo(w io.Writer) error {
 	return writeSection(w, b[:4])
 }
 
-// writeSection writes b, whose first bytes are room for the size.
+// writeSection writes b, whose first 4 bytes are reserved for the size.
 func writeSection(w io.Writer, b []byte) error {
 	binary.LittleEndian.PutUint32(b, uint32(len(b)-4))
 	_, err := w.Write(b)
@@ -109,7 +109,7 @@ type decoder struct {
 	texts   treeBuilder // for formMany
 	few     Set         // for formFew
 
-	timed bool    // each member has its deadline behind it
+	timed bool    // each member is followed by its deadline
 	many  Set     // collects the deadlines for formMany
 	fewMS []int64 // the deadlines for formFew, of all members
 }
@@ -169,8 +169,8 @@ func (d *decoder) deadline(text []byte) error {
 	return nil
 }
 
-// timeFew gives few members their deadlines. It goes backwards, because a deadline is put before
-// equal ones.
+// timeFew sets the deadlines of a small set (formFew). It goes through the members backwards,
+// because a new deadline is inserted before equal deadlines.
 func (d *decoder) timeFew() {
 	d.few.deadlines = hash.New()
 	at := len(d.few.small)
@@ -220,7 +220,7 @@ func (d *decoder) set() (*Set, error) {
 	return s, nil
 }
 
-// repeats reports whether a set with the form for few has a member twice.
+// repeats reports whether a small set (formFew) has a member twice.
 func (s *Set) repeats() bool {
 	const many = 200 // from this number on, a tree is quicker
 	t := newTree()

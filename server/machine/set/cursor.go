@@ -13,18 +13,18 @@ type Cursor struct {
 	s    *Set
 	rank int // rank of the next member
 	left int // members that Next has yet to reach
-	// at is the place of the next member: its index among integers, its position in bytes among
-	// few, its index in leaf among many.
+	// at locates the next member. For formInts it is an index, for formFew a byte offset, and for
+	// formMany an index in leaf.
 	at   int
 	leaf *node // for formMany
 	text []byte
 	room [20]byte // for the text of an integer
 }
 
-// Members starts before the first member.
+// Members returns a cursor positioned before the first member.
 func (s *Set) Members() Cursor { return s.From(0) }
 
-// From starts before the member with a rank, which is from 0 to Len.
+// From returns a cursor positioned before the member with the given rank, from 0 to Len.
 func (s *Set) From(rank int) Cursor {
 	c := Cursor{s: s, rank: rank, left: s.Len() - rank, at: rank}
 	switch {
@@ -73,7 +73,7 @@ func (c *Cursor) Text() []byte {
 	return c.text
 }
 
-// number returns the current member of a set with the form for integers.
+// number returns the current member of an intset (formInts).
 func (c *Cursor) number() int64 {
 	if c.s.form != formInts {
 		return 0
@@ -81,9 +81,9 @@ func (c *Cursor) number() int64 {
 	return c.s.ints().at(c.at - 1)
 }
 
-// Scan returns a walk for an SSCAN with this cursor, over about count members, and the cursor for
-// the next SSCAN, 0 after the last member. A member that is there all the time is visited at least
-// once. A small set is always visited whole.
+// Scan serves one SSCAN call. c walks about count members, starting at the SSCAN cursor `cursor`.
+// next is the cursor for the next call, or 0 after the last member. A member that exists throughout
+// the scan is visited at least once. A small set is always visited whole.
 func (s *Set) Scan(cursor uint64, count int64) (c Cursor, next uint64) {
 	if s.form != formMany {
 		return s.Members(), 0
@@ -110,7 +110,7 @@ func (s *Set) Scan(cursor uint64, count int64) (c Cursor, next uint64) {
 	return c, uint64(last) + 1
 }
 
-// All returns the members one after the other. Each is valid until the next one comes.
+// All iterates over the members. Each member is valid only until the next iteration.
 func (s *Set) All() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for c := s.Members(); c.Next() && yield(c.Text()); {

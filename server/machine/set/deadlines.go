@@ -12,7 +12,8 @@ import (
 // longestInt is the length of the longest integer as text.
 const longestInt = 20
 
-// Deadline returns when a member expires. It returns 0 if it never does, or if text is no member.
+// Deadline returns when a member expires. It returns 0 if it never does, or if text is not a
+// member.
 func (s *Set) Deadline(text []byte) int64 {
 	if s.deadlines == nil {
 		return 0
@@ -31,7 +32,8 @@ func (s *Set) Find(text []byte) (deadlineMS int64, found bool) {
 	return ms, ms != 0 || s.Has(text)
 }
 
-// AllowDeadlines gives s a form whose members can have deadlines, as Redis does before it sets one.
+// AllowDeadlines gives s a form whose members can have deadlines, as Redis does before it sets a
+// deadline.
 func (s *Set) AllowDeadlines(l *Limits) {
 	switch {
 	case s.deadlines != nil || s.form == formMany:
@@ -81,8 +83,9 @@ func (s *Set) dropDeadline(text []byte) {
 	}
 }
 
-// reorder moves one of few members to the place for its new deadline. As in Redis, it goes before
-// others with the same deadline, or to the end if it has none.
+// reorder moves a member of a small set (formFew) to the position for its new deadline. As in
+// Redis, the member goes before other members with the same deadline, or to the end if it has no
+// deadline.
 func (s *Set) reorder(text []byte, ms int64) {
 	s.remove(text)
 	at := len(s.small)
@@ -109,9 +112,10 @@ func (s *Set) Due(nowMS int64, limit int) int {
 	return s.deadlines.Due(nowMS, limit)
 }
 
-// Expire removes members that have expired at nowMS, at most limit, and returns how many. It takes
-// them by their deadlines, then in the order of the set, so that equal sets lose the same members.
-// It calls gone with each, which is valid only during the call. gone may be nil.
+// Expire removes up to limit members that have expired at nowMS, and returns how many it removed.
+// It removes the earliest deadline first and breaks ties by the order of the set, so that equal
+// sets lose the same members. If gone is not nil, Expire calls it with each removed member. The
+// member is valid only during that call.
 func (s *Set) Expire(nowMS int64, limit int, gone func(text []byte)) (n int) {
 	for ; n < limit; n++ {
 		if ms := s.NextDue(); ms == 0 || ms > nowMS {
@@ -126,7 +130,8 @@ func (s *Set) Expire(nowMS int64, limit int, gone func(text []byte)) (n int) {
 	return n
 }
 
-// Timed returns the members with their deadlines. Each is valid until the next one comes.
+// Timed iterates over the members with their deadlines. Each member is valid only until the next
+// iteration.
 func (s *Set) Timed() iter.Seq2[[]byte, int64] {
 	return func(yield func([]byte, int64) bool) {
 		for text := range s.All() {
@@ -137,8 +142,8 @@ func (s *Set) Timed() iter.Seq2[[]byte, int64] {
 	}
 }
 
-// LoadTimed is Load for members with deadlines, 0 for none. Few members with the same deadline keep
-// their order.
+// LoadTimed is Load for members with deadlines, 0 for none. In a small set (formFew), members with
+// the same deadline keep their order.
 func (s *Set) LoadTimed(members [][]byte, deadlinesMS []int64, packed bool, l *Limits) {
 	if s.Len() == 0 {
 		s.form = formFew

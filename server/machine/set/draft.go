@@ -13,8 +13,8 @@ type storePlan struct {
 	limits Limits
 }
 
-// planStore returns the plan of op. It returns nil if a small set is read or made, because then the
-// result depends on the order in which members come.
+// planStore returns the plan of op. It returns nil if the result would be built from a small set or
+// would start out small, because such a result depends on the order in which members are added.
 func planStore(m *machine.Machine, op *machine.Op) machine.Plan {
 	sets, err := setsOf(m, op)
 	if err != nil {
@@ -27,8 +27,8 @@ func planStore(m *machine.Machine, op *machine.Op) machine.Plan {
 	return p
 }
 
-// ordered reports whether the members come in the order of their hashes, and the result has the
-// form for many from the beginning.
+// ordered reports whether the result is a tree (formMany) from the start, so that its members are
+// in hash order.
 func (p *storePlan) ordered() bool {
 	if p.how == machine.SetDiff {
 		return p.sets[0].Many(&p.limits)
@@ -44,7 +44,7 @@ func (p *storePlan) ordered() bool {
 
 func (p *storePlan) Freeze() machine.Plan { return &storePlan{p.how, frozenSets(p.sets), p.limits} }
 
-// frozenSets returns images of sets. A set that comes twice has only one image.
+// frozenSets returns images of sets. A set that is listed twice gets only one image.
 func frozenSets(sets []*Set) []*Set {
 	images, frozen := map[*Set]*Set{nil: nil}, make([]*Set, len(sets))
 	for i, s := range sets {

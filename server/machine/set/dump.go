@@ -51,8 +51,9 @@ func dumpPart(part []member) []byte {
 	})
 }
 
-// join adds the members of a payload to a set, which gets the form that it has in Redis. A member
-// that the set has already gets the deadline that it has in the payload, or loses its own.
+// join adds the members of a payload to a set, which gets the same form as in Redis. If a member is
+// already in the set, the payload's deadline replaces its own. If the payload has no deadline for
+// that member, the member loses its deadline.
 func join(s *Set, v *rdb.Value, p *machine.Params) *Set {
 	limits := limitsOf(&p.Packed)
 	if v.DeadlinesMS != nil {

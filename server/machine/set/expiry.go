@@ -97,7 +97,7 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	w.Array(len(op.Args))
 	l, done := limitsOf(m.Limits()), changed{hears: m.HearsFields()}
-	event := "sexpire" // an op either removes all members that it changes, or none
+	event := "sexpire" // the changed members are either all removed or all updated
 	if op.Flags&machine.ElementsPersist != 0 {
 		event = "spersist"
 	}
@@ -144,9 +144,9 @@ func queryTTL(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	return 0
 }
 
-// Renewed returns the members that op, which another server has carried out, has added there anew:
-// their deadline has passed at nowMS, and op would leave it in place. Redis replaces such a member
-// without sending an SREM first.
+// Renewed returns the expired members that op has re-added on the other server that carried it out.
+// These are the members of op whose deadline has passed at nowMS, if op would keep that deadline
+// here. Redis replaces such a member without sending an SREM first.
 func Renewed(m *machine.Machine, op *machine.Op, nowMS int64) (members [][]byte) {
 	keeps := op.Kind == machine.SAdd || op.Kind == machine.SAddEx && op.Flags&machine.ElementsKeepTTL != 0
 	if !keeps || op.DB >= m.Databases() || m.ExpiredFields(op.DB, op.Key, nowMS, 1) == 0 {
@@ -164,5 +164,5 @@ func Renewed(m *machine.Machine, op *machine.Op, nowMS int64) (members [][]byte)
 	return members
 }
 
-// removeExpired removes the members that an op members-expired stands for.
+// removeExpired removes the expired members for a members-expired op.
 func removeExpired(s *Set, op *machine.Op, gone func([]byte)) { s.Expire(op.AtMS, int(op.N[0]), gone) }

@@ -6,9 +6,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// inherited returns the deadline that a member gets when a STORE combines sets. It is the earliest
-// of its deadlines for an intersection, the latest for a union, and that in the first set for a
-// difference. As in Redis, a set in which the member has no deadline does not count.
+// inherited returns the deadline that a member gets when a STORE combines sets. An intersection
+// takes the member's earliest deadline, a union its latest, and a difference its deadline in the
+// first set. As in Redis, a set in which the member has no deadline does not count.
 func inherited(how int64, sets []*Set, text []byte) (deadlineMS int64) {
 	for _, s := range bequeathing(how, sets) {
 		if s == nil {
@@ -29,7 +29,7 @@ func bequeathing(how int64, sets []*Set) []*Set {
 	return sets
 }
 
-// inherit gives the members of s, which is the result of combining sets, their deadlines.
+// inherit gives each member of s its inherited deadline. s is the result of combining sets.
 func (s *Set) inherit(how int64, sets []*Set, l *Limits) {
 	if !slices.ContainsFunc(bequeathing(how, sets), func(from *Set) bool { return from != nil && from.NextDue() != 0 }) {
 		return

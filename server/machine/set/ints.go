@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 )
 
-// ints are integers in ascending order. Each takes 2, 4 or 8 bytes, as many as the largest one so
-// far has needed.
+// ints are integers in ascending order. All have the same size of 2, 4 or 8 bytes: the size that
+// the widest integer so far has needed.
 type ints struct {
 	b    []byte
 	size int
@@ -35,7 +35,7 @@ func (s ints) at(i int) int64 {
 	}
 }
 
-// find returns the place of n: where it is, or where it belongs.
+// find returns the index of n, or the index at which it would be inserted.
 func (s ints) find(n int64) (at int, found bool) {
 	from, to := 0, s.len()
 	for from < to {
@@ -60,7 +60,7 @@ func appendInt(b []byte, size int, n int64) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(n))
 }
 
-// insert puts n at the place that find has returned.
+// insert puts n at the index that find has returned.
 func (s ints) insert(at int, n int64) ints {
 	if size := sizeOf(n); size > s.size {
 		s = s.widened(size)

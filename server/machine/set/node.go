@@ -3,38 +3,39 @@ package set
 import "bytes"
 
 const (
-	// fan is how many members a leaf has at most, and how many branches another node has. With 62 a
+	// fan is the maximum number of members in a leaf, and of branches in an inner node. With 62 a
 	// node takes 448 bytes, which is a size that Go allocates without waste.
 	fan = 62
 	// fewest is the number of members or branches below which a node is joined with a neighbour, if
-	// that has room.
+	// the neighbour has room.
 	fewest = fan / 3
-	// shortBytes bounds the texts that are kept in the leaf itself, because moving them must stay
-	// quick.
+	// shortBytes is the maximum length of a text that is stored inline in a leaf. Inline texts must
+	// be quick to move.
 	shortBytes = 255
-	// isLong marks a member whose text is in long. Its byte in texts is the index there.
+	// isLong marks a member whose text is in node.long. For such a member, node.texts holds one
+	// byte: the index into node.long.
 	isLong = 1 << 15
 )
 
-// node is a node of a tree (tree.go): a leaf with members, or a node with others below it. Fields
+// node is a node of a tree (tree.go): a leaf with members, or an inner node with children. Fields
 // with pointers come first, because the garbage collector looks no further than the last pointer.
 type node struct {
 	texts []byte       // of a leaf: the short texts, one after the other
 	long  [][]byte     // of a leaf: the long texts, in any order; they never change
 	below *[fan]branch // nil for a leaf
-	epoch uint64       // of the tree when the node was made or copied
+	epoch uint64       // the tree's epoch when the node was made or copied
 	n     int          // number of members or branches
 	low   [fan]uint32  // hash of each member, or of the first member below each branch
 	end   [fan]uint16  // of a leaf: where each text ends in texts
 }
 
-// branch is a node and the number of members in it and below.
+// branch is a child node with the number of members in its subtree.
 type branch struct {
 	*node
 	members int
 }
 
-// Memory that Go allocates for a leaf, and for a node with others below it.
+// Memory that Go allocates for a leaf, and for an inner node.
 const (
 	leafBytes  = 448
 	innerBytes = leafBytes + 1024
@@ -89,8 +90,8 @@ func (v *node) first(i int) []byte {
 	return v.text(i)
 }
 
-// upTo returns how many members come before text or are equal to it. h is the hash of text. In a
-// node that is no leaf, it counts branches by their first members.
+// upTo returns how many members come before text or are equal to it. h is the hash of text. In an
+// inner node, it counts branches by their first members.
 func (v *node) upTo(h uint32, text []byte) int {
 	from, to := 0, v.n
 	for from < to {
@@ -104,8 +105,8 @@ func (v *node) upTo(h uint32, text []byte) int {
 	return from
 }
 
-// find returns the place of text in a leaf: where it is, or where it belongs. h is the hash of
-// text.
+// find returns the index of text in a leaf, or the index at which it would be inserted. h is the
+// hash of text.
 func (v *node) find(h uint32, text []byte) (at int, found bool) {
 	at = v.upTo(h, text)
 	if at > 0 && v.low[at-1] == h && bytes.Equal(v.text(at-1), text) {
@@ -129,7 +130,7 @@ func (v *node) putLong(i int, h uint32, text []byte) {
 	v.open(i, h, []byte{byte(len(v.long) - 1)}, isLong)
 }
 
-// open inserts member i. short are its bytes in texts, and mark is 0 or isLong.
+// open inserts member i. `short` is what v.texts stores for the member, and mark is 0 or isLong.
 func (v *node) open(i int, h uint32, short []byte, mark uint16) {
 	start, size, old := v.start(i), len(short), len(v.texts)
 	if old+size > cap(v.texts) {
@@ -167,7 +168,7 @@ func (v *node) cut(i int) {
 	v.n--
 }
 
-// cutLong removes a text from long. The last text takes its place.
+// cutLong removes a text from v.long. The last text takes its place.
 func (v *node) cutLong(place byte) {
 	last := len(v.long) - 1
 	for i := range v.n {
@@ -196,7 +197,8 @@ func (v *node) drop(at int) {
 	v.below[v.n] = branch{}
 }
 
-// moveTo moves the members or branches of v from i on to the end of to, which must have room.
+// moveTo moves the members or branches of v, starting at index i, to the end of the node `to`. That
+// node must have room for them.
 func (v *node) moveTo(to *node, i int) {
 	if v.below != nil {
 		copy(to.below[to.n:], v.below[i:v.n])

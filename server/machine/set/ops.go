@@ -106,7 +106,7 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 	w.Counted("MEMBERS", op.Args, 1)
 }
 
-// Type returns the row of sets, which package types registers.
+// Type returns the TypeSpec for sets. Package types registers it.
 func Type() machine.TypeSpec {
 	return machine.CollectionSpec[*Set]{
 		Type: machine.TypeSet, Name: "set", Ops: ops, Queries: queries,

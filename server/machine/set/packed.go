@@ -6,11 +6,11 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// The form of a small set in a packedKey: size of an integer u8, 0 for texts | number of members
-// uvarint, only for texts | members.
+// A small set in a packedKey: size u8 | count uvarint | members. For an intset, size is the size of
+// one integer and count is omitted. For a set of texts, size is 0.
 
-// PackedBytes returns the length of that form. It returns 0 for a set with the form for many or
-// with deadlines, which cannot be packed.
+// PackedBytes returns the length of s in a packedKey. It returns 0 if s cannot be packed because it
+// is a tree (formMany) or has deadlines.
 func (s *Set) PackedBytes() int {
 	if s.deadlines != nil {
 		return 0

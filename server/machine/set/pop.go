@@ -2,7 +2,8 @@ package set
 
 import "github.com/streamd/streamd/server/machine/packed"
 
-// RemoveRank removes the member with a rank. It calls see with the member first, unless see is nil.
+// RemoveRank removes the member with the given rank. If `see` is not nil, RemoveRank first calls it
+// with the member.
 func (s *Set) RemoveRank(rank int, see func(text []byte)) {
 	if s.deadlines != nil {
 		c := s.From(rank)
@@ -39,8 +40,8 @@ func (s *Set) RemoveRanks(ranks []int, l *Limits) {
 	}
 }
 
-// keepOthers is RemoveRanks for few members that stay. Redis puts them into a new set, which is
-// packed if it is small.
+// keepOthers is RemoveRanks for the case that only a few members remain. Like Redis, it puts them
+// into a new set, which is a listpack if it is small enough.
 func (s *Set) keepOthers(ranks []int, l *Limits) {
 	rest := Set{form: formFew}
 	if s.deadlines != nil {

@@ -68,7 +68,8 @@ func (r *memberRest) Append(w *resp.Writer, limit int) (more bool) {
 	return r.c.Left() > 0
 }
 
-// putMembers writes all members. If they are many, it writes the rest later, from an image.
+// putMembers writes all members. If they do not all fit in the reply, it writes the rest later,
+// from an image.
 func putMembers(w *resp.Writer, s *Set) {
 	if w == nil {
 		return
@@ -123,7 +124,7 @@ func queryCombine(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	return 0
 }
 
-// longCombine is queryCombine for large sets, from images.
+// longCombine is queryCombine for large sets. It works on images of the sets.
 func longCombine(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Writer)) {
 	members := 0
 	for _, key := range op.Args {
@@ -173,7 +174,8 @@ func combine(m *machine.Machine, op *machine.Op, sets []*Set) func() (answer fun
 	}
 }
 
-// queryScan answers SSCAN. The cursor is a lower bound of hashes.
+// queryScan answers SSCAN. The cursor is a lower bound for the hashes of the members still to
+// visit.
 func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, s, err := machine.ReadItems[*Set](m, op.DB, op.Key)
 	if err != nil {

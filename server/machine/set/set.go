@@ -11,7 +11,7 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// form is how the members are kept. The numbers are frozen, because snapshots have them.
+// form is how the members are kept. The numbers are frozen, because snapshots store them.
 type form uint8
 
 const (
@@ -33,14 +33,14 @@ const (
 	mostFewBytes = 1 << 30
 )
 
-// Set is a set of texts. Only one goroutine may use a Set while it changes. Others may read an
-// image, which Freeze returns.
+// Set is a set of texts. Only one goroutine may use a Set while it changes. Other goroutines may
+// read an image, which Freeze returns.
 type Set struct {
 	small []byte // for formInts and formFew
 	tree  *tree  // for formMany
-	// deadlines has a field without a value for each member that has a deadline. It is nil for
-	// formInts. For formFew it is small, and stays when its last field goes (listpackex). For
-	// formMany it is large, or nil if no member has a deadline.
+	// deadlines is a hash with one empty-valued field for each member that has a deadline. It is
+	// nil for formInts. For formFew it is a small hash, which is kept even when it becomes empty
+	// (listpackex). For formMany it is a large hash, or nil if no member has a deadline.
 	deadlines *hash.T
 	n         uint32 // for formFew: the number of members
 	form      form
@@ -66,8 +66,8 @@ func NewFor(first []byte, n int64, l *Limits) *Set {
 	return s
 }
 
-// Expect prepares s for up to n more members. Redis chooses the form for many before it adds them,
-// and so does Expect.
+// Expect prepares s for up to n more members. Like Redis, it converts s to formMany in advance if n
+// exceeds the limit of the current form.
 func (s *Set) Expect(n int64, l *Limits) {
 	if s.form == formFew && n > l.ListpackEntries || s.form == formInts && n > l.IntsetEntries {
 		s.becomeMany()
@@ -133,7 +133,7 @@ func (s *Set) Clone() *Set {
 	return &c
 }
 
-// write copies small if it is shared, so that it can be changed.
+// write copies s.small if it is shared, so that it can be changed.
 func (s *Set) write() {
 	if s.shared {
 		s.small, s.shared = bytes.Clone(s.small), false
@@ -160,7 +160,7 @@ func (s *Set) Has(text []byte) bool {
 	return s.tree.has(text)
 }
 
-// findFew returns where text begins and ends in small. end is 0 if text is no member.
+// findFew returns where text begins and ends in s.small. end is 0 if text is not a member.
 func (s *Set) findFew(text []byte) (from, end int) {
 	for at := 0; at < len(s.small); {
 		member, next := packed.Next(s.small, at)
@@ -172,7 +172,7 @@ func (s *Set) findFew(text []byte) (from, end int) {
 	return 0, 0
 }
 
-// Add adds a copy of text, and reports whether it is new. An old member keeps its deadline.
+// Add adds a copy of text, and reports whether it is new. An existing member keeps its deadline.
 func (s *Set) Add(text []byte, l *Limits) bool {
 	switch s.form {
 	case formInts:
@@ -213,7 +213,7 @@ func (s *Set) addInt(n int64, l *Limits) bool {
 	return true
 }
 
-// fitsFew reports whether text can be added without the form for few becoming too large.
+// fitsFew reports whether text can be added without exceeding the limits of formFew.
 func (s *Set) fitsFew(text []byte, l *Limits) bool {
 	return int64(s.Len()) < l.ListpackEntries && int64(len(text)) <= l.ListpackValue && len(s.small)+len(text) < mostFewBytes
 }
@@ -259,7 +259,7 @@ func (s *Set) remove(text []byte) bool {
 	return s.tree.remove(text)
 }
 
-// becomeFew gives a set of integers the form for few.
+// becomeFew converts an intset to formFew.
 func (s *Set) becomeFew() {
 	var small []byte
 	var digits [20]byte
@@ -270,7 +270,7 @@ func (s *Set) becomeFew() {
 	s.n, s.form, s.small, s.shared = uint32(list.len()), formFew, small, false
 }
 
-// becomeMany gives a set the form for many.
+// becomeMany converts a set to a tree (formMany).
 func (s *Set) becomeMany() {
 	if s.form == formMany {
 		return
@@ -287,8 +287,8 @@ func (s *Set) becomeMany() {
 	}
 }
 
-// becomeInts gives a set the form for integers, if it has not too many members. All must be
-// integers without a deadline.
+// becomeInts converts a set to an intset (formInts), unless it has too many members. All members
+// must be integers without a deadline.
 func (s *Set) becomeInts(l *Limits) {
 	if s.form == formInts || int64(s.Len()) > min(l.IntsetEntries, mostInts) {
 		return
@@ -303,9 +303,8 @@ func (s *Set) becomeInts(l *Limits) {
 	s.setInts(intsOf(numbers))
 }
 
-// Integers returns the members of a set with the form for integers. They are ascending and
-// little-endian, and all have the same size, the smallest in which all fit. size is 0 if s has
-// another form.
+// Integers returns the members of an intset (formInts). They are ascending and little-endian, and
+// all have the same size, the smallest in which all fit. size is 0 if s has another form.
 func (s *Set) Integers() (size int, ints []byte) {
 	if s.form != formInts {
 		return 0, nil
@@ -322,8 +321,8 @@ func (s *Set) Integers() (size int, ints []byte) {
 }
 
 // Load adds members that are not in the set yet. The set gets the form that Redis gives it when it
-// reads all of its members from a file or payload. packed says that they were packed there: then
-// they stay packed, however long they are.
+// reads all of its members from a file or payload. `packed` says that the source stored them as a
+// listpack. In that case a long member does not make the set large.
 func (s *Set) Load(members [][]byte, packed bool, l *Limits) {
 	limits := *l
 	if packed {

@@ -6,28 +6,28 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// tree has the members of a large set. They are in the order of their hashes, and those with the
-// same hash in the order of their texts, so that clients cannot make the set slow by choosing
-// texts. Each node knows how many members are below it, so a member can also be found by its rank.
+// tree has the members of a large set. They are sorted by hash, then by text, so that clients
+// cannot slow the set down with colliding texts. Each node knows how many members are below it, so
+// a member can also be found by its rank.
 //
 //	     node  low | members | node …
 //	    ╱    ╲
 //	leaf      leaf   low | text …
 //
-// Copies share nodes. Each node has the epoch that the tree had when it was made or copied. A node
-// of an earlier epoch is copied before it changes.
+// Copies share nodes. Each node records the tree's epoch at the time the node was created or
+// copied. A node of an earlier epoch is copied before it changes.
 type tree struct {
 	root  branch
 	epoch uint64
 	bytes int64 // memory of the nodes
 }
 
-// hashOf returns the part of the hash that decides about the order.
+// hashOf returns the part of the hash that determines the order.
 func hashOf(text []byte) uint32 { return uint32(xxh3.Hash(text) >> 32) }
 
 func newTree() *tree { return &tree{root: branch{node: &node{}}, bytes: leafBytes} }
 
-// copy returns a tree with the same members. Later changes of one do not reach the other.
+// copy returns a tree with the same members. Later changes to either tree do not affect the other.
 func (t *tree) copy() *tree {
 	t.epoch++
 	c := *t
@@ -61,8 +61,8 @@ func (t *tree) has(text []byte) bool {
 	return found
 }
 
-// touch copies the nodes on the way to text if they are shared, as a change of the member would. So
-// Same and Changes notice when only its deadline changes.
+// touch copies the shared nodes on the path to text, as if the member had changed. This lets Same
+// and Changes notice a change of only the member's deadline.
 func (t *tree) touch(text []byte) {
 	h, v := hashOf(text), t.own(t.root.node)
 	for t.root.node = v; v.below != nil; {
@@ -88,7 +88,7 @@ func (t *tree) add(text []byte) bool {
 	return true
 }
 
-// above returns a new node for others below it.
+// above returns a new inner node.
 func (t *tree) above() *node {
 	t.bytes += innerBytes
 	return &node{epoch: t.epoch, below: new([fan]branch)}
@@ -140,7 +140,7 @@ func (t *tree) put(leaf *node, at int, h uint32, text []byte) {
 	t.bytes += leaf.sizeBytes()
 }
 
-// split moves half of v into a new node behind it.
+// split moves half of v into a new right sibling.
 func (t *tree) split(v *node) *node {
 	var right *node
 	if v.below != nil {
@@ -167,7 +167,8 @@ func (t *tree) remove(text []byte) bool {
 	return true
 }
 
-// removeAt removes the member with a rank. It calls see with the member first, unless see is nil.
+// removeAt removes the member with the given rank. If `see` is not nil, removeAt first calls it
+// with the member.
 func (t *tree) removeAt(rank int, see func(text []byte)) {
 	t.shrink(t.deleteAt(t.root.node, rank, see))
 }
@@ -187,7 +188,7 @@ func (t *tree) shrink(v *node) {
 }
 
 // delete removes text from v or below it, and returns what replaces v. It returns nil if text was
-// no member.
+// not a member.
 func (t *tree) delete(v *node, h uint32, text []byte) *node {
 	if v.below == nil {
 		at, found := v.find(h, text)
@@ -204,7 +205,7 @@ func (t *tree) delete(v *node, h uint32, text []byte) *node {
 	return t.shorten(v, at, kid)
 }
 
-// deleteAt removes the member with a rank from v or below it, and returns what replaces v.
+// deleteAt removes the member with the given rank from v or below it, and returns what replaces v.
 func (t *tree) deleteAt(v *node, rank int, see func(text []byte)) *node {
 	if v.below == nil {
 		if see != nil {
@@ -263,7 +264,8 @@ func (t *tree) join(v *node, at int) {
 	}
 }
 
-// at returns the leaf with the member of a rank, and its place in the leaf.
+// at returns the leaf that holds the member with the given rank, and the member's index in that
+// leaf.
 func (t *tree) at(rank int) (leaf *node, i int) {
 	v := t.root.node
 	for v.below != nil {
@@ -284,7 +286,7 @@ func (t *tree) rankOf(h uint32) int {
 		if v.below == nil {
 			return rank + i
 		}
-		// The last branch that begins below h may also have members from h on.
+		// The last branch that begins below h may also have members whose hash is h or higher.
 		i = max(i-1, 0)
 		for _, b := range v.below[:i] {
 			rank += b.members

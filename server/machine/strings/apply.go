@@ -48,7 +48,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	default:
 		w.OK()
 	}
-	if op.N[0] != 0 && op.N[0] <= op.AtMS { // it would be gone at once
+	if op.N[0] != 0 && op.N[0] <= op.AtMS { // the deadline has already passed
 		return m.Lapse(op, old)
 	}
 	set := m.SetString

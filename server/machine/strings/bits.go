@@ -6,7 +6,7 @@ import (
 	"github.com/streamd/streamd/server/machine/bitmap"
 )
 
-// fitsSetBit reports whether op names a bit that a string can have.
+// fitsSetBit reports whether op has a valid bit offset and bit value.
 func fitsSetBit(op *machine.Op) bool {
 	return op.N[0] >= 0 && op.N[0] < 8*bitmap.MostBytes && op.N[1]&^1 == 0
 }
@@ -46,8 +46,8 @@ func markEdited(m *machine.Machine, o *machine.Object) machine.Result {
 	return machine.Changed | machine.Quiet
 }
 
-// applyFields carries out BITFIELD. The string first grows to the last bit that is to be written,
-// even if the operation fails then.
+// applyFields carries out BITFIELD. The string first grows to include the last bit to be written,
+// even if that write then fails.
 func applyFields(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := find(m, op.DB, op.Key)
 	if err != nil {
@@ -158,7 +158,7 @@ func searchBits(op *machine.Op, text []byte) int64 {
 	first, last := rangeOfBits(op, int64(len(text)))
 	if op.Kind == machine.BitCount {
 		if op.N[0] < 0 && op.N[1] < 0 && op.N[0] > op.N[1] {
-			return 0 // BITCOUNT compares the ends as given, BITPOS first moves both into the string
+			return 0 // BITCOUNT compares the ends as given; BITPOS first clamps them to the string
 		}
 		return bitmap.CountRange(text, first, last)
 	}
@@ -171,13 +171,14 @@ func searchBits(op *machine.Op, text []byte) int64 {
 	}
 	at := bitmap.Find(text, bit, first, last)
 	if at < 0 && bit == 0 && op.Flags&machine.BitsEnd == 0 {
-		return 8 * int64(len(text)) // zeros follow the string
+		return 8 * int64(len(text)) // the string counts as padded with zeros
 	}
 	return at
 }
 
-// rangeOfBits returns the first and the last bit that a command is about. Its numbers are those of
-// bytes or bits, and negative ones count from the end of the string, which has so many bytes.
+// rangeOfBits returns the offsets of the first and last bit in the range of op. op gives the range
+// in bytes or in bits, and negative values count from the end of the string. size is the length of
+// the string in bytes.
 func rangeOfBits(op *machine.Op, size int64) (first, last int64) {
 	first, last = op.N[0], op.N[1]
 	if op.Flags&machine.BitsEnd == 0 {

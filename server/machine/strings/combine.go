@@ -8,7 +8,8 @@ import (
 	"github.com/streamd/streamd/server/machine/bitmap"
 )
 
-// longBytes is the length from which on a string is read without the lock.
+// longBytes is the total input size at which BITOP starts to read its strings without holding the
+// lock.
 const longBytes = 8 << 20
 
 // applyCombine carries out BITOP.
@@ -45,7 +46,7 @@ type combinePlan struct {
 	strings []*machine.Object
 }
 
-// combined is its result.
+// combined is the result of a combinePlan.
 type combined struct {
 	machine.Collection
 	text []byte
@@ -106,7 +107,7 @@ func (p *combinePlan) Same(image machine.Plan) bool {
 	return true
 }
 
-// Changes implements machine.Plan. Any byte may differ.
+// Changes implements machine.Plan. It never lists changes, because any byte may differ.
 func (p *combinePlan) Changes(machine.Plan, int) (members [][]byte, ok bool) { return nil, false }
 
 // Update implements machine.Plan.

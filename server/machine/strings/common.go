@@ -5,15 +5,15 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// common says what two texts have in common: a longest sequence of bytes that both contain in the
-// same order, with gaps.
+// common describes a longest common subsequence of two texts: bytes that both contain in the same
+// order, possibly with gaps.
 type common struct {
 	length int
 	runs   []commonRun // from the last to the first
 }
 
-// commonRun is a part without gaps: n bytes, which begin at a in the first text and at b in the
-// second.
+// commonRun is a contiguous match of n bytes. It begins at offset a in the first text and at offset
+// b in the second.
 type commonRun struct{ a, b, n int }
 
 // commonTexts compares two texts. With LEN, it returns only the length.
@@ -46,11 +46,11 @@ func commonTexts(op *machine.Op, texts [2][]byte) common {
 	return c
 }
 
-// commonLength returns the length of a longest common sequence. Unless steps is nil, it gets a bit
-// for each pair of bytes that differ. The bit says which text to shorten on the way back: 1 for a,
-// 0 for b.
+// commonLength returns the length of a longest common subsequence. If steps is not nil,
+// commonLength records in it one bit for each pair of bytes that differ. The bit says which text to
+// shorten when backtracking: 1 for a, 0 for b.
 func commonLength(a, b []byte, steps []uint64) int {
-	lengths := make([]uint32, len(b)+1) // for a up to some byte, and each start of b
+	lengths := make([]uint32, len(b)+1) // LCS length of a so far and each prefix of b
 	for i, x := range a {
 		before, pair := uint32(0), i*len(b) // before: lengths[j] without x
 		for j, y := range b {

@@ -12,11 +12,12 @@ const conditions = machine.IfEq | machine.IfNe | machine.IfDeq | machine.IfDne
 
 var conditionFlags = []machine.OpFlag{{machine.IfEq, "IFEQ"}, {machine.IfNe, "IFNE"}, {machine.IfDeq, "IFDEQ"}, {machine.IfDne, "IFDNE"}}
 
-// errDigest is the answer to a digest of another length. A digest of 16 characters that is not
-// hexadecimal equals none.
+// errDigest is the reply to a digest that is not 16 characters long. A 16-character digest that is
+// not hexadecimal causes no error; it just never matches.
 const errDigest resp.Error = "ERR must be exactly 16 hexadecimal characters"
 
-// conditionHolds decides IFEQ, IFNE, IFDEQ and IFDNE. A missing key equals nothing.
+// conditionHolds reports whether IFEQ, IFNE, IFDEQ or IFDNE holds. A missing key is unequal to
+// every value and digest.
 func conditionHolds(condition machine.Flags, old *machine.Object, want []byte) (bool, error) {
 	equal := false
 	switch {

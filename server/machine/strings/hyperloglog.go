@@ -8,13 +8,14 @@ import (
 	"github.com/streamd/streamd/server/machine/hyperloglog"
 )
 
-// Errors of strings that PFADD did not make.
+// Errors for strings that are not valid HyperLogLogs.
 const (
 	errNoHyperLogLog  resp.Error = "WRONGTYPE Key is not a valid HyperLogLog string value."
 	errBadHyperLogLog resp.Error = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// checked returns the text of o, which is a HyperLogLog. It returns nil if o is nil.
+// checked returns the text of o, and an error if the text is not a valid HyperLogLog. It returns
+// nil if o is nil.
 func checked(o *machine.Object, err error) ([]byte, error) {
 	if o == nil || err != nil {
 		return nil, err
@@ -22,7 +23,7 @@ func checked(o *machine.Object, err error) ([]byte, error) {
 	return o.Text(), answerTo(hyperloglog.Check(o.Text()))
 }
 
-// answerTo returns what clients are told of an error of package hyperloglog.
+// answerTo converts an error of package hyperloglog to the error reply for the client.
 func answerTo(err error) error {
 	switch {
 	case err == nil:
@@ -83,7 +84,7 @@ func applyCountMerge(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	return machine.Changed
 }
 
-// mergeCounts adds the strings at all keys in Args.
+// mergeCounts merges the HyperLogLogs at the keys in Args into `all`.
 func mergeCounts(m *machine.Machine, op *machine.Op, all *hyperloglog.Registers) error {
 	for _, key := range op.Args {
 		text, err := checked(read(m, op.DB, key))

@@ -11,10 +11,11 @@ const (
 	errLCSSize resp.Error = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
 )
 
-// longPairs is the number of pairs of bytes from which on LCS compares without the lock.
+// longPairs is the product of the two lengths at which LCS starts to compare without holding the
+// lock.
 const longPairs = 1 << 19
 
-// queryLCS answers LCS. Like Redis, it looks at the keys before it judges the options.
+// queryLCS answers LCS. Like Redis, it checks the keys before it validates the options.
 func queryLCS(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	texts, err := lcsTexts(m, op)
 	if err != nil {
@@ -34,7 +35,8 @@ func lcsTexts(m *machine.Machine, op *machine.Op) (texts [2][]byte, err error) {
 	if op.Err != nil {
 		return texts, op.Err
 	}
-	// Redis compares in a table with 4 bytes for each pair, which must not be larger than a string.
+	// Redis uses a table with 4 bytes for each pair of bytes. The table must not exceed the maximum
+	// size of a string.
 	if (len(texts[0])+1)*(len(texts[1])+1) > machine.MaxStringBytes/4 {
 		return texts, errLCSSize
 	}

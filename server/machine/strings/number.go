@@ -110,7 +110,7 @@ func applyIncrEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
-// addBounded answers INCREX for integers. It returns the sum, nil if that is refused.
+// addBounded answers INCREX for integers. It returns the sum, or nil if the increment is refused.
 func addBounded(op *machine.Op, o *machine.Object, w *resp.Writer) ([]byte, error) {
 	n := int64(0)
 	if o != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Type returns the row of strings, which package types registers.
+// Type returns the TypeSpec for strings. Package types registers it.
 func Type() machine.TypeSpec {
 	return machine.StringSpec{
 		Ops: ops, Queries: queries, LastForm: lastForm, Encoding: encoding,

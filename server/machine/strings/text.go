@@ -6,7 +6,7 @@ import (
 )
 
 // Forms say how a string was made, for OBJECT ENCODING. Their numbers are frozen, because snapshots
-// have them.
+// store them.
 const (
 	formPlain  uint8 = 0 // the text decides: int, embstr or raw
 	formText   uint8 = 1 // never int: INCRBYFLOAT
@@ -41,7 +41,7 @@ func find(m *machine.Machine, db int, key []byte) (*machine.Object, error) {
 	return o, nil
 }
 
-// read is find for commands that read: a missing key raises the event keymiss.
+// read is like find, but for commands that read: a missing key raises the event keymiss.
 func read(m *machine.Machine, db int, key []byte) (*machine.Object, error) {
 	o, err := find(m, db, key)
 	if o == nil && err == nil {
@@ -62,15 +62,15 @@ func readText(m *machine.Machine, db int, key []byte) ([]byte, error) {
 	return []byte{}, nil
 }
 
-// answer writes a part of the text of o. The reply may refer to a long one.
+// answer writes a part of the text of o. A long part is not copied: the reply refers to its bytes.
 func answer(w *resp.Writer, o *machine.Object, part []byte) {
 	if w.BulkLater(part) {
 		o.KeepText()
 	}
 }
 
-// setDeadline makes o expire at ms, or never if ms is 0, and raises the event. Machine.WillChange
-// comes before it.
+// setDeadline makes o expire at ms, or never if ms is 0, and raises the event. The caller must call
+// Machine.WillChange first.
 func setDeadline(m *machine.Machine, op *machine.Op, o *machine.Object, ms int64) {
 	m.SetDeadline(o, ms)
 	if ms != 0 {

@@ -4,7 +4,8 @@
 //	import _ "github.com/streamd/streamd/server/machine/types"
 //
 // Each type has a package of its own, which imports package machine. So package machine cannot
-// import them. This package registers them there when a program starts.
+// import those packages. This package registers the types with package machine when a program
+// starts.
 package types
 
 import (

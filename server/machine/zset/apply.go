@@ -11,12 +11,12 @@ import (
 // errScoreNaN is the reply if a command adds inf and -inf.
 const errScoreNaN resp.Error = "ERR resulting score is not a number (NaN)"
 
-// leastUndone is the size from which on single changes are undone when a script fails. Smaller sets
-// are copied before the change, because that is quick, and because a change may give them another
-// form.
+// leastUndone is the minimum size of a set whose changes are undone one by one when a script fails.
+// A smaller set is copied before the change instead, because copying it is quick and the change may
+// alter its form.
 const leastUndone = 256
 
-// willChangeMember is Machine.WillChange for an op that gives a member a score or removes it. was
+// willChangeMember is Machine.WillChange for an op that gives a member a score or removes it. `was`
 // is what Find returned before the change.
 func willChangeMember(m *machine.Machine, o *machine.Object, set *T, member []byte, was Place) {
 	if !m.NeedsUndo(o) || set.Len() < leastUndone || set.Encoding() != "skiplist" {
@@ -79,12 +79,12 @@ type adder struct {
 	set *T
 
 	added, updated int
-	score          float64 // the last score that a member has got, or had already
-	done           bool    // score has a value
+	score          float64 // score of the last member that passed the conditions
+	done           bool    // a member passed the conditions, so score is valid
 }
 
-// put gives a member a score if the conditions of op allow it. It returns false if the sum is no
-// number.
+// put gives a member a score if the conditions of op allow it. It returns false if the incremented
+// score is NaN.
 func (a *adder) put(member []byte, score float64) bool {
 	is, flags := a.set.Find(member), a.op.Flags
 	if is.Found {
@@ -121,7 +121,8 @@ func (a *adder) put(member []byte, score float64) bool {
 	return true
 }
 
-// expected returns the length of a member by which Redis chooses the form of a new set.
+// expected returns the member length that Redis uses to choose the encoding of a new set. It
+// returns 0 if the set already exists.
 func (a *adder) expected() int {
 	if a.o == nil {
 		return len(a.op.Args[0])
@@ -199,7 +200,7 @@ func applyRemoveRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	return machine.Changed
 }
 
-// applyPop carries out ZPOPMIN, ZPOPMAX, ZMPOP, and the variants that wait.
+// applyPop carries out ZPOPMIN, ZPOPMAX, ZMPOP, and their blocking variants.
 func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	if op.Err != nil {
 		return machine.Refuse(w, op.Err)
@@ -287,8 +288,8 @@ func applyRangeStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		}
 		c := set.From(from)
 		if op.Flags&machine.RangeReverse != 0 {
-			// The order matters, as in Redis: -0 stays -0 only if the result has become large
-			// before it comes.
+			// The order matters, as in Redis: a score of -0 stays -0 only if the result is already
+			// a skiplist when that member is added.
 			c = set.BackFrom(to - 1)
 		}
 		for ; from < to && c.Next(); from++ {
@@ -298,8 +299,8 @@ func applyRangeStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	return store(m, op.DB, op.Group, result, "zrangestore", w)
 }
 
-// store puts a set at key, replaces what was there, and answers the size. If the set is empty, it
-// deletes the key.
+// store puts a set at key, replaces what was there, and replies with the size of the set. If the
+// set is empty, it deletes the key.
 func store(m *machine.Machine, db int, key []byte, set *T, event string, w *resp.Writer) machine.Result {
 	w.Int(int64(set.Len()))
 	if set.Len() > 0 {

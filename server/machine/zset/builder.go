@@ -8,9 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Builder builds a set from members that each come once, in any order. For very many members it
-// takes a fraction of the time that Set would, because it sorts them and builds the trees at the
-// end.
+// Builder builds a set from distinct members, given in any order. For very many members it takes a
+// fraction of the time that Set would, because it sorts them and builds the trees at the end.
 type Builder struct {
 	t       *T
 	limits  Limits
@@ -18,7 +17,7 @@ type Builder struct {
 	byHash  []item
 }
 
-// NewBuilder returns a builder for a set in the form for many members, however few will come.
+// NewBuilder returns a builder for a set with the encoding skiplist, however few members are added.
 func NewBuilder(limits Limits) *Builder { return &Builder{t: &T{many: true}, limits: limits} }
 
 // Add adds a member, which must be new.
@@ -55,7 +54,7 @@ func (n *node) all() (list []item) {
 }
 
 // treeOf sorts items and returns a tree of them. Its nodes are three quarters full, the average
-// when items come at random.
+// after insertions in random order.
 func (x *texts) treeOf(items []item) *node {
 	slices.SortFunc(items, func(a, b item) int {
 		if c := cmp.Compare(a.key(), b.key()); c != 0 {

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// Same reports whether t is unchanged since image was made of it. It takes constant time.
+// Same reports whether t is unchanged since `image` was taken from it. It takes constant time.
 func (t *T) Same(image *T) bool {
 	switch {
 	case t.n != image.n || t.many != image.many || (t.large == nil) != (image.large == nil):
@@ -19,9 +19,10 @@ func (t *T) Same(image *T) bool {
 		(len(a.texts.pages) == 0 || &a.texts.pages[0] == &b.texts.pages[0])
 }
 
-// Changes returns the members that were added, were removed or got another score since image was
-// made of t. It may also return some unchanged members. It looks only at pages that have changed.
-// ok is false if there are more than `most`, or if one of the two is small.
+// Changes returns the members that were added, were removed or got another score since `image` was
+// taken from t. It may also return some unchanged members. It looks only at pages that have
+// changed. ok is false if there are more than `most` such members, or if the two sets differ and
+// either is small.
 func (t *T) Changes(image *T, most int) (members [][]byte, ok bool) {
 	if t.Same(image) {
 		return nil, true
@@ -48,8 +49,8 @@ func (t *T) Changes(image *T, most int) (members [][]byte, ok bool) {
 	return members, true
 }
 
-// others appends the members in those slots of p that differ from those of `than`, another state of
-// the page. Both may be nil.
+// others appends the members of p whose slots have different contents in `than`, another version of
+// the same page. Either page may be nil.
 func (p *page) others(than *page, members [][]byte) [][]byte {
 	if p == nil || p.live == 0 {
 		return members
@@ -88,9 +89,10 @@ func (p *page) freeSlots() (free slotSet) {
 	return free
 }
 
-// AsAdded changes -0 to 0 where adding the members one by one would have done so. A new set is a
-// listpack at first, which has no -0. It becomes large when enough members have come: in the order
-// of the set, or with back in the opposite order.
+// AsAdded changes -0 to 0 wherever adding the members one by one would have done so. A new set
+// starts as a listpack, which cannot store -0, and becomes a skiplist once it exceeds the limits.
+// AsAdded assumes that members are added in the order of the set, or in reverse order if `back` is
+// set.
 func (t *T) AsAdded(back bool, limits Limits) {
 	few := min(t.n, limits.Entries)
 	zeros := [][]byte{}
@@ -108,7 +110,7 @@ func (t *T) AsAdded(back bool, limits Limits) {
 	}
 }
 
-// Put gives a member a score. If has is false, it removes the member.
+// Put gives a member a score. If `has` is false, it removes the member.
 func (t *T) Put(member []byte, score float64, has bool, limits Limits) {
 	if is := t.Find(member); has {
 		t.Set(is, member, score, limits)

@@ -16,7 +16,8 @@ import (
 //	member:  score u64 | length uvarint | text
 //
 // Members are in the order of the set. Numbers are little-endian, and a score has the bits of a
-// float64. A run ends with the member with which it reaches runBytes, or with the last member.
+// float64. A run ends after the member that brings it to at least runBytes, or after the last
+// member.
 const (
 	codecVersion = 1
 	runBytes     = 32 << 10

@@ -17,7 +17,7 @@ import (
 type scored struct {
 	items  scoredItems // nil: the key does not exist
 	weight float64
-	place  int // place of the key in the command
+	place  int // position of the key in the command
 }
 
 // scoredItems has the members of a source.
@@ -172,8 +172,8 @@ func (c *combination) common() iter.Seq2[[]byte, float64] {
 	}
 }
 
-// sum adds to a score the scores that the member has in all sources but the first. It returns false
-// if a source does not have the member.
+// sum aggregates an initial score with the member's scores in all sources but the first. It returns
+// false if a source does not have the member.
 func (c *combination) sum(member []byte, sum float64) (float64, bool) {
 	sum = orZero(sum)
 	for i := 1; i < len(c.sources); i++ {
@@ -209,8 +209,8 @@ func (c *combination) difference() iter.Seq2[[]byte, float64] {
 	}
 }
 
-// collect makes a set from members that each come once. It uses the form for many members even if
-// there are few, because only that form keeps -0 apart from 0. Union does the same.
+// collect builds a set from distinct members. It uses the encoding skiplist even for a few members,
+// because only that encoding distinguishes -0 from 0. The method union does the same.
 func collect(members iter.Seq2[[]byte, float64], limits Limits) *T {
 	set := NewBuilder(limits)
 	for member, score := range members {

@@ -14,7 +14,7 @@ type Cursor struct {
 	back  bool
 }
 
-// From returns a cursor before the member with a rank from 0 to Len.
+// From returns a cursor positioned before the member with the given rank, from 0 to Len.
 func (t *T) From(rank int) Cursor {
 	if t.large == nil {
 		return Cursor{t: t, at: t.smallAt(rank)}
@@ -22,8 +22,8 @@ func (t *T) From(rank int) Cursor {
 	return Cursor{t: t, large: walker{root: t.large.byScore, at: rank, left: t.n - rank}}
 }
 
-// BackFrom returns a cursor that walks backwards and begins with the member of a rank. With -1
-// there is none.
+// BackFrom returns a cursor that walks backwards, starting at the member with the given rank. If
+// rank is -1, the cursor yields nothing.
 func (t *T) BackFrom(rank int) Cursor {
 	if t.large == nil {
 		return Cursor{t: t, at: t.smallAt(rank + 1), back: true}

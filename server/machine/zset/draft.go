@@ -24,8 +24,8 @@ func planStore(m *machine.Machine, op *machine.Op) machine.Plan {
 
 func (p *storePlan) Freeze() machine.Plan { return &storePlan{p.freeze(), p.limits} }
 
-// freeze returns the same combination with images of the sources. A source that comes twice has
-// only one image.
+// freeze returns the same combination with images of the sources. A source that is listed twice
+// gets only one image.
 func (c *combination) freeze() *combination {
 	frozen, images := *c, map[scoredItems]scoredItems{}
 	frozen.sources = slices.Clone(c.sources)
@@ -54,8 +54,8 @@ func (p *storePlan) Same(image machine.Plan) bool {
 	return ok && p.limits == then.limits && p.alike(then) && !slices.ContainsFunc(p.sources, func(s scored) bool { return !s.same(then.source(s.place)) })
 }
 
-// alike reports whether two combinations combine the same keys in the same way. The order of two
-// sources that are added makes no difference.
+// alike reports whether two combinations combine the same keys in the same way. If there are
+// exactly two sources and their scores are summed, their order does not matter.
 func (p *storePlan) alike(then *storePlan) bool {
 	if p.kind != then.kind || p.aggregate != then.aggregate || len(p.sources) != len(then.sources) {
 		return false
@@ -69,7 +69,7 @@ func (p *storePlan) alike(then *storePlan) bool {
 	return true
 }
 
-// source returns the source that has a place in the command.
+// source returns the source at the given position in the command.
 func (c *combination) source(place int) *scored {
 	return &c.sources[slices.IndexFunc(c.sources, func(s scored) bool { return s.place == place })]
 }
@@ -135,7 +135,7 @@ func (p *storePlan) Compute(stopped *atomic.Bool) machine.Collection {
 	return c.result(p.limits)
 }
 
-// result computes the combination, in the form for many members.
+// result computes the combination, as a set with the encoding skiplist.
 func (c *combination) result(limits Limits) *T {
 	switch c.kind {
 	case machine.ZUnion, machine.ZUnionStore:
@@ -197,8 +197,8 @@ func (c *combination) scoreOf(member []byte) (score float64, has bool) {
 	return score, first.items != nil
 }
 
-// rangePlan is the plan of ZRANGESTORE, whose result has the members with ranks from … to-1. It is
-// also that of ZREMRANGEBYRANK and the like, whose result has all other members.
+// rangePlan is the plan of ZRANGESTORE, whose result has the members with ranks in [from, to). It
+// is also the plan of ZREMRANGEBYRANK and the like, whose result has all other members.
 type rangePlan struct {
 	set      *T
 	from, to int

@@ -144,8 +144,8 @@ func (s *search) hits(stopped *atomic.Bool) []hit {
 	return all
 }
 
-// order returns a function that compares two hits for the order of the reply, nil if that is the
-// order in which they are found.
+// order returns the function that sorts hits for the reply. It returns nil if the hits stay in the
+// order in which they were found.
 func (s *search) order() func(a, b hit) int {
 	switch {
 	case s.flags&machine.GeoFar != 0:
@@ -169,7 +169,7 @@ func querySearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return 0
 }
 
-// longSearch is querySearch for areas with many members, from an image.
+// longSearch is querySearch for areas with many members. It works on an image of the set.
 func longSearch(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Writer)) {
 	if !m.IsLong(op) {
 		return nil
@@ -186,7 +186,7 @@ func longSearch(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Wr
 }
 
 // answer writes the reply. If it is long, the rest is written later. The hits refer to texts of the
-// set, so these must not change any more.
+// set, so those texts must not change any more.
 func (s *search) answer(w *resp.Writer, hits []hit) {
 	w.Array(len(hits))
 	if rest := (&hitsRest{hits, s.unit, s.flags}); rest.Append(w, w.Room()) {

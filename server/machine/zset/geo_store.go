@@ -29,7 +29,7 @@ func applySearchStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	return store(m, op.DB, op.Group, result, event, w)
 }
 
-// result returns what the search stores, in the form for many members. It may end early once
+// result returns the set that the search stores, with the encoding skiplist. It may end early once
 // stopped is set.
 func (s *search) result(stopped *atomic.Bool, limits Limits) *T {
 	t := NewBuilder(limits)
@@ -46,7 +46,7 @@ func (s *search) result(stopped *atomic.Bool, limits Limits) *T {
 	return t.Set()
 }
 
-// stored returns the score that a member gets where the result is stored.
+// stored returns the score that a hit gets in the destination set.
 func (s *search) stored(h hit) float64 {
 	if s.flags&machine.GeoDistances != 0 {
 		return h.metres / s.unit
@@ -76,7 +76,8 @@ func (p *searchPlan) Freeze() machine.Plan {
 	return &searchPlan{&image, p.limits}
 }
 
-// alike reports whether two plans search the same area. The centre may be a member that has moved.
+// alike reports whether two plans search the same area. The areas can differ if the centre is a
+// member that has moved.
 func (p *searchPlan) alike(then *searchPlan) bool {
 	return p.limits == then.limits && *p.area == *then.area
 }

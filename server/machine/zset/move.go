@@ -7,14 +7,14 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// mover gives members of one sorted set to another one.
+// mover moves members from one sorted set to another.
 type mover struct {
 	m   *machine.Machine
 	op  *machine.Op
 	to  *machine.Object // the destination; nil: it does not exist yet
-	set *T              // its value
-	// most is how many members will come at most. Redis chooses the encoding of a new destination
-	// by it.
+	set *T              // the destination's value
+	// most is the maximum number of members to be moved. Redis uses it to choose the encoding of a
+	// new destination.
 	most int
 
 	created, changed bool
@@ -43,7 +43,7 @@ func beginMove(m *machine.Machine, op *machine.Op, key []byte, w *resp.Writer) (
 	return source, x, 0
 }
 
-// put gives the destination a member, or a member that it has the score.
+// put adds a member to the destination, or updates its score if it is already there.
 func (x *mover) put(member []byte, score float64) {
 	limits := limitsOf(x.m.Limits())
 	if x.to == nil {
@@ -63,7 +63,7 @@ func (x *mover) put(member []byte, score float64) {
 	x.changed = true
 }
 
-// end tells of the changes. event is what has happened to the source.
+// end records the changes and raises their events. `event` is the name of the event for the source.
 func (x *mover) end(key []byte, source *machine.Object, event string) machine.Result {
 	x.m.Event(x.op.DB, 'z', event, key)
 	x.m.Shrunk(x.op.DB, key, source)
@@ -117,7 +117,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return x.end(key, source, event)
 }
 
-// moveRange returns the ranks from … to-1 of the members that a ZMOVE takes out of set.
+// moveRange returns the rank range [from, to) of the members that a ZMOVE takes out of set.
 func moveRange(op *machine.Op, set *T) (from, to int) {
 	from, to = 0, set.Len()
 	if op.Flags&machine.RangeByScore != 0 {
@@ -172,15 +172,15 @@ func applyMoveMembers(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	return x.end(op.Key, source, "zrem")
 }
 
-// wants reports whether NX or XX lets the destination have a member.
+// wants reports whether the options NX and XX allow moving a member to the destination.
 func (x *mover) wants(member []byte) bool {
 	has := x.set != nil && x.set.Find(member).Found
 	return !has && x.op.Flags&machine.ScoreXX == 0 || has && x.op.Flags&machine.ScoreNX == 0
 }
 
-// movedInPieces divides a ZMOVE of very many members, as ZPOPMIN is. All pieces together move no
-// more members than there are before the first one. Without that limit, two clients that move
-// everything to and fro would never end.
+// movedInPieces splits a ZMOVE of very many members into pieces, in the same way as ZPOPMIN. All
+// pieces together move at most as many members as were movable before the first piece. Without that
+// limit, two clients that move everything back and forth would never finish.
 var movedInPieces = &machine.PieceSpec{
 	Many: func(m *machine.Machine, op *machine.Op, most int64) bool { return movable(m, op) > most },
 	Next: func(p *machine.Pieces, m *machine.Machine, _ int64) bool {

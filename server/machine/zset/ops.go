@@ -99,8 +99,8 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.GeoSearch:   {Answer: querySearch, Long: machine.LongSpec{Aside: longSearch}},
 }
 
-// poppedKey returns the key of ZPOPMIN and ZPOPMAX. It returns nil for the like commands that are
-// not divided.
+// poppedKey returns the key of ZPOPMIN and ZPOPMAX. It returns nil for ZMPOP and the blocking
+// variants, which are not split into pieces.
 func poppedKey(op *machine.Op) []byte {
 	if len(op.Args) > 1 || op.Flags&machine.PopKeyed != 0 {
 		return nil
@@ -108,7 +108,7 @@ func poppedKey(op *machine.Op) []byte {
 	return op.Args[0]
 }
 
-// storeKind returns the row of ZUNIONSTORE and the like.
+// storeKind returns the OpSpec of ZUNIONSTORE and the like.
 func storeKind(name string) machine.OpSpec {
 	row := machine.OpSpec{
 		Name: name, Apply: applyStore, Words: wordsStore, Fits: fitsStore,
@@ -164,7 +164,7 @@ func wordsAdd(op *machine.Op, w *machine.Words) {
 	}
 }
 
-// ends adds the ends of a range.
+// ends appends the two bounds of op's range to w.
 func ends(w *machine.Words, op *machine.Op) {
 	from := len(*w)
 	switch {
@@ -274,7 +274,7 @@ func limitsOf(l *machine.PackedLimits) Limits {
 	return Limits{Entries: int(l.ZSetEntries), Value: int(l.ZSetValue)}
 }
 
-// Type returns the row of sorted sets, which package types registers.
+// Type returns the TypeSpec for sorted sets. Package types registers it.
 func Type() machine.TypeSpec {
 	dump := func(dst []byte, set *T) []byte { return rdb.AppendSortedSet(dst, set.Len(), set.All()) }
 	join := func(set *T, v *rdb.Value, p *machine.Params) *T {

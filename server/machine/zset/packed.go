@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// The form of a set in a packedKey: number of members and, in the last bit, whether it is a
-// skiplist, uvarint | members.
+// A set in a packedKey: head uvarint | members. head is the number of members shifted left by one.
+// Its lowest bit is set for a skiplist.
 
 func (t *T) packedHead() uint64 {
 	head := uint64(t.n) << 1
@@ -17,8 +17,8 @@ func (t *T) packedHead() uint64 {
 	return head
 }
 
-// PackedBytes returns the length of that form. It returns 0 for a set of the large form, which
-// cannot be packed.
+// PackedBytes returns the length of t in a packedKey. It returns 0 if t cannot be packed because it
+// has the large form.
 func (t *T) PackedBytes() int {
 	if t.large != nil {
 		return 0

@@ -92,9 +92,9 @@ func queryRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	return 0
 }
 
-// appendMembers writes the reply with the members of ranks from … to-1. With RangeReverse the last
-// comes first. With RangeScores each has its score. If they are many, it writes the rest later,
-// from an image.
+// appendMembers writes a reply with the members whose ranks are in [from, to). RangeReverse
+// reverses their order, and RangeScores adds their scores. If they do not all fit in the reply, it
+// writes the rest later, from an image.
 func appendMembers(w *resp.Writer, set *T, from, to int, flags machine.Flags) {
 	rest := rankedRest{left: to - from, scores: flags&machine.RangeScores != 0}
 	w.ArrayOf(rest.left, rest.scores)
@@ -125,7 +125,7 @@ type rankedRest struct {
 	scores bool
 }
 
-// putMember writes a member, and with scored also its score.
+// putMember writes a member, and also its score if `scored` is set.
 func putMember(w *resp.Writer, member []byte, score float64, scored bool) {
 	if !scored {
 		w.Bulk(member)
@@ -218,7 +218,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return 0
 }
 
-// appendLongScore appends a score as ZSCAN writes it for sets with many members.
+// appendLongScore appends a score as ZSCAN writes it for sets with the encoding skiplist.
 func appendLongScore(b []byte, score float64) []byte {
 	if score-score != 0 {
 		return resp.AppendDouble(b, score)
@@ -239,7 +239,7 @@ func queryCombined(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	return 0
 }
 
-// longCombined is queryCombined for large sets, from images.
+// longCombined is queryCombined for large sets. It works on images of the sets.
 func longCombined(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Writer)) {
 	if op.Err != nil || m.WeightOf(op) <= machine.MostAtOnce {
 		return nil

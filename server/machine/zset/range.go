@@ -2,16 +2,16 @@ package zset
 
 import "github.com/streamd/streamd/server/machine"
 
-// memberRange returns the ranks from … to-1 of the members that op is about. The flags say how op
-// names them:
+// memberRange returns the rank range [from, to) of the members that op selects. The flags say how
+// op specifies the range:
 //
 //	RangeByScore   scores, from Scores[0] to Scores[1]
-//	RangeByLex     texts, from Args[0] to Args[1]: -, +, or a text behind [ or (
+//	RangeByLex     texts, from Args[0] to Args[1]: -, +, or a text after [ or (
 //	else           ranks, from N[0] to N[1]; negative ones count from the end
 //
 // RangeByLex is for sets whose members all have the same score. With RangeByScore and RangeByLex,
-// the range leaves out its first N[2] members and has N[3] of the others, or all if N[3] is
-// negative. With RangeReverse, ranks and LIMIT count from the other end.
+// LIMIT skips the first N[2] members of the range and takes the next N[3], or all the rest if N[3]
+// is negative. With RangeReverse, ranks and LIMIT count from the other end.
 func memberRange(op *machine.Op, set *T) (from, to int) {
 	switch {
 	case op.Flags&machine.RangeByScore != 0:
@@ -40,8 +40,8 @@ func memberRange(op *machine.Op, set *T) (from, to int) {
 // limited reports whether op can have a LIMIT.
 func limited(op *machine.Op) bool { return op.Kind == machine.ZRange || op.Kind == machine.ZRangeStore }
 
-// lexEnd returns how many members come before an end of a range. A member that is equal to the text
-// counts only if the end begins with the sign `with`.
+// lexEnd returns how many members come before `end`, a bound of a BYLEX range. A member that equals
+// the bound's text counts only if the bound begins with the character `with`.
 func lexEnd(set *T, end []byte, with byte) int {
 	switch end[0] {
 	case '-':

@@ -73,7 +73,7 @@ func (t *T) findSmall(member []byte) Place {
 	return Place{}
 }
 
-// own copies small if it is shared, so that it can be changed.
+// own copies t.small if it is shared, so that it can be changed.
 func (t *T) own() {
 	if t.shared {
 		t.small, t.shared = slices.Clone(t.small), false
@@ -108,7 +108,7 @@ func (t *T) deleteSmallRange(from, to int) {
 	t.small = packed.Delete(t.small, t.smallAt(from), t.smallAt(to))
 }
 
-// smallAt returns the position of the member with a rank.
+// smallAt returns the position of the member with the given rank.
 func (t *T) smallAt(rank int) int {
 	if rank > t.n/2 {
 		at := len(t.small)

@@ -12,10 +12,10 @@ import (
 // texts has the members with their scores, in slots of pages. The number of a slot stays the same
 // as long as its text exists:
 //
-//	page | slot, slotBits of them
+//	page number | slot within the page (the low slotBits bits)
 //
 //	a used slot     score u64 | length uvarint | text
-//	a free slot     the next free one of the page u16, 0 none
+//	a free slot     number + 1 of the page's next free slot u16, 0 for none
 //
 // All slots of a page have the same size. For each size there is a list of the pages with a free
 // slot.
@@ -25,11 +25,11 @@ type texts struct {
 	room   [classes]uint32 // for each size, the first page with a free slot
 	used   int64           // bytes of used slots
 	bytes  int64           // memory of the pages
-	shared bool            // another set uses the slice pages, too
+	shared bool            // another set shares the slice `pages`
 }
 
 type page struct {
-	epoch uint64 // of the set when the page was made or copied
+	epoch uint64 // the set's epoch when the page was made or copied
 	b     []byte
 	size  int    // size of a slot
 	next  uint32 // the next page with a free slot, as its number + 1; 0: none
@@ -40,7 +40,7 @@ type page struct {
 
 const (
 	slotBits   = 9
-	pageBytes  = 8 << 10 // size of a page; with larger slots a page has leastSlots
+	pageBytes  = 8 << 10 // size of a page, unless leastSlots slots need more
 	leastSlots = 8
 	largest    = 64 << 10 // a larger slot has a page of its own
 
@@ -49,8 +49,8 @@ const (
 	alone       = classes - 1
 )
 
-// classOf returns the class for n bytes and the size of its slots, which is at most an eighth too
-// large.
+// classOf returns the size class for n bytes, and the slot size of that class. Above 128 bytes, a
+// slot is at most an eighth larger than n.
 func classOf(n int) (class, size int) {
 	switch {
 	case n <= 8*fineClasses:

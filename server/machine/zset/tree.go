@@ -18,19 +18,19 @@ func (i *item) key() uint64 { return uint64(i.high)<<32 | uint64(i.low) }
 // node is a node of a tree, whose items are in the order (key, text). A nil node is an empty tree.
 // No other node is empty.
 type node struct {
-	epoch uint64 // of the set when the node was made or copied
-	items []item // of a leaf
-	kids  []kid  // of another node
+	epoch uint64 // the set's epoch when the node was made or copied
+	items []item // set in a leaf
+	kids  []kid  // set in an inner node
 }
 
-// kid is a node below another one.
+// kid is an inner node's entry for one child.
 type kid struct {
 	node  *node
 	first item
-	n     uint32 // number of items in it and below
+	n     uint32 // number of items in the child's subtree
 }
 
-// Numbers with which a node takes a kilobyte.
+// With these limits, a full node takes about a kilobyte.
 const (
 	mostItems = 84
 	mostKids  = 42
@@ -114,13 +114,13 @@ func (x *texts) find(n *node, key uint64, text []byte) (id uint32, ok bool) {
 	return n.items[i].id, true
 }
 
-// at returns the slot of the item with a rank.
+// at returns the slot of the item with the given rank.
 func (n *node) at(rank int) uint32 {
 	items, i := n.leaf(rank)
 	return items[i].id
 }
 
-// leaf returns the leaf that has the item with a rank, and the item's place in it.
+// leaf returns the leaf that holds the item with the given rank, and the item's index in that leaf.
 func (n *node) leaf(rank int) (items []item, at int) {
 	for n.kids != nil {
 		i := 0
@@ -189,8 +189,9 @@ func (n *node) first() item {
 	return n.kids[0].first
 }
 
-// insertInto inserts e at i. If there is no room, a second node gets some of the items. Usually
-// that is half of them. If items come in order it is only the last, so that nodes become full.
+// insertInto inserts e at i. If there is no room, a second node gets some of the items. Usually it
+// gets half. If e goes at the end, as when items arrive in order, the second node gets only e, so
+// that nodes become full.
 func insertInto[E any](all []E, i int, e E, most int, epoch uint64, fill func(*node, []E)) ([]E, *node) {
 	if len(all) < most {
 		if len(all) == cap(all) {
@@ -271,7 +272,7 @@ func (x *texts) join(n *node, i int) {
 	n.kids = slices.Delete(n.kids, i+1, i+2)
 }
 
-// walker walks the items of a tree, beginning with a rank.
+// walker walks the items of a tree, beginning at a given rank.
 type walker struct {
 	root  *node
 	item  *item

@@ -7,8 +7,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// T is a sorted set. Texts that a method returns are valid until the set changes. Those of an image
-// stay valid.
+// T is a sorted set. Texts that a method returns are valid until the set changes. Texts from an
+// image stay valid.
 type T struct {
 	small  []byte // nil if the set has the form large
 	large  *large
@@ -30,11 +30,12 @@ type Limits struct{ Entries, Value int }
 
 func (l Limits) fit(n, longest int) bool { return n <= l.Entries && longest <= l.Value }
 
-// Sizes at which the form changes. Between them a set keeps its form.
+// Thresholds at which a set switches between the small and the large form. Between the thresholds,
+// a set keeps its current form.
 const (
-	mostSmall      = 128 // members, at most
+	mostSmall      = 128 // maximum number of members in the small form
 	mostSmallBytes = 16 << 10
-	leastLarge     = 32 // members, at least
+	leastLarge     = 32 // below this many members, a large set may become small
 )
 
 // New returns an empty set.
@@ -98,8 +99,8 @@ func (t *T) Find(member []byte) Place {
 	return p
 }
 
-// Expect prepares an empty set for about n members, the first of which has size bytes. Redis
-// chooses the encoding by these numbers.
+// Expect prepares a set for about n new members. size is the length of the first member. Redis uses
+// these two numbers to choose the encoding.
 func (t *T) Expect(n, size int, limits Limits) { t.many = t.many || !limits.fit(n, size) }
 
 // Set gives a member a score, which must not be NaN. p is what Find has returned for the member.
@@ -138,7 +139,7 @@ func (t *T) Delete(p Place, member []byte) {
 	t.mayShrink()
 }
 
-// DeleteRange removes the members with ranks from … to-1.
+// DeleteRange removes the members whose ranks are in [from, to).
 func (t *T) DeleteRange(from, to int) {
 	if from == 0 && to == t.n {
 		*t = T{many: t.many}
@@ -175,7 +176,7 @@ func (t *T) Below(score float64, or bool) int {
 	}
 	key := keyOf(score)
 	if or {
-		key++ // the key of +inf is not the largest number
+		key++ // cannot overflow: even the key of +inf is below the maximum
 	}
 	return t.large.texts.rank(t.large.byScore, key, nil, false)
 }
@@ -193,9 +194,9 @@ func (t *T) Before(text []byte, or bool) int {
 	return x.texts.rank(x.byScore, keyOf(x.texts.score(x.byScore.at(0))), text, or)
 }
 
-// Scan calls visit for about count members that were not visited since the cursor was 0. It returns
-// the next cursor, 0 after the last member. A member that is there all the time is visited. Small
-// sets are visited whole.
+// Scan calls visit for about count members that the scan has not visited yet. A scan starts with
+// cursor 0. Scan returns the next cursor, or 0 after the last member. A member that exists
+// throughout the scan is always visited. Small sets are visited whole.
 func (t *T) Scan(cursor uint64, count int, visit func(member []byte, score float64)) (next uint64) {
 	if t.large == nil || !t.many {
 		for c := t.From(0); c.Next(); {
@@ -215,8 +216,8 @@ func (t *T) Scan(cursor uint64, count int, visit func(member []byte, score float
 	return 0
 }
 
-// keyOf returns a number for a score, so that numbers have the same order as their scores. 0 and -0
-// have the same number.
+// keyOf maps a score to an integer key that sorts in the same order as the scores. 0 and -0 have
+// the same key.
 func keyOf(score float64) uint64 {
 	if score == 0 {
 		return 1 << 63
@@ -258,7 +259,7 @@ func (t *T) enlarge() {
 	t.small, t.large = nil, x
 }
 
-// mayShrink gives a set that has become small the small form.
+// mayShrink converts a large set to the small form if it has become small enough.
 func (t *T) mayShrink() {
 	if t.n >= leastLarge || t.large.texts.used > mostSmallBytes/2 {
 		return
@@ -279,8 +280,8 @@ func (t *T) Add(member []byte, score float64, limits Limits) {
 	t.Set(p, member, score, limits)
 }
 
-// Packed returns a set as Redis makes it when it has built the set at once: a listpack if the
-// limits allow that.
+// Packed returns t in the encoding that Redis chooses for a set that it builds in one go: a
+// listpack if the limits allow it.
 func (t *T) Packed(limits Limits) *T {
 	if t.n > limits.Entries {
 		return t
@@ -301,7 +302,7 @@ func (t *T) ScoreOf(member []byte) (score float64, found bool) {
 	return p.Score, p.Found
 }
 
-// All returns the members with their scores, the last first.
+// All iterates over the members with their scores, in descending order.
 func (t *T) All() iter.Seq2[[]byte, float64] {
 	return func(yield func([]byte, float64) bool) {
 		for c := t.BackFrom(t.n - 1); c.Next() && yield(c.Member, c.Score); {
