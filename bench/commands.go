@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// commandKind describes the commands that queue libraries use with one type of keys.
+// commandKind describes the commands that queue libraries use on one key type.
 type commandKind struct {
 	name  string
 	title string
@@ -30,7 +30,7 @@ const (
 	manyMembers = 100_000
 )
 
-// commandKinds are the kinds.
+// commandKinds lists the kinds of the load "commands".
 var commandKinds = []commandKind{
 	{name: "list", title: "LPUSH, RPOP", filled: 1000, size: "LLEN", request: func(i int, text string) ([]string, int64) {
 		if i%2 == 0 {
@@ -71,7 +71,7 @@ var commandKinds = []commandKind{
 	}},
 }
 
-// commandLoads are the loads with other types than streams.
+// commandLoads returns the loads for key types other than streams.
 func commandLoads() []Load {
 	var names []string
 	for _, k := range commandKinds {
@@ -151,7 +151,7 @@ type commandConn struct {
 	sent int64
 }
 
-// commandRing is the number of requests in a ring: a multiple of 2 and 3, and of the suite's
+// commandRing is the number of requests in a ring. It is a multiple of 2, of 3, and of the suite's
 // pipeline lengths.
 const commandRing = 6 * 128
 
@@ -204,8 +204,8 @@ func (c *commandConn) hear(now int64, b []byte) (used int, answered bool, err er
 	return used, true, nil
 }
 
-// skipReply returns the length of the reply at the front of b, 0 if it is incomplete. something is
-// false for null, 0 and an empty array.
+// skipReply returns the length of the reply at the front of b, or 0 if the reply is incomplete. The
+// result something is false if the reply is null, 0 or an empty array.
 func skipReply(b []byte) (n int, something bool, err error) {
 	for left := 1; left > 0; left-- {
 		end := bytes.IndexByte(b[n:], '\n')
@@ -320,8 +320,8 @@ func insertCommand(kind string) string {
 	return map[string]string{"list": "RPUSH", "blmove": "RPUSH", "hash": "HSET", "set": "SADD", "zset": "ZADD"}[kind]
 }
 
-// insertElements returns a command that adds n elements to key 0. first is the number of the first
-// one.
+// insertElements returns a command that adds n elements to key 0. The elements are numbered from
+// first.
 func insertElements(kind string, m *maker, first, n int) []string {
 	words := []string{insertCommand(kind), key(0)}
 	for i := range n {

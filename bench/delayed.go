@@ -22,7 +22,7 @@ const (
 	delayedFor  = 24 * time.Hour // time between the earliest and the latest waiting entry
 )
 
-// delay adds the entries that wait in the first stream during the measurement.
+// delay adds delayed entries to the first stream. They stay delayed throughout the measurement.
 func (a *admin) delay(s Spec) error {
 	n, r := s.Delayed, rand.New(rand.NewPCG(5, 6))
 	s.MaxLen = 0

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// dueLoads are the loads with changes that a server makes by itself at certain times. Only streamd
-// supports them.
+// dueLoads returns the loads that measure timed changes, which a server makes without a command.
+// Only streamd supports these loads.
 func dueLoads() []Load {
 	return []Load{{
 		Name: "due", make: newDue,
@@ -58,7 +58,8 @@ type due struct {
 	sent int64
 	// served receives nil when all entries were handled, or an error if that cannot be found out.
 	served chan error
-	took   time.Duration // time from `at` until all entries were handled; read it after served
+	// time from `at` until all entries were handled; valid once served has received
+	took time.Duration
 }
 
 func newDue(j *job) (work, error) {
@@ -96,8 +97,8 @@ func (d *due) prepare() (err error) {
 	return nil
 }
 
-// watch returns when all entries were handled. It uses a connection of its own, because commands on
-// their stream may have to wait.
+// watch returns when all entries were handled. It uses its own connection, because commands on the
+// stream of these entries may have to wait.
 func (d *due) watch(a *admin) error {
 	const every = 10 * time.Millisecond
 	for time.Sleep(time.Until(d.at)); ; time.Sleep(every) {
@@ -122,7 +123,8 @@ func (d *due) addDelayed() (time.Time, error) {
 	})
 }
 
-// addPending lets a consumer hold all entries, and then sets VISIBILITY, after which they are due.
+// addPending delivers all entries to a consumer, and then sets VISIBILITY. The entries fall due
+// when that timeout expires.
 func (d *due) addPending() (time.Time, error) {
 	m := newMaker(d.spec.Shape)
 	if err := d.admin.addMany(d.spec.Entries, func(dst []byte) []byte { return appendAdd(dst, d.spec, key(0), "*", m.append(nil)) }); err != nil {

@@ -6,10 +6,10 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// The floor of a row is the cost of its network and disk traffic alone. A minimal server takes
-// requests of the same size on the same connections and sends replies of the same size. It writes
-// the log's share to a file and syncs it as often, but does not parse any request. Everything that
-// a real server needs beyond that is its own cost.
+// The floor of a benchmark row is the cost of its network and disk traffic alone. A minimal server
+// measures it, with the same connections and the same request and reply sizes as the row. This
+// server writes the requests to a file and syncs it as often as a real server syncs its log, but
+// parses nothing. Any cost above the floor is the real server's own overhead.
 
 // Floor configures the minimal server that measures the floor.
 type Floor struct {
@@ -25,8 +25,8 @@ type exchange struct{ Request, Reply int }
 // exampleID has the length of an id made by a server.
 const exampleID = "1797890286570-0"
 
-// exchange returns the sizes of a row's requests and replies. ok is false for a row without a
-// floor, whose connections send different requests.
+// exchange returns the sizes of a row's requests and replies. ok is false if the row has no floor
+// because its connections send different requests.
 func (r Row) exchange() (x exchange, ok bool) {
 	s := r.Spec
 	if r.Kind != onKept || r.Slow != 0 {

@@ -28,7 +28,7 @@ type floorServer struct {
 	epoll, listener, log int
 	have                 map[int]int // bytes of an incomplete request, by connection
 	in, out              []byte
-	owed                 []int // connections to answer; replies has the number of replies for each
+	owed                 []int // connections to answer; replies[i] is the reply count for owed[i]
 	replies              []int
 	logged               int // bytes to log in this round
 }
@@ -44,7 +44,7 @@ func (f Floor) Serve() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = socket.Close() }() // prevents Go from closing it as garbage
+	defer func() { _ = socket.Close() }() // keeps the garbage collector from closing the socket
 	s := floorServer{Floor: f, listener: int(socket.Fd()), log: -1, have: map[int]int{}, in: make([]byte, readRoom), out: make([]byte, readRoom)}
 	if f.Log != "" {
 		file, err := os.OpenFile(f.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -121,7 +121,7 @@ func (s *floorServer) ready(fd int) error {
 	return nil
 }
 
-// keep writes the log's share of this round.
+// keep writes as many bytes to the log as the requests of this round had.
 func (s *floorServer) keep() error {
 	if s.log < 0 || s.logged == 0 {
 		return nil
@@ -138,7 +138,8 @@ func (s *floorServer) keep() error {
 	return nil
 }
 
-// send sends replies. It waits for slow clients, which will read what they have requested.
+// send sends replies. It waits for a slow client, because every client eventually reads the replies
+// that it has requested.
 func (s *floorServer) send(fd, bytes int) {
 	for bytes > 0 {
 		n, err := rawWrite(fd, s.out[:min(bytes, len(s.out))])

@@ -10,7 +10,7 @@ import (
 type LargeRow struct {
 	Name    string        `json:"name"`
 	Server  string        `json:"server"`
-	Waited  time.Duration `json:"waited_ns"` // longest wait of another client meanwhile
+	Waited  time.Duration `json:"waited_ns"` // longest wait of another client during the task
 	Most    time.Duration `json:"most_ns"`   // limit for Waited; 0: none
 	Took    time.Duration `json:"took_ns"`
 	CPU     time.Duration `json:"cpu_ns"`

@@ -14,18 +14,18 @@ import (
 	"time"
 )
 
-// scene is the content of a server, and the large tasks that a client then runs on it in this
-// order.
+// scene describes the data to fill a server with, and the large tasks that a client then runs on
+// that data, in order.
 type scene struct {
 	own   bool // the tasks use commands that only streamd has
 	fill  func(r *largeRun) error
 	tasks []task
 }
 
-// task is something large that one client does while others want to be served.
+// task is a large operation that one client runs while other clients want to be served.
 type task struct {
 	name  string
-	most  time.Duration // longest time that others may wait
+	most  time.Duration // longest time that other clients may wait
 	do    func(r *largeRun) error
 	start bool // the task is to stop the server and start it again; do is nil
 }
@@ -73,8 +73,8 @@ func (o ScaleOptions) large(ctx context.Context, host *Host, report *ScaleReport
 	return nil
 }
 
-// largeProcs is how many processors Go uses in this process: so many that the measuring goroutine
-// need not wait for the loading ones.
+// largeProcs is the GOMAXPROCS of this process. It is high enough that the measuring goroutine need
+// not wait for the goroutines that generate load.
 const largeProcs = 8
 
 func (o ScaleOptions) scene(ctx context.Context, host *Host, tasks []task, fill func(*largeRun) error, program Program, report *ScaleReport) error {
@@ -188,7 +188,8 @@ func (r *largeRun) task(t task) (row LargeRow, err error) {
 	return row, err
 }
 
-// after returns how long to watch other clients after the task, because servers clean up then.
+// after returns how long to keep measuring other clients' waits after a task. Servers clean up
+// during that time.
 func (r *largeRun) after() time.Duration {
 	if r.quick {
 		return 20 * time.Millisecond
@@ -201,7 +202,7 @@ type refusedTask string
 
 func (e refusedTask) Error() string { return string(e) }
 
-// waits is another client, which sends an INCR each millisecond.
+// waits measures how long other clients wait. It sends an INCR every millisecond.
 type waits struct {
 	conn    net.Conn
 	stop    chan struct{}
@@ -228,8 +229,8 @@ func (w *waits) run() error {
 			return nil
 		default:
 		}
-		// If a request is late because of the reply before, the time counts from when it was due.
-		// If it is late because this process woke up late, the time counts from when it is sent.
+		// If the previous reply has delayed a request, its wait counts from when it was due. If
+		// this process woke up late, the wait counts from when the request is sent.
 		begin := due
 		if left := time.Until(due); left > 0 {
 			time.Sleep(left)
@@ -262,7 +263,8 @@ func (w *waits) end() (time.Duration, error) {
 	return w.longest, err
 }
 
-// readTo reads replies up to that of an ECHO of mark. It returns the number of bytes.
+// readTo reads replies up to and including the reply to ECHO mark. It returns the number of bytes
+// read.
 func readTo(conn io.Reader, mark string) (total int64, err error) {
 	buf, tail, end := make([]byte, 1<<20), []byte(nil), []byte(mark+"\r\n")
 	for !bytes.HasSuffix(tail, end) {
@@ -277,7 +279,7 @@ func readTo(conn io.Reader, mark string) (total int64, err error) {
 	return total, nil
 }
 
-// resetPeak makes peak start again from the present memory.
+// resetPeak resets the process's peak resident memory to its current resident memory.
 func (u usage) resetPeak() error {
 	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", int(u)), []byte("5"), 0)
 }

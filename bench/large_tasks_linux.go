@@ -189,7 +189,7 @@ func awaitDelayed(r *largeRun) error {
 	}
 }
 
-// one sends a command and waits for its reply, which may be an error.
+// one returns a task that sends one command and waits for its reply, which may be an error.
 func one(words ...string) func(*largeRun) error {
 	return func(r *largeRun) error { return r.one(words...) }
 }

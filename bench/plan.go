@@ -43,7 +43,8 @@ type Measured struct {
 	Machine Machine       `json:"machine"`
 }
 
-// heading begins the report in Markdown. part names what was measured if Only left rows out.
+// heading writes the start of the Markdown report. If Only excluded some rows, part names the
+// subset that was measured.
 func (m Measured) heading(b *strings.Builder, part string) {
 	fmt.Fprintf(b, "Measured on %s in %s: %d rounds, %s for each run and server. %s.\n\n", m.Began.Format(time.DateOnly), span(m.Took), m.Rounds,
 		m.Measure, m.Machine.text())

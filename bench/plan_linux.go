@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// begin opens the host of the servers, and begins the report.
+// begin creates the Host that runs the servers, and fills in the header of the report.
 func (p *Plan) begin() (*Host, Measured, error) {
 	m := Measured{Began: time.Now(), Rounds: p.Rounds, Measure: p.Measure, Quick: p.Quick}
 	if p.Only != nil {

@@ -17,21 +17,21 @@ type Report struct {
 	Server    string // name and version
 	Uptime    time.Duration
 	Keys      int64
-	Bytes     int64   // memory that the keys take there
-	Databases []int64 // those with keys, in order
-	Looked    int64   // number of keys whose type was asked for
+	Bytes     int64   // memory that the keys use on the server
+	Databases []int64 // databases that have keys, in order
+	Looked    int64   // number of keys whose type was checked
 	Findings  []Finding
 }
 
-// Finding is one thing that the old server does and streamd does not, or not in the same way.
+// Finding is a feature of the old server that streamd lacks or implements differently.
 type Finding struct {
 	What   string // "commands", "settings" …
 	Found  string
 	Advice string
-	Blocks bool // the move needs an answer to it first
+	Blocks bool // the finding must be resolved before the migration
 }
 
-// Blocked returns the number of findings that need an answer before the move.
+// Blocked returns the number of findings that must be resolved before the migration.
 func (r *Report) Blocked() (n int) {
 	for _, f := range r.Findings {
 		if f.Blocks {
@@ -45,15 +45,16 @@ func (r *Report) add(what, found, advice string, blocks bool) {
 	r.Findings = append(r.Findings, Finding{what, found, advice, blocks})
 }
 
-// checker asks one server.
+// checker queries one server for Check.
 type checker struct {
 	*Report
 	server *resp.Client
 	info   map[string]string
 }
 
-// Check asks a server what its clients use, and compares that with what streamd has. It changes
-// nothing there. Questions that the user of the connection may not ask become findings.
+// Check asks a server which features its clients use, and compares them with what streamd supports.
+// It changes nothing on the server. If the connection's user may not run a query, Check reports
+// that as a finding.
 func Check(server *resp.Client) (*Report, error) {
 	c := &checker{&Report{}, server, map[string]string{}}
 	v, err := server.Do("INFO")
@@ -76,7 +77,7 @@ func Check(server *resp.Client) (*Report, error) {
 	return c.Report, nil
 }
 
-// rank orders findings: those that block the move come first.
+// rank orders findings so that blocking findings come first.
 func rank(f Finding) int {
 	if f.Blocks {
 		return 0
@@ -100,7 +101,7 @@ func (c *checker) number(field string) int64 {
 	return n
 }
 
-// describe reads from INFO which server this is, and how much it has.
+// describe reads the server's name, version and data size from INFO.
 func (c *checker) describe() {
 	c.Server = "Redis " + c.info["redis_version"]
 	for _, other := range []string{"Valkey", "Dragonfly", "KeyDB", "streamd"} {
@@ -128,14 +129,15 @@ func keysOf(line string) int64 {
 	return n
 }
 
-// ask sends a question that the server may refuse. Then ok is false, and a finding tells that.
+// ask sends a query that the server may refuse. After a refusal ok is false, and ask adds a finding
+// unless the server does not know the command.
 func (c *checker) ask(what string, words ...string) (v resp.Value, ok bool, err error) {
 	v, err = c.server.Do(words...)
 	if err != nil {
 		return v, false, fmt.Errorf("%s: %w", strings.Join(words, " "), err)
 	}
 	if refused := v.Err(); refused != nil {
-		if !strings.HasPrefix(refused.Error(), "ERR unknown") { // an older server has none of it
+		if !strings.HasPrefix(refused.Error(), "ERR unknown") { // an older server lacks the feature
 			c.add(what, refused.Error(), "not checked: log in as a user who may use "+strings.Join(words, " "), false)
 		}
 		return v, false, nil
@@ -215,7 +217,7 @@ func pairs(v resp.Value) map[string]string {
 // mostNamed bounds how many names a finding lists.
 const mostNamed = 6
 
-// some joins the first of many names.
+// some joins names with commas. It shortens a long list to the first names and "and N more".
 func some(names []string) string {
 	if len(names) > mostNamed {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNamed-1], ", "), len(names)-mostNamed+1)
@@ -223,11 +225,11 @@ func some(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// Rates measured between two servers on a busy machine with two cores: 500,000 keys of a few bytes,
-// and 300 MB in values of 100 KB.
+// Copy rates, measured between two servers on a busy machine with two cores. The data was 500,000
+// keys of a few bytes, and 300 MB in values of 100 KB.
 const (
-	copiedKeys  = 120_000  // a second
-	copiedBytes = 30 << 20 // a second
+	copiedKeys  = 120_000  // per second
+	copiedBytes = 30 << 20 // per second
 )
 
 // Copying estimates how long it takes to copy the keys.

@@ -18,7 +18,7 @@ import (
 // use is a command that clients have sent.
 type use struct {
 	name  string
-	calls int64 // without those that failed
+	calls int64 // number of calls, not counting failed calls
 }
 
 // commands finds the commands that clients have sent and streamd does not have.
@@ -65,13 +65,14 @@ func (c *checker) commands() error {
 	return nil
 }
 
-// hasOwn reports whether the server's command of this name is another one than that of Redis and
-// streamd. The SADDEX of Dragonfly takes other arguments.
+// hasOwn reports whether the server has its own command of this name, which differs from the
+// command in Redis and streamd. Dragonfly's SADDEX takes different arguments.
 func (c *checker) hasOwn(name string) bool {
 	return name == "saddex" && c.info["dragonfly_version"] != ""
 }
 
-// operation returns those commands that are for operators and replicas, as the server itself says.
+// operation returns which of the used commands are meant for operators and replicas, according to
+// the admin flag in the server's COMMAND INFO.
 func (c *checker) operation(used []use) (map[string]bool, error) {
 	words := []string{"COMMAND", "INFO"}
 	for _, u := range used {
@@ -92,9 +93,10 @@ func (c *checker) operation(used []use) (map[string]bool, error) {
 }
 
 const (
-	// mostLooked bounds how many keys are asked for their type, in all databases together.
+	// mostLooked bounds the number of keys whose type is checked, over all databases.
 	mostLooked = 100_000
-	// keysAtOnce is how many are asked for at a time. The server answers other clients in between.
+	// keysAtOnce is how many keys are requested in one batch. The server answers other clients
+	// between batches.
 	keysAtOnce = 200
 )
 
@@ -117,7 +119,7 @@ func (c *checker) types() error {
 	return nil
 }
 
-// look counts the types of keys of a database, of all if there are not more than most.
+// look counts the keys of a database by type. It stops after about most keys.
 func (c *checker) look(db, most int64, found map[string]int64, example map[string]string) (ok bool, err error) {
 	if _, ok, err := c.ask("types", "SELECT", strconv.FormatInt(db, 10)); !ok {
 		return false, err
@@ -168,7 +170,8 @@ func (c *checker) users() error {
 			continue
 		}
 		reason := "a rule is not understood"
-		if rule := (*acl.RuleError)(nil); errors.As(err, &rule) && (rule.Unknown() || rule.Rule == "") { // others may have a password
+		// other rules may contain a password
+		if rule := (*acl.RuleError)(nil); errors.As(err, &rule) && (rule.Unknown() || rule.Rule == "") {
 			reason = rule.Error()
 		}
 		name, _, _ := strings.Cut(rules, " ")

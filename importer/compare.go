@@ -13,14 +13,14 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// sealBytes is the size of version and checksum, behind each payload.
+// sealBytes is the size of the version and checksum at the end of each DUMP payload.
 const sealBytes = 10
 
-// driftMS is how much deadlines may differ that were computed from a time to live.
+// driftMS is how much two deadlines may differ if they were computed from a time to live.
 const driftMS = 2000
 
-// difference returns in which way a key differs from its copy, "" if it does not. exact reports
-// whether both servers tell deadlines, and not only times to live.
+// difference describes how a key differs from its copy, or returns "" if they are equal. exact
+// means that both servers report absolute deadlines, not only times to live.
 func difference(from, to image, exact bool) string {
 	switch {
 	case from.refused != nil:
@@ -52,12 +52,12 @@ func difference(from, to image, exact bool) string {
 	return valueDifference(&a, &b, from.payload[0] > typeStream70)
 }
 
-// typeStream70 is the type of streams in the payloads of Redis 7.0. That release does not replicate
-// how many entries a group has read, so a copy that follows it cannot know.
+// typeStream70 is the type byte of a stream in the payloads of Redis 7.0. That release does not
+// replicate how many entries a group has read, so its replicas cannot know that count.
 const typeStream70 = 19
 
-// valueDifference compares what two payloads hold. Their encodings may differ. reads reports
-// whether the numbers of entries that groups have read count.
+// valueDifference compares the values of two payloads, whose encodings may differ. If reads is
+// true, it also compares how many entries each group has read.
 func valueDifference(a, b *rdb.Value, reads bool) string {
 	same := false
 	switch {
@@ -85,8 +85,8 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 	return ""
 }
 
-// withoutCount returns a HyperLogLog without the count in its bytes 8 to 15, which PFCOUNT writes
-// there. Other strings are returned as they are.
+// withoutCount returns a HyperLogLog with bytes 8 to 15 cleared, because PFCOUNT caches its result
+// there. Other strings are returned unchanged.
 func withoutCount(text []byte) []byte {
 	const headBytes = 16
 	if len(text) < headBytes || !bytes.HasPrefix(text, []byte("HYLL")) {
@@ -97,15 +97,15 @@ func withoutCount(text []byte) []byte {
 	return text
 }
 
-// member is one of a set or sorted set.
+// member is a member of a set or sorted set.
 type member struct {
 	name       []byte
 	score      float64
 	deadlineMS int64
 }
 
-// members returns the members in the order of their names. It leaves out those that have expired at
-// nowMS, because each server removes them when it gets round to it.
+// members returns the members sorted by name. It leaves out members that have expired at nowMS,
+// because each server removes them at a different time.
 func members(v *rdb.Value, nowMS int64) []member {
 	all := make([]member, len(v.Texts))
 	for i, name := range v.Texts {
@@ -161,8 +161,8 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 	return groupsDifference(a.Groups, b.Groups, reads)
 }
 
-// producersDifference compares the idempotent producers and their ids, without those that a server
-// need not remember any more.
+// producersDifference compares the idempotent producers and their ids. It ignores expired ids,
+// which a server need not remember.
 func producersDifference(from, to *stream.Idempotency, nowMS int64) string {
 	seconds, most := from.Config()
 	if s, m := to.Config(); s != seconds || m != most {
@@ -176,7 +176,7 @@ func producersDifference(from, to *stream.Idempotency, nowMS int64) string {
 	return ""
 }
 
-// recorded returns the entry that each id of each producer has made.
+// recorded maps each pair of producer and idempotent id to the id of the entry that it added.
 func recorded(x *stream.Idempotency) map[[2]string]stream.ID {
 	all := map[[2]string]stream.ID{}
 	x.Each(func(pid []byte, iids []stream.Recorded) {
@@ -187,7 +187,7 @@ func recorded(x *stream.Idempotency) map[[2]string]stream.ID {
 	return all
 }
 
-// groupsDifference compares the groups of a stream. When consumers were last seen does not count.
+// groupsDifference compares the groups of a stream. It ignores when consumers were last seen.
 func groupsDifference(from, to *groups.Set, reads bool) (reason string) {
 	from.Ascend(func(g *groups.Group) bool {
 		if other := to.Get(g.Name()); other == nil {
@@ -240,7 +240,7 @@ func groupDifference(from, to *groups.Group, reads bool) string {
 	return reason
 }
 
-// owner returns the name of the consumer that has a pending entry, nil if nobody has.
+// owner returns the name of the consumer that owns a pending entry, or nil if it has no owner.
 func owner(p groups.Pending) []byte {
 	if p.Owner == nil {
 		return nil

@@ -22,20 +22,20 @@ type Left struct {
 	Reason string
 }
 
-// Copier sends the keys of a snapshot to another server or cluster. It is an origin.Sink that ends
-// behind the snapshot, with ErrLoaded. A key that is there already is replaced.
+// Copier sends the keys of a snapshot to another server or cluster, and replaces keys that exist
+// there. It is an origin.Sink that stops after the snapshot by returning ErrLoaded.
 type Copier struct {
 	to     *Place
 	choice Selection
 	left   func(Left)
 	pipes  map[*node]*pipe
-	part   []byte // temporary name of the large value under way; nil: none, or it is left out
-	partDB int    // the database of part
+	// temporary name of the large value being copied; nil if there is none or it is left out
+	part   []byte
+	partDB int // the database of part
 	keys   atomic.Int64
 }
 
-// ErrLoaded is the error with which a Copier ends the conversation with a source behind the
-// snapshot.
+// ErrLoaded is the error that a Copier returns to stop replication after the snapshot.
 var ErrLoaded = errors.New("the snapshot is complete")
 
 var _ origin.Sink = (*Copier)(nil)
@@ -58,7 +58,7 @@ func (c *Copier) connect() {
 	}
 }
 
-// Keys returns how many keys were copied. Any goroutine may ask.
+// Keys returns how many keys were copied. It is safe to call from any goroutine.
 func (c *Copier) Keys() int64 { return c.keys.Load() }
 
 // Begin implements origin.Sink.
@@ -83,7 +83,7 @@ func (c *Copier) Loaded(_ origin.Position, functions int) error {
 	return ErrLoaded
 }
 
-// drain waits until the target has answered for all that was sent.
+// drain waits until the target has answered all requests sent so far.
 func (c *Copier) drain() error { return c.mend(c.drainPipes()) }
 
 func (c *Copier) drainPipes() error {
@@ -101,9 +101,9 @@ const (
 	mendPause = 500 * time.Millisecond
 )
 
-// mend goes on after an error that means that other nodes of a cluster have the keys now. It finds
-// these nodes, and sends again what nobody has answered for. A key can come twice: the copies are
-// the same.
+// mend recovers from an error that means that other nodes of the cluster now own the keys. It finds
+// these nodes and resends all unanswered requests. A key may arrive twice, which is harmless
+// because both copies are the same.
 func (c *Copier) mend(err error) error {
 	for try := 0; err != nil && c.to.Sharded() && elsewhere(err); try++ {
 		if try == mostMends || c.to.ctx.Err() != nil {
@@ -173,7 +173,8 @@ func (c *Copier) Take(item *origin.Item) error {
 	return c.bless(db, p)
 }
 
-// send sends a command on the key of a part to the node that has it, in a database of the target.
+// send sends a command for the key of p to the target node that owns the key. db is the database on
+// the target.
 func (c *Copier) send(db int, p *rdb.Part, words ...[]byte) error {
 	to, err := c.pipeTo(db, p.Key)
 	if err != nil {
@@ -195,7 +196,7 @@ func (c *Copier) pipeTo(db int, key []byte) (*pipe, error) {
 	}
 }
 
-// bless gives a key the mark of BLESS, if it has it at the source.
+// bless sets the BLESS mark on a key, if the key has that mark on the source.
 func (c *Copier) bless(db int, p *rdb.Part) error {
 	if !p.Blessed {
 		return nil
@@ -203,17 +204,17 @@ func (c *Copier) bless(db int, p *rdb.Part) error {
 	return c.send(db, p, []byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT"))
 }
 
-// longestWord is the longest argument that a server takes, unless its proto-max-bulk-len is set. At
-// a longer one it closes the connection.
+// longestWord is the longest argument that a server accepts with the default proto-max-bulk-len. A
+// longer argument makes the server close the connection.
 const longestWord = 512 << 20
 
-// restore returns the command that makes a key of a part.
+// restore returns the RESTORE command that stores p under the key name.
 func restore(name []byte, p *rdb.Part, how string) [][]byte {
 	return [][]byte{[]byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload, []byte(how), []byte("ABSTTL")}
 }
 
-// takePart puts a large value together under a temporary name, and gives it its own when it is
-// whole. So nobody sees a half of it. If a part is refused, the key is left out.
+// takePart assembles a large value under a temporary name, and renames it once it is complete. So
+// no client sees a partial value under the real key. If a part is refused, the key is left out.
 func (c *Copier) takePart(db int, p *rdb.Part) error {
 	how := "JOIN"
 	if !p.Joins {
@@ -254,11 +255,11 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 	return err
 }
 
-// cleanTime bounds how long Close tries to delete the begin of a value.
+// cleanTime bounds how long Close tries to delete an incomplete value.
 const cleanTime = 30 * time.Second
 
-// Close deletes what has come of a large value that is not whole, because there was an error or an
-// interruption.
+// Close deletes the temporary key of a large value that an error or an interruption left
+// incomplete.
 func (c *Copier) Close() error {
 	if c.part == nil {
 		return nil
@@ -279,8 +280,8 @@ func (c *Copier) Close() error {
 	}
 }
 
-// ask sends a command and waits for the answer. refusal is an error that is about this command
-// only.
+// ask sends a command and waits for the reply. refusal is an error reply that concerns only this
+// command.
 func (p *pipe) ask(words ...[]byte) (refusal string, err error) {
 	if err := p.drain(); err != nil {
 		return "", err
@@ -302,7 +303,7 @@ func (p *pipe) ask(words ...[]byte) (refusal string, err error) {
 	return "", err
 }
 
-// temporary returns a name in the same slot as key, for a value that is not whole.
+// temporary returns a name for an incomplete value, in the same slot as key.
 func temporary(key []byte) []byte {
 	slot := machine.Slot(key)
 	for i := 0; ; i++ {

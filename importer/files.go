@@ -6,9 +6,10 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// CheckFiles reads files to their end, and returns an error if a Copier cannot copy them: they are
-// damaged, or have commands. An ordinary client cannot repeat commands, because the clock of the
-// target deletes keys whose times to live the next command would have renewed.
+// CheckFiles reads the files to their end. It returns an error if a Copier cannot copy them,
+// because they are damaged or contain commands. An ordinary client cannot replay logged commands:
+// the target would expire keys by its own clock, although the next command would have renewed their
+// time to live.
 func CheckFiles(files *origin.Files) error { return files.Load(fileCheck{}) }
 
 // fileCheck is an origin.Sink that keeps nothing, and refuses commands.

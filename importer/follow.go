@@ -9,33 +9,33 @@ import (
 	"strings"
 )
 
-// Source is a server that another one is to follow.
+// Source describes the server to follow.
 type Source struct {
 	Host, Port     string
-	User, Password string // empty: what the follower has in its settings
+	User, Password string // if empty, the follower uses its own settings
 	TLS            bool
 }
 
-// Following is what a server or a cluster tells of the server that it follows.
+// Following is the replication status of a server or cluster that follows a source.
 type Following struct {
-	Addr          string `json:"address"`           // of the source; "" if it follows none
+	Addr          string `json:"address"`           // address of the source; "" if there is none
 	Up            bool   `json:"up"`                // the snapshot is complete, and writes arrive
-	Loading       bool   `json:"loading"`           // the snapshot is on its way
-	Loaded        int64  `json:"loaded_bytes"`      // of the snapshot
-	Total         int64  `json:"total_bytes"`       // size of the snapshot, 0 if nobody knows it
-	Behind        int64  `json:"behind_bytes"`      // bytes that have come and are not yet stored
-	BehindSeconds int64  `json:"behind_seconds"`    // how long the oldest of them has waited
-	Left          int64  `json:"left_out"`          // how many keys and commands could not be taken
+	Loading       bool   `json:"loading"`           // the snapshot is being transferred
+	Loaded        int64  `json:"loaded_bytes"`      // bytes of the snapshot loaded so far
+	Total         int64  `json:"total_bytes"`       // size of the snapshot; 0 if unknown
+	Behind        int64  `json:"behind_bytes"`      // bytes received but not yet stored
+	BehindSeconds int64  `json:"behind_seconds"`    // age of the oldest byte not yet stored
+	Left          int64  `json:"left_out"`          // number of keys and commands left out
 	Trouble       string `json:"trouble,omitempty"` // why there is no connection
-	Remote        bool   `json:"remote,omitempty"`  // other nodes lead the shards, and only they know more than Addr
+	Remote        bool   `json:"remote,omitempty"`  // this node leads no shard, so it knows only Addr
 
 	id     string   // replication id of the source
-	offset int64    // of the last byte that is stored
-	shards []string // of a cluster: the shards whose leaders have told this
+	offset int64    // replication offset of the last stored byte
+	shards []string // in a cluster: the shards whose leaders reported this status
 }
 
-// FollowingIn reads the fields of INFO replication. clustered says that they are from a node of a
-// cluster of streamd, whose fields about the source begin with import_.
+// FollowingIn parses the fields of INFO replication. clustered means that they come from a node of
+// a streamd cluster, where the fields about the source have the prefix import_.
 func FollowingIn(info map[string]string, clustered bool) Following {
 	prefix := ""
 	if clustered {
@@ -67,8 +67,8 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 	return f
 }
 
-// Following asks a server whom it follows, and how far it is. Of a cluster it describes the shard
-// that is furthest behind.
+// Following asks a server for its source and its replication progress. For a cluster it describes
+// the shard that is furthest behind.
 func (p *Place) Following() (Following, error) {
 	f, err := p.following()
 	if p.shards > 0 && (err != nil || f.Addr != "" && len(f.shards) < p.shards) && p.reopen() == nil {
@@ -92,7 +92,7 @@ func (p *Place) following() (all Following, err error) {
 	return all, nil
 }
 
-// add takes in what one more leader has told.
+// add merges the status of another leader into f.
 func (f *Following) add(other Following) {
 	switch {
 	case len(f.shards) == 0 && other.Addr != "":
@@ -110,8 +110,8 @@ func (f *Following) add(other Following) {
 	}
 }
 
-// Follow has an empty server or cluster copy a source, and from then on all that is written there,
-// until somebody types REPLICAOF NO ONE. It changes nothing where that is under way already.
+// Follow makes an empty server or cluster copy a source and then replicate all its writes, until
+// somebody runs REPLICAOF NO ONE. It changes nothing on a server that already follows the source.
 func Follow(to *Place, source Source) error {
 	f, err := to.Following()
 	if err != nil {
@@ -128,7 +128,7 @@ func Follow(to *Place, source Source) error {
 	} else if f.Addr != net.JoinHostPort(source.Host, source.Port) {
 		return fmt.Errorf("%s follows %s already", to.nodes[0].addr, f.Addr)
 	}
-	if err := to.giveLogin(source); err != nil && f.Addr == "" { // else a node that is down must not hide the progress
+	if err := to.giveLogin(source); err != nil && f.Addr == "" { // if following already, ignore nodes that are down
 		return err
 	}
 	for _, n := range to.nodes {
@@ -139,8 +139,8 @@ func Follow(to *Place, source Source) error {
 	return nil
 }
 
-// giveLogin tells a server how it logs in at the source. In a cluster any node may lead later, so
-// all are told.
+// giveLogin configures the login that a server uses at the source. In a cluster it configures all
+// nodes, because any node may become a leader.
 func (p *Place) giveLogin(source Source) (failed error) {
 	set := []string{"CONFIG", "SET"}
 	if source.Password != "" {

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// batchBytes and batchRequests bound what is sent to a node before the replies to the batch
-	// before are read. So the node always has work, and at most two batches to answer.
+	// batchBytes and batchRequests bound the size of a batch. A pipe sends a batch and then reads
+	// the replies to the previous batch. So the node always has work, and at most two batches to
+	// answer.
 	batchBytes    = 1 << 20
 	batchRequests = 1000
 )
@@ -21,28 +22,29 @@ const (
 // pipe sends requests to a node without waiting for each reply.
 type pipe struct {
 	*node
-	sent    []request // their replies have not been read
+	sent    []request // sent requests whose replies have not been read
 	queued  []request
-	out     []byte // the text of queued
+	out     []byte // the queued requests, encoded
 	refused func(r request, reason resp.Error)
 }
 
-// request is a command under way. key is nil if a refusal of it ends the import.
+// request is a command that is queued or awaits its reply. If key is nil, an error reply to the
+// command ends the import.
 type request struct {
-	db      int // of the target
-	from    int // the database of the source
+	db      int // database on the target
+	from    int // database on the source
 	key     []byte
-	text    []byte // what is sent
-	selects bool   // the command is a SELECT, which is of no use on another connection
+	text    []byte // the encoded command
+	selects bool   // the command is a SELECT, which is not resent on a new connection
 }
 
-// put sends a command, at once or with later ones.
+// put queues a command, and sends the batch if it is full.
 func (p *pipe) put(r request, words ...[]byte) error {
 	r.text = resp.AppendRequest(nil, words...)
 	return p.putAgain(r)
 }
 
-// putAgain sends a request that may have been lost.
+// putAgain queues an encoded request, such as one that may have been lost.
 func (p *pipe) putAgain(r request) error {
 	p.queued, p.out = append(p.queued, r), append(p.out, r.text...)
 	if len(p.out) < batchBytes && len(p.queued) < batchRequests {
@@ -51,7 +53,7 @@ func (p *pipe) putAgain(r request) error {
 	return p.advance()
 }
 
-// unanswered returns the requests that may or may not have been carried out, after an error.
+// unanswered returns the requests whose outcome is unknown after an error.
 func (p *pipe) unanswered() []request { return slices.Concat(p.sent, p.queued) }
 
 // turnTo selects a database for the next commands.
@@ -63,7 +65,7 @@ func (p *pipe) turnTo(db int) error {
 	return p.put(request{selects: true}, []byte("SELECT"), fmt.Append(nil, db))
 }
 
-// advance sends the queued commands, then reads the replies to those sent before.
+// advance sends the queued commands, then reads the replies to the previous batch.
 func (p *pipe) advance() error {
 	if len(p.out) > 0 {
 		if _, err := p.conn.Write(p.out); err != nil {
@@ -99,8 +101,8 @@ func (p *pipe) drain() error {
 	return nil
 }
 
-// ofOneKey reports whether an error is about a command, and not about the state of the server,
-// which would refuse all others too.
+// ofOneKey reports whether an error reply concerns only one command. Other errors concern the state
+// of the server, which would refuse all further commands too.
 func ofOneKey(reason resp.Error) bool {
 	code, _, _ := strings.Cut(string(reason), " ")
 	return code == "ERR" || code == "WRONGTYPE" || code == "BUSYKEY"

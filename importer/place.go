@@ -18,14 +18,15 @@ import (
 // Dial connects to a server and logs in.
 type Dial func(ctx context.Context, addr string) (net.Conn, error)
 
-// Place is where keys are: a server, or the nodes of a cluster that may be written to.
+// Place holds the connections to a source or target: a single server, or the primaries of a
+// cluster.
 type Place struct {
 	ctx    context.Context
 	dial   Dial
 	nodes  []*node
 	slots  []*node  // the node of each slot; nil: a single server
-	shards int      // of a cluster of streamd; 0 for others
-	all    []string // addresses of the nodes of a cluster, also of those that only follow
+	shards int      // number of shards of a streamd cluster; 0 for anything else
+	all    []string // addresses of all nodes of a cluster, including replicas
 }
 
 // node is a connection to one server.
@@ -37,7 +38,7 @@ type node struct {
 	clocks bool // the server has PEXPIRETIME
 }
 
-// Open connects to a server, and to all others that have keys of its cluster.
+// Open connects to a server. If the server is part of a cluster, Open connects to all primaries.
 func Open(ctx context.Context, dial Dial, addr string) (*Place, error) {
 	p := &Place{ctx: ctx, dial: dial}
 	first, err := p.connect(ctx, dial, addr)
@@ -58,7 +59,7 @@ func Open(ctx context.Context, dial Dial, addr string) (*Place, error) {
 	return p, nil
 }
 
-// reopen connects anew to the nodes of a cluster, because other ones may have the keys now.
+// reopen reconnects to the nodes of a cluster, because different nodes may own the keys now.
 func (p *Place) reopen() error {
 	var failed error
 	for _, addr := range slices.Concat(p.all, p.Addrs()) {
@@ -73,7 +74,7 @@ func (p *Place) reopen() error {
 	return failed
 }
 
-// remove deletes a key over new connections, because those of p may be broken.
+// remove deletes a key over new connections, because p's connections may be broken.
 func (p *Place) remove(ctx context.Context, db int, key []byte) (err error) {
 	for _, addr := range slices.Concat(p.all, p.Addrs()) {
 		var now *Place
@@ -102,8 +103,8 @@ func (p *Place) Close() {
 // Sharded reports whether the keys are in a cluster.
 func (p *Place) Sharded() bool { return p.slots != nil }
 
-// oneDatabase reports whether there is only database 0. Of clusters, only one of streamd with a
-// single shard has more.
+// oneDatabase reports whether p has only database 0. This is true for every cluster except a
+// streamd cluster with a single shard.
 func (p *Place) oneDatabase() bool { return p.Sharded() && p.shards != 1 }
 
 func (p *Place) connect(ctx context.Context, dial Dial, addr string) (*node, error) {
@@ -117,7 +118,7 @@ func (p *Place) connect(ctx context.Context, dial Dial, addr string) (*node, err
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
-	// Redis has the command since 7.0. A node of a cluster that knows it may answer MOVED.
+	// Redis has the command since 7.0. A cluster node that has the command may answer MOVED.
 	n.clocks = v.Err() == nil || elsewhere(v.Err())
 	return n, nil
 }
@@ -232,7 +233,7 @@ func (p *Place) Addrs() []string {
 	return all
 }
 
-// do sends a command and returns the answer, or the error that it is.
+// do sends a command and returns the reply. An error reply is returned as an error.
 func (n *node) do(words ...string) (resp.Value, error) {
 	v, err := n.Do(words...)
 	if err == nil {
@@ -291,7 +292,7 @@ func (n *node) scan(db int, match string, visit func(keys [][]byte) error) error
 // image is a key as DUMP shows it.
 type image struct {
 	payload    []byte // nil: there is no such key
-	refused    error  // the answer instead of a payload
+	refused    error  // the error reply, if the server sent no payload
 	deadlineMS int64  // 0: none
 }
 
@@ -328,19 +329,21 @@ func (n *node) readImage() (i image, err error) {
 	return i, nil
 }
 
-// gone is the answer to PTTL and PEXPIRETIME if there is no such key. It can have expired behind
-// the DUMP.
+// gone is the reply of PTTL and PEXPIRETIME for a missing key. A key can expire right after its
+// DUMP.
 const gone = -2
 
 const (
-	// imageBytes bounds the values that are in memory at once, unless a single one is larger.
+	// imageBytes bounds the total size of the values in memory at once. A single value may be
+	// larger.
 	imageBytes = 16 << 20
-	// unknownBytes is taken for the size of a value if the user may not ask for it.
+	// unknownBytes is the size assumed for a value if MEMORY USAGE answers an error, for example
+	// because the user may not run it.
 	unknownBytes = 1 << 20
 )
 
-// fitting returns how many of the keys, from the first one on, have values that fit into memory at
-// once. That is at least one.
+// fitting returns the length of the longest prefix of keys whose values fit into imageBytes
+// together. The result is at least 1.
 func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
 	err = p.send(db, keys, func(n *node, key []byte) { n.Queue("MEMORY", "USAGE", string(key)) })
 	if err != nil {
@@ -400,7 +403,7 @@ func (p *Place) have(db int, keys [][]byte) ([]bool, error) {
 	return all, nil
 }
 
-// send sends a question about each key to the node that has it.
+// send sends a request for each key to the node that owns the key.
 func (p *Place) send(db int, keys [][]byte, queue func(n *node, key []byte)) error {
 	for _, n := range p.nodes {
 		if err := n.turnTo(db); err != nil {

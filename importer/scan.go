@@ -10,14 +10,14 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// Scanner copies keys with SCAN and DUMP, from a source that lets nobody follow it. Each pass
-// compares all keys with their copies, and copies those that differ.
+// Scanner copies keys with SCAN and DUMP, from a source that forbids replication. Each pass
+// compares all keys with their copies, and copies the keys that differ.
 type Scanner struct {
 	*Verifier
 	copier  *Copier
-	deletes bool // the target had no keys at the beginning, so all there are copies
+	deletes bool // the target was empty at the start, so all its keys are copies and may be deleted
 	looked  atomic.Int64
-	refused map[scannedKey]uint64 // hashes of the values that were left out: they are not tried again
+	refused map[scannedKey]uint64 // hashes of left-out values, so that they are not tried again
 }
 
 // scannedKey is a key of the source.
@@ -41,11 +41,13 @@ func NewScanner(from, to *Place, choice Selection, left func(Left)) (*Scanner, e
 	return s, nil
 }
 
-// Looked returns at how many keys of the source the present pass has looked. Any goroutine may ask.
+// Looked returns how many source keys the current pass has examined. It is safe to call from any
+// goroutine.
 func (s *Scanner) Looked() int64 { return s.looked.Load() }
 
-// Pass copies what differs. It returns how many keys were copied or deleted on the target, and how
-// many exist only there and were kept, because they may be no copies.
+// Pass copies the keys that differ. changed counts the keys that were copied or deleted on the
+// target. kept counts the keys that exist only on the target and were not deleted, because they may
+// not come from the source.
 func (s *Scanner) Pass(ctx context.Context) (changed, kept int64, err error) {
 	s.looked.Store(0)
 	err = s.walk(ctx, s.from, s.choice.target, s.inBatches(func(db, other int, keys [][]byte) error {
@@ -78,7 +80,7 @@ func (s *Scanner) Pass(ctx context.Context) (changed, kept int64, err error) {
 	return changed, kept, err
 }
 
-// copy copies those of the keys that differ from their copies.
+// copy compares the given keys with their copies, and copies the keys that differ.
 func (s *Scanner) copy(db, other int, keys [][]byte) (changed int64, err error) {
 	images, err := s.from.images(db, keys)
 	if err != nil {

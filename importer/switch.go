@@ -12,39 +12,40 @@ import (
 )
 
 const (
-	// pauseTime is how long the old server holds back writes at most. It lets them go by itself if
-	// this program dies.
+	// pauseTime is the longest time for which the old server pauses writes. If this program dies,
+	// the pause ends by itself.
 	pauseTime = 10 * time.Second
-	// switchTime is how long the new server may take for the last writes.
+	// switchTime is how long the new server may take to catch up with the last writes.
 	switchTime = 5 * time.Second
 	// answerTime is how long a server may take for an answer.
 	answerTime = 5 * time.Second
-	// mostAsked is how often a server whose answer got lost is asked again, after a pause of
-	// askAgain.
+	// mostAsked bounds the attempts to send a command whose reply gets lost. askAgain is the pause
+	// between two attempts.
 	mostAsked = 20
 	askAgain  = 500 * time.Millisecond
 )
 
-// refusing are settings with which a server refuses all writes, in the order in which they are
-// changed. If min-replicas-max-lag is 0, the other one has no effect.
+// refusing lists the settings that make a server refuse all writes, in the order in which they are
+// changed. min-replicas-to-write has no effect while min-replicas-max-lag is 0.
 var refusing = [...]struct{ name, value string }{
 	{"min-replicas-max-lag", "10"},
 	{"min-replicas-to-write", "2147483647"},
 }
 
-// switchover has one server take over from the one that it follows. Both places live longer than
-// the context of Switch: an interruption between two steps would leave both servers writable, or
-// neither.
+// switchover makes a server take over from the server that it follows. The connections of old and
+// next outlive the context of Switch, because an interruption between two steps would leave both
+// servers writable, or neither.
 type switchover struct {
 	old, next *Place
-	before    [len(refusing)]string // values of the settings
-	pause     time.Duration         // before a server is asked again
+	before    [len(refusing)]string // original values of the settings in refusing
+	pause     time.Duration         // time to wait before a retry
 }
 
-// Switch has a server that follows another take over from it. The old server holds back its writes
-// until the last one has arrived, and refuses all from then on. paused is how long clients had to
-// wait. If there is an error, it says which server accepts writes. When ctx ends, Switch still
-// completes a switch that it cannot take back, so the places must not depend on ctx.
+// Switch makes next take over from old, the server that it follows. The old server pauses writes
+// until its last write has reached next, and refuses all writes from then on. paused is how long
+// clients had to wait. An error says which server accepts writes. If ctx ends, Switch still
+// completes a switch that it cannot undo, so the connections of old and next must not depend on
+// ctx.
 func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err error) {
 	if len(old.nodes) > 1 {
 		return 0, errors.New("--switch takes over from a single server, and this is a cluster")
@@ -97,7 +98,7 @@ func (s *switchover) check() error {
 	return nil
 }
 
-// takeOver has the old server refuse writes, and the new one accept them.
+// takeOver makes the old server refuse writes, and the new server accept them.
 func (s *switchover) takeOver(ctx context.Context) error {
 	var err error
 	for i, setting := range refusing {
@@ -107,12 +108,12 @@ func (s *switchover) takeOver(ctx context.Context) error {
 			}
 		}
 	}
-	// If the pause was over already, there were more writes.
+	// The pause may have expired already and let more writes through.
 	if err = s.awaitLast(ctx); err != nil {
 		return s.restore(err)
 	}
-	// Without an answer, nobody knows whether the new server accepts writes. To ask twice does no
-	// harm.
+	// If the reply is lost, it is unknown whether the new server accepts writes. Repeating the
+	// command does no harm.
 	if s.next.shards > 0 {
 		err = s.releaseShards()
 	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); errors.Is(err, admin.ErrNoSource) {
@@ -133,8 +134,8 @@ func refused(err error) bool {
 	return errors.As(err, &e) && e.Code() != "INDOUBT"
 }
 
-// releaseShards has all shards of a cluster accept writes. Once one may have begun to, there is no
-// way back, so it goes on through changes of leaders.
+// releaseShards makes all shards of a cluster accept writes. The switch cannot be undone once any
+// shard may have accepted a write, so releaseShards keeps retrying through leader changes.
 func (s *switchover) releaseShards() (err error) {
 	for try := range mostAsked {
 		if try > 0 {
@@ -145,7 +146,7 @@ func (s *switchover) releaseShards() (err error) {
 		for _, n := range s.next.nodes {
 			_, failed := n.ask("REPLICAOF", "NO", "ONE")
 			if errors.Is(failed, admin.ErrNoSource) { // an earlier attempt has arrived
-				_, failed = n.ask("DBSIZE") // a read is answered when all that it saw is committed
+				_, failed = n.ask("DBSIZE") // a read waits until the state that it saw is committed
 			}
 			err = errors.Join(err, failed)
 		}
@@ -158,8 +159,9 @@ func (s *switchover) releaseShards() (err error) {
 	return err
 }
 
-// awaitReleased returns an error if a shard still follows, because its leader was not asked. Nodes
-// hear a moment later of the shards that others lead.
+// awaitReleased returns an error if a shard still follows the source, which means that its leader
+// did not get the command. It polls briefly, because a node learns about shards led by other nodes
+// with a delay.
 func (s *switchover) awaitReleased() error {
 	for began := time.Now(); time.Since(began) < askAgain; time.Sleep(time.Millisecond) {
 		if f, err := s.next.following(); err != nil || f.Addr == "" {
@@ -169,7 +171,7 @@ func (s *switchover) awaitReleased() error {
 	return errors.New("a shard still follows")
 }
 
-// restore has the old server accept writes again, after an error.
+// restore makes the old server accept writes again after an error.
 func (s *switchover) restore(cause error) error {
 	for i := len(refusing) - 1; i >= 0; i-- {
 		if _, err := s.old.askUntilAnswered(s.pause, "CONFIG", "SET", refusing[i].name, s.before[i]); err != nil {
@@ -188,12 +190,12 @@ func (s *switchover) restoring() string {
 func (p *Place) ask(words ...string) (resp.Value, error) { return p.nodes[0].ask(words...) }
 
 func (n *node) ask(words ...string) (resp.Value, error) {
-	_ = n.conn.SetDeadline(time.Now().Add(answerTime)) // it fails if the connection is closed, as the command does
+	_ = n.conn.SetDeadline(time.Now().Add(answerTime)) // fails only if closed; then the command fails too
 	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
 	return n.do(words...)
 }
 
-// askUntilAnswered is ask, but connects anew and repeats the command if there is no answer.
+// askUntilAnswered is like ask, but reconnects and repeats the command if there is no reply.
 func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.Value, err error) {
 	for range mostAsked {
 		v, err = p.ask(words...)
@@ -201,7 +203,7 @@ func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.V
 			return v, err
 		}
 		time.Sleep(pause)
-		ctx, cancel := context.WithCancel(p.ctx) // the connection ends with it
+		ctx, cancel := context.WithCancel(p.ctx) // canceling ctx closes the connection
 		late := time.AfterFunc(answerTime, cancel)
 		conn, failed := p.dial(ctx, p.nodes[0].addr)
 		late.Stop()
@@ -218,7 +220,7 @@ func (n *node) replication() (map[string]string, error) {
 	return fields(v.Text), err
 }
 
-// awaitLast waits until the new server has all that the old one has written.
+// awaitLast waits until the new server has stored all writes of the old server.
 func (s *switchover) awaitLast(ctx context.Context) error {
 	state, err := s.old.nodes[0].replication()
 	if err != nil {

@@ -22,7 +22,7 @@ func (s *Selection) target(db int) (to int, chosen bool) {
 	return s.To, db == s.From
 }
 
-// source returns the database whose keys come to database db.
+// source returns the source database whose keys are copied to the target database db.
 func (s *Selection) source(db int) (from int, chosen bool) {
 	if !s.One {
 		return db, true
@@ -32,7 +32,7 @@ func (s *Selection) source(db int) (from int, chosen bool) {
 
 // Difference is a key that is not the same on both servers.
 type Difference struct {
-	DB     int // on the source
+	DB     int // database on the source
 	Key    []byte
 	Reason string
 }
@@ -51,25 +51,26 @@ func NewVerifier(from, to *Place, choice Selection) *Verifier {
 	return &Verifier{from: from, to: to, choice: choice, seed: maphash.MakeSeed()}
 }
 
-// Compared returns how many keys of the source were compared. Any goroutine may ask.
+// Compared returns how many source keys were compared. It is safe to call from any goroutine.
 func (v *Verifier) Compared() int64 { return v.compared.Load() }
 
-// doubt is a key that differed when it was last looked at.
+// doubt is a key that differed from its copy at the last comparison.
 type doubt struct {
 	Difference
-	seen uint64 // hash of both values then
+	seen uint64 // hash of the key and its copy at that comparison
 }
 
 const (
-	// settleTime is how long a key and its copy must both stay the same before they count as
-	// different. A key that changes meanwhile was written to, or its change is on its way.
+	// settleTime is how long a key and its copy must both stay unchanged before they count as
+	// different. If either changes in that time, a client has written to the key, or a write is
+	// still being replicated.
 	settleTime = time.Second
-	// mostLooks bounds how often a key that keeps changing is looked at.
+	// mostLooks bounds how often a key that keeps changing is compared.
 	mostLooks = 30
 )
 
-// Run compares all keys, and returns those that differ. Keys that change meanwhile are compared
-// again.
+// Run compares all keys, and returns the keys that differ. Keys that change during the run are
+// compared again.
 func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) {
 	if err := v.walk(ctx, v.from, v.choice.target, v.inBatches(v.compare)); err != nil {
 		return nil, err
@@ -92,7 +93,8 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 	return different, nil
 }
 
-// walk visits the chosen keys of a place. other is the database that they have on the other side.
+// walk visits the chosen keys of p. The argument other of visit is the corresponding database on
+// the other server.
 func (v *Verifier) walk(ctx context.Context, p *Place, counterpart func(int) (int, bool), visit func(db, other int, keys [][]byte) error) error {
 	all, err := p.databases()
 	if err != nil {
@@ -127,8 +129,7 @@ func (v *Verifier) fitting(db, other int, keys [][]byte) (int, error) {
 	return v.to.fitting(other, keys[:n])
 }
 
-// inBatches returns a visit that calls another one with as many keys at a time as can be compared
-// at once.
+// inBatches wraps visit so that each call gets only as many keys as can be compared at once.
 func (v *Verifier) inBatches(visit func(db, other int, keys [][]byte) error) func(db, other int, keys [][]byte) error {
 	return func(db, other int, keys [][]byte) error {
 		for len(keys) > 0 {
@@ -178,8 +179,8 @@ func (v *Verifier) findExtra(db, other int, keys [][]byte) error {
 	return nil
 }
 
-// lookAgain compares the keys in doubt. It returns those that differ as they did before, or all
-// that differ if this is the last look.
+// lookAgain compares the keys in v.doubts again. It returns the keys that still differ and have not
+// changed since the previous comparison. If last is true, it returns all keys that still differ.
 func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 	doubts := v.doubts
 	v.doubts = nil
@@ -223,8 +224,8 @@ func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 
 func (v *Verifier) exact() bool { return v.from.nodes[0].clocks && v.to.nodes[0].clocks }
 
-// hash returns the same number as long as neither image changes. Deadlines that were computed from
-// a time to live vary a little.
+// hash returns the same number as long as neither image changes. It rounds deadlines that were
+// computed from a time to live, because they vary a little.
 func (v *Verifier) hash(from, to image) uint64 {
 	unit := int64(1)
 	if !v.exact() {

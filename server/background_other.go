@@ -2,6 +2,6 @@
 
 package server
 
-// background runs f on a goroutine of its own. Only on Linux can a single thread have a low
-// priority.
+// background runs f on its own goroutine, at normal priority. Only Linux can lower the priority of
+// a single thread.
 func background(f func()) { go f() }

@@ -111,7 +111,7 @@ func (a actions) DeletePolicy(ctx context.Context, name string) (found bool, err
 
 func (a actions) Policies(ctx context.Context) (policy.List, error) { return a.node.Policies(ctx) }
 
-// inDoubt adds the error code INDOUBT if a change may have been made or not.
+// inDoubt adds the error code INDOUBT if it is unknown whether a change was made.
 func inDoubt(err error) error {
 	if doubt := (*cluster.DoubtError)(nil); errors.As(err, &doubt) {
 		return resp.Error("INDOUBT " + err.Error()).Safe()

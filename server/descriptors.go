@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// ownDescriptors is how many descriptors a server needs besides those of its clients: for the
-	// log and its next segment, a snapshot, listeners and event loops.
+	// ownDescriptors is how many descriptors a server needs besides client connections: for the log
+	// and its next segment, a snapshot, listeners and event loops.
 	ownDescriptors = 32
 	// loopDescriptors is how many descriptors each event loop after the first needs.
 	loopDescriptors = 3
@@ -21,9 +21,8 @@ const (
 	memberDescriptors = 128
 )
 
-// descriptors returns how many files and connections this process may have open, and how many of
-// them are not for clients. Go has already raised the limit as far as allowed when the process
-// started.
+// descriptors returns the limit of open files of this process, and how many descriptors the server
+// reserves for itself. Go already raised the limit as far as allowed when the process started.
 func (s *Server) descriptors() (limit, own int, err error) {
 	var l unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
@@ -47,8 +46,8 @@ func forwards(st *settings.Settings) int {
 	return 0
 }
 
-// fitClients lowers maxclients if the limit of open files is too low for it. Otherwise the log
-// could lack a descriptor because there are too many clients.
+// fitClients lowers maxclients if the limit of open files is too low for it. Otherwise clients
+// could use up the descriptors that the log needs.
 func (s *Server) fitClients() error {
 	limit, own, err := s.descriptors()
 	if err != nil {

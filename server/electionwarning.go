@@ -9,8 +9,8 @@ import (
 
 const (
 	// manyElections is how many elections of a shard within electionsWithin cause a warning.
-	// Starts, stops and handovers cause fewer, so leaders are then being replaced because they are
-	// late.
+	// Starts, stops and handovers cause fewer elections. So this many means that leaders are being
+	// replaced because they respond too slowly.
 	manyElections   = 6
 	electionsWithin = 5 * time.Minute
 )
@@ -18,7 +18,7 @@ const (
 // elections finds shards whose leaders are replaced again and again.
 type elections struct {
 	terms map[uint16]uint64
-	began map[uint16][]time.Time // times of the newest terms, at most manyElections
+	began map[uint16][]time.Time // start times of the newest terms, at most manyElections
 }
 
 // look records the terms in a view. It returns the shards with many recent terms.
@@ -34,7 +34,7 @@ func (e *elections) look(shards []cluster.ShardView, now time.Time) (restless []
 		}
 		e.terms[id] = term
 		if !known {
-			continue // the first term that this node sees is no election
+			continue // the first term that this node sees does not count as an election
 		}
 		began := append(e.began[id], now)
 		if len(began) == manyElections {

@@ -17,9 +17,9 @@ const (
 )
 
 // warnOfExposure logs a warning if other users of this machine can access the data directory or the
-// unix socket. The server creates its own files for its own user alone. But it does not change
-// directories and modes that others chose: the volume of a container, for example, is often open to
-// all.
+// unix socket. The server makes the files that it creates private to its user. But it does not
+// change existing directories, or modes that the operator chose. A container's volume, for example,
+// is often open to all users.
 func warnOfExposure(st *settings.Settings, needsPassword bool, logger *slog.Logger) {
 	if what := dataExposure(st.Dir()); what != "" {
 		logger.Warn("the data is not safe from other users of this machine: "+what, "dir", st.Dir(), "advice", "chmod -R go= DIR, unless nobody else can get there")
@@ -29,8 +29,8 @@ func warnOfExposure(st *settings.Settings, needsPassword bool, logger *slog.Logg
 	}
 }
 
-// dataExposure describes what other users can do to a data directory, "" if nothing. Members of its
-// group do not count, because they were let in on purpose.
+// dataExposure describes what other users can do to a data directory, or returns "" if they can do
+// nothing. It ignores members of the directory's group, because they were given access on purpose.
 func dataExposure(dir string) string {
 	info, err := os.Stat(dir)
 	if err != nil || info.Mode()&othersEnter == 0 {

@@ -12,8 +12,8 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// filesOfRedis returns the names in the data directory that a Redis has left there. data reports
-// whether keys are among them.
+// filesOfRedis returns the names of the files that a Redis has left in the data directory. data
+// reports whether they include a dump or an append-only log.
 func (s *Server) filesOfRedis() (names []string, data bool) {
 	o := s.settings.SourceFiles()
 	entries, err := os.ReadDir(s.settings.Dir())
@@ -31,15 +31,15 @@ func (s *Server) filesOfRedis() (names []string, data bool) {
 	return names, data
 }
 
-// sourceFiles are the files of a Redis that a start loads.
+// sourceFiles are the Redis data files that the server loads at startup.
 type sourceFiles struct {
 	*origin.Files
 	again bool // an earlier start has loaded a part of them
 }
 
-// findSource returns the files that a Redis has left in the data directory, nil if there is nothing
-// to load. fresh means that the directory had no data of this server. An error leaves it so: call
-// findSource before anything is logged.
+// findSource returns the files that a Redis has left in the data directory, or nil if there is
+// nothing to load. fresh means that the directory held no streamd data. Call findSource before
+// anything is written to the log, so that the directory is still fresh after an error.
 func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error) {
 	_, data := s.filesOfRedis()
 	again := executor.LoadsFiles(m)
@@ -57,14 +57,14 @@ func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error
 	return &sourceFiles{files, again}, nil
 }
 
-// unreadable explains why a start fails with the files of a Redis.
+// unreadable returns the startup error for Redis files that cannot be loaded.
 func (s *Server) unreadable(err error) error {
 	return fmt.Errorf("%s has files that are not streamd's, and they cannot be loaded as those of a Redis: %w. "+
 		"Give the server another dir to start without them", s.settings.Dir(), err)
 }
 
-// copySource loads the files that findSource has found. Without any, it goes on following a running
-// Redis, if there is one to follow.
+// copySource loads the files that findSource has found. If files is nil, it resumes following a
+// running Redis, if there is one to follow.
 func (s *Server) copySource(files *sourceFiles) error {
 	if files == nil {
 		s.executor.ResumeSource()

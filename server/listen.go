@@ -65,8 +65,8 @@ func (s *Server) listenHTTP() (err error) {
 	return err
 }
 
-// replace gives the monitoring interface a new source. change makes it, while no request uses the
-// old one.
+// replace gives the monitoring interface a new source. It calls change to build that source while
+// no request uses the old one.
 func (s *Server) replace(change func() http.Source) {
 	if s.monitor == nil {
 		change()
@@ -75,9 +75,9 @@ func (s *Server) replace(change func() http.Source) {
 	s.monitor.Switch(change)
 }
 
-// loopCount returns how many loops serve the sockets. On up to three cores it is one, because a
-// second would only move the bottleneck. On more cores it is half their number, because the
-// kernel's network code needs the others.
+// loopCount returns how many event loops serve the sockets. Up to three cores get one loop, because
+// a second loop would only move the bottleneck. Larger machines get one loop per two cores, because
+// the kernel's network code needs the other cores.
 func loopCount(cores int) int {
 	if cores <= 3 {
 		return 1
@@ -85,8 +85,8 @@ func loopCount(cores int) int {
 	return cores / 2
 }
 
-// addresses returns the TCP addresses of all hosts in bind with a port, without duplicates. An
-// address with a leading '-' is left out if this machine does not have it.
+// addresses combines each host in bind with port, and returns these TCP addresses without
+// duplicates. A host with a leading '-' is left out if this machine does not have that address.
 func addresses(bind []string, port int) []string {
 	if port == 0 {
 		return nil
@@ -108,8 +108,9 @@ func addresses(bind []string, port int) []string {
 	return list
 }
 
-// covers reports whether a listener on the host all also accepts connections to host: the
-// unspecified address of IPv4 or IPv6 includes all others of its kind.
+// covers reports whether a listener on the address all also accepts connections to host. This is
+// true if all is the unspecified address (0.0.0.0 or ::) and host is a specific address of the same
+// IP version.
 func covers(all, host string) bool {
 	a, b := net.ParseIP(all), net.ParseIP(host)
 	return a != nil && b != nil && a.IsUnspecified() && !b.IsUnspecified() && (a.To4() == nil) == (b.To4() == nil)

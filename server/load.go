@@ -19,18 +19,18 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// ErrStopped is returned by Open if the server was stopped before it had read its data, by its
-// context or the command SHUTDOWN.
+// ErrStopped is returned by Open if its context or the command SHUTDOWN stops the server before the
+// data is loaded.
 var ErrStopped = errors.New("stopped while the data was being read")
 
-// progress counts the bytes that were read at a start, and those to read in all.
+// progress counts the bytes read so far at startup, and the total to read.
 type progress struct{ read, all atomic.Int64 }
 
 func (p *progress) get() (read, all int64) { return p.read.Load(), p.all.Load() }
 
 // openLocal opens a server that is not part of a cluster. While the data is read, an Executor
 // without data answers the clients. Then the loops pause, and an Executor with the data takes over.
-// So no Executor changes its machine.
+// So each Executor uses the same state machine for its whole life.
 func openLocal(ctx context.Context, s *Server, o Options) error {
 	st := s.settings
 	node := session.NewNode(machine.NewVacant(st.Databases()), st)
@@ -85,12 +85,12 @@ func openLocal(ctx context.Context, s *Server, o Options) error {
 	return s.copySource(files)
 }
 
-// answerAfter is how long new clients wait for an answer at a start. Most starts are quicker, so no
-// client gets LOADING.
+// answerAfter is how long clients wait at startup before the server begins to answer LOADING. Most
+// startups finish sooner, so their clients never see that error.
 const answerAfter = 200 * time.Millisecond
 
-// answerSoon starts the loops after answerAfter. It returns a function that pauses them if they
-// run.
+// answerSoon starts the loops after answerAfter. The returned function cancels that start, or
+// pauses the loops if they already run.
 func (s *Server) answerSoon() (quiet func()) {
 	started := make(chan struct{})
 	timer := time.AfterFunc(answerAfter, func() {
@@ -117,7 +117,8 @@ func keys(m *machine.Machine) (n int64) {
 	return n
 }
 
-// load opens the log and replays it into m. fresh reports whether there was none.
+// load opens the log and replays it into m. fresh reports whether the directory had no log entries
+// and no snapshot.
 func (s *Server) load(ctx context.Context, m *machine.Machine, o Options, done *progress) (log *aof.Log, fresh bool, err error) {
 	fs := o.FS
 	if fs == nil {
@@ -156,9 +157,9 @@ func (s *Server) load(ctx context.Context, m *machine.Machine, o Options, done *
 	return log, err == nil && report.LastIndex == 0 && report.Snapshot.Name == "", err
 }
 
-// restoreGCPercent is the garbage collector's setting while a snapshot is read. The memory that
-// grows then is mostly state, with little garbage. Scanning millions of new objects more often
-// would take longer than reading them.
+// restoreGCPercent is the garbage collector's setting while a snapshot is read. Most memory
+// allocated during that time is live state, with little garbage. Scanning millions of new objects
+// more often would take longer than reading them.
 const restoreGCPercent = 400
 
 // restore loads a snapshot on all cores.

@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// nodeOptions returns the options of the cluster's node that follow from the settings.
+// nodeOptions derives the options of the cluster node from the settings.
 func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOptions, error) {
 	o := cluster.NodeOptions{
 		Dir: st.Dir(), Name: st.ClusterName(), Logger: logger, Replicas: st.ClusterReplicas(), Timing: group.DefaultTiming(),

@@ -9,12 +9,13 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// waitsForNews says what a node waits for after it was away.
+// waitsForNews says what a node waits for after downtime.
 const waitsForNews = "the cluster to say what has changed while this node did not run"
 
-// formerUsers returns the users that a node knew before it was away. Until the node has heard of
-// later changes, clients can log in as these users, but are not served. The revision is one that
-// the cluster never uses, because some changes may never have been committed.
+// formerUsers returns the users that a node knew before its downtime. Until the node has learned of
+// later changes, clients can log in as these users, but are not served. The result has a revision
+// number that the cluster never uses, because some of the changes that the node knew may never have
+// been committed.
 func formerUsers(u facts.Users) facts.Users {
 	if u.Revision > 0 {
 		u.Revision = math.MaxUint64

@@ -16,9 +16,9 @@ import (
 // nowhere else.
 type nodeNames struct {
 	slog.Handler
-	known *atomic.Pointer[map[string]string] // labels by UUID, shared by all handlers made from one
-	// attrs are those of WithAttrs. They are kept because the name of a node may become known
-	// later.
+	known *atomic.Pointer[map[string]string] // labels by UUID; shared with derived handlers
+	// attrs holds the attributes from WithAttrs. They are not formatted yet, because the name of a
+	// node may become known later.
 	attrs []slog.Attr
 }
 

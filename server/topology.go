@@ -44,8 +44,8 @@ func topology(v *cluster.View) session.Topology {
 	return t
 }
 
-// setEpochs sets the epoch of each node to the term of the shard in which clients see it. So a
-// later leader of a shard has a higher epoch, as in Redis.
+// setEpochs sets the epoch of each node to the term of the shard under which clients see the node.
+// So a later leader of a shard has a higher epoch, as in Redis.
 func setEpochs(t *session.Topology) {
 	for i := range t.Shards {
 		if sh := &t.Shards[i]; sh.Leader >= 0 {

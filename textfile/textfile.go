@@ -14,7 +14,8 @@ import (
 	"unicode/utf16"
 )
 
-// mark is the byte order mark. It may also occur inside a file that was made by joining others.
+// mark is the byte order mark. It may also occur in the middle of a file that was concatenated from
+// several files.
 const mark = "\ufeff"
 
 // Read returns the text of a file of at most maxBytes, as Decode does.
@@ -38,8 +39,8 @@ func Read(path string, maxBytes int) (string, error) {
 	return text, nil
 }
 
-// Decode returns the text of data in UTF-8 or UTF-16, without byte order marks. Line ends stay \n
-// or \r\n, so that a caller who writes the file again can keep them.
+// Decode converts UTF-8 or UTF-16 data to text without byte order marks. It keeps \n and \r\n line
+// ends unchanged, so that a caller that rewrites the file can preserve them.
 func Decode(data []byte) (string, error) {
 	order := binary.ByteOrder(nil)
 	switch {

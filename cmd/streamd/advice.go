@@ -18,9 +18,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Exit codes besides 0. A service manager should start the server again, except after exitRemoved:
-// a node that was removed from its cluster would end in the same way for ever.
-// packaging/streamd.service uses that code.
+// Exit codes other than 0. A service manager should restart the server, except after exitRemoved: a
+// node that was removed from its cluster would exit in the same way every time.
+// packaging/streamd.service relies on the value of exitRemoved.
 const (
 	exitFailure = 1
 	exitUsage   = 2 // an error was found before anything was started
@@ -40,8 +40,8 @@ func exitCode(err error) int {
 	return exitFailure
 }
 
-// advice returns what to do about the most frequent errors of a start, "" for other errors. It
-// never advises to delete anything, because the error may be about the only copy of the data.
+// advice returns what to do about the most frequent startup errors, or "" for other errors. It
+// never advises deleting anything, because the error may concern the only copy of the data.
 func advice(err error) string {
 	var single *server.SingleServerError
 	var damage *aof.DamageError
@@ -80,7 +80,7 @@ func advice(err error) string {
 	return ""
 }
 
-// quoted returns a word as a shell needs it.
+// quoted quotes a word for the shell, if the word needs quoting.
 func quoted(word string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
@@ -91,7 +91,7 @@ func quoted(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
-// ownerError is about data that belongs to another user than the server's.
+// ownerError says that the data is owned by a different user than the server runs as.
 type ownerError struct {
 	error
 	advice string
@@ -99,8 +99,8 @@ type ownerError struct {
 
 func (e ownerError) Unwrap() error { return e.error }
 
-// explainOwner adds who has to own the data directory, if a file in it could not be opened for that
-// reason.
+// explainOwner adds advice about ownership to err, if a file in the data directory could not be
+// opened because another user owns it.
 func explainOwner(err error, dir string) error {
 	var at *fs.PathError
 	if !errors.Is(err, fs.ErrPermission) || !errors.As(err, &at) || os.Geteuid() == 0 {

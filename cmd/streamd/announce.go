@@ -9,9 +9,9 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// announce reports that clients can connect: to systemd if it asks for that, and with the process
-// id in pidfile. The function that it returns removes pidfile at the end. The server also runs if
-// none of this works.
+// announce signals that clients can connect. It notifies systemd if systemd asks for that, and
+// writes the process id to the pidfile. The returned function removes the pidfile. The server keeps
+// running even if these steps fail.
 func announce(st *settings.Settings, logger *slog.Logger) (end func()) {
 	if socket := os.Getenv("NOTIFY_SOCKET"); socket != "" && st.Notifies() {
 		if err := notify(socket, "READY=1"); err != nil {
@@ -26,11 +26,11 @@ func announce(st *settings.Settings, logger *slog.Logger) (end func()) {
 		logger.Info("the pidfile could not be written", "err", err)
 		return func() {}
 	}
-	return func() { _ = os.Remove(path) } // a file that stays does no harm
+	return func() { _ = os.Remove(path) } // a leftover pidfile does no harm
 }
 
-// notify sends a line as sd_notify(3) does. As in package net, a name with @ in front is an
-// abstract one.
+// notify sends a line as sd_notify(3) does. As in package net, a name that begins with @ is an
+// abstract socket.
 func notify(socket, line string) error {
 	conn, err := net.Dial("unixgram", socket)
 	if err != nil {

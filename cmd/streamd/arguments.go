@@ -12,13 +12,14 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// given has the directives of a command line in their order, which matters for includes.
+// given holds the directives of a command line in order. The order matters for includes.
 type given struct {
-	defaults []settings.Pair // directives before redis-server; a configuration file overrides them
+	// directives before the word redis-server; a configuration file overrides them
+	defaults []settings.Pair
 	pairs    []settings.Pair
 }
 
-// directive is a flag for a directive.
+// directive is the flag value for one configuration directive.
 type directive struct {
 	name, text string
 	all        *given
@@ -43,7 +44,8 @@ func (d *otherDirective) Set(text string) error {
 	return nil
 }
 
-// program is a flag for the program's name in a command line for Redis.
+// program is the flag that stands for the program name, such as redis-server, in a command line
+// written for Redis.
 type program struct{ directive }
 
 func (p *program) Set(string) error {
@@ -84,10 +86,10 @@ type line struct {
 	files int // number of words that are not flags or their values
 }
 
-// arguments joins every directive of a command line with its words. As in Redis, these are all
-// words up to the next directive: "--save 60 1" becomes "--save=60 1". A command line for Redis,
-// which begins with the program's name, may follow other flags, as in a container whose entrypoint
-// has some.
+// arguments joins every directive of a command line with its values. As in Redis, the values are
+// all words up to the next directive: "--save 60 1" becomes "--save=60 1". A Redis command line,
+// which begins with the program name, may follow other flags. This happens in a container whose
+// entrypoint has its own flags.
 func arguments(root *cobra.Command, args []string) ([]string, error) {
 	l := &line{root: root, rest: args}
 	for len(l.rest) > 0 {
@@ -117,12 +119,12 @@ func isProgram(word string) bool {
 	return name == "redis-server" || name == "valkey-server"
 }
 
-// flag takes the first flag of the rest with its words.
+// flag consumes the first flag in l.rest, together with its values.
 func (l *line) flag() error {
 	word := l.rest[0]
 	l.rest = l.rest[1:]
 	if blank, equal := strings.IndexAny(word, " \t"), strings.IndexByte(word, '='); blank >= 0 && (equal < 0 || blank < equal) {
-		words, err := resp.SplitWords([]byte(word)) // "--save 60 1" as one word, as in lists of arguments
+		words, err := resp.SplitWords([]byte(word)) // "--save 60 1" may come as a single argument
 		if err != nil {
 			return fmt.Errorf("%q: unbalanced quotes", word)
 		}
@@ -152,7 +154,7 @@ func (l *line) flag() error {
 	return l.words(name, row)
 }
 
-// words takes the words that belong to a flag: one, or all up to the next flag.
+// words consumes the values of a flag: either one word, or all words up to the next flag.
 func (l *line) words(name string, row *settings.Row) error {
 	next := ""
 	if len(l.rest) > 0 {
@@ -165,7 +167,7 @@ func (l *line) words(name string, row *settings.Row) error {
 		l.add(name, "")
 		return nil
 	case name == "save" && (follows || len(l.rest) == 0):
-		l.add(name, "") // as in Redis, for lists of arguments that end with an empty value
+		l.add(name, "") // as in Redis, for argument lists that end with an empty value
 		return nil
 	case len(l.rest) == 0:
 		return fmt.Errorf("flag needs an argument: --%s%s", name, choices(row))
@@ -185,8 +187,8 @@ func (l *line) words(name string, row *settings.Row) error {
 	return nil
 }
 
-// isFile reports whether a word is the configuration file and not a value of the flag before it:
-// there is no file yet, and the word looks like one.
+// isFile reports whether the word l.rest[at] is the configuration file rather than a value of the
+// preceding flag. It is if no file was named yet and the word looks like a file name.
 func (l *line) isFile(at int) bool {
 	word := l.rest[at]
 	last := at+1 == len(l.rest) || strings.HasPrefix(l.rest[at+1], "--")

@@ -8,7 +8,8 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// secretPart is the part of a word that has to be hidden: everything from a byte on.
+// secretPart marks text to hide: the argument with the index word, from the byte offset from to its
+// end.
 type secretPart struct{ word, from int }
 
 // secretParts finds the passwords in a command line: in --requirepass and similar directives, in
@@ -41,9 +42,9 @@ func isSecretFlag(name string) bool {
 	return strings.HasSuffix(name, "password") || settings.IsSecret(name)
 }
 
-// hideSecrets overwrites the passwords in the memory where the system keeps the command line. So ps
-// does not show them to other users of the machine. The strings of os.Args use that very memory,
-// except on Windows. Afterwards os.Args has copies.
+// hideSecrets overwrites the passwords in the memory where the system keeps the command line, so
+// that ps does not show them to other users of the machine. The strings of os.Args point into that
+// memory, except on Windows. hideSecrets therefore puts intact copies into os.Args first.
 func hideSecrets() {
 	args := os.Args[1:]
 	for _, part := range secretParts(args) {

@@ -23,14 +23,14 @@ func count(n int64, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// census counts the data in a damaged log: up to the damage, and including the intact frames behind
-// it. These frames are applied to a state that lacks the damaged ones, so the second count can be
-// too low, but never too high.
+// census counts the data in a damaged log twice: first up to the damage, then including the intact
+// frames after it. Those frames are applied to a state that lacks the damaged frames, so the second
+// count can be too low, but never too high.
 type census struct {
 	state  *machine.Machine // nil if nothing was damaged
 	kept   holdings
-	frames int64 // intact frames behind the damage
-	failed error // error of building the state
+	frames int64 // intact frames after the damage
+	failed error // error from building the state
 }
 
 func (c *census) visitor() *aof.Visitor {
@@ -48,7 +48,8 @@ func (c *census) visitor() *aof.Visitor {
 	}
 }
 
-// lost applies the ops of a frame behind the damage, up to the first one that needs missing data.
+// lost applies the ops of a frame that follows the damage. It stops at the first op that needs
+// missing data.
 func (c *census) lost(payload []byte) {
 	defer func() { _ = recover() }() // an op may panic because data is missing
 	c.frames++

@@ -11,8 +11,8 @@ func isCompletion(word string) bool {
 	return word == cobra.ShellCompRequestCmd || word == cobra.ShellCompNoDescRequestCmd
 }
 
-// addCompletions defines the completions: the values of directives that have few, and configuration
-// files.
+// addCompletions defines shell completions for configuration files, and for the values of
+// directives with a fixed set of values.
 func addCompletions(root *cobra.Command) {
 	root.ValidArgsFunction = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return []string{"conf"}, cobra.ShellCompDirectiveFilterFileExt

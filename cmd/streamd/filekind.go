@@ -27,7 +27,7 @@ var (
 	snapshotKind = fileKind{"STREAMDS", 0, "a snapshot or backup of streamd", "`streamd inspect FILE` reads all of it, `streamd restore FILE NEW-DIR` makes a data directory of it"}
 )
 
-// fileKinds lists the files that people may take for their data.
+// fileKinds lists the kinds of file that users may pass in as their data.
 var fileKinds = []fileKind{
 	segmentKind,
 	snapshotKind,
@@ -75,9 +75,9 @@ func kindOf(path string) (fileKind, error) {
 // wrongFileError says that a command does not accept this kind of file. There is nothing to repair.
 type wrongFileError struct{ error }
 
-// wantKind returns an error if a file is of another kind than those wanted. It returns nil for a
-// file that cannot be read, because its reader reports that. A file of unknown kind counts as
-// damaged if its name has the form of a wanted one.
+// wantKind returns an error if a file is not of a wanted kind. It returns nil for an unreadable
+// file, because the code that reads the file reports that error. It also returns nil for a file of
+// unknown kind that is named like a snapshot or a log: such a file counts as damaged.
 func wantKind(path string, wanted ...fileKind) error {
 	k, err := kindOf(path)
 	if err != nil {

@@ -120,7 +120,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	return probed(err)
 }
 
-// complete checks how the flags go together.
+// complete checks that the flags are compatible, and fills in the fields derived from them.
 func (f *importFlags) complete(args []string) error {
 	switch {
 	case f.check != "" && f.old != "":

@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/importer"
 )
 
-// checkImport prints what the server uses that streamd lacks. It returns an error if that stands in
-// the way of a move.
+// checkImport prints the features that the server uses and streamd lacks. It returns an error if
+// any of them blocks a migration.
 func (a *asker) checkImport() error {
 	if _, err := a.do("PING"); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (a *asker) checkImport() error {
 	}
 }
 
-// writeReport prints a table. Findings that stand in the way come first.
+// writeReport prints a table. Findings that block a migration come first.
 func writeReport(w io.Writer, addr string, r *importer.Report) error {
 	t := &clusterTable{}
 	t.row("server", fmt.Sprintf("%s at %s, up for %s", r.Server, addr, r.Uptime))

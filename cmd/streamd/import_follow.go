@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/importer"
 )
 
-// followSource has the target follow the source, and shows how far it is until the user ends that.
-// The target goes on by itself.
+// followSource makes the target follow the source, and shows the progress until the user
+// interrupts. The target keeps following after that.
 func (x *importRun) followSource(ctx context.Context, to *importer.Place) error {
 	if err := x.beginFollowing(ctx, to); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (x *importRun) followSource(ctx context.Context, to *importer.Place) error 
 	}
 }
 
-// beginFollowing has the target follow the source, unless it does already.
+// beginFollowing makes the target follow the source, unless it already does.
 func (x *importRun) beginFollowing(ctx context.Context, to *importer.Place) error {
 	host, port, err := net.SplitHostPort(x.source.addr)
 	if err != nil || x.source.network != "" {
@@ -70,7 +70,8 @@ func (x *importRun) checkSingle(ctx context.Context) error {
 	return nil
 }
 
-// followingText describes how far a server is: "following 10.0.0.2:6379, 0 bytes and 0 s behind".
+// followingText describes a server's replication progress, for example "following 10.0.0.2:6379, 0
+// bytes and 0 s behind".
 func followingText(f *importer.Following) string {
 	text := "connecting to " + f.Addr
 	switch {

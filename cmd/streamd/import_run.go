@@ -23,7 +23,7 @@ type importRun struct {
 	out            io.Writer
 	line           *liveLine
 
-	mu   sync.Mutex // guards out and line, which the progress uses too, and left
+	mu   sync.Mutex // guards left, out and line; the progress display also uses out and line
 	left int
 }
 
@@ -56,7 +56,7 @@ func (x *importRun) run(ctx context.Context) error {
 	return x.copySnapshot(ctx, from, to)
 }
 
-// switchOver has the target take over from the server that it follows.
+// switchOver makes the target take over from the server that it follows.
 func (x *importRun) switchOver(ctx context.Context) error {
 	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -79,7 +79,7 @@ func (x *importRun) switchOver(ctx context.Context) error {
 	return err
 }
 
-// say prints a line, behind the line of the progress.
+// say clears the progress line and prints a line of output.
 func (x *importRun) say(format string, args ...any) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -99,10 +99,10 @@ func (x *importRun) leave(l importer.Left) {
 	x.say("left out: %s in database %d: %s", resp.Quote(l.Key), l.DB, l.Reason)
 }
 
-// progressEvery is the time between two lines where there is no terminal.
+// progressEvery is the time between two progress lines if the output is not a terminal.
 const progressEvery = 10 * time.Second
 
-// progressPause returns the time between two looks at the progress.
+// progressPause returns the time between two progress updates.
 func (x *importRun) progressPause() time.Duration {
 	if x.line.on {
 		return time.Second / 5
@@ -110,8 +110,8 @@ func (x *importRun) progressPause() time.Duration {
 	return progressEvery
 }
 
-// watch shows the progress until the returned function is called. text gets the time since the
-// call.
+// watch shows the progress until the returned function is called. text receives the time since
+// watch was called.
 func (x *importRun) watch(text func(since time.Duration) string) (stop func()) {
 	over, ended := make(chan struct{}), make(chan struct{})
 	began := time.Now()
@@ -134,7 +134,7 @@ func (x *importRun) watch(text func(since time.Duration) string) (stop func()) {
 	}
 }
 
-// show replaces the progress on a terminal, or prints a line.
+// show overwrites the progress line on a terminal. Without a terminal it prints a new line.
 func (x *importRun) show(text string) {
 	if !x.line.on {
 		x.say("%s", text)
@@ -166,7 +166,7 @@ func progressText(what string, done, total int64, since time.Duration) string {
 
 // copySnapshot copies the keys of each primary of the source.
 func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) error {
-	total, _ := from.Keys(x.choice) // 0 if the user may not ask: then nobody knows how long it takes
+	total, _ := from.Keys(x.choice) // 0 if the user lacks permission; then no estimate is shown
 	copier, began := importer.NewCopier(to, x.choice, x.leave), time.Now()
 	stop := x.watchKeys("copied", total, copier.Keys)
 	var err error
@@ -190,7 +190,7 @@ func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) 
 	return nil
 }
 
-// copyFiles copies what the files of a Redis have.
+// copyFiles copies the keys from the data files of a Redis.
 func (x *importRun) copyFiles(ctx context.Context, to *importer.Place) error {
 	files, err := origin.Open(x.path, origin.FileOptions{AppendOnly: true})
 	if err != nil {
@@ -228,10 +228,11 @@ func (x *importRun) link(addr string) *origin.Link {
 	return &origin.Link{Addr: addr, User: x.source.user, Password: x.source.password, TLS: x.source.secure, PSYNC: x.psync, SpoolRoom: spoolRoom}
 }
 
-// freeBytes is how much of the disk the temporary files of an import leave to others.
+// freeBytes is how much disk space the temporary files of an import must leave free.
 const freeBytes = 1 << 30
 
-// spoolRoom reports whether the directory for temporary files has room for so many bytes more.
+// spoolRoom reports whether the directory for temporary files has room for the given number of
+// additional bytes.
 func spoolRoom(bytes int64) bool {
 	free, _, ok := aof.DiskSpace(os.TempDir())
 	return !ok || free-bytes >= freeBytes
@@ -260,7 +261,8 @@ func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error
 	return nil
 }
 
-// scanAll copies what differs until nothing does, or with --follow until the user ends it.
+// scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
+// reached. With --follow it runs until the user interrupts it.
 func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error {
 	s, err := importer.NewScanner(from, to, x.choice, x.leave)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/server/admin"
 )
 
-// whyNoLeader returns why a shard has no leader, as far as the asked node knows, and what to do
+// whyNoLeader returns why a shard has no leader, as far as the queried node knows, and what to do
 // about it.
 func (t *clusterTable) whyNoLeader(sh *admin.ClusterStatusShard) (why, advice string) {
 	nodes := map[string]*admin.ClusterStatusNode{}

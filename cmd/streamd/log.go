@@ -38,7 +38,8 @@ func openLogger(st *settings.Settings, stderr io.Writer) (logger *slog.Logger, r
 	options := &slog.HandlerOptions{Level: level{st}}
 	var lines slog.Handler = slog.NewTextHandler(out, options)
 	if st.LogJSON() {
-		lines = slog.NewJSONHandler(printable{out}, options) // JSON leaves some control characters
+		// JSON does not escape all control characters
+		lines = slog.NewJSONHandler(printable{out}, options)
 	}
 	handler := newRepeats(lines)
 	return slog.New(handler), reopen, func() { handler.flush(); end() }, nil

@@ -32,8 +32,8 @@ func appendTo(path string) (*os.File, error) {
 	return file, err
 }
 
-// Write implements io.Writer. A line that cannot be written because the disk is full is lost. The
-// next lines are tried again.
+// Write implements io.Writer. If the disk is full, the line is lost. Later lines are still
+// attempted.
 func (l *logFile) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,8 +44,8 @@ func (l *logFile) Write(line []byte) (int, error) {
 	return l.file.Write(line)
 }
 
-// reopen opens the file again even if the one with its name looks the same, for example after its
-// file system was mounted again.
+// reopen opens the log file again, even if the path still seems to name the open file. This is
+// needed after a remount of its file system, for example.
 func (l *logFile) reopen() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

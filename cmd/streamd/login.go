@@ -11,10 +11,10 @@ import (
 	"github.com/streamd/streamd/textfile"
 )
 
-// login has the flags with which a tool connects to a server with TLS and users. Their names are
-// those of redis-cli.
+// login holds the TLS and authentication flags with which a tool connects to a server. The flags
+// have the same names as in redis-cli.
 type login struct {
-	prefix                    string // begins the names of the flags, if a tool has two servers
+	prefix                    string // prefix of the flag names, if a tool has two servers
 	user, password            string
 	tls, insecure             bool
 	authority, cert, key, sni string
@@ -72,8 +72,8 @@ func (l *login) config() (*tls.Config, error) {
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--cert and --key: %w", err)}
 	}
-	// Send the certificate whatever authorities the server accepts. Otherwise the server would only
-	// report that there is none.
+	// Send the certificate regardless of which authorities the server accepts. Otherwise the server
+	// would only report a missing certificate.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	return c, nil
 }

@@ -21,9 +21,9 @@ const (
 )
 
 // fitMemory makes Go's garbage collector keep the process within the memory of its container or
-// machine. By default it would wait until the heap is twice as large as after the last run, and the
-// system might end the process before that. limit returns the size of that memory, 0 if unknown.
-// end stops the watching.
+// machine. By default the collector waits until the heap has doubled since its last run, and the
+// system might kill the process before then. limit returns the size of that memory, or 0 if it is
+// unknown. end stops the periodic check of the limit.
 func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 	var most atomic.Int64
 	look := func() {

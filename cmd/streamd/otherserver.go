@@ -32,8 +32,8 @@ func notStreamd(addr string, info map[string]string) error {
 	return otherServerError{fmt.Errorf("%s is %s, no streamd", addr, resp.Printable(name, ""))}
 }
 
-// notStreamd asks the server which program it is. It returns an error if that is not streamd, and
-// nil if the question fails.
+// notStreamd asks the server which program it is, and returns an error if it is not streamd. It
+// returns nil if the request fails.
 func (a *asker) notStreamd() error {
 	info, err := a.info("server")
 	if err != nil {

@@ -51,8 +51,8 @@ Exit codes: 0 it is ready; 1 it does not answer, does not tell, or is no streamd
 	return cmd
 }
 
-// probed removes from an error that it concerns one of several nodes, because a probe asks one
-// server only.
+// probed unwraps an unreachedError. That type suggests trying another node, but a probe asks only
+// one server.
 func probed(err error) error {
 	if one := (unreachedError{}); errors.As(err, &one) {
 		return one.error
@@ -87,8 +87,8 @@ func (a *asker) ready() error {
 	return err
 }
 
-// readiness interprets the fields of INFO. Release 0.1.0 does not have them: there any answer means
-// that the server is ready.
+// readiness interprets the readiness fields of INFO. Release 0.1.0 lacks these fields, so any
+// answer from that release counts as ready.
 func readiness(info map[string]string) error {
 	if info["ready"] != "0" {
 		return nil

@@ -7,8 +7,8 @@ import (
 )
 
 // printable replaces characters that a terminal would interpret. The commands write through it,
-// because much of their output comes from servers and files that others control. Line ends and tabs
-// pass, so clusterTable and label must remove them from names.
+// because much of their output comes from untrusted servers and files. Newlines and tabs pass
+// unchanged, so clusterTable and label must remove them from names.
 type printable struct{ w io.Writer }
 
 // lineAndColumn are the control characters that the program itself writes.

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// lookEvery is how often the load is checked. A burst may have only one processor for that
-	// long.
+	// lookEvery is how often the load is checked. A burst of load may therefore run on a single
+	// processor for up to this long.
 	lookEvery = 100 * time.Millisecond
 	// calmFor is how long the load must be low before one processor is enough.
 	calmFor = 2 * time.Second
@@ -67,7 +67,7 @@ type processors struct {
 	used  time.Duration // processor time that the process had used at the last check
 }
 
-// few takes the processor time used until now, and reports whether one processor is enough.
+// few reports whether one processor is enough. used is the total processor time so far.
 func (p *processors) few(now time.Time, used time.Duration) bool {
 	passed := now.Sub(p.since)
 	share := float64(used-p.used) / float64(max(passed, 1))

@@ -15,8 +15,7 @@ import (
 	"github.com/streamd/streamd/server/command"
 )
 
-// queue is a row of XQUEUES: names and values in the server's order. Later releases may have more
-// of them.
+// queue is a row of XQUEUES: names and values in the server's order. Later releases may add names.
 type queue struct {
 	db     int
 	names  []string
@@ -58,7 +57,7 @@ func (q *queue) MarshalJSON() ([]byte, error) {
 }
 
 func queuesCommand() *cobra.Command {
-	// A minute, because there may be very many queues.
+	// The default timeout is a minute, because there may be very many queues.
 	t, asJSON, match, count := &target{within: time.Minute}, false, "*", 0
 	cmd := &cobra.Command{
 		Use:   "queues [FILE.conf]",
@@ -193,8 +192,7 @@ func (a *asker) appendQueues(list []*queue, db int, words []string) ([]*queue, e
 	return list, nil
 }
 
-// writeQueues prints a table. It has a column for the database if another one than the first has
-// queues.
+// writeQueues prints a table. The table has a database column if any queue is outside database 0.
 func writeQueues(w io.Writer, list []*queue) error {
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(w, "no queues")

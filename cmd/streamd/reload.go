@@ -14,8 +14,9 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// reloader applies changes of the configuration since it was last read. Values that CONFIG SET has
-// changed meanwhile stay, because programs that rotate logs send the same signal every night.
+// reloader applies the changes made to the configuration since it was last read. It keeps values
+// that only CONFIG SET has changed, because log rotation sends the same signal (SIGHUP) every
+// night.
 type reloader struct {
 	read   func() (*settings.Settings, error)
 	last   configured
@@ -40,8 +41,8 @@ func configuredBy(st *settings.Settings) configured {
 	return c
 }
 
-// changesTo compares two configurations. now has the changed settings that can be applied while the
-// server runs, later the names of the others.
+// changesTo compares two configurations. now holds the changed settings that can be applied while
+// the server runs. later holds the names of the changed settings that need a restart.
 func (c configured) changesTo(next configured, rows []settings.Row) (now []settings.Pair, later []string) {
 	for _, r := range rows {
 		switch value := next.values[r.Name]; {
@@ -92,9 +93,9 @@ func names(pairs []settings.Pair) string {
 	return strings.Join(list, " ")
 }
 
-// checkReadable returns an error if a file of the command line cannot be read again. A pipe is
-// empty by now, and so may be a file that is just being written. If either were taken for a
-// configuration, the password would be removed.
+// checkReadable returns an error if a file named on the command line cannot be read a second time.
+// A pipe is empty by now, and a file that is being rewritten may be empty too. Loading either as
+// the configuration would remove the password.
 func checkReadable(args []string) error {
 	if slices.Contains(args, "-") {
 		return errors.New("it came from standard input")

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	// repeatsWithin is the time in which repetitions of a logged line are only counted.
+	// repeatsWithin is how long repetitions of a logged line are counted instead of logged.
 	repeatsWithin = time.Minute
-	// repeatsMost bounds the number of remembered lines. Further ones are always logged.
+	// repeatsMost bounds the number of remembered lines. Lines beyond this limit are always logged.
 	repeatsMost = 1000
 )
 
-// repeats logs a line once, and after a minute how often it was repeated. So a node that is down
-// for a night causes one line a minute, and not fifty.
+// repeats logs a line once, and a minute later logs how often the line was repeated. So a node that
+// is down all night causes one line a minute instead of fifty.
 type repeats struct {
 	slog.Handler
 	prefix string // text of WithAttrs and WithGroup, which is part of the key
 	seen   *repeatsSeen
 }
 
-// repeatsSeen has the lines that were logged lately. A handler shares it with those that WithAttrs
-// and WithGroup return.
+// repeatsSeen holds the recently logged lines. A handler shares it with the handlers that its
+// WithAttrs and WithGroup return.
 type repeatsSeen struct {
 	mu    sync.Mutex // guards lines
 	lines map[string]*repeatedLine
@@ -41,12 +41,12 @@ func newRepeats(h slog.Handler) *repeats {
 	return &repeats{Handler: h, seen: &repeatsSeen{lines: map[string]*repeatedLine{}}}
 }
 
-// measured matches the parts that may differ between repetitions: durations, and numbers with a
-// name, such as terms.
+// measured matches the parts that may differ between repetitions: durations, and named numbers such
+// as term=7.
 var measured = regexp.MustCompile(`=\d+\b|\b\d+(\.\d+)?(ns|µs|ms|s|m|h)\b`)
 
-// key returns the same text for records that count as repetitions. Records below a warning are
-// repetitions only if their numbers are the same, too.
+// key returns the same text for records that count as repetitions. Below the warning level, records
+// count as repetitions only if their numbers are equal too.
 func (h *repeats) key(r *slog.Record) string {
 	var b strings.Builder
 	b.WriteString(h.prefix)

@@ -77,8 +77,8 @@ func serve(cmd *cobra.Command, args []string) error {
 }
 
 // outlive keeps the server running when its terminal is closed, or when the program that reads its
-// output ends. SIGHUP calls hangUp: it is sent by programs that rotate logs, and by people who have
-// changed the configuration. end restores the normal behaviour.
+// output ends. On SIGHUP it calls hangUp. Log rotation sends that signal, and so do operators who
+// have changed the configuration. end restores the normal behaviour.
 func outlive(hangUp func()) (end func()) {
 	signal.Ignore(syscall.SIGPIPE) // writes return an error instead
 	hangups := make(chan os.Signal, 1)
@@ -95,10 +95,10 @@ func outlive(hangUp func()) (end func()) {
 	}
 }
 
-// stopOn stops the server cleanly at the first signal, and without a last snapshot at the next one.
-// Without a log that would lose data. Then only a second SIGINT has this effect, as in Redis,
-// because some tools send SIGTERM twice. While the server is still opening, stopOn calls stop, and
-// there is nothing to save.
+// stopOn stops the server cleanly at the first signal. A second signal stops it without a final
+// snapshot. If the server has no log, skipping the snapshot loses data, so the second signal must
+// then be SIGINT, as in Redis: some tools send SIGTERM twice. While the server is still opening,
+// there is nothing to save, and stopOn calls stop.
 func stopOn(signals <-chan os.Signal, stop func(), opened <-chan *server.Server, st *settings.Settings, logger *slog.Logger) {
 	var srv *server.Server
 	first := true

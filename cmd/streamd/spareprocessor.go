@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// spareFor is how long the spare processor stays after the background work, because changing the
-// number stops all goroutines for a moment.
+// spareFor is how long the spare processor is kept after background work ends. The delay exists
+// because changing GOMAXPROCS briefly stops all goroutines.
 const spareFor = time.Second
 
 // spareProcessor gives Go more processors than the machine has while there is background work.
@@ -35,9 +35,10 @@ func (p *spareProcessor) begin() (end func()) {
 	return p.end
 }
 
-// withSpare returns how many processors Go gets instead of n. It avoids 2, 3 and 6. The garbage
-// collector takes a quarter of the processors, and with these numbers it takes its share in slices
-// of each. A loop that is queued behind such a slice waits for up to a quarter of the whole run.
+// withSpare returns the GOMAXPROCS to use instead of n. It avoids 2, 3 and 6. The garbage collector
+// uses a quarter of the processors, and with these counts it gets its share as time slices on each
+// processor. An event loop queued behind such a slice waits for up to a quarter of the whole
+// collection.
 func withSpare(n int) int {
 	if n == 5 {
 		return 7

@@ -20,7 +20,7 @@ import (
 )
 
 // target says which server a probe asks: the one at --addr, or the one that a configuration file
-// and the environment describe. The second way needs no address and password.
+// and the environment describe. In the second case the user need not give an address or a password.
 type target struct {
 	login
 	addr   string
@@ -106,8 +106,8 @@ func reachable(bind []string) string {
 	}
 }
 
-// ownTLS returns the configuration for a server whose certificate is in the settings. The server
-// must show exactly this certificate, whatever names it has.
+// ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
+// settings. The server must present exactly that certificate. The names in it are not checked.
 func ownTLS(st *settings.Settings) (*tls.Config, error) {
 	store, err := certs.Open(st.TLS(), slog.New(slog.DiscardHandler))
 	if err != nil {

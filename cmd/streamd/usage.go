@@ -25,8 +25,8 @@ func usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// explain replaces cobra's err by a description of how the arguments differ from those in the
-// command's help.
+// explain replaces cobra's error with one that says which argument is missing or extra, compared
+// with the command's usage line.
 func explain(cmd *cobra.Command, args []string, err error) error {
 	if text := err.Error(); !strings.Contains(text, "arg(s)") && !strings.HasPrefix(text, "unknown command") {
 		return err

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// suite is a safe cipher suite of TLS 1.2 that Go has. words are the words of OpenSSL's cipher
-// lists that include it.
+// suite is a safe TLS 1.2 cipher suite that Go supports. words holds the OpenSSL cipher list
+// keywords that select the suite.
 type suite struct {
 	id    uint16
 	name  string // name of the suite in OpenSSL
@@ -32,18 +32,18 @@ func suites() []suite {
 	}
 }
 
-// otherWords are further words of OpenSSL's lists. They include no suite of Go, or are parts of the
-// names of other suites.
+// otherWords are the remaining keywords of OpenSSL's cipher lists. They select no suite that Go
+// supports, or are parts of the names of unsupported suites.
 const otherWords = ` MEDIUM LOW EXP EXPORT COMPLEMENTOFDEFAULT COMPLEMENTOFALL ENULL ANULL NULL RSA KRSA DH DHE EDH KDH KDHE KEDH ADH AECDH KECDH DSS ADSS
 	PSK KPSK KRSAPSK KDHEPSK KECDHEPSK APSK SRP KSRP ASRP RC4 RC2 MD5 DES 3DES CAMELLIA CAMELLIA128 CAMELLIA256 SEED IDEA ARIA ARIA128 ARIA256 ARIAGCM
 	AESCCM AESCCM8 CCM CCM8 CBC CBC3 GCM POLY1305 GOST KGOST AGOST SSLV3 SUITEB128 SUITEB192 `
 
-// ParseCiphers parses a list of cipher suites for TLS 1.2 in OpenSSL's form (`man ciphers`): names
-// of suites, words for several suites, either of them after '!', '-' or '+', and words joined by
-// '+'. For an empty list it returns nil, which leaves the choice to Go. It leaves out suites that
-// Go does not have or that are not safe, because the list says what is allowed and not what must
-// exist; but at least one must remain. If the list has only suites of TLS 1.3, TLS 1.2 gets none:
-// the result is empty, but not nil.
+// ParseCiphers parses a list of TLS 1.2 cipher suites in OpenSSL's format (`man ciphers`). An item
+// is a suite name, a keyword for several suites, or keywords joined by '+', and may have the prefix
+// '!', '-' or '+'. For an empty list it returns nil, which leaves the choice to Go. It skips suites
+// that are unsafe or that Go lacks, because the list says what is allowed, not what must exist. At
+// least one suite must remain. If the list has only TLS 1.3 suites, TLS 1.2 gets none: the result
+// is empty, but not nil.
 func ParseCiphers(list string) ([]uint16, error) {
 	words := strings.FieldsFunc(list, func(c rune) bool { return c == ':' || c == ',' || c == ' ' || c == ';' })
 	if len(words) == 0 {
@@ -144,8 +144,8 @@ func isSuite13(word string) bool {
 	return slices.Contains(suites13(), word) || strings.HasPrefix(word, "TLS_AES_128_CCM")
 }
 
-// CheckSuites checks a list of cipher suites for TLS 1.3. It must have all suites that Go has,
-// because Go does not let programs choose.
+// CheckSuites checks a list of TLS 1.3 cipher suites. The list must include every suite that Go
+// supports, because Go does not let programs choose among them.
 func CheckSuites(list string) error {
 	words := strings.FieldsFunc(list, func(c rune) bool { return c == ':' || c == ',' || c == ' ' })
 	if len(words) == 0 {

@@ -10,7 +10,8 @@ import (
 	"github.com/streamd/streamd/textfile"
 )
 
-// mostBytes bounds a file. The authorities of a whole system take a quarter of a megabyte.
+// mostBytes bounds the size of a PEM file. A system's whole CA bundle is about a quarter of a
+// megabyte.
 const mostBytes = 4 << 20
 
 // readFile reads a PEM file of limited size. It refuses devices and pipes, which might never end.
@@ -25,7 +26,7 @@ func readFile(name string) ([]byte, error) {
 	return textfile.ReadPEM(name, mostBytes)
 }
 
-// fileStamp holds the properties of a file by which a change is noticed.
+// fileStamp holds the file properties that are compared to detect a change.
 type fileStamp struct {
 	name    string
 	changed time.Time

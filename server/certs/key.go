@@ -21,7 +21,8 @@ var (
 	errWrongPassword = errors.New("the password of the key is wrong")
 )
 
-// openKey decrypts a key file. It returns the text of a key without a password.
+// openKey decrypts the text of a key file, and returns the key as unencrypted PEM. A key that is
+// not encrypted is returned unchanged.
 func openKey(text []byte, password string) ([]byte, error) {
 	for rest := text; ; {
 		var block *pem.Block
@@ -50,7 +51,7 @@ func openKey(text []byte, password string) ([]byte, error) {
 	}
 }
 
-// ASN.1 structures of an encrypted key of RFC 5958 (PKCS #8), defined by RFC 8018 (PKCS #5).
+// ASN.1 structures of an encrypted key, from RFC 5958 (PKCS #8) and RFC 8018 (PKCS #5).
 type (
 	encryptedKey struct {
 		Algorithm pkix.AlgorithmIdentifier
@@ -65,8 +66,8 @@ type (
 	}
 )
 
-// mostIterations bounds the work that a key file can cause. OpenSSL writes 2048, and careful users
-// choose some hundred thousand.
+// mostIterations bounds the PBKDF2 iterations that a key file can demand. OpenSSL uses 2048, and
+// careful users choose a few hundred thousand.
 const mostIterations = 2_000_000
 
 func decryptPKCS8(der []byte, password string) ([]byte, error) {

@@ -5,8 +5,9 @@ import (
 	"errors"
 )
 
-// ToSource returns the configuration for a connection to a Redis that this server copies. The
-// certificate of this server is shown if there is one. Clients need not use TLS.
+// ToSource returns the configuration for a connection to a Redis that this server replicates. This
+// server presents its certificate if it has one. ToSource also works if this server offers no TLS
+// to its own clients.
 func ToSource(o Options) (*tls.Config, error) {
 	least, most, ciphers, err := o.speak()
 	if err != nil {

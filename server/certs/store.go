@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Auth says whether clients have to show a certificate. The order is that of the values of
-// tls-auth-clients.
+// Auth says whether clients must present a certificate. The constants are in the same order as the
+// values of tls-auth-clients.
 type Auth int
 
 // Clients are not asked for a certificate, must show one, or may show one.
@@ -81,7 +81,7 @@ type Store struct {
 	broken   string // the last reported problem with the files
 }
 
-// content is made from the files as they were at one time. It does not change.
+// content holds the configurations built from one version of the files. It is immutable.
 type content struct {
 	server, client *tls.Config
 	stamp          []fileStamp
@@ -114,14 +114,14 @@ func (s *Store) Server() *tls.Config { return s.now().server }
 // Client returns the configuration for a connection to another server.
 func (s *Store) Client() *tls.Config { return s.now().client }
 
-// now returns the present content of the files. If they cannot be used, it returns the last content
-// that could, because somebody may be replacing the files just now.
+// now returns the current content of the files. If the files are unusable, it returns the last
+// usable content, because somebody may be in the middle of replacing them.
 func (s *Store) now() *content {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := time.Now(); now.Sub(s.lookedAt) > lookAgain {
 		s.lookedAt = now
-		_ = s.look() // Watch reports an error that lasts
+		_ = s.look() // Watch logs the error if it persists
 	}
 	return s.content
 }
@@ -145,12 +145,12 @@ func (s *Store) look() error {
 }
 
 const (
-	// lookAgain is the time for which the files are not checked again, because a directory of
+	// lookAgain is the minimum time between two checks of the files, because a directory of
 	// authorities can have hundreds of files.
 	lookAgain = 200 * time.Millisecond
 	lookEvery = time.Minute
 	warnEvery = 24 * time.Hour
-	// soon is how long before the end of a certificate the warnings begin.
+	// soon is how long before a certificate expires the warnings begin.
 	soon = 21 * 24 * time.Hour
 )
 
@@ -200,7 +200,7 @@ func read(o Options) (*content, error) {
 	}
 	c := &content{}
 	var err error
-	if c.stamp, err = stamps(o); err != nil { // before the files: changes in between are noticed later
+	if c.stamp, err = stamps(o); err != nil { // stamp first, so that no change is missed
 		return nil, err
 	}
 	least, most, ciphers, err := o.speak()
@@ -229,8 +229,8 @@ func read(o Options) (*content, error) {
 	c.client = &tls.Config{
 		MinVersion: least, MaxVersion: most, CipherSuites: ciphers, Certificates: []tls.Certificate{own}, RootCAs: pool,
 		DynamicRecordSizingDisabled: true,
-		// The addresses of nodes are not in their certificates. Any server certificate of the
-		// authority is accepted.
+		// Node certificates do not contain the nodes' addresses. Any server certificate signed by a
+		// trusted authority is accepted.
 		InsecureSkipVerify: true,
 		VerifyConnection:   func(state tls.ConnectionState) error { return verify(state, pool) },
 	}

@@ -19,7 +19,8 @@ type refusal struct {
 }
 
 // ask calls see with a client that has the rights of the request's user. It returns a refusal if
-// that user may not run command. see must be quick, because the end of the loading waits for it.
+// that user may not run command. see must be quick, because it blocks the switch of executors at
+// the end of loading.
 func (s *Server) ask(r *http.Request, command []string, see func(*executor.Client)) *refusal {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -79,8 +80,8 @@ func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
 	case protected && !local:
 		return nil, &refusal{http.StatusForbidden, "protected mode: without a password only this machine itself is answered. Set requirepass, or protected-mode no"}
 	case open && protected && !named && !isLocalName(r.Host):
-		// The request may come from a browser on this machine: any web page can give its own host
-		// name this address.
+		// The request may come from a browser on this machine: any web page can make its own host
+		// name resolve to this address (DNS rebinding).
 		return nil, &refusal{http.StatusForbidden, "without a password ask by address or as localhost, not as " + resp.Printable(r.Host, "")}
 	}
 	client := s.source.Executor.NewClient(o)
@@ -116,8 +117,8 @@ func isLoopback(address string) bool {
 	return ip != nil && ip.IsLoopback()
 }
 
-// isLocalName reports whether a Host header has an address, or a name of this machine that nobody
-// else can control.
+// isLocalName reports whether a Host header is an IP address, or a localhost name that no outsider
+// can control.
 func isLocalName(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

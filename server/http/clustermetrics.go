@@ -47,8 +47,8 @@ func ofShards(value func(v clusterView, at int) (n float64, ok bool)) func(clust
 	}
 }
 
-// figureOf returns the read function of a metric that INFO cluster has as well. name is the name of
-// the figure in a part of session.ShardFigures.
+// figureOf returns the read function of a metric that INFO cluster also reports. part selects a
+// section of session.ShardFigures, and name is the figure in that section.
 func figureOf(part func(*session.ShardFigures) session.Figures, name string) func(clusterView, *values) {
 	return ofShards(func(v clusterView, at int) (float64, bool) {
 		f := v.Figures
@@ -67,8 +67,8 @@ func stateOf(f *session.ShardFigures) session.Figures   { return f.State }
 func writesOf(f *session.ShardFigures) session.Figures  { return f.Writes }
 func changesOf(f *session.ShardFigures) session.Figures { return f.Changes }
 
-// ofFollowers returns the read function of a metric that a shard's leader has about each of the
-// other copies.
+// ofFollowers returns the read function of a metric that a shard's leader reports for each
+// follower.
 func ofFollowers(name string, unit float64) func(clusterView, *values) {
 	return func(v clusterView, out *values) {
 		for at := range v.t.Shards {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// listener accepts connections with HTTP or, if there are certificates, HTTPS. The first byte of a
-// connection tells which one it is.
+// listener accepts HTTP connections, and also HTTPS connections if there are certificates. The
+// first byte of a connection tells which protocol it uses.
 type listener struct {
 	net.Listener
 	server *Server
@@ -25,7 +25,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &conn{Conn: c, server: l.server}, nil
 }
 
-// conn is a connection whose client sends first.
+// conn is a connection that is either plain or TLS, depending on the first byte from the client.
 type conn struct {
 	net.Conn
 	server *Server
@@ -51,8 +51,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	return c.stream.Read(p)
 }
 
-// config returns the TLS configuration for monitoring. It does not require a certificate, because
-// probes have none. Requests that need one are refused later, see Server.enter.
+// config returns the TLS configuration for monitoring. It does not require a client certificate,
+// because probes have none. Server.enter later refuses the requests that need a certificate.
 func config(clients *tls.Config) *tls.Config {
 	c := clients.Clone()
 	c.NextProtos = []string{"http/1.1"}
@@ -114,8 +114,8 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 // connOf returns the connection that a request came on.
 func connOf(r *http.Request) *conn { return r.Context().Value(connKey{}).(*conn) }
 
-// places holds the idle connections, which may be closed when there are too many. So a client that
-// holds many connections does not keep others out.
+// places counts the connections, and closes the longest idle one when there are too many. So a
+// client that holds many connections does not keep other clients out.
 type places struct {
 	mu    sync.Mutex // guards the fields below
 	count int

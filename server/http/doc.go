@@ -1,16 +1,16 @@
 // Package http is the monitoring interface of a server, over HTTP:
 //
-//	/metrics       figures for Prometheus: a table in metrics.go, a row each
+//	/metrics       metrics for Prometheus; each is a row of a table in a *metrics.go file
 //	/readyz        200 if the server is ready to be used, else 503 and the reason
 //	/livez         200 as long as the process answers
-//	/version       what runs here
+//	/version       version, commit and platform of the program
 //	/debug/pprof/  profiles, for users who may run DEBUG
 //
-// A request has the same rights as a client with the same user. The executor checks logins, users,
-// certificates and protected mode, and delays the answers to guessed passwords, through an
-// executor.Client. Everybody may ask whether the server is ready and alive, as with PING. Everybody
-// may also read the metrics if metrics-without-login allows it.
+// A request has the same rights as a client with the same user. Each request gets an
+// executor.Client, so the executor checks logins, users, certificates and protected mode, and
+// delays the answers to guessed passwords. Everybody may ask whether the server is ready and alive,
+// as with PING. Everybody may also read the metrics if metrics-without-login allows it.
 //
-// The package has a goroutine for each connection, a hundred at most. It takes the executor's lock
-// for some hundred microseconds at a time.
+// The package runs one goroutine per connection, for at most 100 connections. It holds the
+// executor's lock for a few hundred microseconds at a time.
 package http

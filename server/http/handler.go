@@ -50,7 +50,7 @@ func (s *Server) handler() http.Handler {
 	})
 }
 
-// caught ends an answer that has panicked, and logs where.
+// caught recovers from a panic in a handler, logs the stack, and answers with status 500.
 func (s *Server) caught(w http.ResponseWriter, r *http.Request) {
 	why := recover()
 	if why == nil {
@@ -69,13 +69,13 @@ func say(w http.ResponseWriter, status int, text string) {
 	_, _ = w.Write([]byte(text)) // the client may be gone
 }
 
-// mayWatch returns the command whose right is needed to see metrics.
+// mayWatch returns the command that a user must be allowed to run to see metrics.
 func mayWatch() []string { return []string{"INFO"} }
 
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok\n") }
 
-// readyz tells everybody whether the server is ready. Only users who may run INFO get the reason if
-// it is not.
+// readyz tells everybody whether the server is ready. If it is not ready, only users who may run
+// INFO get the reason.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	why := s.unready()
 	if why == "" {

@@ -57,8 +57,8 @@ func oneIf(yes bool) float64 {
 	return 0
 }
 
-// buckets adds the values of a histogram. atMost has, for each bound in seconds, how many values
-// are not above it.
+// buckets adds the values of a histogram. atMost maps each upper bound, in seconds, to the number
+// of observations at or below that bound.
 func (v *values) buckets(count int64, sum float64, atMost map[float64]uint64, labels ...string) {
 	v.list = append(v.list, prometheus.MustNewConstHistogram(v.desc, uint64(count), sum, atMost, labels...))
 }
@@ -80,7 +80,7 @@ func read[T any](list []prometheus.Metric, table []metric[T], from T) []promethe
 // measured has the metrics of one answer. It implements prometheus.Collector.
 type measured []prometheus.Metric
 
-// Describe describes no metrics, because it depends on the server which ones there are.
+// Describe describes no metrics, because the set of metrics depends on the server.
 func (measured) Describe(chan<- *prometheus.Desc) {}
 
 // Collect passes the metrics on.

@@ -50,8 +50,8 @@ func one(value func(v *view) int64) func(*view, *values) {
 	return func(v *view, out *values) { out.set(float64(value(v))) }
 }
 
-// ofSource is one for a server that follows another one. Others do not have the metric, and in a
-// cluster only leaders have it.
+// ofSource returns the read function of a metric about the source that this server follows. A
+// server without a source omits the metric. In a cluster only leaders report it.
 func ofSource(value func(*session.Following) float64) func(*view, *values) {
 	return func(v *view, out *values) {
 		if f := v.Host.Following(); f != nil && len(f.Shards) > 0 {

@@ -27,7 +27,7 @@ const (
 	headerBytes = 16 << 10
 )
 
-// Source has the objects that the answers describe.
+// Source holds the objects from which the responses are built.
 type Source struct {
 	Executor *executor.Executor
 	Syncs    func() aof.TimingStats // syncs of the log; nil: not known yet
@@ -100,7 +100,7 @@ func (s *Server) Switch(change func() Source) {
 	s.source = change()
 }
 
-// Retire makes the server report that it is not ready, because it stops.
+// Retire makes the server report that it is not ready, because it is shutting down.
 func (s *Server) Retire() { s.stopping.Store(true) }
 
 // Close ends all connections. It may be called twice.

@@ -31,8 +31,8 @@ type shownStream struct {
 	streams.Figures
 }
 
-// readStreams reads a summary of all streams, and all figures of the most streams whose groups are
-// furthest behind.
+// readStreams reads the totals of all streams. It also reads detailed figures for the streams whose
+// groups are furthest behind. The argument most limits the number of these streams.
 func (s *Server) readStreams(ctx context.Context, client *executor.Client, most int) *streamSummary {
 	all := &streamSummary{}
 	var top behindMost
@@ -61,12 +61,12 @@ type place struct {
 	streams.Brief
 }
 
-// compare orders streams by how much they are worth showing, the least one first.
+// compare orders streams by their priority for being shown, lowest first.
 func (p *place) compare(o *place) int {
 	return cmp.Or(cmp.Compare(p.Lag, o.Lag), cmp.Compare(p.Pending, o.Pending), cmp.Compare(p.Entries, o.Entries), cmp.Compare(o.Key, p.Key))
 }
 
-// behindMost is a heap of the streams most worth showing, with the least of them on top.
+// behindMost is a min-heap of the streams with the highest priority for being shown.
 type behindMost []place
 
 func (h behindMost) Len() int           { return len(h) }
@@ -84,7 +84,8 @@ func (h *behindMost) Pop() any {
 	return p
 }
 
-// add keeps a stream if it is among the most ones so far that are worth showing.
+// add offers a stream to the heap, which keeps the streams with the highest priority. The argument
+// most limits the size of the heap.
 func (h *behindMost) add(p place, most int) {
 	switch {
 	case len(*h) < most:
@@ -143,10 +144,11 @@ func eachGroup(value func(g *streams.GroupFigures) (v float64, ok bool)) func(*s
 	}
 }
 
-// earliestMS is the year 2000. Ids with earlier times do not contain a time.
+// earliestMS is the start of the year 2000. The first part of an id is not taken as a timestamp if
+// it is below this value.
 const earliestMS = 946_684_800_000
 
-// streamMetrics are about streams and groups.
+// streamMetrics returns the metrics about streams and groups.
 func streamMetrics() []metric[*streamSummary] {
 	ofStream, ofGroup := []string{"db", "stream"}, []string{"db", "stream", "group"}
 	return []metric[*streamSummary]{

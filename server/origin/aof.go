@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// logReader hands on the commands of a file of the append-only log.
+// logReader passes the commands of one append-only log file to the sink.
 type logReader struct {
 	name string
 	in   *input
@@ -17,9 +17,9 @@ type logReader struct {
 	last bool // the file is the last one, whose end may be incomplete
 
 	db          int
-	transaction bool  // MULTI came, and not yet EXEC
-	open        bool  // the sink has commands of the transaction
-	whole       int64 // bytes up to the end of the last command or transaction
+	transaction bool  // MULTI was read, but EXEC not yet
+	open        bool  // the sink has received commands of the current transaction
+	whole       int64 // offset after the last complete command or transaction
 	commands    int
 	leftOut     string
 }
@@ -43,7 +43,8 @@ func (l *logReader) run() error {
 	}
 }
 
-// next returns the next command. Lines with # say when the commands behind them were carried out.
+// next returns the next command. Lines that begin with # are timestamps for the commands that
+// follow.
 func (l *logReader) next() ([][]byte, error) {
 	if l.in.at == len(l.in.buf) {
 		if err := l.in.more(1); err != nil {
@@ -82,7 +83,7 @@ func (l *logReader) command(args [][]byte) error {
 	return nil
 }
 
-// end checks that the file ends behind a whole command and transaction.
+// end checks that the file does not end in the middle of a command or transaction.
 func (l *logReader) end() error {
 	missing := l.in.used() + int64(len(l.in.buf)-l.in.at) - l.whole
 	if missing == 0 {

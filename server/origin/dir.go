@@ -15,31 +15,32 @@ import (
 // FileOptions says how the Redis that wrote the files was configured. An empty name means the
 // default.
 type FileOptions struct {
-	AppendOnly     bool   // appendonly yes: in its directory, the log has later changes than the dump
+	AppendOnly     bool   // appendonly yes: the log is newer than a dump in the same directory
 	DBFilename     string // dbfilename, "dump.rdb"
 	AppendFilename string // appendfilename, "appendonly.aof"
 	AppendDirname  string // appenddirname, "appendonlydir"
 }
 
-// Files are those that have the data of a Redis. They are only read.
+// Files are the data files of a Redis. They are only read, never changed.
 type Files struct {
-	names   []string // in the order of the changes
-	total   int64    // bytes of all
+	names   []string // file paths, in the order in which they are loaded
+	total   int64    // total size of the files, in bytes
 	dump    bool     // the only file is a dump, not a log that begins with a snapshot
 	read    atomic.Int64
 	leftOut string
 }
 
-// Open finds the data of a Redis. The path is that of a file, which can be a dump, a log or the
-// manifest of a log, or that of a directory:
+// Open finds the data files of a Redis. path names a dump, a log, the manifest of a log, or a
+// directory that contains any of these:
 //
 //	dump.rdb                             a snapshot
-//	appendonly.aof                       commands, or a snapshot with commands behind it; before 7.0
-//	appendonlydir/appendonly.aof.manifest and the files that it names, since 7.0
+//	appendonly.aof                       before 7.0: commands, optionally after a snapshot
+//	appendonlydir/appendonly.aof.manifest since 7.0: the list of the log's files
 //
-// In a directory with a dump and a log, only one of them has all changes. That is the log if the
-// server had `appendonly yes`, which the caller has to say, and otherwise the dump. If only one is
-// there, Open takes it whatever the caller says. If none is there, the error is fs.ErrNotExist.
+// If a directory has both a dump and a log, only one of them has all changes. Open takes the log if
+// o.AppendOnly says that the server ran with `appendonly yes`, and otherwise the dump. If only one
+// of them exists, Open takes it regardless of o.AppendOnly. If neither exists, the error is
+// fs.ErrNotExist.
 func Open(path string, o FileOptions) (*Files, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -59,7 +60,7 @@ func Open(path string, o FileOptions) (*Files, error) {
 	for _, name := range f.names {
 		info, err := os.Stat(name)
 		switch {
-		case errors.Is(err, fs.ErrNotExist) && name != path: // not wrapped: there is data, though not all of it
+		case errors.Is(err, fs.ErrNotExist) && name != path: // not ErrNotExist: some data does exist
 			return nil, fmt.Errorf("%s names %s, which is missing", path, filepath.Base(name))
 		case err != nil:
 			return nil, err
@@ -73,8 +74,7 @@ func Open(path string, o FileOptions) (*Files, error) {
 
 const manifestSuffix = ".manifest"
 
-// find returns the file in a directory that has the data, or the manifest of the files that have
-// it.
+// find returns the path of the data file or manifest in a directory.
 func (o *FileOptions) find(dir string) (string, error) {
 	name := func(set, usual string) string {
 		if set != "" {
@@ -102,8 +102,9 @@ func (o *FileOptions) find(dir string) (string, error) {
 	return "", fmt.Errorf("%s has no data of a Redis, such as a dump.rdb or an appendonlydir: %w", dir, fs.ErrNotExist)
 }
 
-// readManifest returns the files of a log: the base, if there is one, and then the increments. A
-// line is a list of words and their values, of which later releases may have more:
+// readManifest returns the files of a log: the base, if there is one, and then the increments. Each
+// line of the manifest is a list of keys and values. Later Redis releases may add keys. For
+// example:
 //
 //	file appendonly.aof.1.base.rdb seq 1 type b
 func readManifest(path string) (names []string, err error) {
@@ -152,7 +153,7 @@ type manifestFile struct {
 }
 
 func parseManifestLine(line string) (f manifestFile, err error) {
-	var p resp.Parser // names with blanks have the quotes of requests that people type
+	var p resp.Parser // names with spaces are quoted as in inline commands
 	words, _, err := p.Parse([]byte(line+"\n"), &resp.Limits{})
 	if err != nil || len(words)%2 != 0 {
 		return f, errors.New("it is no list of words and values")

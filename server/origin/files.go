@@ -12,21 +12,21 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// Names returns the files that have the data, in the order of the changes.
+// Names returns the paths of the data files, in the order in which they are loaded.
 func (f *Files) Names() []string { return f.names }
 
-// Progress returns how many bytes of the files were read. Any goroutine may ask.
+// Progress returns how many bytes of the files were read. It is safe to call from any goroutine.
 func (f *Files) Progress() Progress {
 	return Progress{Stage: Loading, Loaded: f.read.Load(), Total: f.total}
 }
 
-// LeftOut says what Load left out because the last command of a log is incomplete, "" for nothing.
-// A Redis that stopped while it wrote leaves such a log behind.
+// LeftOut describes what Load skipped because the last command of a log is incomplete, or returns
+// "" if nothing was skipped. A Redis that stopped in the middle of a write leaves such a log.
 func (f *Files) LeftOut() string { return f.leftOut }
 
-// Load hands the data to the sink: first the snapshot, if the files begin with one, then the
-// commands. The position in Loaded is that of the source if a replica can go on behind the files.
-// Load returns errors of the sink as they are.
+// Load passes the data to the sink: first the snapshot, if the files begin with one, then the
+// commands. Sink.Loaded gets the source's replication position if a replica can resume from the end
+// of the files. Load returns the sink's errors unchanged.
 func (f *Files) Load(sink Sink) error {
 	f.read.Store(0)
 	f.leftOut = ""
@@ -65,7 +65,8 @@ func (f *Files) load(sink Sink, name string, first, last bool) error {
 		if l.in, err = loadSnapshot(sink, name, &in, last); err != nil {
 			return err
 		}
-		if f.dump { // Redis ignores what follows, such as the mark behind a replica's snapshot
+		// like Redis, ignore trailing bytes such as the EOF mark of a replica's snapshot
+		if f.dump {
 			return nil
 		}
 	case first:
@@ -81,7 +82,7 @@ func (f *Files) load(sink Sink, name string, first, last bool) error {
 	return err
 }
 
-// loadSnapshot hands on the keys of a snapshot, and returns what follows it in the file.
+// loadSnapshot passes the keys of a snapshot to the sink, and returns the rest of the file.
 func loadSnapshot(sink Sink, name string, from io.Reader, last bool) (rest *input, err error) {
 	file, err := rdb.NewFile(from)
 	if err != nil {
@@ -107,8 +108,8 @@ func loadSnapshot(sink Sink, name string, from io.Reader, last bool) (rest *inpu
 	return rest, sink.Loaded(at, file.Functions())
 }
 
-// positionOf returns the position that a snapshot notes, the zero value if it has none. A server
-// without replicas notes none.
+// positionOf returns the replication position recorded in a snapshot, or the zero value if there is
+// none. A server without replicas records no position.
 func positionOf(notes map[string]string) Position {
 	offset, err := strconv.ParseInt(notes["repl-offset"], 10, 64)
 	db, errDB := strconv.Atoi(notes["repl-stream-db"])

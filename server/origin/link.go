@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// handshakeTime is how long a source may take for the handshake of TLS.
+// handshakeTime is how long a source may take for the TLS handshake.
 const handshakeTime = 10 * time.Second
 
 // Link follows a running Redis or Valkey, as its replicas do. Set the fields before the first use.
@@ -21,20 +21,21 @@ type Link struct {
 	// Timeout is how long the source may be silent, a minute if it is 0. The source sends something
 	// every ten seconds.
 	Timeout time.Duration
-	// Port and IP are the address under which the source lists this replica. Without them, it lists
-	// the address of the connection.
+	// Port and IP are the address under which the source lists this replica. If they are not set,
+	// the source lists the address of the connection.
 	Port int
 	IP   string
-	// PSYNC is the name of that command, if the source has another one for it.
+	// PSYNC is the source's name for the PSYNC command, if the source has renamed it.
 	PSYNC string
-	// Synced says that what Sink.Stored returns is on a disk, so that WAITAOF at the source counts
-	// it.
+	// Synced means that the data up to Sink.Stored is synced to disk. WAITAOF on the source then
+	// counts this replica.
 	Synced bool
-	// SpoolDir is the directory for what comes faster than the sink takes it, such as the writes
-	// during a snapshot. Empty means the system's directory for temporary files.
+	// SpoolDir is the directory that buffers data which arrives faster than the sink takes it, such
+	// as the writes during a snapshot. Empty means the system's directory for temporary files.
 	SpoolDir string
-	// SpoolRoom reports whether the files there may take so many bytes more. If not, the link reads
-	// no faster than the sink takes. Nil means always.
+	// SpoolRoom reports whether the files in SpoolDir may grow by the given number of bytes. If
+	// not, the link reads only as fast as the sink takes data. If SpoolRoom is nil, there is no
+	// limit.
 	SpoolRoom func(bytes int64) bool
 
 	progress progress
@@ -47,12 +48,12 @@ func (l *Link) timeout() time.Duration {
 	return time.Minute
 }
 
-// Follow has one conversation with the source. It goes on at the given position if the source still
-// has what came behind that, otherwise the source sends a new snapshot.
+// Follow replicates from the source over one connection. It resumes at the position from if the
+// source's backlog still reaches that far. Otherwise the source sends a new snapshot.
 //
-// Follow returns when the connection breaks or ctx ends, but first the sink gets all that has come
-// until then. To end earlier, the sink returns an error, which Follow returns as it is. Other
-// errors are that of ctx, an UnavailableError or a RefusedError.
+// Follow returns when the connection breaks or ctx ends, but first passes everything received so
+// far to the sink. The sink can stop Follow earlier by returning an error, which Follow returns
+// unchanged. Any other error is the error of ctx, an UnavailableError or a RefusedError.
 func (l *Link) Follow(ctx context.Context, from Position, sink Sink) error {
 	conn, err := l.dial(ctx)
 	if err != nil {
@@ -80,7 +81,8 @@ func (l *Link) Follow(ctx context.Context, from Position, sink Sink) error {
 	return c.follow(from.ID)
 }
 
-// connection is one to the source. Its errors are those that Follow returns.
+// connection is a connection to the source. It converts I/O errors to the errors that Follow
+// returns.
 type connection struct {
 	net.Conn
 	ctx  context.Context
@@ -107,7 +109,7 @@ func (l *Link) dial(ctx context.Context) (*connection, error) {
 	return c, nil
 }
 
-// shakeHands begins to speak TLS.
+// shakeHands performs the TLS handshake.
 func (c *connection) shakeHands(ctx context.Context) error {
 	config := c.link.TLS.Clone()
 	if config.ServerName == "" {
@@ -117,7 +119,7 @@ func (c *connection) shakeHands(ctx context.Context) error {
 	defer cancel()
 	conn := tls.Client(c.Conn, config)
 	err := conn.HandshakeContext(limited)
-	if errors.Is(err, context.DeadlineExceeded) { // Redis takes the greeting for the first part of a long line
+	if errors.Is(err, context.DeadlineExceeded) { // a plain port waits for the ClientHello's line end
 		return &UnavailableError{c.link.Addr, "it does not answer in TLS: perhaps this port does not speak it", err}
 	}
 	c.Conn = conn
@@ -136,7 +138,7 @@ func (c *connection) Write(b []byte) (int, error) {
 	return n, c.broken(err)
 }
 
-// broken returns what an error of the connection means.
+// broken converts a connection error to the error that Follow returns.
 func (c *connection) broken(err error) error {
 	if err == nil {
 		return nil

@@ -9,30 +9,34 @@ import (
 )
 
 const (
-	ackEvery   = time.Second
-	storedPoll = 2 * time.Millisecond // how often Stored is asked while a client of the source waits
+	ackEvery = time.Second
+	// how often Sink.Stored is polled while a client of the source waits
+	storedPoll = 2 * time.Millisecond
 )
 
-// acks tells the source each second how far the sink has stored what came. Clients of the source
-// can wait for that, and it keeps the link alive. Until the snapshot is loaded, it tells 0.
+// acks sends the source the offset that the sink has stored, once a second. Clients of the source
+// can wait for these acknowledgements, which also keep the link alive. The offset is 0 until the
+// snapshot is loaded.
 type acks struct {
 	sink   Sink
 	send   func([]byte) error
 	synced bool // Link.Synced
 
-	ids   atomic.Pointer[[2]string] // under which the sink knows its position; nil: loading
-	item  atomic.Int64              // offset behind the last item that went to the sink
-	taken *atomic.Int64             // Progress.Taken
-	asked chan struct{}             // has one element if the source wants to know now
+	// replication ids that the sink's position may have; nil while loading
+	ids   atomic.Pointer[[2]string]
+	item  atomic.Int64  // offset after the last item passed to the sink
+	taken *atomic.Int64 // Progress.Taken
+	asked chan struct{} // has an element if the source wants an ACK now
 }
 
-// begin says that commands follow behind a position, which the sink may also know under another id.
+// begin records that commands follow after the position at. known is another replication id that
+// the sink may still use for this position.
 func (a *acks) begin(at Position, known string) {
 	a.item.Store(at.Offset)
 	a.ids.Store(&[2]string{at.ID, known})
 }
 
-// ask has the offset sent as soon as all that was taken is stored.
+// ask requests an acknowledgement as soon as the sink has stored everything that it has taken.
 func (a *acks) ask() {
 	select {
 	case a.asked <- struct{}{}:
@@ -40,7 +44,7 @@ func (a *acks) ask() {
 	}
 }
 
-// offset returns how far everything is stored.
+// offset returns the offset up to which everything is stored.
 func (a *acks) offset() int64 {
 	taken, item, ids := a.taken.Load(), a.item.Load(), a.ids.Load() // in this order, since all three grow
 	if ids == nil {
@@ -48,9 +52,9 @@ func (a *acks) offset() int64 {
 	}
 	stored := a.sink.Stored()
 	switch {
-	case stored.ID != ids[0] && stored.ID != ids[1]: // the data before the snapshot
+	case stored.ID != ids[0] && stored.ID != ids[1]: // still the position from before the snapshot
 		return 0
-	case stored.Offset >= item: // what follows are no items, such as PING
+	case stored.Offset >= item: // only commands that are not items, such as PING, came after that
 		return max(taken, stored.Offset)
 	}
 	return stored.Offset
@@ -79,7 +83,7 @@ func (a *acks) run(stop <-chan struct{}) {
 	}
 }
 
-// await returns when all that was taken until now is stored, or after a second.
+// await returns when the sink has stored everything that it has taken so far, or after a second.
 func (a *acks) await(stop <-chan struct{}) {
 	late := time.After(ackEvery)
 	for taken := a.taken.Load(); a.offset() < taken; {

@@ -9,11 +9,12 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// driftBytes is how far the position may move without an item before the sink hears of it. A source
-// that sends only PING for days forgets the position that the sink knows.
+// driftBytes is how far the offset may advance without an item before the sink gets the new
+// position. Otherwise, if the source sent only PING for days, the sink's position would drop out of
+// the source's backlog.
 const driftBytes = 64 << 10
 
-// conversation is one with the source, over one connection.
+// conversation is one replication session with the source, over one connection.
 type conversation struct {
 	link *Link
 	conn io.Writer
@@ -22,10 +23,10 @@ type conversation struct {
 	acks acks
 
 	full        bool     // a snapshot comes before the commands
-	now         Position // behind the last command
-	at          Position // the same, but in a transaction the position before it
-	transaction bool     // MULTI came, and not yet EXEC
-	item        Item     // what the sink gets
+	now         Position // position after the last command
+	at          Position // equals now, except in a transaction: then the position before MULTI
+	transaction bool     // MULTI was read, but EXEC not yet
+	item        Item     // the item most recently passed to the sink
 }
 
 func (c *conversation) send(request []byte) error {
@@ -33,7 +34,8 @@ func (c *conversation) send(request []byte) error {
 	return err
 }
 
-// follow hands on what the source sends. known is the id under which the sink knows it.
+// follow passes the source's data to the sink. known is the replication id under which the sink
+// knows the source.
 func (c *conversation) follow(known string) error {
 	if c.full {
 		if err := c.snapshot(known != ""); err != nil {
@@ -65,7 +67,8 @@ func (c *conversation) follow(known string) error {
 	}
 }
 
-// command hands on a command of the source, unless it is about the conversation.
+// command passes a command of the source to the sink, unless it is a control command such as PING
+// or SELECT.
 func (c *conversation) command(args [][]byte, size int) error {
 	c.now.Offset += int64(size)
 	var ended, asked bool
@@ -104,7 +107,8 @@ func (c *conversation) command(args [][]byte, size int) error {
 	return nil
 }
 
-// aboutConversation returns the name of a command that is not for the sink, "" for others.
+// aboutConversation returns the name of a control command, which the sink does not get. It returns
+// "" for all other commands.
 func aboutConversation(args [][]byte) string {
 	if len(args) == 0 {
 		return "an empty line"
@@ -117,7 +121,7 @@ func aboutConversation(args [][]byte) string {
 	return ""
 }
 
-// take hands on an item.
+// take passes an item to the sink.
 func (c *conversation) take(item Item) error {
 	c.item = item
 	if !item.Together {

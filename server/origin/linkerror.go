@@ -15,18 +15,18 @@ import (
 type UnavailableError struct {
 	Addr   string
 	Reason string // what the source answered, or what happened to the connection
-	Err    error  // of the connection, nil for an answer
+	Err    error  // error of the connection; nil if the source answered
 }
 
 func (e *UnavailableError) Error() string { return e.Addr + ": " + e.Reason }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
-// RefusedError means that the source cannot be followed until somebody changes a setting, here or
-// there.
+// RefusedError means that the source cannot be followed until somebody changes a setting, on this
+// server or on the source.
 type RefusedError struct {
 	Addr   string
-	Reason string // with what to do
+	Reason string // the cause, and what to do about it
 }
 
 func (e *RefusedError) Error() string { return e.Addr + ": " + e.Reason }
@@ -39,7 +39,7 @@ func (l *Link) refused(format string, args ...any) error {
 	return &RefusedError{l.Addr, fmt.Sprintf(format, args...)}
 }
 
-// refusal is the beginning of an error reply that does not change by itself, and what it means.
+// refusals lists the prefixes of error replies that a retry cannot fix, each with its meaning.
 var refusals = []struct{ begins, means string }{
 	{"NOAUTH", "it wants a password"},
 	{"ERR operation not permitted", "it wants a password"},
@@ -51,7 +51,7 @@ var refusals = []struct{ begins, means string }{
 	{"DENIED", "its protected mode lets nobody in from other machines: set a password there"},
 }
 
-// answered returns the error that an error reply to a command means.
+// answered converts the source's error reply to a command into the error that Follow returns.
 func (l *Link) answered(command, reply string) error {
 	reply = strings.TrimPrefix(reply, "-")
 	for _, r := range refusals {
@@ -72,7 +72,7 @@ func (l *Link) answered(command, reply string) error {
 	return l.unavailable("%s", reply)
 }
 
-// broken returns what an error of the connection means.
+// broken converts a connection error to an UnavailableError or a RefusedError.
 func (l *Link) broken(err error) error {
 	var network net.Error
 	var remote *net.OpError
@@ -89,8 +89,8 @@ func (l *Link) broken(err error) error {
 	return &UnavailableError{l.Addr, fmt.Sprintf("the connection broke: %v", err), err}
 }
 
-// hungUp explains the error of a connection that ended at the first request. Redis does not say
-// what it wants.
+// hungUp adds the likely cause to the error of a connection that was closed at the first request.
+// Redis itself gives no reason.
 func (l *Link) hungUp(err error) error {
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
 		return err

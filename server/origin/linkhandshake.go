@@ -8,23 +8,25 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// reads is the release that this replica claims to be of. Valkey chooses the values of a snapshot
-// by it: package rdb reads or passes over all that 9.0 has.
+// reads is the version that this replica reports to the source. Valkey uses it to decide which
+// value types to put into a snapshot. Package rdb reads or skips every type of Valkey 9.0.
 const reads = "9.0.0"
 
-// begin logs in and asks the source for its data. c.full and c.at say what it will send.
+// begin logs in and asks the source for its data. Afterwards c.full and c.at say what the source
+// will send.
 func (c *conversation) begin(from Position) error {
 	l := c.link
 	answer, err := c.ask("PING")
 	if err != nil {
 		return l.hungUp(err)
 	}
-	if strings.HasPrefix(answer, "-") && !lacksRight(answer) { // the right may come with the login
+	// AUTH may still grant the permission
+	if strings.HasPrefix(answer, "-") && !lacksRight(answer) {
 		return l.answered("PING", answer)
 	}
 	if l.User != "" || l.Password != "" {
 		login := []string{"AUTH", l.User, l.Password}
-		if l.User == "" { // all that releases before 6.0 know
+		if l.User == "" { // the only form that releases before 6.0 accept
 			login = []string{"AUTH", l.Password}
 		}
 		if answer, err = c.ask(login...); err != nil {
@@ -38,20 +40,20 @@ func (c *conversation) begin(from Position) error {
 		if answer, err = c.ask(append([]string{"REPLCONF"}, option...)...); err != nil {
 			return err
 		}
-		if lacksRight(answer) { // other errors are those of releases that do not know the option
+		if lacksRight(answer) { // other errors only mean that the source lacks the option
 			return l.answered("REPLCONF", answer)
 		}
 	}
 	return c.psync(from)
 }
 
-// lacksRight reports whether a command was refused for want of a login or a right.
+// lacksRight reports whether a command was refused because a login or a permission is missing.
 func lacksRight(answer string) bool {
 	return strings.HasPrefix(answer, "-NOAUTH") || strings.HasPrefix(answer, "-NOPERM") ||
 		strings.HasPrefix(answer, "-ERR operation not permitted")
 }
 
-// options returns what the source is told about this replica.
+// options returns the REPLCONF options that describe this replica to the source.
 func (l *Link) options() [][]string {
 	options := [][]string{{"capa", "eof", "capa", "psync2"}, {"version", reads}}
 	if l.Port != 0 {
@@ -63,7 +65,7 @@ func (l *Link) options() [][]string {
 	return options
 }
 
-// psync asks for the data behind a position.
+// psync asks for the data after a position.
 func (c *conversation) psync(from Position) error {
 	c.link.progress.wait()
 	id, next := from.ID, strconv.FormatInt(from.Offset+1, 10)
@@ -98,7 +100,7 @@ func (c *conversation) psync(from Position) error {
 // ask sends a request and returns the answer, one line.
 func (c *conversation) ask(words ...string) (string, error) {
 	sent := c.send(resp.AppendRequest(nil, words...))
-	answer, err := c.in.line() // also if the source did not listen: it may have said why
+	answer, err := c.in.line() // read even if the send failed: the source may have said why
 	switch {
 	case errors.Is(err, errNotRedis), err == nil && answer[0] != '+' && answer[0] != '-':
 		return "", c.link.refused("this port does not speak the Redis protocol")

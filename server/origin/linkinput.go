@@ -11,15 +11,16 @@ import (
 
 const (
 	inputBytes = 256 << 10 // size of the buffer, unless a command is longer
-	maxLine    = 4096      // longest answer in one line
-	mostAhead  = 64 << 20  // bytes that the buffer grows by before they have come
+	maxLine    = 4096      // longest single-line reply
+	mostAhead  = 64 << 20  // most bytes allocated ahead for data that has not arrived
 )
 
-// errNotRedis is returned for an answer that is no line of text.
+// errNotRedis is returned for a reply that is not a line of text.
 var errNotRedis = errors.New("it does not speak the Redis protocol")
 
-// commandLimits let pass what a primary may have taken from its clients. Its proto-max-bulk-len can
-// be above the one here: then the sink leaves the command out.
+// commandLimits are high enough for any command that a primary may have accepted from its clients.
+// The primary's proto-max-bulk-len can be higher than this server's. The sink then leaves out a
+// command that is too large.
 var commandLimits = resp.Limits{MaxArgs: math.MaxInt32, MaxBulk: 4 << 30}
 
 // input cuts what a primary sends into lines, a snapshot and commands.
@@ -27,8 +28,8 @@ type input struct {
 	from   io.Reader
 	buf    []byte
 	at     int   // buf[at:] is not used yet
-	got    int64 // bytes that came from from
-	err    error // of from, once all is used
+	got    int64 // total bytes read from the reader
+	err    error // error of the last read; seen once the buffer is used up
 	parser resp.Parser
 }
 
@@ -42,7 +43,8 @@ func (in *input) fetch(b []byte) (int, error) {
 	return n, err
 }
 
-// more reads at least one byte. n is how many are missing, as far as that is known.
+// more reads at least one more byte into the buffer. n is the number of missing bytes, as far as it
+// is known.
 func (in *input) more(n int) error {
 	const least = inputBytes / 4 // room for a read
 	rest := in.buf[in.at:]
@@ -50,7 +52,7 @@ func (in *input) more(n int) error {
 	if len(rest) > inputBytes/2 {
 		size = max(size, 2*len(rest))
 	}
-	tooLarge := cap(in.buf) > 4*size // it was for a long command
+	tooLarge := cap(in.buf) > 4*size // the buffer grew for a long command
 	if tooLarge || cap(in.buf)-len(in.buf) < least {
 		if tooLarge || cap(in.buf) < size {
 			in.buf = append(make([]byte, 0, size), rest...)
@@ -67,8 +69,7 @@ func (in *input) more(n int) error {
 	return err
 }
 
-// line returns the next line that is not empty. A primary sends empty ones to show that it is
-// alive.
+// line returns the next non-empty line. A primary sends empty lines as a keepalive.
 func (in *input) line() (string, error) {
 	for {
 		rest := in.buf[in.at:]
@@ -89,8 +90,8 @@ func (in *input) line() (string, error) {
 	}
 }
 
-// command returns the next command and how many bytes it has. Both are valid until the next call.
-// Without arguments it is an empty line.
+// command returns the next command and its size in bytes. args is valid until the next call. An
+// empty line gives a command without arguments.
 func (in *input) command() (args [][]byte, size int, err error) {
 	for {
 		args, size, err = in.parser.Parse(in.buf[in.at:], &commandLimits)

@@ -8,13 +8,13 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// keptFile is a temporary file that takes a snapshot.
+// keptFile is a temporary file that a snapshot is written to.
 type keptFile struct {
 	*os.File
 	room    func(bytes int64) bool // Link.SpoolRoom
 	size    int64
 	allowed int64 // size up to which there is room
-	err     error // of the first write that failed
+	err     error // error of the first failed write
 }
 
 // Write implements io.Writer.
@@ -32,8 +32,8 @@ func (f *keptFile) Write(b []byte) (n int, err error) {
 	return n, f.err
 }
 
-// keep writes a snapshot to a temporary file, and reads it to the end meanwhile: a damaged one, or
-// one in an unknown form, is an error. The file is returned at its beginning.
+// keep writes a snapshot to a temporary file, and parses it on the way. It returns an error if the
+// snapshot is damaged or has an unknown format. The returned file is positioned at its start.
 func (c *conversation) keep(data io.Reader) (*os.File, error) {
 	file, err := os.CreateTemp(c.link.SpoolDir, "received-*.tmp")
 	if err != nil {
@@ -60,7 +60,7 @@ func (c *conversation) unkept(err error) error {
 	return c.link.unavailable("its snapshot cannot go to a temporary file, and so not replace the data here: %v", err)
 }
 
-// readThrough reads a snapshot to the end, and what is behind it.
+// readThrough parses a snapshot to its end, and discards any bytes after it.
 func readThrough(data io.Reader) error {
 	file, err := rdb.NewFile(data)
 	for err == nil {

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Stage is how far a conversation with the source is.
+// Stage is the phase of a replication session.
 type Stage uint8
 
 // The stages.
 const (
-	Connecting Stage = iota // also while nothing is going on
-	Waiting                 // for the source to begin its snapshot
-	Loading                 // the snapshot
-	Following               // the commands
+	Connecting Stage = iota // connecting, or not running at all
+	Waiting                 // waiting for the source to begin its snapshot
+	Loading                 // loading the snapshot
+	Following               // receiving commands
 )
 
 // Progress says how far a Link is.
@@ -25,23 +25,25 @@ type Progress struct {
 	Loaded, Total int64
 	// Snapshots is how many snapshots the source has begun to send.
 	Snapshots int64
-	// Received is the offset of the last byte that has come, Taken that of the last one that the
-	// sink has taken. Until Following, both are those of the conversation before.
+	// Received is the offset of the last byte received. Taken is the offset of the last byte that
+	// the sink has taken. Before the stage Following, both keep their values from the previous
+	// session.
 	Received, Taken int64
-	// Stored is the offset up to which the sink has stored everything, 0 until Following.
+	// Stored is the offset up to which the sink has stored everything. It is 0 before the stage
+	// Following.
 	Stored int64
 	Heard  time.Time // when the last byte came; zero without a connection
 }
 
-// progress is what Progress is made from.
+// progress holds the state from which Link.Progress builds its result.
 type progress struct {
 	loaded, taken atomic.Int64
 
 	mu     sync.Mutex   // guards all below
-	known  Progress     // without the numbers above, and Received only until Following
+	known  Progress     // lacks Loaded and Taken; its Received is not used in the stage Following
 	spool  *spool       // nil: no connection
-	stored func() int64 // returns Stored, while Following
-	before int64        // offset of the source in front of the first byte of this connection, while Following
+	stored func() int64 // returns Progress.Stored in the stage Following
+	before int64        // source offset before this connection's first byte; valid in the stage Following
 }
 
 // Progress returns how far the link is. Any goroutine may ask.
@@ -61,7 +63,7 @@ func (l *Link) Progress() Progress {
 	return now
 }
 
-// connect notes the connection whose bytes go to s.
+// connect records a new connection, whose bytes go to s.
 func (p *progress) connect(s *spool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,7 +87,7 @@ func (p *progress) wait() {
 	p.known.Stage = Waiting
 }
 
-// load notes the begin of a snapshot.
+// load records the start of a snapshot.
 func (p *progress) load(total int64) {
 	p.loaded.Store(0)
 	p.mu.Lock()
@@ -94,7 +96,8 @@ func (p *progress) load(total int64) {
 	p.known.Snapshots++
 }
 
-// follow notes that commands come, and that used bytes of the connection came before offset.
+// follow records the start of the command stream at offset. used is how many bytes of the
+// connection came before that point.
 func (p *progress) follow(offset, used int64, stored func() int64) {
 	p.taken.Store(offset)
 	p.mu.Lock()

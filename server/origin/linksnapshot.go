@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// snapshot hands on the keys that the source has. If the sink has a whole copy already, it keeps
-// that until the new snapshot has come and is known to be intact.
+// snapshot passes the keys of the source's snapshot to the sink. If the sink already has a complete
+// copy, that copy stays until the new snapshot has fully arrived and is known to be intact.
 func (c *conversation) snapshot(hasCopy bool) error {
 	data, err := c.frame()
 	if err != nil {
@@ -56,7 +56,7 @@ func (c *conversation) snapshot(hasCopy bool) error {
 	return c.sink.Loaded(c.at, file.Functions())
 }
 
-// unreadable returns what an error of package rdb means.
+// unreadable converts an error of package rdb to the error that Follow returns.
 func (c *conversation) unreadable(err error) error {
 	if c.in.err != nil {
 		return c.in.err
@@ -101,15 +101,15 @@ func (c counter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// marked is a snapshot of unknown length, with a mark behind it.
+// marked reads a snapshot of unknown length, which ends with an EOF mark.
 type marked struct {
 	in    *input
 	mark  []byte
-	clean int  // so many of the next bytes belong to the snapshot
-	ended bool // the mark follows them
+	clean int  // number of buffered bytes known to belong to the snapshot
+	ended bool // the mark follows the clean bytes
 }
 
-// Read returns bytes of the snapshot, and io.EOF behind the mark.
+// Read returns bytes of the snapshot, and io.EOF at the mark.
 func (m *marked) Read(b []byte) (int, error) {
 	for m.clean == 0 {
 		if m.ended {

@@ -12,37 +12,38 @@ import (
 const (
 	spoolMemory  = 8 << 20   // most bytes in memory
 	spoolRead    = 256 << 10 // most bytes to read from the connection at once
-	spoolSegment = 64 << 20  // a temporary file ends with the read that reaches this many bytes
+	spoolSegment = 64 << 20  // a temporary file is full once it reaches this size
 )
 
-// spool keeps what has come from a connection until it is used. A primary has little memory for a
-// replica that does not read, so receive goes on however slow Read is: up to 8 MiB wait in memory,
-// the rest in temporary files. If these cannot be written, receive waits for Read.
+// spool buffers the bytes from a connection until they are read. A primary buffers only a limited
+// amount for a slow replica, so receive keeps reading however slow Read is. Up to 8 MiB wait in
+// memory, and the rest waits in temporary files. If the files cannot be written, receive waits for
+// Read.
 //
 //	connection ─▶ receive ─┬─▶ ring ───────────────────────┬─▶ Read
 //	                       └─▶ segments, if ring is full ──┘
 //
-// One goroutine calls receive, another one Read.
+// One goroutine calls receive, and another goroutine calls Read.
 type spool struct {
 	dir  string
 	room func(bytes int64) bool // Link.SpoolRoom
 
-	mu       sync.Mutex // guards all below. Nobody holds it while the disk works
+	mu       sync.Mutex // guards the fields below; never held during disk I/O
 	changed  sync.Cond
 	ring     []byte     // grows to spoolMemory
 	first    int        // index of the oldest byte in ring
 	length   int        // bytes in ring
-	segments []*segment // the bytes behind those of ring
-	received int64      // bytes in all
-	heard    time.Time  // when the last of them came
-	err      error      // why nothing more comes
-	unfiled  error      // why receive had to wait for Read
-	waitedAt int64      // received at that time
-	stopped  bool       // nothing more is wanted
+	segments []*segment // files with the bytes that follow the bytes in ring
+	received int64      // total bytes received
+	heard    time.Time  // when the last byte arrived
+	err      error      // the error that ended receive
+	unfiled  error      // the file error that made receive wait for Read
+	waitedAt int64      // value of received when unfiled was set
+	stopped  bool       // stop was called
 }
 
-// segment is a temporary file. receive appends to the last one until it is full, and deletes it if
-// Read has caught up. Read deletes full ones.
+// segment is a temporary file. receive appends to the last segment until it is full, and deletes
+// that segment if Read has caught up. Read deletes a full segment after reading it.
 type segment struct {
 	file       *os.File
 	read, size int64
@@ -83,8 +84,8 @@ func (s *spool) receive(from io.Reader) {
 	}
 }
 
-// explained returns an error of the connection. If the source had to wait shortly before, the error
-// tells why: a primary gives up a replica that reads too slowly. The caller holds mu.
+// explained adds a likely cause to a connection error if receive recently had to wait for Read: a
+// primary disconnects a replica that reads too slowly. The caller holds mu.
 func (s *spool) explained(err error) error {
 	var lost *UnavailableError
 	if s.unfiled == nil || s.received-s.waitedAt > spoolMemory || !errors.As(err, &lost) {
@@ -176,7 +177,8 @@ func (s *spool) newFile() (*os.File, error) {
 	return file, nil
 }
 
-// dropSegment deletes the first file. The caller holds mu, and does not while the disk works.
+// dropSegment deletes the first file. The caller holds mu, which dropSegment releases while it
+// closes the file.
 func (s *spool) dropSegment() {
 	over := s.segments[0].file
 	s.segments = s.segments[1:]
@@ -190,7 +192,7 @@ func (s *spool) waiting() bool {
 	return s.length > 0 || len(s.segments) > 0 && s.segments[0].read < s.segments[0].size
 }
 
-// Read returns the next bytes. Behind the last one it returns the error of the connection.
+// Read returns the next bytes. After the last byte it returns the error of the connection.
 func (s *spool) Read(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -230,7 +232,7 @@ func (s *spool) status() (received int64, heard time.Time) {
 	return s.received, s.heard
 }
 
-// stop ends a receive that waits for Read.
+// stop wakes receive if it is waiting for Read, so that it can end.
 func (s *spool) stop() {
 	s.mu.Lock()
 	s.stopped = true
@@ -238,7 +240,7 @@ func (s *spool) stop() {
 	s.changed.Broadcast()
 }
 
-// close deletes the temporary files. receive and Read have ended.
+// close deletes the temporary files. receive and Read must have returned.
 func (s *spool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

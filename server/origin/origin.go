@@ -4,47 +4,49 @@
 //	file, directory ─▶ Files.Load    ─▶ Item … ─▶ Sink
 //	running server  ─▶ Link.Follow   ─▶ Item … ─▶ Sink
 //
-// Both bring the keys of a snapshot first, then the commands behind it. The Sink decides where they
-// go. Of the commands, this package knows only those that select databases and frame transactions.
+// Both deliver the keys of a snapshot first, and then the commands that follow it. The Sink decides
+// where they go. This package interprets only the commands that select databases and delimit
+// transactions.
 package origin
 
 import "github.com/streamd/streamd/rdb"
 
-// Item is one thing that arrives: a key of the snapshot, or a command behind it. An item with
-// neither only moves the position or ends a transaction.
+// Item is a key of the snapshot, or a command that follows the snapshot. An item with neither a key
+// nor a command only advances the position or ends a transaction.
 type Item struct {
 	Part    *rdb.Part // a key, or a part of a large one
-	Command [][]byte  // as the source replicates it
+	Command [][]byte  // a command, in the form in which the source replicates it
 	DB      int       // the database that Command is for
-	// Together reports whether the transaction of this item goes on with the next one. Each command
-	// of a transaction has it. An item without a command ends the transaction. If the source is
-	// lost before, Take never gets that item: the transaction did not happen.
+	// Together reports whether this item's transaction continues with the next item. It is true for
+	// every command of a transaction. An item without a command ends the transaction. If the
+	// connection to the source is lost first, Take never gets that final item, and the transaction
+	// counts as not executed.
 	Together bool
-	// At is the position behind this item, or in a transaction the one before it. Only the commands
-	// of a running server have one.
+	// At is the position after this item. Within a transaction it is the position before the
+	// transaction. At is set only for the commands of a running server.
 	At Position
 }
 
-// Position says how far a copy of a running server is. The zero value means that everything has yet
-// to be copied.
+// Position is a point in the replication stream of a running server. The zero value means that
+// nothing was copied yet.
 type Position struct {
 	ID     string // replication id of the source, 40 characters
-	Offset int64  // of the last byte that the copy contains
-	DB     int    // the database that is selected there
+	Offset int64  // offset of the last byte that the copy contains
+	DB     int    // the database that is selected at Offset
 }
 
-// Sink takes what arrives, in order. All methods but Stored are called by one goroutine. After an
-// error nothing more is called.
+// Sink receives the items in order. One goroutine calls all methods except Stored. After a method
+// returns an error, no further calls are made.
 type Sink interface {
-	// Begin is called first. If full, a whole snapshot follows, which replaces everything that this
-	// source has brought before. Otherwise commands follow, from the position that was asked for.
+	// Begin is called first. If full is true, a whole snapshot follows, which replaces all earlier
+	// data from this source. Otherwise commands follow, starting at the requested position.
 	Begin(full bool) error
 	// Take takes an item. The item and all that it points to are valid until Take returns.
 	Take(*Item) error
-	// Loaded says that the snapshot is complete, which position it has, and how many libraries of
-	// functions were left out of it. Commands follow.
+	// Loaded is called when the snapshot is complete. at is the position of the snapshot, and
+	// functions is the number of function libraries that were skipped. Commands follow.
 	Loaded(at Position, functions int) error
-	// Stored returns the At of the last item that is stored, so that the source can be told. Other
-	// goroutines call it at any time, several hundred times a second: it must not wait.
+	// Stored returns the At of the last stored item, which is acknowledged to the source. It must
+	// not block: other goroutines call it at any time, several hundred times a second.
 	Stored() Position
 }
