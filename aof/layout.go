@@ -95,8 +95,8 @@ func ours(name string) bool {
 func Stray(dir string, e Entry) error {
 	switch {
 	case e.Name == "appendonlydir" && e.Dir, !e.Dir && (strings.HasSuffix(e.Name, ".rdb") || strings.HasSuffix(e.Name, ".aof")):
-		return fmt.Errorf("%w: %s in %s is Redis's data, which is not read. Give another directory, and have the running Redis hand its keys "+
-			"over with MIGRATE", ErrForeign, e.Name, dir)
+		return fmt.Errorf("%w: %s in %s is Redis's data, which this start does not load. Give another directory, and copy the keys "+
+			"with `streamd import` (docs/migration.md)", ErrForeign, e.Name, dir)
 	case !e.Dir && nearlyOurs(e.Name):
 		return stray(e.Name, dir, "")
 	case e.Dir, strings.HasPrefix(e.Name, "."), strings.Contains(e.Name, ".log"):

@@ -33,7 +33,7 @@ func (r ClusterReport) Markdown() string {
 // throughputs is the table of the loads that are judged by it.
 func (r ClusterReport) throughputs(b *strings.Builder) {
 	b.WriteString("#### Throughput, and CPU of who is written to\n\nOperations a second, and microseconds of CPU of the leader or the master for each. " +
-		"Ratio: how many times more, how many times less CPU. Share: of what our program does alone.\n\n")
+		"A ratio above 1 means that ours is better. Share: of what our program does alone.\n\n")
 	b.WriteString("| load | 3 nodes | master + 2, WAIT | ratio (min…max) | bar | CPU leader | master | ratio (min…max) | bar | alone | share (min…max) | bar | |\n")
 	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n")
 	for _, l := range r.Loads {
@@ -51,7 +51,7 @@ func (r ClusterReport) throughputs(b *strings.Builder) {
 // costs is the table of CPU and latency.
 func (r ClusterReport) costs(b *strings.Builder) {
 	b.WriteString("#### CPU of all, and latency\n\nMicroseconds of CPU for each operation, of who is written to, of the two others together, and of all; " +
-		"milliseconds from when a batch was sent, or an entry was due, to its last reply or its receipt. Ratio: how many times less.\n\n")
+		"milliseconds from when a batch was sent, or an entry was due, to its last reply or its receipt. A ratio above 1 means that ours is better.\n\n")
 	b.WriteString("| load | 3 nodes: leader + followers | master + replicas | ratio (min…max) | bar | p50 3 nodes | master + 2 | ratio (min…max) | bar | alone | " +
 		"p99 3 nodes | master + 2 | alone | |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n")
 	for _, l := range r.Loads {

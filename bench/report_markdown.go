@@ -97,7 +97,7 @@ func (r Report) settings(b *strings.Builder) {
 
 // loads is the table of the rows that are judged by throughput.
 func (r Report) loads(b *strings.Builder) {
-	b.WriteString("### Throughput and CPU\n\nOperations a second, and microseconds of server CPU for each. Ratio: how many times more, how many times less CPU. × floor: our CPU in that of the [floor](#what-is-measured-and-how).\n\n")
+	b.WriteString("### Throughput and CPU\n\nOperations a second, and microseconds of server CPU for each. A ratio above 1 means that ours is better. × floor: our CPU in that of the [floor](#what-is-measured-and-how).\n\n")
 	b.WriteString("| load | log | ours | best other | ratio (min…max) | bar | CPU ours | best other | ratio (min…max) | × floor | bar | |\n")
 	b.WriteString("|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n")
 	for _, row := range r.Rows {
@@ -132,7 +132,7 @@ func (r Reported) throughput() bool { return len(r.Judged) > 0 && r.Judged[0].Me
 
 // others is the table of all other rows.
 func (r Report) others(b *strings.Builder) {
-	b.WriteString("### Latency, memory, starts\n\nRatio: how many times less, but of memory the share of the best other.\n\n")
+	b.WriteString("### Latency, memory, starts\n\nFor times, the ratio is best other ÷ ours: higher is better. For memory it is ours ÷ best other.\n\n")
 	b.WriteString("| load | log | figure | ours | best other | ratio (min…max) | bar | |\n|---|---|---|--:|--:|--:|--:|---|\n")
 	for _, row := range r.Rows {
 		if row.Failed != "" || row.throughput() {

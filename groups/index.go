@@ -159,7 +159,8 @@ func (x *Set) unprepared(idleMS int64) bool {
 	return ix == nil || ix.placing.running || idleMS > 0 && (ix.asked == nil || ix.idleMS != idleMS || ix.asking.running)
 }
 
-// place adds at most count groups to places, if Prepare is still building places.
+// place adds up to count more groups to the map ix.places. It does nothing once Prepare has
+// finished building that map.
 func (ix *index) place(x *Set, count int) int {
 	return ix.placing.step(x, count, func(g *Group) {
 		if ix.places[text(g.name)] == nil { // else the group was added when it changed

@@ -19,7 +19,8 @@ type fileKind struct {
 }
 
 const (
-	fromRedis = "no command of streamd reads it. Start a Redis with it, and have that hand its keys over with MIGRATE (docs/migration.md)"
+	fromDump = "`streamd import FILE --to HOST:PORT` loads it into a server that runs (docs/migration.md)"
+	fromLog  = "an empty streamd loads it when it starts in the directory of that Redis, with `appendonly yes` (docs/migration.md)"
 )
 
 var (
@@ -31,12 +32,12 @@ var (
 var fileKinds = []fileKind{
 	segmentKind,
 	snapshotKind,
-	{"REDIS", 0, "an RDB file of Redis", fromRedis},
-	{"VALKEY", 0, "an RDB file of Valkey", fromRedis},
+	{"REDIS", 0, "an RDB file of Redis", fromDump},
+	{"VALKEY", 0, "an RDB file of Valkey", fromDump},
 	{"\r\n$", 2, "a log of commands (AOF), as Redis writes it", "if it is the only one, `redis-cli --pipe < FILE` sends them to a server that runs; " +
-		"if there are others beside it, start a Redis with all, and have that hand its keys over with MIGRATE (docs/migration.md)"},
-	{"#TS:", 0, "a log of commands (AOF), as Redis writes it", fromRedis},
-	{"file ", 0, "the list of Redis's AOF files", fromRedis},
+		"otherwise " + fromLog},
+	{"#TS:", 0, "a log of commands (AOF), as Redis writes it", fromLog},
+	{"file ", 0, "the list of Redis's AOF files", fromLog},
 	{"\x1f\x8b", 0, "compressed with gzip", "`gunzip -k FILE` unpacks it"},
 	{"\x28\xb5\x2f\xfd", 0, "compressed with zstd", "`unzstd FILE` unpacks it"},
 	{"\xfd7zXZ\x00", 0, "compressed with xz", "`unxz -k FILE` unpacks it"},

@@ -75,8 +75,8 @@ func (ex *Executor) deniedInScript(s *session.Session, d *acl.Denial) error {
 	return resp.Error("ERR ACL failure in script: " + missing(s, d)).Safe()
 }
 
-// mayCall carries out redis.acl_check_cmd. known is false if the arguments name no command; the
-// result may is true if the user may run the command.
+// mayCall carries out redis.acl_check_cmd. It reports whether the user is allowed to run the
+// command in args, and whether that command exists.
 func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 	spec, _ := r.ex.table.Find(args)
 	if spec == nil {

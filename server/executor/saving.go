@@ -183,10 +183,10 @@ func (ex *Executor) saveNow() error {
 	return err
 }
 
-// reload builds the state again, as a restart would. With save it reads a snapshot that it first
-// writes to disk (DEBUG RELOAD). Without save (DEBUG LOADAOF), or while another snapshot is being
-// written, it reads the data on disk. It uses an in-memory image of the state instead if there is
-// no log, or inside a transaction, whose ops must stay in one frame.
+// reload rebuilds the state, as a restart would. With save (DEBUG RELOAD), it writes a snapshot to
+// disk, then rebuilds from an image in memory. Without save (DEBUG LOADAOF), or while another
+// snapshot is being written, it rebuilds from disk, or from the image if there is no log. In a
+// transaction it uses only the image, because the transaction's ops must stay in one frame.
 func (ex *Executor) reload(save bool) (err error) {
 	sh := ex.call.shard
 	from := sh.Machine

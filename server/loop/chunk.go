@@ -13,9 +13,9 @@ import (
 // carries out the part that exceeds aheadBytes.
 const aheadBytes = 16 << 20
 
-// mostUnasked bounds by how much the unsent replies of a client may exceed its requests. Beyond
-// this bound the client has to read before its next commands are carried out. A client that only
-// writes is not held up, because its requests are larger than their replies.
+// mostUnasked limits how many bytes larger a client's unsent replies may be than the requests they
+// answer. Above the limit, its next commands wait until it reads. A client that sends only write
+// commands is not held up, because those are larger than their replies.
 const mostUnasked = 1 << 20
 
 // chunk is a part of a connection's output: text, followed by the rest of a reply that is generated

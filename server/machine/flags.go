@@ -55,9 +55,9 @@ const (
 	NackDelay   Flags = 1 << 17 // N[2] is a duration in ms
 )
 
-// Strict enforces MAXDELIVER even if no stream can take the entry's dead letter. Every op that
-// delivers an entry, gives it back or fails its delivery can have this flag. Apply sets the flag
-// only where it makes a difference.
+// Strict enforces MAXDELIVER even if the entry cannot be moved to a dead-letter stream. The
+// flag can be on any op that delivers an entry, gives it back, or marks its delivery as failed.
+// Apply sets it only where it changes the outcome.
 const Strict Flags = 1 << 18
 
 // Options of XREDRIVE and XPOLICY SET.

@@ -118,8 +118,9 @@ func ageOf(m *machine.Machine, id stream.ID) int64 {
 func mayRead(m *machine.Machine, key []byte) bool { return m.MayRead == nil || m.MayRead(key) }
 
 const (
-	// pieceQueues bounds how many queues a step of XQUEUES measures. Only a single stream with more
-	// groups exceeds it. Each queue takes a microsecond or less.
+	// pieceQueues is the number of measured queues at which a step of XQUEUES stops. A step may
+	// measure more, because it checks only after every stepKeys keys. Each queue takes a microsecond
+	// or less.
 	pieceQueues = 1000
 	// stepKeys is how many keys a step looks at before it checks pieceQueues again.
 	stepKeys = 20
