@@ -16,11 +16,10 @@ const (
 	keepOut = 64 << 10
 	// stuckFor is how long a client may take nothing of a reply that goes on.
 	stuckFor = time.Minute
-	// sentBytes is the amount of replies in a round after which each connection gets only its next
-	// chunk: clients that catch up on much read as fast as it is written.
+	// sentBytes is how many bytes of replies a round sends before it limits each connection to its
+	// next chunk. Otherwise a fast reader with a large backlog could keep the round going.
 	sentBytes = 2 << 20
-	// bulkBytes is how much a round sends besides replies. Other clients wait for it, and a kernel
-	// whose sockets are full needs 10 ms and more for a megabyte.
+	// bulkBytes bounds what Loop.catchUp sends in one round, because other clients wait meanwhile.
 	bulkBytes = 256 << 10
 	// sendCost is how many bytes could be sent in the time that a call of the kernel takes.
 	sendCost = 4 << 10
@@ -119,8 +118,8 @@ func (c *conn) sendLater() {
 	}
 }
 
-// catchUp sends messages, and output to clients that were slow to read. Others do not wait for all of it: what exceeds bulkBytes leaves in the
-// next rounds.
+// catchUp sends messages, and output to clients that were slow to read. It stops after bulkBytes
+// and leaves the rest to the next rounds, so that other clients need not wait for all of it.
 func (l *Loop) catchUp() {
 	l.turn++
 	l.sent = sentBytes // each connection gets its next chunk only, to which more messages are added meanwhile
