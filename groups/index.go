@@ -303,6 +303,9 @@ func (ix *index) remove(g *Group) {
 		ix.uncounted, ix.large = slices.DeleteFunc(ix.uncounted, gone), slices.DeleteFunc(ix.large, gone)
 	case g.pending > largeGroup:
 		ix.pending = nil // counting the other groups again takes less time
+		for _, other := range ix.places {
+			other.counted = false
+		}
 	default:
 		for at := g.Pendings(stream.MinID); at.Next(); {
 			ix.count(at.Pending().ID, -1)
@@ -339,9 +342,6 @@ func (ix *index) changePending(id stream.ID, n int32) {
 func (ix *index) isPending(x *Set, id stream.ID) bool {
 	if ix.pending == nil {
 		ix.pending, ix.uncounted, ix.large = map[stream.ID]int32{}, btrees.MapOf(&x.groups).Keys(), nil
-		for _, p := range ix.places {
-			p.counted = false
-		}
 	}
 	for left := int64(countedAtOnce); left > 0 && len(ix.uncounted) > 0; left-- {
 		last := len(ix.uncounted) - 1
