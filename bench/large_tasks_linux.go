@@ -15,6 +15,9 @@ import (
 func scenes() []scene {
 	const ms = time.Millisecond
 	return []scene{
+		{fill: fillNothing, tasks: []task{
+			{name: "nothing: the waits that the machine itself causes", do: func(*largeRun) error { return nil }},
+		}},
 		{fill: fillHundred, tasks: []task{
 			{name: "ask 100,000 times for 100 entries, and read after 3 s", most: 20 * ms, do: askAhead},
 		}},
