@@ -4,8 +4,11 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/streamd/streamd/server/shard"
 )
 
 const (
@@ -13,7 +16,9 @@ const (
 	leastGarbage = 32 << 20
 	// longMark is the heap size above which the garbage collector's mark phase takes long enough
 	// for clients to notice.
-	longMark = 128 << 20
+	longMark = 32 << 20
+	// suddenGrowth is how much the heap of an idle server may grow between two checks.
+	suddenGrowth = 32 << 20
 )
 
 // heapWatch holds measurements of Go's heap, and when memory was returned to the system.
@@ -62,8 +67,8 @@ func (ex *Executor) announceMarking(h goHeap) {
 	// Go starts marking at the earliest when the heap has grown 70 % of the way from its live size
 	// to its goal.
 	begins := h.live + (h.goal-h.live)*7/10
-	soon := h.all + 3*max(h.all-ex.heap.before, 0)
-	switch near := h.all > longMark && soon >= begins && soon > h.all; {
+	soon := h.all + max(3*(h.all-ex.heap.before), suddenGrowth)
+	switch near := h.all > longMark && soon >= begins; {
 	case near && ex.heap.marked == nil:
 		ex.heap.marked = ex.options.Beside()
 	case !near && ex.heap.marked != nil:
@@ -80,7 +85,7 @@ const giveBackEvery = 10 * time.Second
 // than the state uses. Third, much was written and the writes have stopped. Go by itself would need
 // minutes for that on an idle server.
 func (ex *Executor) giveBack(used int64, h goHeap) {
-	calm := h.all >= ex.heap.before && h.all-ex.heap.before < leastGarbage/512
+	calm := h.all >= ex.heap.before && h.all-ex.heap.before < leastGarbage/512 && !ex.importsKeys()
 	ex.heap.before = h.all
 	if ex.age-ex.heap.gaveBack < giveBackEvery {
 		return
@@ -100,6 +105,12 @@ func (ex *Executor) giveBack(used int64, h goHeap) {
 		ex.heap.stays.Store(readHeap().live) // includes buffers and the log's cache
 		ex.heap.collecting.Store(false)
 	}()
+}
+
+// importsKeys reports whether the keys of a Redis are arriving. The heap then stands still only
+// while the import waits for the disk or the network.
+func (ex *Executor) importsKeys() bool {
+	return slices.ContainsFunc(ex.shards, func(sh *shard.Shard) bool { return sh.Machine.Source().Partial })
 }
 
 // goHeap holds Go's figures about its heap.
