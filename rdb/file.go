@@ -15,7 +15,7 @@ import (
 //	REDIS0011 or VALKEY080 | mark … | type u8, key, value | mark … | 255 | CRC-64, or 0 for none
 //
 // File finds the end of a value without decoding it, so most payloads contain the file's bytes
-// unchanged. File never holds more than 16 MiB of a value, unless a single element is larger.
+// unchanged. File never holds more than 4 MiB of a value, unless a single element is larger.
 type File struct {
 	in        input
 	version   uint16
@@ -34,7 +34,7 @@ type File struct {
 // Sizes for input.size, File.largest and File.portion.
 const (
 	inputBytes   = 256 << 10
-	largestWhole = 16 << 20
+	largestWhole = 4 << 20
 	portionBytes = 1 << 20
 	noLimit      = math.MaxInt32 // for values that are not split; only a damaged value is larger
 )
@@ -47,6 +47,7 @@ type Part struct {
 	DeadlineMS int64  // when the key expires, set in all its parts; 0: never
 	IdleS      int64  // seconds since the key was last used; -1: unknown
 	Freq       int64  // how often the key is used, as Redis counts it for LFU; -1: unknown
+	Expected   int64  // in the first key of a database: how many keys the file announces for it
 	Blessed    bool   // the key is marked with BLESS NO-EVICT; set in all its parts
 	Joins      bool   // Payload is to be added to the earlier parts of the key
 	More       bool   // another part of the key follows

@@ -58,7 +58,7 @@ func (f *File) mark(kind byte) bool {
 		name := string(in.text(nil))
 		f.notes[name] = string(in.text(nil))
 	case markSizes:
-		in.length()
+		f.part.Expected = int64(in.length())
 		in.length()
 	case markFunctions:
 		in.passText()

@@ -36,6 +36,7 @@ type input struct {
 	sum    uint64
 
 	value    []byte // the bytes of a value that are no longer in buf
+	spare    []byte // memory of the last large value, for the next one
 	from     int    // the value goes on at buf[from]; -1: nothing is kept
 	unpacked int    // extra bytes that the value's texts need once they are decompressed
 	limit    int    // largest allowed size of a value, in bytes after decompression
@@ -53,7 +54,7 @@ func (in *input) fill(n int) bool {
 	in.settle()
 	rest := in.buf[in.at:in.end]
 	if len(in.buf) != in.size { // buf was the memory of a large value
-		in.buf = make([]byte, in.size)
+		in.spare, in.buf = in.buf[:0], make([]byte, in.size)
 	}
 	in.before += int64(in.at)
 	in.summed = max(in.summed-in.at, 0)
@@ -83,9 +84,22 @@ func (in *input) settle() {
 		in.summed = in.at
 	}
 	if in.from >= 0 {
+		in.makeRoom(in.at - in.from)
 		in.value = pages.Append(in.value, in.buf[in.from:in.at])
 		in.from = in.at
 	}
+}
+
+// makeRoom lets a value that outgrows a few buffers take its largest size at once, because growing
+// in steps would leave five times as much garbage.
+func (in *input) makeRoom(n int) {
+	if need := len(in.value) + n; need <= max(cap(in.value), 8*in.size) || in.limit > largestWhole {
+		return
+	}
+	if size := in.limit + 4*in.size; cap(in.spare) < size {
+		in.spare = make([]byte, 0, size)
+	}
+	in.value, in.spare = pages.Append(in.spare, in.value), in.value[:0]
 }
 
 // keep starts collecting a value, which begins with the bytes in front. Everything that is read
@@ -116,7 +130,7 @@ func (in *input) again(front int) {
 	in.summed += len(in.value) - in.at
 	in.buf = pages.Append(in.value, in.buf[in.at:in.end])
 	in.at, in.end = front, len(in.buf)
-	in.value, in.from = nil, -1
+	in.value, in.spare, in.from = in.spare, nil, -1
 }
 
 func (in *input) fail() { in.stop(ErrFormat) }

@@ -32,6 +32,9 @@ type Applier struct {
 
 // Key adds a key of a snapshot, or a part of one. draft is what Ahead has returned for it.
 func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
+	if p.Expected > 0 && a.ShardOf == nil {
+		a.Shard.Machine.Expect(p.DB, p.Expected)
+	}
 	if !a.has(p.Key) {
 		return
 	}

@@ -24,6 +24,7 @@ const (
 // Invariant: every bucket's depth exceeds its segment's, unless it is the segment's only bucket (then bits is 0).
 type table struct {
 	bits uint8
+	goal tableGoal
 	top  []*segment
 	n    int
 	due  deadlines // of its keys; nothing in those of a slotIndex
@@ -125,6 +126,9 @@ func (t *table) insert(hash uint64, o *Object) {
 // grow returns the bucket for one more key, which the caller puts there.
 func (t *table) grow(hash uint64) *bucket {
 	b := t.bucket(hash)
+	if t.goal.keys != 0 {
+		b = t.prepare(b, hash)
+	}
 	for b.len() >= bucketRoom && t.maySplit(b) {
 		t.split(hash)
 		b = t.bucket(hash)
