@@ -65,8 +65,8 @@ func (x *Set) Due(nowMS int64) int64 {
 	return next
 }
 
-// EachDue calls visit, in the order of their names, for the groups that may have something to do at
-// nowMS. The other groups have nothing to do then.
+// EachDue calls visit, in the order of their names, for the groups with rules that may have
+// something to do at nowMS. The other groups have nothing to do then.
 func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 	if x.ruled == 0 {
 		return
@@ -95,8 +95,9 @@ func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 	}
 	for _, name := range names {
 		g, _ := btrees.MapOf(&x.groups).Get(name)
-		g = x.owned(g)
-		visit(g)
+		if g = x.owned(g); g.Rules() != nil { // the index may still have the time of former rules
+			visit(g)
+		}
 		if x.index != nil {
 			x.index.settle()
 			x.index.update(x.index.places[name], g, true)

@@ -264,3 +264,18 @@ func TestConsumerTTL(t *testing.T) {
 		{`XINFO CONSUMERS s g`, `*0[]`},
 	})
 }
+
+// TestOptionsRemovedAmongManyGroups: a group loses its options while a delivery is running, in a
+// stream whose groups have an index.
+func TestOptionsRemovedAmongManyGroups(t *testing.T) {
+	indexGroups(t, true)
+	newDialogue(t).run([][2]string{
+		{`XGROUP CREATE s g 0 MKSTREAM VISIBILITY 1s`},
+		{`XGROUP CREATE s other 0 VISIBILITY 1s`},
+		{`XADD s 1-0 f v`},
+		{`XREADGROUP GROUP g c STREAMS s >`},
+		{`XGROUP CFGSET s g VISIBILITY default`},
+		{`SLEEP 2000`},
+		{`XPENDING s g - + 1`, `*1[*4["1-0", "c", :2000, :1]]`},
+	})
+}
