@@ -1,0 +1,133 @@
+package field
+
+import (
+	"bytes"
+	"strconv"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// member returns the text of a member's value in a JSON object. If several members have the name,
+// the last one counts. It checks the syntax only as far as needed to find the members, and reads
+// each byte once, without recursion.
+func member(object []byte, name string) (value []byte, ok bool) {
+	rest, found := after(object, '{')
+	for found {
+		var key, text []byte
+		if key, rest = next(rest); len(key) == 0 || key[0] != '"' {
+			return nil, false
+		}
+		if rest, found = after(rest, ':'); !found {
+			return nil, false
+		}
+		if text, rest = next(rest); len(text) == 0 {
+			return nil, false
+		}
+		if string(unquote(key)) == name {
+			value, ok = text, true
+		}
+		rest, found = after(rest, ',')
+	}
+	if _, closed := after(rest, '}'); !closed {
+		return nil, false
+	}
+	return value, ok
+}
+
+func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }
+
+func skipSpace(text []byte) []byte {
+	for len(text) > 0 && isSpace(text[0]) {
+		text = text[1:]
+	}
+	return text
+}
+
+// after reports whether text begins with mark, apart from white space, and returns the rest.
+func after(text []byte, mark byte) (rest []byte, ok bool) {
+	if text = skipSpace(text); len(text) > 0 && text[0] == mark {
+		return text[1:], true
+	}
+	return text, false
+}
+
+// next splits off the first value of text. The value is empty if it has no end.
+func next(text []byte) (value, rest []byte) {
+	text = skipSpace(text)
+	depth := 0
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			if i = closingQuote(text, i); i < 0 {
+				return nil, nil
+			}
+			if depth == 0 {
+				return text[:i+1], text[i+1:]
+			}
+		case c == '{' || c == '[':
+			depth++
+		case depth == 0 && (c == ',' || c == '}' || c == ']' || isSpace(c)):
+			return text[:i], text[i:]
+		case c == '}' || c == ']':
+			if depth--; depth == 0 {
+				return text[:i+1], text[i+1:]
+			}
+		}
+	}
+	return nil, nil
+}
+
+// closingQuote returns where the string that begins at open ends, -1 if it has no end.
+func closingQuote(text []byte, open int) int {
+	for i := open + 1; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			return i
+		case '\\':
+			i++
+		}
+	}
+	return -1
+}
+
+// escaped maps the letter after a backslash to its byte. Other bytes stand for themselves.
+var escaped = [256]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
+
+// unquote returns the text of a string that next has found. It allocates only if the string has
+// escapes.
+func unquote(quoted []byte) []byte {
+	rest := quoted[1 : len(quoted)-1]
+	if bytes.IndexByte(rest, '\\') < 0 {
+		return rest
+	}
+	text := make([]byte, 0, len(rest))
+	for len(rest) > 0 {
+		r, isRune := codeUnit(rest)
+		switch {
+		case isRune:
+			rest = rest[codeUnitBytes:]
+			if low, ok := codeUnit(rest); ok && utf16.DecodeRune(r, low) != utf8.RuneError {
+				r, rest = utf16.DecodeRune(r, low), rest[codeUnitBytes:]
+			}
+			text = utf8.AppendRune(text, r)
+		case rest[0] != '\\':
+			text, rest = append(text, rest[0]), rest[1:]
+		case escaped[rest[1]] != 0:
+			text, rest = append(text, escaped[rest[1]]), rest[2:]
+		default:
+			text, rest = append(text, rest[1]), rest[2:]
+		}
+	}
+	return text
+}
+
+const codeUnitBytes = len(`\u0000`)
+
+// codeUnit reads an escape such as \u00e9 at the start of text.
+func codeUnit(text []byte) (r rune, ok bool) {
+	if len(text) < codeUnitBytes || text[0] != '\\' || text[1] != 'u' {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(string(text[2:codeUnitBytes]), 16, 16)
+	return rune(n), err == nil
+}
