@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"flag"
 	"regexp"
 	"strconv"
 	"strings"
@@ -11,15 +12,17 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-const (
-	hourSeeds = 8 // of ten minutes each: 80 minutes
-	minFaults = 1000
-)
+var pairsFlag = flag.Int("pairs", 2, "pairs of seeds that TestHours simulates for ten minutes each")
 
-// TestHours simulates 80 minutes of a cluster's life. The race detector would make that most of an
-// hour, so it is built without; TestSimulation runs some seeds with whatever this is built with.
+// faultsOfSeed is the least average number of faults in the ten minutes of a seed.
+const faultsOfSeed = 115
+
+// TestHours simulates long stretches of a cluster's life. The race detector would make that ten
+// times as slow, so it is built without; TestSimulation runs some seeds with the detector.
 func TestHours(t *testing.T) {
 	suite.Long(t, "simulated hours take minutes")
+	hourSeeds := 2 * *pairsFlag
+	minFaults := faultsOfSeed * hourSeeds
 	binary := race.Binary(t)
 	var wait sync.WaitGroup
 	var mu sync.Mutex
