@@ -34,3 +34,6 @@ func MapOf[K cmp.Ordered, V any](m *Map[K, V]) *btree.Map[K, V] { return (*btree
 
 // CopyMap returns a copy of m. The two maps share each node until one of them changes it.
 func CopyMap[K cmp.Ordered, V any](m *Map[K, V]) *Map[K, V] { return (*Map[K, V])(MapOf(m).Copy()) }
+
+// Hint remembers where the last operation on a Tree took place. The zero value is ready.
+type Hint = btree.PathHint

@@ -12,7 +12,7 @@ import (
 // Check tells which invariant of the set is broken, if any. It reads everything; it is for tests.
 func (x *Set) Check() (err error) {
 	sizeBytes, atLowest := int64(0), 0
-	ruled, losing, stuck := x.ruled, x.losing, x.stuck
+	ruled, watching, stuck, flows := x.ruled, x.watching, x.stuck, x.flows
 	x.Ascend(func(g *Group) bool {
 		if err = g.check(); err != nil {
 			err = fmt.Errorf("group %q: %w", g.name, err)
@@ -22,9 +22,12 @@ func (x *Set) Check() (err error) {
 		stuck -= g.NumStuck()
 		if r := g.Rules(); r != nil {
 			ruled--
-			if r.ConsumerTTLMS > 0 {
-				losing--
+			if r.WatchesConsumers() {
+				watching--
 			}
+		}
+		if g.flowing() != nil {
+			flows--
 		}
 		if g.last.Less(x.lowest) && x.atLowest > 0 {
 			err = fmt.Errorf("group %q is below the lowest last id %v", g.name, x.lowest)
@@ -38,8 +41,8 @@ func (x *Set) Check() (err error) {
 	switch {
 	case err != nil:
 		return err
-	case ruled != 0 || losing != 0 || stuck != 0:
-		return fmt.Errorf("%d, %d and %d too many with rules, with CONSUMERTTL and stuck", ruled, losing, stuck)
+	case ruled != 0 || watching != 0 || stuck != 0 || flows != 0:
+		return fmt.Errorf("too many: %d with rules, %d that watch consumers, %d stuck, %d flows", ruled, watching, stuck, flows)
 	case sizeBytes != x.sizeBytes:
 		return fmt.Errorf("size is %d, groups have %d", x.sizeBytes, sizeBytes)
 	case x.atLowest > 0 && x.atLowest != atLowest:
@@ -151,6 +154,11 @@ func (g *Group) check() error {
 	if g.ext != nil {
 		c.sizeBytes += g.ext.sizeBytes()
 		if err := g.ext.check(g.last); err != nil {
+			return err
+		}
+	}
+	if f := g.flowing(); f != nil {
+		if err := f.Check(g.Status); err != nil {
 			return err
 		}
 	}

@@ -37,7 +37,10 @@ import (
 //	           v ids passed over, in order: v ms · v seq each
 //
 // Version 3 is written only if a group has a start. Its extensions end with it: v ms · v seq.
-const codecVersion = 3
+//
+// Version 4 is written only if a group has a tagged field (codec_fields.go). Each group ends with
+// its tagged fields.
+const codecVersion = 4
 
 // ErrCorrupt says that bytes are no encoding of a set.
 var ErrCorrupt = errors.New("groups: corrupt encoding")
@@ -140,6 +143,9 @@ func (e *encoder) group(g *Group, askedMS int64) {
 	}
 	if e.version >= 2 {
 		e.extension(g.ext, askedMS)
+	}
+	if e.version >= 4 {
+		e.fields(g)
 	}
 }
 
@@ -308,6 +314,9 @@ func (d *decoder) group(g *Group) {
 	}
 	if d.version >= 2 {
 		d.extension(g)
+	}
+	if d.version >= 4 {
+		d.fields(g)
 	}
 }
 

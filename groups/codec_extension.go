@@ -16,12 +16,14 @@ func (x *Set) version() byte {
 	}
 	x.Ascend(func(g *Group) bool {
 		switch {
+		case g.hasFields():
+			version = 4
 		case g.ext != nil && !g.ext.start.IsZero():
 			version = 3
 		case g.ext != nil && g.ext.hasState():
-			version = 2
+			version = max(version, 2)
 		}
-		return version < 3
+		return version < codecVersion
 	})
 	return version
 }

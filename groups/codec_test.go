@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -283,4 +284,37 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%x decodes to %x", used, x.Encode(nil))
 		}
 	})
+}
+
+// TestEncodeGoldenVersion4: a group with a flow, which has passed over an entry.
+func TestEncodeGoldenVersion4(t *testing.T) {
+	x, s := New(), stream.New()
+	for i, key := range []string{"a", "a", "b"} {
+		if err := s.Append(stream.ID{MS: uint64(i + 1)}, [][]byte{[]byte("k"), []byte(key)}, stream.Limits{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	g := x.Create([]byte("g"), stream.ID{}, 0)
+	g.SetRules(&policy.GroupRules{Flow: policy.Flow{KeyField: "k", Order: true, Turns: true, Rate: policy.Limit{N: 9, PerMS: 50}, SingleMS: 7}})
+	g.Regulate(s, 10)
+	var d Dealer
+	for d.Begin(g, s, g.AddConsumer([]byte("c"), 10), 10); d.Next(); {
+		d.Deliver(1, true)
+	}
+	d.End()
+	const golden = "0401016701000101016314010202020100140102020000010000000000000000000000000001010163000000016b0101000000093200000703000300" +
+		"0000000402013c00020002bf88e2a6c4e382ad5784808080209f9cd9f4e1d68ce3e601838080802001020002020100020002000100000000000000"
+	encoded := x.Encode(nil)
+	if got := hex.EncodeToString(encoded); got != golden {
+		t.Fatalf("got %s", got)
+	}
+	for n := range len(encoded) {
+		if _, _, err := Decode(encoded[:n]); err == nil {
+			t.Errorf("the first %d bytes are accepted", n)
+		}
+	}
+	later := slices.Concat(encoded[:len(encoded)-5], []byte{tagFlow + 1}, encoded[len(encoded)-5:])
+	if _, _, err := Decode(later); !errors.Is(err, stream.ErrNewer) {
+		t.Errorf("an unknown field: %v", err)
+	}
 }

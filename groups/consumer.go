@@ -32,7 +32,9 @@ const consumerOverheadBytes = 112
 func (g *Group) See(c *Consumer, nowMS int64) {
 	g.mustOwn()
 	g.noteAsked()
-	c.SeenMS = nowMS
+	if c.SeenMS = nowMS; g.ext != nil && g.IsSingle(c) {
+		g.ext.flow.lapsed = false
+	}
 }
 
 // Name returns the name; the caller must not change it.
@@ -94,6 +96,9 @@ func (g *Group) DeleteConsumer(name []byte) (pending int64, existed bool) {
 	}
 	pending = c.pending
 	g.noteAsked()
+	if f := g.flowing(); f != nil {
+		g.leaveFlow(f, c)
+	}
 	g.dropOwned(c)
 	if g.ext != nil && g.ext.askedMS != 0 {
 		g.ext.askedMS = max(g.ext.askedMS, c.SeenMS) // as AskedMS goes on to say

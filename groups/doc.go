@@ -17,6 +17,9 @@
 // A pending entry is one of three things: held by a consumer since its delivery; NACKed; or a retry, whose delivery failed and
 // which waits in its slot to be delivered again from its due time on.
 //
+// A group with options for order, turns, limits or rates has a flow (regulate.go, package flow),
+// and delivers through a Dealer.
+//
 // A set of more than 16 groups finds those that matter by an index (index.go), which is made when somebody asks: how far they
 // have read, when something of them falls due, and which ids are pending in any. Small sets look at each group.
 //

@@ -33,6 +33,9 @@ func (g *Group) Due(nowMS int64) int64 {
 			next = min(next, due)
 		}
 	}
+	if g.ext.flow != nil {
+		next = min(next, g.flowDue(nowMS))
+	}
 	if g.NumStuck() > 0 {
 		next = min(next, nowMS+StuckEvery)
 	}
@@ -108,8 +111,8 @@ func (x *Set) EachDue(nowMS int64, visit func(*Group)) {
 // Ruled reports whether any group has rules.
 func (x *Set) Ruled() bool { return x.ruled > 0 }
 
-// LosesConsumers reports whether any group has CONSUMERTTL.
-func (x *Set) LosesConsumers() bool { return x.losing > 0 }
+// WatchesConsumers reports whether any group has CONSUMERTTL or SINGLE.
+func (x *Set) WatchesConsumers() bool { return x.watching > 0 }
 
 // NumStuck counts the stuck entries of all groups.
 func (x *Set) NumStuck() int64 { return x.stuck }
@@ -121,7 +124,7 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 	ix := x.indexed()
 	if ix == nil {
 		btrees.MapOf(&x.groups).Scan(func(name string, g *Group) bool {
-			if !g.Idle() && x.AskedMS(g)+idleMS <= nowMS {
+			if g.mayGoIdle() && x.AskedMS(g)+idleMS <= nowMS {
 				idle = append(idle, name)
 			}
 			return true
@@ -131,7 +134,7 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 		for first, ok := btrees.Of(ix.asked).Min(); ok && first.ms <= nowMS; first, ok = btrees.Of(ix.asked).Min() {
 			g, _ := btrees.MapOf(&x.groups).Get(first.name)
 			next := nowMS + idleMS // an idle group may be asked at once
-			if !g.Idle() {
+			if g.mayGoIdle() {
 				if next = x.AskedMS(g) + idleMS; next <= nowMS {
 					idle, next = append(idle, first.name), nowMS+idleMS
 				}
@@ -189,7 +192,7 @@ func (x *Set) NextIdle(idleMS int64) int64 {
 		return next
 	}
 	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
-		if !g.Idle() {
+		if g.mayGoIdle() {
 			next = min(next, x.AskedMS(g)+idleMS)
 		}
 		return true

@@ -76,8 +76,16 @@ func (g *Group) Name() []byte { return g.name }
 // LastID returns the last-delivered-id.
 func (g *Group) LastID() stream.ID { return g.last }
 
-// SetLastID moves the last-delivered-id, also backwards.
+// SetLastID moves the last-delivered-id, also backwards. All entries above id become unread.
 func (g *Group) SetLastID(id stream.ID) {
+	g.moveLast(id)
+	if f := g.flowing(); f != nil {
+		f.Rewind(id)
+		g.restarted(f)
+	}
+}
+
+func (g *Group) moveLast(id stream.ID) {
 	g.mustOwn()
 	g.home.moved(g.last, id)
 	g.last = id

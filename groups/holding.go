@@ -17,9 +17,7 @@ type Marks struct {
 }
 
 // Needs reports whether the group has id pending, or has yet to read it.
-func (g *Group) Needs(id stream.ID) bool {
-	return g.last.Less(id) && !g.PassesOver(id) || g.holds(id)
-}
+func (g *Group) Needs(id stream.ID) bool { return g.Unread(id) || g.holds(id) }
 
 // Began returns the id after which the group began to read, as set by SetBegan; 0-0: from the
 // start.
@@ -58,6 +56,9 @@ func (g *Group) SetStart(id stream.ID) {
 // Idle reports whether the group was made idle and has not been asked since. A request in the same
 // millisecond as SetIdle counts as coming after SetIdle.
 func (g *Group) Idle() bool { return g.ext != nil && g.ext.idleMS != 0 && g.askedMS() < g.ext.idleMS }
+
+// mayGoIdle reports whether the group is neither idle nor paused.
+func (g *Group) mayGoIdle() bool { return !g.Idle() && (g.Rules() == nil || !g.Rules().Paused) }
 
 // SetIdle makes the group idle at ms, because it was not asked for too long. With 0 the group is
 // not idle.

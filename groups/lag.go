@@ -4,9 +4,12 @@ import "github.com/streamd/streamd/stream"
 
 // Lag returns how many entries of s the group has still to read; known is false where Redis answers null. The counters
 // decide, not the entries, so the answer is exactly the one Redis gives, except that it is never negative.
+// The lag of a group with a flow is exact.
 func (g *Group) Lag(s *stream.Stream) (n int64, known bool) {
 	first := s.FirstID()
 	switch {
+	case g.flowing() != nil:
+		return g.NumUnread(s), true
 	case s.EntriesAdded() == 0 || s.Len() == 0:
 		return 0, true
 	case g.last.Less(first) && s.MaxDeletedID().Less(first):

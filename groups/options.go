@@ -22,6 +22,7 @@ type extension struct {
 	passed   []stream.ID // ids of PassOver that are above Group.last, in order
 	retries  int64       // number of retries
 	stuck    int64       // number of stuck retries
+	flow     *flowing    // nil: entries go in the order of their ids
 }
 
 // extensionBytes estimates the memory of an extension without slices and options.
@@ -40,12 +41,20 @@ func (g *Group) extend() *extension {
 func (x *extension) copy() *extension {
 	c := *x
 	c.restarts, c.passed = slices.Clone(x.restarts), slices.Clone(x.passed)
+	if x.flow != nil {
+		f := *x.flow
+		f.State, c.flow = f.Copy(), &f
+	}
 	return &c
 }
 
 // sizeBytes estimates the memory of x.
 func (x *extension) sizeBytes() int64 {
-	return extensionBytes + x.options.SizeBytes() + restartBytes*int64(len(x.restarts)) + idBytes*int64(len(x.passed))
+	n := extensionBytes + x.options.SizeBytes() + restartBytes*int64(len(x.restarts)) + idBytes*int64(len(x.passed))
+	if x.flow != nil {
+		n += x.flow.sizeBytes
+	}
+	return n
 }
 
 // Counters count what a group has done by itself.
@@ -101,8 +110,8 @@ func (x *Set) countRules(r *policy.GroupRules, n int32) {
 		return
 	}
 	x.ruled += n
-	if r.ConsumerTTLMS > 0 {
-		x.losing += n
+	if r.WatchesConsumers() {
+		x.watching += n
 	}
 }
 

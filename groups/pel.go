@@ -86,12 +86,21 @@ func (g *Group) unpack(e *entry) Pending {
 // not negative.
 func (g *Group) Put(id stream.ID, owner *Consumer, sinceMS, count int64) {
 	g.mustOwn()
+	if e := g.deliver(id, owner, sinceMS, count); g.ext == nil {
+		g.put(&e)
+	} else {
+		g.update(&e)
+	}
+}
+
+// deliver counts id as an entry of owner, and returns the entry for put.
+func (g *Group) deliver(id stream.ID, owner *Consumer, sinceMS, count int64) entry {
 	if g.table[owner.number] != owner {
 		panic("groups: owner is no consumer of this group")
 	}
 	owner.gain(id)
 	g.dataSince = min(g.dataSince, sinceMS)
-	g.put(&entry{id: id, since: min(sinceMS, noSince-1), count: count, owner: owner.number})
+	return entry{id: id, since: min(sinceMS, noSince-1), count: count, owner: owner.number}
 }
 
 // Nack takes the entry from its owner and puts it at the end of the NACKed zone with the given count, also when it is
@@ -99,7 +108,7 @@ func (g *Group) Put(id stream.ID, owner *Consumer, sinceMS, count int64) {
 func (g *Group) Nack(id stream.ID, count int64) {
 	g.mustOwn()
 	g.dataSince = 0
-	g.put(&entry{id: id, since: g.appendZone(id), count: count})
+	g.update(&entry{id: id, since: g.appendZone(id), count: count})
 }
 
 // appendZone gives id the next place in the zone. An older place is given up by the caller.
@@ -136,6 +145,10 @@ func (g *Group) Ack(id stream.ID) bool {
 	g.version++
 	g.hint = i
 	g.removed(seg, i > 0)
+	if f := g.flowing(); f != nil {
+		f.Forget(id)
+		g.flowChanged(f)
+	}
 	return true
 }
 

@@ -22,7 +22,7 @@ func (g *Group) putRetry(id stream.ID, owner *Consumer, since, count int64) {
 	}
 	g.dataSince = min(g.dataSince, e.since)
 	g.countRetry(&e, 1)
-	g.put(&e)
+	g.update(&e)
 }
 
 // NumRetries counts the entries that wait for another delivery.

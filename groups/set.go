@@ -35,12 +35,15 @@ type Set struct {
 	askedFrom int64
 	noted     bool
 
-	index  *index // nil: there are few groups, or nobody has asked
-	ruled  int32  // groups with rules
-	losing int32  // those with CONSUMERTTL
-	stuck  int64  // stuck entries of all groups
+	freed bool  // see TakeFreed
+	flows int32 // groups with a flow
 
-	found []*Group    // scratch of Drop and Update
+	index    *index // nil: there are few groups, or nobody has asked
+	ruled    int32  // groups with rules
+	watching int32  // groups with CONSUMERTTL or SINGLE
+	stuck    int64  // stuck entries of all groups
+
+	found []*Group    // scratch of Update and updateSome
 	walk  walkBuffers // scratch of the walks by time, absent while one uses it
 }
 
@@ -109,6 +112,9 @@ func (x *Set) Destroy(name []byte) bool {
 	}
 	x.countRules(g.Rules(), -1)
 	x.stuck -= g.NumStuck()
+	if g.flowing() != nil {
+		x.flows--
+	}
 	x.sizeBytes -= g.sizeBytes
 	if x.atLowest > 0 && g.last == x.lowest {
 		x.atLowest--
@@ -132,7 +138,7 @@ func (x *Set) From(name string) (g *Group) {
 	return g
 }
 
-// Referenced tells whether a group has not read id yet (its LastID is smaller) or has it pending.
+// Referenced reports whether a group has a LastID below id, or has id pending.
 func (x *Set) Referenced(id stream.ID) bool {
 	if btrees.MapOf(&x.groups).Len() == 0 {
 		return false
@@ -167,15 +173,20 @@ func (x *Set) Drop(id stream.ID) {
 	if ix := x.indexed(); ix != nil && !ix.isPending(x, id) {
 		return
 	}
+	x.updateSome(func(g *Group) bool { return g.holds(id) }, func(g *Group) { g.Ack(id) })
+}
+
+// updateSome calls change for each group for which wanted returns true.
+func (x *Set) updateSome(wanted func(*Group) bool, change func(*Group)) {
 	found := x.found[:0]
 	btrees.MapOf(&x.groups).Scan(func(_ string, g *Group) bool {
-		if g.holds(id) {
+		if wanted(g) {
 			found = append(found, g)
 		}
 		return true
 	})
 	for _, g := range found {
-		x.owned(g).Ack(id)
+		change(x.owned(g))
 	}
 	clear(found)
 	x.found = found[:0]
@@ -265,6 +276,6 @@ func (x *Set) share() *Set {
 	x.epoch++
 	return &Set{
 		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
-		ruled: x.ruled, losing: x.losing, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
+		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
 }

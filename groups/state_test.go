@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/streamd/streamd/groups/flow"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -33,6 +34,7 @@ var extensionState = map[string]func(*extension){
 	"start":    func(x *extension) { x.start.Seq++ },
 	"restarts": func(x *extension) { x.restarts = append(x.restarts, restart{7000, 7}) },
 	"passed":   func(x *extension) { x.passed = append(x.passed, stream.MaxID) },
+	"flow":     func(x *extension) { x.flow = &flowing{State: flow.New(stream.MaxID)} },
 
 	"rules": nil, "retries": nil, "stuck": nil,
 }

@@ -48,8 +48,8 @@ func optionsTable(s Scope) string {
 			shown = "empty"
 		}
 		what := r.What
-		if needs := r.Needs(); needs != "" {
-			what += ". Without " + needs + ": " + r.alone
+		for _, need := range r.Needs {
+			what += ". Without " + need.String() + ": " + need.Alone
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, r.Takes(), what)
 	}

@@ -5,22 +5,33 @@ import (
 	"strings"
 )
 
+// Need is a dependency of an option on other options.
+type Need struct {
+	// oneOf lists options of which at least one must be set. A Value without a text stands for any
+	// value but the default.
+	oneOf []Value
+	Alone string // effect of the option if none of them is set
+}
+
 // Lack describes an option that is set while an option that it depends on is missing.
 type Lack struct {
 	Option Option
-	Needs  string // the missing option, or several of which one is enough
+	Need   *Need
 }
 
 // String describes the effect of the option without the missing one.
 func (l Lack) String() string {
-	return l.Option.String() + " without " + l.Needs + ": " + table[l.Option].alone
+	return l.Option.String() + " without " + l.Need.String() + ": " + l.Need.Alone
 }
 
 // Lacking returns the options that depend on a missing option. settings is the result of Explain.
 func Lacking(settings []Setting) (list []Lack) {
 	for _, s := range settings {
-		if r := s.Option.Row(); s.does() && len(r.needs) > 0 && !slices.ContainsFunc(r.needs, func(v Value) bool { return holds(settings, v) }) {
-			list = append(list, Lack{s.Option, r.Needs()})
+		needs := s.Option.Row().Needs
+		for i := range needs {
+			if s.does() && !slices.ContainsFunc(needs[i].oneOf, func(v Value) bool { return holds(settings, v) }) {
+				list = append(list, Lack{s.Option, &needs[i]})
+			}
 		}
 	}
 	return list
@@ -51,15 +62,14 @@ func (s Setting) does() bool {
 // default counts.
 func holds(settings []Setting, v Value) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
-		return s.Option == v.Option && (s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
+		return s.Option == v.Option && (v.Text != "" && s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
 	})
 }
 
-// Needs lists the options that this option depends on, with their values where the value matters.
-// Any one of them is enough. Needs returns "" if there are none.
-func (r *Row) Needs() string {
+// String lists the options of which one is needed, with their values where the value matters.
+func (n *Need) String() string {
 	var names []string
-	for _, v := range r.needs {
+	for _, v := range n.oneOf {
 		names = append(names, strings.TrimSpace(v.Option.String()+" "+v.Text))
 	}
 	return orList(names)
@@ -67,7 +77,7 @@ func (r *Row) Needs() string {
 
 // Touches reports whether setting o may have caused or removed the lack.
 func (l Lack) Touches(o Option) bool {
-	return o == l.Option || slices.ContainsFunc(table[l.Option].needs, func(v Value) bool { return v.Option == o })
+	return o == l.Option || slices.ContainsFunc(l.Need.oneOf, func(v Value) bool { return v.Option == o })
 }
 
 // orList joins words with commas and "or".

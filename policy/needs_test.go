@@ -26,6 +26,8 @@ func TestLacking(t *testing.T) {
 		{OfGroups, "jobs:a", []string{"MAXDELIVER", "3", "BACKOFF", "5s"}, ""},
 		{OfGroups, "s", []string{"BACKOFF", "1s"}, "BACKOFF needs VISIBILITY"},
 		{OfGroups, "s", []string{"BACKOFF", "5s", "DLQ", "x"}, "BACKOFF needs VISIBILITY; DLQ needs MAXDELIVER"},
+		{OfGroups, "s", []string{"KEYORDER", "yes"}, "KEYORDER needs VISIBILITY; KEYORDER needs MAXDELIVER"},
+		{OfGroups, "jobs:a", []string{"KEYPENDING", "2"}, "KEYPENDING needs KEYFIELD or KEYORDER yes"},
 		{OfGroups, "lists:a", nil, "DLQ needs MAXDELIVER"},
 		{OfStreams, "s", []string{"OVERFLOW", "REJECT"}, "OVERFLOW needs MAXLEN or MAXBYTES"},
 		{OfStreams, "jobs:a", []string{"OVERFLOW", "REJECT"}, ""},
@@ -36,7 +38,7 @@ func TestLacking(t *testing.T) {
 	} {
 		var got []string
 		for _, lack := range Lacking(l.Explain(c.scope, c.key, "", values(t, c.own...))) {
-			got = append(got, fmt.Sprintf("%s needs %s", lack.Option, lack.Needs))
+			got = append(got, fmt.Sprintf("%s needs %s", lack.Option, lack.Need))
 		}
 		if text := strings.Join(got, "; "); text != c.want {
 			t.Errorf("%s %v: %q, want %q", c.key, c.own, text, c.want)

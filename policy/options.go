@@ -27,6 +27,15 @@ const (
 	MaxDeliver
 	DeadLetters
 	ConsumerTTL
+	KeyField
+	KeyOrder
+	KeyTurns
+	KeyPending
+	MaxPending
+	Rate
+	KeyRate
+	Single
+	Paused
 	numOptions = iota
 )
 
@@ -47,10 +56,7 @@ type Row struct {
 	kind    *kind
 	words   []string // possible values of a choice
 
-	// needs lists the options that this option depends on. At least one of them must be set. A
-	// Value without a text stands for any value but the default.
-	needs       []Value
-	alone       string // effect of the option if none of needs is set
+	Needs       []Need // other options that this option depends on
 	defaultActs bool   // the default value does not switch the option off
 
 	Since int // feature level that introduced the option, if 3 or later
@@ -72,23 +78,45 @@ var table = [numOptions]Row{
 	MaxAge:   {Name: "MAXAGE", kind: duration, Default: "0", What: "how long an entry stays, by the time in its id; 0: no limit"},
 	MaxBytes: {Name: "MAXBYTES", kind: size, Default: "0", What: "most bytes of data in the stream; 0: no limit"},
 	TrimMode: {Name: "TRIMMODE", kind: choice, words: []string{"KEEPREF", "DELREF", acked}, Default: "KEEPREF", What: "what trimming does about groups: leave them alone, take the entry from them, too, or spare what they have not acknowledged",
-		needs: []Value{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, alone: "it holds for what commands trim"},
+		Needs: []Need{{[]Value{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, "it holds for what commands trim"}}},
 	DeleteAcked: {Name: "DELETEACKED", kind: choice, words: yesNo, Default: "no", What: "delete an entry when a group received it and none has it unread or pending: the stream is a queue"},
 	GroupIdle: {Name: "GROUPIDLE", kind: duration, Default: "0", What: "groups without a request for so long hold nothing back; 0: they always do",
-		needs: []Value{{DeleteAcked, yes}, {TrimMode, acked}}, alone: "only commands with ACKED wait for groups"},
+		Needs: []Need{{[]Value{{DeleteAcked, yes}, {TrimMode, acked}}, "only commands with ACKED wait for groups"}}},
 	Overflow: {Name: "OVERFLOW", kind: choice, words: []string{"TRIM", reject}, Default: "TRIM", What: "when the stream is full, remove old entries or refuse the XADD",
-		needs: []Value{{MaxLen, ""}, {MaxBytes, ""}}, alone: "the stream is never full, and no XADD refused"},
-	DelayField: {Name: "DELAYFIELD", kind: text, What: "entries with this field are delayed by its value; empty: none"},
+		Needs: []Need{{[]Value{{MaxLen, ""}, {MaxBytes, ""}}, "the stream is never full, and no XADD refused"}}},
+	DelayField: {Name: "DELAYFIELD", kind: text, What: "entries with this field, or path into JSON, are delayed by its value; empty: none"},
 
 	Visibility: {Name: "VISIBILITY", kind: duration, Default: "0", What: "how long a consumer may hold an entry before that counts as a failure; 0: for ever"},
 	Backoff: {Name: "BACKOFF", kind: durations, Default: "1s", What: "wait before the 1st, 2nd, … retry; the last repeats",
-		needs: []Value{{Visibility, ""}}, alone: "no entry is delivered again by itself", defaultActs: true},
+		Needs: []Need{{[]Value{{Visibility, ""}}, "no entry is delivered again by itself"}}, defaultActs: true},
 	MaxDeliver: {Name: "MAXDELIVER", kind: count, Default: "0", What: "most deliveries of an entry, then it is a dead letter; 0: no limit",
-		needs: []Value{{Visibility, ""}}, alone: "no entry is delivered again by itself, and the limit is for claims"},
+		Needs: []Need{{[]Value{{Visibility, ""}}, "no entry is delivered again by itself, and the limit is for claims"}}},
 	DeadLetters: {Name: "DLQ", kind: someText, Default: ownDeadLetters, What: "stream for dead letters: `*` stands for the key, `{*}` for the key in braces, or as it is if it has a hash tag",
-		needs: []Value{{MaxDeliver, ""}}, alone: "only XNACK with FATAL makes dead letters", defaultActs: true},
+		Needs: []Need{{[]Value{{MaxDeliver, ""}}, "only XNACK with FATAL makes dead letters"}}, defaultActs: true},
 	ConsumerTTL: {Name: "CONSUMERTTL", kind: duration, Default: "0", What: "a consumer without pending entries that has not asked for so long is removed; 0: never"},
+
+	KeyField: {Name: "KEYFIELD", kind: text, Since: 3, What: "the field, or path into JSON, whose value is the key of an entry; empty: none"},
+	KeyOrder: {Name: "KEYORDER", kind: choice, words: yesNo, Default: "no", Since: 3, What: "entries of one key are worked on one at a time, in the order of their ids; without KEYFIELD all entries have the same key",
+		Needs: []Need{needsVisibility, {[]Value{{MaxDeliver, ""}}, "one message that always fails stops its key"}}},
+	KeyTurns: {Name: "KEYTURNS", kind: choice, words: yesNo, Default: "no", Since: 3, What: "keys take turns, so that a key with many entries holds up no other",
+		Needs: []Need{{[]Value{{KeyField, ""}}, noKeys}}},
+	KeyPending: {Name: "KEYPENDING", kind: count, Default: "0", Since: 3, What: "most entries of one key that consumers hold at a time; 0: no limit",
+		Needs: []Need{needsKeys, needsVisibility}},
+	MaxPending: {Name: "MAXPENDING", kind: count, Default: "0", Since: 3, What: "most entries that consumers hold at a time; 0: no limit",
+		Needs: []Need{needsVisibility}},
+	Rate:    {Name: "RATE", kind: rate, Default: "0", Since: 3, What: "most deliveries in any such time, retries included; 0: no limit"},
+	KeyRate: {Name: "KEYRATE", kind: rate, Default: "0", Since: 3, What: "the same for each key", Needs: []Need{needsKeys}},
+	Single:  {Name: "SINGLE", kind: duration, Default: "0", Since: 3, What: "one consumer gets all entries; another takes over when it has not asked for so long; 0: off"},
+	Paused:  {Name: "PAUSED", kind: choice, words: yesNo, Default: "no", Since: 3, What: "`>` delivers nothing, and readers wait"},
 }
+
+const noKeys = "entries have no keys, so it has no effect"
+
+// Needs that several options have.
+var (
+	needsVisibility = Need{[]Value{{Visibility, ""}}, "the entries of a dead worker count as held until they are claimed"}
+	needsKeys       = Need{[]Value{{KeyField, ""}, {KeyOrder, yes}}, noKeys}
+)
 
 // Values that rules compare with.
 const (

@@ -44,7 +44,13 @@ type GroupRules struct {
 	// OwnDeadLetters reports whether the DLQ was set on the group itself, rather than by a policy
 	// or by default.
 	OwnDeadLetters bool
+	KeyField       string // also set if no option of Flow uses it
+	Flow           Flow
+	Paused         bool
 }
+
+// WatchesConsumers reports whether it matters when the consumers of the group last asked.
+func (r *GroupRules) WatchesConsumers() bool { return r.ConsumerTTLMS > 0 || r.Flow.SingleMS > 0 }
 
 // Buries reports whether r and other turn the same entries into dead letters, in the same stream.
 func (r *GroupRules) Buries(other *GroupRules) bool {
@@ -134,7 +140,8 @@ func (r resolver) groupRules() *GroupRules {
 	if dlq := r.resolve(DeadLetters); dlq.set || dlq.from != nil || rules.VisibilityMS > 0 || rules.MaxDeliver > 0 {
 		rules.DeadLetters, rules.OtherSlot, rules.OwnDeadLetters = dlq.Text, dlq.set || dlq.from != nil && dlq.from.Whole, dlq.set
 	}
-	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 {
+	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).Text, r.flow(), r.resolve(Paused).Text == yes
+	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField == "" && !rules.Flow.On() && !rules.Paused {
 		return nil
 	}
 	for wait := range strings.SplitSeq(r.resolve(Backoff).Text, ",") {

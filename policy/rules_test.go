@@ -6,7 +6,7 @@ import (
 )
 
 // samples has a value for each kind of option that is not the default of any.
-var samples = map[*kind]string{count: "7", duration: "7s", durations: "7s", size: "7kb", text: "seven", someText: "seven"}
+var samples = map[*kind]string{count: "7", duration: "7s", durations: "7s", size: "7kb", rate: "7/1s", text: "seven", someText: "seven"}
 
 // sample returns a value of o that is not the default.
 func sample(o Option) string {
@@ -41,7 +41,7 @@ func TestRulesHaveAllOptions(t *testing.T) {
 		if reflect.DeepEqual(rulesOf(o.Scope(), all), rulesOf(o.Scope(), all.Without(o))) {
 			t.Errorf("the rules in force do not depend on %s: rules.go must give them a field for it", o)
 		}
-		if alone := (Values{}).With(o, sample(o)); o.Row().needs == nil && rulesOf(o.Scope(), alone) == nil {
+		if alone := (Values{}).With(o, sample(o)); o.Row().Needs == nil && rulesOf(o.Scope(), alone) == nil {
 			t.Errorf("there are no rules in force if only %s is set: rules.go must not return nil then", o)
 		}
 	}

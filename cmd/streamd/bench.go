@@ -110,6 +110,8 @@ func (f *benchFlags) parameters(cmd *cobra.Command, l bench.Load) {
 			flags.IntVar(&s.Consumers, "consumers", s.Consumers, "consumers of each group, one connection each")
 		case "turn":
 			flags.IntVar(&s.Turn, "turn", s.Turn, "entries that a connection takes through the cycle together")
+		case "keys":
+			flags.Int64Var(&s.Keys, "keys", s.Keys, `different values of the field "key"`)
 		case "maxlen":
 			flags.Int64Var(&s.MaxLen, "maxlen", s.MaxLen, "append with MAXLEN ~ this (default: no MAXLEN)")
 		case "rate":

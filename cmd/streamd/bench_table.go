@@ -89,6 +89,7 @@ func parameters(s bench.Spec) string {
 	if s.Streams > 1 {
 		number(int64(s.Streams), "%s streams")
 	}
+	number(s.Keys, "%s keys")
 	number(s.MaxLen, "MAXLEN ~ %s")
 	number(int64(s.Rate), "%s entries a second")
 	number(s.Entries, "%s entries")

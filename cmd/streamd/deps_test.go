@@ -21,7 +21,7 @@ var doors = map[string][]string{
 	"github.com/creack/pty":             {"tests/integration"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
-	"github.com/zeebo/xxh3":             {"stream", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
+	"github.com/zeebo/xxh3":             {"stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script"},
 	"github.com/HdrHistogram":           {"bench"},
@@ -33,7 +33,7 @@ var doors = map[string][]string{
 
 // pure rooms hold state machines: their outcome is a function of their input. Packages below them
 // are pure, too.
-var pure = []string{"btrees", "policy", "server/acl", "stream", "groups", "rdb", "server/machine"}
+var pure = []string{"btrees", "field", "policy", "server/acl", "stream", "groups", "rdb", "server/machine"}
 
 var impure = []string{"time", "context", "sync", "os", "net", "math/rand", "math/rand/v2", "log/slog"}
 

@@ -62,6 +62,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A consumer of group {{ $labels.group }} of {{ $labels.stream }} has held an entry for {{ $value | humanizeDuration }}"
+      - alert: StreamdKeyStuck
+        expr: time() - streamd_group_oldest_unread_timestamp_seconds > 3600 and changes(streamd_group_oldest_unread_timestamp_seconds[30m]) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A key of group {{ $labels.group }} of {{ $labels.stream }} does not move, and has waited for {{ $value | humanizeDuration }}"
+      - alert: StreamdGroupPaused
+        expr: streamd_group_paused > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.stream }} has been paused for an hour"
       - alert: StreamdDeadLetters
         expr: increase(streamd_dead_letters_total[10m]) > 0
         labels: {severity: warning}

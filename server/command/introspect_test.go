@@ -54,7 +54,7 @@ func TestCommandInfo(t *testing.T) {
 		t.Errorf("unknown command: %s", got)
 	}
 	container := flat(run(t, table, false, "COMMAND INFO xgroup"))
-	if !strings.HasPrefix(container, "*1 *10 xgroup :-2 *0 :0 :0 :0 *1 +@slow *0 *0 *9 *10 xgroup|create ") {
+	if !strings.HasPrefix(container, "*1 *10 xgroup :-2 *0 :0 :0 :0 *1 +@slow *0 *0 *10 *10 xgroup|create ") {
 		t.Errorf("container: %s", container)
 	}
 }

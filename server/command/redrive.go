@@ -14,6 +14,11 @@ func retryRows() []Spec {
 			Args:    "key group [COUNT count]",
 			Summary: "Lists the entries that wait for another delivery, and how long.", Complexity: "O(N) for N entries",
 			Parse: parseXGroupDue},
+		{Name: "xgroup|keys", Arity: -4, Flags: ReadOnly, Since: unreleasedSince, Keys: keyAt(2, KeyRO|KeyAccess),
+			Tips:    []string{"nondeterministic_output"},
+			Args:    "key group [KEY name | COUNT count]",
+			Summary: "Lists the keys of a group's entries, and what each key waits for.", Complexity: "O(N) for N keys and pending entries",
+			Parse: parseXGroupKeys},
 		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: sinceBroker,
 			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Optional: true}),
 			Args:       "key [TO destination] [COUNT count | IDS numids id [id ...]]",
@@ -35,6 +40,32 @@ func parseXGroupDue(args [][]byte, op *machine.Op) (int64, error) {
 		return notBlocking, err
 	}
 	return notBlocking, nil
+}
+
+// Rows of XGROUP KEYS: without COUNT, and at most.
+const (
+	usualKeyRows = 10
+	mostKeyRows  = 1000
+)
+
+const errManyKeyRows resp.Error = "ERR COUNT must be 1000 or less"
+
+func parseXGroupKeys(args [][]byte, op *machine.Op) (_ int64, err error) {
+	op.Kind, op.Key, op.Group, op.N[0] = machine.XGroupKeys, args[2], args[3], usualKeyRows
+	c := ReadArgs(args, 4)
+	if c.Keyword("KEY", 1) {
+		op.Args = append(op.Args, c.Next())
+	} else if c.Keyword("COUNT", 1) {
+		op.N[0], err = c.positive(errCountPositive)
+	}
+	switch {
+	case err != nil:
+	case c.More():
+		err = resp.ErrSyntax
+	case op.N[0] > mostKeyRows:
+		err = errManyKeyRows
+	}
+	return notBlocking, err
 }
 
 // errCountPositive answers a COUNT below 1.

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"container/heap"
 	"slices"
 
@@ -28,12 +29,43 @@ type wish struct {
 }
 
 // line is a heap of the clients with the same wish at one key, in the order in which they are
-// served. If the first client cannot be served, no other client in the line can. Readers of a
-// stream are ordered by the ids after which they read, readers of a group by their arrival.
+// served. If the first client cannot be served, no other client in the line can, except for the
+// active consumer of a group with SINGLE. Readers of a stream are ordered by the ids after which
+// they read, readers of a group by their arrival.
 type line struct {
 	queue *queue
 	wish  wish
 	spots []*spot
+	named map[string][]*spot // the spots by consumer; nil until firstOf is called
+}
+
+// firstOf returns the first waiter of a consumer, nil if the consumer does not wait in l.
+func (l *line) firstOf(consumer []byte) *waiter {
+	if l.named == nil {
+		l.named = map[string][]*spot{}
+		for _, p := range slices.SortedFunc(slices.Values(l.spots), func(a, b *spot) int { return cmp.Compare(a.turn, b.turn) }) {
+			l.name(p)
+		}
+	}
+	if own := l.named[string(consumer)]; len(own) > 0 {
+		return own[0].w
+	}
+	return nil
+}
+
+func (l *line) name(p *spot) {
+	consumer := string(p.w.op.Consumer)
+	l.named[consumer] = append(l.named[consumer], p)
+}
+
+func (l *line) unname(p *spot) {
+	consumer := string(p.w.op.Consumer)
+	own := l.named[consumer]
+	if at := slices.Index(own, p); len(own) > 1 {
+		l.named[consumer] = slices.Delete(own, at, at+1)
+	} else {
+		delete(l.named, consumer)
+	}
 }
 
 // spot is the place of a waiter in a line.
@@ -64,7 +96,9 @@ func (l *line) Swap(i, j int) {
 func (l *line) Push(x any) {
 	p := x.(*spot)
 	p.pos = len(l.spots)
-	l.spots = append(l.spots, p)
+	if l.spots = append(l.spots, p); l.named != nil {
+		l.name(p)
+	}
 }
 
 // Pop implements heap.Interface.
@@ -72,7 +106,11 @@ func (l *line) Pop() any {
 	last := len(l.spots) - 1
 	p := l.spots[last]
 	l.spots[last] = nil
-	l.spots = l.spots[:last]
+	if l.spots = l.spots[:last]; last == 0 {
+		l.named = nil
+	} else if l.named != nil {
+		l.unname(p)
+	}
 	return p
 }
 

@@ -217,6 +217,13 @@ func (ex *Executor) wake(q *queue, c machine.Change) {
 	q.ready |= c
 }
 
+// wakeAll makes serveReady look at all waiters.
+func (ex *Executor) wakeAll() {
+	for _, q := range ex.parked.byKey {
+		ex.wake(q, machine.Ready)
+	}
+}
+
 // touchedAll wakes the waiters of all keys of a database (-1: all) in a shard, after FLUSH and
 // SWAPDB.
 func (ex *Executor) touchedAll(db int, sh *shard.Shard) {
@@ -263,13 +270,28 @@ func (ex *Executor) serveKey(q *queue) {
 	heap.Init(open)
 	for len(*open) > 0 {
 		l := (*open)[0]
-		if !ex.retry(l.spots[0].w) || len(l.spots) == 0 {
+		if !ex.retry(l.spots[0].w) && !ex.retryActive(l) || len(l.spots) == 0 {
 			heap.Pop(open)
 			continue
 		}
 		heap.Fix(open, 0)
 	}
 	ex.tidy(q)
+}
+
+// retryActive is retry for the active consumer of a group with SINGLE, if it waits further back in
+// the line l.
+func (ex *Executor) retryActive(l *line) bool {
+	if len(l.spots) < 2 || l.wish.kind != "" {
+		return false
+	}
+	first, key := l.spots[0].w, l.queue.key
+	consumer, single := streams.ActiveConsumer(first.shard.Machine, key.DB, []byte(key.Key), first.op.Group)
+	if !single {
+		return false
+	}
+	w := l.firstOf(consumer)
+	return w != nil && w != first && ex.retry(w)
 }
 
 // retry runs a parked command again if it can be served now, and reports whether it was served.

@@ -51,6 +51,12 @@ func alarms() map[string]alarm {
 		}},
 		"StreamdEntryStuck": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c STREAMS jobs >"),
 			doing("XCLAIM jobs g c 0 1-1 IDLE 7200000")},
+		"StreamdKeyStuck": {doing("XADD jobs 1500000000000-1 a 1", "XGROUP CREATE jobs g 0 KEYORDER yes", "XREADGROUP GROUP g c STREAMS jobs >"),
+			func(r *rig) {
+				r.do("XADD jobs 1500000000000-2 a 1")
+				r.figures()
+			}},
+		"StreamdGroupPaused": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), doing("XGROUP CFGSET jobs g PAUSED yes")},
 		"StreamdDeadLetters": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1", "XREADGROUP GROUP g c STREAMS jobs >"),
 			doing("XNACK jobs g FAIL IDS 1 1-1")},
 		"StreamdDeadLettersWaiting": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1 DLQ failed", "XREADGROUP GROUP g c STREAMS jobs >", "RPUSH failed x"),
@@ -218,7 +224,7 @@ func (r *rig) values(expr string) []float64 {
 		return combine([]float64{float64(time.Now().Unix())}, r.values(of), func(a, b float64) float64 { return a - b })
 	}
 	now := r.scrapes[len(r.scrapes)-1]
-	m := regexp.MustCompile(`^(min_over_time|deriv|increase)\((\w+)\[\w+\]\)$`).FindStringSubmatch(expr)
+	m := regexp.MustCompile(`^(min_over_time|deriv|increase|changes)\((\w+)\[\w+\]\)$`).FindStringSubmatch(expr)
 	if m == nil {
 		return series(now, expr)
 	}
@@ -228,6 +234,9 @@ func (r *rig) values(expr string) []float64 {
 	return combine(series(r.scrapes[len(r.scrapes)-2], m[2]), series(now, m[2]), func(a, b float64) float64 {
 		if m[1] == "min_over_time" {
 			return min(a, b)
+		}
+		if m[1] == "changes" && a != b {
+			return 1
 		}
 		return b - a
 	})

@@ -177,6 +177,10 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_group_oldest_delivery_timestamp_seconds", gauge, "When a consumer was given the entry that it has held the longest. None if nobody has any.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
 			return float64(g.OldestMS) / 1000, g.OldestMS > 0
 		})},
+		{"streamd_group_oldest_unread_timestamp_seconds", gauge, "When the oldest unread entry was added, in a group with KEYORDER or KEYPENDING that is not paused. The value stands still while a key is stuck.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+			return float64(g.WaitingMS) / 1000, g.WaitingMS > 0
+		})},
+		{"streamd_group_paused", gauge, "1 for a group with PAUSED yes. None for other groups.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Paused })},
 		{"streamd_group_retried_total", counter, "Entries that a group has delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Retried), true })},
 		{"streamd_group_timeouts_total", counter, "Deliveries of a group that failed because the time was over.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Timeouts), true })},
 		{"streamd_group_dead_letters_total", counter, "Entries of a group that were put aside because they always failed.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.DeadLetters), true })},

@@ -34,3 +34,10 @@ func (l *line) option() {
 	}
 	l.op.Args = append(l.op.Args, []byte(o.String()), []byte(text))
 }
+
+func parseGroupKeys(l *line, op *Op) {
+	op.Kind, op.Group, op.N[0] = XGroupKeys, l.bytes(), 10
+	if l.accept("KEY") {
+		op.Args = [][]byte{l.bytes()}
+	}
+}

@@ -121,6 +121,7 @@ func lineParsers() map[string]func(*line, *Op) {
 		"XGROUP DESTROY":        func(l *line, op *Op) { op.Kind, op.Group = XGroupDestroy, l.bytes() },
 		"XGROUP CREATECONSUMER": func(l *line, op *Op) { op.Kind, op.Group, op.Consumer = XGroupAddCons, l.bytes(), l.bytes() },
 		"XGROUP DUE":            func(l *line, op *Op) { op.Kind, op.Group = XGroupDue, l.bytes(); l.count() },
+		"XGROUP KEYS":           parseGroupKeys,
 		"XREDRIVE":              parseRedrive,
 		"XTRACE":                func(l *line, op *Op) { op.Kind = XTrace; l.id() },
 		"XQUEUES": func(l *line, op *Op) {

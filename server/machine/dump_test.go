@@ -61,6 +61,9 @@ func TestRestoreAnyState(t *testing.T) {
 				if x.m.Query(&Op{Kind: Dump, Key: []byte(o.key)}, &x.w, x.nowMS); x.w.Buf[0] == '-' || x.w.Buf[1] == '-' {
 					continue // it has delayed entries, or has expired
 				}
+				if o.kind == TypeStream && o.Groups.Flows() {
+					continue // a payload has no room for entries that were read out of order
+				}
 				keys++
 				payload := bytes.Clone(x.w.Buf[bytes.IndexByte(x.w.Buf, '\n')+1 : len(x.w.Buf)-2])
 				x.want(Op{Kind: Restore, DB: 3, Key: []byte("copy"), Args: [][]byte{payload}, Flags: RestoreReplace}, "+OK")

@@ -38,6 +38,7 @@ const (
 	AddIdmpAuto   Flags = 1 << 10
 	AddDelay      Flags = 1 << 11 // N[2] is a duration in ms
 	AddAt         Flags = 1 << 12 // N[2] is a Unix ms
+	AddPath       Flags = 1 << 14 // DELAYFIELD is a path into JSON
 )
 
 // SetIDMaxDeleted says that an XSETID has a MAXDELETEDID.

@@ -260,7 +260,9 @@ func (m *Machine) settled(o *Object) {
 	}
 	switch {
 	case o.kind == TypeStream && o.timed():
-		m.Schedule(o)
+		if m.Schedule(o); o.Groups.TakeFreed() {
+			m.ready(o)
+		}
 	case o.kind == TypeHash || o.kind == TypeSet:
 		o.listElements(o.Items.(Expiring).NextDue())
 	}

@@ -68,6 +68,7 @@ type Machine struct {
 	streamDue  int64       // no item of a stream in a due queue is earlier
 	dues       []dueKey    // scratch of visitSoonest
 	dueBuf     []byte      // the key that visitSoonest shows
+	readyKey   []byte      // the key that ready shows
 	keyBuf     []byte      // scratch of walks
 	packBuf    []byte      // scratch of packed
 	packing    Object      // the value for addPacked

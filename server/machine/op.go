@@ -205,6 +205,9 @@ const SortRO Kind = 215
 // BlessGet reads the mark of Key. Scan with ScanBlessed lists the marked keys.
 const BlessGet Kind = 216
 
+// XGroupKeys lists the keys of a group: Key Group N[0]=COUNT Args[0]=KEY (absent: all keys).
+const XGroupKeys Kind = 217
+
 // Kinds that only read bits of strings, HyperLogLogs and pairs of strings.
 const (
 	GetBit      Kind = 220 + iota // Key N[0]=place

@@ -88,6 +88,7 @@ func (g *randomOps) optionOp(op *Op) {
 		{"MAXLEN", "20"}, {"MAXLEN", "default"}, {"MAXAGE", "50ms"}, {"MAXBYTES", "1kb"}, {"TRIMMODE", "ACKED"}, {"DELETEACKED", "yes"}, {"DELETEACKED", "default"},
 		{"GROUPIDLE", "20ms"}, {"OVERFLOW", "REJECT"}, {"OVERFLOW", "default"},
 		{"VISIBILITY", "30ms"}, {"VISIBILITY", "default"}, {"BACKOFF", "1ms,5ms"}, {"MAXDELIVER", "2"}, {"DLQ", "k1"}, {"CONSUMERTTL", "50ms"},
+		{"KEYFIELD", "f"}, {"KEYORDER", "yes"}, {"KEYORDER", "default"}, {"KEYTURNS", "yes"}, {"MAXPENDING", "3"}, {"KEYRATE", "2/20ms"}, {"SINGLE", "20ms"},
 	}
 	const ofGroups = 10 // from there on
 	switch g.r.IntN(8) {

@@ -157,7 +157,7 @@ func TestGroupIdle(t *testing.T) {
 		{`XLEN s`, `:1`},
 		{`SLEEP 1`, ``},
 		{`XLEN s`, `:0`},
-		{`XGROUP CFGGET s idle`, `*20[…, "lost", :1, …]`},
+		{`XGROUP CFGGET s idle`, `*38[…, "lost", :1, …]`},
 		{`XCFGGET s`, `*26[…, "deleted-acked", :1, "rejected", :0, "delayed", :0, "lost", :1]`},
 		// a group that asks again keeps entries again
 		{`XREADGROUP GROUP idle c STREAMS s >`, `*-1`},

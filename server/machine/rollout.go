@@ -154,9 +154,18 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 	o.seen = to
 	m.policies, m.atMS = policies, atMS
 	if more {
-		if db := slices.Index(m.dbs, o.home); db >= 0 {
-			m.Changed(db, []byte(o.key), Ready)
-		}
+		m.ready(o)
+	}
+}
+
+// ready tells the observer that clients who wait for o may be served.
+func (m *Machine) ready(o *Object) {
+	if m.Observer == nil {
+		return
+	}
+	if db := slices.Index(m.dbs, o.home); db >= 0 {
+		m.readyKey = append(m.readyKey[:0], o.key...)
+		m.Changed(db, m.readyKey, Ready)
 	}
 }
 

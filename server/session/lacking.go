@@ -15,5 +15,5 @@ func (n *Node) LogLacking(op *machine.Op, l policy.Lack) {
 	case len(op.Group) > 0:
 		fields = append(fields, "group", n.Settings.ForLog(string(op.Group)))
 	}
-	n.Logger.Warn("an option needs another one", append(fields, "option", l.Option.String(), "missing", l.Needs, "reason", l.String())...)
+	n.Logger.Warn("an option needs another one", append(fields, "option", l.Option.String(), "missing", l.Need.String(), "reason", l.String())...)
 }

@@ -90,6 +90,9 @@ func addEntry(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object,
 	if o.Rules != nil {
 		retainAdded(m, at.DB, key, o, id, at.ClockMS())
 	}
+	if o.Groups.Flows() {
+		o.Groups.WatchBacklogs(o.Stream, at.ClockMS())
+	}
 	m.Changed(at.DB, key, machine.Dirty|machine.Ready)
 }
 
@@ -192,6 +195,7 @@ func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 		t.Keep, t.KeptFrom = func(id stream.ID) bool { return needed(o, id) }, o.Groups.UnreadFrom()
 		if o.Rules != nil && o.Rules.GroupIdleMS > 0 {
 			t.KeptFrom, _ = readTo(o).Next()
+			t.Removed = o.Groups.Gone // an idle group may need the entry
 		}
 	case policy.DelRef:
 		t.Removed = o.Groups.Drop
@@ -235,7 +239,7 @@ func applyXTrim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	removed := trimStream(m, o, op)
 	if removed > 0 {
 		m.Event(op.DB, 't', "xtrim", op.Key)
-		m.Changed(op.DB, op.Key, machine.Dirty)
+		m.Changed(op.DB, op.Key, trimmed(o))
 	}
 	w.Int(removed)
 	return changedIf(removed > 0)
@@ -256,7 +260,7 @@ func applyXDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	m.WillChange(o)
 	var removed, cancelled int64
 	for _, id := range op.IDs {
-		if o.Stream.Delete(id) {
+		if deleteEntry(o, id) {
 			removed++
 		} else if o.Stream.CancelDelayed(id) {
 			cancelled++
@@ -300,7 +304,7 @@ func applyXDelEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 			o.Groups.Drop(id)
 			dropped = true
 		}
-		if o.Stream.Delete(id) {
+		if deleteEntry(o, id) {
 			removed = true
 			w.Int(deleteDone)
 		} else {
@@ -344,10 +348,10 @@ func applyXSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		return 0
 	}
 	m.WillChange(o)
-	if last.Less(s.LastID()) {
-		o.Groups.Revive()
+	back := last.Less(s.LastID())
+	if o.Stream.SetID(last, deleted, added); back {
+		revive(o)
 	}
-	o.Stream.SetID(last, deleted, added)
 	return machine.Changed
 }
 

@@ -66,13 +66,14 @@ func applyXGroupSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	w.OK()
 	m.Event(op.DB, 't', "xgroup-setid", op.Key)
 	last, entriesRead := startOf(o, op), entriesReadOf(o, op)
-	if g.LastID() == last && g.EntriesRead() == entriesRead {
+	if g.LastID() == last && g.EntriesRead() == entriesRead && g.Flow() == nil {
 		return 0
 	}
 	g = changeGroup(m, o, op.Group)
 	g.SetLastID(last)
 	g.SetEntriesRead(entriesRead)
 	groupMoves(o, g)
+	g.LookSoon(o.Stream, op.AtMS)
 	return machine.Changed
 }
 
@@ -157,10 +158,13 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 	}
 	g = changeGroup(m, o, op.Group)
 	released := int64(0)
-	if l := lifeIn(m, op, op.Key, o, g); l.retries() {
-		if released = g.ReleaseOwned(g.Consumer(op.Consumer), op.AtMS, func() bool { return op.Improved(machine.Strict, 3) }); released > 0 {
-			m.Changed(op.DB, op.Key, machine.Ready)
-		}
+	if l, c := lifeIn(m, op, op.Key, o, g), g.Consumer(op.Consumer); g.IsSingle(c) {
+		released = g.ReleaseOwned(c, g.FirstDue(op.AtMS), func() bool { return false })
+	} else if l.retries() {
+		released = g.ReleaseOwned(c, op.AtMS, func() bool { return op.Improved(machine.Strict, 3) })
+	}
+	if released > 0 {
+		m.Changed(op.DB, op.Key, machine.Ready)
 	}
 	dropped, _ := g.DeleteConsumer(op.Consumer)
 	if dropped > 0 {
@@ -186,7 +190,7 @@ func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	l := lifeIn(m, op, op.Key, o, changeGroup(m, o, op.Group))
 	var acked int64
 	for _, id := range op.IDs {
-		if l.leave(id) {
+		if l.heardFrom(id); l.leave(id) {
 			acked++
 		}
 	}
@@ -227,9 +231,9 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		return 0
 	}
 	g = changeGroup(m, o, op.Group)
-	acked, deleted := false, false
+	l, acked, deleted := lifeIn(m, op, op.Key, o, g), false, false
 	for _, id := range op.IDs {
-		if !g.Ack(id) {
+		if l.heardFrom(id); !g.Ack(id) {
 			w.Int(deleteAbsent)
 			continue
 		}
@@ -242,7 +246,7 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		if op.Flags&machine.RefDelete != 0 {
 			o.Groups.Drop(id)
 		}
-		if o.Stream.Delete(id) {
+		if deleteEntry(o, id) {
 			deleted = true
 		}
 		w.Int(deleteDone)
@@ -274,6 +278,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 			continue
 		}
 		p.ID = id
+		l.heardFrom(id)
 		l.giveBack(op, p)
 		nacked++
 	}

@@ -21,7 +21,7 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		last := ids[len(ids)-1]
 		ids = ids[:len(ids)-1]
 		if g.LastID().Less(last) {
-			g.SetLastID(last)
+			g.SkipTo(last)
 			letGo(o)
 			changed = true
 		}
@@ -113,6 +113,7 @@ func (k *claiming) take(p groups.Pending, c *stream.Cursor) {
 	if justID {
 		appendID(k.w, p.ID)
 	} else {
+		k.g.CountDelivery(p.ID, k.op.AtMS)
 		appendEntry(k.w, c)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
@@ -38,7 +39,7 @@ func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
 		return true
 	}
 	fields := find.c.Fields(nil)
-	if from, dead := fieldOf(fields, deadStream); dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
+	if from, dead := field.Get(fields, deadStream); dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
 		l.lone = true
 		l.trouble("'" + p.ID.String() + "' is a dead letter already. XGROUP CFGSET key group DLQ key names a stream for it")
 		return false
@@ -85,16 +86,6 @@ func (l *lifeOf) trouble(why string) {
 	if !l.again {
 		trouble(l.m, l.key, "dead letters stay in the group: "+why)
 	}
-}
-
-// fieldOf returns the value of a field. If several fields have the name, it takes the last one.
-func fieldOf(fields [][]byte, name string) (value []byte, ok bool) {
-	for i := len(fields) - 2; i >= 0; i -= 2 {
-		if string(fields[i]) == name {
-			return fields[i+1], true
-		}
-	}
-	return nil, false
 }
 
 // checkDeadLetters returns an error if op sets a DLQ that cannot take dead letters now. Ops that

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -24,7 +25,11 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 	case rules == nil || rules.DelayField == "" || op.Flags&machine.AddAutoID == 0:
 		return op.ClockMS(), nil
 	}
-	value, ok := fieldOf(op.Args, rules.DelayField)
+	value, ok := field.Get(op.Args, rules.DelayField)
+	if !ok {
+		value, ok = field.Find(rules.DelayField, func(name string) ([]byte, bool) { return field.Get(op.Args, name) })
+		ok = ok && op.Improved(machine.AddPath, 3)
+	}
 	if !ok {
 		return op.ClockMS(), nil
 	}

@@ -182,7 +182,12 @@ func (d *delivery) result() machine.Result {
 
 // news serves '>': with CLAIM (minIdle not negative) what has been pending too long, then what was never delivered.
 func (d *delivery) news(minIdle int64) (n int) {
-	if d.life.rules != nil {
+	switch {
+	case paused(d.g):
+		return 0
+	case d.g.Flow() != nil:
+		return d.flowing(minIdle)
+	case d.life.rules != nil:
 		n = d.again(minIdle >= 0)
 	}
 	if minIdle < 0 {
@@ -259,12 +264,11 @@ func (d *delivery) overdue(minIdle int64) int {
 		if d.spent(&p, &find) {
 			return true
 		}
-		idle := max(d.op.AtMS-p.SinceMS, 0)
-		if !d.room.admitEntry(&find.c, intSize(idle)+intSize(p.Count)) {
+		if !d.write(&find.c, true, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
 			return false
 		}
-		appendClaimed(d.w, &find.c, idle, p.Count)
 		d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
+		d.g.CountDelivery(p.ID, d.op.AtMS)
 		n++
 		return true
 	})
@@ -331,6 +335,7 @@ func (d *delivery) history(after stream.ID) int {
 		}
 		if there {
 			d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
+			d.g.CountDelivery(p.ID, d.op.AtMS)
 			d.changed = true
 		}
 		scratchOf(d.life.m).lastRead = p.ID

@@ -70,10 +70,7 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 			n = c.Pending()
 		}
 	} else {
-		if last := g.LastID(); o.Stream.Len() > 0 && last.Less(o.Stream.LastEntryID()) {
-			from, _ := last.Next()
-			n = o.Stream.Count(from, stream.MaxID)
-		}
+		n = g.NumUnread(o.Stream)
 		if op.N[3] >= 0 || g.Rules() != nil {
 			n += g.NumPending()
 		}

@@ -21,7 +21,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	changed := blockedIn(o, op.Args, op.AtMS) || op.N[1] > 0
 	limit := op.N[0]
 	n := promote(m, op.DB, o, op.AtMS, limit)
-	ready := false
+	ready, steps := false, groups.FlowSteps
 	o.Groups.EachDue(op.AtMS, func(g *groups.Group) {
 		l := lifeIn(m, op, op.Key, o, g)
 		failed := l.timeouts(limit - n)
@@ -29,6 +29,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		due, waits := l.g.FirstRetry()
 		ready = ready || failed > 0 || waits && due <= op.AtMS
 		changed = l.removeStale() || changed
+		changed = l.catchUp(&steps) || changed
 		n += failed
 	})
 	n += retain(m, op.DB, o, op.AtMS, limit-n)
@@ -121,14 +122,14 @@ func resume(o *machine.Object, nowMS, awayMS int64) {
 	}
 }
 
-// holds reports whether g has VISIBILITY and a consumer holds an entry of it.
+// holds reports whether a time runs for a consumer of g: the VISIBILITY of an entry, or SINGLE.
 func holds(g *groups.Group) bool {
 	r := g.Rules()
-	if r == nil || r.VisibilityMS == 0 {
+	if r == nil {
 		return false
 	}
 	_, held := g.HeldBound()
-	return held
+	return held && r.VisibilityMS > 0 || g.Active() != nil
 }
 
 // preparedAtOnce is how many groups PrepareDue looks at: each takes a microsecond or two.
@@ -150,11 +151,12 @@ func PrepareDue(m *machine.Machine, db int, key []byte) (more bool) {
 }
 
 // WatchesReaders reports whether StreamDue has to know which consumers block in a read of the
-// stream at key. CONSUMERTTL and GROUPIDLE need that, because a blocked consumer counts as asking.
+// stream at key. CONSUMERTTL, SINGLE and GROUPIDLE need that, because a blocked consumer counts as
+// asking.
 func WatchesReaders(m *machine.Machine, db int, key []byte) bool {
 	o := m.StreamAt(db, key)
 	if o == nil {
 		return false
 	}
-	return watchesIdle(o) || o.Groups.LosesConsumers()
+	return watchesIdle(o) || o.Groups.WatchesConsumers()
 }

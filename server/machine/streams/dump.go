@@ -42,8 +42,8 @@ func joinStream(m *machine.Machine, o *machine.Object, v *rdb.Value) error {
 	if v.Producers {
 		joinProducers(o.Stream.Idmp(), v.Stream.Idmp())
 	}
-	if v.Stream.Len() > 0 && !passed.Less(v.Stream.FirstID()) {
-		o.Groups.Revive()
+	if v.Stream.Len() > 0 && !passed.Less(v.Stream.FirstID()) || o.Groups.Flows() && o.Stream.LastID().Less(passed) {
+		revive(o)
 	}
 	recount(o, v.Groups, o.Stream.EntriesAdded()-added-v.Stream.Len())
 	v.Groups.Ascend(func(from *groups.Group) bool {

@@ -40,9 +40,13 @@ type GroupFigures struct {
 	Stuck     int64 // retries whose dead letters no stream can take
 	OldestMS  int64 // delivery time of the entry held longest; 0: none is held
 	Counters  groups.Counters
+	Paused    bool
+	// WaitingMS is the time in the id of the oldest unread entry, if held entries can keep a key of
+	// the group waiting. It is 0 otherwise, and in a paused group.
+	WaitingMS int64
 }
 
-// figuresOf measures a group of o. It leaves out OldestMS, which can be slow to compute.
+// figuresOf measures a group of o. It leaves out OldestMS and WaitingMS, which take longer.
 func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	lag, known := g.Lag(o.Stream)
 	if !known {
@@ -50,7 +54,7 @@ func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	}
 	return GroupFigures{
 		Name: string(g.Name()), Consumers: g.NumConsumers(), Lag: lag, Pending: g.NumPending(), Retries: g.NumRetries(), Stuck: g.NumStuck(), Nacked: g.NumNacked(),
-		Counters: g.Counted(),
+		Counters: g.Counted(), Paused: paused(g),
 	}
 }
 
@@ -92,6 +96,10 @@ func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64
 	for _, g := range mostBehind(o, mostGroups) {
 		group := figuresOf(o, g)
 		group.OldestMS, _ = g.OldestHeld()
+		if r := g.Rules(); r != nil && !r.Paused && (r.Flow.Order || r.Flow.KeyPending > 0) {
+			oldest, _ := g.OldestUnread(s)
+			group.WaitingMS = timeOf(oldest)
+		}
 		f.Groups = append(f.Groups, group)
 	}
 	return f, true

@@ -169,6 +169,7 @@ func answerID(m *machine.Machine, w *resp.Writer, id stream.ID) {
 type scratch struct {
 	idText   stream.IDText
 	auto     autoClaim
+	dealer   groups.Dealer
 	lastRead stream.ID  // the last that XPENDING, or XREADGROUP with an id, has listed: Pieces goes on behind it
 	noteBuf  []byte     // of delayed
 	trimOp   machine.Op // of promote

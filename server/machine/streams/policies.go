@@ -153,21 +153,24 @@ func groupRules(m *machine.Machine, o *machine.Object, g *groups.Group) *policy.
 // setRules puts rules in force for g.
 func setRules(m *machine.Machine, o *machine.Object, g *groups.Group, rules *policy.GroupRules) (more bool) {
 	before := g.Rules()
-	if before == nil && rules == nil {
+	if before == nil && rules == nil && g.Flow() == nil {
 		return false
 	}
 	g.SetRules(rules)
 	if g.NumStuck() > 0 && m.AtMS() != 0 {
 		reviewStuck(m, o, g, before)
 	}
+	if m.AtMS() != 0 {
+		more = regulate(m, o, g, before)
+	}
 	if rules == nil || rules.VisibilityMS == 0 || before != nil && before.VisibilityMS > 0 {
-		return false
+		return more
 	}
 	// While a snapshot is read, atMS is 0: the snapshot has the new times already.
 	if _, held := g.HeldBound(); held && m.AtMS() != 0 {
 		g.Restart(m.AtMS(), math.MaxInt64)
 	}
-	return g.NumNacked() > 0
+	return more || g.NumNacked() > 0
 }
 
 // PolicyOf returns the policy that an XPolicySet sets.

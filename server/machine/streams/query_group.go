@@ -178,7 +178,7 @@ func infoEntry(w *resp.Writer, c stream.Cursor) {
 // infoProgress writes how far a group has read, null where it is unknown.
 func infoProgress(w *resp.Writer, s *stream.Stream, g *groups.Group) {
 	w.BulkString("entries-read")
-	if n := g.EntriesRead(); n >= 0 {
+	if n := g.Read(s); n >= 0 {
 		w.Int(n)
 	} else {
 		w.Null()

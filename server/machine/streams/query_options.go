@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/streamd/streamd/policy"
@@ -16,12 +17,13 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	n := o.Stream.Counted()
 	settings := m.Policies().Explain(policy.OfStreams, o.Key(), "", o.Stream.Options())
 	lacks := policy.Lacking(settings)
-	infoSettings(w, settings, 5+min(len(lacks), 1))
+	later := infoSettings(w, settings, 5+min(len(lacks), 1))
 	infoInt(w, "trimmed", n.Trimmed)
 	infoInt(w, "deleted-acked", n.DeletedAcked)
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
 	infoInt(w, "delayed", n.Delayed)
 	infoInt(w, "lost", n.Lost)
+	infoValues(w, later)
 	infoMissing(w, lacks)
 	return 0
 }
@@ -34,12 +36,13 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	n := g.Counted()
 	settings := m.Policies().Explain(policy.OfGroups, o.Key(), string(op.Group), g.Options())
 	lacks := policy.Lacking(settings)
-	infoSettings(w, settings, 5+min(len(lacks), 1))
+	later := infoSettings(w, settings, 5+min(len(lacks), 1))
 	infoInt(w, "retried", n.Retried)
 	infoInt(w, "timeouts", n.Timeouts)
 	infoInt(w, "dead-letters", n.DeadLetters)
 	infoInt(w, "lost", n.Lost)
 	infoInt(w, "dead-letters-waiting", g.NumStuck())
+	infoValues(w, later)
 	infoMissing(w, lacks)
 	return 0
 }
@@ -60,9 +63,19 @@ func infoMissing(w *resp.Writer, lacks []policy.Lack) {
 	}
 }
 
-// infoSettings begins a map with the options in force. The caller adds `more` pairs.
-func infoSettings(w *resp.Writer, settings []policy.Setting, more int) {
+// infoSettings begins a map for the options in force and `more` other pairs. It writes the options
+// of release 0.2.0, and returns the others. The caller writes those after its counters, so that
+// all pairs of that release keep their places.
+func infoSettings(w *resp.Writer, settings []policy.Setting, more int) (later []policy.Setting) {
 	w.Map(len(settings) + more)
+	if first := slices.IndexFunc(settings, func(s policy.Setting) bool { return s.Option.Row().Since > 2 }); first >= 0 {
+		settings, later = settings[:first], settings[first:]
+	}
+	infoValues(w, settings)
+	return later
+}
+
+func infoValues(w *resp.Writer, settings []policy.Setting) {
 	for _, s := range settings {
 		w.BulkString(s.Option.String())
 		w.BulkString(s.Text)
@@ -115,7 +128,7 @@ func queryXPolicyExplain(m *machine.Machine, op *machine.Op, w *resp.Writer) mac
 	for _, l := range lacks {
 		w.Array(3)
 		w.BulkString(missing)
-		w.BulkString(l.Needs)
+		w.BulkString(l.Need.String())
 		w.BulkString(l.String())
 	}
 	return 0

@@ -72,22 +72,12 @@ func (h *topQueues) add(q *queueFigures, most int) {
 func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group) queueFigures {
 	s := o.Stream
 	q := queueFigures{key: o.Key(), delayed: s.NumDelayed()}
-	from, more := stream.MinID, true
-	if g != nil {
-		q.group, q.grouped = figuresOf(o, g), true
-		from, more = g.LastID().Next()
-	}
-	oldest, any := stream.ID{}, false
-	if more && !s.LastEntryID().Less(from) {
-		q.unread = s.Count(from, stream.MaxID)
-		if next := s.Scan(from, stream.MaxID); next.Next() {
-			oldest, any = next.ID(), true
-		}
-	}
 	if g == nil {
-		q.oldestMS = ageOf(m, oldest)
+		q.unread, q.oldestMS = s.Len(), ageOf(m, s.FirstID())
 		return q
 	}
+	q.group, q.grouped, q.unread = figuresOf(o, g), true, g.NumUnread(s)
+	oldest, any := g.OldestUnread(s)
 	if first, pending := g.FirstPending(); pending && (!any || first.Less(oldest)) {
 		oldest = first
 	}

@@ -30,17 +30,8 @@ func (d *delivery) again(claiming bool) (n int) {
 		if d.spent(&p, &find) {
 			return true
 		}
-		idle, extra := max(d.op.AtMS-p.SinceMS, 0), int64(0)
-		if claiming {
-			extra = intSize(idle) + intSize(p.Count)
-		}
-		if !d.room.admitEntry(&find.c, extra) {
+		if !d.write(&find.c, claiming, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
 			return false
-		}
-		if claiming {
-			appendClaimed(d.w, &find.c, idle, p.Count)
-		} else {
-			appendEntry(d.w, &find.c)
 		}
 		n++
 		if d.op.Flags&machine.ReadNoAck != 0 {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -72,7 +73,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 			continue
 		}
 		m.WillChange(o)
-		o.Stream.Delete(id)
+		deleteEntry(o, id)
 		o.Groups.Drop(id) // a group that reads the dead letters has no more to do with this one
 		moved++
 	}
@@ -190,8 +191,8 @@ func readDeadLetter(fields [][]byte) deadLetter {
 		return deadLetter{fields: fields}
 	}
 	letter := deadLetter{fields: fields[:own], stream: fields[own+1]}
-	letter.group, _ = fieldOf(fields[own:], deadGroup)
-	text, _ := fieldOf(fields[own:], deadID)
+	letter.group, _ = field.Get(fields[own:], deadGroup)
+	text, _ := field.Get(fields[own:], deadID)
 	id, ok := stream.ParseID(text, 0)
 	if !ok || letter.group == nil {
 		return deadLetter{fields: fields}
@@ -248,7 +249,7 @@ func passOver(m *machine.Machine, o *machine.Object, id stream.ID) {
 	})
 	for _, name := range names {
 		g := o.Groups.Get(name)
-		if from, ok := g.LastID().Next(); ok {
+		if from, ok := g.LastID().Next(); ok && g.Flow() == nil {
 			if next := o.Stream.Scan(from, stream.MaxID); next.Next() && next.ID() == id {
 				g.Advance(o.Stream, id) // the group has read all entries before
 				continue

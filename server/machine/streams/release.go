@@ -18,7 +18,7 @@ func needed(o *machine.Object, id stream.ID) bool {
 	if !o.Groups.Referenced(id) {
 		return false
 	}
-	return o.Rules == nil || o.Groups.Needs(id, disregards(o))
+	return o.Rules == nil && !o.Groups.Flows() || o.Groups.Needs(id, disregards(o))
 }
 
 // disregards reports whether o has GROUPIDLE: then groups that have not asked for entries for that
@@ -33,18 +33,16 @@ func readTo(o *machine.Object) stream.ID { return o.Groups.ReadTo(disregards(o))
 func received(o *machine.Object, id stream.ID) bool {
 	received := false
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		received = g.Began().Less(id) && !g.LastID().Less(id)
+		received = g.Began().Less(id) && (!g.LastID().Less(id) || g.ReadAhead(id))
 		return !received
 	})
 	return received
 }
 
-// eachUnneeded calls visit for each entry that all groups have read and no group needs, starting at
-// the id `from`. It ends when visit returns false or limit entries were looked at. visit may remove
-// the entry. It returns how many entries were looked at and the id at which it stopped, MaxID at
-// the end of the stream.
-func eachUnneeded(o *machine.Object, from stream.ID, limit int64, visit func(stream.ID) bool) (n int64, at stream.ID) {
-	end := readTo(o)
+// eachUnneeded calls visit for each entry from `from` to `end` that no group needs. It ends when
+// visit returns false or limit entries were looked at. visit may remove the entry. It returns how
+// many entries were looked at and the id at which it stopped, MaxID after the last entry.
+func eachUnneeded(o *machine.Object, from, end stream.ID, limit int64, visit func(stream.ID) bool) (n int64, at stream.ID) {
 	c := o.Stream.Scan(from, end)
 	for c.Next() {
 		id := c.ID()
@@ -104,7 +102,7 @@ func missed(o *machine.Object, id stream.ID) {
 	o.Groups.EachIdle(func(g *groups.Group) {
 		if g.Needs(id) {
 			lost = true
-			if g.LastID().Less(id) {
+			if g.LastID().Less(id) && !g.ReadAhead(id) {
 				unread = append(unread, g.Name())
 			}
 		}
@@ -114,6 +112,7 @@ func missed(o *machine.Object, id stream.ID) {
 		o.Groups.Get(name).Counters().Lost++
 	}
 	if lost {
+		o.Groups.Gone(id)
 		o.Stream.Counters().Lost++
 	}
 }
@@ -135,7 +134,11 @@ func review(o *machine.Object, limit int64) int64 {
 	if marks.Review.IsZero() || limit <= 0 {
 		return 0
 	}
-	n, at := eachUnneeded(o, marks.Review, limit, func(id stream.ID) bool {
+	end := readTo(o)
+	if o.Groups.Flows() {
+		end = maxID(end, o.Groups.HighestRead())
+	}
+	n, at := eachUnneeded(o, marks.Review, end, limit, func(id stream.ID) bool {
 		if received(o, id) {
 			o.Stream.TrimEntry(id)
 			o.Stream.Counters().DeletedAcked++

@@ -33,7 +33,7 @@ func retain(m *machine.Machine, db int, o *machine.Object, nowMS, limit int64) (
 		m.Event(db, 't', "xtrim", key)
 	}
 	if o.Stream.Len() < length {
-		m.Changed(db, key, machine.Dirty)
+		m.Changed(db, key, trimmed(o))
 	}
 	return n
 }
@@ -115,12 +115,12 @@ func neededOf(o *machine.Object, n int64) (needed int64) {
 	if o.Groups.Len() == 0 {
 		return 0
 	}
-	unread := o.Groups.UnreadFrom()
+	unread, flows := o.Groups.UnreadFrom(), o.Groups.Flows()
 	for c := o.Stream.Scan(stream.MinID, stream.MaxID); n > 0 && c.Next(); n-- {
-		if !c.ID().Less(unread) {
+		if !flows && !c.ID().Less(unread) {
 			return needed + n
 		}
-		if o.Groups.Referenced(c.ID()) {
+		if o.Groups.Referenced(c.ID()) && (!flows || o.Groups.Needs(c.ID(), false)) {
 			needed++
 		}
 	}
@@ -134,7 +134,7 @@ func trimUnneeded(o *machine.Object, young stream.ID, limit int64) int64 {
 	if marks.HeldTo == stream.MaxID || !full(o) && !maxID(marks.HeldTo, o.Stream.FirstID()).Less(young) {
 		return 0
 	}
-	n, at := eachUnneeded(o, marks.HeldTo, limit, func(id stream.ID) bool {
+	n, at := eachUnneeded(o, marks.HeldTo, readTo(o), limit, func(id stream.ID) bool {
 		if !full(o) && !id.Less(young) {
 			return false
 		}

@@ -33,10 +33,16 @@ func deliverable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
 	if err != nil || g == nil || op.IDs[i] != stream.MaxID {
 		return true
 	}
-	if o.Stream.Len() > 0 && g.LastID().Less(o.Stream.LastEntryID()) {
+	f := g.Flow()
+	switch {
+	case paused(g):
+		return false
+	case f != nil && g.Offers(o.Stream, op.Consumer, nowMS):
+		return true
+	case f == nil && o.Stream.Len() > 0 && g.LastID().Less(o.Stream.LastEntryID()):
 		return true
 	}
-	if r := g.Rules(); r != nil && r.VisibilityMS > 0 {
+	if r := g.Rules(); r != nil && r.VisibilityMS > 0 && !r.Flow.On() {
 		if due, waits := g.FirstRetry(); waits && due <= nowMS || g.NumNacked() > 0 {
 			return true
 		}
@@ -98,7 +104,7 @@ func ClaimDueMS(m *machine.Machine, op *machine.Op, nowMS int64) (ms int64, ok b
 	oldest := nowMS + max(leastLookMS-op.N[3], 0)
 	for _, key := range op.Args {
 		o, g, err := lookupGroup(m, op.DB, key, op.Group)
-		if err != nil || g == nil {
+		if err != nil || g == nil || paused(g) {
 			continue
 		}
 		oldest = min(oldest, dataSince(o, g, overdueSince(nowMS, op.N[3])))
@@ -107,4 +113,15 @@ func ClaimDueMS(m *machine.Machine, op *machine.Op, nowMS int64) (ms int64, ok b
 		return math.MaxInt64, true
 	}
 	return oldest + op.N[3], true
+}
+
+// ActiveConsumer returns the name of the consumer that alone may get entries from a group with
+// SINGLE. ok is false if any consumer may.
+func ActiveConsumer(m *machine.Machine, db int, key, group []byte) (name []byte, ok bool) {
+	if o := m.StreamAt(db, key); o != nil && o.Groups.Flows() {
+		if g := o.Groups.Get(group); g != nil && g.Active() != nil {
+			return g.Active().Name(), true
+		}
+	}
+	return nil, false
 }

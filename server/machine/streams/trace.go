@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
@@ -168,7 +169,7 @@ func (s *letterSearch) look(m *machine.Machine, op *machine.Op, most int64) {
 				continue
 			}
 			tail := fields[len(letter.fields):]
-			consumer, _ := fieldOf(tail, deadConsumer)
+			consumer, _ := field.Get(tail, deadConsumer)
 			s.found = append(s.found, tracedLetter{
 				key: s.keys[0], id: c.ID(), group: string(letter.group), consumer: string(consumer), atMS: numberOf(tail, deadAt), count: numberOf(tail, deadDeliveries),
 			})
@@ -178,7 +179,7 @@ func (s *letterSearch) look(m *machine.Machine, op *machine.Op, most int64) {
 
 // numberOf returns the number in a field, 0 if there is none.
 func numberOf(fields [][]byte, name string) int64 {
-	text, _ := fieldOf(fields, name)
+	text, _ := field.Get(fields, name)
 	n, _ := resp.ParseInt(text)
 	return n
 }
@@ -314,9 +315,9 @@ func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, se
 	case pending:
 		t.row(0, traceNack, name, "", p.Count)
 	case !o.Stream.Has(id), search.has(g.Name()):
-	case g.LastID().Less(id) && !g.PassesOver(id):
+	case g.Unread(id):
 		t.row(0, traceUnread, name, "", 0)
-	case g.LastID().Less(id), !g.Start().Less(id), !g.Began().Less(id), neverRead(g):
+	case g.PassesOver(id), !g.Start().Less(id), !g.Began().Less(id), neverRead(g):
 		t.row(0, traceSkipped, name, "", 0)
 	case search.cut && g.Counted().DeadLetters > 0:
 		t.row(0, traceUnclear, name, "", 0)
@@ -328,7 +329,7 @@ func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, se
 // neverRead reports whether no consumer has read from g yet. In that case, all entries up to g's
 // last id were skipped, not delivered.
 func neverRead(g *groups.Group) bool {
-	read := g.EntriesRead() >= 0 || g.NumPending() > 0
+	read := g.EntriesRead() >= 0 || g.Flow() != nil || g.NumPending() > 0
 	g.Ascend(func(c *groups.Consumer) bool {
 		read = read || c.ActiveMS > 0
 		return !read

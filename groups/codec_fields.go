@@ -1,0 +1,99 @@
+package groups
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/stream"
+)
+
+// From version 4 on, each group ends with tagged fields: a tag and its content for each field that
+// the group has, by ascending tags, then tagEnd. A new field needs only a new tag.
+const (
+	tagEnd = iota
+	// v 1 if a consumer is active, then its name · v 1 if it has lapsed
+	// z look at ms · v 1 if sweeping · the flow.State
+	tagFlow
+)
+
+// hasFields reports whether the group has a tagged field.
+func (g *Group) hasFields() bool { return g.flowing() != nil }
+
+func (e *encoder) fields(g *Group) {
+	if f := g.flowing(); f != nil {
+		e.uint(tagFlow)
+		e.flow(f)
+	}
+	e.uint(tagEnd)
+}
+
+func (d *decoder) fields(g *Group) {
+	for last := uint64(tagEnd); d.err == nil; {
+		switch tag := d.uint(); {
+		case tag == tagEnd:
+			return
+		case tag <= last:
+			d.fail("fields out of order")
+		case tag == tagFlow:
+			d.flow(g)
+			last = tag
+		default:
+			d.err = fmt.Errorf("%w: groups with field %d", stream.ErrNewer, tag)
+		}
+	}
+}
+
+func (e *encoder) bool(on bool) {
+	if on {
+		e.uint(1)
+	} else {
+		e.uint(0)
+	}
+}
+
+func (d *decoder) bool() bool {
+	n := d.uint()
+	if n > 1 {
+		d.fail("bad flag")
+	}
+	return n == 1
+}
+
+func (e *encoder) flow(f *flowing) {
+	if e.bool(f.active != nil); f.active != nil {
+		e.name(f.active)
+		e.bool(f.lapsed)
+	}
+	e.int(f.lookAtMS)
+	e.bool(f.sweeping)
+	if e.err == nil {
+		e.buf, e.err = f.Encode(e.buf, e.w)
+	}
+}
+
+func (d *decoder) flow(g *Group) {
+	f := new(flowing)
+	if d.bool() {
+		c := g.Consumer(d.name())
+		if c == nil {
+			d.fail("unknown active consumer")
+			return
+		}
+		f.active, f.lapsed = c.name, d.bool()
+	}
+	if f.lookAtMS, f.sweeping = d.int(), d.bool(); d.err != nil {
+		return
+	}
+	var err error
+	if f.State, d.src, err = flow.Decode(d.src, g.Status); err != nil {
+		d.fail(err.Error())
+		return
+	}
+	if f.Looked().Less(g.last) || f.active != nil && f.Rules().SingleMS == 0 {
+		d.fail("the flow does not fit its group")
+		return
+	}
+	g.extend().flow = f
+	g.home.flows++
+	g.flowChanged(f)
+}

@@ -1,0 +1,375 @@
+package groups
+
+import (
+	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/stream"
+)
+
+// The number of steps of an op decides how far a flow gets, so replicas must agree on these
+// constants. A step takes a few tenths of a microsecond.
+const (
+	// FlowSteps is how many steps one op spends on entries that it does not deliver.
+	FlowSteps = 2048
+	// fewSteps replaces FlowSteps for readers while CatchUp works through a long backlog.
+	fewSteps = 64
+	// lookEveryMS is how often CatchUp looks at more of a long backlog.
+	lookEveryMS = 2
+	// mostWatched is the largest number of groups for which WatchBacklogs does its work.
+	mostWatched = 64
+)
+
+// Dealer delivers the entries of a group that has a flow:
+//
+//	d.Begin(g, s, consumer, nowMS)
+//	for d.Next() {
+//		use(d.Entry())
+//		d.Deliver(count, true)
+//	}
+//	changed := d.End()
+//
+// Instead of calling Deliver, the caller may stop, or change the entry if it is a retry.
+type Dealer struct {
+	g       *Group
+	f       *flowing
+	s       *stream.Stream
+	to      *Consumer // nil: the consumer gets nothing
+	nowMS   int64
+	steps   int // steps left
+	changed bool
+
+	choice flow.Choice
+	entry  *stream.Cursor // stands on the entry of choice
+	found  stream.Cursor  // stands on the entry of the last seek
+	ahead  stream.Cursor  // stands on the entry Looked, if scanning is set
+	keys   flow.KeyReader
+
+	scanning bool
+}
+
+// Begin prepares deliveries to the consumer c.
+func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
+	d.begin(g, s, nowMS, FlowSteps)
+	f, active := d.f, g.Active()
+	if active != nil && active != c {
+		return
+	}
+	if active == nil && f.Rules().SingleMS > 0 {
+		g.takeOver(f, c, nowMS)
+		d.changed = true
+	}
+	if !d.prepare() {
+		return
+	}
+	if d.to = c; f.lookAtMS != 0 {
+		d.steps = min(d.steps, fewSteps)
+	}
+	if f.Rules().Turns {
+		d.lookAhead() // any entry may belong to the key whose turn it is
+	}
+}
+
+func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
+	g.mustOwn()
+	d.g, d.f, d.s, d.to, d.nowMS, d.steps = g, g.flowing(), s, nil, nowMS, steps
+	d.changed, d.scanning, d.keys.Field = false, false, d.f.Rules().KeyField
+}
+
+// prepare brings the flow up to date with the stream, the pending entries and the time. It reports
+// whether it has got far enough for deliveries.
+func (d *Dealer) prepare() bool {
+	f := d.f
+	if readTo, goneTo := d.g.SweepTo(d.s); f.sweeping || f.NeedsSweep(readTo, goneTo) {
+		d.steps, d.changed = f.Sweep(readTo, goneTo, d.steps), true
+		f.sweeping = f.NeedsSweep(readTo, goneTo)
+	}
+	if !f.Tracks() {
+		d.track()
+	}
+	if f.NeedsWake(d.nowMS) {
+		d.steps, d.changed = f.Wake(d.nowMS, d.steps), true
+	}
+	return !f.sweeping && f.Tracks()
+}
+
+// track reads the keys of pending entries that the flow does not know.
+func (d *Dealer) track() {
+	f := d.f
+	d.changed = true
+	for d.steps > 0 {
+		id, ok := f.Untracked()
+		if !ok {
+			break
+		}
+		d.trackOne(id)
+	}
+	from, tracking := f.TrackFrom()
+	if !tracking {
+		return
+	}
+	for at := d.g.Pendings(from); at.Next(); {
+		if d.steps <= 0 {
+			f.SetTrackFrom(at.Pending().ID, true)
+			return
+		}
+		d.trackOne(at.Pending().ID)
+	}
+	f.SetTrackFrom(from, false)
+}
+
+// trackOne tells the flow the key of a pending entry. It gives up a retry whose data is gone.
+func (d *Dealer) trackOne(id stream.ID) {
+	status, _ := d.g.Status(id, d.f.Rules())
+	if d.steps--; d.seek(id) {
+		key, steps := d.keyOf(&d.found)
+		d.f.Track(id, key, status)
+		d.steps -= steps
+	} else if status.Stage == flow.Asleep {
+		d.g.Ack(id)
+		d.g.Counters().Lost++
+	}
+}
+
+// seek puts d.found on the entry id, and reports whether the stream has that entry.
+func (d *Dealer) seek(id stream.ID) bool {
+	d.found = d.s.Scan(id, id)
+	return d.found.Next()
+}
+
+func (d *Dealer) keyOf(c *stream.Cursor) (key flow.Key, steps int) {
+	if d.keys.Field != "" {
+		return d.keys.Key(c)
+	}
+	return d.f.soleKey(), 1
+}
+
+// soleKey returns the key of all entries if the flow has no KEYFIELD.
+func (f *flowing) soleKey() flow.Key {
+	if f.Rules().Order {
+		return flow.OnlyKey
+	}
+	return flow.NoKey
+}
+
+// link links the first unread entry whose key is not known. It reports whether there was one.
+func (d *Dealer) link() bool {
+	id, ok := d.f.Unlinked()
+	if !ok {
+		return false
+	}
+	steps := 1
+	if d.seek(id) {
+		var key flow.Key
+		key, steps = d.keyOf(&d.found)
+		d.f.Link(key)
+	} else {
+		d.f.Gone(id)
+	}
+	d.steps, d.changed = d.steps-steps, true
+	return true
+}
+
+// advance puts d.ahead on the next entry of the stream that is for this group. It returns false at
+// the end of the stream, or if the steps are used up.
+func (d *Dealer) advance() bool {
+	if !d.scanning {
+		if !d.f.Looked().Less(d.s.LastEntryID()) {
+			return false
+		}
+		from, _ := d.f.Looked().Next()
+		d.ahead, d.scanning = d.s.Scan(from, stream.MaxID), true
+	}
+	for d.steps > 0 && d.ahead.Next() {
+		if !d.g.PassesOver(d.ahead.ID()) {
+			return true
+		}
+		d.f.LookFrom(d.ahead.ID())
+		d.steps, d.changed = d.steps-1, true
+	}
+	return false
+}
+
+// lookAhead reads the keys of unread entries, as far as the steps reach.
+func (d *Dealer) lookAhead() {
+	for d.steps > 0 && d.link() {
+	}
+	for d.steps > 0 && d.advance() {
+		key, steps := d.keyOf(&d.ahead)
+		d.f.Add(d.ahead.ID(), key)
+		d.steps, d.changed = d.steps-steps, true
+	}
+}
+
+// Next finds the entry that goes next, and reports whether there is one.
+func (d *Dealer) Next() bool {
+	for d.to != nil && d.f.HasRoom() && d.choose() {
+		if d.choice.Retry {
+			d.scanning = false // the caller may make it a dead letter, which changes the stream
+			return true
+		}
+		// After XGROUP SETID an unread entry may be pending. With VISIBILITY it comes again anyway.
+		if r := d.g.Rules(); r == nil || r.VisibilityMS == 0 || !d.g.holds(d.choice.ID) {
+			return true
+		}
+		d.f.Skip(d.choice)
+		d.changed = true
+	}
+	return false
+}
+
+// choose sets d.choice and d.entry. It looks at further entries only while none may go.
+func (d *Dealer) choose() bool {
+	for f := d.f; ; {
+		var ok bool
+		if d.choice, ok = f.Next(); ok {
+			if d.entry = &d.found; d.seek(d.choice.ID) {
+				return true
+			}
+			f.Gone(d.choice.ID)
+			d.changed = true
+			continue
+		}
+		if d.steps <= 0 || !f.Rules().On() || f.Rules().Turns {
+			return false
+		}
+		if d.link() {
+			continue
+		}
+		if !d.advance() {
+			return false
+		}
+		key, steps := d.keyOf(&d.ahead)
+		if d.choice, ok = f.Admit(d.ahead.ID(), key); ok || d.keys.Field == "" {
+			d.entry = &d.ahead
+			return ok // without keys, no later entry may go either
+		}
+		f.Add(d.ahead.ID(), key)
+		d.steps, d.changed = d.steps-steps, true
+	}
+}
+
+// Entry returns a cursor that stands on the entry that Next has found.
+func (d *Dealer) Entry() *stream.Cursor { return d.entry }
+
+// Retry returns the entry that Next has found, if it is pending and to be delivered again.
+func (d *Dealer) Retry() (p Pending, ok bool) {
+	if !d.choice.Retry {
+		return p, false
+	}
+	return d.g.Get(d.choice.ID)
+}
+
+// Deliver delivers the entry that Next has found, as its count-th delivery. If held is false, the
+// entry does not become pending; the caller acknowledges a retry.
+func (d *Dealer) Deliver(count int64, held bool) {
+	d.g.mustOwn()
+	d.f.Deliver(d.choice, d.nowMS, held)
+	if d.changed = true; held {
+		e := d.g.deliver(d.choice.ID, d.to, d.nowMS, count)
+		d.g.put(&e)
+	}
+}
+
+// End ends the deliveries, and reports whether the group has changed.
+func (d *Dealer) End() (changed bool) {
+	if f := d.f; d.steps <= 0 && f.Rules().On() && f.unseen(d.s) && (f.lookAtMS == 0 || f.lookAtMS > d.nowMS+lookEveryMS) {
+		f.lookAtMS, d.changed = d.nowMS+lookEveryMS, true
+	}
+	changed = d.g.settle(d.s) || d.changed
+	d.g, d.f, d.s, d.to, d.found, d.ahead = nil, nil, nil, nil, stream.Cursor{}, stream.Cursor{}
+	return changed
+}
+
+// unseen reports whether s has unread entries whose keys the flow does not know.
+func (f *flowing) unseen(s *stream.Stream) bool {
+	return f.NumUnlinked() > 0 || f.Looked().Less(s.LastEntryID())
+}
+
+// due returns when CatchUp has something to do, math.MaxInt64 if it has nothing.
+func (f *flowing) due() int64 {
+	switch {
+	case f.sweeping || !f.Tracks():
+		return 1 // at once, before any command on the stream
+	case f.lookAtMS != 0:
+		return min(f.lookAtMS, f.Due())
+	}
+	return f.Due()
+}
+
+// CatchUp does the work of a group's flow that is due at nowMS, in at most about *steps steps. It
+// subtracts the steps that it took, and reports whether the group has changed.
+func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (changed bool) {
+	f := g.flowing()
+	if f == nil || f.due() > nowMS {
+		return false
+	}
+	d.begin(g, s, nowMS, *steps)
+	ready := d.steps > 0 && d.prepare()
+	if f.lookAtMS != 0 && f.lookAtMS <= nowMS {
+		if ready && d.keys.Field != "" {
+			d.lookAhead()
+		}
+		f.lookAtMS, d.changed = 0, true // End sets it again if there is more to look at
+	}
+	*steps, g.home.freed = d.steps, true
+	return d.End()
+}
+
+// LookSoon makes CatchUp read the keys of the unread entries of s, if the group has keys and one op
+// could not read them all.
+func (g *Group) LookSoon(s *stream.Stream, nowMS int64) {
+	f := g.flowing()
+	if f == nil || f.Rules().KeyField == "" || f.lookAtMS != 0 {
+		return
+	}
+	if s.Len() >= FlowSteps/2 && f.NumUnlinked()+countAbove(s, f.Looked()) >= FlowSteps/2 {
+		g.mustOwn()
+		f.lookAtMS = nowMS + lookEveryMS
+	}
+}
+
+// WatchBacklogs is called after each append to s. Now and then it calls LookSoon, so that a reader
+// finds the keys known even if nobody has read for long.
+func (x *Set) WatchBacklogs(s *stream.Stream, nowMS int64) {
+	if s.EntriesAdded()%(FlowSteps/2) == 0 && x.Len() <= mostWatched {
+		x.updateSome(func(g *Group) bool { return g.flowing() != nil }, func(g *Group) { g.LookSoon(s, nowMS) })
+	}
+}
+
+// Offers reports whether a Dealer may have an entry for a consumer. If it returns true, the Dealer
+// delivers or gets further. If it returns false, an entry that may go later makes Set.TakeFreed
+// true, unless that entry is appended later.
+func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
+	f := g.flowing()
+	if active := g.Active(); active != nil && string(active.name) != string(consumer) || f.sweeping {
+		return false
+	}
+	if _, tracking := f.TrackFrom(); tracking {
+		return false
+	}
+	if f.lapsed && string(f.active) != string(consumer) && g.Consumer(f.active).pending > 0 {
+		return true
+	}
+	if !f.Tracks() || f.NeedsSweep(g.SweepTo(s)) || !f.Full() && f.NeedsWake(nowMS) {
+		return true
+	}
+	if !f.HasRoom() {
+		return false
+	}
+	if _, ok := f.Next(); ok || !f.unseen(s) {
+		return ok
+	}
+	if f.Rules().KeyField != "" {
+		return f.lookAtMS == 0
+	}
+	_, ok := f.Admit(stream.ID{}, f.soleKey())
+	return ok || f.NumUnlinked() > 0
+}
+
+// flowDue returns when the flow of g has something to do, or a lower bound for that time.
+func (g *Group) flowDue(nowMS int64) int64 {
+	f := g.flowing()
+	if ms, active := g.LapseMS(); active { // a consumer that waits in a read is seen when something is due
+		return min(f.due(), ms, nowMS+max(f.Rules().SingleMS/StaleChecks, 1))
+	}
+	return f.due()
+}

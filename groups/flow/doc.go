@@ -1,0 +1,23 @@
+// Package flow decides which entry of a group goes next, if the group has options for order, turns,
+// limits or rates. Package groups feeds it with the entries of the stream and with each change of a
+// pending entry.
+//
+//	State ─ unread    the entries that were looked at and not delivered, in id order; the entries
+//	      │           of one key are linked
+//	      ├ keys      a record for each key with something unread or pending
+//	      ├ pending   the key and the stage of each pending entry
+//	      ├ ready     the keys that may go, in the order in which they go; retries: the same for
+//	      │           retries, if keys take no turns
+//	      └ rate, keyRates    the recent deliveries
+//
+// State.placeOf computes where a key stands, from the key's entries and the options alone. Every
+// change of a key files the key again, so State.Next only reads the first of a tree. Time comes in
+// through State.Wake, which marks retries as due and forgets old deliveries.
+//
+// A key is known by a hash of 64 bits. Two keys with the same hash count as one key: they share
+// order and limits, and lose nothing.
+//
+// All results depend only on the calls made, never on the layout in memory: a decoded State behaves
+// like the encoded one. Copy takes a microsecond for each 10,000 keys. The copies share pages, and
+// a writer copies a page whose epoch is not its own.
+package flow

@@ -1,0 +1,204 @@
+package flow
+
+import (
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/stream"
+)
+
+// place says where a key stands among the keys that may go. The zero value: the key has to wait.
+type place struct {
+	// rank is the key's item in State.ready. Without turns it is the position of the key's first
+	// unread entry. With turns it is the key's turn, followed by numberBits bits of its number.
+	rank uint64
+	// retry is the key's item in State.retries, if isRetry is set. Without turns, retries go first.
+	retry   retry
+	isRetry bool
+}
+
+const (
+	numberBits = 30
+	// servedBit is set in the turn of a key that was served, so new keys go before it.
+	servedBit = 1 << (63 - numberBits)
+	// mostTicks is when turns begin anew. One op cannot use up the ticks that are left then.
+	mostTicks = servedBit / 4 * 3
+	// fairEvery is the number of deliveries of which one is for the key that waited longest, even
+	// if new keys wait.
+	fairEvery = 10
+)
+
+// ordered reports whether the entries of a key go one at a time, in id order.
+func (s *State) ordered(key Key) bool { return s.rules.Order && key != NoKey }
+
+// MostHeld returns how many entries of a key may be held, 0 if there is no limit.
+func (s *State) MostHeld(key Key) int64 {
+	switch {
+	case key == NoKey:
+		return 0
+	case s.rules.Order:
+		return 1
+	}
+	return s.rules.KeyPending
+}
+
+// withinLimits reports whether the limits of a key allow another delivery.
+func (s *State) withinLimits(key Key, held uint32) bool {
+	most, rate := s.MostHeld(key), s.rules.KeyRate.N
+	return (most == 0 || int64(held) < most) && (rate == 0 || s.keyRates.total(key) < rate)
+}
+
+// placeOf decides whether a key may go, and when. All options about keys take effect here.
+func (s *State) placeOf(n keyNumber, k *record) place {
+	first, hasBack := s.firstBack(n)
+	isRetry := hasBack && first.stage == due
+	hasNew := k.waiting > 0 && (!hasBack || !s.ordered(k.key))
+	switch {
+	case !isRetry && !hasNew, !s.withinLimits(k.key, k.held):
+		return place{}
+	case s.rules.Turns:
+		return place{rank: k.turn<<numberBits | uint64(n)}
+	case isRetry:
+		return place{retry: retry{first.dueMS, first.id}, isRetry: true}
+	}
+	return place{rank: k.head}
+}
+
+// refile moves a key that has changed from the place `was` to its new place. It removes the record
+// of a key that has nothing left.
+func (s *State) refile(n keyNumber, k *record, was place) {
+	if is := s.placeOf(n, k); is != was {
+		if was.isRetry {
+			btrees.Of(s.retries).Delete(was.retry)
+		} else if was.rank != 0 {
+			btrees.MapOf(&s.ready).Delete(was.rank)
+		}
+		if is.isRetry {
+			btrees.Of(s.retries).Set(is.retry)
+		} else if is.rank != 0 {
+			btrees.MapOf(&s.ready).Set(is.rank, struct{}{})
+		}
+		s.freed = s.freed || was == place{}
+	}
+	if k.waiting == 0 && k.held == 0 {
+		if _, hasBack := s.firstBack(n); !hasBack {
+			s.keys.remove(n)
+		}
+	}
+}
+
+// HasRoom reports whether the limits of the whole group allow another delivery.
+func (s *State) HasRoom() bool {
+	return !s.Full() && (s.rules.Rate.N == 0 || s.rate.total(NoKey) < s.rules.Rate.N)
+}
+
+// Full reports whether MAXPENDING is reached.
+func (s *State) Full() bool { return s.rules.MaxPending > 0 && s.held >= s.rules.MaxPending }
+
+// Choice is an entry that may be delivered.
+type Choice struct {
+	ID    stream.ID
+	Retry bool // the entry is pending
+
+	at     uint64    // position of an entry in the list of unread entries, else 0
+	number keyNumber // 0: look the key up
+	key    Key
+}
+
+// Next returns the entry that goes next, among the pending entries and those that were looked at.
+// It changes nothing.
+func (s *State) Next() (c Choice, ok bool) {
+	if !s.rules.On() {
+		c.at, c.ID = s.unread.from(0)
+		return c, c.at != 0
+	}
+	if first, ok := btrees.Of(s.retries).Min(); ok {
+		t, _ := btrees.Of(s.pending).Get(tracked{id: first.id})
+		return Choice{ID: t.id, Retry: true, number: t.key}, true
+	}
+	if c.at, _, ok = btrees.MapOf(&s.ready).Min(); !ok {
+		return c, false
+	}
+	if s.rules.Turns {
+		n := s.whoseTurn(c.at)
+		if first, hasBack := s.firstBack(n); hasBack && first.stage == due {
+			return Choice{ID: first.id, Retry: true, number: n}, true
+		}
+		c.at = s.keys.get(n).head
+	}
+	c.ID, c.number = s.unread.get(c.at)
+	return c, true
+}
+
+// whoseTurn returns the key that goes next. rank is the first item of s.ready.
+func (s *State) whoseTurn(rank uint64) keyNumber {
+	const firstServed = servedBit << numberBits
+	if s.served == fairEvery-1 && rank < firstServed {
+		btrees.MapOf(&s.ready).Ascend(firstServed, func(other uint64, _ struct{}) bool {
+			rank = min(rank, other-firstServed)
+			return false
+		})
+	}
+	return keyNumber(rank % (1 << numberBits))
+}
+
+// Admit reports whether the entry after Looked may go at once, without being added first. Call it
+// only if Next has nothing and all entries are linked.
+func (s *State) Admit(id stream.ID, key Key) (c Choice, ok bool) {
+	c = Choice{ID: id, key: key, number: s.keys.find(key)}
+	if c.number == 0 {
+		return c, s.withinLimits(key, 0)
+	}
+	k := s.keys.get(c.number)
+	_, hasBack := s.firstBack(c.number)
+	return c, k.waiting == 0 && (!hasBack || !s.ordered(key)) && s.withinLimits(key, k.held)
+}
+
+// Skip marks an unread entry as read without delivering it.
+func (s *State) Skip(c Choice) {
+	if s.markRead(c.ID); c.at != 0 {
+		s.removeUnread(c.at)
+	}
+}
+
+func (s *State) markRead(id stream.ID) {
+	if s.looked.Less(id) {
+		s.looked = id
+	}
+	if s.highest.Less(id) {
+		s.highest = id
+	}
+}
+
+// Deliver records the delivery of the entry that Next or Admit has just returned. If held is false,
+// the entry does not become pending.
+func (s *State) Deliver(c Choice, nowMS int64, held bool) {
+	if !s.rules.On() {
+		s.Skip(c)
+		return
+	}
+	n, k := c.number, (*record)(nil)
+	if n != 0 {
+		k = s.keys.own(n)
+	} else {
+		n, k = s.keys.add(c.key) // keys that take turns are never admitted
+	}
+	was := s.placeOf(n, k)
+	if !c.Retry {
+		s.markRead(c.ID)
+	}
+	if c.at != 0 {
+		s.dequeue(k)
+	}
+	if s.rules.Turns {
+		s.ticks, s.served = s.ticks+1, (s.served+1)%fairEvery
+		k.turn = servedBit | s.ticks
+	}
+	s.count(k.key, nowMS)
+	t, old, replaced := tracked{id: c.ID, key: n}, tracked{}, false
+	if held {
+		old, replaced = btrees.Of(s.pending).SetHint(t, &s.delivered)
+		s.enter(t, k)
+	}
+	if s.refile(n, k, was); replaced {
+		s.withdraw(old)
+	}
+}

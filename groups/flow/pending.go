@@ -1,0 +1,183 @@
+package flow
+
+import (
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/stream"
+)
+
+// Stage says what a pending entry waits for.
+type Stage uint8
+
+// The stages.
+const (
+	Held   Stage = iota // a consumer has the entry
+	Asleep              // the entry is delivered again from a time on
+	Parked              // the entry waits for a claim, or for a place as a dead letter
+	due                 // the entry was Asleep, and Wake has seen that its time has come
+)
+
+// Status is the stage of a pending entry, and with Asleep the time.
+type Status struct {
+	Stage Stage
+	DueMS int64
+}
+
+// tracked is a pending entry whose key is known.
+type tracked struct {
+	id    stream.ID
+	dueMS int64
+	key   keyNumber
+	stage Stage
+}
+
+func trackedLess(a, b tracked) bool { return a.id.Less(b.id) }
+
+// retry is a pending entry with the time from which on it is delivered again.
+type retry struct {
+	dueMS int64
+	id    stream.ID
+}
+
+func retryLess(a, b retry) bool { return a.dueMS < b.dueMS || a.dueMS == b.dueMS && a.id.Less(b.id) }
+
+// backItem is a pending entry that is not held. The first item of a key is its next retry: in a key
+// with order the lowest id, otherwise the most overdue entry.
+type backItem struct {
+	tracked
+	orderMS int64
+}
+
+func backLess(a, b backItem) bool {
+	if a.key != b.key {
+		return a.key < b.key
+	}
+	return retryLess(retry{a.orderMS, a.id}, retry{b.orderMS, b.id})
+}
+
+func (s *State) backItemOf(t tracked, k *record) backItem {
+	switch {
+	case s.ordered(k.key):
+		return backItem{t, 0}
+	case t.stage == due:
+		return backItem{t, t.dueMS}
+	}
+	return backItem{t, Never}
+}
+
+// firstBack returns the first item of a key in s.back.
+func (s *State) firstBack(n keyNumber) (first tracked, ok bool) {
+	if btrees.Of(s.back).Len() == 0 {
+		return first, false
+	}
+	btrees.Of(s.back).Ascend(backItem{tracked{key: n}, -Never - 1}, func(b backItem) bool {
+		first, ok = b.tracked, b.key == n
+		return false
+	})
+	return first, ok
+}
+
+// enter counts a pending entry of the key k.
+func (s *State) enter(t tracked, k *record) {
+	if t.stage == Held {
+		k.held++
+		s.held++
+		return
+	}
+	btrees.Of(s.back).Set(s.backItemOf(t, k))
+	if t.stage == Asleep {
+		btrees.Of(s.asleep).Set(retry{t.dueMS, t.id})
+	}
+}
+
+// leave undoes enter.
+func (s *State) leave(t tracked, k *record) {
+	s.freed = s.freed || k.key == OnlyKey // its entries wait without being looked at
+	if t.stage == Held {
+		s.freed = s.freed || s.held == s.rules.MaxPending
+		k.held--
+		s.held--
+		return
+	}
+	btrees.Of(s.back).Delete(s.backItemOf(t, k))
+	if t.stage == Asleep {
+		btrees.Of(s.asleep).Delete(retry{t.dueMS, t.id})
+	}
+}
+
+// withdraw takes an entry that has left s.pending out of the counts.
+func (s *State) withdraw(t tracked) {
+	k := s.keys.own(t.key)
+	was := s.placeOf(t.key, k)
+	s.leave(t, k)
+	s.refile(t.key, k, was)
+}
+
+// Update records the status of a pending entry, which may be a new one.
+func (s *State) Update(id stream.ID, status Status) {
+	t, known := btrees.Of(s.pending).Get(tracked{id: id})
+	switch {
+	case !known:
+		s.doubt(id)
+	case t.stage != Held || status.Stage != Held:
+		k := s.keys.own(t.key)
+		was := s.placeOf(t.key, k)
+		s.leave(t, k)
+		t.stage, t.dueMS = status.Stage, status.DueMS
+		btrees.Of(s.pending).Set(t)
+		s.enter(t, k)
+		s.refile(t.key, k, was)
+	}
+}
+
+// doubt makes Untracked return a pending entry, unless tracking has yet to reach that entry.
+func (s *State) doubt(id stream.ID) {
+	if s.rules.On() && (!s.tracking || id.Less(s.trackFrom)) {
+		btrees.Of(s.unknown).Set(id)
+	}
+}
+
+// Forget records that the entry id is not pending any more.
+func (s *State) Forget(id stream.ID) {
+	if t, known := btrees.Of(s.pending).DeleteHint(tracked{id: id}, &s.forgotten); known {
+		s.withdraw(t)
+	} else if _, doubted := btrees.Of(s.unknown).Delete(id); doubted {
+		s.freed = true
+	}
+}
+
+// lose stops tracking a pending entry whose data is gone. If the entry is a retry, Untracked
+// returns it, so that the group can give it up.
+func (s *State) lose(id stream.ID) {
+	if t, known := btrees.Of(s.pending).Delete(tracked{id: id}); known {
+		if s.withdraw(t); t.stage == Asleep || t.stage == due {
+			s.doubt(id)
+		}
+	}
+}
+
+// Tracks reports whether the keys of all pending entries are known.
+func (s *State) Tracks() bool { return !s.tracking && btrees.Of(s.unknown).Len() == 0 }
+
+// Untracked takes a pending entry from the list of those that need a call of Track.
+func (s *State) Untracked() (stream.ID, bool) { return btrees.Of(s.unknown).PopMin() }
+
+// TrackFrom returns the id from which on all pending entries need a call of Track. ok is false if
+// there are none.
+func (s *State) TrackFrom() (id stream.ID, ok bool) { return s.trackFrom, s.tracking }
+
+// SetTrackFrom sets the results of TrackFrom.
+func (s *State) SetTrackFrom(id stream.ID, ok bool) {
+	if s.trackFrom, s.tracking = id, ok; !ok {
+		s.trackFrom = stream.ID{}
+	}
+}
+
+// Track supplies the key and the status of a pending entry that is not tracked.
+func (s *State) Track(id stream.ID, key Key, status Status) {
+	s.Forget(id)
+	n, k := s.recordOf(key, servedBit)
+	was, t := s.placeOf(n, k), tracked{id, status.DueMS, n, status.Stage}
+	btrees.Of(s.pending).Set(t)
+	s.enter(t, k)
+	s.refile(n, k, was)
+}

@@ -1,0 +1,297 @@
+package groups
+
+import (
+	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/stream"
+)
+
+// A group with options for order, turns, limits or rates has a flow.State, which knows its unread
+// entries and decides which entry goes next. Such a group may read entries ahead of LastID. If the
+// options are switched off, the group keeps the State until LastID has caught up.
+
+// flowing is the flow of a group.
+type flowing struct {
+	*flow.State
+
+	active []byte // name of the consumer that gets all entries with SINGLE; nil: none yet
+	lapsed bool   // that consumer has not asked for too long
+
+	lookAtMS int64 // when CatchUp looks at more of a long backlog; 0: it need not
+	sweeping bool  // CatchUp has more removed entries to forget
+
+	sizeBytes int64 // the flow's part of Group.sizeBytes
+}
+
+// flowing returns the flow of the group, nil if it has none.
+func (g *Group) flowing() *flowing {
+	if g.ext == nil {
+		return nil
+	}
+	return g.ext.flow
+}
+
+// Flow returns the state of the group's flow for reading, nil if the group has none. A group with a
+// flow delivers through a Dealer.
+func (g *Group) Flow() *flow.State {
+	if f := g.flowing(); f != nil {
+		return f.State
+	}
+	return nil
+}
+
+// Flows reports whether any group has a flow.
+func (x *Set) Flows() bool { return x.flows > 0 }
+
+// HighestRead returns the highest id that a group with a flow has read.
+func (x *Set) HighestRead() (id stream.ID) {
+	x.Ascend(func(g *Group) bool {
+		if f := g.flowing(); f != nil {
+			id = higher(id, f.Highest())
+		}
+		return true
+	})
+	return id
+}
+
+// TakeFreed reports whether a change since the last call may let an entry go that a flow had kept
+// waiting.
+func (x *Set) TakeFreed() bool {
+	if !x.freed {
+		return false
+	}
+	x.freed = false
+	return true
+}
+
+// flowChanged must be called after each change of the flow f.
+func (g *Group) flowChanged(f *flowing) {
+	size := f.SizeBytes() + int64(len(f.active))
+	g.charge(size - f.sizeBytes)
+	f.sizeBytes = size
+	if f.TakeFreed() {
+		g.home.freed = true
+	}
+}
+
+// Regulate makes the flow of the group follow the rules in force. s is the group's stream.
+func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
+	var want policy.Flow
+	if r := g.Rules(); r != nil {
+		want = r.Flow
+	}
+	f := g.flowing()
+	if f == nil && !want.On() || f != nil && *f.Rules() == want {
+		return
+	}
+	g.mustOwn()
+	if f == nil {
+		f = &flowing{State: flow.New(g.last)}
+		g.extend().flow = f
+		g.home.flows++
+	}
+	if f.SetRules(want); want.SingleMS == 0 {
+		f.active, f.lapsed = nil, false
+	}
+	g.restarted(f)
+	f.lookAtMS, f.sweeping = 0, false
+	g.LookSoon(s, nowMS)
+	g.settle(s)
+}
+
+// restarted is called when f may have forgotten the keys of the pending entries.
+func (g *Group) restarted(f *flowing) {
+	if g.pending == 0 {
+		f.SetTrackFrom(stream.ID{}, false)
+	}
+	g.flowChanged(f)
+}
+
+// Reread makes the flow read the keys of all entries again, because the stream or the pending
+// entries have changed in ways that the flow was not told. The stream may get entries of ids that
+// it had before.
+func (g *Group) Reread(s *stream.Stream) {
+	f := g.flowing()
+	if f == nil {
+		return
+	}
+	g.mustOwn()
+	f.Restart()
+	readTo, goneTo := g.SweepTo(s)
+	f.Sweep(readTo, goneTo, 1)
+	if s.LastID().Less(f.Looked()) {
+		f.LookFrom(higher(g.last, s.LastID()))
+	}
+	g.restarted(f)
+}
+
+func higher(a, b stream.ID) stream.ID {
+	if a.Less(b) {
+		return b
+	}
+	return a
+}
+
+// SkipTo moves LastID forward to id. Entries above id that the group has read stay read.
+func (g *Group) SkipTo(id stream.ID) {
+	f := g.flowing()
+	if g.moveLast(id); f != nil {
+		f.LookFrom(higher(f.Looked(), id))
+	}
+}
+
+// SweepTo returns the arguments for flow.State.Sweep.
+func (g *Group) SweepTo(s *stream.Stream) (readTo, goneTo stream.ID) {
+	goneTo = stream.MaxID
+	if s.Len() > 0 {
+		goneTo, _ = s.FirstID().Prev()
+	}
+	return higher(g.last, goneTo), goneTo
+}
+
+// settle moves LastID to the entry before the oldest unread one. It removes a flow that is no
+// longer needed, and reports whether anything has changed.
+func (g *Group) settle(s *stream.Stream) (changed bool) {
+	g.mustOwn()
+	f := g.flowing()
+	last := f.Looked()
+	if oldest, ok := f.Oldest(); ok {
+		if last = f.Highest(); !last.Less(oldest) {
+			last = g.last
+			below, _ := oldest.Prev()
+			if c := s.ScanReverse(last, below); c.Next() {
+				last = c.ID()
+			}
+		}
+	}
+	if changed = g.last.Less(last); changed {
+		g.moveLast(last)
+		g.entriesRead = -1 // Read computes it when it is needed
+	}
+	if g.flowChanged(f); f.Rules().On() || g.last.Less(f.Highest()) {
+		return changed
+	}
+	if g.entriesRead == -1 {
+		g.entriesRead = g.Read(s)
+	}
+	g.charge(-f.sizeBytes)
+	g.ext.flow = nil
+	g.home.flows--
+	return true
+}
+
+// Unread reports whether `>` has yet to deliver the entry id, if the stream has it.
+func (g *Group) Unread(id stream.ID) bool {
+	return g.last.Less(id) && (g.ext == nil || !g.PassesOver(id) && !g.ReadAhead(id))
+}
+
+// ReadAhead reports whether the group has read the entry id although it is above LastID.
+func (g *Group) ReadAhead(id stream.ID) bool {
+	f := g.flowing()
+	return f != nil && g.last.Less(id) && !f.Unread(id) && !g.PassesOver(id)
+}
+
+// NumUnread counts the entries of s above LastID. In a group with a flow it counts only the unread
+// ones.
+func (g *Group) NumUnread(s *stream.Stream) (n int64) {
+	f := g.flowing()
+	if f == nil {
+		return countAbove(s, g.last)
+	}
+	readTo, _ := g.SweepTo(s)
+	n = f.CountAbove(readTo) + countAbove(s, f.Looked())
+	for _, id := range g.ext.passed {
+		if f.Looked().Less(id) && s.Has(id) {
+			n--
+		}
+	}
+	return n
+}
+
+func countAbove(s *stream.Stream, id stream.ID) int64 {
+	if !id.Less(s.LastEntryID()) {
+		return 0
+	}
+	from, _ := id.Next()
+	return s.Count(from, stream.MaxID)
+}
+
+// OldestUnread returns the first entry of s that the group has not read.
+func (g *Group) OldestUnread(s *stream.Stream) (id stream.ID, ok bool) {
+	from, more := g.last.Next()
+	if f := g.flowing(); f != nil {
+		if oldest, waits := f.Oldest(); waits {
+			from = higher(from, oldest)
+		} else {
+			from, more = f.Looked().Next()
+		}
+	}
+	if c := s.Scan(from, stream.MaxID); more && c.Next() {
+		return c.ID(), true
+	}
+	return id, false
+}
+
+// Read returns the entries-read of XINFO, -1 if it is unknown.
+func (g *Group) Read(s *stream.Stream) int64 {
+	if g.flowing() == nil {
+		return g.entriesRead
+	}
+	return max(s.EntriesAdded()-g.NumUnread(s), 0)
+}
+
+// Gone tells the flows of the groups that the entry id was removed from the middle of the stream.
+// They notice by themselves that the oldest entries were trimmed.
+func (x *Set) Gone(id stream.ID) {
+	if x.flows == 0 || !x.Referenced(id) {
+		return
+	}
+	x.updateSome(func(g *Group) bool { return g.flowing() != nil && g.Needs(id) }, func(g *Group) {
+		g.mustOwn()
+		g.ext.flow.Gone(id)
+		g.flowChanged(g.ext.flow)
+	})
+}
+
+// statusOf returns what a pending entry waits for in a flow with the given options.
+func statusOf(e *entry, rules *policy.Flow) flow.Status {
+	switch {
+	case e.isNacked() && rules.Retries:
+		return flow.Status{Stage: flow.Asleep}
+	case e.kind == retry && !e.isStuck() && (rules.Retries || rules.SingleMS > 0):
+		return flow.Status{Stage: flow.Asleep, DueMS: e.since}
+	case e.isNacked() || e.kind == retry:
+		return flow.Status{Stage: flow.Parked}
+	}
+	return flow.Status{Stage: flow.Held}
+}
+
+// Status returns what the pending entry id waits for in a flow with the given options. ok is false
+// if the entry is not pending.
+func (g *Group) Status(id stream.ID, rules *policy.Flow) (status flow.Status, ok bool) {
+	seg, i, found := g.locate(id)
+	if !found {
+		return status, false
+	}
+	e := seg.load(i)
+	return statusOf(&e, rules), true
+}
+
+// update writes e like put, and tells the flow.
+func (g *Group) update(e *entry) {
+	g.put(e)
+	if f := g.flowing(); f != nil {
+		f.Update(e.id, statusOf(e, f.Rules()))
+		g.flowChanged(f)
+	}
+}
+
+// CountDelivery adds a delivery of the pending entry id to the rates. A Dealer counts its own
+// deliveries.
+func (g *Group) CountDelivery(id stream.ID, nowMS int64) {
+	if f := g.flowing(); f != nil {
+		g.mustOwn()
+		f.Count(id, nowMS)
+		g.flowChanged(f)
+	}
+}

@@ -1,0 +1,161 @@
+package streams
+
+import (
+	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// Groups with options for order, turns, limits or rates have a flow, which chooses their entries
+// (packages groups and groups/flow). This file writes the replies, and tells flows about changes of
+// the stream.
+
+// paused reports whether `>` delivers nothing in g.
+func paused(g *groups.Group) bool { return g.Rules() != nil && g.Rules().Paused }
+
+// flowing serves `>` in a group that has a flow. minIdle is that of CLAIM, negative without.
+func (d *delivery) flowing(minIdle int64) (n int) {
+	claiming := minIdle >= 0
+	if !d.g.Flow().Rules().On() && d.life.rules != nil {
+		n = d.again(claiming) // the flow has only the unread entries left
+	}
+	if claiming {
+		n += d.overdue(minIdle)
+	}
+	if n += d.dealt(claiming); d.g.Flow() == nil {
+		n += d.fresh(claiming)
+	}
+	return n
+}
+
+// dealt delivers the entries that the flow chooses.
+func (d *delivery) dealt(claiming bool) (n int) {
+	deal, held := &scratchOf(d.life.m).dealer, d.op.Flags&machine.ReadNoAck == 0
+	last := d.g.LastID()
+	var unacked []stream.ID // delivered with NOACK
+	for deal.Begin(d.g, d.s, d.to, d.op.AtMS); d.room.more() && deal.Next(); {
+		p, again := deal.Retry()
+		if again && d.life.spent(&p) {
+			d.changed, d.loud = true, true
+			continue
+		}
+		idle := int64(0)
+		if again {
+			idle = max(d.op.AtMS-p.SinceMS, 0)
+		}
+		if !d.write(deal.Entry(), claiming, idle, p.Count) {
+			break
+		}
+		n++
+		deal.Deliver(oneMore(p.Count), held)
+		switch {
+		case again && !held:
+			d.life.leave(p.ID)
+			fallthrough
+		case again:
+			d.g.Counters().Retried++
+		case !held && d.life.o.Rules != nil:
+			unacked = append(unacked, deal.Entry().ID())
+		}
+	}
+	if deal.End() {
+		d.changed, d.loud = true, true
+	}
+	if n > 0 && held {
+		d.to.ActiveMS = d.op.AtMS
+	}
+	lastMoved(d.life.o, d.g, last)
+	for _, id := range unacked {
+		acknowledged(d.life.m, d.op.DB, d.life.o, id)
+	}
+	return n
+}
+
+// write writes the entry under c if the reply has room for it, and reports whether it has. If
+// claiming is true, the entry comes with its idle time and its number of earlier deliveries.
+func (d *delivery) write(c *stream.Cursor, claiming bool, idleMS, count int64) bool {
+	extra := int64(0)
+	if claiming {
+		extra = intSize(idleMS) + intSize(count)
+	}
+	switch {
+	case !d.room.admitEntry(c, extra):
+		return false
+	case claiming:
+		appendClaimed(d.w, c, idleMS, count)
+	default:
+		appendEntry(d.w, c)
+	}
+	return true
+}
+
+// lastMoved is called after the flow of g may have moved the group's last-delivered-id on from
+// `before`. Entries in between may have been acknowledged long ago, so TRIMMODE ACKED looks again.
+func lastMoved(o *machine.Object, g *groups.Group, before stream.ID) {
+	if o.Rules != nil && o.Rules.TrimMode == policy.Acked && g.LastID() != before {
+		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, before)
+	}
+}
+
+// catchUp does the timed work of the group's flow, and reports whether anything has changed. It
+// subtracts its work from *steps.
+func (l *lifeOf) catchUp(steps *int) (changed bool) {
+	last := l.g.LastID()
+	changed = scratchOf(l.m).dealer.CatchUp(l.g, l.o.Stream, l.op.AtMS, steps)
+	lastMoved(l.o, l.g, last)
+	return l.g.Lapse(l.op.AtMS) || changed
+}
+
+// regulate makes the flow of g follow the rules that were just put in force. `before` has the rules
+// until now. It reports whether readers may get more entries than before.
+func regulate(m *machine.Machine, o *machine.Object, g *groups.Group, before *policy.GroupRules) (more bool) {
+	var was policy.GroupRules
+	if before != nil {
+		was = *before
+	}
+	last, hadFlow := g.LastID(), g.Flow() != nil
+	g.Regulate(o.Stream, m.AtMS())
+	lastMoved(o, g, last)
+	if was.Paused != paused(g) {
+		asked(m, o, g) // a paused group is not idle, and GROUPIDLE counts from the end of the pause
+	}
+	return was.Paused || hadFlow
+}
+
+// deleteEntry deletes an entry of o as XDEL does, and reports whether there was one.
+func deleteEntry(o *machine.Object, id stream.ID) bool {
+	if !o.Stream.Delete(id) {
+		return false
+	}
+	o.Groups.Gone(id)
+	return true
+}
+
+// trimmed returns what observers hear when the oldest entries of o were removed. A flow no longer
+// counts these entries as held, so readers may get others.
+func trimmed(o *machine.Object) machine.Change {
+	if o.Groups.Flows() {
+		return machine.Dirty | machine.Ready
+	}
+	return machine.Dirty
+}
+
+// heardFrom notes that a client has acknowledged or given back the entry id. If the active consumer
+// of SINGLE holds the entry, that counts as a request of the consumer.
+func (l *lifeOf) heardFrom(id stream.ID) {
+	if l.rules == nil || l.rules.Flow.SingleMS == 0 {
+		return
+	}
+	if p, _ := l.g.Get(id); !p.Retry && l.g.IsSingle(p.Owner) {
+		l.g.See(p.Owner, l.op.AtMS)
+	}
+}
+
+// revive is called when o may get entries with ids that it had before.
+func revive(o *machine.Object) {
+	o.Groups.Revive()
+	if o.Groups.Flows() {
+		o.Groups.Update(func(g *groups.Group) { g.Reread(o.Stream) })
+	}
+}
