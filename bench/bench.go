@@ -23,7 +23,7 @@ type Shape struct {
 // Spec is one row of a table: a load and its parameters. Zero values mean the load's defaults; Loads lists which parameters a load
 // has.
 type Spec struct {
-	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e due commands fill elements restart
+	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due commands fill elements restart
 	Conns     int           `json:"conns,omitempty"`     // connections; of groups: those of producers
 	Pipeline  int           `json:"pipeline,omitempty"`  // requests sent before their replies are read
 	Shape     Shape         `json:"shape"`               // of each entry
@@ -32,6 +32,7 @@ type Spec struct {
 	Groups    int           `json:"groups,omitempty"`    // consumer groups
 	Consumers int           `json:"consumers,omitempty"` // consumers of each group, one connection each
 	Turn      int           `json:"turn,omitempty"`      // entries that go through a cycle together
+	Keys      int64         `json:"keys,omitempty"`      // different values of the field "key"
 	MaxLen    int64         `json:"maxlen,omitempty"`    // XADD … MAXLEN ~; 0: no trimming
 	Rate      float64       `json:"rate,omitempty"`      // entries a second, of e2e
 	Entries   int64         `json:"entries,omitempty"`   // entries that are there before the measurement, or at most added in it

@@ -13,9 +13,13 @@ type template struct {
 	entries  [templateCount][]byte // what follows the id in replies
 	putAt    int                   // where the number stands in a request
 	getAt    int                   // where it stands in entries
+	keyOf    func(n int64) int64   // returns the number of an entry's key; nil: entries have no keys
 }
 
 const templateCount = 64
+
+// keyTail is how many bytes before the end of an entry the number of its key begins.
+const keyTail = seqDigits + len("\r\n")
 
 func newTemplate(s Spec, key string) (*template, error) {
 	if s.Shape.Bytes < seqDigits {
@@ -23,8 +27,14 @@ func newTemplate(s Spec, key string) (*template, error) {
 	}
 	t := &template{}
 	m := newMaker(s.Shape)
+	if s.Keys > 0 {
+		s.Shape.Fields++
+	}
 	for i := range templateCount {
 		fields := m.append(nil)
+		if s.Keys > 0 {
+			fields = appendBulk(appendBulk(fields, keyField), "k"+strconv.Itoa(seqBase))
+		}
 		t.requests[i] = appendAdd(nil, s, key, "*", fields)
 		t.entries[i] = append(appendArray(nil, 2*s.Shape.Fields), fields...)
 		t.putAt = len(t.requests[i]) - len(fields) + seqAt(fields)
@@ -37,7 +47,9 @@ func newTemplate(s Spec, key string) (*template, error) {
 func (t *template) appendAdd(dst []byte, n int64) []byte {
 	at := len(dst) + t.putAt
 	dst = append(dst, t.requests[n%templateCount]...)
-	putSeq(dst[at:], n)
+	if putSeq(dst[at:], n); t.keyOf != nil {
+		putSeq(dst[len(dst)-keyTail:], t.keyOf(n))
+	}
 	return dst
 }
 
@@ -48,6 +60,13 @@ func (t *template) number(entry []byte) int64 {
 		return -1
 	}
 	want, end := t.entries[n%templateCount], t.getAt+seqDigits
+	if t.keyOf != nil {
+		at := len(want) - keyTail
+		if getSeq(entry[at:]) != t.keyOf(n) {
+			return -1
+		}
+		entry, want = entry[:at], want[:at]
+	}
 	if !bytes.Equal(entry[:t.getAt], want[:t.getAt]) || !bytes.Equal(entry[end:], want[end:]) {
 		return -1
 	}
@@ -173,7 +192,7 @@ func (r *reading) hearEntry(b []byte, entry func(n int64)) (used int, err error)
 	if number < 0 {
 		return 0, fmt.Errorf("group %s: entry %v is not as it was appended: %s", r.tally.group, id, excerpt(b[len(pair)+n:end]))
 	}
-	if !r.last.less(id) {
+	if !r.last.less(id) && r.template.keyOf == nil { // options about keys change the order
 		return 0, fmt.Errorf("group %s: a consumer got entry %v after %v", r.tally.group, id, r.last)
 	}
 	r.last = id

@@ -42,7 +42,7 @@ type job struct {
 
 // Loads returns what `bench` can do, in the order in which it is told to users.
 func Loads() []Load {
-	return slices.Concat(plainLoads(), queueLoads(), dueLoads(), commandLoads())
+	return slices.Concat(plainLoads(), queueLoads(), keyLoads(), dueLoads(), commandLoads())
 }
 
 // defaults are those that all loads share, with changes.
@@ -157,6 +157,7 @@ func (l Load) complete(s Spec) (Spec, error) {
 		take(l, "groups", &d.Groups, s.Groups),
 		take(l, "consumers", &d.Consumers, s.Consumers),
 		take(l, "turn", &d.Turn, s.Turn),
+		take(l, "keys", &d.Keys, s.Keys),
 		take(l, "maxlen", &d.MaxLen, s.MaxLen),
 		take(l, "rate", &d.Rate, s.Rate),
 		take(l, "entries", &d.Entries, s.Entries),

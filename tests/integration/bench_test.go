@@ -67,6 +67,8 @@ func TestBenchLoads(t *testing.T) {
 		bench.Spec{Load: "xread", Conns: 1, Count: 2000},
 		bench.Spec{Load: "cycle", Conns: 3, Turn: 1, MaxLen: 100, Shape: bench.Shape{Fields: 2, Bytes: 12, Numbers: true}},
 		bench.Spec{Load: "groups", Conns: 1, Pipeline: 1, Groups: 3, Consumers: 1, Count: 1},
+		bench.Spec{Load: "keys", Conns: 3, Keys: 20, Options: "KEYFIELD key KEYORDER yes"},
+		bench.Spec{Load: "keys", Conns: 3, Entries: 5000, Rate: 1000, Options: "KEYFIELD key KEYTURNS yes"},
 		bench.Spec{Load: "drain", Conns: 1, Count: 7},
 		bench.Spec{Load: "e2e", Rate: 20_000, Consumers: 3},
 		bench.Spec{Load: "commands", Kind: "blmove", Pipeline: 1},
