@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -106,6 +107,54 @@ func TestFrameworksClaim(t *testing.T) {
 		q.start("work", "500").finishes("first", "second")
 		q.holds(0, 0)
 	})
+}
+
+// TestFrameworksOrder: unchanged workers get the jobs of one customer one after the other. The
+// customer is inside the JSON that the framework sends.
+func TestFrameworksOrder(t *testing.T) {
+	fieldOf := map[string]string{"watermill": "payload", "dapr": "data", "redis-py": "text"}
+	which := func(f framework) bool { return fieldOf[f.name] != "" }
+	withFrameworks(t, "VISIBILITY 1h", which, func(q *jobs) {
+		const customers, each = 4, 10
+		path := fieldOf[strings.TrimPrefix(q.stream, "jobs:")] + ".customer"
+		must[any](q.t)(q.c.Do(q.t.Context(), "XPOLICY", "SET", q.stream, "MATCH", q.stream, "KEYFIELD", path, "KEYORDER", "yes").Result())
+		out := q.team(3, "slow")
+		until(q.t, "a group", func() bool { return len(q.c.XInfoGroups(q.t.Context(), q.stream).Val()) == 1 })
+		var texts []string
+		for i := range customers * each {
+			texts = append(texts, fmt.Sprintf(`{"customer":%d,"n":%d}`, i/each, i%each))
+		}
+		must[any](q.t)(q.c.Do(q.t.Context(), "XGROUP", "CFGSET", q.stream, "workers", "PAUSED", "yes").Result())
+		q.publish(texts...)
+		keys := must[[]any](q.t)(q.c.Do(q.t.Context(), "XGROUP", "KEYS", q.stream, "workers").Slice())
+		equal(q.t, "keys", len(keys), customers)
+		must[any](q.t)(q.c.Do(q.t.Context(), "XGROUP", "CFGSET", q.stream, "workers", "PAUSED", "no").Result())
+		until(q.t, "all jobs done", func() bool { return strings.Count(out(), "done {") == len(texts) })
+		lines := strings.Split(out(), "\n")
+		for i := 1; i < len(texts); i++ {
+			if i%each > 0 && slices.Index(lines, "begun "+texts[i]) < slices.Index(lines, "done "+texts[i-1]) {
+				q.t.Fatalf("%s was begun before %s was done:\n%s", texts[i], texts[i-1], out())
+			}
+		}
+	})
+}
+
+// team starts workers that write to one file, so that their lines are in the order of time. It
+// returns a function that reads the file.
+func (q *jobs) team(workers int, role string) (output func() string) {
+	q.t.Helper()
+	path := filepath.Join(q.t.TempDir(), "output")
+	file := must[*os.File](q.t)(os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600))
+	defer func() { _ = file.Close() }() // the workers have their own descriptors
+	for range workers {
+		w := &worker{t: q.t, cmd: command(q.t, q.program[0], slices.Concat(q.program[1:], []string{q.addr, q.stream, role})...)}
+		w.cmd.Stdout, w.cmd.Stderr = file, file
+		if err := w.cmd.Start(); err != nil {
+			q.t.Fatal(err)
+		}
+		q.t.Cleanup(w.kill)
+	}
+	return func() string { return string(must[[]byte](q.t)(os.ReadFile(path))) }
 }
 
 // jobs is the queue of one framework, as seen from outside.

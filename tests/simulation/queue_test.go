@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -11,8 +12,8 @@ import (
 	"github.com/streamd/streamd/tests/history"
 )
 
-// TestQueue: retries, dead letters and delays work correctly under all faults except clocks that
-// jump.
+// TestQueue: retries, dead letters, delays, order, limits and rates work correctly under all faults
+// except clocks that jump.
 func TestQueue(t *testing.T) {
 	eachSeed(t, queue)
 }
@@ -22,10 +23,11 @@ func queue(t *testing.T, seed uint64) {
 	defer c.Close()
 	c.Leader()
 	q := &history.Queue{Key: "jobs", Visibility: 2 * time.Second, Backoff: 500 * time.Millisecond, MaxDeliver: 3}
+	lanes := history.NewLanes(q.Visibility, seed%2 == 0)
 	admin := c.Client()
 	var err error
 	for range 100 {
-		if err = q.Setup(context.Background(), admin); err == nil {
+		if err = errors.Join(q.Setup(context.Background(), admin), lanes.Setup(context.Background(), admin)); err == nil {
 			break
 		}
 	}
@@ -41,8 +43,12 @@ func queue(t *testing.T, seed uint64) {
 			for ctx.Err() == nil {
 				if i%2 == 0 {
 					q.Produce(context.Background(), client, r)
-				} else if err := q.Work(context.Background(), client, fmt.Sprint("w", i), r); err != nil {
-					t.Error(err)
+					lanes.Produce(context.Background(), client, r)
+				} else {
+					lanes.Work(context.Background(), client, fmt.Sprint("w", i), r)
+					if err := q.Work(context.Background(), client, fmt.Sprint("w", i), r); err != nil {
+						t.Error(err)
+					}
 				}
 				<-time.After(time.Duration(r.Int64N(int64(2 * *pauseFlag))))
 			}
@@ -55,7 +61,7 @@ func queue(t *testing.T, seed uint64) {
 	wait.Wait()
 	most, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
-	if err := q.Finish(most, admin); err != nil {
+	if err := errors.Join(q.Finish(most, admin), lanes.Finish(most, admin)); err != nil {
 		t.Errorf("seed %d, %s: %v", seed, m, err)
 	}
 	jobs, deliveries, dead := q.Tally()

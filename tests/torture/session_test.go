@@ -28,6 +28,7 @@ type session struct {
 	rec     *history.Recorder
 	work    *history.Workload
 	queue   *history.Queue // beside it; nil where clocks jump
+	lanes   *history.Lanes // likewise
 	keys    []string
 	began   time.Time
 	kills   []int64 // when leaders were killed, in the history's time
@@ -120,8 +121,9 @@ const queueClients = 2
 // beginQueue starts the clients of a job queue.
 func (s *session) beginQueue(admin *client) (err error) {
 	s.queue = &history.Queue{Key: "jobs", Visibility: time.Second, Backoff: 200 * time.Millisecond, MaxDeliver: 3}
+	s.lanes = history.NewLanes(s.queue.Visibility, s.seed%2 == 0)
 	for range 100 {
-		if err = s.queue.Setup(s.ending, admin); err == nil {
+		if err = errors.Join(s.queue.Setup(s.ending, admin), s.lanes.Setup(s.ending, admin)); err == nil {
 			break
 		}
 		wait(100 * time.Millisecond) // the cluster has to know first that all nodes can do this
@@ -131,16 +133,26 @@ func (s *session) beginQueue(admin *client) (err error) {
 		s.group.Go(func() {
 			defer c.Close()
 			for s.ending.Err() == nil {
-				if i < queueClients {
-					s.queue.Produce(context.Background(), c, r)
-				} else if err := s.queue.Work(context.Background(), c, fmt.Sprint("w", i), r); err != nil {
-					s.t.Errorf("seed %d: %v", s.seed, err)
-				}
+				s.queueStep(c, i, r)
 				wait(max(20*time.Millisecond, c.rest()))
 			}
 		})
 	}
 	return err
+}
+
+// queueStep lets client i add a job to each queue, or work on some.
+func (s *session) queueStep(c *client, i int, r *rand.Rand) {
+	ctx, consumer := context.Background(), fmt.Sprint("w", i)
+	if i < queueClients {
+		s.queue.Produce(ctx, c, r)
+		s.lanes.Produce(ctx, c, r)
+		return
+	}
+	s.lanes.Work(ctx, c, consumer, r)
+	if err := s.queue.Work(ctx, c, consumer, r); err != nil {
+		s.t.Errorf("seed %d: %v", s.seed, err)
+	}
 }
 
 // finishQueue has all jobs done, and judges what became of them.
@@ -150,7 +162,7 @@ func (s *session) finishQueue(admin *client) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return s.queue.Finish(ctx, admin)
+	return errors.Join(s.queue.Finish(ctx, admin), s.lanes.Finish(ctx, admin))
 }
 
 // dialers connect clients that are less and more patient, and those of the test. The second hears what the server has to say of a

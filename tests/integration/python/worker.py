@@ -1,8 +1,10 @@
 """A queue as users of redis-py write it, without a line that retries anything: worker.py HOST:PORT STREAM publish TEXT…,
-worker.py HOST:PORT STREAM work|refuse|crash."""
+worker.py HOST:PORT STREAM work|refuse|crash|slow."""
 import os
+import random
 import signal
 import sys
+import time
 
 import redis
 
@@ -16,7 +18,15 @@ def handle(text):
         os.kill(os.getpid(), signal.SIGKILL)
     if ROLE == "refuse" and text == "bad":
         raise ValueError("refused")
-    print("done", text, flush=True)
+    if ROLE == "slow":
+        say("begun", text)
+        time.sleep(random.random() / 50)
+    say("done", text)
+
+
+def say(word, text):
+    """Prints a line in one write, because several workers may share the output."""
+    os.write(sys.stdout.fileno(), f"{word} {text}\n".encode())
 
 
 def work(client):

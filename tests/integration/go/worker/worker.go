@@ -1,6 +1,6 @@
 // Package worker has the common parts of the programs beside it: `PROGRAM ADDR STREAM publish
-// TEXT…` adds jobs, and `PROGRAM ADDR STREAM work|refuse|crash [IDLE_MS]` does them. None of these
-// programs retries anything.
+// TEXT…` adds jobs, and `PROGRAM ADDR STREAM work|refuse|crash|slow [IDLE_MS]` does them. None of
+// these programs retries anything.
 package worker
 
 import (
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"time"
@@ -31,6 +32,11 @@ var roles = map[string]func(text string) error{
 		}
 		return done(text)
 	},
+	"slow": func(text string) error {
+		fmt.Println("begun", text)
+		time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond)
+		return done(text)
+	},
 	"crash": func(string) error {
 		os.Exit(1)
 		return nil
@@ -51,7 +57,7 @@ func Main(open func(addr string) Queue) {
 
 func run(ctx context.Context, open func(addr string) Queue, args []string) error {
 	if len(args) < 3 {
-		return errors.New("usage: ADDR STREAM publish TEXT… | work|refuse|crash [IDLE_MS]")
+		return errors.New("usage: ADDR STREAM publish TEXT… | work|refuse|crash|slow [IDLE_MS]")
 	}
 	q, stream, role, rest := open(args[0]), args[1], args[2], args[3:]
 	if role == "publish" {
