@@ -14,32 +14,42 @@ const (
 	// v 1 if a consumer is active, then its name · v 1 if it has lapsed
 	// z look at ms · v 1 if sweeping · the flow.State
 	tagFlow
+	tagExpired // z Counters.Expired
 )
 
 // hasFields reports whether the group has a tagged field.
-func (g *Group) hasFields() bool { return g.flowing() != nil }
+func (g *Group) hasFields() bool { return g.flowing() != nil || g.Counted().Expired != 0 }
 
 func (e *encoder) fields(g *Group) {
 	if f := g.flowing(); f != nil {
 		e.uint(tagFlow)
 		e.flow(f)
 	}
+	if n := g.Counted().Expired; n != 0 {
+		e.uint(tagExpired)
+		e.int(n)
+	}
 	e.uint(tagEnd)
 }
 
 func (d *decoder) fields(g *Group) {
 	for last := uint64(tagEnd); d.err == nil; {
-		switch tag := d.uint(); {
+		tag := d.uint()
+		switch {
 		case tag == tagEnd:
 			return
 		case tag <= last:
 			d.fail("fields out of order")
 		case tag == tagFlow:
 			d.flow(g)
-			last = tag
+		case tag == tagExpired:
+			if g.Counters().Expired = d.int(); g.Counted().Expired == 0 {
+				d.fail("empty field")
+			}
 		default:
 			d.err = fmt.Errorf("%w: groups with field %d", stream.ErrNewer, tag)
 		}
+		last = tag
 	}
 }
 

@@ -179,7 +179,7 @@ func (d *Dealer) advance() bool {
 		d.ahead, d.scanning = d.s.Scan(from, stream.MaxID), true
 	}
 	for d.steps > 0 && d.ahead.Next() {
-		if !d.g.PassesOver(d.ahead.ID()) {
+		if id := d.ahead.ID(); !d.g.PassesOver(id) && !d.s.IsExpired(id) {
 			return true
 		}
 		d.f.LookFrom(d.ahead.ID())

@@ -4,11 +4,11 @@ import "github.com/streamd/streamd/stream"
 
 // Lag returns how many entries of s the group has still to read; known is false where Redis answers null. The counters
 // decide, not the entries, so the answer is exactly the one Redis gives, except that it is never negative.
-// The lag of a group with a flow is exact.
+// The lag is exact in a group with a flow, and in a stream whose entries expire or are replaced.
 func (g *Group) Lag(s *stream.Stream) (n int64, known bool) {
 	first := s.FirstID()
 	switch {
-	case g.flowing() != nil:
+	case g.flowing() != nil || s.Thinned():
 		return g.NumUnread(s), true
 	case s.EntriesAdded() == 0 || s.Len() == 0:
 		return 0, true

@@ -63,6 +63,7 @@ type Counters struct {
 	Timeouts    int64 // deliveries that failed because VISIBILITY was over
 	DeadLetters int64
 	Lost        int64 // pending entries without data, and unread entries that GROUPIDLE gave up
+	Expired     int64 // entries that expired while they were unread or waited for a retry
 }
 
 // Options returns the options set on the group itself.

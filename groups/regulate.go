@@ -191,17 +191,18 @@ func (g *Group) ReadAhead(id stream.ID) bool {
 	return f != nil && g.last.Less(id) && !f.Unread(id) && !g.PassesOver(id)
 }
 
-// NumUnread counts the entries of s above LastID. In a group with a flow it counts only the unread
-// ones.
+// NumUnread counts the entries of s that `>` has yet to deliver.
 func (g *Group) NumUnread(s *stream.Stream) (n int64) {
-	f := g.flowing()
-	if f == nil {
-		return countAbove(s, g.last)
+	looked := g.last
+	if f := g.flowing(); f != nil {
+		readTo, _ := g.SweepTo(s)
+		looked, n = f.Looked(), f.CountAbove(readTo)
 	}
-	readTo, _ := g.SweepTo(s)
-	n = f.CountAbove(readTo) + countAbove(s, f.Looked())
+	if n += countAbove(s, looked) - s.NumExpiredAbove(looked); !g.PassesAny() {
+		return n
+	}
 	for _, id := range g.ext.passed {
-		if f.Looked().Less(id) && s.Has(id) {
+		if looked.Less(id) && s.Has(id) && !s.IsExpired(id) {
 			n--
 		}
 	}
@@ -234,7 +235,7 @@ func (g *Group) OldestUnread(s *stream.Stream) (id stream.ID, ok bool) {
 
 // Read returns the entries-read of XINFO, -1 if it is unknown.
 func (g *Group) Read(s *stream.Stream) int64 {
-	if g.flowing() == nil {
+	if g.flowing() == nil && !s.Thinned() {
 		return g.entriesRead
 	}
 	return max(s.EntriesAdded()-g.NumUnread(s), 0)
@@ -242,11 +243,17 @@ func (g *Group) Read(s *stream.Stream) int64 {
 
 // Gone tells the flows of the groups that the entry id was removed from the middle of the stream.
 // They notice by themselves that the oldest entries were trimmed.
-func (x *Set) Gone(id stream.ID) {
+func (x *Set) Gone(id stream.ID) { x.tellFlows(id, (*Group).Needs) }
+
+// Withhold tells the flows of the groups that have not read the entry id that it has expired.
+func (x *Set) Withhold(id stream.ID) { x.tellFlows(id, (*Group).Unread) }
+
+// tellFlows removes the entry id from the flows of the groups that it concerns.
+func (x *Set) tellFlows(id stream.ID, concerns func(*Group, stream.ID) bool) {
 	if x.flows == 0 || !x.Referenced(id) {
 		return
 	}
-	x.updateSome(func(g *Group) bool { return g.flowing() != nil && g.Needs(id) }, func(g *Group) {
+	x.updateSome(func(g *Group) bool { return g.flowing() != nil && concerns(g, id) }, func(g *Group) {
 		g.mustOwn()
 		g.ext.flow.Gone(id)
 		g.flowChanged(g.ext.flow)

@@ -176,6 +176,13 @@ func (x *Set) Drop(id stream.ID) {
 	x.updateSome(func(g *Group) bool { return g.holds(id) }, func(g *Group) { g.Ack(id) })
 }
 
+// UpdateNeeding calls change, in the order of their names, for the groups that need the entry id.
+func (x *Set) UpdateNeeding(id stream.ID, change func(*Group)) {
+	if x.Referenced(id) {
+		x.updateSome(func(g *Group) bool { return g.Needs(id) }, change)
+	}
+}
+
 // updateSome calls change for each group for which wanted returns true.
 func (x *Set) updateSome(wanted func(*Group) bool, change func(*Group)) {
 	found := x.found[:0]

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 )
@@ -58,11 +59,12 @@ var (
 // number splits "30s" into 30 and "s".
 func number(s string) (n int64, unit string, ok bool) {
 	end := 0
-	for end < len(s) && '0' <= s[end] && s[end] <= '9' {
-		end++
+	for ok = true; end < len(s) && '0' <= s[end] && s[end] <= '9'; end++ {
+		digit := int64(s[end] - '0')
+		ok = ok && n <= (math.MaxInt64-digit)/10
+		n = 10*n + digit
 	}
-	n, err := strconv.ParseInt(s[:end], 10, 64)
-	return n, s[end:], err == nil
+	return n, s[end:], ok && end > 0
 }
 
 // parseUnits parses a number with a unit. The result is at most limit.
@@ -72,7 +74,7 @@ func parseUnits(s string, units []unit, limit int64) (int64, bool) {
 		return 0, true
 	}
 	for _, u := range units {
-		if ok && strings.EqualFold(u.name, name) {
+		if ok && len(u.name) == len(name) && (u.name == name || strings.EqualFold(u.name, name)) {
 			return n * u.n, n <= limit/u.n
 		}
 	}

@@ -21,6 +21,11 @@ const (
 	GroupIdle
 	Overflow
 	DelayField
+	TTL
+	TTLField
+	UniqueField
+	UniqueMode
+	UniqueWithin
 
 	Visibility
 	Backoff
@@ -36,6 +41,7 @@ const (
 	KeyRate
 	Single
 	Paused
+	Expired
 	numOptions = iota
 )
 
@@ -86,13 +92,21 @@ var table = [numOptions]Row{
 		Needs: []Need{{[]Value{{MaxLen, ""}, {MaxBytes, ""}}, "the stream is never full, and no XADD refused"}}},
 	DelayField: {Name: "DELAYFIELD", kind: text, What: "entries with this field, or path into JSON, are delayed by its value; empty: none"},
 
+	TTL:         {Name: "TTL", kind: duration, Default: "0", Since: 3, What: "entries expire so long after they were added, unless they have a TTL of their own; 0: never"},
+	TTLField:    {Name: "TTLFIELD", kind: text, Since: 3, What: "the field, or path into JSON, whose value is the TTL of an entry; empty: none"},
+	UniqueField: {Name: "UNIQUEFIELD", kind: text, Since: 3, What: "the field, or path into JSON, whose value is the name of an entry; one entry of a name waits at a time; empty: none"},
+	UniqueMode: {Name: "UNIQUEMODE", kind: choice, words: []string{"KEEP", replace}, Default: "KEEP", Since: 3, What: "when an entry of the same name waits, keep it or replace it",
+		Needs: []Need{{[]Value{{UniqueField, ""}}, "only XADD with UNIQUE gives names to entries"}}},
+	UniqueWithin: {Name: "UNIQUEWITHIN", kind: duration, Default: "1h", Since: 3, What: "entries of a name replace each other for so long, then the waiting one stays; 0: no limit",
+		Needs: []Need{{[]Value{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}}},
+
 	Visibility: {Name: "VISIBILITY", kind: duration, Default: "0", What: "how long a consumer may hold an entry before that counts as a failure; 0: for ever"},
 	Backoff: {Name: "BACKOFF", kind: durations, Default: "1s", What: "wait before the 1st, 2nd, … retry; the last repeats",
 		Needs: []Need{{[]Value{{Visibility, ""}}, "no entry is delivered again by itself"}}, defaultActs: true},
 	MaxDeliver: {Name: "MAXDELIVER", kind: count, Default: "0", What: "most deliveries of an entry, then it is a dead letter; 0: no limit",
 		Needs: []Need{{[]Value{{Visibility, ""}}, "no entry is delivered again by itself, and the limit is for claims"}}},
 	DeadLetters: {Name: "DLQ", kind: someText, Default: ownDeadLetters, What: "stream for dead letters: `*` stands for the key, `{*}` for the key in braces, or as it is if it has a hash tag",
-		Needs: []Need{{[]Value{{MaxDeliver, ""}}, "only XNACK with FATAL makes dead letters"}}, defaultActs: true},
+		Needs: []Need{{[]Value{{MaxDeliver, ""}, {Expired, toDLQ}}, "only XNACK with FATAL makes dead letters"}}, defaultActs: true},
 	ConsumerTTL: {Name: "CONSUMERTTL", kind: duration, Default: "0", What: "a consumer without pending entries that has not asked for so long is removed; 0: never"},
 
 	KeyField: {Name: "KEYFIELD", kind: text, Since: 3, What: "the field, or path into JSON, whose value is the key of an entry; empty: none"},
@@ -108,6 +122,7 @@ var table = [numOptions]Row{
 	KeyRate: {Name: "KEYRATE", kind: rate, Default: "0", Since: 3, What: "the same for each key", Needs: []Need{needsKeys}},
 	Single:  {Name: "SINGLE", kind: duration, Default: "0", Since: 3, What: "one consumer gets all entries; another takes over when it has not asked for so long; 0: off"},
 	Paused:  {Name: "PAUSED", kind: choice, words: yesNo, Default: "no", Since: 3, What: "`>` delivers nothing, and readers wait"},
+	Expired: {Name: "EXPIRED", kind: choice, words: []string{"DROP", toDLQ}, Default: "DROP", Since: 3, What: "an entry that expires before it is acknowledged is dropped, or becomes a dead letter"},
 }
 
 const noKeys = "entries have no keys, so it has no effect"
@@ -120,9 +135,11 @@ var (
 
 // Values that rules compare with.
 const (
-	yes    = "yes"
-	reject = "REJECT"
-	acked  = "ACKED"
+	yes     = "yes"
+	reject  = "REJECT"
+	acked   = "ACKED"
+	replace = "REPLACE"
+	toDLQ   = "DLQ"
 )
 
 var yesNo = []string{yes, "no"}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -26,7 +27,17 @@ type StreamRules struct {
 	GroupIdleMS int64
 	Reject      bool   // OVERFLOW is REJECT
 	DelayField  string // field that delays an entry by its value; "": none
+
+	TTLMS       int64
+	TTLField    string
+	UniqueField string
+	Replace     bool // UNIQUEMODE is REPLACE
+	// WithinMS is UNIQUEWITHIN. It is 0 for the default, and negative for no limit.
+	WithinMS int64
 }
+
+// DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
+const DefaultWithinMS = 60 * 60 * 1000
 
 // HeedsGroups reports whether acknowledgements of groups affect which entries are removed.
 func (r *StreamRules) HeedsGroups() bool {
@@ -47,6 +58,7 @@ type GroupRules struct {
 	KeyField       string // also set if no option of Flow uses it
 	Flow           Flow
 	Paused         bool
+	BuriesExpired  bool // EXPIRED is DLQ
 }
 
 // WatchesConsumers reports whether it matters when the consumers of the group last asked.
@@ -54,7 +66,8 @@ func (r *GroupRules) WatchesConsumers() bool { return r.ConsumerTTLMS > 0 || r.F
 
 // Buries reports whether r and other turn the same entries into dead letters, in the same stream.
 func (r *GroupRules) Buries(other *GroupRules) bool {
-	return r.MaxDeliver == other.MaxDeliver && r.DeadLetters == other.DeadLetters && r.OtherSlot == other.OtherSlot && r.OwnDeadLetters == other.OwnDeadLetters
+	return r.MaxDeliver == other.MaxDeliver && r.DeadLetters == other.DeadLetters && r.OtherSlot == other.OtherSlot && r.OwnDeadLetters == other.OwnDeadLetters &&
+		r.BuriesExpired == other.BuriesExpired
 }
 
 // Setting is an option with the value in force and its source: "set", "policy NAME" or "default".
@@ -128,6 +141,13 @@ func (r resolver) streamRules() *StreamRules {
 		GroupIdleMS: r.number(GroupIdle),
 		Reject:      r.resolve(Overflow).Text == reject,
 		DelayField:  r.resolve(DelayField).Text,
+		TTLMS:       r.number(TTL),
+		TTLField:    r.resolve(TTLField).Text,
+		UniqueField: r.resolve(UniqueField).Text,
+		Replace:     r.resolve(UniqueMode).Text == replace,
+	}
+	if ms := r.number(UniqueWithin); ms != DefaultWithinMS {
+		rules.WithinMS = cmp.Or(ms, -1)
 	}
 	if rules == (StreamRules{}) {
 		return nil
@@ -137,7 +157,8 @@ func (r resolver) streamRules() *StreamRules {
 
 func (r resolver) groupRules() *GroupRules {
 	rules := GroupRules{VisibilityMS: r.number(Visibility), MaxDeliver: r.number(MaxDeliver), ConsumerTTLMS: r.number(ConsumerTTL)}
-	if dlq := r.resolve(DeadLetters); dlq.set || dlq.from != nil || rules.VisibilityMS > 0 || rules.MaxDeliver > 0 {
+	rules.BuriesExpired = r.resolve(Expired).Text == toDLQ
+	if dlq := r.resolve(DeadLetters); dlq.set || dlq.from != nil || rules.BuriesExpired || rules.VisibilityMS > 0 || rules.MaxDeliver > 0 {
 		rules.DeadLetters, rules.OtherSlot, rules.OwnDeadLetters = dlq.Text, dlq.set || dlq.from != nil && dlq.from.Whole, dlq.set
 	}
 	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).Text, r.flow(), r.resolve(Paused).Text == yes

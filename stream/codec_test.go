@@ -152,10 +152,13 @@ func useDecoded(t *testing.T, src []byte) bool {
 	s.Delete(s.FirstID())
 	s.Trim(Trim{MaxLen: 1})
 	s.Idmp().Expire(1 << 50)
+	s.TakeDue(nil, Forever, 100)
+	s.SweepNames(100)
+	s.DeleteSchedules()
 	if id, ok := s.PromiseID(1000); ok {
 		s.Delay(id, pair("a", "b"), nil)
 	}
-	if id, _, _, ok := s.TakeDelayed(); ok && s.CancelDelayed(id) {
+	if e, ok := s.TakeDelayed(); ok && s.CancelDelayed(e.ID) {
 		t.Fatal("an entry was taken and is still there")
 	}
 	if err := s.Check(); err != nil {
@@ -168,6 +171,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(New().Encode(nil))
 	f.Add(numbered(f, 3, tens).Encode(nil))
 	f.Add(varied(f, 6).Encode(nil))
+	f.Add(withAllFields(f).Encode(nil))
 	f.Fuzz(func(t *testing.T, src []byte) {
 		useDecoded(t, src)
 		useDecoded(t, resum(src))

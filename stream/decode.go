@@ -185,14 +185,14 @@ func (r *payload) bytes() []byte { return r.take(r.num()) }
 
 func (r *payload) done() bool { return !r.bad && r.p == len(r.buf) }
 
-// stream reads the header's version and leaves the rest to the reader of versions 2 and 3.
+// stream reads the header's version and leaves the rest to the reader of versions 2 to 4.
 func (d *decoder) stream() (*Stream, error) {
 	h, err := d.section()
 	if err != nil {
 		return nil, err
 	}
 	switch version := h.num(); {
-	case version == 2 || version == 3:
+	case version >= 2 && version <= codecVersion:
 		return d.body(&h, version)
 	case version > codecVersion:
 		return nil, fmt.Errorf("%w: a stream of version %d, this streamd reads %d", ErrNewer, version, codecVersion)
@@ -221,7 +221,7 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 	producers, nodes, blocks := h.num(), h.num(), h.num()
 	hasTail := h.count(1) == 1
 	delayed := uint64(0)
-	if version == 3 {
+	if version >= 3 {
 		var err error
 		if delayed, err = h.extension(s.extend()); err != nil {
 			return nil, err
@@ -249,6 +249,11 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 	}
 	if delayed > 0 {
 		if err := d.delayed(&s.ext.delayed, delayed); err != nil {
+			return nil, err
+		}
+	}
+	if version >= 4 {
+		if err := d.fields(s); err != nil {
 			return nil, err
 		}
 	}

@@ -82,19 +82,36 @@ func (s *Stream) FirstDelayed() (id ID, ok bool) {
 	return s.ext.delayed.first, s.ext.delayed.n > 0
 }
 
-// TakeDelayed removes the delayed entry that is due first. Its results are valid until the next
-// call of a method that changes s.
-func (s *Stream) TakeDelayed() (id ID, fields [][]byte, note []byte, ok bool) {
+// DelayedEntry is a delayed entry with all that is stored about it.
+type DelayedEntry struct {
+	ID     ID
+	Fields [][]byte
+	Note   []byte
+	Terms  Terms
+}
+
+// TakeDelayed removes the delayed entry that is due first. The result is valid until the next call
+// of TakeDelayed or CancelDelayed.
+func (s *Stream) TakeDelayed() (e DelayedEntry, ok bool) {
 	if s.NumDelayed() == 0 {
-		return ID{}, nil, nil, false
+		return e, false
 	}
 	q := &s.ext.delayed
 	x := q.front()
 	at := x.page.at(x.page.buf, int(x.page.start))
-	fields, note = appendTexts(q.views[:0], x.page.texts(at))
-	q.views = fields[:0]
+	e.Fields, e.Note = appendTexts(q.views[:0], x.page.texts(at))
+	q.views = e.Fields[:0]
 	q.remove(x, at)
-	return at.id, fields, note, true
+	e.ID, e.Terms = at.id, s.takeDelayedTerms(at.id)
+	return e, true
+}
+
+// DelayedFields returns a copy of the fields of a delayed entry, nil if there is no such entry.
+func (s *Stream) DelayedFields(id ID) (fields [][]byte) {
+	if x, at, ok := s.findDelayed(id); ok {
+		fields, _ = appendTexts(nil, slices.Clone(x.page.texts(at)))
+	}
+	return fields
 }
 
 // IsDelayed reports whether id belongs to a delayed entry.
@@ -117,6 +134,7 @@ func (s *Stream) CancelDelayed(id ID) bool {
 	x, at, ok := s.findDelayed(id)
 	if ok {
 		s.ext.delayed.remove(x, at)
+		s.takeDelayedTerms(id)
 	}
 	return ok
 }

@@ -79,7 +79,8 @@ func TestDelayedEntriesInAwkwardOrders(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		last, taken := ID{}, 0
-		for id, _, _, ok := s.TakeDelayed(); ok; id, _, _, ok = s.TakeDelayed() {
+		for e, ok := s.TakeDelayed(); ok; e, ok = s.TakeDelayed() {
+			id := e.ID
 			if !last.Less(id) {
 				t.Fatalf("%s: %v comes after %v", name, id, last)
 			}
@@ -135,7 +136,8 @@ func modelDelay(r *rand.Rand, f *follower, kinds int) error {
 	switch r.IntN(4) {
 	case 0:
 		for range r.IntN(20) {
-			id, fields, note, ok := f.s.TakeDelayed()
+			e, ok := f.s.TakeDelayed()
+			id, fields, note := e.ID, e.Fields, e.Note
 			if ok != (len(f.m.delayed) > 0) {
 				return fmt.Errorf("take: got %v of %d", ok, len(f.m.delayed))
 			}

@@ -9,6 +9,7 @@
 //	       ├ nodes ▶ Redis's nodes         what "~" trimming and radix-tree-keys are defined on
 //	       ├ idmp ─▶ producers             iids of XADD IDMP
 //	       └ ext ──▶ options, counters, delayed entries ─ tree ─▶ page page page …
+//	                 deadlines and names of entries (terms.go), schedules
 //
 // The extension is there only if something is in it. Delayed entries are none of the stream until they are taken and appended.
 //

@@ -16,8 +16,8 @@ import (
 //
 // with these payloads, in which numbers are varints, ids two of them, and bytes come after their length:
 //
-//	header     version 2 or 3, length, last id, max deleted id, entries added, idmp seconds, idmp maxsize, iids added,
-//	           iids duplicates, number of producers, of nodes, of blocks, 1 if the last block is the tail; version 3 also:
+//	header     version 2 to 4, length, last id, max deleted id, entries added, idmp seconds, idmp maxsize, iids added,
+//	           iids duplicates, number of producers, of nodes, of blocks, 1 if the last block is the tail; from version 3:
 //	           options (policy.Values), counters, how many ids were promised, number of delayed entries
 //	producer   pid, number of iids, (iid, id) …        one section each, ascending by pid
 //	nodes      (first id, last id, live, total, bytes, master fields) …        up to 1024 in a section, ascending; the
@@ -25,12 +25,14 @@ import (
 //	block      base id, limit, start, then the buffer as it is        one section each, ascending
 //	delayed    (ms above that of the entry before, seq above 2^40, texts as in a delayPage) …        64 KiB or more in a
 //	           section but the last, ascending
+//	fields     from version 4: see fieldcodec.go
 //
-// Version 3 is written only if there is something of what it has more, so that all else can be read by programs that know version 2.
+// A stream is written in the lowest version that has a place for all of it, so that earlier
+// releases can read it.
 //
 // All is a function of the calls made on the stream, so equal histories give equal bytes.
 const (
-	codecVersion = 3
+	codecVersion = 4
 	sectionHead  = 8
 	sectionNodes = 1024
 )
@@ -67,6 +69,9 @@ func (e *encoder) stream(s *Stream) {
 	s.eachBlock(func(b *block) { e.block(b) })
 	if s.ext != nil {
 		e.delayed(&s.ext.delayed)
+	}
+	if s.ext.hasFields() {
+		e.fields(s)
 	}
 }
 
@@ -151,7 +156,9 @@ func (e *encoder) header(s *Stream) {
 		tail = 1
 	}
 	version := uint64(2)
-	if s.ext.used() {
+	if s.ext.hasFields() {
+		version = 4
+	} else if s.ext.used() {
 		version = 3
 	}
 	e.num(version)
@@ -167,7 +174,7 @@ func (e *encoder) header(s *Stream) {
 	e.num(uint64(s.nodes.count))
 	e.num(uint64(blocks + tail))
 	e.num(uint64(tail))
-	if version == 3 {
+	if version >= 3 {
 		e.extension(s.ext)
 	}
 	e.flush(nil)

@@ -13,9 +13,19 @@ type Counters struct {
 	Rejected     int64 // XADDs that were refused because the stream was full
 	Delayed      int64 // entries that were added with a delay
 	Lost         int64 // removed entries that some group had not acknowledged
+
+	Expired      int64 // entries whose TTL was over
+	Replaced     int64 // waiting entries that an entry with the same name has replaced
+	Deduplicated int64 // XADDs that added nothing, because an entry with the same name waited
+	Missed       int64 // runs of schedules that were left out
 }
 
-// list returns the counters in the order of the encoding.
+// tagged returns the counters of the tagged field, in the order of the encoding.
+func (c *Counters) tagged() [4]*int64 {
+	return [...]*int64{&c.Expired, &c.Replaced, &c.Deduplicated, &c.Missed}
+}
+
+// list returns the counters of the header, in the order of the encoding.
 func (c *Counters) list() [5]*int64 {
 	return [...]*int64{&c.Trimmed, &c.DeletedAcked, &c.Rejected, &c.Delayed, &c.Lost}
 }
@@ -26,6 +36,9 @@ type extension struct {
 	options  policy.Values
 	counters Counters
 	delayed  delayQueue
+
+	terms     *terms     // nil until an entry has a deadline or a name
+	schedules *schedules // nil until there is one
 }
 
 const extensionBytes = int64(unsafe.Sizeof(extension{}))
@@ -44,7 +57,7 @@ func (x *extension) fork() *extension {
 		return nil
 	}
 	c := *x
-	c.delayed = x.delayed.fork()
+	c.delayed, c.terms, c.schedules = x.delayed.fork(), x.terms.fork(), x.schedules.fork()
 	return &c
 }
 
@@ -73,6 +86,12 @@ func (s *Stream) Counted() Counters {
 
 // Counters returns a pointer through which the counters can be changed.
 func (s *Stream) Counters() *Counters { return &s.extend().counters }
+
+// Thinned reports whether entries have expired or were replaced. Such entries leave from anywhere,
+// read or not, so the counters that Redis computes a group's lag from no longer fit.
+func (s *Stream) Thinned() bool {
+	return s.ext != nil && s.ext.counters.Expired|s.ext.counters.Replaced != 0
+}
 
 // DataBytes returns the size of the live entries: the packed size of their ids, fields and values.
 // The names of fields that neighbouring entries share count once. The result depends only on the

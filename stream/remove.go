@@ -130,6 +130,9 @@ func (s *Stream) remove(id ID) bool {
 	}
 	inside := off != int(b.start) // at the front a block is soon gone
 	s.length--
+	if x := s.terms(); x != nil {
+		x.forget(id)
+	}
 	r, _ := s.nodes.find(id)
 	newestGone := s.nodes.take(r, 1, s.epoch)
 	if b.live == 1 {
@@ -191,7 +194,8 @@ func (s *Stream) dropOldest(n int64) {
 	}
 	if s.length == 0 {
 		s.first, s.lastLive = ID{}, ID{}
-		return
+	} else {
+		s.first = s.firstLive()
 	}
-	s.first = s.firstLive()
+	s.forgetOldest()
 }

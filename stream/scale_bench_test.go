@@ -77,8 +77,8 @@ func BenchmarkDelayed(b *testing.B) {
 			b.ReportMetric(float64(s.SizeBytes())/float64(n), "B/entry")
 			b.ReportAllocs()
 			for b.Loop() {
-				id, _, _, _ := s.TakeDelayed()
-				delay(b, s, id.MS+r.Uint64N(dayMS), fields, "")
+				e, _ := s.TakeDelayed()
+				delay(b, s, e.ID.MS+r.Uint64N(dayMS), fields, "")
 			}
 		})
 	}

@@ -20,13 +20,15 @@ const (
 	// mostSmallNodes bounds the nodes as Redis counts them. A stream has many if the fields of its
 	// entries often differ.
 	mostSmallNodes = 16
+	// mostSmallTerms bounds the deadlines and names of entries.
+	mostSmallTerms = 16
 )
 
 // Small reports whether AppendSmall may be called. That is true for nearly all streams with few
 // entries.
 func (s *Stream) Small() bool {
 	return s.packed <= mostSmall && s.memory <= mostSmallRoom && s.nodes.count <= mostSmallNodes && s.idmp.memory <= mostSmall &&
-		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.options.SizeBytes() <= mostSmall)
+		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= mostSmallTerms && s.ext.options.SizeBytes() <= mostSmall)
 }
 
 // AppendSmall appends the text of a small stream.

@@ -38,6 +38,11 @@ var (
 	extensionState = map[string]func(*Stream){
 		"options":  func(s *Stream) { s.SetOptions(policy.Values{}.With(policy.MaxLen, "7")) },
 		"counters": func(s *Stream) { s.Counters().Lost++ },
+		"terms":    func(s *Stream) { s.SetTerms(s.lastLive, Terms{DeadlineMS: 7}) },
+		"schedules": func(s *Stream) {
+			next, _ := s.FirstDelayed()
+			s.PutSchedule(&Schedule{Name: "n", Timing: Timing{EveryMS: 10}, Next: next})
+		},
 
 		"delayed": nil,
 	}

@@ -74,6 +74,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.stream }} has been paused for an hour"
+      - alert: StreamdScheduleMissed
+        expr: increase(streamd_stream_missed_runs_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A schedule of {{ $labels.stream }} has left out runs"
       - alert: StreamdDeadLetters
         expr: increase(streamd_dead_letters_total[10m]) > 0
         labels: {severity: warning}

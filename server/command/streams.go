@@ -17,7 +17,7 @@ func streamRows() []Spec {
 		{Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Since: "5.0.0",
 			Keys:       noted(keyAt(1, KeyRW|KeyUpdate), "MAXLEN and MINID remove entries, too."),
 			Tips:       []string{"nondeterministic_output"},
-			Args:       "key [NOMKSTREAM] " + refArgs + " [IDMPAUTO pid | IDMP pid iid] [" + trimArgs + "] [DELAY duration | AT unix-time-milliseconds] <* | id> field value [field value ...]",
+			Args:       "key [NOMKSTREAM] " + refArgs + " [IDMPAUTO pid | IDMP pid iid] [" + trimArgs + "] [DELAY duration | AT unix-time-milliseconds] [TTL duration] [UNIQUE name [REPLACE] [WITHIN duration]] <* | id> field value [field value ...]",
 			Summary:    "Adds an entry, and makes the stream if there is none.",
 			Complexity: "O(1), and O(N) for N entries trimmed",
 			Parse:      parseXAdd},
@@ -72,6 +72,7 @@ func streamRows() []Spec {
 	rows = append(rows, groupRows()...)
 	rows = append(rows, infoRows()...)
 	rows = append(rows, retryRows()...)
+	rows = append(rows, scheduleRows()...)
 	rows = append(rows, optionRows()...)
 	rows = append(rows, queueRows()...)
 	for i := range rows {

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/streamd/streamd/policy"
@@ -28,6 +27,8 @@ const (
 	errIdmpExplicit  resp.Error = "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"
 	errDelayTwice    resp.Error = "ERR syntax error, DELAY/AT specified multiple times"
 	errDelayExplicit resp.Error = "ERR syntax error, DELAY/AT can be used only with the ID *"
+	errNameExplicit  resp.Error = "ERR syntax error, UNIQUE can be used only with the ID *"
+	errNoName        resp.Error = "ERR syntax error, REPLACE and WITHIN need UNIQUE with a name"
 	errXAddArity     resp.Error = "ERR wrong number of arguments for 'xadd' command"
 )
 
@@ -160,6 +161,12 @@ func parseXAdd(args [][]byte, op *machine.Op) (int64, error) {
 		if op.Flags&delayFlags != 0 && op.Flags&machine.AddAutoID == 0 {
 			return notBlocking, errDelayExplicit
 		}
+		if op.Name != nil && op.Flags&machine.AddAutoID == 0 {
+			return notBlocking, errNameExplicit
+		}
+		if op.Name == nil && op.Flags&(machine.AddReplace|machine.AddWithin) != 0 {
+			return notBlocking, errNoName
+		}
 	}
 	trim.copied(op)
 	if err := trim.checkLimit(false); err != nil {
@@ -215,6 +222,19 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 		return true, nil
 	case c.Keyword("DELAY", 1), c.Keyword("AT", 1):
 		return true, delayOption(c, op)
+	case c.Keyword("TTL", 1):
+		return true, durationOption(c, op, "TTL", machine.AddTTL, 0)
+	case c.Keyword("WITHIN", 1):
+		return true, durationOption(c, op, "WITHIN", machine.AddWithin, 1)
+	case c.Keyword("UNIQUE", 1):
+		if op.Name != nil {
+			return true, resp.Error("ERR UNIQUE can be given once")
+		}
+		op.Name = c.Next()
+		return true, checkName(op.Name)
+	case c.Keyword("REPLACE", 0):
+		op.Flags |= machine.AddReplace
+		return true, nil
 	}
 	return trim.option(c)
 }
@@ -226,10 +246,25 @@ func (c *ArgReader) noID() error {
 		return nil
 	}
 	c.at--
-	if word := c.args[c.at]; settings.Nearest(strings.ToUpper(string(word)), []string{"DELAY"}) != "" {
-		return didYouMean(word, "DELAY")
+	if err := c.misplacedOption(); err != nil {
+		return err
 	}
-	return c.misplacedOption()
+	if near := settings.Nearest(strings.ToUpper(string(c.args[c.at])), []string{"DELAY", "UNIQUE", "WITHIN"}); near != "" {
+		return didYouMean(c.args[c.at], near)
+	}
+	return nil
+}
+
+// durationOption reads the duration that follows word into op.Numbers[at].
+func durationOption(c *ArgReader, op *machine.Op, word string, flag machine.Flags, at int) (err error) {
+	if op.Flags&flag != 0 {
+		return resp.Error("ERR " + word + " can be given once")
+	}
+	for op.Flags |= flag; len(op.Numbers) <= at; {
+		op.Numbers = append(op.Numbers, 0)
+	}
+	op.Numbers[at], err = policy.ParseDuration(word, c.Next())
+	return err
 }
 
 // delayFlags tell that an entry is added later.
@@ -246,16 +281,21 @@ func delayOption(c *ArgReader, op *machine.Op) (err error) {
 		return err
 	}
 	op.Flags |= machine.AddAt
-	text := c.Next()
+	op.N[2], err = parseUnixMS("AT", c.Next())
+	return err
+}
+
+// parseUnixMS parses the time that follows word.
+func parseUnixMS(word string, text []byte) (int64, error) {
+	const takes = "it takes a Unix time in milliseconds"
 	n, ok := resp.ParseInt(text)
-	if op.N[2] = n; ok && n >= 0 {
-		unit := otherUnit(n)
-		if unit == "" {
-			return nil
-		}
-		return resp.Error(fmt.Sprintf("ERR AT cannot be '%d': it takes a Unix time in milliseconds, and this is one in %s", n, unit))
+	if !ok || n < 0 {
+		return 0, cannotBe(word, text, takes)
 	}
-	return resp.Error(fmt.Sprintf("ERR AT cannot be '%.128s': it takes a Unix time in milliseconds", text))
+	if unit := otherUnit(n); unit != "" {
+		return 0, cannotBe(word, text, takes+", and this is one in "+unit)
+	}
+	return n, nil
 }
 
 // otherUnit returns in which unit a time must be meant that is no likely one in milliseconds, "" if it may be one. Small numbers are: they mean now.

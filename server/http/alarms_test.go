@@ -56,6 +56,11 @@ func alarms() map[string]alarm {
 				r.do("XADD jobs 1500000000000-2 a 1")
 				r.figures()
 			}},
+		"StreamdScheduleMissed": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), func(r *rig) {
+			r.do("XSCHEDULE SET jobs tick EVERY 10ms OVERLAP no * a 1")
+			<-time.After(30 * time.Millisecond) // two runs at least
+			r.do("XLEN jobs")                   // makes the runs that are due
+		}},
 		"StreamdGroupPaused": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), doing("XGROUP CFGSET jobs g PAUSED yes")},
 		"StreamdDeadLetters": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1", "XREADGROUP GROUP g c STREAMS jobs >"),
 			doing("XNACK jobs g FAIL IDS 1 1-1")},

@@ -168,6 +168,10 @@ func streamMetrics() []metric[*streamSummary] {
 		})},
 		{"streamd_stream_delayed_entries", gauge, "Entries that were added with a delay and are not due.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Delayed), true })},
 		{"streamd_stream_rejected_total", counter, "Entries that were refused because the stream was full (OVERFLOW REJECT).", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Rejected), true })},
+		{"streamd_stream_expired_total", counter, "Entries whose TTL was over, read or not.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Expired), true })},
+		{"streamd_stream_replaced_total", counter, "Waiting entries that an entry of the same name has replaced.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Replaced), true })},
+		{"streamd_stream_deduplicated_total", counter, "Entries that were not added, because an entry of the same name waited.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Deduplicated), true })},
+		{"streamd_stream_missed_runs_total", counter, "Runs of schedules that were left out: they were too late, the last run was not finished, or the stream was full.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Missed), true })},
 
 		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet. None if that cannot be known, because entries were deleted.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Lag), g.Lag >= 0 })},
 		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},
@@ -183,6 +187,7 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_group_paused", gauge, "1 for a group with PAUSED yes. None for other groups.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Paused })},
 		{"streamd_group_retried_total", counter, "Entries that a group has delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Retried), true })},
 		{"streamd_group_timeouts_total", counter, "Deliveries of a group that failed because the time was over.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Timeouts), true })},
+		{"streamd_group_expired_total", counter, "Entries that expired before a group had finished them.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Expired), true })},
 		{"streamd_group_dead_letters_total", counter, "Entries of a group that were put aside because they always failed.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.DeadLetters), true })},
 	}
 }

@@ -23,6 +23,8 @@ const (
 	hasN2
 	hasN3
 	hasScores
+	hasName
+	hasNumbers
 )
 
 // Limits of a decoded op: more is damage. They are wider than those of any request, and what an op says it holds must be there
@@ -47,6 +49,7 @@ func newer(format string, args ...any) error {
 // AppendOp appends op's encoding to dst. It allocates nothing but dst's growth.
 //
 //	kind u8 | version u8 | db | AtMS zigzag | presence | [flags] [key] [group] [consumer] [args] [ids] [N0] … [N3] [scores]
+//	[name] [numbers]
 //
 // All numbers are varints as in encoding/binary; byte strings and lists have their length in front (docs/format/ops.md).
 func AppendOp(dst []byte, op *Op) []byte { return appendOp(dst, op, math.MaxInt, nil) }
@@ -104,6 +107,15 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 		dst = binary.AppendUvarint(dst, uint64(len(op.Scores)))
 		for _, score := range op.Scores {
 			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(score))
+		}
+	}
+	if present&hasName != 0 {
+		dst = appendBytes(dst, op.Name)
+	}
+	if present&hasNumbers != 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(op.Numbers)))
+		for _, n := range op.Numbers {
+			dst = binary.AppendVarint(dst, n)
 		}
 	}
 	return dst
@@ -174,6 +186,12 @@ func (op *Op) present() uint64 {
 	if len(op.Scores) > 0 {
 		present |= hasScores
 	}
+	if len(op.Name) > 0 {
+		present |= hasName
+	}
+	if len(op.Numbers) > 0 {
+		present |= hasNumbers
+	}
 	return present
 }
 
@@ -241,6 +259,14 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 			r.at += 8
 		}
 	}
+	if present&hasName != 0 {
+		op.Name = r.bytes()
+	}
+	if present&hasNumbers != 0 {
+		for n := r.count(maxOpItems, 1); n > 0 && !r.bad; n-- {
+			op.Numbers = append(op.Numbers, r.varint())
+		}
+	}
 	if r.bad || present != op.present() {
 		return nil, ErrBadOp
 	}
@@ -266,7 +292,7 @@ func unknownOp(k Kind, version byte) error {
 }
 
 // fieldNames are the fields in the order of their bits.
-var fieldNames = [...]string{"flags", "key", "group", "consumer", "args", "ids", "n0", "n1", "n2", "n3", "scores"}
+var fieldNames = [...]string{"flags", "key", "group", "consumer", "args", "ids", "n0", "n1", "n2", "n3", "scores", "name", "numbers"}
 
 // unknownField names the first field in the bitmap, none of which the kind has.
 func unknownField(k Kind, present uint64) error {

@@ -1,6 +1,10 @@
 package machine
 
-import "github.com/streamd/streamd/policy"
+import (
+	"bytes"
+
+	"github.com/streamd/streamd/policy"
+)
 
 func parsePolicySet(l *line, op *Op) {
 	op.Kind, op.Args = XPolicySet, [][]byte{nil, nil}
@@ -39,5 +43,34 @@ func parseGroupKeys(l *line, op *Op) {
 	op.Kind, op.Group, op.N[0] = XGroupKeys, l.bytes(), 10
 	if l.accept("KEY") {
 		op.Args = [][]byte{l.bytes()}
+	}
+}
+
+// addNumber reads a duration of XADD into Numbers[at].
+func (l *line) addNumber(word string, flag Flags, at int) {
+	for l.op.Flags |= flag; len(l.op.Numbers) <= at; {
+		l.op.Numbers = append(l.op.Numbers, 0)
+	}
+	l.op.Numbers[at] = l.duration(word)
+}
+
+// parseScheduleSet reads XSCHEDULE SET. A rule of cron has `_` for its blanks.
+func parseScheduleSet(l *line, op *Op) {
+	for op.Kind, op.Name = XScheduleSet, l.bytes(); !l.accept("*"); {
+		switch word := l.next(); word {
+		case "CRON":
+			op.Group = bytes.ReplaceAll(l.bytes(), []byte("_"), []byte(" "))
+		case "TZ":
+			op.Consumer = l.bytes()
+		case "EVERY":
+			op.N[0] = l.duration(word)
+		case "UNTIL":
+			op.N[1] = l.int()
+		default:
+			op.Flags |= map[string]Flags{"MISSED no": ScheduleNoMissed, "OVERLAP no": ScheduleNoOverlap}[word+" "+l.next()]
+		}
+	}
+	for l.more() {
+		op.Args = append(op.Args, l.bytes())
 	}
 }

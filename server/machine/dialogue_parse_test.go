@@ -67,7 +67,7 @@ func parseLine(t testing.TB, text string) *Op {
 	t.Helper()
 	l := &line{t: t, args: strings.Fields(text), op: &Op{}}
 	name := l.next()
-	if name == "XGROUP" || name == "XINFO" || name == "XPOLICY" {
+	if name == "XGROUP" || name == "XINFO" || name == "XPOLICY" || name == "XSCHEDULE" {
 		name += " " + l.next()
 	}
 	parse, ok := lineParsers()[name]
@@ -130,12 +130,16 @@ func lineParsers() map[string]func(*line, *Op) {
 				op.N[1] = l.int()
 			}
 		},
-		"XCFGGET":       func(l *line, op *Op) { op.Kind = XCfgGet },
-		"XGROUP CFGSET": func(l *line, op *Op) { op.Kind, op.Group = XGroupCfgSet, l.bytes(); l.options() },
-		"XGROUP CFGGET": func(l *line, op *Op) { op.Kind, op.Group = XGroupCfgGet, l.bytes() },
-		"XPOLICY SET":   parsePolicySet,
-		"XPOLICY DEL":   func(l *line, op *Op) { op.Kind = XPolicyDel },
-		"XPOLICY LIST":  func(l *line, op *Op) { op.Kind = XPolicyList },
+		"XCFGGET":        func(l *line, op *Op) { op.Kind = XCfgGet },
+		"XGROUP CFGSET":  func(l *line, op *Op) { op.Kind, op.Group = XGroupCfgSet, l.bytes(); l.options() },
+		"XGROUP CFGGET":  func(l *line, op *Op) { op.Kind, op.Group = XGroupCfgGet, l.bytes() },
+		"XSCHEDULE SET":  parseScheduleSet,
+		"XSCHEDULE DEL":  func(l *line, op *Op) { op.Kind, op.Name = XScheduleDel, l.bytes() },
+		"XSCHEDULE RUN":  func(l *line, op *Op) { op.Kind, op.Name = XScheduleRun, l.bytes() },
+		"XSCHEDULE LIST": func(_ *line, op *Op) { op.Kind = XScheduleList },
+		"XPOLICY SET":    parsePolicySet,
+		"XPOLICY DEL":    func(l *line, op *Op) { op.Kind = XPolicyDel },
+		"XPOLICY LIST":   func(l *line, op *Op) { op.Kind = XPolicyList },
 		"XPOLICY EXPLAIN": func(l *line, op *Op) {
 			if op.Kind = XPolicyExplain; l.more() {
 				op.Group = l.bytes()
@@ -244,6 +248,14 @@ func parseAdd(l *line, op *Op) {
 		case l.accept("AT"):
 			op.Flags |= AddAt
 			op.N[2] = l.int()
+		case l.accept("TTL"):
+			l.addNumber("TTL", AddTTL, 0)
+		case l.accept("WITHIN"):
+			l.addNumber("WITHIN", AddWithin, 1)
+		case l.accept("UNIQUE"):
+			op.Name = l.bytes()
+		case l.accept("REPLACE"):
+			op.Flags |= AddReplace
 		case l.trimming(&op.IDs[1]):
 		default:
 			l.entry()

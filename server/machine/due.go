@@ -18,6 +18,8 @@ type dueQueue struct {
 	fields  dueTree          // hashes and sets, each at the earliest deadline of its elements
 	streams dueTree          // streams with timed work, each at its due time or earlier
 	stuck   map[string]int64 // number of stuck entries per stream; nil if there were never any
+
+	schedules int64 // number of schedules in all streams
 }
 
 // dueTree is a tree that is allocated with its first item, because there may be a million
@@ -235,7 +237,9 @@ func (m *Machine) Schedule(o *Object) {
 }
 
 // timed reports whether the stream o can have scheduled work.
-func (o *Object) timed() bool { return o.Rules != nil || o.Groups.Ruled() || o.Stream.NumDelayed() > 0 }
+func (o *Object) timed() bool {
+	return o.Rules != nil || o.Groups.Ruled() || o.Stream.Timed() || o.schedules > 0
+}
 
 // NextDue returns when o next has work due, or an earlier time. It assumes that the work due at
 // nowMS has been done.
@@ -244,6 +248,7 @@ func (o *Object) NextDue(nowMS int64) int64 {
 		o.countStuck(0)
 		return Never
 	}
+	o.countSchedules(o.Stream.NumSchedules())
 	next := streams().Due(o, nowMS)
 	o.countStuck(o.Groups.NumStuck())
 	return next
@@ -259,6 +264,20 @@ func (o *Object) countStuck(n int64) {
 	} else if len(all) > 0 {
 		delete(all, o.key)
 	}
+}
+
+// countSchedules notes that o has n schedules.
+func (o *Object) countSchedules(n int64) {
+	o.home.due.schedules += n - int64(o.schedules)
+	o.schedules = int32(n)
+}
+
+// NumSchedules returns how many schedules all streams have.
+func (m *Machine) NumSchedules() (n int64) {
+	for _, d := range m.dbs {
+		n += d.due.schedules
+	}
+	return n
 }
 
 // NumStuck returns how many entries are stuck in all streams. An entry is stuck if it should become
@@ -277,6 +296,7 @@ func (m *Machine) unschedule(o *Object) {
 	if o.kind == TypeStream {
 		m.Reschedule(o, Never)
 		o.countStuck(0)
+		o.countSchedules(0)
 	}
 	o.listElements(0)
 }

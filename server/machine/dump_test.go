@@ -61,8 +61,8 @@ func TestRestoreAnyState(t *testing.T) {
 				if x.m.Query(&Op{Kind: Dump, Key: []byte(o.key)}, &x.w, x.nowMS); x.w.Buf[0] == '-' || x.w.Buf[1] == '-' {
 					continue // it has delayed entries, or has expired
 				}
-				if o.kind == TypeStream && o.Groups.Flows() {
-					continue // a payload has no room for entries that were read out of order
+				if o.kind == TypeStream && (o.Groups.Flows() || o.Stream.Thinned()) {
+					continue // a payload has no room for entries that were read out of order, or for an exact lag
 				}
 				keys++
 				payload := bytes.Clone(x.w.Buf[bytes.IndexByte(x.w.Buf, '\n')+1 : len(x.w.Buf)-2])

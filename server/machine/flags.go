@@ -39,6 +39,15 @@ const (
 	AddDelay      Flags = 1 << 11 // N[2] is a duration in ms
 	AddAt         Flags = 1 << 12 // N[2] is a Unix ms
 	AddPath       Flags = 1 << 14 // DELAYFIELD is a path into JSON
+	AddTTL        Flags = 1 << 15 // Numbers[0] is a duration in ms
+	AddReplace    Flags = 1 << 16
+	AddWithin     Flags = 1 << 17 // Numbers[1] is a duration in ms
+)
+
+// Options of XSCHEDULE SET.
+const (
+	ScheduleNoMissed  Flags = 1 << 0
+	ScheduleNoOverlap Flags = 1 << 1
 )
 
 // SetIDMaxDeleted says that an XSETID has a MAXDELETEDID.

@@ -291,7 +291,7 @@ func (f *flowRun) begin() {
 	f.setOptions()
 }
 
-var replyIDs = regexp.MustCompile(`\*2\["(\d+-\d+)"`)
+var replyIDs = regexp.MustCompile(`\*2\["(\d+-\d+)", \*`)
 
 func idsIn(reply string) (ids []string) {
 	for _, m := range replyIDs.FindAllStringSubmatch(reply, -1) {

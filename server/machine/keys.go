@@ -121,7 +121,9 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 	if o.kind != TypeString {
 		m.WillChange(o) // cloning marks what both share
 	}
-	valueTypes[o.kind].clone(o, copied)
+	if valueTypes[o.kind].clone(o, copied); o.kind == TypeStream {
+		copied.Stream.DeleteSchedules() // or each run would take place twice
+	}
 	m.place(db, copied, old, "copy_to")
 	m.blessIf(m.isBlessed(o), copied)
 	w.Int(1)

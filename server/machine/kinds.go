@@ -45,11 +45,11 @@ type OpSpec struct {
 
 // OpFields says what each field of an op holds. An empty text means that the kind does not use the
 // field.
-type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores string }
+type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores, Name, Numbers string }
 
 // list returns the texts in the order in which an encoded op has the fields.
-func (f *OpFields) list() [10]string {
-	return [...]string{f.Key, f.Group, f.Consumer, f.Args, f.IDs, f.N0, f.N1, f.N2, f.N3, f.Scores}
+func (f *OpFields) list() [12]string {
+	return [...]string{f.Key, f.Group, f.Consumer, f.Args, f.IDs, f.N0, f.N1, f.N2, f.N3, f.Scores, f.Name, f.Numbers}
 }
 
 func (f *OpFields) numbers() [4]string { return [...]string{f.N0, f.N1, f.N2, f.N3} }

@@ -105,7 +105,10 @@ const (
 	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
-	lastWrite             = SExpired
+	XScheduleSet     Kind = 122
+	XScheduleDel     Kind = 123
+	XScheduleRun     Kind = 124
+	lastWrite             = XScheduleRun
 	firstQuery            = XLen
 	// Queries of strings and keys are refused at once if Err is set. All others look at their key
 	// first.
@@ -208,6 +211,9 @@ const BlessGet Kind = 216
 // XGroupKeys lists the keys of a group: Key Group N[0]=COUNT Args[0]=KEY (absent: all keys).
 const XGroupKeys Kind = 217
 
+// XScheduleList lists the schedules of Key.
+const XScheduleList Kind = 218
+
 // Kinds that only read bits of strings, HyperLogLogs and pairs of strings.
 const (
 	GetBit      Kind = 220 + iota // Key N[0]=place
@@ -266,6 +272,8 @@ type Op struct {
 	Scores   []float64 // sorted sets
 	Marks    []byte    // XREAD only: per key '$', '+' or 0
 	N        [4]int64
+	Name     []byte  // name of an entry or a schedule
+	Numbers  []int64 // further numbers
 
 	// MaxDelayMS bounds how long an XADD may delay its entry (stream-max-delay); 0: no limit. Who orders the log sets it: what is in the log was
 	// within it.
@@ -309,7 +317,7 @@ func (op *Op) Reset() {
 	op.Kind, op.DB, op.AtMS, op.Flags = 0, 0, 0, 0
 	op.Key, op.Group, op.Consumer = nil, nil, nil
 	op.Args, op.IDs, op.Scores, op.Marks = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Marks[:0]
-	op.N = [4]int64{}
+	op.N, op.Name, op.Numbers = [4]int64{}, nil, op.Numbers[:0]
 	op.MaxDelayMS, op.Known, op.KeepRef, op.Found, op.Draft, op.Mended, op.Err, op.ErrAt = 0, 0, false, nil, nil, "", nil, 0
 	op.Owned, op.Kept, op.Copied = false, false, false
 }
@@ -359,9 +367,9 @@ func (op *Op) Improved(flag Flags, level int) bool {
 // CopyTo makes to a copy of op, in the room that its slices have, and returns texts with what it refers to behind: a command that waits outlives its read
 // buffer.
 func (op *Op) CopyTo(to *Op, texts []byte) []byte {
-	args, ids, scores, marks := to.Args[:0], to.IDs[:0], to.Scores[:0], to.Marks[:0]
+	args, ids, scores, marks, numbers := to.Args[:0], to.IDs[:0], to.Scores[:0], to.Marks[:0], to.Numbers[:0]
 	*to = *op
-	size := len(op.Key) + len(op.Group) + len(op.Consumer)
+	size := len(op.Key) + len(op.Group) + len(op.Consumer) + len(op.Name)
 	for _, arg := range op.Args {
 		size += len(arg)
 	}
@@ -374,6 +382,7 @@ func (op *Op) CopyTo(to *Op, texts []byte) []byte {
 		return texts[len(texts)-len(b) : len(texts) : len(texts)]
 	}
 	to.Key, to.Group, to.Consumer = own(op.Key), own(op.Group), own(op.Consumer)
+	to.Name, to.Numbers = own(op.Name), append(numbers, op.Numbers...)
 	for _, arg := range op.Args {
 		args = append(args, own(arg))
 	}

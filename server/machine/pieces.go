@@ -116,7 +116,7 @@ func (m *Machine) divide(op *Op, size, whole int64) *Pieces {
 	if drafts(op.Kind) {
 		p.draft = &Draft{}
 	}
-	op.Args, op.IDs, op.Marks = nil, nil, nil
+	op.Args, op.IDs, op.Marks, op.Numbers = nil, nil, nil, nil
 	return p
 }
 

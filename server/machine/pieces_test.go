@@ -52,12 +52,12 @@ func (g *randomOps) manyOf() Op {
 	for i := range ids {
 		ids[i] = g.id()
 	}
-	switch g.r.IntN(17) {
-	case 9: // adds a dead letter
+	switch g.r.IntN(19) {
+	case 9, 17: // adds a dead letter
 		op.Kind, op.IDs, op.Flags = XAdd, []stream.ID{{}}, AddAutoID
 		op.Args = list("a", "b", "dlq-stream", string(op.Key), "dlq-group", string(op.Group), "dlq-id", g.id().String())
 		op.Key, op.Group, op.Consumer = []byte("{"+string(op.Key)+"}:dead"), nil, nil
-	case 10:
+	case 10, 18:
 		op.Kind, op.IDs = XTrace, []stream.ID{g.id()}
 	case 11:
 		op.Kind, op.Args, op.N[1] = XQueues, list(g.oneText("*", "k*", "k1")), int64(g.r.IntN(4))

@@ -86,12 +86,17 @@ func (op *Op) dropOthers() {
 func (g *randomOps) optionOp(op *Op) {
 	pairs := [][]string{
 		{"MAXLEN", "20"}, {"MAXLEN", "default"}, {"MAXAGE", "50ms"}, {"MAXBYTES", "1kb"}, {"TRIMMODE", "ACKED"}, {"DELETEACKED", "yes"}, {"DELETEACKED", "default"},
-		{"GROUPIDLE", "20ms"}, {"OVERFLOW", "REJECT"}, {"OVERFLOW", "default"},
+		{"GROUPIDLE", "20ms"}, {"OVERFLOW", "REJECT"}, {"OVERFLOW", "default"}, {"TTL", "40ms"}, {"UNIQUEFIELD", "field"},
 		{"VISIBILITY", "30ms"}, {"VISIBILITY", "default"}, {"BACKOFF", "1ms,5ms"}, {"MAXDELIVER", "2"}, {"DLQ", "k1"}, {"CONSUMERTTL", "50ms"},
 		{"KEYFIELD", "f"}, {"KEYORDER", "yes"}, {"KEYORDER", "default"}, {"KEYTURNS", "yes"}, {"MAXPENDING", "3"}, {"KEYRATE", "2/20ms"}, {"SINGLE", "20ms"},
+		{"EXPIRED", "DLQ"},
 	}
-	const ofGroups = 10 // from there on
-	switch g.r.IntN(8) {
+	const ofGroups = 12 // from there on
+	switch g.r.IntN(10) {
+	case 8:
+		op.Kind, op.Name, op.N[0], op.Args = XScheduleSet, g.group(), 200, list("field", "run")
+	case 9:
+		op.Kind, op.Name = []Kind{XScheduleDel, XScheduleRun}[g.r.IntN(2)], g.group()
 	case 0:
 		op.Kind, op.Args = XCfgSet, list(pairs[g.r.IntN(ofGroups)]...)
 	case 1:
@@ -136,6 +141,9 @@ func (g *randomOps) streamOp(op *Op) {
 		if g.r.IntN(10) == 0 {
 			op.Flags |= AddDelay
 			op.N[2] = int64(g.r.IntN(500))
+		}
+		if g.r.IntN(10) == 0 {
+			op.Flags, op.Name, op.Numbers = op.Flags|AddTTL|g.flag(AddReplace), g.group(), []int64{int64(g.r.IntN(200))}
 		}
 	}
 }

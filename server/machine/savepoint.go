@@ -104,7 +104,7 @@ func (s *savepoint) save(o *Object, blessed bool) {
 		valueTypes[o.kind].clone(o, was)
 	}
 	if o.kind == TypeStream {
-		was.Rules, was.seen, was.Rejected, was.DueMS = o.Rules, o.seen, o.Rejected, o.DueMS
+		was.Rules, was.seen, was.Rejected, was.DueMS, was.Expiring = o.Rules, o.seen, o.Rejected, o.DueMS, o.Expiring
 	}
 	o.saved = true
 	s.keys = append(s.keys, savedKey{home: o.home, now: o, was: was, blessed: blessed})

@@ -16,10 +16,16 @@ type StreamBody struct {
 	Groups *groups.Set
 	Rules  *policy.StreamRules // rules in force, set by StreamSpec.Govern; nil: none
 	seen   uint32              // newest change applied (rollout.go); not part of the state
+	// schedules is the stream's part of dueQueue.schedules.
+	schedules int32
 	// Rejected counts the XADDs that OVERFLOW REJECT refused on this node and that StreamDue has
 	// not yet added to the stream's counter. It is not part of the state.
 	Rejected int64
 	DueMS    int64 // time of the stream's item in the due queue; 0: not queued
+	// Expiring reports whether the last StreamDue has left expired entries for the next one.
+	// Blocked readers wait until then, because a read would expire all of them at once. It is not
+	// part of the state.
+	Expiring bool
 
 	first groups.Set // the set that Groups points to initially
 }

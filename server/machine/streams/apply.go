@@ -35,9 +35,15 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	rules := streamRules(m, o, op.Key)
 	keepReferences(op, rules)
-	if rules != nil || op.Flags&(machine.AddDelay|machine.AddAt) != 0 {
-		if res, yes := delayed(m, o, rules, op, iid, w); yes {
-			return res
+	var a addition
+	if rules != nil || hasOwnOptions(op) {
+		switch err := a.read(o, rules, op); {
+		case err != nil:
+			return machine.Refuse(w, err)
+		case a.keeps:
+			return a.keep(m, o, op, iid, w)
+		case a.dueMS > op.ClockMS():
+			return a.delay(m, o, op, iid, w)
 		}
 	}
 	var id stream.ID
@@ -50,13 +56,18 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		err = resp.ErrEntryTooLarge
 	}
 	if err == nil && rules != nil && o != nil {
-		err = overflow(m, o, op.Args)
+		err = overflow(m, o, op.Args, a.leaving())
 	}
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
 	o = beginAdd(m, o, op, iid, id)
-	addEntry(m, op, op.Key, o, id, op.Args, op)
+	appendChecked(m, op, o, id, op.Args)
+	if rules != nil || a.terms != (stream.Terms{}) {
+		setTerms(o, id, a.terms, op.ClockMS())
+		a.removeReplaced(m, op, o)
+	}
+	entryAdded(m, op, op.Key, o, op)
 	answerID(m, w, id)
 	return machine.Changed
 }
@@ -76,19 +87,24 @@ func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 	return o
 }
 
-// addEntry appends a validated entry to o, the stream at key. Then it trims the stream and notifies
-// observers. The caller has called WillChange. The op `at` supplies the database and the time. The
-// op `trim` supplies the trim options of an XADD or XTRIM, and is nil if there are none.
-func addEntry(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, id stream.ID, fields [][]byte, trim *machine.Op) {
+// appendChecked appends a validated entry to o. The caller has called WillChange. Next it calls
+// setTerms if the entry may have any, and then entryAdded.
+func appendChecked(m *machine.Machine, at *machine.Op, o *machine.Object, id stream.ID, fields [][]byte) {
 	if err := o.Stream.AppendPacked(id, fields, at.Packed(), m.NodeLimits()); err != nil {
 		panic("machine: append of a checked entry: " + err.Error())
 	}
+}
+
+// entryAdded trims o, the stream at key, and notifies observers of its new entry. The op `at`
+// supplies the database and the time. The op `trim` supplies the trim options of an XADD or XTRIM,
+// and is nil if there are none.
+func entryAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, trim *machine.Op) {
 	m.Event(at.DB, 't', "xadd", key)
 	if trim != nil && trim.Flags&(machine.TrimMaxLen|machine.TrimMinID) != 0 && trimStream(m, o, trim) > 0 {
 		m.Event(at.DB, 't', "xtrim", key)
 	}
 	if o.Rules != nil {
-		retainAdded(m, at.DB, key, o, id, at.ClockMS())
+		retainAdded(m, at.DB, key, o, o.Stream.LastID(), at.ClockMS())
 	}
 	if o.Groups.Flows() {
 		o.Groups.WatchBacklogs(o.Stream, at.ClockMS())
@@ -259,10 +275,11 @@ func applyXDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	m.WillChange(o)
 	var removed, cancelled int64
+	plans := plannerFor(m, op, o)
 	for _, id := range op.IDs {
 		if deleteEntry(o, id) {
 			removed++
-		} else if o.Stream.CancelDelayed(id) {
+		} else if plans.cancel(id) {
 			cancelled++
 		}
 	}

@@ -124,7 +124,10 @@ func applyXGroupDestroy(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		return 0
 	}
 	m.WillChange(o)
-	o.Groups.Destroy(op.Group)
+	if o.Groups.Destroy(op.Group); o.Groups.Len() == 0 {
+		o.Stream.FreeNamesUpTo(stream.MaxID)
+	}
+	o.Stream.ReviewExpired()
 	letGo(o)
 	m.Event(op.DB, 't', "xgroup-destroy", op.Key)
 	m.Changed(op.DB, op.Key, machine.Ready|machine.Gone)
@@ -169,6 +172,9 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 	dropped, _ := g.DeleteConsumer(op.Consumer)
 	if dropped > 0 {
 		letGo(o)
+	}
+	if dropped+released > 0 {
+		o.Stream.ReviewExpired()
 	}
 	m.Event(op.DB, 't', "xgroup-delconsumer", op.Key)
 	w.Int(dropped + released)
@@ -240,6 +246,7 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		acked = true
 		asked(m, o, g)
 		if op.Flags&machine.RefAcked != 0 && needed(o, id) {
+			dropExpired(m, op.DB, o, id)
 			w.Int(deleteKept)
 			continue
 		}
@@ -274,10 +281,12 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	}
 	for _, id := range op.IDs {
 		p, ok := g.Get(id)
-		if !ok && (op.Flags&machine.NackForce == 0 || !o.Stream.Has(id)) {
+		if !ok && (op.Flags&machine.NackForce == 0 || !o.Stream.Has(id) || o.Stream.IsExpired(id)) {
 			continue
 		}
-		p.ID = id
+		if p.ID = id; !ok {
+			o.Stream.FreeName(id)
+		}
 		l.heardFrom(id)
 		l.giveBack(op, p)
 		nacked++
@@ -301,6 +310,7 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	}
 	p.Count = nackCount(op, p.Count)
 	switch {
+	case l.expired(&p):
 	case !l.retries():
 		l.g.Nack(p.ID, p.Count)
 	case mode == machine.NackSilent:

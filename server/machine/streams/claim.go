@@ -16,12 +16,13 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	ids, changed := op.IDs, false
+	ids, changed := op.IDs, expireAll(m, op, op.Key, o)
 	if op.Flags&machine.ClaimLastID != 0 {
 		last := ids[len(ids)-1]
 		ids = ids[:len(ids)-1]
 		if g.LastID().Less(last) {
 			g.SkipTo(last)
+			o.Stream.FreeNamesUpTo(last)
 			letGo(o)
 			changed = true
 		}
@@ -37,9 +38,10 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		case !find.find(id):
 			changed = pending && g.Ack(id) || changed
 			continue
-		case !pending && op.Flags&machine.ClaimForce == 0:
+		case !pending && (op.Flags&machine.ClaimForce == 0 || o.Stream.IsExpired(id)):
 			continue
 		case !pending:
+			o.Stream.FreeName(id)
 			p = groups.Pending{ID: id, Count: 1}
 		case tooYoung(p, op) || claim.others(&p):
 			continue
@@ -93,9 +95,13 @@ func (k *claiming) others(p *groups.Pending) bool {
 	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[0] == 0 && k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
 }
 
-// spent tells whether p has become a dead letter instead of being delivered once more.
+// spent reports whether p was given up instead of being delivered once more. A consumer may renew
+// an expired entry that it holds.
 func (k *claiming) spent(p *groups.Pending) bool {
-	return k.op.Flags&machine.ClaimJustID == 0 && k.life.spent(p)
+	if k.op.Flags&machine.ClaimJustID == 0 {
+		return k.life.spent(p)
+	}
+	return (p.Owner != k.to || p.Retry) && k.life.expired(p)
 }
 
 // take makes p the claimer's and answers its entry, on which c stands.
@@ -136,6 +142,7 @@ func applyXAutoClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
+	expired := expireAll(m, op, op.Key, o)
 	c, changed := seen(m, op, op.Key, g)
 	scratchOf(m).auto.look(op, o.Stream, g)
 	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: op.AtMS, retries: -1, life: lifeIn(m, op, op.Key, o, g)}
@@ -155,11 +162,13 @@ func applyXAutoClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	}
 	w.Array(len(gone))
 	for _, id := range gone {
-		g.Ack(id)
+		if p, _ := g.Get(id); !claim.life.expired(&p) {
+			g.Ack(id)
+		}
 		appendID(w, id)
 	}
 	scratchOf(m).auto.done()
-	return changedIf(changed || len(found) > 0 || len(gone) > 0 || buried > 0)
+	return changedIf(changed || expired || len(found) > 0 || len(gone) > 0 || buried > 0)
 }
 
 // autoClaim is what XAUTOCLAIM found in the PEL: entries to claim, ids whose entries are gone, and the first id not examined
@@ -188,7 +197,10 @@ func (a *autoClaim) look(op *machine.Op, s *stream.Stream, g *groups.Group) {
 		switch {
 		case !find.find(p.ID):
 			a.gone = append(a.gone, p.ID)
-		case !tooYoung(p, op) && (!p.Retry || p.SinceMS <= op.AtMS && p.Stuck == 0): // XCLAIM alone takes what waits for its BACKOFF
+		case tooYoung(p, op) || p.Retry && (p.SinceMS > op.AtMS || p.Stuck != 0): // XCLAIM alone takes what waits for its BACKOFF
+		case s.IsExpired(p.ID):
+			a.gone = append(a.gone, p.ID)
+		default:
 			a.found = append(a.found, p)
 		}
 	}

@@ -38,7 +38,16 @@ func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
 		l.lose(p.ID)
 		return true
 	}
-	fields := find.c.Fields(nil)
+	if !l.addLetter(p, find.c.Fields(nil), reason) {
+		return false
+	}
+	l.leave(p.ID)
+	return true
+}
+
+// addLetter appends the dead letter of p, which has these fields, to the dead-letter stream. It
+// reports whether that stream has taken it.
+func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bool {
 	if from, dead := field.Get(fields, deadStream); dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
 		l.lone = true
 		l.trouble("'" + p.ID.String() + "' is a dead letter already. XGROUP CFGSET key group DLQ key names a stream for it")
@@ -55,14 +64,13 @@ func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
 	fields = append(fields,
 		[]byte(deadStream), l.key, []byte(deadGroup), l.g.Name(), []byte(deadConsumer), owner, []byte(deadID), []byte(p.ID.String()),
 		[]byte(deadDeliveries), strconv.AppendInt(nil, p.Count, 10), []byte(deadReason), []byte(reason), []byte(deadAt), strconv.AppendInt(nil, l.op.AtMS, 10))
-	if !addNow(l.m, l.op, key, to, fields) {
+	if !addNow(l.m, l.op, key, to, fields, stream.Terms{}) {
 		l.lone = !storable(fields)
 		l.trouble("'" + string(key) + "' has no room for entries")
 		return false
 	}
 	l.g.Counters().DeadLetters++
 	l.m.Event(l.op.DB, 't', "xdeadletter", l.key)
-	l.leave(p.ID)
 	return true
 }
 

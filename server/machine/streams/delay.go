@@ -27,7 +27,7 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 	}
 	value, ok := field.Get(op.Args, rules.DelayField)
 	if !ok {
-		value, ok = field.Find(rules.DelayField, func(name string) ([]byte, bool) { return field.Get(op.Args, name) })
+		value, ok = valueOf(op, rules.DelayField)
 		ok = ok && op.Improved(machine.AddPath, 3)
 	}
 	if !ok {
@@ -37,21 +37,16 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 	return op.ClockMS() + ms, err
 }
 
-// delayed reports whether op is an XADD that delays its entry, and if so carries it out. o is nil
-// if the stream does not exist.
-func delayed(m *machine.Machine, o *machine.Object, rules *policy.StreamRules, op *machine.Op, iid []byte, w *resp.Writer) (res machine.Result, yes bool) {
-	dueMS, err := delayedTo(op, rules)
-	if err == nil && dueMS <= op.ClockMS() {
-		return 0, false
-	}
+// delay carries out an XADD that delays its entry. o is nil if the stream does not exist.
+func (a *addition) delay(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, w *resp.Writer) machine.Result {
+	var err error
 	s := stream.New()
 	if o != nil {
 		s = o.Stream
 	}
-	id, ok := s.PromiseID(uint64(dueMS))
+	id, ok := s.PromiseID(uint64(a.dueMS))
 	switch {
-	case err != nil:
-	case op.MaxDelayMS > 0 && dueMS-op.ClockMS() > op.MaxDelayMS:
+	case op.MaxDelayMS > 0 && a.dueMS-op.ClockMS() > op.MaxDelayMS:
 		err = resp.Error(fmt.Sprintf("ERR the entry would be delayed by more than %s (stream-max-delay)", policy.FormatDuration(op.MaxDelayMS)))
 	case !ok:
 		err = resp.ErrIDExhausted
@@ -59,15 +54,17 @@ func delayed(m *machine.Machine, o *machine.Object, rules *policy.StreamRules, o
 		err = resp.ErrEntryTooLarge
 	}
 	if err != nil {
-		return machine.Refuse(w, err), true
+		return machine.Refuse(w, err)
 	}
 	o = beginAdd(m, o, op, iid, id)
 	scratchOf(m).noteBuf = appendTrim(scratchOf(m).noteBuf[:0], op)
 	o.Stream.Delay(id, op.Args, scratchOf(m).noteBuf)
+	o.Stream.SetDelayedTerms(id, a.terms)
+	a.removeReplaced(m, op, o)
 	o.Stream.Counters().Delayed++
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	answerID(m, w, id)
-	return machine.Changed, true
+	return machine.Changed
 }
 
 // trimming has the flags of XADD that are about trimming.
@@ -113,34 +110,44 @@ func readTrim(note []byte, op *machine.Op) {
 
 const damagedNote = "streams: the note of a delayed entry is malformed"
 
-// promote adds the delayed entries of o that are due at nowMS to the stream, at most limit. It
-// returns how many it took.
-func promote(m *machine.Machine, db int, o *machine.Object, nowMS int64, limit int64) (n int64) {
-	if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > nowMS {
-		return 0
-	}
-	at, key := machine.Op{DB: db, AtMS: nowMS}, []byte(o.Key())
-	for ; n < limit; n++ {
-		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > nowMS {
+// promote adds the delayed entries that are due at the time of a StreamDue to the stream o. It
+// takes about `limit` steps at most, and returns how many it took.
+func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
+	plans := plannerFor(m, op, o)
+	for n < limit {
+		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > op.AtMS {
 			break
 		}
-		id, fields, note, _ := o.Stream.TakeDelayed()
-		if last := o.Stream.LastID(); !last.Less(id) {
-			var ok bool
-			if id, ok = last.Next(); !ok {
-				o.Stream.Counters().Lost++
-				trouble(m, key, "a delayed entry is lost: the stream has no ids left")
-				continue
-			}
+		e, _ := o.Stream.TakeDelayed()
+		if x, isRun := o.Stream.ScheduleOf(e.ID); isRun {
+			n += plans.run(&x, &e)
+		} else {
+			arrive(m, op, o, &e)
+			n++
 		}
-		var trim *machine.Op
-		if len(note) > 0 {
-			trim = &scratchOf(m).trimOp
-			readTrim(note, trim)
-		}
-		addEntry(m, &at, key, o, id, fields, trim)
 	}
 	return n
+}
+
+// arrive appends a delayed entry that is due. It returns false if the stream has no id for it.
+func arrive(m *machine.Machine, op *machine.Op, o *machine.Object, e *stream.DelayedEntry) (ok bool) {
+	id := e.ID
+	if last := o.Stream.LastID(); !last.Less(id) {
+		if id, ok = last.Next(); !ok {
+			o.Stream.Counters().Lost++
+			trouble(m, op.Key, "a delayed entry is lost: the stream has no ids left")
+			return false
+		}
+	}
+	var trim *machine.Op
+	if len(e.Note) > 0 {
+		trim = &scratchOf(m).trimOp
+		readTrim(e.Note, trim)
+	}
+	appendChecked(m, op, o, id, e.Fields)
+	setTerms(o, id, e.Terms, int64(e.ID.MS))
+	entryAdded(m, op, op.Key, o, trim)
+	return true
 }
 
 func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {

@@ -87,6 +87,9 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	for i, key := range op.Args {
 		o, _ := lookupStream(m, op.DB, key)
 		d.s, d.sets, d.g = o.Stream, o.Groups, changeGroup(m, o, op.Group)
+		if expireAll(m, op, key, o) {
+			d.changed, d.loud = true, true
+		}
 		d.life = lifeIn(m, op, key, o, d.g)
 		consumers := d.g.NumConsumers()
 		c, touched := seen(m, op, key, d.g)
@@ -102,6 +105,7 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		head, n := beginKey(w, key, d.room.left()), 0
 		if isNew {
 			n = d.news(minIdle)
+			d.changed = d.s.FreeNamesUpTo(d.g.LastID()) || d.changed
 		} else {
 			n = d.history(op.IDs[i])
 		}
@@ -315,7 +319,7 @@ func (d *delivery) history(after stream.ID) int {
 	at, ruled := d.g.PendingsOf(d.to, from), d.life.rules != nil
 	for d.room.more() && at.Next() {
 		p := at.Pending()
-		there := find.find(p.ID)
+		there := find.live(p.ID)
 		if ruled && there && (d.life.waits(&p) || d.spent(&p, &find)) {
 			continue
 		}

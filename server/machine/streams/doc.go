@@ -12,6 +12,9 @@
 //	retry.go       the life of an entry in a group with VISIBILITY; stuck.go, redrive.go: dead letters
 //	retention.go   which entries are removed; release.go: when no group needs them any more
 //	delay.go       entries that arrive later
+//	addition.go    the delay, the TTL and the name that an XADD gives its entry
+//	expiry.go      entries whose TTL is over
+//	schedule.go    XSCHEDULE; calendar.go: the times of runs
 //	divide*.go     how long commands are divided into pieces
 //
 // The structures are in packages stream and groups. The value of a key is a machine.StreamBody.

@@ -6,10 +6,10 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// applyStreamDue does the work that is due for a stream and its groups at op's time: it promotes
-// delayed entries, fails deliveries that took too long, and trims. It handles about N[0] entries at
-// most and answers how many. The node that orders the log proposes the op when the due queue says
-// so, and proposes it again while more is due than one op handles.
+// applyStreamDue does the work that is due for a stream and its groups at op's time: it expires
+// entries, promotes delayed ones, fails deliveries that took too long, and trims. It handles about
+// N[0] entries at most and answers how many. The node that orders the log proposes the op when the
+// due queue says so, and proposes it again while more is due than one op handles.
 func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -20,8 +20,12 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	countRejected(o, op.N[1])
 	changed := blockedIn(o, op.Args, op.AtMS) || op.N[1] > 0
 	limit := op.N[0]
-	n := promote(m, op.DB, o, op.AtMS, limit)
-	ready, steps := false, groups.FlowSteps
+	n := expire(m, op, op.Key, o, limit)
+	if promoted := promote(m, op, o, limit-n); promoted > 0 {
+		n += promoted + expire(m, op, op.Key, o, limit) // after an outage, they may have expired
+	}
+	ready, steps := o.Expiring, groups.FlowSteps
+	o.Expiring = n >= limit && expiryDue(o, op.AtMS) <= op.AtMS
 	o.Groups.EachDue(op.AtMS, func(g *groups.Group) {
 		l := lifeIn(m, op, op.Key, o, g)
 		failed := l.timeouts(limit - n)
@@ -33,6 +37,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		n += failed
 	})
 	n += retain(m, op.DB, o, op.AtMS, limit-n)
+	changed = o.Stream.SweepNames(limit-n) > 0 || changed
 	if ready {
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
@@ -82,7 +87,13 @@ func (l *lifeOf) removeStale() (changed bool) {
 // due returns when o next has work due, or an earlier time. It assumes that the work due at nowMS
 // has been done.
 func due(o *machine.Object, nowMS int64) int64 {
-	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS))
+	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS), expiryDue(o, nowMS))
+	if o.Expiring {
+		return min(next, nowMS)
+	}
+	if o.Stream.SweepsNames() {
+		next = min(next, nowMS+1) // commands on the stream need not wait for this
+	}
 	if id, ok := o.Stream.FirstDelayed(); ok {
 		next = min(next, int64(id.MS))
 	}

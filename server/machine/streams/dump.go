@@ -15,7 +15,7 @@ const errDumpDelayed resp.Error = "ERR the stream has delayed entries, which a D
 
 // dumpStream returns the payload of DUMP.
 func dumpStream(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, error) {
-	if s.NumDelayed() > 0 {
+	if s.NumDelayed() > s.NumSchedules() {
 		return nil, errDumpDelayed
 	}
 	if least, _ := s.ListpackBytes(); least > machine.MaxStringBytes {
@@ -54,6 +54,7 @@ func joinStream(m *machine.Machine, o *machine.Object, v *rdb.Value) error {
 		if g == nil {
 			g = o.Groups.Create(from.Name(), from.LastID(), read)
 			asked(m, o, g)
+			o.Stream.FreeNamesUpTo(g.LastID())
 		} else {
 			g.SetLastID(from.LastID())
 			g.SetEntriesRead(read)

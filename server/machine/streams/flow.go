@@ -49,6 +49,7 @@ func (d *delivery) dealt(claiming bool) (n int) {
 		}
 		n++
 		deal.Deliver(oneMore(p.Count), held)
+		d.s.FreeName(deal.Entry().ID())
 		switch {
 		case again && !held:
 			d.life.leave(p.ID)
@@ -154,6 +155,7 @@ func (l *lifeOf) heardFrom(id stream.ID) {
 
 // revive is called when o may get entries with ids that it had before.
 func revive(o *machine.Object) {
+	o.Stream.SetAgedFrom(stream.ID{})
 	o.Groups.Revive()
 	if o.Groups.Flows() {
 		o.Groups.Update(func(g *groups.Group) { g.Reread(o.Stream) })

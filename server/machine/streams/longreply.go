@@ -79,7 +79,7 @@ func (r *historyRest) Append(w *resp.Writer, limit int) (more bool) {
 		if !r.at.Next() {
 			panic("machine: a consumer has fewer pending entries than were delivered again")
 		}
-		if id := r.at.Pending().ID; r.find.find(id) {
+		if id := r.at.Pending().ID; r.find.live(id) {
 			appendEntry(w, &r.find.c)
 		} else {
 			appendGone(w, id)

@@ -116,6 +116,9 @@ func (f *finder) find(id stream.ID) bool {
 	return f.seek(id)
 }
 
+// live is find for an entry that has not expired.
+func (f *finder) live(id stream.ID) bool { return f.find(id) && !f.s.IsExpired(id) }
+
 func (f *finder) seek(id stream.ID) bool {
 	f.from, f.c, f.used = id, f.s.Scan(id, stream.MaxID), true
 	f.open = f.c.Next()
@@ -170,9 +173,10 @@ type scratch struct {
 	idText   stream.IDText
 	auto     autoClaim
 	dealer   groups.Dealer
-	lastRead stream.ID  // the last that XPENDING, or XREADGROUP with an id, has listed: Pieces goes on behind it
-	noteBuf  []byte     // of delayed
-	trimOp   machine.Op // of promote
+	lastRead stream.ID   // the last that XPENDING, or XREADGROUP with an id, has listed: Pieces goes on behind it
+	noteBuf  []byte      // of delayed
+	trimOp   machine.Op  // of promote
+	expiring []stream.ID // of expire
 }
 
 func scratchOf(m *machine.Machine) *scratch {

@@ -1,6 +1,11 @@
 package streams
 
-import "github.com/streamd/streamd/server/machine"
+import (
+	"slices"
+
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
 
 // Type returns the TypeSpec of streams, for machine.Register.
 func Type() machine.TypeSpec {
@@ -21,6 +26,9 @@ var (
 // behindClock describes N[3] of XADD and XIDMPRECORD.
 const behindClock = "by how many ms `at` is ahead of the clock: durations are counted from that"
 
+// plans describes the Numbers of ops that plan runs of schedules.
+const plans = "for each run of a schedule that is planned: its time (0 none), and how many runs before it were missed"
+
 // ops describes the stream ops. In the descriptions, "key", "group" and "consumer" mean names, and
 // "id" means the id of an entry.
 var ops = map[machine.Kind]machine.OpSpec{
@@ -28,7 +36,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,
 		Fields: machine.OpFields{Key: "key", Group: "producer, with IDMP or IDMPAUTO", Consumer: "idempotent id, with IDMP", Args: "field, value, …",
 			IDs: "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID", N0: "MAXLEN", N1: "LIMIT"},
-		Fields3: machine.OpFields{N3: behindClock}, Flags3: []machine.OpFlag{{machine.AddPath, "DELAYFIELD is a path"}},
+		Fields3: machine.OpFields{N3: behindClock, Name: "UNIQUE", Numbers: "TTL in ms, then WITHIN in ms"},
+		Flags3:  []machine.OpFlag{{machine.AddPath, "DELAYFIELD is a path"}, {machine.AddTTL, "TTL"}, {machine.AddReplace, "REPLACE"}, {machine.AddWithin, "WITHIN"}},
 		Fields2: machine.OpFields{N2: "DELAY or AT in ms"}, Flags2: []machine.OpFlag{{machine.AddDelay, "DELAY"}, {machine.AddAt, "AT"}, {machine.RefKeep, "KEEPREF"}},
 		Flags: append([]machine.OpFlag{{machine.AddNoMkStream, "NOMKSTREAM"}, {machine.AddAutoID, "*"}, {machine.AddAutoSeq, "ms-*"}, {machine.AddIdmp, "IDMP"}, {machine.AddIdmpAuto, "IDMPAUTO"}}, trimFlags...),
 	},
@@ -38,9 +47,9 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyReferred, Next: nextTrim, Took: tookTrim, Answer: machine.AnswerNumber}},
 	},
 	machine.XDel: {
-		Name: "XDEL", Apply: applyXDel, Fits: someIDs,
-		Fields: machine.OpFields{Key: "key", IDs: "ids"},
-		Long:   machine.LongSpec{Pieces: countedIDs},
+		Name: "XDEL", Apply: applyXDel, Fits: func(op *machine.Op) bool { return someIDs(op) && fitsPlans(op) },
+		Fields: machine.OpFields{Key: "key", IDs: "ids"}, Fields3: machine.OpFields{Numbers: plans},
+		Long: machine.LongSpec{Pieces: countedIDs},
 	},
 	machine.XDelEx: {
 		Name: "XDELEX", Apply: applyXDelEx, Fits: someIDs, Words: wordsIDsBlock,
@@ -156,11 +165,24 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.StreamDue: {
 		Name: "due", Apply: applyStreamDue, Words: wordsStreamDue,
-		Fits: func(op *machine.Op) bool { return len(op.Args)%2 == 0 && op.N[0] >= 1 && op.N[1] >= 0 },
-		What: "What a stream and its groups do by themselves at a time: delayed entries arrive, deliveries fail, old entries go.",
+		Fits: func(op *machine.Op) bool { return len(op.Args)%2 == 0 && op.N[0] >= 1 && op.N[1] >= 0 && fitsPlans(op) },
+		What: "What a stream and its groups do by themselves at a time: entries expire, delayed entries arrive, deliveries fail, old entries go.",
 		Fields2: machine.OpFields{Key: "key", Args: "group, consumer, … that are waiting for entries: they count as seen",
 			N0: "how many entries at most", N1: "XADDs that were refused since they were counted last"},
-		Flags3: strictFlag,
+		Fields3: machine.OpFields{Numbers: plans}, Flags3: strictFlag,
+	},
+	machine.XScheduleSet: {
+		Name: "XSCHEDULE SET", Since: 3, Apply: applyXScheduleSet, Fits: fitsSchedule, Words: wordsXScheduleSet,
+		Fields: machine.OpFields{Key: "key", Group: "CRON", Consumer: "TZ", Args: "field, value, …", N0: "EVERY in ms", N1: "UNTIL (0 not given)", Name: "name", Numbers: plans},
+		Flags:  []machine.OpFlag{{machine.ScheduleNoMissed, "MISSED no"}, {machine.ScheduleNoOverlap, "OVERLAP no"}},
+	},
+	machine.XScheduleDel: {
+		Name: "XSCHEDULE DEL", Since: 3, Apply: applyXScheduleDel, Fits: fitsName, Words: wordsSchedule,
+		Fields: machine.OpFields{Key: "key", Name: "name"},
+	},
+	machine.XScheduleRun: {
+		Name: "XSCHEDULE RUN", Since: 3, Apply: applyXScheduleRun, Fits: fitsName, Words: wordsSchedule,
+		Fields: machine.OpFields{Key: "key", Name: "name"},
 	},
 	machine.SetPolicies: {
 		Name: "policies", Misfit: checkOptions, Apply: applySetPolicies, Words: wordsSetPolicies,
@@ -184,6 +206,7 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XGroupDue:      {Answer: queryXGroupDue},
 	machine.XGroupKeys:     {Answer: queryXGroupKeys, Long: machine.LongSpec{Aside: longXGroupKeys}},
 	machine.XDelayed:       {Answer: queryXDelayed},
+	machine.XScheduleList:  {Answer: queryXScheduleList},
 	machine.XPolicyList:    {Answer: queryXPolicyList},
 	machine.XPolicyExplain: {Answer: queryXPolicyExplain},
 	machine.XTrace:         {Answer: queryXTrace, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyLetters, Next: nextLetters, Took: machine.TookList, Answer: answerTrace}}},
@@ -196,7 +219,20 @@ func fitsXAdd(op *machine.Op) bool {
 	args, ids := len(op.Args), len(op.IDs)
 	later := op.Flags & (machine.AddDelay | machine.AddAt)
 	return args >= 2 && args%2 == 0 && ids <= 2 && op.N[3] >= 0 && (ids >= 1 || op.Flags&machine.AddAutoID != 0) && trimFits(op, 1) &&
-		(later == 0 || machine.AtMostOne(later) && op.Flags&machine.AddAutoID != 0 && op.N[2] >= 0)
+		(later == 0 || machine.AtMostOne(later) && op.Flags&machine.AddAutoID != 0 && op.N[2] >= 0) &&
+		(op.Flags&(machine.AddTTL|machine.AddWithin) == 0 && len(op.Name)+len(op.Numbers) == 0 || fitsTerms(op))
+}
+
+// fitsTerms reports whether the TTL and the name of an XADD are valid.
+func fitsTerms(op *machine.Op) bool {
+	numbers := 0
+	if op.Flags&machine.AddWithin != 0 {
+		numbers = 2
+	} else if op.Flags&machine.AddTTL != 0 {
+		numbers = 1
+	}
+	return len(op.Numbers) == numbers && !slices.ContainsFunc(op.Numbers, func(ms int64) bool { return ms < 0 || ms > stream.Forever }) &&
+		(len(op.Name) == 0 || fitsName(op) && op.Flags&machine.AddAutoID != 0)
 }
 
 func fitsXTrim(op *machine.Op) bool {

@@ -16,7 +16,7 @@ const pendingsInPart = machine.PartBytes / 64
 // partsOf splits a stream into payloads that joinStream reassembles. The payloads with the entries
 // come first, then the payloads with the groups.
 func partsOf(s *stream.Stream, g *groups.Set, p *machine.Params) iter.Seq[[]byte] {
-	if s.NumDelayed() > 0 {
+	if s.NumDelayed() > s.NumSchedules() {
 		return nil
 	}
 	return func(yield func([]byte) bool) {

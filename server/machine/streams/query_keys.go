@@ -205,7 +205,7 @@ func (c *keyCensus) countUnread() {
 		}
 	}
 	for at := c.s.Scan(from, stream.MaxID); any && at.Next(); {
-		if c.g.Unread(at.ID()) {
+		if c.g.Unread(at.ID()) && !c.s.IsExpired(at.ID()) {
 			c.addUnread(c.keyOf(&at), 1, at.ID())
 		}
 	}

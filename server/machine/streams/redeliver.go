@@ -65,7 +65,7 @@ func (d *delivery) spent(p *groups.Pending, find *finder) bool {
 
 // passes reports whether `>` may have to skip an entry whose id is `from` or greater.
 func (d *delivery) passes(from stream.ID) bool {
-	if d.g.PassesAny() {
+	if d.g.PassesAny() || d.s.AnyExpired() {
 		return true
 	}
 	if !d.life.retries() {
@@ -75,10 +75,10 @@ func (d *delivery) passes(from stream.ID) bool {
 	return any && !last.Less(from)
 }
 
-// passOver reports whether `>` skips the entry id, because the entry is not for this group or is
-// already pending. If so, the entry counts as read.
+// passOver reports whether `>` skips the entry id, because the entry is not for this group, has
+// expired or is already pending. If so, the entry counts as read.
 func (d *delivery) passOver(id stream.ID) bool {
-	if !d.g.PassesOver(id) {
+	if !d.g.PassesOver(id) && !d.s.IsExpired(id) {
 		if _, pending := d.g.Get(id); !pending || !d.life.retries() {
 			return false
 		}

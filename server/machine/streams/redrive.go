@@ -170,7 +170,7 @@ func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLette
 		return traceNoStream
 	case o != from && o.Groups.Get(letter.group) == nil:
 		return traceNoGroup
-	case o == from || !o.Stream.Has(letter.id) && (o.Stream.LastID() == stream.MaxID || !storable(letter.fields)):
+	case o == from || !lasts(o, letter.id) && (o.Stream.LastID() == stream.MaxID || !storable(letter.fields)):
 		return traceRefused
 	}
 	return ""
@@ -207,12 +207,18 @@ func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 	if to != nil && to.Type() != machine.TypeStream || len(letter.fields) == 0 {
 		return false
 	}
-	return addNow(m, op, op.Group, to, letter.fields)
+	return addNow(m, op, op.Group, to, letter.fields, lasting(streamRules(m, to, op.Group)))
+}
+
+// lasts reports whether o has the entry id, and the entry never expires.
+func lasts(o *machine.Object, id stream.ID) bool {
+	_, expires := deadlineOf(o, id)
+	return !expires && !o.Stream.IsExpired(id) && o.Stream.Has(id)
 }
 
 // redriveBack makes a dead letter in the stream `from` pending again in its original group. It is
-// due at once and counts as never delivered. If the original entry is gone, a new entry is added,
-// and `>` skips it in every group.
+// due at once and counts as never delivered. If the original entry is gone or has a TTL, a new
+// entry is added, and `>` skips it in every group.
 func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter) bool {
 	if letter.stream == nil {
 		return false
@@ -223,8 +229,8 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 	}
 	m.WillChange(o)
 	id := letter.id
-	if !o.Stream.Has(id) {
-		if !addNow(m, op, letter.stream, o, letter.fields) {
+	if !lasts(o, id) {
+		if !addNow(m, op, letter.stream, o, letter.fields, lasting(o.Rules)) {
 			return false
 		}
 		id = o.Stream.LastID()

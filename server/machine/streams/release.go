@@ -71,6 +71,9 @@ func eachUnneeded(o *machine.Object, from, end stream.ID, limit int64, visit fun
 // acknowledged is called when a group is done with the entry id. It removes the entry if the rules
 // ask for that and no group needs it any more.
 func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
+	if o.Stream.AnyExpired() {
+		dropExpired(m, db, o, id)
+	}
 	r := o.Rules
 	if r == nil || !r.HeedsGroups() || needed(o, id) {
 		return
@@ -153,10 +156,10 @@ func review(o *machine.Object, limit int64) int64 {
 	return max(n, 1) // the mark has moved, and that counts as a change
 }
 
-// groupBegins records the start position and time of g, a new group of o, if the retention rules
-// need them.
+// groupBegins is called for g, a new group of o. It records the group's start position and time, if
+// the retention rules need them.
 func groupBegins(m *machine.Machine, o *machine.Object, g *groups.Group) {
-	if o.Rules == nil {
+	if o.Stream.FreeNamesUpTo(g.LastID()); o.Rules == nil {
 		return
 	}
 	if o.Rules.DeleteAcked {
@@ -175,6 +178,7 @@ func groupMoves(o *machine.Object, g *groups.Group) {
 	if g.LastID().Less(g.Start()) {
 		g.SetStart(g.LastID())
 	}
+	o.Stream.FreeNamesUpTo(g.LastID())
 	letGo(o)
 }
 

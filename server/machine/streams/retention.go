@@ -194,8 +194,9 @@ func retentionDue(o *machine.Object, nowMS int64) int64 {
 const countEveryMS = 1000
 
 // overflow returns the error for an XADD if OVERFLOW REJECT keeps its fields out of o, else nil.
-func overflow(m *machine.Machine, o *machine.Object, fields [][]byte) error {
-	limit := lacksRoom(o, fields)
+// leaving is an entry that the XADD removes, or 0-0.
+func overflow(m *machine.Machine, o *machine.Object, fields [][]byte, leaving stream.ID) error {
+	limit := lacksRoom(o, fields, leaving)
 	if limit == "" {
 		return nil
 	}
@@ -205,16 +206,19 @@ func overflow(m *machine.Machine, o *machine.Object, fields [][]byte) error {
 }
 
 // lacksRoom returns the option that keeps an entry out of o, "" if there is room.
-func lacksRoom(o *machine.Object, fields [][]byte) string {
+func lacksRoom(o *machine.Object, fields [][]byte, leaving stream.ID) string {
 	r, s := o.Rules, o.Stream
 	if r == nil || !r.Reject {
 		return ""
 	}
-	if r.MaxLen > 0 && s.Len() >= r.MaxLen {
+	length, size := s.Len(), s.DataBytes()
+	if c := s.Scan(leaving, leaving); !leaving.IsZero() && c.Next() {
+		length, size = length-1, size-int64(c.PackedBytes())
+	}
+	if r.MaxLen > 0 && length >= r.MaxLen {
 		return fmt.Sprint("MAXLEN ", r.MaxLen)
 	}
-	if r.MaxBytes > 0 && s.Len() > 0 {
-		size := s.DataBytes()
+	if r.MaxBytes > 0 && length > 0 {
 		for _, f := range fields {
 			size += int64(len(f))
 		}

@@ -46,11 +46,11 @@ func (l *lifeOf) waits(p *groups.Pending) bool {
 	return p.Retry && (p.SinceMS > l.op.AtMS || p.Stuck != 0)
 }
 
-// spent reports whether p was delivered as often as it may be. If so, p has become a dead letter or
-// is stuck. Ops logged by 0.2.0 never make entries stuck: with such ops, an entry that cannot
-// become a dead letter is delivered again.
+// spent reports whether p has expired, or was delivered as often as it may be. If so, p has left
+// the group or is stuck. Ops logged by 0.2.0 never make entries stuck: with such ops, an entry that
+// cannot become a dead letter is delivered again.
 func (l *lifeOf) spent(p *groups.Pending) bool {
-	return l.atLimit(p) && (l.bury(p, reasonMaxDeliver) || l.stick(p, 0))
+	return l.expired(p) || l.atLimit(p) && (l.bury(p, reasonMaxDeliver) || l.stick(p, 0))
 }
 
 // atLimit reports whether p has been delivered MAXDELIVER times.
@@ -119,11 +119,12 @@ func (l *lifeOf) timeouts(limit int64) (n int64) {
 const (
 	reasonMaxDeliver = "maxdeliver"
 	reasonFatal      = "fatal"
+	reasonExpired    = "expired"
 )
 
 // addNow appends a server-generated entry to the stream o, and creates the stream if o is nil. It
 // returns false if the entry does not fit.
-func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte) bool {
+func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms) bool {
 	if !storable(fields) {
 		return false
 	}
@@ -134,7 +135,9 @@ func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, f
 	}
 	id, ok := o.Stream.AutoID(uint64(op.AtMS))
 	if ok {
-		addEntry(m, op, key, o, id, fields, nil)
+		appendChecked(m, op, o, id, fields)
+		setTerms(o, id, terms, op.AtMS)
+		entryAdded(m, op, key, o, nil)
 	}
 	return ok
 }

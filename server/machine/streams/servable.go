@@ -35,7 +35,7 @@ func deliverable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
 	}
 	f := g.Flow()
 	switch {
-	case paused(g):
+	case paused(g), o.Expiring:
 		return false
 	case f != nil && g.Offers(o.Stream, op.Consumer, nowMS):
 		return true

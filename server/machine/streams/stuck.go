@@ -17,6 +17,11 @@ func (l *lifeOf) stick(p *groups.Pending, why groups.Stuck) bool {
 	if !l.op.Improved(machine.Strict, 3) {
 		return false
 	}
+	l.markStuck(p, why)
+	return true
+}
+
+func (l *lifeOf) markStuck(p *groups.Pending, why groups.Stuck) {
 	if l.lone {
 		why |= groups.StuckLone
 	}
@@ -25,7 +30,6 @@ func (l *lifeOf) stick(p *groups.Pending, why groups.Stuck) bool {
 		since = p.SinceMS
 	}
 	l.g.PutStuck(p.ID, p.Owner, since, p.Count, why)
-	return true
 }
 
 // unstick tries to make dead letters of stuck entries, at most limit. It frees the entries that are
@@ -36,16 +40,18 @@ func (l *lifeOf) unstick(limit int64) (n int64) {
 	}
 	l.again = true
 	l.g.EachStuck(false, func(p groups.Pending) bool {
-		reason := reasonMaxDeliver
+		reason, expired := reasonMaxDeliver, l.o.Stream.IsExpired(p.ID)
 		if p.Stuck&groups.StuckFatal != 0 {
-			reason = reasonFatal
-		} else if !l.atLimit(&p) {
+			reason, expired = reasonFatal, false
+		} else if !expired && !l.atLimit(&p) {
 			l.free(&p)
 			n++
 			return n < limit
 		}
 		switch {
-		case l.bury(&p, reason):
+		case expired && l.giveUp(&p):
+			dropExpired(l.m, l.op.DB, l.o, p.ID)
+		case !expired && l.bury(&p, reason):
 		case l.lone:
 			l.g.PutStuck(p.ID, p.Owner, p.SinceMS, p.Count, p.Stuck|groups.StuckLone)
 		default:
@@ -75,6 +81,7 @@ func (l *lifeOf) free(p *groups.Pending) {
 func reviewStuck(m *machine.Machine, o *machine.Object, g *groups.Group, before *policy.GroupRules) {
 	l := lifeOf{m: m, op: &machine.Op{AtMS: m.AtMS()}, key: []byte(o.Key()), o: o, g: g, rules: g.Rules()}
 	if l.rules == nil {
+		o.Stream.ReviewExpired()
 		g.EachStuck(false, func(p groups.Pending) bool {
 			l.free(&p)
 			return true

@@ -24,6 +24,8 @@ const (
 	traceMovedTo   = "moved-to"   // the group and consumer columns have the new stream and id
 	traceMovedFrom = "moved-from" // the group and consumer columns have the original stream and id
 	traceDelayed   = "delayed"
+	traceExpires   = "expires"
+	traceExpired   = "expired" // the entry stays only while it is pending
 	traceUnread    = "unread"
 	traceRetry     = "retry"
 	traceStuck     = "dead-letter-waiting"
@@ -262,6 +264,11 @@ func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearc
 	switch {
 	case find.find(id):
 		t.row(timeOf(id), traceAdded, "", "", 0)
+		if ms, expires := deadlineOf(o, id); expires {
+			t.row(ms, traceExpires, "", "", 0)
+		} else if s.IsExpired(id) {
+			t.row(0, traceExpired, "", "", 0)
+		}
 		fields := find.c.Fields(nil)
 		if letter := readDeadLetter(fields); letter.stream != nil {
 			tail := fields[len(letter.fields):]
@@ -314,7 +321,7 @@ func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, se
 		t.row(0, traceRetry, name, "", p.Count) // at once
 	case pending:
 		t.row(0, traceNack, name, "", p.Count)
-	case !o.Stream.Has(id), search.has(g.Name()):
+	case !o.Stream.Has(id), o.Stream.IsExpired(id), search.has(g.Name()):
 	case g.Unread(id):
 		t.row(0, traceUnread, name, "", 0)
 	case g.PassesOver(id), !g.Start().Less(id), !g.Began().Less(id), neverRead(g):

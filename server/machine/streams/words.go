@@ -26,6 +26,15 @@ func wordsXAdd(op *machine.Op, w *machine.Words) {
 	case op.Flags&machine.AddAt != 0:
 		w.Option("AT", op.N[2], -1)
 	}
+	if op.Flags&machine.AddTTL != 0 {
+		w.Add("TTL", policy.FormatDuration(op.Numbers[0]))
+	}
+	if len(op.Name) > 0 {
+		w.Add("UNIQUE", string(op.Name))
+	}
+	if w.Flag(op, machine.AddReplace, "REPLACE"); op.Flags&machine.AddWithin != 0 {
+		w.Add("WITHIN", policy.FormatDuration(op.Numbers[1]))
+	}
 	switch {
 	case op.Flags&machine.AddAutoID != 0:
 		w.Add("*")
@@ -165,6 +174,27 @@ func wordsStreamDue(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	w.Int(op.N[0])
 	w.Option("REJECTED", op.N[1], 0)
+	w.Bytes(op.Args...)
+}
+
+func wordsSchedule(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Name) }
+
+func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
+	if w.Bytes(op.Key, op.Name); op.N[0] > 0 {
+		w.Add("EVERY", policy.FormatDuration(op.N[0]))
+	} else {
+		w.Add("CRON", string(op.Group))
+	}
+	if len(op.Consumer) > 0 {
+		w.Add("TZ", string(op.Consumer))
+	}
+	if w.Option("UNTIL", op.N[1], 0); op.Flags&machine.ScheduleNoMissed != 0 {
+		w.Add("MISSED", "no")
+	}
+	if op.Flags&machine.ScheduleNoOverlap != 0 {
+		w.Add("OVERLAP", "no")
+	}
+	w.Add("*")
 	w.Bytes(op.Args...)
 }
 

@@ -1,0 +1,166 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/streamd/streamd/cron"
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/server/settings"
+)
+
+// scheduleRows are the commands about schedules. Redis does not have them.
+func scheduleRows() []Spec {
+	rows := []Spec{
+		ContainerRow("xschedule", "", "Manages schedules, which add entries to a stream at set times."),
+		{Name: "xschedule|set", Arity: -5, Flags: Write | DenyOOM, Keys: keyAt(2, KeyRW|KeyInsert|KeyUpdate),
+			Tips:    []string{"nondeterministic_output"},
+			Args:    "key name <CRON rule [TZ zone] | EVERY duration> [UNTIL unix-time-milliseconds] [MISSED choice] [OVERLAP choice] * field value [field value ...]",
+			Summary: "Makes or replaces a schedule, and answers the time of its next entry.", Complexity: "O(log N) for N schedules",
+			Parse: parseXScheduleSet},
+		{Name: "xschedule|del", Arity: 4, Flags: Write, Frees: true, Keys: keyAt(2, KeyRW|KeyDelete),
+			Args: "key name", Summary: "Deletes a schedule.", Complexity: "O(log N) for N schedules",
+			Parse: parseSchedule(machine.XScheduleDel)},
+		{Name: "xschedule|run", Arity: 4, Flags: Write | DenyOOM, Keys: keyAt(2, KeyRW|KeyInsert),
+			Tips: []string{"nondeterministic_output"},
+			Args: "key name", Summary: "Adds the entry of a schedule now.", Complexity: "O(log N) for N schedules",
+			Parse: parseSchedule(machine.XScheduleRun)},
+		{Name: "xschedule|list", Arity: 3, Flags: ReadOnly, Keys: keyAt(2, KeyRO|KeyAccess),
+			Tips: []string{"nondeterministic_output"},
+			Args: "key", Summary: "Lists the schedules of a stream, with their next and last runs.", Complexity: "O(N) for N schedules",
+			Parse: parseXScheduleList},
+		HelpRow("xschedule", "stream", "", CatStream),
+	}
+	for i := range rows {
+		rows[i].Since = unreleasedSince
+	}
+	return rows
+}
+
+// Errors of XSCHEDULE SET.
+const (
+	errScheduleWhen   resp.Error = `ERR a schedule needs either CRON "0 9 * * 1-5" or EVERY 10m`
+	errScheduleZone   resp.Error = "ERR TZ goes with CRON: EVERY counts from 1970 in UTC"
+	errScheduleFields resp.Error = "ERR a schedule ends with its entry: * field value [field value ...]"
+)
+
+// mostRuleBytes bounds a rule of cron. A rule that lists all values has half as many.
+const mostRuleBytes = 1024
+
+// scheduleWords are the options of XSCHEDULE SET.
+var scheduleWords = []string{"CRON", "EVERY", "TZ", "UNTIL", "MISSED", "OVERLAP"}
+
+// checkName returns an error if a text cannot be the name of an entry or a schedule.
+func checkName(name []byte) error {
+	if len(name) == 0 || len(name) > streams.MaxNameBytes {
+		return resp.Error(fmt.Sprintf("ERR a name takes 1 to %d bytes, not %d", streams.MaxNameBytes, len(name)))
+	}
+	return nil
+}
+
+func parseSchedule(kind machine.Kind) func([][]byte, *machine.Op) (int64, error) {
+	return func(args [][]byte, op *machine.Op) (int64, error) {
+		op.Kind, op.Key, op.Name = kind, args[2], args[3]
+		return notBlocking, checkName(op.Name)
+	}
+}
+
+func parseXScheduleList(args [][]byte, op *machine.Op) (int64, error) {
+	op.Kind, op.Key = machine.XScheduleList, args[2]
+	return notBlocking, nil
+}
+
+func parseXScheduleSet(args [][]byte, op *machine.Op) (int64, error) {
+	op.Kind, op.Key, op.Name = machine.XScheduleSet, args[2], args[3]
+	c, seen := ReadArgs(args, 4), map[string]bool{}
+	for c.More() && string(args[c.at]) != "*" {
+		word := strings.ToUpper(string(args[c.at]))
+		if seen[word] {
+			return notBlocking, resp.Error("ERR " + word + " can be given once")
+		}
+		seen[word] = true
+		if err := scheduleOption(&c, word, op); err != nil {
+			return notBlocking, err
+		}
+	}
+	switch {
+	case seen["CRON"] == seen["EVERY"]:
+		return notBlocking, errScheduleWhen
+	case seen["EVERY"] && seen["TZ"]:
+		return notBlocking, errScheduleZone
+	case c.Left() < 3 || c.Left()%2 == 0:
+		return notBlocking, errScheduleFields
+	}
+	op.Args = append(op.Args, args[c.at+1:]...)
+	return notBlocking, checkName(op.Name)
+}
+
+// scheduleOption consumes the next argument, whose upper case is word, and its value.
+func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
+	given := c.Next()
+	if !slices.Contains(scheduleWords, word) {
+		return noScheduleOption(given, op)
+	}
+	if !c.More() {
+		return resp.Error("ERR " + word + " needs a value")
+	}
+	switch value := c.Next(); word {
+	case "CRON":
+		op.Group = value
+		return checkRule(value)
+	case "TZ":
+		if _, known := cron.LoadZone(string(value)); !known {
+			return cannotBe(word, value, "it takes a time zone such as Europe/Berlin or UTC")
+		}
+		op.Consumer = value
+	case "EVERY":
+		if op.N[0], err = policy.ParseDuration(word, value); err == nil && op.N[0] < streams.LeastEveryMS {
+			return cannotBe(word, value, "it takes "+policy.FormatDuration(streams.LeastEveryMS)+" or more")
+		}
+	case "UNTIL":
+		op.N[1], err = parseUnixMS(word, value)
+		op.N[1] = max(op.N[1], 1)
+	case "MISSED":
+		return flagIfNo(word, value, op, machine.ScheduleNoMissed)
+	case "OVERLAP":
+		return flagIfNo(word, value, op, machine.ScheduleNoOverlap)
+	}
+	return err
+}
+
+func noScheduleOption(given []byte, op *machine.Op) error {
+	if near := settings.Nearest(strings.ToUpper(string(given)), scheduleWords); near != "" {
+		return didYouMean(given, near)
+	}
+	if slices.Contains(scheduleWords, strings.ToUpper(string(op.Name))) {
+		return resp.Error("ERR a name is missing before " + strings.ToUpper(string(op.Name)))
+	}
+	return resp.Error(fmt.Sprintf("ERR '%s' is no option: schedules have %s, and * comes before the fields", Shown(given), strings.Join(scheduleWords, " ")))
+}
+
+func checkRule(text []byte) error {
+	if len(text) > mostRuleBytes {
+		return cannotBe("CRON", text, fmt.Sprintf("it takes at most %d bytes", mostRuleBytes))
+	}
+	if _, err := cron.Parse(string(text)); err != nil {
+		return cannotBe("CRON", text, err.Error())
+	}
+	return nil
+}
+
+func flagIfNo(word string, value []byte, op *machine.Op, flag machine.Flags) error {
+	if resp.Is(value, "NO") {
+		op.Flags |= flag
+	} else if !resp.Is(value, "YES") {
+		return cannotBe(word, value, "it takes yes or no")
+	}
+	return nil
+}
+
+func cannotBe(word string, value []byte, why string) error {
+	return resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': %s", word, value, why)).Safe()
+}

@@ -1,0 +1,155 @@
+package streams
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// An XADD may give its entry a delay, a TTL and a name. Each comes from an option of the command,
+// or else from the field that an option of the stream names.
+//
+// While an entry with a name waits, no other entry of that name is added, unless it replaces the
+// first. An entry waits until a group has received it or was placed behind it. In a stream without
+// groups, only delayed entries wait.
+
+// MaxNameBytes bounds the name of an entry or a schedule.
+const MaxNameBytes = 512
+
+// addition is what the options and the fields of an XADD ask for.
+type addition struct {
+	dueMS int64
+	terms stream.Terms
+
+	waiting  stream.Holder // entry that has the same name, if keeps or replaces is set
+	keeps    bool          // the XADD adds nothing
+	replaces bool
+}
+
+// hasOwnOptions reports whether an XADD has options that Redis does not have.
+func hasOwnOptions(op *machine.Op) bool {
+	return op.Flags&(machine.AddDelay|machine.AddAt|machine.AddTTL) != 0 || len(op.Name) > 0
+}
+
+// read fills a. o is nil if the stream does not exist.
+func (a *addition) read(o *machine.Object, rules *policy.StreamRules, op *machine.Op) (err error) {
+	if a.dueMS, err = delayedTo(op, rules); err != nil {
+		return err
+	}
+	if a.terms.DeadlineMS, err = deadlineFor(op, rules, max(a.dueMS, op.ClockMS())); err != nil {
+		return err
+	}
+	name, err := nameFor(op, rules)
+	if len(name) == 0 || err != nil {
+		return err
+	}
+	a.terms.Name, a.terms.SinceMS = stream.NameOf(name), op.ClockMS()
+	if o == nil {
+		return nil
+	}
+	waiting, waits := o.Stream.Holder(a.terms.Name)
+	switch within := withinMS(op, rules); {
+	case !waits:
+	case op.Flags&machine.AddReplace == 0 && (rules == nil || !rules.Replace):
+		a.waiting, a.keeps = waiting, true
+	case within <= 0 || op.ClockMS() < waiting.SinceMS+within:
+		a.waiting, a.replaces, a.terms.SinceMS = waiting, true, waiting.SinceMS
+	}
+	return nil
+}
+
+// valueOf returns the value of the field or path that an option names.
+func valueOf(op *machine.Op, name string) (value []byte, ok bool) {
+	return field.Find(name, func(name string) ([]byte, bool) { return field.Get(op.Args, name) })
+}
+
+// deadlineFor returns the deadline of an entry whose TTL begins at fromMS. It returns 0 if the
+// entry has no TTL of its own.
+func deadlineFor(op *machine.Op, rules *policy.StreamRules, fromMS int64) (ms int64, err error) {
+	switch {
+	case op.Flags&machine.AddTTL != 0:
+		ms = op.Numbers[0]
+	case rules == nil || rules.TTLField == "":
+		return 0, nil
+	default:
+		value, ok := valueOf(op, rules.TTLField)
+		if !ok {
+			return 0, nil
+		}
+		ms, err = policy.ParseDuration(rules.TTLField, value)
+	}
+	if ms == 0 || fromMS >= stream.Forever {
+		return stream.Forever, err
+	}
+	return fromMS + ms, err
+}
+
+// nameFor returns the name of an entry. It is empty if the entry has none.
+func nameFor(op *machine.Op, rules *policy.StreamRules) ([]byte, error) {
+	if len(op.Name) > 0 || rules == nil || rules.UniqueField == "" || op.Flags&machine.AddAutoID == 0 {
+		return op.Name, nil
+	}
+	name, _ := valueOf(op, rules.UniqueField)
+	if len(name) > MaxNameBytes {
+		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField, len(name), MaxNameBytes)).Safe()
+	}
+	return name, nil
+}
+
+// withinMS returns for how long entries of a name replace each other. 0 or less is no limit.
+func withinMS(op *machine.Op, rules *policy.StreamRules) int64 {
+	switch {
+	case op.Flags&machine.AddWithin != 0:
+		return op.Numbers[1]
+	case rules != nil && rules.WithinMS != 0:
+		return rules.WithinMS
+	}
+	return policy.DefaultWithinMS
+}
+
+// keep answers an XADD whose entry is not added, because one of the same name waits.
+func (a *addition) keep(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, w *resp.Writer) machine.Result {
+	beginAdd(m, o, op, iid, a.waiting.ID)
+	o.Stream.Counters().Deduplicated++
+	m.Event(op.DB, 't', "xdeduplicated", op.Key)
+	answerID(m, w, a.waiting.ID)
+	return machine.Changed
+}
+
+// leaving returns the id of the entry that the XADD removes from the stream, 0-0 if there is none.
+func (a *addition) leaving() stream.ID {
+	if a.replaces && !a.waiting.Delayed {
+		return a.waiting.ID
+	}
+	return stream.ID{}
+}
+
+// removeReplaced removes the entry that the new one replaces, if there is one. The new entry has
+// taken the name already.
+func (a *addition) removeReplaced(m *machine.Machine, op *machine.Op, o *machine.Object) {
+	if !a.replaces {
+		return
+	}
+	if a.waiting.Delayed {
+		o.Stream.CancelDelayed(a.waiting.ID)
+	} else {
+		deleteEntry(o, a.waiting.ID)
+	}
+	o.Stream.Counters().Replaced++
+	m.Event(op.DB, 't', "xreplaced", op.Key)
+}
+
+// setTerms gives terms to the entry id, which was just appended to o. Its TTL counts from fromMS.
+func setTerms(o *machine.Object, id stream.ID, terms stream.Terms, fromMS int64) {
+	if terms.DeadlineMS == 0 {
+		terms.DeadlineMS = streamDeadline(o, id, fromMS)
+	}
+	if o.Groups.Len() == 0 {
+		terms.Name = stream.Name{}
+	}
+	o.Stream.SetTerms(id, terms)
+}

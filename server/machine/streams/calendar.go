@@ -1,0 +1,81 @@
+package streams
+
+import (
+	"cmp"
+
+	"github.com/streamd/streamd/cron"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+const (
+	// mostLateMS is how late a run may be without counting as missed.
+	mostLateMS = 60_000
+	// missedAtOnce bounds the missed runs of a rule of cron that one step counts, and missedPerStep
+	// says how many of them take as long as an entry.
+	missedAtOnce  = 256
+	missedPerStep = 2
+)
+
+// calendar computes the times of a schedule.
+type calendar struct {
+	stream.Timing
+	rule cron.Rule
+	zone *cron.Zone
+}
+
+// calendarOf returns the calendar of a timing that XSCHEDULE SET has accepted on some node.
+func calendarOf(m *machine.Machine, key []byte, t stream.Timing) calendar {
+	c := calendar{Timing: t}
+	if t.EveryMS > 0 {
+		return c
+	}
+	var err error
+	var known bool
+	if c.rule, err = cron.Parse(t.Cron); err != nil {
+		trouble(m, key, "a schedule ends, because this streamd cannot read its rule: "+err.Error())
+	} else if c.zone, known = cron.LoadZone(t.Zone); !known {
+		trouble(m, key, "a schedule goes by UTC, because this streamd does not know the time zone "+t.Zone)
+		c.zone, _ = cron.LoadZone("")
+	}
+	return c
+}
+
+// after returns the first run after a time, 0 if there is none.
+func (c *calendar) after(ms int64) (next int64) {
+	switch {
+	case ms >= stream.Forever:
+	case c.EveryMS > 0:
+		next = (ms/c.EveryMS + 1) * c.EveryMS
+	case c.zone != nil:
+		next = c.rule.Next(ms, c.zone)
+	}
+	if c.UntilMS > 0 && next > c.UntilMS {
+		return 0
+	}
+	return next
+}
+
+// follow decides about the run that was due at dueMS. missed counts the runs from that one on that
+// are left out because they are too late. next is the run after them, or after this run if it takes
+// place.
+func (c *calendar) follow(dueMS, nowMS int64) (next, missed int64) {
+	late := func(ms int64) bool { return ms != 0 && ms < nowMS-mostLateMS }
+	if c.EveryMS > 0 {
+		lastLate := min(nowMS-mostLateMS-1, cmp.Or(c.UntilMS, machine.Never))
+		missed = max(lastLate-dueMS, 0) / c.EveryMS
+		dueMS += missed * c.EveryMS
+	}
+	for next = c.after(dueMS); late(next); next = c.after(dueMS) {
+		if dueMS, missed = next, missed+1; missed == missedAtOnce {
+			return dueMS, missed
+		}
+	}
+	switch { // dueMS is the newest of the late runs, or is not late
+	case late(dueMS) && c.NoMissed:
+		return next, missed + 1
+	case missed > 0:
+		return dueMS, missed
+	}
+	return next, 0
+}

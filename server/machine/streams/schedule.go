@@ -1,0 +1,255 @@
+package streams
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// The next run of a schedule is a delayed entry. When that entry is due or is cancelled, the same
+// op delays the run after it. So a run takes place once, whichever node leads.
+//
+// Programs may have different time zone data. Therefore only the node that orders the log computes
+// the times of runs. It writes them into the op's Numbers, and replicas read them from there.
+
+const (
+	// mostSchedules bounds the schedules of a shard.
+	mostSchedules = 10_000
+	// LeastEveryMS is the shortest interval of a schedule.
+	LeastEveryMS = 10
+)
+
+// planner plans the runs of schedules during one op.
+type planner struct {
+	m    *machine.Machine
+	op   *machine.Op
+	o    *machine.Object
+	read int // Numbers of op that were read
+}
+
+func plannerFor(m *machine.Machine, op *machine.Op, o *machine.Object) planner {
+	if op.Known > 0 {
+		op.Numbers = op.Numbers[:0]
+	}
+	return planner{m: m, op: op, o: o}
+}
+
+// decide returns the results of calendar.follow, as the node that orders the log has them.
+func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int64) {
+	op := p.op
+	if p.read += 2; p.read <= len(op.Numbers) {
+		return op.Numbers[p.read-2], op.Numbers[p.read-1]
+	}
+	c := calendarOf(p.m, op.Key, t)
+	next, missed = c.follow(dueMS, nowMS)
+	op.Numbers = append(op.Numbers, next, missed)
+	return next, missed
+}
+
+// after returns the first run after a time, 0 if there is none.
+func (p *planner) after(t stream.Timing, ms int64) int64 {
+	next, _ := p.decide(t, ms, ms)
+	return next
+}
+
+// plan delays the next run of a schedule, which has none. It removes the schedule if nextMS is 0.
+func (p *planner) plan(x *stream.Schedule, nextMS int64, fields [][]byte) {
+	s := p.o.Stream
+	id, ok := s.PromiseID(uint64(nextMS))
+	if nextMS == 0 || !ok {
+		s.DeleteSchedule(x.Name)
+		p.m.Event(p.op.DB, 't', "xschedule-del", p.op.Key)
+		return
+	}
+	s.Delay(id, fields, nil)
+	x.Next = id
+	s.PutSchedule(x)
+}
+
+// run handles the run e of a schedule, which is due and was taken from the delayed entries. It
+// returns how many steps that took.
+func (p *planner) run(x *stream.Schedule, e *stream.DelayedEntry) (steps int64) {
+	m, op, o := p.m, p.op, p.o
+	next, missed := p.decide(x.Timing, int64(e.ID.MS), op.AtMS)
+	if missed > 0 || x.NoOverlap && unfinished(o, x.LastID) || lacksRoom(o, e.Fields, stream.ID{}) != "" {
+		x.Missed += max(missed, 1)
+		o.Stream.Counters().Missed += max(missed, 1)
+		m.Event(op.DB, 't', "xschedule-missed", op.Key)
+		m.Changed(op.DB, op.Key, machine.Dirty)
+	} else if arrive(m, op, o, e) {
+		x.LastMS, x.LastID = int64(e.ID.MS), o.Stream.LastID()
+	}
+	p.plan(x, next, e.Fields)
+	return 2 + min(missed, missedAtOnce)/missedPerStep
+}
+
+// unfinished reports whether a group has the entry id unread or pending.
+func unfinished(o *machine.Object, id stream.ID) bool {
+	return !id.IsZero() && needed(o, id) && (o.Stream.Has(id) || o.Groups.Pending(id))
+}
+
+// cancel removes the delayed entry id, and reports whether there was one. If the entry is the next
+// run of a schedule, the run after it takes its place.
+func (p *planner) cancel(id stream.ID) bool {
+	s := p.o.Stream
+	x, isRun := s.ScheduleOf(id)
+	if !isRun {
+		return s.CancelDelayed(id)
+	}
+	fields := s.DelayedFields(id)
+	s.CancelDelayed(id)
+	p.plan(&x, p.after(x.Timing, int64(id.MS)), fields)
+	return true
+}
+
+func timingOf(op *machine.Op) stream.Timing {
+	return stream.Timing{
+		Cron: string(op.Group), Zone: string(op.Consumer), EveryMS: op.N[0], UntilMS: op.N[1],
+		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
+	}
+}
+
+func fitsName(op *machine.Op) bool { return len(op.Name) > 0 && len(op.Name) <= MaxNameBytes }
+
+func fitsSchedule(op *machine.Op) bool {
+	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Group) == 0) != (op.N[0] == 0) &&
+		min(op.N[0], op.N[1]) >= 0 && max(op.N[0], op.N[1]) <= stream.Forever && fitsPlans(op)
+}
+
+// fitsPlans reports whether the Numbers of op are results of calendar.follow.
+func fitsPlans(op *machine.Op) bool {
+	return len(op.Numbers)%2 == 0 && !slices.ContainsFunc(op.Numbers, func(n int64) bool { return n < 0 || n > 2*stream.Forever })
+}
+
+var errManySchedules = resp.Error(fmt.Sprintf("ERR there are %d schedules: XSCHEDULE DEL removes one", mostSchedules))
+
+func applyXScheduleSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, err := lookupStream(m, op.DB, op.Key)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	s := stream.New()
+	if o != nil {
+		s = o.Stream
+	}
+	x, exists := s.Schedule(string(op.Name))
+	timing, from := timingOf(op), op.AtMS
+	if exists && x.Timing == timing && slices.EqualFunc(s.DelayedFields(x.Next), op.Args, bytes.Equal) {
+		w.Int(int64(x.Next.MS))
+		return 0
+	}
+	if exists { // a run that is due is not lost, and a clock that was set back repeats none
+		from = max(min(from, int64(x.Next.MS)-1), x.LastMS)
+	}
+	p := plannerFor(m, op, o)
+	next := p.after(timing, from)
+	switch _, hasIDs := s.PromiseID(uint64(next)); {
+	case next == 0 && !exists:
+		w.Null()
+		return 0
+	case !hasIDs:
+		return machine.Refuse(w, resp.ErrIDExhausted)
+	case !storable(op.Args):
+		return machine.Refuse(w, resp.ErrEntryTooLarge)
+	case !exists && op.Known > 0 && m.NumSchedules() >= mostSchedules:
+		return machine.Refuse(w, errManySchedules)
+	case o == nil:
+		p.o = m.CreateStream(op.DB, op.Key)
+	default:
+		m.WillChange(o)
+		o.Stream.CancelDelayed(x.Next)
+	}
+	x.Name, x.Timing = string(op.Name), timing
+	if p.plan(&x, next, op.Args); next == 0 {
+		w.Null()
+	} else {
+		m.Event(op.DB, 't', "xschedule-set", op.Key)
+		w.Int(next)
+	}
+	m.Changed(op.DB, op.Key, machine.Dirty)
+	return machine.Changed
+}
+
+// namedSchedule finds the schedule that op names. o is nil if there is none.
+func namedSchedule(m *machine.Machine, op *machine.Op) (o *machine.Object, x stream.Schedule, err error) {
+	if o, err = lookupStream(m, op.DB, op.Key); o != nil {
+		if x, ok := o.Stream.Schedule(string(op.Name)); ok {
+			return o, x, nil
+		}
+	}
+	return nil, x, err
+}
+
+func applyXScheduleDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, x, err := namedSchedule(m, op)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	if o == nil {
+		w.Int(0)
+		return 0
+	}
+	m.WillChange(o)
+	o.Stream.DeleteSchedule(x.Name)
+	m.Event(op.DB, 't', "xschedule-del", op.Key)
+	m.Changed(op.DB, op.Key, machine.Dirty)
+	w.Int(1)
+	return machine.Changed
+}
+
+// applyXScheduleRun adds the entry of a schedule now. The next run stays as it is.
+func applyXScheduleRun(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, x, err := namedSchedule(m, op)
+	if err == nil && o == nil {
+		err = resp.Error(fmt.Sprintf("ERR '%.128s' has no schedule '%.128s'", op.Key, op.Name)).Safe()
+	}
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	fields := o.Stream.DelayedFields(x.Next)
+	if o.Stream.LastID() == stream.MaxID {
+		return machine.Refuse(w, resp.ErrIDExhausted)
+	}
+	if err := overflow(m, o, fields, stream.ID{}); err != nil {
+		return machine.Refuse(w, err)
+	}
+	addNow(m, op, op.Key, o, fields, stream.Terms{})
+	x.LastMS, x.LastID = op.AtMS, o.Stream.LastID()
+	o.Stream.PutSchedule(&x)
+	appendID(w, x.LastID)
+	return machine.Changed
+}
+
+// queryXScheduleList answers a row for each schedule: name, rule, zone, the times of the next and
+// the last run, the id of the last run, and how many runs were left out.
+func queryXScheduleList(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, err := readStream(m, op.DB, op.Key)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	if o == nil {
+		w.Array(0)
+		return 0
+	}
+	w.Array(int(o.Stream.NumSchedules()))
+	o.Stream.EachSchedule(func(x *stream.Schedule) {
+		w.Array(7)
+		w.BulkString(x.Name)
+		w.BulkString(cmp.Or(x.Cron, policy.FormatDuration(x.EveryMS)))
+		w.BulkString(cmp.Or(x.Zone, "UTC"))
+		w.Int(int64(x.Next.MS))
+		if w.Int(x.LastMS); x.LastID.IsZero() {
+			w.Null()
+		} else {
+			appendID(w, x.LastID)
+		}
+		w.Int(x.Missed)
+	})
+	return 0
+}

@@ -1,0 +1,153 @@
+package stream
+
+import (
+	"unsafe"
+
+	"github.com/streamd/streamd/btrees"
+)
+
+// Terms are the deadline and the name of an entry. The zero value has neither.
+type Terms struct {
+	DeadlineMS int64 // when the entry expires; 0: as the stream's options say
+	Name       Name
+	SinceMS    int64 // time of the first in a series of entries that replaced each other
+}
+
+// terms has the Terms of a stream's entries. An item leaves its table together with its entry.
+type terms struct {
+	deadlines        table // of entries in the stream that have not expired
+	delayedDeadlines table
+	expired          table // entries that stay although they have expired; no values
+	agedFrom         ID    // see AgedFrom
+	review           ID    // see Review
+
+	names        table // a holder by the hash of its name
+	named        table // the first half of that hash by the id of an entry in the stream
+	delayedNames table // the same for delayed entries
+	freeTo       ID    // names of entries up to this id are free, but still in the tables
+}
+
+const (
+	idsInPage   = 256
+	namesInPage = 64
+)
+
+func newTerms() *terms {
+	return &terms{
+		deadlines:        table{width: timeBytes, most: idsInPage, soonest: btrees.New(pageTimeLess), sealedMS: Forever},
+		delayedDeadlines: table{width: timeBytes, most: idsInPage},
+		expired:          table{most: idsInPage},
+		names:            table{width: holderBytes, most: namesInPage},
+		named:            table{width: halfHashBytes, most: idsInPage},
+		delayedNames:     table{width: halfHashBytes, most: idsInPage},
+	}
+}
+
+// tables returns the tables in the order of their tags in the encoding.
+func (x *terms) tables() [6]*table {
+	return [...]*table{&x.deadlines, &x.delayedDeadlines, &x.expired, &x.names, &x.named, &x.delayedNames}
+}
+
+// marks returns the ids that are part of the state, in the order of the encoding.
+func (x *terms) marks() [3]*ID { return [...]*ID{&x.agedFrom, &x.review, &x.freeTo} }
+
+func (x *terms) fork() *terms {
+	if x == nil {
+		return nil
+	}
+	c := *x
+	for i, t := range x.tables() {
+		*c.tables()[i] = t.fork()
+	}
+	return &c
+}
+
+// len counts the items of all tables.
+func (x *terms) len() int64 {
+	if x == nil {
+		return 0
+	}
+	return x.deadlines.n + x.delayedDeadlines.n + x.expired.n + x.names.n
+}
+
+func (x *terms) sizeBytes() int64 {
+	if x == nil {
+		return 0
+	}
+	return int64(unsafe.Sizeof(*x)) + x.deadlines.memory + x.delayedDeadlines.memory + x.expired.memory +
+		x.names.memory + x.named.memory + x.delayedNames.memory
+}
+
+// terms returns the terms of the entries, nil if no entry ever had any.
+func (s *Stream) terms() *terms {
+	if s.ext == nil {
+		return nil
+	}
+	return s.ext.terms
+}
+
+// ownTerms returns the terms of the entries, and makes the tables if there are none.
+func (s *Stream) ownTerms() *terms {
+	if s.extend().terms == nil {
+		s.ext.terms = newTerms()
+	}
+	return s.ext.terms
+}
+
+// Timed reports whether the stream has, or may have, delayed entries, deadlines or names.
+func (s *Stream) Timed() bool { return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil) }
+
+// SetTerms gives terms to the entry id of the stream, which has none yet. The entry takes the name
+// from any other entry that has it.
+func (s *Stream) SetTerms(id ID, t Terms) {
+	if t.DeadlineMS != 0 {
+		s.ownTerms().deadlines.setDeadline(id, t.DeadlineMS)
+	}
+	if t.Name != (Name{}) {
+		s.ownTerms().hold(t.Name, Holder{ID: id, SinceMS: t.SinceMS})
+	}
+}
+
+// SetDelayedTerms is SetTerms for a delayed entry.
+func (s *Stream) SetDelayedTerms(id ID, t Terms) {
+	if t.DeadlineMS != 0 {
+		value, _ := s.ownTerms().delayedDeadlines.put(id)
+		putTime(value, t.DeadlineMS)
+	}
+	if t.Name != (Name{}) {
+		s.ownTerms().hold(t.Name, Holder{ID: id, SinceMS: t.SinceMS, Delayed: true})
+	}
+}
+
+// takeDelayedTerms removes the terms of a delayed entry, and returns them.
+func (s *Stream) takeDelayedTerms(id ID) (t Terms) {
+	if x := s.terms(); x != nil {
+		var value [timeBytes]byte
+		if x.delayedDeadlines.remove(id, value[:]) {
+			t.DeadlineMS = timeIn(value[:])
+		}
+		t.Name, t.SinceMS = x.free(id, true)
+	}
+	return t
+}
+
+// forget is called when the entry id has left the stream.
+func (x *terms) forget(id ID) {
+	x.deadlines.remove(id, nil)
+	x.expired.remove(id, nil)
+	x.free(id, false)
+}
+
+// forgetOldest is called when the oldest entries have left the stream.
+func (s *Stream) forgetOldest() {
+	x, to := s.terms(), s.lastID
+	if x == nil {
+		return
+	}
+	if s.length > 0 {
+		to, _ = s.first.Prev()
+	}
+	x.deadlines.removeUpTo(to)
+	x.expired.removeUpTo(to)
+	s.FreeNamesUpTo(to)
+}
