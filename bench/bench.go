@@ -23,7 +23,7 @@ type Shape struct {
 // Spec is one row of a table: a load and its parameters. Zero values mean the load's defaults; Loads lists which parameters a load
 // has.
 type Spec struct {
-	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due commands fill elements restart
+	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due schedules commands fill elements restart
 	Conns     int           `json:"conns,omitempty"`     // connections; of groups: those of producers
 	Pipeline  int           `json:"pipeline,omitempty"`  // requests sent before their replies are read
 	Shape     Shape         `json:"shape"`               // of each entry
@@ -39,6 +39,9 @@ type Spec struct {
 	Options   string        `json:"options,omitempty"`   // of streamd: what an XPOLICY SET for the streams of the run has, such as "VISIBILITY 30s"
 	Delay     time.Duration `json:"delay,omitempty"`     // XADD … DELAY
 	Delayed   int64         `json:"delayed,omitempty"`   // entries that wait with a delay before the measurement, at random times of a day
+	TTL       time.Duration `json:"ttl,omitempty"`       // XADD … TTL
+	Expiring  int64         `json:"expiring,omitempty"`  // entries with a TTL that are added before the measurement
+	Names     int64         `json:"names,omitempty"`     // XADD … UNIQUE name REPLACE, with so many different names
 	Kind      string        `json:"kind,omitempty"`      // of due: what falls due; of commands and elements: the type
 	Warm      time.Duration `json:"warm_ns,omitempty"`   // load before the measurement begins; negative: none
 	Measure   time.Duration `json:"measure_ns,omitempty"`

@@ -33,6 +33,16 @@ func (a *admin) delay(s Spec) error {
 	})
 }
 
+// addExpiring adds entries to the first stream that expire long after the measurement.
+func (a *admin) addExpiring(s Spec) error {
+	m, r := newMaker(s.Shape), rand.New(rand.NewPCG(7, 8))
+	s.MaxLen, s.Delay = 0, 0
+	return a.addMany(s.Expiring, func(dst []byte) []byte {
+		s.TTL = delayedFrom + time.Duration(r.Int64N(int64(delayedFor)))
+		return appendAdd(dst, s, key(0), "*", m.append(nil))
+	})
+}
+
 // addMany sends n requests whose replies are ids.
 func (a *admin) addMany(n int64, request func(dst []byte) []byte) error {
 	const atOnce = 1000

@@ -39,8 +39,12 @@ var dueKinds = []dueKind{
 		return entries - n, err
 	}},
 	{"retry", (*due).addPending, held},
-	{"age", (*due).addOld, func(a *admin, _ int64) (int64, error) { return a.number("XLEN", key(0)) }},
+	{"age", (*due).addOld, present},
+	{"ttl", (*due).addExpiring, present},
 }
+
+// present counts the entries of the stream.
+func present(a *admin, _ int64) (int64, error) { return a.number("XLEN", key(0)) }
 
 // dueNames returns the names of the kinds.
 func dueNames() (names []string) {
@@ -109,10 +113,28 @@ func (d *due) watch(a *admin) error {
 	}
 }
 
+// afterAdding returns a time by which all entries are surely added.
+func (d *due) afterAdding() time.Time {
+	const perSecond = 50_000 // lowest expected speed
+	return time.Now().Add(dueLead + time.Duration(d.spec.Entries)*time.Second/perSecond)
+}
+
+// addExpiring adds entries for a group that reads none. Their TTLs end at the same time, but for
+// the few milliseconds that a request is on its way.
+func (d *due) addExpiring() (time.Time, error) {
+	at, m, s := d.afterAdding(), newMaker(d.spec.Shape), d.spec
+	if _, err := d.admin.do("XGROUP", "CREATE", key(0), groupName, "0", "MKSTREAM"); err != nil {
+		return at, err
+	}
+	return at, d.admin.addMany(s.Entries, func(dst []byte) []byte {
+		s.TTL = time.Until(at)
+		return appendAdd(dst, s, key(0), "*", m.append(nil))
+	})
+}
+
 // addDelayed adds entries with the same AT.
 func (d *due) addDelayed() (time.Time, error) {
-	const perSecond = 50_000 // lowest expected speed
-	at := time.Now().Add(dueLead + time.Duration(d.spec.Entries)*time.Second/perSecond)
+	at := d.afterAdding()
 	m, s := newMaker(d.spec.Shape), d.spec
 	return at, d.admin.addMany(s.Entries, func(dst []byte) []byte {
 		dst = appendArray(dst, 5+2*s.Shape.Fields)

@@ -60,8 +60,11 @@ func appendArray(dst []byte, n int) []byte {
 }
 
 // appendAdd appends XADD of an entry whose fields and values are given as bulk strings.
-func appendAdd(dst []byte, s Spec, key, id string, fields []byte) []byte {
-	words := 3 + 2*s.Shape.Fields
+func appendAdd(dst []byte, s Spec, key, id string, fields []byte, options ...string) []byte {
+	if s.TTL > 0 {
+		options = append(options, "TTL", strconv.FormatInt(s.TTL.Milliseconds(), 10)+"ms")
+	}
+	words := 3 + len(options) + 2*s.Shape.Fields
 	if s.MaxLen > 0 {
 		words += 3
 	}
@@ -75,6 +78,9 @@ func appendAdd(dst []byte, s Spec, key, id string, fields []byte) []byte {
 	}
 	if s.Delay > 0 {
 		dst = appendBulk(appendBulk(dst, "DELAY"), strconv.FormatInt(s.Delay.Milliseconds(), 10)+"ms")
+	}
+	for _, word := range options {
+		dst = appendBulk(dst, word)
 	}
 	return append(appendBulk(dst, id), fields...)
 }

@@ -35,7 +35,9 @@ func newFill(j *job) (work, error) {
 }
 
 func (f *fill) prepare() (err error) {
-	f.before, err = settledRSS(f.meter)
+	if err = f.xadd.prepare(); err == nil {
+		f.before, err = settledRSS(f.meter)
+	}
 	return err
 }
 

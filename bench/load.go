@@ -42,7 +42,7 @@ type job struct {
 
 // Loads returns what `bench` can do, in the order in which it is told to users.
 func Loads() []Load {
-	return slices.Concat(plainLoads(), queueLoads(), keyLoads(), dueLoads(), commandLoads())
+	return slices.Concat(plainLoads(), queueLoads(), keyLoads(), dueLoads(), scheduleLoads(), commandLoads())
 }
 
 // defaults are those that all loads share, with changes.
@@ -60,7 +60,7 @@ func plainLoads() []Load {
 			Summary: "append entries, on connections × pipeline, to one stream or many, with or without MAXLEN ~",
 			Details: "Each connection sends a pipeline of XADD, awaits all replies and sends the next. Latency is that of a pipeline.",
 			Entries: "end the run after so many entries (default 1 GiB of values; with --maxlen, no end)",
-			Uses:    []string{"conns", "pipeline", "shape", "streams", "maxlen", "entries", "options", "delay", "delayed"},
+			Uses:    []string{"conns", "pipeline", "shape", "streams", "maxlen", "entries", "options", "delay", "delayed", "ttl", "expiring", "names"},
 			Default: defaults(func(s *Spec) { s.Conns, s.Pipeline, s.Streams = 50, 16, 1 }),
 		},
 		{
@@ -125,7 +125,7 @@ much later, and latency tells how late the server is.`,
 			Details: `Memory is the growth of the server's resident set once it has come to rest. Start the server anew for each run: memory that it already
 has from the system would not count.`,
 			Entries: "entries to append",
-			Uses:    []string{"conns", "pipeline", "shape", "streams", "entries", "groups"},
+			Uses:    []string{"conns", "pipeline", "shape", "streams", "entries", "groups", "ttl", "names"},
 			Default: defaults(func(s *Spec) { s.Conns, s.Pipeline, s.Streams, s.Entries = 4, 128, 1, 1_000_000 }),
 		},
 	}
@@ -163,6 +163,9 @@ func (l Load) complete(s Spec) (Spec, error) {
 		take(l, "entries", &d.Entries, s.Entries),
 		take(l, "delay", &d.Delay, s.Delay),
 		take(l, "delayed", &d.Delayed, s.Delayed),
+		take(l, "ttl", &d.TTL, s.TTL),
+		take(l, "expiring", &d.Expiring, s.Expiring),
+		take(l, "names", &d.Names, s.Names),
 		takeText(l, "options", &d.Options, s.Options),
 		takeText(l, "kind", &d.Kind, s.Kind),
 	)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 )
@@ -36,7 +37,7 @@ func newXAdd(j *job) (work, error) {
 	for range min(s.Streams, sampleMost) {
 		x.fields = append(x.fields, map[string]bool{})
 	}
-	size := s.Streams * ((ringEntries + s.Streams - 1) / s.Streams)
+	size := s.Streams * ((max(ringEntries, int(s.Names)) + s.Streams - 1) / s.Streams)
 	order := rand.New(rand.NewPCG(3, 4)).Perm(s.Streams)
 	m := newMaker(s.Shape)
 	var entry []byte
@@ -48,8 +49,14 @@ func newXAdd(j *job) (work, error) {
 			continue
 		}
 		stream := order[i%s.Streams]
-		entry = m.append(entry[:0])
-		x.ring = appendAdd(x.ring, s, key(stream), "*", entry)
+		if i < max(ringEntries, s.Streams) || s.Names == 0 {
+			entry = m.append(entry[:0])
+		}
+		var name []string
+		if s.Names > 0 {
+			name = []string{"UNIQUE", fmt.Sprintf("name-%011d", int64(i)%s.Names), "REPLACE"}
+		}
+		x.ring = appendAdd(x.ring, s, key(stream), "*", entry, name...)
 		x.streams = append(x.streams, stream)
 		if stream < sampleMost {
 			x.fields[stream][string(entry)] = true
@@ -62,14 +69,22 @@ func newXAdd(j *job) (work, error) {
 	return x, nil
 }
 
-func (x *xadd) prepare() error { return x.admin.delay(x.spec) }
+func (x *xadd) prepare() error {
+	for stream := 0; x.spec.Names > 0 && stream < x.spec.Streams; stream++ { // entries wait only for groups
+		if _, err := x.admin.do("XGROUP", "CREATE", key(stream), groupName, "0", "MKSTREAM"); err != nil {
+			return err
+		}
+	}
+	return errors.Join(x.admin.addExpiring(x.spec), x.admin.delay(x.spec))
+}
 
 func (x *xadd) unfinished() string { return "" }
 
 func (x *xadd) scripts() []script {
 	scripts := make([]script, x.spec.Conns)
 	for i := range scripts {
-		c := &xaddConn{load: x, wait: newWait(x.target), at: i * x.spec.Pipeline % len(x.streams), last: make([]entryID, x.spec.Streams)}
+		apart := max(x.spec.Pipeline, int(x.spec.Names)/x.spec.Conns) // so that all names are used
+		c := &xaddConn{load: x, wait: newWait(x.target), at: i * apart % len(x.streams), last: make([]entryID, x.spec.Streams)}
 		x.conns = append(x.conns, c)
 		scripts[i] = c
 	}
@@ -150,7 +165,7 @@ func (x *xadd) verify(*Result) error {
 		if err := x.verifyLength(stream); err != nil {
 			return err
 		}
-		if stream >= sampleMost {
+		if stream >= sampleMost || x.spec.Expiring > 0 {
 			continue
 		}
 		for _, words := range [][]string{{"XRANGE", k, "-", "+"}, {"XREVRANGE", k, "+", "-"}} {
@@ -167,6 +182,12 @@ func (x *xadd) verifyLength(stream int) error {
 	added, limit, k := x.added[stream], x.spec.MaxLen, key(stream)
 	if x.spec.Delay > 0 || x.spec.Delayed > 0 && stream == 0 {
 		return x.admin.verifyDelayed(k, x.spec, added)
+	}
+	if stream == 0 {
+		added += x.spec.Expiring
+	}
+	if x.spec.TTL > 0 || x.spec.Names > 0 { // entries may have left
+		return x.admin.verifyAdded(k, added)
 	}
 	length, err := x.admin.number("XLEN", k)
 	if err != nil {

@@ -124,6 +124,12 @@ func (f *benchFlags) parameters(cmd *cobra.Command, l bench.Load) {
 			flags.DurationVar(&s.Delay, "delay", s.Delay, "append with DELAY")
 		case "delayed":
 			flags.Int64Var(&s.Delayed, "delayed", s.Delayed, "entries that wait in the first stream before the measurement, due at random times of tomorrow")
+		case "ttl":
+			flags.DurationVar(&s.TTL, "ttl", s.TTL, "append with TTL")
+		case "expiring":
+			flags.Int64Var(&s.Expiring, "expiring", s.Expiring, "entries that are in the first stream before the measurement, and expire at random times of tomorrow")
+		case "names":
+			flags.Int64Var(&s.Names, "names", s.Names, "append with UNIQUE and REPLACE, using so many names of 16 bytes in turn")
 		case "kind":
 			flags.StringVar(&s.Kind, "kind", s.Kind, strings.Join(l.Kinds, ", "))
 		}

@@ -24,6 +24,8 @@ func brief(s bench.Spec) bench.Spec {
 		s.Entries = 2000
 	case "due", "elements":
 		s.Entries = 20_000
+	case "schedules":
+		s.Entries, s.Measure = 100, time.Second
 	case "fill":
 		s.Entries, s.Groups = 20_000, 1
 	}
@@ -69,6 +71,7 @@ func TestBenchLoads(t *testing.T) {
 		bench.Spec{Load: "groups", Conns: 1, Pipeline: 1, Groups: 3, Consumers: 1, Count: 1},
 		bench.Spec{Load: "keys", Conns: 3, Keys: 20, Options: "KEYFIELD key KEYORDER yes"},
 		bench.Spec{Load: "keys", Conns: 3, Entries: 5000, Rate: 1000, Options: "KEYFIELD key KEYTURNS yes"},
+		bench.Spec{Load: "xadd", Conns: 3, TTL: time.Minute, Expiring: 100, Names: 1000},
 		bench.Spec{Load: "drain", Conns: 1, Count: 7},
 		bench.Spec{Load: "e2e", Rate: 20_000, Consumers: 3},
 		bench.Spec{Load: "commands", Kind: "blmove", Pipeline: 1},
