@@ -29,6 +29,7 @@ type session struct {
 	work    *history.Workload
 	queue   *history.Queue // beside it; nil where clocks jump
 	lanes   *history.Lanes // likewise
+	timed   *history.Timed
 	keys    []string
 	began   time.Time
 	kills   []int64 // when leaders were killed, in the history's time
@@ -93,6 +94,9 @@ func (s *session) begin() error {
 		}
 		wait(100 * time.Millisecond)
 	}
+	if err == nil {
+		err = s.beginTimed(admin)
+	}
 	if err == nil && !s.skewed {
 		err = s.beginQueue(admin)
 	}
@@ -113,6 +117,26 @@ func (s *session) begin() error {
 		})
 	}
 	return nil
+}
+
+// beginTimed starts a schedule, and a client for entries that expire.
+func (s *session) beginTimed(admin *client) (err error) {
+	s.timed = history.NewTimed()
+	for range 100 {
+		if err = s.timed.Setup(s.ending, admin); err == nil {
+			break
+		}
+		wait(100 * time.Millisecond) // the cluster has to know first that all nodes can do this
+	}
+	c, r := s.client(0, s.nodes), rand.New(rand.NewPCG(s.seed, 29))
+	s.group.Go(func() {
+		defer c.Close()
+		for s.ending.Err() == nil {
+			s.timed.Step(context.Background(), c, "w", r)
+			wait(max(20*time.Millisecond, c.rest()))
+		}
+	})
+	return err
 }
 
 // queueClients add jobs, and as many work on them.
@@ -157,12 +181,12 @@ func (s *session) queueStep(c *client, i int, r *rand.Rand) {
 
 // finishQueue has all jobs done, and judges what became of them.
 func (s *session) finishQueue(admin *client) error {
-	if s.queue == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return errors.Join(s.queue.Finish(ctx, admin), s.lanes.Finish(ctx, admin))
+	if s.queue == nil {
+		return s.timed.Finish(ctx, admin)
+	}
+	return errors.Join(s.timed.Finish(ctx, admin), s.queue.Finish(ctx, admin), s.lanes.Finish(ctx, admin))
 }
 
 // dialers connect clients that are less and more patient, and those of the test. The second hears what the server has to say of a

@@ -1,0 +1,50 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/tests/history"
+)
+
+// TestTimed: under all faults, also with clocks that jump, a schedule runs once for each of its
+// times, and no worker gets an expired entry.
+func TestTimed(t *testing.T) {
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		c := New(t, seed, 3, 1)
+		defer c.Close()
+		c.Leader()
+		timed, admin := history.NewTimed(), c.Client()
+		err := timed.Setup(context.Background(), admin)
+		for tries := 0; err != nil && tries < 100; tries++ {
+			err = timed.Setup(context.Background(), admin)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(context.Background())
+		var wait sync.WaitGroup
+		for i := range 2 {
+			client, r := c.Client(), rand.New(rand.NewPCG(seed, uint64(i)))
+			wait.Go(func() {
+				for ctx.Err() == nil {
+					timed.Step(context.Background(), client, fmt.Sprint("w", i), r)
+					<-time.After(time.Duration(r.Int64N(int64(2 * *pauseFlag))))
+				}
+			})
+		}
+		m := c.NewNemesis(seed)
+		m.Run(*timeFlag)
+		stop()
+		wait.Wait()
+		most, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+		defer cancel()
+		if err := timed.Finish(most, admin); err != nil || timed.Tally() < 50 {
+			t.Errorf("seed %d, %s: %d deliveries were checked: %v", seed, m, timed.Tally(), err)
+		}
+	})
+}
