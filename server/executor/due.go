@@ -105,7 +105,8 @@ func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte) (more bool) {
 			}
 		}
 	}
-	return sh.StreamDue(db, key, waiting, ex.nowMS)
+	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && ex.outOfMemory(sh, db) != nil
+	return sh.StreamDue(db, key, waiting, outOfMemory, ex.nowMS)
 }
 
 // mustCatchUp makes the changes that are due in the streams and hashes of a command, before it

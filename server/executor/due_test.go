@@ -137,3 +137,21 @@ func TestPolicyHoldsAtOnce(t *testing.T) {
 	r.talk(`b< *1[*2["s", *1[*2["1-0", *2["f", "v"]]]]]`)
 	r.checkReplay()
 }
+
+// TestSchedulesStopWithoutMemory: a schedule does not fill the memory beyond its limit. It counts
+// the runs that it leaves out, and goes on when there is room.
+func TestSchedulesStopWithoutMemory(t *testing.T) {
+	r := newRig(t)
+	r.talk(`a: XSCHEDULE SET s n EVERY 1s * f v`)
+	for _, c := range [][2]string{{"0", ":2"}, {"1", ":2"}, {"0", ":4"}} {
+		r.talk(`a: CONFIG SET maxmemory ` + c[0])
+		r.client("a").heard()
+		r.now = r.now.Add(2 * time.Second)
+		r.talk("a: XLEN s\na< " + c[1])
+	}
+	r.talk(`
+		a: EVAL "return redis.call('XSCHEDULE', 'LIST', 's')[1][7]" 1 s
+		a< :2
+	`)
+	r.checkReplay()
+}

@@ -171,7 +171,7 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_stream_expired_total", counter, "Entries whose TTL was over, read or not.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Expired), true })},
 		{"streamd_stream_replaced_total", counter, "Waiting entries that an entry of the same name has replaced.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Replaced), true })},
 		{"streamd_stream_deduplicated_total", counter, "Entries that were not added, because an entry of the same name waited.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Deduplicated), true })},
-		{"streamd_stream_missed_runs_total", counter, "Runs of schedules that were left out: they were too late, the last run was not finished, or the stream was full.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Missed), true })},
+		{"streamd_stream_missed_runs_total", counter, "Runs of schedules that were left out: they were too late, the last run was not finished, or the stream or the memory was full.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Missed), true })},
 
 		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet. None if that cannot be known, because entries were deleted.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Lag), g.Lag >= 0 })},
 		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},

@@ -297,6 +297,10 @@ type Op struct {
 	// Draft is the result of a STORE, made beforehand; nil: there is none.
 	Draft *Draft
 
+	// OutOfMemory tells a StreamDue that writes which need memory are refused now. Schedules leave
+	// out their runs then.
+	OutOfMemory bool
+
 	// Owned tells that the value of a SET need not be copied: its bytes are nobody else's. Kept
 	// tells that it was not.
 	Owned, Kept bool
@@ -319,7 +323,7 @@ func (op *Op) Reset() {
 	op.Args, op.IDs, op.Scores, op.Marks = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Marks[:0]
 	op.N, op.Name, op.Numbers = [4]int64{}, nil, op.Numbers[:0]
 	op.MaxDelayMS, op.Known, op.KeepRef, op.Found, op.Draft, op.Mended, op.Err, op.ErrAt = 0, 0, false, nil, nil, "", nil, 0
-	op.Owned, op.Kept, op.Copied = false, false, false
+	op.Owned, op.Kept, op.Copied, op.OutOfMemory = false, false, false, false
 }
 
 // ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the

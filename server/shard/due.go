@@ -12,7 +12,7 @@ const DueBudget = 500
 // StreamDue makes the changes that are due in the stream at key, for at most DueBudget entries.
 // waiting has the group and consumer of each client that blocks in a read of the stream. StreamDue
 // reports whether more changes are due.
-func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, nowMS int64) (more bool) {
+func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool, nowMS int64) (more bool) {
 	if !s.mayExpire() {
 		return false
 	}
@@ -22,7 +22,7 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, nowMS int64) (mo
 	op := &s.own
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.Args = machine.StreamDue, db, key, append(op.Args, waiting...)
-	op.N[0], op.N[1] = DueBudget, s.Machine.Rejected(db, key)
+	op.N[0], op.N[1], op.OutOfMemory = DueBudget, s.Machine.Rejected(db, key), outOfMemory
 	s.Propose(op, nil, nowMS)
 	due, ok := s.Machine.StreamDueMS(db, key)
 	return ok && due <= nowMS

@@ -47,7 +47,9 @@ func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int6
 		return op.Numbers[p.read-2], op.Numbers[p.read-1]
 	}
 	c := calendarOf(p.m, op.Key, t)
-	next, missed = c.follow(dueMS, nowMS)
+	if next, missed = c.follow(dueMS, nowMS); op.OutOfMemory {
+		missed = max(missed, 1)
+	}
 	op.Numbers = append(op.Numbers, next, missed)
 	return next, missed
 }
@@ -106,6 +108,12 @@ func (p *planner) cancel(id stream.ID) bool {
 	s.CancelDelayed(id)
 	p.plan(&x, p.after(x.Timing, int64(id.MS)), fields)
 	return true
+}
+
+// HasSchedules reports whether the stream at key has schedules.
+func HasSchedules(m *machine.Machine, db int, key []byte) bool {
+	o := m.StreamAt(db, key)
+	return o != nil && o.Stream.NumSchedules() > 0
 }
 
 func timingOf(op *machine.Op) stream.Timing {
