@@ -131,3 +131,26 @@ func codeUnit(text []byte) (r rune, ok bool) {
 	n, err := strconv.ParseUint(string(text[2:codeUnitBytes]), 16, 16)
 	return rune(n), err == nil
 }
+
+// AnyElement reports whether wanted returns true for an element of a JSON array. Strings are passed
+// without quotes and escapes. isArray is false if the text is not an array.
+func AnyElement(array []byte, wanted func(element []byte) bool) (found, isArray bool) {
+	rest, more := after(array, '[')
+	if _, empty := after(rest, ']'); !more || empty {
+		return false, more
+	}
+	for more {
+		var text []byte
+		if text, rest = next(rest); len(text) == 0 {
+			return false, false
+		}
+		if text[0] == '"' {
+			text = unquote(text)
+		}
+		found = found || wanted(text)
+		rest, more = after(rest, ',')
+	}
+	rest, closed := after(rest, ']')
+	isArray = closed && len(skipSpace(rest)) == 0
+	return found && isArray, isArray
+}

@@ -1,0 +1,262 @@
+package filter
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/streamd/streamd/decimal"
+)
+
+// The grammar, from the loosest to the tightest operator:
+//
+//	or          and { (or | ||) and }
+//	and         negation { (and | &&) negation }
+//	negation    (not | !) negation  |  comparison
+//	comparison  sum [ (== | != | < | <= | > | >= | in | not in) sum ]
+//	sum         product { (+ | -) product }
+//	product     signed { (* | / | %) signed }
+//	signed      - signed  |  value [ ** signed ]
+//	value       .field | text | number | true | false | null | [ list ] | ( or )
+
+// mostDepth bounds how deeply parentheses and signs nest.
+const mostDepth = 100
+
+const howToCompare = "comparisons are written == != < <= > >="
+
+type parser struct {
+	scanner
+	filter *Filter
+	depth  int
+}
+
+// Parse checks an expression. The error names the place of the first mistake.
+func Parse(text string) (*Filter, error) {
+	if len(text) > MaxBytes {
+		return nil, fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxBytes)
+	}
+	p := parser{scanner: scanner{text: text}, filter: &Filter{text: text}}
+	p.skip(0)
+	root := p.or()
+	switch c := p.peek(0); {
+	case c == '=':
+		p.fail(p.at, howToCompare)
+	case c == ')':
+		p.fail(p.at, "the opening parenthesis is missing")
+	case p.at < len(text):
+		p.fail(p.at, "an operator is expected, such as == or 'and'")
+	}
+	if p.filter.root = p.condition(root); p.err != nil {
+		return nil, p.err
+	}
+	return p.filter, nil
+}
+
+func (p *parser) node(k kind, at int, left, right *node) *node {
+	p.filter.nodes++
+	return &node{kind: k, at: at, left: left, right: right}
+}
+
+// nested calls parse, one level deeper.
+func (p *parser) nested(parse func() *node) *node {
+	if p.depth++; p.depth > mostDepth {
+		p.fail(p.at, fmt.Sprintf("it nests more than %d levels deep", mostDepth))
+	}
+	n := parse()
+	p.depth--
+	return n
+}
+
+// condition returns n, and fails if n is neither true nor false.
+func (p *parser) condition(n *node) *node {
+	if !n.kind.isCondition() && !n.kind.isBool() && n.kind != fieldValue {
+		p.fail(n.at, `a condition is expected, such as .type == "paid"`)
+	}
+	return n
+}
+
+// numeric returns n, and fails if n is never a number.
+func (p *parser) numeric(n *node) *node {
+	if !n.kind.isNumber() && n.kind != fieldValue {
+		p.fail(n.at, "only numbers and fields can be calculated with")
+	}
+	return n
+}
+
+func (p *parser) or() *node {
+	n := p.and()
+	for p.take("or", "||") {
+		n = p.node(or, n.at, p.condition(n), p.condition(p.and()))
+	}
+	return n
+}
+
+func (p *parser) and() *node {
+	n := p.negation()
+	for p.take("and", "&&") {
+		n = p.node(and, n.at, p.condition(n), p.condition(p.negation()))
+	}
+	return n
+}
+
+func (p *parser) negation() *node {
+	if at := p.at; p.take("not", "!") {
+		return p.node(not, at, p.condition(p.nested(p.negation)), nil)
+	}
+	return p.comparison()
+}
+
+// operator is a sign or a word between two operands.
+type operator struct {
+	text string
+	kind kind
+}
+
+// The operators of each level. A sign comes before shorter ones that it begins with.
+var (
+	comparisons = []operator{{"==", equal}, {"!=", notEqual}, {"<=", lessOrEqual}, {">=", greaterOrEqual}, {"<", less}, {">", greater}, {"in", in}, {"not", notIn}}
+	sums        = []operator{{"+", add}, {"-", subtract}}
+	products    = []operator{{"*", multiply}, {"/", divide}, {"%", remainder}}
+)
+
+// operator passes over the next operator if it is one of a level.
+func (p *parser) operator(level []operator) (k kind, ok bool) {
+	for _, o := range level {
+		if p.take(o.text) {
+			return o.kind, true
+		}
+	}
+	return k, false
+}
+
+func (p *parser) comparison() *node {
+	left := p.sum()
+	at := p.at
+	k, ok := p.operator(comparisons)
+	switch {
+	case p.peek(0) == '=' || k == less && p.peek(0) == '>':
+		p.fail(at, howToCompare)
+	case !ok:
+		return left
+	case k == notIn && !p.take("in"):
+		p.fail(p.at, "'in' is expected")
+	}
+	right := p.sum()
+	if left.kind == nullValue && k <= notEqual {
+		left, right = right, left
+	}
+	if why := misfit(left.kind, k, right.kind); why != "" {
+		p.fail(at, why)
+	}
+	at = p.at
+	if _, more := p.operator(comparisons); more {
+		p.fail(at, "two comparisons need 'and' between them")
+	}
+	return p.node(k, min(left.at, right.at), left, right)
+}
+
+// misfit returns why two operands cannot be compared by an operator, "" if they can.
+func misfit(left, op, right kind) string {
+	isWord := func(k kind) bool { return k.isBool() || k == nullValue }
+	switch {
+	case left.isCondition() || right.isCondition():
+		return "only values can be compared, and this is a condition"
+	case left == listValue || right == listValue && op < in:
+		return "a list goes after 'in'"
+	case isWord(left) || isWord(right):
+		if op > notEqual || left != fieldValue && right != fieldValue {
+			return "true, false and null are compared with a field, by == or !="
+		}
+	case op >= in && right.isNumber():
+		return `'in' needs a list such as ["eu", "us"], a text or a field`
+	case left == textValue && right.isNumber() || left.isNumber() && right == textValue:
+		return "a text cannot be compared with a number"
+	}
+	return ""
+}
+
+func (p *parser) sum() *node     { return p.chain(sums, p.product) }
+func (p *parser) product() *node { return p.chain(products, p.signed) }
+
+// chain parses operands with operators of one level between them.
+func (p *parser) chain(level []operator, operand func() *node) *node {
+	n := operand()
+	for {
+		k, ok := p.operator(level)
+		if !ok {
+			return n
+		}
+		n = p.node(k, n.at, p.numeric(n), p.numeric(operand()))
+	}
+}
+
+func (p *parser) signed() *node {
+	if at := p.at; p.take("-") {
+		n := p.numeric(p.nested(p.signed))
+		if n.kind != numberValue {
+			return p.node(negate, at, n, nil)
+		}
+		n.number, n.at = n.number.Neg(), at
+		return n
+	}
+	n := p.value()
+	if p.take("**") {
+		return p.node(power, n.at, p.numeric(n), p.numeric(p.nested(p.signed)))
+	}
+	return n
+}
+
+func (p *parser) value() *node {
+	if p.take("(") {
+		n := p.nested(p.or)
+		if !p.take(")") {
+			p.fail(p.at, "a closing parenthesis is expected")
+		}
+		return n
+	}
+	n := p.node(nullValue, p.at, nil, nil)
+	switch c := p.peek(0); {
+	case c == '.':
+		n.kind, n.name = fieldValue, p.name()
+		p.filter.reads++
+	case isQuote(c):
+		n.kind, n.text = textValue, p.quoted(nil)
+		p.skip(0)
+	case isDigit(c):
+		n.kind, n.number = numberValue, p.number()
+	case p.take("["):
+		n.kind, n.list = listValue, p.list()
+	case p.take("true"):
+		n.kind = trueValue
+	case p.take("false"):
+		n.kind = falseValue
+	case p.take("null"):
+	case isLetter(c):
+		p.fail(p.at, "a field needs a dot before its name, and a text needs quotes")
+	default:
+		p.fail(p.at, "a field, a text or a number is expected")
+	}
+	return n
+}
+
+// list parses the rest of a list. A search in it is fast, so its items do not count as nodes.
+func (p *parser) list() *list {
+	l, nodes := &list{}, p.filter.nodes
+	for more := !p.take("]"); more; {
+		switch item := p.nested(p.signed); item.kind {
+		case textValue:
+			l.texts = append(l.texts, item.text)
+		case numberValue:
+			l.numbers = append(l.numbers, item.number)
+		default:
+			p.fail(item.at, "a list has texts and numbers only")
+		}
+		if more = p.take(","); !more && !p.take("]") {
+			p.fail(p.at, "a comma or ] is expected")
+		}
+	}
+	slices.SortFunc(l.texts, bytes.Compare)
+	slices.SortFunc(l.numbers, decimal.Number.Compare)
+	p.filter.nodes = nodes
+	return l
+}
