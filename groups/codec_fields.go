@@ -14,22 +14,36 @@ const (
 	// v 1 if a consumer is active, then its name · v 1 if it has lapsed
 	// z look at ms · v 1 if sweeping · the flow.State
 	tagFlow
-	tagExpired // z Counters.Expired
+	tagExpired  // z Counters.Expired
+	tagFiltered // z Counters.Filtered
 )
 
 // hasFields reports whether the group has a tagged field.
-func (g *Group) hasFields() bool { return g.flowing() != nil || g.Counted().Expired != 0 }
+func (g *Group) hasFields() bool {
+	return g.flowing() != nil || g.Counted().Expired != 0 || g.Counted().Filtered != 0
+}
 
 func (e *encoder) fields(g *Group) {
 	if f := g.flowing(); f != nil {
 		e.uint(tagFlow)
 		e.flow(f)
 	}
-	if n := g.Counted().Expired; n != 0 {
-		e.uint(tagExpired)
+	e.counter(tagExpired, g.Counted().Expired)
+	e.counter(tagFiltered, g.Counted().Filtered)
+	e.uint(tagEnd)
+}
+
+func (e *encoder) counter(tag uint64, n int64) {
+	if n != 0 {
+		e.uint(tag)
 		e.int(n)
 	}
-	e.uint(tagEnd)
+}
+
+func (d *decoder) counter(n *int64) {
+	if *n = d.int(); *n == 0 {
+		d.fail("empty field")
+	}
 }
 
 func (d *decoder) fields(g *Group) {
@@ -43,9 +57,9 @@ func (d *decoder) fields(g *Group) {
 		case tag == tagFlow:
 			d.flow(g)
 		case tag == tagExpired:
-			if g.Counters().Expired = d.int(); g.Counted().Expired == 0 {
-				d.fail("empty field")
-			}
+			d.counter(&g.Counters().Expired)
+		case tag == tagFiltered:
+			d.counter(&g.Counters().Filtered)
 		default:
 			d.err = fmt.Errorf("%w: groups with field %d", stream.ErrNewer, tag)
 		}

@@ -302,7 +302,7 @@ func TestEncodeGoldenVersion4(t *testing.T) {
 		d.Deliver(1, true)
 	}
 	d.End()
-	const golden = "0401016701000101016314010202020100140102020000010000000000000000000000000001010163000000016b0101000000093200000703000300" +
+	const golden = "0401016701000101016314010202020100140102020000010000000000000000000000000001010163000000016b000101000000093200000703000300" +
 		"0000000402013c00020002bf88e2a6c4e382ad5784808080209f9cd9f4e1d68ce3e601838080802001020002020100020002000100000000000000"
 	encoded := x.Encode(nil)
 	if got := hex.EncodeToString(encoded); got != golden {
@@ -313,7 +313,7 @@ func TestEncodeGoldenVersion4(t *testing.T) {
 			t.Errorf("the first %d bytes are accepted", n)
 		}
 	}
-	later := slices.Concat(encoded[:len(encoded)-5], []byte{tagExpired + 1}, encoded[len(encoded)-5:])
+	later := slices.Concat(encoded[:len(encoded)-5], []byte{tagFiltered + 1}, encoded[len(encoded)-5:])
 	if _, _, err := Decode(later); !errors.Is(err, stream.ErrNewer) {
 		t.Errorf("an unknown field: %v", err)
 	}

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/groups/flow"
 	"github.com/streamd/streamd/stream"
 )
@@ -44,6 +45,11 @@ type Dealer struct {
 	keys   flow.KeyReader
 
 	scanning bool
+
+	filter    *filter.Filter // nil: the group gets all entries
+	matcher   filter.Matcher
+	filtered  []stream.ID // see TakeFiltered
+	searching bool        // see Searching
 }
 
 // Begin prepares deliveries to the consumer c.
@@ -60,7 +66,7 @@ func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
 	if !d.prepare() {
 		return
 	}
-	if d.to = c; f.lookAtMS != 0 {
+	if d.to = c; f.lookAtMS != 0 && d.filter == nil {
 		d.steps = min(d.steps, fewSteps)
 	}
 	if f.Rules().Turns {
@@ -72,6 +78,9 @@ func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	g.mustOwn()
 	d.g, d.f, d.s, d.to, d.nowMS, d.steps = g, g.flowing(), s, nil, nowMS, steps
 	d.changed, d.scanning, d.keys.Field = false, false, d.f.Rules().KeyField
+	if d.filter = nil; g.Rules() != nil {
+		d.filter = g.Rules().Filter
+	}
 }
 
 // prepare brings the flow up to date with the stream, the pending entries and the time. It reports
@@ -157,12 +166,12 @@ func (d *Dealer) link() bool {
 		return false
 	}
 	steps := 1
-	if d.seek(id) {
+	if !d.seek(id) {
+		d.f.Gone(id)
+	} else if d.wants(&d.found) {
 		var key flow.Key
 		key, steps = d.keyOf(&d.found)
 		d.f.Link(key)
-	} else {
-		d.f.Gone(id)
 	}
 	d.steps, d.changed = d.steps-steps, true
 	return true
@@ -179,11 +188,12 @@ func (d *Dealer) advance() bool {
 		d.ahead, d.scanning = d.s.Scan(from, stream.MaxID), true
 	}
 	for d.steps > 0 && d.ahead.Next() {
-		if id := d.ahead.ID(); !d.g.PassesOver(id) && !d.s.IsExpired(id) {
+		if id := d.ahead.ID(); d.g.PassesOver(id) || d.s.IsExpired(id) {
+			d.f.LookFrom(id)
+			d.steps, d.changed = d.steps-1, true
+		} else if d.wants(&d.ahead) {
 			return true
 		}
-		d.f.LookFrom(d.ahead.ID())
-		d.steps, d.changed = d.steps-1, true
 	}
 	return false
 }
@@ -238,7 +248,7 @@ func (d *Dealer) choose() bool {
 			return false
 		}
 		key, steps := d.keyOf(&d.ahead)
-		if d.choice, ok = f.Admit(d.ahead.ID(), key); ok || d.keys.Field == "" {
+		if d.choice, ok = f.Admit(d.ahead.ID(), key); ok || !f.looksAhead() {
 			d.entry = &d.ahead
 			return ok // without keys, no later entry may go either
 		}
@@ -274,10 +284,14 @@ func (d *Dealer) End() (changed bool) {
 	if f := d.f; d.steps <= 0 && f.Rules().On() && f.unseen(d.s) && (f.lookAtMS == 0 || f.lookAtMS > d.nowMS+lookEveryMS) {
 		f.lookAtMS, d.changed = d.nowMS+lookEveryMS, true
 	}
+	d.searching = d.filter != nil && d.to != nil && d.steps <= 0 && d.f.HasRoom() && d.f.unseen(d.s)
 	changed = d.g.settle(d.s) || d.changed
 	d.g, d.f, d.s, d.to, d.found, d.ahead = nil, nil, nil, nil, stream.Cursor{}, stream.Cursor{}
 	return changed
 }
+
+// looksAhead reports whether the flow examines unread entries even if the first one has to wait.
+func (f *flowing) looksAhead() bool { return f.Rules().KeyField != "" || f.Rules().Filter != "" }
 
 // unseen reports whether s has unread entries whose keys the flow does not know.
 func (f *flowing) unseen(s *stream.Stream) bool {
@@ -305,7 +319,7 @@ func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (c
 	d.begin(g, s, nowMS, *steps)
 	ready := d.steps > 0 && d.prepare()
 	if f.lookAtMS != 0 && f.lookAtMS <= nowMS {
-		if ready && d.keys.Field != "" {
+		if ready && f.looksAhead() {
 			d.lookAhead()
 		}
 		f.lookAtMS, d.changed = 0, true // End sets it again if there is more to look at
@@ -315,13 +329,16 @@ func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (c
 }
 
 // LookSoon makes CatchUp read the keys of the unread entries of s, if the group has keys and one op
-// could not read them all.
+// could not read them all. A group with a filter looks at them at once.
 func (g *Group) LookSoon(s *stream.Stream, nowMS int64) {
 	f := g.flowing()
-	if f == nil || f.Rules().KeyField == "" || f.lookAtMS != 0 {
+	if f == nil || !f.looksAhead() || f.lookAtMS != 0 {
 		return
 	}
-	if s.Len() >= FlowSteps/2 && f.NumUnlinked()+countAbove(s, f.Looked()) >= FlowSteps/2 {
+	if f.Rules().Filter != "" && f.unseen(s) {
+		g.mustOwn()
+		f.lookAtMS = nowMS
+	} else if s.Len() >= FlowSteps/2 && f.NumUnlinked()+countAbove(s, f.Looked()) >= FlowSteps/2 {
 		g.mustOwn()
 		f.lookAtMS = nowMS + lookEveryMS
 	}
@@ -358,7 +375,7 @@ func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
 	if _, ok := f.Next(); ok || !f.unseen(s) {
 		return ok
 	}
-	if f.Rules().KeyField != "" {
+	if f.looksAhead() {
 		return f.lookAtMS == 0
 	}
 	_, ok := f.Admit(stream.ID{}, f.soleKey())

@@ -64,6 +64,7 @@ type Counters struct {
 	DeadLetters int64
 	Lost        int64 // pending entries without data, and unread entries that GROUPIDLE gave up
 	Expired     int64 // entries that expired while they were unread or waited for a retry
+	Filtered    int64 // entries that did not match the filter
 }
 
 // Options returns the options set on the group itself.
@@ -102,6 +103,7 @@ func (g *Group) SetRules(r *policy.GroupRules) {
 		g.home.countRules(x.rules, -1)
 		g.home.countRules(r, 1)
 		x.rules = r
+		g.home.noteFilter(g, g.Filters())
 	}
 }
 

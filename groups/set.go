@@ -38,6 +38,8 @@ type Set struct {
 	freed bool  // see TakeFreed
 	flows int32 // groups with a flow
 
+	filtering *btrees.Tree[string] // names of the groups with a filter; nil: none
+
 	index    *index // nil: there are few groups, or nobody has asked
 	ruled    int32  // groups with rules
 	watching int32  // groups with CONSUMERTTL or SINGLE
@@ -111,6 +113,7 @@ func (x *Set) Destroy(name []byte) bool {
 		x.index.remove(g)
 	}
 	x.countRules(g.Rules(), -1)
+	x.noteFilter(g, false)
 	x.stuck -= g.NumStuck()
 	if g.flowing() != nil {
 		x.flows--
@@ -281,8 +284,12 @@ func (x *Set) Clone() *Set { return x.share() }
 // share raises the epoch, so that both sets copy what they change.
 func (x *Set) share() *Set {
 	x.epoch++
-	return &Set{
+	c := &Set{
 		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
 		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
+	if x.filtering != nil {
+		c.filtering = btrees.Copy(x.filtering)
+	}
+	return c
 }

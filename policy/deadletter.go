@@ -9,11 +9,15 @@ func (r *GroupRules) DeadLetterKey(key string) string { return DeadLetterKey(r.D
 // DeadLetterKey inserts key into pattern, a value of the DLQ option. `{*}` is replaced by the key
 // in braces, or by the key itself if that has a hash tag. Any other `*` is replaced by the key.
 func DeadLetterKey(pattern, key string) string {
-	tagged := key
-	if !hasTag(key) {
-		tagged = "{" + key + "}"
+	return strings.NewReplacer("{*}", Tagged(key), "*", key).Replace(pattern)
+}
+
+// Tagged returns the beginning of keys that are in the same slot as key.
+func Tagged(key string) string {
+	if hasTag(key) {
+		return key
 	}
-	return strings.NewReplacer("{*}", tagged, "*", key).Replace(pattern)
+	return "{" + key + "}"
 }
 
 // keepsSlot reports whether the result of DeadLetterKey is in the same slot as the key. This may be

@@ -10,6 +10,7 @@ import (
 // without an effect are zero. With the zero value, entries go in the order of their ids.
 type Flow struct {
 	KeyField   string // "": entries have no keys, or with Order all have the same key
+	Filter     string // "": the group gets all entries
 	Order      bool
 	Turns      bool
 	KeyPending int64
@@ -52,6 +53,7 @@ func (r resolver) limit(o Option) Limit {
 
 func (r resolver) flow() Flow {
 	f := Flow{Order: r.resolve(KeyOrder).Text == yes, MaxPending: r.number(MaxPending), Rate: r.limit(Rate), SingleMS: r.number(Single)}
+	f.Filter = r.resolve(Filter).Text
 	name := r.resolve(KeyField).Text
 	if name != "" || f.Order {
 		f.KeyPending, f.KeyRate = r.number(KeyPending), r.limit(KeyRate)

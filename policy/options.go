@@ -26,6 +26,7 @@ const (
 	UniqueField
 	UniqueMode
 	UniqueWithin
+	Trace
 
 	Visibility
 	Backoff
@@ -42,6 +43,7 @@ const (
 	Single
 	Paused
 	Expired
+	Filter
 	numOptions = iota
 )
 
@@ -99,6 +101,7 @@ var table = [numOptions]Row{
 		Needs: []Need{{[]Value{{UniqueField, ""}}, "only XADD with UNIQUE gives names to entries"}}},
 	UniqueWithin: {Name: "UNIQUEWITHIN", kind: duration, Default: "1h", Since: 3, What: "entries of a name replace each other for so long, then the waiting one stays; 0: no limit",
 		Needs: []Need{{[]Value{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}}},
+	Trace: {Name: "TRACE", kind: duration, Default: "0", Since: 3, What: "how long XTRACE remembers what happened to each entry, in at most 64mb; 0: off"},
 
 	Visibility: {Name: "VISIBILITY", kind: duration, Default: "0", What: "how long a consumer may hold an entry before that counts as a failure; 0: for ever"},
 	Backoff: {Name: "BACKOFF", kind: durations, Default: "1s", What: "wait before the 1st, 2nd, … retry; the last repeats",
@@ -123,6 +126,7 @@ var table = [numOptions]Row{
 	Single:  {Name: "SINGLE", kind: duration, Default: "0", Since: 3, What: "one consumer gets all entries; another takes over when it has not asked for so long; 0: off"},
 	Paused:  {Name: "PAUSED", kind: choice, words: yesNo, Default: "no", Since: 3, What: "`>` delivers nothing, and readers wait"},
 	Expired: {Name: "EXPIRED", kind: choice, words: []string{"DROP", toDLQ}, Default: "DROP", Since: 3, What: "an entry that expires before it is acknowledged is dropped, or becomes a dead letter"},
+	Filter:  {Name: "FILTER", kind: expression, Since: 3, What: "the group gets only entries that match; the others count as read and acknowledged; empty: it gets all"},
 }
 
 const noKeys = "entries have no keys, so it has no effect"
@@ -203,6 +207,10 @@ func (o Option) Parse(given []byte) (string, error) {
 	r := &table[o]
 	if text, ok := r.kind.parse(r, string(given)); ok {
 		return text, nil
+	}
+	if r.kind == expression {
+		_, err := ParseFilter(given)
+		return "", err
 	}
 	return "", resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': it takes %s", r.Name, given, r.Takes()))
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/streamd/streamd/filter"
 )
 
 // References says what happens to the references of groups to trimmed entries: KEEPREF, DELREF or
@@ -34,6 +36,7 @@ type StreamRules struct {
 	Replace     bool // UNIQUEMODE is REPLACE
 	// WithinMS is UNIQUEWITHIN. It is 0 for the default, and negative for no limit.
 	WithinMS int64
+	TraceMS  int64
 }
 
 // DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
@@ -58,7 +61,8 @@ type GroupRules struct {
 	KeyField       string // also set if no option of Flow uses it
 	Flow           Flow
 	Paused         bool
-	BuriesExpired  bool // EXPIRED is DLQ
+	BuriesExpired  bool           // EXPIRED is DLQ
+	Filter         *filter.Filter // Flow.Filter, parsed
 }
 
 // WatchesConsumers reports whether it matters when the consumers of the group last asked.
@@ -145,6 +149,7 @@ func (r resolver) streamRules() *StreamRules {
 		TTLField:    r.resolve(TTLField).Text,
 		UniqueField: r.resolve(UniqueField).Text,
 		Replace:     r.resolve(UniqueMode).Text == replace,
+		TraceMS:     r.number(Trace),
 	}
 	if ms := r.number(UniqueWithin); ms != DefaultWithinMS {
 		rules.WithinMS = cmp.Or(ms, -1)
@@ -164,6 +169,9 @@ func (r resolver) groupRules() *GroupRules {
 	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).Text, r.flow(), r.resolve(Paused).Text == yes
 	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField == "" && !rules.Flow.On() && !rules.Paused {
 		return nil
+	}
+	if rules.Flow.Filter != "" {
+		rules.Filter, _ = filter.Parse(rules.Flow.Filter) // Option.Parse has checked it
 	}
 	for wait := range strings.SplitSeq(r.resolve(Backoff).Text, ",") {
 		ms, _ := parseDuration(wait)

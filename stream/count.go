@@ -103,10 +103,11 @@ func (c *Cursor) Left() int64 {
 
 // Detach makes the cursor go on over an image of the stream as it is now: it stays valid whatever the stream does next, and
 // may be used without the lock.
-func (c *Cursor) Detach() {
-	image := c.s.Freeze()
+func (c *Cursor) Detach() (image *Stream) {
+	image = c.s.Freeze()
 	if c.b == c.s.tail {
 		c.b = image.tail
 	}
 	c.s = image
+	return image
 }

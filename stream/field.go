@@ -1,13 +1,14 @@
 package stream
 
-import "strconv"
+import (
+	"strconv"
 
-// NumberRoom has room for the text of a value that is stored as a number.
-type NumberRoom [maxIntText]byte
+	"github.com/streamd/streamd/field"
+)
 
 // Field returns the value of a field of the entry. If several fields have the name, the last one
 // counts. The value refers to the stream or to room, and must not be written to.
-func (c *Cursor) Field(name string, room *NumberRoom) (value []byte, ok bool) {
+func (c *Cursor) Field(name string, room *field.Room) (value []byte, ok bool) {
 	buf, p := c.b.buf, c.readForm()
 	found, form := -1, c.names
 	for range c.pairs {

@@ -10,13 +10,15 @@ import (
 // only tagEnd. A new field needs only a new tag.
 const (
 	tagEnd       = iota
-	tagCounters  // expired, replaced, deduplicated, missed
+	tagCounters  // expired, replaced, deduplicated, missed, filtered, lost results
 	tagMarks     // the ids of terms.marks
 	tagSchedules // (name, cron, zone, every, until, flags, next id, last ms, last id, missed) …
 	// The tables have this tag and the next five, in the order of terms.tables:
 	// (ms above that of the item before, seq, the bytes of the value) …
 	tagTables
-	lastTag = tagTables + 5
+	tagTotals  = tagTables + 6 // the items of totals/codec.go, each after its length
+	tagHistory = tagTotals + 1 // the time since which it is complete, then a section for each chunk
+	lastTag    = tagHistory
 )
 
 // Flags of a schedule in the encoding.
@@ -27,12 +29,13 @@ const (
 
 // hasFields reports whether the extension has a tagged field.
 func (x *extension) hasFields() bool {
-	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() || x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0)
+	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() || x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0 ||
+		len(x.totals) > 0 || x.history != nil)
 }
 
 func (x *extension) hasTaggedCounters() bool {
 	c := &x.counters
-	return c.Expired|c.Replaced|c.Deduplicated|c.Missed != 0
+	return c.Expired|c.Replaced|c.Deduplicated|c.Missed|c.Filtered|c.LostResults != 0
 }
 
 func (x *terms) hasMarks() bool {
@@ -59,6 +62,9 @@ func (e *encoder) fields(s *Stream) {
 		for i, t := range x.terms.tables() {
 			e.table(uint64(tagTables+i), t)
 		}
+	}
+	if e.totals(x.totals); x.history != nil {
+		e.history(x.history)
 	}
 	e.item(tagEnd)
 	e.endField()
@@ -140,6 +146,10 @@ func (d *decoder) fields(s *Stream) error {
 			}
 		case tag == tagSchedules:
 			r.schedules(s)
+		case tag == tagTotals:
+			r.totals(s)
+		case tag == tagHistory:
+			r.history(s)
 		case tag >= tagTables:
 			before = r.table(s.ownTerms().tables()[tag-tagTables], before)
 		}

@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/totals"
 )
 
 // Counters count what a stream has done by itself.
@@ -18,11 +19,14 @@ type Counters struct {
 	Replaced     int64 // waiting entries that an entry with the same name has replaced
 	Deduplicated int64 // XADDs that added nothing, because an entry with the same name waited
 	Missed       int64 // runs of schedules that were left out
+
+	Filtered    int64 // entries that DELETEACKED removed after a filter had passed over them
+	LostResults int64 // results of totals that no stream could take
 }
 
 // tagged returns the counters of the tagged field, in the order of the encoding.
-func (c *Counters) tagged() [4]*int64 {
-	return [...]*int64{&c.Expired, &c.Replaced, &c.Deduplicated, &c.Missed}
+func (c *Counters) tagged() [6]*int64 {
+	return [...]*int64{&c.Expired, &c.Replaced, &c.Deduplicated, &c.Missed, &c.Filtered, &c.LostResults}
 }
 
 // list returns the counters of the header, in the order of the encoding.
@@ -39,6 +43,8 @@ type extension struct {
 
 	terms     *terms     // nil until an entry has a deadline or a name
 	schedules *schedules // nil until there is one
+	totals    []*totals.Total
+	history   *History // nil without TRACE
 }
 
 const extensionBytes = int64(unsafe.Sizeof(extension{}))
@@ -58,6 +64,7 @@ func (x *extension) fork() *extension {
 	}
 	c := *x
 	c.delayed, c.terms, c.schedules = x.delayed.fork(), x.terms.fork(), x.schedules.fork()
+	c.totals, c.history = forkTotals(x.totals), x.history.fork()
 	return &c
 }
 
@@ -87,10 +94,10 @@ func (s *Stream) Counted() Counters {
 // Counters returns a pointer through which the counters can be changed.
 func (s *Stream) Counters() *Counters { return &s.extend().counters }
 
-// Thinned reports whether entries have expired or were replaced. Such entries leave from anywhere,
-// read or not, so the counters that Redis computes a group's lag from no longer fit.
+// Thinned reports whether entries have expired, or were replaced or filtered out. Such entries
+// leave from anywhere, so the counters that Redis computes a group's lag from no longer fit.
 func (s *Stream) Thinned() bool {
-	return s.ext != nil && s.ext.counters.Expired|s.ext.counters.Replaced != 0
+	return s.ext != nil && s.ext.counters.Expired|s.ext.counters.Replaced|s.ext.counters.Filtered != 0
 }
 
 // DataBytes returns the size of the live entries: the packed size of their ids, fields and values.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/totals"
 )
 
 // streamState has, for each field of a Stream that belongs to its state, a function that changes
@@ -43,6 +44,11 @@ var (
 			next, _ := s.FirstDelayed()
 			s.PutSchedule(&Schedule{Name: "n", Timing: Timing{EveryMS: 10}, Next: next})
 		},
+		"totals": func(s *Stream) {
+			t, _ := totals.New("n", totals.Spec{WindowMS: 10, EveryMS: 10}, 1)
+			s.PutTotal(t)
+		},
+		"history": func(s *Stream) { s.BeginHistory(1) },
 
 		"delayed": nil,
 	}

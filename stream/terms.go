@@ -94,8 +94,10 @@ func (s *Stream) ownTerms() *terms {
 	return s.ext.terms
 }
 
-// Timed reports whether the stream has, or may have, delayed entries, deadlines or names.
-func (s *Stream) Timed() bool { return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil) }
+// Timed reports whether the stream has, or may have, delayed entries, deadlines, names or totals.
+func (s *Stream) Timed() bool {
+	return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil || s.ext.totals != nil)
+}
 
 // SetTerms gives terms to the entry id of the stream, which has none yet. The entry takes the name
 // from any other entry that has it.

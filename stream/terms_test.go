@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/totals"
 )
 
 func nameNumber(i uint64) Name { return NameOf(fmt.Appendf(nil, "document-%07d", i)) }
@@ -66,7 +69,12 @@ func withAllFields(t testing.TB) *Stream {
 	})
 	s.KeepExpired(ID{1, 0})
 	s.SetAgedFrom(ID{2, 0})
-	*s.Counters() = Counters{Expired: 1, Replaced: 2, Deduplicated: 3, Missed: 4}
+	*s.Counters() = Counters{Expired: 1, Replaced: 2, Deduplicated: 3, Missed: 4, Filtered: 5, LostResults: 6}
+	total, _ := totals.New("sums", totals.Spec{WindowMS: 20, EveryMS: 10, By: "f", Sum: "n", Max: "n", Filter: ".n", To: "out"}, 1)
+	total.Add(&totals.Reader{}, &field.List{[]byte("f"), []byte("v"), []byte("n"), []byte("1.50")}, 2)
+	s.PutTotal(total)
+	s.BeginHistory(1)
+	s.History().Append(&Record{MS: 2, Event: Delivered, ID: ID{2, 0}, Group: []byte("g"), Consumer: []byte("c"), Deliveries: 1})
 	s.SetDelayedTerms(delay(t, s, 2000, pair("a", "b"), ""), Terms{DeadlineMS: 6000, Name: nameNumber(2), SinceMS: 3})
 	s.PutSchedule(&Schedule{Name: "report", Timing: Timing{Cron: "0 9 * * *", Zone: "UTC", UntilMS: 9000, NoOverlap: true},
 		Next: delay(t, s, 3000, pair("c", "d"), ""), LastMS: 1, LastID: ID{1, 0}, Missed: 4})

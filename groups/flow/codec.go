@@ -16,8 +16,8 @@ import (
 //
 //	state    rules · looked · highest · tracking · track from · ticks · served
 //	         tallies of RATE · tallies of KEYRATE · keys · unread · pending · unknown
-//	rules    KEYFIELD as length and bytes · order · turns · retries · KEYPENDING · MAXPENDING
-//	         RATE: n, ms · KEYRATE: n, ms · SINGLE ms
+//	rules    KEYFIELD and FILTER as length and bytes · order · turns · retries · KEYPENDING
+//	         MAXPENDING · RATE: n, ms · KEYRATE: n, ms · SINGLE ms
 //	tallies  count · (end ms · key · deliveries) …, ascending
 //	keys     count · (key · turn) …, ascending
 //	unread   count · (id · index of its key from 1, 0 if it is not linked) …
@@ -35,8 +35,10 @@ const encodeChunk = 64 << 10
 func (s *State) Encode(buf []byte, w io.Writer) ([]byte, error) {
 	e := encoder{buf: buf, w: w}
 	r := &s.rules
-	e.numbers(int64(len(r.KeyField)))
-	e.buf = append(e.buf, r.KeyField...)
+	for _, text := range [...]string{r.KeyField, r.Filter} {
+		e.numbers(int64(len(text)))
+		e.buf = append(e.buf, text...)
+	}
 	e.numbers(bit(r.Order), bit(r.Turns), bit(r.Retries), r.KeyPending, r.MaxPending, r.Rate.N, r.Rate.PerMS, r.KeyRate.N, r.KeyRate.PerMS, r.SingleMS)
 	e.uints(s.looked.MS, s.looked.Seq, s.highest.MS, s.highest.Seq, uint64(bit(s.tracking)), s.trackFrom.MS, s.trackFrom.Seq, s.ticks, s.served)
 	e.window(&s.rate)
@@ -197,8 +199,10 @@ func (d *decoder) count() int         { return int(d.upTo(uint64(max(len(d.src)-
 func (d *decoder) wholeID() stream.ID { return stream.ID{MS: d.uint(), Seq: d.uint()} }
 
 func (d *decoder) rules(r *policy.Flow) {
-	if n := d.count(); d.check(n <= len(d.src), "field") {
-		r.KeyField, d.src = string(d.src[:n]), d.src[n:]
+	for _, text := range [...]*string{&r.KeyField, &r.Filter} {
+		if n := d.count(); d.check(n <= len(d.src), "text") {
+			*text, d.src = string(d.src[:n]), d.src[n:]
+		}
 	}
 	r.Order, r.Turns, r.Retries = d.bool(), d.bool(), d.bool()
 	for _, n := range [...]*int64{&r.KeyPending, &r.MaxPending, &r.Rate.N, &r.Rate.PerMS, &r.KeyRate.N, &r.KeyRate.PerMS, &r.SingleMS} {

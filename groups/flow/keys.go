@@ -24,7 +24,7 @@ func KeyOf(value []byte) Key { return max(Key(xxh3.Hash(value)), OnlyKey+1) }
 // KeyReader reads the keys of entries.
 type KeyReader struct {
 	Field string
-	room  stream.NumberRoom
+	room  field.Room
 }
 
 // Work that counts as one step, besides the step that each entry takes.

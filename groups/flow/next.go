@@ -159,6 +159,15 @@ func (s *State) Skip(c Choice) {
 	}
 }
 
+// Pass is Skip for the unread entry id, which Next has not chosen.
+func (s *State) Pass(id stream.ID) {
+	c := Choice{ID: id}
+	if !s.looked.Less(id) {
+		c.at = s.unread.find(id)
+	}
+	s.Skip(c)
+}
+
 func (s *State) markRead(id stream.ID) {
 	if s.looked.Less(id) {
 		s.looked = id

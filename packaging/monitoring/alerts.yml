@@ -79,6 +79,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A schedule of {{ $labels.stream }} has left out runs"
+      - alert: StreamdResultsLost
+        expr: increase(streamd_stream_lost_results_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Results of a total of {{ $labels.stream }} are lost"
       - alert: StreamdDeadLetters
         expr: increase(streamd_dead_letters_total[10m]) > 0
         labels: {severity: warning}

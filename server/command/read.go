@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
@@ -47,6 +48,12 @@ func parseRange(args [][]byte, op *machine.Op, low, high []byte) (int64, error) 
 	op.IDs = append(op.IDs, start, end)
 	op.N[0] = -1
 	for c := ReadArgs(args, 4); c.More(); {
+		if c.Keyword("FILTER", 1) {
+			if err := filterOption(&c, op); err != nil {
+				return notBlocking, err
+			}
+			continue
+		}
 		if !c.Keyword("COUNT", 1) {
 			return notBlocking, resp.ErrSyntax
 		}
@@ -56,7 +63,19 @@ func parseRange(args [][]byte, op *machine.Op, low, high []byte) (int64, error) 
 		}
 		op.N[0] = max(n, 0)
 	}
+	if op.N[0] == 0 {
+		op.Filter = nil // no entry is read
+	}
 	return notBlocking, nil
+}
+
+// filterOption reads the expression that follows FILTER.
+func filterOption(c *ArgReader, op *machine.Op) (err error) {
+	if op.Filter != nil {
+		return resp.Error("ERR FILTER can be given once: join the conditions with 'and'")
+	}
+	op.Filter, err = policy.ParseFilter(c.Next())
+	return err
 }
 
 // readOptions are what XREAD and XREADGROUP have in common; those only the latter has are read by both, to be refused.
@@ -128,6 +147,8 @@ func parseXRead(args [][]byte, op *machine.Op) (int64, error) {
 		case ok:
 		case c.Keyword("STREAMS", 1):
 			ids, err = read.streams(&c, op, errXReadUnbalanced)
+		case c.Keyword("FILTER", 1):
+			err = filterOption(&c, op)
 		case c.Keyword("GROUP", 2):
 			err = errXReadGroup
 		case c.Keyword("NOACK", 0):

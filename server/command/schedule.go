@@ -24,15 +24,15 @@ func scheduleRows() []Spec {
 			Parse: parseXScheduleSet},
 		{Name: "xschedule|del", Arity: 4, Flags: Write, Frees: true, Keys: keyAt(2, KeyRW|KeyDelete),
 			Args: "key name", Summary: "Deletes a schedule.", Complexity: "O(log N) for N schedules",
-			Parse: parseSchedule(machine.XScheduleDel)},
+			Parse: parseNamed(machine.XScheduleDel)},
 		{Name: "xschedule|run", Arity: 4, Flags: Write | DenyOOM, Keys: keyAt(2, KeyRW|KeyInsert),
 			Tips: []string{"nondeterministic_output"},
 			Args: "key name", Summary: "Adds the entry of a schedule now.", Complexity: "O(log N) for N schedules",
-			Parse: parseSchedule(machine.XScheduleRun)},
+			Parse: parseNamed(machine.XScheduleRun)},
 		{Name: "xschedule|list", Arity: 3, Flags: ReadOnly, Keys: keyAt(2, KeyRO|KeyAccess),
 			Tips: []string{"nondeterministic_output"},
 			Args: "key", Summary: "Lists the schedules of a stream, with their next and last runs.", Complexity: "O(N) for N schedules",
-			Parse: parseXScheduleList},
+			Parse: parseListOf(machine.XScheduleList)},
 		HelpRow("xschedule", "stream", "", CatStream),
 	}
 	for i := range rows {
@@ -54,7 +54,7 @@ const mostRuleBytes = 1024
 // scheduleWords are the options of XSCHEDULE SET.
 var scheduleWords = []string{"CRON", "EVERY", "TZ", "UNTIL", "MISSED", "OVERLAP"}
 
-// checkName returns an error if a text cannot be the name of an entry or a schedule.
+// checkName returns an error if a text cannot be the name of an entry, a schedule or a total.
 func checkName(name []byte) error {
 	if len(name) == 0 || len(name) > streams.MaxNameBytes {
 		return resp.Error(fmt.Sprintf("ERR a name takes 1 to %d bytes, not %d", streams.MaxNameBytes, len(name)))
@@ -62,16 +62,20 @@ func checkName(name []byte) error {
 	return nil
 }
 
-func parseSchedule(kind machine.Kind) func([][]byte, *machine.Op) (int64, error) {
+// parseNamed returns the parser of a subcommand that takes a key and a name.
+func parseNamed(kind machine.Kind) func([][]byte, *machine.Op) (int64, error) {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
 		op.Kind, op.Key, op.Name = kind, args[2], args[3]
 		return notBlocking, checkName(op.Name)
 	}
 }
 
-func parseXScheduleList(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key = machine.XScheduleList, args[2]
-	return notBlocking, nil
+// parseListOf returns the parser of a subcommand that takes only a key.
+func parseListOf(kind machine.Kind) func([][]byte, *machine.Op) (int64, error) {
+	return func(args [][]byte, op *machine.Op) (int64, error) {
+		op.Kind, op.Key = kind, args[2]
+		return notBlocking, nil
+	}
 }
 
 func parseXScheduleSet(args [][]byte, op *machine.Op) (int64, error) {

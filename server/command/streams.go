@@ -9,6 +9,7 @@ const (
 	rangeCost = "O(N) for N entries"
 	trimArgs  = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]"
 	refArgs   = "[KEEPREF | DELREF | ACKED]"
+	addArgs   = "[NOMKSTREAM] " + refArgs + " [IDMPAUTO pid | IDMP pid iid] [" + trimArgs + "] [DELAY duration | AT unix-time-milliseconds] [TTL duration] [UNIQUE name [REPLACE] [WITHIN duration]] <* | id> field value [field value ...]"
 )
 
 // streamRows are the stream commands.
@@ -17,7 +18,7 @@ func streamRows() []Spec {
 		{Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Since: "5.0.0",
 			Keys:       noted(keyAt(1, KeyRW|KeyUpdate), "MAXLEN and MINID remove entries, too."),
 			Tips:       []string{"nondeterministic_output"},
-			Args:       "key [NOMKSTREAM] " + refArgs + " [IDMPAUTO pid | IDMP pid iid] [" + trimArgs + "] [DELAY duration | AT unix-time-milliseconds] [TTL duration] [UNIQUE name [REPLACE] [WITHIN duration]] <* | id> field value [field value ...]",
+			Args:       "key " + addArgs,
 			Summary:    "Adds an entry, and makes the stream if there is none.",
 			Complexity: "O(1), and O(N) for N entries trimmed",
 			Parse:      parseXAdd},
@@ -55,16 +56,16 @@ func streamRows() []Spec {
 			Args: "key", Summary: "Counts the entries of a stream.", Complexity: "O(1)",
 			Parse: parseXLen},
 		{Name: "xrange", Arity: -4, Flags: ReadOnly, Since: "5.0.0", Keys: keyAt(1, KeyRO|KeyAccess),
-			Args:    "key start end [COUNT count]",
+			Args:    "key start end [COUNT count] [FILTER expression]",
 			Summary: "Returns the entries from one ID to another, the oldest first.", Complexity: rangeCost,
 			Parse: parseXRange},
 		{Name: "xrevrange", Arity: -4, Flags: ReadOnly, Since: "5.0.0", Keys: keyAt(1, KeyRO|KeyAccess),
-			Args:    "key end start [COUNT count]",
+			Args:    "key end start [COUNT count] [FILTER expression]",
 			Summary: "Returns the entries from one ID back to another, the newest first.", Complexity: rangeCost,
 			Parse: parseXRevRange},
 		{Name: "xread", Arity: -4, Flags: ReadOnly | Blocking | MovableKeys, Since: "5.0.0",
 			Keys:       keysAfter("STREAMS", 1, KeyRO|KeyAccess|KeyIncomplete),
-			Args:       "[COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+			Args:       "[COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] [BLOCK milliseconds] [FILTER expression] STREAMS key [key ...] id [id ...]",
 			Summary:    "Returns what came after an ID in each stream; BLOCK waits for it.",
 			Complexity: "O(N) for N entries",
 			Parse:      parseXRead},
@@ -73,6 +74,7 @@ func streamRows() []Spec {
 	rows = append(rows, infoRows()...)
 	rows = append(rows, retryRows()...)
 	rows = append(rows, scheduleRows()...)
+	rows = append(rows, totalRows()...)
 	rows = append(rows, optionRows()...)
 	rows = append(rows, queueRows()...)
 	for i := range rows {
@@ -123,6 +125,12 @@ func groupRows() []Spec {
 			Args:    "key group " + refArgs + " IDS numids id [id ...]",
 			Summary: "Tells a group that entries are done, and deletes them.", Complexity: perID,
 			Parse: parseXAckDel},
+		{Name: "xackadd", Arity: -9, Flags: Write | DenyOOM | Fast, Since: unreleasedSince,
+			Keys:    append(keyAt(1, KeyRW|KeyUpdate), keyAt(5, KeyRW|KeyUpdate)...),
+			Tips:    []string{"nondeterministic_output"},
+			Args:    "key group consumer pending-id destination " + addArgs,
+			Summary: "Acknowledges an entry and adds its result, if the consumer still holds the entry.", Complexity: "O(1), and O(N) for N entries trimmed",
+			Parse: parseXAckAdd},
 		{Name: "xnack", Arity: -7, Flags: Write | Fast, Since: "8.8.0", Keys: keyAt(1, KeyRW|KeyUpdate),
 			Args:    "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE] [DELAY duration]",
 			Summary: "Gives pending entries back, for any consumer to take.", Complexity: perID,

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/streamd/streamd/policy"
@@ -30,6 +31,7 @@ const (
 	errNameExplicit  resp.Error = "ERR syntax error, UNIQUE can be used only with the ID *"
 	errNoName        resp.Error = "ERR syntax error, REPLACE and WITHIN need UNIQUE with a name"
 	errXAddArity     resp.Error = "ERR wrong number of arguments for 'xadd' command"
+	errXAckAddArity  resp.Error = "ERR wrong number of arguments for 'xackadd' command"
 )
 
 // trimFlags tell that a trimming strategy was given.
@@ -187,6 +189,20 @@ func parseXAdd(args [][]byte, op *machine.Op) (int64, error) {
 	}
 	op.Args = append(op.Args, args[c.at:]...)
 	return notBlocking, nil
+}
+
+// parseXAckAdd reads the entry to acknowledge, and then the XADD that begins at the destination.
+func parseXAckAdd(args [][]byte, op *machine.Op) (int64, error) {
+	id, ok := stream.ParseID(args[4], 0)
+	if !ok {
+		return notBlocking, resp.ErrInvalidID
+	}
+	op.Args, op.IDs = append(op.Args, args[1:4]...), append(op.IDs, id)
+	_, err := parseXAdd(args[4:], op)
+	if op.Kind = machine.XAckAdd; errors.Is(err, errXAddArity) {
+		err = errXAckAddArity
+	}
+	return notBlocking, err
 }
 
 // xaddOption consumes the next argument if it is an option: a lone star, or anything unknown, is the id.

@@ -48,6 +48,8 @@ func parseXReadGroup(args [][]byte, op *machine.Op) (int64, error) {
 			op.Flags |= machine.ReadNoAck
 		case c.Keyword("CLAIM", 1):
 			op.N[3], err = claimMinIdle(c.Next())
+		case c.Left() > 1 && resp.Is(c.args[c.at], "FILTER"):
+			err = c.misplacedOption()
 		default:
 			err = resp.ErrSyntax
 		}

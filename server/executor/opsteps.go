@@ -17,6 +17,7 @@ type opStep struct {
 // opSteps has an entry for each kind of op that needs extra steps.
 var opSteps = [256]opStep{
 	machine.XAdd:        {before: boundDelay},
+	machine.XAckAdd:     {before: boundDelay},
 	machine.XPolicySet:  {before: setWhole},
 	machine.XRedrive:    {before: permitRedrive},
 	machine.Restore:     {before: beforeRestore},

@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"slices"
 
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -22,10 +23,11 @@ type queue struct {
 
 // wish is the event at a key that a client waits for.
 type wish struct {
-	kind      string // type that the key must have; "": any, for XREADGROUP
-	least     int64  // number of elements that the key must have; 0 for XREAD
-	group     string // group of XREADGROUP
-	minIdleMS int64  // CLAIM of XREADGROUP, -1 without
+	kind      string         // type that the key must have; "": any, for XREADGROUP
+	least     int64          // number of elements that the key must have; 0 for XREAD
+	group     string         // group of XREADGROUP
+	minIdleMS int64          // CLAIM of XREADGROUP, -1 without
+	filter    *filter.Filter // FILTER of XREAD. Each command has its own, and so a line of its own
 }
 
 // line is a heap of the clients with the same wish at one key, in the order in which they are
@@ -139,7 +141,7 @@ func (o *openLines) Pop() any {
 func wishOf(op *machine.Op, known *line) wish {
 	switch op.Kind {
 	case machine.XRead:
-		return wish{kind: "stream", minIdleMS: -1}
+		return wish{kind: "stream", minIdleMS: -1, filter: op.Filter}
 	case machine.XReadGroup:
 		return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[3], -1)}
 	}

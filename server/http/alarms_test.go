@@ -56,6 +56,12 @@ func alarms() map[string]alarm {
 				r.do("XADD jobs 1500000000000-2 a 1")
 				r.figures()
 			}},
+		"StreamdResultsLost": {doing("XTOTAL SET jobs n WINDOW 10ms TO text"), func(r *rig) {
+			r.do("SET text a")
+			r.do("XADD jobs * a 1")
+			<-time.After(20 * time.Millisecond)
+			r.do("XLEN jobs") // ends the window
+		}},
 		"StreamdScheduleMissed": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), func(r *rig) {
 			r.do("XSCHEDULE SET jobs tick EVERY 10ms OVERLAP no * a 1")
 			<-time.After(30 * time.Millisecond) // two runs at least

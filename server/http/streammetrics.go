@@ -172,6 +172,9 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_stream_replaced_total", counter, "Waiting entries that an entry of the same name has replaced.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Replaced), true })},
 		{"streamd_stream_deduplicated_total", counter, "Entries that were not added, because an entry of the same name waited.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Deduplicated), true })},
 		{"streamd_stream_missed_runs_total", counter, "Runs of schedules that were left out: they were too late, the last run was not finished, or the stream or the memory was full.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Missed), true })},
+		{"streamd_stream_filtered_total", counter, "Entries that DELETEACKED removed because they did not match the filters of the groups.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Filtered), true })},
+		{"streamd_stream_lost_results_total", counter, "Results of totals that were lost, because their key was no stream that could take them.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.LostResults), true })},
+		{"streamd_stream_trace_bytes", gauge, "Size of the history that TRACE keeps. None if there is no history.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.TraceBytes), f.TraceBytes > 0 })},
 
 		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet. None if that cannot be known, because entries were deleted.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Lag), g.Lag >= 0 })},
 		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},
@@ -188,6 +191,7 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_group_retried_total", counter, "Entries that a group has delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Retried), true })},
 		{"streamd_group_timeouts_total", counter, "Deliveries of a group that failed because the time was over.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Timeouts), true })},
 		{"streamd_group_expired_total", counter, "Entries that expired before a group had finished them.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Expired), true })},
+		{"streamd_group_filtered_total", counter, "Entries that did not match the filter of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Filtered), true })},
 		{"streamd_group_dead_letters_total", counter, "Entries of a group that were put aside because they always failed.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.DeadLetters), true })},
 	}
 }

@@ -67,7 +67,7 @@ func parseLine(t testing.TB, text string) *Op {
 	t.Helper()
 	l := &line{t: t, args: strings.Fields(text), op: &Op{}}
 	name := l.next()
-	if name == "XGROUP" || name == "XINFO" || name == "XPOLICY" || name == "XSCHEDULE" {
+	if name == "XGROUP" || name == "XINFO" || name == "XPOLICY" || name == "XSCHEDULE" || name == "XTOTAL" {
 		name += " " + l.next()
 	}
 	parse, ok := lineParsers()[name]
@@ -137,6 +137,10 @@ func lineParsers() map[string]func(*line, *Op) {
 		"XSCHEDULE DEL":  func(l *line, op *Op) { op.Kind, op.Name = XScheduleDel, l.bytes() },
 		"XSCHEDULE RUN":  func(l *line, op *Op) { op.Kind, op.Name = XScheduleRun, l.bytes() },
 		"XSCHEDULE LIST": func(_ *line, op *Op) { op.Kind = XScheduleList },
+		"XACKADD":        parseAckAdd,
+		"XTOTAL SET":     parseTotalSet,
+		"XTOTAL DEL":     func(l *line, op *Op) { op.Kind, op.Name = XTotalDel, l.bytes() },
+		"XTOTAL NOW":     func(l *line, op *Op) { op.Kind, op.Name = XTotalNow, l.bytes() },
 		"XPOLICY SET":    parsePolicySet,
 		"XPOLICY DEL":    func(l *line, op *Op) { op.Kind = XPolicyDel },
 		"XPOLICY LIST":   func(l *line, op *Op) { op.Kind = XPolicyList },
@@ -359,7 +363,7 @@ func parseCfgSet(l *line, op *Op) {
 func (l *line) readOptions() {
 	op := l.op
 	op.N[3] = -1
-	for !l.accept("STREAMS") {
+	for l.filter(); !l.accept("STREAMS"); l.filter() {
 		switch word := l.next(); word {
 		case "GROUP":
 			op.Group, op.Consumer = l.bytes(), l.bytes()
@@ -485,6 +489,7 @@ func parseRange(l *line, op *Op) {
 	if l.accept("COUNT") {
 		op.N[0] = max(l.int(), 0)
 	}
+	l.filter()
 }
 
 func parsePending(l *line, op *Op) {

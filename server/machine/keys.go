@@ -123,6 +123,7 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 	}
 	if valueTypes[o.kind].clone(o, copied); o.kind == TypeStream {
 		copied.Stream.DeleteSchedules() // or each run would take place twice
+		copied.Stream.DeleteTotals()    // or both would add results to the same stream
 	}
 	m.place(db, copied, old, "copy_to")
 	m.blessIf(m.isBlessed(o), copied)

@@ -72,7 +72,7 @@ type QuerySpec struct {
 
 // Register fills these tables.
 var (
-	opKinds [lastWrite + 1]OpSpec                         // the rows of ops
+	opKinds [int(lastWrite) + 1]OpSpec                    // the rows of ops
 	opRules [256]opRule                                   // the checks for each kind of op
 	queries [256]func(*Machine, *Op, *resp.Writer) Result // the handler of each query
 )

@@ -109,6 +109,9 @@ var goldenCommands = []goldenCommand{
 	{"XADD s TTL 30s UNIQUE n REPLACE WITHIN 1m * f v", "01030080a0abfef962b33082800e01730201660176010000016e02e0d403c0a907"},
 	{"XSCHEDULE SET s n EVERY 1s UNTIL 1800000000000 MISSED no * f v", "7a030080a0abfef962d3310101730201660176d00f80c0e285e368016e02d0afabfef96200"},
 	{"XSCHEDULE SET s n CRON @daily TZ UTC OVERLAP no * f v", "7a030080a0abfef9629f3002017306406461696c79035554430201660176016e02d0afabfef96200"},
+	{"XACKADD s g c 1-1 out MAXLEN 5 * f v", "7d030080a0abfef9627322036f7574050173016701630166017602010100000a"},
+	{"XTOTAL SET s n WINDOW 1m EVERY 10s BY f FILTER .f TO out", "7e030080a0abfef962d6110173036f7574050166000000022e66c0a907a09c01016e"},
+	{"XTOTAL DEL s n", "7f030080a0abfef96282100173016e"},
 	{"XSCHEDULE DEL s n", "7b030080a0abfef96282100173016e"},
 	{"XSCHEDULE RUN s n", "7c030080a0abfef96282100173016e"},
 	{"XDEL s 1-1", "03030080a0abfef962a220017301010102d0afabfef96200"},
@@ -207,6 +210,7 @@ func TestGoldenCommands(t *testing.T) {
 		c := covered[op.Kind]
 		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags}
 	}
+	covered[XAckAdd] = covered[XAdd] // it has the row of XADD
 	for i := range opKinds {
 		k, rule := Kind(i), opRules[i]
 		if rule.apply == nil {

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -11,7 +12,7 @@ import (
 type Kind uint8
 
 // Kinds that change state. Their rows (kinds.go, or ops.go of a type) say what each has in its
-// fields. The next one gets the number after lastWrite: what is free below lastOfFirst stays so.
+// fields. A new one gets a free number between lastOfFirst and lastWrite.
 const (
 	XAdd             Kind = 1
 	XTrim            Kind = 2
@@ -108,7 +109,10 @@ const (
 	XScheduleSet     Kind = 122
 	XScheduleDel     Kind = 123
 	XScheduleRun     Kind = 124
-	lastWrite             = XScheduleRun
+	XAckAdd          Kind = 125
+	XTotalSet        Kind = 126
+	XTotalDel        Kind = 127
+	lastWrite             = XTotalDel
 	firstQuery            = XLen
 	// Queries of strings and keys are refused at once if Err is set. All others look at their key
 	// first.
@@ -214,6 +218,12 @@ const XGroupKeys Kind = 217
 // XScheduleList lists the schedules of Key.
 const XScheduleList Kind = 218
 
+// Kinds that only read totals.
+const (
+	XTotalList Kind = 230 + iota // Key
+	XTotalNow                    // Key Name
+)
+
 // Kinds that only read bits of strings, HyperLogLogs and pairs of strings.
 const (
 	GetBit      Kind = 220 + iota // Key N[0]=place
@@ -226,6 +236,10 @@ const (
 
 // Writes tells whether ops of this kind go to the log.
 func (k Kind) Writes() bool { return k < firstQuery }
+
+// MakesIDs reports whether the time of ops of this kind becomes a part of ids. That time never goes
+// back.
+func (k Kind) MakesIDs() bool { return k == XAdd || k == XIdmpRecord || k == XAckAdd }
 
 // Modes of XNACK in N[0].
 const (
@@ -272,8 +286,11 @@ type Op struct {
 	Scores   []float64 // sorted sets
 	Marks    []byte    // XREAD only: per key '$', '+' or 0
 	N        [4]int64
-	Name     []byte  // name of an entry or a schedule
+	Name     []byte  // name of an entry, a schedule or a total
 	Numbers  []int64 // further numbers
+
+	// Filter is the FILTER of a query; nil: there is none.
+	Filter *filter.Filter
 
 	// MaxDelayMS bounds how long an XADD may delay its entry (stream-max-delay); 0: no limit. Who orders the log sets it: what is in the log was
 	// within it.
@@ -321,7 +338,7 @@ func (op *Op) Reset() {
 	op.Kind, op.DB, op.AtMS, op.Flags = 0, 0, 0, 0
 	op.Key, op.Group, op.Consumer = nil, nil, nil
 	op.Args, op.IDs, op.Scores, op.Marks = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Marks[:0]
-	op.N, op.Name, op.Numbers = [4]int64{}, nil, op.Numbers[:0]
+	op.N, op.Name, op.Numbers, op.Filter = [4]int64{}, nil, op.Numbers[:0], nil
 	op.MaxDelayMS, op.Known, op.KeepRef, op.Found, op.Draft, op.Mended, op.Err, op.ErrAt = 0, 0, false, nil, nil, "", nil, 0
 	op.Owned, op.Kept, op.Copied, op.OutOfMemory = false, false, false, false
 }
@@ -329,7 +346,7 @@ func (op *Op) Reset() {
 // ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the
 // clock may be behind the latest id.
 func (op *Op) ClockMS() int64 {
-	if op.Kind == XAdd || op.Kind == XIdmpRecord {
+	if op.Kind.MakesIDs() {
 		return op.AtMS - op.N[3]
 	}
 	return op.AtMS
@@ -351,7 +368,7 @@ func (op *Op) DeadlineMS() int64 {
 // Stamp gives op its time: stampMS, which the ids are made of that it makes, while the clock shows nowMS. Nodes of 0.2.0 know only the first.
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
-	if op.Kind == XAdd || op.Kind == XIdmpRecord {
+	if op.Kind.MakesIDs() {
 		if op.N[3] = 0; level >= 3 {
 			op.N[3] = stampMS - nowMS
 		}

@@ -96,7 +96,7 @@ func registerLong(k Kind, long LongSpec) {
 		long.Pieces = firstPieces[k]
 	}
 	longSpecs[k] = long
-	mayBeLong[k] = long.Pieces != nil || long.Aside != nil || k == Scan || k == XAutoClaim || k == XRead
+	mayBeLong[k] = long.Pieces != nil || long.Aside != nil || k == Scan || k == XAutoClaim
 }
 
 // InPieces divides op into pieces. It returns nil if op is to be carried out whole: because it is
@@ -140,7 +140,7 @@ func (op *Op) Bound() {
 // LimitRead limits an XREADGROUP that has waited and would now get very many entries. The client
 // reads the rest with its next command.
 func (m *Machine) LimitRead(op *Op) {
-	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) {
+	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) && (op.N[1] <= 0 || op.N[1] > MostAtOnce) {
 		op.N[1] = MostAtOnce
 	}
 }
@@ -223,7 +223,7 @@ func (p *Pieces) Keep() {
 	p.Piece.Key, p.Piece.Group, p.Piece.Consumer, p.Piece.Args = op.Key, op.Group, op.Consumer, op.Args
 }
 
-// Whole returns the op that the client asked for. It must not be changed.
+// Whole returns the op that the client asked for. A change must not affect its answer.
 func (p *Pieces) Whole() *Op { return &p.whole }
 
 // SizeBytes returns about how much memory p takes.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
@@ -43,6 +44,9 @@ func sortedLines(text string) string {
 	return strings.Join(lines, " ")
 }
 
+// slowFilter takes more steps for one entry than the smallest piece has.
+var slowFilter, _ = filter.Parse(strings.Repeat(".none or ", 40) + `.field < "m"`)
+
 // manyOf returns a random op on many entries or keys.
 func (g *randomOps) manyOf() Op {
 	g.nowMS++
@@ -52,7 +56,14 @@ func (g *randomOps) manyOf() Op {
 	for i := range ids {
 		ids[i] = g.id()
 	}
-	switch g.r.IntN(19) {
+	switch g.r.IntN(21) {
+	case 19:
+		op.Kind, op.IDs, op.N[0], op.Flags = XRange, []stream.ID{stream.MinID, stream.MaxID}, oneOf[int64](g.r, -1, 2), g.flag(RangeReverse)
+		op.Filter = slowFilter
+	case 20:
+		op.Kind, op.Args, op.IDs, op.Marks = XRead, [][]byte{key(), key()}, []stream.ID{{}, g.id()}, []byte{oneOf[byte](g.r, 0, '+'), 0}
+		op.N = [4]int64{int64(g.r.IntN(3)), int64(g.r.IntN(5)), int64(g.r.IntN(2) * 200)}
+		op.Filter = slowFilter
 	case 9, 17: // adds a dead letter
 		op.Kind, op.IDs, op.Flags = XAdd, []stream.ID{{}}, AddAutoID
 		op.Args = list("a", "b", "dlq-stream", string(op.Key), "dlq-group", string(op.Group), "dlq-id", g.id().String())
@@ -107,7 +118,7 @@ func TestPiecesDoWhatTheWholeDoes(t *testing.T) {
 		return
 	}
 	divided := map[Kind]int{}
-	for seed := range uint64(8) {
+	for seed := range uint64(12) {
 		g, whole, parted := newRandomOps(seed), New(2), New(2)
 		for range 4000 {
 			op := g.next()

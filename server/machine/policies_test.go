@@ -20,14 +20,14 @@ func TestOptions(t *testing.T) {
 		{`XCFGGET s`, `-ERR no such key`},
 		{`XADD s 1-0 a b`, ``},
 		{`XCFGSET s MAXLEN 1000 OVERFLOW reject`, `+OK`},
-		{`XCFGGET s`, `*44["MAXLEN", "1000", "MAXAGE", "0", "MAXBYTES", "0", "TRIMMODE", "KEEPREF", "DELETEACKED", "no", "GROUPIDLE", "0", ` +
-			`"OVERFLOW", "REJECT", "DELAYFIELD", "", "trimmed", :0, "deleted-acked", :0, "rejected", :0, "delayed", :0, "lost", :0, "TTL", …, "missed", :0]`},
+		{`XCFGGET s`, `*54["MAXLEN", "1000", "MAXAGE", "0", "MAXBYTES", "0", "TRIMMODE", "KEEPREF", "DELETEACKED", "no", "GROUPIDLE", "0", ` +
+			`"OVERFLOW", "REJECT", "DELAYFIELD", "", "trimmed", :0, "deleted-acked", :0, "rejected", :0, "delayed", :0, "lost", :0, "TTL", …, "trace-bytes", :0]`},
 		{`XCFGSET s MAXLEN default IDMP-MAXSIZE 5`, `+OK`},
-		{`XPOLICY EXPLAIN s`, `*14[*3["MAXLEN", "0", "default"], …, *3["OVERFLOW", "REJECT", "set"], …, *3["missing", "MAXLEN or MAXBYTES", …]]`},
+		{`XPOLICY EXPLAIN s`, `*15[*3["MAXLEN", "0", "default"], …, *3["OVERFLOW", "REJECT", "set"], …, *3["missing", "MAXLEN or MAXBYTES", …]]`},
 		{`XGROUP CREATE s g 0 MAXDELIVER 3`, `+OK`},
 		{`XGROUP CFGSET s g VISIBILITY 60s`, `+OK`},
-		{`XGROUP CFGGET s g`, `*42["VISIBILITY", "1m", "BACKOFF", "1s", "MAXDELIVER", "3", "DLQ", "{*}:dead", "CONSUMERTTL", "0", ` +
-			`"retried", :0, "timeouts", :0, "dead-letters", :0, "lost", :0, "dead-letters-waiting", :0, "KEYFIELD", "", …, "expired", :0]`},
+		{`XGROUP CFGGET s g`, `*46["VISIBILITY", "1m", "BACKOFF", "1s", "MAXDELIVER", "3", "DLQ", "{*}:dead", "CONSUMERTTL", "0", ` +
+			`"retried", :0, "timeouts", :0, "dead-letters", :0, "lost", :0, "dead-letters-waiting", :0, "KEYFIELD", "", …, "filtered", :0]`},
 		{`XGROUP CFGSET s nobody VISIBILITY 60s`, `-NOGROUP No such consumer group 'nobody' for key name 's'`},
 		{`XGROUP CFGGET s nobody`, `-NOGROUP No such consumer group 'nobody' for key name 's'`},
 	})
@@ -36,7 +36,7 @@ func TestOptions(t *testing.T) {
 func TestPolicies(t *testing.T) {
 	d := newDialogue(t)
 	explain := func(key, want string) [2]string {
-		return [2]string{`XPOLICY EXPLAIN ` + key + ` g`, `*15[*3["VISIBILITY", ` + want + `], …]`}
+		return [2]string{`XPOLICY EXPLAIN ` + key + ` g`, `*16[*3["VISIBILITY", ` + want + `], …]`}
 	}
 	d.run([][2]string{
 		{`XGROUP CREATE jobs:old g 0 MKSTREAM`, ``},
@@ -44,8 +44,8 @@ func TestPolicies(t *testing.T) {
 		{`XPOLICY SET queues MATCH jobs:* VISIBILITY 30s MAXLEN 5`, `+OK`},
 		{`XPOLICY LIST`, `*1[*8["name", "queues", "match", "jobs:*", "MAXLEN", "5", "VISIBILITY", "30s"]]`},
 		{`XGROUP CREATE jobs:new g 0 MKSTREAM`, ``},
-		{`XGROUP CFGGET jobs:old g`, `*42["VISIBILITY", "30s", …]`},
-		{`XGROUP CFGGET jobs:new g`, `*42["VISIBILITY", "30s", …]`},
+		{`XGROUP CFGGET jobs:old g`, `*46["VISIBILITY", "30s", …]`},
+		{`XGROUP CFGGET jobs:new g`, `*46["VISIBILITY", "30s", …]`},
 		explain(`jobs:none`, `"30s", "policy queues"`),
 		explain(`other`, `"0", "default"`),
 		// the group's own options come first, then the policies in the order of their names
@@ -207,9 +207,9 @@ func TestVisibilityBegins(t *testing.T) {
 			{`SLEEP 60000`, ``},
 			{begin, `+OK`},
 			{`SLEEP 9999`, ``},
-			{`XGROUP CFGGET s g`, `*42[…, "timeouts", :0, …]`},
+			{`XGROUP CFGGET s g`, `*46[…, "timeouts", :0, …]`},
 			{`SLEEP 1`, ``},
-			{`XGROUP CFGGET s g`, `*42[…, "timeouts", :1, …]`},
+			{`XGROUP CFGGET s g`, `*46[…, "timeouts", :1, …]`},
 		})
 	}
 }

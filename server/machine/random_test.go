@@ -87,12 +87,18 @@ func (g *randomOps) optionOp(op *Op) {
 	pairs := [][]string{
 		{"MAXLEN", "20"}, {"MAXLEN", "default"}, {"MAXAGE", "50ms"}, {"MAXBYTES", "1kb"}, {"TRIMMODE", "ACKED"}, {"DELETEACKED", "yes"}, {"DELETEACKED", "default"},
 		{"GROUPIDLE", "20ms"}, {"OVERFLOW", "REJECT"}, {"OVERFLOW", "default"}, {"TTL", "40ms"}, {"UNIQUEFIELD", "field"},
+		{"TRACE", "100ms"}, {"TRACE", "default"},
 		{"VISIBILITY", "30ms"}, {"VISIBILITY", "default"}, {"BACKOFF", "1ms,5ms"}, {"MAXDELIVER", "2"}, {"DLQ", "k1"}, {"CONSUMERTTL", "50ms"},
 		{"KEYFIELD", "f"}, {"KEYORDER", "yes"}, {"KEYORDER", "default"}, {"KEYTURNS", "yes"}, {"MAXPENDING", "3"}, {"KEYRATE", "2/20ms"}, {"SINGLE", "20ms"},
-		{"EXPIRED", "DLQ"},
+		{"EXPIRED", "DLQ"}, {"FILTER", `.field < "m"`}, {"FILTER", ".field > 5"}, {"FILTER", "default"},
 	}
-	const ofGroups = 12 // from there on
-	switch g.r.IntN(10) {
+	const ofGroups = 14 // from there on
+	switch g.r.IntN(12) {
+	case 10:
+		op.Kind, op.Name, op.Group, op.Args = XTotalSet, g.group(), g.key(), list("field", "field", "", "field", "")
+		op.N[0], op.N[1] = int64(10+20*g.r.IntN(2)), 10
+	case 11:
+		op.Kind, op.Name = XTotalDel, g.group()
 	case 8:
 		op.Kind, op.Name, op.N[0], op.Args = XScheduleSet, g.group(), 200, list("field", "run")
 	case 9:
@@ -157,6 +163,10 @@ func (g *randomOps) groupOp(op *Op) {
 		op.Kind, op.IDs = XAck, []stream.ID{g.id(), g.id(), g.id()}
 	case 2:
 		op.Kind, op.IDs = XAckDel, []stream.ID{g.id(), g.id()}
+		if g.r.IntN(2) == 0 {
+			op.Kind, op.Flags, op.Args = XAckAdd, AddAutoID, [][]byte{op.Key, op.Group, op.Consumer, []byte("field"), g.text()}
+			op.Key, op.Group, op.Consumer = g.key(), nil, nil
+		}
 	case 3:
 		op.Kind, op.IDs, op.N = XNack, []stream.ID{g.id(), g.id()}, [4]int64{int64(g.r.IntN(3)), -1}
 	case 4:

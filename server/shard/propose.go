@@ -32,7 +32,7 @@ const (
 // last too long, or end at once, after the clock was set back.
 func (s *Shard) Stamp(kind machine.Kind, nowMS int64) int64 {
 	s.lastMS = max(s.lastMS, nowMS)
-	if kind == machine.XAdd || kind == machine.XIdmpRecord {
+	if kind.MakesIDs() {
 		return s.lastMS
 	}
 	return nowMS

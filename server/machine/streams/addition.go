@@ -136,8 +136,9 @@ func (a *addition) removeReplaced(m *machine.Machine, op *machine.Op, o *machine
 	}
 	if a.waiting.Delayed {
 		o.Stream.CancelDelayed(a.waiting.ID)
+		note(m, o, stream.Replaced, a.waiting.ID)
 	} else {
-		deleteEntry(o, a.waiting.ID)
+		deleteEntry(m, o, a.waiting.ID, stream.Replaced)
 	}
 	o.Stream.Counters().Replaced++
 	m.Event(op.DB, 't', "xreplaced", op.Key)

@@ -63,6 +63,7 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	o = beginAdd(m, o, op, iid, id)
 	appendChecked(m, op, o, id, op.Args)
+	addToTotals(m, o, op.Args, op.ClockMS())
 	if rules != nil || a.terms != (stream.Terms{}) {
 		setTerms(o, id, a.terms, op.ClockMS())
 		a.removeReplaced(m, op, o)
@@ -93,13 +94,22 @@ func appendChecked(m *machine.Machine, at *machine.Op, o *machine.Object, id str
 	if err := o.Stream.AppendPacked(id, fields, at.Packed(), m.NodeLimits()); err != nil {
 		panic("machine: append of a checked entry: " + err.Error())
 	}
+	note(m, o, stream.Added, id)
 }
 
-// entryAdded trims o, the stream at key, and notifies observers of its new entry. The op `at`
-// supplies the database and the time. The op `trim` supplies the trim options of an XADD or XTRIM,
-// and is nil if there are none.
+// entryAdded shows the new entry of o, the stream at key, to filters and observers, and trims o.
+// The op `at` supplies the database and the time. The op `trim` supplies the trim options of an
+// XADD or XTRIM, and is nil if there are none.
 func entryAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, trim *machine.Op) {
 	m.Event(at.DB, 't', "xadd", key)
+	if o.Groups.Filters() {
+		sift(m, at, key, o)
+	}
+	trimAdded(m, at, key, o, trim)
+}
+
+// trimAdded is the part of entryAdded that follows the filters.
+func trimAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, trim *machine.Op) {
 	if trim != nil && trim.Flags&(machine.TrimMaxLen|machine.TrimMinID) != 0 && trimStream(m, o, trim) > 0 {
 		m.Event(at.DB, 't', "xtrim", key)
 	}
@@ -216,7 +226,7 @@ func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 	case policy.DelRef:
 		t.Removed = o.Groups.Drop
 	}
-	return o.Stream.Trim(t)
+	return trimEntries(m, o, t)
 }
 
 // references returns how trimming by XADD or XTRIM treats entries that groups refer to. An option
@@ -277,9 +287,10 @@ func applyXDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	var removed, cancelled int64
 	plans := plannerFor(m, op, o)
 	for _, id := range op.IDs {
-		if deleteEntry(o, id) {
+		if deleteEntry(m, o, id, stream.Deleted) {
 			removed++
 		} else if plans.cancel(id) {
+			note(m, o, stream.Deleted, id)
 			cancelled++
 		}
 	}
@@ -321,7 +332,7 @@ func applyXDelEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 			o.Groups.Drop(id)
 			dropped = true
 		}
-		if deleteEntry(o, id) {
+		if deleteEntry(m, o, id, stream.Deleted) {
 			removed = true
 			w.Int(deleteDone)
 		} else {

@@ -196,7 +196,7 @@ func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	l := lifeIn(m, op, op.Key, o, changeGroup(m, o, op.Group))
 	var acked int64
 	for _, id := range op.IDs {
-		if l.heardFrom(id); l.leave(id) {
+		if l.acknowledge(id) {
 			acked++
 		}
 	}
@@ -239,6 +239,9 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	g = changeGroup(m, o, op.Group)
 	l, acked, deleted := lifeIn(m, op, op.Key, o, g), false, false
 	for _, id := range op.IDs {
+		if l.traces() {
+			l.noteAck(id)
+		}
 		if l.heardFrom(id); !g.Ack(id) {
 			w.Int(deleteAbsent)
 			continue
@@ -253,7 +256,7 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		if op.Flags&machine.RefDelete != 0 {
 			o.Groups.Drop(id)
 		}
-		if deleteEntry(o, id) {
+		if deleteEntry(m, o, id, stream.Deleted) {
 			deleted = true
 		}
 		w.Int(deleteDone)
@@ -288,6 +291,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 			o.Stream.FreeName(id)
 		}
 		l.heardFrom(id)
+		l.note(stream.Nacked, &p)
 		l.giveBack(op, p)
 		nacked++
 	}

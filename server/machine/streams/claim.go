@@ -114,6 +114,9 @@ func (k *claiming) take(p groups.Pending, c *stream.Cursor) {
 	case !justID:
 		count = oneMore(count)
 	}
+	if !justID || p.Owner != k.to || p.Retry { // a heartbeat is no event
+		k.life.note(stream.Claimed, &groups.Pending{ID: p.ID, Owner: k.to, Count: count})
+	}
 	k.g.Put(p.ID, k.to, k.sinceMS, count)
 	k.to.ActiveMS = k.op.AtMS
 	if justID {

@@ -70,6 +70,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 		return false
 	}
 	l.g.Counters().DeadLetters++
+	l.note(stream.Buried, p)
 	l.m.Event(l.op.DB, 't', "xdeadletter", l.key)
 	return true
 }

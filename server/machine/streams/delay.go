@@ -145,6 +145,7 @@ func arrive(m *machine.Machine, op *machine.Op, o *machine.Object, e *stream.Del
 		readTrim(e.Note, trim)
 	}
 	appendChecked(m, op, o, id, e.Fields)
+	addToTotals(m, o, e.Fields, int64(e.ID.MS))
 	setTerms(o, id, e.Terms, int64(e.ID.MS))
 	entryAdded(m, op, op.Key, o, trim)
 	return true

@@ -105,7 +105,7 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		head, n := beginKey(w, key, d.room.left()), 0
 		if isNew {
 			n = d.news(minIdle)
-			d.changed = d.s.FreeNamesUpTo(d.g.LastID()) || d.changed
+			d.changed = !d.g.Filters() && d.s.FreeNamesUpTo(d.g.LastID()) || d.changed
 		} else {
 			n = d.history(op.IDs[i])
 		}
@@ -211,7 +211,7 @@ func (d *delivery) fresh(claiming bool) int {
 	if claiming {
 		extra = 2 * intSize(0)
 	}
-	passes := d.passes(from)
+	passes, traces := d.passes(from), d.life.traces()
 	var rest *entryRest               // what is delivered without being written
 	c := d.s.Scan(from, stream.MaxID) // before the loop, which would copy it each time round
 	for d.room.more() && c.Next() {
@@ -225,6 +225,9 @@ func (d *delivery) fresh(claiming bool) int {
 		d.g.Advance(d.s, id)
 		if !noAck {
 			d.g.Put(id, d.to, d.op.AtMS, 1)
+		}
+		if traces {
+			d.note(id, 1)
 		}
 		n++
 		if rest != nil {
@@ -273,6 +276,7 @@ func (d *delivery) overdue(minIdle int64) int {
 		}
 		d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
 		d.g.CountDelivery(p.ID, d.op.AtMS)
+		d.life.note(stream.Claimed, &groups.Pending{ID: p.ID, Owner: d.to, Count: oneMore(p.Count)})
 		n++
 		return true
 	})
@@ -340,6 +344,7 @@ func (d *delivery) history(after stream.ID) int {
 		if there {
 			d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
 			d.g.CountDelivery(p.ID, d.op.AtMS)
+			d.life.note(stream.Delivered, &groups.Pending{ID: p.ID, Owner: d.to, Count: oneMore(p.Count)})
 			d.changed = true
 		}
 		scratchOf(d.life.m).lastRead = p.ID

@@ -38,9 +38,12 @@ func progress(p *machine.Pieces) *delivering {
 }
 
 // manyDelivered reports whether an XREADGROUP delivers so many entries that it is divided. An
-// XREADGROUP with MAXSIZE is not divided: Bound limits it.
+// XREADGROUP with MAXSIZE is not divided: Bound limits it. An XREADGROUP is also divided while a
+// filter has many entries to examine.
 func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
-	if op.N[0] > 0 && op.N[0] <= most/int64(len(op.Args)) || op.N[1] > 0 && op.N[1] <= most || op.N[2] > 0 {
+	few := op.N[0] > 0 && op.N[0] <= most/int64(len(op.Args)) || op.N[1] > 0 && op.N[1] <= most
+	searches := filtersBacklog(m, op)
+	if few && !searches || op.N[2] > 0 {
 		return false
 	}
 	all := int64(0)
@@ -51,7 +54,20 @@ func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
 		}
 		all += n
 	}
-	return all > most
+	return all > most || searches
+}
+
+// filtersBacklog reports whether the group of an XREADGROUP has a filter that has not examined all
+// entries of a stream.
+func filtersBacklog(m *machine.Machine, op *machine.Op) bool {
+	for _, key := range op.Args {
+		if o := m.StreamAt(op.DB, key); o != nil && o.Groups.Filters() {
+			if g := o.Groups.Get(op.Group); g != nil && g.Filters() && g.Unexamined(o.Stream) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // backlog returns how many entries XREADGROUP has to deliver from stream i of op, or a few more. ok
@@ -93,6 +109,7 @@ func nextDelivery(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 		d.left, _ = backlog(m, whole, p.At)
 		d.left = max(d.left, 1) // even an empty read must mark the consumer as seen
 	}
+	scratchOf(m).searching = false
 	op.Args, op.IDs = whole.Args[p.At:p.At+1], []stream.ID{d.after}
 	op.N = [4]int64{min(d.left, p.Size), 0, 0, whole.N[3]}
 	if whole.N[1] > 0 {
@@ -128,7 +145,9 @@ func tookDelivery(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mac
 	if p.Whole().IDs[p.At] != stream.MaxID {
 		d.after = scratchOf(m).lastRead
 	}
-	if n < p.Piece.N[0] || d.left <= 0 {
+	// With COUNT, a filter searches on only while the reply would be empty.
+	searches := scratchOf(m).searching && (p.N == 0 || p.Whole().N[0] <= 0)
+	if n < p.Piece.N[0] && !searches || d.left <= 0 {
 		p.At, d.open = p.At+1, false
 	}
 	p.Ended = p.At == len(p.Whole().Args) || p.Whole().N[1] > 0 && p.N >= p.Whole().N[1]

@@ -15,6 +15,10 @@
 //	addition.go    the delay, the TTL and the name that an XADD gives its entry
 //	expiry.go      entries whose TTL is over
 //	schedule.go    XSCHEDULE; calendar.go: the times of runs
+//	filter.go      groups with FILTER; search.go: XRANGE and XREAD with FILTER
+//	ackadd.go      XACKADD
+//	totals.go      XTOTAL, and the end of windows
+//	history.go     the events that TRACE records
 //	divide*.go     how long commands are divided into pieces
 //
 // The structures are in packages stream and groups. The value of a key is a machine.StreamBody.

@@ -7,9 +7,9 @@ import (
 )
 
 // applyStreamDue does the work that is due for a stream and its groups at op's time: it expires
-// entries, promotes delayed ones, fails deliveries that took too long, and trims. It handles about
-// N[0] entries at most and answers how many. The node that orders the log proposes the op when the
-// due queue says so, and proposes it again while more is due than one op handles.
+// entries, promotes delayed ones, ends windows, fails deliveries that took too long, and trims. It
+// handles about N[0] entries at most and answers how many. The node that orders the log proposes
+// the op when the due queue says so, and proposes it again while more is due than one op handles.
 func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -24,6 +24,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	if promoted := promote(m, op, o, limit-n); promoted > 0 {
 		n += promoted + expire(m, op, op.Key, o, limit) // after an outage, they may have expired
 	}
+	n += closeWindows(m, op, o, limit-n) // only after all delayed entries, which may count in them
 	ready, steps := o.Expiring, groups.FlowSteps
 	o.Expiring = n >= limit && expiryDue(o, op.AtMS) <= op.AtMS
 	o.Groups.EachDue(op.AtMS, func(g *groups.Group) {
@@ -38,6 +39,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	})
 	n += retain(m, op.DB, o, op.AtMS, limit-n)
 	changed = o.Stream.SweepNames(limit-n) > 0 || changed
+	changed = forgetHistory(o, op.AtMS) || changed
 	if ready {
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
@@ -87,7 +89,7 @@ func (l *lifeOf) removeStale() (changed bool) {
 // due returns when o next has work due, or an earlier time. It assumes that the work due at nowMS
 // has been done.
 func due(o *machine.Object, nowMS int64) int64 {
-	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS), expiryDue(o, nowMS))
+	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS), expiryDue(o, nowMS), totalsDue(o), historyDue(o))
 	if o.Expiring {
 		return min(next, nowMS)
 	}

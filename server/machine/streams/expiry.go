@@ -111,6 +111,7 @@ func takeAged(dst []stream.ID, o *machine.Object, nowMS int64, most int) (_ []st
 func expireEntry(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, id stream.ID, again bool) {
 	if !again {
 		o.Stream.Counters().Expired++
+		note(m, o, stream.Expired, id)
 		m.Event(op.DB, 't', "xexpired", key)
 	}
 	kept := false
@@ -124,7 +125,7 @@ func expireEntry(m *machine.Machine, op *machine.Op, key []byte, o *machine.Obje
 		}
 	})
 	if !kept {
-		deleteEntry(o, id)
+		deleteEntry(m, o, id, stream.Deleted)
 	} else if !again {
 		o.Stream.FreeName(id)
 		o.Stream.KeepExpired(id)
@@ -164,7 +165,7 @@ func (l *lifeOf) expired(p *groups.Pending) bool {
 // expired and is not pending any more.
 func dropExpired(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 	if o.Stream.IsExpired(id) && !o.Groups.Pending(id) {
-		deleteEntry(o, id)
+		deleteEntry(m, o, id, stream.Deleted)
 		m.Changed(db, []byte(o.Key()), machine.Dirty)
 	}
 }

@@ -48,7 +48,9 @@ func (d *delivery) dealt(claiming bool) (n int) {
 			break
 		}
 		n++
-		deal.Deliver(oneMore(p.Count), held)
+		if deal.Deliver(oneMore(p.Count), held); d.life.traces() {
+			d.note(deal.Entry().ID(), oneMore(p.Count))
+		}
 		d.s.FreeName(deal.Entry().ID())
 		switch {
 		case again && !held:
@@ -67,6 +69,8 @@ func (d *delivery) dealt(claiming bool) (n int) {
 		d.to.ActiveMS = d.op.AtMS
 	}
 	lastMoved(d.life.o, d.g, last)
+	d.life.filtered(deal)
+	scratchOf(d.life.m).searching = deal.Searching()
 	for _, id := range unacked {
 		acknowledged(d.life.m, d.op.DB, d.life.o, id)
 	}
@@ -102,9 +106,10 @@ func lastMoved(o *machine.Object, g *groups.Group, before stream.ID) {
 // catchUp does the timed work of the group's flow, and reports whether anything has changed. It
 // subtracts its work from *steps.
 func (l *lifeOf) catchUp(steps *int) (changed bool) {
-	last := l.g.LastID()
-	changed = scratchOf(l.m).dealer.CatchUp(l.g, l.o.Stream, l.op.AtMS, steps)
+	last, deal := l.g.LastID(), &scratchOf(l.m).dealer
+	changed = deal.CatchUp(l.g, l.o.Stream, l.op.AtMS, steps)
 	lastMoved(l.o, l.g, last)
+	l.filtered(deal)
 	return l.g.Lapse(l.op.AtMS) || changed
 }
 
@@ -124,11 +129,13 @@ func regulate(m *machine.Machine, o *machine.Object, g *groups.Group, before *po
 	return was.Paused || hadFlow
 }
 
-// deleteEntry deletes an entry of o as XDEL does, and reports whether there was one.
-func deleteEntry(o *machine.Object, id stream.ID) bool {
+// deleteEntry deletes an entry of o as XDEL does, and reports whether there was one. The history
+// gets the event `why`.
+func deleteEntry(m *machine.Machine, o *machine.Object, id stream.ID, why stream.Event) bool {
 	if !o.Stream.Delete(id) {
 		return false
 	}
+	note(m, o, why, id)
 	o.Groups.Gone(id)
 	return true
 }

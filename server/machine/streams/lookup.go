@@ -1,10 +1,13 @@
 package streams
 
 import (
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/totals"
 )
 
 // NOGROUP has three texts, by command family.
@@ -177,6 +180,15 @@ type scratch struct {
 	noteBuf  []byte      // of delayed
 	trimOp   machine.Op  // of promote
 	expiring []stream.ID // of expire
+
+	// An op may add a dead letter to another stream while it uses dealer, so sift has its own.
+	sifter      groups.Dealer
+	unwanted    []stream.ID // of sift
+	searching   bool        // the last XREADGROUP has left entries that a filter has not examined
+	matcher     filter.Matcher
+	resultOp    machine.Op // of XACKADD
+	fields      field.List // of addToTotals
+	totalReader totals.Reader
 }
 
 func scratchOf(m *machine.Machine) *scratch {

@@ -29,18 +29,21 @@ const behindClock = "by how many ms `at` is ahead of the clock: durations are co
 // plans describes the Numbers of ops that plan runs of schedules.
 const plans = "for each run of a schedule that is planned: its time (0 none), and how many runs before it were missed"
 
+var addRow = machine.OpSpec{
+	Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,
+	Fields: machine.OpFields{Key: "key", Group: "producer, with IDMP or IDMPAUTO", Consumer: "idempotent id, with IDMP", Args: "field, value, …",
+		IDs: "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID", N0: "MAXLEN", N1: "LIMIT"},
+	Fields3: machine.OpFields{N3: behindClock, Name: "UNIQUE", Numbers: "TTL in ms, then WITHIN in ms"},
+	Flags3:  []machine.OpFlag{{machine.AddPath, "DELAYFIELD is a path"}, {machine.AddTTL, "TTL"}, {machine.AddReplace, "REPLACE"}, {machine.AddWithin, "WITHIN"}},
+	Fields2: machine.OpFields{N2: "DELAY or AT in ms"}, Flags2: []machine.OpFlag{{machine.AddDelay, "DELAY"}, {machine.AddAt, "AT"}, {machine.RefKeep, "KEEPREF"}},
+	Flags: append([]machine.OpFlag{{machine.AddNoMkStream, "NOMKSTREAM"}, {machine.AddAutoID, "*"}, {machine.AddAutoSeq, "ms-*"}, {machine.AddIdmp, "IDMP"}, {machine.AddIdmpAuto, "IDMPAUTO"}}, trimFlags...),
+}
+
 // ops describes the stream ops. In the descriptions, "key", "group" and "consumer" mean names, and
 // "id" means the id of an entry.
 var ops = map[machine.Kind]machine.OpSpec{
-	machine.XAdd: {
-		Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,
-		Fields: machine.OpFields{Key: "key", Group: "producer, with IDMP or IDMPAUTO", Consumer: "idempotent id, with IDMP", Args: "field, value, …",
-			IDs: "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID", N0: "MAXLEN", N1: "LIMIT"},
-		Fields3: machine.OpFields{N3: behindClock, Name: "UNIQUE", Numbers: "TTL in ms, then WITHIN in ms"},
-		Flags3:  []machine.OpFlag{{machine.AddPath, "DELAYFIELD is a path"}, {machine.AddTTL, "TTL"}, {machine.AddReplace, "REPLACE"}, {machine.AddWithin, "WITHIN"}},
-		Fields2: machine.OpFields{N2: "DELAY or AT in ms"}, Flags2: []machine.OpFlag{{machine.AddDelay, "DELAY"}, {machine.AddAt, "AT"}, {machine.RefKeep, "KEEPREF"}},
-		Flags: append([]machine.OpFlag{{machine.AddNoMkStream, "NOMKSTREAM"}, {machine.AddAutoID, "*"}, {machine.AddAutoSeq, "ms-*"}, {machine.AddIdmp, "IDMP"}, {machine.AddIdmpAuto, "IDMPAUTO"}}, trimFlags...),
-	},
+	machine.XAdd:    addRow,
+	machine.XAckAdd: ackAddRow(addRow),
 	machine.XTrim: {
 		Name: "XTRIM", Apply: applyXTrim, Fits: fitsXTrim, Words: wordsXTrim,
 		Fields: machine.OpFields{Key: "key", IDs: "MINID, or 0-0", N0: "MAXLEN", N1: "LIMIT"}, Flags: trimFlags, Flags2: []machine.OpFlag{{machine.RefKeep, "KEEPREF"}},
@@ -166,7 +169,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.StreamDue: {
 		Name: "due", Apply: applyStreamDue, Words: wordsStreamDue,
 		Fits: func(op *machine.Op) bool { return len(op.Args)%2 == 0 && op.N[0] >= 1 && op.N[1] >= 0 && fitsPlans(op) },
-		What: "What a stream and its groups do by themselves at a time: entries expire, delayed entries arrive, deliveries fail, old entries go.",
+		What: "What a stream and its groups do by themselves at a time: entries expire, delayed entries arrive, windows end, deliveries fail, old entries go.",
 		Fields2: machine.OpFields{Key: "key", Args: "group, consumer, … that are waiting for entries: they count as seen",
 			N0: "how many entries at most", N1: "XADDs that were refused since they were counted last"},
 		Fields3: machine.OpFields{Numbers: plans}, Flags3: strictFlag,
@@ -177,11 +180,19 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags:  []machine.OpFlag{{machine.ScheduleNoMissed, "MISSED no"}, {machine.ScheduleNoOverlap, "OVERLAP no"}},
 	},
 	machine.XScheduleDel: {
-		Name: "XSCHEDULE DEL", Since: 3, Apply: applyXScheduleDel, Fits: fitsName, Words: wordsSchedule,
+		Name: "XSCHEDULE DEL", Since: 3, Apply: applyXScheduleDel, Fits: fitsName, Words: wordsNamed,
 		Fields: machine.OpFields{Key: "key", Name: "name"},
 	},
 	machine.XScheduleRun: {
-		Name: "XSCHEDULE RUN", Since: 3, Apply: applyXScheduleRun, Fits: fitsName, Words: wordsSchedule,
+		Name: "XSCHEDULE RUN", Since: 3, Apply: applyXScheduleRun, Fits: fitsName, Words: wordsNamed,
+		Fields: machine.OpFields{Key: "key", Name: "name"},
+	},
+	machine.XTotalSet: {
+		Name: "XTOTAL SET", Since: 3, Apply: applyXTotalSet, Fits: fitsTotal, Words: wordsXTotalSet,
+		Fields: machine.OpFields{Key: "key", Group: "TO", Args: "BY, SUM, MIN, MAX, FILTER (empty: not given)", N0: "WINDOW in ms", N1: "EVERY in ms", Name: "name"},
+	},
+	machine.XTotalDel: {
+		Name: "XTOTAL DEL", Since: 3, Apply: applyXTotalDel, Fits: fitsName, Words: wordsNamed,
 		Fields: machine.OpFields{Key: "key", Name: "name"},
 	},
 	machine.SetPolicies: {
@@ -194,8 +205,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 
 var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XLen:           {Answer: queryXLen},
-	machine.XRange:         {Answer: queryXRange},
-	machine.XRead:          {Answer: queryXRead},
+	machine.XRange:         {Answer: queryXRange, Long: machine.LongSpec{Pieces: searchPieces}},
+	machine.XRead:          {Answer: queryXRead, Long: machine.LongSpec{Pieces: searchPieces}},
 	machine.XPendingSum:    {Answer: queryXPendingSum},
 	machine.XPendingRange:  {Answer: queryXPendingRange, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyListed, Next: nextPending, Took: tookPending, Answer: machine.AnswerList}}},
 	machine.XInfoStream:    {Answer: queryXInfoStream},
@@ -207,6 +218,8 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XGroupKeys:     {Answer: queryXGroupKeys, Long: machine.LongSpec{Aside: longXGroupKeys}},
 	machine.XDelayed:       {Answer: queryXDelayed},
 	machine.XScheduleList:  {Answer: queryXScheduleList},
+	machine.XTotalList:     {Answer: queryXTotalList},
+	machine.XTotalNow:      {Answer: queryXTotalNow, Long: machine.LongSpec{Aside: longXTotalNow}},
 	machine.XPolicyList:    {Answer: queryXPolicyList},
 	machine.XPolicyExplain: {Answer: queryXPolicyExplain},
 	machine.XTrace:         {Answer: queryXTrace, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyLetters, Next: nextLetters, Took: machine.TookList, Answer: answerTrace}}},

@@ -136,6 +136,9 @@ func governStream(m *machine.Machine, o *machine.Object) {
 	if o.Rules != before {
 		newRules(m, o, before)
 	}
+	if m.AtMS() != 0 {
+		followTrace(m, o)
+	}
 }
 
 // governGroup is govern for one group, which the caller may change.

@@ -20,6 +20,9 @@ func queryXLen(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 }
 
 func queryXRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	if op.Filter != nil {
+		return querySearch(m, op, w)
+	}
 	o, err := readStream(m, op.DB, op.Key)
 	count := op.N[0]
 	switch {
@@ -58,6 +61,9 @@ func appendEntries(w *resp.Writer, c *stream.Cursor, count int64) {
 
 // queryXRead writes nothing and returns Empty when no key can be served.
 func queryXRead(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	if op.Filter != nil {
+		return querySearch(m, op, w)
+	}
 	if err := checkXRead(m, op); err != nil {
 		return machine.Refuse(w, err)
 	}

@@ -17,7 +17,7 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	n := o.Stream.Counted()
 	settings := m.Policies().Explain(policy.OfStreams, o.Key(), "", o.Stream.Options())
 	lacks := policy.Lacking(settings)
-	later := infoSettings(w, settings, 9+min(len(lacks), 1))
+	later := infoSettings(w, settings, 13+min(len(lacks), 1))
 	infoInt(w, "trimmed", n.Trimmed)
 	infoInt(w, "deleted-acked", n.DeletedAcked)
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
@@ -28,6 +28,10 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoInt(w, "replaced", n.Replaced)
 	infoInt(w, "deduplicated", n.Deduplicated)
 	infoInt(w, "missed", n.Missed)
+	infoInt(w, "filtered", n.Filtered)
+	infoInt(w, "lost-results", n.LostResults)
+	infoInt(w, "trace-since", historySince(o, m.AsOfMS()))
+	infoInt(w, "trace-bytes", o.Stream.History().DataBytes())
 	infoMissing(w, lacks)
 	return 0
 }
@@ -40,7 +44,7 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	n := g.Counted()
 	settings := m.Policies().Explain(policy.OfGroups, o.Key(), string(op.Group), g.Options())
 	lacks := policy.Lacking(settings)
-	later := infoSettings(w, settings, 6+min(len(lacks), 1))
+	later := infoSettings(w, settings, 7+min(len(lacks), 1))
 	infoInt(w, "retried", n.Retried)
 	infoInt(w, "timeouts", n.Timeouts)
 	infoInt(w, "dead-letters", n.DeadLetters)
@@ -48,6 +52,7 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	infoInt(w, "dead-letters-waiting", g.NumStuck())
 	infoValues(w, later)
 	infoInt(w, "expired", n.Expired)
+	infoInt(w, "filtered", n.Filtered)
 	infoMissing(w, lacks)
 	return 0
 }

@@ -34,7 +34,7 @@ func (d *delivery) again(claiming bool) (n int) {
 			return false
 		}
 		n++
-		if d.op.Flags&machine.ReadNoAck != 0 {
+		if d.note(p.ID, oneMore(p.Count)); d.op.Flags&machine.ReadNoAck != 0 {
 			d.life.leave(p.ID)
 			find.used = false
 		} else {

@@ -73,7 +73,8 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 			continue
 		}
 		m.WillChange(o)
-		deleteEntry(o, id)
+		noteRedriven(m, o, id, letter)
+		deleteEntry(m, o, id, stream.Deleted)
 		o.Groups.Drop(id) // a group that reads the dead letters has no more to do with this one
 		moved++
 	}
@@ -230,12 +231,16 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 	m.WillChange(o)
 	id := letter.id
 	if !lasts(o, id) {
-		if !addNow(m, op, letter.stream, o, letter.fields, lasting(o.Rules)) {
+		if appendNow(m, op, letter.stream, o, letter.fields, lasting(o.Rules)) == nil {
 			return false
 		}
+		m.Event(op.DB, 't', "xadd", letter.stream) // totals and filters have seen the original
+		trimAdded(m, op, letter.stream, o, nil)
 		id = o.Stream.LastID()
 		passOver(m, o, id)
+		noteRedriven(m, o, id, letter)
 	}
+	noteRedriven(m, o, letter.id, letter)
 	g := o.Groups.Get(letter.group)
 	if r := g.Rules(); r != nil && r.VisibilityMS > 0 {
 		g.PutRetry(id, nil, op.AtMS, 0)

@@ -74,25 +74,41 @@ func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 	if o.Stream.AnyExpired() {
 		dropExpired(m, db, o, id)
 	}
-	r := o.Rules
-	if r == nil || !r.HeedsGroups() || needed(o, id) {
-		return
-	}
-	if !r.DeleteAcked {
-		// retain looks at the entry again, and removes it if the stream is over its limits.
-		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, id)
-		return
-	}
-	if !o.Stream.TrimEntry(id) {
+	if o.Rules == nil || !release(m, o, id) {
 		return
 	}
 	o.Stream.Counters().DeletedAcked++
-	missed(o, id)
 	if m.Observer != nil {
 		key := []byte(o.Key())
 		m.Event(db, 't', "xdel", key)
 		m.Changed(db, key, machine.Dirty)
 	}
+}
+
+// release does what the rules ask for if no group needs the entry id. It reports whether it has
+// removed the entry.
+func release(m *machine.Machine, o *machine.Object, id stream.ID) (removed bool) {
+	r := o.Rules
+	if r == nil || !r.HeedsGroups() || needed(o, id) {
+		return false
+	}
+	if !r.DeleteAcked {
+		// retain looks at the entry again, and removes it if the stream is over its limits.
+		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, id)
+		return false
+	}
+	return removeUnneeded(m, o, id, stream.Deleted)
+}
+
+// removeUnneeded removes an entry that no group needs, and reports whether there was one. The
+// history gets the event `why`.
+func removeUnneeded(m *machine.Machine, o *machine.Object, id stream.ID, why stream.Event) bool {
+	if !o.Stream.TrimEntry(id) {
+		return false
+	}
+	note(m, o, why, id)
+	missed(o, id)
+	return true
 }
 
 // missed counts an entry that was removed although a disregarded group needs it.
@@ -132,7 +148,7 @@ func letGo(o *machine.Object) {
 
 // review rechecks the entries that letGo has marked, and removes them as DELETEACKED requires. It
 // returns how many entries it looked at.
-func review(o *machine.Object, limit int64) int64 {
+func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
 	marks := &o.Groups.Marks
 	if marks.Review.IsZero() || limit <= 0 {
 		return 0
@@ -143,9 +159,8 @@ func review(o *machine.Object, limit int64) int64 {
 	}
 	n, at := eachUnneeded(o, marks.Review, end, limit, func(id stream.ID) bool {
 		if received(o, id) {
-			o.Stream.TrimEntry(id)
+			removeUnneeded(m, o, id, stream.Deleted)
 			o.Stream.Counters().DeletedAcked++
-			missed(o, id)
 		}
 		return true
 	})

@@ -23,12 +23,12 @@ func retain(m *machine.Machine, db int, o *machine.Object, nowMS, limit int64) (
 	}
 	length, key := o.Stream.Len(), []byte(o.Key())
 	n = disregard(m, o, nowMS)
-	n += review(o, limit-n)
+	n += review(m, o, limit-n)
 	if o.Stream.Len() < length {
 		m.Event(db, 't', "xdel", key)
 	}
 	left := o.Stream.Len()
-	n += keepWithin(o, nowMS, limit-n)
+	n += keepWithin(m, o, nowMS, limit-n)
 	if o.Stream.Len() < left {
 		m.Event(db, 't', "xtrim", key)
 	}
@@ -44,7 +44,7 @@ func retainAdded(m *machine.Machine, db int, key []byte, o *machine.Object, id s
 		marks.HeldTo = id
 	}
 	length := o.Stream.Len()
-	keepWithin(o, nowMS, math.MaxInt64)
+	keepWithin(m, o, nowMS, math.MaxInt64)
 	if o.Stream.Len() < length {
 		m.Event(db, 't', "xtrim", key)
 	}
@@ -72,13 +72,13 @@ func youngFrom(o *machine.Object, nowMS int64) stream.ID {
 
 // keepWithin removes the entries that MAXLEN, MAXBYTES and MAXAGE do not allow. It returns how many
 // it looked at.
-func keepWithin(o *machine.Object, nowMS, limit int64) (n int64) {
+func keepWithin(m *machine.Machine, o *machine.Object, nowMS, limit int64) (n int64) {
 	if limit <= 0 {
 		return 0
 	}
 	young := youngFrom(o, nowMS)
 	if o.Rules.TrimMode == policy.Acked {
-		return trimUnneeded(o, young, limit)
+		return trimUnneeded(m, o, young, limit)
 	}
 	if r := o.Rules; r.MaxLen > 0 && !r.Reject {
 		n = o.Stream.Len() - r.MaxLen
@@ -88,23 +88,23 @@ func keepWithin(o *machine.Object, nowMS, limit int64) (n int64) {
 		n = max(n, o.Stream.Count(stream.MinID, last))
 	}
 	if n = max(min(n, limit), 0); n > 0 {
-		trimOldest(o, n)
+		trimOldest(m, o, n)
 	}
 	for n < limit && full(o) { // MAXBYTES
-		trimOldest(o, 1)
+		trimOldest(m, o, 1)
 		n++
 	}
 	return n
 }
 
 // trimOldest removes the n oldest entries, even if groups need them.
-func trimOldest(o *machine.Object, n int64) {
+func trimOldest(m *machine.Machine, o *machine.Object, n int64) {
 	lost := neededOf(o, n)
 	t := stream.Trim{MaxLen: o.Stream.Len() - n}
 	if o.Rules.TrimMode == policy.DelRef {
 		t.Removed = o.Groups.Drop
 	}
-	o.Stream.Trim(t)
+	trimEntries(m, o, t)
 	count := o.Stream.Counters()
 	count.Trimmed += n
 	count.Lost += lost
@@ -129,7 +129,7 @@ func neededOf(o *machine.Object, n int64) (needed int64) {
 
 // trimUnneeded is keepWithin for TRIMMODE ACKED: it removes only entries that no group needs, the
 // oldest first.
-func trimUnneeded(o *machine.Object, young stream.ID, limit int64) int64 {
+func trimUnneeded(m *machine.Machine, o *machine.Object, young stream.ID, limit int64) int64 {
 	marks := &o.Groups.Marks
 	if marks.HeldTo == stream.MaxID || !full(o) && !maxID(marks.HeldTo, o.Stream.FirstID()).Less(young) {
 		return 0
@@ -138,18 +138,12 @@ func trimUnneeded(o *machine.Object, young stream.ID, limit int64) int64 {
 		if !full(o) && !id.Less(young) {
 			return false
 		}
-		trimOne(o, id)
+		removeUnneeded(m, o, id, stream.Trimmed)
+		o.Stream.Counters().Trimmed++
 		return true
 	})
 	marks.HeldTo = at
 	return max(n, 1) // the mark has moved, and that counts as a change
-}
-
-// trimOne removes an entry that no group needs, because the stream is over its limits.
-func trimOne(o *machine.Object, id stream.ID) {
-	o.Stream.TrimEntry(id)
-	o.Stream.Counters().Trimmed++
-	missed(o, id)
 }
 
 func minID(a, b stream.ID) stream.ID {

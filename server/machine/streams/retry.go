@@ -72,6 +72,15 @@ func (l *lifeOf) backoff(count int64) int64 {
 	return waits[min(max(count, 1), int64(len(waits)))-1]
 }
 
+// acknowledge is XACK for one entry. It reports whether the entry was pending.
+func (l *lifeOf) acknowledge(id stream.ID) bool {
+	if l.traces() {
+		l.noteAck(id)
+	}
+	l.heardFrom(id)
+	return l.leave(id)
+}
+
 // leave removes an entry from the group, because it was acknowledged or became a dead letter.
 func (l *lifeOf) leave(id stream.ID) bool {
 	if !l.g.Ack(id) {
@@ -108,6 +117,7 @@ func (l *lifeOf) timeouts(limit int64) (n int64) {
 		}
 		l.g.Counters().Timeouts++
 		l.m.Event(l.op.DB, 't', "xtimeout", l.key)
+		l.note(stream.TimedOut, &p)
 		l.fail(&p, over)
 		find.used = false // a dead letter may have left the stream, so search again
 		return true
@@ -125,8 +135,18 @@ const (
 // addNow appends a server-generated entry to the stream o, and creates the stream if o is nil. It
 // returns false if the entry does not fit.
 func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms) bool {
-	if !storable(fields) {
+	if o = appendNow(m, op, key, o, fields, terms); o == nil {
 		return false
+	}
+	addToTotals(m, o, fields, op.ClockMS())
+	entryAdded(m, op, key, o, nil)
+	return true
+}
+
+// appendNow is the first step of addNow. It returns the stream, nil if the entry does not fit.
+func appendNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms) *machine.Object {
+	if !storable(fields) {
+		return nil
 	}
 	if o == nil {
 		o = m.CreateStream(op.DB, key)
@@ -134,12 +154,12 @@ func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, f
 		m.WillChange(o)
 	}
 	id, ok := o.Stream.AutoID(uint64(op.AtMS))
-	if ok {
-		appendChecked(m, op, o, id, fields)
-		setTerms(o, id, terms, op.AtMS)
-		entryAdded(m, op, key, o, nil)
+	if !ok {
+		return nil
 	}
-	return ok
+	appendChecked(m, op, o, id, fields)
+	setTerms(o, id, terms, op.AtMS)
+	return o
 }
 
 // trouble reports what keeps the server from doing what the options of key ask for. The message

@@ -10,6 +10,9 @@ import (
 
 // servable reports whether an XREAD or XREADGROUP would answer something now.
 func servable(m *machine.Machine, op *machine.Op) bool {
+	if op.Filter != nil {
+		return matches(m, op)
+	}
 	for i := range op.Args {
 		if op.Kind == machine.XReadGroup && deliverable(m, op, i, m.AsOfMS()) || op.Kind == machine.XRead && readable(m, op, i) {
 			return true

@@ -13,6 +13,9 @@ import (
 // elements: a time in Unix ms, an event or state, a group, a consumer, and the number of
 // deliveries. For an event, the time is when it happened. For a state, the time is when the state
 // will end. A time of 0 means that the time is unknown, or that the state has no scheduled end.
+//
+// With TRACE the recorded events come first (history.go). The rows that follow add what the events
+// do not tell.
 
 // Events and states of XTRACE.
 const (
@@ -29,8 +32,9 @@ const (
 	traceUnread    = "unread"
 	traceRetry     = "retry"
 	traceStuck     = "dead-letter-waiting"
-	traceSkipped   = "skipped" // the group began after the entry, or the entry is for another group
-	traceAcked     = "acked"   // the group has read the entry, which is no longer pending
+	traceSkipped   = "skipped"  // the group began after the entry, or the entry is for another group
+	traceAcked     = "acked"    // the group has read the entry, which is no longer pending
+	traceFiltered  = "filtered" // the entry does not match the group's filter
 	traceRemoved   = "deleted"
 	traceUnclear   = "unknown"
 	traceNever     = "never"
@@ -44,6 +48,7 @@ const (
 // found is what the pieces of a query have found so far.
 type found struct {
 	letters letterSearch // XTRACE
+	events  eventSearch  // XTRACE
 	queues  topQueues    // XQUEUES with COUNT
 }
 
@@ -200,9 +205,41 @@ func (s *letterSearch) has(group []byte) bool {
 type traceWriter struct {
 	w *resp.Writer
 	n int
+
+	told    map[[2]string]bool // events and their groups that the history has
+	removed bool               // the history says how the entry was removed
 }
 
+// events writes the recorded events of the entry id.
+func (t *traceWriter) events(id stream.ID, search *eventSearch) {
+	if len(search.events) == 0 {
+		return
+	}
+	t.told, t.removed = map[[2]string]bool{{traceAdded}: true}, search.removed
+	if search.events[0].Event != stream.Added {
+		t.write(timeOf(id), traceAdded, "", "", 0)
+	}
+	for i := range search.events {
+		r := &search.events[i]
+		t.write(r.MS, eventWords[r.Event], string(r.Group), string(r.Consumer), r.Deliveries)
+		t.told[[2]string{eventWords[r.Event], string(r.Group)}] = true
+		if r.Event == stream.Claimed {
+			t.told[[2]string{traceDelivered, string(r.Group)}] = true
+		}
+		if r.Event == stream.Buried || r.Event == stream.Filtered {
+			t.told[[2]string{traceAcked, string(r.Group)}] = true
+		}
+	}
+}
+
+// row writes a row, unless the history has told the same.
 func (t *traceWriter) row(ms int64, event, group, consumer string, deliveries int64) {
+	if !t.told[[2]string{event, group}] {
+		t.write(ms, event, group, consumer, deliveries)
+	}
+}
+
+func (t *traceWriter) write(ms int64, event, group, consumer string, deliveries int64) {
 	t.n++
 	t.w.Array(5)
 	t.w.Int(ms)
@@ -225,7 +262,7 @@ func timeOf(id stream.ID) int64 {
 }
 
 // queryXTrace answers XTRACE. If op is a piece with N[0] > 0, it only searches the next N[0] dead
-// letters and writes no rows.
+// letters and a chunk of the history, and writes no rows.
 func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := infoStream(m, op)
 	if err == nil {
@@ -238,19 +275,23 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	search := &found.letters
 	if !search.begun {
 		search.begin(m, o, op.IDs[0])
+		found.events.begin(o, op.IDs[0], m.AsOfMS())
 	}
 	if op.N[0] > 0 {
+		found.events.look(1)
 		search.look(m, op, op.N[0])
 		w.Array(0)
 		return 0
 	}
 	search.look(m, op, machine.Never)
+	found.events.look(found.events.Left())
 	mark := w.Begin()
 	t := traceWriter{w: w}
+	t.events(op.IDs[0], &found.events)
 	t.entry(o, op.IDs[0], search)
 	t.wayBack(m, op, o)
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		t.group(o, g, op.IDs[0], search)
+		t.group(m, o, g, op.IDs[0], search)
 		return true
 	})
 	w.End(mark, t.n)
@@ -276,7 +317,7 @@ func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearc
 		}
 	case s.IsDelayed(id):
 		t.row(int64(id.MS), traceDelayed, "", "", 0)
-	case len(search.found) > 0: // the dead-letter rows below say enough
+	case len(search.found) > 0, t.removed: // the other rows say enough
 	case search.cut && s.Fate(id) != stream.Never:
 		t.row(0, traceUnclear, "", "", 0)
 	default:
@@ -306,7 +347,7 @@ func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Obj
 }
 
 // group writes the state of the entry in the group g.
-func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, search *letterSearch) {
+func (t *traceWriter) group(m *machine.Machine, o *machine.Object, g *groups.Group, id stream.ID, search *letterSearch) {
 	name := string(g.Name())
 	p, pending := g.Get(id)
 	owner := string(ownerName(p))
@@ -324,8 +365,11 @@ func (t *traceWriter) group(o *machine.Object, g *groups.Group, id stream.ID, se
 	case !o.Stream.Has(id), o.Stream.IsExpired(id), search.has(g.Name()):
 	case g.Unread(id):
 		t.row(0, traceUnread, name, "", 0)
+	case t.told[[2]string{traceAcked, name}]:
 	case g.PassesOver(id), !g.Start().Less(id), !g.Began().Less(id), neverRead(g):
 		t.row(0, traceSkipped, name, "", 0)
+	case unwanted(m, o, g, id):
+		t.row(0, traceFiltered, name, "", 0)
 	case search.cut && g.Counted().DeadLetters > 0:
 		t.row(0, traceUnclear, name, "", 0)
 	default:
@@ -344,22 +388,24 @@ func neverRead(g *groups.Group) bool {
 	return !read
 }
 
-// manyLetters reports whether an XTRACE has to look for the entry among many dead letters.
+// manyLetters reports whether an XTRACE has to look for the entry among many dead letters, or
+// in a long history.
 func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
 		return false
 	}
-	var search letterSearch
-	search.begin(m, o, op.IDs[0])
-	return search.count(m, op.DB) > most
+	var search found
+	search.letters.begin(m, o, op.IDs[0])
+	search.events.begin(o, op.IDs[0], m.AsOfMS())
+	return search.letters.count(m, op.DB) > most || search.events.Left() > 2
 }
 
 // nextLetters makes a piece that searches more dead letters. When the search is complete, it makes
 // the last piece, which writes the reply.
 func nextLetters(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
-	search := &findMore(p).letters
-	if p.Piece.N[0] = p.Size; search.begun && len(search.keys) == 0 {
+	search := findMore(p)
+	if p.Piece.N[0] = p.Size; search.letters.begun && len(search.letters.keys) == 0 && search.events.Left() == 0 {
 		p.Piece.N[0], p.Ended = 0, true
 	}
 	return true

@@ -177,7 +177,7 @@ func wordsStreamDue(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Args...)
 }
 
-func wordsSchedule(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Name) }
+func wordsNamed(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Name) }
 
 func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
 	if w.Bytes(op.Key, op.Name); op.N[0] > 0 {

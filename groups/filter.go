@@ -1,0 +1,82 @@
+package groups
+
+import (
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/stream"
+)
+
+// A group with FILTER has a flow. The flow looks at each entry when it is appended, and keeps only
+// the matching ones as unread. The other entries count as read. So the lag of the group is exact,
+// and readers are woken only for entries that they get.
+
+// noteFilter updates Set.filtering after the rules of g have changed, or g was removed.
+func (x *Set) noteFilter(g *Group, filters bool) {
+	switch {
+	case filters && x.filtering == nil:
+		x.filtering = btrees.New(func(a, b string) bool { return a < b })
+		fallthrough
+	case filters:
+		btrees.Of(x.filtering).Set(text(g.name))
+	case x.filtering != nil:
+		if btrees.Of(x.filtering).Delete(text(g.name)); btrees.Of(x.filtering).Len() == 0 {
+			x.filtering = nil
+		}
+	}
+}
+
+// Filters reports whether any group has a filter.
+func (x *Set) Filters() bool { return x.filtering != nil }
+
+// EachFiltering visits the groups that have a filter, in the order of their names. visit may change
+// the group, but not its rules.
+func (x *Set) EachFiltering(visit func(*Group)) {
+	btrees.Of(x.filtering).Scan(func(name string) bool {
+		g, _ := btrees.MapOf(&x.groups).Get(name)
+		visit(x.owned(g))
+		return true
+	})
+}
+
+// Filters reports whether the group has a filter.
+func (g *Group) Filters() bool { return g.Rules() != nil && g.Rules().Filter != nil }
+
+// Unexamined reports whether s has unread entries that the group's filter has yet to examine.
+func (g *Group) Unexamined(s *stream.Stream) bool { return g.flowing().unseen(s) }
+
+// Sift lets a group with a filter look at the entries that were just appended to s. It leaves them
+// to CatchUp if that is working through a backlog.
+func (d *Dealer) Sift(g *Group, s *stream.Stream, nowMS int64) {
+	if g.flowing().lookAtMS != 0 {
+		return
+	}
+	if d.begin(g, s, nowMS, fewSteps); d.prepare() {
+		d.lookAhead()
+	}
+	d.End()
+}
+
+// wants reports whether the group's filter lets the entry under c pass. If it does not, the entry
+// counts as read.
+func (d *Dealer) wants(c *stream.Cursor) bool {
+	if d.filter == nil {
+		return true
+	}
+	if d.steps -= d.filter.Steps(c.PackedBytes()); d.matcher.Match(d.filter, c) {
+		return true
+	}
+	d.f.Pass(c.ID())
+	d.g.Counters().Filtered++
+	d.filtered, d.changed = append(d.filtered, c.ID()), true
+	return false
+}
+
+// TakeFiltered returns the entries that a filter has passed over since the last call. They are
+// valid until the Dealer is used again.
+func (d *Dealer) TakeFiltered() (ids []stream.ID) {
+	ids, d.filtered = d.filtered, d.filtered[:0]
+	return ids
+}
+
+// Searching reports whether the last deliveries of a group with a filter ended because the steps
+// were used up. Another op may find more entries.
+func (d *Dealer) Searching() bool { return d.searching }

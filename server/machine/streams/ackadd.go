@@ -1,0 +1,84 @@
+package streams
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// An XACKADD is the XADD of its result, with three more Args and one more id in front: the stream,
+// the group, the consumer and the entry to acknowledge.
+
+// ackArgs is the number of those Args.
+const ackArgs = 3
+
+// ackAddRow makes the row of XACKADD from the row of XADD.
+func ackAddRow(row machine.OpSpec) machine.OpSpec {
+	row.Name, row.Since, row.Apply, row.Words = "XACKADD", 3, applyXAckAdd, wordsXAckAdd
+	row.Fits = func(op *machine.Op) bool {
+		if len(op.Args) < ackArgs || len(op.IDs) == 0 {
+			return false
+		}
+		add := resultOf(op)
+		return fitsXAdd(&add)
+	}
+	row.Fields.Key = "destination"
+	row.Fields.Args = "key, group, consumer, then " + row.Fields.Args
+	row.Fields.IDs = "the entry to acknowledge, then " + row.Fields.IDs
+	return row
+}
+
+// resultOf returns the XADD of an XACKADD.
+func resultOf(op *machine.Op) machine.Op {
+	add := *op
+	add.Kind, add.Args, add.IDs = machine.XAdd, op.Args[ackArgs:], op.IDs[1:]
+	return add
+}
+
+func wordsXAckAdd(op *machine.Op, w *machine.Words) {
+	w.Bytes(op.Args[:ackArgs]...)
+	w.IDs(op.IDs[0])
+	add := resultOf(op)
+	wordsXAdd(&add, w)
+}
+
+// applyXAckAdd adds the result and acknowledges the entry, or does neither.
+func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	key, group, consumer, id := op.Args[0], op.Args[1], op.Args[2], op.IDs[0]
+	o, g, err := lookupGroup(m, op.DB, key, group)
+	switch {
+	case err != nil:
+		return machine.Refuse(w, err)
+	case g == nil:
+		return machine.Refuse(w, noGroup(key, group))
+	case !leased(g, consumer, id, op.ClockMS()):
+		w.Null()
+		return 0
+	case op.Flags&machine.AddNoMkStream != 0 && !m.Has(op.DB, op.Key): // null would say that the entry was lost
+		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR '%.128s' does not exist, and NOMKSTREAM forbids making it", op.Key)).Safe())
+	}
+	at := &scratchOf(m).resultOp
+	*at = resultOf(op)
+	res := applyXAdd(m, at, w)
+	if op.Flags = at.Flags; res&machine.Refused == 0 {
+		at.Kind, at.AtMS = machine.XAck, op.ClockMS()
+		l := lifeIn(m, at, key, o, changeGroup(m, o, group))
+		l.acknowledge(id)
+	}
+	*at = machine.Op{}
+	return res
+}
+
+// leased reports whether the entry id was last delivered to a consumer, and that delivery has not
+// failed yet.
+func leased(g *groups.Group, consumer []byte, id stream.ID, nowMS int64) bool {
+	p, pending := g.Get(id)
+	if !pending || !isHeld(&p) || string(p.Owner.Name()) != string(consumer) {
+		return false
+	}
+	r := g.Rules()
+	return r == nil || r.VisibilityMS == 0 || nowMS < g.HeldSince(p.SinceMS)+r.VisibilityMS
+}
