@@ -23,7 +23,7 @@ type Shape struct {
 // Spec is one row of a table: a load and its parameters. Zero values mean the load's defaults; Loads lists which parameters a load
 // has.
 type Spec struct {
-	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due schedules commands fill elements restart
+	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due schedules filter commands fill elements restart
 	Conns     int           `json:"conns,omitempty"`     // connections; of groups: those of producers
 	Pipeline  int           `json:"pipeline,omitempty"`  // requests sent before their replies are read
 	Shape     Shape         `json:"shape"`               // of each entry
@@ -42,6 +42,7 @@ type Spec struct {
 	TTL       time.Duration `json:"ttl,omitempty"`       // XADD … TTL
 	Expiring  int64         `json:"expiring,omitempty"`  // entries with a TTL that are added before the measurement
 	Names     int64         `json:"names,omitempty"`     // XADD … UNIQUE name REPLACE, with so many different names
+	Total     string        `json:"total,omitempty"`     // options of an XTOTAL SET on each stream
 	Kind      string        `json:"kind,omitempty"`      // of due: what falls due; of commands and elements: the type
 	Warm      time.Duration `json:"warm_ns,omitempty"`   // load before the measurement begins; negative: none
 	Measure   time.Duration `json:"measure_ns,omitempty"`

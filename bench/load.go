@@ -42,7 +42,7 @@ type job struct {
 
 // Loads returns what `bench` can do, in the order in which it is told to users.
 func Loads() []Load {
-	return slices.Concat(plainLoads(), queueLoads(), keyLoads(), dueLoads(), scheduleLoads(), commandLoads())
+	return slices.Concat(plainLoads(), queueLoads(), keyLoads(), dueLoads(), scheduleLoads(), filterLoads(), commandLoads())
 }
 
 // defaults are those that all loads share, with changes.
@@ -60,7 +60,7 @@ func plainLoads() []Load {
 			Summary: "append entries, on connections × pipeline, to one stream or many, with or without MAXLEN ~",
 			Details: "Each connection sends a pipeline of XADD, awaits all replies and sends the next. Latency is that of a pipeline.",
 			Entries: "end the run after so many entries (default 1 GiB of values; with --maxlen, no end)",
-			Uses:    []string{"conns", "pipeline", "shape", "streams", "maxlen", "entries", "options", "delay", "delayed", "ttl", "expiring", "names"},
+			Uses:    []string{"conns", "pipeline", "shape", "streams", "maxlen", "entries", "options", "delay", "delayed", "ttl", "expiring", "names", "total"},
 			Default: defaults(func(s *Spec) { s.Conns, s.Pipeline, s.Streams = 50, 16, 1 }),
 		},
 		{
@@ -167,6 +167,7 @@ func (l Load) complete(s Spec) (Spec, error) {
 		take(l, "expiring", &d.Expiring, s.Expiring),
 		take(l, "names", &d.Names, s.Names),
 		takeText(l, "options", &d.Options, s.Options),
+		takeText(l, "total", &d.Total, s.Total),
 		takeText(l, "kind", &d.Kind, s.Kind),
 	)
 	if s.Warm != 0 {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 )
 
 const (
@@ -72,6 +73,12 @@ func newXAdd(j *job) (work, error) {
 func (x *xadd) prepare() error {
 	for stream := 0; x.spec.Names > 0 && stream < x.spec.Streams; stream++ { // entries wait only for groups
 		if _, err := x.admin.do("XGROUP", "CREATE", key(stream), groupName, "0", "MKSTREAM"); err != nil {
+			return err
+		}
+	}
+	for stream := 0; x.spec.Total != "" && stream < x.spec.Streams; stream++ {
+		set := []string{"XTOTAL", "SET", key(stream), "total", "TO", prefix + "{" + key(stream) + "}:total"}
+		if _, err := x.admin.do(append(set, strings.Fields(x.spec.Total)...)...); err != nil {
 			return err
 		}
 	}

@@ -128,6 +128,8 @@ func (f *benchFlags) parameters(cmd *cobra.Command, l bench.Load) {
 			flags.DurationVar(&s.TTL, "ttl", s.TTL, "append with TTL")
 		case "expiring":
 			flags.Int64Var(&s.Expiring, "expiring", s.Expiring, "entries that are in the first stream before the measurement, and expire at random times of tomorrow")
+		case "total":
+			flags.StringVar(&s.Total, "total", s.Total, "keep a total with these options on each stream, such as 'WINDOW 1s BY f0 SUM f1'")
 		case "names":
 			flags.Int64Var(&s.Names, "names", s.Names, "append with UNIQUE and REPLACE, using so many names of 16 bytes in turn")
 		case "kind":

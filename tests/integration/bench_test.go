@@ -72,6 +72,7 @@ func TestBenchLoads(t *testing.T) {
 		bench.Spec{Load: "keys", Conns: 3, Keys: 20, Options: "KEYFIELD key KEYORDER yes"},
 		bench.Spec{Load: "keys", Conns: 3, Entries: 5000, Rate: 1000, Options: "KEYFIELD key KEYTURNS yes"},
 		bench.Spec{Load: "xadd", Conns: 3, TTL: time.Minute, Expiring: 100, Names: 1000},
+		bench.Spec{Load: "xadd", Conns: 3, Total: "WINDOW 100ms BY f0"},
 		bench.Spec{Load: "drain", Conns: 1, Count: 7},
 		bench.Spec{Load: "e2e", Rate: 20_000, Consumers: 3},
 		bench.Spec{Load: "commands", Kind: "blmove", Pipeline: 1},
