@@ -1,4 +1,5 @@
-// A producer and a worker: `go run . produce [count]`, `go run . work [name]`.
+// A producer and a worker: `go run . produce [count]`, `go run . work [name]`. process.go has
+// `go run . invoice [name]` and `go run . sales`.
 package main
 
 import (
@@ -27,6 +28,7 @@ func main() {
 	}
 	client := connect(strings.Split(addrs, ","), os.Getenv("EXAMPLE_PASSWORD"))
 	defer client.Close()
+	name := arg(2, fmt.Sprintf("worker-%d", os.Getpid()))
 	switch arg(1, "") {
 	case "produce":
 		count, err := strconv.Atoi(arg(2, "10"))
@@ -35,10 +37,14 @@ func main() {
 		}
 		produce(client, count)
 	case "work":
-		name := arg(2, fmt.Sprintf("worker-%d", os.Getpid()))
 		retry(func() error { return work(client, name) })
+	case "invoice":
+		retry(func() error { return invoice(client, name) })
+	case "sales":
+		last := "0"
+		retry(func() error { return sales(client, &last) })
 	default:
-		log.Fatal("usage: go run . produce [count] | work [name]")
+		log.Fatal("usage: go run . produce [count] | work [name] | invoice [name] | sales")
 	}
 }
 
@@ -78,7 +84,7 @@ func produce(client redis.UniversalClient, count int) {
 		if i == count {
 			add = append(add, "DELAY", "30s")
 		}
-		add = append(add, "*", "order", i, "amount", 100+i)
+		add = append(add, "*", "order", i, "amount", 100+i, "region", []string{"eu", "us", "asia"}[i%3])
 		retry(func() error {
 			id, err := client.Do(context.Background(), add...).Text()
 			if err == nil {

@@ -6,8 +6,9 @@ async function main() {
   const count = Number(process.argv[2] || 10), producer = randomUUID();
   for (let n = 0; n <= count; n++) {
     const later = n === count ? ["DELAY", "30s"] : [];
+    const fields = ["order", n, "amount", 100 + n, "region", ["eu", "us", "asia"][n % 3]];
     // With IDMP it is added once, however often it is sent.
-    const entry = await retry(() => client.xadd("orders", "IDMP", producer, n, ...later, "*", "order", n, "amount", 100 + n));
+    const entry = await retry(() => client.xadd("orders", "IDMP", producer, n, ...later, "*", ...fields));
     console.log("added", entry);
   }
   await client.quit();

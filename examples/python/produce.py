@@ -14,8 +14,9 @@ def produce(client):
     while orders:
         n = orders[0]
         later = ["DELAY", "30s"] if n == count else []
+        fields = ["order", n, "amount", 100 + n, "region", ["eu", "us", "asia"][n % 3]]
         # With IDMP it is added once, however often it is sent.
-        entry = client.execute_command("XADD", "orders", "IDMP", producer, n, *later, "*", "order", n, "amount", 100 + n)
+        entry = client.execute_command("XADD", "orders", "IDMP", producer, n, *later, "*", *fields)
         print("added", entry, flush=True)
         del orders[0]
 

@@ -34,16 +34,17 @@ func TestExamples(t *testing.T) {
 	c.whole()
 	for _, p := range []*process{single, c.leader()} {
 		p.eventually("+OK", "XPOLICY", "SET", "orders", "MATCH", "orders*", "VISIBILITY", "1s", "MAXDELIVER", "5", "MAXAGE", "1d")
+		p.eventually("+OK", "XTOTAL", "SET", "orders", "per-minute", "WINDOW", "100ms", "BY", "region", "SUM", "amount")
 	}
 	done := 0
 	for _, language := range []struct {
-		name          string
-		there         func(t *testing.T)
-		produce, work []string
+		name  string
+		there func(t *testing.T)
+		words func(name string) []string // the command that runs an example
 	}{
-		{"go", func(*testing.T) {}, []string{program, "produce"}, []string{program, "work"}},
-		{"python", needPythonRedis, []string{debianPython, "../../examples/python/produce.py"}, []string{debianPython, "../../examples/python/work.py"}},
-		{"node", func(t *testing.T) { needNodeClients(t) }, []string{"node", "../../examples/node/produce.js"}, []string{"node", "../../examples/node/work.js"}},
+		{"go", func(*testing.T) {}, func(name string) []string { return []string{program, name} }},
+		{"python", needPythonRedis, func(name string) []string { return []string{debianPython, "../../examples/python/" + name + ".py"} }},
+		{"node", func(t *testing.T) { needNodeClients(t) }, func(name string) []string { return []string{"node", "../../examples/node/" + name + ".js"} }},
 	} {
 		t.Run(language.name, func(t *testing.T) {
 			if language.name != "go" {
@@ -51,7 +52,7 @@ func TestExamples(t *testing.T) {
 			}
 			language.there(t)
 			done += exampleOrders + 1 // which is delivered later
-			f := exampleFlow{t: t, produce: language.produce, work: language.work, done: done}
+			f := exampleFlow{t: t, words: language.words, done: done}
 			f.run(single.addr, func() *process { return single }, func() { single.restart() })
 			f.run(strings.Join(addrs, ","), c.leader, func() { c.leader().restart(); c.whole() })
 		})
@@ -60,9 +61,9 @@ func TestExamples(t *testing.T) {
 
 // exampleFlow is a producer and a worker in one language.
 type exampleFlow struct {
-	t             *testing.T
-	produce, work []string
-	done          int // orders in the stream, or to be delivered later, when it has ended
+	t     *testing.T
+	words func(name string) []string
+	done  int // orders in the stream, or to be delivered later, when it has ended
 }
 
 func (f *exampleFlow) start(addrs string, words ...string) (cmd *exec.Cmd, out *syncBuffer) {
@@ -83,8 +84,8 @@ func (f *exampleFlow) start(addrs string, words ...string) (cmd *exec.Cmd, out *
 // run has all orders added once and billed. The worker is killed as well: what it had in hand goes to the next, which has another name.
 func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) {
 	f.t.Helper()
-	worker, _ := f.start(addrs, append(f.work, "alice")...)
-	producer, added := f.start(addrs, append(f.produce, fmt.Sprint(exampleOrders))...)
+	worker, _ := f.start(addrs, append(f.words("work"), "alice")...)
+	producer, added := f.start(addrs, append(f.words("produce"), fmt.Sprint(exampleOrders))...)
 	until(f.t, "the first orders", func() bool { return strings.Count(added.String(), "added ") > exampleOrders/10 })
 	restart()
 	if err := producer.Wait(); err != nil {
@@ -92,7 +93,7 @@ func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) 
 	}
 	_ = worker.Process.Kill()
 	_ = worker.Wait()
-	worker, billed := f.start(addrs, append(f.work, "bob")...)
+	worker, billed := f.start(addrs, append(f.words("work"), "bob")...)
 	defer func() {
 		_ = worker.Process.Kill()
 		_ = worker.Wait()
@@ -103,9 +104,11 @@ func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) 
 	until(f.t, "all orders billed", func() bool {
 		client := newClient(f.t, leader().dial())
 		defer func() { _ = client.conn.Close() }()
-		group := client.do("XINFO", "GROUPS", "orders").String()
+		group, _, _ := strings.Cut(client.do("XINFO", "GROUPS", "orders").String(), `"invoicing"`)
 		added, _ := client.do("XLEN", "orders").Int()
 		return int(added)+len(client.do("XDELAYED", "orders").Elems) == f.done &&
 			strings.Contains(group, `"pending", :0`) && strings.Contains(group, `"lag", :0`)
 	})
+	f.invoices(addrs, leader)
+	f.sales(addrs)
 }

@@ -1,0 +1,55 @@
+package integration
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+var salesLine = regexp.MustCompile(`(?m)^\d\d:\d\d (?:eu|us|asia) (\d+) orders for \d+$`)
+
+// invoices kills one writer of invoices after the other in the middle of its work. Each order must
+// get one invoice.
+func (f *exampleFlow) invoices(addrs string, leader func() *process) {
+	f.t.Helper()
+	client := newClient(f.t, leader().dial())
+	for i := range 3 {
+		worker, out := f.start(addrs, append(f.words("invoice"), fmt.Sprint("worker-", i))...)
+		until(f.t, "invoices", func() bool {
+			group := client.do("XINFO", "GROUPS", "orders").String()
+			done := strings.Count(group, `"pending", :0`) == 2 && strings.Count(group, `"lag", :0`) == 2
+			return done || i < 2 && strings.Contains(out.String(), " invoiced ")
+		})
+		_ = worker.Process.Kill()
+		_ = worker.Wait()
+	}
+	seen := map[string]bool{}
+	for _, e := range client.do("XRANGE", "{orders}:invoices", "-", "+").Elems {
+		order := string(e.Elems[1].Elems[1].Text)
+		if seen[order] {
+			f.t.Errorf("order %s has two invoices", order)
+		}
+		seen[order] = true
+	}
+	// An order that the producer has delayed may have arrived after the last worker.
+	if orders, _ := client.do("XLEN", "orders").Int(); int(orders)-len(seen) > 1 || len(seen) < exampleOrders {
+		f.t.Errorf("%d of %d orders have an invoice", len(seen), orders)
+	}
+}
+
+// sales waits until the program has shown all orders.
+func (f *exampleFlow) sales(addrs string) {
+	f.t.Helper()
+	reader, out := f.start(addrs, f.words("sales")...)
+	until(f.t, "the sales", func() bool {
+		orders := 0
+		for _, m := range salesLine.FindAllStringSubmatch(out.String(), -1) {
+			n, _ := strconv.Atoi(m[1])
+			orders += n
+		}
+		return orders >= f.done/(exampleOrders+1)*exampleOrders
+	})
+	_ = reader.Process.Kill()
+	_ = reader.Wait()
+}
