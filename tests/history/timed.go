@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -112,12 +111,9 @@ func (x *Timed) Finish(ctx context.Context, c Client) error {
 		{"XSCHEDULE", "LIST", ticksKey}, {"XSCHEDULE", "DEL", ticksKey, "tick"}, {"XRANGE", ticksKey, "-", "+"},
 		{"XRANGE", codesKey, "-", "+"}, {"XRANGE", codesKey + ":dead", "-", "+"},
 	} {
-		v, class, err := c.Do(ctx, words...)
-		for ; class != Done; v, class, err = c.Do(ctx, words...) {
-			if ctx.Err() != nil {
-				return fmt.Errorf("%s: %s %w", words[0], v, err)
-			}
-			<-time.After(20 * time.Millisecond)
+		v, err := insist(ctx, c, words...)
+		if err != nil {
+			return err
 		}
 		replies = append(replies, v)
 	}

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -12,16 +13,16 @@ import (
 )
 
 // TestTimed: under all faults, also with clocks that jump, a schedule runs once for each of its
-// times, and no worker gets an expired entry.
+// times, and no worker gets an expired entry. Each order gets one invoice, and totals are exact.
 func TestTimed(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := New(t, seed, 3, 1)
 		defer c.Close()
 		c.Leader()
-		timed, admin := history.NewTimed(), c.Client()
-		err := timed.Setup(context.Background(), admin)
+		timed, pipeline, admin := history.NewTimed(), &history.Pipeline{}, c.Client()
+		err := errors.New("not set up")
 		for tries := 0; err != nil && tries < 100; tries++ {
-			err = timed.Setup(context.Background(), admin)
+			err = errors.Join(timed.Setup(context.Background(), admin), pipeline.Setup(context.Background(), admin))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -33,6 +34,7 @@ func TestTimed(t *testing.T) {
 			wait.Go(func() {
 				for ctx.Err() == nil {
 					timed.Step(context.Background(), client, fmt.Sprint("w", i), r)
+					pipeline.Step(context.Background(), client, fmt.Sprint("w", i), r)
 					<-time.After(time.Duration(r.Int64N(int64(2 * *pauseFlag))))
 				}
 			})
@@ -45,6 +47,9 @@ func TestTimed(t *testing.T) {
 		defer cancel()
 		if err := timed.Finish(most, admin); err != nil || timed.Tally() < 50 {
 			t.Errorf("seed %d, %s: %d deliveries were checked: %v", seed, m, timed.Tally(), err)
+		}
+		if err := pipeline.Finish(most, admin); err != nil || pipeline.Tally() < 50 {
+			t.Errorf("seed %d, %s: %d invoices were checked: %v", seed, m, pipeline.Tally(), err)
 		}
 	})
 }

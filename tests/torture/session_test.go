@@ -30,6 +30,7 @@ type session struct {
 	queue   *history.Queue // beside it; nil where clocks jump
 	lanes   *history.Lanes // likewise
 	timed   *history.Timed
+	line    history.Pipeline
 	keys    []string
 	began   time.Time
 	kills   []int64 // when leaders were killed, in the history's time
@@ -119,11 +120,11 @@ func (s *session) begin() error {
 	return nil
 }
 
-// beginTimed starts a schedule, and a client for entries that expire.
+// beginTimed starts a schedule, and a client for entries that expire and for a pipeline.
 func (s *session) beginTimed(admin *client) (err error) {
 	s.timed = history.NewTimed()
 	for range 100 {
-		if err = s.timed.Setup(s.ending, admin); err == nil {
+		if err = errors.Join(s.timed.Setup(s.ending, admin), s.line.Setup(s.ending, admin)); err == nil {
 			break
 		}
 		wait(100 * time.Millisecond) // the cluster has to know first that all nodes can do this
@@ -133,6 +134,7 @@ func (s *session) beginTimed(admin *client) (err error) {
 		defer c.Close()
 		for s.ending.Err() == nil {
 			s.timed.Step(context.Background(), c, "w", r)
+			s.line.Step(context.Background(), c, "w", r)
 			wait(max(20*time.Millisecond, c.rest()))
 		}
 	})
@@ -183,10 +185,11 @@ func (s *session) queueStep(c *client, i int, r *rand.Rand) {
 func (s *session) finishQueue(admin *client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	err := errors.Join(s.timed.Finish(ctx, admin), s.line.Finish(ctx, admin))
 	if s.queue == nil {
-		return s.timed.Finish(ctx, admin)
+		return err
 	}
-	return errors.Join(s.timed.Finish(ctx, admin), s.queue.Finish(ctx, admin), s.lanes.Finish(ctx, admin))
+	return errors.Join(err, s.queue.Finish(ctx, admin), s.lanes.Finish(ctx, admin))
 }
 
 // dialers connect clients that are less and more patient, and those of the test. The second hears what the server has to say of a
