@@ -21,7 +21,9 @@ const (
 	rowItem
 )
 
-func (s *Spec) texts() [6]*string { return [...]*string{&s.By, &s.Sum, &s.Min, &s.Max, &s.Filter, &s.To} }
+func (s *Spec) texts() [6]*string {
+	return [...]*string{&s.By, &s.Sum, &s.Min, &s.Max, &s.Filter, &s.To}
+}
 
 func (c *cell) figures() [3]*figure { return [...]*figure{&c.sum, &c.min, &c.max} }
 
