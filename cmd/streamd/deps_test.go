@@ -23,7 +23,7 @@ var doors = map[string][]string{
 	"github.com/anishathalye/porcupine": {"tests/history"},
 	"github.com/zeebo/xxh3":             {"stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
-	"github.com/yuin/gopher-lua":        {"server/script"},
+	"github.com/yuin/gopher-lua":        {"server/script/lua"},
 	"github.com/HdrHistogram":           {"bench"},
 	"github.com/KimMachineGun":          {"cmd/streamd"},
 	"github.com/prometheus":             {"server/http"},

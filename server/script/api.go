@@ -7,9 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
-
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // Levels of redis.log.
@@ -21,10 +20,10 @@ const (
 )
 
 // functions are those of the table redis.
-func (v *environment) functions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{
-		"call":               func(L *lua.LState) int { return v.call(L, true) },
-		"pcall":              func(L *lua.LState) int { return v.call(L, false) },
+func (v *environment) functions() map[string]lua.Go {
+	return map[string]lua.Go{
+		"call":               func(L *lua.State) int { return v.call(L, true) },
+		"pcall":              func(L *lua.State) int { return v.call(L, false) },
 		"acl_check_cmd":      v.mayCall,
 		"log":                v.log,
 		"setresp":            v.setResp,
@@ -32,21 +31,21 @@ func (v *environment) functions() map[string]lua.LGFunction {
 		"error_reply":        errorReply,
 		"status_reply":       statusReply,
 		"set_repl":           setRepl,
-		"replicate_commands": func(L *lua.LState) int { L.Push(lua.LTrue); return 1 },
-		"breakpoint":         func(L *lua.LState) int { L.Push(lua.LFalse); return 1 },
-		"debug":              func(L *lua.LState) int { return 0 },
+		"replicate_commands": func(L *lua.State) int { L.Push(lua.True); return 1 },
+		"breakpoint":         func(L *lua.State) int { L.Push(lua.False); return 1 },
+		"debug":              func(L *lua.State) int { return 0 },
 	}
 }
 
 // redisConstants are the other fields of that table.
-func redisConstants() map[string]lua.LValue {
-	values := map[string]lua.LValue{"REDIS_VERSION": lua.LString(resp.RedisVersion)}
+func redisConstants() map[string]lua.Value {
+	values := map[string]lua.Value{"REDIS_VERSION": lua.String(resp.RedisVersion)}
 	for name, n := range map[string]int{
 		"REDIS_VERSION_NUM": versionNumber(resp.RedisVersion),
 		"LOG_DEBUG":         LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
 		"REPL_NONE": 0, "REPL_AOF": 1, "REPL_SLAVE": 2, "REPL_REPLICA": 2, "REPL_ALL": 3,
 	} {
-		values[name] = lua.LNumber(n)
+		values[name] = lua.Number(n)
 	}
 	return values
 }
@@ -61,22 +60,22 @@ func versionNumber(release string) (n int) {
 }
 
 // call is redis.call, which raises errors, and redis.pcall, which returns them.
-func (v *environment) call(L *lua.LState, raise bool) int {
-	var reply lua.LValue
+func (v *environment) call(L *lua.State, raise bool) int {
+	var reply lua.Value
 	if args, problem := v.readArguments(); problem != "" {
 		reply = errorTable(L, "ERR "+problem)
 	} else {
 		reply = v.ask(args)
 	}
 	if raise && isError(reply) {
-		L.Error(reply, 1)
+		L.Throw(reply)
 	}
 	L.Push(reply)
 	return 1
 }
 
 // mayCall is redis.acl_check_cmd.
-func (v *environment) mayCall(L *lua.LState) int {
+func (v *environment) mayCall(L *lua.State) int {
 	args, problem := v.readArguments()
 	may, known := false, false
 	if problem == "" {
@@ -87,26 +86,25 @@ func (v *environment) mayCall(L *lua.LState) int {
 	if problem != "" {
 		return raise(L, problem)
 	}
-	L.Push(lua.LBool(may))
+	L.Push(lua.Bool(may))
 	return 1
 }
 
 // readArguments returns what a script gave to redis.call, until it is asked again, or why it cannot be a command.
 func (v *environment) readArguments() (args [][]byte, problem string) {
 	L := v.state
-	n := L.GetTop()
+	n := L.Top()
 	if n == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
 	room, args := v.room[:0], v.arguments[:0]
 	for i := 1; i <= n; i++ {
 		from := len(room)
-		switch arg := L.Get(i).(type) {
-		case lua.LString:
-			room = append(room, arg...)
-		case lua.LNumber:
-			room = appendNumber(room, float64(arg))
-		default:
+		if text, ok := L.Get(i).AsString(); ok {
+			room = append(room, text...)
+		} else if f, ok := L.Get(i).AsNumber(); ok {
+			room = appendNumber(room, f)
+		} else {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 		args = append(args, room[from:len(room):len(room)])
@@ -116,23 +114,26 @@ func (v *environment) readArguments() (args [][]byte, problem string) {
 }
 
 // errorTable is how scripts see an error: its text, which begins with a code.
-func errorTable(L *lua.LState, text string) *lua.LTable {
-	t := L.CreateTable(0, 1)
-	t.RawSetString("err", lua.LString(text))
-	return t
+func errorTable(L *lua.State, text string) lua.Value { return named(L, "err", lua.String(text)) }
+
+// named returns a table with one field.
+func named(L *lua.State, name string, v lua.Value) lua.Value {
+	t := L.NewTable(0, 1)
+	L.SetField(t, name, v)
+	return t.Value()
 }
 
-func isError(v lua.LValue) bool {
-	t, ok := v.(*lua.LTable)
-	return ok && t.RawGetString("err").Type() == lua.LTString
+func isError(v lua.Value) bool {
+	t := v.AsTable()
+	return t != nil && t.Field("err").Kind() == lua.StringKind
 }
 
-func (v *environment) log(L *lua.LState) int {
-	n := L.GetTop()
+func (v *environment) log(L *lua.State) int {
+	n := L.Top()
 	if n < 2 {
 		return raise(L, "redis.log() requires two arguments or more.")
 	}
-	level, ok := numberOf(L.Get(1))
+	level, ok := L.Get(1).ToNumber()
 	if !ok {
 		return raise(L, "First argument must be a number (log level).")
 	}
@@ -141,8 +142,8 @@ func (v *environment) log(L *lua.LState) int {
 	}
 	var words []string
 	for i := 2; i <= n; i++ {
-		if arg := L.Get(i); lua.LVCanConvToString(arg) {
-			words = append(words, arg.String())
+		if text, ok := L.Get(i).ToString(); ok {
+			words = append(words, strings.Clone(text))
 		}
 	}
 	v.run.Log(int(level), strings.Join(words, " "))
@@ -150,16 +151,16 @@ func (v *environment) log(L *lua.LState) int {
 }
 
 // raise ends a function of the table redis that was used wrongly.
-func raise(L *lua.LState, text string) int {
-	L.Error(errorTable(L, "ERR "+text), 1)
+func raise(L *lua.State, text string) int {
+	L.Throw(errorTable(L, "ERR "+text))
 	return 0
 }
 
-func (v *environment) setResp(L *lua.LState) int {
-	if L.GetTop() != 1 {
+func (v *environment) setResp(L *lua.State) int {
+	if L.Top() != 1 {
 		return raise(L, "redis.setresp() requires one argument.")
 	}
-	version, _ := numberOf(L.Get(1))
+	version, _ := L.Get(1).ToNumber()
 	if version = math.Trunc(version); version == 2 || version == 3 {
 		v.run.w.RESP3 = version == 3
 		return 0
@@ -167,22 +168,23 @@ func (v *environment) setResp(L *lua.LState) int {
 	return raise(L, "RESP version must be 2 or 3.")
 }
 
-func sha1Hex(L *lua.LState) int {
-	if L.GetTop() != 1 {
+func sha1Hex(L *lua.State) int {
+	if L.Top() != 1 {
 		return raise(L, "wrong number of arguments")
 	}
-	sum := sha1.Sum([]byte(L.Get(1).String()))
-	L.Push(lua.LString(hex.EncodeToString(sum[:])))
+	text, _ := L.Get(1).ToString()
+	sum := sha1.Sum([]byte(text))
+	L.Push(lua.String(hex.EncodeToString(sum[:])))
 	return 1
 }
 
-func errorReply(L *lua.LState) int {
-	text, ok := L.Get(1).(lua.LString)
-	if L.GetTop() != 1 || !ok {
+func errorReply(L *lua.State) int {
+	text, ok := L.Get(1).AsString()
+	if L.Top() != 1 || !ok {
 		L.Push(errorTable(L, "ERR wrong number or type of arguments"))
 		return 1
 	}
-	L.Push(errorTable(L, withCode(strings.TrimPrefix(string(text), "-"))))
+	L.Push(errorTable(L, withCode(strings.TrimPrefix(text, "-"))))
 	return 1
 }
 
@@ -195,24 +197,22 @@ func withCode(text string) string {
 	return text
 }
 
-func statusReply(L *lua.LState) int {
-	text, ok := L.Get(1).(lua.LString)
-	if L.GetTop() != 1 || !ok {
+func statusReply(L *lua.State) int {
+	text, ok := L.Get(1).AsString()
+	if L.Top() != 1 || !ok {
 		L.Push(errorTable(L, "ERR wrong number or type of arguments"))
 		return 1
 	}
-	t := L.CreateTable(0, 1)
-	t.RawSetString("ok", text)
-	L.Push(t)
+	L.Push(named(L, "ok", lua.String(text)))
 	return 1
 }
 
 // setRepl accepts what chose, in Redis, whether a write is replicated. All are.
-func setRepl(L *lua.LState) int {
-	if L.GetTop() != 1 {
+func setRepl(L *lua.State) int {
+	if L.Top() != 1 {
 		return raise(L, "redis.set_repl() requires one argument.")
 	}
-	if n, _ := numberOf(L.Get(1)); n < 0 || n >= 4 {
+	if n, _ := L.Get(1).ToNumber(); n < 0 || n >= 4 {
 		return raise(L, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0

@@ -1,16 +1,17 @@
 package script
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
-// baseFunctions are Lua's functions outside of libraries. getfenv and setfenv come from gopher-lua.
-func baseFunctions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{
+// baseFunctions are Lua's functions outside of libraries.
+func baseFunctions() map[string]lua.Go {
+	return map[string]lua.Go{
 		"assert":         assert,
 		"collectgarbage": collectGarbage,
 		"error":          raiseError,
@@ -18,7 +19,10 @@ func baseFunctions() map[string]lua.LGFunction {
 		"getmetatable":   getMetatable,
 		"load":           load,
 		"loadstring":     loadString,
-		"next":           next,
+		"getfenv":        getEnvironment,
+		"setfenv":        setEnvironment,
+		"pairs":          pairs,
+		"ipairs":         ipairs,
 		"pcall":          pcall,
 		"rawequal":       rawEqual,
 		"rawget":         rawGet,
@@ -33,53 +37,52 @@ func baseFunctions() map[string]lua.LGFunction {
 	}
 }
 
-func assert(L *lua.LState) int {
-	if lua.LVIsFalse(checkAny(L, 1)) {
-		fail(L, "%s", optText(L, 2, "assertion failed!"))
+func assert(L *lua.State) int {
+	if !L.CheckAny(1).IsTrue() {
+		L.Fail("%s", L.OptString(2, "assertion failed!"))
 	}
-	return L.GetTop()
+	return L.Top()
 }
 
-func raiseError(L *lua.LState) int {
-	level, object := optInt(L, 2, 1), L.Get(1)
-	if text, ok := textOf(object); ok && level > 0 {
-		if where := L.Where(level); where != "" && !strings.HasPrefix(where, "[G]") {
-			text = where + " " + text
-		}
-		object = lua.LString(text)
+func raiseError(L *lua.State) int {
+	level, object := L.OptInt(2, 1), L.Get(1)
+	if text, ok := object.ToString(); ok && level > 0 {
+		object = lua.String(L.Where(level) + text)
 	}
-	L.Error(object, 0)
+	L.Throw(object)
 	return 0
 }
 
-func typeOf(L *lua.LState) int {
-	L.Push(lua.LString(checkAny(L, 1).Type().String()))
+func typeOf(L *lua.State) int {
+	L.Push(lua.String(L.CheckAny(1).Kind().String()))
 	return 1
 }
 
-func toString(L *lua.LState) int {
-	v := checkAny(L, 1)
-	if f, ok := v.(lua.LNumber); ok {
-		L.Push(lua.LString(appendShort(nil, float64(f))))
+func toString(L *lua.State) int {
+	v := L.CheckAny(1)
+	if f, ok := v.AsNumber(); ok {
+		L.Push(L.Format(f))
+	} else if handler := L.Metamethod(v, "__tostring"); !handler.IsNil() {
+		L.Push(L.Apply(handler, v))
 	} else {
-		L.Push(L.ToStringMeta(v))
+		L.Push(lua.String(v.String()))
 	}
 	return 1
 }
 
-func toNumber(L *lua.LState) int {
-	base := optInt(L, 2, 10)
+func toNumber(L *lua.State) int {
+	base := L.OptInt(2, 10)
 	if base == 10 {
-		if f, ok := numberOf(checkAny(L, 1)); ok {
-			L.Push(lua.LNumber(f))
+		if f, ok := L.CheckAny(1).ToNumber(); ok {
+			L.Push(lua.Number(f))
 		} else {
-			L.Push(lua.LNil)
+			L.Push(lua.Nil)
 		}
 		return 1
 	}
-	text := strings.Trim(checkText(L, 1), blanks)
+	text := strings.Trim(L.CheckString(1), lua.Blanks)
 	if base < 2 || base > 36 {
-		argError(L, 2, "base out of range")
+		L.ArgError(2, "base out of range")
 	}
 	digits, negative := strings.CutPrefix(text, "-")
 	if !negative {
@@ -91,220 +94,217 @@ func toNumber(L *lua.LState) int {
 	n, err := strconv.ParseUint(digits, base, 64)
 	switch {
 	case err != nil && n == 0: // not a number; too large numbers count as the greatest one
-		L.Push(lua.LNil)
+		L.Push(lua.Nil)
 		return 1
 	case negative && err == nil:
 		n = -n // as C's strtoul does
 	}
-	L.Push(lua.LNumber(n))
+	L.Push(lua.Number(n))
 	return 1
 }
 
-func rawEqual(L *lua.LState) int {
-	L.Push(lua.LBool(L.RawEqual(checkAny(L, 1), checkAny(L, 2))))
+func rawEqual(L *lua.State) int {
+	L.Push(lua.Bool(lua.RawEqual(L.CheckAny(1), L.CheckAny(2))))
 	return 1
 }
 
-func rawGet(L *lua.LState) int {
-	L.Push(checkTable(L, 1).RawGet(checkAny(L, 2)))
+func rawGet(L *lua.State) int {
+	L.Push(L.CheckTable(1).Get(L.CheckAny(2)))
 	return 1
 }
 
-func rawSet(L *lua.LState) int {
+func rawSet(L *lua.State) int {
 	t := changeable(L)
-	L.RawSet(t, checkAny(L, 2), checkAny(L, 3))
+	key, value := L.CheckAny(2), L.CheckAny(3)
+	L.CheckKey(key)
+	L.Set(t, key, value)
 	L.SetTop(1)
 	return 1
 }
 
-func getMetatable(L *lua.LState) int {
-	L.Push(L.GetMetatable(checkAny(L, 1)))
+func getMetatable(L *lua.State) int {
+	meta := L.Metatable(L.CheckAny(1))
+	if meta == nil {
+		L.Push(lua.Nil)
+	} else if shown := meta.Field("__metatable"); !shown.IsNil() {
+		L.Push(shown)
+	} else {
+		L.Push(meta.Value())
+	}
 	return 1
 }
 
 // setMetatable carries out setmetatable. It refuses everything but tables: all strings, for
 // example, share one metatable, so a change to it would affect later scripts.
-func setMetatable(L *lua.LState) int {
-	t, meta := checkTable(L, 1), L.Get(2)
-	if L.GetTop() < 2 || meta.Type() != lua.LTNil && meta.Type() != lua.LTTable {
-		argError(L, 2, "nil or table expected")
+func setMetatable(L *lua.State) int {
+	t, meta := L.CheckTable(1), L.Get(2)
+	if L.Top() < 2 || meta.Kind() != lua.NilKind && meta.Kind() != lua.TableKind {
+		L.ArgError(2, "nil or table expected")
 	}
-	if old, ok := t.Metatable.(*lua.LTable); ok && old.RawGetString("__metatable") != lua.LNil {
-		changeable(L)
-		fail(L, "cannot change a protected metatable")
+	if changeable(L); t.Meta != nil && !t.Meta.Field("__metatable").IsNil() {
+		L.Fail("cannot change a protected metatable")
 	}
-	L.SetMetatable(t, meta)
+	t.Meta = meta.AsTable()
 	L.SetTop(1)
 	return 1
 }
 
-func selectArgs(L *lua.LState) int {
-	n := L.GetTop()
-	if text, ok := L.Get(1).(lua.LString); ok && strings.HasPrefix(string(text), "#") {
-		L.Push(lua.LNumber(n - 1))
+func selectArgs(L *lua.State) int {
+	n := L.Top()
+	if text, _ := L.Get(1).AsString(); strings.HasPrefix(text, "#") {
+		L.Push(lua.Number(n - 1))
 		return 1
 	}
-	i := checkInt(L, 1)
+	i := L.CheckInt(1)
 	if i < 0 {
 		i += n
 	}
 	if i < 1 {
-		argError(L, 1, "index out of range")
+		L.ArgError(1, "index out of range")
 	}
 	return n - min(i, n)
 }
 
-func unpack(L *lua.LState) int {
-	t, from := checkTable(L, 1), optInt(L, 2, 1)
-	to := optInt(L, 3, t.Len())
+func unpack(L *lua.State) int {
+	t, from := L.CheckTable(1), L.OptInt(2, 1)
+	to := L.OptInt(3, t.Len())
 	switch n := float64(to) - float64(from) + 1; {
 	case n <= 0:
 		return 0
 	case n > mostValues:
-		fail(L, "too many results to unpack")
+		L.Fail("too many results to unpack")
 	}
 	for i := from; i <= to; i++ {
-		L.Push(rawInt(t, i))
+		L.Push(t.At(i))
 	}
 	return to - from + 1
 }
 
-// rawInt returns the value at an index. RawGetInt finds only the indexes in the list part of a
-// table.
-func rawInt(t *lua.LTable, i int) lua.LValue { return t.RawGet(lua.LNumber(i)) }
-
-// next carries out Lua's next. Scripts see a library as a read-only view; next returns the fields
-// of the library itself.
-func next(L *lua.LState) int {
-	key, value := behind(checkTable(L, 1)).Next(L.Get(2))
-	if key == lua.LNil {
-		L.Push(lua.LNil)
-		return 1
-	}
-	L.Push(key)
-	L.Push(value)
-	return 2
-}
-
-// pairs and ipairs return the iterator that they hold as an upvalue: next and nextIndex. Making a
-// closure for each call would cost more than the loop.
-func pairs(L *lua.LState) int {
-	t := checkTable(L, 1)
-	L.Push(L.Get(lua.UpvalueIndex(1)))
-	L.Push(t)
-	L.Push(lua.LNil)
+func pairs(L *lua.State) int {
+	t := L.CheckTable(1)
+	L.Push(lua.Next)
+	L.Push(t.Value())
+	L.Push(lua.Nil)
 	return 3
 }
 
-func ipairs(L *lua.LState) int {
-	t := checkTable(L, 1)
-	L.Push(L.Get(lua.UpvalueIndex(1)))
-	L.Push(t)
-	L.Push(lua.LNumber(0))
+func ipairs(L *lua.State) int {
+	t := L.CheckTable(1)
+	L.Push(lua.NextIndex)
+	L.Push(t.Value())
+	L.Push(lua.Number(0))
 	return 3
 }
 
-func nextIndex(L *lua.LState) int {
-	i := checkInt(L, 2) + 1
-	v := rawInt(checkTable(L, 1), i)
-	if v == lua.LNil {
-		return 0
+// pcall works as in Lua, but returns only the text of a Redis error, as Redis did before version 7.
+func pcall(L *lua.State) int {
+	f := L.CheckAny(1)
+	err := L.Try(1, func() { L.Call(f, L.Top()-1) })
+	switch L.Replace(1, lua.Bool(err == nil)); {
+	case err == nil:
+	case isError(err.Value):
+		L.Push(err.Value.AsTable().Field("err"))
+	default:
+		L.Push(err.Value)
 	}
-	L.Push(lua.LNumber(i))
-	L.Push(v)
-	return 2
-}
-
-// pcall and xpcall hold the function guarded as their upvalue. pcall works as in Lua, but returns
-// only the text of a Redis error, as Redis did before version 7.
-func pcall(L *lua.LState) int {
-	f := checkAny(L, 1)
-	if f.Type() != lua.LTFunction && L.GetMetaField(f, "__call") == lua.LNil {
-		L.Push(lua.LFalse)
-		L.Push(lua.LString(blame("call", f, "")))
-		return 2
-	}
-	L.Insert(L.Get(lua.UpvalueIndex(1)), 1)
-	if err := L.PCall(L.GetTop()-1, lua.MultRet, nil); err != nil {
-		object := thrown(err)
-		if isError(object) {
-			object = object.(*lua.LTable).RawGetString("err")
-		}
-		L.Push(lua.LFalse)
-		L.Push(object)
-		return 2
-	}
-	L.Insert(lua.LTrue, 1)
-	return L.GetTop()
+	return L.Top()
 }
 
 // xpcall calls the error handler after the failed function has ended, unlike Lua. Scripts cannot
 // notice that, because they have no debug library.
-func xpcall(L *lua.LState) int {
-	checkAny(L, 2)
-	handler := L.Get(2)
+func xpcall(L *lua.State) int {
+	f, handler := L.Get(1), L.CheckAny(2)
 	L.SetTop(1)
-	L.Insert(L.Get(lua.UpvalueIndex(1)), 1)
-	ok := lua.LTrue
-	if err := L.PCall(1, lua.MultRet, nil); err != nil {
-		ok = lua.LFalse
-		L.Push(handler)
-		L.Push(thrown(err))
-		L.Call(1, 1)
+	err := L.Try(1, func() { L.Call(f, 0) })
+	if L.Replace(1, lua.Bool(err == nil)); err != nil && L.Try(1, func() { L.Push(L.Apply(handler, err.Value)) }) != nil {
+		L.Push(lua.String("error in error handling"))
 	}
-	L.Insert(ok, 1)
-	return L.GetTop()
+	return L.Top()
 }
 
-// thrown returns the value that a script passed to error, or the text of an error of the
-// interpreter.
-func thrown(err error) lua.LValue {
-	if e, ok := err.(*lua.ApiError); ok {
-		return e.Object
+// namedFunction returns the function that the first argument of getfenv or setfenv is, or whose
+// level it is.
+func namedFunction(L *lua.State, level int) *lua.Function {
+	if f := L.Get(1).AsFunction(); f != nil {
+		return f
 	}
-	return lua.LString(err.Error())
+	if level < 0 {
+		L.ArgError(1, "level must be non-negative")
+	}
+	f := L.FunctionAt(level)
+	if f == nil {
+		L.ArgError(1, "invalid level")
+	}
+	return f
+}
+
+func getEnvironment(L *lua.State) int {
+	level := 0
+	if L.Get(1).AsFunction() == nil {
+		level = L.OptInt(1, 1)
+	}
+	L.Push(cmp.Or(namedFunction(L, level).Env, L.Globals).Value())
+	return 1
+}
+
+func setEnvironment(L *lua.State) int {
+	env, level := L.CheckTable(2), 1
+	if L.Get(1).AsFunction() == nil {
+		level = L.CheckInt(1)
+	}
+	f := namedFunction(L, level)
+	switch {
+	case level == 0:
+		L.Globals = env
+		return 0
+	case f.Env == nil:
+		L.Fail("'setfenv' cannot change environment of given object")
+	}
+	f.Env = env
+	L.Push(f.Value())
+	return 1
 }
 
 // loadString carries out Lua's loadstring, for texts that a script may load.
-func loadString(L *lua.LState) int {
-	code := checkText(L, 1)
-	return loadCode(L, code, optText(L, 2, code))
+func loadString(L *lua.State) int {
+	code := L.CheckString(1)
+	return loadCode(L, code, L.OptString(2, code))
 }
 
 // load carries out Lua's load, which calls a function for the pieces of a program.
-func load(L *lua.LState) int {
-	name, f := optText(L, 2, "=(load)"), checkFunction(L, 1)
+func load(L *lua.State) int {
+	name, f := L.OptString(2, "=(load)"), L.CheckFunction(1)
 	var code strings.Builder
 	for {
-		L.Push(f)
-		L.Call(0, 1)
-		piece := L.Get(-1)
-		L.Pop(1)
-		text, ok := textOf(piece)
+		piece := L.Apply(f)
+		text, ok := piece.ToString()
 		switch {
-		case piece == lua.LNil || ok && text == "":
+		case piece.IsNil() || ok && text == "":
 			return loadCode(L, code.String(), name)
 		case !ok:
-			L.Push(lua.LNil)
-			L.Push(lua.LString("reader function must return a string"))
+			L.Push(lua.Nil)
+			L.Push(lua.String("reader function must return a string"))
 			return 2
 		case code.Len()+len(text) > maxText:
-			L.Push(lua.LNil)
-			L.Push(lua.LString(errTooLong))
+			L.Push(lua.Nil)
+			L.Push(lua.String(string(errTooLong)))
 			return 2
 		}
 		code.WriteString(text)
 	}
 }
 
-func loadCode(L *lua.LState, code, name string) int {
-	proto, err := compileCode(code, chunkName(name))
+func loadCode(L *lua.State, code, name string) int {
+	program, err := lua.Program{}, error(errTooLong)
+	if len(code) <= maxText {
+		program, err = L.Compile(code, chunkName(name), false)
+	}
 	if err != nil {
-		L.Push(lua.LNil)
-		L.Push(lua.LString(err.Error()))
+		L.Push(lua.Nil)
+		L.Push(lua.String(err.Error()))
 		return 2
 	}
-	L.Push(L.NewFunctionFromProto(proto))
+	L.Push(program.Function(L.Globals).Value())
 	return 1
 }
 
@@ -333,34 +333,33 @@ func chunkName(name string) string {
 
 // collectGarbage does nothing, because the collector belongs to the server. The count that it
 // returns is 0.
-func collectGarbage(L *lua.LState) int {
-	L.Push(lua.LNumber(0))
+func collectGarbage(L *lua.State) int {
+	L.Push(lua.Number(0))
 	return 1
 }
 
-// mathFunctions are the functions of Lua's math library, except the random ones. The versions in
-// gopher-lua are less exact: its log10(1000), for example, is below 3.
-func mathFunctions() map[string]lua.LGFunction {
-	functions := map[string]lua.LGFunction{
-		"frexp": func(L *lua.LState) int {
-			fraction, power := math.Frexp(checkNumber(L, 1))
-			L.Push(lua.LNumber(fraction))
-			L.Push(lua.LNumber(power))
+// mathFunctions are the functions of Lua's math library, except the random ones.
+func mathFunctions() map[string]lua.Go {
+	functions := map[string]lua.Go{
+		"frexp": func(L *lua.State) int {
+			fraction, power := math.Frexp(L.CheckNumber(1))
+			L.Push(lua.Number(fraction))
+			L.Push(lua.Number(power))
 			return 2
 		},
-		"ldexp": func(L *lua.LState) int {
-			power := checkInt(L, 2)
-			L.Push(lua.LNumber(math.Ldexp(checkNumber(L, 1), power)))
+		"ldexp": func(L *lua.State) int {
+			power := L.CheckInt(2)
+			L.Push(lua.Number(math.Ldexp(L.CheckNumber(1), power)))
 			return 1
 		},
-		"modf": func(L *lua.LState) int {
-			f := checkNumber(L, 1)
+		"modf": func(L *lua.State) int {
+			f := L.CheckNumber(1)
 			whole, fraction := math.Modf(f)
 			if math.IsInf(f, 0) {
 				fraction = math.Copysign(0, f)
 			}
-			L.Push(lua.LNumber(whole))
-			L.Push(lua.LNumber(fraction))
+			L.Push(lua.Number(whole))
+			L.Push(lua.Number(fraction))
 			return 2
 		},
 		"max": extreme(func(a, b float64) bool { return a > b }),
@@ -373,16 +372,16 @@ func mathFunctions() map[string]lua.LGFunction {
 		"deg": func(f float64) float64 { return f / (math.Pi / 180) },
 		"rad": func(f float64) float64 { return f * (math.Pi / 180) },
 	} {
-		functions[name] = func(L *lua.LState) int {
-			L.Push(lua.LNumber(f(checkNumber(L, 1))))
+		functions[name] = func(L *lua.State) int {
+			L.Push(lua.Number(f(L.CheckNumber(1))))
 			return 1
 		}
 	}
 	for name, f := range map[string]func(a, b float64) float64{"atan2": math.Atan2, "fmod": math.Mod, "mod": math.Mod, "pow": math.Pow} {
-		functions[name] = func(L *lua.LState) int {
-			y := checkNumber(L, 2)
-			x := checkNumber(L, 1) // Redis checks the second argument first
-			L.Push(lua.LNumber(f(x, y)))
+		functions[name] = func(L *lua.State) int {
+			y := L.CheckNumber(2)
+			x := L.CheckNumber(1) // Redis checks the second argument first
+			L.Push(lua.Number(f(x, y)))
 			return 1
 		}
 	}
@@ -399,15 +398,15 @@ func log10(x float64) float64 {
 }
 
 // extreme returns math.max or math.min.
-func extreme(better func(a, b float64) bool) lua.LGFunction {
-	return func(L *lua.LState) int {
-		best := checkNumber(L, 1)
-		for i := 2; i <= L.GetTop(); i++ {
-			if f := checkNumber(L, i); better(f, best) {
+func extreme(better func(a, b float64) bool) lua.Go {
+	return func(L *lua.State) int {
+		best := L.CheckNumber(1)
+		for i := 2; i <= L.Top(); i++ {
+			if f := L.CheckNumber(i); better(f, best) {
 				best = f
 			}
 		}
-		L.Push(lua.LNumber(best))
+		L.Push(lua.Number(best))
 		return 1
 	}
 }

@@ -137,3 +137,22 @@ func BenchmarkFinishJob(b *testing.B) {
 		b.Fatalf("%q", w.Buf)
 	}
 }
+
+// BenchmarkLanguage has scripts without commands.
+func BenchmarkLanguage(b *testing.B) {
+	for name, text := range map[string]string{
+		"arithmetic": "local s = 0 for i = 1, 10000 do s = (s + i * 3) % 1009 end return s",
+		"texts":      "local n = 0 for i = 1, 1000 do local k = 'job:' .. i .. ':lock' n = n + #k:sub(5):upper() + k:find(':', 5, true) end return n",
+		"tables":     "local t = {} for i = 1, 10000 do local k = i % 100 t[k] = (t[k] or 0) + 1 end local n = 0 for _, v in pairs(t) do n = n + v end return n",
+		"calls":      "local function f(n) if n < 2 then return n end return f(n - 1) + f(n - 2) end return f(17)",
+	} {
+		b.Run(name, func(b *testing.B) {
+			e := New()
+			for b.Loop() {
+				if reply := run(e, text, 5*time.Second); reply[0] != ':' {
+					b.Fatal(reply)
+				}
+			}
+		})
+	}
+}

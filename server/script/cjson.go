@@ -1,13 +1,15 @@
 package script
 
 import (
+	"fmt"
 	"math"
+	"slices"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
-// jsonNull is cjson.null. It stands for null, because a table cannot hold nil.
-var jsonNull = &lua.LUserData{Metatable: lua.LNil}
+// deepestJSON bounds the nesting of JSON, whatever the settings say.
+const deepestJSON = 8000
 
 // jsonSettings are the settings of cjson. Each script begins with jsonDefaults. cjson.new makes a
 // library with settings of its own.
@@ -28,24 +30,24 @@ var jsonDefaults = jsonSettings{sparseRatio: 2, sparseSafe: 10, encodeDepth: 100
 const arrayMark = "__is_cjson_array"
 
 // newJSON adds the functions of cjson to t. They use the given settings.
-func newJSON(L *lua.LState, t *lua.LTable, s *jsonSettings) {
-	L.SetFuncs(t, map[string]lua.LGFunction{
+func newJSON(L *lua.State, t *lua.Table, s *jsonSettings) {
+	setFunctions(L, t, map[string]lua.Go{
 		"encode": s.encode,
 		"decode": s.decode,
-		"new": func(L *lua.LState) int {
-			own, settings := L.NewTable(), jsonDefaults
+		"new": func(L *lua.State) int {
+			own, settings := L.NewTable(0, 0), jsonDefaults
 			newJSON(L, own, &settings)
-			L.Push(own)
+			L.Push(own.Value())
 			return 1
 		},
-		"encode_sparse_array": func(L *lua.LState) int {
+		"encode_sparse_array": func(L *lua.State) int {
 			most(L, 3)
 			s.convertSparse = optSwitch(L, 1, s.convertSparse)
 			s.sparseRatio = optWithin(L, 2, s.sparseRatio, 0, math.MaxInt32)
 			s.sparseSafe = optWithin(L, 3, s.sparseSafe, 0, math.MaxInt32)
-			L.Push(lua.LBool(s.convertSparse))
-			L.Push(lua.LNumber(s.sparseRatio))
-			L.Push(lua.LNumber(s.sparseSafe))
+			L.Push(lua.Bool(s.convertSparse))
+			L.Push(lua.Number(s.sparseRatio))
+			L.Push(lua.Number(s.sparseSafe))
 			return 3
 		},
 		"encode_max_depth":           intSetting(&s.encodeDepth, math.MaxInt32),
@@ -54,43 +56,79 @@ func newJSON(L *lua.LState, t *lua.LTable, s *jsonSettings) {
 		"encode_keep_buffer":         switchSetting(&s.keepBuffer),
 		"decode_invalid_numbers":     switchSetting(&s.invalidDecoded),
 		"decode_array_with_array_mt": switchSetting(&s.markEmpty),
-		"encode_invalid_numbers": func(L *lua.LState) int {
+		"encode_invalid_numbers": func(L *lua.State) int {
 			most(L, 1)
 			s.invalidEncoded = optChoice(L, 1, s.invalidEncoded, "off", "on", "null")
 			if s.invalidEncoded == 2 {
-				L.Push(lua.LString("null"))
+				L.Push(lua.String("null"))
 			} else {
-				L.Push(lua.LBool(s.invalidEncoded == 1))
+				L.Push(lua.Bool(s.invalidEncoded == 1))
 			}
 			return 1
 		},
 	})
-	t.RawSetString("null", jsonNull)
-	t.RawSetString("_NAME", lua.LString("cjson"))
-	t.RawSetString("_VERSION", lua.LString("2.1.0"))
+	L.SetField(t, "null", lua.Null)
+	L.SetField(t, "_NAME", lua.String("cjson"))
+	L.SetField(t, "_VERSION", lua.String("2.1.0"))
 }
 
 // most raises an error if the call has more than n arguments.
-func most(L *lua.LState, n int) {
-	if L.GetTop() > n {
-		argError(L, n+1, "found too many arguments")
+func most(L *lua.State, n int) {
+	if L.Top() > n {
+		L.ArgError(n+1, "found too many arguments")
 	}
 }
 
-func intSetting(setting *int, greatest int) lua.LGFunction {
-	return func(L *lua.LState) int {
+func intSetting(setting *int, greatest int) lua.Go {
+	return func(L *lua.State) int {
 		most(L, 1)
 		*setting = optWithin(L, 1, *setting, 1, greatest)
-		L.Push(lua.LNumber(*setting))
+		L.Push(lua.Number(*setting))
 		return 1
 	}
 }
 
-func switchSetting(setting *bool) lua.LGFunction {
-	return func(L *lua.LState) int {
+func switchSetting(setting *bool) lua.Go {
+	return func(L *lua.State) int {
 		most(L, 1)
 		*setting = optSwitch(L, 1, *setting)
-		L.Push(lua.LBool(*setting))
+		L.Push(lua.Bool(*setting))
 		return 1
 	}
+}
+
+// optWithin returns an optional integer, which must be between least and greatest.
+func optWithin(L *lua.State, n, otherwise, least, greatest int) int {
+	i := L.OptInt(n, otherwise)
+	if i < least || i > greatest {
+		L.ArgError(1, fmt.Sprintf("expected integer between %d and %d", least, greatest))
+	}
+	return i
+}
+
+// optChoice returns the index of an optional argument in words. false and true stand for the first
+// and the second word.
+func optChoice(L *lua.State, n, otherwise int, words ...string) int {
+	switch L.Get(n) {
+	case lua.Nil:
+		return otherwise
+	case lua.False:
+		return 0
+	case lua.True:
+		return 1
+	}
+	word := L.CheckString(n)
+	i := slices.Index(words, word)
+	if i < 0 {
+		L.ArgError(n, "invalid option '"+word+"'")
+	}
+	return i
+}
+
+func optSwitch(L *lua.State, n int, otherwise bool) bool {
+	i := 0
+	if otherwise {
+		i = 1
+	}
+	return optChoice(L, n, i, "off", "on") == 1
 }

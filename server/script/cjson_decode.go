@@ -4,18 +4,18 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // jsonReader parses the texts that lua-cjson accepts. They are a superset of JSON: strings may
 // contain any byte but 0, and numbers may be written as in C.
 type jsonReader struct {
 	*jsonSettings
-	L     *lua.LState
+	L     *lua.State
 	text  string
 	at    int // position of the next token, or of an error in the present one
 	steps int
-	empty *lua.LTable // metatable of empty lists, if they get one
+	empty *lua.Table // metatable of empty lists, if they get one
 }
 
 // Kinds of tokens, with their names in errors.
@@ -34,16 +34,16 @@ const (
 type jsonToken struct {
 	kind  string
 	at    int
-	value lua.LValue
+	value lua.Value
 }
 
-func (s *jsonSettings) decode(L *lua.LState) int {
-	if L.GetTop() != 1 {
-		argError(L, 1, "expected 1 argument")
+func (s *jsonSettings) decode(L *lua.State) int {
+	if L.Top() != 1 {
+		L.ArgError(1, "expected 1 argument")
 	}
-	r := jsonReader{jsonSettings: s, L: L, text: checkText(L, 1)}
+	r := jsonReader{jsonSettings: s, L: L, text: L.CheckString(1)}
 	if len(r.text) >= 2 && (r.text[0] == 0 || r.text[1] == 0) {
-		fail(L, "JSON parser does not support UTF-16 or UTF-32")
+		L.Fail("JSON parser does not support UTF-16 or UTF-32")
 	}
 	v := r.value(r.next(), 1)
 	r.want(r.next(), textEnd, "the end")
@@ -54,7 +54,7 @@ func (s *jsonSettings) decode(L *lua.LState) int {
 // want ends the script with an error if a token is not of the given kind.
 func (r *jsonReader) want(t jsonToken, kind, name string) {
 	if t.kind != kind {
-		fail(r.L, "Expected %s but found %s at character %d", name, t.kind, t.at+1)
+		r.L.Fail("Expected %s but found %s at character %d", name, t.kind, t.at+1)
 	}
 }
 
@@ -69,7 +69,7 @@ func (r *jsonReader) byteAt(i int) byte {
 // next reads a token. For an invalid token, the field kind holds the description of the error.
 func (r *jsonReader) next() jsonToken {
 	if r.steps++; r.steps%stepsPerLook == 0 {
-		goOn(r.L)
+		r.L.Poll()
 	}
 	for strings.IndexByte(" \t\n\r", r.byteAt(r.at)) >= 0 {
 		r.at++
@@ -103,10 +103,10 @@ func (r *jsonReader) next() jsonToken {
 // word reads a number, true, false or null.
 func (r *jsonReader) word(t jsonToken) jsonToken {
 	rest := r.text[r.at:]
-	for word, value := range map[string]lua.LValue{"true": lua.LTrue, "false": lua.LFalse, "null": jsonNull} {
+	for i, word := range [...]string{"true", "false", "null"} {
 		if strings.HasPrefix(rest, word) {
 			r.at += len(word)
-			return jsonToken{otherValue, t.at, value}
+			return jsonToken{otherValue, t.at, [...]lua.Value{lua.True, lua.False, lua.Null}[i]}
 		}
 	}
 	plain := rest[0] == '-' || '0' <= rest[0] && rest[0] <= '9'
@@ -118,13 +118,13 @@ func (r *jsonReader) word(t jsonToken) jsonToken {
 		t.kind = "invalid token"
 		return t
 	}
-	f, size := readNumber(rest)
+	f, size := lua.ReadNumber(rest)
 	if size == 0 {
 		t.kind = "invalid number"
 		return t
 	}
 	r.at += size
-	return jsonToken{otherValue, t.at, lua.LNumber(f)}
+	return jsonToken{otherValue, t.at, lua.Number(f)}
 }
 
 // isOddNumber reports whether a text begins like a number that JSON does not allow.
@@ -154,7 +154,7 @@ func (r *jsonReader) string() jsonToken {
 			if b != nil {
 				text = string(append(b, text...))
 			}
-			return jsonToken{stringToken, begin, lua.LString(text)}
+			return jsonToken{stringToken, begin, lua.String(text)}
 		case '\\':
 			b = append(b, r.text[from:r.at]...)
 			var problem string
@@ -217,15 +217,15 @@ func (r *jsonReader) hex(at int) (n rune) {
 }
 
 // value returns the value that begins with the token t.
-func (r *jsonReader) value(t jsonToken, depth int) lua.LValue {
+func (r *jsonReader) value(t jsonToken, depth int) lua.Value {
 	if t.kind == stringToken || t.kind == otherValue {
 		return t.value
 	}
 	if t.kind != objectBegin {
 		r.want(t, listBegin, "value")
 	}
-	if depth > r.decodeDepth {
-		fail(r.L, "Found too many nested data structures (%d) at character %d", depth, r.at)
+	if depth > min(r.decodeDepth, deepestJSON) {
+		r.L.Fail("Found too many nested data structures (%d) at character %d", depth, r.at)
 	}
 	if t.kind == objectBegin {
 		return r.object(depth)
@@ -233,42 +233,42 @@ func (r *jsonReader) value(t jsonToken, depth int) lua.LValue {
 	return r.list(depth)
 }
 
-func (r *jsonReader) object(depth int) lua.LValue {
-	v := r.L.NewTable()
+func (r *jsonReader) object(depth int) lua.Value {
+	v := r.L.NewTable(0, 0)
 	t := r.next()
 	if t.kind == objectEnd {
-		return v
+		return v.Value()
 	}
 	for {
 		r.want(t, stringToken, "object key string")
-		key := string(t.value.(lua.LString))
+		key := t.value
 		r.want(r.next(), colon, "colon")
-		v.RawSetString(key, r.value(r.next(), depth+1))
+		r.L.Set(v, key, r.value(r.next(), depth+1))
 		if t = r.next(); t.kind == objectEnd {
-			return v
+			return v.Value()
 		}
 		r.want(t, comma, "comma or object end")
 		t = r.next()
 	}
 }
 
-func (r *jsonReader) list(depth int) lua.LValue {
-	v := r.L.NewTable()
+func (r *jsonReader) list(depth int) lua.Value {
+	v := r.L.NewTable(0, 0)
 	t := r.next()
 	if t.kind == listEnd {
 		if r.markEmpty {
 			if r.empty == nil {
-				r.empty = r.L.NewTable()
-				r.empty.RawSetString(arrayMark, lua.LTrue)
+				r.empty = r.L.NewTable(0, 0)
+				r.L.SetField(r.empty, arrayMark, lua.True)
 			}
-			v.Metatable = r.empty
+			v.Meta = r.empty
 		}
-		return v
+		return v.Value()
 	}
 	for {
-		v.Append(r.value(t, depth+1))
+		r.L.Append(v, r.value(t, depth+1))
 		if t = r.next(); t.kind == listEnd {
-			return v
+			return v.Value()
 		}
 		r.want(t, comma, "comma or array end")
 		t = r.next()

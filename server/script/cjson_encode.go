@@ -4,74 +4,71 @@ import (
 	"math"
 	"strconv"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // jsonWriter writes a value as lua-cjson does.
 type jsonWriter struct {
 	*jsonSettings
-	L *lua.LState
+	L *lua.State
 	b []byte
 }
 
-func (s *jsonSettings) encode(L *lua.LState) int {
-	if L.GetTop() != 1 {
-		argError(L, 1, "expected 1 argument")
+func (s *jsonSettings) encode(L *lua.State) int {
+	if L.Top() != 1 {
+		L.ArgError(1, "expected 1 argument")
 	}
 	w := jsonWriter{s, L, nil}
 	w.value(L.Get(1), 1)
-	L.Push(lua.LString(w.b))
+	L.Push(lua.Bytes(w.b))
 	return 1
 }
 
-func (w *jsonWriter) refuse(v lua.LValue, why string) {
-	fail(w.L, "Cannot serialise %s: %s", v.Type(), why)
+func (w *jsonWriter) refuse(v lua.Value, why string) {
+	w.L.Fail("Cannot serialise %s: %s", v.Kind(), why)
 }
 
-func (w *jsonWriter) value(v lua.LValue, depth int) {
-	switch v := v.(type) {
-	case lua.LString:
-		w.text(string(v))
-	case lua.LNumber:
+func (w *jsonWriter) value(v lua.Value, depth int) {
+	switch t := v.AsTable(); v.Kind() {
+	case lua.StringKind:
+		w.text(v.String())
+	case lua.NumberKind:
 		w.number(v)
-	case lua.LBool:
-		w.b = strconv.AppendBool(w.b, bool(v))
-	case *lua.LNilType:
+	case lua.BoolKind:
+		w.b = strconv.AppendBool(w.b, v.IsTrue())
+	case lua.NilKind, lua.UserKind:
 		w.b = append(w.b, "null"...)
-	case *lua.LTable:
-		goOn(w.L)
-		if depth > w.encodeDepth {
-			fail(w.L, "Cannot serialise, excessive nesting (%d)", depth)
+	case lua.TableKind:
+		if w.L.Poll(); depth > min(w.encodeDepth, deepestJSON) {
+			w.L.Fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
-		if n := w.listLength(v); n > 0 || n == 0 && isMarkedList(v) {
-			w.list(v, n, depth)
+		if n := w.listLength(t); n > 0 || n == 0 && isMarkedList(t) {
+			w.list(t, n, depth)
 		} else {
-			w.object(v, depth)
+			w.object(t, depth)
 		}
 	default:
-		if v != jsonNull {
-			w.refuse(v, "type not supported")
-		}
-		w.b = append(w.b, "null"...)
+		w.refuse(v, "type not supported")
 	}
 	if len(w.b) > longestBytes {
-		fail(w.L, errTooLarge)
+		w.L.Fail(lua.TooLarge)
 	}
 }
 
 // listLength returns the highest index of a table whose keys are all positive integers, -1 for any
 // other table.
-func (w *jsonWriter) listLength(t *lua.LTable) int {
+func (w *jsonWriter) listLength(t *lua.Table) int {
 	highest, n, list := 0, 0, true
-	t.ForEach(func(key, _ lua.LValue) {
-		f, ok := key.(lua.LNumber)
-		if list = list && ok && f >= 1 && f == lua.LNumber(math.Trunc(float64(f))); list {
-			highest, n = max(highest, int(f)), n+1
+	for key := range t.All {
+		f, _ := key.AsNumber()
+		if list = f >= 1 && f == math.Trunc(f); !list {
+			break
 		}
-	})
+		highest, n = max(highest, int(f)), n+1
+	}
 	if list && w.sparseRatio > 0 && highest > w.sparseSafe && highest > n*w.sparseRatio {
 		if list = false; !w.convertSparse {
-			w.refuse(t, "excessively sparse array")
+			w.refuse(t.Value(), "excessively sparse array")
 		}
 	}
 	if !list {
@@ -80,33 +77,34 @@ func (w *jsonWriter) listLength(t *lua.LTable) int {
 	return highest
 }
 
-func isMarkedList(t *lua.LTable) bool {
-	meta, ok := t.Metatable.(*lua.LTable)
-	return ok && lua.LVAsBool(meta.RawGetString(arrayMark))
-}
+func isMarkedList(t *lua.Table) bool { return t.Meta != nil && t.Meta.Field(arrayMark).IsTrue() }
 
-func (w *jsonWriter) list(t *lua.LTable, n, depth int) {
+func (w *jsonWriter) list(t *lua.Table, n, depth int) {
 	w.b = append(w.b, '[')
 	for i := 1; i <= n; i++ {
 		if i > 1 {
 			w.b = append(w.b, ',')
 		}
 		if i%stepsPerLook == 0 {
-			goOn(w.L)
+			w.L.Poll()
 		}
-		w.value(rawInt(t, i), depth+1)
+		w.value(t.At(i), depth+1)
 	}
 	w.b = append(w.b, ']')
 }
 
 // object writes the fields in the order in which they were set.
-func (w *jsonWriter) object(t *lua.LTable, depth int) {
+func (w *jsonWriter) object(t *lua.Table, depth int) {
 	w.b = append(w.b, '{')
-	for key, value := t.Next(lua.LNil); key != lua.LNil; {
-		switch key := key.(type) {
-		case lua.LString:
-			w.text(string(key))
-		case lua.LNumber:
+	start := len(w.b)
+	for key, value := range t.All {
+		if len(w.b) > start {
+			w.b = append(w.b, ',')
+		}
+		switch key.Kind() {
+		case lua.StringKind:
+			w.text(key.String())
+		case lua.NumberKind:
 			w.b = append(w.b, '"')
 			w.number(key)
 			w.b = append(w.b, '"')
@@ -115,15 +113,12 @@ func (w *jsonWriter) object(t *lua.LTable, depth int) {
 		}
 		w.b = append(w.b, ':')
 		w.value(value, depth+1)
-		if key, value = t.Next(key); key != lua.LNil {
-			w.b = append(w.b, ',')
-		}
 	}
 	w.b = append(w.b, '}')
 }
 
-func (w *jsonWriter) number(v lua.LNumber) {
-	f := float64(v)
+func (w *jsonWriter) number(v lua.Value) {
+	f, _ := v.AsNumber()
 	switch invalid := math.IsNaN(f) || math.IsInf(f, 0); {
 	case invalid && w.invalidEncoded == 0:
 		w.refuse(v, "must not be NaN or Inf")
@@ -132,7 +127,7 @@ func (w *jsonWriter) number(v lua.LNumber) {
 	case math.IsNaN(f):
 		w.b = append(w.b, "nan"...)
 	default:
-		w.b = appendRounded(w.b, f, w.precision)
+		w.b = lua.AppendRounded(w.b, f, w.precision)
 	}
 }
 
@@ -162,7 +157,7 @@ func (w *jsonWriter) text(s string) {
 			}
 		}
 		if i%piece == 0 && len(b) > longestBytes { // b can become six times as long as s
-			fail(w.L, errTooLarge)
+			w.L.Fail(lua.TooLarge)
 		}
 	}
 	w.b = append(b, '"')

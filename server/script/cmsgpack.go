@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // cmsgpack encodes values as MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md).
@@ -20,57 +20,58 @@ const (
 	trustedSize = 32
 )
 
-func msgpackFunctions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{
+func msgpackFunctions() map[string]lua.Go {
+	return map[string]lua.Go{
 		"pack":   msgpackPack,
-		"unpack": func(L *lua.LState) int { return msgpackUnpack(L, 0, 0) },
-		"unpack_one": func(L *lua.LState) int {
-			return msgpackUnpack(L, 1, optLong(L, 2, 0))
+		"unpack": func(L *lua.State) int { return msgpackUnpack(L, 0, 0) },
+		"unpack_one": func(L *lua.State) int {
+			return msgpackUnpack(L, 1, L.OptLong(2, 0))
 		},
-		"unpack_limit": func(L *lua.LState) int {
-			limit := checkLong(L, 2)
-			return msgpackUnpack(L, limit, optLong(L, 3, 0))
+		"unpack_limit": func(L *lua.State) int {
+			limit := L.CheckLong(2)
+			return msgpackUnpack(L, limit, L.OptLong(3, 0))
 		},
 	}
 }
 
-func msgpackPack(L *lua.LState) int {
-	if L.GetTop() == 0 {
-		argError(L, 0, "MessagePack pack needs input.")
+func msgpackPack(L *lua.State) int {
+	if L.Top() == 0 {
+		L.ArgError(0, "MessagePack pack needs input.")
 	}
 	w := msgpackWriter{L: L}
-	for i := 1; i <= L.GetTop(); i++ {
+	for i := 1; i <= L.Top(); i++ {
 		w.value(L.Get(i), 0)
 	}
-	L.Push(lua.LString(w.b))
+	L.Push(lua.Bytes(w.b))
 	return 1
 }
 
 type msgpackWriter struct {
-	L *lua.LState
+	L *lua.State
 	b []byte
 }
 
-func (w *msgpackWriter) value(v lua.LValue, depth int) {
-	text, _ := v.(lua.LString)
+func (w *msgpackWriter) value(v lua.Value, depth int) {
+	text, _ := v.AsString()
 	if len(w.b)+len(text) > longestBytes {
-		fail(w.L, errTooLarge)
+		w.L.Fail(lua.TooLarge)
 	}
-	switch v := v.(type) {
-	case lua.LString:
-		w.size(len(v), 0xa0, 32, 0xd9)
-		w.b = append(w.b, v...)
-	case lua.LNumber:
-		w.number(float64(v))
-	case lua.LBool:
-		if v {
+	switch v.Kind() {
+	case lua.StringKind:
+		w.size(len(text), 0xa0, 32, 0xd9)
+		w.b = append(w.b, text...)
+	case lua.NumberKind:
+		f, _ := v.AsNumber()
+		w.number(f)
+	case lua.BoolKind:
+		if v.IsTrue() {
 			w.b = append(w.b, 0xc3)
 		} else {
 			w.b = append(w.b, 0xc2)
 		}
-	case *lua.LTable:
+	case lua.TableKind:
 		if depth < deepestPacked {
-			w.table(v, depth+1)
+			w.table(v.AsTable(), depth+1)
 			return
 		}
 		w.b = append(w.b, 0xc0)
@@ -129,25 +130,25 @@ func (w *msgpackWriter) number(f float64) {
 }
 
 // table writes a list if the keys are the numbers from 1 to the number of entries, else a map.
-func (w *msgpackWriter) table(t *lua.LTable, depth int) {
-	goOn(w.L)
+func (w *msgpackWriter) table(t *lua.Table, depth int) {
+	w.L.Poll()
 	highest, n, list := 0, 0, true
-	t.ForEach(func(key, _ lua.LValue) {
+	for key := range t.All {
 		n++
-		i, ok := key.(lua.LNumber)
-		if list = list && ok && i > 0 && i == lua.LNumber(int32(i)); list {
+		i, _ := key.AsNumber()
+		if list = list && i > 0 && i == float64(int32(i)); list {
 			highest = max(highest, int(i))
 		}
-	})
+	}
 	if list && highest == n {
 		w.size(n, 0x90, 16, 0xdc)
 		for i := 1; i <= n; i++ {
-			w.value(rawInt(t, i), depth)
+			w.value(t.At(i), depth)
 		}
 		return
 	}
 	w.size(n, 0x80, 16, 0xde)
-	for key, value := t.Next(lua.LNil); key != lua.LNil; key, value = t.Next(key) {
+	for key, value := range t.All {
 		w.value(key, depth)
 		w.value(value, depth)
 	}
@@ -156,48 +157,43 @@ func (w *msgpackWriter) table(t *lua.LTable, depth int) {
 // msgpackUnpack decodes at most limit values from a text, starting at offset. It returns the offset
 // of the next value (-1 at the end of the text), followed by the values. With neither limit nor
 // offset it returns all values and no offset.
-func msgpackUnpack(L *lua.LState, limit, offset int) int {
-	text := checkText(L, 1)
+func msgpackUnpack(L *lua.State, limit, offset int) int {
+	text := L.CheckString(1)
 	switch {
 	case offset < 0 || limit < 0:
-		fail(L, "Invalid request to unpack with offset of %d and limit of %d.", int32(offset), int32(len(text)))
+		L.Fail("Invalid request to unpack with offset of %d and limit of %d.", int32(offset), int32(len(text)))
 	case offset > len(text):
-		fail(L, "Start offset %d greater than input length %d.", int32(offset), len(text))
+		L.Fail("Start offset %d greater than input length %d.", int32(offset), len(text))
 	}
 	all := limit == 0 && offset == 0
 	r := msgpackReader{L: L, b: text[offset:]}
-	var values []lua.LValue
-	for len(r.b) > 0 && (all || len(values) < limit) {
-		if len(values) >= mostValues-1024 {
-			fail(L, errManyValues)
+	n := 0
+	for L.SetTop(1); len(r.b) > 0 && (all || n < limit); n++ {
+		if n >= mostValues {
+			L.Fail(errManyValues)
 		}
-		values = append(values, r.value(0))
+		L.Push(r.value(0))
 	}
-	L.SetTop(0)
-	if !all {
-		next := len(text) - len(r.b)
-		if len(r.b) == 0 {
-			next = -1
-		}
-		L.Push(lua.LNumber(next))
+	if all {
+		return n
 	}
-	for _, v := range values {
-		L.Push(v)
+	if L.Replace(1, lua.Number(len(text)-len(r.b))); len(r.b) == 0 {
+		L.Replace(1, lua.Number(-1))
 	}
-	return L.GetTop()
+	return n + 1
 }
 
 const errManyValues = "stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)"
 
 type msgpackReader struct {
-	L     *lua.LState
+	L     *lua.State
 	b     string // remaining text
 	steps int
 }
 
 func (r *msgpackReader) take(n int) string {
 	if n > len(r.b) {
-		fail(r.L, "Missing bytes in input.")
+		r.L.Fail("Missing bytes in input.")
 	}
 	taken := r.b[:n]
 	r.b = r.b[n:]
@@ -212,72 +208,65 @@ func (r *msgpackReader) number(size int) (n uint64) {
 	return n
 }
 
-func (r *msgpackReader) value(depth int) lua.LValue {
+func (r *msgpackReader) value(depth int) lua.Value {
 	if r.steps++; r.steps%stepsPerLook == 0 {
-		goOn(r.L)
+		r.L.Poll()
 	}
 	if depth > deepestUnpacked {
-		fail(r.L, "stack overflow (in function mp_decode_to_lua_array)")
+		r.L.Fail("stack overflow (in function mp_decode_to_lua_array)")
 	}
 	first := r.take(1)[0]
 	switch {
 	case first < 0x80 || first >= 0xe0:
-		return lua.LNumber(int8(first))
+		return lua.Number(int8(first))
 	case first < 0x90:
 		return r.table(int(first&15), depth)
 	case first < 0xa0:
 		return r.list(int(first&15), depth)
 	case first < 0xc0:
-		return lua.LString(r.take(int(first & 31)))
+		return lua.String(r.take(int(first & 31)))
 	}
 	switch first {
 	case 0xc0:
-		return lua.LNil
+		return lua.Nil
 	case 0xc2, 0xc3:
-		return lua.LBool(first == 0xc3)
+		return lua.Bool(first == 0xc3)
 	case 0xca:
-		return lua.LNumber(math.Float32frombits(uint32(r.number(4))))
+		return lua.Number(math.Float32frombits(uint32(r.number(4))))
 	case 0xcb:
-		return lua.LNumber(math.Float64frombits(r.number(8)))
+		return lua.Number(math.Float64frombits(r.number(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
-		return lua.LNumber(int64(r.number(1 << (first - 0xcc)))) // Lua has signed numbers of 8 bytes
+		return lua.Number(int64(r.number(1 << (first - 0xcc)))) // Lua has signed numbers of 8 bytes
 	case 0xd0, 0xd1, 0xd2, 0xd3:
 		size := 1 << (first - 0xd0)
 		unused := 64 - 8*size
-		return lua.LNumber(int64(r.number(size)<<unused) >> unused)
+		return lua.Number(int64(r.number(size)<<unused) >> unused)
 	case 0xd9, 0xda, 0xdb:
-		return lua.LString(r.take(int(r.number(1 << (first - 0xd9)))))
+		return lua.String(r.take(int(r.number(1 << (first - 0xd9)))))
 	case 0xdc, 0xdd:
 		return r.list(int(r.number(2<<(first-0xdc))), depth)
 	case 0xde, 0xdf:
 		return r.table(int(r.number(2<<(first-0xde))), depth)
 	}
-	fail(r.L, "Bad data format in input.")
-	return nil
+	r.L.Fail("Bad data format in input.")
+	return lua.Nil
 }
 
-func (r *msgpackReader) list(n, depth int) lua.LValue {
-	t := r.L.CreateTable(min(n, trustedSize), 0)
+func (r *msgpackReader) list(n, depth int) lua.Value {
+	t := r.L.NewTable(0, 0)
 	for i := range n {
-		if v := r.value(depth + 1); v != lua.LNil {
-			t.RawSet(lua.LNumber(i+1), v)
-		}
+		r.L.SetAt(t, i+1, r.value(depth+1))
 	}
-	return t
+	return t.Value()
 }
 
-func (r *msgpackReader) table(n, depth int) lua.LValue {
-	t := r.L.CreateTable(0, min(n, trustedSize))
+func (r *msgpackReader) table(n, depth int) lua.Value {
+	t := r.L.NewTable(0, min(n, trustedSize))
 	for range n {
 		key := r.value(depth + 1)
 		value := r.value(depth + 1)
-		switch {
-		case key == lua.LNil:
-			r.L.Error(lua.LString("table index is nil"), 0)
-		case key != key: //nolint:staticcheck // a number that equals none
-			r.L.Error(lua.LString("table index is NaN"), 0)
-		}
-		t.RawSet(key, value)
+		r.L.CheckKey(key)
+		r.L.Set(t, key, value)
 	}
-	return t
+	return t.Value()
 }

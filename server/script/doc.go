@@ -2,9 +2,8 @@
 //
 //	EVAL text ──▶ Engine.Load ──▶ Script ──▶ Engine.Run ──redis.call──▶ Run.Call ──▶ the shard
 //
-// The language is Lua 5.1 as gopher-lua has it. What scripts see besides it (redis.*, cjson, KEYS, ARGV, how replies become values and
+// The language is Lua 5.1 (package lua). What scripts see besides it (redis.*, cjson, KEYS, ARGV, how replies become values and
 // values replies) is Redis's: https://redis.io/docs/latest/develop/programmability/lua-api.
 //
-// One interpreter serves all scripts, one at a time. No script can change what the next one finds: see env.go. So what it finds
-// is a part of its program: see bind.go.
+// One interpreter serves all scripts, one at a time. No script can change what the next one finds: see env.go.
 package script

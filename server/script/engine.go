@@ -4,14 +4,9 @@ import (
 	"container/list"
 	"crypto/sha1"
 	"encoding/hex"
-	"errors"
-	"fmt"
-	"strings"
-
-	lua "github.com/yuin/gopher-lua"
-	"github.com/yuin/gopher-lua/parse"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 const (
@@ -36,10 +31,8 @@ type Script struct {
 	Text  string
 	Flags Flags
 
-	proto *lua.FunctionProto
-	bound *lua.FunctionProto // proto with what it finds in an environment
-	env   *environment       // the one that bound is for
-	place *list.Element      // among those that came with EVAL; nil: loaded
+	main  *lua.Function
+	place *list.Element // among those that came with EVAL; nil: loaded
 }
 
 // Engine keeps scripts and runs them. Owner: whoever holds the node's lock.
@@ -62,15 +55,7 @@ func New() *Engine {
 
 // Flush forgets all scripts (SCRIPT FLUSH).
 func (e *Engine) Flush() {
-	e.byText, e.bySHA, e.evals, e.bytes, e.env, e.declare = map[string]*Script{}, map[string]*Script{}, list.New(), 0, nil, 0
-}
-
-// dropEnvironment has one made for the next script. No other may hold on to this one, which may have a lot of memory.
-func (e *Engine) dropEnvironment() {
-	e.env = nil
-	for _, s := range e.bySHA {
-		s.bound, s.env = nil, nil
-	}
+	e.byText, e.bySHA, e.evals, e.bytes, e.declare = map[string]*Script{}, map[string]*Script{}, list.New(), 0, 0
 }
 
 // Load returns the script with a text, compiled. keep makes it stay until Flush (SCRIPT LOAD); otherwise it goes when 500 others have been
@@ -86,7 +71,7 @@ func (e *Engine) Load(text []byte, keep bool) (*Script, error) {
 	case keep && e.bytes+len(text) > maxBytes:
 		return nil, errTooMany
 	}
-	s, err := compile(string(text))
+	s, err := e.compile(string(text))
 	if err != nil {
 		return nil, err
 	}
@@ -155,73 +140,20 @@ func (e *Engine) Figures() (scripts int, bytes, evicted int64) {
 	return len(e.bySHA), int64(e.bytes), e.evicted
 }
 
-// programFor returns the program of the script for an environment.
-func (s *Script) programFor(v *environment) *lua.FunctionProto {
-	if s.env != v {
-		s.bound, s.env = v.bind(s.proto), v
-	}
-	return s.bound
-}
-
-// unbind has the script be as it was compiled, as long as its environment is there.
-func (s *Script) unbind() {
-	if s.bound != s.proto {
-		unbind(s.bound)
-		s.bound = s.proto
-	}
-}
-
-func compile(text string) (*Script, error) {
+func (e *Engine) compile(text string) (*Script, error) {
 	sum := sha1.Sum([]byte(text))
 	s := &Script{SHA: hex.EncodeToString(sum[:]), Text: text}
 	code, err := s.readShebang()
 	if err != nil {
 		return nil, err
 	}
-	if s.proto, err = compileCode(code, sourceName); err != nil {
+	if e.env == nil {
+		e.env = newEnvironment()
+	}
+	program, err := e.env.state.Compile(code, sourceName, true)
+	if err != nil {
 		return nil, resp.Error("ERR Error compiling script (new function): " + err.Error()).Safe()
 	}
+	s.main = program.Function(e.env.globals)
 	return s, nil
-}
-
-// compileCode compiles a program that errors shall call name.
-func compileCode(code, name string) (proto *lua.FunctionProto, err error) {
-	if len(code) > maxText {
-		return nil, errTooLong
-	}
-	defer func() {
-		if reason := recover(); reason != nil { // a defect of the compiler's, which has changed nothing here
-			proto, err = nil, fmt.Errorf("%s: %v", name, reason)
-		}
-	}()
-	chunk, err := parse.Parse(strings.NewReader(code), name)
-	if err == nil {
-		err = mend(chunk)
-	}
-	if err == nil {
-		proto, err = lua.Compile(chunk, name)
-	}
-	if err != nil {
-		return nil, errors.New(syntaxError(code, name, err))
-	}
-	proto.IsVarArg &^= lua.VarArgNeedsArg // a table of arguments, from before Lua 5.1, which costs as much as all else of a short script
-	return proto, nil
-}
-
-// syntaxError says where a program is no Lua, in Lua's own words where there are some.
-func syntaxError(code, name string, err error) string {
-	var syntax *parse.Error
-	var meaning *lua.CompileError
-	switch {
-	case errors.As(err, &meaning):
-		return fmt.Sprintf("%s:%d: %s", name, meaning.Line, meaning.Message)
-	case !errors.As(err, &syntax):
-		return err.Error()
-	}
-	line, near := syntax.Pos.Line, syntax.Token
-	if line == parse.EOF {
-		line, near = 1+strings.Count(code, "\n"), "<eof>"
-	}
-	message := strings.Replace(syntax.Message, "syntax error", "unexpected symbol", 1)
-	return fmt.Sprintf("%s:%d: %s near '%s'", name, line, message, near)
 }

@@ -5,195 +5,113 @@ import (
 	"math/rand/v2"
 	"time"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
-// environment is the interpreter and what every script finds in it. Scripts see tables that show the libraries and cannot be changed:
-// a script that could put a function of its own in the place of redis.call would change what all later ones do. gopher-lua has no tables
-// that are read only, so these are empty ones whose metatable leads to the real ones, and what writes without asking metatables asks here.
+// environment is the interpreter and what every script finds in it. The globals and the libraries
+// are locked: a script that could replace redis.call would change what all later ones do.
 type environment struct {
-	state   *lua.LState
-	globals *lua.LTable // the real ones
-	view    *lua.LTable // what scripts see of them
+	state   *lua.State
+	globals *lua.Table
 	random  *rand.Rand
-	guarded *lua.LFunction
 	json    jsonSettings // those of cjson
 	dog     *watchdog
 
-	run    *Run        // the one under way
-	script *Script     // that it is of
-	keys   *lua.LTable // KEYS and ARGV: the same tables for all scripts, filled for each
-	args   *lua.LTable
+	run        *Run      // the one under way
+	keys, args lua.Table // KEYS and ARGV: the same tables for all scripts, filled for each
 
 	// What commands of scripts need again and again.
-	texts     texts
 	room      []byte // of the last one's arguments
 	arguments [][]byte
 	replies   []byte
 }
 
-const (
-	errReadOnly = "Attempt to modify a readonly table"
-	lockMark    = lua.LString("locked") // what getmetatable tells of a table that cannot be changed
-	callDepth   = 8000
-	mostValues  = 1 << 17 // on the stack of a script: unpack and long argument lists; Lua has 8000 of these
-)
+// mostValues bounds the results of one function, such as unpack. Lua allows 8000.
+const mostValues = 1 << 17
 
 // longestBytes bounds each string. Only tests change it.
 var longestBytes = 512 << 20
 
-// gopher-lua keeps each index up to a bound in a list, with all those before it: one entry under an id of eight digits would take a gigabyte.
-// Lists are never longer than this bound, for which a script has not the memory.
-func init() { lua.MaxArrayIndex = 1 << 24 }
-
 func newEnvironment() *environment {
-	v := &environment{random: rand.New(rand.NewPCG(0, 0)), dog: newWatchdog()}
-	L := lua.NewState(lua.Options{SkipOpenLibs: true, MinimizeStackMemory: true, CallStackSize: callDepth,
-		RegistrySize: 1024, RegistryMaxSize: mostValues, RegistryGrowStep: 4096})
-	v.state, v.globals = L, L.G.Global
-	v.guarded = L.NewFunction(guarded)
-	L.Push(L.NewFunction(lua.OpenBase))
-	L.Call(0, 0)
-	functions := map[string]lua.LValue{"_VERSION": lua.LString(lua.LuaVersion)}
-	functions["getfenv"] = v.globals.RawGetString("getfenv")
-	setEnvironment := v.globals.RawGetString("setfenv").(*lua.LFunction).GFunction
-	functions["setfenv"] = L.NewFunction(func(L *lua.LState) int {
-		v.script.unbind()
-		return setEnvironment(L)
+	L := lua.New()
+	v := &environment{state: L, random: rand.New(rand.NewPCG(0, 0)), dog: newWatchdog()}
+	json, mathematics := L.NewTable(0, 0), mathFunctions()
+	newJSON(L, json, &v.json)
+	json.Locked = true
+	mathematics["random"], mathematics["randomseed"] = v.mathRandom, v.mathRandomSeed
+	texts := library(L, stringFunctions(), nil).Value()
+	v.globals = library(L, baseFunctions(), map[string]lua.Value{
+		"_VERSION": lua.String("Lua 5.1"), "next": lua.Next, "KEYS": v.keys.Value(), "ARGV": v.args.Value(),
+		"string": texts, "cjson": json.Value(),
+		"table":    library(L, tableFunctions(), nil).Value(),
+		"math":     library(L, mathematics, map[string]lua.Value{"pi": lua.Number(math.Pi), "huge": lua.Number(math.Inf(1))}).Value(),
+		"os":       library(L, map[string]lua.Go{"clock": clock}, nil).Value(),
+		"cmsgpack": library(L, msgpackFunctions(), map[string]lua.Value{"_NAME": lua.String("cmsgpack"), "_VERSION": lua.String("lua-cmsgpack 0.4.0")}).Value(),
+		"struct":   library(L, structFunctions(), nil).Value(),
+		"bit":      library(L, bitFunctions(), nil).Value(),
+		"redis":    library(L, v.functions(), redisConstants()).Value(),
 	})
-	for name, f := range baseFunctions() {
-		functions[name] = L.NewFunction(f)
-	}
-	functions["pcall"] = L.NewClosure(pcall, v.guarded)
-	functions["xpcall"] = L.NewClosure(xpcall, v.guarded)
-	functions["pairs"] = L.NewClosure(pairs, functions["next"])
-	functions["ipairs"] = L.NewClosure(ipairs, L.NewFunction(nextIndex))
-	v.globals = L.NewTable()
-	for name, f := range functions {
-		v.globals.RawSetString(name, f)
-	}
-	v.library("table", tableFunctions())
-	v.library("string", stringFunctions())
-	v.library("math", mathFunctions())
-	v.library("math", map[string]lua.LGFunction{"random": v.mathRandom, "randomseed": v.mathRandomSeed})
-	v.constants("math", map[string]lua.LValue{"pi": lua.LNumber(math.Pi), "huge": lua.LNumber(math.Inf(1))})
-	v.library("os", map[string]lua.LGFunction{"clock": clock})
-	v.library("cjson", nil)
-	newJSON(L, v.globals.RawGetString("cjson").(*lua.LTable), &v.json)
-	v.library("cmsgpack", msgpackFunctions())
-	v.constants("cmsgpack", map[string]lua.LValue{"_NAME": lua.LString("cmsgpack"), "_VERSION": lua.LString("lua-cmsgpack 0.4.0")})
-	v.library("struct", structFunctions())
-	v.library("bit", bitFunctions())
-	v.library("redis", v.functions())
-	v.constants("redis", redisConstants())
-	v.keys, v.args = L.NewTable(), L.NewTable()
-	v.lock()
-	v.globals.RawSetString("KEYS", v.keys)
-	v.globals.RawSetString("ARGV", v.args)
-	L.SetContext(v.dog)
+	L.SetField(v.globals, "_G", v.globals.Value())
+	v.globals.Meta = library(L, map[string]lua.Go{"__index": missingGlobal}, nil)
+	L.Globals, L.Strings = v.globals, library(L, nil, map[string]lua.Value{"__index": texts})
+	L.Main, L.MaxString, L.Alert, L.Interrupt = sourceName, longestBytes, &v.dog.ask, v.dog.check
+	L.Open()
 	return v
 }
 
-// library adds functions to a table among the globals, or makes it.
-func (v *environment) library(name string, functions map[string]lua.LGFunction) {
-	t, ok := v.globals.RawGetString(name).(*lua.LTable)
-	if !ok {
-		t = v.state.NewTable()
-		v.globals.RawSetString(name, t)
-	}
-	v.state.SetFuncs(t, functions)
-}
-
-// constants adds values to a library.
-func (v *environment) constants(library string, values map[string]lua.LValue) {
-	t := v.globals.RawGetString(library).(*lua.LTable)
+// library returns a locked table of functions and other values.
+func library(L *lua.State, functions map[string]lua.Go, values map[string]lua.Value) *lua.Table {
+	t := L.NewTable(0, len(functions)+len(values))
+	setFunctions(L, t, functions)
 	for name, value := range values {
-		t.RawSetString(name, value)
+		L.SetField(t, name, value)
 	}
-}
-
-// lock puts views in the places of the globals and of all tables among them.
-func (v *environment) lock() {
-	L := v.state
-	refuse := L.NewFunction(func(L *lua.LState) int { fail(L, errReadOnly); return 0 })
-	show := func(t *lua.LTable) *lua.LTable {
-		view, meta := L.NewTable(), L.NewTable()
-		meta.RawSetString("__index", t)
-		meta.RawSetString("__newindex", refuse)
-		meta.RawSetString("__metatable", lockMark)
-		view.Metatable = meta
-		return view
-	}
-	missing := L.NewTable()
-	missing.RawSetString("__index", L.NewFunction(func(L *lua.LState) int {
-		fail(L, "Script attempted to access nonexistent global variable '%s'", L.Get(2).String())
-		return 0
-	}))
-	v.globals.Metatable = missing
-	v.view = show(v.globals)
-	var names []string
-	v.globals.ForEach(func(name, value lua.LValue) {
-		if _, ok := value.(*lua.LTable); ok {
-			names = append(names, name.String())
-		}
-	})
-	meta, methods := L.SetFuncs(L.NewTable(), arithmetic()), L.SetFuncs(L.NewTable(), stringFunctions())
-	meta.RawSetString("__index", L.SetFuncs(methods, operators()))
-	meta.RawSetString("__metatable", lockMark)
-	L.SetMetatable(lua.LString(""), meta)
-	for _, name := range names {
-		t := v.globals.RawGetString(name).(*lua.LTable)
-		v.globals.RawSetString(name, show(t))
-	}
-	v.globals.RawSetString("_G", v.view)
-	L.G.Global = v.view
-}
-
-// isLocked tells whether a table is a view, which cannot be changed.
-func isLocked(t *lua.LTable) bool {
-	meta, ok := t.Metatable.(*lua.LTable)
-	return ok && meta.RawGetString("__metatable") == lockMark
-}
-
-// behind returns the table that a view shows, and any other table itself. No script may get hold of it.
-func behind(t *lua.LTable) *lua.LTable {
-	if t.Metatable != lua.LNil && isLocked(t) {
-		return t.Metatable.(*lua.LTable).RawGetString("__index").(*lua.LTable)
-	}
+	t.Locked = true
 	return t
+}
+
+func setFunctions(L *lua.State, t *lua.Table, functions map[string]lua.Go) {
+	for name, f := range functions {
+		L.SetField(t, name, lua.NewFunction(f))
+	}
+}
+
+func missingGlobal(L *lua.State) int {
+	L.Fail("Script attempted to access nonexistent global variable '%s'", L.Get(2))
+	return 0
 }
 
 var started = time.Now()
 
 // clock is os.clock: seconds, of which only differences mean anything.
-func clock(L *lua.LState) int {
-	L.Push(lua.LNumber(time.Since(started).Seconds()))
+func clock(L *lua.State) int {
+	L.Push(lua.Number(time.Since(started).Seconds()))
 	return 1
 }
 
-// mathRandom is math.random with a source of its own: gopher-lua's is that of the whole process, and a script could seed it.
-func (v *environment) mathRandom(L *lua.LState) int {
+// mathRandom is math.random. It has a source of its own, because a script can seed it.
+func (v *environment) mathRandom(L *lua.State) int {
 	r := v.random.Float64()
 	low, high := 1, 0
-	switch L.GetTop() {
+	switch L.Top() {
 	case 0:
-		L.Push(lua.LNumber(r))
+		L.Push(lua.Number(r))
 		return 1
 	case 1:
-		high = checkInt(L, 1)
+		high = L.CheckInt(1)
 	case 2:
-		low, high = checkInt(L, 1), checkInt(L, 2)
+		low, high = L.CheckInt(1), L.CheckInt(2)
 	default:
-		fail(L, "wrong number of arguments")
+		L.Fail("wrong number of arguments")
 	}
 	if low > high {
-		argError(L, L.GetTop(), "interval is empty")
+		L.ArgError(L.Top(), "interval is empty")
 	}
-	L.Push(lua.LNumber(float64(low) + float64(int64(r*(float64(high)-float64(low)+1)))))
+	L.Push(lua.Number(float64(low) + float64(int64(r*(float64(high)-float64(low)+1)))))
 	return 1
 }
 
-func (v *environment) mathRandomSeed(L *lua.LState) int {
-	v.random = rand.New(rand.NewPCG(uint64(checkInt(L, 1)), 0))
+func (v *environment) mathRandomSeed(L *lua.State) int {
+	v.random = rand.New(rand.NewPCG(uint64(L.CheckInt(1)), 0))
 	return 0
 }

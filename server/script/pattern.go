@@ -1,14 +1,12 @@
 package script
 
 import (
-	"context"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // The patterns of Lua's strings (reference manual of Lua 5.1, 5.4.1), matched by going back where a longer or shorter repetition is needed.
-// gopher-lua's own know no %f, have other errors, and cannot be ended.
 
 const (
 	mostCaptures = 32
@@ -26,8 +24,7 @@ const (
 
 // matcher looks for a pattern in a text.
 type matcher struct {
-	L        *lua.LState
-	ctx      context.Context
+	L        *lua.State
 	text     string
 	pattern  string
 	level    int // captures in use
@@ -36,11 +33,11 @@ type matcher struct {
 	steps    int
 }
 
-func newMatcher(L *lua.LState, text, pattern string) *matcher {
-	return &matcher{L: L, ctx: L.Context(), text: text, pattern: pattern}
+func newMatcher(L *lua.State, text, pattern string) *matcher {
+	return &matcher{L: L, text: text, pattern: pattern}
 }
 
-func (m *matcher) fail(problem string) { fail(m.L, "%s", problem) }
+func (m *matcher) fail(problem string) { m.L.Fail("%s", problem) }
 
 // at returns where a match ends that begins at s, -1 if there is none.
 func (m *matcher) at(s, p int) int {
@@ -226,8 +223,8 @@ func (m *matcher) repeat(s, p, end int) int {
 
 // step ends the script in the middle of a match, if it has to end.
 func (m *matcher) step() {
-	if m.steps++; m.steps%stepsPerLook == 0 && m.ctx != nil && m.ctx.Err() != nil {
-		m.fail(m.ctx.Err().Error())
+	if m.steps++; m.steps%stepsPerLook == 0 {
+		m.L.Poll()
 	}
 }
 
@@ -331,19 +328,19 @@ func isOf(c, class byte) bool {
 func (m *matcher) count() int { return max(m.level, 1) }
 
 // value returns capture i, from 0 on, of a match from s to end.
-func (m *matcher) value(i, s, end int) lua.LValue {
+func (m *matcher) value(i, s, end int) lua.Value {
 	switch {
 	case i == 0 && m.level == 0:
-		return lua.LString(m.text[s:end])
+		return lua.String(m.text[s:end])
 	case i < 0 || i >= m.level:
 		m.fail("invalid capture index")
 	case m.captures[i].size == openCapture:
 		m.fail("unfinished capture")
 	case m.captures[i].size == positionCapture:
-		return lua.LNumber(m.captures[i].start + 1)
+		return lua.Number(m.captures[i].start + 1)
 	}
 	c := m.captures[i]
-	return lua.LString(m.text[c.start : c.start+c.size])
+	return lua.String(m.text[c.start : c.start+c.size])
 }
 
 // push leaves all captures on the stack and returns how many there are.

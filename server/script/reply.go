@@ -2,21 +2,18 @@ package script
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
-
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // replyReader turns a reply of the server's own, which is known to be well formed, into a value.
 type replyReader struct {
-	L     *lua.LState
-	texts *texts
-	b     []byte
+	L *lua.State
+	b []byte
 }
 
 // line takes the rest of the present line.
@@ -28,66 +25,66 @@ func (r *replyReader) line() []byte {
 }
 
 func (r *replyReader) number() int64 {
-	n, _ := strconv.ParseInt(string(r.line()), 10, 64)
+	n, _ := resp.ParseInt(r.line())
 	return n
 }
 
 // value takes the next value. What Lua has no type for is a table with one field that names the type.
-func (r *replyReader) value() lua.LValue {
+func (r *replyReader) value() lua.Value {
 	kind := r.b[0]
 	r.b = r.b[1:]
 	switch kind {
 	case ':':
-		return lua.LNumber(r.number())
+		return lua.Number(r.number())
 	case '$':
 		if n := r.number(); n >= 0 {
-			return r.texts.value(r.take(n))
+			return r.L.Copy(r.take(n))
 		}
-		return lua.LFalse
+		return lua.False
 	case '*', '>':
 		return r.array(r.number())
 	case '+':
-		return r.named("ok", r.texts.value(r.line()))
+		return named(r.L, "ok", r.L.Copy(r.line()))
 	case '-':
-		t := r.L.CreateTable(0, 2)
-		t.RawSetString(countedField, lua.LTrue)
-		t.RawSetString("err", lua.LString(r.line()))
-		return t
+		t := r.L.NewTable(0, 2)
+		r.L.SetField(t, countedField, lua.True)
+		r.L.SetField(t, "err", r.L.Copy(r.line()))
+		return t.Value()
 	case '_':
 		r.line()
-		return lua.LNil
+		return lua.Nil
 	case '#':
-		return lua.LBool(r.line()[0] == 't')
+		return lua.Bool(r.line()[0] == 't')
 	case ',':
 		f, _ := strconv.ParseFloat(string(r.line()), 64)
-		return r.named("double", lua.LNumber(f))
+		return named(r.L, "double", lua.Number(f))
 	case '(':
-		return r.named("big_number", lua.LString(r.line()))
+		return named(r.L, "big_number", r.L.Copy(r.line()))
 	case '=':
 		text := r.take(r.number())
-		t := r.named("format", lua.LString(text[:3]))
-		t.RawSetString("string", lua.LString(text[4:]))
-		return r.named("verbatim_string", t)
+		t := named(r.L, "format", r.L.Copy(text[:3]))
+		r.L.SetField(t.AsTable(), "string", r.L.Copy(text[4:]))
+		return named(r.L, "verbatim_string", t)
 	case '%':
 		n := r.number()
-		t := r.L.CreateTable(0, int(n))
+		t := r.L.NewTable(0, int(n))
 		for range n {
 			key := r.value()
 			value := r.value()
-			if key != lua.LNil {
-				t.RawSet(key, value)
+			if !key.IsNil() {
+				r.L.Set(t, key, value)
 			}
 		}
-		return r.named("map", t)
+		return named(r.L, "map", t.Value())
 	case '~':
 		n := r.number()
-		t := r.L.CreateTable(0, int(n))
+		t := r.L.NewTable(0, int(n))
 		for range n {
-			if member := r.value(); member != lua.LNil {
-				t.RawSet(member, lua.LTrue)
+			if member := r.value(); !member.IsNil() {
+				r.L.Set(t, member, lua.True)
 			}
 		}
-		return r.named("set", t)
+		return named(r.L, "set", t.Value())
 	}
 	panic(fmt.Sprintf("script: a reply that begins with %q", kind))
 }
@@ -99,21 +96,15 @@ func (r *replyReader) take(n int64) []byte {
 	return text
 }
 
-func (r *replyReader) array(n int64) lua.LValue {
+func (r *replyReader) array(n int64) lua.Value {
 	if n < 0 {
-		return lua.LFalse
+		return lua.False
 	}
-	t := r.L.CreateTable(int(n), 0)
+	t := r.L.NewTable(int(n), 0)
 	for i := range int(n) {
-		t.RawSetInt(i+1, r.value())
+		r.L.SetAt(t, i+1, r.value())
 	}
-	return t
-}
-
-func (r *replyReader) named(name string, v lua.LValue) *lua.LTable {
-	t := r.L.CreateTable(0, 1)
-	t.RawSetString(name, v)
-	return t
+	return t.Value()
 }
 
 // deepestReply is how deep tables may be nested in what a script returns; one that contains itself has no end.
@@ -122,20 +113,20 @@ const deepestReply = 1000
 // reply writes what a script returned.
 type reply struct {
 	w        *resp.Writer
-	booleans bool            // the script asked for RESP3, so true and false are not 1 and null
-	end      int             // no value begins behind it in w: a table that contains itself twice could fill any memory
-	ctx      context.Context // no table begins when it has ended
+	booleans bool         // the script asked for RESP3, so true and false are not 1 and null
+	end      int          // no value begins behind it in w: a table that contains itself twice could fill any memory
+	ended    func() error // no table begins once it returns an error
 	failed   func(resp.Error)
 }
 
 // countedField marks the errors of commands, as Redis does: INFO errorstats has them already.
 const countedField = "ignore_error_stats_update"
 
-// writeReply writes v, or an error if that takes more than most bytes. When ctx ends it writes no further tables. failed, if it is not nil, hears of errors
+// writeReply writes v, or an error if that takes more than most bytes. Once ended fails, it writes no further tables. failed, if it is not nil, hears of errors
 // that are not those of commands.
-func writeReply(ctx context.Context, w *resp.Writer, v lua.LValue, booleans bool, most int, failed func(resp.Error)) {
+func writeReply(ended func() error, w *resp.Writer, v lua.Value, booleans bool, most int, failed func(resp.Error)) {
 	from := w.Len()
-	r := reply{w, booleans, from + most, ctx, failed}
+	r := reply{w, booleans, from + most, ended, failed}
 	if r.value(v, 0); w.Len() > r.end {
 		w.Rewind(from)
 		r.fail(errReplyTooLarge)
@@ -150,93 +141,94 @@ func (r reply) fail(err resp.Error) {
 
 const errReplyTooLarge resp.Error = "ERR the reply of a script can have 512 MiB"
 
-func (r reply) value(v lua.LValue, depth int) {
+func (r reply) value(v lua.Value, depth int) {
 	w := r.w
 	if depth > deepestReply {
 		r.fail("ERR reached lua stack limit")
 		return
 	}
-	if w.Len() > r.end || v.Type() == lua.LTTable && r.ctx.Err() != nil {
+	if w.Len() > r.end || v.Kind() == lua.TableKind && r.ended() != nil {
 		return
 	}
-	switch v := v.(type) {
-	case lua.LString:
-		w.BulkString(string(v))
-	case lua.LNumber:
-		w.Int(int64(v))
-	case lua.LBool:
-		switch {
+	switch v.Kind() {
+	case lua.StringKind:
+		w.BulkString(v.String())
+	case lua.NumberKind:
+		f, _ := v.AsNumber()
+		w.Int(int64(f))
+	case lua.BoolKind:
+		switch is := v.IsTrue(); {
 		case r.booleans && w.RESP3:
-			w.Raw([]byte(map[lua.LBool]string{true: "#t\r\n", false: "#f\r\n"}[v]))
-		case r.booleans || bool(v):
-			w.Bool(bool(v))
+			w.Raw([]byte(map[bool]string{true: "#t\r\n", false: "#f\r\n"}[is]))
+		case r.booleans || is:
+			w.Bool(is)
 		default:
 			w.Null()
 		}
-	case *lua.LTable:
-		r.table(v, depth+1)
+	case lua.TableKind:
+		r.table(v.AsTable(), depth+1)
 	default:
 		w.Null()
 	}
 }
 
-func (r reply) table(t *lua.LTable, depth int) {
+func (r reply) table(t *lua.Table, depth int) {
 	w := r.w
-	if text, ok := t.RawGetString("err").(lua.LString); ok {
-		if err := resp.Error(text).Safe(); lua.LVAsBool(t.RawGetString(countedField)) {
+	if text, ok := t.Field("err").AsString(); ok {
+		if err := resp.Error(strings.Clone(text)).Safe(); t.Field(countedField).IsTrue() {
 			w.Error(err)
 		} else {
 			r.fail(err)
 		}
 		return
 	}
-	if text, ok := t.RawGetString("ok").(lua.LString); ok {
-		w.Simple(oneLine(string(text)))
+	if text, ok := t.Field("ok").AsString(); ok {
+		w.Simple(oneLine(text))
 		return
 	}
-	if f, ok := t.RawGetString("double").(lua.LNumber); ok {
-		w.Double(float64(f))
+	if f, ok := t.Field("double").AsNumber(); ok {
+		w.Double(f)
 		return
 	}
-	if digits, ok := t.RawGetString("big_number").(lua.LString); ok {
+	if digits, ok := t.Field("big_number").AsString(); ok {
 		if w.RESP3 {
-			w.Raw([]byte("(" + oneLine(string(digits)) + "\r\n"))
+			w.Raw([]byte("(" + oneLine(digits) + "\r\n"))
 		} else {
-			w.BulkString(oneLine(string(digits)))
+			w.BulkString(oneLine(digits))
 		}
 		return
 	}
-	if verbatim, ok := t.RawGetString("verbatim_string").(*lua.LTable); ok {
-		format, named := verbatim.RawGetString("format").(lua.LString)
-		text, ok := verbatim.RawGetString("string").(lua.LString)
-		if ok && named {
-			writeVerbatim(w, string(format), string(text))
+	if verbatim := t.Field("verbatim_string").AsTable(); verbatim != nil {
+		format, hasFormat := verbatim.Field("format").AsString()
+		text, ok := verbatim.Field("string").AsString()
+		if ok && hasFormat {
+			writeVerbatim(w, format, text)
 			return
 		}
 	}
-	if pairs, ok := t.RawGetString("map").(*lua.LTable); ok {
+	if pairs := t.Field("map").AsTable(); pairs != nil {
 		at, n := w.Begin(), 0
-		pairs.ForEach(func(key, value lua.LValue) {
+		for key, value := range pairs.All {
 			r.value(key, depth)
 			r.value(value, depth)
 			n++
-		})
+		}
 		w.EndMap(at, n)
 		return
 	}
-	if members, ok := t.RawGetString("set").(*lua.LTable); ok {
+	if members := t.Field("set").AsTable(); members != nil {
 		at, n := w.Begin(), 0
-		members.ForEach(func(member, _ lua.LValue) {
+		for member := range members.All {
 			r.value(member, depth)
 			n++
-		})
+		}
 		w.EndSet(at, n)
 		return
 	}
 	at, n := w.Begin(), 0
 	for ; ; n++ {
-		v := t.RawGetInt(n + 1)
-		if v == lua.LNil {
+		v := t.At(n + 1)
+		if v.IsNil() {
 			break
 		}
 		r.value(v, depth)
@@ -254,4 +246,6 @@ func writeVerbatim(w *resp.Writer, format, text string) {
 }
 
 // oneLine is a text that can stand in a line of the protocol.
-func oneLine(text string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(text) }
+func oneLine(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\r", " "), "\n", " ")
+}

@@ -3,15 +3,12 @@ package script
 import (
 	"errors"
 	"fmt"
-	"hash/maphash"
-	"reflect"
 	"runtime/debug"
 	"strings"
 	"time"
 
-	lua "github.com/yuin/gopher-lua"
-
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // Run is what a script is run with.
@@ -36,7 +33,8 @@ type Run struct {
 // Stop has Call end the script, which cannot catch reason: the server is unable to go on with it.
 func (r *Run) Stop(reason error) { r.stop = reason }
 
-// crash is a panic of Call. Lua takes panics for errors that a script may catch, and the server must not live on with half a change.
+// crash is a panic of Call. Other panics end only the script, but the server must not live on with
+// half a change.
 type crash struct {
 	reason any
 	stack  []byte
@@ -45,44 +43,36 @@ type crash struct {
 // Run carries out a script and writes what it returns, or why it failed, to w. It reports whether the server has ended the script, which is no error of
 // the script's own: then nothing that it did may stay.
 func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
-	if e.env == nil {
-		e.env = newEnvironment()
-	}
 	v := e.env
 	L := v.state
-	L.Env, v.run, v.script, v.json = v.view, r, s, jsonDefaults
-	*v.keys, *v.args = *v.stringList(r.Keys), *v.stringList(r.Args)
-	r.w.Buf = v.replies
+	v.run, v.json, r.w.Buf = r, jsonDefaults, v.replies
+	L.Fill(&v.keys, r.Keys)
+	L.Fill(&v.args, r.Args)
 	v.dog.start(r.Limit)
-	err := v.carryOut()
+	err := v.carryOut(s)
 	if r.panic != nil {
 		panic(fmt.Sprintf("in a script: %v\n%s", r.panic.reason, r.panic.stack))
 	}
 	from := w.Len()
 	if err == nil {
-		writeReply(v.dog, w, L.Get(-1), r.w.RESP3, longestBytes, r.Failed)
+		writeReply(L.Interrupt, w, L.Get(1), r.w.RESP3, longestBytes, r.Failed)
 	}
-	reason := v.dog.stop() // which a script may have caught
+	reason := v.dog.stop()
 	if err != nil || reason != nil {
 		w.Rewind(from)
 		if w.Error(failure(s, err, reason)); reason != nil && r.stop == nil || reason == nil && !isCounted(err) {
 			r.fail(w.LastError)
 		}
 	}
-	if reason != nil || errors.Is(err, errBroken) {
-		e.dropEnvironment()
-		return true
-	}
-	L.SetTop(0)
-	v.run = nil
-	*v.keys, *v.args = lua.LTable{Metatable: lua.LNil}, lua.LTable{Metatable: lua.LNil} // they may be large
+	L.Reset()
+	v.run, v.keys, v.args, L.Globals, s.main.Env = nil, lua.Table{}, lua.Table{}, v.globals, v.globals
 	if v.replies = r.w.Buf; cap(v.replies) > keptRoom {
 		v.replies = nil
 	}
 	if cap(v.room) > keptRoom {
 		v.room, v.arguments = nil, nil
 	}
-	return false
+	return reason != nil
 }
 
 func (r *Run) fail(err resp.Error) {
@@ -91,91 +81,60 @@ func (r *Run) fail(err resp.Error) {
 	}
 }
 
-// isCounted tells whether err is that of a command of the script, which it did not catch.
-func isCounted(err error) bool {
-	var e *lua.ApiError
-	if !errors.As(err, &e) {
-		return false
-	}
-	t, ok := e.Object.(*lua.LTable)
-	return ok && lua.LVAsBool(t.RawGetString(countedField))
+// isCounted reports whether err is that of a command of the script, which it did not catch.
+func isCounted(err *lua.Error) bool {
+	t := err.Value.AsTable()
+	return t != nil && t.Field(countedField).IsTrue()
 }
 
 // keptRoom is how much memory for arguments of commands, and for replies, is kept for the next script.
 const keptRoom = 64 << 10
 
-// errBroken tells that the interpreter has to be made anew.
+// errBroken is the reason for ending a script that has met a defect of the interpreter.
 var errBroken = errors.New("the interpreter failed")
 
 // carryOut leaves what the script returns on the stack.
-func (v *environment) carryOut() (err error) {
+func (v *environment) carryOut(s *Script) *lua.Error {
 	defer func() {
-		if reason := recover(); reason != nil { // a defect of the interpreter's
-			err = fmt.Errorf("%w: %v", errBroken, reason)
+		if reason := recover(); reason != nil {
+			v.dog.end(fmt.Errorf("%w: %v", errBroken, reason))
+			v.state.Reset()
 		}
 	}()
-	v.state.Push(v.guarded)
-	v.state.Push(v.state.NewFunctionFromProto(v.script.programFor(v)))
-	return v.state.PCall(1, 1, nil)
+	return v.state.Try(0, func() { v.state.Call(s.main.Value(), 0) })
 }
 
-func (v *environment) stringList(items [][]byte) *lua.LTable {
-	t := v.state.CreateTable(len(items), 0)
-	for _, item := range items {
-		t.Append(v.texts.value(item))
-	}
-	return t
-}
-
-// texts are short strings that scripts were given lately. Most come again, such as names of keys and fields, and need no memory then.
-type texts [512]lua.LValue
-
-var textSeed = maphash.MakeSeed()
-
-// value returns a string as a value.
-func (t *texts) value(b []byte) lua.LValue {
-	const longest = 64
-	if len(b) > longest {
-		return lua.LString(b)
-	}
-	kept := &t[maphash.Bytes(textSeed, b)%uint64(len(t))]
-	if text, ok := (*kept).(lua.LString); !ok || string(text) != string(b) {
-		*kept = lua.LString(b)
-	}
-	return *kept
-}
-
-// failure is the reply to a script that ended with an error; ended is why it had to end.
-func failure(s *Script, err, ended error) error {
-	text, line := "ERR unknown error", ""
-	var e *lua.ApiError
+// failure is the reply to a script that has failed with err, or that the server has ended.
+func failure(s *Script, err *lua.Error, ended error) error {
+	text := "ERR unknown error"
 	switch {
-	case err == nil:
-	case errors.As(err, &e):
-		if t, ok := e.Object.(*lua.LTable); !ok {
-			text = "ERR " + e.Object.String()
-		} else if isError(t) {
-			text = t.RawGetString("err").String()
-		}
-		_, line, _ = strings.Cut(e.StackTrace, sourceName+":") // the innermost function that is not ours
-		line, _, _ = strings.Cut(line, ":")
-	default:
-		text = "ERR " + err.Error()
+	case errors.As(ended, new(resp.Error)):
+		text = ended.Error()
+	case ended != nil:
+		text = "ERR " + ended.Error()
+	case err.Value.AsTable() == nil:
+		text = "ERR " + err.Value.String()
+	case isError(err.Value):
+		text = strings.Clone(err.Value.AsTable().Field("err").String())
 	}
-	if ended != nil {
-		if text = ended.Error(); !errors.As(ended, new(resp.Error)) {
-			text = "ERR " + text
-		}
-	}
-	if line != "" {
-		text += fmt.Sprintf(" script: %s, on @%s:%s.", s.SHA, sourceName, line)
+	if err != nil && err.Line > 0 {
+		text += fmt.Sprintf(" script: %s, on @%s:%d.", s.SHA, sourceName, err.Line)
 	}
 	return resp.Error(text).Safe()
 }
 
 // ask gives the server a command and returns its reply as a value.
-func (v *environment) ask(args [][]byte) lua.LValue {
+func (v *environment) ask(args [][]byte) lua.Value {
 	r := v.run
+	if r.call(args); r.stop != nil {
+		v.dog.end(r.stop)
+		v.state.Poll()
+	}
+	reply := replyReader{v.state, r.w.Buf}
+	return reply.value()
+}
+
+func (r *Run) call(args [][]byte) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			r.panic = &crash{reason, debug.Stack()}
@@ -183,23 +142,5 @@ func (v *environment) ask(args [][]byte) lua.LValue {
 		}
 	}()
 	r.w.Buf = r.w.Buf[:0]
-	if r.Call(args, &r.w); r.stop != nil {
-		v.dog.end(r.stop)
-	}
-	if r.w.Buf[0] == '+' && !isResultWanted(v.state) { // OK, mostly: it would be the dearest of all replies, a table with a field
-		return lua.LNil
-	}
-	reply := replyReader{v.state, &v.texts, r.w.Buf}
-	return reply.value()
-}
-
-var (
-	frameOf, _   = reflect.TypeFor[lua.Debug]().FieldByName("frame")
-	resultsOf, _ = frameOf.Type.Elem().FieldByName("NRet")
-)
-
-// isResultWanted tells whether a script does anything with what the library function under way returns.
-func isResultWanted(L *lua.LState) bool {
-	call, _ := L.GetStack(0)
-	return reflect.ValueOf(call).Elem().FieldByIndex(frameOf.Index).Elem().FieldByIndex(resultsOf.Index).Int() != 0
+	r.Call(args, &r.w)
 }

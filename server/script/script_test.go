@@ -6,9 +6,8 @@ import (
 	"testing"
 	"time"
 
-	lua "github.com/yuin/gopher-lua"
-
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // run carries out a script and returns its reply as it is on the wire. Commands answer their own words, FAIL an error.
@@ -50,7 +49,10 @@ func TestLanguage(t *testing.T) {
 		{"return {loadstring('return (')}", `[]`},
 		{"return select(2, loadstring('return (', '=chunk'))", `"chunk:1: unexpected symbol near '<eof>'"`},
 		{"math.randomseed(7) local a = math.random(1e6) math.randomseed(7) return a == math.random(1e6)", ":1"},
-		// What the interpreter's compiler gets wrong by itself: see mender.
+		// Assignments and conditions that are easy to compile wrongly.
+		{"local n = 0 for i = 1, 5 do if i % 2 == 0 then goto continue end local d = i n = n + d ::continue:: end return n", ":9"},
+		{"goto later local x = 1 ::later:: return x", "-ERR Error compiling script (new function): user_script:1: <goto later> jumps into the scope of local 'x'"},
+		{"local function f(n) if n == 0 then return 'done' end return f(n - 1) end return f(1e5)", `"done"`},
 		{"local a, b = 1, 2 a, b = b, a return {a, b}", "[:2 :1]"},
 		{"local a, t = 1, {} a = t.x and 5 return tostring(a)", `"nil"`},
 		{"local function f(...) local a, b = 1, 2 a = ... return {a, b} end return f(7, 8)", "[:7 :2]"},
@@ -66,7 +68,7 @@ func TestLanguage(t *testing.T) {
 		{"local t = setmetatable({}, {__index = function(_, k) return k end}) return t.z", `"z"`},
 		{"return 1 +", "-ERR Error compiling script (new function): user_script:1: unexpected symbol near '<eof>'"},
 		{"\nreturn = 1", "-ERR Error compiling script (new function): user_script:2: unexpected symbol near '='"},
-		{"goto nowhere", "-ERR Error compiling script (new function): user_script:2: no visible label 'nowhere'"},
+		{"goto nowhere", "-ERR Error compiling script (new function): user_script:1: no visible label 'nowhere'"},
 		{"local f f = function() return f() + 1 end return f()", "-ERR user_script:1: stack overflow"},
 		{"return unpack({}, -1e9, 1e9)", "-ERR user_script:1: too many results to unpack"},
 		{"return ('x'):find('(')", "-ERR user_script:1: unfinished capture"},
@@ -78,7 +80,7 @@ func TestLanguage(t *testing.T) {
 		{"return cjson.encode(cjson.decode('{\"a\":[1,{}]}'))", `"{\"a\":[1,{}]}"`},
 		{"return cjson.encode(print)", "-ERR user_script:1: Script attempted to access nonexistent global variable 'print'"},
 		{"#!lua flags=\nreturn 1", ":1"},
-		// Numbers and texts as in Lua 5.1, which is not how the interpreter has them by itself.
+		// Numbers and texts as in Lua 5.1.
 		{"return {1702993999.123 .. '', 1e15 .. '|' .. 0.1 + 0.2, tostring(1/3), 010 .. '', -0.00001 .. '', 2^53 .. ''}",
 			`["1702993999.123" "1e+15|0.3" "0.33333333333333" "10" "-1e-05" "9.007199254741e+15"]`},
 		{"return {tonumber('1e2'), tonumber('-0x10'), tonumber('010'), tonumber(' 5 '), tonumber('z', 36), tonumber('0xff', 16), '010' + 1, '7' % 4, -'5'}",
@@ -174,7 +176,7 @@ func TestStringsHaveABound(t *testing.T) {
 		"return cjson.encode({[s] = 1, [s .. 'x'] = 2, [s .. 'y'] = 3})", "return cmsgpack.pack(s, s, s)", "return cmsgpack.pack({s, {s, s}})", "return struct.pack('c0c0s', s, s, s)",
 		"local t = {1} for i = 1, 15 do t = {t, t} end return cmsgpack.pack(t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t)",
 	} {
-		if got, want := run(e, "local s = ('x'):rep(2^19) "+text, 0), "-ERR user_script:1: "+errTooLarge; !strings.HasPrefix(got, want) {
+		if got, want := run(e, "local s = ('x'):rep(2^19) "+text, 0), "-ERR user_script:1: "+lua.TooLarge; !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %.100q", text, got)
 		}
 	}
@@ -194,22 +196,22 @@ func TestReadersCanBeEnded(t *testing.T) {
 
 func TestScriptLimits(t *testing.T) {
 	e := New()
-	constants := "return {"
-	for i := range mostConstants {
-		constants += fmt.Sprint(i, ",")
-	}
-	if got := run(e, constants+"'more'}", 0); !strings.Contains(got, errConstants.Error()) {
-		t.Errorf("got %s", got)
+	deep := "local function f(n) return f(n)" + strings.Repeat("+1", 100_000) + " end return f(1)"
+	for text, want := range map[string]string{
+		deep: "stack overflow", "cjson.encode_max_depth(2^30) local t = {} t.t = t return cjson.encode(t)": "excessive nesting (8001)",
+	} {
+		if got := run(e, text, 0); !strings.Contains(got, want) {
+			t.Errorf("%.50s: got %s", text, got)
+		}
 	}
 	for _, text := range []string{"while true do end", "return ('a'):rep(1000):find('.-.-.-.-b')", "local t = {} for i = 1, 40 do t = {t, t} end return t",
 		"local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)", "while true do pcall(function() while true do end end) end", "return pcall(function() while true do end end)",
-		"local function f() pcall(f) pcall(f) end f()"} {
+		"local function f() pcall(f) pcall(f) end f()", "local function f() return f() end f()", "::again:: goto again"} {
 		want := "-ERR Script killed: it took more than 50 milliseconds (busy-reply-threshold)"
 		if got := run(e, text, 50*time.Millisecond); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s", text, got)
 		}
 	}
-	e.env = newEnvironment()
 	e.env.dog.most = 10 << 20
 	if got, want := run(e, "local t = {} while true do t[#t + 1] = ('x'):rep(1e6) end", 0), "-ERR Script killed: it took more than 1 GiB of memory"; !strings.HasPrefix(got, want) {
 		t.Errorf("got %s", got)
@@ -224,13 +226,13 @@ func TestScriptLimits(t *testing.T) {
 
 // A table that contains itself twice has no end that a depth alone could set.
 func TestReplyHasABound(t *testing.T) {
-	endless := &lua.LTable{Metatable: lua.LNil}
-	for i := range 9 {
-		endless.RawSetInt(i+1, endless)
+	L, endless := lua.New(), &lua.Table{}
+	for range 9 {
+		L.Append(endless, endless.Value())
 	}
 	var w resp.Writer
 	w.OK()
-	if writeReply(t.Context(), &w, endless, false, 1<<16, nil); string(w.Buf) != "+OK\r\n-"+string(errReplyTooLarge)+"\r\n" {
+	if writeReply(t.Context().Err, &w, endless.Value(), false, 1<<16, nil); string(w.Buf) != "+OK\r\n-"+string(errReplyTooLarge)+"\r\n" {
 		t.Errorf("%d bytes: %.80q", len(w.Buf), w.Buf)
 	}
 }

@@ -7,21 +7,21 @@ import (
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // stringFunctions are those of Lua's library string.
-func stringFunctions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{
+func stringFunctions() map[string]lua.Go {
+	return map[string]lua.Go{
 		"byte":    byteAt,
 		"char":    char,
-		"dump":    func(L *lua.LState) int { checkFunction(L, 1); fail(L, "unable to dump given function"); return 0 },
+		"dump":    func(L *lua.State) int { L.CheckFunction(1); L.Fail("unable to dump given function"); return 0 },
 		"find":    find,
 		"format":  format,
 		"gfind":   gmatch,
 		"gmatch":  gmatch,
 		"gsub":    gsub,
-		"len":     func(L *lua.LState) int { L.Push(lua.LNumber(len(checkText(L, 1)))); return 1 },
+		"len":     func(L *lua.State) int { L.Push(lua.Number(len(L.CheckString(1)))); return 1 },
 		"lower":   eachByte('A', 'Z', 'a'),
 		"match":   match,
 		"rep":     repeat,
@@ -31,8 +31,6 @@ func stringFunctions() map[string]lua.LGFunction {
 	}
 }
 
-const errTooLarge = "resulting string too large"
-
 // position counts from 1 on, or from the end if it is negative; 0 is before the text.
 func position(i, size int) int {
 	if i < 0 {
@@ -41,106 +39,106 @@ func position(i, size int) int {
 	return max(i, 0)
 }
 
-func sub(L *lua.LState) int {
-	text := checkText(L, 1)
-	from, to := position(checkLong(L, 2), len(text)), position(optLong(L, 3, -1), len(text))
+func sub(L *lua.State) int {
+	text := L.CheckString(1)
+	from, to := position(L.CheckLong(2), len(text)), position(L.OptLong(3, -1), len(text))
 	if from, to = max(from, 1), min(to, len(text)); from > to {
-		L.Push(lua.LString(""))
+		L.Push(lua.String(""))
 	} else {
-		L.Push(lua.LString(text[from-1 : to]))
+		L.Push(lua.String(text[from-1 : to]))
 	}
 	return 1
 }
 
 // byteAt is string.byte.
-func byteAt(L *lua.LState) int {
-	text := checkText(L, 1)
-	from := position(optLong(L, 2, 1), len(text))
-	to := min(position(optLong(L, 3, from), len(text)), len(text))
+func byteAt(L *lua.State) int {
+	text := L.CheckString(1)
+	from := position(L.OptLong(2, 1), len(text))
+	to := min(position(L.OptLong(3, from), len(text)), len(text))
 	from = max(from, 1)
 	if to-from >= mostValues {
-		fail(L, "string slice too long")
+		L.Fail("string slice too long")
 	}
 	for i := from; i <= to; i++ {
-		L.Push(lua.LNumber(text[i-1]))
+		L.Push(lua.Number(text[i-1]))
 	}
 	return max(to-from+1, 0)
 }
 
-func char(L *lua.LState) int {
-	b := make([]byte, L.GetTop())
+func char(L *lua.State) int {
+	b := make([]byte, L.Top())
 	for i := range b {
-		c := checkInt(L, i+1)
+		c := L.CheckInt(i + 1)
 		if c < 0 || c > 255 {
-			argError(L, i+1, "invalid value")
+			L.ArgError(i+1, "invalid value")
 		}
 		b[i] = byte(c)
 	}
-	L.Push(lua.LString(b))
+	L.Push(lua.Bytes(b))
 	return 1
 }
 
-func reverse(L *lua.LState) int {
-	b := []byte(checkText(L, 1))
+func reverse(L *lua.State) int {
+	b := []byte(L.CheckString(1))
 	slices.Reverse(b)
-	L.Push(lua.LString(b))
+	L.Push(lua.Bytes(b))
 	return 1
 }
 
 // repeat is string.rep.
-func repeat(L *lua.LState) int {
-	text, n := checkText(L, 1), max(checkInt(L, 2), 0)
+func repeat(L *lua.State) int {
+	text, n := L.CheckString(1), max(L.CheckInt(2), 0)
 	if len(text)*n > longestBytes {
-		fail(L, errTooLarge)
+		L.Fail(lua.TooLarge)
 	}
 	if text == "" {
 		n = 0
 	}
-	L.Push(lua.LString(strings.Repeat(text, n)))
+	L.Push(lua.String(strings.Repeat(text, n)))
 	return 1
 }
 
 // eachByte is string.upper and string.lower: they move the letters from first to last, to where those begin that to is the first of.
-func eachByte(first, last, to byte) lua.LGFunction {
-	return func(L *lua.LState) int {
-		text := []byte(checkText(L, 1))
+func eachByte(first, last, to byte) lua.Go {
+	return func(L *lua.State) int {
+		text := []byte(L.CheckString(1))
 		for i, c := range text {
 			if first <= c && c <= last {
 				text[i] = c - first + to
 			}
 		}
-		L.Push(lua.LString(text))
+		L.Push(lua.Bytes(text))
 		return 1
 	}
 }
 
 // start returns where a search begins: behind as many bytes.
-func start(L *lua.LState, text string) int {
-	return min(max(position(optLong(L, 3, 1), len(text))-1, 0), len(text))
+func start(L *lua.State, text string) int {
+	return min(max(position(L.OptLong(3, 1), len(text))-1, 0), len(text))
 }
 
 // find is string.find.
-func find(L *lua.LState) int {
-	text, pattern := checkText(L, 1), checkText(L, 2)
+func find(L *lua.State) int {
+	text, pattern := L.CheckString(1), L.CheckString(2)
 	from := start(L, text)
-	if lua.LVAsBool(L.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-") {
+	if L.Get(4).IsTrue() || !strings.ContainsAny(pattern, "^$*+?.([%-") {
 		at := strings.Index(text[from:], pattern)
 		if at < 0 {
-			L.Push(lua.LNil)
+			L.Push(lua.Nil)
 			return 1
 		}
-		L.Push(lua.LNumber(from + at + 1))
-		L.Push(lua.LNumber(from + at + len(pattern)))
+		L.Push(lua.Number(from + at + 1))
+		L.Push(lua.Number(from + at + len(pattern)))
 		return 2
 	}
 	m := newMatcher(L, text, pattern)
 	s, end := m.search(from)
 	if s < 0 {
-		L.Push(lua.LNil)
+		L.Push(lua.Nil)
 		return 1
 	}
-	L.Push(lua.LNumber(s + 1))
-	L.Push(lua.LNumber(end))
+	L.Push(lua.Number(s + 1))
+	L.Push(lua.Number(end))
 	if m.level == 0 {
 		return 2
 	}
@@ -148,22 +146,22 @@ func find(L *lua.LState) int {
 }
 
 // match is string.match.
-func match(L *lua.LState) int {
-	text := checkText(L, 1)
-	m := newMatcher(L, text, checkText(L, 2))
+func match(L *lua.State) int {
+	text := L.CheckString(1)
+	m := newMatcher(L, text, L.CheckString(2))
 	s, end := m.search(start(L, text))
 	if s < 0 {
-		L.Push(lua.LNil)
+		L.Push(lua.Nil)
 		return 1
 	}
 	return m.push(s, end)
 }
 
 // gmatch is string.gmatch.
-func gmatch(L *lua.LState) int {
-	m, from := newMatcher(L, checkText(L, 1), checkText(L, 2)), 0
-	L.Push(L.NewFunction(func(L *lua.LState) int {
-		for m.L = L; from <= len(m.text); from++ {
+func gmatch(L *lua.State) int {
+	m, from := newMatcher(L, L.CheckString(1), L.CheckString(2)), 0
+	L.Push(lua.NewFunction(func(L *lua.State) int {
+		for ; from <= len(m.text); from++ {
 			if end := m.at(from, 0); end >= 0 {
 				s := from
 				from = max(end, from+1)
@@ -176,13 +174,13 @@ func gmatch(L *lua.LState) int {
 }
 
 // gsub is string.gsub.
-func gsub(L *lua.LState) int {
-	text, pattern, most := checkText(L, 1), checkText(L, 2), optInt(L, 4, math.MaxInt)
+func gsub(L *lua.State) int {
+	text, pattern, most := L.CheckString(1), L.CheckString(2), L.OptInt(4, math.MaxInt)
 	with := L.Get(3)
-	switch with.Type() {
-	case lua.LTString, lua.LTNumber, lua.LTTable, lua.LTFunction:
+	switch with.Kind() {
+	case lua.StringKind, lua.NumberKind, lua.TableKind, lua.FunctionKind:
 	default:
-		argError(L, 3, "string/function/table expected")
+		L.ArgError(3, "string/function/table expected")
 	}
 	rest, anchored := strings.CutPrefix(pattern, "^")
 	m, b, n := newMatcher(L, text, rest), make([]byte, 0, len(text)), 0
@@ -202,44 +200,44 @@ func gsub(L *lua.LState) int {
 			break
 		}
 		if len(b) > longestBytes {
-			fail(L, errTooLarge)
+			L.Fail(lua.TooLarge)
 		}
 		if anchored {
 			break
 		}
 	}
-	L.Push(lua.LString(append(b, text[min(s, len(text)):]...)))
-	L.Push(lua.LNumber(n))
+	L.Push(lua.Bytes(append(b, text[min(s, len(text)):]...)))
+	L.Push(lua.Number(n))
 	return 2
 }
 
 // appendReplacement writes what stands in the place of a match from s to end.
-func appendReplacement(L *lua.LState, b []byte, with lua.LValue, m *matcher, s, end int) []byte {
-	var value lua.LValue
-	switch with := with.(type) {
-	case *lua.LTable:
-		value = L.GetTable(with, m.value(0, s, end))
-	case *lua.LFunction:
-		L.Push(with)
-		L.Call(m.push(s, end), 1)
-		value = L.Get(-1)
-		L.Pop(1)
+func appendReplacement(L *lua.State, b []byte, with lua.Value, m *matcher, s, end int) []byte {
+	var value lua.Value
+	switch with.Kind() {
+	case lua.TableKind:
+		value = L.Index(with, m.value(0, s, end))
+	case lua.FunctionKind:
+		top := L.Top()
+		L.Call(with, m.push(s, end))
+		value = L.Get(top + 1)
+		L.SetTop(top)
 	default:
-		template, _ := textOf(with)
+		template, _ := with.ToString()
 		return appendTemplate(L, b, template, m, s, end)
 	}
-	if lua.LVIsFalse(value) {
+	if !value.IsTrue() {
 		return append(b, m.text[s:end]...)
 	}
-	text, ok := textOf(value)
+	text, ok := value.ToString()
 	if !ok {
-		fail(L, "invalid replacement value (a %s)", value.Type())
+		L.Fail("invalid replacement value (a %s)", value.Kind())
 	}
 	return append(b, text...)
 }
 
 // appendTemplate writes a text in which %1 is the first capture and %0 the match.
-func appendTemplate(L *lua.LState, b []byte, template string, m *matcher, s, end int) []byte {
+func appendTemplate(L *lua.State, b []byte, template string, m *matcher, s, end int) []byte {
 	for i := 0; i < len(template); i++ {
 		if template[i] != '%' {
 			b = append(b, template[i])
@@ -252,21 +250,21 @@ func appendTemplate(L *lua.LState, b []byte, template string, m *matcher, s, end
 		case digit == '0':
 			b = append(b, m.text[s:end]...)
 		case '1' <= digit && digit <= '9':
-			text, _ := textOf(m.value(int(digit-'1'), s, end))
+			text, _ := m.value(int(digit-'1'), s, end).ToString()
 			b = append(b, text...)
 		default:
 			b = append(b, digit)
 		}
 		if len(b) > longestBytes {
-			fail(L, errTooLarge)
+			L.Fail(lua.TooLarge)
 		}
 	}
 	return b
 }
 
 // format is string.format, with the conversions of C's printf that Lua 5.1 allows.
-func format(L *lua.LState) int {
-	template, b, arg := checkText(L, 1), []byte(nil), 1
+func format(L *lua.State) int {
+	template, b, arg := L.CheckString(1), make([]byte, 0, 64), 1
 	for {
 		plain, rest, found := strings.Cut(template, "%")
 		b = append(b, plain...)
@@ -278,35 +276,35 @@ func format(L *lua.LState) int {
 			continue
 		}
 		n := formatLength(L, rest)
-		if arg++; arg > L.GetTop() {
-			argError(L, arg, "no value")
+		if arg++; arg > L.Top() {
+			L.ArgError(arg, "no value")
 		}
 		if n == len(rest) {
-			fail(L, "invalid option '%%' to 'format'")
+			L.Fail("invalid option '%%' to 'format'")
 		}
 		if b, template = appendFormatted(L, b, rest[:n], rest[n], arg), rest[n+1:]; len(b) > longestBytes {
-			fail(L, errTooLarge)
+			L.Fail(lua.TooLarge)
 		}
 	}
-	L.Push(lua.LString(b))
+	L.Push(lua.Bytes(b))
 	return 1
 }
 
 // formatLength returns how long the flags, the width and the precision are that a conversion begins with.
-func formatLength(L *lua.LState, text string) int {
+func formatLength(L *lua.State, text string) int {
 	digits := func(i int) int {
 		from := i
 		for i < len(text) && '0' <= text[i] && text[i] <= '9' {
 			i++
 		}
 		if i-from > 2 {
-			fail(L, "invalid format (width or precision too long)")
+			L.Fail("invalid format (width or precision too long)")
 		}
 		return i
 	}
 	i := len(text) - len(strings.TrimLeft(text, "-+ #0"))
 	if i > 5 {
-		fail(L, "invalid format (repeated flags)")
+		L.Fail("invalid format (repeated flags)")
 	}
 	if i = digits(i); i < len(text) && text[i] == '.' {
 		i = digits(i + 1)
@@ -315,31 +313,34 @@ func formatLength(L *lua.LState, text string) int {
 }
 
 // appendFormatted writes an argument as a conversion wants it; how is what stands between '%' and its letter.
-func appendFormatted(L *lua.LState, b []byte, how string, letter byte, arg int) []byte {
+func appendFormatted(L *lua.State, b []byte, how string, letter byte, arg int) []byte {
 	switch letter {
 	case 'c':
-		return appendPadded(b, how, string([]byte{byte(checkInt(L, arg))}))
+		return appendPadded(b, how, string([]byte{byte(L.CheckInt(arg))}))
 	case 's':
-		return appendPadded(b, how, checkText(L, arg))
+		return appendPadded(b, how, L.CheckString(arg))
 	case 'q':
-		return appendQuoted(b, checkText(L, arg))
+		return appendQuoted(b, L.CheckString(arg))
 	case 'd', 'i':
-		return fmt.Appendf(b, "%"+how+"d", int64(checkNumber(L, arg)))
+		if how == "" {
+			return strconv.AppendInt(b, int64(L.CheckNumber(arg)), 10)
+		}
+		return fmt.Appendf(b, "%"+how+"d", int64(L.CheckNumber(arg)))
 	case 'u':
-		return fmt.Appendf(b, "%"+how+"d", unsigned(checkNumber(L, arg)))
+		return fmt.Appendf(b, "%"+how+"d", unsigned(L.CheckNumber(arg)))
 	case 'o', 'x', 'X':
-		return fmt.Appendf(b, "%"+how+string(letter), unsigned(checkNumber(L, arg)))
+		return fmt.Appendf(b, "%"+how+string(letter), unsigned(L.CheckNumber(arg)))
 	case 'e', 'E', 'f', 'g', 'G':
-		f := checkNumber(L, arg)
+		f := L.CheckNumber(arg)
 		if math.IsInf(f, 0) || math.IsNaN(f) {
-			return appendPadded(b, how, string(appendShort(nil, f)))
+			return appendPadded(b, how, string(lua.AppendNumber(nil, f)))
 		}
 		if letter|0x20 == 'g' && !strings.Contains(how, ".") {
 			how += ".6"
 		}
 		return fmt.Appendf(b, "%"+how+string(letter), f)
 	}
-	fail(L, "invalid option '%%%c' to 'format'", letter)
+	L.Fail("invalid option '%%%c' to 'format'", letter)
 	return nil
 }
 

@@ -5,26 +5,26 @@ import (
 	"math"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // structFunctions are the functions of the library struct. It converts numbers and strings to and
 // from their form in the memory of C programs, by a format such as ">I2c0".
 
-func structFunctions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{"pack": structPack, "unpack": structUnpack, "size": structSize}
+func structFunctions() map[string]lua.Go {
+	return map[string]lua.Go{"pack": structPack, "unpack": structUnpack, "size": structSize}
 }
 
 // structFormat is the state of parsing a format string.
 type structFormat struct {
-	L    *lua.LState
+	L    *lua.State
 	rest string
 	big  bool // numbers are big-endian
 	most int  // numbers are aligned to their size, but to no more than this many bytes
 }
 
-func newStructFormat(L *lua.LState) *structFormat {
-	format, _, _ := strings.Cut(checkText(L, 1), "\x00")
+func newStructFormat(L *lua.State) *structFormat {
+	format, _, _ := strings.Cut(L.CheckString(1), "\x00")
 	return &structFormat{L: L, rest: format, most: 1}
 }
 
@@ -37,7 +37,7 @@ func (f *structFormat) number(otherwise int) int {
 	n := 0
 	for _, digit := range f.rest[:end] {
 		if n = n*10 + int(digit-'0'); n > math.MaxInt32 {
-			fail(f.L, "integral size overflow")
+			f.L.Fail("integral size overflow")
 		}
 	}
 	f.rest = f.rest[end:]
@@ -61,7 +61,7 @@ func (f *structFormat) next(position int) (option byte, size, gap int) {
 		return option, f.number(1), 0
 	case 'i', 'I':
 		if size = f.number(4); size > 32 {
-			fail(f.L, "integral size %d is larger than limit of %d", size, 32)
+			f.L.Fail("integral size %d is larger than limit of %d", size, 32)
 		}
 	}
 	if size > 0 {
@@ -79,41 +79,41 @@ func (f *structFormat) control(option byte) {
 		f.big = option == '>'
 	case '!':
 		if f.most = f.number(8); f.most <= 0 || f.most&(f.most-1) != 0 {
-			fail(f.L, "alignment %d is not a power of 2", f.most)
+			f.L.Fail("alignment %d is not a power of 2", f.most)
 		}
 	default:
-		argError(f.L, 1, "invalid format option '"+string([]byte{option})+"'")
+		f.L.ArgError(1, "invalid format option '"+string([]byte{option})+"'")
 	}
 }
 
-func structPack(L *lua.LState) int {
+func structPack(L *lua.State) int {
 	f, b, arg := newStructFormat(L), []byte(nil), 2
-	L.Push(lua.LNil) // Redis's errors treat a missing value as nil
+	L.Push(lua.Nil) // Redis's errors treat a missing value as nil
 	for f.rest != "" {
 		option, size, gap := f.next(len(b))
 		b = append(b, make([]byte, gap)...)
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
-			b = f.appendInt(b, checkNumber(L, arg), size)
+			b = f.appendInt(b, L.CheckNumber(arg), size)
 			arg++
 		case 'f':
-			b = f.appendBits(b, uint64(math.Float32bits(float32(checkNumber(L, arg)))), size)
+			b = f.appendBits(b, uint64(math.Float32bits(float32(L.CheckNumber(arg)))), size)
 			arg++
 		case 'd':
-			b = f.appendBits(b, math.Float64bits(checkNumber(L, arg)), size)
+			b = f.appendBits(b, math.Float64bits(L.CheckNumber(arg)), size)
 			arg++
 		case 'x':
 			b = append(b, 0)
 		case 'c', 's':
-			text := checkText(L, arg)
+			text := L.CheckString(arg)
 			if arg++; size == 0 {
 				size = len(text)
 			}
 			if len(text) < size {
-				argError(L, arg, "string too short")
+				L.ArgError(arg, "string too short")
 			}
 			if len(b)+size > longestBytes {
-				fail(L, errTooLarge)
+				L.Fail(lua.TooLarge)
 			}
 			if b = append(b, text[:size]...); option == 's' {
 				b = append(b, 0)
@@ -122,7 +122,7 @@ func structPack(L *lua.LState) int {
 			f.control(option)
 		}
 	}
-	L.Push(lua.LString(b))
+	L.Push(lua.Bytes(b))
 	return 1
 }
 
@@ -147,55 +147,55 @@ func (f *structFormat) appendBits(b []byte, n uint64, size int) []byte {
 	return b
 }
 
-func structUnpack(L *lua.LState) int {
-	f, data, at := newStructFormat(L), checkText(L, 2), optLong(L, 3, 1)
+func structUnpack(L *lua.State) int {
+	f, data, at := newStructFormat(L), L.CheckString(2), L.OptLong(3, 1)
 	if at == 0 {
-		argError(L, 3, "offset must be 1 or greater")
+		L.ArgError(3, "offset must be 1 or greater")
 	}
 	at--
-	var values []lua.LValue
+	var values []lua.Value
 	for f.rest != "" {
 		option, size, gap := f.next(at)
 		need := func() string {
 			if at < 0 || at > len(data) || size < 0 || size > len(data)-at {
-				argError(L, 2, "data string too short")
+				L.ArgError(2, "data string too short")
 			}
 			return data[at : at+size]
 		}
 		at += gap
 		bytes := need()
 		if len(values) >= mostValues-1024 {
-			fail(L, "stack overflow (too many results)")
+			L.Fail("stack overflow (too many results)")
 		}
 		switch option {
 		case 'b', 'h', 'l', 'i', 'B', 'H', 'L', 'T', 'I':
 			values = append(values, f.int(bytes, option >= 'a'))
 		case 'f':
-			values = append(values, lua.LNumber(math.Float32frombits(uint32(f.bits(bytes)))))
+			values = append(values, lua.Number(math.Float32frombits(uint32(f.bits(bytes)))))
 		case 'd':
-			values = append(values, lua.LNumber(math.Float64frombits(f.bits(bytes))))
+			values = append(values, lua.Number(math.Float64frombits(f.bits(bytes))))
 		case 'x':
 		case 'c':
 			if size == 0 {
-				n, ok := lua.LValue(lua.LNil), false
+				n, ok := lua.Nil, false
 				if len(values) > 0 {
 					n = values[len(values)-1]
-					_, ok = numberOf(n)
+					_, ok = n.ToNumber()
 				}
 				if !ok {
-					fail(L, "format 'c0' needs a previous size")
+					L.Fail("format 'c0' needs a previous size")
 				}
-				length, _ := numberOf(n)
+				length, _ := n.ToNumber()
 				size, values = int(int64(length)), values[:len(values)-1]
 				bytes = need()
 			}
-			values = append(values, lua.LString(bytes))
+			values = append(values, lua.String(bytes))
 		case 's':
 			end := strings.IndexByte(data[at:], 0)
 			if end < 0 {
-				fail(L, "unfinished string in data")
+				L.Fail("unfinished string in data")
 			}
-			values, size = append(values, lua.LString(data[at:at+end])), end+1
+			values, size = append(values, lua.String(data[at:at+end])), end+1
 		default:
 			f.control(option)
 		}
@@ -204,7 +204,7 @@ func structUnpack(L *lua.LState) int {
 	for _, v := range values {
 		L.Push(v)
 	}
-	L.Push(lua.LNumber(at + 1))
+	L.Push(lua.Number(at + 1))
 	return len(values) + 1
 }
 
@@ -221,29 +221,29 @@ func (f *structFormat) bits(b string) uint64 {
 	return binary.LittleEndian.Uint64(lowest[:])
 }
 
-func (f *structFormat) int(b string, signed bool) lua.LNumber {
+func (f *structFormat) int(b string, signed bool) lua.Value {
 	n := f.bits(b)
 	if !signed {
-		return lua.LNumber(n)
+		return lua.Number(n)
 	}
 	unused := max(64-8*len(b), 0)
-	return lua.LNumber(int64(n<<unused) >> unused)
+	return lua.Number(int64(n<<unused) >> unused)
 }
 
-func structSize(L *lua.LState) int {
+func structSize(L *lua.State) int {
 	f, sum := newStructFormat(L), 0
 	for f.rest != "" {
 		option, size, gap := f.next(sum)
 		switch {
 		case option == 's':
-			argError(L, 1, "option 's' has no fixed size")
+			L.ArgError(1, "option 's' has no fixed size")
 		case option == 'c' && size == 0:
-			argError(L, 1, "option 'c0' has no fixed size")
+			L.ArgError(1, "option 'c0' has no fixed size")
 		case !strings.ContainsAny(string([]byte{option | 0x20}), "abcdefghijklmnopqrstuvwxyz0123456789"):
 			f.control(option)
 		}
 		sum += gap + size
 	}
-	L.Push(lua.LNumber(sum))
+	L.Push(lua.Number(sum))
 	return 1
 }

@@ -1,15 +1,15 @@
 package script
 
 import (
-	lua "github.com/yuin/gopher-lua"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 // tableFunctions are the functions of Lua's library table.
-func tableFunctions() map[string]lua.LGFunction {
-	return map[string]lua.LGFunction{
+func tableFunctions() map[string]lua.Go {
+	return map[string]lua.Go{
 		"concat": concat,
-		"getn": func(L *lua.LState) int {
-			L.Push(lua.LNumber(checkTable(L, 1).Len()))
+		"getn": func(L *lua.State) int {
+			L.Push(lua.Number(L.CheckTable(1).Len()))
 			return 1
 		},
 		"insert":   insert,
@@ -18,100 +18,91 @@ func tableFunctions() map[string]lua.LGFunction {
 		"sort":     sortTable,
 		"foreach":  forEach,
 		"foreachi": forEachIndex,
-		"setn":     func(L *lua.LState) int { checkTable(L, 1); fail(L, "'setn' is obsolete"); return 0 },
+		"setn":     func(L *lua.State) int { L.CheckTable(1); L.Fail("'setn' is obsolete"); return 0 },
 	}
 }
 
 // changeable returns the first argument, which must be a table that a script may change.
-func changeable(L *lua.LState) *lua.LTable {
-	t := checkTable(L, 1)
-	if isLocked(t) {
-		L.Error(lua.LString(errReadOnly), 0)
+func changeable(L *lua.State) *lua.Table {
+	t := L.CheckTable(1)
+	if t.Locked {
+		L.Throw(lua.String(lua.ReadOnly))
 	}
 	return t
 }
 
-// goOn raises an error if the script has to stop. Long-running library functions call it.
-func goOn(L *lua.LState) {
-	if err := L.Context().Err(); err != nil {
-		fail(L, "%s", err)
-	}
-}
-
-func concat(L *lua.LState) int {
-	separator, t := optText(L, 2, ""), checkTable(L, 1)
-	from, to := optInt(L, 3, 1), optInt(L, 4, t.Len())
+func concat(L *lua.State) int {
+	separator, t := L.OptString(2, ""), L.CheckTable(1)
+	from, to := L.OptInt(3, 1), L.OptInt(4, t.Len())
 	var b []byte
 	for i := from; i <= to; i++ {
-		v := rawInt(t, i)
-		text, ok := textOf(v)
+		v := t.At(i)
+		text, ok := v.ToString()
 		if !ok {
-			fail(L, "invalid value (%s) at index %d in table for 'concat'", v.Type(), i)
+			L.Fail("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
 		}
 		if len(b)+len(text)+len(separator) > longestBytes {
-			fail(L, errTooLarge)
+			L.Fail(lua.TooLarge)
 		}
 		if b = append(b, text...); i < to {
 			b = append(b, separator...)
 		}
 	}
-	L.Push(lua.LString(b))
+	L.Push(lua.Bytes(b))
 	return 1
 }
 
-func insert(L *lua.LState) int {
+func insert(L *lua.State) int {
 	t := changeable(L)
 	end := t.Len() + 1
-	switch L.GetTop() {
+	switch L.Top() {
 	case 2:
-		t.RawSetInt(end, L.Get(2))
+		L.SetAt(t, end, L.Get(2))
 		return 0
 	case 3:
 	default:
-		fail(L, "wrong number of arguments to 'insert'")
+		L.Fail("wrong number of arguments to 'insert'")
 	}
-	at, v := checkInt(L, 2), L.Get(3)
-	if 1 <= at && at < end {
-		t.Insert(at, v)
-		return 0
-	}
+	at, v := L.CheckInt(2), L.Get(3)
 	for i := end; i > at; i-- { // no steps if the value is appended
 		if i%stepsPerLook == 0 {
-			goOn(L)
+			L.Poll()
 		}
-		t.RawSet(lua.LNumber(i), rawInt(t, i-1))
+		L.SetAt(t, i, t.At(i-1))
 	}
-	t.RawSet(lua.LNumber(at), v)
+	L.SetAt(t, at, v)
 	return 0
 }
 
-func remove(L *lua.LState) int {
+func remove(L *lua.State) int {
 	t := changeable(L)
 	end := t.Len()
-	at := optInt(L, 2, end)
+	at := L.OptInt(2, end)
 	if at < 1 || at > end {
 		return 0
 	}
-	L.Push(t.Remove(at))
+	for L.Push(t.At(at)); at < end; at++ {
+		L.SetAt(t, at, t.At(at+1))
+	}
+	L.SetAt(t, end, lua.Nil)
 	return 1
 }
 
 // maxN carries out table.maxn: it returns the greatest numeric key.
-func maxN(L *lua.LState) int {
-	greatest := lua.LNumber(0)
-	checkTable(L, 1).ForEach(func(key, _ lua.LValue) {
-		if n, ok := key.(lua.LNumber); ok {
-			greatest = max(greatest, n)
-		}
-	})
-	L.Push(greatest)
+func maxN(L *lua.State) int {
+	greatest := 0.0
+	for key := range L.CheckTable(1).All {
+		n, _ := key.AsNumber()
+		greatest = max(greatest, n)
+	}
+	L.Push(lua.Number(greatest))
 	return 1
 }
 
 // forEach and forEachIndex call a function for each pair, until it returns a value.
-func forEach(L *lua.LState) int {
-	t, f := behind(checkTable(L, 1)), checkFunction(L, 2)
-	for key, value := t.Next(lua.LNil); key != lua.LNil; key, value = t.Next(key) {
+func forEach(L *lua.State) int {
+	t, f := L.CheckTable(1), L.CheckFunction(2)
+	for key, value := range t.All {
 		if callForPair(L, f, key, value) {
 			return 1
 		}
@@ -119,40 +110,36 @@ func forEach(L *lua.LState) int {
 	return 0
 }
 
-func forEachIndex(L *lua.LState) int {
-	t, f := checkTable(L, 1), checkFunction(L, 2)
+func forEachIndex(L *lua.State) int {
+	t, f := L.CheckTable(1), L.CheckFunction(2)
 	for i := range t.Len() {
-		if callForPair(L, f, lua.LNumber(i+1), t.RawGetInt(i+1)) {
+		if callForPair(L, f, lua.Number(i+1), t.At(i+1)) {
 			return 1
 		}
 	}
 	return 0
 }
 
-func callForPair(L *lua.LState, f *lua.LFunction, key, value lua.LValue) (done bool) {
-	L.Push(f)
-	L.Push(key)
-	L.Push(value)
-	L.Call(2, 1)
-	if L.Get(-1) != lua.LNil {
-		return true
+func callForPair(L *lua.State, f, key, value lua.Value) (done bool) {
+	result := L.Apply(f, key, value)
+	if done = !result.IsNil(); done {
+		L.Push(result)
 	}
-	L.Pop(1)
-	return false
+	return done
 }
 
 // sorter sorts a table with the quicksort of Lua (Sedgewick's), so that the order of equal values
 // is the same as in Redis.
 type sorter struct {
-	L    *lua.LState
-	t    *lua.LTable
-	less lua.LValue // comparison function; nil: the operator <
+	L    *lua.State
+	t    *lua.Table
+	less lua.Value // comparison function; nil: the operator <
 }
 
-func sortTable(L *lua.LState) int {
+func sortTable(L *lua.State) int {
 	s := sorter{L, changeable(L), L.Get(2)}
-	if s.less != lua.LNil {
-		checkFunction(L, 2)
+	if !s.less.IsNil() {
+		L.CheckFunction(2)
 	}
 	s.sort(1, s.t.Len())
 	return 0
@@ -171,7 +158,7 @@ func (s sorter) sort(low, high int) {
 		if high-low == 2 {
 			return
 		}
-		pivot := s.t.RawGetInt(middle)
+		pivot := s.t.At(middle)
 		s.swap(middle, high-1)
 		i := s.part(low, high, pivot)
 		s.swap(high-1, i)
@@ -187,17 +174,17 @@ func (s sorter) sort(low, high int) {
 
 // part moves the values below pivot to the front, and returns where the others begin. pivot is the
 // last but one value.
-func (s sorter) part(low, high int, pivot lua.LValue) int {
+func (s sorter) part(low, high int, pivot lua.Value) int {
 	i, j := low, high-1
 	for {
-		for i++; s.isLess(s.t.RawGetInt(i), pivot); i++ {
+		for i++; s.isLess(s.t.At(i), pivot); i++ {
 			if i > high {
-				fail(s.L, "invalid order function for sorting")
+				s.L.Fail("invalid order function for sorting")
 			}
 		}
-		for j--; s.isLess(pivot, s.t.RawGetInt(j)); j-- {
+		for j--; s.isLess(pivot, s.t.At(j)); j-- {
 			if j < low {
-				fail(s.L, "invalid order function for sorting")
+				s.L.Fail("invalid order function for sorting")
 			}
 		}
 		if j < i {
@@ -209,7 +196,7 @@ func (s sorter) part(low, high int, pivot lua.LValue) int {
 
 // order swaps two values if the second is less, and reports whether it did.
 func (s sorter) order(i, j int) bool {
-	less := s.isLess(s.t.RawGetInt(j), s.t.RawGetInt(i))
+	less := s.isLess(s.t.At(j), s.t.At(i))
 	if less {
 		s.swap(i, j)
 	}
@@ -217,28 +204,15 @@ func (s sorter) order(i, j int) bool {
 }
 
 func (s sorter) swap(i, j int) {
-	a, b := s.t.RawGetInt(i), s.t.RawGetInt(j)
-	s.t.RawSetInt(i, b)
-	s.t.RawSetInt(j, a)
+	a, b := s.t.At(i), s.t.At(j)
+	s.L.SetAt(s.t, i, b)
+	s.L.SetAt(s.t, j, a)
 }
 
-func (s sorter) isLess(a, b lua.LValue) bool {
-	L := s.L
-	if s.less != lua.LNil {
-		L.Push(s.less)
-		L.Push(a)
-		L.Push(b)
-		L.Call(2, 1)
-		less := lua.LVAsBool(L.Get(-1))
-		L.Pop(1)
-		return less
+func (s sorter) isLess(a, b lua.Value) bool {
+	if !s.less.IsNil() {
+		return s.L.Apply(s.less, a, b).IsTrue()
 	}
-	kind := a.Type()
-	switch {
-	case kind != b.Type():
-		L.Error(lua.LString("attempt to compare "+kind.String()+" with "+b.Type().String()), 0)
-	case kind != lua.LTNumber && kind != lua.LTString && L.GetMetaField(a, "__lt") == lua.LNil:
-		L.Error(lua.LString("attempt to compare two "+kind.String()+" values"), 0)
-	}
-	return L.LessThan(a, b)
+	s.L.Poll()
+	return s.L.Less(a, b)
 }

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -26,10 +25,10 @@ const (
 // must not end a script. So two measures have to reach the limit: the CPU time of the thread that runs the script, to which its goroutine is bound from
 // the first look on, and the time between looks, of which a pause is one. The second alone decides on systems that do not tell the first.
 //
-// It is the context of the interpreter, which asks it before each instruction whether to go on.
+// The timer is not stopped after each script, which would take longer than a short script does. It
+// goes on while scripts come, and looks only at one that was running at its last tick.
 type watchdog struct {
-	done chan struct{} // closed when the script under way has to end
-	ask  atomic.Bool   // measure is to be called, by the goroutine that runs the script
+	ask atomic.Bool // the goroutine that runs the script is to call check
 
 	most  uint64                       // maxGrowth, but in tests
 	clock func() time.Time             // likewise time.Now
@@ -37,7 +36,9 @@ type watchdog struct {
 
 	mu     sync.Mutex // guards what follows
 	timer  *time.Timer
+	armed  bool // the timer runs
 	active bool
+	fresh  bool  // the script has begun since the last tick
 	reason error // why the script has to end
 	limit  time.Duration
 	looked time.Time     // the last look, zero: none yet
@@ -50,41 +51,34 @@ type watchdog struct {
 }
 
 func newWatchdog() *watchdog {
-	d := &watchdog{done: make(chan struct{}), most: maxGrowth, clock: time.Now, cpu: threadTime}
-	d.timer = time.AfterFunc(time.Hour, d.look)
+	d := &watchdog{most: maxGrowth, clock: time.Now, cpu: threadTime}
+	d.timer = time.AfterFunc(time.Hour, d.tick)
+	d.timer.Stop()
 	return d
 }
 
-// Done implements context.Context.
-func (d *watchdog) Done() <-chan struct{} {
-	if d.ask.Load() {
-		d.measure()
-	}
-	return d.done
-}
-
-// Err implements context.Context.
-func (d *watchdog) Err() error {
-	select {
-	case <-d.Done():
-		return context.Canceled
-	default:
+// check returns why the script under way has to end, nil if it may go on.
+func (d *watchdog) check() error {
+	if !d.ask.Load() {
 		return nil
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.reason == nil {
+		d.measure()
+	}
+	return d.reason
 }
-
-// Deadline implements context.Context.
-func (d *watchdog) Deadline() (time.Time, bool) { return time.Time{}, false }
-
-// Value implements context.Context.
-func (d *watchdog) Value(any) any { return nil }
 
 // start begins to watch a script, which may compute for limit; 0: for ever.
 func (d *watchdog) start(limit time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.active, d.limit, d.looked, d.passed, d.next = true, limit, time.Time{}, 0, 0
-	d.timer.Reset(lookEvery)
+	if d.fresh, d.reason = d.armed, nil; !d.armed {
+		d.armed = true
+		d.timer.Reset(lookEvery)
+	}
 }
 
 // stop ends the watch and returns why the script had to end, nil if it had not.
@@ -92,8 +86,9 @@ func (d *watchdog) stop() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.active = false
-	d.timer.Stop()
-	d.ask.Store(false)
+	if d.ask.Load() {
+		d.ask.Store(false)
+	}
 	if d.bound {
 		d.bound = false
 		runtime.UnlockOSThread()
@@ -111,20 +106,28 @@ func (d *watchdog) end(reason error) {
 func (d *watchdog) endLocked(reason error) {
 	if d.reason == nil {
 		d.reason = reason
-		close(d.done)
+		d.ask.Store(true)
 	}
 }
 
-// look is called by the timer.
+// tick is called by the timer.
+func (d *watchdog) tick() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.armed = d.active || d.fresh; d.armed {
+		d.timer.Reset(lookEvery)
+	}
+	if d.active && !d.fresh && d.reason == nil {
+		d.look()
+	}
+	d.fresh = false
+}
+
+// look measures a script that takes its time.
 func (d *watchdog) look() {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(heap)
 	size := heap[0].Value.Uint64()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.active || d.reason != nil {
-		return
-	}
 	now := d.clock()
 	if d.looked.IsZero() {
 		d.base = size
@@ -139,13 +142,10 @@ func (d *watchdog) look() {
 	if d.limit > 0 && d.passed >= d.next {
 		d.ask.Store(true)
 	}
-	d.timer.Reset(lookEvery)
 }
 
 // measure binds the goroutine that runs the script to its thread, and later ends the script if it has computed for as long as it may.
 func (d *watchdog) measure() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.ask.Store(false)
 	if !d.bound {
 		runtime.LockOSThread()

@@ -17,8 +17,8 @@ func TestLimitCountsWhatIsComputed(t *testing.T) {
 		pass := func(wall, computed time.Duration) (ended bool) {
 			clock.Add(int64(wall))
 			cpu.Add(int64(computed))
-			d.look()
-			return d.Err() != nil
+			d.tick()
+			return d.check() != nil
 		}
 		d.start(5 * time.Second)
 		pass(0, 0)

@@ -163,7 +163,7 @@ var luaScripts = []string{
 	"return {7 / 2 * 10, math.floor(-7 / 2), math.ceil(-7 / 2), math.fmod(-7, 3), math.fmod(7, -3), math.modf(-3.75)}",
 	"return {math.floor(math.log10(1000)), math.floor(math.log10(1e15)), math.floor(math.sqrt(16)), math.frexp(8), math.ldexp(1, '4'), math.abs('-3')}",
 	"return {3.99, -3.99, 1e18, 2^62, '1e3' + 0}",
-	// Assignments, for which gopher-lua's compiler has optimizations.
+	// Assignments.
 	"local a, b = 1, 2 a, b = b, a return {a, b}", "local a, b = 0, 1 for i = 1, 10 do a, b = b, a + b end return a", "local t, i = {1, 2, 3}, 1 i, t[i] = 2, 'x' return t", "local t, i = {}, 1 t[i], i = i, i + 1 return {t[1], i}",
 	"local t, a = {}, 1 a = t.x and 5 return tostring(a)", "local t, a = {}, 1 a = t.x and type(a) or t.y return tostring(a)", "local a, b, c = 1, 2, 3 a = (function() return nil end)() and b return tostring(a) .. c",
 	"local function f(...) local a, b, c = 1, 2, 3 a = ... return {a, b, c} end return f(7, 8)", "local function f(...) local a, b, c = 1, 2, 3 a = (...) b = ... return {a, b, c} end return f(7, 8)",

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,8 +10,10 @@ import (
 	"time"
 )
 
-// TestDifferentialLuaPrograms runs random programs on streamd and on a real Redis, because the
-// compiler of streamd's interpreter has bugs in some optimizations. -seed repeats a run.
+var luaPrograms = flag.Int("programs", 500, "how many random programs TestDifferentialLuaPrograms runs")
+
+// TestDifferentialLuaPrograms runs random programs on streamd and on a real Redis. -seed repeats a
+// run.
 func TestDifferentialLuaPrograms(t *testing.T) {
 	theirs := newSide(t, startRedisAt(t, tool(t, *diffServer)))
 	ours := newSide(t, startStreamd(t, binary))
@@ -26,7 +29,7 @@ func TestDifferentialLuaPrograms(t *testing.T) {
 		seed = uint64(time.Now().UnixNano())
 	}
 	r := rand.New(rand.NewPCG(seed, 0))
-	for range 150 {
+	for range *luaPrograms {
 		choices := make([]uint32, 50+r.IntN(500))
 		for i := range choices {
 			choices[i] = r.Uint32()

@@ -41,22 +41,9 @@ func TestBoundPrograms(t *testing.T) {
 			if got := show(run(e, test.text, 0)); !strings.HasPrefix(got, test.want) {
 				t.Errorf("round %d of %s\n got %s\nwant %s", round, test.text, got, test.want)
 			}
-			if round == 1 { // the next round has a new environment
+			if round == 1 { // the next round follows a script that was ended
 				run(e, "while true do end", time.Millisecond)
 			}
-		}
-	}
-}
-
-// TestDroppedEnvironmentIsFree: nothing refers to an environment that was dropped. It may hold all
-// the memory of a script that was ended.
-func TestDroppedEnvironmentIsFree(t *testing.T) {
-	e := New()
-	run(e, "return 1", 0)
-	run(e, "while true do end", time.Millisecond)
-	for _, s := range e.bySHA {
-		if s.env != nil || s.bound != nil {
-			t.Errorf("%q holds on to it", s.Text)
 		}
 	}
 }
