@@ -15,7 +15,7 @@ func filterLoads() []Load {
 		Details: "The filter compares the last field with a text, and only the newest entry matches. Each examined entry counts as an operation. Latency is that of a whole search.",
 		Entries: "entries of the stream",
 		Uses:    []string{"shape", "entries"},
-		Default: defaults(func(s *Spec) { s.Conns, s.Pipeline, s.Entries, s.Shape = 1, 1, 1_000_000, Shape{Fields: 5, Bytes: 20} }),
+		Default: defaults(func(s *Spec) { s.Entries, s.Shape = 1_000_000, Shape{Fields: 5, Bytes: 20} }),
 	}}
 }
 
