@@ -32,7 +32,7 @@ func (s *Server) descriptors() (limit, own int, err error) {
 	if s.settings.ClusterEnabled() {
 		own += memberDescriptors
 	}
-	if s.settings.HTTPPort() != 0 {
+	if s.settings.HTTPPort() != 0 || s.opensConsolePort() {
 		own += http.MostConnections
 	}
 	return int(min(l.Cur, 1<<31)), own, nil

@@ -55,14 +55,44 @@ func (s *Server) listenTLS() (err error) {
 	return s.listener.ListenTLS(addresses(s.settings.Bind(), s.settings.TLSPort()), s.certs)
 }
 
-// listenHTTP opens the monitoring port.
+// listenHTTP opens the port of the console and of monitoring.
 func (s *Server) listenHTTP() (err error) {
 	where := addresses(s.settings.Bind(), s.settings.HTTPPort())
+	if s.opensConsolePort() {
+		where = addresses([]string{loopback}, s.consolePort)
+	}
 	if len(where) == 0 {
 		return nil
 	}
 	s.monitor, err = http.Listen(where, http.Options{Settings: s.settings, Certs: s.certs, Logger: s.logger, Source: http.Source{Executor: s.executor}})
+	if err != nil && s.opensConsolePort() {
+		s.logger.Info("the console is off: set http-port to give it another port", "err", err)
+		return nil
+	}
 	return err
+}
+
+const loopback = "127.0.0.1"
+
+// leastConsoleFiles is the lowest limit of open files at which the server spends descriptors on a
+// port that nobody has asked for.
+const leastConsoleFiles = 1024
+
+// opensConsolePort reports whether Options.ConsolePort is used. It is used only if clients can reach
+// the server at 127.0.0.1 without TLS, so that the console lets in nobody who was kept out.
+func (s *Server) opensConsolePort() bool {
+	st := s.settings
+	if s.consolePort == 0 || st.HTTPPortGiven() || !st.Console() || st.Port() == 0 {
+		return false
+	}
+	var l unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil && l.Cur < leastConsoleFiles {
+		return false
+	}
+	return slices.ContainsFunc(st.Bind(), func(word string) bool {
+		host := bindHost(word)
+		return host == loopback || host == "localhost" || covers(host, loopback)
+	})
 }
 
 // replace gives the monitoring interface a new source. It calls change to build that source while

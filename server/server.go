@@ -33,6 +33,7 @@ type Server struct {
 	member   *member      // nil outside of clusters
 	monitor  *http.Server // nil without http-port
 
+	consolePort int          // see Options
 	certs       *certs.Store // nil without tls-port
 	forgetCerts func()       // ends that its files are watched
 
@@ -60,6 +61,8 @@ type Options struct {
 	// Beside is called when a server without a cluster begins work in the background, such as a
 	// snapshot, and end when that is done; nil: nobody wants to know.
 	Beside func() (end func())
+	// ConsolePort is the port of 127.0.0.1 that stands in for http-port if that is not set; 0: none.
+	ConsolePort int
 }
 
 // background runs f beside the loops.
@@ -88,7 +91,7 @@ func OpenWith(st *settings.Settings, logger *slog.Logger, o Options) (*Server, e
 
 // OpenContext is OpenWith for a server that ends with ctx, as by Stop. If that is before its data was loaded, the error is ErrStopped.
 func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger, o Options) (*Server, error) {
-	s := &Server{settings: st, logger: logger, stop: make(chan struct{}), failed: make(chan error, 1)}
+	s := &Server{settings: st, logger: logger, consolePort: o.ConsolePort, stop: make(chan struct{}), failed: make(chan error, 1)}
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
@@ -111,6 +114,14 @@ func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger
 
 // Addrs returns what the server listens on.
 func (s *Server) Addrs() []string { return s.listener.Addrs() }
+
+// ConsoleAddr returns an address at which the console is served, "" if there is none.
+func (s *Server) ConsoleAddr() string {
+	if s.monitor == nil || !s.settings.Console() {
+		return ""
+	}
+	return s.monitor.Addrs()[0]
+}
 
 // Configure changes settings as CONFIG SET does, all of them or none.
 func (s *Server) Configure(pairs []settings.Pair) error {

@@ -106,6 +106,20 @@ func (s *Stream) TakeDelayed() (e DelayedEntry, ok bool) {
 	return e, true
 }
 
+// MoveDelayed makes a delayed entry due at the time of the id `to`, which must come from PromiseID.
+// The entry keeps its name, and its deadline keeps its distance from the due time.
+func (s *Stream) MoveDelayed(id, to ID) {
+	x, at, _ := s.findDelayed(id)
+	fields, note := appendTexts(nil, slices.Clone(x.page.texts(at)))
+	s.ext.delayed.remove(x, at)
+	terms := s.takeDelayedTerms(id)
+	if terms.DeadlineMS != 0 && terms.DeadlineMS != Forever {
+		terms.DeadlineMS = min(max(terms.DeadlineMS-int64(id.MS), 0)+int64(to.MS), Forever)
+	}
+	s.Delay(to, fields, note)
+	s.SetDelayedTerms(to, terms)
+}
+
 // DelayedFields returns a copy of the fields of a delayed entry, nil if there is no such entry.
 func (s *Stream) DelayedFields(id ID) (fields [][]byte) {
 	if x, at, ok := s.findDelayed(id); ok {

@@ -11,17 +11,35 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
+// consolePort is where the console is served if http-port is not set.
+const consolePort = 8379
+
 // banner tells whoever started the server what they need to use it.
-func banner(w io.Writer, st *settings.Settings, addrs []string) {
+func banner(w io.Writer, st *settings.Settings, addrs []string, console string) {
 	dir, err := filepath.Abs(st.Dir())
 	if err != nil {
 		dir = st.Dir()
 	}
 	fmt.Fprintf(w, "streamd %s\n", command.Version)
 	fmt.Fprintf(w, "  address     %s\n", strings.Join(addrs, ", "))
+	if console != "" {
+		_, _ = fmt.Fprintf(w, "  console     %s\n", consoleURL(st, console)) // nobody may read the output
+	}
 	fmt.Fprintf(w, "  data        %s\n", dir)
 	fmt.Fprintf(w, "  durability  %s\n", durability(st))
 	fmt.Fprintf(w, "  try         %s XADD orders '*' item book\n", clientLine(st, addrs))
+}
+
+// consoleURL returns what a browser on this machine opens to see the console that listens on addr.
+func consoleURL(st *settings.Settings, addr string) string {
+	scheme := "http://"
+	if st.Port() == 0 && st.TLSPort() != 0 {
+		scheme = "https://"
+	}
+	if host, port, _ := net.SplitHostPort(addr); net.ParseIP(host).IsUnspecified() {
+		addr = net.JoinHostPort("localhost", port)
+	}
+	return scheme + addr + "/"
 }
 
 func durability(st *settings.Settings) string {

@@ -41,7 +41,7 @@ func demoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a cluster of three nodes on this machine until Ctrl-C",
-		Long: `demo runs three nodes as processes of their own, on ports 7001 to 7003 for clients, 8001 to 8003 for monitoring and 17001
+		Long: `demo runs three nodes as processes of their own, on ports 7001 to 7003 for clients, 8001 to 8003 for the console and 17001
 to 17003 for each other, with certificates made for them. Started again it goes on with the data in its directory. A node that is killed is started again: try it. One that
 was removed from the cluster stays away until its data is removed.`,
 		Args: usage(cobra.NoArgs),
@@ -319,8 +319,8 @@ func (d *demo) banner(nodes []*demoNode) {
 	}
 	_, port, _ := net.SplitHostPort(nodes[0].addr)
 	first, _ := strconv.Atoi(port)
-	d.say("%s\ntry\n  redis-cli -c -p %s XADD orders '*' item book\n  streamd cluster status --addr %s\n  curl http://127.0.0.1:%d/metrics\n  kill -9 %d\nCtrl-C ends all of them",
-		strings.Join(lines, "\n"), port, nodes[0].addr, first+demoHTTPOffset, nodes[0].pid())
+	d.say("%s\nconsole  http://127.0.0.1:%d/\ntry\n  redis-cli -c -p %s XADD orders '*' item book\n  streamd cluster status --addr %s\n  curl http://127.0.0.1:%d/metrics\n  kill -9 %d\nCtrl-C ends all of them",
+		strings.Join(lines, "\n"), first+demoHTTPOffset, port, nodes[0].addr, first+demoHTTPOffset, nodes[0].pid())
 }
 
 // tail is the end of a log file.

@@ -19,7 +19,7 @@ func mainFlags() [][2]string {
 		{"dir", "where the data is (./data)"},
 		{"appendfsync", "when a write is on disk: everysec, always, no"},
 		{"maxmemory", "most memory for data, such as 4gb"},
-		{"http-port", "port for /metrics and /readyz"},
+		{"http-port", "port for the console, /metrics and /readyz"},
 		{"cluster", "be a node of a cluster, with --bootstrap or --join"},
 	}
 }

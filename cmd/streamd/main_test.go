@@ -191,7 +191,7 @@ func TestBanner(t *testing.T) {
 			t.Fatal(err)
 		}
 		var b bytes.Buffer
-		banner(&b, st, tt.addrs)
+		banner(&b, st, tt.addrs, "")
 		for _, want := range tt.want {
 			if !strings.Contains(b.String(), want) {
 				t.Errorf("%v: banner lacks %q:\n%s", tt.flags, want, b.String())

@@ -45,7 +45,7 @@ func serve(cmd *cobra.Command, args []string) error {
 	}
 	limit, endLimit := fitMemory(logger)
 	defer endLimit()
-	options := server.Options{MemoryLimit: limit}
+	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort}
 	if st.ClusterEnabled() {
 		calm, end := fitProcessors()
 		defer end()
@@ -61,7 +61,7 @@ func serve(cmd *cobra.Command, args []string) error {
 	go stopOn(signals, stop, opened, st, logger)
 	srv, err := server.OpenContext(opening, st, logger, options)
 	if err == nil {
-		banner(cmd.OutOrStdout(), st, srv.Addrs())
+		banner(cmd.OutOrStdout(), st, srv.Addrs(), srv.ConsoleAddr())
 		defer announce(st, logger)()
 		opened <- srv
 		again.server.Store(srv)

@@ -15,9 +15,22 @@ func queueRows() []Spec {
 			Args: "key id", Summary: "Tells what became of an entry, and what holds for it in each group.",
 			Complexity: "O(N) for N groups, and for dead letters that it may be among",
 			Parse:      parseXTrace},
+		{Name: "xsearch", Arity: -3, Flags: ReadOnly, Since: unreleasedSince, Keys: keyAt(1, KeyRO|KeyAccess),
+			Tips:    []string{"nondeterministic_output"},
+			Args:    "key <id | +> [STREAM stream] [GROUP group] [REASON reason] [TEXT text] [FILTER expression] [COUNT count] [CUT bytes] [TALLY]",
+			Summary: "Searches a part of a stream from an ID back, and tells where to go on.", Complexity: "O(1): it examines some thousand entries",
+			Parse: parseXSearch},
+		{Name: "xrates", Arity: -2, Flags: ReadOnly, Since: unreleasedSince, Keys: keyAt(1, KeyRO),
+			Tips: []string{"nondeterministic_output"},
+			Args: "key [group]", Summary: "Tells how much went through a queue in each minute of the last hour.", Complexity: "O(1)",
+			Parse: parseXRates},
+		{Name: "xdelay", Arity: 4, Flags: Write | DenyOOM, Since: unreleasedSince, Keys: keyAt(1, KeyRW|KeyUpdate),
+			Tips: []string{"nondeterministic_output"},
+			Args: "key id duration", Summary: "Gives a delayed entry another due time, and answers its new ID.", Complexity: "O(log N) for N delayed entries",
+			Parse: parseXDelay},
 		{Name: "xqueues", Arity: -1, Flags: ReadOnly, Since: unreleasedSince,
 			Tips: []string{"request_policy:all_shards", "nondeterministic_output"},
-			Args: "[MATCH pattern] [COUNT count]", Summary: "Lists all queues and how much they have to do, with COUNT those with most.",
+			Args: "[MATCH pattern] [COUNT count] [TROUBLE | DELAYED]", Summary: "Lists all queues and how much they have to do, with COUNT those with most.",
 			Complexity: "O(N) for N keys and groups",
 			Parse:      parseXQueues},
 	}
@@ -47,9 +60,16 @@ func parseXQueues(args [][]byte, op *machine.Op) (int64, error) {
 				return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be a number from 1 to %d; without it all queues are listed", MostQueues))
 			}
 			op.N[1] = n
+		case op.Flags == 0 && c.Keyword("TROUBLE", 0):
+			op.Flags = machine.QueuesTrouble
+		case op.Flags == 0 && c.Keyword("DELAYED", 0):
+			op.Flags = machine.QueuesDelayed
 		default:
 			return notBlocking, c.misplaced("MATCH", "COUNT")
 		}
+	}
+	if op.Flags != 0 && op.N[1] == 0 {
+		return notBlocking, resp.Error("ERR TROUBLE and DELAYED need COUNT: the list of all queues has no order")
 	}
 	if len(op.Args) == 0 {
 		op.Args = append(op.Args, []byte("*"))

@@ -21,7 +21,7 @@ func retryRows() []Spec {
 			Parse: parseXGroupKeys},
 		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: sinceBroker,
 			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Optional: true}),
-			Args:       "key [TO destination] [COUNT count | IDS numids id [id ...]]",
+			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [TEXT text] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
 			Summary:    "Gives dead letters back to their groups, or adds them to another stream.",
 			Complexity: perID, Parse: parseXRedrive},
 	}
@@ -85,9 +85,13 @@ func (c *ArgReader) onlyCount(n *int64) (err error) {
 func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.XRedrive, args[1]
 	for c := ReadArgs(args, 2); c.More(); {
-		var err error
+		found, err := c.chooser(op)
 		switch {
+		case found:
 		case op.Flags&machine.RedriveTo == 0 && c.Keyword("TO", 1):
+			if len(op.Args) > 0 || op.Filter != nil { // a value "TO" would hide the key from the check of rights
+				return notBlocking, resp.Error("ERR TO comes before STREAM, GROUP, REASON, TEXT and FILTER")
+			}
 			op.Flags |= machine.RedriveTo
 			op.Group = c.Next()
 		case op.N[0] == 0 && len(op.IDs) == 0 && c.Keyword("COUNT", 1):
@@ -100,6 +104,9 @@ func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 		if err != nil {
 			return notBlocking, err
 		}
+	}
+	if len(op.IDs) > 0 && (len(op.Args) > 0 || op.Filter != nil) {
+		return notBlocking, resp.Error("ERR IDS names the dead letters: leave out STREAM, GROUP, REASON, TEXT and FILTER")
 	}
 	return notBlocking, nil
 }

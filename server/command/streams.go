@@ -23,7 +23,7 @@ func streamRows() []Spec {
 			Complexity: "O(1), and O(N) for N entries trimmed",
 			Parse:      parseXAdd},
 		{Name: "xdelayed", Arity: -2, Flags: ReadOnly, Since: sinceBroker, Keys: keyAt(1, KeyRO|KeyAccess),
-			Args:    "key [COUNT count]",
+			Args:    "key [FROM id] [COUNT count] [CUT bytes]",
 			Summary: "Lists the entries that XADD has delayed, the next due first.", Complexity: "O(N) for N entries",
 			Parse: parseXDelayed},
 		{Name: "xtrim", Arity: -4, Flags: Write, Frees: true, Since: "5.0.0", Keys: keyAt(1, KeyRW|KeyDelete),

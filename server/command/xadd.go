@@ -349,15 +349,6 @@ func xaddID(b []byte, op *machine.Op) (stream.ID, error) {
 	return id, nil
 }
 
-func parseXDelayed(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key = machine.XDelayed, args[1]
-	c := ReadArgs(args, 2)
-	if !c.More() {
-		return notBlocking, nil
-	}
-	return notBlocking, c.onlyCount(&op.N[0])
-}
-
 func parseXTrim(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.XTrim, args[1]
 	var trim trimOptions

@@ -14,7 +14,22 @@ import (
 
 // May returns an error if the client's user may not run a command. It does not run the command. A
 // refusal is recorded in ACL LOG.
-func (c *Client) May(args ...string) error {
+func (c *Client) May(args ...string) error { return c.check(args, true) }
+
+// Allowed reports whether the client's user may run a command. Unlike May it records nothing.
+func (c *Client) Allowed(args ...string) bool { return c.check(args, false) == nil }
+
+// User returns the name of the client's user, "" if the client has to log in.
+func (c *Client) User() string {
+	c.conn.ex.Lock()
+	defer c.conn.ex.Unlock()
+	if !c.conn.s.Authenticated {
+		return ""
+	}
+	return c.conn.s.User
+}
+
+func (c *Client) check(args []string, record bool) error {
 	ex, s := c.conn.ex, c.conn.s
 	ex.Lock()
 	defer ex.Unlock()
@@ -34,8 +49,10 @@ func (c *Client) May(args ...string) error {
 		return nil
 	}
 	if d := spec.DeniedTo(s.Rights, words, &ex.need); d != nil {
-		s.LastCommand = spec.Name
-		ex.node.Denied(s, d, session.TopLevel)
+		if record {
+			s.LastCommand = spec.Name
+			ex.node.Denied(s, d, session.TopLevel)
+		}
 		return resp.Error("NOPERM " + missing(s, d)).Safe()
 	}
 	return nil

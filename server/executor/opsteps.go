@@ -18,6 +18,7 @@ type opStep struct {
 var opSteps = [256]opStep{
 	machine.XAdd:        {before: boundDelay},
 	machine.XAckAdd:     {before: boundDelay},
+	machine.XDelay:      {before: boundDelay},
 	machine.XPolicySet:  {before: setWhole},
 	machine.XRedrive:    {before: permitRedrive},
 	machine.Restore:     {before: beforeRestore},
@@ -32,7 +33,7 @@ var opSteps = [256]opStep{
 	machine.DBSize:      {noKey: true},
 }
 
-// boundDelay sets the longest delay that the settings allow for XADD.
+// boundDelay sets the longest delay that the settings allow for XADD and XDELAY.
 func boundDelay(ex *Executor, c *call) error {
 	c.op.MaxDelayMS = ex.node.Settings.MaxDelay()
 	return nil

@@ -89,6 +89,9 @@ func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 // permitRedrive returns an error if the user may not write to the streams to which dead letters
 // would be returned. The names of these streams come from the dead letters, not from the command.
 func permitRedrive(ex *Executor, c *call) error {
+	if !ex.whole(c) && streams.SearchesInPieces(c.shard.Machine, &c.op) {
+		return nil // refusePiece checks each piece
+	}
 	return ex.permitTargets(c.s, c.spec, c.shard, &c.op)
 }
 

@@ -1,6 +1,10 @@
 package executor
 
-import "time"
+import (
+	"time"
+
+	"github.com/streamd/streamd/server/machine/streams"
+)
 
 const (
 	tickEvery = 100 * time.Millisecond
@@ -124,6 +128,7 @@ func (ex *Executor) periodic(second bool) {
 		sh.Machine.Rest(ex.nowMS)
 	}
 	ex.countStreams()
+	ex.takeRates()
 	ex.watchMemory()
 	ex.expireSome()
 	if second {
@@ -148,6 +153,20 @@ func (ex *Executor) countStreams() {
 			sh.Machine.StopCounting()
 		} else if !ex.ticks.counting { // one shard after another
 			ex.ticks.counting = sh.Machine.CountStreams(countedAtOnce)
+		}
+	}
+}
+
+// ratedAtOnce is the number of measured queues after which a tick leaves the rates of further
+// shards to the next tick.
+const ratedAtOnce = 1000
+
+// takeRates lets the shards note the rates of their queues, for XRATES.
+func (ex *Executor) takeRates() {
+	measured := 0
+	for _, sh := range ex.shards {
+		if measured += streams.TakeRates(sh.Machine, ex.nowMS); measured >= ratedAtOnce {
+			return
 		}
 	}
 }

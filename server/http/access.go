@@ -8,6 +8,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/certs"
+	"github.com/streamd/streamd/server/console"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/session"
 )
@@ -55,31 +56,50 @@ func use(client *executor.Client, command []string, see func(*executor.Client)) 
 	}
 }
 
-// enter returns a client with the rights of the request's user, or a refusal if the user may not
-// log in.
-func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
+// admit returns the options of a client for a request, or a refusal if its connection may not be
+// served. unguarded reports that protected mode stands in for a password.
+func (s *Server) admit(r *http.Request) (o executor.ClientOptions, unguarded bool, refused *refusal) {
 	c := connOf(r)
 	st, cert := s.options.Settings, c.certificate()
-	local := isLoopback(r.RemoteAddr)
-	open, protected, certified := false, false, false
+	o = executor.ClientOptions{From: r.RemoteAddr, Local: isLoopback(r.RemoteAddr)}
+	certified := false
 	s.source.Executor.Look(func(n *session.Node) {
-		open, protected, certified = !n.NeedsPassword(), n.Protected(), st.TLS().Clients == certs.AuthRequired
+		unguarded, certified = n.Protected(), st.TLS().Clients == certs.AuthRequired
 	})
 	switch {
 	case c.secure == nil && st.Port() == 0 && st.TLSPort() != 0:
-		return nil, &refusal{http.StatusForbidden, "this server speaks TLS only (port 0): ask with https"}
+		refused = &refusal{http.StatusForbidden, "this server speaks TLS only (port 0): ask with https"}
 	case c.secure != nil && cert == nil && certified:
-		return nil, &refusal{http.StatusForbidden, "clients have to show a certificate (tls-auth-clients yes)"}
-	}
-	o := executor.ClientOptions{From: r.RemoteAddr, Local: local}
-	if cert != nil && st.CertificateUsers() {
+		refused = &refusal{http.StatusForbidden, "clients have to show a certificate (tls-auth-clients yes)"}
+	case unguarded && !o.Local:
+		refused = &refusal{http.StatusForbidden, "protected mode: without a password only this machine itself is answered. Set requirepass, or protected-mode no"}
+	case cert != nil && st.CertificateUsers():
 		o.Certificate = cert.Subject.CommonName
 	}
+	return o, unguarded, refused
+}
+
+// enterConsole implements console.Options.Enter.
+func (s *Server) enterConsole(r *http.Request, use func(console.Entry)) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	o, _, refused := s.admit(r)
+	if refused != nil {
+		return errors.New(refused.reason)
+	}
+	use(console.Entry{Executor: s.source.Executor, Client: o, Secure: connOf(r).secure != nil, LocalName: isLocalName(r.Host)})
+	return nil
+}
+
+// enter returns a client with the rights of the request's user, or a refusal if the user may not
+// log in.
+func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
+	o, unguarded, refused := s.admit(r)
+	if refused != nil {
+		return nil, refused
+	}
 	user, password, named := r.BasicAuth()
-	switch {
-	case protected && !local:
-		return nil, &refusal{http.StatusForbidden, "protected mode: without a password only this machine itself is answered. Set requirepass, or protected-mode no"}
-	case open && protected && !named && !isLocalName(r.Host):
+	if unguarded && !named && !isLocalName(r.Host) {
 		// The request may come from a browser on this machine: any web page can make its own host
 		// name resolve to this address (DNS rebinding).
 		return nil, &refusal{http.StatusForbidden, "without a password ask by address or as localhost, not as " + resp.Printable(r.Host, "")}

@@ -1,5 +1,6 @@
 // Package http is the monitoring interface of a server, over HTTP:
 //
+//	/              the console for browsers (package console), else a list of these paths
 //	/metrics       metrics for Prometheus; each is a row of a table in a *metrics.go file
 //	/readyz        200 if the server is ready to be used, else 503 and the reason
 //	/livez         200 as long as the process answers

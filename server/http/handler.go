@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/console"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/session"
 )
@@ -38,7 +39,18 @@ func (s *Server) handler() http.Handler {
 		mux.HandleFunc("GET "+p.path, func(w http.ResponseWriter, r *http.Request) { p.answer(s, w, r) })
 		_, _ = fmt.Fprintf(&list, "%-14s %s\n", p.path, p.what)
 	}
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, list.String()) })
+	pages := console.New(console.Options{
+		Enter: s.enterConsole, Settings: s.options.Settings, Certs: s.options.Certs,
+		Disk: func() (free, size int64, ok bool) { return s.space(s.dir) },
+	})
+	pages.Register(mux)
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+		if s.options.Settings.Console() && strings.Contains(r.Header.Get("Accept"), "text/html") {
+			pages.Home(w, r)
+		} else {
+			say(w, http.StatusOK, list.String())
+		}
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/debug/") { // profiles take as long as the request says
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerTime)) // connections support deadlines

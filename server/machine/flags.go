@@ -70,6 +70,13 @@ const (
 // Apply sets it only where it changes the outcome.
 const Strict Flags = 1 << 18
 
+// Options of XSEARCH and XQUEUES.
+const (
+	SearchTally   Flags = 1 << 0
+	QueuesTrouble Flags = 1 << 0 // queues with trouble come first
+	QueuesDelayed Flags = 1 << 1 // queues with the most delayed entries come first
+)
+
 // Options of XREDRIVE and XPOLICY SET.
 const (
 	RedriveTo   Flags = 1 << 0 // TO: Group is the stream that gets the entries

@@ -103,6 +103,7 @@ const (
 	BitOp            Kind = 108
 	PFAdd            Kind = 109
 	PFMerge          Kind = 110
+	XDelay           Kind = 111
 	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
@@ -149,11 +150,11 @@ const (
 	XCfgGet                          // Key
 	XGroupCfgGet                     // Key Group
 	XGroupDue                        // Key Group N[0]=COUNT (0 all)
-	XDelayed                         // Key N[0]=COUNT (0 all)
+	XDelayed                         // Key N[0]=COUNT (0 all) N[1]=CUT (0 absent) IDs[0]=FROM
 	XPolicyList                      //
 	XPolicyExplain                   // Key Group (nil none)
 	XTrace                           // Key IDs[0] N[0]=how many dead letters a piece looks at (0: the whole answer)
-	XQueues                          // Args[0]=pattern N[0]=cursor (as uint64) N[1]=COUNT (0 all) N[2]=how many keys a piece looks at
+	XQueues                          // Args[0]=pattern N[0]=cursor (as uint64) N[1]=COUNT (0 all) N[2]=how many keys a piece looks at; QueuesTrouble, QueuesDelayed
 )
 
 // Kinds that only read lists.
@@ -222,6 +223,13 @@ const XScheduleList Kind = 218
 const (
 	XTotalList Kind = 230 + iota // Key
 	XTotalNow                    // Key Name
+)
+
+// Kinds that only read streams, for people who look at them.
+const (
+	XSearch      Kind = 235 + iota // Key IDs[0]=where to begin Args=STREAM, GROUP, REASON, TEXT Filter N[0]=COUNT N[1]=CUT (0 absent); SearchTally
+	XRates                         // Key Group (nil none)
+	XScheduleGet                   // Key Name
 )
 
 // Kinds that only read bits of strings, HyperLogLogs and pairs of strings.

@@ -171,6 +171,12 @@ func (s *Settings) SlowlogMaxArgc() int { return int(s.slowlogMaxArgc.Load()) }
 // HTTPPort returns the TCP port for monitoring, 0 for none.
 func (s *Settings) HTTPPort() int { return int(s.httpPort.Load()) }
 
+// HTTPPortGiven reports whether http-port was set, even to 0.
+func (s *Settings) HTTPPortGiven() bool { return s.given("http-port") }
+
+// Console reports whether the pages of the console are served.
+func (s *Settings) Console() bool { return s.console.Load() != 0 }
+
 // MetricsStreams returns how many streams are shown one by one to those who monitor the server.
 func (s *Settings) MetricsStreams() int { return int(s.metricsStreams.Load()) }
 

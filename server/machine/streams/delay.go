@@ -47,7 +47,7 @@ func (a *addition) delay(m *machine.Machine, o *machine.Object, op *machine.Op, 
 	id, ok := s.PromiseID(uint64(a.dueMS))
 	switch {
 	case op.MaxDelayMS > 0 && a.dueMS-op.ClockMS() > op.MaxDelayMS:
-		err = resp.Error(fmt.Sprintf("ERR the entry would be delayed by more than %s (stream-max-delay)", policy.FormatDuration(op.MaxDelayMS)))
+		err = delayTooLong(op)
 	case !ok:
 		err = resp.ErrIDExhausted
 	case !storable(op.Args):
@@ -64,6 +64,44 @@ func (a *addition) delay(m *machine.Machine, o *machine.Object, op *machine.Op, 
 	o.Stream.Counters().Delayed++
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	answerID(m, w, id)
+	return machine.Changed
+}
+
+func delayTooLong(op *machine.Op) error {
+	return resp.Error(fmt.Sprintf("ERR the entry would be delayed by more than %s (stream-max-delay)", policy.FormatDuration(op.MaxDelayMS)))
+}
+
+func wordsXDelay(op *machine.Op, w *machine.Words) {
+	w.Bytes(op.Key)
+	w.IDs(op.IDs...)
+	w.Add(policy.FormatDuration(op.N[0]))
+}
+
+// applyXDelay gives a delayed entry another due time, and answers its new id. It answers null if
+// the entry is not delayed.
+func applyXDelay(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, err := lookupStream(m, op.DB, op.Key)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	if o == nil || !o.Stream.IsDelayed(op.IDs[0]) {
+		w.Null()
+		return 0
+	}
+	x, isRun := o.Stream.ScheduleOf(op.IDs[0])
+	id, hasIDs := o.Stream.PromiseID(uint64(op.ClockMS() + max(op.N[0], 1)))
+	switch {
+	case isRun:
+		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the entry is the next run of the schedule '%.128s': use XSCHEDULE RUN or SET", x.Name)).Safe())
+	case op.MaxDelayMS > 0 && op.N[0] > op.MaxDelayMS:
+		return machine.Refuse(w, delayTooLong(op))
+	case !hasIDs:
+		return machine.Refuse(w, resp.ErrIDExhausted)
+	}
+	m.WillChange(o)
+	o.Stream.MoveDelayed(op.IDs[0], id)
+	m.Changed(op.DB, op.Key, machine.Dirty)
+	appendID(w, id)
 	return machine.Changed
 }
 
@@ -160,12 +198,15 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		w.Array(0)
 		return 0
 	}
-	left := o.Stream.NumDelayed()
+	rest := delayedRest{s: o.Stream, left: o.Stream.NumDelayed(), cutBytes: op.N[1]}
 	if op.N[0] > 0 {
-		left = min(left, op.N[0])
+		rest.left = min(rest.left, op.N[0])
 	}
-	w.Array(int(left))
-	rest := delayedRest{s: o.Stream, left: left}
+	if len(op.IDs) > 0 {
+		rest.from = op.IDs[0]
+		rest.left = countDelayed(o.Stream, rest.from, rest.left)
+	}
+	w.Array(int(rest.left))
 	if rest.Append(w, w.Room()) {
 		later := rest // a copy, so that short replies need nothing from the heap
 		later.s = o.Stream.Freeze()
@@ -174,11 +215,21 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	return 0
 }
 
+// countDelayed counts the delayed entries from an id on, up to most.
+func countDelayed(s *stream.Stream, from stream.ID, most int64) (n int64) {
+	s.EachDelayed(from, func(stream.ID, [][]byte) bool {
+		n++
+		return n < most
+	})
+	return n
+}
+
 // delayedRest is the part of a list of delayed entries that is not written yet.
 type delayedRest struct {
-	s    *stream.Stream // an image, if the rest is written later
-	from stream.ID
-	left int64
+	s        *stream.Stream // an image, if the rest is written later
+	from     stream.ID
+	left     int64
+	cutBytes int64
 }
 
 // Append implements resp.Rest.
@@ -190,11 +241,9 @@ func (r *delayedRest) Append(w *resp.Writer, limit int) (more bool) {
 			return false
 		}
 		r.left--
-		w.Array(2)
-		appendID(w, id)
-		w.Array(len(fields))
-		for _, f := range fields {
-			w.Bulk(f)
+		if appendCut(w, id, fields, r.cutBytes, 1); r.cutBytes > 0 {
+			x, _ := r.s.ScheduleOf(id)
+			w.BulkString(x.Name)
 		}
 		return true
 	})

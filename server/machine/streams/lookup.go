@@ -189,6 +189,9 @@ type scratch struct {
 	resultOp    machine.Op // of XACKADD
 	fields      field.List // of addToTotals
 	totalReader totals.Reader
+	views       [][]byte // of originOf
+
+	rates rateBook
 }
 
 func scratchOf(m *machine.Machine) *scratch {

@@ -187,6 +187,11 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Name: "XSCHEDULE RUN", Since: 3, Apply: applyXScheduleRun, Fits: fitsName, Words: wordsNamed,
 		Fields: machine.OpFields{Key: "key", Name: "name"},
 	},
+	machine.XDelay: {
+		Name: "XDELAY", Since: 3, Apply: applyXDelay, Words: wordsXDelay,
+		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[0] >= 0 && op.N[0] <= stream.Forever },
+		Fields: machine.OpFields{Key: "key", IDs: "id", N0: "delay in ms"},
+	},
 	machine.XTotalSet: {
 		Name: "XTOTAL SET", Since: 3, Apply: applyXTotalSet, Fits: fitsTotal, Words: wordsXTotalSet,
 		Fields: machine.OpFields{Key: "key", Group: "TO", Args: "BY, SUM, MIN, MAX, FILTER (empty: not given)", N0: "WINDOW in ms", N1: "EVERY in ms", Name: "name"},
@@ -218,6 +223,9 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XGroupKeys:     {Answer: queryXGroupKeys, Long: machine.LongSpec{Aside: longXGroupKeys}},
 	machine.XDelayed:       {Answer: queryXDelayed},
 	machine.XScheduleList:  {Answer: queryXScheduleList},
+	machine.XScheduleGet:   {Answer: queryXScheduleGet},
+	machine.XSearch:        {Answer: queryXSearch},
+	machine.XRates:         {Answer: queryXRates},
 	machine.XTotalList:     {Answer: queryXTotalList},
 	machine.XTotalNow:      {Answer: queryXTotalNow, Long: machine.LongSpec{Aside: longXTotalNow}},
 	machine.XPolicyList:    {Answer: queryXPolicyList},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
@@ -23,6 +24,35 @@ type queueFigures struct {
 	delayed  int64 // delayed entries of the stream
 	dead     int64 // dead letters of the group that still exist, or unknownCount
 	oldestMS int64 // age of the oldest unfinished entry; 0: none, or its id is not a timestamp
+
+	rules *policy.GroupRules // nil: the group has none
+	rank  int64              // place in the order that TROUBLE or DELAYED asks for; 0 without them
+}
+
+// Troubles has what can be wrong with a queue, the worst last. The first means that nothing is.
+var Troubles = [...]string{"", "paused", "late", "no-consumers", "dead-letters", "dead-letters-waiting"}
+
+// An unfinished entry of this age makes its queue late. A queue without consumers is in trouble
+// sooner.
+const (
+	lateMS       = 5 * 60_000
+	unattendedMS = 10_000
+)
+
+// trouble returns the index of the queue's worst trouble in Troubles.
+func (q *queueFigures) trouble() int {
+	if !q.grouped {
+		return 0
+	}
+	works := !q.group.Paused && q.unread+q.group.Pending > 0
+	has := [len(Troubles)]bool{
+		true, q.group.Paused, works && q.oldestMS >= lateMS, works && q.group.Consumers == 0 && q.oldestMS >= unattendedMS, q.dead > 0, q.group.Stuck > 0,
+	}
+	worst := len(has) - 1
+	for !has[worst] {
+		worst--
+	}
+	return worst
 }
 
 // left returns how many entries still have to be done.
@@ -33,9 +63,9 @@ func (q *queueFigures) left() int64 {
 	return q.unread + q.group.Pending + max(q.dead, 0)
 }
 
-// compare orders queues by their remaining work, least first.
+// compare orders queues by their rank and their remaining work, least first.
 func (q *queueFigures) compare(o *queueFigures) int {
-	return cmp.Or(cmp.Compare(q.left(), o.left()), cmp.Compare(q.delayed, o.delayed), cmp.Compare(o.key, q.key), cmp.Compare(o.group.Name, q.group.Name))
+	return cmp.Or(cmp.Compare(q.rank, o.rank), cmp.Compare(q.left(), o.left()), cmp.Compare(q.delayed, o.delayed), cmp.Compare(o.key, q.key), cmp.Compare(o.group.Name, q.group.Name))
 }
 
 // topQueues is a heap of the queues with the most to do. It is a min-heap: the root has the least
@@ -76,7 +106,7 @@ func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group
 		q.unread, q.oldestMS = s.Len(), ageOf(m, s.FirstID())
 		return q
 	}
-	q.group, q.grouped, q.unread = figuresOf(o, g), true, g.NumUnread(s)
+	q.group, q.grouped, q.unread, q.rules = figuresOf(o, g), true, g.NumUnread(s), g.Rules()
 	oldest, any := g.OldestUnread(s)
 	if first, pending := g.FirstPending(); pending && (!any || first.Less(oldest)) {
 		oldest = first
@@ -138,6 +168,11 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 	measured := 0
 	measure := func(o *machine.Object, g *groups.Group) {
 		q := measureQueue(m, op.DB, o, g)
+		if op.Flags&machine.QueuesTrouble != 0 {
+			q.rank = int64(q.trouble())
+		} else if op.Flags&machine.QueuesDelayed != 0 {
+			q.rank = q.delayed
+		}
 		if measured++; op.N[1] > 0 {
 			found.queues.add(&q, int(op.N[1]))
 			return
@@ -201,7 +236,7 @@ func (h topQueues) write(w *resp.Writer) int {
 
 // write writes a row of XQUEUES. Later releases may add values at its end.
 func (q *queueFigures) write(w *resp.Writer) {
-	w.Map(9)
+	w.Map(12)
 	w.BulkString("key")
 	w.BulkString(q.key)
 	w.BulkString("group")
@@ -222,4 +257,16 @@ func (q *queueFigures) write(w *resp.Writer) {
 	}
 	infoInt(w, "consumers", int64(q.group.Consumers))
 	infoInt(w, "oldest-ms", q.oldestMS)
+	w.BulkString("trouble")
+	w.BulkString(Troubles[q.trouble()])
+	if w.BulkString("paused"); q.group.Paused {
+		w.BulkString("yes")
+	} else {
+		w.BulkString("no")
+	}
+	if w.BulkString("dlq"); q.rules != nil && q.rules.DeadLetters != "" && q.group.Counters.DeadLetters > 0 {
+		w.BulkString(q.rules.DeadLetterKey(q.key))
+	} else {
+		w.Null()
+	}
 }

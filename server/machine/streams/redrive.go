@@ -55,7 +55,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		return 0
 	}
 	// The log names the ids, because nodes of 0.2.0 would take the first entries instead.
-	if op.Known > 0 && len(op.IDs) == 0 {
+	if (op.Known > 0 || chooses(op)) && len(op.IDs) == 0 {
 		chosen := chooseLetters(m, op, o, stream.MinID, mostTaken(op), math.MaxInt64)
 		if chosen.err != nil {
 			return machine.Refuse(w, chosen.err)
@@ -100,6 +100,7 @@ func redriveIDs(m *machine.Machine, op *machine.Op, o *machine.Object) (ids []st
 
 // nameLetters limits an XREDRIVE to the dead letters with these ids. Without ids it takes none.
 func nameLetters(op *machine.Op, ids []stream.ID) {
+	op.Args, op.Filter = nil, nil
 	if op.N[0], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
 		op.IDs = append(op.IDs, stream.MinID) // no entry has this id
 	}
@@ -128,9 +129,14 @@ func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from s
 		}
 		letter := readDeadLetter(c.Fields(nil))
 		chosen.any = chosen.any || letter.stream != nil
-		if canGo(m, op, o, letter) {
+		if op.Filter != nil {
+			look -= int64(op.Filter.Steps(c.PackedBytes()) / stepsPerItem)
+		}
+		switch {
+		case !isChosen(m, op, &c):
+		case canGo(m, op, o, letter):
 			chosen.ids = append(chosen.ids, c.ID())
-		} else if letter.stream != nil && op.Flags&machine.RedriveTo == 0 && !chosen.stays {
+		case letter.stream != nil && op.Flags&machine.RedriveTo == 0 && !chosen.stays:
 			chosen.stays = true
 			trouble(m, op.Key, fmt.Sprintf("dead letters stay, the first is %v: '%s' is no stream with a group '%s' that can take it", c.ID(), letter.stream, letter.group))
 		}

@@ -37,8 +37,17 @@ func RedriveTargets(m *machine.Machine, op *machine.Op) (targets [][]byte) {
 		last = chosen.ids[len(chosen.ids)-1]
 	}
 	for c := o.Stream.Scan(stream.MinID, last); c.Next(); {
-		add(&c)
+		if isChosen(m, op, &c) {
+			add(&c)
+		}
 	}
 	nameLetters(op, chosen.ids) // the op takes only these ids, even if more become movable
 	return targets
+}
+
+// SearchesInPieces reports whether an XREDRIVE chooses its dead letters among so many entries that
+// it is divided wherever that is possible. RedriveTargets would then take too long for the whole
+// command, and is asked for each piece only.
+func SearchesInPieces(m *machine.Machine, op *machine.Op) bool {
+	return chooses(op) && manyDead(m, op, machine.MostAtOnce)
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
@@ -260,4 +261,51 @@ func queryXScheduleList(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		w.Int(x.Missed)
 	})
 	return 0
+}
+
+// queryXScheduleGet answers the arguments of the XSCHEDULE SET that makes a schedule, from behind
+// its name on. It answers null if there is no such schedule.
+func queryXScheduleGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, err := readStream(m, op.DB, op.Key)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	x, found := stream.Schedule{}, false
+	if o != nil {
+		x, found = o.Stream.Schedule(string(op.Name))
+	}
+	if !found {
+		w.NullArray()
+		return 0
+	}
+	words, fields := append(timingWords(x.Timing), "*"), o.Stream.DelayedFields(x.Next)
+	w.Array(len(words) + len(fields))
+	for _, word := range words {
+		w.BulkString(word)
+	}
+	for _, f := range fields {
+		w.Bulk(f)
+	}
+	return 0
+}
+
+// timingWords returns the options of XSCHEDULE SET for a timing.
+func timingWords(t stream.Timing) []string {
+	words := []string{"CRON", t.Cron}
+	if t.EveryMS > 0 {
+		words = []string{"EVERY", policy.FormatDuration(t.EveryMS)}
+	}
+	if t.Zone != "" {
+		words = append(words, "TZ", t.Zone)
+	}
+	if t.UntilMS > 0 {
+		words = append(words, "UNTIL", strconv.FormatInt(t.UntilMS, 10))
+	}
+	if t.NoMissed {
+		words = append(words, "MISSED", "no")
+	}
+	if t.NoOverlap {
+		words = append(words, "OVERLAP", "no")
+	}
+	return words
 }

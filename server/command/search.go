@@ -1,0 +1,87 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/stream"
+)
+
+// Entries in a reply of XSEARCH: without COUNT, and at most.
+const (
+	usualMatches = 10
+	mostMatches  = 1000
+)
+
+const errCutPositive resp.Error = "ERR CUT must be a number of bytes above 0"
+
+func parseXSearch(args [][]byte, op *machine.Op) (int64, error) {
+	op.Kind, op.Key = machine.XSearch, args[1]
+	from, ok := stream.MaxID, true
+	if string(args[2]) != "+" {
+		from, ok = stream.ParseID(args[2], stream.MaxID.Seq)
+	}
+	if !ok {
+		return notBlocking, resp.ErrInvalidID
+	}
+	op.IDs = append(op.IDs, from)
+	for c := ReadArgs(args, 3); c.More(); {
+		found, err := c.chooser(op)
+		switch {
+		case found:
+		case op.N[0] == 0 && c.Keyword("COUNT", 1):
+			op.N[0], err = c.positive(errCountPositive)
+		case op.N[1] == 0 && c.Keyword("CUT", 1):
+			op.N[1], err = c.positive(errCutPositive)
+		case c.Keyword("TALLY", 0):
+			op.Flags |= machine.SearchTally
+		default:
+			err = c.misplaced("STREAM", "GROUP", "REASON", "TEXT", "FILTER", "COUNT", "CUT")
+		}
+		if err != nil {
+			return notBlocking, err
+		}
+	}
+	switch {
+	case op.Flags&machine.SearchTally != 0 && op.N[0]|op.N[1] != 0:
+		return notBlocking, resp.Error("ERR TALLY answers no entries: leave out COUNT and CUT")
+	case op.N[0] > mostMatches:
+		return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be %d or less", mostMatches))
+	case op.N[0] == 0:
+		op.N[0] = usualMatches
+	}
+	return notBlocking, nil
+}
+
+// chooser consumes the next option if it is FILTER or one of the streams.ChooserWords.
+func (c *ArgReader) chooser(op *machine.Op) (found bool, err error) {
+	if c.Keyword("FILTER", 1) {
+		return true, filterOption(c, op)
+	}
+	at := slices.IndexFunc(streams.ChooserWords[:], func(word string) bool { return c.Keyword(word, 1) })
+	if at < 0 {
+		return false, nil
+	}
+	if len(op.Args) == 0 {
+		op.Args = append(op.Args, make([][]byte, len(streams.ChooserWords))...)
+	}
+	if op.Args[at] != nil {
+		return true, resp.Error("ERR " + streams.ChooserWords[at] + " can be given once")
+	}
+	op.Args[at] = append([]byte{}, c.Next()...) // not nil, even if it is empty
+	return true, nil
+}
+
+func parseXRates(args [][]byte, op *machine.Op) (int64, error) {
+	op.Kind, op.Key = machine.XRates, args[1]
+	if len(args) > 3 {
+		return notBlocking, resp.ErrSyntax
+	}
+	if len(args) == 3 {
+		op.Group = append([]byte{}, args[2]...) // not nil, even if it is empty
+	}
+	return notBlocking, nil
+}

@@ -1,0 +1,15 @@
+// Package console serves the pages with which people look at queues and act on them.
+//
+// The console has no way of its own into the data. Each request is a visit: it gets a client with
+// the rights of its user, sends commands, and fills a template with the replies. In a cluster the
+// visit sends each command to the node that leads its key.
+//
+//	console.go   the table of pages, and the way of a request
+//	login.go     who a request is from
+//	visit.go     commands, here and on other nodes (nodes.go)
+//	actions.go   the table of buttons; act.go asks, sends and reports
+//	text.go      users' bytes as text, and as parameters of links
+//
+// Every other file builds the page of its name. A page must work without static/console.js, which
+// only formats numbers and times and keeps the page fresh.
+package console

@@ -1,0 +1,152 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/streamd/streamd/resp"
+)
+
+// Limits of the page of one message. Each value can be downloaded whole.
+const (
+	valueBytes  = 64 << 10
+	entryBytes  = 512 << 10
+	entryFields = 1000
+	// mostDepth bounds the JSON that is indented, because deep nesting takes quadratic room.
+	mostDepth = 32
+)
+
+// entryView is the page of one message.
+type entryView struct {
+	Key, ID  string
+	Exists   bool
+	Fields   []shownField
+	LeftOut  int64 // fields that are not shown
+	Letter   *letter
+	History  []event
+	Original []event // history of the message that has become this dead letter
+}
+
+type shownField struct {
+	Name, Value string
+	Number      string // its place in the message
+	Bytes       int64
+	Cut         bool
+	JSON        string // the value indented, if it is an object or an array
+}
+
+// event is a row of XTRACE.
+type event struct {
+	AtMS                  int64
+	Name, Group, Consumer string
+	Deliveries            int64
+}
+
+// eventWords say what the rows of XTRACE mean.
+var eventWords = map[string]string{
+	"added": "added to the stream", "delayed": "will be added", "expires": "its TTL ends", "expired": "its TTL is over",
+	"unread": "not read yet", "delivered": "delivered", "claimed": "taken over", "timeout": "not acknowledged in time (VISIBILITY)",
+	"retry": "failed; the next delivery is due", "nack": "given back", "acked": "acknowledged", "skipped": "skipped by the group",
+	"filtered": "does not match the group's FILTER", "dead-letter": "became a dead letter", "redriven": "sent back",
+	"dead-letter-waiting": "failed for good, but the DLQ cannot take it", "moved-to": "is now the dead letter", "moved-from": "was the message",
+	"stream-gone": "cannot be sent back: its stream is gone", "group-gone": "cannot be sent back: its group is gone",
+	"not-taken": "cannot be sent back: its stream takes no message", "never": "no message ever had this id", "unknown": "the server cannot tell",
+}
+
+// Words returns what the event means.
+func (e event) Words() string { return cmp.Or(eventWords[e.Name], e.Name) }
+
+// Moved reports whether Group and Consumer are the key and the id of another entry.
+func (e event) Moved() bool { return strings.HasPrefix(e.Name, "moved-") }
+
+// Bad reports whether the event is a failure.
+func (e event) Bad() bool {
+	return strings.HasPrefix(e.Name, "dead-letter") || strings.HasSuffix(e.Name, "-gone") || e.Name == "timeout" || e.Name == "not-taken"
+}
+
+// entryOf returns the fields of the message that the parameters name. They are nil if it is not there.
+func (v *visit) entryOf() resp.Value {
+	key, id := v.param("key"), v.param("id")
+	return at(at(v.ask(key, "XRANGE", key, id, id, "COUNT", "1"), 0), 1)
+}
+
+func entryPage(v *visit) any {
+	p := &entryView{Key: v.param("key"), ID: v.param("id")}
+	fields, letter := readFields(v.entryOf())
+	p.Exists, p.Letter = fields != nil, letter
+	room := entryBytes
+	for i, f := range fields {
+		if room <= 0 || i == entryFields {
+			p.LeftOut = int64(len(fields) - i)
+			break
+		}
+		shown := shownField{Name: f.Name, Value: cut(f.Value, valueBytes), Number: strconv.Itoa(i), Bytes: int64(len(f.Value))}
+		if shown.Cut = len(shown.Value) < len(f.Value); !shown.Cut {
+			shown.JSON = indented(f.Value)
+		}
+		p.Fields, room = append(p.Fields, shown), room-len(shown.Value)-len(shown.JSON)
+	}
+	if len(v.Problems) == 0 {
+		p.History = v.historyOf(p.Key, p.ID)
+	}
+	if letter != nil {
+		p.Original = v.historyOf(letter.Stream, letter.ID)
+	}
+	return p
+}
+
+// indented returns a JSON object or array with a line for each value, "" for any other text.
+func indented(value string) string {
+	if !strings.HasPrefix(value, "{") && !strings.HasPrefix(value, "[") {
+		return ""
+	}
+	depth := 0
+	for i := range len(value) { // brackets in strings count too, which only costs the indentation
+		if c := value[i]; c == '}' || c == ']' {
+			depth = max(depth-1, 0)
+		} else if c == '{' || c == '[' {
+			if depth++; depth > mostDepth {
+				return ""
+			}
+		}
+	}
+	var b bytes.Buffer
+	if json.Indent(&b, []byte(value), "", "  ") != nil {
+		return ""
+	}
+	return b.String()
+}
+
+// historyOf returns the rows of XTRACE. The stream may be gone, or not be the user's.
+func (v *visit) historyOf(key, id string) (list []event) {
+	if !v.may("XTRACE", key, id) {
+		return nil
+	}
+	reply, err := v.send(key, []string{"XTRACE", key, id})
+	if errors.Is(reply.Err(), resp.ErrNoSuchKey) {
+		return nil
+	}
+	for _, row := range v.noting(reply, err).Elems {
+		list = append(list, event{intOf(at(row, 0)), textOf(at(row, 1)), textOf(at(row, 2)), textOf(at(row, 3)), intOf(at(row, 4))})
+	}
+	return list
+}
+
+// downloadValue answers with one value of a message, byte for byte.
+func downloadValue(v *visit) answer {
+	value := at(v.entryOf(), 2*int(v.number("field"))+1)
+	if value.Kind != 0 {
+		return answer{body: value.Text, download: true}
+	}
+	if len(v.Problems) == 0 {
+		v.problem(errors.New("the message is gone, or has no such field"))
+	}
+	a := (&frame{visit: v, Name: "refused"}).render()
+	a.status = http.StatusNotFound
+	return a
+}

@@ -1,0 +1,102 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
+)
+
+// groupView is the page of a consumer group.
+type groupView struct {
+	Key, Group string
+	Exists     bool
+	groupFigures
+	Paused         bool
+	Timeouts, Dead int64 // since the group was made
+	Rates          *rates
+
+	Members        []consumer
+	ConsumerPaging paging
+	Held, Due      []pending
+	MoreHeld       string // address of the next page
+	Keys           []waitingKey
+	Options        []option
+}
+
+// consumer is a row of XINFO CONSUMERS.
+type consumer struct {
+	Name            string
+	Pending, IdleMS int64
+}
+
+// pending is a row of XPENDING or XGROUP DUE.
+type pending struct {
+	ID, Consumer   string
+	MS, Deliveries int64 // MS: since the delivery, or until the next one
+}
+
+// waitingKey is a row of XGROUP KEYS.
+type waitingKey struct {
+	Name, Why         string
+	None              bool // the row is that of the messages without a key
+	Held, Waiting, MS int64
+}
+
+// waitWords say what the next message of a key waits for.
+var waitWords = map[string]string{
+	"held": "an acknowledgement", "retry": "the retry of a failed message", "rate": "RATE or KEYRATE",
+	"consumer": "the active consumer (SINGLE)", "paused": "the end of the pause",
+}
+
+// flowOptions are the options with which keys can wait.
+var flowOptions = []string{"KEYFIELD", "KEYORDER", "MAXPENDING", "RATE", "SINGLE"}
+
+func groupPage(v *visit) any {
+	key, name := v.param("key"), v.param("group")
+	p := &groupView{Key: key, Group: name}
+	groups, _ := v.groupsOf(key)
+	i := slices.IndexFunc(groups, func(g groupFigures) bool { return g.Name == name })
+	if i < 0 {
+		if len(v.Problems) == 0 {
+			v.problem(errors.New("there is no such group, or this user may not see it"))
+		}
+		return p
+	}
+	p.Exists, p.groupFigures, p.Rates, p.Options = true, groups[i], v.ratesOf(key, name), v.optionsOf(key, name)
+	counters := v.askIfAllowed(key, "XGROUP", "CFGGET", key, name)
+	p.Paused, p.Timeouts, p.Dead = textOf(named(counters, "PAUSED")) == "yes", intOf(named(counters, "timeouts")), intOf(named(counters, "dead-letters"))
+	for _, row := range v.askIfAllowed(key, "XINFO", "CONSUMERS", key, name).Elems {
+		p.Members = append(p.Members, consumer{textOf(named(row, "name")), intOf(named(row, "pending")), intOf(named(row, "idle"))})
+	}
+	slices.SortStableFunc(p.Members, func(a, b consumer) int { return cmp.Compare(b.Pending, a.Pending) })
+	p.Members, p.ConsumerPaging = pageOf(v, "consumers", p.Members)
+	p.readPending(v)
+	if slices.ContainsFunc(p.Options, func(o option) bool { return o.Source != "default" && slices.Contains(flowOptions, o.Name) }) {
+		for _, row := range v.askIfAllowed(key, "XGROUP", "KEYS", key, name, "COUNT", strconv.Itoa(pageRows)).Elems {
+			why := textOf(at(row, 4))
+			if why == "" { // the next worker gets a message of this key
+				continue
+			}
+			p.Keys = append(p.Keys, waitingKey{textOf(at(row, 0)), cmp.Or(waitWords[why], why), at(row, 0).IsNull(), intOf(at(row, 1)), intOf(at(row, 2)), intOf(at(row, 3))})
+		}
+	}
+	return p
+}
+
+func (p *groupView) readPending(v *visit) {
+	words := []string{"XPENDING", p.Key, p.Group, cmp.Or(v.param("from"), "-"), "+", strconv.Itoa(pageRows + 1)}
+	if v.has("consumer") {
+		words = append(words, v.param("consumer"))
+	}
+	for i, row := range v.askIfAllowed(p.Key, words...).Elems {
+		if i == pageRows {
+			p.MoreHeld = v.Here("from", textOf(at(row, 0)))
+			break
+		}
+		p.Held = append(p.Held, pending{textOf(at(row, 0)), textOf(at(row, 1)), intOf(at(row, 2)), intOf(at(row, 3))})
+	}
+	for _, row := range v.askIfAllowed(p.Key, "XGROUP", "DUE", p.Key, p.Group, "COUNT", strconv.Itoa(pageRows)).Elems {
+		p.Due = append(p.Due, pending{textOf(at(row, 0)), textOf(at(row, 1)), intOf(at(row, 3)), intOf(at(row, 2))})
+	}
+}

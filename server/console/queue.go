@@ -1,0 +1,114 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+)
+
+// queueView is the page of a stream.
+type queueView struct {
+	Key         string
+	Length      int64
+	Delayed     int64
+	Groups      []groupFigures
+	GroupPaging paging
+	Messages    []*message
+	Progress    progress
+	Live        bool // the page shows the newest messages, and follows them
+	Options     []option
+}
+
+// groupFigures is a row of XINFO GROUPS.
+type groupFigures struct {
+	Name, Position     string
+	Pending, Consumers int64
+	Unread             int64 // -1: not known
+}
+
+// option is a row of XPOLICY EXPLAIN.
+type option struct {
+	Name, Value, Source string
+	What, Takes         string
+}
+
+func queuePage(v *visit) any {
+	key := v.param("key")
+	p := &queueView{Key: key, Length: intOf(v.ask(key, "XLEN", key))}
+	if len(v.Problems) > 0 {
+		return p
+	}
+	groups, exists := v.groupsOf(key)
+	if !exists {
+		return p
+	}
+	p.Groups, p.GroupPaging = pageOf(v, "groups", groups)
+	p.Delayed, p.Options = intOf(named(v.askIfAllowed(key, "XCFGGET", key), "delayed")), v.optionsOf(key)
+	from, options := v.start(), choosers(form(v.request.Form))
+	f := v.search(key, from, options, pageRows, v.began.Add(searchTime))
+	p.Messages, p.Progress, p.Live = f.Messages, v.progressOf(f, p.Length, options != nil), from == "+" && options == nil
+	return p
+}
+
+var errNoStream = errors.New("there is no such stream")
+
+// groupsOf returns the groups of a stream, if the user may see them.
+func (v *visit) groupsOf(key string) (list []groupFigures, exists bool) {
+	if !v.may("XINFO", "GROUPS", key) {
+		return nil, true
+	}
+	reply, err := v.send(key, []string{"XINFO", "GROUPS", key})
+	if errors.Is(reply.Err(), resp.ErrNoSuchKey) {
+		v.problem(errNoStream)
+		return nil, false
+	}
+	for _, row := range v.noting(reply, err).Elems {
+		g := groupFigures{
+			textOf(named(row, "name")), textOf(named(row, "last-delivered-id")), intOf(named(row, "pending")), intOf(named(row, "consumers")), intOf(named(row, "lag")),
+		}
+		if named(row, "lag").IsNull() {
+			g.Unread = -1
+		}
+		list = append(list, g)
+	}
+	return list, true
+}
+
+// optionsOf returns the options of a stream, or of one of its groups.
+func (v *visit) optionsOf(key string, group ...string) (list []option) {
+	for _, row := range v.askIfAllowed(key, append([]string{"XPOLICY", "EXPLAIN", key}, group...)...).Elems {
+		o := option{Name: textOf(at(row, 0)), Value: textOf(at(row, 1)), Source: textOf(at(row, 2))}
+		if known, ok := policy.Find([]byte(o.Name)); ok {
+			o.What, o.Takes = known.Row().What, known.Row().Takes()
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+// withoutSeconds matches a time of a browser's form that ends with its minute.
+var withoutSeconds = regexp.MustCompile(`T\d\d:\d\d$`)
+
+// start returns the id from which a page lists messages. The user gives an id or a time. The time
+// is in UTC, unless the script has added the minutes by which the browser's zone is behind.
+func (v *visit) start() string {
+	typed := v.typed("at")
+	if v.typed("from") != "" || typed == "" {
+		return cmp.Or(v.typed("from"), "+")
+	}
+	if withoutSeconds.MatchString(typed) {
+		typed += ":59"
+	}
+	t, err := time.Parse("2006-01-02T15:04:05", typed)
+	if err != nil {
+		v.problem(errors.New("a time is written 2030-12-31T23:59"))
+		return "+"
+	}
+	behind, _ := strconv.Atoi(v.typed("zone"))
+	return strconv.FormatInt(max(t.Add(time.Duration(behind)*time.Minute+time.Second).UnixMilli()-1, 0), 10)
+}

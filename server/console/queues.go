@@ -1,0 +1,131 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine/streams"
+)
+
+// queue is a row of XQUEUES.
+type queue struct {
+	Key, Group      string
+	Grouped, Paused bool
+	Unread, Held    int64
+	Retry, Delayed  int64
+	Dead, Consumers int64
+	OldestMS        int64
+	Trouble         string
+	DLQ             string // "" if the group has made no dead letters
+	Rates           *rates // nil: not known
+}
+
+// troubleWords say what each of streams.Troubles means.
+var troubleWords = map[string]string{
+	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
+	"dead-letters": "dead letters", "dead-letters-waiting": "DLQ cannot take dead letters",
+}
+
+// TroubleText returns the queue's trouble in words.
+func (q *queue) TroubleText() string { return cmp.Or(troubleWords[q.Trouble], q.Trouble) }
+
+func (q *queue) left() int64 {
+	if !q.Grouped {
+		return 0
+	}
+	return q.Unread + q.Held + q.Retry + q.Dead
+}
+
+// byTrouble orders queues as XQUEUES … TROUBLE does.
+func byTrouble(a, b *queue) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(streams.Troubles[:], b.Trouble), slices.Index(streams.Troubles[:], a.Trouble)),
+		cmp.Compare(b.left(), a.left()), cmp.Compare(b.Delayed, a.Delayed), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Group, b.Group))
+}
+
+// queues returns the first `count` queues of each node. order is TROUBLE or DELAYED.
+func (v *visit) queues(pattern string, count int, order string) (list []*queue) {
+	for _, row := range v.askLeaders("XQUEUES", "MATCH", pattern, "COUNT", strconv.Itoa(min(count, command.MostQueues)), order) {
+		number := func(name string) int64 { return intOf(named(row, name)) }
+		text := func(name string) string { return textOf(named(row, name)) }
+		list = append(list, &queue{
+			Key: text("key"), Group: text("group"), Grouped: !named(row, "group").IsNull(), Paused: text("paused") == "yes",
+			Unread: number("unread"), Held: number("held"), Retry: number("retry"), Delayed: number("delayed"), Dead: number("dead-letters"),
+			Consumers: number("consumers"), OldestMS: number("oldest-ms"), Trouble: text("trouble"), DLQ: text("dlq"),
+		})
+	}
+	slices.SortFunc(list, byTrouble)
+	return slices.CompactFunc(list, func(a, b *queue) bool { return *a == *b }) // two nodes may answer for a shard that changes its leader
+}
+
+// namePattern returns the pattern for what a user has typed: a pattern if it has a star, else a
+// part of a name.
+func namePattern(typed string) string {
+	if typed == "" || strings.Contains(typed, "*") {
+		return cmp.Or(typed, "*")
+	}
+	return "*" + exactly(typed) + "*"
+}
+
+// exactly returns the pattern that matches only a name.
+func exactly(name string) string {
+	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(name)
+}
+
+// queuesView is the page Queues.
+type queuesView struct {
+	Queues    []*queue
+	Paging    paging
+	Cut       bool  // more queues exist than can be listed
+	Troubled  int64 // queues with trouble, up to this page
+	More      bool  // further queues may have trouble
+	Databases []string
+}
+
+func queuesPage(v *visit) any {
+	list := v.queues(namePattern(v.typed("q")), (int(v.number("page"))+1)*pageRows+1, "TROUBLE")
+	list = list[:min(len(list), command.MostQueues)]
+	p := &queuesView{Databases: v.databases()}
+	p.Queues, p.Paging = pageOf(v, "page", list)
+	p.Cut = p.Paging.Last == command.MostQueues
+	for _, q := range list[:p.Paging.Last] {
+		if p.More = q.Trouble != ""; p.More {
+			p.Troubled++
+		}
+	}
+	p.More = p.More && (p.Cut || p.Paging.Behind != "")
+	for _, q := range p.Queues {
+		if q.Grouped {
+			q.Rates = v.ratesOf(q.Key, q.Group)
+		} else {
+			q.Rates = v.ratesOf(q.Key)
+		}
+	}
+	return p
+}
+
+// databases returns the databases that have keys, if there is another one than that of the visit.
+// It also notes a server that is not ready as a problem.
+func (v *visit) databases() (list []string) {
+	if !v.may("INFO") {
+		return nil
+	}
+	info := readInfo(v.here("INFO", "keyspace", "health"))
+	if why := info["not_ready_because"]; why != "" {
+		v.Problems = append(v.Problems, "This server is not ready: "+why)
+	}
+	for name := range info {
+		if db, ok := strings.CutPrefix(name, "db"); ok && db != v.DB {
+			list = append(list, db)
+		}
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	list = append(list, v.DB)
+	slices.SortFunc(list, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+	return list
+}

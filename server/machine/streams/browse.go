@@ -1,0 +1,178 @@
+package streams
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// XSEARCH examines a bounded number of entries with each call, and the client goes on from the id
+// that it answers.
+
+// ChooserWords are the options of XSEARCH and XREDRIVE that choose entries, besides FILTER. Their
+// values are the Args of the op, in this order; a value that is not given is nil.
+var ChooserWords = [...]string{"STREAM", "GROUP", "REASON", "TEXT"}
+
+// origin has the stream, the group and the reason of a dead letter. All are nil for other entries.
+type origin [3][]byte
+
+// chooses reports whether op has a FILTER or one of the ChooserWords.
+func chooses(op *machine.Op) bool { return op.Filter != nil || len(op.Args) > 0 }
+
+// isChosen reports whether the entry at c meets the FILTER and the ChooserWords of op.
+func isChosen(m *machine.Machine, op *machine.Op, c *stream.Cursor) bool {
+	x := scratchOf(m)
+	if op.Filter != nil && !x.matcher.Match(op.Filter, c) {
+		return false
+	}
+	if len(op.Args) == 0 {
+		return true
+	}
+	x.views = c.Fields(x.views[:0])
+	defer clear(x.views) // the views would keep the stream's memory alive
+	from, own := originOf(x.views)
+	for i, want := range op.Args[:len(from)] {
+		if want != nil && (from[0] == nil || !bytes.Equal(want, from[i])) {
+			return false
+		}
+	}
+	text := op.Args[len(from)]
+	for i := 1; i < len(own) && text != nil; i += 2 {
+		if bytes.Contains(own[i], text) {
+			return true
+		}
+	}
+	return text == nil
+}
+
+// originOf returns the origin of an entry, and its fields without those of a dead letter.
+func originOf(fields [][]byte) (from origin, own [][]byte) {
+	letter := readDeadLetter(fields)
+	if letter.stream != nil {
+		reason, _ := field.Get(fields[len(letter.fields):], deadReason)
+		from = origin{letter.stream, letter.group, reason}
+	}
+	return from, letter.fields
+}
+
+// examineSteps returns the cost of examining the entry at c, in the steps of a filter.
+func examineSteps(f *filter.Filter, c *stream.Cursor) int64 {
+	steps := 1 + c.NumFields()/16 + c.PackedBytes()/1024
+	if f != nil {
+		steps += f.Steps(c.PackedBytes())
+	}
+	return int64(steps)
+}
+
+// searchSteps is the work of one XSEARCH: a millisecond or two.
+const searchSteps = 10_000
+
+// tally counts entries by their origin.
+type tally map[tallied]*int64
+
+type tallied struct {
+	stream, group, reason string
+	letter                bool
+}
+
+func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
+	o, err := readStream(m, op.DB, op.Key)
+	if err != nil {
+		return machine.Refuse(w, err)
+	}
+	s := stream.New()
+	if o != nil {
+		s = o.Stream
+	}
+	counts, tallies := tally{}, op.Flags&machine.SearchTally != 0
+	w.Map(3)
+	w.BulkString("matches")
+	mark, found, examined := w.Begin(), 0, int64(0)
+	c := s.ScanReverse(stream.MinID, op.IDs[0])
+	more, fields := c.Next(), [][]byte(nil)
+	for steps := int64(searchSteps); more && steps > 0 && (tallies || int64(found) < op.N[0]); more = c.Next() {
+		examined++
+		steps -= examineSteps(op.Filter, &c)
+		switch {
+		case !isChosen(m, op, &c):
+		case tallies:
+			fields = c.Fields(fields[:0])
+			counts.add(fields)
+		default:
+			fields = c.Fields(fields[:0])
+			appendCut(w, c.ID(), fields, op.N[1], 0)
+			found++
+		}
+	}
+	w.End(mark, found+counts.write(w))
+	infoInt(w, "examined", examined)
+	if w.BulkString("next"); more {
+		appendID(w, c.ID())
+	} else {
+		w.Null()
+	}
+	return 0
+}
+
+func (t tally) add(fields [][]byte) {
+	from, _ := originOf(fields)
+	if n := t[tallied{string(from[0]), string(from[1]), string(from[2]), from[0] != nil}]; n != nil {
+		*n++ // a lookup does not copy the names
+		return
+	}
+	t[tallied{string(from[0]), string(from[1]), string(from[2]), from[0] != nil}] = new(int64(1))
+}
+
+// write writes a row for each origin, and returns the number of rows.
+func (t tally) write(w *resp.Writer) int {
+	byName := func(a, b tallied) int {
+		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.group, b.group), cmp.Compare(a.reason, b.reason))
+	}
+	for _, from := range slices.SortedFunc(maps.Keys(t), byName) {
+		w.Array(4)
+		for _, name := range []string{from.stream, from.group, from.reason} {
+			if from.letter {
+				w.BulkString(name)
+			} else {
+				w.Null()
+			}
+		}
+		w.Int(*t[from])
+	}
+	return len(t)
+}
+
+// mostCutTexts is how many names and values of an entry CUT leaves.
+const mostCutTexts = 100
+
+// appendCut writes an entry. If cutBytes is above 0, each name and value is cut to that length,
+// fields in the middle of a long entry are left out, and the size of all fields follows. The
+// caller then writes `further` more elements.
+func appendCut(w *resp.Writer, id stream.ID, fields [][]byte, cutBytes int64, further int) {
+	if cutBytes == 0 {
+		w.Array(2)
+		appendID(w, id)
+		w.Array(len(fields))
+		for _, f := range fields {
+			w.Bulk(f)
+		}
+		return
+	}
+	w.Array(3 + further)
+	appendID(w, id)
+	w.Array(min(len(fields), mostCutTexts))
+	size := 0
+	for i, f := range fields {
+		if size += len(f); i < mostCutTexts/2 || len(fields)-i <= mostCutTexts/2 {
+			w.Bulk(f[:min(int64(len(f)), cutBytes)])
+		}
+	}
+	w.Int(int64(size))
+}
