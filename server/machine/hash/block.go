@@ -5,13 +5,15 @@ import (
 	"slices"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/streamd/streamd/pages"
 )
 
 // Thresholds for splitting and joining blocks. A block is split when it has more than maxElements
 // elements, or when it has at least two elements and exceeds maxBytes. A block with fewer than
 // minElements is joined to a neighbour, unless the result would soon be split again.
 const (
-	maxElements = 64
+	maxElements = 63 // with the one that makes it split, an index then takes 512 bytes
 	minElements = 16
 	maxBytes    = 8 << 10
 )
@@ -184,15 +186,29 @@ func (b *block) full() bool {
 func (b *block) alone() bool { return len(b.index) == 1 && len(b.data) > maxBytes }
 
 // split removes the upper half of b and returns it as a new block.
-func (b *block) split() *block {
+func (b *block) split(roomy bool) *block {
 	i := len(b.index) / 2
 	if len(b.data) > maxBytes {
 		i = 1
 		for i+1 < len(b.index) && b.at(i+1) <= len(b.data)/2 {
 			i++
 		}
+	} else if roomy && cap(b.data) <= len(b.data)+len(b.data)/4 {
+		return b.cutOffWithRoom(i)
 	}
 	return b.cutOff(i)
+}
+
+// cutOffWithRoom is like cutOff, but both parts can fill up again without new memory.
+func (b *block) cutOffWithRoom(i int) *block {
+	at := b.at(i)
+	upper := &block{
+		epoch: b.epoch, timed: b.timed,
+		index: append(make([]uint64, 0, len(b.index)), b.index[i:]...), data: append(pages.Room(nil, len(b.data)), b.data[at:]...),
+	}
+	upper.shift(0, -at)
+	b.data, b.index = b.data[:at], b.index[:i]
+	return upper
 }
 
 // cutOff removes the elements from i on and returns them as a new block.

@@ -114,11 +114,16 @@ func (l *large) edit(s *slot) {
 	btrees.Of(l.blocks).Set(*s)
 }
 
+// roomyBytes is the size from which a hash leaves room in the blocks that it splits. Blocks that
+// grow step by step leave their old memory behind, between the blocks that stay. In a hash of this
+// size those holes take more than the room does, and the system cannot have them back.
+const roomyBytes = 4 << 20
+
 // done completes a change that edit began. It splits the block of s if the block has become too
 // large.
 func (l *large) done(s slot) {
 	for s.b.full() {
-		upper := slot{b: s.b.split()}
+		upper := slot{b: s.b.split(l.bytes >= roomyBytes)}
 		n := len(s.b.index)
 		first := upper.b.field(0)
 		upper.hash = xxh3.Hash(first)
