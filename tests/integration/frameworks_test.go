@@ -35,7 +35,10 @@ var frameworks = []framework{
 
 // goWorker builds a program of tests/integration/go. That directory has its own module, so that
 // streamd's module does not depend on the frameworks.
-func goWorker(t *testing.T, name string) []string {
+func goWorker(t *testing.T, name string) []string { return goProgram(t, name) }
+
+// goProgram is goWorker for benchmarks too.
+func goProgram(t testing.TB, name string) []string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), name)
 	if out, err := exec.Command("go", "build", "-C", "go", "-o", program, "./"+name).CombinedOutput(); err != nil {

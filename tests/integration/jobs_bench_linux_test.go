@@ -25,6 +25,11 @@ var jobLoads = []struct {
 		needPython(b, "celery")
 		return []string{debianPython, "-B", "python/jobsbench.py"}
 	}, 1000},
+	{"sidekiq", func(b *testing.B) []string {
+		tool(b, "sidekiq")
+		return []string{tool(b, "ruby"), "ruby/jobsbench.rb"}
+	}, 5000},
+	{"asynq", func(b *testing.B) []string { return goProgram(b, "asynqbench") }, 8000},
 }
 
 // BenchmarkJobs compares streamd, built as by make build, with the installed Redis and Valkey. All
