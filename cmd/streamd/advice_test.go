@@ -37,7 +37,7 @@ func TestDataOfNewerStreamd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = log.Append([]byte{127, 1, 0, 2, 0})
+	_, err = log.Append([]byte{118, 1, 0, 2, 0})
 	if err = errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -53,9 +53,9 @@ func laterPage(v *visit) any {
 func (p *laterView) findStreams(v *visit) (keys []string) {
 	list := v.queues(namePattern(v.typed("q")), pageRows+1, "DELAYED")
 	slices.SortStableFunc(list, func(a, b *queue) int { return cmp.Compare(b.Delayed, a.Delayed) })
-	p.Cut = len(list) > pageRows && list[pageRows].Delayed > 0
+	p.Cut = len(list) > pageRows
 	for _, q := range list[:min(len(list), pageRows)] {
-		if q.Delayed > 0 && !slices.Contains(keys, q.Key) {
+		if !slices.Contains(keys, q.Key) {
 			keys, p.Streams = append(keys, q.Key), append(p.Streams, q)
 		}
 	}

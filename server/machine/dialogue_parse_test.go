@@ -122,6 +122,7 @@ func lineParsers() map[string]func(*line, *Op) {
 		"XGROUP CREATECONSUMER": func(l *line, op *Op) { op.Kind, op.Group, op.Consumer = XGroupAddCons, l.bytes(), l.bytes() },
 		"XGROUP DUE":            func(l *line, op *Op) { op.Kind, op.Group = XGroupDue, l.bytes(); l.count() },
 		"XGROUP KEYS":           parseGroupKeys,
+		"XDELAY":                func(l *line, op *Op) { op.Kind = XDelay; l.id(); op.N[0] = l.int() },
 		"XREDRIVE":              parseRedrive,
 		"XTRACE":                func(l *line, op *Op) { op.Kind = XTrace; l.id() },
 		"XQUEUES": func(l *line, op *Op) {

@@ -74,7 +74,7 @@ const Strict Flags = 1 << 18
 const (
 	SearchTally   Flags = 1 << 0
 	QueuesTrouble Flags = 1 << 0 // queues with trouble come first
-	QueuesDelayed Flags = 1 << 1 // queues with the most delayed entries come first
+	QueuesDelayed Flags = 1 << 1 // only queues with delayed entries; those with most come first
 )
 
 // Options of XREDRIVE and XPOLICY SET.

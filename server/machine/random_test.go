@@ -93,7 +93,9 @@ func (g *randomOps) optionOp(op *Op) {
 		{"EXPIRED", "DLQ"}, {"FILTER", `.field < "m"`}, {"FILTER", ".field > 5"}, {"FILTER", "default"},
 	}
 	const ofGroups = 14 // from there on
-	switch g.r.IntN(12) {
+	switch g.r.IntN(13) {
+	case 12:
+		op.Kind, op.IDs, op.N[0] = XDelay, []stream.ID{g.id()}, int64(g.r.IntN(20))
 	case 10:
 		op.Kind, op.Name, op.Group, op.Args = XTotalSet, g.group(), g.key(), list("field", "field", "", "field", "")
 		op.N[0], op.N[1] = int64(10+20*g.r.IntN(2)), 10

@@ -126,18 +126,23 @@ func (m *Machine) Rejected(db int, key []byte) int64 {
 	return 0
 }
 
-// WalkStreams scans about count keys of a database and visits the streams among them. It returns
-// the cursor for the next call, or 0 at the end. It does not unpack the values of packed streams.
-// visit must not change the keyspace.
-func (m *Machine) WalkStreams(db int, from uint64, count int, visit func(key string)) (next uint64) {
-	return m.dbs[db].keys.walk(from, count, func(o *Object) {
-		if o.kind == TypeStream && m.live(o) {
-			visit(o.key)
+// WalkStreams visits the keys of the streams among about count keys, and returns the next cursor as
+// SCAN does. The streams may have expired. Without packedToo it leaves out the packed streams, which
+// are small and have no delayed entries. visit must not change the keyspace.
+func (m *Machine) WalkStreams(db int, from uint64, count int, packedToo bool, visit func(key string)) (next uint64) {
+	return m.dbs[db].keys.visit(from, count, func(at *bucket, i int) {
+		if i < len(at.entries) {
+			if o := at.entries[i].o; o.kind == TypeStream {
+				visit(o.key)
+			}
+		} else if p := &at.packed[i-len(at.entries)]; packedToo && p.kind() == TypeStream {
+			visit(p.key())
 		}
 	})
 }
 
-// ReadStreams is WalkStreams with the values, which visit must not change.
+// ReadStreams is like WalkStreams for all streams that have not expired, with their values. visit
+// must not change them.
 func (m *Machine) ReadStreams(db int, from uint64, count int, visit func(*Object)) (next uint64) {
 	return m.dbs[db].keys.visit(from, count, func(at *bucket, i int) {
 		if o := at.head(i); o.kind == TypeStream && m.live(o) {

@@ -41,12 +41,18 @@ func (p *process) listening() (ports []string) {
 	return ports
 }
 
-// TestNoOtherPorts: the server opens no port for profiles, debugging or anything else unless it is
-// configured.
+// TestNoOtherPorts: besides the console, which can be switched off, the server opens no port unless
+// it is configured.
 func TestNoOtherPorts(t *testing.T) {
-	p := startTCP(t, binary)
-	if got, want := p.listening(), p.addr[strings.LastIndexByte(p.addr, ':')+1:]; !slices.Equal(got, []string{want}) {
-		t.Errorf("it listens on %v, and should on %s only", got, want)
+	for _, args := range [][]string{{"--http-port", "0"}, {"--console", "no"}, nil} {
+		p := startTCP(t, binary, args...)
+		want := []string{p.addr[strings.LastIndexByte(p.addr, ':')+1:]}
+		if args == nil && !strings.Contains(p.log.String(), "the console is off") { // another server may have the port
+			want = append(want, "8379")
+		}
+		if got := p.listening(); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Errorf("with %v it listens on %v, and should on %v only", args, got, want)
+		}
 	}
 	if got := startStreamd(t, binary).listening(); len(got) > 0 {
 		t.Errorf("with port 0 it listens on %v", got)

@@ -165,12 +165,12 @@ func queryXQueues(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 // findQueues looks at some more keys. Without COUNT it writes their queues and returns how many it
 // has written. With COUNT it collects the queues with the most to do.
 func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer) (written int) {
-	measured := 0
+	measured, delayed := 0, op.Flags&machine.QueuesDelayed != 0
 	measure := func(o *machine.Object, g *groups.Group) {
 		q := measureQueue(m, op.DB, o, g)
 		if op.Flags&machine.QueuesTrouble != 0 {
 			q.rank = int64(q.trouble())
-		} else if op.Flags&machine.QueuesDelayed != 0 {
+		} else if delayed {
 			q.rank = q.delayed
 		}
 		if measured++; op.N[1] > 0 {
@@ -190,11 +190,15 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 	}
 	most := cmp.Or(int(op.N[2]), machine.PieceSize)
 	for looked := 0; looked < most && measured < pieceQueues; looked += stepKeys {
-		if op.N[0] = int64(m.WalkStreams(op.DB, uint64(op.N[0]), min(stepKeys, most), visit)); op.N[0] == 0 {
+		if op.N[0] = int64(m.WalkStreams(op.DB, uint64(op.N[0]), min(stepKeys, most), !delayed, visit)); op.N[0] == 0 {
 			looked = most
 		}
 		for _, key := range streams { // not during the walk, because find may change the table
-			o := m.Find(op.DB, []byte(key))
+			name = append(name[:0], key...)
+			o := m.Lookup(op.DB, name)
+			if o == nil || delayed && o.Stream.NumDelayed() == 0 {
+				continue
+			}
 			if o.Groups.Len() == 0 {
 				measure(o, nil)
 				continue
