@@ -32,6 +32,8 @@ type Cursor struct {
 	// The form read last and the block it is in: its offset, how many names, where they start and end.
 	formOf                       *block
 	form, pairs, names, namesEnd int
+	asked                        string // the name that Field has looked for last
+	askedAt                      int    // its place in that form, see placeOf; 0: not known
 
 	headOf  ID                   // the first of ten ids whose heads are the same but for the last digit
 	headSeq int                  // where its seq begins; 0: there is no head yet
@@ -187,7 +189,7 @@ func (c *Cursor) readForm() (values int) {
 		form, p = b.formOf(c.flags, p)
 	}
 	if form != c.form || b != c.formOf {
-		c.form, c.formOf = form, b
+		c.form, c.formOf, c.askedAt = form, b, 0
 		c.pairs, c.names, c.namesEnd = formAt(b.buf, form)
 	}
 	return p

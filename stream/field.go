@@ -10,27 +10,39 @@ import (
 // counts. The value refers to the stream or to room, and must not be written to.
 func (c *Cursor) Field(name string, room *field.Room) (value []byte, ok bool) {
 	buf, p := c.b.buf, c.readForm()
-	found, form := -1, c.names
-	for range c.pairs {
-		size, q := uvarint(buf, form)
-		at := q + 3 + sizeDigits(int(size))
-		form = q + bulkSize(int(size))
-		if string(buf[at:at+int(size)]) == name {
-			found = p
-		}
+	if c.askedAt == 0 || name != c.asked {
+		c.asked, c.askedAt = name, c.placeOf(name)
+	}
+	if c.askedAt < 0 {
+		return nil, false
+	}
+	for range c.askedAt - 1 {
 		if isInt(buf[p]) {
 			_, p = intAt(buf, p)
 		} else {
 			_, p = textAt(buf, p)
 		}
 	}
-	switch {
-	case found < 0:
-		return nil, false
-	case isInt(buf[found]):
-		n, _ := intAt(buf, found)
+	if isInt(buf[p]) {
+		n, _ := intAt(buf, p)
 		return strconv.AppendInt(room[:0], n, 10), true
 	}
-	from, to := textAt(buf, found)
+	from, to := textAt(buf, p)
 	return buf[from:to:to], true
+}
+
+// placeOf returns the place of the last field with a name in the form read last, counted from 1. It
+// returns -1 if the form has no such field.
+func (c *Cursor) placeOf(name string) (place int) {
+	buf, form := c.b.buf, c.names
+	place = -1
+	for i := range c.pairs {
+		size, q := uvarint(buf, form)
+		at := q + 3 + sizeDigits(int(size))
+		form = q + bulkSize(int(size))
+		if string(buf[at:at+int(size)]) == name {
+			place = i + 1
+		}
+	}
+	return place
 }
