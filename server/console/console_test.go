@@ -28,6 +28,7 @@ type rig struct {
 	ex     *executor.Executor
 	mux    *http.ServeMux
 	now    time.Time
+	tick   time.Duration // by which each look at the clock moves it on
 	entry  Entry
 	cookie *http.Cookie
 }
@@ -53,7 +54,10 @@ func newRig(t *testing.T) *rig {
 		use(r.entry)
 		return nil
 	}})
-	c.now = func() time.Time { return r.now }
+	c.now = func() time.Time {
+		r.now = r.now.Add(r.tick)
+		return r.now
+	}
 	c.Register(r.mux)
 	go func() { // commands in pieces need ticks
 		for ; t.Context().Err() == nil; <-time.After(time.Millisecond) {
@@ -224,4 +228,22 @@ func TestListsHavePages(t *testing.T) {
 	if page := r.page("queue?key=s&at=1970-01-01T01:00:02&zone=-60"); strings.Count(page, `name="id"`) != 2 {
 		t.Errorf("up to the second 2:\n%s", page)
 	}
+}
+
+// TestLongSearchSaysSo: a search that runs out of time leads on, and never claims that nothing matches.
+func TestLongSearchSaysSo(t *testing.T) {
+	r := newRig(t)
+	for _, key := range []string{"a", "b"} {
+		r.do(`EVAL "for i = 1, 12000 do redis.call('XADD', '{` + key + `}:dead', '*', 'n', 'x' .. i .. 'y', 'dlq-stream', '` + key + `', 'dlq-group', 'g', ` +
+			`'dlq-consumer', 'c', 'dlq-id', '1-0', 'dlq-deliveries', 1, 'dlq-reason', 'fatal', 'dlq-at', 1) end" 0`)
+	}
+	r.tick = time.Second
+	r.wantIn(r.page("dead"), `<data value="24000">`)
+	page := r.page("dead?q=x1y")
+	r.wantIn(page, "Nothing found so far")
+	next := regexp.MustCompile(`(?:Go on in</span> <a href="([^"]*)"|href="([^"]*)" data-continue)`)
+	for link := next.FindStringSubmatch(page); link != nil; link = next.FindStringSubmatch(page) {
+		page = r.page(html.UnescapeString(link[1] + link[2]))
+	}
+	r.wantIn(page, "<bdi>x1y</bdi>", `Looked through <data value="12000">`)
 }

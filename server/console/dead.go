@@ -17,15 +17,17 @@ const (
 
 // deadView is the page Dead letters. It shows one dead-letter stream, or all.
 type deadView struct {
-	Key      string
-	One      bool // the page is about the stream Key
-	Narrowed bool // by a search, or by an origin
-	Origins  []*origin
-	Paging   paging
-	Total    int64
-	Partly   bool // not all dead letters were counted
-	Letters  []*message
-	Progress progress
+	Key        string
+	One        bool // the page is about the stream Key
+	Narrowed   bool // by a search, or by an origin
+	Origins    []*origin
+	Paging     paging
+	Total      int64
+	Partly     bool     // Total is a lower bound
+	Cut        bool     // there are more dead-letter streams
+	Unfinished []string // streams that were too long to be counted by origin
+	Letters    []*message
+	Progress   progress
 }
 
 // origin counts the dead letters of a stream that have the same stream, group and reason.
@@ -40,15 +42,13 @@ func deadPage(v *visit) any {
 	options := choosers(form(v.request.Form))
 	p, keys := &deadView{Narrowed: options != nil}, []string{v.param("key")}
 	if !v.has("key") {
-		keys, p.Partly = v.deadStreams()
+		keys, p.Cut = v.deadStreams()
 	}
 	if p.One = len(keys) == 1; p.One {
 		p.Key = keys[0]
 	}
-	for i, key := range keys {
-		origins, all := v.tally(key, options, v.share(tallyTime, len(keys)))
-		p.Origins, p.Partly = append(p.Origins, origins...), p.Partly || !all
-		if len(origins) == 0 && all || i >= pageRows {
+	for _, key := range keys {
+		if !p.count(v, key, options, v.share(tallyTime, len(keys))) {
 			continue
 		}
 		from := "+"
@@ -63,11 +63,34 @@ func deadPage(v *visit) any {
 	p.Letters = slices.DeleteFunc(p.Letters, func(m *message) bool { return m.Letter == nil })
 	slices.SortStableFunc(p.Letters, func(a, b *message) int { return cmp.Compare(idTime(b.ID), idTime(a.ID)) })
 	slices.SortStableFunc(p.Origins, func(a, b *origin) int { return cmp.Compare(b.Count, a.Count) })
-	for _, o := range p.Origins {
-		p.Total += o.Count
-	}
+	p.Partly = p.Partly || p.Cut
 	p.Origins, p.Paging = pageOf(v, "page", p.Origins)
 	return p
+}
+
+// count adds the dead letters of a stream to the figures of the page. It reports whether the stream
+// may have some that match.
+func (p *deadView) count(v *visit, key string, options []string, deadline time.Time) bool {
+	origins, all := v.tally(key, options, deadline)
+	p.Origins = append(p.Origins, origins...)
+	n := total(origins)
+	if !all {
+		p.Unfinished = append(p.Unfinished, key)
+		if p.Narrowed || !v.may("XLEN", key) {
+			p.Partly = true
+		} else {
+			n = intOf(v.ask(key, "XLEN", key))
+		}
+	}
+	p.Total += n
+	return n > 0 || !all
+}
+
+func total(origins []*origin) (n int64) {
+	for _, o := range origins {
+		n += o.Count
+	}
+	return n
 }
 
 // share returns the deadline for one of n parts of some work.
@@ -126,15 +149,12 @@ func (v *visit) tally(key string, options []string, deadline time.Time) (list []
 }
 
 // countLetters counts the dead letters that "Send back all" would take.
-func (v *visit) countLetters(f form) (n int64) {
+func (v *visit) countLetters(f form) int64 {
 	origins, _ := v.tally(f.key(), choosers(f), v.began.Add(countTime))
-	for _, o := range origins {
-		n += o.Count
-	}
 	if len(v.Problems) > 0 {
 		return 0
 	}
-	return n
+	return total(origins)
 }
 
 // SendBack returns the button that sends back dead letters of key, nil if the user may not write to

@@ -89,6 +89,7 @@ func queuesPage(v *visit) any {
 	list := v.queues(namePattern(v.typed("q")), (int(v.number("page"))+1)*pageRows+1, "TROUBLE")
 	list = list[:min(len(list), command.MostQueues)]
 	p := &queuesView{Databases: v.databases()}
+	v.noteFailedNodes()
 	p.Queues, p.Paging = pageOf(v, "page", list)
 	p.Cut = p.Paging.Last == command.MostQueues
 	for _, q := range list[:p.Paging.Last] {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -156,5 +157,19 @@ func (p *serverView) readCluster(v *visit) {
 			}
 		}
 		p.Shards = append(p.Shards, shard)
+	}
+}
+
+// noteFailedNodes notes each node of the cluster that is not online as a problem.
+func (v *visit) noteFailedNodes() {
+	if t := v.topology(); t == nil || len(t.Nodes) < 2 || !v.may("CLUSTER", "STATUS") {
+		return
+	}
+	var p serverView
+	p.readCluster(v)
+	for _, n := range p.Nodes {
+		if n.Health != "online" {
+			v.problem(fmt.Errorf("node %s does not answer: see the page Server", n.Name))
+		}
 	}
 }

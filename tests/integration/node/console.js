@@ -238,6 +238,9 @@ const phases = {
       await page.goto("/server");
       return /failed/.test(await shown(page));
     });
+    await page.goto("/");
+    assert.match(await shown(page), /does not answer/);
+    await page.goto("/server");
     await act(page, button(page, "Hand over"), { says: /handed over/, command: /CLUSTER TRANSFER/ });
   },
 };

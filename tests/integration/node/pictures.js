@@ -1,10 +1,10 @@
 // Makes the pictures of the console: pictures.js URL HOST:PORT DIRECTORY. The server must be empty.
-// It takes three minutes, so that the queues have rates.
+// It takes six minutes, so that the queues have rates.
 const { setTimeout: sleep } = require("node:timers/promises");
 const { withBrowser, openPage, fillShop } = require("./browser.js");
 
 const [url, addr, directory] = process.argv.slice(2);
-const trafficSeconds = Number(process.env.SECONDS_OF_TRAFFIC ?? 190);
+const trafficSeconds = 370;
 
 async function traffic(redis) {
   await redis.call("XGROUP", "CREATE", "clicks", "counters", "0", "MKSTREAM");
