@@ -1,6 +1,7 @@
-.PHONY: run build dist test suites check fuzz torture bench bench-cluster scale microbench profile docs
+.PHONY: run build dist test suites check fuzz torture bench bench-cluster scale microbench profile pictures docs
 
 # REDIS is what to compare with: programs, separated by commas. Without it that is each Redis and Valkey that is installed.
+# The servers to compare with. Take the newest releases: make bench REDIS=path/redis-server,path/valkey-server
 REDIS ?= $$(command -v redis-server valkey-server | paste -sd, -)
 
 run: ## serve 127.0.0.1:6379 with data in ./data
@@ -52,6 +53,9 @@ profile: build ## record the profile that guides the compiler (packaging/streamd
 
 microbench: ## micro-benchmarks of the hot paths
 	go test -run '^$$' -bench . -benchmem ./resp ./stream ./groups ./aof ./server/...
+
+pictures: build ## renew the pictures of the console in docs/pictures: needs chromium, and npm ci in tests/integration/node
+	packaging/take-pictures bin/streamd
 
 docs: ## regenerate docs/commands.md and docs/config.md
 	go test ./server/admin ./server/settings -run Doc -update
