@@ -230,7 +230,8 @@ func TestListsHavePages(t *testing.T) {
 	}
 }
 
-// TestLongSearchSaysSo: a search that runs out of time leads on, and never claims that nothing matches.
+// TestLongSearchSaysSo: a search that runs out of time leads on, and never claims that nothing
+// matches.
 func TestLongSearchSaysSo(t *testing.T) {
 	r := newRig(t)
 	for _, key := range []string{"a", "b"} {

@@ -69,7 +69,7 @@ func (e event) Bad() bool {
 	return strings.HasPrefix(e.Name, "dead-letter") || strings.HasSuffix(e.Name, "-gone") || e.Name == "timeout" || e.Name == "not-taken"
 }
 
-// entryOf returns the fields of the message that the parameters name. They are nil if it is not there.
+// entryOf returns the fields of the message that the parameters name, none if it is not there.
 func (v *visit) entryOf() resp.Value {
 	key, id := v.param("key"), v.param("id")
 	return at(at(v.ask(key, "XRANGE", key, id, id, "COUNT", "1"), 0), 1)

@@ -83,7 +83,7 @@ func (v *visit) persist(try func(*session.Topology) error) {
 	}
 }
 
-// askLeaders runs a command on each node that leads a shard, and returns the elements of all replies.
+// askLeaders runs a command on each node that leads a shard, and returns the rows of all replies.
 func (v *visit) askLeaders(words ...string) (rows []resp.Value) {
 	var errs []error
 	v.persist(func(t *session.Topology) error {

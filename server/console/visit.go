@@ -126,7 +126,7 @@ func address(page string, query url.Values) string {
 // may reports whether the user may run a command.
 func (v *visit) may(words ...string) bool { return v.client.Allowed(words...) }
 
-// here runs a command on this node. It notes a failure as a problem, and returns an empty value then.
+// here runs a command on this node. It notes a failure as a problem, and returns an empty value.
 func (v *visit) here(words ...string) resp.Value { return v.noting(v.client.Do(v.ctx, words...)) }
 
 // ask is like here, on the node that leads key.
