@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -76,6 +77,7 @@ func TestLongRepliesUseBuffersAgain(t *testing.T) {
 	}
 	again := func() {
 		for _, c := range clients {
+			_ = c.conn.SetDeadline(time.Now().Add(patience)) // Write reports a closed connection
 			if _, err := c.conn.Write(ask); err != nil {
 				t.Fatal(err)
 			}
