@@ -25,6 +25,9 @@ func (c *compiler) operator(e ast.Expr) operand {
 		return c.concatenation(e)
 	case *ast.LogicalOpExpr:
 		a, b, or := c.expr(e.Lhs), c.expr(e.Rhs), e.Operator == "or"
+		if a.fixed && a.name == (name{}) && a.value.IsTrue() != or {
+			return b // Lua drops such a literal, so a local variable is read as late as without it
+		}
 		return computed(func(L *State) Value {
 			if v := a.get(L); v.IsTrue() == or {
 				return v
