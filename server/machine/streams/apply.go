@@ -63,7 +63,11 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	o = beginAdd(m, o, op, iid, id)
 	appendChecked(m, op, o, id, op.Args)
-	addToTotals(m, o, op.Args, op.ClockMS())
+	countsMS := op.ClockMS()
+	if op.Flags&machine.AddAutoID != 0 {
+		countsMS = op.AtMS // the time of the id, even if timeOf does not take it for a time
+	}
+	addToTotals(m, o, op.Args, countsMS)
 	if rules != nil || a.terms != (stream.Terms{}) {
 		setTerms(o, id, a.terms, op.ClockMS())
 		a.removeReplaced(m, op, o)
