@@ -31,8 +31,8 @@ func shownCommand(words []string) string {
 
 // button is an action with its parameters, for a template.
 type button struct {
-	Name, Label, URL string
-	Command          string // "" if the command depends on what the user types or selects
+	Label, URL string
+	Command    string // "" if the command depends on what the user types or selects
 }
 
 // Button returns the button of an action, nil if the user may not press it. pairs are the names and
@@ -43,7 +43,7 @@ func (v *visit) Button(name string, pairs ...string) *button {
 	if !v.may(words...) {
 		return nil
 	}
-	b := &button{Name: name, Label: a.label}
+	b := &button{Label: a.label}
 	if !a.counts && (!a.selects || query.Has("id")) {
 		b.Command = cut(commandLine(words), 2*nameBytes)
 	}
