@@ -23,7 +23,6 @@ func (c *client) fillLong(key string) {
 	c.t.Helper()
 	const turn = 1000
 	for from := 1; from <= longEntries; from += turn {
-		_ = c.conn.SetDeadline(time.Now().Add(patience))
 		var all []byte
 		for i := from; i < from+turn; i++ {
 			all = resp.AppendRequest(all, "XADD", key, strconv.Itoa(i)+"-0", "field", longValue(i))
@@ -56,7 +55,6 @@ func (c *client) slowly(want string, disturb func()) {
 	c.t.Helper()
 	portion := make([]byte, 64<<10)
 	for at := 0; at < len(want); {
-		_ = c.conn.SetDeadline(time.Now().Add(patience)) // what is slow here is the client
 		n, err := io.ReadFull(c.conn, portion[:min(len(portion), len(want)-at)])
 		if err != nil {
 			c.t.Fatalf("from byte %d on: %v", at, err)

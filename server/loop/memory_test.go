@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -77,7 +76,6 @@ func TestLongRepliesUseBuffersAgain(t *testing.T) {
 	}
 	again := func() {
 		for _, c := range clients {
-			_ = c.conn.SetDeadline(time.Now().Add(patience)) // Write reports a closed connection
 			if _, err := c.conn.Write(ask); err != nil {
 				t.Fatal(err)
 			}

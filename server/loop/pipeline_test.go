@@ -187,7 +187,6 @@ func TestMessagesWaitOnce(t *testing.T) {
 		if i%2 == 1 {
 			kind = ">3"
 		}
-		_ = c.conn.SetDeadline(time.Now().Add(patience))
 		c.slowly(strings.Repeat(kind+"\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1000\r\n"+text+"\r\n", messages), func() {})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -126,10 +127,34 @@ func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 	return r
 }
 
+// patientConn gives each read and write its own deadline, so a slow machine does not fail a test
+// that makes progress.
+type patientConn struct {
+	*net.UnixConn
+	wait time.Duration // for a read
+}
+
+func (c *patientConn) Read(b []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(c.wait)) // Read reports a closed connection
+	return c.UnixConn.Read(b)
+}
+
+func (c *patientConn) Write(b []byte) (int, error) {
+	written := 0
+	for piece := range slices.Chunk(b, 1<<20) {
+		_ = c.SetWriteDeadline(time.Now().Add(patience)) // Write reports a closed connection
+		n, err := c.UnixConn.Write(piece)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
 // client is a connection that a test drives by hand.
 type client struct {
 	t    testing.TB
-	conn *net.UnixConn
+	conn *patientConn
 	in   *resp.Reader
 	w    *bufio.Writer
 }
@@ -141,8 +166,8 @@ func (r *rig) client() *client {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { c.Close() })
-	_ = c.SetDeadline(time.Now().Add(patience))
-	return &client{r.t, c.(*net.UnixConn), resp.NewReader(c), bufio.NewWriter(c)}
+	conn := &patientConn{UnixConn: c.(*net.UnixConn), wait: patience}
+	return &client{r.t, conn, resp.NewReader(conn), bufio.NewWriter(conn)}
 }
 
 func (c *client) send(words ...string) {
@@ -204,11 +229,11 @@ func (c *client) want(reply string, words ...string) {
 // silent fails if anything comes within a moment.
 func (c *client) silent() {
 	c.t.Helper()
-	_ = c.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+	c.conn.wait = 50 * time.Millisecond
 	if v, err := c.in.Read(); !os.IsTimeout(err) {
 		c.t.Errorf("%s (%v), want nothing", v, err)
 	}
-	_ = c.conn.SetDeadline(time.Now().Add(patience))
+	c.conn.wait = patience
 }
 
 // until repeats a query until it answers as wanted.

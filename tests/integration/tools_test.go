@@ -16,8 +16,9 @@ import (
 	"github.com/creack/pty"
 )
 
-// toolTimeout is how long a program may run before the test fails.
-const toolTimeout = 2 * time.Minute
+// toolTimeout is how long a program may run before the test fails. It only ends programs that hang:
+// a browser beside other tests takes minutes on two cores.
+const toolTimeout = 8 * time.Minute
 
 // command prepares a program that ends with the test at the latest and leaves no file behind.
 func command(t *testing.T, name string, args ...string) *exec.Cmd {
