@@ -55,6 +55,9 @@ func TestKeysOfOptions(t *testing.T) {
 	for _, test := range []struct{ command, want string }{
 		{"XREDRIVE dead", "dead:RW"},
 		{"XREDRIVE dead COUNT 5 TO jobs", "dead:RW jobs:W"},
+		{"XREDRIVE dead REASON to COUNT 5", "dead:RW"},
+		{"XREDRIVE dead GROUP TO TO jobs", "dead:RW jobs:W"},
+		{"XREDRIVE dead IDS 3 1-0 2-0 3-0 TO jobs", "dead:RW jobs:W"},
 		{"XGROUP CREATE s g $", "s:W"},
 		{"XGROUP CREATE s g $ DLQ failed", "s:W s:R failed:W"},
 		{"XGROUP CREATE s DLQ $ MKSTREAM DLQ {*}:x", "s:W s:R {s}:x:W"},

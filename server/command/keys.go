@@ -77,14 +77,6 @@ func (ks *KeySpec) span(args [][]byte) (first, end int, err error) {
 		}
 		return first, end, nil
 	}
-	if ks.Optional {
-		for at := ks.StartFrom; at+1 < len(args); at++ {
-			if resp.Is(args[at], ks.Keyword) {
-				return at + 1, at + 2, nil
-			}
-		}
-		return 0, 0, nil
-	}
 	if ks.Keyword != "" {
 		first = streamsAt(args) + 1
 		if rest := len(args) - first; first > 0 && rest > 0 && rest%ks.Limit == 0 {

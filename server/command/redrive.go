@@ -20,7 +20,7 @@ func retryRows() []Spec {
 			Summary: "Lists the keys of a group's entries, and what each key waits for.", Complexity: "O(N) for N keys and pending entries",
 			Parse: parseXGroupKeys},
 		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: sinceBroker,
-			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Optional: true}),
+			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Span: redriveTo}),
 			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [TEXT text] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
 			Summary:    "Gives dead letters back to their groups, or adds them to another stream.",
 			Complexity: perID, Parse: parseXRedrive},
@@ -82,6 +82,21 @@ func (c *ArgReader) onlyCount(n *int64) (err error) {
 	return err
 }
 
+// redriveTo returns the place of the key behind TO. It skips the values of the other options, which
+// may be spelled "to".
+func redriveTo(args [][]byte) (first, end int) {
+	for at := 2; at+1 < len(args); at += 2 {
+		if resp.Is(args[at], "TO") {
+			return at + 1, at + 2
+		}
+		if resp.Is(args[at], "IDS") {
+			ids, _ := resp.ParseInt(args[at+1]) // the parser refuses a wrong number
+			at += int(min(max(ids, 0), int64(len(args))))
+		}
+	}
+	return 0, 0
+}
+
 func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.XRedrive, args[1]
 	for c := ReadArgs(args, 2); c.More(); {
@@ -89,9 +104,6 @@ func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 		switch {
 		case found:
 		case op.Flags&machine.RedriveTo == 0 && c.Keyword("TO", 1):
-			if len(op.Args) > 0 || op.Filter != nil { // a value "TO" would hide the key from the check of rights
-				return notBlocking, resp.Error("ERR TO comes before STREAM, GROUP, REASON, TEXT and FILTER")
-			}
 			op.Flags |= machine.RedriveTo
 			op.Group = c.Next()
 		case op.N[0] == 0 && len(op.IDs) == 0 && c.Keyword("COUNT", 1):

@@ -92,7 +92,6 @@ type KeySpec struct {
 	Limit     int
 	Flags     KeyFlags
 	Notes     string
-	Optional  bool // one key behind Keyword, or none
 	// Find returns where the only key stands, 0 if there is none. COMMAND INFO says then that this is unknown.
 	Find func(args [][]byte) int
 	// Span returns the keys' place, from first and before end, where the rest does not say it exactly.

@@ -240,7 +240,7 @@ func sample(s *command.Spec) [][]byte {
 	for i := range s.Keys {
 		switch ks := &s.Keys[i]; {
 		case ks.Flags&command.KeyNotKey != 0:
-		case ks.Optional:
+		case ks.Keyword == "TO":
 			words = append(words, ks.Keyword, key())
 		case ks.Keyword != "":
 			words = strings.Fields("XREAD STREAMS " + key() + " 0")
