@@ -47,6 +47,8 @@ func TestLanguage(t *testing.T) {
 		{"return ('x'):rep(3) .. string.format('%05.1f', 2.25) .. table.concat({1, 2}, '-')", `"xxx002.21-2"`},
 		{"return loadstring('return 1 + ...')(2)", ":3"},
 		{"local c = 1 local function f() c = 2 return 2 end return (nil or 5 and c) + f()", ":4"},
+		{"local c = 1 local function f() c = 2 return 2 end return (not nil and 1 + 2 and -1 and c) + f()", ":4"},
+		{"local c = 1 local function f() c = 2 return 2 end return (1 / 0 and c) + f()", ":3"},
 		{"local c, k = 1, 5 local function f() c = 2 return 2 end return (k and c) + f()", ":3"},
 		{"return {loadstring('return (')}", `[]`},
 		{"return select(2, loadstring('return (', '=chunk'))", `"chunk:1: unexpected symbol near '<eof>'"`},

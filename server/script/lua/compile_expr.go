@@ -25,6 +25,9 @@ func (o *operand) get(L *State) Value {
 	return o.eval(L)
 }
 
+// isLiteral reports whether the script spells the value out, and does not read it from a variable.
+func (o *operand) isLiteral() bool { return o.fixed && o.name == name{} }
+
 func constant(v Value) operand {
 	return operand{eval: func(*State) Value { return v }, fixed: true, value: v}
 }

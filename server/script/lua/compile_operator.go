@@ -1,6 +1,10 @@
 package lua
 
-import "github.com/yuin/gopher-lua/ast"
+import (
+	"math"
+
+	"github.com/yuin/gopher-lua/ast"
+)
 
 // Each operator has a closure of its own, because a call through a pointer would take longer than
 // the calculation.
@@ -12,6 +16,9 @@ func (c *compiler) operator(e ast.Expr) operand {
 	switch e := e.(type) {
 	case *ast.ArithmeticOpExpr:
 		a, b := c.operands(e.Lhs, e.Rhs)
+		if v, ok := fold(e.Operator, a, b); ok {
+			return constant(v)
+		}
 		at := c.site(e, a.name, b.name)
 		if b.value.isNumber() {
 			return computed(withNumber(e.Operator, at, a, b.value.float()))
@@ -25,7 +32,7 @@ func (c *compiler) operator(e ast.Expr) operand {
 		return c.concatenation(e)
 	case *ast.LogicalOpExpr:
 		a, b, or := c.expr(e.Lhs), c.expr(e.Rhs), e.Operator == "or"
-		if a.fixed && a.name == (name{}) && a.value.IsTrue() != or {
+		if a.isLiteral() && a.value.IsTrue() != or {
 			return b // Lua drops such a literal, so a local variable is read as late as without it
 		}
 		return computed(func(L *State) Value {
@@ -34,9 +41,25 @@ func (c *compiler) operator(e ast.Expr) operand {
 			}
 			return b.get(L)
 		})
+	case *ast.UnaryNotOpExpr:
+		a := c.expr(e.Expr)
+		if a.isLiteral() {
+			return constant(Bool(!a.value.IsTrue()))
+		}
+		return computed(func(L *State) Value { return Bool(!a.get(L).IsTrue()) })
 	}
-	holds := c.condition(e) // a comparison, or `not`
+	holds := c.condition(e) // a comparison
 	return computed(func(L *State) Value { return Bool(holds(L)) })
+}
+
+// fold calculates with two literal numbers in the cases in which Lua's compiler does.
+func fold(sign string, a, b operand) (Value, bool) {
+	if !a.isLiteral() || !b.isLiteral() || !a.value.isNumber() || !b.value.isNumber() {
+		return Nil, false
+	}
+	x, y := a.value.float(), b.value.float()
+	result := calculations[sign].of(x, y)
+	return number(result), !math.IsNaN(result) && (y != 0 || sign != "/")
 }
 
 func arithmetic(sign string, at *site, a, b operand) func(L *State) Value {
@@ -136,7 +159,7 @@ func withNumber(sign string, at *site, a operand, y float64) func(L *State) Valu
 
 func (c *compiler) minus(e *ast.UnaryMinusOpExpr) operand {
 	a := c.expr(e.Expr)
-	if a.value.isNumber() {
+	if a.isLiteral() && a.value.isNumber() {
 		return constant(number(-a.value.float()))
 	}
 	at, op := c.site(e, a.name, a.name), calculations["minus"]
