@@ -67,8 +67,8 @@ type directory struct {
 type change map[string]*inode
 
 type inode struct {
-	now     []byte
-	durable []byte
+	now     content
+	durable content
 	pending []write // unsynced, in order
 }
 
@@ -253,7 +253,7 @@ func (s *FS) ReadDir(path string) ([]aof.Entry, error) {
 	}
 	list := make([]aof.Entry, 0, len(d.now))
 	for name, n := range d.now {
-		list = append(list, aof.Entry{Name: name, Size: int64(len(n.now))})
+		list = append(list, aof.Entry{Name: name, Size: n.now.size})
 	}
 	for sub := range s.dirs {
 		if parent, name := filepath.Split(sub); filepath.Clean(parent) == filepath.Clean(path) && name != "" {
@@ -326,7 +326,7 @@ func (l *lock) Close() error {
 
 // grow checks the space for a file to get n bytes long, and returns how long it may get.
 func (s *FS) grow(node *inode, n int64) (int64, error) {
-	if s.space == 0 || n <= int64(len(node.now)) {
+	if s.space == 0 || n <= node.now.size {
 		return n, nil
 	}
 	used := int64(0)
@@ -335,12 +335,12 @@ func (s *FS) grow(node *inode, n int64) (int64, error) {
 		for _, other := range d.now {
 			if !seen[other] && other != node {
 				seen[other] = true
-				used += int64(len(other.now))
+				used += other.now.size
 			}
 		}
 	}
 	if used+n > s.space {
-		return max(s.space-used, int64(len(node.now))), syscall.ENOSPC
+		return max(s.space-used, node.now.size), syscall.ENOSPC
 	}
 	return n, nil
 }

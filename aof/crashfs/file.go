@@ -3,6 +3,7 @@ package crashfs
 import (
 	"io"
 	"io/fs"
+	"slices"
 )
 
 // file is an open file.
@@ -27,10 +28,10 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 	if err := f.fault(Read, len(b)); err != nil {
 		return 0, err
 	}
-	if off >= int64(len(f.node.now)) {
+	if off >= f.node.now.size {
 		return 0, io.EOF
 	}
-	n := copy(b, f.node.now[off:])
+	n := f.node.now.readAt(b, off)
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -53,7 +54,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	end, full := f.fs.grow(f.node, off+int64(len(b)))
 	b = b[:max(0, end-off)]
 	if len(b) > 0 {
-		f.node.put(write{off, append([]byte(nil), b...)})
+		f.node.put(write{off, keep(b)})
 	}
 	if err == nil && full != nil {
 		err = &fs.PathError{Op: "write", Path: f.path, Err: full}
@@ -63,7 +64,8 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 
 // Zero writes zeros as any others.
 func (f *file) Zero(from, to int64) error {
-	_, err := f.WriteAt(make([]byte, to-from), from)
+	b := zeros[:min(to-from, int64(len(zeros)))]
+	_, err := f.WriteAt(extended(slices.Clip(b), int(to-from)), from)
 	return err
 }
 
@@ -91,7 +93,7 @@ func (f *file) Sync() error {
 	n = min(n, len(f.node.pending))
 	if err == nil {
 		for _, w := range f.node.pending[:n] {
-			f.node.durable = w.on(f.node.durable)
+			f.node.durable.put(w)
 		}
 	} // else the kernel counts those pages as clean now
 	f.node.pending = f.node.pending[n:]
@@ -104,7 +106,7 @@ func (f *file) Size() (int64, error) {
 	if f.fs.dead {
 		return 0, ErrCrashed
 	}
-	return int64(len(f.node.now)), nil
+	return f.node.now.size, nil
 }
 
 func (f *file) Close() error {
@@ -119,14 +121,5 @@ func (f *file) Close() error {
 
 func (n *inode) put(w write) {
 	n.pending = append(n.pending, w)
-	n.now = w.on(n.now)
-}
-
-// on carries the write out.
-func (w write) on(b []byte) []byte {
-	if end := int(w.off) + len(w.data); end > len(b) {
-		b = append(b, make([]byte, end-len(b))...)
-	}
-	copy(b[w.off:], w.data)
-	return b
+	n.now.put(w)
 }

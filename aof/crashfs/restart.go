@@ -1,7 +1,6 @@
 package crashfs
 
 import (
-	"bytes"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
@@ -20,7 +19,7 @@ func (s *FS) Killed() *FS {
 // Fork is Killed, but the old file system goes on, as with Branch.
 func (s *FS) Fork() *FS {
 	return s.duplicate(func(n *inode) *inode {
-		return &inode{now: bytes.Clone(n.now), durable: bytes.Clone(n.durable), pending: slices.Clone(n.pending)}
+		return &inode{now: n.now.clone(), durable: n.durable.clone(), pending: slices.Clone(n.pending)}
 	}, func(d *directory) (map[string]*inode, []change) { return d.durable, d.pending })
 }
 
@@ -36,13 +35,13 @@ func (s *FS) PowerCut(r *rand.Rand) *FS {
 // Whatever it still does, nobody may hear of it.
 func (s *FS) Branch(r *rand.Rand) *FS {
 	return s.duplicate(func(n *inode) *inode {
-		disk := bytes.Clone(n.durable)
+		disk := n.durable.clone()
 		for _, w := range n.pending {
 			if r != nil {
-				disk = w.torn(disk, r)
+				disk.putTorn(w, r)
 			}
 		}
-		return &inode{now: disk, durable: bytes.Clone(disk)}
+		return &inode{now: disk, durable: disk.clone()}
 	}, func(d *directory) (map[string]*inode, []change) {
 		names := maps.Clone(d.durable)
 		for _, c := range d.pending {
@@ -54,31 +53,30 @@ func (s *FS) Branch(r *rand.Rand) *FS {
 	})
 }
 
-// torn carries out some of the write.
-func (w write) torn(b []byte, r *rand.Rand) []byte {
+// putTorn carries out some of a write.
+func (c *content) putTorn(w write, r *rand.Rand) {
 	n := len(w.data)
 	if n == 0 {
 		if r.IntN(2) == 0 {
-			return w.on(b)
+			c.put(w)
 		}
-		return b
+		return
 	}
 	switch r.IntN(6) {
 	case 0, 1:
-		return b
 	case 2, 3:
-		return w.on(b)
+		c.put(w)
 	case 4:
-		return write{w.off, w.data[:r.IntN(n+1)]}.on(b)
-	}
-	for at := 0; at < n; { // some of the sectors
-		end := min(n, at+sector-int(w.off+int64(at))%sector)
-		if r.IntN(2) == 0 {
-			b = write{w.off + int64(at), w.data[at:end]}.on(b)
+		c.put(write{w.off, w.data[:r.IntN(n+1)]})
+	default:
+		for at := 0; at < n; { // some of the sectors
+			end := min(n, at+sector-int(w.off+int64(at))%sector)
+			if r.IntN(2) == 0 {
+				c.put(write{w.off + int64(at), w.data[at:end]})
+			}
+			at = end
 		}
-		at = end
 	}
-	return b
 }
 
 // duplicate copies everything through the two functions.
@@ -125,7 +123,9 @@ func (s *FS) ReadFile(path string) []byte {
 	if n == nil {
 		return nil
 	}
-	return bytes.Clone(n.now)
+	b := make([]byte, n.now.size)
+	n.now.readAt(b, 0)
+	return b
 }
 
 // WriteFile makes a file hold b, durably, past all counting.
@@ -136,7 +136,9 @@ func (s *FS) WriteFile(path string, b []byte) {
 	if s.dirs[dir] == nil {
 		s.dirs[dir] = &directory{now: map[string]*inode{}, durable: map[string]*inode{}}
 	}
-	n := &inode{now: bytes.Clone(b), durable: bytes.Clone(b)}
+	n := &inode{}
+	n.now.put(write{0, b})
+	n.durable = n.now.clone()
 	s.dirs[dir].now[filepath.Base(path)] = n
 	s.dirs[dir].durable[filepath.Base(path)] = n
 }
