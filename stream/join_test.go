@@ -5,11 +5,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/streamd/streamd/tests/race"
 )
 
 // TestJoin: streams that were joined are the same as one that got all entries, deleted ones
 // included.
 func TestJoin(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		whole, parts := New(), New()

@@ -16,6 +16,7 @@ import (
 	"github.com/streamd/streamd/cluster/grouptest"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -276,7 +277,7 @@ func TestGroupSnapshots(t *testing.T) {
 // TestGroupUnderFaults: whatever is cut, what was done is in every state, in the order in which it was answered, and what was
 // refused in none.
 func TestGroupUnderFaults(t *testing.T) {
-	for seed := range suite.Pick[uint64](1, 4) {
+	for seed := range race.Rounds(t, suite.Pick[uint64](1, 4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) { faults(t, seed) })
 		})

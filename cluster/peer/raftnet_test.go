@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/streamd/streamd/cluster/nettest"
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -39,7 +40,7 @@ func TestThreeNodesElectAndCommit(t *testing.T) {
 // Faults of all kinds, one after another, while a client writes to whoever leads. What was answered as done is there at the
 // end, once and in order, and on all nodes.
 func TestNothingIsLostUnderFaults(t *testing.T) {
-	for seed := range suite.Pick[uint64](2, 4) {
+	for seed := range race.Rounds(t, suite.Pick[uint64](2, 4)) {
 		nettest.Bubble(t, func(t *testing.T) {
 			k := newPeerKit(t, "a", "b", "c", "d", "e")
 			k.start()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -157,6 +158,9 @@ func hashPlants() []plant {
 // TestJobsPlanted: every false answer that is planted into a run about lists, hashes and sets is
 // reported by the right checker.
 func TestJobsPlanted(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	truths := []*Run{play(t, jobScene(3)), play(t, jobScene(4))}
 	for _, p := range slices.Concat(elementPlants(), hashPlants()) {
 		p.found(t, truths, p.checker, func(r *Run) *Verdict { return Judge(r, jobLimits()) })

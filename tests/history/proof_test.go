@@ -23,7 +23,7 @@ func testLimits() Limits {
 
 // TestCorrect: a correct server passes every checker, whatever the seed.
 func TestCorrect(t *testing.T) {
-	for seed := range suite.Pick[uint64](2, 6) {
+	for seed := range race.Rounds(t, suite.Pick[uint64](2, 6)) {
 		run := play(t, defaultScene(seed))
 		v := Judge(run, testLimits())
 		t.Log(v, v.Judged)
@@ -35,6 +35,9 @@ func TestCorrect(t *testing.T) {
 
 // TestSavedRun: a run that is saved and loaded is the same run.
 func TestSavedRun(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	sc := defaultScene(1)
 	sc.plan.Jobs = 2
 	run := play(t, sc)
@@ -427,6 +430,9 @@ func (p *plant) found(t *testing.T, truths []*Run, checker string, judge func(*R
 
 // TestPlanted: every lie is reported by the checker that is there for it.
 func TestPlanted(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	var truths []*Run
 	for seed := range uint64(3) {
 		sc := defaultScene(3 + seed)
@@ -440,6 +446,9 @@ func TestPlanted(t *testing.T) {
 
 // TestBuggyServer: a server that lies by itself is caught too.
 func TestBuggyServer(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for bug, checker := range map[string]string{"delivered twice": "G2", "acknowledgements lost": "G3", "tokens forgotten": "I1"} {
 		sc := defaultScene(7)
 		sc.bug = bug

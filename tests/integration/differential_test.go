@@ -36,7 +36,7 @@ func TestDifferential(t *testing.T) {
 		seed = uint64(time.Now().UnixNano())
 	}
 	theirs := startRedisAt(t, tool(t, *diffServer))
-	ours := startStreamd(t, binary)
+	ours := startStreamd(t, plainBinary) // the transcripts run these commands with the race detector
 	d := &duel{ours: newSide(t, ours), theirs: newSide(t, theirs)}
 	d.release = d.theirs.release()
 	t.Logf("seed %d, against Redis %s", seed, d.release)

@@ -95,11 +95,11 @@ type crew struct {
 }
 
 // withJobLibraries calls do with a crew of each library. All crews run at the same time, regardless
-// of -parallel, because they mostly wait. The test has to call wait, which returns when all are
-// done.
+// of -parallel, because they mostly wait. It returns when all programs are built. The test has to
+// call wait, which returns when all crews are done.
 func withJobLibraries(t *testing.T, nodes []*process, do func(c *crew)) (crews []*crew, wait func()) {
 	t.Helper()
-	var all sync.WaitGroup
+	var all, building sync.WaitGroup
 	for _, l := range jobLibraries {
 		addr := nodes[0].addr
 		for _, p := range nodes[1:] {
@@ -109,14 +109,19 @@ func withJobLibraries(t *testing.T, nodes []*process, do func(c *crew)) (crews [
 		}
 		c := &crew{library: l, jobs: l.jobs, done: map[int]bool{}, acked: map[int]bool{}}
 		crews = append(crews, c)
+		building.Add(1)
+		built := sync.OnceFunc(building.Done)
 		all.Go(func() {
+			defer built() // the subtest may be skipped
 			defer c.percent.Store(100)
 			t.Run(l.name, func(t *testing.T) {
 				c.T, c.program = t, append(l.program(t, l.name), addr, "jobs-"+l.name)
+				built()
 				do(c)
 			})
 		})
 	}
+	building.Wait()
 	return crews, all.Wait
 }
 

@@ -5,14 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestMaxMemory fills a server to its maxmemory and empties it, again and again: what was deleted is free at once, and what takes memory until
 // it is collected is little (P-R1).
 func TestMaxMemory(t *testing.T) {
 	const limit = 96 << 20
-	p := startStreamd(t, binary, "--appendonly", "no", "--maxmemory", "96mb")
+	p := startStreamd(t, plainBinary, "--appendonly", "no", "--maxmemory", "96mb")
 	w, err := dialWire(p)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +61,7 @@ func TestMaxMemory(t *testing.T) {
 	if refused := fill(112); refused < 10*64 {
 		t.Errorf("%d entries were refused of 112 MiB", refused)
 	}
-	if peak := p.status("VmHWM") << 10; !race.Enabled && peak > limit+limit/8+96<<20 {
+	if peak := p.status("VmHWM") << 10; peak > limit+limit/8+96<<20 {
 		t.Errorf("the process took %d MiB", peak>>20)
 	}
 }

@@ -217,7 +217,7 @@ func TestMigrateLosesNothing(t *testing.T) {
 // TestMigrateLargeValues: values of more than the log of a cluster takes at once arrive there in
 // parts. Nothing of them stays here, or there under another name.
 func TestMigrateLargeValues(t *testing.T) {
-	from, to := startTCP(t, binary).client(), startTrio(t, binary).leader()
+	from, to := startTCP(t, plainBinary).client(), startTrio(t, plainBinary).leader()
 	c, text := to.client(), strings.Repeat("x", 1000)
 	host, port, _ := net.SplitHostPort(to.addr)
 	push, hset := []string{"RPUSH", "list"}, []string{"HSET", "{hash}1"}

@@ -31,16 +31,12 @@ func buildsDir() string { return filepath.Dir(plainBinary) }
 var releaseProgram = sync.OnceValues(func() (path string, err error) {
 	source := filepath.Join(buildsDir(), firstRelease)
 	path = filepath.Join(buildsDir(), "streamd-"+firstRelease)
-	profile, err := filepath.Abs("../../packaging/streamd.pgo")
-	if err != nil {
-		return "", err
-	}
 	if err := os.Mkdir(source, 0o700); err != nil {
 		return "", err
 	}
 	for _, step := range []string{
 		fmt.Sprintf("git -C $(git rev-parse --show-toplevel) archive %s | tar -x -C %s", firstRelease, source),
-		fmt.Sprintf("cd %s && CGO_ENABLED=0 go build -trimpath -pgo=%s -o %s ./cmd/streamd", source, profile, path),
+		fmt.Sprintf("cd %s && CGO_ENABLED=0 go build -trimpath -pgo=off -o %s ./cmd/streamd", source, path),
 	} {
 		if out, err := exec.Command("bash", "-o", "pipefail", "-c", step).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%s: %w\n%s", step, err, out)

@@ -43,6 +43,17 @@ func Aside(t *testing.T) bool {
 	return true
 }
 
+// Rounds returns how many of n rounds a test with several goroutines runs in this process. With the
+// race detector that is one, and all n run aside. The detector judges the order of what goroutines
+// do, so further seeds tell it little.
+func Rounds[N int | uint64](t *testing.T, n N) N {
+	t.Helper()
+	if n > 1 && Aside(t) {
+		return 1
+	}
+	return n
+}
+
 // Binary returns the path of the tests of the calling package, built without the race detector.
 func Binary(t *testing.T) string {
 	t.Helper()

@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/tests/race"
 )
 
 // model is a simple hash, made of a slice.
@@ -146,6 +147,9 @@ func encode(t testing.TB, h *T) []byte {
 // TestAgainstModel makes random changes and compares with a model. Images must stay as they were,
 // and copies must change independently.
 func TestAgainstModel(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		m := model{limits: Limits{Entries: []int{8, 40, 500}[seed%3], Bytes: 300}}
