@@ -194,7 +194,7 @@ func footprints() []Row {
 	}
 	rows[0].Short, rows[3].Short = true, true
 	for _, kind := range []string{"list", "hash", "set", "zset"} {
-		rows = append(rows, Row{Name: "memory: elements of a " + kind, Kind: onFresh, Durability: Off, Bars: []Bar{{Metric: perEntry(), AtMost: 1.1}},
+		rows = append(rows, Row{Name: "memory: elements of a " + kind, Kind: onFresh, Durability: Off, Bars: []Bar{{Metric: perEntry(), AtMost: 1.03}},
 			Spec: Spec{Load: "elements", Kind: kind}})
 	}
 	return rows

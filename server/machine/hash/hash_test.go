@@ -150,7 +150,9 @@ func TestAgainstModel(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
+	defer func(usual int64) { roomyBytes = usual }(roomyBytes)
 	for seed := range uint64(12) {
+		roomyBytes = int64(seed%2) << 20
 		r := rand.New(rand.NewPCG(seed, 1))
 		m := model{limits: Limits{Entries: []int{8, 40, 500}[seed%3], Bytes: 300}}
 		fields := []int{12, 60, 900}[seed%3]
@@ -474,5 +476,21 @@ func BenchmarkGet(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// TestLargeHashesFillTheirBlocks: a hash that has grown takes little more than its elements.
+func TestLargeHashesFillTheirBlocks(t *testing.T) {
+	h, want := New(), []element(nil)
+	for i := range 100_000 {
+		text := fmt.Appendf(nil, "%016d", i)
+		h.Set(text, text, false, Limits{})
+		want = append(want, element{field: text, value: text})
+	}
+	if err := compare(h, (&model{all: want, large: true}).sorted(), "hashtable"); err != nil {
+		t.Fatal(err)
+	}
+	if each := h.SizeBytes() / int64(h.Len()); each > 56 {
+		t.Errorf("an element of 32 bytes takes %d", each)
 	}
 }

@@ -116,20 +116,16 @@ func (l *large) edit(s *slot) {
 
 // roomyBytes is the size from which a hash leaves room in the blocks that it splits. Blocks that
 // grow step by step leave their old memory behind, between the blocks that stay. In a hash of this
-// size those holes take more than the room does, and the system cannot have them back.
-const roomyBytes = 4 << 20
+// size those holes take more than the room does, and the system cannot have them back. Such a
+// hash fills the room of a neighbour before it splits a block (share.go). Tests set another size.
+var roomyBytes int64 = 1 << 20
 
 // done completes a change that edit began. It splits the block of s if the block has become too
 // large.
 func (l *large) done(s slot) {
 	for s.b.full() {
-		upper := slot{b: s.b.split(l.bytes >= roomyBytes)}
-		n := len(s.b.index)
-		first := upper.b.field(0)
-		upper.hash = xxh3.Hash(first)
-		if xxh3.Hash(s.b.field(n-1)) == upper.hash {
-			upper.field = bytes.Clone(first)
-		}
+		b := s.b.split(l.bytes >= roomyBytes)
+		upper := slot{border(s.b, b), b}
 		btrees.Of(l.blocks).Set(upper)
 		if upper.b.full() {
 			l.done(upper)
@@ -138,6 +134,16 @@ func (l *large) done(s slot) {
 		}
 	}
 	l.list(s)
+}
+
+// border returns a place for upper, the block behind lower. Neither may be empty.
+func border(lower, upper *block) place {
+	first := upper.field(0)
+	p := place{hash: xxh3.Hash(first)}
+	if xxh3.Hash(lower.field(len(lower.index)-1)) == p.hash {
+		p.field = bytes.Clone(first)
+	}
+	return p
 }
 
 // list updates the hash's memory count and its index of deadlines after a block has changed.
@@ -198,6 +204,9 @@ func (l *large) set(e *element, keep bool) (created bool) {
 		s, i = l.partAt(s, i, hash, e.field), 0
 	}
 	s.b.insert(i, hash, e)
+	if len(s.b.index) > maxElements && l.bytes >= roomyBytes {
+		s = l.share(s)
+	}
 	l.done(s)
 	return !found
 }
@@ -257,13 +266,14 @@ func (l *large) beside(s slot, i int) slot {
 }
 
 // move gives a block another lower bound. The block's contents do not change.
-func (l *large) move(s slot, to place) {
+func (l *large) move(s slot, to place) slot {
 	if ms := s.b.dueMS; ms != 0 {
 		btrees.Of(l.due).Delete(dueBlock{ms, s.place})
 		btrees.Of(l.due).Set(dueBlock{ms, to})
 	}
 	btrees.Of(l.blocks).Delete(s)
 	btrees.Of(l.blocks).Set(slot{to, s.b})
+	return slot{to, s.b}
 }
 
 // empty adds an empty block at a place. Call done after filling it.
@@ -323,15 +333,7 @@ func (l *large) shrunk(s slot) {
 		l.done(s)
 		return
 	}
-	next, prev := s, s
-	btrees.Of(l.blocks).Ascend(s, func(x slot) bool {
-		next = x
-		return x.b == s.b
-	})
-	btrees.Of(l.blocks).Descend(s, func(x slot) bool {
-		prev = x
-		return x.b == s.b
-	})
+	prev, next := l.neighbours(s)
 	switch empty := len(s.b.index) == 0; {
 	case empty && prev.b != s.b:
 		l.unlist(s)
@@ -351,6 +353,20 @@ func (l *large) shrunk(s slot) {
 		return
 	}
 	l.done(s)
+}
+
+// neighbours returns the blocks before and after s, or s where there is none.
+func (l *large) neighbours(s slot) (prev, next slot) {
+	prev, next = s, s
+	btrees.Of(l.blocks).Ascend(s, func(x slot) bool {
+		next = x
+		return x.b == s.b
+	})
+	btrees.Of(l.blocks).Descend(s, func(x slot) bool {
+		prev = x
+		return x.b == s.b
+	})
+	return prev, next
 }
 
 // fits reports whether the elements of upper can be joined to b.

@@ -221,7 +221,6 @@ func (v *node) moveTo(to *node, i int) {
 	for v.n > i {
 		v.cut(v.n - 1)
 	}
-	v.fit()
 }
 
 // fit frees the capacity that texts does not need.

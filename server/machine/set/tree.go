@@ -140,6 +140,14 @@ func (t *tree) put(leaf *node, at int, h uint32, text []byte) {
 	t.bytes += leaf.sizeBytes()
 }
 
+// In a set of roomyBytes, both halves of a split leaf keep room for a full leaf, unless its texts
+// have more than roomyTexts bytes. Leaves that grow step by step leave more garbage behind than that
+// room takes.
+const (
+	roomyBytes = 1 << 20
+	roomyTexts = 2 << 10
+)
+
 // split moves half of v into a new right sibling.
 func (t *tree) split(v *node) *node {
 	var right *node
@@ -149,7 +157,13 @@ func (t *tree) split(v *node) *node {
 		right = &node{epoch: t.epoch}
 	}
 	t.bytes -= v.sizeBytes()
-	v.moveTo(right, fan/2)
+	roomy := v.below == nil && t.bytes >= roomyBytes && len(v.texts) <= roomyTexts
+	if roomy {
+		right.resize(len(v.texts))
+	}
+	if v.moveTo(right, fan/2); !roomy {
+		v.fit()
+	}
 	t.bytes += v.sizeBytes()
 	if v.below == nil {
 		t.bytes += right.sizeBytes()
