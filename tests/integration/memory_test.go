@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
 )
 
 // TestMaxMemory fills a server to its maxmemory and empties it, again and again: what was deleted is free at once, and what takes memory until
