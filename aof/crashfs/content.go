@@ -19,7 +19,7 @@ var zeros = make([]byte, 1<<20)
 
 func isZero(b []byte) bool { return len(b) <= len(zeros) && bytes.Equal(b, zeros[:len(b)]) }
 
-// keep returns a copy of b, which must not be changed.
+// keep returns a copy of b. The caller must not change the copy.
 func keep(b []byte) []byte {
 	if isZero(b) {
 		return zeros[:len(b)]

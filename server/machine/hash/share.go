@@ -2,12 +2,12 @@ package hash
 
 import "slices"
 
-// leastShared is how many elements a neighbour must be able to take. Fewer are not worth the move.
+// leastShared is the fewest elements that share moves. Fewer are not worth the work.
 const leastShared = 3
 
 // share moves elements of a full block to its emptier neighbour, if that has room. Blocks that are
-// only ever split are 69 % full on average, and 87 % if they share first. The caller must have
-// called edit for s, and calls done for the result, which is s with its new place.
+// only ever split stay about a third empty. The caller must have called edit for s, and calls done
+// for the result, which is s with its new place.
 func (l *large) share(s slot) slot {
 	prev, next := l.neighbours(s)
 	other := next // a missing neighbour is s itself, which is fuller than any other
