@@ -55,7 +55,8 @@ func (t Integer) low(n uint64) int64 {
 }
 
 // Add returns n+by, wrapped or saturated to fit t. ok is false if the sum overflows and o is Fail.
-// If t is unsigned, a negative n counts as too large.
+// As in Redis, n counts as too large if t is unsigned and n is negative, and also if n lies so far
+// below t that the distance to t's largest number overflows.
 func (t Integer) Add(n, by int64, o Overflow) (sum int64, ok bool) {
 	least, most := int64(0), int64(math.MaxInt64>>(64-t.Bits))
 	if t.Signed {
@@ -65,7 +66,7 @@ func (t Integer) Add(n, by int64, o Overflow) (sum int64, ok bool) {
 	}
 	nearest := int64(0)
 	switch {
-	case n > most, n < 0 && !t.Signed, by > 0 && uint64(by) > uint64(most-n):
+	case n > most, n < 0 && !t.Signed, n < least && most-n < 0, by > 0 && uint64(by) > uint64(most-n):
 		nearest = most
 	case n < least, by < 0 && uint64(-by) > uint64(n-least):
 		nearest = least
