@@ -398,6 +398,12 @@ func (c *conn) afterExecute() {
 	}
 }
 
+// idle reports whether a round would find nothing to do for the connection. Most clients send
+// nothing while their command waits.
+func (c *conn) idle() bool {
+	return c.start == len(c.in) && !c.eof && !c.deaf && !c.skipping && c.forwarder == nil
+}
+
 // look has the connection looked at in the next round.
 func (c *conn) look() {
 	if !c.queued && !c.closed {

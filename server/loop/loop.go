@@ -2,7 +2,6 @@ package loop
 
 import (
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,9 +26,6 @@ const (
 	maxEvents  = 1024
 	// looksForMore is how often a round whose end is a sync looks whether more clients are ready: a sync costs the same for all of them.
 	looksForMore = 2
-	// yieldEvery is how often the loop calls Go's scheduler: a goroutine that went without for 10 ms is preempted, and the
-	// watcher that does this then stays awake at the price of 4 % of the CPU.
-	yieldEvery = 8 * time.Millisecond
 	// slowEvery is how often clients that may be too slow are looked at.
 	slowEvery = time.Second
 )
@@ -162,16 +158,15 @@ func (l *Loop) Switch(to *executor.Executor) { l.executor, l.failures = to, 0 }
 // run serves until Pause or Stop.
 func (l *Loop) run() {
 	defer close(l.done)
-	yielded := time.Now()
+	runningLoops.Add(1)
+	defer runningLoops.Add(-1)
+	y := yielder{clustered: l.settings.ClusterEnabled(), last: time.Now()}
 	for !l.stopping.Load() {
 		l.round(l.wait())
 		if l.pausing.Load() {
 			return
 		}
-		if l.now.Sub(yielded) > yieldEvery {
-			yielded = l.now
-			runtime.Gosched()
-		}
+		y.yield(l.now)
 	}
 	l.drain()
 }
@@ -323,9 +318,8 @@ func (l *Loop) mailbox() {
 	l.joining = l.joining[:0]
 	for _, c := range l.resumed {
 		c.resuming = false
-		if !c.closed && !c.queued {
-			c.queued = true
-			l.pending = append(l.pending, c)
+		if !c.idle() {
+			c.look()
 		}
 	}
 	l.resumed = l.resumed[:0]

@@ -136,3 +136,32 @@ func TestNothingIsAheadOfTheGroup(t *testing.T) {
 		}
 	}
 }
+
+// TestServedClientTakesNoRound: serving a blocked client is part of the round of the command that
+// brought the data. If that client has sent more, it needs the next round.
+func TestServedClientTakesNoRound(t *testing.T) {
+	r := newRig(t, 1, "appendonly", "no")
+	waiter, pusher := r.client(), r.client()
+	rounds := func() int64 {
+		r.ex.Lock()
+		defer r.ex.Unlock()
+		return r.node.Stats.LoopCycles
+	}
+	const jobs = 200
+	before := rounds()
+	for range jobs {
+		waiter.send("BLPOP", "q", "0")
+		waiter.taken()
+		pusher.want(":1", "RPUSH", "q", "job")
+		waiter.want(`*2["q", "job"]`)
+	}
+	if n := rounds() - before; n >= 3*jobs {
+		t.Errorf("%d rounds for %d requests", n, 2*jobs)
+	}
+	waiter.send("BLPOP", "q", "0")
+	waiter.send("PING")
+	waiter.taken()
+	pusher.want(":1", "RPUSH", "q", "job")
+	waiter.want(`*2["q", "job"]`)
+	waiter.want("+PONG")
+}
