@@ -10,7 +10,7 @@ const (
 	windowBytes = 64 << 10
 	// windowFrame is the longest frame that is copied to the window. For longer ones a write costs
 	// less than the page faults.
-	windowFrame = 1 << 10
+	windowFrame = 2 << 10
 	// windowAfter is how many short frames must come in a row before mapping a window pays off.
 	windowAfter = 16
 )
