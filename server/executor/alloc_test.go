@@ -101,3 +101,48 @@ func TestWaitingAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+// TestTransactionAllocatesNothing: a small transaction uses the memory of the one before.
+func TestTransactionAllocatesNothing(t *testing.T) {
+	r := newRig(t, "appendonly", "no")
+	c := r.client("c")
+	var in []byte
+	for _, command := range []string{"MULTI", "HSET h field value", "XADD s MAXLEN ~ 10 * f v", "EXEC"} {
+		in = request(in, strings.Fields(command)...)
+	}
+	run := func() {
+		c.in, c.s.W.Buf = in, c.s.W.Buf[:0]
+		r.locked(c.execute)
+	}
+	for range 3000 {
+		run()
+	}
+	if got := testing.AllocsPerRun(1000, run); got > 0 || c.s.W.Failed > 0 {
+		t.Errorf("%v allocations, and the reply %q", got, c.s.W.Buf)
+	}
+}
+
+// TestTransactionsKeepTheirArguments: transactions that are open at the same time do not share
+// memory, whether their commands fit into the memory that is used again or not.
+func TestTransactionsKeepTheirArguments(t *testing.T) {
+	r := newRig(t)
+	for _, size := range []struct{ commands, bytes int }{{2, 1}, {30, 1}, {3, 1500}, {2, 5000}, {2, 1}} {
+		r.say("a", "DEL a b c")
+		r.talk("a: MULTI\nb: MULTI")
+		want := map[string]string{}
+		for i := range size.commands {
+			for _, name := range []string{"a", "b"} {
+				text := strings.Repeat(name, size.bytes) + fmt.Sprint(i)
+				r.say(name, "APPEND "+name+" "+text)
+				want[name] += text
+			}
+			r.talk("c: MULTI\nc: APPEND c ccc\nc: EXEC")
+		}
+		r.talk("a: EXEC\nb: EXEC")
+		for name, text := range want {
+			r.client(name).heard()
+			r.talk(fmt.Sprintf("%s: GET %[1]s\n%[1]s< %q", name, text))
+		}
+	}
+	r.checkReplay()
+}

@@ -151,10 +151,12 @@ func (ex *Executor) runOp(c *call) Outcome {
 	}
 	var res machine.Result
 	if op.Kind.Writes() {
-		op.AtMS = sh.Stamp(op.Kind, ex.nowMS)
-		if err := command.ResolveRelative(op, c.spec.Name); err != nil {
-			s.W.Error(err)
-			return Done
+		if op.Flags&machine.Relative != 0 {
+			op.AtMS = sh.Stamp(op.Kind, ex.nowMS)
+			if err := command.ResolveRelative(op, c.spec.Name); err != nil {
+				s.W.Error(err)
+				return Done
+			}
 		}
 		op.Owned = op.Kind == machine.Set && len(op.Args) > 0 && s.Input > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
 		if s.Staging {

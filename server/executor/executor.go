@@ -76,6 +76,8 @@ type Executor struct {
 	author *session.Session // client that makes the changes; nil: none, as when a key expires
 	tx     transaction
 
+	queueRooms spares[session.QueueRoom] // of transactions that are over
+
 	parked      parking
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
 	held        holding
@@ -157,7 +159,7 @@ func New(o Options) *Executor {
 	ex.actions.init()
 	ex.staging = make(map[*session.Session]*staging)
 	ex.save.init(ex.opened)
-	first.Machine.Observer = observer{ex, first}
+	first.Machine.Observer = &observer{ex, first}
 	ex.node.Host = host{ex}
 	ex.BeginBatch()
 	defer ex.EndBatch()
@@ -196,7 +198,7 @@ func (ex *Executor) Split(n int) {
 	ex.setShards(list)
 	if ex.several() {
 		for _, sh := range list {
-			sh.Machine.Observer = shardObserver{observer{ex, sh}}
+			sh.Machine.Observer = &shardObserver{observer{ex, sh}}
 		}
 	}
 }

@@ -22,36 +22,20 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		spec = spec.Reads
 		c.spec = spec
 	}
-	err = ex.admit(c)
-	away := err == errElsewhere
-	switch {
-	case err == nil || away:
-	case err == errSettled:
-		ex.exec(c)
-		return Done
-	case s.Upstream.Pending > 0 && redirects(err):
-		// The command may get a different answer once all forwarded commands before it are
-		// answered.
-		return Again
-	case ex.hold(c, err):
-		return Again
-	default:
-		ex.reject(s, spec, err)
-		ex.audit(c, true)
-		return Done
+	away := false
+	if err := ex.admit(c); err != nil {
+		if away = err == errElsewhere; !away {
+			return ex.turnAway(c, err)
+		}
 	}
 	if s.RefuseWrites && (!s.Multi || spec.Traits.Has(command.NeverQueued)) && ex.alters(s, spec) {
 		ex.reject(s, spec, s.Refused)
 		return Done
 	}
-	large := false
-	if spec.Flags&command.Write != 0 {
-		cost := costBytes(c.args)
-		if cost > c.shard.MaxCommand() {
-			ex.reject(s, spec, errTooLarge)
-			return Done
-		}
-		large = cost >= stagedCommand
+	cost, writes := costBytes(c.args), spec.Flags&command.Write != 0
+	if writes && cost > c.shard.MaxCommand() {
+		ex.reject(s, spec, errTooLarge)
+		return Done
 	}
 	if c.shard.ShortOfRoom() {
 		if err := roomFor(c); err != nil {
@@ -72,13 +56,13 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	if m := c.shard.Machine; (m.AnyStreamDue(ex.nowMS) || m.RollingOut() || m.AnyFieldExpired(s.DB, ex.nowMS)) && !away && ex.mustCatchUp(c) {
 		return Again
 	}
-	if large && !away && ex.mustStage(c) {
+	if cost >= stagedCommand && writes && !away && ex.mustStage(c) {
 		return Again // the loop offers the command again when its arguments are in the log's file
 	}
 	s.LastCommand, s.KeepsCaching, s.LastMS = spec.Name, spec.Traits.Has(command.KeepsCaching), ex.nowMS
 	s.Commands++
 	if s.Multi && !spec.Traits.Has(command.NeverQueued) {
-		ex.queue(c)
+		ex.queue(c, cost)
 		return Done
 	}
 	if away {
@@ -88,7 +72,25 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		}
 		return ex.send(c)
 	}
-	return ex.runTimed(c)
+	return ex.runTimed(c, cost)
+}
+
+// turnAway ends a command that admit has refused with err, or lets it wait.
+func (ex *Executor) turnAway(c *call, err error) Outcome {
+	switch {
+	case err == errSettled:
+		ex.exec(c)
+	case c.s.Upstream.Pending > 0 && redirects(err):
+		// The command may get a different answer once all forwarded commands before it are
+		// answered.
+		return Again
+	case ex.hold(c, err):
+		return Again
+	default:
+		ex.reject(c.s, c.spec, err)
+		ex.audit(c, true)
+	}
+	return Done
 }
 
 // admit checks whether a command may be queued or run.
@@ -118,16 +120,7 @@ func (ex *Executor) admit(c *call) error {
 	}
 	cluster := n.Topology.Load()
 	if cluster != nil {
-		err := ex.route(cluster, c)
-		if s.Upstream.Watches || n.Settings.Forward() && !cluster.Sole() {
-			err = ex.elsewhere(cluster, c, err)
-		}
-		if err == errElsewhere {
-			if err := ex.fits(s, spec, flags); err != nil {
-				return err
-			}
-		}
-		if err != nil {
+		if err := ex.admitInCluster(cluster, c, flags); err != nil {
 			return err
 		}
 	}
@@ -147,10 +140,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if cluster != nil && flags&command.Write != 0 && !anywhere && !cluster.Leads(cluster.Self) {
-		if spec.Cluster != nil && len(cluster.Shards) > 0 && cluster.Shards[0].Leader >= 0 {
-			return ex.node.Moved(s, 0, &cluster.Nodes[cluster.Shards[0].Leader]) // any leader can carry it out
-		}
-		return resp.ErrReadOnly // a command with keys would have been sent to a leader
+		return ex.notLeading(cluster, c)
 	}
 	if across || c.shard.Machine.Follows() {
 		if err := ex.refusesCopy(c, flags, across); err != nil {
@@ -169,6 +159,29 @@ func (ex *Executor) admit(c *call) error {
 		return resp.ErrLoading
 	}
 	return nil
+}
+
+// admitInCluster finds the shard of a command. It returns an error if the command is not carried
+// out here, errElsewhere if it is to be forwarded.
+func (ex *Executor) admitInCluster(cluster *session.Topology, c *call, flags command.Flags) error {
+	err := ex.route(cluster, c)
+	if c.s.Upstream.Watches || ex.node.Settings.Forward() && !cluster.Sole() {
+		err = ex.elsewhere(cluster, c, err)
+	}
+	if err == errElsewhere {
+		if err := ex.fits(c.s, c.spec, flags); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// notLeading returns the error for a write at a node that leads no shard.
+func (ex *Executor) notLeading(cluster *session.Topology, c *call) error {
+	if c.spec.Cluster != nil && len(cluster.Shards) > 0 && cluster.Shards[0].Leader >= 0 {
+		return ex.node.Moved(c.s, 0, &cluster.Nodes[cluster.Shards[0].Leader]) // any leader can carry it out
+	}
+	return resp.ErrReadOnly // a command with keys would have been sent to a leader
 }
 
 // fits returns an error if a connection with subscriptions or MONITOR may not send this command.

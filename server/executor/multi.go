@@ -57,21 +57,18 @@ func (ex *Executor) runStep(c *call) Outcome {
 const queuedBytes = 64
 
 // queue keeps a copy of a command for EXEC. The queue counts against client-query-buffer-limit.
-func (ex *Executor) queue(c *call) {
-	s, args := c.s, c.args
-	cost := costBytes(args)
+// cost is the costBytes of its arguments.
+func (ex *Executor) queue(c *call, cost int) {
+	s := c.s
 	if s.QueueBytes += queuedBytes + cost; int64(s.QueueBytes) > min(ex.node.Settings.QueryBufferLimit(), int64(c.shard.MaxCommand())) {
 		s.Conn.Close("transaction larger than client-query-buffer-limit", true)
 		return
 	}
-	room := make([]byte, 0, cost-64*len(args))
-	kept := make([][]byte, len(args))
-	for i, arg := range args {
-		at := len(room)
-		room = append(room, arg...)
-		kept[i] = room[at:len(room):len(room)]
+	if s.QueueRoom == nil {
+		s.QueueRoom = ex.queueRooms.take()
+		s.Queue = s.QueueRoom.Commands()
 	}
-	s.Queue = append(s.Queue, session.Queued{Args: kept, Spec: c.spec})
+	s.Queue = append(s.Queue, session.Queued{Args: s.QueueRoom.Copy(c.args), Spec: c.spec})
 	s.QueueFlags |= uint32(c.spec.Flags)
 	s.W.Simple("QUEUED")
 }
@@ -80,7 +77,7 @@ func (ex *Executor) queue(c *call) {
 func (ex *Executor) discard(s *session.Session) {
 	s.Multi, s.MultiDirty = false, false
 	ex.Released(s.QueueBytes)
-	s.Queue, s.QueueBytes, s.QueueFlags = nil, 0, 0
+	s.Queue, s.QueueRoom, s.QueueBytes, s.QueueFlags = nil, nil, 0, 0
 	ex.node.Watches.Clear(s)
 	s.WatchDirty, s.Upstream.Watches = false, false
 }
@@ -97,7 +94,7 @@ func (ex *Executor) exec(c *call) {
 		ex.expireKey(c.shard, key.DB, []byte(key.Key))
 	}
 	dirty, watched := s.MultiDirty, s.WatchDirty
-	queue := s.Queue
+	queue, room := s.Queue, s.QueueRoom
 	tx := transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - s.QueueBytes}
 	ex.discard(s)
 	switch {
@@ -122,12 +119,16 @@ func (ex *Executor) exec(c *call) {
 				continue
 			}
 		}
-		ex.runTimed(c)
+		ex.runTimed(c, costBytes(q.Args))
 	}
 	c.spec, c.args = spec, args
 	s.W.Failed = failures // the errors are counted already, and do not make EXEC fail
 	s.Deny = false
 	ex.end(c)
+	if room != nil && len(s.W.Gaps) == 0 { // a reply that goes on may still need its arguments
+		room.Reset()
+		ex.queueRooms.give(room, 0)
+	}
 	ex.startScheduled()
 }
 

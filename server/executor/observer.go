@@ -15,7 +15,7 @@ type observer struct {
 }
 
 // Changed implements machine.Observer.
-func (o observer) Changed(db int, key []byte, c machine.Change) {
+func (o *observer) Changed(db int, key []byte, c machine.Change) {
 	n := o.ex.node
 	if c&machine.Dirty != 0 {
 		n.Watches.Touch(db, key)
@@ -27,7 +27,7 @@ func (o observer) Changed(db int, key []byte, c machine.Change) {
 }
 
 // Flushed implements machine.Observer.
-func (o observer) Flushed(db int) {
+func (o *observer) Flushed(db int) {
 	n := o.ex.node
 	n.Watches.Flushed(db)
 	n.Tracking.Flushed()
@@ -35,7 +35,7 @@ func (o observer) Flushed(db int) {
 }
 
 // Event implements machine.Observer.
-func (o observer) Event(db int, class byte, name string, key []byte, fields [][]byte) {
+func (o *observer) Event(db int, class byte, name string, key []byte, fields [][]byte) {
 	switch {
 	case class == 'm':
 		o.ex.misses++
@@ -48,14 +48,14 @@ func (o observer) Event(db int, class byte, name string, key []byte, fields [][]
 }
 
 // HearsFields implements machine.Observer.
-func (o observer) HearsFields() bool { return o.ex.node.NotifiesFields() }
+func (o *observer) HearsFields() bool { return o.ex.node.NotifiesFields() }
 
 // troubleEvery is the shortest time between two log lines about stream options that cannot be
 // obeyed. A million entries may have the same problem.
 const troubleEvery = 10 * time.Second
 
 // Trouble implements machine.Observer.
-func (o observer) Trouble(key []byte, what string) {
+func (o *observer) Trouble(key []byte, what string) {
 	if o.ex.age >= o.ex.nextTrouble {
 		o.ex.nextTrouble = o.ex.age + troubleEvery
 		o.ex.logger.Warn("options of a stream cannot be followed", "key", o.ex.node.Settings.ForLog(string(key)), "reason", what)
@@ -78,21 +78,21 @@ func (ex *Executor) logLacking(sh *shard.Shard, op *machine.Op) {
 type shardObserver struct{ observer }
 
 // Changed implements machine.Observer.
-func (o shardObserver) Changed(db int, key []byte, c machine.Change) {
+func (o *shardObserver) Changed(db int, key []byte, c machine.Change) {
 	o.ex.node.Cause(o.sh.Bit())
 	o.observer.Changed(db, key, c)
 	o.ex.node.Cause(0)
 }
 
 // Flushed implements machine.Observer.
-func (o shardObserver) Flushed(db int) {
+func (o *shardObserver) Flushed(db int) {
 	o.ex.node.Cause(o.sh.Bit())
 	o.observer.Flushed(db)
 	o.ex.node.Cause(0)
 }
 
 // Event implements machine.Observer.
-func (o shardObserver) Event(db int, class byte, name string, key []byte, fields [][]byte) {
+func (o *shardObserver) Event(db int, class byte, name string, key []byte, fields [][]byte) {
 	o.ex.node.Cause(o.sh.Bit())
 	o.observer.Event(db, class, name, key, fields)
 	o.ex.node.Cause(0)

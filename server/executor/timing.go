@@ -87,16 +87,9 @@ func (ex *Executor) charge(took time.Duration) {
 	u.n, u.runs = 0, u.runs[:0]
 }
 
-// quick reports whether a command is sure to end soon, judging by its arguments.
-func quick(spec *command.Spec, args [][]byte) bool {
-	if spec.Flags&command.Fast == 0 || len(args) > quickArgs {
-		return false
-	}
-	size := 0
-	for _, arg := range args {
-		size += len(arg)
-	}
-	return size <= quickBytes
+// quick reports whether a command is sure to end soon, judging by its arguments and their costBytes.
+func quick(spec *command.Spec, args [][]byte, cost int) bool {
+	return spec.Flags&command.Fast != 0 && len(args) <= quickArgs && cost <= quickBytes
 }
 
 // wasQuick reports whether a quick command did little work, so that it can share a reading of the
@@ -112,10 +105,10 @@ func wasQuick(spec *command.Spec, op *machine.Op, written int) bool {
 }
 
 // runTimed runs a command, counts it, and notes slow ones. A parked command is counted when its
-// wait ends.
-func (ex *Executor) runTimed(c *call) Outcome {
+// wait ends. cost is the costBytes of its arguments.
+func (ex *Executor) runTimed(c *call, cost int) Outcome {
 	s, spec, args := c.s, c.spec, c.args
-	shares := ex.timing.coarse && quick(spec, args)
+	shares := ex.timing.coarse && quick(spec, args, cost)
 	if !shares {
 		ex.EndBatch()
 		ex.readCPU()

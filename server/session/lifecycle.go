@@ -49,7 +49,7 @@ func (n *Node) release(s *Session) {
 	n.Watches.Clear(s)
 	s.Upstream.Watches = false // its connection there is not used by others
 	s.Multi, s.MultiDirty = false, false
-	s.Queue, s.QueueBytes, s.QueueFlags = nil, 0, 0
+	s.Queue, s.QueueRoom, s.QueueBytes, s.QueueFlags = nil, nil, 0, 0
 	s.Fieldsets.DiscardAll()
 }
 

@@ -66,6 +66,7 @@ type Session struct {
 	Multi      bool
 	MultiDirty bool // a command was refused while queueing: EXEC answers EXECABORT
 	Queue      []Queued
+	QueueRoom  *QueueRoom // memory of Queue, as far as it fits
 	QueueBytes int
 	QueueFlags uint32 // union of the queued commands' flags (command.Flags)
 	Watching   map[WatchKey]struct{}
@@ -133,12 +134,6 @@ func (s *Session) Type() string {
 
 // Waits tells whether the command under way is parked, here or at another node.
 func (s *Session) Waits() bool { return s.Blocked || s.Paused || s.Held || s.Upstream.Blocked }
-
-// Queued is one command of a transaction; its arguments are copies.
-type Queued struct {
-	Args [][]byte
-	Spec any // *command.Spec
-}
 
 // WatchKey is a key in a database.
 type WatchKey struct {

@@ -340,6 +340,12 @@ func (t *Tracking) redirectBroken(s *Session) {
 // Flush delivers what commands caused: messages, invalidations, monitor lines. Call it when no reply is half written: after a
 // command or transaction and the clients it woke, and after timed work such as expiry.
 func (t *Tracking) Flush() {
+	if len(t.keys)+len(t.changed)+len(t.pushes.list) > 0 {
+		t.flush()
+	}
+}
+
+func (t *Tracking) flush() {
 	if limit := t.limit(); limit > 0 && int64(len(t.keys)) > limit {
 		t.forget(limit)
 	}
