@@ -95,7 +95,7 @@ func (p *Parser) ParseIn(room *Room, buf []byte, lim *Limits) (args [][]byte, co
 		return nil, 0, nil
 	}
 	if p.state == stateNew {
-		if args, n := ordinary(room.args[:0], buf, lim); n > 0 {
+		if args, n := ordinary(room.args, buf, lim); n > 0 {
 			room.args = args
 			return p.finish(args, n)
 		}
@@ -130,45 +130,48 @@ func (p *Parser) ParseIn(room *Room, buf []byte, lim *Limits) (args [][]byte, co
 	return p.finish(args, p.pos)
 }
 
-// ordinary appends the arguments of the request at the start of buf if it is: an array of at most 99 arguments of less
-// than 10000 bytes, all there and within the limits. Otherwise it consumes nothing, for a closer look.
+// ordinary reads the request at the start of buf if it is an array of at most 99 arguments of less
+// than 10000 bytes, all there and within the limits. Otherwise it consumes nothing, for a closer
+// look. The arguments are put into the memory of args.
 func ordinary(args [][]byte, buf []byte, lim *Limits) (_ [][]byte, consumed int) {
-	if buf[0] != '*' || lim.Unauthenticated {
+	if len(buf) < shortLine || buf[0] != '*' || lim.Unauthenticated || lim.MaxBulk > 0 && lim.MaxBulk < 10000 {
 		return nil, 0
 	}
-	count, pos := short(buf, 1)
+	count, pos := short((*[shortLine]byte)(buf))
 	if pos == 0 || count > 99 || lim.MaxArgs > 0 && count > lim.MaxArgs {
 		return nil, 0
 	}
-	for range count {
-		if pos >= len(buf) || buf[pos] != '$' {
+	args = slices.Grow(args[:0], count)[:count]
+	for i := range args {
+		if len(buf)-pos < shortLine {
 			return nil, 0
 		}
-		size, start := short(buf, pos+1)
-		if start == 0 || len(buf)-start < size+2 || lim.MaxBulk > 0 && int64(size) > lim.MaxBulk {
+		line := (*[shortLine]byte)(buf[pos : pos+shortLine])
+		size, length := short(line)
+		start := pos + length
+		if pos = start + size + 2; line[0] != '$' || length == 0 || pos > len(buf) {
 			return nil, 0
 		}
-		args = append(args, buf[start:start+size:start+size])
-		pos = start + size + 2
+		args[i] = buf[start : pos-2 : pos-2]
 	}
 	return args, pos
 }
 
-// short reads a number of one to four digits, the first of them not 0, that begins at buf[at] and ends with a CR. It returns
-// the number and where what follows its line begins, 0 if there is none such.
-func short(buf []byte, at int) (n, next int) {
-	if len(buf)-at < 6 {
+// shortLine is the length of the longest line that short reads, and also of the shortest argument
+// with its line.
+const shortLine = 7
+
+// short reads the number of a line that has a mark, one to four digits, the first of them not 0, and
+// a CR. It returns the number and the length of the line, 0 if it is not such a line.
+func short(line *[shortLine]byte) (n, length int) {
+	if n = int(line[1] - '0'); n < 1 || n > 9 {
 		return 0, 0
 	}
-	b := buf[at : at+6]
-	if n = int(b[0] - '0'); n < 1 || n > 9 {
-		return 0, 0
-	}
-	for i := 1; i < 5; i++ {
-		if b[i] == '\r' {
-			return n, at + i + 2
+	for i := 2; i < shortLine-1; i++ {
+		if line[i] == '\r' {
+			return n, i + 2
 		}
-		d := int(b[i] - '0')
+		d := int(line[i] - '0')
 		if d > 9 {
 			return 0, 0
 		}

@@ -139,6 +139,11 @@ func (t *trimOptions) checkLimit(needStrategy bool) error {
 
 func parseXAdd(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.XAdd, args[1]
+	if len(args) >= 5 && len(args)%2 == 1 && string(args[2]) == "*" { // nearly all have no options
+		op.Flags |= machine.AddAutoID
+		op.IDs, op.Args = append(op.IDs, stream.ID{}), append(op.Args, args[3:]...)
+		return notBlocking, nil
+	}
 	var trim trimOptions
 	c := ReadArgs(args, 2)
 	for c.More() {
@@ -210,6 +215,8 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 	switch first := c.args[c.at]; {
 	case len(first) == 0 || first[0] < 'A': // digits and '*', by far the most common: an id
 		return false, nil
+	case first[0] == 'M' || first[0] == 'm': // MAXLEN, the most common option, or MINID
+		return trim.option(c)
 	case c.Keyword("NOMKSTREAM", 0):
 		op.Flags |= machine.AddNoMkStream
 		return true, nil

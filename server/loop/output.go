@@ -216,7 +216,11 @@ func (c *conn) overLimit() bool {
 	if c.closed || c.closeNow {
 		return true
 	}
-	class, over := c.l.settings.OutputOver(c.s.Type(), c.s.Authenticated, c.counted())
+	size := c.counted()
+	if int64(size) <= c.l.settings.SafeOutput() {
+		return false
+	}
+	class, over := c.l.settings.OutputOver(c.s.Type(), c.s.Authenticated, size)
 	if over {
 		c.dropSlow("output buffer limit of class " + class + " reached (client-output-buffer-limit)")
 	}
@@ -231,8 +235,12 @@ func (c *conn) dropSlow(reason string) {
 // overSoft tells whether the waiting output is past the soft limit of the connection's class, and for how many seconds it may
 // be. Under the lock.
 func (c *conn) overSoft() (seconds int64, over bool) {
+	size := int64(c.counted())
+	if size <= c.l.settings.SafeOutput() {
+		return 0, false
+	}
 	limit := c.l.settings.OutputLimit(c.s.Type())
-	return limit.SoftSeconds, limit.Soft > 0 && int64(c.counted()) > limit.Soft
+	return limit.SoftSeconds, limit.Soft > 0 && size > limit.Soft
 }
 
 // noteSlow has a connection looked after whose output grew past its soft limit, or whose reply goes on. Under the lock.

@@ -64,7 +64,7 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 	present := op.present()
 	dst = append(dst, byte(op.Kind), opRules[op.Kind].version(op, present))
 	dst = binary.AppendUvarint(dst, uint64(op.DB))
-	dst = binary.AppendVarint(dst, op.AtMS)
+	dst = appendTime(dst, op.AtMS)
 	dst = binary.AppendUvarint(dst, present)
 	if present&hasFlags != 0 {
 		dst = binary.AppendUvarint(dst, uint64(op.Flags))
@@ -178,9 +178,11 @@ func (op *Op) present() uint64 {
 	if len(op.IDs) > 0 {
 		present |= hasIDs
 	}
-	for i, n := range op.N {
-		if n != 0 {
-			present |= hasN0 << i
+	if op.N[0]|op.N[1]|op.N[2]|op.N[3] != 0 {
+		for i, n := range &op.N {
+			if n != 0 {
+				present |= hasN0 << i
+			}
 		}
 	}
 	if len(op.Scores) > 0 {
@@ -193,6 +195,16 @@ func (op *Op) present() uint64 {
 		present |= hasNumbers
 	}
 	return present
+}
+
+// appendTime is binary.AppendVarint, made quick for Unix times in ms. From 1971 to 2039 they take
+// six bytes.
+func appendTime(dst []byte, ms int64) []byte {
+	u := uint64(ms) << 1
+	if ms < 1<<34 || ms >= 1<<41 {
+		return binary.AppendVarint(dst, ms)
+	}
+	return append(dst, byte(u)|0x80, byte(u>>7)|0x80, byte(u>>14)|0x80, byte(u>>21)|0x80, byte(u>>28)|0x80, byte(u>>35))
 }
 
 func appendBytes(dst, b []byte) []byte {

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"math"
@@ -223,5 +224,15 @@ func TestLevelOfRelativeDeadline(t *testing.T) {
 	op := Op{Kind: Set, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{1}, Flags: Relative}
 	if level := op.Level(); level != 1 || op.Flags != Relative {
 		t.Errorf("SET k v PX 1 has level %d, and flags %#x afterwards", level, uint32(op.Flags))
+	}
+}
+
+func TestTimeIsAVarint(t *testing.T) {
+	for bit := range 64 {
+		for _, ms := range []int64{1<<bit - 1, 1 << bit, 1<<bit + 0x5a5a5a5a5, -1 << bit} {
+			if got, want := appendTime(nil, ms), binary.AppendVarint(nil, ms); !bytes.Equal(got, want) {
+				t.Errorf("%d: %x, want %x", ms, got, want)
+			}
+		}
 	}
 }

@@ -71,7 +71,7 @@ func (c *streamCensus) leave(o *Object) {
 
 // counted reports whether o is a stream that the census of its database includes, or must include.
 func (m *Machine) counted(o *Object) bool {
-	return o.kind == TypeStream && o.home != nil && o.home.census != nil && m.censusReached(o)
+	return m.counting && o.kind == TypeStream && o.home != nil && o.home.census != nil && m.censusReached(o)
 }
 
 func (m *Machine) censusReached(o *Object) bool {

@@ -252,6 +252,21 @@ func (s *Settings) OutputOver(class string, authenticated bool, size int) (name 
 	return class, limit.Hard > 0 && int64(size) > limit.Hard
 }
 
+// SafeOutput returns how many bytes of waiting output are within the limits of every client.
+func (s *Settings) SafeOutput() int64 { return s.safeOutput.Load() }
+
+func safeOutput(limits *[3]OutputLimit) int64 {
+	safe := int64(unauthenticatedOutput)
+	for _, limit := range limits {
+		for _, most := range []int64{limit.Hard, limit.Soft} {
+			if most > 0 {
+				safe = min(safe, most)
+			}
+		}
+	}
+	return safe
+}
+
 // OutputLimit returns the limits of a class of clients (normal, replica or slave, pubsub).
 func (s *Settings) OutputLimit(class string) OutputLimit {
 	return s.outputs.Load()[max(outputClass(class), 0)]

@@ -36,6 +36,8 @@ type Settings struct {
 	events  atomic.Pointer[[256]bool]      // by letter
 	saves   atomic.Pointer[[]SavePoint]    //
 	pass    atomic.Pointer[string]         // requirepass
+
+	safeOutput atomic.Int64 // see SafeOutput
 }
 
 // New returns the defaults.
@@ -74,6 +76,7 @@ func (s *Settings) store(i int, text string) {
 	case "client-output-buffer-limit":
 		limits, _ := parseOutputs(strings.Fields(text), [3]OutputLimit{})
 		s.outputs.Store(&limits)
+		s.safeOutput.Store(safeOutput(&limits))
 	case "notify-keyspace-events":
 		events, _ := parseEvents(text)
 		s.events.Store(&events)

@@ -34,9 +34,10 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		}
 	}
 	rules := streamRules(m, o, op.Key)
-	keepReferences(op, rules)
 	var a addition
-	if rules != nil || hasOwnOptions(op) {
+	extended := rules != nil || hasOwnOptions(op)
+	if extended {
+		keepReferences(op, rules)
 		switch err := a.read(o, rules, op); {
 		case err != nil:
 			return machine.Refuse(w, err)
@@ -63,18 +64,24 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	}
 	o = beginAdd(m, o, op, iid, id)
 	appendChecked(m, op, o, id, op.Args)
-	countsMS := op.ClockMS()
-	if op.Flags&machine.AddAutoID != 0 {
-		countsMS = op.AtMS // the time of the id, even if timeOf does not take it for a time
+	if o.Stream.Totals() != nil {
+		addToTotals(m, o, op.Args, countsFrom(op))
 	}
-	addToTotals(m, o, op.Args, countsMS)
-	if rules != nil || a.terms != (stream.Terms{}) {
+	if extended && (rules != nil || a.terms != (stream.Terms{})) {
 		setTerms(o, id, a.terms, op.ClockMS())
 		a.removeReplaced(m, op, o)
 	}
 	entryAdded(m, op, op.Key, o, op)
 	answerID(m, w, id)
 	return machine.Changed
+}
+
+// countsFrom returns the earliest time at which the entry of an XADD counts in totals.
+func countsFrom(op *machine.Op) int64 {
+	if op.Flags&machine.AddAutoID != 0 {
+		return op.AtMS // the time of the id, even if timeOf does not take it for a time
+	}
+	return op.ClockMS()
 }
 
 // beginAdd prepares o for adding the entry id, once the XADD can no longer fail. It records the
