@@ -161,8 +161,8 @@ func ordinary(args [][]byte, buf []byte, lim *Limits) (_ [][]byte, consumed int)
 // with its line.
 const shortLine = 7
 
-// short reads the number of a line that has a mark, one to four digits, the first of them not 0, and
-// a CR. It returns the number and the length of the line, 0 if it is not such a line.
+// short reads a line such as "$12\r\n": a mark, one to four digits without a leading 0, and a CR.
+// It returns the number and the length of the line, or zeros for any other line.
 func short(line *[shortLine]byte) (n, length int) {
 	if n = int(line[1] - '0'); n < 1 || n > 9 {
 		return 0, 0

@@ -87,7 +87,7 @@ func (ex *Executor) charge(took time.Duration) {
 	u.n, u.runs = 0, u.runs[:0]
 }
 
-// quick reports whether a command is sure to end soon, judging by its arguments and their costBytes.
+// quick reports whether a command is sure to end soon. cost is the costBytes of its arguments.
 func quick(spec *command.Spec, args [][]byte, cost int) bool {
 	return spec.Flags&command.Fast != 0 && len(args) <= quickArgs && cost <= quickBytes
 }

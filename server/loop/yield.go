@@ -14,7 +14,7 @@ const (
 	// yieldEvery is how often a loop makes the cheap call. The loop may then sleep for the rest of
 	// the 10 ms.
 	yieldEvery = 2 * time.Millisecond
-	// giveWayEvery is how often a loop lets all other goroutines run, if they may have no processor.
+	// giveWayEvery is how often a loop lets all other goroutines run where processors are scarce.
 	giveWayEvery = 8 * time.Millisecond
 )
 
