@@ -2,6 +2,7 @@ package loop
 
 import (
 	"slices"
+	"time"
 
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/session"
@@ -247,6 +248,9 @@ func (c *conn) caughtUp() {
 	}
 	if int64(chunks) != c.shownChunks.Load() {
 		c.shownChunks.Store(int64(chunks))
+	}
+	if c.slow && chunks == 0 {
+		c.softSince = time.Time{}
 	}
 	c.unasked = min(c.unasked, c.waiting())
 	if c.unread && !c.goesOn() && c.unasked <= mostUnasked/2 {

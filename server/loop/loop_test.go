@@ -181,9 +181,29 @@ func TestSubscriberLimits(t *testing.T) {
 				t.Fatalf("%s: %v", v, err)
 			}
 		}
+		go func() { // else the next messages could bring it past the limit too
+			for err := error(nil); err == nil; {
+				_, err = fast.in.Read()
+			}
+		}()
 		x.until(":1", "PUBLISH", "c", "x")
 		if strings.Contains(limits, " 0 1mb") {
 			x.want(":1", "PUBLISH", "c", "x")
+		}
+	}
+}
+
+// The time past the soft limit begins anew whenever a subscriber has caught up.
+func TestSoftLimitForgetsWhatWasRead(t *testing.T) {
+	r := newRig(t, 1, "client-output-buffer-limit", "pubsub 0 1mb 2")
+	sub, x := r.client(), r.client()
+	sub.want(`*3["subscribe", "c", :1]`, "SUBSCRIBE", "c")
+	text := strings.Repeat("x", 12<<20) // more than the kernel takes
+	for began := time.Now(); time.Since(began) < 3500*time.Millisecond; {
+		x.want(":1", "PUBLISH", "c", text)
+		<-time.After(300 * time.Millisecond)
+		if _, err := sub.in.Read(); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -123,6 +123,9 @@ func (c *conn) sendLater() {
 func (l *Loop) catchUp() {
 	l.turn++
 	l.sent = sentBytes // each connection gets its next chunk only, to which more messages are added meanwhile
+	if len(l.bulk) == 0 {
+		return
+	}
 	i := 0
 	for ; i < len(l.bulk) && l.sent < sentBytes+bulkBytes; i++ {
 		c := l.bulk[i]
@@ -246,6 +249,9 @@ func (c *conn) overSoft() (seconds int64, over bool) {
 // noteSlow has a connection looked after whose output grew past its soft limit, or whose reply goes on. Under the lock.
 func (c *conn) noteSlow() {
 	_, over := c.overSoft()
+	if c.slow && !over {
+		c.softSince = time.Time{}
+	}
 	if c.slow || c.closed || !over && !c.goesOn() {
 		return
 	}
