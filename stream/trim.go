@@ -49,6 +49,17 @@ func (s *Stream) Trim(t Trim) int64 {
 	return removed
 }
 
+// MayTrim reports whether Trim might remove an entry.
+func (s *Stream) MayTrim(t *Trim) bool {
+	switch {
+	case s.length == 0 || !t.ByMinID && s.length <= t.MaxLen:
+		return false
+	case t.Approx && t.Keep == nil && t.Removed == nil:
+		return t.takesWhole(s.nodes.oldest(), s.length)
+	}
+	return true
+}
+
 // takesWhole tells whether all of a node is to go from a stream of this length.
 func (t *Trim) takesWhole(n *node, length int64) bool {
 	if t.ByMinID {

@@ -267,7 +267,7 @@ func (m *Machine) packIdle() {
 	if len(m.recent) > mostRecent {
 		m.packOldest(&m.recent, mostRecent)
 	}
-	if len(m.recentStreams) > mostRecentStreams {
+	if len(m.recentStreams) > mostRecentStreams && !m.saved.on { // packing would invalidate marks
 		m.packStreams(packedAtOnce)
 	}
 }

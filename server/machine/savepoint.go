@@ -5,16 +5,19 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/stream"
 )
 
 // savepoint can undo what ops have done since Machine.Savepoint. It keeps an image of each key from
 // before its first change. An image shares the value, as in snapshots: a key that does not change
 // costs nothing, and a large value costs only the parts that change. Scripts for queues mostly
-// push, pop or score one element. For these changes the savepoint keeps an undo function, which
-// costs less than copying the part that holds the element.
+// push, pop, score or append one element. For these changes the savepoint keeps an undo function or
+// a mark, which costs less than copying the part that holds the element.
 type savepoint struct {
-	on   bool
-	keys []savedKey // in the order of their first changes
+	on     bool
+	keys   []savedKey    // in the order of their first changes
+	images []Object      // for the keys with savedImage, in the same order
+	marks  []stream.Mark // likewise for savedMark
 	// dbs has all databases as they were before one was emptied or swapped; nil: none was.
 	dbs []*database
 	// flushed has the objects that were removed from the lists of recently used keys when a
@@ -33,11 +36,21 @@ type savepoint struct {
 type savedKey struct {
 	home *database
 	now  *Object       // the live object of the key, which ops change
-	was  *Object       // the key as it was; nil: it did not exist
-	undo func(*Object) // undoes one change of the object; if set, `was` is unused
+	undo func(*Object) // savedUndo: undoes one change of the object
 
+	how     savedAs
 	blessed bool // the key had the mark of BLESS before the change
 }
+
+// savedAs says how Rollback restores a key.
+type savedAs uint8
+
+const (
+	savedAbsent savedAs = iota // the key did not exist
+	savedImage                 // savepoint.images has the key as it was
+	savedUndo                  // savedKey.undo undoes the change
+	savedMark                  // an entry was appended, and savepoint.marks has its mark
+)
 
 // mostSavedKeys bounds how much room is kept for the next savepoint.
 const mostSavedKeys = 1 << 10
@@ -56,11 +69,17 @@ func (m *Machine) Release() {
 	for i := range s.keys {
 		s.keys[i].now.saved = false
 	}
-	clear(s.keys)
-	if s.keys = s.keys[:0]; cap(s.keys) > mostSavedKeys {
-		s.keys = nil
-	}
+	s.keys, s.images, s.marks = emptied(s.keys), emptied(s.images), emptied(s.marks)
 	s.on, s.dbs, s.flushed, s.policies, s.changes = false, nil, nil, policy.List{}, nil
+}
+
+// emptied returns a list of a savepoint without its items, and without its room if that is large.
+func emptied[T any](list []T) []T {
+	if cap(list) > mostSavedKeys {
+		return nil
+	}
+	clear(list)
+	return list[:0]
 }
 
 // Rollback restores the state of the last Savepoint. Observers are not notified.
@@ -75,19 +94,24 @@ func (m *Machine) Rollback() {
 			m.noteRecent(o)
 		}
 	}
+	images, marks := len(s.images), len(s.marks)
 	for _, k := range slices.Backward(s.keys) {
-		o := m.objectIn(k.home, k.now.key)
-		if k.undo != nil {
+		switch o := m.objectIn(k.home, k.now.key); {
+		case k.how == savedUndo:
 			m.WillChange(o)
 			k.undo(o)
-			continue
-		}
-		if o != nil {
+		case k.how == savedMark:
+			m.WillChange(o)
+			marks--
+			o.Stream.Unappend(&s.marks[marks])
+		case o != nil:
 			m.remove(o)
 		}
-		if k.was != nil {
-			m.putBack(k.home, k.was)
-			m.blessIf(k.blessed, k.was)
+		if k.how == savedImage {
+			images--
+			was := s.images[images]
+			m.putBack(k.home, &was)
+			m.blessIf(k.blessed, &was)
 		}
 	}
 	m.settle()
@@ -97,7 +121,8 @@ func (m *Machine) Rollback() {
 
 // save keeps an image of o, which is about to change.
 func (s *savepoint) save(o *Object, blessed bool) {
-	was := &Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form}
+	s.images = append(s.images, Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form})
+	was := &s.images[len(s.images)-1]
 	if o.kind == TypeString {
 		was.str, was.shared, o.shared = slices.Clip(o.str), true, true
 	} else {
@@ -107,7 +132,7 @@ func (s *savepoint) save(o *Object, blessed bool) {
 		was.Rules, was.seen, was.Rejected, was.DueMS, was.Expiring = o.Rules, o.seen, o.Rejected, o.DueMS, o.Expiring
 	}
 	o.saved = true
-	s.keys = append(s.keys, savedKey{home: o.home, now: o, was: was, blessed: blessed})
+	s.keys = append(s.keys, savedKey{home: o.home, now: o, how: savedImage, blessed: blessed})
 }
 
 // NeedsUndo reports whether the savepoint still needs a way to undo a change of o. WillChange saves
@@ -118,8 +143,25 @@ func (m *Machine) NeedsUndo(o *Object) bool { return m.saved.on && !o.saved }
 // WillChangeWithUndo is WillChange for a change that the function undo can reverse. Call it only if
 // NeedsUndo returns true.
 func (m *Machine) WillChangeWithUndo(o *Object, undo func(*Object)) {
-	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, undo: undo})
+	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, how: savedUndo, undo: undo})
 	m.changePart(o)
+}
+
+// WillAppend is a cheaper WillChange for an op that only appends these fields to the stream o, with
+// this id. If it returns false, the op has to call WillChange.
+func (m *Machine) WillAppend(o *Object, id stream.ID, fields [][]byte) bool {
+	return m.NeedsUndo(o) && m.mark(o, id, fields)
+}
+
+func (m *Machine) mark(o *Object, id stream.ID, fields [][]byte) bool {
+	var mark stream.Mark
+	if o.timed() || o.Groups.Filters() || o.Groups.Flows() || !o.Stream.MarkBefore(&mark, id, fields, m.NodeLimits()) {
+		return false
+	}
+	m.saved.marks = append(m.saved.marks, mark)
+	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, how: savedMark})
+	m.changePart(o)
+	return true
 }
 
 // leastNotedBytes is the minimum length of a string for which a savepoint keeps only the bytes that
@@ -143,7 +185,7 @@ func (s *savepoint) bytes(o *Object, from, n int) {
 	size, form := len(o.str), o.form
 	from = min(from, size)
 	old := bytes.Clone(o.str[from:min(from+n, size)])
-	s.keys = append(s.keys, savedKey{home: o.home, now: o, undo: func(o *Object) {
+	s.keys = append(s.keys, savedKey{home: o.home, now: o, how: savedUndo, undo: func(o *Object) {
 		o.grow(size) // copies the bytes if an image shares them
 		copy(o.str[from:], old)
 		o.str, o.form = o.str[:size], form

@@ -160,3 +160,49 @@ func TestRollbackOfElements(t *testing.T) {
 		checkSize(t, x.m)
 	}
 }
+
+// TestRollbackOfAppends rolls back XADDs, for which no copy of the stream is kept, alone and
+// followed by ops that do need a copy.
+func TestRollbackOfAppends(t *testing.T) {
+	add := on(XAdd, "s", "event", "added").with(AddAutoID)
+	for name, last := range map[string]Op{
+		"another form":    on(XAdd, "s", "a", "1", "b", "2").with(AddAutoID),
+		"a trimming XADD": add.with(TrimMaxLen, 3),
+		"XTRIM":           on(XTrim, "s").with(TrimMaxLen|TrimApprox, 1),
+		"DEL":             on(Del, "", "s"),
+		"RENAME":          on(Rename, "s").to("t"),
+		"COPY":            on(Copy, "s").to("t"),
+		"FLUSHALL":        {Kind: FlushAll},
+	} {
+		x, plain := newWorld(t), newWorld(t)
+		for round := range 250 {
+			if got, want := x.do(add), plain.do(add); got != want {
+				t.Fatalf("%s, round %d: XADD answers %s, want %s", name, round, got, want)
+			}
+			x.m.Savepoint()
+			for _, op := range []Op{add, add, last, add} {
+				if reply := x.do(op); strings.HasPrefix(reply, "-") {
+					t.Fatalf("%s: %s", name, reply)
+				}
+			}
+			x.m.Rollback()
+			if x.m.Digest() != plain.m.Digest() {
+				t.Fatalf("%s, round %d: the state differs", name, round)
+			}
+			checkSize(t, x.m)
+		}
+	}
+}
+
+// Queue libraries append an event and trim the stream of events in each of their scripts.
+func TestSavepointCopiesNoStreamForAnAppend(t *testing.T) {
+	x := newWorld(t)
+	add := on(XAdd, "s", "event", "added").with(AddAutoID|TrimMaxLen|TrimApprox, 1000)
+	x.do(add)
+	x.m.Savepoint()
+	x.do(add)
+	x.do(on(XTrim, "s").with(TrimMaxLen|TrimApprox, 1))
+	if s := &x.m.saved; len(s.images) != 0 || len(s.marks) != 1 {
+		t.Errorf("%d images and %d marks, want one mark", len(s.images), len(s.marks))
+	}
+}

@@ -62,7 +62,10 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	o = beginAdd(m, o, op, iid, id)
+	plain := o != nil && !extended && iid == nil
+	if !plain || !m.WillAppend(o, id, op.Args) {
+		o = beginAdd(m, o, op, iid, id)
+	}
 	appendChecked(m, op, o, id, op.Args)
 	if o.Stream.Totals() != nil {
 		addToTotals(m, o, op.Args, countsFrom(op))
@@ -220,8 +223,8 @@ func trimLimit(m *machine.Machine, op *machine.Op) int64 {
 	return per * trimLimitNodes
 }
 
-// trimStream removes what XADD or XTRIM ask for; MINID is the last of op.IDs. The caller has called
-// WillChange.
+// trimStream removes what XADD or XTRIM ask for; MINID is the last of op.IDs. It calls WillChange
+// only if there may be something to remove.
 func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 	t := stream.Trim{MaxLen: op.N[0], Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
 	if op.Flags&machine.TrimMinID != 0 {
@@ -237,6 +240,10 @@ func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 	case policy.DelRef:
 		t.Removed = o.Groups.Drop
 	}
+	if !o.Stream.MayTrim(&t) {
+		return 0
+	}
+	m.WillChange(o)
 	return trimEntries(m, o, t)
 }
 
@@ -271,7 +278,6 @@ func applyXTrim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		w.Int(0)
 		return 0
 	}
-	m.WillChange(o)
 	keepReferences(op, o.Rules)
 	removed := trimStream(m, o, op)
 	if removed > 0 {
