@@ -75,6 +75,7 @@ type Executor struct {
 	need   acl.Need         // scratch memory for checks of users with limits
 	author *session.Session // client that makes the changes; nil: none, as when a key expires
 	tx     transaction
+	script *scripted // the script under way, or the last one; nil before the first
 
 	queueRooms spares[session.QueueRoom] // of transactions that are over
 

@@ -3,7 +3,6 @@ package executor
 import (
 	"context"
 	"log/slog"
-	"time"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
@@ -31,7 +30,7 @@ const (
 	errCallShards  resp.Error = "ERR Script attempted to access keys that do not hash to the same slot"
 )
 
-// scripted is a script that is running.
+// scripted is a script that is running. The next script reuses its memory.
 type scripted struct {
 	ex       *Executor
 	c        *call // call of the EVAL; spec and args are replaced while the script calls a command
@@ -39,12 +38,26 @@ type scripted struct {
 	allowOOM bool
 	// wrote is true once the script may have written. From then on its commands are not refused for
 	// lack of memory.
-	wrote bool
-	run   script.Run
+	wrote  bool
+	run    script.Run
+	output resp.Writer // the session's writer, while the session has one for replies to the script
 
 	// Values of the session before the script's first change.
 	lastWrite uint64
 	lastShard int
+}
+
+// scripted returns the memory for the next script.
+func (ex *Executor) scripted() *scripted {
+	if ex.script == nil {
+		r := &scripted{ex: ex}
+		r.run = script.Run{
+			Call: r.call, MayCall: r.mayCall, Log: ex.logScript,
+			Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
+		}
+		ex.script = r
+	}
+	return ex.script
 }
 
 // begin sets a savepoint, so that the script can be undone if the server has to end it. Nothing may
@@ -77,8 +90,9 @@ func (ex *Executor) eval(c *call) {
 		ex.node.Stats.Error(s.W.LastError.Code())
 		return
 	}
-	r := &scripted{ex: ex, c: c, allowOOM: sc.Flags&script.AllowOOM != 0,
-		readOnly: spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0}
+	r := ex.scripted()
+	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
+	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
 	s.Fieldsets = session.Fieldsets{} // each script has its own
 	if alone {
@@ -86,11 +100,12 @@ func (ex *Executor) eval(c *call) {
 	}
 	s.Deny, s.Scripted = true, true
 	r.begin()
-	r.run = script.Run{
-		Keys: args[3 : 3+keys], Args: args[3+keys:], Call: r.call, MayCall: r.mayCall, Log: ex.logScript, Limit: ex.node.Settings.ScriptLimit(),
-		Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
-	}
-	r.end(ex.node.Scripts.Run(sc, &r.run, &s.W))
+	r.run.Keys, r.run.Args, r.run.Limit = args[3:3+keys], args[3+keys:], ex.node.Settings.ScriptLimit()
+	r.output, r.run.Replies = s.W, &s.W // commands write their replies to the session
+	ended := ex.node.Scripts.Run(sc, &r.run, &r.output)
+	s.W, r.output = r.output, resp.Writer{}
+	r.run.Keys, r.run.Args, r.run.Replies = nil, nil, nil
+	r.end(ended)
 	s.Deny, s.Scripted, s.DB, s.Fieldsets = deny, false, db, fieldsets
 	if alone {
 		ex.end(c)
@@ -156,10 +171,8 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 }
 
 // call carries out a command of the script.
-func (r *scripted) call(args [][]byte, w *resp.Writer) {
+func (r *scripted) call(args [][]byte) {
 	ex, c, s := r.ex, r.c, r.c.s
-	s.W, *w = *w, s.W // commands write their reply to the session
-	defer func() { s.W, *w = *w, s.W }()
 	spec, err := r.admit(args)
 	if err != nil {
 		if spec != nil {
@@ -170,15 +183,15 @@ func (r *scripted) call(args [][]byte, w *resp.Writer) {
 		r.mayGoOn()
 		return
 	}
-	failures, begun := s.W.Failed, time.Since(ex.batchStart) // half the price of time.Now
+	failures := s.W.Failed
 	c.spec, c.args = spec, args
-	ex.run(c)
+	took := ex.runSampled(c)
 	failed := s.W.Failed != failures
 	if failed {
 		ex.node.Stats.Error(s.W.LastError.Code())
 		r.mayGoOn()
 	}
-	ex.node.Stats.Calls(spec.ID, 1, time.Since(ex.batchStart)-begun, failed)
+	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
 		ex.feedMonitors(s, spec, args)
 	}

@@ -23,6 +23,7 @@ const (
 // timing measures how long commands take.
 type timing struct {
 	untimed untimed
+	samples []sample // of commands in scripts, by their IDs
 	cpu     cpuClock
 	coarse  bool // quick commands may share a reading of the clock
 }
@@ -128,6 +129,40 @@ func (ex *Executor) runTimed(c *call, cost int) Outcome {
 	ex.examine(s, spec, args, took, cpu, out == Parked)
 	ex.lookCloser()
 	return out
+}
+
+// Commands of a script cannot share a reading of the clock, because the script computes between
+// them. So only some executions of a quick command are timed, and stand for the next ones.
+const (
+	sampleEvery   = 8
+	longestSample = 50 * time.Microsecond // a longer execution is an exception, and stands for no other
+)
+
+// sample is the last measurement of a command in a script.
+type sample struct {
+	took time.Duration
+	left int // number of further executions that are taken to last as long
+}
+
+// runSampled runs a command of a script, and returns its duration or an estimate of it.
+func (ex *Executor) runSampled(c *call) time.Duration {
+	if ex.timing.samples == nil {
+		ex.timing.samples = make([]sample, len(ex.table.Specs()))
+	}
+	last := &ex.timing.samples[c.spec.ID]
+	sampled := ex.timing.coarse && quick(c.spec, c.args, costBytes(c.args))
+	if sampled && last.left > 0 {
+		last.left--
+		ex.run(c)
+		return last.took
+	}
+	begun := time.Since(ex.batchStart) // half the price of time.Now
+	ex.run(c)
+	took := time.Since(ex.batchStart) - begun
+	if sampled && took < longestSample {
+		*last = sample{took, sampleEvery - 1}
+	}
+	return took
 }
 
 // count notes that a command has ended. failures is the error count of its session before the

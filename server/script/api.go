@@ -162,7 +162,7 @@ func (v *environment) setResp(L *lua.State) int {
 	}
 	version, _ := L.Get(1).ToNumber()
 	if version = math.Trunc(version); version == 2 || version == 3 {
-		v.run.w.RESP3 = version == 3
+		v.run.Replies.RESP3 = version == 3
 		return 0
 	}
 	return raise(L, "RESP version must be 2 or 3.")

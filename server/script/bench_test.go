@@ -18,8 +18,9 @@ func BenchmarkUnlock(b *testing.B) {
 		b.Fatal(err)
 	}
 	var w resp.Writer
+	replies := new(resp.Writer)
 	r := Run{Keys: [][]byte{[]byte("lock")}, Args: [][]byte{[]byte("token")}, Limit: 5 * time.Second,
-		Call: func(_ [][]byte, w *resp.Writer) { w.BulkString("other") }}
+		Replies: replies, Call: func([][]byte) { replies.BulkString("other") }}
 	b.ReportAllocs()
 	for b.Loop() {
 		w.Rewind(0)
@@ -39,8 +40,10 @@ func BenchmarkJob(b *testing.B) {
 		b.Fatal(err)
 	}
 	var w resp.Writer
+	replies := new(resp.Writer)
 	r := Run{Keys: [][]byte{[]byte("job")}, Args: [][]byte{[]byte("\x83\xa4name\xa3job\xa5token\xa50:123\xa4keep\x81\xa5count\x05")}, Limit: 5 * time.Second,
-		Call: func(args [][]byte, w *resp.Writer) {
+		Replies: replies, Call: func(args [][]byte) {
+			w := replies
 			if string(args[0]) == "hmset" {
 				w.Simple("OK")
 				return
@@ -107,9 +110,11 @@ func BenchmarkFinishJob(b *testing.B) {
 		}
 		return list
 	}
+	replies := new(resp.Writer)
 	r := Run{Keys: list("jobs:7", "jobs:active", "jobs:done", "jobs:events", "jobs:wait"), Limit: 5 * time.Second,
-		Args: list("7", "\x82\xa5token\xa50:123\xa4lock\xcdu0", "1797929196949", "42", "jobs:"),
-		Call: func(args [][]byte, w *resp.Writer) {
+		Args:    list("7", "\x82\xa5token\xa50:123\xa4lock\xcdu0", "1797929196949", "42", "jobs:"),
+		Replies: replies, Call: func(args [][]byte) {
+			w := replies
 			switch string(args[0]) {
 			case "GET":
 				w.BulkString("0:123")

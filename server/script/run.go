@@ -14,8 +14,11 @@ import (
 // Run is what a script is run with.
 type Run struct {
 	Keys, Args [][]byte
-	// Call carries out a command of the script, or refuses it, and writes the reply to w. It may read the arguments until it returns.
-	Call func(args [][]byte, w *resp.Writer)
+	// Call carries out a command of the script, or refuses it, and writes the reply to Replies. It
+	// may read the arguments until it returns.
+	Call func(args [][]byte)
+	// Replies is where Call writes. Engine.Run overwrites it first.
+	Replies *resp.Writer
 	// MayCall tells whether the script's user may run a command, and whether there is such a command at all.
 	MayCall func(args [][]byte) (may, known bool)
 	// Log writes a line of the script to the server's log; level is one of LogDebug to LogWarning.
@@ -25,8 +28,7 @@ type Run struct {
 	// Limit ends the script when it has computed for so long; 0: it may do so for ever.
 	Limit time.Duration
 
-	w     resp.Writer // of Call's replies
-	stop  error       // see Stop
+	stop  error // see Stop
 	panic *crash
 }
 
@@ -45,7 +47,7 @@ type crash struct {
 func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	v := e.env
 	L := v.state
-	v.run, v.json, r.w.Buf = r, jsonDefaults, v.replies
+	v.run, v.json, r.stop, *r.Replies = r, jsonDefaults, nil, resp.Writer{Buf: v.replies}
 	L.Fill(&v.keys, r.Keys)
 	L.Fill(&v.args, r.Args)
 	v.dog.start(r.Limit)
@@ -55,7 +57,7 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	}
 	from := w.Len()
 	if err == nil {
-		writeReply(L.Interrupt, w, L.Get(1), r.w.RESP3, longestBytes, r.Failed)
+		writeReply(L.Interrupt, w, L.Get(1), r.Replies.RESP3, longestBytes, r.Failed)
 	}
 	reason := v.dog.stop()
 	if err != nil || reason != nil {
@@ -66,7 +68,7 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	}
 	L.Reset()
 	v.run, v.keys, v.args, L.Globals, s.main.Env = nil, lua.Table{}, lua.Table{}, v.globals, v.globals
-	if v.replies = r.w.Buf; cap(v.replies) > keptRoom {
+	if v.replies = r.Replies.Buf; cap(v.replies) > keptRoom {
 		v.replies = nil
 	}
 	if cap(v.room) > keptRoom {
@@ -130,7 +132,7 @@ func (v *environment) ask(args [][]byte) lua.Value {
 		v.dog.end(r.stop)
 		v.state.Poll()
 	}
-	reply := replyReader{v.state, r.w.Buf}
+	reply := replyReader{v.state, r.Replies.Buf}
 	return reply.value()
 }
 
@@ -141,6 +143,6 @@ func (r *Run) call(args [][]byte) {
 			panic(reason)
 		}
 	}()
-	r.w.Buf = r.w.Buf[:0]
-	r.Call(args, &r.w)
+	r.Replies.Buf = r.Replies.Buf[:0]
+	r.Call(args)
 }

@@ -18,7 +18,9 @@ func run(e *Engine, text string, limit time.Duration) string {
 		w.Error(err)
 		return string(w.Buf)
 	}
-	e.Run(s, &Run{Args: [][]byte{[]byte("a"), []byte("b")}, Limit: limit, Call: func(args [][]byte, w *resp.Writer) {
+	replies := new(resp.Writer)
+	e.Run(s, &Run{Args: [][]byte{[]byte("a"), []byte("b")}, Limit: limit, Replies: replies, Call: func(args [][]byte) {
+		w := replies
 		switch string(args[0]) {
 		case "FAIL":
 			w.Error(resp.ErrWrongType)

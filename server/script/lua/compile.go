@@ -123,7 +123,7 @@ func (c *compiler) compileFunction(e *ast.FunctionExpr, method bool) *function {
 func (c *compiler) declareAll(words []string) (boxing []stmt) {
 	for _, word := range words {
 		if v := c.declare(word); v.inCell() {
-			boxing = append(boxing, initialize(v, operand{slot: v.slot}))
+			boxing = append(boxing, initialize(v, inSlot(v.slot)))
 		}
 	}
 	return boxing
@@ -136,14 +136,14 @@ func (c *compiler) legacyArguments() []stmt {
 	if !v.read && !v.captured {
 		return nil
 	}
-	return []stmt{initialize(v, operand{eval: func(L *State) Value {
+	return []stmt{initialize(v, computed(func(L *State) Value {
 		if f.dots {
 			return Nil
 		}
 		t := L.NewTable(len(L.varargs()), 1)
 		L.SetField(t, "n", Number(copy(t.list, L.varargs())))
 		return t.Value()
-	}})}
+	}))}
 }
 
 // closure compiles an expression that makes a function. self is the variable of `local function`,
@@ -160,11 +160,11 @@ func (c *compiler) closure(e *ast.FunctionExpr, method bool, self *variable) ope
 		fixed.upvalues = []Value{fixed.Value()}
 		return constant(fixed.Value())
 	}
-	sources := make([]operand, len(f.upvalues))
+	sources := make([]source, len(f.upvalues))
 	for i, v := range f.upvalues {
-		sources[i] = c.holder(v, e.Line())
+		sources[i] = c.holder(v, e.Line()).source
 	}
-	return operand{eval: func(L *State) Value {
+	return computed(func(L *State) Value {
 		made := &L.arena.functions.take(1)[0]
 		made.code, made.Env, made.upvalues = compiled, L.fn.Env, L.arena.values.take(len(sources))
 		for i := range sources {
@@ -174,5 +174,5 @@ func (c *compiler) closure(e *ast.FunctionExpr, method bool, self *variable) ope
 			made.upvalues[own] = made.Value()
 		}
 		return made.Value()
-	}}
+	})
 }

@@ -6,10 +6,15 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// operand is a compiled expression that has one value.
-type operand struct {
+// source is the part of an operand that a running program needs.
+type source struct {
 	eval func(L *State) Value // nil: the value is in a slot
 	slot int
+}
+
+// operand is a compiled expression that has one value.
+type operand struct {
+	source
 
 	fixed bool // the value is known
 	value Value
@@ -18,7 +23,7 @@ type operand struct {
 	late *variable
 }
 
-func (o *operand) get(L *State) Value {
+func (o source) get(L *State) Value {
 	if o.eval == nil {
 		return L.stack[L.base+o.slot]
 	}
@@ -26,13 +31,41 @@ func (o *operand) get(L *State) Value {
 }
 
 // isLiteral reports whether the script spells the value out, and does not read it from a variable.
-func (o *operand) isLiteral() bool { return o.fixed && o.name == name{} }
+func (o operand) isLiteral() bool { return o.fixed && o.name == name{} }
 
 func constant(v Value) operand {
-	return operand{eval: func(*State) Value { return v }, fixed: true, value: v}
+	return operand{source: source{eval: func(*State) Value { return v }}, fixed: true, value: v}
 }
 
-func computed(eval func(L *State) Value) operand { return operand{eval: eval} }
+func computed(eval func(L *State) Value) operand { return operand{source: source{eval: eval}} }
+
+func inSlot(slot int) operand { return operand{source: source{slot: slot}} }
+
+// member is an operand in a list. It is small, so that a list takes few lines of the cache.
+type member struct {
+	source
+	value Value // if slot is known
+}
+
+// known is the slot of a member whose value needs no computing.
+const known = -1
+
+func (o operand) member() member {
+	if o.fixed {
+		return member{source{slot: known}, o.value}
+	}
+	return member{source: o.source}
+}
+
+func (m *member) get(L *State) Value {
+	switch {
+	case m.eval != nil:
+		return m.eval(L)
+	case m.slot == known:
+		return m.value
+	}
+	return L.stack[L.base+m.slot]
+}
 
 // pusher is a compiled list of expressions. It pushes their values.
 type pusher func(L *State)
@@ -144,10 +177,10 @@ func fieldName(key ast.Expr) name {
 }
 
 func (c *compiler) index(e *ast.AttrGetExpr) (o operand) {
-	object, key := c.operands(e.Object, e.Key)
-	at := c.site(e, object.name, name{})
-	switch library, k := object.value.AsTable(), key.value; {
-	case library != nil && library.Locked && key.fixed && !library.Get(k).IsNil():
+	left, right := c.operands(e.Object, e.Key)
+	object, key, at := left.source, right.source, c.site(e, left.name, name{})
+	switch library, k := left.value.AsTable(), right.value; {
+	case library != nil && library.Locked && right.fixed && !library.Get(k).IsNil():
 		o = constant(library.Get(k))
 	case k.is(StringKind):
 		o = computed(func(L *State) Value {
@@ -175,22 +208,23 @@ func (c *compiler) index(e *ast.AttrGetExpr) (o operand) {
 
 // caller is a compiled call.
 type caller struct {
-	function operand // or the receiver of a method
-	method   Value
-	lookup   *site // of the method
-	args     []operand
+	function member // or the receiver of a method
+	args     []member
 	rest     pusher // the last argument, if it may have several values
 	site     *site
+	lookup   *site // of the method
+	method   Value
 }
 
 func (c *compiler) call(e *ast.FuncCallExpr) *caller {
 	k := &caller{}
 	if e.Func != nil {
-		k.function = c.expr(e.Func)
-		k.site = c.site(e, k.function.name, name{})
+		function := c.expr(e.Func)
+		k.function, k.site = function.member(), c.site(e, function.name, name{})
 	} else {
-		k.function, k.method = c.expr(e.Receiver), String(e.Method)
-		k.lookup, k.site = c.site(e, k.function.name, name{}), c.site(e, name{"method", e.Method}, name{})
+		receiver := c.expr(e.Receiver)
+		k.function, k.method = receiver.member(), String(e.Method)
+		k.lookup, k.site = c.site(e, receiver.name, name{}), c.site(e, name{"method", e.Method}, name{})
 	}
 	k.args, k.rest = c.split(e.Args)
 	return k
@@ -198,10 +232,7 @@ func (c *compiler) call(e *ast.FuncCallExpr) *caller {
 
 // prepare pushes the arguments of the call, and returns the value to call.
 func (k *caller) prepare(L *State) Value {
-	f := k.function.value
-	if !k.function.fixed {
-		f = k.function.get(L)
-	}
+	f := k.function.get(L)
 	if k.lookup != nil {
 		L.Push(f)
 		f = L.index(k.lookup, f, k.method)
@@ -210,13 +241,9 @@ func (k *caller) prepare(L *State) Value {
 	return f
 }
 
-func pushAll(L *State, list []operand, rest pusher) {
+func pushAll(L *State, list []member, rest pusher) {
 	for i := range list {
-		if o := &list[i]; o.fixed {
-			L.Push(o.value)
-		} else {
-			L.Push(o.get(L))
-		}
+		L.Push(list[i].get(L))
 	}
 	if rest != nil {
 		rest(L)
@@ -224,12 +251,12 @@ func pushAll(L *State, list []operand, rest pusher) {
 }
 
 // split compiles a list of expressions. rest is nil unless the last one may have several values.
-func (c *compiler) split(all []ast.Expr) (list []operand, rest pusher) {
+func (c *compiler) split(all []ast.Expr) (list []member, rest pusher) {
 	for i, e := range all {
 		if i == len(all)-1 && hasSeveral(e) {
 			return list, c.several(e)
 		}
-		list = append(list, c.expr(e))
+		list = append(list, c.expr(e).member())
 	}
 	return list, nil
 }
@@ -276,7 +303,7 @@ func (c *compiler) exactly(all []ast.Expr, n int) pusher {
 
 // item is a compiled part of a table constructor.
 type item struct {
-	key, value operand
+	key, value source
 	keyed      bool
 }
 
@@ -288,11 +315,11 @@ func (c *compiler) table(e *ast.TableExpr) operand {
 		switch {
 		case f.Key != nil:
 			key, value := c.operands(f.Key, f.Value)
-			items, pairs = append(items, item{key, value, true}), pairs+1
+			items, pairs = append(items, item{key.source, value.source, true}), pairs+1
 		case i == len(e.Fields)-1 && hasSeveral(f.Value):
 			rest = c.several(f.Value)
 		default:
-			items = append(items, item{value: c.expr(f.Value)})
+			items = append(items, item{value: c.expr(f.Value).source})
 		}
 	}
 	size := len(items) - pairs

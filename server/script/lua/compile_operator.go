@@ -195,9 +195,13 @@ func (c *compiler) concatenation(e *ast.StringConcatOpExpr) operand {
 	for i := range sites {
 		sites[i] = c.site(e, parts[i].name, parts[i+1].name)
 	}
+	list := make([]member, len(parts))
+	for i, part := range parts {
+		list[i] = part.member()
+	}
 	return computed(func(L *State) Value {
 		at := L.top
-		pushAll(L, parts, nil)
+		pushAll(L, list, nil)
 		return L.concatenate(sites, at)
 	})
 }
@@ -219,21 +223,22 @@ func (c *compiler) condition(e ast.Expr) test {
 		a, b := c.operands(e.Lhs, e.Rhs)
 		return comparison(e.Operator, c.site(e, name{}, name{}), a, b)
 	}
-	a := c.expr(e)
+	a := c.expr(e).source
 	return func(L *State) bool { return a.get(L).IsTrue() }
 }
 
-func comparison(sign string, at *site, a, b operand) test {
+func comparison(sign string, at *site, left, right operand) test {
+	a, b := left.source, right.source
 	switch want := sign == "=="; {
 	case !want && sign != "~=":
-	case b.value.isNumber():
-		y := b.value.float()
+	case right.value.isNumber():
+		y := right.value.float()
 		return func(L *State) bool {
 			x := a.get(L)
 			return (x.isNumber() && x.float() == y) == want
 		}
-	case b.fixed && !b.value.is(TableKind):
-		y := b.value
+	case right.fixed && !right.value.is(TableKind):
+		y := right.value
 		return func(L *State) bool { return same(a.get(L), y) == want }
 	default:
 		return func(L *State) bool { return L.equal(at, a.get(L), b.get(L)) == want }

@@ -183,10 +183,10 @@ func initialize(v *variable, value operand) stmt {
 			return next
 		}
 	}
-	return store(slot, value)
+	return store(slot, value.source)
 }
 
-func store(slot int, value operand) stmt {
+func store(slot int, value source) stmt {
 	return func(L *State) signal {
 		v := value.get(L)
 		L.stack[L.base+slot] = v
@@ -236,7 +236,7 @@ func (c *compiler) setVariable(v *variable, line int, value operand) stmt {
 	v.assigned = true
 	holder := c.holder(v, line)
 	if !v.inCell() {
-		return store(holder.slot, value)
+		return store(holder.slot, value.source)
 	}
 	return func(L *State) signal {
 		v := value.get(L)
@@ -317,13 +317,12 @@ func (c *compiler) assignment(s *ast.AssignStmt) stmt {
 	if len(targets) == 1 && len(s.Rhs) == 1 {
 		return c.set(targets[0], c.expr(s.Rhs[0]))
 	}
-	var places []operand
+	var places []member
 	push, steps, assigned := c.exactly(s.Rhs, len(targets)), make([]stmt, len(targets)), map[*variable]bool{}
 	for i, t := range slices.Backward(targets) {
 		if assigned[t.variable] = true; t.variable == nil {
 			for _, o := range []*operand{&t.key, &t.object} {
-				early := *o
-				if places = append(places, early); o.late == nil || assigned[o.late] {
+				if places = append(places, o.member()); o.late == nil || assigned[o.late] {
 					back := len(places) + i + 1 // below the values that are left
 					*o = computed(func(L *State) Value { return L.stack[L.top-back] })
 				}

@@ -93,13 +93,13 @@ const mostUpvalues = 1000
 // its cell.
 func (c *compiler) holder(v *variable, line int) operand {
 	if v.owner == c.function {
-		return operand{slot: v.slot}
+		return inSlot(v.slot)
 	}
 	i := c.function.upvalue(v)
 	if i == mostUpvalues {
 		c.fail(line, fmt.Sprintf("function has more than %d upvalues", mostUpvalues))
 	}
-	return operand{eval: func(L *State) Value { return L.fn.upvalues[i] }}
+	return computed(func(L *State) Value { return L.fn.upvalues[i] })
 }
 
 func (c *compiler) openBlock() {
