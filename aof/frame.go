@@ -73,10 +73,9 @@ type Header struct {
 	CRC    uint32
 }
 
-// castagnoli returns the table the standard library keeps; it is looked up by identity, which selects the CPU's instruction.
-func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func checksum(seed uint32, b []byte) uint32 { return crc32.Update(seed, castagnoli(), b) }
+func checksum(seed uint32, b []byte) uint32 { return crc32.Update(seed, castagnoli, b) }
 
 // saltSeed is where the crc of every header of a segment starts.
 func saltSeed(salt uint64) uint32 {

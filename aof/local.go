@@ -77,7 +77,7 @@ func NewLocal(l *Log, onDurable func(index uint64), onError func(error)) *Local 
 // fast; otherwise the background goroutine does, and calls onDurable.
 func (j *Local) Append(frame []byte) (uint64, error) {
 	index, err := j.log.AppendFrame(frame)
-	if errors.Is(err, journal.ErrNoSpace) && j.Policy() == Always {
+	if err != nil && errors.Is(err, journal.ErrNoSpace) && j.Policy() == Always {
 		return index, nil // replies wait until it is on the disk, as they always do
 	}
 	if err != nil {

@@ -155,7 +155,7 @@ func (r *segmentReader) findSeed(p *replay) bool {
 
 // rewind returns the seed with which b has the checksum sum.
 func rewind(sum uint32, b []byte) (seed uint32) {
-	table, from := castagnoli(), highBytes()
+	table, from := castagnoli, highBytes()
 	crc := ^sum
 	for i := len(b) - 1; i >= 0; i-- {
 		at := from[crc>>24]
@@ -167,7 +167,7 @@ func rewind(sum uint32, b []byte) (seed uint32) {
 // highBytes maps the highest byte of each entry in the CRC table to the index of that entry. No two
 // entries have the same highest byte.
 func highBytes() (from [256]byte) {
-	for i, entry := range castagnoli() {
+	for i, entry := range castagnoli {
 		from[entry>>24] = byte(i)
 	}
 	return from
@@ -177,7 +177,7 @@ func highBytes() (from [256]byte) {
 // checksum of b xor the right checksum. The original byte is b[at] xor by. Random damage is
 // mistaken for one wrong byte with a probability of 255 * len(b) / 2^32.
 func wrongByte(b []byte, diff uint32) (at int, by byte, ok bool) {
-	table, from := castagnoli(), highBytes()
+	table, from := castagnoli, highBytes()
 	for i := len(b) - 1; i >= 0; i-- {
 		t := from[diff>>24]
 		if table[t] == diff {

@@ -431,7 +431,7 @@ func infoLatency(r *infoReport) {
 	shown := r.node.Settings.LatencyPercentiles()
 	for _, s := range r.table.Specs() {
 		h := r.node.Stats.Command(s.ID).Latency
-		if h == nil || h.Total() == 0 {
+		if h.Total() == 0 {
 			continue
 		}
 		figures := make([]string, len(shown))

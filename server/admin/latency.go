@@ -73,7 +73,7 @@ func latencyHistogram(c *command.Ctx) {
 	at := c.W.Begin()
 	show := func(s *command.Spec) {
 		stats := c.Node.Stats.Command(s.ID)
-		if stats.Latency == nil || stats.Latency.Total() == 0 {
+		if stats.Latency.Total() == 0 {
 			return
 		}
 		n++

@@ -135,21 +135,20 @@ type Later func(ctx context.Context) (answer func(w *resp.Writer))
 // Spec is one row of the command table. Exactly one of Local, Parse and Step is set, none for a container (but COMMAND,
 // a container that also answers alone).
 type Spec struct {
-	Name       string // lower case; subcommands as "xgroup|create"
-	Arity      int    // counting the name (and the container's); negative: at least
-	Flags      Flags
-	Hidden     Flags      // those of Flags that COMMAND INFO does not show
-	Traits     Traits     // what the gate has to know besides
-	Frees      bool       // it deletes: that is let through while the disk is full, as long as the log can take it
-	Cats       Categories // ACL categories; Table adds those that follow from Flags
-	Group      string     // COMMAND DOCS group: "stream", "string", "list", "hash", "set", "sorted-set", "generic", "connection", "server", "transactions", "pubsub", "cluster"
-	Since      string     // the Redis release that has it
-	Keys       []KeySpec
-	Channels   Channels // which arguments are channels that a user needs a right to
-	Tips       []string
-	Args       string // grammar, as redis-cli shows it
-	Summary    string
-	Complexity string
+	Name   string // lower case; subcommands as "xgroup|create"
+	Arity  int    // counting the name (and the container's); negative: at least
+	Flags  Flags
+	Hidden Flags  // those of Flags that COMMAND INFO does not show
+	Traits Traits // what the gate has to know besides
+	Frees  bool   // it deletes: that is let through while the disk is full, as long as the log can take it
+	// Step is carried out by the executor.
+	Step      Step
+	Container bool // has subcommands
+	// ID is the row's place in Table, set by it: index of per-command counters.
+	ID     int
+	Parent *Spec // of a subcommand
+	// Reads, of a command that runs a script, is the same command for one that declares to write nothing (flags=no-writes).
+	Reads *Spec
 
 	// Local answers from the connection's and node's own state.
 	Local func(c *Ctx)
@@ -158,6 +157,19 @@ type Spec struct {
 	Parse func(args [][]byte, op *machine.Op) (blockMS int64, err error)
 	// Session, beside Parse, adds what the arguments leave to the connection.
 	Session func(s *session.Session, args [][]byte, op *machine.Op)
+
+	// Every command needs the fields above, so they stand together in two lines of the cache.
+
+	Keys       []KeySpec
+	Channels   Channels   // which arguments are channels that a user needs a right to
+	Cats       Categories // ACL categories; Table adds those that follow from Flags
+	Group      string     // COMMAND DOCS group: "stream", "string", "list", "hash", "set", "sorted-set", "generic", "connection", "server", "transactions", "pubsub", "cluster"
+	Since      string     // the Redis release that has it
+	Tips       []string
+	Args       string // grammar, as redis-cli shows it
+	Summary    string
+	Complexity string
+
 	// Cluster, beside Parse, is for what a cluster with several shards does as a whole: any node can be asked. It has what Parse has read.
 	Cluster func(c *Ctx, op *machine.Op)
 	// OptionKeys returns the keys that options name beyond those of Keys. A user needs rights to them too.
@@ -167,22 +179,12 @@ type Spec struct {
 	Secrets func(args [][]byte, hide func(at int))
 	// Audit is set for commands that the log of the server is told of.
 	Audit *Audit
-	// Step is carried out by the executor.
-	Step Step
 	// WithText, of a command that names a script by its SHA-1, is the command that brings the text.
 	WithText string
-	// Reads, of a command that runs a script, is the same command for one that declares to write nothing (flags=no-writes).
-	Reads *Spec
-
-	Container bool // has subcommands
-	// ID is the row's place in Table, set by it: index of per-command counters.
-	ID int
 	// Table is the table the row is in, set by it.
-	Table *Table
-	// Parent of a subcommand, Subs of a container.
-	Parent *Spec
-	Subs   []*Spec
-	subIDs []int // of Subs
+	Table  *Table
+	Subs   []*Spec // of a container
+	subIDs []int   // of Subs
 	// onlyKey is where the only key stands, and how it is used, if neither depends on the arguments. 0: it does, or there are other keys, or none.
 	onlyKey int
 	uses    acl.Key

@@ -10,8 +10,8 @@ const (
 	// time, as in Redis.
 	leastCPUMeasured = 10 * time.Millisecond
 	// cpuReadEvery limits how often the processor time is read before commands, because each
-	// reading is a system call.
-	cpuReadEvery = time.Millisecond
+	// reading is a system call. Work that was done since the reading counts for the command too.
+	cpuReadEvery = leastCPUMeasured / 2
 )
 
 // cpuClock gives the slow log an upper bound for the processor time of a command

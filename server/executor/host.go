@@ -58,8 +58,8 @@ func (h host) BlockedKeys() (keys, onNoKey int) {
 			continue
 		}
 		keys++
-		for wish := range q.lines {
-			if wish.kind == "" {
+		for _, l := range q.lines {
+			if l.wish.kind == "" {
 				onNoKey++
 				break
 			}

@@ -14,11 +14,51 @@ import (
 
 // queue holds the clients that wait for one key. Clients with the same wish form a line.
 type queue struct {
-	key   session.WatchKey
-	shard *shard.Shard
-	lines map[wish]*line
-	most  int            // largest number of lines so far
-	ready machine.Change // changes of the key since its waiters were last served
+	key    session.WatchKey
+	shard  *shard.Shard
+	lines  []*line
+	byWish map[wish]*line // the lines; nil until there are more than fewLines
+	ready  machine.Change // changes of the key since its waiters were last served
+}
+
+// fewLines is how many lines a queue searches one by one. Most queues have a single line.
+const fewLines = 8
+
+// find returns the line with a wish, nil if there is none.
+func (q *queue) find(what wish) *line {
+	if q.byWish != nil {
+		return q.byWish[what]
+	}
+	for _, l := range q.lines {
+		if l.wish == what {
+			return l
+		}
+	}
+	return nil
+}
+
+func (q *queue) add(l *line) {
+	l.queue, l.pos = q, len(q.lines)
+	switch q.lines = append(q.lines, l); {
+	case q.byWish != nil:
+		q.byWish[l.wish] = l
+	case len(q.lines) > fewLines:
+		q.byWish = make(map[wish]*line)
+		for _, l := range q.lines {
+			q.byWish[l.wish] = l
+		}
+	}
+}
+
+func (q *queue) remove(l *line) {
+	last := len(q.lines) - 1
+	q.lines[last].pos = l.pos
+	q.lines[l.pos], q.lines[last] = q.lines[last], nil
+	if q.lines = q.lines[:last]; last == 0 {
+		q.byWish = nil
+	} else if q.byWish != nil {
+		delete(q.byWish, l.wish)
+	}
 }
 
 // wish is the event at a key that a client waits for.
@@ -36,6 +76,7 @@ type wish struct {
 // they read, readers of a group by their arrival.
 type line struct {
 	queue *queue
+	pos   int // index in queue.lines
 	wish  wish
 	spots []*spot
 	named map[string][]*spot // the spots by consumer; nil until firstOf is called
@@ -195,17 +236,13 @@ func (ex *Executor) lineFor(w *waiter, key []byte, what wish) *line {
 	if q == nil {
 		q = p.queues.take()
 		q.key, q.shard = session.WatchKey{DB: w.op.DB, Key: text(q.key.Key, key)}, w.shard
-		if q.lines == nil {
-			q.lines = make(map[wish]*line)
-		}
 		p.byKey[q.key] = q
 	}
-	l := q.lines[what]
+	l := q.find(what)
 	if l == nil {
 		l = p.lines.take()
-		l.queue, l.wish = q, what
-		q.lines[what] = l
-		q.most = max(q.most, len(q.lines))
+		l.wish = what
+		q.add(l)
 	}
 	return l
 }
@@ -219,7 +256,7 @@ func (ex *Executor) leave(w *waiter) {
 		heap.Remove(l, p.pos)
 		switch {
 		case len(l.spots) == 0:
-			delete(l.queue.lines, l.wish)
+			l.queue.remove(l)
 			ex.tidy(l.queue)
 			l.queue = nil
 			ex.parked.lines.give(l, cap(l.spots))
@@ -235,7 +272,7 @@ func (ex *Executor) leave(w *waiter) {
 func (ex *Executor) tidy(q *queue) {
 	if len(q.lines) == 0 && q.ready == 0 && ex.parked.byKey[q.key] == q {
 		delete(ex.parked.byKey, q.key)
-		ex.parked.queues.give(q, q.most)
+		ex.parked.queues.give(q, cap(q.lines))
 	}
 }
 

@@ -179,6 +179,9 @@ func (ex *Executor) orphaned(sh *shard.Shard) bool {
 
 // tickOrphans ends waits that only a leader can serve, if no leader was found in time.
 func (ex *Executor) tickOrphans() {
+	if len(ex.orphans) == 0 {
+		return
+	}
 	for _, sh := range ex.shards {
 		since, yes := ex.orphans[sh]
 		if !yes || ex.age-since < tellAfter {

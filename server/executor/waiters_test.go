@@ -103,6 +103,27 @@ func TestBlockedReadersOfOneKey(t *testing.T) {
 	}
 }
 
+// Readers of different groups stand in different lines, here more than a queue searches one by one.
+func TestManyLinesAtOneKey(t *testing.T) {
+	const groups = 24
+	var script strings.Builder
+	for i := range groups {
+		fmt.Fprintf(&script, "a: XGROUP CREATE s g%d $ MKSTREAM\n", i)
+	}
+	for i := range 2 * groups {
+		fmt.Fprintf(&script, "c%d: XREADGROUP GROUP g%d c%[1]d BLOCK 0 STREAMS s >\n", i, i%groups)
+	}
+	for entry := range 2 {
+		fmt.Fprintf(&script, "a: XADD s %d-1 f v\n", entry)
+		for i := range groups {
+			fmt.Fprintf(&script, `c%d< *1[*2["s", *1[*2["%d-1", *2["f", "v"]]]]]`+"\n", entry*groups+i, entry)
+		}
+	}
+	r := newRig(t)
+	r.talk(strings.TrimSpace(script.String()))
+	r.checkReplay()
+}
+
 // TestNobodyWaitsForWhatIsThere: whatever happens to keys and waiters, no client waits for data
 // that is there.
 func TestNobodyWaitsForWhatIsThere(t *testing.T) {

@@ -213,7 +213,7 @@ func durations() []time.Duration {
 func readDurations(v *view, out *values) {
 	bounds := durations()
 	v.eachCommand(func(name string, c *session.CommandStats) {
-		if c.Latency == nil {
+		if c.Latency.Total() == 0 {
 			return
 		}
 		atMost := make(map[float64]uint64, len(bounds))

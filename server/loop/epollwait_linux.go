@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -75,17 +76,26 @@ func (s *sleeper) wait(timeout int) (n int, err error) {
 	case s.watch != nil:
 		n, err = s.park(timeout)
 	default:
-		n, err = unix.EpollWait(s.fd, s.events, timeout)
+		n, err = s.sleep(timeout)
 	}
-	if errors.Is(err, unix.EINTR) {
+	if err != nil && errors.Is(err, unix.EINTR) {
 		err = nil
 	}
 	return max(n, 0), err
 }
 
+// sleep waits in the kernel.
+func (s *sleeper) sleep(timeout int) (int, error) {
+	n, _, errno := syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd), uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), uintptr(timeout), 0, 0)
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), nil
+}
+
 // look returns the number of events without waiting, so Go's scheduler need not know of the call.
 func (s *sleeper) look() (int, error) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd), uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
+	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd), uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}

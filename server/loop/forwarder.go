@@ -121,7 +121,7 @@ func (c *conn) forward(args [][]byte) {
 	r := c.forwarder
 	if r == nil {
 		r = &forwarder{c: c}
-		c.forwarder = r
+		c.forwarder, c.l.forwards = r, true
 		c.s.Shares = false // what it is sent may have to wait behind a reply from elsewhere
 	}
 	h := c.l.executor.Hop()

@@ -61,6 +61,7 @@ type Loop struct {
 	failures    int       // what the executor said of the log's failures
 
 	// Of cluster-forward.
+	forwards      bool                  // a client has had a command forwarded; until then the other fields are empty
 	upstreams     map[int]*upstreamConn // by descriptor
 	idleUpstreams []*upstreamConn       // those that nobody has, the one used last at the end
 	heard         []*upstreamConn       // have input
@@ -195,9 +196,10 @@ func (l *Loop) poll(timeout int) []event {
 // round is read, execute, commit, send.
 func (l *Loop) round(events []event) {
 	l.begin()
-	l.takeGrown()
-	l.ready = append(l.ready[:0], l.pending...)
-	l.pending = l.pending[:0]
+	if len(l.growing) > 0 {
+		l.takeGrown()
+	}
+	l.ready, l.pending = l.pending, l.ready[:0]
 	for _, c := range l.ready {
 		c.queued = true
 	}
@@ -205,7 +207,9 @@ func (l *Loop) round(events []event) {
 	if l.listen != nil {
 		l.listen.resume()
 	}
-	l.fillUpstreams()
+	if l.forwards {
+		l.fillUpstreams()
+	}
 	for done, looks := 0, 0; ; {
 		batch := l.ready[done:min(done+batchConns, len(l.ready))]
 		done += len(batch)
@@ -246,7 +250,9 @@ func (l *Loop) round(events []event) {
 		l.executor.Tick()
 	}
 	l.executor.EndBatch()
-	l.forwardRound()
+	if l.forwards {
+		l.forwardRound()
+	}
 	l.mailbox()
 	l.node.Stats.LoopCycles++
 	l.commit()
@@ -280,13 +286,11 @@ func (l *Loop) take(events []event) {
 // event notes what the poller said about one socket.
 func (l *Loop) event(ev *event) {
 	fd := int(ev.fd)
-	if l.listen != nil && l.listen.has(fd) {
-		l.listen.accept(fd)
-		return
-	}
 	c := l.conns.get(fd)
 	if c == nil {
-		if x := l.upstreams[fd]; x != nil {
+		if l.listen != nil && l.listen.has(fd) {
+			l.listen.accept(fd)
+		} else if x := l.upstreams[fd]; x != nil {
 			x.event(ev.events)
 		}
 		return
@@ -349,7 +353,10 @@ func (l *Loop) commit() {
 		}
 	}
 	l.dirty = l.dirty[:0]
-	if l.pump(); len(l.resumed) > 0 {
+	if l.forwards {
+		l.pump()
+	}
+	if len(l.resumed) > 0 {
 		l.Wake() // the mailbox was emptied before
 	}
 	l.checkSlow()
@@ -382,9 +389,13 @@ func (l *Loop) send() {
 	}
 	l.sending = l.sending[:0]
 	l.catchUp()
-	l.writeUpstreams()
+	if l.forwards {
+		l.writeUpstreams()
+	}
 	l.tellMessages()
-	l.goOn()
+	if len(l.going) > 0 {
+		l.goOn()
+	}
 }
 
 // drain sends what was answered, as far as clients take it in time, and closes every connection.

@@ -112,7 +112,10 @@ func (k *chunk) release(settled func(executor.Wait) (bool, error)) (refused resp
 		}
 		k.free = k.releasePoints[n].end
 	}
-	k.releasePoints = append(k.releasePoints[:0], k.releasePoints[n:]...)
+	left := k.releasePoints[n:]
+	if k.releasePoints = k.releasePoints[:0]; len(left) > 0 {
+		k.releasePoints = append(k.releasePoints, left...)
+	}
 	return refused
 }
 

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"os"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // System calls on non-blocking descriptors are made without telling Go's scheduler, because they
-// never take long.
+// never take long. They go through package syscall: the functions of package unix reach it by way
+// of two more calls, and after a switch of threads the processor mispredicts each return.
 
 // read calls read(2); n is 0 with an error.
 func read(fd int, p []byte) (n int, err error) { return call(unix.SYS_READ, fd, p, 0) }
@@ -29,7 +31,7 @@ func call(number uintptr, fd int, p []byte, flags uintptr) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	n, _, errno := unix.RawSyscall6(number, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0)
+	n, _, errno := syscall.RawSyscall6(number, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}

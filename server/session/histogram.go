@@ -9,7 +9,7 @@ import (
 // two. These are the buckets of an HdrHistogram (1 ns … 1 s, two digits), so that LATENCY HISTOGRAM and the percentiles of
 // INFO show the bounds that Redis shows.
 type Histogram struct {
-	counts [histogramBuckets]int64
+	counts *[histogramBuckets]int64 // nil while total is 0
 	total  int64
 }
 
@@ -38,6 +38,9 @@ func highestIn(i int) int64 {
 
 // Record counts n equal durations; longer than a second counts as a second.
 func (h *Histogram) Record(each time.Duration, n int) {
+	if h.counts == nil {
+		h.counts = new([histogramBuckets]int64)
+	}
 	h.counts[bucketOf(min(max(int64(each), 1), maxHistogramNS))] += int64(n)
 	h.total += int64(n)
 }
@@ -47,6 +50,9 @@ func (h *Histogram) Total() int64 { return h.total }
 
 // Percentile returns the duration, in nanoseconds, that p percent did not exceed.
 func (h *Histogram) Percentile(p float64) int64 {
+	if h.total == 0 {
+		return 0
+	}
 	want := max(int64(min(p, 100)/100*float64(h.total)+0.5), 1)
 	var sum int64
 	for i, n := range h.counts {
@@ -80,6 +86,9 @@ func (h *Histogram) Steps() (steps []HistogramStep) {
 // AtMost returns how many durations were at most as long as each bound, give or take a hundredth. The bounds ascend.
 func (h *Histogram) AtMost(bounds []time.Duration) []int64 {
 	counts := make([]int64, len(bounds))
+	if h.total == 0 {
+		return counts
+	}
 	sum, next := int64(0), 0
 	for i, bound := range bounds {
 		for last := bucketOf(min(int64(bound), maxHistogramNS)); next <= last; next++ {

@@ -40,9 +40,9 @@ type Stats struct {
 // CommandStats are the counters of one command.
 type CommandStats struct {
 	Calls, Nanos                 int64
+	Latency                      Histogram
 	Rejected, Failed             int64
 	SlowCount, SlowMS, SlowMaxMS int64
-	Latency                      *Histogram // nil as long as there is nothing in it
 }
 
 // maxErrorCodes bounds INFO errorstats.
@@ -64,9 +64,6 @@ func (s *Stats) Calls(id, n int, each time.Duration, failed bool) {
 		c.Failed += int64(n)
 	}
 	if s.settings.LatencyTracking() {
-		if c.Latency == nil {
-			c.Latency = new(Histogram)
-		}
 		c.Latency.Record(each, n)
 	}
 }

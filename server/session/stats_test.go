@@ -24,7 +24,7 @@ func TestStatsPerCommand(t *testing.T) {
 	}
 	set(t, n, "latency-tracking", "no")
 	st.Calls(4, 1, time.Microsecond, false)
-	if st.Command(4).Latency != nil {
+	if c := st.Command(4); c.Latency.Total() != 0 {
 		t.Error("a histogram although latency-tracking is off")
 	}
 	st.Memory(10)

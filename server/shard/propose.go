@@ -153,7 +153,7 @@ func (s *Shard) Commit() error {
 		s.addCheck()
 	}
 	_, err := s.journal.Append(s.frame)
-	if errors.Is(err, journal.ErrTooLarge) {
+	if err != nil && errors.Is(err, journal.ErrTooLarge) {
 		// The frame's ops are applied already. Without the frame, log and state would differ.
 		panic("shard: a frame larger than the log takes")
 	}
