@@ -13,11 +13,11 @@ import (
 
 // sleeper waits for an epoll descriptor, or until it is woken.
 //
-// On a single server the loop sleeps in the kernel, because hardly any other goroutine runs. On a
-// node of a cluster a command passes through a dozen goroutines. There the loop parks like any
-// other goroutine, and Go wakes it when a connection is ready. So one thread can carry a command
-// all the way. A loop with a thread of its own would have to be woken by another thread, and would
-// have to wake other threads in turn.
+// On a busy single server the loop sleeps in the kernel, because hardly any other goroutine runs;
+// see lull for one that is not busy. On a node of a cluster a command passes through a dozen
+// goroutines. There the loop parks like any other goroutine, and Go wakes it when a connection is
+// ready. So one thread can carry a command all the way. A loop with a thread of its own would have
+// to be woken by another thread, and would have to wake other threads in turn.
 type sleeper struct {
 	fd     int
 	events []unix.EpollEvent
@@ -25,6 +25,7 @@ type sleeper struct {
 	woken  atomic.Bool // wake was called, and the loop has not noticed yet
 
 	wakefd int      // on a single server: an eventfd, which fd watches too
+	lull   lull     // on a single server
 	watch  *fdWatch // on a node of a cluster: watches fd; else nil
 }
 
@@ -46,6 +47,7 @@ func (s *sleeper) close() {
 		s.watch.close()
 		return
 	}
+	s.lull.end()
 	_ = unix.Close(s.wakefd)
 }
 
@@ -76,7 +78,7 @@ func (s *sleeper) wait(timeout int) (n int, err error) {
 	case s.watch != nil:
 		n, err = s.park(timeout)
 	default:
-		n, err = s.sleep(timeout)
+		n, err = s.rest(timeout)
 	}
 	if err != nil && errors.Is(err, unix.EINTR) {
 		err = nil

@@ -1,9 +1,12 @@
 package loop
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"sync/atomic"
+	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,20 +19,33 @@ type fdWatch struct {
 	bell chan struct{} // receives a value when the descriptor becomes ready
 }
 
-// watchFD watches a duplicate of fd, because closing an os.File closes its descriptor.
-func watchFD(fd int) (*fdWatch, error) {
+// pollable gives Go's poller a duplicate of fd, because closing an os.File closes its descriptor.
+func pollable(fd int) (file *os.File, raw syscall.RawConn, err error) {
 	own, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
-		return nil, fmt.Errorf("duplicate a descriptor: %w", err)
+		return nil, nil, fmt.Errorf("duplicate a descriptor: %w", err)
 	}
-	if err := unix.SetNonblock(own, true); err != nil { // Go's poller refuses blocking descriptors
-		return nil, err
+	err = unix.SetNonblock(own, true) // Go's poller refuses blocking descriptors
+	file = os.NewFile(uintptr(own), "epoll")
+	if err == nil {
+		err = file.SetDeadline(time.Time{}) // fails if the poller has not taken the descriptor
 	}
-	w := &fdWatch{file: os.NewFile(uintptr(own), "epoll"), bell: make(chan struct{}, 1)}
-	raw, err := w.file.SyscallConn()
+	if err == nil {
+		raw, err = file.SyscallConn()
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return file, raw, nil
+}
+
+// watchFD begins to watch fd.
+func watchFD(fd int) (*fdWatch, error) {
+	file, raw, err := pollable(fd)
 	if err != nil {
 		return nil, err
 	}
+	w := &fdWatch{file: file, bell: make(chan struct{}, 1)}
 	go func() {
 		// Read calls the function at once, and again whenever something new has come. Calling Read
 		// anew for each event would require polling the descriptor each time, because Read forgets

@@ -21,6 +21,9 @@ const (
 // runningLoops counts the loops of all servers in the process.
 var runningLoops atomic.Int32
 
+// spareProcessor reports whether Go has a processor besides those that the loops may occupy.
+func spareProcessor() bool { return int(runningLoops.Load()) < runtime.GOMAXPROCS(0) }
+
 // goyield is runtime.Gosched for the goroutines of this processor alone. Unlike Gosched it wakes no
 // other thread, and the caller does not move to one. Go keeps it for programs that link to it
 // (go.dev/issue/67401).
@@ -38,7 +41,7 @@ type yielder struct {
 func (y *yielder) yield(now time.Time) {
 	switch since := now.Sub(y.last); {
 	case since < yieldEvery:
-	case !y.clustered && int(runningLoops.Load()) < runtime.GOMAXPROCS(0):
+	case !y.clustered && spareProcessor():
 		y.last = now
 		goyield()
 	case since >= giveWayEvery:

@@ -1,0 +1,43 @@
+package loop
+
+import (
+	"runtime"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// A loop waits in Go's poller after a pause, and in the kernel again once events come densely. It
+// misses no event, wake-up or timeout either way.
+func TestLull(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(runningLoops.Load()) + 2))
+	p, err := newEpoll(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.free()
+	r := &pollerRig{t: t, p: p}
+	r.ours, r.theirs = socketPair(t)
+	defer func() { _, _ = unix.Close(r.ours), unix.Close(r.theirs) }()
+	if err := p.add(r.ours, readable); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		if r.quiet(); p.sleeper.lull.file == nil {
+			t.Fatal("no lull after a long sleep")
+		}
+		r.quiet()
+		go p.wake()
+		if events, err := p.wait(-1); len(events) > 0 || err != nil {
+			t.Fatalf("after wake: %v, %v", events, err)
+		}
+		for n := 0; p.sleeper.lull.file != nil; n++ {
+			if n == 100*lullWaits {
+				t.Fatal("the lull does not end")
+			}
+			go func() { _, _ = send(r.theirs, []byte("x")) }()
+			r.told()
+			r.read(r.ours, 1)
+		}
+	}
+}
