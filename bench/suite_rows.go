@@ -125,6 +125,7 @@ func deliveries() []Row {
 		load("drain of a group, COUNT 10", ratios(2.2, 0), Spec{Load: "drain", Count: 10}),
 		load("blocked consumer, 1,000 entries/s", []Bar{{Metric: latency50(), AtLeast: 1.11}, {Metric: latency99(), AtLeast: 1}, {Metric: cpu(), AtLeast: 1.05}},
 			Spec{Load: "e2e", Rate: 1000}),
+		load("blocked consumer, 50 entries/s", []Bar{{Metric: cpu(), AtLeast: 1}}, Spec{Load: "e2e", Rate: 50}),
 	}
 	rows[0].Short = true
 	return rows

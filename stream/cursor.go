@@ -51,21 +51,26 @@ type place struct {
 }
 
 // Scan walks the entries from start to end, both included, upwards.
-func (s *Stream) Scan(start, end ID) Cursor {
-	c := Cursor{s: s, bound: end}
+func (s *Stream) Scan(start, end ID) (c Cursor) {
+	c.Start(s, start, end)
+	return c
+}
+
+// Start makes a new cursor what Scan returns, without copying its half kilobyte.
+func (c *Cursor) Start(s *Stream, start, end ID) {
+	c.s, c.bound = s, end
 	if s.length == 0 || end.Less(start) || s.lastLive.Less(start) {
-		return c
+		return
 	}
 	if !s.first.Less(start) {
 		c.b = s.oldest()
 		c.next, c.id = c.b.begin()
-		return c
+		return
 	}
 	if c.b = s.floor(start); c.b == nil {
 		c.b = s.oldest()
 	}
 	c.next, c.id = c.b.seekLive(start)
-	return c
 }
 
 // ScanReverse walks the entries from end to start, both included, downwards.

@@ -64,35 +64,41 @@ func (a ID) Append(b []byte) []byte {
 
 // AppendRESP appends the canonical form as a RESP bulk string.
 func (a ID) AppendRESP(b []byte) []byte {
-	var text IDText
-	return text.AppendRESP(b, a)
+	b = slices.Grow(b, maxIDReply+wordSlack)
+	return b[:len(b)+a.putRESP(b[len(b):cap(b)])]
 }
 
-// IDText writes ids of which neighbours mostly have the same MS: it keeps that part.
+// putRESP writes what AppendRESP appends into buf, which has wordSlack bytes more than that takes,
+// and returns the bytes used.
+func (a ID) putRESP(buf []byte) int {
+	p := putHead(buf, '$', digits(a.MS)+1+digits(a.Seq))
+	p += putDecimal(buf[p:], a.MS)
+	buf[p] = '-'
+	p += 1 + putDecimal(buf[p+1:], a.Seq)
+	buf[p], buf[p+1] = '\r', '\n'
+	return p + 2
+}
+
+// IDText writes ids that mostly follow each other. It keeps the text of ten ids that differ only in
+// their last digit.
 type IDText struct {
-	ms   uint64
-	size int // of text in use; 0: nothing is kept yet
-	text [24]byte
+	first ID  // of the ten
+	size  int // of text in use; 0: nothing is kept yet
+	text  [maxIDReply + wordSlack]byte
 }
 
 // AppendRESP is ID.AppendRESP.
 func (t *IDText) AppendRESP(b []byte, a ID) []byte {
-	if a.MS != t.ms || t.size == 0 {
-		var text [maxIntText + wordSlack]byte
-		t.ms, t.size = a.MS, putDecimal(text[:], a.MS)
-		copy(t.text[:], text[:t.size])
-		t.text[t.size] = '-'
-		t.size++
+	last := a.Seq - t.first.Seq
+	if a.MS != t.first.MS || a.Seq < t.first.Seq || last > 9 || t.size == 0 {
+		last = a.Seq % 10
+		t.first, t.size = ID{a.MS, a.Seq - last}, a.putRESP(t.text[:])
 	}
-	size := t.size + digits(a.Seq)
-	b = slices.Grow(b, bulkSize(size)+len(t.text))
-	buf := b[len(b):cap(b)]
-	p := putHead(buf, '$', size)
-	*(*[len(t.text)]byte)(buf[p:]) = t.text
-	p += t.size
-	p += putDecimal(buf[p:], a.Seq)
-	buf[p], buf[p+1] = '\r', '\n'
-	return b[:len(b)+p+2]
+	b = slices.Grow(b, maxIDReply)
+	buf := (*[maxIDReply]byte)(b[len(b):cap(b)])
+	*buf = [maxIDReply]byte(t.text[:])
+	buf[t.size-3] = '0' + byte(last)
+	return b[:len(b)+t.size]
 }
 
 func (a ID) String() string { return string(a.Append(nil)) }

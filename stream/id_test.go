@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 )
@@ -19,8 +20,11 @@ func TestIDText(t *testing.T) {
 		default:
 			id.Seq += rand.Uint64N(12)
 		}
-		if got, want := text.AppendRESP([]byte("x"), id), id.AppendRESP([]byte("x")); !bytes.Equal(got, want) {
-			t.Fatalf("got %q, want %q", got, want)
+		want := fmt.Appendf(nil, "x$%d\r\n%s\r\n", len(id.String()), id)
+		for _, got := range [][]byte{text.AppendRESP([]byte("x"), id), id.AppendRESP([]byte("x"))} {
+			if !bytes.Equal(got, want) {
+				t.Fatalf("got %q, want %q", got, want)
+			}
 		}
 	}
 }

@@ -144,7 +144,8 @@ func entrySize(fields [][]byte) (size, packed int, ok bool) {
 		size += len(fields[i]) + len(fields[i+1])
 		packed += len(fields[i+1]) + maxValueHead
 	}
-	return size, packed, size <= maxNodeBytes && packed+formSize(fields) <= maxPacked
+	small := size+len(fields) < 1<<20 // far below both limits
+	return size, packed, small || size <= maxNodeBytes && packed+formSize(fields) <= maxPacked
 }
 
 // AppendPacked is Append for an entry that may have been packed of the same fields, nil if not.

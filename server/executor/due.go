@@ -31,8 +31,8 @@ func (ex *Executor) nextDue(now time.Time, wait time.Duration) time.Duration {
 		if sh.Machine.RollingOut() {
 			wait = min(wait, ex.nextRollOut-ex.age)
 		}
-		if !sh.Machine.AnyStreamDue(now.UnixMilli() + wait.Milliseconds() + 1) { // does not visit every database
-			continue
+		if !sh.Machine.AnyStreamDue(now.UnixMilli() + wait.Milliseconds() + 1) {
+			continue // NextStreamDue would visit every database
 		}
 		if due, _ := sh.Machine.NextStreamDue(); due < now.Add(wait).UnixMilli()+1 && sh.TimeCounts() {
 			wait = min(wait, time.UnixMilli(due).Sub(now))

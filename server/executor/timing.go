@@ -135,7 +135,7 @@ func (ex *Executor) runTimed(c *call, cost int) Outcome {
 // them. So only some executions of a quick command are timed, and stand for the next ones.
 const (
 	sampleEvery   = 8
-	longestSample = 50 * time.Microsecond // a longer execution is an exception, and stands for no other
+	longestSample = 50 * time.Microsecond // a longer execution stands for no other
 )
 
 // sample is the last measurement of a command in a script.

@@ -61,7 +61,7 @@ type Loop struct {
 	failures    int       // what the executor said of the log's failures
 
 	// Of cluster-forward.
-	forwards      bool                  // a client has had a command forwarded; until then the other fields are empty
+	forwards      bool                  // a command was forwarded; else all below are empty
 	upstreams     map[int]*upstreamConn // by descriptor
 	idleUpstreams []*upstreamConn       // those that nobody has, the one used last at the end
 	heard         []*upstreamConn       // have input

@@ -9,23 +9,38 @@ import (
 
 // Go takes the processor from a thread that has slept in the kernel for 10 ms. When that thread
 // comes back, Go's watcher thread wakes some sixty times in a row. At 80 commands a second this
-// would take eight times the CPU of the commands. So after one long sleep a loop waits in Go's
-// network poller, where the watcher sleeps on. Such a wait costs more than a sleep in the kernel,
-// so the loop goes back there when commands come densely again.
+// would take fifteen times the CPU of the commands. So after one long sleep a loop waits in Go's
+// network poller, which does not wake the watcher. Such a wait costs more than a sleep in the
+// kernel, so the loop goes back there when commands come densely again.
 const (
 	// longSleep is the shortest sleep that begins or prolongs a lull.
 	longSleep = 8 * time.Millisecond
-	// lullWaits is how many shorter sleeps in a row end a lull. Their extra cost is about that of the
-	// watcher's wakes at the end of one lull and the beginning of the next.
-	lullWaits = 128
+	// lullEvents is how many events without a long sleep end a lull. Their extra cost is about that
+	// of the watcher's wakes after a sleep in the kernel.
+	lullEvents = 128
+	// watchEvery bounds the watcher's sleep, which lasts until Go's next timer. Without the watcher,
+	// a long round could keep other goroutines and new timers waiting, such as that of a script.
+	watchEvery = 100 * time.Millisecond
 )
 
 // lull is a time with pauses between commands.
 type lull struct {
 	file *os.File // a duplicate of the epoll descriptor, in Go's poller; nil: there is no lull
 	raw  syscall.RawConn
-	left int // short sleeps until the lull ends
+	left int // events until the lull ends
 }
+
+// begin gives the descriptor fd to Go's poller. If that fails, as it does when the process has no
+// descriptor to spare, the loop goes on sleeping in the kernel.
+func (l *lull) begin(fd int) {
+	if file, raw, err := pollable(fd); err == nil {
+		l.file, l.raw = file, raw
+		l.remind()
+	}
+}
+
+// remind sets the timer that bounds the watcher's sleep.
+func (l *lull) remind() { _ = l.file.SetReadDeadline(time.Now().Add(watchEvery)) }
 
 // end takes the descriptor out of Go's poller, which would otherwise wake a thread for each event.
 func (l *lull) end() {
@@ -38,7 +53,7 @@ func (l *lull) end() {
 // rest is wait on a single server.
 func (s *sleeper) rest(timeout int) (n int, err error) {
 	l, began := &s.lull, time.Since(started)
-	if l.file == nil {
+	if l.file == nil || timeout > 0 && int64(timeout) < watchEvery.Milliseconds() {
 		n, err = s.sleep(timeout)
 	} else {
 		n, err = s.doze(timeout)
@@ -46,16 +61,15 @@ func (s *sleeper) rest(timeout int) (n int, err error) {
 	switch {
 	case time.Since(started)-began >= longSleep:
 		if l.file == nil {
-			// Without a descriptor to spare, the loop goes on sleeping in the kernel.
-			l.file, l.raw, _ = pollable(s.fd)
+			l.begin(s.fd)
 		}
-		l.left = lullWaits
+		l.left = lullEvents
 	case l.file != nil:
-		if l.left--; l.left > 0 {
+		if l.left -= n; l.left > 0 {
 			break
 		}
 		// Without an idle processor, Go takes the loop's even during short sleeps.
-		if l.left = lullWaits; spareProcessor() {
+		if l.left = lullEvents; spareProcessor() {
 			l.end()
 		}
 	}
@@ -65,18 +79,21 @@ func (s *sleeper) rest(timeout int) (n int, err error) {
 // started lets rest read only the monotonic clock.
 var started = time.Now()
 
-// doze waits in Go's poller.
+// doze waits in Go's poller. With a timeout it may return early.
 func (s *sleeper) doze(timeout int) (n int, err error) {
-	if file := s.lull.file; timeout > 0 {
-		_ = file.SetReadDeadline(time.Now().Add(time.Duration(timeout) * time.Millisecond))
-		defer func() { _ = file.SetReadDeadline(time.Time{}) }()
+	for {
+		failed := s.lull.raw.Read(func(uintptr) bool {
+			n, err = s.look()
+			return n > 0 || err != nil
+		})
+		if failed == nil {
+			return n, err
+		}
+		if !errors.Is(failed, os.ErrDeadlineExceeded) {
+			return 0, failed
+		}
+		if s.lull.remind(); timeout > 0 {
+			return 0, nil
+		}
 	}
-	failed := s.lull.raw.Read(func(uintptr) bool {
-		n, err = s.look()
-		return n > 0 || err != nil
-	})
-	if failed != nil && !errors.Is(failed, os.ErrDeadlineExceeded) {
-		return 0, failed
-	}
-	return n, err
 }

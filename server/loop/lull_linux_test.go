@@ -3,6 +3,7 @@ package loop
 import (
 	"runtime"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -26,13 +27,15 @@ func TestLull(t *testing.T) {
 		if r.quiet(); p.sleeper.lull.file == nil {
 			t.Fatal("no lull after a long sleep")
 		}
-		r.quiet()
-		go p.wake()
+		if events, err := p.wait(150); len(events) > 0 || err != nil {
+			t.Fatalf("after a timeout: %v, %v", events, err)
+		}
+		time.AfterFunc(2*watchEvery, p.wake)
 		if events, err := p.wait(-1); len(events) > 0 || err != nil {
 			t.Fatalf("after wake: %v, %v", events, err)
 		}
 		for n := 0; p.sleeper.lull.file != nil; n++ {
-			if n == 100*lullWaits {
+			if n == 100*lullEvents {
 				t.Fatal("the lull does not end")
 			}
 			go func() { _, _ = send(r.theirs, []byte("x")) }()

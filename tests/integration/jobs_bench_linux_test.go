@@ -69,7 +69,9 @@ func BenchmarkJobs(b *testing.B) {
 			}
 			c := bench.Summarize(results)
 			for i, m := range c.Medians {
-				b.Logf("%-14s %6.0f jobs/s, %4.0f µs of CPU for each", programs[i].Name, m.OpsPerSec, m.CPUMicros)
+				alone := bench.Summarize([][]bench.Result{results[0], results[i]}).Ratios
+				b.Logf("%-14s %6.0f jobs/s, %4.0f µs of CPU for each; ours against it: %.2f and %.2f",
+					programs[i].Name, m.OpsPerSec, m.CPUMicros, alone.Throughput.Median, alone.CPU.Median)
 			}
 			for _, ratio := range []struct {
 				of string

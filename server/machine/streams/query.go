@@ -39,7 +39,7 @@ func queryXRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if op.Flags&machine.RangeReverse != 0 {
 		c = o.Stream.ScanReverse(op.IDs[0], op.IDs[1])
 	} else {
-		c = o.Stream.Scan(op.IDs[0], op.IDs[1])
+		c.Start(o.Stream, op.IDs[0], op.IDs[1])
 	}
 	appendEntries(w, &c, count)
 	return 0
@@ -74,10 +74,12 @@ func queryXRead(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		if !room.nextKey() {
 			break
 		}
-		c, ok := unreadFrom(m, op, i)
-		if !ok {
+		s, from := unreadFrom(m, op, i)
+		if s == nil {
 			continue
 		}
+		var c stream.Cursor
+		c.Start(s, from, s.LastEntryID())
 		before := w.Len()
 		head, n := beginKey(w, key, room.left()), 0
 		for room.more() && c.Next() && room.admitEntry(&c, 0) {
@@ -116,24 +118,22 @@ func checkXRead(m *machine.Machine, op *machine.Op) error {
 	return op.Err
 }
 
-// unreadFrom returns a cursor before what XREAD has to answer for key i of op; false: nothing.
-func unreadFrom(m *machine.Machine, op *machine.Op, i int) (stream.Cursor, bool) {
+// unreadFrom returns the stream at key i of op, and the id from which XREAD has to answer. The
+// stream is nil if there is nothing to answer.
+func unreadFrom(m *machine.Machine, op *machine.Op, i int) (s *stream.Stream, from stream.ID) {
 	o, err := lookupStream(m, op.DB, op.Args[i])
 	if err != nil || o == nil || o.Stream.Len() == 0 {
-		return stream.Cursor{}, false
+		return nil, from
 	}
 	last, after := o.Stream.LastEntryID(), op.IDs[i]
-	switch markOf(op, i) {
-	case '$':
-		return stream.Cursor{}, false
-	case '+':
-		return o.Stream.Scan(last, last), true
+	switch mark := markOf(op, i); {
+	case mark == '+':
+		return o.Stream, last
+	case mark == '$' || !after.Less(last):
+		return nil, from
 	}
-	if !after.Less(last) {
-		return stream.Cursor{}, false
-	}
-	from, _ := after.Next()
-	return o.Stream.Scan(from, last), true
+	from, _ = after.Next()
+	return o.Stream, from
 }
 
 // markOf returns the mark that stands for the id of key i, or 0.

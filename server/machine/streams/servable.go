@@ -26,8 +26,8 @@ func readable(m *machine.Machine, op *machine.Op, i int) bool {
 	if _, err := lookupStream(m, op.DB, op.Args[i]); err != nil {
 		return true
 	}
-	_, ok := unreadFrom(m, op, i)
-	return ok
+	s, _ := unreadFrom(m, op, i)
+	return s != nil
 }
 
 // deliverable tells whether XREADGROUP has an answer for key i of op.
