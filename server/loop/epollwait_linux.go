@@ -73,7 +73,7 @@ func (s *sleeper) heard() {
 // wait returns the number of events. It waits timeout ms at most, or for ever if that is -1.
 func (s *sleeper) wait(timeout int) (n int, err error) {
 	switch {
-	case timeout == 0:
+	case timeout == 0 && s.lull.file == nil:
 		n, err = s.look()
 	case s.watch != nil:
 		n, err = s.park(timeout)

@@ -21,6 +21,8 @@ const (
 	// watchEvery bounds the watcher's sleep, which lasts until Go's next timer. Without the watcher,
 	// a long round could keep other goroutines and new timers waiting, such as that of a script.
 	watchEvery = 100 * time.Millisecond
+	// watchSpared is watchEvery if Go has an idle processor, which runs new timers itself.
+	watchSpared = 500 * time.Millisecond
 )
 
 // lull is a time with pauses between commands.
@@ -40,7 +42,13 @@ func (l *lull) begin(fd int) {
 }
 
 // remind sets the timer that bounds the watcher's sleep.
-func (l *lull) remind() { _ = l.file.SetReadDeadline(time.Now().Add(watchEvery)) }
+func (l *lull) remind() {
+	in := watchEvery
+	if spareProcessor() {
+		in = watchSpared
+	}
+	_ = l.file.SetReadDeadline(time.Now().Add(in))
+}
 
 // end takes the descriptor out of Go's poller, which would otherwise wake a thread for each event.
 func (l *lull) end() {
@@ -53,8 +61,8 @@ func (l *lull) end() {
 // rest is wait on a single server.
 func (s *sleeper) rest(timeout int) (n int, err error) {
 	l, began := &s.lull, time.Since(started)
-	if l.file == nil || timeout > 0 && int64(timeout) < watchEvery.Milliseconds() {
-		n, err = s.sleep(timeout)
+	if l.file == nil || timeout >= 0 && int64(timeout) < watchSpared.Milliseconds() {
+		n, err = s.sleep(timeout) // with the timeout 0 the loop has work, and this wakes the watcher
 	} else {
 		n, err = s.doze(timeout)
 	}

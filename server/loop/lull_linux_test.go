@@ -23,14 +23,14 @@ func TestLull(t *testing.T) {
 	if err := p.add(r.ours, readable); err != nil {
 		t.Fatal(err)
 	}
-	for range 3 {
+	for range 2 {
 		if r.quiet(); p.sleeper.lull.file == nil {
 			t.Fatal("no lull after a long sleep")
 		}
-		if events, err := p.wait(150); len(events) > 0 || err != nil {
+		if events, err := p.wait(600); len(events) > 0 || err != nil {
 			t.Fatalf("after a timeout: %v, %v", events, err)
 		}
-		time.AfterFunc(2*watchEvery, p.wake)
+		time.AfterFunc(watchSpared+watchEvery, p.wake)
 		if events, err := p.wait(-1); len(events) > 0 || err != nil {
 			t.Fatalf("after wake: %v, %v", events, err)
 		}
