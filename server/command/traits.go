@@ -36,6 +36,8 @@ const (
 	Selects
 	// KeepsCaching means that CLIENT CACHING stays in force for the next command.
 	KeepsCaching
+	// Quick: the command is as quick as those with the flag Fast, which Redis does not give it.
+	Quick
 )
 
 // Has reports whether t includes all traits in all.

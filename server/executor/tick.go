@@ -29,7 +29,7 @@ type ticks struct {
 // NextTick returns how long the loop may sleep: until the next deadline of a waiter or the next
 // tick. wait counts from now, the last reading of the clock. The caller holds the lock.
 func (ex *Executor) NextTick() (now time.Time, wait time.Duration) {
-	now = ex.batchStart.Add(ex.lastMono)
+	now = ex.Now()
 	wait = min(ex.ticks.next.Sub(now), ex.ticks.in) // not above ticks.in, if the clock was set back
 	if len(ex.parked.due) > 0 {
 		wait = min(wait, ex.parked.due[0].due-ex.age)

@@ -90,7 +90,7 @@ func (ex *Executor) charge(took time.Duration) {
 
 // quick reports whether a command is sure to end soon. cost is the costBytes of its arguments.
 func quick(spec *command.Spec, args [][]byte, cost int) bool {
-	return spec.Flags&command.Fast != 0 && len(args) <= quickArgs && cost <= quickBytes
+	return (spec.Flags&command.Fast != 0 || spec.Traits.Has(command.Quick)) && len(args) <= quickArgs && cost <= quickBytes
 }
 
 // wasQuick reports whether a quick command did little work, so that it can share a reading of the
@@ -235,5 +235,5 @@ func (ex *Executor) slow(spec *command.Spec, took time.Duration) bool {
 	return true
 }
 
-// Now returns when the current or last batch began.
-func (ex *Executor) Now() time.Time { return ex.batchStart }
+// Now returns the last reading of the clock.
+func (ex *Executor) Now() time.Time { return ex.batchStart.Add(ex.lastMono) }

@@ -26,6 +26,9 @@ func (l *Loop) lateAfter() time.Duration { return l.patience() + leastPatience }
 // begin records when a round began.
 func (l *Loop) begin() {
 	now := time.Now()
+	if now.Sub(l.now) >= longSleep {
+		l.poller.paused()
+	}
 	l.away = now.Sub(l.began) > awayFor
 	l.began = now
 }

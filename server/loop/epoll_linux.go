@@ -66,6 +66,8 @@ func (p *epoll) wait(timeout int) ([]event, error) {
 
 func (p *epoll) emptied() { p.sleeper.emptied() }
 
+func (p *epoll) paused() { p.sleeper.paused() }
+
 func (p *epoll) wake() { p.sleeper.wake() }
 
 func (p *epoll) alarm(now time.Time, wait time.Duration) { p.timer.at(now, wait) }

@@ -73,12 +73,14 @@ func (s *sleeper) heard() {
 // wait returns the number of events. It waits timeout ms at most, or for ever if that is -1.
 func (s *sleeper) wait(timeout int) (n int, err error) {
 	switch {
-	case timeout == 0 && s.lull.file == nil:
+	case s.lull.file != nil:
+		n, err = s.rest(timeout)
+	case timeout == 0:
 		n, err = s.look()
 	case s.watch != nil:
 		n, err = s.park(timeout)
 	default:
-		n, err = s.rest(timeout)
+		n, err = s.sleep(timeout)
 	}
 	if err != nil && errors.Is(err, unix.EINTR) {
 		err = nil

@@ -55,7 +55,7 @@ type Loop struct {
 	slow        []*conn // have more output waiting than their soft limit, or a reply that goes on
 	slowChecked time.Time
 	toldHTTP    time.Time
-	now         time.Time // when the last batch began
+	now         time.Time // when the last command ended
 	began       time.Time // the round under way
 	away        bool      // nobody had looked at the sockets for a while before it
 	failures    int       // what the executor said of the log's failures

@@ -13,8 +13,6 @@ import (
 // network poller, which does not wake the watcher. Such a wait costs more than a sleep in the
 // kernel, so the loop goes back there when commands come densely again.
 const (
-	// longSleep is the shortest sleep that begins or prolongs a lull.
-	longSleep = 8 * time.Millisecond
 	// lullEvents is how many events without a long sleep end a lull. Their extra cost is about that
 	// of the watcher's wakes after a sleep in the kernel.
 	lullEvents = 128
@@ -58,34 +56,31 @@ func (l *lull) end() {
 	*l = lull{}
 }
 
-// rest is wait on a single server.
+// paused begins a lull on a single server, or prolongs it.
+func (s *sleeper) paused() {
+	if s.watch == nil && s.lull.file == nil {
+		s.lull.begin(s.fd)
+	}
+	s.lull.left = lullEvents
+}
+
+// rest is wait during a lull.
 func (s *sleeper) rest(timeout int) (n int, err error) {
-	l, began := &s.lull, time.Since(started)
-	if l.file == nil || timeout >= 0 && int64(timeout) < watchSpared.Milliseconds() {
+	if timeout >= 0 && int64(timeout) < watchSpared.Milliseconds() {
 		n, err = s.sleep(timeout) // with the timeout 0 the loop has work, and this wakes the watcher
 	} else {
 		n, err = s.doze(timeout)
 	}
-	switch {
-	case time.Since(started)-began >= longSleep:
-		if l.file == nil {
-			l.begin(s.fd)
-		}
-		l.left = lullEvents
-	case l.file != nil:
-		if l.left -= n; l.left > 0 {
-			break
-		}
-		// Without an idle processor, Go takes the loop's even during short sleeps.
-		if l.left = lullEvents; spareProcessor() {
-			l.end()
-		}
+	l := &s.lull
+	if l.left -= n; l.left > 0 {
+		return n, err
+	}
+	// Without an idle processor, Go takes the loop's even during short sleeps.
+	if l.left = lullEvents; spareProcessor() {
+		l.end()
 	}
 	return n, err
 }
-
-// started lets rest read only the monotonic clock.
-var started = time.Now()
 
 // doze waits in Go's poller. With a timeout it may return early.
 func (s *sleeper) doze(timeout int) (n int, err error) {

@@ -24,9 +24,10 @@ func TestLull(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if r.quiet(); p.sleeper.lull.file == nil {
-			t.Fatal("no lull after a long sleep")
+		if p.paused(); p.sleeper.lull.file == nil {
+			t.Fatal("no lull after a pause")
 		}
+		r.quiet()
 		if events, err := p.wait(600); len(events) > 0 || err != nil {
 			t.Fatalf("after a timeout: %v, %v", events, err)
 		}
@@ -35,7 +36,7 @@ func TestLull(t *testing.T) {
 			t.Fatalf("after wake: %v, %v", events, err)
 		}
 		for n := 0; p.sleeper.lull.file != nil; n++ {
-			if n == 100*lullEvents {
+			if n > lullEvents {
 				t.Fatal("the lull does not end")
 			}
 			go func() { _, _ = send(r.theirs, []byte("x")) }()

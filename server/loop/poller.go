@@ -21,6 +21,9 @@ type poller interface {
 	// emptied may be called after all input was read from a socket that had no other event. The
 	// call is only an optimization.
 	emptied()
+	// paused may be called after a wait that took at least longSleep. The call is only an
+	// optimization.
+	paused()
 	// wake ends the present wait, or the next one. It may be called from any goroutine.
 	wake()
 	// alarm makes a wait end after the given time at the latest.
@@ -43,3 +46,6 @@ const (
 	hungUp    = 0x10   // the connection has ended in both directions
 	halfEnded = 0x2000 // the other side sends no more
 )
+
+// longSleep is the shortest wait that counts as a pause between commands.
+const longSleep = 8 * time.Millisecond

@@ -150,6 +150,8 @@ func (p *portable) ring() {
 
 func (*portable) emptied() {}
 
+func (*portable) paused() {}
+
 func (p *portable) wake() {
 	if p.woken.CompareAndSwap(false, true) {
 		p.ring()
