@@ -82,15 +82,15 @@ func moveRows() []Spec {
 	const many = " [<COUNT count | EXACTLY exactly> <OBO | BULK>]"
 	const linear = "O(N) for N elements"
 	rows := []Spec{
-		{Name: "lmove", Arity: 5, Traits: Quick, Since: "6.2.0", Args: ends, Parse: parseLMove,
+		{Name: "lmove", Arity: 5, Since: "6.2.0", Args: ends, Parse: parseLMove,
 			Summary: "Moves an element from an end of one list to an end of another."},
-		{Name: "rpoplpush", Arity: 3, Traits: Quick, Since: "1.2.0", Args: "source destination", Parse: parseRPopLPush,
+		{Name: "rpoplpush", Arity: 3, Since: "1.2.0", Args: "source destination", Parse: parseRPopLPush,
 			Summary: "Does what LMOVE with RIGHT LEFT does."},
 		{Name: "lmovem", Arity: -5, Since: "8.10.0", Args: ends + many, Complexity: linear, Parse: parseLMoveM,
 			Summary: "Moves several elements from an end of one list to an end of another."},
-		{Name: "blmove", Arity: 6, Flags: Blocking, Traits: Quick, Since: "6.2.0", Args: ends + " timeout", Parse: parseBLMove,
+		{Name: "blmove", Arity: 6, Flags: Blocking, Since: "6.2.0", Args: ends + " timeout", Parse: parseBLMove,
 			Summary: "Does what LMOVE does, and waits while the source is empty."},
-		{Name: "brpoplpush", Arity: 4, Flags: Blocking, Traits: Quick, Since: "2.2.0", Args: "source destination timeout", Parse: parseBRPopLPush,
+		{Name: "brpoplpush", Arity: 4, Flags: Blocking, Since: "2.2.0", Args: "source destination timeout", Parse: parseBRPopLPush,
 			Summary: "Does what RPOPLPUSH does, and waits while the source is empty."},
 		{Name: "blmovem", Arity: -6, Flags: Blocking, Since: "8.10.0", Args: ends + " timeout" + many, Complexity: linear, Parse: parseBLMoveM,
 			Summary: "Does what LMOVEM does, and waits while it would move nothing."},

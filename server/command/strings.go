@@ -23,7 +23,7 @@ const multiShard = "request_policy:multi_shard"
 // stringRows are the commands on strings.
 func stringRows() []Spec {
 	rows := []Spec{
-		{Name: "set", Arity: -3, Flags: Write | DenyOOM, Traits: Quick, Since: "1.0.0",
+		{Name: "set", Arity: -3, Flags: Write | DenyOOM, Since: "1.0.0",
 			Keys:    noted(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyVariable), "GET reads the old value, too."),
 			Args:    "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 			Summary: "Sets a string; what the key held, and its deadline, are gone without KEEPTTL.",

@@ -36,7 +36,8 @@ const (
 	Selects
 	// KeepsCaching means that CLIENT CACHING stays in force for the next command.
 	KeepsCaching
-	// Quick: the command is as quick as those with the flag Fast, which Redis does not give it.
+	// Quick means that the command is timed like one with the flag Fast, which Redis does not give
+	// it. The slow log may miss such a command, so its time must not grow with the size of a value.
 	Quick
 )
 
