@@ -56,7 +56,7 @@ func (s *Stream) Scan(start, end ID) (c Cursor) {
 	return c
 }
 
-// Start makes a new cursor what Scan returns, without copying its half kilobyte.
+// Start is Scan for an unused cursor that the caller has. It saves copying half a kilobyte.
 func (c *Cursor) Start(s *Stream, start, end ID) {
 	c.s, c.bound = s, end
 	if s.length == 0 || end.Less(start) || s.lastLive.Less(start) {

@@ -13,7 +13,7 @@ type Mark struct {
 }
 
 // MarkBefore fills m before fields are appended with this id. It returns false if Unappend could
-// not undo that: the entry might open a block or a node, or the stream has more than entries.
+// not undo that: the entry might open a block or a node, or the stream has extensions or IDMP ids.
 func (s *Stream) MarkBefore(m *Mark, id ID, fields [][]byte, lim Limits) bool {
 	b := s.tail
 	if b == nil || s.ext != nil || s.idmp.byAge != nil || !b.last.Less(id) {

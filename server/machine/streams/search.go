@@ -48,9 +48,8 @@ func (x *search) begin(m *machine.Machine, op *machine.Op) {
 	ResolveMarks(m, op)
 	for i := range x.keys {
 		k := &x.keys[i]
-		if unread, from := unreadFrom(m, op, i); unread != nil {
-			c := unread.Scan(from, unread.LastEntryID())
-			k.s, k.c, k.newest = m.StreamAt(op.DB, op.Args[i]).Stream, c, markOf(op, i) == '+'
+		if s, from := unreadFrom(m, op, i); s != nil {
+			k.s, k.c, k.newest = s, s.Scan(from, s.LastEntryID()), markOf(op, i) == '+'
 		}
 		if k.newest {
 			k.c = k.s.ScanReverse(stream.MinID, stream.MaxID)

@@ -44,7 +44,7 @@ func inSlot(slot int) operand { return operand{source: source{slot: slot}} }
 // member is an operand in a list. It is small, so that a list takes few lines of the cache.
 type member struct {
 	source
-	value Value // if slot is known
+	value Value // used if slot == known
 }
 
 // known is the slot of a member whose value needs no computing.
