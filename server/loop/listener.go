@@ -66,11 +66,21 @@ func (ln *Listener) listenTCP(addr string, secure bool) error {
 	return nil
 }
 
+var errSocketInUse = errors.New("another server listens there")
+
+// listenedOn reports whether a process listens on the unix socket at path.
+func listenedOn(path string) bool {
+	c, err := net.Dial("unix", path)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err == nil || errors.Is(err, unix.EAGAIN) // its queue is full
+}
+
 func (ln *Listener) listenUnix(path string, perm os.FileMode) error {
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
-		if c, err := net.Dial("unix", path); err == nil {
-			_ = c.Close()
-			return errors.New("another server listens there")
+		if listenedOn(path) {
+			return errSocketInUse
 		}
 		if err := os.Remove(path); err != nil { // left over from a server that died
 			return err
