@@ -24,6 +24,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // patience is how long a test waits for what must come.
@@ -161,7 +162,7 @@ type client struct {
 
 func (r *rig) client() *client {
 	r.t.Helper()
-	c, err := net.Dial("unix", r.sock)
+	c, err := suite.DialUnix(r.sock)
 	if err != nil {
 		r.t.Fatal(err)
 	}

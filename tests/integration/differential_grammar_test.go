@@ -358,7 +358,8 @@ func (g *gen) keyword(word string) string {
 	case 0:
 		return strings.ToLower(word)
 	case 1:
-		return strings.ToLower(word[:1]) + word[1:]
+		first := min(1, len(word)) // a bad number may be empty
+		return strings.ToLower(word[:first]) + word[first:]
 	}
 	return word
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // process is a server the test started: streamd, or a real Redis.
@@ -180,7 +181,7 @@ func (p *process) stop() int {
 
 func (p *process) dial() net.Conn {
 	p.t.Helper()
-	conn, err := net.Dial("unix", p.sock)
+	conn, err := suite.DialUnix(p.sock)
 	if err != nil {
 		p.t.Fatalf("%v\n%s", err, p.log)
 	}

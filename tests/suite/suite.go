@@ -1,5 +1,6 @@
-// Package suite decides which tests run. By default, `go test ./...` takes a few minutes. With
-// TESTS=all in the environment, as in CI, it also runs the tests that take longer.
+// Package suite decides which tests run, and has helpers that tests of several packages need. By
+// default, `go test ./...` takes a few minutes. With TESTS=all in the environment, as in CI, it
+// also runs the tests that take longer.
 package suite
 
 import (
