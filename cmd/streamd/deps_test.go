@@ -19,6 +19,7 @@ var doors = map[string][]string{
 	"github.com/tidwall/btree":          {"btrees"},
 	"github.com/redis/go-redis":         {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
+	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
 	"github.com/zeebo/xxh3":             {"stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
