@@ -17,11 +17,7 @@ func TestCPUTimeInTheSlowLog(t *testing.T) {
 		measured bool
 	}{{"yes", time.Hour, true}, {"yes", time.Millisecond, false}, {"no", time.Hour, false}} {
 		r := newRig(t, "slowlog-log-slower-than", "1", "off-cpu-tracking", test.tracking)
-		calls := 0
-		r.clock = func() time.Time { // time passes whenever the clock is read
-			calls++
-			return r.now.Add(time.Duration(calls) * test.lasts)
-		}
+		r.passAtEachReading(test.lasts)
 		r.talk("a: KEYS *\nb: SLOWLOG GET 1")
 		v, err := resp.ParseReply(r.client("b").heard())
 		if err != nil || len(v.Elems) != 1 || len(v.Elems[0].Elems) != 8 {

@@ -282,11 +282,7 @@ func TestWaitsInTheSlowLog(t *testing.T) {
 func TestPiecesInTheSlowLog(t *testing.T) {
 	r := newRig(t)
 	longBacklog(r, 5000)
-	calls := 0
-	r.clock = func() time.Time { // time passes whenever the clock is read
-		calls++
-		return r.now.Add(time.Duration(calls) * 50 * time.Microsecond)
-	}
+	r.passAtEachReading(50 * time.Microsecond)
 	a := r.client("a")
 	r.talk("b: CONFIG SET slowlog-log-slower-than 100\nb: SLOWLOG RESET\nb< +OK +OK")
 	a.request(append([]string{"XDEL", "s"}, ids(5000)...)...)

@@ -330,3 +330,12 @@ func (r *rig) nextTick() (now time.Time, wait time.Duration) {
 	r.locked(func() { now, wait = r.ex.NextTick() })
 	return now, wait
 }
+
+// passAtEachReading makes the clock go on by step whenever it is read.
+func (r *rig) passAtEachReading(step time.Duration) {
+	var passed time.Duration
+	r.clock = func() time.Time {
+		passed += step
+		return r.now.Add(passed)
+	}
+}

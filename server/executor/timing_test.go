@@ -14,11 +14,7 @@ func TestLargeValuesInTheSlowLog(t *testing.T) {
 	} {
 		r := newRig(t)
 		r.talk("a: RPUSH l x\na: SET k v")
-		calls := 0
-		r.clock = func() time.Time { // time passes whenever the clock is read
-			calls++
-			return r.now.Add(time.Duration(calls) * 20 * time.Millisecond)
-		}
+		r.passAtEachReading(20 * time.Millisecond)
 		r.talk("a: " + command + "\nb: SLOWLOG GET")
 		if got := r.client("b").heard(); !strings.Contains(got, `["`+strings.Fields(command)[0]+`"`) {
 			t.Errorf("after %s the slow log has %s", command, got)
