@@ -298,15 +298,8 @@ func (s *session) finish(members int) (*history.Verdict, *history.Run, error) {
 	if err != nil {
 		return nil, run, err
 	}
-	s.settled(20 * time.Second)
-	for _, n := range s.up() {
-		reader := s.dialer.Wire([]string{n.addr()}, "READONLY")
-		state, err := s.work.Collect(context.Background(), n.name, reader)
-		reader.Close()
-		if err != nil {
-			return nil, run, err
-		}
-		run.Final = append(run.Final, state)
+	if run.Final, err = s.finalStates(20 * time.Second); err != nil {
+		return nil, run, err
 	}
 	if len(run.Final) != members {
 		return nil, run, fmt.Errorf("%d nodes told their state, %d are members", len(run.Final), members)
@@ -321,6 +314,29 @@ func (s *session) finish(members int) (*history.Verdict, *history.Run, error) {
 		}
 	}
 	return v, run, errors.Join(v.Err(), s.complaints())
+}
+
+// finalStates reads the state of each node. Entries go on expiring when no client works, so the
+// data may change between one node and the next: finalStates reads again until the digests agree.
+// When patience ends it returns the states that differ, and the judge reports them.
+func (s *session) finalStates(patience time.Duration) ([]history.NodeState, error) {
+	for end := time.Now().Add(patience); ; {
+		s.settled(time.Until(end))
+		var states []history.NodeState
+		digests := map[string]bool{}
+		for _, n := range s.up() {
+			reader := s.dialer.Wire([]string{n.addr()}, "READONLY")
+			state, err := s.work.Collect(context.Background(), n.name, reader)
+			reader.Close()
+			if err != nil {
+				return states, err
+			}
+			states, digests[state.Digest] = append(states, state), true
+		}
+		if len(digests) == 1 || time.Now().After(end) {
+			return states, nil
+		}
+	}
 }
 
 // writesGoOn waits for a write, for as long as the judge gives the cluster for it.
