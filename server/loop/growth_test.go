@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -129,7 +128,7 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 		}
 		least := uint64(math.MaxUint64)
 		for range 3 { // others may allocate memory too
-			if before := allocated(); !strings.HasPrefix(tt.ask, "LPOP") {
+			if before := r.startCounting(); !strings.HasPrefix(tt.ask, "LPOP") {
 				ask(func() {})
 				least = min(least, allocated()-before)
 			}
@@ -142,13 +141,6 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 			x.read()
 		})
 	}
-}
-
-// allocated returns how many bytes were allocated since the start.
-func allocated() uint64 {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.TotalAlloc
 }
 
 // TestTooLargeForTheProcess: a request for which there is no memory is refused while it arrives,

@@ -18,6 +18,23 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
+// allocated returns how many bytes the process has allocated since its start.
+func allocated() uint64 {
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.TotalAlloc
+}
+
+// startCounting syncs the log and returns allocated. The rig's disk is memory, and a sync copies
+// all that was written, so a sync in the background would count as memory of the next commands.
+func (r *rig) startCounting() uint64 {
+	r.t.Helper()
+	if err := r.log.Sync(); err != nil {
+		r.t.Fatal(err)
+	}
+	return allocated()
+}
+
 // TestLargeRequestIsLetGo: after a long request, or one with many arguments, its memory is freed
 // although the client stays connected.
 func TestLargeRequestIsLetGo(t *testing.T) {
@@ -89,13 +106,11 @@ func TestLongRepliesUseBuffersAgain(t *testing.T) {
 	for range 10 {
 		again()
 	}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
+	before := r.startCounting()
 	for range 100 {
 		again()
 	}
-	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / uint64(100*len(clients)); each > 32<<10 {
+	if each := (allocated() - before) / uint64(100*len(clients)); each > 32<<10 {
 		t.Errorf("a reply of %d bytes took %d bytes of new memory", len(reply), each)
 	}
 }
