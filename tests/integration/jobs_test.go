@@ -28,6 +28,9 @@ type jobLibrary struct {
 	forks   bool // each job has its own process: a crash ends only that, and the worker continues
 	popped  bool // takes jobs by BRPOP or similar: if the leader dies, a job may be lost, as with Redis, or be many minutes late
 	patient bool // jobs of a crashed worker are repeated only after a minute, which cannot be changed
+
+	scheduler bool // a program with the role "schedule" enqueues the jobs that are due
+	popsDue   bool // like popped, but only for delayed jobs and retries
 }
 
 var jobLibraries = []jobLibrary{
@@ -35,9 +38,9 @@ var jobLibraries = []jobLibrary{
 	{name: "bull", program: nodeJobs, jobs: 1000},
 	{name: "bee-queue", program: nodeJobs, jobs: 1000},
 	{name: "celery", program: pythonJobs("celery"), jobs: 1000, popped: true},
-	{name: "rq", program: pythonJobs("rq"), jobs: 40, forks: true, popped: true},
+	{name: "rq", program: pythonJobs("rq"), jobs: 40, forks: true, popped: true, scheduler: true},
 	{name: "sidekiq", program: rubyJobs, jobs: 1000, popped: true},
-	{name: "messenger", program: phpJobs, jobs: 1000},
+	{name: "messenger", program: phpJobs, jobs: 1000, popsDue: true},
 	{name: "asynq", program: goWorker, jobs: 1000, cluster: true, patient: true},
 }
 
@@ -207,12 +210,17 @@ func (c *crew) start(role string, numbers ...int) *shift {
 	return s
 }
 
-// missing returns the number of jobs that are not done.
-func (c *crew) missing() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.jobs - len(c.done)
+// finished reports whether all jobs are done, except for as many as may be lost.
+func (c *crew) finished(lost int) bool {
+	left := c.left()
+	if c.library.popsDue && slices.ContainsFunc(left, doneAtOnce) {
+		return false
+	}
+	return len(left) <= lost
 }
+
+// doneAtOnce reports whether all programs do a job without a retry and without a delay.
+func doneAtOnce(job int) bool { return job%10 != 3 && job%20 != 7 }
 
 // left returns the jobs that are not done.
 func (c *crew) left() (jobs []int) {
@@ -230,8 +238,11 @@ func (c *crew) left() (jobs []int) {
 // ends is replaced, as supervisors do. crash says when the first one crashes, 0: never.
 func (c *crew) finish(crash, lost int) (workers int) {
 	c.Helper()
+	if c.library.scheduler {
+		c.start("schedule")
+	}
 	w, workers := c.start("work", crash), 1
-	for deadline := time.Now().Add(2 * patience); c.missing() > lost; {
+	for deadline := time.Now().Add(2 * patience); !c.finished(lost); {
 		select {
 		case <-w.over:
 			w, workers = c.start("work"), workers+1
@@ -283,7 +294,7 @@ func TestJobLibrariesKills(t *testing.T) {
 	trio := startTrio(t, plainBinary, "--cluster-forward", "yes")
 	crews, wait := withJobLibraries(t, trio.nodes, func(c *crew) {
 		lost := 0
-		if c.library.popped {
+		if c.library.popped || c.library.popsDue {
 			lost = kills
 		}
 		c.jobs = jobs * kills

@@ -69,7 +69,9 @@ async function bull() {
 
 async function bee() {
   const Queue = require("bee-queue");
-  const queue = new Queue(name, { redis, isWorker: role === "work", stallInterval: 3000, activateDelayedJobs: true });
+  // After an error bee-queue looks for due jobs only when nearTermWindow has passed.
+  const settings = { stallInterval: 3000, activateDelayedJobs: true, nearTermWindow: 5000 };
+  const queue = new Queue(name, { redis, isWorker: role === "work", ...settings });
   queue.on("error", problem);
   if (role === "add") {
     await add((job) => queue.createJob({ job }).setId(`job-${job}`).retries(4).delayUntil(Date.now() + delay(job)).save());

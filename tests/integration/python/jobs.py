@@ -1,6 +1,7 @@
 """Job queues as their documentation says: jobs.py LIBRARY HOST:PORT QUEUE add COUNT PAUSE_MS, and work [CRASH_AFTER].
 Of twenty jobs two fail at first, and one is due a second later. A worker does one job at a time. With CRASH_AFTER it kills itself when it has
-begun as many; of RQ that is the process that does one job."""
+begun as many; of RQ that is the process that does one job.
+RQ has a third role, schedule, which enqueues the jobs that are due."""
 import os
 import signal
 import sys
@@ -75,6 +76,22 @@ def rq_job(job):
     handle(job, rq.get_current_job().retries_left == 4, begun)
 
 
+def rq_schedule(queue):
+    """Runs RQ's scheduler, and again after each error. A scheduler that a worker starts ends at its
+    first error and leaves its lock behind, so that due jobs wait for ten minutes or more."""
+    import redis
+    from rq.scheduler import RQScheduler
+
+    scheduler = RQScheduler([queue], connection=queue.connection)
+    while True:
+        try:
+            scheduler.work()
+            break
+        except redis.RedisError as error:
+            print(repr(error), file=sys.stderr)
+            time.sleep(1)
+
+
 def rq():
     import redis
     from rq import Queue, Retry, Worker
@@ -88,8 +105,10 @@ def rq():
             if delay(job)
             else queue.enqueue("jobs.rq_job", job, job_id=f"job-{job}", **options)
         )
+    elif ROLE == "schedule":
+        rq_schedule(queue)
     else:
-        Worker([queue], connection=connection).work(with_scheduler=True, logging_level="WARNING")
+        Worker([queue], connection=connection).work(logging_level="WARNING")
 
 
 if __name__ == "__main__":
