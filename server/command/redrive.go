@@ -14,7 +14,7 @@ func retryRows() []Spec {
 			Args:    "key group [COUNT count]",
 			Summary: "Lists the entries that wait for another delivery, and how long.", Complexity: "O(N) for N entries",
 			Parse: parseXGroupDue},
-		{Name: "xgroup|keys", Arity: -4, Flags: ReadOnly, Since: unreleasedSince, Keys: keyAt(2, KeyRO|KeyAccess),
+		{Name: "xgroup|keys", Arity: -4, Flags: ReadOnly, Since: sinceFlow, Keys: keyAt(2, KeyRO|KeyAccess),
 			Tips:    []string{"nondeterministic_output"},
 			Args:    "key group [KEY name | COUNT count]",
 			Summary: "Lists the keys of a group's entries, and what each key waits for.", Complexity: "O(N) for N keys and pending entries",

@@ -39,7 +39,7 @@ func scheduleRows() []Spec {
 		HelpRow("xschedule", "stream", "", CatStream),
 	}
 	for i := range rows {
-		rows[i].Since = unreleasedSince
+		rows[i].Since = sinceFlow
 	}
 	return rows
 }

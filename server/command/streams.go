@@ -125,7 +125,7 @@ func groupRows() []Spec {
 			Args:    "key group " + refArgs + " IDS numids id [id ...]",
 			Summary: "Tells a group that entries are done, and deletes them.", Complexity: perID,
 			Parse: parseXAckDel},
-		{Name: "xackadd", Arity: -9, Flags: Write | DenyOOM | Fast, Since: unreleasedSince,
+		{Name: "xackadd", Arity: -9, Flags: Write | DenyOOM | Fast, Since: sinceFlow,
 			Keys:    append(keyAt(1, KeyRW|KeyUpdate), keyAt(5, KeyRW|KeyUpdate)...),
 			Tips:    []string{"nondeterministic_output"},
 			Args:    "key group consumer pending-id destination " + addArgs,

@@ -34,7 +34,7 @@ func totalRows() []Spec {
 		HelpRow("xtotal", "stream", "", CatStream),
 	}
 	for i := range rows {
-		rows[i].Since = unreleasedSince
+		rows[i].Since = sinceFlow
 	}
 	return rows
 }

@@ -172,6 +172,83 @@ ZDIFFSTORE rest{t} 2 zset{t} same{t}
 SORT list{t} ALPHA STORE sorted{t}
 `
 
+// flowOps has the kinds of ops and the options that came with 0.3.0. As in brokerOps, nothing falls
+// due before the data is opened.
+const flowOps = `
+XGROUP CREATE flow{t} g 0 MKSTREAM KEYFIELD data.k KEYORDER yes KEYTURNS yes MAXPENDING 10 RATE 100/36500d KEYRATE 10/36500d
+XGROUP CREATE flow{t} some 0 FILTER .n>1 EXPIRED DLQ
+XGROUP CREATE flow{t} paused 0 PAUSED yes KEYFIELD n KEYPENDING 2
+XCFGSET flow{t} TTL 36500d TTLFIELD valid UNIQUEFIELD name UNIQUEMODE REPLACE UNIQUEWITHIN 0 TRACE 36500d DELAYFIELD data.later
+XTOTAL SET flow{t} sums WINDOW 36500d BY data.k SUM n MIN n MAX n FILTER .n>0 TO sums{t}
+XTOTAL SET flow{t} gone WINDOW 36500d TO sums{t}
+XTOTAL DEL flow{t} gone
+XADD flow{t} 1-1 data {"k":"a"} n 1
+XADD flow{t} 2-1 data {"k":"a"} n 2.50
+XADD flow{t} 3-1 data {"k":"b"} n 3 valid 30000d
+XADD flow{t} TTL 30000d UNIQUE u REPLACE WITHIN 1h * n 4
+XADD flow{t} * name u n 5
+XADD flow{t} * data {"later":"26000d"}
+XREADGROUP GROUP g a COUNT 2 STREAMS flow{t} >
+XREADGROUP GROUP some a COUNT 1 STREAMS flow{t} >
+XACKADD flow{t} g a 1-1 results{t} * f v
+XGROUP CREATE flow{t} late $
+XADD put-off{t} AT 4102444800000 * f v
+XDELAY put-off{t} 4102444800000-1099511627776 26000d
+XSCHEDULE SET runs{t} seldom EVERY 36500d MISSED no OVERLAP no * f v
+XSCHEDULE SET runs{t} gone CRON @yearly TZ Europe/Berlin * f v
+XSCHEDULE DEL runs{t} gone
+XSCHEDULE RUN runs{t} seldom
+SADDEX timed{t} PXAT 4102444800000 MEMBERS 2 a b
+SPEXPIREAT timed{t} 4102444800001 MEMBERS 1 b
+GEOADD places{t} 13.36 38.11 a 15.08 37.50 b 15 37 c
+GEOSEARCHSTORE near{t} places{t} FROMLONLAT 15 37 BYRADIUS 100 km
+ZMOVE places{t} taken{t} MAX COUNT 1
+ZMOVEMEMBER places{t} taken{t} MEMBERS 1 a
+SETBIT bits{t} 7 1
+BITFIELD bits{t} INCRBY u8 8 3
+BITOP NOT inverse{t} bits{t}
+PFADD seen{t} a b c
+PFMERGE merged{t} seen{t}
+BLESS SET bits{t} NO-EVICT
+`
+
+// correctedOps has commands whose effect differs between feature levels. A log must replay to the
+// effect that they had when it was written.
+const correctedOps = `
+XGROUP CREATE full{t} g 0 MKSTREAM DLQ full-dead{t}
+XCFGSET full{t} MAXLEN 1 DELETEACKED yes
+XADD full{t} 1-1 f v
+XREADGROUP GROUP g a STREAMS full{t} >
+XNACK full{t} g FATAL IDS 1 1-1
+XADD full{t} 2-1 f w
+XREDRIVE full-dead{t}
+XREADGROUP GROUP g a STREAMS full{t} >
+XGROUP CREATE left{t} g 0 MKSTREAM
+XCFGSET left{t} DELETEACKED yes
+XADD left{t} 1-1 f v
+XREADGROUP GROUP g a STREAMS left{t} >
+XGROUP DELCONSUMER left{t} g a
+XGROUP CREATE reused{t} g 0 MKSTREAM DLQ reused-dead{t}
+XADD reused{t} 1-1 f old
+XREADGROUP GROUP g a STREAMS reused{t} >
+XNACK reused{t} g FATAL IDS 1 1-1
+DEL reused{t}
+XGROUP CREATE reused{t} g 0 MKSTREAM
+XADD reused{t} 1-1 f new
+XREDRIVE reused-dead{t}
+XGROUP CREATE named{t} g 0 MKSTREAM
+XADD named{t} UNIQUE u TTL 26000d * f v
+XADD named{t} UNIQUE u TTL 30000d * f v
+XTOTAL SET ping{t} t WINDOW 36500d TO pong{t}
+XTOTAL SET other{t} t WINDOW 36500d TO ping{t}
+RENAME other{t} pong{t}
+XGROUP CREATE paths{t} g 0 MKSTREAM FILTER .d.items.0.sku=="a"
+XGROUP CREATE paths{t} dotted 0 KEYFIELD .order KEYORDER yes
+XADD paths{t} 1-1 order 1 d {"items":[{"sku":"a"}]}
+XADD paths{t} 2-1 order 1
+XREADGROUP GROUP dotted a STREAMS paths{t} >
+`
+
 // policyOps concern a whole server or cluster.
 const policyOps = `
 XPOLICY SET queues MATCH jobs:* VISIBILITY 36500d MAXDELIVER 5 DELETEACKED yes
@@ -207,6 +284,9 @@ var opNames = []string{
 	"HSET", "HDEL", "HINCRBY", "HINCRBYFLOAT", "HPEXPIREAT", "fields-expired", "hash-imported",
 	"SADD", "SREM", "SMOVE", "SPOP", "SUNIONSTORE",
 	"ZADD", "ZREM", "ZREMRANGEBYRANK", "ZREMRANGEBYSCORE", "ZREMRANGEBYLEX", "ZPOPMIN", "ZRANGESTORE", "ZUNIONSTORE", "ZINTERSTORE", "ZDIFFSTORE", "SORT",
+	"XACKADD", "XDELAY", "XSCHEDULE SET", "XSCHEDULE DEL", "XSCHEDULE RUN", "XTOTAL SET", "XTOTAL DEL",
+	"SADDEX", "SPEXPIREAT", "members-expired", "GEOSEARCHSTORE", "ZMOVE", "ZMOVEMEMBER",
+	"SETBIT", "BITFIELD", "BITOP", "PFADD", "PFMERGE", "BLESS SET",
 }
 
 // TestWriteReleaseData makes the data of a release, which TestReleaseData will always have to open.
@@ -238,6 +318,8 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digest strin
 		c.play(policyOps, "")
 		c.play(keyOps, "")
 		c.play(brokerOps, "")
+		c.play(flowOps, "")
+		c.play(correctedOps, "")
 		c.playBinary("")
 		c.playTimes("")
 	}
@@ -305,11 +387,13 @@ func writeCluster(t *testing.T, to string) (digest string) {
 	}
 	c.replicated(2)
 	client := c.nodes[0].client()
-	until(t, "the cluster has the feature level of its nodes", func() bool { return client.do("XPOLICY", "DEL", "none").Err() == nil })
+	until(t, "the cluster has the feature level of its nodes", func() bool { return client.do("XTOTAL", "DEL", "none", "none").Err() == nil })
 	client.play(policyOps, "")
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.play(keyOps, tag)
 		client.play(brokerOps, tag)
+		client.play(flowOps, tag)
+		client.play(correctedOps, tag)
 		client.playBinary(tag)
 		client.playTimes(tag)
 	}
@@ -324,6 +408,8 @@ func writeCluster(t *testing.T, to string) (digest string) {
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.play(keyOps, tag+"later")
 		client.play(brokerOps, tag+"later")
+		client.play(flowOps, tag+"later")
+		client.play(correctedOps, tag+"later")
 	}
 	c.sameAll()
 	client.want("+OK", "READONLY")
@@ -393,6 +479,13 @@ func (c *client) playTimes(tag string) {
 		fields, _ := c.do("HLEN", "lapsed"+tag).Int()
 		entries, _ := c.do("XLEN", "due"+tag).Int()
 		return fields == 1 && entries == 1
+	})
+	c.want("*1[:1]", "SPEXPIRE", "timed"+tag, "1", "MEMBERS", "1", "a")
+	c.play("XGROUP CREATE codes{t} g 0 MKSTREAM EXPIRED DLQ DLQ old{t}\nXADD codes{t} TTL 1ms * f v", tag)
+	until(c.t.(*testing.T), "a member and an entry expire", func() bool {
+		members, _ := c.do("SCARD", "timed"+tag).Int()
+		letters, _ := c.do("XLEN", "old"+tag).Int()
+		return members == 1 && letters == 1
 	})
 	c.want("+OK", "HIMPORT", "PREPARE", "set", "f", "g")
 	c.want("+OK", "HIMPORT", "SET", "imported"+tag, "set", "v", "w")
