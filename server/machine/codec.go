@@ -132,17 +132,24 @@ func (r *opRule) version(op *Op, present uint64) byte {
 //go:noinline // so that version can be
 func laterVersion(op *Op, present uint64) byte {
 	r := &opRules[op.Kind]
-	if present&^uint64(r.fields) != 0 {
+	if present&^uint64(r.fields|hasFlags) != 0 {
 		panic("machine: " + op.Kind.String() + " with a field that its row does not have") // nobody could read it back
 	}
-	if (uint64(op.Flags)<<16|present|anyOp)&^r.second == 0 && (r.level == nil || r.level(op) <= 2) {
-		return 2
+	version := newestVersion
+	switch used := uint64(op.Flags)<<16 | present | anyOp; {
+	case used&^r.second == 0:
+		version = 2
+	case used&^r.third == 0:
+		version = 3
 	}
-	return newestVersion
+	if r.level != nil {
+		version = max(version, r.level(op))
+	}
+	return byte(version)
 }
 
 // newestVersion is the highest that an op can have.
-const newestVersion = 3
+const newestVersion = 4
 
 // Level returns the feature level (docs/format/cluster.md) of the programs that understand op: each level brought the version of its number. An op can be
 // asked before its deadline is made absolute.
@@ -236,8 +243,8 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 	}
 	if present&hasFlags != 0 {
 		flags := r.uvarint()
-		if flags&^uint64(rule.flags) != 0 {
-			return nil, newer("%s has flag %#x, which this streamd does not know", op.Kind, flags&^uint64(rule.flags))
+		if unknown := flags &^ uint64(rule.flags|Corrected); unknown != 0 {
+			return nil, newer("%s has flag %#x, which this streamd does not know", op.Kind, unknown)
 		}
 		op.Flags = Flags(flags)
 	}

@@ -6,10 +6,14 @@ package machine
 // because they are in the log.
 type Flags uint32
 
-// Relative says that N[0], a deadline, is counted from now. It is the only flag that means the same
-// for all kinds, and no OpSpec lists it. Parsing sets it, and the sequencer makes N[0] absolute
+// Relative says that N[0], a deadline, is counted from now. It means the same for all kinds, and no
+// OpSpec lists it. Parsing sets it, and the sequencer makes N[0] absolute
 // (command.ResolveRelative) before the op is applied and logged.
 const Relative Flags = 1 << 31
+
+// Corrected marks an op whose effect differs from the one that it has below feature level 4. An op
+// of any kind may have it, and no OpSpec lists it. Op.Corrects sets it.
+const Corrected Flags = 1 << 30
 
 // RefDelete and RefAcked are DELREF and ACKED in XADD, XTRIM, XDELEX and XACKDEL. At most one is
 // set; without them the op does what KEEPREF does.

@@ -10,7 +10,7 @@ import (
 // codec, Apply, `streamd inspect` and docs/format/ops.md take all that they know about the kind
 // from it.
 //
-// A new option of a command is an entry in Fields3 or Flags3 of its row. A new kind has Since: 3.
+// A new option of a command is an entry in Fields4 or Flags4 of its row. A new kind has Since: 4.
 //
 // The other fields and flags are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each
@@ -19,6 +19,7 @@ import (
 // - version 1: the op has nothing but Fields and Flags, as in the first release
 // - version 2: it uses a field of Fields2 or a flag of Flags2, which were added in 0.2.0
 // - version 3: it uses a field of Fields3 or a flag of Flags3, or its Level is 3
+// - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -32,9 +33,9 @@ type OpSpec struct {
 	// release may have written the op. If Misfit is nil, an op that fails Fits is damaged.
 	Misfit func(*Op) error
 
-	Fields, Fields2, Fields3 OpFields
-	Flags, Flags2, Flags3    []OpFlag
-	Since                    int // feature level that added the kind, if 3 or later
+	Fields, Fields2, Fields3, Fields4 OpFields
+	Flags, Flags2, Flags3, Flags4     []OpFlag
+	Since                             int // feature level that added the kind, if 3 or later
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
@@ -183,6 +184,7 @@ type opRule struct {
 	// second is the mask of the flags and fields that an op of version 1 or 2 may have, in the same
 	// layout as first.
 	second uint64
+	third  uint64 // the same mask for the versions up to 3
 	fits   func(*Op) bool
 	level  func(*Op) int                            // nil: 1 or 2
 	apply  func(*Machine, *Op, *resp.Writer) Result // nil: there is no such kind
@@ -195,12 +197,17 @@ func (k *OpSpec) rule(number Kind) opRule {
 	fields, flags := allowed(&k.Fields, k.Flags)
 	fields2, flags2 := allowed(&k.Fields2, k.Flags2)
 	fields3, flags3 := allowed(&k.Fields3, k.Flags3)
-	r := opRule{fields: fields | fields2 | fields3, flags: flags | flags2 | flags3, fits: k.Fits, level: k.Level, apply: k.Apply}
+	fields4, flags4 := allowed(&k.Fields4, k.Flags4)
+	r := opRule{fits: k.Fits, level: k.Level, apply: k.Apply}
+	r.fields, r.flags = fields|fields2|fields3|fields4, flags|flags2|flags3|flags4
 	if number <= lastOfFirst {
 		r.first = uint64(flags)<<16 | uint64(fields) | anyOp
 	}
 	if k.Since < 3 {
 		r.second = uint64(flags|flags2)<<16 | uint64(fields|fields2) | anyOp
+	}
+	if k.Since < 4 {
+		r.third = uint64(flags|flags2|flags3)<<16 | uint64(fields|fields2|fields3) | anyOp
 	}
 	return r
 }
@@ -232,7 +239,7 @@ func (k Kind) String() string {
 // ranges. DecodeOp checks this to find damage that the log's checksums missed. Apply checks it so
 // that no op gets into the log that could not be read back.
 func (r *opRule) wellFormed(op *Op) bool {
-	return op.Flags&^r.flags == 0 && (r.fits == nil || r.fits(op))
+	return op.Flags&^(r.flags|Corrected) == 0 && (r.fits == nil || r.fits(op))
 }
 
 // OneArg reports whether op has exactly one argument. Many kinds use it as OpSpec.Fits.

@@ -129,6 +129,7 @@ var goldenCommands = []goldenCommand{
 	{"XNACK s g FAIL IDS 1 1-1 DELAY 5000ms", "08020080a0abfef962e703808008017301670101010201904e"},
 	{"XREDRIVE d TO t COUNT 5", "38020080a0abfef9624701016401740a"},
 	{"XREDRIVE d IDS 1 1-1", "38020080a0abfef962220164010101"},
+	{"XREDRIVE d IDS 1 1-1", "38040080a0abfef9622380808080040164010101"}, // corrected
 	{"due s 1000 g c", "39020080a0abfef9625201730201670163d00f"},
 	{"resumed 5000", "3a020080a0abfef96240904e"},
 	{"resumed 5000 maybe without a delivery", "3a030080a0abfef9624101904e"},
@@ -209,7 +210,7 @@ func TestGoldenCommands(t *testing.T) {
 			t.Errorf("%s: encoded as %x, want %x", g.command, got, src)
 		}
 		c := covered[op.Kind]
-		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags}
+		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&^Corrected}
 	}
 	covered[XAckAdd] = covered[XAdd] // it has the row of XADD
 	for i := range opKinds {
@@ -223,11 +224,11 @@ func TestGoldenCommands(t *testing.T) {
 	}
 }
 
-// TestAddedOption adds an option to a kind. Ops with the option get version 3, which earlier
+// TestAddedOption adds an option to a kind. Ops with the option get version 4, which earlier
 // releases refuse; ops without it do not.
 func TestAddedOption(t *testing.T) {
 	row := opKinds[XTrim]
-	row.Fields3.N3, row.Flags3 = "another", append(slices.Clip(row.Flags3), OpFlag{1 << 30, "ANOTHER"})
+	row.Fields4.N3, row.Flags4 = "another", append(slices.Clip(row.Flags4), OpFlag{1 << 29, "ANOTHER"})
 	before := opRules[XTrim]
 	op := Op{Kind: XTrim, Flags: TrimMaxLen, Key: []byte("s"), IDs: []stream.ID{{}}}
 	plain := AppendOp(nil, &op)
@@ -236,10 +237,10 @@ func TestAddedOption(t *testing.T) {
 	if got := AppendOp(nil, &op); !bytes.Equal(got, plain) || got[1] != 1 {
 		t.Errorf("an op without the option became %x, was %x", got, plain)
 	}
-	op.Flags, op.N[3] = op.Flags|1<<30, 5
+	op.Flags, op.N[3] = op.Flags|1<<29, 5
 	later := AppendOp(nil, &op)
 	var back Op
-	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 3 {
+	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 4 {
 		t.Errorf("%x: %v, %+v", later, err, back)
 	}
 	opRules[XTrim] = before
@@ -251,7 +252,7 @@ func TestAddedOption(t *testing.T) {
 // TestLaterKind: each op of a kind that came after the first release has a later version, even one
 // without fields. Programs of the second release must refuse the kinds that came after it.
 func TestLaterKind(t *testing.T) {
-	for _, since := range []int{2, 3} {
+	for _, since := range []int{2, 3, 4} {
 		row := OpSpec{Name: "LATER", Apply: (*Machine).applyFlushAll, Since: since}
 		later := Op{Kind: lastWrite + 1}
 		defer func() { opRules[later.Kind] = opRule{} }()
@@ -330,7 +331,7 @@ func kindsTable() string {
 			version string
 			fields  OpFields
 			flags   []OpFlag
-		}{{"", k.Fields, k.Flags}, {" (version 2)", k.Fields2, k.Flags2}, {" (version 3)", k.Fields3, k.Flags3}} {
+		}{{"", k.Fields, k.Flags}, {" (version 2)", k.Fields2, k.Flags2}, {" (version 3)", k.Fields3, k.Flags3}, {" (version 4)", k.Fields4, k.Flags4}} {
 			for at, what := range part.fields.list() {
 				if name := fieldNames[at+1]; what != "" && what != name {
 					fields = append(fields, name+": "+what+part.version)

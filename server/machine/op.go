@@ -393,6 +393,10 @@ func (op *Op) Improved(flag Flags, level int) bool {
 	return op.Flags&flag != 0
 }
 
+// Corrects reports whether op has the corrected effect of feature level 4, and marks op if so.
+// Apply asks only where the effects differ, so that release 0.3.0 can read all other ops.
+func (op *Op) Corrects() bool { return op.Improved(Corrected, 4) }
+
 // CopyTo makes to a copy of op, in the room that its slices have, and returns texts with what it refers to behind: a command that waits outlives its read
 // buffer.
 func (op *Op) CopyTo(to *Op, texts []byte) []byte {

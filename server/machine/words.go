@@ -99,6 +99,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 	w.Flags(op, row.Flags)
 	w.Flags(op, row.Flags2)
 	w.Flags(op, row.Flags3)
+	w.Flags(op, row.Flags4)
 }
 
 func wordsRename(op *Op, w *Words) {
