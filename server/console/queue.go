@@ -79,10 +79,15 @@ func (v *visit) groupsOf(key string) (list []groupFigures, exists bool) {
 	return list, true
 }
 
-// optionsOf returns the options of a stream, or of one of its groups.
+// optionsOf returns the options of a stream, or of one of its groups. Warnings about them go to
+// the top of the page.
 func (v *visit) optionsOf(key string, group ...string) (list []option) {
 	for _, row := range v.askIfAllowed(key, append([]string{"XPOLICY", "EXPLAIN", key}, group...)...).Elems {
 		o := option{Name: textOf(at(row, 0)), Value: textOf(at(row, 1)), Source: textOf(at(row, 2))}
+		if o.Name == "warning" {
+			v.Warnings = append(v.Warnings, o.Source)
+			continue
+		}
 		if known, ok := policy.Find([]byte(o.Name)); ok {
 			o.What, o.Takes = known.Row().What, known.Row().Takes()
 		}

@@ -16,8 +16,8 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	}
 	n := o.Stream.Counted()
 	settings := m.Policies().Explain(policy.OfStreams, o.Key(), "", o.Stream.Options())
-	lacks := policy.Lacking(settings)
-	later := infoSettings(w, settings, 13+min(len(lacks), 1))
+	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
+	later := infoSettings(w, settings, 13+min(len(lacks), 1)+min(len(warnings), 1))
 	infoInt(w, "trimmed", n.Trimmed)
 	infoInt(w, "deleted-acked", n.DeletedAcked)
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
@@ -33,6 +33,7 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoInt(w, "trace-since", historySince(o, m.AsOfMS()))
 	infoInt(w, "trace-bytes", o.Stream.History().DataBytes())
 	infoMissing(w, lacks)
+	infoWarnings(w, warnings)
 	return 0
 }
 
@@ -43,8 +44,8 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	}
 	n := g.Counted()
 	settings := m.Policies().Explain(policy.OfGroups, o.Key(), string(op.Group), g.Options())
-	lacks := policy.Lacking(settings)
-	later := infoSettings(w, settings, 7+min(len(lacks), 1))
+	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
+	later := infoSettings(w, settings, 7+min(len(lacks), 1)+min(len(warnings), 1))
 	infoInt(w, "retried", n.Retried)
 	infoInt(w, "timeouts", n.Timeouts)
 	infoInt(w, "dead-letters", n.DeadLetters)
@@ -54,6 +55,7 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	infoInt(w, "expired", n.Expired)
 	infoInt(w, "filtered", n.Filtered)
 	infoMissing(w, lacks)
+	infoWarnings(w, warnings)
 	return 0
 }
 
@@ -61,7 +63,7 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 // another option needs it.
 const missing = "missing"
 
-// infoMissing adds a last pair to a map if some options need others that are not set.
+// infoMissing adds a pair to a map if some options need others that are not set.
 func infoMissing(w *resp.Writer, lacks []policy.Lack) {
 	var lines []string
 	for _, l := range lacks {
@@ -124,11 +126,12 @@ func queryXPolicyList(m *machine.Machine, _ *machine.Op, w *resp.Writer) machine
 }
 
 // queryXPolicyExplain answers which options are in force for a key, or for a group of it, and where
-// each comes from. Neither has to exist. The last rows name options that are needed and not set.
+// each comes from. Neither has to exist. The last rows name options that are needed and not set,
+// and give warnings.
 func queryXPolicyExplain(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	settings := settingsAt(m, op)
-	lacks := policy.Lacking(settings)
-	w.Array(len(settings) + len(lacks))
+	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
+	w.Array(len(settings) + len(lacks) + len(warnings))
 	for _, s := range settings {
 		w.Array(3)
 		w.BulkString(s.Option.String())
@@ -140,6 +143,12 @@ func queryXPolicyExplain(m *machine.Machine, op *machine.Op, w *resp.Writer) mac
 		w.BulkString(missing)
 		w.BulkString(l.Need.String())
 		w.BulkString(l.String())
+	}
+	for _, x := range warnings {
+		w.Array(3)
+		w.BulkString(warning)
+		w.BulkString(x.About)
+		w.BulkString(x.Text)
 	}
 	return 0
 }

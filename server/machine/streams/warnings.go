@@ -1,0 +1,30 @@
+package streams
+
+import (
+	"strings"
+
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+)
+
+// warning is the label of a policy.Warning in replies that show options.
+const warning = "warning"
+
+// warningsAt returns the warnings about the stream or group that op names, which need not exist.
+// settings are its options in force.
+func warningsAt(m *machine.Machine, op *machine.Op, settings []policy.Setting) (list []policy.Warning) {
+	return list
+}
+
+// infoWarnings adds a pair to a map if there are warnings.
+func infoWarnings(w *resp.Writer, warnings []policy.Warning) {
+	var lines []string
+	for _, x := range warnings {
+		lines = append(lines, x.Text)
+	}
+	if len(lines) > 0 {
+		w.BulkString(warning)
+		w.BulkString(strings.Join(lines, "; "))
+	}
+}
