@@ -40,7 +40,9 @@ import (
 //
 // Version 4 is written only if a group has a tagged field (codec_fields.go). Each group ends with
 // its tagged fields.
-const codecVersion = 4
+//
+// Version 5 has the layout of 4. It is written only if a group has returned entries (ReturnedMS).
+const codecVersion = 5
 
 // ErrCorrupt says that bytes are no encoding of a set.
 var ErrCorrupt = errors.New("groups: corrupt encoding")

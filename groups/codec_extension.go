@@ -16,10 +16,12 @@ func (x *Set) version() byte {
 	}
 	x.Ascend(func(g *Group) bool {
 		switch {
+		case g.HasReturned():
+			version = 5
 		case g.hasFields():
 			version = 4
 		case g.ext != nil && !g.ext.start.IsZero():
-			version = 3
+			version = max(version, 3)
 		case g.ext != nil && g.ext.hasState():
 			version = max(version, 2)
 		}
@@ -86,7 +88,7 @@ func (d *decoder) extension(g *Group) {
 		return
 	}
 	to := g.extend()
-	x.retries, x.stuck = to.retries, to.stuck
+	x.retries, x.returned, x.stuck = to.retries, to.returned, to.stuck
 	g.home.noted = g.home.noted || x.askedMS != 0 || x.idleMS != 0
 	g.charge(x.sizeBytes() - to.sizeBytes())
 	*to = x

@@ -21,6 +21,7 @@ type extension struct {
 	restarts []restart   // in the order of the calls of Restart
 	passed   []stream.ID // ids of PassOver that are above Group.last, in order
 	retries  int64       // number of retries
+	returned int64       // number of retries that are due at ReturnedMS
 	stuck    int64       // number of stuck retries
 	flow     *flowing    // nil: entries go in the order of their ids
 }

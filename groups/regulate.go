@@ -265,7 +265,7 @@ func statusOf(e *entry, rules *policy.Flow) flow.Status {
 	switch {
 	case e.isNacked() && rules.Retries:
 		return flow.Status{Stage: flow.Asleep}
-	case e.kind == retry && !e.isStuck() && (rules.Retries || rules.SingleMS > 0):
+	case e.kind == retry && !e.isStuck() && (rules.Retries || rules.SingleMS > 0 || e.since == ReturnedMS):
 		return flow.Status{Stage: flow.Asleep, DueMS: e.since}
 	case e.isNacked() || e.kind == retry:
 		return flow.Status{Stage: flow.Parked}

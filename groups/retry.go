@@ -2,6 +2,13 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
+// ReturnedMS is the due time of a returned entry. Such a retry has not failed: it was sent back, or
+// its consumer was deleted. `>` delivers it even in a group without VISIBILITY.
+const ReturnedMS = 0
+
+// HasReturned reports whether the group has a retry that is due at ReturnedMS.
+func (g *Group) HasReturned() bool { return g.ext != nil && g.ext.returned > 0 }
+
 // PutRetry records that the delivery of entry id has failed. The entry may be delivered again from
 // dueMS on. owner is the last consumer that had it, or nil if no consumer is responsible for it. If
 // id is not pending, PutRetry adds it.

@@ -67,6 +67,9 @@ func (g *Group) countRetry(e *entry, n int64) {
 	}
 	x := g.extend()
 	x.retries += n
+	if e.since == ReturnedMS {
+		x.returned += n
+	}
 	if e.isStuck() {
 		x.stuck += n
 		g.home.stuck += n

@@ -101,6 +101,16 @@ func (s *Stream) Deadline(id ID) (ms int64, ok bool) {
 	return 0, false
 }
 
+// DelayedDeadline returns the deadline that SetDelayedTerms has given to an entry.
+func (s *Stream) DelayedDeadline(id ID) (ms int64, ok bool) {
+	if x := s.terms(); x != nil {
+		if value, ok := x.delayedDeadlines.get(id); ok {
+			return timeIn(value), true
+		}
+	}
+	return 0, false
+}
+
 // NextDeadline returns the earliest deadline or an earlier time. It returns Forever if there is
 // none.
 func (s *Stream) NextDeadline() int64 {
@@ -175,6 +185,20 @@ func (s *Stream) AgedFrom() ID {
 		return x.agedFrom
 	}
 	return ID{}
+}
+
+// NumSpared counts the entries from an id up to AgedFrom that have neither expired nor a deadline.
+func (s *Stream) NumSpared(from ID) int64 {
+	end := s.AgedFrom()
+	if !from.Less(end) {
+		return 0
+	}
+	last, _ := end.Prev()
+	n := s.Count(from, last)
+	for _, t := range []*table{&s.ext.terms.deadlines, &s.ext.terms.expired} {
+		n -= t.countFrom(from) - t.countFrom(end)
+	}
+	return n
 }
 
 // SetAgedFrom sets the result of AgedFrom.

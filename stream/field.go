@@ -46,3 +46,9 @@ func (c *Cursor) placeOf(name string) (place int) {
 	}
 	return place
 }
+
+// HasField reports whether the entry has a field with this name.
+func (c *Cursor) HasField(name string) bool {
+	c.readForm()
+	return c.placeOf(name) > 0
+}

@@ -16,9 +16,10 @@ const (
 	// The tables have this tag and the next five, in the order of terms.tables:
 	// (ms above that of the item before, seq, the bytes of the value) …
 	tagTables
-	tagTotals  = tagTables + 6 // the items of totals/codec.go, each after its length
-	tagHistory = tagTotals + 1 // the time since which it is complete, then a section for each chunk
-	lastTag    = tagHistory
+	tagTotals      = tagTables + 6  // the items of totals/codec.go, each after its length
+	tagHistory     = tagTotals + 1  // the time since which it is complete, then a section for each chunk
+	tagExplicitIDs = tagHistory + 1 // no content
+	lastTag        = tagExplicitIDs
 )
 
 // Flags of a schedule in the encoding.
@@ -30,7 +31,7 @@ const (
 // hasFields reports whether the extension has a tagged field.
 func (x *extension) hasFields() bool {
 	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() || x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0 ||
-		len(x.totals) > 0 || x.history != nil)
+		len(x.totals) > 0 || x.history != nil || x.explicitIDs)
 }
 
 func (x *extension) hasTaggedCounters() bool {
@@ -65,6 +66,10 @@ func (e *encoder) fields(s *Stream) {
 	}
 	if e.totals(x.totals); x.history != nil {
 		e.history(x.history)
+	}
+	if x.explicitIDs {
+		e.item(tagExplicitIDs)
+		e.endField()
 	}
 	e.item(tagEnd)
 	e.endField()
@@ -150,6 +155,8 @@ func (d *decoder) fields(s *Stream) error {
 			r.totals(s)
 		case tag == tagHistory:
 			r.history(s)
+		case tag == tagExplicitIDs:
+			s.ext.explicitIDs = true
 		case tag >= tagTables:
 			before = r.table(s.ownTerms().tables()[tag-tagTables], before)
 		}

@@ -45,6 +45,8 @@ type extension struct {
 	schedules *schedules // nil until there is one
 	totals    []*totals.Total
 	history   *History // nil without TRACE
+
+	explicitIDs bool // see ExplicitIDs
 }
 
 const extensionBytes = int64(unsafe.Sizeof(extension{}))
@@ -83,6 +85,12 @@ func (s *Stream) SetOptions(v policy.Values) {
 	}
 }
 
+// ExplicitIDs reports whether SetExplicitIDs has noted that the producers choose the ids.
+func (s *Stream) ExplicitIDs() bool { return s.ext != nil && s.ext.explicitIDs }
+
+// SetExplicitIDs sets the result of ExplicitIDs.
+func (s *Stream) SetExplicitIDs(yes bool) { s.extend().explicitIDs = yes }
+
 // Counted returns the present counters.
 func (s *Stream) Counted() Counters {
 	if s.ext == nil {
@@ -104,3 +112,9 @@ func (s *Stream) Thinned() bool {
 // The names of fields that neighbouring entries share count once. The result depends only on the
 // calls made, not on the memory layout.
 func (s *Stream) DataBytes() int64 { return s.packed - s.dead }
+
+// MostDataBytes returns an upper bound for the DataBytes of an entry with these fields.
+func MostDataBytes(fields [][]byte) int64 {
+	_, packed, _ := entrySize(fields)
+	return int64(packed + formSize(fields))
+}

@@ -48,7 +48,8 @@ var (
 			t, _ := totals.New("n", totals.Spec{WindowMS: 10, EveryMS: 10}, 1)
 			s.PutTotal(t)
 		},
-		"history": func(s *Stream) { s.BeginHistory(1) },
+		"explicitIDs": func(s *Stream) { s.SetExplicitIDs(true) },
+		"history":     func(s *Stream) { s.BeginHistory(1) },
 
 		"delayed": nil,
 	}

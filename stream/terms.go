@@ -99,8 +99,8 @@ func (s *Stream) Timed() bool {
 	return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil || s.ext.totals != nil)
 }
 
-// SetTerms gives terms to the entry id of the stream, which has none yet. The entry takes the name
-// from any other entry that has it.
+// SetTerms gives terms to the entry id of the stream. A deadline replaces the one that it has. A
+// name is only for an entry without one, which takes it from any other entry that has it.
 func (s *Stream) SetTerms(id ID, t Terms) {
 	if t.DeadlineMS != 0 {
 		s.ownTerms().deadlines.setDeadline(id, t.DeadlineMS)

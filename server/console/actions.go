@@ -84,7 +84,7 @@ func reports(format, noun string) func(form, resp.Value) string {
 // sentBack reports the result of XREDRIVE for a number of dead letters.
 func sentBack(wanted int64, reply resp.Value) string {
 	if n := intOf(reply); n < wanted {
-		return fmt.Sprintf("Sent back %s of %s. The others are gone, or their stream or group is: open one to see why.", grouped(n), counted(wanted, "dead letter"))
+		return fmt.Sprintf("Sent back %s of %s. The others are gone, or their stream or group is, or the stream is full: open one to see why.", grouped(n), counted(wanted, "dead letter"))
 	}
 	return "Sent back " + counted(wanted, "dead letter") + "."
 }

@@ -270,7 +270,12 @@ func drainFlow(t *testing.T, d *dialogue, seed uint64) {
 	for _, option := range flowOptions {
 		d.do("XGROUP CFGSET s g " + strings.Fields(option)[0] + " default")
 	}
-	want := unreadOf(d)
+	var want []string
+	d.group().ByDue(groups.ReturnedMS, func(p groups.Pending) bool {
+		want = append(want, idsIn(d.do(fmt.Sprint("XRANGE s ", p.ID, " ", p.ID)))...)
+		return true
+	})
+	want = append(want, unreadOf(d)...)
 	if got := idsIn(d.do(`XREADGROUP GROUP g c STREAMS s >`)); !slices.Equal(got, want) || d.group().Flow() != nil {
 		t.Fatalf("seed %d: %d entries were delivered in the end, want %d", seed, len(got), len(want))
 	}

@@ -316,7 +316,7 @@ type Op struct {
 	// then what only servers send.
 	Copied bool
 
-	// Found is what the pieces of a query before this one have found, to which it adds; nil: it is whole.
+	// Found is what the earlier pieces of a query or an XREDRIVE have found; nil: nothing.
 	Found Found
 
 	// Draft is the result of a STORE, made beforehand; nil: there is none.
@@ -325,6 +325,9 @@ type Op struct {
 	// OutOfMemory tells a StreamDue that writes which need memory are refused now. Schedules leave
 	// out their runs then.
 	OutOfMemory bool
+
+	// HasRoom says that OVERFLOW REJECT has admitted the entry of an XADD already.
+	HasRoom bool
 
 	// Owned tells that the value of a SET need not be copied: its bytes are nobody else's. Kept
 	// tells that it was not.
@@ -348,7 +351,7 @@ func (op *Op) Reset() {
 	op.Args, op.IDs, op.Scores, op.Marks = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Marks[:0]
 	op.N, op.Name, op.Numbers, op.Filter = [4]int64{}, nil, op.Numbers[:0], nil
 	op.MaxDelayMS, op.Known, op.KeepRef, op.Found, op.Draft, op.Mended, op.Err, op.ErrAt = 0, 0, false, nil, nil, "", nil, 0
-	op.Owned, op.Kept, op.Copied, op.OutOfMemory = false, false, false, false
+	op.Owned, op.Kept, op.Copied, op.OutOfMemory, op.HasRoom = false, false, false, false, false
 }
 
 // ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the

@@ -159,7 +159,7 @@ func TestRedriveOfWhatIsGone(t *testing.T) {
 		{`XADD s 2-0 c d`, ``},
 		{`XREDRIVE {s}:dead`, `:1`},
 		{`XREADGROUP GROUP other c STREAMS s >`, `*1[*2["s", *1[*2["2-0", *2["c", "d"]]]]]`},
-		{`XREADGROUP GROUP g c COUNT 5 STREAMS s >`, `*1[*2["s", *2[*2["1001000-0", *2["a", "b"]], *2["2-0", *2["c", "d"]]]]]`},
+		{`XREADGROUP GROUP g c COUNT 5 STREAMS s >`, `*1[*2["s", *2[*2["2-1", *2["a", "b"]], *2["2-0", *2["c", "d"]]]]]`},
 		{`XREADGROUP GROUP g c STREAMS s >`, `*-1`},
 		// with TO, all groups of the other stream get the entries
 		{`SLEEP 1000`, ``},

@@ -94,6 +94,9 @@ func (x *termsRun) add() {
 	e.id = strings.Trim(x.do(line+" * f v"), `"`)
 	for _, old := range x.where(func(old *termEntry) bool { return e.name != "" && old.name == e.name && (old.present || old.delayed) }) {
 		if !replace && e.id == old.id {
+			if e.deadlineMS == 0 || old.deadlineMS != 0 && old.deadlineMS < e.deadlineMS {
+				old.deadlineMS = e.deadlineMS
+			}
 			return
 		}
 		if !replace {

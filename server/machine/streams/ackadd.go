@@ -62,14 +62,54 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	}
 	at := &scratchOf(m).resultOp
 	*at = resultOf(op)
-	res := applyXAdd(m, at, w)
-	if op.Flags = at.Flags; res&machine.Refused == 0 {
+	acknowledge := func() {
 		at.Kind, at.AtMS = machine.XAck, op.ClockMS()
 		l := lifeIn(m, at, key, o, changeGroup(m, o, group))
 		l.acknowledge(id)
+		at.Kind, at.AtMS = machine.XAdd, op.AtMS
 	}
-	*at = machine.Op{}
+	first := string(key) == string(op.Key) && fitsAfterAck(at, o, g, id) && at.Corrects()
+	if at.HasRoom = first; first {
+		acknowledge()
+	}
+	res := applyXAdd(m, at, w)
+	if !first && res&machine.Refused == 0 {
+		acknowledge()
+	}
+	op.Flags, *at = at.Flags, machine.Op{}
 	return res
+}
+
+// fitsAfterAck reports whether the XADD `add` meets a limit of o, and is sure to append its entry
+// once g has acknowledged the entry id. The acknowledgement then comes first, to free its room.
+func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream.ID) bool {
+	r := o.Rules
+	if r == nil || r.MaxLen == 0 && r.MaxBytes == 0 && add.Flags&machine.TrimMaxLen == 0 {
+		return false
+	}
+	var a addition
+	if a.read(o, r, add) != nil || a.keeps || a.dueMS > add.ClockMS() {
+		return false
+	}
+	if _, err := nextID(o.Stream, add); err != nil || !storable(add.Args) {
+		return false
+	}
+	return lacksRoom(o, add.Args, a.leaving()) == "" ||
+		id != a.leaving() && goesWithAck(o, g, id) && lacksRoom(o, add.Args, a.leaving(), id) == ""
+}
+
+// goesWithAck reports whether the entry id leaves o when g acknowledges it.
+func goesWithAck(o *machine.Object, g *groups.Group, id stream.ID) bool {
+	expired, acked := o.Stream.IsExpired(id), o.Rules.DeleteAcked && !g.Unread(id)
+	o.Groups.Ascend(func(other *groups.Group) bool {
+		if string(other.Name()) != string(g.Name()) {
+			_, pending := other.Get(id)
+			expired = expired && !pending
+			acked = acked && (!other.Needs(id) || disregards(o) && other.Idle())
+		}
+		return expired || acked
+	})
+	return expired || acked
 }
 
 // leased reports whether the entry id was last delivered to a consumer, and that delivery has not

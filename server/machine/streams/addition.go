@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/streamd/streamd/field"
@@ -114,10 +115,30 @@ func withinMS(op *machine.Op, rules *policy.StreamRules) int64 {
 // keep answers an XADD whose entry is not added, because one of the same name waits.
 func (a *addition) keep(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, w *resp.Writer) machine.Result {
 	beginAdd(m, o, op, iid, a.waiting.ID)
+	a.prolong(op, o)
 	o.Stream.Counters().Deduplicated++
 	m.Event(op.DB, 't', "xdeduplicated", op.Key)
 	answerID(m, w, a.waiting.ID)
 	return machine.Changed
+}
+
+// prolong gives the waiting entry the deadline that the new one would have had, if that is later.
+func (a *addition) prolong(op *machine.Op, o *machine.Object) {
+	byStream := func(fromMS int64) int64 {
+		if o.Rules == nil || o.Rules.TTLMS == 0 || fromMS == 0 {
+			return stream.Forever
+		}
+		return min(fromMS, stream.Forever) + o.Rules.TTLMS
+	}
+	id, deadline, set := a.waiting.ID, o.Stream.Deadline, o.Stream.SetTerms
+	if a.waiting.Delayed {
+		deadline, set = o.Stream.DelayedDeadline, o.Stream.SetDelayedTerms
+	}
+	has, _ := deadline(id)
+	wants := cmp.Or(a.terms.DeadlineMS, byStream(max(a.dueMS, op.ClockMS())))
+	if wants > cmp.Or(has, byStream(timeOf(id))) && op.Corrects() {
+		set(id, stream.Terms{DeadlineMS: wants})
+	}
 }
 
 // leaving returns the id of the entry that the XADD removes from the stream, 0-0 if there is none.

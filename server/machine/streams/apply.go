@@ -56,7 +56,7 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if err == nil && !storable(op.Args) {
 		err = resp.ErrEntryTooLarge
 	}
-	if err == nil && rules != nil && o != nil {
+	if err == nil && rules != nil && o != nil && !op.HasRoom {
 		err = overflow(m, o, op.Args, a.leaving())
 	}
 	if err != nil {
@@ -67,6 +67,9 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		o = beginAdd(m, o, op, iid, id)
 	}
 	appendChecked(m, op, o, id, op.Args)
+	if o.Groups.Ruled() {
+		noteProducer(op, o, id)
+	}
 	if o.Stream.Totals() != nil {
 		addToTotals(m, o, op.Args, countsFrom(op))
 	}
@@ -128,7 +131,7 @@ func trimAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object
 		m.Event(at.DB, 't', "xtrim", key)
 	}
 	if o.Rules != nil {
-		retainAdded(m, at.DB, key, o, o.Stream.LastID(), at.ClockMS())
+		retainAdded(m, at, key, o, o.Stream.LastID())
 	}
 	if o.Groups.Flows() {
 		o.Groups.WatchBacklogs(o.Stream, at.ClockMS())

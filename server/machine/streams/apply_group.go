@@ -165,6 +165,8 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 		released = g.ReleaseOwned(c, g.FirstDue(op.AtMS), func() bool { return false })
 	} else if l.retries() {
 		released = g.ReleaseOwned(c, op.AtMS, func() bool { return op.Improved(machine.Strict, 3) })
+	} else if c.Pending() > 0 && l.isQueue() && op.Corrects() {
+		released = g.ReleaseOwned(c, groups.ReturnedMS, func() bool { return false })
 	}
 	if released > 0 {
 		m.Changed(op.DB, op.Key, machine.Ready)
@@ -179,6 +181,13 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 	m.Event(op.DB, 't', "xgroup-delconsumer", op.Key)
 	w.Int(dropped + released)
 	return machine.Changed
+}
+
+// isQueue reports whether the group has dead letters, or the stream deletes acknowledged entries.
+// A deleted consumer's entries then stay pending, where Redis would forget them.
+func (l *lifeOf) isQueue() bool {
+	r := l.o.Rules
+	return l.rules != nil && l.rules.DeadLetters != "" || r != nil && (r.DeleteAcked || r.TrimMode == policy.Acked)
 }
 
 func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {

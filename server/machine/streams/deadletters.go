@@ -57,6 +57,11 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	if !ok {
 		return false
 	}
+	if reason == reasonExpired && circles(fields, key) && l.op.Corrects() {
+		l.lone = true
+		l.trouble("'" + p.ID.String() + "' has expired in '" + string(key) + "' before, and would go round for ever")
+		return false
+	}
 	owner := []byte(nil)
 	if p.Owner != nil {
 		owner = p.Owner.Name()
@@ -83,12 +88,22 @@ func (l *lifeOf) grave() (key []byte, to *machine.Object, ok bool) {
 		l.trouble("'" + string(key) + "' may be in another shard. XGROUP CFGSET key group DLQ key names another stream")
 		return key, nil, false
 	}
-	to = l.m.Unexpired(l.op, key)
-	if to != nil && (to.Type() != machine.TypeStream || to == l.o) {
+	if to, ok = target(l.m, l.op, l.o, key); !ok {
 		l.trouble("'" + string(key) + "' is no stream that can take them")
 		return key, nil, false
 	}
 	return key, to, true
+}
+
+// target returns the stream at key, to which the stream `from` is about to add an entry. The stream
+// is nil if it does not exist. ok is false if the key has another type, or is `from` itself, which
+// must stay for the rest of the op even if it has expired.
+func target(m *machine.Machine, op *machine.Op, from *machine.Object, key []byte) (to *machine.Object, ok bool) {
+	if string(key) == from.Key() {
+		return nil, false
+	}
+	to = m.Unexpired(op, key)
+	return to, to == nil || to.Type() == machine.TypeStream
 }
 
 func (l *lifeOf) trouble(why string) {
@@ -133,4 +148,53 @@ func noGrave(m *machine.Machine, op *machine.Op, key []byte) string {
 		return "that stream has no ids left"
 	}
 	return ""
+}
+
+// deadLetter is an entry of a dead-letter stream.
+type deadLetter struct {
+	fields        [][]byte // fields of the original entry
+	stream, group []byte   // where the entry was pending; nil: not a dead letter
+	id            stream.ID
+}
+
+// readDeadLetter splits the fields that bury has put together. If the entry is not a dead letter,
+// the result's stream field is nil.
+func readDeadLetter(fields [][]byte) deadLetter {
+	own := len(fields) - 2*deadFields
+	if own < 0 || string(fields[own]) != deadStream {
+		return deadLetter{fields: fields}
+	}
+	letter := deadLetter{fields: fields[:own], stream: fields[own+1]}
+	letter.group, _ = field.Get(fields[own:], deadGroup)
+	text, _ := field.Get(fields[own:], deadID)
+	id, ok := stream.ParseID(text, 0)
+	if !ok || letter.group == nil {
+		return deadLetter{fields: fields}
+	}
+	letter.id = id
+	return letter
+}
+
+// letterAt returns the entry under c if it is a dead letter. It is quick for other entries.
+func letterAt(c *stream.Cursor) (letter deadLetter, ok bool) {
+	if c.NumFields() < 2*deadFields || !c.HasField(deadStream) {
+		return letter, false
+	}
+	letter = readDeadLetter(c.Fields(nil))
+	return letter, letter.stream != nil
+}
+
+// circles reports whether an entry has come from the stream at key by expiring, once or many times.
+// If it expired back into that stream, it would go round and grow for ever.
+func circles(fields [][]byte, key []byte) bool {
+	for {
+		letter := readDeadLetter(fields)
+		if reason, _ := field.Get(fields[len(letter.fields):], deadReason); string(reason) != reasonExpired {
+			return false
+		}
+		if string(letter.stream) == string(key) {
+			return true
+		}
+		fields = letter.fields
+	}
 }

@@ -191,7 +191,7 @@ func (d *delivery) news(minIdle int64) (n int) {
 		return 0
 	case d.g.Flow() != nil:
 		return d.flowing(minIdle)
-	case d.life.rules != nil:
+	case d.life.rules != nil || d.g.HasReturned():
 		n = d.again(minIdle >= 0)
 	}
 	if minIdle < 0 {

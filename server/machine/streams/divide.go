@@ -45,47 +45,6 @@ func nextIDs(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	return true
 }
 
-func manyDead(m *machine.Machine, op *machine.Op, most int64) bool {
-	o := m.StreamAt(op.DB, op.Key)
-	return o != nil && (manyIDs(m, op, most) || len(op.IDs) == 0 && o.Stream.Len() > most)
-}
-
-// redriving is the progress of an XREDRIVE that is divided into pieces.
-type redriving struct {
-	from    stream.ID // dead letters before this id are done
-	letters bool      // at least one dead letter was found
-}
-
-// nextDead scans more entries and gives the next piece the ids of the dead letters that can be
-// redriven. Only these dead letters count towards COUNT.
-func nextDead(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
-	if len(p.Whole().IDs) > 0 {
-		return nextIDs(p, m, nowMS)
-	}
-	o, left := m.StreamAt(p.Whole().DB, p.Whole().Key), mostTaken(p.Whole())-p.N
-	if o == nil || left <= 0 {
-		return false
-	}
-	at, _ := p.Progress.(*redriving)
-	if at == nil {
-		at = &redriving{}
-		p.Progress = at
-	}
-	chosen := chooseLetters(m, p.Whole(), o, at.from, min(left, p.Size), p.Size)
-	at.from, p.Ended, at.letters = chosen.next, chosen.ended, at.letters || chosen.any
-	nameLetters(&p.Piece, chosen.ids)
-	return true
-}
-
-// answerDead is AnswerNumber, but answers an error if the stream has no dead letters.
-func answerDead(p *machine.Pieces, w *resp.Writer) machine.Result {
-	at, _ := p.Progress.(*redriving)
-	if p.N == 0 && (at == nil || !at.letters) && len(p.Whole().IDs) == 0 && p.Whole().Flags&machine.RedriveTo == 0 {
-		return machine.Refuse(w, noLetters(p.Whole().Key))
-	}
-	return machine.AnswerNumber(p, w)
-}
-
 // answerEach writes a list that has an element for each id. If the command ended early, the
 // remaining ids are answered as absent.
 func answerEach(p *machine.Pieces, w *resp.Writer) machine.Result {

@@ -87,7 +87,7 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 		}
 	} else {
 		n = g.NumUnread(o.Stream)
-		if op.N[3] >= 0 || g.Rules() != nil {
+		if op.N[3] >= 0 || g.Rules() != nil || g.HasReturned() {
 			n += g.NumPending()
 		}
 	}

@@ -9,7 +9,8 @@
 //	query*.go      the queries, and trace.go and queues.go for XTRACE and XQUEUES
 //	policies.go    options and policies, and the rules that follow from them
 //	due.go         the timed work that a stream does without a command
-//	retry.go       the life of an entry in a group with VISIBILITY; stuck.go, redrive.go: dead letters
+//	retry.go       the life of an entry in a group with VISIBILITY; stuck.go, redrive*.go: dead letters
+//	letterlimits.go what the policy of a queue does to its dead letters
 //	retention.go   which entries are removed; release.go: when no group needs them any more
 //	delay.go       entries that arrive later
 //	addition.go    the delay, the TTL and the name that an XADD gives its entry
@@ -17,7 +18,7 @@
 //	schedule.go    XSCHEDULE; calendar.go: the times of runs
 //	filter.go      groups with FILTER; search.go: XRANGE and XREAD with FILTER
 //	ackadd.go      XACKADD
-//	totals.go      XTOTAL, and the end of windows
+//	totals.go      XTOTAL, and the end of windows; cycles.go: results that would go round
 //	history.go     the events that TRACE records
 //	divide*.go     how long commands are divided into pieces
 //

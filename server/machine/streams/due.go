@@ -16,6 +16,12 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		w.Int(0)
 		return 0
 	}
+	if ms := o.DeadlineMS(); op.Known > 0 && ms != 0 && ms <= op.AtMS && !op.Corrects() {
+		// The key is about to be removed. Nodes below feature level 4 can crash at work on it.
+		m.Reschedule(o, op.AtMS+1)
+		w.Int(0)
+		return 0
+	}
 	m.WillChange(o)
 	countRejected(o, op.N[1])
 	changed := blockedIn(o, op.Args, op.AtMS) || op.N[1] > 0
@@ -37,7 +43,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		changed = l.catchUp(&steps) || changed
 		n += failed
 	})
-	n += retain(m, op.DB, o, op.AtMS, limit-n)
+	n += retain(m, op, o, limit-n)
 	changed = o.Stream.SweepNames(limit-n) > 0 || changed
 	changed = forgetHistory(o, op.AtMS) || changed
 	if ready {

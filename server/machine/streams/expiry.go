@@ -61,7 +61,9 @@ func expire(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l
 			x.expiring, looked = takeAged(x.expiring, o, op.AtMS, most)
 		}
 		for _, id := range x.expiring {
-			expireEntry(m, op, key, o, id, again)
+			if again || !spare(m, op, o, id) {
+				expireEntry(m, op, key, o, id, again)
+			}
 		}
 		n += int64(looked) + steps*int64(len(x.expiring))
 	}

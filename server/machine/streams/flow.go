@@ -17,7 +17,7 @@ func paused(g *groups.Group) bool { return g.Rules() != nil && g.Rules().Paused 
 // flowing serves `>` in a group that has a flow. minIdle is that of CLAIM, negative without.
 func (d *delivery) flowing(minIdle int64) (n int) {
 	claiming := minIdle >= 0
-	if !d.g.Flow().Rules().On() && d.life.rules != nil {
+	if !d.g.Flow().Rules().On() {
 		n = d.again(claiming) // the flow has only the unread entries left
 	}
 	if claiming {

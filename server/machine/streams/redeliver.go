@@ -11,10 +11,11 @@ import (
 const mostAgain = 10000
 
 // again redelivers entries in a group with VISIBILITY. Entries that XNACK gave back before the
-// group had VISIBILITY come first, then the retries that are due, the most overdue first. If
-// claiming is true, each entry of the reply has four elements.
+// group had VISIBILITY come first, then the retries that are due, the most overdue first. A group
+// without VISIBILITY gets only its returned entries. If claiming is true, each entry of the reply
+// has four elements.
 func (d *delivery) again(claiming bool) (n int) {
-	if !d.life.retries() {
+	if !d.life.retries() && !d.g.HasReturned() {
 		return 0
 	}
 	find := finder{s: d.s}
@@ -42,10 +43,10 @@ func (d *delivery) again(claiming bool) (n int) {
 		}
 		return true
 	}
-	if d.g.NumNacked() > 0 {
+	if d.life.retries() && d.g.NumNacked() > 0 {
 		d.g.ByIdle(0, func(p groups.Pending) bool { return p.Owner != nil || p.Retry || serve(p) })
 	}
-	d.g.ByDue(d.op.AtMS, serve)
+	d.g.ByDue(d.life.atOnceMS(), serve)
 	if n > 0 {
 		d.g.Counters().Retried += int64(n)
 		d.changed, d.loud, d.to.ActiveMS = true, true, d.op.AtMS

@@ -1,11 +1,10 @@
 package streams
 
 import (
-	"fmt"
+	"bytes"
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -62,27 +61,68 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		}
 		nameLetters(op, chosen.ids)
 	}
-	moved := int64(0)
-	for _, id := range redriveIDs(m, op, o) {
+	moved := moveLetters(m, op, o)
+	if moved > 0 {
+		entriesDeleted(m, op)
+	}
+	w.Int(moved)
+	return changedIf(moved > 0)
+}
+
+// moveLetters moves the dead letters of o that op is about, and returns how many. An op that is yet
+// to be logged then names exactly these letters, and in Numbers those that needed a new entry to
+// stay in order.
+func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
+	ids, decides := redriveIDs(m, op, o), op.Known > 0
+	if op.Corrects() {
+		ids = inOriginalOrder(o, ids)
+	}
+	if decides {
+		op.Numbers = nil
+	}
+	moved := ids[:0]
+	for _, id := range ids {
 		find := finder{s: o.Stream}
 		if !find.find(id) {
 			continue
 		}
-		letter := readDeadLetter(find.c.Fields(nil))
-		if op.Flags&machine.RedriveTo != 0 && !redriveTo(m, op, letter) || op.Flags&machine.RedriveTo == 0 && !redriveBack(m, op, o, letter) {
+		letter, at := readDeadLetter(find.c.Fields(nil)), int64(len(moved))
+		if decides && (!canGo(m, op, o, letter, &find.c) || !planMove(m, op, letter, &find.c, at)) {
+			continue
+		}
+		_, anew := slices.BinarySearch(op.Numbers, at)
+		if op.Flags&machine.RedriveTo != 0 && !redriveTo(m, op, letter) || op.Flags&machine.RedriveTo == 0 && !redriveBack(m, op, o, letter, anew) {
 			continue
 		}
 		m.WillChange(o)
 		noteRedriven(m, o, id, letter)
 		deleteEntry(m, o, id, stream.Deleted)
 		o.Groups.Drop(id) // a group that reads the dead letters has no more to do with this one
-		moved++
+		moved = append(moved, id)
 	}
-	if moved > 0 {
-		entriesDeleted(m, op)
+	if decides && len(moved) > 0 {
+		op.IDs = moved
 	}
-	w.Int(moved)
-	return changedIf(moved > 0)
+	return int64(len(moved))
+}
+
+// planMove decides whether the dead letter under c, which can go, keeps its id. at is the number of
+// letters that op has moved. planMove returns false if a node below feature level 4 would take
+// another entry for the letter's original.
+func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) bool {
+	if op.Flags&machine.RedriveTo != 0 {
+		return true
+	}
+	o := m.StreamAt(op.DB, letter.stream)
+	switch line := lineOf(m, op, letter, c); {
+	case !op.Corrects():
+		return hasOriginal(o, letter) || !lasts(o, letter.id)
+	case line.renewed:
+		op.Numbers = append(op.Numbers, at)
+	default:
+		line.renewed = !hasOriginal(o, letter)
+	}
+	return true
 }
 
 // redriveIDs returns the ids of the dead letters that op is about.
@@ -98,123 +138,17 @@ func redriveIDs(m *machine.Machine, op *machine.Op, o *machine.Object) (ids []st
 	return ids
 }
 
-// nameLetters limits an XREDRIVE to the dead letters with these ids. Without ids it takes none.
-func nameLetters(op *machine.Op, ids []stream.ID) {
-	op.Args, op.Filter = nil, nil
-	if op.N[0], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
-		op.IDs = append(op.IDs, stream.MinID) // no entry has this id
-	}
-}
-
-// chosenLetters has dead letters that an XREDRIVE can take.
-type chosenLetters struct {
-	ids   []stream.ID
-	any   bool      // at least one dead letter was found
-	stays bool      // a dead letter cannot be moved; the server's log reports it
-	next  stream.ID // id from which to go on
-	ended bool      // all entries were looked at
-	err   error     // all entries were looked at, and none is a dead letter
-}
-
-// chooseLetters finds entries of o that an XREDRIVE can take, at most `most` of them. It begins at
-// the id `from` and looks at no more than `look` entries. The state does not change.
-func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from stream.ID, most, look int64) (chosen chosenLetters) {
-	c := o.Stream.Scan(from, stream.MaxID)
-	for chosen.next = from; ; look-- {
-		if int64(len(chosen.ids)) >= most || look <= 0 {
-			return chosen
-		}
-		if !c.Next() {
-			break
-		}
-		letter := readDeadLetter(c.Fields(nil))
-		chosen.any = chosen.any || letter.stream != nil
-		if op.Filter != nil {
-			look -= int64(op.Filter.Steps(c.PackedBytes()) / stepsPerItem)
-		}
-		switch {
-		case !isChosen(m, op, &c):
-		case canGo(m, op, o, letter):
-			chosen.ids = append(chosen.ids, c.ID())
-		case letter.stream != nil && op.Flags&machine.RedriveTo == 0 && !chosen.stays:
-			chosen.stays = true
-			trouble(m, op.Key, fmt.Sprintf("dead letters stay, the first is %v: '%s' is no stream with a group '%s' that can take it", c.ID(), letter.stream, letter.group))
-		}
-		chosen.next, _ = c.ID().Next()
-	}
-	if chosen.ended = true; from == stream.MinID {
-		chosen.err = lacksLetters(o, op, chosen.any)
-	}
-	return chosen
-}
-
-// lacksLetters returns the error for an XREDRIVE of a stream that has entries, but no dead letters.
-func lacksLetters(o *machine.Object, op *machine.Op, any bool) error {
-	if any || o.Stream.Len() == 0 || op.Flags&machine.RedriveTo != 0 {
-		return nil
-	}
-	return noLetters([]byte(o.Key()))
-}
-
-func noLetters(key []byte) resp.Error {
-	return resp.Error(fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it", key)).Safe()
-}
-
-// canGo reports whether XREDRIVE can move a dead letter out of the stream `from`.
-func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter) bool {
-	if op.Flags&machine.RedriveTo == 0 {
-		return letter.stream != nil && whyStays(m, op.DB, from, letter) == ""
-	}
-	o := m.UnexpiredAt(op.DB, op.Group, m.AtMS())
-	return o == nil || o.Type() == machine.TypeStream && o.Stream.LastID() != stream.MaxID
-}
-
-// whyStays returns why a dead letter in the stream `from` cannot go back, in the words of XTRACE.
-// It returns "" if it can.
-func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLetter) string {
-	switch o := m.UnexpiredAt(db, letter.stream, max(m.AtMS(), m.AsOfMS())); {
-	case o == nil || o.Type() != machine.TypeStream:
-		return traceNoStream
-	case o != from && o.Groups.Get(letter.group) == nil:
-		return traceNoGroup
-	case o == from || !lasts(o, letter.id) && (o.Stream.LastID() == stream.MaxID || !storable(letter.fields)):
-		return traceRefused
-	}
-	return ""
-}
-
-// deadLetter is an entry of a dead-letter stream.
-type deadLetter struct {
-	fields        [][]byte // fields of the original entry
-	stream, group []byte   // where the entry was pending; nil: not a dead letter
-	id            stream.ID
-}
-
-// readDeadLetter splits the fields that bury has put together. If the entry is not a dead letter,
-// the result's stream field is nil.
-func readDeadLetter(fields [][]byte) deadLetter {
-	own := len(fields) - 2*deadFields
-	if own < 0 || string(fields[own]) != deadStream {
-		return deadLetter{fields: fields}
-	}
-	letter := deadLetter{fields: fields[:own], stream: fields[own+1]}
-	letter.group, _ = field.Get(fields[own:], deadGroup)
-	text, _ := field.Get(fields[own:], deadID)
-	id, ok := stream.ParseID(text, 0)
-	if !ok || letter.group == nil {
-		return deadLetter{fields: fields}
-	}
-	letter.id = id
-	return letter
-}
-
 // redriveTo adds a dead letter, or any other entry, to the stream that op names.
 func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 	to := m.Unexpired(op, op.Group)
 	if to != nil && to.Type() != machine.TypeStream || len(letter.fields) == 0 {
 		return false
 	}
-	return addNow(m, op, op.Group, to, letter.fields, lasting(streamRules(m, to, op.Group)))
+	idMS := op.AtMS
+	if to != nil && leavesIDs(op, to, to.Stream.LastID()) {
+		idMS = 0
+	}
+	return addAt(m, op, op.Group, to, letter.fields, lasting(streamRules(m, to, op.Group)), idMS)
 }
 
 // lasts reports whether o has the entry id, and the entry never expires.
@@ -223,10 +157,19 @@ func lasts(o *machine.Object, id stream.ID) bool {
 	return !expires && !o.Stream.IsExpired(id) && o.Stream.Has(id)
 }
 
+// hasOriginal reports whether a dead letter can go back as the entry of o that has its id. Another
+// message may have that id, if the stream was made anew. Its fields differ then, or it may still
+// wait for its own delivery.
+func hasOriginal(o *machine.Object, letter deadLetter) bool {
+	find := finder{s: o.Stream}
+	return lasts(o, letter.id) && find.find(letter.id) && !o.Groups.Get(letter.group).Needs(letter.id) &&
+		slices.EqualFunc(find.c.Fields(nil), letter.fields, bytes.Equal)
+}
+
 // redriveBack makes a dead letter in the stream `from` pending again in its original group. It is
-// due at once and counts as never delivered. If the original entry is gone or has a TTL, a new
-// entry is added, and `>` skips it in every group.
-func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter) bool {
+// due at once and counts as never delivered. If the original entry is gone or has a TTL, or if anew
+// is true, a new entry is added, and `>` skips it in every group.
+func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter, anew bool) bool {
 	if letter.stream == nil {
 		return false
 	}
@@ -235,26 +178,39 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 		return false
 	}
 	m.WillChange(o)
+	if op.Corrects() {
+		asked(m, o, o.Groups.Get(letter.group)) // an idle group would not keep the entry
+		anew = anew || !hasOriginal(o, letter)
+	}
 	id := letter.id
-	if !lasts(o, id) {
-		if appendNow(m, op, letter.stream, o, letter.fields, lasting(o.Rules)) == nil {
+	if anew || !lasts(o, id) {
+		if o.Stream.LastID() == stream.MaxID || !storable(letter.fields) {
 			return false
 		}
-		m.Event(op.DB, 't', "xadd", letter.stream) // totals and filters have seen the original
-		trimAdded(m, op, letter.stream, o, nil)
-		id = o.Stream.LastID()
-		passOver(m, o, id)
-		noteRedriven(m, o, id, letter)
+		id = addAgain(m, op, o, letter)
 	}
 	noteRedriven(m, o, letter.id, letter)
-	g := o.Groups.Get(letter.group)
-	if r := g.Rules(); r != nil && r.VisibilityMS > 0 {
-		g.PutRetry(id, nil, op.AtMS, 0)
-	} else {
-		g.Nack(id, 0)
+	l := lifeIn(m, op, letter.stream, o, o.Groups.Get(letter.group))
+	l.requeue(id, 0)
+	if anew { // only now the limits see that the group needs the entry
+		trimAdded(m, op, letter.stream, o, nil)
 	}
 	m.Changed(op.DB, letter.stream, machine.Ready)
 	return true
+}
+
+// addAgain adds the message of a dead letter to o, for no group, and returns its id. Totals and
+// filters have seen the original.
+func addAgain(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
+	id := appendLetter(m, op, o, letter)
+	setTerms(o, id, lasting(o.Rules), op.AtMS)
+	if m.Event(op.DB, 't', "xadd", letter.stream); !op.Corrects() {
+		trimAdded(m, op, letter.stream, o, nil)
+	}
+	if passOver(m, o, id); id != letter.id || !op.Corrects() {
+		noteRedriven(m, o, id, letter)
+	}
+	return id
 }
 
 // passOver makes sure that `>` delivers id, the newest entry of o, to no group.
@@ -273,45 +229,5 @@ func passOver(m *machine.Machine, o *machine.Object, id stream.ID) {
 			}
 		}
 		g.PassOver(id)
-	}
-}
-
-// queryXGroupDue lists the entries of a group that are to be delivered again, ordered by due time.
-// Each has its id, last consumer, number of deliveries, and the ms until it is due.
-func queryXGroupDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
-	nowMS := m.AsOfMS()
-	o, g, err := readGroup(m, op)
-	if err == nil {
-		err = op.Err
-	}
-	if err != nil {
-		return machine.Refuse(w, err)
-	}
-	left, room := g.NumRetries(), math.MaxInt
-	if op.N[0] > 0 {
-		left = min(left, op.N[0])
-	}
-	w.Array(int(left))
-	if set, image := steadyGroups(o, w, left); image {
-		g, room = set.Get(op.Group), w.Room()
-	}
-	rest := dueRest{g.Dues(), left, nowMS}
-	if rest.Append(w, room) {
-		later := rest // a copy, so that short replies need nothing from the heap
-		w.PutOff(&later)
-	}
-	return 0
-}
-
-// appendDue writes an entry that is to be delivered again.
-func appendDue(w *resp.Writer, p groups.Pending, nowMS int64) {
-	w.Array(4)
-	appendID(w, p.ID)
-	w.Bulk(ownerName(p))
-	w.Int(p.Count)
-	if p.Stuck != 0 {
-		w.Int(-1) // stuck until a stream can take its dead letter
-	} else {
-		w.Int(max(p.SinceMS-nowMS, 0))
 	}
 }

@@ -15,46 +15,48 @@ import (
 // removes the entries that no group needs any more (release.go). XADD and XACK do their part at
 // once, and StreamDue does the rest.
 
-// retain does what the rules of o ask for at nowMS. It looks at no more than limit entries and
+// retain does what the rules of o ask for at op's time. It looks at no more than limit entries and
 // returns how many it looked at, 0 if nothing has changed.
-func retain(m *machine.Machine, db int, o *machine.Object, nowMS, limit int64) (n int64) {
+func retain(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	if o.Rules == nil || limit <= 0 {
 		return 0
 	}
 	length, key := o.Stream.Len(), []byte(o.Key())
-	n = disregard(m, o, nowMS)
+	n = disregard(m, o, op.AtMS)
 	n += review(m, o, limit-n)
 	if o.Stream.Len() < length {
-		m.Event(db, 't', "xdel", key)
+		m.Event(op.DB, 't', "xdel", key)
 	}
 	left := o.Stream.Len()
-	n += keepWithin(m, o, nowMS, limit-n)
+	n += keepWithin(m, op, o, limit-n)
 	if o.Stream.Len() < left {
-		m.Event(db, 't', "xtrim", key)
+		m.Event(op.DB, 't', "xtrim", key)
 	}
 	if o.Stream.Len() < length {
-		m.Changed(db, key, trimmed(o))
+		m.Changed(op.DB, key, trimmed(o))
 	}
 	return n
 }
 
 // retainAdded is retain for a stream that has just got the entry id.
-func retainAdded(m *machine.Machine, db int, key []byte, o *machine.Object, id stream.ID, nowMS int64) {
+func retainAdded(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, id stream.ID) {
 	if marks := &o.Groups.Marks; id.Less(marks.HeldTo) && !needed(o, id) {
 		marks.HeldTo = id
 	}
 	length := o.Stream.Len()
-	keepWithin(m, o, nowMS, math.MaxInt64)
+	keepWithin(m, op, o, math.MaxInt64)
 	if o.Stream.Len() < length {
-		m.Event(db, 't', "xtrim", key)
+		m.Event(op.DB, 't', "xtrim", key)
 	}
 }
 
 // full reports whether entries have to be removed because there are too many or because they are
 // too large. The newest entry stays, however large it is.
-func full(o *machine.Object) bool {
-	r, s := o.Rules, o.Stream
-	return !r.Reject && (r.MaxLen > 0 && s.Len() > r.MaxLen || r.MaxBytes > 0 && s.DataBytes() > r.MaxBytes && s.Len() > 1)
+func full(o *machine.Object) bool { return exceeds(o.Rules, o.Stream.Len(), o.Stream.DataBytes()) }
+
+// exceeds is full for a stream with so many entries and bytes.
+func exceeds(r *policy.StreamRules, length, size int64) bool {
+	return !r.Reject && (r.MaxLen > 0 && length > r.MaxLen || r.MaxBytes > 0 && size > r.MaxBytes && length > 1)
 }
 
 // firstTimeMS is the smallest ms part of an id that is treated as a timestamp. A smaller value
@@ -72,13 +74,13 @@ func youngFrom(o *machine.Object, nowMS int64) stream.ID {
 
 // keepWithin removes the entries that MAXLEN, MAXBYTES and MAXAGE do not allow. It returns how many
 // it looked at.
-func keepWithin(m *machine.Machine, o *machine.Object, nowMS, limit int64) (n int64) {
+func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	if limit <= 0 {
 		return 0
 	}
-	young := youngFrom(o, nowMS)
+	young := youngFrom(o, op.ClockMS())
 	if o.Rules.TrimMode == policy.Acked {
-		return trimUnneeded(m, o, young, limit)
+		return trimUnneeded(m, op, o, young, limit)
 	}
 	if r := o.Rules; r.MaxLen > 0 && !r.Reject {
 		n = o.Stream.Len() - r.MaxLen
@@ -88,18 +90,18 @@ func keepWithin(m *machine.Machine, o *machine.Object, nowMS, limit int64) (n in
 		n = max(n, o.Stream.Count(stream.MinID, last))
 	}
 	if n = max(min(n, limit), 0); n > 0 {
-		trimOldest(m, o, n)
+		trimOldest(m, op, o, n)
 	}
 	for n < limit && full(o) { // MAXBYTES
-		trimOldest(m, o, 1)
+		trimOldest(m, op, o, 1)
 		n++
 	}
 	return n
 }
 
 // trimOldest removes the n oldest entries, even if groups need them.
-func trimOldest(m *machine.Machine, o *machine.Object, n int64) {
-	lost := neededOf(o, n)
+func trimOldest(m *machine.Machine, op *machine.Op, o *machine.Object, n int64) {
+	lost := neededOf(o, n) + lostLetters(op, o, stream.MinID, n)
 	t := stream.Trim{MaxLen: o.Stream.Len() - n}
 	if o.Rules.TrimMode == policy.DelRef {
 		t.Removed = o.Groups.Drop
@@ -129,7 +131,7 @@ func neededOf(o *machine.Object, n int64) (needed int64) {
 
 // trimUnneeded is keepWithin for TRIMMODE ACKED: it removes only entries that no group needs, the
 // oldest first.
-func trimUnneeded(m *machine.Machine, o *machine.Object, young stream.ID, limit int64) int64 {
+func trimUnneeded(m *machine.Machine, op *machine.Op, o *machine.Object, young stream.ID, limit int64) int64 {
 	marks := &o.Groups.Marks
 	if marks.HeldTo == stream.MaxID || !full(o) && !maxID(marks.HeldTo, o.Stream.FirstID()).Less(young) {
 		return 0
@@ -138,6 +140,7 @@ func trimUnneeded(m *machine.Machine, o *machine.Object, young stream.ID, limit 
 		if !full(o) && !id.Less(young) {
 			return false
 		}
+		o.Stream.Counters().Lost += lostLetters(op, o, id, 1)
 		removeUnneeded(m, o, id, stream.Trimmed)
 		o.Stream.Counters().Trimmed++
 		return true
@@ -199,15 +202,18 @@ func overflow(m *machine.Machine, o *machine.Object, fields [][]byte, leaving st
 	return resp.Error(fmt.Sprintf("OOM stream '%.128s' is full (%s)", o.Key(), limit))
 }
 
-// lacksRoom returns the option that keeps an entry out of o, "" if there is room.
-func lacksRoom(o *machine.Object, fields [][]byte, leaving stream.ID) string {
+// lacksRoom returns the option that keeps an entry out of o, "" if there is room. The entries
+// `leaving` do not count.
+func lacksRoom(o *machine.Object, fields [][]byte, leaving ...stream.ID) string {
 	r, s := o.Rules, o.Stream
 	if r == nil || !r.Reject {
 		return ""
 	}
 	length, size := s.Len(), s.DataBytes()
-	if c := s.Scan(leaving, leaving); !leaving.IsZero() && c.Next() {
-		length, size = length-1, size-int64(c.PackedBytes())
+	for _, id := range leaving {
+		if c := s.Scan(id, id); !id.IsZero() && c.Next() {
+			length, size = length-1, size-int64(c.PackedBytes())
+		}
 	}
 	if r.MaxLen > 0 && length >= r.MaxLen {
 		return fmt.Sprint("MAXLEN ", r.MaxLen)

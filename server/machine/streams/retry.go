@@ -41,6 +41,24 @@ func lifeIn(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, g
 // again.
 func (l *lifeOf) retries() bool { return l.rules != nil && l.rules.VisibilityMS > 0 }
 
+// atOnceMS returns the due time of a retry that `>` is to deliver at once.
+func (l *lifeOf) atOnceMS() int64 {
+	if l.retries() {
+		return l.op.AtMS
+	}
+	return groups.ReturnedMS
+}
+
+// requeue makes an entry without a consumer due at once. Below feature level 4, the entry waits for
+// a claim if the group has no VISIBILITY.
+func (l *lifeOf) requeue(id stream.ID, count int64) {
+	if l.retries() || l.op.Corrects() {
+		l.g.PutRetry(id, nil, l.atOnceMS(), count)
+	} else {
+		l.g.Nack(id, count)
+	}
+}
+
 // waits reports whether p must not be delivered yet.
 func (l *lifeOf) waits(p *groups.Pending) bool {
 	return p.Retry && (p.SinceMS > l.op.AtMS || p.Stuck != 0)
@@ -132,34 +150,31 @@ const (
 	reasonExpired    = "expired"
 )
 
-// addNow appends a server-generated entry to the stream o, and creates the stream if o is nil. It
-// returns false if the entry does not fit.
+// addNow appends a server-generated entry to the stream o, with an id of op's time. It creates the
+// stream if o is nil, and returns false if the entry does not fit.
 func addNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms) bool {
-	if o = appendNow(m, op, key, o, fields, terms); o == nil {
-		return false
-	}
-	addToTotals(m, o, fields, op.ClockMS())
-	entryAdded(m, op, key, o, nil)
-	return true
+	return addAt(m, op, key, o, fields, terms, op.AtMS)
 }
 
-// appendNow is the first step of addNow. It returns the stream, nil if the entry does not fit.
-func appendNow(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms) *machine.Object {
+// addAt is addNow with the id that `*` stands for at idMS.
+func addAt(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fields [][]byte, terms stream.Terms, idMS int64) bool {
 	if !storable(fields) {
-		return nil
+		return false
 	}
 	if o == nil {
 		o = m.CreateStream(op.DB, key)
 	} else {
 		m.WillChange(o)
 	}
-	id, ok := o.Stream.AutoID(uint64(op.AtMS))
+	id, ok := o.Stream.AutoID(uint64(idMS))
 	if !ok {
-		return nil
+		return false
 	}
 	appendChecked(m, op, o, id, fields)
 	setTerms(o, id, terms, op.AtMS)
-	return o
+	addToTotals(m, o, fields, op.ClockMS())
+	entryAdded(m, op, key, o, nil)
+	return true
 }
 
 // trouble reports what keeps the server from doing what the options of key ask for. The message

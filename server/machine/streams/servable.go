@@ -42,6 +42,8 @@ func deliverable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
 		return false
 	case f != nil && g.Offers(o.Stream, op.Consumer, nowMS):
 		return true
+	case g.HasReturned() && (f == nil || !f.Rules().On()):
+		return true
 	case f == nil && o.Stream.Len() > 0 && g.LastID().Less(o.Stream.LastEntryID()):
 		return true
 	}

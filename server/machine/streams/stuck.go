@@ -71,7 +71,7 @@ func (l *lifeOf) free(p *groups.Pending) {
 	case p.Owner != nil:
 		l.g.Put(p.ID, p.Owner, p.SinceMS, p.Count)
 	default:
-		l.g.Nack(p.ID, p.Count)
+		l.requeue(p.ID, p.Count)
 	}
 }
 

@@ -62,6 +62,8 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return 0
 	case why != "":
 		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Group, why)).Safe())
+	case op.Known > 0 && leadsTo(m, op.DB, spec.To, string(op.Key), op.AtMS):
+		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Group, inCycle)).Safe())
 	case o == nil:
 		o = m.CreateStream(op.DB, op.Key)
 	case old == nil && len(o.Stream.Totals()) >= mostTotals:
@@ -129,14 +131,18 @@ func totalsDue(o *machine.Object) int64 {
 // steps at most, and returns how many it took.
 func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	for _, t := range o.Stream.Totals() {
+		stopped := t.Due() <= op.AtMS && t.To != o.Key() && leadsTo(m, op.DB, t.To, o.Key(), op.AtMS) && op.Corrects()
 		n += t.Close(op.AtMS, limit-n, func(fields [][]byte) {
-			key := []byte(t.To)
-			to := m.Unexpired(op, key)
-			if to == o || to != nil && to.Type() != machine.TypeStream || !addNow(m, op, key, to, fields, stream.Terms{}) {
-				o.Stream.Counters().LostResults++
-				m.Event(op.DB, 't', "xtotal-lost", op.Key)
-				trouble(m, op.Key, "results of the total '"+t.Name+"' are lost: '"+t.To+"' is no stream that can take them")
+			key, why := []byte(t.To), inCycle
+			if !stopped {
+				if to, ok := target(m, op, o, key); ok && addNow(m, op, key, to, fields, stream.Terms{}) {
+					return
+				}
+				why = "'" + t.To + "' is no stream that can take them"
 			}
+			o.Stream.Counters().LostResults++
+			m.Event(op.DB, 't', "xtotal-lost", op.Key)
+			trouble(m, op.Key, "results of the total '"+t.Name+"' are lost: "+why)
 		})
 	}
 	return n
@@ -160,8 +166,11 @@ func queryXTotalList(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 				pairs = append(pairs, TotalWords[i], value)
 			}
 		}
-		w.Map(len(pairs)/2 + 1)
-		for _, text := range append(pairs, "TO", t.To) {
+		if pairs = append(pairs, "TO", t.To); leadsTo(m, op.DB, t.To, o.Key(), m.AsOfMS()) {
+			pairs = append(pairs, "stopped", inCycle)
+		}
+		w.Map(len(pairs) / 2)
+		for _, text := range pairs {
 			w.BulkString(text)
 		}
 	}

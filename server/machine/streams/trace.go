@@ -42,6 +42,7 @@ const (
 	// Reasons why XREDRIVE skips a dead letter.
 	traceNoStream = "stream-gone"
 	traceNoGroup  = "group-gone"
+	traceNoRoom   = "no-room"
 	traceRefused  = "not-taken" // the stream has no ids left, or is the dead-letter stream itself
 )
 
@@ -288,7 +289,7 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	mark := w.Begin()
 	t := traceWriter{w: w}
 	t.events(op.IDs[0], &found.events)
-	t.entry(o, op.IDs[0], search)
+	t.entry(m, o, op.IDs[0], search)
 	t.wayBack(m, op, o)
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		t.group(m, o, g, op.IDs[0], search)
@@ -299,13 +300,17 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 }
 
 // entry writes the rows that say what became of the entry itself.
-func (t *traceWriter) entry(o *machine.Object, id stream.ID, search *letterSearch) {
+func (t *traceWriter) entry(m *machine.Machine, o *machine.Object, id stream.ID, search *letterSearch) {
 	s := o.Stream
 	find := finder{s: s}
 	switch {
 	case find.find(id):
 		t.row(timeOf(id), traceAdded, "", "", 0)
-		if ms, expires := deadlineOf(o, id); expires {
+		ms, expires := deadlineOf(o, id)
+		if ttl, spared := ttlOf(m, o, id); spared {
+			ms, expires = max(ms, timeOf(id)+ttl), expires && ttl > 0
+		}
+		if expires {
 			t.row(ms, traceExpires, "", "", 0)
 		} else if s.IsExpired(id) {
 			t.row(0, traceExpired, "", "", 0)
@@ -341,7 +346,7 @@ func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Obj
 	if letter.stream == nil || !mayRead(m, letter.stream) {
 		return
 	}
-	if why := whyStays(m, op.DB, o, letter); why != "" {
+	if why := whyStays(m, op.DB, o, letter, false); why != "" {
 		t.row(0, why, string(letter.stream), string(letter.group), 0)
 	}
 }

@@ -14,6 +14,7 @@ const warning = "warning"
 // warningsAt returns the warnings about the stream or group that op names, which need not exist.
 // settings are its options in force.
 func warningsAt(m *machine.Machine, op *machine.Op, settings []policy.Setting) (list []policy.Warning) {
+	list = letterWarnings(m, op)
 	return list
 }
 

@@ -1,0 +1,145 @@
+package streams
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// The node that orders the log decides which dead letters an XREDRIVE moves. The log names them.
+
+// nameLetters limits an XREDRIVE to the dead letters with these ids. Without ids it takes none.
+func nameLetters(op *machine.Op, ids []stream.ID) {
+	op.Args, op.Filter = nil, nil
+	if op.N[0], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
+		op.IDs = append(op.IDs, stream.MinID) // no entry has this id
+	}
+}
+
+// chosenLetters has dead letters that an XREDRIVE can take.
+type chosenLetters struct {
+	ids   []stream.ID
+	any   bool      // at least one dead letter was found
+	stays bool      // a dead letter cannot be moved; the server's log reports it
+	next  stream.ID // id from which to go on
+	ended bool      // all entries were looked at
+	err   error     // all entries were looked at, and none is a dead letter
+}
+
+// chooseLetters finds entries of o that an XREDRIVE can take, at most `most` of them. It begins at
+// the id `from` and looks at no more than `look` entries. The state does not change.
+func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from stream.ID, most, look int64) (chosen chosenLetters) {
+	c := o.Stream.Scan(from, stream.MaxID)
+	for chosen.next = from; ; look-- {
+		if int64(len(chosen.ids)) >= most || look <= 0 {
+			return chosen
+		}
+		if !c.Next() {
+			break
+		}
+		letter := readDeadLetter(c.Fields(nil))
+		chosen.any = chosen.any || letter.stream != nil
+		if op.Filter != nil {
+			look -= int64(op.Filter.Steps(c.PackedBytes()) / stepsPerItem)
+		}
+		switch {
+		case !isChosen(m, op, &c):
+		case canGo(m, op, o, letter, &c):
+			chosen.ids = append(chosen.ids, c.ID())
+		case letter.stream != nil && op.Flags&machine.RedriveTo == 0 && !chosen.stays:
+			chosen.stays = true
+			trouble(m, op.Key, fmt.Sprintf("dead letters stay, the first is %v: '%s' is no stream with a group '%s' that can take it", c.ID(), letter.stream, letter.group))
+		}
+		chosen.next, _ = c.ID().Next()
+	}
+	if chosen.ended = true; from == stream.MinID {
+		chosen.err = lacksLetters(o, op, chosen.any)
+	}
+	return chosen
+}
+
+// lacksLetters returns the error for an XREDRIVE of a stream that has entries, but no dead letters.
+func lacksLetters(o *machine.Object, op *machine.Op, any bool) error {
+	if any || o.Stream.Len() == 0 || op.Flags&machine.RedriveTo != 0 {
+		return nil
+	}
+	return noLetters([]byte(o.Key()))
+}
+
+func noLetters(key []byte) resp.Error {
+	return resp.Error(fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it", key)).Safe()
+}
+
+// canGo reports whether XREDRIVE can move the dead letter under c out of the stream `from`. A letter
+// without room also holds back the later letters of its line.
+func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter, c *stream.Cursor) bool {
+	var why string
+	line := lineOf(m, op, letter, c)
+	switch {
+	case op.Flags&machine.RedriveTo != 0:
+		why = whyNotTaken(m.UnexpiredAt(op.DB, op.Group, m.AtMS()), letter.fields)
+	case letter.stream == nil:
+		return false
+	default:
+		why = whyStays(m, op.DB, from, letter, line.renewed)
+	}
+	place := placeOf(letter, c.ID())
+	if line.holdsBack(place) {
+		return false
+	}
+	if why == traceNoRoom {
+		line.stopped, line.stoppedAt = true, place
+	}
+	return why == ""
+}
+
+// whyStays returns why a dead letter in the stream `from` cannot go back, in the words of XTRACE.
+// It returns "" if it can. With anew, the letter needs a new entry even if its original is there.
+func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLetter, anew bool) string {
+	switch o := m.UnexpiredAt(db, letter.stream, max(m.AtMS(), m.AsOfMS())); {
+	case o == nil || o.Type() != machine.TypeStream:
+		return traceNoStream
+	case o == from:
+		return traceRefused
+	case o.Groups.Get(letter.group) == nil:
+		return traceNoGroup
+	case anew || !hasOriginal(o, letter):
+		return whyNotTaken(o, letter.fields)
+	}
+	return ""
+}
+
+// whyNotTaken returns why XREDRIVE cannot add an entry to o, which is nil if the key does not exist.
+// It returns "" if it can.
+func whyNotTaken(o *machine.Object, fields [][]byte) string {
+	switch {
+	case len(fields) == 0 || !storable(fields):
+		return traceRefused
+	case o == nil:
+	case o.Type() != machine.TypeStream || o.Stream.LastID() == stream.MaxID:
+		return traceRefused
+	case lacksRoom(o, fields) != "" || pushesOut(o, fields):
+		return traceNoRoom
+	}
+	return ""
+}
+
+// pushesOut reports whether MAXLEN or MAXBYTES would make room for a new entry of o by removing one
+// that the groups have not finished.
+func pushesOut(o *machine.Object, fields [][]byte) bool {
+	r, s := o.Rules, o.Stream
+	if r == nil || r.TrimMode == policy.Acked && o.Groups.Len() > 0 && !disregards(o) {
+		return false
+	}
+	length, size := s.Len()+1, s.DataBytes()+stream.MostDataBytes(fields)
+	for c := s.Scan(stream.MinID, stream.MaxID); exceeds(r, length, size) && c.Next(); length-- {
+		if o.Groups.Needs(c.ID(), false) || !received(o, c.ID()) {
+			return true
+		}
+		size -= int64(c.PackedBytes())
+	}
+	return false
+}

@@ -1,0 +1,180 @@
+package streams
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// Messages do not die in the order in which they were added: an unread one may expire while a
+// consumer still holds an earlier one. So XREDRIVE moves its letters in the order of their original
+// ids, also if it works in pieces.
+
+// letterPlace is the place of a dead letter in that order.
+type letterPlace struct{ original, id stream.ID }
+
+func (p letterPlace) compare(q letterPlace) int {
+	return cmp.Or(p.original.Compare(q.original), p.id.Compare(q.id))
+}
+
+// placeOf returns the place of the entry id of a dead-letter stream.
+func placeOf(letter deadLetter, id stream.ID) letterPlace {
+	return letterPlace{cmp.Or(letter.id, id), id}
+}
+
+// placesOf returns the places of the entries of o that have these ids.
+func placesOf(o *machine.Object, ids []stream.ID) (places []letterPlace) {
+	find := finder{s: o.Stream}
+	for _, id := range ids {
+		if find.find(id) {
+			letter, _ := letterAt(&find.c)
+			places = append(places, placeOf(letter, id))
+		}
+	}
+	return places
+}
+
+// inOriginalOrder sorts the ids of dead letters in o by their places. It overwrites ids.
+func inOriginalOrder(o *machine.Object, ids []stream.ID) []stream.ID {
+	places := placesOf(o, ids)
+	slices.SortFunc(places, letterPlace.compare)
+	for i, p := range places {
+		ids[i] = p.id
+	}
+	return ids[:len(places)]
+}
+
+// letterLine stands for dead letters that must not overtake each other: those of one key in a group
+// with KEYORDER, or all of an XREDRIVE with TO.
+type letterLine struct {
+	renewed   bool // a letter has got a new id, so the later ones need new ids too
+	stopped   bool // a letter has found no room
+	stoppedAt letterPlace
+}
+
+// holdsBack reports whether a letter has to stay because an earlier one of its line does.
+func (l *letterLine) holdsBack(place letterPlace) bool {
+	return l.stopped && l.stoppedAt.compare(place) < 0
+}
+
+type lineName struct {
+	stream, group string
+	key           flow.Key
+}
+
+// redriving is the progress of an XREDRIVE on the node that orders the log.
+type redriving struct {
+	lines map[lineName]*letterLine
+
+	// An XREDRIVE in pieces first chooses all its letters, and then moves them.
+	chosen  *btrees.Tree[letterPlace] // letters that are yet to be moved
+	from    stream.ID                 // entries before this id were looked at
+	moving  bool                      // all letters are chosen
+	letters bool                      // at least one dead letter was found
+}
+
+// SizeBytes implements machine.Found.
+func (r *redriving) SizeBytes() int {
+	const lineBytes, placeBytes = 128, 48
+	return lineBytes*len(r.lines) + placeBytes*btrees.Of(r.chosen).Len()
+}
+
+func redrivingOf(op *machine.Op) *redriving {
+	if op.Found == nil {
+		less := func(p, q letterPlace) bool { return p.compare(q) < 0 }
+		op.Found = &redriving{lines: map[lineName]*letterLine{}, chosen: btrees.New(less)}
+	}
+	return op.Found.(*redriving)
+}
+
+// lineOf returns the line of the dead letter under c. A letter without order has a line of its own.
+func lineOf(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor) *letterLine {
+	var name lineName
+	if op.Flags&machine.RedriveTo == 0 {
+		key := orderKey(m.StreamAt(op.DB, letter.stream), letter.group, c)
+		if key == flow.NoKey {
+			return &letterLine{}
+		}
+		name = lineName{string(letter.stream), string(letter.group), key}
+	}
+	lines := redrivingOf(op).lines
+	if lines[name] == nil {
+		lines[name] = &letterLine{}
+	}
+	return lines[name]
+}
+
+// orderKey returns the key by which a group of o orders the entry under c. It returns flow.NoKey if
+// there is no such group, or no order for that entry.
+func orderKey(o *machine.Object, group []byte, c *stream.Cursor) flow.Key {
+	if o == nil {
+		return flow.NoKey
+	}
+	g := o.Groups.Get(group)
+	if g == nil || g.Rules() == nil || !g.Rules().Flow.Order {
+		return flow.NoKey
+	}
+	keys := flow.KeyReader{Field: g.Rules().Flow.KeyField}
+	if keys.Field == "" {
+		return flow.OnlyKey
+	}
+	key, _ := keys.Key(c)
+	return key
+}
+
+func manyDead(m *machine.Machine, op *machine.Op, most int64) bool {
+	o := m.StreamAt(op.DB, op.Key)
+	return o != nil && (manyIDs(m, op, most) || len(op.IDs) == 0 && o.Stream.Len() > most)
+}
+
+// nextDead chooses more dead letters, and gives the next piece nothing to do. Once all are chosen,
+// it gives the piece the first of them.
+func nextDead(p *machine.Pieces, m *machine.Machine, _ int64) bool {
+	o, r := m.StreamAt(p.Whole().DB, p.Whole().Key), redrivingOf(p.Whole())
+	if o == nil {
+		return false
+	}
+	var ids []stream.ID
+	chosen := btrees.Of(r.chosen)
+	if !r.moving {
+		for _, place := range placesOf(o, r.choose(p, m, o)) {
+			chosen.Set(place)
+		}
+	} else {
+		for range min(int64(chosen.Len()), p.Size) {
+			first, _ := chosen.PopMin()
+			ids = append(ids, first.id)
+		}
+	}
+	p.Piece.IDs, p.Piece.Found, p.Ended = nil, r, r.moving && chosen.Len() == 0
+	nameLetters(&p.Piece, ids)
+	return true
+}
+
+// choose returns the next of the ids that the command names, or else searches o for more. Only dead
+// letters that can be moved count towards COUNT.
+func (r *redriving) choose(p *machine.Pieces, m *machine.Machine, o *machine.Object) []stream.ID {
+	if ids := p.Whole().IDs[p.At:]; len(ids) > 0 {
+		n := min(len(ids), int(p.Size))
+		p.At, r.moving = p.At+n, n == len(ids)
+		return ids[:n]
+	}
+	left := mostTaken(p.Whole()) - int64(btrees.Of(r.chosen).Len())
+	found := chooseLetters(m, p.Whole(), o, r.from, min(left, p.Size), p.Size)
+	r.from, r.letters = found.next, r.letters || found.any
+	r.moving = found.ended || int64(len(found.ids)) == left
+	return found.ids
+}
+
+// answerDead is AnswerNumber, but answers an error if the stream has no dead letters.
+func answerDead(p *machine.Pieces, w *resp.Writer) machine.Result {
+	if op := p.Whole(); p.N == 0 && !redrivingOf(op).letters && len(op.IDs) == 0 && op.Flags&machine.RedriveTo == 0 {
+		return machine.Refuse(w, noLetters(op.Key))
+	}
+	return machine.AnswerNumber(p, w)
+}
