@@ -20,6 +20,9 @@ const (
 	UsersLevel = 2
 	// raiseWithin bounds one attempt to raise the cluster's level.
 	raiseWithin = 10 * time.Second
+	// peersWithin is how long a new cluster keeps its first level for NodeOptions.Peers that have
+	// not joined yet. They may have older programs.
+	peersWithin = 2 * time.Second
 )
 
 // LevelError says that a program is too old for its cluster.
@@ -62,6 +65,9 @@ func (n *Node) mayRise(s *metaState) bool {
 	if s.Revision == 0 || s.Level >= n.options.Level {
 		return false
 	}
+	if began := n.founded.Load(); began != nil && len(s.Nodes) < len(n.options.Peers) && time.Since(*began) < peersWithin {
+		return false
+	}
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
 	for _, m := range s.members() {
@@ -82,15 +88,17 @@ func (n *Node) raiseLevel(state *metaState) {
 		defer n.raising.Store(false)
 		ctx, cancel := context.WithTimeout(n.ctx, raiseWithin)
 		defer cancel()
-		err := n.host.propose(ctx, func(s *metaState) (*metaOp, error) {
-			if !n.mayRise(s) { // a member with an older program has joined meanwhile
-				return nil, nil
+		for more := true; more; more = n.mayRise(n.host.committed.Load()) {
+			err := n.host.propose(ctx, func(s *metaState) (*metaOp, error) {
+				if !n.mayRise(s) { // a member with an older program has joined meanwhile
+					return nil, nil
+				}
+				return &metaOp{Kind: metaRaise}, nil
+			})
+			if err != nil {
+				n.logger.Info("the cluster's feature level is not raised yet", "error", err)
+				return
 			}
-			return &metaOp{Kind: metaRaise}, nil
-		})
-		if err != nil {
-			n.logger.Info("the cluster's feature level is not raised yet", "error", err)
-			return
 		}
 		n.logger.Info("the cluster has a feature level that all its members know", "level", n.host.committed.Load().Level)
 	})

@@ -64,6 +64,12 @@ func (t *metaText) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
+// is reports whether m stands for p.
+func (m *metaPolicy) is(p *policy.Policy) bool {
+	o := toMeta(p)
+	return m.Name == o.Name && m.Match == o.Match && m.Group == o.Group && maps.Equal(m.Options, o.Options)
+}
+
 // toMeta returns p as the meta group keeps it.
 func toMeta(p *policy.Policy) metaPolicy {
 	m := metaPolicy{Name: metaText(p.Name), Match: metaText(p.Match), Group: metaText(p.Group), Options: map[string]metaText{}}

@@ -165,6 +165,7 @@ type Node struct {
 	groups      [1 + store.MaxShards]atomic.Pointer[group.Group] // nil until opened
 	reconcilers [1 + store.MaxShards]*memberReconciler           // those of the groups that there are run
 	balancing   atomic.Bool                                      // leaderships are being spread
+	founded     atomic.Pointer[time.Time]                        // when this process began the cluster; nil: it did not
 	raising     atomic.Bool                                      // the feature level is being raised
 	tlsPort     atomic.Int32                                     // of options.Client, which may change
 	correcting  atomic.Bool                                      // the cluster is being told what this node's addresses are

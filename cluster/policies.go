@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -26,11 +28,23 @@ func (e *DoubtError) Unwrap() error { return e.cause }
 
 // SetPolicy adds a policy, or replaces the one with the same name. It returns nil once the policy
 // is in force in all shards, and a *DoubtError if it is unknown whether the policy was set.
-func (n *Node) SetPolicy(ctx context.Context, p policy.Policy) error {
+func (n *Node) SetPolicy(ctx context.Context, p policy.Policy) error { return n.setPolicy(ctx, p, nil) }
+
+// ReplacePolicy is SetPolicy of p, or DeletePolicy of old if p is nil. It changes nothing and fails
+// if their name belongs to a third policy by then. old is nil if the name was free.
+func (n *Node) ReplacePolicy(ctx context.Context, old, p *policy.Policy) (deleted bool, err error) {
+	former := toMeta(cmp.Or(old, p))
+	if p == nil {
+		return n.deletePolicy(ctx, old.Name, &former)
+	}
+	return false, n.setPolicy(ctx, *p, &former)
+}
+
+func (n *Node) setPolicy(ctx context.Context, p policy.Policy, former *metaPolicy) error {
 	if err := (&metaState{Policies: metaPolicies{policy.List{}.With(p)}}).checkPolicies(); err != nil {
 		return err
 	}
-	d, err := n.decided(ctx, petition{Do: doSetPolicy, Policy: toMeta(&p)})
+	d, err := n.decided(ctx, petition{Do: doSetPolicy, Policy: toMeta(&p), Former: former})
 	switch {
 	case err != nil && d.Doubt:
 		return &DoubtError{fmt.Errorf("policy %.64q may be set or not, repeat the command: %w", p.Name, err)}
@@ -46,7 +60,11 @@ func (n *Node) SetPolicy(ctx context.Context, p policy.Policy) error {
 // DeletePolicy deletes the policy with a name, if there is one. It returns the same errors as
 // SetPolicy.
 func (n *Node) DeletePolicy(ctx context.Context, name string) (found bool, err error) {
-	d, err := n.decided(ctx, petition{Do: doDeletePolicy, Policy: metaPolicy{Name: metaText(name)}})
+	return n.deletePolicy(ctx, name, nil)
+}
+
+func (n *Node) deletePolicy(ctx context.Context, name string, former *metaPolicy) (found bool, err error) {
+	d, err := n.decided(ctx, petition{Do: doDeletePolicy, Policy: metaPolicy{Name: metaText(name)}, Former: former})
 	switch {
 	case err != nil && d.Doubt:
 		return false, &DoubtError{fmt.Errorf("policy %.64q may be deleted or not, repeat the command: %w", name, err)}
@@ -76,13 +94,17 @@ func (n *Node) Policies(ctx context.Context) (policy.List, error) {
 }
 
 // changePolicies proposes a change of the policies, unless there would be too many. It reports
-// whether the policy that o names existed.
-func (n *Node) changePolicies(ctx context.Context, o *metaOp) (found bool, err error) {
+// whether the policy that o names existed. former is petition.Former.
+func (n *Node) changePolicies(ctx context.Context, o *metaOp, former *metaPolicy) (found bool, err error) {
 	err = n.host.propose(ctx, func(s *metaState) (*metaOp, error) {
 		if s.Revision == 0 {
 			return nil, errNotBegun
 		}
-		_, found = s.Policies.Get(string(o.Policy.Name))
+		var now policy.Policy
+		now, found = s.Policies.Get(string(o.Policy.Name))
+		if found && former != nil && !former.is(&now) && !o.Policy.is(&now) { // a request may come twice
+			return nil, refuse(errors.New("another client has just changed it: repeat the command"))
+		}
 		next, err := s.apply(o)
 		if err == nil && next != s {
 			err = next.checkPolicies()

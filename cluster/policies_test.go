@@ -163,3 +163,25 @@ func TestPoliciesOfABackup(t *testing.T) {
 		}
 	})
 }
+
+// TestReplacePolicy: a user whose rights were checked against one policy cannot change another one
+// that has got its name meanwhile.
+func TestReplacePolicy(t *testing.T) {
+	in(t, func(base *nodeKit) {
+		k := newPolicyKit(base)
+		k.start()
+		mine, theirs := policyOf("p", "a:*", 5), policyOf("p", "b:*", 5)
+		for i, step := range []struct {
+			old, next *policy.Policy
+			done      bool
+		}{
+			{nil, &theirs, true}, {nil, &mine, false}, {&mine, &mine, false}, {&mine, nil, false},
+			{&theirs, &mine, true}, {&theirs, &mine, true}, {&mine, nil, true},
+		} {
+			if _, err := k.get("b").node.ReplacePolicy(within(time.Minute), step.old, step.next); (err == nil) != step.done {
+				t.Errorf("step %d: %v", i, err)
+			}
+		}
+		k.want()
+	})
+}

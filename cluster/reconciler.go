@@ -184,6 +184,8 @@ func (n *Node) govern(state *metaState, servers []server) (acted bool, err error
 	ctx, cancel := context.WithTimeout(n.ctx, proposeWithin)
 	defer cancel()
 	if state.Revision == 0 {
+		now := time.Now()
+		n.founded.Store(&now)
 		o := &metaOp{
 			Kind: metaInit, Cluster: n.identity.ClusterID, Replicas: n.options.Replicas, Node: n.record().readableAt(firstLevel),
 			Shards: firstPlacement(n.identity.Shards, n.identity.NodeID), Policies: n.restoredPolicies(),

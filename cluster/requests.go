@@ -22,6 +22,9 @@ type petition struct {
 	Life uint64 `json:"life,omitempty"`
 	// Policy is for doSetPolicy, and its name for doDeletePolicy.
 	Policy metaPolicy `json:"policy,omitzero"`
+	// Former is the only policy that these two may replace or delete; nil: any. Programs before
+	// feature level 4 ignore it.
+	Former *metaPolicy `json:"former,omitempty"`
 	// Users are for doSetUsers: the new ones, with the revision of those that they were made from.
 	Users metaUsers `json:"users,omitzero"`
 }
@@ -144,9 +147,9 @@ func (n *Node) decide(ctx context.Context, r petition) decision {
 	var err error
 	switch r.Do {
 	case doSetPolicy:
-		found, err = n.changePolicies(ctx, &metaOp{Kind: metaSetPolicy, Policy: r.Policy})
+		found, err = n.changePolicies(ctx, &metaOp{Kind: metaSetPolicy, Policy: r.Policy}, r.Former)
 	case doDeletePolicy:
-		found, err = n.changePolicies(ctx, &metaOp{Kind: metaDeletePolicy, Policy: r.Policy})
+		found, err = n.changePolicies(ctx, &metaOp{Kind: metaDeletePolicy, Policy: r.Policy}, r.Former)
 	case doSetUsers:
 		stale, err = n.changeUsers(ctx, r.Users)
 	default:

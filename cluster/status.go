@@ -79,6 +79,7 @@ func (n *Node) exchangeAll() {
 			n.exchangeWith(id, urgent)
 		}
 		n.publish()
+		n.raiseLevel(state)
 		if !urgent {
 			n.measure()
 			if time.Since(freshened) >= n.options.FreshEvery()-exchangeEvery/2 {
@@ -87,7 +88,6 @@ func (n *Node) exchangeAll() {
 			}
 			n.tidy()
 			n.balance(state)
-			n.raiseLevel(state)
 			n.correctRecord(state)
 			n.acquaint()
 			for _, s := range n.reconcilers {

@@ -76,10 +76,11 @@ func (n *Node) publish() {
 }
 
 func (n *Node) look() *View {
+	current := n.current.Load() // first, or an older state could pass for current
 	state := n.host.committed.Load()
 	v := &View{
 		Cluster: n.identity.ClusterID, Self: n.identity.NodeID, Epoch: state.Revision, Level: state.Level,
-		Policies: state.Policies.List, Users: state.Users.Users, Current: n.current.Load(),
+		Policies: state.Policies.List, Users: state.Users.Users, Current: current,
 	}
 	if !v.Current && v.Users.Revision < n.former.Revision {
 		v.Users = n.former

@@ -39,6 +39,19 @@ func Match(pattern, s []byte) bool {
 	}
 }
 
+// PatternElements splits a pattern of Match into stars and patterns that take one byte each. Stars
+// in a row count as one.
+func PatternElements(pattern []byte) (elements [][]byte) {
+	for len(pattern) > 0 {
+		n := elementLen(pattern)
+		if !bytes.HasPrefix(pattern, []byte("**")) {
+			elements = append(elements, pattern[:n])
+		}
+		pattern = pattern[n:]
+	}
+	return elements
+}
+
 // section returns what p holds before its first star, the number of bytes that it takes, and whether it stands for itself.
 func section(p []byte) (part []byte, width int, plain bool) {
 	plain = true

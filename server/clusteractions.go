@@ -109,6 +109,11 @@ func (a actions) DeletePolicy(ctx context.Context, name string) (found bool, err
 	return found, inDoubt(err)
 }
 
+func (a actions) ReplacePolicy(ctx context.Context, old, p *policy.Policy) (deleted bool, err error) {
+	deleted, err = a.node.ReplacePolicy(ctx, old, p)
+	return deleted, inDoubt(err)
+}
+
 func (a actions) Policies(ctx context.Context) (policy.List, error) { return a.node.Policies(ctx) }
 
 // inDoubt adds the error code INDOUBT if it is unknown whether a change was made.

@@ -38,6 +38,7 @@ type member struct {
 
 	publishing sync.Mutex // guards what follows, and keeps views in their order; taken before the executor's lock
 	elections  elections
+	level      firstLevel
 	current    bool      // the node has learned what was decided while it did not run
 	lacking    time.Time // since when a shard has had no leader, zero: all have one
 
@@ -239,6 +240,7 @@ func (m *member) publish() {
 	m.names.learn(view.Nodes)
 	m.elections.warn(m.server.logger, view.Shards, time.Now())
 	seen := topology(view)
+	m.level.await(&seen, time.Now())
 	seen.Secret = m.node.Secret()
 	returned := view.Current && !m.current
 	m.current = view.Current

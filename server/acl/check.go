@@ -14,6 +14,7 @@ type Need struct {
 	// nil, that argument was checked before.
 	Args     [][]byte
 	Keys     []Key
+	KeySets  []KeySet
 	Channels [][]byte
 	Patterns bool // Channels are patterns of PSUBSCRIBE, which must be allowed literally
 }
@@ -107,7 +108,11 @@ func (u *User) Denies(n *Need) *Denial {
 	d := &Denial{Reason: reason}
 	switch reason {
 	case KeyAccess:
-		d.Object = string(n.Keys[at].Name)
+		if at < len(n.Keys) {
+			d.Object = string(n.Keys[at].Name)
+		} else {
+			d.Object = string(bytes.Join(n.KeySets[at-len(n.Keys)].Elements, nil))
+		}
 	case Channel:
 		d.Object = string(n.Channels[at])
 	default:
@@ -126,6 +131,11 @@ func (s *selector) denies(n *Need) (reason Reason, at int) {
 		for i := range n.Keys {
 			if !s.opens(&n.Keys[i]) {
 				return KeyAccess, i
+			}
+		}
+		for i := range n.KeySets {
+			if !s.opensAll(&n.KeySets[i]) {
+				return KeyAccess, len(n.Keys) + i
 			}
 		}
 	}

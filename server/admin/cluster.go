@@ -53,6 +53,7 @@ func clusterRows() []command.Spec {
 	rows[len(rows)-4].Local = clustered(command.Help) // the same error without a cluster
 	rows = append(rows, clusterChanges()...)
 	rows = append(rows, clusterExtras()...)
+	rows = append(rows, strayRows()...)
 	for i := range rows {
 		rows[i].Group = "cluster"
 		if rows[i].Complexity == "" {

@@ -84,7 +84,7 @@ func (s *Spec) DeniedTo(u *acl.User, args [][]byte, room *acl.Need) *acl.Denial 
 	}
 	room.Patterns = s.Channels == ChannelPatterns
 	d := u.Denies(room)
-	room.Args, room.Channels = nil, nil
+	room.Args, room.KeySets, room.Channels = nil, nil, nil
 	return d
 }
 
@@ -108,6 +108,9 @@ func (s *Spec) needKeys(args [][]byte, need *acl.Need) {
 	if err != nil {
 		need.Keys = need.Keys[:0]
 		return
+	}
+	if s.KeySets != nil && s.ArityOK(len(args)) {
+		need.KeySets = s.KeySets(args)
 	}
 	if s.OptionKeys != nil && s.ArityOK(len(args)) {
 		for _, ref := range s.OptionKeys(args) {

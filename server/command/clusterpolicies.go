@@ -2,9 +2,11 @@ package command
 
 import (
 	"context"
+	"errors"
 
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
@@ -15,13 +17,19 @@ import (
 
 // ask passes a command on to the cluster. do returns a function that writes the reply.
 func ask(c *Ctx, do func(ctx context.Context, a session.ClusterActions) (reply func(w *resp.Writer), err error)) {
-	a := c.Node.Actions
+	n, s, a := c.Node, c.S, c.Node.Actions
 	if a == nil { // this node has just started
 		c.W.Error(resp.ErrClusterDown)
 		return
 	}
 	c.Later = func(ctx context.Context) func(*resp.Writer) {
 		reply, err := do(ctx, a)
+		if denied := (deniedError{}); errors.As(err, &denied) {
+			return func(w *resp.Writer) {
+				n.Denied(s, denied.Denial, session.TopLevel)
+				w.Error(resp.Error(denied.Error()))
+			}
+		}
 		if err != nil {
 			return func(w *resp.Writer) { w.Error(session.ActionError(err)) }
 		}
@@ -29,10 +37,46 @@ func ask(c *Ctx, do func(ctx context.Context, a session.ClusterActions) (reply f
 	}
 }
 
+// deniedError says that the user lacks rights to a policy that the cluster has.
+type deniedError struct{ *acl.Denial }
+
+func (deniedError) Error() string { return "NOPERM No permissions to access a key" }
+
+// policyChange sets or deletes a policy of the cluster for a user.
+type policyChange struct {
+	spec   *Spec
+	rights *acl.User // nil: all
+	name   string
+	to     *policy.Policy // nil: the policy is deleted
+}
+
+// do makes the change, and reports whether it has deleted a policy.
+func (c policyChange) do(ctx context.Context, a session.ClusterActions) (deleted bool, err error) {
+	switch {
+	case c.rights == nil && c.to == nil:
+		return a.DeletePolicy(ctx, c.name)
+	case c.rights == nil:
+		return false, a.SetPolicy(ctx, *c.to)
+	}
+	all, err := a.Policies(ctx)
+	old, found := all.Get(c.name)
+	switch {
+	case err != nil, !found && c.to == nil:
+		return false, err
+	case !found:
+		return a.ReplacePolicy(ctx, nil, c.to)
+	}
+	if d := c.spec.PolicyDeniedTo(c.rights, &old); d != nil {
+		return false, deniedError{d}
+	}
+	return a.ReplacePolicy(ctx, &old, c.to)
+}
+
 func setClusterPolicy(c *Ctx, op *machine.Op) {
 	p, n := streams.PolicyOf(op), c.Node
+	change := policyChange{c.Spec, c.S.Rights, p.Name, &p}
 	ask(c, func(ctx context.Context, a session.ClusterActions) (func(*resp.Writer), error) {
-		if err := a.SetPolicy(ctx, p); err != nil {
+		if _, err := change.do(ctx, a); err != nil {
 			return nil, err
 		}
 		var others policy.List // the cluster's policies, as this node last heard of them
@@ -47,9 +91,9 @@ func setClusterPolicy(c *Ctx, op *machine.Op) {
 }
 
 func deleteClusterPolicy(c *Ctx, op *machine.Op) {
-	name := string(op.Key)
+	change := policyChange{c.Spec, c.S.Rights, string(op.Key), nil}
 	ask(c, func(ctx context.Context, a session.ClusterActions) (func(*resp.Writer), error) {
-		found, err := a.DeletePolicy(ctx, name)
+		found, err := change.do(ctx, a)
 		n := int64(0)
 		if found {
 			n = 1
@@ -59,8 +103,10 @@ func deleteClusterPolicy(c *Ctx, op *machine.Op) {
 }
 
 func listClusterPolicies(c *Ctx, _ *machine.Op) {
+	spec, rights := c.Spec, c.S.Rights
 	ask(c, func(ctx context.Context, a session.ClusterActions) (func(*resp.Writer), error) {
 		all, err := a.Policies(ctx)
-		return func(w *resp.Writer) { streams.ShowPolicies(w, all) }, err
+		shown := spec.PoliciesShownTo(rights, all)
+		return func(w *resp.Writer) { streams.ShowPolicies(w, shown) }, err
 	})
 }

@@ -98,6 +98,9 @@ func (ks *KeySpec) span(args [][]byte) (first, end int, err error) {
 	if ks.Last < 0 {
 		end = len(args) + ks.Last + 1
 	}
+	if ks.Index == len(args) && ks.Index > 1 && ks.Last == -1 { // PFMERGE without a source
+		return 0, 0, nil
+	}
 	if ks.Index >= len(args) || end > len(args) || (end-ks.Index)%ks.Step != 0 && ks.Last < 0 {
 		return 0, 0, errKeysHidden
 	}
@@ -134,6 +137,8 @@ func readOption(word []byte) (option string, values int) {
 		return "MAXSIZE", 1
 	case len(word) == 8:
 		return "MAXCOUNT", 1
+	case first == 'f':
+		return "FILTER", 1
 	case first == 'g':
 		return "GROUP", 2
 	case first == 'b':

@@ -42,7 +42,8 @@ func sortDestination(args [][]byte) (at int) {
 		case resp.Is(args[i], "GET"), resp.Is(args[i], "BY"):
 			i++
 		case resp.Is(args[i], "STORE") && i+1 < len(args):
-			at = i + 1
+			i++ // the key may be spelled like an option
+			at = i
 		}
 	}
 	return at

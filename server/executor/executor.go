@@ -82,6 +82,7 @@ type Executor struct {
 	parked      parking
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
 	held        holding
+	level       levelWait
 	behind      bool // some commands in held wait for changes that are due in their streams
 	leaving     leaving
 	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned

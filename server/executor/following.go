@@ -27,6 +27,9 @@ type following struct {
 	running  sync.WaitGroup // the goroutines of all links, including dropped links
 }
 
+// followLevel is the feature level that has ops for every command that a source may send.
+const followLevel = 3
+
 const (
 	errLeadsNone resp.Error = "ERR this node leads no shard: send REPLICAOF to each leader, as `streamd import` does"
 	errOvertaken resp.Error = "ERR another REPLICAOF came before this one was done"
@@ -87,7 +90,7 @@ func (ex *Executor) mayFollow(shards []*shard.Shard, addr string) error {
 	case own > 0:
 		return resp.Error(fmt.Sprintf("ERR this server has %d keys, which would be lost: FLUSHALL first", own))
 	}
-	return ex.node.Topology.Load().MayLog(machine.NewestLevel) // a source may send any command
+	return ex.node.Topology.Load().MayLog(followLevel)
 }
 
 // nameSource writes the address of the source into the state. Clients can only read from then on.

@@ -84,6 +84,9 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 		// The command may get a different answer once all forwarded commands before it are
 		// answered.
 		return Again
+	case err == errAwaitsLevel:
+		ex.holdUntilTick(c.s)
+		return Again
 	case ex.hold(c, err):
 		return Again
 	default:
@@ -172,6 +175,9 @@ func (ex *Executor) admitInCluster(cluster *session.Topology, c *call, flags com
 		if err := ex.fits(c.s, c.spec, flags); err != nil {
 			return err
 		}
+	}
+	if err == nil && cluster.Behind() && ex.awaitsLevel(cluster, c) {
+		return errAwaitsLevel
 	}
 	return err
 }

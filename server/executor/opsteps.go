@@ -19,7 +19,10 @@ var opSteps = [256]opStep{
 	machine.XAdd:        {before: boundDelay},
 	machine.XAckAdd:     {before: boundDelay},
 	machine.XDelay:      {before: boundDelay},
-	machine.XPolicySet:  {before: setWhole},
+	machine.XPolicySet:  {before: beforePolicySet},
+	machine.XPolicyDel:  {before: permitFormerPolicy},
+	machine.Rename:      {before: checkNewName},
+	machine.Copy:        {before: checkNewName},
 	machine.XRedrive:    {before: permitRedrive},
 	machine.Restore:     {before: beforeRestore},
 	machine.Sort:        {before: permitSort},
@@ -39,11 +42,11 @@ func boundDelay(ex *Executor, c *call) error {
 	return nil
 }
 
-// setWhole marks an XPOLICY SET as applying to a keyspace with one shard. With several shards, the
-// cluster sends the command to every shard instead.
-func setWhole(_ *Executor, c *call) error {
+// beforePolicySet marks an XPOLICY SET as applying to a keyspace with one shard, and checks the
+// rights to the policy that it replaces. With several shards, the cluster carries the command out.
+func beforePolicySet(ex *Executor, c *call) error {
 	c.op.Flags |= machine.PolicyWhole
-	return nil
+	return permitFormerPolicy(ex, c)
 }
 
 // beforeRestore refuses a key that MIGRATE is about to delete, and logs restored values that had to

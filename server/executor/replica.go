@@ -131,27 +131,27 @@ func (r replica) Restore(load func(journal.State) error) error {
 // Lead implements journal.Host. When this node stops leading, clients that wait for data are sent
 // to the next leader as soon as it is known (SetTopology). If no leader is known after a while, the
 // clients get an error.
-func (r replica) Lead(on bool) {
-	ex, sh := r.ex, r.sh
-	r.batch(func() {
-		if sh.Leads() == on {
-			return
-		}
-		ex.stir()
-		sh.Lead(on, ex.nowMS)
-		if !on {
-			ex.dropLink(sh)
-			ex.cutPieces(sh)
-			ex.orphans[sh] = ex.age
-			ex.offerHeld()
-			return
-		}
-		ex.takePolicies(ex.node.Topology.Load(), sh)
-		ex.resumeLink(sh)
-		delete(ex.orphans, sh)
-		ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
-		ex.leaderFound(ex.node.Topology.Load())
-	})
+func (r replica) Lead(on bool) { r.batch(func() { r.ex.lead(r.sh, on) }) }
+
+func (ex *Executor) lead(sh *shard.Shard, on bool) {
+	if ex.postpones(sh, on) || sh.Leads() == on {
+		return
+	}
+	ex.stir()
+	sh.Lead(on, ex.nowMS)
+	if !on {
+		ex.dropLink(sh)
+		ex.cutPieces(sh)
+		ex.orphans[sh] = ex.age
+		ex.offerHeld()
+		return
+	}
+	ex.takePolicies(ex.node.Topology.Load(), sh)
+	ex.resumeLink(sh)
+	delete(ex.orphans, sh)
+	ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
+	ex.leaderFound(ex.node.Topology.Load())
+	ex.logStrays(sh)
 }
 
 // takePolicies writes the cluster's policies to a shard that this node leads. Only clusters with

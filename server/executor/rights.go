@@ -107,7 +107,27 @@ func (ex *Executor) permitTargets(s *session.Session, spec *command.Spec, sh *sh
 	for _, key := range streams.RedriveTargets(sh.Machine, op) {
 		need.Keys = append(need.Keys, acl.Key{Name: key, Writes: true})
 	}
-	d := s.Rights.Denies(need)
+	return ex.refusal(s, s.Rights.Denies(need))
+}
+
+// permitFormerPolicy returns an error if the user lacks rights to the policy that a command
+// replaces or deletes.
+func permitFormerPolicy(ex *Executor, c *call) error {
+	old, found := c.shard.Machine.Policies().Get(string(c.op.Key))
+	if !found || c.s.Rights == nil {
+		return nil
+	}
+	return ex.refusal(c.s, c.spec.PolicyDeniedTo(c.s.Rights, &old))
+}
+
+// listPolicies answers XPOLICY LIST for a user with limits.
+func (ex *Executor) listPolicies(sh *shard.Shard, s *session.Session, w *resp.Writer) {
+	spec := ex.table.Lookup([]byte("xpolicy|list"))
+	streams.ShowPolicies(w, spec.PoliciesShownTo(s.Rights, sh.Machine.Policies()))
+}
+
+// refusal records that a command under way lacks a right, and returns its error; nil if d is nil.
+func (ex *Executor) refusal(s *session.Session, d *acl.Denial) error {
 	switch {
 	case d == nil:
 		return nil

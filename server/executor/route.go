@@ -175,14 +175,10 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 	if t != nil {
 		ex.node.TakeUsers(t.Users)
 	}
+	ex.takeLevel(t)
 	for _, sh := range ex.shards {
 		ex.takePolicies(t, sh)
 		ex.resumeLink(sh)
-		if level := t.MostLogged(); level != sh.Level {
-			if sh.Level = level; sh.Leads() && sh.Writable() == nil {
-				sh.ProposeParams(ex.nowMS)
-			}
-		}
 	}
 	ex.leaderFound(t)
 	if t == nil || before != nil && t.ServesLike(before) {

@@ -3,9 +3,11 @@ package executor
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
 )
@@ -254,16 +256,17 @@ func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error 
 		return nil
 	}
 	t := ex.node.Topology.Load()
-	slot, _ := spec.Slot(args)
+	slot, cross := spec.Slot(args)
 	switch {
 	case slot < 0 && writes:
 		return errFlushQueued
 	case slot < 0:
 		return nil
+	case cross && !allInShard(t, t.ShardOf(slot), spec, args), c.placed && t.ShardOf(slot) != c.shard.At:
+		return errCallShards
+	case c.placed && writes && !c.shard.Leads(): // a READONLY connection has read a replica
+		return errCallAway
 	case c.placed:
-		if t.ShardOf(slot) != c.shard.At {
-			return errCallShards
-		}
 		return nil
 	}
 	r.end(false) // so far the script has read no keys; at most some have expired
@@ -284,6 +287,12 @@ func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error 
 	}
 	ex.tx.from = c.shard.FrameBytes()
 	return nil
+}
+
+// allInShard reports whether all keys of a command belong to a shard.
+func allInShard(t *session.Topology, shard int, spec *command.Spec, args [][]byte) bool {
+	keys, err := spec.KeysOf(args, nil)
+	return err == nil && !slices.ContainsFunc(keys, func(key []byte) bool { return t.ShardOf(machine.Slot(key)) != shard })
 }
 
 // logScript carries out redis.log.

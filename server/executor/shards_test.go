@@ -31,7 +31,7 @@ func newShards(t *testing.T, leaders ...int) (*rig, []*group) {
 	m.IndexSlots()
 	r.node = session.NewNode(m, st)
 	r.ex = executor.New(executor.Options{
-		Node: r.node, Table: admin.NewTable(), Replicated: true, Logger: slog.New(slog.DiscardHandler), Clock: r.time,
+		Node: r.node, Table: admin.NewTable(), Replicated: true, Logger: slog.New(slog.NewTextHandler(&r.logged, nil)), Clock: r.time,
 		Exit: func() { r.exited = true }, Changed: func(string) error { return nil },
 	})
 	r.ex.Split(thirds)

@@ -35,7 +35,7 @@ func (ex *Executor) mustStage(c *call) bool {
 		return false
 	}
 	var op machine.Op
-	if _, err := c.spec.Parse(c.args, &op); err != nil || op.Err != nil || !op.Kind.Writes() {
+	if _, err := c.spec.Parse(c.args, &op); err != nil || op.Err != nil || !op.Kind.Writes() || !op.Encodable() {
 		return false
 	}
 	op.DB, op.AtMS = s.DB, ex.nowMS

@@ -156,10 +156,18 @@ const newestVersion = 4
 func (op *Op) Level() int {
 	flags := op.Flags
 	op.Flags &^= Relative
-	level := int(opRules[op.Kind].version(op, op.present()))
+	r := &opRules[op.Kind]
+	level := int(r.version(op, op.present()&uint64(r.fields|hasFlags)))
 	op.Flags = flags
+	if needs := opKinds[op.Kind].Needs; needs != nil {
+		level = max(level, needs(op))
+	}
 	return level
 }
+
+// Encodable reports whether op has only fields that the log has for its kind. A command may bring
+// others, which Apply resolves and removes.
+func (op *Op) Encodable() bool { return op.present()&^uint64(opRules[op.Kind].fields|hasFlags) == 0 }
 
 // NewestLevel is the highest level that an op can need.
 const NewestLevel = newestVersion

@@ -93,6 +93,14 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 	}
 }
 
+// restoreNeeds is the OpSpec.Needs of RESTORE. Release 0.1.0 has only strings and streams.
+func restoreNeeds(op *Op) int {
+	if len(op.Args) > 0 && rdb.IsCollection(op.Args[0]) {
+		return 2
+	}
+	return 1
+}
+
 // applyRestore is RESTORE. The payload is in the log as it came, so what it means never changes.
 func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	old := m.Lookup(op.DB, op.Key)

@@ -39,6 +39,9 @@ type OpSpec struct {
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
+	// Needs returns the feature level that a command needs, where the version of its op does not
+	// show that; nil: the version always does.
+	Needs func(*Op) int
 
 	Awaits Awaits // for commands that can wait until there is something to take
 	Long   LongSpec
@@ -144,7 +147,7 @@ var firstKinds = map[Kind]OpSpec{
 		},
 	},
 	Restore: {
-		Name: "RESTORE", Apply: (*Machine).applyRestore, Words: wordsRestore,
+		Name: "RESTORE", Apply: (*Machine).applyRestore, Words: wordsRestore, Needs: restoreNeeds,
 		Fits: func(op *Op) bool {
 			return len(op.Args) == 1 && op.N[0] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin
 		},

@@ -261,6 +261,9 @@ type ClusterActions interface {
 	SetPolicy(ctx context.Context, p policy.Policy) error
 	DeletePolicy(ctx context.Context, name string) (found bool, err error)
 	Policies(ctx context.Context) (policy.List, error)
+	// ReplacePolicy sets p, or deletes old if p is nil. It fails if their name belongs to a third
+	// policy by then. old is nil if the name was free.
+	ReplacePolicy(ctx context.Context, old, p *policy.Policy) (deleted bool, err error)
 	// ChangeUsers replaces the users of the cluster. change gets what they are and returns what they shall be; it is called again if somebody
 	// else changes them at the same time, so it must do nothing else. ChangeUsers returns when this node has the outcome; the others have it
 	// within a second.

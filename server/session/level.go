@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -15,12 +16,26 @@ func (t *Topology) Behind() bool { return t.behind }
 func (t *Topology) isBehind() bool { return t.Level != 0 && t.Level < machine.NewestLevel }
 
 // MostLogged returns the highest feature level whose ops all nodes understand. Without a cluster
-// this is the newest level of this program.
+// this is the newest level of this program. It is 0 while a node that has just started does not
+// know the level yet.
 func (t *Topology) MostLogged() int {
-	if t == nil || !t.behind {
+	switch {
+	case t != nil && !t.Healthy:
+		return 0
+	case t == nil || !t.behind:
 		return machine.NewestLevel
 	}
 	return t.Level
+}
+
+// Rising reports whether the feature level is about to rise: all nodes are heard, and know more.
+func (t *Topology) Rising() bool {
+	return t.isBehind() && !slices.ContainsFunc(t.Nodes, func(n ClusterNode) bool { return n.Level <= t.Level })
+}
+
+// MayRise is Rising, but passes over the nodes that are not heard.
+func (t *Topology) MayRise() bool {
+	return t.isBehind() && !slices.ContainsFunc(t.Nodes, func(n ClusterNode) bool { return n.Level != 0 && n.Level <= t.Level })
 }
 
 // MayLog returns nil if all nodes understand ops of a feature level (docs/format/cluster.md), and

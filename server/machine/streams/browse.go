@@ -26,6 +26,15 @@ type origin [3][]byte
 // chooses reports whether op has a FILTER or one of the ChooserWords.
 func chooses(op *machine.Op) bool { return op.Filter != nil || len(op.Args) > 0 }
 
+// redriveNeeds is the OpSpec.Needs of XREDRIVE. The log has only the ids that were chosen, but a
+// leader of release 0.2.0 could not choose them.
+func redriveNeeds(op *machine.Op) int {
+	if chooses(op) {
+		return 3
+	}
+	return 2
+}
+
 // isChosen reports whether the entry at c meets the FILTER and the ChooserWords of op.
 func isChosen(m *machine.Machine, op *machine.Op, c *stream.Cursor) bool {
 	x := scratchOf(m)

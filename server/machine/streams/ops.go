@@ -161,7 +161,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "name"},
 	},
 	machine.XRedrive: {
-		Name: "XREDRIVE", Apply: applyXRedrive, Words: wordsXRedrive,
+		Name: "XREDRIVE", Apply: applyXRedrive, Words: wordsXRedrive, Needs: redriveNeeds,
 		Fields2: machine.OpFields{Key: "key of the dead letters", Group: "TO", IDs: "ids", N0: "COUNT (0 not given)"},
 		Flags2:  []machine.OpFlag{{machine.RedriveTo, "TO"}},
 		Fields4: machine.OpFields{Numbers: "positions in ids of the letters that get a new id to stay in order"},

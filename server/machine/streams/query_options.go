@@ -95,8 +95,7 @@ func infoValues(w *resp.Writer, settings []policy.Setting) {
 }
 
 // ShowPolicies writes the reply of XPOLICY LIST.
-func ShowPolicies(w *resp.Writer, list policy.List) {
-	all := list.All()
+func ShowPolicies(w *resp.Writer, all []policy.Policy) {
 	w.Array(len(all))
 	for i := range all {
 		p := &all[i]
@@ -121,7 +120,7 @@ func ShowPolicies(w *resp.Writer, list policy.List) {
 }
 
 func queryXPolicyList(m *machine.Machine, _ *machine.Op, w *resp.Writer) machine.Result {
-	ShowPolicies(w, m.Policies())
+	ShowPolicies(w, m.Policies().All())
 	return 0
 }
 

@@ -1,0 +1,47 @@
+package executor
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/shard"
+)
+
+// loggedStrays is how many stray keys of a shard the log names.
+const loggedStrays = 100
+
+// logStrays names the keys of a shard that belong to other shards, see session.Stray.
+func (ex *Executor) logStrays(sh *shard.Shard) {
+	t, st := ex.node.Topology.Load(), ex.node.Settings
+	if t == nil {
+		return
+	}
+	list, count := t.Strays(sh.At, sh.Machine, loggedStrays)
+	for _, s := range list {
+		ex.logger.Warn("a key lies in a wrong shard, where no command finds it: CLUSTER RECOVER key newkey gets it back",
+			"key", st.ForLog(s.Key), "newkey", st.ForLog(s.NewKey), "shard", sh.At)
+	}
+	if count > loggedStrays {
+		ex.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At)
+	}
+}
+
+// owns reports whether a key belongs to a shard.
+func (ex *Executor) owns(sh *shard.Shard, key []byte) bool {
+	return !ex.several() || ex.node.Topology.Load().ShardOf(machine.Slot(key)) == sh.At
+}
+
+// checkStray returns an error unless the key that a CLUSTER RECOVER names is a stray of its shard.
+func (ex *Executor) checkStray(c *call) error {
+	if !ex.node.ClusterMode() {
+		return resp.ErrNoCluster
+	}
+	op := &c.op
+	if ex.owns(c.shard, op.Key) || c.shard.Machine.UnexpiredAt(op.DB, op.Key, ex.nowMS) == nil {
+		return resp.Error(fmt.Sprintf("ERR the shard of '%s' has no stray key '%s': CLUSTER STRAYS lists such keys, each with a new name that fits",
+			command.Shown(op.Group), command.Shown(op.Key))).Safe()
+	}
+	return nil
+}
