@@ -74,7 +74,7 @@ func (m *metaPolicy) is(p *policy.Policy) bool {
 func toMeta(p *policy.Policy) metaPolicy {
 	m := metaPolicy{Name: metaText(p.Name), Match: metaText(p.Match), Group: metaText(p.Group), Options: map[string]metaText{}}
 	for _, v := range p.Values.All() {
-		m.Options[v.Option.String()] = metaText(v.Text)
+		m.Options[v.StoredName()] = metaText(v.Text)
 	}
 	return m
 }

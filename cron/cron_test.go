@@ -9,20 +9,19 @@ import (
 
 func TestErrorsNameThePlace(t *testing.T) {
 	for text, want := range map[string]string{
-		"61 * * * *":      "minute 61 is no number from 0 to 59",
-		"0 24 * * *":      "hour 24",
-		"0 0 0 * *":       "day 0",
-		"0 0 L * *":       "day l",
-		"0 0 * 13 *":      "month 13",
-		"0 0 * * mo":      "weekday mo is no number from 0 to 7, and no name such as mon",
-		"0 0 * * fri-mon": "weekday fri-mon ends before it begins",
-		"*/0 * * * *":     "minute */0 needs a step from 1 to 60",
-		"*/90 * * * *":    "minute */90 needs a step",
-		"-5 * * * *":      "minute -5",
-		"1,,2 * * * *":    "a minute is missing",
-		"0 0 30 2 *":      "day 30 does not exist in month 2",
-		"0 0 0 * * *":     "5 fields (minute hour day month weekday), not 6",
-		"":                "not 0",
+		"61 * * * *":   "minute 61 is no number from 0 to 59",
+		"0 24 * * *":   "hour 24",
+		"0 0 0 * *":    "day 0",
+		"0 0 L * *":    "day l",
+		"0 0 * 13 *":   "month 13",
+		"0 0 * * mo":   "weekday mo is no number from 0 to 7, and no name such as mon",
+		"*/0 * * * *":  "minute */0 needs a step from 1 to 60",
+		"*/90 * * * *": "minute */90 needs a step",
+		"-5 * * * *":   "minute -5",
+		"1,,2 * * * *": "a minute is missing",
+		"0 0 30 2 *":   "day 30 does not exist in month 2",
+		"0 0 0 * * *":  "5 fields (minute hour day month weekday), not 6",
+		"":             "not 0",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
@@ -101,4 +100,41 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q after %d: %d", text, after, rule.Next(after, zone))
 		}
 	})
+}
+
+// TestDaysAsInCrontab lists the days of a rule from Friday, 1 January 2027 to the 14th.
+func TestDaysAsInCrontab(t *testing.T) {
+	days := func(text string, revised bool) (list []int) {
+		rule, err := ParseAs(text, revised)
+		for day := 1; day <= 14 && err == nil; day++ {
+			if ms := time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC).UnixMilli(); rule.Next(ms-1, time.UTC) == ms {
+				list = append(list, day)
+			}
+		}
+		return list
+	}
+	all := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}
+	for text, want := range map[string][2][]int{ // stored before feature level 4, and revised
+		"0 0 */1 * 3": {all, {6, 13}}, "0 0 */2 * 3": {{1, 3, 5, 6, 7, 9, 11, 13}, {13}}, "0 0 5 * */1": {all, {5}},
+		"0 0 1-31 * 3": {all, all}, "0 0 */1 * */1": {all, all}, "0 0 * * 6-7": {{2, 3, 9, 10}, {2, 3, 9, 10}},
+		"0 0 * * MON/2": {{1, 3, 4, 6, 8, 10, 11, 13}, {1, 4, 6, 8, 11, 13}}, "0 0 * * */4": {{3, 7, 10, 14}, {3, 7, 10, 14}},
+		"0 0 * * FRI-MON": {nil, {1, 2, 3, 4, 8, 9, 10, 11}}, "0 0 * * sat-mon/2": {nil, {2, 4, 9, 11}}, "55-5 22-2 30-2 nov-feb *": {nil, {1, 2}},
+	} {
+		if old, now := days(text, false), days(text, true); !slices.Equal(old, want[0]) || !slices.Equal(now, want[1]) || Differs(text) == slices.Equal(old, now) {
+			t.Errorf("%s: %v and %v, differs %v, want %v", text, old, now, Differs(text), want)
+		}
+	}
+}
+
+func TestZonesInAnyCase(t *testing.T) {
+	for _, want := range strings.Fields("UTC CET Europe/Berlin America/New_York America/Port-au-Prince Etc/GMT+5 US/Eastern Antarctica/McMurdo") {
+		if got, _ := ZoneName(strings.ToLower(want)); got != want {
+			t.Errorf("%q, want %s", got, want)
+		}
+	}
+	for _, given := range []string{"local", "localtime", "utc+2"} {
+		if got, ok := ZoneName(given); ok {
+			t.Errorf("%s is taken as %s", given, got)
+		}
+	}
 }

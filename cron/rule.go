@@ -1,7 +1,8 @@
 // Package cron parses the rules of cron and finds their next time in a time zone.
 //
 // A rule has five fields: minute, hour, day, month and weekday. A field is a list of values, ranges
-// and steps. If both day and weekday are restricted, a date has to match only one of them.
+// and steps. As in crontab, a date has to match both day and weekday if one of them begins with
+// `*`, and else only one of them.
 package cron
 
 import (
@@ -16,7 +17,7 @@ import (
 type Rule struct {
 	minutes, hours, days, months, weekdays uint64
 
-	eitherDay  bool // day and weekday are both restricted
+	eitherDay  bool // a date has to match only one of day and weekday
 	fixedHours bool // the hour field has no `*` and no step
 }
 
@@ -44,7 +45,28 @@ var shorthands = map[string]string{
 }
 
 // Parse parses a rule. An error names the field and the value that are wrong.
-func Parse(text string) (r Rule, err error) {
+func Parse(text string) (Rule, error) { return ParseAs(text, true) }
+
+// Differs reports whether a rule means something else if it is revised.
+func Differs(text string) bool {
+	old, oldErr := ParseAs(text, false)
+	now, err := ParseAs(text, true)
+	return oldErr != nil || err != nil || old.plain() != now.plain()
+}
+
+// plain returns r in one form for all ways to write its days.
+func (r *Rule) plain() Rule {
+	const allDays, allWeekdays = 1<<32 - 2, 1<<sunday - 1
+	p := *r
+	if p.eitherDay && (p.days == allDays || p.weekdays == allWeekdays) {
+		p.eitherDay, p.days, p.weekdays = false, allDays, allWeekdays
+	}
+	return p
+}
+
+// ParseAs is Parse for a stored rule. A rule from before feature level 4 is not revised: there `*/2`
+// restricts a day as a list does, `mon/2` goes on to Sunday, and no range wraps around.
+func ParseAs(text string, revised bool) (r Rule, err error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if long, ok := shorthands[text]; ok {
 		text = long
@@ -55,12 +77,14 @@ func Parse(text string) (r Rule, err error) {
 	}
 	for i, to := range [...]*uint64{&r.minutes, &r.hours, &r.days, &r.months, &r.weekdays} {
 		f := [...]*field{&minute, &hour, &day, &month, &weekday}[i]
-		if *to, err = f.list(words[i]); err != nil {
+		if *to, err = f.list(words[i], revised); err != nil {
 			return r, err
 		}
 	}
-	r.weekdays |= r.weekdays >> sunday
 	r.eitherDay = !isAll(words[2]) && !isAll(words[4])
+	if revised && (isAll(words[2][:1]) || isAll(words[4][:1])) {
+		r.eitherDay = false
+	}
 	r.fixedHours = !strings.ContainsAny(words[1], "*?/")
 	if !r.eitherDay && !r.hasDate() {
 		return r, errors.New("day " + words[2] + " does not exist in month " + words[3])
@@ -84,10 +108,10 @@ func (r *Rule) hasDate() bool {
 func has(bits uint64, n int) bool { return bits&(1<<n) != 0 }
 
 // list returns the values of a field.
-func (f *field) list(word string) (bits uint64, err error) {
+func (f *field) list(word string, revised bool) (bits uint64, err error) {
 	for item := range strings.SplitSeq(word, ",") {
 		span, stepText, stepped := strings.Cut(item, "/")
-		from, to, err := f.span(span, stepped)
+		from, to, err := f.span(span, stepped, revised)
 		if err != nil {
 			return 0, err
 		}
@@ -98,14 +122,23 @@ func (f *field) list(word string) (bits uint64, err error) {
 			}
 		}
 		for n := from; n <= to; n += step {
-			bits |= 1 << n
+			bits |= 1 << (f.least + (n-f.least)%f.cycle())
 		}
 	}
 	return bits, nil
 }
 
-// span parses `*`, a value or a range. With a step, a value means the range from it to the end.
-func (f *field) span(text string, stepped bool) (from, to int, err error) {
+// cycle counts the different values of the field.
+func (f *field) cycle() int {
+	if f == &weekday {
+		return sunday
+	}
+	return f.most - f.least + 1
+}
+
+// span parses `*`, a value or a range. With a step, a value means the range from it to the end. In
+// a range that wraps around, `to` is one cycle higher.
+func (f *field) span(text string, stepped, revised bool) (from, to int, err error) {
 	if isAll(text) {
 		return f.least, f.most, nil
 	}
@@ -116,6 +149,8 @@ func (f *field) span(text string, stepped bool) (from, to int, err error) {
 	switch from, err = f.value(first); {
 	case err != nil:
 		return 0, 0, err
+	case !isRange && stepped && revised && f == &weekday:
+		return from % sunday, sunday - 1, nil
 	case !isRange && stepped:
 		return from, f.most, nil
 	case !isRange:
@@ -123,6 +158,9 @@ func (f *field) span(text string, stepped bool) (from, to int, err error) {
 	}
 	if to, err = f.value(last); f == &weekday && to == 0 && from > 0 {
 		to = sunday
+	}
+	if to < from && revised {
+		to += f.cycle()
 	}
 	if err == nil && to < from {
 		err = fmt.Errorf("%s %s ends before it begins", f.name, text)

@@ -1,6 +1,7 @@
 package cron
 
 import (
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -31,4 +32,35 @@ func LoadZone(name string) (zone *Zone, ok bool) {
 	}
 	zones.Store(name, zone)
 	return zone, true
+}
+
+// oddWords are the words in names of zones that have other capitals than their first letter.
+var oddWords = strings.Fields(`of es au US GB NZ UTC UCT GMT GMT0 ACT LHI NSW McMurdo DumontDUrville
+	ComodRivadavia DeNoronha EasterIsland BajaNorte BajaSur IN`)
+
+var zoneWord = regexp.MustCompile(`[A-Za-z0-9]+`)
+
+// ZoneName returns the name that LoadZone takes for a zone in any mix of small and capital letters.
+func ZoneName(given string) (name string, ok bool) {
+	const mostBytes = 128
+	if len(given) > mostBytes {
+		return "", false
+	}
+	if strings.EqualFold(given, "Z") {
+		return "UTC", true
+	}
+	usual := zoneWord.ReplaceAllStringFunc(given, func(word string) string {
+		for _, odd := range oddWords {
+			if strings.EqualFold(odd, word) {
+				return odd
+			}
+		}
+		return strings.ToUpper(word[:1]) + strings.ToLower(word[1:])
+	})
+	for _, name := range [...]string{given, usual, strings.ToUpper(given)} {
+		if _, ok := LoadZone(name); ok {
+			return name, true
+		}
+	}
+	return "", false
 }

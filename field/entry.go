@@ -14,8 +14,3 @@ type List [][]byte
 
 // Field implements Entry.
 func (l *List) Field(name string, _ *Room) (value []byte, ok bool) { return Get(*l, name) }
-
-// Of is Find for an Entry.
-func Of(e Entry, name string, room *Room) (value []byte, ok bool) {
-	return Find(name, func(name string) ([]byte, bool) { return e.Field(name, room) })
-}

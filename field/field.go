@@ -9,7 +9,8 @@ package field
 
 import "strings"
 
-// Find returns the value that name stands for. get returns the value of one field of the entry.
+// Find returns the value that name stands for in the Original grammar. get returns the value of one
+// field of the entry.
 //
 // A field with the whole name wins. Otherwise the longest part of name that ends before a dot and
 // names a field is taken, and the rest of name is a path into that field's value.

@@ -34,6 +34,48 @@ func member(object []byte, name string) (value []byte, ok bool) {
 	return value, ok
 }
 
+// element returns the text of an element of a JSON array. name is its index from 0 on, or from -1
+// down for the last ones.
+func element(array []byte, name string) (value []byte, ok bool) {
+	at, ok := index(name)
+	if !ok {
+		return nil, false
+	}
+	value, length := elementAt(array, at)
+	if at < 0 {
+		value, _ = elementAt(array, length+at)
+	}
+	return value, value != nil
+}
+
+// elementAt returns an element of an array, nil if there is none, and counts the elements.
+func elementAt(array []byte, at int) (value []byte, length int) {
+	rest, more := after(array, '[')
+	for ; more; length++ {
+		var text []byte
+		if text, rest = next(rest); len(text) == 0 {
+			return nil, 0
+		}
+		if length == at {
+			value = text
+		}
+		rest, more = after(rest, ',')
+	}
+	if _, closed := after(rest, ']'); !closed {
+		return nil, 0
+	}
+	return value, length
+}
+
+// index reads a name as the index of an element.
+func index(name string) (at int, ok bool) {
+	if name == "" || !isDigit(name[0]) && name[0] != '-' {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(name, 10, 32)
+	return int(n), err == nil
+}
+
 func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }
 
 func skipSpace(text []byte) []byte {

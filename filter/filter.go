@@ -7,21 +7,44 @@
 // numbers of more than 18 digits.
 //
 // Groups and totals store their expressions, and each replica evaluates them. So the meaning of a
-// valid expression must never change. docs/filters.md describes the language.
+// valid expression in a field.Grammar must never change. docs/filters.md describes the language.
 package filter
 
-import "github.com/streamd/streamd/decimal"
+import (
+	"github.com/streamd/streamd/decimal"
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/rfc3339"
+)
 
 // MaxBytes bounds the text of an expression.
 const MaxBytes = 32 << 10
 
 // Filter is a parsed expression. It never changes, so goroutines may share it.
 type Filter struct {
-	text  string
-	root  *node
-	reads int // how many fields an evaluation reads at most
-	nodes int
+	text    string
+	root    *node
+	paths   []field.Path // one for each time that the expression names a field
+	nodes   int
+	grammar field.Grammar
+	doubt   string
 }
+
+// Paths returns the fields that f names. f may be nil. The caller must not change them.
+func (f *Filter) Paths() []field.Path {
+	if f == nil {
+		return nil
+	}
+	return f.paths
+}
+
+// Equal reports whether f and other have the same text and grammar. Both may be nil.
+func (f *Filter) Equal(other *Filter) bool {
+	return f == other || f != nil && other != nil && f.text == other.text && f.grammar == other.grammar
+}
+
+// Doubt describes a part of f that is valid and probably a mistake, "" if there is none. The text
+// continues a sentence whose subject is the filter.
+func (f *Filter) Doubt() string { return f.doubt }
 
 // String returns the expression as it was given, "" if f is nil.
 func (f *Filter) String() string {
@@ -33,7 +56,7 @@ func (f *Filter) String() string {
 
 // Steps returns the cost of evaluating f for an entry of a size. A step takes a few tenths of a
 // microsecond at most. The result decides how far an op gets, so it must never change.
-func (f *Filter) Steps(entryBytes int) int { return 1 + f.nodes/16 + f.reads*entryBytes/512 }
+func (f *Filter) Steps(entryBytes int) int { return 1 + f.nodes/16 + len(f.paths)*entryBytes/512 }
 
 // SizeBytes estimates the memory of f, which may be nil.
 func (f *Filter) SizeBytes() int64 {
@@ -56,6 +79,7 @@ const (
 	falseValue
 	nullValue
 	listValue
+	timeValue
 	// Calculations, whose results are numbers.
 	negate
 	add
@@ -86,15 +110,17 @@ func (k kind) isBool() bool      { return k == trueValue || k == falseValue }
 type node struct {
 	kind        kind
 	left, right *node
-	name        string // of a field
+	path        field.Path
+	time        *rfc3339.Time
 	text        []byte
 	number      decimal.Number
 	list        *list
 	at          int // offset of the node in the expression
 }
 
-// list has the values between brackets, each sort in ascending order.
+// list has the values between brackets, texts and numbers in ascending order.
 type list struct {
 	texts   [][]byte
 	numbers []decimal.Number
+	times   []*rfc3339.Time
 }

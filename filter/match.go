@@ -6,17 +6,19 @@ import (
 
 	"github.com/streamd/streamd/decimal"
 	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/rfc3339"
 )
 
 // Matcher evaluates filters. The zero value is ready. Use one Matcher for many entries.
 type Matcher struct {
 	entry       field.Entry
+	grammar     field.Grammar
 	left, right field.Room // for the two sides of a comparison
 }
 
 // Match reports whether an entry meets the condition of f.
 func (m *Matcher) Match(f *Filter, e field.Entry) bool {
-	m.entry = e
+	m.entry, m.grammar = e, f.grammar
 	return m.holds(f.root)
 }
 
@@ -31,7 +33,7 @@ func (m *Matcher) holds(n *node) bool {
 	case trueValue, falseValue:
 		return n.kind == trueValue
 	case fieldValue:
-		text, _ := field.Of(m.entry, n.name, &m.left)
+		text, _ := n.path.Of(m.entry, &m.left)
 		return len(text) > 0 && !is(text, falseValue)
 	case in, notIn:
 		found, ok := m.contains(n.right, n.left)
@@ -49,23 +51,24 @@ func is(text []byte, truth kind) bool {
 	return string(text) == "false" || string(text) == "False" || string(text) == "0"
 }
 
-// operand is one side of a comparison. The kind of its node says which part is set: the text, or
-// the number.
+// operand is one side of a comparison. The kind of its node says which part is set: the text, the
+// number or the time.
 type operand struct {
 	kind   kind
 	text   []byte
 	number decimal.Number
+	time   *rfc3339.Time
 }
 
 // read evaluates n into v. It returns false if a field is missing or a calculation fails.
 func (m *Matcher) read(v *operand, n *node, room *field.Room) (ok bool) {
 	switch v.kind = n.kind; {
 	case n.kind == fieldValue:
-		v.text, ok = field.Of(m.entry, n.name, room)
+		v.text, ok = n.path.Of(m.entry, room)
 	case n.kind.isNumber():
 		v.number, ok = m.calculate(n, room)
 	default:
-		v.text, ok = n.text, true
+		v.text, v.time, ok = n.text, n.time, true
 	}
 	return ok
 }
@@ -97,6 +100,11 @@ func (v *operand) compare(other *operand) (order int, ordered bool) {
 	switch {
 	case v.kind == textValue || other.kind == textValue:
 		return bytes.Compare(v.text, other.text), true
+	case other.kind == timeValue:
+		return compareTime(v.text, other.time)
+	case v.kind == timeValue:
+		order, ordered = compareTime(other.text, v.time)
+		return -order, ordered
 	case other.kind.isBool():
 		return 0, is(v.text, other.kind)
 	case v.kind.isBool():
@@ -131,7 +139,11 @@ func (m *Matcher) contains(whole, part *node) (found, ok bool) {
 		return false, false
 	}
 	if whole.kind == fieldValue {
-		found, isArray := field.AnyElement(all.text, func(element []byte) bool {
+		array := all.text
+		if m.grammar == field.Revised {
+			array = field.Unwrap(array)
+		}
+		found, isArray := field.AnyElement(array, func(element []byte) bool {
 			order, ordered := v.compare(&operand{text: element})
 			return ordered && order == 0
 		})
@@ -139,10 +151,15 @@ func (m *Matcher) contains(whole, part *node) (found, ok bool) {
 			return found, true
 		}
 	}
-	return !v.kind.isNumber() && bytes.Contains(all.text, v.text), true
+	return !v.kind.isNumber() && v.kind != timeValue && bytes.Contains(all.text, v.text), true
 }
 
 func (l *list) has(v *operand) (found bool) {
+	for _, t := range l.times {
+		if order, ordered := compareTime(v.text, t); ordered && order == 0 {
+			return true
+		}
+	}
 	if !v.kind.isNumber() {
 		_, found = slices.BinarySearchFunc(l.texts, v.text, bytes.Compare)
 	}
@@ -162,7 +179,7 @@ func (m *Matcher) calculate(n *node, room *field.Room) (result decimal.Number, o
 	case numberValue:
 		return n.number, true
 	case fieldValue:
-		text, _ := field.Of(m.entry, n.name, room)
+		text, _ := n.path.Of(m.entry, room)
 		return decimal.Parse(text)
 	}
 	a, ok := m.calculate(n.left, room)

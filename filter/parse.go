@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/decimal"
+	"github.com/streamd/streamd/field"
 )
 
 // The grammar, from the loosest to the tightest operator:
@@ -18,6 +19,8 @@ import (
 //	product     signed { (* | / | %) signed }
 //	signed      - signed  |  value [ ** signed ]
 //	value       .field | text | number | true | false | null | [ list ] | ( or )
+//
+// The grammar field.Revised also has times as values, and ( list ) after `in`.
 
 // mostDepth bounds how deeply parentheses and signs nest.
 const mostDepth = 100
@@ -26,16 +29,29 @@ const howToCompare = "comparisons are written == != < <= > >="
 
 type parser struct {
 	scanner
-	filter *Filter
-	depth  int
+	filter     *Filter
+	depth      int
+	difference field.Difference // of the text so far
 }
 
 // Parse checks an expression. The error names the place of the first mistake.
-func Parse(text string) (*Filter, error) {
-	if len(text) > MaxBytes {
-		return nil, fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxBytes)
+func Parse(text string) (*Filter, error) { return ParseAs(text, field.Revised) }
+
+// ParseAs is Parse for a stored expression, which has its own grammar.
+func ParseAs(text string, g field.Grammar) (*Filter, error) {
+	p := parse(text, g)
+	if p.err != nil {
+		return nil, p.err
 	}
-	p := parser{scanner: scanner{text: text}, filter: &Filter{text: text}}
+	return p.filter, nil
+}
+
+func parse(text string, g field.Grammar) *parser {
+	p := &parser{scanner: scanner{text: text}, filter: &Filter{text: text, grammar: g}}
+	if len(text) > MaxBytes {
+		p.err = fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxBytes)
+		return p
+	}
 	p.skip(0)
 	root := p.or()
 	switch c := p.peek(0); {
@@ -46,15 +62,17 @@ func Parse(text string) (*Filter, error) {
 	case p.at < len(text):
 		p.fail(p.at, "an operator is expected, such as == or 'and'")
 	}
-	if p.filter.root = p.condition(root); p.err != nil {
-		return nil, p.err
-	}
-	return p.filter, nil
+	p.filter.root = p.condition(root)
+	return p
 }
 
 func (p *parser) node(k kind, at int, left, right *node) *node {
 	p.filter.nodes++
-	return &node{kind: k, at: at, left: left, right: right}
+	n := &node{kind: k, at: at, left: left, right: right}
+	if left != nil && p.revised() {
+		p.checkOperands(n)
+	}
+	return n
 }
 
 // nested calls parse, one level deeper.
@@ -141,7 +159,11 @@ func (p *parser) comparison() *node {
 	case k == notIn && !p.take("in"):
 		p.fail(p.at, "'in' is expected")
 	}
-	right := p.sum()
+	operand := p.sum
+	if k >= in && p.revised() {
+		operand = p.collection
+	}
+	right := operand()
 	if left.kind == nullValue && k <= notEqual {
 		left, right = right, left
 	}
@@ -167,7 +189,9 @@ func misfit(left, op, right kind) string {
 		if op > notEqual || left != fieldValue && right != fieldValue {
 			return "true, false and null are compared with a field, by == or !="
 		}
-	case op >= in && right.isNumber():
+	case left == timeValue && right != fieldValue || right == timeValue && left != fieldValue:
+		return "a date is compared with a field"
+	case op >= in && (right.isNumber() || right == timeValue):
 		return `'in' needs a list such as ["eu", "us"], a text or a field`
 	case left == textValue && right.isNumber() || left.isNumber() && right == textValue:
 		return "a text cannot be compared with a number"
@@ -216,16 +240,16 @@ func (p *parser) value() *node {
 	}
 	n := p.node(nullValue, p.at, nil, nil)
 	switch c := p.peek(0); {
-	case c == '.':
-		n.kind, n.name = fieldValue, p.name()
-		p.filter.reads++
+	case c == '.' || c == '$' && p.peek(1) == '.' && p.revised():
+		n.kind, n.path = fieldValue, p.path()
+		p.filter.paths = append(p.filter.paths, n.path)
 	case isQuote(c):
 		n.kind, n.text = textValue, p.quoted(nil)
 		p.skip(0)
 	case isDigit(c):
-		n.kind, n.number = numberValue, p.number()
+		p.numberOrTime(n)
 	case p.take("["):
-		n.kind, n.list = listValue, p.list()
+		n.kind, n.list = listValue, p.list("]")
 	case p.take("true"):
 		n.kind = trueValue
 	case p.take("false"):
@@ -239,24 +263,31 @@ func (p *parser) value() *node {
 	return n
 }
 
-// list parses the rest of a list. A search in it is fast, so its items do not count as nodes.
-func (p *parser) list() *list {
+// list parses the rest of a list, up to the sign `end`. A search for a text or a number is fast,
+// so only times count as nodes.
+func (p *parser) list(end string) *list {
 	l, nodes := &list{}, p.filter.nodes
-	for more := !p.take("]"); more; {
+	for more := !p.take(end); more; {
 		switch item := p.nested(p.signed); item.kind {
 		case textValue:
 			l.texts = append(l.texts, item.text)
 		case numberValue:
 			l.numbers = append(l.numbers, item.number)
+		case timeValue:
+			l.times = append(l.times, item.time)
 		default:
 			p.fail(item.at, "a list has texts and numbers only")
 		}
-		if more = p.take(","); !more && !p.take("]") {
-			p.fail(p.at, "a comma or ] is expected")
+		if more = p.take(","); !more && !p.take(end) {
+			p.fail(p.at, "a comma or "+end+" is expected")
+		}
+		if more && p.revised() && p.take(end) { // Python writes a list of one item as ("eu",)
+			p.differs(field.Other)
+			break
 		}
 	}
 	slices.SortFunc(l.texts, bytes.Compare)
 	slices.SortFunc(l.numbers, decimal.Number.Compare)
-	p.filter.nodes = nodes
+	p.filter.nodes = nodes + len(l.times)
 	return l
 }

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/streamd/streamd/decimal"
+	"github.com/streamd/streamd/field"
 )
 
 // scanner reads the words and values of an expression. It keeps the first error, and then behaves
@@ -65,32 +66,16 @@ func (s *scanner) take(options ...string) bool {
 	return false
 }
 
-// escapes maps the letter after a backslash to its byte.
-var escapes = map[byte]byte{'n': '\n', 'r': '\r', 't': '\t', '\\': '\\', '"': '"', '\'': '\''}
-
 // quoted appends the text between the quotes that are next. It leaves the spaces after them.
 func (s *scanner) quoted(dst []byte) []byte {
-	start, quote := s.at, s.peek(0)
-	for s.at++; s.at < len(s.text); s.at++ {
-		c := s.text[s.at]
-		if c == quote {
-			s.at++
-			return dst
-		}
-		if c == '\\' {
-			if c = escapes[s.peek(1)]; c == 0 {
-				s.fail(s.at, `a backslash goes before a quote, a backslash, n, r or t`)
-				return dst
-			}
-			s.at++
-		}
-		dst = append(dst, c)
+	text, end, err := field.Quoted(s.text, s.at)
+	if s.at = end; err != nil {
+		s.fail(err.At, err.Why)
 	}
-	s.fail(start, "the closing quote is missing")
-	return dst
+	return append(dst, text...)
 }
 
-// name reads the name of a field, such as .data."unit price".
+// name reads the name of a field, such as .data."unit price", in the grammar field.Original.
 func (s *scanner) name() string {
 	var name []byte
 	for start := s.at; s.peek(0) == '.'; {

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/groups/flow"
 	"github.com/streamd/streamd/stream"
@@ -77,9 +78,12 @@ func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
 func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	g.mustOwn()
 	d.g, d.f, d.s, d.to, d.nowMS, d.steps = g, g.flowing(), s, nil, nowMS, steps
-	d.changed, d.scanning, d.keys.Field = false, false, d.f.Rules().KeyField
+	d.changed, d.scanning, d.keys.Path = false, false, field.Path{Text: d.f.Rules().KeyField}
 	if d.filter = nil; g.Rules() != nil {
 		d.filter = g.Rules().Filter
+		if parsed := g.Rules().KeyField; parsed.Text == d.keys.Path.Text {
+			d.keys.Path = parsed
+		}
 	}
 }
 
@@ -145,7 +149,7 @@ func (d *Dealer) seek(id stream.ID) bool {
 }
 
 func (d *Dealer) keyOf(c *stream.Cursor) (key flow.Key, steps int) {
-	if d.keys.Field != "" {
+	if d.keys.Path.Text != "" {
 		return d.keys.Key(c)
 	}
 	return d.f.soleKey(), 1

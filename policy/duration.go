@@ -9,10 +9,18 @@ import (
 // ParseDuration parses a duration in a command and returns it in milliseconds. word is the argument
 // before it, for the error.
 func ParseDuration(word string, given []byte) (ms int64, err error) {
+	if ms, ok := ParsePlainDuration(string(given)); ok { // without an allocation
+		return ms, nil
+	}
 	if ms, ok := parseDuration(string(given)); ok {
 		return ms, nil
 	}
-	return 0, resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': it takes %s", word, given, duration.takes))
+	return 0, resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': it takes %s%s", word, given, duration.takes, durationHint(string(given))))
+}
+
+// ParsePlainDuration parses a whole number with one short unit, which all feature levels can read.
+func ParsePlainDuration(s string) (ms int64, ok bool) {
+	return parseUnits(s, durationUnits, maxDurationMS)
 }
 
 // FormatSize formats bytes in the form that MAXBYTES takes.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/streamd/streamd/field"
 )
 
 // ErrUnknownOption is wrapped by errors of ReadValues if a later release has written the options:
@@ -38,8 +40,8 @@ func (v Values) Append(dst []byte) []byte {
 		return dst
 	}
 	for _, o := range byName {
-		if text, ok := v.Get(o); ok {
-			dst = appendText(appendText(dst, table[o].Name), text)
+		if x, ok := v.value(o); ok {
+			dst = appendText(appendText(dst, x.StoredName()), x.Text)
 		}
 	}
 	return dst
@@ -58,36 +60,40 @@ func ReadValues(src []byte) (v Values, rest []byte, err error) {
 	last := ""
 	for range n {
 		var name, text string
-		if name, src, ok = readText(src); !ok || name <= last {
+		if name, src, ok = readText(src); !ok || name <= last || name == last+revisedSuffix {
 			return Values{}, nil, ErrDamaged
 		}
 		if text, src, ok = readText(src); !ok {
 			return Values{}, nil, ErrDamaged
 		}
-		o, err := recall(name, text)
+		x, err := recall(name, text)
 		if err != nil {
 			return Values{}, nil, err
 		}
-		v.list, last = append(v.list, Value{o, text}), name
+		v.list, last = append(v.list, x), name
 	}
 	slices.SortFunc(v.list, func(a, b Value) int { return cmp.Compare(a.Option, b.Option) })
 	return v, src, nil
 }
 
-// recall returns the option that was stored with this name and value.
-func recall(name, text string) (Option, error) {
-	o, known := Find([]byte(name))
-	if !known || table[o].Name != name {
-		return 0, fmt.Errorf("%w: %.64q", ErrUnknownOption, name)
+// recall returns the value that was stored with this name and text.
+func recall(name, text string) (Value, error) {
+	plain, revised := strings.CutSuffix(name, revisedSuffix)
+	o, known := Find([]byte(plain))
+	if !known || table[o].Name != plain {
+		return Value{}, fmt.Errorf("%w: %.64q", ErrUnknownOption, name)
 	}
-	canonical, err := o.Parse([]byte(text))
-	if err != nil {
-		return 0, fmt.Errorf("%w: %s %.64q", ErrUnknownOption, name, text)
+	v := Value{Option: o, Text: text}
+	if revised {
+		v.Grammar = field.Revised
 	}
-	if canonical != text {
-		return 0, ErrDamaged
+	switch readable, canonical := v.check(); {
+	case !readable:
+		return v, fmt.Errorf("%w: %s %.64q", ErrUnknownOption, name, text)
+	case !canonical:
+		return v, ErrDamaged
 	}
-	return o, nil
+	return v, nil
 }
 
 // Changed returns v with the changes in pairs applied. pairs alternates names and values, as in an
@@ -103,16 +109,16 @@ func (v Values) Changed(pairs [][]byte, of Scope) (Values, error) {
 		if o, known := Find(pairs[i]); known && back {
 			text = table[o].Default
 		}
-		o, err := recall(name, text)
+		x, err := recall(name, text)
 		switch {
 		case err != nil:
 			return v, err
-		case o.Scope()&of == 0:
+		case x.Option.Scope()&of == 0:
 			return v, ErrDamaged
 		case back:
-			v = v.Without(o)
+			v = v.Without(x.Option)
 		default:
-			v = v.With(o, text)
+			v = v.with(x)
 		}
 	}
 	return v, nil

@@ -3,6 +3,7 @@ package policy
 import (
 	"fmt"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/resp"
 )
@@ -19,4 +20,12 @@ func ParseFilter(given []byte) (*filter.Filter, error) {
 		return nil, resp.Error(fmt.Sprintf("ERR FILTER cannot be '%.128s': %v", given, err)).Safe()
 	}
 	return f, nil
+}
+
+// CheckPath returns an error if the value of the option `word` is neither a field nor a path.
+func CheckPath(word string, given []byte) error {
+	if _, _, err := field.Parse(string(given)); err != nil {
+		return resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': %v", word, given, err)).Safe()
+	}
+	return nil
 }

@@ -3,7 +3,6 @@ package policy
 import (
 	"fmt"
 	"strconv"
-	"strings"
 )
 
 // Flow has the options in force that decide which entry of a group goes next, and when. Options
@@ -35,16 +34,6 @@ var rate = &kind{"rate", fmt.Sprintf("a number from 1 to %d and a duration, such
 		}
 		return strconv.FormatInt(l.N, 10) + "/" + formatDuration(l.PerMS), ok
 	}}
-
-func parseLimit(s string) (Limit, bool) {
-	n, rest, ok := number(s)
-	if ok && n == 0 && rest == "" {
-		return Limit{}, true
-	}
-	per, slash := strings.CutPrefix(rest, "/")
-	ms, isDuration := parseDuration(per)
-	return Limit{n, ms}, ok && slash && isDuration && n > 0 && n <= maxCount && ms > 0
-}
 
 func (r resolver) limit(o Option) Limit {
 	l, _ := parseLimit(r.resolve(o).Text)

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/streamd/streamd/field"
 )
 
 // kind is the format of an option's values.
@@ -36,7 +38,13 @@ var (
 		}
 		return "", false
 	}}
-	text     = &kind{"text", fmt.Sprintf("a text of at most %d bytes", maxText), func(_ *Row, given string) (string, bool) { return given, len(given) <= maxText }}
+	path = &kind{"text", fmt.Sprintf("a text of at most %d bytes", maxText), func(_ *Row, given string) (string, bool) {
+		if len(given) > maxText {
+			return "", false
+		}
+		_, _, err := field.Parse(given)
+		return given, err == nil
+	}}
 	someText = &kind{"text", fmt.Sprintf("a text of 1 to %d bytes", maxText), func(_ *Row, given string) (string, bool) {
 		return given, len(given) > 0 && len(given) <= maxText
 	}}
@@ -48,7 +56,10 @@ type unit struct {
 	n    int64
 }
 
-const dayMS = 24 * 60 * 60 * 1000
+const (
+	minuteMS = 60 * 1000
+	dayMS    = 24 * 60 * minuteMS
+)
 
 // Units, the largest first.
 var (
@@ -91,15 +102,13 @@ func formatUnits(n int64, units []unit) string {
 	return "0"
 }
 
-func parseDuration(s string) (ms int64, ok bool) { return parseUnits(s, durationUnits, maxDurationMS) }
-func formatDuration(ms int64) string             { return formatUnits(ms, durationUnits) }
-func parseSize(s string) (int64, bool)           { return parseUnits(s, sizeUnits, maxSize) }
-func formatSize(n int64) string                  { return formatUnits(n, sizeUnits) }
+func formatDuration(ms int64) string { return formatUnits(ms, durationUnits) }
+func formatSize(n int64) string      { return formatUnits(n, sizeUnits) }
 
 func parseDurations(_ *Row, given string) (string, bool) {
 	list := strings.Split(given, ",")
 	for i, s := range list {
-		ms, ok := parseDuration(s)
+		ms, ok := parseDuration(strings.Trim(s, blanks))
 		if !ok || i == maxDurations {
 			return "", false
 		}

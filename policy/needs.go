@@ -7,10 +7,16 @@ import (
 
 // Need is a dependency of an option on other options.
 type Need struct {
-	// oneOf lists options of which at least one must be set. A Value without a text stands for any
+	// oneOf lists options of which at least one must be set. An item without a text stands for any
 	// value but the default.
-	oneOf []Value
+	oneOf []needed
 	Alone string // effect of the option if none of them is set
+}
+
+// needed is an option with the value that another option needs.
+type needed struct {
+	Option Option
+	Text   string
 }
 
 // Lack describes an option that is set while an option that it depends on is missing.
@@ -29,7 +35,7 @@ func Lacking(settings []Setting) (list []Lack) {
 	for _, s := range settings {
 		needs := s.Option.Row().Needs
 		for i := range needs {
-			if s.does() && !slices.ContainsFunc(needs[i].oneOf, func(v Value) bool { return holds(settings, v) }) {
+			if s.does() && !slices.ContainsFunc(needs[i].oneOf, func(v needed) bool { return holds(settings, v) }) {
 				list = append(list, Lack{s.Option, &needs[i]})
 			}
 		}
@@ -60,7 +66,7 @@ func (s Setting) does() bool {
 
 // holds reports whether an option has the value that v names. If v.Text is empty, any value but the
 // default counts.
-func holds(settings []Setting, v Value) bool {
+func holds(settings []Setting, v needed) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
 		return s.Option == v.Option && (v.Text != "" && s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
 	})
@@ -77,7 +83,7 @@ func (n *Need) String() string {
 
 // Touches reports whether setting o may have caused or removed the lack.
 func (l Lack) Touches(o Option) bool {
-	return o == l.Option || slices.ContainsFunc(l.Need.oneOf, func(v Value) bool { return v.Option == o })
+	return o == l.Option || slices.ContainsFunc(l.Need.oneOf, func(v needed) bool { return v.Option == o })
 }
 
 // orList joins words with commas and "or".

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/filter"
 )
 
@@ -27,16 +28,23 @@ type StreamRules struct {
 	TrimMode    References
 	DeleteAcked bool
 	GroupIdleMS int64
-	Reject      bool   // OVERFLOW is REJECT
-	DelayField  string // field that delays an entry by its value; "": none
+	Reject      bool       // OVERFLOW is REJECT
+	DelayField  field.Path // field that delays an entry by its value
 
 	TTLMS       int64
-	TTLField    string
-	UniqueField string
+	TTLField    field.Path
+	UniqueField field.Path
 	Replace     bool // UNIQUEMODE is REPLACE
 	// WithinMS is UNIQUEWITHIN. It is 0 for the default, and negative for no limit.
 	WithinMS int64
 	TraceMS  int64
+}
+
+// Equal reports whether r and other are the same rules.
+func (r *StreamRules) Equal(other *StreamRules) bool {
+	rest := *other
+	rest.DelayField, rest.TTLField, rest.UniqueField = r.DelayField, r.TTLField, r.UniqueField
+	return *r == rest && r.DelayField.Equal(other.DelayField) && r.TTLField.Equal(other.TTLField) && r.UniqueField.Equal(other.UniqueField)
 }
 
 // DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
@@ -58,11 +66,18 @@ type GroupRules struct {
 	// OwnDeadLetters reports whether the DLQ was set on the group itself, rather than by a policy
 	// or by default.
 	OwnDeadLetters bool
-	KeyField       string // also set if no option of Flow uses it
+	KeyField       field.Path // also set if no option of Flow uses it
 	Flow           Flow
 	Paused         bool
 	BuriesExpired  bool           // EXPIRED is DLQ
 	Filter         *filter.Filter // Flow.Filter, parsed
+}
+
+// OtherGrammar reports whether the flow of r reads the same KEYFIELD or FILTER as the flow of
+// `before`, but in another grammar.
+func (r *GroupRules) OtherGrammar(before *GroupRules) bool {
+	return r.Flow.KeyField != "" && r.Flow.KeyField == before.Flow.KeyField && !r.KeyField.Equal(before.KeyField) ||
+		r.Flow.Filter == before.Flow.Filter && !r.Filter.Equal(before.Filter)
 }
 
 // WatchesConsumers reports whether it matters when the consumers of the group last asked.
@@ -78,6 +93,7 @@ func (r *GroupRules) Buries(other *GroupRules) bool {
 type Setting struct {
 	Option Option
 	Text   string
+	value  Value   // as it is stored; zero for a default
 	from   *Policy // policy with the value; nil: set directly, or the default
 	unfit  bool    // the DLQ of the policy in `from` may be in another shard, so it is not used
 	set    bool    // the option is set on the stream or group itself
@@ -103,18 +119,18 @@ type resolver struct {
 }
 
 func (r resolver) resolve(o Option) Setting {
-	if text, ok := r.own.Get(o); ok {
-		return Setting{Option: o, Text: text, set: true}
+	if v, ok := r.own.value(o); ok {
+		return Setting{Option: o, Text: v.Canonical(), value: v, set: true}
 	}
 	for _, p := range r.policies {
-		text, ok := p.Values.Get(o)
+		v, ok := p.Values.value(o)
 		if !ok {
 			continue
 		}
-		if o == DeadLetters && !p.Whole && !keepsSlot(text) {
+		if o == DeadLetters && !p.Whole && !keepsSlot(v.Text) {
 			return Setting{Option: o, Text: ownDeadLetters, from: p, unfit: true}
 		}
-		return Setting{Option: o, Text: text, from: p}
+		return Setting{Option: o, Text: v.Canonical(), value: v, from: p}
 	}
 	return Setting{Option: o, Text: table[o].Default}
 }
@@ -144,10 +160,10 @@ func (r resolver) streamRules() *StreamRules {
 		DeleteAcked: r.resolve(DeleteAcked).Text == yes,
 		GroupIdleMS: r.number(GroupIdle),
 		Reject:      r.resolve(Overflow).Text == reject,
-		DelayField:  r.resolve(DelayField).Text,
+		DelayField:  r.resolve(DelayField).path(),
 		TTLMS:       r.number(TTL),
-		TTLField:    r.resolve(TTLField).Text,
-		UniqueField: r.resolve(UniqueField).Text,
+		TTLField:    r.resolve(TTLField).path(),
+		UniqueField: r.resolve(UniqueField).path(),
 		Replace:     r.resolve(UniqueMode).Text == replace,
 		TraceMS:     r.number(Trace),
 	}
@@ -166,13 +182,11 @@ func (r resolver) groupRules() *GroupRules {
 	if dlq := r.resolve(DeadLetters); dlq.set || dlq.from != nil || rules.BuriesExpired || rules.VisibilityMS > 0 || rules.MaxDeliver > 0 {
 		rules.DeadLetters, rules.OtherSlot, rules.OwnDeadLetters = dlq.Text, dlq.set || dlq.from != nil && dlq.from.Whole, dlq.set
 	}
-	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).Text, r.flow(), r.resolve(Paused).Text == yes
-	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField == "" && !rules.Flow.On() && !rules.Paused {
+	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).path(), r.flow(), r.resolve(Paused).Text == yes
+	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField.Text == "" && !rules.Flow.On() && !rules.Paused {
 		return nil
 	}
-	if rules.Flow.Filter != "" {
-		rules.Filter, _ = filter.Parse(rules.Flow.Filter) // Option.Parse has checked it
-	}
+	rules.Filter = r.resolve(Filter).filter()
 	for wait := range strings.SplitSeq(r.resolve(Backoff).Text, ",") {
 		ms, _ := parseDuration(wait)
 		rules.BackoffMS = append(rules.BackoffMS, ms)

@@ -3,12 +3,15 @@ package policy
 import (
 	"cmp"
 	"slices"
+
+	"github.com/streamd/streamd/field"
 )
 
-// Value is an option with a value in canonical form.
+// Value is an option with a value as it is stored.
 type Value struct {
-	Option Option
-	Text   string
+	Option  Option
+	Grammar field.Grammar
+	Text    string
 }
 
 // Values has options with their values, in the order of the table. It never changes: With and
@@ -21,13 +24,17 @@ func (v Values) Len() int { return len(v.list) }
 // All returns the options in the order of the table. The caller must not change them.
 func (v Values) All() []Value { return v.list }
 
-// Get returns the value of o.
+// Get returns the value of o in canonical form.
 func (v Values) Get(o Option) (text string, ok bool) {
-	i, ok := v.find(o)
-	if !ok {
-		return "", false
+	x, ok := v.value(o)
+	return x.Canonical(), ok
+}
+
+func (v Values) value(o Option) (x Value, ok bool) {
+	if i, ok := v.find(o); ok {
+		return v.list[i], true
 	}
-	return v.list[i].Text, true
+	return x, false
 }
 
 // has reports whether there are options of a scope. Those of streams come first.
@@ -44,13 +51,17 @@ func (v Values) has(s Scope) bool {
 
 // With returns a copy of v in which o has this value. The value must come from Parse.
 func (v Values) With(o Option, text string) Values {
-	i, found := v.find(o)
+	return v.with(Value{o, o.Differs(text).Grammar(), text})
+}
+
+func (v Values) with(x Value) Values {
+	i, found := v.find(x.Option)
 	if found {
 		list := slices.Clone(v.list)
-		list[i].Text = text
+		list[i] = x
 		return Values{list}
 	}
-	return Values{slices.Insert(slices.Clone(v.list), i, Value{o, text})}
+	return Values{slices.Insert(slices.Clone(v.list), i, x)}
 }
 
 // Without returns a copy of v without o.

@@ -19,7 +19,10 @@ const (
 	tagTotals      = tagTables + 6  // the items of totals/codec.go, each after its length
 	tagHistory     = tagTotals + 1  // the time since which it is complete, then a section for each chunk
 	tagExplicitIDs = tagHistory + 1 // no content
-	lastTag        = tagExplicitIDs
+	// Schedules and totals in the grammar of feature level 4 have tags that older releases refuse.
+	tagRevisedSchedules = tagExplicitIDs + 1      // like tagSchedules
+	tagRevisedTotals    = tagRevisedSchedules + 1 // instead of tagTotals, if one of the totals needs it
+	lastTag             = tagRevisedTotals
 )
 
 // Flags of a schedule in the encoding.
@@ -58,19 +61,20 @@ func (e *encoder) fields(s *Stream) {
 		}
 	}
 	e.endField()
-	s.EachSchedule(e.schedule)
-	if e.endField(); x.terms != nil {
+	if e.schedules(s, tagSchedules); x.terms != nil {
 		for i, t := range x.terms.tables() {
 			e.table(uint64(tagTables+i), t)
 		}
 	}
-	if e.totals(x.totals); x.history != nil {
+	if e.totals(x.totals, tagTotals); x.history != nil {
 		e.history(x.history)
 	}
 	if x.explicitIDs {
 		e.item(tagExplicitIDs)
 		e.endField()
 	}
+	e.schedules(s, tagRevisedSchedules)
+	e.totals(x.totals, tagRevisedTotals)
 	e.item(tagEnd)
 	e.endField()
 }
@@ -91,6 +95,17 @@ func (e *encoder) endField() {
 	}
 }
 
+// schedules writes the schedules that belong under a tag.
+func (e *encoder) schedules(s *Stream, tag uint64) {
+	s.EachSchedule(func(x *Schedule) {
+		if x.Revised == (tag == tagRevisedSchedules) {
+			e.item(tag)
+			e.schedule(x)
+		}
+	})
+	e.endField()
+}
+
 func (e *encoder) schedule(x *Schedule) {
 	flags := uint64(0)
 	if x.NoMissed {
@@ -99,7 +114,6 @@ func (e *encoder) schedule(x *Schedule) {
 	if x.NoOverlap {
 		flags |= flagNoOverlap
 	}
-	e.item(tagSchedules)
 	e.text(x.Name)
 	e.text(x.Cron)
 	e.text(x.Zone)
@@ -149,9 +163,9 @@ func (d *decoder) fields(s *Stream) error {
 			for _, id := range s.ownTerms().marks() {
 				*id = r.id()
 			}
-		case tag == tagSchedules:
-			r.schedules(s)
-		case tag == tagTotals:
+		case tag == tagSchedules || tag == tagRevisedSchedules:
+			r.schedules(s, tag == tagRevisedSchedules)
+		case tag == tagTotals || tag == tagRevisedTotals:
 			r.totals(s)
 		case tag == tagHistory:
 			r.history(s)
@@ -173,9 +187,9 @@ func (x *extension) checkFields() error {
 	return nil
 }
 
-func (r *payload) schedules(s *Stream) {
+func (r *payload) schedules(s *Stream, revised bool) {
 	for !r.bad && r.p < len(r.buf) {
-		x := Schedule{Name: string(r.bytes())}
+		x := Schedule{Name: string(r.bytes()), Timing: Timing{Revised: revised}}
 		x.Cron, x.Zone, x.EveryMS, x.UntilMS = string(r.bytes()), string(r.bytes()), int64(r.count(Forever)), int64(r.count(Forever))
 		flags := r.count(flagNoMissed | flagNoOverlap)
 		x.NoMissed, x.NoOverlap = flags&flagNoMissed != 0, flags&flagNoOverlap != 0

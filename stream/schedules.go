@@ -14,6 +14,7 @@ type Timing struct {
 	UntilMS    int64 // no run is later; 0: no end
 	NoMissed   bool  // MISSED no
 	NoOverlap  bool  // OVERLAP no
+	Revised    bool  // Cron has a meaning that came with feature level 4
 }
 
 // Schedule adds entries to its stream. Its next run is a delayed entry, which has the fields of all

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/totals"
 )
 
@@ -63,10 +64,14 @@ func totalsBytes(all []*totals.Total) (n int64) {
 	return n
 }
 
-func (e *encoder) totals(all []*totals.Total) {
+// totals writes all totals if they belong under a tag.
+func (e *encoder) totals(all []*totals.Total, tag uint64) {
+	if slices.ContainsFunc(all, func(t *totals.Total) bool { return t.Grammar == field.Revised }) != (tag == tagRevisedTotals) {
+		return
+	}
 	for _, t := range all {
 		t.Encode(func(item []byte) {
-			e.item(tagTotals)
+			e.item(tag)
 			e.bytes(item)
 		})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/decimal"
+	"github.com/streamd/streamd/field"
 )
 
 // A total is stored as a list of items: its head, and its rows by ascending values. Numbers are
@@ -16,9 +17,12 @@ import (
 //	row     1 · value · cell …, by ascending ends
 //	cell    end · count · skipped · the figures of SUM, MIN and MAX
 //	figure  n · the number as text, if n is not 0
+//
+// A head begins with 2 if the total has the grammar field.Revised.
 const (
 	headItem = iota
 	rowItem
+	revisedHeadItem
 )
 
 func (s *Spec) texts() [6]*string {
@@ -41,6 +45,9 @@ func appendText(dst []byte, text string) []byte {
 // Encode calls write with each item of t. An item is valid during the call.
 func (t *Total) Encode(write func(item []byte)) {
 	item := appendText([]byte{headItem}, t.Name)
+	if t.Grammar == field.Revised {
+		item[0] = revisedHeadItem
+	}
 	for _, text := range t.texts() {
 		item = appendText(item, *text)
 	}
@@ -101,9 +108,9 @@ func (r *reader) text() (text string) {
 // if the item is damaged.
 func Decode(all []*Total, item []byte) (_ []*Total, ok bool) {
 	r, last := reader{rest: item}, len(all)-1
-	if r.upTo(rowItem) == rowItem && last >= 0 {
+	if kind := r.upTo(revisedHeadItem); kind == rowItem && last >= 0 {
 		r.row(all[last])
-	} else if t := r.head(); t != nil && item[0] == headItem && (last < 0 || all[last].Name < t.Name) {
+	} else if t := r.head(kind); t != nil && kind != rowItem && (last < 0 || all[last].Name < t.Name) {
 		all = append(all, t)
 	} else {
 		return all, false
@@ -111,8 +118,11 @@ func Decode(all []*Total, item []byte) (_ []*Total, ok bool) {
 	return all, !r.bad && len(r.rest) == 0
 }
 
-func (r *reader) head() *Total {
+func (r *reader) head(kind int64) *Total {
 	name, spec := r.text(), Spec{}
+	if kind == revisedHeadItem {
+		spec.Grammar = field.Revised
+	}
 	for _, text := range spec.texts() {
 		*text = r.text()
 	}

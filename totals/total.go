@@ -43,7 +43,26 @@ type Spec struct {
 	By                string
 	Sum, Min, Max     string // names of fields
 	Filter            string
-	To                string // key of the stream for the results
+	To                string        // key of the stream for the results
+	Grammar           field.Grammar // of the names of fields and of the filter
+}
+
+// Fields returns the values of BY, SUM, MIN and MAX.
+func (s *Spec) Fields() [4]string { return [...]string{s.By, s.Sum, s.Min, s.Max} }
+
+// SameTexts reports whether s and other differ in nothing but their grammar.
+func (s *Spec) SameTexts(other Spec) bool {
+	other.Grammar = s.Grammar
+	return *s == other
+}
+
+// Differs returns how far the grammars disagree about s.
+func (s *Spec) Differs() field.Difference {
+	d := filter.Differs(s.Filter)
+	for _, text := range s.Fields() {
+		d = max(d, field.Differs(text))
+	}
+	return d
 }
 
 // Valid reports whether the durations of s fit together.
@@ -55,7 +74,8 @@ func (s *Spec) Valid() bool {
 type Total struct {
 	Name string
 	Spec
-	filter *filter.Filter
+	by, sum, min, max field.Path
+	filter            *filter.Filter
 
 	beganMS  int64  // when the total was set
 	closedMS int64  // end of the last window that Close has begun with; a multiple of EveryMS
@@ -96,13 +116,31 @@ func (c *cell) sizeBytes() int64 {
 	return int64(unsafe.Sizeof(*c)) + c.sum.value.SizeBytes() + c.min.value.SizeBytes() + c.max.value.SizeBytes()
 }
 
-// New returns a total whose first window begins at nowMS. The error is that of the spec's filter.
+// New returns a total whose first window begins at nowMS. The error is that of SetGrammar.
 func New(name string, spec Spec, nowMS int64) (t *Total, err error) {
 	t = &Total{Name: name, Spec: spec, beganMS: nowMS, firstMS: Never}
-	if t.closedMS = t.paneEnd(nowMS) - spec.EveryMS; spec.Filter != "" {
-		t.filter, err = filter.Parse(spec.Filter)
+	t.closedMS = t.paneEnd(nowMS) - spec.EveryMS
+	return t, t.SetGrammar(spec.Grammar)
+}
+
+// SetGrammar parses the paths and the filter of t in a grammar. The open windows stay. After an
+// error, t must not be used.
+func (t *Total) SetGrammar(g field.Grammar) (err error) {
+	t.Grammar = g
+	for i, to := range [...]*field.Path{&t.by, &t.sum, &t.min, &t.max} {
+		if *to, err = field.ParseAs(t.Fields()[i], g); err != nil {
+			return err
+		}
 	}
-	return t, err
+	if t.Filter != "" {
+		t.filter, err = filter.ParseAs(t.Filter, g)
+	}
+	return err
+}
+
+// Paths returns the fields that t reads. Those of options that were not given are empty.
+func (t *Total) Paths() []field.Path {
+	return append([]field.Path{t.by, t.sum, t.min, t.max}, t.filter.Paths()...)
 }
 
 // Copy returns a total with the same content, in constant time.
@@ -141,21 +179,21 @@ func (t *Total) Add(r *Reader, e field.Entry, ms int64) {
 	}
 	var by []byte
 	if t.By != "" {
-		by, _ = field.Of(e, t.By, &r.room)
+		by, _ = t.by.Of(e, &r.room)
 	}
 	c, one := t.cellAt(t.rowFor(by), t.OpenEnd(ms)), cell{count: 1}
-	read := func(name string) figure {
-		if name == "" {
+	read := func(p field.Path) figure {
+		if p.Text == "" {
 			return figure{}
 		}
-		text, _ := field.Of(e, name, &r.room)
+		text, _ := p.Of(e, &r.room)
 		if value, ok := decimal.Parse(text); ok {
 			return figure{value, 1}
 		}
 		one.skipped = 1
 		return figure{}
 	}
-	one.sum, one.min, one.max = read(t.Sum), read(t.Min), read(t.Max)
+	one.sum, one.min, one.max = read(t.sum), read(t.min), read(t.max)
 	t.memory -= c.sizeBytes()
 	c.merge(&one)
 	t.memory += c.sizeBytes()

@@ -104,10 +104,10 @@ func (t *Total) fields(by string, window *cell) (fields [][]byte) {
 	}
 	add("from", strconv.FormatInt(max(window.endMS-t.WindowMS, t.beganMS), 10))
 	add("to", strconv.FormatInt(window.endMS, 10))
-	if slices.Contains(ownFields, t.By) {
-		add("by-"+t.By, by)
+	if name := t.by.Name(); slices.Contains(ownFields, name) {
+		add("by-"+name, by)
 	} else if t.By != "" {
-		add(t.By, by)
+		add(name, by)
 	}
 	add("count", strconv.FormatInt(window.count, 10))
 	if t.Sum != "" {

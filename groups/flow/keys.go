@@ -23,8 +23,8 @@ func KeyOf(value []byte) Key { return max(Key(xxh3.Hash(value)), OnlyKey+1) }
 
 // KeyReader reads the keys of entries.
 type KeyReader struct {
-	Field string
-	room  field.Room
+	Path field.Path
+	room field.Room
 }
 
 // Work that counts as one step, besides the step that each entry takes.
@@ -37,7 +37,7 @@ const (
 // work that was.
 func (r *KeyReader) Name(c *stream.Cursor) (name []byte, ok bool, steps int) {
 	steps = 1 + c.NumFields()/stepFields
-	name, ok = field.Find(r.Field, func(name string) ([]byte, bool) {
+	name, ok = r.Path.Find(func(name string) ([]byte, bool) {
 		value, ok := c.Field(name, &r.room)
 		steps += len(value) / stepBytes
 		return value, ok

@@ -73,6 +73,7 @@ func (c policyChange) do(ctx context.Context, a session.ClusterActions) (deleted
 }
 
 func setClusterPolicy(c *Ctx, op *machine.Op) {
+	op.Known = c.Node.Topology.Load().MostLogged() // decides the grammar of paths and filters
 	p, n := streams.PolicyOf(op), c.Node
 	change := policyChange{c.Spec, c.S.Rights, p.Name, &p}
 	ask(c, func(ctx context.Context, a session.ClusterActions) (func(*resp.Writer), error) {

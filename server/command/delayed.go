@@ -3,7 +3,6 @@ package command
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -31,7 +30,7 @@ func parseXDelayed(args [][]byte, op *machine.Op) (_ int64, err error) {
 func parseXDelay(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.XDelay, args[1]
 	if op.IDs, err = appendIDs(op.IDs, args[2:3]); err == nil {
-		op.N[0], err = policy.ParseDuration("the delay", args[3])
+		op.N[0], err = parseDuration(op, "the delay", args[3])
 	}
 	return notBlocking, err
 }

@@ -83,9 +83,15 @@ func (c *ArgReader) option(op *machine.Op, scope policy.Scope, from int) (found 
 	}
 	c.Next()
 	text, given := policy.Default, c.Next()
+	if o == policy.Backoff {
+		given = c.restOfList(given)
+	}
 	if !strings.EqualFold(string(given), policy.Default) {
 		if text, err = o.Parse(given); err != nil {
 			return true, err
+		}
+		if noteGrammar(op, o.Differs(text)); o.TakesTime() {
+			noteMinutes(op, o.String(), given)
 		}
 	}
 	op.Args = append(op.Args, []byte(o.String()), []byte(text))

@@ -118,14 +118,17 @@ func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
 	switch value := c.Next(); word {
 	case "CRON":
 		op.Group = value
-		return checkRule(value)
+		if err = checkRule(value); err == nil && cron.Differs(string(value)) {
+			op.Flags |= machine.Corrected
+		}
 	case "TZ":
-		if _, known := cron.LoadZone(string(value)); !known {
+		name, known := cron.ZoneName(string(value))
+		if !known {
 			return cannotBe(word, value, "it takes a time zone such as Europe/Berlin or UTC")
 		}
-		op.Consumer = value
+		op.Consumer = []byte(name)
 	case "EVERY":
-		if op.N[0], err = policy.ParseDuration(word, value); err == nil && op.N[0] < streams.LeastEveryMS {
+		if op.N[0], err = parseDuration(op, word, value); err == nil && op.N[0] < streams.LeastEveryMS {
 			return cannotBe(word, value, "it takes "+policy.FormatDuration(streams.LeastEveryMS)+" or more")
 		}
 	case "UNTIL":

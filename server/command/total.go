@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -86,7 +88,7 @@ func totalOption(word string, value []byte, op *machine.Op) (err error) {
 	switch word {
 	case "WINDOW", "EVERY":
 		ms := &op.N[slices.Index(totalWords, word)]
-		if *ms, err = policy.ParseDuration(word, value); err == nil && *ms < totals.LeastEveryMS {
+		if *ms, err = parseDuration(op, word, value); err == nil && *ms < totals.LeastEveryMS {
 			err = cannotBe(word, value, "it takes "+policy.FormatDuration(totals.LeastEveryMS)+" or more")
 		}
 		return err
@@ -95,10 +97,13 @@ func totalOption(word string, value []byte, op *machine.Op) (err error) {
 		return nil
 	case "FILTER":
 		_, err = policy.ParseFilter(value)
+		noteGrammar(op, filter.Differs(string(value)))
 	default:
 		if len(value) == 0 || len(value) > totals.MostValueBytes {
-			err = cannotBe(word, value, fmt.Sprintf("it takes the name of a field, of 1 to %d bytes", totals.MostValueBytes))
+			return cannotBe(word, value, fmt.Sprintf("it takes the name of a field, of 1 to %d bytes", totals.MostValueBytes))
 		}
+		err = policy.CheckPath(word, value)
+		noteGrammar(op, field.Differs(string(value)))
 	}
 	op.Args[slices.Index(streams.TotalWords[:], word)] = value
 	return err

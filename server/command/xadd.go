@@ -6,9 +6,10 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/rfc3339"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/stream"
 )
@@ -286,7 +287,7 @@ func durationOption(c *ArgReader, op *machine.Op, word string, flag machine.Flag
 	for op.Flags |= flag; len(op.Numbers) <= at; {
 		op.Numbers = append(op.Numbers, 0)
 	}
-	op.Numbers[at], err = policy.ParseDuration(word, c.Next())
+	op.Numbers[at], err = parseDuration(op, word, c.Next())
 	return err
 }
 
@@ -300,7 +301,7 @@ func delayOption(c *ArgReader, op *machine.Op) (err error) {
 	}
 	if resp.Is(c.args[c.at-1], "DELAY") {
 		op.Flags |= machine.AddDelay
-		op.N[2], err = policy.ParseDuration("DELAY", c.Next())
+		op.N[2], err = parseDuration(op, "DELAY", c.Next())
 		return err
 	}
 	op.Flags |= machine.AddAt
@@ -311,6 +312,11 @@ func delayOption(c *ArgReader, op *machine.Op) (err error) {
 // parseUnixMS parses the time that follows word.
 func parseUnixMS(word string, text []byte) (int64, error) {
 	const takes = "it takes a Unix time in milliseconds"
+	if t, size := rfc3339.Scan(text); size == len(text) && t.HasZone {
+		return max(t.MS, 0), nil
+	} else if size > 0 {
+		return 0, cannotBe(word, text, streams.TimeForm)
+	}
 	n, ok := resp.ParseInt(text)
 	if !ok || n < 0 {
 		return 0, cannotBe(word, text, takes)

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
@@ -213,7 +212,7 @@ func parseNack(args [][]byte, op *machine.Op) error {
 		case c.Keyword("FORCE", 0):
 			op.Flags |= machine.NackForce
 		case c.Keyword("DELAY", 1):
-			ms, err := policy.ParseDuration("DELAY", c.Next())
+			ms, err := parseDuration(op, "DELAY", c.Next())
 			if err != nil {
 				return err
 			}

@@ -76,6 +76,9 @@ func (ex *Executor) runAcross(c *call) Outcome {
 	if err = clusterRefuses(ex.node.Topology.Load(), op, err); err == nil && c.spec.Cluster == nil {
 		err = ex.presentableAcross(s, c.spec.Flags) // again, in case EXEC runs the command later
 	}
+	if err == nil && op.Minutes != nil {
+		err = ex.checkMinutes(op, ex.shards...)
+	}
 	if err != nil {
 		s.W.Error(err)
 		return Done

@@ -140,6 +140,12 @@ func (ex *Executor) runOp(c *call) Outcome {
 	}
 	ex.expireBefore(c)
 	ex.expireTarget(sh, op)
+	if op.Minutes != nil {
+		if err := ex.checkMinutes(op, sh); err != nil {
+			s.W.Error(err)
+			return Done
+		}
+	}
 	if op.Kind.MayBeLong() && !ex.whole(c) && op.Draft == nil {
 		op.Bound()
 		if p := sh.Machine.InPieces(op); p != nil {

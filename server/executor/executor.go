@@ -170,6 +170,7 @@ func New(o Options) *Executor {
 		first.Machine.Trace()
 	} else {
 		first.BeginServing(ex.nowMS)
+		ex.logStoredWarnings(first.Machine)
 	}
 	return ex
 }

@@ -63,12 +63,15 @@ func (o *observer) Trouble(key []byte, what string) {
 }
 
 // logLacking logs options that op has set but that have little effect, because another option is
-// missing.
+// missing. It also logs the warnings about them.
 func (ex *Executor) logLacking(sh *shard.Shard, op *machine.Op) {
 	for _, l := range streams.Lacking(sh.Machine, op) {
 		if ok, _, _ := ex.lacking.take(ex.age); ok {
 			ex.node.LogLacking(op, l)
 		}
+	}
+	for _, x := range streams.NewWarnings(sh.Machine, op) {
+		ex.logWarning(op, x)
 	}
 }
 

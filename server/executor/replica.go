@@ -147,6 +147,7 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 		return
 	}
 	ex.takePolicies(ex.node.Topology.Load(), sh)
+	ex.logStoredWarnings(sh.Machine)
 	ex.resumeLink(sh)
 	delete(ex.orphans, sh)
 	ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere

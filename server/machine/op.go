@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -300,6 +301,9 @@ type Op struct {
 	// Filter is the FILTER of a query; nil: there is none.
 	Filter *filter.Filter
 
+	// Minutes has the durations of the command that look like months. It is not logged.
+	Minutes []policy.Minutes
+
 	// MaxDelayMS bounds how long an XADD may delay its entry (stream-max-delay); 0: no limit. Who orders the log sets it: what is in the log was
 	// within it.
 	MaxDelayMS int64
@@ -349,7 +353,7 @@ func (op *Op) Reset() {
 	op.Kind, op.DB, op.AtMS, op.Flags = 0, 0, 0, 0
 	op.Key, op.Group, op.Consumer = nil, nil, nil
 	op.Args, op.IDs, op.Scores, op.Marks = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Marks[:0]
-	op.N, op.Name, op.Numbers, op.Filter = [4]int64{}, nil, op.Numbers[:0], nil
+	op.N, op.Name, op.Numbers, op.Filter, op.Minutes = [4]int64{}, nil, op.Numbers[:0], nil, nil
 	op.MaxDelayMS, op.Known, op.KeepRef, op.Found, op.Draft, op.Mended, op.Err, op.ErrAt = 0, 0, false, nil, nil, "", nil, 0
 	op.Owned, op.Kept, op.Copied, op.OutOfMemory, op.HasRoom = false, false, false, false, false
 }

@@ -26,6 +26,9 @@ type StreamBody struct {
 	// Blocked readers wait until then, because a read would expire all of them at once. It is not
 	// part of the state.
 	Expiring bool
+	// Surveyed reports whether the machine counts the fields that the options and totals name now,
+	// and NamesNoField whether they are known to name none. Both are not part of the state.
+	Surveyed, NamesNoField bool
 
 	first groups.Set // the set that Groups points to initially
 }

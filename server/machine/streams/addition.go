@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -38,6 +37,9 @@ func hasOwnOptions(op *machine.Op) bool {
 
 // read fills a. o is nil if the stream does not exist.
 func (a *addition) read(o *machine.Object, rules *policy.StreamRules, op *machine.Op) (err error) {
+	if err := checkOwnID(op, rules); err != nil {
+		return err
+	}
 	if a.dueMS, err = delayedTo(op, rules); err != nil {
 		return err
 	}
@@ -63,40 +65,42 @@ func (a *addition) read(o *machine.Object, rules *policy.StreamRules, op *machin
 	return nil
 }
 
-// valueOf returns the value of the field or path that an option names.
-func valueOf(op *machine.Op, name string) (value []byte, ok bool) {
-	return field.Find(name, func(name string) ([]byte, bool) { return field.Get(op.Args, name) })
-}
-
 // deadlineFor returns the deadline of an entry whose TTL begins at fromMS. It returns 0 if the
 // entry has no TTL of its own.
 func deadlineFor(op *machine.Op, rules *policy.StreamRules, fromMS int64) (ms int64, err error) {
 	switch {
 	case op.Flags&machine.AddTTL != 0:
 		ms = op.Numbers[0]
-	case rules == nil || rules.TTLField == "":
+	case rules == nil || rules.TTLField.Text == "":
 		return 0, nil
 	default:
-		value, ok := valueOf(op, rules.TTLField)
+		value, ok := rules.TTLField.In(op.Args)
 		if !ok {
 			return 0, nil
 		}
-		ms, err = policy.ParseDuration(rules.TTLField, value)
+		switch t, err := readFieldTime(op, rules.TTLField.Text, value); {
+		case err != nil || t.ms == unsetMS:
+			return 0, err
+		case t.absolute:
+			return min(t.end(fromMS), stream.Forever), nil
+		default:
+			ms = t.ms
+		}
 	}
 	if ms == 0 || fromMS >= stream.Forever {
-		return stream.Forever, err
+		return stream.Forever, nil
 	}
-	return fromMS + ms, err
+	return fromMS + ms, nil
 }
 
 // nameFor returns the name of an entry. It is empty if the entry has none.
 func nameFor(op *machine.Op, rules *policy.StreamRules) ([]byte, error) {
-	if len(op.Name) > 0 || rules == nil || rules.UniqueField == "" || op.Flags&machine.AddAutoID == 0 {
+	if len(op.Name) > 0 || rules == nil || rules.UniqueField.Text == "" || op.Flags&machine.AddAutoID == 0 {
 		return op.Name, nil
 	}
-	name, _ := valueOf(op, rules.UniqueField)
+	name, _ := rules.UniqueField.In(op.Args)
 	if len(name) > MaxNameBytes {
-		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField, len(name), MaxNameBytes)).Safe()
+		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField.Text, len(name), MaxNameBytes)).Safe()
 	}
 	return name, nil
 }

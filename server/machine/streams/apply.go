@@ -112,6 +112,9 @@ func appendChecked(m *machine.Machine, at *machine.Op, o *machine.Object, id str
 		panic("machine: append of a checked entry: " + err.Error())
 	}
 	note(m, o, stream.Added, id)
+	if !o.NamesNoField {
+		countFields(m, at.DB, o, fields)
+	}
 }
 
 // entryAdded shows the new entry of o, the stream at key, to filters and observers, and trims o.

@@ -22,19 +22,19 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 		return op.N[2], nil
 	case op.Flags&machine.AddDelay != 0:
 		return op.ClockMS() + op.N[2], nil
-	case rules == nil || rules.DelayField == "" || op.Flags&machine.AddAutoID == 0:
+	case rules == nil || rules.DelayField.Text == "" || op.Flags&machine.AddAutoID == 0:
 		return op.ClockMS(), nil
 	}
-	value, ok := field.Get(op.Args, rules.DelayField)
+	value, ok := field.Get(op.Args, rules.DelayField.Text)
 	if !ok {
-		value, ok = valueOf(op, rules.DelayField)
+		value, ok = rules.DelayField.In(op.Args)
 		ok = ok && op.Improved(machine.AddPath, 3)
 	}
 	if !ok {
 		return op.ClockMS(), nil
 	}
-	ms, err := policy.ParseDuration(rules.DelayField, value)
-	return op.ClockMS() + ms, err
+	t, err := readFieldTime(op, rules.DelayField.Text, value)
+	return t.end(op.ClockMS()), err
 }
 
 // delay carries out an XADD that delays its entry. o is nil if the stream does not exist.

@@ -50,6 +50,9 @@ func dropFiltered(m *machine.Machine, db int, key []byte, o *machine.Object, ids
 		return
 	}
 	m.Event(db, 't', "xfiltered", key)
+	if !o.Surveyed {
+		censusOf(m, db, o) // while the entries are there
+	}
 	length := o.Stream.Len()
 	for _, id := range ids {
 		if o.Stream.Timed() && !needed(o, id) {

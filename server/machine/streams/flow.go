@@ -122,6 +122,10 @@ func regulate(m *machine.Machine, o *machine.Object, g *groups.Group, before *po
 	}
 	last, hadFlow := g.LastID(), g.Flow() != nil
 	g.Regulate(o.Stream, m.AtMS())
+	if r := g.Rules(); r != nil && r.OtherGrammar(&was) {
+		g.Reread(o.Stream)
+		g.LookSoon(o.Stream, m.AtMS())
+	}
 	lastMoved(o, g, last)
 	if was.Paused != paused(g) {
 		asked(m, o, g) // a paused group is not idle, and GROUPIDLE counts from the end of the pause

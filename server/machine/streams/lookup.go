@@ -191,7 +191,8 @@ type scratch struct {
 	totalReader totals.Reader
 	views       [][]byte // of originOf
 
-	rates rateBook
+	rates    rateBook
+	censuses censusBook
 }
 
 func scratchOf(m *machine.Machine) *scratch {

@@ -61,6 +61,9 @@ func checkOptions(op *machine.Op) error {
 	if len(pairs) == 0 {
 		return nil
 	}
+	if op.Flags&machine.Corrected != 0 {
+		pairs, _ = policy.Revise(pairs)
+	}
 	_, err := policy.Values{}.Changed(pairs, scope)
 	return err
 }
@@ -71,11 +74,22 @@ func fitsSomeOptions(op *machine.Op) bool { return len(op.Args) > 0 && fitsOptio
 
 func fitsPolicy(op *machine.Op) bool { return len(op.Key) > 0 && len(op.Args) >= 4 && fitsOptions(op) }
 
-// changeOptions returns old with the changes that op makes.
+// changeOptions returns old with the changes that op makes. From feature level 4 on, paths and
+// filters get the revised grammar, and durations that look like months keep their spelling.
 func changeOptions(op *machine.Op, old policy.Values) policy.Values {
 	pairs, scope := optionsOf(op)
 	if len(pairs) == 0 {
 		return old
+	}
+	for _, x := range op.Minutes {
+		for i := 0; i < len(pairs); i += 2 {
+			if string(pairs[i]) == x.Option && op.Corrects() {
+				pairs[i+1] = []byte(x.Given) // in op, so that it is logged
+			}
+		}
+	}
+	if revised, differs := policy.Revise(pairs); differs && op.Corrects() {
+		pairs = revised
 	}
 	options, err := old.Changed(pairs, scope)
 	if err != nil {
@@ -134,6 +148,7 @@ func governStream(m *machine.Machine, o *machine.Object) {
 		o.Rules = m.Policies().StreamRules(o.Key(), own)
 	}
 	if o.Rules != before {
+		resurvey(o)
 		newRules(m, o, before)
 	}
 	if m.AtMS() != 0 {
@@ -161,6 +176,7 @@ func setRules(m *machine.Machine, o *machine.Object, g *groups.Group, rules *pol
 		return false
 	}
 	g.SetRules(rules)
+	resurvey(o)
 	if g.NumStuck() > 0 && m.AtMS() != 0 {
 		reviewStuck(m, o, g, before)
 	}

@@ -57,7 +57,7 @@ func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64
 	if g.Rules() != nil {
 		c.rules = *g.Rules()
 	}
-	if c.keys.Field = c.rules.KeyField; len(op.Args) > 0 {
+	if c.keys.Path = c.rules.KeyField; len(op.Args) > 0 {
 		c.only = flow.KeyOf(op.Args[0])
 	}
 	return c
@@ -132,7 +132,7 @@ func (c *keyCensus) nameOf(r *keyRow) []byte {
 // keyOf returns the key of the entry under a cursor, which is not used without KEYFIELD.
 func (c *keyCensus) keyOf(at *stream.Cursor) flow.Key {
 	switch {
-	case c.keys.Field != "":
+	case c.keys.Path.Text != "":
 		key, _ := c.keys.Key(at)
 		return key
 	case c.rules.Flow.Order:
@@ -194,7 +194,7 @@ func (c *keyCensus) countUnread() {
 	if !any {
 		return
 	}
-	if c.keys.Field == "" {
+	if c.keys.Path.Text == "" {
 		c.addUnread(c.keyOf(nil), c.g.NumUnread(c.s), from)
 		return
 	}

@@ -17,7 +17,8 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	n := o.Stream.Counted()
 	settings := m.Policies().Explain(policy.OfStreams, o.Key(), "", o.Stream.Options())
 	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
-	later := infoSettings(w, settings, 13+min(len(lacks), 1)+min(len(warnings), 1))
+	without := withoutField(m, op, o)
+	later := infoSettings(w, settings, 13+min(len(lacks), 1)+min(len(warnings), 1)+int(min(without, 1)))
 	infoInt(w, "trimmed", n.Trimmed)
 	infoInt(w, "deleted-acked", n.DeletedAcked)
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
@@ -33,6 +34,7 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoInt(w, "trace-since", historySince(o, m.AsOfMS()))
 	infoInt(w, "trace-bytes", o.Stream.History().DataBytes())
 	infoMissing(w, lacks)
+	infoWithout(w, without)
 	infoWarnings(w, warnings)
 	return 0
 }
@@ -45,7 +47,8 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	n := g.Counted()
 	settings := m.Policies().Explain(policy.OfGroups, o.Key(), string(op.Group), g.Options())
 	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
-	later := infoSettings(w, settings, 7+min(len(lacks), 1)+min(len(warnings), 1))
+	without := withoutField(m, op, o)
+	later := infoSettings(w, settings, 7+min(len(lacks), 1)+min(len(warnings), 1)+int(min(without, 1)))
 	infoInt(w, "retried", n.Retried)
 	infoInt(w, "timeouts", n.Timeouts)
 	infoInt(w, "dead-letters", n.DeadLetters)
@@ -55,6 +58,7 @@ func queryXGroupCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	infoInt(w, "expired", n.Expired)
 	infoInt(w, "filtered", n.Filtered)
 	infoMissing(w, lacks)
+	infoWithout(w, without)
 	infoWarnings(w, warnings)
 	return 0
 }
@@ -114,7 +118,7 @@ func ShowPolicies(w *resp.Writer, all []policy.Policy) {
 		}
 		for _, v := range p.Values.All() {
 			w.BulkString(v.Option.String())
-			w.BulkString(v.Text)
+			w.BulkString(v.Canonical())
 		}
 	}
 }

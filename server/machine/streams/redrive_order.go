@@ -119,8 +119,8 @@ func orderKey(o *machine.Object, group []byte, c *stream.Cursor) flow.Key {
 	if g == nil || g.Rules() == nil || !g.Rules().Flow.Order {
 		return flow.NoKey
 	}
-	keys := flow.KeyReader{Field: g.Rules().Flow.KeyField}
-	if keys.Field == "" {
+	keys := flow.KeyReader{Path: g.Rules().KeyField}
+	if keys.Path.Text == "" {
 		return flow.OnlyKey
 	}
 	key, _ := keys.Key(c)

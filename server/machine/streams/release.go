@@ -208,7 +208,7 @@ func asked(m *machine.Machine, o *machine.Object, g *groups.Group) {
 func newRules(m *machine.Machine, o *machine.Object, before *policy.StreamRules) {
 	r := o.Rules
 	// While a snapshot is read, atMS is 0: the snapshot already has the effects of the code below.
-	if m.AtMS() == 0 || r == before || r != nil && before != nil && *r == *before {
+	if m.AtMS() == 0 || r == before || r != nil && before != nil && r.Equal(before) {
 		return
 	}
 	letGo(o)

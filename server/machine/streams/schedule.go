@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/streamd/streamd/cron"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -121,6 +122,7 @@ func timingOf(op *machine.Op) stream.Timing {
 	return stream.Timing{
 		Cron: string(op.Group), Zone: string(op.Consumer), EveryMS: op.N[0], UntilMS: op.N[1],
 		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
+		Revised: len(op.Group) > 0 && cron.Differs(string(op.Group)) && op.Corrects(),
 	}
 }
 

@@ -3,7 +3,7 @@ package streams
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -23,10 +23,14 @@ var TotalWords = [...]string{"BY", "SUM", "MIN", "MAX", "FILTER"}
 
 func specOf(op *machine.Op) totals.Spec {
 	text := func(i int) string { return string(op.Args[i]) }
-	return totals.Spec{
+	spec := totals.Spec{
 		WindowMS: op.N[0], EveryMS: op.N[1], To: string(op.Group),
 		By: text(0), Sum: text(1), Min: text(2), Max: text(3), Filter: text(4),
 	}
+	if spec.Differs() != field.Same && op.Corrects() {
+		spec.Grammar = field.Revised
+	}
+	return spec
 }
 
 func fitsTotal(op *machine.Op) bool {
@@ -34,8 +38,11 @@ func fitsTotal(op *machine.Op) bool {
 		return false
 	}
 	spec := specOf(op)
-	_, err := filter.Parse(spec.Filter)
-	return spec.Valid() && (err == nil || spec.Filter == "")
+	if !spec.Valid() {
+		return false
+	}
+	_, err := totals.New("", spec, 0)
+	return err == nil
 }
 
 func wordsXTotalSet(op *machine.Op, w *machine.Words) {
@@ -60,6 +67,12 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	case old != nil && old.Spec == spec:
 		w.OK()
 		return 0
+	case old != nil && old.SameTexts(spec):
+		m.WillChange(o)
+		_ = o.Stream.Total(old.Name).SetGrammar(spec.Grammar) // fitsTotal has checked the texts
+		resurvey(o)
+		w.OK()
+		return machine.Changed
 	case why != "":
 		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Group, why)).Safe())
 	case op.Known > 0 && leadsTo(m, op.DB, spec.To, string(op.Key), op.AtMS):
@@ -71,8 +84,9 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	default:
 		m.WillChange(o)
 	}
-	t, _ := totals.New(string(op.Name), spec, op.AtMS) // fitsTotal has checked the filter
+	t, _ := totals.New(string(op.Name), spec, op.AtMS) // fitsTotal has checked the texts
 	o.Stream.PutTotal(t)
+	resurvey(o)
 	m.Event(op.DB, 't', "xtotal-set", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	w.OK()
@@ -98,6 +112,7 @@ func applyXTotalDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	}
 	m.WillChange(o)
 	o.Stream.DeleteTotal(t.Name)
+	resurvey(o)
 	m.Event(op.DB, 't', "xtotal-del", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	w.Int(1)
