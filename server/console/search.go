@@ -80,7 +80,10 @@ func readMessage(key string, row resp.Value) *message {
 }
 
 // equality matches a search for the value of one field.
-var equality = regexp.MustCompile(`^([\w.-]+) ?= ?([^=].*)$`)
+var equality = regexp.MustCompile(`^([\pL\w.-](?:\."[^"]*"|[\pL\w.-]|\[-?\d+\])*) ?= ?([^=].*)$`)
+
+// expression matches a search that is a filter.
+var expression = regexp.MustCompile(`^(\(|!|(?i:not) )*\$?\.|["'] (not )?in \.`)
 
 // choosers returns the options of XSEARCH and XREDRIVE for the parameters of a page. A search is an
 // expression, field=value, or a text that any value has.
@@ -95,7 +98,7 @@ func choosers(f form) (words []string) {
 	switch {
 	case search == "":
 		return words
-	case search[0] == '.' || strings.HasPrefix(search, "(.") || strings.HasPrefix(search, "not .") || strings.Contains(search, `" in .`):
+	case expression.MatchString(search):
 		return append(words, "FILTER", search)
 	case parts != nil:
 		return append(words, "FILTER", "."+parts[1]+` == "`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(parts[2])+`"`)
