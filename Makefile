@@ -26,10 +26,10 @@ check: ## what a change must pass before it is sent
 	go vet ./...
 	go test ./...
 
-# FUZZTIME for each target, of which there are some twenty-five.
+# FUZZTIME for each target, of which there are some forty. PACKAGES chooses some: PACKAGES=tests/combinations
 FUZZTIME ?= 1m
-fuzz: ## look for inputs that break a parser or a decoder
-	packaging/fuzz $(FUZZTIME)
+fuzz: ## look for combinations of features that lose a message, and for inputs that break a parser or a decoder
+	packaging/fuzz $(FUZZTIME) $(PACKAGES)
 
 # HOURS of torture; SEED and SCENE to repeat a run.
 HOURS ?= 2
