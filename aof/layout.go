@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// HoldsName is the file of a data directory in which the server notes the keys on hold.
+const HoldsName = "holds"
+
 // layout is what the names in a directory say.
 type layout struct {
 	segments  []segmentFile // by first index
@@ -34,7 +37,7 @@ func readLayout(fs FS, dir string, others ...string) (layout, error) {
 	}
 	var l layout
 	for _, e := range entries {
-		if e.Name == lockName {
+		if e.Name == lockName || e.Name == HoldsName {
 			continue
 		}
 		if e.Name == baseName && !e.Dir {
@@ -99,7 +102,7 @@ func Stray(dir string, e Entry) error {
 			"with `streamd import` (docs/migration.md)", ErrForeign, e.Name, dir)
 	case !e.Dir && nearlyOurs(e.Name):
 		return stray(e.Name, dir, "")
-	case e.Dir, strings.HasPrefix(e.Name, "."), strings.Contains(e.Name, ".log"):
+	case e.Dir, e.Name == HoldsName, strings.HasPrefix(e.Name, "."), strings.Contains(e.Name, ".log"):
 		return nil
 	}
 	for _, suffix := range []string{".conf", ".acl", ".pid", ".sock", ".crt", ".key", ".pem", droppedSuffix} {

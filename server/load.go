@@ -39,9 +39,14 @@ func openLocal(ctx context.Context, s *Server, o Options) error {
 	if err := loadUsers(node, table); err != nil {
 		return err
 	}
+	holds, err := s.openHolds(o.FS)
+	if err != nil {
+		return err
+	}
 	parts := executor.Options{
 		Node: node, Table: table, Logger: s.logger, Clock: o.Clock, Background: o.background, Beside: o.Beside,
 		Exit: s.Stop, Sooner: s.sooner, Changed: s.settingChanged, MemoryLimit: o.MemoryLimit,
+		Holds: holds, Abort: s.abort,
 	}
 	done := new(progress)
 	loading := executor.NewLoading(parts, done.get)
@@ -52,6 +57,7 @@ func openLocal(ctx context.Context, s *Server, o Options) error {
 	warnOfExposure(st, node.NeedsPassword(), s.logger)
 	quiet := s.answerSoon()
 	m := machine.NewSeeded(st.Databases(), seed())
+	parts.Guard(0, m)
 	log, fresh, err := s.load(ctx, m, o, done)
 	s.log = log
 	quiet()

@@ -61,10 +61,17 @@ func openMember(s *Server, o Options) error {
 	if err := loadUsers(node, table); err != nil {
 		return err
 	}
-	s.executor = executor.New(executor.Options{
+	holds, err := s.openHolds(aof.OS())
+	if err != nil {
+		return err
+	}
+	parts := executor.Options{
 		Node: node, Table: table, Replicated: true, Logger: s.logger, Clock: o.Clock,
 		Exit: s.Stop, Sooner: s.sooner, Changed: s.settingChanged, MemoryLimit: o.MemoryLimit,
-	})
+		Holds: holds, Abort: s.abort,
+	}
+	parts.Guard(0, m)
+	s.executor = executor.New(parts)
 	s.member = &member{server: s, session: node, calm: o.Calm, changed: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{})}
 	node.UsersUnread = true
 	s.member.waits(node.RunID, cluster.WaitsForData)

@@ -69,6 +69,7 @@ func tell(w io.Writer, dir string, r *aof.CheckReport, c *census, repaired bool)
 		what = "records of a cluster node's groups"
 	}
 	tellLog(w, r, what)
+	tellHolds(w, dir)
 	for i := range r.Damage {
 		_, _ = fmt.Fprintf(w, "damage: %v\n", &r.Damage[i])
 	}

@@ -51,6 +51,7 @@ func checkNode(w io.Writer, dir string, repair bool) error {
 		fmt.Fprintln(w)
 	}
 	tellLog(w, &r.Log, "records of all groups")
+	tellHolds(w, dir)
 	for _, d := range r.Damage {
 		fmt.Fprintf(w, "damage: %v\n", d)
 	}

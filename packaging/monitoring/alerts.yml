@@ -95,6 +95,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} entries that always fail, and their DLQ cannot take them"
+      - alert: StreamdKeyOnHold
+        expr: streamd_keys_on_hold > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} holds back the timed work of {{ $value }} keys after a panic"
 
       - alert: StreamdNoQuorum
         expr: max by (job, shard) (streamd_shard_has_leader) == 0

@@ -422,7 +422,7 @@ func TestInfo(t *testing.T) {
 	if plain, byName := titles(ask()), titles(ask("default")); !slices.Equal(plain, want) || !slices.Equal(byName, want) {
 		t.Errorf("default sections %v and %v", plain, byName)
 	}
-	if got := ask("queues"); got != "# Queues\r\npolicies:0\r\ndelivery_timeouts:0\r\ndead_letters:0\r\ndead_letters_waiting:0\r\n" {
+	if got := ask("queues"); got != "# Queues\r\npolicies:0\r\ndelivery_timeouts:0\r\ndead_letters:0\r\ndead_letters_waiting:0\r\nkeys_on_hold:0\r\n" {
 		t.Errorf("INFO queues: %q", got)
 	}
 	if got := ask("runtime"); !strings.HasPrefix(got, "# Runtime\r\ngo_version:go") || !strings.Contains(got, "\r\ngc_pause_usec_max:") {

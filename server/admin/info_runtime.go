@@ -38,6 +38,7 @@ func infoQueues(r *infoReport) {
 		waiting += m.NumStuck()
 	}
 	r.number("dead_letters_waiting", waiting)
+	r.number("keys_on_hold", r.node.NumOnHold())
 }
 
 // infoHealth is likewise: what a probe wants to know.

@@ -27,6 +27,7 @@ type queue struct {
 var troubleWords = map[string]string{
 	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
 	"dead-letters": "dead letters", "dead-letters-waiting": "DLQ cannot take dead letters",
+	"on-hold": "on hold after a panic",
 }
 
 // TroubleText returns the queue's trouble in words.

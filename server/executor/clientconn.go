@@ -98,6 +98,7 @@ func (c *clientConn) round(request [][]byte) (r answer, done bool, err error) {
 	ex := c.ex
 	ex.Lock()
 	defer ex.Unlock()
+	defer ex.abortAtPanic()
 	switch {
 	case c.over() && request != nil:
 		return r, false, fmt.Errorf("%w: %w", ErrNotDone, ErrClientClosed)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -96,6 +97,8 @@ func (ex *Executor) streamsDue(sh *shard.Shard) (more bool) {
 // streamDue makes all or some of the changes that are due in one stream. It reports whether there
 // are more.
 func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte) (more bool) {
+	sh.Machine.BeginWork(machine.WorkStream, db, key)
+	defer sh.Machine.EndWork()
 	var waiting [][]byte
 	if streams.WatchesReaders(sh.Machine, db, key) {
 		if q := ex.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {

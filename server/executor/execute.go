@@ -117,6 +117,9 @@ func (ex *Executor) runOp(c *call) Outcome {
 	if t := ex.node.Topology.Load(); t != nil && (!t.Whole() || t.Behind()) {
 		err = clusterRefuses(t, op, err)
 	}
+	if err == nil && len(sh.Machine.Holds()) > 0 {
+		err = refusesHeld(c)
+	}
 	if err != nil {
 		s.W.Error(err)
 		return Done

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/journal"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
@@ -50,6 +51,10 @@ type Options struct {
 	MemoryLimit func() int64
 	// Changed applies a setting that belongs to the server or its loops.
 	Changed func(name string) error
+	// Holds stores the keys on hold, and Abort ends the process after a panic. If both are nil,
+	// panics take their course. The owner calls Guard for the first machine.
+	Holds *holdfile.File
+	Abort func(reason any, stack []byte)
 }
 
 // Executor carries out the commands of all clients of a node, on the shards that the node has.
@@ -195,6 +200,7 @@ func (ex *Executor) Split(n int) {
 	list := slices.Clone(ex.shards)
 	for at := len(list); at < n; at++ {
 		sh := ex.newShard(at, list[0].Machine.Sibling())
+		ex.options.Guard(at, sh.Machine)
 		list = append(list, sh)
 		ex.node.AddMachine(sh.Machine)
 	}

@@ -95,6 +95,7 @@ func (l loadingHost) SettingChanged(name string) error {
 func (l loadingHost) Save() error                         { return resp.ErrLoading }
 func (l loadingHost) Background(string) error             { return resp.ErrLoading }
 func (l loadingHost) Reload(bool) error                   { return resp.ErrLoading }
+func (l loadingHost) LiftHold(int, []byte) (bool, error)  { return false, resp.ErrLoading }
 func (l loadingHost) SetActiveExpire(bool)                {}
 func (l loadingHost) Follow(string) (<-chan error, error) { return nil, resp.ErrLoading }
 func (l loadingHost) Following() *session.Following       { return nil }

@@ -78,6 +78,7 @@ func (r replica) batch(f func()) {
 	defer r.ex.Unlock()
 	r.ex.BeginBatch()
 	defer r.ex.EndBatch()
+	defer r.ex.abortAtPanic()
 	f()
 }
 

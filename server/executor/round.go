@@ -52,6 +52,7 @@ func (ex *Executor) EndRound(seen *int) (index uint64, doubt bool) {
 func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	ex.InRound(true)
 	defer ex.InRound(false)
+	defer ex.abortAtPanic()
 	ex.BeginBatch()
 	ex.author = nil
 	f()

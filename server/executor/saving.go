@@ -288,6 +288,7 @@ func (ex *Executor) Close() {
 	ex.stopActions()
 	ex.Lock()
 	ex.stopping = true
+	ex.reviewHolds()
 	running, done := ex.save.running, ex.save.done
 	var err error
 	for _, sh := range ex.shards {

@@ -127,6 +127,7 @@ func (ex *Executor) periodic(second bool) {
 	for _, sh := range ex.shards {
 		sh.Machine.Rest(ex.nowMS)
 	}
+	ex.reviewHolds()
 	ex.countStreams()
 	ex.takeRates()
 	ex.watchMemory()

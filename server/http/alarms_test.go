@@ -72,6 +72,9 @@ func alarms() map[string]alarm {
 			doing("XNACK jobs g FAIL IDS 1 1-1")},
 		"StreamdDeadLettersWaiting": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1 DLQ failed", "XREADGROUP GROUP g c STREAMS jobs >", "RPUSH failed x"),
 			doing("XNACK jobs g FAIL IDS 1 1-1")},
+		"StreamdKeyOnHold": {doing("SET k v"), func(r *rig) {
+			r.node.Machine.SetHolds([]machine.Hold{{Key: "k", Work: machine.WorkExpiry}})
+		}},
 		"StreamdNoQuorum":      {member(facts.Online, 0), member(facts.Online, -1)},
 		"StreamdNodeAway":      {member(facts.Online, 0), member(facts.Suspect, 0)},
 		"StreamdReplicaBehind": {member(facts.Online, 0), countsAs(counted{lagMS: 11_000})},

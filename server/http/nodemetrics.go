@@ -172,6 +172,7 @@ func nodeMetrics() []metric[*view] {
 			}
 			return n
 		})},
+		{"streamd_keys_on_hold", gauge, "Keys whose timed work this node holds back after a panic.", nil, one(func(v *view) int64 { return v.NumOnHold() })},
 	}
 }
 

@@ -31,8 +31,8 @@ func (d *deadlines) next() (ms int64, ok bool) {
 	if d.keys == 0 {
 		return 0, false
 	}
-	first, _ := btrees.Of(d.buckets).Min()
-	return first.ms, true
+	first, ok := btrees.Of(d.buckets).Min() // there is none if all those keys are on hold
+	return first.ms, ok
 }
 
 // low returns the smallest hash that can be in b. hash is any hash in b.
@@ -63,7 +63,7 @@ func (t *table) expires(hash uint64, ms int64) {
 // expired visits the keys whose deadline has passed at nowMS. It stops at the end of a bucket once
 // it has visited limit keys or checked limit buckets. It returns one hash for each bucket that it
 // checked. Call relist with each hash after the keys are deleted.
-func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)) (looked []uint64) {
+func (t *table) expired(nowMS int64, limit int, skip func(key string) bool, visit func(ms int64, key string)) (looked []uint64) {
 	if t.due.keys == 0 {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)
 		}
 		looked = append(looked, x.low)
 		t.bucket(x.low).eachDeadline(func(ms int64, key string) {
-			if ms <= nowMS {
+			if ms <= nowMS && !skip(key) {
 				n++
 				visit(ms, key)
 			}
@@ -84,11 +84,12 @@ func (t *table) expired(nowMS int64, limit int, visit func(ms int64, key string)
 	return looked
 }
 
-// relist schedules the bucket that holds hash for the earliest deadline of its keys.
-func (t *table) relist(hash uint64) {
+// relist schedules the bucket that holds hash for the earliest deadline of its keys, apart from
+// those to skip.
+func (t *table) relist(hash uint64, skip func(key string) bool) {
 	b, first := t.bucket(hash), int64(0)
-	b.eachDeadline(func(ms int64, _ string) {
-		if first == 0 || ms < first {
+	b.eachDeadline(func(ms int64, key string) {
+		if (first == 0 || ms < first) && !skip(key) {
 			first = ms
 		}
 	})

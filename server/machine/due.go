@@ -84,20 +84,33 @@ func (m *Machine) VolatileHashes(db int) int64 { return int64(m.dbs[db].due.fiel
 func (m *Machine) AnyExpired(db int, nowMS int64) bool {
 	d := m.dbs[db]
 	ms, ok := d.keys.due.next()
-	return ok && ms <= nowMS || anyDue(d.due.fields, nowMS)
+	return ok && ms <= nowMS || m.AnyFieldExpired(db, nowMS)
 }
 
 // AnyFieldExpired is AnyExpired for fields and members alone.
 func (m *Machine) AnyFieldExpired(db int, nowMS int64) bool {
-	return anyDue(m.dbs[db].due.fields, nowMS)
+	return m.anyFieldDue(m.dbs[db], nowMS)
 }
 
-func anyDue(tree dueTree, nowMS int64) bool {
-	if tree.Len() == 0 {
-		return false
+func (m *Machine) anyFieldDue(d *database, nowMS int64) bool {
+	return d.due.fields.Len() > 0 && m.firstDue(d, d.due.fields) <= nowMS
+}
+
+// firstDue returns the earliest time in a tree of d that is not empty, or Never if all its keys are
+// on hold.
+func (m *Machine) firstDue(d *database, tree dueTree) int64 {
+	if len(m.holds.list) == 0 {
+		first, _ := tree.Min()
+		return first.ms
 	}
-	first, _ := tree.Min()
-	return first.ms <= nowMS
+	ms := int64(Never)
+	tree.Scan(func(x due) bool {
+		if !m.onHold(d, x.key) {
+			ms = x.ms
+		}
+		return ms == Never
+	})
+	return ms
 }
 
 // NextExpiry returns when the next key, field or member expires, or an earlier time. ok is false if
@@ -140,7 +153,7 @@ func (m *Machine) StreamDueMS(db int, key []byte) (ms int64, ok bool) {
 		return 0, false
 	}
 	o := m.Find(db, key)
-	if o == nil || o.kind != TypeStream || o.DueMS == 0 {
+	if o == nil || o.kind != TypeStream || o.DueMS == 0 || m.OnHold(o) {
 		return 0, false
 	}
 	return o.DueMS, true
@@ -149,8 +162,8 @@ func (m *Machine) StreamDueMS(db int, key []byte) (ms int64, ok bool) {
 func (m *Machine) soonest(of func(dueQueue) dueTree) (ms int64, ok bool) {
 	for _, d := range m.dbs {
 		if tree := of(d.due); tree.Len() > 0 {
-			if first, _ := tree.Min(); !ok || first.ms < ms {
-				ms, ok = first.ms, true
+			if first := m.firstDue(d, tree); first != Never && (!ok || first < ms) {
+				ms, ok = first, true
 			}
 		}
 	}
@@ -177,12 +190,12 @@ func (m *Machine) Expired(nowMS int64, limit int, visit func(db int, key []byte)
 		if d.keys.due.keys == 0 {
 			continue
 		}
-		all = append(all, looked{i, d.keys.expired(nowMS, limit, func(ms int64, key string) { m.dues = append(m.dues, dueKey{ms, i, key}) })})
+		all = append(all, looked{i, d.keys.expired(nowMS, limit, m.skipsIn(d), func(ms int64, key string) { m.dues = append(m.dues, dueKey{ms, i, key}) })})
 	}
 	m.visitSoonest(limit, visit)
 	for _, l := range all {
 		for _, hash := range l.hashes {
-			m.dbs[l.db].keys.relist(hash)
+			m.dbs[l.db].keys.relist(hash, m.skipsIn(m.dbs[l.db]))
 		}
 	}
 }
@@ -206,8 +219,10 @@ func (m *Machine) visitDue(of func(dueQueue) dueTree, nowMS int64, limit int, vi
 			if n == limit || x.ms > nowMS {
 				return false
 			}
-			n++
-			m.dues = append(m.dues, dueKey{x.ms, i, x.key})
+			if !m.onHold(d, x.key) {
+				n++
+				m.dues = append(m.dues, dueKey{x.ms, i, x.key})
+			}
 			return true
 		})
 	}

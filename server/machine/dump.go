@@ -51,6 +51,7 @@ func (m *Machine) queryDump(op *Op, w *resp.Writer) Result {
 	}
 	m.Touch(o)
 	f := o.view(op.DB)
+	m.undelay(o, &f)
 	return answerDump(w, &f, &m.params)
 }
 
@@ -87,6 +88,7 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 	o := m.Lookup(op.DB, op.Key)
 	m.Touch(o)
 	f, p := o.freeze(op.DB), m.params
+	m.undelay(o, &f)
 	return func() func(*resp.Writer) {
 		payload, err := valueTypes[f.kind].dump(&f, &p)
 		return func(w *resp.Writer) { answerPayload(w, payload, err) }

@@ -84,7 +84,7 @@ func (m *Machine) faded(o *Object) bool {
 // query. Expired elements may still exist on nodes that do not order the log. In that case the
 // result is a copy.
 func (m *Machine) LiveItems(o *Object) Collection {
-	if !m.Passed(o.listedMS) {
+	if !m.Passed(o.listedMS) || m.timeless(o) {
 		return o.Items
 	}
 	var live Object
@@ -144,15 +144,17 @@ func (o *Object) listElements(ms int64) {
 }
 
 // ExpiredFields returns how many fields or members of the value at key have expired at nowMS but
-// are still there. It counts up to limit.
+// are still there. It counts up to limit, and returns 0 for a key on hold.
 func (m *Machine) ExpiredFields(db int, key []byte, nowMS int64, limit int) int {
 	if m.dbs[db].due.fields.Len() == 0 {
 		return 0
 	}
 	o, _, _ := m.seek(db, key) // packed values have no elements that expire
-	if o == nil || o.listedMS == 0 {
+	if o == nil || o.listedMS == 0 || o.listedMS > nowMS || m.OnHold(o) {
 		return 0
 	}
+	m.BeginWork(WorkElements, db, key)
+	defer m.EndWork()
 	return o.Items.(Expiring).Due(nowMS, limit)
 }
 

@@ -75,6 +75,7 @@ func (m *Machine) applyRename(op *Op, w *resp.Writer) Result {
 
 // adopt removes o, and gives its value, expiry and mark to key, which does not exist.
 func (m *Machine) adopt(db int, key []byte, o *Object) {
+	m.moveHold(o, db, key)
 	blessed := m.remove(o)
 	adopted := &Object{
 		key: string(key), kind: o.kind, form: o.form, str: o.str, StreamBody: o.StreamBody, Items: o.Items, shared: o.shared,
@@ -204,6 +205,7 @@ func (m *Machine) applyFlush(op *Op, w *resp.Writer, db int) Result {
 		return 0
 	}
 	m.saveDatabases()
+	m.endHoldsIn(first, last)
 	for i := first; i <= last; i++ {
 		flushed := m.dbs[i]
 		gone := func(o *Object) bool {
@@ -233,6 +235,7 @@ func (m *Machine) applySwapDB(op *Op, w *resp.Writer) Result {
 		return 0
 	}
 	m.saveDatabases()
+	m.swapHolds(int(a), int(b))
 	m.dbs[a], m.dbs[b] = m.dbs[b], m.dbs[a]
 	if m.Observer != nil { // after the fact: who watches a key that came has to see it
 		m.Observer.Flushed(int(a))

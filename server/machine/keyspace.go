@@ -176,6 +176,9 @@ func (m *Machine) put(d *database, o *Object) {
 // reports whether the key had the mark of BLESS.
 func (m *Machine) remove(o *Object) (blessed bool) {
 	m.WillChange(o)
+	if len(m.holds.list) > 0 {
+		m.endHold(o)
+	}
 	d := o.home
 	hash := m.hash(o.key)
 	if o.deadlineMS != 0 {

@@ -37,6 +37,9 @@ type Machine struct {
 	MayRead func(key []byte) bool
 	// Scratch is what package streams keeps for its room. It is no part of the state.
 	Scratch any
+	// Panicked gets a panic in timed work, and a hold for each key of that work. It must end the
+	// process, because an op may be half done. If it is nil, the panic takes its course.
+	Panicked func(reason any, keys []Hold)
 
 	dbs      []*database
 	params   Params
@@ -64,6 +67,8 @@ type Machine struct {
 	saved         savepoint
 
 	rollout rollout
+	holds   holds
+	working []timedWork // the outermost first
 
 	streamDue  int64       // no item of a stream in a due queue is earlier
 	dues       []dueKey    // scratch of visitSoonest
@@ -120,7 +125,7 @@ func (m *Machine) Sibling() *Machine {
 	if m.slotted {
 		next.IndexSlots()
 	}
-	next.trace.on = m.trace.on
+	next.trace.on, next.holds.list, next.Panicked = m.trace.on, m.holds.list, m.Panicked
 	return next
 }
 
@@ -133,7 +138,7 @@ func (m *Machine) Become(next *Machine) {
 	}
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
-	m.epoch = max(m.epoch, next.epoch)
+	m.epoch, m.holds.restored = max(m.epoch, next.epoch), next.holds.restored
 	m.trace, m.recent, m.recentStreams, m.last = next.trace, next.recent, next.recentStreams, nil
 }
 
@@ -146,6 +151,9 @@ func (m *Machine) Apply(op *Op, w *resp.Writer) Result {
 	rule := &opRules[op.Kind]
 	if rule.apply == nil || op.Err == nil && !rule.wellFormed(op) {
 		return Refuse(w, errUnknownOp) // so that what is applied and logged can also be decoded and applied again
+	}
+	if len(m.holds.list) > 0 && m.holds.applying == 0 {
+		return m.applyBesideHolds(op, w)
 	}
 	m.readMS, m.atMS = 0, op.ClockMS()
 	m.nowS = uint32(m.atMS / 1000)
@@ -169,7 +177,9 @@ func (m *Machine) Query(op *Op, w *resp.Writer, nowMS int64) Result {
 	if op.Kind.Writes() || op.DB < 0 || op.DB >= len(m.dbs) {
 		return Refuse(w, resp.ErrDBIndex)
 	}
-	m.AsOf(nowMS)
+	if m.AsOf(nowMS); len(m.holds.list) > 0 {
+		m.readBeforeExpiry(op)
+	}
 	if op.Err != nil && op.Kind >= firstKeyQuery && op.Kind <= lastKeyQuery {
 		return Refuse(w, op.Err)
 	}

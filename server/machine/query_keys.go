@@ -37,7 +37,12 @@ func (m *Machine) queryType(op *Op, w *resp.Writer) Result {
 
 // live tells whether o is there as far as a query is concerned.
 func (m *Machine) live(o *Object) bool {
-	return !m.Passed(o.deadlineMS) && (!m.Passed(o.listedMS) || !m.faded(o))
+	return !m.Passed(o.deadlineMS) && !m.Passed(o.listedMS) || m.outlives(o)
+}
+
+// outlives is live for a key that has passed its own deadline or that of an element.
+func (m *Machine) outlives(o *Object) bool {
+	return m.timeless(o) || !m.Passed(o.deadlineMS) && !m.faded(o)
 }
 
 func (m *Machine) queryKeys(op *Op, w *resp.Writer) Result {

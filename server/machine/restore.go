@@ -28,7 +28,7 @@ func (m *Machine) RestoreWith(r io.Reader, run stream.Runner) error {
 	if err := in.restore(next, len(m.dbs)); err != nil {
 		return err
 	}
-	m.trace.whole = false
+	m.trace.whole, m.holds.restored = false, next.ops
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
 	return nil

@@ -25,8 +25,7 @@ func (m *Machine) Awaits() bool { return m.RollingOut() || m.anyAwaits() }
 func (m *Machine) anyAwaits() (found bool) {
 	for _, d := range m.dbs {
 		d.due.streams.Scan(func(x due) bool {
-			o := m.objectIn(d, x.key)
-			found = o.seen == m.rollout.last && streams().Awaits(o)
+			found = m.holdsRollout(d, x.key) || m.awaitsAt(d, x.key)
 			return !found
 		})
 		if found {
@@ -34,4 +33,12 @@ func (m *Machine) anyAwaits() (found bool) {
 		}
 	}
 	return false
+}
+
+// awaitsAt is anyAwaits for one stream.
+func (m *Machine) awaitsAt(d *database, key string) bool {
+	m.beginRollout(d, key)
+	defer m.EndWork()
+	o := m.objectIn(d, key)
+	return o.seen == m.rollout.last && streams().Awaits(o)
 }

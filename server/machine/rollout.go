@@ -22,6 +22,8 @@ type rollout struct {
 	last    uint32
 	reached uint32 // number of the newest change that has reached all streams
 	db      int    // the database that RollOut is walking
+
+	lagging []laggard // streams on hold, which lack changes before `reached` too
 }
 
 // wideChange is a change for all streams.
@@ -110,9 +112,10 @@ func (m *Machine) noteReached() {
 }
 
 // forgetChanges drops the changes that have reached all streams. While there is an image it drops
-// none, because the image may still have streams that were flushed since.
+// none, because the image may still have streams that were flushed since. Lagging streams need
+// them too.
 func (m *Machine) forgetChanges() {
-	if r := &m.rollout; m.image == nil && len(r.changes) > 0 {
+	if r := &m.rollout; m.image == nil && len(r.changes) > 0 && len(r.lagging) == 0 {
 		n := slices.IndexFunc(r.changes, func(c wideChange) bool { return after(c.number, r.reached) })
 		if n < 0 {
 			r.changes = nil
@@ -123,7 +126,11 @@ func (m *Machine) forgetChanges() {
 }
 
 // catchUp applies to the stream o the changes that have not reached it yet.
-func (m *Machine) catchUp(o *Object) { m.catchUpTo(o, m.rollout.last) }
+func (m *Machine) catchUp(o *Object) {
+	if op := m.holds.applying; op != 0 && op != Del || !m.passesBy(o) {
+		m.catchUpTo(o, m.rollout.last)
+	}
+}
 
 // catchUpTo applies to the stream o the changes up to number `to` that have not reached it yet.
 func (m *Machine) catchUpTo(o *Object, to uint32) {
@@ -131,6 +138,8 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 	if !after(to, o.seen) {
 		return
 	}
+	m.beginRollout(o.home, o.key)
+	defer m.EndWork()
 	policies, atMS, more := m.policies, m.atMS, false
 	for i := range r.changes {
 		c := &r.changes[i]

@@ -29,6 +29,7 @@ type savepoint struct {
 	params   Params
 	policies policy.List
 	changes  []wideChange
+	holds    []Hold
 	trace    trace
 }
 
@@ -60,7 +61,7 @@ const mostSavedKeys = 1 << 10
 func (m *Machine) Savepoint() {
 	s := &m.saved
 	s.on, s.lastMS, s.ops, s.params, s.policies, s.trace = true, m.lastMS, m.ops, m.params, m.policies, m.trace
-	s.changes = m.rollout.changes
+	s.changes, s.holds = m.rollout.changes, m.holds.list
 }
 
 // Release keeps the changes made since Savepoint.
@@ -115,6 +116,7 @@ func (m *Machine) Rollback() {
 		}
 	}
 	m.settle()
+	m.holds.list = s.holds
 	m.streamDue = 0 // unknown, so that AnyStreamDue looks again
 	m.Release()
 }

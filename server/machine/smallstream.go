@@ -127,7 +127,7 @@ func (m *Machine) catchUpIn(d *database, b *bucket) (n int) {
 		}
 	}
 	for _, e := range b.entries {
-		if o := e.o; o.kind == TypeStream {
+		if o := e.o; o.kind == TypeStream && !m.passesBy(o) {
 			n++
 			if m.catchUpTo(o, d.walk.to); !o.recent && o.mayPack() {
 				m.noteRecent(o)

@@ -48,6 +48,9 @@ func (m *Machine) planSort(op *Op) Plan {
 	if o == nil || valueTypes[o.kind].sort.Elements == nil || len(op.Consumer) > 0 {
 		return nil
 	}
+	if m.OnHold(o) {
+		return nil // Apply heeds deadlines that the hold hides from a draft
+	}
 	items := m.LiveItems(o)
 	from, to := op.sortRange(items.Len())
 	if op.looksUp() && (to-from)*len(op.Args) > MostAtOnce {

@@ -98,6 +98,14 @@ func (n *Node) AddMachine(m *machine.Machine) {
 	n.pushes.several = true
 }
 
+// NumOnHold returns how many keys are on hold on this node.
+func (n *Node) NumOnHold() (keys int64) {
+	for _, m := range n.Machines {
+		keys += m.NumOnHold()
+	}
+	return keys
+}
+
 // MachineOf returns the machine of the shard that has a key's slot.
 func (n *Node) MachineOf(key []byte) *machine.Machine {
 	if len(n.Machines) == 1 {
@@ -155,6 +163,8 @@ type LogStatus struct {
 // Host is what the server does for commands: everything that touches the log, the process or other connections. Called under
 // the node's lock.
 type Host interface {
+	// LiftHold ends the hold of a key, and reports whether it had one.
+	LiftHold(db int, key []byte) (bool, error)
 	// NowMS is the Unix time of the command under way, NowMicros the same but finer: it goes on from one command to the next, and stands
 	// still within a transaction or script.
 	NowMS() int64

@@ -31,6 +31,7 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool
 // BeginServing is called when this shard begins to carry out commands, after a start or after
 // taking over from another leader.
 func (s *Shard) BeginServing(nowMS int64) {
+	s.Machine.ReviewHolds(true)
 	s.ProposeParams(nowMS)
 	if away := nowMS - s.Machine.LastMS(); away > 0 && s.Machine.Awaits() {
 		s.ProposeResumed(away, nowMS)

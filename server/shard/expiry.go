@@ -10,14 +10,20 @@ const ExpireBudget = 1000
 // whether it did.
 func (s *Shard) Expire(db int, key []byte, nowMS int64) bool {
 	deadline, ok := s.Machine.Deadline(db, key)
-	if !ok || deadline > nowMS || !s.mayExpire() {
+	if !ok || deadline > nowMS || !s.mayExpire() || s.Machine.HoldOf(db, key) != nil {
 		return false
 	}
+	s.expire(db, key, nowMS)
+	return true
+}
+
+func (s *Shard) expire(db int, key []byte, nowMS int64) machine.Result {
+	s.Machine.BeginWork(machine.WorkExpiry, db, key)
+	defer s.Machine.EndWork()
 	op := &s.own
 	op.Reset()
 	op.Kind, op.DB, op.Key = machine.Expire, db, key
-	s.Propose(op, nil, nowMS)
-	return true
+	return s.Propose(op, nil, nowMS)
 }
 
 // ExpireFields does the same for fields of a hash or members of a set, at most so many, and returns
@@ -34,6 +40,8 @@ func (s *Shard) ExpireFields(db int, key []byte, most int, nowMS int64) int {
 }
 
 func (s *Shard) expireFields(db int, key []byte, most int, nowMS int64) {
+	s.Machine.BeginWork(machine.WorkElements, db, key)
+	defer s.Machine.EndWork()
 	op := &s.own
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.N[0] = s.Machine.ExpiryKind(db, key), db, key, int64(most)
@@ -56,13 +64,7 @@ func (s *Shard) mayExpire() bool {
 // ExpireDue removes keys whose deadline has passed, up to ExpireBudget of them, roughly the longest ago first. It returns how many.
 func (s *Shard) ExpireDue(nowMS int64) (removed int) {
 	s.Machine.Expired(nowMS, ExpireBudget, func(db int, key []byte) {
-		if !s.mayExpire() {
-			return
-		}
-		op := &s.own
-		op.Reset()
-		op.Kind, op.DB, op.Key = machine.Expire, db, key
-		if s.Propose(op, nil, nowMS)&machine.Changed != 0 {
+		if s.mayExpire() && s.expire(db, key, nowMS)&machine.Changed != 0 {
 			removed++
 		}
 	})

@@ -39,7 +39,9 @@ func (s *Shard) Lead(on bool, nowMS int64) {
 
 // Build returns a state made by load, beside the one that is served; nil: an empty one. Without the lock.
 func (s *Shard) Build(load func(journal.State) error) (*machine.Machine, error) {
+	s.lock.Lock()
 	next := state{s.Machine.Sibling()}
+	s.lock.Unlock()
 	if load == nil {
 		return next.machine, nil
 	}

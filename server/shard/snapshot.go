@@ -19,6 +19,10 @@ const ErrSaving resp.Error = "ERR Background save already in progress"
 // ErrNoState refuses a snapshot before the node is in a cluster.
 const ErrNoState resp.Error = "ERR This node is not in a cluster yet: there is nothing to save"
 
+// errLagging refuses a snapshot that would lose a logged change.
+const errLagging resp.Error = "ERR no snapshot can be made while the rollout of a stream is on hold: " +
+	"delete the stream or lift its hold, see XHOLD LIST"
+
 var (
 	errClosing = errors.New("the server is closing")
 	errSpoilt  = errors.New("the state was replaced meanwhile")
@@ -47,6 +51,9 @@ type Snapshot struct {
 
 // BeginSnapshot begins a snapshot of the present state, and of the matching position in the log.
 func (s *Shard) BeginSnapshot() (*Snapshot, error) {
+	if s.journal != nil && s.Machine.Lagging() { // without a log, the snapshot is all there is
+		return nil, errLagging
+	}
 	if s.group != nil {
 		if s.joining.joined.Load() == nil {
 			return nil, ErrNoState
@@ -128,6 +135,9 @@ func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Ru
 // Freeze commits the open frame, calls the function now, and returns an image of the state at that
 // moment. The group makes its snapshots from it.
 func (s *Shard) Freeze(now func()) (journal.Image, error) {
+	if s.Machine.Lagging() {
+		return nil, errLagging
+	}
 	if err := s.Commit(); err != nil {
 		return nil, err
 	}
@@ -161,6 +171,7 @@ func (s *Shard) Replayed() (*machine.Machine, error) {
 		return nil, err
 	}
 	m := machine.New(s.Machine.Databases())
+	m.SetHolds(s.Machine.Holds())
 	err := s.log.Replay(
 		func(r io.Reader, _ uint64) error { return m.Restore(r) },
 		func(payload []byte, _ uint64) error { return m.Replay(payload) })
@@ -170,6 +181,9 @@ func (s *Shard) Replayed() (*machine.Machine, error) {
 // Reload replaces the state by that of from, which may be the shard's own machine. It encodes and
 // decodes the state as a snapshot does.
 func (s *Shard) Reload(from *machine.Machine) error {
+	if from.Lagging() {
+		return errLagging
+	}
 	img := from.Freeze()
 	if img == nil {
 		return ErrSaving

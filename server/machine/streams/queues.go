@@ -18,6 +18,7 @@ import (
 type queueFigures struct {
 	key     string
 	grouped bool
+	onHold  bool
 	group   GroupFigures
 
 	unread   int64 // exact number of unread entries; group.Lag is the figure that Redis answers
@@ -30,7 +31,7 @@ type queueFigures struct {
 }
 
 // Troubles has what can be wrong with a queue, the worst last. The first means that nothing is.
-var Troubles = [...]string{"", "paused", "late", "no-consumers", "dead-letters", "dead-letters-waiting"}
+var Troubles = [...]string{"", "paused", "late", "no-consumers", "dead-letters", "dead-letters-waiting", "on-hold"}
 
 // An unfinished entry of this age makes its queue late. A queue without consumers is in trouble
 // sooner.
@@ -41,6 +42,9 @@ const (
 
 // trouble returns the index of the queue's worst trouble in Troubles.
 func (q *queueFigures) trouble() int {
+	if q.onHold {
+		return len(Troubles) - 1
+	}
 	if !q.grouped {
 		return 0
 	}
@@ -101,7 +105,7 @@ func (h *topQueues) add(q *queueFigures, most int) {
 // measureQueue measures a stream for its group g. g is nil if the stream has no groups.
 func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group) queueFigures {
 	s := o.Stream
-	q := queueFigures{key: o.Key(), delayed: s.NumDelayed()}
+	q := queueFigures{key: o.Key(), delayed: s.NumDelayed(), onHold: m.OnHold(o)}
 	if g == nil {
 		q.unread, q.oldestMS = s.Len(), ageOf(m, s.FirstID())
 		return q

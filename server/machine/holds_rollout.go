@@ -1,0 +1,71 @@
+package machine
+
+import "slices"
+
+// A rollout is the rest of an op that is logged already, so a hold cannot leave it out. The hold
+// only puts it off: the walk, queries and DEL pass the stream by, and the changes that it lacks are
+// remembered. Any other op that looks the stream up makes it catch up first, as on all replicas.
+
+// laggard is a stream that a rollout has passed by.
+type laggard struct {
+	home *database
+	key  string
+}
+
+// holdsRollout reports whether rollouts are held back for a key of d.
+func (m *Machine) holdsRollout(d *database, key string) bool {
+	for i := range m.holds.list {
+		// In a state before that of the hold, the stream may be in another database.
+		h := &m.holds.list[i]
+		if h.Work == WorkRollout && h.Key == key && (!m.reached(h) || !h.Deleted && m.homeOf(h) == d) {
+			return true
+		}
+	}
+	return false
+}
+
+// passesBy reports whether the stream o stays without changes that may affect it, and notes that.
+func (m *Machine) passesBy(o *Object) bool {
+	r := &m.rollout
+	lacks := func(c wideChange) bool {
+		return after(c.number, o.seen) && (c.awayMS > 0 || applyTo(c.changed, o.key))
+	}
+	if !m.holdsRollout(o.home, o.key) || !slices.ContainsFunc(r.changes, lacks) {
+		return false
+	}
+	if l := (laggard{o.home, o.key}); !slices.Contains(r.lagging, l) {
+		r.lagging = append(r.lagging, l)
+	}
+	return true
+}
+
+// reviewLagging lets the streams catch up that were passed by and are no longer on hold.
+func (m *Machine) reviewLagging() {
+	lagging := m.rollout.lagging
+	if len(lagging) == 0 {
+		return
+	}
+	m.rollout.lagging = nil
+	for _, l := range lagging {
+		if db := slices.Index(m.dbs, l.home); db >= 0 {
+			m.Find(db, []byte(l.key))
+		}
+	}
+	m.forgetChanges()
+}
+
+// Lagging reports whether a stream on hold lacks a rolled-out change. An image would lose that
+// change. It is called between ops.
+func (m *Machine) Lagging() bool {
+	m.reviewLagging()
+	for i := range m.holds.list {
+		switch h := &m.holds.list[i]; {
+		case h.Work != WorkRollout:
+		case !m.reached(h):
+			return true
+		case m.homeOf(h) != nil:
+			m.Find(h.DB, []byte(h.Key)) // the walk may not have come to it yet
+		}
+	}
+	return len(m.rollout.lagging) > 0
+}
