@@ -140,6 +140,9 @@ func (l *Loop) Wait() {
 func (l *Loop) Start() {
 	l.done = make(chan struct{})
 	l.started.Store(true)
+	if l.ticks {
+		l.Wake() // the first round sets the alarm, and no client may come to cause one
+	}
 	go l.run()
 }
 
