@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/streamd/streamd/internal/cmath"
 	"github.com/streamd/streamd/server/script/lua"
 )
 
@@ -366,9 +367,9 @@ func mathFunctions() map[string]lua.Go {
 		"min": extreme(func(a, b float64) bool { return a < b }),
 	}
 	for name, f := range map[string]func(float64) float64{
-		"abs": math.Abs, "acos": math.Acos, "asin": math.Asin, "atan": math.Atan, "ceil": math.Ceil, "cos": math.Cos, "cosh": math.Cosh,
-		"exp": math.Exp, "floor": math.Floor, "log": math.Log, "log10": log10, "sin": math.Sin, "sinh": math.Sinh, "sqrt": math.Sqrt,
-		"tan": math.Tan, "tanh": math.Tanh,
+		"abs": math.Abs, "acos": cmath.Acos, "asin": cmath.Asin, "atan": cmath.Atan, "ceil": math.Ceil, "cos": cmath.Cos, "cosh": cmath.Cosh,
+		"exp": cmath.Exp, "floor": math.Floor, "log": cmath.Log, "log10": cmath.Log10, "sin": cmath.Sin, "sinh": cmath.Sinh, "sqrt": cmath.Sqrt,
+		"tan": cmath.Tan, "tanh": cmath.Tanh,
 		"deg": func(f float64) float64 { return f / (math.Pi / 180) },
 		"rad": func(f float64) float64 { return f * (math.Pi / 180) },
 	} {
@@ -377,7 +378,7 @@ func mathFunctions() map[string]lua.Go {
 			return 1
 		}
 	}
-	for name, f := range map[string]func(a, b float64) float64{"atan2": math.Atan2, "fmod": math.Mod, "mod": math.Mod, "pow": math.Pow} {
+	for name, f := range map[string]func(a, b float64) float64{"atan2": cmath.Atan2, "fmod": cmath.Mod, "mod": cmath.Mod, "pow": cmath.Pow} {
 		functions[name] = func(L *lua.State) int {
 			y := L.CheckNumber(2)
 			x := L.CheckNumber(1) // Redis checks the second argument first
@@ -386,15 +387,6 @@ func mathFunctions() map[string]lua.Go {
 		}
 	}
 	return functions
-}
-
-// log10 returns exact results for powers of ten.
-func log10(x float64) float64 {
-	f := math.Log10(x)
-	if whole := math.Round(f); math.Pow(10, whole) == x {
-		return whole
-	}
-	return f
 }
 
 // extreme returns math.max or math.min.

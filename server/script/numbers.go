@@ -40,7 +40,7 @@ func appendNumber(b []byte, f float64) []byte {
 
 // unsigned is what C makes of a number where it wants one without a sign.
 func unsigned(f float64) uint64 {
-	if f < 1<<63 {
+	if f < 1<<63 || math.IsNaN(f) {
 		return uint64(int64(f))
 	}
 	return uint64(int64(f-1<<63)) + 1<<63

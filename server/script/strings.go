@@ -1,7 +1,6 @@
 package script
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -316,6 +315,7 @@ func formatLength(L *lua.State, text string) int {
 func appendFormatted(L *lua.State, b []byte, how string, letter byte, arg int) []byte {
 	switch letter {
 	case 'c':
+		how, _, _ = strings.Cut(how, ".")
 		return appendPadded(b, how, string([]byte{byte(L.CheckInt(arg))}))
 	case 's':
 		return appendPadded(b, how, L.CheckString(arg))
@@ -325,20 +325,11 @@ func appendFormatted(L *lua.State, b []byte, how string, letter byte, arg int) [
 		if how == "" {
 			return strconv.AppendInt(b, int64(L.CheckNumber(arg)), 10)
 		}
-		return fmt.Appendf(b, "%"+how+"d", int64(L.CheckNumber(arg)))
-	case 'u':
-		return fmt.Appendf(b, "%"+how+"d", unsigned(L.CheckNumber(arg)))
-	case 'o', 'x', 'X':
-		return fmt.Appendf(b, "%"+how+string(letter), unsigned(L.CheckNumber(arg)))
+		fallthrough
+	case 'u', 'o', 'x', 'X':
+		return newConversion(how, letter).appendWhole(b, L.CheckNumber(arg))
 	case 'e', 'E', 'f', 'g', 'G':
-		f := L.CheckNumber(arg)
-		if math.IsInf(f, 0) || math.IsNaN(f) {
-			return appendPadded(b, how, string(lua.AppendNumber(nil, f)))
-		}
-		if letter|0x20 == 'g' && !strings.Contains(how, ".") {
-			how += ".6"
-		}
-		return fmt.Appendf(b, "%"+how+string(letter), f)
+		return newConversion(how, letter).appendFloat(b, L.CheckNumber(arg))
 	}
 	L.Fail("invalid option '%%%c' to 'format'", letter)
 	return nil

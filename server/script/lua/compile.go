@@ -54,9 +54,9 @@ func (L *State) Compile(text, name string, once bool) (p Program, err error) {
 			err = fmt.Errorf("%s: %v", name, reason)
 		}
 	}()
-	chunk, err := parse.Parse(strings.NewReader(text), name)
+	chunk, err := parseText(text, name)
 	if err != nil {
-		return p, syntaxError(text, name, err)
+		return p, err
 	}
 	c := compiler{L: L, program: name, dynamic: !once || !L.Globals.Locked, visible: map[string][]*variable{}}
 	main := &ast.FunctionExpr{ParList: &ast.ParList{HasVargs: true}, Stmts: chunk}

@@ -9,6 +9,7 @@
 //	value.go table.go numbers.go   values
 //	state.go call.go arena.go      the stack, calls, errors, and memory that lasts for one run
 //	operators.go                   what operators do with unusual operands and metatables
+//	respell.go tokens.go           the parts of Lua 5.1 that the parser would refuse
 //	compile.go scope.go            functions, variables, labels
 //	compile_*.go                   the closures for statements, expressions and operators
 //

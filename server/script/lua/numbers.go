@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/streamd/streamd/internal/cmath"
 )
 
 // Numbers are read and written as in C.
@@ -25,6 +27,8 @@ func AppendRounded(b []byte, f float64, digits int) []byte {
 		return strconv.AppendInt(b, int64(f), 10)
 	case math.IsNaN(f) || math.IsInf(f, 0):
 		return appendSpecial(b, f)
+	case f != 0 && math.Abs(f) < 0x1p-1022: // its shortest text has fewer digits than C writes
+		return strconv.AppendFloat(b, f, 'g', digits, 64)
 	}
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(f, 'g', digits, 64), 64)
 	if size := math.Abs(rounded); size >= 1e-4 && size < most || f == 0 {
@@ -90,7 +94,7 @@ func ReadNumber(text string) (f float64, size int) {
 		if len(rest) >= len(word) && strings.EqualFold(rest[:len(word)], word) {
 			f = math.Inf(1)
 			if word == "nan" {
-				f = math.NaN()
+				f = cmath.NaN()
 			}
 			if text[from] == '-' {
 				f = -f

@@ -1,6 +1,10 @@
 package lua
 
-import "math"
+import (
+	"math"
+
+	"github.com/streamd/streamd/internal/cmath"
+)
 
 // The closures of a program handle the usual operands themselves, and call these methods for all
 // others.
@@ -134,7 +138,7 @@ var calculations = map[string]*calculation{
 	"*":     {"__mul", func(a, b float64) float64 { return a * b }},
 	"/":     {"__div", func(a, b float64) float64 { return a / b }},
 	"%":     {"__mod", modulo},
-	"^":     {"__pow", math.Pow},
+	"^":     {"__pow", cmath.Pow},
 	"minus": {"__unm", func(a, _ float64) float64 { return -a }},
 }
 
