@@ -135,7 +135,8 @@ func tellAside(w io.Writer, dir string, r *aof.CheckReport) {
 		undo += " && mv -f " + a.From + " " + a.To
 	}
 	if slices.ContainsFunc(r.Drops, func(d aof.Drop) bool { return d.Frames > 0 }) {
-		_, _ = fmt.Fprintln(w, "to have a running server carry out again what was intact behind the damage, as far as that makes sense without what is missing:")
+		_, _ = fmt.Fprintln(w, "to have a running server carry out again what was intact behind the damage, as far as that makes sense without what is missing\n"+
+			"(before clients write, or entries get new ids):")
 	}
 	for _, d := range r.Drops {
 		if d.Frames > 0 {

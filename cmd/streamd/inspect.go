@@ -11,7 +11,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,13 +32,14 @@ func inspectCommand() *cobra.Command {
 		Long: `inspect shows a file of a single server, or of a node of a cluster: a segment of the log (.log), a snapshot or a backup.
 
 With --commands it writes what a segment of a single server holds as clients send it, so that a running server carries it
-out again. Ids that were made for entries are made anew.`,
+out again. Entries keep their ids, unless their stream has newer entries: so send the commands before clients write.
+An entry that cannot keep its id is added under a new one. A note here, or the reply NEWID, says so.`,
 		Example: `  streamd inspect data/00000000000000000042.log
   streamd inspect --commands --after 980 data/00000000000000000042.log.dropped | redis-cli --pipe`,
 		Args: usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if commands {
-				return writeCommands(cmd.OutOrStdout(), args[0], after)
+				return writeCommands(cmd.OutOrStdout(), cmd.ErrOrStderr(), args[0], after)
 			}
 			return inspect(cmd.OutOrStdout(), args[0], databases)
 		},
@@ -48,48 +48,6 @@ out again. Ids that were made for entries are made anew.`,
 	cmd.Flags().BoolVar(&commands, "commands", false, "write the commands of a segment, for redis-cli --pipe")
 	cmd.Flags().Uint64Var(&after, "after", 0, "with --commands: only those of frames above this `INDEX`")
 	return cmd
-}
-
-// writeCommands writes the intact frames of a segment above an index as requests. Ops that no
-// client can send are left out: the server makes them itself.
-func writeCommands(w io.Writer, path string, after uint64) error {
-	if err := wantKind(path, segmentKind); err != nil {
-		return err
-	}
-	if shown, ok := w.(printable); ok {
-		w = shown.w // values may be any bytes
-	}
-	out, db := bufio.NewWriter(w), -1
-	err := aof.ReadSegment(aof.OS(), path, func(r aof.Record) error {
-		if r.Bad != "" || r.Header.Type != aof.FrameOps || r.Header.Index <= after {
-			return nil
-		}
-		var op machine.Op
-		for rest := r.Payload; len(rest) > 0; {
-			var err error
-			if rest, err = machine.DecodeOp(rest, &op); err != nil {
-				return err
-			}
-			words := op.Command()
-			if c := words[0][0]; c >= 'a' && c <= 'z' {
-				continue
-			}
-			if op.DB != db {
-				db = op.DB
-				_, _ = out.Write(resp.AppendRequest(nil, "SELECT", strconv.Itoa(db))) // Flush tells
-			}
-			texts := make([]string, len(words))
-			for i, word := range words {
-				texts[i] = string(word)
-			}
-			_, _ = out.Write(resp.AppendRequest(nil, texts...)) // likewise
-		}
-		return nil
-	})
-	if err != nil {
-		return backupError{err}
-	}
-	return out.Flush()
 }
 
 func inspect(w io.Writer, path string, databases int) error {

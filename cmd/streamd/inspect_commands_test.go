@@ -1,0 +1,80 @@
+package main
+
+import (
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server"
+	"github.com/streamd/streamd/server/settings"
+)
+
+// serverAt starts a server whose clock stands still. send returns the replies to requests.
+func serverAt(t *testing.T, ms int64) (dir string, send func(requests string) string) {
+	dir = t.TempDir()
+	socket := filepath.Join(dir, "s")
+	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: dir}, {Name: "unixsocket", Value: socket}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{Clock: func() time.Time { return time.UnixMilli(ms) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error)
+	go func() { ended <- s.Serve() }()
+	t.Cleanup(func() { s.Stop(); <-ended })
+	return dir, func(requests string) (replies string) {
+		c, err := net.Dial("unix", socket)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		_, _ = c.Write([]byte(requests + "\r\nQUIT\r\n")) // missing replies fail the test
+		for in := resp.NewReader(c); ; {
+			v, err := in.Read()
+			if err != nil {
+				return replies
+			}
+			replies += v.String() + "\n"
+		}
+	}
+}
+
+func TestCommandsKeepIDs(t *testing.T) {
+	nowMS := time.Now().UnixMilli()
+	dir, old := serverAt(t, nowMS-60_000)
+	old(strings.ReplaceAll(`XGROUP CREATE s g 0 MKSTREAM
+		XADD s * n *
+		XADD s IDMP p i * n 2
+		XADD s IDMP p i * n 2
+		XADD s IDMPAUTO p MAXLEN 9 * n 3
+		XADD s DELAY 1d * n later
+		XADD u UNIQUE name * n 1
+		XREADGROUP GROUP g c STREAMS s >
+		XACK s g MS-0
+		XACKADD s g c MS-1 out * n 4`, "MS", strconv.FormatInt(nowMS-60_000, 10)))
+	code, commands, notes := streamd("inspect", "--commands", filepath.Join(dir, "00000000000000000001.log"))
+	if code != 0 || !strings.Contains(notes, `"u"`) || strings.Contains(notes, `"s"`) {
+		t.Errorf("exit code %d: %s", code, notes)
+	}
+	_, again := serverAt(t, nowMS)
+	if replies := again(commands); strings.Contains(replies, "\n-") {
+		t.Error(replies)
+	}
+	const look = "XRANGE s - +\nXRANGE out - +\nXPENDING s g\nXLEN u\nXADD s IDMP p i * n 2\nXADD s IDMPAUTO p * n 3\nXDELAYED s"
+	if got, want := again(look), old(look); got != want || strings.Contains(got, "\n-") {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+
+	// A stream that has newer entries gets the old ones all the same.
+	_, used := serverAt(t, nowMS)
+	if replies := used("XADD s * n new\n" + commands + "XLEN s"); strings.Count(replies, "-NEWID") != 3 || !strings.HasSuffix(replies, ":4\n+OK\n") {
+		t.Error(replies)
+	}
+}
