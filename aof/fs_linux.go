@@ -127,3 +127,9 @@ func (f osFile) SyncUnwatched() error {
 		}
 	}
 }
+
+// CopiesOnWrite implements copier. It leaves out ZFS, where no space can be allocated in advance.
+func (*osFS) CopiesOnWrite(dir string) bool {
+	var disk unix.Statfs_t
+	return unix.Statfs(dir, &disk) == nil && uint32(disk.Type) == unix.BTRFS_SUPER_MAGIC
+}

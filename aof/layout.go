@@ -90,7 +90,7 @@ func ours(name string) bool {
 		return false
 	}
 	_, _, snapshot := ParseSnapshotName(base)
-	return snapshot || base == baseName || strings.HasPrefix(base, "spare-")
+	return snapshot || base == baseName || strings.HasPrefix(base, "spare-") || numbered(name, "staged-") || Unfinished(name)
 }
 
 // Stray returns nil if an entry may be in a directory where a server begins with no data. Folders, and files that belong to the running of

@@ -97,6 +97,7 @@ type Log struct {
 	chain    uint32     // crc of the last chained frame
 	marked   uint64     // highest index that a frame or mark on disk tells to be synced
 	spare    spare
+	reserve  reserve
 	snapshot *SnapshotWriter // the one being written, or nil
 	snapBase SnapshotInfo    // newest complete one; zero: none
 	markBuf  [HeaderSize]byte
@@ -164,7 +165,11 @@ func (l *Log) AppendFrame(frame []byte) (index uint64, err error) {
 
 // write puts a frame at the tail of the last segment. The error is journal.ErrNoSpace if it can be tried again, else final. Called with mu held.
 func (l *Log) write(s *segment, frame []byte) error {
-	if err := l.put(s, frame); err != nil {
+	err := l.put(s, frame)
+	if err != nil && l.spendReserve(err) {
+		err = l.put(s, frame)
+	}
+	if err != nil {
 		err = fmt.Errorf("write %s at offset %d: %w", s.name, s.tail, err)
 		if passes(err) {
 			return fmt.Errorf("%w: %w", journal.ErrNoSpace, err)

@@ -45,6 +45,9 @@ func open(o Options, p *replay, shared bool) (*Log, Report, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if c, ok := l.fs.(copier); ok && !shared {
+		l.reserve.wanted = c.CopiesOnWrite(o.Dir)
+	}
 	l.prepareSpare()
 	return l, report, nil
 }

@@ -47,7 +47,7 @@ func (l *Log) pay() error {
 	}
 	l.owed = owed{}
 	l.written.Store(l.taken.Load())
-	l.trouble.Store(l.failed != nil || l.spare.err != nil)
+	l.noteTrouble()
 	l.opts.Logger.Info("the log has room again, and everything that was appended")
 	return nil
 }

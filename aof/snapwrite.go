@@ -48,6 +48,9 @@ func CreateSealed(fs FS, path string, createdMS int64) (*SnapshotFile, error) {
 		if e.Name == name {
 			return nil, fmt.Errorf("%s exists already, and is not replaced", path)
 		}
+		if e.Name == name+tempSuffix {
+			return nil, fmt.Errorf("%s%s is an unfinished file of another run: delete it, unless that run goes on", path, tempSuffix)
+		}
 	}
 	return createSnapshot(fs, dir, SnapshotInfo{Name: name, CreatedMS: createdMS}, name+tempSuffix)
 }

@@ -104,6 +104,10 @@ func (l *Log) prepareSpare() {
 	if l.closed || l.spare.state == sparePreparing || l.spare.state == spareReady {
 		return
 	}
+	if l.keepReserve(); l.reserve.spent != nil { // a spare would take the room that was freed
+		l.spare.state, l.spare.err = spareFailed, syscall.ENOSPC
+		return
+	}
 	l.spare.state = sparePreparing
 	l.spare.serial++
 	job := spareJob{
@@ -153,7 +157,7 @@ func (j *spareJob) run() {
 	if err == nil {
 		l.spare.state, l.spare.err = spareReady, nil
 		l.spare.file, l.spare.name, l.spare.seed, l.spare.size, l.spare.cold = file, j.name, seed, j.size, cold
-		l.trouble.Store(l.failed != nil || len(l.owed.frames) > 0)
+		l.noteTrouble()
 		return
 	}
 	j.drop(file)
@@ -234,6 +238,12 @@ func (l *Log) Ready() error {
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
 		return err
+	}
+	if l.reserve.spent != nil && !l.opts.Now().Before(l.reserve.retryAt) {
+		l.keepReserve()
+	}
+	if l.reserve.spent != nil {
+		return l.reserve.spent
 	}
 	if l.spare.state == spareFailed && !l.opts.Now().Before(l.spare.retryAt) {
 		l.prepareSpare()

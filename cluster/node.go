@@ -349,6 +349,9 @@ func (n *Node) openGroups() (err error) {
 	if err != nil {
 		return err
 	}
+	if err := store.RemoveLeftovers(o.FS, o.Dir); err != nil {
+		return err
+	}
 	if cut := report.Cut; cut != nil {
 		n.logger.Warn("the log ended in the middle of a write, which was cut off: nobody was told that it was done", "file", cut.File)
 	}

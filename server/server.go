@@ -98,6 +98,7 @@ func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger
 	if o.Loops == 0 {
 		o.Loops = loopCount(runtime.GOMAXPROCS(0))
 	}
+	st.RemoveLeftovers()
 	s.forget = context.AfterFunc(ctx, s.Stop)
 	var err error
 	if st.ClusterEnabled() {

@@ -51,7 +51,7 @@ func OpenSnapshots(fs aof.FS, dir string, fatal func(error)) (*Snapshots, error)
 				old = append(old, s.newest)
 			}
 			s.newest = e.Name
-		case strings.HasSuffix(e.Name, tempSuffix) && strings.Contains(e.Name, snapshotSuffix):
+		case strings.HasSuffix(e.Name, tempSuffix) && strings.Contains(e.Name, snapshotSuffix), e.Name == voteName+tempSuffix:
 			old = append(old, e.Name)
 		case strings.HasSuffix(e.Name, snapshotSuffix):
 			return nil, fmt.Errorf("%w: %s in %s", aof.ErrForeign, e.Name, dir)
