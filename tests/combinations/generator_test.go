@@ -77,7 +77,7 @@ func newGenerator(seed uint64) *generator {
 	if g.setup.shards > 0 && g.chance(0.4) {
 		g.setup.level = 1 + max(g.IntN(machine.NewestLevel-1), g.IntN(machine.NewestLevel-1))
 	}
-	g.keys, g.density = pick(g, keySets...), pick(g, 0.15, 0.3, 0.5)
+	g.keys, g.density = pick(g, keySets...), pick(g, 0.15, 0.3, 0.5, 0.8)
 	consumers := g.chance(0.8)
 	for _, spec := range table.Specs() {
 		if spec.Parse != nil && (consumers || !strings.Contains(spec.Args, "group")) {
