@@ -131,6 +131,7 @@ func (ex *Executor) runAcross(c *call) Outcome {
 			s.W.Array(0)
 			break
 		}
+		own := c.shard
 		c.shard = shards[0]
 		p := c.shard.Machine.InPieces(op)
 		if !ex.whole(c) {
@@ -139,6 +140,7 @@ func (ex *Executor) runAcross(c *call) Outcome {
 		w := newPieces(c, p, shards[1:])
 		for ex.piece(w) { // carry out all pieces at once
 		}
+		c.shard = own // the rest of the transaction or script runs there
 		p.Answer(&s.W)
 	case machine.RandomKey:
 		ex.randomKey(op, s, shards)
