@@ -89,7 +89,7 @@ func TestCombinations(t *testing.T) {
 	seed, steps, accepted := *firstSeed, 0, coverage{}
 	for end := time.Now().Add(*duration); seed < *firstSeed+count || time.Now().Before(end); seed++ {
 		hangs := fmt.Sprintf("seed %d does not end", seed)
-		watchdog := time.AfterFunc(5*time.Minute, func() {
+		watchdog := time.AfterFunc(2*time.Minute, func() {
 			debug.SetTraceback("all")
 			panic(hangs)
 		})

@@ -59,6 +59,8 @@ type generator struct {
 	kinds     []string           // of steps, each as often as its weight
 	odds      map[string]float64 // of optional arguments
 	density   float64            // share of the optional arguments that are in use
+	strays    float64            // share of the commands that are drawn from the whole table
+	extremes  float64            // share of the ids and numbers that are at the end of their range
 	favorites map[string]int     // among values and alternatives
 
 	tokens  int64  // messages so far
@@ -78,6 +80,7 @@ func newGenerator(seed uint64) *generator {
 		g.setup.level = 1 + max(g.IntN(machine.NewestLevel-1), g.IntN(machine.NewestLevel-1))
 	}
 	g.keys, g.density = pick(g, keySets...), pick(g, 0.15, 0.3, 0.5, 0.8)
+	g.strays, g.extremes = pick(g, 0, 0, 0.05, 0.3), pick(g, 0, 0, 0, 0.05)
 	consumers := g.chance(0.8)
 	for _, spec := range table.Specs() {
 		if spec.Parse != nil && (consumers || !strings.Contains(spec.Args, "group")) {
@@ -156,6 +159,9 @@ func (g *generator) command() []string {
 	spec := pick(g, g.commands...)
 	for len(g.subjects(spec)) == 0 && g.chance(0.9) {
 		spec = pick(g, g.commands...)
+	}
+	if other := pick(g, table.Specs()...); other.Parse != nil && g.chance(g.strays) {
+		spec = other
 	}
 	for {
 		d := g.newDraft(spec)

@@ -22,8 +22,9 @@ var table = admin.NewTable()
 type node struct {
 	setup
 	clock
-	stores []*store
-	meta   metaGroup
+	stores   []*store
+	meta     metaGroup
+	readings int // of the clock in this round
 
 	ex       *executor.Executor
 	sessions *session.Node
@@ -67,7 +68,7 @@ func (n *node) start() {
 	m := n.newMachine()
 	n.sessions = session.NewNode(m, config)
 	options := executor.Options{
-		Node: n.sessions, Table: table, Replicated: n.shards > 0, Clock: n.now, SharedHeap: true,
+		Node: n.sessions, Table: table, Replicated: n.shards > 0, Clock: n.readClock, SharedHeap: true,
 		Logger: slog.New(slog.DiscardHandler),
 	}
 	if n.shards == 0 {
@@ -127,6 +128,7 @@ func (n *node) publish() {
 func (n *node) round(work func()) {
 	n.ex.Lock()
 	defer n.ex.Unlock()
+	n.readings = 0
 	n.ex.BeginBatch()
 	work()
 	n.ex.EndRound(new(int))
@@ -134,6 +136,15 @@ func (n *node) round(work func()) {
 	for _, s := range n.stores {
 		s.replicate(n.level)
 	}
+}
+
+// readClock returns the time. A tick goes on with due work until its time is up, so endless work
+// would never return while this clock stands still.
+func (n *node) readClock() time.Time {
+	if n.readings++; n.readings > 20_000 {
+		fail("the server never rests", "a round does not end")
+	}
+	return n.now()
 }
 
 // tick lets the server do all work that is due, and returns how long it wants to sleep then.

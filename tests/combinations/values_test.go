@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/stream"
 )
 
 // keySets are so small that streams become each other's DLQ and target. With several shards, a and
@@ -92,6 +93,9 @@ func (d *draft) value(a argument) string {
 	if values == nil {
 		values = vocabulary[a.name]
 	}
+	if values == nil && d.spec.Group == "stream" && g.chance(g.extremes) {
+		return pick(g, "-1", "1000000000000000", "9223372036854775807")
+	}
 	if values == nil {
 		values = []string{"1", "1", "2", "2", "3", "5", "0"}
 	}
@@ -151,8 +155,15 @@ func (d *draft) id() string {
 
 // newID returns an id that a producer may choose: from a counter, or from a clock of its own.
 func (d *draft) newID() string {
+	if d.chance(d.extremes) {
+		const most = "18446744073709551615"
+		return pick(d.generator, most+"-"+most, most+"-18446744073709551614", "9223372036854775807-0", "1-"+most)
+	}
 	next, nowMS := int64(1), d.run.node.nowMS
 	if q := d.run.view[place{d.run.db, d.key}]; q != nil {
+		if favor(d.generator, "counter", "ms", "ms", "ms", "seq") == "seq" {
+			return stream.ID{MS: q.last.MS, Seq: q.last.Seq + 1}.String()
+		}
 		next += int64(q.last.MS % (2 * firstMS))
 	}
 	ms := max(next, favor(d.generator, "producer", 0, 0, 0, nowMS-300, nowMS+300))
