@@ -177,7 +177,7 @@ func retentionDue(o *machine.Object, nowMS int64) int64 {
 	switch {
 	case !marks.Review.IsZero(), oldest != stream.MaxID && full(o):
 		return nowMS
-	case r.MaxAgeMS > 0 && s.Len() > 0 && s.LastID().MS >= firstTimeMS && oldest != stream.MaxID:
+	case r.MaxAgeMS > 0 && s.Len() > 0 && s.LastID().MS >= firstTimeMS && oldest.MS < uint64(machine.Never-r.MaxAgeMS):
 		next = int64(oldest.MS) + r.MaxAgeMS
 	}
 	if o.Rejected > 0 {
