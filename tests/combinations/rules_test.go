@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/stream"
 )
 
 // This file has the commands and rules by which the manual lets a message go. A rule is named by
@@ -16,6 +17,8 @@ var groupCounters = []string{"dead-letters", "expired", "filtered"}
 func (a *account) removers(b *book, it *item) []string {
 	rules := a.superseders(b, it)
 	switch _, added := it.body.letter(); {
+	case b.lacksID(it):
+		rules = append(rules, "lost", "trimmed")
 	case !a.overLimit(b, it):
 	case added != "" && len(b.was.groups)+len(b.groups)+a.reconfigs == 0 && !a.uncorrected():
 		rules = append(rules, "lost") // a dead letter that no group has finished
@@ -37,7 +40,7 @@ func (a *account) finishers(b *book, g *groupBook, it *item) (rules []string) {
 	if it.now == nil {
 		rules = a.superseders(b, it)
 		spares := a.always(b.was.config, b.is.config, "TRIMMODE", "ACKED")
-		if a.inForce(b, "GROUPIDLE") || a.overLimit(b, it) && !spares && !a.onlyMoves() {
+		if a.inForce(b, "GROUPIDLE") || b.lacksID(it) || a.overLimit(b, it) && !spares && !a.onlyMoves() {
 			rules = append(rules, "lost")
 		}
 	}
@@ -103,6 +106,11 @@ func (a *account) overLimit(b *book, it *item) bool {
 		full := c.has("MAXBYTES") || c.has("MAXLEN") && b.longest() > c.counter("MAXLEN")
 		return full && c.option("OVERFLOW") == "TRIM" || it.older(c.option("MAXAGE"), nowMS)
 	})
+}
+
+// lacksID reports whether the stream may have had no id left for a delayed message.
+func (b *book) lacksID(it *item) bool {
+	return (it.delayed || it.add != nil) && b.is.last == stream.MaxID
 }
 
 // longest returns an upper bound for the length of the stream during the step.
