@@ -15,6 +15,7 @@ type trace struct {
 	on    bool
 	whole bool   // sum covers all ops since the last Check
 	sum   uint64 // digest of the ops since the last Check
+	first uint64 // sum as release 0.1.0 computes it, whose results lack Lapsed
 	count int64  // number of Checks whose digests were compared and matched
 }
 
@@ -34,10 +35,10 @@ func (m *Machine) Trace() { m.trace.on = true }
 func (m *Machine) Checks() int64 { return m.trace.count }
 
 // CheckOp makes op a Check. A replica that applies it finds out whether its state still equals the
-// state of m.
+// state of m. At feature level 1 (op.Known), the op has no digest if the releases disagree on it.
 func (m *Machine) CheckOp(op *Op) {
 	op.Kind, op.N = Check, [4]int64{}
-	if m.trace.on && m.trace.whole {
+	if m.trace.on && m.trace.whole && (op.Known != 1 || m.trace.sum == m.trace.first) {
 		op.Flags, op.N[0] = CheckTraced, int64(m.trace.sum)
 	}
 }
@@ -46,28 +47,31 @@ func (m *Machine) CheckOp(op *Op) {
 // the last Check cannot compare. It only starts its digest at this Check.
 func (m *Machine) applyCheck(op *Op, w *resp.Writer) Result {
 	t := &m.trace
-	if op.Flags&CheckTraced != 0 && t.whole && t.sum != uint64(op.N[0]) {
+	if op.Flags&CheckTraced != 0 && t.whole && t.sum != uint64(op.N[0]) && t.first != uint64(op.N[0]) {
 		return Refuse(w, resp.Error("ERR "+ErrDiverged.Error()))
 	}
 	if op.Flags&CheckTraced != 0 && t.whole {
 		t.count++
 	}
-	t.whole, t.sum = t.on, 0
+	t.whole, t.sum, t.first = t.on, 0, 0
 	w.OK()
 	return Changed | Quiet
 }
 
 // note adds a number to the digest.
-func (t *trace) note(v uint64) {
-	t.sum = (t.sum ^ v) * 0x9E3779B97F4A7C15
-	t.sum ^= t.sum >> 32
+func (t *trace) note(v uint64) { t.sum, t.first = traced(t.sum, v), traced(t.first, v) }
+
+func traced(sum, v uint64) uint64 {
+	sum = (sum ^ v) * 0x9E3779B97F4A7C15
+	return sum ^ sum>>32
 }
 
 // account adds op and its result to the digest. It also adds those properties of the op's key that
 // are cheap to read after the op.
 func (m *Machine) account(op *Op, res Result) {
 	t := &m.trace
-	t.note(uint64(op.Kind) | uint64(res)<<8)
+	t.sum = traced(t.sum, uint64(op.Kind)|uint64(res)<<8)
+	t.first = traced(t.first, uint64(op.Kind)|uint64(res&^Lapsed)<<8)
 	t.note(uint64(op.AtMS))
 	key := op.Key
 	if len(key) == 0 && len(op.Args) > 0 {

@@ -99,3 +99,29 @@ func TestCheckInPart(t *testing.T) {
 		t.Errorf("an op that was left out: %v", err)
 	}
 }
+
+// TestCheckWithTheFirstRelease: release 0.1.0 has another digest than later ones for a key that is
+// overwritten with a deadline in the past.
+func TestCheckWithTheFirstRelease(t *testing.T) {
+	lapsed := func() *Machine {
+		m := New(1)
+		m.Trace()
+		m.Apply(&Op{Kind: Check}, nil)
+		for deadlineMS := range int64(2) {
+			m.Apply(&Op{Kind: Set, AtMS: 5, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{deadlineMS}}, nil)
+		}
+		return m
+	}
+	const of010, of020 = 7921990830280368446, -4586187814677497029
+	for sum, passes := range map[int64]bool{of010: true, of020: true, 1: false} {
+		if res := lapsed().Apply(&Op{Kind: Check, Flags: CheckTraced, N: [4]int64{sum}}, nil); (res&Refused == 0) != passes {
+			t.Errorf("digest %d: result %b", sum, res)
+		}
+	}
+	for level, want := range map[int]int64{1: 0, 2: of020} {
+		op := Op{Known: level}
+		if lapsed().CheckOp(&op); op.N[0] != want || (op.Flags == 0) != (want == 0) {
+			t.Errorf("level %d: digest %d, flags %b", level, op.N[0], op.Flags)
+		}
+	}
+}
