@@ -1,6 +1,7 @@
 package executor_test
 
 import (
+	"net"
 	"strings"
 	"testing"
 
@@ -189,4 +190,19 @@ func TestLevelThatDoesNotRise(t *testing.T) {
 		a< -TRYAGAIN The cluster has just begun or been upgraded, and its feature level is about to rise
 		b: EVAL "return redis.call('INCR', 'n')" 0
 		b< :1`)
+}
+
+func TestFollowingNeedsNoMoreThanLevel3(t *testing.T) {
+	source, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = source.Close() })
+	for level, refused := range map[int]bool{2: true, 3: false} {
+		r, _ := newLeaderAt(t, level, level)
+		r.locked(func() { _, err = r.node.Host.Follow(strings.Replace(source.Addr().String(), ":", " ", 1)) })
+		if (err != nil) != refused {
+			t.Errorf("level %d: %v", level, err)
+		}
+	}
 }

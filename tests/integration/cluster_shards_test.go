@@ -99,10 +99,14 @@ type appender struct {
 	prefix  string
 	acked   map[string][]string // values by stream
 	refused map[string][]string // likewise; what became of others nobody knows
+	pace    <-chan time.Time    // each entry waits for a tick; nil: none does
 }
 
 func (a *appender) run(ctx context.Context, streams int, done *atomic.Int64) {
 	for i := 0; ctx.Err() == nil; i++ {
+		if a.pace != nil {
+			<-a.pace
+		}
 		key, value := fmt.Sprintf("%s:%d", a.prefix, i%streams), fmt.Sprint(i)
 		_, err := a.c.XAdd(context.Background(), &redis.XAddArgs{Stream: key, Values: []string{"v", value}}).Result()
 		switch {

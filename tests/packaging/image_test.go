@@ -76,7 +76,7 @@ func release(t *testing.T) *image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := exec.Command("git", "show", firstRelease+":Dockerfile").Output()
+	text, err := exec.Command("git", "show", firstRelease.Commit+":Dockerfile").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,12 +14,10 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-const (
-	// firstRelease is the commit of 0.1.0.
-	firstRelease = "cc0ad0a"
-	// patience is how long a test waits for anything before it fails.
-	patience = time.Minute
-)
+var firstRelease = suite.Releases[0]
+
+// patience is how long a test waits for anything before it fails.
+const patience = time.Minute
 
 func TestMain(m *testing.M) {
 	// With the recorded profile, packaging/dist would compile for minutes longer.
@@ -52,12 +50,7 @@ var (
 		if err != nil {
 			return "", err
 		}
-		source := filepath.Join(dir, "source")
-		step := fmt.Sprintf("mkdir %s && git -C $(git rev-parse --show-toplevel) archive %s | tar -x -C %s", source, firstRelease, source)
-		if out, err := exec.Command("bash", "-o", "pipefail", "-c", step).CombinedOutput(); err != nil {
-			return "", fmt.Errorf("%s: %w\n%s", step, err, out)
-		}
-		return build(source, "streamd-"+firstRelease)
+		return firstRelease.Build(dir)
 	})
 )
 
@@ -89,8 +82,8 @@ func needs(t *testing.T, programs ...string) {
 			missing(t, name+" is not installed")
 		}
 	}
-	if err := exec.Command("git", "cat-file", "-e", firstRelease+"^{commit}").Run(); err != nil {
-		t.Skipf("the repository's history does not reach back to %s, whose program this test builds", firstRelease)
+	if err := firstRelease.Missing(); err != nil {
+		missing(t, err.Error())
 	}
 }
 
