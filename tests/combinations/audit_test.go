@@ -14,6 +14,9 @@ func (a *account) audit(now view) {
 		if b.is = now[at]; b.is == nil {
 			b.is = &queue{}
 		}
+		if b.void {
+			b.was = &queue{} // its counters may have begun anew
+		}
 		b.match()
 		for _, it := range b.items {
 			if it.delayed && (it.now == nil || !it.now.delayed) {
