@@ -27,7 +27,7 @@ type account struct {
 	writes    int    // commands that may have changed something
 	reconfigs int    // commands that may have changed the options in force
 	redrives  []call // XREDRIVEs that have moved something
-	rekeyed   bool   // a key was moved, replaced or deleted
+	rekeyed   bool   // a key was moved, replaced or deleted, or its counters were set
 }
 
 // book is the account of one stream. It follows the stream to other keys.
@@ -189,6 +189,15 @@ func (a *account) noteEntries(name string, b *book, c call) {
 		for _, it := range b.items {
 			if it.id == parseID(c.args[2]) && (it.delayed || it.add != nil) && !c.reply.IsNull() {
 				it.id = parseID(text(c.reply))
+			}
+		}
+	case "xsetid": // as in Redis, a group skips an id that it has passed before
+		a.rekeyed = true
+		for _, it := range b.items {
+			for _, g := range b.groups {
+				if a.writes > 1 && !it.delayed && parseID(c.args[2]).Less(it.id) {
+					g.skipTo(it.id.String())
+				}
 			}
 		}
 	case "xredrive":

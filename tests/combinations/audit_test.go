@@ -17,6 +17,9 @@ func (a *account) audit(now view) {
 		if b.void {
 			b.was = &queue{} // its counters may have begun anew
 		}
+		if b.was.config.Elems == nil && a.reconfigs > 0 && a.writes > 1 {
+			a.reconfigs++ // no view has the options with which the stream began
+		}
 		b.match()
 		for _, it := range b.items {
 			if it.delayed && (it.now == nil || !it.now.delayed) {
