@@ -28,8 +28,8 @@ const (
 	mostMessages = 100 // a run with more ends early, because each step reads them all
 )
 
-// explore draws the run of a seed, and plays it with and without reads between its steps. heard gets
-// each step that was drawn, with its reply.
+// explore draws the run of a seed, and plays it with and without reads between its steps. heard
+// gets each step that was drawn, with its reply.
 func explore(seed uint64, heard func(step, resp.Value)) *failure {
 	g := newGenerator(seed)
 	f := &failure{setup: g.setup}

@@ -45,7 +45,7 @@ func TestPlantedFaults(t *testing.T) {
 	}
 }
 
-// TestSeedsRepeat checks that a seed gives the same steps each time, and that transcripts keep them.
+// TestSeedsRepeat checks that a seed always gives the same steps, and that transcripts keep them.
 func TestSeedsRepeat(t *testing.T) {
 	for seed := range uint64(2) {
 		var drawn, read []step

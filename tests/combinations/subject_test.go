@@ -50,7 +50,8 @@ func (g *generator) subjects(spec *command.Spec) (list []subject) {
 	return list
 }
 
-// appendSubject appends s with the messages that suit the command, unless it needs some and has none.
+// appendSubject appends s with the messages that suit the command, unless it needs some and has
+// none.
 func appendSubject(list []subject, spec *command.Spec, q *queue, s subject) []subject {
 	for _, m := range q.messages {
 		if d := m.owed[s.group]; suits(spec, m, d.state) {
