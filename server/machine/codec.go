@@ -159,8 +159,8 @@ func (op *Op) Level() int {
 	r := &opRules[op.Kind]
 	level := int(r.version(op, op.present()&uint64(r.fields|hasFlags)))
 	op.Flags = flags
-	if needs := opKinds[op.Kind].Needs; needs != nil {
-		level = max(level, needs(op))
+	if r.needs != nil {
+		level = max(level, r.needs(op))
 	}
 	return level
 }

@@ -189,6 +189,7 @@ type opRule struct {
 	second uint64
 	third  uint64 // the same mask for the versions up to 3
 	fits   func(*Op) bool
+	needs  func(*Op) int
 	level  func(*Op) int                            // nil: 1 or 2
 	apply  func(*Machine, *Op, *resp.Writer) Result // nil: there is no such kind
 }
@@ -201,7 +202,7 @@ func (k *OpSpec) rule(number Kind) opRule {
 	fields2, flags2 := allowed(&k.Fields2, k.Flags2)
 	fields3, flags3 := allowed(&k.Fields3, k.Flags3)
 	fields4, flags4 := allowed(&k.Fields4, k.Flags4)
-	r := opRule{fits: k.Fits, level: k.Level, apply: k.Apply}
+	r := opRule{fits: k.Fits, level: k.Level, needs: k.Needs, apply: k.Apply}
 	r.fields, r.flags = fields|fields2|fields3|fields4, flags|flags2|flags3|flags4
 	if number <= lastOfFirst {
 		r.first = uint64(flags)<<16 | uint64(fields) | anyOp
