@@ -15,13 +15,6 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// Left is a key that was left out.
-type Left struct {
-	DB     int
-	Key    []byte
-	Reason string
-}
-
 // Copier sends the keys of a snapshot to another server or cluster, and replaces keys that exist
 // there. It is an origin.Sink that stops after the snapshot by returning ErrLoaded.
 type Copier struct {
@@ -53,7 +46,7 @@ func (c *Copier) connect() {
 	for _, n := range c.to.nodes {
 		c.pipes[n] = &pipe{node: n, refused: func(r request, reason resp.Error) {
 			c.keys.Add(-1)
-			c.left(Left{r.from, r.key, string(reason)})
+			c.left(Left{r.from, r.key, string(reason), machine.Unusable(string(reason))})
 		}}
 	}
 }
@@ -156,11 +149,11 @@ func (c *Copier) Take(item *origin.Item) error {
 		return fmt.Errorf("the source has keys in database %d, and a cluster with several shards has only database 0: choose one with --db %d:0", db, db)
 	}
 	if p.Skipped != "" {
-		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped})
+		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped, rdb.OfModule(p.Skipped)})
 		return nil
 	}
 	if len(p.Payload) > longestWord {
-		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload))})
+		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload)), false})
 		return nil
 	}
 	if p.Joins || p.More {
@@ -248,7 +241,7 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 	if refusal == "" {
 		return nil
 	}
-	c.left(Left{p.DB, bytes.Clone(p.Key), refusal})
+	c.left(Left{p.DB, bytes.Clone(p.Key), refusal, machine.Unusable(refusal)})
 	if _, err = to.ask([]byte("DEL"), c.part); err == nil {
 		c.part = nil
 	}

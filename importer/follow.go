@@ -34,6 +34,9 @@ type Following struct {
 	shards []string // in a cluster: the shards whose leaders reported this status
 }
 
+// Skips returns the items that the follower has left out.
+func (f *Following) Skips() Skips { return Skips{Count: f.Left} }
+
 // FollowingIn parses the fields of INFO replication. clustered means that they come from a node of
 // a streamd cluster, where the fields about the source have the prefix import_.
 func FollowingIn(info map[string]string, clustered bool) Following {

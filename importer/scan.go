@@ -99,7 +99,7 @@ func (s *Scanner) copy(db, other int, keys [][]byte) (changed int64, err error) 
 		}
 		delete(s.refused, name)
 		if images[i].refused != nil {
-			s.copier.left(Left{db, key, images[i].refused.Error()})
+			s.copier.left(Left{db, key, images[i].refused.Error(), false})
 			continue
 		}
 		if images[i].payload == nil || difference(images[i], copies[i], s.exact()) == "" {

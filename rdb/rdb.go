@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc64"
+	"strings"
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/pages"
@@ -79,6 +80,9 @@ func otherType(kind byte, version uint16) string {
 	}
 	return ""
 }
+
+// OfModule reports whether Part.Skipped, or a TypeError, names the value of a module.
+func OfModule(name string) bool { return strings.Contains(name, "module") }
 
 // Type is that of a value, whichever form a release wrote it in.
 type Type uint8

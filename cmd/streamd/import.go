@@ -22,6 +22,7 @@ type importFlags struct {
 	target               string
 	databases            string
 	choice               importer.Selection
+	tolerance            importer.Tolerance
 	check, old           string
 	follow, verify, scan bool
 	psync                string
@@ -59,6 +60,9 @@ there.
 
 --verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
 
+A step that leaves something out names it and fails, unless --accept-skipped is given. Values of modules and damaged keys are named in the last
+line, and make a copy or a switch fail only with --strict.
+
 Exit codes: 0 done, nothing differs, or nothing stands in the way; 1 failed; 2 the command line is wrong; 4 of --verify and --check: something
 differs, or has to be answered before a move.`,
 		Example: `  streamd import --check 10.0.0.2
@@ -80,6 +84,8 @@ differs, or has to be answered before a move.`,
 	flags.BoolVar(&f.verify, "verify", false, "compare every key with its copy")
 	flags.BoolVar(&f.scan, "scan", false, "read with SCAN and DUMP")
 	flags.StringVar(&f.psync, "psync-command", "", "`NAME` that the source has for PSYNC")
+	flags.BoolVar(&f.tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
+	flags.BoolVar(&f.tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -129,6 +135,8 @@ func (f *importFlags) complete(args []string) error {
 		return errors.New("--check and --switch name the server themselves: leave out SOURCE")
 	case f.check == "" && f.old == "" && len(args) == 0:
 		return errors.New("SOURCE is missing: `streamd import SOURCE`, or `streamd import --check HOST`")
+	case f.tolerance.Accept && f.tolerance.Strict:
+		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
 	case f.verify && (f.follow || f.scan):
 		return errors.New("--verify copies nothing: leave out --follow and --scan")
 	case f.follow && !f.scan && (f.choice.Match != "" || f.databases != ""):

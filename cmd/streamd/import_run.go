@@ -24,7 +24,7 @@ type importRun struct {
 	line           *liveLine
 
 	mu   sync.Mutex // guards left, out and line; the progress display also uses out and line
-	left int
+	left importer.Skips
 }
 
 func (x *importRun) run(ctx context.Context) error {
@@ -90,7 +90,7 @@ func (x *importRun) say(format string, args ...any) {
 // leave reports a key that is left out.
 func (x *importRun) leave(l importer.Left) {
 	x.mu.Lock()
-	x.left++
+	x.left.Add(l)
 	x.mu.Unlock()
 	if l.Key == nil {
 		x.say("left out: %s", l.Reason)
@@ -186,8 +186,8 @@ func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) 
 	if err != nil {
 		return err
 	}
-	x.say("copied %s keys in %s, left out %d", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
-	return nil
+	x.say("copied %s keys in %s, %s", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
+	return x.tolerance.Judge(x.left)
 }
 
 // copyFiles copies the keys from the data files of a Redis.
@@ -219,8 +219,8 @@ func (x *importRun) copyFiles(ctx context.Context, to *importer.Place) error {
 	if !errors.Is(err, importer.ErrLoaded) {
 		return err
 	}
-	x.say("copied %s keys in %s, left out %d", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
-	return nil
+	x.say("copied %s keys in %s, %s", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
+	return x.tolerance.Judge(x.left)
 }
 
 // link returns a link to a primary of the source.
@@ -236,62 +236,4 @@ const freeBytes = 1 << 30
 func spoolRoom(bytes int64) bool {
 	free, _, ok := aof.DiskSpace(os.TempDir())
 	return !ok || free-bytes >= freeBytes
-}
-
-// compare lists the keys that differ.
-func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error {
-	total, err := from.Keys(x.choice)
-	if err != nil {
-		return err
-	}
-	v := importer.NewVerifier(from, to, x.choice)
-	stop := x.watchKeys("compared", total, v.Compared)
-	different, err := v.Run(ctx)
-	stop()
-	if err != nil {
-		return err
-	}
-	for _, d := range different {
-		x.say("%s in database %d: %s", resp.Quote(d.Key), d.DB, d.Reason)
-	}
-	if len(different) > 0 {
-		return unreadyError{fmt.Errorf("%d of %d keys differ", len(different), v.Compared())}
-	}
-	x.say("%s keys compared, none differs", thousands(float64(v.Compared())))
-	return nil
-}
-
-// scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
-// reached. With --follow it runs until the user interrupts it.
-func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error {
-	s, err := importer.NewScanner(from, to, x.choice, x.leave)
-	if err != nil {
-		return err
-	}
-	const mostPasses = 5 // a busy source always has changes
-	for pass := 1; x.follow || pass <= mostPasses; pass++ {
-		total, err := from.Keys(x.choice)
-		if err != nil {
-			return err
-		}
-		stop := x.watchKeys("looked at", total, s.Looked)
-		changed, kept, err := s.Pass(ctx)
-		stop()
-		if ctx.Err() != nil {
-			x.say("interrupted: the same command copies what is missing")
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		x.say("pass %d: %d keys copied or deleted", pass, changed)
-		if kept > 0 && pass == 1 {
-			x.say("%d keys are only on the target, and stay there", kept)
-		}
-		if changed == 0 && !x.follow {
-			return nil
-		}
-	}
-	x.say("the source keeps changing: stop the writers, and run the same command again")
-	return nil
 }

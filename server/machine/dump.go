@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
@@ -31,6 +32,13 @@ func notRestored(key []byte, err error) resp.Error {
 		return errEnvelope
 	}
 	return errBadData + resp.Error(fmt.Sprintf(": the payload for '%s' is malformed", shownKey(key)))
+}
+
+// Unusable reports whether an error reply of RESTORE says that the value is damaged or belongs to a
+// module.
+func Unusable(reply string) bool {
+	return reply == string(errEnvelope) || strings.HasPrefix(reply, string(errBadData)) &&
+		(strings.HasSuffix(reply, "' is malformed") || strings.HasSuffix(reply, " module's type, which cannot be restored here"))
 }
 
 // shownKey cuts a long key: MIGRATE takes no error above 1 KiB.
