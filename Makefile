@@ -18,7 +18,7 @@ test: ## everything, with the race detector, as CI does: half an hour
 
 # SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
 SOURCES ?= .
-suites: build ## run the tests that other projects have for a Redis, on port 6379
+suites: build ## run the tests that other projects have for a Redis, on port 6379, and the scenes that are too long for CI
 	tests/others/run bin/streamd "$(SOURCES)" $(SUITES)
 
 check: ## what a change must pass before it is sent

@@ -13,16 +13,19 @@ import (
 // STREAMD_, because a server that a test starts would take it for one of its settings.
 const Full = "TESTS=all"
 
+// scenes is the value of TESTS with which `make suites` runs. It includes all that Full does.
+const scenes = "suites"
+
 // All reports whether tests may take long. -short overrides TESTS=all.
 func All() bool {
 	name, all, _ := strings.Cut(Full, "=")
 	switch value := os.Getenv(name); value {
 	case "":
 		return false
-	case all:
+	case all, scenes:
 		return !testing.Short()
 	default:
-		panic(name + "=" + value + ": there is only " + Full)
+		panic(name + "=" + value + ": there are only " + Full + " and " + name + "=" + scenes)
 	}
 }
 
@@ -32,6 +35,18 @@ func Long(t testing.TB, why string) {
 	t.Helper()
 	if !All() {
 		t.Skipf("%s: %s go test runs it", why, Full)
+	}
+}
+
+// Scene skips a test that takes too long for CI, unless TESTS=suites is set. `make suites` finds
+// such tests by their names, which begin with TestScene.
+func Scene(t testing.TB) {
+	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestScene") {
+		t.Fatal("make suites runs this test only if its name begins with TestScene")
+	}
+	if !All() || os.Getenv("TESTS") != scenes {
+		t.Skip("too long for CI: make suites SUITES=scenes runs it")
 	}
 }
 
