@@ -12,6 +12,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/internal/library"
 )
 
 // The meta group replicates who is in the cluster and who has which shard, the policies (metapolicies.go) and the users (metausers.go). Its state is small and never changed: each operation makes
@@ -64,13 +65,15 @@ type metaState struct {
 	Policies metaPolicies `json:"policies,omitzero"`
 	Users    metaUsers    `json:"users,omitzero"`
 	Secret   secret       `json:"secret,omitempty"`
+	// Libraries are the libraries of functions, where there are several shards.
+	Libraries library.Set `json:"libraries,omitzero"`
 }
 
 const (
 	maxMembers   = 256      // at a time
 	maxMetaNodes = 16 << 10 // with those that were removed
 	maxReplicas  = 15
-	maxMetaOp    = 8 << 20 // init may bring all policies
+	maxMetaOp    = 8 << 20 // init may bring all policies and libraries
 	maxMetaState = 16 << 20
 	maxHostBytes = 256
 )
@@ -90,6 +93,8 @@ const (
 	metaSetUsers  metaKind = "setusers"  // Users, with the revision that they were made from
 	metaSetSecret metaKind = "setsecret" // Secret
 
+	metaLibraries metaKind = "libraries" // Change
+
 	// metaRaise raises the feature level by one. It has no fields, so that programs which do not know it name it when they refuse it.
 	metaRaise metaKind = "raise"
 )
@@ -106,6 +111,9 @@ type metaOp struct {
 	Policies metaPolicies `json:"policies,omitzero"`
 	Users    metaUsers    `json:"users,omitzero"`
 	Secret   secret       `json:"-"` // in the place of Cluster, see hideSecret
+	// Libraries are for metaInit, like Policies.
+	Libraries library.Set     `json:"libraries,omitzero"`
+	Change    *library.Change `json:"change,omitempty"`
 }
 
 // encode makes a line: several operations may be in one log entry.
@@ -239,6 +247,8 @@ func (s *metaState) apply(o *metaOp) (*metaState, error) {
 		changed, err = next.setUsers(o.Users.Users)
 	case metaSetSecret:
 		changed, err = next.setSecret(o.Secret)
+	case metaLibraries:
+		changed, err = next.changeLibraries(o.Change)
 	case metaRaise:
 		next.Level++
 		changed = true
@@ -267,6 +277,9 @@ func (s *metaState) init(o *metaOp) error {
 	s.Level, s.Cluster, s.Replicas, s.Shards, s.Policies = firstLevel, o.Cluster, o.Replicas, o.Shards, o.Policies
 	if !s.Policies.IsZero() {
 		s.Level = policiesLevel
+	}
+	if s.Libraries = o.Libraries; !s.Libraries.IsZero() {
+		s.Level = library.Level
 	}
 	_, err := s.join(o.Node)
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/journal"
 	"github.com/streamd/streamd/policy"
 )
@@ -73,6 +74,8 @@ type NodeOptions struct {
 	FreshEvery func() time.Duration
 	// Policies returns those that this node's replica of a shard has in force and that are committed there. It must not wait; nil: there are none.
 	Policies func(shard int) policy.List
+	// Libraries is like Policies, for the libraries of functions.
+	Libraries func(shard int) library.Set
 	// Told is called with what another node told all (Node.Tell), on any goroutine; what one node told comes in order. May be nil.
 	Told func(b []byte)
 	// Users is told, before the data of the shards is read, which users the cluster had when this node ran last; it must not wait, and may be nil.
@@ -114,6 +117,9 @@ func (o *NodeOptions) fill() error {
 	}
 	if o.Users == nil {
 		o.Users = func(facts.Users) {}
+	}
+	if o.Libraries == nil {
+		o.Libraries = func(int) library.Set { return library.Set{} }
 	}
 	if o.Policies == nil {
 		o.Policies = func(int) policy.List { return policy.List{} }

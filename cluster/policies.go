@@ -117,10 +117,15 @@ func (n *Node) changePolicies(ctx context.Context, o *metaOp, former *metaPolicy
 // enforced waits until the policies of a revision, or later ones, are in force in all shards. Its
 // error names the shards where they are not.
 func (n *Node) enforced(ctx context.Context, revision uint64) error {
+	return n.inAllShards(ctx, func(g *groupState) bool { return g.Policies >= revision })
+}
+
+// inAllShards waits until each shard has a change. has reports whether a replica has committed it.
+func (n *Node) inAllShards(ctx context.Context, has func(*groupState) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, enforceWithin)
 	defer cancel()
 	for {
-		late := n.withoutPolicies(revision)
+		late := n.lateShards(has)
 		if len(late) == 0 {
 			return nil
 		}
@@ -145,29 +150,28 @@ func (n *Node) enforced(ctx context.Context, revision uint64) error {
 	}
 }
 
-// withoutPolicies returns the shards that may still lack the given revision of the policies: no
-// node has reported that revision or a later one for them. Once a shard has committed a revision,
-// all its later leaders have that revision. So it does not matter which node made a report, or
-// when.
-func (n *Node) withoutPolicies(revision uint64) (late []Placement) {
+// lateShards returns the shards that may still lack a change: no node has reported it for them.
+// Once a shard has committed a change, all its later leaders have it. So it does not matter which
+// node made a report, or when.
+func (n *Node) lateShards(has func(*groupState) bool) (late []Placement) {
 	for _, p := range n.host.committed.Load().Shards {
-		if n.groupState(p.Group).Policies < revision && n.watch.policies(p.Group) < revision {
+		if own := n.groupState(p.Group); !has(&own) && !n.watch.anyReplica(p.Group, has) {
 			late = append(late, p)
 		}
 	}
 	return late
 }
 
-// policies returns the newest revision of the policies that other nodes have reported for a shard.
-func (w *watch) policies(group uint16) (revision uint64) {
+// anyReplica reports whether has is true for what some other node has reported of a group.
+func (w *watch) anyReplica(group uint16, has func(*groupState) bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range w.peers {
-		if g := p.status.of(group); g != nil {
-			revision = max(revision, g.Policies)
+		if g := p.status.of(group); g != nil && has(g) {
+			return true
 		}
 	}
-	return revision
+	return false
 }
 
 // restoredPolicies returns the policies of a new cluster that is made from a backup. The shards in

@@ -189,6 +189,7 @@ func (n *Node) govern(state *metaState, servers []server) (acted bool, err error
 		o := &metaOp{
 			Kind: metaInit, Cluster: n.identity.ClusterID, Replicas: n.options.Replicas, Node: n.record().readableAt(firstLevel),
 			Shards: firstPlacement(n.identity.Shards, n.identity.NodeID), Policies: n.restoredPolicies(),
+			Libraries: n.restoredLibraries(),
 		}
 		return true, n.host.propose(ctx, func(s *metaState) (*metaOp, error) {
 			if s.Revision > 0 {

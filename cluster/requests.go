@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/journal"
 )
 
@@ -27,6 +28,8 @@ type petition struct {
 	Former *metaPolicy `json:"former,omitempty"`
 	// Users are for doSetUsers: the new ones, with the revision of those that they were made from.
 	Users metaUsers `json:"users,omitzero"`
+	// Change is for doLibraries.
+	Change *library.Change `json:"change,omitempty"`
 }
 
 type doing string
@@ -44,6 +47,8 @@ const (
 	doSetUsers     doing = "setusers"
 	doLook         doing = "look"   // nothing: the answer has the newest revision
 	doUpdate       doing = "update" // the node's addresses are these
+
+	doLibraries doing = "libraries" // needs library.Level
 )
 
 // decision is the answer.
@@ -55,6 +60,8 @@ type decision struct {
 	Policies uint64 `json:"policies,omitempty"` // the revision of the policies in that state
 	Found    bool   `json:"found,omitempty"`    // there was the policy that was to be deleted
 	Stale    bool   `json:"stale,omitempty"`    // others have changed the users since, and nothing was done
+
+	Libraries uint64 `json:"libraries,omitempty"` // the revision of the libraries in that state
 }
 
 const (
@@ -150,6 +157,8 @@ func (n *Node) decide(ctx context.Context, r petition) decision {
 		found, err = n.changePolicies(ctx, &metaOp{Kind: metaSetPolicy, Policy: r.Policy}, r.Former)
 	case doDeletePolicy:
 		found, err = n.changePolicies(ctx, &metaOp{Kind: metaDeletePolicy, Policy: r.Policy}, r.Former)
+	case doLibraries:
+		err = n.proposeLibraries(ctx, r.Change)
 	case doSetUsers:
 		stale, err = n.changeUsers(ctx, r.Users)
 	default:
@@ -158,7 +167,7 @@ func (n *Node) decide(ctx context.Context, r petition) decision {
 	switch {
 	case err == nil:
 		s := n.host.committed.Load()
-		return decision{Revision: s.Revision, Policies: s.Policies.Revision, Found: found, Stale: stale}
+		return decision{Revision: s.Revision, Policies: s.Policies.Revision, Libraries: s.Libraries.Revision, Found: found, Stale: stale}
 	case errors.Is(err, errRefused):
 		return decision{Refused: strings.TrimPrefix(err.Error(), errRefused.Error()+": ")}
 	}

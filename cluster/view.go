@@ -8,6 +8,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 )
 
@@ -23,6 +24,8 @@ type View struct {
 	Level   int       // the cluster's feature level, 0 before it has begun
 	// Policies are those of all shards, where there are several. They change with Epoch.
 	Policies policy.List
+	// Libraries are like Policies, for the libraries of functions.
+	Libraries library.Set
 	// Users are those of the cluster, if it has any of its own. They change with Epoch. Current tells that this node has learned since its start
 	// what was decided while it did not run; until then, Users are those that it knew.
 	Users   facts.Users
@@ -80,7 +83,7 @@ func (n *Node) look() *View {
 	state := n.host.committed.Load()
 	v := &View{
 		Cluster: n.identity.ClusterID, Self: n.identity.NodeID, Epoch: state.Revision, Level: state.Level,
-		Policies: state.Policies.List, Users: state.Users.Users, Current: current,
+		Policies: state.Policies.List, Libraries: state.Libraries, Users: state.Users.Users, Current: current,
 	}
 	if !v.Current && v.Users.Revision < n.former.Revision {
 		v.Users = n.former

@@ -36,6 +36,8 @@ type groupState struct {
 	LogBytes int64    `json:"logBytes"`
 	Servers  []server `json:"servers,omitempty"`  // of the leader
 	Policies uint64   `json:"policies,omitempty"` // revision of those that are in force, 0 if they are the shard's own
+
+	Libraries uint64 `json:"libraries,omitempty"` // revision of the libraries of functions, like Policies
 }
 
 func (s *nodeStatus) of(group uint16) *groupState {
@@ -260,6 +262,7 @@ func (n *Node) groupState(group uint16) groupState {
 	state := groupState{Group: group, Leads: s.Leads, Term: s.Term, Commit: s.Commit, Applied: s.Applied, Last: s.Last, LogBytes: s.LogBytes}
 	if group != metaGroup {
 		state.Policies = n.options.Policies(int(group) - shardGroup).Revision
+		state.Libraries = n.options.Libraries(int(group) - shardGroup).Revision
 	}
 	if servers := n.reconcilers[group].servers.Load(); servers != nil && s.Leads {
 		state.Servers = *servers

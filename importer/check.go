@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -146,15 +147,16 @@ func (c *checker) ask(what string, words ...string) (v resp.Value, ok bool, err 
 }
 
 func (c *checker) functions() error {
-	v, ok, err := c.ask("functions", "FUNCTION", "LIST")
+	v, ok, err := c.ask("functions", "FUNCTION", "LIST", "WITHCODE")
 	if !ok || len(v.Elems) == 0 {
 		return err
 	}
-	var names []string
 	for _, library := range v.Elems {
-		names = append(names, pairs(library)["library_name"])
+		about := pairs(library)
+		if _, err := script.ReadLibrary([]byte(about["library_code"])); err != nil {
+			c.add("functions", about["library_name"], "streamd cannot load this library: "+err.Error(), true)
+		}
 	}
-	c.add("functions", some(names), "streamd has no functions: send their code as scripts, with EVAL", true)
 	return nil
 }
 

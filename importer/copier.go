@@ -26,6 +26,8 @@ type Copier struct {
 	part   []byte
 	partDB int // the database of part
 	keys   atomic.Int64
+
+	libraries libraries // of all snapshots so far
 }
 
 // ErrLoaded is the error that a Copier returns to stop replication after the snapshot.
@@ -35,7 +37,7 @@ var _ origin.Sink = (*Copier)(nil)
 
 // NewCopier returns a Copier of the chosen keys. left is called for each key that is left out.
 func NewCopier(to *Place, choice Selection, left func(Left)) *Copier {
-	c := &Copier{to: to, choice: choice, left: left}
+	c := &Copier{to: to, choice: choice, left: left, libraries: libraries{}}
 	c.connect()
 	return c
 }
@@ -66,11 +68,11 @@ func (c *Copier) Begin(full bool) error {
 func (c *Copier) Stored() origin.Position { return origin.Position{} }
 
 // Loaded implements origin.Sink. It returns ErrLoaded when the target has answered for all keys.
-func (c *Copier) Loaded(_ origin.Position, functions int) error {
-	if functions > 0 {
-		c.left(Left{Reason: fmt.Sprintf("%d libraries of functions", functions)})
-	}
+func (c *Copier) Loaded(_ origin.Position, libraries [][]byte) error {
 	if err := c.drain(); err != nil {
+		return err
+	}
+	if err := c.copyLibraries(libraries); err != nil {
 		return err
 	}
 	return ErrLoaded

@@ -20,9 +20,9 @@ var _ origin.Sink = fileCheck{}
 var errCommands = errors.New("these files have commands, which only a starting server can load: " +
 	"start an empty streamd with their directory as its dir, and with appendonly yes")
 
-func (fileCheck) Begin(bool) error                  { return nil }
-func (fileCheck) Loaded(origin.Position, int) error { return nil }
-func (fileCheck) Stored() origin.Position           { return origin.Position{} }
+func (fileCheck) Begin(bool) error                       { return nil }
+func (fileCheck) Loaded(origin.Position, [][]byte) error { return nil }
+func (fileCheck) Stored() origin.Position                { return origin.Position{} }
 
 func (fileCheck) Take(item *origin.Item) error {
 	if item.Command != nil {

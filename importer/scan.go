@@ -50,6 +50,13 @@ func (s *Scanner) Looked() int64 { return s.looked.Load() }
 // not come from the source.
 func (s *Scanner) Pass(ctx context.Context) (changed, kept int64, err error) {
 	s.looked.Store(0)
+	changed, left, err := CopyLibraries(s.from, s.to, false)
+	if err != nil {
+		return changed, 0, err
+	}
+	for _, l := range left {
+		s.copier.left(l)
+	}
 	err = s.walk(ctx, s.from, s.choice.target, s.inBatches(func(db, other int, keys [][]byte) error {
 		n, err := s.copy(db, other, keys)
 		changed += n

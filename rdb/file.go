@@ -21,7 +21,7 @@ type File struct {
 	version   uint16
 	db        int
 	notes     map[string]string
-	functions int
+	libraries [][]byte
 	templates map[uint64][]byte // field names that hashes share, encoded as a count and the names
 	key       []byte
 	part      Part
@@ -90,8 +90,9 @@ func newFile(r io.Reader, size, largest, portion int) (*File, error) {
 // are known when Next has returned io.EOF.
 func (f *File) Notes() map[string]string { return f.notes }
 
-// Functions returns how many libraries of functions were left out.
-func (f *File) Functions() int { return f.functions }
+// Libraries returns the code of each library of functions. All are known when Next has returned
+// io.EOF.
+func (f *File) Libraries() [][]byte { return f.libraries }
 
 // Rest returns a reader of what follows the file. Call it only after Next has returned io.EOF.
 func (f *File) Rest() io.Reader {

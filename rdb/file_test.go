@@ -186,8 +186,8 @@ func TestFiles(t *testing.T) {
 		if !slices.Equal(lines, want) {
 			t.Errorf("%s:\n%s\nwant\n%s", name, strings.Join(lines, "\n"), strings.Join(want, "\n"))
 		}
-		if notes := f.Notes(); notes["redis-ver"]+notes["valkey-ver"] == "" || f.Functions() != min(strings.Count(strings.Join(want, "\n"), "timed"), 1) {
-			t.Errorf("%s: notes %q, %d libraries", name, notes, f.Functions())
+		if notes := f.Notes(); notes["redis-ver"]+notes["valkey-ver"] == "" || len(f.Libraries()) != min(strings.Count(strings.Join(want, "\n"), "timed"), 1) {
+			t.Errorf("%s: notes %q, %d libraries", name, notes, len(f.Libraries()))
 		}
 	}
 }

@@ -61,8 +61,7 @@ func (f *File) mark(kind byte) bool {
 		f.part.Expected = int64(in.length())
 		in.length()
 	case markFunctions:
-		in.passText()
-		f.functions++
+		f.libraries = append(f.libraries, in.text(nil))
 	case markEnd:
 		f.end()
 		return true
@@ -90,13 +89,11 @@ func (f *File) rareMark(kind byte) {
 		in.length() // name and version of the module
 		in.passModule()
 	case kind == markEarlyFuncs:
-		in.passText()
-		in.passText()
+		name, engine := in.text(nil), in.text(nil)
 		if in.length() == 1 {
 			in.passText()
 		}
-		in.passText()
-		f.functions++
+		f.libraries = append(f.libraries, fmt.Appendf(nil, "#!%s name=%s\n%s", engine, name, in.text(nil)))
 	case redis && kind == markNoEviction:
 		f.part.Blessed = true
 	case redis && kind == markTemplate:

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/session"
@@ -115,6 +116,12 @@ func (a actions) ReplacePolicy(ctx context.Context, old, p *policy.Policy) (dele
 }
 
 func (a actions) Policies(ctx context.Context) (policy.List, error) { return a.node.Policies(ctx) }
+
+func (a actions) ChangeLibraries(ctx context.Context, c library.Change) error {
+	err := a.node.ChangeLibraries(ctx, c)
+	a.publish() // so that the next command finds the change
+	return inDoubt(err)
+}
 
 // inDoubt adds the error code INDOUBT if it is unknown whether a change was made.
 func inDoubt(err error) error {

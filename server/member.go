@@ -148,7 +148,7 @@ func (m *member) open(ctx context.Context) error {
 	o.Changed = m.kick
 	o.Told = m.told
 	o.Fresh = func(shard int, at time.Time) { m.session.SetFresh(shard, at.UnixMilli()) }
-	o.Policies = s.executor.Policies
+	o.Policies, o.Libraries = s.executor.Policies, s.executor.Libraries
 	o.FreshEvery = func() time.Duration {
 		if s.settings.MaxStaleness() > 0 {
 			return 0 // as often as it can be had

@@ -12,7 +12,7 @@ import (
 func topology(v *cluster.View) session.Topology {
 	t := session.Topology{
 		Healthy: len(v.Shards) > 0 && v.Current, Epoch: v.Epoch, Level: v.Level, Policies: v.Policies, Users: v.Users,
-		MessagesSent: v.MessagesSent, MessagesReceived: v.MessagesReceived, Messages: v.Messages,
+		MessagesSent: v.MessagesSent, MessagesReceived: v.MessagesReceived, Messages: v.Messages, Libraries: v.Libraries,
 	}
 	place := map[string]int{}
 	for i, n := range v.Nodes {

@@ -21,11 +21,21 @@ func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error
 	if err != nil {
 		return err
 	}
+	libraries, err := importer.CompareLibraries(from, to, x.choice == importer.Selection{})
+	if err != nil {
+		return err
+	}
+	for _, d := range libraries {
+		x.say("%s", d.Reason)
+	}
 	for _, d := range different {
 		x.say("%s in database %d: %s", resp.Quote(d.Key), d.DB, d.Reason)
 	}
 	if len(different) > 0 {
 		return unreadyError{fmt.Errorf("%d of %d keys differ", len(different), v.Compared())}
+	}
+	if len(libraries) > 0 {
+		return unreadyError{fmt.Errorf("the keys are equal, but %d libraries of functions differ", len(libraries))}
 	}
 	x.say("%s keys compared, none differs", thousands(float64(v.Compared())))
 	return nil

@@ -12,12 +12,12 @@ const redisCommands = " " +
 	"bf.loadchunk bf.madd bf.mexists bf.reserve bf.scandump bitconvert bitrangeintarray bitroarop cf.add cf.addnx " +
 	"cf.compact cf.count cf.debug cf.del cf.exists cf.info cf.insert cf.insertnx cf.loadchunk cf.mexists cf.reserve " +
 	"cf.scandump cluster|migration cluster|slot-stats cluster|syncslots cms.incrby cms.info cms.initbydim cms.initbyprob " +
-	"cms.merge cms.query fcall fcall_ro ft._aliasaddifnx ft._aliasdelifx ft._alterifnx ft._createifnx ft._dropifx " +
+	"cms.merge cms.query ft._aliasaddifnx ft._aliasdelifx ft._alterifnx ft._createifnx ft._dropifx " +
 	"ft._dropindexifx ft._list ft.add ft.aggregate ft.aliasadd ft.aliasdel ft.aliaslist ft.aliasupdate ft.alter ft.config " +
 	"ft.config|get ft.config|help ft.config|set ft.create ft.cursor ft.cursor|del ft.cursor|gc ft.cursor|read ft.del " +
 	"ft.dictadd ft.dictdel ft.dictdump ft.drop ft.dropindex ft.explain ft.explaincli ft.get ft.hybrid ft.info ft.mget " +
 	"ft.profile ft.safeadd ft.search ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.synadd ft.syndump ft.synupdate " +
-	"ft.tagvals function|delete function|dump function|kill function|load function|restore hotkeys hotkeys|get " +
+	"ft.tagvals hotkeys hotkeys|get " +
 	"hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop " +
 	"json.arrtrim json.clear json.debug json.debug|help json.debug|memory json.del json.forget json.get json.merge json.mget " +
 	"json.mset json.numincrby json.nummultby json.numpowby json.objkeys json.objlen json.resp json.set json.strappend " +

@@ -132,7 +132,7 @@ func memoryStats(c *command.Ctx) {
 	number("cluster.links", 0)
 	number("aof.buffer", c.Node.Host.LogStatus().BufferLength)
 	number("lua.caches", 0)
-	number("functions.caches", 0)
+	number("functions.caches", int64(c.Node.Libraries().SizeBytes()))
 	for db := range c.Node.Machines[0].Databases() {
 		if n, _, _ := keysOf(c.Node.Machines, db); n == 0 {
 			continue

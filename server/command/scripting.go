@@ -6,22 +6,10 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// scriptingRows are the commands on scripts, and those that tell that there are no functions and modules.
+// scriptingRows are the commands on scripts and functions, and MODULE.
 func scriptingRows() []Spec {
 	all := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
-	masters := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
-	rows := append(evalRows(),
-		ContainerRow("function", "7.0.0", "Answers as a server on which no functions are loaded."),
-		Spec{Name: "function|flush", Arity: -2, Flags: Write | NoScript, Cats: CatScripting, Since: "7.0.0", Tips: masters,
-			Args: "[ASYNC | SYNC]", Summary: "Answers OK: there are no functions.",
-			Local: functionFlush},
-		Spec{Name: "function|list", Arity: -2, Flags: NoScript, Cats: CatScripting, Since: "7.0.0",
-			Tips: []string{"nondeterministic_output_order"}, Args: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
-			Summary: "Answers an empty list: there are no functions.", Local: functionList},
-		Spec{Name: "function|stats", Arity: 2, Flags: NoScript | AllowBusy, Cats: CatScripting, Since: "7.0.0",
-			Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Summary: "Tells that no function is running.", Local: functionStats},
-		HelpRow("function", "scripting", "7.0.0", CatScripting),
+	rows := append(append(evalRows(), functionRows()...),
 		ContainerRow("script", "2.6.0", "Manages the scripts that EVALSHA can run."),
 		Spec{Name: "script|exists", Arity: -3, Flags: NoScript, Cats: CatScripting, Since: "2.6.0",
 			Tips: []string{"request_policy:all_shards", "response_policy:agg_logical_and"}, Args: "sha1 [sha1 ...]",
@@ -76,6 +64,12 @@ func evalRows() []Spec {
 			Summary: "Runs a Lua script that SCRIPT LOAD or EVAL has left here, by its SHA1.", Keys: counted(KeyRW | KeyAccess | KeyUpdate), WithText: "EVAL"},
 		{Name: "evalsha_ro", Flags: flags | ReadOnly, Since: "7.0.0", Args: "sha1" + grammar,
 			Summary: "Does what EVALSHA does, for scripts that cannot write.", Keys: counted(KeyRO | KeyAccess), WithText: "EVAL_RO"},
+		{Name: "fcall", Flags: flags | Write, Since: "7.0.0", Args: "function" + grammar, CallsFunction: true,
+			Summary: "Runs a function of a library; no other command comes in between.",
+			Keys:    noted(counted(KeyRW|KeyAccess|KeyUpdate), "The function decides what it does with them.")},
+		{Name: "fcall_ro", Flags: flags | ReadOnly, Since: "7.0.0", Args: "function" + grammar, CallsFunction: true,
+			Summary: "Runs a function that has the flag no-writes.",
+			Keys:    noted(counted(KeyRO|KeyAccess), "The function decides what it reads of them.")},
 	}
 	for i := range rows {
 		rows[i].Arity, rows[i].Cats, rows[i].Step = -3, CatScripting, StepEval
@@ -86,22 +80,18 @@ func evalRows() []Spec {
 
 const errNotBusy resp.Error = "NOTBUSY No scripts in execution right now."
 
-// flushes tells whether FLUSH of a container is written as it may be; wrong is the answer if it is not.
-func flushes(c *Ctx, wrong resp.Error) bool {
-	if len(c.Args) > 3 || len(c.Args) == 3 && !resp.Is(c.Args[2], "ASYNC") && !resp.Is(c.Args[2], "SYNC") {
-		c.W.Error(wrong)
-		return false
-	}
-	c.W.OK()
-	return true
+// flushes reports whether the FLUSH of a container has valid arguments.
+func flushes(args [][]byte) bool {
+	return len(args) == 2 || len(args) == 3 && (resp.Is(args[2], "ASYNC") || resp.Is(args[2], "SYNC"))
 }
 
-func functionFlush(c *Ctx) { flushes(c, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option") }
-
 func scriptFlush(c *Ctx) {
-	if flushes(c, "ERR SCRIPT FLUSH only support SYNC|ASYNC option") {
-		c.Node.Scripts.Flush()
+	if !flushes(c.Args) {
+		c.W.Error(resp.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))
+		return
 	}
+	c.Node.Scripts.Flush()
+	c.W.OK()
 }
 
 func scriptLoad(c *Ctx) {
@@ -111,34 +101,6 @@ func scriptLoad(c *Ctx) {
 		return
 	}
 	c.W.BulkString(s.SHA)
-}
-
-func functionList(c *Ctx) {
-	withCode, pattern := false, false
-	for words := ReadArgs(c.Args, 2); words.More(); {
-		switch {
-		case !withCode && words.Keyword("WITHCODE", 0):
-			withCode = true
-		case !pattern && words.Keyword("LIBRARYNAME", 0):
-			if pattern = words.More(); !pattern {
-				c.W.Error(resp.Error("ERR library name argument was not given"))
-				return
-			}
-			words.Next()
-		default:
-			c.W.Error(resp.Error("ERR Unknown argument " + string(Shown(words.Next()))))
-			return
-		}
-	}
-	c.W.Array(0)
-}
-
-func functionStats(c *Ctx) {
-	c.W.Map(2)
-	c.W.BulkString("running_script")
-	c.W.Null()
-	c.W.BulkString("engines")
-	c.W.Map(0)
 }
 
 func scriptExists(c *Ctx) {

@@ -184,6 +184,8 @@ type Spec struct {
 	Audit *Audit
 	// WithText, of a command that names a script by its SHA-1, is the command that brings the text.
 	WithText string
+	// CallsFunction is true for a command that names a function instead of a script.
+	CallsFunction bool
 	// Table is the table the row is in, set by it.
 	Table  *Table
 	Subs   []*Spec // of a container

@@ -62,7 +62,7 @@ func clusterRefuses(t *session.Topology, op *machine.Op, err error) error {
 	if !t.Whole() {
 		err = command.ClusterRefuses(op, err)
 	}
-	if err == nil && t.Behind() && op.Kind.Writes() {
+	if err == nil && t.Behind() && op.Kind.Writes() && !op.AddsNoLibrary() {
 		err = t.MayLog(op.Level())
 	}
 	return err

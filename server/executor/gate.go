@@ -131,6 +131,9 @@ func (ex *Executor) admit(c *call) error {
 	anywhere := across && spec.Cluster != nil // any node can pass the command on to the cluster
 	if ex.replicated && flags&(command.Write|command.ReadOnly) != 0 {
 		if across && s.Multi && spec.Flags&command.Write != 0 && spec.Step != command.StepEval {
+			if spec.Cats&command.CatScripting != 0 {
+				return errFunctionQueued
+			}
 			return errFlushQueued
 		}
 		if err := ex.mayShow(c, flags, across); err != nil && !anywhere {

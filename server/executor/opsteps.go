@@ -34,6 +34,10 @@ var opSteps = [256]opStep{
 	machine.Scan:        {noKey: true},
 	machine.RandomKey:   {noKey: true},
 	machine.DBSize:      {noKey: true},
+
+	machine.Function:     {before: roomForLibraries},
+	machine.FunctionList: {noKey: true},
+	machine.FunctionDump: {noKey: true},
 }
 
 // boundDelay sets the longest delay that the settings allow for XADD and XDELAY.

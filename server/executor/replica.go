@@ -155,10 +155,14 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	ex.logStrays(sh)
 }
 
-// takePolicies writes the cluster's policies to a shard that this node leads. Only clusters with
-// several shards have policies of their own.
+// takePolicies writes the cluster's policies and libraries to a shard that this node leads. Only
+// clusters with several shards keep them outside of the shards.
 func (ex *Executor) takePolicies(t *session.Topology, sh *shard.Shard) {
-	if t != nil && ex.several() && sh.Leads() && sh.ProposePolicies(t.Policies, ex.nowMS) {
+	if t == nil || !ex.several() || !sh.Leads() {
+		return
+	}
+	sh.ProposeLibraries(t.Libraries, ex.nowMS)
+	if sh.ProposePolicies(t.Policies, ex.nowMS) {
 		ex.stir() // let a tick serve waiters and make changes that are due now
 	}
 }

@@ -86,7 +86,7 @@ func (r *scripted) end(undo bool) {
 func (ex *Executor) eval(c *call) {
 	s, spec, args := c.s, c.spec, c.args
 	ex.feedMonitors(s, spec, args) // monitors see the EVAL before the commands of the script
-	keys, sc, err := ex.prepareScript(spec, args)
+	keys, sc, err := ex.prepareScript(c)
 	if err != nil {
 		s.W.Error(err)
 		ex.node.Stats.Error(s.W.LastError.Code())
@@ -117,20 +117,31 @@ func (ex *Executor) eval(c *call) {
 
 // prepareScript returns the script of a command and how many keys it names, or an error if it
 // cannot run.
-func (ex *Executor) prepareScript(spec *command.Spec, args [][]byte) (keys int, sc *script.Script, err error) {
+func (ex *Executor) prepareScript(c *call) (keys int, sc *script.Script, err error) {
+	if c.spec.CallsFunction {
+		return ex.prepareFunction(c)
+	}
+	if keys, err = countKeys(c.args, resp.ErrNotInteger); err != nil {
+		return 0, nil, err
+	}
+	if sc, err = ex.findScript(c.spec, c.args[1]); err == nil {
+		err = ex.mayRun(sc, c.spec)
+	}
+	return keys, sc, err
+}
+
+// countKeys returns how many keys EVAL or FCALL names. noNumber is the error if that is no number.
+func countKeys(args [][]byte, noNumber error) (int, error) {
 	n, ok := resp.ParseInt(args[2])
 	switch {
 	case !ok:
-		return 0, nil, resp.ErrNotInteger
+		return 0, noNumber
 	case n > int64(len(args)-3):
-		return 0, nil, errKeysMany
+		return 0, errKeysMany
 	case n < 0:
-		return 0, nil, errKeysFew
+		return 0, errKeysFew
 	}
-	if sc, err = ex.findScript(spec, args[1]); err == nil {
-		err = ex.mayRun(sc, spec)
-	}
-	return int(n), sc, err
+	return int(n), nil
 }
 
 // findScript returns the script that EVAL contains, or that EVALSHA names by its hash.
@@ -147,6 +158,9 @@ func (ex *Executor) findScript(spec *command.Spec, text []byte) (*script.Script,
 // writesNothing reports whether the script of a command declares that it does not write. It does
 // not compile the script.
 func (ex *Executor) writesNothing(spec *command.Spec, text []byte) bool {
+	if spec.CallsFunction {
+		return ex.functionWritesNothing(text)
+	}
 	if spec.WithText != "" {
 		return ex.node.Scripts.Declares(text, script.NoWrites)
 	}

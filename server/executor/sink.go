@@ -75,6 +75,8 @@ func (k *sink) Take(item *origin.Item) error {
 	var draft machine.Draft
 	if item.Part != nil {
 		draft = k.apply.Ahead(item.Part, k.restorer)
+	} else if err := k.passLibraries(item.Command); err != nil {
+		return err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -158,15 +160,15 @@ func (k *sink) Begin(full bool) error {
 }
 
 // Loaded implements origin.Sink.
-func (k *sink) Loaded(at origin.Position, functions int) error {
+func (k *sink) Loaded(at origin.Position, libraries [][]byte) error {
 	if err := k.drain(); err != nil {
+		return err
+	}
+	if err := k.loadLibraries(libraries); err != nil {
 		return err
 	}
 	return k.alone(false, func() {
 		ex, sh := k.ex, k.apply.Shard
-		if sh.At == 0 { // the other shards get the same snapshot
-			k.apply.Left.Functions(functions)
-		}
 		if k.files {
 			return // the same files may still contain commands
 		}

@@ -99,6 +99,8 @@ func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64
 		return op.Err
 	case !op.Kind.Writes():
 		return nil // PFCOUNT has only cached its result in the source
+	case op.Kind == machine.Function && a.ShardOf != nil:
+		return nil // the cluster has it already, see LibraryChange
 	case op.Kind == machine.XAdd && op.Flags&(machine.AddAutoID|machine.AddAutoSeq) != 0:
 		return nil // a duplicate of an idempotent XADD; every other XADD comes with its id
 	}

@@ -31,12 +31,9 @@ func (l *Left) command(db int, args [][]byte, reason error) {
 	l.note("a command of the source is left out", "db", db, "command", string(bytes.ToUpper(command.Shown(args[0]))), "key", key, "reason", reason)
 }
 
-// Functions records that n function libraries were left out.
-func (l *Left) Functions(n int) {
-	if n > 0 {
-		l.Count += int64(n) - 1
-		l.note("the source's libraries of functions are left out", "libraries", n)
-	}
+// Library records that a library of functions was left out.
+func (l *Left) Library(name string, reason error) {
+	l.note("a library of the source is left out", "library", name, "reason", reason)
 }
 
 func (l *Left) note(what string, about ...any) {

@@ -71,6 +71,7 @@ type header struct {
 	params    Params
 	policies  string // encoded, "" none
 	source    Source
+	libraries string // encoded, "" none
 }
 
 // Freeze starts an image of the present state, without a pause: it costs as much as there are databases. Call Step until it
@@ -90,7 +91,7 @@ func (m *Machine) Freeze() *Image {
 }
 
 func (m *Machine) header() header {
-	return header{databases: len(m.dbs), lastMS: m.lastMS, ops: m.ops, params: m.params, policies: m.encodePolicies(), source: m.source}
+	return header{databases: len(m.dbs), lastMS: m.lastMS, ops: m.ops, params: m.params, policies: m.encodePolicies(), source: m.source, libraries: m.encodeLibraries()}
 }
 
 // freeze returns o as it is now, as a key of database db.

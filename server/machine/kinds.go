@@ -128,6 +128,7 @@ var firstKinds = map[Kind]OpSpec{
 		Fields: OpFields{Key: "key"},
 	},
 	Bless:    blessRow,
+	Function: functionRow,
 	FlushDB:  {Name: "FLUSHDB", Apply: (*Machine).applyFlushDB},
 	FlushAll: {Name: "FLUSHALL", Apply: (*Machine).applyFlushAll},
 	SwapDB: {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
@@ -38,12 +39,13 @@ type Machine struct {
 	// Scratch is what package streams keeps for its room. It is no part of the state.
 	Scratch any
 
-	dbs      []*database
-	params   Params
-	policies policy.List
-	source   Source
-	lastMS   int64
-	ops      uint64
+	dbs       []*database
+	params    Params
+	policies  policy.List
+	libraries library.Set
+	source    Source
+	lastMS    int64
+	ops       uint64
 
 	seed    uint64        // of the hash; no part of the state
 	random  choice.Random // state of RANDOMKEY's generator; no part of the state
@@ -103,7 +105,7 @@ func (m *Machine) clear(databases int) {
 		m.dbs[i] = m.newDatabase()
 	}
 	m.params, m.policies, m.source = defaultParams(), policy.List{}, Source{}
-	m.lastMS, m.ops = 0, 0
+	m.libraries, m.lastMS, m.ops = library.Set{}, 0, 0
 }
 
 // reach makes the databases up to db, if they are not there: how many there are at least is a setting, which other nodes of a cluster, or this
@@ -133,6 +135,7 @@ func (m *Machine) Become(next *Machine) {
 	}
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
+	m.libraries = next.libraries
 	m.epoch = max(m.epoch, next.epoch)
 	m.trace, m.recent, m.recentStreams, m.last = next.trace, next.recent, next.recentStreams, nil
 }
@@ -193,6 +196,9 @@ var keyQueries = map[Kind]QuerySpec{
 	DBSize:      {Answer: (*Machine).queryDBSize},
 	ObjectInfo:  {Answer: (*Machine).queryObject},
 	MemoryUsage: {Answer: (*Machine).queryMemoryUsage},
+
+	FunctionList: {Answer: (*Machine).queryLibraries},
+	FunctionDump: {Answer: (*Machine).queryLibraries},
 }
 
 // Refuse answers err; the caller has changed nothing.

@@ -105,6 +105,7 @@ const (
 	PFAdd            Kind = 109
 	PFMerge          Kind = 110
 	XDelay           Kind = 111
+	Function         Kind = 112
 	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
@@ -241,6 +242,12 @@ const (
 	BitFieldGet                   // Key Args=words of BITFIELD, only GET
 	PFCount                       // Args=keys
 	LCS                           // Args=two keys N[0]=MINMATCHLEN; LCSLen, LCSIndexes, LCSLengths
+)
+
+// Kinds that only read the libraries of functions.
+const (
+	FunctionList Kind = 245 + iota // Args[0]=pattern N[0]=1 for WITHCODE
+	FunctionDump                   //
 )
 
 // Writes tells whether ops of this kind go to the log.

@@ -93,7 +93,9 @@ func (g *randomOps) optionOp(op *Op) {
 		{"EXPIRED", "DLQ"}, {"FILTER", `.field < "m"`}, {"FILTER", ".field > 5"}, {"FILTER", "default"},
 	}
 	const ofGroups = 14 // from there on
-	switch g.r.IntN(13) {
+	switch g.r.IntN(14) {
+	case 13:
+		g.libraryOp(op)
 	case 12:
 		op.Kind, op.IDs, op.N[0] = XDelay, []stream.ID{g.id()}, int64(g.r.IntN(20))
 	case 10:

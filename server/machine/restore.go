@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -31,6 +32,7 @@ func (m *Machine) RestoreWith(r io.Reader, run stream.Runner) error {
 	m.trace.whole = false
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
+	m.libraries = next.libraries
 	return nil
 }
 
@@ -128,7 +130,7 @@ func (in *snapshotReader) state(m *Machine, version byte) error {
 	if err := in.header(m, version); err != nil {
 		return err
 	}
-	sum := digest{params: m.params, policies: m.encodePolicies()}
+	sum := digest{params: m.params, policies: m.encodePolicies(), libraries: m.encodeLibraries()}
 	for in.err == nil {
 		in.hashed.reset()
 		kind := in.byte()
@@ -174,6 +176,12 @@ func (in *snapshotReader) header(m *Machine, version byte) error {
 	}
 	if version >= 4 {
 		m.source = in.source()
+	}
+	if version >= 5 {
+		var err error
+		if m.libraries, err = library.Read(in.bytes()); err != nil && in.err == nil {
+			return badSnapshot("%v", err)
+		}
 	}
 	want := in.hashed.sum64()
 	var sum [8]byte

@@ -12,20 +12,22 @@ import (
 
 // A snapshot (docs/format/state.md):
 //
-//	"STRMSNAP" | version | databases | last ms | ops | 4 parameters | [policies] | [limits] | [source] | XXH3-64 of all this, u64 LE
+//	"STRMSNAP" | version | databases | last ms | ops | 4 parameters | [policies] | [limits] | [source] | [libraries] | XXH3-64 of all this, u64 LE
 //	per key:  type u8 | db | key | deadline | value
 //	per mark of BLESS:  255 u8 | db | key
 //	end:      0 u8 | number of keys | digest 20 bytes
 //
 // Version 2 has the policies, behind the length of their encoding, version 3 also the limits of
 // packed values that are not the usual ones: their number, and names and values as texts, version 4
-// the source of the keys and the marks. Each is written only if there are some. Numbers are
-// varints. The value of a string is its form u8 and its bytes; that of a stream is the encoding of
+// the source of the keys and the marks, version 5 the libraries of functions. Each is written only
+// if there are some. Numbers are varints.
+//
+// The value of a string is its form u8 and its bytes; that of a stream is the encoding of
 // the stream, then that of its groups, that of any other type its encoding, each in chunks of at
 // most 64 KiB behind their length, a chunk of length 0 at the end.
 const (
 	snapshotMagic   = "STRMSNAP"
-	snapshotVersion = 4
+	snapshotVersion = 5
 	chunkBytes      = 64 << 10
 )
 
@@ -47,10 +49,12 @@ type Encoder struct {
 func NewEncoder(w io.Writer, img *Image) *Encoder {
 	e := &Encoder{w: bufio.NewWriterSize(w, chunkBytes), sum: digest{params: img.header.params, policies: img.header.policies}}
 	e.out = objectWriter{w: e.w, h: xxh3.New()}
-	e.blessed = img.blessed
+	e.blessed, e.sum.libraries = img.blessed, img.header.libraries
 	h := &img.header
 	version, limits := byte(1), h.params.Packed.names()
 	switch {
+	case h.libraries != "":
+		version = 5
 	case h.source != Source{} || len(img.blessed) > 0:
 		version = 4
 	case len(limits) > 0:
@@ -76,6 +80,9 @@ func NewEncoder(w io.Writer, img *Image) *Encoder {
 	}
 	if version >= 4 {
 		b = appendSource(b, &h.source)
+	}
+	if version >= 5 {
+		b = appendBytes(b, []byte(h.libraries))
 	}
 	_, e.err = e.w.Write(binary.LittleEndian.AppendUint64(b, xxh3.Hash(b)))
 	return e
@@ -218,8 +225,9 @@ func (c chunker) Write(p []byte) (int, error) {
 
 // digest sums up a state; the order of its keys makes no difference.
 type digest struct {
-	params   Params
-	policies string // encoded, "" none
+	params    Params
+	policies  string // encoded, "" none
+	libraries string // encoded, "" none
 	sums
 }
 
@@ -234,9 +242,9 @@ func (s *sums) join(more sums) {
 	s.hi += more.hi
 }
 
-// total returns zeros for a state without keys and policies, as DEBUG DIGEST does.
+// total returns zeros for a state without keys, policies and libraries, as DEBUG DIGEST does.
 func (d *digest) total() (sum [20]byte) {
-	if d.n == 0 && d.policies == "" {
+	if d.n == 0 && d.policies == "" && d.libraries == "" {
 		return sum
 	}
 	rest := binary.AppendUvarint(nil, d.n)
@@ -247,6 +255,7 @@ func (d *digest) total() (sum [20]byte) {
 	for _, text := range d.params.Packed.names() {
 		rest = appendBytes(rest, text)
 	}
+	rest = append(rest, d.libraries...)
 	binary.BigEndian.PutUint64(sum[0:], d.hi)
 	binary.BigEndian.PutUint64(sum[8:], d.lo)
 	binary.BigEndian.PutUint32(sum[16:], uint32(xxh3.Hash(rest)))
@@ -259,7 +268,7 @@ func (m *Machine) Digest() [20]byte { return DigestAll(m) }
 
 // DigestAll is the Digest of one machine with the keys of all, which have no key in common.
 func DigestAll(machines ...*Machine) [20]byte {
-	sum := digest{params: machines[0].params, policies: machines[0].encodePolicies()}
+	sum := digest{params: machines[0].params, policies: machines[0].encodePolicies(), libraries: machines[0].encodeLibraries()}
 	out := objectWriter{h: xxh3.New()}
 	for _, m := range machines {
 		m.rollOutAll()

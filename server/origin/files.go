@@ -70,7 +70,7 @@ func (f *Files) load(sink Sink, name string, first, last bool) error {
 			return nil
 		}
 	case first:
-		if err := sink.Loaded(Position{}, 0); err != nil {
+		if err := sink.Loaded(Position{}, nil); err != nil {
 			return err
 		}
 		l.in = &in
@@ -105,7 +105,7 @@ func loadSnapshot(sink Sink, name string, from io.Reader, last bool) (rest *inpu
 	if err := rest.more(1); err != nil && last { // no commands follow
 		at = positionOf(file.Notes())
 	}
-	return rest, sink.Loaded(at, file.Functions())
+	return rest, sink.Loaded(at, file.Libraries())
 }
 
 // positionOf returns the replication position recorded in a snapshot, or the zero value if there is

@@ -63,7 +63,7 @@ func (c *collector) Take(item *Item) error {
 	return nil
 }
 
-func (c *collector) Loaded(at Position, _ int) error {
+func (c *collector) Loaded(at Position, _ [][]byte) error {
 	defer c.changed.Broadcast()
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -53,7 +53,7 @@ func (c *conversation) snapshot(hasCopy bool) error {
 	if db, err := strconv.Atoi(file.Notes()["repl-stream-db"]); err == nil {
 		c.at.DB = max(db, 0)
 	}
-	return c.sink.Loaded(c.at, file.Functions())
+	return c.sink.Loaded(c.at, file.Libraries())
 }
 
 // unreadable converts an error of package rdb to the error that Follow returns.

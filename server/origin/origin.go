@@ -44,8 +44,8 @@ type Sink interface {
 	// Take takes an item. The item and all that it points to are valid until Take returns.
 	Take(*Item) error
 	// Loaded is called when the snapshot is complete. at is the position of the snapshot, and
-	// functions is the number of function libraries that were skipped. Commands follow.
-	Loaded(at Position, functions int) error
+	// libraries has the code of each of its libraries of functions. Commands follow.
+	Loaded(at Position, libraries [][]byte) error
 	// Stored returns the At of the last stored item, which is acknowledged to the source. It must
 	// not block: other goroutines call it at any time, several hundred times a second.
 	Stored() Position

@@ -37,12 +37,18 @@ func (v *environment) functions() map[string]lua.Go {
 	}
 }
 
+// valkeyVersion is the release of Valkey whose names scripts find here.
+const valkeyVersion = "9.0.0"
+
 // redisConstants are the other fields of that table.
 func redisConstants() map[string]lua.Value {
-	values := map[string]lua.Value{"REDIS_VERSION": lua.String(resp.RedisVersion)}
+	values := map[string]lua.Value{
+		"REDIS_VERSION": lua.String(resp.RedisVersion), "VALKEY_VERSION": lua.String(valkeyVersion),
+		"SERVER_NAME": lua.String("streamd"),
+	}
 	for name, n := range map[string]int{
-		"REDIS_VERSION_NUM": versionNumber(resp.RedisVersion),
-		"LOG_DEBUG":         LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
+		"REDIS_VERSION_NUM": versionNumber(resp.RedisVersion), "VALKEY_VERSION_NUM": versionNumber(valkeyVersion),
+		"LOG_DEBUG": LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
 		"REPL_NONE": 0, "REPL_AOF": 1, "REPL_SLAVE": 2, "REPL_REPLICA": 2, "REPL_ALL": 3,
 	} {
 		values[name] = lua.Number(n)

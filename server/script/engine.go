@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/script/lua"
 )
@@ -25,7 +26,7 @@ const (
 	errTooMany resp.Error = "ERR scripts of 64 MiB are loaded, which is the most: SCRIPT FLUSH removes them"
 )
 
-// Script is a script that was compiled. What it does never changes.
+// Script is a script that was compiled, or a function of a library, which has no SHA and no Text.
 type Script struct {
 	SHA   string // 40 hex digits: the SHA-1 of Text
 	Text  string
@@ -33,6 +34,9 @@ type Script struct {
 
 	main  *lua.Function
 	place *list.Element // among those that came with EVAL; nil: loaded
+
+	name    string           // in errors: SHA, or the name of the function
+	library *library.Library // of a function; nil for a script
 }
 
 // Engine keeps scripts and runs them. Owner: whoever holds the node's lock.
@@ -44,6 +48,9 @@ type Engine struct {
 	evicted int64
 	env     *environment // made for the first script
 	declare Flags        // that any of the scripts has declared since Flush
+
+	libraryEnv *environment                  // made for the first function
+	libraries  map[*library.Library][]Script // the functions of each library that was called
 }
 
 // New returns an Engine without scripts.
@@ -154,6 +161,6 @@ func (e *Engine) compile(text string) (*Script, error) {
 	if err != nil {
 		return nil, resp.Error("ERR Error compiling script (new function): " + err.Error()).Safe()
 	}
-	s.main = program.Function(e.env.globals)
+	s.main, s.name = program.Function(e.env.globals), s.SHA
 	return s, nil
 }

@@ -20,6 +20,9 @@ type environment struct {
 	run        *Run      // the one under way
 	keys, args lua.Table // KEYS and ARGV: the same tables for all scripts, filled for each
 
+	loadGlobals *lua.Table // the globals while the code of a library runs
+	registry    *registry  // what that code has registered; nil: it is not running
+
 	// What commands of scripts need again and again.
 	room      []byte // of the last one's arguments
 	arguments [][]byte
@@ -32,35 +35,45 @@ const mostValues = 1 << 17
 // longestBytes bounds each string. Only tests change it.
 var longestBytes = 512 << 20
 
+// newEnvironment returns an environment for the scripts of EVAL.
 func newEnvironment() *environment {
+	v := baseEnvironment(sourceName)
+	v.state.SetField(v.globals, "KEYS", v.keys.Value())
+	v.state.SetField(v.globals, "ARGV", v.args.Value())
+	v.state.Open()
+	return v
+}
+
+// baseEnvironment returns what scripts and functions have in common. Errors call the program main.
+func baseEnvironment(main string) *environment {
 	L := lua.New()
 	v := &environment{state: L, random: rand.New(rand.NewPCG(0, 0)), dog: newWatchdog()}
 	json, mathematics := L.NewTable(0, 0), mathFunctions()
 	newJSON(L, json, &v.json)
 	json.Locked = true
 	mathematics["random"], mathematics["randomseed"] = v.mathRandom, v.mathRandomSeed
-	texts := library(L, stringFunctions(), nil).Value()
-	v.globals = library(L, baseFunctions(), map[string]lua.Value{
-		"_VERSION": lua.String("Lua 5.1"), "next": lua.Next, "KEYS": v.keys.Value(), "ARGV": v.args.Value(),
+	texts := lockedTable(L, stringFunctions(), nil).Value()
+	v.globals = lockedTable(L, baseFunctions(), map[string]lua.Value{
+		"_VERSION": lua.String("Lua 5.1"), "next": lua.Next,
 		"string": texts, "cjson": json.Value(),
-		"table":    library(L, tableFunctions(), nil).Value(),
-		"math":     library(L, mathematics, map[string]lua.Value{"pi": lua.Number(math.Pi), "huge": lua.Number(math.Inf(1))}).Value(),
-		"os":       library(L, map[string]lua.Go{"clock": clock}, nil).Value(),
-		"cmsgpack": library(L, msgpackFunctions(), map[string]lua.Value{"_NAME": lua.String("cmsgpack"), "_VERSION": lua.String("lua-cmsgpack 0.4.0")}).Value(),
-		"struct":   library(L, structFunctions(), nil).Value(),
-		"bit":      library(L, bitFunctions(), nil).Value(),
-		"redis":    library(L, v.functions(), redisConstants()).Value(),
+		"table":    lockedTable(L, tableFunctions(), nil).Value(),
+		"math":     lockedTable(L, mathematics, map[string]lua.Value{"pi": lua.Number(math.Pi), "huge": lua.Number(math.Inf(1))}).Value(),
+		"os":       lockedTable(L, map[string]lua.Go{"clock": clock}, nil).Value(),
+		"cmsgpack": lockedTable(L, msgpackFunctions(), map[string]lua.Value{"_NAME": lua.String("cmsgpack"), "_VERSION": lua.String("lua-cmsgpack 0.4.0")}).Value(),
+		"struct":   lockedTable(L, structFunctions(), nil).Value(),
+		"bit":      lockedTable(L, bitFunctions(), nil).Value(),
+		"redis":    lockedTable(L, v.functions(), redisConstants()).Value(),
 	})
+	L.SetField(v.globals, "server", v.globals.Field("redis")) // Valkey's name
 	L.SetField(v.globals, "_G", v.globals.Value())
-	v.globals.Meta = library(L, map[string]lua.Go{"__index": missingGlobal}, nil)
-	L.Globals, L.Strings = v.globals, library(L, nil, map[string]lua.Value{"__index": texts})
-	L.Main, L.MaxString, L.Alert, L.Interrupt = sourceName, longestBytes, &v.dog.ask, v.dog.check
-	L.Open()
+	v.globals.Meta = lockedTable(L, map[string]lua.Go{"__index": missingGlobal}, nil)
+	L.Globals, L.Strings = v.globals, lockedTable(L, nil, map[string]lua.Value{"__index": texts})
+	L.Main, L.MaxString, L.Alert, L.Interrupt = main, longestBytes, &v.dog.ask, v.dog.check
 	return v
 }
 
-// library returns a locked table of functions and other values.
-func library(L *lua.State, functions map[string]lua.Go, values map[string]lua.Value) *lua.Table {
+// lockedTable returns a locked table of functions and other values.
+func lockedTable(L *lua.State, functions map[string]lua.Go, values map[string]lua.Value) *lua.Table {
 	t := L.NewTable(0, len(functions)+len(values))
 	setFunctions(L, t, functions)
 	for name, value := range values {

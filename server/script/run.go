@@ -46,12 +46,21 @@ type crash struct {
 // the script's own: then nothing that it did may stay.
 func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	v := e.env
+	if s.library != nil {
+		v = e.libraryEnv
+	}
 	L := v.state
 	v.run, v.json, r.stop, *r.Replies = r, jsonDefaults, nil, resp.Writer{Buf: v.replies}
-	L.Fill(&v.keys, r.Keys)
-	L.Fill(&v.args, r.Args)
+	keys, args := &v.keys, &v.args
+	var params []lua.Value
+	if s.library != nil { // a function may keep these tables
+		keys, args = L.NewTable(0, 0), L.NewTable(0, 0)
+		params = []lua.Value{keys.Value(), args.Value()}
+	}
+	L.Fill(keys, r.Keys)
+	L.Fill(args, r.Args)
 	v.dog.start(r.Limit)
-	err := v.carryOut(s)
+	err := v.carryOut(s.main, params)
 	if r.panic != nil {
 		panic(fmt.Sprintf("in a script: %v\n%s", r.panic.reason, r.panic.stack))
 	}
@@ -62,12 +71,17 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	reason := v.dog.stop()
 	if err != nil || reason != nil {
 		w.Rewind(from)
-		if w.Error(failure(s, err, reason)); reason != nil && r.stop == nil || reason == nil && !isCounted(err) {
+		if w.Error(v.failure(s, err, reason)); reason != nil && r.stop == nil || reason == nil && !isCounted(err) {
 			r.fail(w.LastError)
 		}
 	}
 	L.Reset()
-	v.run, v.keys, v.args, L.Globals, s.main.Env = nil, lua.Table{}, lua.Table{}, v.globals, v.globals
+	v.run, v.keys, v.args, L.Globals = nil, lua.Table{}, lua.Table{}, v.globals
+	if s.library == nil {
+		s.main.Env = v.globals
+	} else if reason != nil {
+		delete(e.libraries, s.library) // its variables may be half changed, or fill the memory
+	}
 	if v.replies = r.Replies.Buf; cap(v.replies) > keptRoom {
 		v.replies = nil
 	}
@@ -96,18 +110,32 @@ const keptRoom = 64 << 10
 var errBroken = errors.New("the interpreter failed")
 
 // carryOut leaves what the script returns on the stack.
-func (v *environment) carryOut(s *Script) *lua.Error {
+func (v *environment) carryOut(f *lua.Function, params []lua.Value) *lua.Error {
 	defer func() {
 		if reason := recover(); reason != nil {
 			v.dog.end(fmt.Errorf("%w: %v", errBroken, reason))
 			v.state.Reset()
 		}
 	}()
-	return v.state.Try(0, func() { v.state.Call(s.main.Value(), 0) })
+	return v.state.Try(0, func() {
+		for _, p := range params {
+			v.state.Push(p)
+		}
+		v.state.Call(f.Value(), len(params))
+	})
 }
 
 // failure is the reply to a script that has failed with err, or that the server has ended.
-func failure(s *Script, err *lua.Error, ended error) error {
+func (v *environment) failure(s *Script, err *lua.Error, ended error) error {
+	text := failureText(err, ended)
+	if err != nil && err.Line > 0 {
+		text += fmt.Sprintf(" script: %s, on @%s:%d.", s.name, v.state.Main, err.Line)
+	}
+	return resp.Error(text).Safe()
+}
+
+// failureText is that reply without the place of the failure.
+func failureText(err *lua.Error, ended error) string {
 	text := "ERR unknown error"
 	switch {
 	case errors.As(ended, new(resp.Error)):
@@ -119,10 +147,7 @@ func failure(s *Script, err *lua.Error, ended error) error {
 	case isError(err.Value):
 		text = strings.Clone(err.Value.AsTable().Field("err").String())
 	}
-	if err != nil && err.Line > 0 {
-		text += fmt.Sprintf(" script: %s, on @%s:%d.", s.SHA, sourceName, err.Line)
-	}
-	return resp.Error(text).Safe()
+	return text
 }
 
 // ask gives the server a command and returns its reply as a value.

@@ -2,8 +2,10 @@ package script
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -13,16 +15,13 @@ type Flags uint8
 const (
 	// Declared tells that there is such a line. Without it a script is as those before Redis 7: each of its commands is judged alone.
 	Declared Flags = 1 << iota
+	// NoWrites and the following flags have the order of library.FlagNames.
 	NoWrites
 	AllowOOM
 	AllowStale
 	NoCluster
 	AllowCrossSlot
 )
-
-var flagNames = map[string]Flags{
-	"no-writes": NoWrites, "allow-oom": AllowOOM, "allow-stale": AllowStale, "no-cluster": NoCluster, "allow-cross-slot-keys": AllowCrossSlot,
-}
 
 // FlagsOf returns what the first line of a text says, nothing if that is wrong.
 func FlagsOf(text []byte) Flags {
@@ -57,11 +56,11 @@ func (s *Script) readShebang() (code string, err error) {
 			return "", resp.Error("ERR Unknown lua shebang option: " + word).Safe()
 		}
 		for name := range strings.SplitSeq(list, ",") {
-			flag := flagNames[name]
-			if flag == 0 && list != "" {
+			if bit := slices.Index(library.FlagNames[:], name); bit >= 0 {
+				s.Flags |= NoWrites << bit
+			} else if list != "" {
 				return "", resp.Error("ERR Unexpected flag in script shebang: " + name).Safe()
 			}
-			s.Flags |= flag
 		}
 	}
 	return s.Text[end:], nil

@@ -50,6 +50,13 @@ type watchdog struct {
 	base   uint64        // bytes of the heap at the first look
 }
 
+// timeoutError ends a script that has computed for so long.
+type timeoutError time.Duration
+
+func (e timeoutError) Error() string {
+	return fmt.Sprintf("Script killed: it took more than %d milliseconds (busy-reply-threshold)", time.Duration(e).Milliseconds())
+}
+
 func newWatchdog() *watchdog {
 	d := &watchdog{most: maxGrowth, clock: time.Now, cpu: threadTime}
 	d.timer = time.AfterFunc(time.Hour, d.tick)
@@ -158,7 +165,7 @@ func (d *watchdog) measure() {
 		computed = min(computed, now-d.begun)
 	}
 	if computed >= d.limit {
-		d.endLocked(fmt.Errorf("Script killed: it took more than %d milliseconds (busy-reply-threshold)", d.limit.Milliseconds()))
+		d.endLocked(timeoutError(d.limit))
 		return
 	}
 	d.next = d.passed + d.limit - computed

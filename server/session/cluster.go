@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -27,6 +28,8 @@ type Topology struct {
 	Loading bool   // for its own data to be read
 	Epoch   uint64 // grows with every change of leaders or members
 	Level   int    // feature level of the cluster, see MayLog
+	// Libraries are the libraries of functions of a cluster with several shards.
+	Libraries library.Set
 	// Policies are those of the cluster; none where a single shard has them itself.
 	Policies policy.List
 	// Users are those of the cluster, once it has some of its own: until then each node has those of its configuration.
@@ -264,6 +267,9 @@ type ClusterActions interface {
 	// ReplacePolicy sets p, or deletes old if p is nil. It fails if their name belongs to a third
 	// policy by then. old is nil if the name was free.
 	ReplacePolicy(ctx context.Context, old, p *policy.Policy) (deleted bool, err error)
+	// ChangeLibraries changes the libraries of functions for all shards, where there are several.
+	// A change that is already in force succeeds.
+	ChangeLibraries(ctx context.Context, c library.Change) error
 	// ChangeUsers replaces the users of the cluster. change gets what they are and returns what they shall be; it is called again if somebody
 	// else changes them at the same time, so it must do nothing else. ChangeUsers returns when this node has the outcome; the others have it
 	// within a second.

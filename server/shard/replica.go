@@ -20,6 +20,7 @@ func (s *Shard) Replay(ops []byte) error {
 	}
 	s.changes++
 	s.notePolicies()
+	s.noteLibraries()
 	return err
 }
 
@@ -51,6 +52,7 @@ func (s *Shard) Become(next *machine.Machine, absent bool) {
 	s.absent = absent
 	s.Machine.Become(next)
 	s.notePolicies()
+	s.noteLibraries()
 	for db := range s.Machine.Databases() {
 		s.Machine.Observer.Flushed(db)
 	}

@@ -66,6 +66,7 @@ type Shard struct {
 	checkSeq  uint64 // frame of the last check it asked for; 0: its log entry is known,
 	checkedAt uint64 // and is this
 	policies  atomic.Pointer[loggedPolicies]
+	libraries atomic.Pointer[loggedLibraries]
 }
 
 // New returns a shard over a machine that is loaded already.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/journal"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/server/admin"
@@ -105,7 +106,7 @@ func (n *node) join() {
 
 // publish tells the executor of its cluster. The other member has a program of the cluster's level.
 func (n *node) publish() {
-	t := session.Topology{Healthy: true, Epoch: 1, Level: n.level, Policies: n.meta.policies}
+	t := session.Topology{Healthy: true, Epoch: 1, Level: n.level, Policies: n.meta.policies, Libraries: n.meta.libraries}
 	for i, level := range []int{machine.NewestLevel, n.level} {
 		name := itoa(int64(i))
 		member := session.ClusterNode{ID: session.ClusterID(name), Name: name}
@@ -160,10 +161,21 @@ func (n *node) written() (frames uint64) {
 	return frames
 }
 
-// metaGroup keeps the policies of a cluster with several shards.
+// metaGroup keeps the policies and libraries of a cluster with several shards.
 type metaGroup struct {
 	session.ClusterActions
-	policies policy.List
+	policies  policy.List
+	libraries library.Set
+}
+
+func (g *metaGroup) ChangeLibraries(_ context.Context, c library.Change) (err error) {
+	if g.libraries.Reflects(c) {
+		return nil
+	}
+	if g.libraries, err = g.libraries.Apply(c); err == nil {
+		g.libraries.Revision++
+	}
+	return err
 }
 
 func (g *metaGroup) SetPolicy(_ context.Context, p policy.Policy) error {

@@ -20,6 +20,9 @@ const (
 	runField   = "run"
 )
 
+// registers is the code of a library, without its first line.
+const registers = "redis.register_function('f', function() end)"
+
 // vocabulary has the values of arguments, by their token or else their name in the grammar. All
 // others get small numbers. TestCombinations tells when a new argument needs a row.
 var vocabulary = map[string][]string{
@@ -45,6 +48,8 @@ var vocabulary = map[string][]string{
 	"min-idle-time": {"0", "0", "50"},
 	"ttl":           {"0", "300"},
 	"maxsize":       {"1", "200"},
+	"library-name":  {"a", "b"},
+	"function-code": {"#!lua name=a\n" + registers, "#!lua name=b\n" + registers},
 	"DELAYFIELD":    {"d", "j.d", ""},
 	"TTLFIELD":      {"d", "j.d", ""},
 	"WINDOW":        {"200ms", "1s", "2s"},

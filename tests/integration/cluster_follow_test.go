@@ -92,7 +92,10 @@ func TestClusterFollows(t *testing.T) {
 			if _, out := runStreamd(t, "status", "--addr", leader.addr); !strings.Contains(out, "following "+source.addr) {
 				t.Error("the status has no source:\n", out)
 			}
+			loadLibrary(from, "gone", 0)
 			leader.restart()
+			from.want("+OK", "FUNCTION", "DELETE", "gone")
+			loadLibrary(from, "later", 1)
 			goesOn()
 			if n := from.number("stats", "sync_full"); n != shards {
 				t.Errorf("%d snapshots for %d shards", n, shards)
@@ -116,6 +119,8 @@ func TestClusterFollows(t *testing.T) {
 			})
 			stop()
 			importing(t, 0, source, c.nodes[0], append(only, "--verify")...)
+			loadLibrary(c.leader().client(), "own", 2)
+			c.leader().client().want(":1", "FCALL", "later", "0")
 			c.leader().client().want("+OK", "FLUSHALL")
 		})
 	}

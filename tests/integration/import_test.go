@@ -24,6 +24,7 @@ func TestImportCheck(t *testing.T) {
 	for _, words := range [][]string{
 		{"FUNCTION", "LOAD", "#!lua name=stock\nredis.register_function('take', function() return 1 end)"},
 		{"FCALL", "take", "0"},
+		{"SCRIPT", "DEBUG", "NO"},
 		{"CONFIG", "SET", "min-replicas-max-lag", "11", "maxmemory-policy", "allkeys-lru"},
 		{"ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all"},
 		{"SELECT", "3"},
@@ -38,7 +39,7 @@ func TestImportCheck(t *testing.T) {
 	out, _ = cmd.CombinedOutput()
 	text := string(out)
 	missing, differs, _ := strings.Cut(text, "DIFFERS")
-	for _, want := range []string{"FCALL (1)", "FUNCTION LOAD (1)", "stock", "min-replicas-to-write 1: "} {
+	for _, want := range []string{"SCRIPT DEBUG (1)", "min-replicas-to-write 1: "} {
 		if !strings.Contains(missing, want) {
 			t.Errorf("%q is not missing", want)
 		}
@@ -48,7 +49,7 @@ func TestImportCheck(t *testing.T) {
 			t.Errorf("%q does not differ", want)
 		}
 	}
-	if code := cmd.ProcessState.ExitCode(); code != 4 || strings.Contains(text, "ann") || !strings.HasSuffix(text, "3 things stand in the way\n") {
+	if code := cmd.ProcessState.ExitCode(); code != 4 || strings.Contains(text, "ann") || !strings.HasSuffix(text, "2 things stand in the way\n") {
 		t.Errorf("exit code %d", code)
 	}
 	if t.Failed() {
@@ -89,6 +90,7 @@ func fillRedis(c *client) {
 		c.do("HSET", "hash", fmt.Sprint("f", i), fmt.Sprint(i))
 		c.do("ZADD", "scores", fmt.Sprint(float64(i)/3), fmt.Sprint("m", i))
 	}
+	c.do("FUNCTION", "LOAD", "#!lua name=stock\nredis.register_function('take', function() return 1 end)")
 	c.do("SET", "lock", "token", "EX", "1000")
 	c.do("XGROUP", "CREATE", "orders", "workers", "0")
 	c.do("XREADGROUP", "GROUP", "workers", "ann", "COUNT", "10", "STREAMS", "orders", ">")

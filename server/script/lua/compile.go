@@ -28,6 +28,8 @@ type compiler struct {
 	visible  map[string][]*variable
 	declared int
 	labels   int
+	nesting  int  // of all open functions together
+	long     bool // the text has more than longText bytes
 }
 
 // environmentNames are the globals through which a program can reach setfenv.
@@ -60,6 +62,7 @@ func (L *State) Compile(text, name string, once bool) (p Program, err error) {
 	}
 	c := compiler{L: L, program: name, dynamic: !once || !L.Globals.Locked, visible: map[string][]*variable{}}
 	main := &ast.FunctionExpr{ParList: &ast.ParList{HasVargs: true}, Stmts: chunk}
+	c.long = len(text) > longText
 	c.compileFunction(main, false)
 	c.second, c.dynamic, c.declared, c.labels = true, c.dynamic || c.labels > 0, 0, 0
 	return Program{&c.compileFunction(main, false).code}, nil
@@ -91,10 +94,19 @@ func (c *compiler) site(at ast.PositionHolder, left, right name) *site {
 // nestingPerWeight is how many levels of closures take as much Go stack as a call.
 const nestingPerWeight = 16
 
+// The length of a text bounds the Go stack of the compiler. Beyond longText, mostNesting does.
+const (
+	longText    = 256 << 10
+	mostNesting = 1 << 14
+)
+
 // nest notes that the compiler goes one level deeper, or comes back.
 func (c *compiler) nest(by int) {
 	f := c.function
 	f.nesting += by
+	if c.nesting += by; c.long && c.nesting > mostNesting {
+		c.fail(1, "chunk has too many syntax levels")
+	}
 	f.weight = max(f.weight, 1+f.nesting/nestingPerWeight)
 }
 

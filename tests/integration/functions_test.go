@@ -1,0 +1,56 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// loadLibrary loads a library with one function, which has its name and returns a number.
+func loadLibrary(c *client, name string, result int) {
+	code := fmt.Sprintf("#!lua name=%s\nredis.register_function{function_name='%[1]s', flags={'no-writes'}, "+
+		"callback=function() return %d end}", name, result)
+	c.want(`"`+name+`"`, "FUNCTION", "LOAD", "REPLACE", code)
+}
+
+// TestImportLibraries: libraries are copied and compared, and one that cannot come fails the copy.
+func TestImportLibraries(t *testing.T) {
+	t.Parallel()
+	old, to := redisWithPort(t), startTCP(t, binary)
+	r, c := old.client(), to.client()
+	says := func(out string, texts ...string) {
+		t.Helper()
+		for _, text := range texts {
+			if !strings.Contains(out, text) {
+				t.Errorf("%q is not in:\n%s", text, out)
+			}
+		}
+	}
+	loadLibrary(r, "a", 1)
+	loadLibrary(r, "b", 2)
+	loadLibrary(c, "b", 0)
+	loadLibrary(c, "own", 3)
+	says(importing(t, 4, old, to, "--verify"), "library a: missing", "library b: its code differs", "library own: extra")
+	importing(t, 0, old, to, "--scan")
+	to.restart()
+	c = to.client()
+	c.want("+OK", "SAVE")
+	to.restart()
+	c = to.client()
+	for i, name := range []string{"a", "b", "own"} {
+		c.want(fmt.Sprint(":", i+1), "FCALL", name, "0")
+	}
+
+	r.want("+OK", "FUNCTION", "RESTORE", string(c.do("FUNCTION", "DUMP").Text), "FLUSH")
+	c.want("+OK", "FUNCTION", "RESTORE", string(r.do("FUNCTION", "DUMP").Text), "FLUSH")
+	importing(t, 0, old, to, "--verify")
+
+	r.want(`"long"`, "FUNCTION", "LOAD", "#!lua name=long\nredis.register_function('f', function() end)"+strings.Repeat(" ", 1<<20))
+	says(importing(t, 1, old, to, "--scan"), "library long: ERR a library can have 1 MiB")
+	_, out := runStreamd(t, "import", "--check", old.addr)
+	says(out, "cannot load this library")
+	r.want("+OK", "ACL", "SETUSER", "default", "-function|list")
+	says(importing(t, 1, old, to, "--scan"), "must allow FUNCTION LIST")
+	r.want("+OK", "FUNCTION", "FLUSH")
+	importing(t, 0, old, to, "--scan")
+}
