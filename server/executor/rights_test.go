@@ -266,7 +266,7 @@ func sample(s *command.Spec) [][]byte {
 // overAll lists the commands on data that name no key. As in Redis they need only the right to the
 // command itself. Add a new command here only if that is intended. XQUEUES leaves out streams that
 // its user may not read.
-const overAll = " keys scan bless|scan randomkey dbsize lolwut function|flush flushall flushdb swapdb xpolicy|set xpolicy|del xpolicy|list xqueues "
+const overAll = " keys scan bless|scan randomkey dbsize lolwut function|delete function|dump function|flush function|list function|load function|restore flushall flushdb swapdb xpolicy|set xpolicy|del xpolicy|list xqueues "
 
 // TestEveryCommandNeedsRights: each command needs the right to itself, the rights to its keys for
 // the way it uses them, and the right to its channels.
