@@ -47,6 +47,7 @@ type NodeOptions struct {
 	Dial         func(ctx context.Context, address string) (net.Conn, error)
 	Advertise    string // host:port where other nodes find this one
 	Client       ClientAddress
+	SentinelPort int // where this node answers as a Sentinel, 0: nowhere
 	TLS          *peer.TLS
 	Insecure     bool // plain connections, which anybody can make who reaches the port
 	Timing       group.Timing

@@ -105,6 +105,7 @@ func (n *Node) look() *View {
 		}}
 		if p := n.watch.peers[m.ID]; p != nil {
 			nv.Asked, nv.Heard, nv.RTT = p.askedAt, p.heardAt, p.rtt
+			nv.SentinelPort = p.status.SentinelPort
 			if len(p.status.Groups) > 0 {
 				nv.LogBytes = p.status.Groups[0].LogBytes
 			}
@@ -205,7 +206,8 @@ func (n *Node) lookAtCopies(sh *ShardView, applied uint64) {
 func (v *View) same(o *View) bool {
 	return v.Current == o.Current && v.Epoch == o.Epoch && v.Level == o.Level && v.Healthy == o.Healthy && v.Cluster == o.Cluster && v.Meta.same(&o.Meta) &&
 		slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
-			return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected
+			return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
+				a.SentinelPort == b.SentinelPort
 		}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })
 }

@@ -23,6 +23,8 @@ type nodeStatus struct {
 	Twin    bool         `json:"twin,omitempty"`    // in an answer: there is another process with the id of the one that asked
 	Others  []otherNode  `json:"others,omitempty"`  // what it has heard of them lately
 	Level   int          `json:"level,omitempty"`   // the feature level that its program knows; 0.1.0 does not tell it
+
+	SentinelPort int `json:"sentinelPort,omitempty"` // see NodeOptions
 }
 
 // groupState is what a node tells of its replica of a group.

@@ -41,6 +41,9 @@ func (s *Server) listen(node *session.Node, loops int) error {
 			return err
 		}
 	}
+	if err := s.listener.ListenSentinel(addresses(bind, s.settings.SentinelPort()), s.settings.SentinelTLS()); err != nil {
+		return fmt.Errorf("sentinel-port: %w", err)
+	}
 	return s.listenHTTP()
 }
 

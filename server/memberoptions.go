@@ -17,7 +17,8 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 	o := cluster.NodeOptions{
 		Dir: st.Dir(), Name: st.ClusterName(), Logger: logger, Replicas: st.ClusterReplicas(), Timing: group.DefaultTiming(),
 		Bootstrap: st.ClusterBootstrap(), Join: st.ClusterJoin(), Peers: st.ClusterPeers(), Insecure: st.ClusterInsecurePeers(),
-		Client: cluster.ClientAddress{IP: st.AnnounceIP(), Hostname: st.AnnounceHostname(), Port: st.AnnouncePort(), TLSPort: st.AnnounceTLSPort()},
+		Client:       cluster.ClientAddress{IP: st.AnnounceIP(), Hostname: st.AnnounceHostname(), Port: st.AnnouncePort(), TLSPort: st.AnnounceTLSPort()},
+		SentinelPort: st.AnnounceSentinelPort(),
 	}
 	switch {
 	case st.ClusterFast():

@@ -42,6 +42,8 @@ type Contact struct {
 	Level    int   // feature level of the peer's program; 0 while the peer is silent
 	LogBytes int64 // size of the peer's log on disk, for all shards
 
+	SentinelPort int // where the peer answers as a Sentinel; 0: nowhere, or it was never heard
+
 	RTT        time.Duration   // round-trip time of this node's last request; zero: none yet
 	Links      []peer.LinkView // connections between this node and the peer
 	Reconnects int64           // how often this node had to reconnect to the peer

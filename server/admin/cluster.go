@@ -69,6 +69,7 @@ func clustered(answer func(c *command.Ctx)) func(c *command.Ctx) {
 			c.W.Error(resp.ErrNoCluster)
 			return
 		}
+		c.S.KnowsCluster()
 		answer(c)
 	}
 }

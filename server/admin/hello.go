@@ -93,8 +93,11 @@ func writeHello(c *command.Ctx) {
 			role = "replica"
 		}
 	}
-	w := c.W
-	w.Map(7)
+	w, fields := c.W, 7
+	if c.S.Sentinel {
+		mode, fields = "sentinel", 6
+	}
+	w.Map(fields)
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
@@ -105,8 +108,10 @@ func writeHello(c *command.Ctx) {
 	w.Int(c.S.ID)
 	w.BulkString("mode")
 	w.BulkString(mode)
-	w.BulkString("role")
-	w.BulkString(role)
+	if !c.S.Sentinel {
+		w.BulkString("role")
+		w.BulkString(role)
+	}
 	w.BulkString("modules")
 	w.Array(0)
 }
@@ -115,7 +120,7 @@ func writeHello(c *command.Ctx) {
 // answers WRONGPASS and changes nothing. Either outcome may be delayed (see
 // session.Node.LoginDelay). After a delay, the callback gets a Ctx without arguments.
 func login(c *command.Ctx, user, pass []byte, then func(c *command.Ctx)) {
-	if c.Node.UsersUnread {
+	if c.Node.UsersUnread && !c.S.Sentinel {
 		c.W.Error(resp.ErrLoading)
 		return
 	}
@@ -157,7 +162,7 @@ func auth(c *command.Ctx) {
 		return
 	case len(c.Args) == 3:
 		user, pass = c.Args[1], c.Args[2]
-	case c.Node.User(session.DefaultUser).NoPass():
+	case c.S.Sentinel && c.Node.Settings.SentinelPassword() == "", !c.S.Sentinel && c.Node.User(session.DefaultUser).NoPass():
 		c.W.Error(errNoPassword)
 		return
 	}

@@ -63,9 +63,11 @@ type infoReport struct {
 }
 
 // info is INFO: sections by name, "default", "all" and "everything"; unknown names are passed over.
-func info(c *command.Ctx) {
+func info(c *command.Ctx) { writeInfo(c, infoSections()) }
+
+func writeInfo(c *command.Ctx, sections []infoSection) {
 	r := infoReport{node: c.Node, session: c.S, table: c.Spec.Table, log: c.Node.Host.LogStatus(), process: readProcess(), nowMS: c.Node.Host.NowMS()}
-	for _, section := range infoSections() {
+	for _, section := range sections {
 		wanted := section.byDefault && len(c.Args) == 1
 		for _, name := range c.Args[1:] {
 			wanted = wanted || resp.Is(name, "ALL") || resp.Is(name, "EVERYTHING") || resp.Is(name, "DEFAULT") && section.byDefault ||
@@ -141,6 +143,10 @@ func infoServer(r *infoReport) {
 	if r.node.ClusterMode() {
 		mode = "cluster"
 	}
+	port := cmp.Or(r.node.Settings.Port(), r.node.Settings.TLSPort())
+	if r.session.Sentinel {
+		mode, port = "sentinel", r.node.Settings.SentinelPort()
+	}
 	executable, _ := os.Executable() // "" when the system does not tell
 	r.text("redis_version", resp.RedisVersion)
 	r.text("streamd_version", command.Version)
@@ -157,7 +163,7 @@ func infoServer(r *infoReport) {
 	r.number("process_id", int64(os.Getpid()))
 	r.text("process_supervised", "no")
 	r.text("run_id", r.node.RunID)
-	r.number("tcp_port", int64(cmp.Or(r.node.Settings.Port(), r.node.Settings.TLSPort())))
+	r.number("tcp_port", int64(port))
 	r.number("server_time_usec", r.nowMS*1000)
 	up := max(r.nowMS-r.node.StartMS, 0) / 1000
 	r.number("uptime_in_seconds", up)

@@ -80,7 +80,7 @@ func publish(c *command.Ctx) {
 func subscriber(kind session.Kind, verb string) func(*command.Ctx) {
 	return func(c *command.Ctx) {
 		for _, name := range c.Args[1:] {
-			c.Node.PubSub.Subscribe(c.S, kind, name)
+			c.Node.PubSubOf(c.S).Subscribe(c.S, kind, name)
 			confirm(c, kind, verb, name)
 		}
 	}
@@ -101,7 +101,7 @@ func unsubscriber(kind session.Kind, verb string) func(*command.Ctx) {
 			}
 		}
 		for _, name := range names {
-			c.Node.PubSub.Unsubscribe(c.S, kind, name)
+			c.Node.PubSubOf(c.S).Unsubscribe(c.S, kind, name)
 			confirm(c, kind, verb, name)
 		}
 	}

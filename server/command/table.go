@@ -22,8 +22,12 @@ type Table struct {
 
 // NewTable builds the table of the commands on data and those of others, see package admin. It panics on a row that contradicts itself or
 // another: such a table must never serve.
-func NewTable(others ...Spec) *Table {
-	rows := rows(others)
+func NewTable(others ...Spec) *Table { return newTable(rows(others)) }
+
+// NewTableWithoutData builds a table that has only the given rows and COMMAND.
+func NewTableWithoutData(rows []Spec) *Table { return newTable(append(rows, introspectRows()...)) }
+
+func newTable(rows []Spec) *Table {
 	t := &Table{names: make(map[string]*Spec, len(rows))}
 	for i := range rows {
 		s := &rows[i]

@@ -105,6 +105,7 @@ type Executor struct {
 	heap      heapWatch
 	process   processMemory
 	following following
+	sentinel  sentinelPort
 	loading   bool // this executor serves while another one reads the state, see NewLoading
 	stopping  bool // no command runs any more; in a cluster set after the loops have stopped
 }

@@ -11,6 +11,9 @@ import (
 // dispatch checks a command at the gate and runs it, queues it, or refuses it.
 func (ex *Executor) dispatch(c *call) Outcome {
 	s := c.s
+	if s.Sentinel {
+		return ex.dispatchSentinel(c)
+	}
 	spec, err := ex.table.Find(c.args)
 	c.spec = spec
 	if err != nil {
@@ -90,7 +93,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case ex.hold(c, err):
 		return Again
 	default:
-		ex.reject(c.s, c.spec, err)
+		ex.reject(c.s, c.spec, ex.withoutMoved(c.s, c.spec, err))
 		ex.audit(c, true)
 	}
 	return Done

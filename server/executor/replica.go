@@ -196,7 +196,7 @@ func (ex *Executor) tickOrphans() {
 		waiting := append([]*waiter(nil), ex.parked.due...)
 		for _, w := range waiting {
 			if w.shard == sh && orphan(w) {
-				ex.finish(w, func(to *resp.Writer) { to.Error(resp.ErrUnblockedRole) })
+				ex.sendAway(w, resp.ErrUnblockedRole)
 			}
 		}
 	}
@@ -208,5 +208,5 @@ func orphan(w *waiter) bool {
 	if w.shard.Leads() || w.kind == waitAction || w.kind == waitPieces {
 		return false
 	}
-	return w.kind != waitData || !w.s.ReadOnly || w.op.Kind != machine.XRead
+	return w.kind != waitData || !w.s.ReadOnly && !w.s.SeeksMaster() || w.op.Kind != machine.XRead
 }

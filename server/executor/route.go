@@ -123,7 +123,7 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 		return nil
 	}
 	// Shard channels are served by leaders alone: nothing carries messages between the nodes of a shard.
-	if s.ReadOnly && !writes && !channels && t.Holds(at) && !ex.stale(at) {
+	if ex.readsReplica(s) && !writes && !channels && t.Holds(at) && !ex.stale(at) {
 		return nil
 	}
 	if leader < 0 {
@@ -180,6 +180,7 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 		ex.takePolicies(t, sh)
 		ex.resumeLink(sh)
 	}
+	ex.followMaster(t)
 	ex.leaderFound(t)
 	if t == nil || before != nil && t.ServesLike(before) {
 		return
@@ -224,7 +225,7 @@ func (ex *Executor) release(t, before *session.Topology) {
 			}
 		}
 		if err != nil {
-			ex.finish(w, func(to *resp.Writer) { to.Error(err) })
+			ex.sendAway(w, err)
 		}
 	}
 }

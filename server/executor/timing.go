@@ -168,6 +168,9 @@ func (ex *Executor) runSampled(c *call) time.Duration {
 // count notes that a command has ended. failures is the error count of its session before the
 // command. settle adds the time.
 func (ex *Executor) count(s *session.Session, spec *command.Spec, failures int) {
+	if s.Sentinel {
+		return // its commands are of another table
+	}
 	failed := s.W.Failed != failures
 	if failed && spec.Step != command.StepEval { // eval counts each error of a script once, whoever caught it
 		ex.node.Stats.Error(s.W.LastError.Code())

@@ -372,6 +372,10 @@ func (ex *Executor) timeout(w *waiter) {
 		ex.finish(w, w.answer)
 		return
 	}
+	if ex.seeksMaster(w.s) && orphan(w) {
+		ex.dismiss(w.s)
+		return
+	}
 	w.shard.Show() // the reply reveals that there is no data
 	ex.finish(w, func(to *resp.Writer) {
 		switch {

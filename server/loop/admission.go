@@ -26,7 +26,10 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	from := session.Source(c.remote)
 	most := st.MaxClientsPerAddress()
 	switch {
-	case n.Protected() && !loopback:
+	case c.sentinel && !loopback && st.ProtectedMode() && st.SentinelPassword() == "":
+		ln.tell(&ln.toldDenied, "protected mode: sentinel-port refuses other hosts until sentinel-requirepass is set", c.remote)
+		return errSentinelProtected
+	case !c.sentinel && n.Protected() && !loopback:
 		ln.tell(&ln.toldDenied, "protected mode: connections from other hosts are refused until a password is set", c.remote)
 		return errProtected
 	case count >= st.MaxClients():

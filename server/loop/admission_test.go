@@ -27,6 +27,10 @@ func TestMayConnect(t *testing.T) {
 		{"no password", "protected-mode=yes", "", "10.0.0.1:1", errProtected},
 		{"no password, this machine", "protected-mode=yes", "", "127.0.0.1:1", ""},
 		{"a password", "protected-mode=yes requirepass=x", "", "10.0.0.1:1", ""},
+		{"sentinel-port, a password for the data", "protected-mode=yes requirepass=x", "", "10.0.0.1:1", errSentinelProtected},
+		{"sentinel-port, its own password", "protected-mode=yes sentinel-requirepass=x", "", "10.0.0.1:1", ""},
+		{"sentinel-port, this machine", "protected-mode=yes", "", "127.0.0.1:1", ""},
+		{"sentinel-port, full", "maxclients=5", "10.0.0.2:1*5", "10.0.0.1:1", resp.ErrMaxClients},
 		{"full", "maxclients=5", "10.0.0.2:1*5", "10.0.0.1:1", resp.ErrMaxClients},
 		{"full, this machine", "maxclients=5", "10.0.0.2:1*5", "127.0.0.1:1", resp.ErrMaxClients},
 		{"full but for the reserved", "maxclients=5 maxclients-reserved=2", "10.0.0.2:1*3", "10.0.0.1:1", resp.ErrMaxClients},
@@ -68,7 +72,7 @@ func TestMayConnect(t *testing.T) {
 		}
 		local := !session.Source(c.remote).IsValid()
 		for range 3 {
-			if got := ln.mayConnect(&conn{l: l, remote: c.remote}, local); got != c.refusal {
+			if got := ln.mayConnect(&conn{l: l, remote: c.remote, sentinel: strings.HasPrefix(c.name, "sentinel-port")}, local); got != c.refusal {
 				t.Errorf("%s: %q, want %q", c.name, got, c.refusal)
 			}
 		}

@@ -74,6 +74,9 @@ type conn struct {
 	slow        bool // in Loop.slow
 	going       bool // in Loop.going
 	closing     bool // close once out is sent
+	sentinel    bool // connected to sentinel-port
+	seeksMaster bool // Session.SeeksMaster after the last command, for use without the lock
+	replyLost   bool // see settled
 
 	// Guarded by the executor's lock.
 	dirty               bool   // in Loop.dirty
@@ -369,6 +372,10 @@ func (l *Loop) tellHTTP(err error) string {
 
 // afterExecute keeps what is unconsumed, or gives the buffer back.
 func (c *conn) afterExecute() {
+	c.seeksMaster = c.s.SeeksMaster()
+	if c.sentinel && len(c.in)-c.start+c.counted() > sentinelBufferBytes {
+		c.Close("too much input or output waits at sentinel-port", true)
+	}
 	if int64(len(c.in)-c.start) > c.l.settings.QueryBufferLimit() {
 		c.l.node.Stats.QueryLimitClosed++
 		c.Close("query buffer limit reached (client-query-buffer-limit)", true)

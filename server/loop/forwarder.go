@@ -276,6 +276,9 @@ func (r *forwarder) answer(piece []byte, first, done bool) {
 		if r.refuse(st, piece) {
 			return
 		}
+		if r.c.seeksMaster && done && bytes.HasPrefix(piece, []byte("-MOVED ")) {
+			piece = []byte("-" + errUnreachable + "\r\n")
+		}
 		r.c.refusedThere(piece)
 	}
 	st.refusal = nil

@@ -18,22 +18,26 @@ import (
 
 // Listener accepts connections for a set of loops, on the first of them.
 type Listener struct {
-	loops   []*Loop
-	next    int
-	sockets map[int]string // descriptor → path of unix sockets, "" of others
-	addrs   []string
-	logger  *slog.Logger
-	retryAt time.Time // no connection is accepted before; zero: no trouble
+	loops     []*Loop
+	next      int
+	sockets   map[int]string // descriptor → path of unix sockets, "" of others
+	sentinels map[int]bool   // descriptors of sentinel-port
+	addrs     []string
+	logger    *slog.Logger
+	retryAt   time.Time // no connection is accepted before; zero: no trouble
 
 	toldDenied, toldFull, toldCrowd time.Time // when the log was last told of refusals: protected mode, maxclients, maxclients-per-address
 	tls                             greeter
 }
 
+// portKind says how the clients of a listening socket are served.
+type portKind struct{ secure, sentinel bool }
+
 // Listen opens the TCP addresses (host:port) and, if not empty, the unix socket at path with its permissions.
 func Listen(loops []*Loop, tcp []string, path string, perm os.FileMode, logger *slog.Logger) (*Listener, error) {
-	ln := &Listener{loops: loops, sockets: map[int]string{}, tls: greeter{sockets: map[int]bool{}}, logger: logger}
+	ln := &Listener{loops: loops, sockets: map[int]string{}, sentinels: map[int]bool{}, tls: greeter{sockets: map[int]bool{}}, logger: logger}
 	for _, addr := range tcp {
-		if err := ln.listenTCP(addr, false); err != nil {
+		if err := ln.listenTCP(addr, portKind{}); err != nil {
 			_ = ln.Close()
 			return nil, err
 		}
@@ -48,17 +52,19 @@ func Listen(loops []*Loop, tcp []string, path string, perm os.FileMode, logger *
 	return ln, nil
 }
 
-func (ln *Listener) listenTCP(addr string, secure bool) error {
+func (ln *Listener) listenTCP(addr string, kind portKind) error {
 	host, _, _ := net.SplitHostPort(addr) // Listen complains
 	l, err := net.Listen(settings.Network(host), addr)
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", addr, err)
 	}
 	f, err := l.(*net.TCPListener).File()
-	ln.addrs = append(ln.addrs, l.Addr().String())
+	if !kind.sentinel {
+		ln.addrs = append(ln.addrs, l.Addr().String())
+	}
 	_ = l.Close()
 	if err == nil {
-		err = ln.add(f, "", secure)
+		err = ln.add(f, "", kind)
 	}
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", addr, err)
@@ -102,10 +108,10 @@ func (ln *Listener) listenUnix(path string, perm os.FileMode) error {
 		}
 	}
 	ln.addrs = append(ln.addrs, path)
-	return ln.add(f, path, false)
+	return ln.add(f, path, portKind{})
 }
 
-func (ln *Listener) add(f *os.File, path string, secure bool) error {
+func (ln *Listener) add(f *os.File, path string, kind portKind) error {
 	fd, err := takeOver(f)
 	if err != nil {
 		return err
@@ -114,8 +120,8 @@ func (ln *Listener) add(f *os.File, path string, secure bool) error {
 		_ = unix.Close(fd)
 		return err
 	}
-	ln.sockets[fd] = path
-	if secure {
+	ln.sockets[fd], ln.sentinels[fd] = path, kind.sentinel
+	if kind.secure {
 		ln.tls.sockets[fd] = true
 	}
 	return ln.loops[0].poller.add(fd, readable)
@@ -130,7 +136,7 @@ func takeOver(f *os.File) (fd int, err error) {
 	return fd, unix.SetNonblock(fd, true)
 }
 
-// Addrs returns what is listened on.
+// Addrs returns the addresses for clients of the data.
 func (ln *Listener) Addrs() []string { return ln.addrs }
 
 // Close stops accepting; may be called twice. Call it when the first loop has stopped.
@@ -168,10 +174,10 @@ func (ln *Listener) accept(fd int) {
 			return
 		}
 		if ln.tls.sockets[fd] {
-			ln.greet(nfd, sa)
+			ln.greet(nfd, sa, ln.sentinels[fd])
 			continue
 		}
-		ln.welcome(nfd, sa, ln.sockets[fd], nil)
+		ln.welcome(nfd, sa, ln.sockets[fd], nil, ln.sentinels[fd])
 	}
 }
 
@@ -197,10 +203,10 @@ func (ln *Listener) watch(events uint32) {
 }
 
 // welcome makes a connection of an accepted socket, or refuses it. secure is its encryption, nil for none.
-func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLayer) {
+func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLayer, sentinel bool) {
 	l := ln.loops[ln.next%len(ln.loops)]
 	ln.next++
-	c := &conn{l: l, fd: fd, remote: addrString(sa, path), tls: secure}
+	c := &conn{l: l, fd: fd, remote: addrString(sa, path), tls: secure, sentinel: sentinel}
 	local, _ := unix.Getsockname(fd)
 	c.local = addrString(local, path)
 	if path == "" {
@@ -217,10 +223,10 @@ func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLa
 		ln.refuse(c, refusal)
 		return
 	}
-	c.s = &session.Session{Conn: c, Local: loopback, Unix: path != "", TLS: secure != nil, Shares: true}
+	c.s = &session.Session{Conn: c, Local: loopback, Unix: path != "", TLS: secure != nil, Sentinel: sentinel, Shares: true}
 	c.s.W.Piece = pieceBytes
 	l.node.Join(c.s)
-	if name := secure.commonName(); name != "" && l.settings.CertificateUsers() {
+	if name := secure.commonName(); name != "" && l.settings.CertificateUsers() && !sentinel {
 		l.node.LoginByCertificate(c.s, name)
 	}
 	l.node.Stats.ConnectionsReceived++

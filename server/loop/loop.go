@@ -342,7 +342,7 @@ func (l *Loop) commit() {
 	}
 	for _, c := range l.dirty {
 		c.dirty = false
-		if doubt {
+		if doubt && !c.sentinel {
 			c.doubt()
 		}
 		c.unsolicited = c.s.Answers == 0 && (c.unsolicited || !c.owes())

@@ -157,8 +157,10 @@ func (c *conn) write() {
 func (c *conn) writeChunks() {
 	for {
 		for c.sent < len(c.out) {
-			if c.release(c.l.executor.Settled); c.free == c.sent {
-				if !c.held {
+			if c.release(c.settled); c.free == c.sent {
+				if c.replyLost {
+					c.hangUp()
+				} else if !c.held {
 					c.held = true
 					c.l.held = append(c.l.held, c)
 				}

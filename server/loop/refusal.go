@@ -70,7 +70,7 @@ func (r *refusal) heard(c *conn, dry bool) {
 // It runs before commands are carried out. The caller holds the lock.
 func (c *conn) acceptAgain() {
 	if c.owes() && c.l.executor.Replicated() {
-		c.releaseAll(c.l.executor.Settled) // the fate of earlier commands may be known by now
+		c.releaseAll(c.settled) // the fate of earlier commands may be known by now
 	}
 	r := &c.refusal
 	if r.fate != "" && !c.s.RefuseWrites {

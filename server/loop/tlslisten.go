@@ -28,7 +28,7 @@ type greeter struct {
 // ListenTLS opens addresses for clients with TLS. It must be called before the loops run.
 func (ln *Listener) ListenTLS(addrs []string, store *certs.Store) error {
 	for _, addr := range addrs {
-		if err := ln.listenTCP(addr, true); err != nil {
+		if err := ln.listenTCP(addr, portKind{secure: true}); err != nil {
 			return err
 		}
 	}
@@ -41,9 +41,9 @@ func (ln *Listener) ListenTLS(addrs []string, store *certs.Store) error {
 
 // greet begins the TLS handshake with a new client. A client that may not connect gets a TLS alert,
 // because it would not understand an error reply yet.
-func (ln *Listener) greet(fd int, sa unix.Sockaddr) {
+func (ln *Listener) greet(fd int, sa unix.Sockaddr, sentinel bool) {
 	l := ln.loops[0]
-	c := &conn{l: l, fd: fd, remote: addrString(sa, "")}
+	c := &conn{l: l, fd: fd, remote: addrString(sa, ""), sentinel: sentinel}
 	l.executor.Lock()
 	refusal := ln.mayConnect(c, isLoopback(sa))
 	if refusal != "" {
@@ -60,7 +60,7 @@ func (ln *Listener) greet(fd int, sa unix.Sockaddr) {
 			ln.tellHandshake(c.remote, h.err)
 			return
 		}
-		ln.welcome(h.fd, sa, "", h.layer)
+		ln.welcome(h.fd, sa, "", h.layer, sentinel)
 	})
 }
 

@@ -15,6 +15,7 @@ func newRunID() string {
 // Join registers the session of a new connection; Conn, Local and Unix are set.
 func (n *Node) Join(s *Session) {
 	n.logOut(s)
+	s.seeksMaster = n.Settings.SentinelPort() != 0 && n.Topology.Load() != nil && !s.Sentinel && !s.Unix && !s.InProcess
 	s.CreatedMS = n.Host.NowMS()
 	s.LastMS = s.CreatedMS
 	n.Clients.Add(s)
@@ -45,7 +46,7 @@ func (n *Node) Reset(s *Session) {
 func (n *Node) release(s *Session) {
 	n.Monitors.Drop(s)
 	n.Tracking.Disable(s)
-	n.PubSub.Drop(s)
+	n.PubSubOf(s).Drop(s)
 	n.Watches.Clear(s)
 	s.Upstream.Watches = false // its connection there is not used by others
 	s.Multi, s.MultiDirty = false, false

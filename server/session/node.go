@@ -46,6 +46,8 @@ type Node struct {
 	Messenger Messenger
 	// Forwarding counts what cluster-forward has at other nodes.
 	Forwarding Forwarding
+	// Sentinel is the state of sentinel-port.
+	Sentinel Sentinel
 
 	users    users
 	guessers guessers
@@ -73,6 +75,7 @@ func NewNode(m *machine.Machine, st *settings.Settings) *Node {
 	}
 	n.Watches = newWatches(n.presence, &n.saved)
 	n.PubSub = newPubSub(&n.pushes)
+	n.Sentinel.Events = newPubSub(&n.pushes)
 	n.Tracking = newTracking(n.Clients, &n.pushes, &n.saved, st.TrackedKeys)
 	return n
 }

@@ -55,7 +55,7 @@ func (t *Topology) peerPassword(node string) string {
 func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error) {
 	rest, is := bytes.CutPrefix(name, []byte(peerLogin))
 	t := n.Topology.Load()
-	if !is || t == nil {
+	if !is || t == nil || s.Sentinel {
 		return false, nil
 	}
 	number, user, _ := bytes.Cut(rest, []byte(" "))
@@ -75,5 +75,6 @@ func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error)
 	case !n.ActAs(s, string(user)):
 		return true, resp.Error(fmt.Sprintf("ERR there is no user %.64q at that node", user)).Safe()
 	}
+	s.KnowsCluster()
 	return true, nil
 }

@@ -55,6 +55,8 @@ type Session struct {
 	TLS                   bool
 	Unix                  bool
 	InProcess             bool // of an executor.Client: it is told where to go, and never idle for too long
+	Sentinel              bool // connected to sentinel-port: it has no user, and no access to the data
+	seeksMaster           bool // see SeeksMaster
 
 	CreatedMS, LastMS int64  // Unix ms: connected, last command
 	LastCommand       string // full name, "xgroup|create"; "" none yet
@@ -110,6 +112,9 @@ type Session struct {
 
 	LastWrite uint64 // log index that holds this connection's last write (WAITAOF)
 	LastShard int    // place in the Topology of the shard whose log that is
+
+	// Confirmation is the number of the call of Sentinel.Confirm that the command waits for; 0: none.
+	Confirmation uint64
 
 	// Closed: Node.Drop forgot this session. Nobody may write to it or serve it any more.
 	Closed bool

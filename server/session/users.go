@@ -86,6 +86,7 @@ func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 	for _, s := range n.Clients.All() {
 		u, concerned := changes[s.User]
 		switch {
+		case s.Sentinel:
 		case concerned && u == nil:
 			n.expel(s, by, "its user was deleted")
 		case !mayListen(s, changes):

@@ -15,6 +15,10 @@ func (n *Node) Protected() bool { return n.Settings.ProtectedMode() && !n.NeedsP
 
 // logOut makes s a session of the default user, as a new connection is.
 func (n *Node) logOut(s *Session) {
+	if s.Sentinel {
+		s.Authenticated = n.Settings.SentinelPassword() == ""
+		return
+	}
 	n.become(s, DefaultUser, limits(n.users.all[DefaultUser]))
 	s.loggedIn = !n.NeedsPassword()
 	s.Authenticated = s.loggedIn
@@ -24,6 +28,9 @@ func (n *Node) logOut(s *Session) {
 // and the failure is recorded; command is AUTH or HELLO, as it was typed. The time that Login takes
 // does not reveal whether the user exists or the password is right.
 func (n *Node) Login(s *Session, command, name, password []byte) bool {
+	if s.Sentinel {
+		return n.loginSentinel(s, command, name, password)
+	}
 	u := n.users.all[string(name)]
 	if !u.Accepts(password) || !u.Enabled() {
 		n.loginFailed(s, command, name)

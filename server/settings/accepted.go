@@ -170,7 +170,7 @@ func refusedNames() map[string]string {
 	return map[string]string{
 		"rename-command":               "commands have their own names only; to switch one off, take it from the users: user default on >PASSWORD ~* &* +@all -flushall",
 		"loadmodule":                   "modules cannot be loaded",
-		"sentinel":                     "this server is no Sentinel and needs none: a cluster (cluster-enabled) elects its leaders itself",
+		"sentinel":                     "this server is no Sentinel and needs none: a cluster (cluster-enabled) elects its leaders itself, and sentinel-port answers the clients of Sentinel",
 		"preload-file":                 "files of Redis are not loaded",
 		"cluster-announce-client-ipv4": "clients are told cluster-announce-ip",
 		"cluster-announce-client-ipv6": "clients are told cluster-announce-ip",

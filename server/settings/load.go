@@ -70,7 +70,11 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 	if err := l.s.checkTLS(); err != nil {
 		return nil, nil, err
 	}
-	return l.s, append(l.warnings, more...), nil
+	idle, err := l.s.checkSentinel()
+	if err != nil {
+		return nil, nil, err
+	}
+	return l.s, append(append(l.warnings, more...), idle...), nil
 }
 
 // place is where a setting was given last.

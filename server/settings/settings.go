@@ -27,7 +27,7 @@ type Settings struct {
 	logLevel, slowlogMicros, slowlogMaxLen, slowlogMaxArgc, latencyMillis, latencyTracking, offCPUTracking, streamStats, hideUserData, scriptMillis, debugCommand, clusterCompat,
 	clusterEnabled, clusterPort, announcePort, tlsPort, announceTLSPort, announceBusPort, endpointType, fullCoverage, readsWhenDown, shardChannelsWhenDown,
 	maxStaleness, holdTimeout, forward, forwardConnections, forwardBuffer, trackedKeys, stopWrites, atTerm, atInterrupt,
-	tlsCluster, tlsUser, httpPort, console, metricsStreams, metricsWithoutLogin atomic.Int64
+	tlsCluster, tlsUser, httpPort, sentinelPort, console, metricsStreams, metricsWithoutLogin atomic.Int64
 
 	packed [8]atomic.Int64 // see packedRows
 

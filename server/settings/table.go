@@ -94,6 +94,7 @@ func table() []section {
 		{"Security", append(securityRows(), userRows()...)},
 		{"Following a Redis", sourceRows()},
 		{"Cluster", clusterRows()},
+		{"Clients of Sentinel", sentinelRows()},
 		{"Accepted for compatibility", acceptedRows()},
 	}
 }

@@ -1,10 +1,11 @@
 // Job queues as their documentation says: jobs.js LIBRARY HOST:PORT QUEUE add COUNT PAUSE_MS, and work [CRASH_AFTER].
 // Of twenty jobs two fail at first, and one is due a second later. A worker does one job at a time. With CRASH_AFTER it kills itself when
 // it has begun as many. bullmq also takes the addresses of a cluster's nodes, with commas between them.
+// After "sentinel://" they are the addresses of Sentinels.
 const { setTimeout: sleep } = require("node:timers/promises");
 
 const [library, addr, name, role, number, pause] = process.argv.slice(2);
-const nodes = addr.split(",").map((one) => ({ host: one.split(":")[0], port: Number(one.split(":")[1]) }));
+const nodes = addr.replace("sentinel://", "").split(",").map((one) => ({ host: one.split(":")[0], port: Number(one.split(":")[1]) }));
 const redis = nodes[0];
 
 const failsAtFirst = (job) => job % 10 === 3;
@@ -40,7 +41,8 @@ async function bullmq() {
   const { Queue, Worker } = require("bullmq");
   const prefix = "{bull}"; // keeps all keys in one slot
   const cluster = () => new (require("ioredis").Cluster)(nodes, { redisOptions: { maxRetriesPerRequest: null } });
-  const connection = nodes.length > 1 ? cluster() : redis;
+  const direct = () => (nodes.length > 1 ? cluster() : redis);
+  const connection = addr.startsWith("sentinel://") ? { sentinels: nodes, name: "mymaster" } : direct();
   if (role === "add") {
     const queue = new Queue(name, { connection, prefix });
     queue.on("error", problem);

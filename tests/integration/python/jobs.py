@@ -1,7 +1,8 @@
 """Job queues as their documentation says: jobs.py LIBRARY HOST:PORT QUEUE add COUNT PAUSE_MS, and work [CRASH_AFTER].
 Of twenty jobs two fail at first, and one is due a second later. A worker does one job at a time. With CRASH_AFTER it kills itself when it has
 begun as many; of RQ that is the process that does one job.
-RQ has a third role, schedule, which enqueues the jobs that are due."""
+RQ has a third role, schedule, which enqueues the jobs that are due.
+Celery also takes sentinel://HOST:PORT,HOST:PORT."""
 import os
 import signal
 import sys
@@ -10,7 +11,7 @@ from datetime import timedelta
 
 LIBRARY, ADDR, QUEUE, ROLE = sys.argv[1:5]
 NUMBER = int(sys.argv[5]) if len(sys.argv) > 5 else 0
-URL = f"redis://{ADDR}/0"
+URL = ADDR.replace(",", ";sentinel://") if ADDR.startswith("sentinel://") else f"redis://{ADDR}/0"
 # Seconds after which another worker may take a job of Celery. It looks for such jobs when it starts, and then every 100 seconds: a job that a
 # crash ends has been in hand for as long.
 VISIBLE_AGAIN = 1
@@ -51,7 +52,7 @@ def celery():
         task_acks_late=True,
         task_ignore_result=True,
         worker_redirect_stdouts=False,
-        broker_transport_options={"visibility_timeout": VISIBLE_AGAIN},
+        broker_transport_options={"visibility_timeout": VISIBLE_AGAIN, "master_name": "mymaster"},
     )
     begun = 0
 

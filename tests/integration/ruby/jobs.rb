@@ -9,7 +9,15 @@ end
 
 require "sidekiq"
 
-SERVER = { url: "redis://#{ENV.fetch("JOBS_ADDR", addr)}/0" }.freeze
+# Returns the options for HOST:PORT, or for sentinel://HOST:PORT,HOST:PORT.
+def server(addr)
+  return { url: "redis://#{addr}/0" } unless addr.start_with?("sentinel://")
+
+  sentinels = addr.delete_prefix("sentinel://").split(",").map { |one| %i[host port].zip(one.split(":")).to_h }
+  { url: "redis://mymaster/0", sentinels: sentinels, role: :master }
+end
+
+SERVER = server(ENV.fetch("JOBS_ADDR", addr)).freeze
 Redis.silence_deprecations = true # about how Sidekiq calls its client
 $stdout.sync = true
 

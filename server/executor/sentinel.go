@@ -1,0 +1,129 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/session"
+)
+
+// confirmWithin is how long a leader waits for a majority before it names no master.
+const confirmWithin = 500 * time.Millisecond
+
+// sentinelPort is the executor's state for the port that answers as a Sentinel.
+type sentinelPort struct {
+	table        *command.Table // nil before the first command
+	begun, ended uint64         // numbers of confirmations; one runs at a time
+	wasMaster    bool           // clients that seek the master may have connected here
+	warned       bool           // the log says that cluster-forward is missing
+}
+
+// dispatchSentinel is the gate of the Sentinel port. Its commands touch no data, so pauses, memory
+// limits and the rights of users do not apply.
+func (ex *Executor) dispatchSentinel(c *call) Outcome {
+	if ex.sentinel.table == nil {
+		ex.sentinel.table = admin.NewSentinelTable()
+	}
+	s := c.s
+	spec, err := ex.sentinel.table.Find(c.args)
+	switch {
+	case err != nil:
+	case !s.Authenticated && spec.Flags&command.NoAuth == 0:
+		err = resp.ErrNoAuth
+	default:
+		err = ex.fits(s, spec, 0)
+	}
+	if err != nil {
+		s.W.Error(err)
+		return Done
+	}
+	if ex.stopping || spec.Flags&command.ReadOnly != 0 && ex.awaitsMaster(c) {
+		return Again
+	}
+	s.LastCommand, s.LastMS, s.Confirmation = spec.Name, ex.nowMS, 0
+	s.Commands++
+	c.ctx = command.Ctx{Node: ex.node, S: s, W: &s.W, Spec: spec, Args: c.args}
+	spec.Local(&c.ctx)
+	switch {
+	case c.ctx.Later != nil:
+		return ex.await(s, spec, c.ctx.Later)
+	case c.ctx.Delayed != nil:
+		return ex.delay(s, spec, &c.ctx)
+	}
+	return Done
+}
+
+// awaitsMaster holds a question about the master until its answer is known, and reports whether it
+// did. During an election, waiting is quicker than the pauses of clients between their attempts.
+func (ex *Executor) awaitsMaster(c *call) bool {
+	t := ex.node.Topology.Load()
+	if t == nil || !t.Healthy || len(t.Shards) == 0 || t.Shards[0].Lost {
+		return false
+	}
+	c.placed = true
+	named, leads := t.Master() == t.Self, c.shard.Leads()
+	if (t.Master() < 0 || named != leads) && ex.hold(c, resp.ErrClusterDown) {
+		c.s.Confirmation = 0
+		return true
+	}
+	return named && ex.awaitsConfirmation(c.s)
+}
+
+// awaitsConfirmation holds a question until a majority was asked, after the question came, whether
+// this node still leads. A node that was stalled or cut off could name itself otherwise. All
+// questions that wait share one confirmation. It reports whether s is held.
+func (ex *Executor) awaitsConfirmation(s *session.Session) bool {
+	p := &ex.sentinel
+	if s.Confirmation == 0 {
+		s.Confirmation = p.begun + 1
+	}
+	if p.ended >= s.Confirmation {
+		return false
+	}
+	if p.begun == p.ended {
+		p.begun++
+		ex.actions.done.Go(ex.confirmMaster)
+	}
+	ex.holdUntilTick(s)
+	return true
+}
+
+// confirmMaster runs one confirmation. The caller does not hold the lock.
+func (ex *Executor) confirmMaster() {
+	ctx, cancel := context.WithTimeout(ex.actions.ctx, confirmWithin)
+	defer cancel()
+	err := ex.node.Sentinel.Confirm(ctx)
+	ex.Lock()
+	defer ex.Unlock()
+	ex.sentinel.ended++
+	ex.node.Sentinel.Unconfirmed = err != nil
+	if !ex.stopping {
+		ex.offerHeld()
+	}
+}
+
+// followMaster tells the clients of Sentinel what has changed with t. A former master keeps its
+// clients until it knows its successor or is cut off, so that their next question has an answer.
+func (ex *Executor) followMaster(t *session.Topology) {
+	if t == nil || len(t.Shards) == 0 || ex.node.Settings.SentinelPort() == 0 {
+		return
+	}
+	p := &ex.sentinel
+	lacks := len(t.Shards) > 1 && !ex.node.Settings.Forward()
+	if lacks && !p.warned {
+		ex.logger.Error("sentinel-port names no master: a cluster with several shards needs cluster-forward yes on all nodes")
+	}
+	p.warned = lacks
+	ex.node.AnnounceMaster(t)
+	ex.node.Tracking.Flush()
+	switch first := &t.Shards[0]; {
+	case first.Leader == t.Self:
+		p.wasMaster = true
+	case p.wasMaster && (first.Leader >= 0 || first.Lost):
+		p.wasMaster = false
+		ex.dismissSeekers()
+	}
+}

@@ -1,0 +1,285 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// watched is a master and two replicas with three Sentinels, of streamd or of Redis.
+type watched struct {
+	t         *testing.T
+	servers   []*process
+	sentinels []string
+}
+
+func watchStreamd(t *testing.T) *watched {
+	t.Helper()
+	c := startSentinelTrio(t, plainBinary)
+	w := &watched{t: t, servers: c.nodes}
+	for _, p := range c.nodes {
+		w.sentinels = append(w.sentinels, c.ports[p])
+	}
+	return w
+}
+
+func watchRedis(t *testing.T) *watched {
+	t.Helper()
+	start := func(config string, args ...string) *process {
+		p := &process{t: t, path: tool(t, "redis-server"), dir: shortDir(t), addr: freeAddr(t)}
+		p.sock = filepath.Join(p.dir, "s")
+		p.args = append([]string{filepath.Join(p.dir, "conf")}, args...)
+		config = fmt.Sprintf("bind 127.0.0.1\nport %s\nunixsocket %s\ndir %s\n%s\n", portIn(p.addr), p.sock, p.dir, config)
+		if err := os.WriteFile(p.args[0], []byte(config), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p.start()
+		t.Cleanup(p.kill)
+		return p
+	}
+	const server = "appendonly yes\nrepl-diskless-sync-delay 0\n"
+	first := start(server)
+	master := "127.0.0.1 " + portIn(first.addr)
+	w := &watched{t: t, servers: []*process{first, start(server + "replicaof " + master), start(server + "replicaof " + master)}}
+	for range 3 {
+		w.sentinels = append(w.sentinels, start("sentinel monitor mymaster "+master+" 2\n"+
+			"sentinel down-after-milliseconds mymaster 1000\nsentinel failover-timeout mymaster 3000", "--sentinel").addr)
+	}
+	return w
+}
+
+// master waits until all Sentinels know each other, two replicas and the same master.
+func (w *watched) master() *process {
+	w.t.Helper()
+	var asked []*client
+	for _, addr := range w.sentinels {
+		asked = append(asked, clientAt(w.t, addr))
+	}
+	var addr string
+	until(w.t, "the Sentinels agree", func() bool {
+		addr = asked[0].namedMaster()
+		return addr != "" && !slices.ContainsFunc(asked, func(s *client) bool {
+			return s.namedMaster() != addr || len(s.instancesUp("REPLICAS")) < 2 || len(s.instancesUp("SENTINELS")) < 2
+		})
+	})
+	return w.servers[slices.IndexFunc(w.servers, func(p *process) bool { return p.addr == addr })]
+}
+
+// kill keeps the master down until resumed returns.
+func (w *watched) kill(resumed func()) {
+	w.t.Helper()
+	p := w.master()
+	p.kill()
+	resumed()
+	p.restart()
+}
+
+func (w *watched) handOver(resumed func()) {
+	w.t.Helper()
+	w.master()
+	clientAt(w.t, w.sentinels[0]).wantText("OK", "SENTINEL FAILOVER mymaster")
+	resumed()
+}
+
+// stall stops the master's process until another node leads.
+func (w *watched) stall(resumed func()) {
+	w.t.Helper()
+	p := w.master()
+	other := clientAt(w.t, w.sentinels[(slices.Index(w.servers, p)+1)%len(w.servers)])
+	_ = p.cmd.Process.Signal(syscall.SIGSTOP)
+	until(w.t, "another master", func() bool { return !slices.Contains([]string{"", p.addr}, other.namedMaster()) })
+	_ = p.cmd.Process.Signal(syscall.SIGCONT)
+	resumed()
+}
+
+// pulse counts the answered writes of a client, which adds 0, 1, 2 … to a set and prints one byte
+// for each answer.
+type pulse struct {
+	errors syncBuffer
+
+	mu       sync.Mutex // guards the fields below
+	answered int
+	last     time.Time
+	longest  time.Duration // between two answers
+}
+
+func (p *pulse) Write(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answered, p.longest, p.last = p.answered+len(b), max(p.longest, time.Since(p.last)), time.Now()
+	return len(b), nil
+}
+
+func (p *pulse) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.answered
+}
+
+// pause waits for some more answers, and returns the longest pause since its last call.
+func (p *pulse) pause(t *testing.T) (longest time.Duration) {
+	t.Helper()
+	before := p.count()
+	until(t, "writes resume", func() bool { return p.count() > before+20 })
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	longest, p.longest = p.longest, 0
+	return longest.Round(time.Millisecond)
+}
+
+// startWriters starts a client of each library, with default options. Its name is also its key.
+func (w *watched) startWriters() map[string]*pulse {
+	t := w.t
+	t.Helper()
+	needPython(t, "redis")
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	own := &pulse{}
+	running.Go(func() { writeWithGoRedis(t.Context(), w.sentinels, own) })
+	writers := map[string]*pulse{"go-redis": own}
+	for name, program := range map[string][2]string{
+		"redis-py": {debianPython, "python/sentinel_writer.py"},
+		"ioredis":  {needNodeClients(t), "node/sentinel_writer.js"},
+	} {
+		p, cmd := &pulse{}, exec.CommandContext(t.Context(), program[0], append(program[1:], w.sentinels...)...)
+		cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = p, &p.errors, endsWithTest(syscall.SysProcAttr{})
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		running.Go(func() { _ = cmd.Wait() })
+		writers[name] = p
+	}
+	for _, p := range writers {
+		p.pause(t)
+	}
+	return writers
+}
+
+func writeWithGoRedis(ctx context.Context, sentinels []string, p *pulse) {
+	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels})
+	defer func() { _ = c.Close() }()
+	for ; ctx.Err() == nil; <-time.After(10 * time.Millisecond) {
+		if err := c.SAdd(ctx, "go-redis", p.count()).Err(); err != nil {
+			_, _ = fmt.Fprintln(&p.errors, err)
+		} else {
+			_, _ = p.Write([]byte("."))
+		}
+	}
+}
+
+// medianPauses causes a fault several times, and returns for how long each writer got no answer.
+func (w *watched) medianPauses(writers map[string]*pulse, what string, fault func(resumed func())) map[string]time.Duration {
+	pauses, medians := map[string][]time.Duration{}, map[string]time.Duration{}
+	for range 7 {
+		fault(func() {
+			for name, p := range writers {
+				pauses[name] = append(pauses[name], p.pause(w.t))
+			}
+		})
+	}
+	for name, list := range pauses {
+		slices.Sort(list)
+		medians[name] = list[len(list)/2]
+		w.t.Logf("%s, %s: median %v of %v", what, name, medians[name], list)
+	}
+	return medians
+}
+
+// checkWriters checks that the master has each answered write, and that no writer has got an error
+// that only clients of clusters know.
+func (w *watched) checkWriters(writers map[string]*pulse) {
+	master := w.master().client()
+	for name, p := range writers {
+		for n := range p.count() {
+			master.want(":1", "SISMEMBER", name, strconv.Itoa(n))
+		}
+		errors := p.errors.String()
+		w.t.Logf("%s: %d writes, %d errors", name, p.count(), strings.Count(errors, "\n"))
+		for _, code := range []string{"MOVED", "TRYAGAIN", "INDOUBT", "CLUSTERDOWN"} {
+			if strings.Contains(errors, code) {
+				w.t.Errorf("%s has got %s:\n%s", name, code, errors)
+			}
+		}
+	}
+}
+
+// TestSceneSentinelResume: after a kill of the master, writes resume sooner than with Redis.
+func TestSceneSentinelResume(t *testing.T) {
+	suite.Scene(t)
+	var ours, theirs map[string]time.Duration
+	t.Run("streamd", func(t *testing.T) {
+		w := watchStreamd(t)
+		w.master()
+		writers := w.startWriters()
+		ours = w.medianPauses(writers, "kill", w.kill)
+		w.medianPauses(writers, "handover", w.handOver)
+		w.medianPauses(writers, "stall", w.stall)
+		w.checkWriters(writers)
+	})
+	t.Run("redis", func(t *testing.T) {
+		w := watchRedis(t)
+		w.master()
+		theirs = w.medianPauses(w.startWriters(), "kill", w.kill)
+	})
+	for name, pause := range theirs {
+		if ours[name] >= pause {
+			t.Errorf("%s resumes after %v, with Redis after %v", name, ours[name], pause)
+		}
+	}
+}
+
+// TestSceneSentinelJobs: one worker of each library does all jobs, through kills and handovers.
+func TestSceneSentinelJobs(t *testing.T) {
+	suite.Scene(t)
+	const faults, jobs = 6, 40 // jobs between two faults
+	for _, l := range jobLibraries {
+		if !slices.Contains([]string{"bullmq", "celery", "sidekiq"}, l.name) {
+			continue
+		}
+		t.Run(l.name, func(t *testing.T) {
+			w := watchStreamd(t)
+			w.master()
+			c := &crew{T: t, library: l, jobs: jobs * (faults + 2), done: map[int]bool{}, acked: map[int]bool{}}
+			c.program = append(l.program(t, l.name), "sentinel://"+strings.Join(w.sentinels, ","), "jobs")
+			c.start("work")
+			c.start("add", c.jobs, 100)
+			progress := func() {
+				left := max(len(c.left())-jobs/2, faults)
+				until(t, "jobs are done", func() bool { return c.finished(left) })
+			}
+			for range faults / 2 {
+				progress()
+				w.kill(progress)
+				progress()
+				w.handOver(progress)
+			}
+			c.awaitLast(faults / 2)
+		})
+	}
+}
+
+// awaitLast waits for all jobs. A library that pops its jobs may lose one with each kill.
+func (c *crew) awaitLast(kills int) {
+	c.Helper()
+	for deadline := time.Now().Add(2 * patience); !c.finished(0) && time.Now().Before(deadline); {
+		<-time.After(20 * time.Millisecond)
+	}
+	left := c.left()
+	c.Logf("%d jobs, not done: %v", c.jobs, left)
+	if len(left) > kills || len(left) > 0 && !c.library.popped {
+		c.Fail()
+	}
+}
