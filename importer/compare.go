@@ -21,7 +21,13 @@ const driftMS = 2000
 
 // difference describes how a key differs from its copy, or returns "" if they are equal. exact
 // means that both servers report absolute deadlines, not only times to live.
-func difference(from, to image, exact bool) string {
+func difference(from, to image, exact bool) string { return differenceAfter(from, to, exact, nil) }
+
+const otherDeadline = "another deadline"
+
+// differenceAfter is like difference, but first lets align change the groups of two streams, unless
+// align is nil.
+func differenceAfter(from, to image, exact bool, align func(from, to *groups.Set)) string {
 	switch {
 	case from.refused != nil:
 		return "cannot be compared: " + from.refused.Error()
@@ -36,18 +42,21 @@ func difference(from, to image, exact bool) string {
 	}
 	apart := max(from.deadlineMS-to.deadlineMS, to.deadlineMS-from.deadlineMS)
 	if apart > driftMS || apart > 0 && exact || (from.deadlineMS == 0) != (to.deadlineMS == 0) {
-		return "another deadline"
+		return otherDeadline
 	}
 	if bytes.Equal(from.payload[:len(from.payload)-sealBytes], to.payload[:len(to.payload)-sealBytes]) {
 		return ""
 	}
-	a, err := rdb.Decode(from.payload)
+	a, err := decode(from.payload)
 	if err != nil {
 		return "cannot be compared: " + err.Error()
 	}
-	b, err := rdb.Decode(to.payload)
+	b, err := decode(to.payload)
 	if err != nil {
 		return "cannot be compared: " + err.Error()
+	}
+	if align != nil && a.Type == rdb.Stream && b.Type == rdb.Stream {
+		align(a.Groups, b.Groups)
 	}
 	return valueDifference(&a, &b, from.payload[0] > typeStream70)
 }
@@ -70,7 +79,9 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 	case a.Type == rdb.List:
 		same = slices.EqualFunc(a.Texts, b.Texts, bytes.Equal)
 	case a.Type == rdb.Hash:
-		same = slices.EqualFunc(hashFields(a), hashFields(b), func(a, b hashField) bool {
+		nowMS := time.Now().UnixMilli()
+		expired := func(f hashField) bool { return f.deadlineMS != 0 && f.deadlineMS <= nowMS }
+		same = slices.EqualFunc(slices.DeleteFunc(hashFields(a), expired), slices.DeleteFunc(hashFields(b), expired), func(a, b hashField) bool {
 			return bytes.Equal(a.name, b.name) && bytes.Equal(a.value, b.value) && a.deadlineMS == b.deadlineMS
 		})
 	default:
@@ -152,13 +163,14 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 			return "another entry " + one.ID().String()
 		}
 	}
-	if from.LastID() != to.LastID() || from.MaxDeletedID() != to.MaxDeletedID() || from.EntriesAdded() != to.EntriesAdded() {
+	counted := a.Counted && b.Counted // Redis has these counters since 7.0
+	if from.LastID() != to.LastID() || counted && (from.MaxDeletedID() != to.MaxDeletedID() || from.EntriesAdded() != to.EntriesAdded()) {
 		return "another last id, or count of entries"
 	}
 	if reason := producersDifference(from.Idmp(), to.Idmp(), time.Now().UnixMilli()); reason != "" {
 		return reason
 	}
-	return groupsDifference(a.Groups, b.Groups, reads)
+	return cmp.Or(groupsDifference(a.Groups, b.Groups, reads), brokerDifference(a, b))
 }
 
 // producersDifference compares the idempotent producers and their ids. It ignores expired ids,
@@ -223,7 +235,7 @@ func groupDifference(from, to *groups.Group, reads bool) string {
 	one, other := from.Pendings(stream.MinID), to.Pendings(stream.MinID)
 	for one.Next() && other.Next() {
 		a, b := one.Pending(), other.Pending()
-		if a.ID != b.ID || a.SinceMS != b.SinceMS || a.Count != b.Count || !bytes.Equal(owner(a), owner(b)) {
+		if a.ID != b.ID || a.SinceMS != b.SinceMS || a.Count != b.Count || a.Retry != b.Retry || !bytes.Equal(owner(a), owner(b)) {
 			return fmt.Sprintf("group %s has another pending entry %s", from.Name(), a.ID)
 		}
 	}
@@ -246,4 +258,33 @@ func owner(p groups.Pending) []byte {
 		return nil
 	}
 	return p.Owner.Name()
+}
+
+// addUnreplicated makes the changes in the groups of a copy that Redis does not send to replicas:
+// a read or claim that finds nothing still adds its consumer, and a consumer that reads its pending
+// entries again raises their counts and times of delivery.
+func addUnreplicated(from, to *groups.Set) {
+	from.Ascend(func(g *groups.Group) bool {
+		other := to.Get(g.Name())
+		if other == nil {
+			return false
+		}
+		g.Ascend(func(c *groups.Consumer) bool {
+			if other.Consumer(c.Name()) == nil {
+				other.AddConsumer(c.Name(), c.SeenMS) // its pending entries still differ, if it has any
+			}
+			return true
+		})
+		var reread []groups.Pending
+		for one, two := g.Pendings(stream.MinID), other.Pendings(stream.MinID); one.Next() && two.Next(); {
+			a, b := one.Pending(), two.Pending()
+			if a.ID == b.ID && a.Count > b.Count && a.Owner != nil && bytes.Equal(owner(a), owner(b)) {
+				reread = append(reread, a)
+			}
+		}
+		for _, p := range reread {
+			other.Put(p.ID, other.Consumer(owner(p)), p.SinceMS, p.Count)
+		}
+		return true
+	})
 }

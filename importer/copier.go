@@ -26,6 +26,7 @@ type Copier struct {
 	part   []byte
 	partDB int // the database of part
 	keys   atomic.Int64
+	record *record // nil: the copies are not recorded
 
 	libraries libraries // of all snapshots so far
 }
@@ -46,7 +47,7 @@ func NewCopier(to *Place, choice Selection, left func(Left)) *Copier {
 func (c *Copier) connect() {
 	c.pipes = map[*node]*pipe{}
 	for _, n := range c.to.nodes {
-		c.pipes[n] = &pipe{node: n, refused: func(r request, reason resp.Error) {
+		c.pipes[n] = &pipe{node: n, sending: func() error { return c.record.flush() }, refused: func(r request, reason resp.Error) {
 			c.keys.Add(-1)
 			c.left(Left{r.from, r.key, string(reason), machine.Unusable(string(reason))})
 		}}
@@ -147,8 +148,11 @@ func (c *Copier) Take(item *origin.Item) error {
 	if !chosen || c.choice.Match != "" && !resp.Match([]byte(c.choice.Match), p.Key) {
 		return nil
 	}
-	if c.to.oneDatabase() && db != 0 {
-		return fmt.Errorf("the source has keys in database %d, and a cluster with several shards has only database 0: choose one with --db %d:0", db, db)
+	if reason, err := c.lacks(db); reason != "" || err != nil {
+		if err == nil && !p.Joins {
+			c.left(Left{DB: p.DB, Key: bytes.Clone(p.Key), Reason: reason})
+		}
+		return err
 	}
 	if p.Skipped != "" {
 		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped, rdb.OfModule(p.Skipped)})
@@ -161,11 +165,24 @@ func (c *Copier) Take(item *origin.Item) error {
 	if p.Joins || p.More {
 		return c.takePart(db, p)
 	}
+	if r := c.record; r != nil {
+		r.note(keyHash(p.DB, db, p.Key), r.fingerprint(image{payload: p.Payload, deadlineMS: p.DeadlineMS}))
+	}
 	c.keys.Add(1)
 	if err := c.send(db, p, restore(p.Key, p, "REPLACE")...); err != nil {
 		return err
 	}
 	return c.bless(db, p)
+}
+
+// lacks says why the target cannot hold keys in a database, or returns "".
+func (c *Copier) lacks(db int) (string, error) {
+	if _, known := c.to.lacking[db]; !known && db != 0 {
+		if err := c.drain(); err != nil {
+			return "", err
+		}
+	}
+	return c.to.lacks(db)
 }
 
 // send sends a command for the key of p to the target node that owns the key. db is the database on
@@ -205,6 +222,9 @@ const longestWord = 512 << 20
 
 // restore returns the RESTORE command that stores p under the key name.
 func restore(name []byte, p *rdb.Part, how string) [][]byte {
+	if rdb.IsWhole(p.Payload) {
+		return [][]byte{[]byte("XIMPORT"), []byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload}
+	}
 	return [][]byte{[]byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload, []byte(how), []byte("ABSTTL")}
 }
 
@@ -226,6 +246,9 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 		return err
 	}
 	refusal, err := to.ask(restore(c.part, p, how)...)
+	if err == nil && refusal == "" && !p.More {
+		err = c.record.noteAssembled(p.DB, db, p.Key, c.part)
+	}
 	if err == nil && refusal == "" && !p.More {
 		refusal, err = to.ask([]byte("RENAME"), c.part, p.Key)
 		if refusal == "ERR no such key" { // its deadline has passed
@@ -256,6 +279,9 @@ const cleanTime = 30 * time.Second
 // Close deletes the temporary key of a large value that an error or an interruption left
 // incomplete.
 func (c *Copier) Close() error {
+	if c.record != nil {
+		c.record.to.Close()
+	}
 	if c.part == nil {
 		return nil
 	}

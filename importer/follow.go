@@ -32,10 +32,13 @@ type Following struct {
 	id     string   // replication id of the source
 	offset int64    // replication offset of the last stored byte
 	shards []string // in a cluster: the shards whose leaders reported this status
+
+	unusable int64    // see Skips.Unusable
+	names    []string // of some items that were left out
 }
 
 // Skips returns the items that the follower has left out.
-func (f *Following) Skips() Skips { return Skips{Count: f.Left} }
+func (f *Following) Skips() Skips { return Skips{Count: f.Left, Unusable: f.unusable, Names: f.names} }
 
 // FollowingIn parses the fields of INFO replication. clustered means that they come from a node of
 // a streamd cluster, where the fields about the source have the prefix import_.
@@ -64,6 +67,15 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 		id:            text("master_replid"),
 		offset:        number(text("slave_repl_offset")),
 		shards:        strings.Fields(info["import_shards"]),
+	}
+	f.unusable = number(info["import_skipped_unusable"])
+	for i := range mostNamed {
+		if name := info["import_skipped_item"+strconv.Itoa(i)]; name != "" {
+			f.names = append(f.names, name)
+		}
+	}
+	if f.Left > 0 && f.names == nil { // the follower has restarted since
+		f.names = []string{"an item that the log of the target names"}
 	}
 	f.Behind = max(number(text("slave_read_repl_offset"))-f.offset, 0)
 	f.Remote = clustered && len(f.shards) == 0
@@ -102,10 +114,12 @@ func (f *Following) add(other Following) {
 		*f = other
 	case len(other.shards) > 0:
 		shards, left := append(f.shards, other.shards...), f.Left+other.Left
+		unusable, names := f.unusable+other.unusable, slices.Concat(f.names, other.names)
 		differ := f.Addr != other.Addr || f.Up && other.Up && f.id != other.id
 		if f.Up && (!other.Up || other.offset < f.offset) {
 			*f = other
 		}
+		f.unusable, f.names = unusable, names
 		slices.Sort(shards)
 		if f.shards, f.Left = slices.Compact(shards), left; differ {
 			f.Up, f.offset, f.Trouble = false, 0, "the shards follow different servers"

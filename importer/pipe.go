@@ -26,6 +26,7 @@ type pipe struct {
 	queued  []request
 	out     []byte // the queued requests, encoded
 	refused func(r request, reason resp.Error)
+	sending func() error // is called before a batch leaves
 }
 
 // request is a command that is queued or awaits its reply. If key is nil, an error reply to the
@@ -68,6 +69,9 @@ func (p *pipe) turnTo(db int) error {
 // advance sends the queued commands, then reads the replies to the previous batch.
 func (p *pipe) advance() error {
 	if len(p.out) > 0 {
+		if err := p.sending(); err != nil {
+			return err
+		}
 		if _, err := p.conn.Write(p.out); err != nil {
 			return fmt.Errorf("%s: %w", p.addr, err)
 		}

@@ -27,6 +27,9 @@ type Place struct {
 	slots  []*node  // the node of each slot; nil: a single server
 	shards int      // number of shards of a streamd cluster; 0 for anything else
 	all    []string // addresses of all nodes of a cluster, including replicas
+
+	whole   bool           // images are read with XIMPORT DUMP
+	lacking map[int]string // the answers of lacks
 }
 
 // node is a connection to one server.
@@ -66,6 +69,7 @@ func (p *Place) reopen() error {
 		next, err := Open(p.ctx, p.dial, addr)
 		if err == nil {
 			p.Close()
+			next.whole, next.lacking = p.whole, p.lacking
 			*p = *next
 			return nil
 		}
@@ -169,6 +173,12 @@ func (p *Place) findNodes(ctx context.Context, dial Dial, first *node) error {
 		}
 		return idle
 	})
+	if p.shards == 0 {
+		// A user without the right still finds all keys, unless a node is getting its first slot.
+		if err := p.addSlotless(); !unavailable(err) {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -182,21 +192,23 @@ func (p *Place) of(key []byte) *node {
 
 // databases returns the databases that have keys.
 func (p *Place) databases() ([]int, error) {
-	if p.oneDatabase() {
+	if p.shards > 1 {
 		return []int{0}, nil
 	}
-	v, err := p.nodes[0].do("INFO", "keyspace")
-	if err != nil {
-		return nil, err
-	}
 	var all []int
-	for name := range fields(v.Text) {
-		if db, err := strconv.Atoi(strings.TrimPrefix(name, "db")); err == nil {
-			all = append(all, db)
+	for _, n := range p.nodes { // a cluster of Valkey can have several databases
+		v, err := n.do("INFO", "keyspace")
+		if err != nil {
+			return nil, err
+		}
+		for name := range fields(v.Text) {
+			if db, err := strconv.Atoi(strings.TrimPrefix(name, "db")); err == nil {
+				all = append(all, db)
+			}
 		}
 	}
 	slices.Sort(all)
-	return all, nil
+	return slices.Compact(all), nil
 }
 
 // Keys returns the number of keys in the databases that were chosen.
@@ -297,13 +309,23 @@ type image struct {
 }
 
 // queueImage asks for the image of a key of the selected database. readImage reads the answer.
-func (n *node) queueImage(key []byte) {
-	n.Queue("DUMP", string(key))
-	if n.clocks {
-		n.Queue("PEXPIRETIME", string(key))
-	} else {
-		n.Queue("PTTL", string(key))
+func (p *Place) queueImage(n *node, key []byte) {
+	n.Queue(p.dumpWords(key)...)
+	n.Queue(n.deadlineCommand(), string(key))
+}
+
+func (p *Place) dumpWords(key []byte) []string {
+	if p.whole {
+		return []string{"XIMPORT", "DUMP", string(key)}
 	}
+	return []string{"DUMP", string(key)}
+}
+
+func (n *node) deadlineCommand() string {
+	if n.clocks {
+		return "PEXPIRETIME"
+	}
+	return "PTTL"
 }
 
 func (n *node) readImage() (i image, err error) {
@@ -315,6 +337,11 @@ func (n *node) readImage() (i image, err error) {
 	if err != nil {
 		return i, fmt.Errorf("%s: PEXPIRETIME: %w", n.addr, err)
 	}
+	return n.imageOf(v, deadline), nil
+}
+
+// imageOf makes an image of the two replies to queueImage.
+func (n *node) imageOf(v, deadline resp.Value) (i image) {
 	i.payload, i.refused = v.Text, cmp.Or(v.Err(), deadline.Err())
 	ms, _ := deadline.Int()
 	switch {
@@ -326,7 +353,7 @@ func (n *node) readImage() (i image, err error) {
 	default:
 		i.deadlineMS = time.Now().UnixMilli() + ms
 	}
-	return i, nil
+	return i
 }
 
 // gone is the reply of PTTL and PEXPIRETIME for a missing key. A key can expire right after its
@@ -345,6 +372,9 @@ const (
 // fitting returns the length of the longest prefix of keys whose values fit into imageBytes
 // together. The result is at least 1.
 func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
+	if reason, err := p.lacks(db); reason != "" || err != nil {
+		return len(keys), err
+	}
 	err = p.send(db, keys, func(n *node, key []byte) { n.Queue("MEMORY", "USAGE", string(key)) })
 	if err != nil {
 		return 0, err
@@ -368,7 +398,10 @@ func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
 
 // images returns the images of keys, in their order.
 func (p *Place) images(db int, keys [][]byte) ([]image, error) {
-	if err := p.send(db, keys, (*node).queueImage); err != nil {
+	if reason, err := p.lacks(db); reason != "" || err != nil {
+		return make([]image, len(keys)), err
+	}
+	if err := p.send(db, keys, p.queueImage); err != nil {
 		return nil, err
 	}
 	all := make([]image, len(keys))
@@ -378,19 +411,38 @@ func (p *Place) images(db int, keys [][]byte) ([]image, error) {
 			return nil, err
 		}
 	}
+	for i, key := range keys {
+		if redirection(all[i].refused) != "" {
+			var err error
+			if all[i], err = p.pursueImage(db, key); err != nil {
+				return nil, err
+			}
+		}
+	}
 	return all, nil
 }
 
 // have reports for each key whether it exists.
 func (p *Place) have(db int, keys [][]byte) ([]bool, error) {
+	if reason, err := p.lacks(db); reason != "" || err != nil {
+		return make([]bool, len(keys)), err
+	}
 	err := p.send(db, keys, func(n *node, key []byte) { n.Queue("EXISTS", string(key)) })
 	if err != nil {
 		return nil, err
 	}
+	replies := make([]resp.Value, len(keys))
+	for i, key := range keys {
+		if replies[i], err = p.of(key).Read(); err != nil {
+			return nil, fmt.Errorf("%s: EXISTS: %w", p.of(key).addr, err)
+		}
+	}
 	all := make([]bool, len(keys))
 	for i, key := range keys {
-		n := p.of(key)
-		v, err := n.Read()
+		n, v := p.of(key), replies[i]
+		if redirection(v.Err()) != "" {
+			v, err = p.pursue(n, db, "EXISTS", string(key))
+		}
 		if err == nil {
 			err = v.Err()
 		}

@@ -1,128 +1,166 @@
 package importer
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"hash/maphash"
 	"sync/atomic"
+	"time"
 
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/server/origin"
 )
 
 // Scanner copies keys with SCAN and DUMP, from a source that forbids replication. Each pass
-// compares all keys with their copies, and copies the keys that differ.
+// compares all keys with their copies, copies the keys that differ, and deletes the copies of keys
+// that the source no longer has.
 type Scanner struct {
 	*Verifier
-	copier  *Copier
-	deletes bool // the target was empty at the start, so all its keys are copies and may be deleted
-	looked  atomic.Int64
-	refused map[scannedKey]uint64 // hashes of left-out values, so that they are not tried again
+	copier *Copier
+	looked atomic.Int64
+	tell   func(Left)
+	pass   Pass
+	// now is about this pass, and before about the previous one.
+	now, before passMemory
 }
 
-// scannedKey is a key of the source.
-type scannedKey struct {
-	db  int
-	key string
+// passMemory keeps the next pass from repeating work and messages. The hashes of keys are those of
+// keyHash, with 0 as the database of the target.
+type passMemory struct {
+	sent map[uint64]uint64 // hash of the payload that was sent for a key
+	left map[uint64]Left
 }
 
-// NewScanner returns a Scanner of the chosen keys. left is called for each key that is left out.
+// Pass is the result of one pass.
+type Pass struct {
+	Changed int64 // keys that were copied or deleted
+	Own     Skips // keys of the target that do not come from the source
+	Left    Skips
+}
+
+// NewScanner returns a Scanner of the chosen keys. left is called for each item that is left out,
+// unless the previous pass has left it out too.
 func NewScanner(from, to *Place, choice Selection, left func(Left)) (*Scanner, error) {
-	s := &Scanner{Verifier: NewVerifier(from, to, choice), refused: map[scannedKey]uint64{}}
-	s.copier = NewCopier(to, choice, func(l Left) {
-		s.refused[scannedKey{l.DB, string(l.Key)}] = 0 // until copy knows the hash
-		left(l)
-	})
-	keys, err := to.Keys(Selection{})
-	if err != nil {
+	s := &Scanner{Verifier: NewVerifier(from, to, choice), tell: left}
+	s.copier = NewCopier(to, choice, s.leave)
+	if err := s.meet(); err != nil {
 		return nil, err
 	}
-	s.deletes = keys == 0
-	return s, nil
+	return s, s.copier.Record(from)
 }
+
+// Close ends the connections that the Scanner has opened.
+func (s *Scanner) Close() { s.copier.record.to.Close() }
 
 // Looked returns how many source keys the current pass has examined. It is safe to call from any
 // goroutine.
 func (s *Scanner) Looked() int64 { return s.looked.Load() }
 
-// Pass copies the keys that differ. changed counts the keys that were copied or deleted on the
-// target. kept counts the keys that exist only on the target and were not deleted, because they may
-// not come from the source.
-func (s *Scanner) Pass(ctx context.Context) (changed, kept int64, err error) {
+// leave counts an item as left out by the current pass.
+func (s *Scanner) leave(l Left) {
+	id := keyHash(l.DB, 0, l.Key)
+	if l.Key == nil {
+		id = keyHash(-1, 0, []byte(l.Reason))
+	}
+	if _, again := s.now.left[id]; again {
+		return
+	}
+	s.now.left[id] = l
+	if s.pass.Left.Add(l); s.before.left[id].Reason != l.Reason {
+		s.tell(l)
+	}
+}
+
+// Pass makes one pass. If it changes nothing and leaves nothing out, the target has all that the
+// source has.
+func (s *Scanner) Pass(ctx context.Context) (Pass, error) {
 	s.looked.Store(0)
-	changed, left, err := CopyLibraries(s.from, s.to, false)
+	s.pass, s.before, s.now = Pass{}, s.now, passMemory{map[uint64]uint64{}, map[uint64]Left{}}
+	if err := s.copyPolicies(); err != nil {
+		return s.pass, err
+	}
+	libraries, left, err := CopyLibraries(s.from, s.to, false)
 	if err != nil {
-		return changed, 0, err
+		return s.pass, err
 	}
 	for _, l := range left {
-		s.copier.left(l)
+		s.leave(l)
 	}
-	err = s.walk(ctx, s.from, s.choice.target, s.inBatches(func(db, other int, keys [][]byte) error {
-		n, err := s.copy(db, other, keys)
-		changed += n
-		return err
-	}))
-	if err != nil {
-		return changed, kept, err
+	copied := s.copier.Keys()
+	if err := s.walk(ctx, s.from, s.choice.target, s.inBatches(s.copy)); err != nil {
+		return s.pass, err
 	}
-	err = s.walk(ctx, s.to, s.choice.source, func(db, other int, keys [][]byte) error {
-		found, err := s.from.have(other, keys)
-		if err != nil {
-			return err
-		}
-		for i, key := range keys {
-			switch to := s.copier.pipes[s.to.of(key)]; {
-			case found[i]:
-			case !s.deletes:
-				kept++
-			default:
-				changed++
-				if _, err := to.ask([]byte("DEL"), key); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
-	return changed, kept, err
+	swept, err := s.copier.record.sweep(ctx, s.choice, s.from.have)
+	for _, l := range swept.Left {
+		s.leave(l)
+	}
+	s.pass.Changed, s.pass.Own = s.copier.Keys()-copied+swept.Deleted+libraries, swept.Own
+	return s.pass, err
 }
 
 // copy compares the given keys with their copies, and copies the keys that differ.
-func (s *Scanner) copy(db, other int, keys [][]byte) (changed int64, err error) {
+func (s *Scanner) copy(db, other int, keys [][]byte) error {
 	images, err := s.from.images(db, keys)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	copies, err := s.to.images(other, keys)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	s.looked.Add(int64(len(keys)))
-	before := s.copier.Keys()
 	for i, key := range keys {
-		name := scannedKey{db, string(key)}
-		if value, known := s.refused[name]; known && value == maphash.Bytes(s.seed, images[i].payload) {
-			continue
+		lost, err := s.lostParts(key, images[i])
+		if err != nil {
+			return err
 		}
-		delete(s.refused, name)
-		if images[i].refused != nil {
-			s.copier.left(Left{db, key, images[i].refused.Error(), false})
-			continue
+		if lost != "" {
+			s.leave(Left{DB: db, Key: key, Reason: lost})
 		}
-		if images[i].payload == nil || difference(images[i], copies[i], s.exact()) == "" {
+		if !s.needsCopy(db, other, key, images[i], copies[i]) {
 			continue
 		}
 		part := &rdb.Part{DB: db, Key: key, Payload: images[i].payload, DeadlineMS: images[i].deadlineMS}
 		if err := s.copier.Take(&origin.Item{Part: part}); err != nil {
-			return s.copier.Keys() - before, fmt.Errorf("copy a key: %w", err)
+			return fmt.Errorf("copy a key: %w", err)
 		}
 	}
-	err = s.copier.drain()
-	for i, key := range keys {
-		name := scannedKey{db, string(key)}
-		if _, refused := s.refused[name]; refused {
-			s.refused[name] = maphash.Bytes(s.seed, images[i].payload)
-		}
+	return s.copier.drain()
+}
+
+// needsCopy reports whether a key is to be sent. It leaves out a key for which that is of no use.
+func (s *Scanner) needsCopy(db, other int, key []byte, from, to image) bool {
+	if from.refused != nil {
+		s.leave(Left{DB: db, Key: key, Reason: from.refused.Error()})
 	}
-	return s.copier.Keys() - before, err
+	if from.payload == nil {
+		return false
+	}
+	id, hash := keyHash(db, 0, key), maphash.Bytes(s.seed, from.payload)
+	if s.exact() {
+		hash += uint64(from.deadlineMS)
+	}
+	again, reason := s.before.sent[id] == hash, difference(from, to, s.exact())
+	// A whole stream also has counters and a history, which difference does not compare.
+	details := rdb.IsWhole(from.payload) && !bytes.Equal(from.payload, to.payload)
+	if reason != "" || details {
+		s.now.sent[id] = hash
+	}
+	refusal, refused := s.before.left[id]
+	r := s.copier.record
+	_, recorded := r.keys[keyHash(db, other, key)] // false after the copy was deleted
+	switch {
+	case reason == "" && (!details || again):
+		r.note(keyHash(db, other, key), r.fingerprint(to))
+	case !again:
+		return true
+	case refused:
+		s.leave(refusal)
+	case !recorded, !s.exact() && (reason == otherDeadline || to.payload == nil && from.deadlineMS != 0):
+		return true // the source has made the key anew, or has given it another time to live
+	case from.deadlineMS == 0 || from.deadlineMS > time.Now().UnixMilli()+driftMS: // else it is expiring
+		s.leave(Left{DB: db, Key: key, Reason: "a policy or a client of the target changes its copy: " + reason})
+	}
+	return false
 }

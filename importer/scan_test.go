@@ -43,9 +43,47 @@ func TestRefusedKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		changed, _, err := s.Pass(t.Context())
-		if err != nil || changed != 0 || len(left) != 1 {
-			t.Errorf("%d changes, left out %v: %v", changed, left, err)
+		pass, err := s.Pass(t.Context())
+		if err != nil || pass.Changed != 0 || pass.Left.Count != 1 || len(left) != 1 {
+			t.Errorf("%d changes, left out %v: %v", pass.Changed, left, err)
+		}
+	}
+}
+
+// TestCopyThatDoesNotStay: a key that differs again right after its copy is left out. The source
+// does not count as busy because of it.
+func TestCopyThatDoesNotStay(t *testing.T) {
+	from := &scriptedServer{info: "db0:keys=1", replies: map[string]string{
+		"SCAN": "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n", "DUMP": "$12\r\n\x00\x01v123456789\r\n", "PTTL": ":-1\r\n",
+	}}
+	to := &scriptedServer{replies: map[string]string{"DUMP": "$-1\r\n", "PTTL": ":-2\r\n"}}
+	s, err := NewScanner(from.place(), to.place(), Selection{}, func(Left) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for _, left := range []int64{0, 1, 1} {
+		if pass, err := s.Pass(t.Context()); err != nil || pass.Changed != 1-left || pass.Left.Count != left {
+			t.Errorf("%+v, %v", pass, err)
+		}
+	}
+}
+
+func TestTolerance(t *testing.T) {
+	module, mixed := Skips{Count: 1, Unusable: 1}, Skips{Count: 2, Unusable: 1}
+	for _, test := range []struct {
+		Tolerance
+		skips  Skips
+		passes bool
+	}{
+		{Tolerance{Strict: true}, Skips{}, true},
+		{Tolerance{}, module, true},
+		{Tolerance{Strict: true}, module, false},
+		{Tolerance{}, mixed, false},
+		{Tolerance{Accept: true}, mixed, true},
+	} {
+		if err := test.Judge(test.skips); (err == nil) != test.passes {
+			t.Errorf("%+v: %v", test, err)
 		}
 	}
 }

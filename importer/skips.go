@@ -45,11 +45,15 @@ func (s *Skips) Add(l Left) {
 
 // String returns, for example, `left out 7: "a" in database 0 and 6 more`.
 func (s Skips) String() string {
-	text := fmt.Sprintf("left out %d", s.Count)
 	if len(s.Names) == 0 {
-		return text
+		return fmt.Sprintf("left out %d", s.Count)
 	}
-	text += ": " + strings.Join(s.Names, ", ")
+	return fmt.Sprintf("left out %d: %s", s.Count, s.List())
+}
+
+// List returns the names, and says how many items have none.
+func (s Skips) List() string {
+	text := strings.Join(s.Names, ", ")
 	if more := s.Count - int64(len(s.Names)); more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"hash/maphash"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -32,9 +33,10 @@ func (s *Selection) source(db int) (from int, chosen bool) {
 
 // Difference is a key that is not the same on both servers.
 type Difference struct {
-	DB     int // database on the source
-	Key    []byte
-	Reason string
+	DB      int    // database on the source
+	Key     []byte // nil: it is no key, and Reason names it
+	Reason  string
+	Skipped bool // a copy leaves it out, because the target cannot hold it
 }
 
 // Verifier compares keys with their copies, in both directions.
@@ -44,6 +46,8 @@ type Verifier struct {
 	seed     maphash.Seed
 	compared atomic.Int64
 	doubts   []doubt
+	broker   bool         // the source is a streamd
+	skipped  []Difference // streams with parts that cannot be compared
 }
 
 // NewVerifier returns a Verifier of the chosen keys.
@@ -72,6 +76,12 @@ const (
 // Run compares all keys, and returns the keys that differ. Keys that change during the run are
 // compared again.
 func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) {
+	if err := v.meet(); err != nil {
+		return nil, err
+	}
+	if different, err = v.comparePolicies(); err != nil {
+		return nil, err
+	}
 	if err := v.walk(ctx, v.from, v.choice.target, v.inBatches(v.compare)); err != nil {
 		return nil, err
 	}
@@ -90,7 +100,27 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 		}
 		different = append(different, sure...)
 	}
-	return different, nil
+	return append(different, v.skipped...), nil
+}
+
+// difference describes how a key differs from its copy in more than what a replica cannot know.
+func (v *Verifier) difference(from, to image) string {
+	if v.broker {
+		return difference(from, to, v.exact())
+	}
+	return differenceAfter(from, to, v.exact(), addUnreplicated)
+}
+
+// explain adds the cause to a difference if no copy can bring the key to database db of the target.
+func (v *Verifier) explain(d Difference, db int, from image) Difference {
+	cause := v.to.lacking[db]
+	if _, err := decode(from.payload); err != nil && from.payload != nil {
+		cause = strings.TrimPrefix(err.Error(), "rdb: ")
+	}
+	if d.Skipped = cause != "" || from.refused != nil; cause != "" && d.Reason == "missing" {
+		d.Reason += ": " + cause
+	}
+	return d
 }
 
 // walk visits the chosen keys of p. The argument other of visit is the corresponding database on
@@ -158,8 +188,13 @@ func (v *Verifier) compare(db, other int, keys [][]byte) error {
 	}
 	for i, key := range keys {
 		v.compared.Add(1)
-		if reason := difference(images[i], copies[i], v.exact()); reason != "" {
-			v.doubts = append(v.doubts, doubt{Difference{db, key, reason}, v.hash(images[i], copies[i])})
+		if lost, err := v.lostParts(key, images[i]); err != nil {
+			return err
+		} else if lost != "" {
+			v.skipped = append(v.skipped, Difference{DB: db, Key: key, Reason: lost, Skipped: true})
+		}
+		if reason := v.difference(images[i], copies[i]); reason != "" {
+			v.doubts = append(v.doubts, doubt{Difference{DB: db, Key: key, Reason: reason}, v.hash(images[i], copies[i])})
 		}
 	}
 	return nil
@@ -173,7 +208,7 @@ func (v *Verifier) findExtra(db, other int, keys [][]byte) error {
 	}
 	for i, key := range keys {
 		if !found[i] {
-			v.doubts = append(v.doubts, doubt{Difference: Difference{other, key, "extra"}})
+			v.doubts = append(v.doubts, doubt{Difference: Difference{DB: other, Key: key, Reason: "extra"}})
 		}
 	}
 	return nil
@@ -208,13 +243,13 @@ func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 			return nil, err
 		}
 		for i, d := range doubts[:n] {
-			reason, seen := difference(images[i], copies[i], v.exact()), v.hash(images[i], copies[i])
+			reason, seen := v.difference(images[i], copies[i]), v.hash(images[i], copies[i])
 			switch {
 			case reason == "":
 			case seen == d.seen || last:
-				sure = append(sure, Difference{db, d.Key, reason})
+				sure = append(sure, v.explain(Difference{DB: db, Key: d.Key, Reason: reason}, to, images[i]))
 			default:
-				v.doubts = append(v.doubts, doubt{Difference{db, d.Key, reason}, seen})
+				v.doubts = append(v.doubts, doubt{Difference{DB: db, Key: d.Key, Reason: reason}, seen})
 			}
 		}
 		doubts = doubts[n:]

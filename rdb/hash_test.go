@@ -78,7 +78,7 @@ func TestHashesOfRedis(t *testing.T) {
 }
 
 func TestHashRoundTrip(t *testing.T) {
-	for _, deadlines := range [][]int64{{0, 0, 0}, {0, 1_700_000_000_000, 1_700_000_000_001}, {5, 5, maxDeadlineMS}} {
+	for _, deadlines := range [][]int64{{0, 0, 0}, {0, 1_700_000_000_000, 1_700_000_000_001}, {5, 5, MaxDeadlineMS}} {
 		texts := [][]byte{[]byte("f"), []byte("12345"), nil, []byte("x"), []byte("g"), make([]byte, 70000)}
 		soonest, i := int64(0), -1
 		for _, ms := range deadlines {

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc64"
+	"slices"
 	"strings"
 
 	"github.com/streamd/streamd/groups"
@@ -82,7 +83,7 @@ func otherType(kind byte, version uint16) string {
 }
 
 // OfModule reports whether Part.Skipped, or a TypeError, names the value of a module.
-func OfModule(name string) bool { return strings.Contains(name, "module") }
+func OfModule(name string) bool { return strings.Contains(name, "module") || name == "a vector set" }
 
 // Type is that of a value, whichever form a release wrote it in.
 type Type uint8
@@ -238,6 +239,9 @@ func decodeTo(payload []byte, v *Value, room *Decoder) error {
 		return refusal(kind, version)
 	}
 	if r.bad || len(r.b) > 0 {
+		if kind >= asValkeySet && len(v.DeadlinesMS) > 0 && slices.Max(v.DeadlinesMS) > MaxDeadlineMS {
+			return TypeError("a collection with a deadline after the year 10889") // which Valkey allows
+		}
 		return ErrFormat
 	}
 	return nil

@@ -87,5 +87,5 @@ func (r *reader) valkeyDeadline() int64 {
 	if ms < 0 {
 		return 0
 	}
-	return min(max(ms, 1), maxDeadlineMS)
+	return min(max(ms, 1), MaxDeadlineMS)
 }

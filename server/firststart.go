@@ -20,15 +20,33 @@ func (s *Server) filesOfRedis() (names []string, data bool) {
 	if err != nil {
 		return nil, false // opening the log reports it
 	}
+	var others []string
 	for _, e := range entries {
 		switch name := e.Name(); {
+		case name == o.AppendDirname && holdsNoLog(filepath.Join(s.settings.Dir(), name)):
+			names = append(names, name)
 		case name == o.DBFilename, name == o.AppendDirname, name == o.AppendFilename:
 			names, data = append(names, name), true
 		case strings.HasPrefix(name, "temp-"): // left by a Redis that was killed while it saved
 			names = append(names, name)
+		case strings.HasPrefix(name, o.DBFilename), strings.HasPrefix(name, o.AppendDirname), strings.HasPrefix(name, o.AppendFilename+"."):
+			names = append(names, name) // a copy, such as dump.rdb.bak
+		case !strings.HasSuffix(name, ".log") && !strings.HasSuffix(name, ".snap"):
+			others = append(others, name)
 		}
 	}
+	if data { // the directory is that of a Redis, which ignores all other files
+		names = append(names, others...)
+	}
 	return names, data
+}
+
+// holdsNoLog reports whether a directory is empty, apart from hidden and unfinished files.
+func holdsNoLog(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), "temp-") && !strings.HasPrefix(e.Name(), ".") && e.Name() != "lost+found"
+	})
 }
 
 // sourceFiles are the Redis data files that the server loads at startup.
@@ -47,7 +65,8 @@ func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error
 		return nil, nil
 	}
 	dir, o := s.settings.Dir(), s.settings.SourceFiles()
-	files, err := origin.Open(dir, origin.FileOptions{AppendOnly: o.AppendOnly, DBFilename: o.DBFilename, AppendFilename: o.AppendFilename, AppendDirname: o.AppendDirname})
+	files, err := origin.Open(dir, origin.FileOptions{AppendOnly: o.AppendOnly, DBFilename: o.DBFilename, AppendFilename: o.AppendFilename, AppendDirname: o.AppendDirname,
+		CorruptTailBytes: s.settings.CorruptTailBytes()})
 	if err != nil && again {
 		return nil, fmt.Errorf("the last start did not finish loading the files of a Redis. Put them back, or empty %s: %w", dir, err)
 	}

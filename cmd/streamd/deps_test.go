@@ -22,7 +22,7 @@ var doors = map[string][]string{
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
-	"github.com/zeebo/xxh3":             {"stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
+	"github.com/zeebo/xxh3":             {"importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},
 	"github.com/HdrHistogram":           {"bench"},

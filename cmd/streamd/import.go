@@ -60,6 +60,8 @@ there.
 
 --verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
 
+A repeated copy from a server deletes the keys that an earlier run copied and the source no longer has, unless they were changed on the target.
+
 A step that leaves something out names it and fails, unless --accept-skipped is given. Values of modules and damaged keys are named in the last
 line, and make a copy or a switch fail only with --strict.
 

@@ -168,6 +168,9 @@ func progressText(what string, done, total int64, since time.Duration) string {
 func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) error {
 	total, _ := from.Keys(x.choice) // 0 if the user lacks permission; then no estimate is shown
 	copier, began := importer.NewCopier(to, x.choice, x.leave), time.Now()
+	if err := copier.Record(from); err != nil {
+		return err
+	}
 	stop := x.watchKeys("copied", total, copier.Keys)
 	var err error
 	for _, addr := range from.Addrs() {
@@ -175,6 +178,9 @@ func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) 
 			break
 		}
 		err = nil
+	}
+	if err == nil && ctx.Err() == nil {
+		err = x.sweep(ctx, copier)
 	}
 	stop()
 	if failed := copier.Close(); failed != nil {

@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/streamd/streamd/importer"
-	"github.com/streamd/streamd/resp"
 )
 
 // compare lists the keys that differ.
@@ -26,20 +28,50 @@ func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error
 		return err
 	}
 	for _, d := range libraries {
-		x.say("%s", d.Reason)
+		different = append(different, importer.Difference{Reason: d.Reason})
 	}
+	var all, skipped importer.Skips
 	for _, d := range different {
-		x.say("%s in database %d: %s", resp.Quote(d.Key), d.DB, d.Reason)
+		item := importer.Left{DB: d.DB, Key: d.Key, Reason: d.Reason}
+		if all.Add(item); d.Skipped {
+			skipped.Add(item)
+		}
+		if d.Key == nil {
+			x.say("%s", d.Reason)
+		} else {
+			x.say("%s: %s", item.Name(), d.Reason)
+		}
 	}
-	if len(different) > 0 {
-		return unreadyError{fmt.Errorf("%d of %d keys differ", len(different), v.Compared())}
+	compared := thousands(float64(v.Compared()))
+	switch {
+	case all.Count == 0:
+		x.say("%s keys compared, none differs", compared)
+	case all.Count == skipped.Count && x.tolerance.Accept:
+		x.say("%s keys compared, %s; no other differs", compared, skipped)
+	case !slices.ContainsFunc(different, func(d importer.Difference) bool { return d.Key != nil }):
+		return unreadyError{fmt.Errorf("the keys are equal, but %s", all.List())}
+	case skipped.Count > 0:
+		return unreadyError{fmt.Errorf("%d of %d keys differ; a copy has %s, which --accept-skipped allows", all.Count, v.Compared(), skipped)}
+	default:
+		return unreadyError{fmt.Errorf("%d of %d keys differ", all.Count, v.Compared())}
 	}
-	if len(libraries) > 0 {
-		return unreadyError{fmt.Errorf("the keys are equal, but %d libraries of functions differ", len(libraries))}
-	}
-	x.say("%s keys compared, none differs", thousands(float64(v.Compared())))
 	return nil
 }
+
+// sweep deletes the keys that earlier runs have copied and that the snapshot no longer has.
+func (x *importRun) sweep(ctx context.Context, copier *importer.Copier) error {
+	swept, err := copier.Sweep(ctx)
+	for _, l := range swept.Left {
+		x.leave(l)
+	}
+	if swept.Deleted > 0 {
+		x.say("deleted %d keys that the source no longer has", swept.Deleted)
+	}
+	return err
+}
+
+// passPause keeps --scan --follow from spinning on a small source.
+const passPause = 100 * time.Millisecond
 
 // scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
 // reached. With --follow it runs until the user interrupts it.
@@ -48,30 +80,46 @@ func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error
 	if err != nil {
 		return err
 	}
+	defer s.Close()
 	const mostPasses = 5 // a busy source always has changes
+	var last importer.Pass
 	for pass := 1; x.follow || pass <= mostPasses; pass++ {
-		total, err := from.Keys(x.choice)
-		if err != nil {
-			return err
-		}
+		total, _ := from.Keys(x.choice) // only for the estimate
 		stop := x.watchKeys("looked at", total, s.Looked)
-		changed, kept, err := s.Pass(ctx)
+		next, err := s.Pass(ctx)
 		stop()
 		if ctx.Err() != nil {
-			x.say("interrupted: the same command copies what is missing")
-			return nil
+			const text = "interrupted: the same command copies what is missing"
+			if !x.follow {
+				return errors.New(text)
+			}
+			x.say(text)
+			return x.judgeScan(&last)
 		}
 		if err != nil {
 			return err
 		}
-		x.say("pass %d: %d keys copied or deleted", pass, changed)
-		if kept > 0 && pass == 1 {
-			x.say("%d keys are only on the target, and stay there", kept)
+		last = next
+		x.say("pass %d: %d keys copied or deleted", pass, last.Changed)
+		if last.Own.Count > 0 && pass == 1 {
+			x.say("%d keys are only on the target, and stay there: %s", last.Own.Count, last.Own.List())
 		}
-		if changed == 0 && !x.follow {
-			return x.tolerance.Judge(x.left)
+		if last.Changed == 0 && !x.follow {
+			return x.judgeScan(&last)
+		}
+		if x.follow {
+			time.Sleep(passPause)
 		}
 	}
 	x.say("the source keeps changing: stop the writers, and run the same command again")
-	return nil
+	return x.judgeScan(&last)
+}
+
+// judgeScan names what the last pass has left out, in an error or in the last line.
+func (x *importRun) judgeScan(last *importer.Pass) error {
+	err := x.tolerance.Judge(last.Left)
+	if err == nil && last.Left.Count > 0 {
+		x.say("%s", last.Left)
+	}
+	return err
 }

@@ -111,6 +111,10 @@ func infoSource(r *infoReport, f *session.Following, prefix string) {
 	}
 	r.number("import_skipped", f.Left)
 	r.number("import_behind_seconds", f.BehindMS/1000)
+	r.number("import_skipped_unusable", f.Unusable)
+	for i, name := range f.LeftNames {
+		r.text("import_skipped_item"+strconv.Itoa(i), name)
+	}
 }
 
 // followingRole answers ROLE while another server is copied.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -118,7 +119,7 @@ func elementTime(text []byte, op *machine.Op, name string, unitMS int64, relativ
 		return resp.ErrNotInteger
 	case n < 0:
 		return errElementTime
-	case n > machine.MaxFieldDeadlineMS/unitMS:
+	case n > machine.MaxFieldDeadlineMS/unitMS && (!op.Copied || n > rdb.MaxDeadlineMS/unitMS): // Valkey allows more
 		return invalidExpire(name)
 	}
 	op.N[0] = n * unitMS

@@ -55,6 +55,8 @@ func ClusterRefuses(op *machine.Op, err error) error {
 		return errCopyMode
 	case err == nil && (op.Kind == machine.Sort || op.Kind == machine.SortRO):
 		return sortAcrossSlots(op)
+	case err == nil && op.Kind == machine.Restore && op.Flags&machine.WholeStream != 0:
+		return slotsOfWhole(op)
 	case err == nil && op.Kind == machine.XTotalSet:
 		return slotOfResults(op)
 	case err == nil && op.Err == nil:

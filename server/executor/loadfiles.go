@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/streamd/streamd/server/machine"
@@ -9,6 +10,9 @@ import (
 
 // fromFiles is the prefix of machine.Source.Addr when the source is the files of a Redis.
 const fromFiles = "file:"
+
+const skippedAdvice = "BGREWRITEAOF on the Redis turns commands into keys, the setting databases adds databases, " +
+	"and --import-accept-skipped yes loads all the rest"
 
 // LoadsFiles reports whether the state of m is incomplete because LoadFiles has not finished.
 func LoadsFiles(m *machine.Machine) bool { return strings.HasPrefix(m.Source().Addr, fromFiles) }
@@ -27,10 +31,15 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 	k.files, f.stop = true, k.end
 	k.apply.Source(machine.Source{Addr: fromFiles + files.Names()[0], Partial: true}, ex.nowMS)
 	f.mute(true)
+	accept := ex.node.Settings.AcceptsSkipped()
 	f.start(func() {
 		err := files.Load(k)
 		if err == nil {
 			err = k.drain()
+		}
+		if left := &k.apply.Left; err == nil && left.Count > left.Unusable && !accept {
+			err = fmt.Errorf("%d keys or commands would be left out, such as %s. %s", left.Count-left.Unusable,
+				left.Cause, skippedAdvice)
 		}
 		if err == nil {
 			err = k.alone(false, func() {

@@ -150,7 +150,8 @@ func (k *sink) Begin(full bool) error {
 			return
 		}
 		source := sh.Machine.Source()
-		k.apply.Left.Count, k.restorer = 0, sh.Machine.NewRestorer()
+		k.apply.Left.Reset()
+		k.restorer = sh.Machine.NewRestorer()
 		sh.KeepTogether(true)
 		k.apply.Clear(ex.nowMS)
 		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, ex.nowMS)

@@ -43,7 +43,8 @@ func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duratio
 // items that all of them have left out.
 func (h host) Following() (out *session.Following) {
 	var led []int
-	left := int64(0)
+	var left, unusable int64
+	var names []string
 	for _, sh := range h.ex.shards {
 		if !sh.Machine.Follows() || LoadsFiles(sh.Machine) {
 			continue
@@ -60,10 +61,11 @@ func (h host) Following() (out *session.Following) {
 		if len(led) == 0 || out.Up() && (!one.Up() || one.Offset < out.Offset) {
 			out = one
 		}
-		led, left = append(led, sh.At), left+s.Left
+		skips := &l.sink.apply.Left
+		led, left, unusable, names = append(led, sh.At), left+skips.Count, unusable+skips.Unusable, append(names, skips.Names...)
 	}
 	if out != nil {
-		out.Shards, out.Left = led, left
+		out.Shards, out.Left, out.Unusable, out.LeftNames = led, left, unusable, names
 	}
 	return out
 }

@@ -121,7 +121,7 @@ func (l *sourceLink) mute(on bool) {
 func (ex *Executor) applier(sh *shard.Shard) follow.Applier {
 	a := follow.Applier{
 		Shard: sh, Table: ex.table,
-		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: sh.Machine.Source().Left},
+		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: sh.Machine.Source().Left, Unusable: sh.Machine.Source().Unusable},
 		Publish: func(channel, message []byte, sharded bool) {
 			if sharded {
 				ex.node.PubSub.PublishShard(channel, message)

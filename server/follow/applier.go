@@ -39,11 +39,11 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 		return
 	}
 	if a.ShardOf != nil && p.DB != 0 {
-		a.Left.key(p.DB, p.Key, errDatabase.Error())
+		a.Left.key(p.DB, p.Key, errDatabase.Error(), false)
 		return
 	}
 	if p.Skipped != "" {
-		a.Left.key(p.DB, p.Key, p.Skipped)
+		a.Left.key(p.DB, p.Key, p.Skipped, rdb.OfModule(p.Skipped))
 		return
 	}
 	keyOp(&a.op, p)
@@ -51,7 +51,7 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 		a.op.Draft = draft
 	}
 	if err := a.propose(nowMS); err != nil {
-		a.Left.key(p.DB, p.Key, err.Error())
+		a.Left.key(p.DB, p.Key, err.Error(), machine.Unusable(err.Error()))
 	} else if p.Blessed && !p.Joins {
 		a.Command(p.DB, [][]byte{[]byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT")}, nowMS)
 	}
@@ -174,7 +174,9 @@ func (a *Applier) before(nowMS int64) int64 {
 func (a *Applier) Source(s machine.Source, nowMS int64) {
 	before := a.Shard.Machine.Source()
 	if s.Addr != "" {
-		s.Left = a.Left.Count
+		if s.Left = a.Left.Count; a.Shard.Level >= 4 {
+			s.Unusable = a.Left.Unusable
+		}
 	}
 	if s == before {
 		return

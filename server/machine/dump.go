@@ -59,12 +59,19 @@ func (m *Machine) queryDump(op *Op, w *resp.Writer) Result {
 	}
 	m.Touch(o)
 	f := o.view(op.DB)
-	return answerDump(w, &f, &m.params)
+	payload, err := f.payload(&m.params, op.Flags)
+	return answerPayload(w, payload, err)
 }
 
-func answerDump(w *resp.Writer, f *Frozen, p *Params) Result {
-	payload, err := valueTypes[f.kind].dump(f, p)
-	return answerPayload(w, payload, err)
+// payload returns the answer of a Dump with these flags.
+func (f *Frozen) payload(p *Params, flags Flags) ([]byte, error) {
+	switch {
+	case flags&WholeStream == 0 || f.kind != TypeStream:
+		return valueTypes[f.kind].dump(f, p)
+	case f.stream.SizeBytes() > 2*MaxStringBytes: // finding that out by writing it may take seconds
+		return nil, resp.ErrStringTooLong
+	}
+	return rdb.EncodeWhole(f.stream, f.groups), nil
 }
 
 func answerPayload(w *resp.Writer, payload []byte, err error) Result {
@@ -94,9 +101,9 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 	}
 	o := m.Lookup(op.DB, op.Key)
 	m.Touch(o)
-	f, p := o.freeze(op.DB), m.params
+	f, p, flags := o.freeze(op.DB), m.params, op.Flags
 	return func() func(*resp.Writer) {
-		payload, err := valueTypes[f.kind].dump(&f, &p)
+		payload, err := f.payload(&p, flags)
 		return func(w *resp.Writer) { answerPayload(w, payload, err) }
 	}
 }
@@ -118,7 +125,7 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	if op.Err != nil {
 		return Refuse(w, op.Err)
 	}
-	if old == nil && m.restoreSmall(op) {
+	if old == nil && op.Flags&WholeStream == 0 && m.restoreSmall(op) {
 		w.OK()
 		return Changed
 	}
@@ -138,6 +145,14 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	}
 	o := v.value
 	o.key, o.deadlineMS = string(op.Key), op.N[0]
+	if op.Flags&WholeStream != 0 {
+		// As for a stream from a snapshot, no rule of a group is new, so running timeouts go on.
+		atMS := m.atMS
+		m.atMS = 0
+		streams().Govern(m, o)
+		m.atMS = atMS
+		streams().Refit(m, o)
+	}
 	blessed := old != nil && m.isBlessed(old)
 	m.place(op.DB, o, old, "restore")
 	m.blessIf(blessed, o)

@@ -72,6 +72,7 @@ type header struct {
 	policies  string // encoded, "" none
 	source    Source
 	libraries string // encoded, "" none
+	imports   importState
 }
 
 // Freeze starts an image of the present state, without a pause: it costs as much as there are databases. Call Step until it
@@ -91,7 +92,8 @@ func (m *Machine) Freeze() *Image {
 }
 
 func (m *Machine) header() header {
-	return header{databases: len(m.dbs), lastMS: m.lastMS, ops: m.ops, params: m.params, policies: m.encodePolicies(), source: m.source, libraries: m.encodeLibraries()}
+	return header{databases: len(m.dbs), lastMS: m.lastMS, ops: m.ops, params: m.params, policies: m.encodePolicies(), source: m.source, imports: m.imports,
+		libraries: m.encodeLibraries()}
 }
 
 // freeze returns o as it is now, as a key of database db.

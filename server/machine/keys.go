@@ -200,7 +200,9 @@ func (m *Machine) applyFlush(op *Op, w *resp.Writer, db int) Result {
 	if m.Observer != nil {
 		m.Observer.Flushed(db) // of an empty database too: clients hear of every FLUSH (CLIENT TRACKING)
 	}
-	if keys == 0 {
+	if db < 0 && len(m.imports.notes) > 0 {
+		m.imports.notes = nil
+	} else if keys == 0 {
 		return 0
 	}
 	m.saveDatabases()

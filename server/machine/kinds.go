@@ -150,11 +150,13 @@ var firstKinds = map[Kind]OpSpec{
 	Restore: {
 		Name: "RESTORE", Apply: (*Machine).applyRestore, Words: wordsRestore, Needs: restoreNeeds,
 		Fits: func(op *Op) bool {
-			return len(op.Args) == 1 && op.N[0] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin
+			return len(op.Args) == 1 && op.N[0] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin &&
+				op.Flags&(WholeStream|RestoreReplace) != WholeStream
 		},
 		Fields: OpFields{Key: "key", Args: "the payload, as DUMP returns it (package `rdb`)", N0: "deadline in Unix ms (0 none)", N1: "IDLETIME in s"},
 		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}}, Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
-		Long: LongSpec{Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
+		Flags4: []OpFlag{{WholeStream, "the payload is a stream of XIMPORT DUMP"}},
+		Long:   LongSpec{Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
 	},
 	Check: {
 		Name: "check", Apply: (*Machine).applyCheck, Words: wordsCheck,
@@ -169,12 +171,19 @@ var firstKinds = map[Kind]OpSpec{
 		Fits:    func(op *Op) bool { return op.N[0] >= 1 },
 		Fields2: OpFields{N0: "how long they were not, in ms"}, Flags3: []OpFlag{{ResumedUnasked, "maybe without a delivery"}},
 	},
+	ImportNote: {
+		Name: "XIMPORT NOTE", Also: "XIMPORT FORGET", Apply: (*Machine).applyImportNote, Words: wordsImportNote, Since: 4,
+		What:   "It stores a note. Without a text it deletes the notes whose names begin with the name.",
+		Fits:   func(op *Op) bool { return len(op.Args) <= 1 },
+		Fields: OpFields{Key: "name", Args: "the text"},
+	},
 	Follow: {
 		Name: "follow", Apply: (*Machine).applyFollow, Since: 3,
-		What:   "The keys are copied from another server, and contain all that it did up to the offset. Without a source they are this server's own.",
-		Fits:   func(op *Op) bool { return op.N[0] >= 0 && op.N[1] >= 0 && op.N[1] < maxOpDB },
-		Fields: OpFields{Group: "source: host and port, or a path", Consumer: "its replication id", N0: "offset", N1: "selected database", N2: "how much could not be copied"},
-		Flags:  []OpFlag{{FollowOn, "the same source as before"}, {FollowTyped, "chosen by REPLICAOF"}, {FollowPartial, "a snapshot is being loaded"}},
+		What:    "The keys are copied from another server, and contain all that it did up to the offset. Without a source they are this server's own. With the flag Corrected, policies have no effect until then.",
+		Fits:    func(op *Op) bool { return op.N[0] >= 0 && op.N[1] >= 0 && op.N[1] < maxOpDB },
+		Fields:  OpFields{Group: "source: host and port, or a path", Consumer: "its replication id", N0: "offset", N1: "selected database", N2: "how much could not be copied"},
+		Fields4: OpFields{N3: "how much of that is damaged or belongs to modules"},
+		Flags:   []OpFlag{{FollowOn, "the same source as before"}, {FollowTyped, "chosen by REPLICAOF"}, {FollowPartial, "a snapshot is being loaded"}},
 	},
 }
 

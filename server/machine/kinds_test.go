@@ -183,6 +183,10 @@ var goldenCommands = []goldenCommand{
 	{"BLESS SET k NO-EVICT", "77030080a0abfef96202016b"},
 	{"BLESS CLEAR k NO-EVICT", "77030080a0abfef9620301016b"},
 	{"follow 10.0.0.1 6379 0123456789abcdef0123456789abcdef01234567 1099511627776 3 7 chosen by REPLICAOF a snapshot is being loaded", goldenFollow},
+	{"XIMPORT NOTE k payload", "76040080a0abfef96212016b01077061796c6f6164"},
+	{"XIMPORT FORGET k", "76040080a0abfef96202016b"},
+	{"RESTORE k 0 payload ABSTTL REPLACE", "33040080a0abfef962138480808002016b01077061796c6f6164"},
+	{"follow   0 0 1 1 the same source as before", "78040080a0abfef9628106010202"},
 	{"follow   100 0 0 the same source as before", "78030080a0abfef9624101c801"},
 }
 

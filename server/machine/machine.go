@@ -44,6 +44,7 @@ type Machine struct {
 	policies  policy.List
 	libraries library.Set
 	source    Source
+	imports   importState
 	lastMS    int64
 	ops       uint64
 
@@ -106,6 +107,7 @@ func (m *Machine) clear(databases int) {
 	}
 	m.params, m.policies, m.source = defaultParams(), policy.List{}, Source{}
 	m.libraries, m.lastMS, m.ops = library.Set{}, 0, 0
+	m.imports = importState{}
 }
 
 // reach makes the databases up to db, if they are not there: how many there are at least is a setting, which other nodes of a cluster, or this
@@ -136,7 +138,7 @@ func (m *Machine) Become(next *Machine) {
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
 	m.libraries = next.libraries
-	m.epoch = max(m.epoch, next.epoch)
+	m.epoch, m.imports = max(m.epoch, next.epoch), next.imports
 	m.trace, m.recent, m.recentStreams, m.last = next.trace, next.recent, next.recentStreams, nil
 }
 
@@ -192,6 +194,7 @@ var keyQueries = map[Kind]QuerySpec{
 	Keys:        {Answer: (*Machine).queryKeys},
 	Scan:        {Answer: (*Machine).queryScan},
 	RandomKey:   {Answer: (*Machine).queryRandomKey},
+	ImportNext:  {Answer: (*Machine).queryImportNext},
 	BlessGet:    {Answer: (*Machine).queryBlessed},
 	DBSize:      {Answer: (*Machine).queryDBSize},
 	ObjectInfo:  {Answer: (*Machine).queryObject},

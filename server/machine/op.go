@@ -106,6 +106,7 @@ const (
 	PFMerge          Kind = 110
 	XDelay           Kind = 111
 	Function         Kind = 112
+	ImportNote       Kind = 118
 	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
@@ -211,6 +212,9 @@ const (
 
 // SortRO is Sort without a destination.
 const SortRO Kind = 215
+
+// ImportNext reads the note whose name follows Key.
+const ImportNext Kind = 240
 
 // BlessGet reads the mark of Key. Scan with ScanBlessed lists the marked keys.
 const BlessGet Kind = 216

@@ -12,10 +12,10 @@ import (
 
 // encodePolicies returns the policies in the form of snapshots, "" if there are none.
 func (m *Machine) encodePolicies() string {
-	if m.policies.IsZero() {
+	if m.Policies().IsZero() {
 		return ""
 	}
-	return string(m.policies.Append(nil))
+	return string(m.Policies().Append(nil))
 }
 
 // ReadPolicies reads what encodePolicies has returned.
@@ -29,11 +29,40 @@ func ReadPolicies(encoded []byte) (policy.List, error) {
 
 // Policies returns the policies. Reading them needs the lock of the machine, except for reading the
 // revision or a result of All.
-func (m *Machine) Policies() policy.List { return m.policies }
+func (m *Machine) Policies() policy.List {
+	if m.imports.holding {
+		return m.imports.held
+	}
+	return m.policies
+}
+
+// PoliciesInForce returns the policies that govern streams: none while they are held.
+func (m *Machine) PoliciesInForce() policy.List { return m.policies }
+
+// HoldPolicies takes the policies out of force if the keys are copied from another server, because
+// they would make the copy differ. They take effect when the keys become this server's own.
+func (m *Machine) HoldPolicies(op *Op) {
+	copying := m.source.Partial || m.source.ID != ""
+	if all := m.policies; copying && !m.imports.holding && op.Corrects() {
+		m.SetPolicies(policy.List{}, all.All()...)
+		m.imports.holding, m.imports.held = true, all
+	}
+}
+
+// releasePolicies puts the held policies in force.
+func (m *Machine) releasePolicies() {
+	all := m.imports.held
+	m.imports.holding, m.imports.held = false, policy.List{}
+	m.SetPolicies(all, all.All()...)
+}
 
 // SetPolicies replaces the policies. changed has the old and the new version of each changed
 // policy. Streams that match none of these keep their rules.
 func (m *Machine) SetPolicies(all policy.List, changed ...policy.Policy) {
+	if m.imports.holding {
+		m.imports.held = all
+		return
+	}
 	before := m.policies
 	m.policies = all
 	m.rollOut(wideChange{before: before, changed: changed})

@@ -29,7 +29,7 @@ func (m *Machine) RestoreWith(r io.Reader, run stream.Runner) error {
 	if err := in.restore(next, len(m.dbs)); err != nil {
 		return err
 	}
-	m.trace.whole = false
+	m.trace.whole, m.imports = false, next.imports
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
 	m.libraries = next.libraries
@@ -175,7 +175,7 @@ func (in *snapshotReader) header(m *Machine, version byte) error {
 		in.packedLimits(&p.Packed)
 	}
 	if version >= 4 {
-		m.source = in.source()
+		m.source, m.imports = in.source()
 	}
 	if version >= 5 {
 		var err error
@@ -218,7 +218,11 @@ func (in *snapshotReader) policies(m *Machine, encoded []byte) error {
 	case err != nil:
 		return badSnapshot("its policies are damaged")
 	}
-	m.policies = list
+	if m.imports.holding {
+		m.imports.held = list
+	} else {
+		m.policies = list
+	}
 	return nil
 }
 

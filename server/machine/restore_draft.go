@@ -14,6 +14,7 @@ type restorePlan struct {
 	payload []byte
 	params  Params
 	joins   bool // the elements are added to the key's existing value
+	whole   bool // the op has WholeStream
 }
 
 // restored is the draft of a RESTORE.
@@ -33,7 +34,7 @@ func manyRestored(m *Machine, op *Op, _ int64) bool {
 func planRestore(m *Machine, op *Op) Plan { return m.restorePlan(op) }
 
 func (m *Machine) restorePlan(op *Op) *restorePlan {
-	return &restorePlan{op.Args[0], m.params, op.Flags&RestoreJoin != 0 && m.Has(op.DB, op.Key)}
+	return &restorePlan{op.Args[0], m.params, op.Flags&RestoreJoin != 0 && m.Has(op.DB, op.Key), op.Flags&WholeStream != 0}
 }
 
 func (p *restorePlan) Freeze() Plan { return p }
@@ -51,7 +52,11 @@ func (p *restorePlan) Compute(*atomic.Bool) Collection { return p.value() }
 
 // value reads the payload.
 func (p *restorePlan) value() *restored {
-	v, err := rdb.Decode(p.payload)
+	decode := rdb.Decode
+	if p.whole {
+		decode = rdb.DecodeWhole
+	}
+	v, err := decode(p.payload)
 	if err != nil {
 		return &restored{err: err}
 	}

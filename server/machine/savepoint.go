@@ -28,6 +28,7 @@ type savepoint struct {
 	ops      uint64
 	params   Params
 	policies policy.List
+	notes    importNotes
 	changes  []wideChange
 	trace    trace
 }
@@ -60,7 +61,7 @@ const mostSavedKeys = 1 << 10
 func (m *Machine) Savepoint() {
 	s := &m.saved
 	s.on, s.lastMS, s.ops, s.params, s.policies, s.trace = true, m.lastMS, m.ops, m.params, m.policies, m.trace
-	s.changes = m.rollout.changes
+	s.changes, s.notes = m.rollout.changes, m.imports.notes
 }
 
 // Release keeps the changes made since Savepoint.
@@ -70,6 +71,7 @@ func (m *Machine) Release() {
 		s.keys[i].now.saved = false
 	}
 	s.keys, s.images, s.marks = emptied(s.keys), emptied(s.images), emptied(s.marks)
+	s.notes = nil
 	s.on, s.dbs, s.flushed, s.policies, s.changes = false, nil, nil, policy.List{}, nil
 }
 
@@ -87,7 +89,7 @@ func (m *Machine) Rollback() {
 	s := &m.saved
 	s.on, m.last = false, nil
 	m.lastMS, m.ops, m.params, m.policies, m.trace = s.lastMS, s.ops, s.params, s.policies, s.trace
-	m.rollout.changes = s.changes
+	m.rollout.changes, m.imports.notes = s.changes, s.notes
 	if s.dbs != nil {
 		m.dbs = s.dbs
 		for _, o := range s.flushed {

@@ -55,7 +55,7 @@ func NewEncoder(w io.Writer, img *Image) *Encoder {
 	switch {
 	case h.libraries != "":
 		version = 5
-	case h.source != Source{} || len(img.blessed) > 0:
+	case h.source != Source{} || len(img.blessed) > 0 || len(h.imports.notes) > 0:
 		version = 4
 	case len(limits) > 0:
 		version = 3
@@ -79,7 +79,7 @@ func NewEncoder(w io.Writer, img *Image) *Encoder {
 		}
 	}
 	if version >= 4 {
-		b = appendSource(b, &h.source)
+		b = appendSource(b, &h.source, &h.imports)
 	}
 	if version >= 5 {
 		b = appendBytes(b, []byte(h.libraries))

@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/binary"
 
+	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -17,6 +18,15 @@ type Source struct {
 	Offset  int64  // replication offset of the last byte applied to the keys
 	DB      int    // the database that is selected in the source's commands
 	Left    int64  // how much could not be copied: keys, commands, libraries of functions
+	// Unusable is how much of Left is damaged or belongs to modules. It needs feature level 4.
+	Unusable int64
+}
+
+// importState is the state that imports keep beside the Source.
+type importState struct {
+	holding bool        // the policies wait for the end of the copy; see HoldPolicies
+	held    policy.List // the policies while holding
+	notes   importNotes
 }
 
 // Source returns where the keys come from.
@@ -29,7 +39,7 @@ func (m *Machine) Follows() bool { return m.source.Addr != "" }
 // its position, the op omits the address and the id.
 func SourceOp(op *Op, before, s *Source) {
 	op.Reset()
-	op.Kind, op.N[0], op.N[1], op.N[2] = Follow, s.Offset, int64(s.DB), s.Left
+	op.Kind, op.N[0], op.N[1], op.N[2], op.N[3] = Follow, s.Offset, int64(s.DB), s.Left, s.Unusable
 	if s.Addr == before.Addr && s.ID == before.ID && s.Typed == before.Typed && s.Partial == before.Partial && s.Addr != "" {
 		op.Flags = FollowOn
 		return
@@ -51,31 +61,58 @@ func (m *Machine) applyFollow(op *Op, w *resp.Writer) Result {
 			Typed: op.Flags&FollowTyped != 0, Partial: op.Flags&FollowPartial != 0,
 		}
 	}
-	s.Offset, s.DB, s.Left = op.N[0], int(op.N[1]), op.N[2]
+	s.Offset, s.DB, s.Left, s.Unusable = op.N[0], int(op.N[1]), op.N[2], op.N[3]
+	if m.policies.Len() > 0 {
+		m.HoldPolicies(op)
+	} else if m.imports.holding && !m.Follows() {
+		m.releasePolicies()
+	}
 	w.OK()
 	return Changed | Quiet
 }
 
+// Flags of the source in the header of a snapshot.
+const (
+	sourceTyped = 1 << iota
+	sourcePartial
+	sourceHolding
+	sourceUnusable
+	sourceNotes
+	sourceFlagsEnd
+)
+
 // appendSource appends the source as it is in the header of a snapshot.
-func appendSource(b []byte, s *Source) []byte {
+func appendSource(b []byte, s *Source, x *importState) []byte {
 	flags := byte(0)
-	if s.Typed {
-		flags |= 1
-	}
-	if s.Partial {
-		flags |= 2
+	for bit, set := range []bool{s.Typed, s.Partial, x.holding, s.Unusable != 0, len(x.notes) > 0} {
+		if set {
+			flags |= 1 << bit
+		}
 	}
 	b = append(appendBytes(appendBytes(b, []byte(s.Addr)), []byte(s.ID)), flags)
-	return binary.AppendVarint(binary.AppendUvarint(binary.AppendVarint(b, s.Offset), uint64(s.DB)), s.Left)
+	b = binary.AppendVarint(binary.AppendUvarint(binary.AppendVarint(b, s.Offset), uint64(s.DB)), s.Left)
+	if flags&sourceUnusable != 0 {
+		b = binary.AppendVarint(b, s.Unusable)
+	}
+	if flags&sourceNotes != 0 {
+		b = x.notes.append(b)
+	}
+	return b
 }
 
-func (in *snapshotReader) source() Source {
-	s := Source{Addr: string(in.bytes()), ID: string(in.bytes())}
+func (in *snapshotReader) source() (s Source, x importState) {
+	s = Source{Addr: string(in.bytes()), ID: string(in.bytes())}
 	flags := in.byte()
-	s.Typed, s.Partial = flags&1 != 0, flags&2 != 0
+	s.Typed, s.Partial, x.holding = flags&sourceTyped != 0, flags&sourcePartial != 0, flags&sourceHolding != 0
 	s.Offset, s.DB, s.Left = in.varint(), int(in.uvarint()), in.varint()
-	if flags > 3 && in.err == nil {
+	if flags >= sourceFlagsEnd && in.err == nil {
 		in.fail(newer("a snapshot has a source of a kind that this streamd does not know"))
 	}
-	return s
+	if flags&sourceUnusable != 0 {
+		s.Unusable = in.varint()
+	}
+	if flags&sourceNotes != 0 {
+		x.notes = in.importNotes()
+	}
+	return s, x
 }

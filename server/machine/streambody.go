@@ -56,6 +56,9 @@ type StreamSpec struct {
 	// Govern computes the rules in force for a stream and its groups from their own options and the
 	// policies. It reports whether readers may get more entries than before.
 	Govern func(*Machine, *Object) (more bool)
+	// Refit makes the groups of a stream fit their rules, after the stream has come from a server
+	// that may have had other policies.
+	Refit func(*Machine, *Object)
 	// Due returns when a stream next has work due, or an earlier time. It assumes that the work due
 	// at nowMS has been done.
 	Due func(o *Object, nowMS int64) int64

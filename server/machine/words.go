@@ -90,7 +90,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 		w.Bytes(op.Consumer)
 	}
 	for i, n := range op.N {
-		if has&(hasN0<<i) != 0 {
+		if has&(hasN0<<i) != 0 && (n != 0 || row.Fields4.numbers()[i] == "") {
 			w.Int(n)
 		}
 	}

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ type logReader struct {
 	in   *input
 	sink Sink
 	last bool // the file is the last one, whose end may be incomplete
+
+	corruptTailBytes int64 // how long a damaged end of the last file may be
 
 	db          int
 	transaction bool  // MULTI was read, but EXEC not yet
@@ -34,7 +37,7 @@ func (l *logReader) run() error {
 			return l.end()
 		}
 		if err != nil {
-			return fmt.Errorf("%s, command %d: %w", l.name, l.commands+1, err)
+			return l.damaged(err)
 		}
 		l.commands++
 		if err := l.command(args); err != nil {
@@ -43,23 +46,56 @@ func (l *logReader) run() error {
 	}
 }
 
-// next returns the next command. Lines that begin with # are timestamps for the commands that
-// follow.
+// next returns the next command. Lines that begin with # are annotations, such as timestamps, and
+// count as commands without words.
 func (l *logReader) next() ([][]byte, error) {
 	if l.in.at == len(l.in.buf) {
 		if err := l.in.more(1); err != nil {
 			return nil, err
 		}
 	}
-	if first := l.in.buf[l.in.at]; first != '*' && first != '#' {
+	if first := l.in.buf[l.in.at]; first == '#' {
+		return nil, l.annotation()
+	} else if first != '*' {
 		return nil, fmt.Errorf("it begins with %q, not with '*'", first)
 	}
 	args, _, err := l.in.command()
 	return args, err
 }
 
+// annotation skips a line, which may hold any text.
+func (l *logReader) annotation() error {
+	for {
+		if end := bytes.IndexByte(l.in.buf[l.in.at:], '\n'); end >= 0 {
+			l.in.at += end + 1
+			return nil
+		}
+		l.in.at = len(l.in.buf)
+		if err := l.in.more(1); err != nil {
+			return err
+		}
+	}
+}
+
+// damaged returns the error for bytes that are no command, or nil if they begin an end of the log
+// that may be ignored.
+func (l *logReader) damaged(cause error) error {
+	if l.last && l.corruptTailBytes > 0 && (l.in.err == nil || errors.Is(l.in.err, io.EOF)) {
+		if _, err := io.Copy(io.Discard, l.in); err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+		tail := l.in.used() - l.whole
+		if tail <= l.corruptTailBytes {
+			l.leftOut = fmt.Sprintf("the last %d bytes of %s, which are damaged", tail, l.name)
+			return nil
+		}
+		cause = fmt.Errorf("%w; the %d bytes from there on are more than aof-load-corrupt-tail-max-size", cause, tail)
+	}
+	return fmt.Errorf("%s, command %d: %w", l.name, l.commands+1, cause)
+}
+
 func (l *logReader) command(args [][]byte) error {
-	if len(args) > 0 && len(args[0]) > 0 && args[0][0] == '#' {
+	if len(args) == 0 {
 		return nil
 	}
 	switch aboutConversation(args) {

@@ -19,6 +19,8 @@ type FileOptions struct {
 	DBFilename     string // dbfilename, "dump.rdb"
 	AppendFilename string // appendfilename, "appendonly.aof"
 	AppendDirname  string // appenddirname, "appendonlydir"
+
+	CorruptTailBytes int64 // aof-load-corrupt-tail-max-size
 }
 
 // Files are the data files of a Redis. They are only read, never changed.
@@ -28,6 +30,8 @@ type Files struct {
 	dump    bool     // the only file is a dump, not a log that begins with a snapshot
 	read    atomic.Int64
 	leftOut string
+
+	corruptTailBytes int64 // see FileOptions
 }
 
 // Open finds the data files of a Redis. path names a dump, a log, the manifest of a log, or a
@@ -52,6 +56,7 @@ func Open(path string, o FileOptions) (*Files, error) {
 		}
 	}
 	f := &Files{names: []string{path}, dump: strings.HasSuffix(path, ".rdb") || filepath.Base(path) == o.DBFilename}
+	f.corruptTailBytes = o.CorruptTailBytes
 	if strings.HasSuffix(path, manifestSuffix) {
 		if f.names, err = readManifest(path); err != nil {
 			return nil, err

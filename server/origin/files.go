@@ -55,7 +55,7 @@ func (f *Files) load(sink Sink, name string, first, last bool) error {
 			return err
 		}
 	}
-	l := logReader{name: name, sink: sink, last: last}
+	l := logReader{name: name, sink: sink, last: last, corruptTailBytes: f.corruptTailBytes}
 	snapshot := strings.HasSuffix(name, ".rdb")
 	for _, begin := range []string{"REDIS", "VALKE", "VCS"} { // the last one is compressed
 		snapshot = snapshot || bytes.HasPrefix(in.buf, []byte(begin))

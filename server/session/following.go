@@ -16,6 +16,9 @@ type Following struct {
 
 	Loading                 bool // the source's snapshot is not fully loaded yet
 	LoadedBytes, TotalBytes int64
+
+	Unusable  int64    // how many of Left are damaged or belong to modules
+	LeftNames []string // some items of Left
 }
 
 // Up reports whether changes of the source arrive.

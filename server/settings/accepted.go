@@ -185,7 +185,7 @@ const ofSearch = "search-"
 // idleNames are directives of some versions of Redis and Valkey that files may hold and that are no settings here: they only tune.
 func idleNames() []string {
 	return strings.Fields(`
-		active-defrag-cycle-us aof-disable-auto-gc aof-load-corrupt-tail-max-size array-slice-size array-sparse-kmax array-sparse-kmin
+		active-defrag-cycle-us aof-disable-auto-gc array-slice-size array-sparse-kmax array-sparse-kmin
 		auto-failover-on-shutdown availability-zone backup-sealed-ttl backupdirname bf-error-rate bf-expansion-factor bf-initial-size
 		bitmap-default-roaring cf-bucket-size cf-expansion-factor cf-initial-size cf-max-expansions cf-max-iterations client-default-resp
 		cluster-blacklist-ttl cluster-bus-port-protected-mode cluster-compatibility-sample-ratio cluster-config-save-behavior

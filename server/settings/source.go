@@ -3,6 +3,7 @@ package settings
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ func sourceRows() []Row {
 		{Name: "import-pass", Kind: String, Doc: "Its password. Empty: a single server takes `masteruser` and `masterauth`, a node of a cluster does not log in."},
 		{Name: "tls-replication", Kind: Bool, Default: "no", Doc: "Connect to it with TLS, and show it the certificate in `tls-client-cert-file` or `tls-cert-file`."},
 		{Name: "repl-timeout", Kind: Int, Default: "60", Min: 1, Max: maxInt, Doc: "Seconds of silence after which the connection to it counts as broken."},
+		{Name: "import-accept-skipped", Kind: Bool, Default: "no", When: AtStart, Doc: "Let a first start succeed although keys or commands in the files of a Redis are left out."},
+		{Name: "aof-load-corrupt-tail-max-size", Kind: Memory, Default: "0", Max: maxLong, Doc: "Bytes at the end of the log of a Redis that a first start ignores if they are damaged."},
 	}
 }
 
@@ -64,6 +67,15 @@ func (s *Settings) SourceTimeout() time.Duration {
 
 // SourceTLS reports whether the connection to the source is encrypted.
 func (s *Settings) SourceTLS() bool { return s.text("tls-replication") == "yes" }
+
+// AcceptsSkipped reports whether a first start may leave out keys or commands.
+func (s *Settings) AcceptsSkipped() bool { return s.text("import-accept-skipped") == "yes" }
+
+// CorruptTailBytes returns how long a damaged end of the log of a Redis may be.
+func (s *Settings) CorruptTailBytes() int64 {
+	n, _ := strconv.ParseInt(s.text("aof-load-corrupt-tail-max-size"), 10, 64)
+	return n
+}
 
 // SourceFiles says how a Redis with these settings names its files.
 type SourceFiles struct {

@@ -132,3 +132,16 @@ func loadStream(v *rdb.Value, p *machine.Params) *machine.StreamBody {
 	}
 	return &machine.StreamBody{Stream: v.Stream, Groups: v.Groups}
 }
+
+// refit implements machine.StreamSpec.Refit.
+func refit(m *machine.Machine, o *machine.Object) {
+	o.Rules = nil // so that the limits of the stream are applied
+	var names [][]byte
+	o.Groups.Ascend(func(g *groups.Group) bool {
+		names = append(names, g.Name())
+		return true
+	})
+	for _, name := range names {
+		governGroup(m, o, o.Groups.Get(name))
+	}
+}

@@ -108,10 +108,10 @@ func streamRules(m *machine.Machine, o *machine.Object, key []byte) *policy.Stre
 }
 
 func rulesAt(m *machine.Machine, key []byte) *policy.StreamRules {
-	if m.Policies().Len() == 0 {
+	if m.PoliciesInForce().Len() == 0 {
 		return nil
 	}
-	return m.Policies().StreamRules(string(key), policy.Values{})
+	return m.PoliciesInForce().StreamRules(string(key), policy.Values{})
 }
 
 // govern computes the rules in force for o and its groups from their own options and the policies.
@@ -144,8 +144,8 @@ func govern(m *machine.Machine, o *machine.Object) (more bool) {
 func governStream(m *machine.Machine, o *machine.Object) {
 	before := o.Rules
 	o.Rules = nil
-	if own := o.Stream.Options(); own.Len() > 0 || m.Policies().Len() > 0 {
-		o.Rules = m.Policies().StreamRules(o.Key(), own)
+	if own := o.Stream.Options(); own.Len() > 0 || m.PoliciesInForce().Len() > 0 {
+		o.Rules = m.PoliciesInForce().StreamRules(o.Key(), own)
 	}
 	if o.Rules != before {
 		resurvey(o)
@@ -163,10 +163,10 @@ func governGroup(m *machine.Machine, o *machine.Object, g *groups.Group) (more b
 }
 
 func groupRules(m *machine.Machine, o *machine.Object, g *groups.Group) *policy.GroupRules {
-	if m.Policies().Len() == 0 && g.Options().Len() == 0 {
+	if m.PoliciesInForce().Len() == 0 && g.Options().Len() == 0 {
 		return nil
 	}
-	return m.Policies().GroupRules(o.Key(), string(g.Name()), g.Options())
+	return m.PoliciesInForce().GroupRules(o.Key(), string(g.Name()), g.Options())
 }
 
 // setRules puts rules in force for g.
@@ -210,6 +210,7 @@ func applySetPolicies(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	if all.Revision <= m.Policies().Revision {
 		return 0
 	}
+	m.HoldPolicies(op)
 	m.SetPolicies(all, append(m.Policies().Missing(all), all.Missing(m.Policies())...)...)
 	return machine.Changed
 }
@@ -230,6 +231,7 @@ func applyXPolicySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	if !replaces {
 		old = p
 	}
+	m.HoldPolicies(op)
 	m.SetPolicies(m.Policies().With(p), old, p)
 	w.OK()
 	return machine.Changed

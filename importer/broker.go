@@ -1,0 +1,126 @@
+package importer
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/rdb"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/stream"
+)
+
+// The streams of a streamd have parts that the payload of DUMP cannot hold. Between two servers
+// with XIMPORT these parts are copied and compared. Otherwise they are named as left out.
+
+// brokerParts lists these parts. hash adds nothing for a stream without the part.
+var brokerParts = []struct {
+	name string
+	hash func(*textHash, *rdb.Value)
+}{
+	{"options", func(h *textHash, v *rdb.Value) {
+		for _, o := range v.Stream.Options().All() {
+			h.add("%s %q", o.Option, o.Text)
+		}
+	}},
+	{"options of groups", func(h *textHash, v *rdb.Value) {
+		v.Groups.Ascend(func(g *groups.Group) bool {
+			for _, o := range g.Options().All() {
+				h.add("%q %s %q", g.Name(), o.Option, o.Text)
+			}
+			return true
+		})
+	}},
+	{"schedules", func(h *textHash, v *rdb.Value) {
+		v.Stream.EachSchedule(func(x *stream.Schedule) {
+			h.add("%q %q %q %d %d %t %t", x.Name, x.Cron, x.Zone, x.EveryMS, x.UntilMS, x.NoMissed, x.NoOverlap)
+		})
+	}},
+	{"delayed entries", func(h *textHash, v *rdb.Value) {
+		v.Stream.EachDelayed(stream.MinID, func(id stream.ID, fields [][]byte) bool {
+			deadlineMS, _ := v.Stream.DelayedDeadline(id)
+			h.add("%s %q %d", id, fields, deadlineMS)
+			return true
+		})
+	}},
+	{"totals", func(h *textHash, v *rdb.Value) {
+		for _, t := range v.Stream.Totals() {
+			t.Encode(func(item []byte) { h.add("%s", item) })
+		}
+	}},
+	{"deadlines of entries", func(h *textHash, v *rdb.Value) {
+		for all := v.Stream.Scan(stream.MinID, stream.MaxID); v.Stream.Timed() && all.Next(); {
+			if ms, ok := v.Stream.Deadline(all.ID()); ok {
+				h.add("%s %d", all.ID(), ms)
+			}
+		}
+	}},
+}
+
+// brokerDifference names the first of the brokerParts in which two streams differ.
+func brokerDifference(a, b *rdb.Value) string {
+	for _, part := range brokerParts {
+		var from, to textHash
+		part.hash(&from, a)
+		if part.hash(&to, b); from.sum != to.sum {
+			return "other " + part.name
+		}
+	}
+	return ""
+}
+
+// decode reads a payload of DUMP or of XIMPORT DUMP.
+func decode(payload []byte) (rdb.Value, error) {
+	if rdb.IsWhole(payload) {
+		return rdb.DecodeWhole(payload)
+	}
+	return rdb.Decode(payload)
+}
+
+// dumpsWhole reports whether all nodes answer XIMPORT DUMP.
+func (p *Place) dumpsWhole() bool {
+	return !slices.ContainsFunc(p.nodes, func(n *node) bool {
+		v, err := n.do("XIMPORT", "DUMP", notePrefix)
+		return err == nil && !v.IsNull() || unavailable(err)
+	})
+}
+
+// meet finds out whether the source is a streamd, and whether its streams can be read whole.
+func (v *Verifier) meet() error {
+	info, err := v.from.nodes[0].do("INFO", "server")
+	v.broker = fields(info.Text)["streamd_version"] != ""
+	v.from.whole = v.broker && v.from.dumpsWhole() && v.to.dumpsWhole()
+	v.to.whole = v.from.whole
+	return err
+}
+
+// lostParts says which parts of a key its image lacks, or returns "".
+func (v *Verifier) lostParts(key []byte, i image) (string, error) {
+	if !v.broker || v.from.whole || i.payload == nil || rdb.IsString(i.payload) || rdb.IsCollection(i.payload) {
+		return "", nil
+	}
+	questions := [][]string{{"schedules", "XSCHEDULE", "LIST", string(key)}, {"totals", "XTOTAL", "LIST", string(key)}, {"options", "XPOLICY", "EXPLAIN", string(key)}}
+	if value, _ := rdb.Decode(i.payload); value.Groups != nil {
+		value.Groups.Ascend(func(g *groups.Group) bool {
+			questions = append(questions, []string{"options", "XPOLICY", "EXPLAIN", string(key), string(g.Name())})
+			return true
+		})
+	}
+	var lost []string
+	for _, q := range questions {
+		answer, err := v.from.of(key).do(q[1:]...)
+		if e := resp.Error(""); err != nil && (!errors.As(err, &e) || e.Code() != "ERR") { // ERR: a release without it
+			return "", err
+		}
+		if slices.ContainsFunc(answer.Elems, func(row resp.Value) bool {
+			return q[0] != "options" || len(row.Elems) == 3 && string(row.Elems[2].Text) == "set"
+		}) {
+			lost = append(lost, q[0])
+		}
+	}
+	if lost == nil {
+		return "", nil
+	}
+	return "its " + strings.Join(slices.Compact(lost), " and ") + " need XIMPORT on both servers: upgrade them, and allow the command", nil
+}

@@ -1,0 +1,181 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/streamd/streamd/server/machine"
+)
+
+// Swept says what happened to the keys that only the target has.
+type Swept struct {
+	Deleted int64  // copies of keys that the source no longer has
+	Own     Skips  // keys that do not come from the source, and stay
+	Left    []Left // keys that stay although they are, or may be, such copies
+}
+
+// sweep deletes the copies of keys that the source no longer has, unless they were changed on the
+// target. have reports which keys the source has in a database.
+func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, keys [][]byte) ([]bool, error)) (s Swept, err error) {
+	if err := r.to.reopen(); err != nil { // the connections were idle, and other nodes may lead now
+		return s, err
+	}
+	v := Verifier{choice: choice}
+	err = v.walk(ctx, r.to, choice.source, func(db, from int, keys [][]byte) error {
+		found, err := have(from, keys)
+		if err != nil {
+			return err
+		}
+		bySlot := map[int][][]byte{}
+		for i, key := range keys {
+			id := keyHash(from, db, key)
+			_, known := r.keys[id]
+			switch r.keep(id); {
+			case found[i]:
+			case known && r.to.Sharded():
+				bySlot[machine.Slot(key)] = append(bySlot[machine.Slot(key)], key)
+			case known:
+				bySlot[0] = append(bySlot[0], key)
+			case r.stored:
+				s.Own.Add(Left{DB: db, Key: key})
+			default:
+				s.Left = append(s.Left, Left{DB: db, Key: key, Reason: "only the target has it, and does not offer XIMPORT to tell whether it is an old copy"})
+			}
+		}
+		for _, stale := range bySlot {
+			if err := r.deleteCopies(&s, from, db, stale); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return s, err
+	}
+	return s, r.endPass(choice == Selection{})
+}
+
+// deleteCopies deletes the keys that still are as they were copied. One transaction can hold all
+// the keys. WATCH protects the writes of clients between the comparison and the deletion.
+func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
+	for most := len(keys); len(keys) > 0; {
+		count, err := r.to.fitting(db, keys[:min(most, len(keys))])
+		if err != nil {
+			return err
+		}
+		n, batch := r.to.of(keys[0]), keys[:count]
+		if _, err := n.do(withKeys("WATCH", batch)...); err != nil {
+			return err
+		}
+		images, err := r.to.images(db, batch)
+		if err != nil {
+			return err
+		}
+		var same, changed [][]byte
+		for i, key := range batch {
+			if r.keys[keyHash(from, db, key)].is(r.fingerprint(images[i])) {
+				same = append(same, key)
+			} else if images[i].payload != nil || images[i].refused != nil {
+				changed = append(changed, key)
+			}
+		}
+		switch done, err := n.deleteWatched(same); {
+		case err != nil:
+			return err
+		case !done && count > 1: // find the key that a client writes to
+			most = 1
+			continue
+		case !done:
+			same, changed = nil, batch
+		}
+		for _, key := range same {
+			r.forget(keyHash(from, db, key))
+		}
+		for _, key := range changed {
+			s.Left = append(s.Left, Left{DB: db, Key: key, Reason: "the source no longer has it, but its copy was changed on the target, and stays"})
+		}
+		s.Deleted, keys = s.Deleted+int64(len(same)), keys[count:]
+	}
+	return nil
+}
+
+// deleteWatched deletes keys unless a watched key has changed, and reports whether it did.
+func (n *node) deleteWatched(keys [][]byte) (bool, error) {
+	if len(keys) == 0 {
+		_, err := n.do("UNWATCH")
+		return true, err
+	}
+	if _, err := n.do("MULTI"); err != nil {
+		return false, err
+	}
+	_, refusal := n.do(withKeys("DEL", keys)...)
+	v, err := n.do("EXEC")
+	if err = cmp.Or(refusal, err); err != nil {
+		return false, fmt.Errorf("delete keys that the source no longer has: %w", err)
+	}
+	return !v.IsNull(), nil
+}
+
+func withKeys(name string, keys [][]byte) []string {
+	words := slices.Grow([]string{name}, len(keys))
+	for _, key := range keys {
+		words = append(words, string(key))
+	}
+	return words
+}
+
+// Record makes the Copier note on the target which keys it copies from a source, for Sweep and for
+// later runs. Call it before the first key.
+func (c *Copier) Record(from *Place) (err error) {
+	c.record, err = openRecord(from, c.to)
+	return err
+}
+
+// Sweep deletes the keys that earlier runs have copied and that this Copier has not met. Call it
+// after all snapshots of the source.
+func (c *Copier) Sweep(ctx context.Context) (Swept, error) {
+	r := c.record
+	if !r.inUse {
+		return Swept{}, r.flush()
+	}
+	return r.sweep(ctx, c.choice, func(db int, keys [][]byte) ([]bool, error) {
+		to, _ := c.choice.target(db)
+		found := make([]bool, len(keys))
+		for i, key := range keys {
+			found[i] = r.keys[keyHash(db, to, key)].seen
+		}
+		return found, nil
+	})
+}
+
+// noteAssembled records a large value that came in parts, and now has the name temporary. r may be
+// nil.
+func (r *record) noteAssembled(from, db int, key, temporary []byte) error {
+	if r == nil {
+		return nil
+	}
+	if err := r.to.reopen(); err != nil {
+		return err
+	}
+	value := uint64(0) // a value that is too large to read back never counts as unchanged
+	n := r.to.of(key)
+	if err := n.turnTo(db); err != nil {
+		return err
+	}
+	if v, err := n.do("MEMORY", "USAGE", string(temporary)); err == nil {
+		if size, _ := v.Int(); size <= mostReadBack {
+			images, err := r.to.images(db, [][]byte{temporary})
+			if err != nil {
+				return err
+			}
+			value = r.fingerprint(images[0])
+		}
+	}
+	r.note(keyHash(from, db, key), value)
+	return r.flush()
+}
+
+// mostReadBack is the size of the largest value that noteAssembled reads.
+const mostReadBack = 128 << 20
