@@ -164,7 +164,8 @@ func (n *node) storeLibraries(all libraries, refusals map[string]string) error {
 	return nil
 }
 
-// copyLibraries stores the libraries of a snapshot. The pipes are drained.
+// copyLibraries stores the libraries of a snapshot. A Copier with a record leaves that to Sweep,
+// which knows the libraries of all primaries. The pipes are drained.
 func (c *Copier) copyLibraries(codes [][]byte) error {
 	own := libraries{}
 	for _, code := range codes {
@@ -175,14 +176,23 @@ func (c *Copier) copyLibraries(codes [][]byte) error {
 			c.left(leftLibrary(fmt.Sprintf("%.80q", line), err.Error()))
 		}
 	}
-	earlier := maps.Clone(c.libraries)
-	different := c.libraries.join(own)
-	maps.DeleteFunc(own, func(name, _ string) bool { return earlier[name] != "" })
-	_, refused, err := c.to.storeLibraries(own)
-	for _, l := range append(different, refused...) {
+	for _, l := range c.libraries.join(own) {
 		c.left(l)
 	}
+	if c.record != nil {
+		return nil
+	}
+	_, err := c.storeLibraries(own)
 	return err
+}
+
+// storeLibraries loads libraries on the target, and leaves out those that it refuses.
+func (c *Copier) storeLibraries(all libraries) (stored int64, err error) {
+	stored, refused, err := c.to.storeLibraries(all)
+	for _, l := range refused {
+		c.left(l)
+	}
+	return stored, err
 }
 
 // CompareLibraries returns the libraries that some primary of `to` lacks or has with other code. If

@@ -80,12 +80,9 @@ func (s *Scanner) Pass(ctx context.Context) (Pass, error) {
 	if err := s.copyPolicies(); err != nil {
 		return s.pass, err
 	}
-	libraries, left, err := CopyLibraries(s.from, s.to, false)
+	libraries, err := s.copyLibraries()
 	if err != nil {
 		return s.pass, err
-	}
-	for _, l := range left {
-		s.leave(l)
 	}
 	copied := s.copier.Keys()
 	if err := s.walk(ctx, s.from, s.choice.target, s.inBatches(s.copy)); err != nil {

@@ -133,9 +133,12 @@ func (c *Copier) Record(from *Place) (err error) {
 	return err
 }
 
-// Sweep deletes the keys that earlier runs have copied and that this Copier has not met. Call it
-// after all snapshots of the source.
+// Sweep deletes the keys that earlier runs have copied and that this Copier has not met. It also
+// stores the libraries. Call it after all snapshots of the source.
 func (c *Copier) Sweep(ctx context.Context) (Swept, error) {
+	if _, err := c.mirrorLibraries(c.libraries, true); err != nil {
+		return Swept{}, err
+	}
 	r := c.record
 	if !r.inUse {
 		return Swept{}, r.flush()

@@ -45,6 +45,14 @@ func TestImportLibraries(t *testing.T) {
 	c.want("+OK", "FUNCTION", "RESTORE", string(r.do("FUNCTION", "DUMP").Text), "FLUSH")
 	importing(t, 0, old, to, "--verify")
 
+	// The next copy deletes a library whose function has moved to another one.
+	for name, way := range map[string][]string{"a": nil, "b": {"--scan"}} {
+		r.want("+OK", "FUNCTION", "DELETE", name)
+		r.do("FUNCTION", "LOAD", "#!lua name=new_"+name+"\nredis.register_function('"+name+"', function() return 9 end)")
+		importing(t, 0, old, to, way...)
+		c.want(":9", "FCALL", name, "0")
+	}
+
 	r.want(`"long"`, "FUNCTION", "LOAD", "#!lua name=long\nredis.register_function('f', function() end)"+strings.Repeat(" ", 1<<20))
 	says(importing(t, 1, old, to, "--scan"), "library long: ERR a library can have 1 MiB")
 	_, out := runStreamd(t, "import", "--check", old.addr)
