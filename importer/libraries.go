@@ -77,24 +77,6 @@ func (p *Place) libraries() (all libraries, left []Left, err error) {
 	return all, left, nil
 }
 
-// CopyLibraries gives each primary of `to` the libraries of `from`. Either may be a Redis, a Valkey
-// or a streamd. If exact is true, it also deletes the libraries that `from` lacks. changed counts
-// the libraries that were stored or deleted, and left names those that could not be copied.
-func CopyLibraries(from, to *Place, exact bool) (changed int64, left []Left, err error) {
-	all, left, err := from.libraries()
-	if err != nil {
-		return 0, nil, err
-	}
-	if exact && len(left) == 0 {
-		changed, err = to.deleteLibraries(func(name, _ string) bool { return all[name] == "" })
-		if err != nil {
-			return changed, nil, err
-		}
-	}
-	stored, refused, err := to.storeLibraries(all)
-	return changed + stored, append(left, refused...), err
-}
-
 // deleteLibraries deletes the chosen libraries on each primary.
 func (p *Place) deleteLibraries(chosen func(name, code string) bool) (deleted int64, err error) {
 	names := map[string]bool{}
