@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -89,7 +90,7 @@ func TestRollback(t *testing.T) {
 				}
 			}
 			x.heard, plain.heard = nil, nil
-			if x.m.Digest() != want || x.m.header() != plain.m.header() {
+			if x.m.Digest() != want || !reflect.DeepEqual(x.m.header(), plain.m.header()) {
 				t.Fatalf("seed %d, round %d: the state differs", seed, round)
 			}
 			if x.m.trace != plain.m.trace {

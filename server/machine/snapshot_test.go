@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -184,7 +185,7 @@ func TestImageWhileChanging(t *testing.T) {
 			if err := restored.Restore(&buf); err != nil {
 				t.Fatalf("seed %d round %d: %v", seed, round, err)
 			}
-			if restored.Digest() != want || restored.header() != header {
+			if restored.Digest() != want || !reflect.DeepEqual(restored.header(), header) {
 				t.Errorf("seed %d round %d: the image is not the state at Freeze", seed, round)
 			}
 			checkSize(t, x.m)

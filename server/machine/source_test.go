@@ -98,3 +98,28 @@ const (
 	goldenFollow   = "78030080a0abfef962cd03060d31302e302e302e3120363337392830313233343536373839616263646566303132333435363738396162636465663031323334353637808080808040060e"
 	goldenFollowed = "5354524d534e4150040180a0abfef962018040c801c801c80100000d31302e302e302e312036333739283031323334353637383961626364656630313233343536373839616263646566303132333435363703808080808040030e06c7e97e44cda42400000000000000000000000000000000000000000000"
 )
+
+// TestImportState has the bytes of the additions to a source. A rollback brings notes back, and they
+// are no part of the digest.
+func TestImportState(t *testing.T) {
+	m := New(1)
+	m.Apply(&Op{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("text")}}, nil)
+	m.Savepoint()
+	m.Apply(&Op{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("other")}}, nil)
+	m.Apply(&Op{Kind: FlushAll}, nil)
+	m.Rollback()
+	op := &Op{}
+	SourceOp(op, &Source{}, &Source{Addr: "a", ID: "i", Left: 2, Unusable: 1})
+	m.Apply(op, nil)
+	if m.HoldPolicies(op); m.imports.holding {
+		t.Error("an op of an earlier release holds the policies")
+	}
+	m.HoldPolicies(&Op{Flags: Corrected})
+	m = loaded(t, m)
+	if got := hex.EncodeToString(appendSource(nil, &m.source, &m.imports)); got != "016101691c0000040201016e0474657874" {
+		t.Error(got)
+	}
+	if m.Digest() != New(1).Digest() {
+		t.Error("the digest depends on notes")
+	}
+}

@@ -122,6 +122,7 @@ func TestClusterFollows(t *testing.T) {
 			loadLibrary(c.leader().client(), "own", 2)
 			c.leader().client().want(":1", "FCALL", "later", "0")
 			c.leader().client().want("+OK", "FLUSHALL")
+			scansTwice(t, c.nodes[0], c.nodes[1])
 		})
 	}
 }

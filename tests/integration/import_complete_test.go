@@ -142,3 +142,13 @@ func TestCopyDuringResharding(t *testing.T) {
 	to.client().want(":2", "EXISTS", "k", "{k}stays")
 	outputHas(t, importing(t, 0, nodes[0], to, "--verify"), "2 keys compared")
 }
+
+// scansTwice copies into a cluster through one node, and deletes the copies through another.
+func scansTwice(t *testing.T, first, second *process) {
+	t.Helper()
+	old := startTCP(t, plainBinary)
+	old.client().each("XPOLICY SET p MATCH late MAXLEN 5", "MSET {a}x 1 {b}x 2 {c}x 3", "XADD late DELAY 1d * f v")
+	outputHas(t, importing(t, 0, old, first, "--scan"), "pass 1: 4 keys")
+	old.client().each("FLUSHALL")
+	outputHas(t, importing(t, 0, old, second, "--scan"), "pass 1: 4 keys")
+}
