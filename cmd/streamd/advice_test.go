@@ -37,7 +37,7 @@ func TestDataOfNewerStreamd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = log.Append([]byte{118, 1, 0, 2, 0})
+	_, err = log.Append([]byte{39, 1, 0, 2, 0})
 	if err = errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestDataOfNewerStreamd(t *testing.T) {
 	}
 	for _, args := range [][]string{{"inspect", segments[0]}, {"--dir", data, "--port", "0"}} {
 		code, stdout, stderr := streamd(args...)
-		if code != 1 || !strings.Contains(stderr, "written by a newer streamd: operation kind 118") || !strings.Contains(stderr, "use the streamd that wrote it") {
+		if code != 1 || !strings.Contains(stderr, "written by a newer streamd: operation kind 39") || !strings.Contains(stderr, "use the streamd that wrote it") {
 			t.Errorf("%q: code %d, %s%s", args, code, stdout, stderr)
 		}
 	}

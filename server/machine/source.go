@@ -101,7 +101,8 @@ func appendSource(b []byte, s *Source, x *importState) []byte {
 }
 
 func (in *snapshotReader) source() (s Source, x importState) {
-	s = Source{Addr: string(in.bytes()), ID: string(in.bytes())}
+	s.Addr = string(in.bytes()) // a statement of its own: the next read reuses the buffer
+	s.ID = string(in.bytes())
 	flags := in.byte()
 	s.Typed, s.Partial, x.holding = flags&sourceTyped != 0, flags&sourcePartial != 0, flags&sourceHolding != 0
 	s.Offset, s.DB, s.Left = in.varint(), int(in.uvarint()), in.varint()
