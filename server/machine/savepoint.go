@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -24,13 +25,14 @@ type savepoint struct {
 	// database was emptied.
 	flushed []*Object
 
-	lastMS   int64
-	ops      uint64
-	params   Params
-	policies policy.List
-	notes    importNotes
-	changes  []wideChange
-	trace    trace
+	lastMS    int64
+	ops       uint64
+	params    Params
+	policies  policy.List
+	notes     importNotes
+	libraries library.Set
+	changes   []wideChange
+	trace     trace
 }
 
 // savedKey is a key before a change.
@@ -61,7 +63,7 @@ const mostSavedKeys = 1 << 10
 func (m *Machine) Savepoint() {
 	s := &m.saved
 	s.on, s.lastMS, s.ops, s.params, s.policies, s.trace = true, m.lastMS, m.ops, m.params, m.policies, m.trace
-	s.changes, s.notes = m.rollout.changes, m.imports.notes
+	s.changes, s.notes, s.libraries = m.rollout.changes, m.imports.notes, m.libraries
 }
 
 // Release keeps the changes made since Savepoint.
@@ -71,7 +73,7 @@ func (m *Machine) Release() {
 		s.keys[i].now.saved = false
 	}
 	s.keys, s.images, s.marks = emptied(s.keys), emptied(s.images), emptied(s.marks)
-	s.notes = nil
+	s.notes, s.libraries = nil, library.Set{}
 	s.on, s.dbs, s.flushed, s.policies, s.changes = false, nil, nil, policy.List{}, nil
 }
 
@@ -89,7 +91,7 @@ func (m *Machine) Rollback() {
 	s := &m.saved
 	s.on, m.last = false, nil
 	m.lastMS, m.ops, m.params, m.policies, m.trace = s.lastMS, s.ops, s.params, s.policies, s.trace
-	m.rollout.changes, m.imports.notes = s.changes, s.notes
+	m.rollout.changes, m.imports.notes, m.libraries = s.changes, s.notes, s.libraries
 	if s.dbs != nil {
 		m.dbs = s.dbs
 		for _, o := range s.flushed {
