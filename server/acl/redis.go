@@ -34,7 +34,15 @@ const redisCommands = " " +
 // that name them are kept, but have no effect.
 const redisCategories = " array bloom cms cuckoo json search tdigest timeseries topk "
 
-func redisHas(command string) bool { return isWord(redisCommands, command) }
+// otherCommands lists the commands of Valkey 9.1 and of Redis 6 that Redis 8.12 lacks. Rules treat
+// them like redisCommands.
+const otherCommands = " client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations " +
+	"cluster|migrateslots clusterscan commandlog commandlog|get commandlog|help commandlog|len commandlog|reset delifeq host: post " +
+	"script|show stralgo "
+
+func redisHas(command string) bool {
+	return isWord(redisCommands, command) || isWord(otherCommands, command)
+}
 
 func redisHasCategory(name string) bool { return isWord(redisCategories, name) }
 

@@ -15,6 +15,7 @@ const (
 	reasonHash        = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	reasonNoPassword  = "The password you are trying to remove from the user does not exist"
 	reasonParenthesis = "Inside a selector a rule cannot end with a parenthesis. Write [)] in a pattern"
+	reasonDatabases   = "A user cannot be limited to some databases (db=, resetdbs): limit its keys instead"
 	reasonUnmatched   = "Unmatched parenthesis in selector definition"
 )
 

@@ -102,6 +102,7 @@ func (s *selector) apply(rule string) (wrong string) {
 		s.allChannels, s.channels = true, nil
 	case "resetchannels":
 		s.allChannels, s.channels = false, nil
+	case "alldbs": // Valkey writes this into the line of every user
 	case "allcommands", "+@all":
 		s.setAll(true)
 	case "nocommands", "-@all":
@@ -114,6 +115,9 @@ func (s *selector) apply(rule string) (wrong string) {
 			return s.addChannels(rule[1:])
 		case '+', '-':
 			return s.allow(rule[1:], rule[0] == '+')
+		}
+		if word := lower(rule); word == "resetdbs" || strings.HasPrefix(word, "db=") {
+			return reasonDatabases
 		}
 		return reasonSyntax
 	}

@@ -39,7 +39,7 @@ func clientRows() []command.Spec {
 		{Name: "client|info", Arity: 2, Flags: open, Since: "6.2.0", Tips: fleeting, Summary: "Shows this connection as CLIENT LIST does.", Local: clientInfo},
 		{Name: "client|kill", Arity: -3, Flags: admin, Since: "2.4.0",
 			Args:    "<ip:port | [ID client-id] [TYPE " + types + "] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE maxage]>",
-			Summary: "Closes connections by address, number, user, type or age.", Complexity: "O(N) for N connections", Local: clientKill},
+			Summary: "Closes connections by address, number, user, type or age.", Complexity: "O(N) for N connections", Local: notForSentinels(clientKill)},
 		{Name: "client|list", Arity: -2, Flags: admin, Since: "2.4.0", Tips: fleeting, Args: "[TYPE " + types + "] [ID client-id [client-id ...]]",
 			Summary: "Shows all connections, one a line.", Complexity: "O(N) for N connections", Local: clientList},
 		{Name: "client|no-evict", Arity: 3, Flags: admin, Since: "7.0.0", Args: "<ON | OFF>", Summary: "Sets a mark in CLIENT LIST; no connection is ever closed to save memory.",

@@ -198,7 +198,11 @@ func infoClusterReplication(r *infoReport, t *session.Topology) (offset int64) {
 		r.number("master_link_down_since_seconds", silent)
 	}
 	r.number("replica_staleness_ms", r.node.StalestMS(t, r.nowMS))
-	r.number("slave_priority", 100)
+	if r.node.Host.Following() != nil {
+		r.zeros("slave_priority") // a Sentinel of the source must not choose this node
+	} else {
+		r.number("slave_priority", 100)
+	}
 	r.number("slave_read_only", 1)
 	r.number("replica_announced", 1)
 	r.zeros("connected_slaves")

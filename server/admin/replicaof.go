@@ -30,6 +30,12 @@ func replicaOf(c *command.Ctx) {
 		c.W.Error(resp.Error("ERR Invalid master port"))
 		return
 	}
+	// After a failover of the source, a Sentinel may name the next source. It may neither begin nor
+	// end the copy.
+	if fromSentinel(c) && (source == "" || c.Node.Host.Following() == nil) {
+		c.W.Error(errSentinel)
+		return
+	}
 	if source == "" && c.Node.ClusterMode() && c.Node.Host.Following() == nil {
 		c.W.Error(ErrNoSource)
 		return
@@ -61,6 +67,7 @@ func infoFollowing(r *infoReport, f *session.Following) {
 	r.flag("slave_read_only", true)
 	r.flag("replica_announced", true)
 	r.zeros("connected_slaves")
+	r.flag("import_configured", r.node.Settings.SourceConfigured())
 }
 
 // infoClusterFollowing writes the INFO fields about the source that a cluster copies. They have the

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -142,10 +143,10 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 	sink := l.sink
 	for pause := linkAgain; ctx.Err() == nil; {
 		stored, snapshots := sink.Stored(), link.Progress().Snapshots
-		from, options := l.prepareLink(link)
+		from, encrypt := l.prepareLink(link)
 		var err error
-		if link.TLS = nil; options != nil {
-			link.TLS, err = certs.ToSource(*options)
+		if link.TLS = nil; encrypt != nil {
+			link.TLS, err = encrypt()
 		}
 		if err == nil {
 			err = link.Follow(ctx, from, sink)
@@ -167,8 +168,8 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 }
 
 // prepareLink configures the link from the settings. It returns the position to resume from, and
-// the TLS options, which are nil without TLS.
-func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
+// a function that reads the certificates, which is nil without TLS.
+func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt func() (*tls.Config, error)) {
 	ex := l.ex
 	ex.Lock()
 	defer ex.Unlock()
@@ -178,8 +179,8 @@ func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encry
 	link.SpoolRoom = spoolRoom(link.SpoolDir)
 	link.Synced = ex.replicated || st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
 	if st.SourceTLS() {
-		options := st.TLS()
-		encrypt = &options
+		options, own := st.TLS(), st.SourceCerts()
+		encrypt = func() (*tls.Config, error) { return certs.ToSource(options, own) }
 	}
 	if s := l.shard.Machine.Source(); !s.Partial && s.ID != "" {
 		from = origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}

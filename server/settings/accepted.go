@@ -194,7 +194,7 @@ func idleNames() []string {
 		cluster-slot-migration-sync-buffer-drain-timeout cluster-slot-migration-write-pause-timeout cluster-slot-stats-enabled
 		commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than
 		debug-context dual-channel-replication-enabled enable-debug-assert events-per-io-thread extended-redis-compatibility
-		hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries
+		gopher-enabled hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries
 		hash-rdb-load-template-disassembly-threshold hash-seed import-mode io-threads-always-active io-threads-do-writes
 		json-auto-create-deep-paths json-legacy-rdb-depth-limit key-load-delay key-memory-histograms lazyexpire-nested-arbitrary-keys
 		list-max-ziplist-entries list-max-ziplist-value loading-process-events-interval-bytes log-timestamp-format lookahead
@@ -203,5 +203,5 @@ func idleNames() []string {
 		rdb-version-check rdma-completion-vector rdma-rx-size repl-mptcp repl-rdb-channel replica-full-sync-buffer-limit req-res-logfile
 		slot-migration-max-failover-repl-bytes slowlog-entry-max-string-len tls-auto-reload-interval tls-groups
 		ts-chunk-size-bytes ts-compaction-policy ts-duplicate-policy ts-encoding ts-ignore-max-time-diff ts-ignore-max-val-diff
-		ts-num-threads ts-retention-policy unixsocketgroup use-exit-on-panic watchdog-period`)
+		ts-num-threads ts-retention-policy unixsocketgroup use-exit-on-panic vset-force-single-threaded-execution watchdog-period`)
 }

@@ -35,6 +35,7 @@ func (s *Settings) Rewrite(users ...*Users) error {
 		}
 		return resp.Error("ERR Rewriting config file: " + reason.Error())
 	}
+	s.wroteSource = s.Source() != ""
 	return nil
 }
 

@@ -38,6 +38,8 @@ type Settings struct {
 	pass    atomic.Pointer[string]         // requirepass
 
 	safeOutput atomic.Int64 // see SafeOutput
+
+	wroteSource bool // the last CONFIG REWRITE wrote replicaof into the file
 }
 
 // New returns the defaults.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/certs"
 )
 
 // sourceRows are the settings for a Redis or Valkey that this server copies.
@@ -17,6 +18,11 @@ func sourceRows() []Row {
 		{Name: "import-user", Kind: String, Doc: "User at that server, with `import-pass`; empty: `default`."},
 		{Name: "import-pass", Kind: String, Doc: "Its password. Empty: a single server takes `masteruser` and `masterauth`, a node of a cluster does not log in."},
 		{Name: "tls-replication", Kind: Bool, Default: "no", Doc: "Connect to it with TLS, and show it the certificate in `tls-client-cert-file` or `tls-cert-file`."},
+		{Name: "import-cacert", Kind: String, Doc: "Authorities that its certificate may be of: a PEM file, or the text of one. Empty: `tls-ca-cert-file`, or else those of the system."},
+		{Name: "import-cert", Kind: String, Doc: "Certificate to show to it instead of this server's own: a PEM file, or the text of one."},
+		{Name: "import-key", Kind: String, Doc: "Key of that certificate, in the same form."},
+		{Name: "import-sni", Kind: String, Doc: "Name that its certificate must have; empty: its host. With `tls-ca-cert-file` as the authority, any name will do."},
+		{Name: "import-insecure", Kind: Bool, Default: "no", Doc: "Accept any certificate of it, unless an authority is set."},
 		{Name: "repl-timeout", Kind: Int, Default: "60", Min: 1, Max: maxInt, Doc: "Seconds of silence after which the connection to it counts as broken."},
 		{Name: "import-accept-skipped", Kind: Bool, Default: "no", When: AtStart, Doc: "Let a first start succeed although keys or commands in the files of a Redis are left out."},
 		{Name: "aof-load-corrupt-tail-max-size", Kind: Memory, Default: "0", Max: maxLong, Doc: "Bytes at the end of the log of a Redis that a first start ignores if they are damaged."},
@@ -76,6 +82,18 @@ func (s *Settings) CorruptTailBytes() int64 {
 	n, _ := strconv.ParseInt(s.text("aof-load-corrupt-tail-max-size"), 10, 64)
 	return n
 }
+
+// SourceCerts returns the TLS settings that apply only to the source.
+func (s *Settings) SourceCerts() certs.Source {
+	return certs.Source{
+		Authority: s.text("import-cacert"), Cert: s.text("import-cert"), Key: s.text("import-key"),
+		Name: s.text("import-sni"), Insecure: s.text("import-insecure") == "yes",
+	}
+}
+
+// SourceConfigured reports whether the next start may find replicaof: this start did, or CONFIG
+// REWRITE has written it.
+func (s *Settings) SourceConfigured() bool { return s.given("replicaof") || s.wroteSource }
 
 // SourceFiles says how a Redis with these settings names its files.
 type SourceFiles struct {
