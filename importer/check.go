@@ -16,6 +16,7 @@ import (
 // Report is the outcome of Check.
 type Report struct {
 	Server    string // name and version
+	Primaries int    // number of servers that share the keys
 	Uptime    time.Duration
 	Keys      int64
 	Bytes     int64   // memory that the keys use on the server
@@ -43,39 +44,46 @@ func (r *Report) Blocked() (n int) {
 }
 
 func (r *Report) add(what, found, advice string, blocks bool) {
-	r.Findings = append(r.Findings, Finding{what, found, advice, blocks})
+	if f := (Finding{what, found, advice, blocks}); !slices.Contains(r.Findings, f) { // primaries are often alike
+		r.Findings = append(r.Findings, f)
+	}
 }
 
 // checker queries one server for Check.
 type checker struct {
 	*Report
-	server *resp.Client
+	place  *Place
+	server *node
 	info   map[string]string
+	used   []int64 // databases that have keys on this server
 }
 
-// Check asks a server which features its clients use, and compares them with what streamd supports.
-// It changes nothing on the server. If the connection's user may not run a query, Check reports
-// that as a finding.
-func Check(server *resp.Client) (*Report, error) {
-	c := &checker{&Report{}, server, map[string]string{}}
-	v, err := server.Do("INFO")
-	if err == nil {
-		err = v.Err()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("INFO: %w", err)
-	}
-	c.info = fields(v.Text)
-	c.describe()
-	for _, step := range []func() error{c.commands, c.types, c.functions, c.modules, c.settings, c.users, c.databases} {
-		if err := step(); err != nil {
+// Check asks a server, or all primaries of a cluster, which features its clients use, and compares
+// them with what streamd supports. It changes nothing. If the connection's user may not run a
+// query, Check reports that as a finding.
+func Check(place *Place) (*Report, error) {
+	r := &Report{Primaries: len(place.nodes)}
+	var all []*checker
+	for _, n := range place.nodes {
+		v, err := n.do("INFO")
+		if err != nil {
 			return nil, err
 		}
+		c := &checker{Report: r, place: place, server: n, info: fields(v.Text)}
+		c.describe()
+		all = append(all, c)
 	}
-	slices.SortStableFunc(c.Findings, func(a, b Finding) int {
+	for _, c := range all {
+		for _, step := range []func() error{c.commands, c.types, c.functions, c.modules, c.settings, c.users, c.databases, c.neighbours, c.switching} {
+			if err := step(); err != nil {
+				return nil, fmt.Errorf("%s: %w", c.server.addr, err)
+			}
+		}
+	}
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Compare(rank(a), rank(b))
 	})
-	return c.Report, nil
+	return r, nil
 }
 
 // rank orders findings so that blocking findings come first.
@@ -111,16 +119,19 @@ func (c *checker) describe() {
 		}
 	}
 	c.Uptime = time.Duration(c.number("uptime_in_seconds")) * time.Second
-	c.Bytes = cmp.Or(c.number("used_memory_dataset"), c.number("used_memory"))
+	c.Bytes += cmp.Or(c.number("used_memory_dataset"), c.number("used_memory"))
 	for name, value := range c.info {
 		db, err := strconv.ParseInt(strings.TrimPrefix(name, "db"), 10, 64)
 		if err != nil || !strings.HasPrefix(value, "keys=") {
 			continue
 		}
-		c.Databases = append(c.Databases, db)
+		c.used = append(c.used, db)
 		c.Keys += keysOf(value)
 	}
+	slices.Sort(c.used)
+	c.Databases = append(c.Databases, c.used...)
 	slices.Sort(c.Databases)
+	c.Databases = slices.Compact(c.Databases)
 }
 
 // keysOf returns the number of keys in a line of INFO keyspace: "keys=12,expires=0".

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -104,7 +103,7 @@ const (
 // that has nothing to do with their names, so its first keys are a fair sample.
 func (c *checker) types() error {
 	found, example := map[string]int64{}, map[string]string{}
-	for _, db := range c.Databases {
+	for _, db := range c.used {
 		share := mostLooked * keysOf(c.info["db"+strconv.FormatInt(db, 10)]) / max(c.Keys, 1)
 		if ok, err := c.look(db, max(share, keysAtOnce), found, example); !ok {
 			return err
@@ -154,28 +153,4 @@ func (c *checker) look(db, most int64, found map[string]int64, example map[strin
 		c.Looked += int64(len(keys))
 	}
 	return true, nil
-}
-
-// users finds users whose rules streamd refuses.
-func (c *checker) users() error {
-	v, ok, err := c.ask("users", "ACL", "LIST")
-	if !ok {
-		return err
-	}
-	table := admin.NewTable()
-	for _, line := range v.Elems {
-		rules := strings.TrimPrefix(string(line.Text), "user ")
-		_, err := acl.Parse(table, rules, false)
-		if err == nil {
-			continue
-		}
-		reason := "a rule is not understood"
-		// other rules may contain a password
-		if rule := (*acl.RuleError)(nil); errors.As(err, &rule) && (rule.Unknown() || rule.Rule == "") {
-			reason = rule.Error()
-		}
-		name, _, _ := strings.Cut(rules, " ")
-		c.add("users", name+": "+reason, "take the rule out of the user's line", true)
-	}
-	return nil
 }

@@ -6,6 +6,8 @@
 //	Follow      makes a server replicate the source
 //	Scanner     copies with SCAN and DUMP, for sources that forbid replication
 //	Verifier    compares all keys with their copies
+//	CopyUsers   gives a server the users of the source
+//	LiftFence   makes a source accept writes again after a Switch
 //	Switch      makes a server take over from the server that it follows
 //
 // Place holds the connections that all of these use.

@@ -12,8 +12,40 @@ import (
 // Source describes the server to follow.
 type Source struct {
 	Host, Port     string
-	User, Password string // if empty, the follower uses its own settings
-	TLS            bool
+	User, Password string     // if empty, the follower uses its own settings
+	TLS            *SourceTLS // nil: without TLS
+	// IDs are the source's replication ids, now and before its last promotion.
+	IDs []string
+}
+
+// SourceTLS says how a follower encrypts its connection. For empty fields it uses its own settings.
+type SourceTLS struct {
+	Authority, Cert, Key string // PEM text
+	Name                 string // name that the source's certificate must have
+	Insecure             bool
+}
+
+// settings returns the names and values for CONFIG SET.
+func (s *SourceTLS) settings() []string {
+	all := []string{"tls-replication", "yes"}
+	for _, pair := range [][]string{{"import-cacert", s.Authority}, {"import-cert", s.Cert}, {"import-key", s.Key}, {"import-sni", s.Name}} {
+		if pair[1] != "" {
+			all = append(all, pair...)
+		}
+	}
+	if s.Insecure {
+		all = append(all, "import-insecure", "yes")
+	}
+	return all
+}
+
+// ReplicationIDs returns the value for Source.IDs.
+func (p *Place) ReplicationIDs() ([]string, error) {
+	info, err := p.nodes[0].replication()
+	if info["role"] != "master" {
+		return nil, err
+	}
+	return []string{info["master_replid"], info["master_replid2"]}, nil
 }
 
 // Following is the replication status of a server or cluster that follows a source.
@@ -129,6 +161,7 @@ func (f *Following) add(other Following) {
 
 // Follow makes an empty server or cluster copy a source and then replicate all its writes, until
 // somebody runs REPLICAOF NO ONE. It changes nothing on a server that already follows the source.
+// After a failover of the source, it makes the server follow the promoted replica.
 func Follow(to *Place, source Source) error {
 	f, err := to.Following()
 	if err != nil {
@@ -142,7 +175,7 @@ func Follow(to *Place, source Source) error {
 		if keys > 0 {
 			return fmt.Errorf("%s has %d keys, which would be lost: FLUSHALL it first, or import without --follow", to.nodes[0].addr, keys)
 		}
-	} else if f.Addr != net.JoinHostPort(source.Host, source.Port) {
+	} else if f.Addr != net.JoinHostPort(source.Host, source.Port) && (f.id == "" || !slices.Contains(source.IDs, f.id)) {
 		return fmt.Errorf("%s follows %s already", to.nodes[0].addr, f.Addr)
 	}
 	if err := to.giveLogin(source); err != nil && f.Addr == "" { // if following already, ignore nodes that are down
@@ -163,8 +196,8 @@ func (p *Place) giveLogin(source Source) (failed error) {
 	if source.Password != "" {
 		set = append(set, "import-user", source.User, "import-pass", source.Password)
 	}
-	if source.TLS {
-		set = append(set, "tls-replication", "yes")
+	if source.TLS != nil {
+		set = append(set, source.TLS.settings()...)
 	}
 	if len(set) == 2 {
 		return nil

@@ -67,6 +67,8 @@ func (s *scriptedServer) answer(line string, words []string) string {
 		return fmt.Sprintf("$%d\r\n%s\r\n", len(s.info), s.info)
 	case strings.HasPrefix(line, "CONFIG GET"):
 		return string(resp.AppendRequest(nil, []byte(words[2]), []byte(s.settings[words[2]])))
+	case line == "ACL LIST", words[0] == "PUBSUB":
+		return "*0\r\n"
 	case s.refuse != "" && strings.HasPrefix(line, s.refuse):
 		return "-ERR not now\r\n"
 	case strings.HasPrefix(line, "CONFIG SET"):

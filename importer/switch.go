@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -25,91 +26,119 @@ const (
 	askAgain  = 500 * time.Millisecond
 )
 
-// refusing lists the settings that make a server refuse all writes, in the order in which they are
-// changed. min-replicas-to-write has no effect while min-replicas-max-lag is 0.
-var refusing = [...]struct{ name, value string }{
-	{"min-replicas-max-lag", "10"},
-	{"min-replicas-to-write", "2147483647"},
+var errInterrupted = errors.New("interrupted")
+
+// SwitchOptions are the operator's choices for Switch.
+type SwitchOptions struct {
+	Tolerance Tolerance
+	Login     string // name of the user on the old server; "" for the default user
+}
+
+// Switched is the outcome of Switch.
+type Switched struct {
+	Paused time.Duration // how long no server accepted writes
+	Skips  Skips         // items that the new server has left out
+	Notes  []string      // what else was done, and what is left to do
 }
 
 // switchover makes a server take over from the server that it follows. The connections of old and
 // next outlive the context of Switch, because an interruption between two steps would leave both
 // servers writable, or neither.
 type switchover struct {
-	old, next *Place
-	before    [len(refusing)]string // original values of the settings in refusing
-	pause     time.Duration         // time to wait before a retry
+	SwitchOptions
+	Switched
+	old, next  *Place
+	pause      time.Duration // time to wait before a retry
+	master     *fence        // of the old server
+	replicas   *replicaSet   // of the old server, without the new one
+	sentinels  sentinels
+	users      *userCopy
+	gaps       []string // ways in which writes could get past the fences
+	configured bool     // the new server has replicaof in its settings
 }
 
-// Switch makes next take over from old, the server that it follows. The old server pauses writes
-// until its last write has reached next, and refuses all writes from then on. paused is how long
-// clients had to wait. An error says which server accepts writes. If ctx ends, Switch still
-// completes a switch that it cannot undo, so the connections of old and next must not depend on
-// ctx.
-func Switch(ctx context.Context, old, next *Place) (paused time.Duration, err error) {
+// Switch makes next take over from old, the server that it follows, and gives it the users of old.
+// The old server pauses writes until its last write has reached next. From then on it refuses all
+// writes, and so do its replicas. An error says which server accepts writes. If ctx ends, Switch
+// still completes a switch that it cannot undo, so the connections of old and next must not depend
+// on ctx.
+func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switched, error) {
 	if len(old.nodes) > 1 {
-		return 0, errors.New("--switch takes over from a single server, and this is a cluster")
+		return Switched{}, errors.New("--switch takes over from a single server, and this is a cluster: stop the writers, and copy with --scan")
 	}
-	s := &switchover{old: old, next: next, pause: askAgain}
-	if err := s.check(); err != nil {
-		return 0, err
+	s := &switchover{SwitchOptions: options, old: old, next: next, pause: askAgain, replicas: &replicaSet{}}
+	defer func() { s.replicas.close() }()
+	err := s.plan()
+	if err == nil {
+		err = s.awaitLast(ctx) // so that the pause is short: Sentinels take a long one for a failure
+	}
+	if err == nil {
+		err = s.users.run(s.Tolerance)
+	}
+	if err != nil {
+		return Switched{}, s.restore(err)
 	}
 	began := time.Now()
-	if _, err := s.old.ask("CLIENT", "PAUSE", strconv.FormatInt(pauseTime.Milliseconds(), 10), "WRITE"); err != nil {
-		return 0, err
+	if err := s.holdAndTakeOver(ctx); err != nil {
+		return Switched{}, err
 	}
-	if err = s.awaitLast(ctx); err != nil {
-		err = fmt.Errorf("%w; %s goes on as before", err, old.nodes[0].addr)
-	} else {
-		err = s.takeOver(ctx)
-	}
-	_, _ = s.old.ask("CLIENT", "UNPAUSE") // else the pause ends by itself
-	return time.Since(began), err
+	s.Paused = time.Since(began)
+	s.Notes = slices.Concat(s.users.notes, s.users.gaps, s.gaps, s.Notes)
+	s.finish()
+	return s.Switched, nil
 }
 
-// check returns an error if the new server does not follow the old one, or the old one cannot
-// refuse writes.
-func (s *switchover) check() error {
-	from, to := s.old.nodes[0].addr, s.next.nodes[0].addr
-	source, err := s.old.nodes[0].replication()
-	if err != nil {
-		return err
+// fences returns the fences in the order in which they are raised. The replicas come first, because
+// a Sentinel may promote one at any time.
+func (s *switchover) fences() []*fence {
+	if s.master == nil {
+		return nil
 	}
-	next, err := s.next.Following()
-	switch {
-	case err != nil:
-		return err
-	case next.Addr == "":
-		return fmt.Errorf("%s follows nobody: `streamd import %s --to %s --follow` changes that", to, from, to)
-	case !next.Up:
-		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: `streamd import %s --to %s --follow` shows how far it is", to, from, to)
-	case source["role"] != "master":
-		return fmt.Errorf("%s follows %s:%s itself: switch from that one", from, source["master_host"], source["master_port"])
-	case source["master_replid"] != next.id:
-		return fmt.Errorf("%s does not follow %s, but %s", to, from, next.Addr)
+	return append(slices.Clip(s.replicas.reached), s.master)
+}
+
+// holdAndTakeOver pauses the writes of the old server during takeOver, so that its clients see no
+// error if the switch fails.
+func (s *switchover) holdAndTakeOver(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return s.restore(errInterrupted)
 	}
-	for i, setting := range refusing {
-		v, err := s.old.ask("CONFIG", "GET", setting.name)
-		if err != nil || len(v.Elems) != 2 {
-			return errors.Join(fmt.Errorf("%s does not let its settings be changed, so that it could refuse writes", from), err)
+	if pausesWrites(s.master.info) {
+		if _, err := s.old.ask("CLIENT", "PAUSE", strconv.FormatInt(pauseTime.Milliseconds(), 10), "WRITE"); err != nil {
+			return s.restore(err)
 		}
-		s.before[i] = string(v.Elems[1].Text)
+		defer func() { _, _ = s.old.ask("CLIENT", "UNPAUSE") }() // else the pause ends by itself
+		if err := s.awaitLast(ctx); err != nil {
+			return s.restore(err)
+		}
 	}
-	return nil
+	return s.takeOver(ctx)
+}
+
+// stopWrites raises the fences, and waits until the new server has the last write.
+func (s *switchover) stopWrites(ctx context.Context) error {
+	for _, f := range s.fences() {
+		if err := f.raise(); err != nil {
+			return err
+		}
+	}
+	for _, f := range s.replicas.reached {
+		info, err := f.at.nodes[0].replication()
+		if err != nil {
+			return err
+		}
+		if info["role"] != "slave" {
+			return fmt.Errorf("replica %s was promoted meanwhile: switch from that one", f.addr())
+		}
+	}
+	// A pause may have expired already and let more writes through.
+	return s.awaitLast(ctx)
 }
 
 // takeOver makes the old server refuse writes, and the new server accept them.
 func (s *switchover) takeOver(ctx context.Context) error {
-	var err error
-	for i, setting := range refusing {
-		if i > 0 || s.before[i] == "0" {
-			if _, err = s.old.ask("CONFIG", "SET", setting.name, setting.value); err != nil {
-				return s.restore(err)
-			}
-		}
-	}
-	// The pause may have expired already and let more writes through.
-	if err = s.awaitLast(ctx); err != nil {
+	err := s.stopWrites(ctx)
+	if err != nil {
 		return s.restore(err)
 	}
 	// If the reply is lost, it is unknown whether the new server accepts writes. Repeating the
@@ -124,8 +153,8 @@ func (s *switchover) takeOver(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; %s refuses writes, and nobody knows whether %s accepts them. If it does not, type REPLICAOF NO ONE there, or at the old one: %s",
-		err, s.old.nodes[0].addr, s.next.nodes[0].addr, s.restoring())
+	return fmt.Errorf("%w; %s refuses writes, and nobody knows whether %s accepts them. If it does not, type REPLICAOF NO ONE there, or at the old one and its replicas: %s",
+		err, s.old.nodes[0].addr, s.next.nodes[0].addr, s.master.undoByHand())
 }
 
 // refused reports whether a server has answered that it did not carry out a command.
@@ -171,56 +200,20 @@ func (s *switchover) awaitReleased() error {
 	return errors.New("a shard still follows")
 }
 
-// restore makes the old server accept writes again after an error.
+// restore makes the old server and its replicas accept writes again after an error.
 func (s *switchover) restore(cause error) error {
-	for i := len(refusing) - 1; i >= 0; i-- {
-		if _, err := s.old.askUntilAnswered(s.pause, "CONFIG", "SET", refusing[i].name, s.before[i]); err != nil {
-			return fmt.Errorf("%w; %s may refuse writes now (%w). So that it accepts them, type there: %s", cause, s.old.nodes[0].addr, err, s.restoring())
-		}
+	var failed error
+	for _, f := range slices.Backward(s.fences()) {
+		failed = errors.Join(failed, f.undo())
+	}
+	if failed != nil {
+		return fmt.Errorf("%w; %w", cause, failed)
 	}
 	return fmt.Errorf("%w; %s goes on as before", cause, s.old.nodes[0].addr)
 }
 
-// restoring returns the commands with which the old server accepts writes again.
-func (s *switchover) restoring() string {
-	return fmt.Sprintf("CONFIG SET %s %s, CONFIG SET %s %s", refusing[1].name, s.before[1], refusing[0].name, s.before[0])
-}
-
-// ask sends a command to a single server, and waits for the answer for a limited time.
-func (p *Place) ask(words ...string) (resp.Value, error) { return p.nodes[0].ask(words...) }
-
-func (n *node) ask(words ...string) (resp.Value, error) {
-	_ = n.conn.SetDeadline(time.Now().Add(answerTime)) // fails only if closed; then the command fails too
-	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
-	return n.do(words...)
-}
-
-// askUntilAnswered is like ask, but reconnects and repeats the command if there is no reply.
-func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.Value, err error) {
-	for range mostAsked {
-		v, err = p.ask(words...)
-		if err == nil || errors.As(err, new(resp.Error)) && !errors.Is(err, resp.ErrLoading) {
-			return v, err
-		}
-		time.Sleep(pause)
-		ctx, cancel := context.WithCancel(p.ctx) // canceling ctx closes the connection
-		late := time.AfterFunc(answerTime, cancel)
-		conn, failed := p.dial(ctx, p.nodes[0].addr)
-		late.Stop()
-		if failed == nil {
-			_ = p.nodes[0].conn.Close()
-			p.nodes[0].conn, p.nodes[0].Client = conn, resp.NewClient(conn)
-		}
-	}
-	return v, err
-}
-
-func (n *node) replication() (map[string]string, error) {
-	v, err := n.ask("INFO", "replication")
-	return fields(v.Text), err
-}
-
-// awaitLast waits until the new server has stored all writes of the old server.
+// awaitLast waits until the new server has stored all writes of the old server. It returns an error
+// if one of them was left out, or a failover came between.
 func (s *switchover) awaitLast(ctx context.Context) error {
 	state, err := s.old.nodes[0].replication()
 	if err != nil {
@@ -238,12 +231,12 @@ func (s *switchover) awaitLast(ctx context.Context) error {
 			return err
 		}
 		if next.offset >= want {
-			return nil
+			return s.checkLink()
 		}
 		select {
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.Canceled) {
-				return errors.New("interrupted")
+				return errInterrupted
 			}
 			return fmt.Errorf("%s is still %d bytes behind after %s", s.next.nodes[0].addr, want-next.offset, switchTime)
 		case <-time.After(time.Millisecond):

@@ -10,6 +10,7 @@ import (
 func TestSwitch(t *testing.T) {
 	const takeOver, refusal = "REPLICAOF NO ONE", "CONFIG SET min-replicas-to-write 2147483647"
 	const follows = "role:slave\r\nmaster_link_status:up\r\nmaster_host:h\r\nmaster_port:7\r\nslave_repl_offset:5\r\nmaster_replid:a"
+	const master = "role:master\r\nmaster_repl_offset:5\r\nmaster_replid:a\r\n"
 	tests := []struct {
 		name           string
 		old, next      scriptedServer
@@ -17,6 +18,7 @@ func TestSwitch(t *testing.T) {
 		settings       string // of the old server
 		takesOver      int    // how often the new one is told to
 		lagsBefore     string
+		untouched      bool // the old server gets no command
 		interruptFirst bool
 	}{
 		{name: "all is well", settings: "10 2147483647", takesOver: 1, lagsBefore: "10"},
@@ -27,6 +29,10 @@ func TestSwitch(t *testing.T) {
 		{name: "the new server refuses", next: scriptedServer{refuse: takeOver}, fails: "goes on as before", settings: "0 0", lagsBefore: "0"},
 		{name: "the old one refuses", old: scriptedServer{refuse: refusal}, fails: "goes on as before", settings: "0 0", lagsBefore: "0"},
 		{name: "the old one's answer gets lost", old: scriptedServer{mute: []string{refusal}}, fails: "goes on as before", settings: "0 0", lagsBefore: "0"},
+		{name: "a key was left out", next: scriptedServer{info: "\r\nimport_skipped:1"}, fails: "--accept-skipped", settings: "0 0", lagsBefore: "0", untouched: true},
+		{name: "Redis 6.0 cannot pause writes", old: scriptedServer{info: master + "redis_version:6.0.20", refuse: "CLIENT PAUSE"}, settings: "10 2147483647", takesOver: 1, lagsBefore: "10"},
+		{name: "Redis 5 runs scripts", old: scriptedServer{info: master + "redis_version:5.0.14\r\ncmdstat_eval:calls=1"}, fails: "scripts", settings: "0 0", lagsBefore: "0", untouched: true},
+		{name: "the users are hidden", old: scriptedServer{replies: map[string]string{"ACL": "-NOPERM no\r\n"}}, fails: "ACL LIST", settings: "0 0", lagsBefore: "0", untouched: true},
 		{name: "an interruption", fails: "interrupted", settings: "0 0", lagsBefore: "0", interruptFirst: true},
 	}
 	for i := range tests {
@@ -35,16 +41,16 @@ func TestSwitch(t *testing.T) {
 			old, next := &test.old, &test.next
 			old.settings = map[string]string{"min-replicas-max-lag": test.lagsBefore, "min-replicas-to-write": "0"}
 			if old.info == "" {
-				old.info = "role:master\r\nmaster_repl_offset:5\r\nmaster_replid:a"
+				old.info = master
 			}
-			next.info = follows
+			next.info = follows + next.info
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
 			if test.interruptFirst {
 				next.info = strings.Replace(follows, "offset:5", "offset:4", 1)
 				cancel()
 			}
-			_, err := Switch(ctx, old.place(), next.place())
+			_, err := Switch(ctx, old.place(), next.place(), SwitchOptions{})
 			if (err != nil) != (test.fails != "") || err != nil && !strings.Contains(err.Error(), test.fails) {
 				t.Errorf("error %v, want %q", err, test.fails)
 			}
@@ -52,6 +58,9 @@ func TestSwitch(t *testing.T) {
 			defer old.mu.Unlock()
 			if got := old.settings["min-replicas-max-lag"] + " " + old.settings["min-replicas-to-write"]; got != test.settings {
 				t.Errorf("the old server has %s, want %s", got, test.settings)
+			}
+			if test.untouched && len(old.done) > 0 {
+				t.Errorf("the old server was told %q", old.done)
 			}
 			next.mu.Lock()
 			defer next.mu.Unlock()

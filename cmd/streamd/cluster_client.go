@@ -27,6 +27,7 @@ type asker struct {
 	addr           string
 	user, password string
 	secure         *tls.Config // nil: without TLS
+	flags          login       // of an import: the flags that user, password and secure come from
 	out            io.Writer
 	json           bool
 

@@ -25,6 +25,8 @@ type importFlags struct {
 	tolerance            importer.Tolerance
 	check, old           string
 	follow, verify, scan bool
+	users                bool
+	sentinelPassword     string
 	psync                string
 	path                 string // SOURCE, if that is a file
 }
@@ -48,15 +50,20 @@ sample.
 
 --follow has the server or cluster at --to follow SOURCE, with REPLICAOF, and shows how far it is. The target must be empty, and reach SOURCE at
 the same address. Clients can only read there until --switch. Ctrl-C ends only the display, and the same command shows it again. The login for
-SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. A node that starts again has them only from its
+SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. The nodes also get the contents of --cacert, --cert
+and --key, which they use only for SOURCE. A node that starts again has them only from its
 configuration, or when the command is repeated.
 
 --scan is for services that forbid replication, and with --follow for a Redis Cluster too. It reads with SCAN and DUMP, then again what has changed. Stop
 the writers, and run it once more.
 
---switch ends a move with REPLICAOF: the server at --to has followed OLD, and takes over. OLD holds back writes for less than a second, until
-the last one has arrived. From then on it refuses them (min-replicas-to-write, until its next start), so that nobody who was forgotten writes
-there.
+--switch ends a move with REPLICAOF: the server at --to has followed OLD, gets the users that it lacks, and takes over. OLD holds back writes for
+less than a second, until the last one has arrived. From then on OLD and its replicas refuse them (min-replicas-to-write, kept by CONFIG
+REWRITE), so that nobody who was forgotten writes there. Blocked readers and subscribers are disconnected.
+
+--users copies only the users that the target lacks, for a move without --switch. It never changes a user or password of the target.
+
+The address of a Sentinel stands for its master.
 
 --verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
 
@@ -88,6 +95,8 @@ differs, or has to be answered before a move.`,
 	flags.StringVar(&f.psync, "psync-command", "", "`NAME` that the source has for PSYNC")
 	flags.BoolVar(&f.tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
 	flags.BoolVar(&f.tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
+	flags.BoolVar(&f.users, "users", false, "copy the users that the target lacks, and no keys")
+	flags.StringVar(&f.sentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -106,7 +115,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	defer source.close()
 	if f.check != "" {
 		source.at(f.check)
-		return probed(source.checkImport())
+		return probed(source.checkImport(f.sentinelPassword))
 	}
 	if f.old != "" {
 		source.at(f.old)
@@ -139,6 +148,8 @@ func (f *importFlags) complete(args []string) error {
 		return errors.New("SOURCE is missing: `streamd import SOURCE`, or `streamd import --check HOST`")
 	case f.tolerance.Accept && f.tolerance.Strict:
 		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
+	case f.users && (f.check != "" || f.old != "" || f.follow || f.scan || f.verify):
+		return errors.New("--users is a step of its own: `streamd import SOURCE --to NEW --users`")
 	case f.verify && (f.follow || f.scan):
 		return errors.New("--verify copies nothing: leave out --follow and --scan")
 	case f.follow && !f.scan && (f.choice.Match != "" || f.databases != ""):
@@ -151,8 +162,8 @@ func (f *importFlags) complete(args []string) error {
 			f.path = args[0]
 		}
 	}
-	if f.path != "" && (f.follow || f.scan || f.verify) {
-		return fmt.Errorf("%s is a file: --follow, --scan and --verify need a running server", f.path)
+	if f.path != "" && (f.follow || f.scan || f.verify || f.users) {
+		return fmt.Errorf("%s is a file: --follow, --scan, --users and --verify need a running server", f.path)
 	}
 	if f.databases == "" {
 		return nil
@@ -177,7 +188,7 @@ func (f *importFlags) asker(ctx context.Context, cmd *cobra.Command, l *login) (
 	if err != nil {
 		return nil, err
 	}
-	return &asker{ctx: ctx, user: l.user, password: l.password, secure: secure, out: cmd.OutOrStdout()}, nil
+	return &asker{ctx: ctx, user: l.user, password: l.password, secure: secure, flags: *l, out: cmd.OutOrStdout()}, nil
 }
 
 // defaultPort is the port of an address without one.
@@ -193,14 +204,4 @@ func (a *asker) at(word string) {
 	if _, _, err := net.SplitHostPort(word); err != nil {
 		a.addr = net.JoinHostPort(strings.Trim(word, "[]"), defaultPort)
 	}
-}
-
-// dial connects to another server with the same login.
-func (a *asker) dial(ctx context.Context, addr string) (net.Conn, error) {
-	other := &asker{ctx: ctx, network: a.network, addr: addr, user: a.user, password: a.password, secure: a.secure}
-	if err := other.connect(); err != nil {
-		other.close()
-		return nil, err
-	}
-	return other.conn, nil
 }

@@ -13,6 +13,11 @@ import (
 // followSource makes the target follow the source, and shows the progress until the user
 // interrupts. The target keeps following after that.
 func (x *importRun) followSource(ctx context.Context, to *importer.Place) error {
+	if f, _ := to.Following(); f.Addr != x.source.addr { // else the display works while the source is down
+		if err := x.source.turnToMaster(x.sentinelPassword); err != nil {
+			return err
+		}
+	}
 	if err := x.beginFollowing(ctx, to); err != nil {
 		return err
 	}
@@ -46,28 +51,33 @@ func (x *importRun) beginFollowing(ctx context.Context, to *importer.Place) erro
 		return errors.New("--follow needs HOST:PORT of the source, because the target connects to it")
 	}
 	f, err := to.Following()
-	if err == nil && f.Addr == "" {
-		err = x.checkSingle(ctx)
-	}
 	if err != nil {
 		return err
 	}
-	return importer.Follow(to, importer.Source{
-		Host: host, Port: port, User: x.source.user, Password: x.source.password, TLS: x.source.secure != nil,
-	})
+	source := importer.Source{Host: host, Port: port, User: x.source.user, Password: x.source.password}
+	if source.TLS, err = x.from.forFollower(); err != nil {
+		return err
+	}
+	if f.Addr != x.source.addr {
+		if source.IDs, err = x.identify(ctx); err != nil {
+			return err
+		}
+	}
+	return importer.Follow(to, source)
 }
 
-// checkSingle returns an error if the source cannot be reached, or has only a part of the keys.
-func (x *importRun) checkSingle(ctx context.Context) error {
+// identify returns the replication ids of the source. It returns an error if the source cannot be
+// reached, or has only a part of the keys.
+func (x *importRun) identify(ctx context.Context) ([]string, error) {
 	from, err := importer.Open(ctx, x.source.dial, x.source.addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer from.Close()
 	if n := len(from.Addrs()); n > 1 {
-		return fmt.Errorf("--follow takes a single server, and %s is one of %d primaries: import without it, or add --scan", x.source.addr, n)
+		return nil, fmt.Errorf("--follow takes a single server, and %s is one of %d primaries: import without it, or add --scan", x.source.addr, n)
 	}
-	return nil
+	return from.ReplicationIDs()
 }
 
 // followingText describes a server's replication progress, for example "following 10.0.0.2:6379, 0

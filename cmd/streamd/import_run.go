@@ -28,6 +28,11 @@ type importRun struct {
 }
 
 func (x *importRun) run(ctx context.Context) error {
+	if x.path == "" && (!x.follow || x.scan || x.old != "") {
+		if err := x.source.turnToMaster(x.sentinelPassword); err != nil {
+			return err
+		}
+	}
 	if x.old != "" {
 		return x.switchOver(ctx)
 	}
@@ -48,35 +53,14 @@ func (x *importRun) run(ctx context.Context) error {
 	}
 	defer from.Close()
 	switch {
+	case x.users:
+		return x.copyUsers(from, to)
 	case x.verify:
 		return x.compare(ctx, from, to)
 	case x.scan:
 		return x.scanAll(ctx, from, to)
 	}
 	return x.copySnapshot(ctx, from, to)
-}
-
-// switchOver makes the target take over from the server that it follows.
-func (x *importRun) switchOver(ctx context.Context) error {
-	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	connected := context.AfterFunc(ctx, cancel) // an interruption ends the attempts to connect
-	old, err := importer.Open(lasting, x.source.dial, x.source.addr)
-	if err != nil {
-		return err
-	}
-	defer old.Close()
-	next, err := importer.Open(lasting, x.target.dial, x.target.addr)
-	if err != nil {
-		return err
-	}
-	defer next.Close()
-	connected()
-	paused, err := importer.Switch(ctx, old, next)
-	if err == nil {
-		x.say("%s has taken over: writes waited for %s, and %s refuses them now", x.target.addr, paused.Round(time.Millisecond), x.source.addr)
-	}
-	return err
 }
 
 // say clears the progress line and prints a line of output.

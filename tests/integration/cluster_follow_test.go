@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -110,14 +111,23 @@ func TestClusterFollows(t *testing.T) {
 					return left == 1
 				})
 			}
+			from.want("+OK", "ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")
+			switching := []string{"import", "--switch", source.addr, "--to", c.nodes[2].addr}
+			if shards > 1 {
+				switching = append(switching, "--accept-skipped")
+			}
 			within(t, "the switch is made", func() bool {
-				code, out := runStreamd(t, "import", "--switch", source.addr, "--to", c.nodes[2].addr)
+				code, out := runStreamd(t, switching...)
 				if code != 0 && !strings.Contains(out, "has no connection") {
 					t.Fatal(out)
 				}
 				return code == 0
 			})
 			stop()
+			for _, p := range c.nodes {
+				within(t, "each node has the user", func() bool { return slices.Contains(textsIn(p.client().do("ACL", "USERS")), "ann") })
+				p.client().want("+OK", "AUTH", "ann", "secret")
+			}
 			importing(t, 0, source, c.nodes[0], append(only, "--verify")...)
 			loadLibrary(c.leader().client(), "own", 2)
 			c.leader().client().want(":1", "FCALL", "later", "0")

@@ -44,12 +44,12 @@ func TestImportCheck(t *testing.T) {
 			t.Errorf("%q is not missing", want)
 		}
 	}
-	for _, want := range []string{"min-replicas-max-lag", "allkeys-lru", "0, 3"} {
+	for _, want := range []string{"min-replicas-max-lag", "allkeys-lru", "0, 3", "ann"} {
 		if !strings.Contains(differs, want) {
 			t.Errorf("%q does not differ", want)
 		}
 	}
-	if code := cmd.ProcessState.ExitCode(); code != 4 || strings.Contains(text, "ann") || !strings.HasSuffix(text, "2 things stand in the way\n") {
+	if code := cmd.ProcessState.ExitCode(); code != 4 || strings.Contains(missing, "ann") || !strings.HasSuffix(text, "2 things stand in the way\n") {
 		t.Errorf("exit code %d", code)
 	}
 	if t.Failed() {

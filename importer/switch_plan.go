@@ -1,0 +1,86 @@
+package importer
+
+import "fmt"
+
+// plan finds out what the switch has to do, and changes nothing. It returns an error if the new
+// server would not be equal to the old one, or if another server could still accept writes.
+func (s *switchover) plan() (err error) {
+	if err := s.checkLink(); err != nil {
+		return err
+	}
+	from := s.old.nodes[0]
+	if s.master, err = newFence(s.old); err != nil {
+		return fmt.Errorf("%s does not let its settings be changed, so that it could refuse writes: %w. Give a login that may run CONFIG, or stop all writers, run --verify, and type REPLICAOF NO ONE at %s",
+			from.addr, err, s.next.nodes[0].addr)
+	}
+	if s.users, err = planUsers(s.old, s.next, s.Login); err != nil {
+		return err
+	}
+	if err := s.planReplicas(); err != nil {
+		return err
+	}
+	if !hasUsers(s.master.info) && from.runsScripts() {
+		s.gaps = append(s.gaps, from.addr+": "+scriptsWrite)
+	}
+	return judgeGaps(append(s.gaps, s.users.gaps...), s.Tolerance)
+}
+
+// scriptsWrite is the advice for a Redis without ACL whose clients run scripts.
+const scriptsWrite = "Redis before 6.0 cannot refuse the writes of scripts. Stop the programs that send EVAL before --switch --accept-skipped"
+
+// checkLink returns an error if the new server does not follow the old one, or has left out more
+// than it may.
+func (s *switchover) checkLink() error {
+	from, to := s.old.nodes[0].addr, s.next.nodes[0].addr
+	source, err := s.old.nodes[0].replication()
+	if err != nil {
+		return err
+	}
+	next, err := s.next.Following()
+	switch {
+	case err != nil:
+		return err
+	case next.Addr == "":
+		return fmt.Errorf("%s follows nobody: `streamd import %s --to %s --follow` changes that", to, from, to)
+	case !next.Up:
+		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: `streamd import %s --to %s --follow` shows how far it is", to, from, to)
+	case source["role"] != "master":
+		return fmt.Errorf("%s follows %s:%s itself: switch from that one", from, source["master_host"], source["master_port"])
+	case source["master_replid"] != next.id:
+		return fmt.Errorf("%s does not follow %s, but %s", to, from, next.Addr)
+	}
+	s.Skips = next.Skips()
+	return s.Tolerance.Judge(s.Skips)
+}
+
+// planReplicas finds the Sentinels and the other replicas of the old server. A replica that cannot
+// be fenced stops the switch only if a Sentinel may promote it.
+func (s *switchover) planReplicas() (err error) {
+	s.sentinels, err = s.old.findSentinels(s.old.nodes[0])
+	if err != nil && !refused(err) {
+		return err
+	}
+	watched := s.sentinels.count > 0 || err != nil
+	own, ports := s.next.Addrs(), []string{}
+	for _, n := range s.next.nodes {
+		info, err := n.info("default")
+		if err != nil {
+			return err
+		}
+		if info["run_id"] != "" {
+			own = append(own, info["run_id"])
+		}
+		ports, s.configured = append(ports, info["tcp_port"]), info["import_configured"] == "1"
+	}
+	s.replicas = findReplicas(s.master, own)
+	s.replicas.discount(ports)
+	for _, m := range s.replicas.missed {
+		text := fmt.Sprintf("replica %s accepts writes if it is promoted, and cannot be changed from here (%v). Stop it, or type there: %s", m.addr, m.cause, fenceByHand)
+		if watched {
+			s.gaps = append(s.gaps, text)
+		} else {
+			s.Notes = append(s.Notes, text)
+		}
+	}
+	return nil
+}
