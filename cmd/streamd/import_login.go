@@ -54,6 +54,9 @@ func (a *asker) masters(password string) ([]importer.Master, error) {
 			return open, nil
 		}
 	}
+	if errors.As(err, new(passwordError)) || err != nil && strings.Contains(err.Error(), "WRONGPASS") {
+		err = fmt.Errorf("%w; a Sentinel with a password of its own needs --sentinel-password", err)
+	}
 	return all, err
 }
 
