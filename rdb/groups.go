@@ -13,7 +13,9 @@ func appendGroups(dst []byte, x *groups.Set, kind byte) []byte {
 	dst = appendLength(dst, uint64(x.Len()))
 	x.Ascend(func(g *groups.Group) bool {
 		dst = appendPair(appendText(dst, g.Name()), g.LastID())
-		dst = appendLength(dst, uint64(g.EntriesRead())) // -1 has all bits set
+		if kind >= typeStream70 {
+			dst = appendLength(dst, uint64(g.EntriesRead())) // -1 has all bits set
+		}
 		dst = appendLength(dst, uint64(g.NumPending()))
 		for c := g.Pendings(stream.MinID); c.Next(); {
 			p := c.Pending()
@@ -21,7 +23,9 @@ func appendGroups(dst []byte, x *groups.Set, kind byte) []byte {
 		}
 		dst = appendLength(dst, uint64(g.NumConsumers()))
 		g.Ascend(func(c *groups.Consumer) bool {
-			dst = appendMS(appendMS(appendText(dst, c.Name()), c.SeenMS), c.ActiveMS)
+			if dst = appendMS(appendText(dst, c.Name()), c.SeenMS); kind >= typeStream72 {
+				dst = appendMS(dst, c.ActiveMS)
+			}
 			dst = appendLength(dst, uint64(c.Pending()))
 			for p := g.PendingsOf(c, stream.MinID); p.Next(); {
 				dst = appendID(dst, p.Pending().ID)

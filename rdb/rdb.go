@@ -154,7 +154,7 @@ func AppendStream(dst []byte, s *stream.Stream, g *groups.Set, plain bool) []byt
 	})
 	from := len(dst)
 	dst = pages.Room(dst, streamRoom(s, g))
-	if dst = appendEntries(append(dst, kind), s); tooLong(dst, from) {
+	if dst = appendEntries(append(dst, kind), s, kind); tooLong(dst, from) {
 		return dst
 	}
 	dst = appendGroups(dst, g, kind)

@@ -15,7 +15,7 @@ const (
 
 // appendEntries writes a stream's nodes and counters. A node is the id of its first entry and a listpack: how many entries it has and how
 // many were deleted, the number and the names of the first one's fields, 0, then the entries with their ids less that of the first.
-func appendEntries(dst []byte, s *stream.Stream) []byte {
+func appendEntries(dst []byte, s *stream.Stream, kind byte) []byte {
 	from := len(dst)
 	dst = appendLength(dst, uint64(s.Nodes()))
 	var node []byte
@@ -36,6 +36,9 @@ func appendEntries(dst []byte, s *stream.Stream) []byte {
 		return !tooLong(dst, from)
 	})
 	dst = appendPair(appendLength(dst, uint64(s.Len())), s.LastID())
+	if kind < typeStream70 {
+		return dst
+	}
 	dst = appendPair(appendPair(dst, s.FirstID()), s.MaxDeletedID())
 	return appendLength(dst, uint64(s.EntriesAdded()))
 }
