@@ -16,7 +16,7 @@ func NewTable() *command.Table { return command.NewTable(append(adminRows(), con
 func adminRows() []command.Spec {
 	var rows []command.Spec
 	for _, family := range [][]command.Spec{
-		serverRows(), configRows(), slowlogRows(), latencyRows(), memoryRows(), aclRows(), debugRows(),
+		serverRows(), configRows(), slowlogRows(), latencyRows(), memoryRows(), aclRows(), debugRows(), handbackRows(),
 	} {
 		rows = append(rows, family...)
 	}

@@ -406,6 +406,9 @@ func infoReplication(r *infoReport) {
 	size, _ := r.node.Settings.Get("repl-backlog-size")
 	r.text("repl_backlog_size", size)
 	r.zeros("repl_backlog_first_byte_offset", "repl_backlog_histlen")
+	if to := handedBackTo(r.node, r.session); to != "" {
+		r.text("handed_back_to", to)
+	}
 }
 
 func infoCPU(r *infoReport) {

@@ -36,7 +36,7 @@ func replicaOf(c *command.Ctx) {
 		c.W.Error(errSentinel)
 		return
 	}
-	if source == "" && c.Node.ClusterMode() && c.Node.Host.Following() == nil {
+	if source == "" && c.Node.ClusterMode() && c.Node.Host.Following() == nil && handedBackTo(c.Node, c.S) == "" {
 		c.W.Error(ErrNoSource)
 		return
 	}

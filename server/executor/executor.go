@@ -81,6 +81,7 @@ type Executor struct {
 
 	parked      parking
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
+	handback    *handback          // nil before the first HANDBACK
 	held        holding
 	level       levelWait
 	behind      bool // some commands in held wait for changes that are due in their streams

@@ -80,7 +80,7 @@ func (ex *Executor) mayFollow(shards []*shard.Shard, addr string) error {
 		if err := sh.Writable(); err != nil {
 			return err
 		}
-		if !sh.Machine.Follows() {
+		if !sh.Machine.Follows() || sh.Machine.HandedBackTo() != "" {
 			own += keysOf(sh.Machine)
 		}
 	}
@@ -151,6 +151,9 @@ func (ex *Executor) ResumeSource() {
 	source, keys := sh.Machine.Source(), keysOf(sh.Machine)
 	switch {
 	case wanted == source.Addr:
+	case sh.Machine.HandedBackTo() != "":
+		ex.logger.Warn(handedBackNote, "to", sh.Machine.HandedBackTo())
+		ex.node.Settings.SetSource("")
 	case wanted == "" && source.Typed:
 		ex.node.Settings.SetSource(source.Addr)
 	case wanted == "":

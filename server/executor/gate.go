@@ -281,6 +281,7 @@ func (ex *Executor) pause(s *session.Session) {
 
 func (ex *Executor) resumePaused() {
 	ex.node.Pause = session.Pause{}
+	ex.handback.resumeTime()
 	list := ex.paused
 	ex.paused = nil
 	for _, s := range list {

@@ -17,6 +17,9 @@ type observer struct {
 // Changed implements machine.Observer.
 func (o *observer) Changed(db int, key []byte, c machine.Change) {
 	n := o.ex.node
+	if o.sh.Changed != nil {
+		o.sh.Changed.Add(db, key)
+	}
 	if c&machine.Dirty != 0 {
 		n.Watches.Touch(db, key)
 		n.Tracking.Changed(key, o.ex.author)
@@ -29,6 +32,9 @@ func (o *observer) Changed(db int, key []byte, c machine.Change) {
 // Flushed implements machine.Observer.
 func (o *observer) Flushed(db int) {
 	n := o.ex.node
+	if o.sh.Changed != nil {
+		o.sh.Changed.AddAll()
+	}
 	n.Watches.Flushed(db)
 	n.Tracking.Flushed()
 	o.ex.touchedAll(db, o.sh)

@@ -46,7 +46,7 @@ func (h host) Following() (out *session.Following) {
 	var left, unusable int64
 	var names []string
 	for _, sh := range h.ex.shards {
-		if !sh.Machine.Follows() || LoadsFiles(sh.Machine) {
+		if !sh.Machine.Follows() || LoadsFiles(sh.Machine) || sh.Machine.HandedBackTo() != "" {
 			continue
 		}
 		s := sh.Machine.Source()

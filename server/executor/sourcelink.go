@@ -47,6 +47,9 @@ func (ex *Executor) resumeLink(sh *shard.Shard) {
 	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
 		return
 	}
+	if sh.Machine.HandedBackTo() != "" {
+		return
+	}
 	if t := ex.node.Topology.Load(); ex.several() && (t == nil || len(t.Shards) != len(ex.shards)) {
 		return // SetTopology calls again when the slots of the shard are known
 	}

@@ -410,6 +410,7 @@ func (ex *Executor) Drop(s *session.Session) {
 	if s.Staging {
 		ex.endStaging(s)
 	}
+	ex.handback.end(s)
 	ex.node.Drop(s)
 }
 

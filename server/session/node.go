@@ -197,4 +197,6 @@ type Host interface {
 	Follow(source string) (outcome <-chan error, err error)
 	// Following returns how the source is being copied, nil without one.
 	Following() *Following
+	// Handback carries out HANDBACK.
+	Handback() Handback
 }

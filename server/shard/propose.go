@@ -59,6 +59,9 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	if res&machine.Changed == 0 {
 		return res
 	}
+	if s.Changed != nil {
+		s.Changed.addOp(op)
+	}
 	if res&machine.Quiet == 0 {
 		s.changes++
 	}

@@ -26,7 +26,7 @@ func (s *Shard) Replay(ops []byte) error {
 
 // Lead begins or ends the leadership of this node.
 func (s *Shard) Lead(on bool, nowMS int64) {
-	s.leads = on
+	s.leads, s.Changed = on, nil
 	_, _ = s.Checks()
 	s.checkSeq = 0 // it may never be committed
 	if !on {

@@ -35,6 +35,10 @@ type Shard struct {
 	// Level is the feature level that all know who read the log: nothing that needs a higher one is logged. Of a replicated shard it is the lowest until
 	// its owner has heard of the cluster.
 	Level int
+	// Changed records the changes while it is not nil. A change of leadership sets it to nil.
+	Changed *ChangeSet
+	// Held reports whether timed work waits. It may be set only while writes are paused.
+	Held bool
 
 	settings *settings.Settings
 	logger   *slog.Logger

@@ -18,6 +18,11 @@ func dumpStream(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, err
 	if s.NumDelayed() > s.NumSchedules() {
 		return nil, errDumpDelayed
 	}
+	return dumpArrived(s, g, p)
+}
+
+// dumpArrived returns the payload of a stream without its delayed entries.
+func dumpArrived(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, error) {
 	if least, _ := s.ListpackBytes(); least > machine.MaxStringBytes {
 		return nil, resp.ErrStringTooLong // finding that out by writing it may take seconds
 	}
