@@ -9,6 +9,7 @@
 //	CopyUsers   gives a server the users of the source
 //	LiftFence   makes a source accept writes again after a Switch
 //	Switch      makes a server take over from the server that it follows
+//	Back        makes a Redis take over from a streamd
 //
 // Place holds the connections that all of these use.
 package importer

@@ -25,7 +25,7 @@ type importFlags struct {
 	tolerance            importer.Tolerance
 	check, old           string
 	follow, verify, scan bool
-	users                bool
+	users, back          bool
 	sentinelPassword     string
 	psync                string
 	path                 string // SOURCE, if that is a file
@@ -63,6 +63,9 @@ REWRITE), so that nobody who was forgotten writes there. Blocked readers and sub
 
 --users copies only the users that the target lacks, for a move without --switch. It never changes a user or password of the target.
 
+--back goes back: SOURCE is a streamd, and the Redis at --to takes over. It first names what Redis cannot hold, then copies while clients go on,
+and holds writes for the last changes. Keys that SOURCE lacks are deleted. Then the Redis accepts writes, and SOURCE refuses them.
+
 The address of a Sentinel stands for its master.
 
 --verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
@@ -79,6 +82,7 @@ differs, or has to be answered before a move.`,
   streamd import 10.0.0.2:6379 --to 10.0.0.3:6379 --follow
   streamd import 10.0.0.2:6379 --to 10.0.0.3:6379 --verify
   streamd import --switch 10.0.0.2:6379 --to 10.0.0.3:6379
+  streamd import 10.0.0.3:6379 --to 10.0.0.2:6379 --back
   streamd import /var/lib/redis/dump.rdb`,
 		Args: usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
@@ -97,6 +101,7 @@ differs, or has to be answered before a move.`,
 	flags.BoolVar(&f.tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
 	flags.BoolVar(&f.users, "users", false, "copy the users that the target lacks, and no keys")
 	flags.StringVar(&f.sentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
+	flags.BoolVar(&f.back, "back", false, "have the Redis at --to take over from the streamd SOURCE")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -148,6 +153,8 @@ func (f *importFlags) complete(args []string) error {
 		return errors.New("SOURCE is missing: `streamd import SOURCE`, or `streamd import --check HOST`")
 	case f.tolerance.Accept && f.tolerance.Strict:
 		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
+	case f.back && (f.target == "" || len(args) == 0 || f.follow || f.scan || f.verify || f.users):
+		return errors.New("--back is a step of its own: `streamd import STREAMD --to REDIS --back`")
 	case f.users && (f.check != "" || f.old != "" || f.follow || f.scan || f.verify):
 		return errors.New("--users is a step of its own: `streamd import SOURCE --to NEW --users`")
 	case f.verify && (f.follow || f.scan):
@@ -164,6 +171,9 @@ func (f *importFlags) complete(args []string) error {
 	}
 	if f.path != "" && (f.follow || f.scan || f.verify || f.users) {
 		return fmt.Errorf("%s is a file: --follow, --scan, --users and --verify need a running server", f.path)
+	}
+	if f.path != "" && f.back {
+		return fmt.Errorf("%s is a file: --back needs a running streamd", f.path)
 	}
 	if f.databases == "" {
 		return nil

@@ -33,6 +33,9 @@ func (x *importRun) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if x.back {
+		return x.goBack(ctx)
+	}
 	if x.old != "" {
 		return x.switchOver(ctx)
 	}

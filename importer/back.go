@@ -1,0 +1,183 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+)
+
+// Back makes a Redis or Valkey take over from a streamd. The caller runs Check, Copy and Finish in
+// this order, then Close. Before Finish, nothing lasting happens to the streamd: if this program
+// dies, its connections close, and the streamd serves on.
+type Back struct {
+	*Verifier // from the streamd to the Redis; Compared counts the keys of the current step
+	source    *handback
+	redis     *redisWriter
+	tolerance Tolerance
+	report    func(Left)
+	note      func(string)
+
+	keysLeft   map[dbKey]Left // what the copy of each key lacks
+	othersLeft []Left
+	dry        bool // Check is running, so nothing is written
+}
+
+// dbKey is a key of the streamd.
+type dbKey struct {
+	db  int
+	key string
+}
+
+const (
+	// Writes are held once a round of changed keys takes less than shortRound, or is not shorter
+	// than the round before.
+	shortRound = 100 * time.Millisecond
+	// mostRounds bounds the rounds before the hold, and those during it.
+	mostRounds = 20
+)
+
+// NewBack prepares the way back for the chosen keys. left is called for each item that the Redis
+// cannot hold, and note for anything else that the operator should know.
+func NewBack(from, to *Place, choice Selection, tolerance Tolerance, left func(Left), note func(string)) (b *Back, err error) {
+	b = &Back{Verifier: NewVerifier(from, to, choice), tolerance: tolerance, report: left, note: note, keysLeft: map[dbKey]Left{}}
+	if b.redis, err = newRedisWriter(to); err != nil {
+		return nil, err
+	}
+	if b.source, err = startHandback(from); err != nil {
+		return nil, err
+	}
+	if gone := b.source.goneTo(); gone != "" && gone != b.redis.name() {
+		b.Close()
+		return nil, fmt.Errorf("%s has gone back to %s already, so its keys are out of date", from.nodes[0].addr, gone)
+	}
+	return b, nil
+}
+
+// Close ends the hold of writes.
+func (b *Back) Close() { b.source.Close() }
+
+// Copied reports whether an earlier run has completed the copy. The Redis may have newer writes
+// then, so only Finish may run.
+func (b *Back) Copied() bool { return b.source.goneTo() != "" }
+
+// Check names what the Redis cannot hold, and returns an error unless that is tolerated. It changes
+// neither server.
+func (b *Back) Check(ctx context.Context) error {
+	b.dry = true
+	defer func() { b.dry = false }()
+	if err := b.checkNotEmpty(); err != nil {
+		return err
+	}
+	if err := b.walk(ctx, b.from, b.choice.target, b.copyKeys); err != nil {
+		return err
+	}
+	return b.endRound()
+}
+
+// checkNotEmpty keeps a wrong address from emptying a Redis. A fence shows that the keys of the
+// Redis were moved away.
+func (b *Back) checkNotEmpty() error {
+	own, err := b.from.Keys(Selection{})
+	if err != nil || own > 0 || b.redis.fenced {
+		return err
+	}
+	others, err := b.to.Keys(Selection{})
+	if err != nil || others == 0 || b.tolerance.Accept {
+		return err
+	}
+	return fmt.Errorf("%s is empty, so the keys of %s would be deleted: if that is right, add --accept-skipped", b.from.nodes[0].addr, b.redis.name())
+}
+
+// Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
+// holds writes, and copies the last changes.
+func (b *Back) Copy(ctx context.Context) error {
+	b.compared.Store(0)
+	b.source.all = true
+	before := time.Duration(math.MaxInt64)
+	for range mostRounds {
+		began := time.Now()
+		if err := b.round(ctx); err != nil {
+			return err
+		}
+		took := time.Since(began)
+		if took < shortRound || took >= before {
+			break
+		}
+		before = took
+	}
+	b.source.heldSince = time.Now()
+	return b.round(ctx)
+}
+
+// round copies the keys that have changed since the previous round began.
+func (b *Back) round(ctx context.Context) error {
+	changed, all, err := b.source.take()
+	if err != nil {
+		return err
+	}
+	if all {
+		if err := b.copyAll(ctx); err != nil {
+			return err
+		}
+	}
+	for _, db := range slices.Sorted(maps.Keys(changed)) {
+		if err := b.copyChanged(db, changed[db]); err != nil {
+			return err
+		}
+	}
+	return b.endRound()
+}
+
+// endRound deals with everything but keys, and returns an error if the copy has gaps.
+func (b *Back) endRound() error {
+	if err := b.copyOthers(); err != nil {
+		return err
+	}
+	if err := b.redis.checkUndisturbed(b.choice != Selection{}); err != nil {
+		return err
+	}
+	return b.tolerance.Judge(b.Skips())
+}
+
+// Finish makes the streamd refuse writes, and the Redis accept them. held is how long writes have
+// waited. An error says which server accepts writes.
+func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
+	from, to := b.from.nodes[0].addr, b.redis.name()
+	if !b.Copied() {
+		if err := b.commit(ctx); err != nil {
+			if failed := b.source.undo(); failed != nil {
+				return 0, fmt.Errorf("%w; %s may refuse writes now (%w): run the same command again, or stay with REPLICAOF NO ONE at each leader", err, from, failed)
+			}
+			return 0, fmt.Errorf("%w; %s goes on as before", err, from)
+		}
+	}
+	notes, err := LiftFence(b.to)
+	if err != nil {
+		return 0, fmt.Errorf("%w; the copy is complete and %s refuses writes, but %s may refuse them too: run the same command again", err, from, to)
+	}
+	for _, text := range notes {
+		b.note(text)
+	}
+	if !b.Copied() {
+		held = time.Since(b.source.heldSince)
+	}
+	return held, nil
+}
+
+// commit ends the writes of each leader. A leader declines if something has changed in spite of the
+// hold, as when a blocked reader gets an entry that a rate had kept back.
+func (b *Back) commit(ctx context.Context) error {
+	for range mostRounds {
+		if done, err := b.source.commit(b.redis.name()); done || err != nil {
+			return err
+		}
+		if err := b.round(ctx); err != nil {
+			return err
+		}
+	}
+	return errors.New("keys keep changing although writes are held: stop the workers, and run the same command again")
+}

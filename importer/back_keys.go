@@ -1,0 +1,182 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/streamd/streamd/resp"
+)
+
+// copyAll copies all keys. It deletes extra keys first, to make room. It does so again at the end,
+// because SCAN hides a key that expires meanwhile, before that counts as a change.
+func (b *Back) copyAll(ctx context.Context) error {
+	sweep := func(note func(string)) error {
+		return b.walk(ctx, b.to, b.choice.source, func(db, other int, keys [][]byte) error { return b.deleteExtra(db, other, keys, note) })
+	}
+	if err := sweep(func(string) {}); err != nil {
+		return err
+	}
+	if err := b.walk(ctx, b.from, b.choice.target, b.copyKeys); err != nil {
+		return err
+	}
+	return sweep(b.note)
+}
+
+// copyChanged copies those of the keys that were chosen.
+func (b *Back) copyChanged(db int, keys [][]byte) error {
+	other, chosen := b.choice.target(db)
+	keys = slices.DeleteFunc(keys, func(key []byte) bool {
+		return !chosen || b.choice.Match != "" && !resp.Match([]byte(b.choice.Match), key)
+	})
+	for some := range slices.Chunk(keys, keysAtOnce) {
+		if err := b.copyKeys(db, other, some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyKeys makes keys of the Redis's database other equal to those of the streamd's database db.
+func (b *Back) copyKeys(db, other int, keys [][]byte) error {
+	for len(keys) > 0 {
+		if err := b.source.poll(); err != nil {
+			return err
+		}
+		n, err := b.from.fitting(db, keys)
+		if err != nil {
+			return err
+		}
+		if err := b.copyBatch(db, other, keys[:n]); err != nil {
+			return err
+		}
+		b.compared.Add(int64(n))
+		keys = keys[n:]
+	}
+	return nil
+}
+
+func (b *Back) copyBatch(db, other int, keys [][]byte) error {
+	images, err := b.from.images(db, keys)
+	if err != nil {
+		return err
+	}
+	lost, err := b.from.askEach(db, keys, "HANDBACK", "LOSSES")
+	if err != nil {
+		return err
+	}
+	noDatabase, err := b.to.lacks(other)
+	if err != nil {
+		return err
+	}
+	var writes []redisCommand
+	for i, key := range keys {
+		copied, losses, err := b.convert(db, key, images[i])
+		if err != nil {
+			return err
+		}
+		for _, text := range lost[i].Elems {
+			losses = append(losses, string(text.Text))
+		}
+		switch {
+		case copied.payload == nil:
+			writes = append(writes, redisCommand{"UNLINK", string(key)})
+		case noDatabase != "":
+			losses = []string{fmt.Sprintf("the whole key: %s has no database %d", b.redis.name(), other)}
+		default:
+			writes = append(writes, redisCommand{"RESTORE", string(key), strconv.FormatInt(copied.deadlineMS, 10), string(copied.payload), "REPLACE", "ABSTTL"})
+		}
+		b.noteLosses(dbKey{db, string(key)}, losses)
+	}
+	if b.dry || noDatabase != "" {
+		return nil
+	}
+	return b.redis.writeKeys(other, writes)
+}
+
+// convert returns the image of a key in the form that the Redis takes, and names what it lacks.
+func (b *Back) convert(db int, key []byte, i image) (_ image, losses []string, err error) {
+	if i.refused != nil && strings.Contains(i.refused.Error(), "delayed entries") {
+		if i, err = b.withoutDelayed(db, key); err != nil {
+			return i, nil, err
+		}
+	}
+	tooLong := i.refused != nil && strings.Contains(i.refused.Error(), string(resp.ErrStringTooLong))
+	if i.refused != nil && !tooLong {
+		return i, nil, fmt.Errorf("%s: DUMP %s: %w", b.from.of(key).addr, resp.Quote(key), i.refused)
+	}
+	if i.payload != nil {
+		if i.payload, losses, err = b.redis.release.Convert(i.payload); err != nil {
+			return i, nil, fmt.Errorf("convert %s: %w", resp.Quote(key), err)
+		}
+	}
+	if tooLong || len(i.payload) > b.redis.longest {
+		return image{}, []string{fmt.Sprintf("the whole key: it has more than the %d bytes that one RESTORE takes", b.redis.longest)}, nil
+	}
+	return i, losses, nil
+}
+
+// withoutDelayed returns the image of a stream without its delayed entries.
+func (b *Back) withoutDelayed(db int, key []byte) (image, error) {
+	err := b.from.send(db, [][]byte{key}, func(n *node, key []byte) {
+		n.Queue("HANDBACK", "DUMP", string(key))
+		n.Queue("PEXPIRETIME", string(key))
+	})
+	if err != nil {
+		return image{}, err
+	}
+	return b.from.of(key).readImage()
+}
+
+// deleteExtra deletes those keys of the Redis's database db that the streamd lacks. It keeps keys
+// that cannot have been on the streamd, because the Redis has the only copy of them.
+func (b *Back) deleteExtra(db, other int, keys [][]byte, note func(string)) error {
+	if err := b.source.poll(); err != nil {
+		return err
+	}
+	if reason, err := b.from.lacks(other); err != nil {
+		return err
+	} else if reason != "" {
+		note(fmt.Sprintf("kept: %d keys in database %d, which %s does not have", len(keys), db, b.from.nodes[0].addr))
+		return nil
+	}
+	found, err := b.from.have(other, keys)
+	if err != nil || !slices.Contains(found, false) {
+		return err
+	}
+	types, err := b.to.askEach(db, keys, "TYPE")
+	if err != nil {
+		return err
+	}
+	var writes []redisCommand
+	for i, key := range keys {
+		switch kind := string(types[i].Text); {
+		case found[i]:
+		case slices.Contains([]string{"none", "string", "list", "set", "zset", "hash", "stream"}, kind):
+			writes = append(writes, redisCommand{"UNLINK", string(key)})
+		default:
+			note(fmt.Sprintf("kept: %s in database %d, because streamd lacks the type %s", resp.Quote(key), db, kind))
+		}
+	}
+	return b.redis.writeKeys(db, writes)
+}
+
+// askEach sends a command for each key, with the key as its last word, and returns the replies.
+func (p *Place) askEach(db int, keys [][]byte, words ...string) ([]resp.Value, error) {
+	err := p.send(db, keys, func(n *node, key []byte) { n.Queue(append(slices.Clip(words), string(key))...) })
+	if err != nil {
+		return nil, err
+	}
+	all := make([]resp.Value, len(keys))
+	for i, key := range keys {
+		if all[i], err = p.of(key).Read(); err == nil {
+			err = all[i].Err()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %s: %w", p.of(key).addr, words[0], err)
+		}
+	}
+	return all, nil
+}

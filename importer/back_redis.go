@@ -1,0 +1,194 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/streamd/streamd/rdb"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/command"
+)
+
+// redisWriter writes to a Redis or Valkey, while its fence keeps all other clients from writing. It
+// never reconnects: after a restart or a failover the server may lack earlier writes.
+type redisWriter struct {
+	*Place
+	release rdb.Release // the oldest among the primaries
+	longest int         // bytes of the longest payload
+	fenced  bool
+	scripts bool // the user may run EVAL
+
+	foreign []string         // names of the write commands that this program never sends
+	before  map[string]int64 // the result of counters at the start
+}
+
+// redisCommand has the words of a command. A key is its second word.
+type redisCommand []string
+
+// writeTime is how long a server may take for a batch of writes.
+const writeTime = 2 * time.Minute
+
+func newRedisWriter(to *Place) (w *redisWriter, err error) {
+	w = &redisWriter{Place: to, longest: longestWord}
+	for _, n := range to.nodes {
+		if err := w.examine(n); err != nil {
+			return nil, err
+		}
+	}
+	for _, spec := range admin.NewTable().Specs() {
+		own := spec.Step == command.StepEval || spec.Name == "restore" || spec.Name == "unlink" || strings.HasPrefix(spec.Name, "function")
+		if spec.Flags&command.Write != 0 && !own {
+			w.foreign = append(w.foreign, spec.Name)
+		}
+	}
+	w.before, err = w.counters()
+	return w, err
+}
+
+// name returns the same address for a cluster, whichever of its nodes was given.
+func (w *redisWriter) name() string { return slices.Min(w.Addrs()) }
+
+// examine finds out what a primary takes.
+func (w *redisWriter) examine(n *node) error {
+	info, err := n.info("default")
+	if err != nil {
+		return err
+	}
+	r, version := rdb.Release{Valkey: info["valkey_version"] != ""}, cmp.Or(info["valkey_version"], info["redis_version"])
+	_, _ = fmt.Sscanf(version, "%d.%d", &r.Major, &r.Minor) // 0 is refused below
+	switch {
+	case info["streamd_version"] != "":
+		return fmt.Errorf("%s is a streamd: write `streamd import STREAMD --to REDIS --back`", n.addr)
+	case r.Major < 5:
+		return fmt.Errorf("%s has version %q, and --back needs Redis 5.0 or later", n.addr, version)
+	case info["role"] == "slave":
+		return fmt.Errorf("%s is a replica: give its master %s:%s as --to", n.addr, info["master_host"], info["master_port"])
+	case w.release.Major == 0 || cmp.Or(r.Major-w.release.Major, r.Minor-w.release.Minor) < 0:
+		w.release = r
+	}
+	text, _ := n.setting("proto-max-bulk-len") // a service may hide its settings
+	if most, err := strconv.Atoi(text); err == nil {
+		w.longest = min(w.longest, most)
+	}
+	if text, _ := n.setting(fenceSetting); text == fenceValue && !w.Sharded() {
+		_, err := n.ask("EVAL", "return 1", "0")
+		w.fenced, w.scripts = true, err == nil
+	}
+	return nil
+}
+
+// evictions is the field of INFO that counts evicted keys.
+const evictions = "evicted_keys"
+
+// counters returns the number of evictions, and of the calls of each foreign command.
+func (w *redisWriter) counters() (map[string]int64, error) {
+	all := map[string]int64{}
+	add := func(name, text string) {
+		count, _ := strconv.ParseInt(text, 10, 64) // 0 if it is missing
+		all[name] += count
+	}
+	for _, n := range w.nodes {
+		info, err := n.info("all")
+		if err != nil {
+			return nil, err
+		}
+		add(evictions, info[evictions])
+		for _, name := range w.foreign {
+			add(name, attributes(info["cmdstat_"+name], ",")["calls"])
+		}
+	}
+	return all, nil
+}
+
+// checkUndisturbed returns an error if keys were evicted. Unless the server is shared with other
+// applications, it also returns an error if other clients have written.
+func (w *redisWriter) checkUndisturbed(shared bool) error {
+	now, err := w.counters()
+	if err != nil {
+		return err
+	}
+	if n := now[evictions] - w.before[evictions]; n > 0 {
+		return fmt.Errorf("%s has evicted %d keys: raise its maxmemory", w.name(), n)
+	}
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		if now[name] > w.before[name] && !shared {
+			return fmt.Errorf("other clients write to %s (%s): stop them, or choose your keys with --match or --db", w.name(), strings.ToUpper(name))
+		}
+	}
+	return nil
+}
+
+// writeKeys carries out each command at the primary that has its key.
+func (w *redisWriter) writeKeys(db int, commands []redisCommand) error {
+	for _, n := range w.nodes {
+		own := slices.DeleteFunc(slices.Clone(commands), func(c redisCommand) bool { return w.of([]byte(c[1])) != n })
+		if err := n.turnTo(db); err != nil {
+			return err
+		}
+		if err := w.write(n, own, w.scripts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write carries out commands at one primary, and returns the first error.
+func (w *redisWriter) write(n *node, commands []redisCommand, scripted bool) (failed error) {
+	if len(commands) == 0 {
+		return nil
+	}
+	if w.fenced {
+		commands = throughFence(commands, scripted)
+	}
+	_ = n.conn.SetDeadline(time.Now().Add(writeTime)) // fails only if closed; then Flush fails too
+	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
+	for _, c := range commands {
+		n.Queue(c...)
+	}
+	if err := n.Flush(); err != nil {
+		return fmt.Errorf("%s: %w", n.addr, err)
+	}
+	check := func(c redisCommand, v resp.Value) {
+		if c[0] == "EVAL" {
+			c = c[len(asScript):]
+		}
+		if err := v.Err(); err != nil && failed == nil {
+			failed = fmt.Errorf("%s: %.200q: %w", n.addr, strings.Join(c[:min(len(c), 2)], " "), err)
+		}
+	}
+	for i, c := range commands {
+		v, err := n.Read()
+		if err != nil {
+			return cmp.Or(failed, fmt.Errorf("%s: %w", n.addr, err))
+		}
+		check(c, v)
+		for j, queued := range commands[max(i-len(v.Elems), 0):i] { // only EXEC answers with elements
+			check(queued, v.Elems[j])
+		}
+	}
+	return failed
+}
+
+// asScript runs the command whose words follow it.
+var asScript = redisCommand{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}
+
+// throughFence wraps writes so that a fenced server takes them. A transaction lowers the fence and
+// raises it again, so that no other client finds it open. The server refuses to queue a write, but
+// it queues a script. Without scripts the fence is open while the server reads the commands.
+func throughFence(commands []redisCommand, scripted bool) []redisCommand {
+	lower, raise := redisCommand{"CONFIG", "SET", fenceSetting, "0"}, redisCommand{"CONFIG", "SET", fenceSetting, fenceValue}
+	if !scripted {
+		return slices.Concat([]redisCommand{lower}, commands, []redisCommand{raise})
+	}
+	all := []redisCommand{{"MULTI"}, lower}
+	for _, c := range commands {
+		all = append(all, slices.Concat(asScript, c))
+	}
+	return append(all, raise, redisCommand{"EXEC"})
+}

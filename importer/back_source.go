@@ -1,0 +1,149 @@
+package importer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/streamd/streamd/server/admin"
+)
+
+// holdTime is how long a streamd holds writes if this program hangs, or is cut off.
+const holdTime = 30 * time.Second
+
+// handback is the client of HANDBACK. It has its own connection to each leader, because a server
+// records changes and holds writes only as long as that connection lasts.
+type handback struct {
+	*Place
+	gone      []string       // for each shard, where an earlier run has handed it; "": nowhere
+	changed   map[dbKey]bool // since the last take
+	all       bool           // any key may have changed since the last take
+	heldSince time.Time      // zero: writes are not held
+}
+
+func startHandback(from *Place) (*handback, error) {
+	p, err := Open(from.ctx, from.dial, from.nodes[0].addr)
+	if err != nil {
+		return nil, err
+	}
+	h := &handback{Place: p, changed: map[dbKey]bool{}}
+	if err := h.start(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return h, nil
+}
+
+func (h *handback) start() error {
+	for _, n := range h.nodes {
+		v, err := n.ask("HANDBACK", "START")
+		if refused(err) && strings.Contains(err.Error(), "unknown command") {
+			return fmt.Errorf("%s lacks HANDBACK: --back leads from a streamd 0.4.0 or later to the Redis at --to", n.addr)
+		}
+		if err != nil {
+			return err
+		}
+		for _, to := range v.Elems {
+			h.gone = append(h.gone, string(to.Text))
+		}
+	}
+	if len(h.gone) != max(h.shards, 1) {
+		return errors.New("the cluster is changing its leaders: run the same command again")
+	}
+	return nil
+}
+
+// goneTo returns the server to which an earlier run has handed all shards, or "".
+func (h *handback) goneTo() string {
+	if slices.Contains(h.gone, "") {
+		return ""
+	}
+	return h.gone[0]
+}
+
+// poll collects the changes, and begins or prolongs the hold if heldSince is set.
+func (h *handback) poll() error {
+	for _, n := range h.nodes {
+		if !h.heldSince.IsZero() {
+			if _, err := n.ask("HANDBACK", "HOLD", strconv.FormatInt(holdTime.Milliseconds(), 10)); err != nil {
+				return err
+			}
+		}
+		v, err := n.do("HANDBACK", "CHANGES")
+		if err != nil {
+			return err
+		}
+		h.all = h.all || v.IsNull()
+		for i := 0; i+1 < len(v.Elems); i += 2 {
+			db, _ := v.Elems[i].Int()
+			h.changed[dbKey{int(db), string(v.Elems[i+1].Text)}] = true
+		}
+	}
+	return nil
+}
+
+// take returns the keys of each database that have changed since the last call. If any key may have
+// changed, it returns none, and all is true.
+func (h *handback) take() (keys map[int][][]byte, all bool, err error) {
+	if err := h.poll(); err != nil {
+		return nil, false, err
+	}
+	if all, h.all = h.all, false; !all {
+		keys = map[int][][]byte{}
+		for k := range h.changed {
+			keys[k.db] = append(keys[k.db], []byte(k.key))
+		}
+	}
+	h.changed = map[dbKey]bool{}
+	return keys, all, nil
+}
+
+// commit reports whether all leaders refuse writes now. If not, there are more changes to take.
+func (h *handback) commit(to string) (bool, error) {
+	if err := h.poll(); err != nil || h.all || len(h.changed) > 0 {
+		return false, err
+	}
+	for _, n := range h.nodes {
+		v, err := n.ask("HANDBACK", "COMMIT", to)
+		if done, _ := v.Int(); err != nil || done == 0 {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// undo makes all shards accept writes again, also those that have another leader now.
+func (h *handback) undo() (err error) {
+	h.Close() // a commit that has not begun cannot take effect after this
+	for try := range mostAsked {
+		if try > 0 {
+			time.Sleep(askAgain)
+		}
+		if err = h.release(); err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+func (h *handback) release() error {
+	if err := h.reopen(); err != nil {
+		return err
+	}
+	for _, n := range h.nodes {
+		if _, err := n.ask("REPLICAOF", "NO", "ONE"); err != nil && !errors.Is(err, admin.ErrNoSource) {
+			return err
+		}
+	}
+	h.gone = nil
+	if err := h.start(); err != nil {
+		return err
+	}
+	if slices.Max(h.gone) != "" {
+		return errors.New("a shard still refuses writes")
+	}
+	return nil
+}
