@@ -23,6 +23,8 @@ type nodeStatus struct {
 	Twin    bool         `json:"twin,omitempty"`    // in an answer: there is another process with the id of the one that asked
 	Others  []otherNode  `json:"others,omitempty"`  // what it has heard of them lately
 	Level   int          `json:"level,omitempty"`   // the feature level that its program knows; 0.1.0 does not tell it
+
+	SentinelPort int `json:"sentinelPort,omitempty"` // see NodeOptions
 }
 
 // groupState is what a node tells of its replica of a group.
@@ -36,6 +38,8 @@ type groupState struct {
 	LogBytes int64    `json:"logBytes"`
 	Servers  []server `json:"servers,omitempty"`  // of the leader
 	Policies uint64   `json:"policies,omitempty"` // revision of those that are in force, 0 if they are the shard's own
+
+	Libraries uint64 `json:"libraries,omitempty"` // revision of the libraries of functions, like Policies
 }
 
 func (s *nodeStatus) of(group uint16) *groupState {
@@ -260,6 +264,7 @@ func (n *Node) groupState(group uint16) groupState {
 	state := groupState{Group: group, Leads: s.Leads, Term: s.Term, Commit: s.Commit, Applied: s.Applied, Last: s.Last, LogBytes: s.LogBytes}
 	if group != metaGroup {
 		state.Policies = n.options.Policies(int(group) - shardGroup).Revision
+		state.Libraries = n.options.Libraries(int(group) - shardGroup).Revision
 	}
 	if servers := n.reconcilers[group].servers.Load(); servers != nil && s.Leads {
 		state.Servers = *servers

@@ -13,6 +13,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc64"
+	"slices"
+	"strings"
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/pages"
@@ -79,6 +81,9 @@ func otherType(kind byte, version uint16) string {
 	}
 	return ""
 }
+
+// OfModule reports whether Part.Skipped, or a TypeError, names the value of a module.
+func OfModule(name string) bool { return strings.Contains(name, "module") || name == "a vector set" }
 
 // Type is that of a value, whichever form a release wrote it in.
 type Type uint8
@@ -149,7 +154,7 @@ func AppendStream(dst []byte, s *stream.Stream, g *groups.Set, plain bool) []byt
 	})
 	from := len(dst)
 	dst = pages.Room(dst, streamRoom(s, g))
-	if dst = appendEntries(append(dst, kind), s); tooLong(dst, from) {
+	if dst = appendEntries(append(dst, kind), s, kind); tooLong(dst, from) {
 		return dst
 	}
 	dst = appendGroups(dst, g, kind)
@@ -234,6 +239,9 @@ func decodeTo(payload []byte, v *Value, room *Decoder) error {
 		return refusal(kind, version)
 	}
 	if r.bad || len(r.b) > 0 {
+		if kind >= asValkeySet && len(v.DeadlinesMS) > 0 && slices.Max(v.DeadlinesMS) > MaxDeadlineMS {
+			return TypeError("a collection with a deadline after the year 10889") // which Valkey allows
+		}
 		return ErrFormat
 	}
 	return nil

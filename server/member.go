@@ -155,7 +155,7 @@ func (m *member) open(ctx context.Context) error {
 	o.Changed = m.kick
 	o.Told = m.told
 	o.Fresh = func(shard int, at time.Time) { m.session.SetFresh(shard, at.UnixMilli()) }
-	o.Policies = s.executor.Policies
+	o.Policies, o.Libraries = s.executor.Policies, s.executor.Libraries
 	o.FreshEvery = func() time.Duration {
 		if s.settings.MaxStaleness() > 0 {
 			return 0 // as often as it can be had
@@ -174,6 +174,7 @@ func (m *member) open(ctx context.Context) error {
 	s.executor.Join(node.Groups()...)
 	s.executor.Lock()
 	m.session.Actions, m.session.Figures, m.session.Messenger = actions{node, m.publish}, figures{node}, node
+	m.session.Sentinel.Confirm = node.ConfirmFirstShard
 	s.executor.Unlock()
 	s.replace(func() http.Source { return http.Source{Executor: s.executor, Syncs: node.Syncs} })
 	node.Start()

@@ -22,8 +22,11 @@ type importFlags struct {
 	target               string
 	databases            string
 	choice               importer.Selection
+	tolerance            importer.Tolerance
 	check, old           string
 	follow, verify, scan bool
+	users, back          bool
+	sentinelPassword     string
 	psync                string
 	path                 string // SOURCE, if that is a file
 }
@@ -47,17 +50,30 @@ sample.
 
 --follow has the server or cluster at --to follow SOURCE, with REPLICAOF, and shows how far it is. The target must be empty, and reach SOURCE at
 the same address. Clients can only read there until --switch. Ctrl-C ends only the display, and the same command shows it again. The login for
-SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. A node that starts again has them only from its
+SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. The nodes also get the contents of --cacert, --cert
+and --key, which they use only for SOURCE. A node that starts again has them only from its
 configuration, or when the command is repeated.
 
 --scan is for services that forbid replication, and with --follow for a Redis Cluster too. It reads with SCAN and DUMP, then again what has changed. Stop
 the writers, and run it once more.
 
---switch ends a move with REPLICAOF: the server at --to has followed OLD, and takes over. OLD holds back writes for less than a second, until
-the last one has arrived. From then on it refuses them (min-replicas-to-write, until its next start), so that nobody who was forgotten writes
-there.
+--switch ends a move with REPLICAOF: the server at --to has followed OLD, gets the users that it lacks, and takes over. OLD holds back writes for
+less than a second, until the last one has arrived. From then on OLD and its replicas refuse them (min-replicas-to-write, kept by CONFIG
+REWRITE), so that nobody who was forgotten writes there. Blocked readers and subscribers are disconnected.
+
+--users copies only the users that the target lacks, for a move without --switch. It never changes a user or password of the target.
+
+--back goes back: SOURCE is a streamd, and the Redis at --to takes over. It first names what Redis cannot hold, then copies while clients go on,
+and holds writes for the last changes. Keys that SOURCE lacks are deleted. Then the Redis accepts writes, and SOURCE refuses them.
+
+The address of a Sentinel stands for its master.
 
 --verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
+
+A repeated copy from a server deletes the keys that an earlier run copied and the source no longer has, unless they were changed on the target.
+
+A step that leaves something out names it and fails, unless --accept-skipped is given. Values of modules and damaged keys are named in the last
+line, and make a copy or a switch fail only with --strict.
 
 Exit codes: 0 done, nothing differs, or nothing stands in the way; 1 failed; 2 the command line is wrong; 4 of --verify and --check: something
 differs, or has to be answered before a move.`,
@@ -66,6 +82,7 @@ differs, or has to be answered before a move.`,
   streamd import 10.0.0.2:6379 --to 10.0.0.3:6379 --follow
   streamd import 10.0.0.2:6379 --to 10.0.0.3:6379 --verify
   streamd import --switch 10.0.0.2:6379 --to 10.0.0.3:6379
+  streamd import 10.0.0.3:6379 --to 10.0.0.2:6379 --back
   streamd import /var/lib/redis/dump.rdb`,
 		Args: usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
@@ -80,6 +97,11 @@ differs, or has to be answered before a move.`,
 	flags.BoolVar(&f.verify, "verify", false, "compare every key with its copy")
 	flags.BoolVar(&f.scan, "scan", false, "read with SCAN and DUMP")
 	flags.StringVar(&f.psync, "psync-command", "", "`NAME` that the source has for PSYNC")
+	flags.BoolVar(&f.tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
+	flags.BoolVar(&f.tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
+	flags.BoolVar(&f.users, "users", false, "copy the users that the target lacks, and no keys")
+	flags.StringVar(&f.sentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
+	flags.BoolVar(&f.back, "back", false, "have the Redis at --to take over from the streamd SOURCE")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -98,7 +120,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	defer source.close()
 	if f.check != "" {
 		source.at(f.check)
-		return probed(source.checkImport())
+		return probed(source.checkImport(f.sentinelPassword))
 	}
 	if f.old != "" {
 		source.at(f.old)
@@ -129,6 +151,12 @@ func (f *importFlags) complete(args []string) error {
 		return errors.New("--check and --switch name the server themselves: leave out SOURCE")
 	case f.check == "" && f.old == "" && len(args) == 0:
 		return errors.New("SOURCE is missing: `streamd import SOURCE`, or `streamd import --check HOST`")
+	case f.tolerance.Accept && f.tolerance.Strict:
+		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
+	case f.back && (f.target == "" || len(args) == 0 || f.follow || f.scan || f.verify || f.users):
+		return errors.New("--back is a step of its own: `streamd import STREAMD --to REDIS --back`")
+	case f.users && (f.check != "" || f.old != "" || f.follow || f.scan || f.verify):
+		return errors.New("--users is a step of its own: `streamd import SOURCE --to NEW --users`")
 	case f.verify && (f.follow || f.scan):
 		return errors.New("--verify copies nothing: leave out --follow and --scan")
 	case f.follow && !f.scan && (f.choice.Match != "" || f.databases != ""):
@@ -141,8 +169,11 @@ func (f *importFlags) complete(args []string) error {
 			f.path = args[0]
 		}
 	}
-	if f.path != "" && (f.follow || f.scan || f.verify) {
-		return fmt.Errorf("%s is a file: --follow, --scan and --verify need a running server", f.path)
+	if f.path != "" && (f.follow || f.scan || f.verify || f.users) {
+		return fmt.Errorf("%s is a file: --follow, --scan, --users and --verify need a running server", f.path)
+	}
+	if f.path != "" && f.back {
+		return fmt.Errorf("%s is a file: --back needs a running streamd", f.path)
 	}
 	if f.databases == "" {
 		return nil
@@ -167,7 +198,7 @@ func (f *importFlags) asker(ctx context.Context, cmd *cobra.Command, l *login) (
 	if err != nil {
 		return nil, err
 	}
-	return &asker{ctx: ctx, user: l.user, password: l.password, secure: secure, out: cmd.OutOrStdout()}, nil
+	return &asker{ctx: ctx, user: l.user, password: l.password, secure: secure, flags: *l, out: cmd.OutOrStdout()}, nil
 }
 
 // defaultPort is the port of an address without one.
@@ -183,14 +214,4 @@ func (a *asker) at(word string) {
 	if _, _, err := net.SplitHostPort(word); err != nil {
 		a.addr = net.JoinHostPort(strings.Trim(word, "[]"), defaultPort)
 	}
-}
-
-// dial connects to another server with the same login.
-func (a *asker) dial(ctx context.Context, addr string) (net.Conn, error) {
-	other := &asker{ctx: ctx, network: a.network, addr: addr, user: a.user, password: a.password, secure: a.secure}
-	if err := other.connect(); err != nil {
-		other.close()
-		return nil, err
-	}
-	return other.conn, nil
 }

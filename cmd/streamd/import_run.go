@@ -24,10 +24,18 @@ type importRun struct {
 	line           *liveLine
 
 	mu   sync.Mutex // guards left, out and line; the progress display also uses out and line
-	left int
+	left importer.Skips
 }
 
 func (x *importRun) run(ctx context.Context) error {
+	if x.path == "" && (!x.follow || x.scan || x.old != "") {
+		if err := x.source.turnToMaster(x.sentinelPassword); err != nil {
+			return err
+		}
+	}
+	if x.back {
+		return x.goBack(ctx)
+	}
 	if x.old != "" {
 		return x.switchOver(ctx)
 	}
@@ -48,35 +56,14 @@ func (x *importRun) run(ctx context.Context) error {
 	}
 	defer from.Close()
 	switch {
+	case x.users:
+		return x.copyUsers(from, to)
 	case x.verify:
 		return x.compare(ctx, from, to)
 	case x.scan:
 		return x.scanAll(ctx, from, to)
 	}
 	return x.copySnapshot(ctx, from, to)
-}
-
-// switchOver makes the target take over from the server that it follows.
-func (x *importRun) switchOver(ctx context.Context) error {
-	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	connected := context.AfterFunc(ctx, cancel) // an interruption ends the attempts to connect
-	old, err := importer.Open(lasting, x.source.dial, x.source.addr)
-	if err != nil {
-		return err
-	}
-	defer old.Close()
-	next, err := importer.Open(lasting, x.target.dial, x.target.addr)
-	if err != nil {
-		return err
-	}
-	defer next.Close()
-	connected()
-	paused, err := importer.Switch(ctx, old, next)
-	if err == nil {
-		x.say("%s has taken over: writes waited for %s, and %s refuses them now", x.target.addr, paused.Round(time.Millisecond), x.source.addr)
-	}
-	return err
 }
 
 // say clears the progress line and prints a line of output.
@@ -90,7 +77,7 @@ func (x *importRun) say(format string, args ...any) {
 // leave reports a key that is left out.
 func (x *importRun) leave(l importer.Left) {
 	x.mu.Lock()
-	x.left++
+	x.left.Add(l)
 	x.mu.Unlock()
 	if l.Key == nil {
 		x.say("left out: %s", l.Reason)
@@ -168,6 +155,9 @@ func progressText(what string, done, total int64, since time.Duration) string {
 func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) error {
 	total, _ := from.Keys(x.choice) // 0 if the user lacks permission; then no estimate is shown
 	copier, began := importer.NewCopier(to, x.choice, x.leave), time.Now()
+	if err := copier.Record(from); err != nil {
+		return err
+	}
 	stop := x.watchKeys("copied", total, copier.Keys)
 	var err error
 	for _, addr := range from.Addrs() {
@@ -175,6 +165,9 @@ func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) 
 			break
 		}
 		err = nil
+	}
+	if err == nil && ctx.Err() == nil {
+		err = x.sweep(ctx, copier)
 	}
 	stop()
 	if failed := copier.Close(); failed != nil {
@@ -186,8 +179,8 @@ func (x *importRun) copySnapshot(ctx context.Context, from, to *importer.Place) 
 	if err != nil {
 		return err
 	}
-	x.say("copied %s keys in %s, left out %d", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
-	return nil
+	x.say("copied %s keys in %s, %s", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
+	return x.tolerance.Judge(x.left)
 }
 
 // copyFiles copies the keys from the data files of a Redis.
@@ -219,8 +212,8 @@ func (x *importRun) copyFiles(ctx context.Context, to *importer.Place) error {
 	if !errors.Is(err, importer.ErrLoaded) {
 		return err
 	}
-	x.say("copied %s keys in %s, left out %d", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
-	return nil
+	x.say("copied %s keys in %s, %s", thousands(float64(copier.Keys())), time.Since(began).Round(time.Millisecond), x.left)
+	return x.tolerance.Judge(x.left)
 }
 
 // link returns a link to a primary of the source.
@@ -236,62 +229,4 @@ const freeBytes = 1 << 30
 func spoolRoom(bytes int64) bool {
 	free, _, ok := aof.DiskSpace(os.TempDir())
 	return !ok || free-bytes >= freeBytes
-}
-
-// compare lists the keys that differ.
-func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error {
-	total, err := from.Keys(x.choice)
-	if err != nil {
-		return err
-	}
-	v := importer.NewVerifier(from, to, x.choice)
-	stop := x.watchKeys("compared", total, v.Compared)
-	different, err := v.Run(ctx)
-	stop()
-	if err != nil {
-		return err
-	}
-	for _, d := range different {
-		x.say("%s in database %d: %s", resp.Quote(d.Key), d.DB, d.Reason)
-	}
-	if len(different) > 0 {
-		return unreadyError{fmt.Errorf("%d of %d keys differ", len(different), v.Compared())}
-	}
-	x.say("%s keys compared, none differs", thousands(float64(v.Compared())))
-	return nil
-}
-
-// scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
-// reached. With --follow it runs until the user interrupts it.
-func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error {
-	s, err := importer.NewScanner(from, to, x.choice, x.leave)
-	if err != nil {
-		return err
-	}
-	const mostPasses = 5 // a busy source always has changes
-	for pass := 1; x.follow || pass <= mostPasses; pass++ {
-		total, err := from.Keys(x.choice)
-		if err != nil {
-			return err
-		}
-		stop := x.watchKeys("looked at", total, s.Looked)
-		changed, kept, err := s.Pass(ctx)
-		stop()
-		if ctx.Err() != nil {
-			x.say("interrupted: the same command copies what is missing")
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		x.say("pass %d: %d keys copied or deleted", pass, changed)
-		if kept > 0 && pass == 1 {
-			x.say("%d keys are only on the target, and stay there", kept)
-		}
-		if changed == 0 && !x.follow {
-			return nil
-		}
-	}
-	x.say("the source keeps changing: stop the writers, and run the same command again")
-	return nil
 }

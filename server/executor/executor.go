@@ -86,6 +86,7 @@ type Executor struct {
 
 	parked      parking
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
+	handback    *handback          // nil before the first HANDBACK
 	held        holding
 	level       levelWait
 	behind      bool // some commands in held wait for changes that are due in their streams
@@ -110,6 +111,7 @@ type Executor struct {
 	heap      heapWatch
 	process   processMemory
 	following following
+	sentinel  sentinelPort
 	loading   bool // this executor serves while another one reads the state, see NewLoading
 	stopping  bool // no command runs any more; in a cluster set after the loops have stopped
 }

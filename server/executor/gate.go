@@ -11,6 +11,9 @@ import (
 // dispatch checks a command at the gate and runs it, queues it, or refuses it.
 func (ex *Executor) dispatch(c *call) Outcome {
 	s := c.s
+	if s.Sentinel {
+		return ex.dispatchSentinel(c)
+	}
 	spec, err := ex.table.Find(c.args)
 	c.spec = spec
 	if err != nil {
@@ -90,7 +93,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case ex.hold(c, err):
 		return Again
 	default:
-		ex.reject(c.s, c.spec, err)
+		ex.reject(c.s, c.spec, ex.withoutMoved(c.s, c.spec, err))
 		ex.audit(c, true)
 	}
 	return Done
@@ -131,6 +134,9 @@ func (ex *Executor) admit(c *call) error {
 	anywhere := across && spec.Cluster != nil // any node can pass the command on to the cluster
 	if ex.replicated && flags&(command.Write|command.ReadOnly) != 0 {
 		if across && s.Multi && spec.Flags&command.Write != 0 && spec.Step != command.StepEval {
+			if spec.Cats&command.CatScripting != 0 {
+				return errFunctionQueued
+			}
 			return errFlushQueued
 		}
 		if err := ex.mayShow(c, flags, across); err != nil && !anywhere {
@@ -275,6 +281,7 @@ func (ex *Executor) pause(s *session.Session) {
 
 func (ex *Executor) resumePaused() {
 	ex.node.Pause = session.Pause{}
+	ex.handback.resumeTime()
 	list := ex.paused
 	ex.paused = nil
 	for _, s := range list {

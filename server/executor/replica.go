@@ -156,10 +156,14 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	ex.logStrays(sh)
 }
 
-// takePolicies writes the cluster's policies to a shard that this node leads. Only clusters with
-// several shards have policies of their own.
+// takePolicies writes the cluster's policies and libraries to a shard that this node leads. Only
+// clusters with several shards keep them outside of the shards.
 func (ex *Executor) takePolicies(t *session.Topology, sh *shard.Shard) {
-	if t != nil && ex.several() && sh.Leads() && sh.ProposePolicies(t.Policies, ex.nowMS) {
+	if t == nil || !ex.several() || !sh.Leads() {
+		return
+	}
+	sh.ProposeLibraries(t.Libraries, ex.nowMS)
+	if sh.ProposePolicies(t.Policies, ex.nowMS) {
 		ex.stir() // let a tick serve waiters and make changes that are due now
 	}
 }
@@ -193,7 +197,7 @@ func (ex *Executor) tickOrphans() {
 		waiting := append([]*waiter(nil), ex.parked.due...)
 		for _, w := range waiting {
 			if w.shard == sh && orphan(w) {
-				ex.finish(w, func(to *resp.Writer) { to.Error(resp.ErrUnblockedRole) })
+				ex.sendAway(w, resp.ErrUnblockedRole)
 			}
 		}
 	}
@@ -205,5 +209,5 @@ func orphan(w *waiter) bool {
 	if w.shard.Leads() || w.kind == waitAction || w.kind == waitPieces {
 		return false
 	}
-	return w.kind != waitData || !w.s.ReadOnly || w.op.Kind != machine.XRead
+	return w.kind != waitData || !w.s.ReadOnly && !w.s.SeeksMaster() || w.op.Kind != machine.XRead
 }

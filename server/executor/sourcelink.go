@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -44,6 +45,9 @@ const (
 // a link already.
 func (ex *Executor) resumeLink(sh *shard.Shard) {
 	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
+		return
+	}
+	if sh.Machine.HandedBackTo() != "" {
 		return
 	}
 	if t := ex.node.Topology.Load(); ex.several() && (t == nil || len(t.Shards) != len(ex.shards)) {
@@ -121,7 +125,7 @@ func (l *sourceLink) mute(on bool) {
 func (ex *Executor) applier(sh *shard.Shard) follow.Applier {
 	a := follow.Applier{
 		Shard: sh, Table: ex.table,
-		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: sh.Machine.Source().Left},
+		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: sh.Machine.Source().Left, Unusable: sh.Machine.Source().Unusable},
 		Publish: func(channel, message []byte, sharded bool) {
 			if sharded {
 				ex.node.PubSub.PublishShard(channel, message)
@@ -142,10 +146,10 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 	sink := l.sink
 	for pause := linkAgain; ctx.Err() == nil; {
 		stored, snapshots := sink.Stored(), link.Progress().Snapshots
-		from, options := l.prepareLink(link)
+		from, encrypt := l.prepareLink(link)
 		var err error
-		if link.TLS = nil; options != nil {
-			link.TLS, err = certs.ToSource(*options)
+		if link.TLS = nil; encrypt != nil {
+			link.TLS, err = encrypt()
 		}
 		if err == nil {
 			err = link.Follow(ctx, from, sink)
@@ -167,8 +171,8 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 }
 
 // prepareLink configures the link from the settings. It returns the position to resume from, and
-// the TLS options, which are nil without TLS.
-func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt *certs.Options) {
+// a function that reads the certificates, which is nil without TLS.
+func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt func() (*tls.Config, error)) {
 	ex := l.ex
 	ex.Lock()
 	defer ex.Unlock()
@@ -178,8 +182,8 @@ func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encry
 	link.SpoolRoom = spoolRoom(link.SpoolDir)
 	link.Synced = ex.replicated || st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
 	if st.SourceTLS() {
-		options := st.TLS()
-		encrypt = &options
+		options, own := st.TLS(), st.SourceCerts()
+		encrypt = func() (*tls.Config, error) { return certs.ToSource(options, own) }
 	}
 	if s := l.shard.Machine.Source(); !s.Partial && s.ID != "" {
 		from = origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}

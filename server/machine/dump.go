@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
@@ -33,6 +34,13 @@ func notRestored(key []byte, err error) resp.Error {
 	return errBadData + resp.Error(fmt.Sprintf(": the payload for '%s' is malformed", shownKey(key)))
 }
 
+// Unusable reports whether an error reply of RESTORE says that the value is damaged or belongs to a
+// module.
+func Unusable(reply string) bool {
+	return reply == string(errEnvelope) || strings.HasPrefix(reply, string(errBadData)) &&
+		(strings.HasSuffix(reply, "' is malformed") || strings.HasSuffix(reply, " module's type, which cannot be restored here"))
+}
+
 // shownKey cuts a long key: MIGRATE takes no error above 1 KiB.
 func shownKey(key []byte) []byte {
 	const most = 256
@@ -51,13 +59,22 @@ func (m *Machine) queryDump(op *Op, w *resp.Writer) Result {
 	}
 	m.Touch(o)
 	f := o.view(op.DB)
-	m.undelay(o, &f)
-	return answerDump(w, &f, &m.params)
+	if op.Flags&WholeStream == 0 {
+		m.undelay(o, &f)
+	}
+	payload, err := f.payload(&m.params, op.Flags)
+	return answerPayload(w, payload, err)
 }
 
-func answerDump(w *resp.Writer, f *Frozen, p *Params) Result {
-	payload, err := valueTypes[f.kind].dump(f, p)
-	return answerPayload(w, payload, err)
+// payload returns the answer of a Dump with these flags.
+func (f *Frozen) payload(p *Params, flags Flags) ([]byte, error) {
+	switch {
+	case flags&WholeStream == 0 || f.kind != TypeStream:
+		return valueTypes[f.kind].dump(f, p)
+	case f.stream.SizeBytes() > 2*MaxStringBytes: // finding that out by writing it may take seconds
+		return nil, resp.ErrStringTooLong
+	}
+	return rdb.EncodeWhole(f.stream, f.groups), nil
 }
 
 func answerPayload(w *resp.Writer, payload []byte, err error) Result {
@@ -87,10 +104,12 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 	}
 	o := m.Lookup(op.DB, op.Key)
 	m.Touch(o)
-	f, p := o.freeze(op.DB), m.params
-	m.undelay(o, &f)
+	f, p, flags := o.freeze(op.DB), m.params, op.Flags
+	if op.Flags&WholeStream == 0 {
+		m.undelay(o, &f)
+	}
 	return func() func(*resp.Writer) {
-		payload, err := valueTypes[f.kind].dump(&f, &p)
+		payload, err := f.payload(&p, flags)
 		return func(w *resp.Writer) { answerPayload(w, payload, err) }
 	}
 }
@@ -112,7 +131,7 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	if op.Err != nil {
 		return Refuse(w, op.Err)
 	}
-	if old == nil && m.restoreSmall(op) {
+	if old == nil && op.Flags&WholeStream == 0 && m.restoreSmall(op) {
 		w.OK()
 		return Changed
 	}
@@ -132,6 +151,14 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	}
 	o := v.value
 	o.key, o.deadlineMS = string(op.Key), op.N[0]
+	if op.Flags&WholeStream != 0 {
+		// As for a stream from a snapshot, no rule of a group is new, so running timeouts go on.
+		atMS := m.atMS
+		m.atMS = 0
+		streams().Govern(m, o)
+		m.atMS = atMS
+		streams().Refit(m, o)
+	}
 	blessed := old != nil && m.isBlessed(old)
 	m.place(op.DB, o, old, "restore")
 	m.blessIf(blessed, o)

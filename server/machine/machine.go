@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
@@ -41,12 +42,14 @@ type Machine struct {
 	// process, because an op may be half done. If it is nil, the panic takes its course.
 	Panicked func(reason any, keys []Hold)
 
-	dbs      []*database
-	params   Params
-	policies policy.List
-	source   Source
-	lastMS   int64
-	ops      uint64
+	dbs       []*database
+	params    Params
+	policies  policy.List
+	libraries library.Set
+	source    Source
+	imports   importState
+	lastMS    int64
+	ops       uint64
 
 	seed    uint64        // of the hash; no part of the state
 	random  choice.Random // state of RANDOMKEY's generator; no part of the state
@@ -108,7 +111,8 @@ func (m *Machine) clear(databases int) {
 		m.dbs[i] = m.newDatabase()
 	}
 	m.params, m.policies, m.source = defaultParams(), policy.List{}, Source{}
-	m.lastMS, m.ops = 0, 0
+	m.libraries, m.lastMS, m.ops = library.Set{}, 0, 0
+	m.imports = importState{}
 }
 
 // reach makes the databases up to db, if they are not there: how many there are at least is a setting, which other nodes of a cluster, or this
@@ -139,6 +143,7 @@ func (m *Machine) Become(next *Machine) {
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
 	m.epoch, m.holds.restored = max(m.epoch, next.epoch), next.holds.restored
+	m.libraries, m.imports = next.libraries, next.imports
 	m.trace, m.recent, m.recentStreams, m.last = next.trace, next.recent, next.recentStreams, nil
 }
 
@@ -199,10 +204,14 @@ var keyQueries = map[Kind]QuerySpec{
 	Keys:        {Answer: (*Machine).queryKeys},
 	Scan:        {Answer: (*Machine).queryScan},
 	RandomKey:   {Answer: (*Machine).queryRandomKey},
+	ImportNext:  {Answer: (*Machine).queryImportNext},
 	BlessGet:    {Answer: (*Machine).queryBlessed},
 	DBSize:      {Answer: (*Machine).queryDBSize},
 	ObjectInfo:  {Answer: (*Machine).queryObject},
 	MemoryUsage: {Answer: (*Machine).queryMemoryUsage},
+
+	FunctionList: {Answer: (*Machine).queryLibraries},
+	FunctionDump: {Answer: (*Machine).queryLibraries},
 }
 
 // Refuse answers err; the caller has changed nothing.

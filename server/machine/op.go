@@ -105,6 +105,8 @@ const (
 	PFAdd            Kind = 109
 	PFMerge          Kind = 110
 	XDelay           Kind = 111
+	Function         Kind = 112
+	ImportNote       Kind = 118
 	Bless            Kind = 119
 	Follow           Kind = 120
 	SExpired         Kind = 121
@@ -211,6 +213,9 @@ const (
 // SortRO is Sort without a destination.
 const SortRO Kind = 215
 
+// ImportNext reads the note whose name follows Key.
+const ImportNext Kind = 240
+
 // BlessGet reads the mark of Key. Scan with ScanBlessed lists the marked keys.
 const BlessGet Kind = 216
 
@@ -241,6 +246,12 @@ const (
 	BitFieldGet                   // Key Args=words of BITFIELD, only GET
 	PFCount                       // Args=keys
 	LCS                           // Args=two keys N[0]=MINMATCHLEN; LCSLen, LCSIndexes, LCSLengths
+)
+
+// Kinds that only read the libraries of functions.
+const (
+	FunctionList Kind = 245 + iota // Args[0]=pattern N[0]=1 for WITHCODE
+	FunctionDump                   //
 )
 
 // Writes tells whether ops of this kind go to the log.

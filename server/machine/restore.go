@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -28,9 +29,10 @@ func (m *Machine) RestoreWith(r io.Reader, run stream.Runner) error {
 	if err := in.restore(next, len(m.dbs)); err != nil {
 		return err
 	}
-	m.trace.whole, m.holds.restored = false, next.ops
+	m.trace.whole, m.holds.restored, m.imports = false, next.ops, next.imports
 	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
 	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
+	m.libraries = next.libraries
 	return nil
 }
 
@@ -128,7 +130,7 @@ func (in *snapshotReader) state(m *Machine, version byte) error {
 	if err := in.header(m, version); err != nil {
 		return err
 	}
-	sum := digest{params: m.params, policies: m.encodePolicies()}
+	sum := digest{params: m.params, policies: m.encodePolicies(), libraries: m.encodeLibraries()}
 	for in.err == nil {
 		in.hashed.reset()
 		kind := in.byte()
@@ -173,7 +175,13 @@ func (in *snapshotReader) header(m *Machine, version byte) error {
 		in.packedLimits(&p.Packed)
 	}
 	if version >= 4 {
-		m.source = in.source()
+		m.source, m.imports = in.source()
+	}
+	if version >= 5 {
+		var err error
+		if m.libraries, err = library.Read(in.bytes()); err != nil && in.err == nil {
+			return badSnapshot("%v", err)
+		}
 	}
 	want := in.hashed.sum64()
 	var sum [8]byte
@@ -210,7 +218,11 @@ func (in *snapshotReader) policies(m *Machine, encoded []byte) error {
 	case err != nil:
 		return badSnapshot("its policies are damaged")
 	}
-	m.policies = list
+	if m.imports.holding {
+		m.imports.held = list
+	} else {
+		m.policies = list
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -184,7 +185,7 @@ func TestImageWhileChanging(t *testing.T) {
 			if err := restored.Restore(&buf); err != nil {
 				t.Fatalf("seed %d round %d: %v", seed, round, err)
 			}
-			if restored.Digest() != want || restored.header() != header {
+			if restored.Digest() != want || !reflect.DeepEqual(restored.header(), header) {
 				t.Errorf("seed %d round %d: the image is not the state at Freeze", seed, round)
 			}
 			checkSize(t, x.m)
@@ -325,7 +326,7 @@ func TestRestoreNamesWhatIsNewer(t *testing.T) {
 		at   int
 		want string
 	}{
-		{len(snapshotMagic), "a snapshot of version 9, this streamd reads 4"},
+		{len(snapshotMagic), "a snapshot of version 9, this streamd reads 5"},
 		{key, `key "k" has type 9, which this streamd does not know`},
 		{key + 5, `string "k" has form 9, which this streamd does not know`},
 	} {

@@ -170,7 +170,7 @@ func refusedNames() map[string]string {
 	return map[string]string{
 		"rename-command":               "commands have their own names only; to switch one off, take it from the users: user default on >PASSWORD ~* &* +@all -flushall",
 		"loadmodule":                   "modules cannot be loaded",
-		"sentinel":                     "this server is no Sentinel and needs none: a cluster (cluster-enabled) elects its leaders itself",
+		"sentinel":                     "this server is no Sentinel and needs none: a cluster (cluster-enabled) elects its leaders itself, and sentinel-port answers the clients of Sentinel",
 		"preload-file":                 "files of Redis are not loaded",
 		"cluster-announce-client-ipv4": "clients are told cluster-announce-ip",
 		"cluster-announce-client-ipv6": "clients are told cluster-announce-ip",
@@ -185,7 +185,7 @@ const ofSearch = "search-"
 // idleNames are directives of some versions of Redis and Valkey that files may hold and that are no settings here: they only tune.
 func idleNames() []string {
 	return strings.Fields(`
-		active-defrag-cycle-us aof-disable-auto-gc aof-load-corrupt-tail-max-size array-slice-size array-sparse-kmax array-sparse-kmin
+		active-defrag-cycle-us aof-disable-auto-gc array-slice-size array-sparse-kmax array-sparse-kmin
 		auto-failover-on-shutdown availability-zone backup-sealed-ttl backupdirname bf-error-rate bf-expansion-factor bf-initial-size
 		bitmap-default-roaring cf-bucket-size cf-expansion-factor cf-initial-size cf-max-expansions cf-max-iterations client-default-resp
 		cluster-blacklist-ttl cluster-bus-port-protected-mode cluster-compatibility-sample-ratio cluster-config-save-behavior
@@ -194,7 +194,7 @@ func idleNames() []string {
 		cluster-slot-migration-sync-buffer-drain-timeout cluster-slot-migration-write-pause-timeout cluster-slot-stats-enabled
 		commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than
 		debug-context dual-channel-replication-enabled enable-debug-assert events-per-io-thread extended-redis-compatibility
-		hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries
+		gopher-enabled hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries
 		hash-rdb-load-template-disassembly-threshold hash-seed import-mode io-threads-always-active io-threads-do-writes
 		json-auto-create-deep-paths json-legacy-rdb-depth-limit key-load-delay key-memory-histograms lazyexpire-nested-arbitrary-keys
 		list-max-ziplist-entries list-max-ziplist-value loading-process-events-interval-bytes log-timestamp-format lookahead
@@ -203,5 +203,5 @@ func idleNames() []string {
 		rdb-version-check rdma-completion-vector rdma-rx-size repl-mptcp repl-rdb-channel replica-full-sync-buffer-limit req-res-logfile
 		slot-migration-max-failover-repl-bytes slowlog-entry-max-string-len tls-auto-reload-interval tls-groups
 		ts-chunk-size-bytes ts-compaction-policy ts-duplicate-policy ts-encoding ts-ignore-max-time-diff ts-ignore-max-val-diff
-		ts-num-threads ts-retention-policy unixsocketgroup use-exit-on-panic watchdog-period`)
+		ts-num-threads ts-retention-policy unixsocketgroup use-exit-on-panic vset-force-single-threaded-execution watchdog-period`)
 }

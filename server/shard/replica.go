@@ -20,12 +20,13 @@ func (s *Shard) Replay(ops []byte) error {
 	}
 	s.changes++
 	s.notePolicies()
+	s.noteLibraries()
 	return err
 }
 
 // Lead begins or ends the leadership of this node.
 func (s *Shard) Lead(on bool, nowMS int64) {
-	s.leads = on
+	s.leads, s.Changed = on, nil
 	_, _ = s.Checks()
 	s.checkSeq = 0 // it may never be committed
 	if !on {
@@ -53,6 +54,7 @@ func (s *Shard) Become(next *machine.Machine, absent bool) {
 	s.absent = absent
 	s.Machine.Become(next)
 	s.notePolicies()
+	s.noteLibraries()
 	for db := range s.Machine.Databases() {
 		s.Machine.Observer.Flushed(db)
 	}

@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -92,7 +93,10 @@ func TestClusterFollows(t *testing.T) {
 			if _, out := runStreamd(t, "status", "--addr", leader.addr); !strings.Contains(out, "following "+source.addr) {
 				t.Error("the status has no source:\n", out)
 			}
+			loadLibrary(from, "gone", 0)
 			leader.restart()
+			from.want("+OK", "FUNCTION", "DELETE", "gone")
+			loadLibrary(from, "later", 1)
 			goesOn()
 			if n := from.number("stats", "sync_full"); n != shards {
 				t.Errorf("%d snapshots for %d shards", n, shards)
@@ -107,16 +111,28 @@ func TestClusterFollows(t *testing.T) {
 					return left == 1
 				})
 			}
+			from.want("+OK", "ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all")
+			switching := []string{"import", "--switch", source.addr, "--to", c.nodes[2].addr}
+			if shards > 1 {
+				switching = append(switching, "--accept-skipped")
+			}
 			within(t, "the switch is made", func() bool {
-				code, out := runStreamd(t, "import", "--switch", source.addr, "--to", c.nodes[2].addr)
+				code, out := runStreamd(t, switching...)
 				if code != 0 && !strings.Contains(out, "has no connection") {
 					t.Fatal(out)
 				}
 				return code == 0
 			})
 			stop()
+			for _, p := range c.nodes {
+				within(t, "each node has the user", func() bool { return slices.Contains(textsIn(p.client().do("ACL", "USERS")), "ann") })
+				p.client().want("+OK", "AUTH", "ann", "secret")
+			}
 			importing(t, 0, source, c.nodes[0], append(only, "--verify")...)
+			loadLibrary(c.leader().client(), "own", 2)
+			c.leader().client().want(":1", "FCALL", "later", "0")
 			c.leader().client().want("+OK", "FLUSHALL")
+			scansTwice(t, c.nodes[0], c.nodes[1])
 		})
 	}
 }

@@ -18,6 +18,11 @@ func dumpStream(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, err
 	if s.NumDelayed() > s.NumSchedules() {
 		return nil, errDumpDelayed
 	}
+	return dumpArrived(s, g, p)
+}
+
+// dumpArrived returns the payload of a stream without its delayed entries.
+func dumpArrived(s *stream.Stream, g *groups.Set, p *machine.Params) ([]byte, error) {
 	if least, _ := s.ListpackBytes(); least > machine.MaxStringBytes {
 		return nil, resp.ErrStringTooLong // finding that out by writing it may take seconds
 	}
@@ -131,4 +136,17 @@ func loadStream(v *rdb.Value, p *machine.Params) *machine.StreamBody {
 		v.Stream.Idmp().SetConfig(p.IdmpDuration, p.IdmpMaxsize)
 	}
 	return &machine.StreamBody{Stream: v.Stream, Groups: v.Groups}
+}
+
+// refit implements machine.StreamSpec.Refit.
+func refit(m *machine.Machine, o *machine.Object) {
+	o.Rules = nil // so that the limits of the stream are applied
+	var names [][]byte
+	o.Groups.Ascend(func(g *groups.Group) bool {
+		names = append(names, g.Name())
+		return true
+	})
+	for _, name := range names {
+		governGroup(m, o, o.Groups.Get(name))
+	}
 }
