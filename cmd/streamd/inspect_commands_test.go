@@ -28,7 +28,12 @@ func serverAt(t *testing.T, ms int64) (dir string, send func(requests string) st
 	}
 	ended := make(chan error)
 	go func() { ended <- s.Serve() }()
-	t.Cleanup(func() { s.Stop(); <-ended })
+	t.Cleanup(func() {
+		s.Stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 	return dir, func(requests string) (replies string) {
 		c, err := net.Dial("unix", socket)
 		if err != nil {

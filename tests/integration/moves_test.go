@@ -90,7 +90,7 @@ func (m *move) step(line string) {
 
 func (m *move) linked() bool {
 	c := m.next.client()
-	defer c.conn.Close()
+	defer func() { _ = c.conn.Close() }()
 	return strings.Contains(string(c.do("INFO", "replication").Text), "master_link_status:up")
 }
 
