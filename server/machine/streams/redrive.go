@@ -108,15 +108,15 @@ func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 
 // planMove decides whether the dead letter under c, which can go, keeps its id. at is the number of
 // letters that op has moved. planMove returns false if a node below feature level 4 would take
-// another entry for the letter's original.
+// another entry for the letter's original, or delete entries because of the new id.
 func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) bool {
 	if op.Flags&machine.RedriveTo != 0 {
-		return true
+		return op.Corrects() || !agedByClockID(m.UnexpiredAt(op.DB, op.Group, op.AtMS))
 	}
 	o := m.StreamAt(op.DB, letter.stream)
 	switch line := lineOf(m, op, letter, c); {
 	case !op.Corrects():
-		return hasOriginal(o, letter) || !lasts(o, letter.id)
+		return hasOriginal(o, letter) || !lasts(o, letter.id) && !agedByClockID(o)
 	case line.renewed:
 		op.Numbers = append(op.Numbers, at)
 	default:

@@ -30,6 +30,13 @@ func isYoung(op *machine.Op, o *machine.Object, id stream.ID) bool {
 	return o.Rules == nil || !id.Less(youngFrom(o, op.AtMS+o.Rules.MaxAgeMS/2))
 }
 
+// agedByClockID reports whether an id from the clock would make MAXAGE delete the entries of o,
+// whose ids are counters and have no age so far. o may be nil.
+func agedByClockID(o *machine.Object) bool {
+	return o != nil && o.Rules != nil && o.Rules.MaxAgeMS > 0 &&
+		o.Stream.Len() > 0 && o.Stream.LastID().MS < firstTimeMS
+}
+
 // appendLetter appends the message of a dead letter to its stream o, which has ids left. It returns
 // the id.
 func appendLetter(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
