@@ -10,7 +10,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/journal"
-	"github.com/streamd/streamd/journal/journaltest"
+	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/internal/journal/journaltest"
 )
 
 func TestLocalPassesTheSuite(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 func TestLogComesBack(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // reserve is disk space that the log of a single server keeps on a file system that copies on

@@ -9,7 +9,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // copyingFS is a file system on which each write needs room, also within a file.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // Shared is a log that several groups write to: records of a group in frames with its number and a term, in one order, in one

@@ -12,7 +12,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // A full disk is noticed while the segment in use still has room: writes are refused before they are carried out, and go on

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // spare is the segment to come. It is prepared in the background as soon as the one before it is taken, header written and

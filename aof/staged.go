@@ -3,7 +3,7 @@ package aof
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // SplitFrame is a frame whose large texts are kept apart, so that they need not be copied.

@@ -17,7 +17,7 @@ import (
 	"github.com/streamd/streamd/cluster/grouptest"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // exportFile is the file of an export (aof.File), read as a client does.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/group"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // metaHost is the meta group's state machine. Operations are rare: the leader proposes one at a time.

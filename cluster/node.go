@@ -17,9 +17,9 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/journal"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/grouptest"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // nodeKit is a cluster in memory: nodes with toys as shards, disks that can crash, and a network.

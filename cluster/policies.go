@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // Users can read and change the policies of a cluster with several shards through any of its nodes.

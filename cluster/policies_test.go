@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // policyOf returns a policy that limits streams whose keys match to a number of entries.

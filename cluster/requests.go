@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/journal"
 )
 
 // petition is what any node may ask of the leader of the meta group.

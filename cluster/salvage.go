@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // Salvage is what the directories of some nodes of a cluster have in all. It keeps them locked.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/grouptest"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // shardKit is a nodeKit whose cluster has several shards: each node has a toy for each.

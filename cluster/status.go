@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/peer"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // View is what a node knows of its cluster at a time. It never changes.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -1,9 +1,9 @@
 package groups
 
 import (
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/stream"
 )
 

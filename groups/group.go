@@ -3,7 +3,7 @@ package groups
 import (
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
 )

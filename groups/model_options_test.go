@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

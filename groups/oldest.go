@@ -1,6 +1,6 @@
 package groups
 
-import "github.com/streamd/streamd/btrees"
+import "github.com/streamd/streamd/internal/btrees"
 
 // OldestSince returns the smallest SinceMS of all pending entries, or 0 if one of them is NACKed.
 // It returns false if nothing is pending.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

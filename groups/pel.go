@@ -1,7 +1,7 @@
 package groups
 
 import (
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -2,7 +2,7 @@ package groups
 
 import (
 	"github.com/streamd/streamd/groups/flow"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

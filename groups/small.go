@@ -1,6 +1,6 @@
 package groups
 
-import "github.com/streamd/streamd/btrees"
+import "github.com/streamd/streamd/internal/btrees"
 
 const (
 	// mostSmallBytes bounds the memory of a small set.

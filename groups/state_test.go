@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/groups/flow"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/session"
 )

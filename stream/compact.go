@@ -1,6 +1,6 @@
 package stream
 
-import "github.com/streamd/streamd/btrees"
+import "github.com/streamd/streamd/internal/btrees"
 
 const (
 	// sparseShare: a sealed block of which at most this part of the entries is live is written anew without the others. What one

@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // ErrDamaged is what every error of Decode wraps, but for those of the reader and ErrNewer.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/pages"
 )
 

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // An encoded stream is a row of sections, each

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // sectionDelayed is the size at which a section of delayed entries ends.

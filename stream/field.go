@@ -3,7 +3,7 @@ package stream
 import (
 	"strconv"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // Field returns the value of a field of the entry. If several fields have the name, the last one

@@ -3,7 +3,7 @@ package stream
 import (
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Freeze returns an image of the stream that another goroutine may read while the stream goes on. It costs little whatever

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Defaults of stream-idmp-duration and stream-idmp-maxsize, and their bounds.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Join appends the entries of other to s, keeping their division into nodes, and takes over the

@@ -3,8 +3,8 @@ package stream
 import (
 	"unsafe"
 
-	"github.com/streamd/streamd/policy"
-	"github.com/streamd/streamd/totals"
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/internal/totals"
 )
 
 // Counters count what a stream has done by itself.

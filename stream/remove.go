@@ -1,6 +1,6 @@
 package stream
 
-import "github.com/streamd/streamd/btrees"
+import "github.com/streamd/streamd/internal/btrees"
 
 // floor returns the last block whose base is not above id, nil if there is none.
 func (s *Stream) floor(id ID) *block {

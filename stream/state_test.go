@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/streamd/streamd/policy"
-	"github.com/streamd/streamd/totals"
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/internal/totals"
 )
 
 // streamState has, for each field of a Stream that belongs to its state, a function that changes

@@ -5,7 +5,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Errors of Append.

@@ -3,7 +3,7 @@ package stream
 import (
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // table maps ids to values of a fixed width, in the order of the ids. The items are in pages

@@ -3,7 +3,7 @@ package stream
 import (
 	"unsafe"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Terms are the deadline and the name of an entry. The zero value has neither.

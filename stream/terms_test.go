@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/totals"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/totals"
 )
 
 func nameNumber(i uint64) Name { return NameOf(fmt.Appendf(nil, "document-%07d", i)) }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/totals"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/totals"
 )
 
 // Totals returns the totals of the stream in the order of their names. The caller may change each

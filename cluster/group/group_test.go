@@ -15,7 +15,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/grouptest"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )

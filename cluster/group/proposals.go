@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // proposals tracks the fate of everything that the leader of a group has carried out. There are two

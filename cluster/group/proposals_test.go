@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // fates asserts what is known of the sequence numbers from 1 on: '.' open, 'd' done, 'r' refused, '?' in doubt.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/group"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // Host is a journal.Host whose state is a list of words. The test that opens its group sets Group

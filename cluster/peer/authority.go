@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/streamd/streamd/textfile"
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 // Authority signs the certificates of a cluster's nodes. It is meant for tests and small installations: its key is a file. Whoever has a

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/streamd/streamd/textfile"
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 // peerName is who a certificate says its owner is: the URI streamd://<cluster>/<node> among its alternative names. Both are names

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // OfflineNode is what the data directory of a node that does not run has. It keeps the directory locked and writes nothing.

@@ -16,13 +16,13 @@ const module = "github.com/streamd/streamd/"
 // doors names the packages through which each foreign module is used.
 var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
-	"github.com/tidwall/btree":          {"btrees"},
+	"github.com/tidwall/btree":          {"internal/btrees"},
 	"github.com/redis/go-redis":         {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
-	"github.com/zeebo/xxh3":             {"importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
+	"github.com/zeebo/xxh3":             {"internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},
 	"github.com/HdrHistogram":           {"bench"},
@@ -34,7 +34,7 @@ var doors = map[string][]string{
 
 // pure rooms hold state machines: their outcome is a function of their input. Packages below them
 // are pure, too.
-var pure = []string{"btrees", "decimal", "field", "filter", "totals", "policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
+var pure = []string{"internal/btrees", "internal/decimal", "internal/field", "internal/filter", "internal/totals", "internal/policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
 
 var impure = []string{"time", "context", "sync", "os", "net", "math/rand", "math/rand/v2", "log/slog"}
 

@@ -7,9 +7,9 @@ import (
 	"net"
 	"strings"
 
-	"github.com/streamd/streamd/importer"
+	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/internal/textfile"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/textfile"
 )
 
 // dial connects to another server with the same login. An error about the login names the server

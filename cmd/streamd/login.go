@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/textfile"
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 // login holds the TLS and authentication flags with which a tool connects to a server. The flags

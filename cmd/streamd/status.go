@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/importer"
+	"github.com/streamd/streamd/internal/importer"
 	"github.com/streamd/streamd/server/admin"
 )
 

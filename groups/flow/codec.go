@@ -7,8 +7,8 @@ import (
 	"io"
 	"math"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
 )

@@ -3,7 +3,7 @@ package flow
 import (
 	"github.com/zeebo/xxh3"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/stream"
 )
 

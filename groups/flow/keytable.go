@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // keyNumber finds the record of a key. Numbers begin at pageKeys, and are not part of the state.

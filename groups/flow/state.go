@@ -3,8 +3,8 @@ package flow
 import (
 	"math"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

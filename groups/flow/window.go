@@ -3,7 +3,7 @@ package flow
 import (
 	"math"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // window counts the recent deliveries of keys, for a rate. Deliveries that follow each other within

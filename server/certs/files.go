@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/streamd/streamd/textfile"
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 // mostBytes bounds the size of a PEM file. A system's whole CA bundle is about a quarter of a

@@ -3,7 +3,7 @@ package command
 import (
 	"slices"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/machine"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/cron"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/cron"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"

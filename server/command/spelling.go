@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 )
 

@@ -1,6 +1,6 @@
 package command
 
-import "github.com/streamd/streamd/policy"
+import "github.com/streamd/streamd/internal/policy"
 
 // Times of the stream commands, as the documentation shows them.
 const (

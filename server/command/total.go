@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/internal/totals"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/settings"
-	"github.com/streamd/streamd/totals"
 )
 
 // totalRows are the commands about totals. Redis does not have them.

@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/acl"

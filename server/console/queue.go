@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/session"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/holdfile"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/admin"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/session"
 )
 

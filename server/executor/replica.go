@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/streamd/streamd/journal"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"

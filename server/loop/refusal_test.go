@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/loop"
 )
 

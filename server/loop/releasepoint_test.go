@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"

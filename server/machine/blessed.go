@@ -3,7 +3,7 @@ package machine
 import (
 	"strings"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // BLESS marks a key that Redis must not evict. streamd evicts nothing, so it only stores and

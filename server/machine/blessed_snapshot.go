@@ -5,7 +5,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // blessedRecord is the first byte of a marked key's record in a snapshot of version 4. It takes the

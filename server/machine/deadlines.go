@@ -1,6 +1,6 @@
 package machine
 
-import "github.com/streamd/streamd/btrees"
+import "github.com/streamd/streamd/internal/btrees"
 
 // deadlines finds the keys that expire. It has one item per bucket of the table, not per key. An
 // item holds the bucket and a lower bound for the deadlines of its keys. So about twenty keys share

@@ -3,7 +3,7 @@ package machine
 import (
 	"bytes"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 func parsePolicySet(l *line, op *Op) {

@@ -3,7 +3,7 @@ package machine
 import (
 	"slices"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // filter reads FILTER with an expression that has no blanks, if that is next.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // dueQueue schedules the work in one database that time triggers, not a command. Fields of hashes

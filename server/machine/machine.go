@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine/choice"

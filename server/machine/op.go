@@ -3,8 +3,8 @@ package machine
 import (
 	"slices"
 
-	"github.com/streamd/streamd/filter"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/filter"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

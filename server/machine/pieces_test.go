@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"

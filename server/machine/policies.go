@@ -3,7 +3,7 @@ package machine
 import (
 	"errors"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // The policies set options for all streams and groups whose names match (package streams). This

@@ -12,7 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 func TestOptions(t *testing.T) {

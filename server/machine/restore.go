@@ -14,7 +14,7 @@ import (
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"

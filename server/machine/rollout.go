@@ -3,7 +3,7 @@ package machine
 import (
 	"slices"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // Some changes affect all streams: a change of the policies, or a period of server downtime. Such a

@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/stream"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/streamd/streamd/internal/totals"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
-	"github.com/streamd/streamd/totals"
 )
 
 // counted is an entry of the naive model of a total.

@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"

@@ -1,7 +1,7 @@
 package session
 
 import (
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 )
 

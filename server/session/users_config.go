@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/internal/textfile"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/settings"
-	"github.com/streamd/streamd/textfile"
 )
 
 // maxUserFileBytes bounds the ACL file, because no command runs while it is read.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/internal/textfile"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/textfile"
 )
 
 // file carries out the directives of a file. It returns an error only if the file cannot be read.

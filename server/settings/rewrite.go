@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/streamd/streamd/internal/textfile"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/textfile"
 )
 
 // ErrNoFile is answered to CONFIG REWRITE by a server started without a configuration file.

@@ -1,7 +1,7 @@
 package shard
 
 import (
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 )
 

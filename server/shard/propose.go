@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )

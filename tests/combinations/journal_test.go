@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/machine"
 )
 

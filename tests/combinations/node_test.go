@@ -7,9 +7,9 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/library"
-	"github.com/streamd/streamd/journal"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"

@@ -3,7 +3,7 @@ package hash
 import (
 	"github.com/zeebo/xxh3"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 )
 
 // Cursor walks the elements of a hash or of an image. The hash must not change meanwhile. A Cursor

@@ -11,7 +11,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/streamd/streamd/btrees"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/tests/race"
 )
 

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

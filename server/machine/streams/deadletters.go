@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/streamd/streamd/field"
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

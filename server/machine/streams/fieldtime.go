@@ -3,8 +3,8 @@ package streams
 import (
 	"fmt"
 
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/internal/rfc3339"
-	"github.com/streamd/streamd/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -2,7 +2,7 @@ package streams
 
 import (
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

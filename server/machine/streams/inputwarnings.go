@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/cron"
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/cron"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

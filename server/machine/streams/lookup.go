@@ -1,13 +1,13 @@
 package streams
 
 import (
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
+	"github.com/streamd/streamd/internal/totals"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/totals"
 )
 
 // NOGROUP has three texts, by command family.

@@ -3,7 +3,7 @@ package streams_test
 import (
 	"testing"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

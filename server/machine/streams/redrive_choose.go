@@ -3,7 +3,7 @@ package streams
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/streamd/streamd/btrees"
 	"github.com/streamd/streamd/groups/flow"
+	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

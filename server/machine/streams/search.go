@@ -3,7 +3,7 @@ package streams
 import (
 	"math"
 
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -3,12 +3,12 @@ package streams
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/internal/totals"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/totals"
 )
 
 // The op that appends an entry also counts it in the totals of its stream. StreamDue ends the

@@ -3,7 +3,7 @@ package streams
 import (
 	"strconv"
 
-	"github.com/streamd/streamd/policy"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 )
 
 // References says what happens to the references of groups to trimmed entries: KEEPREF, DELREF or

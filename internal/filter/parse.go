@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // The grammar, from the loosest to the tightest operator:

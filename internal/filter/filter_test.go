@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 func order() *field.List {

@@ -10,7 +10,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the tables of docs/options.md")
 
-const optionsPage = "../docs/options.md"
+const optionsPage = "../../docs/options.md"
 
 // TestOptionsPage: the tables in docs/options.md are the ones that the program makes.
 func TestOptionsPage(t *testing.T) {
@@ -30,7 +30,7 @@ func TestOptionsPage(t *testing.T) {
 	switch {
 	case want == string(page):
 	case !*update:
-		t.Error("docs/options.md is stale: run go test ./policy -run OptionsPage -update")
+		t.Error("docs/options.md is stale: run go test ./internal/policy -run OptionsPage -update")
 	default:
 		if err := os.WriteFile(optionsPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

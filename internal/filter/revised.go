@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/internal/rfc3339"
 )
 

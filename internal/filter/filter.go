@@ -11,8 +11,8 @@
 package filter
 
 import (
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/internal/rfc3339"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 func listOf(policies ...Policy) (l List) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // Value is an option with a value as it is stored.

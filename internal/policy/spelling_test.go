@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 func TestSpellings(t *testing.T) {

@@ -3,8 +3,8 @@ package policy
 import (
 	"slices"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 )
 
 // A value has the grammar field.Revised only if that makes a difference: for some paths and

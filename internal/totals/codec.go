@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // A total is stored as a list of items: its head, and its rows by ascending values. Numbers are

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/internal/rfc3339"
 )
 

@@ -3,8 +3,8 @@ package policy
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 )
 
 // Warning says that a setting probably does something else than its author wants.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // ErrUnknownOption is wrapped by errors of ReadValues if a later release has written the options:

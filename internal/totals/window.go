@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/decimal"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/decimal"
 )
 
 // Due returns when Close has something to do, Never if all windows are empty.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/streamd/streamd/journal"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // Subject is one kind of journal under test. Each test opens its own.

@@ -13,10 +13,10 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/streamd/streamd/btrees"
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
-	"github.com/streamd/streamd/filter"
+	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/internal/filter"
 )
 
 // Limits of a total.

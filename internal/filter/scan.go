@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/streamd/streamd/decimal"
-	"github.com/streamd/streamd/field"
+	"github.com/streamd/streamd/internal/decimal"
+	"github.com/streamd/streamd/internal/field"
 )
 
 // scanner reads the words and values of an expression. It keeps the first error, and then behaves
