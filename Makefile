@@ -57,5 +57,5 @@ microbench: ## micro-benchmarks of the hot paths
 pictures: build ## renew the pictures of the console in docs/pictures: needs chromium, and npm ci in tests/integration/node
 	packaging/take-pictures bin/streamd
 
-docs: ## regenerate docs/commands.md and docs/config.md
+docs: ## regenerate docs/reference/commands.md and docs/reference/settings.md
 	go test ./server/admin ./server/settings -run Doc -update

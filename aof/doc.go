@@ -1,6 +1,6 @@
 // Package aof is the append-only log: an ordered sequence of checksummed, chained frames in segment files, and the snapshots
-// that replace its beginning. It knows nothing of what a frame or a snapshot means. docs/format/log.md and
-// docs/format/snapshot.md describe the files.
+// that replace its beginning. It knows nothing of what a frame or a snapshot means. docs/internals/format/log.md and
+// docs/internals/format/snapshot.md describe the files.
 //
 //	           Append                     Sync            BeginSnapshot … Commit
 //	             │                          │                       │

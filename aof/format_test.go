@@ -15,7 +15,7 @@ import (
 
 const goldenSalt = 0x0102030405060708
 
-// goldenSegment is the example of docs/format/log.md: two frames of ops, then a mark.
+// goldenSegment is the example of docs/internals/format/log.md: two frames of ops, then a mark.
 func goldenSegment() []byte {
 	b := aof.EmptySegmentForTest(goldenSalt, 4096)
 	prev := uint32(0)
@@ -44,12 +44,12 @@ func dump(b []byte) string {
 // checkDocument compares an example of a document with what the code writes.
 func checkDocument(t *testing.T, name, want string) {
 	t.Helper()
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "format", name))
+	doc, err := os.ReadFile(filepath.Join("..", "docs", "internals", "format", name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(doc), "```\n"+want+"```\n") {
-		t.Errorf("docs/format/%s does not show these bytes, which the code writes:\n%s", name, want)
+		t.Errorf("docs/internals/format/%s does not show these bytes, which the code writes:\n%s", name, want)
 	}
 }
 

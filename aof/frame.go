@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 )
 
-// A frame, little-endian. docs/format/log.md shows the same bytes.
+// A frame, little-endian. docs/internals/format/log.md shows the same bytes.
 //
 //	0        4     5     6       8        16       24       32      36      40      44
 //	┌────────┬─────┬─────┬───────┬────────┬────────┬────────┬───────┬───────┬───────┬─────────┐

@@ -113,7 +113,7 @@ func TestDamages(t *testing.T) {
 		if err == nil {
 			starts++
 			// If everything from some frame to the end is zero, including the mark behind it, the
-			// log looks as if these frames had never been written (docs/format/log.md).
+			// log looks as if these frames had never been written (docs/internals/format/log.md).
 			untold := strings.Contains(d.name, "zeroed") && d.intact == 119 && len(s.ops) == 119
 			if !slices.Equal(s.ops, ops(120)) && !untold {
 				t.Errorf("%s: the start goes on with %d ops", d.name, len(s.ops))

@@ -14,7 +14,7 @@ import (
 )
 
 // A backup is a file of the form of a snapshot (package aof), of index 0 and term 0, with checksums and a digest. Its body is this;
-// docs/format/backup.md shows the same bytes.
+// docs/internals/format/backup.md shows the same bytes.
 //
 //	0            8         10         12       16
 //	┌────────────┬─────────┬──────────┬────────┬────────────────┬────────┬────────┬───

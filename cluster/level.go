@@ -7,7 +7,7 @@ import (
 )
 
 // FeatureLevel is the feature level of this program: it says which log entries, snapshots and
-// messages the program understands. docs/format/cluster.md lists what each level introduced. A
+// messages the program understands. docs/internals/format/cluster.md lists what each level introduced. A
 // release raises the level by one if it writes something that the previous release cannot read.
 const FeatureLevel = 4
 

@@ -105,9 +105,9 @@ func TestMetaOperations(t *testing.T) {
 	}
 }
 
-// TestMetaFormat: the examples of docs/format/cluster.md are what the code writes.
+// TestMetaFormat: the examples of docs/internals/format/cluster.md are what the code writes.
 func TestMetaFormat(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "format", "cluster.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "docs", "internals", "format", "cluster.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestMetaFormat(t *testing.T) {
 	}
 	for _, text := range []string{lines.String(), state.String()} {
 		if !strings.Contains(string(doc), "```\n"+text+"```\n") {
-			t.Errorf("docs/format/cluster.md does not show what the code writes:\n%s", text)
+			t.Errorf("docs/internals/format/cluster.md does not show what the code writes:\n%s", text)
 		}
 	}
 }

@@ -85,9 +85,9 @@ func reread(t *testing.T, s *metaState) *metaState {
 	return again
 }
 
-// TestMetaPoliciesFormat: the examples of docs/format/cluster.md are what the code writes.
+// TestMetaPoliciesFormat: the examples of docs/internals/format/cluster.md are what the code writes.
 func TestMetaPoliciesFormat(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "format", "cluster.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "docs", "internals", "format", "cluster.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestMetaPoliciesFormat(t *testing.T) {
 	_, field, _ := strings.Cut(state.String(), `"policies":`)
 	for _, text := range []string{lines.String(), `"policies":` + strings.TrimSuffix(field, "}\n") + "\n"} {
 		if !strings.Contains(string(doc), "```\n"+text+"```\n") {
-			t.Errorf("docs/format/cluster.md does not show what the code writes:\n%s", text)
+			t.Errorf("docs/internals/format/cluster.md does not show what the code writes:\n%s", text)
 		}
 	}
 }

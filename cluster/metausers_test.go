@@ -82,9 +82,9 @@ func TestMetaSecret(t *testing.T) {
 	}
 }
 
-// TestMetaUsersFormat: the example of docs/format/cluster.md is what the code writes.
+// TestMetaUsersFormat: the example of docs/internals/format/cluster.md is what the code writes.
 func TestMetaUsersFormat(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "format", "cluster.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "docs", "internals", "format", "cluster.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestMetaUsersFormat(t *testing.T) {
 	}
 	for _, text := range []string{string(line), `"users":` + string(field) + "\n"} {
 		if !strings.Contains(string(doc), "```\n"+text+"```\n") {
-			t.Errorf("docs/format/cluster.md does not show what the code writes:\n%s", text)
+			t.Errorf("docs/internals/format/cluster.md does not show what the code writes:\n%s", text)
 		}
 	}
 }

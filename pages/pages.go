@@ -1,7 +1,7 @@
 // Package pages makes large buffers whose memory is there. It knows the kernel so that those who keep state need not.
 //
 // The first write to each page of fresh memory waits for the kernel, 0.5 to 8 µs depending on the machine; asked for all pages at once, it takes
-// less (docs/decisions/0005-speed.md).
+// less (docs/internals/decisions/0005-speed.md).
 package pages
 
 // least is the size from which a buffer gets its memory at once.

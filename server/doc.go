@@ -4,6 +4,6 @@
 // Programs and tests can start a server inside themselves with this package and server/settings
 // (docs/embedding.md). All other packages are the inside and may change with any version.
 //
-// docs/architecture.md lists the goroutines of a running server, and the packages with what each may
+// docs/internals/architecture.md lists the goroutines of a running server, and the packages with what each may
 // import.
 package server

@@ -10,7 +10,7 @@
 //	                       link ── outConn ──┼── call ─────▶ inConn ───┘
 //	                                         └── snapshot ─▶ inConn        one connection each
 //
-// docs/format/peers.md describes the wire format. wire.go has the frames, messages.go has their
+// docs/internals/format/peers.md describes the wire format. wire.go has the frames, messages.go has their
 // contents, and handshake.go has the exchange before the first frame.
 //
 // With TLS a certificate proves the name of a node, not its id. Options.Vouch says which id belongs

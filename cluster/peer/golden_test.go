@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The bytes of docs/format/peers.md. They change with the protocol's version only.
+// The bytes of docs/internals/format/peers.md. They change with the protocol's version only.
 func TestGoldenBytes(t *testing.T) {
 	request := func(kind RPCKind, m any) []byte {
 		return wireFrame(wireHead{kind: kind, group: 2, request: 3}, encoded(m, "a"))

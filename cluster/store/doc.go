@@ -7,7 +7,7 @@
 //	<data>/group-<n>/      snapstore.go  its newest snapshot; snapmeta.go has its Raft metadata
 //
 // entry.go and position.go define the encodings of a log entry and of the header before a
-// snapshot's state. docs/format/cluster.md describes all files.
+// snapshot's state. docs/internals/format/cluster.md describes all files.
 //
 // latesync.go lets a leader send entries to its followers before they are synced here. begin.go and
 // fromstates.go make the directory of a cluster's first node; reconcile.go checks at each start

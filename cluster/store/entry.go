@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// The log entries of a shard's group have this form, little-endian. docs/format/cluster.md shows
+// The log entries of a shard's group have this form, little-endian. docs/internals/format/cluster.md shows
 // the same bytes.
 //
 //	0         1      2          8          16     24     32

@@ -14,9 +14,9 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 )
 
-// The examples of docs/format/cluster.md are what the code writes.
+// The examples of docs/internals/format/cluster.md are what the code writes.
 func TestBytesOfTheFormat(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "format", "cluster.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "internals", "format", "cluster.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestBytesOfTheFormat(t *testing.T) {
 			fmt.Fprintf(&want, "%04x  % x\n", at, b[at:min(at+16, len(b))])
 		}
 		if !strings.Contains(string(doc), "```\n"+want.String()+"```\n") {
-			t.Errorf("docs/format/cluster.md does not show the %s that the code writes:\n%s", name, want.String())
+			t.Errorf("docs/internals/format/cluster.md does not show the %s that the code writes:\n%s", name, want.String())
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // A record of a group in the shared log: the payload of a frame (aof.FrameGroup), which has the group's number and the entry's term
-// in its header. docs/format/cluster.md shows the same bytes.
+// in its header. docs/internals/format/cluster.md shows the same bytes.
 //
 //	0      1      2          4        8       16         24
 //	┌──────┬──────┬──────────┬────────┬───────┬──────────┬────────────┬───────┐

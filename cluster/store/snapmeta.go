@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/aof"
 )
 
-// The body of a group's snapshot begins with what Raft has to know of it; the state follows. docs/format/cluster.md shows the same
+// The body of a group's snapshot begins with what Raft has to know of it; the state follows. docs/internals/format/cluster.md shows the same
 // bytes.
 //
 //	0        4         6          8       16     24              32        34

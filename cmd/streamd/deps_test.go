@@ -106,17 +106,17 @@ func throughDoor(pkg, name string) bool {
 	return false
 }
 
-// transitive reads the list in docs/architecture.md: package → all it may import.
+// transitive reads the list in docs/internals/architecture.md: package → all it may import.
 func transitive(t *testing.T) map[string]map[string]bool {
 	direct := map[string][]string{}
-	page, err := os.ReadFile("../../docs/architecture.md")
+	page, err := os.ReadFile("../../docs/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, order, _ := strings.Cut(string(page), "## Packages, and who may import whom\n\n```\n")
 	order, _, ok := strings.Cut(order, "```\n")
 	if !ok {
-		t.Fatal("docs/architecture.md has no list of who may import whom")
+		t.Fatal("docs/internals/architecture.md has no list of who may import whom")
 	}
 	for line := range strings.Lines(order) {
 		left, right, ok := strings.Cut(strings.TrimSpace(line), " < ")

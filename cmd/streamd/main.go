@@ -54,7 +54,7 @@ func rootCommand() *cobra.Command {
 		Long: `streamd serves Redis Streams on a log that survives.
 
 Every directive of FILE.conf is also a flag, --port 6380, and an environment variable, STREAMD_PORT=6380. Flags win over the
-environment, the environment wins over the file. docs/config.md lists them all. Command lines and files for Redis are
+environment, the environment wins over the file. docs/reference/settings.md lists them all. Command lines and files for Redis are
 understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 		Version:       command.Version,
 		Args:          usage(oneFile),

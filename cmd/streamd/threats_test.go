@@ -29,16 +29,16 @@ func testFunctions(t *testing.T) map[string][]string {
 	return all
 }
 
-// section returns the part of docs/testing.md below a heading.
+// section returns the part of docs/internals/testing.md below a heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/testing.md")
+	text, err := os.ReadFile("../../docs/internals/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, part, found := strings.Cut(string(text), "\n## "+heading+"\n")
 	if !found {
-		t.Fatalf("docs/testing.md has no section %s", heading)
+		t.Fatalf("docs/internals/testing.md has no section %s", heading)
 	}
 	part, _, _ = strings.Cut(part, "\n## ")
 	return part
@@ -82,7 +82,7 @@ func TestFuzzTargetsAreKept(t *testing.T) {
 			if !slices.ContainsFunc(strings.Split(list, "\n"), func(line string) bool {
 				return strings.HasPrefix(line, "| `"+dir+"` |") && strings.Contains(line, "`"+name+"`")
 			}) {
-				t.Errorf("docs/testing.md does not list %s of %s", name, dir)
+				t.Errorf("docs/internals/testing.md does not list %s of %s", name, dir)
 			}
 			if inputs, _ := os.ReadDir(filepath.Join("..", "..", dir, "testdata", "fuzz", name)); len(inputs) == 0 {
 				t.Errorf("%s/testdata/fuzz/%s is empty: `make fuzz` finds inputs", dir, name)

@@ -17,7 +17,7 @@ import (
 )
 
 // record says which keys of a target are copies from one source, and with which values. The target
-// stores it as notes of XIMPORT (docs/format/state.md), so the next run finds it from any machine.
+// stores it as notes of XIMPORT (docs/internals/format/state.md), so the next run finds it from any machine.
 // A key is noted before it is written, so an interruption leaves no copy unknown.
 type record struct {
 	to     *Place   // connections of its own, because a Copier's have replies under way

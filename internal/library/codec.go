@@ -6,7 +6,7 @@ import (
 	"errors"
 )
 
-// The encoding of a Set (docs/format/state.md). Numbers are uvarints, and each text follows its
+// The encoding of a Set (docs/internals/format/state.md). Numbers are uvarints, and each text follows its
 // length.
 //
 //	revision | number of libraries

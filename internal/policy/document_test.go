@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables of docs/options.md")
+var update = flag.Bool("update", false, "rewrite the tables of docs/reference/options.md")
 
-const optionsPage = "../../docs/options.md"
+const optionsPage = "../../docs/reference/options.md"
 
-// TestOptionsPage: the tables in docs/options.md are the ones that the program makes.
+// TestOptionsPage: the tables in docs/reference/options.md are the ones that the program makes.
 func TestOptionsPage(t *testing.T) {
 	page, err := os.ReadFile(optionsPage)
 	if err != nil {
@@ -30,7 +30,7 @@ func TestOptionsPage(t *testing.T) {
 	switch {
 	case want == string(page):
 	case !*update:
-		t.Error("docs/options.md is stale: run go test ./internal/policy -run OptionsPage -update")
+		t.Error("docs/reference/options.md is stale: run go test ./internal/policy -run OptionsPage -update")
 	default:
 		if err := os.WriteFile(optionsPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

@@ -10,10 +10,10 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/commands.md and testdata/command-info.txt")
+var update = flag.Bool("update", false, "rewrite docs/reference/commands.md and testdata/command-info.txt")
 
 func TestDocsPage(t *testing.T) {
-	path := filepath.Join("..", "..", "docs", "commands.md")
+	path := filepath.Join("..", "..", "docs", "reference", "commands.md")
 	want := NewTable().Markdown()
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -25,7 +25,7 @@ func TestDocsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != string(want) {
-		t.Error("docs/commands.md is stale: run go test ./server/admin -run DocsPage -update")
+		t.Error("docs/reference/commands.md is stale: run go test ./server/admin -run DocsPage -update")
 	}
 }
 

@@ -6,7 +6,7 @@
 //	                       └───Step───▶ the executor       MULTI, EXEC, WAIT …
 //
 // Everything about a command is written once, in its row: lookup and arity errors, COMMAND and its relatives, HELP, ACL
-// categories, key extraction and docs/commands.md are derived from it.
+// categories, key extraction and docs/reference/commands.md are derived from it.
 //
 // A Table never changes after NewTable and may be used from anywhere. Parse functions touch only their arguments; Local
 // functions run under the lock that guards session.Node.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Markdown renders the table as docs/commands.md.
+// Markdown renders the table as docs/reference/commands.md.
 func (t *Table) Markdown() []byte {
 	groups := map[string][]*Spec{}
 	var names []string

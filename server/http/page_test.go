@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/metrics.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/metrics.md")
 
 const intro = `# Metrics
 
 What '/metrics' tells. This page is made from the tables in server/http; after a change there run
-'go test ./server/http -run Page -update'. [Monitoring](monitoring.md) says how to use them.
+'go test ./server/http -run Page -update'. [Monitoring](../monitoring.md) says how to use them.
 
 Counters count since the server started, or since 'CONFIG RESETSTAT'. There are also the usual
 'go_…' and 'process_…' metrics, among them 'process_start_time_seconds'.
@@ -33,7 +33,7 @@ func TestMetricsPage(t *testing.T) {
 	rows(&b, "Server", nodeMetrics())
 	rows(&b, "Streams and groups", streamMetrics())
 	rows(&b, "Cluster", clusterMetrics())
-	path := filepath.Join("..", "..", "docs", "metrics.md")
+	path := filepath.Join("..", "..", "docs", "reference", "metrics.md")
 	if *update {
 		if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)
@@ -44,6 +44,6 @@ func TestMetricsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != b.String() {
-		t.Error("docs/metrics.md is stale: run go test ./server/http -run Page -update")
+		t.Error("docs/reference/metrics.md is stale: run go test ./server/http -run Page -update")
 	}
 }

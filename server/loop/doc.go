@@ -13,7 +13,7 @@
 // the lock; meanwhile its connection executes nothing.
 //
 // With cluster-forward, a connection's commands for keys of another node go there: conn ── forwarder ── upstreamConn ══▶ node. A forwarder
-// keeps the order of one client's replies; an upstreamConn is a connection to a node, which forwarders take in turn. docs/architecture.md
+// keeps the order of one client's replies; an upstreamConn is a connection to a node, which forwarders take in turn. docs/internals/architecture.md
 // tells more.
 //
 // Each connection belongs to one loop. Its input, output and place in the poller are touched only by that loop's goroutine; its

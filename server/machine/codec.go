@@ -51,7 +51,7 @@ func newer(format string, args ...any) error {
 //	kind u8 | version u8 | db | AtMS zigzag | presence | [flags] [key] [group] [consumer] [args] [ids] [N0] … [N3] [scores]
 //	[name] [numbers]
 //
-// All numbers are varints as in encoding/binary; byte strings and lists have their length in front (docs/format/ops.md).
+// All numbers are varints as in encoding/binary; byte strings and lists have their length in front (docs/internals/format/ops.md).
 func AppendOp(dst []byte, op *Op) []byte { return appendOp(dst, op, math.MaxInt, nil) }
 
 // AppendOpWithout is AppendOp without those of op's arguments that have least bytes or more: apart
@@ -151,7 +151,7 @@ func laterVersion(op *Op, present uint64) byte {
 // newestVersion is the highest that an op can have.
 const newestVersion = 4
 
-// Level returns the feature level (docs/format/cluster.md) of the programs that understand op: each level brought the version of its number. An op can be
+// Level returns the feature level (docs/internals/format/cluster.md) of the programs that understand op: each level brought the version of its number. An op can be
 // asked before its deadline is made absolute.
 func (op *Op) Level() int {
 	flags := op.Flags

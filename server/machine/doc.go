@@ -42,10 +42,10 @@
 // # Files
 //
 // Op and Kind (op.go) are the contract with the packages that parse commands. The codec (codec.go)
-// turns ops into bytes of the log and back (docs/format/ops.md). Freeze (snapshot.go) takes an image
+// turns ops into bytes of the log and back (docs/internals/format/ops.md). Freeze (snapshot.go) takes an image
 // of the whole state without a pause:
 //
-//	Freeze ─▶ Step, Take … under the lock, between rounds ─▶ Encoder on another goroutine ─▶ docs/format/state.md
+//	Freeze ─▶ Step, Take … under the lock, between rounds ─▶ Encoder on another goroutine ─▶ docs/internals/format/state.md
 //
 // A long reply is cut, and its rest is written later (longreply.go), from images like those of a
 // snapshot.

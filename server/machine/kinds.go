@@ -7,7 +7,7 @@ import (
 )
 
 // OpSpec describes a kind of op that changes state. It is that kind's row in the table of ops. The
-// codec, Apply, `streamd inspect` and docs/format/ops.md take all that they know about the kind
+// codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about the kind
 // from it.
 //
 // A new option of a command is an entry in Fields4 or Flags4 of its row. A new kind has Since: 4.

@@ -296,9 +296,9 @@ func TestFieldOutsideItsRow(t *testing.T) {
 	AppendOp(nil, &Op{Kind: FlushAll, Key: []byte("k")})
 }
 
-var update = flag.Bool("update", false, "rewrite the table of kinds in docs/format/ops.md")
+var update = flag.Bool("update", false, "rewrite the table of kinds in docs/internals/format/ops.md")
 
-const opsPage = "../../docs/format/ops.md"
+const opsPage = "../../docs/internals/format/ops.md"
 
 func TestOpsPage(t *testing.T) {
 	page, err := os.ReadFile(opsPage)
@@ -314,7 +314,7 @@ func TestOpsPage(t *testing.T) {
 	switch {
 	case want == string(page):
 	case !*update:
-		t.Error("docs/format/ops.md is stale: run go test ./server/machine -run OpsPage -update")
+		t.Error("docs/internals/format/ops.md is stale: run go test ./server/machine -run OpsPage -update")
 	default:
 		if err := os.WriteFile(opsPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

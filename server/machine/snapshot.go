@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A snapshot (docs/format/state.md):
+// A snapshot (docs/internals/format/state.md):
 //
 //	"STRMSNAP" | version | databases | last ms | ops | 4 parameters | [policies] | [limits] | [source] | [libraries] | XXH3-64 of all this, u64 LE
 //	per key:  type u8 | db | key | deadline | value

@@ -38,7 +38,7 @@ func (t *Topology) MayRise() bool {
 	return t.isBehind() && !slices.ContainsFunc(t.Nodes, func(n ClusterNode) bool { return n.Level != 0 && n.Level <= t.Level })
 }
 
-// MayLog returns nil if all nodes understand ops of a feature level (docs/format/cluster.md), and
+// MayLog returns nil if all nodes understand ops of a feature level (docs/internals/format/cluster.md), and
 // otherwise an error that names a node without that level. For a single server, whose topology is
 // nil, the answer is always nil.
 func (t *Topology) MayLog(level int) error {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// intro begins docs/config.md, with ' for the backquotes that a raw string cannot have.
+// intro begins docs/reference/settings.md, with ' for the backquotes that a raw string cannot have.
 const intro = `# Configuration
 
 This page is made from the table in server/settings; after a change there run
@@ -50,7 +50,7 @@ but for settings that can be empty, such as 'save'.
   What stands before 'redis-server' holds where neither the file nor the rest says otherwise.
 `
 
-// document is docs/config.md, made from the table.
+// document is docs/reference/settings.md, made from the table.
 func document() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(intro, "'", "`"))

@@ -265,10 +265,10 @@ func TestRewrite(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "rewrite docs/config.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/settings.md")
 
 func TestDocumentIsUpToDate(t *testing.T) {
-	const path = "../../docs/config.md"
+	const path = "../../docs/reference/settings.md"
 	want := document()
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
@@ -277,7 +277,7 @@ func TestDocumentIsUpToDate(t *testing.T) {
 	}
 	got, err := os.ReadFile(path)
 	if err != nil || string(got) != want {
-		t.Errorf("docs/config.md is stale (%v): run go test ./server/settings -update", err)
+		t.Errorf("docs/reference/settings.md is stale (%v): run go test ./server/settings -update", err)
 	}
 }
 

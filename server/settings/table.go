@@ -76,7 +76,7 @@ const (
 	maxLong = math.MaxInt64
 )
 
-// section is a group of rows with its heading in docs/config.md.
+// section is a group of rows with its heading in docs/reference/settings.md.
 type section struct {
 	title string
 	rows  []Row

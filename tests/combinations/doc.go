@@ -1,5 +1,5 @@
 // Package combinations tests that no combination of features ends the server or loses a message.
-// It has only tests; docs/testing.md says how to run them.
+// It has only tests; docs/internals/testing.md says how to run them.
 //
 // A run is a list of steps (step_test.go). The generator draws each step from the grammar of the
 // command table (generator_test.go, values_test.go), and an executor in this process carries it out
