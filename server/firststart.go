@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/server/executor"
+	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 )
@@ -60,7 +60,7 @@ type sourceFiles struct {
 // anything is written to the log, so that the directory is still fresh after an error.
 func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error) {
 	_, data := s.filesOfRedis()
-	again := executor.LoadsFiles(m)
+	again := follow.LoadsFiles(m)
 	if !again && (!fresh || !data || s.settings.Source() != "") {
 		return nil, nil
 	}

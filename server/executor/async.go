@@ -2,8 +2,8 @@ package executor
 
 import (
 	"context"
-	"sync"
 
+	"github.com/streamd/streamd/internal/workers"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/session"
@@ -12,24 +12,7 @@ import (
 // waitAction is the waitKind of a command that waits for an action, which runs without the lock.
 const waitAction = waitSync + 1
 
-// maxActions bounds the number of actions under way, each of which has a goroutine.
-const maxActions = 64
-
-const (
-	errManyActions resp.Error = "ERR too many slow operations are under way"
-	errQueuedWait  resp.Error = "ERR Command not allowed inside a transaction"
-)
-
-// actions tracks the commands that run on goroutines of their own, because they would hold the lock
-// for too long.
-type actions struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	under  int            // number of actions under way; guarded by the lock
-	done   sync.WaitGroup // the goroutines of the actions
-}
-
-func (a *actions) init() { a.ctx, a.cancel = context.WithCancel(context.Background()) }
+const errQueuedWait resp.Error = "ERR Command not allowed inside a transaction"
 
 // await parks s and starts a goroutine that calls later(ctx) to get the answer. If the client
 // leaves, its answer is dropped; the cluster still completes what it has begun.
@@ -38,19 +21,18 @@ func (ex *Executor) await(s *session.Session, spec *command.Spec, later command.
 	case s.Deny:
 		s.W.Error(errQueuedWait)
 		return Done
-	case ex.actions.under >= maxActions || ex.actions.ctx.Err() != nil:
-		s.W.Error(errManyActions)
+	case !ex.workers.Accepts():
+		s.W.Error(workers.ErrBusy)
 		return Done
 	}
 	return ex.act(&waiter{s: s, spec: spec, kind: waitAction, shard: ex.shards[0]}, later)
 }
 
 func (ex *Executor) act(w *waiter, later command.Later) Outcome {
-	ctx, cancel := context.WithCancel(ex.actions.ctx)
+	ctx, cancel := context.WithCancel(ex.workers.Context())
 	w.cancel = cancel
 	ex.parkWait(w, 0)
-	ex.actions.under++
-	ex.actions.done.Go(func() { ex.runAction(ctx, w, later) })
+	ex.workers.Occupy(func() { ex.runAction(ctx, w, later) })
 	return Parked
 }
 
@@ -99,7 +81,7 @@ func (ex *Executor) runAction(ctx context.Context, w *waiter, later command.Late
 	answer := later(ctx)
 	ex.Lock()
 	defer ex.Unlock()
-	ex.actions.under--
+	ex.workers.Vacate()
 	if w.heapPos < 0 || ex.stopping {
 		return // the client has left
 	}
@@ -107,11 +89,4 @@ func (ex *Executor) runAction(ctx context.Context, w *waiter, later command.Late
 	defer ex.EndBatch()
 	ex.finish(w, answer)
 	ex.node.Tracking.Flush()
-}
-
-// stopActions ends the actions under way and waits for their goroutines. The caller must not hold
-// the lock.
-func (ex *Executor) stopActions() {
-	ex.actions.cancel()
-	ex.actions.done.Wait()
 }

@@ -80,7 +80,7 @@ func (ex *Executor) audit(c *call, refused bool) {
 	if last {
 		fields = append(fields, "then", "further ones are left out for up to a minute")
 	}
-	ex.logger.Log(ex.actions.ctx, level, message, fields...)
+	ex.logger.Log(ex.workers.Context(), level, message, fields...)
 }
 
 // auditOf returns the rules for showing a command in the log, or nil if the command is not logged.

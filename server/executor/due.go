@@ -111,7 +111,7 @@ func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte) (more bool) {
 			}
 		}
 	}
-	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && ex.outOfMemory(sh, db) != nil
+	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && ex.memory.Refuses(sh.Machine, db) != nil
 	return sh.StreamDue(db, key, waiting, outOfMemory, ex.nowMS)
 }
 

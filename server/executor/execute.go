@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"github.com/streamd/streamd/internal/memwatch"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
@@ -126,7 +127,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 	}
 	if c.spec.Session != nil {
 		c.spec.Session(s, c.args, op)
-		if err := ex.roomInLog(sh, costBytes(op.Args)); err != nil {
+		if err := ex.roomInLog(sh, shard.CostBytes(op.Args)); err != nil {
 			s.W.Error(err)
 			return Done
 		}
@@ -154,7 +155,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 		if p := sh.Machine.InPieces(op); p != nil {
 			return ex.runPieces(c, p, blockMS)
 		}
-		if find := sh.Machine.Aside(op, ex.nowMS); find != nil && ex.actions.under < maxActions {
+		if find := sh.Machine.Aside(op, ex.nowMS); find != nil && ex.workers.HasRoom(1) {
 			return ex.answerAside(c, find)
 		}
 	}
@@ -243,3 +244,21 @@ func (ex *Executor) remember(c *call) {
 		ex.node.Tracking.Remember(s, keys)
 	}
 }
+
+// RefuseLarge answers a request whose bytes were skipped. The request was either too large for the
+// log (tooLarge), or the process had no memory for it.
+func (ex *Executor) RefuseLarge(s *session.Session, tooLarge bool) {
+	why := memwatch.ErrProcessFull
+	if tooLarge {
+		why = errTooLarge
+	}
+	before := s.W.Len()
+	s.W.Start()
+	s.Skipping, s.SkipNext = s.SkipNext, false
+	ex.reject(s, nil, why)
+	ex.answered(s, before, 0, false)
+}
+
+// LetGo drops the memory of the last command, because that memory refers to the client's input.
+// Normally it is kept to save the next command an allocation.
+func (ex *Executor) LetGo() { ex.call = call{shard: ex.call.shard} }

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -8,11 +9,17 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/handback"
 	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/internal/memwatch"
+	"github.com/streamd/streamd/internal/saving"
+	"github.com/streamd/streamd/internal/workers"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/migrate"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -69,7 +76,6 @@ type Executor struct {
 
 	node    *session.Node
 	table   *command.Table
-	log     *aof.Log
 	logger  *slog.Logger
 	options Options
 
@@ -86,11 +92,9 @@ type Executor struct {
 
 	parked      parking
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
-	handback    *handback          // nil before the first HANDBACK
 	held        holding
 	level       levelWait
-	behind      bool // some commands in held wait for changes that are due in their streams
-	leaving     leaving
+	behind      bool                           // some commands in held wait for changes that are due in their streams
 	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned
 	nextTrouble time.Duration                  // age at which Trouble writes to the log again
 	nextRollOut time.Duration                  // age at which the next idle streams catch up
@@ -102,18 +106,21 @@ type Executor struct {
 	outbox  outbox
 	settled bell // rung by MoreSettled
 
-	actions   actions
-	staging   map[*session.Session]*staging // commands whose arguments are written ahead, by session
-	audited   audit
-	lacking   auditBudget // limits log lines about options that lack a companion option
-	save      saving
-	misses    int64 // keys that reads did not find
-	heap      heapWatch
-	process   processMemory
-	following following
-	sentinel  sentinelPort
-	loading   bool // this executor serves while another one reads the state, see NewLoading
-	stopping  bool // no command runs any more; in a cluster set after the loops have stopped
+	staging  map[*session.Session]*staging // commands whose arguments are written ahead, by session
+	audited  audit
+	lacking  auditBudget // limits log lines about options that lack a companion option
+	misses   int64       // keys that reads did not find
+	sentinel sentinelPort
+	loading  bool // this executor serves while another one reads the state, see NewLoading
+	stopping bool // no command runs any more; in a cluster set after the loops have stopped
+
+	// The parts have their own state, and no pointer to the Executor: see makeParts.
+	workers    *workers.Pool
+	memory     *memwatch.Watch
+	saver      *saving.Saver
+	sources    *follow.Sources
+	handback   *handback.Recorder
+	departures migrate.Departures
 }
 
 // call is a command that is being carried out. The next command reuses its memory.
@@ -155,8 +162,8 @@ func New(o Options) *Executor {
 		panic(err) // the settings were checked before: their users are valid
 	}
 	ex := &Executor{
-		node: o.Node, table: o.Table, log: o.Log, logger: o.Logger, batchClock: newClock(o.Clock), options: o, replicated: o.Replicated,
-		orphans: map[*shard.Shard]time.Duration{}, leaving: leaving{},
+		node: o.Node, table: o.Table, logger: o.Logger, batchClock: newClock(o.Clock), options: o, replicated: o.Replicated,
+		orphans: map[*shard.Shard]time.Duration{},
 	}
 	if o.Logger != nil {
 		o.Node.Logger = o.Logger
@@ -165,9 +172,8 @@ func New(o Options) *Executor {
 	ex.setShards([]*shard.Shard{first})
 	ex.call.shard = first
 	ex.parked.init()
-	ex.actions.init()
+	ex.makeParts()
 	ex.staging = make(map[*session.Session]*staging)
-	ex.save.init(ex.opened)
 	first.Machine.Observer = &observer{ex, first}
 	ex.node.Host = host{ex}
 	ex.BeginBatch()
@@ -221,3 +227,32 @@ func (ex *Executor) several() bool { return len(ex.shards) > 1 }
 // Lock and Unlock guard the executor, its shards and everything in session.Node.
 func (ex *Executor) Lock()   { ex.mu.Lock() }
 func (ex *Executor) Unlock() { ex.mu.Unlock() }
+
+// Memory returns the memory watch, to which the loops report their buffers.
+func (ex *Executor) Memory() *memwatch.Watch { return ex.memory }
+
+// Shutdown begins a clean stop, as the SHUTDOWN command does. The caller holds the lock.
+func (ex *Executor) Shutdown(save bool) error { return host{ex}.Shutdown(save) }
+
+// Close ends a snapshot under way and writes the rest of the open frame. No loop may run any more.
+func (ex *Executor) Close() {
+	ex.sources.Close()
+	ex.workers.Stop()
+	ex.Lock()
+	ex.stopping = true
+	ex.reviewHolds()
+	saved := ex.saver.Running()
+	var err error
+	for _, sh := range ex.shards {
+		err = errors.Join(err, sh.Close())
+	}
+	for _, s := range ex.node.Clients.All() {
+		if c, ok := s.Conn.(*clientConn); ok && c.ex == ex {
+			c.end()
+		}
+	}
+	ex.Unlock()
+	if err == nil && saved != nil {
+		<-saved
+	}
+}

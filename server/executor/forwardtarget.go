@@ -8,6 +8,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // With cluster-forward the gate sends a command that would be answered MOVED to the node that MOVED would name. It only decides; the
@@ -212,7 +213,7 @@ const errForwardFull resp.Error = "TRYAGAIN too many commands are under way to o
 
 // roomToForward tells whether what is under way to other nodes leaves room for a command.
 func (ex *Executor) roomToForward(c *call) error {
-	size := costBytes(c.args)
+	size := shard.CostBytes(c.args)
 	if c.spec.Step == command.StepExec {
 		size += c.s.QueueBytes
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/script"
+	"github.com/streamd/streamd/server/shard"
 )
 
 const (
@@ -41,7 +42,7 @@ func (ex *Executor) functionWritesNothing(name []byte) bool {
 // roomForLibraries returns an error if the log has no room for a FUNCTION op, which may be larger
 // than its command.
 func roomForLibraries(ex *Executor, c *call) error {
-	return ex.roomInLog(c.shard, costBytes(c.op.Args))
+	return ex.roomInLog(c.shard, shard.CostBytes(c.op.Args))
 }
 
 // Libraries returns the cluster's libraries that a shard has committed, see shard.Shard.Libraries.

@@ -6,6 +6,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // dispatch checks a command at the gate and runs it, queues it, or refuses it.
@@ -35,7 +36,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		ex.reject(s, spec, s.Refused)
 		return Done
 	}
-	cost, writes := costBytes(c.args), spec.Flags&command.Write != 0
+	cost, writes := shard.CostBytes(c.args), spec.Flags&command.Write != 0
 	if writes && cost > c.shard.MaxCommand() {
 		ex.reject(s, spec, errTooLarge)
 		return Done
@@ -144,7 +145,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		if err := ex.outOfMemory(c.shard, s.DB); err != nil {
+		if err := ex.memory.Refuses(c.shard.Machine, s.DB); err != nil {
 			return err
 		}
 	}
@@ -188,6 +189,26 @@ func (ex *Executor) admitInCluster(cluster *session.Topology, c *call, flags com
 	return err
 }
 
+// refusesCopy returns an error if a command would write to a shard that follows a source, or read
+// such a shard while keys are still missing. across means that the command covers all shards.
+func (ex *Executor) refusesCopy(c *call, flags command.Flags, across bool) error {
+	shards := ex.shards
+	if !across {
+		shards = shards[c.shard.At : c.shard.At+1]
+	}
+	for _, sh := range shards {
+		switch {
+		case !sh.Machine.Follows():
+		case flags&command.Write != 0 && c.spec.Step != command.StepEval:
+			return resp.ErrReadOnly
+		case !sh.Machine.Source().Partial:
+		case ex.replicated && touchesData(c.s, c.spec), !ex.replicated && refusesLoading(c.spec, flags):
+			return resp.ErrLoading
+		}
+	}
+	return nil
+}
+
 // notLeading returns the error for a write at a node that leads no shard.
 func (ex *Executor) notLeading(cluster *session.Topology, c *call) error {
 	if c.spec.Cluster != nil && len(cluster.Shards) > 0 && cluster.Shards[0].Leader >= 0 {
@@ -215,7 +236,7 @@ func roomFor(c *call) error {
 	case c.spec.Step == command.StepExec:
 		bytes = c.s.QueueBytes
 	case c.spec.Flags&command.Write != 0:
-		bytes = costBytes(c.args)
+		bytes = shard.CostBytes(c.args)
 	}
 	if bytes == 0 {
 		return nil
@@ -281,7 +302,7 @@ func (ex *Executor) pause(s *session.Session) {
 
 func (ex *Executor) resumePaused() {
 	ex.node.Pause = session.Pause{}
-	ex.handback.resumeTime()
+	ex.handback.ResumeTime()
 	list := ex.paused
 	ex.paused = nil
 	for _, s := range list {

@@ -104,19 +104,19 @@ func (h host) SettingChanged(name string) error {
 func (h host) SetActiveExpire(on bool) { h.ex.noExpire = !on }
 
 // UsedMemory estimates the bytes in use.
-func (h host) UsedMemory() int64 { return h.ex.usedMemory() }
+func (h host) UsedMemory() int64 { return h.ex.memory.Used() }
 
 // MostMemory returns the limit for UsedMemory, 0 if there is none.
-func (h host) MostMemory() int64 { return h.ex.mostMemory() }
+func (h host) MostMemory() int64 { return h.ex.memory.Most() }
 
 // Save writes a snapshot and returns when it is complete.
-func (h host) Save() error { return h.ex.saveNow() }
+func (h host) Save() error { return h.ex.saver.Save() }
 
 // Background starts a snapshot.
-func (h host) Background(kind string) error { return h.ex.background(kind == "rewrite") }
+func (h host) Background(kind string) error { return h.ex.saver.Background(kind == "rewrite") }
 
 // Reload drops the state and builds it again from a snapshot.
-func (h host) Reload(save bool) error { return h.ex.reload(save) }
+func (h host) Reload(save bool) error { return h.ex.saver.Reload(h.ex.call.shard, save) }
 
 // ShardChecks counts the checks of a replica, and returns the log index of the last check.
 func (h host) ShardChecks(at int) (count int64, index uint64) {
@@ -127,7 +127,28 @@ func (h host) ShardChecks(at int) (count int64, index uint64) {
 }
 
 // LogStatus describes the log.
-func (h host) LogStatus() session.LogStatus { return h.ex.logStatus() }
+func (h host) LogStatus() session.LogStatus {
+	ex := h.ex
+	st := ex.saver.Status()
+	st.KeysLoaded = ex.options.Loaded
+	if !ex.replicated {
+		ex.sources.DescribeLoading(ex.shards[0], &st)
+	}
+	if t := ex.node.Topology.Load(); t != nil && t.Loading {
+		// It is unknown how many bytes there are to read.
+		st.Loading, st.LoadingSince = true, ex.node.StartMS/1000
+	}
+	return st
+}
+
+// Follow carries out REPLICAOF.
+func (h host) Follow(addr string) (<-chan error, error) { return h.ex.sources.Follow(addr) }
+
+// Following describes the source, nil if there is none.
+func (h host) Following() *session.Following { return h.ex.sources.Status() }
+
+// Handback returns the part that carries out HANDBACK.
+func (h host) Handback() session.Handback { return h.ex.handback }
 
 // Shutdown begins a clean stop.
 func (h host) Shutdown(save bool) error {
@@ -135,12 +156,12 @@ func (h host) Shutdown(save bool) error {
 		return nil
 	}
 	save = save && !h.ex.replicated // in a cluster, a majority of the nodes has the data on disk
-	if save && h.ex.save.running {
-		h.ex.save.thenStop = true
+	if save && h.ex.saver.Running() != nil {
+		h.ex.saver.ThenShutdown()
 		return nil
 	}
 	if save {
-		if err := h.ex.saveNow(); err != nil {
+		if err := h.ex.saver.Save(); err != nil {
 			return err
 		}
 	}

@@ -124,3 +124,6 @@ func (l loadingHost) LogStatus() session.LogStatus {
 		Loading: true, LoadingSince: l.startS, LoadingBytes: all, LoadedBytes: read,
 	}
 }
+
+// Handback returns nil, because HANDBACK is refused while the state is loaded.
+func (l loadingHost) Handback() session.Handback { return nil }

@@ -57,7 +57,7 @@ func (ex *Executor) runStep(c *call) Outcome {
 const queuedBytes = 64
 
 // queue keeps a copy of a command for EXEC. The queue counts against client-query-buffer-limit.
-// cost is the costBytes of its arguments.
+// cost is the CostBytes of its arguments.
 func (ex *Executor) queue(c *call, cost int) {
 	s := c.s
 	if s.QueueBytes += queuedBytes + cost; int64(s.QueueBytes) > min(ex.node.Settings.QueryBufferLimit(), int64(c.shard.MaxCommand())) {
@@ -76,7 +76,7 @@ func (ex *Executor) queue(c *call, cost int) {
 // discard ends a transaction without running it.
 func (ex *Executor) discard(s *session.Session) {
 	s.Multi, s.MultiDirty = false, false
-	ex.Released(s.QueueBytes)
+	ex.memory.Released(s.QueueBytes)
 	s.Queue, s.QueueRoom, s.QueueBytes, s.QueueFlags = nil, nil, 0, 0
 	ex.node.Watches.Clear(s)
 	s.WatchDirty, s.Upstream.Watches = false, false
@@ -119,7 +119,7 @@ func (ex *Executor) exec(c *call) {
 				continue
 			}
 		}
-		ex.runTimed(c, costBytes(q.Args))
+		ex.runTimed(c, shard.CostBytes(q.Args))
 	}
 	c.spec, c.args = spec, args
 	s.W.Failed = failures // the errors are counted already, and do not make EXEC fail
@@ -129,7 +129,7 @@ func (ex *Executor) exec(c *call) {
 		room.Reset()
 		ex.queueRooms.give(room, 0)
 	}
-	ex.startScheduled()
+	ex.saver.StartScheduled()
 }
 
 // transaction limits how much the commands of a transaction or script may add to the open frame of

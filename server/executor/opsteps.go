@@ -57,7 +57,7 @@ func beforePolicySet(ex *Executor, c *call) error {
 // be corrected.
 func beforeRestore(ex *Executor, c *call) error {
 	op := &c.op
-	if err := ex.leaving.refuse(op.DB, string(op.Key)); err != nil {
+	if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
 		return err
 	}
 	if op.Mended != "" {

@@ -128,7 +128,7 @@ func (ex *Executor) piece(w *waiter) (more bool) {
 // changed.
 func (ex *Executor) refusePiece(w *waiter, op *machine.Op) error {
 	if op.Kind == machine.Restore {
-		if err := ex.leaving.refuse(op.DB, string(op.Key)); err != nil {
+		if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
 			return err
 		}
 		op.AtMS = w.shard.Stamp(op.Kind, ex.nowMS)
@@ -143,19 +143,18 @@ func (ex *Executor) refusePiece(w *waiter, op *machine.Op) error {
 // workAside runs work without the lock. The command continues in the first tick after that. If
 // there are too many actions already, that tick tries again.
 func (ex *Executor) workAside(w *waiter, work func(stopped *atomic.Bool)) {
-	if ex.actions.under >= maxActions {
+	if !ex.workers.HasRoom(1) {
 		return
 	}
-	ctx, cancel := context.WithCancel(ex.actions.ctx)
+	ctx, cancel := context.WithCancel(ex.workers.Context())
 	stopped := &atomic.Bool{}
 	context.AfterFunc(ctx, func() { stopped.Store(true) })
 	w.cancel, w.part.aside = cancel, true
-	ex.actions.under++
-	ex.actions.done.Go(func() {
+	ex.workers.Occupy(func() {
 		ex.giveWay(func() { work(stopped) })
 		ex.Lock()
 		defer ex.Unlock()
-		ex.actions.under--
+		ex.workers.Vacate()
 		w.part.aside, ex.parked.stalled = false, false
 		ex.options.Sooner()
 	})
@@ -201,7 +200,7 @@ func (ex *Executor) tickPieces() {
 // mayGoOn reports whether a command in pieces may continue now. It returns an error if the command
 // can never continue.
 func (ex *Executor) mayGoOn(w *waiter) (ready bool, err error) {
-	if w.part.aside || w.part.HasDraft() && ex.actions.under >= maxActions || ex.mustPause(w.s, w.spec) {
+	if w.part.aside || w.part.HasDraft() && !ex.workers.HasRoom(1) || ex.mustPause(w.s, w.spec) {
 		return false, nil
 	}
 	if !w.part.Whole().Kind.Writes() {

@@ -16,16 +16,6 @@ func (ex *Executor) TooLarge(name []byte, size int) bool {
 	return spec != nil && spec.Flags&command.Write != 0 && size > shard.MaxCommand(ex.replicated)
 }
 
-// costBytes returns an upper bound for the bytes that a command takes in a frame: the size of its
-// arguments plus the overhead of their encoding.
-func costBytes(args [][]byte) int {
-	total := 64 * len(args)
-	for _, arg := range args {
-		total += len(arg)
-	}
-	return total
-}
-
 // roomInLog returns an error if the log has no room for an op. The gate checks only the arguments
 // of a command, so ops that are larger than these arguments need this check.
 func (ex *Executor) roomInLog(sh *shard.Shard, cost int) error {

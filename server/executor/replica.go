@@ -141,7 +141,7 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	ex.stir()
 	sh.Lead(on, ex.nowMS)
 	if !on {
-		ex.dropLink(sh)
+		ex.sources.DropLink(sh)
 		ex.cutPieces(sh)
 		ex.orphans[sh] = ex.age
 		ex.offerHeld()
@@ -149,7 +149,7 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	}
 	ex.takePolicies(ex.node.Topology.Load(), sh)
 	ex.logStoredWarnings(sh.Machine)
-	ex.resumeLink(sh)
+	ex.sources.ResumeLink(sh)
 	delete(ex.orphans, sh)
 	ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
 	ex.leaderFound(ex.node.Topology.Load())

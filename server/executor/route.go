@@ -178,7 +178,7 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 	ex.takeLevel(t)
 	for _, sh := range ex.shards {
 		ex.takePolicies(t, sh)
-		ex.resumeLink(sh)
+		ex.sources.ResumeLink(sh)
 	}
 	ex.followMaster(t)
 	ex.leaderFound(t)

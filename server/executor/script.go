@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // A script runs like a transaction whose commands are not known in advance. EXEC and scripts use
@@ -98,7 +99,7 @@ func (ex *Executor) eval(c *call) {
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
 	s.Fieldsets = session.Fieldsets{} // each script has its own
 	if alone {
-		ex.begin(c, transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - costBytes(args)})
+		ex.begin(c, transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - shard.CostBytes(args)})
 	}
 	s.Deny, s.Scripted = true, true
 	r.begin()
@@ -177,7 +178,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 	case f&script.NoWrites == 0 && spec.Flags&command.ReadOnly != 0:
 		return errScriptRO
 	case f&(script.NoWrites|script.AllowOOM) == 0:
-		if err := ex.outOfMemory(ex.shards[0], 0); err == resp.ErrOOM {
+		if err := ex.memory.Refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
 			return errScriptOOM
 		} else if err != nil {
 			return err
@@ -242,7 +243,7 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 		return spec, errCallRO
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.outOfMemory(r.c.shard, r.c.s.DB); err != nil {
+		if err := ex.memory.Refuses(r.c.shard.Machine, r.c.s.DB); err != nil {
 			return spec, err
 		}
 	}
@@ -253,7 +254,7 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 		return spec, resp.ErrReadOnly
 	}
 	if writes {
-		if err := ex.roomInLog(r.c.shard, costBytes(args)); err != nil {
+		if err := ex.roomInLog(r.c.shard, shard.CostBytes(args)); err != nil {
 			return spec, err
 		}
 	}

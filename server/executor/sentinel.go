@@ -85,7 +85,7 @@ func (ex *Executor) awaitsConfirmation(s *session.Session) bool {
 	}
 	if p.begun == p.ended {
 		p.begun++
-		ex.actions.done.Go(ex.confirmMaster)
+		ex.workers.Go(ex.confirmMaster)
 	}
 	ex.holdUntilTick(s)
 	return true
@@ -93,7 +93,7 @@ func (ex *Executor) awaitsConfirmation(s *session.Session) bool {
 
 // confirmMaster runs one confirmation. The caller does not hold the lock.
 func (ex *Executor) confirmMaster() {
-	ctx, cancel := context.WithTimeout(ex.actions.ctx, confirmWithin)
+	ctx, cancel := context.WithTimeout(ex.workers.Context(), confirmWithin)
 	defer cancel()
 	err := ex.node.Sentinel.Confirm(ctx)
 	ex.Lock()

@@ -31,7 +31,7 @@ func (ex *Executor) mustStage(c *call) bool {
 	if s.Staging {
 		return !ex.staging[s].done
 	}
-	if s.Input == 0 || s.Multi || c.spec.Parse == nil || c.spec.Session != nil || ex.actions.under >= maxActions || ex.actions.ctx.Err() != nil {
+	if s.Input == 0 || s.Multi || c.spec.Parse == nil || c.spec.Session != nil || !ex.workers.Accepts() {
 		return false
 	}
 	var op machine.Op
@@ -49,8 +49,7 @@ func (ex *Executor) mustStage(c *call) bool {
 	}
 	at := &staging{}
 	ex.staging[s], s.Staging = at, true
-	ex.actions.under++
-	ex.actions.done.Go(func() {
+	ex.workers.Occupy(func() {
 		var staged *shard.Staged
 		if run != nil {
 			staged = run()
@@ -60,7 +59,7 @@ func (ex *Executor) mustStage(c *call) bool {
 		}
 		ex.Lock()
 		defer ex.Unlock()
-		ex.actions.under--
+		ex.workers.Vacate()
 		if ex.staging[s] != at || ex.stopping {
 			staged.Drop() // the client has gone
 			return

@@ -134,11 +134,16 @@ func (ex *Executor) periodic(second bool) {
 	ex.expireSome()
 	if second {
 		ex.closeIdle()
-		ex.tickSave()
-		for _, f := range ex.following.links {
-			f.look(ex.batchStart)
-		}
+		ex.saver.Tick()
+		ex.sources.Tick(ex.batchStart)
 	}
+}
+
+// watchMemory records the peak, and lets the memory watch measure the heap.
+func (ex *Executor) watchMemory() {
+	used := ex.memory.Used()
+	ex.node.Stats.Memory(used)
+	ex.memory.Tick(used, ex.age)
 }
 
 // countedAtOnce is how many keys one tick looks at for stream-stats. This takes a millisecond or

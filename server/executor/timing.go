@@ -6,6 +6,7 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // Reading the clock costs a fifth as much as an XADD. So quick commands share one reading with
@@ -88,7 +89,7 @@ func (ex *Executor) charge(took time.Duration) {
 	u.n, u.runs = 0, u.runs[:0]
 }
 
-// quick reports whether a command is sure to end soon. cost is the costBytes of its arguments.
+// quick reports whether a command is sure to end soon. cost is the CostBytes of its arguments.
 func quick(spec *command.Spec, args [][]byte, cost int) bool {
 	return (spec.Flags&command.Fast != 0 || spec.Traits.Has(command.Quick)) && len(args) <= quickArgs && cost <= quickBytes
 }
@@ -106,7 +107,7 @@ func wasQuick(spec *command.Spec, op *machine.Op, written int) bool {
 }
 
 // runTimed runs a command, counts it, and notes slow ones. A parked command is counted when its
-// wait ends. cost is the costBytes of its arguments.
+// wait ends. cost is the CostBytes of its arguments.
 func (ex *Executor) runTimed(c *call, cost int) Outcome {
 	s, spec, args := c.s, c.spec, c.args
 	shares := ex.timing.coarse && quick(spec, args, cost)
@@ -150,7 +151,7 @@ func (ex *Executor) runSampled(c *call) time.Duration {
 		ex.timing.samples = make([]sample, len(ex.table.Specs()))
 	}
 	last := &ex.timing.samples[c.spec.ID]
-	sampled := ex.timing.coarse && quick(c.spec, c.args, costBytes(c.args))
+	sampled := ex.timing.coarse && quick(c.spec, c.args, shard.CostBytes(c.args))
 	if sampled && last.left > 0 {
 		last.left--
 		ex.run(c)

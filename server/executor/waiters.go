@@ -403,6 +403,15 @@ func (ex *Executor) unblock(s *session.Session, err error) bool {
 	return true
 }
 
+// unblockForRole tells some of the clients that wait for data that the server's role has changed.
+func (ex *Executor) unblockForRole(affected func(*waiter) bool) {
+	for _, w := range slices.Clone(ex.parked.due) {
+		if w.kind == waitData && affected(w) {
+			ex.finish(w, func(to *resp.Writer) { to.Error(resp.ErrUnblockedRole) })
+		}
+	}
+}
+
 // Drop removes everything that belongs to a closed connection: its wait, watches, subscriptions,
 // tracking. The caller holds the lock.
 func (ex *Executor) Drop(s *session.Session) {
@@ -410,7 +419,7 @@ func (ex *Executor) Drop(s *session.Session) {
 	if s.Staging {
 		ex.endStaging(s)
 	}
-	ex.handback.end(s)
+	ex.handback.End(s)
 	ex.node.Drop(s)
 }
 

@@ -1,7 +1,10 @@
 // Package follow applies to a shard the data that package origin receives from a Redis or Valkey:
 // the keys of a snapshot, and the commands that follow the snapshot.
 //
-//	origin.Item ─▶ Applier ─▶ machine.Op ─▶ shard.Propose ─▶ state and log
+//	origin.Link ─▶ sink ─▶ Applier ─▶ machine.Op ─▶ shard.Propose ─▶ state and log
+//
+// Sources carries out REPLICAOF, and runs a link and a sink for each shard that follows and is led
+// here. It sees the server through Host.
 //
 // The ops are the same as for clients' commands, so the received data is logged like any write. The
 // position in the source is part of the state (machine.Source), and is logged with the data.

@@ -385,7 +385,7 @@ func (c *conn) afterExecute() {
 		if cap(c.in) > readBytes { // what is kept for the next command must not keep all of this
 			c.l.room = resp.Room{}
 			c.l.executor.LetGo()
-			c.l.executor.Released(cap(c.in))
+			c.l.executor.Memory().Released(cap(c.in))
 		}
 		c.l.release(c.in)
 		c.in, c.start = nil, 0
@@ -456,7 +456,7 @@ func (c *conn) shut() {
 	c.account()
 	c.s.W.Rewind(0)
 	c.s.DropShared()
-	c.l.executor.Released(c.s.Memory())
+	c.l.executor.Memory().Released(c.s.Memory())
 	c.l.executor.Drop(c.s)
 	c.l.conns.remove(c)
 	c.tls.close(c.l, c.fd)

@@ -20,3 +20,6 @@ type Handback interface {
 	// if there are changes that s has not read. The caller does not hold the lock.
 	Commit(ctx context.Context, s *Session, to string) (bool, error)
 }
+
+// HandedBackNote is logged at the end of a handback, and at each start after it.
+const HandedBackNote = "the keys were handed back: this server refuses writes until REPLICAOF NO ONE"

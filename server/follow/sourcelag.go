@@ -1,4 +1,4 @@
-package executor
+package follow
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // arrival records when the bytes of a source up to an offset had been received.
@@ -38,21 +39,36 @@ func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duratio
 	return p, behind
 }
 
-// Following returns what INFO and ROLE report about the source, or nil if there is no source. If
+// Tick notes how much each link has received. Call it once a second.
+func (all *Sources) Tick(now time.Time) {
+	for _, l := range all.links {
+		l.look(now)
+	}
+}
+
+// DescribeLoading writes to st how much of a snapshot has arrived, if a shard is loading one.
+func (all *Sources) DescribeLoading(sh *shard.Shard, st *session.LogStatus) {
+	if l := all.links[sh]; l != nil && l.muted != nil {
+		p := l.progress()
+		st.Loading, st.LoadingSince, st.LoadingBytes, st.LoadedBytes = true, l.since.Unix(), p.Total, p.Loaded
+	}
+}
+
+// Status returns what INFO and ROLE report about the source, or nil if there is no source. If
 // several shards are led here, it describes the shard that is furthest behind, and adds up the
 // items that all of them have left out.
-func (h host) Following() (out *session.Following) {
+func (all *Sources) Status() (out *session.Following) {
 	var led []int
 	var left, unusable int64
 	var names []string
-	for _, sh := range h.ex.shards {
+	for _, sh := range all.host.Shards() {
 		if !sh.Machine.Follows() || LoadsFiles(sh.Machine) || sh.Machine.HandedBackTo() != "" {
 			continue
 		}
 		s := sh.Machine.Source()
 		name, port, _ := strings.Cut(s.Addr, " ")
 		one := &session.Following{Host: name, Port: port, ID: s.ID, Loading: s.Partial, State: "connecting", HeardMS: -1}
-		l := h.ex.following.links[sh]
+		l := all.links[sh]
 		if l == nil {
 			out = cmp.Or(out, one)
 			continue
@@ -72,7 +88,7 @@ func (h host) Following() (out *session.Following) {
 
 // describe writes the progress of the link to out.
 func (l *sourceLink) describe(out *session.Following) {
-	now := l.ex.now()
+	now := l.all.now()
 	p, behind := l.look(now)
 	out.Offset = l.sink.Stored().Offset
 	out.Trouble, out.BehindMS, out.LoadedBytes, out.TotalBytes = l.trouble, behind.Milliseconds(), p.Loaded, p.Total

@@ -1,4 +1,4 @@
-package executor
+package follow
 
 import (
 	"errors"
@@ -6,10 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/streamd/streamd/internal/memwatch"
+	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
-	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // errUnfollowed ends a conversation with a source that is not followed any more.
@@ -36,18 +38,18 @@ const (
 // sink applies what a source sends (origin.Sink). The link's goroutine fills one batch while the
 // sink's goroutine applies the previous batch.
 type sink struct {
-	ex         *Executor
+	all        *Sources
 	link       *sourceLink
-	apply      follow.Applier
+	apply      Applier
 	restorer   *machine.Restorer // for the goroutine that calls Take
 	files      bool              // loading files: keys are complete only after the last file
-	seen       int               // see EndRound
+	seen       int               // see Host.Round
 	over       chan struct{}     // closed by end
 	done       chan struct{}     // closed when run has returned
 	complained time.Time         // see complain
-	rounds     [][]Wait          // waits of the last rounds, oldest first; see alone
+	rounds     []shard.Fate      // fates of the last rounds, oldest first; see alone
 
-	mu      sync.Mutex // guards all below; taken while the executor's lock is held, never the reverse
+	mu      sync.Mutex // guards all below; taken while the host's lock is held, never the reverse
 	changed sync.Cond
 	filling *batch
 	busy    bool   // a batch is being carried out
@@ -60,8 +62,8 @@ type mark struct {
 	index uint64
 }
 
-func newSink(f *sourceLink, apply follow.Applier) *sink {
-	k := &sink{ex: f.ex, link: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
+func newSink(f *sourceLink, apply Applier) *sink {
+	k := &sink{all: f.all, link: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
 	k.changed.L = &k.mu
 	if s := apply.Shard.Machine.Source(); s.ID != "" && !s.Partial {
 		k.stored = []mark{{at: origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}}}
@@ -144,17 +146,17 @@ func (k *sink) Begin(full bool) error {
 		return err
 	}
 	return k.alone(false, func() {
-		ex, sh := k.ex, k.apply.Shard
+		all, sh := k.all, k.apply.Shard
 		if k.link.trouble = ""; !full {
-			ex.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
+			all.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
 			return
 		}
 		source := sh.Machine.Source()
 		k.apply.Left.Reset()
 		k.restorer = sh.Machine.NewRestorer()
 		sh.KeepTogether(true)
-		k.apply.Clear(ex.nowMS)
-		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, ex.nowMS)
+		k.apply.Clear(all.host.NowMS())
+		k.apply.Source(machine.Source{Addr: source.Addr, Typed: source.Typed, Partial: true}, all.host.NowMS())
 		sh.KeepTogether(false)
 		k.link.mute(true)
 	})
@@ -169,14 +171,14 @@ func (k *sink) Loaded(at origin.Position, libraries [][]byte) error {
 		return err
 	}
 	return k.alone(false, func() {
-		ex, sh := k.ex, k.apply.Shard
+		all, sh := k.all, k.apply.Shard
 		if k.files {
 			return // the same files may still contain commands
 		}
-		k.apply.Source(position(sh.Machine.Source(), at), ex.nowMS)
+		k.apply.Source(position(sh.Machine.Source(), at), all.host.NowMS())
 		k.note(at)
 		k.link.mute(false)
-		ex.logger.Info("all keys of the source are here", "source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
+		all.logger.Info("all keys of the source are here", "source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
 	})
 }
 
@@ -213,7 +215,7 @@ func (k *sink) Stored() origin.Position {
 }
 
 // note records that the log has everything up to the source position at, as of the open frame or
-// the previous frame. The caller holds the executor's lock.
+// the previous frame. The caller holds the host's lock.
 func (k *sink) note(at origin.Position) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -255,7 +257,7 @@ func (k *sink) run() {
 // changes of a command are logged in the same frame as the source position that follows the
 // command.
 func (k *sink) turn(items []taken, at int) int {
-	ex, sh := k.ex, k.apply.Shard
+	all, sh := k.all, k.apply.Shard
 	if items[at].isPart {
 		return k.keys(items, at)
 	}
@@ -267,19 +269,19 @@ func (k *sink) turn(items []taken, at int) int {
 		t := &items[at]
 		at++
 		if len(t.args) > 0 {
-			k.divide(costBytes(t.args))
-			k.apply.Command(t.db, t.args, ex.nowMS)
+			k.divide(shard.CostBytes(t.args))
+			k.apply.Command(t.db, t.args, all.host.NowMS())
 		}
 		if t.together {
 			continue
 		}
 		behind = t.at
-		if n%sinkLook == 0 && ex.readClock() >= sinkTurn || sh.FrameFull() || short && at < len(items) && k.grows(&items[at]) {
+		if n%sinkLook == 0 && all.host.RoundTime() >= sinkTurn || sh.FrameFull() || short && at < len(items) && k.grows(&items[at]) {
 			break
 		}
 	}
 	if behind.ID != "" {
-		k.apply.Source(position(sh.Machine.Source(), behind), ex.nowMS)
+		k.apply.Source(position(sh.Machine.Source(), behind), all.host.NowMS())
 		k.note(behind)
 	}
 	return at
@@ -294,7 +296,7 @@ func (k *sink) divide(cost int) {
 	}
 	s := sh.Machine.Source()
 	s.Partial = true
-	k.apply.Source(s, k.ex.nowMS)
+	k.apply.Source(s, k.all.host.NowMS())
 	_ = sh.Commit() // an error is logged, and later writes are refused
 }
 
@@ -309,8 +311,8 @@ func (k *sink) keys(items []taken, at int) int {
 		if n%machine.MostPrefetched == 1 {
 			k.prefetch(items[at:min(at+machine.MostPrefetched, len(items))])
 		}
-		k.apply.Key(&t.part, &t.draft, k.ex.nowMS)
-		if at++; large || n%sinkLook == 0 && k.ex.readClock() >= sinkTurn || k.apply.Shard.FrameFull() {
+		k.apply.Key(&t.part, &t.draft, k.all.host.NowMS())
+		if at++; large || n%sinkLook == 0 && k.all.host.RoundTime() >= sinkTurn || k.apply.Shard.FrameFull() {
 			break
 		}
 	}
@@ -341,8 +343,8 @@ func (k *sink) room(grows bool) error {
 	if err := k.apply.Shard.Writable(); err != nil {
 		return err
 	}
-	if most := k.ex.process.most; grows && most > 0 && k.ex.usedMemory() > most {
-		return errProcessFull
+	if grows && k.all.memory.ProcessFull() {
+		return memwatch.ErrProcessFull
 	}
 	return nil
 }
@@ -350,40 +352,40 @@ func (k *sink) room(grows bool) error {
 // complain logs once a minute that the copy cannot go on. It ignores the errors of a leader that is
 // handing over.
 func (k *sink) complain(err error) {
-	if now := time.Now(); now.Sub(k.complained) >= time.Minute && !passes(err) {
+	if now := time.Now(); now.Sub(k.complained) >= time.Minute && err != resp.ErrClusterDown {
 		k.complained = now
-		k.ex.logger.Error("what the source sends has to wait", "reason", err)
+		k.all.logger.Error("what the source sends has to wait", "reason", err)
 	}
 }
 
 // alone runs f under the lock, as a round of its own. It first waits until the disk and the memory
 // have room, and until replicas have caught up; grows says whether f needs memory.
 func (k *sink) alone(grows bool, f func()) error {
-	ex := k.ex
+	all := k.all
 	if len(k.rounds) == sinkAhead {
-		_ = ex.awaitFate(k.rounds[0], k.over) // a round fails only if this node stops leading, which ends the sink
+		_ = k.rounds[0](k.over) // a round fails only if this node stops leading, which ends the sink
 		k.rounds = slices.Delete(k.rounds, 0, 1)
 	}
 	for {
-		ex.Lock()
+		all.host.Lock()
 		if k.ended() { // under the lock: the shard may have another leader now
-			ex.Unlock()
+			all.host.Unlock()
 			return errUnfollowed
 		}
 		err := k.room(grows)
 		if err == nil {
 			break
 		}
-		ex.Unlock()
+		all.host.Unlock()
 		k.complain(err)
 		select {
 		case <-time.After(retryRoom):
 		case <-k.over:
 		}
 	}
-	defer ex.Unlock()
-	if waits := ex.ownRound(&k.seen, f); ex.replicated {
-		k.rounds = append(k.rounds, waits)
+	defer all.host.Unlock()
+	if fate := all.host.Round(&k.seen, f); all.replicated {
+		k.rounds = append(k.rounds, fate)
 	}
 	return nil
 }

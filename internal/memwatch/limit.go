@@ -1,14 +1,13 @@
-package executor
+package memwatch
 
 import (
 	"sync/atomic"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/session"
 )
 
-// errProcessFull answers commands that could make the system kill the process.
-const errProcessFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine."
+// ErrProcessFull answers commands that could make the system kill the process.
+const ErrProcessFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine."
 
 // fullShare is the percentage of the process's memory limit up to which commands may add data. The
 // rest is for garbage until it is collected, for snapshots, and for the kernel's buffers of
@@ -39,8 +38,8 @@ func (p *processMemory) lacks() bool { return p.full || p.refused.Load() }
 
 // HasRoom reports whether the process has memory for size more bytes of a large request. If so,
 // they count as used until Freed is called. Any goroutine may call it.
-func (ex *Executor) HasRoom(size int) bool {
-	p := &ex.process
+func (w *Watch) HasRoom(size int) bool {
+	p := &w.process
 	if input, room := p.input.Add(int64(size)), p.room.Load(); room == 0 || input < room {
 		return true
 	}
@@ -51,26 +50,12 @@ func (ex *Executor) HasRoom(size int) bool {
 
 // Freed records that large requests use size fewer bytes, because those bytes are now garbage or
 // belong to a value. Any goroutine may call it.
-func (ex *Executor) Freed(size int) { ex.process.input.Add(int64(-size)) }
-
-// RefuseLarge answers a request whose bytes were skipped. The request was either too large for the
-// log (tooLarge), or the process had no memory for it.
-func (ex *Executor) RefuseLarge(s *session.Session, tooLarge bool) {
-	why := errProcessFull
-	if tooLarge {
-		why = errTooLarge
-	}
-	before := s.W.Len()
-	s.W.Start()
-	s.Skipping, s.SkipNext = s.SkipNext, false
-	ex.reject(s, nil, why)
-	ex.answered(s, before, 0, false)
-}
+func (w *Watch) Freed(size int) { w.process.input.Add(int64(-size)) }
 
 // watchProcess computes how much of the process's memory limit is left for keys and values, and for
 // large requests.
-func (ex *Executor) watchProcess(used int64, h goHeap) {
-	p, limit := &ex.process, ex.options.MemoryLimit()
+func (w *Watch) watchProcess(used int64, h goHeap) {
+	p, limit := &w.process, w.options.Limit()
 	if h.live != p.live {
 		p.live, p.used, p.held = h.live, used, p.input.Load()
 	}
@@ -85,17 +70,20 @@ func (ex *Executor) watchProcess(used int64, h goHeap) {
 		return
 	}
 	if p.full = full; full {
-		ex.logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.most, "limit", limit)
+		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.most, "limit", limit)
 	} else {
-		ex.logger.Info("commands that need memory are carried out again", "keys", used, "most", p.most, "limit", limit)
+		w.options.Logger.Info("commands that need memory are carried out again", "keys", used, "most", p.most, "limit", limit)
 	}
 }
 
-// mostMemory returns how many bytes keys and values may use, 0 if there is no limit.
-func (ex *Executor) mostMemory() int64 {
-	most, process := ex.node.Settings.MaxMemory(), ex.process.most
+// Most returns how many bytes keys and values may use, 0 if there is no limit.
+func (w *Watch) Most() int64 {
+	most, process := w.settings.MaxMemory(), w.process.most
 	if most == 0 || process > 0 && process < most {
 		return process
 	}
 	return most
 }
+
+// ProcessFull reports whether keys and values use all that the limit of the process leaves them.
+func (w *Watch) ProcessFull() bool { return w.process.most > 0 && w.Used() > w.process.most }

@@ -1,4 +1,4 @@
-package executor
+package follow
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/memwatch"
 	"github.com/streamd/streamd/server/certs"
-	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/settings"
@@ -18,9 +18,9 @@ import (
 )
 
 // sourceLink brings the data of a source to one shard. It lasts until the source changes or another
-// node leads the shard. The executor's lock guards the fields that change.
+// node leads the shard. The host's lock guards the fields that change.
 type sourceLink struct {
-	ex       *Executor
+	all      *Sources
 	shard    *shard.Shard
 	sink     *sink
 	progress func() origin.Progress
@@ -41,38 +41,35 @@ const (
 	linkLater = 5 * time.Minute
 )
 
-// resumeLink begins the link of a shard that follows a source and is led here, unless the shard has
+// ResumeLink begins the link of a shard that follows a source and is led here, unless the shard has
 // a link already.
-func (ex *Executor) resumeLink(sh *shard.Shard) {
-	if all := &ex.following; !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
+func (all *Sources) ResumeLink(sh *shard.Shard) {
+	if !sh.Machine.Follows() || !sh.Leads() || all.links[sh] != nil || all.changing || all.closed {
 		return
 	}
 	if sh.Machine.HandedBackTo() != "" {
 		return
 	}
-	if t := ex.node.Topology.Load(); ex.several() && (t == nil || len(t.Shards) != len(ex.shards)) {
-		return // SetTopology calls again when the slots of the shard are known
+	if t := all.node.Topology.Load(); all.several() && (t == nil || len(t.Shards) != len(all.host.Shards())) {
+		return // the host calls again when the slots of the shard are known
 	}
 	source := sh.Machine.Source()
 	host, port, _ := strings.Cut(source.Addr, " ")
 	link := &origin.Link{Addr: net.JoinHostPort(host, port)}
 	ctx, cancel := context.WithCancel(context.Background())
-	l := ex.newLink(sh, link.Progress)
+	l := all.newLink(sh, link.Progress)
 	l.stop = cancel
 	if source.Partial {
-		ex.logger.Warn("the snapshot of the source was not complete: it is loaded anew", "source", source.Addr)
+		all.logger.Warn("the snapshot of the source was not complete: it is loaded anew", "source", source.Addr)
 		l.mute(true)
 	}
 	l.start(func() { l.run(ctx, link) })
 }
 
-func (ex *Executor) newLink(sh *shard.Shard, progress func() origin.Progress) *sourceLink {
-	l := &sourceLink{ex: ex, shard: sh, progress: progress, over: make(chan struct{}), lost: ex.now()}
-	l.sink = newSink(l, ex.applier(sh))
-	if ex.following.links == nil {
-		ex.following.links = map[*shard.Shard]*sourceLink{}
-	}
-	ex.following.links[sh] = l
+func (all *Sources) newLink(sh *shard.Shard, progress func() origin.Progress) *sourceLink {
+	l := &sourceLink{all: all, shard: sh, progress: progress, over: make(chan struct{}), lost: all.now()}
+	l.sink = newSink(l, all.applier(sh))
+	all.links[sh] = l
 	return l
 }
 
@@ -80,7 +77,7 @@ func (ex *Executor) newLink(sh *shard.Shard, progress func() origin.Progress) *s
 // source.
 func (l *sourceLink) start(fill func()) {
 	go l.sink.run()
-	l.ex.following.running.Go(func() {
+	l.all.running.Go(func() {
 		defer close(l.over)
 		defer l.sink.close()
 		fill()
@@ -96,10 +93,10 @@ func (l *sourceLink) end() {
 	}
 }
 
-// dropLink ends the link of a shard without waiting. From then on the link makes no more changes.
-func (ex *Executor) dropLink(sh *shard.Shard) {
-	if l := ex.following.links[sh]; l != nil {
-		delete(ex.following.links, sh)
+// DropLink ends the link of a shard without waiting. From then on the link makes no more changes.
+func (all *Sources) DropLink(sh *shard.Shard) {
+	if l := all.links[sh]; l != nil {
+		delete(all.links, sh)
 		l.sink.end()
 		l.stop()
 		l.mute(false)
@@ -113,7 +110,7 @@ func (l *sourceLink) mute(on bool) {
 	switch {
 	case on == (l.muted != nil):
 	case on:
-		l.since, l.muted, m.Observer = l.ex.now(), m.Observer, nil
+		l.since, l.muted, m.Observer = l.all.now(), m.Observer, nil
 	default:
 		m.Observer, l.muted = l.muted, nil
 		for db := range m.Databases() {
@@ -122,20 +119,20 @@ func (l *sourceLink) mute(on bool) {
 	}
 }
 
-func (ex *Executor) applier(sh *shard.Shard) follow.Applier {
-	a := follow.Applier{
-		Shard: sh, Table: ex.table,
-		Left: follow.Left{Logger: ex.logger, ForLog: ex.node.Settings.ForLog, Count: sh.Machine.Source().Left, Unusable: sh.Machine.Source().Unusable},
+func (all *Sources) applier(sh *shard.Shard) Applier {
+	a := Applier{
+		Shard: sh, Table: all.table,
+		Left: Left{Logger: all.logger, ForLog: all.node.Settings.ForLog, Count: sh.Machine.Source().Left, Unusable: sh.Machine.Source().Unusable},
 		Publish: func(channel, message []byte, sharded bool) {
 			if sharded {
-				ex.node.PubSub.PublishShard(channel, message)
+				all.node.PubSub.PublishShard(channel, message)
 				return
 			}
-			ex.node.Spread(channel, message)
-			ex.node.PubSub.Publish(channel, message)
+			all.node.Spread(channel, message)
+			all.node.PubSub.Publish(channel, message)
 		},
 	}
-	if t := ex.node.Topology.Load(); ex.several() {
+	if t := all.node.Topology.Load(); all.several() {
 		a.ShardOf = func(key []byte) int { return t.ShardOf(machine.Slot(key)) }
 	}
 	return a
@@ -173,14 +170,14 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 // prepareLink configures the link from the settings. It returns the position to resume from, and
 // a function that reads the certificates, which is nil without TLS.
 func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encrypt func() (*tls.Config, error)) {
-	ex := l.ex
-	ex.Lock()
-	defer ex.Unlock()
-	st := ex.node.Settings
+	all := l.all
+	all.host.Lock()
+	defer all.host.Unlock()
+	st := all.node.Settings
 	link.User, link.Password = st.SourceLogin()
 	link.Timeout, link.Port, link.SpoolDir = st.SourceTimeout(), st.Port(), st.Dir()
 	link.SpoolRoom = spoolRoom(link.SpoolDir)
-	link.Synced = ex.replicated || st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
+	link.Synced = all.replicated || st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
 	if st.SourceTLS() {
 		options, own := st.TLS(), st.SourceCerts()
 		encrypt = func() (*tls.Config, error) { return certs.ToSource(options, own) }
@@ -200,24 +197,24 @@ const logRoom = 256 << 20
 func spoolRoom(dir string) func(bytes int64) bool {
 	return func(bytes int64) bool {
 		free, _, ok := aof.DiskSpace(dir)
-		return !ok || free-bytes >= logRoom+readHeap().live // a snapshot is smaller than the heap
+		return !ok || free-bytes >= logRoom+memwatch.LiveHeap() // a snapshot is smaller than the heap
 	}
 }
 
 // linkLost notes why a conversation has ended, and logs the reason unless the previous conversation
 // ended for the same reason.
 func (l *sourceLink) linkLost(err error) {
-	ex := l.ex
-	ex.Lock()
-	defer ex.Unlock()
+	all := l.all
+	all.host.Lock()
+	defer all.host.Unlock()
 	if l.trouble == "" {
-		l.lost = ex.now()
+		l.lost = all.now()
 	}
 	if err == nil {
 		err = errors.New("the source has ended it")
 	}
 	if l.trouble != err.Error() {
 		l.trouble = err.Error()
-		ex.logger.Warn("the source cannot be followed at the moment", "reason", l.trouble)
+		all.logger.Warn("the source cannot be followed at the moment", "reason", l.trouble)
 	}
 }

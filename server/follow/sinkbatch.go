@@ -1,4 +1,4 @@
-package executor
+package follow
 
 import (
 	"github.com/streamd/streamd/rdb"

@@ -1,11 +1,10 @@
-package executor
+package follow
 
 import (
 	"errors"
 
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/follow"
 )
 
 // A cluster with several shards keeps its libraries outside of the shards. The sink of the first
@@ -16,20 +15,20 @@ func (k *sink) loadLibraries(codes [][]byte) error {
 	if k.apply.Shard.At != 0 {
 		return nil
 	}
-	ex, several := k.ex, k.apply.ShardOf != nil
-	change, refused := follow.ReadLibraries(codes)
+	all, several := k.all, k.apply.ShardOf != nil
+	change, refused := ReadLibraries(codes)
 	needed := len(change.Add.All()) > 0
 	err := k.alone(false, func() {
 		for _, r := range refused {
 			k.apply.Left.Library(r.Name, r.Reason)
 		}
-		for _, l := range ex.node.Libraries().All() {
+		for _, l := range all.node.Libraries().All() {
 			if needed = true; change.Add.Get(l.Name) == nil {
-				ex.logger.Warn("a library that the source does not have is deleted", "library", l.Name)
+				all.logger.Warn("a library that the source does not have is deleted", "library", l.Name)
 			}
 		}
 		if needed && !several {
-			if err := k.apply.Libraries(change, ex.nowMS); err != nil {
+			if err := k.apply.Libraries(change, all.host.NowMS()); err != nil {
 				k.leaveOut(change, err)
 			}
 		}
@@ -54,23 +53,23 @@ func (k *sink) passLibraries(args [][]byte) error {
 // changeLibraries waits until the cluster has made a change. The libraries of a refused change
 // count as left out. Any other error ends the conversation, so the source sends the change again.
 func (k *sink) changeLibraries(c library.Change) error {
-	ex := k.ex
-	ex.Lock()
-	cluster := ex.node.Actions
-	ex.Unlock()
+	all := k.all
+	all.host.Lock()
+	cluster := all.node.Actions
+	all.host.Unlock()
 	switch {
 	case k.ended():
 		return errUnfollowed
 	case cluster == nil: // this node has just started
 		return resp.ErrClusterDown
 	}
-	err := cluster.ChangeLibraries(ex.actions.ctx, c)
+	err := cluster.ChangeLibraries(all.workers.Context(), c)
 	var refusal resp.Error
 	if !errors.As(err, &refusal) || refusal.Code() != "ERR" || c.Add.IsZero() {
 		return err
 	}
-	ex.Lock()
-	defer ex.Unlock()
+	all.host.Lock()
+	defer all.host.Unlock()
 	k.leaveOut(c, refusal)
 	return nil
 }

@@ -1,4 +1,4 @@
-package executor
+package follow
 
 import (
 	"fmt"
@@ -20,18 +20,14 @@ func LoadsFiles(m *machine.Machine) bool { return strings.HasPrefix(m.Source().A
 // LoadFiles imports the files of a Redis into this server. Clients are answered LOADING until the
 // result is sent on outcome. After an error the state is incomplete, and the files have to be
 // loaded again.
-func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
-	ex.Lock()
-	defer ex.Unlock()
-	ex.BeginBatch()
-	defer ex.EndBatch()
-	sh, result := ex.shards[0], make(chan error, 1)
-	f := ex.newLink(sh, files.Progress)
+func (all *Sources) LoadFiles(files *origin.Files) (outcome <-chan error) {
+	sh, result := all.host.Shards()[0], make(chan error, 1)
+	f := all.newLink(sh, files.Progress)
 	k := f.sink
 	k.files, f.stop = true, k.end
-	k.apply.Source(machine.Source{Addr: fromFiles + files.Names()[0], Partial: true}, ex.nowMS)
+	k.apply.Source(machine.Source{Addr: fromFiles + files.Names()[0], Partial: true}, all.host.NowMS())
 	f.mute(true)
-	accept := ex.node.Settings.AcceptsSkipped()
+	accept := all.node.Settings.AcceptsSkipped()
 	f.start(func() {
 		err := files.Load(k)
 		if err == nil {
@@ -43,9 +39,9 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 		}
 		if err == nil {
 			err = k.alone(false, func() {
-				k.apply.Source(position(sh.Machine.Source(), origin.Position{}), ex.nowMS)
-				ex.dropLink(sh)
-				ex.takeOver(sh)
+				k.apply.Source(position(sh.Machine.Source(), origin.Position{}), all.host.NowMS())
+				all.DropLink(sh)
+				all.takeOver(sh)
 			})
 		}
 		result <- err

@@ -1,0 +1,85 @@
+// Package memwatch keeps a server within its memory. It decides when commands and large requests
+// are refused, runs the garbage collector early, and returns memory to the system.
+package memwatch
+
+import (
+	"log/slog"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/settings"
+)
+
+// Host is the server whose memory is watched.
+type Host interface {
+	// StateBytes estimates the memory of the keys and values of all shards.
+	StateBytes() int64
+	// ImportsKeys reports whether the keys of a Redis are arriving. The heap then stands still only
+	// while the import waits for the disk or the network.
+	ImportsKeys() bool
+}
+
+// Options describe the process to a Watch.
+type Options struct {
+	Logger     *slog.Logger
+	Limit      func() int64        // returns the bytes that the process may use, 0 if unknown
+	Beside     func() (end func()) // announces work that runs alongside the commands
+	SharedHeap bool                // the heap has other users, so the collector is left alone
+}
+
+// Watch tracks the memory of a server. The host's lock guards it, unless a method says otherwise.
+type Watch struct {
+	host     Host
+	settings *settings.Settings
+	options  Options
+	heap     heapWatch
+	process  processMemory
+}
+
+// New returns a Watch, which knows the limit of the process after the first Tick.
+func New(host Host, st *settings.Settings, o Options) *Watch {
+	return &Watch{host: host, settings: st, options: o}
+}
+
+// restBytes is the memory that a server uses besides keys and values.
+const restBytes = 1 << 20
+
+// memorySum caches the memory use of all databases except the one that commands are writing to.
+// While they keep writing to that database and the process is far from its limit, Refuses
+// recomputes the sum only once in sumEvery commands.
+type memorySum struct {
+	state  *machine.Machine
+	db     int
+	others int64
+	left   int // commands until the next sum
+}
+
+const sumEvery = 32
+
+// Used returns the bytes in use, for maxmemory and INFO. It adds the estimates of the
+// machines, so that deleted data counts as free at once, as in Redis. Buffers of connections do not
+// count; they have limits of their own.
+func (w *Watch) Used() int64 { return restBytes + w.host.StateBytes() }
+
+// Refuses returns the error for commands that add to keys and values (command.DenyOOM), nil if
+// there is memory. Such commands are refused if keys and values use more than maxmemory, or if the
+// process is close to its memory limit. m and db say where the command is likely to write.
+func (w *Watch) Refuses(m *machine.Machine, db int) error {
+	limit, process := w.settings.MaxMemory(), w.process.most
+	if limit == 0 && process == 0 {
+		return nil
+	}
+	own, last := m.BytesOf(db), &w.heap.last
+	if last.left--; limit == 0 && last.left > 0 && last.state == m && last.db == db && last.others+own < process/2 {
+		return nil
+	}
+	used := w.Used()
+	*last = memorySum{m, db, used - own, sumEvery}
+	switch {
+	case limit > 0 && used > limit:
+		return resp.ErrOOM
+	case process > 0 && used > process:
+		return ErrProcessFull
+	}
+	return nil
+}

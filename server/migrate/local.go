@@ -1,0 +1,81 @@
+package migrate
+
+import (
+	"context"
+	"iter"
+	"math/rand/v2"
+	"strconv"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+)
+
+// Host is a client of this server with all rights, in the database and shard of the keys that
+// leave. Callers of its methods do not hold the server's lock.
+type Host interface {
+	// DoIf runs a command if holds, which is called under the lock just before, returns true or is
+	// nil. Otherwise the reply is 0.
+	DoIf(ctx context.Context, holds func(*machine.Machine) bool, args ...string) (resp.Value, error)
+	// Locked calls f under the lock.
+	Locked(f func(*machine.Machine))
+}
+
+// local is this server as the Source of an order.
+type local struct {
+	host Host
+	db   int
+}
+
+// Do implements Source.
+func (s local) Do(ctx context.Context, args ...string) (resp.Value, error) {
+	return s.host.DoIf(ctx, nil, args...)
+}
+
+// Large implements Source.
+func (s local) Large(key string) Large {
+	var parts *machine.Parts
+	s.host.Locked(func(m *machine.Machine) { parts = m.PartsOf(s.db, []byte(key)) })
+	if parts == nil {
+		return nil
+	}
+	return largeValue{s, key, parts}
+}
+
+// largeValue is a value that a MIGRATE sends in parts.
+type largeValue struct {
+	from  local
+	key   string
+	parts *machine.Parts
+}
+
+func (v largeValue) Payloads() iter.Seq[[]byte] { return v.parts.Payloads }
+
+// Temporary returns a name that begins with the key, so that the same rights and policies apply to
+// both names.
+func (v largeValue) Temporary() string {
+	slot := machine.Slot([]byte(v.key))
+	for n := rand.Uint64(); ; n++ {
+		if name := v.key + ":arriving:" + strconv.FormatUint(n, 36); machine.Slot([]byte(name)) == slot {
+			return name
+		}
+	}
+}
+
+func (v largeValue) Remove(ctx context.Context) (int64, error) {
+	changed := false
+	reply, err := v.from.host.DoIf(ctx, func(m *machine.Machine) bool {
+		changed = !m.Unchanged(v.from.db, []byte(v.key), v.parts)
+		return !changed
+	}, "DEL", v.key)
+	if err == nil {
+		err = reply.Err()
+	}
+	n, _ := reply.Int()
+	switch {
+	case err != nil || changed:
+		return 0, err
+	case n == 0:
+		return -1, nil
+	}
+	return n, nil
+}
