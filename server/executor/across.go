@@ -137,8 +137,8 @@ func (ex *Executor) runAcross(c *call) Outcome {
 		if !ex.whole(c) {
 			return ex.runPieces(c, p, -1, shards[1:]...)
 		}
-		w := newPieces(c, p, shards[1:])
-		for ex.piece(w) { // carry out all pieces at once
+		all := newPieces(c, p, shards[1:])
+		for ex.piece(all) { // carry out all pieces at once
 		}
 		c.shard = own // the rest of the transaction or script runs there
 		p.Answer(&s.W)

@@ -9,9 +9,6 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// waitAction is the waitKind of a command that waits for an action, which runs without the lock.
-const waitAction = waitSync + 1
-
 const errQueuedWait resp.Error = "ERR Command not allowed inside a transaction"
 
 // await parks s and starts a goroutine that calls later(ctx) to get the answer. If the client
@@ -25,24 +22,26 @@ func (ex *Executor) await(s *session.Session, spec *command.Spec, later command.
 		s.W.Error(workers.ErrBusy)
 		return Done
 	}
-	return ex.act(&waiter{s: s, spec: spec, kind: waitAction, shard: ex.shards[0]}, later)
+	return ex.act(s, spec, 0, later)
 }
 
-func (ex *Executor) act(w *waiter, later command.Later) Outcome {
-	ctx, cancel := context.WithCancel(ex.workers.Context())
-	w.cancel = cancel
-	ex.parkWait(w, 0)
-	ex.workers.Occupy(func() { ex.runAction(ctx, w, later) })
-	return Parked
-}
-
-// delay parks s until its reply is due. A transaction or a script cannot wait.
-func (ex *Executor) delay(s *session.Session, spec *command.Spec, c *command.Ctx) Outcome {
-	if s.Deny {
-		s.W.Error(errQueuedWait)
-		return Done
-	}
-	ex.parkWait(&waiter{s: s, spec: spec, kind: waitAction, shard: ex.shards[0], answer: c.Delayed}, max(c.DelayMS, 1))
+// act parks s while later runs on a goroutine, and then sends its answer. seen has the Bit of each
+// shard that the answer depends on.
+func (ex *Executor) act(s *session.Session, spec *command.Spec, seen uint64, later command.Later) Outcome {
+	t := ex.tasks.park(s, spec, session.TaskRuns)
+	t.seen = seen
+	var answer func(*resp.Writer)
+	ex.tasks.start(t, func(ctx context.Context) { answer = later(ctx) }, func(wanted bool) {
+		if !wanted {
+			return
+		}
+		ex.BeginBatch()
+		defer ex.EndBatch()
+		before, failed := s.W.Len(), s.W.Failed
+		answer(&s.W)
+		ex.answerTask(t, before, failed)
+		ex.node.Tracking.Flush()
+	})
 	return Parked
 }
 
@@ -52,7 +51,7 @@ func (ex *Executor) answerAside(c *call, find func() func(*resp.Writer)) Outcome
 	s, sh, since := c.s, c.shard, c.shard.Index()
 	sh.Show()
 	ex.remember(c)
-	return ex.act(&waiter{s: s, spec: c.spec, kind: waitAction, shard: sh, seen: sh.Bit()}, func(context.Context) func(*resp.Writer) {
+	return ex.act(s, c.spec, sh.Bit(), func(context.Context) func(*resp.Writer) {
 		var answer func(*resp.Writer)
 		ex.giveWay(func() { answer = find() })
 		return func(w *resp.Writer) {
@@ -74,19 +73,4 @@ func (ex *Executor) giveWay(f func()) {
 		f()
 	})
 	<-done
-}
-
-// runAction carries out an action and sends its answer to w.
-func (ex *Executor) runAction(ctx context.Context, w *waiter, later command.Later) {
-	answer := later(ctx)
-	ex.Lock()
-	defer ex.Unlock()
-	ex.workers.Vacate()
-	if w.heapPos < 0 || ex.stopping {
-		return // the client has left
-	}
-	ex.BeginBatch()
-	defer ex.EndBatch()
-	ex.finish(w, answer)
-	ex.node.Tracking.Flush()
 }

@@ -67,7 +67,7 @@ func (ex *Executor) tickStreams() {
 	ex.author = before
 	if ex.behind {
 		ex.behind = false
-		ex.offerHeld()
+		ex.tasks.resumeAll()
 	}
 }
 
@@ -145,7 +145,7 @@ func (ex *Executor) mustCatchUp(c *call) bool {
 	ex.author = author
 	if more {
 		ex.behind = true
-		ex.holdUntilTick(c.s)
+		ex.tasks.waitForTick(c)
 	}
 	return more
 }

@@ -20,7 +20,7 @@ func TestRetryWakesReaders(t *testing.T) {
 		b: XREADGROUP GROUP g b BLOCK 0 STREAMS s >
 	`)
 	var waited time.Duration
-	for r.client("b").s.Blocked {
+	for r.client("b").s.Blocks() {
 		if waited += r.sleep(); waited > 4*time.Second {
 			t.Fatal("nobody woke the reader")
 		}

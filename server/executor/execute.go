@@ -18,8 +18,8 @@ const (
 	Done Outcome = iota
 	// Parked: the command waits; take no further request before Conn.Resume.
 	Parked
-	// Again: offer the same request again after Conn.Resume (CLIENT PAUSE, or no leader at the
-	// moment).
+	// Again: offer the same request again after Conn.Resume (CLIENT PAUSE, or slow work that
+	// has to come first).
 	Again
 	// Closing: take no further request; close once the output is sent.
 	Closing
@@ -38,8 +38,8 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	c := &ex.call
 	c.s, c.args, c.shard, c.placed, c.seen, c.changes = s, args, ex.shards[0], false, 0, false
 	out := ex.dispatch(c)
-	if s.Staging && out != Again {
-		ex.endStaging(s)
+	if s.Task.Prepares() && out != Again {
+		ex.tasks.unpark(ex.tasks.bySession[s], session.TaskPrepares)
 	}
 	ex.answered(s, before, c.seen, c.changes)
 	if out == Again {
@@ -139,8 +139,8 @@ func (ex *Executor) runOp(c *call) Outcome {
 			return Done
 		}
 	}
-	if s.Staging {
-		op.Draft = ex.staging[s].draft
+	if s.Task.Prepares() {
+		op.Draft = ex.tasks.bySession[s].prepared.draft
 	}
 	ex.expireBefore(c)
 	ex.expireTarget(sh, op)
@@ -169,8 +169,8 @@ func (ex *Executor) runOp(c *call) Outcome {
 			}
 		}
 		op.Owned = op.Kind == machine.Set && len(op.Args) > 0 && s.Input > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
-		if s.Staging {
-			res = sh.ProposeStaged(op, ex.staging[s].staged, &s.W, ex.nowMS)
+		if s.Task.Prepares() {
+			res = sh.ProposeStaged(op, ex.tasks.bySession[s].prepared.staged, &s.W, ex.nowMS)
 		} else {
 			res = sh.Propose(op, &s.W, ex.nowMS)
 		}

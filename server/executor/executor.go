@@ -91,10 +91,10 @@ type Executor struct {
 	queueRooms spares[session.QueueRoom] // of transactions that are over
 
 	parked      parking
+	turns       turns
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
-	held        holding
 	level       levelWait
-	behind      bool                           // some commands in held wait for changes that are due in their streams
+	behind      bool                           // some tasks wait for changes that are due in their streams
 	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned
 	nextTrouble time.Duration                  // age at which Trouble writes to the log again
 	nextRollOut time.Duration                  // age at which the next idle streams catch up
@@ -106,7 +106,6 @@ type Executor struct {
 	outbox  outbox
 	settled bell // rung by MoreSettled
 
-	staging  map[*session.Session]*staging // commands whose arguments are written ahead, by session
 	audited  audit
 	lacking  auditBudget // limits log lines about options that lack a companion option
 	misses   int64       // keys that reads did not find
@@ -121,6 +120,8 @@ type Executor struct {
 	sources    *follow.Sources
 	handback   *handback.Recorder
 	departures migrate.Departures
+	tasks      tasks
+	held       holding
 }
 
 // call is a command that is being carried out. The next command reuses its memory.
@@ -173,7 +174,6 @@ func New(o Options) *Executor {
 	ex.call.shard = first
 	ex.parked.init()
 	ex.makeParts()
-	ex.staging = make(map[*session.Session]*staging)
 	first.Machine.Observer = &observer{ex, first}
 	ex.node.Host = host{ex}
 	ex.BeginBatch()

@@ -8,7 +8,7 @@ import (
 // untilServed lets time pass until a client is no longer blocked, and returns how much.
 func (r *rig) untilServed(name string) (waited time.Duration) {
 	r.t.Helper()
-	for r.client(name).s.Blocked {
+	for r.client(name).s.Blocks() {
 		if waited += max(r.sleep(), time.Millisecond); waited > time.Minute {
 			r.t.Fatal("nobody woke the reader")
 		}

@@ -89,9 +89,9 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 		// answered.
 		return Again
 	case err == errAwaitsLevel:
-		ex.holdUntilTick(c.s)
+		ex.tasks.waitForTick(c)
 		return Again
-	case ex.hold(c, err):
+	case ex.held.hold(c, ex.several() && !c.placed, err):
 		return Again
 	default:
 		ex.reject(c.s, c.spec, ex.withoutMoved(c.s, c.spec, err))

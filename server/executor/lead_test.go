@@ -71,7 +71,7 @@ func TestRestEndsWithAnOffice(t *testing.T) {
 	if r.sooner != told+1 {
 		t.Errorf("the loop was told %d times that the rest is over", r.sooner-told)
 	}
-	for r.client("a").s.Blocked && r.now.Sub(ended) < time.Minute {
+	for r.client("a").s.Blocks() && r.now.Sub(ended) < time.Minute {
 		r.sleep()
 	}
 	if late := r.now.Sub(ended); late > 800*time.Millisecond {

@@ -73,7 +73,7 @@ func TestDelayedLoginWhileLoading(t *testing.T) {
 		g< ` + strings.Repeat(wrongPass+" ", 9) + wrongPass)
 	r.ex.HandOver()
 	r.ex = serving
-	if f := r.client("g"); f.parked || f.s.Blocked || f.heard() != wrongPass {
+	if f := r.client("g"); f.parked || f.s.Blocks() || f.heard() != wrongPass {
 		t.Error("the client waits for ever")
 	}
 }

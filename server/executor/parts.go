@@ -11,12 +11,13 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/origin"
+	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
 
 // makeParts builds the parts of the executor, and gives each what it may use.
 func (ex *Executor) makeParts() {
-	o, h, node := &ex.options, partHost{ex}, ex.node
+	o, h, node, clock := &ex.options, partHost{ex}, ex.node, &ex.batchClock
 	ex.workers = workers.New()
 	ex.memory = memwatch.New(h, node.Settings, memwatch.Options{
 		Logger: o.Logger, Limit: o.MemoryLimit, Beside: o.Beside, SharedHeap: o.SharedHeap,
@@ -30,6 +31,8 @@ func (ex *Executor) makeParts() {
 		Clock: ex.now, Replicated: o.Replicated,
 	})
 	ex.handback = handback.New(h, node)
+	ex.tasks = tasks{host: h, workers: ex.workers, clock: clock, sooner: o.Sooner, bySession: map[*session.Session]*task{}}
+	ex.held = holding{settings: node.Settings, clock: clock, tasks: &ex.tasks}
 }
 
 // ResumeSource makes a single server resume following its source, see follow.Sources.Resume.

@@ -142,9 +142,8 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	sh.Lead(on, ex.nowMS)
 	if !on {
 		ex.sources.DropLink(sh)
-		ex.cutPieces(sh)
+		ex.cutTasks(sh)
 		ex.orphans[sh] = ex.age
-		ex.offerHeld()
 		return
 	}
 	ex.takePolicies(ex.node.Topology.Load(), sh)
@@ -206,7 +205,7 @@ func (ex *Executor) tickOrphans() {
 // orphan reports whether w waits for something that only a leader can serve, while this node does
 // not lead the shard of w.
 func orphan(w *waiter) bool {
-	if w.shard.Leads() || w.kind == waitAction || w.kind == waitPieces {
+	if w.shard.Leads() || w.kind == waitDelay {
 		return false
 	}
 	return w.kind != waitData || !w.s.ReadOnly && !w.s.SeeksMaster() || w.op.Kind != machine.XRead

@@ -65,17 +65,18 @@ func (ex *Executor) awaitsMaster(c *call) bool {
 	}
 	c.placed = true
 	named, leads := t.Master() == t.Self, c.shard.Leads()
-	if (t.Master() < 0 || named != leads) && ex.hold(c, resp.ErrClusterDown) {
+	if (t.Master() < 0 || named != leads) && ex.held.hold(c, false, resp.ErrClusterDown) {
 		c.s.Confirmation = 0
 		return true
 	}
-	return named && ex.awaitsConfirmation(c.s)
+	return named && ex.awaitsConfirmation(c)
 }
 
 // awaitsConfirmation holds a question until a majority was asked, after the question came, whether
 // this node still leads. A node that was stalled or cut off could name itself otherwise. All
-// questions that wait share one confirmation. It reports whether s is held.
-func (ex *Executor) awaitsConfirmation(s *session.Session) bool {
+// questions that wait share one confirmation. It reports whether the question is held.
+func (ex *Executor) awaitsConfirmation(c *call) bool {
+	s := c.s
 	p := &ex.sentinel
 	if s.Confirmation == 0 {
 		s.Confirmation = p.begun + 1
@@ -87,7 +88,7 @@ func (ex *Executor) awaitsConfirmation(s *session.Session) bool {
 		p.begun++
 		ex.workers.Go(ex.confirmMaster)
 	}
-	ex.holdUntilTick(s)
+	ex.tasks.waitForTick(c)
 	return true
 }
 
@@ -101,7 +102,7 @@ func (ex *Executor) confirmMaster() {
 	ex.sentinel.ended++
 	ex.node.Sentinel.Unconfirmed = err != nil
 	if !ex.stopping {
-		ex.offerHeld()
+		ex.tasks.resumeAll()
 	}
 }
 

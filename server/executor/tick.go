@@ -37,8 +37,8 @@ func (ex *Executor) NextTick() (now time.Time, wait time.Duration) {
 	if len(ex.parked.syncs) > 0 && !ex.replicated { // in a cluster, MoreSettled is called instead
 		wait = min(wait, time.Millisecond)
 	}
-	if len(ex.held.list) > 0 {
-		wait = min(wait, ex.held.until-ex.age)
+	if len(ex.tasks.waiting) > 0 {
+		wait = min(wait, ex.tasks.until-ex.age)
 	}
 	if until := ex.node.Pause.UntilMS; until > 0 {
 		wait = min(wait, time.UnixMilli(until).Sub(now))
@@ -60,7 +60,7 @@ func (ex *Executor) Tick() {
 	ex.serveReady()
 	ex.tickWaiters()
 	ex.tickOrphans()
-	ex.tickHeld()
+	ex.tasks.tick()
 	if len(ex.parked.syncs) > 0 {
 		ex.tickSyncs()
 	}

@@ -222,7 +222,7 @@ func (ex *Executor) feedMonitors(s *session.Session, spec *command.Spec, args []
 // threshold of the slow log is low.
 func (ex *Executor) examineLater(s *session.Session, spec *command.Spec, args [][]byte, took time.Duration) {
 	w, limit := ex.parked.bySession[s], ex.node.Settings.SlowlogMicros()
-	if w == nil || w.kind == waitAction || w.kind == waitPieces || limit < 0 || limit >= closeMicros || spec.Flags&command.SkipSlowlog != 0 {
+	if w == nil || w.kind == waitDelay || limit < 0 || limit >= closeMicros || spec.Flags&command.SkipSlowlog != 0 {
 		return
 	}
 	entry := session.NewSlowEntry(ex.node, s, spec.Redacted(args, nil))

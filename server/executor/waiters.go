@@ -2,7 +2,6 @@ package executor
 
 import (
 	"container/heap"
-	"context"
 	"math"
 	"slices"
 	"time"
@@ -22,9 +21,10 @@ const (
 	waitData     waitKind = iota // data in keys: XREAD, XREADGROUP, BLPOP …
 	waitReplicas                 // WAIT
 	waitSync                     // WAITAOF
+	waitDelay                    // the time at which a delayed reply is due
 )
 
-// waiter is one parked command.
+// waiter is a command that waits for an event or a deadline. Slow work has a task instead.
 type waiter struct {
 	s     *session.Session
 	spec  *command.Spec
@@ -45,18 +45,14 @@ type waiter struct {
 	local    int64
 	replicas int64
 
-	cancel context.CancelFunc // waitAction: ends the action
-	answer func(*resp.Writer) // waitAction of a delayed reply: writes the reply at the deadline
-	seen   uint64             // waitAction: bit of the shard that the reply waits for, or 0
+	answer func(*resp.Writer) // waitDelay: writes the reply at the deadline
 
-	slow *session.SlowEntry // entry for the slow log; nil: none. Not used for waitPieces
+	slow *session.SlowEntry // entry for the slow log; nil: none
 	took time.Duration      // time that the command took before the wait began
 
-	part    *partly // waitPieces: the state of the command
-	blockMS int64   // waitPieces: how long to wait if no data is found, see command.Spec.Parse
 }
 
-// parking holds all parked commands. None of this is in the log: when a command is woken, its op is
+// parking holds all waiters. None of this is in the log: when a command is woken, its op is
 // proposed anew.
 type parking struct {
 	byKey     map[session.WatchKey]*queue
@@ -74,8 +70,6 @@ type parking struct {
 	lines   spares[line]
 	waiters spares[waiter] // waiters of kind waitData
 
-	turns   []*waiter // commands in pieces, the next one first; some may have ended
-	stalled bool      // no command in turns could continue in the last tick
 }
 
 func (p *parking) init() {
@@ -140,6 +134,16 @@ func (ex *Executor) nextLook(w *waiter) time.Duration {
 	return w.end
 }
 
+// delay parks s until its reply is due. A transaction or a script cannot wait.
+func (ex *Executor) delay(s *session.Session, spec *command.Spec, c *command.Ctx) Outcome {
+	if s.Deny {
+		s.W.Error(errQueuedWait)
+		return Done
+	}
+	ex.parkWait(&waiter{s: s, spec: spec, kind: waitDelay, shard: ex.shards[0], answer: c.Delayed}, max(c.DelayMS, 1))
+	return Parked
+}
+
 // forget removes w from all lists.
 func (ex *Executor) forget(w *waiter) {
 	ex.leave(w)
@@ -147,9 +151,6 @@ func (ex *Executor) forget(w *waiter) {
 	delete(ex.parked.bySession, w.s)
 	delete(ex.parked.syncs, w)
 	w.s.Blocked, w.s.ParkedBytes = false, 0
-	if w.cancel != nil {
-		w.cancel()
-	}
 	if w.kind == waitData {
 		w.s = nil
 		ex.parked.waiters.give(w, max(cap(w.texts), cap(w.own.Args)))
@@ -180,14 +181,17 @@ func (ex *Executor) served(w *waiter, before, failed int) {
 // writer before the reply.
 func (ex *Executor) letGo(w *waiter, before int) {
 	s, seen := w.s, w.shard.Bit()
-	switch w.kind {
-	case waitAction:
-		seen = w.seen
-	case waitPieces:
-		seen = w.part.seen
+	if w.kind == waitDelay {
+		seen = 0
 	}
 	ex.forget(w)
-	ex.answered(s, before, seen, w.spec.Flags&command.Write != 0)
+	ex.goOn(s, w.spec, before, seen)
+}
+
+// goOn sends the reply of a command that was parked, and lets its connection take the next request.
+// before and seen are passed to answered.
+func (ex *Executor) goOn(s *session.Session, spec *command.Spec, before int, seen uint64) {
+	ex.answered(s, before, seen, spec.Flags&command.Write != 0)
 	ex.node.Tracking.AfterCommand(s)
 	s.LastMS = ex.nowMS
 	s.Conn.Flush()
@@ -392,7 +396,7 @@ func (ex *Executor) timeout(w *waiter) {
 // unblock carries out CLIENT UNBLOCK. If err is nil the client gets the reply of a timeout.
 func (ex *Executor) unblock(s *session.Session, err error) bool {
 	w := ex.parked.bySession[s]
-	if w == nil || w.kind == waitAction || w.kind == waitPieces {
+	if w == nil || w.kind == waitDelay {
 		return false
 	}
 	if err == nil {
@@ -416,9 +420,6 @@ func (ex *Executor) unblockForRole(affected func(*waiter) bool) {
 // tracking. The caller holds the lock.
 func (ex *Executor) Drop(s *session.Session) {
 	ex.endWait(s)
-	if s.Staging {
-		ex.endStaging(s)
-	}
 	ex.handback.End(s)
 	ex.node.Drop(s)
 }
@@ -431,13 +432,13 @@ func (ex *Executor) EndWait(s *session.Session) { ex.endWait(s) }
 func (ex *Executor) endWait(s *session.Session) (undone bool) {
 	if w := ex.parked.bySession[s]; w != nil {
 		ex.forget(w)
-		undone = w.kind != waitAction && w.kind != waitPieces
+		undone = w.kind != waitDelay
 	}
 	if s.Paused {
 		s.Paused = false
 		ex.paused = slices.DeleteFunc(ex.paused, func(other *session.Session) bool { return other == s })
 	}
-	ex.dropHeld(s)
+	ex.tasks.end(s)
 	return undone
 }
 

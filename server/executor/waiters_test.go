@@ -136,7 +136,7 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 		asked := map[string]string{}
 		for step := range 1000 {
 			name := fmt.Sprint("c", random.IntN(clients))
-			for r.client(name).s.Blocked {
+			for r.client(name).s.Blocks() {
 				name = fmt.Sprint("c", random.IntN(2*clients))
 			}
 			var say string
@@ -165,7 +165,7 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 				f.heard()
 			}
 			for name, f := range r.clients {
-				if f.s.Blocked && r.servable(asked[name]) {
+				if f.s.Blocks() && r.servable(asked[name]) {
 					t.Fatalf("seed %d, step %d: after %q %s still waits in %q", seed, step, say, name, asked[name])
 				}
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/server/shard"
 )
 
@@ -17,8 +18,9 @@ import (
 // Holding begins with the first command that finds no leader, and ends at a deadline. Later
 // commands are refused at once, because nodes without a majority must report an error and not hang.
 type holding struct {
-	list  []*session.Session // in the order in which they came
-	until time.Duration      // age of the Executor at which the first command in list is refused
+	settings *settings.Settings
+	clock    *batchClock
+	tasks    *tasks
 	// outages has the shards without a leader for which commands were held. The value is the age of
 	// the Executor after which such commands are refused at once. The key nil stands for commands
 	// without keys, which need all shards.
@@ -26,44 +28,30 @@ type holding struct {
 }
 
 // hold keeps a command that would be refused with err, to offer it again later. It reports whether
-// the command is held.
-func (ex *Executor) hold(c *call, err error) bool {
-	limit := ex.node.Settings.HoldTimeout()
+// the command is held. across means that the command covers several shards.
+func (h *holding) hold(c *call, across bool, err error) bool {
+	limit := h.settings.HoldTimeout()
 	if limit == 0 || !passes(err) {
 		return false
 	}
-	h, about := &ex.held, c.shard
-	if ex.several() && !c.placed {
+	about := c.shard
+	if across {
 		about = nil
 	}
 	until, known := h.outages[about]
 	if !known {
-		if until = ex.age + limit; h.outages == nil {
+		if until = h.clock.age + limit; h.outages == nil {
 			h.outages = map[*shard.Shard]time.Duration{}
 		}
 		h.outages[about] = until
 	}
-	if ex.age >= until {
+	if h.clock.age >= until {
 		return false
 	}
-	if len(h.list) == 0 || until < h.until {
-		h.until = until
-		ex.options.Sooner()
+	if h.tasks.waitUntil(c, until) {
+		h.tasks.sooner()
 	}
-	c.s.Held = true
-	h.list = append(h.list, c.s)
 	return true
-}
-
-// holdUntilTick keeps a command until the next tick.
-func (ex *Executor) holdUntilTick(s *session.Session) {
-	h, until := &ex.held, ex.age+tickEvery
-	if len(h.list) == 0 || until < h.until {
-		h.until = until
-	}
-	s.Held = true
-	h.list = append(h.list, s)
-	ex.options.Sooner()
 }
 
 // passes reports whether an error is temporary and will end when the next leader is found.
@@ -74,16 +62,6 @@ func passes(err error) bool {
 		return true
 	}
 	return false
-}
-
-// offerHeld offers the held commands to the gate again.
-func (ex *Executor) offerHeld() {
-	list := ex.held.list
-	ex.held.list = nil
-	for _, s := range list {
-		s.Held = false
-		s.Conn.Resume()
-	}
 }
 
 // leaderFound ends the outages of shards that have a leader, as far as this node knows. It offers
@@ -97,7 +75,7 @@ func (ex *Executor) leaderFound(t *session.Topology) {
 			}
 		}
 	}
-	ex.offerHeld()
+	ex.tasks.resumeAll()
 }
 
 // hasLeader reports whether a shard has a leader, as far as this node knows: either this node
@@ -107,25 +85,4 @@ func (ex *Executor) hasLeader(t *session.Topology, sh *shard.Shard) bool {
 		return false
 	}
 	return ex.replicated && sh.Leads() || !ex.shouldLead(t, sh) && sh.Clean()
-}
-
-// tickHeld offers the held commands again once the earliest deadline has passed.
-func (ex *Executor) tickHeld() {
-	if len(ex.held.list) > 0 && ex.age >= ex.held.until {
-		ex.offerHeld()
-	}
-}
-
-// dropHeld removes a connection that has ended.
-func (ex *Executor) dropHeld(s *session.Session) {
-	if !s.Held {
-		return
-	}
-	s.Held = false
-	for i, other := range ex.held.list {
-		if other == s {
-			ex.held.list = append(ex.held.list[:i], ex.held.list[i+1:]...)
-			return
-		}
-	}
 }

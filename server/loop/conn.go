@@ -232,7 +232,7 @@ func (c *conn) execute() {
 	if c.closed {
 		return
 	}
-	if c.eof && !c.s.CloseAfter && !c.s.Staging && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
+	if c.eof && !c.s.CloseAfter && !c.s.Task.Prepares() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
 		c.abandon()
 		return
 	}
@@ -310,7 +310,7 @@ func (c *conn) one() (cost int, more bool) {
 		c.s.Input = cap(c.in)
 	}
 	out := c.l.executor.Execute(c.s, args)
-	c.s.Input, c.staging = 0, c.s.Staging
+	c.s.Input, c.staging = 0, c.s.Task.Prepares()
 	c.noteRefused()
 	grown := c.s.W.Len() - before
 	cost = n + grown
@@ -398,7 +398,7 @@ func (c *conn) afterExecute() {
 	c.queryLen, c.queryFree = len(c.in)-c.start, cap(c.in)-len(c.in)
 	c.forwarder.hear() // it may have sent so much meanwhile that its replies are read on
 	// A client that waits for data is read on: behind what it sent may be its end, and then it is to get none.
-	blocked := c.s.Blocked || c.s.Upstream.Blocked
+	blocked := c.s.Blocks()
 	if deaf := c.parked && !blocked && (c.staging || !c.mustRead()); deaf != c.deaf && !c.closed {
 		c.deaf = deaf
 		c.rearm()

@@ -90,13 +90,12 @@ type Session struct {
 	Blocked     bool // parked in a blocking command,
 	ParkedBytes int  // which takes so much, with what finds it when it can go on
 	Paused      bool // parked by CLIENT PAUSE
-	Held        bool // parked until its shard has a leader
 	CloseAfter  bool // close once the output is sent
 	Deny        bool // inside EXEC or a script: blocking commands answer at once
 	Scripted    bool // a script carries out commands in its name
 
-	// Staging tells that the arguments of the command under way are written to the log ahead of it.
-	Staging bool
+	// Task says how the command under way depends on slow work; 0: it does not.
+	Task TaskState
 	// Input is the size of the buffer that the arguments of the command under way are in, if it may
 	// be given away; 0: it may not. InputKept tells that a value was kept in it: nobody may write
 	// to it any more.
@@ -138,7 +137,10 @@ func (s *Session) Type() string {
 }
 
 // Waits tells whether the command under way is parked, here or at another node.
-func (s *Session) Waits() bool { return s.Blocked || s.Paused || s.Held || s.Upstream.Blocked }
+func (s *Session) Waits() bool { return s.Blocks() || s.Paused || s.Task&TaskWaits != 0 }
+
+// Blocks reports whether the command under way has begun and is parked, here or at another node.
+func (s *Session) Blocks() bool { return s.Blocked || s.Task&TaskRuns != 0 || s.Upstream.Blocked }
 
 // WatchKey is a key in a database.
 type WatchKey struct {
