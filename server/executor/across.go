@@ -77,7 +77,7 @@ func (ex *Executor) runAcross(c *call) Outcome {
 		err = ex.presentableAcross(s, c.spec.Flags) // again, in case EXEC runs the command later
 	}
 	if err == nil && op.Minutes != nil {
-		err = ex.checkMinutes(op, ex.shards...)
+		err = ex.warnings.checkMinutes(op, ex.shards...)
 	}
 	if err != nil {
 		s.W.Error(err)

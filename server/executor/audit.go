@@ -1,12 +1,14 @@
 package executor
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"time"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/session"
 )
 
 const (
@@ -21,9 +23,15 @@ const (
 	auditText = 512
 )
 
-// audit rate-limits the log lines about security. These lines report changes of settings that
+// audit writes log lines about security, at a limited rate. They report changes of settings that
 // protect the server, and refused attempts.
-type audit struct{ changes, refusals auditBudget }
+type audit struct {
+	node  *session.Node
+	table *command.Table
+	clock *batchClock
+
+	changes, refusals auditBudget
+}
 
 // auditBudget counts the lines of one kind that may still be logged.
 type auditBudget struct {
@@ -47,22 +55,22 @@ func (b *auditBudget) take(age time.Duration) (ok, last bool, omitted int) {
 	return true, b.lines == auditMost, omitted
 }
 
-// audit logs the current command if it concerns security and has either made a change or been
+// record logs the current command if it concerns security and has either made a change or been
 // refused. A change that the cluster has to make is logged when it begins.
-func (ex *Executor) audit(c *call, refused bool) {
-	told := ex.auditOf(c.spec, c.args)
+func (a *audit) record(c *call, refused bool) {
+	told := a.auditOf(c.spec, c.args)
 	if told == nil || !refused && (told.Changes == nil || !told.Changes(c.args)) {
 		return
 	}
-	budget, level, message := &ex.audited.changes, slog.LevelInfo, "security: changed"
+	budget, level, message := &a.changes, slog.LevelInfo, "security: changed"
 	if refused {
-		budget, level, message = &ex.audited.refusals, slog.LevelWarn, "security: refused"
+		budget, level, message = &a.refusals, slog.LevelWarn, "security: refused"
 	}
-	ok, last, omitted := budget.take(ex.age)
+	ok, last, omitted := budget.take(a.clock.age)
 	if !ok {
 		return
 	}
-	s, st := c.s, ex.node.Settings
+	s, st := c.s, a.node.Settings
 	fields := []any{"command", auditLine(told, c.args, st.HidesUserData()), "user", st.ForLog(s.User), "addr", s.Conn.RemoteAddr(), "client", s.ID}
 	if s.Name != "" {
 		fields = append(fields, "name", st.ForLog(s.Name))
@@ -80,15 +88,15 @@ func (ex *Executor) audit(c *call, refused bool) {
 	if last {
 		fields = append(fields, "then", "further ones are left out for up to a minute")
 	}
-	ex.logger.Log(ex.workers.Context(), level, message, fields...)
+	a.node.Logger.Log(context.Background(), level, message, fields...)
 }
 
 // auditOf returns the rules for showing a command in the log, or nil if the command is not logged.
 // spec is nil for a command that does not exist.
-func (ex *Executor) auditOf(spec *command.Spec, args [][]byte) *command.Audit {
+func (a *audit) auditOf(spec *command.Spec, args [][]byte) *command.Audit {
 	switch {
 	case spec == nil:
-		if spec = ex.table.Lookup(args[0]); spec == nil {
+		if spec = a.table.Lookup(args[0]); spec == nil {
 			if resp.Is(args[0], "SYNC") || resp.Is(args[0], "PSYNC") { // Redis would send all its data
 				return &command.Audit{}
 			}

@@ -24,17 +24,17 @@ type cpuClock struct {
 
 // readCPU keeps the last reading fresh. It is called before commands that may take long, so quick
 // ones pay nothing.
-func (ex *Executor) readCPU() {
-	if c := &ex.timing.cpu; ex.age >= c.next && ex.node.Settings.OffCPUTracking() {
-		c.used, c.next = processTime(), ex.age+cpuReadEvery
+func (t *timing) readCPU() {
+	if c := &t.cpu; t.clock.age >= c.next && t.node.Settings.OffCPUTracking() {
+		c.used, c.next = processTime(), t.clock.age+cpuReadEvery
 	}
 }
 
 // cpuSince returns an upper bound for the processor time of a command that has just ended, 0 if it
 // is not measured. The argument before is a reading from before the command; took is the duration
 // of the command.
-func (ex *Executor) cpuSince(before, took time.Duration) time.Duration {
-	if took < leastCPUMeasured || !ex.node.Settings.OffCPUTracking() {
+func (t *timing) cpuSince(before, took time.Duration) time.Duration {
+	if took < leastCPUMeasured || !t.node.Settings.OffCPUTracking() {
 		return 0
 	}
 	now := processTime()

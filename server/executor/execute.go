@@ -97,7 +97,7 @@ func (ex *Executor) run(c *call) Outcome {
 		failures := c.s.W.Failed
 		spec.Local(&c.ctx)
 		if spec.Flags&command.Admin != 0 {
-			ex.audit(c, c.s.W.Failed != failures)
+			ex.audit.record(c, c.s.W.Failed != failures)
 		}
 		if c.ctx.Later != nil {
 			return ex.await(c.s, spec, c.ctx.Later)
@@ -145,7 +145,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 	ex.expireBefore(c)
 	ex.expireTarget(sh, op)
 	if op.Minutes != nil {
-		if err := ex.checkMinutes(op, sh); err != nil {
+		if err := ex.warnings.checkMinutes(op, sh); err != nil {
 			s.W.Error(err)
 			return Done
 		}
@@ -178,7 +178,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 		if res&machine.Changed != 0 {
 			s.LastWrite, s.LastShard = sh.Index(), sh.At
 			if streams.SetsOptions(op.Kind) {
-				ex.logLacking(sh, op)
+				ex.warnings.logLacking(sh, op)
 			}
 		}
 		if res&machine.Lapsed != 0 {
@@ -201,21 +201,21 @@ func (ex *Executor) orWait(c *call, res machine.Result, op *machine.Op, blockMS 
 		op.Nothing(&c.s.W)
 		return Done
 	}
-	ex.park(c.s, c.spec, c.shard, op, blockMS)
+	ex.parked.park(c.s, c.spec, c.shard, op, blockMS)
 	return Parked
 }
 
 // query answers a read of s, and counts the keys that it found and missed.
 func (ex *Executor) query(sh *shard.Shard, op *machine.Op, s *session.Session, w *resp.Writer) machine.Result {
 	if s.Rights != nil && op.Kind == machine.XPolicyList {
-		ex.listPolicies(sh, s, w)
+		ex.rights.listPolicies(sh, s, w)
 		return 0
 	}
 	misses := ex.misses
 	sh.Machine.NoTouch = s.NoTouch && op.Kind != machine.Touch
 	step := &opSteps[op.Kind]
 	if s.Rights != nil && step.tells != "" {
-		sh.Machine.MayRead = ex.readable(s, step.tells)
+		sh.Machine.MayRead = ex.rights.readable(s, step.tells)
 	}
 	res := sh.Query(op, w, ex.nowMS)
 	sh.Machine.NoTouch, sh.Machine.MayRead = false, nil

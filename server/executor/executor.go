@@ -15,7 +15,6 @@ import (
 	"github.com/streamd/streamd/internal/memwatch"
 	"github.com/streamd/streamd/internal/saving"
 	"github.com/streamd/streamd/internal/workers"
-	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"
@@ -80,40 +79,30 @@ type Executor struct {
 	options Options
 
 	batchClock
-	timing timing
 
 	call   call             // the command under way, or the last one
-	need   acl.Need         // scratch memory for checks of users with limits
 	author *session.Session // client that makes the changes; nil: none, as when a key expires
 	tx     transaction
 	script *scripted // the script under way, or the last one; nil before the first
 
 	queueRooms spares[session.QueueRoom] // of transactions that are over
 
-	parked      parking
 	turns       turns
 	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
 	level       levelWait
 	behind      bool                           // some tasks wait for changes that are due in their streams
 	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned
-	nextTrouble time.Duration                  // age at which Trouble writes to the log again
 	nextRollOut time.Duration                  // age at which the next idle streams catch up
 	noExpire    bool                           // set by DEBUG SET-ACTIVE-EXPIRE 0
 
-	movedTo int // place in the Topology of the node that the last MOVED named
-	hop     Hop // destination of the command under way, if it is forwarded
-	ticks   ticks
 	outbox  outbox
 	settled bell // rung by MoreSettled
 
-	audited  audit
-	lacking  auditBudget // limits log lines about options that lack a companion option
-	misses   int64       // keys that reads did not find
-	sentinel sentinelPort
-	loading  bool // this executor serves while another one reads the state, see NewLoading
-	stopping bool // no command runs any more; in a cluster set after the loops have stopped
+	misses   int64 // keys that reads did not find
+	loading  bool  // this executor serves while another one reads the state, see NewLoading
+	stopping bool  // no command runs any more; in a cluster set after the loops have stopped
 
-	// The parts have their own state, and no pointer to the Executor: see makeParts.
+	// The parts have their own state, and see the Executor through interfaces at most (parts.go).
 	workers    *workers.Pool
 	memory     *memwatch.Watch
 	saver      *saving.Saver
@@ -122,6 +111,15 @@ type Executor struct {
 	departures migrate.Departures
 	tasks      tasks
 	held       holding
+	parked     parking
+	ticks      ticks
+	timing     timing
+	rights     rights
+	audit      audit
+	warnings   warnings
+	holds      keyHolds
+	forward    forwarding
+	sentinel   sentinelPort
 }
 
 // call is a command that is being carried out. The next command reuses its memory.
@@ -172,7 +170,6 @@ func New(o Options) *Executor {
 	first := ex.newShard(0, o.Node.Machines[0])
 	ex.setShards([]*shard.Shard{first})
 	ex.call.shard = first
-	ex.parked.init()
 	ex.makeParts()
 	first.Machine.Observer = &observer{ex, first}
 	ex.node.Host = host{ex}
@@ -183,7 +180,7 @@ func New(o Options) *Executor {
 		first.Machine.Trace()
 	} else {
 		first.BeginServing(ex.nowMS)
-		ex.logStoredWarnings(first.Machine)
+		ex.warnings.logStoredWarnings(first.Machine)
 	}
 	return ex
 }
@@ -240,7 +237,9 @@ func (ex *Executor) Close() {
 	ex.workers.Stop()
 	ex.Lock()
 	ex.stopping = true
-	ex.reviewHolds()
+	if !ex.loading {
+		ex.holds.review(ex.shards)
+	}
 	saved := ex.saver.Running()
 	var err error
 	for _, sh := range ex.shards {

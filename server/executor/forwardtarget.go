@@ -43,11 +43,18 @@ type Hop struct {
 	DB      int        // the session's database after EXEC, if it is carried out; -1: no SELECT is in it
 }
 
+// forwarding decides whether and where a command is forwarded.
+type forwarding struct {
+	node    *session.Node
+	movedTo int // place in the Topology of the node that the last MOVED named
+	hop     Hop // destination of the command under way, if it is forwarded
+}
+
 // Hop returns where the request under way goes.
-func (ex *Executor) Hop() *Hop { return &ex.hop }
+func (ex *Executor) Hop() *Hop { return &ex.forward.hop }
 
 // elsewhere tells what becomes of a command for which route said err, where commands are forwarded: errElsewhere, errSettled, or err.
-func (ex *Executor) elsewhere(t *session.Topology, c *call, err error) error {
+func (f *forwarding) elsewhere(t *session.Topology, c *call, err error) error {
 	s, spec := c.s, c.spec
 	if seesNodes(s) && (err != nil || !flushesElsewhere(t, s, spec)) {
 		return err
@@ -56,13 +63,13 @@ func (ex *Executor) elsewhere(t *session.Topology, c *call, err error) error {
 	node := -1
 	switch {
 	case spec.Step == command.StepExec:
-		return ex.execElsewhere(t, s, err)
+		return f.execElsewhere(t, s, err)
 	case s.Multi && spec.Step == command.StepWatch:
 		return nil // which is not allowed, wherever the keys are
 	case spec.Traits.Has(command.Pushes):
 		return err // messages would come from there for ever
 	case isMoved(err):
-		node = ex.movedTo
+		node = f.movedTo
 	case err != nil:
 		return err
 	case everywhere(t, s, spec):
@@ -70,7 +77,7 @@ func (ex *Executor) elsewhere(t *session.Topology, c *call, err error) error {
 			return resp.ErrClusterDown
 		}
 	case spec.Traits.Has(command.NamesClient):
-		return ex.unblockElsewhere(t, c.args)
+		return f.unblockElsewhere(t, c.args)
 	}
 	if node < 0 || node == t.Self {
 		return err
@@ -81,7 +88,7 @@ func (ex *Executor) elsewhere(t *session.Topology, c *call, err error) error {
 		}
 		s.WatchDirty, u.Watches = true, false // that node leads no more, and what it watches is of no use
 	}
-	return ex.toward(t, s, node, err)
+	return f.toward(t, s, node, err)
 }
 
 // seesNodes tells whether s hears of other nodes though this one forwards: invalidations come from here, not from where the keys would be
@@ -111,12 +118,12 @@ func everywhere(t *session.Topology, s *session.Session, spec *command.Spec) boo
 }
 
 // toward sets the hop to a node; err is the answer if it cannot be reached.
-func (ex *Executor) toward(t *session.Topology, s *session.Session, node int, err error) error {
+func (f *forwarding) toward(t *session.Topology, s *session.Session, node int, err error) error {
 	if hint := t.Find(s.Upstream.Hint); hint >= 0 && hint != t.Self {
 		node = hint
 	}
 	n := &t.Nodes[node]
-	st, port := ex.node.Settings, n.Port
+	st, port := f.node.Settings, n.Port
 	secure := n.TLSPort != 0 && st.TLSPort() != 0 && (port == 0 || st.TLSCluster())
 	if secure {
 		port = n.TLSPort
@@ -125,7 +132,7 @@ func (ex *Executor) toward(t *session.Topology, s *session.Session, node int, er
 	if bad != nil || port < 1 || port > 65535 {
 		return err
 	}
-	ex.hop = Hop{Node: n.ID, Addr: netip.AddrPortFrom(ip, uint16(port)), TLS: secure, DB: -1}
+	f.hop = Hop{Node: n.ID, Addr: netip.AddrPortFrom(ip, uint16(port)), TLS: secure, DB: -1}
 	return errElsewhere
 }
 
@@ -135,7 +142,7 @@ func isMoved(err error) bool {
 }
 
 // execElsewhere is elsewhere for EXEC. A transaction whose watches are not where its keys are finds them changed: nobody could tell.
-func (ex *Executor) execElsewhere(t *session.Topology, s *session.Session, err error) error {
+func (f *forwarding) execElsewhere(t *session.Topology, s *session.Session, err error) error {
 	if !s.Multi {
 		return err
 	}
@@ -146,7 +153,7 @@ func (ex *Executor) execElsewhere(t *session.Topology, s *session.Session, err e
 	}
 	switch {
 	case isMoved(err):
-		node = ex.movedTo
+		node = f.movedTo
 	case err != nil:
 		return err
 	case all:
@@ -174,13 +181,13 @@ func (ex *Executor) execElsewhere(t *session.Topology, s *session.Session, err e
 			return resp.Error("ERR '" + spec.Name + "' is about the connection and cannot be in a transaction that is forwarded (cluster-forward)")
 		}
 	}
-	return ex.toward(t, s, node, err)
+	return f.toward(t, s, node, err)
 }
 
 // unblockElsewhere has the node where the named client waits end the wait.
-func (ex *Executor) unblockElsewhere(t *session.Topology, args [][]byte) error {
+func (f *forwarding) unblockElsewhere(t *session.Topology, args [][]byte) error {
 	id, ok := resp.ParseInt(args[2])
-	other := ex.node.Clients.Get(id)
+	other := f.node.Clients.Get(id)
 	if !ok || other == nil || !other.Upstream.Blocked || other.Upstream.ID == 0 {
 		return nil
 	}
@@ -188,22 +195,22 @@ func (ex *Executor) unblockElsewhere(t *session.Topology, args [][]byte) error {
 	if node < 0 || node == t.Self {
 		return nil
 	}
-	err := ex.toward(t, &session.Session{}, node, nil)
-	ex.hop.Names = true
-	ex.hop.Batch = [][][]byte{append([][]byte{args[0], args[1], strconv.AppendInt(nil, other.Upstream.ID, 10)}, args[3:]...)}
+	err := f.toward(t, &session.Session{}, node, nil)
+	f.hop.Names = true
+	f.hop.Batch = [][][]byte{append([][]byte{args[0], args[1], strconv.AppendInt(nil, other.Upstream.ID, 10)}, args[3:]...)}
 	return err
 }
 
 // mustWait tells whether a command of s has to wait for replies that are under way: what is carried out here, or at a third node, must
 // not overtake what was sent before it. Only what touches nothing but its own reply may.
-func (ex *Executor) mustWait(s *session.Session, spec *command.Spec, away bool) bool {
+func (f *forwarding) mustWait(s *session.Session, spec *command.Spec, away bool) bool {
 	switch u := &s.Upstream; {
 	case u.Pending == 0:
 		return false
 	case u.Fence:
 		return true
 	case away:
-		return ex.hop.Node != u.Node
+		return f.hop.Node != u.Node
 	}
 	return !spec.Traits.Has(command.Independent)
 }
@@ -212,12 +219,12 @@ func (ex *Executor) mustWait(s *session.Session, spec *command.Spec, away bool) 
 const errForwardFull resp.Error = "TRYAGAIN too many commands are under way to other nodes (cluster-forward-buffer)"
 
 // roomToForward tells whether what is under way to other nodes leaves room for a command.
-func (ex *Executor) roomToForward(c *call) error {
+func (f *forwarding) roomToForward(c *call) error {
 	size := shard.CostBytes(c.args)
 	if c.spec.Step == command.StepExec {
 		size += c.s.QueueBytes
 	}
-	if under := ex.node.Forwarding.Bytes.Load(); under > 0 && under+int64(size) > ex.node.Settings.ForwardBuffer() {
+	if under := f.node.Forwarding.Bytes.Load(); under > 0 && under+int64(size) > f.node.Settings.ForwardBuffer() {
 		return errForwardFull
 	}
 	return nil
@@ -226,7 +233,7 @@ func (ex *Executor) roomToForward(c *call) error {
 // send completes the hop of a command that passed the gate.
 func (ex *Executor) send(c *call) Outcome {
 	s, spec, args := c.s, c.spec, c.args
-	h, u := &ex.hop, &s.Upstream
+	h, u := &ex.forward.hop, &s.Upstream
 	h.Silent = s.Skipping || s.ReplyOff
 	h.Writes = spec.Flags&command.Write != 0
 	switch {
@@ -235,16 +242,16 @@ func (ex *Executor) send(c *call) Outcome {
 		h.Batch = append(h.Batch, [][]byte{[]byte("MULTI")})
 		for i := range s.Queue {
 			q := s.Queue[i].Spec.(*command.Spec)
-			h.Batch = append(h.Batch, ex.withScript(q, s.Queue[i].Args))
+			h.Batch = append(h.Batch, ex.forward.withScript(q, s.Queue[i].Args))
 			if q.Traits.Has(command.Selects) {
-				h.DB = ex.selected(s, h.DB, s.Queue[i].Args)
+				h.DB = ex.forward.selected(s, h.DB, s.Queue[i].Args)
 			}
 		}
 		h.Batch = append(h.Batch, [][]byte{[]byte("EXEC")})
 		ex.discard(s)
 		u.Fence = u.Fence || h.DB >= 0
 	case spec.Step == command.StepEval:
-		h.Batch = [][][]byte{ex.withScript(spec, args)}
+		h.Batch = [][][]byte{ex.forward.withScript(spec, args)}
 	case spec.Session != nil:
 		prepare := command.PrepareAgain(s, args)
 		if prepare == nil {
@@ -273,11 +280,11 @@ func (ex *Executor) send(c *call) Outcome {
 
 // withScript returns a command with the text of the script that it names: SCRIPT LOAD was carried out here, and the other node may not
 // know it.
-func (ex *Executor) withScript(spec *command.Spec, args [][]byte) [][]byte {
+func (f *forwarding) withScript(spec *command.Spec, args [][]byte) [][]byte {
 	if spec.WithText == "" {
 		return args
 	}
-	sc := ex.node.Scripts.Find(args[1])
+	sc := f.node.Scripts.Find(args[1])
 	if sc == nil {
 		return args
 	}
@@ -285,8 +292,8 @@ func (ex *Executor) withScript(spec *command.Spec, args [][]byte) [][]byte {
 }
 
 // selected returns the database after a SELECT within a transaction, before which it was db, or -1.
-func (ex *Executor) selected(s *session.Session, db int, args [][]byte) int {
-	if n, ok := resp.ParseInt(args[1]); ok && n >= 0 && n < int64(ex.node.Machine.Databases()) && (n == 0 || !ex.node.OneDatabase()) {
+func (f *forwarding) selected(s *session.Session, db int, args [][]byte) int {
+	if n, ok := resp.ParseInt(args[1]); ok && n >= 0 && n < int64(f.node.Machine.Databases()) && (n == 0 || !f.node.OneDatabase()) {
 		return int(n)
 	}
 	if db < 0 {

@@ -19,7 +19,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	c.spec = spec
 	if err != nil {
 		ex.reject(s, spec, err)
-		ex.audit(c, true)
+		ex.audit.record(c, true)
 		return Done
 	}
 	if spec.Reads != nil && ex.writesNothing(spec, c.args[1]) {
@@ -32,7 +32,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 			return ex.turnAway(c, err)
 		}
 	}
-	if s.RefuseWrites && (!s.Multi || spec.Traits.Has(command.NeverQueued)) && ex.alters(s, spec) {
+	if s.RefuseWrites && (!s.Multi || spec.Traits.Has(command.NeverQueued)) && alters(s, spec) {
 		ex.reject(s, spec, s.Refused)
 		return Done
 	}
@@ -54,7 +54,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		ex.pause(s)
 		return Again
 	}
-	if ex.mustWait(s, spec, away) {
+	if ex.forward.mustWait(s, spec, away) {
 		return Again // the loop offers it again
 	}
 	if m := c.shard.Machine; (m.AnyStreamDue(ex.nowMS) || m.RollingOut() || m.AnyFieldExpired(s.DB, ex.nowMS)) && !away && ex.mustCatchUp(c) {
@@ -70,7 +70,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		return Done
 	}
 	if away {
-		if err := ex.roomToForward(c); err != nil {
+		if err := ex.forward.roomToForward(c); err != nil {
 			ex.reject(s, spec, err)
 			return Done
 		}
@@ -94,8 +94,8 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case ex.held.hold(c, ex.several() && !c.placed, err):
 		return Again
 	default:
-		ex.reject(c.s, c.spec, ex.withoutMoved(c.s, c.spec, err))
-		ex.audit(c, true)
+		ex.reject(c.s, c.spec, ex.sentinel.withoutMoved(c.s, c.spec, err))
+		ex.audit.record(c, true)
 	}
 	return Done
 }
@@ -121,7 +121,7 @@ func (ex *Executor) admit(c *call) error {
 		return resp.Error("ERR Command not allowed inside a transaction")
 	}
 	if s.Rights != nil {
-		if err := ex.permit(c); err != nil {
+		if err := ex.rights.permit(c); err != nil {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func (ex *Executor) admit(c *call) error {
 func (ex *Executor) admitInCluster(cluster *session.Topology, c *call, flags command.Flags) error {
 	err := ex.route(cluster, c)
 	if c.s.Upstream.Watches || ex.node.Settings.Forward() && !cluster.Sole() {
-		err = ex.elsewhere(cluster, c, err)
+		err = ex.forward.elsewhere(cluster, c, err)
 	}
 	if err == errElsewhere {
 		if err := ex.fits(c.s, c.spec, flags); err != nil {
@@ -281,11 +281,11 @@ func (ex *Executor) mustPause(s *session.Session, spec *command.Spec) bool {
 	if p.All {
 		return true
 	}
-	return ex.alters(s, spec)
+	return alters(s, spec)
 }
 
 // alters reports whether a command may change something or send messages.
-func (ex *Executor) alters(s *session.Session, spec *command.Spec) bool {
+func alters(s *session.Session, spec *command.Spec) bool {
 	flags := spec.Flags
 	if spec.Step == command.StepExec {
 		flags |= command.Flags(s.QueueFlags)

@@ -3,48 +3,53 @@ package executor
 import (
 	"slices"
 
+	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
 
-// reviewHolds brings the keys on hold up to date with the state, and stores them if they changed.
-func (ex *Executor) reviewHolds() {
-	if ex.loading {
-		return
-	}
-	for _, sh := range ex.shards {
+// keyHolds keeps the keys on hold of the machines and of the file in step.
+type keyHolds struct {
+	file     *holdfile.File // nil: holds are not stored
+	node     *session.Node
+	warnings *warnings
+	sooner   func() // see Options.Sooner
+}
+
+// review brings the keys on hold up to date with the state, and stores them if they changed.
+func (k *keyHolds) review(shards []*shard.Shard) {
+	for _, sh := range shards {
 		sh.Machine.ReviewHolds(sh.Leads())
-		if err := ex.storeHolds(sh, sh.Machine.Holds()); err != nil && ex.age >= ex.nextTrouble {
-			ex.nextTrouble = ex.age + troubleEvery
-			ex.logger.Error("a change of the keys on hold is not stored yet", "err", err)
+		if err := k.store(sh, sh.Machine.Holds()); err != nil && k.warnings.mayLogTrouble() {
+			k.node.Logger.Error("a change of the keys on hold is not stored yet", "err", err)
 		}
 	}
 }
 
-func (ex *Executor) storeHolds(sh *shard.Shard, list []machine.Hold) error {
-	if ex.options.Holds == nil {
+func (k *keyHolds) store(sh *shard.Shard, list []machine.Hold) error {
+	if k.file == nil {
 		return nil
 	}
-	return ex.options.Holds.Set(sh.At, list)
+	return k.file.Set(sh.At, list)
 }
 
-// LiftHold ends the hold of a key, and reports whether it had one. The next tick does the work.
-func (h host) LiftHold(db int, key []byte) (lifted bool, err error) {
-	ex := h.ex
-	for _, sh := range ex.shards {
+// lift ends the hold of a key, and reports whether it had one. The next tick does the work.
+func (k *keyHolds) lift(shards []*shard.Shard, db int, key []byte) (lifted bool, err error) {
+	for _, sh := range shards {
 		if sh.Machine.HoldOf(db, key) == nil {
 			continue
 		}
 		left := slices.DeleteFunc(slices.Clone(sh.Machine.Holds()), func(x machine.Hold) bool {
 			return x.Is(db, string(key))
 		})
-		if err := ex.storeHolds(sh, left); err != nil {
+		if err := k.store(sh, left); err != nil {
 			return lifted, err
 		}
 		sh.Machine.SetHolds(left)
-		ex.logger.Warn("the hold of a key was lifted", "db", db, "key", ex.node.Settings.ForLog(string(key)))
-		ex.options.Sooner()
+		k.node.Logger.Warn("the hold of a key was lifted", "db", db, "key", k.node.Settings.ForLog(string(key)))
+		k.sooner()
 		lifted = true
 	}
 	return lifted, nil

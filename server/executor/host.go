@@ -150,6 +150,11 @@ func (h host) Following() *session.Following { return h.ex.sources.Status() }
 // Handback returns the part that carries out HANDBACK.
 func (h host) Handback() session.Handback { return h.ex.handback }
 
+// LiftHold ends the hold of a key, and reports whether it had one.
+func (h host) LiftHold(db int, key []byte) (bool, error) {
+	return h.ex.holds.lift(h.ex.shards, db, key)
+}
+
 // Shutdown begins a clean stop.
 func (h host) Shutdown(save bool) error {
 	if h.ex.stopping {

@@ -48,7 +48,7 @@ func (c *Client) check(args []string, record bool) error {
 	case s.Rights == nil:
 		return nil
 	}
-	if d := spec.DeniedTo(s.Rights, words, &ex.need); d != nil {
+	if d := spec.DeniedTo(s.Rights, words, &ex.rights.need); d != nil {
 		if record {
 			s.LastCommand = spec.Name
 			ex.node.Denied(s, d, session.TopLevel)
@@ -114,7 +114,7 @@ func (ex *Executor) lookStep(at *streamWalk, s *session.Session, visit func(db i
 		}
 		if sh.Machine.Len(at.db) > 0 {
 			at.from = streams.Walk(sh.Machine, at.db, at.from, left, nowMS, func(b streams.Brief) {
-				if ex.mayRead(s, b.Key) {
+				if ex.rights.mayRead(s, b.Key) {
 					visit(at.db, b)
 				}
 			})
@@ -125,16 +125,6 @@ func (ex *Executor) lookStep(at *streamWalk, s *session.Session, visit func(db i
 		}
 	}
 	return true
-}
-
-// mayRead reports whether the user of s may read a stream. It does not record a refusal in ACL LOG.
-func (ex *Executor) mayRead(s *session.Session, key string) bool {
-	if s.Rights == nil {
-		return true
-	}
-	words := [][]byte{[]byte("XINFO"), []byte("STREAM"), []byte(key)}
-	spec, err := ex.table.Find(words)
-	return err == nil && spec.DeniedTo(s.Rights, words, &ex.need) == nil
 }
 
 // StreamFigures measures a stream that EachStream has reported. It includes the mostGroups groups

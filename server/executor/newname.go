@@ -51,5 +51,5 @@ func checkNewName(ex *Executor, c *call) error {
 	if err != nil || c.s.Rights == nil {
 		return err
 	}
-	return ex.refusal(c.s, c.s.Rights.Denies(&acl.Need{Command: c.spec.ID, Keys: keys}))
+	return ex.rights.refusal(c.s, c.s.Rights.Denies(&acl.Need{Command: c.spec.ID, Keys: keys}))
 }

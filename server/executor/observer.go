@@ -1,10 +1,7 @@
 package executor
 
 import (
-	"time"
-
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"
 )
 
@@ -25,7 +22,7 @@ func (o *observer) Changed(db int, key []byte, c machine.Change) {
 		n.Tracking.Changed(key, o.ex.author)
 	}
 	if c&(machine.Ready|machine.Gone) != 0 {
-		o.ex.touched(db, key, c)
+		o.ex.parked.touched(db, key, c)
 	}
 }
 
@@ -37,7 +34,7 @@ func (o *observer) Flushed(db int) {
 	}
 	n.Watches.Flushed(db)
 	n.Tracking.Flushed()
-	o.ex.touchedAll(db, o.sh)
+	o.ex.parked.touchedAll(db, o.sh)
 }
 
 // Event implements machine.Observer.
@@ -56,28 +53,10 @@ func (o *observer) Event(db int, class byte, name string, key []byte, fields [][
 // HearsFields implements machine.Observer.
 func (o *observer) HearsFields() bool { return o.ex.node.NotifiesFields() }
 
-// troubleEvery is the shortest time between two log lines about stream options that cannot be
-// obeyed. A million entries may have the same problem.
-const troubleEvery = 10 * time.Second
-
 // Trouble implements machine.Observer.
 func (o *observer) Trouble(key []byte, what string) {
-	if o.ex.age >= o.ex.nextTrouble {
-		o.ex.nextTrouble = o.ex.age + troubleEvery
+	if o.ex.warnings.mayLogTrouble() {
 		o.ex.logger.Warn("options of a stream cannot be followed", "key", o.ex.node.Settings.ForLog(string(key)), "reason", what)
-	}
-}
-
-// logLacking logs options that op has set but that have little effect, because another option is
-// missing. It also logs the warnings about them.
-func (ex *Executor) logLacking(sh *shard.Shard, op *machine.Op) {
-	for _, l := range streams.Lacking(sh.Machine, op) {
-		if ok, _, _ := ex.lacking.take(ex.age); ok {
-			ex.node.LogLacking(op, l)
-		}
-	}
-	for _, x := range streams.NewWarnings(sh.Machine, op) {
-		ex.logWarning(op, x)
 	}
 }
 

@@ -33,6 +33,18 @@ func (ex *Executor) makeParts() {
 	ex.handback = handback.New(h, node)
 	ex.tasks = tasks{host: h, workers: ex.workers, clock: clock, sooner: o.Sooner, bySession: map[*session.Session]*task{}}
 	ex.held = holding{settings: node.Settings, clock: clock, tasks: &ex.tasks}
+	ex.parked = parking{
+		node: node, clock: clock, sooner: o.Sooner, replicated: o.Replicated,
+		byKey: map[session.WatchKey]*queue{}, bySession: map[*session.Session]*waiter{}, syncs: map[*waiter]struct{}{},
+	}
+	ex.ticks = ticks{node: node, clock: clock, sooner: o.Sooner}
+	ex.timing = timing{node: node, clock: clock, ticks: &ex.ticks, parked: &ex.parked}
+	ex.rights = rights{node: node, table: o.Table}
+	ex.audit = audit{node: node, table: o.Table, clock: clock}
+	ex.warnings = warnings{node: node, clock: clock}
+	ex.holds = keyHolds{file: o.Holds, node: node, warnings: &ex.warnings, sooner: o.Sooner}
+	ex.forward = forwarding{node: node}
+	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held}
 }
 
 // ResumeSource makes a single server resume following its source, see follow.Sources.Resume.
@@ -57,16 +69,17 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 // that it needs in an interface of its own.
 type partHost struct{ ex *Executor }
 
-func (h partHost) Lock()                    { h.ex.Lock() }
-func (h partHost) Unlock()                  { h.ex.Unlock() }
-func (h partHost) Shards() []*shard.Shard   { return h.ex.shards }
-func (h partHost) NowMS() int64             { return h.ex.nowMS }
-func (h partHost) RoundTime() time.Duration { return h.ex.readClock() }
-func (h partHost) InTransaction() bool      { return h.ex.inExec }
-func (h partHost) Stopping() bool           { return h.ex.stopping }
-func (h partHost) Shutdown(save bool) error { return h.ex.Shutdown(save) }
-func (h partHost) Stir()                    { h.ex.stir() }
-func (h partHost) EndPause()                { h.ex.resumePaused() }
+func (h partHost) Lock()                      { h.ex.Lock() }
+func (h partHost) Unlock()                    { h.ex.Unlock() }
+func (h partHost) Shards() []*shard.Shard     { return h.ex.shards }
+func (h partHost) NowMS() int64               { return h.ex.nowMS }
+func (h partHost) RoundTime() time.Duration   { return h.ex.readClock() }
+func (h partHost) InTransaction() bool        { return h.ex.inExec }
+func (h partHost) Stopping() bool             { return h.ex.stopping }
+func (h partHost) Shutdown(save bool) error   { return h.ex.Shutdown(save) }
+func (h partHost) Stir()                      { h.ex.ticks.stir() }
+func (h partHost) EndPause()                  { h.ex.resumePaused() }
+func (h partHost) EndWait(s *session.Session) { h.ex.endWait(s) }
 
 func (h partHost) Round(seen *int, f func()) shard.Fate {
 	waits := h.ex.ownRound(seen, f)

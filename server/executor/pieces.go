@@ -142,7 +142,7 @@ func (ex *Executor) refusePiece(p *partly, op *machine.Op) error {
 		return command.ResolveRelative(op, p.spec.Name)
 	}
 	if op.Kind == machine.XRedrive {
-		return ex.permitTargets(p.s, p.spec, p.shard, op)
+		return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
 	}
 	return nil
 }
@@ -250,7 +250,7 @@ func (ex *Executor) endPieces(p *partly, err error) {
 	} else if p.Answer(&s.W)&machine.Empty != 0 {
 		if p.blockMS >= 0 {
 			ex.tasks.end(s)
-			ex.park(s, p.spec, p.shard, p.Whole(), p.blockMS)
+			ex.parked.park(s, p.spec, p.shard, p.Whole(), p.blockMS)
 			return
 		}
 		s.W.NullArray()
@@ -260,7 +260,7 @@ func (ex *Executor) endPieces(p *partly, err error) {
 	if ex.answerTask(p.task, length, failed); p.since > 0 && s.Answers > answers {
 		s.NoteSince(p.task.seen, p.since)
 	}
-	if ex.charge(p.took); ex.slow(p.spec, p.took) {
+	if ex.timing.charge(p.took); ex.timing.slow(p.spec, p.took) {
 		ex.node.Slowlog.Add(ex.node, p.entry, p.took, ex.nowMS)
 	}
 }

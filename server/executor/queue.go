@@ -199,8 +199,8 @@ func text(known string, b []byte) string {
 }
 
 // join puts w into a line of each of its keys.
-func (ex *Executor) join(w *waiter) {
-	p, keys := &ex.parked, w.op.Args
+func (p *parking) join(w *waiter) {
+	keys := w.op.Args
 	p.turn++
 	what := wishOf(w.op, p.lines.next())
 	w.spots = slices.Grow(w.spots[:0], len(keys)) // the spots must not move from now on
@@ -223,15 +223,14 @@ func (ex *Executor) join(w *waiter) {
 		if places != nil {
 			places[string(key)] = len(w.spots)
 		}
-		l := ex.lineFor(w, key, what)
+		l := p.lineFor(w, key, what)
 		w.spots = append(w.spots, spot{w: w, line: l, after: after, turn: p.turn})
 		heap.Push(l, &w.spots[len(w.spots)-1])
 	}
 }
 
 // lineFor returns the line at a key that w has to join.
-func (ex *Executor) lineFor(w *waiter, key []byte, what wish) *line {
-	p := &ex.parked
+func (p *parking) lineFor(w *waiter, key []byte, what wish) *line {
 	q := p.byKey[session.WatchKey{DB: w.op.DB, Key: string(key)}]
 	if q == nil {
 		q = p.queues.take()
@@ -249,19 +248,19 @@ func (ex *Executor) lineFor(w *waiter, key []byte, what wish) *line {
 
 // leave removes w from all its lines. With CLAIM, the next client in a line takes over the search
 // for entries that have been pending too long.
-func (ex *Executor) leave(w *waiter) {
+func (p *parking) leave(w *waiter) {
 	for i := range w.spots {
-		p := &w.spots[i]
-		l, wasFirst := p.line, p.pos == 0
-		heap.Remove(l, p.pos)
+		at := &w.spots[i]
+		l, wasFirst := at.line, at.pos == 0
+		heap.Remove(l, at.pos)
 		switch {
 		case len(l.spots) == 0:
 			l.queue.remove(l)
-			ex.tidy(l.queue)
+			p.tidy(l.queue)
 			l.queue = nil
-			ex.parked.lines.give(l, cap(l.spots))
+			p.lines.give(l, cap(l.spots))
 		case wasFirst && l.wish.minIdleMS >= 0:
-			ex.lookNow(l.spots[0].w)
+			p.lookNow(l.spots[0].w)
 		}
 	}
 	clear(w.spots)
@@ -269,20 +268,20 @@ func (ex *Executor) leave(w *waiter) {
 }
 
 // tidy removes a queue without waiters.
-func (ex *Executor) tidy(q *queue) {
-	if len(q.lines) == 0 && q.ready == 0 && ex.parked.byKey[q.key] == q {
-		delete(ex.parked.byKey, q.key)
-		ex.parked.queues.give(q, cap(q.lines))
+func (p *parking) tidy(q *queue) {
+	if len(q.lines) == 0 && q.ready == 0 && p.byKey[q.key] == q {
+		delete(p.byKey, q.key)
+		p.queues.give(q, cap(q.lines))
 	}
 }
 
 // lookNow makes the next tick check w.
-func (ex *Executor) lookNow(w *waiter) {
-	soonest := ex.parked.due[0].due
-	w.due = min(w.due, ex.age)
-	heap.Fix(&ex.parked.due, w.heapPos)
+func (p *parking) lookNow(w *waiter) {
+	soonest := p.due[0].due
+	w.due = min(w.due, p.clock.age)
+	heap.Fix(&p.due, w.heapPos)
 	if w.due < soonest {
-		ex.options.Sooner()
+		p.sooner()
 	}
 }
 

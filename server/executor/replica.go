@@ -138,7 +138,7 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	if ex.postpones(sh, on) || sh.Leads() == on {
 		return
 	}
-	ex.stir()
+	ex.ticks.stir()
 	sh.Lead(on, ex.nowMS)
 	if !on {
 		ex.sources.DropLink(sh)
@@ -147,10 +147,10 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 		return
 	}
 	ex.takePolicies(ex.node.Topology.Load(), sh)
-	ex.logStoredWarnings(sh.Machine)
+	ex.warnings.logStoredWarnings(sh.Machine)
 	ex.sources.ResumeLink(sh)
 	delete(ex.orphans, sh)
-	ex.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
+	ex.parked.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
 	ex.leaderFound(ex.node.Topology.Load())
 	ex.logStrays(sh)
 }
@@ -163,7 +163,7 @@ func (ex *Executor) takePolicies(t *session.Topology, sh *shard.Shard) {
 	}
 	sh.ProposeLibraries(t.Libraries, ex.nowMS)
 	if sh.ProposePolicies(t.Policies, ex.nowMS) {
-		ex.stir() // let a tick serve waiters and make changes that are due now
+		ex.ticks.stir() // let a tick serve waiters and make changes that are due now
 	}
 }
 

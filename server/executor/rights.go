@@ -14,9 +14,16 @@ import (
 // out later: by EXEC, by a script, or at the end of a wait. If Session.Rights is nil, the client
 // may do everything, and none of these checks runs.
 
+// rights checks commands against the rules of their users, and records refusals in ACL LOG.
+type rights struct {
+	node  *session.Node
+	table *command.Table
+	need  acl.Need // scratch memory of one check
+}
+
 // permit returns an error if the user of a session may not run a command that has just arrived.
-func (ex *Executor) permit(c *call) error {
-	d := c.spec.DeniedTo(c.s.Rights, c.args, &ex.need)
+func (r *rights) permit(c *call) error {
+	d := c.spec.DeniedTo(c.s.Rights, c.args, &r.need)
 	if d == nil {
 		return nil
 	}
@@ -25,7 +32,7 @@ func (ex *Executor) permit(c *call) error {
 	if c.s.Multi {
 		where = session.InTransaction
 	}
-	ex.node.Denied(c.s, d, where)
+	r.node.Denied(c.s, d, where)
 	return resp.Error("NOPERM " + missing(c.s, d)).Safe()
 }
 
@@ -41,12 +48,12 @@ func missing(s *session.Session, d *acl.Denial) string {
 }
 
 // permitQueued checks a command of a transaction when EXEC carries it out.
-func (ex *Executor) permitQueued(c *call) error {
-	d := c.spec.DeniedTo(c.s.Rights, c.args, &ex.need)
+func (r *rights) permitQueued(c *call) error {
+	d := c.spec.DeniedTo(c.s.Rights, c.args, &r.need)
 	if d == nil {
 		return nil
 	}
-	ex.node.Denied(c.s, d, session.InTransaction)
+	r.node.Denied(c.s, d, session.InTransaction)
 	reason := "no permission to execute the command or subcommand"
 	switch d.Reason {
 	case acl.KeyAccess:
@@ -63,15 +70,15 @@ func (r *scripted) permit(spec *command.Spec, args [][]byte) error {
 	if s.Rights == nil {
 		return nil
 	}
-	d := spec.DeniedTo(s.Rights, args, &r.ex.need)
+	d := spec.DeniedTo(s.Rights, args, &r.ex.rights.need)
 	if d == nil {
 		return nil
 	}
-	return r.ex.deniedInScript(s, d)
+	return r.ex.rights.deniedInScript(s, d)
 }
 
-func (ex *Executor) deniedInScript(s *session.Session, d *acl.Denial) error {
-	ex.node.Denied(s, d, session.InScript)
+func (r *rights) deniedInScript(s *session.Session, d *acl.Denial) error {
+	r.node.Denied(s, d, session.InScript)
 	return resp.Error("ERR ACL failure in script: " + missing(s, d)).Safe()
 }
 
@@ -83,7 +90,7 @@ func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 		return false, false
 	}
 	rights := r.c.s.Rights
-	return rights == nil || spec.DeniedTo(rights, args, &r.ex.need) == nil, true
+	return rights == nil || spec.DeniedTo(rights, args, &r.ex.rights.need) == nil, true
 }
 
 // permitRedrive returns an error if the user may not write to the streams to which dead letters
@@ -92,22 +99,22 @@ func permitRedrive(ex *Executor, c *call) error {
 	if !ex.whole(c) && streams.SearchesInPieces(c.shard.Machine, &c.op) {
 		return nil // refusePiece checks each piece
 	}
-	return ex.permitTargets(c.s, c.spec, c.shard, &c.op)
+	return ex.rights.permitTargets(c.s, c.spec, c.shard, &c.op)
 }
 
 // permitTargets does the check for permitRedrive. It is repeated during an XREDRIVE, because the
 // stream may hold other dead letters by then.
-func (ex *Executor) permitTargets(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op) error {
+func (r *rights) permitTargets(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op) error {
 	if s.Rights == nil {
 		return nil
 	}
-	need := &ex.need
+	need := &r.need
 	need.Command, need.Args, need.Channels = spec.ID, nil, nil
 	need.Keys = append(need.Keys[:0], acl.Key{Name: op.Key, Reads: true, Writes: true})
 	for _, key := range streams.RedriveTargets(sh.Machine, op) {
 		need.Keys = append(need.Keys, acl.Key{Name: key, Writes: true})
 	}
-	return ex.refusal(s, s.Rights.Denies(need))
+	return r.refusal(s, s.Rights.Denies(need))
 }
 
 // permitFormerPolicy returns an error if the user lacks rights to the policy that a command
@@ -117,40 +124,50 @@ func permitFormerPolicy(ex *Executor, c *call) error {
 	if !found || c.s.Rights == nil {
 		return nil
 	}
-	return ex.refusal(c.s, c.spec.PolicyDeniedTo(c.s.Rights, &old))
+	return ex.rights.refusal(c.s, c.spec.PolicyDeniedTo(c.s.Rights, &old))
 }
 
 // listPolicies answers XPOLICY LIST for a user with limits.
-func (ex *Executor) listPolicies(sh *shard.Shard, s *session.Session, w *resp.Writer) {
-	spec := ex.table.Lookup([]byte("xpolicy|list"))
+func (r *rights) listPolicies(sh *shard.Shard, s *session.Session, w *resp.Writer) {
+	spec := r.table.Lookup([]byte("xpolicy|list"))
 	streams.ShowPolicies(w, spec.PoliciesShownTo(s.Rights, sh.Machine.Policies()))
 }
 
 // refusal records that a command under way lacks a right, and returns its error; nil if d is nil.
-func (ex *Executor) refusal(s *session.Session, d *acl.Denial) error {
+func (r *rights) refusal(s *session.Session, d *acl.Denial) error {
 	switch {
 	case d == nil:
 		return nil
 	case s.Scripted:
-		return ex.deniedInScript(s, d)
+		return r.deniedInScript(s, d)
 	}
 	where := session.TopLevel
 	if s.Deny {
 		where = session.InTransaction
 	}
-	ex.node.Denied(s, d, where)
+	r.node.Denied(s, d, where)
 	return resp.Error("NOPERM " + missing(s, d)).Safe()
 }
 
 // readable returns a function that reports whether the reply of a command may tell the user of s
 // about a stream that the command does not name.
-func (ex *Executor) readable(s *session.Session, name string) func(key []byte) bool {
+func (r *rights) readable(s *session.Session, name string) func(key []byte) bool {
 	rights, need := s.Rights, acl.Key{Reads: true}
-	command := ex.table.Lookup([]byte(name)).ID
+	command := r.table.Lookup([]byte(name)).ID
 	return func(key []byte) bool {
 		need.Name = key
 		return rights.MayUse(command, &need)
 	}
+}
+
+// mayRead reports whether the user of s may read a stream. It does not record a refusal in ACL LOG.
+func (r *rights) mayRead(s *session.Session, key string) bool {
+	if s.Rights == nil {
+		return true
+	}
+	words := [][]byte{[]byte("XINFO"), []byte("STREAM"), []byte(key)}
+	spec, err := r.table.Find(words)
+	return err == nil && spec.DeniedTo(s.Rights, words, &r.need) == nil
 }
 
 const (
@@ -169,7 +186,7 @@ func permitSort(ex *Executor, c *call) error {
 	if s.Rights == nil || len(op.Consumer) == 0 && len(op.Args) == 0 {
 		return nil
 	}
-	need := &ex.need
+	need := &ex.rights.need
 	need.Command, need.Args, need.Channels = spec.ID, nil, nil
 	need.Keys = append(need.Keys[:0], acl.Key{Name: op.Key, Reads: true})
 	if op.Flags&machine.SortStore != 0 {
@@ -191,7 +208,7 @@ func (ex *Executor) refusedNow(w *waiter) bool {
 	if s.Rights == nil {
 		return false
 	}
-	d := w.spec.StillDeniedTo(s.Rights, w.op, &ex.need)
+	d := w.spec.StillDeniedTo(s.Rights, w.op, &ex.rights.need)
 	if d == nil {
 		return false
 	}

@@ -58,7 +58,7 @@ func (ex *Executor) ownRound(seen *int, f func()) []Wait {
 	f()
 	ex.serveReady()
 	ex.node.Tracking.Flush()
-	ex.stir()
+	ex.ticks.stir()
 	ex.EndBatch()
 	index, _ := ex.EndRound(seen)
 	ex.keepMessages(index)

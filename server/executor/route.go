@@ -123,13 +123,13 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 		return nil
 	}
 	// Shard channels are served by leaders alone: nothing carries messages between the nodes of a shard.
-	if ex.readsReplica(s) && !writes && !channels && t.Holds(at) && !ex.stale(at) {
+	if ex.sentinel.readsReplica(s) && !writes && !channels && t.Holds(at) && !ex.stale(at) {
 		return nil
 	}
 	if leader < 0 {
 		return resp.ErrClusterDown
 	}
-	ex.movedTo = leader
+	ex.forward.movedTo = leader
 	return ex.node.Moved(s, slot, &t.Nodes[leader])
 }
 
@@ -180,7 +180,7 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 		ex.takePolicies(t, sh)
 		ex.sources.ResumeLink(sh)
 	}
-	ex.followMaster(t)
+	ex.sentinel.followMaster(t)
 	ex.leaderFound(t)
 	if t == nil || before != nil && t.ServesLike(before) {
 		return

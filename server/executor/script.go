@@ -86,7 +86,7 @@ func (r *scripted) end(undo bool) {
 // eval carries out a script.
 func (ex *Executor) eval(c *call) {
 	s, spec, args := c.s, c.spec, c.args
-	ex.feedMonitors(s, spec, args) // monitors see the EVAL before the commands of the script
+	ex.timing.feedMonitors(s, spec, args) // monitors see the EVAL before the commands of the script
 	keys, sc, err := ex.prepareScript(c)
 	if err != nil {
 		s.W.Error(err)
@@ -210,7 +210,7 @@ func (r *scripted) call(args [][]byte) {
 	}
 	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
-		ex.feedMonitors(s, spec, args)
+		ex.timing.feedMonitors(s, spec, args)
 	}
 }
 

@@ -191,7 +191,7 @@ func (ts *tasks) tick() {
 // answerTask ends a task whose reply is in the session's writer. before and failed are the writer's
 // length and number of errors before that reply.
 func (ex *Executor) answerTask(t *task, before, failed int) {
-	ex.count(t.s, t.spec, failed)
+	ex.timing.count(t.s, t.spec, failed)
 	ex.tasks.end(t.s)
 	ex.goOn(t.s, t.spec, before, t.seen)
 }

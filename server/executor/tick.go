@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/server/session"
 )
 
 const (
@@ -17,6 +18,10 @@ const (
 
 // ticks holds the times of regular work.
 type ticks struct {
+	node   *session.Node
+	clock  *batchClock
+	sooner func() // see Options.Sooner
+
 	last time.Time // when periodic last ran
 	next time.Time // when periodic is to run next
 	// in is the longest sleep until the next run of periodic, even if the clock was set back.
@@ -73,7 +78,7 @@ func (ex *Executor) Tick() {
 	if now := ex.batchStart; !now.Before(ex.ticks.next) || ex.ticks.next.Sub(now) > ex.ticks.in {
 		second := now.Unix() != ex.ticks.last.Unix()
 		if ex.ticks.last.UnixMilli()-now.UnixMilli() >= leastJumpMS {
-			ex.wakeAll() // a RATE counts from now, so blocked readers must not wait for the old time
+			ex.parked.wakeAll() // a RATE counts from now, so blocked readers must not wait for the old time
 		}
 		ex.ticks.last = now
 		ex.periodic(second)
@@ -103,15 +108,15 @@ func (ex *Executor) tickAfter() time.Duration {
 }
 
 // stir makes an idle server go back from slow ticks to normal ticks. It is called on activity.
-func (ex *Executor) stir() {
-	if ex.ticks.in <= tickEvery {
+func (t *ticks) stir() {
+	if t.in <= tickEvery {
 		return
 	}
-	ex.ticks.in = tickEvery
-	ex.node.Stats.Tick(ex.nowMS) // keep the idle time out of the next averages
-	if next := ex.batchStart.Add(tickEvery); next.Before(ex.ticks.next) {
-		ex.ticks.next = next
-		ex.options.Sooner()
+	t.in = tickEvery
+	t.node.Stats.Tick(t.clock.nowMS) // keep the idle time out of the next averages
+	if next := t.clock.batchStart.Add(tickEvery); next.Before(t.next) {
+		t.next = next
+		t.sooner()
 	}
 }
 
@@ -127,7 +132,7 @@ func (ex *Executor) periodic(second bool) {
 	for _, sh := range ex.shards {
 		sh.Machine.Rest(ex.nowMS)
 	}
-	ex.reviewHolds()
+	ex.holds.review(ex.shards)
 	ex.countStreams()
 	ex.takeRates()
 	ex.watchMemory()

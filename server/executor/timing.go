@@ -21,8 +21,13 @@ const (
 	closeMillis = 10    // below this latency-monitor-threshold (ms), commands are timed one by one
 )
 
-// timing measures how long commands take.
+// timing measures how long commands take, and reports them to statistics, slow log and monitors.
 type timing struct {
+	node   *session.Node
+	clock  *batchClock
+	ticks  *ticks
+	parked *parking
+
 	untimed untimed
 	samples []sample // of commands in scripts, by their IDs
 	cpu     cpuClock
@@ -55,36 +60,36 @@ func (u *untimed) add(id int, failed bool) {
 // EndBatch after the last.
 func (ex *Executor) BeginBatch() {
 	ex.startBatch()
-	ex.lookCloser()
+	ex.timing.lookCloser()
 }
 
 // EndBatch measures and counts the commands that were not counted yet.
 func (ex *Executor) EndBatch() {
 	if ex.timing.untimed.n > 0 {
-		ex.settle()
+		ex.timing.settle()
 	}
 }
 
 // lookCloser decides whether quick commands may share a reading of the clock.
-func (ex *Executor) lookCloser() {
-	slow, latency := ex.node.Settings.SlowlogMicros(), ex.node.Settings.LatencyMillis()
-	ex.timing.coarse = (slow < 0 || slow >= closeMicros) && (latency == 0 || latency >= closeMillis) && len(ex.node.Monitors.All()) == 0
+func (t *timing) lookCloser() {
+	slow, latency := t.node.Settings.SlowlogMicros(), t.node.Settings.LatencyMillis()
+	t.coarse = (slow < 0 || slow >= closeMicros) && (latency == 0 || latency >= closeMillis) && len(t.node.Monitors.All()) == 0
 }
 
 // settle reads the clock and counts the untimed commands. It returns the time that they took
 // together.
-func (ex *Executor) settle() time.Duration {
-	ex.stir()
-	took := ex.advance()
-	ex.charge(took)
+func (t *timing) settle() time.Duration {
+	t.ticks.stir()
+	took := t.clock.advance()
+	t.charge(took)
 	return took
 }
 
 // charge counts the untimed commands. took is the time of all of them.
-func (ex *Executor) charge(took time.Duration) {
-	u := &ex.timing.untimed
+func (t *timing) charge(took time.Duration) {
+	u := &t.untimed
 	for _, r := range u.runs {
-		ex.node.Stats.Calls(r.id, r.n, took/time.Duration(u.n), r.failed)
+		t.node.Stats.Calls(r.id, r.n, took/time.Duration(u.n), r.failed)
 	}
 	u.n, u.runs = 0, u.runs[:0]
 }
@@ -113,22 +118,22 @@ func (ex *Executor) runTimed(c *call, cost int) Outcome {
 	shares := ex.timing.coarse && quick(spec, args, cost)
 	if !shares {
 		ex.EndBatch()
-		ex.readCPU()
+		ex.timing.readCPU()
 	}
 	failures, before, cpu := s.W.Failed, s.W.Len(), ex.timing.cpu.used
 	out := ex.run(c)
 	if out != Parked {
-		ex.count(s, spec, failures)
+		ex.timing.count(s, spec, failures)
 	}
 	if shares && wasQuick(spec, &c.op, s.W.Len()-before) {
 		if ex.timing.untimed.n >= sharedMost {
-			ex.settle()
+			ex.timing.settle()
 		}
 		return out
 	}
-	took := ex.settle()
-	ex.examine(s, spec, args, took, cpu, out == Parked)
-	ex.lookCloser()
+	took := ex.timing.settle()
+	ex.timing.examine(s, spec, args, took, cpu, out == Parked)
+	ex.timing.lookCloser()
 	return out
 }
 
@@ -168,74 +173,74 @@ func (ex *Executor) runSampled(c *call) time.Duration {
 
 // count notes that a command has ended. failures is the error count of its session before the
 // command. settle adds the time.
-func (ex *Executor) count(s *session.Session, spec *command.Spec, failures int) {
+func (t *timing) count(s *session.Session, spec *command.Spec, failures int) {
 	if s.Sentinel {
 		return // its commands are of another table
 	}
 	failed := s.W.Failed != failures
 	if failed && spec.Step != command.StepEval { // eval counts each error of a script once, whoever caught it
-		ex.node.Stats.Error(s.W.LastError.Code())
+		t.node.Stats.Error(s.W.LastError.Code())
 	}
-	ex.timing.untimed.add(spec.ID, failed)
+	t.untimed.add(spec.ID, failed)
 }
 
 // examine shows a command to monitors. It also adds a slow command to the slow log, unless the
 // command is parked. cpu is the processor time of the process before the command.
-func (ex *Executor) examine(s *session.Session, spec *command.Spec, args [][]byte, took, cpu time.Duration, waits bool) {
-	n := ex.node
+func (t *timing) examine(s *session.Session, spec *command.Spec, args [][]byte, took, cpu time.Duration, waits bool) {
+	n := t.node
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
-		ex.feedMonitors(s, spec, args)
+		t.feedMonitors(s, spec, args)
 	}
 	if s.Unseen {
 		return
 	}
 	if waits {
-		ex.examineLater(s, spec, args, took)
+		t.examineLater(s, spec, args, took)
 		return
 	}
-	if ex.slow(spec, took) {
-		computed := ex.cpuSince(cpu, took)
+	if t.slow(spec, took) {
+		computed := t.cpuSince(cpu, took)
 		entry := session.NewSlowEntry(n, s, spec.Redacted(args, nil))
 		entry.CPUMicros = computed.Microseconds()
-		n.Slowlog.Add(n, entry, took, ex.nowMS)
+		n.Slowlog.Add(n, entry, took, t.clock.nowMS)
 	}
 	if limit := n.Settings.LatencyMillis(); limit > 0 && took.Milliseconds() >= limit {
 		event := "command"
 		if spec.Flags&command.Fast != 0 {
 			event = "fast-command"
 		}
-		n.Latency.Add(event, ex.nowMS, took.Milliseconds())
+		n.Latency.Add(event, t.clock.nowMS, took.Milliseconds())
 	}
 }
 
 // feedMonitors shows a command to the clients that sent MONITOR, without its secrets.
-func (ex *Executor) feedMonitors(s *session.Session, spec *command.Spec, args [][]byte) {
-	if len(ex.node.Monitors.All()) == 0 || s.Unseen {
+func (t *timing) feedMonitors(s *session.Session, spec *command.Spec, args [][]byte) {
+	if len(t.node.Monitors.All()) == 0 || s.Unseen {
 		return
 	}
 	var room [8][]byte
-	ex.node.FeedMonitors(s, spec.Redacted(args, room[:0]), ex.batchStart.Add(ex.lastMono).UnixMicro())
+	t.node.FeedMonitors(s, spec.Redacted(args, room[:0]), t.clock.batchStart.Add(t.clock.lastMono).UnixMicro())
 }
 
 // examineLater prepares the slow log entry of a command that waits for data or replicas. The entry
 // is added when the wait ends; the time spent waiting does not count. This is needed only if the
 // threshold of the slow log is low.
-func (ex *Executor) examineLater(s *session.Session, spec *command.Spec, args [][]byte, took time.Duration) {
-	w, limit := ex.parked.bySession[s], ex.node.Settings.SlowlogMicros()
+func (t *timing) examineLater(s *session.Session, spec *command.Spec, args [][]byte, took time.Duration) {
+	w, limit := t.parked.bySession[s], t.node.Settings.SlowlogMicros()
 	if w == nil || w.kind == waitDelay || limit < 0 || limit >= closeMicros || spec.Flags&command.SkipSlowlog != 0 {
 		return
 	}
-	entry := session.NewSlowEntry(ex.node, s, spec.Redacted(args, nil))
+	entry := session.NewSlowEntry(t.node, s, spec.Redacted(args, nil))
 	w.slow, w.took = &entry, took
 }
 
 // slow reports whether a command belongs in the slow log, and counts it if so.
-func (ex *Executor) slow(spec *command.Spec, took time.Duration) bool {
-	limit := ex.node.Settings.SlowlogMicros()
+func (t *timing) slow(spec *command.Spec, took time.Duration) bool {
+	limit := t.node.Settings.SlowlogMicros()
 	if limit < 0 || took.Microseconds() < limit || spec.Flags&command.SkipSlowlog != 0 {
 		return false
 	}
-	ex.node.Stats.Slow(spec.ID, took)
+	t.node.Stats.Slow(spec.ID, took)
 	return true
 }
 

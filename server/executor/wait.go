@@ -29,11 +29,11 @@ func (ex *Executor) wait(c *call) Outcome {
 	}
 	sh := ex.lastWritten(s)
 	w := &waiter{s: s, spec: c.spec, kind: waitReplicas, shard: sh, index: lastWrite(sh, s), replicas: replicas}
-	if replicas <= 0 || s.Deny || ex.waitSatisfied(w) {
+	if replicas <= 0 || s.Deny || ex.parked.waitSatisfied(w) {
 		answerWait(s, w)
 		return Done
 	}
-	ex.parkWait(w, timeoutMS)
+	ex.parked.parkWait(w, timeoutMS)
 	return Parked
 }
 
@@ -101,11 +101,11 @@ func (ex *Executor) waitAOF(c *call) Outcome {
 	if local > 0 && !s.Deny {
 		_ = sh.Commit() // a sync reaches only what was written before it was asked for
 	}
-	if s.Deny || ex.waitSatisfied(w) {
+	if s.Deny || ex.parked.waitSatisfied(w) {
 		answerWait(s, w)
 		return Done
 	}
-	ex.parkWait(w, timeoutMS)
+	ex.parked.parkWait(w, timeoutMS)
 	if local > 0 {
 		sh.RequestSync()
 	}
@@ -117,13 +117,13 @@ func (ex *Executor) waitAOF(c *call) Outcome {
 func (ex *Executor) lastWritten(s *session.Session) *shard.Shard { return ex.shards[s.LastShard] }
 
 // awaitsSync tells whether what becomes durable can end the wait of w; else it ends at its deadline.
-func (ex *Executor) awaitsSync(w *waiter) bool {
-	return (w.kind == waitSync || w.kind == waitReplicas) && (w.replicas <= 0 || ex.replicated)
+func (p *parking) awaitsSync(w *waiter) bool {
+	return (w.kind == waitSync || w.kind == waitReplicas) && (w.replicas <= 0 || p.replicated)
 }
 
 // waitSatisfied tells whether w need not wait longer. For what was refused, or is in doubt, there is nothing to wait for.
-func (ex *Executor) waitSatisfied(w *waiter) bool {
-	if !ex.awaitsSync(w) {
+func (p *parking) waitSatisfied(w *waiter) bool {
+	if !p.awaitsSync(w) {
 		return false
 	}
 	return w.shard.Lost(w.index) || (w.local == 0 || w.shard.Synced(w.index)) && w.replicas <= w.shard.Copies(w.index)

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"container/heap"
-	"math"
 	"slices"
 	"time"
 
@@ -52,109 +51,14 @@ type waiter struct {
 
 }
 
-// parking holds all waiters. None of this is in the log: when a command is woken, its op is
-// proposed anew.
-type parking struct {
-	byKey     map[session.WatchKey]*queue
-	bySession map[*session.Session]*waiter
-	due       dueHeap
-	syncs     map[*waiter]struct{} // waiters that a sync here or on a replica can end
-	ready     []session.WatchKey   // keys with waiters that the command under way has changed
-	served    []session.WatchKey   // the previous ready slice, kept for reuse
-	turn      uint64               // number of the last waiter that joined a line
-	open      openLines            // scratch memory of serveKey
-
-	// After being served, most clients soon wait for the same data again. So their objects are kept
-	// for the next waiter.
-	queues  spares[queue]
-	lines   spares[line]
-	waiters spares[waiter] // waiters of kind waitData
-
-}
-
-func (p *parking) init() {
-	p.byKey = make(map[session.WatchKey]*queue)
-	p.bySession = make(map[*session.Session]*waiter)
-	p.syncs = make(map[*waiter]struct{})
-}
-
-// waitingKeyBytes is about how much memory a waiting command takes for each of its keys.
-const waitingKeyBytes = 256
-
-// park makes the client of s wait until one of the keys of op can be served.
-func (ex *Executor) park(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op, blockMS int64) {
-	w := ex.parked.waiters.take()
-	*w = waiter{s: s, spec: spec, kind: waitData, shard: sh, own: w.own, texts: w.texts, spots: w.spots}
-	w.op, w.texts = &w.own, op.CopyTo(&w.own, w.texts[:0])
-	streams.ResolveMarks(w.shard.Machine, w.op)
-	for _, key := range w.op.Args {
-		w.s.ParkedBytes += waitingKeyBytes + 2*len(key) // the key is in the op and in byKey
-	}
-	ex.join(w)
-	ex.parkWait(w, blockMS)
-}
-
-// never is the value of waiter.end if there is no deadline.
-const never time.Duration = math.MaxInt64
-
-// after returns the age that the executor will have in ms milliseconds.
-func (ex *Executor) after(ms int64) time.Duration {
-	if ms >= (never - max(ex.age, 0)).Milliseconds() {
-		return never
-	}
-	return ex.age + time.Duration(ms)*time.Millisecond
-}
-
-// parkWait registers w with its deadline. With blockMS 0 it waits for ever.
-func (ex *Executor) parkWait(w *waiter, blockMS int64) {
-	w.end = never
-	if blockMS > 0 {
-		w.end = ex.after(blockMS)
-	}
-	w.due = ex.nextLook(w)
-	w.s.Blocked = true
-	ex.parked.bySession[w.s] = w
-	heap.Push(&ex.parked.due, w)
-	if ex.awaitsSync(w) {
-		ex.parked.syncs[w] = struct{}{}
-	}
-	if w.heapPos == 0 && w.due != never {
-		ex.options.Sooner()
-	}
-}
-
-// nextLook returns the time at which w has to be checked even if its keys do not change. If several
-// clients wait for the same pending entries, only the first one looks for them.
-func (ex *Executor) nextLook(w *waiter) time.Duration {
-	if w.kind == waitData && w.isFirst() {
-		if dueMS, ok := streams.ClaimDueMS(w.shard.Machine, w.op, ex.nowMS); ok {
-			return min(ex.after(max(dueMS-ex.nowMS, 1)), w.end)
-		}
-	}
-	return w.end
-}
-
 // delay parks s until its reply is due. A transaction or a script cannot wait.
 func (ex *Executor) delay(s *session.Session, spec *command.Spec, c *command.Ctx) Outcome {
 	if s.Deny {
 		s.W.Error(errQueuedWait)
 		return Done
 	}
-	ex.parkWait(&waiter{s: s, spec: spec, kind: waitDelay, shard: ex.shards[0], answer: c.Delayed}, max(c.DelayMS, 1))
+	ex.parked.parkWait(&waiter{s: s, spec: spec, kind: waitDelay, shard: ex.shards[0], answer: c.Delayed}, max(c.DelayMS, 1))
 	return Parked
-}
-
-// forget removes w from all lists.
-func (ex *Executor) forget(w *waiter) {
-	ex.leave(w)
-	heap.Remove(&ex.parked.due, w.heapPos)
-	delete(ex.parked.bySession, w.s)
-	delete(ex.parked.syncs, w)
-	w.s.Blocked, w.s.ParkedBytes = false, 0
-	if w.kind == waitData {
-		w.s = nil
-		ex.parked.waiters.give(w, max(cap(w.texts), cap(w.own.Args)))
-	}
 }
 
 // finish ends the wait of w: answer writes the reply, and the connection continues.
@@ -168,9 +72,9 @@ func (ex *Executor) finish(w *waiter, answer func(*resp.Writer)) {
 // served ends the wait of w, whose reply is already in the session's writer. before and failed are
 // the writer's length and number of errors before that reply.
 func (ex *Executor) served(w *waiter, before, failed int) {
-	ex.count(w.s, w.spec, failed)
+	ex.timing.count(w.s, w.spec, failed)
 	if w.slow != nil {
-		if took := w.took + ex.settle(); ex.slow(w.spec, took) {
+		if took := w.took + ex.timing.settle(); ex.timing.slow(w.spec, took) {
 			ex.node.Slowlog.Add(ex.node, *w.slow, took, ex.nowMS)
 		}
 	}
@@ -184,7 +88,7 @@ func (ex *Executor) letGo(w *waiter, before int) {
 	if w.kind == waitDelay {
 		seen = 0
 	}
-	ex.forget(w)
+	ex.parked.forget(w)
 	ex.goOn(s, w.spec, before, seen)
 }
 
@@ -196,47 +100,6 @@ func (ex *Executor) goOn(s *session.Session, spec *command.Spec, before int, see
 	s.LastMS = ex.nowMS
 	s.Conn.Flush()
 	s.Conn.Resume()
-}
-
-// touched notes that a key has changed, if a client waits for it.
-func (ex *Executor) touched(db int, key []byte, c machine.Change) {
-	if len(ex.parked.byKey) == 0 {
-		return
-	}
-	q := ex.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]
-	if q == nil {
-		return
-	}
-	ex.wake(q, c)
-}
-
-// wake makes serveReady look at the waiters of a key.
-func (ex *Executor) wake(q *queue, c machine.Change) {
-	if before, n := q.ready, len(ex.parked.ready); ex.node.Saved() && before|c != before {
-		ex.node.Undo(func() { q.ready, ex.parked.ready = before, ex.parked.ready[:n] })
-	}
-	if q.ready == 0 {
-		ex.parked.ready = append(ex.parked.ready, q.key)
-	}
-	q.ready |= c
-}
-
-// wakeAll makes serveReady look at all waiters.
-func (ex *Executor) wakeAll() {
-	for _, q := range ex.parked.byKey {
-		ex.wake(q, machine.Ready)
-	}
-}
-
-// touchedAll wakes the waiters of all keys of a database (-1: all) in a shard, after FLUSH and
-// SWAPDB.
-func (ex *Executor) touchedAll(db int, sh *shard.Shard) {
-	for k, q := range ex.parked.byKey {
-		if db >= 0 && k.DB != db || q.shard != sh {
-			continue
-		}
-		ex.wake(q, machine.Ready|machine.Gone)
-	}
 }
 
 // serveReady serves the waiters of changed keys. It runs after the whole command or transaction
@@ -280,7 +143,7 @@ func (ex *Executor) serveKey(q *queue) {
 		}
 		heap.Fix(open, 0)
 	}
-	ex.tidy(q)
+	ex.parked.tidy(q)
 }
 
 // retryActive is retry for the active consumer of a group with SINGLE, if it waits further back in
@@ -355,7 +218,7 @@ func (ex *Executor) tickWaiters() {
 			continue
 		}
 		if !ex.retry(w) {
-			w.due = ex.nextLook(w)
+			w.due = ex.parked.nextLook(w)
 			heap.Fix(&ex.parked.due, w.heapPos)
 		}
 	}
@@ -364,7 +227,7 @@ func (ex *Executor) tickWaiters() {
 // tickSyncs answers WAIT and WAITAOF once enough copies are synced.
 func (ex *Executor) tickSyncs() {
 	for w := range ex.parked.syncs {
-		if ex.waitSatisfied(w) {
+		if ex.parked.waitSatisfied(w) {
 			ex.timeout(w)
 		}
 	}
@@ -376,8 +239,8 @@ func (ex *Executor) timeout(w *waiter) {
 		ex.finish(w, w.answer)
 		return
 	}
-	if ex.seeksMaster(w.s) && orphan(w) {
-		ex.dismiss(w.s)
+	if ex.sentinel.seeksMaster(w.s) && orphan(w) {
+		ex.sentinel.dismiss(w.s)
 		return
 	}
 	w.shard.Show() // the reply reveals that there is no data
@@ -431,7 +294,7 @@ func (ex *Executor) EndWait(s *session.Session) { ex.endWait(s) }
 // done nothing yet.
 func (ex *Executor) endWait(s *session.Session) (undone bool) {
 	if w := ex.parked.bySession[s]; w != nil {
-		ex.forget(w)
+		ex.parked.forget(w)
 		undone = w.kind != waitDelay
 	}
 	if s.Paused {
@@ -440,31 +303,4 @@ func (ex *Executor) endWait(s *session.Session) (undone bool) {
 	}
 	ex.tasks.end(s)
 	return undone
-}
-
-// dueHeap orders waiters by due.
-type dueHeap []*waiter
-
-func (h dueHeap) Len() int           { return len(h) }
-func (h dueHeap) Less(i, j int) bool { return h[i].due < h[j].due }
-func (h dueHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].heapPos, h[j].heapPos = i, j
-}
-
-// Push implements heap.Interface.
-func (h *dueHeap) Push(x any) {
-	w := x.(*waiter)
-	w.heapPos = len(*h)
-	*h = append(*h, w)
-}
-
-// Pop implements heap.Interface.
-func (h *dueHeap) Pop() any {
-	old := *h
-	w := old[len(old)-1]
-	old[len(old)-1] = nil
-	*h = old[:len(old)-1]
-	w.heapPos = -1
-	return w
 }

@@ -168,7 +168,7 @@ func answers() []mutant {
 		},
 		{
 			name: "an element goes to who has left", pkg: "tests/simulation", test: "TestWaiters", long: true,
-			edits: []edit{{"server/executor/waiters.go", "ex.forget(w)\n\t\tundone = ", "undone = "}},
+			edits: []edit{{"server/executor/waiters.go", "ex.parked.forget(w)\n\t\tundone = ", "undone = "}},
 		},
 		{
 			name: "what saw a lost frame is confirmed", pkg: "cluster/group", test: "TestLedgerLoss", long: true,
