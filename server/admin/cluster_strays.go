@@ -9,9 +9,6 @@ import (
 // mostStrays bounds the reply of CLUSTER STRAYS.
 const mostStrays = 1000
 
-// RecoverName is the name of CLUSTER RECOVER in the table.
-const RecoverName = "cluster|recover"
-
 // strayRows are the commands about keys that lie in a wrong shard, see session.Stray.
 func strayRows() []command.Spec {
 	return []command.Spec{
@@ -19,9 +16,10 @@ func strayRows() []command.Spec {
 			Summary: "Lists keys that lie in a wrong shard, among the shards that this node leads.", Complexity: "O(N) for N such keys",
 			Local: clustered(clusterStrays)},
 		// Only the new name counts as a key, so that the command is sent to the shard of that name.
-		{Name: RecoverName, Arity: 4, Flags: command.Admin | command.Write | command.NoScript, Since: "0.4.0", Args: "stray newkey",
+		{Name: "cluster|recover", Arity: 4, Flags: command.Admin | command.Write | command.NoScript, Since: "0.4.0", Args: "stray newkey",
 			Keys:    []command.KeySpec{{Index: 3, Step: 1, Flags: command.KeyRW | command.KeyAccess | command.KeyInsert}},
 			Summary: "Gives a key that lies in a wrong shard a name that belongs to that shard.",
+			Traits:  command.NamesStray,
 			Parse:   parseRecover,
 			OptionKeys: func(args [][]byte) []command.KeyRef {
 				return []command.KeyRef{{Key: args[2], Flags: command.KeyAccess | command.KeyDelete}}

@@ -39,6 +39,8 @@ const (
 	// Quick means that the command is timed like one with the flag Fast, which Redis does not give
 	// it. The slow log may miss such a command, so its time must not grow with the size of a value.
 	Quick
+	// NamesStray means that the command renames a key that lies in a wrong shard.
+	NamesStray
 )
 
 // Has reports whether t includes all traits in all.

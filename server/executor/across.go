@@ -101,77 +101,100 @@ func (ex *Executor) runAcross(c *call) Outcome {
 			ex.expireDue(sh)
 		}
 	}
-	switch op.Kind {
-	case machine.FlushAll, machine.FlushDB:
-		c.changes = true
-		ex.flush(op, s, shards)
-	case machine.DBSize:
-		n := int64(0)
-		for _, sh := range shards {
-			n += sh.Machine.Len(op.DB)
-		}
-		s.W.Int(n)
-	case machine.Keys:
-		for i, sh := range shards {
-			if ex.whole(c) {
-				break
-			}
-			if p := sh.Machine.InPieces(op); p != nil {
-				c.shard = sh
-				return ex.runPieces(c, p, -1, slices.Concat(shards[:i], shards[i+1:])...)
-			}
-		}
-		mark, n := s.W.Begin(), 0
-		for _, sh := range shards {
-			n += sh.Machine.MatchKeys(op, &s.W, ex.nowMS)
-		}
-		s.W.End(mark, n)
-	case machine.XQueues:
-		if len(shards) == 0 {
-			s.W.Array(0)
-			break
-		}
-		own := c.shard
-		c.shard = shards[0]
-		p := c.shard.Machine.InPieces(op)
-		if !ex.whole(c) {
-			return ex.runPieces(c, p, -1, shards[1:]...)
-		}
-		all := newPieces(c, p, shards[1:])
-		for ex.piece(all) { // carry out all pieces at once
-		}
-		c.shard = own // the rest of the transaction or script runs there
-		p.Answer(&s.W)
-	case machine.RandomKey:
-		ex.randomKey(op, s, shards)
-	case machine.Scan:
-		ex.scan(op, s, shards)
-	default:
+	run := acrossShards[op.Kind]
+	if run == nil {
 		panic("executor: a command without keys that several shards cannot answer") // no other command gets here
 	}
+	return run(ex, c, shards)
+}
+
+// acrossShards says for each kind of op without keys how several shards answer it together.
+var acrossShards = map[machine.Kind]func(*Executor, *call, []*shard.Shard) Outcome{
+	machine.FlushAll:  (*Executor).flush,
+	machine.FlushDB:   (*Executor).flush,
+	machine.DBSize:    (*Executor).sumKeys,
+	machine.Keys:      (*Executor).matchKeys,
+	machine.XQueues:   (*Executor).listQueues,
+	machine.RandomKey: (*Executor).randomKey,
+	machine.Scan:      (*Executor).scan,
+}
+
+// sumKeys carries out DBSIZE.
+func (ex *Executor) sumKeys(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
+	n := int64(0)
+	for _, sh := range shards {
+		n += sh.Machine.Len(op.DB)
+	}
+	s.W.Int(n)
+	return Done
+}
+
+// matchKeys carries out KEYS, in pieces if any shard has many keys.
+func (ex *Executor) matchKeys(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
+	for i, sh := range shards {
+		if ex.whole(c) {
+			break
+		}
+		if p := sh.Machine.InPieces(op); p != nil {
+			c.shard = sh
+			return ex.runPieces(c, p, -1, slices.Concat(shards[:i], shards[i+1:])...)
+		}
+	}
+	mark, n := s.W.Begin(), 0
+	for _, sh := range shards {
+		n += sh.Machine.MatchKeys(op, &s.W, ex.nowMS)
+	}
+	s.W.End(mark, n)
+	return Done
+}
+
+// listQueues carries out XQUEUES, whose pieces join the results of the shards.
+func (ex *Executor) listQueues(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
+	if len(shards) == 0 {
+		s.W.Array(0)
+		return Done
+	}
+	own := c.shard
+	c.shard = shards[0]
+	p := c.shard.Machine.InPieces(op)
+	if !ex.whole(c) {
+		return ex.runPieces(c, p, -1, shards[1:]...)
+	}
+	all := newPieces(c, p, shards[1:])
+	for ex.piece(all) { // carry out all pieces at once
+	}
+	c.shard = own // the rest of the transaction or script runs there
+	p.Answer(&s.W)
 	return Done
 }
 
 // flush empties the shards that this node leads, each with an op of its own.
-func (ex *Executor) flush(op *machine.Op, s *session.Session, shards []*shard.Shard) {
+func (ex *Executor) flush(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
+	c.changes = true
 	for _, sh := range shards {
 		if sh.Leads() {
 			ex.propose(sh, op, nil)
 		}
 	}
 	s.W.OK()
+	return Done
 }
 
 // randomKey picks a shard, weighted by its number of keys, and returns a random key of it. If all
 // keys of that shard have expired, it tries the next one.
-func (ex *Executor) randomKey(op *machine.Op, s *session.Session, shards []*shard.Shard) {
+func (ex *Executor) randomKey(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
 	total := int64(0)
 	for _, sh := range shards {
 		total += sh.Machine.Len(op.DB)
 	}
 	if total == 0 {
 		s.W.Null()
-		return
+		return Done
 	}
 	pick, first := rand.Int64N(total), 0
 	for ; pick >= shards[first].Machine.Len(op.DB); first++ {
@@ -180,15 +203,17 @@ func (ex *Executor) randomKey(op *machine.Op, s *session.Session, shards []*shar
 	for i := range shards {
 		if key, found := shards[(first+i)%len(shards)].Machine.RandomLive(op.DB, ex.nowMS); found {
 			s.W.BulkString(key)
-			return
+			return Done
 		}
 	}
 	s.W.Null()
+	return Done
 }
 
 // scan carries out SCAN. The lowest bits of a cursor name the shard; the remaining bits are the
 // cursor of that shard's machine. A shard that has left this node is skipped.
-func (ex *Executor) scan(op *machine.Op, s *session.Session, shards []*shard.Shard) {
+func (ex *Executor) scan(c *call, shards []*shard.Shard) Outcome {
+	s, op := c.s, &c.op
 	at := op.N[0] & machine.ScanTags
 	op.N[0] &^= machine.ScanTags
 	for i, sh := range shards {
@@ -203,9 +228,10 @@ func (ex *Executor) scan(op *machine.Op, s *session.Session, shards []*shard.Sha
 			op.N[3] = int64(shards[i+1].At)
 		}
 		sh.Query(op, &s.W, ex.nowMS)
-		return
+		return Done
 	}
 	s.W.Array(2)
 	s.W.BulkString("0")
 	s.W.Array(0)
+	return Done
 }

@@ -207,13 +207,13 @@ func (ex *Executor) orWait(c *call, res machine.Result, op *machine.Op, blockMS 
 
 // query answers a read of s, and counts the keys that it found and missed.
 func (ex *Executor) query(sh *shard.Shard, op *machine.Op, s *session.Session, w *resp.Writer) machine.Result {
-	if s.Rights != nil && op.Kind == machine.XPolicyList {
-		ex.rights.listPolicies(sh, s, w)
+	step := &opSteps[op.Kind]
+	if s.Rights != nil && step.limited != nil {
+		step.limited(&ex.rights, sh, s, w)
 		return 0
 	}
 	misses := ex.misses
 	sh.Machine.NoTouch = s.NoTouch && op.Kind != machine.Touch
-	step := &opSteps[op.Kind]
 	if s.Rights != nil && step.tells != "" {
 		sh.Machine.MayRead = ex.rights.readable(s, step.tells)
 	}

@@ -36,23 +36,18 @@ func (ex *Executor) expireOf(sh *shard.Shard, op *machine.Op) {
 	for _, key := range op.Args {
 		ex.expireKey(sh, op.DB, key)
 	}
-	// Elements that move to an expired destination would be deleted with it.
-	if op.Kind == machine.ListMove || op.Kind == machine.ZMove {
-		ex.expireKey(sh, op.DB, op.Group)
+	if movesTo := opSteps[op.Kind].movesTo; movesTo != nil {
+		ex.expireKey(sh, op.DB, movesTo(op))
 	}
 }
 
 // expireTarget removes an expired key from the destination of a copy or move to another database.
 func (ex *Executor) expireTarget(sh *shard.Shard, op *machine.Op) {
-	key, db := op.Key, op.N[0]
-	switch op.Kind {
-	case machine.Move:
-	case machine.Copy:
-		key = op.Group
-	default:
+	target := opSteps[op.Kind].target
+	if target == nil {
 		return
 	}
-	if op.Err == nil && db >= 0 && db < int64(sh.Machine.Databases()) {
+	if db, key := target(op); op.Err == nil && db >= 0 && db < int64(sh.Machine.Databases()) {
 		ex.expireKey(sh, int(db), key)
 	}
 }
@@ -100,7 +95,7 @@ func (ex *Executor) fieldsBehind(sh *shard.Shard, db int, key []byte) bool {
 // of op is brought up to date, because a later removal would invalidate the draft. It reports
 // whether more expired members are left.
 func (ex *Executor) sourcesBehind(sh *shard.Shard, op *machine.Op) bool {
-	if op.Kind == machine.Restore || !sh.Machine.AnyFieldExpired(op.DB, ex.nowMS) {
+	if opSteps[op.Kind].noSources || !sh.Machine.AnyFieldExpired(op.DB, ex.nowMS) {
 		return false
 	}
 	before := ex.author

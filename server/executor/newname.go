@@ -7,7 +7,6 @@ import (
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/acl"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -17,7 +16,7 @@ import (
 // conditions for setting them there: the user's rights, and a DLQ in the same shard.
 func checkNewName(ex *Executor, c *call) error {
 	op := &c.op
-	if c.spec.Name == admin.RecoverName {
+	if c.spec.Traits.Has(command.NamesStray) {
 		return ex.checkStray(c)
 	}
 	if op.Err != nil || c.s.Rights == nil && !ex.several() {

@@ -1,17 +1,40 @@
 package executor
 
-import "github.com/streamd/streamd/server/machine"
+import (
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
+	"github.com/streamd/streamd/stream"
+)
 
-// opStep holds the steps that the executor adds for one kind of op.
+// opStep holds the steps that the executor adds for one kind of op. Any of them may be nil.
 type opStep struct {
 	// before completes an op that has just been parsed. It returns an error if the client may not
-	// run the op. The field is nil if there is nothing to do.
+	// run the op.
 	before func(ex *Executor, c *call) error
+	// beforePiece checks a piece again, because a condition that held when its command arrived may
+	// have changed.
+	beforePiece func(ex *Executor, p *partly, op *machine.Op) error
+	// target returns the key in another database that the op writes to.
+	target func(op *machine.Op) (db int64, key []byte)
+	// movesTo returns the key to which the op moves elements. If that key has expired, it has to go
+	// first, or the elements would be deleted with it.
+	movesTo func(op *machine.Op) []byte
+	// wish replaces Op.Awaits for reads of streams, see wishOf.
+	wish func(op *machine.Op, known *line) wish
+	// after returns the id after which a blocked read wants entries of its key number i.
+	after func(op *machine.Op, i int) stream.ID
+	// limited answers a query in place of the machine if the user has limits.
+	limited func(r *rights, sh *shard.Shard, s *session.Session, w *resp.Writer)
 	// tells is the name of the command if its reply mentions keys that are not among its arguments.
 	// The reply then includes only keys that the user may read. For other commands tells is "".
 	tells string
 	// noKey is set for reads that concern no single key. They count neither as hit nor as miss.
 	noKey bool
+	// noSources is set if the draft of the op is made from its arguments, not from keys.
+	noSources bool
 }
 
 // opSteps has an entry for each kind of op that needs extra steps.
@@ -22,14 +45,19 @@ var opSteps = [256]opStep{
 	machine.XPolicySet:  {before: beforePolicySet},
 	machine.XPolicyDel:  {before: permitFormerPolicy},
 	machine.Rename:      {before: checkNewName},
-	machine.Copy:        {before: checkNewName},
-	machine.XRedrive:    {before: permitRedrive},
-	machine.Restore:     {before: beforeRestore},
+	machine.Copy:        {before: checkNewName, target: copyTarget},
+	machine.Move:        {target: moveTarget},
+	machine.ListMove:    {movesTo: destination},
+	machine.ZMove:       {movesTo: destination},
+	machine.XRead:       {wish: readWish, after: readAfter},
+	machine.XReadGroup:  {wish: groupWish},
+	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
+	machine.Restore:     {before: beforeRestore, beforePiece: beforeRestorePiece, noSources: true},
 	machine.Sort:        {before: permitSort},
 	machine.SortRO:      {before: permitSort},
 	machine.XQueues:     {tells: "xqueues", noKey: true},
 	machine.XTrace:      {tells: "xtrace"},
-	machine.XPolicyList: {noKey: true},
+	machine.XPolicyList: {limited: (*rights).listPolicies, noKey: true},
 	machine.Keys:        {noKey: true},
 	machine.Scan:        {noKey: true},
 	machine.RandomKey:   {noKey: true},
@@ -64,4 +92,37 @@ func beforeRestore(ex *Executor, c *call) error {
 		ex.logger.Warn("a restored value was mended", "key", ex.node.Settings.ForLog(string(op.Key)), "has", op.Mended)
 	}
 	return nil
+}
+
+// beforeRestorePiece refuses a key that a MIGRATE has reserved meanwhile, and lets the TTL count
+// from now.
+func beforeRestorePiece(ex *Executor, p *partly, op *machine.Op) error {
+	if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
+		return err
+	}
+	op.AtMS = p.shard.Stamp(op.Kind, ex.nowMS)
+	return command.ResolveRelative(op, p.spec.Name)
+}
+
+func permitRedrivePiece(ex *Executor, p *partly, op *machine.Op) error {
+	return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
+}
+
+func copyTarget(op *machine.Op) (db int64, key []byte) { return op.N[0], op.Group }
+func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[0], op.Key }
+func destination(op *machine.Op) []byte                { return op.Group }
+
+func readWish(op *machine.Op, _ *line) wish {
+	return wish{kind: "stream", minIdleMS: -1, filter: op.Filter}
+}
+
+func groupWish(op *machine.Op, known *line) wish {
+	return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[3], -1)}
+}
+
+func readAfter(op *machine.Op, i int) stream.ID {
+	if i < len(op.Marks) && op.Marks[i] != 0 { // '+' waits for any entry
+		return stream.MinID
+	}
+	return op.IDs[i]
 }

@@ -131,18 +131,10 @@ func (ex *Executor) piece(p *partly) (more bool) {
 	return !p.Over() || len(p.across) > 0
 }
 
-// refusePiece checks a piece again, because a condition that held when its command arrived may have
-// changed.
+// refusePiece returns an error if a piece may not be carried out any more.
 func (ex *Executor) refusePiece(p *partly, op *machine.Op) error {
-	if op.Kind == machine.Restore {
-		if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
-			return err
-		}
-		op.AtMS = p.shard.Stamp(op.Kind, ex.nowMS)
-		return command.ResolveRelative(op, p.spec.Name)
-	}
-	if op.Kind == machine.XRedrive {
-		return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
+	if check := opSteps[op.Kind].beforePiece; check != nil {
+		return check(ex, p, op)
 	}
 	return nil
 }

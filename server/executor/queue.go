@@ -180,11 +180,8 @@ func (o *openLines) Pop() any {
 // wishOf returns the wish of op, which is the same at all its keys. If the group name equals
 // known.wish.group, that string is reused to avoid a copy.
 func wishOf(op *machine.Op, known *line) wish {
-	switch op.Kind {
-	case machine.XRead:
-		return wish{kind: "stream", minIdleMS: -1, filter: op.Filter}
-	case machine.XReadGroup:
-		return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[3], -1)}
+	if own := opSteps[op.Kind].wish; own != nil {
+		return own(op, known)
 	}
 	kind, least := op.Awaits()
 	return wish{kind: kind, least: least, minIdleMS: -1}
@@ -210,8 +207,8 @@ func (p *parking) join(w *waiter) {
 	}
 	for i, key := range keys {
 		after := stream.MinID
-		if w.op.Kind == machine.XRead && (i >= len(w.op.Marks) || w.op.Marks[i] == 0) { // '+' waits for any entry
-			after = w.op.IDs[i]
+		if own := opSteps[w.op.Kind].after; own != nil {
+			after = own(w.op, i)
 		}
 		if at, twice := places[string(key)]; twice {
 			if s := &w.spots[at]; after.Less(s.after) {

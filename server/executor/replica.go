@@ -208,5 +208,5 @@ func orphan(w *waiter) bool {
 	if w.shard.Leads() || w.kind == waitDelay {
 		return false
 	}
-	return w.kind != waitData || !w.s.ReadOnly && !w.s.SeeksMaster() || w.op.Kind != machine.XRead
+	return w.kind != waitData || !w.s.ReadOnly && !w.s.SeeksMaster() || w.op.Kind.Writes()
 }

@@ -198,7 +198,7 @@ func (ex *Executor) answerTask(t *task, before, failed int) {
 
 // cutTasks is called when this node stops leading a shard. Commands in pieces on that shard end,
 // because the changes that they have seen or made may be undone. Commands that have not begun pass
-// the gate again. Actions and answers aside go on: their replies wait for the fate of what they saw.
+// the gate again. Actions and answers aside go on: a reply waits for the fate of what it shows.
 func (ex *Executor) cutTasks(sh *shard.Shard) {
 	for _, p := range ex.turns.list {
 		if !p.task.ended && p.task.seen&sh.Bit() != 0 {
