@@ -38,6 +38,7 @@ type largeRun struct {
 	quick  bool
 	p      *pipe
 	tell   func(string)
+	due    time.Time // when the delayed entries of the scene fall due; zero if it has none
 }
 
 // many returns n, or about a thousandth of it in a quick run.
@@ -165,6 +166,9 @@ func (r *largeRun) task(t task) (row LargeRow, err error) {
 		return row, err
 	}
 	began := time.Now()
+	if r.due.After(began) {
+		began = r.due // the server has nothing to do until then
+	}
 	if t.do != nil {
 		var refused refusedTask
 		if err := t.do(r); errors.As(err, &refused) {

@@ -166,7 +166,8 @@ func fillDelayed(r *largeRun) error {
 	if r.quick {
 		after /= 50
 	}
-	at := strconv.FormatInt(time.Now().Add(after).UnixMilli(), 10)
+	r.due = time.Now().Add(after).Truncate(time.Millisecond)
+	at := strconv.FormatInt(r.due.UnixMilli(), 10)
 	return r.fill(r.many(1_000_000), '$', func(i int) []string {
 		return []string{"XADD", "large", "AT", at, "*", "f", strconv.Itoa(1e7 + i%9e7)}
 	})
