@@ -24,7 +24,7 @@ type Shape struct {
 // has.
 type Spec struct {
 	Load      string        `json:"load"`                // xadd xrange xread cycle groups drain e2e keys due schedules filter commands fill elements restart
-	Conns     int           `json:"conns,omitempty"`     // connections; of groups: those of producers
+	Conns     int           `json:"conns,omitempty"`     // connections; of groups and e2e: those of producers
 	Pipeline  int           `json:"pipeline,omitempty"`  // requests sent before their replies are read
 	Shape     Shape         `json:"shape"`               // of each entry
 	Streams   int           `json:"streams,omitempty"`   // streams that entries are spread over

@@ -35,6 +35,10 @@ type ClusterRow struct {
 // settling is how long nodes need for that, after a start or a burst.
 const settling = 3 * time.Second
 
+// pacedProducers share the rate of a blocked consumer's load. On a single connection Redis takes an
+// entry only after the WAIT of the one before, so a queue grows, and its length is measured.
+const pacedProducers = 50
+
 // ClusterRows returns the loads in the order in which they are run.
 func ClusterRows() []ClusterRow {
 	var rows []ClusterRow
@@ -70,7 +74,7 @@ func ClusterRows() []ClusterRow {
 	}
 	latencies := []Bar{{Metric: latency50()}, {Metric: latency99()}}
 	return append(rows, ClusterRow{
-		Name: "blocked consumer, 1,000 entries/s", Spec: Spec{Load: "e2e", Rate: 1000, Shape: oneField(100)}, Other: latencies, Alone: latencies,
+		Name: "blocked consumer, 1,000 entries/s", Spec: Spec{Load: "e2e", Rate: 1000, Conns: pacedProducers, Shape: oneField(100)}, Other: latencies, Alone: latencies,
 		Costs: costs(0, 0), Calm: true,
 	})
 }

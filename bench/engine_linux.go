@@ -269,7 +269,7 @@ func (e *engine) flush(c *conn, b []byte) error {
 	return nil
 }
 
-// alarm has c asked for a batch at time at, whatever it waits for. There is one alarm, which belongs to the first that asks.
+// alarm has c asked for a batch at time at, whatever it waits for. There is one alarm, which belongs to the last that asks.
 func (e *engine) alarm(c *conn, at int64) {
 	if e.timer < 0 {
 		fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
@@ -277,9 +277,10 @@ func (e *engine) alarm(c *conn, at int64) {
 			e.failed = fmt.Errorf("timer: %w", err)
 			return
 		}
-		e.timer, e.alarmed = fd, c
+		e.timer = fd
 		e.failed = unix.EpollCtl(e.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: -1})
 	}
+	e.alarmed = c
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(max(at-e.now(), 1))}
 	e.failed = errors.Join(e.failed, unix.TimerfdSettime(e.timer, 0, &spec, nil))
 }

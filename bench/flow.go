@@ -25,6 +25,7 @@ type flow struct {
 	issued    int64
 	answered  int64 // XADDs
 	ahead     int64 // what producers may be ahead; 0: they are paced
+	start     int64 // when entry 0 is due, if producers are paced
 	producers []*producer
 	due       func(n int64) int64 // when entry n was to be sent; nil: not timed by entry
 }
@@ -51,7 +52,9 @@ func newE2E(j *job) (work, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.producers = []*producer{{load: f, wait: newWait(j.target), rate: j.spec.Rate}}
+	for range max(j.spec.Conns, 1) {
+		f.producers = append(f.producers, &producer{load: f, wait: newWait(j.target), rate: j.spec.Rate})
+	}
 	f.due = func(n int64) int64 { return f.producers[0].due(n) + int64(j.spec.Delay) }
 	return f, nil
 }
@@ -92,6 +95,10 @@ func (f *flow) scripts() []script {
 	}
 	return scripts
 }
+
+// sender returns the paced producer that sends the next entry. Producers take turns, because a WAIT
+// holds up all later entries of its connection.
+func (f *flow) sender() *producer { return f.producers[f.issued%int64(len(f.producers))] }
 
 // behind is how many entries the slowest group has got.
 func (f *flow) behind() int64 {
@@ -137,8 +144,7 @@ type producer struct {
 	added  growing
 	parked bool // the slowest group is too far behind
 
-	rate  float64 // entries a second; 0: a closed loop
-	start int64   // when entry 0 is due
+	rate float64 // entries a second; 0: a closed loop
 }
 
 func (p *producer) attach(e *engine, c *conn) {
@@ -147,7 +153,7 @@ func (p *producer) attach(e *engine, c *conn) {
 }
 
 // due is when entry n is to be sent.
-func (p *producer) due(n int64) int64 { return p.start + int64(float64(n)*1e9/p.rate) }
+func (p *producer) due(n int64) int64 { return p.load.start + int64(float64(n)*1e9/p.rate) }
 
 func (p *producer) next(now int64) []byte {
 	f := p.load
@@ -170,13 +176,16 @@ func (p *producer) next(now int64) []byte {
 // overdue returns what is due by now, and has the engine come back when more is.
 func (p *producer) overdue(now int64) []byte {
 	f := p.load
-	if p.start == 0 {
-		p.start = now
+	if f.sender() != p {
+		return nil
 	}
-	for p.due(f.issued) <= now {
+	if f.start == 0 {
+		f.start = now
+	}
+	for f.sender() == p && p.due(f.issued) <= now {
 		p.add()
 	}
-	p.engine.alarm(p.conn, p.due(f.issued))
+	p.engine.alarm(f.sender().conn, p.due(f.issued))
 	return p.buf
 }
 
