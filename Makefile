@@ -1,4 +1,4 @@
-.PHONY: run build dist test suites check fuzz torture bench bench-cluster scale microbench profile pictures docs
+.PHONY: run build dist test suites check fuzz torture bench bench-suite bench-cluster scale microbench profile pictures docs
 
 # REDIS is what to compare with: programs, separated by commas. Without it that is each Redis and Valkey that is installed.
 # The servers to compare with. Take the newest releases: make bench REDIS=path/redis-server,path/valkey-server
@@ -37,16 +37,20 @@ torture: ## break clusters of real processes for HOURS, a line for bin/torture.m
 	@mkdir -p bin
 	CI=true go test ./tests/torture -run 'TestTorture$$' -v -timeout 0 -hours $(HOURS) -seed $(or $(SEED),0) -scene '$(SCENE)' -ledger $(CURDIR)/bin/torture.md
 
-bench: build ## compare with Redis, write docs/benchmarks.md: half an hour, Linux
-	packaging/install-bench-tools
-	bin/streamd bench suite --redis "$(REDIS)" --out docs/benchmarks.md --readme README.md --json bin/benchmarks.json
+bench: build ## compare with Redis, write the figures of docs/benchmarks.md and the README: ten minutes, Linux
+	$(if $(filter file,$(origin REDIS)),packaging/install-bench-tools)
+	bin/streamd bench summary --redis "$(REDIS)" --out docs/benchmarks.md --readme README.md --json bin/benchmarks-summary.json
 
-bench-cluster: build ## compare a cluster with Redis, replicas and WAIT, into docs/benchmarks.md: a quarter of an hour, Linux
+bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux
 	packaging/install-bench-tools
-	bin/streamd bench cluster --out docs/benchmarks.md --json bin/benchmarks-cluster.json
+	bin/streamd bench suite --redis "$(REDIS)" --out bin/benchmarks.md --json bin/benchmarks.json
 
-scale: build ## what growing costs, and what others wait, into docs/benchmarks.md: a quarter of an hour, 8 GiB of memory
-	bin/streamd bench scale --out docs/benchmarks.md
+bench-cluster: build ## compare a cluster with Redis, replicas and WAIT, into bin/benchmarks.md: a quarter of an hour, Linux
+	packaging/install-bench-tools
+	bin/streamd bench cluster --out bin/benchmarks.md --json bin/benchmarks-cluster.json
+
+scale: build ## what growing costs, and what others wait, into bin/benchmarks.md: a quarter of an hour, 8 GiB of memory
+	bin/streamd bench scale --out bin/benchmarks.md
 
 profile: build ## record the profile that guides the compiler (packaging/streamd.pgo); after changes of the hot paths
 	packaging/record-profile bin/streamd

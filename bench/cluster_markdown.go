@@ -8,7 +8,7 @@ import (
 // ClusterPart is the name of the part of a document that a report of a cluster rewrites.
 const ClusterPart = "cluster"
 
-// Markdown is the report as docs/benchmarks.md shows it.
+// Markdown returns the complete report.
 func (r ClusterReport) Markdown() string {
 	var b strings.Builder
 	r.heading(&b, "A part")

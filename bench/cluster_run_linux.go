@@ -97,7 +97,7 @@ func (r *clusterRun) load(ctx context.Context, row ClusterRow) ([][]Result, erro
 			r.kept = append(r.kept, f)
 		}
 	}
-	return inRounds(r.Rounds, contenders, func(round, c int) (Result, error) {
+	return inRounds(r.Rounds, len(r.kept), func(round, c int) (Result, error) {
 		f := r.kept[c]
 		t, err := f.target()
 		if err != nil {
@@ -173,6 +173,11 @@ func (r *clusterRun) rest(ctx context.Context, name string, extra []string) ([]f
 	if !r.Quick {
 		pause(ctx, settle)
 	}
+	return f.idleCPU(ctx, r.Idle)
+}
+
+// idleCPU returns the percentage of a core that each server takes in the given time.
+func (f *formation) idleCPU(ctx context.Context, d time.Duration) (_ []float64, err error) {
 	used := make([]time.Duration, len(f.servers))
 	for i, s := range f.servers {
 		if used[i], err = usage(s.PID).cpu(); err != nil {
@@ -180,7 +185,7 @@ func (r *clusterRun) rest(ctx context.Context, name string, extra []string) ([]f
 		}
 	}
 	begin := time.Now()
-	pause(ctx, r.Idle)
+	pause(ctx, d)
 	var nodes []float64
 	for i, s := range f.servers {
 		now, err := usage(s.PID).cpu()

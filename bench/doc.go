@@ -9,6 +9,7 @@
 //	Suite: Rows ─▶ Host starts servers, the same durability for all ─▶ Compare's rounds ─▶ bars judged ─▶ Report, Markdown
 //	Cluster: ClusterRows ─▶ Host starts nodes, a master with replicas, a server alone ─▶ rounds ─▶ bars judged ─▶ ClusterReport
 //	Scale: a world a hundred times as large ─▶ CPU of each operation on a server of ours ─▶ ScaleReport
+//	Summary: chosen loads of all three, in one run ─▶ SummaryReport ─▶ docs/benchmarks.md, README
 //
 // A run belongs to the goroutine that called Run, which is locked to its thread while the engine works; nothing is shared between
 // runs and nothing is locked. Only a Host's list of servers and the last words of each have locks: a signal may end them. The

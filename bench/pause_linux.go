@@ -15,6 +15,11 @@ const (
 // pauses measures what snapshots and rewrites cost others: a producer and a blocked consumer, paced, each entry timed from when it was
 // due, first undisturbed and then with one snapshot or rewrite after the other going on.
 func (s *suite) pauses(ctx context.Context) ([][]Result, error) {
+	return s.onFilled(ctx, func(server *Server) (Result, error) { return s.pause(ctx, server) })
+}
+
+// onFilled starts a server of each program with the entries of the row, and measures them in rounds.
+func (s *suite) onFilled(ctx context.Context, measure func(*Server) (Result, error)) ([][]Result, error) {
 	servers := make([]*Server, len(s.programs))
 	for p := range s.programs {
 		s.tell("prepare", p)
@@ -33,7 +38,7 @@ func (s *suite) pauses(ctx context.Context) ([][]Result, error) {
 			return nil, err
 		}
 	}
-	return s.rounds(ctx, func(p int) (Result, error) { return s.pause(ctx, servers[p]) })
+	return s.rounds(ctx, func(p int) (Result, error) { return measure(servers[p]) })
 }
 
 // pause measures one server once.
@@ -47,16 +52,21 @@ func (s *suite) pause(ctx context.Context, server *Server) (Result, error) {
 	if err != nil {
 		return quiet, err
 	}
-	saving, stop := context.WithCancel(ctx)
-	saved := make(chan error, 1)
-	go func() { saved <- keepSaving(saving, server.Target) }()
 	spec.Measure = long
-	busy, err := s.load(ctx, server, spec)
-	stop()
-	err = errors.Join(err, <-saved)
+	busy, err := s.whileSaving(ctx, server, spec)
 	busy.Spec = s.row.Spec
 	busy.ExtraP999 = busy.P999 - quiet.P999
 	return busy, err
+}
+
+// whileSaving runs a load while the server rewrites its log and writes snapshots.
+func (s *suite) whileSaving(ctx context.Context, server *Server, spec Spec) (Result, error) {
+	saving, stop := context.WithCancel(ctx)
+	saved := make(chan error, 1)
+	go func() { saved <- keepSaving(saving, server.Target) }()
+	busy, err := s.load(ctx, server, spec)
+	stop()
+	return busy, errors.Join(err, <-saved)
 }
 
 // keepSaving has the log rewritten and snapshots written in turn until ctx ends and the last is done.

@@ -48,7 +48,7 @@ func Rewrite(doc, name, text string) (string, error) {
 	return before + part + after, nil
 }
 
-// Markdown is the report as docs/benchmarks.md shows it.
+// Markdown returns the complete report.
 func (r Report) Markdown() string {
 	var b strings.Builder
 	r.heading(&b, "A part of the suite")
@@ -97,7 +97,7 @@ func (r Report) settings(b *strings.Builder) {
 
 // loads is the table of the rows that are judged by throughput.
 func (r Report) loads(b *strings.Builder) {
-	b.WriteString("### Throughput and CPU\n\nOperations a second, and microseconds of server CPU for each. A ratio above 1 means that ours is better. × floor: our CPU in that of the [floor](#what-is-measured-and-how).\n\n")
+	b.WriteString("### Throughput and CPU\n\nOperations a second, and microseconds of server CPU for each. A ratio above 1 means that ours is better. × floor: our CPU as a multiple of that of a server which only moves the same bytes.\n\n")
 	b.WriteString("| load | log | ours | best other | ratio (min…max) | bar | CPU ours | best other | ratio (min…max) | × floor | bar | |\n")
 	b.WriteString("|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n")
 	for _, row := range r.Rows {
@@ -164,7 +164,7 @@ func mark(met bool) string {
 	return "✗"
 }
 
-// Short is the table of the README: the chosen rows, by their first figure.
+// Short is the table of --readme: the chosen rows, by their first figure.
 func (r Report) Short() string {
 	var b strings.Builder
 	var others []string

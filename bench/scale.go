@@ -105,7 +105,7 @@ func (d *ScaleDimension) put(name, unit string, at int, f float64) {
 	d.Rows = append(d.Rows, row)
 }
 
-// Markdown is the report as docs/benchmarks.md shows it.
+// Markdown returns the complete report.
 func (r ScaleReport) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Measured on %s in %s with %s, `appendonly no`. %s.\n\n", r.Began.Format(time.DateOnly), span(r.Took), r.Program.Name,

@@ -172,7 +172,7 @@ func operations() []operation {
 			s := c.rand.Int64N(c.streams)
 			c.p.ask('*', scaleRead, "XRANGE", crowdKey(s), crowdID(1+c.rand.Int64N(c.last[s]-scaleRead)), "+", "COUNT", read)
 		}},
-		{"XADD, XREADGROUP, XACK of one entry", func(c *crowd) {
+		{cycleName, func(c *crowd) {
 			key, group, s, at, _ := c.pick()
 			c.add(s)
 			c.given[at]++
@@ -209,6 +209,8 @@ func operations() []operation {
 		{ackName, (*crowd).ack},
 	}
 }
+
+const cycleName = "XADD, XREADGROUP, XACK of one entry"
 
 const ackName = "XACK of a pending entry, anywhere"
 

@@ -57,6 +57,7 @@ type scaleRun struct {
 	at      int // which size
 	name    string
 	server  *Server
+	only    string // name of the one operation to measure; "": all figures
 }
 
 func (m *scaleRun) tell(what string) {
@@ -83,7 +84,7 @@ func (m *scaleRun) run(ctx context.Context, w world) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := m.operations(c); err != nil {
+	if err := m.operations(c); err != nil || m.only != "" {
 		return err
 	}
 	if err := m.busy(ctx, w.idle); err != nil {
@@ -104,7 +105,7 @@ func (m *scaleRun) operations(c *crowd) error {
 		return err
 	}
 	for _, op := range operations() {
-		if op.name == ackName && !c.ackable() {
+		if op.name == ackName && !c.ackable() || m.only != "" && op.name != m.only {
 			continue
 		}
 		m.tell(op.name)

@@ -24,3 +24,8 @@ func Scale(context.Context, ScaleOptions) (ScaleReport, error) {
 func Cluster(context.Context, ClusterOptions) (ClusterReport, error) {
 	return ClusterReport{}, errors.New("the bench of a cluster runs on Linux only")
 }
+
+// Summary needs Linux for the same reasons.
+func Summary(context.Context, Options) (SummaryReport, error) {
+	return SummaryReport{}, errors.New("the summary runs on Linux only")
+}

@@ -24,7 +24,7 @@ type Row struct {
 	Slow       Slowness
 	Snapshot   bool // of restarting: the data is a snapshot rather than the log
 	Bars       []Bar
-	Short      bool // belongs into the short table of the README
+	Short      bool // belongs into the table of Report.Short
 }
 
 // oneField and fiveNumbers are the shapes of entries in the rows.

@@ -38,7 +38,7 @@ held against a bar. All servers are stopped and their data is removed at the end
 The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
 		Example: `  streamd bench suite
   streamd bench suite --only 'XADD.*P=16' --rounds 3
-  streamd bench suite --redis redis-server,valkey-server --out docs/benchmarks.md`,
+  streamd bench suite --redis redis-server,valkey-server --out suite.md`,
 		Args: usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
@@ -58,7 +58,8 @@ The exit code is 1 if a reply was wrong or a server failed, and with --strict al
 	return cmd
 }
 
-func (f *suiteFlags) run(cmd *cobra.Command) error {
+// complete checks the flags, and fills in the options that follow from them.
+func (f *suiteFlags) complete(ctx context.Context) error {
 	o := &f.options
 	if o.Quick {
 		o.Rounds, o.Warm, o.Measure = 1, 50*time.Millisecond, 200*time.Millisecond
@@ -70,11 +71,19 @@ func (f *suiteFlags) run(cmd *cobra.Command) error {
 	if o.Only, err = compileOnly(f.only); err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
 	if err := f.programs(ctx); err != nil {
 		return usageError{err}
 	}
+	return nil
+}
+
+func (f *suiteFlags) run(cmd *cobra.Command) error {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	if err := f.complete(ctx); err != nil {
+		return err
+	}
+	o := &f.options
 	live := newRowLine(cmd)
 	o.Out, o.Progress = live.out, live.progress
 	report, err := bench.Suite(ctx, *o)

@@ -86,7 +86,7 @@ func TestBenchSuiteRefuses(t *testing.T) {
 	for _, args := range [][]string{
 		{"--redis", "no-such-server"}, {"--redis", plainBinary, "--only", "("}, {"--redis", plainBinary, "--rounds", "0"}, {"more"},
 	} {
-		for _, what := range []string{"suite", "cluster"} {
+		for _, what := range []string{"suite", "cluster", "summary"} {
 			err := exec.Command(plainBinary, append([]string{"bench", what}, args...)...).Run()
 			if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 2 {
 				t.Errorf("%s %v: %v, want exit code 2", what, args, err)
@@ -163,6 +163,25 @@ func TestBenchScale(t *testing.T) {
 		"| SET of 500 MB | streamd ", "| XPOLICY DEL for them | streamd ", "| start with 5 million pending entries | streamd "} {
 		if !strings.Contains(out, want) || !strings.Contains(readText(t, doc), want) {
 			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+}
+
+// TestBenchSummary has the real page and README rewritten: each table has its place in them.
+func TestBenchSummary(t *testing.T) {
+	suite.Long(t, "a bench, though a small one")
+	doc, readme := filepath.Join(t.TempDir(), "doc.md"), filepath.Join(t.TempDir(), "readme.md")
+	before := map[string]string{doc: readText(t, "../../docs/benchmarks.md"), readme: readText(t, "../../README.md")}
+	for path, text := range before {
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	benchTool(t, "summary", "--quick", "--redis", tool(t, "redis-server"), "--out", doc, "--readme", readme)
+	for path, old := range before {
+		text := readText(t, path)
+		if strings.Count(text, "<!--") != strings.Count(old, "<!--") || text == old {
+			t.Errorf("a table has no marks, or the old figures are still there:\n%s", text)
 		}
 	}
 }

@@ -69,6 +69,7 @@ func TestBenchLoads(t *testing.T) {
 		bench.Spec{Load: "xread", Conns: 1, Count: 2000},
 		bench.Spec{Load: "cycle", Conns: 3, Turn: 1, MaxLen: 100, Shape: bench.Shape{Fields: 2, Bytes: 12, Numbers: true}},
 		bench.Spec{Load: "groups", Conns: 1, Pipeline: 1, Groups: 3, Consumers: 1, Count: 1},
+		bench.Spec{Load: "e2e", Conns: 7},
 		bench.Spec{Load: "keys", Conns: 3, Keys: 20, Options: "KEYFIELD key KEYORDER yes"},
 		bench.Spec{Load: "keys", Conns: 3, Entries: 5000, Rate: 1000, Options: "KEYFIELD key KEYTURNS yes"},
 		bench.Spec{Load: "xadd", Conns: 3, TTL: time.Minute, Expiring: 100, Names: 1000},
