@@ -2,10 +2,12 @@ package importer
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
@@ -101,7 +103,8 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 		return "", nil
 	}
 	questions := [][]string{{"schedules", "XSCHEDULE", "LIST", string(key)}, {"totals", "XTOTAL", "LIST", string(key)}, {"options", "XPOLICY", "EXPLAIN", string(key)}}
-	if value, _ := rdb.Decode(i.payload); value.Groups != nil {
+	value, _ := rdb.Decode(i.payload)
+	if value.Groups != nil {
 		value.Groups.Ascend(func(g *groups.Group) bool {
 			questions = append(questions, []string{"options", "XPOLICY", "EXPLAIN", string(key), string(g.Name())})
 			return true
@@ -120,7 +123,51 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 		}
 	}
 	if lost == nil {
-		return "", nil
+		if own, err := v.from.of(key).hasDeadlines(string(key), value.Stream); err != nil || !own {
+			return "", err
+		}
+		lost = []string{"deadlines of entries"}
 	}
 	return "its " + strings.Join(slices.Compact(lost), " and ") + " need XIMPORT on both servers: upgrade them, and allow the command", nil
+}
+
+// hasDeadlines reports whether an entry of s, the stream at key, has a deadline that does not follow
+// from the stream's TTL. s may be nil.
+func (n *node) hasDeadlines(key string, s *stream.Stream) (own bool, err error) {
+	options, err := n.do("XCFGGET", key)
+	ttl, known := pairs(options)["TTL"]
+	if err != nil && !unavailable(err) {
+		return false, err
+	} else if !known || s == nil { // before release 0.3.0, entries have no deadlines
+		return false, nil
+	}
+	ttlMS, _ := policy.ParseDuration("TTL", []byte(ttl)) // the server has written it
+	for all, more := s.Scan(stream.MinID, stream.MaxID), true; more && !own; {
+		var ids []stream.ID
+		for len(ids) < keysAtOnce && all.Next() {
+			ids = append(ids, all.ID())
+			n.Queue("XTRACE", key, all.ID().String())
+		}
+		more, err = len(ids) == keysAtOnce, n.Flush()
+		for i := 0; i < len(ids) && err == nil; i++ {
+			var trace resp.Value
+			trace, err = n.Read()
+			ms := deadlineIn(trace)
+			own = own || trace.Err() != nil || ms != 0 && ms != int64(ids[i].MS)+ttlMS
+		}
+		if err != nil {
+			return false, fmt.Errorf("%s: XTRACE: %w", n.addr, err)
+		}
+	}
+	return own, nil
+}
+
+// deadlineIn returns the deadline that a reply of XTRACE names, or 0.
+func deadlineIn(trace resp.Value) (ms int64) {
+	for _, row := range trace.Elems {
+		if len(row.Elems) > 1 && string(row.Elems[1].Text) == "expires" {
+			ms, _ = row.Elems[0].Int()
+		}
+	}
+	return ms
 }

@@ -29,6 +29,8 @@ type Copier struct {
 	record *record // nil: the copies are not recorded
 
 	libraries libraries // of all snapshots so far
+	// streams has the copied streams of each source database. It is nil unless the target has policies.
+	streams map[int][][]byte
 }
 
 // ErrLoaded is the error that a Copier returns to stop replication after the snapshot.
@@ -62,6 +64,7 @@ func (c *Copier) Begin(full bool) error {
 	if !full {
 		return errors.New("the source goes on with a copy that was never begun")
 	}
+	c.watchPolicies()
 	return nil
 }
 
@@ -71,6 +74,9 @@ func (c *Copier) Stored() origin.Position { return origin.Position{} }
 // Loaded implements origin.Sink. It returns ErrLoaded when the target has answered for all keys.
 func (c *Copier) Loaded(_ origin.Position, libraries [][]byte) error {
 	if err := c.drain(); err != nil {
+		return err
+	}
+	if err := c.checkPolicies(); err != nil {
 		return err
 	}
 	if err := c.copyLibraries(libraries); err != nil {
@@ -161,6 +167,9 @@ func (c *Copier) Take(item *origin.Item) error {
 	if len(p.Payload) > longestWord {
 		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload)), false})
 		return nil
+	}
+	if c.streams != nil && !p.Joins && !rdb.IsString(p.Payload) && !rdb.IsCollection(p.Payload) {
+		c.streams[p.DB] = append(c.streams[p.DB], bytes.Clone(p.Key))
 	}
 	if p.Joins || p.More {
 		return c.takePart(db, p)

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -93,6 +94,41 @@ func (s *Scanner) copyPolicies() error {
 			s.leave(Left{Reason: fmt.Sprintf("the policy %q (%v)", name, err)})
 		} else if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// watchPolicies makes the Copier remember the streams of a snapshot, if the target has policies or
+// does not tell.
+func (c *Copier) watchPolicies() {
+	all, err := c.to.policySet()
+	if c.streams = nil; len(all) > 0 || err != nil {
+		c.streams = map[int][][]byte{}
+	}
+}
+
+// removalCounters are the fields of XCFGGET that count removed entries. RESTORE sets them to 0.
+var removalCounters = []string{"trimmed", "deleted-acked", "expired", "filtered"}
+
+// checkPolicies counts a stream as left out if a policy has removed entries of its copy.
+func (c *Copier) checkPolicies() error {
+	for _, from := range slices.Sorted(maps.Keys(c.streams)) {
+		db, _ := c.choice.target(from)
+		for keys := range slices.Chunk(c.streams[from], keysAtOnce) {
+			if err := c.to.send(db, keys, func(n *node, key []byte) { n.Queue("XCFGGET", string(key)) }); err != nil {
+				return err
+			}
+			for _, key := range keys {
+				v, err := c.to.of(key).Read()
+				if err != nil {
+					return fmt.Errorf("%s: %w", c.to.of(key).addr, err)
+				}
+				counters := pairs(v) // none if the key has expired or was refused
+				if slices.ContainsFunc(removalCounters, func(name string) bool { return cmp.Or(counters[name], "0") != "0" }) {
+					c.left(Left{DB: from, Key: key, Reason: "a policy of the target removes entries of its copy: set policies after the move"})
+				}
+			}
 		}
 	}
 	return nil

@@ -68,6 +68,17 @@ func TestCopyWithGaps(t *testing.T) {
 	outputHas(t, string(c.do("INFO", "replication").Text), "import_skipped:1\r", "import_skipped_unusable:0", `item0:"far" in database 5`)
 }
 
+// TestCopyUnderPolicies: a copy is not complete if a policy of the target removes its entries.
+func TestCopyUnderPolicies(t *testing.T) {
+	t.Parallel()
+	old, to := redisWithPort(t), startTCP(t, plainBinary)
+	old.client().each("SET k v", "XADD short 1 f v", "SELECT 2", "XADD long 1 f v", "XADD long 2 f v")
+	to.client().each("XPOLICY SET p MATCH * MAXLEN 1")
+	for _, way := range []string{"--scan", "--scan=false"} {
+		outputHas(t, importing(t, 1, old, to, way), "a policy", `left out 1: "long" in database 2`)
+	}
+}
+
 // TestCopyWhileFollowing: policies wait for the switch, also through a restart, and --verify ignores
 // the changes that Redis keeps from its replicas.
 func TestCopyWhileFollowing(t *testing.T) {
@@ -117,6 +128,9 @@ func TestCopyFromStreamd(t *testing.T) {
 	to.client().want(r.do("XDELAYED", "late").String(), "XDELAYED", "late")
 	r.each("ACL SETUSER default -ximport")
 	outputHas(t, importing(t, 1, old, to, "--scan"), "its options need XIMPORT", "left out 3")
+	to.client().each("FLUSHALL")
+	r.each("FLUSHALL", "XADD brief * f v", "XADD brief TTL 1d * f v", "XPOLICY SET q MATCH ruled TTL 1d", "XADD ruled * f v")
+	outputHas(t, importing(t, 1, old, to, "--scan"), "its deadlines of entries need XIMPORT", `left out 1: "brief"`)
 }
 
 // TestCopyDuringResharding: a key is found on a node that is getting its first slot.
