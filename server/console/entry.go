@@ -55,8 +55,9 @@ var eventWords = map[string]string{
 	"filtered": "does not match the group's FILTER", "dead-letter": "became a dead letter", "redriven": "sent back",
 	"dead-letter-waiting": "failed for good, but the DLQ cannot take it", "moved-to": "is now the dead letter", "moved-from": "was the message",
 	"stream-gone": "cannot be sent back: its stream is gone", "group-gone": "cannot be sent back: its group is gone",
-	"no-room":   "cannot be sent back yet: its stream is full",
-	"not-taken": "cannot be sent back: its stream takes no message", "never": "no message ever had this id", "unknown": "the server cannot tell",
+	"no-room":       "cannot be sent back yet: its stream is full",
+	"needs-upgrade": "cannot be sent back until all nodes are upgraded",
+	"not-taken":     "cannot be sent back: its stream takes no message", "never": "no message ever had this id", "unknown": "the server cannot tell",
 }
 
 // Words returns what the event means.
@@ -67,7 +68,8 @@ func (e event) Moved() bool { return strings.HasPrefix(e.Name, "moved-") }
 
 // Bad reports whether the event is a failure.
 func (e event) Bad() bool {
-	return strings.HasPrefix(e.Name, "dead-letter") || strings.HasSuffix(e.Name, "-gone") || e.Name == "timeout" || e.Name == "not-taken" || e.Name == "no-room"
+	return strings.HasPrefix(e.Name, "dead-letter") || strings.HasSuffix(e.Name, "-gone") ||
+		e.Name == "timeout" || e.Name == "not-taken" || e.Name == "no-room" || e.Name == "needs-upgrade"
 }
 
 // entryOf returns the fields of the message that the parameters name, none if it is not there.

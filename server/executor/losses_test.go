@@ -15,9 +15,17 @@ var shorthands = map[string]string{
 	"DIES": "XNACK s g FATAL IDS 1",
 }
 
-// play runs lines of the forms "tick ms", "command" and "command => reply". A command without a
-// reply must not fail. In a reply, … stands for any text. Then play checks the log and a snapshot.
+// play runs a script, and then checks the log and a snapshot.
 func (r *rig) play(script string) {
+	r.t.Helper()
+	r.playLines(script)
+	r.checkReplay()
+	r.checkSnapshot()
+}
+
+// playLines runs lines of the forms "tick ms", "command" and "command => reply". A command without
+// a reply must not fail. In a reply, … stands for any text.
+func (r *rig) playLines(script string) {
 	r.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(script)) {
 		command, want, checked := strings.Cut(strings.TrimSpace(line), " => ")
@@ -34,8 +42,6 @@ func (r *rig) play(script string) {
 			r.t.Fatalf("%s\n got %.2000s\nwant %s", command, got, want)
 		}
 	}
-	r.checkReplay()
-	r.checkSnapshot()
 }
 
 // answerTo sends a command, and ticks until it is answered.
@@ -208,6 +214,26 @@ func TestRedriveToAStreamMadeAnew(t *testing.T) {
 	})
 }
 
+// An older node would deliver the new entry 1-0 in place of the first letter.
+func TestLetterWaitsForTheUpgrade(t *testing.T) {
+	r, _ := newLeaderAt(t, 3, 3)
+	r.playLines(`
+		G VISIBILITY 1h
+		XADD s 1-0 v one
+		XADD s 2-0 v two
+		R
+		DIES 1-0
+		DIES 2-0
+		DEL s
+		G VISIBILITY 1h
+		XADD s 1-0 v new
+		XTRACE {s}:dead 1700000000000-0 => …"needs-upgrade", "s", "g"…
+		BACK COUNT 1 => :1
+		XRANGE {s}:dead - + => *1…"one"…`)
+	r.topology(atLevel(t, 4, 4))
+	r.playLines(`BACK => :1`)
+}
+
 func TestRedriveLeavesIDsToTheProducer(t *testing.T) {
 	for _, ids := range [][3]string{ // the message that dies, its id after XREDRIVE, the next message
 		{"1-0", "1-1", "2-0"}, {"0-1", "0-1", "0-2"}, {"7-1", "7-1", "7-2"},
@@ -262,6 +288,18 @@ func TestPolicyOfAQueueAndItsLetters(t *testing.T) {
 			XPOLICY EXPLAIN {sms}:high => …"warning", "MAXLEN"…dead letters…
 			XPOLICY EXPLAIN {sms}:high g => …"warning", "MAXLEN"…dead letters…
 			XPOLICY EXPLAIN {sms}:low:dead => …"warning", "MAXLEN"…dead letters…`,
+		"the clock went back, and the policy goes": `
+			XPOLICY SET p MATCH * TTL 1s
+			G MAXDELIVER 1
+			XADD s 1-0 v one
+			XADD s 2-0 v two
+			R
+			DIES 1-0
+			tick -500
+			DIES 2-0
+			XPOLICY DEL p
+			tick 5000
+			XLEN {s}:dead => :2`,
 		"the policy comes later": `
 			G MAXDELIVER 1
 			XADD s 1-0 v one

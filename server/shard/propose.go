@@ -107,7 +107,7 @@ func (s *Shard) ProposeParams(nowMS int64) bool {
 
 // Query answers a read.
 func (s *Shard) Query(op *machine.Op, w *resp.Writer, nowMS int64) machine.Result {
-	s.saw = true
+	s.saw, op.Known = true, s.Level
 	return s.Machine.Query(op, w, nowMS)
 }
 

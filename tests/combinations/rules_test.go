@@ -128,11 +128,9 @@ func (a *account) mayExpire(b *book, it *item) bool {
 	case it.expired, a.optionsUnseen(), it.deadlineMS > 0 && it.deadlineMS <= a.nowMS:
 		return true
 	case it.delayed: // no command shows its TTL
-		return it.id.MS < uint64(a.nowMS)
+		return it.id.MS < uint64(a.nowMS) || it.now != nil && it.now.expired
 	}
-	// XTRACE shows no deadline for a dead letter that correctedLevel spares.
-	_, added := it.body.letter()
-	return (a.reconfigs > 0 || it.arrived || added != "" && a.uncorrected()) && it.older(b.is.config.option("TTL"), a.nowMS)
+	return (a.reconfigs > 0 || it.arrived) && it.older(b.is.config.option("TTL"), a.nowMS)
 }
 
 // older reports whether a duration has passed since the time in the id of a message. 0 never has.

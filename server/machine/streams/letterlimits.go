@@ -43,6 +43,12 @@ func spare(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) 
 	return true
 }
 
+// spareNew is spare for a new entry whose id is ahead of the clock. The TTL would give it a deadline
+// of its own, which would outlast the queue's policy.
+func spareNew(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) bool {
+	return streamDeadline(o, id, op.AtMS) != 0 && spare(m, op, o, id)
+}
+
 // reviewSpared makes the TTL of o look at the spared letters again, because options have changed.
 func reviewSpared(o *machine.Object) {
 	if o.Stream.NumSpared(stream.ID{MS: firstTimeMS}) > 0 {

@@ -87,8 +87,11 @@ func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 			continue
 		}
 		letter, at := readDeadLetter(find.c.Fields(nil)), int64(len(moved))
-		if decides && (!canGo(m, op, o, letter, &find.c) || !planMove(m, op, letter, &find.c, at)) {
-			continue
+		if decides {
+			if !canGo(m, op, o, letter, &find.c) {
+				continue
+			}
+			planMove(m, op, letter, &find.c, at)
 		}
 		_, anew := slices.BinarySearch(op.Numbers, at)
 		if op.Flags&machine.RedriveTo != 0 && !redriveTo(m, op, letter) || op.Flags&machine.RedriveTo == 0 && !redriveBack(m, op, o, letter, anew) {
@@ -107,22 +110,16 @@ func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 }
 
 // planMove decides whether the dead letter under c, which can go, keeps its id. at is the number of
-// letters that op has moved. planMove returns false if a node below feature level 4 would take
-// another entry for the letter's original, or delete entries because of the new id.
-func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) bool {
-	if op.Flags&machine.RedriveTo != 0 {
-		return op.Corrects() || !agedByClockID(m.UnexpiredAt(op.DB, op.Group, op.AtMS))
+// letters that op has moved.
+func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) {
+	if op.Flags&machine.RedriveTo != 0 || !op.Corrects() {
+		return
 	}
-	o := m.StreamAt(op.DB, letter.stream)
-	switch line := lineOf(m, op, letter, c); {
-	case !op.Corrects():
-		return hasOriginal(o, letter) || !lasts(o, letter.id) && !agedByClockID(o)
-	case line.renewed:
+	if line := lineOf(m, op, letter, c); line.renewed {
 		op.Numbers = append(op.Numbers, at)
-	default:
-		line.renewed = !hasOriginal(o, letter)
+	} else {
+		line.renewed = !hasOriginal(m.StreamAt(op.DB, letter.stream), letter)
 	}
-	return true
 }
 
 // redriveIDs returns the ids of the dead letters that op is about.

@@ -74,23 +74,23 @@ func noLetters(key []byte) resp.Error {
 }
 
 // canGo reports whether XREDRIVE can move the dead letter under c out of the stream `from`. A letter
-// without room also holds back the later letters of its line.
+// that has to wait also holds back the later letters of its line.
 func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter, c *stream.Cursor) bool {
 	var why string
 	line := lineOf(m, op, letter, c)
 	switch {
 	case op.Flags&machine.RedriveTo != 0:
-		why = whyNotTaken(m.UnexpiredAt(op.DB, op.Group, m.AtMS()), letter.fields)
+		why = whyNotTaken(op, m.UnexpiredAt(op.DB, op.Group, m.AtMS()), letter.fields)
 	case letter.stream == nil:
 		return false
 	default:
-		why = whyStays(m, op.DB, from, letter, line.renewed)
+		why = whyStays(m, op, from, letter, line.renewed)
 	}
 	place := placeOf(letter, c.ID())
 	if line.holdsBack(place) {
 		return false
 	}
-	if why == traceNoRoom {
+	if why == traceNoRoom || why == traceUpgrade {
 		line.stopped, line.stoppedAt = true, place
 	}
 	return why == ""
@@ -98,23 +98,29 @@ func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter dead
 
 // whyStays returns why a dead letter in the stream `from` cannot go back, in the words of XTRACE.
 // It returns "" if it can. With anew, the letter needs a new entry even if its original is there.
-func whyStays(m *machine.Machine, db int, from *machine.Object, letter deadLetter, anew bool) string {
-	switch o := m.UnexpiredAt(db, letter.stream, max(m.AtMS(), m.AsOfMS())); {
+func whyStays(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter, anew bool) string {
+	switch o := m.UnexpiredAt(op.DB, letter.stream, max(m.AtMS(), m.AsOfMS())); {
 	case o == nil || o.Type() != machine.TypeStream:
 		return traceNoStream
 	case o == from:
 		return traceRefused
 	case o.Groups.Get(letter.group) == nil:
 		return traceNoGroup
-	case anew || !hasOriginal(o, letter):
-		return whyNotTaken(o, letter.fields)
+	case !anew && hasOriginal(o, letter):
+		return ""
+	case besideOlder(op) && lasts(o, letter.id): // that node would take the entry for the original
+		return traceUpgrade
+	default:
+		return whyNotTaken(op, o, letter.fields)
 	}
-	return ""
 }
+
+// besideOlder reports whether a member of the cluster lacks the corrections of feature level 4.
+func besideOlder(op *machine.Op) bool { return op.Known > 0 && op.Known < 4 }
 
 // whyNotTaken returns why XREDRIVE cannot add an entry to o, which is nil if the key does not exist.
 // It returns "" if it can.
-func whyNotTaken(o *machine.Object, fields [][]byte) string {
+func whyNotTaken(op *machine.Op, o *machine.Object, fields [][]byte) string {
 	switch {
 	case len(fields) == 0 || !storable(fields):
 		return traceRefused
@@ -123,6 +129,8 @@ func whyNotTaken(o *machine.Object, fields [][]byte) string {
 		return traceRefused
 	case lacksRoom(o, fields) != "" || pushesOut(o, fields):
 		return traceNoRoom
+	case besideOlder(op) && agedByClockID(o):
+		return traceUpgrade
 	}
 	return ""
 }

@@ -171,7 +171,9 @@ func addAt(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fi
 		return false
 	}
 	appendChecked(m, op, o, id, fields)
-	setTerms(o, id, terms, op.AtMS)
+	if terms.DeadlineMS != 0 || !spareNew(m, op, o, id) {
+		setTerms(o, id, terms, op.AtMS)
+	}
 	addToTotals(m, o, fields, op.ClockMS())
 	entryAdded(m, op, key, o, nil)
 	return true

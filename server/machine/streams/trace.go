@@ -43,6 +43,7 @@ const (
 	traceNoStream = "stream-gone"
 	traceNoGroup  = "group-gone"
 	traceNoRoom   = "no-room"
+	traceUpgrade  = "needs-upgrade"
 	traceRefused  = "not-taken" // the stream has no ids left, or is the dead-letter stream itself
 )
 
@@ -289,7 +290,7 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	mark := w.Begin()
 	t := traceWriter{w: w}
 	t.events(op.IDs[0], &found.events)
-	t.entry(m, o, op.IDs[0], search)
+	t.entry(m, op, o, op.IDs[0], search)
 	t.wayBack(m, op, o)
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		t.group(m, o, g, op.IDs[0], search)
@@ -300,14 +301,14 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 }
 
 // entry writes the rows that say what became of the entry itself.
-func (t *traceWriter) entry(m *machine.Machine, o *machine.Object, id stream.ID, search *letterSearch) {
+func (t *traceWriter) entry(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID, search *letterSearch) {
 	s := o.Stream
 	find := finder{s: s}
 	switch {
 	case find.find(id):
 		t.row(timeOf(id), traceAdded, "", "", 0)
 		ms, expires := deadlineOf(o, id)
-		if ttl, spared := ttlOf(m, o, id); spared {
+		if ttl, spared := ttlOf(m, o, id); spared && !besideOlder(op) {
 			ms, expires = max(ms, timeOf(id)+ttl), expires && ttl > 0
 		}
 		if expires {
@@ -346,7 +347,7 @@ func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Obj
 	if letter.stream == nil || !mayRead(m, letter.stream) {
 		return
 	}
-	if why := whyStays(m, op.DB, o, letter, false); why != "" {
+	if why := whyStays(m, op, o, letter, false); why != "" {
 		t.row(0, why, string(letter.stream), string(letter.group), 0)
 	}
 }
