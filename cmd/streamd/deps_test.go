@@ -22,7 +22,7 @@ var doors = map[string][]string{
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
-	"github.com/zeebo/xxh3":             {"internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "server/machine/hash", "server/machine/set", "server/machine/zset"},
+	"github.com/zeebo/xxh3":             {"internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "internal/fieldmap", "server/machine/set", "server/machine/zset"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},
 	"github.com/HdrHistogram":           {"bench"},
@@ -34,13 +34,13 @@ var doors = map[string][]string{
 
 // pure rooms hold state machines: their outcome is a function of their input. Packages below them
 // are pure, too.
-var pure = []string{"internal/btrees", "internal/decimal", "internal/field", "internal/filter", "internal/totals", "internal/policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
+var pure = []string{"internal/btrees", "internal/decimal", "internal/field", "internal/fieldmap", "internal/filter", "internal/totals", "internal/policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
 
 var impure = []string{"time", "context", "sync", "os", "net", "math/rand", "math/rand/v2", "log/slog"}
 
 // TestImports parses the files itself: a test that asked the go command would be answered from the test cache.
 func TestImports(t *testing.T) {
-	allowed := transitive(t)
+	allowed := transitive(readOrder(t))
 	root := filepath.Join("..", "..")
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -106,8 +106,48 @@ func throughDoor(pkg, name string) bool {
 	return false
 }
 
-// transitive reads the list in docs/internals/architecture.md: package → all it may import.
-func transitive(t *testing.T) map[string]map[string]bool {
+// mostInChain is the number of packages in the longest chain of imports, cmd/streamd included. The
+// packages of a chain are compiled one after the other, however many cores there are.
+const mostInChain = 16
+
+// TestLongestChain measures the order. TestImports keeps the code within the order.
+func TestLongestChain(t *testing.T) {
+	direct := readOrder(t)
+	chains := map[string][]string{"NONE": nil}
+	var chainTo func(pkg string) []string
+	chainTo = func(pkg string) []string {
+		if chain, known := chains[pkg]; known {
+			return chain
+		}
+		chains[pkg] = nil // ends a cycle
+		var longest []string
+		for _, imported := range direct[pkg] {
+			if chain := chainTo(imported); len(chain) > len(longest) {
+				longest = chain
+			}
+		}
+		chains[pkg] = append(slices.Clone(longest), pkg)
+		return chains[pkg]
+	}
+	if chain := chainTo("cmd/streamd"); len(chain) > mostInChain {
+		t.Errorf("a chain of imports has %d packages, more than %d: %s", len(chain), mostInChain, strings.Join(chain, " < "))
+	}
+}
+
+func TestValueTypesAreIndependent(t *testing.T) {
+	direct := readOrder(t)
+	allowed, types := transitive(direct), direct["server/machine/types"]
+	for _, pkg := range types {
+		for _, other := range types {
+			if allowed[pkg][other] {
+				t.Errorf("the order lets %s import %s: move the shared code to a package below both", pkg, other)
+			}
+		}
+	}
+}
+
+// readOrder reads the list in docs/internals/architecture.md: package → the packages on its left.
+func readOrder(t *testing.T) map[string][]string {
 	direct := map[string][]string{}
 	page, err := os.ReadFile("../../docs/internals/architecture.md")
 	if err != nil {
@@ -130,6 +170,11 @@ func transitive(t *testing.T) map[string]map[string]bool {
 			direct[pkg] = append(direct[pkg], strings.Split(left, ", ")...)
 		}
 	}
+	return direct
+}
+
+// transitive returns for each package all that it may import.
+func transitive(direct map[string][]string) map[string]map[string]bool {
 	all := map[string]map[string]bool{}
 	var visit func(pkg string) map[string]bool
 	visit = func(pkg string) map[string]bool {

@@ -26,6 +26,20 @@ type Fields interface {
 	Get(field []byte) (value []byte, deadlineMS int64, found bool)
 }
 
+// Members is the value of a set as ZUNION and the like see it.
+type Members interface {
+	Len() int
+	Has(member []byte) bool
+	All() iter.Seq[[]byte]
+	// Image returns a copy that never changes, in constant time.
+	Image() Members
+	// UnchangedSince reports whether the set is certainly the same as an earlier image of it.
+	UnchangedSince(image Members) bool
+	// ChangesSince returns the members in which the set and an earlier image may differ. ok is
+	// false if they are more than most, or too costly to find.
+	ChangesSince(image Members, most int) (members [][]byte, ok bool)
+}
+
 // CollectionOf is a collection that can be copied, and shared with an image, in constant time.
 type CollectionOf[C any] interface {
 	Collection

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/streamd/streamd/server/machine"
-	_ "github.com/streamd/streamd/server/machine/types" // which ops are about
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/settings"
 )

@@ -8,7 +8,6 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/machine"
-	_ "github.com/streamd/streamd/server/machine/types" // which ops are about
 	"github.com/streamd/streamd/server/settings"
 )
 

@@ -1,6 +1,7 @@
 package hash
 
 import (
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/longdouble"
@@ -15,7 +16,7 @@ const (
 // toChange returns the hash at the key of op, ready to be changed. If o is nil it creates one.
 func toChange(m *machine.Machine, op *machine.Op, o *machine.Object) (*machine.Object, *T) {
 	if o == nil {
-		h := New()
+		h := fieldmap.New()
 		return m.Create(op.DB, op.Key, machine.TypeHash, h), h
 	}
 	m.WillChange(o)
@@ -112,7 +113,7 @@ func applyImport(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	h, limits := New(), limitsOf(m.Limits())
+	h, limits := fieldmap.New(), limitsOf(m.Limits())
 	for i := 0; i < len(op.Args); i += 2 {
 		h.Set(op.Args[i], op.Args[i+1], false, limits)
 	}

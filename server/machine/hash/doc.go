@@ -1,16 +1,7 @@
-// Package hash implements the hash type: the value, its ops and queries, and its support for DUMP
-// and expiry.
+// Package hash implements the hash type: its ops and queries, and its support for DUMP and expiry.
+// Package fieldmap has the value.
 //
 //	ops.go     one row for each op and query (Type)
 //	apply.go   the ops; expiry.go has the ops on deadlines of fields
 //	query.go   the queries
-//	hash.go    the value: fields with their values, some of them with a deadline
-//
-// A small hash is one byte slice, with the elements in the same order as in Redis. A large hash has
-// blocks of a few dozen elements, sorted by the hashes of their fields (large.go). The value never
-// reads a clock: an element stays until Expire or another op removes it.
-//
-// Only one goroutine may use a T while it changes. An image, which Freeze returns, never changes
-// and may be read by other goroutines. Byte slices that a method returns point into the hash, and
-// are valid until the hash changes.
 package hash

@@ -68,7 +68,7 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 // only if the op's limit leaves some expired fields in place.
 func removeExpired(h *T, op *machine.Op, gone func([]byte)) {
 	limit := int(op.N[0])
-	if h.large == nil || limit >= h.Len() || h.Due(op.AtMS, limit+1) <= limit || !op.Improved(machine.ExpiredInOrder, 3) {
+	if !h.IsLarge() || limit >= h.Len() || h.Due(op.AtMS, limit+1) <= limit || !op.Improved(machine.ExpiredInOrder, 3) {
 		h.Expire(op.AtMS, limit, gone)
 		return
 	}

@@ -6,23 +6,24 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine"
 )
 
 // TestReplicasExpireAlike: a hash and its copy from a snapshot lose the same fields, also if only
 // some of the expired ones go.
 func TestReplicasExpireAlike(t *testing.T) {
-	h := New()
+	h := fieldmap.New()
 	for i := range 5000 {
 		field := []byte(strconv.Itoa(i))
-		h.Set(field, field, false, Limits{})
+		h.Set(field, field, false, fieldmap.Limits{})
 		h.SetDeadline(field, int64(1+i%7))
 	}
 	var snapshot bytes.Buffer
 	if err := h.EncodeTo(&snapshot); err != nil {
 		t.Fatal(err)
 	}
-	replica, err := DecodeFrom(&snapshot)
+	replica, err := fieldmap.DecodeFrom(&snapshot)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,15 +3,19 @@ package hash
 import (
 	"iter"
 
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/server/machine"
 )
+
+// T is the value of a hash.
+type T = fieldmap.T
 
 // Type returns the TypeSpec for hashes. Package types registers it.
 func Type() machine.TypeSpec {
 	return machine.CollectionSpec[*T]{
 		Type: machine.TypeHash, Name: "hash", Ops: ops, Queries: queries,
-		Decode: DecodeFrom, Unpack: Unpack, Dump: dump, New: New, Join: join, Parts: parts,
+		Decode: fieldmap.DecodeFrom, Unpack: fieldmap.Unpack, Dump: dump, New: fieldmap.New, Join: join, Parts: parts,
 	}.Row()
 }
 
@@ -85,8 +89,12 @@ func dump(dst []byte, h *T) []byte {
 }
 
 func parts(h *T) iter.Seq[[]byte] {
+	type element struct {
+		field, value []byte
+		deadlineMS   int64
+	}
 	fields := func(yield func(element) bool) {
-		for c := h.Cursor(); c.Next() && yield(c.element); {
+		for c := h.Cursor(); c.Next() && yield(element{c.Field(), c.Value(), c.DeadlineMS()}); {
 		}
 	}
 	size := func(e element) int { return len(e.field) + len(e.value) }
@@ -116,8 +124,8 @@ func join(h *T, v *rdb.Value, p *machine.Params) *T {
 	return h
 }
 
-func limitsOf(l *machine.PackedLimits) Limits {
-	return Limits{Entries: int(l.HashEntries), Bytes: int(l.HashValue)}
+func limitsOf(l *machine.PackedLimits) fieldmap.Limits {
+	return fieldmap.Limits{Entries: int(l.HashEntries), Bytes: int(l.HashValue)}
 }
 
 func wordsSet(op *machine.Op, w *machine.Words) {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/choice"
@@ -88,7 +89,7 @@ func queryStrLen(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 
 // elementsRest is the unwritten part of a reply that lists fields, values or both.
 type elementsRest struct {
-	c     Cursor // walks an image
+	c     fieldmap.Cursor // walks an image
 	what  machine.Flags
 	pairs bool // each field and its value are an array, as in RESP3
 }
@@ -217,7 +218,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		pattern = nil
 	}
 	var found [][]byte
-	next := h.Scan(uint64(op.N[0]), int(min(op.N[1], machine.MostAtOnce)), func(c *Cursor) {
+	next := h.Scan(uint64(op.N[0]), int(min(op.N[1], machine.MostAtOnce)), func(c *fieldmap.Cursor) {
 		if pattern != nil && !resp.Match(pattern, c.Field()) {
 			return
 		}

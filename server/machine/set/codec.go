@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/server/machine/hash"
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -172,7 +172,7 @@ func (d *decoder) deadline(text []byte) error {
 // timeFew sets the deadlines of a small set (formFew). It goes through the members backwards,
 // because a new deadline is inserted before equal deadlines.
 func (d *decoder) timeFew() {
-	d.few.deadlines = hash.New()
+	d.few.deadlines = fieldmap.New()
 	at := len(d.few.small)
 	for _, ms := range slices.Backward(d.fewMS) {
 		var text []byte

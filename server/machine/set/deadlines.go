@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math"
 
-	"github.com/streamd/streamd/server/machine/hash"
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -43,7 +43,7 @@ func (s *Set) AllowDeadlines(l *Limits) {
 		if s.form == formInts {
 			s.becomeFew()
 		}
-		s.deadlines = hash.New()
+		s.deadlines = fieldmap.New()
 	}
 }
 
@@ -68,11 +68,11 @@ func (s *Set) SetDeadline(text []byte, ms int64, l *Limits) {
 // putDeadline notes the deadline of a member. It does not move the member.
 func (s *Set) putDeadline(text []byte, ms int64) {
 	if s.deadlines == nil {
-		if s.deadlines = hash.New(); s.form == formMany {
+		if s.deadlines = fieldmap.New(); s.form == formMany {
 			s.deadlines.Enlarge()
 		}
 	}
-	s.deadlines.Set(text, nil, true, hash.Limits{Entries: math.MaxInt, Bytes: math.MaxInt})
+	s.deadlines.Set(text, nil, true, fieldmap.Limits{Entries: math.MaxInt, Bytes: math.MaxInt})
 	s.deadlines.SetDeadline(text, ms)
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/machine/hash"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
@@ -41,7 +41,7 @@ type Set struct {
 	// deadlines is a hash with one empty-valued field for each member that has a deadline. It is
 	// nil for formInts. For formFew it is a small hash, which is kept even when it becomes empty
 	// (listpackex). For formMany it is a large hash, or nil if no member has a deadline.
-	deadlines *hash.T
+	deadlines *fieldmap.T
 	n         uint32 // for formFew: the number of members
 	form      form
 	size      uint8 // for formInts: bytes of each integer

@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/set"
 )
 
 // scored is a source of ZUNION and the like: a sorted set, or a plain set, whose members all have
@@ -28,12 +27,12 @@ type scoredItems interface {
 }
 
 // plainSet is a plain set as a source.
-type plainSet struct{ *set.Set }
+type plainSet struct{ machine.Members }
 
 // All returns the members.
 func (s plainSet) All() iter.Seq2[[]byte, float64] {
 	return func(yield func([]byte, float64) bool) {
-		for member := range s.Set.All() {
+		for member := range s.Members.All() {
 			if !yield(member, 1) {
 				return
 			}
@@ -91,7 +90,7 @@ func sourcesOf(m *machine.Machine, op *machine.Op) (*combination, error) {
 		switch items := m.LiveItems(o).(type) {
 		case *T:
 			s.items = items
-		case *set.Set:
+		case machine.Members:
 			s.items = plainSet{items}
 		default:
 			return nil, resp.ErrWrongType

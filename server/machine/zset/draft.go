@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/set"
 )
 
 // storePlan is the plan of ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE.
@@ -40,7 +39,7 @@ func (c *combination) freeze() *combination {
 			case *T:
 				image = items.Freeze()
 			case plainSet:
-				image = plainSet{items.Freeze()}
+				image = plainSet{items.Image()}
 			}
 			images[s.items] = image
 		}
@@ -81,7 +80,7 @@ func (s scored) same(then *scored) bool {
 		return ok && items.Same(old)
 	case plainSet:
 		old, ok := then.items.(plainSet)
-		return ok && items.Same(old.Set)
+		return ok && items.UnchangedSince(old.Members)
 	}
 	return then.items == nil
 }
@@ -113,7 +112,7 @@ func (s scored) changes(then *scored, most int) (members [][]byte, ok bool) {
 		}
 	case plainSet:
 		if old, is := then.items.(plainSet); is {
-			return set.ChangesOf(items.Set, old.Set, most, machine.MostAtOnce)
+			return items.ChangesSince(old.Members, most)
 		}
 	}
 	if s.len()+then.len() > min(most, machine.MostAtOnce) {

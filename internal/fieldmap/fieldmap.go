@@ -1,4 +1,4 @@
-package hash
+package fieldmap
 
 import "github.com/streamd/streamd/server/machine/packed"
 
@@ -169,6 +169,9 @@ func (t *T) cut(from, to int) {
 	t.small = splice(t.small, from, to, 0, t.shared)
 	t.shared = false
 }
+
+// IsLarge reports whether t has the large form.
+func (t *T) IsLarge() bool { return t.large != nil }
 
 // Enlarge makes t a large hash, however few elements it has.
 func (t *T) Enlarge() {

@@ -1,0 +1,3 @@
+package command
+
+import _ "github.com/streamd/streamd/server/machine/types" // needed by all tests
