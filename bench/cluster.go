@@ -29,11 +29,8 @@ type ClusterRow struct {
 	Other []Bar // against a master with replicas and WAIT
 	Costs []Bar // likewise: the CPU of all, and the latency
 	Alone []Bar // against our program alone, with the same durability
-	Calm  bool  // little to do: measured when the nodes have found that out
+	Calm  bool  // the load leaves the nodes idle for much of the time
 }
-
-// settling is how long nodes need for that, after a start or a burst.
-const settling = 3 * time.Second
 
 // pacedProducers share the rate of a blocked consumer's load. On a single connection Redis takes an
 // entry only after the WAIT of the one before, so a queue grows, and its length is measured.

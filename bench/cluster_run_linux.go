@@ -50,9 +50,6 @@ func (r *clusterRun) loads(ctx context.Context) error {
 			continue
 		}
 		row.Spec.Warm, row.Spec.Measure = r.Warm, r.Measure
-		if row.Calm && !r.Quick {
-			row.Spec.Warm = max(r.Warm, settling)
-		}
 		results, err := r.load(ctx, row)
 		if ctx.Err() != nil {
 			return ctx.Err()
