@@ -167,9 +167,9 @@ func TestBenchScale(t *testing.T) {
 	}
 }
 
-// TestBenchSummary has the real page and README rewritten: each table has its place in them.
-func TestBenchSummary(t *testing.T) {
-	suite.Long(t, "a bench, though a small one")
+// TestSceneBenchSummary rewrites copies of the page and the README: each table has its place.
+func TestSceneBenchSummary(t *testing.T) {
+	suite.Scene(t)
 	doc, readme := filepath.Join(t.TempDir(), "doc.md"), filepath.Join(t.TempDir(), "readme.md")
 	before := map[string]string{doc: readText(t, "../../docs/benchmarks.md"), readme: readText(t, "../../README.md")}
 	for path, text := range before {
