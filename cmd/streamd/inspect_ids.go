@@ -51,15 +51,15 @@ func addedFields(op *machine.Op) [][]byte {
 
 // writeAddition writes an XADD or XACKADD whose id the server has made. It changes op.
 func (c *commandWriter) writeAddition(op *machine.Op) {
-	dueMS := op.N[2]
+	dueMS := op.N[machine.AddDueMS]
 	if op.Flags&machine.AddDelay != 0 {
 		dueMS += op.ClockMS()
 	}
 	switch delayed := op.Flags&delaying != 0 && dueMS > op.ClockMS(); {
 	case delayed && dueMS > c.nowMS+overdueMS:
-		op.Flags, op.N[2] = op.Flags&^delaying|machine.AddAt, dueMS
+		op.Flags, op.N[machine.AddDueMS] = op.Flags&^delaying|machine.AddAt, dueMS
 	case delayed:
-		op.Flags, op.N[2] = op.Flags&^delaying|machine.AddDelay, overdueMS
+		op.Flags, op.N[machine.AddDueMS] = op.Flags&^delaying|machine.AddDelay, overdueMS
 		c.note(op, "delayed entries that are due by now come in 10 seconds, under new ids")
 	case len(op.Name) > 0:
 		c.note(op, "entries with UNIQUE get new ids, and so do all after them")

@@ -167,3 +167,11 @@ func ParseTimeout(b []byte) (int64, error) {
 	}
 	return ms, nil
 }
+
+// limit reads the two integers that follow LIMIT.
+func (c *ArgReader) limit(offset, count *int64) (err error) {
+	if *offset, err = c.Integer(); err == nil {
+		*count, err = c.Integer()
+	}
+	return err
+}

@@ -55,20 +55,20 @@ func bitmapRows() []Spec {
 
 func parseSetBit(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.SetBit, args[1]
-	if op.N[0], err = bitmap.ParsePlace(args[2]); err != nil {
+	if op.N[machine.BitOffset], err = bitmap.ParsePlace(args[2]); err != nil {
 		return notBlocking, err
 	}
 	bit, ok := resp.ParseInt(args[3])
 	if !ok || bit != 0 && bit != 1 {
 		return notBlocking, errBit
 	}
-	op.N[1] = bit
+	op.N[machine.BitValue] = bit
 	return notBlocking, nil
 }
 
 func parseGetBit(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.GetBit, args[1]
-	op.N[0], err = bitmap.ParsePlace(args[2])
+	op.N[machine.BitOffset], err = bitmap.ParsePlace(args[2])
 	return notBlocking, err
 }
 
@@ -82,10 +82,10 @@ func parseBitCount(args [][]byte, op *machine.Op) (_ int64, err error) {
 		return notBlocking, resp.ErrSyntax
 	}
 	c := ReadArgs(args, 2)
-	if op.N[0], err = c.Integer(); err != nil {
+	if op.N[machine.RangeFirst], err = c.Integer(); err != nil {
 		return notBlocking, err
 	}
-	if op.N[1], err = c.Integer(); err != nil {
+	if op.N[machine.RangeLast], err = c.Integer(); err != nil {
 		return notBlocking, err
 	}
 	op.Flags |= machine.BitsEnd
@@ -95,17 +95,17 @@ func parseBitCount(args [][]byte, op *machine.Op) (_ int64, err error) {
 func parseBitPos(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.BitPos, args[1]
 	c := ReadArgs(args, 2)
-	if op.N[2], err = c.Integer(); err != nil {
+	if op.N[machine.BitSought], err = c.Integer(); err != nil {
 		return notBlocking, err
 	}
-	if op.N[2] != 0 && op.N[2] != 1 {
+	if op.N[machine.BitSought] != 0 && op.N[machine.BitSought] != 1 {
 		return notBlocking, errFind
 	}
 	if len(args) > 6 {
 		return notBlocking, resp.ErrSyntax
 	}
 	if c.More() {
-		if op.N[0], err = c.Integer(); err != nil {
+		if op.N[machine.RangeFirst], err = c.Integer(); err != nil {
 			return notBlocking, err
 		}
 	}
@@ -120,7 +120,7 @@ func parseBitPos(args [][]byte, op *machine.Op) (_ int64, err error) {
 	if !ok {
 		return notBlocking, resp.ErrNotInteger
 	}
-	op.N[1] = n
+	op.N[machine.RangeLast] = n
 	op.Flags |= machine.BitsEnd
 	return notBlocking, nil
 }
@@ -144,7 +144,7 @@ func parseBitOp(args [][]byte, op *machine.Op) (int64, error) {
 		switch {
 		case !resp.Is(args[1], how.String()):
 		case how.Takes(len(op.Args)):
-			op.N[0] = int64(how)
+			op.N[machine.BitOperation] = int64(how)
 			return notBlocking, nil
 		case how == bitmap.Not:
 			return notBlocking, errNot

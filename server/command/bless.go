@@ -60,15 +60,15 @@ func parseBlessScan(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, errInvalidCursor
 	}
-	op.N[0], op.N[1] = int64(at), defaultBlessCount
+	op.N[machine.ScanCursor], op.N[machine.ScanCount] = int64(at), defaultBlessCount
 	counted := len(args) == 6 && resp.Is(args[4], "COUNT")
 	if !resp.Is(args[3], "NO-EVICT") || len(args) > 4 && !counted {
 		return notBlocking, resp.ErrSyntax
 	}
 	if counted {
-		if op.N[1], ok = resp.ParseInt(args[5]); !ok {
+		if op.N[machine.ScanCount], ok = resp.ParseInt(args[5]); !ok {
 			return notBlocking, resp.ErrNotInteger
-		} else if op.N[1] < 1 {
+		} else if op.N[machine.ScanCount] < 1 {
 			return notBlocking, errBlessCount
 		}
 	}

@@ -38,7 +38,7 @@ func parseClaim(args [][]byte, op *machine.Op) error {
 	if !ok {
 		return errClaimMinIdle
 	}
-	op.N[0], op.N[1] = max(minIdle, 0), -1
+	op.N[machine.ClaimMinIdleMS], op.N[machine.ClaimRetryCount] = max(minIdle, 0), -1
 	c := ReadArgs(args, 5)
 	op.IDs = slices.Grow(op.IDs, c.Left()) // nearly all are ids where there are many
 	for c.More() {
@@ -73,21 +73,21 @@ func claimOption(c *ArgReader, op *machine.Op, lastID *stream.ID) (err error) {
 		if !ok {
 			return errClaimIdle
 		}
-		op.N[2] = max(idle, 0)
+		op.N[machine.ClaimSinceMS] = max(idle, 0)
 		op.Flags = op.Flags&^machine.ClaimTime | machine.ClaimIdle
 	case c.Keyword("TIME", 1):
 		at, ok := resp.ParseInt(c.Next())
 		if !ok {
 			return errClaimTime
 		}
-		op.N[2] = at
+		op.N[machine.ClaimSinceMS] = at
 		op.Flags = op.Flags&^machine.ClaimIdle | machine.ClaimTime
 	case c.Keyword("RETRYCOUNT", 1):
 		n, ok := resp.ParseInt(c.Next())
 		if !ok {
 			return errClaimRetryCount
 		}
-		op.N[1] = max(n, -1)
+		op.N[machine.ClaimRetryCount] = max(n, -1)
 	case c.Keyword("LASTID", 1):
 		*lastID, err = c.id()
 		op.Flags |= machine.ClaimLastID
@@ -109,7 +109,7 @@ func parseXAutoClaim(args [][]byte, op *machine.Op) (int64, error) {
 		return notBlocking, err
 	}
 	op.IDs = append(op.IDs, start)
-	op.N[0], op.N[1] = max(minIdle, 0), defaultAutoClaimCount
+	op.N[machine.ClaimMinIdleMS], op.N[machine.AutoClaimCount] = max(minIdle, 0), defaultAutoClaimCount
 	for c := ReadArgs(args, 6); c.More(); {
 		switch {
 		case c.Keyword("COUNT", 1):
@@ -117,7 +117,7 @@ func parseXAutoClaim(args [][]byte, op *machine.Op) (int64, error) {
 			if !ok || n < 1 || n > maxAutoClaimCount {
 				return notBlocking, errAutoClaimCount
 			}
-			op.N[1] = n
+			op.N[machine.AutoClaimCount] = n
 		case c.Keyword("JUSTID", 0):
 			op.Flags |= machine.ClaimJustID
 		default:

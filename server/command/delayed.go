@@ -11,17 +11,17 @@ func parseXDelayed(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.XDelayed, args[1]
 	for c := ReadArgs(args, 2); c.More() && err == nil; {
 		switch {
-		case op.N[0] == 0 && c.Keyword("COUNT", 1):
-			op.N[0], err = c.positive(errCountPositive)
-		case op.N[1] == 0 && c.Keyword("CUT", 1):
-			op.N[1], err = c.positive(errCutPositive)
+		case op.N[machine.ShowCount] == 0 && c.Keyword("COUNT", 1):
+			op.N[machine.ShowCount], err = c.positive(errCountPositive)
+		case op.N[machine.ShowCutBytes] == 0 && c.Keyword("CUT", 1):
+			op.N[machine.ShowCutBytes], err = c.positive(errCutPositive)
 		case len(op.IDs) == 0 && c.Keyword("FROM", 1):
 			op.IDs, err = appendIDs(op.IDs, [][]byte{c.Next()})
 		default:
 			err = c.misplaced("COUNT", "FROM", "CUT")
 		}
 	}
-	if err == nil && len(op.IDs) > 0 && (op.N[0] == 0 || op.N[0] > mostMatches) {
+	if err == nil && len(op.IDs) > 0 && (op.N[machine.ShowCount] == 0 || op.N[machine.ShowCount] > mostMatches) {
 		err = resp.Error(fmt.Sprintf("ERR FROM needs a COUNT of %d or less", mostMatches))
 	}
 	return notBlocking, err
@@ -30,7 +30,7 @@ func parseXDelayed(args [][]byte, op *machine.Op) (_ int64, err error) {
 func parseXDelay(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.XDelay, args[1]
 	if op.IDs, err = appendIDs(op.IDs, args[2:3]); err == nil {
-		op.N[0], err = parseDuration(op, "the delay", args[3])
+		op.N[machine.NewDelayMS], err = parseDuration(op, "the delay", args[3])
 	}
 	return notBlocking, err
 }

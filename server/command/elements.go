@@ -122,7 +122,7 @@ func elementTime(text []byte, op *machine.Op, name string, unitMS int64, relativ
 	case n > machine.MaxFieldDeadlineMS/unitMS && (!op.Copied || n > rdb.MaxDeadlineMS/unitMS): // Valkey allows more
 		return invalidExpire(name)
 	}
-	op.N[0] = n * unitMS
+	op.N[machine.DeadlineMS] = n * unitMS
 	op.Flags |= machine.ElementsAt
 	if relative {
 		op.Flags |= machine.Relative

@@ -73,7 +73,7 @@ func expireParser(name string, unitMS int64, flags machine.Flags) parser {
 		if n > math.MaxInt64/unitMS || n < math.MinInt64/unitMS {
 			return notBlocking, invalidExpire(name)
 		}
-		op.N[0] = n * unitMS
+		op.N[machine.DeadlineMS] = n * unitMS
 		return notBlocking, nil
 	}
 }

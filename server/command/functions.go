@@ -139,8 +139,8 @@ func parseFunctionList(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind = machine.FunctionList
 	for words := ReadArgs(args, 2); words.More(); {
 		switch {
-		case op.N[0] == 0 && words.Keyword("WITHCODE", 0):
-			op.N[0] = 1
+		case op.N[machine.FunctionWithCode] == 0 && words.Keyword("WITHCODE", 0):
+			op.N[machine.FunctionWithCode] = 1
 		case len(op.Args) == 0 && words.Keyword("LIBRARYNAME", 0):
 			if !words.More() {
 				return -1, resp.Error("ERR library name argument was not given")

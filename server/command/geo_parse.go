@@ -129,7 +129,7 @@ func (r *areaReader) read(args [][]byte) error {
 		return exactlyOne("FROMMEMBER or FROMLONLAT", args[0])
 	case len(r.size) == 0:
 		return exactlyOne("BYRADIUS and BYBOX", args[0])
-	case op.Flags&machine.GeoAny != 0 && op.N[0] == 0:
+	case op.Flags&machine.GeoAny != 0 && op.N[machine.GeoCount] == 0:
 		return errGeoAny
 	}
 	return nil
@@ -160,7 +160,7 @@ func (r *areaReader) option(c *ArgReader) error {
 		if err == nil && n <= 0 {
 			err = errGeoCount
 		}
-		op.N[0] = n
+		op.N[machine.GeoCount] = n
 		return err
 	case r.stores && c.Keyword("STOREDIST", 0):
 		op.Flags |= machine.GeoDistances

@@ -32,7 +32,7 @@ const (
 
 func parseXGroupCreate(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key, op.Group = machine.XGroupCreate, args[2], args[3]
-	op.N[0] = -1
+	op.N[machine.EntriesRead] = -1
 	if o, known := policy.Find(args[4]); known {
 		return notBlocking, resp.Error("ERR an ID is missing before " + o.String() + ", such as 0 or $")
 	}
@@ -74,7 +74,7 @@ func entriesRead(c *ArgReader, op *machine.Op) error {
 	if err == nil && n < -1 {
 		err = errEntriesRead
 	}
-	op.N[0] = n
+	op.N[machine.EntriesRead] = n
 	return err
 }
 
@@ -93,7 +93,7 @@ func groupID(b []byte, op *machine.Op) (stream.ID, error) {
 
 func parseXGroupSetID(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key, op.Group = machine.XGroupSetID, args[2], args[3]
-	op.N[0] = -1
+	op.N[machine.EntriesRead] = -1
 	for c := ReadArgs(args, 5); c.More(); {
 		if err := c.misplacedOption(); err != nil {
 			return notBlocking, err
@@ -142,13 +142,13 @@ func parseXSetID(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, resp.ErrInvalidID
 	}
-	op.N[0] = -1
+	op.N[machine.EntriesAdded] = -1
 	var maxDeleted stream.ID
 	for c := ReadArgs(args, 3); c.More(); {
 		var err error
 		switch {
 		case c.Keyword("ENTRIESADDED", 1):
-			if op.N[0], err = c.Integer(); err == nil && op.N[0] < 0 {
+			if op.N[machine.EntriesAdded], err = c.Integer(); err == nil && op.N[machine.EntriesAdded] < 0 {
 				err = errEntriesAdded
 			}
 		case c.Keyword("MAXDELETEDID", 1):
@@ -185,9 +185,9 @@ func parseCfg(c ArgReader, op *machine.Op) error {
 		var err error
 		switch {
 		case c.Keyword("IDMP-DURATION", 1):
-			err = c.parameter(&op.N[0], stream.MaxIdmpSeconds, errDurationTwice, errDurationRange)
+			err = c.parameter(&op.N[machine.IdmpDurationS], stream.MaxIdmpSeconds, errDurationTwice, errDurationRange)
 		case c.Keyword("IDMP-MAXSIZE", 1):
-			err = c.parameter(&op.N[1], stream.MaxIdmpSize, errMaxSizeTwice, errMaxSizeRange)
+			err = c.parameter(&op.N[machine.IdmpMaxSize], stream.MaxIdmpSize, errMaxSizeTwice, errMaxSizeRange)
 		default:
 			var found bool
 			if found, err = c.option(op, policy.OfStreams, 0); !found {

@@ -93,7 +93,7 @@ func parseHIncrBy(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, resp.ErrNotInteger
 	}
-	op.Kind, op.Key, op.N[0] = machine.HashIncr, args[1], n
+	op.Kind, op.Key, op.N[machine.Increment] = machine.HashIncr, args[1], n
 	op.Args = append(op.Args, args[2])
 	return notBlocking, nil
 }

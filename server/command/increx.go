@@ -20,7 +20,7 @@ const (
 // parseIncrEx reads INCREX. Each option comes once.
 func parseIncrEx(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.IncrEx, args[1]
-	op.N[1] = 1
+	op.N[machine.IncrExBy] = 1
 	var float, lower, upper []byte
 	var expires expiry
 	byInt := false
@@ -35,7 +35,7 @@ func parseIncrEx(args [][]byte, op *machine.Op) (int64, error) {
 		case c.Keyword("BYINT", 1):
 			good, byInt = !byInt && float == nil, true
 			var ok bool
-			if op.N[1], ok = resp.ParseInt(c.Next()); good && !ok {
+			if op.N[machine.IncrExBy], ok = resp.ParseInt(c.Next()); good && !ok {
 				return notBlocking, errIncrementInt
 			}
 		case c.Keyword("BYFLOAT", 1):
@@ -78,23 +78,23 @@ func parseIncrEx(args [][]byte, op *machine.Op) (int64, error) {
 // incrExBounds puts the bounds into op, or all three numbers if float is the increment.
 func incrExBounds(op *machine.Op, float, lower, upper []byte) error {
 	if float != nil {
-		op.N[1] = 0
+		op.N[machine.IncrExBy] = 0
 		op.Args = append(op.Args, float, lower, upper)
 		return floatBounds(lower, upper)
 	}
-	op.N[2], op.N[3] = math.MinInt64, math.MaxInt64
+	op.N[machine.IncrExLower], op.N[machine.IncrExUpper] = math.MinInt64, math.MaxInt64
 	var ok bool
 	if lower != nil {
-		if op.N[2], ok = resp.ParseInt(lower); !ok {
+		if op.N[machine.IncrExLower], ok = resp.ParseInt(lower); !ok {
 			return resp.Error("ERR LBOUND is not an integer or out of range")
 		}
 	}
 	if upper != nil {
-		if op.N[3], ok = resp.ParseInt(upper); !ok {
+		if op.N[machine.IncrExUpper], ok = resp.ParseInt(upper); !ok {
 			return resp.Error("ERR UBOUND is not an integer or out of range")
 		}
 	}
-	if op.N[2] > op.N[3] {
+	if op.N[machine.IncrExLower] > op.N[machine.IncrExUpper] {
 		return errBounds
 	}
 	return nil

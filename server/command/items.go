@@ -53,7 +53,7 @@ func randomParser(kind machine.Kind, counted machine.Flags, word string, more ma
 		if c.More() {
 			err = resp.ErrSyntax
 		}
-		op.N[0], op.Flags = n, op.Flags|counted
+		op.N[machine.SampleCount], op.Flags = n, op.Flags|counted
 		return notBlocking, err
 	}
 }
@@ -68,12 +68,12 @@ func itemsScanParser(kind machine.Kind, noValues machine.Flags) parser {
 		if !ok {
 			return notBlocking, errInvalidCursor
 		}
-		op.N[0], op.N[1] = int64(at), defaultScanCount
+		op.N[machine.ScanCursor], op.N[machine.ScanCount] = int64(at), defaultScanCount
 		var pattern []byte
 		for c := ReadArgs(args, 3); c.More() && op.Err == nil; {
 			switch {
 			case c.Keyword("COUNT", 1):
-				if op.N[1], op.Err = c.Integer(); op.Err == nil && op.N[1] < 1 {
+				if op.N[machine.ScanCount], op.Err = c.Integer(); op.Err == nil && op.N[machine.ScanCount] < 1 {
 					op.Err = resp.ErrSyntax
 				}
 			case c.Keyword("MATCH", 1):

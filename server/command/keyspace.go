@@ -146,7 +146,7 @@ const (
 
 func objectParser(what int64) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Key, op.N[0] = machine.ObjectInfo, args[2], what
+		op.Kind, op.Key, op.N[machine.ObjectAspect] = machine.ObjectInfo, args[2], what
 		return notBlocking, nil
 	}
 }
@@ -197,13 +197,13 @@ func parseScan(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, errInvalidCursor
 	}
-	op.N[0], op.N[1] = int64(at), defaultScanCount
+	op.N[machine.ScanCursor], op.N[machine.ScanCount] = int64(at), defaultScanCount
 	var pattern, kind []byte
 	for c := ReadArgs(args, 2); c.More(); {
 		var err error
 		switch {
 		case c.Keyword("COUNT", 1):
-			if op.N[1], err = c.Integer(); err == nil && op.N[1] < 1 {
+			if op.N[machine.ScanCount], err = c.Integer(); err == nil && op.N[machine.ScanCount] < 1 {
 				err = resp.ErrSyntax
 			}
 		case c.Keyword("MATCH", 1):
@@ -230,14 +230,14 @@ func renameParser(flags machine.Flags) parser {
 }
 
 func parseCopy(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.Group, op.N[0] = machine.Copy, args[1], args[2], -1
+	op.Kind, op.Key, op.Group, op.N[machine.TargetDB] = machine.Copy, args[1], args[2], -1
 	for c := ReadArgs(args, 3); c.More(); {
 		switch {
 		case c.Keyword("REPLACE", 0):
 			op.Flags |= machine.CopyReplace
 		case c.Keyword("DB", 1):
 			var err error
-			if op.N[0], err = database(c.Next()); err != nil {
+			if op.N[machine.TargetDB], err = database(c.Next()); err != nil {
 				return notBlocking, err
 			}
 		default:
@@ -298,14 +298,14 @@ func parseRestore(args [][]byte, op *machine.Op) (int64, error) {
 	if op.Flags&machine.RestoreReplace != 0 && op.Flags&machine.RestoreJoin != 0 {
 		return notBlocking, resp.ErrSyntax
 	}
-	op.N[1] = max(idle, 0)
+	op.N[machine.RestoreIdleS] = max(idle, 0)
 	switch ttl, ok := resp.ParseInt(args[2]); {
 	case !ok:
 		op.Err = resp.ErrNotInteger
 	case ttl < 0:
 		op.Err = errRestoreTTL
 	case ttl > 0:
-		if op.N[0] = ttl; !absolute {
+		if op.N[machine.DeadlineMS] = ttl; !absolute {
 			op.Flags |= machine.Relative
 		}
 	}
@@ -314,7 +314,7 @@ func parseRestore(args [][]byte, op *machine.Op) (int64, error) {
 
 func parseMove(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.Move, args[1]
-	op.N[0], err = database(args[2])
+	op.N[machine.TargetDB], err = database(args[2])
 	return notBlocking, err
 }
 
@@ -345,7 +345,7 @@ func parseSwapDB(args [][]byte, op *machine.Op) (int64, error) {
 	case first < 0 || second < 0:
 		return notBlocking, resp.ErrDBIndex
 	}
-	op.N[0], op.N[1] = first, second
+	op.N[machine.SwapFirstDB], op.N[machine.SwapSecondDB] = first, second
 	return notBlocking, nil
 }
 

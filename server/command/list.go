@@ -149,7 +149,7 @@ func pushParser(flags machine.Flags) parser {
 // popParser reads LPOP and RPOP.
 func popParser(name string, flags machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Flags, op.N[0] = machine.ListPop, flags, 1
+		op.Kind, op.Flags, op.N[machine.PopCount] = machine.ListPop, flags, 1
 		op.Args = append(op.Args, args[1])
 		switch len(args) {
 		case 2:
@@ -162,7 +162,7 @@ func popParser(name string, flags machine.Flags) parser {
 		if !ok || n < 0 {
 			return notBlocking, resp.ErrMustBePositive
 		}
-		op.N[0] = n
+		op.N[machine.PopCount] = n
 		op.Flags |= machine.PopMany
 		return notBlocking, nil
 	}
@@ -172,7 +172,7 @@ func popParser(name string, flags machine.Flags) parser {
 func blockingPopParser(flags machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
 		last := len(args) - 1
-		op.Kind, op.Flags, op.N[0] = machine.ListPop, flags|machine.PopNamed, 1
+		op.Kind, op.Flags, op.N[machine.PopCount] = machine.ListPop, flags|machine.PopNamed, 1
 		op.Args = append(op.Args, args[1:last]...)
 		return parseSeconds(args[last])
 	}
@@ -191,7 +191,7 @@ func parseBLMPop(args [][]byte, op *machine.Op) (int64, error) {
 
 // parsePopFrom reads the arguments that LMPOP and BLMPOP share.
 func parsePopFrom(c ArgReader, op *machine.Op) error {
-	op.Kind, op.Flags, op.N[0] = machine.ListPop, machine.PopNamed|machine.PopMany, 1
+	op.Kind, op.Flags, op.N[machine.PopCount] = machine.ListPop, machine.PopNamed|machine.PopMany, 1
 	n, err := c.positive(errListNumKeys)
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func parsePopFrom(c ArgReader, op *machine.Op) error {
 	if !c.Keyword("COUNT", 1) {
 		return resp.ErrSyntax
 	}
-	op.N[0], err = c.positive(errListCount)
+	op.N[machine.PopCount], err = c.positive(errListCount)
 	if err == nil && c.More() {
 		err = resp.ErrSyntax
 	}
@@ -231,7 +231,7 @@ func readEnds(c *ArgReader, op *machine.Op, left ...machine.Flags) error {
 // parseListMove reads the keys of LMOVE and related commands and, if ends is true, their two LEFT
 // or RIGHT arguments.
 func parseListMove(args [][]byte, op *machine.Op, ends bool) (rest ArgReader, err error) {
-	op.Kind, op.Group, op.N[0] = machine.ListMove, args[2], 1
+	op.Kind, op.Group, op.N[machine.MoveCount] = machine.ListMove, args[2], 1
 	op.Args = append(op.Args, args[1])
 	rest = ReadArgs(args, 3)
 	if !ends {
@@ -297,7 +297,7 @@ func parseHowMany(c ArgReader, op *machine.Op) (err error) {
 	case !c.Keyword("COUNT", 1):
 		return resp.ErrSyntax
 	}
-	if op.N[0], err = c.positive(errListCount); err != nil {
+	if op.N[machine.MoveCount], err = c.positive(errListCount); err != nil {
 		return err
 	}
 	switch {
@@ -318,7 +318,7 @@ func parseLIndex(args [][]byte, op *machine.Op) (int64, error) {
 func parseLSet(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.ListSet, args[1]
 	c := ReadArgs(args, 2)
-	op.N[0], op.Err = c.Integer()
+	op.N[machine.ListSetIndex], op.Err = c.Integer()
 	op.Args = append(op.Args, args[3])
 	return notBlocking, nil
 }
@@ -328,8 +328,8 @@ func rangeParser(kind machine.Kind) parser {
 	return func(args [][]byte, op *machine.Op) (_ int64, err error) {
 		op.Kind, op.Key = kind, args[1]
 		c := ReadArgs(args, 2)
-		if op.N[0], err = c.Integer(); err == nil {
-			op.N[1], err = c.Integer()
+		if op.N[machine.RangeFirst], err = c.Integer(); err == nil {
+			op.N[machine.RangeLast], err = c.Integer()
 		}
 		return notBlocking, err
 	}
@@ -351,7 +351,7 @@ func parseLInsert(args [][]byte, op *machine.Op) (int64, error) {
 func parseLRem(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.ListRemove, args[1]
 	c := ReadArgs(args, 2)
-	op.N[0], err = c.long()
+	op.N[machine.RemoveCount], err = c.long()
 	op.Args = append(op.Args, args[3])
 	return notBlocking, err
 }
@@ -359,17 +359,17 @@ func parseLRem(args [][]byte, op *machine.Op) (_ int64, err error) {
 func parseLPos(args [][]byte, op *machine.Op) (_ int64, err error) {
 	op.Kind, op.Key = machine.LPos, args[1]
 	op.Args = append(op.Args, args[2])
-	op.N = [4]int64{1, -1, 0}
+	op.N[machine.PosRank], op.N[machine.PosCount] = 1, -1
 	for c := ReadArgs(args, 3); c.More() && err == nil; {
 		switch {
 		case c.Keyword("RANK", 1):
-			if op.N[0], err = c.long(); err == nil && op.N[0] == 0 {
+			if op.N[machine.PosRank], err = c.long(); err == nil && op.N[machine.PosRank] == 0 {
 				err = errRankZero
 			}
 		case c.Keyword("COUNT", 1):
-			op.N[1], err = c.notNegative(errCountLess)
+			op.N[machine.PosCount], err = c.notNegative(errCountLess)
 		case c.Keyword("MAXLEN", 1):
-			op.N[2], err = c.notNegative(errMaxLenLess)
+			op.N[machine.PosMaxLen], err = c.notNegative(errMaxLenLess)
 		default:
 			err = resp.ErrSyntax
 		}

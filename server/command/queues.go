@@ -54,12 +54,12 @@ func parseXQueues(args [][]byte, op *machine.Op) (int64, error) {
 		switch {
 		case len(op.Args) == 0 && c.Keyword("MATCH", 1):
 			op.Args = append(op.Args, c.Next())
-		case op.N[1] == 0 && c.Keyword("COUNT", 1):
+		case op.N[machine.QueuesCount] == 0 && c.Keyword("COUNT", 1):
 			n, ok := resp.ParseInt(c.Next())
 			if !ok || n < 1 || n > MostQueues {
 				return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be a number from 1 to %d; without it all queues are listed", MostQueues))
 			}
-			op.N[1] = n
+			op.N[machine.QueuesCount] = n
 		case op.Flags == 0 && c.Keyword("TROUBLE", 0):
 			op.Flags = machine.QueuesTrouble
 		case op.Flags == 0 && c.Keyword("DELAYED", 0):
@@ -68,7 +68,7 @@ func parseXQueues(args [][]byte, op *machine.Op) (int64, error) {
 			return notBlocking, c.misplaced("MATCH", "COUNT")
 		}
 	}
-	if op.Flags != 0 && op.N[1] == 0 {
+	if op.Flags != 0 && op.N[machine.QueuesCount] == 0 {
 		return notBlocking, resp.Error("ERR TROUBLE and DELAYED need COUNT: the list of all queues has no order")
 	}
 	if len(op.Args) == 0 {

@@ -46,7 +46,7 @@ func parseRange(args [][]byte, op *machine.Op, low, high []byte) (int64, error) 
 		return notBlocking, err
 	}
 	op.IDs = append(op.IDs, start, end)
-	op.N[0] = -1
+	op.N[machine.ReadCount] = -1
 	for c := ReadArgs(args, 4); c.More(); {
 		if c.Keyword("FILTER", 1) {
 			if err := filterOption(&c, op); err != nil {
@@ -61,9 +61,9 @@ func parseRange(args [][]byte, op *machine.Op, low, high []byte) (int64, error) 
 		if err != nil {
 			return notBlocking, err
 		}
-		op.N[0] = max(n, 0)
+		op.N[machine.ReadCount] = max(n, 0)
 	}
-	if op.N[0] == 0 {
+	if op.N[machine.ReadCount] == 0 {
 		op.Filter = nil // no entry is read
 	}
 	return notBlocking, nil
@@ -121,7 +121,7 @@ func (r *readOptions) streams(c *ArgReader, op *machine.Op, unbalanced resp.Erro
 	}
 	keys := len(rest) / 2
 	op.Args = append(op.Args, rest[:keys]...)
-	op.N[0], op.N[1], op.N[2] = r.count, r.maxCount, r.maxSize
+	op.N[machine.ReadCount], op.N[machine.ReadMaxCount], op.N[machine.ReadMaxBytes] = r.count, r.maxCount, r.maxSize
 	c.at = len(c.args)
 	return rest[keys:], nil
 }

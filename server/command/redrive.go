@@ -36,7 +36,7 @@ func parseXGroupDue(args [][]byte, op *machine.Op) (int64, error) {
 	if !c.More() {
 		return notBlocking, nil
 	}
-	if err := c.onlyCount(&op.N[0]); err != nil {
+	if err := c.onlyCount(&op.N[machine.ShowCount]); err != nil {
 		return notBlocking, err
 	}
 	return notBlocking, nil
@@ -51,18 +51,18 @@ const (
 const errManyKeyRows resp.Error = "ERR COUNT must be 1000 or less"
 
 func parseXGroupKeys(args [][]byte, op *machine.Op) (_ int64, err error) {
-	op.Kind, op.Key, op.Group, op.N[0] = machine.XGroupKeys, args[2], args[3], usualKeyRows
+	op.Kind, op.Key, op.Group, op.N[machine.ShowCount] = machine.XGroupKeys, args[2], args[3], usualKeyRows
 	c := ReadArgs(args, 4)
 	if c.Keyword("KEY", 1) {
 		op.Args = append(op.Args, c.Next())
 	} else if c.Keyword("COUNT", 1) {
-		op.N[0], err = c.positive(errCountPositive)
+		op.N[machine.ShowCount], err = c.positive(errCountPositive)
 	}
 	switch {
 	case err != nil:
 	case c.More():
 		err = resp.ErrSyntax
-	case op.N[0] > mostKeyRows:
+	case op.N[machine.ShowCount] > mostKeyRows:
 		err = errManyKeyRows
 	}
 	return notBlocking, err
@@ -106,9 +106,9 @@ func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 		case op.Flags&machine.RedriveTo == 0 && c.Keyword("TO", 1):
 			op.Flags |= machine.RedriveTo
 			op.Group = c.Next()
-		case op.N[0] == 0 && len(op.IDs) == 0 && c.Keyword("COUNT", 1):
-			op.N[0], err = c.positive(errCountPositive)
-		case op.N[0] == 0 && len(op.IDs) == 0 && c.Keyword("IDS", 2):
+		case op.N[machine.RedriveCount] == 0 && len(op.IDs) == 0 && c.Keyword("COUNT", 1):
+			op.N[machine.RedriveCount], err = c.positive(errCountPositive)
+		case op.N[machine.RedriveCount] == 0 && len(op.IDs) == 0 && c.Keyword("IDS", 2):
 			err = c.idsBlock(op)
 		default:
 			err = resp.ErrSyntax

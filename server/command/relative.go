@@ -18,7 +18,7 @@ func ResolveRelative(op *machine.Op, name string) error {
 	if keyFirst || op.Kind == machine.HashSet || op.Kind == machine.SAddEx {
 		last = machine.MaxFieldDeadlineMS
 	}
-	if op.N[0] > 0 && op.N[0] > last-op.AtMS {
+	if op.N[machine.DeadlineMS] > 0 && op.N[machine.DeadlineMS] > last-op.AtMS {
 		if op.Kind != machine.GetEx && !keyFirst {
 			return invalidExpire(name)
 		}
@@ -26,7 +26,7 @@ func ResolveRelative(op *machine.Op, name string) error {
 		op.Flags &^= machine.Relative
 		return nil
 	}
-	op.N[0] += op.AtMS
+	op.N[machine.DeadlineMS] += op.AtMS
 	op.Flags &^= machine.Relative
 	return nil
 }

@@ -128,12 +128,12 @@ func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
 		}
 		op.Consumer = []byte(name)
 	case "EVERY":
-		if op.N[0], err = parseDuration(op, word, value); err == nil && op.N[0] < streams.LeastEveryMS {
+		if op.N[machine.ScheduleEveryMS], err = parseDuration(op, word, value); err == nil && op.N[machine.ScheduleEveryMS] < streams.LeastEveryMS {
 			return cannotBe(word, value, "it takes "+policy.FormatDuration(streams.LeastEveryMS)+" or more")
 		}
 	case "UNTIL":
-		op.N[1], err = parseUnixMS(word, value)
-		op.N[1] = max(op.N[1], 1)
+		op.N[machine.ScheduleUntilMS], err = parseUnixMS(word, value)
+		op.N[machine.ScheduleUntilMS] = max(op.N[machine.ScheduleUntilMS], 1)
 	case "MISSED":
 		return flagIfNo(word, value, op, machine.ScheduleNoMissed)
 	case "OVERLAP":

@@ -32,10 +32,10 @@ func parseXSearch(args [][]byte, op *machine.Op) (int64, error) {
 		found, err := c.chooser(op)
 		switch {
 		case found:
-		case op.N[0] == 0 && c.Keyword("COUNT", 1):
-			op.N[0], err = c.positive(errCountPositive)
-		case op.N[1] == 0 && c.Keyword("CUT", 1):
-			op.N[1], err = c.positive(errCutPositive)
+		case op.N[machine.ShowCount] == 0 && c.Keyword("COUNT", 1):
+			op.N[machine.ShowCount], err = c.positive(errCountPositive)
+		case op.N[machine.ShowCutBytes] == 0 && c.Keyword("CUT", 1):
+			op.N[machine.ShowCutBytes], err = c.positive(errCutPositive)
 		case c.Keyword("TALLY", 0):
 			op.Flags |= machine.SearchTally
 		default:
@@ -46,12 +46,12 @@ func parseXSearch(args [][]byte, op *machine.Op) (int64, error) {
 		}
 	}
 	switch {
-	case op.Flags&machine.SearchTally != 0 && op.N[0]|op.N[1] != 0:
+	case op.Flags&machine.SearchTally != 0 && op.N[machine.ShowCount]|op.N[machine.ShowCutBytes] != 0:
 		return notBlocking, resp.Error("ERR TALLY answers no entries: leave out COUNT and CUT")
-	case op.N[0] > mostMatches:
+	case op.N[machine.ShowCount] > mostMatches:
 		return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be %d or less", mostMatches))
-	case op.N[0] == 0:
-		op.N[0] = usualMatches
+	case op.N[machine.ShowCount] == 0:
+		op.N[machine.ShowCount] = usualMatches
 	}
 	return notBlocking, nil
 }

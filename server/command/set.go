@@ -64,7 +64,7 @@ func setAlgebraRows() []Spec {
 		return Spec{Name: name, Arity: -2, Flags: ReadOnly, Since: "1.0.0", Keys: keysFrom(1, 1, KeyRO|KeyAccess),
 			Tips: []string{"nondeterministic_output_order"}, Args: "key [key ...]", Summary: summary, Complexity: complexity,
 			Parse: func(args [][]byte, op *machine.Op) (int64, error) {
-				op.Kind, op.N[0] = machine.SCombine, how
+				op.Kind, op.N[machine.SetOperation] = machine.SCombine, how
 				op.Args = append(op.Args, args[1:]...)
 				return notBlocking, nil
 			}}
@@ -74,7 +74,7 @@ func setAlgebraRows() []Spec {
 			Keys: append(keyAt(1, KeyOW|KeyUpdate), keysFrom(2, 1, KeyRO|KeyAccess)...),
 			Args: "destination key [key ...]", Summary: summary, Complexity: complexity,
 			Parse: func(args [][]byte, op *machine.Op) (int64, error) {
-				op.Kind, op.Key, op.N[0] = machine.SStore, args[1], how
+				op.Kind, op.Key, op.N[machine.SetOperation] = machine.SStore, args[1], how
 				op.Args = append(op.Args, args[2:]...)
 				return notBlocking, nil
 			}}
@@ -111,7 +111,7 @@ func parseSMove(args [][]byte, op *machine.Op) (int64, error) {
 // parseSPop reads SPOP. The leader sets the seed later, so that every replica removes the same
 // members.
 func parseSPop(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.N[0] = machine.SPop, args[1], 1
+	op.Kind, op.Key, op.N[machine.PopCount] = machine.SPop, args[1], 1
 	if len(args) == 2 {
 		return notBlocking, nil
 	}
@@ -122,7 +122,7 @@ func parseSPop(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok || n < 0 {
 		return notBlocking, resp.ErrMustBePositive
 	}
-	op.N[0], op.Flags = n, machine.SetCounted
+	op.N[machine.PopCount], op.Flags = n, machine.SetCounted
 	return notBlocking, nil
 }
 
@@ -136,12 +136,12 @@ func parseSRandMember(args [][]byte, op *machine.Op) (int64, error) {
 	}
 	c := ReadArgs(args, 2)
 	n, err := c.long()
-	op.N[0], op.Flags = n, machine.SetCounted
+	op.N[machine.SampleCount], op.Flags = n, machine.SetCounted
 	return notBlocking, err
 }
 
 func parseSetCard(args [][]byte, op *machine.Op, how int64) error {
-	op.Kind, op.N[0] = machine.SCombine, how
+	op.Kind, op.N[machine.SetOperation] = machine.SCombine, how
 	n, ok := resp.ParseInt(args[1])
 	switch {
 	case !ok || n < 1:
@@ -161,7 +161,7 @@ func parseSetCard(args [][]byte, op *machine.Op, how int64) error {
 		if !ok || limit < 0 {
 			return errSetLimit
 		}
-		op.N[1] = limit
+		op.N[machine.CardLimit] = limit
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func ClusterRefuses(op *machine.Op, err error) error {
 		return errMoveMode
 	case op.Kind == machine.SwapDB:
 		return errSwapMode
-	case op.Kind == machine.Copy && err == nil && op.N[0] > 0:
+	case op.Kind == machine.Copy && err == nil && op.N[machine.TargetDB] > 0:
 		return errCopyMode
 	case err == nil && (op.Kind == machine.Sort || op.Kind == machine.SortRO):
 		return sortAcrossSlots(op)

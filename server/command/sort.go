@@ -50,7 +50,7 @@ func sortDestination(args [][]byte) (at int) {
 }
 
 func parseSort(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.N[1] = machine.SortRO, args[1], -1
+	op.Kind, op.Key, op.N[machine.SortCount] = machine.SortRO, args[1], -1
 	if len(args[0]) == len("sort") {
 		op.Kind = machine.Sort
 	}
@@ -63,11 +63,8 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 		case c.Keyword("ALPHA", 0):
 			op.Flags |= machine.SortAlpha
 		case c.Keyword("LIMIT", 2):
-			for i := range 2 {
-				var err error
-				if op.N[i], err = c.Integer(); err != nil {
-					return notBlocking, err
-				}
+			if err := c.limit(&op.N[machine.SortOffset], &op.N[machine.SortCount]); err != nil {
+				return notBlocking, err
 			}
 		case op.Kind == machine.Sort && c.Keyword("STORE", 1):
 			op.Group, op.Flags = c.Next(), op.Flags|machine.SortStore

@@ -201,7 +201,7 @@ func (e *expiry) resolve(op *machine.Op, name string) error {
 	if n <= 0 || n > math.MaxInt64/e.unitMS {
 		return invalidExpire(name)
 	}
-	op.N[0] = n * e.unitMS
+	op.N[machine.DeadlineMS] = n * e.unitMS
 	if e.relative {
 		op.Flags |= machine.Relative
 	}
@@ -389,7 +389,7 @@ func parseLCS(args [][]byte, op *machine.Op) (int64, error) {
 		case c.Keyword("WITHMATCHLEN", 0):
 			op.Flags |= machine.LCSLengths
 		case c.Keyword("MINMATCHLEN", 1):
-			op.N[0], op.Err = c.Integer()
+			op.N[machine.LCSMinMatch], op.Err = c.Integer()
 		default:
 			op.Err = resp.ErrSyntax
 		}
@@ -412,7 +412,7 @@ func parseAppend(args [][]byte, op *machine.Op) (int64, error) {
 // incrParser reads INCR and DECR.
 func incrParser(by int64) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Key, op.N[0] = machine.IncrBy, args[1], by
+		op.Kind, op.Key, op.N[machine.Increment] = machine.IncrBy, args[1], by
 		return notBlocking, nil
 	}
 }
@@ -423,7 +423,7 @@ func parseIncrBy(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, resp.ErrNotInteger
 	}
-	op.N[0] = by
+	op.N[machine.Increment] = by
 	return notBlocking, nil
 }
 
@@ -431,10 +431,10 @@ func parseDecrBy(args [][]byte, op *machine.Op) (int64, error) {
 	if _, err := parseIncrBy(args, op); err != nil {
 		return notBlocking, err
 	}
-	if op.N[0] == math.MinInt64 {
+	if op.N[machine.Increment] == math.MinInt64 {
 		return notBlocking, errDecrement
 	}
-	op.N[0] = -op.N[0]
+	op.N[machine.Increment] = -op.N[machine.Increment]
 	return notBlocking, nil
 }
 
@@ -452,7 +452,7 @@ func parseGetRange(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok || !ok2 {
 		return notBlocking, resp.ErrNotInteger
 	}
-	op.N[0], op.N[1] = start, end
+	op.N[machine.RangeFirst], op.N[machine.RangeLast] = start, end
 	return notBlocking, nil
 }
 
@@ -465,7 +465,7 @@ func parseSetRange(args [][]byte, op *machine.Op) (int64, error) {
 	case offset < 0:
 		return notBlocking, errOffset
 	}
-	op.N[0] = offset
+	op.N[machine.ByteOffset] = offset
 	op.Args = append(op.Args, args[3])
 	return notBlocking, nil
 }

@@ -70,9 +70,9 @@ func parseXTotalSet(args [][]byte, op *machine.Op) (int64, error) {
 		op.Group = append([]byte(policy.Tagged(string(op.Key))+":"), op.Name...)
 	}
 	if !seen["EVERY"] {
-		op.N[1] = op.N[0]
+		op.N[machine.TotalEveryMS] = op.N[machine.TotalWindowMS]
 	}
-	switch spec := (totals.Spec{WindowMS: op.N[0], EveryMS: op.N[1]}); {
+	switch spec := (totals.Spec{WindowMS: op.N[machine.TotalWindowMS], EveryMS: op.N[machine.TotalEveryMS]}); {
 	case !seen["WINDOW"]:
 		return notBlocking, errTotalWindow
 	case !spec.Valid():
@@ -87,7 +87,10 @@ func parseXTotalSet(args [][]byte, op *machine.Op) (int64, error) {
 func totalOption(word string, value []byte, op *machine.Op) (err error) {
 	switch word {
 	case "WINDOW", "EVERY":
-		ms := &op.N[slices.Index(totalWords, word)]
+		ms := &op.N[machine.TotalWindowMS]
+		if word == "EVERY" {
+			ms = &op.N[machine.TotalEveryMS]
+		}
 		if *ms, err = parseDuration(op, word, value); err == nil && *ms < totals.LeastEveryMS {
 			err = cannotBe(word, value, "it takes "+policy.FormatDuration(totals.LeastEveryMS)+" or more")
 		}

@@ -188,7 +188,7 @@ func parseXAdd(args [][]byte, op *machine.Op) (int64, error) {
 	}
 	op.Flags |= trim.flags
 	op.KeepRef = trim.keepsRef()
-	op.N[0], op.N[1] = trim.maxLen, trim.limit
+	op.N[machine.TrimLength], op.N[machine.TrimAtMost] = trim.maxLen, trim.limit
 	op.IDs = append(op.IDs, id)
 	if trim.flags&machine.TrimMinID != 0 {
 		op.IDs = append(op.IDs, trim.minID)
@@ -247,9 +247,9 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 	case c.Keyword("DELAY", 1), c.Keyword("AT", 1):
 		return true, delayOption(c, op)
 	case c.Keyword("TTL", 1):
-		return true, durationOption(c, op, "TTL", machine.AddTTL, 0)
+		return true, durationOption(c, op, "TTL", machine.AddTTL, machine.AddTTLMS)
 	case c.Keyword("WITHIN", 1):
-		return true, durationOption(c, op, "WITHIN", machine.AddWithin, 1)
+		return true, durationOption(c, op, "WITHIN", machine.AddWithin, machine.AddWithinMS)
 	case c.Keyword("UNIQUE", 1):
 		if op.Name != nil {
 			return true, resp.Error("ERR UNIQUE can be given once")
@@ -280,11 +280,11 @@ func (c *ArgReader) noID() error {
 }
 
 // durationOption reads the duration that follows word into op.Numbers[at].
-func durationOption(c *ArgReader, op *machine.Op, word string, flag machine.Flags, at int) (err error) {
+func durationOption(c *ArgReader, op *machine.Op, word string, flag machine.Flags, at machine.ExtraIndex) (err error) {
 	if op.Flags&flag != 0 {
 		return resp.Error("ERR " + word + " can be given once")
 	}
-	for op.Flags |= flag; len(op.Numbers) <= at; {
+	for op.Flags |= flag; len(op.Numbers) <= int(at); {
 		op.Numbers = append(op.Numbers, 0)
 	}
 	op.Numbers[at], err = parseDuration(op, word, c.Next())
@@ -301,11 +301,11 @@ func delayOption(c *ArgReader, op *machine.Op) (err error) {
 	}
 	if resp.Is(c.args[c.at-1], "DELAY") {
 		op.Flags |= machine.AddDelay
-		op.N[2], err = parseDuration(op, "DELAY", c.Next())
+		op.N[machine.AddDueMS], err = parseDuration(op, "DELAY", c.Next())
 		return err
 	}
 	op.Flags |= machine.AddAt
-	op.N[2], err = parseUnixMS("AT", c.Next())
+	op.N[machine.AddDueMS], err = parseUnixMS("AT", c.Next())
 	return err
 }
 
@@ -383,7 +383,7 @@ func parseXTrim(args [][]byte, op *machine.Op) (int64, error) {
 	}
 	op.Flags |= trim.flags
 	op.KeepRef = trim.keepsRef()
-	op.N[0], op.N[1] = trim.maxLen, trim.limit
+	op.N[machine.TrimLength], op.N[machine.TrimAtMost] = trim.maxLen, trim.limit
 	op.IDs = append(op.IDs, trim.minID)
 	return notBlocking, nil
 }

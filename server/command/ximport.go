@@ -49,9 +49,9 @@ func parseXImportRestore(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Flags = machine.Restore, machine.RestoreReplace|machine.WholeStream
 	op.Key, op.Args = args[2], append(op.Args, args[4])
 	var ok bool
-	if op.N[0], ok = resp.ParseInt(args[3]); !ok {
+	if op.N[machine.DeadlineMS], ok = resp.ParseInt(args[3]); !ok {
 		return notBlocking, resp.ErrNotInteger
-	} else if op.N[0] < 0 {
+	} else if op.N[machine.DeadlineMS] < 0 {
 		return notBlocking, errRestoreTTL
 	}
 	return notBlocking, nil

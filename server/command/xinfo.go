@@ -35,14 +35,14 @@ func parseXPending(args [][]byte, op *machine.Op) (int64, error) {
 		if len(args) < pendingIdleArgs {
 			return notBlocking, resp.ErrSyntax
 		}
-		op.N[1] = max(minIdle, 0)
+		op.N[machine.PendingMinIdleMS] = max(minIdle, 0)
 	}
 	// As in Redis, what follows the consumer is ignored.
 	count, ok := resp.ParseInt(args[c.at+2])
 	if !ok {
 		return notBlocking, resp.ErrNotInteger
 	}
-	op.N[0] = max(count, 0)
+	op.N[machine.PendingCount] = max(count, 0)
 	start, err := rangeStart(args[c.at])
 	if err != nil {
 		return notBlocking, err
@@ -70,7 +70,7 @@ func parseXInfoStream(args [][]byte, op *machine.Op) (int64, error) {
 // parseInfoFull reads FULL [COUNT n]: looked at only when the stream exists.
 func parseInfoFull(args [][]byte, op *machine.Op) error {
 	c := ReadArgs(args, 3)
-	op.N[0] = defaultInfoCount
+	op.N[machine.ShowCount] = defaultInfoCount
 	if !c.Keyword("FULL", 0) || c.Left() > 2 {
 		return BadSubcommand(args)
 	}
@@ -86,7 +86,7 @@ func parseInfoFull(args [][]byte, op *machine.Op) error {
 		return err
 	}
 	if n >= 0 {
-		op.N[0] = n
+		op.N[machine.ShowCount] = n
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 
 func parseXReadGroup(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind = machine.XReadGroup
-	op.N[3] = -1
+	op.N[machine.ReadClaimMS] = -1
 	read := readOptions{blockMS: notBlocking}
 	grouped := false
 	var ids [][]byte
@@ -46,7 +46,7 @@ func parseXReadGroup(args [][]byte, op *machine.Op) (int64, error) {
 		case c.Keyword("NOACK", 0):
 			op.Flags |= machine.ReadNoAck
 		case c.Keyword("CLAIM", 1):
-			op.N[3], err = claimMinIdle(c.Next())
+			op.N[machine.ReadClaimMS], err = claimMinIdle(c.Next())
 		case c.Left() > 1 && resp.Is(c.args[c.at], "FILTER"):
 			err = c.misplacedOption()
 		default:
@@ -178,15 +178,15 @@ func parseXNack(args [][]byte, op *machine.Op) (int64, error) {
 func parseNack(args [][]byte, op *machine.Op) error {
 	switch mode := args[3]; {
 	case resp.Is(mode, "SILENT"):
-		op.N[0] = machine.NackSilent
+		op.N[machine.NackMode] = machine.NackSilent
 	case resp.Is(mode, "FAIL"):
-		op.N[0] = machine.NackFail
+		op.N[machine.NackMode] = machine.NackFail
 	case resp.Is(mode, "FATAL"):
-		op.N[0] = machine.NackFatal
+		op.N[machine.NackMode] = machine.NackFatal
 	default:
 		return errNackMode
 	}
-	op.N[1] = -1
+	op.N[machine.NackRetryCount] = -1
 	var ids [][]byte
 	for c := ReadArgs(args, 4); c.More(); {
 		switch {
@@ -208,7 +208,7 @@ func parseNack(args [][]byte, op *machine.Op) error {
 			if n < 0 {
 				return errNackRetryCount
 			}
-			op.N[1] = n
+			op.N[machine.NackRetryCount] = n
 		case c.Keyword("FORCE", 0):
 			op.Flags |= machine.NackForce
 		case c.Keyword("DELAY", 1):
@@ -217,7 +217,7 @@ func parseNack(args [][]byte, op *machine.Op) error {
 				return err
 			}
 			op.Flags |= machine.NackDelay
-			op.N[2] = ms
+			op.N[machine.NackDelayMS] = ms
 		case c.Keyword("DELAY", 0):
 			return errNackDelay
 		default:

@@ -22,7 +22,7 @@ func parseZMove(args [][]byte, op *machine.Op) (int64, error) {
 	if c.Left() < 2 {
 		return notBlocking, WrongArity("zmove")
 	}
-	op.Flags, op.N[0] = machine.RangeByScore, 0
+	op.Flags, op.N[machine.MoveCount] = machine.RangeByScore, 0
 	if err := readRangeEnds(c.Next(), c.Next(), op); err != nil {
 		return notBlocking, err
 	}
@@ -43,7 +43,7 @@ func parseBZMove(args [][]byte, op *machine.Op) (int64, error) {
 
 // readMove reads the keys of ZMOVE and BZMOVE.
 func readMove(args [][]byte, op *machine.Op) (rest ArgReader) {
-	op.Kind, op.Group, op.N[0] = machine.ZMove, args[2], 1
+	op.Kind, op.Group, op.N[machine.MoveCount] = machine.ZMove, args[2], 1
 	op.Args = append(op.Args, args[1])
 	return ReadArgs(args, 3)
 }
@@ -67,7 +67,7 @@ func readMoveCount(c ArgReader, op *machine.Op) (err error) {
 	case c.Left() != 2 || !c.Keyword("COUNT", 1):
 		return resp.ErrSyntax
 	}
-	op.N[0], err = c.positive(errPopCount)
+	op.N[machine.MoveCount], err = c.positive(errPopCount)
 	return err
 }
 

@@ -111,7 +111,7 @@ func (r rangeForm) read(args [][]byte, at int, op *machine.Op) error {
 	op.Kind, op.Flags = r.kind, r.flags
 	limited := r.kind == machine.ZRange || r.kind == machine.ZRangeStore
 	if limited {
-		op.N[3] = -1
+		op.N[machine.LimitCount] = -1
 	}
 	const by = machine.RangeByScore | machine.RangeByLex
 	for c := ReadArgs(args, at+2); c.More(); {
@@ -119,12 +119,8 @@ func (r rangeForm) read(args [][]byte, at int, op *machine.Op) error {
 		case r.kind == machine.ZRange && c.Keyword("WITHSCORES", 0):
 			op.Flags |= machine.RangeScores
 		case limited && c.Keyword("LIMIT", 2):
-			for i := 2; i < 4; i++ {
-				n, err := c.Integer()
-				if err != nil {
-					return err
-				}
-				op.N[i] = n
+			if err := c.limit(&op.N[machine.LimitOffset], &op.N[machine.LimitCount]); err != nil {
+				return err
 			}
 		case r.any && op.Flags&machine.RangeReverse == 0 && c.Keyword("REV", 0):
 			op.Flags |= machine.RangeReverse
@@ -137,7 +133,7 @@ func (r rangeForm) read(args [][]byte, at int, op *machine.Op) error {
 		}
 	}
 	switch {
-	case limited && op.N[3] != -1 && op.Flags&by == 0:
+	case limited && op.N[machine.LimitCount] != -1 && op.Flags&by == 0:
 		return errRankLimit
 	case op.Flags&machine.RangeScores != 0 && op.Flags&machine.RangeByLex != 0:
 		return errLexScores
@@ -171,13 +167,12 @@ func readRangeEnds(from, to []byte, op *machine.Op) error {
 		}
 		op.Args = append(op.Args, from, to)
 	default:
-		for i, text := range [...][]byte{from, to} {
-			n, ok := resp.ParseInt(text)
-			if !ok {
-				return resp.ErrNotInteger
-			}
-			op.N[i] = n
+		first, firstOK := resp.ParseInt(from)
+		last, lastOK := resp.ParseInt(to)
+		if !firstOK || !lastOK {
+			return resp.ErrNotInteger
 		}
+		op.N[machine.RangeFirst], op.N[machine.RangeLast] = first, last
 	}
 	return nil
 }
@@ -218,7 +213,7 @@ func lexEnd(text []byte) bool {
 // zpopParser reads ZPOPMIN and ZPOPMAX.
 func zpopParser(flags machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Flags, op.N[0] = machine.ZPop, flags, -1
+		op.Kind, op.Flags, op.N[machine.PopCount] = machine.ZPop, flags, -1
 		op.Args = append(op.Args, args[1])
 		if len(args) > 3 {
 			return notBlocking, resp.ErrSyntax
@@ -228,7 +223,7 @@ func zpopParser(flags machine.Flags) parser {
 			if !ok || n < 0 {
 				return notBlocking, resp.ErrMustBePositive
 			}
-			op.N[0] = n
+			op.N[machine.PopCount] = n
 		}
 		return notBlocking, nil
 	}
@@ -237,7 +232,7 @@ func zpopParser(flags machine.Flags) parser {
 // waitingPopParser reads BZPOPMIN and BZPOPMAX.
 func waitingPopParser(flags machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Flags, op.N[0] = machine.ZPop, flags|machine.PopKeyed, -1
+		op.Kind, op.Flags, op.N[machine.PopCount] = machine.ZPop, flags|machine.PopKeyed, -1
 		last := len(args) - 1
 		op.Args = append(op.Args, args[1:last]...)
 		return parseSeconds(args[last])
@@ -259,7 +254,7 @@ func parseBZMPop(args [][]byte, op *machine.Op) (int64, error) {
 
 // readPops reads the arguments that ZMPOP and BZMPOP share, from the number of keys on.
 func readPops(args [][]byte, at int, op *machine.Op) error {
-	op.Kind, op.Flags, op.N[0] = machine.ZPop, machine.PopKeyed, 1
+	op.Kind, op.Flags, op.N[machine.PopCount] = machine.ZPop, machine.PopKeyed, 1
 	n, ok := resp.ParseInt(args[at])
 	switch at++; {
 	case !ok || n < 1:
@@ -284,7 +279,7 @@ func readPops(args [][]byte, at int, op *machine.Op) error {
 	if n, ok = resp.ParseInt(c.Next()); !ok || n < 1 {
 		return errPopCount
 	}
-	op.N[0] = n
+	op.N[machine.PopCount] = n
 	if c.More() {
 		return resp.ErrSyntax
 	}
@@ -340,13 +335,13 @@ func combineOption(c *ArgReader, op *machine.Op) error {
 	case weighted && c.Keyword("AGGREGATE", 1):
 		switch {
 		case c.Keyword("SUM", 0):
-			op.N[0] = machine.AggregateSum
+			op.N[machine.Aggregate] = machine.AggregateSum
 		case c.Keyword("MIN", 0):
-			op.N[0] = machine.AggregateMin
+			op.N[machine.Aggregate] = machine.AggregateMin
 		case c.Keyword("MAX", 0):
-			op.N[0] = machine.AggregateMax
+			op.N[machine.Aggregate] = machine.AggregateMax
 		case c.Keyword("COUNT", 0):
-			op.N[0] = machine.AggregateCount
+			op.N[machine.Aggregate] = machine.AggregateCount
 		default:
 			return resp.ErrSyntax
 		}
@@ -357,7 +352,7 @@ func combineOption(c *ArgReader, op *machine.Op) error {
 		if !ok || limit < 0 {
 			return errInterLimit
 		}
-		op.N[1] = limit
+		op.N[machine.CardLimit] = limit
 	default:
 		return resp.ErrSyntax
 	}

@@ -214,18 +214,18 @@ func (ex *Executor) randomKey(c *call, shards []*shard.Shard) Outcome {
 // cursor of that shard's machine. A shard that has left this node is skipped.
 func (ex *Executor) scan(c *call, shards []*shard.Shard) Outcome {
 	s, op := c.s, &c.op
-	at := op.N[0] & machine.ScanTags
-	op.N[0] &^= machine.ScanTags
+	at := op.N[machine.ScanCursor] & machine.ScanTags
+	op.N[machine.ScanCursor] &^= machine.ScanTags
 	for i, sh := range shards {
 		if int64(sh.At) < at {
 			continue
 		}
 		if int64(sh.At) > at {
-			op.N[0] = 0
+			op.N[machine.ScanCursor] = 0
 		}
-		op.N[2] = int64(sh.At)
+		op.N[machine.ScanTag] = int64(sh.At)
 		if i+1 < len(shards) {
-			op.N[3] = int64(shards[i+1].At)
+			op.N[machine.ScanEndCursor] = int64(shards[i+1].At)
 		}
 		sh.Query(op, &s.W, ex.nowMS)
 		return Done

@@ -108,8 +108,8 @@ func permitRedrivePiece(ex *Executor, p *partly, op *machine.Op) error {
 	return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
 }
 
-func copyTarget(op *machine.Op) (db int64, key []byte) { return op.N[0], op.Group }
-func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[0], op.Key }
+func copyTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Group }
+func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Key }
 func destination(op *machine.Op) []byte                { return op.Group }
 
 func readWish(op *machine.Op, _ *line) wish {
@@ -117,7 +117,7 @@ func readWish(op *machine.Op, _ *line) wish {
 }
 
 func groupWish(op *machine.Op, known *line) wish {
-	return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[3], -1)}
+	return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[machine.ReadClaimMS], -1)}
 }
 
 func readAfter(op *machine.Op, i int) stream.ID {

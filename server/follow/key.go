@@ -9,12 +9,12 @@ import (
 // strings, for which the op of SET is the quickest.
 func keyOp(op *machine.Op, p *rdb.Part) {
 	op.Reset()
-	op.DB, op.Key, op.N[0] = p.DB, p.Key, p.DeadlineMS
+	op.DB, op.Key, op.N[machine.DeadlineMS] = p.DB, p.Key, p.DeadlineMS
 	if text, ok := rdb.TextOf(p.Payload); ok {
 		op.Kind, op.Args = machine.Set, append(op.Args, text)
 		return
 	}
-	op.Kind, op.Args, op.N[1] = machine.Restore, append(op.Args, p.Payload), max(p.IdleS, 0)
+	op.Kind, op.Args, op.N[machine.RestoreIdleS] = machine.Restore, append(op.Args, p.Payload), max(p.IdleS, 0)
 	if op.Flags = machine.RestoreReplace; p.Joins {
 		op.Flags = machine.RestoreJoin
 	}

@@ -20,25 +20,25 @@ func manyKeys(m *Machine, op *Op, most int64) bool { return m.Len(op.DB) > most 
 
 // nextKeys continues at the cursor where the last piece stopped.
 func nextKeys(p *Pieces, _ *Machine, _ int64) bool {
-	p.Piece.N[1] = p.Size
+	p.Piece.N[ScanCount] = p.Size
 	return true
 }
 
 func TookKeys(p *Pieces, m *Machine, w *resp.Writer, res Result) {
 	TookList(p, m, w, res)
-	p.Ended = p.Piece.N[0] == 0
+	p.Ended = p.Piece.N[ScanCursor] == 0
 }
 
 // Restart lets KEYS or XQUEUES continue on the next machine after it has finished with one.
 func (p *Pieces) Restart() { p.Ended = false }
 
-// Taking returns the PieceSpec for ops that remove N[0] elements from the value at a key and answer
-// with them. keyOf returns that key, or nil for an op that cannot be divided.
+// Taking returns the PieceSpec for ops that remove PopCount elements from the value at a key and
+// answer with them. keyOf returns that key, or nil for an op that cannot be divided.
 func Taking(keyOf func(*Op) []byte) *PieceSpec {
 	return &PieceSpec{
 		Many: func(m *Machine, op *Op, most int64) bool { // removing all elements is quick
 			key := keyOf(op)
-			return key != nil && op.N[0] > most && m.weightAt(op.DB, key) > op.N[0]
+			return key != nil && op.N[PopCount] > most && m.weightAt(op.DB, key) > op.N[PopCount]
 		},
 		Next: nextTaken, Took: tookTaken, Answer: AnswerList,
 	}
@@ -46,13 +46,13 @@ func Taking(keyOf func(*Op) []byte) *PieceSpec {
 
 // nextTaken takes a quarter of the usual size of a piece, because each element takes longer.
 func nextTaken(p *Pieces, _ *Machine, _ int64) bool {
-	p.Piece.N[0] = min(max(p.Size/4, 1), p.whole.N[0]-int64(p.At))
-	p.At += int(p.Piece.N[0])
-	return p.Piece.N[0] > 0
+	p.Piece.N[PopCount] = min(max(p.Size/4, 1), p.whole.N[PopCount]-int64(p.At))
+	p.At += int(p.Piece.N[PopCount])
+	return p.Piece.N[PopCount] > 0
 }
 
 func tookTaken(p *Pieces, m *Machine, w *resp.Writer, res Result) {
 	p.set = w.Buf[0] == '~'
 	TookList(p, m, w, res)
-	p.Ended = res&Changed == 0 || int64(p.At) == p.whole.N[0]
+	p.Ended = res&Changed == 0 || int64(p.At) == p.whole.N[PopCount]
 }

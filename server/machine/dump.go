@@ -146,11 +146,11 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 		return m.join(op, old, v.more, w)
 	}
 	w.OK()
-	if op.N[0] != 0 && op.N[0] <= op.AtMS {
+	if op.N[DeadlineMS] != 0 && op.N[DeadlineMS] <= op.AtMS {
 		return m.Lapse(op, old)
 	}
 	o := v.value
-	o.key, o.deadlineMS = string(op.Key), op.N[0]
+	o.key, o.deadlineMS = string(op.Key), op.N[DeadlineMS]
 	if op.Flags&WholeStream != 0 {
 		// As for a stream from a snapshot, no rule of a group is new, so running timeouts go on.
 		atMS := m.atMS
@@ -162,7 +162,7 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	blessed := old != nil && m.isBlessed(old)
 	m.place(op.DB, o, old, "restore")
 	m.blessIf(blessed, o)
-	o.usedS = uint32(max(int64(m.nowS)-op.N[1], 0))
+	o.usedS = uint32(max(int64(m.nowS)-op.N[RestoreIdleS], 0))
 	return Changed
 }
 
@@ -177,7 +177,7 @@ func (m *Machine) join(op *Op, o *Object, v *rdb.Value, w *resp.Writer) Result {
 	w.OK()
 	m.Changed(op.DB, op.Key, o.came())
 	m.Event(op.DB, 'g', "restore", op.Key)
-	o.usedS = uint32(max(int64(m.nowS)-op.N[1], 0))
+	o.usedS = uint32(max(int64(m.nowS)-op.N[RestoreIdleS], 0))
 	return Changed
 }
 

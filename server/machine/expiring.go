@@ -46,7 +46,7 @@ func ElementFate(op *Op, ms int64) int64 {
 		return ElementDone
 	case op.Flags&ElementsAt == 0 || !ExpiryAllowed(ms, op):
 		return ElementNot
-	case op.N[0] <= op.AtMS:
+	case op.N[DeadlineMS] <= op.AtMS:
 		return ElementGoneAtOnce
 	}
 	return ElementDone
@@ -103,10 +103,10 @@ func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
 	return items, err
 }
 
-// RemoveExpired returns the Apply function for an op that removes up to N[0] expired elements. The
-// op raises a keyspace event of the given class for them. The node that orders the log proposes
-// such ops, in Shard.ExpireFields. remove must delete the elements and, unless gone is nil, call
-// gone with each.
+// RemoveExpired returns the Apply function for an op that removes up to ExpiredLimit expired
+// elements. The op raises a keyspace event of the given class for them. The node that orders the
+// log proposes such ops, in Shard.ExpireFields. remove must delete the elements and, unless gone is
+// nil, call gone with each.
 func RemoveExpired[C Expiring](class byte, event string, remove func(items C, op *Op, gone func([]byte))) func(*Machine, *Op, *resp.Writer) Result {
 	return func(m *Machine, op *Op, _ *resp.Writer) Result {
 		o := m.Lookup(op.DB, op.Key)

@@ -63,7 +63,7 @@ func (m *Machine) applyExpireAt(op *Op, w *resp.Writer) Result {
 		return 0
 	}
 	w.Int(1)
-	m.expireAt(op, o, op.N[0])
+	m.expireAt(op, o, op.N[DeadlineMS])
 	return Changed
 }
 
@@ -72,8 +72,8 @@ func ExpiryAllowed(now int64, op *Op) bool {
 	switch {
 	case op.Flags&ExpireNX != 0 && now != 0,
 		op.Flags&ExpireXX != 0 && now == 0,
-		op.Flags&ExpireGT != 0 && (now == 0 || op.N[0] <= now),
-		op.Flags&ExpireLT != 0 && now != 0 && op.N[0] >= now:
+		op.Flags&ExpireGT != 0 && (now == 0 || op.N[DeadlineMS] <= now),
+		op.Flags&ExpireLT != 0 && now != 0 && op.N[DeadlineMS] >= now:
 		return false
 	}
 	return true

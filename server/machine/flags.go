@@ -6,8 +6,8 @@ package machine
 // because they are in the log.
 type Flags uint32
 
-// Relative says that N[0], a deadline, is counted from now. It means the same for all kinds, and no
-// OpSpec lists it. Parsing sets it, and the sequencer makes N[0] absolute
+// Relative says that DeadlineMS is counted from now. It means the same for all kinds, and no
+// OpSpec lists it. Parsing sets it, and the sequencer makes the deadline absolute
 // (command.ResolveRelative) before the op is applied and logged.
 const Relative Flags = 1 << 31
 
@@ -40,12 +40,12 @@ const (
 	AddAutoSeq    Flags = 1 << 2 // the id is ms-*
 	AddIdmp       Flags = 1 << 9
 	AddIdmpAuto   Flags = 1 << 10
-	AddDelay      Flags = 1 << 11 // N[2] is a duration in ms
-	AddAt         Flags = 1 << 12 // N[2] is a Unix ms
+	AddDelay      Flags = 1 << 11 // AddDueMS is a duration
+	AddAt         Flags = 1 << 12 // AddDueMS is a Unix time
 	AddPath       Flags = 1 << 14 // DELAYFIELD is a path into JSON
-	AddTTL        Flags = 1 << 15 // Numbers[0] is a duration in ms
+	AddTTL        Flags = 1 << 15 // AddTTLMS is given
 	AddReplace    Flags = 1 << 16
-	AddWithin     Flags = 1 << 17 // Numbers[1] is a duration in ms
+	AddWithin     Flags = 1 << 17 // AddWithinMS is given
 )
 
 // Options of XSCHEDULE SET.
@@ -64,9 +64,9 @@ const (
 	ClaimForce  Flags = 1 << 12
 	ClaimJustID Flags = 1 << 13
 	ClaimLastID Flags = 1 << 14 // the last of IDs is LASTID
-	ClaimIdle   Flags = 1 << 15 // N[2] is an idle time
-	ClaimTime   Flags = 1 << 16 // N[2] is a Unix ms
-	NackDelay   Flags = 1 << 17 // N[2] is a duration in ms
+	ClaimIdle   Flags = 1 << 15 // ClaimSinceMS is an idle time
+	ClaimTime   Flags = 1 << 16 // ClaimSinceMS is a Unix time
+	NackDelay   Flags = 1 << 17 // NackDelayMS is given
 )
 
 // Strict enforces MAXDELIVER even if the entry cannot be moved to a dead-letter stream. The
@@ -83,7 +83,7 @@ const (
 
 // Options of XREDRIVE and XPOLICY SET.
 const (
-	RedriveTo   Flags = 1 << 0 // TO: Group is the stream that gets the entries
+	RedriveTo   Flags = 1 << 0 // TO: Destination is the stream that gets the entries
 	PolicyWhole Flags = 1 << 1 // the keyspace has one shard, so a dead-letter stream may have any name
 )
 
@@ -114,7 +114,7 @@ const (
 // Options of GETEX and INCREX.
 const (
 	GetExPersist Flags = 1 << 22
-	GetExExpire  Flags = 1 << 23 // N[0] is given
+	GetExExpire  Flags = 1 << 23 // DeadlineMS is given
 	IncrPersist  Flags = 1 << 22
 	IncrSaturate Flags = 1 << 24
 	IncrIfNone   Flags = 1 << 25 // ENX: set the deadline only if the key has none
@@ -142,7 +142,7 @@ const (
 	PopNamed    Flags = 1 << 2 // the reply begins with the key
 	MoveToLeft  Flags = 1 << 1
 	MoveMany    Flags = 1 << 2 // the answer is an array: LMOVEM
-	MoveExactly Flags = 1 << 3 // N[0] elements or none at all
+	MoveExactly Flags = 1 << 3 // MoveCount elements or none at all
 	MoveBulk    Flags = 1 << 4 // the elements keep their order
 	InsertAfter Flags = 1 << 0
 )
@@ -152,7 +152,7 @@ const (
 	ElementsNX      Flags = 1 << 0 // only if none of the elements exists
 	ElementsXX      Flags = 1 << 1 // only if all elements exist
 	ElementsKeepTTL Flags = 1 << 2
-	ElementsAt      Flags = 1 << 3 // N[0] is a deadline
+	ElementsAt      Flags = 1 << 3 // DeadlineMS is given
 )
 
 // ElementsPersist removes the deadlines of fields or members. Ops that allow this flag also allow
@@ -218,11 +218,11 @@ const (
 	SortDesc   Flags = 1 << 0
 	SortAlpha  Flags = 1 << 1
 	SortAsIs   Flags = 1 << 2 // BY a text without `*`: the elements keep their order
-	SortStore  Flags = 1 << 3 // STORE: the result goes to the key Group
+	SortStore  Flags = 1 << 3 // STORE: the result goes to Destination
 	SortScript Flags = 1 << 4 // sent by a script, for which the elements of sets are sorted
 )
 
-// CheckTraced says that a Check has a digest in N[0].
+// CheckTraced says that a Check has a CheckDigest.
 const CheckTraced Flags = 1 << 26
 
 // ResumedUnasked makes a Resumed op count as a change even if no delivery was under way, so that

@@ -86,12 +86,12 @@ func (m *Machine) adopt(db int, key []byte, o *Object) {
 	m.Event(db, 'n', "new", key)
 }
 
-// destination returns the database that N[0] names for COPY and MOVE.
+// destination returns the database that TargetDB names for COPY and MOVE.
 func (m *Machine) destination(op *Op) (int, bool) {
-	if op.N[0] == -1 && op.Kind == Copy {
+	if op.N[TargetDB] == -1 && op.Kind == Copy {
 		return op.DB, true
 	}
-	return int(op.N[0]), op.N[0] >= 0 && op.N[0] < int64(len(m.dbs))
+	return int(op.N[TargetDB]), op.N[TargetDB] >= 0 && op.N[TargetDB] < int64(len(m.dbs))
 }
 
 func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
@@ -228,7 +228,7 @@ func (m *Machine) applySwapDB(op *Op, w *resp.Writer) Result {
 	if op.Err != nil {
 		return Refuse(w, op.Err)
 	}
-	a, b, n := op.N[0], op.N[1], int64(len(m.dbs))
+	a, b, n := op.N[SwapFirstDB], op.N[SwapSecondDB], int64(len(m.dbs))
 	if a < 0 || b < 0 || a >= n || b >= n {
 		return Refuse(w, resp.ErrDBIndex)
 	}

@@ -150,7 +150,7 @@ var firstKinds = map[Kind]OpSpec{
 	Restore: {
 		Name: "RESTORE", Apply: (*Machine).applyRestore, Words: wordsRestore, Needs: restoreNeeds,
 		Fits: func(op *Op) bool {
-			return len(op.Args) == 1 && op.N[0] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin &&
+			return len(op.Args) == 1 && op.N[DeadlineMS] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin &&
 				op.Flags&(WholeStream|RestoreReplace) != WholeStream
 		},
 		Fields: OpFields{Key: "key", Args: "the payload, as DUMP returns it (package `rdb`)", N0: "deadline in Unix ms (0 none)", N1: "IDLETIME in s"},
@@ -168,7 +168,7 @@ var firstKinds = map[Kind]OpSpec{
 	Resumed: {
 		Name: "resumed", Apply: (*Machine).applyResumed,
 		What:    "Commands are served again after a time in which they were not. Deliveries do not fail because of that time.",
-		Fits:    func(op *Op) bool { return op.N[0] >= 1 },
+		Fits:    func(op *Op) bool { return op.N[ResumedAwayMS] >= 1 },
 		Fields2: OpFields{N0: "how long they were not, in ms"}, Flags3: []OpFlag{{ResumedUnasked, "maybe without a delivery"}},
 	},
 	ImportNote: {
@@ -180,7 +180,7 @@ var firstKinds = map[Kind]OpSpec{
 	Follow: {
 		Name: "follow", Apply: (*Machine).applyFollow, Since: 3,
 		What:    "The keys are copied from another server, and contain all that it did up to the offset. Without a source they are this server's own. With the flag Corrected, policies have no effect until then.",
-		Fits:    func(op *Op) bool { return op.N[0] >= 0 && op.N[1] >= 0 && op.N[1] < maxOpDB },
+		Fits:    func(op *Op) bool { return op.N[FollowOffset] >= 0 && op.N[FollowDB] >= 0 && op.N[FollowDB] < maxOpDB },
 		Fields:  OpFields{Group: "source: host and port, or a path", Consumer: "its replication id", N0: "offset", N1: "selected database", N2: "how much could not be copied"},
 		Fields4: OpFields{N3: "how much of that is damaged or belongs to modules"},
 		Flags:   []OpFlag{{FollowOn, "the same source as before"}, {FollowTyped, "chosen by REPLICAOF"}, {FollowPartial, "a snapshot is being loaded"}},

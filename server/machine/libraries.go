@@ -34,7 +34,7 @@ func (m *Machine) encodeLibraries() string {
 
 // LibraryOp makes an empty op carry out a change.
 func LibraryOp(op *Op, c library.Change) {
-	op.Kind, op.N[0] = Function, int64(c.Mode)
+	op.Kind, op.N[FunctionMode] = Function, int64(c.Mode)
 	if c.Name != "" {
 		op.Name = []byte(c.Name)
 	}
@@ -45,10 +45,10 @@ func LibraryOp(op *Op, c library.Change) {
 
 // LibraryChange is the reverse of LibraryOp.
 func LibraryChange(op *Op) (c library.Change, err error) {
-	if op.N[0] < 0 || op.N[0] > int64(library.LastMode) || len(op.Args) > 1 {
+	if op.N[FunctionMode] < 0 || op.N[FunctionMode] > int64(library.LastMode) || len(op.Args) > 1 {
 		return c, library.ErrDamaged
 	}
-	if c.Mode, c.Name = library.Mode(op.N[0]), string(op.Name); len(op.Args) == 1 {
+	if c.Mode, c.Name = library.Mode(op.N[FunctionMode]), string(op.Name); len(op.Args) == 1 {
 		c.Add, err = library.Read(op.Args[0])
 	}
 	return c, err

@@ -24,7 +24,7 @@ func ShowLibraries(all library.Set, op *Op, w *resp.Writer) {
 	mark, n := w.Begin(), 0
 	for _, l := range all.All() {
 		if resp.Match(pattern, bytes.ToLower([]byte(l.Name))) {
-			showLibrary(w, l, op.N[0] == 1)
+			showLibrary(w, l, op.N[FunctionWithCode] == 1)
 			n++
 		}
 	}

@@ -261,31 +261,6 @@ func (k Kind) Writes() bool { return k < firstQuery }
 // back.
 func (k Kind) MakesIDs() bool { return k == XAdd || k == XIdmpRecord || k == XAckAdd }
 
-// Modes of XNACK in N[0].
-const (
-	NackSilent = iota
-	NackFail
-	NackFatal
-)
-
-// How SStore and SCombine make one set of several, in N[0].
-const (
-	SetInter = iota
-	SetUnion
-	SetDiff
-	SetInterCard // how many members SetInter has; no SStore
-	SetUnionCard // and those of the others
-	SetDiffCard
-)
-
-// How ZUnionStore and its relatives make one score of several: AGGREGATE in N[0].
-const (
-	AggregateSum = iota
-	AggregateMin
-	AggregateMax
-	AggregateCount // of the weights
-)
-
 // Op is a resolved command: a change of state that Apply carries out, or a query. One struct serves all kinds, so that one
 // codec writes all ops and the hot path allocates nothing; which fields and flags a kind uses is
 // said in its row (kinds.go, or ops.go of a type).
@@ -373,7 +348,7 @@ func (op *Op) Reset() {
 // clock may be behind the latest id.
 func (op *Op) ClockMS() int64 {
 	if op.Kind.MakesIDs() {
-		return op.AtMS - op.N[3]
+		return op.AtMS - op.N[StampAheadMS]
 	}
 	return op.AtMS
 }
@@ -382,10 +357,10 @@ func (op *Op) ClockMS() int64 {
 func (op *Op) DeadlineMS() int64 {
 	switch op.Kind {
 	case Set, GetEx, MSet, IncrEx, ExpireAt, Restore:
-		return op.N[0]
+		return op.N[DeadlineMS]
 	case HashSet, HashExpire, SAddEx, SExpire:
 		if op.Flags&ElementsAt != 0 {
-			return op.N[0]
+			return op.N[DeadlineMS]
 		}
 	}
 	return 0
@@ -395,8 +370,8 @@ func (op *Op) DeadlineMS() int64 {
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
 	if op.Kind.MakesIDs() {
-		if op.N[3] = 0; level >= 3 {
-			op.N[3] = stampMS - nowMS
+		if op.N[StampAheadMS] = 0; level >= 3 {
+			op.N[StampAheadMS] = stampMS - nowMS
 		}
 	}
 }

@@ -66,7 +66,10 @@ func readPacked(list [][]byte) (l PackedLimits, ok bool) {
 // NewParams builds Params from the values of the settings. The values are in the order of the
 // fields of Params and PackedLimits.
 func NewParams(numbers [4]int64, packed [len(packedNames)]int64) Params {
-	p := Params{NodeMaxBytes: numbers[0], NodeMaxEntries: numbers[1], IdmpDuration: numbers[2], IdmpMaxsize: numbers[3]}
+	p := Params{
+		NodeMaxBytes: numbers[ParamNodeMaxBytes], NodeMaxEntries: numbers[ParamNodeMaxEntries],
+		IdmpDuration: numbers[ParamIdmpDurationS], IdmpMaxsize: numbers[ParamIdmpMaxSize],
+	}
 	for i, n := range p.Packed.all() {
 		*n = packed[i]
 	}
@@ -96,7 +99,10 @@ func (m *Machine) applySetParams(op *Op, w *resp.Writer) Result {
 }
 
 func (p Params) list() [4]int64 {
-	return [4]int64{p.NodeMaxBytes, p.NodeMaxEntries, p.IdmpDuration, p.IdmpMaxsize}
+	return [4]int64{
+		ParamNodeMaxBytes: p.NodeMaxBytes, ParamNodeMaxEntries: p.NodeMaxEntries,
+		ParamIdmpDurationS: p.IdmpDuration, ParamIdmpMaxSize: p.IdmpMaxsize,
+	}
 }
 
 // Params returns the settings that the outcome of ops depends on.

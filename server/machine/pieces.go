@@ -129,19 +129,19 @@ func (k Kind) MayBeLong() bool { return mayBeLong[k] }
 func (op *Op) Bound() {
 	switch op.Kind {
 	case Scan:
-		op.N[1] = min(op.N[1], MostAtOnce)
+		op.N[ScanCount] = min(op.N[ScanCount], MostAtOnce)
 	case XAutoClaim:
-		op.N[1] = min(op.N[1], PieceSize) // it looks at ten times as many entries
+		op.N[AutoClaimCount] = min(op.N[AutoClaimCount], PieceSize) // it looks at ten times as many entries
 	case XRead, XReadGroup:
-		op.N[2] = min(op.N[2], mostMaxSize)
+		op.N[ReadMaxBytes] = min(op.N[ReadMaxBytes], mostMaxSize)
 	}
 }
 
 // LimitRead limits an XREADGROUP that has waited and would now get very many entries. The client
 // reads the rest with its next command.
 func (m *Machine) LimitRead(op *Op) {
-	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) && (op.N[1] <= 0 || op.N[1] > MostAtOnce) {
-		op.N[1] = MostAtOnce
+	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) && (op.N[ReadMaxCount] <= 0 || op.N[ReadMaxCount] > MostAtOnce) {
+		op.N[ReadMaxCount] = MostAtOnce
 	}
 }
 

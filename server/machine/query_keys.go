@@ -51,8 +51,9 @@ func (m *Machine) queryKeys(op *Op, w *resp.Writer) Result {
 	return 0
 }
 
-// MatchKeys writes what Keys answers as of nowMS without the head of its array, and returns the number of keys: the keys of several
-// machines are one reply. Of a piece it leaves in N[0] where the next one goes on, 0 if it was the last.
+// MatchKeys writes what Keys answers as of nowMS without the head of its array, and returns the
+// number of keys: the keys of several machines are one reply. Of a piece it leaves in ScanCursor
+// where the next one goes on, 0 if it was the last.
 func (m *Machine) MatchKeys(op *Op, w *resp.Writer, nowMS int64) (n int) {
 	m.readMS = nowMS
 	pattern := op.Args[0]
@@ -65,10 +66,10 @@ func (m *Machine) MatchKeys(op *Op, w *resp.Writer, nowMS int64) (n int) {
 		}
 	}
 	t := &m.dbs[op.DB].keys
-	if op.N[1] == 0 {
+	if op.N[ScanCount] == 0 {
 		t.each(visit)
 	} else {
-		op.N[0] = int64(t.walk(uint64(op.N[0]), int(op.N[1]), visit))
+		op.N[ScanCursor] = int64(t.walk(uint64(op.N[ScanCursor]), int(op.N[ScanCount]), visit))
 	}
 	return n
 }
@@ -87,7 +88,7 @@ func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 		kind = op.Args[1]
 	}
 	found := make([]*Object, 0, 64)
-	count := int(min(max(op.N[1], 1), 1<<30))
+	count := int(min(max(op.N[ScanCount], 1), 1<<30))
 	visit := func(o *Object) {
 		if !m.live(o) || kind != nil && !bytes.EqualFold(kind, []byte(o.kind.String())) {
 			return
@@ -99,14 +100,14 @@ func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 	}
 	var next uint64
 	if d := m.dbs[op.DB]; op.Flags&ScanBlessed != 0 {
-		next = m.walkBlessed(d, uint64(op.N[0]), count, visit)
+		next = m.walkBlessed(d, uint64(op.N[ScanCursor]), count, visit)
 	} else {
-		next = d.keys.walk(uint64(op.N[0]), count, visit)
+		next = d.keys.walk(uint64(op.N[ScanCursor]), count, visit)
 	}
 	if next == 0 {
-		next = uint64(op.N[3])
+		next = uint64(op.N[ScanEndCursor])
 	} else {
-		next |= uint64(op.N[2])
+		next |= uint64(op.N[ScanTag])
 	}
 	w.Array(2)
 	w.Bulk(strconv.AppendUint(m.keyBuf[:0], next, 10))
@@ -171,7 +172,7 @@ func (m *Machine) Random() int64 { return int64(m.nextRandom()) }
 
 func (m *Machine) nextRandom() uint64 { return m.random.Next() }
 
-// Kinds of ObjectInfo in N[0].
+// Values of ObjectAspect.
 const (
 	objectEncoding = iota
 	objectRefCount
@@ -188,7 +189,7 @@ func (m *Machine) queryObject(op *Op, w *resp.Writer) Result {
 		w.Null()
 		return 0
 	}
-	switch op.N[0] {
+	switch op.N[ObjectAspect] {
 	case objectEncoding:
 		w.BulkString(o.Encoding())
 	case objectRefCount:

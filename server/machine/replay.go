@@ -110,9 +110,9 @@ func (m *Machine) again(op *Op) error {
 	m.reach(int64(op.DB))
 	switch op.Kind {
 	case Copy, Move:
-		m.reach(op.N[0])
+		m.reach(op.N[TargetDB])
 	case SwapDB:
-		m.reach(max(op.N[0], op.N[1]))
+		m.reach(max(op.N[SwapFirstDB], op.N[SwapSecondDB]))
 	}
 	if m.Apply(op, nil)&Refused != 0 {
 		if op.Kind == Check {

@@ -39,7 +39,7 @@ func (m *Machine) Checks() int64 { return m.trace.count }
 func (m *Machine) CheckOp(op *Op) {
 	op.Kind, op.N = Check, [4]int64{}
 	if m.trace.on && m.trace.whole && (op.Known != 1 || m.trace.sum == m.trace.first) {
-		op.Flags, op.N[0] = CheckTraced, int64(m.trace.sum)
+		op.Flags, op.N[CheckDigest] = CheckTraced, int64(m.trace.sum)
 	}
 }
 
@@ -47,7 +47,7 @@ func (m *Machine) CheckOp(op *Op) {
 // the last Check cannot compare. It only starts its digest at this Check.
 func (m *Machine) applyCheck(op *Op, w *resp.Writer) Result {
 	t := &m.trace
-	if op.Flags&CheckTraced != 0 && t.whole && t.sum != uint64(op.N[0]) && t.first != uint64(op.N[0]) {
+	if op.Flags&CheckTraced != 0 && t.whole && t.sum != uint64(op.N[CheckDigest]) && t.first != uint64(op.N[CheckDigest]) {
 		return Refuse(w, resp.Error("ERR "+ErrDiverged.Error()))
 	}
 	if op.Flags&CheckTraced != 0 && t.whole {

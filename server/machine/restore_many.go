@@ -84,14 +84,14 @@ func loadSmall(o *Object, payload []byte, decoder *rdb.Decoder, params *Params) 
 func (m *Machine) restoreSmall(op *Op) bool {
 	o := &m.packing
 	switch d := op.Draft; {
-	case op.N[0] != 0 && op.N[0] <= op.AtMS:
+	case op.N[DeadlineMS] != 0 && op.N[DeadlineMS] <= op.AtMS:
 		return false
 	case d != nil && d.small.params != nil && *d.small.params == m.params:
 		*o = Object{kind: d.small.kind, Items: &d.small}
 	case d != nil && d.plan != nil, !loadSmall(o, op.Args[0], &m.decoder, &m.params):
 		return false
 	}
-	o.deadlineMS, o.usedS = op.N[0], uint32(max(int64(m.nowS)-op.N[1], 0))
+	o.deadlineMS, o.usedS = op.N[DeadlineMS], uint32(max(int64(m.nowS)-op.N[RestoreIdleS], 0))
 	change := o.came()
 	if !m.addPacked(op.DB, op.Key) {
 		return false

@@ -12,7 +12,7 @@ func (m *Machine) applyResumed(op *Op, w *resp.Writer) Result {
 			return 0
 		}
 	}
-	m.rollOut(wideChange{before: m.policies, awayMS: op.N[0]})
+	m.rollOut(wideChange{before: m.policies, awayMS: op.N[ResumedAwayMS]})
 	return Changed
 }
 

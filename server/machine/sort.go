@@ -36,10 +36,10 @@ func wordsSort(op *Op, w *Words) {
 		w.Add("BY")
 		w.Bytes(op.Consumer)
 	}
-	if op.N[0] != 0 || op.N[1] != -1 {
+	if op.N[SortOffset] != 0 || op.N[SortCount] != -1 {
 		w.Add("LIMIT")
-		w.Int(op.N[0])
-		w.Int(op.N[1])
+		w.Int(op.N[SortOffset])
+		w.Int(op.N[SortCount])
 	}
 	for _, pattern := range op.Args {
 		w.Add("GET")

@@ -34,11 +34,11 @@ func (op *Op) looksUp() bool {
 
 // sortRange returns which of n elements a SORT answers.
 func (op *Op) sortRange(n int) (from, to int) {
-	from = int(min(max(op.N[0], 0), int64(n)))
-	if op.N[1] < 0 {
+	from = int(min(max(op.N[SortOffset], 0), int64(n)))
+	if op.N[SortCount] < 0 {
 		return from, n
 	}
-	return from, from + int(min(op.N[1], int64(n-from)))
+	return from, from + int(min(op.N[SortCount], int64(n-from)))
 }
 
 // planSort returns the plan of a SORT. It returns nil if BY looks up keys, or if GET looks up very

@@ -39,7 +39,7 @@ func (m *Machine) Follows() bool { return m.source.Addr != "" }
 // its position, the op omits the address and the id.
 func SourceOp(op *Op, before, s *Source) {
 	op.Reset()
-	op.Kind, op.N[0], op.N[1], op.N[2], op.N[3] = Follow, s.Offset, int64(s.DB), s.Left, s.Unusable
+	op.Kind, op.N[FollowOffset], op.N[FollowDB], op.N[FollowLeft], op.N[FollowUnusable] = Follow, s.Offset, int64(s.DB), s.Left, s.Unusable
 	if s.Addr == before.Addr && s.ID == before.ID && s.Typed == before.Typed && s.Partial == before.Partial && s.Addr != "" {
 		op.Flags = FollowOn
 		return
@@ -61,7 +61,7 @@ func (m *Machine) applyFollow(op *Op, w *resp.Writer) Result {
 			Typed: op.Flags&FollowTyped != 0, Partial: op.Flags&FollowPartial != 0,
 		}
 	}
-	s.Offset, s.DB, s.Left, s.Unusable = op.N[0], int(op.N[1]), op.N[2], op.N[3]
+	s.Offset, s.DB, s.Left, s.Unusable = op.N[FollowOffset], int(op.N[FollowDB]), op.N[FollowLeft], op.N[FollowUnusable]
 	if m.policies.Len() > 0 {
 		m.HoldPolicies(op)
 	} else if m.imports.holding && !m.Follows() {

@@ -111,18 +111,18 @@ func wordsRename(op *Op, w *Words) {
 
 func wordsCopy(op *Op, w *Words) {
 	w.Bytes(op.Key, op.Group)
-	w.Option("DB", op.N[0], -1)
+	w.Option("DB", op.N[TargetDB], -1)
 	w.Flag(op, CopyReplace, "REPLACE")
 }
 
 func wordsRestore(op *Op, w *Words) {
 	w.Bytes(op.Key)
-	w.Int(op.N[0])
+	w.Int(op.N[DeadlineMS])
 	w.Bytes(op.Args[0])
 	w.Add("ABSTTL")
 	w.Flag(op, RestoreReplace, "REPLACE")
 	w.Flag(op, RestoreJoin, "JOIN")
-	w.Option("IDLETIME", op.N[1], 0)
+	w.Option("IDLETIME", op.N[RestoreIdleS], 0)
 }
 
 func wordsSetParams(op *Op, w *Words) {
@@ -135,6 +135,6 @@ func wordsSetParams(op *Op, w *Words) {
 
 func wordsCheck(op *Op, w *Words) {
 	if op.Flags&CheckTraced != 0 {
-		w.Int(op.N[0])
+		w.Int(op.N[CheckDigest])
 	}
 }

@@ -22,7 +22,7 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool
 	op := &s.own
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.Args = machine.StreamDue, db, key, append(op.Args, waiting...)
-	op.N[0], op.N[1], op.OutOfMemory = DueBudget, s.Machine.Rejected(db, key), outOfMemory
+	op.N[machine.DueLimit], op.N[machine.DueRejected], op.OutOfMemory = DueBudget, s.Machine.Rejected(db, key), outOfMemory
 	s.Propose(op, nil, nowMS)
 	due, ok := s.Machine.StreamDueMS(db, key)
 	return ok && due <= nowMS
@@ -41,6 +41,6 @@ func (s *Shard) BeginServing(nowMS int64) {
 // ProposeResumed prolongs deliveries by the time in which they could not be acknowledged.
 func (s *Shard) ProposeResumed(awayMS, nowMS int64) {
 	s.own.Reset()
-	s.own.Kind, s.own.N[0] = machine.Resumed, awayMS
+	s.own.Kind, s.own.N[machine.ResumedAwayMS] = machine.Resumed, awayMS
 	s.Propose(&s.own, nil, nowMS)
 }

@@ -44,7 +44,7 @@ func (s *Shard) expireFields(db int, key []byte, most int, nowMS int64) {
 	defer s.Machine.EndWork()
 	op := &s.own
 	op.Reset()
-	op.Kind, op.DB, op.Key, op.N[0] = s.Machine.ExpiryKind(db, key), db, key, int64(most)
+	op.Kind, op.DB, op.Key, op.N[machine.ExpiredLimit] = s.Machine.ExpiryKind(db, key), db, key, int64(most)
 	s.Propose(op, nil, nowMS)
 }
 

@@ -52,7 +52,7 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	}
 	op.Stamp(s.Stamp(op.Kind, nowMS), nowMS, s.Level)
 	if op.Kind == machine.SPop { // with a seed, every node removes the same members
-		op.N[1] = s.Machine.Random()
+		op.N[machine.PopSeed] = s.Machine.Random()
 	}
 	res := s.Machine.Apply(op, w)
 	s.saw = true

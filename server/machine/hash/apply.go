@@ -43,7 +43,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	} else if h.Len() == 0 {
 		h.Expect(op.Args)
 	}
-	created, gone := int64(0), op.Flags&machine.ElementsAt != 0 && op.N[0] <= op.AtMS
+	created, gone := int64(0), op.Flags&machine.ElementsAt != 0 && op.N[machine.DeadlineMS] <= op.AtMS
 	keep, made := op.Flags&(machine.ElementsKeepTTL|machine.ElementsAt) != 0, machine.MadeItems[*T](op)
 	for i := 0; i < len(op.Args); i += 2 {
 		field, value := op.Args[i], op.Args[i+1]
@@ -61,7 +61,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		case gone:
 			h.Delete(field)
 		case op.Flags&machine.ElementsAt != 0:
-			h.SetDeadline(field, op.N[0])
+			h.SetDeadline(field, op.N[machine.DeadlineMS])
 		}
 	}
 	switch {
@@ -194,8 +194,8 @@ func applyIncr(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 			}
 		}
 	}
-	sum := n + op.N[0]
-	if (sum > n) != (op.N[0] > 0) && op.N[0] != 0 {
+	sum := n + op.N[machine.Increment]
+	if (sum > n) != (op.N[machine.Increment] > 0) && op.N[machine.Increment] != 0 {
 		return machine.Refuse(w, resp.ErrOverflow)
 	}
 	putNumber(m, op, o, m.Digits(sum), "hincrby")

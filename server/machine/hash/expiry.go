@@ -36,7 +36,7 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		switch answer {
 		case machine.ElementDone:
 			m.WillChange(o)
-			h.SetDeadline(field, op.N[0])
+			h.SetDeadline(field, op.N[machine.DeadlineMS])
 			updated++
 		case machine.ElementGoneAtOnce:
 			m.WillChange(o)
@@ -67,7 +67,7 @@ func applyExpire(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 // removeExpired removes the expired fields for a fields-expired op. The order of removal matters
 // only if the op's limit leaves some expired fields in place.
 func removeExpired(h *T, op *machine.Op, gone func([]byte)) {
-	limit := int(op.N[0])
+	limit := int(op.N[machine.ExpiredLimit])
 	if !h.IsLarge() || limit >= h.Len() || h.Due(op.AtMS, limit+1) <= limit || !op.Improved(machine.ExpiredInOrder, 3) {
 		h.Expire(op.AtMS, limit, gone)
 		return

@@ -63,7 +63,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.HashExpired: {
 		Name: "fields-expired", Apply: machine.RemoveExpired[*T]('h', "hexpired", removeExpired),
 		What:    "The deadline of some fields passed, and this is when they go: nothing else removes expired fields.",
-		Fits:    func(op *machine.Op) bool { return op.N[0] >= 1 },
+		Fits:    func(op *machine.Op) bool { return op.N[machine.ExpiredLimit] >= 1 },
 		Fields2: machine.OpFields{Key: "key", N0: "how many fields at most"},
 		Flags3:  []machine.OpFlag{{machine.ExpiredInOrder, "the earliest first"}},
 	},
@@ -151,7 +151,7 @@ func wordsSet(op *machine.Op, w *machine.Words) {
 	w.Flag(op, machine.ElementsKeepTTL, "KEEPTTL")
 	if op.Flags&machine.ElementsAt != 0 {
 		w.Add("PXAT")
-		w.Int(op.N[0])
+		w.Int(op.N[machine.DeadlineMS])
 	}
 	w.Counted("FIELDS", op.Args, 2)
 }
@@ -170,7 +170,7 @@ func wordsDel(op *machine.Op, w *machine.Words) {
 
 func wordsIncr(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Args[0])
-	w.Int(op.N[0])
+	w.Int(op.N[machine.Increment])
 }
 
 func wordsExpire(op *machine.Op, w *machine.Words) {
@@ -182,7 +182,7 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 		w.Flag(op, machine.ElementsPersist, "PERSIST")
 		if op.Flags&machine.ElementsAt != 0 {
 			w.Add("PXAT")
-			w.Int(op.N[0])
+			w.Int(op.N[machine.DeadlineMS])
 		}
 	case op.Flags&machine.ElementsPersist != 0:
 		*w = (*w)[:0]
@@ -190,7 +190,7 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 		w.Bytes(op.Key)
 	default:
 		w.Bytes(op.Key)
-		w.Int(op.N[0])
+		w.Int(op.N[machine.DeadlineMS])
 		w.Flags(op, machine.ExpiryConditions())
 	}
 	w.Counted("FIELDS", op.Args, 1)

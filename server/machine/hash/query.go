@@ -156,7 +156,7 @@ func queryRandom(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if h != nil {
 		from = chosenFields{h, machine.HashFields | op.Flags&machine.HashValues}
 	}
-	if err := choice.Reply(w, from, op.Flags&machine.HashCount != 0, op.N[0], uint64(m.Random())); err != nil {
+	if err := choice.Reply(w, from, op.Flags&machine.HashCount != 0, op.N[machine.SampleCount], uint64(m.Random())); err != nil {
 		return machine.Refuse(w, err)
 	}
 	return 0
@@ -218,7 +218,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		pattern = nil
 	}
 	var found [][]byte
-	next := h.Scan(uint64(op.N[0]), int(min(op.N[1], machine.MostAtOnce)), func(c *fieldmap.Cursor) {
+	next := h.Scan(uint64(op.N[machine.ScanCursor]), int(min(op.N[machine.ScanCount], machine.MostAtOnce)), func(c *fieldmap.Cursor) {
 		if pattern != nil && !resp.Match(pattern, c.Field()) {
 			return
 		}

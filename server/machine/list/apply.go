@@ -108,7 +108,7 @@ func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 
 func pop(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l *List, w *resp.Writer) machine.Result {
 	left := op.Flags&machine.ListLeft != 0
-	if op.N[0] == 0 {
+	if op.N[machine.PopCount] == 0 {
 		w.Array(0)
 		return 0
 	}
@@ -124,7 +124,7 @@ func pop(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l *L
 	if op.Flags&machine.PopMany == 0 {
 		answerElement(w, l, l.Pop(limitOf(m), left))
 	} else {
-		n := int(min(op.N[0], int64(l.Len())))
+		n := int(min(op.N[machine.PopCount], int64(l.Len())))
 		at := 0
 		if !left {
 			at = l.Len() - 1
@@ -162,7 +162,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		destination = toPush(m, op.DB, op.Group, to, destination, toLeft, 1)
 	} else {
 		m.WillChange(from)
-		destination = toPush(m, op.DB, op.Group, to, destination, toLeft, int(min(op.N[0], int64(source.Len()))))
+		destination = toPush(m, op.DB, op.Group, to, destination, toLeft, int(min(op.N[machine.MoveCount], int64(source.Len()))))
 	}
 	if op.Flags&machine.MoveMany == 0 {
 		text := source.Pop(limit, left)
@@ -183,7 +183,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 // source and destination may be the same list. The reply has the elements in their new order.
 func moveElements(m *machine.Machine, op *machine.Op, source, destination *List, w *resp.Writer) {
 	left, toLeft, limit := op.Flags&machine.ListLeft != 0, op.Flags&machine.MoveToLeft != 0, limitOf(m)
-	n, before := int(min(op.N[0], int64(source.Len()))), source.Freeze()
+	n, before := int(min(op.N[machine.MoveCount], int64(source.Len()))), source.Freeze()
 	at := 0
 	if !left {
 		at = before.Len() - n
@@ -214,7 +214,7 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	case op.Err != nil:
 		return machine.Refuse(w, op.Err)
 	}
-	at, ok := elementAt(l, op.N[0])
+	at, ok := elementAt(l, op.N[machine.ListSetIndex])
 	if !ok {
 		return machine.Refuse(w, resp.ErrIndexOutOfRange)
 	}
@@ -246,9 +246,7 @@ func applyInsert(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	return machine.Changed
 }
 
-// applyRemove removes elements that are equal to Args[0]. If N[0] is positive, it removes the first
-// N[0] matches. If N[0] is negative, it removes the last -N[0] matches. If N[0] is 0, it removes
-// all.
+// applyRemove removes elements that are equal to Args[0], as many as RemoveCount says.
 func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, l, err := machine.ItemsAt[*List](m, op.DB, op.Key)
 	if err != nil {
@@ -258,12 +256,12 @@ func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		w.Int(0)
 		return 0
 	}
-	most := int(max(op.N[0], -op.N[0]))
+	most := int(max(op.N[machine.RemoveCount], -op.N[machine.RemoveCount]))
 	if most <= 0 {
 		most = l.Len()
 	}
 	m.WillChange(o)
-	removed := l.Remove(limitOf(m), op.Args[0], most, op.N[0] < 0)
+	removed := l.Remove(limitOf(m), op.Args[0], most, op.N[machine.RemoveCount] < 0)
 	w.Int(int64(removed))
 	if removed == 0 {
 		return 0
@@ -283,7 +281,7 @@ func applyTrim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		return 0
 	}
 	all := l.Len()
-	from, n := elementsIn(l, op.N[0], op.N[1])
+	from, n := elementsIn(l, op.N[machine.RangeFirst], op.N[machine.RangeLast])
 	m.WillChange(o)
 	l.Drop(limitOf(m), true, from)
 	l.Drop(limitOf(m), false, l.Len()-n)

@@ -80,7 +80,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.ListPop: {
 		Name: "LMPOP", Also: "LPOP, RPOP, BLPOP, BRPOP, BLMPOP", Apply: applyPop, Words: wordsPop,
-		Fits:    func(op *machine.Op) bool { return len(op.Args) >= 1 && op.N[0] >= 0 },
+		Fits:    func(op *machine.Op) bool { return len(op.Args) >= 1 && op.N[machine.PopCount] >= 0 },
 		Fields2: machine.OpFields{Args: "keys", N0: "COUNT"},
 		Flags2: []machine.OpFlag{
 			{machine.ListLeft, "LEFT"}, {machine.PopMany, "answer with an array of elements"},
@@ -91,7 +91,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.ListMove: {
 		Name: "LMOVEM", Also: "LMOVE, RPOPLPUSH, BLMOVE, BRPOPLPUSH, BLMOVEM", Apply: applyMove, Words: wordsMove,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) == 1 && op.N[0] >= 1 && (op.Flags&machine.MoveMany != 0 || op.N[0] == 1)
+			return len(op.Args) == 1 && op.N[machine.MoveCount] >= 1 && (op.Flags&machine.MoveMany != 0 || op.N[machine.MoveCount] == 1)
 		},
 		Fields2: machine.OpFields{Group: "destination", Args: "source", N0: "COUNT"},
 		Flags2: []machine.OpFlag{
@@ -130,7 +130,7 @@ var queries = map[machine.Kind]machine.QuerySpec{
 
 func leastMoved(op *machine.Op) int64 {
 	if op.Flags&machine.MoveExactly != 0 {
-		return op.N[0]
+		return op.N[machine.MoveCount]
 	}
 	return 1
 }
@@ -166,14 +166,14 @@ func wordsPop(op *machine.Op, w *machine.Words) {
 		case op.Flags&machine.PopNamed != 0:
 			w.Add("0")
 		case op.Flags&machine.PopMany != 0:
-			w.Int(op.N[0])
+			w.Int(op.N[machine.PopCount])
 		}
 		return
 	}
 	w.Int(int64(len(op.Args)))
 	w.Bytes(op.Args...)
 	w.Add(end(op, machine.ListLeft))
-	w.Option("COUNT", op.N[0], 1)
+	w.Option("COUNT", op.N[machine.PopCount], 1)
 }
 
 func wordsMove(op *machine.Op, w *machine.Words) {
@@ -182,7 +182,7 @@ func wordsMove(op *machine.Op, w *machine.Words) {
 	}
 	w.Bytes(op.Args[0], op.Group)
 	w.Add(end(op, machine.ListLeft), end(op, machine.MoveToLeft))
-	if op.Flags&machine.MoveExactly == 0 && op.N[0] == 1 {
+	if op.Flags&machine.MoveExactly == 0 && op.N[machine.MoveCount] == 1 {
 		return
 	}
 	how, order := "COUNT", "OBO"
@@ -193,7 +193,7 @@ func wordsMove(op *machine.Op, w *machine.Words) {
 		order = "BULK"
 	}
 	w.Add(how)
-	w.Int(op.N[0])
+	w.Int(op.N[machine.MoveCount])
 	w.Add(order)
 }
 

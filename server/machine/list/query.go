@@ -90,7 +90,7 @@ func queryRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		w.Array(0)
 		return 0
 	}
-	from, n := elementsIn(l, op.N[0], op.N[1])
+	from, n := elementsIn(l, op.N[machine.RangeFirst], op.N[machine.RangeLast])
 	answerElements(w, l, from, n, false)
 	return 0
 }
@@ -103,7 +103,7 @@ func queryPos(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	if o == nil {
 		l = New()
 	}
-	if op.N[1] < 0 {
+	if op.N[machine.PosCount] < 0 {
 		found := false
 		eachMatch(l, op, func(index int) bool {
 			w.Int(int64(index))
@@ -119,7 +119,7 @@ func queryPos(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	eachMatch(l, op, func(index int) bool {
 		w.Int(int64(index))
 		found++
-		return int64(found) != op.N[1]
+		return int64(found) != op.N[machine.PosCount]
 	})
 	w.End(mark, found)
 	return 0
@@ -127,8 +127,8 @@ func queryPos(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 
 // eachMatch calls f with the index of each element that LPOS finds, until f returns false.
 func eachMatch(l *List, op *machine.Op, f func(index int) bool) {
-	rank, look := op.N[0], l.Len()
-	if most := op.N[2]; most > 0 {
+	rank, look := op.N[machine.PosRank], l.Len()
+	if most := op.N[machine.PosMaxLen]; most > 0 {
 		look = int(min(most, int64(look)))
 	}
 	at, step := 0, 1

@@ -127,14 +127,14 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	return machine.Changed
 }
 
-// applyPop carries out SPOP. The random number in N[1] decides which members it removes.
+// applyPop carries out SPOP. The random number PopSeed decides which members it removes.
 func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, s, err := machine.ItemsAt[*Set](m, op.DB, op.Key)
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
 	counted := op.Flags&machine.SetCounted != 0
-	if o == nil || op.N[0] == 0 {
+	if o == nil || op.N[machine.PopCount] == 0 {
 		if counted {
 			w.Set(0)
 		} else {
@@ -143,7 +143,7 @@ func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		return 0
 	}
 	m.WillChange(o)
-	count := int(min(op.N[0], int64(s.Len())))
+	count := int(min(op.N[machine.PopCount], int64(s.Len())))
 	if counted {
 		w.Set(count)
 	}
@@ -155,9 +155,9 @@ func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	}
 	l := limitsOf(m.Limits())
 	if count == 1 {
-		s.RemoveRank(choice.One(uint64(op.N[1]), s.Len()), w.Bulk)
+		s.RemoveRank(choice.One(uint64(op.N[machine.PopSeed]), s.Len()), w.Bulk)
 	} else {
-		chosen := choice.Many(uint64(op.N[1]), s.Len(), false)
+		chosen := choice.Many(uint64(op.N[machine.PopSeed]), s.Len(), false)
 		if w != nil {
 			rest := choice.Rest{From: chosenTexts{s}, Choice: chosen, Left: int64(count)}
 			rest.Put(w)
@@ -176,20 +176,20 @@ func applyStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	}
 	l := limitsOf(m.Limits())
 	var result *Set
-	event := [...]string{machine.SetInter: "sinterstore", machine.SetUnion: "sunionstore", machine.SetDiff: "sdiffstore"}[op.N[0]]
+	event := [...]string{machine.SetInter: "sinterstore", machine.SetUnion: "sunionstore", machine.SetDiff: "sdiffstore"}[op.N[machine.SetOperation]]
 	draft := m.Drafted(op)
 	switch {
 	case draft != nil:
-		result = (&storePlan{op.N[0], sets, l}).stored(draft)
-	case op.N[0] == machine.SetInter:
+		result = (&storePlan{op.N[machine.SetOperation], sets, l}).stored(draft)
+	case op.N[machine.SetOperation] == machine.SetInter:
 		result = StoredInter(sets, &l)
-	case op.N[0] == machine.SetUnion:
+	case op.N[machine.SetOperation] == machine.SetUnion:
 		result = Union(sets, true, &l)
 	default:
 		result = Diff(sets, true, &l)
 	}
 	if draft == nil {
-		result.inherit(op.N[0], sets, &l)
+		result.inherit(op.N[machine.SetOperation], sets, &l)
 	}
 	w.Int(int64(result.Len()))
 	if result.Len() > 0 {

@@ -20,7 +20,7 @@ func planStore(m *machine.Machine, op *machine.Op) machine.Plan {
 	if err != nil {
 		return nil
 	}
-	p := &storePlan{op.N[0], sets, limitsOf(m.Limits())}
+	p := &storePlan{op.N[machine.SetOperation], sets, limitsOf(m.Limits())}
 	if !p.ordered() {
 		return nil
 	}

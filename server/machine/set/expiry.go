@@ -26,7 +26,7 @@ func applyAddEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	lapsed := op.Flags&machine.ElementsAt != 0 && op.N[0] <= op.AtMS
+	lapsed := op.Flags&machine.ElementsAt != 0 && op.N[machine.DeadlineMS] <= op.AtMS
 	if !membersAllow(op, s) || !slices.ContainsFunc(op.Args, func(text []byte) bool { return alters(op, s, text, lapsed) }) {
 		w.Int(0)
 		return 0
@@ -165,4 +165,6 @@ func Renewed(m *machine.Machine, op *machine.Op, nowMS int64) (members [][]byte)
 }
 
 // removeExpired removes the expired members for a members-expired op.
-func removeExpired(s *Set, op *machine.Op, gone func([]byte)) { s.Expire(op.AtMS, int(op.N[0]), gone) }
+func removeExpired(s *Set, op *machine.Op, gone func([]byte)) {
+	s.Expire(op.AtMS, int(op.N[machine.ExpiredLimit]), gone)
+}

@@ -21,7 +21,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.SPop: {
 		Name: "SPOP", Apply: applyPop, Words: wordsPop,
-		Fits:    func(op *machine.Op) bool { return op.N[0] >= 0 },
+		Fits:    func(op *machine.Op) bool { return op.N[machine.PopCount] >= 0 },
 		Fields2: machine.OpFields{Key: "key", N0: "how many members", N1: "the seed from which follows which they are, see package choice"},
 		Flags2:  []machine.OpFlag{{machine.SetCounted, "with a count"}},
 		Long:    machine.LongSpec{Pieces: machine.Taking(func(op *machine.Op) []byte { return op.Key })},
@@ -29,7 +29,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SStore: {
 		Name: "SINTERSTORE", Also: "SUNIONSTORE, SDIFFSTORE", Apply: applyStore, Words: wordsStore,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && op.N[0] >= machine.SetInter && op.N[0] <= machine.SetDiff
+			return len(op.Args) >= 1 && op.N[machine.SetOperation] >= machine.SetInter && op.N[machine.SetOperation] <= machine.SetDiff
 		},
 		Fields2: machine.OpFields{Key: "destination", Args: "keys", N0: "0 SINTERSTORE, 1 SUNIONSTORE, 2 SDIFFSTORE"},
 		Long:    machine.LongSpec{Pieces: machine.StoringArgs, Plan: planStore},
@@ -37,7 +37,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SAddEx: {
 		Name: "SADDEX", Since: 3, Apply: applyAddEx, Words: wordsAddEx,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && op.N[0] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX)) &&
+			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX)) &&
 				machine.AtMostOne(op.Flags&(machine.ElementsKeepTTL|machine.ElementsAt))
 		},
 		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline of the members in Unix ms"},
@@ -46,7 +46,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SExpire: {
 		Name: "SPEXPIREAT", Also: "SEXPIRE, SPEXPIRE, SEXPIREAT, SPERSIST", Since: 3, Apply: applyExpire, Words: wordsExpire,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && op.N[0] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
+			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
 		},
 		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline in Unix ms"},
 		Flags:  append([]machine.OpFlag{{machine.ElementsPersist, "SPERSIST"}, {machine.ElementsAt, "with a deadline"}}, machine.ExpiryConditions()...),
@@ -54,7 +54,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SExpired: {
 		Name: "members-expired", Since: 3, Apply: machine.RemoveExpired[*Set]('s', "sexpired", removeExpired),
 		What:   "The deadline of some members passed, and this is when they go, the earliest first: nothing else removes expired members.",
-		Fits:   func(op *machine.Op) bool { return op.N[0] >= 1 },
+		Fits:   func(op *machine.Op) bool { return op.N[machine.ExpiredLimit] >= 1 },
 		Fields: machine.OpFields{Key: "key", N0: "how many members at most"},
 	},
 }
@@ -77,12 +77,12 @@ var queries = map[machine.Kind]machine.QuerySpec{
 func wordsPop(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	if op.Flags&machine.SetCounted != 0 {
-		w.Int(op.N[0])
+		w.Int(op.N[machine.PopCount])
 	}
 }
 
 func wordsStore(op *machine.Op, w *machine.Words) {
-	(*w)[0] = []byte([...]string{"SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"}[op.N[0]])
+	(*w)[0] = []byte([...]string{"SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"}[op.N[machine.SetOperation]])
 	w.Bytes(op.Key)
 	w.Bytes(op.Args...)
 }
@@ -90,7 +90,7 @@ func wordsStore(op *machine.Op, w *machine.Words) {
 func wordsAddEx(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	if w.Flags(op, addExFlags); op.Flags&machine.ElementsAt != 0 {
-		w.Int(op.N[0])
+		w.Int(op.N[machine.DeadlineMS])
 	}
 	w.Counted("MEMBERS", op.Args, 1)
 }
@@ -100,7 +100,7 @@ func wordsExpire(op *machine.Op, w *machine.Words) {
 	if op.Flags&machine.ElementsPersist != 0 {
 		(*w)[0] = []byte("SPERSIST")
 	} else {
-		w.Int(op.N[0])
+		w.Int(op.N[machine.DeadlineMS])
 		w.Flags(op, machine.ExpiryConditions())
 	}
 	w.Counted("MEMBERS", op.Args, 1)

@@ -89,7 +89,7 @@ func queryRandom(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if s != nil {
 		from = chosenTexts{s}
 	}
-	if err := choice.Reply(w, from, op.Flags&machine.SetCounted != 0, op.N[0], uint64(m.Random())); err != nil {
+	if err := choice.Reply(w, from, op.Flags&machine.SetCounted != 0, op.N[machine.SampleCount], uint64(m.Random())); err != nil {
 		return machine.Refuse(w, err)
 	}
 	return 0
@@ -149,7 +149,7 @@ func longCombine(m *machine.Machine, op *machine.Op) func() (answer func(*resp.W
 // combine returns a function that computes the answer to op. That function returns another one,
 // which writes the reply. Neither needs the machine or op.
 func combine(m *machine.Machine, op *machine.Op, sets []*Set) func() (answer func(*resp.Writer)) {
-	how, limit, l := op.N[0], op.N[1], limitsOf(m.Limits())
+	how, limit, l := op.N[machine.SetOperation], op.N[machine.CardLimit], limitsOf(m.Limits())
 	return func() func(*resp.Writer) {
 		var result *Set
 		count := func(n int64) func(*resp.Writer) { return func(w *resp.Writer) { w.Int(n) } }
@@ -191,7 +191,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		return 0
 	}
 	var scratch [20]byte
-	c, next := s.Scan(uint64(op.N[0]), min(op.N[1], machine.MostAtOnce))
+	c, next := s.Scan(uint64(op.N[machine.ScanCursor]), min(op.N[machine.ScanCount], machine.MostAtOnce))
 	w.Bulk(strconv.AppendUint(scratch[:0], next, 10))
 	pattern := op.Args[0]
 	if pattern == nil && !m.Passed(s.NextDue()) {

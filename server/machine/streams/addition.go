@@ -70,7 +70,7 @@ func (a *addition) read(o *machine.Object, rules *policy.StreamRules, op *machin
 func deadlineFor(op *machine.Op, rules *policy.StreamRules, fromMS int64) (ms int64, err error) {
 	switch {
 	case op.Flags&machine.AddTTL != 0:
-		ms = op.Numbers[0]
+		ms = op.Numbers[machine.AddTTLMS]
 	case rules == nil || rules.TTLField.Text == "":
 		return 0, nil
 	default:
@@ -109,7 +109,7 @@ func nameFor(op *machine.Op, rules *policy.StreamRules) ([]byte, error) {
 func withinMS(op *machine.Op, rules *policy.StreamRules) int64 {
 	switch {
 	case op.Flags&machine.AddWithin != 0:
-		return op.Numbers[1]
+		return op.Numbers[machine.AddWithinMS]
 	case rules != nil && rules.WithinMS != 0:
 		return rules.WithinMS
 	}

@@ -220,7 +220,7 @@ func trimLimit(m *machine.Machine, op *machine.Op) int64 {
 	case op.Flags&machine.TrimApprox == 0:
 		return trimLimitUnlimited
 	case op.Flags&machine.TrimLimit != 0:
-		return op.N[1]
+		return op.N[machine.TrimAtMost]
 	case per <= 0:
 		return trimLimitNoNodes
 	case per > trimLimitAtMost/trimLimitNodes:
@@ -232,7 +232,7 @@ func trimLimit(m *machine.Machine, op *machine.Op) int64 {
 // trimStream removes what XADD or XTRIM ask for; MINID is the last of op.IDs. It calls WillChange
 // only if there may be something to remove.
 func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
-	t := stream.Trim{MaxLen: op.N[0], Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
+	t := stream.Trim{MaxLen: op.N[machine.TrimLength], Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
 	if op.Flags&machine.TrimMinID != 0 {
 		t.ByMinID, t.MinID = true, op.IDs[len(op.IDs)-1]
 	}
@@ -392,8 +392,8 @@ func applyXSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if op.Flags&machine.SetIDMaxDeleted != 0 && !op.IDs[1].IsZero() {
 		deleted = op.IDs[1]
 	}
-	if op.N[0] >= 0 {
-		added = op.N[0]
+	if op.N[machine.EntriesAdded] >= 0 {
+		added = op.N[machine.EntriesAdded]
 	}
 	if last == s.LastID() && deleted == s.MaxDeletedID() && added == s.EntriesAdded() {
 		return 0
@@ -419,7 +419,7 @@ func checkXSetID(s *stream.Stream, op *machine.Op) error {
 		return errSetIDBelowDeleted
 	case op.IDs[0].Less(s.LastEntryID()):
 		return errSetIDBelowTop
-	case op.N[0] >= 0 && op.N[0] < s.Len():
+	case op.N[machine.EntriesAdded] >= 0 && op.N[machine.EntriesAdded] < s.Len():
 		return errSetIDAdded
 	}
 	return nil
@@ -436,11 +436,11 @@ func applyXCfgSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	w.OK()
 	duration, maxSize := o.Stream.Idmp().Config()
 	wantDuration, wantMaxSize := duration, maxSize
-	if op.N[0] > 0 {
-		wantDuration = op.N[0]
+	if op.N[machine.IdmpDurationS] > 0 {
+		wantDuration = op.N[machine.IdmpDurationS]
 	}
-	if op.N[1] > 0 {
-		wantMaxSize = op.N[1]
+	if op.N[machine.IdmpMaxSize] > 0 {
+		wantMaxSize = op.N[machine.IdmpMaxSize]
 	}
 	options := changeOptions(op, o.Stream.Options())
 	optioned := !options.Equal(o.Stream.Options())

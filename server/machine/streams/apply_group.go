@@ -55,7 +55,7 @@ func startOf(o *machine.Object, op *machine.Op) stream.ID {
 
 // entriesReadOf returns the ENTRIESREAD of XGROUP CREATE and SETID. A group cannot have read more than was ever added.
 func entriesReadOf(o *machine.Object, op *machine.Op) int64 {
-	return min(op.N[0], o.Stream.EntriesAdded())
+	return min(op.N[machine.EntriesRead], o.Stream.EntriesAdded())
 }
 
 func applyXGroupSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
@@ -87,7 +87,7 @@ func ReadAhead(m *machine.Machine, db int, key []byte) (ops []*machine.Op) {
 	added := o.Stream.EntriesAdded()
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		if g.EntriesRead() > added {
-			ops = append(ops, &machine.Op{Kind: machine.XGroupSetID, DB: db, Key: key, Group: g.Name(), IDs: []stream.ID{g.LastID()}, N: [4]int64{added}})
+			ops = append(ops, &machine.Op{Kind: machine.XGroupSetID, DB: db, Key: key, Group: g.Name(), IDs: []stream.ID{g.LastID()}, N: [4]int64{machine.EntriesRead: added}})
 		}
 		return true
 	})
@@ -317,7 +317,7 @@ const errNackDelay resp.Error = "ERR DELAY needs a group with VISIBILITY: XGROUP
 
 // giveBack is XNACK for one entry.
 func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
-	mode := op.N[0]
+	mode := op.N[machine.NackMode]
 	if l.rules != nil && mode == machine.NackFatal && (l.bury(&p, reasonFatal) || l.rules.DeadLetters != "" && l.stick(&p, groups.StuckFatal)) {
 		return
 	}
@@ -330,7 +330,7 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS, p.Count)
 	case l.spent(&p):
 	case op.Flags&machine.NackDelay != 0:
-		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS+op.N[2], p.Count)
+		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS+op.N[machine.NackDelayMS], p.Count)
 	default:
 		l.fail(&p, l.op.AtMS)
 	}
@@ -338,9 +338,9 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 
 // nackCount returns the delivery count that an entry has after XNACK.
 func nackCount(op *machine.Op, count int64) int64 {
-	switch mode := op.N[0]; {
-	case op.N[1] >= 0:
-		return op.N[1]
+	switch mode := op.N[machine.NackMode]; {
+	case op.N[machine.NackRetryCount] >= 0:
+		return op.N[machine.NackRetryCount]
 	case mode == machine.NackFatal:
 		return math.MaxInt64
 	case mode == machine.NackSilent && count > 0:

@@ -106,7 +106,7 @@ func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	mark, found, examined := w.Begin(), 0, int64(0)
 	c := s.ScanReverse(stream.MinID, op.IDs[0])
 	more, fields := c.Next(), [][]byte(nil)
-	for steps := int64(searchSteps); more && steps > 0 && (tallies || int64(found) < op.N[0]); more = c.Next() {
+	for steps := int64(searchSteps); more && steps > 0 && (tallies || int64(found) < op.N[machine.ShowCount]); more = c.Next() {
 		examined++
 		steps -= examineSteps(op.Filter, &c)
 		switch {
@@ -116,7 +116,7 @@ func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 			counts.add(fields)
 		default:
 			fields = c.Fields(fields[:0])
-			appendCut(w, c.ID(), fields, op.N[1], 0)
+			appendCut(w, c.ID(), fields, op.N[machine.ShowCutBytes], 0)
 			found++
 		}
 	}

@@ -29,7 +29,7 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	c, touched := seen(m, op, op.Key, g)
 	changed = changed || touched
-	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: claimSince(op), retries: op.N[1], life: lifeIn(m, op, op.Key, o, g)}
+	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: claimSince(op), retries: op.N[machine.ClaimRetryCount], life: lifeIn(m, op, op.Key, o, g)}
 	find := finder{s: o.Stream}
 	mark, claimed := w.Begin(), 0
 	for _, id := range ids {
@@ -62,9 +62,9 @@ func claimSince(op *machine.Op) int64 {
 	since := op.AtMS
 	switch {
 	case op.Flags&machine.ClaimIdle != 0:
-		since = op.AtMS - op.N[2]
+		since = op.AtMS - op.N[machine.ClaimSinceMS]
 	case op.Flags&machine.ClaimTime != 0:
-		since = op.N[2]
+		since = op.N[machine.ClaimSinceMS]
 	}
 	if since < 0 || since > op.AtMS {
 		return op.AtMS
@@ -72,10 +72,10 @@ func claimSince(op *machine.Op) int64 {
 	return since
 }
 
-// tooYoung tells whether a min-idle time in op.N[0] protects p. An entry that was given back is never protected, unless it waits to be
-// delivered again.
+// tooYoung reports whether the min-idle time of op protects p. An entry that was given back is
+// never protected, unless it waits to be delivered again.
 func tooYoung(p groups.Pending, op *machine.Op) bool {
-	return (p.Owner != nil || p.Retry) && op.N[0] > 0 && op.AtMS-p.SinceMS < op.N[0]
+	return (p.Owner != nil || p.Retry) && op.N[machine.ClaimMinIdleMS] > 0 && op.AtMS-p.SinceMS < op.N[machine.ClaimMinIdleMS]
 }
 
 // claiming is one XCLAIM or XAUTOCLAIM under way.
@@ -92,7 +92,7 @@ type claiming struct {
 // others tells whether somebody else has p, and the claim is but a heartbeat: XCLAIM with min-idle 0 and JUSTID in a group with VISIBILITY, by which a
 // consumer renews what it still has.
 func (k *claiming) others(p *groups.Pending) bool {
-	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[0] == 0 && k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
+	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[machine.ClaimMinIdleMS] == 0 && k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
 }
 
 // spent reports whether p was given up instead of being delivered once more. A consumer may renew
@@ -184,7 +184,7 @@ type autoClaim struct {
 
 // look examines the PEL from op's start id on.
 func (a *autoClaim) look(op *machine.Op, s *stream.Stream, g *groups.Group) {
-	count := op.N[1]
+	count := op.N[machine.AutoClaimCount]
 	budget := int64(math.MaxInt64)
 	if count < budget/autoClaimBudget {
 		budget = count * autoClaimBudget

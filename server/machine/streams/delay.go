@@ -19,9 +19,9 @@ import (
 func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err error) {
 	switch {
 	case op.Flags&machine.AddAt != 0:
-		return op.N[2], nil
+		return op.N[machine.AddDueMS], nil
 	case op.Flags&machine.AddDelay != 0:
-		return op.ClockMS() + op.N[2], nil
+		return op.ClockMS() + op.N[machine.AddDueMS], nil
 	case rules == nil || rules.DelayField.Text == "" || op.Flags&machine.AddAutoID == 0:
 		return op.ClockMS(), nil
 	}
@@ -74,7 +74,7 @@ func delayTooLong(op *machine.Op) error {
 func wordsXDelay(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	w.IDs(op.IDs...)
-	w.Add(policy.FormatDuration(op.N[0]))
+	w.Add(policy.FormatDuration(op.N[machine.NewDelayMS]))
 }
 
 // applyXDelay gives a delayed entry another due time, and answers its new id. It answers null if
@@ -89,11 +89,11 @@ func applyXDelay(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		return 0
 	}
 	x, isRun := o.Stream.ScheduleOf(op.IDs[0])
-	id, hasIDs := o.Stream.PromiseID(uint64(op.ClockMS() + max(op.N[0], 1)))
+	id, hasIDs := o.Stream.PromiseID(uint64(op.ClockMS() + max(op.N[machine.NewDelayMS], 1)))
 	switch {
 	case isRun:
 		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the entry is the next run of the schedule '%.128s': use XSCHEDULE RUN or SET", x.Name)).Safe())
-	case op.MaxDelayMS > 0 && op.N[0] > op.MaxDelayMS:
+	case op.MaxDelayMS > 0 && op.N[machine.NewDelayMS] > op.MaxDelayMS:
 		return machine.Refuse(w, delayTooLong(op))
 	case !hasIDs:
 		return machine.Refuse(w, resp.ErrIDExhausted)
@@ -117,8 +117,8 @@ func appendTrim(dst []byte, op *machine.Op) []byte {
 		return dst
 	}
 	dst = binary.AppendUvarint(dst, uint64(op.Flags&trimming))
-	dst = binary.AppendUvarint(dst, uint64(op.N[0]))
-	dst = binary.AppendUvarint(dst, uint64(op.N[1]))
+	dst = binary.AppendUvarint(dst, uint64(op.N[machine.TrimLength]))
+	dst = binary.AppendUvarint(dst, uint64(op.N[machine.TrimAtMost]))
 	if op.Flags&machine.TrimMinID != 0 {
 		minID := op.IDs[len(op.IDs)-1]
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, minID.MS), minID.Seq)
@@ -137,7 +137,7 @@ func readTrim(note []byte, op *machine.Op) {
 		return n
 	}
 	op.Reset()
-	op.Flags, op.N[0], op.N[1] = machine.Flags(number()), int64(number()), int64(number())
+	op.Flags, op.N[machine.TrimLength], op.N[machine.TrimAtMost] = machine.Flags(number()), int64(number()), int64(number())
 	if op.Flags&^trimming != 0 {
 		panic(damagedNote)
 	}
@@ -198,9 +198,9 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		w.Array(0)
 		return 0
 	}
-	rest := delayedRest{s: o.Stream, left: o.Stream.NumDelayed(), cutBytes: op.N[1]}
-	if op.N[0] > 0 {
-		rest.left = min(rest.left, op.N[0])
+	rest := delayedRest{s: o.Stream, left: o.Stream.NumDelayed(), cutBytes: op.N[machine.ShowCutBytes]}
+	if op.N[machine.ShowCount] > 0 {
+		rest.left = min(rest.left, op.N[machine.ShowCount])
 	}
 	if len(op.IDs) > 0 {
 		rest.from = op.IDs[0]

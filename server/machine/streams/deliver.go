@@ -21,7 +21,7 @@ type allowance struct {
 	any     bool // an entry was let in; MAXSIZE never keeps out the first
 }
 
-// newAllowance reads COUNT, MAXCOUNT and MAXSIZE from op.N[0:3]; what is not positive is no limit.
+// newAllowance reads COUNT, MAXCOUNT and MAXSIZE from op; what is not positive is no limit.
 func newAllowance(op *machine.Op) allowance {
 	orNone := func(n int64) int64 {
 		if n <= 0 {
@@ -29,7 +29,7 @@ func newAllowance(op *machine.Op) allowance {
 		}
 		return n
 	}
-	return allowance{perKey: orNone(op.N[0]), entries: orNone(op.N[1]), bytes: op.N[2], bySize: op.N[2] > 0}
+	return allowance{perKey: orNone(op.N[machine.ReadCount]), entries: orNone(op.N[machine.ReadMaxCount]), bytes: op.N[machine.ReadMaxBytes], bySize: op.N[machine.ReadMaxBytes] > 0}
 }
 
 // nextKey begins the next key; false: it is to be left out.
@@ -81,7 +81,7 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	if err := checkXReadGroup(m, op); err != nil {
 		return machine.Refuse(w, err)
 	}
-	d, minIdle := delivery{op: op, w: w, room: newAllowance(op)}, op.N[3]
+	d, minIdle := delivery{op: op, w: w, room: newAllowance(op)}, op.N[machine.ReadClaimMS]
 	start := w.Len()
 	top, served := w.Begin(), 0
 	for i, key := range op.Args {

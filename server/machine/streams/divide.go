@@ -65,7 +65,7 @@ func always(*machine.Machine, *machine.Op, int64) bool { return true }
 // manyListed reports whether an XPENDING lists so many entries that it is divided. A list of all
 // pending entries is never divided: it is written from an image, whatever its length.
 func manyListed(m *machine.Machine, op *machine.Op, most int64) bool {
-	if op.N[0] <= most || allPending(op) {
+	if op.N[machine.PendingCount] <= most || allPending(op) {
 		return false
 	}
 	o := m.StreamAt(op.DB, op.Key)
@@ -78,20 +78,20 @@ func manyListed(m *machine.Machine, op *machine.Op, most int64) bool {
 
 // allPending reports whether an XPENDING lists all entries, whatever their ids and idle times.
 func allPending(op *machine.Op) bool {
-	return op.IDs[0] == stream.MinID && op.IDs[1] == stream.MaxID && op.N[1] <= 0
+	return op.IDs[0] == stream.MinID && op.IDs[1] == stream.MaxID && op.N[machine.PendingMinIdleMS] <= 0
 }
 
 // nextPending continues after the last entry listed.
 func nextPending(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
-	p.Piece.N[0] = min(p.Whole().N[0]-p.N, p.Size)
-	return p.Piece.N[0] > 0
+	p.Piece.N[machine.PendingCount] = min(p.Whole().N[machine.PendingCount]-p.N, p.Size)
+	return p.Piece.N[machine.PendingCount] > 0
 }
 
 func tookPending(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res machine.Result) {
 	before := p.N
 	machine.TookList(p, m, w, res)
 	next, more := scratchOf(m).lastRead.Next()
-	p.Ended = !more || p.N-before < p.Piece.N[0]
+	p.Ended = !more || p.N-before < p.Piece.N[machine.PendingCount]
 	p.Piece.IDs = []stream.ID{next, p.Whole().IDs[1]}
 }
 
@@ -111,13 +111,13 @@ func manyReferred(m *machine.Machine, op *machine.Op, most int64) bool {
 // last piece does the rest.
 func nextTrim(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 	op, left := &p.Piece, int64(math.MaxInt64)
-	op.Flags, op.N[1] = p.Whole().Flags, p.Whole().N[1]
+	op.Flags, op.N[machine.TrimAtMost] = p.Whole().Flags, p.Whole().N[machine.TrimAtMost]
 	if limit := trimLimit(m, p.Whole()); limit != trimLimitUnlimited {
 		left = limit - p.N
-		op.Flags, op.N[1] = op.Flags|machine.TrimLimit, left
+		op.Flags, op.N[machine.TrimAtMost] = op.Flags|machine.TrimLimit, left
 	}
 	if p.At == 0 {
-		op.Flags, op.N[1] = op.Flags|machine.TrimApprox|machine.TrimLimit, min(p.Size, left)
+		op.Flags, op.N[machine.TrimAtMost] = op.Flags|machine.TrimApprox|machine.TrimLimit, min(p.Size, left)
 	}
 	p.Ended = p.At > 0
 	return left > 0

@@ -41,9 +41,9 @@ func progress(p *machine.Pieces) *delivering {
 // XREADGROUP with MAXSIZE is not divided: Bound limits it. An XREADGROUP is also divided while a
 // filter has many entries to examine.
 func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
-	few := op.N[0] > 0 && op.N[0] <= most/int64(len(op.Args)) || op.N[1] > 0 && op.N[1] <= most
+	few := op.N[machine.ReadCount] > 0 && op.N[machine.ReadCount] <= most/int64(len(op.Args)) || op.N[machine.ReadMaxCount] > 0 && op.N[machine.ReadMaxCount] <= most
 	searches := filtersBacklog(m, op)
-	if few && !searches || op.N[2] > 0 {
+	if few && !searches || op.N[machine.ReadMaxBytes] > 0 {
 		return false
 	}
 	all := int64(0)
@@ -87,12 +87,12 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 		}
 	} else {
 		n = g.NumUnread(o.Stream)
-		if op.N[3] >= 0 || g.Rules() != nil || g.HasReturned() {
+		if op.N[machine.ReadClaimMS] >= 0 || g.Rules() != nil || g.HasReturned() {
 			n += g.NumPending()
 		}
 	}
-	if op.N[0] > 0 {
-		n = min(n, op.N[0])
+	if op.N[machine.ReadCount] > 0 {
+		n = min(n, op.N[machine.ReadCount])
 	}
 	return n, true
 }
@@ -111,15 +111,15 @@ func nextDelivery(p *machine.Pieces, m *machine.Machine, nowMS int64) bool {
 	}
 	scratchOf(m).searching = false
 	op.Args, op.IDs = whole.Args[p.At:p.At+1], []stream.ID{d.after}
-	op.N = [4]int64{min(d.left, p.Size), 0, 0, whole.N[3]}
-	if whole.N[1] > 0 {
-		op.N[0] = min(op.N[0], whole.N[1]-p.N)
+	op.N = [4]int64{machine.ReadCount: min(d.left, p.Size), machine.ReadClaimMS: whole.N[machine.ReadClaimMS]}
+	if whole.N[machine.ReadMaxCount] > 0 {
+		op.N[machine.ReadCount] = min(op.N[machine.ReadCount], whole.N[machine.ReadMaxCount]-p.N)
 	}
 	if d.again {
-		op.N[3] = -1
-	} else if p.Begun() && whole.N[3] >= 0 {
+		op.N[machine.ReadClaimMS] = -1
+	} else if p.Begun() && whole.N[machine.ReadClaimMS] >= 0 {
 		// Entries that an earlier piece has claimed are not claimed again.
-		op.N[3] = max(whole.N[3], 1) + max(nowMS-d.beganMS, 0)
+		op.N[machine.ReadClaimMS] = max(whole.N[machine.ReadClaimMS], 1) + max(nowMS-d.beganMS, 0)
 	}
 	return true
 }
@@ -146,11 +146,11 @@ func tookDelivery(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mac
 		d.after = scratchOf(m).lastRead
 	}
 	// With COUNT, a filter searches on only while the reply would be empty.
-	searches := scratchOf(m).searching && (p.N == 0 || p.Whole().N[0] <= 0)
-	if n < p.Piece.N[0] && !searches || d.left <= 0 {
+	searches := scratchOf(m).searching && (p.N == 0 || p.Whole().N[machine.ReadCount] <= 0)
+	if n < p.Piece.N[machine.ReadCount] && !searches || d.left <= 0 {
 		p.At, d.open = p.At+1, false
 	}
-	p.Ended = p.At == len(p.Whole().Args) || p.Whole().N[1] > 0 && p.N >= p.Whole().N[1]
+	p.Ended = p.At == len(p.Whole().Args) || p.Whole().N[machine.ReadMaxCount] > 0 && p.N >= p.Whole().N[machine.ReadMaxCount]
 }
 
 // answerDelivery writes the reply that an undivided XREADGROUP would give.

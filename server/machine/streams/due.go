@@ -8,8 +8,9 @@ import (
 
 // applyStreamDue does the work that is due for a stream and its groups at op's time: it expires
 // entries, promotes delayed ones, ends windows, fails deliveries that took too long, and trims. It
-// handles about N[0] entries at most and answers how many. The node that orders the log proposes
-// the op when the due queue says so, and proposes it again while more is due than one op handles.
+// handles about DueLimit entries at most and answers how many. The node that orders the log
+// proposes the op when the due queue says so, and proposes it again while more is due than one op
+// handles.
 func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -23,9 +24,9 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return 0
 	}
 	m.WillChange(o)
-	countRejected(o, op.N[1])
-	changed := blockedIn(o, op.Args, op.AtMS) || op.N[1] > 0
-	limit := op.N[0]
+	countRejected(o, op.N[machine.DueRejected])
+	changed := blockedIn(o, op.Args, op.AtMS) || op.N[machine.DueRejected] > 0
+	limit := op.N[machine.DueLimit]
 	n := expire(m, op, op.Key, o, limit)
 	if promoted := promote(m, op, o, limit-n); promoted > 0 {
 		n += promoted + expire(m, op, op.Key, o, limit) // after an outage, they may have expired

@@ -23,7 +23,7 @@ var (
 	strictFlag = []machine.OpFlag{{machine.Strict, "never more than MAXDELIVER"}}
 )
 
-// behindClock describes N[3] of XADD and XIDMPRECORD.
+// behindClock describes StampAheadMS of XADD and XIDMPRECORD.
 const behindClock = "by how many ms `at` is ahead of the clock: durations are counted from that"
 
 // plans describes the Numbers of ops that plan runs of schedules.
@@ -80,7 +80,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.XNack: {
 		Name: "XNACK", Apply: applyXNack, Words: wordsXNack,
 		Fits: func(op *machine.Op) bool {
-			return len(op.IDs) >= 1 && op.N[0] >= machine.NackSilent && op.N[0] <= machine.NackFatal
+			return len(op.IDs) >= 1 && op.N[machine.NackMode] >= machine.NackSilent && op.N[machine.NackMode] <= machine.NackFatal
 		},
 		Fields: machine.OpFields{Key: "key", Group: "group", IDs: "ids", N0: "0 SILENT, 1 FAIL, 2 FATAL", N1: "RETRYCOUNT (-1 not given)"},
 		Flags:  []machine.OpFlag{{machine.NackForce, "FORCE"}}, Fields2: machine.OpFields{N2: "DELAY in ms"}, Flags2: []machine.OpFlag{{machine.NackDelay, "DELAY"}}, Flags3: strictFlag,
@@ -103,7 +103,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.XAutoClaim: {
 		Name: "XAUTOCLAIM", Apply: applyXAutoClaim, Words: wordsXAutoClaim,
-		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[1] >= 1 },
+		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.AutoClaimCount] >= 1 },
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer", IDs: "start", N0: "min-idle-time", N1: "COUNT"},
 		Flags:  []machine.OpFlag{{machine.ClaimJustID, "JUSTID"}}, Flags3: strictFlag,
 	},
@@ -133,13 +133,15 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.XCfgSet: {
 		Name: "XCFGSET", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXCfgSet, Words: wordsXCfgSet,
-		Fits:    func(op *machine.Op) bool { return op.N[0] >= 0 && op.N[1] >= 0 && fitsOptions(op) },
+		Fits: func(op *machine.Op) bool {
+			return op.N[machine.IdmpDurationS] >= 0 && op.N[machine.IdmpMaxSize] >= 0 && fitsOptions(op)
+		},
 		Fields:  machine.OpFields{Key: "key", N0: "IDMP-DURATION in s (0 not given)", N1: "IDMP-MAXSIZE (0 not given)"},
 		Fields2: machine.OpFields{Args: "option, value, …"},
 	},
 	machine.XIdmpRecord: {
 		Name: "XIDMPRECORD", Apply: applyXIdmpRecord,
-		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[3] >= 0 },
+		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.StampAheadMS] >= 0 },
 		Fields: machine.OpFields{Key: "key", Group: "producer", Consumer: "idempotent id", IDs: "the entry's id"}, Fields3: machine.OpFields{N3: behindClock},
 		Words: func(op *machine.Op, w *machine.Words) {
 			w.Bytes(op.Key, op.Group, op.Consumer)
@@ -169,7 +171,9 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.StreamDue: {
 		Name: "due", Apply: applyStreamDue, Words: wordsStreamDue,
-		Fits: func(op *machine.Op) bool { return len(op.Args)%2 == 0 && op.N[0] >= 1 && op.N[1] >= 0 && fitsPlans(op) },
+		Fits: func(op *machine.Op) bool {
+			return len(op.Args)%2 == 0 && op.N[machine.DueLimit] >= 1 && op.N[machine.DueRejected] >= 0 && fitsPlans(op)
+		},
 		What: "What a stream and its groups do by themselves at a time: entries expire, delayed entries arrive, windows end, deliveries fail, old entries go.",
 		Fields2: machine.OpFields{Key: "key", Args: "group, consumer, … that are waiting for entries: they count as seen",
 			N0: "how many entries at most", N1: "XADDs that were refused since they were counted last"},
@@ -190,7 +194,9 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.XDelay: {
 		Name: "XDELAY", Since: 3, Apply: applyXDelay, Words: wordsXDelay,
-		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[0] >= 0 && op.N[0] <= stream.Forever },
+		Fits: func(op *machine.Op) bool {
+			return len(op.IDs) == 1 && op.N[machine.NewDelayMS] >= 0 && op.N[machine.NewDelayMS] <= stream.Forever
+		},
 		Fields: machine.OpFields{Key: "key", IDs: "id", N0: "delay in ms"},
 	},
 	machine.XTotalSet: {
@@ -240,8 +246,8 @@ func someIDs(op *machine.Op) bool { return len(op.IDs) >= 1 }
 func fitsXAdd(op *machine.Op) bool {
 	args, ids := len(op.Args), len(op.IDs)
 	later := op.Flags & (machine.AddDelay | machine.AddAt)
-	return args >= 2 && args%2 == 0 && ids <= 2 && op.N[3] >= 0 && (ids >= 1 || op.Flags&machine.AddAutoID != 0) && trimFits(op, 1) &&
-		(later == 0 || machine.AtMostOne(later) && op.Flags&machine.AddAutoID != 0 && op.N[2] >= 0) &&
+	return args >= 2 && args%2 == 0 && ids <= 2 && op.N[machine.StampAheadMS] >= 0 && (ids >= 1 || op.Flags&machine.AddAutoID != 0) && trimFits(op, 1) &&
+		(later == 0 || machine.AtMostOne(later) && op.Flags&machine.AddAutoID != 0 && op.N[machine.AddDueMS] >= 0) &&
 		(op.Flags&(machine.AddTTL|machine.AddWithin) == 0 && len(op.Name)+len(op.Numbers) == 0 || fitsTerms(op))
 }
 
@@ -264,7 +270,7 @@ func fitsXTrim(op *machine.Op) bool {
 // trimFits reports whether the trim options of XADD and XTRIM are valid. MINID is IDs[at].
 func trimFits(op *machine.Op, at int) bool {
 	return machine.AtMostOne(op.Flags&(machine.TrimMaxLen|machine.TrimMinID)) && machine.AtMostOne(op.Flags&(machine.RefDelete|machine.RefAcked)) &&
-		op.N[0] >= 0 && op.N[1] >= 0 && (op.Flags&machine.TrimMinID == 0 || len(op.IDs) > at)
+		op.N[machine.TrimLength] >= 0 && op.N[machine.TrimAtMost] >= 0 && (op.Flags&machine.TrimMinID == 0 || len(op.IDs) > at)
 }
 
 // fitsXClaim reports whether an XCLAIM is valid. It may have no id: the command still creates the
@@ -274,5 +280,5 @@ func fitsXClaim(op *machine.Op) bool {
 }
 
 func fitsGroupID(op *machine.Op) bool {
-	return (len(op.IDs) == 1 || op.Flags&machine.GroupDollar != 0) && op.N[0] >= -1
+	return (len(op.IDs) == 1 || op.Flags&machine.GroupDollar != 0) && op.N[machine.EntriesRead] >= -1
 }

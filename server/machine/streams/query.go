@@ -24,7 +24,7 @@ func queryXRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		return querySearch(m, op, w)
 	}
 	o, err := readStream(m, op.DB, op.Key)
-	count := op.N[0]
+	count := op.N[machine.ReadCount]
 	switch {
 	case err != nil:
 		return machine.Refuse(w, err)

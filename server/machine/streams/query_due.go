@@ -20,8 +20,8 @@ func queryXGroupDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return machine.Refuse(w, err)
 	}
 	left, room := g.NumRetries(), math.MaxInt
-	if op.N[0] > 0 {
-		left = min(left, op.N[0])
+	if op.N[machine.ShowCount] > 0 {
+		left = min(left, op.N[machine.ShowCount])
 	}
 	w.Array(int(left))
 	if set, image := steadyGroups(o, w, left); image {

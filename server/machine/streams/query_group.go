@@ -67,7 +67,7 @@ func queryXPendingRange(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 			return 0
 		}
 	}
-	from, to, count, minIdle := op.IDs[0], op.IDs[1], op.N[0], op.N[1]
+	from, to, count, minIdle := op.IDs[0], op.IDs[1], op.N[machine.PendingCount], op.N[machine.PendingMinIdleMS]
 	form := pendingForm{owner: true, idle: true, nowMS: nowMS}
 	if allPending(op) {
 		set, image := steadyGroups(o, w, count)
@@ -145,7 +145,7 @@ func queryXInfoStream(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	infoInt(w, "iids-added", idmp.Added())
 	infoInt(w, "iids-duplicates", idmp.Duplicates())
 	if full {
-		infoFull(w, o, op.N[0])
+		infoFull(w, o, op.N[machine.ShowCount])
 		return 0
 	}
 	infoInt(w, "groups", int64(o.Groups.Len()))

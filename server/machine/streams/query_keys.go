@@ -53,7 +53,7 @@ type keyCensus struct {
 }
 
 func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64) *keyCensus {
-	c := &keyCensus{s: s, g: g, nowMS: nowMS, most: int(op.N[0]), rows: map[flow.Key]*keyRow{}}
+	c := &keyCensus{s: s, g: g, nowMS: nowMS, most: int(op.N[machine.ShowCount]), rows: map[flow.Key]*keyRow{}}
 	if g.Rules() != nil {
 		c.rules = *g.Rules()
 	}

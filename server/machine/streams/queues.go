@@ -151,12 +151,12 @@ const (
 )
 
 // queryXQueues answers XQUEUES. If op has Found, it takes only one step, and leaves the cursor for
-// the next step in N[0], 0 at the end.
+// the next step in ScanCursor, 0 at the end.
 func queryXQueues(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	found, whole := foundBy(op)
 	mark := w.Begin()
 	n := findQueues(m, op, found, w)
-	for whole && op.N[0] != 0 {
+	for whole && op.N[machine.ScanCursor] != 0 {
 		n += findQueues(m, op, found, w)
 	}
 	if whole {
@@ -177,8 +177,8 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 		} else if delayed {
 			q.rank = q.delayed
 		}
-		if measured++; op.N[1] > 0 {
-			found.queues.add(&q, int(op.N[1]))
+		if measured++; op.N[machine.QueuesCount] > 0 {
+			found.queues.add(&q, int(op.N[machine.QueuesCount]))
 			return
 		}
 		q.write(w)
@@ -192,9 +192,9 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 			streams = append(streams, key)
 		}
 	}
-	most := cmp.Or(int(op.N[2]), machine.PieceSize)
+	most := cmp.Or(int(op.N[machine.QueuesPieceKeys]), machine.PieceSize)
 	for looked := 0; looked < most && measured < pieceQueues; looked += stepKeys {
-		if op.N[0] = int64(m.WalkStreams(op.DB, uint64(op.N[0]), min(stepKeys, most), !delayed, visit)); op.N[0] == 0 {
+		if op.N[machine.ScanCursor] = int64(m.WalkStreams(op.DB, uint64(op.N[machine.ScanCursor]), min(stepKeys, most), !delayed, visit)); op.N[machine.ScanCursor] == 0 {
 			looked = most
 		}
 		for _, key := range streams { // not during the walk, because find may change the table
@@ -220,7 +220,7 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 // nextQueues continues at the cursor where the last piece stopped.
 func nextQueues(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	findMore(p)
-	p.Piece.N[2] = p.Size
+	p.Piece.N[machine.QueuesPieceKeys] = p.Size
 	return true
 }
 

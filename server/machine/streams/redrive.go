@@ -16,7 +16,7 @@ func wordsXRedrive(op *machine.Op, w *machine.Words) {
 	if op.Flags&machine.RedriveTo != 0 {
 		w.Bytes([]byte("TO"), op.Group)
 	}
-	w.Option("COUNT", op.N[0], 0)
+	w.Option("COUNT", op.N[machine.RedriveCount], 0)
 	if len(op.IDs) > 0 {
 		w.Add("IDS")
 		w.Int(int64(len(op.IDs)))
@@ -30,8 +30,8 @@ const redriveMost = 100_000
 
 // mostTaken returns how many dead letters op takes at most if it has no ids.
 func mostTaken(op *machine.Op) int64 {
-	if op.N[0] > 0 {
-		return op.N[0]
+	if op.N[machine.RedriveCount] > 0 {
+		return op.N[machine.RedriveCount]
 	}
 	return redriveMost
 }

@@ -14,7 +14,7 @@ import (
 // nameLetters limits an XREDRIVE to the dead letters with these ids. Without ids it takes none.
 func nameLetters(op *machine.Op, ids []stream.ID) {
 	op.Args, op.Filter = nil, nil
-	if op.N[0], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
+	if op.N[machine.RedriveCount], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
 		op.IDs = append(op.IDs, stream.MinID) // no entry has this id
 	}
 }

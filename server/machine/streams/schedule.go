@@ -46,7 +46,8 @@ func plannerFor(m *machine.Machine, op *machine.Op, o *machine.Object) planner {
 func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int64) {
 	op := p.op
 	if p.read += 2; p.read <= len(op.Numbers) {
-		return op.Numbers[p.read-2], op.Numbers[p.read-1]
+		run := op.Numbers[p.read-2:]
+		return run[machine.RunAtMS], run[machine.RunMissed]
 	}
 	c := calendarOf(p.m, op.Key, t)
 	if next, missed = c.follow(dueMS, nowMS); op.OutOfMemory {
@@ -120,7 +121,7 @@ func HasSchedules(m *machine.Machine, db int, key []byte) bool {
 
 func timingOf(op *machine.Op) stream.Timing {
 	return stream.Timing{
-		Cron: string(op.Group), Zone: string(op.Consumer), EveryMS: op.N[0], UntilMS: op.N[1],
+		Cron: string(op.Group), Zone: string(op.Consumer), EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
 		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
 		Revised: len(op.Group) > 0 && cron.Differs(string(op.Group)) && op.Corrects(),
 	}
@@ -129,8 +130,8 @@ func timingOf(op *machine.Op) stream.Timing {
 func fitsName(op *machine.Op) bool { return len(op.Name) > 0 && len(op.Name) <= MaxNameBytes }
 
 func fitsSchedule(op *machine.Op) bool {
-	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Group) == 0) != (op.N[0] == 0) &&
-		min(op.N[0], op.N[1]) >= 0 && max(op.N[0], op.N[1]) <= stream.Forever && fitsPlans(op)
+	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Group) == 0) != (op.N[machine.ScheduleEveryMS] == 0) &&
+		min(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) >= 0 && max(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) <= stream.Forever && fitsPlans(op)
 }
 
 // fitsPlans reports whether the Numbers of op are results of calendar.follow.

@@ -189,12 +189,12 @@ func querySearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if x.keys == nil {
 		x.begin(m, x.op)
 	}
-	x.look(op.N[3])
+	x.look(op.N[machine.FilterSteps])
 	if x.done() && x.frozen && !x.room.any && op.Kind == machine.XRead {
 		// The client may wait next, so the search has to end at the newest entries.
 		x.passUnwanted()
 		x.begin(m, x.op)
-		x.look(op.N[3])
+		x.look(op.N[machine.FilterSteps])
 	}
 	if !x.done() {
 		x.freeze()
@@ -210,7 +210,7 @@ func matches(m *machine.Machine, op *machine.Op) bool {
 		}
 	}
 	first, x := *op, search{} // shares the ids with op
-	first.N = [4]int64{0, 1}
+	first.N = [4]int64{machine.ReadMaxCount: 1}
 	x.begin(m, &first)
 	if x.look(math.MaxInt64); !x.room.any {
 		x.passUnwanted()
@@ -226,7 +226,7 @@ func nextSearch(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	if p.Piece.Found == nil {
 		p.Piece.Found = &search{op: p.Whole()}
 	}
-	p.Piece.N[3] = stepsPerItem * p.Size
+	p.Piece.N[machine.FilterSteps] = stepsPerItem * p.Size
 	return true
 }
 

@@ -52,10 +52,10 @@ func deliverable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
 			return true
 		}
 	}
-	if op.N[3] < 0 {
+	if op.N[machine.ReadClaimMS] < 0 {
 		return false
 	}
-	due := overdueSince(nowMS, op.N[3])
+	due := overdueSince(nowMS, op.N[machine.ReadClaimMS])
 	return dataSince(o, g, due) <= due
 }
 
@@ -102,22 +102,22 @@ const leastLookMS = 10
 // ClaimDueMS tells when a waiting XREADGROUP CLAIM is to be looked at again because the oldest pending entry may reach the
 // min-idle time, or a min-idle time from now, but at least leastLookMS, when none is pending. False: op has no CLAIM.
 func ClaimDueMS(m *machine.Machine, op *machine.Op, nowMS int64) (ms int64, ok bool) {
-	if op.Kind != machine.XReadGroup || op.N[3] < 0 {
+	if op.Kind != machine.XReadGroup || op.N[machine.ReadClaimMS] < 0 {
 		return 0, false
 	}
 	m.AsOf(nowMS)
-	oldest := nowMS + max(leastLookMS-op.N[3], 0)
+	oldest := nowMS + max(leastLookMS-op.N[machine.ReadClaimMS], 0)
 	for _, key := range op.Args {
 		o, g, err := lookupGroup(m, op.DB, key, op.Group)
 		if err != nil || g == nil || paused(g) {
 			continue
 		}
-		oldest = min(oldest, dataSince(o, g, overdueSince(nowMS, op.N[3])))
+		oldest = min(oldest, dataSince(o, g, overdueSince(nowMS, op.N[machine.ReadClaimMS])))
 	}
-	if oldest > math.MaxInt64-op.N[3] {
+	if oldest > math.MaxInt64-op.N[machine.ReadClaimMS] {
 		return math.MaxInt64, true
 	}
-	return oldest + op.N[3], true
+	return oldest + op.N[machine.ReadClaimMS], true
 }
 
 // ActiveConsumer returns the name of the consumer that alone may get entries from a group with

@@ -24,7 +24,7 @@ var TotalWords = [...]string{"BY", "SUM", "MIN", "MAX", "FILTER"}
 func specOf(op *machine.Op) totals.Spec {
 	text := func(i int) string { return string(op.Args[i]) }
 	spec := totals.Spec{
-		WindowMS: op.N[0], EveryMS: op.N[1], To: string(op.Group),
+		WindowMS: op.N[machine.TotalWindowMS], EveryMS: op.N[machine.TotalEveryMS], To: string(op.Group),
 		By: text(0), Sum: text(1), Min: text(2), Max: text(3), Filter: text(4),
 	}
 	if spec.Differs() != field.Same && op.Corrects() {
@@ -47,7 +47,7 @@ func fitsTotal(op *machine.Op) bool {
 
 func wordsXTotalSet(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Name)
-	w.Add("WINDOW", policy.FormatDuration(op.N[0]), "EVERY", policy.FormatDuration(op.N[1]))
+	w.Add("WINDOW", policy.FormatDuration(op.N[machine.TotalWindowMS]), "EVERY", policy.FormatDuration(op.N[machine.TotalEveryMS]))
 	for i, word := range TotalWords {
 		if len(op.Args[i]) > 0 {
 			w.Add(word, string(op.Args[i]))

@@ -263,8 +263,8 @@ func timeOf(id stream.ID) int64 {
 	return int64(id.MS)
 }
 
-// queryXTrace answers XTRACE. If op is a piece with N[0] > 0, it only searches the next N[0] dead
-// letters and a chunk of the history, and writes no rows.
+// queryXTrace answers XTRACE. If op is a piece with TracePieceLetters, it only searches that many
+// more dead letters and a chunk of the history, and writes no rows.
 func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := infoStream(m, op)
 	if err == nil {
@@ -279,9 +279,9 @@ func queryXTrace(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		search.begin(m, o, op.IDs[0])
 		found.events.begin(o, op.IDs[0], m.AsOfMS())
 	}
-	if op.N[0] > 0 {
+	if op.N[machine.TracePieceLetters] > 0 {
 		found.events.look(1)
-		search.look(m, op, op.N[0])
+		search.look(m, op, op.N[machine.TracePieceLetters])
 		w.Array(0)
 		return 0
 	}
@@ -411,8 +411,8 @@ func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 // the last piece, which writes the reply.
 func nextLetters(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	search := findMore(p)
-	if p.Piece.N[0] = p.Size; search.letters.begun && len(search.letters.keys) == 0 && search.events.Left() == 0 {
-		p.Piece.N[0], p.Ended = 0, true
+	if p.Piece.N[machine.TracePieceLetters] = p.Size; search.letters.begun && len(search.letters.keys) == 0 && search.events.Left() == 0 {
+		p.Piece.N[machine.TracePieceLetters], p.Ended = 0, true
 	}
 	return true
 }

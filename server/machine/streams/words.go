@@ -22,18 +22,18 @@ func wordsXAdd(op *machine.Op, w *machine.Words) {
 	wordsTrim(w, op, 1)
 	switch {
 	case op.Flags&machine.AddDelay != 0:
-		w.Add("DELAY", policy.FormatDuration(op.N[2]))
+		w.Add("DELAY", policy.FormatDuration(op.N[machine.AddDueMS]))
 	case op.Flags&machine.AddAt != 0:
-		w.Option("AT", op.N[2], -1)
+		w.Option("AT", op.N[machine.AddDueMS], -1)
 	}
 	if op.Flags&machine.AddTTL != 0 {
-		w.Add("TTL", policy.FormatDuration(op.Numbers[0]))
+		w.Add("TTL", policy.FormatDuration(op.Numbers[machine.AddTTLMS]))
 	}
 	if len(op.Name) > 0 {
 		w.Add("UNIQUE", string(op.Name))
 	}
 	if w.Flag(op, machine.AddReplace, "REPLACE"); op.Flags&machine.AddWithin != 0 {
-		w.Add("WITHIN", policy.FormatDuration(op.Numbers[1]))
+		w.Add("WITHIN", policy.FormatDuration(op.Numbers[machine.AddWithinMS]))
 	}
 	switch {
 	case op.Flags&machine.AddAutoID != 0:
@@ -58,11 +58,11 @@ func wordsTrim(w *machine.Words, op *machine.Op, at int) {
 		if op.Flags&machine.TrimMinID != 0 {
 			w.IDs(op.IDs[at])
 		} else {
-			w.Int(op.N[0])
+			w.Int(op.N[machine.TrimLength])
 		}
 	}
 	if op.Flags&machine.TrimLimit != 0 {
-		w.Option("LIMIT", op.N[1], -1)
+		w.Option("LIMIT", op.N[machine.TrimAtMost], -1)
 	}
 	w.Flags(op, refFlags)
 	w.Flag(op, machine.RefKeep, "KEEPREF")
@@ -82,7 +82,7 @@ func wordsIDsBlock(op *machine.Op, w *machine.Words) {
 func wordsXSetID(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	w.IDs(op.IDs[0])
-	w.Option("ENTRIESADDED", op.N[0], -1)
+	w.Option("ENTRIESADDED", op.N[machine.EntriesAdded], -1)
 	if op.Flags&machine.SetIDMaxDeleted != 0 {
 		w.Add("MAXDELETEDID")
 		w.IDs(op.IDs[1])
@@ -91,23 +91,23 @@ func wordsXSetID(op *machine.Op, w *machine.Words) {
 
 func wordsXNack(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Group)
-	w.Add([]string{machine.NackSilent: "SILENT", machine.NackFail: "FAIL", machine.NackFatal: "FATAL"}[op.N[0]])
+	w.Add([]string{machine.NackSilent: "SILENT", machine.NackFail: "FAIL", machine.NackFatal: "FATAL"}[op.N[machine.NackMode]])
 	w.Option("IDS", int64(len(op.IDs)), -1)
 	w.IDs(op.IDs...)
-	w.Option("RETRYCOUNT", op.N[1], -1)
+	w.Option("RETRYCOUNT", op.N[machine.NackRetryCount], -1)
 	w.Flag(op, machine.NackForce, "FORCE")
 	if op.Flags&machine.NackDelay != 0 {
-		w.Add("DELAY", strconv.FormatInt(op.N[2], 10)+"ms")
+		w.Add("DELAY", strconv.FormatInt(op.N[machine.NackDelayMS], 10)+"ms")
 	}
 }
 
 func wordsXReadGroup(op *machine.Op, w *machine.Words) {
 	w.Add("GROUP")
 	w.Bytes(op.Group, op.Consumer)
-	w.Option("COUNT", op.N[0], 0)
-	w.Option("MAXCOUNT", op.N[1], 0)
-	w.Option("MAXSIZE", op.N[2], 0)
-	w.Option("CLAIM", op.N[3], -1)
+	w.Option("COUNT", op.N[machine.ReadCount], 0)
+	w.Option("MAXCOUNT", op.N[machine.ReadMaxCount], 0)
+	w.Option("MAXSIZE", op.N[machine.ReadMaxBytes], 0)
+	w.Option("CLAIM", op.N[machine.ReadClaimMS], -1)
 	w.Flag(op, machine.ReadNoAck, "NOACK")
 	w.Add("STREAMS")
 	w.Bytes(op.Args...)
@@ -122,7 +122,7 @@ func wordsXReadGroup(op *machine.Op, w *machine.Words) {
 
 func wordsXClaim(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Group, op.Consumer)
-	w.Int(op.N[0])
+	w.Int(op.N[machine.ClaimMinIdleMS])
 	ids, last := op.IDs, stream.ID{}
 	if op.Flags&machine.ClaimLastID != 0 {
 		ids, last = ids[:len(ids)-1], ids[len(ids)-1]
@@ -131,9 +131,9 @@ func wordsXClaim(op *machine.Op, w *machine.Words) {
 	if op.Flags&(machine.ClaimIdle|machine.ClaimTime) != 0 {
 		w.Flag(op, machine.ClaimIdle, "IDLE")
 		w.Flag(op, machine.ClaimTime, "TIME")
-		w.Int(op.N[2])
+		w.Int(op.N[machine.ClaimSinceMS])
 	}
-	w.Option("RETRYCOUNT", op.N[1], -1)
+	w.Option("RETRYCOUNT", op.N[machine.ClaimRetryCount], -1)
 	w.Flag(op, machine.ClaimForce, "FORCE")
 	w.Flag(op, machine.ClaimJustID, "JUSTID")
 	if op.Flags&machine.ClaimLastID != 0 {
@@ -144,9 +144,9 @@ func wordsXClaim(op *machine.Op, w *machine.Words) {
 
 func wordsXAutoClaim(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Group, op.Consumer)
-	w.Int(op.N[0])
+	w.Int(op.N[machine.ClaimMinIdleMS])
 	w.IDs(op.IDs[0])
-	w.Option("COUNT", op.N[1], 0)
+	w.Option("COUNT", op.N[machine.AutoClaimCount], 0)
 	w.Flag(op, machine.ClaimJustID, "JUSTID")
 }
 
@@ -159,36 +159,36 @@ func wordsGroupID(op *machine.Op, w *machine.Words) {
 		w.IDs(op.IDs[0])
 	}
 	w.Flag(op, machine.GroupMkStream, "MKSTREAM")
-	w.Option("ENTRIESREAD", op.N[0], -1)
+	w.Option("ENTRIESREAD", op.N[machine.EntriesRead], -1)
 	w.Bytes(op.Args...)
 }
 
 func wordsXCfgSet(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
-	w.Option("IDMP-DURATION", op.N[0], 0)
-	w.Option("IDMP-MAXSIZE", op.N[1], 0)
+	w.Option("IDMP-DURATION", op.N[machine.IdmpDurationS], 0)
+	w.Option("IDMP-MAXSIZE", op.N[machine.IdmpMaxSize], 0)
 	w.Bytes(op.Args...)
 }
 
 func wordsStreamDue(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
-	w.Int(op.N[0])
-	w.Option("REJECTED", op.N[1], 0)
+	w.Int(op.N[machine.DueLimit])
+	w.Option("REJECTED", op.N[machine.DueRejected], 0)
 	w.Bytes(op.Args...)
 }
 
 func wordsNamed(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Name) }
 
 func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
-	if w.Bytes(op.Key, op.Name); op.N[0] > 0 {
-		w.Add("EVERY", policy.FormatDuration(op.N[0]))
+	if w.Bytes(op.Key, op.Name); op.N[machine.ScheduleEveryMS] > 0 {
+		w.Add("EVERY", policy.FormatDuration(op.N[machine.ScheduleEveryMS]))
 	} else {
 		w.Add("CRON", string(op.Group))
 	}
 	if len(op.Consumer) > 0 {
 		w.Add("TZ", string(op.Consumer))
 	}
-	if w.Option("UNTIL", op.N[1], 0); op.Flags&machine.ScheduleNoMissed != 0 {
+	if w.Option("UNTIL", op.N[machine.ScheduleUntilMS], 0); op.Flags&machine.ScheduleNoMissed != 0 {
 		w.Add("MISSED", "no")
 	}
 	if op.Flags&machine.ScheduleNoOverlap != 0 {

@@ -48,16 +48,16 @@ func applySet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 	default:
 		w.OK()
 	}
-	if op.N[0] != 0 && op.N[0] <= op.AtMS { // the deadline has already passed
+	if op.N[machine.DeadlineMS] != 0 && op.N[machine.DeadlineMS] <= op.AtMS { // the deadline has already passed
 		return m.Lapse(op, old)
 	}
 	set := m.SetString
 	if op.Owned {
 		set, op.Kept = m.SetOwnString, true
 	}
-	set(op.DB, op.Key, op.Args[0], old, op.Flags&machine.SetKeepTTL != 0, op.N[0])
+	set(op.DB, op.Key, op.Args[0], old, op.Flags&machine.SetKeepTTL != 0, op.N[machine.DeadlineMS])
 	m.Event(op.DB, '$', "set", op.Key)
-	if op.N[0] != 0 {
+	if op.N[machine.DeadlineMS] != 0 {
 		m.Event(op.DB, 'g', "expire", op.Key)
 	}
 	return machine.Changed
@@ -123,7 +123,7 @@ func applyGetEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	deadline := int64(0)
 	switch {
 	case op.Flags&machine.GetExExpire != 0:
-		if deadline = op.N[0]; deadline <= op.AtMS {
+		if deadline = op.N[machine.DeadlineMS]; deadline <= op.AtMS {
 			m.Delete(op.DB, op.Key, o)
 			return machine.Changed
 		}
@@ -154,8 +154,8 @@ func applyMSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		if made := op.MadeText(key, len(value)); made != nil {
 			value, set = made, m.SetOwnString
 		}
-		set(op.DB, key, value, m.Lookup(op.DB, key), op.Flags&machine.SetKeepTTL != 0, op.N[0])
-		if op.N[0] != 0 {
+		set(op.DB, key, value, m.Lookup(op.DB, key), op.Flags&machine.SetKeepTTL != 0, op.N[machine.DeadlineMS])
+		if op.N[machine.DeadlineMS] != 0 {
 			m.Event(op.DB, 'g', "expire", key)
 		}
 		m.Event(op.DB, '$', "set", key)
@@ -195,7 +195,7 @@ func applySetRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	offset, value := op.N[0], op.Args[0]
+	offset, value := op.N[machine.ByteOffset], op.Args[0]
 	if len(value) == 0 {
 		if o == nil {
 			w.Int(0)

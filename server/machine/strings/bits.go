@@ -8,7 +8,7 @@ import (
 
 // fitsSetBit reports whether op has a valid bit offset and bit value.
 func fitsSetBit(op *machine.Op) bool {
-	return op.N[0] >= 0 && op.N[0] < 8*bitmap.MostBytes && op.N[1]&^1 == 0
+	return op.N[machine.BitOffset] >= 0 && op.N[machine.BitOffset] < 8*bitmap.MostBytes && op.N[machine.BitValue]&^1 == 0
 }
 
 func applySetBit(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
@@ -20,8 +20,8 @@ func applySetBit(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if o != nil {
 		text = o.Text()
 	}
-	at, bit := int(op.N[0]>>3), int(op.N[1])
-	old := bitmap.Get(text, op.N[0])
+	at, bit := int(op.N[machine.BitOffset]>>3), int(op.N[machine.BitValue])
+	old := bitmap.Get(text, op.N[machine.BitOffset])
 	if w.Int(int64(old)); at < len(text) && old == bit {
 		return markEdited(m, o)
 	}
@@ -29,7 +29,7 @@ func applySetBit(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if at < len(text) {
 		changed[0] = text[at]
 	}
-	bitmap.Set(changed[:], op.N[0]&7, bit)
+	bitmap.Set(changed[:], op.N[machine.BitOffset]&7, bit)
 	m.WriteText(op, o, at, changed[:], formEdited)
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	m.Event(op.DB, '$', "setbit", op.Key)
@@ -139,7 +139,7 @@ func queryGetBit(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	w.Int(int64(bitmap.Get(text, op.N[0])))
+	w.Int(int64(bitmap.Get(text, op.N[machine.BitOffset])))
 	return 0
 }
 
@@ -157,12 +157,12 @@ func queryBits(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 func searchBits(op *machine.Op, text []byte) int64 {
 	first, last := rangeOfBits(op, int64(len(text)))
 	if op.Kind == machine.BitCount {
-		if op.N[0] < 0 && op.N[1] < 0 && op.N[0] > op.N[1] {
+		if op.N[machine.RangeFirst] < 0 && op.N[machine.RangeLast] < 0 && op.N[machine.RangeFirst] > op.N[machine.RangeLast] {
 			return 0 // BITCOUNT compares the ends as given; BITPOS first clamps them to the string
 		}
 		return bitmap.CountRange(text, first, last)
 	}
-	bit := int(op.N[2])
+	bit := int(op.N[machine.BitSought])
 	switch {
 	case text == nil:
 		return int64(-bit)
@@ -180,7 +180,7 @@ func searchBits(op *machine.Op, text []byte) int64 {
 // in bytes or in bits, and negative values count from the end of the string. size is the length of
 // the string in bytes.
 func rangeOfBits(op *machine.Op, size int64) (first, last int64) {
-	first, last = op.N[0], op.N[1]
+	first, last = op.N[machine.RangeFirst], op.N[machine.RangeLast]
 	if op.Flags&machine.BitsEnd == 0 {
 		last = -1
 	}

@@ -54,7 +54,7 @@ type combined struct {
 
 // combinedTexts returns the plan of op.
 func combinedTexts(m *machine.Machine, op *machine.Op) (*combinePlan, error) {
-	p := &combinePlan{how: bitmap.Operation(op.N[0])}
+	p := &combinePlan{how: bitmap.Operation(op.N[machine.BitOperation])}
 	for _, key := range op.Args {
 		o, err := read(m, op.DB, key)
 		if err != nil {
@@ -119,12 +119,12 @@ func (p *combinePlan) Compute(*atomic.Bool) machine.Collection {
 }
 
 func fitsCombine(op *machine.Op) bool {
-	how := bitmap.Operation(op.N[0])
+	how := bitmap.Operation(op.N[machine.BitOperation])
 	return how.Known() && how.Takes(len(op.Args))
 }
 
 func wordsCombine(op *machine.Op, w *machine.Words) {
-	w.Add(bitmap.Operation(op.N[0]).String())
+	w.Add(bitmap.Operation(op.N[machine.BitOperation]).String())
 	w.Bytes(op.Key)
 	w.Bytes(op.Args...)
 }

@@ -90,7 +90,7 @@ func answerLCS(w *resp.Writer, op *machine.Op, a []byte, c common) {
 	w.BulkString("matches")
 	m, n := w.Begin(), 0
 	for _, r := range c.runs {
-		if int64(r.n) < op.N[0] {
+		if int64(r.n) < op.N[machine.LCSMinMatch] {
 			continue
 		}
 		n++

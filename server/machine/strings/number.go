@@ -32,8 +32,8 @@ func applyIncrBy(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 			return machine.Refuse(w, resp.ErrNotInteger)
 		}
 	}
-	sum := n + op.N[0]
-	if (sum > n) != (op.N[0] > 0) && op.N[0] != 0 {
+	sum := n + op.N[machine.Increment]
+	if (sum > n) != (op.N[machine.Increment] > 0) && op.N[machine.Increment] != 0 {
 		return machine.Refuse(w, resp.ErrOverflow)
 	}
 	var scratch [20]byte
@@ -95,15 +95,15 @@ func applyIncrEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		return 0
 	}
 	expires := o != nil && o.DeadlineMS() != 0
-	sets := op.N[0] != 0 && (!expires || op.Flags&machine.IncrIfNone == 0)
-	if sets && op.N[0] <= op.AtMS {
+	sets := op.N[machine.DeadlineMS] != 0 && (!expires || op.Flags&machine.IncrIfNone == 0)
+	if sets && op.N[machine.DeadlineMS] <= op.AtMS {
 		return m.Lapse(op, o)
 	}
 	o = putNumber(m, op, o, sum, form)
 	m.Event(op.DB, '$', event, op.Key)
 	switch {
 	case sets:
-		setDeadline(m, op, o, op.N[0])
+		setDeadline(m, op, o, op.N[machine.DeadlineMS])
 	case op.Flags&machine.IncrPersist != 0 && expires:
 		setDeadline(m, op, o, 0)
 	}
@@ -119,7 +119,7 @@ func addBounded(op *machine.Op, o *machine.Object, w *resp.Writer) ([]byte, erro
 			return nil, resp.ErrNotInteger
 		}
 	}
-	by, least, most := op.N[1], op.N[2], op.N[3]
+	by, least, most := op.N[machine.IncrExBy], op.N[machine.IncrExLower], op.N[machine.IncrExUpper]
 	sum := n + by
 	overflows := (sum > n) != (by > 0) && by != 0
 	above := overflows && by > 0 || !overflows && sum > most

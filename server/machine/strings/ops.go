@@ -67,7 +67,9 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.IncrEx: {
 		Name: "INCREX", Apply: applyIncrEx, Words: wordsIncrEx,
-		Fits: func(op *machine.Op) bool { return (len(op.Args) == 0 || len(op.Args) == 3) && op.N[0] >= 0 },
+		Fits: func(op *machine.Op) bool {
+			return (len(op.Args) == 0 || len(op.Args) == 3) && op.N[machine.DeadlineMS] >= 0
+		},
 		Fields: machine.OpFields{Key: "key", Args: "with BYFLOAT: increment, LBOUND and UBOUND as text, empty for no bound",
 			N0: "deadline in Unix ms (0 none)", N1: "increment", N2: "LBOUND", N3: "UBOUND"},
 		Flags: []machine.OpFlag{{machine.IncrSaturate, "SATURATE"}, {machine.IncrPersist, "PERSIST"}, {machine.IncrIfNone, "ENX"}},
@@ -124,7 +126,7 @@ func wordsSet(op *machine.Op, w *machine.Words) {
 	addCondition(w, op, 1)
 	w.Flag(op, machine.SetGet, "GET")
 	w.Flag(op, machine.SetKeepTTL, "KEEPTTL")
-	w.Option("PXAT", op.N[0], 0)
+	w.Option("PXAT", op.N[machine.DeadlineMS], 0)
 }
 
 func wordsGetEx(op *machine.Op, w *machine.Words) {
@@ -132,16 +134,16 @@ func wordsGetEx(op *machine.Op, w *machine.Words) {
 	w.Flag(op, machine.GetExPersist, "PERSIST")
 	if op.Flags&machine.GetExExpire != 0 {
 		w.Add("PXAT")
-		w.Int(op.N[0])
+		w.Int(op.N[machine.DeadlineMS])
 	}
 }
 
 func wordsMSet(op *machine.Op, w *machine.Words) {
 	switch {
-	case op.Flags == 0 && op.N[0] == 0:
+	case op.Flags == 0 && op.N[machine.DeadlineMS] == 0:
 		w.Bytes(op.Args...)
 		return
-	case op.Flags == machine.SetReplyInt|machine.SetNX && op.N[0] == 0:
+	case op.Flags == machine.SetReplyInt|machine.SetNX && op.N[machine.DeadlineMS] == 0:
 		*w = append(machine.Words{[]byte("MSETNX")}, op.Args...)
 		return
 	}
@@ -151,7 +153,7 @@ func wordsMSet(op *machine.Op, w *machine.Words) {
 	w.Flag(op, machine.SetNX, "NX")
 	w.Flag(op, machine.SetXX, "XX")
 	w.Flag(op, machine.SetKeepTTL, "KEEPTTL")
-	w.Option("PXAT", op.N[0], 0)
+	w.Option("PXAT", op.N[machine.DeadlineMS], 0)
 }
 
 func wordsDelEx(op *machine.Op, w *machine.Words) {
@@ -162,9 +164,9 @@ func wordsDelEx(op *machine.Op, w *machine.Words) {
 func wordsIncrEx(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	if len(op.Args) == 0 {
-		w.Option("BYINT", op.N[1], 1)
-		w.Option("LBOUND", op.N[2], math.MinInt64)
-		w.Option("UBOUND", op.N[3], math.MaxInt64)
+		w.Option("BYINT", op.N[machine.IncrExBy], 1)
+		w.Option("LBOUND", op.N[machine.IncrExLower], math.MinInt64)
+		w.Option("UBOUND", op.N[machine.IncrExUpper], math.MaxInt64)
 	}
 	for i, arg := range op.Args {
 		if len(arg) > 0 {
@@ -174,6 +176,6 @@ func wordsIncrEx(op *machine.Op, w *machine.Words) {
 	}
 	w.Flag(op, machine.IncrSaturate, "SATURATE")
 	w.Flag(op, machine.IncrPersist, "PERSIST")
-	w.Option("PXAT", op.N[0], 0)
+	w.Option("PXAT", op.N[machine.DeadlineMS], 0)
 	w.Flag(op, machine.IncrIfNone, "ENX")
 }

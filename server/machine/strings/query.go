@@ -55,7 +55,7 @@ func queryGetRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		w.Bulk(nil)
 		return 0
 	}
-	start, end, n := op.N[0], op.N[1], int64(len(o.Text()))
+	start, end, n := op.N[machine.RangeFirst], op.N[machine.RangeLast], int64(len(o.Text()))
 	if start < 0 {
 		start += n
 	}

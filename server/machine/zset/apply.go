@@ -217,7 +217,7 @@ func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 			break
 		}
 	}
-	keyed, count := op.Flags&machine.PopKeyed != 0, op.N[0]
+	keyed, count := op.Flags&machine.PopKeyed != 0, op.N[machine.PopCount]
 	switch {
 	case o == nil && keyed:
 		return machine.Empty

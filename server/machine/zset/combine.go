@@ -74,7 +74,7 @@ func (c *combination) members(of scoredItems) iter.Seq2[[]byte, float64] {
 
 // sourcesOf returns the combination that op asks for.
 func sourcesOf(m *machine.Machine, op *machine.Op) (*combination, error) {
-	c := &combination{kind: op.Kind, sources: make([]scored, len(op.Args)), aggregate: op.N[0]}
+	c := &combination{kind: op.Kind, sources: make([]scored, len(op.Args)), aggregate: op.N[machine.Aggregate]}
 	for i, key := range op.Args {
 		s := &c.sources[i]
 		s.place = i

@@ -99,7 +99,7 @@ func searchOf(m *machine.Machine, op *machine.Op) (*search, error) {
 	if member.Found {
 		centre = geo.PlaceOf(member.Score)
 	}
-	s := &search{set: set, unit: op.Scores[0], count: int(min(op.N[0], int64(set.Len()))), flags: op.Flags}
+	s := &search{set: set, unit: op.Scores[0], count: int(min(op.N[machine.GeoCount], int64(set.Len()))), flags: op.Flags}
 	if size := op.Scores[3:]; len(size) == 1 {
 		s.area = geo.Circle(centre, size[0]*s.unit)
 	} else {

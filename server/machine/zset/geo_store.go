@@ -120,7 +120,7 @@ func fitsSearch(op *machine.Op) bool {
 		return false
 	}
 	place := geo.Place{Longitude: op.Scores[1], Latitude: op.Scores[2]}
-	return place.Valid() && op.N[0] >= 0 && machine.AtMostOne(op.Flags&(machine.GeoNear|machine.GeoFar)) && (op.N[0] > 0 || op.Flags&machine.GeoAny == 0)
+	return place.Valid() && op.N[machine.GeoCount] >= 0 && machine.AtMostOne(op.Flags&(machine.GeoNear|machine.GeoFar)) && (op.N[machine.GeoCount] > 0 || op.Flags&machine.GeoAny == 0)
 }
 
 func wordsSearch(op *machine.Op, w *machine.Words) {
@@ -154,7 +154,7 @@ func wordsSearch(op *machine.Op, w *machine.Words) {
 	w.Add(geo.UnitName(op.Scores[0]))
 	w.Flag(op, machine.GeoNear, "ASC")
 	w.Flag(op, machine.GeoFar, "DESC")
-	w.Option("COUNT", op.N[0], 0)
+	w.Option("COUNT", op.N[machine.GeoCount], 0)
 	w.Flag(op, machine.GeoAny, "ANY")
 	switch {
 	case !radius:

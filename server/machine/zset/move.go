@@ -123,7 +123,7 @@ func moveRange(op *machine.Op, set *T) (from, to int) {
 	if op.Flags&machine.RangeByScore != 0 {
 		from, to = memberRange(op, set)
 	}
-	if most := op.N[0]; most > 0 && most < int64(to-from) {
+	if most := op.N[machine.MoveCount]; most > 0 && most < int64(to-from) {
 		to = from + int(most)
 	}
 	if op.Flags&machine.PopMax != 0 {
@@ -187,8 +187,8 @@ var movedInPieces = &machine.PieceSpec{
 		if p.Progress == nil {
 			p.Progress = movable(m, p.Whole())
 		}
-		p.Piece.N[0] = min(max(p.Size/4, 1), p.Progress.(int64)-p.N)
-		return p.Piece.N[0] > 0
+		p.Piece.N[machine.MoveCount] = min(max(p.Size/4, 1), p.Progress.(int64)-p.N)
+		return p.Piece.N[machine.MoveCount] > 0
 	},
 	Took: func(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res machine.Result) {
 		if p.Ended = res&machine.Changed == 0; !p.Ended {

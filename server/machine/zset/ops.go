@@ -43,7 +43,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 	},
 	machine.ZPop: {
 		Name: "ZMPOP", Also: "ZPOPMIN, ZPOPMAX, BZPOPMIN, BZPOPMAX, BZMPOP", Apply: applyPop, Words: wordsPop,
-		Fits:    func(op *machine.Op) bool { return len(op.Args) >= 1 && op.N[0] >= -1 },
+		Fits:    func(op *machine.Op) bool { return len(op.Args) >= 1 && op.N[machine.PopCount] >= -1 },
 		Fields2: machine.OpFields{Args: "keys", N0: "COUNT (-1 not given)"}, Flags2: []machine.OpFlag{{machine.PopMax, "MAX"}, {machine.PopKeyed, "with the key in the reply"}},
 		Awaits: machine.Awaits{Type: machine.TypeZSet},
 		Long:   machine.LongSpec{Pieces: machine.Taking(poppedKey)},
@@ -144,13 +144,13 @@ func fitsRange(op *machine.Op) bool {
 
 func fitsMove(op *machine.Op) bool {
 	if op.Flags&machine.RangeByScore != 0 {
-		return len(op.Args) == 1 && op.N[0] >= 0 && len(op.Scores) == 2 && numbers(op.Scores) && op.Flags&machine.PopMax == 0
+		return len(op.Args) == 1 && op.N[machine.MoveCount] >= 0 && len(op.Scores) == 2 && numbers(op.Scores) && op.Flags&machine.PopMax == 0
 	}
-	return len(op.Args) == 1 && op.N[0] >= 1 && len(op.Scores) == 0 && op.Flags&^machine.PopMax == 0
+	return len(op.Args) == 1 && op.N[machine.MoveCount] >= 1 && len(op.Scores) == 0 && op.Flags&^machine.PopMax == 0
 }
 
 func fitsStore(op *machine.Op) bool {
-	return len(op.Args) >= 1 && (len(op.Scores) == 0 || len(op.Scores) == len(op.Args)) && numbers(op.Scores) && op.N[0] >= 0 && op.N[0] <= machine.AggregateCount
+	return len(op.Args) >= 1 && (len(op.Scores) == 0 || len(op.Scores) == len(op.Args)) && numbers(op.Scores) && op.N[machine.Aggregate] >= 0 && op.N[machine.Aggregate] <= machine.AggregateCount
 }
 
 func addScore(w *machine.Words, f float64) { w.Bytes(resp.AppendDouble(nil, f)) }
@@ -179,8 +179,8 @@ func ends(w *machine.Words, op *machine.Op) {
 			w.Bytes(text)
 		}
 	default:
-		w.Int(op.N[0])
-		w.Int(op.N[1])
+		w.Int(op.N[machine.RangeFirst])
+		w.Int(op.N[machine.RangeLast])
 		return
 	}
 	if op.Flags&machine.RangeReverse != 0 {
@@ -204,8 +204,8 @@ func wordsRangeStore(op *machine.Op, w *machine.Words) {
 	w.Flag(op, machine.RangeByScore, "BYSCORE")
 	w.Flag(op, machine.RangeByLex, "BYLEX")
 	w.Flag(op, machine.RangeReverse, "REV")
-	if op.N[2] != 0 || op.N[3] != -1 {
-		w.Add("LIMIT", strconv.FormatInt(op.N[2], 10), strconv.FormatInt(op.N[3], 10))
+	if op.N[machine.LimitOffset] != 0 || op.N[machine.LimitCount] != -1 {
+		w.Add("LIMIT", strconv.FormatInt(op.N[machine.LimitOffset], 10), strconv.FormatInt(op.N[machine.LimitCount], 10))
 	}
 }
 
@@ -217,17 +217,17 @@ func wordsPop(op *machine.Op, w *machine.Words) {
 	switch {
 	case op.Flags&machine.PopKeyed == 0:
 		*w = machine.Words{[]byte("ZPOP" + end), op.Args[0]}
-		if op.N[0] >= 0 {
-			w.Int(op.N[0])
+		if op.N[machine.PopCount] >= 0 {
+			w.Int(op.N[machine.PopCount])
 		}
-	case op.N[0] < 0:
+	case op.N[machine.PopCount] < 0:
 		*w = append(machine.Words{[]byte("BZPOP" + end)}, op.Args...)
 		w.Int(0)
 	default:
 		w.Int(int64(len(op.Args)))
 		w.Bytes(op.Args...)
 		w.Add(end)
-		w.Option("COUNT", op.N[0], 1)
+		w.Option("COUNT", op.N[machine.PopCount], 1)
 	}
 }
 
@@ -244,7 +244,7 @@ func wordsMove(op *machine.Op, w *machine.Words) {
 	default:
 		w.Add("MIN")
 	}
-	w.Option("COUNT", op.N[0], usual)
+	w.Option("COUNT", op.N[machine.MoveCount], usual)
 }
 
 func wordsMoveMembers(op *machine.Op, w *machine.Words) {
@@ -265,8 +265,8 @@ func wordsStore(op *machine.Op, w *machine.Words) {
 			addScore(w, weight)
 		}
 	}
-	if op.N[0] != machine.AggregateSum {
-		w.Add("AGGREGATE", aggregateNames[op.N[0]])
+	if op.N[machine.Aggregate] != machine.AggregateSum {
+		w.Add("AGGREGATE", aggregateNames[op.N[machine.Aggregate]])
 	}
 }
 

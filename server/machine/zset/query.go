@@ -158,7 +158,7 @@ func queryRandom(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	if set != nil {
 		from = chosenMembers{set, op.Flags & machine.RangeScores}
 	}
-	if err := choice.Reply(w, from, op.Flags&machine.RandomCount != 0, op.N[0], uint64(m.Random())); err != nil {
+	if err := choice.Reply(w, from, op.Flags&machine.RandomCount != 0, op.N[machine.SampleCount], uint64(m.Random())); err != nil {
 		return machine.Refuse(w, err)
 	}
 	return 0
@@ -200,7 +200,7 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	var body resp.Writer
 	var scratch [32]byte
 	n, packed := 0, set.Encoding() == "listpack"
-	next := set.Scan(uint64(op.N[0]), int(min(op.N[1], machine.MostAtOnce)), func(member []byte, score float64) {
+	next := set.Scan(uint64(op.N[machine.ScanCursor]), int(min(op.N[machine.ScanCount], machine.MostAtOnce)), func(member []byte, score float64) {
 		if pattern != nil && !resp.Match(pattern, member) {
 			return
 		}
@@ -254,7 +254,7 @@ func longCombined(m *machine.Machine, op *machine.Op) func() (answer func(*resp.
 // answerCombined returns a function that combines the sources of op. That function returns another
 // one, which writes the reply. Neither needs the machine or op.
 func answerCombined(m *machine.Machine, op *machine.Op, sources *combination) func() (answer func(*resp.Writer)) {
-	limit, flags, limits := op.N[1], op.Flags, limitsOf(m.Limits())
+	limit, flags, limits := op.N[machine.CardLimit], op.Flags, limitsOf(m.Limits())
 	return func() func(*resp.Writer) {
 		if sources.kind == machine.ZInterCard {
 			n := int64(0)

@@ -7,11 +7,11 @@ import "github.com/streamd/streamd/server/machine"
 //
 //	RangeByScore   scores, from Scores[0] to Scores[1]
 //	RangeByLex     texts, from Args[0] to Args[1]: -, +, or a text after [ or (
-//	else           ranks, from N[0] to N[1]; negative ones count from the end
+//	else           ranks, from RangeFirst to RangeLast; negative ones count from the end
 //
 // RangeByLex is for sets whose members all have the same score. With RangeByScore and RangeByLex,
-// LIMIT skips the first N[2] members of the range and takes the next N[3], or all the rest if N[3]
-// is negative. With RangeReverse, ranks and LIMIT count from the other end.
+// LIMIT skips the first LimitOffset members of the range and takes the next LimitCount, or all the
+// rest if that is negative. With RangeReverse, ranks and LIMIT count from the other end.
 func memberRange(op *machine.Op, set *T) (from, to int) {
 	switch {
 	case op.Flags&machine.RangeByScore != 0:
@@ -19,12 +19,12 @@ func memberRange(op *machine.Op, set *T) (from, to int) {
 	case op.Flags&machine.RangeByLex != 0:
 		from, to = lexEnd(set, op.Args[0], '('), lexEnd(set, op.Args[1], '[')
 	default:
-		return machine.RankRange(op.N[0], op.N[1], set.Len(), op.Flags&machine.RangeReverse != 0)
+		return machine.RankRange(op.N[machine.RangeFirst], op.N[machine.RangeLast], set.Len(), op.Flags&machine.RangeReverse != 0)
 	}
 	if from >= to || !limited(op) {
 		return from, max(from, to)
 	}
-	skip, most := op.N[2], op.N[3]
+	skip, most := op.N[machine.LimitOffset], op.N[machine.LimitCount]
 	if skip < 0 || skip >= int64(to-from) {
 		return from, from
 	}
