@@ -24,15 +24,15 @@ const segment = "/data/00000000000000000001.log"
 func payload(n, size int) []byte {
 	var b []byte
 	for i := range n {
-		b = machine.AppendOp(b, &machine.Op{Kind: machine.XAdd, AtMS: 1, Flags: machine.AddAutoID, Key: []byte("s"),
-			Args: [][]byte{[]byte("f"), bytes.Repeat([]byte{byte(i)}, size)}, IDs: []stream.ID{{}}})
+		b = machine.AppendOp(b, &machine.Op{Logged: machine.Logged{Kind: machine.XAdd, AtMS: 1, Flags: machine.AddAutoID, Key: []byte("s"),
+			Args: [][]byte{[]byte("f"), bytes.Repeat([]byte{byte(i)}, size)}, IDs: []stream.ID{{}}}})
 	}
 	return b
 }
 
 // refused is an op that no machine without the key carries out.
 func refused() []byte {
-	return machine.AppendOp(nil, &machine.Op{Kind: machine.XSetID, AtMS: 1, Key: []byte("none"), IDs: []stream.ID{{MS: 1}, {}}})
+	return machine.AppendOp(nil, &machine.Op{Logged: machine.Logged{Kind: machine.XSetID, AtMS: 1, Key: []byte("none"), IDs: []stream.ID{{MS: 1}, {}}}})
 }
 
 // written returns a directory with these frames, and a file that a start removes.

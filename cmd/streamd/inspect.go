@@ -206,7 +206,7 @@ func inspectState(w io.Writer, state io.Reader, databases int) error {
 		return err
 	}
 	for db := range m.Databases() {
-		keys, err := ask(m, &machine.Op{Kind: machine.Keys, DB: db, Args: [][]byte{[]byte("*")}})
+		keys, err := ask(m, &machine.Op{Logged: machine.Logged{Kind: machine.Keys, DB: db, Args: [][]byte{[]byte("*")}}})
 		if err != nil {
 			return err
 		}
@@ -220,8 +220,8 @@ func inspectState(w io.Writer, state io.Reader, databases int) error {
 }
 
 func inspectKey(w io.Writer, m *machine.Machine, db int, key []byte) error {
-	op := machine.Op{Kind: machine.Get, DB: db, Key: key}
-	kind, err := ask(m, &machine.Op{Kind: machine.Type, DB: db, Key: key})
+	op := machine.Op{Logged: machine.Logged{Kind: machine.Get, DB: db, Key: key}}
+	kind, err := ask(m, &machine.Op{Logged: machine.Logged{Kind: machine.Type, DB: db, Key: key}})
 	if err != nil {
 		return err
 	}

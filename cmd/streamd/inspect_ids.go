@@ -83,12 +83,12 @@ func (c *commandWriter) writeWithOldID(op *machine.Op) {
 	if op.AtMS == c.gapMS {
 		c.note(op, "if the damage took entries "+id+", the later ones of that millisecond move up into their ids: check these by hand")
 	}
-	fields, token := addedFields(op), op.Consumer
+	fields, token := addedFields(op), op.IdempotentID()
 	if op.Flags&machine.AddIdmpAuto != 0 {
 		token = stream.AutoIdentity(nil, fields)
 	}
 	op.Flags &^= idempotent | delaying // both need `*`
-	argv := slices.Concat([]string{"", string(op.Group), string(token)}, wordsOf(op))
+	argv := slices.Concat([]string{"", string(op.Producer()), string(token)}, wordsOf(op))
 	at := len(argv) - len(fields) // Lua counts from 1
 	argv[0], argv[at-1] = strconv.Itoa(at), id
 	keys := []string{string(op.Key)}

@@ -323,7 +323,7 @@ func TestClusterOfOneNode(t *testing.T) {
 	r, _ := newAdmin(t, settings.Pair{Name: "cluster-compat", Value: "yes"})
 	id := strings.Repeat("a", 40)
 	r.node.RunID = id
-	set := machine.Op{Kind: machine.Set, Key: []byte("foo"), Args: [][]byte{[]byte("v")}}
+	set := machine.Op{Logged: machine.Logged{Kind: machine.Set, Key: []byte("foo"), Args: [][]byte{[]byte("v")}}}
 	r.node.Machine.Apply(&set, nil)
 	for _, tt := range []struct{ client, command, want string }{
 		{"a", "CLUSTER SLOTS", `*1[*3[:0, :16383, *4["127.0.0.1", :6379, "` + id + `", *0[]]]]`},
@@ -357,7 +357,7 @@ func TestClusterOfOneNode(t *testing.T) {
 func TestDebugDigest(t *testing.T) {
 	r, _ := newAdmin(t)
 	for _, key := range []string{"a", "b"} {
-		add := machine.Op{Kind: machine.XAdd, Key: []byte(key), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}
+		add := machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte(key), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}}
 		r.node.Machine.Apply(&add, nil)
 	}
 	if got := reply(r, "a", "DEBUG", "DIGEST"); len(got) != 41 || strings.Trim(got, "+0") == "" {
@@ -376,7 +376,7 @@ func TestInfo(t *testing.T) {
 	r, h := newAdmin(t)
 	h.log.Size = 1234
 	s := r.client("a")
-	add := machine.Op{Kind: machine.XAdd, Key: []byte("k"), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}
+	add := machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte("k"), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}}
 	r.node.Machine.Apply(&add, nil)
 	r.node.Stats.Calls(r.table.Lookup([]byte("xadd")).ID, 1, 5*time.Microsecond, true)
 	r.node.Stats.Error("ERR")
@@ -476,7 +476,7 @@ func TestInfoHasTheFieldsThatToolsParse(t *testing.T) {
 
 func TestMemoryStats(t *testing.T) {
 	r, _ := newAdmin(t)
-	add := machine.Op{Kind: machine.XAdd, DB: 3, Key: []byte("k"), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}
+	add := machine.Op{Logged: machine.Logged{Kind: machine.XAdd, DB: 3, Key: []byte("k"), Args: [][]byte{[]byte("f"), []byte("v")}, Flags: machine.AddAutoID, AtMS: 5}}
 	r.node.Machine.Apply(&add, nil)
 	v, err := resp.ParseReply(reply(r, "A", "MEMORY", "STATS"))
 	if err != nil || v.Kind != '%' || len(v.Elems) != 2*32 {

@@ -45,6 +45,7 @@ func clusterStrays(c *command.Ctx) {
 }
 
 func parseRecover(args [][]byte, op *machine.Op) (blockMS int64, _ error) {
-	op.Kind, op.Flags, op.Key, op.Group = machine.Rename, machine.RenameNX, args[2], args[3]
+	op.Kind, op.Flags, op.Key = machine.Rename, machine.RenameNX, args[2]
+	op.SetDestination(args[3])
 	return -1, nil
 }

@@ -56,7 +56,7 @@ func newClusterAdmin(t *testing.T, top session.Topology) *rig {
 	}
 	r.node.Topology.Store(done)
 	r.node.Machine.IndexSlots()
-	set := machine.Op{Kind: machine.Set, Key: []byte("foo"), Args: [][]byte{[]byte("v")}}
+	set := machine.Op{Logged: machine.Logged{Kind: machine.Set, Key: []byte("foo"), Args: [][]byte{[]byte("v")}}}
 	r.node.Machine.Apply(&set, nil)
 	return r
 }

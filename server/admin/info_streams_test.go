@@ -12,7 +12,7 @@ import (
 func TestInfoStreams(t *testing.T) {
 	r, _ := newAdmin(t)
 	apply := func(kind machine.Kind, key, group, consumer string) {
-		op := machine.Op{Kind: kind, DB: 2, Key: []byte(key), Group: []byte(group), Consumer: []byte(consumer)}
+		op := machine.Op{Logged: machine.Logged{Kind: kind, DB: 2, Key: []byte(key), Group: []byte(group), Consumer: []byte(consumer)}}
 		if kind == machine.XGroupCreate {
 			op.Flags, op.IDs, op.N[0] = machine.GroupMkStream, []stream.ID{{}}, -1
 		}

@@ -96,7 +96,7 @@ func (s *Spec) StillDeniedTo(u *acl.User, op *machine.Op, room *acl.Need) *acl.D
 		room.Keys = append(room.Keys, s.Keys[0].Flags.need(key))
 	}
 	if len(s.Keys) > 1 { // the destination of a move
-		room.Keys = append(room.Keys, s.Keys[1].Flags.need(op.Group))
+		room.Keys = append(room.Keys, s.Keys[1].Flags.need(op.Destination()))
 	}
 	return u.Denies(room)
 }

@@ -85,7 +85,7 @@ func setClusterPolicy(c *Ctx, op *machine.Op) {
 			others = t.Policies
 		}
 		for _, l := range others.With(p).Lacking(&p) {
-			n.LogLacking(&machine.Op{Kind: machine.XPolicySet, Key: []byte(p.Name)}, l)
+			n.LogLacking(&machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: []byte(p.Name)}}, l)
 		}
 		return (*resp.Writer).OK, nil
 	})

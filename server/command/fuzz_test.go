@@ -75,7 +75,7 @@ func checkCommand(t *testing.T, table *Table, op *machine.Op) {
 	if err != nil {
 		t.Fatalf("%+v is shown as %q: %v", op, words, err)
 	}
-	back := machine.Op{DB: op.DB, AtMS: op.AtMS}
+	back := machine.Op{Logged: machine.Logged{DB: op.DB, AtMS: op.AtMS}}
 	if _, err := s.Parse(words, &back); err != nil || back.Err != nil {
 		t.Fatalf("%+v is shown as %q: %v, %v", op, words, err, back.Err)
 	}

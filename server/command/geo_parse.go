@@ -98,7 +98,8 @@ type areaReader struct {
 func (f searchForm) parse(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.GeoSearch, args[1]
 	if f.stores {
-		op.Kind, op.Key, op.Group = machine.GeoSearchStore, args[2], args[1]
+		op.Kind, op.Key = machine.GeoSearchStore, args[2]
+		op.SetDestination(args[1])
 	}
 	r := areaReader{searchForm: f, op: op}
 	if op.Err = r.read(args); op.Err == nil {
@@ -165,10 +166,12 @@ func (r *areaReader) option(c *ArgReader) error {
 	case r.stores && c.Keyword("STOREDIST", 0):
 		op.Flags |= machine.GeoDistances
 	case r.mayStore && c.Keyword("STORE", 1):
-		op.Kind, op.Group = machine.GeoSearchStore, c.Next()
+		op.Kind = machine.GeoSearchStore
+		op.SetDestination(c.Next())
 		op.Flags = op.Flags&^machine.GeoDistances | machine.GeoRadius
 	case r.mayStore && c.Keyword("STOREDIST", 1):
-		op.Kind, op.Group = machine.GeoSearchStore, c.Next()
+		op.Kind = machine.GeoSearchStore
+		op.SetDestination(c.Next())
 		op.Flags |= machine.GeoDistances | machine.GeoRadius
 	case r.centre == nil:
 		return r.areaOption(c)

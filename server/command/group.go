@@ -215,14 +215,16 @@ func (c *ArgReader) parameter(n *int64, limit int64, twice, outside resp.Error) 
 }
 
 func parseXIdmpRecord(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.Group, op.Consumer = machine.XIdmpRecord, args[1], args[2], args[3]
+	op.Kind, op.Key = machine.XIdmpRecord, args[1]
+	op.SetProducer(args[2])
+	op.SetIdempotentID(args[3])
 	id, ok := stream.ParseID(args[4], 0)
 	switch {
 	case !ok:
 		return notBlocking, resp.ErrInvalidID
-	case len(op.Group) == 0:
+	case len(op.Producer()) == 0:
 		return notBlocking, errRecordNoProducer
-	case len(op.Consumer) == 0:
+	case len(op.IdempotentID()) == 0:
 		return notBlocking, errRecordNoIid
 	}
 	op.IDs = append(op.IDs, id)

@@ -224,13 +224,15 @@ func parseScan(args [][]byte, op *machine.Op) (int64, error) {
 // renameParser reads RENAME and RENAMENX.
 func renameParser(flags machine.Flags) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
-		op.Kind, op.Key, op.Group, op.Flags = machine.Rename, args[1], args[2], flags
+		op.Kind, op.Key, op.Flags = machine.Rename, args[1], flags
+		op.SetDestination(args[2])
 		return notBlocking, nil
 	}
 }
 
 func parseCopy(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.Group, op.N[machine.TargetDB] = machine.Copy, args[1], args[2], -1
+	op.Kind, op.Key, op.N[machine.TargetDB] = machine.Copy, args[1], -1
+	op.SetDestination(args[2])
 	for c := ReadArgs(args, 3); c.More(); {
 		switch {
 		case c.Keyword("REPLACE", 0):

@@ -231,7 +231,8 @@ func readEnds(c *ArgReader, op *machine.Op, left ...machine.Flags) error {
 // parseListMove reads the keys of LMOVE and related commands and, if ends is true, their two LEFT
 // or RIGHT arguments.
 func parseListMove(args [][]byte, op *machine.Op, ends bool) (rest ArgReader, err error) {
-	op.Kind, op.Group, op.N[machine.MoveCount] = machine.ListMove, args[2], 1
+	op.Kind, op.N[machine.MoveCount] = machine.ListMove, 1
+	op.SetDestination(args[2])
 	op.Args = append(op.Args, args[1])
 	rest = ReadArgs(args, 3)
 	if !ends {

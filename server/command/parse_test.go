@@ -90,33 +90,33 @@ func TestAppendForms(t *testing.T) {
 	s := b("s")
 	ab := words("a b")
 	testGoodForms(t, []goodForm{
-		{line: "XADD s * a b", want: machine.Op{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoID, IDs: ids(id(0, 0)), Args: ab}},
-		{line: "XADD s 0-* a b", want: machine.Op{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoSeq, IDs: ids(id(0, 0)), Args: ab}},
-		{line: "XADD s 7-* a b", want: machine.Op{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoSeq, IDs: ids(id(7, 0)), Args: ab}},
-		{line: "XADD s 01-01 a b", want: machine.Op{Kind: machine.XAdd, Key: s, IDs: ids(id(1, 1)), Args: ab}},
-		{line: "XADD s +5-0 a b", want: machine.Op{Kind: machine.XAdd, Key: s, IDs: ids(id(5, 0)), Args: ab}},
-		{line: "XADD s 7--0 a b", want: machine.Op{Kind: machine.XAdd, Key: s, IDs: ids(id(7, 0)), Args: ab}},
-		{line: "XADD s 9 a b", want: machine.Op{Kind: machine.XAdd, Key: s, IDs: ids(id(9, 0)), Args: ab}},
-		{line: "XADD s 10-18446744073709551615 a b", want: machine.Op{Kind: machine.XAdd, Key: s, IDs: ids(id(10, math.MaxUint64)), Args: ab}},
-		{line: "XADD s nomkstream maxlen ~ 2 LIMIT 0 acked * a b", want: machine.Op{Kind: machine.XAdd, Key: s,
+		{line: "XADD s * a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoID, IDs: ids(id(0, 0)), Args: ab}}},
+		{line: "XADD s 0-* a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoSeq, IDs: ids(id(0, 0)), Args: ab}}},
+		{line: "XADD s 7-* a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, Flags: machine.AddAutoSeq, IDs: ids(id(7, 0)), Args: ab}}},
+		{line: "XADD s 01-01 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, IDs: ids(id(1, 1)), Args: ab}}},
+		{line: "XADD s +5-0 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, IDs: ids(id(5, 0)), Args: ab}}},
+		{line: "XADD s 7--0 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, IDs: ids(id(7, 0)), Args: ab}}},
+		{line: "XADD s 9 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, IDs: ids(id(9, 0)), Args: ab}}},
+		{line: "XADD s 10-18446744073709551615 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, IDs: ids(id(10, math.MaxUint64)), Args: ab}}},
+		{line: "XADD s nomkstream maxlen ~ 2 LIMIT 0 acked * a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s,
 			Flags: machine.AddAutoID | machine.AddNoMkStream | machine.TrimMaxLen | machine.TrimApprox | machine.TrimLimit | machine.RefAcked,
-			IDs:   ids(id(0, 0)), N: [4]int64{2, 0}, Args: ab}},
-		{line: "XADD s MINID = 3 DELREF 5-5 a b", want: machine.Op{Kind: machine.XAdd, Key: s,
-			Flags: machine.TrimMinID | machine.RefDelete, IDs: ids(id(5, 5), id(3, 0)), Args: ab}},
-		{line: "XADD s IDMP p i KEEPREF MAXLEN 4 * a b", want: machine.Op{Kind: machine.XAdd, Key: s, Group: b("p"), Consumer: b("i"),
-			Flags: machine.AddAutoID | machine.TrimMaxLen | machine.AddIdmp, IDs: ids(id(0, 0)), N: [4]int64{4}, Args: ab, KeepRef: true}},
-		{line: "XADD s IDMPAUTO p * a b", want: machine.Op{Kind: machine.XAdd, Key: s, Group: b("p"),
-			Flags: machine.AddAutoID | machine.AddIdmpAuto, IDs: ids(id(0, 0)), Args: ab}},
-		{line: "XTRIM s MAXLEN 3", want: machine.Op{Kind: machine.XTrim, Key: s, Flags: machine.TrimMaxLen, IDs: ids(id(0, 0)), N: [4]int64{3}}},
-		{line: "XTRIM s ACKED MINID ~ 30 LIMIT 15", want: machine.Op{Kind: machine.XTrim, Key: s,
-			Flags: machine.TrimMinID | machine.TrimApprox | machine.TrimLimit | machine.RefAcked, IDs: ids(id(30, 0)), N: [4]int64{0, 15}}},
-		{line: "XDEL s 1-1 2", want: machine.Op{Kind: machine.XDel, Key: s, IDs: ids(id(1, 1), id(2, 0))}},
-		{line: "XDELEX s IDS 2 1-1 2 acked", want: machine.Op{Kind: machine.XDelEx, Key: s, Flags: machine.RefAcked, IDs: ids(id(1, 1), id(2, 0))}},
-		{line: "XSETID s 20-0", want: machine.Op{Kind: machine.XSetID, Key: s, IDs: ids(id(20, 0)), N: [4]int64{-1}}},
-		{line: "XSETID s 20-0 ENTRIESADDED 7 MAXDELETEDID 3-0", want: machine.Op{Kind: machine.XSetID, Key: s,
-			Flags: machine.SetIDMaxDeleted, IDs: ids(id(20, 0), id(3, 0)), N: [4]int64{7}}},
-		{line: "XCFGSET s IDMP-MAXSIZE 5 idmp-duration 86400", want: machine.Op{Kind: machine.XCfgSet, Key: s, N: [4]int64{86400, 5}}},
-		{line: "XIDMPRECORD s p i 1-0", want: machine.Op{Kind: machine.XIdmpRecord, Key: s, Group: b("p"), Consumer: b("i"), IDs: ids(id(1, 0))}},
+			IDs:   ids(id(0, 0)), N: [4]int64{2, 0}, Args: ab}}},
+		{line: "XADD s MINID = 3 DELREF 5-5 a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s,
+			Flags: machine.TrimMinID | machine.RefDelete, IDs: ids(id(5, 5), id(3, 0)), Args: ab}}},
+		{line: "XADD s IDMP p i KEEPREF MAXLEN 4 * a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, Group: b("p"), Consumer: b("i"),
+			Flags: machine.AddAutoID | machine.TrimMaxLen | machine.AddIdmp, IDs: ids(id(0, 0)), N: [4]int64{4}, Args: ab}, Context: machine.Context{KeepRef: true}}},
+		{line: "XADD s IDMPAUTO p * a b", want: machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: s, Group: b("p"),
+			Flags: machine.AddAutoID | machine.AddIdmpAuto, IDs: ids(id(0, 0)), Args: ab}}},
+		{line: "XTRIM s MAXLEN 3", want: machine.Op{Logged: machine.Logged{Kind: machine.XTrim, Key: s, Flags: machine.TrimMaxLen, IDs: ids(id(0, 0)), N: [4]int64{3}}}},
+		{line: "XTRIM s ACKED MINID ~ 30 LIMIT 15", want: machine.Op{Logged: machine.Logged{Kind: machine.XTrim, Key: s,
+			Flags: machine.TrimMinID | machine.TrimApprox | machine.TrimLimit | machine.RefAcked, IDs: ids(id(30, 0)), N: [4]int64{0, 15}}}},
+		{line: "XDEL s 1-1 2", want: machine.Op{Logged: machine.Logged{Kind: machine.XDel, Key: s, IDs: ids(id(1, 1), id(2, 0))}}},
+		{line: "XDELEX s IDS 2 1-1 2 acked", want: machine.Op{Logged: machine.Logged{Kind: machine.XDelEx, Key: s, Flags: machine.RefAcked, IDs: ids(id(1, 1), id(2, 0))}}},
+		{line: "XSETID s 20-0", want: machine.Op{Logged: machine.Logged{Kind: machine.XSetID, Key: s, IDs: ids(id(20, 0)), N: [4]int64{-1}}}},
+		{line: "XSETID s 20-0 ENTRIESADDED 7 MAXDELETEDID 3-0", want: machine.Op{Logged: machine.Logged{Kind: machine.XSetID, Key: s,
+			Flags: machine.SetIDMaxDeleted, IDs: ids(id(20, 0), id(3, 0)), N: [4]int64{7}}}},
+		{line: "XCFGSET s IDMP-MAXSIZE 5 idmp-duration 86400", want: machine.Op{Logged: machine.Logged{Kind: machine.XCfgSet, Key: s, N: [4]int64{86400, 5}}}},
+		{line: "XIDMPRECORD s p i 1-0", want: machine.Op{Logged: machine.Logged{Kind: machine.XIdmpRecord, Key: s, Group: b("p"), Consumer: b("i"), IDs: ids(id(1, 0))}}},
 	})
 }
 
@@ -221,21 +221,21 @@ func TestIDsBlockKeepsItsLength(t *testing.T) {
 func TestReadForms(t *testing.T) {
 	s := b("s")
 	testGoodForms(t, []goodForm{
-		{line: "XLEN s", want: machine.Op{Kind: machine.XLen, Key: s}},
-		{line: "XRANGE s - +", want: machine.Op{Kind: machine.XRange, Key: s, IDs: ids(stream.MinID, stream.MaxID), N: [4]int64{-1}}},
-		{line: "XRANGE s 1 1", want: machine.Op{Kind: machine.XRange, Key: s, IDs: ids(id(1, 0), id(1, math.MaxUint64)), N: [4]int64{-1}}},
-		{line: "XRANGE s (1-1 (3 count 1 COUNT 2", want: machine.Op{Kind: machine.XRange, Key: s, IDs: ids(id(1, 2), id(3, math.MaxUint64-1)), N: [4]int64{2}}},
-		{line: "XRANGE s - (0 COUNT -1", want: machine.Op{Kind: machine.XRange, Key: s, IDs: ids(id(0, 0), id(0, math.MaxUint64-1))}},
-		{line: "XREVRANGE s 3 2 COUNT 0", want: machine.Op{Kind: machine.XRange, Key: s, Flags: machine.RangeReverse, IDs: ids(id(2, 0), id(3, math.MaxUint64))}},
-		{line: "XREAD STREAMS s 1-1", want: machine.Op{Kind: machine.XRead, Args: words("s"), IDs: ids(id(1, 1)), Marks: []byte{0}}},
-		{line: "XREAD COUNT -5 BLOCK 0 STREAMS s q r $ + 4", blockMS: forEver, want: machine.Op{Kind: machine.XRead, Args: words("s q r"),
-			IDs: ids(id(0, 0), id(0, 0), id(4, 0)), Marks: []byte{'$', '+', 0}}},
-		{line: "XREAD block 15 COUNT 2 MAXCOUNT 3 MAXSIZE 4 streams STREAMS 0", blockMS: 15, want: machine.Op{Kind: machine.XRead,
-			Args: words("STREAMS"), IDs: ids(id(0, 0)), Marks: []byte{0}, N: [4]int64{2, 3, 4}}},
-		{line: "XREADGROUP GROUP g c STREAMS s q > 5", want: machine.Op{Kind: machine.XReadGroup, Group: b("g"), Consumer: b("c"),
-			Args: words("s q"), IDs: ids(stream.MaxID, id(5, 0)), N: [4]int64{0, 0, 0, -1}}},
-		{line: "XREADGROUP COUNT 7 NOACK CLAIM 0 BLOCK 1 GROUP STREAMS c STREAMS s >", blockMS: 1, want: machine.Op{Kind: machine.XReadGroup,
-			Group: b("STREAMS"), Consumer: b("c"), Flags: machine.ReadNoAck, Args: words("s"), IDs: ids(stream.MaxID), N: [4]int64{7, 0, 0, 0}}},
+		{line: "XLEN s", want: machine.Op{Logged: machine.Logged{Kind: machine.XLen, Key: s}}},
+		{line: "XRANGE s - +", want: machine.Op{Logged: machine.Logged{Kind: machine.XRange, Key: s, IDs: ids(stream.MinID, stream.MaxID), N: [4]int64{-1}}}},
+		{line: "XRANGE s 1 1", want: machine.Op{Logged: machine.Logged{Kind: machine.XRange, Key: s, IDs: ids(id(1, 0), id(1, math.MaxUint64)), N: [4]int64{-1}}}},
+		{line: "XRANGE s (1-1 (3 count 1 COUNT 2", want: machine.Op{Logged: machine.Logged{Kind: machine.XRange, Key: s, IDs: ids(id(1, 2), id(3, math.MaxUint64-1)), N: [4]int64{2}}}},
+		{line: "XRANGE s - (0 COUNT -1", want: machine.Op{Logged: machine.Logged{Kind: machine.XRange, Key: s, IDs: ids(id(0, 0), id(0, math.MaxUint64-1))}}},
+		{line: "XREVRANGE s 3 2 COUNT 0", want: machine.Op{Logged: machine.Logged{Kind: machine.XRange, Key: s, Flags: machine.RangeReverse, IDs: ids(id(2, 0), id(3, math.MaxUint64))}}},
+		{line: "XREAD STREAMS s 1-1", want: machine.Op{Logged: machine.Logged{Kind: machine.XRead, Args: words("s"), IDs: ids(id(1, 1))}, Context: machine.Context{Marks: []byte{0}}}},
+		{line: "XREAD COUNT -5 BLOCK 0 STREAMS s q r $ + 4", blockMS: forEver, want: machine.Op{Logged: machine.Logged{Kind: machine.XRead, Args: words("s q r"),
+			IDs: ids(id(0, 0), id(0, 0), id(4, 0))}, Context: machine.Context{Marks: []byte{'$', '+', 0}}}},
+		{line: "XREAD block 15 COUNT 2 MAXCOUNT 3 MAXSIZE 4 streams STREAMS 0", blockMS: 15, want: machine.Op{Logged: machine.Logged{Kind: machine.XRead,
+			Args: words("STREAMS"), IDs: ids(id(0, 0)), N: [4]int64{2, 3, 4}}, Context: machine.Context{Marks: []byte{0}}}},
+		{line: "XREADGROUP GROUP g c STREAMS s q > 5", want: machine.Op{Logged: machine.Logged{Kind: machine.XReadGroup, Group: b("g"), Consumer: b("c"),
+			Args: words("s q"), IDs: ids(stream.MaxID, id(5, 0)), N: [4]int64{0, 0, 0, -1}}}},
+		{line: "XREADGROUP COUNT 7 NOACK CLAIM 0 BLOCK 1 GROUP STREAMS c STREAMS s >", blockMS: 1, want: machine.Op{Logged: machine.Logged{Kind: machine.XReadGroup,
+			Group: b("STREAMS"), Consumer: b("c"), Flags: machine.ReadNoAck, Args: words("s"), IDs: ids(stream.MaxID), N: [4]int64{7, 0, 0, 0}}}},
 	})
 }
 
@@ -358,11 +358,11 @@ func TestResolveRelative(t *testing.T) {
 		want int64
 		err  error
 	}{
-		{op: machine.Op{Kind: machine.Set, Flags: machine.Relative, N: [4]int64{5}, AtMS: 100}, want: 105},
-		{op: machine.Op{Kind: machine.ExpireAt, Flags: machine.Relative, N: [4]int64{-5}, AtMS: 100}, want: 95},
-		{op: machine.Op{Kind: machine.ExpireAt, N: [4]int64{5}, AtMS: 100}, want: 5},
-		{op: machine.Op{Kind: machine.XClaim, Flags: machine.ClaimTime, N: [4]int64{5}, AtMS: 100}, want: 5},
-		{op: machine.Op{Kind: machine.Set, Flags: machine.Relative, N: [4]int64{math.MaxInt64}, AtMS: 1}, want: math.MaxInt64,
+		{op: machine.Op{Logged: machine.Logged{Kind: machine.Set, Flags: machine.Relative, N: [4]int64{5}, AtMS: 100}}, want: 105},
+		{op: machine.Op{Logged: machine.Logged{Kind: machine.ExpireAt, Flags: machine.Relative, N: [4]int64{-5}, AtMS: 100}}, want: 95},
+		{op: machine.Op{Logged: machine.Logged{Kind: machine.ExpireAt, N: [4]int64{5}, AtMS: 100}}, want: 5},
+		{op: machine.Op{Logged: machine.Logged{Kind: machine.XClaim, Flags: machine.ClaimTime, N: [4]int64{5}, AtMS: 100}}, want: 5},
+		{op: machine.Op{Logged: machine.Logged{Kind: machine.Set, Flags: machine.Relative, N: [4]int64{math.MaxInt64}, AtMS: 1}}, want: math.MaxInt64,
 			err: resp.Error("ERR invalid expire time in 'set' command")},
 	} {
 		op := test.op
@@ -370,7 +370,7 @@ func TestResolveRelative(t *testing.T) {
 			t.Errorf("%+v: got %d, %v; want %d, %v", test.op, op.N[0], err, test.want, test.err)
 		}
 	}
-	op := machine.Op{Kind: machine.GetEx, Flags: machine.Relative, N: [4]int64{math.MaxInt64}, AtMS: 1}
+	op := machine.Op{Logged: machine.Logged{Kind: machine.GetEx, Flags: machine.Relative, N: [4]int64{math.MaxInt64}, AtMS: 1}}
 	want := resp.Error("ERR invalid expire time in 'getex' command")
 	if err := ResolveRelative(&op, "getex"); err != nil || op.Err != want || op.Flags != 0 {
 		t.Errorf("GETEX: got %v, %v, flags %x; its error waits until the key was looked at", err, op.Err, op.Flags)

@@ -105,7 +105,7 @@ func parseXRedrive(args [][]byte, op *machine.Op) (int64, error) {
 		case found:
 		case op.Flags&machine.RedriveTo == 0 && c.Keyword("TO", 1):
 			op.Flags |= machine.RedriveTo
-			op.Group = c.Next()
+			op.SetDestination(c.Next())
 		case op.N[machine.RedriveCount] == 0 && len(op.IDs) == 0 && c.Keyword("COUNT", 1):
 			op.N[machine.RedriveCount], err = c.positive(errCountPositive)
 		case op.N[machine.RedriveCount] == 0 && len(op.IDs) == 0 && c.Keyword("IDS", 2):

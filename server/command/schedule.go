@@ -117,7 +117,7 @@ func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
 	}
 	switch value := c.Next(); word {
 	case "CRON":
-		op.Group = value
+		op.SetCron(value)
 		if err = checkRule(value); err == nil && cron.Differs(string(value)) {
 			op.Flags |= machine.Corrected
 		}
@@ -126,7 +126,7 @@ func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
 		if !known {
 			return cannotBe(word, value, "it takes a time zone such as Europe/Berlin or UTC")
 		}
-		op.Consumer = []byte(name)
+		op.SetTimeZone([]byte(name))
 	case "EVERY":
 		if op.N[machine.ScheduleEveryMS], err = parseDuration(op, word, value); err == nil && op.N[machine.ScheduleEveryMS] < streams.LeastEveryMS {
 			return cannotBe(word, value, "it takes "+policy.FormatDuration(streams.LeastEveryMS)+" or more")

@@ -103,7 +103,8 @@ func setAlgebraRows() []Spec {
 }
 
 func parseSMove(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.Group = machine.SMove, args[1], args[2]
+	op.Kind, op.Key = machine.SMove, args[1]
+	op.SetDestination(args[2])
 	op.Args = append(op.Args, args[3])
 	return notBlocking, nil
 }

@@ -67,9 +67,11 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 				return notBlocking, err
 			}
 		case op.Kind == machine.Sort && c.Keyword("STORE", 1):
-			op.Group, op.Flags = c.Next(), op.Flags|machine.SortStore
+			op.Flags = op.Flags | machine.SortStore
+			op.SetDestination(c.Next())
 		case c.Keyword("BY", 1):
-			if op.Consumer = c.Next(); bytes.IndexByte(op.Consumer, '*') < 0 {
+			op.SetSortBy(c.Next())
+			if bytes.IndexByte(op.SortBy(), '*') < 0 {
 				op.Flags |= machine.SortAsIs // the flag stays set, even if a later BY has a '*'
 			}
 		case c.Keyword("GET", 1):
@@ -79,7 +81,7 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 		}
 	}
 	if op.Flags&machine.SortAsIs != 0 {
-		op.Consumer = nil
+		op.SetSortBy(nil)
 	}
 	return notBlocking, nil
 }
@@ -88,7 +90,7 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 // sorted key. A cluster with several shards refuses such a SORT.
 func sortAcrossSlots(op *machine.Op) error {
 	slot := machine.Slot(op.Key)
-	if len(op.Consumer) > 0 && slotOfPattern(op.Consumer) != slot {
+	if len(op.SortBy()) > 0 && slotOfPattern(op.SortBy()) != slot {
 		return errSortByMode
 	}
 	for _, pattern := range op.Args {

@@ -67,7 +67,7 @@ func parseXTotalSet(args [][]byte, op *machine.Op) (int64, error) {
 		}
 	}
 	if !seen["TO"] {
-		op.Group = append([]byte(policy.Tagged(string(op.Key))+":"), op.Name...)
+		op.SetDestination(append([]byte(policy.Tagged(string(op.Key))+":"), op.Name...))
 	}
 	if !seen["EVERY"] {
 		op.N[machine.TotalEveryMS] = op.N[machine.TotalWindowMS]
@@ -77,8 +77,8 @@ func parseXTotalSet(args [][]byte, op *machine.Op) (int64, error) {
 		return notBlocking, errTotalWindow
 	case !spec.Valid():
 		return notBlocking, resp.Error(fmt.Sprintf("ERR WINDOW must be a multiple of EVERY, %d times at most", totals.MostPanes))
-	case string(op.Group) == string(op.Key):
-		return notBlocking, cannotBe("TO", op.Group, "that is the stream itself")
+	case string(op.Destination()) == string(op.Key):
+		return notBlocking, cannotBe("TO", op.Destination(), "that is the stream itself")
 	}
 	return notBlocking, checkName(op.Name)
 }
@@ -96,7 +96,7 @@ func totalOption(word string, value []byte, op *machine.Op) (err error) {
 		}
 		return err
 	case "TO":
-		op.Group = value
+		op.SetDestination(value)
 		return nil
 	case "FILTER":
 		_, err = policy.ParseFilter(value)
@@ -128,13 +128,13 @@ func resultKeys(args [][]byte) []KeyRef {
 	if _, err := parseXTotalSet(args, &op); err != nil {
 		return nil
 	}
-	return []KeyRef{{op.Group, KeyInsert}}
+	return []KeyRef{{op.Destination(), KeyInsert}}
 }
 
 // slotOfResults returns an error if the results of an XTOTAL SET may go to another shard.
 func slotOfResults(op *machine.Op) error {
-	if machine.Slot(op.Group) != machine.Slot(op.Key) {
-		return cannotBe("TO", op.Group, "that is in another slot than the stream. Give both keys the same {hash tag}")
+	if machine.Slot(op.Destination()) != machine.Slot(op.Key) {
+		return cannotBe("TO", op.Destination(), "that is in another slot than the stream. Give both keys the same {hash tag}")
 	}
 	return nil
 }

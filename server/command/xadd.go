@@ -226,11 +226,12 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 			return true, errIdmpTwice
 		}
 		op.Flags |= machine.AddIdmp
-		op.Group, op.Consumer = c.Next(), c.Next()
-		if len(op.Group) == 0 {
+		op.SetProducer(c.Next())
+		op.SetIdempotentID(c.Next())
+		if len(op.Producer()) == 0 {
 			return true, errIdmpNoPid
 		}
-		if len(op.Consumer) == 0 {
+		if len(op.IdempotentID()) == 0 {
 			return true, errIdmpNoIid
 		}
 		return true, nil
@@ -239,8 +240,8 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 			return true, errIdmpTwice
 		}
 		op.Flags |= machine.AddIdmpAuto
-		op.Group = c.Next()
-		if len(op.Group) == 0 {
+		op.SetProducer(c.Next())
+		if len(op.Producer()) == 0 {
 			return true, errIdmpAutoNoPid
 		}
 		return true, nil

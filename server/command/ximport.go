@@ -70,14 +70,16 @@ func slotsOfWhole(op *machine.Op) (err error) {
 		return nil
 	}
 	for _, t := range v.Stream.Totals() {
-		if err := slotOfResults(&machine.Op{Key: op.Key, Group: []byte(t.To)}); err != nil {
+		total := machine.Op{Logged: machine.Logged{Key: op.Key}}
+		total.SetDestination([]byte(t.To))
+		if err := slotOfResults(&total); err != nil {
 			return err
 		}
 	}
 	v.Groups.Ascend(func(g *groups.Group) bool {
 		if dlq, named := g.Options().Get(policy.DeadLetters); named {
 			option := [][]byte{[]byte(policy.DeadLetters.String()), []byte(dlq)}
-			err = slotOfDeadLetters(&machine.Op{Kind: machine.XGroupCfgSet, Key: op.Key, Args: option})
+			err = slotOfDeadLetters(&machine.Op{Logged: machine.Logged{Kind: machine.XGroupCfgSet, Key: op.Key, Args: option}})
 		}
 		return err == nil
 	})

@@ -43,7 +43,8 @@ func parseBZMove(args [][]byte, op *machine.Op) (int64, error) {
 
 // readMove reads the keys of ZMOVE and BZMOVE.
 func readMove(args [][]byte, op *machine.Op) (rest ArgReader) {
-	op.Kind, op.Group, op.N[machine.MoveCount] = machine.ZMove, args[2], 1
+	op.Kind, op.N[machine.MoveCount] = machine.ZMove, 1
+	op.SetDestination(args[2])
 	op.Args = append(op.Args, args[1])
 	return ReadArgs(args, 3)
 }
@@ -75,7 +76,8 @@ func readMoveCount(c ArgReader, op *machine.Op) (err error) {
 // MEMBERS needs no check of its own: NX and XX may each appear only once, so they cannot fill the
 // command's minimum length.
 func parseZMoveMember(args [][]byte, op *machine.Op) (int64, error) {
-	op.Kind, op.Key, op.Group = machine.ZMoveMember, args[1], args[2]
+	op.Kind, op.Key = machine.ZMoveMember, args[1]
+	op.SetDestination(args[2])
 	for c := ReadArgs(args, 3); c.More(); {
 		switch {
 		case op.Flags&machine.ScoreNX == 0 && c.Keyword("NX", 0):

@@ -102,7 +102,8 @@ func (r rangeForm) parse(args [][]byte, op *machine.Op) (int64, error) {
 }
 
 func parseZRangeStore(args [][]byte, op *machine.Op) (int64, error) {
-	op.Group, op.Key = args[1], args[2]
+	op.Key = args[2]
+	op.SetDestination(args[1])
 	return notBlocking, rangeForm{kind: machine.ZRangeStore, any: true}.read(args, 3, op)
 }
 

@@ -192,7 +192,7 @@ func TestRollbackKeepsHold(t *testing.T) {
 	b.bad = ""
 	m := b.node.Machine
 	m.Savepoint()
-	m.Apply(&machine.Op{Kind: machine.Del, Args: [][]byte{[]byte("k")}}, nil)
+	m.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.Del, Args: [][]byte{[]byte("k")}}}, nil)
 	m.Rollback()
 	b.bad = "k"
 	b.rest()

@@ -46,7 +46,7 @@ func (r *rig) replayAsOf030(script string) {
 			args = append(args, []byte(word))
 		}
 		spec, _ := table.Find(args)
-		op := machine.Op{AtMS: r.now.UnixMilli()}
+		op := machine.Op{Logged: machine.Logged{AtMS: r.now.UnixMilli()}}
 		if _, err := spec.Parse(args, &op); err != nil {
 			r.t.Fatal(err)
 		}

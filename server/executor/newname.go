@@ -27,14 +27,14 @@ func checkNewName(ex *Executor, c *call) error {
 		return nil
 	}
 	renames := op.Kind == machine.Rename
-	keys := []acl.Key{{Name: op.Group, Writes: true, Reads: renames && len(o.Stream.Totals()) > 0}}
+	keys := []acl.Key{{Name: op.Destination(), Writes: true, Reads: renames && len(o.Stream.Totals()) > 0}}
 	var err error
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		pattern, set := g.Options().Get(policy.DeadLetters)
 		if !set {
 			return true
 		}
-		dlq := []byte(policy.DeadLetterKey(pattern, string(op.Group)))
+		dlq := []byte(policy.DeadLetterKey(pattern, string(op.Destination())))
 		if !ex.owns(c.shard, dlq) {
 			err = resp.Error(fmt.Sprintf("ERR the DLQ of group '%s' would be '%s', which is in another shard: change it with XGROUP CFGSET first",
 				command.Shown(g.Name()), command.Shown(dlq))).Safe()

@@ -38,7 +38,7 @@ type opStep struct {
 }
 
 // opSteps has an entry for each kind of op that needs extra steps.
-var opSteps = [256]opStep{
+var opSteps = [machine.NumKinds]opStep{
 	machine.XAdd:        {before: boundDelay},
 	machine.XAckAdd:     {before: boundDelay},
 	machine.XDelay:      {before: boundDelay},
@@ -108,9 +108,11 @@ func permitRedrivePiece(ex *Executor, p *partly, op *machine.Op) error {
 	return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
 }
 
-func copyTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Group }
+func copyTarget(op *machine.Op) (db int64, key []byte) {
+	return op.N[machine.TargetDB], op.Destination()
+}
 func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Key }
-func destination(op *machine.Op) []byte                { return op.Group }
+func destination(op *machine.Op) []byte                { return op.Destination() }
 
 func readWish(op *machine.Op, _ *line) wish {
 	return wish{kind: "stream", minIdleMS: -1, filter: op.Filter}

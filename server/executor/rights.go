@@ -183,19 +183,19 @@ func permitSort(ex *Executor, c *call) error {
 	if s.Scripted {
 		op.Flags |= machine.SortScript
 	}
-	if s.Rights == nil || len(op.Consumer) == 0 && len(op.Args) == 0 {
+	if s.Rights == nil || len(op.SortBy()) == 0 && len(op.Args) == 0 {
 		return nil
 	}
 	need := &ex.rights.need
 	need.Command, need.Args, need.Channels = spec.ID, nil, nil
 	need.Keys = append(need.Keys[:0], acl.Key{Name: op.Key, Reads: true})
 	if op.Flags&machine.SortStore != 0 {
-		need.Keys = append(need.Keys, acl.Key{Name: op.Group, Writes: true})
+		need.Keys = append(need.Keys, acl.Key{Name: op.Destination(), Writes: true})
 	}
 	switch {
 	case s.Rights.ReadsAll(need):
 		return nil
-	case len(op.Consumer) > 0:
+	case len(op.SortBy()) > 0:
 		return errSortBy
 	}
 	return errSortGet

@@ -41,7 +41,7 @@ func (ex *Executor) checkStray(c *call) error {
 	op := &c.op
 	if ex.owns(c.shard, op.Key) || c.shard.Machine.UnexpiredAt(op.DB, op.Key, ex.nowMS) == nil {
 		return resp.Error(fmt.Sprintf("ERR the shard of '%s' has no stray key '%s': CLUSTER STRAYS lists such keys, each with a new name that fits",
-			command.Shown(op.Group), command.Shown(op.Key))).Safe()
+			command.Shown(op.Destination()), command.Shown(op.Key))).Safe()
 	}
 	return nil
 }

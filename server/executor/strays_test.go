@@ -56,7 +56,7 @@ func TestNewNameKeepsDeadLettersInTheShard(t *testing.T) {
 
 func TestStrayKeys(t *testing.T) {
 	r, groups := newShards(t, second, second, second)
-	stray := machine.AppendOp(nil, &machine.Op{Kind: machine.Set, Key: []byte("b"), Args: [][]byte{[]byte("job")}})
+	stray := machine.AppendOp(nil, &machine.Op{Logged: machine.Logged{Kind: machine.Set, Key: []byte("b"), Args: [][]byte{[]byte("job")}}})
 	if err := r.ex.Replica(2).Commit(stray); err != nil {
 		t.Fatal(err)
 	}

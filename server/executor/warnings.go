@@ -55,11 +55,11 @@ const reviewedKeys = 1000
 func (w *warnings) logStoredWarnings(m *machine.Machine) {
 	for _, p := range m.Policies().All() {
 		for _, x := range p.Values.Warnings() {
-			w.logWarning(&machine.Op{Kind: machine.XPolicySet, Key: []byte(p.Name)}, x)
+			w.logWarning(&machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: []byte(p.Name)}}, x)
 		}
 	}
 	streams.EachStoredWarning(m, reviewedKeys, func(key string, group []byte, x policy.Warning) {
-		w.logWarning(&machine.Op{Kind: machine.XGroupCfgSet, Key: []byte(key), Group: group}, x)
+		w.logWarning(&machine.Op{Logged: machine.Logged{Kind: machine.XGroupCfgSet, Key: []byte(key), Group: group}}, x)
 	})
 }
 

@@ -114,7 +114,7 @@ func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64
 		return err
 	}
 	if members := set.Renewed(a.Shard.Machine, op, nowMS); members != nil {
-		persist := machine.Op{Kind: machine.SExpire, Flags: machine.ElementsPersist, DB: db, Key: op.Key, Args: members}
+		persist := machine.Op{Logged: machine.Logged{Kind: machine.SExpire, Flags: machine.ElementsPersist, DB: db, Key: op.Key, Args: members}}
 		a.Shard.Propose(&persist, nil, nowMS)
 	}
 	return a.propose(nowMS)

@@ -26,41 +26,41 @@ func TestLongTextsAreTaken(t *testing.T) {
 	}
 	for name, ops := range map[string][]Op{
 		"XADD": {
-			{Kind: XAdd, Flags: AddAutoID, Args: words("f", "LONG")},
-			{Kind: XAdd, Flags: AddAutoID, Args: words("f", "LONG")},
+			{Logged: Logged{Kind: XAdd, Flags: AddAutoID, Args: words("f", "LONG")}},
+			{Logged: Logged{Kind: XAdd, Flags: AddAutoID, Args: words("f", "LONG")}},
 		},
 		"RPUSH and LPUSH": {
-			{Kind: ListPush, Args: words("LONG")},
-			{Kind: ListPush, Args: words("a", "LONG", "b")},
-			{Kind: ListPush, Flags: ListLeft, Args: words("c", "LONG", "d")},
-			{Kind: ListPush, Flags: ListLeft | PushXX, Args: words("LONG", "LONG")},
-			{Kind: ListPush, Args: words("e")},
+			{Logged: Logged{Kind: ListPush, Args: words("LONG")}},
+			{Logged: Logged{Kind: ListPush, Args: words("a", "LONG", "b")}},
+			{Logged: Logged{Kind: ListPush, Flags: ListLeft, Args: words("c", "LONG", "d")}},
+			{Logged: Logged{Kind: ListPush, Flags: ListLeft | PushXX, Args: words("LONG", "LONG")}},
+			{Logged: Logged{Kind: ListPush, Args: words("e")}},
 		},
 		"HSET": {
-			{Kind: HashSet, Args: words("f1", "LONG")},
-			{Kind: HashSet, Args: words("f2", "LONG", "f3", "short")},
-			{Kind: HashSet, Flags: ElementsXX, Args: words("f3", "LONG")},
-			{Kind: HashSet, Args: words("f4", "a", "f5", "b", "f1", "short")},
+			{Logged: Logged{Kind: HashSet, Args: words("f1", "LONG")}},
+			{Logged: Logged{Kind: HashSet, Args: words("f2", "LONG", "f3", "short")}},
+			{Logged: Logged{Kind: HashSet, Flags: ElementsXX, Args: words("f3", "LONG")}},
+			{Logged: Logged{Kind: HashSet, Args: words("f4", "a", "f5", "b", "f1", "short")}},
 		},
 		twice: {
-			{Kind: HashSet, Args: words("f", "LONG", "f", "short", "g", "short", "g", "LONG", "h", "LONG", "h", "LONG")},
+			{Logged: Logged{Kind: HashSet, Args: words("f", "LONG", "f", "short", "g", "short", "g", "LONG", "h", "LONG", "h", "LONG")}},
 		},
 		"MSET": {
-			{Kind: MSet, Args: words("s", "LONG", "other", "LONG", "third", "short")},
-			{Kind: MSet, Flags: SetXX | SetReplyInt, Args: words("s", "LONG")},
+			{Logged: Logged{Kind: MSet, Args: words("s", "LONG", "other", "LONG", "third", "short")}},
+			{Logged: Logged{Kind: MSet, Flags: SetXX | SetReplyInt, Args: words("s", "LONG")}},
 		},
 		"APPEND": {
-			{Kind: Append, Args: words("LONG")},
-			{Kind: Append, Args: words("LONG")},
-			{Kind: Append, Args: words("short")},
+			{Logged: Logged{Kind: Append, Args: words("LONG")}},
+			{Logged: Logged{Kind: Append, Args: words("LONG")}},
+			{Logged: Logged{Kind: Append, Args: words("short")}},
 		},
 		"APPEND to a short one": {
-			{Kind: Append, Args: words("short")},
-			{Kind: Append, Args: words("LONG")},
+			{Logged: Logged{Kind: Append, Args: words("short")}},
+			{Logged: Logged{Kind: Append, Args: words("LONG")}},
 		},
 		"SETRANGE": {
-			{Kind: SetRange, Args: words("LONG")},
-			{Kind: SetRange, N: [4]int64{5 << 20}, Args: words("LONG")},
+			{Logged: Logged{Kind: SetRange, Args: words("LONG")}},
+			{Logged: Logged{Kind: SetRange, N: [4]int64{5 << 20}, Args: words("LONG")}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,12 +99,12 @@ func TestLongTextsAreTaken(t *testing.T) {
 func TestChangedStringIsNotTaken(t *testing.T) {
 	for _, size := range []int{0, 10, 8 << 20} {
 		m := New(1)
-		m.Apply(&Op{Kind: Set, AtMS: 1, Key: []byte("s"), Args: [][]byte{bytes.Repeat([]byte{'a'}, size)}}, nil)
-		op := &Op{Kind: Append, AtMS: 2, Key: []byte("s"), Args: [][]byte{make([]byte, 4<<20)}}
+		m.Apply(&Op{Logged: Logged{Kind: Set, AtMS: 1, Key: []byte("s"), Args: [][]byte{bytes.Repeat([]byte{'a'}, size)}}}, nil)
+		op := &Op{Logged: Logged{Kind: Append, AtMS: 2, Key: []byte("s"), Args: [][]byte{make([]byte, 4<<20)}}}
 		draft, work := m.Ahead(op)
 		work(&atomic.Bool{})
 		op.Draft = draft
-		m.Apply(&Op{Kind: SetRange, AtMS: 2, Key: []byte("s"), Args: [][]byte{[]byte("b")}}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: SetRange, AtMS: 2, Key: []byte("s"), Args: [][]byte{[]byte("b")}}}, nil)
 		m.Apply(op, nil)
 		if s := m.Find(0, []byte("s")).str; s[0] != 'b' || len(s) != max(size, 1)+4<<20 {
 			t.Errorf("%d bytes became %d, the first is %q", size, len(s), s[0])

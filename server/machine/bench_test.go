@@ -12,7 +12,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	m := New(1)
 	const keys = 200_000
 	for i := range keys {
-		m.Apply(&Op{Kind: Set, Key: fmt.Appendf(nil, "key:%d", i), Args: list("some value of usual length"), AtMS: 1}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: Set, Key: fmt.Appendf(nil, "key:%d", i), Args: list("some value of usual length"), AtMS: 1}}, nil)
 	}
 	perKey := func(b *testing.B) {
 		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")
@@ -46,7 +46,7 @@ func BenchmarkRestore(b *testing.B) {
 	m := New(1)
 	const keys = 200_000
 	for i := range keys {
-		m.Apply(&Op{Kind: Set, Key: fmt.Appendf(nil, "key:%d", i), Args: list("some value of usual length"), AtMS: 1}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: Set, Key: fmt.Appendf(nil, "key:%d", i), Args: list("some value of usual length"), AtMS: 1}}, nil)
 	}
 	data := snapshot(b, m)
 	for b.Loop() {
@@ -59,7 +59,7 @@ func BenchmarkRestore(b *testing.B) {
 
 func BenchmarkInsert(b *testing.B) {
 	m := New(1)
-	op := Op{Kind: Set, Args: list("some value of usual length"), AtMS: 1}
+	op := Op{Logged: Logged{Kind: Set, Args: list("some value of usual length"), AtMS: 1}}
 	var key []byte
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {

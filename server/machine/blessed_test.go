@@ -54,7 +54,7 @@ func TestBlessedScan(t *testing.T) {
 	seen := map[string]int{}
 	for cursor, i := uint64(0), 0; i == 0 || cursor != 0; i++ {
 		var w resp.Writer
-		m.Query(&Op{Kind: Scan, Flags: ScanBlessed, N: [4]int64{int64(cursor), 7}}, &w, 1)
+		m.Query(&Op{Logged: Logged{Kind: Scan, Flags: ScanBlessed, N: [4]int64{int64(cursor), 7}}}, &w, 1)
 		v, err := resp.NewReader(bytes.NewReader(w.Buf)).Read()
 		if err != nil {
 			t.Fatal(err)
@@ -65,7 +65,7 @@ func TestBlessedScan(t *testing.T) {
 		for _, key := range v.Elems[1].Elems {
 			seen[string(key.Text)]++
 		}
-		m.Apply(&Op{Kind: Bless, Flags: BlessClear, Key: fmt.Append(nil, "cleared", i)}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: Bless, Flags: BlessClear, Key: fmt.Append(nil, "cleared", i)}}, nil)
 	}
 	for i := range keys {
 		if marked, plain := seen[fmt.Sprint("k", i)], seen[fmt.Sprint("plain", i)]; marked != 1 || plain != 0 {

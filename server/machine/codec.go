@@ -151,29 +151,12 @@ func laterVersion(op *Op, present uint64) byte {
 // newestVersion is the highest that an op can have.
 const newestVersion = 4
 
-// Level returns the feature level (docs/internals/format/cluster.md) of the programs that understand op: each level brought the version of its number. An op can be
-// asked before its deadline is made absolute.
-func (op *Op) Level() int {
-	flags := op.Flags
-	op.Flags &^= Relative
-	r := &opRules[op.Kind]
-	level := int(r.version(op, op.present()&uint64(r.fields|hasFlags)))
-	op.Flags = flags
-	if r.needs != nil {
-		level = max(level, r.needs(op))
-	}
-	return level
-}
-
 // Encodable reports whether op has only fields that the log has for its kind. A command may bring
 // others, which Apply resolves and removes.
 func (op *Op) Encodable() bool { return op.present()&^uint64(opRules[op.Kind].fields|hasFlags) == 0 }
 
-// NewestLevel is the highest level that an op can need.
-const NewestLevel = newestVersion
-
 // present returns op's presence bitmap.
-func (op *Op) present() uint64 {
+func (op *Logged) present() uint64 {
 	present := uint64(0)
 	if op.Flags != 0 {
 		present |= hasFlags
@@ -310,7 +293,9 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 func unknownOp(k Kind, version byte) error {
 	mustBeRegistered()
 	switch {
-	case k == 0 || !k.Writes() || version <= 1 && opRules[k].apply != nil:
+	case k == 0 || version <= 1 && opRules[k].apply != nil:
+		return ErrBadOp
+	case k >= firstHighKind && version <= newestVersion: // a later kind has a later version
 		return ErrBadOp
 	case opRules[k].apply == nil:
 		return newer("operation kind %d is none that this streamd knows", uint8(k))

@@ -19,21 +19,21 @@ var goldenOps = []struct {
 	want string
 }{
 	{
-		Op{Kind: XAdd, AtMS: 1700000000000, Flags: AddAutoID | TrimMaxLen | TrimApprox, Key: []byte("s"), Args: list("f", "v"),
-			IDs: []stream.ID{{}}, N: [4]int64{1000}},
+		Op{Logged: Logged{Kind: XAdd, AtMS: 1700000000000, Flags: AddAutoID | TrimMaxLen | TrimApprox, Key: []byte("s"), Args: list("f", "v"),
+			IDs: []stream.ID{{}}, N: [4]int64{1000}}},
 		"01 01 00 80a0abfef962 73 a201 0173 02 0166 0176 01 0000 d00f",
 	},
 	{
-		Op{Kind: XReadGroup, DB: 3, AtMS: 1, Args: list("a", ""), IDs: []stream.ID{stream.MaxID, {MS: 5, Seq: 1}}, Group: []byte("g"),
-			Consumer: []byte("c"), N: [4]int64{-1, 0, 0, -1}},
+		Op{Logged: Logged{Kind: XReadGroup, DB: 3, AtMS: 1, Args: list("a", ""), IDs: []stream.ID{stream.MaxID, {MS: 5, Seq: 1}}, Group: []byte("g"),
+			Consumer: []byte("c"), N: [4]int64{-1, 0, 0, -1}}},
 		"09 01 03 02 fc04 0167 0163 02 0161 00 02 ffffffffffffffffff01 ffffffffffffffffff01 0501 01 01",
 	},
-	{Op{Kind: Set, Key: []byte("k"), Args: list(""), N: [4]int64{math.MaxInt64}}, "14 01 00 00 52 016b 01 00 feffffffffffffffff01"},
-	{Op{Kind: IncrBy, Key: []byte("k"), N: [4]int64{math.MinInt64}}, "19 01 00 00 42 016b ffffffffffffffffff01"},
-	{Op{Kind: Rename, Key: []byte("a"), Group: []byte("b"), Flags: RenameNX}, "29 01 00 00 07 80808002 0161 0162"},
-	{Op{Kind: SwapDB, AtMS: 1, N: [4]int64{0, 1}}, "30 01 00 02 8001 02"},
-	{Op{Kind: FlushAll}, "2f 01 00 00 00"},
-	{Op{Kind: Del, Args: list("a", "b")}, "28 01 00 00 10 02 0161 0162"},
+	{Op{Logged: Logged{Kind: Set, Key: []byte("k"), Args: list(""), N: [4]int64{math.MaxInt64}}}, "14 01 00 00 52 016b 01 00 feffffffffffffffff01"},
+	{Op{Logged: Logged{Kind: IncrBy, Key: []byte("k"), N: [4]int64{math.MinInt64}}}, "19 01 00 00 42 016b ffffffffffffffffff01"},
+	{Op{Logged: Logged{Kind: Rename, Key: []byte("a"), Group: []byte("b"), Flags: RenameNX}}, "29 01 00 00 07 80808002 0161 0162"},
+	{Op{Logged: Logged{Kind: SwapDB, AtMS: 1, N: [4]int64{0, 1}}}, "30 01 00 02 8001 02"},
+	{Op{Logged: Logged{Kind: FlushAll}}, "2f 01 00 00 00"},
+	{Op{Logged: Logged{Kind: Del, Args: list("a", "b")}}, "28 01 00 00 10 02 0161 0162"},
 }
 
 func TestOpBytes(t *testing.T) {
@@ -139,7 +139,7 @@ func FuzzDecodeOp(f *testing.F) {
 		x := newWorld(t)
 		x.fill("k", "1")
 		x.addEntry("s", 1)
-		x.do(Op{Kind: XGroupCreate, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{}}, N: [4]int64{-1}})
+		x.do(Op{Logged: Logged{Kind: XGroupCreate, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{}}, N: [4]int64{-1}}})
 		var op Op
 		for len(src) > 0 {
 			rest, err := DecodeOp(src, &op)
@@ -221,7 +221,7 @@ func BenchmarkOps(b *testing.B) {
 
 // TestLevelOfRelativeDeadline: a deadline that is counted from now is absolute in the log, where the first release reads it.
 func TestLevelOfRelativeDeadline(t *testing.T) {
-	op := Op{Kind: Set, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{1}, Flags: Relative}
+	op := Op{Logged: Logged{Kind: Set, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{1}, Flags: Relative}}
 	if level := op.Level(); level != 1 || op.Flags != Relative {
 		t.Errorf("SET k v PX 1 has level %d, and flags %#x afterwards", level, uint32(op.Flags))
 	}

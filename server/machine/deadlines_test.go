@@ -34,7 +34,7 @@ func TestManyDeadlines(t *testing.T) {
 				}
 			case 4:
 				if round%20 > 10 { // the table becomes small again
-					apply(Op{Kind: Del, DB: 1, Args: list(key)})
+					apply(Op{Logged: Logged{Kind: Del, DB: 1, Args: list(key)}})
 					delete(want, key)
 				}
 			}
@@ -45,7 +45,7 @@ func TestManyDeadlines(t *testing.T) {
 				if ms := want[string(key)]; db != 1 || ms > nowMS {
 					t.Errorf("%s of database %d goes at %d, it expires at %d", key, db, nowMS, ms)
 				}
-				apply(Op{Kind: Expire, DB: db, Key: key})
+				apply(Op{Logged: Logged{Kind: Expire, DB: db, Key: key}})
 			})
 		}
 		for key, ms := range want {

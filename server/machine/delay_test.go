@@ -110,7 +110,7 @@ func TestDelayedEntriesAreHeard(t *testing.T) {
 	x.wantHeard("0:s n new", "0:s changed dirty")
 	x.want(add, "$21 1001000-1099511627777")
 	x.wantHeard("0:s changed dirty")
-	x.want(Op{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{{MS: 1_001_000, Seq: stream.PromisedSeq}}}, ":1")
+	x.want(Op{Logged: Logged{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{{MS: 1_001_000, Seq: stream.PromisedSeq}}}}, ":1")
 	x.wantHeard("0:s changed dirty")
 
 	// COPY takes the delayed entries along, and they are added to the copy too.

@@ -143,7 +143,7 @@ func (d *dialogue) sleep(ms int64) {
 		}
 		d.nowMS = max(d.nowMS, next)
 		d.m.StreamsDue(d.nowMS, 10, func(db int, key []byte) {
-			d.apply(&Op{Kind: StreamDue, DB: db, Key: bytes.Clone(key), AtMS: d.nowMS, N: [4]int64{10, d.m.Rejected(db, key)}})
+			d.apply(&Op{Logged: Logged{Kind: StreamDue, DB: db, Key: bytes.Clone(key), AtMS: d.nowMS, N: [4]int64{10, d.m.Rejected(db, key)}}})
 		})
 		if again, _ := d.m.NextStreamDue(); again == next && d.res == 0 {
 			d.t.Fatalf("something is due at %d again and again, and nothing happens", next)

@@ -10,8 +10,8 @@
 //
 // Each type of value has a package of its own, such as server/machine/list. It has the value, the ops
 // and queries of the type, and one row for each of them. It imports this package, and package types
-// registers it here. The numbers of ops and their flags are in the log, so all of them stand in op.go
-// and flags.go.
+// registers it here. Parsing and the log depend on the kinds of ops, their flags and the names of
+// their numbers, so all of these stand here: in kind_*.go, flags.go and numbers*.go.
 //
 // The keyspace has two kinds of values itself, because it packs and freezes them: the texts of
 // strings (text.go) and the bodies of streams (streambody.go). What these types do is in packages
@@ -41,7 +41,7 @@
 //
 // # Files
 //
-// Op and Kind (op.go) are the contract with the packages that parse commands. The codec (codec.go)
+// Op (op.go) and Kind are the contract with the packages that parse commands. The codec (codec.go)
 // turns ops into bytes of the log and back (docs/internals/format/ops.md). Freeze (snapshot.go) takes an image
 // of the whole state without a pause:
 //

@@ -36,7 +36,7 @@ func newStoreRig(t *testing.T, seed uint64) *storeRig {
 
 // members returns an op that adds n members to a set or sorted set.
 func (x *storeRig) members(kind string, set, from, n int) *Op {
-	op := &Op{Kind: SAdd, Key: fmt.Appendf(nil, "%s%d", kind, set), AtMS: 1}
+	op := &Op{Logged: Logged{Kind: SAdd, Key: fmt.Appendf(nil, "%s%d", kind, set), AtMS: 1}}
 	if kind == "z" {
 		op.Kind = ZAdd
 	}
@@ -98,12 +98,12 @@ func (x *storeRig) change() {
 	}
 	switch x.r.IntN(30) {
 	case 0:
-		x.do(&Op{Kind: ZRemRangeByRank, Key: []byte("z2"), N: [4]int64{10, int64(x.r.IntN(1500))}, AtMS: 1})
+		x.do(&Op{Logged: Logged{Kind: ZRemRangeByRank, Key: []byte("z2"), N: [4]int64{10, int64(x.r.IntN(1500))}, AtMS: 1}})
 		x.do(x.members("z", 2, 9000, 1200))
 	case 1:
-		x.do(&Op{Kind: Del, Args: list([]string{"z3", "s3"}[x.r.IntN(2)]), AtMS: 1})
+		x.do(&Op{Logged: Logged{Kind: Del, Args: list([]string{"z3", "s3"}[x.r.IntN(2)]), AtMS: 1}})
 	case 2:
-		x.do(&Op{Kind: Copy, Key: []byte("z3"), Group: []byte("s3"), N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1})
+		x.do(&Op{Logged: Logged{Kind: Copy, Key: []byte("z3"), Group: []byte("s3"), N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1}})
 	}
 }
 
@@ -121,7 +121,7 @@ func (x *storeRig) time(op *Op) {
 
 // store returns a random STORE.
 func (x *storeRig) store() *Op {
-	op := &Op{Kind: SStore, Key: []byte("to"), N: [4]int64{int64(x.r.IntN(3))}, AtMS: 1}
+	op := &Op{Logged: Logged{Kind: SStore, Key: []byte("to"), N: [4]int64{int64(x.r.IntN(3))}, AtMS: 1}}
 	kind := "s"
 	switch x.r.IntN(3) {
 	case 0:
@@ -167,7 +167,7 @@ func (x *storeRig) search(op *Op) *Op {
 
 // removal turns a ZRANGESTORE into an op that removes the range from a copy of the set.
 func (x *storeRig) removal(op *Op) *Op {
-	x.do(&Op{Kind: Copy, Key: op.Key, Group: op.Group, N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1})
+	x.do(&Op{Logged: Logged{Kind: Copy, Key: op.Key, Group: op.Group, N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1}})
 	op.Kind, op.Key, op.Group, op.N[2], op.N[3] = ZRemRangeByRank, op.Group, nil, 0, 0
 	if op.Flags &^= RangeReverse; op.Flags != 0 {
 		op.Kind = ZRemRangeByScore

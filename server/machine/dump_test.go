@@ -20,8 +20,8 @@ func TestRestore(t *testing.T) {
 	x.wantHeard("0:none m keymiss")
 	x.want(on(Restore, "a", payload), "-"+string(errBusyKey))
 	x.want(on(Restore, "b", payload+"x"), "-"+string(errEnvelope))
-	x.want(Op{Kind: Restore, Key: []byte("a"), Args: list("x"), Err: resp.ErrSyntax}, "-"+string(errBusyKey))
-	x.want(Op{Kind: Restore, Key: []byte("b"), Args: list("x"), Err: resp.ErrSyntax}, "-"+string(resp.ErrSyntax))
+	x.want(Op{Logged: Logged{Kind: Restore, Key: []byte("a"), Args: list("x")}, Context: Context{Err: resp.ErrSyntax}}, "-"+string(errBusyKey))
+	x.want(Op{Logged: Logged{Kind: Restore, Key: []byte("b"), Args: list("x")}, Context: Context{Err: resp.ErrSyntax}}, "-"+string(resp.ErrSyntax))
 	x.wantHeard()
 	x.want(on(Restore, "b", payload).with(0, x.nowMS+500, 7), "+OK")
 	x.wantHeard("0:b n new", "0:b g restore", "0:b changed dirty")
@@ -58,7 +58,7 @@ func TestRestoreAnyState(t *testing.T) {
 			x.m.dbs[0].keys.each(func(o *Object) { found = append(found, o) })
 			for _, o := range found {
 				x.w.Buf = x.w.Buf[:0]
-				if x.m.Query(&Op{Kind: Dump, Key: []byte(o.key)}, &x.w, x.nowMS); x.w.Buf[0] == '-' || x.w.Buf[1] == '-' {
+				if x.m.Query(&Op{Logged: Logged{Kind: Dump, Key: []byte(o.key)}}, &x.w, x.nowMS); x.w.Buf[0] == '-' || x.w.Buf[1] == '-' {
 					continue // it has delayed entries, or has expired
 				}
 				if o.kind == TypeStream && (o.Groups.Flows() || o.Stream.Thinned()) {
@@ -66,10 +66,10 @@ func TestRestoreAnyState(t *testing.T) {
 				}
 				keys++
 				payload := bytes.Clone(x.w.Buf[bytes.IndexByte(x.w.Buf, '\n')+1 : len(x.w.Buf)-2])
-				x.want(Op{Kind: Restore, DB: 3, Key: []byte("copy"), Args: [][]byte{payload}, Flags: RestoreReplace}, "+OK")
-				show := Op{Kind: XInfoStream, Flags: InfoFull}
+				x.want(Op{Logged: Logged{Kind: Restore, DB: 3, Key: []byte("copy"), Args: [][]byte{payload}, Flags: RestoreReplace}}, "+OK")
+				show := Op{Logged: Logged{Kind: XInfoStream, Flags: InfoFull}}
 				if o.kind == TypeString {
-					show = Op{Kind: Get}
+					show = Op{Logged: Logged{Kind: Get}}
 				}
 				show.Key = []byte(o.key)
 				want := x.do(show)
@@ -90,7 +90,7 @@ func TestDumpKeepsProducerSettings(t *testing.T) {
 	seconds, maxSize := x.m.Find(0, []byte("s")).Stream.Idmp().Config()
 	params := x.m.Params().list()
 	params[2], params[3] = seconds+1, maxSize+1
-	x.want(Op{Kind: SetParams, N: params}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SetParams, N: params}}, "+OK")
 	x.w.Buf = x.w.Buf[:0]
 	dump := on(Dump, "s")
 	x.m.Query(&dump, &x.w, x.nowMS)

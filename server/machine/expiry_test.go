@@ -67,9 +67,9 @@ func TestExpire(t *testing.T) {
 		op   Op
 		want string
 	}{
-		{on(Get, "a"), "$-1"}, {on(XLen, "s"), ":0"}, {on(Type, "a"), "+none"}, {on(TTL, "a"), ":-2"}, {Op{Kind: DBSize}, ":2"},
-		{Op{Kind: Exists, Args: list("a", "s")}, ":0"}, {Op{Kind: Keys, Args: list("*")}, "*0"}, {Op{Kind: RandomKey}, "$-1"},
-		{on(ObjectInfo, "a"), "$-1"}, {on(MemoryUsage, "a"), "$-1"}, {Op{Kind: Scan, N: [4]int64{0, 10}}, "*2 $1 0 *0"},
+		{on(Get, "a"), "$-1"}, {on(XLen, "s"), ":0"}, {on(Type, "a"), "+none"}, {on(TTL, "a"), ":-2"}, {Op{Logged: Logged{Kind: DBSize}}, ":2"},
+		{Op{Logged: Logged{Kind: Exists, Args: list("a", "s")}}, ":0"}, {Op{Logged: Logged{Kind: Keys, Args: list("*")}}, "*0"}, {Op{Logged: Logged{Kind: RandomKey}}, "$-1"},
+		{on(ObjectInfo, "a"), "$-1"}, {on(MemoryUsage, "a"), "$-1"}, {Op{Logged: Logged{Kind: Scan, N: [4]int64{0, 10}}}, "*2 $1 0 *0"},
 	} {
 		x.want(q.op, q.want)
 	}
@@ -80,7 +80,7 @@ func TestExpire(t *testing.T) {
 	x.wantHeard("0:a x expired", "0:a changed dirty")
 	x.want(on(Expire, "s"), "")
 	x.wantHeard("0:s x expired", "0:s changed dirty gone")
-	x.want(Op{Kind: DBSize}, ":0")
+	x.want(Op{Logged: Logged{Kind: DBSize}}, ":0")
 }
 
 func TestDue(t *testing.T) {
@@ -112,7 +112,9 @@ func TestDue(t *testing.T) {
 	}
 	// Removing them as they come is allowed.
 	x.nowMS += 1000
-	x.m.Expired(x.nowMS, 100, func(db int, key []byte) { x.m.Apply(&Op{Kind: Expire, DB: db, Key: key, AtMS: x.nowMS}, nil) })
+	x.m.Expired(x.nowMS, 100, func(db int, key []byte) {
+		x.m.Apply(&Op{Logged: Logged{Kind: Expire, DB: db, Key: key, AtMS: x.nowMS}}, nil)
+	})
 	if n := x.m.Len(0) + x.m.Len(1) + x.m.Len(2) + x.m.Len(3); n != 1 {
 		t.Errorf("%d keys are left", n)
 	}

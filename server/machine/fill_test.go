@@ -115,7 +115,7 @@ func TestRestoreTakesLittleMore(t *testing.T) {
 		{"stream", []Op{added("", "f", "10000000")}, 150},
 		{"queue", []Op{
 			on(XGroupCreate, "").to("workers").with(GroupMkStream|GroupDollar, -1), added("", "f", "10000000"),
-			{Kind: XReadGroup, Group: []byte("workers"), Consumer: []byte("worker-1"), IDs: []stream.ID{stream.MaxID}, N: [4]int64{1, 0, 0, -1}},
+			{Logged: Logged{Kind: XReadGroup, Group: []byte("workers"), Consumer: []byte("worker-1"), IDs: []stream.ID{stream.MaxID}, N: [4]int64{1, 0, 0, -1}}},
 		}, 200},
 	} {
 		m := New(1)

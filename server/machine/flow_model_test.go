@@ -415,7 +415,7 @@ func (d *dialogue) catchUp() {
 			d.t.Fatal("something is due again and again")
 		}
 		d.m.StreamsDue(d.nowMS, 10, func(db int, key []byte) {
-			d.apply(&Op{Kind: StreamDue, DB: db, Key: bytes.Clone(key), AtMS: d.nowMS, N: [4]int64{1000}})
+			d.apply(&Op{Logged: Logged{Kind: StreamDue, DB: db, Key: bytes.Clone(key), AtMS: d.nowMS, N: [4]int64{1000}}})
 		})
 	}
 }

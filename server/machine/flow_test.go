@@ -18,7 +18,7 @@ import (
 func (d *dialogue) addKeyed(n int, key func(i int) string) {
 	for i := range n {
 		d.w.Buf = d.w.Buf[:0]
-		d.apply(&Op{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("k", key(i))})
+		d.apply(&Op{Logged: Logged{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("k", key(i))}})
 	}
 }
 
@@ -100,7 +100,7 @@ func TestFlowAndTime(t *testing.T) {
 		{`XREADGROUP GROUP g first STREAMS s >`, `…"1-0"…`},
 	})
 	d.nowMS += 60_000
-	d.apply(&Op{Kind: Resumed, AtMS: d.nowMS, N: [4]int64{60_000}})
+	d.apply(&Op{Logged: Logged{Kind: Resumed, AtMS: d.nowMS, N: [4]int64{60_000}}})
 	d.run([][2]string{
 		{`SLEEP 999`},
 		{`XREADGROUP GROUP g second STREAMS s >`, `*-1`},
@@ -115,7 +115,7 @@ func TestDelayFieldPath(t *testing.T) {
 		d := newDialogue(t)
 		d.known = level
 		d.do(`XPOLICY SET p MATCH * DELAYFIELD data.in`)
-		d.apply(&Op{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("data", `{"in":"1m"}`)})
+		d.apply(&Op{Logged: Logged{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("data", `{"in":"1m"}`)}})
 		d.run([][2]string{{`XLEN s`, want}})
 	}
 }
@@ -146,7 +146,7 @@ func TestFlowAllocations(t *testing.T) {
 	d.addKeyed(1000, func(i int) string { return fmt.Sprint(i) })
 	create, read := parseLine(t, `XGROUP CREATE s g 0 KEYFIELD k KEYORDER yes`), parseLine(t, `XREADGROUP GROUP g c COUNT 1 STREAMS s >`)
 	create.AtMS, read.AtMS = d.nowMS, d.nowMS
-	ack := &Op{Kind: XAck, Key: []byte("s"), Group: []byte("g"), AtMS: d.nowMS, IDs: []stream.ID{{MS: uint64(d.nowMS)}}}
+	ack := &Op{Logged: Logged{Kind: XAck, Key: []byte("s"), Group: []byte("g"), AtMS: d.nowMS, IDs: []stream.ID{{MS: uint64(d.nowMS)}}}}
 	m.Apply(create, nil)
 	m.Apply(read, nil) // stays pending, so that the trees keep their roots
 	n := testing.AllocsPerRun(500, func() {

@@ -78,7 +78,7 @@ func TestFieldsDue(t *testing.T) {
 func TestExpiredFieldsAreNotThere(t *testing.T) {
 	for _, entries := range []string{"512", "1"} {
 		x := newWorld(t)
-		x.do(Op{Kind: SetParams, N: x.m.params.list(), Args: list("hash-max-listpack-entries", entries)})
+		x.do(Op{Logged: Logged{Kind: SetParams, N: x.m.params.list(), Args: list("hash-max-listpack-entries", entries)}})
 		x.want(on(HashSet, "h", "a", "1", "b", "2", "c", "3"), ":3")
 		x.want(on(HashExpire, "h", "a", "b").with(ElementsAt, x.nowMS+10), "*2 :1 :1")
 		x.nowMS += 10
@@ -97,9 +97,9 @@ func TestExpiredFieldsAreNotThere(t *testing.T) {
 		x.wantHeard()
 		x.want(on(HashExpire, "h", "c").with(ElementsAt, x.nowMS+10), "*1 :1")
 		x.nowMS += 10
-		x.want(Op{Kind: Exists, Args: list("h")}, ":0")
+		x.want(Op{Logged: Logged{Kind: Exists, Args: list("h")}}, ":0")
 		x.want(on(Type, "h"), "+none")
-		x.want(Op{Kind: Keys, Args: list("*")}, "*0")
+		x.want(Op{Logged: Logged{Kind: Keys, Args: list("*")}}, "*0")
 		x.want(on(HashAll, "h").with(HashFields|HashValues), "*0")
 		x.want(on(HashExpired, "h").with(0, 9), "")
 		x.wantHeard("0:h h hexpired", "0:h g del", "0:h changed dirty")
@@ -115,7 +115,7 @@ func TestEventsNameFields(t *testing.T) {
 	for _, entries := range []string{"512", "1"} {
 		x := newWorld(t)
 		x.hearsFields = true
-		x.do(Op{Kind: SetParams, N: x.m.params.list(), Args: list("hash-max-listpack-entries", entries)})
+		x.do(Op{Logged: Logged{Kind: SetParams, N: x.m.params.list(), Args: list("hash-max-listpack-entries", entries)}})
 		later, past := x.nowMS+10, x.nowMS
 		for _, tt := range []struct {
 			op   Op
@@ -159,7 +159,7 @@ func TestEventsNameFields(t *testing.T) {
 func TestLongHashReplies(t *testing.T) {
 	m := New(1)
 	for i := range 5000 {
-		m.Apply(&Op{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}}, nil)
 	}
 	for _, op := range []Op{
 		on(HashAll, "h").with(HashFields | HashValues), on(HashAll, "h").with(HashFields), on(HashRandom, "h").with(HashCount, 4000),
@@ -170,7 +170,7 @@ func TestLongHashReplies(t *testing.T) {
 			m.random = 1
 			m.Query(&op, &w, 1)
 			for i := range 100 {
-				m.Apply(&Op{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), "changed"), AtMS: 1}, nil)
+				m.Apply(&Op{Logged: Logged{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), "changed"), AtMS: 1}}, nil)
 			}
 			var got []byte
 			at := 0
@@ -191,7 +191,7 @@ func TestLongHashReplies(t *testing.T) {
 				t.Errorf("%+v: a reply of %d bytes is broken", op, len(got))
 			}
 			for i := range 100 {
-				m.Apply(&Op{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}, nil)
+				m.Apply(&Op{Logged: Logged{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}}, nil)
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func (m *Machine) applyRename(op *Op, w *resp.Writer) Result {
 	if op.Err != nil {
 		return Refuse(w, op.Err)
 	}
-	from, to := op.Key, op.Group
+	from, to := op.Key, op.Destination()
 	nx := op.Flags&RenameNX != 0
 	o := m.Lookup(op.DB, from)
 	if o == nil {
@@ -102,7 +102,7 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 	if !ok {
 		return Refuse(w, resp.ErrDBIndex)
 	}
-	to := op.Group
+	to := op.Destination()
 	if db == op.DB && string(op.Key) == string(to) {
 		return Refuse(w, resp.ErrSameObject)
 	}

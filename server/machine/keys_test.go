@@ -10,18 +10,18 @@ func TestDelExistsType(t *testing.T) {
 	x := newWorld(t)
 	x.fill("a", "1", "b", "2")
 	x.addEntry("s", 1)
-	x.want(Op{Kind: Exists, Args: list("a", "a", "none", "s")}, ":3")
+	x.want(Op{Logged: Logged{Kind: Exists, Args: list("a", "a", "none", "s")}}, ":3")
 	x.wantHeard("0:none m keymiss")
-	x.want(Op{Kind: Touch, Args: list("a", "none")}, ":1")
+	x.want(Op{Logged: Logged{Kind: Touch, Args: list("a", "none")}}, ":1")
 	x.want(on(Type, "a"), "+string")
 	x.want(on(Type, "s"), "+stream")
 	x.want(on(Type, "none"), "+none")
-	x.want(Op{Kind: Del, Args: list("a", "none", "s", "a")}, ":2")
+	x.want(Op{Logged: Logged{Kind: Del, Args: list("a", "none", "s", "a")}}, ":2")
 	x.wantHeard("0:a g del", "0:a changed dirty", "0:s g del", "0:s changed dirty gone")
-	x.want(Op{Kind: Del, Args: list("a")}, ":0")
-	x.want(Op{Kind: DBSize}, ":1")
-	x.want(Op{Kind: DBSize, DB: 9}, "-"+string(resp.ErrDBIndex))
-	x.want(Op{Kind: Del, DB: 9, Args: list("a")}, "-"+string(resp.ErrDBIndex))
+	x.want(Op{Logged: Logged{Kind: Del, Args: list("a")}}, ":0")
+	x.want(Op{Logged: Logged{Kind: DBSize}}, ":1")
+	x.want(Op{Logged: Logged{Kind: DBSize, DB: 9}}, "-"+string(resp.ErrDBIndex))
+	x.want(Op{Logged: Logged{Kind: Del, DB: 9, Args: list("a")}}, "-"+string(resp.ErrDBIndex))
 	x.want(on(Get, "s"), "$-1")
 	x.addEntry("s", 1)
 	x.want(on(Get, "s"), "-"+string(resp.ErrWrongType))
@@ -74,7 +74,7 @@ func TestCopy(t *testing.T) {
 	x.wantHeard("2:a n new", "2:a g copy_to", "2:a changed dirty")
 
 	x.addEntry("s", 1)
-	x.do(Op{Kind: XGroupCreate, Key: []byte("s"), Group: []byte("g"), Flags: GroupDollar, N: [4]int64{-1}})
+	x.do(Op{Logged: Logged{Kind: XGroupCreate, Key: []byte("s"), Group: []byte("g"), Flags: GroupDollar, N: [4]int64{-1}}})
 	x.want(on(Copy, "s").to("b").with(CopyReplace, -1), ":1")
 	x.wantHeard("0:b n new", "0:b g copy_to", "0:b o overwritten", "0:b c type_changed", "0:b changed dirty ready")
 	if x.m.DigestOf(0, []byte("s")) != x.m.DigestOf(0, []byte("b")) {
@@ -111,26 +111,26 @@ func TestMove(t *testing.T) {
 
 func TestFlushAndSwap(t *testing.T) {
 	x := newWorld(t)
-	x.want(Op{Kind: FlushAll}, "+OK")
+	x.want(Op{Logged: Logged{Kind: FlushAll}}, "+OK")
 	x.wantHeard("-1 flushed") // even of nothing: clients drop what they cached
 	x.want(on(Set, "a", "1").with(0, x.nowMS+9000), "+OK")
 	x.want(on(Set, "b", "1").in(1), "+OK")
-	x.want(Op{Kind: SwapDB, N: [4]int64{0, 1}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 1}}}, "+OK")
 	x.wantHeard("0 flushed", "1 flushed")
 	x.want(on(Get, "b"), "$1 1")
 	x.want(on(TTL, "a").in(1), ":9")
 	if ms, ok := x.m.Deadline(1, []byte("a")); !ok || ms != x.nowMS+9000 {
 		t.Errorf("deadline %d %v", ms, ok)
 	}
-	x.want(Op{Kind: SwapDB, N: [4]int64{2, 2}}, "+OK")
-	x.want(Op{Kind: SwapDB, N: [4]int64{2, 3}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SwapDB, N: [4]int64{2, 2}}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SwapDB, N: [4]int64{2, 3}}}, "+OK")
 	x.wantHeard()
-	x.want(Op{Kind: SwapDB, N: [4]int64{0, 4}}, "-"+string(resp.ErrDBIndex))
-	x.want(Op{Kind: FlushDB}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 4}}}, "-"+string(resp.ErrDBIndex))
+	x.want(Op{Logged: Logged{Kind: FlushDB}}, "+OK")
 	x.wantHeard("0 flushed")
-	x.want(Op{Kind: DBSize}, ":0")
-	x.want(Op{Kind: DBSize, DB: 1}, ":1")
-	x.want(Op{Kind: FlushAll}, "+OK")
+	x.want(Op{Logged: Logged{Kind: DBSize}}, ":0")
+	x.want(Op{Logged: Logged{Kind: DBSize, DB: 1}}, ":1")
+	x.want(Op{Logged: Logged{Kind: FlushAll}}, "+OK")
 	x.wantHeard("-1 flushed")
 	if n := x.m.SizeBytes(); n != 0 {
 		t.Errorf("an empty machine takes %d bytes", n)
@@ -142,17 +142,17 @@ func TestFlushAndSwap(t *testing.T) {
 
 func TestSetParams(t *testing.T) {
 	x := newWorld(t)
-	x.want(Op{Kind: SetParams, N: x.m.Params().list()}, "+OK")
-	x.want(Op{Kind: SetParams, N: [4]int64{1, 2, 3, 4}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SetParams, N: x.m.Params().list()}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SetParams, N: [4]int64{1, 2, 3, 4}}}, "+OK")
 	if got := x.m.Params(); got != (Params{1, 2, 3, 4, DefaultPacked()}) {
 		t.Errorf("parameters %+v", got)
 	}
-	limits := Op{Kind: SetParams, N: [4]int64{1, 2, 3, 4}, Args: list("hash-max-listpack-value", "9")}
+	limits := Op{Logged: Logged{Kind: SetParams, N: [4]int64{1, 2, 3, 4}, Args: list("hash-max-listpack-value", "9")}}
 	x.want(limits, "+OK")
 	if got := x.m.Params().Packed; got.HashValue != 9 || got.HashEntries != 512 {
 		t.Errorf("limits %+v", got)
 	}
-	x.want(Op{Kind: SetParams, N: [4]int64{1, 2, 3, -4}}, "-"+string(resp.ErrOutOfRange))
+	x.want(Op{Logged: Logged{Kind: SetParams, N: [4]int64{1, 2, 3, -4}}}, "-"+string(resp.ErrOutOfRange))
 	if d, n := x.m.CreateStream(0, []byte("s")).Stream.Idmp().Config(); d != 3 || n != 4 {
 		t.Errorf("a new stream has IDMP settings %d, %d", d, n)
 	}
@@ -170,7 +170,7 @@ func TestObjectAndMemory(t *testing.T) {
 	x.m.NoTouch = true
 	x.do(on(Get, "a"))
 	x.want(on(ObjectInfo, "a").with(0, objectIdleTime), ":5")
-	x.want(Op{Kind: Touch, Args: list("a")}, ":1")
+	x.want(Op{Logged: Logged{Kind: Touch, Args: list("a")}}, ":1")
 	x.want(on(ObjectInfo, "a").with(0, objectIdleTime), ":0")
 	x.m.NoTouch = false
 	x.nowMS += 5000
@@ -183,7 +183,7 @@ func TestObjectAndMemory(t *testing.T) {
 	if grown := x.m.SizeBytes() - size; grown < 1000 || grown > 3000 {
 		t.Errorf("1000 bytes more make %d", grown)
 	}
-	x.do(Op{Kind: Del, Args: list("a")})
+	x.do(Op{Logged: Logged{Kind: Del, Args: list("a")}})
 	if n := x.m.SizeBytes(); n != 0 {
 		t.Errorf("an empty machine takes %d bytes", n)
 	}

@@ -76,9 +76,9 @@ type QuerySpec struct {
 
 // Register fills these tables.
 var (
-	opKinds [int(lastWrite) + 1]OpSpec                    // the rows of ops
-	opRules [256]opRule                                   // the checks for each kind of op
-	queries [256]func(*Machine, *Op, *resp.Writer) Result // the handler of each query
+	opKinds [firstQuery]OpSpec                                 // the rows of ops
+	opRules [NumKinds]opRule                                   // the checks for each kind of op
+	queries [NumKinds]func(*Machine, *Op, *resp.Writer) Result // the handler of each query
 )
 
 func registerOps(ops map[Kind]OpSpec, some map[Kind]QuerySpec) {
@@ -245,7 +245,7 @@ func (k Kind) String() string {
 	if int(k) < len(opKinds) && opKinds[k].Name != "" {
 		return opKinds[k].Name
 	}
-	return fmt.Sprintf("kind %d", uint8(k))
+	return fmt.Sprintf("kind %d", uint16(k))
 }
 
 // wellFormed reports whether Apply can use op without further checks. A well-formed op has only

@@ -235,7 +235,7 @@ func TestAddedOption(t *testing.T) {
 	row := opKinds[XTrim]
 	row.Fields4.N3, row.Flags4 = "another", append(slices.Clip(row.Flags4), OpFlag{1 << 29, "ANOTHER"})
 	before := opRules[XTrim]
-	op := Op{Kind: XTrim, Flags: TrimMaxLen, Key: []byte("s"), IDs: []stream.ID{{}}}
+	op := Op{Logged: Logged{Kind: XTrim, Flags: TrimMaxLen, Key: []byte("s"), IDs: []stream.ID{{}}}}
 	plain := AppendOp(nil, &op)
 	opRules[XTrim] = row.rule(XTrim)
 	defer func() { opRules[XTrim] = before }()
@@ -259,7 +259,7 @@ func TestAddedOption(t *testing.T) {
 func TestLaterKind(t *testing.T) {
 	for _, since := range []int{2, 3, 4} {
 		row := OpSpec{Name: "LATER", Apply: (*Machine).applyFlushAll, Since: since}
-		later := Op{Kind: lastWrite + 1}
+		later := Op{Logged: Logged{Kind: firstQuery - 1}}
 		defer func() { opRules[later.Kind] = opRule{} }()
 		opRules[later.Kind] = row.rule(later.Kind)
 		encoded := AppendOp(nil, &later)
@@ -279,7 +279,7 @@ func TestLaterKind(t *testing.T) {
 			second = append(second, k)
 		}
 	}
-	for k := Kind(lastOfFirst) + 1; k <= lastWrite; k++ {
+	for k := Kind(lastOfFirst) + 1; k.Writes(); k++ {
 		if row := opKinds[k]; row.Apply != nil && slices.Contains(second, k) == (row.Since > 2) {
 			t.Errorf("the row of %s has Since: %d", row.Name, row.Since)
 		}
@@ -293,7 +293,7 @@ func TestFieldOutsideItsRow(t *testing.T) {
 			t.Error("FLUSHALL with a key was encoded")
 		}
 	}()
-	AppendOp(nil, &Op{Kind: FlushAll, Key: []byte("k")})
+	AppendOp(nil, &Op{Logged: Logged{Kind: FlushAll, Key: []byte("k")}})
 }
 
 var update = flag.Bool("update", false, "rewrite the table of kinds in docs/internals/format/ops.md")

@@ -20,7 +20,7 @@ func (g *randomOps) libraryOp(op *Op) {
 func TestLibrariesNeedTheirLevel(t *testing.T) {
 	some, _ := library.NewSet(&library.Library{Name: "a"})
 	for want, add := range map[Result]library.Set{0: {}, Refused: some} {
-		op := Op{Known: library.Level - 1}
+		op := Op{Context: Context{Known: library.Level - 1}}
 		LibraryOp(&op, library.Change{Mode: library.Flush, Add: add})
 		if got := New(1).Apply(&op, nil); got != want {
 			t.Errorf("with %d libraries: result %d, want %d", len(add.All()), got, want)

@@ -23,16 +23,18 @@ func TestListRest(t *testing.T) {
 	}
 	disturb := func(x *world) {
 		for _, op := range []Op{
-			{Kind: ListPop, Args: list("l", "m"), N: [4]int64{1}}, {Kind: ListPop, Flags: ListLeft, Args: list("l", "m"), N: [4]int64{1}},
+			{Logged: Logged{Kind: ListPop, Args: list("l", "m"), N: [4]int64{1}}}, {Logged: Logged{Kind: ListPop, Flags: ListLeft, Args: list("l", "m"), N: [4]int64{1}}},
 			on(ListPush, "l", strings.Repeat("a", 6000), "b"), on(ListPush, "l", strings.Repeat("c", 3000), "d").with(ListLeft),
 			on(ListRemove, "l", strings.Repeat("x", 50)), on(ListSet, "l", "e").with(0, 1), on(ListPush, "m", long[:6000], "f"),
 		} {
 			x.do(op)
 		}
 	}
-	pop := func(flags Flags, n int64) Op { return Op{Kind: ListPop, Flags: flags, Args: list("l"), N: [4]int64{n}} }
+	pop := func(flags Flags, n int64) Op {
+		return Op{Logged: Logged{Kind: ListPop, Flags: flags, Args: list("l"), N: [4]int64{n}}}
+	}
 	move := func(to string, flags Flags, n int64) Op {
-		return Op{Kind: ListMove, Flags: flags, Args: list("l"), Group: []byte(to), N: [4]int64{n}}
+		return Op{Logged: Logged{Kind: ListMove, Flags: flags, Args: list("l"), Group: []byte(to), N: [4]int64{n}}}
 	}
 	for _, op := range []Op{
 		on(LRange, "l").with(0, 0, -1), on(LRange, "l").with(0, 100, 400), on(LIndex, "l", "-1"), on(LIndex, "l", "0"),

@@ -43,13 +43,13 @@ func busyWorld(t *testing.T) *world {
 		x.addEntry("a", i+1)
 		x.addEntry("b", 2*i+1)
 		if i%5 == 0 {
-			x.do(Op{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: i, Seq: 1}}})
+			x.do(Op{Logged: Logged{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: i, Seq: 1}}}})
 		}
 	}
 	for _, name := range []string{"c", "d"} {
-		x.do(Op{Kind: XReadGroup, Args: list("a"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g"), Consumer: []byte(name), N: [4]int64{100, 0, 0, -1}})
+		x.do(Op{Logged: Logged{Kind: XReadGroup, Args: list("a"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g"), Consumer: []byte(name), N: [4]int64{100, 0, 0, -1}}})
 	}
-	x.do(Op{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: 2, Seq: 1}, {MS: 50, Seq: 1}, {MS: 51, Seq: 1}, {MS: 120, Seq: 1}}})
+	x.do(Op{Logged: Logged{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: 2, Seq: 1}, {MS: 50, Seq: 1}, {MS: 51, Seq: 1}, {MS: 120, Seq: 1}}}})
 	x.fill("s", string(make([]byte, 20_000)))
 	return x
 }
@@ -62,13 +62,13 @@ func (op Op) inGroup(group, consumer string) Op {
 // disturb changes everything that replies put off may look at.
 func (x *world) disturb() {
 	for _, op := range []Op{
-		{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: 200, Seq: 1}, {MS: 298, Seq: 1}}},
-		{Kind: XAck, Key: []byte("a"), Group: []byte("g"), IDs: []stream.ID{{MS: 7, Seq: 1}, {MS: 150, Seq: 1}, {MS: 199, Seq: 1}}},
-		{Kind: XAdd, Key: []byte("a"), IDs: []stream.ID{{MS: 1000}}, Args: list("f", "v")},
-		{Kind: XReadGroup, Args: list("a"), IDs: []stream.ID{{}}, Group: []byte("g"), Consumer: []byte("d"), N: [4]int64{0, 0, 0, -1}},
+		{Logged: Logged{Kind: XDel, Key: []byte("a"), IDs: []stream.ID{{MS: 200, Seq: 1}, {MS: 298, Seq: 1}}}},
+		{Logged: Logged{Kind: XAck, Key: []byte("a"), Group: []byte("g"), IDs: []stream.ID{{MS: 7, Seq: 1}, {MS: 150, Seq: 1}, {MS: 199, Seq: 1}}}},
+		{Logged: Logged{Kind: XAdd, Key: []byte("a"), IDs: []stream.ID{{MS: 1000}}, Args: list("f", "v")}},
+		{Logged: Logged{Kind: XReadGroup, Args: list("a"), IDs: []stream.ID{{}}, Group: []byte("g"), Consumer: []byte("d"), N: [4]int64{0, 0, 0, -1}}},
 		on(XTrim, "a").with(TrimMaxLen, 30),
 		on(SetRange, "s", "changed"),
-		{Kind: Del, Args: list("b")},
+		{Logged: Logged{Kind: Del, Args: list("b")}},
 	} {
 		if got := x.do(op); got[0] == '-' {
 			x.t.Fatalf("%+v: %s", op, got)
@@ -85,14 +85,14 @@ func TestRest(t *testing.T) {
 	some := []stream.ID{{MS: 20}, {MS: 250, Seq: 5}}
 	group := func(kind Kind, consumer string) Op { return on(kind, "a").inGroup("g", consumer) }
 	ids := func(op Op, ids ...stream.ID) Op { op.IDs = ids; return op }
-	read := Op{Kind: XRead, Args: list("b", "none", "a", "b"), IDs: make([]stream.ID, 4)}
-	deliver := Op{Kind: XReadGroup, Args: list("a", "b"), IDs: []stream.ID{stream.MaxID, stream.MaxID}, Group: []byte("g"), Consumer: []byte("e")}
+	read := Op{Logged: Logged{Kind: XRead, Args: list("b", "none", "a", "b"), IDs: make([]stream.ID, 4)}}
+	deliver := Op{Logged: Logged{Kind: XReadGroup, Args: list("a", "b"), IDs: []stream.ID{stream.MaxID, stream.MaxID}, Group: []byte("g"), Consumer: []byte("e")}}
 	history := ids(deliver, stream.ID{}, stream.ID{})
 	history.Consumer = []byte("c")
 	later := ids(history, stream.ID{MS: 30}, stream.MaxID)
 	ops := []Op{
 		history.with(0, 0, 0, 0, -1), history.with(0, 70, 0, 0, -1), history.with(0, 0, 80, 0, -1), history.with(0, 0, 0, 5000, -1), later.with(0, 0, 0, 0, -1),
-		{Kind: XReadGroup, Args: list("a", "a"), IDs: make([]stream.ID, 2), Group: []byte("g"), Consumer: []byte("d"), N: [4]int64{0, 0, 0, -1}},
+		{Logged: Logged{Kind: XReadGroup, Args: list("a", "a"), IDs: make([]stream.ID, 2), Group: []byte("g"), Consumer: []byte("d"), N: [4]int64{0, 0, 0, -1}}},
 		ids(on(XRange, "a").with(0, -1), all...), ids(on(XRange, "a").with(RangeReverse, -1), all...),
 		ids(on(XRange, "a").with(0, -1), some...), ids(on(XRange, "b").with(RangeReverse, -1), some...),
 		ids(on(XRange, "a").with(0, 100), some...), ids(on(XRange, "a").with(RangeReverse, 77), all...), ids(on(XRange, "b").with(0, 1), all...),
@@ -102,7 +102,7 @@ func TestRest(t *testing.T) {
 		ids(group(XPendingRange, "d").with(PendingConsumer, 5000), all...), ids(group(XPendingRange, "").with(0, 5000), some...),
 		deliver.with(0, 0, 0, 0, -1), deliver.with(ReadNoAck, 0, 0, 0, -1), deliver.with(0, 90, 0, 0, -1), deliver.with(0, 0, 120, 0, -1),
 		deliver.with(0, 0, 0, 9000, -1), deliver.with(0, 0, 0, 0, 0), deliver.with(0, 150, 0, 0, 1_000_000),
-		{Kind: Get, Key: []byte("s")}, {Kind: MGet, Args: list("s", "s", "none", "s")}, on(GetRange, "s").with(0, 5, -7),
+		{Logged: Logged{Kind: Get, Key: []byte("s")}}, {Logged: Logged{Kind: MGet, Args: list("s", "s", "none", "s")}}, on(GetRange, "s").with(0, 5, -7),
 	}
 	for _, op := range ops {
 		for _, resp3 := range []bool{false, true} {
@@ -140,8 +140,8 @@ func TestRestIsShort(t *testing.T) {
 		x.addEntry("a", i+1)
 	}
 	for _, op := range []Op{
-		{Kind: XRange, Key: []byte("a"), IDs: []stream.ID{stream.MinID, stream.MaxID}, N: [4]int64{-1}},
-		{Kind: XRead, Args: list("a", "a", "a"), IDs: make([]stream.ID, 3)},
+		{Logged: Logged{Kind: XRange, Key: []byte("a"), IDs: []stream.ID{stream.MinID, stream.MaxID}, N: [4]int64{-1}}},
+		{Logged: Logged{Kind: XRead, Args: list("a", "a", "a"), IDs: make([]stream.ID, 3)}},
 		on(XInfoStream, "a").with(InfoFull, 0),
 	} {
 		x.w = resp.Writer{Piece: 1000}
@@ -162,7 +162,7 @@ func TestManyGroupsAreListedInPieces(t *testing.T) {
 		create := on(XGroupCreate, "s", "VISIBILITY", "1s").inGroup(fmt.Sprint("g", i), "").with(0, -1)
 		create.IDs = []stream.ID{{}}
 		x.want(create, "+OK")
-		x.do(Op{Kind: XReadGroup, Args: list("s"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g7"), Consumer: fmt.Append(nil, "c", i), N: [4]int64{1, 0, 0, -1}})
+		x.do(Op{Logged: Logged{Kind: XReadGroup, Args: list("s"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g7"), Consumer: fmt.Append(nil, "c", i), N: [4]int64{1, 0, 0, -1}}})
 		x.nowMS++
 	}
 	for i := range uint64(manyPending + 100) {
@@ -171,7 +171,7 @@ func TestManyGroupsAreListedInPieces(t *testing.T) {
 	create := on(XGroupCreate, "d", "VISIBILITY", "1s").inGroup("g7", "").with(0, -1)
 	create.IDs = []stream.ID{{}}
 	x.want(create, "+OK")
-	x.do(Op{Kind: XReadGroup, Args: list("d"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g7"), Consumer: []byte("c"), N: [4]int64{0, 0, 0, -1}})
+	x.do(Op{Logged: Logged{Kind: XReadGroup, Args: list("d"), IDs: []stream.ID{stream.MaxID}, Group: []byte("g7"), Consumer: []byte("c"), N: [4]int64{0, 0, 0, -1}}})
 	x.nowMS += 1200
 	x.do(on(StreamDue, "d").with(0, 10_000))
 	for _, op := range []Op{
@@ -185,7 +185,7 @@ func TestManyGroupsAreListedInPieces(t *testing.T) {
 		x.do(op)
 		w := x.w
 		x.w = resp.Writer{}
-		x.do(Op{Kind: XAck, Key: op.Key, Group: []byte("g7"), IDs: []stream.ID{{MS: 4000, Seq: 1}}})
+		x.do(Op{Logged: Logged{Kind: XAck, Key: op.Key, Group: []byte("g7"), IDs: []stream.ID{{MS: 4000, Seq: 1}}}})
 		if got := fill(&w, 700); got != want {
 			t.Errorf("%v: got %d bytes, want %d", op.Kind, len(got), len(want))
 		}

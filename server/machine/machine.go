@@ -185,9 +185,6 @@ func (m *Machine) Query(op *Op, w *resp.Writer, nowMS int64) Result {
 	if m.AsOf(nowMS); len(m.holds.list) > 0 {
 		m.readBeforeExpiry(op)
 	}
-	if op.Err != nil && op.Kind >= firstKeyQuery && op.Kind <= lastKeyQuery {
-		return Refuse(w, op.Err)
-	}
 	if answer := queries[op.Kind]; answer != nil {
 		return answer(m, op, w)
 	}

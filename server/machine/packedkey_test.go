@@ -95,7 +95,7 @@ func TestPackedKeys(t *testing.T) {
 func TestIdleTimeOfPackedKey(t *testing.T) {
 	x := newWorld(t)
 	x.fill("k", "v", "a", "", "b", "")
-	idle := Op{Kind: ObjectInfo, Key: []byte("k"), N: [4]int64{objectIdleTime}}
+	idle := Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("k"), N: [4]int64{objectIdleTime}}}
 	x.nowMS += 10_000
 	x.want(idle, ":10")
 	x.want(on(Get, "k"), "$1 v")
@@ -152,7 +152,7 @@ func TestStreamsInUseAreNotPacked(t *testing.T) {
 		return n
 	}
 	for i := range 50 {
-		m.Apply(&Op{Kind: XAdd, Key: fmt.Append(nil, i), Flags: AddAutoID, Args: list("f", "v"), AtMS: 1_700_000_000_000}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: XAdd, Key: fmt.Append(nil, i), Flags: AddAutoID, Args: list("f", "v"), AtMS: 1_700_000_000_000}}, nil)
 	}
 	if n := objects(); n != 50 {
 		t.Errorf("%d of 50 streams in use are objects", n)

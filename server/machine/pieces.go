@@ -87,8 +87,8 @@ type LongSpec struct {
 // longSpecs has the LongSpec of each kind, and mayBeLong has the results of MayBeLong. Register
 // fills them.
 var (
-	longSpecs [256]LongSpec
-	mayBeLong [256]bool
+	longSpecs [NumKinds]LongSpec
+	mayBeLong [NumKinds]bool
 )
 
 func registerLong(k Kind, long LongSpec) {

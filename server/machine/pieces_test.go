@@ -51,7 +51,7 @@ var slowFilter, _ = filter.Parse(strings.Repeat(".none or ", 40) + `.field < "m"
 func (g *randomOps) manyOf() Op {
 	g.nowMS++
 	key := func() []byte { return []byte(g.oneText("k0", "k1", "k2")) }
-	op := Op{AtMS: g.nowMS, Key: key(), Group: g.group(), Consumer: g.group()}
+	op := Op{Logged: Logged{AtMS: g.nowMS, Key: key(), Group: g.group(), Consumer: g.group()}}
 	ids := make([]stream.ID, g.r.IntN(9))
 	for i := range ids {
 		ids[i] = g.id()
@@ -169,12 +169,12 @@ func TestPopsInPieces(t *testing.T) {
 		return
 	}
 	m := New(1)
-	add := &Op{Kind: SAdd, Key: []byte("s"), AtMS: 1}
+	add := &Op{Logged: Logged{Kind: SAdd, Key: []byte("s"), AtMS: 1}}
 	for i := range 600 {
 		add.Args = append(add.Args, fmt.Appendf(nil, "%03d", i))
 	}
 	m.Apply(add, nil)
-	got, pieces := inPieces(m, Op{Kind: SPop, Key: []byte("s"), N: [4]int64{500, 7}, Flags: SetCounted, AtMS: 1}, 396, true)
+	got, pieces := inPieces(m, Op{Logged: Logged{Kind: SPop, Key: []byte("s"), N: [4]int64{500, 7}, Flags: SetCounted, AtMS: 1}}, 396, true)
 	members := strings.Split(strings.TrimPrefix(got, "~500\r\n"), "$3\r\n")[1:]
 	slices.Sort(members)
 	if members = slices.Compact(members); pieces != 6 || len(members) != 500 || m.weightAt(0, []byte("s")) != 100 {
@@ -183,7 +183,7 @@ func TestPopsInPieces(t *testing.T) {
 	for _, flags := range []Flags{0, PopMax} {
 		for _, resp3 := range []bool{true, false} {
 			x, want := newStoreRig(t, 1), resp.Writer{RESP3: resp3}
-			pop := Op{Kind: ZPop, Args: list("z0"), N: [4]int64{900}, Flags: flags, AtMS: 1}
+			pop := Op{Logged: Logged{Kind: ZPop, Args: list("z0"), N: [4]int64{900}, Flags: flags, AtMS: 1}}
 			x.whole.Apply(&pop, &want)
 			got, pieces := inPieces(x.drafted, pop, 1000, resp3)
 			if pieces != 4 || got != string(want.Buf) || x.whole.Digest() != x.drafted.Digest() {

@@ -143,7 +143,7 @@ func TestRulesFollowTheState(t *testing.T) {
 		}
 	}
 
-	x.want(Op{Kind: FlushAll}, "+OK")
+	x.want(Op{Logged: Logged{Kind: FlushAll}}, "+OK")
 	if x.m.policies.Len() != 2 || x.m.Digest() == New(4).Digest() {
 		t.Error("FLUSHALL takes the policies along")
 	}
@@ -179,7 +179,7 @@ func TestPoliciesOfACluster(t *testing.T) {
 			all = all.With(policy.Policy{Name: step.name, Match: step.name + "*", Values: policy.Values{}.With(policy.MaxLen, "5")})
 		}
 		all.Revision = step.revision
-		x.want(Op{Kind: SetPolicies, Args: [][]byte{all.Append(nil)}}, "+OK")
+		x.want(Op{Logged: Logged{Kind: SetPolicies, Args: [][]byte{all.Append(nil)}}}, "+OK")
 		got := ""
 		for _, key := range []string{"a1", "b1"} {
 			if r := x.m.Find(0, []byte(key)).Rules; r != nil {
@@ -217,7 +217,7 @@ func TestVisibilityBegins(t *testing.T) {
 // TestPoliciesThatComeLater: the error for an option of a later release names the option, in the
 // log and in a snapshot.
 func TestPoliciesThatComeLater(t *testing.T) {
-	encoded := AppendOp(nil, &Op{Kind: XCfgSet, Key: []byte("s"), Args: list("MAXLEN", "5")})
+	encoded := AppendOp(nil, &Op{Logged: Logged{Kind: XCfgSet, Key: []byte("s"), Args: list("MAXLEN", "5")}})
 	var op Op
 	for change, want := range map[[2]string]error{
 		{"MAXLEN", "MAXFUN"}: ErrNewer,

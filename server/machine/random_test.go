@@ -51,7 +51,7 @@ func (g *randomOps) oneOf(fs ...Flags) Flags {
 // next returns an op that DecodeOp would accept.
 func (g *randomOps) next() Op {
 	g.nowMS += int64(g.r.IntN(5))
-	op := Op{DB: g.r.IntN(2), AtMS: g.nowMS, Key: g.key()}
+	op := Op{Logged: Logged{DB: g.r.IntN(2), AtMS: g.nowMS, Key: g.key()}}
 	if g.r.IntN(20) == 0 {
 		g.optionOp(&op)
 	} else if g.r.IntN(6) == 0 {

@@ -32,8 +32,15 @@ func TestLastNumbersHaveRows(t *testing.T) {
 	if valueTypes[lastType].name == "" {
 		t.Errorf("type %d has no row: list its package in server/machine/types", lastType)
 	}
-	if opKinds[lastWrite].Apply == nil {
-		t.Errorf("kind %d has no row: add it to ops.go of its type, or to kinds.go", lastWrite)
+	for name, k := range declared(t, "Kind") {
+		if Kind(k).Writes() && opKinds[k].Apply == nil {
+			t.Errorf("%s has no row: add it to ops.go of its type, or to kinds.go", name)
+		}
+	}
+	for k := firstQuery; k < NumKinds; k++ {
+		if queries[k] == nil {
+			t.Errorf("query %d in kind_queries.go has no row: add it to ops.go of its type", k-firstQuery+1)
+		}
 	}
 }
 

@@ -14,8 +14,8 @@ func TestBatchesReplayAsFramesDo(t *testing.T) {
 	frame := func(n, size int) []byte {
 		var b []byte
 		for i := range n {
-			b = AppendOp(b, &Op{Kind: XAdd, AtMS: 1, Flags: AddAutoID, Key: []byte("s"),
-				Args: [][]byte{[]byte("f"), bytes.Repeat([]byte{byte(i)}, size)}, IDs: []stream.ID{{}}})
+			b = AppendOp(b, &Op{Logged: Logged{Kind: XAdd, AtMS: 1, Flags: AddAutoID, Key: []byte("s"),
+				Args: [][]byte{[]byte("f"), bytes.Repeat([]byte{byte(i)}, size)}, IDs: []stream.ID{{}}}})
 		}
 		return b
 	}
@@ -59,7 +59,7 @@ func TestLargeValuesAreReplayedInPlace(t *testing.T) {
 	const size = 8 << 20
 	m, batch, want := New(1), Batch{}, New(1)
 	for i := range 3 {
-		op := &Op{Kind: Set, AtMS: 1, Key: fmt.Append(nil, "key", i), Args: list(strings.Repeat(fmt.Sprint(i), size))}
+		op := &Op{Logged: Logged{Kind: Set, AtMS: 1, Key: fmt.Append(nil, "key", i), Args: list(strings.Repeat(fmt.Sprint(i), size))}}
 		frame := AppendOp(nil, op)
 		want.Apply(op, nil)
 		took := bytesOf(func() {
@@ -74,7 +74,7 @@ func TestLargeValuesAreReplayedInPlace(t *testing.T) {
 		if took > size*5/4 {
 			t.Errorf("%d bytes for a value of %d", took, size)
 		}
-		after := &Op{Kind: Append, AtMS: 1, Key: op.Key, Args: list("more")}
+		after := &Op{Logged: Logged{Kind: Append, AtMS: 1, Key: op.Key, Args: list("more")}}
 		want.Apply(after, nil)
 		if _, err := batch.Decode(AppendOp(nil, after), 2); err != nil {
 			t.Fatal(err)

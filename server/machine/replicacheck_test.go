@@ -14,7 +14,7 @@ func TestCheck(t *testing.T) {
 	for _, differ := range []func(m *Machine){
 		nil,
 		func(m *Machine) {
-			m.Apply(&Op{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{{MS: 1, Seq: 1}}}, nil)
+			m.Apply(&Op{Logged: Logged{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{{MS: 1, Seq: 1}}}}, nil)
 			m.trace.sum = 0 // as if a fault had changed the state without an op
 		},
 		func(m *Machine) { m.Find(0, []byte("s")).Groups.Get([]byte("g")).Ack(stream.ID{MS: 1, Seq: 1}) },
@@ -37,12 +37,12 @@ func TestCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 		add := func(n uint64) *Op {
-			return &Op{Kind: XAdd, AtMS: 1, Key: []byte("s"), IDs: []stream.ID{{MS: 1, Seq: n}}, Args: [][]byte{[]byte("f"), []byte("v")}}
+			return &Op{Logged: Logged{Kind: XAdd, AtMS: 1, Key: []byte("s"), IDs: []stream.ID{{MS: 1, Seq: n}}, Args: [][]byte{[]byte("f"), []byte("v")}}}
 		}
 		for _, op := range []*Op{
-			add(1), add(2), {Kind: XGroupCreate, AtMS: 1, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{}}, N: [4]int64{-1}},
-			{Kind: XReadGroup, AtMS: 1, Args: [][]byte{[]byte("s")}, IDs: []stream.ID{stream.MaxID}, Group: []byte("g"), Consumer: []byte("c"), N: [4]int64{-1, -1, -1, -1}},
-			{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("value")}},
+			add(1), add(2), {Logged: Logged{Kind: XGroupCreate, AtMS: 1, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{}}, N: [4]int64{-1}}},
+			{Logged: Logged{Kind: XReadGroup, AtMS: 1, Args: [][]byte{[]byte("s")}, IDs: []stream.ID{stream.MaxID}, Group: []byte("g"), Consumer: []byte("c"), N: [4]int64{-1, -1, -1, -1}}},
+			{Logged: Logged{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("value")}}},
 		} {
 			if err := both(op); err != nil {
 				t.Fatal(err)
@@ -55,8 +55,8 @@ func TestCheck(t *testing.T) {
 			differ(follower)
 		}
 		for _, op := range []*Op{
-			add(3), {Kind: XAck, AtMS: 1, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{MS: 1, Seq: 2}}},
-			{Kind: Append, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("!!")}},
+			add(3), {Logged: Logged{Kind: XAck, AtMS: 1, Key: []byte("s"), Group: []byte("g"), IDs: []stream.ID{{MS: 1, Seq: 2}}}},
+			{Logged: Logged{Kind: Append, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("!!")}}},
 		} {
 			if err := both(op); err != nil {
 				t.Fatal(err)
@@ -75,7 +75,7 @@ func TestCheckInPart(t *testing.T) {
 	leader.Trace()
 	for i := range 10 {
 		for _, m := range []*Machine{leader, plain} {
-			m.Apply(&Op{Kind: Set, AtMS: 1, Key: fmt.Append(nil, i), Args: [][]byte{[]byte("v")}}, nil)
+			m.Apply(&Op{Logged: Logged{Kind: Set, AtMS: 1, Key: fmt.Append(nil, i), Args: [][]byte{[]byte("v")}}}, nil)
 		}
 	}
 	op := &Op{}
@@ -83,7 +83,7 @@ func TestCheckInPart(t *testing.T) {
 		t.Error("a sum is given that is not of everything")
 	}
 	leader.Apply(op, nil)
-	leader.Apply(&Op{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("v")}}, nil)
+	leader.Apply(&Op{Logged: Logged{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("v")}}}, nil)
 	if leader.CheckOp(op); op.Flags != CheckTraced {
 		t.Error("no sum is given")
 	}
@@ -92,7 +92,7 @@ func TestCheckInPart(t *testing.T) {
 		t.Error(err)
 	}
 	leader.Apply(op, nil)
-	next := &Op{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("longer")}}
+	next := &Op{Logged: Logged{Kind: Set, AtMS: 1, Key: []byte("k"), Args: [][]byte{[]byte("longer")}}}
 	leader.Apply(next, nil)
 	leader.CheckOp(op)
 	if err := late.Replay(AppendOp(nil, op)); !errors.Is(err, ErrDiverged) {
@@ -106,20 +106,20 @@ func TestCheckWithTheFirstRelease(t *testing.T) {
 	lapsed := func() *Machine {
 		m := New(1)
 		m.Trace()
-		m.Apply(&Op{Kind: Check}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: Check}}, nil)
 		for deadlineMS := range int64(2) {
-			m.Apply(&Op{Kind: Set, AtMS: 5, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{deadlineMS}}, nil)
+			m.Apply(&Op{Logged: Logged{Kind: Set, AtMS: 5, Key: []byte("k"), Args: [][]byte{[]byte("v")}, N: [4]int64{deadlineMS}}}, nil)
 		}
 		return m
 	}
 	const of010, of020 = 7921990830280368446, -4586187814677497029
 	for sum, passes := range map[int64]bool{of010: true, of020: true, 1: false} {
-		if res := lapsed().Apply(&Op{Kind: Check, Flags: CheckTraced, N: [4]int64{sum}}, nil); (res&Refused == 0) != passes {
+		if res := lapsed().Apply(&Op{Logged: Logged{Kind: Check, Flags: CheckTraced, N: [4]int64{sum}}}, nil); (res&Refused == 0) != passes {
 			t.Errorf("digest %d: result %b", sum, res)
 		}
 	}
 	for level, want := range map[int]int64{1: 0, 2: of020} {
-		op := Op{Known: level}
+		op := Op{Context: Context{Known: level}}
 		if lapsed().CheckOp(&op); op.N[0] != want || (op.Flags == 0) != (want == 0) {
 			t.Errorf("level %d: digest %d, flags %b", level, op.N[0], op.Flags)
 		}

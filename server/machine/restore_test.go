@@ -32,7 +32,7 @@ func TestRestoreWithRefusesDamage(t *testing.T) {
 	value := bytes.Repeat([]byte("v"), 200)
 	for i := range 4000 {
 		key := []byte{'a' + byte(i%2)}
-		m.Apply(&Op{Kind: XAdd, Key: key, AtMS: int64(i) + 1, IDs: []stream.ID{{MS: uint64(i) + 1}}, Args: [][]byte{[]byte("f"), value}}, nil)
+		m.Apply(&Op{Logged: Logged{Kind: XAdd, Key: key, AtMS: int64(i) + 1, IDs: []stream.ID{{MS: uint64(i) + 1}}, Args: [][]byte{[]byte("f"), value}}}, nil)
 	}
 	good := snapshot(t, m)
 	want := m.Digest()

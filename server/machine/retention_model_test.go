@@ -206,7 +206,7 @@ func (x *keeping) step() string {
 		return x.configure()
 	case n < 17 && len(k.entries) > 0:
 		id := k.entries[x.r.IntN(len(k.entries))]
-		x.do(Op{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{id}})
+		x.do(Op{Logged: Logged{Kind: XDel, Key: []byte("s"), IDs: []stream.ID{id}}})
 		k.entries = slices.DeleteFunc(k.entries, func(e stream.ID) bool { return e == id })
 		return "XDEL"
 	case n < 18:
@@ -224,7 +224,7 @@ func (x *keeping) step() string {
 
 func (x *keeping) create(name string) string {
 	id := x.somewhere()
-	x.want(Op{Kind: XGroupCreate, Key: []byte("s"), Group: []byte(name), IDs: []stream.ID{id}, N: [4]int64{-1}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: XGroupCreate, Key: []byte("s"), Group: []byte(name), IDs: []stream.ID{id}, N: [4]int64{-1}}}, "+OK")
 	g := &keptGroup{last: id, pending: map[stream.ID]bool{}}
 	if x.k.rules.DeleteAcked {
 		g.began = id
@@ -237,7 +237,7 @@ func (x *keeping) create(name string) string {
 }
 
 func (x *keeping) groupStep(name string, g *keptGroup) string {
-	op := Op{Key: []byte("s"), Group: []byte(name), Consumer: []byte("c")}
+	op := Op{Logged: Logged{Key: []byte("s"), Group: []byte(name), Consumer: []byte("c")}}
 	switch n := x.r.IntN(20); {
 	case n < 9:
 		count := 1 + x.r.IntN(6)

@@ -173,7 +173,7 @@ func TestBlockedReadersAreAsking(t *testing.T) {
 	x := newWorld(t)
 	x.want(on(XPolicySet, "p", "*", "", "GROUPIDLE", "1m"), "+OK")
 	x.do(on(XGroupCreate, "s").to("g").with(GroupMkStream|GroupDollar, -1))
-	x.do(Op{Kind: XGroupAddCons, Key: []byte("s"), Group: []byte("g"), Consumer: []byte("c")})
+	x.do(Op{Logged: Logged{Kind: XGroupAddCons, Key: []byte("s"), Group: []byte("g"), Consumer: []byte("c")}})
 	idle := func() bool { return x.m.Find(0, []byte("s")).Groups.Get([]byte("g")).Idle() }
 	for end := x.nowMS + 10*60_000; x.nowMS < end; {
 		x.nowMS, _ = x.m.StreamDueMS(0, []byte("s"))
@@ -186,7 +186,7 @@ func TestBlockedReadersAreAsking(t *testing.T) {
 		t.Error("it makes no difference that the server did not run")
 	}
 	x.nowMS += 600_000
-	x.want(Op{Kind: Resumed, N: [4]int64{600_000}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: Resumed, N: [4]int64{600_000}}}, "+OK")
 	x.do(on(StreamDue, "s").with(0, 10))
 	if idle() {
 		t.Error("a group is idle that nobody could ask")

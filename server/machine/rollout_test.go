@@ -20,7 +20,7 @@ func TestRollOut(t *testing.T) {
 		step := func() {
 			op := gen.next()
 			if gen.r.IntN(4) == 0 {
-				op = Op{DB: op.DB, AtMS: op.AtMS, Key: gen.key()}
+				op = Op{Logged: Logged{DB: op.DB, AtMS: op.AtMS, Key: gen.key()}}
 				gen.optionOp(&op)
 				op.dropOthers()
 			}
@@ -80,7 +80,7 @@ func TestPoliciesLookAtNoStream(t *testing.T) {
 		return n
 	}
 	x.want(on(XPolicySet, "p", "s*", "", "MAXLEN", "5"), "+OK")
-	x.want(Op{Kind: Resumed, Known: NewestLevel, N: [4]int64{5}}, "+OK")
+	x.want(Op{Logged: Logged{Kind: Resumed, N: [4]int64{5}}, Context: Context{Known: NewestLevel}}, "+OK")
 	if n := behind(); n != streams {
 		t.Errorf("%d of %d streams were looked at", streams-n, streams)
 	}

@@ -72,7 +72,7 @@ func TestRollback(t *testing.T) {
 				x.do(nextUndone())
 			}
 			if round%4 == 1 {
-				for _, op := range []Op{{Kind: SwapDB, N: [4]int64{0, 1}}, {Kind: FlushDB, DB: 1}, nextUndone(), {Kind: SwapDB, N: [4]int64{1, 2}}, nextUndone(), {Kind: FlushAll}, nextUndone()} {
+				for _, op := range []Op{{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 1}}}, {Logged: Logged{Kind: FlushDB, DB: 1}}, nextUndone(), {Logged: Logged{Kind: SwapDB, N: [4]int64{1, 2}}}, nextUndone(), {Logged: Logged{Kind: FlushAll}}, nextUndone()} {
 					op.AtMS = undone.nowMS
 					x.do(op)
 				}
@@ -126,7 +126,7 @@ func TestRollbackOfElements(t *testing.T) {
 	x.do(on(ListPush, "one", ""))
 	x.fill("s", strings.Repeat("0123456789", leastNotedBytes))
 	state := func() string {
-		return fmt.Sprintf("%x %s %s", x.m.Digest(), x.do(Op{Kind: ObjectInfo, Key: []byte("z")}), x.do(Op{Kind: ObjectInfo, Key: []byte("l")}))
+		return fmt.Sprintf("%x %s %s", x.m.Digest(), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("z")}}), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("l")}}))
 	}
 	want := state()
 	for round := range 3 {
@@ -138,17 +138,17 @@ func TestRollbackOfElements(t *testing.T) {
 		x.do(on(ListPush, "l", "a", "b").with(ListLeft))
 		x.do(on(ListPush, "l", "c"))
 		for i := range 5 {
-			x.do(Op{Kind: ListPop, Args: list("l"), N: [4]int64{1}, Flags: []Flags{0, ListLeft}[i%2]})
+			x.do(Op{Logged: Logged{Kind: ListPop, Args: list("l"), N: [4]int64{1}, Flags: []Flags{0, ListLeft}[i%2]}})
 		}
-		x.do(Op{Kind: ListMove, N: [4]int64{1}, Args: list("l"), Group: []byte("l")})
-		x.do(Op{Kind: ListMove, N: [4]int64{1}, Args: list("one"), Group: []byte("l"), Flags: MoveToLeft})
-		x.do(Op{Kind: ListMove, N: [4]int64{1}, Args: list("l"), Group: []byte("other")})
+		x.do(Op{Logged: Logged{Kind: ListMove, N: [4]int64{1}, Args: list("l"), Group: []byte("l")}})
+		x.do(Op{Logged: Logged{Kind: ListMove, N: [4]int64{1}, Args: list("one"), Group: []byte("l"), Flags: MoveToLeft}})
+		x.do(Op{Logged: Logged{Kind: ListMove, N: [4]int64{1}, Args: list("l"), Group: []byte("other")}})
 		x.do(on(Append, "s", "more"))
 		for _, at := range []int64{5, 10*leastNotedBytes - 3, 20 * leastNotedBytes} {
 			x.do(on(SetRange, "s", "other").with(0, at))
 		}
 		if round == 1 { // also a change for which the whole value is copied
-			x.do(Op{Kind: ListTrim, Key: []byte("l"), N: [4]int64{3, 10}})
+			x.do(Op{Logged: Logged{Kind: ListTrim, Key: []byte("l"), N: [4]int64{3, 10}}})
 			x.do(on(Del, "", "z"))
 		}
 		if state() == want {
@@ -173,7 +173,7 @@ func TestRollbackOfAppends(t *testing.T) {
 		"DEL":             on(Del, "", "s"),
 		"RENAME":          on(Rename, "s").to("t"),
 		"COPY":            on(Copy, "s").to("t"),
-		"FLUSHALL":        {Kind: FlushAll},
+		"FLUSHALL":        {Logged: Logged{Kind: FlushAll}},
 	} {
 		x, plain := newWorld(t), newWorld(t)
 		for round := range 250 {

@@ -137,7 +137,7 @@ func TestReplicasTakeTimesFromTheLog(t *testing.T) {
 	set := parseLine(t, `XSCHEDULE SET s n CRON 0_9_*_*_* TZ Not/Known * f v`)
 	set.AtMS, set.Numbers = d.nowMS, []int64{realTimeMS + 5, 0}
 	d.apply(set)
-	d.apply(&Op{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 5, N: [4]int64{10}, Numbers: []int64{realTimeMS + 77, 0}})
+	d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 5, N: [4]int64{10}, Numbers: []int64{realTimeMS + 77, 0}}})
 	d.run([][2]string{{`XSCHEDULE LIST s`, `*1[*7["n", "0 9 * * *", "Not/Known", :1830297600077, :1830297600005, "1830297600005-…", :0]]`}})
 }
 
@@ -150,8 +150,8 @@ func TestScheduleLimit(t *testing.T) {
 	for i := range 10_000 {
 		d.do(fmt.Sprintf("XSCHEDULE SET s%d n%d EVERY 1h * f v", i%5000, i))
 	}
-	d.apply(&Op{Kind: Rename, Key: []byte("s0"), Group: []byte("moved"), AtMS: d.nowMS})
-	d.apply(&Op{Kind: Copy, Key: []byte("s1"), Group: []byte("copy"), AtMS: d.nowMS, N: [4]int64{-1}})
+	d.apply(&Op{Logged: Logged{Kind: Rename, Key: []byte("s0"), Group: []byte("moved"), AtMS: d.nowMS}})
+	d.apply(&Op{Logged: Logged{Kind: Copy, Key: []byte("s1"), Group: []byte("copy"), AtMS: d.nowMS, N: [4]int64{-1}}})
 	d.restore()
 	d.run([][2]string{
 		{`XSCHEDULE SET new n EVERY 1h * f v`, `-ERR there are 10000 schedules: XSCHEDULE DEL removes one`},

@@ -144,7 +144,7 @@ func (k setModel) do(x *world, op Op) {
 	case SExpire:
 		want = s.expire(&op)
 	case SAdd:
-		s.addEx(&Op{Args: op.Args, Flags: ElementsKeepTTL})
+		s.addEx(&Op{Logged: Logged{Args: op.Args, Flags: ElementsKeepTTL}})
 	case SRem:
 		for _, text := range op.Args {
 			delete(s, string(text))
@@ -195,14 +195,14 @@ func (k setModel) check(x *world, key, other string) {
 	lists(on(SMembers, key), live)
 	lists(on(SRandMember, key).with(SetCounted, 100), live)
 	lists(on(SScan, key, "*").with(0, 0, 100), live)
-	lists(Op{Kind: SScan, Key: []byte(key), Args: [][]byte{nil}, N: [4]int64{0, 100}}, live)
+	lists(Op{Logged: Logged{Kind: SScan, Key: []byte(key), Args: [][]byte{nil}, N: [4]int64{0, 100}}}, live)
 	lists(on(SortRO, key).with(SortAlpha, 0, -1), live)
-	lists(Op{Kind: ZUnion, Args: list(key, other)}, combined(SetUnion, live, second))
+	lists(Op{Logged: Logged{Kind: ZUnion, Args: list(key, other)}}, combined(SetUnion, live, second))
 	for how := range int64(3) {
-		lists(Op{Kind: SCombine, Args: list(key, other), N: [4]int64{how}}, combined(how, live, second))
+		lists(Op{Logged: Logged{Kind: SCombine, Args: list(key, other), N: [4]int64{how}}}, combined(how, live, second))
 	}
 	x.want(on(SCard, key), fmt.Sprint(":", len(live)))
-	x.want(Op{Kind: Exists, Args: list(key)}, fmt.Sprint(":", min(len(live), 1)))
+	x.want(Op{Logged: Logged{Kind: Exists, Args: list(key)}}, fmt.Sprint(":", min(len(live), 1)))
 	for text := range all {
 		ms, is := live[text]
 		member := ":1"
@@ -224,11 +224,11 @@ func TestMembersAgainstModel(t *testing.T) {
 	}
 	for seed, entries := range []string{"128", "6", "0"} {
 		x, k, g := newWorld(t), setModel{}, newRandomOps(uint64(seed))
-		x.do(Op{Kind: SetParams, N: x.m.params.list(), Args: list("set-max-listpack-entries", entries)})
+		x.do(Op{Logged: Logged{Kind: SetParams, N: x.m.params.list(), Args: list("set-max-listpack-entries", entries)}})
 		for step := 0; step < 1200 && !t.Failed(); step++ {
 			g.nowMS += int64(g.r.IntN(3) * 5)
 			x.nowMS = g.nowMS
-			op := Op{AtMS: g.nowMS}
+			op := Op{Logged: Logged{AtMS: g.nowMS}}
 			g.setOp(&op)
 			if step%10 == 0 {
 				x.m.Savepoint()

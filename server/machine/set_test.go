@@ -20,7 +20,7 @@ func TestRandomSets(t *testing.T) {
 		return all
 	}
 	for range 4000 {
-		op := Op{Kind: SAdd + Kind(r.IntN(5)), Key: key(), AtMS: d.nowMS}
+		op := Op{Logged: Logged{Kind: SAdd + Kind(r.IntN(5)), Key: key(), AtMS: d.nowMS}}
 		switch op.Kind {
 		case SMove:
 			op.Group, op.Args = key(), members()[:1]

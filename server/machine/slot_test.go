@@ -68,14 +68,14 @@ func TestSlotIndexFollowsEveryChange(t *testing.T) {
 	}
 	x.checkSlots()
 	for i := range 250 {
-		x.do(Op{Kind: Del, Args: list(fmt.Sprintf("{a}%d", 2*i), fmt.Sprintf("k%d", i))})
-		x.do(Op{Kind: Rename, Key: fmt.Appendf(nil, "k%d", i+250), Group: fmt.Appendf(nil, "new%d", i)})
+		x.do(Op{Logged: Logged{Kind: Del, Args: list(fmt.Sprintf("{a}%d", 2*i), fmt.Sprintf("k%d", i))}})
+		x.do(Op{Logged: Logged{Kind: Rename, Key: fmt.Appendf(nil, "k%d", i+250), Group: fmt.Appendf(nil, "new%d", i)}})
 	}
 	x.checkSlots()
 	data := snapshot(t, x.m)
-	x.do(Op{Kind: SwapDB, N: [4]int64{0, 1}})
+	x.do(Op{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 1}}})
 	x.checkSlots()
-	x.do(Op{Kind: FlushAll})
+	x.do(Op{Logged: Logged{Kind: FlushAll}})
 	x.checkSlots()
 	x.fill("after", "v")
 	x.checkSlots()

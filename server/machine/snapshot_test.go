@@ -164,7 +164,7 @@ func TestImageWhileChanging(t *testing.T) {
 					x.do(gen.next())
 				}
 				if steps == 3 && round == 2 {
-					x.do(Op{Kind: FlushAll, AtMS: gen.nowMS})
+					x.do(Op{Logged: Logged{Kind: FlushAll, AtMS: gen.nowMS}})
 				}
 				done := img.Step(1 + gen.r.IntN(20))
 				img.Take(&taken)
@@ -265,7 +265,7 @@ func TestDigest(t *testing.T) {
 	}
 	before := x.m.Digest()
 	for _, op := range []Op{
-		on(Set, "a", "2"), on(Set, "c", "1"), on(Set, "a", "1").with(0, 5e6), on(Set, "a", "1").in(1), {Kind: SetParams, N: [4]int64{1}},
+		on(Set, "a", "2"), on(Set, "c", "1"), on(Set, "a", "1").with(0, 5e6), on(Set, "a", "1").in(1), {Logged: Logged{Kind: SetParams, N: [4]int64{1}}},
 	} {
 		z := newWorld(t)
 		z.fill("a", "1", "b", "2")
@@ -288,7 +288,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 	}
 	good := snapshot(t, x.m)
 	m := New(4)
-	m.Apply(&Op{Kind: Set, Key: []byte("k"), Args: list("v"), AtMS: 1}, nil)
+	m.Apply(&Op{Logged: Logged{Kind: Set, Key: []byte("k"), Args: list("v"), AtMS: 1}}, nil)
 	want := m.Digest()
 	refuse := func(what string, data []byte) {
 		t.Helper()
@@ -373,7 +373,7 @@ func FuzzRestore(f *testing.F) {
 // The bytes of a snapshot are frozen: they are on disk.
 func TestSnapshotBytes(t *testing.T) {
 	x := newWorld(t)
-	x.do(Op{Kind: Set, DB: 1, Key: []byte("k"), Args: list("v"), N: [4]int64{5}, AtMS: 3})
+	x.do(Op{Logged: Logged{Kind: Set, DB: 1, Key: []byte("k"), Args: list("v"), N: [4]int64{5}, AtMS: 3}})
 	got := snapshot(t, x.m)
 	const want = "5354524d534e4150" + "01" + "04" + "06" + "01" + "8040" + "c801" + "c801" + "c801" + "d740c05c1dd33598" +
 		"01" + "01" + "016b" + "0a" + "00" + "0176" + "00" + "01" + "7e107ddcc9a99745c2d44108dbd56b0a24a8f944"
@@ -401,9 +401,9 @@ func TestMoreDatabasesThanHere(t *testing.T) {
 	x, few := newWorld(t), New(1)
 	var frame []byte
 	for _, op := range []Op{
-		{Kind: Set, DB: 3, Key: []byte("k"), Args: list("v")},
-		{Kind: Move, DB: 3, Key: []byte("k"), N: [4]int64{2}},
-		{Kind: SwapDB, N: [4]int64{2, 1}},
+		{Logged: Logged{Kind: Set, DB: 3, Key: []byte("k"), Args: list("v")}},
+		{Logged: Logged{Kind: Move, DB: 3, Key: []byte("k"), N: [4]int64{2}}},
+		{Logged: Logged{Kind: SwapDB, N: [4]int64{2, 1}}},
 	} {
 		x.m.Apply(&op, nil)
 		frame = AppendOp(frame, &op)
@@ -415,7 +415,7 @@ func TestMoreDatabasesThanHere(t *testing.T) {
 
 func TestLimitsInSnapshot(t *testing.T) {
 	x := newWorld(t)
-	x.want(Op{Kind: SetParams, Args: list("zset-max-listpack-entries", "3", "list-max-listpack-size", "-5")}, "+OK")
+	x.want(Op{Logged: Logged{Kind: SetParams, Args: list("zset-max-listpack-entries", "3", "list-max-listpack-size", "-5")}}, "+OK")
 	back := New(1)
 	if err := back.Restore(bytes.NewReader(snapshot(t, x.m))); err != nil {
 		t.Fatal(err)

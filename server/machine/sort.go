@@ -32,9 +32,9 @@ func wordsSort(op *Op, w *Words) {
 	w.Bytes(op.Key)
 	if op.Flags&SortAsIs != 0 {
 		w.Add("BY", "nosort")
-	} else if len(op.Consumer) > 0 {
+	} else if len(op.SortBy()) > 0 {
 		w.Add("BY")
-		w.Bytes(op.Consumer)
+		w.Bytes(op.SortBy())
 	}
 	if op.N[SortOffset] != 0 || op.N[SortCount] != -1 {
 		w.Add("LIMIT")
@@ -49,7 +49,7 @@ func wordsSort(op *Op, w *Words) {
 	w.Flag(op, SortAlpha, "ALPHA")
 	if op.Flags&SortStore != 0 {
 		w.Add("STORE")
-		w.Bytes(op.Group)
+		w.Bytes(op.Destination())
 	}
 }
 
@@ -115,14 +115,14 @@ func (m *Machine) applySort(op *Op, w *resp.Writer) Result {
 	m.readMS = 0
 	w.Int(int64(l.Len()))
 	if l.Len() == 0 {
-		if old := m.Lookup(op.DB, op.Group); old != nil {
-			m.Delete(op.DB, op.Group, old)
+		if old := m.Lookup(op.DB, op.Destination()); old != nil {
+			m.Delete(op.DB, op.Destination(), old)
 			return Changed
 		}
 		return 0
 	}
-	m.Store(op.DB, op.Group, TypeList, l)
-	m.Event(op.DB, 'l', "sortstore", op.Group)
+	m.Store(op.DB, op.Destination(), TypeList, l)
+	m.Event(op.DB, 'l', "sortstore", op.Destination())
 	return Changed
 }
 
@@ -147,7 +147,7 @@ func (m *Machine) sortItems(op *Op, how *sortSpec, items Collection) (all []sort
 	if how.Elements == nil {
 		return nil, resp.ErrWrongType
 	}
-	asIs, by, alpha := op.Flags&SortAsIs != 0, op.Consumer, op.Flags&SortAlpha != 0
+	asIs, by, alpha := op.Flags&SortAsIs != 0, op.SortBy(), op.Flags&SortAlpha != 0
 	if how.Unordered && asIs && op.Flags&(SortStore|SortScript) != 0 {
 		asIs, by, alpha = false, nil, true // a stored result has a definite order
 	}

@@ -45,7 +45,7 @@ func (op *Op) sortRange(n int) (from, to int) {
 // many keys.
 func (m *Machine) planSort(op *Op) Plan {
 	o := m.Lookup(op.DB, op.Key)
-	if o == nil || valueTypes[o.kind].sort.Elements == nil || len(op.Consumer) > 0 {
+	if o == nil || valueTypes[o.kind].sort.Elements == nil || len(op.SortBy()) > 0 {
 		return nil
 	}
 	if m.OnHold(o) {

@@ -16,13 +16,13 @@ func TestLongSortsAnswerAsWholeOnes(t *testing.T) {
 		return
 	}
 	x := newStoreRig(t, 1)
-	long := &Op{Kind: ListPush, Key: []byte("l0"), AtMS: 1}
+	long := &Op{Logged: Logged{Kind: ListPush, Key: []byte("l0"), AtMS: 1}}
 	for i := range 5000 {
 		long.Args = append(long.Args, fmt.Appendf(nil, "%d", i*7919%5003))
 	}
 	x.do(long)
 	for i := range 20 {
-		x.do(&Op{Kind: Set, Key: fmt.Appendf(nil, "w%d", i), Args: list(fmt.Sprint("weight ", i)), AtMS: 1})
+		x.do(&Op{Logged: Logged{Kind: Set, Key: fmt.Appendf(nil, "w%d", i), Args: list(fmt.Sprint("weight ", i)), AtMS: 1}})
 	}
 	for _, c := range []struct {
 		key   string
@@ -44,11 +44,11 @@ func TestLongSortsAnswerAsWholeOnes(t *testing.T) {
 		{key: "s0", n: [4]int64{0, -1}, flags: SortStore},
 		{key: "l0", n: [4]int64{9000, 10}, flags: SortStore},
 	} {
-		op := &Op{Kind: Sort, Key: []byte(c.key), Group: []byte("to"), Flags: c.flags, N: c.n, Args: c.get, AtMS: 1}
+		op := &Op{Logged: Logged{Kind: Sort, Key: []byte(c.key), Group: []byte("to"), Flags: c.flags, N: c.n, Args: c.get, AtMS: 1}}
 		if c.flags&SortStore == 0 {
 			op.Group = nil
 		}
-		push := &Op{Kind: ListPush, Key: []byte("l0"), Args: list("-5"), AtMS: 1}
+		push := &Op{Logged: Logged{Kind: ListPush, Key: []byte("l0"), Args: list("-5"), AtMS: 1}}
 		var again Op
 		op.CopyTo(&again, nil)
 		var got, want resp.Writer
@@ -99,14 +99,14 @@ func TestLongPayloadsAreReadAside(t *testing.T) {
 	x := newStoreRig(t, 1)
 	for _, key := range []string{"z0", "z1"} {
 		var dump resp.Writer
-		x.whole.Query(&Op{Kind: Dump, Key: []byte(key)}, &dump, 1)
+		x.whole.Query(&Op{Logged: Logged{Kind: Dump, Key: []byte(key)}}, &dump, 1)
 		_, from := dump.HeadAt(0)
 		payload := dump.Buf[from : len(dump.Buf)-2]
 		for _, whole := range []bool{true, false} {
 			if !whole {
 				payload[len(payload)/2] ^= 1
 			}
-			op := &Op{Kind: Restore, Key: []byte("new" + key), Args: [][]byte{payload}, Flags: RestoreReplace, AtMS: 1}
+			op := &Op{Logged: Logged{Kind: Restore, Key: []byte("new" + key), Args: [][]byte{payload}, Flags: RestoreReplace, AtMS: 1}}
 			var got, want, one resp.Writer
 			x.whole.Apply(op, &want)
 			p := x.drafted.divide(op, 1, 1)

@@ -44,7 +44,8 @@ func SourceOp(op *Op, before, s *Source) {
 		op.Flags = FollowOn
 		return
 	}
-	op.Group, op.Consumer = []byte(s.Addr), []byte(s.ID)
+	op.SetSourceAddr([]byte(s.Addr))
+	op.SetSourceID([]byte(s.ID))
 	if s.Typed {
 		op.Flags |= FollowTyped
 	}
@@ -57,7 +58,7 @@ func (m *Machine) applyFollow(op *Op, w *resp.Writer) Result {
 	s := &m.source
 	if op.Flags&FollowOn == 0 {
 		*s = Source{
-			Addr: string(op.Group), ID: string(op.Consumer),
+			Addr: string(op.SourceAddr()), ID: string(op.SourceID()),
 			Typed: op.Flags&FollowTyped != 0, Partial: op.Flags&FollowPartial != 0,
 		}
 	}

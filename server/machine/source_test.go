@@ -103,10 +103,10 @@ const (
 // are no part of the digest.
 func TestImportState(t *testing.T) {
 	m := New(1)
-	m.Apply(&Op{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("text")}}, nil)
+	m.Apply(&Op{Logged: Logged{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("text")}}}, nil)
 	m.Savepoint()
-	m.Apply(&Op{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("other")}}, nil)
-	m.Apply(&Op{Kind: FlushAll}, nil)
+	m.Apply(&Op{Logged: Logged{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("other")}}}, nil)
+	m.Apply(&Op{Logged: Logged{Kind: FlushAll}}, nil)
 	m.Rollback()
 	op := &Op{}
 	SourceOp(op, &Source{}, &Source{Addr: "a", ID: "i", Left: 2, Unusable: 1})
@@ -114,7 +114,7 @@ func TestImportState(t *testing.T) {
 	if m.HoldPolicies(op); m.imports.holding {
 		t.Error("an op of an earlier release holds the policies")
 	}
-	m.HoldPolicies(&Op{Flags: Corrected})
+	m.HoldPolicies(&Op{Logged: Logged{Flags: Corrected}})
 	m = loaded(t, m)
 	if got := hex.EncodeToString(appendSource(nil, &m.source, &m.imports)); got != "016101691c0000040201016e0474657874" {
 		t.Error(got)

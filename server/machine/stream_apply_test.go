@@ -64,7 +64,7 @@ func TestTrimTable(t *testing.T) {
 		{"XADD s MINID 200 100-0 a b", `"100-0"`, "0 0-0"},
 	} {
 		d := newDialogue(t)
-		d.apply(&Op{Kind: SetParams, N: [4]int64{4096, 10, 100, 100}})
+		d.apply(&Op{Logged: Logged{Kind: SetParams, N: [4]int64{4096, 10, 100, 100}}})
 		d.fill("s", 1, 25)
 		d.run([][2]string{{c.command, c.reply}})
 		o := d.m.StreamAt(0, []byte("s"))
@@ -247,8 +247,8 @@ func TestIdempotentRefusal(t *testing.T) {
 		{"XINFO STREAM s", `…"pids-tracked", :0, "iids-tracked", :0, "iids-added", :0, "iids-duplicates", :0, …`},
 	})
 	huge := make([]byte, 1<<30)
-	op := &Op{Kind: XAdd, Key: []byte("new"), Flags: AddAutoID | AddIdmp, IDs: make([]stream.ID, 1), AtMS: 1,
-		Group: []byte("p"), Consumer: []byte("i"), Args: [][]byte{huge, []byte("v")}}
+	op := &Op{Logged: Logged{Kind: XAdd, Key: []byte("new"), Flags: AddAutoID | AddIdmp, IDs: make([]stream.ID, 1), AtMS: 1,
+		Group: []byte("p"), Consumer: []byte("i"), Args: [][]byte{huge, []byte("v")}}}
 	if res := d.m.Apply(op, nil); res != Refused || d.m.Has(0, op.Key) {
 		t.Errorf("too large an entry: result %b, key there %v", res, d.m.Has(0, op.Key))
 	}

@@ -22,15 +22,15 @@ type load struct {
 func newLoad(tb testing.TB) *load {
 	key, group, consumer := []byte("orders"), []byte("billing"), []byte("worker-1")
 	l := &load{m: New(1), nowMS: 1_700_000_000_000}
-	l.add = Op{Kind: XAdd, Key: key, Flags: AddAutoID, IDs: make([]stream.ID, 1),
-		Args: list("customer", "0123456789", "amount", "42", "note", "delivered to the neighbour next door")}
-	l.read = Op{Kind: XRead, Args: [][]byte{key}, IDs: make([]stream.ID, 1), N: [4]int64{batch}}
-	l.deliver = Op{Kind: XReadGroup, Args: [][]byte{key}, IDs: []stream.ID{stream.MaxID}, Group: group, Consumer: consumer, N: [4]int64{batch, 0, 0, -1}}
+	l.add = Op{Logged: Logged{Kind: XAdd, Key: key, Flags: AddAutoID, IDs: make([]stream.ID, 1),
+		Args: list("customer", "0123456789", "amount", "42", "note", "delivered to the neighbour next door")}}
+	l.read = Op{Logged: Logged{Kind: XRead, Args: [][]byte{key}, IDs: make([]stream.ID, 1), N: [4]int64{batch}}}
+	l.deliver = Op{Logged: Logged{Kind: XReadGroup, Args: [][]byte{key}, IDs: []stream.ID{stream.MaxID}, Group: group, Consumer: consumer, N: [4]int64{batch, 0, 0, -1}}}
 	l.history = l.deliver
 	l.history.IDs = make([]stream.ID, 1)
-	l.ack = Op{Kind: XAck, Key: key, Group: group}
-	l.length = Op{Kind: XLen, Key: key}
-	create := Op{Kind: XGroupCreate, Key: key, Group: group, Flags: GroupMkStream | GroupDollar, N: [4]int64{-1}}
+	l.ack = Op{Logged: Logged{Kind: XAck, Key: key, Group: group}}
+	l.length = Op{Logged: Logged{Kind: XLen, Key: key}}
+	create := Op{Logged: Logged{Kind: XGroupCreate, Key: key, Group: group, Flags: GroupMkStream | GroupDollar, N: [4]int64{-1}}}
 	if res := l.m.Apply(&create, nil); res != Changed {
 		tb.Fatalf("group not made: %b", res)
 	}
@@ -118,7 +118,7 @@ func BenchmarkStreamOps(b *testing.B) {
 	b.Run("deliver-ack-100", func(b *testing.B) {
 		l := newLoad(b)
 		l.fill(batch)
-		rewind := Op{Kind: XGroupSetID, Key: l.ack.Key, Group: l.ack.Group, IDs: make([]stream.ID, 1), N: [4]int64{-1}}
+		rewind := Op{Logged: Logged{Kind: XGroupSetID, Key: l.ack.Key, Group: l.ack.Group, IDs: make([]stream.ID, 1), N: [4]int64{-1}}}
 		b.ReportAllocs()
 		for b.Loop() {
 			l.apply(&l.deliver)
@@ -151,7 +151,7 @@ func BenchmarkSmallStreams(b *testing.B) {
 
 func addToMany(b *testing.B, streams int) {
 	m, key := New(1), make([]byte, 0, 16)
-	op := Op{Kind: XAdd, Flags: AddAutoID, Args: list("f", "10000000")}
+	op := Op{Logged: Logged{Kind: XAdd, Flags: AddAutoID, Args: list("f", "10000000")}}
 	add := func(i int) {
 		key = strconv.AppendInt(append(key[:0], "large:"...), int64(i*7919%streams), 10)
 		op.Key, op.AtMS = key, 1_700_000_000_000+int64(i)/100

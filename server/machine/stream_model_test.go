@@ -372,7 +372,7 @@ func FuzzStreamModel(f *testing.F) {
 func runModel(t *testing.T, seed int64, steps int) {
 	r := &modelRun{Rand: rand.New(rand.NewSource(seed)), d: newDialogue(t), m: &model{groups: map[string]*modelGroup{}}}
 	// Small nodes, so that there are many.
-	r.d.apply(&Op{Kind: SetParams, N: [4]int64{4096, 5, 100, 100}})
+	r.d.apply(&Op{Logged: Logged{Kind: SetParams, N: [4]int64{4096, 5, 100, 100}}})
 	r.expect("XADD s 1-0 f 1-0", r.m.xadd(stream.ID{MS: 1}))
 	for range steps {
 		r.d.nowMS += r.Int63n(20)

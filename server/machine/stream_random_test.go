@@ -83,7 +83,7 @@ func FuzzStreamOps(f *testing.F) {
 func runRandomLines(t *testing.T, seed int64, steps int) {
 	r := rand.New(rand.NewSource(seed))
 	d := newDialogue(t)
-	d.apply(&Op{Kind: SetParams, N: [4]int64{200, 5, 1, 3}})
+	d.apply(&Op{Logged: Logged{Kind: SetParams, N: [4]int64{200, 5, 1, 3}}})
 	d.run([][2]string{{"SET str x", "+OK"}})
 	lines := strings.Split(strings.TrimSpace(randomLines), "\n")
 	for range steps {

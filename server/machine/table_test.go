@@ -178,24 +178,24 @@ func TestWalkUnderChanges(t *testing.T) {
 
 func TestScanAndKeys(t *testing.T) {
 	x := newWorld(t)
-	x.want(Op{Kind: Scan, N: [4]int64{0, 10}}, "*2 $1 0 *0")
-	x.want(Op{Kind: RandomKey}, "$-1")
+	x.want(Op{Logged: Logged{Kind: Scan, N: [4]int64{0, 10}}}, "*2 $1 0 *0")
+	x.want(Op{Logged: Logged{Kind: RandomKey}}, "$-1")
 	x.fill("one", "1")
-	x.want(Op{Kind: Scan, N: [4]int64{0, 10}}, "*2 $1 0 *1 $3 one")
-	x.want(Op{Kind: RandomKey}, "$3 one")
+	x.want(Op{Logged: Logged{Kind: Scan, N: [4]int64{0, 10}}}, "*2 $1 0 *1 $3 one")
+	x.want(Op{Logged: Logged{Kind: RandomKey}}, "$3 one")
 	x.addEntry("two", 1)
 	x.want(on(Set, "late", "x").with(0, x.nowMS+1), "+OK")
 	x.nowMS++
-	x.want(Op{Kind: DBSize}, ":3")
-	x.want(Op{Kind: Scan, Args: [][]byte{nil, []byte("STREAM")}, N: [4]int64{0, 10}}, "*2 $1 0 *1 $3 two")
-	x.want(Op{Kind: Scan, Args: [][]byte{nil, []byte("zset")}, N: [4]int64{0, 10}}, "*2 $1 0 *0")
-	x.want(Op{Kind: Scan, Args: [][]byte{[]byte("o*"), nil}, N: [4]int64{0, 10}}, "*2 $1 0 *1 $3 one")
-	x.want(Op{Kind: Scan, N: [4]int64{-1, 10}}, "*2 $1 0 *0")
-	x.want(Op{Kind: Keys, Args: list("*n*")}, "*1 $3 one")
-	x.want(Op{Kind: Keys, Args: list("late")}, "*0")
-	x.want(Op{Kind: Keys, DB: 1, Args: list("*")}, "*0")
+	x.want(Op{Logged: Logged{Kind: DBSize}}, ":3")
+	x.want(Op{Logged: Logged{Kind: Scan, Args: [][]byte{nil, []byte("STREAM")}, N: [4]int64{0, 10}}}, "*2 $1 0 *1 $3 two")
+	x.want(Op{Logged: Logged{Kind: Scan, Args: [][]byte{nil, []byte("zset")}, N: [4]int64{0, 10}}}, "*2 $1 0 *0")
+	x.want(Op{Logged: Logged{Kind: Scan, Args: [][]byte{[]byte("o*"), nil}, N: [4]int64{0, 10}}}, "*2 $1 0 *1 $3 one")
+	x.want(Op{Logged: Logged{Kind: Scan, N: [4]int64{-1, 10}}}, "*2 $1 0 *0")
+	x.want(Op{Logged: Logged{Kind: Keys, Args: list("*n*")}}, "*1 $3 one")
+	x.want(Op{Logged: Logged{Kind: Keys, Args: list("late")}}, "*0")
+	x.want(Op{Logged: Logged{Kind: Keys, DB: 1, Args: list("*")}}, "*0")
 	for range 100 {
-		if got := x.do(Op{Kind: RandomKey}); got != "$3 one" && got != "$3 two" {
+		if got := x.do(Op{Logged: Logged{Kind: RandomKey}}); got != "$3 one" && got != "$3 two" {
 			t.Fatalf("RANDOMKEY answers %q", got)
 		}
 	}
@@ -209,7 +209,7 @@ func TestRandomKeyIsFair(t *testing.T) {
 	}
 	drawn := map[string]int{}
 	for range draws {
-		drawn[x.do(Op{Kind: RandomKey})]++
+		drawn[x.do(Op{Logged: Logged{Kind: RandomKey}})]++
 	}
 	for key, n := range drawn {
 		if n < draws/keys/4 || n > draws/keys*4 {
@@ -255,7 +255,7 @@ func BenchmarkTableFind(b *testing.B) {
 			keys := make([][]byte, n)
 			for i := range keys {
 				keys[i] = fmt.Appendf(nil, "key:%d", i)
-				m.Apply(&Op{Kind: Set, Key: keys[i], Args: list("v")}, nil)
+				m.Apply(&Op{Logged: Logged{Kind: Set, Key: keys[i], Args: list("v")}}, nil)
 			}
 			b.ReportAllocs()
 			i := 0

@@ -15,7 +15,7 @@ func TestExpectedKeys(t *testing.T) {
 		m.Expect(0, expected)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		op := Op{Kind: Set, AtMS: 1, Args: list("v")}
+		op := Op{Logged: Logged{Kind: Set, AtMS: 1, Args: list("v")}}
 		for i := range keys {
 			op.Key = strconv.AppendInt(op.Key[:0], int64(i), 10)
 			m.Apply(&op, nil)

@@ -84,7 +84,7 @@ func TestExpiryInPieces(t *testing.T) {
 		for range 1000 {
 			d.do(`XADD s TTL 1s * f v`)
 		}
-		d.apply(&Op{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 1000, N: [4]int64{100}})
+		d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 1000, N: [4]int64{100}}})
 		d.run([][2]string{{`XLEN s`, want}})
 	}
 }
@@ -99,7 +99,7 @@ func TestReadersWaitForExpiry(t *testing.T) {
 	d.run([][2]string{{`XADD s * f stays`}, {`XGROUP CREATE s g 0`}})
 	d.nowMS += 1000
 	for _, want := range []bool{false, true} {
-		d.apply(&Op{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS, N: [4]int64{10}})
+		d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS, N: [4]int64{10}}})
 		if d.m.Servable(parseLine(t, `XREADGROUP GROUP g c STREAMS s >`), d.nowMS) != want || slices.Contains(d.heard, "ready s") != want {
 			t.Errorf("served or woken, want %v: heard %q", want, d.heard)
 		}

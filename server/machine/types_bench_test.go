@@ -17,25 +17,25 @@ func BenchmarkTypes(b *testing.B) {
 		for i := range keys {
 			key, field := fmt.Appendf(nil, "bench:%d", i), fmt.Appendf(nil, "f%d", i%20)
 			ops = append(ops,
-				Op{Kind: HashSet, Key: key, Args: [][]byte{field, fmt.Appendf(nil, "%032d", i)}},
-				Op{Kind: HashGet, Key: key, Args: [][]byte{field}},
-				Op{Kind: HashIncr, Key: key, Args: list("count"), N: [4]int64{1}})
+				Op{Logged: Logged{Kind: HashSet, Key: key, Args: [][]byte{field, fmt.Appendf(nil, "%032d", i)}}},
+				Op{Logged: Logged{Kind: HashGet, Key: key, Args: [][]byte{field}}},
+				Op{Logged: Logged{Kind: HashIncr, Key: key, Args: list("count"), N: [4]int64{1}}})
 		}
 		return ops
 	}
 	var sets, sorted []Op
 	for i := range 1 << 15 {
 		text := fmt.Appendf(nil, "%032d", i*7919)
-		sets = append(sets, Op{Kind: SAdd, Key: []byte("set"), Args: [][]byte{text}}, Op{Kind: SPop, Key: []byte("set"), N: [4]int64{1}})
+		sets = append(sets, Op{Logged: Logged{Kind: SAdd, Key: []byte("set"), Args: [][]byte{text}}}, Op{Logged: Logged{Kind: SPop, Key: []byte("set"), N: [4]int64{1}}})
 		sorted = append(sorted,
-			Op{Kind: ZAdd, Key: []byte("zset"), Args: [][]byte{text}, Scores: []float64{float64(i * 7919 % 1_000_003)}},
-			Op{Kind: ZPop, Args: list("zset"), N: [4]int64{-1}})
+			Op{Logged: Logged{Kind: ZAdd, Key: []byte("zset"), Args: [][]byte{text}, Scores: []float64{float64(i * 7919 % 1_000_003)}}},
+			Op{Logged: Logged{Kind: ZPop, Args: list("zset"), N: [4]int64{-1}}})
 	}
 	var lists []Op
 	for i := range 1 << 10 {
 		lists = append(lists,
-			Op{Kind: ListPush, Key: []byte("list"), Args: list(fmt.Sprintf("%032d", i))},
-			Op{Kind: ListPop, Args: list("list"), Flags: ListLeft, N: [4]int64{1}})
+			Op{Logged: Logged{Kind: ListPush, Key: []byte("list"), Args: list(fmt.Sprintf("%032d", i))}},
+			Op{Logged: Logged{Kind: ListPop, Args: list("list"), Flags: ListLeft, N: [4]int64{1}}})
 	}
 	for _, bm := range []struct {
 		name string
@@ -51,8 +51,8 @@ func BenchmarkTypes(b *testing.B) {
 			m := New(1)
 			for i := range 1000 {
 				text := list(fmt.Sprint("member ", i))
-				m.Apply(&Op{Kind: SAdd, Key: []byte("set"), Args: text}, nil)
-				m.Apply(&Op{Kind: ZAdd, Key: []byte("zset"), Args: text, Scores: []float64{float64(i * 7919 % 1_000_003)}}, nil)
+				m.Apply(&Op{Logged: Logged{Kind: SAdd, Key: []byte("set"), Args: text}}, nil)
+				m.Apply(&Op{Logged: Logged{Kind: ZAdd, Key: []byte("zset"), Args: text, Scores: []float64{float64(i * 7919 % 1_000_003)}}}, nil)
 			}
 			var w resp.Writer
 			var frame []byte

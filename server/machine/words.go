@@ -106,11 +106,11 @@ func wordsRename(op *Op, w *Words) {
 	if op.Flags&RenameNX != 0 {
 		*w = Words{[]byte("RENAMENX")}
 	}
-	w.Bytes(op.Key, op.Group)
+	w.Bytes(op.Key, op.Destination())
 }
 
 func wordsCopy(op *Op, w *Words) {
-	w.Bytes(op.Key, op.Group)
+	w.Bytes(op.Key, op.Destination())
 	w.Option("DB", op.N[TargetDB], -1)
 	w.Flag(op, CopyReplace, "REPLACE")
 }

@@ -101,13 +101,13 @@ func (x *world) wantHeard(want ...string) {
 // fill sets keys to strings: key, value, …
 func (x *world) fill(pairs ...string) {
 	x.t.Helper()
-	x.want(Op{Kind: MSet, Args: list(pairs...)}, "+OK")
+	x.want(Op{Logged: Logged{Kind: MSet, Args: list(pairs...)}}, "+OK")
 }
 
 // addEntry appends an entry with the id ms-1 to a stream.
 func (x *world) addEntry(key string, ms uint64) {
 	x.t.Helper()
-	if got := x.do(Op{Kind: XAdd, Key: []byte(key), IDs: []stream.ID{{MS: ms, Seq: 1}}, Args: list("f", "v")}); got[0] != '$' {
+	if got := x.do(Op{Logged: Logged{Kind: XAdd, Key: []byte(key), IDs: []stream.ID{{MS: ms, Seq: 1}}, Args: list("f", "v")}}); got[0] != '$' {
 		x.t.Fatalf("XADD: %s", got)
 	}
 }
@@ -122,7 +122,7 @@ func list(items ...string) [][]byte {
 
 // on is an op on one key with arguments.
 func on(k Kind, key string, args ...string) Op {
-	return Op{Kind: k, Key: []byte(key), Args: list(args...)}
+	return Op{Logged: Logged{Kind: k, Key: []byte(key), Args: list(args...)}}
 }
 
 func (op Op) with(f Flags, n ...int64) Op {

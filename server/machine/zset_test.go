@@ -76,7 +76,7 @@ func TestSortedSetRest(t *testing.T) {
 	byScore.Scores = []float64{10, math.Inf(1)}
 	for _, op := range []Op{
 		on(ZRange, "z").with(0, 0, -1), on(ZRange, "z").with(RangeScores|RangeReverse, 5, -5), byScore,
-		on(ZRandMember, "z").with(RandomCount|RangeScores, 5000), {Kind: ZUnion, Args: list("z", "none"), Flags: RangeScores},
+		on(ZRandMember, "z").with(RandomCount|RangeScores, 5000), {Logged: Logged{Kind: ZUnion, Args: list("z", "none"), Flags: RangeScores}},
 	} {
 		for _, resp3 := range []bool{false, true} {
 			whole, pieces := newWorld(t), newWorld(t)
@@ -92,7 +92,7 @@ func TestSortedSetRest(t *testing.T) {
 				t.Errorf("%+v: %d bytes at once, %d gaps", op, len(w.Buf), len(w.Gaps))
 			}
 			pieces.do(on(ZRemRangeByRank, "z").with(0, 100, 2000))
-			pieces.do(Op{Kind: ZPop, Args: list("z"), N: [4]int64{50}})
+			pieces.do(Op{Logged: Logged{Kind: ZPop, Args: list("z"), N: [4]int64{50}}})
 			if got := fill(&w, 700); got != string(whole.w.Buf) {
 				t.Errorf("%+v: %d bytes in pieces, %d whole", op, len(got), len(whole.w.Buf))
 			}

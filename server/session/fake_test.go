@@ -88,7 +88,7 @@ func set(t *testing.T, n *Node, pairs ...string) {
 // store makes a key exist.
 func store(n *Node, db int, key string) {
 	var w resp.Writer
-	n.Machine.Apply(&machine.Op{Kind: machine.Set, DB: db, AtMS: 1, Key: []byte(key), Args: [][]byte{[]byte("v")}}, &w)
+	n.Machine.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.Set, DB: db, AtMS: 1, Key: []byte(key), Args: [][]byte{[]byte("v")}}}, &w)
 }
 
 // got delivers what is queued and takes what s has to read.

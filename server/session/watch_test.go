@@ -8,7 +8,7 @@ import (
 
 func TestWatch(t *testing.T) {
 	flush := func(n *Node, db int) {
-		n.Machine.Apply(&machine.Op{Kind: machine.FlushDB, DB: db, AtMS: 2}, nil)
+		n.Machine.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.FlushDB, DB: db, AtMS: 2}}, nil)
 		n.Watches.Flushed(db)
 	}
 	tests := []struct {

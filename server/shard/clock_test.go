@@ -22,10 +22,10 @@ func TestClockWasAhead(t *testing.T) {
 			sh.Propose(&line, &w, nowMS)
 			return strings.TrimSpace(string(w.Buf))
 		}
-		add := machine.Op{Kind: machine.XAdd, Flags: machine.AddAutoID, Key: []byte("s"), Args: [][]byte{[]byte("a"), []byte("b")}}
+		add := machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Flags: machine.AddAutoID, Key: []byte("s"), Args: [][]byte{[]byte("a"), []byte("b")}}}
 		old := add
 		old.Key = []byte("kept")
-		do(machine.Op{Kind: machine.XPolicySet, Key: []byte("p"), Args: [][]byte{[]byte("kept"), nil, []byte("MAXAGE"), []byte("30s")}}, now)
+		do(machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: []byte("p"), Args: [][]byte{[]byte("kept"), nil, []byte("MAXAGE"), []byte("30s")}}}, now)
 		do(old, now)
 		first := do(add, now+aheadMS)
 		if second := do(add, now); second <= first {
@@ -33,7 +33,7 @@ func TestClockWasAhead(t *testing.T) {
 		}
 		do(old, now+10)
 		w := resp.Writer{}
-		sh.Machine.Query(&machine.Op{Kind: machine.XLen, Key: old.Key}, &w, now+10)
+		sh.Machine.Query(&machine.Op{Logged: machine.Logged{Kind: machine.XLen, Key: old.Key}}, &w, now+10)
 		if left := string(w.Buf); level == 3 && left != ":2\r\n" {
 			t.Errorf("%q entries are left of 2 that are younger than MAXAGE", left)
 		}

@@ -65,7 +65,7 @@ func newShardOver(t *testing.T, m *machine.Machine, replicated bool) (*shard.Sha
 // set proposes SET k value and returns the reply.
 func set(sh *shard.Shard, value string, nowMS int64) string {
 	w := resp.Writer{}
-	op := &machine.Op{Kind: machine.Set, Key: []byte("k"), Args: [][]byte{[]byte(value)}}
+	op := &machine.Op{Logged: machine.Logged{Kind: machine.Set, Key: []byte("k"), Args: [][]byte{[]byte(value)}}}
 	sh.Propose(op, &w, nowMS)
 	return string(w.Buf)
 }
@@ -142,7 +142,7 @@ func TestKeepTogether(t *testing.T) {
 func TestExpireIsAnOp(t *testing.T) {
 	sh, l := newShard(t, false)
 	set(sh, "v", 1)
-	sh.Propose(&machine.Op{Kind: machine.ExpireAt, Key: []byte("k"), N: [4]int64{100}}, nil, 1)
+	sh.Propose(&machine.Op{Logged: machine.Logged{Kind: machine.ExpireAt, Key: []byte("k"), N: [4]int64{100}}}, nil, 1)
 	if sh.ExpireDue(99) != 0 || sh.ExpireDue(100) != 1 || sh.Machine.Len(0) != 0 {
 		t.Errorf("%d keys are left", sh.Machine.Len(0))
 	}

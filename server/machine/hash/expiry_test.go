@@ -27,7 +27,7 @@ func TestReplicasExpireAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	op := &machine.Op{Known: 3, AtMS: 10, N: [4]int64{1000}}
+	op := &machine.Op{Logged: machine.Logged{AtMS: 10, N: [4]int64{1000}}, Context: machine.Context{Known: 3}}
 	var gone [2][]string
 	for i, each := range []*T{h, replica} {
 		removeExpired(each, op, func(field []byte) { gone[i] = append(gone[i], string(field)) })

@@ -152,17 +152,17 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if from == nil || int64(source.Len()) < leastMoved(op) {
 		return machine.Empty
 	}
-	to, destination, err := machine.ItemsAt[*List](m, op.DB, op.Group)
+	to, destination, err := machine.ItemsAt[*List](m, op.DB, op.Destination())
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
 	left, toLeft, limit := op.Flags&machine.ListLeft != 0, op.Flags&machine.MoveToLeft != 0, limitOf(m)
 	if op.Flags&machine.MoveMany == 0 {
 		willChangeEnd(m, from, left, 0, source.End(left))
-		destination = toPush(m, op.DB, op.Group, to, destination, toLeft, 1)
+		destination = toPush(m, op.DB, op.Destination(), to, destination, toLeft, 1)
 	} else {
 		m.WillChange(from)
-		destination = toPush(m, op.DB, op.Group, to, destination, toLeft, int(min(op.N[machine.MoveCount], int64(source.Len()))))
+		destination = toPush(m, op.DB, op.Destination(), to, destination, toLeft, int(min(op.N[machine.MoveCount], int64(source.Len()))))
 	}
 	if op.Flags&machine.MoveMany == 0 {
 		text := source.Pop(limit, left)
@@ -174,7 +174,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	} else {
 		moveElements(m, op, source, destination, w)
 	}
-	pushed(m, op.DB, op.Group, toLeft)
+	pushed(m, op.DB, op.Destination(), toLeft)
 	popped(m, op.DB, op.Args[0], from, left)
 	return machine.Changed
 }

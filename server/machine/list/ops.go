@@ -180,7 +180,7 @@ func wordsMove(op *machine.Op, w *machine.Words) {
 	if op.Flags&machine.MoveMany == 0 {
 		*w = machine.Words{[]byte("LMOVE")}
 	}
-	w.Bytes(op.Args[0], op.Group)
+	w.Bytes(op.Args[0], op.Destination())
 	w.Add(end(op, machine.ListLeft), end(op, machine.MoveToLeft))
 	if op.Flags&machine.MoveExactly == 0 && op.N[machine.MoveCount] == 1 {
 		return

@@ -82,7 +82,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	to, other, err := machine.ItemsAt[*Set](m, op.DB, op.Group)
+	to, other, err := machine.ItemsAt[*Set](m, op.DB, op.Destination())
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
@@ -103,7 +103,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	l := limitsOf(m.Limits())
 	if to == nil {
 		other = NewFor(text, 1, &l)
-		m.Create(op.DB, op.Group, machine.TypeSet, other)
+		m.Create(op.DB, op.Destination(), machine.TypeSet, other)
 	} else {
 		m.WillChange(to)
 	}
@@ -114,15 +114,15 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	added := other.Add(text, &l)
 	other.SetDeadline(text, deadlineMS, &l)
 	if added || persisted || deadlineMS != 0 {
-		m.Changed(op.DB, op.Group, machine.Dirty)
+		m.Changed(op.DB, op.Destination(), machine.Dirty)
 	}
 	if added {
-		m.Event(op.DB, 's', "sadd", op.Group)
+		m.Event(op.DB, 's', "sadd", op.Destination())
 	}
 	if deadlineMS != 0 {
-		m.Event(op.DB, 's', "sexpire", op.Group)
+		m.Event(op.DB, 's', "sexpire", op.Destination())
 	} else if persisted {
-		m.Event(op.DB, 's', "spersist", op.Group)
+		m.Event(op.DB, 's', "spersist", op.Destination())
 	}
 	return machine.Changed
 }

@@ -100,7 +100,7 @@ func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 	}
 	o.Stream.Idmp().Expire(op.ClockMS())
 	if iid != nil {
-		o.Stream.Idmp().Record(op.Group, iid, id)
+		o.Stream.Idmp().Record(op.Producer(), iid, id)
 	}
 	return o
 }
@@ -147,7 +147,7 @@ func idempotentID(op *machine.Op) []byte {
 	if op.Flags&machine.AddIdmpAuto != 0 {
 		return stream.AutoIdentity(nil, op.Args)
 	}
-	return op.Consumer
+	return op.IdempotentID()
 }
 
 // repeated reports whether an XADD is a duplicate of an earlier one. If so, it answers with the id
@@ -157,7 +157,7 @@ func repeated(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 		return false
 	}
 	idmp := o.Stream.Idmp()
-	id, known := idmp.Lookup(op.Group, iid)
+	id, known := idmp.Lookup(op.Producer(), iid)
 	duration, _ := idmp.Config()
 	if !known || expired(id, op.ClockMS()-duration*1000) {
 		return false
@@ -472,7 +472,7 @@ func applyXIdmpRecord(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	switch id, known := o.Stream.Idmp().Lookup(op.Group, op.Consumer); {
+	switch id, known := o.Stream.Idmp().Lookup(op.Producer(), op.IdempotentID()); {
 	case known && id != op.IDs[0]:
 		return machine.Refuse(w, errIdmpOtherID)
 	case known:
@@ -480,7 +480,7 @@ func applyXIdmpRecord(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 		return 0
 	}
 	m.WillChange(o)
-	o.Stream.Idmp().Record(op.Group, op.Consumer, op.IDs[0])
+	o.Stream.Idmp().Record(op.Producer(), op.IdempotentID(), op.IDs[0])
 	w.OK()
 	return machine.Changed
 }

@@ -144,7 +144,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.StampAheadMS] >= 0 },
 		Fields: machine.OpFields{Key: "key", Group: "producer", Consumer: "idempotent id", IDs: "the entry's id"}, Fields3: machine.OpFields{N3: behindClock},
 		Words: func(op *machine.Op, w *machine.Words) {
-			w.Bytes(op.Key, op.Group, op.Consumer)
+			w.Bytes(op.Key, op.Producer(), op.IdempotentID())
 			w.IDs(op.IDs...)
 		},
 	},

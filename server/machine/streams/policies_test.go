@@ -15,10 +15,10 @@ func TestLevelOfOptions(t *testing.T) {
 		op     machine.Op
 		option policy.Option
 	}{
-		{machine.Op{Kind: machine.XCfgSet, Key: key}, policy.MaxLen},
-		{machine.Op{Kind: machine.XGroupCreate, Key: key, Group: group, Flags: machine.GroupDollar}, policy.MaxDeliver},
-		{machine.Op{Kind: machine.XGroupCfgSet, Key: key, Group: group}, policy.MaxDeliver},
-		{machine.Op{Kind: machine.XPolicySet, Key: key, Args: [][]byte{[]byte("*"), nil}}, policy.MaxDeliver},
+		{machine.Op{Logged: machine.Logged{Kind: machine.XCfgSet, Key: key}}, policy.MaxLen},
+		{machine.Op{Logged: machine.Logged{Kind: machine.XGroupCreate, Key: key, Group: group, Flags: machine.GroupDollar}}, policy.MaxDeliver},
+		{machine.Op{Logged: machine.Logged{Kind: machine.XGroupCfgSet, Key: key, Group: group}}, policy.MaxDeliver},
+		{machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: key, Args: [][]byte{[]byte("*"), nil}}}, policy.MaxDeliver},
 	} {
 		for _, since := range []int{0, 3} {
 			row := c.option.Row()

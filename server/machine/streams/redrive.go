@@ -14,7 +14,7 @@ import (
 func wordsXRedrive(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	if op.Flags&machine.RedriveTo != 0 {
-		w.Bytes([]byte("TO"), op.Group)
+		w.Bytes([]byte("TO"), op.Destination())
 	}
 	w.Option("COUNT", op.N[machine.RedriveCount], 0)
 	if len(op.IDs) > 0 {
@@ -43,7 +43,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	if err == nil {
 		err = op.Err
 	}
-	if err == nil && op.Flags&machine.RedriveTo != 0 && string(op.Group) == string(op.Key) {
+	if err == nil && op.Flags&machine.RedriveTo != 0 && string(op.Destination()) == string(op.Key) {
 		err = resp.ErrSameObject
 	}
 	if err != nil {
@@ -137,7 +137,7 @@ func redriveIDs(m *machine.Machine, op *machine.Op, o *machine.Object) (ids []st
 
 // redriveTo adds a dead letter, or any other entry, to the stream that op names.
 func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
-	to := m.Unexpired(op, op.Group)
+	to := m.Unexpired(op, op.Destination())
 	if to != nil && to.Type() != machine.TypeStream || len(letter.fields) == 0 {
 		return false
 	}
@@ -145,7 +145,7 @@ func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 	if to != nil && leavesIDs(op, to, to.Stream.LastID()) {
 		idMS = 0
 	}
-	return addAt(m, op, op.Group, to, letter.fields, lasting(streamRules(m, to, op.Group)), idMS)
+	return addAt(m, op, op.Destination(), to, letter.fields, lasting(streamRules(m, to, op.Destination())), idMS)
 }
 
 // lasts reports whether o has the entry id, and the entry never expires.

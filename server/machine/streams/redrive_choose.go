@@ -80,7 +80,7 @@ func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter dead
 	line := lineOf(m, op, letter, c)
 	switch {
 	case op.Flags&machine.RedriveTo != 0:
-		why = whyNotTaken(op, m.UnexpiredAt(op.DB, op.Group, m.AtMS()), letter.fields)
+		why = whyNotTaken(op, m.UnexpiredAt(op.DB, op.Destination(), m.AtMS()), letter.fields)
 	case letter.stream == nil:
 		return false
 	default:

@@ -121,16 +121,16 @@ func HasSchedules(m *machine.Machine, db int, key []byte) bool {
 
 func timingOf(op *machine.Op) stream.Timing {
 	return stream.Timing{
-		Cron: string(op.Group), Zone: string(op.Consumer), EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
+		Cron: string(op.Cron()), Zone: string(op.TimeZone()), EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
 		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
-		Revised: len(op.Group) > 0 && cron.Differs(string(op.Group)) && op.Corrects(),
+		Revised: len(op.Cron()) > 0 && cron.Differs(string(op.Cron())) && op.Corrects(),
 	}
 }
 
 func fitsName(op *machine.Op) bool { return len(op.Name) > 0 && len(op.Name) <= MaxNameBytes }
 
 func fitsSchedule(op *machine.Op) bool {
-	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Group) == 0) != (op.N[machine.ScheduleEveryMS] == 0) &&
+	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Cron()) == 0) != (op.N[machine.ScheduleEveryMS] == 0) &&
 		min(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) >= 0 && max(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) <= stream.Forever && fitsPlans(op)
 }
 

@@ -79,7 +79,7 @@ func (l *lifeOf) free(p *groups.Pending) {
 // because of the options are tried again. If g has no options any more, there are no dead letters,
 // and its stuck entries are freed.
 func reviewStuck(m *machine.Machine, o *machine.Object, g *groups.Group, before *policy.GroupRules) {
-	l := lifeOf{m: m, op: &machine.Op{AtMS: m.AtMS()}, key: []byte(o.Key()), o: o, g: g, rules: g.Rules()}
+	l := lifeOf{m: m, op: &machine.Op{Logged: machine.Logged{AtMS: m.AtMS()}}, key: []byte(o.Key()), o: o, g: g, rules: g.Rules()}
 	if l.rules == nil {
 		o.Stream.ReviewExpired()
 		g.EachStuck(false, func(p groups.Pending) bool {

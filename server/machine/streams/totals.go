@@ -24,7 +24,7 @@ var TotalWords = [...]string{"BY", "SUM", "MIN", "MAX", "FILTER"}
 func specOf(op *machine.Op) totals.Spec {
 	text := func(i int) string { return string(op.Args[i]) }
 	spec := totals.Spec{
-		WindowMS: op.N[machine.TotalWindowMS], EveryMS: op.N[machine.TotalEveryMS], To: string(op.Group),
+		WindowMS: op.N[machine.TotalWindowMS], EveryMS: op.N[machine.TotalEveryMS], To: string(op.Destination()),
 		By: text(0), Sum: text(1), Min: text(2), Max: text(3), Filter: text(4),
 	}
 	if spec.Differs() != field.Same && op.Corrects() {
@@ -53,7 +53,7 @@ func wordsXTotalSet(op *machine.Op, w *machine.Words) {
 			w.Add(word, string(op.Args[i]))
 		}
 	}
-	w.Add("TO", string(op.Group))
+	w.Add("TO", string(op.Destination()))
 }
 
 var errManyTotals = resp.Error(fmt.Sprintf("ERR the stream has %d totals: XTOTAL DEL removes one", mostTotals))
@@ -61,7 +61,7 @@ var errManyTotals = resp.Error(fmt.Sprintf("ERR the stream has %d totals: XTOTAL
 func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, old, err := namedTotal(m, op)
 	spec := specOf(op)
-	switch why := noGrave(m, op, op.Group); {
+	switch why := noGrave(m, op, op.Destination()); {
 	case err != nil:
 		return machine.Refuse(w, err)
 	case old != nil && old.Spec == spec:
@@ -74,9 +74,9 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		w.OK()
 		return machine.Changed
 	case why != "":
-		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Group, why)).Safe())
+		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Destination(), why)).Safe())
 	case op.Known > 0 && leadsTo(m, op.DB, spec.To, string(op.Key), op.AtMS):
-		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Group, inCycle)).Safe())
+		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Destination(), inCycle)).Safe())
 	case o == nil:
 		o = m.CreateStream(op.DB, op.Key)
 	case old == nil && len(o.Stream.Totals()) >= mostTotals:

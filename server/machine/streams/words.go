@@ -14,10 +14,10 @@ func wordsXAdd(op *machine.Op, w *machine.Words) {
 	switch {
 	case op.Flags&machine.AddIdmp != 0:
 		w.Add("IDMP")
-		w.Bytes(op.Group, op.Consumer)
+		w.Bytes(op.Producer(), op.IdempotentID())
 	case op.Flags&machine.AddIdmpAuto != 0:
 		w.Add("IDMPAUTO")
-		w.Bytes(op.Group)
+		w.Bytes(op.Producer())
 	}
 	wordsTrim(w, op, 1)
 	switch {
@@ -183,10 +183,10 @@ func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
 	if w.Bytes(op.Key, op.Name); op.N[machine.ScheduleEveryMS] > 0 {
 		w.Add("EVERY", policy.FormatDuration(op.N[machine.ScheduleEveryMS]))
 	} else {
-		w.Add("CRON", string(op.Group))
+		w.Add("CRON", string(op.Cron()))
 	}
-	if len(op.Consumer) > 0 {
-		w.Add("TZ", string(op.Consumer))
+	if len(op.TimeZone()) > 0 {
+		w.Add("TZ", string(op.TimeZone()))
 	}
 	if w.Option("UNTIL", op.N[machine.ScheduleUntilMS], 0); op.Flags&machine.ScheduleNoMissed != 0 {
 		w.Add("MISSED", "no")

@@ -62,7 +62,7 @@ func TestKeptTexts(t *testing.T) {
 	} {
 		x := newWorld(t)
 		x.fill("long", long, "other", long)
-		op := machine.Op{Kind: machine.LCS, Flags: machine.LCSLen, Args: list("long", "other")}
+		op := machine.Op{Logged: machine.Logged{Kind: machine.LCS, Flags: machine.LCSLen, Args: list("long", "other")}}
 		compare := x.m.Aside(&op, x.nowMS)
 		if compare == nil {
 			t.Fatal("long texts are compared with the lock")
@@ -79,7 +79,7 @@ func TestKeptTexts(t *testing.T) {
 func TestLongBitOp(t *testing.T) {
 	x := newWorld(t)
 	x.fill("a", strings.Repeat("\x0f", 5<<20), "b", strings.Repeat("\x3c", 4<<20))
-	op := machine.Op{Kind: machine.BitOp, AtMS: x.nowMS, Key: []byte("to"), Args: list("a", "b", "none"), N: [4]int64{int64(bitmap.Xor)}}
+	op := machine.Op{Logged: machine.Logged{Kind: machine.BitOp, AtMS: x.nowMS, Key: []byte("to"), Args: list("a", "b", "none"), N: [4]int64{int64(bitmap.Xor)}}}
 	p, stopped, rounds := x.m.InPieces(&op), atomic.Bool{}, 0
 	if p == nil {
 		t.Fatal("long strings are combined with the lock")
@@ -104,7 +104,7 @@ func TestLongBitOp(t *testing.T) {
 	}
 	x.want(with(on(machine.GetRange, "to"), 0, 0, 1), "$2 \xb33")
 	x.want(with(on(machine.GetRange, "to"), 0, -1, -1), "$1 \x0f")
-	short := machine.Op{Kind: machine.BitOp, Key: []byte("to"), Args: list("none")}
+	short := machine.Op{Logged: machine.Logged{Kind: machine.BitOp, Key: []byte("to"), Args: list("none")}}
 	if x.m.InPieces(&short) != nil {
 		t.Error("short strings are combined without the lock")
 	}
@@ -123,12 +123,12 @@ func TestLCS(t *testing.T) {
 	for range 300 {
 		a, b := text(), text()
 		x.fill("a", a, "b", b)
-		common := strings.SplitN(x.do(machine.Op{Kind: machine.LCS, Args: list("a", "b")}), " ", 2)
+		common := strings.SplitN(x.do(machine.Op{Logged: machine.Logged{Kind: machine.LCS, Args: list("a", "b")}}), " ", 2)
 		want := longest(a, b, map[[2]int]int{})
 		if common[0] != fmt.Sprintf("$%d", want) || !within(common[1], a) || !within(common[1], b) {
 			t.Fatalf("%s and %s have %q in common, want %d bytes", a, b, common, want)
 		}
-		x.want(machine.Op{Kind: machine.LCS, Flags: machine.LCSLen, Args: list("a", "b")}, fmt.Sprintf(":%d", want))
+		x.want(machine.Op{Logged: machine.Logged{Kind: machine.LCS, Flags: machine.LCSLen, Args: list("a", "b")}}, fmt.Sprintf(":%d", want))
 	}
 }
 
@@ -167,7 +167,7 @@ func within(part, text string) bool {
 func TestLongLCS(t *testing.T) {
 	x := newWorld(t)
 	x.fill("a", strings.Repeat("ab", 1000), "b", strings.Repeat("b", 1500))
-	op := machine.Op{Kind: machine.LCS, Args: list("a", "b")}
+	op := machine.Op{Logged: machine.Logged{Kind: machine.LCS, Args: list("a", "b")}}
 	answer := x.m.Aside(&op, x.nowMS)
 	if answer == nil {
 		t.Fatal("compared with the lock")

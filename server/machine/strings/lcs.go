@@ -57,7 +57,7 @@ func longLCS(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Write
 	}
 	both[0].KeepText()
 	both[1].KeepText()
-	asked := machine.Op{Flags: op.Flags, N: op.N}
+	asked := machine.Op{Logged: machine.Logged{Flags: op.Flags, N: op.N}}
 	return func() func(*resp.Writer) {
 		found := commonTexts(&asked, texts)
 		return func(w *resp.Writer) { answerLCS(w, &asked, texts[0], found) }

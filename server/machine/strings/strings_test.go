@@ -33,7 +33,7 @@ func TestSet(t *testing.T) {
 	x.wantHeard("0:c m keymiss", "0:c n new", "0:c changed dirty", "0:c $ set")
 	x.want(on(machine.Set, "a", "5"), "+OK")
 	x.want(on(machine.TTL, "a"), ":-1")
-	x.want(machine.Op{Kind: machine.Set, Key: []byte("a"), Args: list("x"), Err: resp.ErrSyntax}, "-"+string(resp.ErrSyntax))
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.Set, Key: []byte("a"), Args: list("x")}, Context: machine.Context{Err: resp.ErrSyntax}}, "-"+string(resp.ErrSyntax))
 
 	x.addEntry("s", 1)
 	x.want(with(on(machine.Set, "s", "x"), machine.SetGet), wrongType)
@@ -85,10 +85,10 @@ func TestGetDelAndGetEx(t *testing.T) {
 	x.wantHeard("0:a g expire", "0:a changed dirty")
 	x.want(with(on(machine.GetEx, "a"), machine.GetExPersist), "$1 1")
 	x.wantHeard("0:a g persist", "0:a changed dirty")
-	x.want(machine.Op{Kind: machine.GetEx, Key: []byte("none"), Err: resp.ErrSyntax}, "$-1")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.GetEx, Key: []byte("none")}, Context: machine.Context{Err: resp.ErrSyntax}}, "$-1")
 	x.wantHeard("0:none m keymiss")
-	x.want(machine.Op{Kind: machine.GetEx, Key: []byte("s"), Err: resp.ErrSyntax}, wrongType)
-	x.want(machine.Op{Kind: machine.GetEx, Key: []byte("a"), Err: resp.ErrSyntax}, "-"+string(resp.ErrSyntax))
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.GetEx, Key: []byte("s")}, Context: machine.Context{Err: resp.ErrSyntax}}, wrongType)
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.GetEx, Key: []byte("a")}, Context: machine.Context{Err: resp.ErrSyntax}}, "-"+string(resp.ErrSyntax))
 	x.want(with(on(machine.GetEx, "a"), machine.GetExExpire, x.nowMS), "$1 1")
 	x.wantHeard("0:a g del", "0:a changed dirty")
 	x.want(on(machine.Get, "a"), "$-1")
@@ -106,9 +106,9 @@ func TestDelEx(t *testing.T) {
 	x.want(with(on(machine.DelEx, "a", "2"), machine.IfEq), ":0")
 	x.want(with(on(machine.DelEx, "a", "1"), machine.IfNe), ":0")
 	x.want(with(on(machine.DelEx, "a", "1"), machine.IfDeq), "-ERR must be exactly 16 hexadecimal characters")
-	x.want(machine.Op{Kind: machine.DelEx, Key: []byte("a"), Err: resp.ErrSyntax}, "-"+string(resp.ErrSyntax))
-	x.want(machine.Op{Kind: machine.DelEx, Key: []byte("s"), Err: resp.ErrSyntax}, "-ERR Key should be of string type if conditions are specified")
-	x.want(machine.Op{Kind: machine.DelEx, Key: []byte("none"), Err: resp.ErrSyntax}, ":0")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.DelEx, Key: []byte("a")}, Context: machine.Context{Err: resp.ErrSyntax}}, "-"+string(resp.ErrSyntax))
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.DelEx, Key: []byte("s")}, Context: machine.Context{Err: resp.ErrSyntax}}, "-ERR Key should be of string type if conditions are specified")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.DelEx, Key: []byte("none")}, Context: machine.Context{Err: resp.ErrSyntax}}, ":0")
 	x.wantHeard()
 	x.want(with(on(machine.DelEx, "a", "1"), machine.IfEq), ":1")
 	x.wantHeard("0:a g del", "0:a changed dirty")
@@ -119,20 +119,20 @@ func TestDelEx(t *testing.T) {
 
 func TestMSetAndMGet(t *testing.T) {
 	x := newWorld(t)
-	x.want(machine.Op{Kind: machine.MSet, Args: list("a", "1", "b", "2", "a", "3")}, "+OK")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Args: list("a", "1", "b", "2", "a", "3")}}, "+OK")
 	x.wantHeard("0:a n new", "0:a changed dirty", "0:a $ set", "0:b n new", "0:b changed dirty", "0:b $ set",
 		"0:a o overwritten", "0:a changed dirty", "0:a $ set")
-	x.want(machine.Op{Kind: machine.MSet, Flags: machine.SetNX | machine.SetReplyInt, Args: list("c", "1", "b", "2")}, ":0")
-	x.want(machine.Op{Kind: machine.MSet, Flags: machine.SetXX | machine.SetReplyInt, Args: list("c", "1", "b", "2")}, ":0")
-	x.want(machine.Op{Kind: machine.MSet, Flags: machine.SetNX | machine.SetReplyInt, Args: list("c", "1", "d", "2")}, ":1")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Flags: machine.SetNX | machine.SetReplyInt, Args: list("c", "1", "b", "2")}}, ":0")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Flags: machine.SetXX | machine.SetReplyInt, Args: list("c", "1", "b", "2")}}, ":0")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Flags: machine.SetNX | machine.SetReplyInt, Args: list("c", "1", "d", "2")}}, ":1")
 	x.wantHeard("0:c n new", "0:c changed dirty", "0:c $ set", "0:d n new", "0:d changed dirty", "0:d $ set")
-	x.want(machine.Op{Kind: machine.MSet, Flags: machine.SetXX | machine.SetReplyInt, N: [4]int64{x.nowMS + 500}, Args: list("c", "1", "d", "2")}, ":1")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Flags: machine.SetXX | machine.SetReplyInt, N: [4]int64{x.nowMS + 500}, Args: list("c", "1", "d", "2")}}, ":1")
 	x.wantHeard("0:c o overwritten", "0:c changed dirty", "0:c g expire", "0:c $ set",
 		"0:d o overwritten", "0:d changed dirty", "0:d g expire", "0:d $ set")
-	x.want(machine.Op{Kind: machine.MSet, Flags: machine.SetKeepTTL, Args: list("c", "1")}, "+OK")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Flags: machine.SetKeepTTL, Args: list("c", "1")}}, "+OK")
 	x.want(with(on(machine.TTL, "c"), machine.TTLInMS), ":500")
 	x.addEntry("s", 1)
-	x.want(machine.Op{Kind: machine.MGet, Args: list("a", "none", "s", "d")}, "*4 $1 3 $-1 $-1 $1 2")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MGet, Args: list("a", "none", "s", "d")}}, "*4 $1 3 $-1 $-1 $1 2")
 }
 
 func TestAppendAndRanges(t *testing.T) {
@@ -269,13 +269,13 @@ func TestOwnedValueIsNotCopied(t *testing.T) {
 	m := machine.New(16)
 	value := bytes.Repeat([]byte("v"), 100)
 	for _, key := range []string{"new", "new", "other"} {
-		op := &machine.Op{Kind: machine.Set, AtMS: 1, Key: []byte(key), Args: [][]byte{bytes.Clone(value)}, Owned: true}
+		op := &machine.Op{Logged: machine.Logged{Kind: machine.Set, AtMS: 1, Key: []byte(key), Args: [][]byte{bytes.Clone(value)}}, Context: machine.Context{Owned: true}}
 		m.Apply(op, nil)
 		if o := m.Lookup(0, op.Key); !op.Kept || &o.Text()[0] != &op.Args[0][0] || string(o.Text()) != string(value) {
 			t.Errorf("%s: the value is a copy", key)
 		}
 	}
-	refused := &machine.Op{Kind: machine.Set, AtMS: 1, Key: []byte("new"), Args: [][]byte{value}, Owned: true, Flags: machine.SetNX}
+	refused := &machine.Op{Logged: machine.Logged{Kind: machine.Set, AtMS: 1, Key: []byte("new"), Args: [][]byte{value}, Flags: machine.SetNX}, Context: machine.Context{Owned: true}}
 	if m.Apply(refused, nil); refused.Kept {
 		t.Error("a value that was not set is kept")
 	}

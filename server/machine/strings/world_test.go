@@ -89,13 +89,13 @@ func (x *world) wantHeard(want ...string) {
 // fill sets keys to strings: key, value, …
 func (x *world) fill(pairs ...string) {
 	x.t.Helper()
-	x.want(machine.Op{Kind: machine.MSet, Args: list(pairs...)}, "+OK")
+	x.want(machine.Op{Logged: machine.Logged{Kind: machine.MSet, Args: list(pairs...)}}, "+OK")
 }
 
 // addEntry appends an entry to a stream, a key of another type.
 func (x *world) addEntry(key string, ms uint64) {
 	x.t.Helper()
-	if got := x.do(machine.Op{Kind: machine.XAdd, Key: []byte(key), IDs: []stream.ID{{MS: ms, Seq: 1}}, Args: list("f", "v")}); got[0] != '$' {
+	if got := x.do(machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte(key), IDs: []stream.ID{{MS: ms, Seq: 1}}, Args: list("f", "v")}}); got[0] != '$' {
 		x.t.Fatalf("XADD: %s", got)
 	}
 }
@@ -110,7 +110,7 @@ func list(items ...string) [][]byte {
 
 // on returns an op on one key with arguments.
 func on(k machine.Kind, key string, args ...string) machine.Op {
-	return machine.Op{Kind: k, Key: []byte(key), Args: list(args...)}
+	return machine.Op{Logged: machine.Logged{Kind: k, Key: []byte(key), Args: list(args...)}}
 }
 
 // with returns op with more flags, and numbers instead of its own.

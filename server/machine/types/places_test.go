@@ -26,7 +26,7 @@ func TestSearchesFindTheNearest(t *testing.T) {
 		}
 		return string(w.Buf)
 	}
-	add := machine.Op{Kind: machine.ZAdd, Key: []byte("z")}
+	add := machine.Op{Logged: machine.Logged{Kind: machine.ZAdd, Key: []byte("z")}}
 	places := map[string]geo.Place{}
 	for i := range 3 * machine.MostAtOnce {
 		p := geo.Place{Longitude: 10 + r.NormFloat64(), Latitude: 50 + r.NormFloat64()}
@@ -38,8 +38,8 @@ func TestSearchesFindTheNearest(t *testing.T) {
 	for range 60 {
 		centre := geo.Place{Longitude: 10 + r.NormFloat64(), Latitude: 50 + r.NormFloat64()}
 		far := r.IntN(2) == 0
-		op := machine.Op{Kind: machine.GeoSearch, Key: []byte("z"), Flags: machine.GeoNear, N: [4]int64{int64(r.IntN(3) * r.IntN(300))}}
-		stored := machine.Op{Kind: machine.ZRange, Key: []byte("near"), N: [4]int64{0, -1, 0, -1}}
+		op := machine.Op{Logged: machine.Logged{Kind: machine.GeoSearch, Key: []byte("z"), Flags: machine.GeoNear, N: [4]int64{int64(r.IntN(3) * r.IntN(300))}}}
+		stored := machine.Op{Logged: machine.Logged{Kind: machine.ZRange, Key: []byte("near"), N: [4]int64{0, -1, 0, -1}}}
 		if far {
 			op.Flags, stored.Flags = machine.GeoFar, machine.RangeReverse
 		}
@@ -103,8 +103,8 @@ func nearest(places map[string]geo.Place, area *geo.Area, far bool, count int) s
 func TestLongSearchOfExpiredKey(t *testing.T) {
 	m := machine.New(1)
 	addPlaces(m, 2*machine.MostAtOnce)
-	m.Apply(&machine.Op{Kind: machine.ExpireAt, Key: []byte("z"), N: [4]int64{1000}, AtMS: 1}, nil)
-	search := machine.Op{Kind: machine.GeoSearch, Key: []byte("z"), Scores: []float64{1000, 10, 50, 500}}
+	m.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.ExpireAt, Key: []byte("z"), N: [4]int64{1000}, AtMS: 1}}, nil)
+	search := machine.Op{Logged: machine.Logged{Kind: machine.GeoSearch, Key: []byte("z"), Scores: []float64{1000, 10, 50, 500}}}
 	if m.Aside(&search, 999) == nil {
 		t.Error("a long search is not carried out aside")
 	}
@@ -122,14 +122,14 @@ func TestLongSearchOfExpiredKey(t *testing.T) {
 func TestLongReplyOfSearch(t *testing.T) {
 	m := machine.New(1)
 	add := addPlaces(m, 300)
-	search := machine.Op{Kind: machine.GeoSearch, Key: []byte("z"), Scores: []float64{1000, 10, 50, 500}, Flags: machine.GeoWithCoord | machine.GeoWithHash}
+	search := machine.Op{Logged: machine.Logged{Kind: machine.GeoSearch, Key: []byte("z"), Scores: []float64{1000, 10, 50, 500}, Flags: machine.GeoWithCoord | machine.GeoWithHash}}
 	var want resp.Writer
 	m.Query(&search, &want, 1)
 	w := resp.Writer{Piece: 500}
 	if m.Query(&search, &w, 1); len(w.Gaps) != 1 {
 		t.Fatalf("%d parts of the reply are written later", len(w.Gaps))
 	}
-	m.Apply(&machine.Op{Kind: machine.ZRem, Key: add.Key, Args: add.Args[50:], AtMS: 2}, nil)
+	m.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.ZRem, Key: add.Key, Args: add.Args[50:], AtMS: 2}}, nil)
 	for i := range add.Args {
 		add.Args[i] = fmt.Appendf(nil, "n%d", i)
 	}
@@ -144,7 +144,7 @@ func TestLongReplyOfSearch(t *testing.T) {
 
 // addPlaces adds n places to the key z, and returns the op.
 func addPlaces(m *machine.Machine, n int) machine.Op {
-	add := machine.Op{Kind: machine.ZAdd, Key: []byte("z"), AtMS: 1}
+	add := machine.Op{Logged: machine.Logged{Kind: machine.ZAdd, Key: []byte("z"), AtMS: 1}}
 	for i := range n {
 		add.Args = append(add.Args, fmt.Appendf(nil, "m%d", i))
 		add.Scores = append(add.Scores, geo.Place{Longitude: 10 + float64(i)/1e4, Latitude: 50}.Score())

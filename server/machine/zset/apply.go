@@ -296,7 +296,7 @@ func applyRangeStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 			result.Add(c.Member, c.Score, limitsOf(m.Limits()))
 		}
 	}
-	return store(m, op.DB, op.Group, result, "zrangestore", w)
+	return store(m, op.DB, op.Destination(), result, "zrangestore", w)
 }
 
 // store puts a set at key, replaces what was there, and replies with the size of the set. If the

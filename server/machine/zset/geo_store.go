@@ -26,7 +26,7 @@ func applySearchStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 		}
 		result = draft.Packed(limits)
 	}
-	return store(m, op.DB, op.Group, result, event, w)
+	return store(m, op.DB, op.Destination(), result, event, w)
 }
 
 // result returns the set that the search stores, with the encoding skiplist. It may end early once
@@ -133,7 +133,7 @@ func wordsSearch(op *machine.Op, w *machine.Words) {
 	}
 	switch {
 	case !radius:
-		w.Bytes(op.Group, op.Key)
+		w.Bytes(op.Destination(), op.Key)
 	case len(op.Args) > 0:
 		*w = machine.Words{[]byte("GEORADIUSBYMEMBER"), op.Key}
 	default:
@@ -161,9 +161,9 @@ func wordsSearch(op *machine.Op, w *machine.Words) {
 		w.Flag(op, machine.GeoDistances, "STOREDIST")
 	case op.Flags&machine.GeoDistances != 0:
 		w.Add("STOREDIST")
-		w.Bytes(op.Group)
+		w.Bytes(op.Destination())
 	default:
 		w.Add("STORE")
-		w.Bytes(op.Group)
+		w.Bytes(op.Destination())
 	}
 }

@@ -27,12 +27,12 @@ func beginMove(m *machine.Machine, op *machine.Op, key []byte, w *resp.Writer) (
 	if err != nil {
 		return nil, x, machine.Refuse(w, err)
 	}
-	if source == nil && op.Kind == machine.ZMove && !bytes.Equal(key, op.Group) {
+	if source == nil && op.Kind == machine.ZMove && !bytes.Equal(key, op.Destination()) {
 		return nil, x, machine.Empty
 	}
 	x = mover{m: m, op: op}
 	if source != nil {
-		if x.to, x.set, err = machine.ItemsAt[*T](m, op.DB, op.Group); err != nil {
+		if x.to, x.set, err = machine.ItemsAt[*T](m, op.DB, op.Destination()); err != nil {
 			return nil, x, machine.Refuse(w, err)
 		}
 	}
@@ -49,7 +49,7 @@ func (x *mover) put(member []byte, score float64) {
 	if x.to == nil {
 		x.set = New()
 		x.set.Expect(x.most, len(member), limits)
-		x.to = x.m.Create(x.op.DB, x.op.Group, machine.TypeZSet, x.set)
+		x.to = x.m.Create(x.op.DB, x.op.Destination(), machine.TypeZSet, x.set)
 		x.created = true
 	}
 	is := x.set.Find(member)
@@ -72,8 +72,8 @@ func (x *mover) end(key []byte, source *machine.Object, event string) machine.Re
 		if x.created {
 			change |= machine.Ready
 		}
-		x.m.Changed(x.op.DB, x.op.Group, change)
-		x.m.Event(x.op.DB, 'z', "zadd", x.op.Group)
+		x.m.Changed(x.op.DB, x.op.Destination(), change)
+		x.m.Event(x.op.DB, 'z', "zadd", x.op.Destination())
 	}
 	return machine.Changed
 }

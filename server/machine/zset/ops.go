@@ -199,7 +199,7 @@ func wordsLexRange(op *machine.Op, w *machine.Words) {
 }
 
 func wordsRangeStore(op *machine.Op, w *machine.Words) {
-	w.Bytes(op.Group, op.Key)
+	w.Bytes(op.Destination(), op.Key)
 	ends(w, op)
 	w.Flag(op, machine.RangeByScore, "BYSCORE")
 	w.Flag(op, machine.RangeByLex, "BYLEX")
@@ -232,7 +232,7 @@ func wordsPop(op *machine.Op, w *machine.Words) {
 }
 
 func wordsMove(op *machine.Op, w *machine.Words) {
-	w.Bytes(op.Args[0], op.Group)
+	w.Bytes(op.Args[0], op.Destination())
 	usual := int64(1)
 	switch {
 	case op.Flags&machine.RangeByScore != 0:
@@ -248,7 +248,7 @@ func wordsMove(op *machine.Op, w *machine.Words) {
 }
 
 func wordsMoveMembers(op *machine.Op, w *machine.Words) {
-	w.Bytes(op.Key, op.Group)
+	w.Bytes(op.Key, op.Destination())
 	w.Flags(op, scoreFlags)
 	w.Add("MEMBERS")
 	w.Int(int64(len(op.Args)))

@@ -1,0 +1,33 @@
+package machine
+
+// ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the
+// clock may be behind the latest id.
+func (op *Op) ClockMS() int64 {
+	if op.Kind.MakesIDs() {
+		return op.AtMS - op.N[StampAheadMS]
+	}
+	return op.AtMS
+}
+
+// DeadlineMS returns the deadline that op sets for a key, fields or members, 0 if it sets none.
+func (op *Op) DeadlineMS() int64 {
+	switch op.Kind {
+	case Set, GetEx, MSet, IncrEx, ExpireAt, Restore:
+		return op.N[DeadlineMS]
+	case HashSet, HashExpire, SAddEx, SExpire:
+		if op.Flags&ElementsAt != 0 {
+			return op.N[DeadlineMS]
+		}
+	}
+	return 0
+}
+
+// Stamp gives op its time: stampMS, which the ids are made of that it makes, while the clock shows nowMS. Nodes of 0.2.0 know only the first.
+func (op *Op) Stamp(stampMS, nowMS int64, level int) {
+	op.AtMS, op.Known = stampMS, level
+	if op.Kind.MakesIDs() {
+		if op.N[StampAheadMS] = 0; level >= 3 {
+			op.N[StampAheadMS] = stampMS - nowMS
+		}
+	}
+}
