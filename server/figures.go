@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// figures gives what a node counts and measures the names that operators know (docs/cluster.md, Figures).
+// figures gives what a node counts and measures the names that operators know (docs/reference/info.md).
 type figures struct{ node *cluster.Node }
 
 var _ session.ClusterFigures = figures{}

@@ -40,7 +40,7 @@ func TestOptionsPage(t *testing.T) {
 
 func optionsTable(s Scope) string {
 	var b strings.Builder
-	b.WriteString("| option | default | takes | |\n|---|---|---|---|\n")
+	b.WriteString("| option | default | takes | meaning |\n|---|---|---|---|\n")
 	for _, o := range Options(s) {
 		r := o.Row()
 		shown := "`" + r.Default + "`"

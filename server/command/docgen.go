@@ -20,7 +20,7 @@ func (t *Table) Markdown() []byte {
 		}
 		groups[s.Group] = append(groups[s.Group], s)
 	}
-	slices.Sort(names)
+	slices.SortFunc(names, func(x, y string) int { return strings.Compare(sortKey(x), sortKey(y)) })
 	var b bytes.Buffer
 	b.WriteString("# Commands\n\n")
 	b.WriteString("Generated from the command table (`go test ./server/admin -run Docs -update`); do not edit.\n\n")
@@ -41,6 +41,14 @@ func (t *Table) Markdown() []byte {
 		}
 	}
 	return b.Bytes()
+}
+
+// sortKey orders the groups of commands: streams first, then the others by their headings.
+func sortKey(group string) string {
+	if group == "stream" {
+		return ""
+	}
+	return title(group)
 }
 
 // cell escapes what would end a cell of a table.

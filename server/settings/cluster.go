@@ -34,7 +34,7 @@ func clusterRows() []Row {
 		{Name: "cluster-tls-key-file", Kind: String, When: AtStart, Doc: "Key of that certificate, PEM."},
 		{Name: "cluster-tls-ca-file", Kind: String, When: AtStart, Doc: "Certificate of the authority that signed those of all nodes, PEM."},
 		{Name: "cluster-insecure-peers", Kind: Bool, Default: "no", When: AtStart, Doc: "Do without certificates between nodes: whoever reaches the port for other nodes can read and change everything."},
-		{Name: "cluster-announce-ip", Kind: Host, When: NextStart, Doc: "Address that clients and other nodes are told; empty: clients keep using the one they connected to."},
+		{Name: "cluster-announce-ip", Kind: Host, When: NextStart, Doc: "Address that clients and other nodes are told; empty: a node tells an address that it listens on, and a single server the one that the client connected to."},
 		{Name: "cluster-announce-hostname", Kind: Host, When: NextStart, Doc: "Name of this machine that clients are told besides, or instead, as `cluster-preferred-endpoint-type` wants."},
 		{Name: "cluster-announce-port", Kind: Int, Default: "0", Max: 65535, When: NextStart, Doc: "Port that clients are told; 0: `port`.", word: func(s *Settings) *atomic.Int64 { return &s.announcePort }},
 		{Name: "cluster-announce-tls-port", Kind: Int, Default: "0", Max: 65535, Doc: "Port that clients with TLS are told; 0: `tls-port`.", word: func(s *Settings) *atomic.Int64 { return &s.announceTLSPort }},

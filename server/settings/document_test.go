@@ -9,7 +9,7 @@ import (
 )
 
 // intro begins docs/reference/settings.md, with ' for the backquotes that a raw string cannot have.
-const intro = `# Configuration
+const intro = `# Settings
 
 This page is made from the table in server/settings; after a change there run
 'go test ./server/settings -update'.
@@ -57,7 +57,9 @@ func document() string {
 	for _, section := range table() {
 		fmt.Fprintf(&b, "\n## %s\n\n", section.title)
 		if section.rows[0].Accepted() {
-			b.WriteString("Read and, where it says so, changed by tools and test suites; nothing here acts on them.\n\n| directive | default | values | change |\n|---|---|---|---|\n")
+			b.WriteString("Tools and existing files use these directives. They have no effect, except that `dbfilename`,\n" +
+				"`appendfilename` and `appenddirname` name the files of Redis that a first start loads.\n\n" +
+				"| directive | default | values | change |\n|---|---|---|---|\n")
 		} else {
 			b.WriteString("| directive | default | values | change | meaning |\n|---|---|---|---|---|\n")
 		}
@@ -73,7 +75,7 @@ func document() string {
 
 // writeRefused lists what is refused, with the reason.
 func writeRefused(b *strings.Builder) {
-	b.WriteString("\n## Refused\n\nDirectives of Redis and Valkey that would be a lie if they were ignored.\n\n| directive | accepted | reason |\n|---|---|---|\n")
+	b.WriteString("\n## Refused\n\nThe server does not start with these directives, because it cannot do what they promise.\n\n| directive | accepted | reason |\n|---|---|---|\n")
 	for _, r := range New().rows {
 		if r.Refused != "" {
 			fmt.Fprintf(b, "| `%s` | `%s` | %s |\n", r.Name, cmp.Or(r.Default, `""`), r.Refused)
