@@ -35,7 +35,7 @@ fuzz: ## look for combinations of features that lose a message, and for inputs t
 HOURS ?= 2
 torture: ## break clusters of real processes for HOURS, a line for bin/torture.md: Linux, root, the tools that .ci/run installs
 	@mkdir -p bin
-	CI=true go test ./tests/torture -run 'TestTorture$$' -v -timeout 0 -hours $(HOURS) -seed $(or $(SEED),0) -scene '$(SCENE)' -ledger $(CURDIR)/bin/torture.md
+	CI=true SEED=$(or $(SEED),new) go test ./tests/torture -run 'TestTorture$$' -v -timeout 0 -hours $(HOURS) -scene '$(SCENE)' -ledger $(CURDIR)/bin/torture.md
 
 bench: build ## compare with Redis, write the figures of docs/benchmarks.md and the README: ten minutes, Linux
 	$(if $(filter file,$(origin REDIS)),packaging/install-bench-tools)

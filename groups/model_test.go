@@ -2,7 +2,6 @@ package groups
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"maps"
 	"math"
@@ -11,9 +10,8 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/suite"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the model test, 0 for the standing ones")
 
 // model is a set without any cleverness, beside the real one.
 type model struct {
@@ -365,11 +363,8 @@ func newModel(seed uint64) *model {
 }
 
 func TestModel(t *testing.T) {
-	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8}
-	if *seedFlag != 0 {
-		seeds = []uint64{*seedFlag}
-	}
-	for _, seed := range seeds {
+	first := suite.Seed(t)
+	for seed := first; seed < first+8; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := newModel(seed)
 			for step := range 600 {

@@ -5,20 +5,23 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestIDText compares with ids written whole.
 func TestIDText(t *testing.T) {
 	var text IDText
 	id := ID{}
+	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
 	for range 20000 {
-		switch rand.IntN(4) {
+		switch r.IntN(4) {
 		case 0:
-			id = ID{rand.Uint64() >> rand.IntN(64), rand.Uint64() >> rand.IntN(64)}
+			id = ID{r.Uint64() >> r.IntN(64), r.Uint64() >> r.IntN(64)}
 		case 1:
 			id.MS++
 		default:
-			id.Seq += rand.Uint64N(12)
+			id.Seq += r.Uint64N(12)
 		}
 		want := fmt.Appendf(nil, "x$%d\r\n%s\r\n", len(id.String()), id)
 		for _, got := range [][]byte{text.AppendRESP([]byte("x"), id), id.AppendRESP([]byte("x"))} {

@@ -2,13 +2,11 @@ package stream
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/tests/race"
@@ -17,8 +15,6 @@ import (
 
 // The model is what a stream means, written as plainly as possible: a slice of entries, and nodes whose listpacks are built
 // byte by byte.
-
-var modelSeed = flag.Uint64("stream.seed", 0, "seed of the model test; 0 takes the time")
 
 type modelEntry struct {
 	id     ID
@@ -286,12 +282,7 @@ func TestModel(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	seed := *modelSeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("seed %d", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
 	for range suite.Pick(2, 16) {
 		run := r.Uint64()
 		disturbed, err := modelRun(run, 400, true)

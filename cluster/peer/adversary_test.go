@@ -279,8 +279,12 @@ func TestReplicationResumesAfterFailedAnswers(t *testing.T) {
 		nettest.Bubble(t, func(t *testing.T) {
 			k := newPeerKit(t, "a", "b", "c")
 			var on atomic.Bool
+			var drawing sync.Mutex // guards refusals
+			refusals := rand.New(rand.NewPCG(seed, 0))
 			k.refuse = func(uint16, string, RPCKind) error {
-				if on.Load() && rand.IntN(10) == 0 {
+				drawing.Lock()
+				defer drawing.Unlock()
+				if on.Load() && refusals.IntN(10) == 0 {
 					return errors.New("not now")
 				}
 				return nil

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // model is one stream with its groups, kept in slices and maps in the most obvious way. Its methods change it and return the
@@ -354,8 +355,8 @@ func (m *model) state() string {
 }
 
 func TestStreamModel(t *testing.T) {
-	for range 10 {
-		seed := rand.Int63()
+	first := int64(suite.Seed(t))
+	for seed := first; seed < first+10; seed++ {
 		t.Logf("seed %d", seed)
 		runModel(t, seed, 400)
 		if t.Failed() {

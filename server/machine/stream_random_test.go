@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // randomLines are commands with blanks: @k key, @g group, @c consumer, @i id, @n number, @r reference mode, @o = or ~, @d id of a delayed entry.
@@ -69,8 +70,8 @@ XGROUP DESTROY @k @g`
 // TestStreamOpsTellChanges sends random commands and checks that the state changes only when an op says so. When it is over,
 // the log is replayed.
 func TestStreamOpsTellChanges(t *testing.T) {
-	for range 3 {
-		seed := rand.Int63()
+	first := int64(suite.Seed(t))
+	for seed := first; seed < first+3; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRandomLines(t, seed, 800) })
 	}
 }

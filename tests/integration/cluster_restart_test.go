@@ -68,9 +68,9 @@ func pester(t *testing.T, p *process, stop <-chan struct{}, all *sync.WaitGroup)
 // returns the number of keys afterwards.
 func (c *trio) fill(megabytes, keys int) int {
 	c.t.Helper()
-	value := make([]byte, valueBytes)
+	value, r := make([]byte, valueBytes), rand.New(rand.NewPCG(1, uint64(keys)))
 	for i := range value {
-		value[i] = 'a' + byte(rand.N(26))
+		value[i] = 'a' + byte(r.IntN(26))
 	}
 	for end := keys + megabytes<<20/valueBytes; keys < end; {
 		client := newClient(c.t, c.leader().dial())

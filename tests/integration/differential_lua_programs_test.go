@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 var luaPrograms = flag.Int("programs", 500, "how many random programs TestDifferentialLuaPrograms runs")
 
-// TestDifferentialLuaPrograms runs random programs on streamd and on a real Redis. -seed repeats a
+// TestDifferentialLuaPrograms runs random programs on streamd and on a real Redis. SEED repeats a
 // run.
 func TestDifferentialLuaPrograms(t *testing.T) {
 	theirs := newSide(t, startRedisAt(t, tool(t, *diffServer)))
@@ -24,10 +25,7 @@ func TestDifferentialLuaPrograms(t *testing.T) {
 		a = luaReply(ours.read(ours.conns[0]))
 		return program, a, b, a != b && !strings.Contains(b, "stack overflow") // the limits of the stack differ
 	}
-	seed := *diffSeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
+	seed := suite.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	for range *luaPrograms {
 		choices := make([]uint32, 50+r.IntN(500))

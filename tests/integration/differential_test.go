@@ -16,9 +16,8 @@ import (
 )
 
 var (
-	diffSeed     = flag.Uint64("seed", 0, "seed of the differential test, 0 takes the time")
 	diffCommands = flag.Int("commands", 0, "commands that the differential test sends; 0: as many as there is time for")
-	diffSession  = flag.Int("session", -1, "the one session of -seed to play, -1 all")
+	diffSession  = flag.Int("session", -1, "the one session of the seed to play, -1 all")
 	diffShape    = flag.String("shape", "", "play only the sessions whose shape this regular expression matches")
 	diffServer   = flag.String("redis", "redis-server", "the Redis that the differential test compares with")
 )
@@ -27,19 +26,16 @@ var (
 // the releases do, is listed in differential_rules_test.go; anything else is a bug. A session depends on nothing but the seed,
 // its number and the release of that Redis:
 //
-//	go test ./tests/integration -run Differential -seed 17 -session 204
+//	SEED=17 go test ./tests/integration -run Differential -session 204
 //	go test ./tests/integration -run Differential -commands 2000000 -timeout 1h
 func TestDifferential(t *testing.T) {
 	t.Parallel()
-	seed := *diffSeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
+	seed := suite.Seed(t)
 	theirs := startRedisAt(t, tool(t, *diffServer))
 	ours := startStreamd(t, plainBinary) // the transcripts run these commands with the race detector
 	d := &duel{ours: newSide(t, ours), theirs: newSide(t, theirs)}
 	d.release = d.theirs.release()
-	t.Logf("seed %d, against Redis %s", seed, d.release)
+	t.Logf("against Redis %s", d.release)
 	if *diffCommands == 0 {
 		*diffCommands = suite.Pick(15_000, 120_000)
 	}

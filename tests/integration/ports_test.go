@@ -2,9 +2,10 @@ package integration
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
+	"os"
 	"strconv"
+	"sync/atomic"
 	"testing"
 )
 
@@ -16,7 +17,13 @@ const (
 	// peerOffset is the difference between the port for other nodes and the port for clients,
 	// unless it is set.
 	peerOffset = 10000
+	// portStride is the distance between two ports that are tried. It is a prime, so a port comes up
+	// again only after all others, when no client of its last server is left.
+	portStride = 7919
 )
+
+// portsTried counts the attempts of choosePort.
+var portsTried atomic.Int64
 
 // freeAddr returns an address that no server uses. No other test gets it until this one ends.
 func freeAddr(t *testing.T) string {
@@ -35,7 +42,7 @@ func freePorts(t *testing.T) int {
 func choosePort(t *testing.T, below int, offsets ...int) int {
 	t.Helper()
 	for range 1000 {
-		port := lowPort + rand.IntN(below-lowPort)
+		port := lowPort + (os.Getpid()+portStride*int(portsTried.Add(1)))%(below-lowPort)
 		if reserve(t, port, offsets) {
 			return port
 		}

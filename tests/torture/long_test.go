@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // scenes of the long torture, each on three nodes and on five.
@@ -71,10 +72,7 @@ func TestTorture(t *testing.T) {
 	if len(list) == 0 {
 		t.Fatalf("there is no scene %q", *sceneFlag)
 	}
-	y := tally{first: *seedFlag, faults: map[string]int{}, began: time.Now(), scene: *sceneFlag}
-	if y.first == 0 {
-		y.first = uint64(time.Now().Unix())
-	}
+	y := tally{first: suite.Seed(t), faults: map[string]int{}, began: time.Now(), scene: *sceneFlag}
 	end := y.began.Add(time.Duration(*hoursFlag * float64(time.Hour)))
 	for y.last = y.first; time.Now().Before(end); y.last++ {
 		y.one(t, list[(y.last-y.first)%uint64(len(list))])

@@ -22,7 +22,6 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "seed of the first run; 0: drawn from the clock in long runs, else 1")
 	hoursFlag = flag.Float64("hours", 0, "run the long torture for so many hours")
 	sceneFlag = flag.String("scene", "", "run only this scene in the long torture")
 	timeFlag  = flag.Duration("trouble", time.Minute, "time of trouble of each run of the long torture")

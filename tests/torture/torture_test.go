@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/history"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestKill: kill -9 and power cuts of the leader, of one node, of all. The history is explained by models as well.
@@ -66,7 +67,7 @@ type result struct {
 // play is one run of a scene in a test.
 func play(t *testing.T, sc scene, d time.Duration) {
 	needs(t, "ip", "nft")
-	r, err := sc.run(t, max(*seedFlag, 1), d)
+	r, err := sc.run(t, suite.Seed(t), d)
 	if err != nil {
 		t.Fatal(err)
 	}

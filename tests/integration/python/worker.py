@@ -1,10 +1,10 @@
 """A queue as users of redis-py write it, without a line that retries anything: worker.py HOST:PORT STREAM publish TEXT…,
 worker.py HOST:PORT STREAM work|refuse|crash|slow."""
 import os
-import random
 import signal
 import sys
 import time
+import zlib
 
 import redis
 
@@ -20,7 +20,7 @@ def handle(text):
         raise ValueError("refused")
     if ROLE == "slow":
         say("begun", text)
-        time.sleep(random.random() / 50)
+        time.sleep(zlib.crc32(text.encode()) % 20 / 1000)
     say("done", text)
 
 

@@ -7,8 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"log"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"time"
@@ -34,7 +34,7 @@ var roles = map[string]func(text string) error{
 	},
 	"slow": func(text string) error {
 		fmt.Println("begun", text)
-		time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond)
+		time.Sleep(time.Duration(crc32.ChecksumIEEE([]byte(text))%20) * time.Millisecond)
 		return done(text)
 	},
 	"crash": func(string) error {
