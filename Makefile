@@ -13,12 +13,12 @@ build: ## bin/streamd
 dist: ## bin/dist: programs, packages and checksums for amd64 and arm64
 	packaging/dist
 
-test: ## everything, with the race detector, as CI does: half an hour
-	TESTS=all go test -race -timeout 30m ./...
+test: ## the full run, with the race detector on what has goroutines: a quarter of an hour
+	tests/full
 
 # SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
 SOURCES ?= .
-suites: build ## run the tests that other projects have for a Redis, on port 6379, and the scenes that are too long for CI
+suites: build ## all that is too long for CI, and the tests that other projects have for a Redis (port 6379)
 	tests/others/run bin/streamd "$(SOURCES)" $(SUITES)
 
 check: ## what a change must pass before it is sent
@@ -26,7 +26,7 @@ check: ## what a change must pass before it is sent
 	go vet ./...
 	go test ./...
 
-# FUZZTIME for each target, of which there are some forty. PACKAGES chooses some: PACKAGES=tests/combinations
+# FUZZTIME for each target. PACKAGES chooses some: PACKAGES=tests/combinations
 FUZZTIME ?= 1m
 fuzz: ## look for combinations of features that lose a message, and for inputs that break a parser or a decoder
 	packaging/fuzz $(FUZZTIME) $(PACKAGES)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // term is the highest that any node that runs is in, in the shard's group.
@@ -33,6 +34,7 @@ func (k *nodeKit) steady(lead *kitNode, d time.Duration) {
 // TestDeathOfALeader: when its process dies another leads long before an election timeout has passed, the first that stands, and until
 // then nobody is sent to the dead. It is a member like before when it comes back.
 func TestDeathOfALeader(t *testing.T) {
+	suite.Long(t, "it simulates many elections")
 	for name, nodes := range map[string][]string{"three": {"a", "b", "c"}, "five": {"a", "b", "c", "d", "e"}} {
 		t.Run(name, func(t *testing.T) {
 			in(t, func(k *nodeKit) {
@@ -141,6 +143,7 @@ func TestAShortStall(t *testing.T) {
 
 // TestOneNodeIsToldLies: what looks like the death of the leader to one follower, or looked so to all for a moment, disturbs nobody.
 func TestOneNodeIsToldLies(t *testing.T) {
+	suite.Long(t, "it simulates many elections")
 	in(t, func(k *nodeKit) {
 		k.start("a", "b", "c")
 		l := k.load(4)

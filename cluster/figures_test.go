@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // lead makes a node the leader of the shard.
@@ -100,6 +101,7 @@ func TestCopiesOfAnotherTerm(t *testing.T) {
 // TestCopiesNeverTooMany: whatever happens to nodes and connections, there are as many other nodes that have an entry on disk as the leader
 // counts. A node whose process has died may have it.
 func TestCopiesNeverTooMany(t *testing.T) {
+	suite.Long(t, "it simulates many elections")
 	in(t, func(k *nodeKit) {
 		names := []string{"a", "b", "c"}
 		k.start(names...)

@@ -20,6 +20,7 @@ import (
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // tlsKit is a nodeKit whose nodes have certificates.
@@ -345,9 +346,7 @@ func TestNodeNames(t *testing.T) {
 
 // TestCertifiedLoopback is the whole with real connections and files.
 func TestCertifiedLoopback(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real connections")
-	}
+	suite.Long(t, "it waits in real time")
 	dir := t.TempDir()
 	ca, err := peer.NewAuthority("test", time.Now())
 	if err != nil {

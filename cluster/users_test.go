@@ -12,6 +12,7 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // adding returns a change for ChangeUsers that adds a user.
@@ -117,6 +118,7 @@ func TestUsersOfANodeThatWasAway(t *testing.T) {
 // TestUsersWhileLeadersDie: a change that was confirmed stays, a change that failed never happened,
 // and no change is made twice.
 func TestUsersWhileLeadersDie(t *testing.T) {
+	suite.Long(t, "it simulates many elections")
 	in(t, func(k *nodeKit) {
 		k.start("a", "b", "c")
 		k.wait("the feature level of users", func() bool { return k.get("b").node.View().Level >= 2 })

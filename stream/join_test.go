@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestJoin: streams that were joined are the same as one that got all entries, deleted ones
 // included.
 func TestJoin(t *testing.T) {
+	suite.Long(t, "it joins many large streams")
 	if race.Aside(t) {
 		return
 	}

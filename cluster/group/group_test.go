@@ -277,7 +277,8 @@ func TestGroupSnapshots(t *testing.T) {
 // TestGroupUnderFaults: whatever is cut, what was done is in every state, in the order in which it was answered, and what was
 // refused in none.
 func TestGroupUnderFaults(t *testing.T) {
-	for seed := range race.Rounds(t, suite.Pick[uint64](1, 4)) {
+	suite.Long(t, "it simulates many faults")
+	for seed := range race.Rounds(t, uint64(4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) { faults(t, seed) })
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // Leaders whose picture of a follower is an old one. Raft's replication sleeps for up to 10 s after it has failed for some minutes, then makes
@@ -27,7 +28,7 @@ type lateKit struct {
 }
 
 func everyPhase(t *testing.T, test func(t *testing.T, k *lateKit)) {
-	for i := range race.Rounds(t, (retrySeconds+2)/3) {
+	for i := range race.Rounds(t, suite.Pick(1, (retrySeconds+2)/3)) {
 		phase := 3 * i
 		t.Run(fmt.Sprint(phase), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) {

@@ -40,7 +40,8 @@ func TestThreeNodesElectAndCommit(t *testing.T) {
 // Faults of all kinds, one after another, while a client writes to whoever leads. What was answered as done is there at the
 // end, once and in order, and on all nodes.
 func TestNothingIsLostUnderFaults(t *testing.T) {
-	for seed := range race.Rounds(t, suite.Pick[uint64](2, 4)) {
+	suite.Long(t, "it simulates many faults")
+	for seed := range race.Rounds(t, uint64(4)) {
 		nettest.Bubble(t, func(t *testing.T) {
 			k := newPeerKit(t, "a", "b", "c", "d", "e")
 			k.start()

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestLateWriteIsNotForwarded: a forwarding node is stopped for a while, until its clients have
 // sent their writes elsewhere. When it continues, it forwards neither the write that it had read
 // nor the one that waited in the kernel.
 func TestLateWriteIsNotForwarded(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	f := newForwarding(t, 1, "cluster-hold-timeout", "0")
 	c := f.client()
 	c.want("+PONG", "PING")

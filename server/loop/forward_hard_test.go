@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestForwardingBetweenShards: one pipeline over keys of three shards is answered in its order at each node, as by one server.
@@ -44,6 +45,7 @@ func TestForwardingBetweenShards(t *testing.T) {
 
 // TestSilentNodeIsGivenUp: a leader that was deposed and says nothing any more leaves its writes in doubt and its readers to the next one.
 func TestSilentNodeIsGivenUp(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	f := newForwarding(t, 2)
 	c, reader := f.client(), f.client()
 	c.send("SET", "k", "1")

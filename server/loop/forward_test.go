@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func TestForwardedRepliesKeepTheirOrder(t *testing.T) {
@@ -293,6 +294,7 @@ func TestPushesPassBlockedCommands(t *testing.T) {
 }
 
 func TestForwardingHasLimits(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	f := newForwarding(t, 1, "cluster-forward-connections", "1", "cluster-forward-buffer", "1mb")
 	c, other, p := f.client(), f.client(), f.peers[0]
 	c.send("XREAD", "BLOCK", "0", "STREAMS", "s", "0")
@@ -444,6 +446,7 @@ func TestForwardedRepliesMayBeUnwanted(t *testing.T) {
 }
 
 func TestForwardingIsToldWhyItIsRefused(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	f := newForwarding(t, 0, "masterauth", "secret")
 	p := newPeer(t)
 	p.deny = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // largeText returns a text of mib MiB in which no two places look the same.
@@ -168,6 +169,7 @@ func TestTooLargeForTheProcess(t *testing.T) {
 // TestLargeRequestsCountOnce: memory of earlier large requests that was freed, or belongs to a
 // value now, does not count against the next one, even before garbage is collected.
 func TestLargeRequestsCountOnce(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	if race.Aside(t) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // longEntries is how many entries fillLong makes: about 5 MiB as a reply.
@@ -72,6 +73,7 @@ func (c *client) slowly(want string, disturb func()) {
 // TestLongReplies: long replies come whole and in order with all that was sent behind them, and tell the state as of their
 // command, while others append, trim, delete and flush.
 func TestLongReplies(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	for _, proto := range []string{"2", "3"} {
 		r := newRig(t, 2)
 		x, c := r.client(), r.client()
@@ -162,6 +164,7 @@ func TestBlockedReadIsServedAtLength(t *testing.T) {
 // TestLongReplyToOneWhoHangsUp: half-closed clients get everything; of those who go away or are killed nothing stays, neither
 // what they have not read nor what it is read from.
 func TestLongReplyToOneWhoHangsUp(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	r := newRig(t, 2)
 	x, half := r.client(), r.client()
 	x.fillLong("s")
@@ -290,6 +293,7 @@ func TestIdleOnesEndFirst(t *testing.T) {
 // TestHeldLongReply: no byte of a long reply leaves before what it saw is durable; if that fails, it becomes one INDOUBT, and
 // the connection goes on.
 func TestHeldLongReply(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	for _, fail := range []bool{false, true} {
 		r := newRig(t, 2, "appendfsync", "always")
 		c, x := r.client(), r.client()

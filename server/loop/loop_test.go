@@ -13,6 +13,7 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestPipelines: many clients on several loops send pipelines cut at odd places; each gets its own replies in its own order.
@@ -165,6 +166,7 @@ func TestQuitSendsEverything(t *testing.T) {
 
 // TestSubscriberLimits: a subscriber that does not read is closed at the hard limit at once, past the soft one after a while.
 func TestSubscriberLimits(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	for _, limits := range []string{"pubsub 4mb 0 0", "pubsub 0 1mb 1"} {
 		r := newRig(t, 2, "client-output-buffer-limit", limits)
 		slow, fast, x := r.client(), r.client(), r.client()
@@ -195,6 +197,7 @@ func TestSubscriberLimits(t *testing.T) {
 
 // The time past the soft limit begins anew whenever a subscriber has caught up.
 func TestSoftLimitForgetsWhatWasRead(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	r := newRig(t, 1, "client-output-buffer-limit", "pubsub 0 1mb 2")
 	sub, x := r.client(), r.client()
 	sub.want(`*3["subscribe", "c", :1]`, "SUBSCRIBE", "c")

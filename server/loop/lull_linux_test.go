@@ -6,11 +6,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // A loop waits in Go's poller after a pause, and in the kernel again once events come densely. It
 // misses no event, wake-up or timeout either way.
 func TestLull(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(runningLoops.Load()) + 2))
 	p, err := newEpoll(false)
 	if err != nil {

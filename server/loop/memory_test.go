@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // heap returns how many bytes of the heap are in use.
@@ -83,6 +84,7 @@ func TestWaitingCommandIsCounted(t *testing.T) {
 
 // TestLongRepliesUseBuffersAgain: replies that are sent in pieces reuse their buffers.
 func TestLongRepliesUseBuffersAgain(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	r := newRig(t, 1)
 	c := r.client()
 	c.fillLong("s")

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // pollerRig is a poller with a pair of connected sockets. It watches ours.
@@ -189,6 +191,7 @@ func TestPollerTellsOfEnds(t *testing.T) {
 // TestPollerCloses: after close the other side sees the end at once, and the number of the
 // descriptor may be used for another socket.
 func TestPollerCloses(t *testing.T) {
+	suite.Long(t, "it waits in real time")
 	eachPoller(t, func(r *pollerRig) {
 		for range 20 {
 			r.fill()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // storeRig has machines with the same large sets and sorted sets. One makes drafts, and another one
@@ -178,6 +179,7 @@ func (x *storeRig) removal(op *Op) *Op {
 // TestDraftsAreWhatTheWholeStores changes the sources of a STORE while its draft is made. The STORE
 // must store the same as one without a draft.
 func TestDraftsAreWhatTheWholeStores(t *testing.T) {
+	suite.Long(t, "it compares many large commands")
 	if race.Aside(t) {
 		return
 	}

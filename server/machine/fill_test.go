@@ -10,6 +10,7 @@ import (
 
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // severalKeys returns a machine with n keys of different types. Every fifth key expires.
@@ -102,6 +103,7 @@ func bytesOf(f func()) uint64 {
 // TestRestoreTakesLittleMore: reading small keys needs little more memory than the keys take
 // afterwards. Garbage of the start would stay in the process for a while.
 func TestRestoreTakesLittleMore(t *testing.T) {
+	suite.Long(t, "it builds large values")
 	if race.Aside(t) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // partsOf makes n random elements of a type, and returns the payload of some of them.
@@ -152,6 +153,7 @@ func TestJoinedParts(t *testing.T) {
 
 // TestPartsOfLarge: the parts of a large value make it again.
 func TestPartsOfLarge(t *testing.T) {
+	suite.Long(t, "it builds large values")
 	if race.Aside(t) {
 		return
 	}

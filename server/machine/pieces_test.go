@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // inPieces carries out op piece by piece, if it can be divided. It returns the reply and the number
@@ -114,6 +115,7 @@ func (g *randomOps) manyOf() Op {
 // TestPiecesDoWhatTheWholeDoes gives two machines the same commands. One carries them out whole,
 // the other piece by piece.
 func TestPiecesDoWhatTheWholeDoes(t *testing.T) {
+	suite.Long(t, "it compares many large commands")
 	if race.Aside(t) {
 		return
 	}

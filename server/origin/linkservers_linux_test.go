@@ -20,6 +20,7 @@ import (
 
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 var servers = flag.String("redis", "redis-server", "the programs to follow, separated by commas")
@@ -154,6 +155,7 @@ func TestPromotedSource(t *testing.T) {
 // TestSlowSink: while the sink is busy with the snapshot, the source gets rid of all that is
 // written.
 func TestSlowSink(t *testing.T) {
+	suite.Long(t, "it follows a real Redis")
 	eachServer(t, func(t *testing.T, _, addr string, client *resp.Client) {
 		run(t, client, "SET a 1")
 		const writes = 20
@@ -246,6 +248,7 @@ func (c *cutter) pass(replica net.Conn, n int64) {
 // TestCuts: the link is cut again and again while the source is written to. Each command arrives
 // once, in order.
 func TestCuts(t *testing.T) {
+	suite.Long(t, "it follows a real Redis")
 	const cuts = 50
 	eachServer(t, func(t *testing.T, _, addr string, client *resp.Client) {
 		run(t, client, "SET n 0")

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // certificate writes a certificate for 127.0.0.1, signed by itself, and its key to a directory.
@@ -45,6 +47,7 @@ func certificate(t *testing.T, dir string) (certFile, keyFile string) {
 
 // TestTLS: the link speaks TLS, and errors say which side does not.
 func TestTLS(t *testing.T) {
+	suite.Long(t, "it follows a real Redis")
 	certFile, keyFile := certificate(t, t.TempDir())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

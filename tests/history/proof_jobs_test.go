@@ -158,6 +158,7 @@ func hashPlants() []plant {
 // TestJobsPlanted: every false answer that is planted into a run about lists, hashes and sets is
 // reported by the right checker.
 func TestJobsPlanted(t *testing.T) {
+	suite.Long(t, "it judges a run for each planted fault")
 	if race.Aside(t) {
 		return
 	}

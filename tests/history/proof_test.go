@@ -430,6 +430,7 @@ func (p *plant) found(t *testing.T, truths []*Run, checker string, judge func(*R
 
 // TestPlanted: every lie is reported by the checker that is there for it.
 func TestPlanted(t *testing.T) {
+	suite.Long(t, "it judges a run for each planted fault")
 	if race.Aside(t) {
 		return
 	}
@@ -446,6 +447,7 @@ func TestPlanted(t *testing.T) {
 
 // TestBuggyServer: a server that lies by itself is caught too.
 func TestBuggyServer(t *testing.T) {
+	suite.Long(t, "it judges a run for each planted fault")
 	if race.Aside(t) {
 		return
 	}

@@ -33,7 +33,7 @@ func isEmpty(t *testing.T, dir string) {
 }
 
 func TestBenchSuite(t *testing.T) {
-	suite.Long(t, "a bench, though a small one")
+	suite.VeryLong(t, "a whole bench, though a small one")
 	redis := tool(t, "redis-server")
 	files := t.TempDir()
 	doc, readme, results := filepath.Join(files, "doc.md"), filepath.Join(files, "readme.md"), filepath.Join(files, "results.json")
@@ -72,7 +72,7 @@ func TestBenchSuite(t *testing.T) {
 }
 
 func TestBenchSuiteSlowed(t *testing.T) {
-	suite.Long(t, "a bench, though a small one")
+	suite.VeryLong(t, "a whole bench, though a small one")
 	if out, err := exec.Command(tool(t, "strace"), "-f", "--seccomp-bpf", "-o", os.DevNull, "true").CombinedOutput(); err != nil {
 		t.Skipf("this machine does not allow tracing: %v: %s", err, out)
 	}
@@ -123,7 +123,7 @@ func TestBenchSuiteInterrupted(t *testing.T) {
 }
 
 func TestBenchCluster(t *testing.T) {
-	suite.Long(t, "a bench, though a small one")
+	suite.VeryLong(t, "a whole bench, though a small one")
 	t.Parallel()
 	redis := tool(t, "redis-server")
 	files := t.TempDir()
@@ -156,7 +156,7 @@ func TestBenchCluster(t *testing.T) {
 }
 
 func TestBenchScale(t *testing.T) {
-	suite.Long(t, "a bench, though a small one")
+	suite.VeryLong(t, "a whole bench, though a small one")
 	doc := filepath.Join(t.TempDir(), "doc.md")
 	out := benchTool(t, "scale", "--quick", "--only", "entries in a stream|connections|^SET of|XPOLICY|start with 5", "--out", doc)
 	for _, want := range []string{"| **entries in a stream** |", "| XPENDING of 10, none idle enough | CPU µs/op |", "| XADD on as many busy connections | ops/s |",
@@ -169,7 +169,7 @@ func TestBenchScale(t *testing.T) {
 
 // TestSceneBenchSummary rewrites copies of the page and the README: each table has its place.
 func TestSceneBenchSummary(t *testing.T) {
-	suite.Scene(t)
+	suite.VeryLong(t, "a whole bench, though a small one")
 	doc, readme := filepath.Join(t.TempDir(), "doc.md"), filepath.Join(t.TempDir(), "readme.md")
 	before := map[string]string{doc: readText(t, "../../docs/benchmarks.md"), readme: readText(t, "../../README.md")}
 	for path, text := range before {

@@ -46,6 +46,7 @@ func benchTarget(t *testing.T) bench.Target {
 }
 
 func TestBenchLoads(t *testing.T) {
+	suite.Long(t, "it runs loads of the bench")
 	t.Parallel()
 	target, err := bench.Locate(bench.Target{Addr: startStreamd(t, plainBinary).sock}) // a process whose memory settles, as some loads wait for
 	if err != nil {
@@ -107,6 +108,7 @@ func TestBenchLoads(t *testing.T) {
 }
 
 func TestBenchComparesInRounds(t *testing.T) {
+	suite.Long(t, "it runs loads of the bench")
 	targets := []bench.Target{benchTarget(t), benchTarget(t), benchTarget(t)}
 	var order []string
 	last := ""
@@ -134,6 +136,7 @@ func TestBenchComparesInRounds(t *testing.T) {
 }
 
 func TestBenchInterrupted(t *testing.T) {
+	suite.Long(t, "it runs loads of the bench")
 	target := benchTarget(t)
 	for _, load := range []string{"xadd", "groups", "e2e", "drain"} {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -238,13 +241,9 @@ var lies = []struct {
 }
 
 func TestBenchNoticesLies(t *testing.T) {
+	suite.Long(t, "it runs loads of the bench")
 	t.Parallel()
-	loads := map[string]bool{}
 	for _, tt := range lies {
-		if loads[tt.load] && !suite.All() {
-			continue // one lie to each load
-		}
-		loads[tt.load] = true
 		t.Run(tt.load+": "+tt.name, func(t *testing.T) {
 			t.Parallel()
 			honest := startStreamd(t, plainBinary, "--appendonly", "no") // whose memory settles, as the bench waits for
@@ -276,6 +275,7 @@ func TestBenchNoticesLies(t *testing.T) {
 
 // TestBenchWaits has a server claim that others have what it was told, first always and then until it says that nobody has.
 func TestBenchWaits(t *testing.T) {
+	suite.Long(t, "it runs loads of the bench")
 	for _, load := range []string{"xadd", "cycle", "e2e"} {
 		for _, most := range []int64{1 << 60, lieAt} {
 			t.Run(fmt.Sprintf("%s, %d times", load, most), func(t *testing.T) {

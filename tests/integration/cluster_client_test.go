@@ -419,6 +419,7 @@ func (c *trio) logs() {
 // TestGoRedisClusterRolling stops and starts the nodes one after the other, the leader of the moment first: no command fails that
 // go-redis, as it is set up by itself, does not retry.
 func TestGoRedisClusterRolling(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

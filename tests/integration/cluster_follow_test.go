@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // followBy has a cluster follow a source with `streamd import --follow`, and ends the display.
@@ -59,6 +61,7 @@ func keepWriting(source *process) (rounds *atomic.Int64, stop func()) {
 // TestClusterFollows: a cluster copies a Redis through the death of a leader without a new
 // snapshot, and takes over from it.
 func TestClusterFollows(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {

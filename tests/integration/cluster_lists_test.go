@@ -75,6 +75,7 @@ func (q *listJobs) work(ctx context.Context, c redis.Cmdable, name string) {
 // operations must hold. Some clients know the cluster. The others use a single node, which forwards
 // and is not killed.
 func TestListJobsKills(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

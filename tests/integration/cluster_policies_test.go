@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // visible checks that a policy is in force in three shards: the leader of each, which is one of
@@ -34,6 +36,7 @@ func visible(t *testing.T, nodes []*process, want string) {
 // TestClusterPolicies: a policy that is set through one node is in force in all shards at the next
 // command, whichever node crashes or was down, and also in a cluster that is made from a backup.
 func TestClusterPolicies(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startNodes(t, binary, "--cluster-shards", "3")
 	c.nodes[0].eventually("+OK", "CLUSTER", "REBALANCE")

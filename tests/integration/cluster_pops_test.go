@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // popQueue is a list to which one client pushes numbers in ascending order, and from which another
@@ -119,6 +120,7 @@ func (q *popQueue) gap(before, job, doubts int) {
 // TestPopsKills kills or stops the leader again and again while jobs are taken by BRPOP. A job may
 // be lost only together with a lost reply, and no job may come twice.
 func TestPopsKills(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startTrio(t, plainBinary, "--cluster-forward", "yes")
 	home := c.nodes[0]

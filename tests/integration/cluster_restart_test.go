@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // restartMB is the size of the logs when nodes are restarted. By default a low limit makes the
@@ -97,6 +98,7 @@ func (c *trio) fill(megabytes, keys int) int {
 // logs are so large that they begin a snapshot as soon as possible. Meanwhile clients send all
 // kinds of requests as soon as the nodes listen.
 func TestClusterStartsAgain(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startTrio(t, binary, "--auto-aof-rewrite-percentage", "0")
 	limit := "1mb"

@@ -249,6 +249,7 @@ func (c *trio) rules() {
 
 // TestBlockingAcrossShards: readers that block on streams of all shards are each served by the leader of theirs.
 func TestBlockingAcrossShards(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startNodes(t, binary, "--cluster-shards", "6")
 	c.spread(6)
@@ -288,6 +289,7 @@ func TestBlockingAcrossShards(t *testing.T) {
 // TestTranscriptShards plays the transcripts on a node that leads all of three shards, but for those that use keys together which several
 // shards have, or several databases.
 func TestTranscriptShards(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	_, port, _ := net.SplitHostPort(freeAddr(t))
 	p := startTCP(t, binary, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port, "--cluster-bootstrap", "yes",

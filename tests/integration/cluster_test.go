@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // trio are three processes that are one cluster.
@@ -124,6 +125,7 @@ func (c *trio) same() {
 // TestTranscriptCluster plays every transcript on the leader of three nodes, which then all have the same state. What is about one
 // machine alone says so.
 func TestTranscriptCluster(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	c := startTrio(t, binary)
 	playAll(t, stage{pick: c.leader, cluster: true})

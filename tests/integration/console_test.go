@@ -4,6 +4,8 @@ import (
 	"net"
 	"strconv"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // driveConsole runs a phase of node/console.js on the console at web.
@@ -26,6 +28,7 @@ func (p *process) withConsole() string {
 
 // TestConsole presses every button of a single server's console in Chromium.
 func TestConsole(t *testing.T) {
+	suite.Long(t, "it starts a browser")
 	t.Parallel()
 	p := startTCP(t, plainBinary)
 	web := p.withConsole()
@@ -35,6 +38,7 @@ func TestConsole(t *testing.T) {
 
 // TestConsoleInCluster uses the console of a follower while the leader dies.
 func TestConsoleInCluster(t *testing.T) {
+	suite.Long(t, "it starts a browser")
 	t.Parallel()
 	c := startTrio(t, plainBinary)
 	web := c.follower().withConsole()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // demo is `streamd cluster demo` under way.
@@ -144,6 +145,7 @@ func (d *demo) stop() {
 
 // What a new user tries: a cluster in one command, a node killed, one removed and added again, all stopped and started, also without one.
 func TestDemo(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	d := startDemo(t, filepath.Join(t.TempDir(), "demo"), freePorts(t))
 	if text, err := d.ask(1, "status"); err != nil || !strings.Contains(text, "3, all online") {

@@ -18,6 +18,7 @@ const (
 // TestExamples runs the producers and workers of examples/ while the server, or the leader of a cluster, is killed and started again. The policy
 // is that of their README, with a shorter VISIBILITY.
 func TestExamples(t *testing.T) {
+	suite.Long(t, "it builds the examples")
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "example")
 	if out, err := exec.Command("go", "build", "-C", "../../examples/go", "-o", program, ".").CombinedOutput(); err != nil {
@@ -47,9 +48,6 @@ func TestExamples(t *testing.T) {
 		{"node", func(t *testing.T) { needNodeClients(t) }, func(name string) []string { return []string{"node", "../../examples/node/" + name + ".js"} }},
 	} {
 		t.Run(language.name, func(t *testing.T) {
-			if language.name != "go" {
-				suite.Long(t, "the same in another language")
-			}
 			language.there(t)
 			done += exampleOrders + 1 // which is delivered later
 			f := exampleFlow{t: t, words: language.words, done: done}

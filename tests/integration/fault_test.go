@@ -477,6 +477,7 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 
 // TestDrain stops the server under load, in each way an operator has. Exit code 0, and what was answered is there.
 func TestDrain(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	policies := []string{"always", "everysec", "no"}
 	for i, way := range []string{"SIGTERM", "SIGINT", "SHUTDOWN", "SHUTDOWN SAVE", "SHUTDOWN NOSAVE"} {

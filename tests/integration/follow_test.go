@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // sources returns the servers that tests follow: the installed Redis, and those whose paths stand
@@ -315,6 +316,7 @@ func TestFollow(t *testing.T) {
 
 // TestFollowKilled kills the follower and the source while clients write.
 func TestFollowKilled(t *testing.T) {
+	suite.Long(t, "it starts servers again and again")
 	t.Parallel()
 	eachSource(t, func(t *testing.T, source *process) {
 		follower := startTCP(t, binary)
@@ -360,6 +362,7 @@ func TestFollowKilled(t *testing.T) {
 // TestFirstStart: a server takes over what a Redis has left in its directory, once, and changes
 // none of its files.
 func TestFirstStart(t *testing.T) {
+	suite.Long(t, "it starts servers again and again")
 	t.Parallel()
 	for _, logs := range []string{"yes", "no"} {
 		eachSource(t, func(t *testing.T, source *process) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // simple are clients without cluster support and without retries, each with a stream of its own at nodes that forward, and what they
@@ -67,6 +69,7 @@ func (s *simple) append(p *process, stream, client string) {
 // TestForwardKills kills or stops the leader again and again under clients that know of no cluster and are connected to the other two nodes: they
 // lose nothing that was answered, find nothing twice, and are never hung up on.
 func TestForwardKills(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startTrio(t, plainBinary, "--cluster-forward", "yes")
 	s := &simple{t: t, ids: map[string]string{}, doubt: map[string]bool{}, refused: map[string]bool{}}

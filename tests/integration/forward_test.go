@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestTranscriptForwarded plays every transcript on a follower that forwards: its clients see one server. What is about the node itself
 // says so.
 func TestTranscriptForwarded(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	c := startTrio(t, binary, "--cluster-forward", "yes")
 	playAll(t, stage{pick: c.follower, cluster: true, forward: true})

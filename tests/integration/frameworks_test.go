@@ -28,8 +28,8 @@ var frameworks = []framework{
 	{"dapr", goWorker, true, true},
 	{"redisqueue", goWorker, true, true},
 	{"ioredis", nodeWorker, false, false},
-	{"node-redis", nodeWorker, false, true},
-	{"channels", nodeWorker, true, true},
+	{"node-redis", nodeWorker, false, false},
+	{"channels", nodeWorker, true, false},
 	{"redis-py", pythonWorker, false, false},
 }
 
@@ -62,6 +62,7 @@ func pythonWorker(t *testing.T, _ string) []string {
 // policy with these options.
 func withFrameworks(t *testing.T, options string, which func(f framework) bool, do func(q *jobs)) {
 	t.Helper()
+	suite.Long(t, "it builds workers")
 	t.Parallel()
 	p := startTCP(t, binary)
 	p.client().want("+OK", append([]string{"XPOLICY", "SET", "jobs", "MATCH", "jobs:*"}, strings.Fields(options)...)...)
@@ -72,7 +73,7 @@ func withFrameworks(t *testing.T, options string, which func(f framework) bool, 
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			if f.long {
-				suite.Long(t, "the same with another framework")
+				suite.VeryLong(t, "its dependencies take minutes to fetch and build")
 			}
 			do(&jobs{t: t, program: f.program(t, f.name), addr: p.addr, stream: "jobs:" + f.name, c: p.goRedis(3)})
 		})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // raw is a connection of somebody who does not keep to the protocol.
@@ -190,6 +191,7 @@ func TestLimitsBeforeAuth(t *testing.T) {
 
 // TestDribble sends large requests a few bytes at a time. The work must grow with the bytes, not with their square.
 func TestDribble(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	t.Parallel()
 	p := startStreamd(t, plainBinary)
 	many := bytes.Repeat([]byte("$1\r\nx\r\n"), 20000)
@@ -389,6 +391,7 @@ func TestHalfClosed(t *testing.T) {
 // TestSlowReaders: a monitor, a subscriber and a tracking client that never read are closed by their limits, the hard one and
 // the one with a time, while others go on.
 func TestSlowReaders(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	t.Parallel()
 	p := startStreamd(t, binary, "--client-output-buffer-limit", "normal 1mb 0 0 pubsub 8mb 0 0")
 	publisher := p.client()
@@ -434,6 +437,7 @@ func TestSlowReaders(t *testing.T) {
 
 // TestAlwaysBehind: a reader that never has read everything must not make its buffer grow with all it ever got.
 func TestAlwaysBehind(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	t.Parallel()
 	p := startStreamd(t, plainBinary, "--appendonly", "no")
 	publisher, slow := p.client(), p.client()

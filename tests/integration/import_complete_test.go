@@ -4,6 +4,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // each sends commands, whose words are separated by spaces. None may be refused.
@@ -135,6 +137,7 @@ func TestCopyFromStreamd(t *testing.T) {
 
 // TestCopyDuringResharding: a key is found on a node that is getting its first slot.
 func TestCopyDuringResharding(t *testing.T) {
+	suite.Long(t, "it starts a Redis Cluster")
 	t.Parallel()
 	var nodes [2]*process
 	var port, bus string

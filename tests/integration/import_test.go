@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestImportCheck: the list has all that a Redis is used for and streamd lacks, and nothing else.
@@ -103,6 +105,7 @@ func fillRedis(c *client) {
 
 // TestImport copies all from a Redis, and finds what differs later.
 func TestImport(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	for _, way := range []string{"", "--scan"} {
 		old, to := redisWithPort(t), startTCP(t, binary)
 		r, c := old.client(), to.client()

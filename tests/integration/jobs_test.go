@@ -259,11 +259,9 @@ func (c *crew) finish(crash, lost int) (workers int) {
 // that fail at first, are due later, or belonged to a worker that crashed. No acknowledged job is
 // done again.
 func TestJobLibraries(t *testing.T) {
+	suite.Long(t, "the libraries wait up to a minute for a crashed worker")
 	t.Parallel()
 	_, wait := withJobLibraries(t, []*process{startTCP(t, binary)}, func(c *crew) {
-		if c.library.patient {
-			suite.Long(c, "a minute in which nothing happens")
-		}
 		c.sure = true
 		add := c.start("add", c.jobs, 0)
 		if <-add.over; add.err != nil {
@@ -279,6 +277,7 @@ func TestJobLibraries(t *testing.T) {
 // TestBullMQ tests priorities, flows, schedulers and limits. Most of them use scripts that decode
 // jobs with cmsgpack and cjson.
 func TestBullMQ(t *testing.T) {
+	suite.Long(t, "it starts programs in other languages")
 	t.Parallel()
 	runTool(t, "", needNodeClients(t), "node/bullmq.js", startTCP(t, binary).addr)
 }
@@ -287,7 +286,7 @@ func TestBullMQ(t *testing.T) {
 // without a client for clusters use the address of one node, which forwards commands and is not
 // killed.
 func TestJobLibrariesKills(t *testing.T) {
-	suite.Long(t, "half a minute")
+	suite.VeryLong(t, "chance decides which command a kill meets")
 	t.Parallel()
 	const jobs = 30 // number of jobs for each library between two kills
 	kills, every := cmp.Or(*clusterKills, 2), cmp.Or(*killEvery, 10*time.Second)

@@ -53,7 +53,7 @@ func run(m *testing.M) int {
 
 // build makes the program that the tests start.
 func build(out string, flags ...string) error {
-	cmd := exec.Command("go", append(append([]string{"build"}, flags...), "-o", out, "../../cmd/streamd")...)
+	cmd := exec.Command("go", append(append([]string{"build", "-ldflags=-w"}, flags...), "-o", out, "../../cmd/streamd")...)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	return cmd.Run()
 }

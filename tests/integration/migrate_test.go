@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestMigrateFromRedis: a Redis hands over its keys by itself, with groups, pending entries and times to live.
@@ -144,6 +146,7 @@ func TestMigrateToRedis(t *testing.T) {
 
 // TestMigrateWhileWritten: what is written to a key that is on its way is on one of the servers, once.
 func TestMigrateWhileWritten(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	from, to := startTCP(t, binary), startTCP(t, binary)
 	c, far, writer := from.client(), to.client(), from.client()
 	host, port, _ := net.SplitHostPort(to.addr)
@@ -217,6 +220,7 @@ func TestMigrateLosesNothing(t *testing.T) {
 // TestMigrateLargeValues: values of more than the log of a cluster takes at once arrive there in
 // parts. Nothing of them stays here, or there under another name.
 func TestMigrateLargeValues(t *testing.T) {
+	suite.Long(t, "it sends much data")
 	from, to := startTCP(t, plainBinary).client(), startTrio(t, plainBinary).leader()
 	c, text := to.client(), strings.Repeat("x", 1000)
 	host, port, _ := net.SplitHostPort(to.addr)

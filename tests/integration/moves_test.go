@@ -211,7 +211,7 @@ func oldCluster(t *testing.T) *process {
 
 // TestSceneMove: a move loses no job, and no finished job runs again.
 func TestSceneMove(t *testing.T) {
-	suite.Scene(t)
+	suite.VeryLong(t, "whole moves with running workers")
 	for _, old := range oldServers {
 		t.Run(old.name, func(t *testing.T) {
 			sentinel := &process{addr: freeAddr(t)}
@@ -228,7 +228,7 @@ func TestSceneMove(t *testing.T) {
 
 // TestSceneMoveBack: the same holds for a team that works with streamd for a while and goes back.
 func TestSceneMoveBack(t *testing.T) {
-	suite.Scene(t)
+	suite.VeryLong(t, "whole moves with running workers")
 	for _, old := range oldServers {
 		t.Run(old.name, func(t *testing.T) {
 			var m *move

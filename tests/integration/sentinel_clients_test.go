@@ -218,7 +218,7 @@ func (w *watched) checkWriters(writers map[string]*pulse) {
 
 // TestSceneSentinelResume: after a kill of the master, writes resume sooner than with Redis.
 func TestSceneSentinelResume(t *testing.T) {
-	suite.Scene(t)
+	suite.VeryLong(t, "failovers under many client libraries")
 	var ours, theirs map[string]time.Duration
 	t.Run("streamd", func(t *testing.T) {
 		w := watchStreamd(t)
@@ -243,7 +243,7 @@ func TestSceneSentinelResume(t *testing.T) {
 
 // TestSceneSentinelJobs: one worker of each library does all jobs, through kills and handovers.
 func TestSceneSentinelJobs(t *testing.T) {
-	suite.Scene(t)
+	suite.VeryLong(t, "failovers under many client libraries")
 	const faults, jobs = 6, 40 // jobs between two faults
 	for _, l := range jobLibraries {
 		if !slices.Contains([]string{"bullmq", "celery", "sidekiq"}, l.name) {

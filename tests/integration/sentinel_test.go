@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // sentinelTrio is a cluster whose nodes have Sentinel ports.
@@ -169,6 +170,7 @@ func TestSentinelPortWithTLS(t *testing.T) {
 
 // TestSentinelPortOfCluster follows the master through a handover, and cuts off its successor.
 func TestSentinelPortOfCluster(t *testing.T) {
+	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := startSentinelTrio(t, binary, "--cluster-timing", "slow")
 	c.whole()

@@ -41,7 +41,7 @@ func (p *process) usage() usage {
 // threads and descriptors must not grow any more, and nobody may be left behind at the end.
 func TestSoak(t *testing.T) {
 	if *soakFor == 0 {
-		suite.Long(t, "a soak")
+		suite.VeryLong(t, "a soak")
 		*soakFor = 10 * time.Second
 	}
 	p := startStreamd(t, plainBinary, "--auto-aof-rewrite-min-size", "4mb", "--auto-aof-rewrite-percentage", "50")

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // secureUser makes a user who may only use streams of jobs.
@@ -56,6 +58,7 @@ func TestSecureClients(t *testing.T) {
 // TestSecureClientsCluster: common libraries can use three nodes that only have TLS ports, while
 // their leader is killed.
 func TestSecureClientsCluster(t *testing.T) {
+	suite.Long(t, "it starts programs in other languages")
 	t.Parallel()
 	certs := newCertificates(t)
 	c := &trio{t: t}

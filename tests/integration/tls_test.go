@@ -13,6 +13,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // certificates has the files of an authority, a server and clients.
@@ -87,6 +88,7 @@ func (c *certificates) dial(addr, name string) *client {
 
 // TestTranscriptTLS plays every transcript over TLS.
 func TestTranscriptTLS(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	certs := newCertificates(t, "alice")
 	addr := freeAddr(t)

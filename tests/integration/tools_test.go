@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/creack/pty"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // toolTimeout is how long a program may run before the test fails. It only ends programs that hang:
@@ -347,6 +349,7 @@ func TestNode(t *testing.T) {
 
 // TestQueueLibraries runs libraries that know nothing of streamd.
 func TestQueueLibraries(t *testing.T) {
+	suite.Long(t, "it starts programs in other languages")
 	t.Parallel()
 	node := needNodeClients(t)
 	for _, library := range []string{"broker", "channels"} {

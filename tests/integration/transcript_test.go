@@ -24,7 +24,6 @@ type stage struct {
 	dial    func() *client
 	pick    func() *process       // of several nodes the one that a dialogue is played at; nil: dial says
 	restart func(flags ...string) // nil: never between steps; flags stand for what CONFIG SET changed
-	every   int                   // so many steps that allow a restart, the last of them has one
 	version string                // of a real Redis; "" streamd
 	cluster bool                  // of several nodes
 	forward bool                  // at a node that forwards
@@ -33,6 +32,7 @@ type stage struct {
 // TestTranscriptMemory plays every transcript on a server inside the test's process that keeps no log, with one event loop and
 // with three, and with one that waits for sockets as on other systems than Linux.
 func TestTranscriptMemory(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		loops   int
@@ -83,14 +83,15 @@ func TestTranscriptSocket(t *testing.T) {
 	playAll(t, stage{dial: p.client})
 }
 
-// TestTranscriptRestart plays every transcript with a kill -9 and a restart before any step that allows it, in a quick run before some.
+// TestTranscriptRestart plays every transcript with a kill -9 and a restart before any step that allows it.
 func TestTranscriptRestart(t *testing.T) {
+	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	for _, d := range readDialogues(t) {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
 			p := startStreamd(t, plainBinary) // of its own, whose log is short
-			play(t, stage{dial: p.client, restart: p.restart, every: suite.Pick(8, 1)}, d)
+			play(t, stage{dial: p.client, restart: p.restart}, d)
 		})
 	}
 }
@@ -220,10 +221,6 @@ func play(t *testing.T, st stage, d dialogue) {
 			continue
 		}
 		if st.restart != nil && s.restart && s.kind == '>' && p.changed && len(p.unheard) == 0 {
-			p.chances++
-		}
-		if p.chances == max(st.every, 1) {
-			p.chances = 0
 			p.closeAll()
 			st.restart(p.flags...)
 			p.changed = false
@@ -264,7 +261,6 @@ type player struct {
 	resp3    map[int]bool // clients that said HELLO 3
 	flags    []string     // what CONFIG SET changed, as flags of the next start
 	changed  bool         // something may have, since the last restart
-	chances  int          // steps since then that allowed one
 	unheard  map[int]bool // clients whose last command may not have been carried out yet: they read nothing since
 }
 

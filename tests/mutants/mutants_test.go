@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,8 +16,6 @@ import (
 
 	"github.com/streamd/streamd/tests/suite"
 )
-
-var allFlag = flag.Bool("all", false, "also the mutants that CI has no time for")
 
 const (
 	// atATime is how many mutants are built and tested at a time: each build takes a core.
@@ -40,7 +37,6 @@ type mutant struct {
 	edits []edit
 	pkg   string // of the test, from the root of the repository
 	test  string
-	long  bool // not in CI
 }
 
 // Why a mutant proves nothing, or the tests do not.
@@ -53,16 +49,13 @@ var (
 
 // TestMutants: each mutant is found by the test that is named for it.
 func TestMutants(t *testing.T) {
-	needsTime(t)
+	suite.VeryLong(t, "each mutant is a build")
 	list := mutants()
 	root := repository(t)
 	free := make(chan struct{}, atATime)
 	tried := 0
 	t.Run("of", func(t *testing.T) {
 		for _, m := range list {
-			if m.long && !*allFlag {
-				continue
-			}
 			tried++
 			t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
 				t.Parallel()
@@ -79,14 +72,7 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-func needsTime(t *testing.T) {
-	t.Helper()
-	if !*allFlag {
-		suite.Long(t, "each mutant is a build")
-	}
-}
-
-// TestTextsAreThere: all of the table, that of mutants without time in CI included, is about what is there.
+// TestTextsAreThere: the sources have every text that the table quotes.
 func TestTextsAreThere(t *testing.T) {
 	root := repository(t)
 	for _, m := range mutants() {
@@ -102,7 +88,7 @@ func TestTextsAreThere(t *testing.T) {
 // TestTheTableIsJudged: what is no mistake survives, what does not build and what is not there count for nothing, and a test that does not
 // exist has found nothing.
 func TestTheTableIsJudged(t *testing.T) {
-	needsTime(t)
+	suite.VeryLong(t, "each mutant is a build")
 	root := repository(t)
 	const file, line = "resp/number.go", `import "math"`
 	for name, tt := range map[string]struct {

@@ -21,7 +21,7 @@ func storage() []mutant {
 			edits: []edit{{"aof/log.go", "if err := sync(); err != nil {\n\t\treturn fmt.Errorf(\"sync %s: %w\", last.name, err)\n\t}", "_ = sync()"}},
 		},
 		{
-			name: "a failed sync is tried again", pkg: "aof", test: "TestErrorAtEveryOperation", long: true,
+			name: "a failed sync is tried again", pkg: "aof", test: "TestErrorAtEveryOperation",
 			edits: []edit{{"aof/log.go", "if err := sync(); err != nil {\n\t\treturn", "if err := sync(); err != nil && sync() != nil {\n\t\treturn"}},
 		},
 		{
@@ -29,20 +29,20 @@ func storage() []mutant {
 			edits: []edit{{"aof/frame.go", "if b[4] == 0 || checksum(seed, b[:40]) != h.CRC {", "if b[4] == 0 {"}},
 		},
 		{
-			name: "what is read of a log that runs is not checked", pkg: "cluster/store", test: "TestDamageWhileRunning", long: true,
+			name: "what is read of a log that runs is not checked", pkg: "cluster/store", test: "TestDamageWhileRunning",
 			edits: []edit{{"aof/shared.go", "case checksum(0, buf[HeaderSize:]) != h.Sum:", "case false:"}},
 		},
 		{
-			name: "checksums of chunks of snapshots are not checked", pkg: "aof", test: "TestEveryBitFlipAndTruncationOfASnapshot", long: true,
+			name: "checksums of chunks of snapshots are not checked", pkg: "aof", test: "TestEveryBitFlipAndTruncationOfASnapshot",
 			edits: []edit{{"aof/snapread.go", "diff != 0 && !r.correct(head[4:], diff) {", "diff != 0 && false {"},
 				{"aof/snapread.go", "case !bytes.Equal(b[8:end], r.digest.Sum(nil)):", "case !bytes.Equal(b[8:end], b[8:end]):"}},
 		},
 		{
-			name: "the torn end is cut one record too far", pkg: "aof", test: "TestEveryBitFlipOfALog", long: true,
+			name: "the torn end is cut one record too far", pkg: "aof", test: "TestEveryBitFlipOfALog",
 			edits: []edit{{"aof/recover.go", "if p.marked >= p.next {", "if p.marked > p.next {"}},
 		},
 		{
-			name: "renamed before the sync", pkg: "cluster/store", test: "TestCrashAtEveryOperation", long: true,
+			name: "renamed before the sync", pkg: "cluster/store", test: "TestCrashAtEveryOperation",
 			edits: []edit{{"aof/smallfile.go", "if _, err = f.WriteAt(b, 0); err == nil {\n\t\terr = f.Sync()\n\t}", "_, err = f.WriteAt(b, 0)"}},
 		},
 		{
@@ -50,15 +50,15 @@ func storage() []mutant {
 			edits: []edit{{"cluster/store/votefile.go", "if err := f.Sync(); err != nil {\n\t\t\treturn err\n\t\t}\n\t}\n\treturn nil", "}\n\treturn f.Sync()"}},
 		},
 		{
-			name: "the directory of a small file is not synced", pkg: "cluster/store", test: "TestCrashAtEveryOperation", long: true,
+			name: "the directory of a small file is not synced", pkg: "cluster/store", test: "TestCrashAtEveryOperation",
 			edits: []edit{{"aof/smallfile.go", "if err := fsys.SyncDir(dir); err != nil {", "if err := error(nil); err != nil {"}},
 		},
 		{
-			name: "the directory of a snapshot is not synced", pkg: "cluster/store", test: "TestCrashAtEveryOperation", long: true,
+			name: "the directory of a snapshot is not synced", pkg: "cluster/store", test: "TestCrashAtEveryOperation",
 			edits: []edit{{"aof/snapwrite.go", "if err = w.fs.SyncDir(w.dir); err != nil {", "if err = nil; err != nil {"}},
 		},
 		{
-			name: "an old snapshot is fallen back to", pkg: "cluster/store", test: "TestSnapshotsNeverFallBack", long: true,
+			name: "an old snapshot is fallen back to", pkg: "cluster/store", test: "TestSnapshotsNeverFallBack",
 			edits: []edit{{"cluster/store/snapstore.go", "if err := s.verify(); err != nil {", "if err := s.verify(); err != nil && len(old) > 0 {\n\t\ts.newest = old[len(old)-1]\n\t\told = nil\n\t} else if err != nil {"}},
 		},
 	}
@@ -68,7 +68,7 @@ func storage() []mutant {
 func raftRules() []mutant {
 	return []mutant{
 		{
-			name: "a node votes only for voters that it knows", pkg: "cluster", test: "TestVoteOfANodeThatMissedAChange", long: true,
+			name: "a node votes only for voters that it knows", pkg: "cluster", test: "TestVoteOfANodeThatMissedAChange",
 			edits: []edit{{"cluster/peer/transport.go", "t.admitCandidate(q.command)", ""}},
 		},
 		{
@@ -92,16 +92,16 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/peer/readbarrier.go", "err := t.barrier.wait(ctx, c)", "err := r.VerifyLeader().Error()"}},
 		},
 		{
-			name: "answers to earlier questions confirm", pkg: "cluster/peer", test: "TestAnswersCountForEarlierCallsOnly", long: true,
+			name: "answers to earlier questions confirm", pkg: "cluster/peer", test: "TestAnswersCountForEarlierCallsOnly",
 			edits: []edit{{"cluster/peer/readbarrier.go", "if c.number > number || at < 0 {", "if at < 0 {"}},
 		},
 		{
-			name: "a learner confirms", pkg: "cluster/peer", test: "TestConfirmCountsVoters", long: true,
+			name: "a learner confirms", pkg: "cluster/peer", test: "TestConfirmCountsVoters",
 			edits: []edit{{"cluster/peer/readbarrier.go", "if s.Suffrage != raft.Voter {", "if false {"}},
 		},
 		{
 			// Long: one time in some its leader writes for ever what nobody takes, and the test ends by its timeout, which counts for nothing.
-			name: "no entry begins a term of office", pkg: "cluster/group", test: "TestLeadsWithAllThatIsCommitted", long: true,
+			name: "no entry begins a term of office", pkg: "cluster/group", test: "TestLeadsWithAllThatIsCommitted",
 			edits: []edit{{"cluster/group/leadership.go", "l.seq = g.proposals.start()", "l.seq = g.proposals.start()\n\tg.term.Store(g.raft.CurrentTerm())\n\tg.leading.Store(true)\n\tg.host.Lead(true)"}},
 		},
 		{
@@ -109,15 +109,15 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/peer/transport.go", "if n := len(args.Entries); n > 0 && resp.Success && t.log != nil {", "if n := len(args.Entries); n < 0 {"}},
 		},
 		{
-			name: "the only voter does not wait for its disk", pkg: "cluster/peer", test: "TestNodeAloneWaitsForItsDisk", long: true,
+			name: "the only voter does not wait for its disk", pkg: "cluster/peer", test: "TestNodeAloneWaitsForItsDisk",
 			edits: []edit{{"cluster/peer/heldanswers.go", "return voters > 1", "return voters > 0"}},
 		},
 		{
-			name: "nor does who has removed the others", pkg: "cluster/peer", test: "TestNodeAloneWaitsForItsDisk", long: true,
+			name: "nor does who has removed the others", pkg: "cluster/peer", test: "TestNodeAloneWaitsForItsDisk",
 			edits: []edit{{"cluster/store/latesync.go", "if l.Type != raft.LogCommand {", "if false && l.Type != raft.LogCommand {"}},
 		},
 		{
-			name: "a deposed leader confirms what it has not synced", pkg: "cluster/peer", test: "TestFollowerAnswersForItsDisk", long: true,
+			name: "a deposed leader confirms what it has not synced", pkg: "cluster/peer", test: "TestFollowerAnswersForItsDisk",
 			edits: []edit{{"cluster/peer/heldanswers.go", "a.Error = t.log.Sync(m.PrevLogEntry + uint64(len(m.Entries)))", "_ = m"}},
 		},
 		{
@@ -125,7 +125,7 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/store/vote.go", "s.held = value\n\t\treturn nil", "s.held = value\n\t\tnext := s.disk\n\t\tnext.voteTerm = value\n\t\treturn s.save(next)"}},
 		},
 		{
-			name: "a wiped voter has its old id", pkg: "cluster", test: "TestWiped", long: true,
+			name: "a wiped voter has its old id", pkg: "cluster", test: "TestWiped",
 			edits: []edit{{"cluster/node.go", "identity = store.Identity{NodeID: store.NewNodeID()}", "identity = store.Identity{NodeID: fmt.Sprintf(\"00000000-0000-0000-0000-0000000000%02x\", o.Name[0])}"}},
 		},
 		{
@@ -133,11 +133,11 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/store/entry.go", "if e.Kind != EntryStart && (e.Proposer != c.Proposer || e.Prev != c.Last) {", "if false {"}},
 		},
 		{
-			name: "changes of members for any configuration", pkg: "cluster", test: "TestChangeOfAnOlderConfiguration", long: true,
+			name: "changes of members for any configuration", pkg: "cluster", test: "TestChangeOfAnOlderConfiguration",
 			edits: []edit{{"cluster/reconciler.go", "id, at := raft.ServerID(st.node), raft.ServerAddress(st.node)", "id, at := raft.ServerID(st.node), raft.ServerAddress(st.node)\n\tconfiguration = 0"}},
 		},
 		{
-			name: "the place of a snapshot is not checked", pkg: "tests/simulation", test: "TestDamagedSnapshotIsNotInstalled", long: true,
+			name: "the place of a snapshot is not checked", pkg: "tests/simulation", test: "TestDamagedSnapshotIsNotInstalled",
 			edits: []edit{{"cluster/store/position.go", "if crc32.Checksum(b[:positionCovered], castagnoli) != le.Uint32(b[positionCovered:]) {", "if false && crc32.Checksum(nil, wireTable) > 0 {"}},
 		},
 	}
@@ -151,27 +151,27 @@ func answers() []mutant {
 			edits: []edit{{"server/shard/durability.go", "return settled, ErrUnknown", "return settled, errRefused"}},
 		},
 		{
-			name: "what was sent is refused when the office ends", pkg: "tests/simulation", test: "TestInDoubtIsResolved", long: true,
+			name: "what was sent is refused when the office ends", pkg: "tests/simulation", test: "TestInDoubtIsResolved",
 			edits: []edit{{"cluster/group/proposals.go", "p.close(func(it *item) bool { return it.confirm || !it.sent }, journal.ErrRefused)", "p.close(func(it *item) bool { return true }, journal.ErrRefused)"}},
 		},
 		{
-			name: "doubt is not told", pkg: "tests/simulation", test: "TestInDoubtIsTold", long: true,
+			name: "doubt is not told", pkg: "tests/simulation", test: "TestInDoubtIsTold",
 			edits: []edit{{"cluster/group/proposals.go", "p.answer(it, journal.ErrInDoubt)", "p.answer(it, journal.ErrRefused)"}},
 		},
 		{
-			name: "who came last is served first", pkg: "tests/simulation", test: "TestWaiters", long: true,
+			name: "who came last is served first", pkg: "tests/simulation", test: "TestWaiters",
 			edits: []edit{{"server/executor/queue.go", "return a.turn < b.turn", "return a.turn > b.turn"}},
 		},
 		{
-			name: "who waits is not told that the leader has gone", pkg: "tests/simulation", test: "TestWaitersOfADeposedLeader", long: true,
+			name: "who waits is not told that the leader has gone", pkg: "tests/simulation", test: "TestWaitersOfADeposedLeader",
 			edits: []edit{{"server/executor/replica.go", "if !yes || ex.age-since < tellAfter {", "if !yes || ex.age-since < 100*tellAfter {"}},
 		},
 		{
-			name: "an element goes to who has left", pkg: "tests/simulation", test: "TestWaiters", long: true,
+			name: "an element goes to who has left", pkg: "tests/simulation", test: "TestWaiters",
 			edits: []edit{{"server/executor/waiters.go", "ex.parked.forget(w)\n\t\tundone = ", "undone = "}},
 		},
 		{
-			name: "what saw a lost frame is confirmed", pkg: "cluster/group", test: "TestLedgerLoss", long: true,
+			name: "what saw a lost frame is confirmed", pkg: "cluster/group", test: "TestLedgerLoss",
 			edits: []edit{{"cluster/group/proposals.go", "lost = lost || !it.closed && !it.confirm", "lost = lost && it.closed"}},
 		},
 		{
@@ -189,7 +189,7 @@ func answers() []mutant {
 func state() []mutant {
 	return []mutant{
 		{
-			name: "pending entries are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll", long: true,
+			name: "pending entries are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll",
 			edits: []edit{
 				{"groups/codec.go", "e.uint(uint64(c.pending))", "e.uint(0)"},
 				{"groups/codec.go", "e.uint(uint64(g.pending))", "e.uint(0)"},
@@ -202,7 +202,7 @@ func state() []mutant {
 			edits: []edit{{"server/machine/streams/release.go", "if needed(o, id) {\n\t\t\tcontinue\n\t\t}", ""}},
 		},
 		{
-			name: "policies do not hold after a restart", pkg: "server/machine", test: "TestRulesFollowTheState", long: true,
+			name: "policies do not hold after a restart", pkg: "server/machine", test: "TestRulesFollowTheState",
 			edits: []edit{{"server/machine/restore.go", "m.policies = list", "_ = list"}},
 		},
 		{
@@ -211,34 +211,34 @@ func state() []mutant {
 				{"server/machine/streams/apply.go", "s.AutoID(uint64(op.AtMS))", "s.AutoID(uint64(time.Now().UnixNano()))"}},
 		},
 		{
-			name: "digests in the order of a map", pkg: "server/machine", test: "TestDeterminism", long: true,
+			name: "digests in the order of a map", pkg: "server/machine", test: "TestDeterminism",
 			edits: []edit{{"server/machine/snapshot.go", "s.lo += more.lo", "s.lo = s.lo*31 + more.lo"}},
 		},
 		{
-			name: "a snapshot is restored into the state that is served", pkg: "tests/simulation", test: "TestDamagedSnapshotIsNotInstalled", long: true,
+			name: "a snapshot is restored into the state that is served", pkg: "tests/simulation", test: "TestDamagedSnapshotIsNotInstalled",
 			edits: []edit{{"server/shard/replica.go", ".Machine.Sibling()}", ".Machine}"},
 				{"server/machine/restore.go", "next := &Machine{seed: m.seed, epoch: m.epoch, slotted: m.slotted}", "next := m"}},
 		},
 		{
-			name: "a snapshot takes a replica back behind what it has confirmed", pkg: "cluster/peer", test: "TestReplicaThatComesBack", long: true,
+			name: "a snapshot takes a replica back behind what it has confirmed", pkg: "cluster/peer", test: "TestReplicaThatComesBack",
 			edits: []edit{{"cluster/peer/snapstream.go", "t != nil && t.has(m)", "t != nil && t.has(m) && false"},
 				{"cluster/store/logstore.go", "empty && g.masked.Load() == index", "(empty || true) && g.masked.Load() == index"}},
 		},
 		{
-			name: "time begins anew with a leader", pkg: "server/executor", test: "TestNextLeaderKeepsTheTime", long: true,
+			name: "time begins anew with a leader", pkg: "server/executor", test: "TestNextLeaderKeepsTheTime",
 			edits: []edit{{"server/shard/replica.go", "s.lastMS = max(s.lastMS, s.Machine.LastMS())", "s.lastMS = 0"}},
 		},
 		{
-			name: "deliveries without acknowledgement are not logged", pkg: "server/machine", test: "TestDeterminism", long: true,
+			name: "deliveries without acknowledgement are not logged", pkg: "server/machine", test: "TestDeterminism",
 			edits: []edit{{"server/machine/streams/deliver.go", "d.changed, d.loud = true, true\n\t\tif !noAck {", "d.changed, d.loud = !noAck, true\n\t\tif !noAck {"}},
 		},
 		{
-			name: "tokens are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll", long: true,
+			name: "tokens are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll",
 			edits: []edit{{"stream/encode.go", "e.num(uint64(s.idmp.Producers()))", "e.num(0)"},
 				{"stream/encode.go", "x.Each(func(", "new(Idempotency).Each(func("}},
 		},
 		{
-			name: "delayed entries are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll", long: true,
+			name: "delayed entries are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll",
 			edits: []edit{{"stream/extcodec.go", "e.num(uint64(x.delayed.n))", "e.num(0)"},
 				{"stream/extcodec.go", "if q.n == 0 {", "if q.n >= 0 {"}},
 		},

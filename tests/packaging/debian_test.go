@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // unit has the directives of the package's systemd unit.
@@ -125,6 +127,7 @@ var space = fmt.Sprintf("sdp%d", os.Getpid())
 // TestDebianPackage builds the package and installs it over the data of a 0.1.0 server. It runs the
 // service as the unit would, installs the package again, and removes it.
 func TestDebianPackage(t *testing.T) {
+	suite.VeryLong(t, "it builds the packager, and installs a package on this machine")
 	needs(t, "ip", "git", "dpkg", "setpriv", "redis-cli")
 	if out, err := exec.Command("dpkg", "-s", "streamd").Output(); err == nil && strings.Contains(string(out), "Status: install ok installed") {
 		missing(t, "streamd is installed on this machine already, and this test would remove it")

@@ -73,7 +73,7 @@ func build(source, name string) (string, error) {
 // needs ends a test that cannot run on this machine. In CI the test fails, elsewhere it is skipped.
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
-	suite.Long(t, "it starts clusters, or installs a package on this machine")
+	suite.Long(t, "it builds static programs and starts clusters")
 	if os.Geteuid() != 0 {
 		missing(t, "this takes root")
 	}

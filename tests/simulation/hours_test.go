@@ -20,7 +20,7 @@ const faultsOfSeed = 115
 // TestHours simulates long stretches of a cluster's life. The race detector would make that ten
 // times as slow, so it is built without; TestSimulation runs some seeds with the detector.
 func TestHours(t *testing.T) {
-	suite.Long(t, "simulated hours take minutes")
+	suite.VeryLong(t, "simulated hours take minutes")
 	hourSeeds := 2 * *pairsFlag
 	minFaults := faultsOfSeed * hourSeeds
 	binary := race.Binary(t)

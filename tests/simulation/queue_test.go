@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/history"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestQueue: retries, dead letters, delays, order, limits and rates work correctly under all faults
 // except clocks that jump.
 func TestQueue(t *testing.T) {
+	suite.Long(t, "TestSimulation has the same faults")
 	eachSeed(t, queue)
 }
 

@@ -31,7 +31,7 @@ var (
 func eachSeed(t *testing.T, simulation func(*testing.T, uint64)) {
 	n := *runsFlag
 	if n == 0 {
-		n = suite.Pick(2, 3)
+		n = suite.Pick(1, 3)
 	}
 	if race.Enabled && n > 1 {
 		t.Log(withoutRace(t, race.Binary(t), t.Name(), *fromFlag+1, n-1))
@@ -64,6 +64,7 @@ func TestSimulation(t *testing.T) {
 
 // TestSimulationOfShards: the same with three shards on three nodes.
 func TestSimulationOfShards(t *testing.T) {
+	suite.Long(t, "TestSimulation has the same faults")
 	eachSeed(t, func(t *testing.T, seed uint64) { simulate(t, seed, allTypes(seed, 3)) })
 }
 

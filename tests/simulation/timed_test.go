@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/history"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestTimed: under all faults, also with clocks that jump, a schedule runs once for each of its
 // times, and no worker gets an expired entry. Each order gets one invoice, and totals are exact.
 func TestTimed(t *testing.T) {
+	suite.Long(t, "TestSimulation has the same faults")
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := New(t, seed, 3, 1)
 		defer c.Close()

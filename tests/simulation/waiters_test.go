@@ -8,6 +8,7 @@ import (
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/tests/history"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // inLine is longer than a node holds a command that came while there was no leader.
@@ -16,6 +17,7 @@ const inLine = 2 * time.Second
 // TestWaiters: clients that wait for an element of a list or sorted set are served in turn. An
 // element is lost only together with a lost reply. All faults occur except clocks that jump.
 func TestWaiters(t *testing.T) {
+	suite.Long(t, "TestSimulation has the same faults")
 	if race.Aside(t) { // TestSimulation has waiting clients as well
 		return
 	}

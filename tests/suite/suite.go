@@ -1,36 +1,34 @@
-// Package suite decides which tests run, and has helpers that tests of several packages need. By
-// default, `go test ./...` takes a few minutes. With TESTS=all in the environment, as in CI, it
-// also runs the tests that take longer.
+// Package suite decides which tests run, and has helpers that tests of several packages need. There
+// are three runs, and each includes the one before it:
+//
+//	go test ./...   the quick run
+//	TESTS=all       the full run of `make test` and CI: see Long and Pick
+//	TESTS=suites    the run of `make suites`: see VeryLong
 package suite
 
 import (
 	"os"
-	"strings"
 	"testing"
 )
 
-// Full is the environment setting that runs all tests completely. Its name does not begin with
-// STREAMD_, because a server that a test starts would take it for one of its settings.
+// Full is the environment setting of the full run. Its name does not begin with STREAMD_, because a
+// server that a test starts would take it for one of its settings.
 const Full = "TESTS=all"
 
-// scenes is the value of TESTS with which `make suites` runs. It includes all that Full does.
-const scenes = "suites"
-
-// All reports whether tests may take long. -short overrides TESTS=all.
+// All reports whether tests may take long. -short overrides TESTS.
 func All() bool {
-	name, all, _ := strings.Cut(Full, "=")
-	switch value := os.Getenv(name); value {
+	switch value := os.Getenv("TESTS"); value {
 	case "":
 		return false
-	case all, scenes:
+	case "all", "suites":
 		return !testing.Short()
 	default:
-		panic(name + "=" + value + ": there are only " + Full + " and " + name + "=" + scenes)
+		panic("TESTS=" + value + ": there are only TESTS=all and TESTS=suites")
 	}
 }
 
-// Long skips a test that takes long, unless all tests are to run. why says how long it takes, or
-// which other test covers the same.
+// Long skips a test in the quick run. why says what takes the time, or which quick test covers the
+// same.
 func Long(t testing.TB, why string) {
 	t.Helper()
 	if !All() {
@@ -38,15 +36,11 @@ func Long(t testing.TB, why string) {
 	}
 }
 
-// Scene skips a test that takes too long for CI, unless TESTS=suites is set. `make suites` finds
-// such tests by their names, which begin with TestScene.
-func Scene(t testing.TB) {
+// VeryLong skips a test unless TESTS=suites is set. why says what keeps the test out of CI.
+func VeryLong(t testing.TB, why string) {
 	t.Helper()
-	if !strings.HasPrefix(t.Name(), "TestScene") {
-		t.Fatal("make suites runs this test only if its name begins with TestScene")
-	}
-	if !All() || os.Getenv("TESTS") != scenes {
-		t.Skip("too long for CI: make suites SUITES=scenes runs it")
+	if !All() || os.Getenv("TESTS") != "suites" {
+		t.Skipf("%s: TESTS=suites go test runs it", why)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/history"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // skewed builds a streamd whose clock can be set from outside: its time.Now adds the seconds that a file holds, which it maps
@@ -165,8 +166,8 @@ func (m *nemesis) strobe() (func() error, bool, error) {
 
 // TestClockSetForward: a delivery does not fail because the clock of a server was set forward by more than its consumer had left.
 func TestClockSetForward(t *testing.T) {
+	suite.VeryLong(t, "it compiles the program anew, with another package time")
 	needs(t)
-	t.Parallel() // so it comes behind those that are not, while its program is built
 	program, err := skewed()
 	if err != nil {
 		t.Fatal(err)

@@ -36,9 +36,6 @@ const prefix = "sdt"
 func TestMain(m *testing.M) {
 	flag.Parse()
 	sweep()
-	if suite.All() && flag.Lookup("test.run").Value.String() == "" {
-		go func() { _, _ = skewed() }() // it takes a minute, in which the first tests leave the processors idle half of the time
-	}
 	code := m.Run()
 	if dir, err := scratch(); err == nil {
 		_ = os.RemoveAll(dir)

@@ -42,6 +42,7 @@ func TestDisk(t *testing.T) {
 
 // TestClock: clocks jump; ids go up and nobody is elected for it.
 func TestClock(t *testing.T) {
+	suite.VeryLong(t, "it compiles the program anew, with another package time")
 	play(t, scene{name: "clock", faults: clockFaults(), plan: plan{nodes: 3, disk: plain}, skewed: true}, 12*time.Second)
 }
 
