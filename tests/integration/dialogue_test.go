@@ -27,6 +27,8 @@ import (
 //	@forwarded REPLY        what a node that forwards answers to the next command instead
 //	@in-cluster REPLY       what a cluster answers to the next command instead
 //	@norestart     the connections or the process have a state from here on that a restart would lose; @restart-ok ends that
+//
+// A transaction needs no @norestart: the player makes no restart between WATCH or MULTI and its end.
 type dialogue struct {
 	name        string
 	since       string // "" any

@@ -15,7 +15,7 @@ func TestTranscriptForwarded(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	c := startTrio(t, binary, "--cluster-forward", "yes")
-	playAll(t, stage{pick: c.follower, cluster: true, forward: true})
+	playAll(t, stage{pick: c.follower, leader: c.leader, cluster: true, forward: true})
 	c.same()
 }
 

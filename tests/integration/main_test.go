@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/redis/go-redis/v9/logging"
+
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -23,6 +25,7 @@ func TestMain(m *testing.M) {
 
 func run(m *testing.M) int {
 	flag.Parse()
+	logging.Disable() // go-redis would print a line for each attempt to reach a server that a test has killed
 	dir, err := os.MkdirTemp("", "streamd-test")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

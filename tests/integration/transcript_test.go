@@ -23,6 +23,7 @@ import (
 type stage struct {
 	dial    func() *client
 	pick    func() *process       // of several nodes the one that a dialogue is played at; nil: dial says
+	leader  func() *process       // the node that gets forwarded commands; nil unless forward is set
 	restart func(flags ...string) // nil: never between steps; flags stand for what CONFIG SET changed
 	version string                // of a real Redis; "" streamd
 	cluster bool                  // of several nodes
@@ -205,7 +206,8 @@ func play(t *testing.T, st stage, d dialogue) {
 	if st.pick != nil {
 		st.dial = st.pick().client
 	}
-	p := player{t: t, st: st, d: d, captured: map[string]string{}, clients: map[int]*client{}, resp3: map[int]bool{}, unheard: map[int]bool{}}
+	p := player{t: t, st: st, d: d, captured: map[string]string{}, clients: map[int]*client{}, resp3: map[int]bool{},
+		unheard: map[int]bool{}, inTransaction: map[int]string{}}
 	defer p.closeAll()
 	p.client(1).do("CONFIG", "SET", "maxmemory", "0") // which a dialogue that failed may have left
 	p.client(1).do("FLUSHALL")
@@ -220,7 +222,7 @@ func play(t *testing.T, st stage, d dialogue) {
 		if st.cluster && s.alone || st.forward && s.leader {
 			continue
 		}
-		if st.restart != nil && s.restart && s.kind == '>' && p.changed && len(p.unheard) == 0 {
+		if st.restart != nil && s.restart && s.kind == '>' && p.changed && len(p.unheard) == 0 && len(p.inTransaction) == 0 {
 			p.closeAll()
 			st.restart(p.flags...)
 			p.changed = false
@@ -228,7 +230,22 @@ func play(t *testing.T, st stage, d dialogue) {
 		if err := p.step(s); err != nil {
 			t.Fatalf("%s.txt:%d: %s: %v", d.name, s.line, strings.Join(s.words, " "), err)
 		}
+		if st.forward && changesUsers.MatchString(strings.Join(s.words, " ")) {
+			p.awaitUsers()
+		}
 	}
+}
+
+var changesUsers = regexp.MustCompile(`(?i)^ACL (SETUSER|DELUSER) `)
+
+// awaitUsers waits until the leader has the same users as the node that forwards. A change of users
+// is answered before all other nodes have it, and the leader checks the rights of forwarded commands.
+func (p *player) awaitUsers() {
+	here, leader := p.st.dial(), p.st.leader().client()
+	defer func() { _, _ = here.conn.Close(), leader.conn.Close() }()
+	until(p.t, "the leader has the changed users", func() bool {
+		return here.do("ACL", "LIST").String() == leader.do("ACL", "LIST").String()
+	})
 }
 
 // hearAll waits until the node has heard all that the leader has published, and done all that it has logged: what an earlier dialogue did
@@ -262,6 +279,8 @@ type player struct {
 	flags    []string     // what CONFIG SET changed, as flags of the next start
 	changed  bool         // something may have, since the last restart
 	unheard  map[int]bool // clients whose last command may not have been carried out yet: they read nothing since
+
+	inTransaction map[int]string // MULTI or WATCH, for each client whose transaction a restart would end
 }
 
 var table = admin.NewTable()
@@ -300,6 +319,7 @@ func (p *player) step(s *step) error {
 		_ = p.client(s.client).conn.Close()
 		delete(p.clients, s.client)
 		delete(p.resp3, s.client)
+		delete(p.inTransaction, s.client)
 		return nil
 	}
 	c := p.client(s.client)
@@ -310,6 +330,7 @@ func (p *player) step(s *step) error {
 			words[i] = p.substitute(word)
 		}
 		c.send(words...)
+		p.noteTransaction(s.client, strings.ToUpper(words[0]))
 	}
 	if s.kind == 's' {
 		p.changed = true
@@ -355,6 +376,17 @@ func (p *player) step(s *step) error {
 		return nil
 	}
 	return resp.Compare(want, got, p.resp3[s.client], p.captured)
+}
+
+// noteTransaction notes whether a client is within a transaction after a command.
+func (p *player) noteTransaction(client int, command string) {
+	queued := p.inTransaction[client] == "MULTI"
+	switch {
+	case command == "MULTI", command == "WATCH" && !queued:
+		p.inTransaction[client] = command
+	case command == "EXEC", command == "DISCARD", command == "RESET", command == "UNWATCH" && !queued:
+		delete(p.inTransaction, client)
+	}
 }
 
 // tookSeconds tells whether a TTL is lower than it should be by the seconds that restarts, or a busy machine, have taken.
