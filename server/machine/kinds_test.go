@@ -325,23 +325,31 @@ func TestOpsPage(t *testing.T) {
 // kindsTable returns the rows of opKinds as a text.
 func kindsTable() string {
 	var b strings.Builder
-	b.WriteString("| kind | command | fields | flags |\n|---|---|---|---|\n")
+	b.WriteString("| kind | command | version | fields | flags |\n|---|---|---|---|---|\n")
 	for i := range opKinds {
 		k := &opKinds[i]
 		if k.Apply == nil {
 			continue
 		}
 		var fields, flags []string
+		since := max(k.Since, 1)
+		if Kind(i) > lastOfFirst {
+			since = max(since, 2)
+		}
 		for _, part := range []struct {
-			version string
+			version int
 			fields  OpFields
 			flags   []OpFlag
-		}{{"", k.Fields, k.Flags}, {" (version 2)", k.Fields2, k.Flags2}, {" (version 3)", k.Fields3, k.Flags3}, {" (version 4)", k.Fields4, k.Flags4}} {
+		}{{1, k.Fields, k.Flags}, {2, k.Fields2, k.Flags2}, {3, k.Fields3, k.Flags3}, {4, k.Fields4, k.Flags4}} {
+			later := ""
+			if part.version > since {
+				later = fmt.Sprintf(" (v%d)", part.version)
+			}
 			for at, what := range part.fields.list() {
 				if name := fieldNames[at+1]; what != "" && what != name {
-					fields = append(fields, name+": "+what+part.version)
+					fields = append(fields, name+": "+what+later)
 				} else if what != "" {
-					fields = append(fields, name+part.version)
+					fields = append(fields, name+later)
 				}
 			}
 			for _, f := range part.flags {
@@ -349,7 +357,7 @@ func kindsTable() string {
 				if strings.ContainsAny(name, "*~$") {
 					name = "`" + name + "`"
 				}
-				flags = append(flags, fmt.Sprintf("%s %#x%s", name, uint32(f.Bit), part.version))
+				flags = append(flags, fmt.Sprintf("%s %#x%s", name, uint32(f.Bit), later))
 			}
 		}
 		names := k.Name
@@ -360,7 +368,7 @@ func kindsTable() string {
 		if k.What != "" {
 			cell = strings.TrimPrefix(cell+". "+k.What, ". ")
 		}
-		fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", i, names, cell, strings.Join(flags, ", "))
+		fmt.Fprintf(&b, "| %d | %s | %d | %s | %s |\n", i, names, since, cell, strings.Join(flags, ", "))
 	}
 	return strings.ReplaceAll(b.String(), "|  |", "| |")
 }
