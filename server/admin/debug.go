@@ -137,7 +137,9 @@ func debugObject(c *command.Ctx) {
 		c.W.Error(resp.ErrNoSuchKey)
 		return
 	}
-	encoding := ask(machine.Op{Logged: machine.Logged{Kind: machine.ObjectInfo, N: [4]int64{machine.ObjectAspect: command.ObjectEncoding}}})
+	var object machine.Op
+	object.Kind, object.N[machine.ObjectAspect] = machine.ObjectInfo, command.ObjectEncoding
+	encoding := ask(object)
 	size := strings.TrimPrefix(ask(machine.Op{Logged: machine.Logged{Kind: machine.MemoryUsage}}), ":")
 	lru := c.Node.Host.NowMS() / 1000 % (1 << 24)
 	c.W.Simple(fmt.Sprintf("Value at:0x0 refcount:1 encoding:%s serializedlength:%s lru:%d lru_seconds_idle:0", encoding, size, lru))

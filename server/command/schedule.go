@@ -128,7 +128,8 @@ func scheduleOption(c *ArgReader, word string, op *machine.Op) (err error) {
 		}
 		op.SetTimeZone([]byte(name))
 	case "EVERY":
-		if op.N[machine.ScheduleEveryMS], err = parseDuration(op, word, value); err == nil && op.N[machine.ScheduleEveryMS] < streams.LeastEveryMS {
+		op.N[machine.ScheduleEveryMS], err = parseDuration(op, word, value)
+		if err == nil && op.N[machine.ScheduleEveryMS] < streams.LeastEveryMS {
 			return cannotBe(word, value, "it takes "+policy.FormatDuration(streams.LeastEveryMS)+" or more")
 		}
 	case "UNTIL":

@@ -67,7 +67,7 @@ func parseSort(args [][]byte, op *machine.Op) (int64, error) {
 				return notBlocking, err
 			}
 		case op.Kind == machine.Sort && c.Keyword("STORE", 1):
-			op.Flags = op.Flags | machine.SortStore
+			op.Flags |= machine.SortStore
 			op.SetDestination(c.Next())
 		case c.Keyword("BY", 1):
 			op.SetSortBy(c.Next())

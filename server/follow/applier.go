@@ -14,7 +14,7 @@ import (
 )
 
 // Applier applies the changes of another server, the source, to a shard. The caller holds the
-// shard's lock.
+// executor's lock.
 type Applier struct {
 	Shard *shard.Shard
 	Table *command.Table
@@ -114,7 +114,9 @@ func (a *Applier) command(spec *command.Spec, db int, args [][]byte, nowMS int64
 		return err
 	}
 	if members := set.Renewed(a.Shard.Machine, op, nowMS); members != nil {
-		persist := machine.Op{Logged: machine.Logged{Kind: machine.SExpire, Flags: machine.ElementsPersist, DB: db, Key: op.Key, Args: members}}
+		persist := machine.Op{Logged: machine.Logged{
+			Kind: machine.SExpire, Flags: machine.ElementsPersist, DB: db, Key: op.Key, Args: members,
+		}}
 		a.Shard.Propose(&persist, nil, nowMS)
 	}
 	return a.propose(nowMS)

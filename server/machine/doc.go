@@ -51,5 +51,5 @@
 // snapshot.
 //
 // Nothing here locks: a Machine and its unfinished Image belong to the goroutine that holds the
-// shard's lock. What Take returns belongs to the caller, who may encode it without the lock.
+// executor's lock. What Take returns belongs to the caller, who may encode it without the lock.
 package machine

@@ -13,7 +13,7 @@ import (
 // Image is the state at the moment of Freeze. The machine goes on: what it changes before the walk got there, it freezes for
 // the image first.
 //
-// Owner: as the machine, whoever holds the shard's lock, until Step returned true. What Take returns is the taker's.
+// Owner: as the machine, whoever holds the executor's lock, until Step returned true. What Take returns is the taker's.
 type Image struct {
 	m      *Machine
 	header header

@@ -28,7 +28,7 @@ func defaultParams() Params {
 
 // Machine is the keyspace and everything that changes it.
 //
-// Owner: whoever holds the shard's lock. No method locks.
+// Owner: whoever holds the executor's lock. No method locks.
 type Machine struct {
 	// Observer hears of changes and keyspace events; nil: nobody.
 	Observer Observer

@@ -6,15 +6,18 @@ type Change uint8
 const (
 	// Dirty: entries, existence or expiry changed: WATCH fails, tracked keys are invalidated.
 	Dirty Change = 1 << iota
-	// Ready: the key may now serve who waits for it (XADD, LPUSH, ZADD, XNACK, key created by RENAME), or Redis tries them again (XGROUP DESTROY).
+	// Ready: the key may now serve who waits for it (XADD, LPUSH, ZADD, XNACK, key created by
+	// RENAME), or Redis tries them again (XGROUP DESTROY).
 	Ready
-	// Gone: the key was deleted, replaced by another type, or one of its groups destroyed: blocked XREADGROUPs look again.
+	// Gone: the key was deleted, replaced by another type, or one of its groups destroyed: blocked
+	// XREADGROUPs look again.
 	Gone
 )
 
 // Observer hears what Apply changed. It is nil in replay and on followers.
 type Observer interface {
-	// Changed is called once per key and change, while the change is applied; key is valid during the call only.
+	// Changed is called once per key and change, while the change is applied; key is valid during
+	// the call only.
 	Changed(db int, key []byte, c Change)
 	// Flushed is called when a whole database was emptied or swapped (db -1: all).
 	Flushed(db int)

@@ -41,8 +41,8 @@ type Logged struct {
 	Numbers []int64   // further numbers: a list, or indexed by ExtraIndex constants
 }
 
-// Context is what parsing and the node tell Apply or Query beyond the logged fields. A decoded op
-// has none of it. So where the context alters a change, Apply records that in Logged.
+// Context is what parsing and the node tell Apply or Query beyond the logged fields. The log has
+// none of it. So where the context alters a change, Apply records that in Logged.
 type Context struct {
 	// Err is an argument error that Redis reports only after checks of state (a missing key wins
 	// over a bad id). With Err set the op makes those checks in order, answers theirs or Err, and

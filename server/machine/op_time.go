@@ -22,7 +22,8 @@ func (op *Op) DeadlineMS() int64 {
 	return 0
 }
 
-// Stamp gives op its time: stampMS, which the ids are made of that it makes, while the clock shows nowMS. Nodes of 0.2.0 know only the first.
+// Stamp gives op its time: stampMS becomes part of its ids, while the clock shows nowMS. Nodes of
+// 0.2.0 know only stampMS.
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
 	if op.Kind.MakesIDs() {

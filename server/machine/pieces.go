@@ -140,7 +140,8 @@ func (op *Op) Bound() {
 // LimitRead limits an XREADGROUP that has waited and would now get very many entries. The client
 // reads the rest with its next command.
 func (m *Machine) LimitRead(op *Op) {
-	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) && (op.N[ReadMaxCount] <= 0 || op.N[ReadMaxCount] > MostAtOnce) {
+	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) &&
+		(op.N[ReadMaxCount] <= 0 || op.N[ReadMaxCount] > MostAtOnce) {
 		op.N[ReadMaxCount] = MostAtOnce
 	}
 }

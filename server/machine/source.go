@@ -39,7 +39,8 @@ func (m *Machine) Follows() bool { return m.source.Addr != "" }
 // its position, the op omits the address and the id.
 func SourceOp(op *Op, before, s *Source) {
 	op.Reset()
-	op.Kind, op.N[FollowOffset], op.N[FollowDB], op.N[FollowLeft], op.N[FollowUnusable] = Follow, s.Offset, int64(s.DB), s.Left, s.Unusable
+	op.Kind, op.N[FollowOffset], op.N[FollowDB] = Follow, s.Offset, int64(s.DB)
+	op.N[FollowLeft], op.N[FollowUnusable] = s.Left, s.Unusable
 	if s.Addr == before.Addr && s.ID == before.ID && s.Typed == before.Typed && s.Partial == before.Partial && s.Addr != "" {
 		op.Flags = FollowOn
 		return

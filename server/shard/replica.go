@@ -80,7 +80,8 @@ func (s *Shard) addCheck() {
 	s.checkIn = checkEvery
 	s.checks++
 	s.checkSeq = s.journal.Written() + 1
-	op := &machine.Op{Context: machine.Context{Known: s.Level}} // s.own may be what is about to be carried out: Propose commits when the frame is full
+	// s.own may be what is about to be carried out: Propose commits when the frame is full.
+	op := &machine.Op{Context: machine.Context{Known: s.Level}}
 	s.Machine.CheckOp(op)
 	op.AtMS = s.lastMS
 	s.Machine.Apply(op, nil)

@@ -75,8 +75,8 @@ func (s *Shard) BeginSnapshot() (*Snapshot, error) {
 	return &Snapshot{s, img, out}, nil
 }
 
-// Write writes the snapshot, which the next start then uses. The argument lock is the shard's lock,
-// which Write holds for a few keys at a time. All other work is passed to the function run.
+// Write writes the snapshot, which the next start then uses. The argument lock is the executor's
+// lock, which Write holds for a few keys at a time. All other work is passed to the function run.
 func (n *Snapshot) Write(lock sync.Locker, run Runner) error {
 	if n.img == nil {
 		return n.s.group.Snapshot()
@@ -196,7 +196,7 @@ func (s *Shard) Reload(from *machine.Machine) error {
 	return s.Machine.Restore(&b)
 }
 
-// Unlocked replaces the shard's lock where the caller already holds it.
+// Unlocked replaces the executor's lock where the caller already holds it.
 type Unlocked struct{}
 
 func (Unlocked) Lock()   {}

@@ -218,7 +218,8 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		pattern = nil
 	}
 	var found [][]byte
-	next := h.Scan(uint64(op.N[machine.ScanCursor]), int(min(op.N[machine.ScanCount], machine.MostAtOnce)), func(c *fieldmap.Cursor) {
+	count := int(min(op.N[machine.ScanCount], machine.MostAtOnce))
+	next := h.Scan(uint64(op.N[machine.ScanCursor]), count, func(c *fieldmap.Cursor) {
 		if pattern != nil && !resp.Match(pattern, c.Field()) {
 			return
 		}

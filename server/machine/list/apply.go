@@ -162,7 +162,8 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		destination = toPush(m, op.DB, op.Destination(), to, destination, toLeft, 1)
 	} else {
 		m.WillChange(from)
-		destination = toPush(m, op.DB, op.Destination(), to, destination, toLeft, int(min(op.N[machine.MoveCount], int64(source.Len()))))
+		count := int(min(op.N[machine.MoveCount], int64(source.Len())))
+		destination = toPush(m, op.DB, op.Destination(), to, destination, toLeft, count)
 	}
 	if op.Flags&machine.MoveMany == 0 {
 		text := source.Pop(limit, left)

@@ -176,20 +176,21 @@ func applyStore(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	}
 	l := limitsOf(m.Limits())
 	var result *Set
-	event := [...]string{machine.SetInter: "sinterstore", machine.SetUnion: "sunionstore", machine.SetDiff: "sdiffstore"}[op.N[machine.SetOperation]]
+	how := op.N[machine.SetOperation]
+	event := [...]string{machine.SetInter: "sinterstore", machine.SetUnion: "sunionstore", machine.SetDiff: "sdiffstore"}[how]
 	draft := m.Drafted(op)
 	switch {
 	case draft != nil:
-		result = (&storePlan{op.N[machine.SetOperation], sets, l}).stored(draft)
-	case op.N[machine.SetOperation] == machine.SetInter:
+		result = (&storePlan{how, sets, l}).stored(draft)
+	case how == machine.SetInter:
 		result = StoredInter(sets, &l)
-	case op.N[machine.SetOperation] == machine.SetUnion:
+	case how == machine.SetUnion:
 		result = Union(sets, true, &l)
 	default:
 		result = Diff(sets, true, &l)
 	}
 	if draft == nil {
-		result.inherit(op.N[machine.SetOperation], sets, &l)
+		result.inherit(how, sets, &l)
 	}
 	w.Int(int64(result.Len()))
 	if result.Len() > 0 {

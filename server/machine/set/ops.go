@@ -37,7 +37,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SAddEx: {
 		Name: "SADDEX", Since: 3, Apply: applyAddEx, Words: wordsAddEx,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX)) &&
+			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 &&
+				machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX)) &&
 				machine.AtMostOne(op.Flags&(machine.ElementsKeepTTL|machine.ElementsAt))
 		},
 		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline of the members in Unix ms"},
@@ -46,7 +47,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.SExpire: {
 		Name: "SPEXPIREAT", Also: "SEXPIRE, SPEXPIRE, SEXPIREAT, SPERSIST", Since: 3, Apply: applyExpire, Words: wordsExpire,
 		Fits: func(op *machine.Op) bool {
-			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
+			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 &&
+				machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
 		},
 		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline in Unix ms"},
 		Flags:  append([]machine.OpFlag{{machine.ElementsPersist, "SPERSIST"}, {machine.ElementsAt, "with a deadline"}}, machine.ExpiryConditions()...),

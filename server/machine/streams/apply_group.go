@@ -87,7 +87,10 @@ func ReadAhead(m *machine.Machine, db int, key []byte) (ops []*machine.Op) {
 	added := o.Stream.EntriesAdded()
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		if g.EntriesRead() > added {
-			ops = append(ops, &machine.Op{Logged: machine.Logged{Kind: machine.XGroupSetID, DB: db, Key: key, Group: g.Name(), IDs: []stream.ID{g.LastID()}, N: [4]int64{machine.EntriesRead: added}}})
+			ops = append(ops, &machine.Op{Logged: machine.Logged{
+				Kind: machine.XGroupSetID, DB: db, Key: key, Group: g.Name(),
+				IDs: []stream.ID{g.LastID()}, N: [4]int64{machine.EntriesRead: added},
+			}})
 		}
 		return true
 	})

@@ -29,7 +29,8 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	c, touched := seen(m, op, op.Key, g)
 	changed = changed || touched
-	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: claimSince(op), retries: op.N[machine.ClaimRetryCount], life: lifeIn(m, op, op.Key, o, g)}
+	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: claimSince(op),
+		retries: op.N[machine.ClaimRetryCount], life: lifeIn(m, op, op.Key, o, g)}
 	find := finder{s: o.Stream}
 	mark, claimed := w.Begin(), 0
 	for _, id := range ids {
@@ -92,7 +93,8 @@ type claiming struct {
 // others tells whether somebody else has p, and the claim is but a heartbeat: XCLAIM with min-idle 0 and JUSTID in a group with VISIBILITY, by which a
 // consumer renews what it still has.
 func (k *claiming) others(p *groups.Pending) bool {
-	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[machine.ClaimMinIdleMS] == 0 && k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
+	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[machine.ClaimMinIdleMS] == 0 &&
+		k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
 }
 
 // spent reports whether p was given up instead of being delivered once more. A consumer may renew

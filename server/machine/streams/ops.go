@@ -246,7 +246,8 @@ func someIDs(op *machine.Op) bool { return len(op.IDs) >= 1 }
 func fitsXAdd(op *machine.Op) bool {
 	args, ids := len(op.Args), len(op.IDs)
 	later := op.Flags & (machine.AddDelay | machine.AddAt)
-	return args >= 2 && args%2 == 0 && ids <= 2 && op.N[machine.StampAheadMS] >= 0 && (ids >= 1 || op.Flags&machine.AddAutoID != 0) && trimFits(op, 1) &&
+	return args >= 2 && args%2 == 0 && ids <= 2 && op.N[machine.StampAheadMS] >= 0 &&
+		(ids >= 1 || op.Flags&machine.AddAutoID != 0) && trimFits(op, 1) &&
 		(later == 0 || machine.AtMostOne(later) && op.Flags&machine.AddAutoID != 0 && op.N[machine.AddDueMS] >= 0) &&
 		(op.Flags&(machine.AddTTL|machine.AddWithin) == 0 && len(op.Name)+len(op.Numbers) == 0 || fitsTerms(op))
 }

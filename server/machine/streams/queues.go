@@ -194,7 +194,8 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 	}
 	most := cmp.Or(int(op.N[machine.QueuesPieceKeys]), machine.PieceSize)
 	for looked := 0; looked < most && measured < pieceQueues; looked += stepKeys {
-		if op.N[machine.ScanCursor] = int64(m.WalkStreams(op.DB, uint64(op.N[machine.ScanCursor]), min(stepKeys, most), !delayed, visit)); op.N[machine.ScanCursor] == 0 {
+		next := m.WalkStreams(op.DB, uint64(op.N[machine.ScanCursor]), min(stepKeys, most), !delayed, visit)
+		if op.N[machine.ScanCursor] = int64(next); next == 0 {
 			looked = most
 		}
 		for _, key := range streams { // not during the walk, because find may change the table

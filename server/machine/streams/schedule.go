@@ -121,7 +121,8 @@ func HasSchedules(m *machine.Machine, db int, key []byte) bool {
 
 func timingOf(op *machine.Op) stream.Timing {
 	return stream.Timing{
-		Cron: string(op.Cron()), Zone: string(op.TimeZone()), EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
+		Cron: string(op.Cron()), Zone: string(op.TimeZone()),
+		EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
 		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
 		Revised: len(op.Cron()) > 0 && cron.Differs(string(op.Cron())) && op.Corrects(),
 	}
@@ -130,8 +131,9 @@ func timingOf(op *machine.Op) stream.Timing {
 func fitsName(op *machine.Op) bool { return len(op.Name) > 0 && len(op.Name) <= MaxNameBytes }
 
 func fitsSchedule(op *machine.Op) bool {
-	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Cron()) == 0) != (op.N[machine.ScheduleEveryMS] == 0) &&
-		min(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) >= 0 && max(op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]) <= stream.Forever && fitsPlans(op)
+	everyMS, untilMS := op.N[machine.ScheduleEveryMS], op.N[machine.ScheduleUntilMS]
+	return fitsName(op) && len(op.Args) >= 2 && len(op.Args)%2 == 0 && (len(op.Cron()) == 0) != (everyMS == 0) &&
+		min(everyMS, untilMS) >= 0 && max(everyMS, untilMS) <= stream.Forever && fitsPlans(op)
 }
 
 // fitsPlans reports whether the Numbers of op are results of calendar.follow.

@@ -47,7 +47,8 @@ func fitsTotal(op *machine.Op) bool {
 
 func wordsXTotalSet(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Name)
-	w.Add("WINDOW", policy.FormatDuration(op.N[machine.TotalWindowMS]), "EVERY", policy.FormatDuration(op.N[machine.TotalEveryMS]))
+	w.Add("WINDOW", policy.FormatDuration(op.N[machine.TotalWindowMS]))
+	w.Add("EVERY", policy.FormatDuration(op.N[machine.TotalEveryMS]))
 	for i, word := range TotalWords {
 		if len(op.Args[i]) > 0 {
 			w.Add(word, string(op.Args[i]))

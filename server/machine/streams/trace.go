@@ -411,7 +411,8 @@ func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 // the last piece, which writes the reply.
 func nextLetters(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 	search := findMore(p)
-	if p.Piece.N[machine.TracePieceLetters] = p.Size; search.letters.begun && len(search.letters.keys) == 0 && search.events.Left() == 0 {
+	p.Piece.N[machine.TracePieceLetters] = p.Size
+	if search.letters.begun && len(search.letters.keys) == 0 && search.events.Left() == 0 {
 		p.Piece.N[machine.TracePieceLetters], p.Ended = 0, true
 	}
 	return true

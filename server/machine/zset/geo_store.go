@@ -120,7 +120,8 @@ func fitsSearch(op *machine.Op) bool {
 		return false
 	}
 	place := geo.Place{Longitude: op.Scores[1], Latitude: op.Scores[2]}
-	return place.Valid() && op.N[machine.GeoCount] >= 0 && machine.AtMostOne(op.Flags&(machine.GeoNear|machine.GeoFar)) && (op.N[machine.GeoCount] > 0 || op.Flags&machine.GeoAny == 0)
+	return place.Valid() && op.N[machine.GeoCount] >= 0 && machine.AtMostOne(op.Flags&(machine.GeoNear|machine.GeoFar)) &&
+		(op.N[machine.GeoCount] > 0 || op.Flags&machine.GeoAny == 0)
 }
 
 func wordsSearch(op *machine.Op, w *machine.Words) {

@@ -144,13 +144,15 @@ func fitsRange(op *machine.Op) bool {
 
 func fitsMove(op *machine.Op) bool {
 	if op.Flags&machine.RangeByScore != 0 {
-		return len(op.Args) == 1 && op.N[machine.MoveCount] >= 0 && len(op.Scores) == 2 && numbers(op.Scores) && op.Flags&machine.PopMax == 0
+		return len(op.Args) == 1 && op.N[machine.MoveCount] >= 0 && len(op.Scores) == 2 && numbers(op.Scores) &&
+			op.Flags&machine.PopMax == 0
 	}
 	return len(op.Args) == 1 && op.N[machine.MoveCount] >= 1 && len(op.Scores) == 0 && op.Flags&^machine.PopMax == 0
 }
 
 func fitsStore(op *machine.Op) bool {
-	return len(op.Args) >= 1 && (len(op.Scores) == 0 || len(op.Scores) == len(op.Args)) && numbers(op.Scores) && op.N[machine.Aggregate] >= 0 && op.N[machine.Aggregate] <= machine.AggregateCount
+	return len(op.Args) >= 1 && (len(op.Scores) == 0 || len(op.Scores) == len(op.Args)) && numbers(op.Scores) &&
+		op.N[machine.Aggregate] >= 0 && op.N[machine.Aggregate] <= machine.AggregateCount
 }
 
 func addScore(w *machine.Words, f float64) { w.Bytes(resp.AppendDouble(nil, f)) }

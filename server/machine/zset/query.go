@@ -200,7 +200,8 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	var body resp.Writer
 	var scratch [32]byte
 	n, packed := 0, set.Encoding() == "listpack"
-	next := set.Scan(uint64(op.N[machine.ScanCursor]), int(min(op.N[machine.ScanCount], machine.MostAtOnce)), func(member []byte, score float64) {
+	count := int(min(op.N[machine.ScanCount], machine.MostAtOnce))
+	next := set.Scan(uint64(op.N[machine.ScanCursor]), count, func(member []byte, score float64) {
 		if pattern != nil && !resp.Match(pattern, member) {
 			return
 		}
