@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// packedKey is a key with a small value that has not been used lately. It is stored as one string
+// packedKey is a key with a small value that has not been used lately. It is stored as one text
 // that contains no pointers. So it takes half as much memory as an object with its parts, and the
 // garbage collector has nothing to scan.
 //
@@ -28,7 +28,10 @@ import (
 type packedKey struct {
 	upper uint32 // upper half of the hash
 	usedS uint32 // time of the last use, as in Object
-	text  string
+	// first and size are the text. A slice would add 8 bytes to each key. A string would not do,
+	// because unpacked values share these bytes as slices.
+	first *byte
+	size  int
 }
 
 const (
@@ -63,16 +66,22 @@ const (
 
 func (p *packedKey) hash() uint64 { return uint64(p.upper) << 32 }
 
-func (p *packedKey) key() string { return p.text[2 : 2+int(p.text[1])] }
+func (p *packedKey) text() []byte { return unsafe.Slice(p.first, p.size) }
+
+// key returns the key without a copy. No slice that is handed out covers its bytes.
+func (p *packedKey) key() string {
+	text := p.text()
+	key := text[2 : 2+int(text[1])]
+	return unsafe.String(unsafe.SliceData(key), len(key))
+}
 
 // deadlineMS returns when the key expires, 0 for never.
-func (p *packedKey) deadlineMS() (ms int64) {
-	if p.text[0]&hasDeadline != 0 {
-		for i := range 8 {
-			ms |= int64(p.text[2+int(p.text[1])+i]) << (8 * i)
-		}
+func (p *packedKey) deadlineMS() int64 {
+	if *p.first&hasDeadline == 0 {
+		return 0
 	}
-	return ms
+	text := p.text()
+	return int64(binary.LittleEndian.Uint64(text[2+int(text[1]):]))
 }
 
 // unpack returns the key as an object that is in no table.
@@ -90,9 +99,9 @@ func (p *packedKey) unpackTo(o *Object) {
 
 // unpackHead unpacks the key into o, but not its value. It returns the value in packed form.
 func (p *packedKey) unpackHead(o *Object) (value []byte) {
-	head := p.text[0]
+	head := *p.first
 	*o = Object{key: p.key(), kind: ValueType(head & 7), form: head >> 3 & 7, usedS: p.usedS}
-	b := unsafe.Slice(unsafe.StringData(p.text), len(p.text))[2+len(o.key):]
+	b := p.text()[2+len(o.key):]
 	if head&hasDeadline != 0 {
 		o.deadlineMS, b = p.deadlineMS(), b[8:]
 	}
@@ -102,18 +111,18 @@ func (p *packedKey) unpackHead(o *Object) (value []byte) {
 	return b
 }
 
-func (p *packedKey) kind() ValueType { return ValueType(p.text[0] & 7) }
+func (p *packedKey) kind() ValueType { return ValueType(*p.first & 7) }
 
 // value returns the value in packed form.
-func (p *packedKey) value() string {
-	at := 2 + int(p.text[1])
-	if p.text[0]&hasDeadline != 0 {
+func (p *packedKey) value() []byte {
+	at := 2 + int(p.text()[1])
+	if *p.first&hasDeadline != 0 {
 		at += 8
 	}
-	if p.text[0]&hasEpoch != 0 {
+	if *p.first&hasEpoch != 0 {
 		at += 4
 	}
-	return p.text[at:]
+	return p.text()[at:]
 }
 
 // packedBytes returns the length that o would have as a packedKey. It returns 0 if o has to stay an
@@ -166,7 +175,9 @@ func (m *Machine) packed(hash uint64, o *Object) packedKey {
 // packHead.
 func (m *Machine) packedWith(hash uint64, o *Object, text []byte) packedKey {
 	m.packBuf = text
-	return packedKey{uint32(hash >> 32), o.usedS, string(text)}
+	own := make([]byte, len(text))
+	copy(own, text)
+	return packedKey{uint32(hash >> 32), o.usedS, &own[0], len(own)}
 }
 
 // packHead returns the part of o's packed text that comes before the value.
@@ -188,6 +199,7 @@ func (m *Machine) packHead(hash uint64, o *Object) []byte {
 // whether it did so. It packs only small values, and only if there are many keys.
 func (m *Machine) addPacked(db int, key []byte) bool {
 	o, d := &m.packing, m.dbs[db]
+	// o.key borrows the caller's bytes, so each way out clears o.
 	o.key, o.home, o.epoch = unsafe.String(unsafe.SliceData(key), len(key)), d, m.epoch
 	if len(m.recent) < mostRecent || m.saved.on || o.packedBytes() == 0 {
 		*o = Object{}
@@ -317,7 +329,7 @@ func (m *Machine) packOldest(recent *[]*Object, most int) {
 		}
 		p := m.packed(hash, o)
 		if o.kind == TypeStream {
-			if len(p.text) > mostPackedBytes {
+			if p.size > mostPackedBytes {
 				continue
 			}
 			o.home.bytes += p.sizeBytes() - o.counted

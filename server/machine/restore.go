@@ -237,6 +237,7 @@ func (in *snapshotReader) failed() error {
 // key reads one key and puts it into m.
 func (in *snapshotReader) key(m *Machine, kind ValueType) error {
 	db := in.uvarint()
+	in.object.key = "" // it borrows the bytes of in.name, which change now
 	in.name = append(in.name[:0], in.bytes()...)
 	deadline := in.varint()
 	if in.err != nil {

@@ -42,7 +42,7 @@ func (x *objectWriter) packedStream(b []byte) {
 
 // sizeBytes estimates the memory of a packed stream. For other types, the packed size is known
 // before packing.
-func (p *packedKey) sizeBytes() int64 { return packedOverhead + int64(allocated(len(p.text))) }
+func (p *packedKey) sizeBytes() int64 { return packedOverhead + int64(allocated(p.size)) }
 
 // RestingBytes estimates the memory that o would take if it had not been used for a while.
 func (m *Machine) RestingBytes(o *Object) int64 {

@@ -1,7 +1,8 @@
 package lua
 
-// No value outlives the run of a program. So the first strings and tables of each run take their
-// memory from buffers that the next run uses again. Most scripts need no more, and leave no garbage.
+// No value outlives the run of a program. So the first tables of each run take their memory from
+// buffers that the next run uses again. Strings are cut from a buffer too, but its bytes are used
+// only once, because a Go string must never change.
 type arena struct {
 	bytes     slab[byte]
 	values    slab[Value]
@@ -10,12 +11,17 @@ type arena struct {
 	functions slab[Function]
 }
 
+// stringBytes is the size of a buffer for strings. Each run begins with a quarter of it at least.
+const stringBytes = 32 << 10
+
 func newArena() arena {
-	return arena{newSlab[byte](32 << 10), newSlab[Value](1024), newSlab[pair](512), newSlab[Table](128), newSlab[Function](64)}
+	return arena{newSlab[byte](stringBytes), newSlab[Value](1024), newSlab[pair](512), newSlab[Table](128), newSlab[Function](64)}
 }
 
 func (a *arena) reset() {
-	a.bytes.used = 0 // each string overwrites its bytes
+	if a.bytes.used > stringBytes*3/4 {
+		a.bytes = newSlab[byte](stringBytes)
+	}
 	a.values.reset()
 	a.pairs.reset()
 	a.tables.reset()
@@ -43,7 +49,7 @@ func (s *slab[T]) reset() {
 	s.used = 0
 }
 
-// Copy returns a string with the bytes of b. It is valid until Reset.
+// Copy returns a string with the bytes of b.
 func (L *State) Copy(b []byte) Value {
 	room := L.arena.bytes.take(len(b))
 	copy(room, b)
