@@ -1,9 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
-	"unsafe"
+	"syscall"
 
 	"github.com/streamd/streamd/server/settings"
 )
@@ -42,17 +46,69 @@ func isSecretFlag(name string) bool {
 	return strings.HasSuffix(name, "password") || settings.IsSecret(name)
 }
 
-// hideSecrets overwrites the passwords in the memory where the system keeps the command line, so
-// that ps does not show them to other users of the machine. The strings of os.Args point into that
-// memory, except on Windows. hideSecrets therefore puts intact copies into os.Args first.
-func hideSecrets() {
-	args := os.Args[1:]
-	for _, part := range secretParts(args) {
-		kept := args[part.word]
-		args[part.word] = strings.Clone(kept)
-		memory := unsafe.Slice(unsafe.StringData(kept), len(kept))
-		for i := part.from; i < len(memory); i++ {
-			memory[i] = '*'
+// Only init is sure to run on the process's first thread. An exec from another thread would lose
+// the signal that the parent has ordered for its own death.
+func init() {
+	if restoreSecrets(os.Args[1:]) {
+		return
+	}
+	if err := hideSecrets(); err != nil {
+		_, _ = fmt.Fprintf(os.Stderr, "streamd: ps shows the passwords of this command line (%v): "+
+			"put them into a file or the environment\n", err)
+	}
+}
+
+// secretVariable names the environment variable that carries the argument with the index word.
+func secretVariable(word int) string { return "STREAMD_HIDDEN_ARGUMENT_" + strconv.Itoa(word) }
+
+// hideSecrets starts the program again in the same process, with asterisks for the passwords of its
+// command line, which ps shows to all users. The passwords move to the environment, which other
+// users cannot read. hideSecrets returns only if there is no password, or with an error.
+func hideSecrets() error {
+	parts := secretParts(os.Args[1:])
+	if len(parts) == 0 {
+		return nil
+	}
+	shown, environment := slices.Clone(os.Args), os.Environ()
+	for _, part := range parts {
+		word := shown[1+part.word]
+		shown[1+part.word] = word[:part.from] + strings.Repeat("*", len(word)-part.from)
+		environment = append(environment, secretVariable(part.word)+"="+word)
+	}
+	path, err := programPath()
+	if err != nil {
+		return err
+	}
+	return os.NewSyscallError("exec "+path, syscall.Exec(path, shown, environment))
+}
+
+// restoreSecrets puts the arguments that hideSecrets has hidden back into args, and reports whether
+// there were any.
+func restoreSecrets(args []string) (restored bool) {
+	for i := range args {
+		if word, ok := os.LookupEnv(secretVariable(i)); ok {
+			args[i], restored = word, true
+			_ = os.Unsetenv(secretVariable(i)) // cannot fail on Unix
 		}
 	}
+	return restored
+}
+
+// programPath returns a path of the running program. It prefers the link by which the program was
+// called, such as redis-server, because the path gives the process its name.
+func programPath() (string, error) {
+	path, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	program, err := os.Stat(path)
+	if err != nil {
+		return "", err
+	}
+	if link, err := exec.LookPath(os.Args[0]); err == nil {
+		if target, err := os.Stat(link); err == nil && os.SameFile(target, program) {
+			return link, nil
+		}
+	}
+	return path, nil
 }

@@ -19,7 +19,6 @@ import (
 )
 
 func main() {
-	hideSecrets()
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
