@@ -44,7 +44,7 @@ func openLocal(ctx context.Context, s *Server, o Options) error {
 		return err
 	}
 	parts := executor.Options{
-		Node: node, Table: table, Logger: s.logger, Clock: o.Clock, Background: o.background, Beside: o.Beside,
+		Node: node, Table: table, Logger: s.logger, Clock: o.Clock, Background: o.background,
 		Exit: s.Stop, Sooner: s.sooner, Changed: s.settingChanged, MemoryLimit: o.MemoryLimit,
 		Holds: holds, Abort: s.abort,
 	}

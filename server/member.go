@@ -32,7 +32,6 @@ type member struct {
 	node     *cluster.Node
 	session  *session.Node
 	listener net.Listener
-	calm     func() bool // Options.Calm
 	names    *nodeNames
 	changed  chan struct{} // kicked when there is a new view
 
@@ -72,7 +71,7 @@ func openMember(s *Server, o Options) error {
 	}
 	parts.Guard(0, m)
 	s.executor = executor.New(parts)
-	s.member = &member{server: s, session: node, calm: o.Calm, changed: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{})}
+	s.member = &member{server: s, session: node, changed: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{})}
 	node.UsersUnread = true
 	s.member.waits(node.RunID, cluster.WaitsForData)
 	if err := s.listen(node, o.Loops); err != nil {
@@ -94,20 +93,8 @@ func (m *member) listen() error {
 	if err != nil {
 		return fmt.Errorf("listen for other nodes (cluster-bind, cluster-port): %w", err)
 	}
-	m.listener = peerListener{l}
+	m.listener = l
 	return nil
-}
-
-// peerListener accepts connections of other nodes.
-type peerListener struct{ net.Listener }
-
-// Accept implements net.Listener.
-func (l peerListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return loop.Unwatched(conn), nil
 }
 
 // peerPatience is how long another node's machine may acknowledge nothing of what is on its way to it before the connection is given
@@ -136,13 +123,9 @@ func (m *member) open(ctx context.Context) error {
 	o.Listener, m.listener = m.listener, nil // the node closes it
 	o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		d := net.Dialer{Control: impatient}
-		conn, err := d.DialContext(ctx, "tcp", address)
-		if err != nil {
-			return nil, err
-		}
-		return loop.Unwatched(conn), nil
+		return d.DialContext(ctx, "tcp", address)
 	}
-	o.Waiting, o.Users, o.Calm = m.waits, m.knew, m.calm
+	o.Waiting, o.Users = m.waits, m.knew
 	o.Shards = s.settings.ClusterShards()
 	o.Hosts = func(shards int) (hosts []journal.Host) {
 		s.executor.Split(shards)

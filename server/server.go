@@ -52,7 +52,9 @@ type Options struct {
 	FS    aof.FS
 	Loops int // event loops, instead of what suits the number of cores
 	Clock func() time.Time
-	// Calm tells that the process has little else to do than to be a node of a cluster, and may stand still for a quick sync; nil: it does not.
+	// Calm is never called.
+	//
+	// Deprecated: it has no effect.
 	Calm func() bool
 	// MemoryLimit tells how many bytes the process may take before the system ends it, 0 if nobody
 	// knows. Close to that, commands that need more are refused. nil: the process has other things

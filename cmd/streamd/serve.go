@@ -46,13 +46,6 @@ func serve(cmd *cobra.Command, args []string) error {
 	limit, endLimit := fitMemory(logger)
 	defer endLimit()
 	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort}
-	if st.ClusterEnabled() {
-		calm, end := fitProcessors()
-		defer end()
-		options.Calm = calm
-	} else {
-		options.Beside = new(spareProcessor).begin
-	}
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	opening, stop := context.WithCancel(context.Background())

@@ -8,15 +8,8 @@ import (
 	"time"
 )
 
-const (
-	// leastGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
-	leastGarbage = 32 << 20
-	// longMark is the heap size above which the garbage collector's mark phase takes long enough
-	// for clients to notice.
-	longMark = 32 << 20
-	// suddenGrowth is how much the heap of an idle server may grow between two checks.
-	suddenGrowth = 32 << 20
-)
+// leastGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
+const leastGarbage = 32 << 20
 
 // heapWatch holds measurements of Go's heap, and when memory was returned to the system.
 type heapWatch struct {
@@ -26,7 +19,6 @@ type heapWatch struct {
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
 	before     int64         // bytes on the heap at the last check
 	last       memorySum
-	marked     func() // end function from Options.Beside, see announceMarking; or nil
 }
 
 // Released counts bytes of client buffers that are no longer needed.
@@ -41,7 +33,6 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 		return
 	}
 	h := readHeap()
-	w.announceMarking(h)
 	w.watchProcess(used, h)
 	if w.giveBack(used, h, age); limit == 0 {
 		return
@@ -52,23 +43,6 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 			runtime.GC()
 			w.heap.collecting.Store(false)
 		}()
-	}
-}
-
-// announceMarking calls Options.Beside shortly before Go's garbage collector begins to mark a large
-// heap, and calls the returned end function when marking is done. The collector may use all
-// processors for up to 20 ms at a time, and the loops would wait.
-func (w *Watch) announceMarking(h goHeap) {
-	// Go starts marking at the earliest when the heap has grown 70 % of the way from its live size
-	// to its goal.
-	begins := h.live + (h.goal-h.live)*7/10
-	soon := h.all + max(3*(h.all-w.heap.before), suddenGrowth)
-	switch near := h.all > longMark && soon >= begins; {
-	case near && w.heap.marked == nil:
-		w.heap.marked = w.options.Beside()
-	case !near && w.heap.marked != nil:
-		w.heap.marked()
-		w.heap.marked = nil
 	}
 }
 
@@ -94,9 +68,7 @@ func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
 	w.process.refused.Store(false)
 	w.heap.collecting.Store(true)
 	go func() {
-		end := w.options.Beside()
 		debug.FreeOSMemory()
-		end()
 		w.heap.stays.Store(readHeap().live) // includes buffers and the log's cache
 		w.heap.collecting.Store(false)
 	}()
@@ -107,7 +79,6 @@ type goHeap struct {
 	all  int64 // bytes on the heap, garbage included
 	live int64 // live bytes after the last run of the garbage collector
 	free int64 // bytes that could be returned to the system
-	goal int64 // size at which the next run of the garbage collector should be done
 }
 
 // more returns how much was allocated since the last run of the garbage collector, garbage
@@ -115,9 +86,9 @@ type goHeap struct {
 func (h goHeap) more() int64 { return h.all - h.live }
 
 func readHeap() goHeap {
-	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/goal:bytes"}}
+	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(s)
-	return goHeap{int64(s[0].Value.Uint64()), int64(s[1].Value.Uint64()), int64(s[2].Value.Uint64()), int64(s[3].Value.Uint64())}
+	return goHeap{int64(s[0].Value.Uint64()), int64(s[1].Value.Uint64()), int64(s[2].Value.Uint64())}
 }
 
 // LiveHeap returns the bytes that were live after the last run of the garbage collector.

@@ -22,9 +22,8 @@ type Host interface {
 // Options describe the process to a Watch.
 type Options struct {
 	Logger     *slog.Logger
-	Limit      func() int64        // returns the bytes that the process may use, 0 if unknown
-	Beside     func() (end func()) // announces work that runs alongside the commands
-	SharedHeap bool                // the heap has other users, so the collector is left alone
+	Limit      func() int64 // returns the bytes that the process may use, 0 if unknown
+	SharedHeap bool         // the heap has other users, so the collector is left alone
 }
 
 // Watch tracks the memory of a server. The host's lock guards it, unless a method says otherwise.

@@ -46,9 +46,6 @@ type Options struct {
 	// Background runs long work, such as writing a snapshot, on a goroutine of low priority. The
 	// work never takes the executor's lock. If Background is nil, an ordinary goroutine is used.
 	Background func(func())
-	// Beside is called when other work begins to run alongside the commands. The function that it
-	// returns is called when that work is done. Beside may be nil.
-	Beside func() (end func())
 	// SharedHeap means that the process uses its heap for more than this executor, so the executor
 	// does not run the garbage collector.
 	SharedHeap bool
@@ -147,9 +144,6 @@ type call struct {
 func New(o Options) *Executor {
 	if o.Background == nil {
 		o.Background = func(f func()) { go f() }
-	}
-	if o.Beside == nil {
-		o.Beside = func() func() { return func() {} }
 	}
 	if o.Sooner == nil {
 		o.Sooner = func() {}

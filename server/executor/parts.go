@@ -20,7 +20,7 @@ func (ex *Executor) makeParts() {
 	o, h, node, clock := &ex.options, partHost{ex}, ex.node, &ex.batchClock
 	ex.workers = workers.New()
 	ex.memory = memwatch.New(h, node.Settings, memwatch.Options{
-		Logger: o.Logger, Limit: o.MemoryLimit, Beside: o.Beside, SharedHeap: o.SharedHeap,
+		Logger: o.Logger, Limit: o.MemoryLimit, SharedHeap: o.SharedHeap,
 	})
 	ex.saver = saving.New(h, saving.Options{
 		Settings: node.Settings, Logger: o.Logger, Log: o.Log, Replicated: o.Replicated,

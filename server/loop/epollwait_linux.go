@@ -97,14 +97,13 @@ func (s *sleeper) sleep(timeout int) (int, error) {
 	return int(n), nil
 }
 
-// look returns the number of events without waiting, so Go's scheduler need not know of the call.
+// look returns the number of events without waiting.
 func (s *sleeper) look() (int, error) {
-	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd), uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
-	if errno != 0 {
-		return 0, errno
+	n, err := s.sleep(0)
+	if err == nil {
+		s.unread = n
 	}
-	s.unread = int(n)
-	return s.unread, nil
+	return n, err
 }
 
 // emptied notes that the cause of an event is gone. If there was only one event, the next look can

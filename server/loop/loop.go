@@ -164,7 +164,7 @@ func (l *Loop) run() {
 	defer close(l.done)
 	runningLoops.Add(1)
 	defer runningLoops.Add(-1)
-	y := yielder{clustered: l.settings.ClusterEnabled(), last: time.Now()}
+	y := yielder{last: time.Now()}
 	for !l.stopping.Load() {
 		l.round(l.wait())
 		if l.pausing.Load() {

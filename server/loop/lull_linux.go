@@ -10,17 +10,14 @@ import (
 // Go takes the processor from a thread that has slept in the kernel for 10 ms. When that thread
 // comes back, Go's watcher thread wakes some sixty times in a row. At 80 commands a second this
 // would take fifteen times the CPU of the commands. So after one long sleep a loop waits in Go's
-// network poller, which does not wake the watcher. Such a wait costs more than a sleep in the
+// network poller, where it keeps no processor. Such a wait costs more than a sleep in the
 // kernel, so the loop goes back there when commands come densely again.
 const (
 	// lullEvents is how many events without a long sleep end a lull. Their extra cost is about that
 	// of the watcher's wakes after a sleep in the kernel.
 	lullEvents = 128
-	// watchEvery bounds the watcher's sleep, which lasts until Go's next timer. Without the watcher,
-	// a long round could keep other goroutines and new timers waiting, such as that of a script.
-	watchEvery = 100 * time.Millisecond
-	// watchSpared is watchEvery if Go has an idle processor, which runs new timers itself.
-	watchSpared = 500 * time.Millisecond
+	// shortestDoze is the shortest timeout for which a loop waits in Go's poller.
+	shortestDoze = 500 * time.Millisecond
 )
 
 // lull is a time with pauses between commands.
@@ -35,17 +32,7 @@ type lull struct {
 func (l *lull) begin(fd int) {
 	if file, raw, err := pollable(fd); err == nil {
 		l.file, l.raw = file, raw
-		l.remind()
 	}
-}
-
-// remind sets the timer that bounds the watcher's sleep.
-func (l *lull) remind() {
-	in := watchEvery
-	if spareProcessor() {
-		in = watchSpared
-	}
-	_ = l.file.SetReadDeadline(time.Now().Add(in))
 }
 
 // end takes the descriptor out of Go's poller, which would otherwise wake a thread for each event.
@@ -66,8 +53,8 @@ func (s *sleeper) paused() {
 
 // rest is wait during a lull.
 func (s *sleeper) rest(timeout int) (n int, err error) {
-	if timeout >= 0 && int64(timeout) < watchSpared.Milliseconds() {
-		n, err = s.sleep(timeout) // with the timeout 0 the loop has work, and this wakes the watcher
+	if timeout >= 0 && int64(timeout) < shortestDoze.Milliseconds() {
+		n, err = s.sleep(timeout)
 	} else {
 		n, err = s.doze(timeout)
 	}
@@ -82,21 +69,19 @@ func (s *sleeper) rest(timeout int) (n int, err error) {
 	return n, err
 }
 
-// doze waits in Go's poller. With a timeout it may return early.
+// doze waits in Go's poller.
 func (s *sleeper) doze(timeout int) (n int, err error) {
-	for {
-		failed := s.lull.raw.Read(func(uintptr) bool {
-			n, err = s.look()
-			return n > 0 || err != nil
-		})
-		if failed == nil {
-			return n, err
-		}
-		if !errors.Is(failed, os.ErrDeadlineExceeded) {
-			return 0, failed
-		}
-		if s.lull.remind(); timeout > 0 {
-			return 0, nil
-		}
+	var deadline time.Time
+	if timeout > 0 {
+		deadline = time.Now().Add(time.Duration(timeout) * time.Millisecond)
 	}
+	_ = s.lull.file.SetReadDeadline(deadline) // pollable has checked that deadlines work
+	failed := s.lull.raw.Read(func(uintptr) bool {
+		n, err = s.look()
+		return n > 0 || err != nil
+	})
+	if failed != nil && !errors.Is(failed, os.ErrDeadlineExceeded) {
+		return 0, failed
+	}
+	return n, err
 }

@@ -34,7 +34,7 @@ func TestLull(t *testing.T) {
 		if events, err := p.wait(600); len(events) > 0 || err != nil {
 			t.Fatalf("after a timeout: %v, %v", events, err)
 		}
-		time.AfterFunc(watchSpared+watchEvery, p.wake)
+		time.AfterFunc(shortestDoze, p.wake)
 		if events, err := p.wait(-1); len(events) > 0 || err != nil {
 			t.Fatalf("after wake: %v, %v", events, err)
 		}

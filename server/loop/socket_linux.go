@@ -9,10 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// System calls on non-blocking descriptors are made without telling Go's scheduler, because they
-// never take long. They go through package syscall: the functions of package unix reach it by way
-// of two more calls, and after a switch of threads the processor mispredicts each return.
-
 // read calls read(2); n is 0 with an error.
 func read(fd int, p []byte) (n int, err error) { return call(unix.SYS_READ, fd, p, 0) }
 
@@ -31,7 +27,7 @@ func call(number uintptr, fd int, p []byte, flags uintptr) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	n, _, errno := syscall.RawSyscall6(number, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0)
+	n, _, errno := syscall.Syscall6(number, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}
