@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -90,43 +89,6 @@ func (f osFile) DataEnd(size int64) int64 {
 
 // Forget implements sparse. It is only for speed, so it need not succeed.
 func (f osFile) Forget(end int64) { _ = unix.Fadvise(int(f.Fd()), end, 0, unix.FADV_DONTNEED) }
-
-// Map implements mapper.
-func (f osFile) Map(from int64, size int) ([]byte, error) {
-	b, err := unix.Mmap(int(f.Fd()), from, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Madvise(b, unix.MADV_POPULATE_WRITE); err != nil { // before Linux 5.14 each page would be a fault
-		f.Unmap(b)
-		return nil, err
-	}
-	return b, nil
-}
-
-// Unmap implements mapper.
-func (osFile) Unmap(b []byte) { _ = unix.Munmap(b) } // fails only for what Map did not return
-
-// WriteUnwatched implements unwatchedFile.
-func (f osFile) WriteUnwatched(b []byte, off int64) error {
-	n, _, errno := unix.RawSyscall6(unix.SYS_PWRITE64, f.Fd(), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), uintptr(off), 0, 0)
-	if errno == 0 && int(n) == len(b) {
-		return nil
-	}
-	_, err := f.WriteAt(b, off) // which goes on after a signal, and words an error
-	return err
-}
-
-// SyncUnwatched implements unwatchedFile.
-func (f osFile) SyncUnwatched() error {
-	for {
-		if _, _, errno := unix.RawSyscall(unix.SYS_FDATASYNC, f.Fd(), 0, 0); errno == 0 {
-			return nil
-		} else if errno != unix.EINTR {
-			return errno
-		}
-	}
-}
 
 // CopiesOnWrite implements copier. It leaves out ZFS, where no space can be allocated in advance.
 func (*osFS) CopiesOnWrite(dir string) bool {

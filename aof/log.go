@@ -24,7 +24,7 @@ type Options struct {
 	Policy Policy
 	// SegmentBytes is how large a segment grows before the next begins, 0: 64 MiB. The first ones are smaller.
 	SegmentBytes int64
-	// InlineSyncLimit is how slow a sync may be, on average, for the appender to wait for it itself under Always, and for what Calm says; 0: 500 µs.
+	// InlineSyncLimit is how slow a sync may be, on average, for the appender to wait for it itself under Always; 0: 500 µs.
 	InlineSyncLimit time.Duration
 	Logger          *slog.Logger     // nil: discarded
 	Now             func() time.Time // nil: time.Now
@@ -35,8 +35,9 @@ type Options struct {
 	// Progress, if set, hears while Open reads how many of the bytes to read it has read. An error that it returns ends Open, which has
 	// changed nothing then.
 	Progress func(read, all int64) error
-	// Calm tells that this process has little to do: then it may stand still for a quick sync of a Shared log, which costs much less than to have Go
-	// watch over it. nil: never.
+	// Calm is never called.
+	//
+	// Deprecated: it has no effect.
 	Calm func() bool
 	// Spawn runs the work of preparing the next segment, nil: on a goroutine of its own. Tests run it at once, which makes
 	// the order of file operations the same every time.
@@ -102,7 +103,6 @@ type Log struct {
 	snapBase SnapshotInfo    // newest complete one; zero: none
 	markBuf  [HeaderSize]byte
 	owed     owed
-	window   window
 
 	scratch []byte     // the appender's, for Append
 	stale   []*segment // guarded by syncMu: those of unsynced that sync works on
@@ -181,24 +181,14 @@ func (l *Log) write(s *segment, frame []byte) error {
 	return nil
 }
 
-// put is write without its account. While a sync runs, a page in memory might have to wait for it, and with it all of the process.
+// put is write without its account.
 func (l *Log) put(s *segment, frame []byte) error {
-	if !l.prefill.Load() && len(l.syncMu) == 0 && l.window.put(s, frame) {
-		return nil
-	}
 	if page, cold := s.coldPage(s.tail + int64(len(frame))); cold {
-		if err := l.writeAt(s, zeros[:pageBytes], page); err != nil {
+		if _, err := s.file.WriteAt(zeros[:pageBytes], page); err != nil {
 			return err
 		}
 	}
-	return l.writeAt(s, frame, s.tail)
-}
-
-func (l *Log) writeAt(s *segment, b []byte, off int64) error {
-	if f := l.unwatched(s); f != nil && len(b) <= unwatchedBytes {
-		return f.WriteUnwatched(b, off)
-	}
-	_, err := s.file.WriteAt(b, off)
+	_, err := s.file.WriteAt(frame, s.tail)
 	return err
 }
 
@@ -300,11 +290,7 @@ func (l *Log) syncFiles(last *segment, dir bool) error {
 			return fmt.Errorf("sync %s: %w", s.name, err)
 		}
 	}
-	sync := last.file.Sync
-	if f := l.unwatched(last); f != nil {
-		sync = f.SyncUnwatched
-	}
-	if err := sync(); err != nil {
+	if err := last.file.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", last.name, err)
 	}
 	if dir {
@@ -372,7 +358,6 @@ func (l *Log) Close() error {
 		s.closeRead()
 	}
 	l.spare.close()
-	l.window.close()
 	return errors.Join(err, l.lock.Close())
 }
 

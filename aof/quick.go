@@ -8,8 +8,6 @@ const (
 	// maxSample caps the duration of one sync before it enters the average, so that a slow sync is
 	// soon forgotten. The cap is in multiples of InlineSyncLimit.
 	maxSample = 4
-	// unwatchedBytes is the largest write that is made without telling Go's scheduler.
-	unwatchedBytes = 64 << 10
 )
 
 // timed adds the duration of a sync to the average. The caller holds syncMu, or is the only
@@ -23,25 +21,3 @@ func (l *Log) timed(took time.Duration) {
 // quick reports whether syncs are so quick that waiting for one costs less than switching to other
 // work.
 func (l *Log) quick() bool { return l.average.Load() <= int64(l.opts.InlineSyncLimit) }
-
-// unwatchedFile is a File whose writes and syncs can be made without telling Go's scheduler.
-//
-// Go watches calls that may block, so that other goroutines can use the processor meanwhile. For a
-// sync of 0.1 ms this costs more than the sync itself: a watching thread wakes up, and another
-// thread takes over and finds nothing to do. So a node with little work and a quick disk bypasses
-// the scheduler. If its disk suddenly hangs, the whole process hangs as if it had been stopped, and
-// the other nodes elect a leader.
-type unwatchedFile interface {
-	WriteUnwatched(b []byte, off int64) error
-	SyncUnwatched() error
-}
-
-// unwatched returns the file of a segment if it is to be used without telling Go's scheduler, else
-// nil.
-func (l *Log) unwatched(s *segment) unwatchedFile {
-	if l.opts.Calm == nil || !l.quick() || !l.opts.Calm() {
-		return nil
-	}
-	f, _ := s.file.(unwatchedFile)
-	return f
-}

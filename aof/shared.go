@@ -12,7 +12,10 @@ import (
 // Shared is a log that several groups write to: records of a group in frames with its number and a term, in one order, in one
 // set of files, made durable by one sync. It has no snapshots: the groups have, and say from where on they need the log. A
 // record is read back from its place. All methods may be called from any goroutine.
-type Shared struct{ log *Log }
+type Shared struct {
+	log            *Log
+	appends, syncs waiters
+}
 
 // Place is where a frame is. It is valid until the frame is dropped.
 type Place struct {
@@ -36,8 +39,7 @@ func OpenShared(o Options, visit func(h Header, payload []byte, at Place) error)
 	if err != nil {
 		return nil, report, err
 	}
-	l.average.Store(int64(maxSample * l.opts.InlineSyncLimit)) // the disk has to prove that it is quick
-	return &Shared{l}, report, nil
+	return &Shared{log: l}, report, nil
 }
 
 // Batch is a number of records that are written together.
@@ -97,6 +99,8 @@ func (b *Batch) Places(f func(Place)) {
 // Append writes a batch, with a single write, into one segment. It returns the index of the last record, which Sync wants. An
 // error is final; of the batch a crash may leave the first few records.
 func (s *Shared) Append(b *Batch) (index uint64, err error) {
+	s.appends.enter()
+	defer s.appends.leave()
 	l := s.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,15 +143,14 @@ func (s *Shared) Sync(index uint64) error {
 	if l.synced.Load() >= index {
 		return nil
 	}
+	s.syncs.enter()
+	defer s.syncs.leave()
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
 	if l.synced.Load() >= index { // while it waited
 		return nil
 	}
-	began := l.opts.Now()
-	err := l.sync()
-	l.timed(l.opts.Now().Sub(began))
-	return err
+	return l.sync()
 }
 
 // Read returns the frame at a place; payload is in buf if there is room in it. The error is a *DamageError if that frame is no

@@ -89,7 +89,6 @@ func (l *Log) follow(next *segment) {
 	syncs := l.syncs.Stats(time.Now()).Count
 	l.spare.coarse = l.last().tail > fillBelow*max(syncs-l.spare.syncs, 1)
 	l.spare.syncs = syncs
-	l.window.close()
 	l.unsynced = append(l.unsynced, l.last())
 	l.segments = append(l.segments, next)
 	l.dirDirty = true

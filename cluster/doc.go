@@ -22,7 +22,8 @@
 //
 // # Goroutines
 //
-// For as long as the node runs: Net.Serve, Node.exchangeAll, Node.watchLeaders, and memberReconciler.run for each group. Node.arrive ends when the cluster
+// For as long as the node runs: Net.Serve, Node.exchangeAll, Node.watchLeaders, Node.watchDisk,
+// and memberReconciler.run for each group. Node.arrive ends when the cluster
 // has heard of the start. For a while there are Node.balance's, Node.raiseLevel's, Node.acquaint's and Node.tidy's, one of each at most; Node.tellNode, one for each
 // node that messages wait for; Node.freshenFrom, one for each leader that is asked; Node.handOver's at the end; and one for each question to another
 // node. All end at Node.Close, or with the first fatal error.

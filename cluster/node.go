@@ -41,8 +41,11 @@ type NodeOptions struct {
 	FS  aof.FS // nil: the operating system's
 	// SegmentBytes is the size of the log's files, as in aof.Options.
 	SegmentBytes int64
-	Calm         func() bool // as in aof.Options
-	Name         string      // a label, may be empty; with TLS it is the name in the certificate, which no other member has
+	// Calm is never called.
+	//
+	// Deprecated: it has no effect.
+	Calm         func() bool
+	Name         string // a label, may be empty; with TLS it is the name in the certificate, which no other member has
 	Listener     net.Listener
 	Dial         func(ctx context.Context, address string) (net.Conn, error)
 	Advertise    string // host:port where other nodes find this one
@@ -285,6 +288,7 @@ func (n *Node) Start() {
 	n.started.Store(true)
 	n.running.Go(n.exchangeAll)
 	n.running.Go(n.watchLeaders)
+	n.running.Go(n.watchDisk)
 	n.running.Go(n.arrive)
 	n.running.Go(n.catchUpWithMeta)
 	for id := range n.ids() {
@@ -352,7 +356,7 @@ func (n *Node) onceStarted(answer peer.Handler) peer.Handler {
 func (n *Node) openGroups() (err error) {
 	o := &n.options
 	var report aof.Report
-	n.logs, report, err = store.OpenNodeLog(aof.Options{Dir: store.LogDir(o.Dir), FS: o.FS, SegmentBytes: o.SegmentBytes, Calm: o.Calm, Logger: o.Logger}, n.fatal)
+	n.logs, report, err = store.OpenNodeLog(aof.Options{Dir: store.LogDir(o.Dir), FS: o.FS, SegmentBytes: o.SegmentBytes, Logger: o.Logger}, n.fatal)
 	if err != nil {
 		return err
 	}

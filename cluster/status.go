@@ -131,7 +131,7 @@ func (n *Node) others(state *metaState) []string {
 
 // status is what this node tells of itself.
 func (n *Node) status() nodeStatus {
-	s := nodeStatus{Node: n.identity.NodeID, Peer: n.options.Advertise, Full: n.logs.Ready() != nil, Life: n.broadcasts.life, Others: n.watch.others(), Level: n.options.Level}
+	s := nodeStatus{Node: n.identity.NodeID, Peer: n.options.Advertise, Full: n.diskStalls() || n.logs.Ready() != nil, Life: n.broadcasts.life, Others: n.watch.others(), Level: n.options.Level}
 	s.SentinelPort = n.options.SentinelPort
 	for id := range n.ids() {
 		s.Groups = append(s.Groups, n.groupState(uint16(id)))

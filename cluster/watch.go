@@ -17,7 +17,7 @@ type nodeStatus struct {
 	Node    string       `json:"node"`
 	Peer    string       `json:"peer"` // its address
 	Groups  []groupState `json:"groups"`
-	Full    bool         `json:"full,omitempty"`    // its disk is, nearly
+	Full    bool         `json:"full,omitempty"`    // its disk is nearly full, or stalls
 	Removed bool         `json:"removed,omitempty"` // in an answer: it is the one that asked who was removed
 	Life    uint64       `json:"life,omitempty"`    // of the process, random
 	Twin    bool         `json:"twin,omitempty"`    // in an answer: there is another process with the id of the one that asked
@@ -172,7 +172,7 @@ func (w *watch) alive(id string) bool {
 	return p != nil && time.Since(p.heardAt) < suspectAfter
 }
 
-// full tells whether a node said that its disk is nearly full.
+// full tells whether a node said that its disk is nearly full, or stalls.
 func (w *watch) full(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -128,6 +128,11 @@ func (t *Transport) Close() error {
 
 // take puts a request in the group's queues.
 func (t *Transport) take(q *peerRequest, data io.Reader) error {
+	// skipSnapshot may wait for the disk. Under mu it would hold up the connection of heartbeats.
+	if m, ok := q.command.(*raft.AppendEntriesRequest); ok {
+		boundCommit(m)
+		t.skipSnapshot(m)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
@@ -137,10 +142,6 @@ func (t *Transport) take(q *peerRequest, data io.Reader) error {
 		return fmt.Errorf("group %d: %d requests are waiting already", t.group, t.waiting)
 	case t.waiting > 0 && t.bytes+q.size > t.net.limits.GroupBytes:
 		return fmt.Errorf("group %d: requests of %d bytes are waiting already", t.group, t.bytes)
-	}
-	if m, ok := q.command.(*raft.AppendEntriesRequest); ok {
-		boundCommit(m)
-		t.skipSnapshot(m)
 	}
 	t.admitCandidate(q.command)
 	t.waiting++

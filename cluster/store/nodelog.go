@@ -117,6 +117,9 @@ func (s *NodeLog) Syncs() aof.TimingStats { return s.log.Syncs() }
 // Progress returns how many records were written, and how many of them are synced.
 func (s *NodeLog) Progress() (written, synced uint64) { return s.log.Written(), s.log.Synced() }
 
+// Waiting returns for how long a write or sync under way has waited for the disk.
+func (s *NodeLog) Waiting() time.Duration { return s.log.Waiting() }
+
 // Ready says why this node should not lead any more before its disk is full, or nil.
 func (s *NodeLog) Ready() error {
 	if err := s.fail.Err(); err != nil {

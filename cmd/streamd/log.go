@@ -35,12 +35,13 @@ func openLogger(st *settings.Settings, stderr io.Writer) (logger *slog.Logger, r
 		}
 		out, reopen, end = file, file.reopen, file.close
 	}
+	queue := &logQueue{out: out}
 	options := &slog.HandlerOptions{Level: level{st}}
-	var lines slog.Handler = slog.NewTextHandler(out, options)
+	var lines slog.Handler = slog.NewTextHandler(queue, options)
 	if st.LogJSON() {
 		// JSON does not escape all control characters
-		lines = slog.NewJSONHandler(printable{out}, options)
+		lines = slog.NewJSONHandler(printable{queue}, options)
 	}
 	handler := newRepeats(lines)
-	return slog.New(handler), reopen, func() { handler.flush(); end() }, nil
+	return slog.New(handler), reopen, func() { handler.flush(); queue.wait(nil); end() }, nil
 }

@@ -58,6 +58,14 @@ func (s *Server) handler() http.Handler {
 		defer s.caught(w, r)
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if r.URL.Path != "/livez" {
+			defer s.requests.Add(-1)
+			if s.requests.Add(1) > mostRequests {
+				w.Header().Set("Connection", "close")
+				say(w, http.StatusServiceUnavailable, "too many requests wait for the server: try again later\n")
+				return
+			}
+		}
 		mux.ServeHTTP(w, r)
 	})
 }

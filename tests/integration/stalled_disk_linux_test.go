@@ -1,0 +1,122 @@
+package integration
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	monitoring "github.com/streamd/streamd/server/http"
+)
+
+// onEachDiskCall runs a test for each system call by which the log waits for the disk. The servers
+// have one processor, so a call that kept it would stop them.
+func onEachDiskCall(t *testing.T, test func(t *testing.T, program, call string)) {
+	program := shortDir(t) + "/streamd"
+	script := fmt.Sprintf("#!/bin/sh\nGOMAXPROCS=1 exec %q \"$@\"\n", plainBinary)
+	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Parallel() // only now: a process that starts while the script is written keeps it busy
+	for _, call := range []string{"pwrite64", "fdatasync"} {
+		t.Run(call, func(t *testing.T) {
+			t.Parallel()
+			test(t, program, call)
+		})
+	}
+}
+
+// stallWrite sends a write, and returns when the process is blocked in the system call. All such
+// calls block until resume.
+func (p *process) stallWrite(call string) (writer *client, resume func()) {
+	p.t.Helper()
+	writer = p.client()
+	var trace syncBuffer
+	cmd := exec.Command(tool(p.t, "strace"), "-f", "-p", strconv.Itoa(p.cmd.Process.Pid),
+		"-e", "signal=none", "-e", "trace="+call, "-e", "inject="+call+":delay_enter=1000s")
+	cmd.Stderr, cmd.SysProcAttr = &trace, endsWithTest(syscall.SysProcAttr{})
+	if err := cmd.Start(); err != nil {
+		p.t.Fatal(err)
+	}
+	resume = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	p.t.Cleanup(resume)
+	until(p.t, "strace reports", func() bool { return strings.Contains(trace.String(), "\n") })
+	if !strings.Contains(trace.String(), "attached") {
+		p.t.Skipf("this machine does not allow tracing: %s", &trace)
+	}
+	writer.send("SET", "stalled", "1")
+	until(p.t, call+" blocks", func() bool { return strings.Contains(trace.String(), call+"(") })
+	return writer, resume
+}
+
+// TestLivezWhileDiskStalls: /livez answers through garbage collections, and however many other
+// requests wait for the disk.
+func TestLivezWhileDiskStalls(t *testing.T) {
+	onEachDiskCall(t, func(t *testing.T, program, call string) {
+		addr := freeAddr(t)
+		_, port, _ := net.SplitHostPort(addr)
+		p := startTCP(t, program, "--http-port", port, "--appendfsync", "always")
+		writer, resume := p.stallWrite(call)
+		probe := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
+		garbage := strings.Repeat("x", 15<<10) // all probes together leave more than the heap's goal
+		for i := range 5 * monitoring.MostConnections {
+			impatient, err := net.Dial("tcp", addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = fmt.Fprint(impatient, "GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			_ = impatient.Close()
+			reply, err := probe.Get("http://" + addr + "/livez?" + garbage)
+			if err != nil {
+				t.Fatalf("probe %d: %s", i, strings.ReplaceAll(err.Error(), garbage, ""))
+			}
+			if _ = reply.Body.Close(); reply.StatusCode != http.StatusOK {
+				t.Fatalf("probe %d: %s", i, reply.Status)
+			}
+		}
+		resume()
+		if err := writer.read().Err(); err != nil {
+			t.Errorf("the stalled write: %v", err)
+		}
+	})
+}
+
+// TestLeaderWhoseDiskStalls: another node takes over, and still hears from the stalled one.
+func TestLeaderWhoseDiskStalls(t *testing.T) {
+	onEachDiskCall(t, func(t *testing.T, program, call string) {
+		c := startTrio(t, program)
+		stalled, others := c.leader(), &trio{t: t}
+		for _, p := range c.nodes {
+			if p != stalled {
+				others.nodes = append(others.nodes, p)
+			}
+		}
+		_, resume := stalled.stallWrite(call)
+		until(t, "another node takes a write", func() bool {
+			return others.leader().client().do("SET", "later", "1").Err() == nil
+		})
+		observer, later := others.nodes[0].client(), time.Now().Add(time.Second)
+		until(t, "the stalled node is still heard", func() bool {
+			for line := range strings.Lines(string(observer.do("CLUSTER", "NODES").Text)) {
+				if strings.Contains(line, stalled.addr+"@") {
+					heardMS, _ := strconv.ParseInt(strings.Fields(line)[5], 10, 64)
+					return heardMS > later.UnixMilli()
+				}
+			}
+			return false
+		})
+		resume()
+		c.whole()
+		c.same()
+	})
+}
