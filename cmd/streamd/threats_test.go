@@ -93,7 +93,7 @@ func TestFuzzTargetsAreKept(t *testing.T) {
 
 // TestUnsafePackages: only these packages use unsafe, so only they can have memory errors.
 func TestUnsafePackages(t *testing.T) {
-	allowed := strings.Fields("aof bench cmd/streamd groups pages server/loop server/machine server/script/lua stream totals")
+	allowed := strings.Fields("bench groups internal/totals pages server/loop server/machine server/script/lua stream")
 	var using []string
 	eachFile(t, func(path, text string) {
 		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
