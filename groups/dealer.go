@@ -81,7 +81,7 @@ func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	d.changed, d.scanning, d.keys.Path = false, false, field.Path{Text: d.f.Rules().KeyField}
 	if d.filter = nil; g.Rules() != nil {
 		d.filter = g.Rules().Filter
-		if parsed := g.Rules().KeyField; parsed.Text == d.keys.Path.Text {
+		if parsed := g.Rules().KeyPath; parsed.Text == d.keys.Path.Text {
 			d.keys.Path = parsed
 		}
 	}

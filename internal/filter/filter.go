@@ -23,7 +23,7 @@ const MaxBytes = 32 << 10
 type Filter struct {
 	text    string
 	root    *node
-	paths   []field.Path // one for each time that the expression names a field
+	paths   *[]field.Path // one for each mention of a field; a pointer keeps Filter comparable
 	nodes   int
 	grammar field.Grammar
 	doubt   string
@@ -34,7 +34,7 @@ func (f *Filter) Paths() []field.Path {
 	if f == nil {
 		return nil
 	}
-	return f.paths
+	return *f.paths
 }
 
 // Equal reports whether f and other have the same text and grammar. Both may be nil.
@@ -56,7 +56,7 @@ func (f *Filter) String() string {
 
 // Steps returns the cost of evaluating f for an entry of a size. A step takes a few tenths of a
 // microsecond at most. The result decides how far an op gets, so it must never change.
-func (f *Filter) Steps(entryBytes int) int { return 1 + f.nodes/16 + len(f.paths)*entryBytes/512 }
+func (f *Filter) Steps(entryBytes int) int { return 1 + f.nodes/16 + len(f.Paths())*entryBytes/512 }
 
 // SizeBytes estimates the memory of f, which may be nil.
 func (f *Filter) SizeBytes() int64 {

@@ -47,7 +47,7 @@ func ParseAs(text string, g field.Grammar) (*Filter, error) {
 }
 
 func parse(text string, g field.Grammar) *parser {
-	p := &parser{scanner: scanner{text: text}, filter: &Filter{text: text, grammar: g}}
+	p := &parser{scanner: scanner{text: text}, filter: &Filter{text: text, grammar: g, paths: new([]field.Path)}}
 	if len(text) > MaxBytes {
 		p.err = fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxBytes)
 		return p
@@ -242,7 +242,7 @@ func (p *parser) value() *node {
 	switch c := p.peek(0); {
 	case c == '.' || c == '$' && p.peek(1) == '.' && p.revised():
 		n.kind, n.path = fieldValue, p.path()
-		p.filter.paths = append(p.filter.paths, n.path)
+		*p.filter.paths = append(*p.filter.paths, n.path)
 	case isQuote(c):
 		n.kind, n.text = textValue, p.quoted(nil)
 		p.skip(0)

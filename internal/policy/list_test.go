@@ -62,7 +62,8 @@ func TestRules(t *testing.T) {
 	group := Policy{Name: "g", Match: "s*", Group: "g*", Whole: true, Values: values(t, "VISIBILITY", "30s", "BACKOFF", "1s,1m", "MAXDELIVER", "3", "DLQ", "x", "CONSUMERTTL", "1h")}
 	l := listOf(stream, group)
 	if got, want := l.StreamRules("s1", Values{}), (&StreamRules{
-		MaxLen: 5, MaxAgeMS: 2000, MaxBytes: 1024, TrimMode: Acked, DeleteAcked: true, GroupIdleMS: 60000, Reject: true, DelayField: field.Path{Text: "in"},
+		MaxLen: 5, MaxAgeMS: 2000, MaxBytes: 1024, TrimMode: Acked, DeleteAcked: true, GroupIdleMS: 60000, Reject: true,
+		DelayField: "in", DelayPath: field.Path{Text: "in"},
 	}); !reflect.DeepEqual(got, want) {
 		t.Errorf("rules of a stream: %+v, want %+v", got, want)
 	}

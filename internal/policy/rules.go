@@ -28,23 +28,25 @@ type StreamRules struct {
 	TrimMode    References
 	DeleteAcked bool
 	GroupIdleMS int64
-	Reject      bool       // OVERFLOW is REJECT
-	DelayField  field.Path // field that delays an entry by its value
+	Reject      bool   // OVERFLOW is REJECT
+	DelayField  string // field that delays an entry by its value
 
 	TTLMS       int64
-	TTLField    field.Path
-	UniqueField field.Path
+	TTLField    string
+	UniqueField string
 	Replace     bool // UNIQUEMODE is REPLACE
 	// WithinMS is UNIQUEWITHIN. It is 0 for the default, and negative for no limit.
 	WithinMS int64
 	TraceMS  int64
+
+	DelayPath, TTLPath, UniquePath field.Path // DelayField, TTLField and UniqueField, parsed
 }
 
 // Equal reports whether r and other are the same rules.
 func (r *StreamRules) Equal(other *StreamRules) bool {
 	rest := *other
-	rest.DelayField, rest.TTLField, rest.UniqueField = r.DelayField, r.TTLField, r.UniqueField
-	return *r == rest && r.DelayField.Equal(other.DelayField) && r.TTLField.Equal(other.TTLField) && r.UniqueField.Equal(other.UniqueField)
+	rest.DelayPath, rest.TTLPath, rest.UniquePath = r.DelayPath, r.TTLPath, r.UniquePath
+	return *r == rest && r.DelayPath.Equal(other.DelayPath) && r.TTLPath.Equal(other.TTLPath) && r.UniquePath.Equal(other.UniquePath)
 }
 
 // DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
@@ -66,7 +68,8 @@ type GroupRules struct {
 	// OwnDeadLetters reports whether the DLQ was set on the group itself, rather than by a policy
 	// or by default.
 	OwnDeadLetters bool
-	KeyField       field.Path // also set if no option of Flow uses it
+	KeyField       string     // also set if no option of Flow uses it
+	KeyPath        field.Path // KeyField, parsed
 	Flow           Flow
 	Paused         bool
 	BuriesExpired  bool           // EXPIRED is DLQ
@@ -76,7 +79,7 @@ type GroupRules struct {
 // OtherGrammar reports whether the flow of r reads the same KEYFIELD or FILTER as the flow of
 // `before`, but in another grammar.
 func (r *GroupRules) OtherGrammar(before *GroupRules) bool {
-	return r.Flow.KeyField != "" && r.Flow.KeyField == before.Flow.KeyField && !r.KeyField.Equal(before.KeyField) ||
+	return r.Flow.KeyField != "" && r.Flow.KeyField == before.Flow.KeyField && !r.KeyPath.Equal(before.KeyPath) ||
 		r.Flow.Filter == before.Flow.Filter && !r.Filter.Equal(before.Filter)
 }
 
@@ -160,13 +163,14 @@ func (r resolver) streamRules() *StreamRules {
 		DeleteAcked: r.resolve(DeleteAcked).Text == yes,
 		GroupIdleMS: r.number(GroupIdle),
 		Reject:      r.resolve(Overflow).Text == reject,
-		DelayField:  r.resolve(DelayField).path(),
+		DelayPath:   r.resolve(DelayField).path(),
 		TTLMS:       r.number(TTL),
-		TTLField:    r.resolve(TTLField).path(),
-		UniqueField: r.resolve(UniqueField).path(),
+		TTLPath:     r.resolve(TTLField).path(),
+		UniquePath:  r.resolve(UniqueField).path(),
 		Replace:     r.resolve(UniqueMode).Text == replace,
 		TraceMS:     r.number(Trace),
 	}
+	rules.DelayField, rules.TTLField, rules.UniqueField = rules.DelayPath.Text, rules.TTLPath.Text, rules.UniquePath.Text
 	if ms := r.number(UniqueWithin); ms != DefaultWithinMS {
 		rules.WithinMS = cmp.Or(ms, -1)
 	}
@@ -182,8 +186,9 @@ func (r resolver) groupRules() *GroupRules {
 	if dlq := r.resolve(DeadLetters); dlq.set || dlq.from != nil || rules.BuriesExpired || rules.VisibilityMS > 0 || rules.MaxDeliver > 0 {
 		rules.DeadLetters, rules.OtherSlot, rules.OwnDeadLetters = dlq.Text, dlq.set || dlq.from != nil && dlq.from.Whole, dlq.set
 	}
-	rules.KeyField, rules.Flow, rules.Paused = r.resolve(KeyField).path(), r.flow(), r.resolve(Paused).Text == yes
-	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField.Text == "" && !rules.Flow.On() && !rules.Paused {
+	rules.KeyPath, rules.Flow, rules.Paused = r.resolve(KeyField).path(), r.flow(), r.resolve(Paused).Text == yes
+	rules.KeyField = rules.KeyPath.Text
+	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField == "" && !rules.Flow.On() && !rules.Paused {
 		return nil
 	}
 	rules.Filter = r.resolve(Filter).filter()

@@ -71,14 +71,14 @@ func deadlineFor(op *machine.Op, rules *policy.StreamRules, fromMS int64) (ms in
 	switch {
 	case op.Flags&machine.AddTTL != 0:
 		ms = op.Numbers[machine.AddTTLMS]
-	case rules == nil || rules.TTLField.Text == "":
+	case rules == nil || rules.TTLField == "":
 		return 0, nil
 	default:
-		value, ok := rules.TTLField.In(op.Args)
+		value, ok := rules.TTLPath.In(op.Args)
 		if !ok {
 			return 0, nil
 		}
-		switch t, err := readFieldTime(op, rules.TTLField.Text, value); {
+		switch t, err := readFieldTime(op, rules.TTLField, value); {
 		case err != nil || t.ms == unsetMS:
 			return 0, err
 		case t.absolute:
@@ -95,12 +95,12 @@ func deadlineFor(op *machine.Op, rules *policy.StreamRules, fromMS int64) (ms in
 
 // nameFor returns the name of an entry. It is empty if the entry has none.
 func nameFor(op *machine.Op, rules *policy.StreamRules) ([]byte, error) {
-	if len(op.Name) > 0 || rules == nil || rules.UniqueField.Text == "" || op.Flags&machine.AddAutoID == 0 {
+	if len(op.Name) > 0 || rules == nil || rules.UniqueField == "" || op.Flags&machine.AddAutoID == 0 {
 		return op.Name, nil
 	}
-	name, _ := rules.UniqueField.In(op.Args)
+	name, _ := rules.UniquePath.In(op.Args)
 	if len(name) > MaxNameBytes {
-		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField.Text, len(name), MaxNameBytes)).Safe()
+		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField, len(name), MaxNameBytes)).Safe()
 	}
 	return name, nil
 }

@@ -111,9 +111,9 @@ func (c *census) follow(o *machine.Object, room *field.Room) {
 // eachStreamPath visits the fields that the options and the totals of o name.
 func eachStreamPath(o *machine.Object, visit func(about string, p field.Path)) {
 	if r := o.Rules; r != nil {
-		eachPath(visit, "DELAYFIELD", r.DelayField)
-		eachPath(visit, "TTLFIELD", r.TTLField)
-		eachPath(visit, "UNIQUEFIELD", r.UniqueField)
+		eachPath(visit, "DELAYFIELD", r.DelayPath)
+		eachPath(visit, "TTLFIELD", r.TTLPath)
+		eachPath(visit, "UNIQUEFIELD", r.UniquePath)
 	}
 	for _, t := range o.Stream.Totals() {
 		eachPath(visit, "total "+t.Name, t.Paths()...)
@@ -123,7 +123,7 @@ func eachStreamPath(o *machine.Object, visit func(about string, p field.Path)) {
 // eachGroupPath visits the fields that the options of g name.
 func eachGroupPath(g *groups.Group, visit func(about string, p field.Path)) {
 	if r := g.Rules(); r != nil {
-		eachPath(visit, "KEYFIELD", r.KeyField)
+		eachPath(visit, "KEYFIELD", r.KeyPath)
 		eachPath(visit, "FILTER", r.Filter.Paths()...)
 	}
 }

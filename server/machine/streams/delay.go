@@ -22,18 +22,18 @@ func delayedTo(op *machine.Op, rules *policy.StreamRules) (dueMS int64, err erro
 		return op.N[machine.AddDueMS], nil
 	case op.Flags&machine.AddDelay != 0:
 		return op.ClockMS() + op.N[machine.AddDueMS], nil
-	case rules == nil || rules.DelayField.Text == "" || op.Flags&machine.AddAutoID == 0:
+	case rules == nil || rules.DelayField == "" || op.Flags&machine.AddAutoID == 0:
 		return op.ClockMS(), nil
 	}
-	value, ok := field.Get(op.Args, rules.DelayField.Text)
+	value, ok := field.Get(op.Args, rules.DelayField)
 	if !ok {
-		value, ok = rules.DelayField.In(op.Args)
+		value, ok = rules.DelayPath.In(op.Args)
 		ok = ok && op.Improved(machine.AddPath, 3)
 	}
 	if !ok {
 		return op.ClockMS(), nil
 	}
-	t, err := readFieldTime(op, rules.DelayField.Text, value)
+	t, err := readFieldTime(op, rules.DelayField, value)
 	return t.end(op.ClockMS()), err
 }
 

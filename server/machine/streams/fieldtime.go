@@ -58,8 +58,8 @@ func checkOwnID(op *machine.Op, rules *policy.StreamRules) error {
 	if op.Flags&machine.AddAutoID != 0 || rules == nil || op.Known == 0 || op.Copied {
 		return nil
 	}
-	if name := rules.DelayField.Text; name != "" {
-		if value, ok := rules.DelayField.In(op.Args); ok {
+	if name := rules.DelayField; name != "" {
+		if value, ok := rules.DelayPath.In(op.Args); ok {
 			t, err := readFieldTime(op, name, value)
 			if err != nil {
 				return err
@@ -69,8 +69,8 @@ func checkOwnID(op *machine.Op, rules *policy.StreamRules) error {
 			}
 		}
 	}
-	if name := rules.UniqueField.Text; name != "" {
-		if value, _ := rules.UniqueField.In(op.Args); len(value) > 0 {
+	if name := rules.UniqueField; name != "" {
+		if value, _ := rules.UniquePath.In(op.Args); len(value) > 0 {
 			return needsAutoID(policy.UniqueField, name)
 		}
 	}

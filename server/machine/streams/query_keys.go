@@ -57,7 +57,7 @@ func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64
 	if g.Rules() != nil {
 		c.rules = *g.Rules()
 	}
-	if c.keys.Path = c.rules.KeyField; len(op.Args) > 0 {
+	if c.keys.Path = c.rules.KeyPath; len(op.Args) > 0 {
 		c.only = flow.KeyOf(op.Args[0])
 	}
 	return c

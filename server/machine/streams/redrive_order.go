@@ -119,7 +119,7 @@ func orderKey(o *machine.Object, group []byte, c *stream.Cursor) flow.Key {
 	if g == nil || g.Rules() == nil || !g.Rules().Flow.Order {
 		return flow.NoKey
 	}
-	keys := flow.KeyReader{Path: g.Rules().KeyField}
+	keys := flow.KeyReader{Path: g.Rules().KeyPath}
 	if keys.Path.Text == "" {
 		return flow.OnlyKey
 	}
