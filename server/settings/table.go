@@ -38,12 +38,14 @@ type When uint8
 // A setting changes at any time, only at start, never through a client because it names paths or secures the server, or is for one start
 // alone: then it can be given where no later start finds it, on the command line. NextStart is AtStart for what Redis changes while it runs:
 // tools that set all they have read find that CONFIG SET takes the value that is in force.
+//
+// Other programs may have stored these numbers: a new constant takes the next one.
 const (
-	Always When = iota
-	AtStart
-	NextStart
-	Protected
-	Once
+	Always    When = 0
+	AtStart   When = 1
+	NextStart When = 2
+	Protected When = 3
+	Once      When = 4
 )
 
 // Row describes one setting.
