@@ -1,0 +1,89 @@
+// Package api compares the exported Go names of the working tree with those of the last release. It
+// is a module of its own, so that programs which embed the server do not depend on apidiff.
+package api
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const (
+	module  = "github.com/streamd/streamd/"
+	root    = "../.."
+	release = "ce1a7dc" // 0.3.0
+)
+
+var (
+	// embedded lists the packages with which other programs start a server.
+	embedded = []string{"server", "server/settings"}
+	// kept lists the packages that may gain names, but not lose or change any.
+	kept = append([]string{"resp", "stream", "groups", "aof", "cluster"}, embedded...)
+	// moved lists the packages that the release has at the top level, and the tree under internal/.
+	moved = []string{"btrees", "cron", "decimal", "field", "filter", "importer", "journal", "policy", "textfile", "totals"}
+)
+
+func TestCompatibleWithRelease(t *testing.T) {
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "release.tar")
+	run(t, root, "git", "archive", "--output", archive, release)
+	run(t, dir, "tar", "-xf", archive)
+	for _, change := range breaks(load(t, dir, kept), load(t, root, kept), kept) {
+		// FeatureLevel describes the release, like a version number.
+		if !strings.HasPrefix(change, "cluster: FeatureLevel: value changed") {
+			t.Errorf("%s; programs written for %s need it as it was", change, release)
+		}
+	}
+}
+
+func TestEmbeddingNeedsNoInternalType(t *testing.T) {
+	for name := range surfaceOf(load(t, root, embedded), embedded) {
+		if path := name.Pkg().Path(); strings.Contains(path, "/internal/") {
+			t.Errorf("%s.%s is in a signature, but other programs cannot import it", path, name.Name())
+		}
+	}
+}
+
+func TestBreaksAreFound(t *testing.T) {
+	before := map[string]string{
+		"server": `import "` + module + `policy"; const Most = 1; func Open(...*policy.Options) {}`,
+		"policy": `import "` + module + `disk"; type Options struct{ Loops int }
+			func (*Options) Disks() map[string]disk.FS { return nil }`,
+		"disk": `type FS interface{ Sync(Mode) }; type Mode int; const Always Mode = 7; type Unrelated int`,
+	}
+	for _, c := range []struct{ name, pkg, from, to, want string }{
+		{"a new name", "server", "const", "var New int; const", ""},
+		{"a type in no signature", "disk", "Unrelated", "Other", ""},
+		{"a constant", "server", "= 1", "= 2", "server: Most: value changed from 1 to 2"},
+		{"a function", "server", "Open", "Start", "server: Open: removed"},
+		{"a field", "policy", "Loops int", "", "internal/policy: Options.Loops: removed"},
+		{"an interface", "disk", "Sync(Mode)", "Sync(Mode); Close()", "disk: FS.Close: added"},
+		{"a constant of a type", "disk", "= 7", "= 8", "disk: Always: value changed from 7 to 8"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			after := maps.Clone(before)
+			after[c.pkg] = strings.Replace(after[c.pkg], c.from, c.to, 1)
+			whole := []string{"server"}
+			got := breaks(load(t, writeModule(t, before), whole), load(t, writeModule(t, after), whole), whole)
+			if strings.Join(got, "\n") != c.want {
+				t.Errorf("found %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// writeModule returns the directory of a new module with the given declarations of each package.
+func writeModule(t *testing.T, declarations map[string]string) string {
+	files := fstest.MapFS{"go.mod": {Data: []byte("module " + strings.TrimSuffix(module, "/") + "\ngo 1.26\n")}}
+	for pkg, text := range declarations {
+		files[pkg+"/all.go"] = &fstest.MapFile{Data: []byte("package " + pkg + "\n" + text)}
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}

@@ -1,0 +1,98 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// tree has the packages of one version, by the paths that they have today.
+type tree map[string]*types.Package
+
+// Import implements types.Importer.
+func (tr tree) Import(path string) (*types.Package, error) {
+	for _, p := range []string{pathToday(path), "vendor/" + path} { // the standard library vendors
+		if pkg := tr[p]; pkg != nil {
+			return pkg, nil
+		}
+	}
+	return nil, fmt.Errorf("go list has not named %s", path)
+}
+
+func pathToday(path string) string {
+	if name, own := strings.CutPrefix(path, module); own && slices.Contains(moved, name) {
+		return module + "internal/" + name
+	}
+	return path
+}
+
+var (
+	positions = token.NewFileSet()
+	standard  = tree{"unsafe": types.Unsafe} // the standard library, which all versions share
+)
+
+// load checks the declarations of some packages of the module in dir, and of all that they import.
+// It compiles nothing, so it takes seconds with an empty build cache.
+func load(t *testing.T, dir string, packages []string) tree {
+	args := []string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,Standard"}
+	for _, pkg := range packages {
+		args = append(args, module+pkg)
+	}
+	tr := tree{}
+	for list := json.NewDecoder(bytes.NewReader(run(t, dir, "go", args...))); list.More(); {
+		var p struct { // comes after the packages that it imports
+			ImportPath, Dir string
+			GoFiles         []string
+			Standard        bool
+		}
+		if err := list.Decode(&p); err != nil {
+			t.Fatal(err)
+		}
+		path := pathToday(p.ImportPath)
+		if tr[path] = standard[path]; tr[path] == nil {
+			tr[path] = tr.check(t, path, p.Dir, p.GoFiles)
+		}
+		if p.Standard {
+			standard[path] = tr[path]
+		}
+	}
+	return tr
+}
+
+func (tr tree) check(t *testing.T, path, dir string, names []string) *types.Package {
+	var files []*ast.File
+	for _, name := range names {
+		f, err := parser.ParseFile(positions, filepath.Join(dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, f)
+	}
+	config := types.Config{Importer: tr, IgnoreFuncBodies: true}
+	pkg, err := config.Check(path, positions, files, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pkg
+}
+
+func run(t *testing.T, dir, program string, args ...string) []byte {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "CGO_ENABLED=0"), t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v", cmd, err)
+	}
+	return out
+}
