@@ -184,21 +184,23 @@ func (d *delivery) result() machine.Result {
 	return changedIf(d.changed)
 }
 
-// news serves '>': with CLAIM (minIdle not negative) what has been pending too long, then what was never delivered.
+// news serves `>` from the group's supply. minIdle is that of CLAIM, negative without.
 func (d *delivery) news(minIdle int64) (n int) {
-	switch {
-	case paused(d.g):
-		return 0
-	case d.g.Flow() != nil:
-		return d.flowing(minIdle)
-	case d.life.rules != nil || d.g.HasReturned():
-		n = d.again(minIdle >= 0)
+	from, claiming := supplyOf(d.g, minIdle), minIdle >= 0
+	if from.retries {
+		n = d.again(claiming)
 	}
-	if minIdle < 0 {
-		return n + d.fresh(false)
+	if from.overdue {
+		n += d.overdue(minIdle)
 	}
-	n += d.overdue(minIdle)
-	return n + d.fresh(true)
+	if from.flow {
+		n += d.dealt(claiming)
+		from = supplyOf(d.g, minIdle) // a flow that is switched off ends when it has caught up
+	}
+	if from.fresh {
+		n += d.fresh(claiming)
+	}
+	return n
 }
 
 // fresh delivers entries beyond the group's last-delivered id; claiming ones have four elements.

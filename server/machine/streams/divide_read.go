@@ -86,10 +86,7 @@ func backlog(m *machine.Machine, op *machine.Op, i int) (n int64, ok bool) {
 			n = c.Pending()
 		}
 	} else {
-		n = g.NumUnread(o.Stream)
-		if op.N[machine.ReadClaimMS] >= 0 || g.Rules() != nil || g.HasReturned() {
-			n += g.NumPending()
-		}
+		n = supplyOf(g, op.N[machine.ReadClaimMS]).atMost(o, g)
 	}
 	if op.N[machine.ReadCount] > 0 {
 		n = min(n, op.N[machine.ReadCount])

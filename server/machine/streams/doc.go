@@ -4,6 +4,7 @@
 //	apply.go       XADD, XTRIM, XDEL and others that change entries
 //	apply_group.go XGROUP, XACK, XNACK
 //	deliver.go     XREADGROUP; redeliver.go: its retries
+//	supply.go      what a group can deliver; servable.go: whether a waiting read has an answer
 //	flow.go        XREADGROUP with order, turns, limits and rates
 //	claim.go       XCLAIM, XAUTOCLAIM
 //	query*.go      the queries, and trace.go and queues.go for XTRACE and XQUEUES

@@ -14,21 +14,6 @@ import (
 // paused reports whether `>` delivers nothing in g.
 func paused(g *groups.Group) bool { return g.Rules() != nil && g.Rules().Paused }
 
-// flowing serves `>` in a group that has a flow. minIdle is that of CLAIM, negative without.
-func (d *delivery) flowing(minIdle int64) (n int) {
-	claiming := minIdle >= 0
-	if !d.g.Flow().Rules().On() {
-		n = d.again(claiming) // the flow has only the unread entries left
-	}
-	if claiming {
-		n += d.overdue(minIdle)
-	}
-	if n += d.dealt(claiming); d.g.Flow() == nil {
-		n += d.fresh(claiming)
-	}
-	return n
-}
-
 // dealt delivers the entries that the flow chooses.
 func (d *delivery) dealt(claiming bool) (n int) {
 	deal, held := &scratchOf(d.life.m).dealer, d.op.Flags&machine.ReadNoAck == 0

@@ -15,9 +15,6 @@ const mostAgain = 10000
 // without VISIBILITY gets only its returned entries. If claiming is true, each entry of the reply
 // has four elements.
 func (d *delivery) again(claiming bool) (n int) {
-	if !d.life.retries() && !d.g.HasReturned() {
-		return 0
-	}
 	find := finder{s: d.s}
 	serve := func(p groups.Pending) bool {
 		if !d.room.more() || n == mostAgain {

@@ -39,7 +39,9 @@ func lifeIn(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, g
 
 // retries reports whether deliveries fail when VISIBILITY is over, and failed entries are delivered
 // again.
-func (l *lifeOf) retries() bool { return l.rules != nil && l.rules.VisibilityMS > 0 }
+func (l *lifeOf) retries() bool { return hasVisibility(l.rules) }
+
+func hasVisibility(r *policy.GroupRules) bool { return r != nil && r.VisibilityMS > 0 }
 
 // atOnceMS returns the due time of a retry that `>` is to deliver at once.
 func (l *lifeOf) atOnceMS() int64 {

@@ -3,7 +3,6 @@ package streams
 import (
 	"math"
 
-	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )
@@ -14,7 +13,7 @@ func servable(m *machine.Machine, op *machine.Op) bool {
 		return matches(m, op)
 	}
 	for i := range op.Args {
-		if op.Kind == machine.XReadGroup && deliverable(m, op, i, m.AsOfMS()) || op.Kind == machine.XRead && readable(m, op, i) {
+		if op.Kind == machine.XReadGroup && groupReadable(m, op, i, m.AsOfMS()) || op.Kind == machine.XRead && readable(m, op, i) {
 			return true
 		}
 	}
@@ -30,55 +29,16 @@ func readable(m *machine.Machine, op *machine.Op, i int) bool {
 	return s != nil
 }
 
-// deliverable tells whether XREADGROUP has an answer for key i of op.
-func deliverable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
+// groupReadable reports whether XREADGROUP has an answer for key i of op.
+func groupReadable(m *machine.Machine, op *machine.Op, i int, nowMS int64) bool {
 	o, g, err := lookupGroup(m, op.DB, op.Args[i], op.Group)
 	if err != nil || g == nil || op.IDs[i] != stream.MaxID {
 		return true
 	}
-	f := g.Flow()
-	switch {
-	case paused(g), o.Expiring:
-		return false
-	case f != nil && g.Offers(o.Stream, op.Consumer, nowMS):
-		return true
-	case g.HasReturned() && (f == nil || !f.Rules().On()):
-		return true
-	case f == nil && o.Stream.Len() > 0 && g.LastID().Less(o.Stream.LastEntryID()):
-		return true
+	if o.Expiring {
+		return false // StreamDue wakes the readers when it has handled the expired entries
 	}
-	if r := g.Rules(); r != nil && r.VisibilityMS > 0 && !r.Flow.On() {
-		if due, waits := g.FirstRetry(); waits && due <= nowMS || g.NumNacked() > 0 {
-			return true
-		}
-	}
-	if op.N[machine.ReadClaimMS] < 0 {
-		return false
-	}
-	due := overdueSince(nowMS, op.N[machine.ReadClaimMS])
-	return dataSince(o, g, due) <= due
-}
-
-// dataSince returns the smallest delivery time of a pending entry that still has data, math.MaxInt64 if none has any. Where that is
-// above dueMS it may be too small. All that wait for a group share what one of them found: thousands of pending entries may have no data.
-func dataSince(o *machine.Object, g *groups.Group, dueMS int64) int64 {
-	if since := g.DataSince(); since > dueMS {
-		return since
-	}
-	oldest, again := int64(math.MaxInt64), false
-	find := finder{s: o.Stream}
-	g.ByIdle(math.MaxInt64, func(p groups.Pending) bool {
-		if p.Stuck == 0 && find.find(p.ID) {
-			oldest = p.SinceMS
-			return false
-		}
-		again = again || o.Stream.LastID().Less(p.ID) // the stream may still get an entry of this id, after XSETID
-		return true
-	})
-	if !again {
-		g.SetDataSince(oldest)
-	}
-	return oldest
+	return supplyOf(g, op.N[machine.ReadClaimMS]).hasAny(o, g, op, nowMS)
 }
 
 // ResolveMarks fixes what '$' means for an XREAD that begins to wait: what is last now. '+' keeps its meaning.
@@ -109,7 +69,7 @@ func ClaimDueMS(m *machine.Machine, op *machine.Op, nowMS int64) (ms int64, ok b
 	oldest := nowMS + max(leastLookMS-op.N[machine.ReadClaimMS], 0)
 	for _, key := range op.Args {
 		o, g, err := lookupGroup(m, op.DB, key, op.Group)
-		if err != nil || g == nil || paused(g) {
+		if err != nil || g == nil || !supplyOf(g, op.N[machine.ReadClaimMS]).overdue {
 			continue
 		}
 		oldest = min(oldest, dataSince(o, g, overdueSince(nowMS, op.N[machine.ReadClaimMS])))
