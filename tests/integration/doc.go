@@ -11,6 +11,7 @@
 //	client*_test.go      go-redis; tools_test.go redis-cli, redis-benchmark, python and node clients
 //	frameworks_test.go   queue libraries that get retries from a policy; their workers are in the folders go, node and python
 //	jobs_test.go         libraries with job queues of their own; their programs are in the folders go, node, php, python and ruby
+//	                     jobs_faults_test.go each kind of their writes fails once, in the proxy of faultproxy_test.go
 //	                     jobs_bench_linux_test.go how fast two of them are, beside Redis; cluster_pops_test.go what BRPOP loses with a leader
 //	cluster_test.go      three processes that are one cluster; cluster_client_test.go go-redis while its leader is killed, again and
 //	                     again, or nodes are stopped one by one, cluster_check_test.go what must hold then: -kills 30 -every 10s;

@@ -92,6 +92,8 @@ type crew struct {
 	sure    bool         // no reply is lost: a worker that begins a job has acknowledged the one before
 	percent atomic.Int64 // percentage of the jobs that are done; 100 if the crew has given up
 
+	proxies map[string]*faultProxy // by the role of the programs that connect to them; nil: none
+
 	mu    sync.Mutex // guards the fields below
 	done  map[int]bool
 	acked map[int]bool
@@ -185,7 +187,11 @@ type shift struct {
 // the latest.
 func (c *crew) start(role string, numbers ...int) *shift {
 	c.Helper()
-	args := append(slices.Clone(c.program[1:]), role)
+	args := slices.Clone(c.program[1:])
+	if proxy := c.proxies[role]; proxy != nil {
+		args[len(args)-2] = proxy.addr
+	}
+	args = append(args, role)
 	for _, n := range numbers {
 		args = append(args, strconv.Itoa(n))
 	}
@@ -241,8 +247,16 @@ func (c *crew) finish(crash, lost int) (workers int) {
 	if c.library.scheduler {
 		c.start("schedule")
 	}
-	w, workers := c.start("work", crash), 1
-	for deadline := time.Now().Add(2 * patience); !c.finished(lost); {
+	_, workers = c.supervise(c.start("work", crash), func() bool { return c.finished(lost) })
+	return workers
+}
+
+// supervise replaces the worker w whenever it ends, until finished reports true. It returns the
+// last worker, and how many there were.
+func (c *crew) supervise(w *shift, finished func() bool) (last *shift, workers int) {
+	c.Helper()
+	workers = 1
+	for deadline := time.Now().Add(2 * patience); !finished(); {
 		select {
 		case <-w.over:
 			w, workers = c.start("work"), workers+1
@@ -252,7 +266,21 @@ func (c *crew) finish(crash, lost int) (workers int) {
 			c.Fatalf("not done within %v: %v", 2*patience, c.left())
 		}
 	}
-	return workers
+	return w, workers
+}
+
+// addAll adds all jobs without a pause.
+func (c *crew) addAll() {
+	c.Helper()
+	add := c.start("add", c.jobs, 0)
+	select {
+	case <-add.over:
+	case <-time.After(2 * patience):
+		c.Fatalf("the jobs were not added within %v", 2*patience)
+	}
+	if add.err != nil {
+		c.Fatal(add.err)
+	}
 }
 
 // TestJobLibraries: with libraries that do not know streamd every job gets done. This includes jobs
@@ -263,10 +291,7 @@ func TestJobLibraries(t *testing.T) {
 	t.Parallel()
 	_, wait := withJobLibraries(t, []*process{startTCP(t, binary)}, func(c *crew) {
 		c.sure = true
-		add := c.start("add", c.jobs, 0)
-		if <-add.over; add.err != nil {
-			c.Fatal(add.err)
-		}
+		c.addAll()
 		if workers := c.finish(c.jobs/4, 0); workers == 1 && !c.library.forks {
 			c.Error("the first worker did not crash")
 		}

@@ -86,11 +86,13 @@ def rq_schedule(queue):
     scheduler = RQScheduler([queue], connection=queue.connection)
     while True:
         try:
-            scheduler.work()
-            break
+            # Without the lock, work() would keep renewing one that nobody holds.
+            if scheduler.acquired_locks or scheduler.acquire_locks():
+                scheduler.work()
+                break
         except redis.RedisError as error:
             print(repr(error), file=sys.stderr)
-            time.sleep(1)
+        time.sleep(1)
 
 
 def rq():

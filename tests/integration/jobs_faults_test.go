@@ -1,0 +1,75 @@
+package integration
+
+import (
+	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// TestJobLibrariesRefused: the libraries get their jobs done although each kind of their writes is
+// refused once.
+func TestJobLibrariesRefused(t *testing.T) { failEachWrite(t, refusedWrite) }
+
+// TestJobLibrariesInDoubt: the same if each kind of write takes effect once without its reply.
+func TestJobLibrariesInDoubt(t *testing.T) { failEachWrite(t, doubtfulWrite) }
+
+func failEachWrite(t *testing.T, fault writeFault) {
+	suite.Long(t, "the libraries pause after errors")
+	t.Parallel()
+	server := startTCP(t, plainBinary)
+	_, wait := withJobLibraries(t, []*process{server}, func(c *crew) {
+		if c.library.patient && fault.applied {
+			suite.VeryLong(c, "it takes two minutes to find a job whose delivery was lost")
+		}
+		c.jobs, c.proxies = 20, map[string]*faultProxy{} // two of twenty jobs fail at first, and one is delayed
+		for _, role := range []string{"add", "work", "schedule"} {
+			proxy := startFaultProxy(c.T, server, fault)
+			c.proxies[role] = proxy
+			c.Cleanup(func() { c.Logf("failed writes of the role %s: %v", role, proxy.faults()) })
+		}
+		c.addAll()
+		if c.library.popped || c.library.popsDue {
+			c.finishInRounds()
+		} else {
+			c.finish(0, 0)
+		}
+		if len(c.proxies["add"].faults()) == 0 || c.workerFaults() == 0 {
+			c.Error("the producer or the workers met no fault")
+		}
+	})
+	wait()
+}
+
+// workerFaults returns how many writes of workers and schedulers have failed.
+func (c *crew) workerFaults() int {
+	return len(c.proxies["work"].faults()) + len(c.proxies["schedule"].faults())
+}
+
+// finishInRounds is finish for a library that may lose one job with each failed write. It adds the
+// jobs again until a round loses none. That round shows that no fault has stopped a part of the
+// library, such as its scheduler.
+func (c *crew) finishInRounds() {
+	if c.library.scheduler {
+		c.start("schedule")
+	}
+	// A worker that a fault ends may take a job of the next round with it. So a round must be whole
+	// only if no write has failed since the round before it began.
+	var beforeLastRound, beforeRound int
+	mayLose := func() int {
+		if faults := c.workerFaults(); faults > beforeLastRound {
+			return faults
+		}
+		return 0
+	}
+	for w := c.start("work"); ; {
+		w, _ = c.supervise(w, func() bool { return c.finished(mayLose()) })
+		if c.finished(0) {
+			return
+		}
+		beforeLastRound, beforeRound = beforeRound, c.workerFaults()
+		c.mu.Lock()
+		clear(c.done)
+		c.mu.Unlock()
+		c.addAll()
+	}
+}
