@@ -5,7 +5,6 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -168,7 +167,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 				return Done
 			}
 		}
-		op.Owned = op.Kind == machine.Set && len(op.Args) > 0 && s.Input > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
+		op.Owned = s.Input > 0 && op.Kind.Has(machine.KeepsInput) && len(op.Args) > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
 		if s.Task.Prepares() {
 			res = sh.ProposeStaged(op, ex.tasks.bySession[s].prepared.staged, &s.W, ex.nowMS)
 		} else {
@@ -177,7 +176,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 		s.InputKept = s.InputKept || op.Kept
 		if res&machine.Changed != 0 {
 			s.LastWrite, s.LastShard = sh.Index(), sh.At
-			if streams.SetsOptions(op.Kind) {
+			if op.Kind.Has(machine.SetsOptions) {
 				ex.warnings.logLacking(sh, op)
 			}
 		}
@@ -213,7 +212,7 @@ func (ex *Executor) query(sh *shard.Shard, op *machine.Op, s *session.Session, w
 		return 0
 	}
 	misses := ex.misses
-	sh.Machine.NoTouch = s.NoTouch && op.Kind != machine.Touch
+	sh.Machine.NoTouch = s.NoTouch && !op.Kind.Has(machine.AlwaysTouches)
 	if s.Rights != nil && step.tells != "" {
 		sh.Machine.MayRead = ex.rights.readable(s, step.tells)
 	}

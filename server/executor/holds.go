@@ -58,7 +58,7 @@ func (k *keyHolds) lift(shards []*shard.Shard, db int, key []byte) (lifted bool,
 // refusesHeld returns an error if a write names a stream whose rollout is held back. The write
 // would have to do that rollout first.
 func refusesHeld(c *call) error {
-	if !c.op.Kind.Writes() || c.op.Kind == machine.Del {
+	if !c.op.Kind.Writes() || c.op.Kind.Has(machine.DeletesKeys) {
 		return nil
 	}
 	keys, _ := c.spec.KeysOf(c.args, nil) // the command was parsed

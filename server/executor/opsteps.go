@@ -47,8 +47,8 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.Rename:      {before: checkNewName},
 	machine.Copy:        {before: checkNewName, target: copyTarget},
 	machine.Move:        {target: moveTarget},
-	machine.ListMove:    {movesTo: destination},
-	machine.ZMove:       {movesTo: destination},
+	machine.ListMove:    {movesTo: (*machine.Op).Destination},
+	machine.ZMove:       {movesTo: (*machine.Op).Destination},
 	machine.XRead:       {wish: readWish, after: readAfter},
 	machine.XReadGroup:  {wish: groupWish},
 	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
@@ -111,8 +111,8 @@ func permitRedrivePiece(ex *Executor, p *partly, op *machine.Op) error {
 func copyTarget(op *machine.Op) (db int64, key []byte) {
 	return op.N[machine.TargetDB], op.Destination()
 }
+
 func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Key }
-func destination(op *machine.Op) []byte                { return op.Destination() }
 
 func readWish(op *machine.Op, _ *line) wish {
 	return wish{kind: "stream", minIdleMS: -1, filter: op.Filter}

@@ -108,7 +108,7 @@ func wasQuick(spec *command.Spec, op *machine.Op, written int) bool {
 	if spec.Parse == nil {
 		return true
 	}
-	return op.Kind != machine.Del && (op.Flags&(machine.TrimMaxLen|machine.TrimMinID) == 0 || op.Flags&machine.TrimApprox != 0)
+	return !op.Kind.Has(machine.DeletesKeys) && (op.Flags&(machine.TrimMaxLen|machine.TrimMinID) == 0 || op.Flags&machine.TrimApprox != 0)
 }
 
 // runTimed runs a command, counts it, and notes slow ones. A parked command is counted when its

@@ -45,7 +45,7 @@ func (m *Machine) Servable(op *Op, nowMS int64) bool {
 		return true
 	}
 	m.AsOf(nowMS)
-	if op.Kind != XRead && op.Kind != XReadGroup {
+	if !op.Kind.Has(ReadsStreams) {
 		return m.poppable(op)
 	}
 	return streams().Servable(m, op)

@@ -29,17 +29,27 @@ type Draft struct {
 // when work has returned. work needs no lock. The arguments must not change until op was carried
 // out.
 func (m *Machine) Ahead(op *Op) (d *Draft, work func(stopped *atomic.Bool)) {
-	switch {
-	case op.Kind == XAdd:
-		d, fields := &Draft{}, slices.Clone(op.Args)
-		return d, func(*atomic.Bool) { d.entry = stream.Pack(fields) }
-	case op.Kind == Restore && manyRestored(m, op, 0):
-		d = &Draft{}
-		return d, d.catchUp(m, op)
-	case op.makesLong():
+	if ahead := longSpecs[op.Kind].Ahead; ahead != nil {
+		d, work = ahead(m, op)
+	}
+	if d == nil && op.makesLong() {
 		return m.makeAside(op)
 	}
-	return nil, nil
+	return d, work
+}
+
+// EntryAhead is the LongSpec.Ahead of an op whose Args are the fields and values of an entry.
+func EntryAhead(_ *Machine, op *Op) (*Draft, func(*atomic.Bool)) {
+	d, fields := &Draft{}, slices.Clone(op.Args)
+	return d, func(*atomic.Bool) { d.entry = stream.Pack(fields) }
+}
+
+func restoreAhead(m *Machine, op *Op) (*Draft, func(*atomic.Bool)) {
+	if !manyRestored(m, op, 0) {
+		return nil, nil
+	}
+	d := &Draft{}
+	return d, d.catchUp(m, op)
 }
 
 // Packed returns the entry that was packed ahead for op, nil if there is none.

@@ -117,7 +117,3 @@ const firstHighKind Kind = 128
 
 // Writes reports whether ops of this kind go to the log.
 func (k Kind) Writes() bool { return k < firstQuery }
-
-// MakesIDs reports whether the time of ops of this kind becomes a part of ids. That time never goes
-// back.
-func (k Kind) MakesIDs() bool { return k == XAdd || k == XIdmpRecord || k == XAckAdd }

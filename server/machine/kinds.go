@@ -33,6 +33,12 @@ type OpSpec struct {
 	// release may have written the op. If Misfit is nil, an op that fails Fits is damaged.
 	Misfit func(*Op) error
 
+	Traits Traits
+	// Seed puts a random number into an op before it is applied and logged, so that all replicas
+	// make the same choice; nil: the op chooses nothing.
+	Seed   func(op *Op, random int64)
+	Sequel Sequel // nil: the op is complete by itself
+
 	Fields, Fields2, Fields3, Fields4 OpFields
 	Flags, Flags2, Flags3, Flags4     []OpFlag
 	Since                             int // feature level that added the kind, if 3 or later
@@ -71,6 +77,7 @@ var paramFields = OpFields{N0: "stream-node-max-bytes", N1: "stream-node-max-ent
 type QuerySpec struct {
 	// Answer writes the reply. It answers for the time that Machine.Query was given.
 	Answer func(*Machine, *Op, *resp.Writer) Result
+	Traits Traits
 	Long   LongSpec
 }
 
@@ -79,6 +86,8 @@ var (
 	opKinds [firstQuery]OpSpec                                 // the rows of ops
 	opRules [NumKinds]opRule                                   // the checks for each kind of op
 	queries [NumKinds]func(*Machine, *Op, *resp.Writer) Result // the handler of each query
+
+	kindTraits [NumKinds]Traits
 )
 
 func registerOps(ops map[Kind]OpSpec, some map[Kind]QuerySpec) {
@@ -86,14 +95,14 @@ func registerOps(ops map[Kind]OpSpec, some map[Kind]QuerySpec) {
 		if opKinds[k].Apply != nil {
 			panic(fmt.Sprintf("machine: two kinds of operations have number %d", k))
 		}
-		opKinds[k], opRules[k] = row, row.rule(k)
+		opKinds[k], opRules[k], kindTraits[k] = row, row.rule(k), row.Traits
 		registerLong(k, row.Long)
 	}
 	for k, row := range some {
 		if queries[k] != nil {
 			panic(fmt.Sprintf("machine: two queries have number %d", k))
 		}
-		queries[k] = row.Answer
+		queries[k], kindTraits[k] = row.Answer, row.Traits
 		registerLong(k, row.Long)
 	}
 }
@@ -105,6 +114,7 @@ var firstKinds = map[Kind]OpSpec{
 		Name: "DEL", Also: "UNLINK", Apply: (*Machine).applyDel,
 		Fits:   func(op *Op) bool { return len(op.Args) >= 1 },
 		Fields: OpFields{Args: "keys"},
+		Traits: DeletesKeys,
 	},
 	Rename: {
 		Name: "RENAME", Also: "RENAMENX", Apply: (*Machine).applyRename, Words: wordsRename,
@@ -156,7 +166,7 @@ var firstKinds = map[Kind]OpSpec{
 		Fields: OpFields{Key: "key", Args: "the payload, as DUMP returns it (package `rdb`)", N0: "deadline in Unix ms (0 none)", N1: "IDLETIME in s"},
 		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}}, Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
 		Flags4: []OpFlag{{WholeStream, "the payload is a stream of XIMPORT DUMP"}},
-		Long:   LongSpec{Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
+		Long:   LongSpec{Ahead: restoreAhead, Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
 	},
 	Check: {
 		Name: "check", Apply: (*Machine).applyCheck, Words: wordsCheck,

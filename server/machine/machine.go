@@ -195,11 +195,11 @@ func (m *Machine) Query(op *Op, w *resp.Writer, nowMS int64) Result {
 var keyQueries = map[Kind]QuerySpec{
 	Dump:        {Answer: (*Machine).queryDump, Long: LongSpec{Aside: (*Machine).longDump}},
 	Exists:      {Answer: (*Machine).queryExists},
-	Touch:       {Answer: (*Machine).queryExists},
+	Touch:       {Answer: (*Machine).queryExists, Traits: AlwaysTouches},
 	Type:        {Answer: (*Machine).queryType},
 	TTL:         {Answer: (*Machine).queryTTL},
 	Keys:        {Answer: (*Machine).queryKeys},
-	Scan:        {Answer: (*Machine).queryScan},
+	Scan:        {Answer: (*Machine).queryScan, Long: LongSpec{Bound: boundScan}},
 	RandomKey:   {Answer: (*Machine).queryRandomKey},
 	ImportNext:  {Answer: (*Machine).queryImportNext},
 	BlessGet:    {Answer: (*Machine).queryBlessed},

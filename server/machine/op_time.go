@@ -3,7 +3,7 @@ package machine
 // ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the
 // clock may be behind the latest id.
 func (op *Op) ClockMS() int64 {
-	if op.Kind.MakesIDs() {
+	if op.Kind.Has(MakesIDs) {
 		return op.AtMS - op.N[StampAheadMS]
 	}
 	return op.AtMS
@@ -26,7 +26,7 @@ func (op *Op) DeadlineMS() int64 {
 // 0.2.0 know only stampMS.
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
-	if op.Kind.MakesIDs() {
+	if op.Kind.Has(MakesIDs) {
 		if op.N[StampAheadMS] = 0; level >= 3 {
 			op.N[StampAheadMS] = stampMS - nowMS
 		}

@@ -82,6 +82,13 @@ type LongSpec struct {
 	// Texts says how the op is carried out ahead if it has long texts (made.go); nil: it is never
 	// carried out ahead.
 	Texts *LongTexts
+	// Ahead makes the draft of an op with long arguments in another way than Texts. It returns nil
+	// if the op needs none. See Machine.Ahead.
+	Ahead func(*Machine, *Op) (d *Draft, work func(stopped *atomic.Bool))
+	// Bound lowers the limits of an op that may do less than the client asked for. BoundWoken does
+	// so at the end of a wait, when the op is not divided. Either may be nil.
+	Bound      func(*Op)
+	BoundWoken func(*Machine, *Op)
 }
 
 // longSpecs has the LongSpec of each kind, and mayBeLong has the results of MayBeLong. Register
@@ -96,7 +103,7 @@ func registerLong(k Kind, long LongSpec) {
 		long.Pieces = firstPieces[k]
 	}
 	longSpecs[k] = long
-	mayBeLong[k] = long.Pieces != nil || long.Aside != nil || k == Scan || k == XAutoClaim
+	mayBeLong[k] = long.Pieces != nil || long.Aside != nil || long.Bound != nil
 }
 
 // InPieces divides op into pieces. It returns nil if op is to be carried out whole: because it is
@@ -127,28 +134,20 @@ func (k Kind) MayBeLong() bool { return mayBeLong[k] }
 // Bound limits the work of op so that other clients do not wait too long. It is for commands that
 // may do less than the client asked for.
 func (op *Op) Bound() {
-	switch op.Kind {
-	case Scan:
-		op.N[ScanCount] = min(op.N[ScanCount], MostAtOnce)
-	case XAutoClaim:
-		op.N[AutoClaimCount] = min(op.N[AutoClaimCount], PieceSize) // it looks at ten times as many entries
-	case XRead, XReadGroup:
-		op.N[ReadMaxBytes] = min(op.N[ReadMaxBytes], mostMaxSize)
+	if bound := longSpecs[op.Kind].Bound; bound != nil {
+		bound(op)
 	}
 }
 
-// LimitRead limits an XREADGROUP that has waited and would now get very many entries. The client
+func boundScan(op *Op) { op.N[ScanCount] = min(op.N[ScanCount], MostAtOnce) }
+
+// LimitRead limits a command that has waited and would now get very many entries. The client
 // reads the rest with its next command.
 func (m *Machine) LimitRead(op *Op) {
-	if op.Kind == XReadGroup && longSpecs[op.Kind].Pieces.Many(m, op, MostAtOnce) &&
-		(op.N[ReadMaxCount] <= 0 || op.N[ReadMaxCount] > MostAtOnce) {
-		op.N[ReadMaxCount] = MostAtOnce
+	if bound := longSpecs[op.Kind].BoundWoken; bound != nil {
+		bound(m, op)
 	}
 }
-
-// mostMaxSize is the largest MAXSIZE. It equals the number of bytes of long replies that the event
-// loop writes in one round.
-const mostMaxSize = 256 << 10
 
 // Aside returns work to do before Next is called, nil if there is none. The work takes long and
 // needs no lock. It may end early once stopped is set. Call Aside again when it is done, because

@@ -53,7 +53,7 @@ func (b *Batch) decode(src []byte) (left int, err error) {
 		if err != nil {
 			return len(src), err
 		}
-		if op := &b.ops[b.n]; op.Kind == Set && 2*len(op.Args[0]) > max(cap(b.buf), 2*batchBytes) {
+		if op := &b.ops[b.n]; op.Kind.Has(KeepsInput) && 2*len(op.Args[0]) > max(cap(b.buf), 2*batchBytes) {
 			op.Owned = true // Reset leaves the bytes to it
 		}
 		b.n++

@@ -43,7 +43,7 @@ func (c *ChangeSet) Add(db int, key []byte) {
 // addOp notes the keys in which op may have changed groups, which no observer hears of. The
 // machine's observer has to add all other keys.
 func (c *ChangeSet) addOp(op *machine.Op) {
-	if op.Kind != machine.XReadGroup {
+	if !op.Kind.Has(machine.ReadsStreams) {
 		c.Add(op.DB, op.Key)
 		return
 	}

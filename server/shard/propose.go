@@ -7,7 +7,6 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/streams"
 )
 
 const (
@@ -32,7 +31,7 @@ const (
 // last too long, or end at once, after the clock was set back.
 func (s *Shard) Stamp(kind machine.Kind, nowMS int64) int64 {
 	s.lastMS = max(s.lastMS, nowMS)
-	if kind.MakesIDs() {
+	if kind.Has(machine.MakesIDs) {
 		return s.lastMS
 	}
 	return nowMS
@@ -51,8 +50,8 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 		panic("shard: a change where another node leads") // the replicas would differ
 	}
 	op.Stamp(s.Stamp(op.Kind, nowMS), nowMS, s.Level)
-	if op.Kind == machine.SPop { // with a seed, every node removes the same members
-		op.N[machine.PopSeed] = s.Machine.Random()
+	if seed := op.Kind.Seed(); seed != nil {
+		seed(op, s.Machine.Random())
 	}
 	res := s.Machine.Apply(op, w)
 	s.saw = true
@@ -68,8 +67,8 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	if s.journal != nil && !s.appendStaged(op) {
 		s.frame = machine.AppendOp(s.frame, op)
 	}
-	if op.Kind == machine.XSetID {
-		s.limitEntriesRead(op, nowMS)
+	if sequel := op.Kind.Sequel(); sequel != nil {
+		s.proposeSequel(sequel, op, nowMS)
 	}
 	if alone {
 		_ = s.Commit()
@@ -77,15 +76,13 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	return res
 }
 
-// limitEntriesRead lowers a group's entries-read if an XSETID has left it above the stream's
-// entries-added. It uses ops of its own, because replicas of release 0.1.0 do not change the groups
-// at an XSETID, and all replicas must stay the same. Observers are not told of these ops: to
-// clients they are part of the XSETID.
-func (s *Shard) limitEntriesRead(set *machine.Op, nowMS int64) {
+// proposeSequel proposes the ops that complete another op. Observers are not told of them: to
+// clients they are part of that op.
+func (s *Shard) proposeSequel(sequel machine.Sequel, first *machine.Op, nowMS int64) {
 	observer := s.Machine.Observer
 	s.Machine.Observer = nil
 	defer func() { s.Machine.Observer = observer }()
-	for _, op := range streams.ReadAhead(s.Machine, set.DB, set.Key) {
+	for _, op := range sequel(s.Machine, first.DB, first.Key) {
 		s.Propose(op, nil, nowMS)
 	}
 }

@@ -25,6 +25,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "key", N0: "how many members", N1: "the seed from which follows which they are, see package choice"},
 		Flags2:  []machine.OpFlag{{machine.SetCounted, "with a count"}},
 		Long:    machine.LongSpec{Pieces: machine.Taking(func(op *machine.Op) []byte { return op.Key })},
+		Seed:    func(op *machine.Op, random int64) { op.N[machine.PopSeed] = random },
 	},
 	machine.SStore: {
 		Name: "SINTERSTORE", Also: "SUNIONSTORE, SDIFFSTORE", Apply: applyStore, Words: wordsStore,

@@ -25,6 +25,7 @@ func ackAddRow(row machine.OpSpec) machine.OpSpec {
 		add := resultOf(op)
 		return fitsXAdd(&add)
 	}
+	row.Long = machine.LongSpec{} // Args has more than the entry
 	row.Fields.Key = "destination"
 	row.Fields.Args = "key, group, consumer, then " + row.Fields.Args
 	row.Fields.IDs = "the entry to acknowledge, then " + row.Fields.IDs

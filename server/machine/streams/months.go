@@ -20,7 +20,7 @@ var ageLimits = []policy.Option{policy.MaxAge, policy.TTL, policy.GroupIdle}
 // DoubtfulLimits returns the values of op.Minutes that may delete entries. It leaves out those that
 // the policy of op has already.
 func DoubtfulLimits(op *machine.Op, policies policy.List) (list []policy.Minutes) {
-	if !SetsOptions(op.Kind) {
+	if !op.Kind.Has(machine.SetsOptions) {
 		return nil
 	}
 	for _, x := range op.Minutes {

@@ -31,6 +31,7 @@ const plans = "for each run of a schedule that is planned: its time (0 none), an
 
 var addRow = machine.OpSpec{
 	Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,
+	Traits: machine.MakesIDs, Long: machine.LongSpec{Ahead: machine.EntryAhead},
 	Fields: machine.OpFields{Key: "key", Group: "producer, with IDMP or IDMPAUTO", Consumer: "idempotent id, with IDMP", Args: "field, value, …",
 		IDs: "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID", N0: "MAXLEN", N1: "LIMIT"},
 	Fields3: machine.OpFields{N3: behindClock, Name: "UNIQUE", Numbers: "TTL in ms, then WITHIN in ms"},
@@ -66,6 +67,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 		},
 		Fields: machine.OpFields{Key: "key", IDs: "last id, then MAXDELETEDID", N0: "ENTRIESADDED (-1 not given)"},
 		Flags:  []machine.OpFlag{{machine.SetIDMaxDeleted, "MAXDELETEDID"}},
+		// Replicas of release 0.1.0 do not change the groups at an XSETID, so further ops do it.
+		Sequel: ReadAhead,
 	},
 	machine.XAck: {
 		Name: "XACK", Apply: applyXAck, Fits: someIDs,
@@ -92,7 +95,11 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Group: "group", Consumer: "consumer", Args: "keys", IDs: "one for each key, 2^64-1 twice for `>`",
 			N0: "COUNT", N1: "MAXCOUNT", N2: "MAXSIZE", N3: "CLAIM (-1 not given)"},
 		Flags: []machine.OpFlag{{machine.ReadNoAck, "NOACK"}}, Flags3: strictFlag,
-		Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyDelivered, Next: nextDelivery, Took: tookDelivery, Answer: answerDelivery}},
+		Long: machine.LongSpec{
+			Bound: boundRead, BoundWoken: boundWokenRead,
+			Pieces: &machine.PieceSpec{Many: manyDelivered, Next: nextDelivery, Took: tookDelivery, Answer: answerDelivery},
+		},
+		Traits: machine.ReadsStreams,
 	},
 	machine.XClaim: {
 		Name: "XCLAIM", Apply: applyXClaim, Fits: fitsXClaim, Words: wordsXClaim,
@@ -106,6 +113,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.AutoClaimCount] >= 1 },
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer", IDs: "start", N0: "min-idle-time", N1: "COUNT"},
 		Flags:  []machine.OpFlag{{machine.ClaimJustID, "JUSTID"}}, Flags3: strictFlag,
+		Long: machine.LongSpec{Bound: boundAutoClaim},
 	},
 	machine.XGroupCreate: {
 		Name: "XGROUP CREATE", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXGroupCreate, Words: wordsGroupID,
@@ -113,6 +121,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags:  []machine.OpFlag{{machine.GroupMkStream, "MKSTREAM"}, {machine.GroupDollar, "$"}}, Fields2: machine.OpFields{Args: "option, value, …"},
 		Flags3: []machine.OpFlag{{machine.GroupStart, "behind entries"}},
 		Fits:   func(op *machine.Op) bool { return fitsGroupID(op) && fitsOptions(op) },
+		Traits: machine.SetsOptions,
 	},
 	machine.XGroupSetID: {
 		Name: "XGROUP SETID", Apply: applyXGroupSetID, Fits: fitsGroupID, Words: wordsGroupID,
@@ -138,6 +147,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		},
 		Fields:  machine.OpFields{Key: "key", N0: "IDMP-DURATION in s (0 not given)", N1: "IDMP-MAXSIZE (0 not given)"},
 		Fields2: machine.OpFields{Args: "option, value, …"},
+		Traits:  machine.SetsOptions,
 	},
 	machine.XIdmpRecord: {
 		Name: "XIDMPRECORD", Apply: applyXIdmpRecord,
@@ -147,16 +157,19 @@ var ops = map[machine.Kind]machine.OpSpec{
 			w.Bytes(op.Key, op.Producer(), op.IdempotentID())
 			w.IDs(op.IDs...)
 		},
+		Traits: machine.MakesIDs,
 	},
 	machine.XGroupCfgSet: {
 		Name: "XGROUP CFGSET", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXGroupCfgSet, Fits: fitsSomeOptions,
 		Fields2: machine.OpFields{Key: "key", Group: "group", Args: "option, value, …"},
+		Traits:  machine.SetsOptions,
 	},
 	machine.XPolicySet: {
 		Name: "XPOLICY SET", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXPolicySet, Words: wordsXPolicySet,
 		Fits:    fitsPolicy,
 		Fields2: machine.OpFields{Key: "name", Args: "pattern of keys, pattern of groups (empty: options of streams too), option, value, …"},
 		Flags2:  []machine.OpFlag{{machine.PolicyWhole, "in a keyspace of one shard"}},
+		Traits:  machine.SetsOptions,
 	},
 	machine.XPolicyDel: {
 		Name: "XPOLICY DEL", Apply: applyXPolicyDel, Fits: func(op *machine.Op) bool { return len(op.Key) > 0 },
@@ -218,7 +231,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XLen:           {Answer: queryXLen},
 	machine.XRange:         {Answer: queryXRange, Long: machine.LongSpec{Pieces: searchPieces}},
-	machine.XRead:          {Answer: queryXRead, Long: machine.LongSpec{Pieces: searchPieces}},
+	machine.XRead:          {Answer: queryXRead, Traits: machine.ReadsStreams, Long: machine.LongSpec{Pieces: searchPieces, Bound: boundRead}},
 	machine.XPendingSum:    {Answer: queryXPendingSum},
 	machine.XPendingRange:  {Answer: queryXPendingRange, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyListed, Next: nextPending, Took: tookPending, Answer: machine.AnswerList}}},
 	machine.XInfoStream:    {Answer: queryXInfoStream},

@@ -36,11 +36,6 @@ func optionsOf(op *machine.Op) ([][]byte, policy.Scope) {
 	return nil, 0
 }
 
-// SetsOptions reports whether ops of this kind can set single options of streams or groups.
-func SetsOptions(k machine.Kind) bool {
-	return k == machine.XCfgSet || k == machine.XGroupCreate || k == machine.XGroupCfgSet || k == machine.XPolicySet
-}
-
 // levelOfOptions returns the feature level that a program needs to understand the options in op.
 func levelOfOptions(op *machine.Op) int {
 	pairs, _ := optionsOf(op)

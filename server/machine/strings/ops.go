@@ -23,6 +23,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Key: "key", Args: "value, then the value or digest to compare with", N0: "deadline in Unix ms (0 none)"},
 		Flags: append([]machine.OpFlag{{machine.SetNX, "NX"}, {machine.SetXX, "XX"}, {machine.SetGet, "GET"}, {machine.SetKeepTTL, "KEEPTTL"},
 			{machine.SetReplyInt, "SETNX"}}, conditionFlags...),
+		Traits: machine.KeepsInput,
 	},
 	machine.GetDel: {
 		Name: "GETDEL", Apply: applyGetDel,
