@@ -107,7 +107,8 @@ type Outcome struct {
 
 // Reset empties op for reuse, keeping its slices' room.
 func (op *Op) Reset() {
-	op.Kind, op.Flags, op.DB, op.AtMS, op.N = 0, 0, 0, 0, [4]int64{}
+	op.Kind, op.Flags, op.DB, op.AtMS = 0, 0, 0, 0
+	op.N = [4]int64{}
 	op.Key, op.Group, op.Consumer, op.Name = nil, nil, nil, nil
 	op.Args, op.IDs, op.Scores, op.Numbers = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Numbers[:0]
 
