@@ -8,7 +8,7 @@
 //	 (covered by the snapshot:   │      └ written to     └ zero-filled, header synced, becomes the next segment
 //	  dropped or recycled)       └ full
 //
-// Who does what: the goroutine that holds the shard's lock appends. One background goroutine of Local syncs what Append does
+// Who does what: the goroutine that holds the executor's lock appends. One background goroutine of Local syncs what Append does
 // not sync itself. Preparing a spare segment takes a goroutine of its own, for a moment. A snapshot is written by the
 // goroutine that began it. Log.mu guards the log's fields and is never held during a sync; Log.syncMu, taken first, is.
 //

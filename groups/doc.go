@@ -27,7 +27,7 @@
 // entries, the oldest delivery time, the first due time, a superset of the owners), so that walks by time or by consumer pass
 // over whole segments.
 //
-// The package takes no locks and reads no clock: whoever holds the shard's lock calls it, and every time is an argument.
+// The package takes no locks and reads no clock: whoever holds the executor's lock calls it, and every time is an argument.
 // Its outcomes are a function of the calls made, never of the layout: Encode writes the same bytes for the same content.
 //
 // Freeze and Clone share everything and copy on the first change. What is changed is recognised by epochs: a Set has a

@@ -9,7 +9,7 @@ import (
 // Writer appends replies to Buf in the protocol of its connection. The zero value writes RESP2. All methods are safe on a
 // nil *Writer and then do nothing: replay applies ops without replies.
 //
-// Owner: whoever owns the connection (or holds the shard's lock while a command runs).
+// Owner: whoever owns the connection (or holds the executor's lock while a command runs).
 type Writer struct {
 	Buf []byte
 	// RESP3 selects the protocol; HELLO switches it.

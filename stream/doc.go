@@ -18,7 +18,7 @@
 //
 // # Who may touch a stream
 //
-// A Stream has no lock: whoever holds the shard's lock may use it. Freeze makes an image that another goroutine may read
+// A Stream has no lock: whoever holds the executor's lock may use it. Freeze makes an image that another goroutine may read
 // without the lock while the stream goes on; they share what neither changes any more. Who may change what is told by
 // epochs: a stream changes a block, a buffer or a chunk of nodes in place only if it carries the stream's own epoch, else it
 // copies it first. Freeze raises the epoch of both sides, so all they share carries a lower one.

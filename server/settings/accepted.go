@@ -171,7 +171,7 @@ func refusedNames() map[string]string {
 		"rename-command":               "commands have their own names only; to switch one off, take it from the users: user default on >PASSWORD ~* &* +@all -flushall",
 		"loadmodule":                   "modules cannot be loaded",
 		"sentinel":                     "this server is no Sentinel and needs none: a cluster (cluster-enabled) elects its leaders itself, and sentinel-port answers the clients of Sentinel",
-		"preload-file":                 "files of Redis are not loaded",
+		"preload-file":                 "files of Redis are loaded only from dir, at the first start",
 		"cluster-announce-client-ipv4": "clients are told cluster-announce-ip",
 		"cluster-announce-client-ipv6": "clients are told cluster-announce-ip",
 		"rdma-port":                    "clients connect over TCP or a unix socket only",
