@@ -18,11 +18,11 @@ func storage() []mutant {
 		},
 		{
 			name: "a failed sync is ignored", pkg: "aof", test: "TestErrorAtEveryOperation",
-			edits: []edit{{"aof/log.go", "if err := sync(); err != nil {\n\t\treturn fmt.Errorf(\"sync %s: %w\", last.name, err)\n\t}", "_ = sync()"}},
+			edits: []edit{{"aof/log.go", "if err := last.file.Sync(); err != nil {\n\t\treturn fmt.Errorf(\"sync %s: %w\", last.name, err)\n\t}", "_ = last.file.Sync()"}},
 		},
 		{
 			name: "a failed sync is tried again", pkg: "aof", test: "TestErrorAtEveryOperation",
-			edits: []edit{{"aof/log.go", "if err := sync(); err != nil {\n\t\treturn", "if err := sync(); err != nil && sync() != nil {\n\t\treturn"}},
+			edits: []edit{{"aof/log.go", "if err := last.file.Sync(); err != nil {\n\t\treturn fmt", "if err := last.file.Sync(); err != nil && last.file.Sync() != nil {\n\t\treturn fmt"}},
 		},
 		{
 			name: "checksums of frames are not checked", pkg: "aof", test: "TestEveryBitFlipOfALog",
