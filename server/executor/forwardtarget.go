@@ -282,6 +282,11 @@ func (ex *Executor) send(c *call) Outcome {
 // know it.
 func (f *forwarding) withScript(spec *command.Spec, args [][]byte) [][]byte {
 	if spec.WithText == "" {
+		if spec.Step == command.StepEval && !spec.CallsFunction {
+			// The client may name this script by its hash when another node leads. The leader
+			// reports a script that does not compile.
+			_, _ = f.node.Scripts.Load(args[1], false)
+		}
 		return args
 	}
 	sc := f.node.Scripts.Find(args[1])

@@ -139,3 +139,19 @@ func TestForwardedWatch(t *testing.T) {
 		}
 	}
 }
+
+// TestForwardedScriptOutlivesLeader: a client's connection outlives the leader, so its scripts must
+// too. ioredis sends the text of a script in a transaction only once on each connection.
+func TestForwardedScriptOutlivesLeader(t *testing.T) {
+	t.Parallel()
+	const script, sha = "return 1", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+	c := startTrio(t, binary, "--cluster-forward", "yes")
+	first, p := c.leader(), c.follower()
+	at := p.client()
+	at.want("+OK", "MULTI")
+	at.want("+QUEUED", "EVAL", script, "1", "k")
+	at.want("*1[:1]", "EXEC")
+	c.leadElsewhere(first)
+	p.eventually("+OK", "SET", "k", "v")
+	at.want(":1", "EVALSHA", sha, "1", "k")
+}
