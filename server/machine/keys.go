@@ -125,6 +125,10 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 	if valueTypes[o.kind].clone(o, copied); o.kind == TypeStream {
 		copied.Stream.DeleteSchedules() // or each run would take place twice
 		copied.Stream.DeleteTotals()    // or both would add results to the same stream
+		// GROUPIDLE may not apply to the copy, and leaves a time behind that no snapshot has.
+		if o.Rules != nil && o.Rules.GroupIdleMS > 0 && op.Corrects() {
+			copied.Groups.IgnoreRequests()
+		}
 	}
 	m.place(db, copied, old, "copy_to")
 	m.blessIf(m.isBlessed(o), copied)
