@@ -160,12 +160,18 @@ func (a *account) auditRedrive(c call) {
 	}
 }
 
+// trimmedUnwanted reports whether a limit may have removed a new message that all groups pass over.
+func (b *book) trimmedUnwanted(message body) bool {
+	wants := func(g *group) bool { return g.last.Less(b.is.last) && !rejects(g.config.option("FILTER"), message) }
+	return b.rise("trimmed") > 0 && len(b.was.groups) > 0 && !slices.ContainsFunc(b.was.groups, wants)
+}
+
 // redriven reports whether the message of a letter is where the XREDRIVE c sends it.
 func (a *account) redriven(c call, letter body) bool {
 	original, added := letter.letter()
 	if key := after(c.args, "TO"); key != "" {
 		to := a.books[place{c.db, key}]
-		return to != nil && (to.rise("filtered") > 0 || slices.ContainsFunc(to.items, func(it *item) bool {
+		return to != nil && (to.rise("filtered") > 0 || to.trimmedUnwanted(original) || slices.ContainsFunc(to.items, func(it *item) bool {
 			return it.arrived && it.body == original
 		}))
 	}

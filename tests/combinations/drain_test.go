@@ -101,6 +101,12 @@ func (r *run) work(key string, q *queue, g *group) bool {
 	if blocked {
 		r.do(send("XGROUP", "CFGSET", key, g.name, "DLQ", "{*}:last"+itoa(r.node.ageMS)))
 	}
+	// One message at a time would take minutes, because each step reads them all.
+	for _, limit := range []string{"RATE", "KEYRATE", "MAXPENDING", "KEYPENDING", "KEYORDER"} {
+		if g.config.has(limit) && r.view.size() > 3*mostMessages {
+			r.do(send("XGROUP", "CFGSET", key, g.name, limit, "default"))
+		}
+	}
 	if g.config.has("PAUSED") {
 		r.do(send("XGROUP", "CFGSET", key, g.name, "PAUSED", "no"))
 	}
