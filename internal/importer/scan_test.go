@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,6 +67,31 @@ func TestCopyThatDoesNotStay(t *testing.T) {
 		if pass, err := s.Pass(t.Context()); err != nil || pass.Changed != 1-left || pass.Left.Count != left {
 			t.Errorf("%+v, %v", pass, err)
 		}
+	}
+}
+
+// TestDatabasesOfACluster: a cluster of Valkey can have keys outside of database 0.
+func TestDatabasesOfACluster(t *testing.T) {
+	from := &scriptedServer{info: "cluster_enabled:1\r\ndb1:keys=1", replies: map[string]string{
+		"CLUSTER SLOTS": "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$3\r\nold\r\n:1\r\n", "PEXPIRETIME": ":-1\r\n",
+		"SCAN": "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n", "DUMP": "$12\r\n\x00\x01v123456789\r\n",
+	}}
+	to := &scriptedServer{replies: map[string]string{"DUMP": "$-1\r\n", "PTTL": ":-2\r\n"}}
+	cluster, err := Open(t.Context(), from.place().dial, "old:1")
+	if err != nil || !cluster.Sharded() {
+		t.Fatal("no cluster:", err)
+	}
+	defer cluster.Close()
+	s, err := NewScanner(cluster, to.place(), Selection{}, func(l Left) { t.Error("left out:", l.Reason) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if pass, err := s.Pass(t.Context()); err != nil || pass.Changed != 1 {
+		t.Fatalf("%+v, %v", pass, err)
+	}
+	if !slices.Contains(from.done, "SELECT 1") || !slices.Contains(to.done, "SELECT 1") {
+		t.Errorf("the source got %q, and the target %q", from.done, to.done)
 	}
 }
 
