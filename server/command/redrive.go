@@ -25,7 +25,7 @@ func retryRows() []Spec {
 			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [ERROR line] [TEXT text] [NOCASE] [WITHERRORS] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
 			Summary:    "Gives dead letters back to their groups, or adds them to another stream.",
 			Complexity: perID, Parse: parseXRedrive},
-		{Name: "xcorrect", Arity: -5, Flags: Write | DenyOOM, Since: unreleasedSince, Keys: keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete),
+		{Name: "xcorrect", Arity: -5, Flags: Write | DenyOOM, Since: sinceDisk, Keys: keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete),
 			Tips:    []string{"nondeterministic_output"},
 			Args:    "key id <SET | REPLACE> field value [field value ...]",
 			Summary: "Gives a dead letter back to its group alone, with other fields.", Complexity: "O(N) for N fields and groups",

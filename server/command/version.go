@@ -7,13 +7,16 @@ import (
 )
 
 // Version is the newest release of streamd, of which this is the program or a later one.
-const Version = "0.3.0"
+const Version = "0.4.0"
 
 // sinceFlow is the release that brought order, expiry, schedules, totals and the console.
 const sinceFlow = "0.3.0"
 
+// sinceDisk is the release that brought streams on disk, backups and splits.
+const sinceDisk = "0.4.0"
+
 // unreleasedSince is the release that will have what none has yet: the Since of new commands.
-const unreleasedSince = "0.4.0"
+const unreleasedSince = "0.5.0"
 
 // commitDigits is how many digits of a commit are told.
 const commitDigits = 8

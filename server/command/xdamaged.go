@@ -15,7 +15,7 @@ func xdamagedRows() []Spec {
 		HelpRow("xdamaged", "stream", "", CatStream),
 	}
 	for i := range rows {
-		rows[i].Group, rows[i].Since = "stream", unreleasedSince
+		rows[i].Group, rows[i].Since = "stream", sinceDisk
 	}
 	return rows
 }

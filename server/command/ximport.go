@@ -44,7 +44,7 @@ func ximportRows() []Spec {
 		HelpRow("ximport", "generic", "", CatKeyspace),
 	}
 	for i := range rows {
-		rows[i].Group, rows[i].Since = "generic", unreleasedSince
+		rows[i].Group, rows[i].Since = "generic", sinceDisk
 	}
 	return rows
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -14,16 +15,14 @@ import (
 const (
 	module  = "github.com/streamd/streamd/"
 	root    = "../.."
-	release = "ce1a7dc" // 0.3.0
+	release = "07099dc" // 0.4.0
 )
 
 var (
 	// embedded lists the packages with which other programs start a server.
 	embedded = []string{"server", "server/settings"}
-	// kept lists the packages that may gain names, but not lose or change any.
-	kept = append([]string{"resp", "stream", "groups", "aof", "cluster"}, embedded...)
-	// moved lists the packages that the release has at the top level, and the tree under internal/.
-	moved = []string{"btrees", "cron", "decimal", "field", "filter", "importer", "journal", "policy", "textfile", "totals"}
+	// describesRelease matches changes of the constants that number a release.
+	describesRelease = regexp.MustCompile(`^(cluster: FeatureLevel|server/machine: NewestLevel|server/command: Version): value changed`)
 )
 
 func TestCompatibleWithRelease(t *testing.T) {
@@ -31,9 +30,9 @@ func TestCompatibleWithRelease(t *testing.T) {
 	archive := filepath.Join(dir, "release.tar")
 	run(t, root, "git", "archive", "--output", archive, release)
 	run(t, dir, "tar", "-xf", archive)
+	kept := importable(t, dir)
 	for _, change := range breaks(load(t, dir, kept), load(t, root, kept), kept) {
-		// FeatureLevel describes the release, like a version number.
-		if !strings.HasPrefix(change, "cluster: FeatureLevel: value changed") {
+		if !describesRelease.MatchString(change) {
 			t.Errorf("%s; programs written for %s need it as it was", change, release)
 		}
 	}
@@ -59,7 +58,7 @@ func TestBreaksAreFound(t *testing.T) {
 		{"a type in no signature", "disk", "Unrelated", "Other", ""},
 		{"a constant", "server", "= 1", "= 2", "server: Most: value changed from 1 to 2"},
 		{"a function", "server", "Open", "Start", "server: Open: removed"},
-		{"a field", "policy", "Loops int", "", "internal/policy: Options.Loops: removed"},
+		{"a field", "policy", "Loops int", "", "policy: Options.Loops: removed"},
 		{"an interface", "disk", "Sync(Mode)", "Sync(Mode); Close()", "disk: FS.Close: added"},
 		{"a constant of a type", "disk", "= 7", "= 8", "disk: Always: value changed from 7 to 8"},
 	} {

@@ -16,12 +16,12 @@ import (
 	"testing"
 )
 
-// tree has the packages of one version, by the paths that they have today.
+// tree has the packages of one version, by their paths.
 type tree map[string]*types.Package
 
 // Import implements types.Importer.
 func (tr tree) Import(path string) (*types.Package, error) {
-	for _, p := range []string{pathToday(path), "vendor/" + path} { // the standard library vendors
+	for _, p := range []string{path, "vendor/" + path} { // the standard library vendors
 		if pkg := tr[p]; pkg != nil {
 			return pkg, nil
 		}
@@ -29,11 +29,15 @@ func (tr tree) Import(path string) (*types.Package, error) {
 	return nil, fmt.Errorf("go list has not named %s", path)
 }
 
-func pathToday(path string) string {
-	if name, own := strings.CutPrefix(path, module); own && slices.Contains(moved, name) {
-		return module + "internal/" + name
+// importable returns the packages of the module in dir that other modules can import.
+func importable(t *testing.T, dir string) (packages []string) {
+	listed := run(t, dir, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
+	for path := range strings.FieldsSeq(string(listed)) {
+		if !slices.Contains(strings.Split(path, "/"), "internal") {
+			packages = append(packages, strings.TrimPrefix(path, module))
+		}
 	}
-	return path
+	return packages
 }
 
 var (
@@ -58,7 +62,7 @@ func load(t *testing.T, dir string, packages []string) tree {
 		if err := list.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
-		path := pathToday(p.ImportPath)
+		path := p.ImportPath
 		if tr[path] = standard[path]; tr[path] == nil {
 			tr[path] = tr.check(t, path, p.Dir, p.GoFiles)
 		}

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -46,13 +47,14 @@ func TestReleaseData(t *testing.T) {
 				t.Parallel()
 				openCluster(t, dir, digests["cluster"])
 			})
+			openBackups(t, dir, digests)
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
 				files := shortDir(t)
 				unpack(t, filepath.Join(dir, "backup.tgz"), files)
 				p := startRestored(t, filepath.Join(files, "all.backup"), "--cluster")
 				p.eventually("cluster_state:ok", "CLUSTER", "INFO")
-				p.eventually(digests["cluster"], "DEBUG", "DIGEST") // p wins the shards one by one
+				p.eventually(cmp.Or(digests["backup"], digests["cluster"]), "DEBUG", "DIGEST") // p wins the shards one by one
 				p.goesOn("{a}")
 			})
 		})

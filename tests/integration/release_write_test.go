@@ -287,6 +287,7 @@ var opNames = []string{
 	"XACKADD", "XDELAY", "XSCHEDULE SET", "XSCHEDULE DEL", "XSCHEDULE RUN", "XTOTAL SET", "XTOTAL DEL",
 	"SADDEX", "SPEXPIREAT", "members-expired", "GEOSEARCHSTORE", "ZMOVE", "ZMOVEMEMBER",
 	"SETBIT", "BITFIELD", "BITOP", "PFADD", "PFMERGE", "BLESS SET",
+	"FUNCTION", "XCORRECT", "XIMPORT NOTE", "bundle", "rewrite",
 }
 
 // TestWriteReleaseData makes the data of a release, which TestReleaseData will always have to open.
@@ -299,9 +300,9 @@ func TestWriteReleaseData(t *testing.T) {
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	digests := "always " + writeServer(t, filepath.Join(to, "always.tgz"), "always", false) + "\n"
-	digests += "everysec " + writeServer(t, filepath.Join(to, "everysec.tgz"), "everysec", true) + "\n"
-	digests += "cluster " + writeCluster(t, to) + "\n"
+	digests := writeServer(t, filepath.Join(to, "always.tgz"), "always", false)
+	digests += writeServer(t, filepath.Join(to, "everysec.tgz"), "everysec", true)
+	digests += writeCluster(t, to)
 	if err := os.WriteFile(filepath.Join(to, digestsFile), []byte(digests), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -309,9 +310,10 @@ func TestWriteReleaseData(t *testing.T) {
 
 // writeServer makes the data directory of a single server that was killed while it wrote its last
 // frame.
-func writeServer(t *testing.T, file, policy string, snapshot bool) (digest string) {
+func writeServer(t *testing.T, file, policy string, snapshot bool) (digests string) {
 	t.Helper()
-	p := startStreamd(t, *releaseBuild, "--appendfsync", policy, "--stream-max-delay", farAway)
+	target, args := continuous(t)
+	p := startTCP(t, *releaseBuild, append(args, "--appendfsync", policy, "--stream-max-delay", farAway)...)
 	c := p.client()
 	playAll := func() {
 		c.play(databaseOps, "")
@@ -322,13 +324,16 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digest strin
 		c.play(correctedOps, "")
 		c.playBinary("")
 		c.playTimes("")
+		c.playOnDisk("", p)
 	}
 	playAll()
 	if snapshot {
+		digests = packSingle(t, p, strings.TrimSuffix(file, ".tgz"))
 		rewrite(t, c)
 		playAll() // all ops again, after the snapshot
+		digests += packHistory(t, p, target, strings.TrimSuffix(file, ".tgz"))
 	}
-	digest = p.digest()
+	digest := p.digest()
 	c.want("+OK", "SET", "torn", "by the crash")
 	p.kill()
 
@@ -353,7 +358,7 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digest strin
 	if p.start(); p.digest() != digest {
 		t.Errorf("%s: %s was expected, and the program that wrote it reads %s", file, digest, p.digest())
 	}
-	return digest
+	return digests + policy + " " + digest + "\n"
 }
 
 // tear cuts off half of the last frame with ops, and everything after it.
@@ -377,17 +382,18 @@ func tear(t *testing.T, segment, inspected string) {
 	}
 }
 
-// writeCluster makes the data directories of three nodes with two shards, each with a snapshot and
-// a log after it, and a backup.
-func writeCluster(t *testing.T, to string) (digest string) {
+// writeCluster makes the data directories of three nodes with a shard that was split in two, each
+// with a snapshot and a log after it, and backups of all kinds.
+func writeCluster(t *testing.T, to string) (digests string) {
 	t.Helper()
 	c := &trio{t: t}
+	target, uploads := continuous(t)
 	for _, args := range releaseNodes(t) {
-		c.nodes = append(c.nodes, startTCP(t, *releaseBuild, append(args, "--cluster-shards", "2", "--stream-max-delay", farAway)...))
+		c.nodes = append(c.nodes, startTCP(t, *releaseBuild, slices.Concat(args, uploads, []string{"--stream-max-delay", farAway})...))
 	}
-	c.replicated(2)
+	c.replicated(1)
 	client := c.nodes[0].client()
-	until(t, "the cluster has the feature level of its nodes", func() bool { return client.do("XTOTAL", "DEL", "none", "none").Err() == nil })
+	until(t, "the cluster has the feature level of its nodes", func() bool { return client.do("XIMPORT", "FORGET", "none").Err() == nil })
 	client.play(policyOps, "")
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.play(keyOps, tag)
@@ -397,14 +403,25 @@ func writeCluster(t *testing.T, to string) (digest string) {
 		client.playBinary(tag)
 		client.playTimes(tag)
 	}
+	uploaded(t, target)
+	runRelease(t, "cluster", "slot-rules", "on", "--addr", c.nodes[0].addr)
+	runRelease(t, "cluster", "split", "--shards", "2", "--yes", "--addr", c.nodes[0].addr)
+	c.replicated(2)
+	c.sameAll()
+	digests = c.nodes[0].digestLine("backup")
+	backup := filepath.Join(shortDir(t), "all.backup") // such a file cannot have bundles
+	runRelease(t, "cluster", "backup", backup, "--addr", c.nodes[0].addr)
+	pack(t, filepath.Join(to, "backup.tgz"), filepath.Dir(backup))
+	client.playOnDisk("{a}", c.nodes...)
+	c.sameAll()
+	digests += packSingle(t, c.nodes[0], filepath.Join(to, "cluster"))
 	for range 1100 { // a leader logs a check every thousand frames
 		client.do("INCR", "checked{a}")
 	}
 	for _, p := range c.nodes[:2] {
-		if out, err := exec.Command(*releaseBuild, "cluster", "snapshot", "--addr", p.addr).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		runRelease(t, "cluster", "snapshot", "--addr", p.addr)
 	}
+	client.playOnDisk("{b}", c.nodes...)
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.play(keyOps, tag+"later")
 		client.play(brokerOps, tag+"later")
@@ -412,18 +429,12 @@ func writeCluster(t *testing.T, to string) (digest string) {
 		client.play(correctedOps, tag+"later")
 	}
 	c.sameAll()
-	client.want("+OK", "READONLY")
-	digest = client.do("DEBUG", "DIGEST").String()
-	backup := filepath.Join(shortDir(t), "all.backup")
-	if out, err := exec.Command(*releaseBuild, "cluster", "backup", backup, "--addr", c.nodes[0].addr).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	pack(t, filepath.Join(to, "backup.tgz"), filepath.Dir(backup))
+	digests += c.nodes[0].digestLine("cluster") + packHistory(t, c.nodes[0], target, filepath.Join(to, "cluster"))
 	for i, p := range c.nodes {
 		p.kill()
 		pack(t, filepath.Join(to, fmt.Sprintf("node-%d.tgz", i+1)), filepath.Join(p.dir, "data"))
 	}
-	return digest
+	return digests
 }
 
 // replicated waits until every shard has three voting replicas.

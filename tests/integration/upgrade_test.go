@@ -34,7 +34,7 @@ var releasePrograms = sync.OnceValues(func() (paths map[string]string, err error
 var shardTags = []string{"{a}", "{b}", "{c}"}
 
 // opsOfLevel has the commands that each feature level has brought.
-var opsOfLevel = map[int]string{1: keyOps, 2: strings.TrimSpace(brokerOps) + policyOps, 3: flowOps}
+var opsOfLevel = map[int]string{1: keyOps, 2: strings.TrimSpace(brokerOps) + policyOps, 3: flowOps, 4: diskOps}
 
 // lastingOps start, for each feature level, what leaders keep working on by themselves.
 var lastingOps = map[int]string{
