@@ -9,7 +9,7 @@ import (
 // FeatureLevel is the feature level of this program: it says which log entries, snapshots and
 // messages the program understands. docs/internals/format/cluster.md lists what each level introduced. A
 // release raises the level by one if it writes something that the previous release cannot read.
-const FeatureLevel = 4
+const FeatureLevel = 5
 
 const (
 	// firstLevel is the level of a new cluster. It is also the level of release 0.1.0, which

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -61,7 +62,8 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 		SilenceUsage:  true,
 		RunE:          serve,
 	}
-	root.SetVersionTemplate(fmt.Sprintf("streamd %s (commit %s, %s, %s/%s)\n", command.Version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH))
+	root.SetVersionTemplate(fmt.Sprintf("streamd %s (commit %s, %s, %s/%s, feature level %d)\n",
+		command.Version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH, cluster.FeatureLevel))
 	root.SetFlagErrorFunc(wrongFlag)
 	flags := root.Flags()
 	flags.SortFlags = false

@@ -127,8 +127,9 @@ func address(page string, query url.Values) string {
 
 // upgraded reports whether all nodes know the options NOCASE and WITHERRORS.
 func (v *visit) upgraded() bool {
+	const level = 4
 	t := v.topology()
-	return t == nil || !t.Behind()
+	return t == nil || !t.Behind() || t.Level >= level
 }
 
 // may reports whether the user may run a command.

@@ -141,6 +141,8 @@ func laterVersion(op *Op, present uint64) byte {
 		version = 2
 	case used&^r.third == 0:
 		version = 3
+	case used&^r.fourth == 0:
+		version = 4
 	}
 	if r.level != nil {
 		version = max(version, r.level(op))
@@ -149,7 +151,7 @@ func laterVersion(op *Op, present uint64) byte {
 }
 
 // newestVersion is the highest that an op can have.
-const newestVersion = 4
+const newestVersion = 5
 
 // Encodable reports whether op has only fields that the log has for its kind. A command may bring
 // others, which Apply resolves and removes.

@@ -10,7 +10,7 @@ import (
 // codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about the kind
 // from it.
 //
-// A new option of a command is an entry in Fields4 or Flags4 of its row. A new kind has Since: 4.
+// A new option of a command is an entry in Fields5 or Flags5 of its row. A new kind has Since: 5.
 //
 // The other fields and flags are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each
@@ -20,6 +20,7 @@ import (
 // - version 2: it uses a field of Fields2 or a flag of Flags2, which were added in 0.2.0
 // - version 3: it uses a field of Fields3 or a flag of Flags3, or its Level is 3
 // - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
+// - version 5: the same for Fields5 and Flags5
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -39,9 +40,9 @@ type OpSpec struct {
 	Seed   func(op *Op, random int64)
 	Sequel Sequel // nil: the op is complete by itself
 
-	Fields, Fields2, Fields3, Fields4 OpFields
-	Flags, Flags2, Flags3, Flags4     []OpFlag
-	Since                             int // feature level that added the kind, if 3 or later
+	Fields, Fields2, Fields3, Fields4, Fields5 OpFields
+	Flags, Flags2, Flags3, Flags4, Flags5      []OpFlag
+	Since                                      int // feature level that added the kind, if 3 or later
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
@@ -216,6 +217,7 @@ type opRule struct {
 	// layout as first.
 	second uint64
 	third  uint64 // the same mask for the versions up to 3
+	fourth uint64 // the same mask for the versions up to 4
 	fits   func(*Op) bool
 	needs  func(*Op) int
 	level  func(*Op) int                            // nil: 1 or 2
@@ -230,8 +232,9 @@ func (k *OpSpec) rule(number Kind) opRule {
 	fields2, flags2 := allowed(&k.Fields2, k.Flags2)
 	fields3, flags3 := allowed(&k.Fields3, k.Flags3)
 	fields4, flags4 := allowed(&k.Fields4, k.Flags4)
+	fields5, flags5 := allowed(&k.Fields5, k.Flags5)
 	r := opRule{fits: k.Fits, level: k.Level, needs: k.Needs, apply: k.Apply}
-	r.fields, r.flags = fields|fields2|fields3|fields4, flags|flags2|flags3|flags4
+	r.fields, r.flags = fields|fields2|fields3|fields4|fields5, flags|flags2|flags3|flags4|flags5
 	if number <= lastOfFirst {
 		r.first = uint64(flags)<<16 | uint64(fields) | anyOp
 	}
@@ -240,6 +243,9 @@ func (k *OpSpec) rule(number Kind) opRule {
 	}
 	if k.Since < 4 {
 		r.third = uint64(flags|flags2|flags3)<<16 | uint64(fields|fields2|fields3) | anyOp
+	}
+	if k.Since < 5 {
+		r.fourth = uint64(flags|flags2|flags3|flags4|Corrected)<<16 | uint64(fields|fields2|fields3|fields4|hasFlags) | anyOp
 	}
 	return r
 }

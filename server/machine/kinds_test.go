@@ -237,11 +237,11 @@ func TestGoldenCommands(t *testing.T) {
 	}
 }
 
-// TestAddedOption adds an option to a kind. Ops with the option get version 4, which earlier
+// TestAddedOption adds an option to a kind. Ops with the option get version 5, which earlier
 // releases refuse; ops without it do not.
 func TestAddedOption(t *testing.T) {
 	row := opKinds[XTrim]
-	row.Fields4.N3, row.Flags4 = "another", append(slices.Clip(row.Flags4), OpFlag{1 << 29, "ANOTHER"})
+	row.Fields5.N3, row.Flags5 = "another", append(slices.Clip(row.Flags5), OpFlag{1 << 29, "ANOTHER"})
 	before := opRules[XTrim]
 	op := Op{Logged: Logged{Kind: XTrim, Flags: TrimMaxLen, Key: []byte("s"), IDs: []stream.ID{{}}}}
 	plain := AppendOp(nil, &op)
@@ -253,7 +253,7 @@ func TestAddedOption(t *testing.T) {
 	op.Flags, op.N[3] = op.Flags|1<<29, 5
 	later := AppendOp(nil, &op)
 	var back Op
-	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 4 {
+	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 5 {
 		t.Errorf("%x: %v, %+v", later, err, back)
 	}
 	opRules[XTrim] = before
@@ -265,7 +265,7 @@ func TestAddedOption(t *testing.T) {
 // TestLaterKind: each op of a kind that came after the first release has a later version, even one
 // without fields. Programs of the second release must refuse the kinds that came after it.
 func TestLaterKind(t *testing.T) {
-	for _, since := range []int{2, 3, 4} {
+	for _, since := range []int{2, 3, 4, 5} {
 		row := OpSpec{Name: "LATER", Apply: (*Machine).applyFlushAll, Since: since}
 		later := Op{Logged: Logged{Kind: firstQuery - 1}}
 		defer func() { opRules[later.Kind] = opRule{} }()
@@ -348,7 +348,7 @@ func kindsTable() string {
 			version int
 			fields  OpFields
 			flags   []OpFlag
-		}{{1, k.Fields, k.Flags}, {2, k.Fields2, k.Flags2}, {3, k.Fields3, k.Flags3}, {4, k.Fields4, k.Flags4}} {
+		}{{1, k.Fields, k.Flags}, {2, k.Fields2, k.Flags2}, {3, k.Fields3, k.Flags3}, {4, k.Fields4, k.Flags4}, {5, k.Fields5, k.Flags5}} {
 			later := ""
 			if part.version > since {
 				later = fmt.Sprintf(" (v%d)", part.version)
