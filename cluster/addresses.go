@@ -12,14 +12,17 @@ func (m Member) readableAt(level int) Member {
 	if level < UsersLevel {
 		m.Client.TLSPort = 0
 	}
+	if level < zonesLevel {
+		m.Zone = ""
+	}
 	return m
 }
 
-// correctRecord sends the cluster this node's addresses if they differ from the cluster's record.
+// correctRecord sends the cluster this node's addresses and zone if its record has others.
 // At startup, the method arrive sends the addresses.
 func (n *Node) correctRecord(state *metaState) {
-	m := state.find(n.identity.NodeID)
-	if m == nil || state.Level < UsersLevel || m.Client == n.record().Client || !n.correcting.CompareAndSwap(false, true) {
+	m, own := state.find(n.identity.NodeID), n.record().readableAt(state.Level)
+	if m == nil || state.Level < UsersLevel || m.Client == own.Client && m.Zone == own.Zone || !n.correcting.CompareAndSwap(false, true) {
 		return
 	}
 	n.running.Go(func() {

@@ -197,7 +197,7 @@ func (n *Node) belong(identity store.Identity) error {
 // record is this node as a member.
 func (n *Node) record() Member {
 	o := &n.options
-	m := Member{ID: n.identity.NodeID, Name: o.Name, Peer: o.Advertise, Client: o.Client, State: StateMember}
+	m := Member{ID: n.identity.NodeID, Name: o.Name, Peer: o.Advertise, Client: o.Client, State: StateMember, Zone: o.Zone}
 	m.Client.TLSPort = int(n.tlsPort.Load())
 	return m
 }

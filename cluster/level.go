@@ -18,6 +18,8 @@ const (
 	// UsersLevel is the feature level that introduced the users of a cluster and the TLS ports of
 	// its nodes.
 	UsersLevel = 2
+	// zonesLevel is the feature level that introduced zones and automatic repair.
+	zonesLevel = 5
 	// raiseWithin bounds one attempt to raise the cluster's level.
 	raiseWithin = 10 * time.Second
 	// peersWithin is how long a new cluster keeps its first level for NodeOptions.Peers that have

@@ -44,6 +44,7 @@ type Member struct {
 	Peer   string        `json:"peer,omitempty"` // where other nodes find it
 	Client ClientAddress `json:"client,omitzero"`
 	State  MemberState   `json:"state"`
+	Zone   string        `json:"zone,omitempty"` // its failure domain; only from feature level 5 on
 }
 
 // Placement says who should have a shard. Who has it is up to its Raft group.
@@ -85,7 +86,7 @@ type metaKind string
 const (
 	metaInit   metaKind = "init"
 	metaJoin   metaKind = "join"   // Node
-	metaUpdate metaKind = "update" // Node: its name and addresses
+	metaUpdate metaKind = "update" // Node: its name, addresses and zone
 	metaMark   metaKind = "state"  // Node: its state
 	metaPlace  metaKind = "place"  // Shards: the replicas of one or more
 
@@ -403,6 +404,9 @@ func (m *Member) check() error {
 	}
 	if m.Name != "" && !peer.ValidName(m.Name) {
 		return fmt.Errorf("node name %.64q: letters, digits, - and _ only, at most %d", m.Name, peer.MaxNameBytes)
+	}
+	if m.Zone != "" && !peer.ValidName(m.Zone) {
+		return fmt.Errorf("zone %.64q: letters, digits, - and _ only, at most %d", m.Zone, peer.MaxNameBytes)
 	}
 	host, port, err := net.SplitHostPort(m.Peer)
 	if err != nil || !validHost(host) {

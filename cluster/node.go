@@ -60,6 +60,12 @@ type NodeOptions struct {
 	// Level is the feature level that this node tells, 0: FeatureLevel. Tests have nodes of several levels.
 	Level int
 
+	// Zone names the nodes that may fail together with this one. It may be empty.
+	Zone string
+	// RepairAfter returns how long a node may be down before others get its replicas; nil or 0:
+	// for ever. It must not wait.
+	RepairAfter func() time.Duration
+
 	// Bundles is nil if the shards have no bundles.
 	Bundles *BundleOptions
 	// Splits is nil if the shards cannot be split. It needs Bundles.
@@ -167,7 +173,7 @@ func (o *NodeOptions) fill() error {
 	case len(o.Peers) > 0 && !named:
 		return fmt.Errorf("the peers do not include this node, %q", o.Name)
 	}
-	m := Member{ID: "x", Name: o.Name, Peer: o.Advertise, Client: o.Client}
+	m := Member{ID: "x", Name: o.Name, Peer: o.Advertise, Client: o.Client, Zone: o.Zone}
 	return m.check()
 }
 

@@ -32,6 +32,8 @@ type View struct {
 	Current bool
 	// Split is the one that is under way.
 	Split facts.Split
+	// Replicas is how many replicas each shard should have.
+	Replicas int
 
 	MessagesSent, MessagesReceived int64 // frames, all types together
 	Messages                       []peer.MessageCount
@@ -86,7 +88,7 @@ func (n *Node) look() *View {
 	v := &View{
 		Cluster: n.identity.ClusterID, Self: n.identity.NodeID, Epoch: state.Revision, Level: state.Level,
 		Policies: state.Policies.List, Libraries: state.Libraries, Users: state.Users.Users, Current: current,
-		Split: n.lookAtSplit(state),
+		Split: n.lookAtSplit(state), Replicas: state.Replicas,
 	}
 	if !v.Current && v.Users.Revision < n.former.Revision {
 		v.Users = n.former

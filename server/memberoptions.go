@@ -18,7 +18,7 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 		Dir: st.Dir(), Name: st.ClusterName(), Logger: logger, Replicas: st.ClusterReplicas(), Timing: group.DefaultTiming(),
 		Bootstrap: st.ClusterBootstrap(), Join: st.ClusterJoin(), Peers: st.ClusterPeers(), Insecure: st.ClusterInsecurePeers(),
 		Client:       cluster.ClientAddress{IP: st.AnnounceIP(), Hostname: st.AnnounceHostname(), Port: st.AnnouncePort(), TLSPort: st.AnnounceTLSPort()},
-		SentinelPort: st.AnnounceSentinelPort(),
+		SentinelPort: st.AnnounceSentinelPort(), Zone: st.ClusterZone(), RepairAfter: st.ClusterRepairAfter,
 	}
 	switch {
 	case st.ClusterFast():

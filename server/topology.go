@@ -13,7 +13,7 @@ func topology(v *cluster.View) session.Topology {
 	t := session.Topology{
 		Healthy: len(v.Shards) > 0 && v.Current, Epoch: v.Epoch, Level: v.Level, Policies: v.Policies, Users: v.Users,
 		MessagesSent: v.MessagesSent, MessagesReceived: v.MessagesReceived, Messages: v.Messages, Libraries: v.Libraries,
-		Split: v.Split,
+		Split: v.Split, Replicas: v.Replicas,
 	}
 	place := map[string]int{}
 	for i, n := range v.Nodes {
@@ -66,7 +66,7 @@ func setEpochs(t *session.Topology) {
 func clusterNode(n *cluster.NodeView) session.ClusterNode {
 	c := session.ClusterNode{
 		ID: session.ClusterID(n.ID), IP: n.Client.IP, Hostname: n.Client.Hostname, Port: n.Client.Port, TLSPort: n.Client.TLSPort,
-		Name: n.Name, State: string(n.State), Contact: n.Contact,
+		Name: n.Name, Zone: n.Zone, State: string(n.State), Contact: n.Contact,
 	}
 	if _, port, err := net.SplitHostPort(n.Peer); err == nil {
 		c.BusPort, _ = strconv.Atoi(port)

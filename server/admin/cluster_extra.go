@@ -20,6 +20,8 @@ type ClusterStatus struct {
 	Level   int                  `json:"level,omitempty"` // the cluster's feature level
 	Nodes   []ClusterStatusNode  `json:"nodes"`
 	Shards  []ClusterStatusShard `json:"shards"`
+	// Replicas is how many replicas each shard should have.
+	Replicas int `json:"replicas,omitempty"`
 	// SlotRules reports whether the keys of a command must share a slot.
 	SlotRules bool                `json:"slot_rules"`
 	Split     *ClusterStatusSplit `json:"split,omitempty"`
@@ -31,6 +33,7 @@ type ClusterStatus struct {
 type ClusterStatusNode struct {
 	ID       string `json:"id"`
 	Name     string `json:"name,omitempty"`
+	Zone     string `json:"zone,omitempty"`
 	IP       string `json:"ip"` // with Port: for clients
 	Hostname string `json:"hostname,omitempty"`
 	Port     int    `json:"port"`
@@ -188,7 +191,7 @@ func eachShard(c *command.Ctx, t *session.Topology, wanted, node int, do func(se
 
 func clusterStatus(c *command.Ctx) {
 	t := topology(c)
-	status := ClusterStatus{State: "ok", Waiting: t.Waiting, Self: t.Nodes[t.Self].ID, Epoch: t.Epoch, Level: t.Level}
+	status := ClusterStatus{State: "ok", Waiting: t.Waiting, Self: t.Nodes[t.Self].ID, Epoch: t.Epoch, Level: t.Level, Replicas: t.Replicas}
 	status.SlotRules, status.Split = len(t.Shards) > 0 && c.Node.SlotRules(t), splitStatus(t)
 	if c.Node.ClusterDown(t) {
 		status.State = "fail"
@@ -197,7 +200,7 @@ func clusterStatus(c *command.Ctx) {
 		n := known(c, t, i)
 		node := ClusterStatusNode{
 			ID: n.ID, Name: n.Name, IP: n.IP, Hostname: n.Hostname, Port: n.ClientPort(c.S.TLS), PeerPort: n.BusPort, State: n.State, LogBytes: n.LogBytes, Level: n.Level,
-			Health: n.Health.String(),
+			Health: n.Health.String(), Zone: n.Zone,
 		}
 		if node.State == "" {
 			node.State = stateMember

@@ -40,6 +40,8 @@ type Topology struct {
 	Brief bool
 	// Split is the split under way; zero: none.
 	Split facts.Split
+	// Replicas is how many replicas each shard should have; 0: not known yet.
+	Replicas int
 
 	MessagesSent, MessagesReceived int64
 	Messages                       []peer.MessageCount // by type, those that were
@@ -68,6 +70,7 @@ type ClusterNode struct {
 	IP       string // where clients find it; "" unknown
 	Hostname string // "" none
 	Name     string // a label for people, "" none
+	Zone     string // its cluster-zone, "" none
 	State    string // member, draining or leaving; "" member
 	Port     int    // for clients
 	TLSPort  int    // for clients with TLS, 0 none
@@ -136,11 +139,11 @@ func NewTopology(t Topology) (*Topology, error) {
 func (t *Topology) see(i int) error {
 	sh := &t.Shards[i]
 	if sh.Leader < -1 || sh.Leader >= len(t.Nodes) {
-		return fmt.Errorf("topology: shard %d is led by a node that is not in it", i)
+		return fmt.Errorf("topology: shard %d is led by a node that is not in it", i+1)
 	}
 	for _, r := range sh.Replicas {
 		if r.Node < 0 || r.Node >= len(t.Nodes) {
-			return fmt.Errorf("topology: shard %d is held by a node that is not in it", i)
+			return fmt.Errorf("topology: shard %d is held by a node that is not in it", i+1)
 		}
 		if v := &t.views[r.Node]; v.shard < 0 {
 			v.shard, v.master = i, sh.Leader
@@ -160,7 +163,7 @@ func (t *Topology) index() error {
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Slots {
 			if r.From < 0 || r.From > r.To || r.To >= machine.Slots {
-				return fmt.Errorf("topology: shard %d has no such slots as %d to %d", i, r.From, r.To)
+				return fmt.Errorf("topology: shard %d has no such slots as %d to %d", i+1, r.From, r.To)
 			}
 			for slot := r.From; slot <= r.To; slot++ {
 				if t.bySlot[slot] != 0 {

@@ -29,6 +29,8 @@ func clusterRows() []Row {
 		{Name: "cluster-peers", Kind: Peers, When: AtStart, Doc: "With an empty data directory: begin or join a cluster of these nodes, given by their names and their ports for other nodes, the same on all of them; instead of `cluster-bootstrap` and `cluster-join`. Later it has no effect."},
 		{Name: "cluster-replicas", Kind: Int, Default: "3", Min: 1, Max: 15, When: AtStart, Doc: "Copies of each shard in a new cluster; a majority of them must be up. Later it has no effect."},
 		{Name: "cluster-shards", Kind: Int, Default: "1", Min: 1, Max: 64, When: AtStart, Doc: "Shards of a new cluster, each with a leader of its own and as many slots. Only the node that begins the cluster looks at it, the one with `cluster-bootstrap` or the first of `cluster-peers` by name. `streamd cluster split` adds shards later."},
+		{Name: "cluster-zone", Kind: Label, When: AtStart, Doc: "Zone of this node, such as its availability zone or rack. The replicas of each shard are spread over the zones. Give one to all nodes, or to none."},
+		{Name: "cluster-repair-after", Kind: Duration, Default: "0", Max: maxLong, Doc: "How long a node may be down before other nodes get its replicas; 0: until `streamd cluster rebalance`. The same on all nodes.", word: func(s *Settings) *atomic.Int64 { return &s.repairAfter }},
 		{Name: "cluster-timing", Kind: Choice, Default: "default", Values: []string{"default", "fast", "slow"}, When: AtStart, Doc: "How soon the others replace a leader that is silent: `fast` is for nodes in one place with quick disks, `slow` for machines so busy that a leader is often late. The same on all nodes."},
 		{Name: "cluster-hold-timeout", Kind: Int, Default: "1500", Max: 60000, Doc: "Milliseconds for which commands wait from when nobody leads their shard, before they and all that follow are answered CLUSTERDOWN: an election or a handover is over by then. 0: not at all.", word: func(s *Settings) *atomic.Int64 { return &s.holdTimeout }},
 		{Name: "cluster-tls-cert-file", Kind: String, When: AtStart, Doc: "Certificate that this node shows to other nodes, PEM; read again when it changes. `streamd cluster certs` makes one."},
@@ -73,6 +75,9 @@ func (s *Settings) ClusterBind() string {
 
 // ClusterName returns the name of this node, "" for none or the one in its certificate.
 func (s *Settings) ClusterName() string { return s.text("cluster-name") }
+
+// ClusterZone returns the zone of this node, "" for none.
+func (s *Settings) ClusterZone() string { return s.text("cluster-zone") }
 
 // ClusterBootstrap tells whether this node begins a new cluster.
 func (s *Settings) ClusterBootstrap() bool { return s.text("cluster-bootstrap") == "yes" }
@@ -169,6 +174,11 @@ func (s *Settings) AnnounceBusPort() int {
 // HoldTimeout returns how long commands wait for their shard to have a leader.
 func (s *Settings) HoldTimeout() time.Duration {
 	return time.Duration(s.holdTimeout.Load()) * time.Millisecond
+}
+
+// ClusterRepairAfter returns how long a node may be down before it loses its replicas; 0: for ever.
+func (s *Settings) ClusterRepairAfter() time.Duration {
+	return time.Duration(min(s.repairAfter.Load(), longestKeep.Milliseconds())) * time.Millisecond
 }
 
 // Forward tells whether commands for other nodes are sent there.

@@ -26,7 +26,7 @@ type Settings struct {
 	databases, shutdownTimeout, maxMemory, queryBufferLimit, nodeMaxBytes, nodeMaxEntries, idmpDuration, idmpMaxSize, maxDelay,
 	logLevel, slowlogMicros, slowlogMaxLen, slowlogMaxArgc, latencyMillis, latencyTracking, offCPUTracking, streamStats, hideUserData, scriptMillis, debugCommand, clusterCompat,
 	clusterEnabled, clusterPort, announcePort, tlsPort, announceTLSPort, announceBusPort, endpointType, fullCoverage, readsWhenDown, shardChannelsWhenDown,
-	maxStaleness, holdTimeout, forward, forwardConnections, forwardBuffer, trackedKeys, stopWrites, atTerm, atInterrupt,
+	maxStaleness, holdTimeout, repairAfter, forward, forwardConnections, forwardBuffer, trackedKeys, stopWrites, atTerm, atInterrupt,
 	tlsCluster, tlsUser, httpPort, sentinelPort, console, metricsStreams, metricsWithoutLogin atomic.Int64
 
 	packed [8]atomic.Int64 // see packedRows
