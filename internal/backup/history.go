@@ -21,6 +21,7 @@ type History struct {
 	store   objects.Store
 	eras    []era // the oldest first
 	lines   map[Line]*shardHistory
+	owners  map[int]Owner // by era; zero if the record is damaged
 	objects []objects.Info
 	faults  []*ObjectError
 }
@@ -35,6 +36,7 @@ type shardHistory struct {
 	bases     []*Base    // by index
 	stretches []*stretch // by index, each beginning where the last one ends
 	splits    []*split   // by index
+	lastState mark       // of the newest base, even if it is incomplete
 
 	headFault *ObjectError // why it has no head
 }
@@ -50,7 +52,7 @@ type stretch struct {
 
 // ReadHistory lists a history. Its owner may go on writing meanwhile.
 func ReadHistory(ctx context.Context, s objects.Store) (*History, error) {
-	h := &History{store: s, lines: map[Line]*shardHistory{}}
+	h := &History{store: s, lines: map[Line]*shardHistory{}, owners: map[int]Owner{}}
 	if err := h.readHeads(ctx); err != nil { // first, so that the listing has all that they name
 		return nil, err
 	}
@@ -136,7 +138,9 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 	switch kind {
 	case ownerKind:
 		listed[info.Name] = true
-		return readRecord(ctx, h.store, info.Name, new(Owner))
+		owner, err := ReadOwner(ctx, h.store, l.Era)
+		h.owners[l.Era] = owner
+		return err
 	case changesKind, gapKind, idleKind:
 		h.line(l).stretches = append(h.line(l).stretches, &stretch{
 			name: info.Name, from: mark{n[0], int64(n[1])}, to: mark{n[2], int64(n[3])},
@@ -144,6 +148,7 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 		})
 	case stateKind:
 		listed[info.Name] = true
+		h.line(l).sawState(n[0], int64(n[1]))
 	case baseKind:
 		listed[info.Name] = true
 		b := h.addBase(l, n[0], int64(n[1]))
@@ -164,7 +169,14 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 func (h *History) addBase(l Line, index uint64, atMS int64) *Base {
 	b := &Base{Name: l.baseName(index, atMS, stateKind), Line: l, Index: index, AtMS: atMS, store: h.store}
 	h.line(l).bases = append(h.line(l).bases, b)
+	h.line(l).sawState(index, atMS)
 	return b
+}
+
+func (sh *shardHistory) sawState(index uint64, atMS int64) {
+	if index > sh.lastState.index {
+		sh.lastState = mark{index, atMS}
+	}
 }
 
 // checkBases sorts the bases and splits, and finds the bases that lack an object.

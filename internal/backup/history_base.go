@@ -19,6 +19,7 @@ import (
 type Base struct {
 	Name string `json:"-"` // of the object with the state
 	Line
+	Origin            // as in the Owner, whose record may get lost
 	Cluster string    `json:"cluster"` // its id; "" for a single server
 	Index   uint64    `json:"index"`   // of the last change in the state
 	AtMS    int64     `json:"at_ms"`   // all changes in the state are older

@@ -13,6 +13,7 @@ type Owner struct {
 	ID     string `json:"id"`     // of the cluster, or of the single server's directory
 	Token  string `json:"token"`  // random: an emptied target uses the numbers of eras again
 	Shards int    `json:"shards"` // when the era began; splits make the others
+	Origin
 }
 
 // Claim begins the era. It returns objects.ErrExists if somebody else was first.

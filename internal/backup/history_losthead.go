@@ -31,6 +31,10 @@ func findHead(ctx context.Context, s objects.Store, l Line) error {
 			return err
 		}
 	}
+	return l.missingHead()
+}
+
+func (l Line) missingHead() *ObjectError {
 	return &ObjectError{fmt.Sprintf("%s%d-%d-*.%s", nowFolder, l.Era, l.Group, headKind), fs.ErrNotExist}
 }
 

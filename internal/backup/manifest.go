@@ -32,6 +32,17 @@ type Manifest struct {
 	Source  string    `json:"source"`  // for people: the address that was asked, or "salvage"
 	Cluster string    `json:"cluster"` // its id; "" for a single server
 	Shards  []Shard   `json:"shards"`
+	// Origin is stored at the end of Source, because release 0.4.0 refuses unknown fields.
+	Origin Origin `json:"-"`
+}
+
+const originInSource, originFormat = " lineage=", "%s restored_ms=%d"
+
+func (m Manifest) encode() ([]byte, error) {
+	if o := m.Origin; o.Lineage != "" {
+		m.Source += originInSource + fmt.Sprintf(originFormat, o.Lineage, o.RestoredMS)
+	}
+	return json.MarshalIndent(m, "", "  ")
 }
 
 // Shard is the state of one shard in a backup. The state itself names its bundles.
@@ -107,6 +118,10 @@ func readManifest(ctx context.Context, store objects.Store, number int) (m Manif
 			path, aof.ErrVersion, m.Version, manifestVersion)
 	case err == nil && (m.Version < 1 || len(m.Shards) == 0):
 		err = errors.New("it lacks its version or its shards")
+	}
+	if source, origin, ok := strings.Cut(m.Source, originInSource); ok && err == nil {
+		m.Source = source
+		_, err = fmt.Sscanf(origin, originFormat, &m.Origin.Lineage, &m.Origin.RestoredMS)
 	}
 	if err != nil {
 		return m, fmt.Errorf("%s is damaged: %w. To restore an earlier backup, name its manifest", path, err)

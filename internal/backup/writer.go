@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -29,7 +28,7 @@ const (
 
 // Writer adds one backup to a target.
 type Writer struct {
-	Manifest // the caller sets Source and Cluster
+	Manifest // the caller sets Source, Cluster and Origin
 	Store    objects.Store
 
 	ctx    context.Context
@@ -166,7 +165,7 @@ func (w *Writer) Commit(progress io.Writer) error {
 			return err
 		}
 	}
-	text, err := json.MarshalIndent(w.Manifest, "", "  ")
+	text, err := w.encode()
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,101 @@
+package backup
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Era describes one era of a history.
+type Era struct {
+	Author
+	Number int
+	FromMS int64   // the time of its oldest base or head
+	Shards []Reach // by group
+}
+
+// Reach says how far a target knows the log of a shard, whether or not it can be restored.
+type Reach struct {
+	Group   uint16
+	UntilMS int64 // of the last upload; 0: there was none
+	// ChangedMS is an upper bound for the time of the newest change that has left a trace.
+	ChangedMS int64
+	// FirstIndex is that of the oldest base, and LastIndex that of the newest change.
+	FirstIndex, LastIndex uint64
+	// LostHead is set if the head is missing or damaged. The log may then reach further.
+	LostHead *ObjectError
+}
+
+// Eras describes the eras, the oldest first. It leaves out the remains of those that have expired.
+func (h *History) Eras() (list []Era) {
+	for at, e := range h.eras {
+		owner, known := h.owners[e[0].Era]
+		d := Era{Number: e[0].Era, Author: Author{Origin: owner.Origin, Owner: owner.ID}}
+		for _, sh := range e {
+			fromMS := sh.head.UntilMS
+			for _, b := range slices.Backward(sh.bases) {
+				d.Origin, d.Cluster = cmp.Or(d.Origin, b.Origin), cmp.Or(d.Cluster, b.Cluster)
+				known, fromMS = true, b.AtMS
+			}
+			if fromMS > 0 {
+				d.FromMS = min(cmp.Or(d.FromMS, fromMS), fromMS)
+			}
+			d.Shards = append(d.Shards, sh.reach())
+		}
+		for group := uint16(1); e[0].Group > 0 && int(group) <= owner.Shards; group++ {
+			if h.lines[Line{d.Number, group}] == nil {
+				d.Shards = append(d.Shards, Reach{Group: group})
+			}
+		}
+		slices.SortFunc(d.Shards, func(a, b Reach) int { return cmp.Compare(a.Group, b.Group) })
+		if known || at == len(h.eras)-1 {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+func (sh *shardHistory) reach() Reach {
+	r := Reach{Group: sh.Group, UntilMS: sh.head.UntilMS, LostHead: sh.headFault}
+	if n := len(sh.stretches); n > 0 {
+		last := sh.stretches[n-1]
+		if r.LastIndex, r.ChangedMS = last.to.index, last.to.untilMS; last.gap {
+			r.ChangedMS = sh.head.UntilMS // a gap does not say when it ends
+			for _, b := range slices.Backward(sh.bases) {
+				if b.Index >= r.LastIndex {
+					r.ChangedMS = b.AtMS
+				}
+			}
+		}
+	}
+	if sh.lastState.index > r.LastIndex {
+		r.LastIndex, r.ChangedMS = sh.lastState.index, max(r.ChangedMS, sh.lastState.untilMS)
+	}
+	if r.FirstIndex = r.LastIndex; len(sh.bases) > 0 {
+		if r.FirstIndex = sh.bases[0].Index; sh.head.Serial == 0 && r.LostHead == nil {
+			r.LostHead = sh.missingHead()
+		}
+	}
+	return r
+}
+
+// Lineages returns the name of each era's lineage, by the number of the era.
+func (h *History) Lineages() map[int]string {
+	eras, byEra := h.Eras(), map[int]string{}
+	authors := make([]Author, len(eras))
+	for at, e := range eras {
+		authors[at] = e.Author
+	}
+	for at, name := range Lineages(authors) {
+		byEra[eras[at].Number] = name
+	}
+	return byEra
+}
+
+// Only returns a view of h for plans and spans within some eras. Exclude on h affects the view.
+func (h *History) Only(eras ...Era) *History {
+	view := *h
+	view.eras = slices.DeleteFunc(slices.Clone(h.eras), func(e era) bool {
+		return !slices.ContainsFunc(eras, func(d Era) bool { return d.Number == e[0].Era })
+	})
+	return &view
+}
