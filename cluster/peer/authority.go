@@ -13,6 +13,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/streamd/streamd/internal/textfile"
@@ -32,6 +34,9 @@ const (
 	nodeCertSuffix    = ".crt"
 	nodeKeySuffix     = ".key"
 
+	// authorityPrefix precedes the name of the cluster in the authority's common name.
+	authorityPrefix = "streamd authority of "
+
 	certificateYears = 10
 	// clockSlack lets a certificate be used by a node whose clock is behind.
 	clockSlack = time.Hour
@@ -43,7 +48,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := certificateTemplate("streamd authority of "+cluster, now)
+	t, err := certificateTemplate(authorityPrefix+cluster, now)
 	if err != nil {
 		return nil, err
 	}
@@ -197,4 +202,27 @@ func writeNew(file string, b []byte) error {
 		return err
 	}
 	return f.Close()
+}
+
+// Clusters returns the cluster names in the node certificates that the authority has signed in a
+// directory. Without such certificates it returns the name that NewAuthority got.
+func (a *Authority) Clusters(dir string) (names []string) {
+	files, _ := os.ReadDir(dir) // an unreadable file names no cluster
+	for _, file := range files {
+		if filepath.Ext(file.Name()) != nodeCertSuffix {
+			continue
+		}
+		der, _ := readPEM(filepath.Join(dir, file.Name()), "CERTIFICATE")
+		cert, err := x509.ParseCertificate(der)
+		if err != nil || cert.CheckSignatureFrom(a.cert) != nil {
+			continue
+		}
+		if name, err := certificateName(cert); err == nil && !slices.Contains(names, name.cluster) {
+			names = append(names, name.cluster)
+		}
+	}
+	if name, ok := strings.CutPrefix(a.cert.Subject.CommonName, authorityPrefix); ok && names == nil {
+		return []string{name}
+	}
+	return names
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -31,7 +32,7 @@ func certsCommand() *cobra.Command {
 		Use:   "certs [NODE...]",
 		Short: "Make certificates for nodes, for the port with TLS and for clients, and an authority that signs them",
 		Long: `certs makes an authority and certificates of it, in files of a directory. Run again with other names it adds some, with the authority
-that is there. It replaces nothing.
+and for the cluster that are there. It replaces nothing.
 
 For each NODE it makes one by which the nodes of a cluster know each other; the names are those of --cluster-name. With --server it makes one
 that servers show to clients (tls-port), with --client one for each client, whose name may be the user that it logs in as
@@ -54,7 +55,7 @@ node's certificate has the URI streamd://CLUSTER/NODE among its alternative name
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", "certs", "directory for the files; made when missing")
-	cmd.Flags().StringVar(&name, "cluster", "streamd", "name of the cluster, the same for all its nodes")
+	cmd.Flags().StringVar(&name, "cluster", "", "name of the cluster (default: that of the certificates in --dir, or "+defaultCertCluster+")")
 	cmd.Flags().StringSliceVar(&want.hosts, "server", nil, "make "+serverCert+".crt, for servers that clients with TLS find by these names and addresses: `HOST,...`")
 	cmd.Flags().StringSliceVar(&want.clients, "client", nil, "make a certificate for each of these clients: `USER,...`")
 	return cmd
@@ -90,6 +91,8 @@ const (
 	authorityKey  = "ca.key"
 	// serverCert is what the certificate for servers is called.
 	serverCert = "server"
+	// defaultCertCluster is the name of a cluster in a new directory.
+	defaultCertCluster = "streamd"
 )
 
 // certName is what cluster.Authority.Issue takes. It is checked before anything is written.
@@ -111,7 +114,7 @@ func makeCerts(dir, name string, nodes []string, now time.Time) error {
 
 // check looks whether all files may be written.
 func (c *certsWanted) check(dir, name string) error {
-	if !certName.MatchString(name) {
+	if name != "" && !certName.MatchString(name) {
 		return usageError{fmt.Errorf("%q cannot be the name of a cluster: letters, digits, - and _ only, at most 64", name)}
 	}
 	names := slices.Concat(c.nodes, c.clients)
@@ -137,18 +140,38 @@ func (c *certsWanted) check(dir, name string) error {
 	return nil
 }
 
+// openAuthority loads the authority of a directory, or makes one if both its files are missing.
+func openAuthority(dir, name string, now time.Time) (*peer.Authority, error) {
+	authority, err := peer.LoadAuthority(dir)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return authority, err
+	}
+	for _, file := range []string{authorityCert, authorityKey} {
+		if _, missing := os.Lstat(filepath.Join(dir, file)); missing == nil {
+			return nil, fmt.Errorf("%w: put that file back, or give another --dir for a new authority", err)
+		}
+	}
+	if authority, err = peer.NewAuthority(name, now); err != nil {
+		return nil, err
+	}
+	return authority, authority.Save(dir)
+}
+
 func (c *certsWanted) make(dir, name string, now time.Time) error {
 	if err := c.check(dir, name); err != nil {
 		return err
 	}
-	authority, err := peer.LoadAuthority(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		if authority, err = peer.NewAuthority(name, now); err == nil {
-			err = authority.Save(dir)
-		}
-	}
+	authority, err := openAuthority(dir, cmp.Or(name, defaultCertCluster), now)
 	if err != nil {
 		return fmt.Errorf("authority in %s: %w", dir, err)
+	}
+	if name == "" && len(c.nodes) > 0 {
+		names := authority.Clusters(dir)
+		if len(names) > 1 {
+			return usageError{fmt.Errorf("%s has certificates of the clusters %s: choose one with --cluster",
+				dir, strings.Join(names, ", "))}
+		}
+		name = append(names, defaultCertCluster)[0]
 	}
 	for _, node := range c.nodes {
 		if err := authority.SaveNode(dir, node, name, node, now); err != nil {
