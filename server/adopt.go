@@ -16,22 +16,50 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// mustAdopt reports whether a node starts on the directory of a single server. It returns an error
-// if the settings do not allow that.
+// mustAdopt reports whether a node adopts the directory of a single server. If the settings do not
+// allow that, it removes the log of a server without data, and returns an error for any other.
 func mustAdopt(fsys aof.FS, st *settings.Settings) (bool, error) {
+	joins := len(st.ClusterJoin()) > 0 || len(st.ClusterPeers()) > 0
 	switch dir := st.Dir(); {
 	case !aof.HoldsLog(fsys, dir), store.Adopted(fsys, dir):
 		return false, nil
 	case store.IsNodeDir(fsys, dir):
 		return false, fmt.Errorf("%s has the files of both a single server (*.log, *.snap) and a cluster node "+
 			"(node, log/, group-*/): move those away that do not belong there", dir)
+	case st.ClusterAdopt() && !joins && st.ClusterShards() <= 1:
+		return true, nil
+	case holdsNoData(fsys, st):
+		return false, removeLog(fsys, dir)
 	case !st.ClusterAdopt():
-		return false, &SingleServerError{Dir: dir}
-	case len(st.ClusterJoin()) > 0, len(st.ClusterPeers()) > 0, st.ClusterShards() > 1:
-		return false, &ConfigError{errors.New("cluster-adopt begins a cluster of one node and one shard: " +
-			"leave out cluster-join, cluster-peers and cluster-shards")}
+		return false, &SingleServerError{Dir: dir, Joins: joins}
+	case joins:
+		return false, &ConfigError{&SingleServerError{Dir: dir, Joins: true}}
 	}
-	return true, nil
+	return false, &ConfigError{errors.New("cluster-adopt begins a cluster of one node and one shard: " +
+		"leave out cluster-shards")}
+}
+
+// holdsNoData reports whether a stopped single server surely has no keys, policies or functions.
+func holdsNoData(fsys aof.FS, st *settings.Settings) bool {
+	files, err := bundles.Open(fsys, st.Dir(), bundles.Options{ReadOnly: true})
+	if err != nil {
+		return false
+	}
+	defer files.Close()
+	m := machine.NewSeeded(st.Databases(), seed())
+	m.UseBundles(files.Source())
+	_, err = aof.Read(st.Dir(), fsys,
+		func(r io.Reader, _ uint64) error { return bundles.Catch(func() error { return m.Restore(r) }) },
+		func(ops []byte, _ uint64) error { return bundles.Catch(func() error { return m.Replay(ops) }) })
+	return err == nil && keys(m) == 0 && !m.Follows() && len(m.Policies().All()) == 0 && len(m.Libraries().All()) == 0
+}
+
+func removeLog(fsys aof.FS, dir string) error {
+	lock, err := aof.LockDir(fsys, dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(aof.RemoveLog(fsys, dir), lock.Close())
 }
 
 // adopt reads the directory as a single server does, and writes its state as the first snapshot of

@@ -54,6 +54,12 @@ func advice(err error) string {
 	switch {
 	case errors.As(err, &owner):
 		return owner.advice
+	case errors.As(err, &single) && single.Joins:
+		dir := strings.TrimRight(single.Dir, "/")
+		return fmt.Sprintf("A joining node cannot bring data. Run `mv %[1]s %[2]s`, and start it again. "+
+			"Then `streamd restore %[2]s --match '*' --to HOST:PORT` copies the keys into the cluster. "+
+			"If there is no cluster yet, `streamd restore %[2]s %[1]s --cluster` makes this its first node.",
+			quoted(dir), quoted(dir+".old"))
 	case errors.As(err, &single):
 		to := strings.TrimRight(single.Dir, "/") + "-cluster"
 		return fmt.Sprintf("To make that server the first node of a cluster, in place, stop it and add --cluster-adopt yes. "+

@@ -42,9 +42,13 @@ func TestAdoption(t *testing.T) {
 		t.Errorf("while the server runs: exit code %d, %s", code, out)
 	}
 	p.kill()
-	for _, more := range []string{"--shards 2", "--join " + freeAddr(t), "--cluster-name a --peers a=" + freeAddr(t)} {
+	for more, want := range map[string]string{
+		"--shards 2":            "cluster-adopt begins a cluster of one node and one shard",
+		"--join " + freeAddr(t): "A joining node cannot bring data",
+		"--cluster-name a --peers a=" + freeAddr(t): "A joining node cannot bring data",
+	} {
 		code, out := runOnce(t, slices.Concat(args, strings.Fields(more))...)
-		if code != 2 || !strings.Contains(out, "cluster-adopt begins a cluster of one node and one shard") {
+		if code != 2 || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d, %s", more, code, out)
 		}
 	}
