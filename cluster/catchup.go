@@ -6,6 +6,7 @@ import "context"
 // down. Only the leader of the meta group has to answer. It does not matter whether the cluster
 // counts this node as a member, or knows that it has started.
 func (n *Node) catchUpWithMeta() {
+	n.installFirstUsers()
 	for n.ctx.Err() == nil && !n.current.Load() {
 		ctx, cancel := context.WithTimeout(n.ctx, answerWithin)
 		d, err := n.decided(ctx, petition{Do: doLook})

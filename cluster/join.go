@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
 )
@@ -43,10 +45,14 @@ type greeting struct {
 	Name    string `json:"name,omitempty"`
 	Cluster string `json:"cluster,omitempty"` // none yet
 	Shards  int    `json:"shards,omitempty"`  // of that cluster
+
+	Pending   bool `json:"pending,omitempty"`   // that cluster was restored, and may never start
+	Protected bool `json:"protected,omitempty"` // the node's configuration demands a login
 }
 
 func (n *Node) hello(context.Context, string, []byte) ([]byte, error) {
 	answer := greeting{Node: n.identity.NodeID, Name: n.options.Name, Cluster: n.net.ClusterID()}
+	answer.Pending, answer.Protected = n.pending.Load(), n.ownUsers().Protected()
 	if answer.Cluster != "" {
 		answer.Shards = n.identity.Shards // written before the net knew of the cluster
 	}
@@ -151,34 +157,46 @@ func (n *Node) first() bool {
 	return len(n.options.Peers) > 0
 }
 
-// survey asks at all addresses at once. missing says who did not answer as it should.
-func (n *Node) survey(seeds []string) (cluster string, shards int, missing []string, err error) {
-	type found struct {
-		at     string
-		answer greeting
-		err    error
-	}
-	answers := make(chan found, len(seeds))
+// seedAnswer is the greeting of the node at an address, or the reason why there is none.
+type seedAnswer struct {
+	greeting
+	at  string
+	err error
+}
+
+// greet asks at all addresses at once.
+func (n *Node) greet(seeds []string) []seedAnswer {
 	ctx, cancel := context.WithTimeout(n.ctx, answerWithin)
 	defer cancel()
-	for _, at := range seeds {
-		n.running.Go(func() {
+	answers := make([]seedAnswer, len(seeds))
+	var all sync.WaitGroup
+	for i, at := range seeds {
+		all.Go(func() {
 			answer, err := ask[greeting](ctx, n, at, callHello, struct{}{})
-			answers <- found{at, answer, err}
+			answers[i] = seedAnswer{answer, at, err}
 		})
 	}
-	for range seeds {
-		f := <-answers
-		switch c := f.answer.Cluster; {
+	all.Wait()
+	return answers
+}
+
+// survey looks for a cluster at the seeds. missing has the reasons not to begin a new one.
+func (n *Node) survey(seeds []string) (cluster string, shards int, missing []string, err error) {
+	for _, f := range n.greet(seeds) {
+		switch c := f.Cluster; {
 		case f.err != nil:
 			missing = append(missing, f.err.Error())
+		case f.Pending:
+			missing = append(missing, "the restored node at "+f.at+" has not begun its cluster yet")
 		case c != "" && cluster != "" && c != cluster:
 			return "", 0, nil, fmt.Errorf("there are nodes of two clusters, %s and %s (at %s): remove the addresses of one", cluster, c, f.at)
 		case c != "":
-			cluster, shards = c, max(f.answer.Shards, 1) // older nodes know of one only
-		case len(n.options.Peers) > 0 && n.options.Peers[f.answer.Name] != f.at:
+			cluster, shards = c, max(f.Shards, 1) // older nodes know of one only
+		case len(n.options.Peers) > 0 && n.options.Peers[f.Name] != f.at:
 			missing = append(missing, fmt.Sprintf("the node at %s is called %q, which the peers of this node have elsewhere or not at all",
-				f.at, f.answer.Name))
+				f.at, f.Name))
+		case f.Protected && n.ownUsers().Open:
+			missing = append(missing, needsPassword(f.at))
 		}
 	}
 	slices.Sort(missing)
@@ -205,7 +223,8 @@ func (n *Node) record() Member {
 // applicant is a node that asks to be a member.
 type applicant struct {
 	Member
-	Level int `json:"level,omitempty"`
+	Level int             `json:"level,omitempty"`
+	Users facts.NodeUsers `json:"users,omitzero"`
 }
 
 // admission is the answer to callJoin.
@@ -213,6 +232,8 @@ type admission struct {
 	Cluster string   `json:"cluster"`
 	Nodes   []Member `json:"nodes"`
 	Removed bool     `json:"removed,omitempty"`
+	// Users protect the new member until it has read the log of the meta group.
+	Users metaUsers `json:"users,omitzero"`
 }
 
 // beAdmitted asks until the cluster has taken this node as a member.
@@ -225,7 +246,7 @@ func (n *Node) beAdmitted() error {
 		}
 		for _, at := range seeds {
 			ctx, cancel := context.WithTimeout(n.ctx, 2*answerWithin)
-			answer, err := ask[admission](ctx, n, at, callJoin, applicant{n.record(), n.options.Level})
+			answer, err := ask[admission](ctx, n, at, callJoin, applicant{n.record(), n.options.Level, n.ownUsers()})
 			cancel()
 			switch {
 			case err != nil:
@@ -241,6 +262,7 @@ func (n *Node) beAdmitted() error {
 				n.book.hear(m.ID, m.Peer)
 			}
 			n.book.meet(answer.Nodes)
+			n.former = answer.Users.Users
 			n.logger.Info("the cluster has taken this node", "cluster", answer.Cluster, "node", n.identity.NodeID)
 			return nil
 		}
@@ -271,10 +293,14 @@ func (n *Node) takeJoin(ctx context.Context, from string, payload []byte) ([]byt
 		answer.Removed = true
 		return json.Marshal(answer)
 	}
+	if err := n.admitUsers(ctx, m.Users); err != nil {
+		return nil, err
+	}
 	if _, err := n.request(ctx, petition{Do: doJoin, Node: m.Member, Level: m.Level}); err != nil {
 		return nil, err
 	}
-	answer.Nodes = n.host.committed.Load().members()
+	state := n.host.committed.Load()
+	answer.Nodes, answer.Users = state.members(), state.Users
 	return json.Marshal(answer)
 }
 

@@ -96,6 +96,8 @@ type NodeOptions struct {
 	Told func(b []byte)
 	// Users is told, before the data of the shards is read, which users the cluster had when this node ran last; it must not wait, and may be nil.
 	Users func(facts.Users)
+	// Configured is nil if the node has no users of its own.
+	Configured ConfiguredUsers
 	// Waiting is told, before OpenNode returns, what the node with this id waits for. It must not wait, and may be nil.
 	Waiting func(id, what string)
 	// Fatal ends the process: this node is not to be trusted any more, or was removed (a *RemovedError). If it returns, the node does
@@ -197,6 +199,8 @@ type Node struct {
 	started     atomic.Bool                                      // a member with all its groups: it takes what others send
 	current     atomic.Bool                                      // it has learned what was decided while it did not run
 	former      facts.Users                                      // as this node knew them when it started; openGroups'
+	firstUsers  []string                                         // of a restored directory; openGroups'
+	pending     atomic.Bool                                      // a restored node has not yet passed checkFounder
 	strangers   atomic.Bool                                      // nodes came that this one does not know: others may
 	acquainting atomic.Bool                                      // they are being asked
 	book        addressBook
@@ -283,6 +287,7 @@ func (n *Node) open() error {
 		n.logger.Warn("cluster-bootstrap is still given, though this node has a cluster: should its data be lost, the next start would begin another one")
 	}
 	n.identity = identity
+	n.pending.Store(identity.NodeID == identity.ClusterID && !identity.Begun && len(n.seeds()) > 0)
 	n.options.Waiting(identity.NodeID, WaitsForData)
 	n.publish()
 	if err := n.openNet(); err != nil {
@@ -410,7 +415,16 @@ func (n *Node) openGroups() (err error) {
 	if n.placed, err = n.readMetaLog(); err != nil {
 		return err
 	}
+	if err := n.loadFirstUsers(); err != nil {
+		return err
+	}
 	n.options.Users(n.former)
+	if first && len(n.book.everybody()) <= 1 {
+		if err := n.checkFounder(); err != nil {
+			return err
+		}
+	}
+	n.pending.Store(false)
 	if err := n.checkName(); err != nil {
 		return err
 	}

@@ -138,6 +138,7 @@ func (n *Node) status() nodeStatus {
 	if b := n.options.Bundles; b != nil {
 		s.NoRoom, s.Damaged = b.Full(), b.Store.Stats().Damaged > 0
 	}
+	s.Users = n.ownUsers()
 	for id := range n.ids() {
 		s.Groups = append(s.Groups, n.groupState(uint16(id)))
 	}

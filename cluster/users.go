@@ -43,6 +43,11 @@ func (n *Node) ChangeUsers(ctx context.Context, change func(facts.Users) (lines 
 		if err := checkUsers(&to); err != nil {
 			return err
 		}
+		if from.Revision == 0 {
+			if err := n.mayShareUsers(ctx); err != nil {
+				return err
+			}
+		}
 		done, err := n.replaceUsers(ctx, to)
 		n.publish()
 		if done || err != nil {

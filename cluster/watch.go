@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/streamd/streamd/cluster/facts"
 )
 
 const (
@@ -25,6 +27,8 @@ type nodeStatus struct {
 	Level   int          `json:"level,omitempty"`   // the feature level that its program knows; 0.1.0 does not tell it
 
 	SentinelPort int `json:"sentinelPort,omitempty"` // see NodeOptions
+
+	Users facts.NodeUsers `json:"users,omitzero"`
 
 	NoRoom  bool `json:"noRoom,omitempty"`  // its disk has reached the reserve
 	Damaged bool `json:"damaged,omitempty"` // it looks for a good copy of a bundle

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"path/filepath"
 	"runtime/debug"
 
 	"github.com/streamd/streamd/aof"
@@ -29,7 +31,7 @@ func mustAdopt(fsys aof.FS, st *settings.Settings) (bool, error) {
 	case st.ClusterAdopt() && !joins && st.ClusterShards() <= 1:
 		return true, nil
 	case holdsNoData(fsys, st):
-		return false, removeLog(fsys, dir)
+		return false, removeServer(fsys, dir)
 	case !st.ClusterAdopt():
 		return false, &SingleServerError{Dir: dir, Joins: joins}
 	case joins:
@@ -54,12 +56,19 @@ func holdsNoData(fsys aof.FS, st *settings.Settings) bool {
 	return err == nil && keys(m) == 0 && !m.Follows() && len(m.Policies().All()) == 0 && len(m.Libraries().All()) == 0
 }
 
-func removeLog(fsys aof.FS, dir string) error {
+// removeServer removes the log of a single server. It sets the notes of the continuous backup
+// aside, because the node does not continue that server's history.
+func removeServer(fsys aof.FS, dir string) error {
 	lock, err := aof.LockDir(fsys, dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(aof.RemoveLog(fsys, dir), lock.Close())
+	defer func() { _ = lock.Close() }()
+	uploads := filepath.Join(dir, aof.UploadsName)
+	if err := fsys.Rename(uploads, uploads+".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return aof.RemoveLog(fsys, dir)
 }
 
 // adopt reads the directory as a single server does, and writes its state as the first snapshot of

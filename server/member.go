@@ -135,7 +135,7 @@ func (m *member) open(ctx context.Context) error {
 		d := net.Dialer{Control: impatient}
 		return d.DialContext(ctx, "tcp", address)
 	}
-	o.Waiting, o.Users = m.waits, m.knew
+	o.Waiting, o.Users, o.Configured = m.waits, m.knew, m.session
 	o.Shards = s.settings.ClusterShards()
 	o.Hosts = func(shards int) (hosts []journal.Host) {
 		if err := s.bundles.Load(); err != nil { // the node has locked its directory

@@ -66,6 +66,8 @@ func CheckNode(fsys aof.FS, dir string) (NodeReport, error) {
 		err = whole(fsys, dir, r.Identity)
 	}
 	found(err)
+	_, err = LoadFirstUsers(fsys, dir)
+	found(err)
 	ids, err := groupsIn(fsys, dir)
 	if err != nil {
 		return r, err

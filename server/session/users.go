@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/resp"
@@ -54,6 +55,7 @@ type users struct {
 	commands acl.Vocabulary
 	all      UserSet // never modified: a change makes a new set
 	revision uint64  // revision of the cluster's users; 0 while the node has users of its own
+	own      atomic.Pointer[ownUsers]
 }
 
 // Users returns all users. The caller must not change them.
@@ -78,6 +80,7 @@ func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 	}
 	n.Tracking.broadcast() // send pending invalidations under the old rights
 	n.users.all = all
+	n.publishOwnUsers()
 	rights := make(map[string]*acl.User, len(changes))
 	for name, u := range changes {
 		rights[name] = limits(u)
@@ -180,6 +183,7 @@ func (n *Node) TakeUsers(list facts.Users) {
 		n.Logger.Error("a user of the cluster cannot log in at this node, which does not understand its rules", "user", n.Settings.ForLog(cutName(name)), "err", withoutSecrets(err))
 	}
 	n.users.revision = list.Revision
+	n.publishOwnUsers()
 	if err := n.ReplaceUsers(nil, all); err != nil {
 		n.Logger.Error("the users of the cluster cannot be taken over", "err", err)
 	}

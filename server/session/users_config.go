@@ -30,6 +30,7 @@ func (n *Node) LoadUsers(commands acl.Vocabulary) error {
 		return err
 	}
 	n.users.commands, n.users.all = commands, all
+	n.publishOwnUsers()
 	return nil
 }
 
