@@ -42,6 +42,7 @@ func (c *continuous) prepare(s *Server, o Options) (err error) {
 	if err == nil {
 		c.options.Target, err = objects.Open(b.Target, objects.Options{
 			Endpoint: b.Endpoint, Region: b.Region, CredentialsFile: b.CredentialsFile, MachineRole: b.MachineRole,
+			SSE: b.SSE, HostStyle: b.HostStyle,
 		})
 	}
 	if err != nil {

@@ -23,6 +23,8 @@ func (f *storageFlags) define(cmd *cobra.Command) {
 	flags.StringVar(&o.Region, "backup-region", "", "for s3://: the bucket's `REGION`, if the storage does not tell it")
 	flags.StringVar(&o.CredentialsFile, "backup-credentials-file", "", "for s3://: a `FILE` like ~/.aws/credentials")
 	flags.BoolVar(&o.MachineRole, "backup-machine-role", false, "for s3://: use the role of this machine, container or pod")
+	flags.StringVar(&o.SSE, "backup-sse", "", "for s3://: server-side `ENCRYPTION`: AES256, aws:kms or a key's ARN")
+	flags.BoolVar(&o.HostStyle, "backup-host-style", false, "for s3://: address the bucket as BUCKET.HOST")
 }
 
 // isTarget reports whether a path is a URL, a directory of backups, or a manifest in one.
@@ -33,13 +35,14 @@ func isTarget(path string) bool { return objects.IsURL(path) || backup.Is(aof.OS
 func (f *storageFlags) open(path string) (store objects.Store, number int, err error) {
 	o := f.options
 	for name, field := range map[string]*string{
-		"ENDPOINT": &o.Endpoint, "REGION": &o.Region, "CREDENTIALS_FILE": &o.CredentialsFile,
+		"ENDPOINT": &o.Endpoint, "REGION": &o.Region, "CREDENTIALS_FILE": &o.CredentialsFile, "SSE": &o.SSE,
 	} {
 		if *field == "" {
 			*field = os.Getenv("STREAMD_BACKUP_" + name)
 		}
 	}
 	o.MachineRole = o.MachineRole || os.Getenv("STREAMD_BACKUP_MACHINE_ROLE") == "yes"
+	o.HostStyle = o.HostStyle || os.Getenv("STREAMD_BACKUP_HOST_STYLE") == "yes"
 	target, number := backup.Locate(path)
 	if store, err = objects.Open(target, o); err != nil {
 		return nil, 0, usageError{err}

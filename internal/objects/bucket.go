@@ -12,6 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 )
 
 const (
@@ -27,6 +28,7 @@ type bucket struct {
 	client       *minio.Core
 	keys         *keySource
 	transport    *transport
+	sse          encrypt.ServerSide // nil: the bucket decides
 	retryFor     time.Duration
 
 	unconditional atomic.Bool // the server refuses If-None-Match
@@ -51,11 +53,19 @@ func openBucket(target string, o Options) (_ Store, err error) {
 	if b.transport, err = newTransport(cmp.Or(os.Getenv("AWS_CA_BUNDLE"), p["ca_bundle"])); err != nil {
 		return nil, err
 	}
+	if b.sse, err = parseSSE(o.SSE); err != nil {
+		return nil, fmt.Errorf("%ssse: %w", o.Prefix, err)
+	}
+	lookup := minio.BucketLookupAuto
+	if o.HostStyle || p["addressing_style"] == "virtual" {
+		// The consoles of providers show the endpoint with the bucket in it.
+		lookup, endpoint.Host = minio.BucketLookupDNS, strings.TrimPrefix(endpoint.Host, b.name+".")
+	}
 	o.Endpoint = endpoint.String()
 	b.options, b.keys = o, &keySource{options: o}
 	b.client, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: credentials.New(b.keys), Secure: endpoint.Scheme == "https", Region: o.Region,
-		Transport: b.transport, MaxRetries: 1, // see retry
+		BucketLookup: lookup, Transport: b.transport, MaxRetries: 1, // see retry
 	})
 	if err != nil {
 		return nil, fmt.Errorf("the endpoint %s: %w", o.Endpoint, err)
@@ -126,7 +136,9 @@ func (b *bucket) Tidy(ctx context.Context, before time.Time) error {
 				err = nil
 			}
 		}
-		if err != nil {
+		if notImplemented(answer(err)) {
+			return nil
+		} else if err != nil {
 			return fmt.Errorf("remove abandoned uploads from %s: %w", b, b.explain(err,
 				"s3:ListBucketMultipartUploads, s3:ListMultipartUploadParts and s3:AbortMultipartUpload"))
 		}

@@ -66,21 +66,27 @@ func (b *bucket) Create(ctx context.Context, name string) (Writer, error) {
 }
 
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
-	u := b.newUpload(ctx, name)
-	if len(data) <= firstPartBytes {
-		u.waiting = data
-	} else {
-		_, _ = u.Write(data) // Commit returns the error
-	}
-	return u.Commit()
+	return Resend(func() error {
+		u := b.newUpload(ctx, name)
+		if len(data) <= firstPartBytes {
+			u.waiting = data
+		} else {
+			_, _ = u.Write(data) // Commit returns the error
+		}
+		return u.Commit()
+	})
 }
 
 func (u *upload) failure(err error) error {
 	if err == nil {
 		return nil
 	}
+	advice := ""
+	if o := u.bucket.options; answer(err).Code == minio.AccessDenied && o.SSE == "" {
+		advice = "; if the bucket demands server-side encryption, set " + o.Prefix + "sse"
+	}
 	err = u.bucket.explain(err, "s3:PutObject, s3:GetObject and s3:ListBucket")
-	return fmt.Errorf("write %s: %w", Path(u.bucket, u.name), err)
+	return fmt.Errorf("write %s: %w%s", Path(u.bucket, u.name), err, advice)
 }
 
 func (u *upload) Write(p []byte) (n int, _ error) {
@@ -101,7 +107,10 @@ func (u *upload) Write(p []byte) (n int, _ error) {
 
 func (u *upload) options() minio.PutObjectOptions {
 	// Many servers lack the chunked signatures that DisableContentSha256 turns off.
-	return minio.PutObjectOptions{UserMetadata: map[string]string{writerHeader: u.word}, DisableContentSha256: true}
+	return minio.PutObjectOptions{
+		UserMetadata: map[string]string{writerHeader: u.word}, ServerSideEncryption: u.bucket.sse,
+		DisableContentSha256: true,
+	}
 }
 
 func (u *upload) sendPart() error {
@@ -175,12 +184,12 @@ func (u *upload) commit() error {
 		return err
 	}
 	err := u.publish(!u.bucket.unconditional.Load())
-	if answer(err).StatusCode == http.StatusNotImplemented {
+	if notImplemented(answer(err)) {
 		if err = u.publish(false); err == nil {
 			u.bucket.unconditional.Store(true)
 		}
 	}
-	if a := answer(err); a.StatusCode == http.StatusPreconditionFailed || a.Code == minio.NoSuchUpload {
+	if a := answer(err); a.StatusCode == http.StatusPreconditionFailed || a.StatusCode == http.StatusConflict || err == errDiscarded {
 		if ours, failed := u.arrived(); ours || failed != nil {
 			err = failed
 		}
@@ -219,9 +228,12 @@ func (u *upload) publish(ifAbsent bool) error {
 		o.SetMatchETagExcept("*")
 	}
 	if u.id != "" {
-		o.UserMetadata = nil // the first request had it
+		o.UserMetadata, o.ServerSideEncryption = nil, nil // the first request had them
 		return b.retry(u.ctx, func() error {
 			_, err := b.client.CompleteMultipartUpload(u.ctx, b.name, u.key, u.id, u.parts, o)
+			if code := answer(err).Code; code == "ConditionalRequestConflict" || code == minio.NoSuchUpload {
+				return errDiscarded // S3 does not let such an upload go on
+			}
 			return err
 		})
 	}

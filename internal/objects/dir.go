@@ -8,12 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"math"
 	"path"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/streamd/streamd/aof"
@@ -25,6 +25,7 @@ type directory struct {
 	root string
 	seen atomic.Bool // root has existed
 
+	shared sync.Once  // runs shareExisting
 	naming sync.Mutex // joins the test for a name and the rename, where there are no links
 }
 
@@ -74,26 +75,51 @@ func (d *directory) Open(ctx context.Context, name string, offset int64) (io.Rea
 	if err := cmp.Or(ctx.Err(), checkName(name)); err != nil {
 		return nil, err
 	}
-	f, err := d.fs.Open(d.path(name), false)
+	f, err := d.open(name)
 	if err != nil {
+		return nil, err
+	}
+	return &fileReader{ctx, d, name, f, offset}, nil
+}
+
+func (d *directory) open(name string) (f aof.File, err error) {
+	if err = retryStale(func() (err error) {
+		f, err = d.fs.Open(d.path(name), false)
+		return err
+	}); err != nil {
 		return nil, cmp.Or(d.gone(), err)
 	}
 	d.seen.Store(true)
-	return fileReader{ctx, io.NewSectionReader(f, offset, math.MaxInt64-offset), f}, nil
+	return f, nil
 }
 
+// fileReader reads an object. After ESTALE it opens the file again.
 type fileReader struct {
-	ctx  context.Context
-	from io.Reader
-	io.Closer
+	ctx    context.Context
+	dir    *directory
+	name   string
+	file   aof.File
+	offset int64
 }
 
-func (r fileReader) Read(p []byte) (int, error) {
+func (r *fileReader) Read(p []byte) (n int, err error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return r.from.Read(p)
+	if n, err = r.file.ReadAt(p, r.offset); errors.Is(err, syscall.ESTALE) {
+		f, failed := r.dir.open(r.name)
+		if failed != nil {
+			return 0, failed
+		}
+		_ = r.file.Close() // it was only read
+		r.file = f
+		n, err = f.ReadAt(p, r.offset)
+	}
+	r.offset += int64(n)
+	return n, err
 }
+
+func (r *fileReader) Close() error { return r.file.Close() }
 
 func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
@@ -106,10 +132,13 @@ func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Info, err
 	}
 }
 
-// walk visits the files below a folder, and reports whether visit wants more. It passes over the
-// folders of the file system itself, such as lost+found and .snapshot.
+// walk visits the files below a folder, and reports whether visit wants more.
 func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(Info) bool) (bool, error) {
-	entries, err := d.fs.ReadDir(d.path(folder))
+	var entries []aof.Entry
+	err := retryStale(func() (err error) {
+		entries, err = d.fs.ReadDir(d.path(folder))
+		return err
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return true, d.gone()
 	}
@@ -124,14 +153,17 @@ func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(
 		case !e.Dir:
 			info := Info{Name: name, Bytes: e.Size}
 			if disk, ok := d.fs.(realFS); ok {
-				info.Modified, err = disk.Modified(d.path(name))
+				err = retryStale(func() (err error) {
+					info.Modified, err = disk.Modified(d.path(name))
+					return err
+				})
 			}
 			if errors.Is(err, fs.ErrNotExist) {
 				err = nil // deleted meanwhile
 			} else if err == nil {
 				more = visit(info)
 			}
-		case e.Name != "lost+found" && e.Name[0] != '.':
+		case !systemName(e.Name):
 			more, err = d.walk(ctx, name+"/", prefix, visit)
 		}
 		if err != nil || !more {
@@ -141,11 +173,15 @@ func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(
 	return true, nil
 }
 
+func (d *directory) remove(path string) error {
+	return retryStale(func() error { return d.fs.Remove(path) })
+}
+
 func (d *directory) Delete(ctx context.Context, name string) error {
 	if err := cmp.Or(ctx.Err(), checkName(name)); err != nil {
 		return err
 	}
-	if err := d.fs.Remove(d.path(name)); errors.Is(err, fs.ErrNotExist) {
+	if err := d.remove(d.path(name)); errors.Is(err, fs.ErrNotExist) {
 		return d.gone()
 	} else if err != nil {
 		return err
@@ -156,7 +192,7 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 func (d *directory) Tidy(ctx context.Context, before time.Time) (failed error) {
 	_, err := d.walk(ctx, "", "", func(info Info) bool {
 		if strings.HasSuffix(info.Name, unfinishedSuffix) && info.Modified.Before(before) {
-			if err := d.fs.Remove(d.path(info.Name)); !errors.Is(err, fs.ErrNotExist) {
+			if err := d.remove(d.path(info.Name)); !errors.Is(err, fs.ErrNotExist) {
 				failed = cmp.Or(failed, err)
 			}
 		}

@@ -34,10 +34,12 @@ func (d *directory) Create(ctx context.Context, name string) (Writer, error) {
 	}
 	w := &fileWriter{ctx: ctx, dir: d, path: d.path(name)}
 	w.temp = w.path + "." + rand.Text()[:12] + unfinishedSuffix
-	err := d.fs.MkdirAll(d.root)
+	d.shared.Do(d.shareExisting)
+	err := d.makeRoot(filepath.Clean(d.root))
 	for at, c := range name { // an aof.FS need not make the parents
 		if c == '/' && err == nil {
 			err = d.fs.MkdirAll(d.path(name[:at]))
+			d.share(d.path(name[:at]))
 		}
 	}
 	if err == nil {
@@ -46,8 +48,22 @@ func (d *directory) Create(ctx context.Context, name string) (Writer, error) {
 	if err != nil {
 		return nil, w.failure(err)
 	}
+	d.share(w.temp)
 	d.seen.Store(true)
 	return w, nil
+}
+
+// makeRoot makes the missing folders of a path. Those that exist keep their modes.
+func (d *directory) makeRoot(path string) error {
+	if disk, ok := d.fs.(realFS); ok {
+		if _, err := disk.Modified(path); errors.Is(err, fs.ErrNotExist) && filepath.Dir(path) != path {
+			if err := d.makeRoot(filepath.Dir(path)); err != nil {
+				return err
+			}
+			defer d.share(path)
+		}
+	}
+	return d.fs.MkdirAll(path)
 }
 
 // failure names the object in place of its temporary file.
@@ -82,7 +98,7 @@ func (w *fileWriter) Commit() error {
 	if err == nil {
 		err = w.name()
 	}
-	_ = w.dir.fs.Remove(w.temp) // or else Tidy does
+	_ = w.dir.remove(w.temp) // or else Tidy does
 	// The writer of an existing file may have died before it synced the name.
 	if err == nil || errors.Is(err, ErrExists) {
 		err = cmp.Or(w.dir.fs.SyncDir(filepath.Dir(w.path)), err)
@@ -96,7 +112,9 @@ func (w *fileWriter) Commit() error {
 // name gives the file its name, if that is free.
 func (w *fileWriter) name() error {
 	if disk, ok := w.dir.fs.(realFS); ok {
-		if err := disk.Link(w.temp, w.path); errors.Is(err, fs.ErrExist) {
+		if err := disk.Link(w.temp, w.path); err == nil || sameFile(w.temp, w.path) {
+			return nil
+		} else if errors.Is(err, fs.ErrExist) {
 			return ErrExists
 		} else if !errors.Is(err, errors.ErrUnsupported) {
 			return err
@@ -115,8 +133,8 @@ func (w *fileWriter) name() error {
 
 func (w *fileWriter) Abort() {
 	if w.file != nil {
-		_ = w.file.Close()          // it is given up
-		_ = w.dir.fs.Remove(w.temp) // or else Tidy does
+		_ = w.file.Close()       // it is given up
+		_ = w.dir.remove(w.temp) // or else Tidy does
 		w.file, w.err = nil, errEnded
 	}
 }

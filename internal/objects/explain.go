@@ -74,6 +74,8 @@ func (b *bucket) explainAnswer(a minio.ErrorResponse, rights string) string {
 	case refusesRegion(a):
 		return fmt.Sprintf("%s refuses the region %s: set %sregion to that of the bucket (%s)",
 			o.Endpoint, cmp.Or(o.Region, "us-east-1"), o.Prefix, b.quote(a.Message))
+	case a.Code == "PathStyleDomainForbidden", a.Code == "SecondLevelDomainForbidden", a.Code == "VirtualHostDomainRequired":
+		return fmt.Sprintf("%s wants the bucket in the name of the host: set %shost-style", o.Endpoint, o.Prefix)
 	case a.Code == "InvalidObjectState":
 		return "it was moved to an archive class: restore it in the storage first"
 	case a.Code == minio.AccessDenied:

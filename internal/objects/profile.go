@@ -63,9 +63,13 @@ func (p profile) add(text string) bool {
 	for _, section := range []string{ini.DefaultSection, profileName(), "profile " + profileName()} {
 		maps.Copy(p, f.Section(section).KeysHash())
 	}
-	for _, line := range f.Section("services " + p["services"]).Key("s3").NestedValues() {
-		if name, value, _ := strings.Cut(line, "="); strings.TrimSpace(name) == "endpoint_url" {
-			p["endpoint_url"] = strings.TrimSpace(value)
+	for _, section := range []string{profileName(), "profile " + profileName(), "services " + p["services"]} {
+		for _, line := range f.Section(section).Key("s3").NestedValues() {
+			name, value, _ := strings.Cut(line, "=")
+			name = strings.TrimSpace(name)
+			if name == "addressing_style" || name == "endpoint_url" && strings.HasPrefix(section, "services ") {
+				p[name] = strings.TrimSpace(value)
+			}
 		}
 	}
 	return true

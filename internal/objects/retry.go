@@ -61,6 +61,22 @@ func (b *bucket) retry(ctx context.Context, request func() error) error {
 	}
 }
 
+const errDiscarded finalError = "the storage has discarded its parts after a conflict"
+
+// Resend repeats work that writes objects, if the storage has discarded the parts of one.
+func Resend(write func() error) (err error) {
+	for range firstTries {
+		if err = write(); !errors.Is(err, errDiscarded) {
+			break
+		}
+	}
+	return err
+}
+
+func notImplemented(a minio.ErrorResponse) bool {
+	return a.StatusCode == http.StatusNotImplemented || a.Code == minio.NotImplemented
+}
+
 func refusesKeys(a minio.ErrorResponse) bool {
 	return a.StatusCode == http.StatusForbidden || a.StatusCode == http.StatusUnauthorized || refusesToken(a)
 }

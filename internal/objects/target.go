@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
 	"github.com/streamd/streamd/aof"
 )
 
@@ -16,8 +18,10 @@ type Options struct {
 	Region          string
 	CredentialsFile string // in the form of ~/.aws/credentials
 	MachineRole     bool   // ask the machine, container or pod for credentials
-	// Prefix stands before "endpoint", "region", "credentials-file" and "machine-role" in the advice
-	// of errors. The default is "backup-", for the server's settings.
+	SSE             string // server-side encryption: AES256, aws:kms, or the ARN of a KMS key
+	HostStyle       bool   // the bucket is part of the host's name, not of the path
+	// Prefix stands before the names of these options in the advice of errors. The default is
+	// "backup-", for the server's settings.
 	Prefix string
 }
 
@@ -89,6 +93,20 @@ func CheckEndpoint(endpoint string) (err error) {
 		_, err = parseEndpoint(endpoint)
 	}
 	return err
+}
+
+func parseSSE(sse string) (encrypt.ServerSide, error) {
+	switch {
+	case sse == "":
+		return nil, nil
+	case strings.EqualFold(sse, "AES256"):
+		return encrypt.NewSSE(), nil
+	case sse == "aws:kms":
+		return encrypt.NewSSEKMS("", nil)
+	case strings.HasPrefix(sse, "arn:"):
+		return encrypt.NewSSEKMS(sse, nil)
+	}
+	return nil, errors.New("give AES256, aws:kms, or the ARN of a KMS key")
 }
 
 func parseEndpoint(endpoint string) (*url.URL, error) {

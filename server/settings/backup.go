@@ -40,6 +40,14 @@ func backupRows() []Row {
 			Name: "backup-machine-role", Kind: Bool, Default: "no", When: Protected,
 			Doc: "Ask the machine, container or pod for the credentials of its role.",
 		},
+		{
+			Name: "backup-sse", Kind: String, When: Protected,
+			Doc: "Server-side encryption to ask the bucket for: `AES256`, `aws:kms`, or the ARN of a KMS key.",
+		},
+		{
+			Name: "backup-host-style", Kind: Bool, Default: "no", When: Protected,
+			Doc: "Address the bucket as `BUCKET.HOST`, for storage that refuses it in the path.",
+		},
 	}
 }
 
@@ -48,8 +56,8 @@ type Backup struct {
 	Target         string // "": off
 	Keep, Interval time.Duration
 
-	Endpoint, Region, CredentialsFile string
-	MachineRole                       bool
+	Endpoint, Region, CredentialsFile, SSE string
+	MachineRole, HostStyle                 bool
 }
 
 // longestKeep stands for any longer backup-keep, which a time.Duration may not hold.
@@ -65,6 +73,7 @@ func (s *Settings) Backup() Backup {
 		Target: s.text("backup-target"), Keep: duration("backup-keep"), Interval: duration("backup-interval"),
 		Endpoint: s.text("backup-endpoint"), Region: s.text("backup-region"),
 		CredentialsFile: s.text("backup-credentials-file"), MachineRole: s.text("backup-machine-role") == "yes",
+		SSE: s.text("backup-sse"), HostStyle: s.text("backup-host-style") == "yes",
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package s3test starts a real S3 server on loopback for a test: SeaweedFS, behind a proxy that can
-// fail. It needs the program weed in PATH.
+// Package s3test starts a real S3 server on loopback for a test: SeaweedFS or MinIO, behind a proxy
+// that can fail.
 package s3test
 
 import (
@@ -33,18 +33,26 @@ type Server struct {
 	CredentialsFile string
 }
 
-// Start starts a server that ends with the test. It skips the test in the quick run, and outside CI
-// also if weed is missing.
+// Start starts a SeaweedFS that ends with the test. It skips the test in the quick run, and outside
+// CI also if its program weed is not in PATH.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	suite.Long(t, "it starts an S3 server")
-	if _, err := exec.LookPath("weed"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("weed, the program of SeaweedFS, is not in PATH")
+	return start(t, "weed", weedCommand)
+}
+
+// command prepares a server for a directory, and returns its address for S3.
+type command func(t testing.TB, dir string) (cmd *exec.Cmd, addr string)
+
+func start(t testing.TB, program string, prepare command) *Server {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "" {
+		t.Skip(program + " is not in PATH")
 	}
 	s := &Server{CredentialsFile: filepath.Join(t.TempDir(), "credentials")}
 	write(t, s.CredentialsFile, "[default]\naws_access_key_id = "+AccessKey+"\naws_secret_access_key = "+SecretKey+"\n")
 	for tries := 1; ; tries++ { // another process may take a port first
-		addr, err := startWeed(t)
+		addr, err := launch(t, prepare)
 		if err == nil {
 			s.Proxy = newProxy(t, addr)
 			return s
@@ -93,31 +101,35 @@ func portFlags(t testing.TB) (flags []string, addr string) {
 	return flags, addr
 }
 
-func startWeed(t testing.TB) (addr string, err error) {
-	dir := t.TempDir()
+func weedCommand(t testing.TB, dir string) (*exec.Cmd, string) {
 	write(t, filepath.Join(dir, "s3.json"), fmt.Sprintf(`{"identities": [{"name": "test", "actions": ["Admin"],
 		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, AccessKey, SecretKey))
 	ports, addr := portFlags(t)
-	weed := exec.Command("weed", append([]string{
+	return exec.Command("weed", append([]string{
 		"-logtostderr", "server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
 		"-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024",
 		"-volume.max=100", "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.iam=false", "-s3.localSocket=s3.sock",
-	}, ports...)...)
+	}, ports...)...), addr
+}
+
+func launch(t testing.TB, prepare command) (addr string, err error) {
+	dir := t.TempDir()
+	cmd, addr := prepare(t, dir)
 	var log strings.Builder
-	weed.Dir, weed.Env, weed.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, &log
-	if err := weed.Start(); err != nil {
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(cmd.Env, "HOME="+dir, "TMPDIR="+dir), &log
+	if err := cmd.Start(); err != nil {
 		return "", err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	ended := make(chan struct{})
 	go func() {
-		_ = weed.Wait() // it is killed
+		_ = cmd.Wait() // it is killed
 		cancel()
 		close(ended)
 	}()
 	stop := func() {
-		_ = weed.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // it may have ended
 		<-ended
 	}
 	t.Cleanup(stop)
@@ -125,7 +137,7 @@ func startWeed(t testing.TB) (addr string, err error) {
 		select {
 		case <-ctx.Done():
 			stop()
-			return "", fmt.Errorf("weed did not start: %w\n%s", err, &log)
+			return "", fmt.Errorf("%s did not start: %w\n%s", cmd.Path, err, &log)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
