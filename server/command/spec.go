@@ -176,7 +176,7 @@ type Spec struct {
 	AtLeaderOf func(args [][]byte) (slot int)
 	// OptionKeys returns the keys that options name beyond those of Keys. A user needs rights to them too.
 	OptionKeys func(args [][]byte) []KeyRef
-	// KeySets returns the keys that a command without Keys names by patterns. A user needs rights
+	// KeySets returns the keys that a command reaches beyond Keys, as patterns. A user needs rights
 	// to all of them.
 	KeySets func(args [][]byte) []acl.KeySet
 	// Secrets calls hide with the place of each argument that MONITOR and the slow log must not

@@ -39,9 +39,11 @@ func newTable(rows []Spec) *Table {
 		}
 		s.ID, s.Table = i, t
 		s.Cats |= impliedCategories(s.Flags&^s.Hidden, s.Cats)
-		if s.OneKey() && s.Keys[0].Flags&(KeyVariable|KeyNotKey) == 0 && s.OptionKeys == nil && s.Channels == 0 {
+		switch {
+		case s.OptionKeys != nil || s.KeySets != nil || s.Channels != 0: // one key does not decide
+		case s.OneKey() && s.Keys[0].Flags&(KeyVariable|KeyNotKey) == 0:
 			s.onlyKey, s.uses = s.Keys[0].Index, s.Keys[0].Flags.need(nil)
-		} else if len(s.Keys) == 1 && s.Keys[0].Keyword != "" {
+		case len(s.Keys) == 1 && s.Keys[0].Keyword != "":
 			s.onlyKey, s.uses = afterKeyword, s.Keys[0].Flags.need(nil)
 		}
 		if s.Step == StepEval && s.Flags&Write != 0 {

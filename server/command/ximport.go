@@ -34,13 +34,13 @@ func ximportRows() []Spec {
 			Complexity: "O(1)", Parse: parseXImportStart},
 		{Name: "ximport|note", Arity: 4, Flags: Write | DenyOOM, Cats: admin, Keys: keyAt(2, KeyOW|KeyUpdate),
 			Args: "key text", Summary: "Stores a note about copied keys, outside of the databases.",
-			Complexity: "O(N) for N notes", Parse: ximportParser(machine.ImportNote, 0)},
+			Complexity: "O(N) for N notes", Parse: ximportParser(machine.ImportNote, 0), KeySets: everyKey},
 		{Name: "ximport|next", Arity: 3, Flags: ReadOnly, Cats: admin, Keys: keyAt(2, KeyRO|KeyAccess),
 			Args: "key", Summary: "Returns the name and text of the note that follows a name.",
-			Complexity: "O(log N) for N notes", Parse: ximportParser(machine.ImportNext, 0)},
+			Complexity: "O(log N) for N notes", Parse: ximportParser(machine.ImportNext, 0), KeySets: readsEveryKey},
 		{Name: "ximport|forget", Arity: 3, Flags: Write, Cats: admin, Keys: keyAt(2, KeyRW|KeyDelete),
 			Args: "key", Summary: "Deletes the notes whose names begin with a text.",
-			Complexity: "O(N) for N notes", Parse: ximportParser(machine.ImportNote, 0)},
+			Complexity: "O(N) for N notes", Parse: ximportParser(machine.ImportNote, 0), KeySets: everyKey},
 		HelpRow("ximport", "generic", "", CatKeyspace),
 	}
 	for i := range rows {
@@ -99,8 +99,13 @@ func parseImportDeadline(arg []byte, op *machine.Op) error {
 	return nil
 }
 
-// everyKey returns the keys that XIMPORT RESTORE reaches: a payload can name any key as the stream
-// for dead letters or for results.
+// readsEveryKey is the KeySets of a command whose reply can tell of any key.
+func readsEveryKey([][]byte) []acl.KeySet {
+	return []acl.KeySet{{Elements: elementsOf("*"), Reads: true}}
+}
+
+// everyKey is the KeySets of a command that can reach any key. A payload can name any stream for
+// dead letters or results, and a note tells the next import which keys to delete.
 func everyKey([][]byte) []acl.KeySet {
 	return []acl.KeySet{{Elements: elementsOf("*"), Reads: true, Writes: true}}
 }

@@ -19,7 +19,7 @@ type argument struct {
 	parts              []argument
 }
 
-// grammars has the arguments of each command on data, by the name of its row.
+// grammars has the arguments of each command, by the name of its row.
 var grammars = sync.OnceValue(func() map[string][]argument {
 	docs := newNode(setup{level: machine.NewestLevel}).connect(0).read("COMMAND", "DOCS")
 	all := map[string][]argument{}
@@ -28,9 +28,7 @@ var grammars = sync.OnceValue(func() map[string][]argument {
 		if spec.Parent != nil {
 			within = member(member(docs, spec.Parent.Name), "subcommands")
 		}
-		if spec.Parse != nil {
-			all[spec.Name] = argumentsOf(member(within, spec.Name))
-		}
+		all[spec.Name] = argumentsOf(member(within, spec.Name))
 	}
 	return all
 })

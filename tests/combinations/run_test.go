@@ -111,7 +111,7 @@ func (r *run) do(s step) (reply resp.Value) {
 // record adds a line to the transcript. The steps within a step become comments.
 func (r *run) record(prefix string, line fmt.Stringer) {
 	if r.log != nil {
-		fmt.Fprintf(r.log, "%s%s%v\n", strings.Repeat("# ", r.depth-1), prefix, line)
+		fmt.Fprintf(r.log, "%s%s%v\n", strings.Repeat("# ", max(r.depth-1, 0)), prefix, line)
 	}
 }
 
