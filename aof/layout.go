@@ -20,6 +20,8 @@ const (
 	UploadsName = "backup"
 	// BackupMark is the file that marks a directory of `streamd backup`.
 	BackupMark = "streamd-backup"
+	// EncryptedBackupMark takes the place of BackupMark if the backups are encrypted.
+	EncryptedBackupMark = "backup-encrypted"
 )
 
 // LockDir takes the lock that a server or node holds on its data directory.
@@ -130,7 +132,7 @@ func Stray(dir string, e Entry) error {
 	case e.Name == "appendonlydir" && e.Dir, !e.Dir && (strings.HasSuffix(e.Name, ".rdb") || strings.HasSuffix(e.Name, ".aof")):
 		return fmt.Errorf("%w: %s in %s is Redis's data, which this start does not load. Give another directory, and copy the keys "+
 			"with `streamd import` (docs/migration.md)", ErrForeign, e.Name, dir)
-	case e.Name == BackupMark && !e.Dir:
+	case (e.Name == BackupMark || e.Name == EncryptedBackupMark) && !e.Dir:
 		return fmt.Errorf("%s holds backups: `streamd restore %s NEW-DIR` verifies the newest one, and makes "+
 			"a data directory of it", dir, dir)
 	case !e.Dir && nearlyOurs(e.Name):

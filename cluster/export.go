@@ -33,6 +33,8 @@ type Export struct {
 	Name    string      `json:"name"`  // of the file
 	Bytes   int64       `json:"bytes"` // of the file
 	Shard   BackupShard `json:"shard"`
+	// BundleBytes has the sizes of the bundles' files, in the order of the state; 0: not known.
+	BundleBytes []int64 `json:"bundle_bytes,omitempty"`
 }
 
 // Export has this node write a snapshot of a shard, with all that was answered to anybody before the call, and keeps it open for

@@ -49,6 +49,9 @@ func (b *backups) Begin(ctx context.Context, shard string) ([]byte, error) {
 		if err == nil {
 			s.Bundles, err = machine.SnapshotBundles(r)
 		}
+		for _, name := range s.Bundles {
+			e.BundleBytes = append(e.BundleBytes, b.Store.FileBytes(name))
+		}
 		if err != nil {
 			_ = s.File.Close() // it was only read
 		}

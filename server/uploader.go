@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/internal/uploader"
 )
@@ -32,6 +33,9 @@ func (c *continuous) prepare(s *Server, o Options) (err error) {
 	}
 	if err := objects.CheckEndpoint(b.Endpoint); err != nil {
 		return fmt.Errorf("backup-endpoint: %w", err)
+	}
+	if c.options.Recipients, err = backup.ParseRecipients(b.Recipients); err != nil {
+		return fmt.Errorf("backup-recipient: %w", err)
 	}
 	if b.Target == "" {
 		return nil

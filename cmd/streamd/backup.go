@@ -29,7 +29,7 @@ func backupCommand() *cobra.Command {
 	var cmd *cobra.Command
 	cmd, _ = asking("backup TARGET", "Add a backup of a running server or cluster to a directory or bucket",
 		cobra.ExactArgs(1), func(a *asker, args []string) error {
-			store, _, err := storage.open(args[0])
+			store, err := storage.create(args[0])
 			if err != nil {
 				return err
 			}
@@ -44,6 +44,7 @@ func backupCommand() *cobra.Command {
 			return nil
 		})
 	storage.define(cmd)
+	storage.defineRecipients(cmd)
 	cmd.Long = `backup has the server, or a node of each shard, write a snapshot with all that was answered before.
 It fetches the snapshots, and the bundles that TARGET lacks. Clients are served meanwhile.
 
@@ -54,7 +55,7 @@ The exit code is 0 only if the backup is complete. After a break, run the same c
   streamd restore /backup/orders /var/lib/streamd-restored`
 	cmd.Annotations = map[string]string{ifInterrupted: "the next backup goes on with the bundles that have arrived"}
 	cmd.Flags().Lookup("addr").Usage = "the server, or any node of the cluster, `HOST:PORT`"
-	cmd.Flags().BoolVar(&quick, "quick", false, "do not verify the bundles that TARGET has already (for s3:// the default)")
+	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
 	cmd.AddCommand(backupListCommand(), backupVerifyCommand())
 	return cmd
 }
@@ -205,10 +206,28 @@ func (r *backupRun) verb(p *backupPart, verb string) string {
 func (r *backupRun) fetchState(p *backupPart) error {
 	shown := startProgress(r.remarks, r.verb(p, "copied"), inBytes, p.from.export.Bytes)
 	defer shown.stop()
-	return r.target.AddShard(p.shard, func(w io.Writer) (err error) {
-		p.bundles, err = backup.CopyState(io.MultiWriter(w, shown), p)
+	names, state, err := backup.PeekBundles(p)
+	if p.bundles = names; err != nil {
+		return err
+	}
+	return r.target.AddShard(p.shard, names, func(w io.Writer) error {
+		_, err := io.Copy(io.MultiWriter(w, shown), state)
 		return err
 	})
+}
+
+// needs returns the test whether a bundle has to be fetched.
+func (r *backupRun) needs(p *backupPart) func(bundles.Name) (bool, error) {
+	if !r.quick {
+		return r.target.Needs
+	}
+	sizes := map[bundles.Name]int64{}
+	if told := p.from.export.BundleBytes; len(told) == len(p.bundles) { // 0.4.0 tells none
+		for at, name := range p.bundles {
+			sizes[name] = told[at]
+		}
+	}
+	return func(name bundles.Name) (bool, error) { return r.target.NeedsByLength(name, sizes[name]) }
 }
 
 func (r *backupRun) fetchBundles(p *backupPart) error {
@@ -221,9 +240,10 @@ func (r *backupRun) fetchBundles(p *backupPart) error {
 	}
 	shown := startProgress(r.remarks, r.verb(p, "saved"), "bundles", int64(len(p.bundles)))
 	defer shown.stop()
+	needs := r.needs(p)
 	return backup.Each(p.bundles, func(worker int, name bundles.Name) error {
 		defer shown.add(1)
-		if needed, err := r.target.Needs(name, !r.quick); err != nil || !needed {
+		if needed, err := needs(name); err != nil || !needed {
 			return err
 		}
 		if r.target.Had(name) {
@@ -261,6 +281,9 @@ func tellComplete(w io.Writer, target *backup.Writer, dir string) error {
 	how := ""
 	if target.Cluster != "" {
 		how = " --cluster"
+	}
+	if backup.Encrypts(target.Store) {
+		how += " --identity FILE"
 	}
 	_, err := fmt.Fprintf(w, "backup %d is complete: `streamd restore %s DIR%s` makes a data directory of it\n",
 		target.Number, quoted(dir), how)

@@ -59,6 +59,7 @@ A repair of it never drops anything: the other nodes have the data.`,
 	check.Flags().StringVar(&flags.from, "from", "", "with --repair: read all bundles, and replace the bad ones from this `BACKUP`")
 	check.Flags().BoolVar(&flags.repair, "repair", false, "mend or drop what keeps a server from starting; the files as they were stay beside")
 	flags.storage.define(check)
+	flags.storage.defineIdentities(check)
 	return check
 }
 

@@ -177,6 +177,9 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 		return err
 	}
 	defer from.Close()
+	if err := backup.UnlockBundles(context.Background(), from); err != nil {
+		return err
+	}
 	sameFile := func(a, b *bundles.DamageError) bool { return a.Name == b.Name }
 	all := slices.CompactFunc(files.Damaged(), sameFile)
 	shown := startProgress(c.remarks, "fetched", "bundles", int64(len(all)))

@@ -23,6 +23,7 @@ type backupReading struct {
 func (f *backupReading) define(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&f.Databases, "databases", usualDatabases, "number of databases of the server that wrote the backup")
 	cmd.Flags().StringVar(&f.Scratch, "scratch", "", "keep temporary bundles in this `DIR` (default $TMPDIR)")
+	f.storage.defineIdentities(cmd)
 	f.storage.define(cmd)
 }
 

@@ -53,7 +53,7 @@ the copy of each shard must reach.`,
 			if err := acceptSalvage(s, accept); err != nil {
 				return err
 			}
-			store, _, err := storage.open(to)
+			store, err := storage.create(to)
 			if err != nil {
 				return err
 			}
@@ -67,6 +67,7 @@ the copy of each shard must reach.`,
 	salvage.Flags().StringToStringVar(&accept, "accept", nil, "the lowest entry that the copy of each `SHARD=ENTRY` must reach to")
 	salvage.Flags().IntVar(&databases, "databases", 16, "number of databases")
 	storage.define(salvage)
+	storage.defineRecipients(salvage)
 	return salvage
 }
 
@@ -151,7 +152,7 @@ func writeSalvage(c bundleCopy, s *cluster.Salvage, dirs []string, to objects.St
 	}
 	path := to.String()
 	info, err := os.Stat(path)
-	asTarget := err == nil && info.IsDir() || objects.IsURL(path)
+	asTarget := err == nil && info.IsDir() || objects.IsURL(path) || backup.Encrypts(to)
 	contents, states := cluster.Backup{Cluster: s.Cluster}, []*machine.Machine(nil)
 	for _, sh := range s.Shards {
 		m, newest := machine.New(databases), sh.Copies[0]

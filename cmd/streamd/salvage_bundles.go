@@ -51,7 +51,7 @@ func salvageToTarget(c bundleCopy, to objects.Store, contents *cluster.Backup, s
 	defer target.Close()
 	target.Source, target.Cluster = "salvage", contents.Cluster
 	for at, m := range states {
-		err := target.AddShard(contents.Shards[at], func(w io.Writer) error { return encodeState(m, w) })
+		err := target.AddShard(contents.Shards[at], m.BundleNames(), func(w io.Writer) error { return encodeState(m, w) })
 		if err == nil {
 			err = c.toTarget(target, m.BundleNames())
 		}
@@ -67,7 +67,7 @@ func salvageToTarget(c bundleCopy, to objects.Store, contents *cluster.Backup, s
 
 func (c bundleCopy) toTarget(target *backup.Writer, names []bundles.Name) error {
 	return c.each(names, func(name bundles.Name) error {
-		if needed, err := target.Needs(name, true); err != nil || !needed {
+		if needed, err := target.Needs(name); err != nil || !needed {
 			return err
 		}
 		return target.CopyBundle(name, c.from...)

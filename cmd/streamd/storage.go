@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -13,7 +14,10 @@ import (
 )
 
 // storageFlags say how to reach a bucket. All commands that take a TARGET have them.
-type storageFlags struct{ options objects.Options }
+type storageFlags struct {
+	options                objects.Options
+	recipients, identities []string
+}
 
 // define names the flags like the server's settings.
 func (f *storageFlags) define(cmd *cobra.Command) {
@@ -27,12 +31,54 @@ func (f *storageFlags) define(cmd *cobra.Command) {
 	flags.BoolVar(&o.HostStyle, "backup-host-style", false, "for s3://: address the bucket as BUCKET.HOST")
 }
 
+// defineRecipients is for the commands that call create.
+func (f *storageFlags) defineRecipients(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.recipients, "backup-recipient", nil, "encrypt to this public `KEY` of age; may be repeated")
+}
+
+// defineIdentities is for the commands that read the data of a backup.
+func (f *storageFlags) defineIdentities(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.identities, "identity", nil, "decrypt with the private keys in this `FILE` of age-keygen; may be repeated")
+}
+
+// create returns the store of a target that gets a backup.
+func (f *storageFlags) create(path string) (objects.Store, error) {
+	keys := f.recipients
+	if keys == nil {
+		keys = []string{os.Getenv("STREAMD_BACKUP_RECIPIENT")}
+	}
+	recipients, err := backup.ParseRecipients(strings.Join(keys, " "))
+	if err == nil && recipients == nil && f.recipients != nil { // an unset variable in a script
+		err = errors.New("the key is empty")
+	}
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--backup-recipient: %w", err)}
+	}
+	store, _, err := f.connect(path)
+	if err != nil {
+		return nil, err
+	}
+	return backup.WithRecipients(store, recipients), nil
+}
+
+// open returns the store of a target that is read. number is 0 unless the path names a manifest.
+func (f *storageFlags) open(path string) (store objects.Store, number int, err error) {
+	identities, err := backup.ReadIdentities(f.identities...)
+	if err != nil {
+		return nil, 0, usageError{fmt.Errorf("--identity: %w", err)}
+	}
+	if store, number, err = f.connect(path); err != nil {
+		return nil, 0, err
+	}
+	return backup.WithIdentities(store, identities), number, nil
+}
+
 // isTarget reports whether a path is a URL, a directory of backups, or a manifest in one.
 func isTarget(path string) bool { return objects.IsURL(path) || backup.Is(aof.OS(), path) }
 
-// open returns the store of a target. number is 0 unless the path names a manifest. The server's
-// variables stand in for missing flags, so that a command in its container needs none.
-func (f *storageFlags) open(path string) (store objects.Store, number int, err error) {
+// connect is open without keys. The server's variables stand in for missing flags, so that a
+// command in its container needs none.
+func (f *storageFlags) connect(path string) (store objects.Store, number int, err error) {
 	o := f.options
 	for name, field := range map[string]*string{
 		"ENDPOINT": &o.Endpoint, "REGION": &o.Region, "CREDENTIALS_FILE": &o.CredentialsFile, "SSE": &o.SSE,

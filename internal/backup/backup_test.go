@@ -50,7 +50,7 @@ func (o origin) backUp(disk aof.FS) error {
 		return err
 	}
 	defer w.Close()
-	err = w.AddShard(cluster.BackupShard{Group: 1}, func(to io.Writer) error {
+	err = w.AddShard(cluster.BackupShard{Group: 1}, o.BundleNames(), func(to io.Writer) error {
 		img := o.Freeze()
 		for !img.Step(100) {
 		}

@@ -8,4 +8,6 @@
 //
 // Each file gets its name when it is whole, and never changes. So a backup that is cut off spoils
 // no earlier one, and leaves its bundles to the next.
+//
+// A target is plain or encrypted from its first backup on: see WithRecipients and WithIdentities.
 package backup

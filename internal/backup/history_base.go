@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -12,7 +13,6 @@ import (
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/internal/slots"
-	"github.com/streamd/streamd/server/machine"
 )
 
 // Base is a state of a shard in a history. A restore begins with one, and replays the changes.
@@ -24,8 +24,8 @@ type Base struct {
 	Index   uint64    `json:"index"`   // of the last change in the state
 	AtMS    int64     `json:"at_ms"`   // all changes in the state are older
 	Slots   slots.Set `json:"slots"`
-	Bytes   int64     `json:"bytes"` // of the state, before compression
-	SHA256  string    `json:"sha256"`
+	Bytes   int64     `json:"bytes"`  // of the state, before compression
+	SHA256  string    `json:"sha256"` // "" if it is encrypted
 
 	store objects.Store
 	fault *ObjectError // why it cannot be used
@@ -36,32 +36,40 @@ func (b *Base) recordName() string { return b.baseName(b.Index, b.AtMS, baseKind
 // Put stores the state, and then the record that makes it count. The caller has stored the bundles.
 func (b *Base) Put(ctx context.Context, s objects.Store, state io.Reader) error {
 	b.Name, b.store = b.baseName(b.Index, b.AtMS, stateKind), s
-	w, err := s.Create(ctx, b.Name)
+	needs, state, err := PeekBundles(state)
 	if err != nil {
 		return err
 	}
-	defer w.Abort()
-	sum, packed := sha256.New(), s2.NewWriter(w, s2.WriterConcurrency(1), s2.WriterBlockSize(blockBytes))
-	b.Bytes, err = io.Copy(io.MultiWriter(packed, sum), state)
-	if closed := packed.Close(); err == nil {
-		err = closed
+	sum := sha256.New()
+	if !Encrypts(s) { // a hash of the plain state would confirm guesses
+		state = io.TeeReader(state, sum)
 	}
-	if err == nil {
-		err = w.Commit()
+	pack := func(to io.Writer) (err error) {
+		packed := s2.NewWriter(to, s2.WriterConcurrency(1), s2.WriterBlockSize(blockBytes))
+		b.Bytes, err = io.Copy(struct{ io.Writer }{packed}, state) // its ReadFrom accepts a cut input
+		return cmp.Or(err, packed.Close())
 	}
-	if err != nil && !errors.Is(err, objects.ErrExists) { // an earlier attempt got that far
+	if err := objects.Write(ctx, s, b.Name, func(to io.Writer) error {
+		return keyed(s).recipients.encrypt(to, b.Name, needs, pack)
+	}); err != nil && !errors.Is(err, objects.ErrExists) { // an earlier attempt got that far
 		return err
 	}
-	b.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	if !Encrypts(s) {
+		b.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	}
 	return putOnce(ctx, s, b.recordName(), encodeRecord(b))
 }
 
 // State copies and verifies the state, and returns the bundles that it needs.
 func (b *Base) State(ctx context.Context, to io.Writer) (names []bundles.Name, err error) {
-	sum, out := sha256.New(), &watchedWriter{to: to}
-	err = b.read(ctx, func(r io.Reader) (err error) {
-		names, err = CopyState(io.MultiWriter(out, sum), r)
-		if err == nil && hex.EncodeToString(sum.Sum(nil)) != b.SHA256 {
+	k, sum, out := keyed(b.store), sha256.New(), &watchedWriter{to: to}
+	err = b.read(ctx, func(stored io.Reader) error {
+		packed, err := k.decrypt(b.Name, stored)
+		if err != nil {
+			return err
+		}
+		names, err = CopyState(io.MultiWriter(out, sum), unpackState(packed))
+		if err == nil && !k.decrypts() && hex.EncodeToString(sum.Sum(nil)) != b.SHA256 {
 			err = errChecksum
 		}
 		return err
@@ -72,16 +80,29 @@ func (b *Base) State(ctx context.Context, to io.Writer) (names []bundles.Name, e
 	return names, err
 }
 
-// Bundles returns the bundles that the state needs. It reads only the beginning.
-func (b *Base) Bundles(ctx context.Context) (names []bundles.Name, err error) {
-	err = b.read(ctx, func(r io.Reader) (err error) {
-		names, err = machine.SnapshotBundles(r)
-		return err
-	})
-	return names, err
+func unpackState(packed io.Reader) io.Reader { return s2.NewReader(packed, s2.ReaderAllocBlock(4<<10)) }
+
+// Bundles returns the bundles that the state needs. It reads only the front, and needs no identity.
+func (b *Base) Bundles(ctx context.Context) ([]bundles.Name, error) {
+	list, err := b.bundleList(ctx)
+	return list.names, err
 }
 
-// read gives the state to use, whose errors count as damage unless the target has failed.
+// BundleObjects is Bundles, but returns the names of their objects.
+func (b *Base) BundleObjects(ctx context.Context) ([]string, error) {
+	list, err := b.bundleList(ctx)
+	return list.objects(), err
+}
+
+func (b *Base) bundleList(ctx context.Context) (list bundleList, err error) {
+	err = b.read(ctx, func(stored io.Reader) (err error) {
+		list, err = readBundleList(stored, func(r io.Reader) (io.Reader, error) { return unpackState(r), nil })
+		return err
+	})
+	return list, err
+}
+
+// read gives the object to use, whose errors count as damage unless the target has failed.
 func (b *Base) read(ctx context.Context, use func(io.Reader) error) error {
 	r, err := openObject(ctx, b.store, b.Name)
 	if err != nil {
@@ -89,7 +110,7 @@ func (b *Base) read(ctx context.Context, use func(io.Reader) error) error {
 	}
 	defer func() { _ = r.Close() }() // it was only read
 	in := &stickyReader{from: r}
-	if err = use(s2.NewReader(in, s2.ReaderAllocBlock(4<<10))); in.err != nil {
+	if err = use(in); in.err != nil {
 		return in.err
 	}
 	return damaged(b.Name, err)

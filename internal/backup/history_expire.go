@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -129,7 +130,7 @@ func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error
 		if err != nil {
 			return err
 		}
-		if _, ok := bundles.ParseFileName(info.Name[len(bundles.Folder)+1:]); ok && info.Modified.Before(horizon) {
+		if _, ok := bundles.ParseFileName(path.Base(info.Name)); ok && info.Modified.Before(horizon) {
 			unused[info.Name] = true
 		}
 	}
@@ -172,7 +173,7 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	for _, number := range numbers {
 		r, err := Open(ctx, u.store, number)
 		if err == nil {
-			err = u.strikeOne(ctx, manifestObject(number), r.Bundles)
+			err = u.strikeOne(ctx, manifestObject(number), r.BundleObjects)
 		}
 		if err != nil {
 			return err
@@ -180,7 +181,7 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	}
 	for info, err := range u.store.List(ctx, historyFolder) {
 		if kind, _, _ := parseName(info.Name); err == nil && kind == stateKind {
-			err = u.strikeOne(ctx, info.Name, (&Base{Name: info.Name, store: u.store}).Bundles)
+			err = u.strikeOne(ctx, info.Name, (&Base{Name: info.Name, store: u.store}).BundleObjects)
 		}
 		if err != nil {
 			return err
@@ -189,13 +190,13 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	return nil
 }
 
-func (u bundleUsers) strikeOne(ctx context.Context, name string, list func(context.Context) ([]bundles.Name, error)) error {
+func (u bundleUsers) strikeOne(ctx context.Context, name string, list func(context.Context) ([]string, error)) error {
 	if u.read[name] {
 		return nil
 	}
 	names, err := list(ctx)
 	for _, bundle := range names {
-		delete(u.unused, BundleObject(bundle))
+		delete(u.unused, bundle)
 	}
 	u.read[name] = err == nil
 	return err

@@ -13,7 +13,17 @@ type Owner struct {
 	ID     string `json:"id"`     // of the cluster, or of the single server's directory
 	Token  string `json:"token"`  // random: an emptied target uses the numbers of eras again
 	Shards int    `json:"shards"` // when the era began; splits make the others
+
+	Encrypted bool `json:"encrypted,omitempty"`
 	Origin
+}
+
+// version keeps the nodes of release 0.4.0 from adding plain data to an encrypted era.
+func (o Owner) version() int {
+	if o.Encrypted {
+		return 2
+	}
+	return 1
 }
 
 // Claim begins the era. It returns objects.ErrExists if somebody else was first.
@@ -44,6 +54,9 @@ type Head struct {
 	BaseMS    int64  `json:"base_ms"` // 0: the line has no base
 	BaseBytes int64  `json:"base_bytes"`
 
+	Key   string `json:"key,omitempty"`    // Recipients.ID of the writer
+	KeyMS int64  `json:"key_ms,omitempty"` // when it replaced another one
+
 	Writer  string `json:"writer"`  // stands for a data directory on a running machine
 	Stopped bool   `json:"stopped"` // the writer was about to stop
 }
@@ -64,7 +77,12 @@ func (h *Head) Append(ctx context.Context, s objects.Store, c *Changes, untilMS 
 		}
 	}
 	to := mark{c.Last.Index, max(untilMS, h.UntilMS)}
-	if err := putOnce(ctx, s, h.stretchName(h.mark(), to, changesKind), c.Data); err != nil {
+	name := h.stretchName(h.mark(), to, changesKind)
+	stored, err := encryptData(s, name, c.Data)
+	if err != nil {
+		return err
+	}
+	if err := putOnce(ctx, s, name, stored); err != nil {
 		return err
 	}
 	h.At, h.UntilMS, h.StretchMS, h.RawBytes = c.Last, to.untilMS, to.untilMS, h.RawBytes+c.RawBytes
@@ -79,6 +97,17 @@ func (h *Head) Skip(ctx context.Context, s objects.Store, to journal.Position) e
 	h.At, h.StretchMS, h.GapIndex, h.Based = to, h.UntilMS, to.Index, false
 	return nil
 }
+
+// UseKey notes the Recipients.ID of the objects that follow.
+func (h *Head) UseKey(key string, nowMS int64) {
+	if h.Key != key && h.Serial > 0 {
+		h.KeyMS = max(nowMS, h.BaseMS)
+	}
+	h.Key = key
+}
+
+// NeedsOldKey reports whether the recipients have changed since the newest base.
+func (h *Head) NeedsOldKey() bool { return h.KeyMS > 0 && h.BaseMS <= h.KeyMS }
 
 // Rebase notes a new base, unless it is of no use to h. b may be nil.
 func (h *Head) Rebase(b *Base) {

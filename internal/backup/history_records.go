@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	historyVersion  = 1
+	historyVersion  = 2
 	recordPrefix    = "streamd-history %d %08x\n" // the version, and the checksum of the JSON
 	mostRecordBytes = 1 << 20
 )
@@ -43,13 +43,20 @@ func (e *ObjectError) Unwrap() error { return e.Err }
 
 // record is a small description that is stored as JSON.
 type record interface {
-	Owner | Head | Base | split | changesTrailer
+	Owner | Head | Base | split | changesTrailer | envelope
 }
+
+// versioned is a record that release 0.4.0, which knows version 1, must refuse in some cases.
+type versioned interface{ version() int }
 
 func encodeRecord[R record](r *R) []byte {
 	text, _ := json.Marshal(r) // records hold only numbers and strings
 	text = append(text, '\n')
-	return append(fmt.Appendf(nil, recordPrefix, historyVersion, crc32.Checksum(text, castagnoli)), text...)
+	version := 1
+	if v, ok := any(r).(versioned); ok {
+		version = v.version()
+	}
+	return append(fmt.Appendf(nil, recordPrefix, version, crc32.Checksum(text, castagnoli)), text...)
 }
 
 func decodeRecord[R record](b []byte, r *R) error {
@@ -69,8 +76,8 @@ func decodeRecord[R record](b []byte, r *R) error {
 // damaged returns the error for an object that could be read but not understood.
 func damaged(name string, err error) error {
 	switch {
-	case err == nil:
-		return nil
+	case err == nil, LacksIdentity(err):
+		return err
 	case errors.Is(err, aof.ErrVersion):
 		return fmt.Errorf("%s: %w", name, err)
 	}

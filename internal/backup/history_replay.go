@@ -137,6 +137,9 @@ func (h *History) fetch(ctx context.Context, list []*stretch) iter.Seq2[*stretch
 
 func (h *History) fetchOne(ctx context.Context, s *stretch) fetched {
 	data, err := fetchObject(ctx, h.store, s.name, s.bytes)
+	if err == nil {
+		data, err = decryptData(h.store, s.name, data)
+	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return fetched{err: err}
 	}

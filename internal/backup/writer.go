@@ -1,12 +1,15 @@
 package backup
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -31,10 +34,9 @@ type Writer struct {
 	Manifest // the caller sets Source, Cluster and Origin
 	Store    objects.Store
 
-	ctx    context.Context
-	lock   io.Closer              // of a directory
-	stored map[bundles.Name]int64 // sizes, when the backup began
-	unused []string               // snapshots that no manifest names yet
+	bundleWriter
+	lock   io.Closer // of a directory
+	unused []string  // snapshots that no manifest names yet
 
 	release func() // ends the hold on the bundles
 }
@@ -42,7 +44,7 @@ type Writer struct {
 // Create begins the next backup of a target, or the first of an empty store. It locks a directory.
 // In a bucket, the first snapshot decides between two backups with the same number.
 func Create(ctx context.Context, store objects.Store, now time.Time) (*Writer, error) {
-	w := &Writer{Store: store, ctx: ctx}
+	w := &Writer{Store: store, bundleWriter: bundleWriter{ctx: ctx, store: keyed(store)}}
 	w.Version, w.Created = manifestVersion, now.UTC().Truncate(time.Second)
 	if err := w.prepare(); err != nil {
 		w.Close()
@@ -55,8 +57,8 @@ func (w *Writer) prepare() (err error) {
 	if err := Mark(w.ctx, w.Store); err != nil {
 		return err
 	}
-	if fs, dir, ok := objects.Local(w.Store); ok {
-		if w.lock, err = fs.Lock(filepath.Join(dir, aof.BackupMark)); err != nil {
+	if fs, dir, ok := objects.Local(w.store.Store); ok {
+		if w.lock, err = fs.Lock(filepath.Join(dir, markName(Encrypts(w.Store)))); err != nil {
 			return w.explain(err)
 		}
 	}
@@ -102,10 +104,15 @@ func (w *Writer) takeNumber() error {
 	return nil
 }
 
-// AddShard writes the state of the next shard. The caller adds its bundles.
-func (w *Writer) AddShard(sh cluster.BackupShard, write func(io.Writer) error) error {
+// AddShard writes the state of the next shard. The caller adds the bundles that the state needs.
+func (w *Writer) AddShard(sh cluster.BackupShard, needs []bundles.Name, write func(io.Writer) error) error {
 	name, sum, size := snapshotObject(w.Number, sh.Group), sha256.New(), counter(0)
 	if err := objects.Write(w.ctx, w.Store, name, func(to io.Writer) error {
+		if r := w.store.recipients; r != nil { // a hash of the plain state would confirm guesses
+			return r.encrypt(io.MultiWriter(to, sum), name, needs, func(body io.Writer) error {
+				return write(io.MultiWriter(body, &size))
+			})
+		}
 		return aof.WriteSealed(to, w.Created.UnixMilli(), func(body io.Writer) error {
 			return write(io.MultiWriter(body, sum, &size))
 		})
@@ -137,6 +144,14 @@ func CopyState(to io.Writer, from io.Reader) ([]bundles.Name, error) {
 	return names, err
 }
 
+// PeekBundles returns the bundles that a state needs, and a reader of the whole state.
+func PeekBundles(state io.Reader) ([]bundles.Name, io.Reader, error) {
+	var front bytes.Buffer
+	tee := &stickyReader{from: io.TeeReader(state, &front)}
+	names, err := machine.SnapshotBundles(tee)
+	return names, io.MultiReader(&front, state), cmp.Or(tee.err, err)
+}
+
 // stickyReader remembers an error that a buffer above it may never pass on.
 type stickyReader struct {
 	from io.Reader
@@ -155,13 +170,14 @@ func (r *stickyReader) Read(p []byte) (int, error) {
 func (w *Writer) Commit(progress io.Writer) error {
 	back := Reader{w.Manifest, w.Store}
 	for at := range w.Shards {
-		if _, err := back.State(w.ctx, at, progress); err != nil {
+		if err := back.readBack(w.ctx, at, progress); err != nil {
 			return err
 		}
 	}
-	if fs, dir, ok := objects.Local(w.Store); ok && len(w.stored) > 0 {
+	if fs, dir, ok := objects.Local(w.store.Store); ok && len(w.stored) > 0 {
 		// A killed backup may have left a bundle whose name is not durable yet.
-		if err := fs.SyncDir(filepath.Join(dir, bundles.Folder)); err != nil {
+		err := fs.SyncDir(filepath.Join(dir, bundles.Folder, w.store.recipients.ID()))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}

@@ -20,16 +20,9 @@ func VerifyCopy(name Name, path string, from io.Reader, deep bool) error {
 		_, err := buf.ReadFrom(io.LimitReader(from, n))
 		return err
 	}
-	err := more(headerBytes)
-	if b := buf.Bytes(); err == nil && len(b) == headerBytes {
-		err = more(rowBytes*int64(le.Uint32(b[16:])) + int64(le.Uint32(b[20:])) + crcBytes)
-	}
+	h, err := readCopyHead(name, path, from)
 	if err != nil {
 		return err
-	}
-	h, err := reader{bytes.NewReader(buf.Bytes()), int64(buf.Len())}.head(name)
-	if err != nil {
-		return &DamageError{Part{name, Head}, path, err}
 	}
 	for n, at := range h.rows {
 		buf.Reset()
@@ -55,4 +48,29 @@ func VerifyCopy(name Name, path string, from io.Reader, deep bool) error {
 		return err
 	}
 	return &DamageError{Part{name, Head}, path, errors.New("bytes follow its last block")}
+}
+
+// ReadFileBytes reads the front of a copy, and returns the size that the copy must have.
+func ReadFileBytes(name Name, from io.Reader) (int64, error) {
+	h, err := readCopyHead(name, FileName(name), from)
+	if err != nil {
+		return 0, err
+	}
+	return h.fileBytes(), nil
+}
+
+func readCopyHead(name Name, path string, from io.Reader) (h head, err error) {
+	var buf bytes.Buffer
+	_, err = buf.ReadFrom(io.LimitReader(from, headerBytes))
+	if b := buf.Bytes(); err == nil && len(b) == headerBytes {
+		rest := rowBytes*int64(le.Uint32(b[16:])) + int64(le.Uint32(b[20:])) + crcBytes
+		_, err = buf.ReadFrom(io.LimitReader(from, rest))
+	}
+	if err != nil {
+		return h, err
+	}
+	if h, err = (reader{bytes.NewReader(buf.Bytes()), int64(buf.Len())}).head(name); err != nil {
+		return h, &DamageError{Part{name, Head}, path, err}
+	}
+	return h, nil
 }

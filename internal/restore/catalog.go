@@ -71,16 +71,16 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 	if err != nil {
 		return nil, err
 	}
-	present := func(names []bundles.Name, err error) error {
-		if at := slices.IndexFunc(names, func(name bundles.Name) bool { return stored[name] == 0 }); at >= 0 {
-			return &bundles.DamageError{File: objects.Path(target, backup.BundleObject(names[at])), Err: fs.ErrNotExist}
+	present := func(names []string, err error) error {
+		if at := slices.IndexFunc(names, func(name string) bool { return stored[name] == 0 }); at >= 0 {
+			return &bundles.DamageError{File: objects.Path(target, names[at]), Err: fs.ErrNotExist}
 		}
 		return err
 	}
 	for _, n := range numbers {
 		r, err := backup.Open(ctx, target, n)
 		if err == nil {
-			err = present(r.Bundles(ctx))
+			err = present(r.BundleObjects(ctx))
 		}
 		if err != nil {
 			c.unusable = append(c.unusable, fmt.Errorf("backup %d: %w", n, err))
@@ -92,7 +92,7 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 		return c, ctx.Err()
 	}
 	for _, base := range c.history.Bases() {
-		if err := excludeBase(ctx, c.history, base, present(base.Bundles(ctx))); err != nil {
+		if err := excludeBase(ctx, c.history, base, present(base.BundleObjects(ctx))); err != nil {
 			return nil, err
 		}
 	}

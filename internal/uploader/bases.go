@@ -58,7 +58,7 @@ func (u *Uploader) start(t *task, rest time.Duration, work func() error) {
 
 // needsBase reports whether a line should get a base.
 func needsBase(h backup.Head, nowMS int64, keep time.Duration) bool {
-	if !h.Based || h.BaseMS == 0 {
+	if !h.Based || h.BaseMS == 0 || h.NeedsOldKey() {
 		return true
 	}
 	old := nowMS-h.BaseMS >= min(baseEvery, keep).Milliseconds()
@@ -141,16 +141,7 @@ func (u *Uploader) putBase(ctx context.Context, base *backup.Base, s Snapshot) e
 
 // putBundles uploads the bundles that the target lacks.
 func (u *Uploader) putBundles(ctx context.Context, names []bundles.Name) error {
-	stored, err := backup.StoredBundles(ctx, u.Target)
-	if err != nil {
-		return err
-	}
-	err = backup.Each(names, func(_ int, name bundles.Name) (err error) {
-		if _, ok := stored[name]; !ok {
-			_, err = backup.UploadBundle(ctx, u.Target, name, u.Bundles)
-		}
-		return err
-	})
+	err := backup.UploadBundles(ctx, u.Target, names, u.Bundles)
 	if errors.As(err, new(*bundles.DamageError)) {
 		return fmt.Errorf("%w. Replace the file, or give up its entries with XDAMAGED DROP", err)
 	}
@@ -166,7 +157,7 @@ func (u *Uploader) awaitFirstBases(ctx context.Context, limit time.Duration) {
 	done := u.basing.done
 	end()
 	for _, log := range u.Host.Logs() {
-		if _, head, _ := u.shard(log.Group()); done != nil && !head.Based {
+		if _, head, _ := u.shard(log.Group()); done != nil && (!head.Based || head.NeedsOldKey()) {
 			select {
 			case <-done:
 			case <-time.After(limit):

@@ -55,6 +55,7 @@ func (u *Uploader) serve(ctx context.Context, log Log, present backup.Present, p
 	}
 	up := upload{Uploader: u, log: log, sh: sh, head: head, stops: p.stopMS > 0}
 	up.head.Rebase(base)
+	up.head.UseKey(u.Recipients.ID(), u.nowMS())
 	began, before := time.Now(), up.head.RawBytes
 	err := up.run(ctx)
 	sh.busy.Store(err == nil && up.head.RawBytes-before >= busyBytes && time.Since(began) < uploadWithin)

@@ -68,6 +68,8 @@ func (u *Uploader) checkEra(ctx context.Context, present backup.Present) error {
 		return fmt.Errorf("%w. If the history is this server's, send XBACKUP TAKEOVER", err)
 	case err != nil:
 		return err
+	case owner.Encrypted != backup.Encrypts(u.Target):
+		return backup.CheckEncryption(u.Target, owner.Encrypted)
 	case owner.ID != u.id() && owner.ID != me.ID:
 		return errForeign
 	case me.copied() && (u.Host.Alone() || owner.ID != u.id()):
@@ -116,6 +118,7 @@ func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
 		}
 	}
 	owner := backup.Owner{Era: era, ID: u.id(), Token: rand.Text(), Shards: len(u.Host.Logs())}
+	owner.Encrypted = backup.Encrypts(u.Target)
 	if err := owner.Claim(ctx, u.Target); errors.Is(err, objects.ErrExists) {
 		return errLater
 	} else if err != nil {

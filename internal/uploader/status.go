@@ -16,6 +16,7 @@ type work int
 
 const (
 	roundWork work = iota
+	keyWork
 	baseWork
 )
 
@@ -85,7 +86,7 @@ func (u *Uploader) measure(logs []Log) {
 		_, head, _ := u.shard(log.Group())
 		newest, base = min(newest, head.WholeMS), min(base, head.BaseMS)
 	}
-	if newest > 0 {
+	if u.ownKeyRestores(logs, newest) && newest > 0 {
 		u.figures.newestMS.Store(newest)
 	}
 	if base > 0 {

@@ -31,6 +31,7 @@ const (
 type Options struct {
 	Host           Host
 	Target         objects.Store
+	Recipients     *backup.Recipients // nil: the backup is plain
 	Bundles        *bundles.Store
 	FS             aof.FS
 	Dir            string // the data directory, which the caller has locked
@@ -74,7 +75,7 @@ type shard struct {
 // Open returns an Uploader. It reads the data directory, but not the target.
 func Open(o Options) *Uploader {
 	u := &Uploader{Options: o, kick: make(chan struct{}, 1), turn: make(chan struct{}, 1), shards: map[uint16]*shard{}}
-	u.Target = target{o.Target, &u.figures.uploadedBytes}
+	u.Target = backup.WithRecipients(target{o.Target, &u.figures.uploadedBytes}, o.Recipients)
 	u.ctx, u.cancel = context.WithCancel(context.Background())
 	u.figures.startMS = u.nowMS()
 	u.expiring.notBefore = time.Now().Add(6 * o.Interval)

@@ -25,6 +25,11 @@ func backupRows() []Row {
 			Doc: "How often new changes are uploaded, from `100ms` to `1h`.",
 		},
 		{
+			Name: "backup-recipient", Kind: List, When: Protected,
+			Doc: "Public keys of age (`age1…`) to which the backup is [encrypted](../encryption.md). " +
+				"Further lines or flags add keys.",
+		},
+		{
 			Name: "backup-endpoint", Kind: String, When: Protected,
 			Doc: "URL of S3-compatible storage other than Amazon's, such as `https://minio.example:9000`.",
 		},
@@ -55,6 +60,7 @@ func backupRows() []Row {
 type Backup struct {
 	Target         string // "": off
 	Keep, Interval time.Duration
+	Recipients     string // public keys; "": the backup is plain
 
 	Endpoint, Region, CredentialsFile, SSE string
 	MachineRole, HostStyle                 bool
@@ -71,7 +77,8 @@ func (s *Settings) Backup() Backup {
 	}
 	return Backup{
 		Target: s.text("backup-target"), Keep: duration("backup-keep"), Interval: duration("backup-interval"),
-		Endpoint: s.text("backup-endpoint"), Region: s.text("backup-region"),
+		Recipients: s.text("backup-recipient"),
+		Endpoint:   s.text("backup-endpoint"), Region: s.text("backup-region"),
 		CredentialsFile: s.text("backup-credentials-file"), MachineRole: s.text("backup-machine-role") == "yes",
 		SSE: s.text("backup-sse"), HostStyle: s.text("backup-host-style") == "yes",
 	}

@@ -51,7 +51,9 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 		}
 		l.text("standard input", data)
 	}
+	l.keys = false
 	l.environ(from.Environ)
+	l.keys = false
 	l.source++
 	for _, p := range from.Flags {
 		l.pair("flag --", p)
@@ -100,6 +102,7 @@ type loader struct {
 	reading  []os.FileInfo
 	base     string // where relative paths of include begin: Redis goes to dir as soon as it is told
 	saves    bool   // a save line was read: further ones add to it
+	keys     bool   // the same for backup-recipient, within the files or the flags
 	source   int    // counts the places that settings come from: defaults, files, flags
 
 	clientPorts map[int]bool // by row: a port for clients was given by its own name, see forNodesOnly
@@ -179,6 +182,11 @@ func (l *loader) give(where, name, value string, lasting bool) error {
 			value = s.values[i] + " " + value
 		}
 		l.saves = true
+	case "backup-recipient":
+		if l.keys && strings.TrimSpace(value) != "" {
+			value = s.values[i] + " " + value
+		}
+		l.keys = true
 	case "dir":
 		l.base = join(l.base, value)
 	case "maxmemory-policy":

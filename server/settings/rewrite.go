@@ -118,8 +118,8 @@ func (s *Settings) rewritten(data string) string {
 			lines = append(lines, "", rewriteMark)
 			marked = true
 		}
-		if s.rows[i].Kind == Save && said.values[i] != "" && s.values[i] != "" {
-			lines = append(lines, `save ""`) // or it would add to those before
+		if r := &s.rows[i]; (r.Kind == Save || r.Name == "backup-recipient") && said.values[i] != "" && s.values[i] != "" {
+			lines = append(lines, r.Name+` ""`) // or it would add to those before
 		}
 		lines = append(lines, s.line(i))
 	}
