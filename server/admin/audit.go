@@ -54,6 +54,22 @@ func plainSetting(args [][]byte, at int) bool {
 // changesUsers is the audit of the commands that change users or their rules.
 var changesUsers = &command.Audit{Changes: func([][]byte) bool { return true }, Plain: plainRule}
 
+// The audits of the commands that give out all data. A backup is logged when it begins, and not for
+// each piece. All other subcommands of XBACKUP change the target.
+var (
+	auditSync = &command.Audit{Exports: func([][]byte) bool { return true }}
+
+	auditBackup = &command.Audit{
+		Exports: func(args [][]byte) bool { return resp.Is(args[1], "BEGIN") },
+		Changes: func(args [][]byte) bool { return !resp.Is(args[1], "READ") && !resp.Is(args[1], "END") },
+		NoNames: true,
+	}
+
+	auditClusterBackup = &command.Audit{
+		Exports: func(args [][]byte) bool { return resp.Is(args[2], "BEGIN") }, NoNames: true,
+	}
+)
+
 // plainWords are rules that are whole words and cannot be passwords.
 var plainWords = []string{"on", "off", "nopass", "resetpass", "reset", "allkeys", "allchannels", "allcommands", "nocommands"}
 

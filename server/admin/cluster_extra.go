@@ -83,7 +83,7 @@ const stateMember = "member"
 func clusterExtras() []command.Spec {
 	change := command.Admin | command.Stale | command.NoAsyncLoading
 	rows := []command.Spec{
-		{Name: "cluster|backup", Arity: -4, Flags: change, Args: "<BEGIN shard-id | READ backup-id offset count | END backup-id>", Local: clusterBackup,
+		{Name: "cluster|backup", Arity: -4, Flags: change, Args: "<BEGIN shard-id | READ backup-id offset count | END backup-id>", Audit: auditClusterBackup, Local: clusterBackup,
 			Summary: "Gives out a snapshot of a shard in pieces.", Complexity: "O(N) for N bytes"},
 		{Name: "cluster|drain", Arity: 3, Flags: change, Args: "node-id", Local: clusterDrain,
 			Summary: "Moves leaderships, and replicas that others can have, away from a node."},

@@ -14,8 +14,10 @@ const errNoFiles resp.Error = "ERR This server has no files to back up"
 func backupRows() []command.Spec {
 	const since = "0.4.0"
 	const flags = command.Admin | command.NoScript | command.NoMulti | command.Stale | command.NoAsyncLoading
+	container := command.ContainerRow("xbackup", since, "Gives out the files of a backup.")
+	container.Audit = auditBackup
 	return []command.Spec{
-		command.ContainerRow("xbackup", since, "Gives out the files of a backup."),
+		container,
 		{Name: "xbackup|begin", Arity: -2, Flags: flags, Since: since, Args: "[shard-id]",
 			Summary:    "Writes a snapshot, and keeps it and its bundles readable.",
 			Complexity: "O(N) for N bytes in memory", Local: beginBackup},

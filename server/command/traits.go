@@ -59,6 +59,8 @@ func (s *Spec) connected() bool {
 type Audit struct {
 	// Changes reports whether the command changed the protection of the server; nil: it never does.
 	Changes func(args [][]byte) bool
+	// Exports reports whether the command gives out all data; nil: it never does.
+	Exports func(args [][]byte) bool
 	// Plain reports whether args[at] is safe to log, for at > 2. If Plain is nil, every such
 	// argument may be a secret.
 	Plain func(args [][]byte, at int) bool

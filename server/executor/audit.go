@@ -24,13 +24,13 @@ const (
 )
 
 // audit writes log lines about security, at a limited rate. They report changes of settings that
-// protect the server, and refused attempts.
+// protect the server, exports of all data, and refused attempts.
 type audit struct {
 	node  *session.Node
 	table *command.Table
 	clock *batchClock
 
-	changes, refusals auditBudget
+	changes, exports, refusals auditBudget
 }
 
 // auditBudget counts the lines of one kind that may still be logged.
@@ -55,16 +55,20 @@ func (b *auditBudget) take(age time.Duration) (ok, last bool, omitted int) {
 	return true, b.lines == auditMost, omitted
 }
 
-// record logs the current command if it concerns security and has either made a change or been
-// refused. A change that the cluster has to make is logged when it begins.
+// record logs the current command if it concerns security and has made a change, exported data
+// or been refused. Work that goes on in the background is logged when it begins.
 func (a *audit) record(c *call, refused bool) {
 	told := a.auditOf(c.spec, c.args)
-	if told == nil || !refused && (told.Changes == nil || !told.Changes(c.args)) {
-		return
-	}
 	budget, level, message := &a.changes, slog.LevelInfo, "security: changed"
-	if refused {
+	switch {
+	case told == nil:
+		return
+	case refused:
 		budget, level, message = &a.refusals, slog.LevelWarn, "security: refused"
+	case told.Exports != nil && told.Exports(c.args):
+		budget, message = &a.exports, "security: export"
+	case told.Changes == nil || !told.Changes(c.args):
+		return
 	}
 	ok, last, omitted := budget.take(a.clock.age)
 	if !ok {
