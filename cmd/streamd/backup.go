@@ -68,6 +68,20 @@ type backupPart struct {
 	bundles []bundles.Name
 }
 
+// rewind reads from the beginning of the snapshot up to its state.
+func (p *backupPart) rewind() (cluster.BackupShard, error) {
+	r, err := aof.ReadSnapshot(p.from, p.from.export.Name)
+	if err != nil {
+		return cluster.BackupShard{}, err
+	}
+	if p.SnapshotReader = r; p.from.export.Cluster == "" {
+		return cluster.BackupShard{Group: 1, Slots: everySlot(), Index: r.Info().Index}, nil
+	}
+	shard, err := cluster.ReadShardSnapshot(r)
+	shard.Group, shard.Slots = p.from.export.Shard.Group, p.from.export.Shard.Slots
+	return shard, err
+}
+
 // backupRun is one run of streamd backup.
 type backupRun struct {
 	*asker
@@ -96,7 +110,7 @@ func (r *backupRun) to(store objects.Store) (err error) {
 	}
 	r.target.Source, r.target.Cluster = r.addr, r.parts[0].from.export.Cluster
 	for _, p := range r.parts {
-		if err := r.fetchState(p); err != nil {
+		if err := objects.Resend(func() error { return r.fetchState(p) }); err != nil {
 			return err
 		}
 		if err := r.fetchBundles(p); err != nil {
@@ -206,6 +220,9 @@ func (r *backupRun) verb(p *backupPart, verb string) string {
 func (r *backupRun) fetchState(p *backupPart) error {
 	shown := startProgress(r.remarks, r.verb(p, "copied"), inBytes, p.from.export.Bytes)
 	defer shown.stop()
+	if _, err := p.rewind(); err != nil {
+		return err
+	}
 	names, state, err := backup.PeekBundles(p)
 	if p.bundles = names; err != nil {
 		return err
@@ -250,8 +267,11 @@ func (r *backupRun) fetchBundles(p *backupPart) error {
 			r.replaced.Add(1)
 		}
 		from := &remoteBundle{node: &nodes[worker], id: p.from.export.ID, name: name}
-		windows[worker].Reset(from)
-		if err := r.target.AddBundle(name, windows[worker]); err != nil {
+		if err := objects.Resend(func() error {
+			from.offset = 0
+			windows[worker].Reset(from)
+			return r.target.AddBundle(name, windows[worker])
+		}); err != nil {
 			return cmp.Or(from.err, err)
 		}
 		r.fetched.Add(1)

@@ -241,18 +241,10 @@ func (a *asker) beginPart(n *admin.ClusterStatusNode, command []string, shard ..
 		return nil, err
 	}
 	p := &backupPart{from: from}
-	if p.SnapshotReader, err = aof.ReadSnapshot(from, from.export.Name); err != nil {
+	if p.shard, err = p.rewind(); err != nil {
+		_ = from.Close() // it was only read
 		return nil, err
 	}
-	if n == nil {
-		p.shard = cluster.BackupShard{Group: 1, Slots: everySlot(), Index: p.Info().Index}
-		return p, nil
-	}
-	if p.shard, err = cluster.ReadShardSnapshot(p.SnapshotReader); err != nil {
-		_ = p.Close() // it was only read
-		return nil, err
-	}
-	p.shard.Group, p.shard.Slots = from.export.Shard.Group, from.export.Shard.Slots
 	return p, nil
 }
 

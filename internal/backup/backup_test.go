@@ -44,8 +44,10 @@ func newOrigin(t *testing.T, count int) origin {
 	return o
 }
 
-func (o origin) backUp(disk aof.FS) error {
-	w, err := Create(context.Background(), objects.Dir(disk, target), time.Unix(1, 0))
+func (o origin) backUp(disk aof.FS) error { return o.backUpTo(objects.Dir(disk, target)) }
+
+func (o origin) backUpTo(s objects.Store) error {
+	w, err := Create(context.Background(), s, time.Unix(1, 0))
 	if err != nil {
 		return err
 	}
@@ -69,9 +71,13 @@ func (o origin) backUp(disk aof.FS) error {
 
 // verify returns the number of bundles of a complete backup.
 func verify(disk aof.FS, path string) (int, error) {
-	ctx := context.Background()
 	dir, number := Locate(path)
-	r, err := Open(ctx, objects.Dir(disk, dir), number)
+	return verifyIn(objects.Dir(disk, dir), number)
+}
+
+func verifyIn(s objects.Store, number int) (int, error) {
+	ctx := context.Background()
+	r, err := Open(ctx, s, number)
 	if err != nil {
 		return 0, err
 	}
