@@ -59,8 +59,8 @@ func TestGoldenChanges(t *testing.T) {
 	if got := string(p.End(9).Data); got != goldenChanges {
 		t.Errorf("got %+q", got)
 	}
-	newer := strings.Replace(string(encodeRecord(&Owner{})), " 1 ", " 2 ", 1)
-	if err := decodeRecord([]byte(newer), &Owner{}); err == nil || !strings.Contains(err.Error(), "format 2") {
+	newer := strings.Replace(string(encodeRecord(&Owner{})), " 1 ", " 3 ", 1)
+	if err := decodeRecord([]byte(newer), &Owner{}); err == nil || !strings.Contains(err.Error(), "format 3") {
 		t.Errorf("a newer record: %v", err)
 	}
 }
