@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,6 +34,9 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 			return fmt.Errorf("node %s cannot lead: it has no vote in group %d", to, group)
 		case sh.Leader == "":
 			return noLeaderError(group)
+		}
+		if why := v.yields(group, to); why != nil {
+			return fmt.Errorf("node %s cannot lead: %w", cmp.Or(v.Find(to).Name, to), why)
 		}
 		if err := n.sendTransfer(ctx, sh.Leader, transfer{group, to}); err != nil {
 			return err

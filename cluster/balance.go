@@ -41,7 +41,8 @@ func (v *View) handovers() ([]handover, error) {
 		}
 		leaders[sh.Group] = sh.Leader
 		for _, r := range sh.Replicas {
-			if m := v.Find(r.Node); r.Votes && r.Placed && m != nil && m.State == StateMember && m.Health == facts.Online {
+			if m := v.Find(r.Node); r.Votes && r.Placed && m != nil && m.State == StateMember && m.Health == facts.Online &&
+				v.yields(sh.Group, r.Node) == nil {
 				voters[sh.Group] = append(voters[sh.Group], r.Node)
 			}
 		}

@@ -36,7 +36,8 @@ type absence struct {
 	Gone      bool   `json:"gone"`      // from who says it, who has looked at all that the leader sent
 	LastTerm  uint64 `json:"lastTerm"`  // of its log
 	LastIndex uint64 `json:"lastIndex"` // likewise
-	Ready     bool   `json:"ready"`     // it is in that term; who has just started may be in an earlier one, and would not be voted for
+	Ready     bool   `json:"ready"`     // it is eligible, and would not yield the leadership
+	eligible  bool   // it is in that term; who has just started may be in an earlier one, and would not be voted for
 	at        time.Time
 }
 
@@ -183,7 +184,8 @@ func (n *Node) absence(id uint16, told *absence) (a absence, voters []string, sa
 	}
 	if n.net.PeerDown(a.Leader) && t.Idle() {
 		a.LastTerm, a.LastIndex = peer.LastEntry(g.Raft())
-		a.Gone, a.Ready = true, a.Term == term && g.Lack() == nil // whether it stands already or not, so that no other does beside it
+		a.Gone, a.eligible = true, a.Term == term && g.Lack() == nil // whether it stands already or not, so that no other does beside it
+		a.Ready = a.eligible && n.View().yields(id, n.identity.NodeID) == nil
 	}
 	a.at = time.Now()
 	return a, voters, g.Follows(leader, term)
@@ -228,7 +230,7 @@ func (n *Node) replaceLeader(id uint16) (again time.Duration) {
 		n.learned()
 	}
 	switch {
-	case !vacant || next != self || stood || !mine.Ready:
+	case !vacant || next != self || stood || !mine.eligible:
 		return election / lookAgainShare
 	case open && wait > 0:
 		return wait

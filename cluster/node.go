@@ -17,6 +17,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/internal/exports"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/library"
@@ -59,6 +60,9 @@ type NodeOptions struct {
 	Shards       int // of a new cluster, 0: 1
 	// Level is the feature level that this node tells, 0: FeatureLevel. Tests have nodes of several levels.
 	Level int
+	// Clock is compared with those of the other nodes. The shards should take their time from it.
+	// nil: the system's clock.
+	Clock *clusterclock.Clock
 
 	// Zone names the nodes that may fail together with this one. It may be empty.
 	Zone string
@@ -112,6 +116,9 @@ func (o *NodeOptions) fill() error {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Clock == nil {
+		o.Clock = clusterclock.New(nil)
 	}
 	if o.Replicas == 0 {
 		o.Replicas = 3
@@ -477,6 +484,7 @@ func (n *Node) openGroup(id uint16, host journal.Host, settled func(), begin boo
 		Unloaded: n.placed.elsewhere(id, n.identity.NodeID),
 	}
 	if id != metaGroup {
+		options.ClockChecked = o.Clock.Checked
 		n.splitters[id], _ = host.(journal.Splitter)
 		options.Host, options.Splitter, options.Family = heardHost{host, n.learned}, n.splitters[id], family{n}
 	}

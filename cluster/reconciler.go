@@ -137,10 +137,12 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		m := state.find(id)
 		return m != nil && m.State == StateMember
 	}
+	view := n.View()
+	mayLead := func(id string) bool { return member(id) && view.yields(s.group, id) == nil }
 	sit := &situation{
 		self: n.identity.NodeID, servers: servers, alive: n.alive,
-		yield:    !member(n.identity.NodeID) || n.diskReady() != nil,
-		leader:   func(id string) bool { return member(id) && !n.watch.full(id) },
+		yield:    !mayLead(n.identity.NodeID) || n.diskReady() != nil,
+		leader:   func(id string) bool { return mayLead(id) && !n.watch.full(id) },
 		caughtUp: func(id string) bool { return n.watch.caughtUp(id, s.group) },
 		leads:    func(id string) int { return len(n.ledBy(id)) }, turn: int(s.group),
 	}

@@ -79,6 +79,7 @@ func (n *Node) exchangeAll() {
 		for _, id := range n.others(state) {
 			n.exchangeWith(id, urgent)
 		}
+		n.compareClocks()
 		n.publish()
 		n.raiseLevel(state)
 		if !urgent {
@@ -198,6 +199,12 @@ func (n *Node) exchangeOnce(id string) {
 			"remove the node, and have it join with an empty directory", n.identity.NodeID))
 		return
 	}
+	if time.Since(began) <= exchangeWithin { // else this process was paused, and the reading is old
+		n.options.Clock.Hear(id, theirs.Clock)
+	}
+	if !n.options.Clock.Checked() {
+		n.compareClocks() // a new leader may be waiting
+	}
 	if n.watch.hear(theirs, applied) {
 		n.learnedOf()
 	}
@@ -220,6 +227,7 @@ func (n *Node) takeStatus(ctx context.Context, from string, payload []byte) ([]b
 		return nil, err
 	}
 	mine := n.status()
+	mine.Clock = n.options.Clock.Reading()
 	if _, known := n.book.find(from); known || state.find(from) != nil {
 		n.book.hear(from, theirs.Peer)
 		if n.watch.hear(theirs, nil) {
@@ -264,7 +272,7 @@ func (n *Node) freshenFrom(leader string, groups []uint16) {
 			g := n.group(answer.Group)
 			reached := g != nil && g.Applied() >= answer.Applied
 			if reached {
-				n.options.Fresh(int(answer.Group)-shardGroup, at)
+				n.options.Fresh(int(answer.Group)-shardGroup, n.options.Clock.At(at))
 			}
 			return reached || g == nil
 		})

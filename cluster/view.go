@@ -124,6 +124,7 @@ func (n *Node) look() *View {
 		if m.ID == n.identity.NodeID && n.groups[metaGroup].Load() != nil { // the log is open
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
 		}
+		n.lookAtClock(&nv)
 		v.Nodes = append(v.Nodes, nv)
 	}
 	n.watch.mu.Unlock()
@@ -212,7 +213,7 @@ func (v *View) same(o *View) bool {
 	return v.Current == o.Current && v.Epoch == o.Epoch && v.Level == o.Level && v.Healthy == o.Healthy && v.Cluster == o.Cluster && v.Meta.same(&o.Meta) &&
 		v.Split == o.Split && slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
 		return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
-			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom
+			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock
 	}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })
 }

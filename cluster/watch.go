@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/internal/clusterclock"
 )
 
 const (
@@ -34,6 +35,8 @@ type nodeStatus struct {
 	Damaged bool `json:"damaged,omitempty"` // it looks for a good copy of a bundle
 
 	SplitWaits string `json:"splitWaits,omitempty"` // what its next step in a split waits for
+
+	Clock clusterclock.Reading `json:"clock,omitzero"` // in an answer, whose delay the asker knows
 }
 
 // groupState is what a node tells of its replica of a group.

@@ -69,7 +69,7 @@ func openMember(s *Server, o Options) error {
 		return err
 	}
 	parts := executor.Options{
-		Node: node, Table: table, Replicated: true, Logger: s.logger, Clock: o.Clock,
+		Node: node, Table: table, Replicated: true, Logger: s.logger, Clock: o.Clock, ClusterClock: s.clock,
 		Exit: s.Stop, Sooner: s.sooner, Changed: s.settingChanged, MemoryLimit: o.MemoryLimit,
 		Holds: holds, Abort: s.abort, BeforeDrop: s.continuous.spool,
 	}
@@ -163,6 +163,7 @@ func (m *member) open(ctx context.Context) error {
 	}
 	o.Settled = func() { s.onDurable(0) }
 	o.Changed = m.kick
+	o.Clock = s.clock
 	o.Told = m.told
 	o.Fresh = func(shard int, at time.Time) { m.session.SetFresh(shard, at.UnixMilli()) }
 	o.Policies, o.Libraries = s.executor.Policies, s.executor.Libraries

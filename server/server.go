@@ -15,6 +15,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/http"
@@ -37,6 +38,7 @@ type Server struct {
 	monitor  *http.Server // nil without http-port
 
 	continuous continuous
+	clock      *clusterclock.Clock // nil outside of clusters
 
 	consolePort int          // see Options
 	certs       *certs.Store // nil without tls-port
@@ -99,7 +101,10 @@ func OpenWith(st *settings.Settings, logger *slog.Logger, o Options) (*Server, e
 // OpenContext is OpenWith for a server that ends with ctx, as by Stop. If that is before its data was loaded, the error is ErrStopped.
 func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger, o Options) (*Server, error) {
 	s := &Server{settings: st, logger: logger, consolePort: o.ConsolePort, stop: make(chan struct{}), failed: make(chan error, 1)}
-	if o.Clock == nil {
+	if st.ClusterEnabled() {
+		s.clock = clusterclock.New(o.Clock)
+		o.Clock = s.clock.Now
+	} else if o.Clock == nil {
 		o.Clock = time.Now
 	}
 	if o.Loops == 0 {

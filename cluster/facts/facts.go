@@ -49,6 +49,9 @@ type Contact struct {
 	Reconnects int64           // how often this node had to reconnect to the peer
 
 	NoRoom bool // the node has bundles, and its disk has reached the reserve
+
+	ClockOffsetMS int64 // how far the peer's clock is ahead of the time that this node uses
+	WrongClock    bool  // the peer uses the majority's time, because its own clock differs
 }
 
 // AskedMS returns Asked in Unix milliseconds, 0 if no request is unanswered.

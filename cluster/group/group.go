@@ -31,6 +31,8 @@ const (
 	TrailEntries = 4096
 	// startAgain is the pause before an entry that begins a leader's term is proposed again.
 	startAgain = 20 * time.Millisecond
+	// clockTimeout bounds the wait for Options.ClockChecked, because the other nodes may be dead.
+	clockTimeout = 3 * time.Second
 )
 
 // Timing is how fast a group notices that its leader is gone.
@@ -99,6 +101,9 @@ type Options struct {
 	// Released reports whether the snapshot of an index has given up its bundles, so that no state
 	// can be built from it. It may be nil.
 	Released func(index uint64) bool
+	// ClockChecked reports whether the host's clock was compared with those of other nodes. A new
+	// leader waits for that, at most for clockTimeout. It may be nil.
+	ClockChecked func() bool
 
 	// Splitter is the Host, if it can be split. Family is required then.
 	Splitter journal.Splitter

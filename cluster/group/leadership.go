@@ -155,7 +155,13 @@ func (l *leadership) take(e event) {
 
 // begin proposes the entry that begins the term, once Raft was given all that waits from the last term: after a handover that failed that may be
 // much.
-func (l *leadership) begin() { l.beginWith(nil) }
+func (l *leadership) begin() {
+	if checked := l.g.options.ClockChecked; checked != nil && !checked() && time.Since(l.won) < clockTimeout {
+		l.again.Reset(startAgain)
+		return
+	}
+	l.beginWith(nil)
+}
 
 // beginWith is begin with a split entry instead, unless split is nil. That entry is void if another
 // leader has come between.

@@ -1,14 +1,20 @@
 package executor
 
-import "time"
+import (
+	"time"
+
+	"github.com/streamd/streamd/internal/clusterclock"
+)
 
 // batchClock supplies the time for the commands of a batch. It reads the wall clock once per batch.
 // After that it reads only the elapsed time, which costs half as much.
 type batchClock struct {
-	now  func() time.Time
-	real bool // now is time.Now
+	now     func() time.Time
+	real    bool                // elapsed time comes from time.Since, not from now
+	cluster *clusterclock.Clock // corrects the wall clock; nil outside of clusters
 
 	batchStart time.Time     // wall clock at the beginning of the batch
+	rawStart   time.Time     // batchStart without the correction, for elapsed time
 	startMS    int64         // batchStart in Unix ms, rounded down
 	startRest  time.Duration // sub-millisecond part of batchStart
 	at         time.Duration // time of the command under way, counted from batchStart
@@ -23,7 +29,10 @@ type batchClock struct {
 	jumpedMS int64         // by how much the wall clock was set forward since the last forgiveJump
 }
 
-func newClock(now func() time.Time) batchClock {
+func newClock(now func() time.Time, cluster *clusterclock.Clock) batchClock {
+	if cluster != nil {
+		return batchClock{now: cluster.Now, real: true, cluster: cluster, opened: time.Now()}
+	}
 	c := batchClock{now: now, real: now == nil}
 	if c.real {
 		c.now = time.Now
@@ -34,10 +43,16 @@ func newClock(now func() time.Time) batchClock {
 
 // startBatch reads the wall clock for a new batch.
 func (c *batchClock) startBatch() {
-	c.batchStart = c.now()
+	if c.cluster != nil {
+		c.rawStart = time.Now()
+		c.batchStart = c.cluster.Correct(c.rawStart)
+	} else {
+		c.rawStart = c.now()
+		c.batchStart = c.rawStart
+	}
 	c.startMS = c.batchStart.UnixMilli()
 	c.startRest = time.Duration(c.batchStart.Nanosecond()) % time.Millisecond
-	c.at, c.nowMS, c.age = 0, c.startMS, c.batchStart.Sub(c.opened)
+	c.at, c.nowMS, c.age = 0, c.startMS, c.rawStart.Sub(c.opened)
 	if offset := c.startMS - c.age.Milliseconds(); offset != c.offsetMS {
 		c.clockSet(offset)
 	}
@@ -63,9 +78,9 @@ func (c *batchClock) clockSet(offsetMS int64) {
 func (c *batchClock) readClock() time.Duration {
 	var mono time.Duration
 	if c.real {
-		mono = time.Since(c.batchStart) // half the price of time.Now
+		mono = time.Since(c.rawStart) // half the price of time.Now
 	} else {
-		mono = c.now().Sub(c.batchStart)
+		mono = c.now().Sub(c.rawStart)
 	}
 	if !c.inExec {
 		c.at, c.nowMS = mono, c.startMS+(c.startRest+mono).Milliseconds()
@@ -78,6 +93,6 @@ func (c *batchClock) advance() time.Duration {
 	mono := c.readClock()
 	took := mono - c.lastMono
 	c.lastMono = mono
-	c.age = c.batchStart.Sub(c.opened) + mono
+	c.age = c.rawStart.Sub(c.opened) + mono
 	return took
 }

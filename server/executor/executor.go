@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/internal/handback"
 	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/internal/journal"
@@ -38,6 +39,8 @@ type Options struct {
 	Logger     *slog.Logger
 	// Clock returns the time; nil: time.Now. Tests replace it.
 	Clock func() time.Time
+	// ClusterClock, if it is not nil, gives commands their time instead of Clock.
+	ClusterClock *clusterclock.Clock
 	// Loaded is the number of keys that the state had at start.
 	Loaded int64
 	// Exit is called once, when a shutdown may close the connections. It sends the pending replies
@@ -178,7 +181,7 @@ func New(o Options) *Executor {
 		panic(err) // the settings were checked before: their users are valid
 	}
 	ex := &Executor{
-		node: o.Node, table: o.Table, logger: o.Logger, batchClock: newClock(o.Clock), options: o, replicated: o.Replicated,
+		node: o.Node, table: o.Table, logger: o.Logger, batchClock: newClock(o.Clock, o.ClusterClock), options: o, replicated: o.Replicated,
 		orphans: map[*shard.Shard]time.Duration{},
 	}
 	if o.Logger != nil {

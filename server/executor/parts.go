@@ -26,7 +26,7 @@ func (ex *Executor) makeParts() {
 	ex.saver = saving.New(h, saving.Options{
 		Settings: node.Settings, Logger: o.Logger, Log: o.Log, Replicated: o.Replicated,
 		Clock: ex.now, Background: ex.saveAside,
-	}, ex.opened)
+	}, ex.now())
 	ex.makeSpiller()
 	ex.sources = follow.NewSources(h, follow.Options{
 		Node: node, Table: o.Table, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory,

@@ -167,9 +167,9 @@ func (ex *Executor) runSampled(c *call) time.Duration {
 		ex.run(c)
 		return last.took
 	}
-	begun := time.Since(ex.batchStart) // half the price of time.Now
+	begun := time.Since(ex.rawStart) // half the price of time.Now
 	ex.run(c)
-	took := time.Since(ex.batchStart) - begun
+	took := time.Since(ex.rawStart) - begun
 	if sampled && took < longestSample {
 		*last = sample{took, sampleEvery - 1}
 	}

@@ -214,7 +214,12 @@ func TestAdditionsNeedAMajorityWithRoom(t *testing.T) {
 		b.add(1)
 		fill(one, false)
 		fill(leader, true)
-		b.refused("XADD s * f v", "stream-disk-reserve")
+		b.add(1)
+		b.staysFollower(leader, "its disk has reached stream-disk-reserve")
+		fill(leader, false)
+		if err := b.transferTo(leader); err != nil {
+			b.t.Error(err)
+		}
 	})
 }
 

@@ -234,15 +234,8 @@ func (m *Nemesis) reset() (func(), bool) {
 func (m *Nemesis) clock() (func(), bool) {
 	n := m.leaderOrAny()
 	jump := []time.Duration{-time.Hour, 3 * time.Second, -100 * time.Millisecond, 100 * time.Millisecond}[m.rnd.IntN(4)]
-	skew := func(d time.Duration) {
-		if p := n.life(); p != nil {
-			p.ex.Lock()
-			defer p.ex.Unlock()
-		}
-		n.skew = d
-	}
-	skew(jump)
-	return func() { skew(0) }, true
+	n.setClock(jump)
+	return func() { n.setClock(0) }, true
 }
 
 func (m *Nemesis) snapshot() (func(), bool) {

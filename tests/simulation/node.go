@@ -16,6 +16,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
@@ -36,7 +37,7 @@ type node struct {
 	name string
 	host *nettest.Host
 	fs   *crashfs.FS
-	skew time.Duration // of its clock
+	skew atomic.Int64 // of its clock, in nanoseconds
 	// first tells that the cluster begins with it.
 	first bool
 	// full makes its disk report no free space.
@@ -101,7 +102,9 @@ func (p *process) dying() bool {
 	}
 }
 
-func (p *process) now() time.Time { return time.Now().Add(p.n.skew) }
+func (p *process) now() time.Time { return time.Now().Add(time.Duration(p.n.skew.Load())) }
+
+func (n *node) setClock(ahead time.Duration) { n.skew.Store(int64(ahead)) }
 
 func (p *process) open() error {
 	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "enable-debug-command", Value: "yes"}})
@@ -113,8 +116,9 @@ func (p *process) open() error {
 	m := machine.New(1)
 	m.IndexSlots()
 	p.node = session.NewNode(m, st)
+	clock := clusterclock.New(p.now)
 	p.ex = executor.New(executor.Options{
-		Node: p.node, Table: admin.NewTable(), Logger: slog.New(slog.DiscardHandler), Clock: p.now,
+		Node: p.node, Table: admin.NewTable(), Logger: slog.New(slog.DiscardHandler), ClusterClock: clock,
 		Replicated: true, Exit: func() {}, Changed: func(string) error { return nil }, Sooner: p.wake, SharedHeap: true,
 		Bundles: p.bundles, FreeSpace: p.n.freeSpace,
 	})
@@ -152,7 +156,7 @@ func (p *process) open() error {
 		Fresh:   func(shard int, at time.Time) { p.node.SetFresh(shard, at.UnixMilli()) },
 		Bundles: &cluster.BundleOptions{Store: p.bundles, Named: machine.SnapshotBundles, Full: p.ex.DiskFull, Scarce: p.ex.DiskScarce},
 		Splits:  p.splitOptions(), Policies: p.ex.Policies,
-		Fatal: p.fatal, Logger: p.n.c.logger(p.n.name),
+		Clock: clock, Fatal: p.fatal, Logger: p.n.c.logger(p.n.name),
 	})
 	if err != nil {
 		p.ex.Close()

@@ -125,8 +125,8 @@ func jumps() []time.Duration {
 	return []time.Duration{-time.Hour, 20 * time.Second, -time.Second, time.Second, -20 * 365 * 24 * time.Hour}
 }
 
-// jump sets a node's clock for a while, and makes sure that the node believes it. Nobody should be elected for it; on a busy machine
-// somebody may be for another reason, so this is counted and not judged.
+// jump sets a node's clock for a while, and makes sure that the node believes it only within a
+// minute. Beyond that the node hands its shards over, so elections are counted and not judged.
 func (m *nemesis) jump(n *node) (func() error, bool, error) {
 	by := jumps()[m.rnd.IntN(len(jumps()))]
 	if err := n.set(by); err != nil {
@@ -135,8 +135,12 @@ func (m *nemesis) jump(n *node) (func() error, bool, error) {
 	term := m.s.term.Load()
 	report, err := m.s.ask(n, "INFO", "server")
 	usec, _ := strconv.ParseInt(facts(report)["server_time_usec"], 10, 64)
-	if off := time.Until(time.UnixMicro(usec)) - by; err == nil && off.Abs() > 3*time.Second {
-		err = fmt.Errorf("the clock of %s is %v off what it was set to, which is %v from now", n.name, off, by)
+	believed := by
+	if by.Abs() > time.Minute {
+		believed = 0
+	}
+	if off := time.Until(time.UnixMicro(usec)) - believed; err == nil && off.Abs() > 3*time.Second {
+		err = fmt.Errorf("the time of %s is %v off after its clock was set by %v", n.name, off, by)
 	}
 	m.s.event(history.Bite, fmt.Sprintf("the clock of %s jumped by %v", n.name, by))
 	return func() error {
