@@ -75,7 +75,7 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 	root.AddCommand(applyCommand(), definitionsCommand())
 	root.AddCommand(addCommand(), exportCommand(), tailCommand())
 	root.AddCommand(backupCommand(), benchCommand(), checkCommand(), clusterCommand(), importCommand(),
-		inspectCommand(), pingCommand(), queuesCommand(), restoreCommand(), statusCommand())
+		inspectCommand(), pingCommand(), queuesCommand(), rescheduleCommand(), restoreCommand(), statusCommand())
 	return root
 }
 

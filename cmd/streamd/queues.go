@@ -111,14 +111,23 @@ of the oldest message that is not done. The streams that XPARTITIONS names are s
 // there is an error it still returns the queues found.
 func (a *asker) queues(words ...string) (list []*queue, err error) {
 	defer func() { sortQueues(list) }()
+	err = a.eachDatabase(func(db int) (err error) {
+		list, err = a.appendQueues(list, db, words)
+		return err
+	})
+	return list, err
+}
+
+// eachDatabase calls visit while a is connected to each database, in a cluster on each leader.
+func (a *asker) eachDatabase(visit func(db int) error) error {
 	info, err := a.info("keyspace", "cluster")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if info["cluster_enabled"] == "1" {
-		return a.queuesOfCluster(words)
+		return a.visitLeaders(visit)
 	}
-	return a.appendDatabases(nil, info, words)
+	return a.visitDatabases(info, visit)
 }
 
 // sortQueues puts the queues with most to do first.
@@ -128,33 +137,33 @@ func sortQueues(list []*queue) {
 	})
 }
 
-// appendDatabases requests the queues of the databases that INFO keyspace has listed.
-func (a *asker) appendDatabases(list []*queue, info map[string]string, words []string) ([]*queue, error) {
+// visitDatabases visits the databases that INFO keyspace has listed.
+func (a *asker) visitDatabases(info map[string]string, visit func(db int) error) error {
 	for name := range info {
 		db, err := strconv.Atoi(strings.TrimPrefix(name, "db"))
 		if err != nil {
 			continue
 		}
 		if _, err = a.do("SELECT", strconv.Itoa(db)); err == nil {
-			list, err = a.appendQueues(list, db, words)
+			err = visit(db)
 		}
 		if err != nil {
-			return list, err
+			return err
 		}
 	}
-	return list, nil
+	return nil
 }
 
-func (a *asker) queuesOfCluster(words []string) (list []*queue, err error) {
+func (a *asker) visitLeaders(visit func(db int) error) error {
 	s, err := a.status()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	at, asked := s.Self, map[string]bool{}
 	for i := range s.Shards {
 		leader := s.Shards[i].Leader
 		if leader == "" {
-			return list, fmt.Errorf("the slots %s have no leader, and their queues are not listed: `streamd cluster status` says why", s.Shards[i].Slots)
+			return fmt.Errorf("the slots %s have no leader, and their queues are not listed: `streamd cluster status` says why", s.Shards[i].Slots)
 		}
 		if asked[leader] {
 			continue
@@ -163,7 +172,7 @@ func (a *asker) queuesOfCluster(words []string) (list []*queue, err error) {
 		for j := range s.Nodes {
 			if n := &s.Nodes[j]; n.ID == leader && n.ID != at {
 				if err := a.turnTo(n); err != nil {
-					return list, err
+					return err
 				}
 				at = leader
 			}
@@ -171,15 +180,15 @@ func (a *asker) queuesOfCluster(words []string) (list []*queue, err error) {
 		if len(s.Shards) == 1 { // several shards have only database 0
 			info, err := a.info("keyspace")
 			if err != nil {
-				return nil, err
+				return err
 			}
-			return a.appendDatabases(list, info, words)
+			return a.visitDatabases(info, visit)
 		}
-		if list, err = a.appendQueues(list, 0, words); err != nil {
-			return list, err
+		if err := visit(0); err != nil {
+			return err
 		}
 	}
-	return list, nil
+	return nil
 }
 
 // appendQueues requests the queues of a database.

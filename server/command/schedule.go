@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ func scheduleRows() []Spec {
 			Tips: []string{"nondeterministic_output"},
 			Args: "key name", Summary: "Adds the entry of a schedule now.", Complexity: "O(log N) for N schedules",
 			Parse: parseNamed(machine.XScheduleRun)},
+		{Name: "xschedule|reset", Arity: 3, Flags: Write, Traits: Remedy, Keys: keyAt(2, KeyRW|KeyUpdate), Since: unreleasedSince,
+			Args: "key", Summary: "Gets the schedules of a stream going again after a clock was ahead.", Complexity: "O(N log N) for N schedules",
+			Parse: parseListOf(machine.XScheduleReset)},
 		{Name: "xschedule|get", Arity: 4, Flags: ReadOnly, Traits: Remedy, Keys: keyAt(2, KeyRO|KeyAccess),
 			Args: "key name", Summary: "Shows the options and the entry of a schedule, as XSCHEDULE SET takes them.", Complexity: "O(log N) for N schedules",
 			Parse: parseNamed(machine.XScheduleGet)},
@@ -39,7 +43,7 @@ func scheduleRows() []Spec {
 		HelpRow("xschedule", "stream", "", CatStream),
 	}
 	for i := range rows {
-		rows[i].Since = sinceFlow
+		rows[i].Since = cmp.Or(rows[i].Since, sinceFlow)
 	}
 	return rows
 }

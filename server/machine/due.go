@@ -19,7 +19,8 @@ type dueQueue struct {
 	streams dueTree          // streams with timed work, each at its due time or earlier
 	stuck   map[string]int64 // number of stuck entries per stream; nil if there were never any
 
-	schedules int64 // number of schedules in all streams
+	schedules int64           // number of schedules in all streams
+	scheduled map[string]bool // the streams that have them; nil if there were never any
 }
 
 // dueTree is a tree that is allocated with its first item, because there may be a million
@@ -297,8 +298,35 @@ func (o *Object) countStuck(n int64) {
 
 // countSchedules notes that o has n schedules.
 func (o *Object) countSchedules(n int64) {
-	o.home.due.schedules += n - int64(o.schedules)
-	o.schedules = int32(n)
+	if n != int64(o.schedules) {
+		o.home.due.recount(o.key, int64(o.schedules), n)
+		o.schedules = int32(n)
+	}
+}
+
+// recount notes that the number of schedules at key has changed.
+func (q *dueQueue) recount(key string, before, now int64) {
+	q.schedules += now - before
+	switch {
+	case now == 0:
+		delete(q.scheduled, key)
+	case q.scheduled == nil:
+		q.scheduled = map[string]bool{key: true}
+	default:
+		q.scheduled[key] = true
+	}
+}
+
+// ScheduledKeys iterates over the streams with schedules. The order is random, so ops must not use
+// it.
+func (m *Machine) ScheduledKeys(yield func(db int, key []byte) bool) {
+	for db, d := range m.dbs {
+		for key := range d.due.scheduled {
+			if !yield(db, []byte(key)) {
+				return
+			}
+		}
+	}
 }
 
 // NumSchedules returns how many schedules all streams have.

@@ -115,6 +115,7 @@ const (
 	XTotalSet        Kind = 126
 	XTotalDel        Kind = 127
 	Place            Kind = 129
+	XScheduleReset   Kind = 130
 )
 
 // firstHighKind is the first number that releases up to 0.3.0 take for damage in a log, and not for

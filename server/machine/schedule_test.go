@@ -165,3 +165,23 @@ func TestScheduleLimit(t *testing.T) {
 		t.Errorf("%d schedules", n)
 	}
 }
+
+func TestScheduleReset(t *testing.T) {
+	const hour, month = 3_600_000, 30 * 24 * 3_600_000
+	d := newRealDialogue(t)
+	d.do("XSCHEDULE SET s hourly EVERY 1h * f v")
+	d.do("XSCHEDULE SET s seldom EVERY 36500d * f v")
+	d.nowMS += month
+	d.catchUp()
+	d.do("XSCHEDULE SET s new CRON @hourly * f v")
+	d.run([][2]string{{"XSCHEDULE RESET s", ":0"}})
+	d.nowMS -= month
+	before := len(d.runsOf("s"))
+	d.run([][2]string{{"XSCHEDULE RESET s", ":2"}, {"XSCHEDULE RESET s", ":0"}})
+	d.do("XSCHEDULE SET s hourly EVERY 1h * f changed")
+	d.nowMS += hour
+	d.catchUp()
+	if runs := d.runsOf("s"); len(runs) != before+2 || !slices.IsSorted(runs) {
+		t.Errorf("%d runs before, now %v", before, runs)
+	}
+}

@@ -174,8 +174,8 @@ func (s *Split) moveObject(e entry) bool {
 	from, to := o.home, s.child.dbs[0]
 	if o.home = to; o.kind == TypeStream {
 		o.seen += s.child.rollout.last - s.parent.rollout.last
-		from.due.schedules -= int64(o.schedules)
-		to.due.schedules += int64(o.schedules)
+		from.due.recount(o.key, int64(o.schedules), 0)
+		to.due.recount(o.key, 0, int64(o.schedules))
 	}
 	return true
 }

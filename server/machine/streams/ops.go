@@ -215,6 +215,11 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Name: "XSCHEDULE RUN", Since: 3, Apply: applyXScheduleRun, Fits: fitsName, Words: wordsNamed,
 		Fields: machine.OpFields{Key: "key", Name: "name"},
 	},
+	machine.XScheduleReset: {
+		Name: "XSCHEDULE RESET", Since: 5, Apply: applyXScheduleReset, Fits: fitsReset,
+		Words:  func(op *machine.Op, w *machine.Words) { w.Bytes(op.Key) },
+		Fields: machine.OpFields{Key: "key", Numbers: "for each schedule, by name: the time of its next run (0 unchanged)"},
+	},
 	machine.XDelay: {
 		Name: "XDELAY", Since: 3, Apply: applyXDelay, Words: wordsXDelay,
 		Fits: func(op *machine.Op) bool {
