@@ -7,6 +7,7 @@
 #   kubectl apply -f packaging/kubernetes.yaml
 #
 # Clients connect to the service streamd, port 6379. A new image is rolled out one node after the other, each when the last is ready.
+# To change the number of nodes, see docs/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -105,7 +106,7 @@ spec:
             - {name: peers, containerPort: 16379}
             - {name: http, containerPort: 9121}
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?scope=node", port: http}
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe:
@@ -121,8 +122,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: certs, mountPath: /certs, readOnly: true}
       volumes:
+        - {name: tmp, emptyDir: {}}
         - name: certs
           secret: {secretName: streamd-certs, defaultMode: 0440}
   volumeClaimTemplates:

@@ -97,7 +97,11 @@ func (s *Server) livez(w http.ResponseWriter, _ *http.Request) { say(w, http.Sta
 // readyz tells everybody whether the server is ready. If it is not ready, only users who may run
 // INFO get the reason.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
-	why := s.unready()
+	check := (*session.Node).Unready
+	if r.URL.Query().Get("scope") == "node" {
+		check = (*session.Node).NodeUnready
+	}
+	why := s.unready(check)
 	if why == "" {
 		say(w, http.StatusOK, "ready\n")
 		return
@@ -108,13 +112,13 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	say(w, http.StatusServiceUnavailable, "not ready: "+why+"\n")
 }
 
-func (s *Server) unready() (why string) {
+func (s *Server) unready(check func(*session.Node) string) (why string) {
 	if s.stopping.Load() {
 		return "it stops"
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	s.source.Executor.Look(func(n *session.Node) { why = n.Unready() })
+	s.source.Executor.Look(func(n *session.Node) { why = check(n) })
 	return why
 }
 
