@@ -3,7 +3,9 @@ package server
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/streamd/streamd/cluster"
@@ -19,6 +21,9 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 		Bootstrap: st.ClusterBootstrap(), Join: st.ClusterJoin(), Peers: st.ClusterPeers(), Insecure: st.ClusterInsecurePeers(),
 		Client:       cluster.ClientAddress{IP: st.AnnounceIP(), Hostname: st.AnnounceHostname(), Port: st.AnnouncePort(), TLSPort: st.AnnounceTLSPort()},
 		SentinelPort: st.AnnounceSentinelPort(), Zone: st.ClusterZone(), RepairAfter: st.ClusterRepairAfter,
+	}
+	if st.JoinsPeers() {
+		o.Join, o.Peers = slices.Sorted(maps.Values(o.Peers)), nil
 	}
 	switch {
 	case st.ClusterFast():

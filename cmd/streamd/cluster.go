@@ -38,7 +38,7 @@ A node is started with streamd --cluster and one of --bootstrap, --join and --pe
 		}),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(demoCommand(), certsCommand(), clusterBackupCommand(), salvageCommand())
+	cmd.AddCommand(demoCommand(), certsCommand(), clusterBackupCommand(), salvageCommand(), initPodCommand(), resizeCommand())
 	cmd.AddCommand(viewCommands()...)
 	cmd.AddCommand(changeCommands()...)
 	return cmd
@@ -142,15 +142,19 @@ func changeCommands() []*cobra.Command {
 		})
 	transfer.Flags().StringVar(&shard, "shard", "", "only of this `SHARD`: its number, its id or the beginning of it")
 	rebalance, _ := asking("rebalance", "Spread leaders and replicas evenly over the nodes", cobra.NoArgs, func(a *asker, _ []string) error {
-		if _, err := a.do("CLUSTER", "REBALANCE"); err != nil {
-			return err
-		}
-		fmt.Fprintln(a.out, "leaders and replicas are spread evenly")
-		return nil
+		return a.rebalance()
 	})
 	snapshot, _ := asking("snapshot [NODE]", "Have a node, the one at --addr if none is given, write snapshots of its shards", cobra.MaximumNArgs(1),
 		func(a *asker, args []string) error { return a.snapshot(args) })
 	return []*cobra.Command{add, remove, drain, rebalance, transfer, snapshot, splitCommand(), slotRulesCommand()}
+}
+
+func (a *asker) rebalance() error {
+	if _, err := a.do("CLUSTER", "REBALANCE"); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(a.out, "leaders and replicas are spread evenly")
+	return err
 }
 
 // add asks the node at an address to join. The command wants an IP address.

@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -66,6 +68,9 @@ func serve(cmd *cobra.Command, args []string) error {
 	if err == nil || errors.Is(err, server.ErrStopped) {
 		logger.Info("stopped")
 		return nil
+	}
+	if errors.As(err, new(*cluster.RemovedError)) {
+		err = errors.Join(err, store.MarkRemoved(st.Dir()))
 	}
 	return explainOwner(err, st.Dir())
 }

@@ -191,6 +191,14 @@ func (s *Settings) checkPorts() error {
 	return nil
 }
 
+// JoinsPeers reports whether this node is a further pod of the StatefulSet in cluster-peers, such
+// as streamd-3 beside streamd-0. It joins the peers, and never begins a cluster.
+func (s *Settings) JoinsPeers() bool {
+	name, peers := s.ClusterName(), s.ClusterPeers()
+	set := strings.TrimRight(name, "0123456789")
+	return peers[name] == "" && set != name && strings.HasSuffix(set, "-") && peers[set+"0"] != ""
+}
+
 // findName makes cluster-name one of the peers. Where all nodes are started alike, it is what the certificate says, or without
 // certificates what the machine is called.
 func (s *Settings) findName(hostname func() (string, error)) error {
@@ -200,7 +208,7 @@ func (s *Settings) findName(hostname func() (string, error)) error {
 	}
 	names := strings.Join(slices.Sorted(maps.Keys(peers)), ", ")
 	if name := s.ClusterName(); name != "" {
-		if peers[name] == "" {
+		if peers[name] == "" && !s.JoinsPeers() {
 			return fmt.Errorf("cluster-name %s is none of cluster-peers, which are %s", name, names)
 		}
 		return nil

@@ -37,6 +37,7 @@ func TestClusterSettingsThatDoNotGoTogether(t *testing.T) {
 		"announced port":       {[]Pair{{"port", "0"}, {"cluster-announce-port", "7001"}}, ""},
 		"high port":            {[]Pair{{"port", "60000"}}, "would be 70000, 10000 more than port: set cluster-port"},
 		"one port":             {[]Pair{{"cluster-port", "6379"}}, "cluster-port and port are the same"},
+		"another set":          {[]Pair{{"cluster-name", "x-3"}, {"cluster-peers", "y-0=h:1,y-1=h:2"}}, "cluster-name x-3 is none of cluster-peers, which are y-0, y-1"},
 		"a strange name":       {[]Pair{{"cluster-name", "x"}, {"cluster-peers", "b=h:1,a=h:2"}}, "cluster-name x is none of cluster-peers, which are a, b"},
 		"replicas":             {[]Pair{{"cluster-replicas", "16"}}, "between 1 and 15"},
 		"timing":               {[]Pair{{"cluster-timing", "slowest"}}, "one of the following: default, fast, slow"},

@@ -17,21 +17,39 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// statefulSet has the parts of packaging/kubernetes.yaml that these tests need. tests/manifests
-// checks the whole file.
-type statefulSet struct {
-	Kind string
-	Spec struct {
+// workload has the parts of a StatefulSet or a Job that these tests need. tests/manifests checks
+// the whole of packaging/kubernetes.yaml.
+type workload struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Status   struct{ Succeeded int }
+	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
 		Replicas    int
 		Template    struct {
 			Metadata struct{ Annotations map[string]string }
-			Spec     struct{ Containers []podContainer }
+			Spec     podSpec
+		}
+	}
+}
+
+type podSpec struct {
+	InitContainers []podContainer `yaml:"initContainers"`
+	Containers     []podContainer
+	Volumes        []struct {
+		Name   string
+		Secret struct {
+			SecretName string `yaml:"secretName"`
 		}
 	}
 }
 
 type podContainer struct {
+	Args         []string
+	VolumeMounts []struct {
+		Name      string
+		MountPath string `yaml:"mountPath"`
+	} `yaml:"volumeMounts"`
 	Env []struct {
 		Name, Value string
 		ValueFrom   struct {
@@ -53,14 +71,14 @@ type probe struct {
 	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
 }
 
-func readStatefulSet(t *testing.T) *statefulSet {
+func readStatefulSet(t *testing.T) *workload {
 	t.Helper()
 	text, err := os.ReadFile("../../packaging/kubernetes.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		s := &statefulSet{}
+		s := &workload{}
 		if err := d.Decode(s); errors.Is(err, io.EOF) {
 			t.Fatal("there is no StatefulSet")
 		} else if err != nil {
@@ -74,17 +92,23 @@ func readStatefulSet(t *testing.T) *statefulSet {
 
 var reference = regexp.MustCompile(`\$\((\w+)\)`)
 
+func expand(text string, env map[string]string) string {
+	return reference.ReplaceAllStringFunc(text, func(word string) string { return env[word[2:len(word)-1]] })
+}
+
 // environment returns the environment that a kubelet gives a pod.
 func (c *podContainer) environment(t *testing.T, pod, ip string) map[string]string {
 	t.Helper()
 	env := map[string]string{}
 	for _, e := range c.Env {
-		value := reference.ReplaceAllStringFunc(e.Value, func(word string) string { return env[word[2:len(word)-1]] })
+		value := expand(e.Value, env)
 		switch from := e.ValueFrom; {
 		case from.FieldRef.FieldPath == "metadata.name":
 			value = pod
 		case from.FieldRef.FieldPath == "status.podIP":
 			value = ip
+		case from.FieldRef.FieldPath == "metadata.labels['topology.kubernetes.io/zone']":
+			value = fmt.Sprint("zone-", pod[len(pod)-1]%3)
 		case from.SecretKeyRef.Name == "streamd" && from.SecretKeyRef.Key == "password":
 			value = password
 		case from.FieldRef.FieldPath+from.SecretKeyRef.Name != "":

@@ -1,0 +1,24 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "streamd.labels" . }}
+spec:
+  selector: {{ include "streamd.labels" . }}
+  ports:
+    - {name: redis, port: 6379}
+---
+# The nodes' own names, by which they find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels: {{ include "streamd.labels" . }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "streamd.labels" . }}
+  ports:
+    - {name: redis, port: 6379}
+    - {name: peers, port: 16379}
+    - {name: http, port: 9121}

@@ -1,0 +1,76 @@
+# docs/kubernetes.md explains these values.
+image: streamd
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Nodes, at least 3. Change the number with `helm upgrade`, which moves the data.
+replicas: 3
+# Shards, and replicas of each shard. Both count only for a new cluster.
+shards: 1
+replicasPerShard: 3
+# auto: spread the pods over zones if there are any. required: leave a pod pending rather than
+# crowd a zone. none: ignore zones.
+zones: auto
+# The cluster replaces the replicas of a node that has been down for this long; "0" never.
+repairAfter: 10m
+
+# A Secret with the key "password".
+passwordSecret: streamd
+
+cpu: 500m
+# Request and limit. The server refuses writes before it reaches the limit.
+memory: 2Gi
+# Old entries beyond this size move to disk: auto (a third of memory), a size, or "0" for never.
+streamMemory: auto
+storage:
+  size: 10Gi
+  className: ""
+
+# Certificates between nodes: a Secret with the files of `streamd cluster certs`, or cert-manager.
+nodeCertificates:
+  secret: streamd-certs
+  certManager: false
+  # With cert-manager, pods mount the certificates of this many nodes, so scaling restarts none.
+  maxReplicas: 15
+
+# TLS for clients: a Secret with tls.crt, tls.key and ca.crt. With issuerRef, cert-manager fills it.
+tls:
+  secret: ""
+  issuerRef: {}
+  dnsNames: []
+
+# Access to the bucket, for backup and restore.
+s3:
+  endpoint: ""
+  region: ""
+  # A Secret with the key "credentials", in the form of ~/.aws/credentials.
+  credentialsSecret: ""
+  # Or use the role of serviceAccountName.
+  machineRole: false
+backup:
+  target: ""
+  keep: 7d
+  # Public keys of age.
+  recipients: []
+# The backup from which a new cluster starts. Volumes with data stay as they are.
+restore:
+  from: ""
+  # A Secret with the key "identity", for an encrypted backup.
+  identitySecret: ""
+  # Flags of `streamd restore`, such as [--with-users].
+  flags: []
+
+monitoring:
+  # The metrics that need no login: totals, or streams for the figures of each queue too.
+  withoutLogin: totals
+  # Make a PodMonitor and a PrometheusRule for the Prometheus Operator, with these labels.
+  prometheusOperator: false
+  labels: {}
+
+# Further settings of the server, such as {maxclients: 20000}.
+settings: {}
+
+serviceAccountName: ""
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
