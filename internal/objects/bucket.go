@@ -34,7 +34,7 @@ type bucket struct {
 	unconditional atomic.Bool // the server refuses If-None-Match
 }
 
-func openBucket(target string, o Options) (_ Store, err error) {
+func openBucket(target string, o Options) (_ *bucket, err error) {
 	b := &bucket{retryFor: retryFor}
 	if b.name, b.prefix, err = parseBucket(target); err != nil {
 		return nil, err
@@ -78,8 +78,15 @@ func (b *bucket) String() string { return strings.TrimSuffix("s3://"+b.name+"/"+
 func (b *bucket) Close()         { b.transport.CloseIdleConnections() }
 
 func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
+	return b.ListAfter(ctx, prefix, "")
+}
+
+func (b *bucket) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		o := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, FetchOwner: new(bool)}
+		if after != "" {
+			o.StartAfter = b.prefix + after
+		}
 		for ended := false; !ended; {
 			if err := b.retry(ctx, func() error {
 				from := o.StartAfter

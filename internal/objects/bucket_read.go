@@ -13,20 +13,25 @@ import (
 
 // download reads an object. After a broken connection it asks for the rest.
 type download struct {
-	ctx    context.Context
-	bucket *bucket
-	name   string
-	offset int64
-	etag   string
-	body   io.ReadCloser // nil between two requests
-	err    error
+	ctx     context.Context
+	bucket  *bucket
+	name    string
+	version string // "": the current one
+	offset  int64
+	etag    string
+	body    io.ReadCloser // nil between two requests
+	err     error
 }
 
 func (b *bucket) Open(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+	return b.openVersion(ctx, name, "", offset)
+}
+
+func (b *bucket) openVersion(ctx context.Context, name, version string, offset int64) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	d := &download{ctx: ctx, bucket: b, name: name, offset: offset}
+	d := &download{ctx: ctx, bucket: b, name: name, version: version, offset: offset}
 	if err := b.retry(ctx, d.request); err != nil {
 		return nil, d.failure(err)
 	}
@@ -37,11 +42,15 @@ func (d *download) failure(err error) error {
 	if answer(err).Code == minio.NoSuchKey {
 		return missingError(Path(d.bucket, d.name))
 	}
-	return fmt.Errorf("read %s: %w", Path(d.bucket, d.name), d.bucket.explain(err, "s3:GetObject"))
+	permission := "s3:GetObject"
+	if d.version != "" {
+		permission = "s3:GetObjectVersion"
+	}
+	return fmt.Errorf("read %s: %w", Path(d.bucket, d.name), d.bucket.explain(err, permission))
 }
 
 func (d *download) request() error {
-	var o minio.GetObjectOptions
+	o := minio.GetObjectOptions{VersionID: d.version}
 	if d.offset > 0 {
 		o.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	}

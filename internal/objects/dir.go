@@ -122,9 +122,13 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 func (r *fileReader) Close() error { return r.file.Close() }
 
 func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
+	return d.ListAfter(ctx, prefix, "")
+}
+
+func (d *directory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		folder, _ := path.Split(prefix)
-		if _, err := d.walk(ctx, folder, prefix, func(info Info) bool {
+		if _, err := d.walk(ctx, folder, prefix, after, func(info Info) bool {
 			return strings.HasSuffix(info.Name, tempSuffix) || yield(info, nil)
 		}); err != nil {
 			yield(Info{}, err)
@@ -133,7 +137,7 @@ func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Info, err
 }
 
 // walk visits the files below a folder, and reports whether visit wants more.
-func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(Info) bool) (bool, error) {
+func (d *directory) walk(ctx context.Context, folder, prefix, after string, visit func(Info) bool) (bool, error) {
 	var entries []aof.Entry
 	err := retryStale(func() (err error) {
 		entries, err = d.fs.ReadDir(d.path(folder))
@@ -149,7 +153,8 @@ func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(
 	for _, e := range entries {
 		name, more := folder+e.Name, true
 		switch {
-		case !strings.HasPrefix(name, prefix):
+		case !strings.HasPrefix(name, prefix), !e.Dir && name <= after:
+		case e.Dir && name+"/" < after && !strings.HasPrefix(after, name+"/"):
 		case !e.Dir:
 			info := Info{Name: name, Bytes: e.Size}
 			if disk, ok := d.fs.(realFS); ok {
@@ -164,7 +169,7 @@ func (d *directory) walk(ctx context.Context, folder, prefix string, visit func(
 				more = visit(info)
 			}
 		case !systemName(e.Name):
-			more, err = d.walk(ctx, name+"/", prefix, visit)
+			more, err = d.walk(ctx, name+"/", prefix, after, visit)
 		}
 		if err != nil || !more {
 			return false, err
@@ -190,7 +195,7 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 }
 
 func (d *directory) Tidy(ctx context.Context, before time.Time) (failed error) {
-	_, err := d.walk(ctx, "", "", func(info Info) bool {
+	_, err := d.walk(ctx, "", "", "", func(info Info) bool {
 		if strings.HasSuffix(info.Name, unfinishedSuffix) && info.Modified.Before(before) {
 			if err := d.remove(d.path(info.Name)); !errors.Is(err, fs.ErrNotExist) {
 				failed = cmp.Or(failed, err)

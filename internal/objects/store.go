@@ -26,6 +26,9 @@ type Store interface {
 	// List yields the objects whose names begin with prefix, at any depth. The objects of one folder
 	// come sorted by name. An error ends the list.
 	List(ctx context.Context, prefix string) iter.Seq2[Info, error]
+	// ListAfter is List for the names that sort after a text. That may not be the name of a folder,
+	// which SeaweedFS would skip.
+	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Info, error]
 	// Delete removes an object if it exists.
 	Delete(ctx context.Context, name string) error
 	// Tidy removes the remains of the writes that were abandoned before a time.

@@ -113,6 +113,16 @@ func testContract(t *testing.T, s objects.Store, largeBytes int) {
 	w.Abort()
 	wantText(t, w.Commit(), "aborted")
 	wantList(t, s, "a/2", names[1])
+	for after, want := range map[string][]string{"a/0": names, "a/1": names[1:], "a/z": names[2:], "b/c/0": names[2:], "b/z": nil} {
+		var got []string
+		for info, err := range s.ListAfter(ctx, "", after) {
+			ok(t, err)
+			got = append(got, info.Name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("after %q: %q", after, got)
+		}
+	}
 	ok(t, errors.Join(s.Delete(ctx, "a/1"), s.Delete(ctx, "a/1")))
 	wantList(t, s, "a/", names[1])
 	wantText(t, s.Put(ctx, "../x", nil), "not the name")

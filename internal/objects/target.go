@@ -26,14 +26,22 @@ type Options struct {
 }
 
 // Open returns the Store of a path or of s3://bucket/prefix. It creates nothing and asks no server.
+// With ?at=TIME, a versioned bucket is read as it was at that time.
 func Open(target string, o Options) (Store, error) {
+	if now, at, past := strings.Cut(target, atQuery); past && IsURL(target) {
+		return openPast(now, at, o)
+	}
 	if err := CheckTarget(target); err != nil {
 		return nil, err
 	}
-	if IsURL(target) {
-		return openBucket(target, o)
+	if !IsURL(target) {
+		return Dir(aof.OS(), target), nil
 	}
-	return Dir(aof.OS(), target), nil
+	b, err := openBucket(target, o)
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 // IsURL reports whether a target was not meant as a path.
