@@ -35,6 +35,11 @@ type Export struct {
 	Shard   BackupShard `json:"shard"`
 	// BundleBytes has the sizes of the bundles' files, in the order of the state; 0: not known.
 	BundleBytes []int64 `json:"bundle_bytes,omitempty"`
+
+	// XBACKUP BEGIN tells where the data comes from: the id of the server or cluster that first had
+	// it, and the moment that it was last restored from.
+	Lineage    string `json:"lineage,omitempty"`
+	RestoredMS int64  `json:"restored_ms,omitempty"`
 }
 
 // Export has this node write a snapshot of a shard, with all that was answered to anybody before the call, and keeps it open for

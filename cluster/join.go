@@ -234,6 +234,8 @@ type admission struct {
 	Removed bool     `json:"removed,omitempty"`
 	// Users protect the new member until it has read the log of the meta group.
 	Users metaUsers `json:"users,omitzero"`
+	// Origin relates the backups of the new member to those that the cluster was restored from.
+	Origin json.RawMessage `json:"origin,omitempty"`
 }
 
 // beAdmitted asks until the cluster has taken this node as a member.
@@ -264,7 +266,10 @@ func (n *Node) beAdmitted() error {
 			n.book.meet(answer.Nodes)
 			n.former = answer.Users.Users
 			n.logger.Info("the cluster has taken this node", "cluster", answer.Cluster, "node", n.identity.NodeID)
-			return nil
+			if answer.Origin == nil {
+				return nil
+			}
+			return store.SaveOrigin(n.options.FS, n.options.Dir, answer.Origin)
 		}
 		select {
 		case at := <-n.invited:
@@ -301,6 +306,7 @@ func (n *Node) takeJoin(ctx context.Context, from string, payload []byte) ([]byt
 	}
 	state := n.host.committed.Load()
 	answer.Nodes, answer.Users = state.members(), state.Users
+	answer.Origin, _ = store.LoadOrigin(n.options.FS, n.options.Dir) // without it, a restore asks more
 	return json.Marshal(answer)
 }
 

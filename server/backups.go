@@ -60,7 +60,12 @@ func (b *backups) Begin(ctx context.Context, shard string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.ID = id
+	origin, err := b.server.continuous.options.Origin.Get(e.Cluster)
+	if err != nil {
+		b.End(id)
+		return nil, err
+	}
+	e.ID, e.Lineage, e.RestoredMS = id, origin.Lineage, origin.RestoredMS
 	return json.Marshal(e)
 }
 

@@ -31,6 +31,7 @@ func (c *continuous) prepare(s *Server, o Options) (err error) {
 		Host: c, FS: cmp.Or(o.FS, aof.OS()), Dir: s.settings.Dir(),
 		Interval: b.Interval, Keep: b.Keep, Clock: o.Clock, Logger: s.logger,
 	}
+	c.options.Origin = &uploader.OriginFile{FS: c.options.FS, Dir: c.options.Dir}
 	if err := objects.CheckEndpoint(b.Endpoint); err != nil {
 		return fmt.Errorf("backup-endpoint: %w", err)
 	}
@@ -104,6 +105,9 @@ func (c *continuous) Cluster() string {
 
 // Alone implements uploader.Host.
 func (c *continuous) Alone() bool { return c.node == nil || len(c.node.View().Nodes) < 2 }
+
+// Level implements uploader.Host.
+func (c *continuous) Level() int { return c.node.View().Level }
 
 // Logs implements uploader.Host.
 func (c *continuous) Logs() (logs []uploader.Log) {

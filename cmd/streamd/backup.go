@@ -110,6 +110,9 @@ func (r *backupRun) to(store objects.Store) (err error) {
 	}
 	r.target.Source, r.target.Cluster = r.addr, r.parts[0].from.export.Cluster
 	for _, p := range r.parts {
+		if e := p.from.export; r.target.Origin.RestoredMS == 0 && e.Lineage != "" {
+			r.target.Origin = backup.Origin{Lineage: e.Lineage, RestoredMS: e.RestoredMS}
+		}
 		if err := objects.Resend(func() error { return r.fetchState(p) }); err != nil {
 			return err
 		}

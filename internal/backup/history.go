@@ -50,6 +50,13 @@ type stretch struct {
 	fault    *ObjectError
 }
 
+func newStretch(info objects.Info, kind string, n []uint64) *stretch {
+	return &stretch{
+		name: info.Name, from: mark{n[0], int64(n[1])}, to: mark{n[2], int64(n[3])},
+		bytes: info.Bytes, gap: kind == gapKind,
+	}
+}
+
 // ReadHistory lists a history. Its owner may go on writing meanwhile.
 func ReadHistory(ctx context.Context, s objects.Store) (*History, error) {
 	h := &History{store: s, lines: map[Line]*shardHistory{}, owners: map[int]Owner{}}
@@ -99,36 +106,6 @@ func (h *History) note(err error) error {
 	return nil
 }
 
-// headListings bounds how often the heads are listed because one was replaced before it was read.
-// Without its head, a line ends with its last change.
-const headListings = 8
-
-func (h *History) readHeads(ctx context.Context) error {
-	for tries, again := 0, true; again && tries < headListings; tries++ {
-		p, err := ReadPresent(ctx, h.store)
-		if err != nil {
-			return err
-		}
-		again = tries == 0 // a listing can miss both the old head and the new one
-		for l, serial := range p.Serials {
-			if h.line(l).head.Serial > 0 {
-				continue
-			}
-			switch head, err := ReadHead(ctx, h.store, l, serial); {
-			case err == nil:
-				h.line(l).head, h.line(l).headFault = head, nil
-			case errors.Is(err, fs.ErrNotExist):
-				again = true
-			case h.note(err) != nil:
-				return err
-			default:
-				h.line(l).headFault, _ = errors.AsType[*ObjectError](err)
-			}
-		}
-	}
-	return nil
-}
-
 // add takes one object of the listing. listed gets the names of owners, states and their records.
 func (h *History) add(ctx context.Context, info objects.Info, listed map[string]bool) error {
 	kind, l, n := parseName(info.Name)
@@ -142,10 +119,7 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 		h.owners[l.Era] = owner
 		return err
 	case changesKind, gapKind, idleKind:
-		h.line(l).stretches = append(h.line(l).stretches, &stretch{
-			name: info.Name, from: mark{n[0], int64(n[1])}, to: mark{n[2], int64(n[3])},
-			bytes: info.Bytes, gap: kind == gapKind,
-		})
+		h.line(l).stretches = append(h.line(l).stretches, newStretch(info, kind, n))
 	case stateKind:
 		listed[info.Name] = true
 		h.line(l).sawState(n[0], int64(n[1]))

@@ -3,13 +3,16 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"time"
 
+	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/machine"
 )
 
 // newest returns the newest era if it has this number, and else nil.
@@ -29,7 +32,7 @@ func (h *History) Broken(number int) *ObjectError {
 }
 
 // Expire deletes the objects that no moment of the last keep needs, and then the bundles that no
-// backup needs. The newest moment always stays. The caller owns the era of this number.
+// backup needs. The newest moment of each lineage stays. The caller owns the era of this number.
 func (h *History) Expire(ctx context.Context, number int, now time.Time, keep time.Duration) error {
 	e := h.newest(number)
 	if e == nil {
@@ -73,26 +76,52 @@ func (h *History) Outdated(ctx context.Context) bool {
 	})
 }
 
+// lastStates returns the eras that outlast backup-keep, each with its last whole moment or 0. Of
+// every lineage but the owner's, these are the last era with such a moment, and the later ones.
+func (h *History) lastStates(newest int) map[int]int64 {
+	lineages, last := h.Lineages(), map[int]int64{}
+	done := map[string]bool{lineages[newest]: true}
+	for _, e := range slices.Backward(h.eras) {
+		number := e[0].Era
+		if name, ok := lineages[number]; ok && !done[name] {
+			last[number] = 0
+			if spans := h.spans(e); len(spans) > 0 {
+				last[number], done[name] = spans[len(spans)-1].UntilMS, true
+			}
+		}
+	}
+	return last
+}
+
 // deleteBefore deletes what only the moments before ms need, and what writers have left behind.
 func (h *History) deleteBefore(ctx context.Context, newest int, ms int64) error {
-	first, kept := map[Line]*Base{}, map[int]bool{}
+	first, kept, lastStates := map[Line]*Base{}, map[int]bool{}, h.lastStates(newest)
 	for _, e := range h.eras {
-		kept[e[0].Era] = slices.ContainsFunc(e, func(sh *shardHistory) bool { return sh.head.UntilMS >= ms })
+		number, fromMS := e[0].Era, ms
+		kept[number] = slices.ContainsFunc(e, func(sh *shardHistory) bool { return sh.head.UntilMS >= ms })
+		if lastMS, ok := lastStates[number]; ok {
+			kept[number], fromMS = true, min(ms, lastMS)
+		}
 		// A moment that lacks an object stays too, because the object may come back.
-		if p, err := h.plan(e, ms); err == nil {
+		if p, err := h.plan(e, fromMS); err == nil {
 			for _, t := range p.Tracks {
 				first[t.Base.Line] = t.Base
 			}
 		}
 	}
+	return h.deleteMatching(ctx, func(kind string, l Line, n []uint64) bool {
+		return l.Era < newest && !kept[l.Era] || kind == headKind && n[0] < h.line(l).head.Serial ||
+			first[l] != nil && first[l].replaces(kind, n)
+	})
+}
+
+// deleteMatching deletes the objects whose parsed names match.
+func (h *History) deleteMatching(ctx context.Context, match func(kind string, l Line, numbers []uint64) bool) error {
 	// Records go first, and changes from the oldest on, so that a break leaves no hole.
 	var owners, heads, records, rest []string
 	for _, info := range h.objects {
 		kind, l, n := parseName(info.Name)
-		switch base := first[l]; {
-		case l.Era < newest && !kept[l.Era]:
-		case kind == headKind && n[0] < h.line(l).head.Serial:
-		case base == nil || !base.replaces(kind, n):
+		if !match(kind, l, n) {
 			continue
 		}
 		switch kind {
@@ -158,10 +187,11 @@ func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error
 type bundleUsers struct {
 	store  objects.Store
 	unused map[string]bool // objects that no backup has named so far
-	read   map[string]bool // manifests and states
+	read   map[string]bool // states
 }
 
-// strike takes the bundles of all backups out of unused. It fails if any backup cannot be read.
+// strike takes the bundles of all backups out of unused. It reads the states themselves, so a
+// backup with a damaged manifest keeps its bundles too.
 func (u bundleUsers) strike(ctx context.Context) error {
 	if len(u.unused) == 0 {
 		return nil
@@ -170,10 +200,11 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, number := range numbers {
-		r, err := Open(ctx, u.store, number)
-		if err == nil {
-			err = u.strikeOne(ctx, manifestObject(number), r.BundleObjects)
+	for info, err := range u.store.List(ctx, snapshotFolder) {
+		r := &Reader{Manifest{Shards: make([]Shard, 1)}, u.store}
+		_, other := fmt.Sscanf(info.Name, snapshotFolder+"%d-%d.snap", &r.Number, &r.Shards[0].Group)
+		if _, complete := slices.BinarySearch(numbers, r.Number); complete && other == nil {
+			err = u.strikeOne(ctx, info.Name, r.BundleObjects)
 		}
 		if err != nil {
 			return err
@@ -197,6 +228,10 @@ func (u bundleUsers) strikeOne(ctx context.Context, name string, list func(conte
 	names, err := list(ctx)
 	for _, bundle := range names {
 		delete(u.unused, bundle)
+	}
+	bad := errors.As(err, new(*ObjectError)) || aof.IsDamage(err) || errors.Is(err, machine.ErrBadSnapshot)
+	if bad && !errors.Is(err, machine.ErrNewer) {
+		err = nil // bundles are of no use without the front of their state
 	}
 	u.read[name] = err == nil
 	return err

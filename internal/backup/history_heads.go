@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/objects"
@@ -34,6 +35,12 @@ func (o Owner) Claim(ctx context.Context, s objects.Store) error {
 	return s.Put(ctx, ownerName(o.Era), encodeRecord(&o))
 }
 
+// Restate stores the record of the era again, after the target has lost or damaged it.
+func (o Owner) Restate(ctx context.Context, s objects.Store) error {
+	_ = s.Delete(ctx, ownerName(o.Era)) // a lost record needs no permission for this
+	return o.Claim(ctx, s)
+}
+
 // Head says how far a line reaches. Each upload ends with a head of the next serial number. No
 // object is overwritten, so only one of two writers can continue a head.
 type Head struct {
@@ -59,6 +66,51 @@ type Head struct {
 
 	Writer  string `json:"writer"`  // stands for a data directory on a running machine
 	Stopped bool   `json:"stopped"` // the writer was about to stop
+
+	Footprint Footprint `json:"footprint,omitzero"`
+	Idle      []Idle    `json:"idle,omitempty"` // other lines of the era; never changed in place
+}
+
+// Idle says that a line has not changed since one of its heads. It saves writing a head for each
+// idle shard.
+type Idle struct {
+	Line
+	Serial  uint64           `json:"serial"`
+	At      journal.Position `json:"at"`
+	UntilMS int64            `json:"until_ms"`
+}
+
+// version keeps release 0.4.0 from taking the old heads of idle shards for the newest moment.
+func (h *Head) version() int {
+	if len(h.Idle) > 0 {
+		return 2
+	}
+	return 1
+}
+
+// Extend applies what another head says about h, and reports whether h reaches further now.
+func (h *Head) Extend(i Idle) bool {
+	if i.Line != h.Line || i.At != h.At || i.UntilMS <= h.UntilMS {
+		return false
+	}
+	h.UntilMS = i.UntilMS
+	h.noteWhole()
+	return true
+}
+
+func (h *Head) noteWhole() {
+	if h.Based && h.UntilMS >= h.BaseMS {
+		h.WholeMS = h.UntilMS
+	}
+}
+
+// putCounted is putOnce for an object of the footprint.
+func (h *Head) putCounted(ctx context.Context, s objects.Store, name string, data []byte) error {
+	err := s.Put(ctx, name, data)
+	if h.Footprint.add(int64(len(data)), err == nil); errors.Is(err, objects.ErrExists) {
+		return nil
+	}
+	return err
 }
 
 func (h *Head) mark() mark { return mark{h.At.Index, h.StretchMS} }
@@ -72,7 +124,7 @@ func (h *Head) Append(ctx context.Context, s objects.Store, c *Changes, untilMS 
 		h.StretchMS = h.UntilMS
 	}
 	if c.Split != nil {
-		if err := putOnce(ctx, s, h.splitName(c.Split.Index), encodeRecord(c.Split)); err != nil {
+		if err := h.putCounted(ctx, s, h.splitName(c.Split.Index), encodeRecord(c.Split)); err != nil {
 			return err
 		}
 	}
@@ -82,7 +134,7 @@ func (h *Head) Append(ctx context.Context, s objects.Store, c *Changes, untilMS 
 	if err != nil {
 		return err
 	}
-	if err := putOnce(ctx, s, name, stored); err != nil {
+	if err := h.putCounted(ctx, s, name, stored); err != nil {
 		return err
 	}
 	h.At, h.UntilMS, h.StretchMS, h.RawBytes = c.Last, to.untilMS, to.untilMS, h.RawBytes+c.RawBytes
@@ -113,19 +165,27 @@ func (h *Head) NeedsOldKey() bool { return h.KeyMS > 0 && h.BaseMS <= h.KeyMS }
 func (h *Head) Rebase(b *Base) {
 	if b != nil && b.Line == h.Line && b.Index >= h.GapIndex && (!h.Based || b.AtMS > h.BaseMS) {
 		h.Based, h.BaseIndex, h.BaseMS, h.BaseBytes, h.RawBytes = true, b.Index, b.AtMS, b.Bytes, 0
+		h.Footprint.Bytes = 0
 	}
 }
 
 // Put stores h as the next head. It returns objects.ErrExists if another writer was first.
 func (h *Head) Put(ctx context.Context, s objects.Store) error {
-	if h.Serial++; h.Based && h.UntilMS >= h.BaseMS {
-		h.WholeMS = h.UntilMS
-	}
+	h.Serial++
+	h.noteWhole()
 	if err := s.Put(ctx, h.headName(h.Serial), encodeRecord(h)); err != nil {
 		return err
 	}
-	_ = s.Delete(ctx, h.headName(h.Serial-1)) // if it stays, Expire deletes it
+	_ = h.DeletePrevious(ctx, s) // if it stays, Expire deletes it
 	return nil
+}
+
+// DeletePrevious deletes the head that h has replaced.
+func (h *Head) DeletePrevious(ctx context.Context, s objects.Store) error {
+	if h.Serial < 2 {
+		return nil
+	}
+	return s.Delete(ctx, h.headName(h.Serial-1))
 }
 
 // Present is a listing of the owners and heads in a target.

@@ -9,7 +9,7 @@ import (
 // The objects of a history. docs/internals/format/history.md describes them.
 const (
 	historyFolder = "history/"
-	nowFolder     = historyFolder + "now/" // owners and heads: one short listing shows them all
+	nowFolder     = historyFolder + "now/" // owners and heads
 
 	ownerKind   = "owner"
 	headKind    = "head"
@@ -38,9 +38,23 @@ func (m mark) String() string { return fmt.Sprintf("%012d-%d", m.index, m.untilM
 
 func ownerName(era int) string { return fmt.Sprintf("%s%d.%s", nowFolder, era, ownerKind) }
 
-func (l Line) headName(serial uint64) string {
-	return fmt.Sprintf("%s%d-%d-%d.%s", nowFolder, l.Era, l.Group, serial, headKind)
+// afterEra returns a text that sorts after the heads of an era, or after its folder, but before the
+// next era's.
+func afterEra(era int, kind string) string {
+	if kind == headKind {
+		return fmt.Sprintf("%s%d-z", nowFolder, era)
+	}
+	return fmt.Sprintf("%s%d/z", historyFolder, era)
 }
+
+func (l Line) headPrefix() string { return fmt.Sprintf("%s%d-%d-", nowFolder, l.Era, l.Group) }
+
+func (l Line) headName(serial uint64) string {
+	return fmt.Sprintf("%s%d.%s", l.headPrefix(), serial, headKind)
+}
+
+// beforeIndex returns a text that sorts just before the objects whose names begin with an index.
+func (l Line) beforeIndex(index uint64) string { return fmt.Sprintf("%s%012d", l.folder(), index) }
 
 func (l Line) folder() string { return fmt.Sprintf("%s%d/%d/", historyFolder, l.Era, l.Group) }
 

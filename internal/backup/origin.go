@@ -3,17 +3,10 @@ package backup
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/streamd/streamd/aof"
-)
-
-const (
-	originName, originMagic = "origin", "STREAMDO"
-	maxOriginBytes          = 1 << 12
+	"github.com/streamd/streamd/cluster/store"
 )
 
 // Origin says where the data of a server or cluster comes from. Release 0.4.0 recorded none.
@@ -26,22 +19,14 @@ type Origin struct {
 
 // SaveOrigin records the origin of a data directory.
 func SaveOrigin(fsys aof.FS, dataDir string, o Origin) error {
-	dir := filepath.Join(dataDir, aof.UploadsName)
-	if err := fsys.MkdirAll(dir); err != nil {
-		return err
-	}
 	text, _ := json.Marshal(o) // it holds only a number and a string
-	return aof.SaveFile(fsys, dir, originName, originMagic, text)
+	return store.SaveOrigin(fsys, dataDir, text)
 }
 
 // LoadOrigin returns the origin of a data directory. It is zero if its file is missing or damaged.
 func LoadOrigin(fsys aof.FS, dataDir string) (o Origin, err error) {
-	dir := filepath.Join(dataDir, aof.UploadsName)
-	text, err := aof.LoadFile(fsys, dir, originName, originMagic, maxOriginBytes)
-	if errors.Is(err, fs.ErrNotExist) || aof.IsDamage(err) {
-		return o, nil
-	}
-	if err == nil {
+	text, err := store.LoadOrigin(fsys, dataDir)
+	if err == nil && text != nil {
 		err = json.Unmarshal(text, &o)
 	}
 	return o, err

@@ -1,6 +1,7 @@
 package uploader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +19,6 @@ const (
 	replayShare = 4
 	// baseTries is how often one snapshot is sent before it is let go.
 	baseTries = 5
-	// expiriesInKeep is how often in backup-keep the old objects are deleted.
-	expiriesInKeep = 28
 )
 
 // task is slow work beside the rounds. Its goroutine owns the fields until it closes done.
@@ -40,7 +39,8 @@ func (t *task) ready() bool {
 	return !time.Now().Before(t.notBefore)
 }
 
-// start runs a task. It is ready again after rest, or after a pause that grows with its failures.
+// start runs a task. It is ready again after rest, or after a pause that grows with its failures,
+// up to rest.
 func (u *Uploader) start(t *task, rest time.Duration, work func() error) {
 	done := make(chan struct{})
 	t.done = done
@@ -49,7 +49,7 @@ func (u *Uploader) start(t *task, rest time.Duration, work func() error) {
 		if err := work(); err == nil {
 			t.failures = 0
 		} else {
-			rest = u.Interval << min(t.failures, 6)
+			rest = min(u.Interval<<min(t.failures, 12), cmp.Or(rest, u.Interval<<6))
 			t.failures++
 		}
 		t.notBefore = time.Now().Add(rest)
@@ -105,6 +105,9 @@ func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line back
 	defer s.Close()
 	pause(ctx, time.Millisecond) // so that AtMS is behind all its frames
 	base := &backup.Base{Line: line, Cluster: u.Host.Cluster(), Index: s.Index, AtMS: u.nowMS(), Slots: s.Slots}
+	if base.Origin, err = u.Origin.Get(base.Cluster); err != nil {
+		return err
+	}
 	for try := 1; ; try++ {
 		if err = u.putBase(ctx, base, s); err == nil {
 			break
@@ -165,41 +168,4 @@ func (u *Uploader) awaitFirstBases(ctx context.Context, limit time.Duration) {
 			return
 		}
 	}
-}
-
-// startExpiry deletes old objects, if it is time and this node leads the first shard.
-func (u *Uploader) startExpiry(logs []Log) {
-	if !logs[0].Leads() || !u.expiring.ready() {
-		return
-	}
-	owner := u.owner
-	u.start(&u.expiring, max(u.Keep/expiriesInKeep, u.Interval), func() error {
-		err := u.expire(u.ctx, owner)
-		if err != nil && !passing(err) && u.ctx.Err() == nil {
-			u.figures.errors.Add(1)
-			u.Logger.Warn("old backups could not be deleted", "err", err)
-		}
-		return err
-	})
-}
-
-// expire also begins a new era if the target has lost an object that the newest moment needs.
-func (u *Uploader) expire(ctx context.Context, owner backup.Owner) error {
-	h, err := backup.ReadHistory(ctx, u.Target)
-	if err != nil {
-		return err
-	}
-	fault := h.Broken(owner.Era)
-	if fault == nil {
-		return h.Expire(ctx, owner.Era, u.Clock(), u.Keep)
-	}
-	end, err := u.takeTurn(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	if _, err := u.checkOwner(ctx); err != nil || u.owner != owner {
-		return errors.Join(err, errLater)
-	}
-	return u.beginAgain(ctx, fault)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"time"
 
 	"github.com/streamd/streamd/internal/backup"
@@ -26,48 +25,21 @@ var errLater = errors.New("the upload is tried again")
 
 func passing(err error) bool { return errors.Is(err, errLater) }
 
-// serve does the work of a round for one shard.
-func (u *Uploader) serve(ctx context.Context, log Log, present backup.Present, p pass) error {
+// serve uploads one shard, whose head has just been read. The new head speaks for the idle shards.
+func (u *Uploader) serve(ctx context.Context, log Log, p pass, idle []backup.Idle) error {
 	sh, head, base := u.shard(log.Group())
-	head.Line = backup.Line{Era: u.owner.Era, Group: log.Group()}
-	if serial := present.Serials[head.Line]; serial > head.Serial {
-		var err error
-		head, err = backup.ReadHead(ctx, u.Target, head.Line, serial)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			return errLater // the next one has replaced it
-		case errors.As(err, new(*backup.ObjectError)) && log.Leads():
-			return brokenError(err.Error())
-		case err != nil:
-			return err
-		}
-		u.setHead(sh, head)
-	}
-	if p.look || !log.Leads() && (!p.copies || head.Serial == 0 || head.UntilMS >= p.stopMS) {
+	if !sh.writing && (!p.copies || head.Serial == 0 || head.UntilMS >= p.stopMS) {
 		return nil
 	}
-	if head.Serial == 0 { // a new first head would cut off all earlier moments of the line
-		if err := backup.CheckHeadless(ctx, u.Target, head.Line); errors.As(err, new(*backup.ObjectError)) {
-			return brokenError(err.Error())
-		} else if err != nil {
-			return err
-		}
-	}
+	head.Line, head.Idle = backup.Line{Era: u.owner.Era, Group: log.Group()}, u.mergeIdle(head.Idle, idle)
 	up := upload{Uploader: u, log: log, sh: sh, head: head, stops: p.stopMS > 0}
 	up.head.Rebase(base)
 	up.head.UseKey(u.Recipients.ID(), u.nowMS())
 	began, before := time.Now(), up.head.RawBytes
 	err := up.run(ctx)
+	sh.uploaded = err == nil && !up.stops
 	sh.busy.Store(err == nil && up.head.RawBytes-before >= busyBytes && time.Since(began) < uploadWithin)
 	return err
-}
-
-// setHead notes a head that the target has.
-func (u *Uploader) setHead(sh *shard, head backup.Head) {
-	u.mu.Lock()
-	sh.head = head
-	u.mu.Unlock()
-	u.spool.drop(func(f spooled) bool { return f.group == head.Group && f.last <= head.At.Index })
 }
 
 // upload brings the line of one shard up to date.
@@ -83,6 +55,10 @@ func (up *upload) run(ctx context.Context) error {
 	if err := up.checkWriter(); err != nil {
 		return err
 	}
+	if up.beganEmpty.Load() && up.head.At.Index > 0 {
+		return errLostLog
+	}
+	up.beganEmpty.Store(false)
 	if up.head.UntilMS > up.nowMS()+mostSetBackMS && up.log.Leads() {
 		return brokenError("the clock is more than a minute behind the last upload")
 	}
@@ -90,6 +66,9 @@ func (up *upload) run(ctx context.Context) error {
 		done, err := up.advance(ctx)
 		if err != nil {
 			return err
+		}
+		if done && !up.stops && unmeasured(up.head) { // after an error, the next check tells why
+			up.head.Footprint, _ = backup.NewInventory(up.Target, &up.bundleCache).Measure(ctx, up.head)
 		}
 		up.head.Writer, up.head.Stopped = up.identity.writer, up.stops
 		if err := up.head.Put(ctx, up.Target); errors.Is(err, objects.ErrExists) {
@@ -122,7 +101,7 @@ func (up *upload) advance(ctx context.Context) (done bool, err error) {
 	if untilMS < head.UntilMS {
 		untilMS = head.UntilMS + 1 // the clock was set back, or the last leader's is ahead
 	}
-	end, err := up.answered(ctx)
+	end, err := up.answered(ctx, up.log)
 	switch {
 	case err != nil:
 		return false, err
@@ -139,11 +118,11 @@ func (up *upload) advance(ctx context.Context) (done bool, err error) {
 	return up.fromLog(ctx, end, untilMS)
 }
 
-func (up *upload) answered(ctx context.Context) (journal.Position, error) {
+func (u *Uploader) answered(ctx context.Context, log Log) (journal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderWithin)
 	defer cancel()
-	end, err := up.log.Answered(ctx)
-	if err != nil && up.Host.Cluster() != "" {
+	end, err := log.Answered(ctx)
+	if err != nil && u.Host.Cluster() != "" {
 		err = fmt.Errorf("%w: %w", errLater, err)
 	}
 	return end, err

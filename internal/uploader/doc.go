@@ -7,6 +7,6 @@
 // It reads committed changes back from the log, so commands do no work for it, and never wait for
 // the target. The head in the target says where to go on, also after a restart or a failover.
 //
-// One goroutine runs the rounds, with a few workers for the shards. One more uploads bases, and
-// another lets old objects expire.
+// One goroutine runs the rounds, with a few workers for the shards. One more uploads bases, one
+// checks the target for losses, and one lets old objects expire.
 package uploader

@@ -15,6 +15,8 @@ type Host interface {
 	Cluster() string
 	// Alone reports whether no other node can write the history.
 	Alone() bool
+	// Level returns the feature level of the cluster. A single server is not asked.
+	Level() int
 	// Logs returns the logs of all shards in their order, whether this node has a copy or not.
 	Logs() []Log
 	// FreeBytes returns the free disk space beyond stream-disk-reserve.

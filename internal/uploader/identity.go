@@ -33,6 +33,7 @@ type note struct {
 	Place    place    `json:"place"`
 	Writers  []string `json:"writers"`  // that this directory has been, see identity.writer
 	Target   string   `json:"target"`   // the last one in which it had a history
+	Era      int      `json:"era"`      // the last one that it wrote there
 	Yielded  string   `json:"yielded"`  // token of an era that a copy has continued
 	Unlogged bool     `json:"unlogged"` // the state may have changed without a frame in the log
 }

@@ -24,6 +24,10 @@ const (
 	remedy = ", so nothing is uploaded. Give this server a backup-target of its own, " +
 		"or send it XBACKUP TAKEOVER if it replaces the other"
 
+	errRestoreFirst refusal = "restore first: backup-target has the history of another server or cluster, " +
+		"and this one was not restored from a backup, so nothing is uploaded. To get that data back, " +
+		"stop this server and run `streamd restore TARGET DIR`. Otherwise give this server a " +
+		"backup-target of its own, or send it XBACKUP TAKEOVER"
 	errForeign refusal = "backup-target has the history of another server or cluster" + remedy
 	errCopy    refusal = "the data directory is a copy of the one whose history is in backup-target" + remedy
 	errRival   refusal = "a server with a copy of this data has continued the history in backup-target" + remedy
@@ -31,6 +35,13 @@ const (
 
 var errVanished = errors.New("backup-target has lost the history of this server. " +
 	"Mount it again, or send XBACKUP TAKEOVER to begin a new history there")
+
+// errLostLog means that a data directory has kept its identity, but none of its data.
+var errLostLog = errors.New("the log is gone")
+
+// relistIntervals is for how many intervals an era counts as known. After a longer break, the era
+// that followed it may have expired.
+const relistIntervals = 30
 
 // brokenError says why the owner cannot continue its era.
 type brokenError string
@@ -40,63 +51,107 @@ func (e brokenError) Error() string { return string(e) }
 // id returns the name of this server as an owner.
 func (u *Uploader) id() string { return cmp.Or(u.Host.Cluster(), u.identity.ID) }
 
-// checkOwner lists the heads, if this server may write the history. It claims a new target.
-func (u *Uploader) checkOwner(ctx context.Context) (backup.Present, error) {
+// checkOwner returns nil if this server may write the history. It claims a new target.
+func (u *Uploader) checkOwner(ctx context.Context) (err error) {
+	defer func() { u.owns = err == nil }()
 	if err := u.identity.load(u.FS, u.spool.dir); err != nil {
-		return backup.Present{}, err
+		return err
 	}
-	present, err := backup.ReadPresent(ctx, u.Target)
+	known := u.newest.Era
+	if time.Since(u.newestAt) > relistIntervals*u.Interval {
+		known = 0
+	}
+	owner, err := backup.FindOwner(ctx, u.Target, known)
+	damaged := errors.As(err, new(*backup.ObjectError))
+	if damaged && owner.Era == u.owner.Era && u.newest == u.owner && u.owner.Restate(ctx, u.Target) == nil {
+		u.Logger.Warn("an object of the backup was sent again", "err", err)
+		owner, damaged, err = u.owner, false, nil
+	}
+	if err != nil && !damaged {
+		return err
+	}
+	u.newest, u.newestAt = owner, time.Now()
 	led, _ := u.led()
 	switch {
-	case err != nil:
-		return present, err
-	case present.Era > 0:
-		return present, u.checkEra(ctx, present)
+	case damaged:
+		return fmt.Errorf("%w. If this server lacks the data of that history, restore first. "+
+			"If the history is this server's, send XBACKUP TAKEOVER", err)
+	case owner.Era > 0:
+		return u.checkEra(ctx, owner)
 	case u.identity.Target == u.Target.String():
-		return present, errVanished
+		return errVanished
 	case led == 0:
-		return present, errLater
+		return errLater
 	}
-	return present, u.claim(ctx, 1, false)
+	return u.claim(ctx, 1, false)
 }
 
-func (u *Uploader) checkEra(ctx context.Context, present backup.Present) error {
-	me := &u.identity
-	owner, err := backup.ReadOwner(ctx, u.Target, present.Era)
-	switch {
-	case errors.As(err, new(*backup.ObjectError)):
-		return fmt.Errorf("%w. If the history is this server's, send XBACKUP TAKEOVER", err)
-	case err != nil:
+// currentOwner is checkOwner outside of a round.
+func (u *Uploader) currentOwner(ctx context.Context) (owner backup.Owner, err error) {
+	err = u.inTurn(ctx, func() error {
+		err := u.checkOwner(ctx)
+		owner = u.owner
 		return err
+	})
+	return owner, err
+}
+
+func (u *Uploader) checkEra(ctx context.Context, owner backup.Owner) error {
+	me := &u.identity
+	switch {
 	case owner.Encrypted != backup.Encrypts(u.Target):
 		return backup.CheckEncryption(u.Target, owner.Encrypted)
 	case owner.ID != u.id() && owner.ID != me.ID:
-		return errForeign
+		return u.foreign(owner)
 	case me.copied() && (u.Host.Alone() || owner.ID != u.id()):
 		return errCopy
 	case owner.Token == me.Yielded:
 		return errRival
 	case owner.ID != u.id():
-		return u.succeed(ctx, present, "the server has become a cluster")
+		return u.succeed(ctx, owner, "the server has become a cluster")
 	case me.Unlogged:
-		return u.succeed(ctx, present, "the server has run with appendonly no")
+		return u.succeed(ctx, owner, "the server has run with appendonly no")
+	case u.Host.Cluster() == "" && me.Target == u.Target.String() && owner.Era < me.Era:
+		return u.succeed(ctx, owner, "backup-target was rolled back")
 	}
 	return u.follow(owner)
 }
 
+// foreign returns the refusal for the history of another owner.
+func (u *Uploader) foreign(owner backup.Owner) error {
+	origin, err := u.Origin.Get(u.Host.Cluster())
+	switch {
+	case err != nil:
+		return err
+	case origin.RestoredMS > 0 || origin.Lineage == owner.Lineage || u.identity.Target == u.Target.String():
+		return errForeign
+	}
+	return errRestoreFirst
+}
+
+// disown makes a new server of one whose data is gone, so that it does not continue the history.
+func (u *Uploader) disown() error {
+	id := rand.Text()
+	if err := u.Origin.reset(id); err != nil {
+		return err
+	}
+	return cmp.Or[error](u.identity.change(func(n *note) { n.ID, n.Target = id, "" }), errRestoreFirst)
+}
+
 // succeed ends the era of a single server, if that was this directory to the last.
-func (u *Uploader) succeed(ctx context.Context, present backup.Present, reason string) error {
-	if line := (backup.Line{Era: present.Era}); present.Serials[line] > 0 {
-		head, err := backup.ReadHead(ctx, u.Target, line, present.Serials[line])
-		if err != nil {
-			return err
-		}
-		if !slices.Contains(u.identity.Writers, head.Writer) {
-			return errRival
-		}
+func (u *Uploader) succeed(ctx context.Context, last backup.Owner, reason string) error {
+	head, err := backup.ListHead(ctx, u.Target, backup.Line{Era: last.Era}, 0)
+	if err != nil {
+		return err
+	}
+	if head.Serial > 0 && !slices.Contains(u.identity.Writers, head.Writer) {
+		return errRival
+	}
+	if err := u.Origin.inherit(last); err != nil {
+		return err
 	}
 	u.Logger.Info("the backup goes on with a new snapshot; earlier moments stay", "reason", reason)
-	return u.claim(ctx, present.Era+1, false)
+	return u.claim(ctx, last.Era+1, false)
 }
 
 // beginAgain ends an era that cannot be continued.
@@ -107,23 +162,28 @@ func (u *Uploader) beginAgain(ctx context.Context, reason error) error {
 	u.figures.gaps.Add(1)
 	u.Logger.Warn("the backup goes on with a new snapshot; earlier moments stay", "reason", reason)
 	u.wake()
-	return errLater
+	return nil
 }
 
 // claim begins an era. With fresh, a single server takes a new id, which no clone of it has.
 func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
+	origin, err := u.Origin.Get(u.Host.Cluster())
+	if err != nil {
+		return err
+	}
 	if me := &u.identity; me.copied() || fresh {
 		if err := me.change(func(n *note) { n.ID, n.Place = rand.Text(), me.place }); err != nil {
 			return err
 		}
 	}
-	owner := backup.Owner{Era: era, ID: u.id(), Token: rand.Text(), Shards: len(u.Host.Logs())}
+	owner := backup.Owner{Era: era, ID: u.id(), Token: rand.Text(), Shards: len(u.Host.Logs()), Origin: origin}
 	owner.Encrypted = backup.Encrypts(u.Target)
 	if err := owner.Claim(ctx, u.Target); errors.Is(err, objects.ErrExists) {
 		return errLater
 	} else if err != nil {
 		return err
 	}
+	u.newest = owner
 	u.spool.drop(func(spooled) bool { return true })
 	return u.follow(owner)
 }
@@ -134,7 +194,12 @@ func (u *Uploader) follow(owner backup.Owner) error {
 		return nil
 	}
 	me := &u.identity
-	if err := me.change(func(n *note) { n.Target, n.Place, n.Unlogged = u.Target.String(), me.place, false }); err != nil {
+	if err := u.Origin.inherit(owner); err != nil {
+		return err
+	}
+	if err := me.change(func(n *note) {
+		n.Target, n.Era, n.Place, n.Unlogged = u.Target.String(), owner.Era, me.place, false
+	}); err != nil {
 		return err
 	}
 	u.owner = owner
@@ -158,17 +223,22 @@ func (u *Uploader) TakeOver(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	present, err := u.checkOwner(ctx)
+	err = u.checkOwner(ctx)
 	if refused(err) || errors.Is(err, errVanished) || errors.As(err, new(*backup.ObjectError)) {
-		if err = u.claim(ctx, present.Era+1, true); err == nil {
+		if err = u.claim(ctx, u.newest.Era+1, true); err == nil {
 			u.Logger.Warn("this server has taken over the history", "target", u.Target.String())
 		}
 	}
+	u.report(err)
+	u.wake()
+	return forClient(err)
+}
+
+// forClient words the error of a command.
+func forClient(err error) error {
 	if passing(err) {
 		return errors.New("another server or node is claiming the target: see INFO backup, and try again")
 	}
-	u.report(err)
-	u.wake()
 	return err
 }
 
@@ -185,9 +255,10 @@ func (up *upload) checkWriter() error {
 
 // rival watches a head that another machine, or this one before a reboot, has written.
 type rival struct {
-	serial uint64
-	since  time.Time
-	heads  int // that it has seen
+	serial  uint64
+	untilMS int64
+	since   time.Time
+	heads   int // that it has seen
 }
 
 // awaitRival returns nil once the writer of the head has shown to be gone.
@@ -197,8 +268,8 @@ func (up *upload) awaitRival() error {
 		*r = rival{}
 		return nil
 	}
-	if r.serial != head.Serial {
-		*r = rival{head.Serial, time.Now(), r.heads + 1}
+	if r.serial != head.Serial || r.untilMS != head.UntilMS {
+		*r = rival{head.Serial, head.UntilMS, time.Now(), r.heads + 1}
 	}
 	switch {
 	case r.heads > 2 && up.Host.Alone(): // a former leader may finish one upload

@@ -107,12 +107,14 @@ func (r *rig) boot(fs *crashfs.FS) {
 	r.log, r.tail = log, aof.NewTail(log)
 	r.u = Open(Options{
 		Host: r, Target: r.world, FS: fs, Dir: "/data", Interval: time.Minute, Keep: rigKeep,
-		Clock: func() time.Time { return time.UnixMilli(r.nowMS.Load()) }, Logger: slog.New(slog.DiscardHandler),
+		Origin: &OriginFile{FS: fs, Dir: "/data"},
+		Clock:  func() time.Time { return time.UnixMilli(r.nowMS.Load()) }, Logger: slog.New(slog.DiscardHandler),
 	})
 	r.u.expiring.notBefore = time.Now().AddDate(1, 0, 0) // the tests call expire
 }
 
 func (r *rig) Cluster() string                  { return "" }
+func (r *rig) Level() int                       { return 0 }
 func (r *rig) Alone() bool                      { return true }
 func (r *rig) Logs() []Log                      { return []Log{r} }
 func (r *rig) FreeBytes() int64                 { return r.free }

@@ -18,6 +18,7 @@ const (
 	roundWork work = iota
 	keyWork
 	baseWork
+	repairWork // fails from a loss until the new snapshots are in the target
 )
 
 // complainEvery is how often a lasting failure is logged.
@@ -34,7 +35,7 @@ type figures struct {
 	spoolFails                  atomic.Bool
 
 	mu         sync.Mutex // guards what follows
-	errs       [baseWork + 1]error
+	errs       [repairWork + 1]error
 	complained time.Time // zero: no failure was logged since the last success
 }
 
@@ -87,6 +88,7 @@ func (u *Uploader) measure(logs []Log) {
 		newest, base = min(newest, head.WholeMS), min(base, head.BaseMS)
 	}
 	if u.ownKeyRestores(logs, newest) && newest > 0 {
+		u.setError(repairWork, nil)
 		u.figures.newestMS.Store(newest)
 	}
 	if base > 0 {

@@ -1,12 +1,9 @@
 package uploader
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +29,7 @@ type Options struct {
 	Host           Host
 	Target         objects.Store
 	Recipients     *backup.Recipients // nil: the backup is plain
+	Origin         *OriginFile
 	Bundles        *bundles.Store
 	FS             aof.FS
 	Dir            string // the data directory, which the caller has locked
@@ -47,15 +45,22 @@ type Uploader struct {
 	packer  atomic.Pointer[backup.Packer] // an idle one: its buffers cost as much as filling them
 	figures figures
 
+	bundleCache backup.BundleCache
+	beganEmpty  atomic.Bool // a single server has started with an empty log, and not uploaded yet
+
 	ctx     context.Context // ends with Close
 	cancel  func()
 	running sync.WaitGroup
 	kick    chan struct{} // asks for a round
 	closing atomic.Bool   // no more rounds begin by themselves
 
-	turn     chan struct{} // has a token during a round, and guards the next four fields
+	turn     chan struct{} // has a token during a round, and guards the next group of fields
 	identity identity
-	owner    backup.Owner
+	owner    backup.Owner // of the era that this node writes, or last wrote
+	owns     bool         // the last checkOwner has succeeded
+	newest   backup.Owner // of the newest era in the target, at newestAt
+	newestAt time.Time
+	checking task
 	basing   task
 	expiring task
 
@@ -68,8 +73,14 @@ type shard struct {
 	head backup.Head  // the newest one that was read or written; Serial 0: none
 	base *backup.Base // the last one that this node has uploaded
 
-	busy  atomic.Bool // its last upload was large and quick
-	rival rival       // only rounds use it
+	busy atomic.Bool // its last upload was large and quick
+
+	// Only rounds use the rest.
+	rival    rival
+	writing  bool      // this node has led the shard ever since it last read the head
+	uploaded bool      // and has then written one that is not its last
+	covered  bool      // at the last look, the head of another shard said that this one is idle
+	listed   time.Time // when its heads were last listed because the known one was old
 }
 
 // Open returns an Uploader. It reads the data directory, but not the target.
@@ -79,6 +90,8 @@ func Open(o Options) *Uploader {
 	u.ctx, u.cancel = context.WithCancel(context.Background())
 	u.figures.startMS = u.nowMS()
 	u.expiring.notBefore = time.Now().Add(6 * o.Interval)
+	u.checking.notBefore = time.Now().Add(u.checkPause() / 5)
+	u.beganEmpty.Store(o.Host.Cluster() == "" && o.Host.Logs()[0].Last() == 0)
 	u.spool.open(o.FS, filepath.Join(o.Dir, folder))
 	return u
 }
@@ -150,61 +163,4 @@ func (u *Uploader) run() {
 		}
 		was = led
 	}
-}
-
-// pass says what a round does. The zero value uploads the shards that this node leads.
-type pass struct {
-	look   bool  // only read the heads of the other shards
-	copies bool  // upload the shards that this node follows, too
-	stopMS int64 // the node stops, and wants all heads to reach this time; 0: it goes on
-}
-
-// takeTurn waits until no round runs.
-func (u *Uploader) takeTurn(ctx context.Context) (end func(), err error) {
-	select {
-	case u.turn <- struct{}{}:
-		return func() { <-u.turn }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-func (u *Uploader) round(ctx context.Context, p pass) error {
-	end, err := u.takeTurn(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	ctx, cancel := context.WithTimeout(ctx, roundWithin)
-	defer cancel()
-	present, err := u.checkOwner(ctx)
-	if err != nil {
-		return err
-	}
-	logs := u.Host.Logs()
-	errs, places := make([]error, len(logs)), make(chan struct{}, workers)
-	var working sync.WaitGroup
-	for at, log := range logs {
-		if p.copies || log.Leads() != p.look {
-			places <- struct{}{}
-			working.Go(func() {
-				errs[at] = u.serve(ctx, log, present, p)
-				<-places
-			})
-		}
-	}
-	working.Wait()
-	u.measure(logs)
-	all := errors.Join(errs...)
-	if errors.Is(all, errRival) {
-		return u.yield()
-	}
-	if reason, ok := errors.AsType[brokenError](all); ok {
-		return u.beginAgain(ctx, reason)
-	}
-	if !p.look && p.stopMS == 0 {
-		u.startBases(logs, errs)
-		u.startExpiry(logs)
-	}
-	return cmp.Or(cmp.Or(slices.DeleteFunc(errs, passing)...), all)
 }

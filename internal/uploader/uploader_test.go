@@ -175,9 +175,9 @@ func TestOthersLeaveTheHistoryAlone(t *testing.T) {
 		return other
 	}
 	for want, start := range map[refusal]func(*rig) *rig{
-		errForeign: func(r *rig) *rig { return startRig(r.t, r.world, crashfs.New()) },
-		errCopy:    func(r *rig) *rig { return clone(r, func(id *identity) { id.place = place{7, "elsewhere"} }) },
-		errRival:   func(r *rig) *rig { return clone(r, func(*identity) {}) },
+		errRestoreFirst: func(r *rig) *rig { return startRig(r.t, r.world, crashfs.New()) },
+		errCopy:         func(r *rig) *rig { return clone(r, func(id *identity) { id.place = place{7, "elsewhere"} }) },
+		errRival:        func(r *rig) *rig { return clone(r, func(*identity) {}) },
 	} {
 		withRig(t, func(r *rig) {
 			other := start(r)

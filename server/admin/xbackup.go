@@ -29,6 +29,9 @@ func backupRows() []command.Spec {
 			Summary: "Lets go of the snapshot and its bundles.", Local: endBackup},
 		{Name: "xbackup|takeover", Arity: 2, Flags: flags, Since: since,
 			Summary: "Makes this server the owner of the history in backup-target.", Local: takeOverBackup},
+		{Name: "xbackup|repair", Arity: -2, Flags: flags, Since: "0.5.0", Args: "[FORCE]",
+			Summary:    "Checks backup-target for losses, and sends new snapshots if there are any.",
+			Complexity: "O(N) for N objects since the last snapshots", Local: repairBackup},
 		command.HelpRow("xbackup", "server", since, 0),
 	}
 }
@@ -79,17 +82,35 @@ func endBackup(c *command.Ctx) {
 }
 
 func takeOverBackup(c *command.Ctx) {
-	switch u := c.Node.Uploader; {
+	askUploader(c, func(ctx context.Context, u session.Uploader) (string, error) { return "OK", u.TakeOver(ctx) })
+}
+
+func repairBackup(c *command.Ctx) {
+	switch option, ok := lastArg(c, 2); {
+	case !ok:
+	case len(c.Args) > 2 && option != "force":
+		c.W.Error(resp.ErrSyntax)
+	default:
+		askUploader(c, func(ctx context.Context, r session.BackupRepairer) (string, error) {
+			return r.Repair(ctx, option == "force")
+		})
+	}
+}
+
+// askUploader calls ask without the lock, and replies with the status that it returns.
+func askUploader[U session.Uploader](c *command.Ctx, ask func(context.Context, U) (string, error)) {
+	switch u, ok := c.Node.Uploader.(U); {
 	case !c.Node.BackupStatus().Enabled:
 		c.W.Error(resp.Error("ERR this server has no backup-target"))
-	case u == nil:
+	case !ok:
 		c.W.Error(errNotJoined)
 	default:
 		c.Later = func(ctx context.Context) func(*resp.Writer) {
-			if err := u.TakeOver(ctx); err != nil {
+			status, err := ask(ctx, u)
+			if err != nil {
 				return func(w *resp.Writer) { w.Error(session.ActionError(err)) }
 			}
-			return (*resp.Writer).OK
+			return func(w *resp.Writer) { w.Simple(status) }
 		}
 	}
 }

@@ -10,6 +10,13 @@ type Uploader interface {
 	TakeOver(ctx context.Context) error
 }
 
+// BackupRepairer is an Uploader that can check its target.
+type BackupRepairer interface {
+	Uploader
+	// Repair carries out XBACKUP REPAIR, and returns its reply. It is called without the lock.
+	Repair(ctx context.Context, force bool) (string, error)
+}
+
 // BackupStatus has the figures of INFO backup. In a cluster, the times are of all shards together.
 type BackupStatus struct {
 	Enabled bool

@@ -44,15 +44,17 @@ func TestRestoreWithoutHead(t *testing.T) {
 // twoSnapshots deletes q1 before the second snapshot of a history, and q2 after it.
 func twoSnapshots(t *testing.T) *uploads {
 	u := newUploads(t)
-	for _, key := range []string{"q1", "q2"} {
-		p := startTCP(t, binary, u.settings()...)
-		p.eventually("OK", "XBACKUP", "TAKEOVER")
+	p := startTCP(t, binary, u.settings()...)
+	defer p.kill()
+	for at, key := range []string{"q1", "q2"} {
+		if at > 0 {
+			p.eventually("new snapshots", "XBACKUP", "REPAIR", "FORCE")
+		}
 		u.await(p)
 		p.client().runLines("XADD " + key + " * f v")
 		u.await(p)
 		p.client().runLines("DEL " + key)
 		u.await(p)
-		p.kill()
 	}
 	return u
 }

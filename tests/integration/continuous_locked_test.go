@@ -1,0 +1,107 @@
+package integration
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/tests/s3test"
+)
+
+// TestLockedBucket follows the section Object Lock of docs/s3.md.
+func TestLockedBucket(t *testing.T) {
+	s3, dir := s3test.StartMinIO(t), shortDir(t)
+	if _, err := exec.LookPath("mc"); err != nil {
+		missing(t, "mc, the client of MinIO, is not in PATH")
+	}
+	shell := func(line string) ([]byte, error) {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
+		cmd.Dir, cmd.Env = dir, []string{
+			"HOME=" + dir, "PATH=" + filepath.Dir(plainBinary) + ":" + os.Getenv("PATH"), "MC_UPDATE=off",
+			"AWS_ENDPOINT_URL=" + s3.Endpoint, "AWS_SHARED_CREDENTIALS_FILE=keys",
+		}
+		return cmd.CombinedOutput()
+	}
+	run := func(lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			if out, err := shell(line); err != nil {
+				t.Fatalf("%s: %v\n%s", line, err, out)
+			}
+		}
+	}
+	page := string(must[[]byte](t)(os.ReadFile("../../docs/s3.md")))
+	commands := regexp.MustCompile(`(?m)^    (mc|streamd) .*vault.*`).FindAllString(page, -1)
+	policy := regexp.MustCompile("(?s)```json(.*?)```").FindStringSubmatch(page)[1]
+	setUp, renew, recovery := commands[:3], commands[3], commands[4:]
+
+	run("mc alias set store " + s3.Endpoint + " " + s3test.AccessKey + " '" + s3test.SecretKey + "'")
+	run(setUp...)
+	run("echo '"+policy+"' > policy", "mc admin policy create store backup policy",
+		"mc admin user add store server password", "mc admin policy attach store backup --user server",
+		`printf '[default]\naws_access_key_id = server\naws_secret_access_key = password\n' > keys`)
+	u := newUploads(t)
+	p := startTCP(t, binary, "--backup-target", "s3://vault/orders", "--backup-interval", "100ms",
+		"--backup-endpoint", s3.Endpoint, "--backup-credentials-file", filepath.Join(dir, "keys"))
+	p.addLastingBundles()
+	u.await(p)
+	p.eventually("new snapshots", "XBACKUP", "REPAIR", "FORCE")
+	u.await(p)
+	u.change(p)
+	u.await(p)
+	want, at := p.digest(), time.UnixMilli(nextMS()).Format(time.RFC3339Nano)
+	run(renew)
+	p.kill()
+
+	run("echo junk | mc pipe store/vault/orders/history/now/2.owner", "mc rm --recursive --force store/vault/orders")
+	if out, err := shell("streamd restore s3://vault/orders nothing"); err == nil {
+		t.Fatalf("the emptied bucket: %s", out)
+	}
+	if out, _ := shell("mc rm --recursive --force --versions store/vault/orders/bundles"); !strings.Contains(string(out), "WORM") {
+		t.Fatalf("an administrator deletes versions: %s", out)
+	}
+	for _, line := range recovery {
+		run(strings.NewReplacer("2027-03-01T14:02:00Z", at, "/var/lib/streamd-", "").Replace(line))
+	}
+	startTCP(t, binary, "--dir", filepath.Join(dir, "restored")).eventually(want, "DEBUG", "DIGEST")
+}
+
+// TestIdleClusterRequests counts at a real bucket what TestIdleClusterCost counts in fake time.
+func TestIdleClusterRequests(t *testing.T) {
+	const rounds, roundsInMonth = 62, 30 * 8640 // with two checks for losses
+	s3, u := s3test.StartMinIO(t), newUploads(t)
+	c := startNodes(t, plainBinary, append(s3.Flags(),
+		"--backup-target", s3.Target("idle"), "--backup-interval", "1s", "--cluster-shards", "16")...)
+	c.replicated(16)
+	wantRun(t, 0, "", "cluster", "rebalance", "--addr", c.nodes[0].addr)
+	for range 15 { // the first expiry passes
+		u.await(c.nodes[0])
+	}
+	var writes, reads, headListings atomic.Int64
+	s3.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		prefix := r.URL.Query().Get("prefix")
+		if r.Method == http.MethodPut || prefix != "" {
+			writes.Add(1)
+		} else if r.Method == http.MethodGet {
+			reads.Add(1)
+		}
+		if strings.Contains(prefix, "/now/") {
+			headListings.Add(1)
+		}
+		server.ServeHTTP(w, r)
+	})
+	<-time.After(rounds * time.Second) // the period of the measurement
+	s3.SetFault(nil)
+	u.await(c.nodes[0])
+	dollars := (float64(writes.Load())*5e-6 + float64(reads.Load())*0.4e-6) * roundsInMonth / rounds
+	t.Logf("%d writes and listings, %d reads: $%.2f a month", writes.Load(), reads.Load(), dollars)
+	if dollars > 34.0/4 || headListings.Load() > 0 {
+		t.Errorf("$%.2f a month, %d listings of heads", dollars, headListings.Load())
+	}
+}
