@@ -23,7 +23,7 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 		sh := v.Shard(group)
 		switch {
 		case sh == nil:
-			return fmt.Errorf("there is no shard of group %d", group)
+			return fmt.Errorf("there is no shard %d", group)
 		case v.Find(to) == nil:
 			return &UnknownNodeError{to}
 		case v.Find(to).State != StateMember:
@@ -31,7 +31,7 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 		case sh.Leader == to:
 			return nil
 		case !slices.ContainsFunc(sh.Replicas, func(r ReplicaView) bool { return r.Node == to && r.Votes }):
-			return fmt.Errorf("node %s cannot lead: it has no vote in group %d", to, group)
+			return fmt.Errorf("node %s cannot lead: it has no vote in %s", to, groupName(group))
 		case sh.Leader == "":
 			return noLeaderError(group)
 		}
@@ -51,7 +51,15 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 }
 
 func noLeaderError(group uint16) error {
-	return fmt.Errorf("group %d has no leader at the moment", group)
+	return fmt.Errorf("%s has no leader at the moment", groupName(group))
+}
+
+// groupName returns what users call a group.
+func groupName(group uint16) string {
+	if group == metaGroup {
+		return "the meta group"
+	}
+	return fmt.Sprintf("shard %d", group)
 }
 
 // transfer is the question of callTransfer.
@@ -121,7 +129,7 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	if _, err := n.request(ctx, petition{Do: doRemove, Node: Member{ID: id}}); err != nil {
 		return err
 	}
-	err := n.until(ctx, func(v *View) bool { return v.Find(id) == nil })
+	err := n.untilMoved(ctx, 0, id, func(*metaState) bool { return n.View().Find(id) == nil })
 	if gone := (*RemovedError)(nil); id == n.identity.NodeID && errors.As(n.Err(), &gone) {
 		return nil // the answer is the last that this node does
 	}
@@ -141,7 +149,7 @@ func (n *Node) Drain(ctx context.Context, id string) error {
 		return err
 	}
 	back := false
-	err = n.untilState(ctx, revision, func(s *metaState) bool {
+	err = n.untilMoved(ctx, revision, id, func(s *metaState) bool {
 		m := s.find(id)
 		back = m != nil && m.State == StateMember
 		return back || n.drained(s, id)
@@ -155,11 +163,32 @@ func (n *Node) Drain(ctx context.Context, id string) error {
 	return nil
 }
 
+// untilMoved is untilState for replicas that move away from node id. It fails if one of them waits
+// for a node that is down, and cannot go elsewhere.
+func (n *Node) untilMoved(ctx context.Context, revision uint64, id string, done func(*metaState) bool) error {
+	var stuck error
+	err := n.untilState(ctx, revision, func(s *metaState) bool {
+		if done(s) {
+			return true
+		}
+		p := n.plan(s)
+		for _, sh := range p.shards {
+			p.relieve(sh)
+			i := slices.IndexFunc(sh.Replicas, func(to string) bool { return p.down(to) && !p.votes(sh, to) })
+			if i >= 0 && p.nodes[id].alive && p.votes(sh, id) && !slices.Contains(sh.Replicas, id) && len(p.voters[sh.Group]) <= len(sh.Replicas) {
+				stuck = fmt.Errorf("node %s should take shard %d, and is down: start it again, or remove it", sh.Replicas[i], sh.Group)
+			}
+		}
+		return stuck != nil
+	})
+	return cmp.Or(err, stuck)
+}
+
 // drained tells whether a node leads nothing, and has nothing but what nobody else can have.
 func (n *Node) drained(s *metaState, id string) bool {
 	leader, meta := n.leaderOf(metaGroup)
 	voters := votersOf(meta.Servers)
-	if leader == "" || leader == id || slices.Contains(voters, id) && !slices.Contains(metaVoters(s, voters, n.alive), id) {
+	if leader == "" || leader == id || slices.Contains(voters, id) && !slices.Contains(n.plan(s).metaVoters(voters), id) {
 		return false
 	}
 	return !slices.ContainsFunc(s.Shards, func(p Placement) bool {
@@ -168,65 +197,6 @@ func (n *Node) drained(s *metaState, id string) bool {
 		return leader == "" || leader == id || has && !slices.Contains(p.Replicas, id)
 	})
 }
-
-// Rebalance spreads replicas and leaderships evenly.
-func (n *Node) Rebalance(ctx context.Context) error {
-	if err := n.spreadReplicas(ctx); err != nil {
-		return err
-	}
-	for attempt := 1; ; attempt++ {
-		moves, err := n.View().handovers()
-		for _, h := range moves {
-			if err == nil {
-				err = n.Transfer(ctx, h.group, h.to)
-			}
-		}
-		if err == nil || attempt == rebalanceAttempts {
-			return err
-		}
-		select { // another node may be spreading them, or an election be under way
-		case <-time.After(requestAgain):
-		case <-ctx.Done():
-			return err
-		case <-n.ctx.Done():
-			return err
-		}
-	}
-}
-
-// spreadReplicas moves replicas in rounds, because a round moves at most one of each shard.
-func (n *Node) spreadReplicas(ctx context.Context) error {
-	for range maxReplicas {
-		if err := n.awaitSplit(ctx); err != nil {
-			return err
-		}
-		revision, err := n.request(ctx, petition{Do: doRebalance})
-		if err != nil {
-			return err
-		}
-		err = n.untilState(ctx, revision, func(s *metaState) bool {
-			return !slices.ContainsFunc(s.Shards, func(p Placement) bool { return !n.inPlace(p) })
-		})
-		if err != nil {
-			return fmt.Errorf("replicas are on their way to other nodes, but not all are there: %w", err)
-		}
-		if len(even(n.host.committed.Load(), n.alive)) == 0 {
-			break
-		}
-	}
-	return nil
-}
-
-// inPlace tells whether those who should have a shard have it, and nobody else. One that is dead is not waited for.
-func (n *Node) inPlace(p Placement) bool {
-	servers := n.serversOf(p.Group)
-	voters := votersOf(servers)
-	dead := func(id string) bool { return !slices.Contains(voters, id) && !n.alive(id) }
-	return len(servers) == len(voters) && sameSet(voters, p.Replicas) || len(servers) > 0 && slices.ContainsFunc(p.Replicas, dead)
-}
-
-// rebalanceAttempts bounds how often leaderships are looked at again that could not be handed over.
-const rebalanceAttempts = 20
 
 // Snapshot makes this node write a snapshot of a shard.
 func (n *Node) Snapshot(_ context.Context, group uint16) error {

@@ -15,7 +15,7 @@ func (n *Node) Answered(ctx context.Context, group uint16) (journal.Position, er
 	for err == nil {
 		at, ok := n.group(group).AppliedPosition()
 		if !ok {
-			return at, fmt.Errorf("this node has no copy of group %d", group)
+			return at, fmt.Errorf("this node has no copy of shard %d", group)
 		}
 		if at.Index >= answer.Applied {
 			return at, nil

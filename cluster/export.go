@@ -86,7 +86,7 @@ func (n *Node) OpenExport(ctx context.Context, group uint16) (Export, aof.File, 
 	placement := n.host.committed.Load().shard(group)
 	g := n.group(group)
 	if placement == nil || g == nil || g.Applied() == 0 {
-		return Export{}, nil, fmt.Errorf("node %s has no copy of group %d", n.identity.NodeID, group)
+		return Export{}, nil, fmt.Errorf("node %s has no copy of shard %d", n.identity.NodeID, group)
 	}
 	upTo, err := n.catchUp(ctx, group)
 	if err != nil {
@@ -157,7 +157,7 @@ func (n *Node) catchUp(ctx context.Context, group uint16) (upTo uint64, err erro
 			select {
 			case <-time.After(lookAgain):
 			case <-ctx.Done():
-				err = fmt.Errorf("this node is at entry %d of group %d, its leader at %d", g.Applied(), group, answer.Applied)
+				err = fmt.Errorf("this node is at entry %d of shard %d, its leader at %d", g.Applied(), group, answer.Applied)
 			}
 		}
 		if err == nil {
@@ -178,13 +178,13 @@ func (n *Node) askFresh(ctx context.Context, group uint16) (freshness, error) {
 	leader, _ := n.leaderOf(group)
 	switch leader {
 	case "":
-		return freshness{}, fmt.Errorf("group %d has no leader at the moment", group)
+		return freshness{}, noLeaderError(group)
 	case n.identity.NodeID:
 		return n.tellFresh(ctx, group)
 	}
 	answers, err := ask[[]freshness](ctx, n, leader, callFresh, []uint16{group})
 	if err == nil && len(answers) != 1 {
-		err = fmt.Errorf("node %s does not lead group %d", leader, group)
+		err = fmt.Errorf("node %s does not lead shard %d", leader, group)
 	}
 	if err != nil {
 		return freshness{}, err

@@ -50,10 +50,12 @@ type situation struct {
 	leader   func(id string) bool // it may lead: it is alive and should not yield itself
 	leads    func(id string) int  // how many groups it leads, nil: one is as good as another
 	turn     int                  // among nodes that lead as many as each other, it is this one's
+	leaves   func(id string) bool // it is being removed from the cluster
+	zones    zones
 }
 
 // next returns the change that brings a group nearer to what it should be. One that would leave fewer live voters than a majority is
-// never made; a dead voter that should go goes first, as it only costs; no live one goes before its successor votes.
+// never made; no live voter goes before its successor votes.
 func (s *situation) next() step {
 	if st := s.bury(); st.kind != stepNone {
 		return st
@@ -63,25 +65,19 @@ func (s *situation) next() step {
 			return step{stepAdd, id}
 		}
 	}
-	waiting := false
 	for _, id := range s.want.voters {
-		if s.votes(id) {
-			continue
-		}
-		if s.has(id) && s.caughtUp(id) {
+		if !s.votes(id) && s.caughtUp(id) {
 			return step{stepPromote, id}
 		}
-		waiting = true
 	}
 	for _, sv := range s.servers {
 		if !sv.Votes && !slices.Contains(s.want.replicas, sv.ID) {
 			return step{stepRemove, sv.ID}
 		}
 	}
-	missed := waiting && len(s.votersNow()) <= len(s.want.voters) // whoever went now would be
-	for _, sv := range s.servers {
-		if !missed && sv.Votes && sv.ID != s.self && !slices.Contains(s.want.voters, sv.ID) && s.can(sv.ID) {
-			return s.dismiss(sv.ID)
+	for _, id := range s.replaced(s.votersNow()) {
+		if id != s.self && s.can(id) {
+			return s.dismiss(id)
 		}
 	}
 	if s.yield || !slices.Contains(s.want.voters, s.self) {
@@ -90,11 +86,33 @@ func (s *situation) next() step {
 	return step{}
 }
 
-// bury removes dead voters that should not vote.
+// replaced returns those of the voters that may go next: their successors are among the voters.
+// While several replicas move, only the fullest zones give one up, so that none gets a majority.
+func (s *situation) replaced(voters []string) []string {
+	if len(voters) <= len(s.want.voters) {
+		return nil
+	}
+	old := slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return slices.Contains(s.want.voters, id) })
+	fullest := 0
+	for _, id := range old {
+		fullest = max(fullest, s.zones.count(voters, id))
+	}
+	return slices.DeleteFunc(old, func(id string) bool { return s.zones.count(voters, id) < fullest })
+}
+
+// bury removes a dead voter that should not vote, before its successor makes the majority larger.
+// Unless the voter leaves the cluster, it may come back, so it stays until the successor is filled.
 func (s *situation) bury() step {
-	for _, sv := range s.servers {
-		if sv.Votes && sv.ID != s.self && !s.alive(sv.ID) && !slices.Contains(s.want.voters, sv.ID) && s.can(sv.ID) {
-			return s.dismiss(sv.ID)
+	filled := s.votersNow()
+	for _, id := range s.want.voters {
+		if s.has(id) && !s.votes(id) && s.caughtUp(id) {
+			filled = append(filled, id)
+		}
+	}
+	for _, id := range s.votersNow() {
+		if id != s.self && !s.alive(id) && !slices.Contains(s.want.voters, id) && s.can(id) &&
+			(s.leaves(id) || slices.Contains(s.replaced(filled), id)) {
+			return s.dismiss(id)
 		}
 	}
 	return step{}

@@ -36,6 +36,7 @@ func (n *Node) readMetaLog() (placed, error) {
 			return nil, err
 		}
 		n.book.learn(state.Nodes)
+		n.formerNodes = state.members()
 		who.note(state.Shards)
 		n.former = state.Users.Users
 	}
@@ -56,6 +57,9 @@ func (n *Node) readMetaLog() (placed, error) {
 		return eachMetaOp(e.Ops, func(o *metaOp) error {
 			if o.Kind == metaInit || o.Kind == metaJoin || o.Kind == metaUpdate {
 				n.book.learn([]Member{o.Node})
+				n.rememberNode(o.Node)
+			} else if o.Node.State == StateRemoved {
+				n.rememberNode(o.Node)
 			}
 			who.note(o.Shards)
 			if o.Kind == metaSetUsers {
@@ -64,6 +68,14 @@ func (n *Node) readMetaLog() (placed, error) {
 			return nil
 		})
 	})
+}
+
+// rememberNode puts a newer record of a node into formerNodes.
+func (n *Node) rememberNode(m Member) {
+	n.formerNodes = slices.DeleteFunc(n.formerNodes, func(old Member) bool { return old.ID == m.ID })
+	if m.State != StateRemoved {
+		n.formerNodes = append(n.formerNodes, m)
+	}
 }
 
 // placed says which nodes should have which shard.

@@ -224,6 +224,11 @@ type Node struct {
 	unhealed    atomic.Int64 // number of damaged bundles when one was last asked for in vain
 	invited     chan string  // addresses of nodes that this one is asked to join
 
+	openedAt    time.Time
+	room        atomic.Pointer[facts.Room]         // see SetRoom
+	formerNodes []Member                           // the members according to this node's disk; openGroups'
+	handedIn    [1 + store.MaxShards]atomic.Uint64 // by group: the last term that a leader handed to this node
+
 	// By group. An element is set before that of groups, and may be read once the group is open.
 	bundled   [1 + store.MaxShards]*bundledShard    // nil without NodeOptions.Bundles
 	splitters [1 + store.MaxShards]journal.Splitter // nil if the host is none
@@ -249,6 +254,8 @@ func OpenNode(ctx context.Context, o NodeOptions) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{options: o, logger: o.Logger, exchange: make(chan struct{}, 1), invited: make(chan string, 16)}
+	n.openedAt = time.Now()
+	n.SetRoom(facts.Room{})
 	n.SetTLSPort(o.Client.TLSPort)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.failure = store.NewFailure(func(err error) {
@@ -508,7 +515,7 @@ func (n *Node) openGroup(id uint16, host journal.Host, settled func(), begin boo
 }
 
 // refuse says why a request of Raft is not taken: a group without state votes for nobody, and takes nothing before the cluster has admitted this node.
-func (n *Node) refuse(id uint16, _ string, kind peer.RPCKind) error {
+func (n *Node) refuse(id uint16, from string, kind peer.RPCKind) error {
 	g := n.group(id)
 	if g == nil || !n.started.Load() {
 		return peer.ErrNoGroup
@@ -521,6 +528,9 @@ func (n *Node) refuse(id uint16, _ string, kind peer.RPCKind) error {
 		if g.Raft().LastIndex() == 0 {
 			return fmt.Errorf("node %s has nothing of group %d and no vote in it", n.identity.NodeID, id)
 		}
+	}
+	if kind == peer.RPCTimeoutNow && from != n.identity.NodeID {
+		n.handedIn[id].Store(g.Raft().CurrentTerm() + 1)
 	}
 	return nil
 }

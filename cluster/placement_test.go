@@ -34,7 +34,9 @@ func TestPlacement(t *testing.T) {
 	}
 	for _, test := range tests {
 		got := ""
-		for _, p := range placeShards(test.state, test.alive, func(_ uint16, id string) bool { return id == test.idle }) {
+		seen := settled(test.state, test.alive)
+		seen.voters[1] = without(seen.voters[1], test.idle)
+		for _, p := range newPlanner(test.state, seen).due(0) {
 			got = strings.Join(p.Replicas, " ")
 		}
 		if got != test.want {
@@ -49,11 +51,11 @@ func TestEvenAndSpread(t *testing.T) {
 	for g := range uint16(3) {
 		s.Shards = append(s.Shards, Placement{Group: g + 2, Replicas: []string{"a"}})
 	}
-	moved := even(s, everybody)
+	moved := newPlanner(s, settled(s, everybody)).rebalance()
 	if len(moved) != 2 || moved[0].Replicas[0] != "b" {
 		t.Errorf("even: %+v", moved)
 	}
-	if moved := even(s, but("b")); len(moved) != 0 {
+	if moved := newPlanner(s, settled(s, but("b"))).rebalance(); len(moved) != 0 {
 		t.Errorf("even moves to the dead: %+v", moved)
 	}
 	voters := map[uint16][]string{1: {"a", "b"}, 2: {"a", "b"}, 3: {"a", "b"}, 4: {"a"}}
@@ -89,10 +91,12 @@ func TestMetaVoters(t *testing.T) {
 		{"a b c-", "a b c", "", "a b"},
 		{"a b c~", "a b c", "", "a b c"},
 		{"a b c~ d", "a b c", "", "a b d"},
+		{"a b c d", "a b c", "c", "a b d"},
+		{"a b c d", "a b c", "a", "b c a"}, // it has a replica
 		{"a-", "a", "", "a"},
 	} {
 		s := metaOf([]string{"a"}, nodes(test.nodes)...)
-		got := strings.Join(metaVoters(s, strings.Fields(test.voters), but(strings.Fields(test.dead)...)), " ")
+		got := strings.Join(newPlanner(s, settled(s, but(strings.Fields(test.dead)...))).metaVoters(strings.Fields(test.voters)), " ")
 		if got != test.want {
 			t.Errorf("%s, voters %s, dead %q: %s, want %s", test.nodes, test.voters, test.dead, got, test.want)
 		}
@@ -114,6 +118,7 @@ func newMembership(self, servers, replicas, voters string) *membership {
 	m.want = want{strings.Fields(replicas), strings.Fields(voters)}
 	m.alive = func(id string) bool { return !m.dead[id] }
 	m.caughtUp, m.leader = m.alive, m.alive
+	m.leaves = func(id string) bool { return id == "f" }
 	return m
 }
 
@@ -146,7 +151,9 @@ func TestSteps(t *testing.T) {
 		{"two more", "a", "a", "a b c", "a b c", "", false, "add b, add c, promote b, promote c"},
 		{"a learner that is dead waits", "a", "a b?", "a b", "a b", "b", false, ""},
 		{"a live one goes after its successor votes", "a", "a b c", "a b d", "a b d", "", false, "add d, promote d, remove c"},
-		{"a dead one goes first", "a", "a b c", "a b d", "a b d", "c", false, "remove c, add d, promote d"},
+		{"a dead one that leaves goes first", "a", "a b f", "a b d", "a b d", "f", false, "remove f, add d, promote d"},
+		{"another dead one goes when its successor is filled", "a", "a b c", "a b d", "a b d", "c", false, "add d, remove c, promote d"},
+		{"and stays until then", "a", "a b c", "a b d", "a b d", "c d", false, "add d"},
 		{"its successor is dead", "a", "a b c", "a b d", "a b d", "d", false, "add d"},
 		{"never below a majority", "a", "a b c", "a b", "a b", "b", false, ""},
 		{"the leader itself", "a", "a b c", "b c d", "b c d", "", false, "add d, promote d, transfer b, remove a"},

@@ -146,11 +146,16 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		caughtUp: func(id string) bool { return n.watch.caughtUp(id, s.group) },
 		leads:    func(id string) int { return len(n.ledBy(id)) }, turn: int(s.group),
 	}
+	sit.zones = state.zones()
+	sit.leaves = func(id string) bool {
+		m := state.find(id)
+		return m == nil || m.State == StateLeaving || m.State == StateRemoved
+	}
 	if s.group == metaGroup {
 		for _, m := range state.members() {
 			sit.want.replicas = append(sit.want.replicas, m.ID)
 		}
-		sit.want.voters = metaVoters(state, votersOf(servers), n.alive)
+		sit.want.voters = n.plan(state).metaVoters(votersOf(servers))
 	} else if p := state.shard(s.group); p != nil {
 		sit.want = want{p.Replicas, p.Replicas}
 	}
@@ -226,9 +231,6 @@ func (n *Node) govern(state *metaState, servers []server) (acted bool, err error
 	return false, nil
 }
 
-// due returns the shards that should be on other nodes, as far as this node knows.
-func (n *Node) due(s *metaState) []Placement { return placeShards(s, n.alive, n.idles) }
-
 // place has the meta group decide that the shards which moves returns for its newest state are on the nodes that moves says.
 func (n *Node) place(ctx context.Context, moves func(*metaState) []Placement) error {
 	return n.host.propose(ctx, func(s *metaState) (*metaOp, error) {
@@ -237,12 +239,6 @@ func (n *Node) place(ctx context.Context, moves func(*metaState) []Placement) er
 		}
 		return nil, nil
 	})
-}
-
-// idles tells whether a node is dead and has no vote in a group, as that group's leader says.
-func (n *Node) idles(group uint16, id string) bool {
-	servers := n.serversOf(group)
-	return len(servers) > 0 && !slices.Contains(votersOf(servers), id) && n.silent(id) >= failedAfter
 }
 
 // bare tells whether a node has no replica of a shard, no claim on one, and no vote in the meta group.

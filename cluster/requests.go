@@ -212,7 +212,10 @@ func (n *Node) do(ctx context.Context, r petition) error {
 		if m == nil || m.State != StateDraining || n.watch.drainedIn(m.ID, r.Life) {
 			return nil
 		}
-		return n.change(ctx, metaMark, Member{ID: r.Node.ID, State: StateMember})
+		if err := n.change(ctx, metaMark, Member{ID: m.ID, State: StateMember}); err != nil {
+			return err
+		}
+		return n.place(ctx, func(s *metaState) []Placement { return n.plan(s).refill(m.ID) })
 	case doUpdate:
 		return n.change(ctx, metaUpdate, r.Node)
 	case doDrain:
@@ -224,7 +227,7 @@ func (n *Node) do(ctx context.Context, r petition) error {
 	case doRemove:
 		return n.change(ctx, metaMark, Member{ID: r.Node.ID, State: StateLeaving})
 	case doRebalance:
-		return n.place(ctx, func(s *metaState) []Placement { return even(s, n.alive) })
+		return n.place(ctx, func(s *metaState) []Placement { return n.plan(s).rebalance() })
 	case doDivide, doEndSplit:
 		o := &metaOp{Kind: metaKind(r.Do), Child: r.Child, Policies: r.Policies, Libraries: r.Libraries}
 		return n.host.propose(ctx, func(*metaState) (*metaOp, error) { return o, nil })
@@ -286,7 +289,7 @@ func (n *Node) mayLeave(s *metaState, m Member) error {
 	for id := range n.ids() {
 		leader, _ := n.leaderOf(uint16(id))
 		if leader == "" {
-			return fmt.Errorf("group %d has no leader at the moment: try again when it has", id)
+			return fmt.Errorf("%w: try again when it has", noLeaderError(uint16(id)))
 		}
 		voters := votersOf(n.serversOf(uint16(id)))
 		if !slices.Contains(voters, m.ID) || len(voters) == 1 || enoughWithout(voters, m.ID, n.alive) {
@@ -298,8 +301,8 @@ func (n *Node) mayLeave(s *metaState, m Member) error {
 				dead = append(dead, v)
 			}
 		}
-		return fmt.Errorf("without node %s too few of the voters of group %d would be alive: start %s again, or remove that first",
-			m.ID, id, strings.Join(dead, ", "))
+		return fmt.Errorf("without node %s too few of the voters of %s would be alive: start %s again, or remove that first",
+			m.ID, groupName(uint16(id)), strings.Join(dead, ", "))
 	}
 	return nil
 }
@@ -312,11 +315,11 @@ func (n *Node) mayJoin(s *metaState, id string) error {
 	for group := range n.ids() {
 		servers := n.serversOf(uint16(group))
 		if len(servers) == 0 {
-			return fmt.Errorf("node %s may have a vote in group %d, which has no leader at the moment to ask", id, group)
+			return fmt.Errorf("node %s may have a vote in %s, which has no leader at the moment to ask", id, groupName(uint16(group)))
 		}
 		if slices.Contains(votersOf(servers), id) {
-			return refuse(fmt.Errorf("node %s has a vote in group %d, and its data directory has not. If that is the wrong one, or its disk is not "+
-				"mounted, start it with the right one; if what it held is lost, remove the node, and have it join with a new directory", id, group))
+			return refuse(fmt.Errorf("node %s has a vote in %s, and its data directory has not. If that is the wrong one, or its disk is not "+
+				"mounted, start it with the right one; if what it held is lost, remove the node, and have it join with a new directory", id, groupName(uint16(group))))
 		}
 	}
 	return nil

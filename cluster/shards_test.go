@@ -33,11 +33,11 @@ func (k *shardKit) open(name string, how func(*cluster.NodeOptions)) {
 		if o.Bootstrap {
 			o.Shards = k.shards
 		}
+		var toys []*grouptest.Host
 		o.Hosts = func(shards int) (hosts []journal.Host) {
 			if shards != k.shards {
 				k.t.Errorf("node %s has %d shards, want %d", name, shards, k.shards)
 			}
-			var toys []*grouptest.Host
 			for range shards {
 				h := grouptest.NewHost()
 				toys, hosts = append(toys, h), append(hosts, h)
@@ -46,7 +46,7 @@ func (k *shardKit) open(name string, how func(*cluster.NodeOptions)) {
 			return hosts
 		}
 		o.Settled = func() {
-			for _, h := range k.toys[name] {
+			for _, h := range toys {
 				h.Wake()
 			}
 		}

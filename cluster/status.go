@@ -140,6 +140,7 @@ func (n *Node) status() nodeStatus {
 		s.NoRoom, s.Damaged = b.Full(), b.Store.Stats().Damaged > 0
 	}
 	s.Users = n.ownUsers()
+	s.Room = *n.room.Load()
 	for id := range n.ids() {
 		s.Groups = append(s.Groups, n.groupState(uint16(id)))
 	}

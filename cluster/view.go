@@ -54,6 +54,7 @@ type ShardView struct {
 	Commit   uint64 // as the leader said last
 	Quorum   bool   // a majority of those who vote is heard of; without it nothing is committed. True while nobody is known to vote
 	Replicas []ReplicaView
+	Handed   bool // Term began with a handover, not with the failure of a leader
 }
 
 // ReplicaView is a copy of a shard.
@@ -96,6 +97,11 @@ func (n *Node) look() *View {
 	members := state.members()
 	if state.find(n.identity.NodeID) == nil {
 		members = append(members, n.record())
+	}
+	for _, m := range n.formerNodes { // without a majority, the log is not applied after a start
+		if !current && m.ID != n.identity.NodeID && state.find(m.ID) == nil {
+			members = append(members, m)
+		}
 	}
 	var links map[string][]peer.LinkView
 	var again map[string]int64
@@ -143,7 +149,7 @@ func (n *Node) look() *View {
 // lookAt makes the view of one group. Those who should have it are p's replicas, or all members.
 func (n *Node) lookAt(p Placement, members []Member) ShardView {
 	leader, state := n.leaderOf(p.Group)
-	sh := ShardView{Group: p.Group, Slots: p.Slots, Leader: leader, Term: state.Term, Commit: state.Commit}
+	sh := ShardView{Group: p.Group, Slots: p.Slots, Leader: leader, Term: state.Term, Commit: state.Commit, Handed: state.Handed}
 	placed := slices.Clone(p.Replicas)
 	for _, m := range members {
 		placed = append(placed, m.ID)

@@ -37,6 +37,7 @@ type nodeStatus struct {
 	SplitWaits string `json:"splitWaits,omitempty"` // what its next step in a split waits for
 
 	Clock clusterclock.Reading `json:"clock,omitzero"` // in an answer, whose delay the asker knows
+	Room  facts.Room           `json:"room,omitzero"`
 }
 
 // groupState is what a node tells of its replica of a group.
@@ -54,6 +55,7 @@ type groupState struct {
 	Libraries uint64 `json:"libraries,omitempty"` // revision of the libraries of functions, like Policies
 	Needs     uint64 `json:"needs,omitempty"`     // it applies nothing, and asks for a snapshot of at least this index
 	Unsaved   bool   `json:"unsaved,omitempty"`   // it is a split's child, and has no snapshot
+	Handed    bool   `json:"handed,omitempty"`    // its term began with a handover to it
 }
 
 func (s *nodeStatus) of(group uint16) *groupState {
@@ -79,6 +81,7 @@ type watch struct {
 type peerWatch struct {
 	status     nodeStatus
 	heardAt    time.Time
+	upSince    time.Time         // when it was first heard, or heard again after it was down
 	askedAt    time.Time         // of the question under way, zero: none
 	rtt        time.Duration     // of the last question that was answered
 	answeredAt time.Time         // it was
@@ -145,6 +148,9 @@ func (w *watch) hear(s nodeStatus, applied map[uint16]uint64) (news bool) {
 		at := &s.Groups[i]
 		was := p.status.of(at.Group)
 		news = news || was == nil || was.Leads != at.Leads || at.Leads && (was.Term != at.Term || !slices.Equal(was.Servers, at.Servers))
+	}
+	if time.Since(p.heardAt) >= failedAfter {
+		p.upSince = time.Now()
 	}
 	p.status, p.heardAt = s, time.Now()
 	if s.Life != 0 && s.Life != p.life {
@@ -287,7 +293,7 @@ func (n *Node) groupState(group uint16) groupState {
 	s := g.Status()
 	s.Leads = s.Leads || g.Pauses() || g.Leads() // the pause may have just ended
 	state := groupState{Group: group, Leads: s.Leads, Term: s.Term, Commit: s.Commit, Applied: s.Applied, Last: s.Last, LogBytes: s.LogBytes}
-	state.Unsaved = g.Unsaved()
+	state.Unsaved, state.Handed = g.Unsaved(), s.Leads && n.handedIn[group].Load() == s.Term
 	if lack := g.Lack(); lack != nil && (!g.Unborn() || n.bundled[group] != nil && n.bundled[group].asks.Load()) {
 		state.Needs = lack.Index
 	}

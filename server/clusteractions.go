@@ -45,6 +45,15 @@ func (a actions) findShard(id string) (uint16, error) {
 	return 0, errors.New("unknown shard")
 }
 
+// outcome ends a change of the cluster. The next command sees the change, and an error names nodes
+// as `streamd cluster` takes them.
+func (a actions) outcome(err error) error {
+	if a.publish(); err == nil {
+		return nil
+	}
+	return &namedError{err, a.node.View().Nodes}
+}
+
 func (a actions) Transfer(ctx context.Context, shard, node string) error {
 	group, err := a.findShard(shard)
 	if err != nil {
@@ -54,7 +63,7 @@ func (a actions) Transfer(ctx context.Context, shard, node string) error {
 	if err != nil {
 		return err
 	}
-	return a.node.Transfer(ctx, group, id)
+	return a.outcome(a.node.Transfer(ctx, group, id))
 }
 
 func (a actions) Add(ctx context.Context, host string, _, busPort int) error {
@@ -66,7 +75,7 @@ func (a actions) Remove(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	return a.node.Remove(ctx, id)
+	return a.outcome(a.node.Remove(ctx, id))
 }
 
 func (a actions) Drain(ctx context.Context, node string) error {
@@ -74,10 +83,10 @@ func (a actions) Drain(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	return a.node.Drain(ctx, id)
+	return a.outcome(a.node.Drain(ctx, id))
 }
 
-func (a actions) Rebalance(ctx context.Context) error { return a.node.Rebalance(ctx) }
+func (a actions) Rebalance(ctx context.Context) error { return a.outcome(a.node.Rebalance(ctx)) }
 
 func (a actions) Split(ctx context.Context, first, last int, force bool) (int, error) {
 	group, err := a.node.Split(ctx, facts.SlotRange{From: first, To: last}, force)

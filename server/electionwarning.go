@@ -9,7 +9,7 @@ import (
 
 const (
 	// manyElections is how many elections of a shard within electionsWithin cause a warning.
-	// Starts, stops and handovers cause fewer elections. So this many means that leaders are being
+	// Handovers do not count, and crashes are rarer. So this many means that leaders are being
 	// replaced because they respond too slowly.
 	manyElections   = 6
 	electionsWithin = 5 * time.Minute
@@ -33,8 +33,8 @@ func (e *elections) look(shards []cluster.ShardView, now time.Time) (restless []
 			continue
 		}
 		e.terms[id] = term
-		if !known {
-			continue // the first term that this node sees does not count as an election
+		if !known || shards[i].Handed {
+			continue // neither the first term that this node sees nor a handover is a failure
 		}
 		began := append(e.began[id], now)
 		if len(began) == manyElections {
@@ -52,6 +52,6 @@ func (e *elections) look(shards []cluster.ShardView, now time.Time) (restless []
 func (e *elections) warn(logger *slog.Logger, shards []cluster.ShardView, now time.Time) {
 	for _, id := range e.look(shards, now) {
 		logger.Warn("the leader of a shard is replaced again and again: its machine or the network is slower than cluster-timing allows for; cluster-timing slow on all nodes waits longer",
-			"group", id, "elections", manyElections, "within", electionsWithin)
+			"shard", id, "elections", manyElections, "within", electionsWithin)
 	}
 }

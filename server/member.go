@@ -287,6 +287,7 @@ func (m *member) publish() {
 		ex.SetTopology(t)
 	}
 	ex.EndBatch()
+	m.node.SetRoom(measureRoom(m.session))
 	ex.Unlock()
 	m.node.SetTLSPort(m.server.settings.AnnounceTLSPort())
 }

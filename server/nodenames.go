@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"regexp"
+	"slices"
 	"sync/atomic"
 
 	"github.com/streamd/streamd/cluster"
@@ -118,4 +119,25 @@ func (n *nodeNames) WithGroup(name string) slog.Handler {
 	}
 	c.Handler, c.attrs = n.Handler.WithAttrs(before).WithGroup(name), nil
 	return &c
+}
+
+// namedError shows the nodes in an error by their names. A node without a name of its own appears
+// with the first digits of its id.
+type namedError struct {
+	cause error
+	nodes []cluster.NodeView
+}
+
+func (e *namedError) Unwrap() error { return e.cause }
+
+func (e *namedError) Error() string {
+	return uuid.ReplaceAllStringFunc(e.cause.Error(), func(id string) string {
+		for _, n := range e.nodes {
+			shares := func(other cluster.NodeView) bool { return other.Name == n.Name && other.ID != id }
+			if n.ID == id && n.Name != "" && !slices.ContainsFunc(e.nodes, shares) {
+				return n.Name
+			}
+		}
+		return nodeLabel(id, "")
+	})
 }

@@ -56,3 +56,17 @@ func parseJSON(t *testing.T, line []byte) map[string]any {
 	}
 	return fields
 }
+
+func TestErrorsNameNodes(t *testing.T) {
+	var nodes []cluster.NodeView
+	var ids, want []string
+	for _, name := range []string{"a", "", "twin", "twin"} {
+		id := store.NewNodeID()
+		nodes = append(nodes, cluster.NodeView{Member: cluster.Member{ID: id, Name: name}})
+		ids, want = append(ids, id), append(want, session.ClusterID(id)[:8])
+	}
+	want[0] = "a"
+	if err := (&namedError{errors.New(strings.Join(ids, ", ")), nodes}); err.Error() != strings.Join(want, ", ") {
+		t.Errorf("got %v, want %v", err, want)
+	}
+}

@@ -184,7 +184,7 @@ func (a *asker) beginShards(shown *progress, command ...string) ([]*backupPart, 
 			p, err := a.part(s, &s.Shards[i], command...)
 			if err != nil {
 				closeParts(parts)
-				return nil, fmt.Errorf("shard %s: %w", shortID(s.Shards[i].ID), err)
+				return nil, fmt.Errorf("shard %d: %w", i+1, err)
 			}
 			parts = append(parts, p)
 			shown.add(1)

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/admin"
 )
 
 func clusterCommand() *cobra.Command {
@@ -134,14 +135,14 @@ func changeCommands() []*cobra.Command {
 			if shard == "" {
 				return a.onNode(args[0], "the leader of its shards", "TRANSFER")
 			}
-			id, err := a.findShard(shard)
+			number, id, err := a.findShard(shard)
 			if err != nil {
 				return err
 			}
-			return a.onNode(args[0], "the leader of shard "+shortID(id), "TRANSFER", id)
+			return a.onNode(args[0], "the leader of shard "+strconv.Itoa(number), "TRANSFER", id)
 		})
 	transfer.Flags().StringVar(&shard, "shard", "", "only of this `SHARD`: its number, its id or the beginning of it")
-	rebalance, _ := asking("rebalance", "Spread leaders and replicas evenly over the nodes", cobra.NoArgs, func(a *asker, _ []string) error {
+	rebalance, _ := asking("rebalance", "Replace the replicas of dead nodes, and spread leaders and replicas over zones and nodes", cobra.NoArgs, func(a *asker, _ []string) error {
 		return a.rebalance()
 	})
 	snapshot, _ := asking("snapshot [NODE]", "Have a node, the one at --addr if none is given, write snapshots of its shards", cobra.MaximumNArgs(1),
@@ -206,7 +207,29 @@ func (a *asker) remove(word string) error {
 		return err
 	}
 	fmt.Fprintf(a.out, "node %s is removed; to come back it needs an empty data directory\n", label(n))
+	if warning := removalWarning(s, n.ID); warning != "" {
+		a.say("warning: %s", warning)
+	}
 	return nil
+}
+
+// removalWarning says how a cluster is less safe without a node, or returns "".
+func removalWarning(s *admin.ClusterStatus, id string) string {
+	left, zones, zone := 0, map[string]bool{}, ""
+	for _, n := range s.Nodes {
+		if n.ID == id {
+			zone = n.Zone
+		} else if n.State != "leaving" && n.Health != "failed" {
+			left, zones[n.Zone] = left+1, true
+		}
+	}
+	switch {
+	case left < s.Replicas:
+		return fmt.Sprintf("shards have only %d of their %d replicas on live nodes: add a node", left, s.Replicas)
+	case zone != "" && !zones[zone] && len(zones) < 3:
+		return fmt.Sprintf("the cluster does not survive the loss of a zone: add a node in zone %s", zone)
+	}
+	return ""
 }
 
 // onNode sends a subcommand about a node. done is what the node is then.

@@ -187,29 +187,28 @@ func findNode(s *admin.ClusterStatus, word string) (*admin.ClusterStatusNode, er
 	return nil, usageError{fmt.Errorf("%q could be several nodes: %s; give an id", word, strings.Join(names, ", "))}
 }
 
-// findShard returns the id of the shard that a user means by its number, or by the beginning of its id.
-func (a *asker) findShard(word string) (string, error) {
+// findShard returns the shard that a user means by its number, or by the beginning of its id.
+func (a *asker) findShard(word string) (number int, id string, err error) {
 	s, err := a.status()
 	if err != nil {
-		return "", err
+		return 0, "", err
 	}
-	var found, ids []string
-	for _, sh := range s.Shards {
-		if sh.Number > 0 && word == strconv.Itoa(sh.Number) {
-			return sh.ID, nil
+	var found []int
+	for i, sh := range s.Shards {
+		if word == strconv.Itoa(i+1) {
+			return i + 1, sh.ID, nil
 		}
-		ids = append(ids, shortID(sh.ID))
 		if strings.HasPrefix(sh.ID, strings.ToLower(word)) {
-			found = append(found, sh.ID)
+			found = append(found, i)
 		}
 	}
 	switch len(found) {
 	case 1:
-		return found[0], nil
+		return found[0] + 1, s.Shards[found[0]].ID, nil
 	case 0:
-		return "", usageError{fmt.Errorf("there is no shard %q; there are %s", word, strings.Join(ids, ", "))}
+		return 0, "", usageError{fmt.Errorf("there is no shard %q; there are 1 to %d", word, len(s.Shards))}
 	}
-	return "", usageError{fmt.Errorf("%q could be several shards; there are %s", word, strings.Join(ids, ", "))}
+	return 0, "", usageError{fmt.Errorf("%q could be several shards; give a number from 1 to %d", word, len(s.Shards))}
 }
 
 // turnToOther goes on with any other node: best one that is online, but who has just started knows of none that is.

@@ -199,8 +199,8 @@ func TestClusterChangesOnTheCommandLine(t *testing.T) {
 		{"drain b0", 0, "node b is drained", "CLUSTER DRAIN " + idOfB, ""},
 		{"drain B1", 1, "node c is the last that could have anything", "CLUSTER DRAIN " + idOfC, ""},
 		{"transfer 10.0.0.3:7003", 0, "node b1cccccc is the leader of its shards", "CLUSTER TRANSFER " + idOfC, ""},
-		{"transfer a --shard 0000", 0, "node a is the leader of shard 00000000", "CLUSTER TRANSFER " + idOfA + " " + strings.Repeat("0", 40), ""},
-		{"transfer a --shard 2", 2, `there is no shard "2"; there are 00000000, 11111111`, "", ""},
+		{"transfer a --shard 0000", 0, "node a is the leader of shard 1", "CLUSTER TRANSFER " + idOfA + " " + strings.Repeat("0", 40), ""},
+		{"transfer a --shard 3", 2, `there is no shard "3"; there are 1 to 2`, "", ""},
 		{"rebalance", 0, "spread evenly", "CLUSTER REBALANCE", ""},
 		{"snapshot", 0, "node a has written", "CLUSTER SNAPSHOT", ""},
 		{"snapshot b", 0, "node b has written", "", "CLUSTER SNAPSHOT"},
@@ -371,4 +371,28 @@ func directory(t *testing.T, dir string) string {
 		all = append(all, e.Name()+" "+strconv.FormatInt(info.Size(), 10))
 	}
 	return strings.Join(all, ", ")
+}
+
+func TestRemovalWarning(t *testing.T) {
+	for zones, want := range map[string]string{ // the first node goes; "!" has failed
+		",,,":        "",
+		",,":         "only 2 of their 3 replicas",
+		",,,!":       "only 2 of their 3 replicas",
+		"x,x,y,z":    "",
+		"w,x,y,z":    "",
+		"x,y,y,z":    "add a node in zone x",
+		"x,x!,y,y,z": "add a node in zone x",
+	} {
+		s := &admin.ClusterStatus{Replicas: 3}
+		for i, word := range strings.Split(zones, ",") {
+			n := admin.ClusterStatusNode{ID: strconv.Itoa(i), Zone: strings.TrimSuffix(word, "!")}
+			if n.Zone != word {
+				n.Health = "failed"
+			}
+			s.Nodes = append(s.Nodes, n)
+		}
+		if got := removalWarning(s, "0"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", zones, got, want)
+		}
+	}
 }

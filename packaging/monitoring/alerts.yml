@@ -148,7 +148,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "Shard {{ $labels.shard }} has no leader that can write"
+          summary: "Shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} has no leader that can write"
       - alert: StreamdNodeAway
         expr: max by (job) (streamd_cluster_nodes{health!="online"}) > 0
         for: 2m
@@ -160,9 +160,9 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "The copy of shard {{ $labels.shard }} on {{ $labels.node }} is {{ $value | humanizeDuration }} behind"
+          summary: "The copy of shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} on {{ $labels.node }} is {{ $value | humanizeDuration }} behind"
       - alert: StreamdManyElections
         expr: sum by (job, shard) (increase(streamd_shard_elections_won_total[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.shard }} has changed its leader {{ $value | humanize }} times in an hour"
+          summary: "Shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} has changed its leader {{ $value | humanize }} times in an hour"

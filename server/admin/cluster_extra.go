@@ -88,7 +88,7 @@ func clusterExtras() []command.Spec {
 		{Name: "cluster|drain", Arity: 3, Flags: change, Args: "node-id", Local: clusterDrain,
 			Summary: "Moves leaderships, and replicas that others can have, away from a node."},
 		{Name: "cluster|rebalance", Arity: 2, Flags: change, Local: clusterRebalance,
-			Summary: "Spreads leaders and replicas evenly over the nodes."},
+			Summary: "Replaces the replicas of dead nodes, and spreads leaders and replicas evenly."},
 		{Name: "cluster|snapshot", Arity: -2, Flags: change, Args: "[shard-id]", Local: clusterSnapshot,
 			Summary: "Writes a snapshot of this node's shards, or of one."},
 		{Name: "cluster|transfer", Arity: -3, Flags: change, Args: "node-id [shard-id]", Local: clusterTransfer,

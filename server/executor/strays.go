@@ -21,10 +21,10 @@ func (ex *Executor) logStrays(sh *shard.Shard) {
 	list, count := t.Strays(sh.At, sh.Machine, loggedStrays)
 	for _, s := range list {
 		ex.logger.Warn("a key lies in a wrong shard, where no command finds it: CLUSTER RECOVER key newkey gets it back",
-			"key", st.ForLog(s.Key), "newkey", st.ForLog(s.NewKey), "shard", sh.At)
+			"key", st.ForLog(s.Key), "newkey", st.ForLog(s.NewKey), "shard", sh.At+1)
 	}
 	if count > loggedStrays {
-		ex.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At)
+		ex.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At+1)
 	}
 }
 

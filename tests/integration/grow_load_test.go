@@ -21,7 +21,7 @@ import (
 // to a second stream, which so records the order of the work.
 type shop struct {
 	t          *testing.T
-	addr       string
+	addrs      []string // behind that address, as behind a load balancer
 	partitions []*shopPartition
 	timed      *judged.Timed
 	closing    atomic.Bool // producers end
@@ -39,8 +39,8 @@ type shopPartition struct {
 // Entry n belongs to customer n modulo shopCustomers. The entries of customer 0 are delayed.
 const shopCustomers = 4
 
-func openShop(t *testing.T, p *process) *shop {
-	s := &shop{t: t, addr: p.addr, timed: judged.NewTimed(), errors: map[string]int{}}
+func openShop(t *testing.T, p *process, spare ...string) *shop {
+	s := &shop{t: t, addrs: append([]string{p.addr}, spare...), timed: judged.NewTimed(), errors: map[string]int{}}
 	var workers sync.WaitGroup
 	t.Cleanup(workers.Wait)
 	t.Cleanup(s.producers.Wait)
@@ -72,10 +72,15 @@ func openShop(t *testing.T, p *process) *shop {
 }
 
 func (s *shop) dial() *judged.Wire {
-	dial := func(ctx context.Context, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", s.addr)
+	dial := func(ctx context.Context, _ string) (conn net.Conn, err error) {
+		for _, addr := range s.addrs {
+			if conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr); err == nil {
+				break
+			}
+		}
+		return conn, err
 	}
-	return (&judged.Dialer{Dial: dial, Timeout: replyTimeout}).Wire([]string{s.addr})
+	return (&judged.Dialer{Dial: dial, Timeout: replyTimeout}).Wire(s.addrs[:1])
 }
 
 // open paces a producer, and reports whether it goes on.

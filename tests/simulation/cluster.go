@@ -35,6 +35,8 @@ type Cluster struct {
 	log    *slog.Logger
 	onStep atomic.Pointer[func(*node, step)] // see process.passes
 
+	repairAfter time.Duration // cluster-repair-after
+
 	mu     sync.Mutex
 	deaths []string        // processes that ended themselves
 	mortal map[string]bool // nodes that may, because their disk fails

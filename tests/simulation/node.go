@@ -38,6 +38,7 @@ type node struct {
 	host *nettest.Host
 	fs   *crashfs.FS
 	skew atomic.Int64 // of its clock, in nanoseconds
+	zone string
 	// first tells that the cluster begins with it.
 	first bool
 	// full makes its disk report no free space.
@@ -133,6 +134,7 @@ func (p *process) open() error {
 		Dial:      p.dial,
 		Advertise: p.n.name + ":" + peerPort, Client: cluster.ClientAddress{IP: p.n.name, Port: 1}, Insecure: true,
 		Bootstrap: p.n.first, Join: p.n.others(), Shards: p.n.c.shards,
+		Zone: p.n.zone, RepairAfter: func() time.Duration { return p.n.c.repairAfter },
 		Hosts: func(shards int) (hosts []journal.Host) {
 			if err := p.bundles.Load(); err != nil {
 				p.fatal(err)

@@ -23,7 +23,10 @@ var upperHalf = facts.SlotRange{From: 8192, To: 16383}
 
 // newSplittable starts a cluster of one shard, with slot rules and the policy "all".
 func newSplittable(t *testing.T, seed uint64, size int, tiny bool) *backlog {
-	c := planCluster(t, seed, size, 1, tiny)
+	return beginSplittable(t, planCluster(t, seed, size, 1, tiny))
+}
+
+func beginSplittable(t *testing.T, c *Cluster) *backlog {
 	if *logFlag {
 		c.log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	}

@@ -1,0 +1,34 @@
+package server
+
+import (
+	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/server/session"
+)
+
+// measureRoom estimates how much a node can hold, and what its shards take. The disk counts only
+// with stream-memory, because otherwise the memory bounds the data. It needs the executor's lock.
+func measureRoom(n *session.Node) facts.Room {
+	room := facts.Room{Max: facts.Size{Memory: n.Host.MostMemory()}}
+	spills := n.Settings.StreamMemory() != 0
+	var disk session.DiskStatus
+	if spills {
+		disk = n.DiskStatus()
+	}
+	if disk.FreeBytes > 0 {
+		room.Max.Disk = max(disk.FileBytes+disk.FreeBytes-disk.ReserveBytes, 1)
+	}
+	var bundled []int
+	for at, m := range n.Machines {
+		size := facts.Size{Memory: m.SizeBytes()}
+		if _, movable := m.EntryBytes(); spills {
+			size.Memory -= movable
+		}
+		if room.Shards = append(room.Shards, size); m.HasBundles() {
+			bundled = append(bundled, at)
+		}
+	}
+	for _, at := range bundled { // the files are not counted by shard
+		room.Shards[at].Disk = (disk.FileBytes - disk.ReclaimableBytes) / int64(len(bundled))
+	}
+	return room
+}
