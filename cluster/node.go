@@ -217,6 +217,7 @@ type Node struct {
 	broadcasts  broadcasts
 	exchange    chan struct{} // kicked when others should hear of this node at once
 	view        atomic.Pointer[View]
+	report      atomic.Pointer[facts.Report]
 	publishing  sync.Mutex  // held while a view is made, so that the newest stays
 	tidying     atomic.Bool // a snapshot of the meta group is being written
 	tidied      int64       // size of the log when the last was; exchangeAll's

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/internal/journal"
 )
@@ -147,6 +148,9 @@ func (n *Node) status() nodeStatus {
 	return s
 }
 
+// SetReport sets what this node tells the others for their health checks.
+func (n *Node) SetReport(r facts.Report) { n.report.Store(&r) }
+
 // exchangeWith asks one node, unless a question to it is under way: then, if there is news, it is asked again after that.
 func (n *Node) exchangeWith(id string, urgent bool) {
 	w := &n.watch
@@ -228,7 +232,7 @@ func (n *Node) takeStatus(ctx context.Context, from string, payload []byte) ([]b
 		return nil, err
 	}
 	mine := n.status()
-	mine.Clock = n.options.Clock.Reading()
+	mine.Clock, mine.Report = n.options.Clock.Reading(), n.report.Load()
 	if _, known := n.book.find(from); known || state.find(from) != nil {
 		n.book.hear(from, theirs.Peer)
 		if n.watch.hear(theirs, nil) {

@@ -117,6 +117,7 @@ func (n *Node) look() *View {
 		if p := n.watch.peers[m.ID]; p != nil {
 			nv.Asked, nv.Heard, nv.RTT = p.askedAt, p.heardAt, p.rtt
 			nv.SentinelPort, nv.NoRoom = p.status.SentinelPort, p.status.NoRoom
+			nv.Users, nv.Report = p.status.Users, p.report
 			if len(p.status.Groups) > 0 {
 				nv.LogBytes = p.status.Groups[0].LogBytes
 			}
@@ -129,6 +130,7 @@ func (n *Node) look() *View {
 		}
 		if m.ID == n.identity.NodeID && n.groups[metaGroup].Load() != nil { // the log is open
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
+			nv.Users = n.ownUsers()
 		}
 		n.lookAtClock(&nv)
 		v.Nodes = append(v.Nodes, nv)

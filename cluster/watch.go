@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -36,8 +37,9 @@ type nodeStatus struct {
 
 	SplitWaits string `json:"splitWaits,omitempty"` // what its next step in a split waits for
 
-	Clock clusterclock.Reading `json:"clock,omitzero"` // in an answer, whose delay the asker knows
-	Room  facts.Room           `json:"room,omitzero"`
+	Room   facts.Room           `json:"room,omitzero"`
+	Clock  clusterclock.Reading `json:"clock,omitzero"`   // in an answer, whose delay the asker knows
+	Report *facts.Report        `json:"report,omitempty"` // in an answer
 }
 
 // groupState is what a node tells of its replica of a group.
@@ -80,6 +82,7 @@ type watch struct {
 // peerWatch is what is heard of one node.
 type peerWatch struct {
 	status     nodeStatus
+	report     facts.Report // of its last answer
 	heardAt    time.Time
 	upSince    time.Time         // when it was first heard, or heard again after it was down
 	askedAt    time.Time         // of the question under way, zero: none
@@ -160,7 +163,7 @@ func (w *watch) hear(s nodeStatus, applied map[uint16]uint64) (news bool) {
 		p.life, p.former = s.Life, p.life
 	}
 	if applied != nil {
-		p.applied = applied
+		p.applied, p.report = applied, *cmp.Or(s.Report, &facts.Report{})
 	}
 	return news
 }

@@ -20,6 +20,7 @@ import (
 )
 
 func (s *Server) listen(node *session.Node, loops int) error {
+	node.Environment = s.environment
 	for i := range loops {
 		l, err := loop.New(s.executor, node, s.settings, s.logger, i == 0)
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/admin"
@@ -34,6 +35,7 @@ type member struct {
 	session  *session.Node
 	listener net.Listener
 	names    *nodeNames
+	tls      *peer.TLS     // nil without certificates; guarded by the executor's lock
 	changed  chan struct{} // kicked when there is a new view
 
 	adopt func(context.Context) error // nil unless the directory is still a single server's
@@ -130,6 +132,7 @@ func (m *member) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.executor.Look(func(*session.Node) { m.tls = o.TLS })
 	o.Listener, m.listener = m.listener, nil // the node closes it
 	o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		d := net.Dialer{Control: impatient}
@@ -192,6 +195,7 @@ func (m *member) open(ctx context.Context) error {
 	s.executor.Unlock()
 	s.replace(func() http.Source { return http.Source{Executor: s.executor, Syncs: node.Syncs} })
 	s.continuous.start(node)
+	m.report()
 	node.Start()
 	m.kick()
 	go m.watch()
@@ -222,6 +226,7 @@ func (m *member) watch() {
 			m.publish()
 		case <-again.C:
 			m.publish()
+			m.report()
 		case <-m.stop:
 			return
 		}

@@ -23,7 +23,7 @@ func topology(v *cluster.View) session.Topology {
 		}
 		t.Nodes = append(t.Nodes, clusterNode(&n))
 	}
-	for _, sh := range v.Shards {
+	convert := func(sh cluster.ShardView) session.ClusterShard {
 		c := session.ClusterShard{
 			ID:    session.ClusterID(v.Cluster + "/" + strconv.Itoa(int(sh.Group))),
 			Slots: sh.Slots, Leader: -1, Term: sh.Term, Lost: !sh.Quorum,
@@ -37,7 +37,11 @@ func topology(v *cluster.View) session.Topology {
 				c.Replicas = append(c.Replicas, session.Replica{Node: at, Offset: int64(max(r.Applied, r.Synced)), Loading: !r.Votes})
 			}
 		}
-		t.Shards = append(t.Shards, c)
+		return c
+	}
+	t.Meta = convert(v.Meta)
+	for _, sh := range v.Shards {
+		t.Shards = append(t.Shards, convert(sh))
 	}
 	setEpochs(&t)
 	if !v.Current {

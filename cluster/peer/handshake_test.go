@@ -159,7 +159,9 @@ func memoryTLS(t testing.TB, cert, key, authority []byte) *TLS {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &TLS{load: func(*credentials) (*credentials, error) { return c, nil }, current: c}
+	fixed := &TLS{load: func(*credentials) (*credentials, error) { return c, nil }}
+	_ = fixed.read() // load does not fail
+	return fixed
 }
 
 func issueTLS(t testing.TB, ca *Authority, cluster, node string) *TLS {

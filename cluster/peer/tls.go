@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/streamd/streamd/internal/textfile"
@@ -46,6 +47,7 @@ type TLS struct {
 
 	mu      sync.Mutex // guards current: handshakes run on many goroutines
 	current *credentials
+	expiry  atomic.Int64 // of current, in Unix seconds
 }
 
 // credentials are the content of the three files at one time. They do not change.
@@ -129,8 +131,9 @@ func (t *TLS) get() (*credentials, error) {
 // read makes current what the files hold now, if they can be used. The caller holds mu.
 func (t *TLS) read() error {
 	c, err := t.load(t.current)
-	if err == nil {
+	if err == nil && c != t.current {
 		t.current = c
+		t.expiry.Store(chainExpiry(c.certificate, c.authority).Unix())
 	}
 	return err
 }
@@ -138,12 +141,16 @@ func (t *TLS) read() error {
 // lookAtFilesEvery is how often the files are read again without a need.
 const lookAtFilesEvery = time.Minute
 
-// lookAtFiles logs an error when the certificate files cannot be used any more. Without it nobody would notice before the former certificate expires,
-// because connections last. It runs on a goroutine of its own.
+// lookAtFiles logs certificate files that cannot be used any more, or expire soon. Connections last,
+// so nobody would notice before the next restart. It runs on a goroutine of its own.
 func (n *Net) lookAtFiles(t *TLS) {
 	tick := time.NewTicker(lookAtFilesEvery)
 	defer tick.Stop()
+	var warned time.Time
 	for {
+		if time.Since(warned) >= warnEvery && t.warnOfExpiry(n.logger) {
+			warned = time.Now()
+		}
 		select {
 		case <-n.ctx.Done():
 			return

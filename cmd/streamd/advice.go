@@ -24,11 +24,12 @@ import (
 // node that was removed from its cluster would exit in the same way every time.
 // packaging/streamd.service relies on the value of exitRemoved.
 const (
-	exitFailure = 1
-	exitUsage   = 2 // an error was found before anything was started
-	exitRemoved = 3
-	exitUnready = 4 // ping and status: the server answers, but is not ready
-	exitDiffers = 5 // apply --dry-run
+	exitFailure  = 1
+	exitUsage    = 2 // an error was found before anything was started
+	exitRemoved  = 3
+	exitUnready  = 4 // ping and status: the server answers, but is not ready
+	exitDiffers  = 5 // apply --dry-run
+	exitFindings = 6 // status --check
 )
 
 func exitCode(err error) int {
@@ -41,6 +42,8 @@ func exitCode(err error) int {
 		return exitUnready
 	case errors.As(err, new(differsError)):
 		return exitDiffers
+	case errors.As(err, new(findingsError)):
+		return exitFindings
 	}
 	return exitFailure
 }

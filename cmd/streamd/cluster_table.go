@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -73,7 +74,9 @@ func (t *clusterTable) status() {
 	}
 	var bad []string
 	for i := range t.s.Nodes {
-		if n := &t.s.Nodes[i]; n.Health != "online" {
+		if n := &t.s.Nodes[i]; n.Health != "online" && n.SilentMS == 0 {
+			bad = append(bad, label(n)+" "+n.Health+", not heard yet")
+		} else if n.Health != "online" {
 			bad = append(bad, fmt.Sprintf("%s %s, silent for %s", label(n), n.Health, seconds(n.SilentMS)))
 		} else if n.State != "member" {
 			bad = append(bad, label(n)+" "+n.State)
@@ -129,10 +132,18 @@ func (t *clusterTable) status() {
 			t.row("", "what to do: "+advice)
 		}
 	}
+	if t.s.Survives != nil {
+		t.row("survives", survivalText(t.s.Survives))
+	}
+	t.findings(t.s.Findings)
 }
 
 func (t *clusterTable) nodes() {
-	t.row("NAME", "ID", "CLIENTS", "PEERS", "STATE", "HEALTH", "LEADS", "REPLICAS", "LOG")
+	head := []string{"NAME", "ID", "CLIENTS", "PEERS", "STATE", "HEALTH", "LEADS", "REPLICAS", "LOG"}
+	if slices.ContainsFunc(t.s.Nodes, func(n admin.ClusterStatusNode) bool { return n.Zone != "" }) {
+		head = append(head, "ZONE")
+	}
+	t.row(head...)
 	for i := range t.s.Nodes {
 		n := &t.s.Nodes[i]
 		leads, holds := 0, 0
@@ -148,14 +159,18 @@ func (t *clusterTable) nodes() {
 		if name == "" {
 			name = "-"
 		}
-		if health != "online" {
+		if health != "online" && n.SilentMS > 0 {
 			health += ", " + seconds(n.SilentMS)
 		}
 		log := "-"
 		if n.LogBytes > 0 {
 			log = fmt.Sprintf("%.1f MiB", float64(n.LogBytes)/(1<<20))
 		}
-		t.row(name, shortID(n.ID), clientAddress(n), strconv.Itoa(n.PeerPort), n.State, health, strconv.Itoa(leads), strconv.Itoa(holds), log)
+		cells := []string{
+			name, shortID(n.ID), clientAddress(n), strconv.Itoa(n.PeerPort), n.State, health,
+			strconv.Itoa(leads), strconv.Itoa(holds), log, cmp.Or(n.Zone, "-"),
+		}
+		t.row(cells[:len(head)]...)
 	}
 }
 

@@ -37,8 +37,11 @@ was ahead then run at their next regular time. Set the clock first. Ids do not c
 // reschedule resets all stalled schedules, and returns their number.
 func (a *asker) reschedule() (moved int64, err error) {
 	err = a.eachDatabase(func(db int) error {
-		list, err := a.appendQueues(nil, db, []string{"DELAYED"}) // a next run is a delayed entry
+		list, err := a.appendQueues(nil, db, nil)
 		for _, q := range list {
+			if q.number("delayed") == 0 { // a next run is a delayed entry
+				continue
+			}
 			v, err := a.do("XSCHEDULE", "RESET", q.name())
 			if err != nil {
 				return fmt.Errorf("stream %q: %w", q.name(), err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/importer"
 	"github.com/streamd/streamd/server/admin"
 )
@@ -33,16 +34,20 @@ type serverStatus struct {
 	DeadLetters       int64                `json:"dead_letters"`     // number since the server started
 	Source            *importer.Following  `json:"source,omitempty"` // the Redis that is followed
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
+	Findings          []facts.Finding      `json:"findings,omitzero"` // nil: the server has no checks
 }
 
 func statusCommand() *cobra.Command {
-	t, asJSON := &target{}, false
+	t, asJSON, check := &target{}, false, false
 	cmd := &cobra.Command{
 		Use:   "status [FILE.conf]",
 		Short: "Show how a server is, and the cluster that it belongs to",
 		Long: `status shows in a few lines how a server is. Without --addr that is the server that FILE.conf and the environment describe. The exit codes
-are those of streamd ping.`,
+are those of streamd ping.
+
+A finding is a risk to the server or its cluster, such as a missing replica, a wrong clock or a failing backup. Each says what to do.`,
 		Example: `  streamd status
+  streamd status --check
   streamd status --addr 10.0.0.2:6379 --json`,
 		Args: usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,7 +57,9 @@ are those of streamd ping.`,
 			}
 			defer done()
 			s, unready := a.serverStatus()
-			unready = probed(unready)
+			if unready = probed(unready); unready == nil && check {
+				unready = checkFindings(s.Findings)
+			}
 			if asJSON {
 				text, err := json.MarshalIndent(s, "", "  ")
 				if err != nil {
@@ -68,6 +75,7 @@ are those of streamd ping.`,
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of a table")
+	cmd.Flags().BoolVar(&check, "check", false, "exit with 6 if there is a finding")
 	t.define(cmd)
 	return cmd
 }
@@ -81,7 +89,7 @@ func (a *asker) serverStatus() (s *serverStatus, err error) {
 			s.Reason = err.Error()
 		}
 	}()
-	info, err := a.info("default", "health", "queues")
+	info, err := a.info("default", "health", "queues", "checks")
 	if err != nil {
 		return s, err
 	}
@@ -92,7 +100,7 @@ func (a *asker) serverStatus() (s *serverStatus, err error) {
 	s.Version, s.Commit, s.UptimeSeconds = info["streamd_version"], info["redis_git_sha1"], number("uptime_in_seconds")
 	s.Clients, s.ClientsMax, s.CommandsPerSecond = number("connected_clients"), number("maxclients"), number("instantaneous_ops_per_sec")
 	s.MemoryBytes, s.MemoryMaxBytes, s.LogBytes = number("used_memory"), number("maxmemory"), number("aof_current_size")
-	s.DeadLetters = number("dead_letters")
+	s.DeadLetters, s.Findings = number("dead_letters"), admin.FindingsIn(info)
 	if err := notStreamd(a.addr, info); err != nil {
 		return s, err
 	}
@@ -104,6 +112,7 @@ func (a *asker) serverStatus() (s *serverStatus, err error) {
 		if s.Cluster, err = a.status(); err != nil {
 			return s, err
 		}
+		s.Findings = s.Cluster.Findings // the table shows these
 	}
 	return s, readiness(info)
 }
@@ -132,6 +141,8 @@ func (s *serverStatus) write(w io.Writer) error {
 	}
 	if s.Cluster != nil {
 		t.status()
+	} else {
+		t.findings(s.Findings)
 	}
 	return t.write(w)
 }

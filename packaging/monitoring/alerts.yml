@@ -14,6 +14,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not ready to be used: /readyz says why"
+      - alert: StreamdFinding
+        expr: streamd_findings > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The check {{ $labels.check }} fails on {{ $labels.instance }}: streamd status says what to do"
       - alert: StreamdWritesRefused
         expr: streamd_log_writable == 0
         labels: {severity: critical}

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/health"
 	"github.com/streamd/streamd/server/session"
 )
 
@@ -27,6 +29,15 @@ type ClusterStatus struct {
 	Split     *ClusterStatusSplit `json:"split,omitempty"`
 	// Log is what Self measures of its log: what INFO cluster shows as cluster_log_….
 	Log map[string]any `json:"log,omitempty"`
+	// Survives and Findings are the results of the health checks. Up to release 0.4.0 both are nil.
+	Survives *ClusterStatusSurvives `json:"survives,omitempty"`
+	Findings []facts.Finding        `json:"findings,omitzero"`
+}
+
+// ClusterStatusSurvives says which further losses leave every Raft group its majority.
+type ClusterStatusSurvives struct {
+	Nodes int  `json:"nodes"` // so many nodes, whichever they are
+	Zone  bool `json:"zone"`  // any one zone
 }
 
 // ClusterStatusNode is a member.
@@ -224,6 +235,9 @@ func clusterStatus(c *command.Ctx) {
 	if c.Node.Figures != nil {
 		status.Log = fieldsOf(c.Node.Figures.Log())
 	}
+	nodes, zone := health.Survives(t)
+	status.Survives = &ClusterStatusSurvives{nodes, zone}
+	status.Findings = append([]facts.Finding{}, health.Findings(c.Node)...)
 	text, err := json.Marshal(status)
 	if err != nil {
 		c.W.Error(resp.Error("ERR " + err.Error()).Safe())

@@ -136,13 +136,13 @@ func TestClusterStatus(t *testing.T) {
 		`],"shards":[` +
 		node(id0, `"number":1,"slots":"0-8191","leader":"`+idA+`","term":7,"replicas":[{"node":"`+idA+`","offset":100,"votes":true},{"node":"`+idB+`","offset":99,"votes":true},{"node":"`+idC+`","offset":20,"votes":true}]`) + `,` +
 		node(id1, `"number":2,"slots":"8192 8193-16383","leader":"`+idB+`","term":9,"replicas":[{"node":"`+idB+`","offset":50,"votes":true},{"node":"`+idA+`","offset":50,"votes":true},{"node":"`+idC+`","offset":0,"votes":false}]`) +
-		`],"slot_rules":true}`
-	if got := reply(r, "a", "CLUSTER", "STATUS"); got != strconv.Quote(want) {
+		`],"slot_rules":true,"survives":{"nodes":0,"zone":false},"findings":[{"check":"nodes","problem":"node 10.0.0.3:7003 does not answer",`
+	if got := reply(r, "a", "CLUSTER", "STATUS"); !strings.HasPrefix(got, strings.TrimSuffix(strconv.Quote(want), `"`)) {
 		t.Errorf("got  %s\nwant %s", got, strconv.Quote(want))
 	}
 	top.Healthy, top.Shards[1].Leader = false, -1
 	r = newClusterAdmin(t, top)
-	if got := reply(r, "a", "CLUSTER", "STATUS"); !strings.Contains(got, `{\"state\":\"fail\"`) || strings.Count(got, "leader") != 1 {
+	if got := reply(r, "a", "CLUSTER", "STATUS"); !strings.Contains(got, `{\"state\":\"fail\"`) || strings.Count(got, `"leader`) != 1 {
 		t.Errorf("got %s", got)
 	}
 }
@@ -184,7 +184,7 @@ func TestClusterFigures(t *testing.T) {
 	want = `"here":{"state":{"commit":7,"group":1},"writes":{"entries":5},"reads":{"barriers":6},"changes":{"elections_won":1},` +
 		`"checks":{"count":10,"last_index":100},"replicas":[{"node":"` + idB + `","synced":7},{"node":"` + idC + `","synced":2}]}},`
 	quoted := strconv.Quote(want)
-	if !strings.Contains(got, quoted[1:len(quoted)-1]) || !strings.Contains(got, `\"log\":{\"bytes\":4096,\"syncs\":3}}`) || strings.Count(got, "here") != 1 {
+	if !strings.Contains(got, quoted[1:len(quoted)-1]) || !strings.Contains(got, `\"log\":{\"bytes\":4096,\"syncs\":3},`) || strings.Count(got, "here") != 1 {
 		t.Error(got)
 	}
 }

@@ -50,6 +50,7 @@ func infoSections() []infoSection {
 		{"Runtime", false, infoRuntime},
 		{"Queues", false, infoQueues},
 		{"Health", false, infoHealth},
+		{"Checks", false, infoChecks},
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -72,6 +73,7 @@ func (o *Options) speak() (least, most uint16, ciphers []uint16, err error) {
 // Store holds the contents of the files in its Options. Its methods are safe from any goroutine.
 type Store struct {
 	logger *slog.Logger
+	expiry atomic.Int64 // content.expires in Unix seconds
 
 	mu       sync.Mutex // guards the fields below
 	options  Options
@@ -105,8 +107,12 @@ func (s *Store) Use(options Options) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.options, s.content, s.broken, s.warnedAt = options, c, "", time.Time{}
+	s.expiry.Store(c.expires.Unix())
 	return nil
 }
+
+// Expiry returns when the first certificate of this server expires. It does not wait for the files.
+func (s *Store) Expiry() time.Time { return time.Unix(s.expiry.Load(), 0) }
 
 // Server returns the configuration for the next client.
 func (s *Store) Server() *tls.Config { return s.now().server }
@@ -140,6 +146,7 @@ func (s *Store) look() error {
 		return err
 	}
 	s.content = c
+	s.expiry.Store(c.expires.Unix())
 	s.logger.Info("certificates for clients were read again", "expires", c.expires.UTC().Format(time.DateOnly))
 	return nil
 }

@@ -97,8 +97,7 @@ func queuesPage(v *visit) any {
 	list, cut := v.summedQueues(namePattern(v.typed("q")), (int(v.number("page"))+1)*pageRows+1)
 	list = list[:min(len(list), command.MostQueues)]
 	p := &queuesView{Databases: v.databases()}
-	v.noteFailedNodes()
-	v.noteDisk()
+	v.noteFindings()
 	p.Queues, p.Paging = pageOf(v, "page", list)
 	p.Cut = p.Paging.Last == command.MostQueues || cut && p.Paging.Behind == ""
 	for _, q := range list[:p.Paging.Last] {

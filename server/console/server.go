@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -105,7 +104,7 @@ func serverPage(v *visit) any {
 	if p.Info = readInfo(ask("INFO", "server", "clients", "memory", "persistence", "stats", "health", "disk", "backup")); len(p.Info) > 0 && (t == nil || node == t.Self) {
 		p.DiskFree, p.DiskSize, _ = v.console.options.Disk() // 0 if the system does not tell
 	}
-	v.Warnings = append(diskWarnings(p.Info), backupWarnings(p.Info)...)
+	v.noteFindings()
 	for _, row := range ask("SLOWLOG", "GET", logRows).Elems {
 		var words []string
 		for _, word := range at(row, 3).Elems {
@@ -158,19 +157,5 @@ func (p *serverView) readCluster(v *visit) {
 			}
 		}
 		p.Shards = append(p.Shards, shard)
-	}
-}
-
-// noteFailedNodes notes each node of the cluster that is not online as a problem.
-func (v *visit) noteFailedNodes() {
-	if t := v.topology(); t == nil || len(t.Nodes) < 2 || !v.may("CLUSTER", "STATUS") {
-		return
-	}
-	var p serverView
-	p.readCluster(v)
-	for _, n := range p.Nodes {
-		if n.Health != "online" {
-			v.problem(fmt.Errorf("node %s does not answer: see the page Server", n.Name))
-		}
 	}
 }

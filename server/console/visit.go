@@ -25,7 +25,7 @@ type visit struct {
 	LoggedIn bool // by the form
 	DB       string
 	Problems []string // what could not be asked, and why
-	Warnings []string // of XPOLICY EXPLAIN and INFO disk
+	Warnings []string // of XPOLICY EXPLAIN and INFO checks
 
 	console *Console
 	ctx     context.Context

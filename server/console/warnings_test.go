@@ -38,10 +38,10 @@ func (d troubledDisk) Status() session.DiskStatus { return d.status }
 func TestPagesWarnOfMemoryAndDisk(t *testing.T) {
 	r := newRig(t)
 	for want, status := range map[string]session.DiskStatus{
-		"With the setting stream-memory": {RefusedMS: r.now.UnixMilli()},
-		"Even with stream-memory":        {RefusedMS: r.now.UnixMilli(), StreamMemory: 1},
-		"stream-disk-reserve":            {Full: true, RefusedMS: 1},
-		"XDAMAGED LIST":                  {Damaged: 1},
+		"CONFIG SET stream-memory": {RefusedMS: r.now.UnixMilli()},
+		"even with stream-memory":  {RefusedMS: r.now.UnixMilli(), StreamMemory: 1},
+		"stream-disk-reserve":      {Full: true, RefusedMS: 1},
+		"XDAMAGED LIST":            {Damaged: 1},
 	} {
 		r.ex.Look(func(n *session.Node) { n.Disk = troubledDisk{status: status} })
 		for _, page := range []string{"queues", "server"} {

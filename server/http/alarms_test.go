@@ -26,6 +26,7 @@ func doing(commands ...string) func(*rig) { return func(r *rig) { r.do(commands.
 func alarms() map[string]alarm {
 	fullLog := alarm{doing("SET k v"), (*rig).fillDisk}
 	return map[string]alarm{
+		"StreamdFinding":          {doing("SET k v"), doing("CONFIG SET maxmemory 1")},
 		"StreamdNotReady":         fullLog,
 		"StreamdWritesRefused":    fullLog,
 		"StreamdDiskNearlyFull":   {diskWith(11), diskWith(9)},

@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/health"
 	"github.com/streamd/streamd/server/session"
 )
 
@@ -72,6 +73,7 @@ func nodeMetrics() []metric[*view] {
 			out.set(1, command.Version, commit, runtime.Version())
 		}},
 		{"streamd_ready", gauge, "1 if the server is ready to be used, as /readyz says.", nil, func(v *view, out *values) { out.flag(v.Unready() == "") }},
+		{"streamd_findings", gauge, "Findings of each health check, in a cluster for all nodes: streamd status shows them.", []string{"check"}, readFindings},
 		{"streamd_loaded_ratio", gauge, "How much of the data was read at the start: 1 is all.", nil, func(v *view, out *values) {
 			switch log := &v.log; {
 			case !log.Loading:
@@ -177,6 +179,19 @@ func nodeMetrics() []metric[*view] {
 			return n
 		})},
 		{"streamd_keys_on_hold", gauge, "Keys whose timed work this node holds back after a panic.", nil, one(func(v *view) int64 { return v.NumOnHold() })},
+	}
+}
+
+func readFindings(v *view, out *values) {
+	counts := map[string]float64{}
+	for _, name := range health.Names() {
+		counts[name] = 0
+	}
+	for _, f := range health.Findings(v.Node) {
+		counts[f.Check]++ // a node of a later release may have further checks
+	}
+	for name, n := range counts {
+		out.set(n, name)
 	}
 }
 

@@ -38,6 +38,8 @@ type Topology struct {
 	Secret Secret
 	// Brief tells that slots without a leader have had none for a moment only: others are elected, and need not hold up other shards.
 	Brief bool
+	// Meta is the group that decides about members and placement. It has no slots.
+	Meta ClusterShard
 	// Split is the split under way; zero: none.
 	Split facts.Split
 	// Replicas is how many replicas each shard should have; 0: not known yet.

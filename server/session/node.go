@@ -36,6 +36,9 @@ type Node struct {
 	// LockTimes returns how long the executor's lock was held and waited for; nil without an executor.
 	LockTimes func() (held, waited time.Duration)
 
+	// Environment is nil for an executor without a server.
+	Environment func() Environment
+
 	// UsersUnread tells that this node may have a cluster whose users it has not read yet: nobody can log in, nor administer it.
 	UsersUnread bool
 

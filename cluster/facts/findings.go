@@ -1,0 +1,23 @@
+package facts
+
+// Finding is a problem that a health check has found. Fields may be added, but never renamed.
+type Finding struct {
+	Check   string `json:"check"`
+	Node    string `json:"node,omitempty"` // name or address; "" for the cluster, or a single server
+	Problem string `json:"problem"`
+	Advice  string `json:"advice"`
+}
+
+// String returns the problem with its node.
+func (f Finding) String() string {
+	if f.Node == "" {
+		return f.Problem
+	}
+	return "node " + f.Node + ": " + f.Problem
+}
+
+// Report is what a node tells the others for their health checks. It is never modified.
+type Report struct {
+	Findings []Finding         `json:"findings,omitempty"` // about the node itself
+	Settings map[string]string `json:"settings,omitempty"` // those that all nodes should share
+}

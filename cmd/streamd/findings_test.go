@@ -1,0 +1,66 @@
+package main
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/aof/crashfs"
+	"github.com/streamd/streamd/server"
+	"github.com/streamd/streamd/server/settings"
+)
+
+// TestStatusCheck follows the advice of a finding, on a server whose clock was ahead.
+func TestStatusCheck(t *testing.T) {
+	dir := shortDir(t)
+	sock := filepath.Join(dir, "s")
+	st, _, err := settings.Load("", nil, []settings.Pair{
+		{Name: "port", Value: "0"}, {Name: "unixsocket", Value: sock}, {Name: "dir", Value: filepath.Join(dir, "data")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var days atomic.Int64
+	clock := func() time.Time { return time.Now().AddDate(0, 0, int(days.Load())) }
+	srv, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{FS: crashfs.New(), Clock: clock})
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error)
+	go func() { served <- srv.Serve() }()
+	defer func() { srv.Stop(); <-served }()
+	t.Setenv("STREAMD_PORT", "0")
+	t.Setenv("STREAMD_UNIXSOCKET", sock)
+	run := func(line string, wantCode int, want string) {
+		t.Helper()
+		code, stdout, stderr := streamd(strings.Fields(line)...)
+		if code != wantCode || !strings.Contains(oneBlank(stdout), want) {
+			t.Errorf("%s: code %d, want %d and %q\n%s%s", line, code, wantCode, want, stdout, stderr)
+		}
+	}
+	run("status --check", 0, "no findings")
+
+	days.Store(30)
+	a := &asker{ctx: t.Context(), network: "unix", addr: sock}
+	defer a.close()
+	const set = "XSCHEDULE SET s n EVERY 1h * f v"
+	for _, line := range []string{set, "RENAME s t", "SELECT 3", set, "MOVE s 4"} {
+		if _, err := a.do(strings.Fields(line)...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	days.Store(0)
+	run("status", 0, "run `streamd reschedule`")
+	run("status --check --json", exitFindings, `"check": "schedules"`)
+	run("reschedule", 0, "reset: 2")
+	run("status --check --json", 0, `"findings": []`)
+}
+
+func TestCheckFailsWithoutChecks(t *testing.T) {
+	if err := checkFindings(nil); err == nil || exitCode(err) != exitFailure {
+		t.Errorf("a server of 0.4.0: %v", err)
+	}
+}

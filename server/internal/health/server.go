@@ -1,0 +1,124 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/server/session"
+)
+
+const (
+	// ampleBytes of free space are no finding, however large the disk is.
+	ampleBytes = 10 << 30
+	// refusalShown is how long a write that was refused for lack of memory stays a finding.
+	refusalShown = 10 * time.Minute
+)
+
+// server is the input of the checks of one server.
+type server struct {
+	*session.Node
+	env  session.Environment
+	disk session.DiskStatus
+	now  time.Time
+}
+
+func newServer(n *session.Node) *server {
+	s := &server{Node: n, disk: n.DiskStatus(), now: time.UnixMilli(n.Host.NowMS())}
+	if n.Environment != nil {
+		s.env = n.Environment()
+	}
+	return s
+}
+
+func checkReady(s *server, found report) {
+	if t := s.Topology.Load(); t != nil && t.Healthy && !t.Covered() {
+		return // checkQuorum reports this once for all nodes
+	}
+	if why := s.Unready(); why != "" {
+		found(why, "if `streamd ping` keeps saying so, read the end of the server's log")
+	}
+}
+
+func checkDisk(s *server, found report) {
+	const advice = "enlarge the disk, or shorten streams with `XTRIM` and send `BGREWRITEAOF`"
+	room, limit := s.disk.FreeBytes, "the disk is full"
+	if s.disk.Bundles > 0 {
+		room, limit = max(room-s.disk.ReserveBytes, 0), "stream-disk-reserve is reached"
+	}
+	switch {
+	case s.disk.Full:
+		found("less disk space than stream-disk-reserve is free", advice)
+	case s.Disk != nil && room < min(s.env.DiskSizeBytes/10, ampleBytes):
+		found(fmt.Sprintf("%d MiB are left until %s", room>>20, limit), advice)
+	}
+}
+
+func checkMemory(s *server, found report) {
+	advice := "move old entries to disk with `CONFIG SET stream-memory SIZE`, or raise maxmemory"
+	if s.disk.StreamMemory > 0 {
+		advice = "add memory and send `CONFIG SET maxmemory SIZE`: even with stream-memory, " +
+			"small streams, pending entries and other keys stay in memory"
+	}
+	switch used, limit := s.Host.UsedMemory(), s.Host.MostMemory(); {
+	case s.disk.RefusedMS > 0 && s.now.Sub(time.UnixMilli(s.disk.RefusedMS)) < refusalShown:
+		found("entries were refused for lack of memory in the last ten minutes", advice)
+	case limit > 0 && used > limit-limit/10:
+		found(fmt.Sprintf("the data takes %d %% of its memory limit", 100*used/limit), advice)
+	}
+}
+
+func checkData(s *server, found report) {
+	if n := s.disk.Damaged; n > 0 {
+		found(fmt.Sprintf("files with old entries are damaged or missing: %d", n),
+			"check the disk; `XDAMAGED LIST key` shows the entries of a stream")
+	}
+	if n := s.NumOnHold(); n > 0 {
+		found(fmt.Sprintf("keys are on hold after a panic: %d", n), "`XHOLD LIST` names them")
+	}
+	if err := s.Host.LogStatus().LastSaveErr; err != nil {
+		found("the last snapshot failed: "+err.Error(), "remove the cause, and send `BGSAVE`")
+	}
+}
+
+func checkBackup(s *server, found report) {
+	switch b := s.BackupStatus(); {
+	case b.Err != nil:
+		found("the continuous backup fails: "+b.Err.Error(),
+			"remove that cause; `streamd backup list TARGET` shows what can be restored meanwhile")
+	case b.Enabled && b.NewestMS == 0:
+		found("the continuous backup has not reached a moment that can be restored since the start",
+			"wait until `INFO backup` shows the state ok")
+	}
+}
+
+func checkCertificates(s *server, found report) {
+	expires := func(at time.Time, whom, advice string) {
+		if at.IsZero() || at.Sub(s.now) > peer.ExpiryWarning {
+			return
+		}
+		verb := "expires"
+		if at.Before(s.now) {
+			verb = "expired"
+		}
+		found(fmt.Sprintf("the certificate for %s %s at %s", whom, verb, at.UTC().Format(time.RFC3339)), advice)
+	}
+	expires(s.env.ClientCertExpiry, "clients",
+		"replace tls-cert-file and tls-key-file; `streamd cluster certs --server HOST` makes new ones")
+	expires(s.env.PeerCertExpiry, "other nodes, or its authority,",
+		"replace the cluster-tls files before any restart; `streamd cluster certs NODE` makes new ones")
+}
+
+func checkSchedules(s *server, found report) {
+	t := s.Topology.Load()
+	for i, m := range s.Machines {
+		leads := t == nil || i < len(t.Shards) && t.Shards[i].Leader == t.Self
+		if leads && streams.SchedulesStall(m, s.now.UnixMilli()) {
+			found("schedules stand still, because a clock has already shown "+
+				time.UnixMilli(m.LastMS()).UTC().Format(time.RFC3339),
+				"if the clock is right now, run `streamd reschedule`")
+			return
+		}
+	}
+}
