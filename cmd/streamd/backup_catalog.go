@@ -2,16 +2,34 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/internal/restore"
 )
 
+// catalogRun is one run of streamd backup list or verify.
+type catalogRun struct {
+	backupReading
+	json   bool
+	maxAge time.Duration // 0: any
+}
+
+// catalogReport is the output of --json.
+type catalogReport struct {
+	OK    bool   `json:"ok"`
+	Error string `json:"error,omitempty"`
+	*restore.Summary
+}
+
 func backupListCommand() *cobra.Command {
-	f := &backupReading{Options: restore.Options{Databases: usualDatabases}}
+	f := new(catalogRun)
+	f.Databases = usualDatabases
 	cmd := f.catalogCommand(func(_ context.Context, c *restore.Catalog) (int, error) { return len(c.Faults()), nil })
 	cmd.Use, cmd.Short = "list TARGET", "Show the times that can be restored, and the gaps"
 	cmd.Long = `list shows the single backups of a target, and the times and gaps of its continuous backup.
@@ -21,7 +39,7 @@ It exits with 1 if an object is missing. Only streamd backup verify finds all da
 }
 
 func backupVerifyCommand() *cobra.Command {
-	f := new(backupReading)
+	f := new(catalogRun)
 	cmd := f.catalogCommand(func(ctx context.Context, c *restore.Catalog) (int, error) {
 		problems, err := c.Verify(ctx, f.Options)
 		if problems == 0 && err == nil {
@@ -37,26 +55,71 @@ exits with 1 after any damage. It needs the memory of a server with this data, a
 	return cmd
 }
 
+// examiner counts the problems of a target.
+type examiner func(context.Context, *restore.Catalog) (problems int, err error)
+
 // catalogCommand returns a command that examines a target, and then lists it.
-func (f *backupReading) catalogCommand(examine func(context.Context, *restore.Catalog) (problems int, err error)) *cobra.Command {
-	return &cobra.Command{Args: usage(cobra.ExactArgs(1)), RunE: func(cmd *cobra.Command, args []string) error {
+func (f *catalogRun) catalogCommand(examine examiner) *cobra.Command {
+	cmd := &cobra.Command{Args: usage(cobra.ExactArgs(1)), RunE: func(cmd *cobra.Command, args []string) error {
 		return f.reading(cmd, func(ctx context.Context) error {
-			if !isTarget(args[0]) {
-				return fmt.Errorf("%s is no target of backups. `streamd inspect` verifies a file, `streamd check` a data directory", args[0])
+			if f.json {
+				f.Note = nil
 			}
-			target, number, err := f.storage.open(args[0])
+			summary, err := f.run(ctx, args[0], examine)
+			report := catalogReport{OK: err == nil, Summary: summary}
 			if err != nil {
-				return err
+				report.Error = err.Error()
 			}
-			defer target.Close()
-			c, problems, err := restore.Examine(ctx, target, number, f.Report, examine)
-			if err == nil {
-				err = c.Print(cmd.OutOrStdout(), time.Now())
-			}
-			if err == nil && problems > 0 {
-				err = fmt.Errorf("%s has %s", target, count(int64(problems), "fault", "faults"))
+			switch {
+			case f.json:
+				return errors.Join(err, json.NewEncoder(cmd.OutOrStdout()).Encode(report))
+			case summary != nil:
+				return errors.Join(err, summary.Print(cmd.OutOrStdout(), time.Now()))
 			}
 			return err
 		})
 	}}
+	cmd.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
+	cmd.Flags().StringVar(&f.request.History, "history", "", "among unrelated histories, --max-age is for the one with this `ID`")
+	cmd.Flags().Func("max-age", "fail if the newest whole state is older than this `DURATION`, like 10m or 2d", f.setMaxAge)
+	return cmd
+}
+
+func (f *catalogRun) setMaxAge(text string) error {
+	ms, err := policy.ParseDuration("", []byte(text))
+	if f.maxAge = time.Duration(ms) * time.Millisecond; err != nil {
+		f.maxAge, err = time.ParseDuration(text)
+	}
+	if err != nil || f.maxAge <= 0 {
+		return errors.New("it takes a duration above 0, like 10m or 2d")
+	}
+	return nil
+}
+
+// run returns no summary if the target cannot be read.
+func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*restore.Summary, error) {
+	if !isTarget(path) {
+		return nil, fmt.Errorf("%s is no target of backups. `streamd inspect` verifies a file, `streamd check` a data directory", path)
+	}
+	target, number, err := f.storage.open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer target.Close()
+	began := time.Now() // the time that verify takes does not count as age
+	c, problems, err := restore.Examine(ctx, target, number, f.Report, examine)
+	if err != nil {
+		return nil, err
+	}
+	s := c.Summary(f.request.History, began)
+	switch age := began.Sub(time.UnixMilli(s.NewestMS)); {
+	case problems > 0:
+		err = fmt.Errorf("%s has %s", target, count(int64(problems), "fault", "faults"))
+	case f.maxAge == 0:
+	case s.NewestMS == 0:
+		err = fmt.Errorf("%s has no whole state, or --max-age needs the --history of one", target)
+	case age > f.maxAge:
+		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
+	}
+	return &s, err
 }

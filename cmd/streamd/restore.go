@@ -30,6 +30,9 @@ cluster, which others join. DIR must be empty or not exist. After a break, run t
 With --match and --to instead of DIR, it brings keys into a running server or cluster. If one of
 them exists there, it changes nothing without --merge, --replace or --skip-existing.
 
+If a target has unrelated histories, or newer data that cannot be restored in full, restore fails
+and prints a command for each choice.
+
 restore verifies all that it reads, and changes none of it. BACKUP is one of these:
 
   a target of streamd backup or of backup-target, a directory or s3://BUCKET/PREFIX: its newest state
@@ -97,6 +100,9 @@ func (r *restoreRun) run(ctx context.Context, cmd *cobra.Command, args []string)
 		}
 		return r.toDirectory(ctx, from, args[1])
 	})
+	if unsure, ok := errors.AsType[*restore.UnsureError](err); ok {
+		return fmt.Errorf("%w%s", err, r.offerCommands(cmd, args, unsure.Offers))
+	}
 	if damage, ok := errors.AsType[*aof.DamageError](err); ok && damage.Backup != "" {
 		return fmt.Errorf("%w. `streamd restore %s NEW-DIR` reads that snapshot alone", err, quoted(filepath.Join(args[0], damage.Backup)))
 	}
@@ -116,8 +122,9 @@ func (r *restoreRun) withSource(ctx context.Context, path string, use func(*rest
 	switch target := isTarget(path); {
 	case !target && err != nil:
 		return err
-	case r.timed && (!target || number != 0):
-		return usageError{errors.New("this backup has one state: --until and --deleted need the backup-target of a server")}
+	case (r.request.UntilMS != 0 || r.request.EachShard || r.request.History != "") && (!target || number != 0):
+		return usageError{errors.New("this backup has one state: --until and --deleted need the backup-target of a server, " +
+			"as do --history and --each-shard")}
 	case !target && info.IsDir():
 		return opened(restore.OpenDirectory(path))
 	case !target:
@@ -131,10 +138,8 @@ func (r *restoreRun) withSource(ctx context.Context, path string, use func(*rest
 		return err
 	}
 	defer target.Close()
-	if r.timed {
-		return opened(restore.OpenMoment(ctx, target, r.moment, r.Report))
-	}
-	return opened(restore.OpenTarget(ctx, target, number, r.Report))
+	r.request.Number = number
+	return opened(restore.Open(ctx, target, r.request, r.Report))
 }
 
 func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir string) error {

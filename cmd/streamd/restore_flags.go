@@ -18,6 +18,7 @@ const usualDatabases = 16
 type backupReading struct {
 	restore.Options
 	storage storageFlags
+	request restore.Request
 }
 
 func (f *backupReading) define(cmd *cobra.Command) {
@@ -30,9 +31,7 @@ func (f *backupReading) define(cmd *cobra.Command) {
 // restoreRun is one run of streamd restore.
 type restoreRun struct {
 	backupReading
-	until  string
-	timed  bool // moment applies
-	moment time.Time
+	until string
 
 	dir    restore.Directory
 	choice restore.Choice
@@ -44,6 +43,8 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&r.until, "until", "", "the state at this `TIME`: 2027-03-01T14:02:00Z, a local time like 14:02, or '10m ago'")
+	flags.StringVar(&r.request.History, "history", "", "among unrelated histories in the target, the one with this `ID`")
+	flags.BoolVar(&r.request.EachShard, "each-shard", false, "the newest state of each shard, even if their moments differ")
 	flags.BoolVar(&r.dir.Cluster, "cluster", false, "for the first node of a new cluster, not for a single server")
 	flags.IntVar(&r.dir.Shards, "shards", 0, "divide the keys among `N` shards (default: as many as the backup has)")
 	flags.BoolVar(&r.dir.AllowDamage, "allow-damage", false, allowDamageUsage)
@@ -62,10 +63,17 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 // check refuses arguments and flags that do not go together.
 func (r *restoreRun) check(cmd *cobra.Command, args []string) (err error) {
 	given := cmd.Flags().Changed
-	if r.timed, r.moment = given("until") || r.choice.Deleted, time.Now(); given("until") {
-		if r.moment, err = restore.ParseMoment(r.until, r.moment); err != nil {
+	moment := time.Now()
+	if given("until") {
+		if moment, err = restore.ParseMoment(r.until, moment); err != nil {
 			return fmt.Errorf("--until: %w", err)
 		}
+	}
+	if r.request.AllowDamage = r.dir.AllowDamage; given("until") || r.choice.Deleted {
+		r.request.UntilMS = max(moment.UnixMilli(), 1)
+	}
+	if r.choice.Deleted && r.request.EachShard {
+		return errors.New("give --deleted or --each-shard")
 	}
 	if given("to") {
 		return r.checkTo(cmd, args)

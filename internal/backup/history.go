@@ -36,6 +36,7 @@ type shardHistory struct {
 	bases     []*Base    // by index
 	stretches []*stretch // by index, each beginning where the last one ends
 	splits    []*split   // by index
+	pastHead  []*stretch // those that end behind the head, by their ends
 	lastState mark       // of the newest base, even if it is incomplete
 
 	headFault *ObjectError // why it has no head
@@ -183,6 +184,9 @@ func (h *History) chain(sh *shardHistory) {
 	if sh.head.Serial == 0 && len(all) > 0 {
 		at = all[len(all)-1].to
 		sh.head.UntilMS = at.untilMS
+	}
+	if first := slices.IndexFunc(all, func(s *stretch) bool { return s.to.index > at.index }); first >= 0 {
+		sh.pastHead = all[first:]
 	}
 	for sh.stretches = nil; at.index > 0; {
 		var s *stretch

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 	"slices"
 
 	"github.com/streamd/streamd/internal/objects"
@@ -38,10 +37,11 @@ func (l Line) missingHead() *ObjectError {
 	return &ObjectError{fmt.Sprintf("%s%d-%d-*.%s", nowFolder, l.Era, l.Group, headKind), fs.ErrNotExist}
 }
 
-// findLostHeads passes over the eras without an owner, which expiry has begun to delete.
+// findLostHeads passes over the older eras without an owner, which expiry has begun to delete.
 func (h *History) findLostHeads(ctx context.Context, listed map[string]bool) error {
 	for _, sh := range slices.Concat(h.eras...) {
-		if sh.head.Serial > 0 || sh.headFault != nil || len(sh.bases) == 0 || !listed[ownerName(sh.Era)] {
+		expired := !listed[ownerName(sh.Era)] && h.newest(sh.Era) == nil
+		if sh.head.Serial > 0 || sh.headFault != nil || len(sh.bases) == 0 || expired {
 			continue
 		}
 		err := findHead(ctx, h.store, sh.Line)
@@ -62,6 +62,3 @@ func (h *History) GuessHeads() {
 		}
 	}
 }
-
-// OfHead reports whether the object is a head.
-func (e *ObjectError) OfHead() bool { return path.Ext(e.Name) == "."+headKind }

@@ -21,8 +21,9 @@ type Plan struct {
 
 // Span is a time in which every moment can be restored, both ends included.
 type Span struct {
-	FromMS, UntilMS int64
-	Cluster         string
+	FromMS  int64  `json:"from_ms"`
+	UntilMS int64  `json:"until_ms"`
+	Cluster string `json:"cluster"`
 }
 
 // GapError refuses a moment that a history does not have.

@@ -28,6 +28,7 @@ type Track struct {
 	needed    uint64            // the changes up to here count whatever their time: a split follows
 	lastIndex uint64
 	untilMS   int64
+	bornMS    int64 // the time of the split that it begins with; only Furthest sets it
 }
 
 // Visitor receives the changes of a track.

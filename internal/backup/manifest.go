@@ -124,7 +124,7 @@ func readManifest(ctx context.Context, store objects.Store, number int) (m Manif
 		_, err = fmt.Sscanf(origin, originFormat, &m.Origin.Lineage, &m.Origin.RestoredMS)
 	}
 	if err != nil {
-		return m, fmt.Errorf("%s is damaged: %w. To restore an earlier backup, name its manifest", path, err)
+		return m, &ObjectError{path, err}
 	}
 	return m, nil
 }

@@ -45,7 +45,7 @@ type Writer struct {
 // In a bucket, the first snapshot decides between two backups with the same number.
 func Create(ctx context.Context, store objects.Store, now time.Time) (*Writer, error) {
 	w := &Writer{Store: store, bundleWriter: bundleWriter{ctx: ctx, store: keyed(store)}}
-	w.Version, w.Created = manifestVersion, now.UTC().Truncate(time.Second)
+	w.Version, w.Created = manifestVersion, now.UTC().Truncate(time.Millisecond)
 	if err := w.prepare(); err != nil {
 		w.Close()
 		return nil, err

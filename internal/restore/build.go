@@ -34,6 +34,9 @@ type builder struct {
 	*shelf
 	choice    *Choice    // nil: all keys are wanted
 	deletions *deletions // nil: they are not watched
+	// take returns the slots to keep of the state of a track, or with nil of a snapshot. It is nil if
+	// all are kept.
+	take func(*backup.Track) slots.Set
 
 	shards []shard // the result without a choice
 	keys   []*Key  // the result with one
@@ -49,6 +52,24 @@ func (b *builder) newState() *machine.Machine {
 	m.UseBundles(b.shelf)
 	b.states[m] = true
 	return m
+}
+
+// finish is done for the state of a track, or with nil of a snapshot. It drops the slots that a
+// newer state has.
+func (b *builder) finish(m *machine.Machine, own slots.Set, t *backup.Track) error {
+	if b.take == nil || subtract(own, b.take(t)) == nil {
+		b.done(m, own)
+		return nil
+	}
+	delete(b.states, m)
+	if own = intersect(own, b.take(t)); own == nil {
+		return nil
+	}
+	kept := m.EmptyCopy()
+	b.states[kept] = true
+	err := m.MoveKeys(kept, own)
+	b.done(kept, own)
+	return err
 }
 
 // done takes a finished state.
@@ -93,7 +114,9 @@ func (b *builder) loadAll(shards []cluster.BackupShard, copyState func(at int, w
 		}
 		own := slotsOf(&shards[at])
 		count += own.Len()
-		b.done(m, own)
+		if err := b.finish(m, own, nil); err != nil {
+			return err
+		}
 	}
 	if count != slots.Count {
 		return fmt.Errorf("the shards of the backup have %d slots, not %d", count, slots.Count)
@@ -162,8 +185,8 @@ func (b *builder) replay(m *machine.Machine, t *backup.Track, read counter) erro
 			return b.replay(split.Child(), child, read)
 		},
 	})
-	if err == nil {
-		b.done(m, t.Slots)
+	if err != nil {
+		return err
 	}
-	return err
+	return b.finish(m, t.Slots, t)
 }

@@ -4,24 +4,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
-	"text/tabwriter"
-	"time"
 
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
 )
 
-// Catalog lists the backups of a target.
+// Catalog says what a target holds: whose backups, how far each shard reaches, and what is missing.
 type Catalog struct {
 	target     objects.Store
-	history    *backup.History // nil: there is none
-	backups    []*backup.Reader
-	unusable   []error // about single backups
-	unfinished []int   // single backups without a manifest
+	history    *backup.History  // nil: there is none
+	singles    []*backup.Single // by number
+	lineages   []*lineage       // the oldest first
+	unfinished []int            // single backups without a manifest
+	findings   []error          // of Verify, about no single object
+}
+
+// readCatalog lists a target, or only the backup with a number other than 0. It reads manifests and
+// records, but no data.
+func readCatalog(ctx context.Context, target objects.Store, number int) (c *Catalog, err error) {
+	c = &Catalog{target: target}
+	numbers := []int{number}
+	if number == 0 {
+		if numbers, err = backup.Numbers(ctx, target); err != nil {
+			return nil, err
+		}
+		if c.unfinished, err = backup.WithoutManifest(ctx, target, numbers); err != nil {
+			return nil, err
+		}
+		if c.history, err = backup.ReadHistory(ctx, target); err == nil {
+			c.history.FollowPastHeads()
+		} else if !errors.Is(err, backup.ErrNoHistory) {
+			return nil, err
+		}
+	}
+	if c.history == nil && len(numbers) == 0 {
+		return nil, fmt.Errorf("%s has no complete backup", target)
+	}
+	if c.singles, err = backup.ReadSingles(ctx, target, numbers); err != nil {
+		return nil, err
+	}
+	c.lineages = lineagesOf(c.history, c.singles)
+	return c, nil
 }
 
 // mostListings bounds how often Examine begins.
@@ -33,7 +59,10 @@ func Examine(ctx context.Context, target objects.Store, number int, r Report,
 	count func(context.Context, *Catalog) (int, error),
 ) (c *Catalog, problems int, err error) {
 	for listings := 1; ; listings++ {
-		if c, err = readCatalog(ctx, target, number); err != nil {
+		if c, err = readCatalog(ctx, target, number); err == nil {
+			err = c.findMissingBundles(ctx)
+		}
+		if err != nil {
 			return nil, 0, err
 		}
 		problems, err = count(ctx, c)
@@ -48,55 +77,32 @@ func Examine(ctx context.Context, target objects.Store, number int, r Report,
 	}
 }
 
-// readCatalog lists a target, or only the backup with a number other than 0. It finds missing
-// objects, but reads too little to find all damaged ones.
-func readCatalog(ctx context.Context, target objects.Store, number int) (c *Catalog, err error) {
-	c = &Catalog{target: target}
-	numbers := []int{number}
-	if number == 0 {
-		if numbers, err = backup.Numbers(ctx, target); err != nil {
-			return nil, err
-		}
-		if c.unfinished, err = backup.WithoutManifest(ctx, target, numbers); err != nil {
-			return nil, err
-		}
-		if c.history, err = backup.ReadHistory(ctx, target); err != nil && !errors.Is(err, backup.ErrNoHistory) {
-			return nil, err
-		}
-	}
-	if c.history == nil && len(numbers) == 0 {
-		return nil, fmt.Errorf("%s has no complete backup", target)
-	}
-	stored, err := backup.StoredBundles(ctx, target)
+// findMissingBundles reads the front of each state, and excludes those that lack a bundle.
+func (c *Catalog) findMissingBundles(ctx context.Context) error {
+	stored, err := backup.StoredBundles(ctx, c.target)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	present := func(names []string, err error) error {
 		if at := slices.IndexFunc(names, func(name string) bool { return stored[name] == 0 }); at >= 0 {
-			return &bundles.DamageError{File: objects.Path(target, names[at]), Err: fs.ErrNotExist}
+			return &bundles.DamageError{File: objects.Path(c.target, names[at]), Err: fs.ErrNotExist}
 		}
 		return err
 	}
-	for _, n := range numbers {
-		r, err := backup.Open(ctx, target, n)
-		if err == nil {
-			err = present(r.BundleObjects(ctx))
-		}
-		if err != nil {
-			c.unusable = append(c.unusable, fmt.Errorf("backup %d: %w", n, err))
-		} else {
-			c.backups = append(c.backups, r)
+	for _, s := range c.singles {
+		if s.Fault == nil {
+			s.Exclude(present(s.BundleObjects(ctx)))
 		}
 	}
 	if c.history == nil {
-		return c, ctx.Err()
+		return ctx.Err()
 	}
 	for _, base := range c.history.Bases() {
 		if err := excludeBase(ctx, c.history, base, present(base.BundleObjects(ctx))); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return c, nil
+	return nil
 }
 
 // excludeBase makes a history do without a base if err is about damage. It returns other errors.
@@ -112,51 +118,18 @@ func excludeBase(ctx context.Context, h *backup.History, base *backup.Base, err 
 
 // Faults returns an error for each object that is known to be missing or damaged.
 func (c *Catalog) Faults() []error {
-	all := slices.Clone(c.unusable)
+	all := slices.Clone(c.findings)
+	for _, s := range c.singles {
+		if s.Fault != nil {
+			all = append(all, s.Fault)
+		}
+	}
 	if c.history != nil {
 		for _, fault := range c.history.Faults() {
 			all = append(all, fault)
 		}
 	}
 	return all
-}
-
-// Print writes a table of the times that can be restored and of the gaps, and then the faults.
-func (c *Catalog) Print(w io.Writer, now time.Time) error {
-	text := "\tFROM\tUNTIL\tAGE\tOF\n"
-	age := func(ms int64) time.Duration { return max(now.Sub(time.UnixMilli(ms)), 0).Round(time.Second) }
-	of := func(cluster string) string {
-		if cluster == "" {
-			return "a server"
-		}
-		return fmt.Sprintf("cluster %.8s", cluster)
-	}
-	for _, r := range c.backups {
-		ms := r.Created.UnixMilli()
-		text += fmt.Sprintf("manifests/%08d.json\t\t%s\t%v\t%s\n", r.Number, ShowMoment(ms), age(ms), of(r.Cluster))
-	}
-	if c.history != nil {
-		var endMS int64
-		for _, s := range c.history.Spans() {
-			if endMS != 0 && endMS+1 < s.FromMS {
-				text += fmt.Sprintf("gap\t%s\t%s\t\t\n", ShowMoment(endMS+1), ShowMoment(s.FromMS-1))
-			}
-			text += fmt.Sprintf("any moment\t%s\t%s\t%v\t%s\n", ShowMoment(s.FromMS), ShowMoment(s.UntilMS), age(s.UntilMS), of(s.Cluster))
-			endMS = max(endMS, s.UntilMS)
-		}
-		if endMS == 0 {
-			text += new(backup.GapError).Error() + "\n"
-		}
-	}
-	for _, n := range c.unfinished {
-		text += lacksManifest(n) + "\n"
-	}
-	for _, fault := range c.Faults() {
-		text += fmt.Sprintf("damage: %v\n", fault)
-	}
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, err := io.WriteString(table, text)
-	return errors.Join(err, table.Flush())
 }
 
 // lacksManifest describes a backup without a manifest. That is no fault, because a lost manifest

@@ -96,29 +96,44 @@ func (d *deletions) keys() (keys []*Key) {
 // deleted goes back through a history, snapshot by snapshot, until it has found the deletions for
 // each pattern.
 func (s *Source) deleted(b *builder) ([]*Key, error) {
-	if endMS := s.history.NewestMS(); 0 < endMS && endMS < s.untilMS {
-		return nil, fmt.Errorf("the backup ends at %s, so it may lack the last deletion. "+
-			"If that was earlier, give this time as --until", ShowMoment(endMS))
+	l, err := s.catalog.chooseLineage(s.request)
+	if err != nil {
+		return nil, err
+	}
+	if l.history != nil {
+		if endMS := l.history.NewestMS(); 0 < endMS && endMS < s.request.UntilMS {
+			return nil, s.catalog.refuse(l, s.request,
+				fmt.Errorf("the backup ends at %s, so it may lack the last deletion", ShowMoment(endMS)))
+		}
 	}
 	wanted := *b.choice
 	d := &deletions{Choice: wanted, shelf: b.shelf, found: map[keyName]*deletion{}, searched: map[*backup.Base]bool{}}
 	b.deletions, b.choice = d, &d.Choice
-	for search, more := *s, true; more; more = search.stepBack(&d.Choice) {
+	for search := s; len(d.Patterns) > 0; {
 		if err := search.run(b, func() error { return b.checkBundlesOf(d.keys()) }); err != nil {
-			if len(wanted.unmatched(d.keys())) > 0 || !errors.As(err, new(*backup.ObjectError)) || search.untilMS == s.untilMS {
+			unsure, ok := errors.AsType[*UnsureError](err)
+			if !ok || search == s {
 				return nil, err
 			}
-			b.note("damage hides the deletions before %s", ShowMoment(search.untilMS))
+			if err := d.stopAtGap(b.Report, l.history, search.request.UntilMS, unsure); err != nil {
+				return nil, err
+			}
 			break
 		}
+		baseMS := search.plan.newestBaseMS(&d.Choice)
 		d.Patterns = slices.DeleteFunc(slices.Clone(d.Patterns), func(pattern string) bool {
 			fromMS := d.sinceMS(wanted.only(pattern))
-			return fromMS > 0 && (isName(pattern) || search.newestBaseMS(&d.Choice) <= fromMS)
+			return fromMS > 0 && (isName(pattern) || baseMS <= fromMS)
 		})
+		baseMS = search.plan.newestBaseMS(&d.Choice)
+		if _, more := l.history.WholeBefore(baseMS - 1); !more {
+			break
+		}
+		search = s.catalog.only(l).source(Request{History: s.request.History, UntilMS: baseMS - 1})
 	}
 	if lacking := wanted.unmatched(d.keys()); lacking != nil {
 		return nil, fmt.Errorf("nothing was changed: no stream that matches '%s' was deleted in the backup, up to %s",
-			strings.Join(lacking, "' or '"), ShowMoment(s.untilMS))
+			strings.Join(lacking, "' or '"), ShowMoment(s.request.UntilMS))
 	}
 	if older := d.dropOlder(wanted); older > 0 {
 		b.note("left out %d that had been deleted over an hour earlier: name them, or give --until", older)
@@ -128,6 +143,28 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 		b.note("%v was deleted at %s, with a length of %d", x.keyName, ShowMoment(x.atMS), x.image.Stream.Len())
 	}
 	return d.keys(), nil
+}
+
+// stopAtGap ends the search at a moment that cannot be restored. It fails if the last deletion for a
+// pattern may lie in that gap.
+func (d *deletions) stopAtGap(r Report, h *backup.History, endMS int64, cause *UnsureError) error {
+	gap := "up to " + ShowMoment(endMS)
+	if fromMS, ok := h.WholeBefore(endMS); ok {
+		gap = fmt.Sprintf("from %s to %s", ShowMoment(fromMS), ShowMoment(endMS))
+	}
+	for _, pattern := range d.Patterns {
+		if d.sinceMS(d.only(pattern))+togetherMS > endMS {
+			continue
+		}
+		reason := fmt.Errorf("nothing was changed: the last deletion of '%s' may lie in the gap of the backup %s. "+
+			"Search for an older deletion, or leave out --deleted to get the stream as it was before the gap", pattern, gap)
+		if errors.As(cause, new(*backup.ObjectError)) {
+			reason = errors.Join(reason, cause.Reason)
+		}
+		return &UnsureError{reason, cause.Offers}
+	}
+	r.note("the search ended at the gap of the backup %s: --until finds the deletions before it", gap)
+	return nil
 }
 
 // togetherMS is how long before the newest deletion of a pattern its other deletions count.
@@ -159,18 +196,11 @@ func (d *deletions) dropOlder(c Choice) int {
 }
 
 // newestBaseMS returns the time from which a run has replayed all shards of a choice.
-func (s *Source) newestBaseMS(c *Choice) (ms int64) {
-	for _, base := range s.history.Bases() {
-		if base.AtMS <= s.untilMS && c.mayBeIn(base.Slots) {
-			ms = max(ms, base.AtMS)
+func (p *plan) newestBaseMS(c *Choice) (ms int64) {
+	for _, t := range p.tracks {
+		if c.mayBeIn(t.Base.Slots) {
+			ms = max(ms, t.Base.AtMS)
 		}
 	}
 	return ms
-}
-
-// stepBack turns to the last moment before the newest snapshot in use, and reports whether there is
-// one.
-func (s *Source) stepBack(c *Choice) (ok bool) {
-	s.untilMS, ok = s.history.WholeBefore(s.newestBaseMS(c) - 1)
-	return ok
 }

@@ -1,13 +1,15 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
 
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
@@ -17,60 +19,35 @@ import (
 // uploadTime is how far a continuous backup in good order is behind at most.
 const uploadTime = 20 * time.Second
 
-// OpenTarget opens the backup with a number. With 0 it takes the newest backup, or the newest moment
-// of a continuous backup if that is later.
-func OpenTarget(ctx context.Context, target objects.Store, number int, report Report) (*Source, error) {
-	var h *backup.History
-	if number == 0 {
-		numbers, err := backup.Numbers(ctx, target)
-		if err != nil {
-			return nil, err
-		}
-		unfinished, err := backup.WithoutManifest(ctx, target, numbers)
-		if err != nil {
-			return nil, err
-		}
-		for _, n := range unfinished {
-			report.note("%s", lacksManifest(n))
-		}
-		if h, err = backup.ReadHistory(ctx, target); err != nil && !errors.Is(err, backup.ErrNoHistory) {
-			return nil, err
-		}
-		if h != nil && len(numbers) == 0 {
-			return historySource(target, h, h.NewestMS()), nil
-		}
-	}
-	r, err := backup.Open(ctx, target, number)
-	switch {
-	case err != nil:
-		return nil, err
-	case h != nil && h.NewestMS() >= r.Created.Add(time.Second).UnixMilli(): // Created is rounded down
-		return historySource(target, h, h.NewestMS()), nil
-	}
-	return manifestSource(r), nil
-}
-
-func historySource(target objects.Store, h *backup.History, untilMS int64) *Source {
-	return &Source{origin: origin{target: target}, history: h, untilMS: untilMS}
-}
-
-// OpenMoment opens a moment of a continuous backup. It waits for one that is about to be uploaded.
-func OpenMoment(ctx context.Context, target objects.Store, until time.Time, r Report) (*Source, error) {
+// Open opens a target. It waits for uploads that are under way, if the request needs them. A request
+// that cannot be met fails only in the restore, so that no server starts in its directory.
+func Open(ctx context.Context, target objects.Store, r Request, report Report) (*Source, error) {
+	s := &Source{origin: origin{target: target}, request: r, chosen: r.UntilMS != 0}
+	awaitedMS := r.UntilMS
 	for began, told := time.Now(), false; ; told = true {
-		h, err := backup.ReadHistory(ctx, target)
-		if errors.Is(err, backup.ErrNoHistory) {
-			err = fmt.Errorf("%w, which the setting backup-target begins. `streamd backup list` shows its single backups", err)
-		}
+		c, err := readCatalog(ctx, target, r.Number)
 		if err != nil {
 			return nil, err
 		}
-		if newest := h.NewestMS(); newest >= until.UnixMilli() || until.After(began) || time.Since(time.UnixMilli(newest)) > uploadTime {
-			s := historySource(target, h, until.UnixMilli())
-			s.chosen = true
+		if s.catalog = c; r.AllowDamage && !r.EachShard && c.history != nil {
+			c.history.GuessHeads()
+		}
+		l, _ := c.chooseLineage(r) // the restore reports an error
+		if p, _ := c.plan(r); p != nil || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
+			return s, nil
+		}
+		// Some shards of a running cluster are always ahead. It is enough that the others follow.
+		newestMS := l.history.NewestMS()
+		awaitedMS = cmp.Or(awaitedMS, l.last((*record).isEra).untilMS())
+		if newestMS >= awaitedMS && told && len(c.Faults()) == 0 {
+			s.request.UntilMS = cmp.Or(r.UntilMS, newestMS)
+		}
+		if newestMS >= awaitedMS || time.Since(time.UnixMilli(newestMS)) > uploadTime ||
+			time.Since(began) > uploadTime || r.UntilMS == 0 && len(c.Faults()) > 0 {
 			return s, nil
 		}
 		if !told {
-			r.note("waiting for the next upload")
+			report.note("waiting for the next upload")
 		}
 		select {
 		case <-ctx.Done():
@@ -80,9 +57,13 @@ func OpenMoment(ctx context.Context, target objects.Store, until time.Time, r Re
 	}
 }
 
-// run builds the states, and then calls finish. If an object of a history is damaged, it begins
-// again with an older snapshot as long as that leads to the same moment.
-func (s *Source) run(b *builder, finish func() error) error {
+func (c *Catalog) source(r Request) *Source {
+	return &Source{origin: origin{target: c.target}, catalog: c, request: r}
+}
+
+// run builds the states, and then calls finish. If an object of a target turns out to be damaged, it
+// plans again without that object.
+func (s *Source) run(b *builder, finish func() error) (err error) {
 	attempt := func(build func(*builder) error) error {
 		return bundles.Catch(func() error {
 			if err := build(b); err != nil {
@@ -91,34 +72,69 @@ func (s *Source) run(b *builder, finish func() error) error {
 			return finish()
 		})
 	}
-	if s.history == nil {
+	if s.catalog == nil {
 		return attempt(s.build)
 	}
 	for {
-		plan, err := s.history.Plan(s.untilMS)
-		if errors.As(err, new(*backup.ObjectError)) {
-			return s.offer(b.ctx, err)
-		} else if err != nil {
+		if s.plan, err = s.catalog.plan(s.request); err != nil {
+			if unsure, ok := errors.AsType[*UnsureError](err); ok && s.catalog.dropDamaged(b.ctx, unsure.Offers) {
+				continue
+			}
 			return err
 		}
 		b.reset()
-		err = attempt(func(b *builder) error { return b.follow(plan.Tracks...) })
-		if !exclude(b.ctx, s.history, err) {
+		if err = attempt(s.plan.build); s.request.Number != 0 || !s.catalog.exclude(b.ctx, s.plan, err) {
 			return err
-		}
-		if _, noWay := s.history.Plan(s.untilMS); noWay != nil {
-			return s.offer(b.ctx, err)
 		}
 	}
 }
 
-// noteFaults tells of the damage that a successful run has met.
-func (s *Source) noteFaults(r Report) {
-	if s.history != nil {
-		for _, fault := range s.history.Faults() {
-			r.note("damage that this restore can do without: %v", fault)
-		}
+// build builds the states of a plan.
+func (p *plan) build(b *builder) error {
+	if b.take = nil; p.parts != nil {
+		b.take = p.take
 	}
+	if err := b.follow(slices.Concat(p.tracks, p.partTracks())...); err != nil {
+		return err
+	}
+	if lost := p.lostSlots(); lost != nil && len(b.shards) > 0 {
+		b.shards = append(b.shards, shard{b.shards[0].EmptyCopy(), lost})
+	}
+	single := p.single()
+	if single == nil {
+		return nil
+	}
+	var shards []cluster.BackupShard
+	for _, sh := range single.Shards {
+		shards = append(shards, sh.BackupShard)
+	}
+	return b.loadAll(shards, func(at int, w io.Writer) ([]bundles.Name, error) { return single.State(b.ctx, at, w) })
+}
+
+// noteFaults tells what a successful run has passed over, and the damage that it has met.
+func (s *Source) noteFaults(r Report) {
+	if s.catalog == nil {
+		return
+	}
+	for _, text := range s.plan.notes {
+		r.note("%s", text)
+	}
+	for _, fault := range s.catalog.Faults() {
+		r.note("damage that this restore can do without: %v", fault)
+	}
+}
+
+// exclude makes later plans do without the damaged object that a plan has met. It reports whether
+// that has changed anything.
+func (c *Catalog) exclude(ctx context.Context, p *plan, err error) bool {
+	fault, ofObject := errors.AsType[*backup.ObjectError](err)
+	if single := p.single(); single != nil && (!ofObject || !fault.OfHistory()) {
+		if ofObject || aof.IsDamage(err) || LostBundle(err) != nil {
+			single.Exclude(err)
+		}
+		return single.Fault != nil
+	}
+	return exclude(ctx, c.history, err)
 }
 
 // exclude makes a history do without the object that err is about. It reports whether that has
@@ -130,7 +146,7 @@ func exclude(ctx context.Context, h *backup.History, err error) bool {
 	} else if lost := LostBundle(err); lost != nil {
 		for _, base := range h.Bases() {
 			if names, _ := base.Bundles(ctx); slices.Contains(names, lost.Name) { // its use shows other errors
-				h.Exclude(lacksBundle(base, lost))
+				h.Exclude(lacksBundle(base, err))
 			}
 		}
 	}
@@ -141,31 +157,23 @@ func lacksBundle(base *backup.Base, lost error) *backup.ObjectError {
 	return &backup.ObjectError{Name: base.Name, Err: errors.New("it needs a bundle: " + lost.Error())}
 }
 
-// offer adds the newest whole moment to an error.
-func (s *Source) offer(ctx context.Context, cause error) error {
-	if fault, ok := errors.AsType[*backup.ObjectError](cause); ok && fault.OfHead() {
-		cause = fmt.Errorf("%w. With --allow-damage, a directory gets all stored changes of that shard", cause)
-	}
-	for {
-		ms, ok := s.history.WholeBefore(s.untilMS)
-		if !ok {
-			return fmt.Errorf("%w\nNo earlier moment is whole. `streamd backup verify` shows what is left", cause)
-		}
-		err := s.probe(ctx, ms)
-		if err == nil {
-			return fmt.Errorf("%w\nThe newest whole moment before that is --until %s", cause, ShowMoment(ms))
-		}
-		if cause = errors.Join(cause, err); !exclude(ctx, s.history, err) {
-			return cause
-		}
-	}
+// dropDamaged reads what the offers need, and reports whether it has excluded an object. It leaves
+// those of a whole target alone, because they may be large.
+func (c *Catalog) dropDamaged(ctx context.Context, offers []Offer) bool {
+	return len(c.Faults()) > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
+		p, err := c.plan(o.Request)
+		return err == nil && c.exclude(ctx, p, p.probe(ctx))
+	})
 }
 
-// probe reads the snapshots and changes that a moment needs.
-func (s *Source) probe(ctx context.Context, ms int64) error {
-	plan, err := s.history.Plan(ms)
-	if err != nil {
-		return err
+// probe reads the snapshots and changes of a plan.
+func (p *plan) probe(ctx context.Context) error {
+	if single := p.single(); single != nil {
+		for at := range single.Shards {
+			if _, err := single.State(ctx, at, io.Discard); err != nil {
+				return err
+			}
+		}
 	}
 	v := backup.Visitor{Frame: func([]byte, uint64) error { return nil }}
 	v.Split = func(_, _ slots.Set, child *backup.Track) error {
@@ -174,7 +182,7 @@ func (s *Source) probe(ctx context.Context, ms int64) error {
 		}
 		return child.Replay(ctx, v)
 	}
-	for _, t := range plan.Tracks {
+	for _, t := range slices.Concat(p.tracks, p.partTracks()) {
 		if _, err := t.Base.State(ctx, io.Discard); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -18,25 +19,44 @@ import (
 // Source is a backup that was opened. It can be restored once.
 type Source struct {
 	origin
-	about string
-	build func(*builder) error // nil for a history
-	file  *aof.SnapshotReader
+	about    string
+	build    func(*builder) error // nil for a target
+	file     *aof.SnapshotReader
+	ancestry backup.Origin // of a server that is restored from a file or directory
 
-	history *backup.History
-	untilMS int64
-	chosen  bool // the user has named untilMS
+	catalog *Catalog // of a target
+	request Request
+	chosen  bool  // the user has named the moment
+	plan    *plan // of the last run
 }
 
-// String says what is restored, and of when it is.
+// String says what was restored, and of when it is.
 func (s *Source) String() string {
-	if s.history != nil {
-		return fmt.Sprintf("%s at %s", s.target, ShowMoment(s.untilMS))
+	switch p := s.plan; {
+	case s.catalog == nil:
+		return s.about
+	case p == nil:
+		return s.target.String()
+	case p.newestMS() > p.ms:
+		return fmt.Sprintf("%s at %s, some shards up to %s", s.target, ShowMoment(p.ms), ShowMoment(p.newestMS()))
+	case p.single() != nil:
+		return fmt.Sprintf("%v in %s, from %s%s", p.record, s.target, p.single().Source, written(p.single().Created))
+	default:
+		return fmt.Sprintf("%s at %s", s.target, ShowMoment(p.ms))
 	}
-	return s.about
 }
 
-// Continuous reports whether the Source is a moment of a continuous backup.
-func (s *Source) Continuous() bool { return s.history != nil }
+// Continuous reports whether the Source is a target with a continuous backup.
+func (s *Source) Continuous() bool { return s.catalog != nil && s.catalog.history != nil }
+
+// newOrigin returns the origin of a server with the restored state.
+func (s *Source) newOrigin() backup.Origin {
+	if s.catalog == nil {
+		return s.ancestry
+	}
+	from := cmp.Or(s.plan.record, s.plan.lineage.last((*record).isEra))
+	return backup.Origin{Lineage: cmp.Or(from.Lineage, from.Cluster, from.Owner, s.plan.lineage.id), RestoredMS: s.plan.newestMS()}
+}
 
 // Close closes the files that the Source has opened.
 func (s *Source) Close() {
@@ -63,11 +83,16 @@ func OpenDirectory(path string) (*Source, error) {
 		return nil, fmt.Errorf("%s is the directory of a node of a cluster: streamd cluster backup makes a backup of a cluster that runs, "+
 			"streamd cluster salvage of what stopped nodes still have", path)
 	}
+	ancestry, err := backup.LoadOrigin(aof.OS(), path)
+	if err != nil {
+		return nil, err
+	}
+	ancestry.RestoredMS = time.Now().UnixMilli()
 	files, err := backup.OpenBundles(aof.OS(), path)
 	if err != nil {
 		return nil, err
 	}
-	return &Source{origin: origin{files: files}, about: path, build: func(b *builder) error {
+	return &Source{origin: origin{files: files}, about: path, ancestry: ancestry, build: func(b *builder) error {
 		m := b.newState()
 		add, stop := b.begin("replayed", "", 0)
 		defer stop()
@@ -121,6 +146,7 @@ func (s *Source) readContents(path string) (_ []cluster.BackupShard, err error) 
 		return nil, err
 	}
 	if contents, err := cluster.ReadBackup(s.file); err == nil {
+		s.ancestry = backup.Origin{Lineage: contents.Cluster, RestoredMS: s.file.Info().Created().UnixMilli()}
 		return contents.Shards, nil
 	} else if !errors.Is(err, cluster.ErrNoBackup) {
 		return nil, err
@@ -137,18 +163,4 @@ func (s *Source) readContents(path string) (_ []cluster.BackupShard, err error) 
 	}
 	shard.Slots = []facts.SlotRange{{From: 0, To: slots.Count - 1}}
 	return []cluster.BackupShard{shard}, err
-}
-
-func manifestSource(r *backup.Reader) *Source {
-	var shards []cluster.BackupShard
-	for _, sh := range r.Shards {
-		shards = append(shards, sh.BackupShard)
-	}
-	return &Source{
-		origin: origin{target: r.Store},
-		about:  fmt.Sprintf("backup %d in %s, from %s%s", r.Number, r.Store, r.Source, written(r.Created)),
-		build: func(b *builder) error {
-			return b.loadAll(shards, func(at int, w io.Writer) ([]bundles.Name, error) { return r.State(b.ctx, at, w) })
-		},
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -17,7 +18,7 @@ type Directory struct {
 	Path        string
 	Cluster     bool // for the first node of a new cluster
 	Shards      int  // of that cluster; 0: as many as the backup has
-	AllowDamage bool // bundles and heads may be damaged or missing
+	AllowDamage bool // bundles may be damaged or missing
 }
 
 // ToDirectory makes a data directory. For a cluster it returns the identity of the node. After an
@@ -33,9 +34,7 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		return id, err
 	}
 	defer shelf.close()
-	if shelf.allowDamage = d.AllowDamage; d.AllowDamage && s.history != nil {
-		s.history.GuessHeads()
-	}
+	shelf.allowDamage = d.AllowDamage
 	b := &builder{Options: o, shelf: shelf}
 	if !d.Cluster {
 		d.Shards = 1
@@ -66,6 +65,9 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		id, err = store.NewFromStates(aof.OS(), site.staging(), len(b.shards), write)
 	} else {
 		_, err = aof.Begin(site.staging(), aof.OS(), func(w io.Writer) error { return write(0, w) })
+	}
+	if origin := s.newOrigin(); err == nil && origin.Lineage != "" {
+		err = backup.SaveOrigin(aof.OS(), site.staging(), origin)
 	}
 	if err != nil {
 		return id, err

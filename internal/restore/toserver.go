@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// ToServer sends the chosen keys. Choice.Deleted needs a Source of OpenMoment.
+// ToServer sends the chosen keys. Choice.Deleted needs a Request with UntilMS.
 func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) error {
 	shelf, err := openScratch(ctx, o.Scratch, s.origin)
 	if err != nil {
@@ -29,7 +29,7 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 	s.noteFaults(o.Report)
 	if lacking := c.unmatched(b.keys); lacking != nil {
 		hint := ""
-		if s.history != nil {
+		if s.Continuous() {
 			hint = " at that moment: give an earlier one with --until, or find deleted streams with --deleted"
 		}
 		return fmt.Errorf("nothing was changed: no key matches '%s'%s", strings.Join(lacking, "' or '"), hint)

@@ -16,8 +16,8 @@ import (
 // verifier is one run of Verify.
 type verifier struct {
 	*builder
-	checked  map[bundles.Name]error
-	problems int
+	checked map[bundles.Name]error
+	catalog *Catalog
 }
 
 // Verify restores all that a catalog has, and notes the outcomes. It returns the number of problems.
@@ -28,25 +28,23 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 		return 0, err
 	}
 	defer shelf.close()
-	v := &verifier{builder: &builder{Options: o, shelf: shelf}, checked: map[bundles.Name]error{}}
-	c.backups = slices.DeleteFunc(c.backups, func(r *backup.Reader) bool {
-		err := v.restore(manifestSource(r))
-		if err != nil {
-			c.unusable = append(c.unusable, fmt.Errorf("backup %d: %w", r.Number, err))
+	v := &verifier{builder: &builder{Options: o, shelf: shelf}, checked: map[bundles.Name]error{}, catalog: c}
+	for _, s := range c.singles {
+		if s.Fault == nil {
+			s.Exclude(v.restore(c.source(Request{Number: s.Number})))
 		}
-		return err != nil
-	})
+	}
 	if c.history != nil {
 		err = v.history(c.history)
 	}
-	return v.problems + len(c.Faults()), errors.Join(err, ctx.Err())
+	return len(c.Faults()), errors.Join(err, ctx.Err())
 }
 
 // restore builds the states of a source, which checks their own digests.
 func (v *verifier) restore(s *Source) error {
 	v.reset()
 	return s.run(v.builder, func() error {
-		if s.history == nil { // a replay makes bundles that were never uploaded
+		if s.plan.single() != nil { // a replay makes bundles that were never uploaded
 			if err := v.checkBundles(); err != nil {
 				return err
 			}
@@ -112,13 +110,14 @@ func (v *verifier) history(h *backup.History) error {
 			return err
 		}
 	}
-	spans := h.Spans()
-	if len(spans) == 0 {
-		v.problems++
+	if len(h.Spans()) == 0 {
+		v.catalog.findings = append(v.catalog.findings, new(backup.GapError))
 	}
-	for _, span := range spans {
-		if err := v.restore(historySource(v.from.target, h, span.UntilMS)); err != nil {
-			return err
+	for _, l := range v.catalog.lineages {
+		for _, span := range l.summary().Spans {
+			if err := v.restore(v.catalog.only(l).source(Request{UntilMS: span.UntilMS})); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -131,8 +130,8 @@ func (v *verifier) prove(p backup.Proof, want [20]byte) error {
 		return err
 	}
 	if got := v.shards[0].Digest(); got != want {
-		v.problems++
-		v.note("damage: the changes after %s give the digest %x, but %s has %x", p.Track.Base.Name, got, p.Next.Name, want)
+		v.catalog.findings = append(v.catalog.findings,
+			fmt.Errorf("the changes after %s give the digest %x, but %s has %x", p.Track.Base.Name, got, p.Next.Name, want))
 	} else {
 		v.note("replayed up to %s: the digests are equal", p.Next.Name)
 	}

@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// FollowPastHeads makes the changes behind each head count. They exist if the writer was killed
+// before its next head, or if the heads are older than the rest of the target, as in a copy.
+func (h *History) FollowPastHeads() {
+	for _, sh := range slices.Concat(h.eras...) {
+		at := mark{sh.head.At.Index, sh.head.UntilMS}
+		for _, s := range sh.pastHead {
+			if s.to.index <= at.index || s.to.untilMS < at.untilMS {
+				continue
+			}
+			if s.from.index > at.index {
+				sh.stretches = append(sh.stretches, h.hole(sh, []*stretch{{to: at}}, s.from))
+			} else if s.from.index < at.index { // a second attempt has sent more than the first
+				s.from = at
+			}
+			sh.stretches, at = append(sh.stretches, s), s.to
+		}
+		sh.head.UntilMS, sh.pastHead = at.untilMS, nil
+	}
+}
+
+// Furthest returns the way of each shard to its own newest state, at most to limitMS. It uses the
+// newest era that has any. Children come before their parents, and a parent that lags behind a
+// split still has the slots of its child. The tracks may lack slots.
+func (h *History) Furthest(limitMS int64) (tracks []*Track) {
+	for _, e := range slices.Backward(h.eras) {
+		children := map[uint16]*Track{}
+		for _, sh := range e {
+			t := &Track{Group: sh.Group, history: h, shard: sh, lastIndex: math.MaxUint64, children: children}
+			birth := e.birth(sh.Group)
+			passesBirth := func(parent *Track) bool {
+				return slices.Contains(parent.shard.splits, birth) &&
+					parent.after < birth.Index && birth.Index <= parent.needed
+			}
+			switch t.Base, _ = sh.baseFor(limitMS, math.MaxUint64); {
+			case t.Base != nil:
+				t.Slots, t.after = t.Base.Slots, t.Base.Index
+			case slices.ContainsFunc(tracks, passesBirth):
+				t.Slots, t.bornMS = birth.Give, birth.AtMS
+			default:
+				continue
+			}
+			t.untilMS = min(limitMS, sh.wholeUntilMS(t.after))
+			if ok, _ := t.lay(); !ok {
+				continue
+			}
+			if tracks = append(tracks, t); t.Base == nil {
+				children[sh.Group] = t
+			}
+		}
+		if tracks != nil {
+			break
+		}
+	}
+	slices.Reverse(tracks)
+	return tracks
+}
+
+// wholeUntilMS returns the moment up to which the changes behind an index have no gap or fault.
+func (sh *shardHistory) wholeUntilMS(after uint64) int64 {
+	for _, s := range sh.stretches {
+		switch {
+		case s.to.index <= after:
+		case s.gap:
+			return s.to.untilMS
+		case s.fault != nil:
+			return s.from.untilMS
+		}
+	}
+	return sh.head.UntilMS
+}
+
+// UntilMS returns the moment before which the end of the track has all writes. If nothing but its
+// base is left, that is the time of the base.
+func (t *Track) UntilMS() int64 {
+	if t.Base == nil {
+		return max(t.untilMS, t.bornMS)
+	}
+	return cmp.Or(t.untilMS, t.Base.AtMS)
+}
