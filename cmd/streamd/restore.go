@@ -157,7 +157,22 @@ func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir 
 	if err == nil && from.Continuous() {
 		r.Note("if it replaces the original, send it XBACKUP TAKEOVER, so that it may use the same backup-target")
 	}
+	if err == nil {
+		r.Note("restored " + count(from.Keys, "key", "keys") + showEntries(from.Tally))
+	}
 	return err
+}
+
+// showEntries returns the end of the last line of a restore.
+func showEntries(t restore.Tally) string {
+	text, removed := "; "+count(t.Entries, "entry", "entries"), count(t.RemovedEntries, "entry", "entries")
+	switch {
+	case t.RemovedKeys > 0:
+		removed = count(t.RemovedKeys, "key", "keys") + " and " + removed
+	case t.RemovedEntries == 0:
+		return text
+	}
+	return text + "; limits remove " + removed + " at once, which --keep-all prevents"
 }
 
 func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
@@ -172,6 +187,9 @@ func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
 	}
 	if s.Expired > 0 {
 		text += fmt.Sprintf("; left out %d whose time to live is over", s.Expired)
+	}
+	if err == nil {
+		text += showEntries(from.Tally)
 	}
 	if err == nil || s.Restored > 0 {
 		r.Note(text)

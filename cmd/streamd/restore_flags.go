@@ -45,6 +45,8 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags.StringVar(&r.until, "until", "", "the state at this `TIME`: 2027-03-01T14:02:00Z, a local time like 14:02, or '10m ago'")
 	flags.StringVar(&r.request.History, "history", "", "among unrelated histories in the target, the one with this `ID`")
 	flags.BoolVar(&r.request.EachShard, "each-shard", false, "the newest state of each shard, even if their moments differ")
+	flags.BoolVar(&r.Strict, "strict", false, "fail if MAXLEN, MAXAGE, MAXBYTES or a TTL would remove restored data at once")
+	flags.BoolVar(&r.KeepAll, "keep-all", false, "turn such limits off, and print how to set them again")
 	flags.BoolVar(&r.dir.Cluster, "cluster", false, "for the first node of a new cluster, not for a single server")
 	flags.IntVar(&r.dir.Shards, "shards", 0, "divide the keys among `N` shards (default: as many as the backup has)")
 	flags.BoolVar(&r.dir.AllowDamage, "allow-damage", false, allowDamageUsage)

@@ -42,7 +42,7 @@ func (r *restoreRun) offerCommands(cmd *cobra.Command, args []string, offers []r
 	if text.Len() == 0 {
 		return "\n`streamd backup list` shows what the target has"
 	}
-	return "\nNothing was restored. You can choose:" + text.String()
+	return "\nYou can choose:" + text.String()
 }
 
 // manifestPath returns the name of a single backup. The query of a bucket stays at the end.

@@ -20,6 +20,9 @@ type Options struct {
 	Report
 	Databases int    // of the server that wrote the backup
 	Scratch   string // where temporary bundles go; "": the system's temporary directory
+
+	// If limits would remove restored data at once, KeepAll turns them off, or else Strict fails.
+	Strict, KeepAll bool
 }
 
 // shard is a state with its slots.

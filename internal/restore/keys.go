@@ -63,6 +63,7 @@ type Key struct {
 	in        *machine.Machine
 	deleted   *machine.KeyImage // instead of in
 	deletedMS int64
+	kept      *loss // the limits to turn off; nil: none
 
 	slot, depth int
 	taken       bool // the server has a key of this name
@@ -70,10 +71,16 @@ type Key struct {
 }
 
 func (k *Key) image() *machine.KeyImage {
-	if k.deleted != nil {
-		return k.deleted
+	image := k.deleted
+	if image == nil {
+		image = k.in.ImageOf(k.db, []byte(k.name))
 	}
-	return k.in.ImageOf(k.db, []byte(k.name))
+	if k.kept != nil {
+		if k.kept.turnOff(image.Stream); k.kept.wholeKey {
+			image.DeadlineMS = 0
+		}
+	}
+	return image
 }
 
 func (c Choice) keysOf(m *machine.Machine) (keys []*Key) {

@@ -67,13 +67,19 @@ func (s *Sender) turnTo(db int) (err error) {
 	return nil
 }
 
-// Send changes nothing if a key exists that no option covers. Each key appears in one step.
-func (s *Sender) Send(keys []*Key) error {
+// sendAll changes nothing if a key exists that no option covers. Each key appears in one step.
+func (s *Sender) sendAll(keys []*Key, l *limits) error {
 	sortKeys(keys)
 	if err := s.inBatches(keys, s.look); err != nil {
 		return err
 	}
+	if err := s.assess(keys, l); err != nil {
+		return err
+	}
 	if err := s.refuseTaken(keys); err != nil {
+		return err
+	}
+	if err := l.conclude(s.Report); err != nil {
 		return err
 	}
 	var stop func()

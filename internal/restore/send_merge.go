@@ -36,6 +36,9 @@ func (s *Sender) merge(p parcel) error {
 		first := stream.ID{MS: end.MS}
 		s.note("%v has given out ids again, so the old entries from %v on get ids from %v on", p.keyName, first, moved(first))
 	}
+	if err := s.turnOffLimits(p.Key); err != nil {
+		return err
+	}
 	err = s.place(p, older, func() (*groups.Set, error) { return s.plainGroups(p, moved) }, "MERGE", sameTo.String())
 	if err == nil {
 		s.Merged++

@@ -26,7 +26,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-const rigInterval = 10 * time.Second
+const rigInterval, rigKeep = 10 * time.Second, 10 * time.Minute
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -69,7 +69,7 @@ func deploy(t *testing.T, target objects.Store, name string, origin backup.Origi
 		n, disk := &node{deployment: d, at: at, access: access{Store: target}}, crashfs.New()
 		must(t, backup.SaveOrigin(disk, "/data", origin))
 		n.uploader = uploader.Open(uploader.Options{
-			Host: n, Target: &n.access, FS: disk, Dir: "/data", Interval: rigInterval, Keep: 24 * time.Hour,
+			Host: n, Target: &n.access, FS: disk, Dir: "/data", Interval: rigInterval, Keep: rigKeep,
 			Clock: time.Now, Logger: slog.New(slog.DiscardHandler),
 		})
 		d.nodes = append(d.nodes, n)

@@ -17,6 +17,7 @@ import (
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // story is what happens to one target. It knows from the writers, not from the reading code, which
@@ -188,16 +189,20 @@ type outcome struct {
 	keys  map[string]bool
 }
 
+func (s *story) newBuilder(from *Source, report Report) *builder {
+	shelf, err := openScratch(s.t.Context(), s.scratch, from.origin)
+	must(s.t, err)
+	s.t.Cleanup(shelf.close)
+	return &builder{Options: Options{Report: report, Databases: 1}, shelf: shelf}
+}
+
 func (s *story) restore(r Request) (o outcome) {
 	report := Report{Note: func(text string) { o.notes += text + "\n" }}
 	from, err := Open(s.t.Context(), s.target, r, report)
 	if err != nil {
 		return outcome{err: err}
 	}
-	shelf, err := openScratch(s.t.Context(), s.scratch, from.origin)
-	must(s.t, err)
-	defer shelf.close()
-	b := &builder{Options: Options{Report: report, Databases: 1}, shelf: shelf}
+	b := s.newBuilder(from, report)
 	if o.err = from.run(b, func() error { return b.divide(1) }); o.err == nil {
 		from.noteFaults(report)
 		o.about, o.keys = from.String(), map[string]bool{}
@@ -266,24 +271,32 @@ func (s *story) check(name string) {
 	}
 }
 
-func TestSlips(t *testing.T) {
-	for seed := range uint64(150) {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStory(t, seed, 1+2*int(seed%2))
-			s.begin()
-			var told []string
-			draw := func(from []slip, count int) {
-				for range count {
-					slip := from[s.random.IntN(len(from))]
-					told = append(told, slip.name)
-					slip.do(s)
-				}
-			}
-			draw(whileRunning, s.random.IntN(3))
-			draw(endings, 1)
-			draw(afterwards, s.random.IntN(3))
-			pass(time.Hour)
-			s.check(fmt.Sprintf("seed %d, %q", seed, told))
+func TestSlips(t *testing.T) { drawSlips(t, 0, 50) }
+
+func TestManySlips(t *testing.T) {
+	suite.VeryLong(t, "takes a minute")
+	drawSlips(t, 50, 3000)
+}
+
+func drawSlips(t *testing.T, first, end uint64) {
+	for seed := first; seed < end; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStory(t, seed, 1+2*int(seed%2))
+				s.begin()
+				told := s.draw(whileRunning, s.random.IntN(3)) + s.draw(endings, 1) + s.draw(afterwards, s.random.IntN(3))
+				pass(time.Hour)
+				s.check(told)
+			})
 		})
 	}
+}
+
+func (s *story) draw(from []slip, count int) (told string) {
+	for range count {
+		slip := from[s.random.IntN(len(from))]
+		told += slip.name + "; "
+		slip.do(s)
+	}
+	return told
 }

@@ -18,6 +18,7 @@ import (
 
 // Source is a backup that was opened. It can be restored once.
 type Source struct {
+	Tally // after a restore
 	origin
 	about    string
 	build    func(*builder) error // nil for a target

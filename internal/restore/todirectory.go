@@ -53,6 +53,14 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		return id, err
 	}
 	s.noteFaults(o.Report)
+	limits := newLimits(o)
+	for _, sh := range b.shards {
+		limits.assessState(sh.Machine)
+	}
+	s.Tally = limits.Tally
+	if err := limits.conclude(o.Report); err != nil {
+		return id, err
+	}
 	add, stop := o.begin("wrote", "", 0)
 	defer stop()
 	write := func(at int, w io.Writer) error {

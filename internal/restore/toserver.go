@@ -34,7 +34,10 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 		}
 		return fmt.Errorf("nothing was changed: no key matches '%s'%s", strings.Join(lacking, "' or '"), hint)
 	}
-	return to.Send(b.keys)
+	limits := newLimits(o)
+	err = to.sendAll(b.keys, limits)
+	s.Tally = limits.Tally
+	return err
 }
 
 func bundlesOf(s *stream.Stream) (names []bundles.Name) {

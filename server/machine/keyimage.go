@@ -31,6 +31,19 @@ func (m *Machine) ImageOf(db int, key []byte) *KeyImage {
 	return k
 }
 
+// Edit changes a key without an op, for a tool that only writes a snapshot afterwards. persist
+// removes the key's deadline, and edit is called if the key is a stream.
+func (m *Machine) Edit(db int, key []byte, persist bool, edit func(*stream.Stream)) {
+	o := m.Find(db, key)
+	if m.WillChange(o); persist {
+		m.SetDeadline(o, 0)
+	}
+	if o.kind == TypeStream {
+		edit(o.Stream)
+	}
+	m.settle()
+}
+
 // Payload returns the answer of XIMPORT DUMP.
 func (k *KeyImage) Payload() ([]byte, error) { return k.value.payload(&k.params, WholeStream) }
 
@@ -41,11 +54,16 @@ func (k *KeyImage) Parts() iter.Seq[[]byte] {
 
 // EachKey visits all keys of a database, expired ones too. visit must not use the machine.
 func (m *Machine) EachKey(db int, visit func(key string, kind ValueType)) {
+	m.EachDeadline(db, func(key string, kind ValueType, _ int64) { visit(key, kind) })
+}
+
+// EachDeadline is EachKey with the deadline of each key, 0 for none.
+func (m *Machine) EachDeadline(db int, visit func(key string, kind ValueType, deadlineMS int64)) {
 	t := &m.dbs[db].keys
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
 		cursor = t.visit(cursor, t.n+1, func(b *bucket, i int) {
 			o := b.head(i)
-			visit(o.key, o.kind)
+			visit(o.key, o.kind, o.deadlineMS)
 		})
 	}
 }

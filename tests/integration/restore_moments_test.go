@@ -96,7 +96,7 @@ func stateAt(t *testing.T, target string, ms int64) *machine.Machine {
 	t.Helper()
 	dir, m := shortDir(t), machine.New(16)
 	defer func() { _ = os.RemoveAll(dir) }()
-	from, err := restore.OpenMoment(t.Context(), objects.Dir(aof.OS(), target), time.UnixMilli(ms), restore.Report{})
+	from, err := restore.Open(t.Context(), objects.Dir(aof.OS(), target), restore.Request{UntilMS: ms}, restore.Report{})
 	if err == nil {
 		_, err = from.ToDirectory(t.Context(), restore.Directory{Path: dir}, restore.Options{Databases: 16})
 	}

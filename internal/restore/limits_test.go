@@ -1,0 +1,42 @@
+package restore
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+func TestLimitsOfAState(t *testing.T) {
+	const thenMS = 1_500_000_000_000
+	m := machine.New(1)
+	for _, key := range []string{"aged", "own", "expired", "stays"} {
+		var op machine.Op
+		op.Kind, op.AtMS, op.Key, op.Args = machine.XAdd, thenMS, []byte(key), [][]byte{{'f'}, {'v'}}
+		for seq := range uint64(3) {
+			op.IDs = []stream.ID{{MS: thenMS, Seq: seq}}
+			must(t, m.Replay(machine.AppendOp(nil, &op)))
+		}
+	}
+	m.Edit(0, []byte("aged"), false, func(s *stream.Stream) { s.SetOptions(s.Options().With(policy.MaxAge, "1h")) })
+	m.Edit(0, []byte("own"), false, func(s *stream.Stream) { s.SetTerms(s.LastID(), stream.Terms{DeadlineMS: thenMS + 1}) })
+	m.Edit(0, []byte("expired"), false, func(*stream.Stream) { m.SetDeadline(m.Find(0, []byte("expired")), thenMS+1) })
+	assess := func(o Options, want Tally) string {
+		l := newLimits(o)
+		if l.assessState(m); l.Tally != want {
+			t.Errorf("got %+v, want %+v", l.Tally, want)
+		}
+		return fmt.Sprint(strings.Join(l.lines, "\n"), l.conclude(Report{}))
+	}
+	wantMatch(t, "MAXAGE 1h.*key expired.*own TTL.*nothing was restored", assess(Options{Strict: true}, Tally{4, 12, 1, 7}))
+	wantMatch(t, `XCFGSET "aged" MAXAGE 1h\nPEXPIREAT "expired"`, assess(Options{KeepAll: true}, Tally{4, 12, 0, 0}))
+	var snapshot bytes.Buffer
+	must(t, encode(t.Context(), m.Freeze(), &snapshot))
+	m = machine.New(1)
+	must(t, m.Restore(&snapshot))
+	wantMatch(t, "^<nil>$", assess(Options{Strict: true}, Tally{4, 12, 0, 0}))
+}
