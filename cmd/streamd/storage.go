@@ -74,7 +74,9 @@ func (f *storageFlags) open(path string) (store objects.Store, number int, err e
 }
 
 // isTarget reports whether a path is a URL, a directory of backups, or a manifest in one.
-func isTarget(path string) bool { return objects.IsURL(path) || backup.Is(aof.OS(), path) }
+func isTarget(path string) bool {
+	return objects.IsURL(path) || backup.Is(aof.OS(), path) || backup.IsCutCopy(path)
+}
 
 // connect is open without keys. The server's variables stand in for missing flags, so that a
 // command in its container needs none.

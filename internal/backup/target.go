@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -109,4 +110,13 @@ func Mark(ctx context.Context, store objects.Store) error {
 	}
 	_, err := markedForWriter(ctx, store) // a writer of the other kind may have found it empty too
 	return err
+}
+
+// IsCutCopy reports whether a path is, or lies in, a directory with snapshots of backups. A copy
+// that was cut off lacks the mark of a target, whose name sorts last.
+func IsCutCopy(path string) bool {
+	dir, _ := Locate(path)
+	bases, _ := fs.Glob(os.DirFS(dir), historyFolder+"*/*/*."+baseKind)
+	snapshots, _ := fs.Glob(os.DirFS(dir), snapshotFolder+"????????-1.snap")
+	return len(bases)+len(snapshots) > 0
 }

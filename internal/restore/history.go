@@ -32,8 +32,11 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		if s.catalog = c; r.AllowDamage && !r.EachShard && c.history != nil {
 			c.history.GuessHeads()
 		}
+		if p, err := c.plan(r); err == nil {
+			return s, p.checkIdentity(ctx)
+		}
 		l, _ := c.chooseLineage(r) // the restore reports an error
-		if p, _ := c.plan(r); p != nil || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
+		if l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
 			return s, nil
 		}
 		// Some shards of a running cluster are always ahead. It is enough that the others follow.
@@ -55,6 +58,17 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// checkIdentity finds a wrong identity before anything is written.
+func (p *plan) checkIdentity(ctx context.Context) (err error) {
+	if single := p.single(); single != nil {
+		err = single.CheckIdentity(ctx)
+	}
+	if tracks := slices.Concat(p.tracks, p.partTracks()); len(tracks) > 0 && err == nil {
+		err = (&backup.Plan{Tracks: tracks}).CheckIdentity(ctx)
+	}
+	return err
 }
 
 func (c *Catalog) source(r Request) *Source {

@@ -177,6 +177,7 @@ type node struct {
 
 func (n *node) Cluster() string  { return n.cluster }
 func (n *node) Alone() bool      { return n.cluster == "" }
+func (n *node) Level() int       { return cluster.FeatureLevel }
 func (n *node) FreeBytes() int64 { return math.MaxInt64 }
 
 func (n *node) Logs() (logs []uploader.Log) {

@@ -23,6 +23,9 @@ type verifier struct {
 // Verify restores all that a catalog has, and notes the outcomes. It returns the number of problems.
 // Afterwards the catalog lists only what is whole.
 func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err error) {
+	if err := backup.RefusePlain(ctx, c.target); err != nil {
+		return 0, err
+	}
 	shelf, err := openScratch(ctx, o.Scratch, origin{target: c.target})
 	if err != nil {
 		return 0, err
@@ -30,9 +33,14 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 	defer shelf.close()
 	v := &verifier{builder: &builder{Options: o, shelf: shelf}, checked: map[bundles.Name]error{}, catalog: c}
 	for _, s := range c.singles {
-		if s.Fault == nil {
-			s.Exclude(v.restore(c.source(Request{Number: s.Number})))
+		if s.Fault != nil {
+			continue
 		}
+		err := v.restore(c.source(Request{Number: s.Number}))
+		if backup.LacksIdentity(err) {
+			return 0, err
+		}
+		s.Exclude(err)
 	}
 	if c.history != nil {
 		err = v.history(c.history)

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,22 +40,30 @@ func TestRestoreWithoutHead(t *testing.T) {
 		wantRun(t, 0, "head is", "restore", u.dir, dir, "--allow-damage")
 		startRestored(t, dir).client().want(":2", "DBSIZE")
 	}
+	if err := errors.Join(os.RemoveAll(u.dir+"/history/now"), os.Remove(u.dir+"/streamd-backup")); err != nil {
+		t.Fatal(err)
+	}
+	wantRun(t, 1, "head is missing", "backup", "verify", u.dir)
+	wantRun(t, 1, "head is missing.*--each-shard", "restore", u.dir, shortDir(t))
+	wantRun(t, 0, "restored 2 keys", "restore", u.dir, shortDir(t), "--each-shard")
 }
 
-// twoSnapshots deletes q1 before the second snapshot of a history, and q2 after it.
+// twoSnapshots deletes q1 before the gap of a restore, and q2 after it.
 func twoSnapshots(t *testing.T) *uploads {
 	u := newUploads(t)
 	p := startTCP(t, binary, u.settings()...)
-	defer p.kill()
-	for at, key := range []string{"q1", "q2"} {
-		if at > 0 {
-			p.eventually("new snapshots", "XBACKUP", "REPAIR", "FORCE")
+	for _, key := range []string{"q1", "q2"} {
+		if key == "q2" {
+			p = startRestored(t, u.dir)
+			p.restart(u.settings()...)
 		}
+		p.eventually("OK", "XBACKUP", "TAKEOVER")
 		u.await(p)
 		p.client().runLines("XADD " + key + " * f v")
 		u.await(p)
 		p.client().runLines("DEL " + key)
 		u.await(p)
+		p.kill()
 	}
 	return u
 }
@@ -67,8 +76,9 @@ func TestRestoreFindsAllDeletions(t *testing.T) {
 	wantRun(t, 1, "'typo'", append(args, "--match", "q2", "--match", "typo")...)
 	wantRun(t, 1, "the backup ends at", append(args, "--match", "q2", "--until", "2200-01-01 00:00")...)
 	p.client().want(":0", "DBSIZE")
-	wantRun(t, 0, "restored 2 keys", append(args, "--match", "q1", "--match", "q2")...)
-	wantRun(t, 0, "restored 2 keys", append(args, "--match", "q*")...)
+	before := wantRun(t, 1, `'q1' may lie in the gap.*--until (\S+)`, append(args, "--match", "q1", "--match", "q2")...)[1]
+	wantRun(t, 0, "restored 1 key", append(args, "--match", "q1", "--until", before)...)
+	wantRun(t, 0, "ended at the gap.*restored 1 key", append(args, "--match", "q*")...)
 	p.client().want(":1", "XLEN", "q2")
 	wantRun(t, 1, "no key matches 'typo'", "restore", p.backedUp(), "--to", p.addr, "--replace", "--match", "q2", "--match", "typo")
 }
