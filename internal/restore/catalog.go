@@ -50,6 +50,14 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 	return c, nil
 }
 
+// single returns the single backup with a number, or nil.
+func (c *Catalog) single(number int) *backup.Single {
+	if at := slices.IndexFunc(c.singles, func(s *backup.Single) bool { return s.Number == number }); at >= 0 {
+		return c.singles[at]
+	}
+	return nil
+}
+
 // mostListings bounds how often Examine begins.
 const mostListings = 5
 

@@ -25,7 +25,13 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 	s := &Source{origin: origin{target: target}, request: r, chosen: r.UntilMS != 0}
 	awaitedMS := r.UntilMS
 	for began, told := time.Now(), false; ; told = true {
-		c, err := readCatalog(ctx, target, r.Number)
+		c, err := readCatalog(ctx, target, 0)
+		if r.Number != 0 && (err != nil || c.single(r.Number) == nil) {
+			if err != nil {
+				report.note("warning: newer backups are unknown: %v", err)
+			}
+			c, err = readCatalog(ctx, target, r.Number)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -36,7 +42,7 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 			return s, p.checkIdentity(ctx)
 		}
 		l, _ := c.chooseLineage(r) // the restore reports an error
-		if l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
+		if r.Number != 0 || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
 			return s, nil
 		}
 		// Some shards of a running cluster are always ahead. It is enough that the others follow.

@@ -120,7 +120,8 @@ func (r *record) String() string {
 }
 
 // untilMS returns the time of the last upload of any shard.
-func (r *record) untilMS() (ms int64) {
+func (r *record) untilMS() int64 {
+	ms := r.FromMS
 	for _, sh := range r.Shards {
 		ms = max(ms, sh.UntilMS, sh.ChangedMS)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/streamd/streamd/internal/backup"
 )
@@ -22,21 +21,6 @@ type Request struct {
 }
 
 func (r Request) limitMS() int64 { return cmp.Or(r.UntilMS, math.MaxInt64) }
-
-// UnsureError refuses a request that has no answer, or more than one.
-type UnsureError struct {
-	Reason error
-	Offers []Offer
-}
-
-// Offer is a request that can be met.
-type Offer struct {
-	Request
-	About string
-}
-
-func (e *UnsureError) Error() string { return e.Reason.Error() }
-func (e *UnsureError) Unwrap() error { return e.Reason }
 
 // plan is the answer to a Request: a state of all shards at one time, with newer states of some.
 type plan struct {
@@ -55,20 +39,36 @@ const roundMS = 1000
 // plan decides what a restore takes. It fails with an *UnsureError rather than pass over data that
 // the request asks for.
 func (c *Catalog) plan(r Request) (*plan, error) {
+	p, err := c.choose(r)
+	if err != nil {
+		return nil, err
+	}
+	newer, serious := c.newerThan(p, r)
+	if serious && r.Number == 0 && r.UntilMS == 0 && !r.EachShard {
+		return nil, c.refuse(p.lineage, r,
+			fmt.Errorf("%s has traces of newer data than it can restore in full:%s", c.target, listed(newer)))
+	}
+	for _, text := range newer {
+		p.notes = append(p.notes, "passed over: "+text)
+	}
+	p.notes = append(p.notes, c.caveats(p)...)
+	return p, nil
+}
+
+// choose returns the best answer to a request, whatever that passes over.
+func (c *Catalog) choose(r Request) (p *plan, err error) {
 	if r.Number != 0 {
 		for _, l := range c.lineages {
 			if p := l.planSingle(func(s *backup.Single) bool { return s.Number == r.Number }); p != nil {
 				return p, nil
 			}
 		}
-		return nil, errors.Join(c.Faults()...)
+		return nil, c.single(r.Number).Fault
 	}
 	l, err := c.chooseLineage(r)
-	if err != nil {
-		return nil, err
-	}
-	var p *plan
 	switch {
+	case err != nil:
+		return nil, err
 	case r.EachShard:
 		p, err = l.planEachShard(r)
 	case r.UntilMS != 0:
@@ -83,15 +83,6 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 	if err != nil {
 		return nil, c.refuse(l, r, err)
 	}
-	newer, serious := c.newerThan(p, r)
-	if serious && r.UntilMS == 0 && !r.EachShard {
-		return nil, c.refuse(l, r, fmt.Errorf("%s has traces of newer data than it can restore in full:%s",
-			c.target, listed(newer)))
-	}
-	for _, text := range newer {
-		p.notes = append(p.notes, "passed over: "+text)
-	}
-	p.notes = append(p.notes, c.caveats(p)...)
 	return p, nil
 }
 
@@ -120,14 +111,14 @@ func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
 		if r.History = l.shortID(); r.History == "" {
 			continue
 		}
-		var offers []Offer
+		offers, about := []Offer(nil), "history "+r.History
 		if p, err := c.only(l).plan(r); err == nil {
 			offers = []Offer{{r, fmt.Sprintf("its state at %s, from %d bytes", ShowMoment(p.ms), p.bytes())}}
 		} else {
-			offers = l.offers(r)
+			offers, about = l.offers(r), about+", which is incomplete"
 		}
 		for _, o := range offers {
-			unsure.Offers = append(unsure.Offers, Offer{o.Request, "history " + r.History + ": " + o.About})
+			unsure.Offers = append(unsure.Offers, Offer{o.Request, about + ": " + o.About})
 		}
 	}
 	unsure.Reason = fmt.Errorf("%s %s:%s", c.target, text, listed(names))
@@ -193,74 +184,6 @@ func (l *lineage) planNewest(limitMS int64) *plan {
 	return moment
 }
 
-// newerThan describes the traces of data that a plan lacks. serious is false if that is no more than
-// the rest of the last round of uploads.
-func (c *Catalog) newerThan(p *plan, r Request) (traces []string, serious bool) {
-	l := p.lineage
-	for _, s := range c.singles {
-		own := s.Shards == nil || l.last(func(r *record) bool { return r.single == s }) != nil
-		if own && s.Fault != nil && p.precedes(s) {
-			traces, serious = append(traces, s.Fault.Error()), true
-		}
-	}
-	moment, single := l.candidates(math.MaxInt64)
-	if single != nil && p.precedes(single.record.single) {
-		traces = append(traces, fmt.Sprintf("%v of %s", single.record, ShowMoment(single.ms)))
-	}
-	newest := l.last((*record).isEra)
-	for _, era := range l.records {
-		if !era.isEra() || moment != nil && era.Number < moment.record.Number && era != p.record {
-			continue
-		}
-		slackMS := int64(0)
-		if moment != nil && era == moment.record && len(era.Shards) > 1 && moment.ms == l.history.NewestMS() {
-			slackMS = roundMS
-		}
-		var ahead []uint16
-		for _, sh := range era.Shards {
-			if sh.LostHead != nil && era == newest {
-				traces = append(traces, fmt.Sprintf("%v, so %s may have later changes", sh.LostHead, showShard(sh.Group)))
-				serious = serious || !r.AllowDamage
-			}
-			if p.lacks(era, sh) {
-				ahead, serious = append(ahead, sh.Group), serious || slackMS == 0 || sh.ChangedMS > p.ms+slackMS
-			}
-		}
-		if ahead != nil {
-			traces = append(traces, fmt.Sprintf("changes of %s up to %s", showShards(ahead), ShowMoment(era.changedMS())))
-		}
-	}
-	return traces, serious
-}
-
-func showShards(groups []uint16) string {
-	if len(groups) == 1 {
-		return showShard(groups[0])
-	}
-	return "shards " + strings.ReplaceAll(strings.Trim(fmt.Sprint(groups), "[]"), " ", ", ")
-}
-
-// precedes reports whether a single backup may be newer than the plan.
-func (p *plan) precedes(s *backup.Single) bool {
-	if taken := p.single(); taken != nil {
-		return s.Number > taken.Number
-	}
-	return s.AtMS > p.ms
-}
-
-// lacks reports whether a shard of an era has changes that the plan does not restore.
-func (p *plan) lacks(era *record, sh backup.Reach) bool {
-	for _, part := range p.parts {
-		if part.Group == sh.Group {
-			return sh.ChangedMS > part.UntilMS()
-		}
-	}
-	if p.record != nil && p.lineage.sameLogs(p.record, era) && sh.ChangedMS <= p.ms+maxSkewMS {
-		return sh.LastIndex > p.record.shard(sh.Group).LastIndex
-	}
-	return sh.ChangedMS > p.ms
-}
-
 // single returns the single backup of the plan, or nil.
 func (p *plan) single() *backup.Single {
 	if p.record == nil {
@@ -280,77 +203,4 @@ func (p *plan) bytes() (n int64) {
 		n += t.Base.Bytes + t.Bytes()
 	}
 	return n
-}
-
-// caveats returns what else an operator has to know of a plan.
-func (c *Catalog) caveats(p *plan) []string {
-	notes := p.lineage.abandoned(cmp.Or(p.record, p.lineage.last((*record).isEra)))
-	for _, l := range c.lineages {
-		if l != p.lineage {
-			notes = append(notes, fmt.Sprintf("passed over: the unrelated %v", l))
-		}
-	}
-	if p.lineage.guessed() {
-		notes = append(notes, "warning: backups of release 0.4.0 do not tell their origin, so the newest state "+
-			"may be that of an empty or unrelated server. `streamd backup list` shows the earlier ones")
-	}
-	for _, n := range c.unfinished {
-		notes = append(notes, lacksManifest(n))
-	}
-	return notes
-}
-
-// refuse adds the known causes and the offers to an error.
-func (c *Catalog) refuse(l *lineage, r Request, reason error) *UnsureError {
-	causes := l.lagging(r.limitMS())
-	for _, fault := range c.Faults() {
-		if text := fault.Error(); !strings.Contains(reason.Error(), text) { // print each only once
-			causes = append(causes, text)
-		}
-	}
-	if causes != nil {
-		reason = fmt.Errorf("%w\nWhat is wrong:%s", reason, listed(causes))
-	}
-	return &UnsureError{reason, l.offers(r)}
-}
-
-// lagging describes the shards of the newest era that end before the others and before a time.
-func (l *lineage) lagging(beforeMS int64) (texts []string) {
-	era := l.last((*record).isEra)
-	if era == nil || len(era.Shards) == 1 || beforeMS < era.FromMS {
-		return nil
-	}
-	for _, sh := range era.Shards {
-		switch {
-		case sh.LostHead != nil || sh.UntilMS >= min(era.untilMS()-roundMS, beforeMS):
-		case sh.UntilMS == 0:
-			texts = append(texts, showShard(sh.Group)+" lags: it has no upload")
-		default:
-			texts = append(texts, fmt.Sprintf("%s lags: its uploads end at %s", showShard(sh.Group), ShowMoment(sh.UntilMS)))
-		}
-	}
-	return texts
-}
-
-// offers returns the requests that come closest to one that cannot be met.
-func (l *lineage) offers(r Request) (list []Offer) {
-	moment, single := l.candidates(r.limitMS())
-	each := Request{History: r.History, UntilMS: r.UntilMS, EachShard: true, AllowDamage: true}
-	if p, err := l.planEachShard(each); err == nil && p.parts != nil && (p.record != nil || moment == nil || p.newestMS() > moment.ms) {
-		each.AllowDamage = r.AllowDamage || p.lostSlots() != nil
-		list = append(list, Offer{each, "each shard's newest state: " + strings.Join(p.notes, "; ")})
-	}
-	if single != nil && (moment == nil || single.ms >= moment.ms-maxSkewMS) {
-		list = append(list, Offer{
-			Request{Number: single.single().Number, AllowDamage: r.AllowDamage},
-			fmt.Sprintf("%v, of %s", single.record, ShowMoment(single.ms)),
-		})
-	}
-	if moment != nil {
-		list = append(list, Offer{
-			Request{History: r.History, UntilMS: moment.ms, AllowDamage: r.AllowDamage},
-			"the newest whole moment of the continuous backup before that",
-		})
-	}
-	return list
 }

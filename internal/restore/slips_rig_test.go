@@ -70,7 +70,7 @@ func deploy(t *testing.T, target objects.Store, name string, origin backup.Origi
 		must(t, backup.SaveOrigin(disk, "/data", origin))
 		n.uploader = uploader.Open(uploader.Options{
 			Host: n, Target: &n.access, FS: disk, Dir: "/data", Interval: rigInterval, Keep: rigKeep,
-			Clock: time.Now, Logger: slog.New(slog.DiscardHandler),
+			Origin: &uploader.OriginFile{FS: disk, Dir: "/data"}, Clock: time.Now, Logger: slog.New(slog.DiscardHandler),
 		})
 		d.nodes = append(d.nodes, n)
 	}

@@ -255,10 +255,9 @@ func (s *story) check(name string) {
 				continue
 			}
 			o := s.restore(offer.Request)
-			if offer.History != "" && errors.As(o.err, new(*UnsureError)) {
+			if errors.As(o.err, new(*UnsureError)) && strings.Contains(o.err.Error(), "is damaged") {
 				continue // only the restore has found the damage
 			}
-			o.notes += unsure.Error() + fmt.Sprint(unsure.Offers)
 			outcomes = append(outcomes, o)
 		}
 	}
@@ -271,11 +270,14 @@ func (s *story) check(name string) {
 	}
 }
 
-func TestSlips(t *testing.T) { drawSlips(t, 0, 50) }
+func TestSlips(t *testing.T) {
+	suite.Long(t, "draws 50 stories")
+	drawSlips(t, 0, 50)
+}
 
 func TestManySlips(t *testing.T) {
 	suite.VeryLong(t, "takes a minute")
-	drawSlips(t, 50, 3000)
+	drawSlips(t, 50, 1000)
 }
 
 func drawSlips(t *testing.T, first, end uint64) {

@@ -36,7 +36,7 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 		if s.Fault != nil {
 			continue
 		}
-		err := v.restore(c.source(Request{Number: s.Number}))
+		err := v.restore(c.onlySingle(s).source(Request{Number: s.Number}))
 		if backup.LacksIdentity(err) {
 			return 0, err
 		}
@@ -46,6 +46,12 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 		err = v.history(c.history)
 	}
 	return len(c.Faults()), errors.Join(err, ctx.Err())
+}
+
+// onlySingle spares the plan of a single backup the comparison with all others.
+func (c *Catalog) onlySingle(s *backup.Single) *Catalog {
+	one := []*backup.Single{s}
+	return &Catalog{target: c.target, singles: one, lineages: lineagesOf(nil, one)}
 }
 
 // restore builds the states of a source, which checks their own digests.
