@@ -63,7 +63,7 @@ func (f *catalogRun) catalogCommand(examine examiner) *cobra.Command {
 	cmd := &cobra.Command{Args: usage(cobra.ExactArgs(1)), RunE: func(cmd *cobra.Command, args []string) error {
 		return f.reading(cmd, func(ctx context.Context) error {
 			if f.json {
-				f.Note = nil
+				f.Note = func(string) {}
 			}
 			summary, err := f.run(ctx, args[0], examine)
 			report := catalogReport{OK: err == nil, Summary: summary}

@@ -158,21 +158,22 @@ func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir 
 		r.Note("if it replaces the original, send it XBACKUP TAKEOVER, so that it may use the same backup-target")
 	}
 	if err == nil {
-		r.Note("restored " + count(from.Keys, "key", "keys") + showEntries(from.Tally))
+		r.Note(fmt.Sprintf("restored %s with %s%s",
+			count(from.Keys, "key", "keys"), count(from.Entries, "entry", "entries"), showRemoved(from.Tally)))
 	}
 	return err
 }
 
-// showEntries returns the end of the last line of a restore.
-func showEntries(t restore.Tally) string {
-	text, removed := "; "+count(t.Entries, "entry", "entries"), count(t.RemovedEntries, "entry", "entries")
+// showRemoved returns the end of the last line of a restore.
+func showRemoved(t restore.Tally) string {
+	removed := count(t.RemovedEntries, "entry", "entries")
 	switch {
 	case t.RemovedKeys > 0:
 		removed = count(t.RemovedKeys, "key", "keys") + " and " + removed
 	case t.RemovedEntries == 0:
-		return text
+		return ""
 	}
-	return text + "; limits remove " + removed + " at once, which --keep-all prevents"
+	return "; limits remove " + removed + " at once, which --keep-all prevents"
 }
 
 func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
@@ -189,7 +190,8 @@ func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
 		text += fmt.Sprintf("; left out %d whose time to live is over", s.Expired)
 	}
 	if err == nil {
-		text += showEntries(from.Tally)
+		r.Note(fmt.Sprintf("took %s with %s", count(from.Keys, "key", "keys"), count(from.Entries, "entry", "entries")))
+		text += showRemoved(from.Tally)
 	}
 	if err == nil || s.Restored > 0 {
 		r.Note(text)

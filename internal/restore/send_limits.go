@@ -3,6 +3,7 @@ package restore
 import (
 	"fmt"
 
+	"github.com/streamd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -11,7 +12,10 @@ import (
 // the keys, but changes nothing on the server yet.
 func (s *Sender) assess(keys []*Key, l *limits) error {
 	policies, err := s.readPolicies()
-	if err != nil {
+	denied := connect.Code(err) == "NOPERM" && !l.strict && !l.keepAll
+	if denied {
+		s.note("warning: the server's limits are not counted: %v", err)
+	} else if err != nil {
 		return fmt.Errorf("read the server's policies: %w", err)
 	}
 	return s.inBatches(keys, func(keys []*Key) error {
@@ -23,7 +27,7 @@ func (s *Sender) assess(keys []*Key, l *limits) error {
 			if k.isStream {
 				to.options = image.Stream.Options()
 			}
-			if k.taken && s.merges(k) {
+			if k.taken && s.merges(k) && !denied {
 				if err := s.readDestination(k.name, image.Stream.LastID(), &to); err != nil {
 					return fmt.Errorf("%v: %w", k.keyName, err)
 				}

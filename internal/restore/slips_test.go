@@ -244,29 +244,21 @@ func (s *story) violation(o outcome) string {
 	return ""
 }
 
-// check restores the newest state. If that is refused, each offer of the real data has to work.
-func (s *story) check(name string) {
-	plain := s.restore(Request{})
-	outcomes := []outcome{plain}
-	if unsure, ok := errors.AsType[*UnsureError](plain.err); ok {
-		outcomes = nil
+// check restores a state. If that is refused, it follows each offer of the real data. An offer may
+// be refused once more, because only a restore reads all objects.
+func (s *story) check(name string, r Request, refusals int) {
+	o := s.restore(r)
+	switch unsure, ok := errors.AsType[*UnsureError](o.err); {
+	case ok && refusals < 2:
 		for _, offer := range unsure.Offers {
-			if strings.HasPrefix(offer.About, "history empty") || offer.AllowDamage {
-				continue
+			if !strings.HasPrefix(offer.About, "history empty") && !offer.AllowDamage {
+				s.check(name, offer.Request, refusals+1)
 			}
-			o := s.restore(offer.Request)
-			if errors.As(o.err, new(*UnsureError)) && strings.Contains(o.err.Error(), "is damaged") {
-				continue // only the restore has found the damage
-			}
-			outcomes = append(outcomes, o)
 		}
-	}
-	for _, o := range outcomes {
-		if o.err != nil {
-			s.t.Errorf("%s: %v", name, o.err)
-		} else if v := s.violation(o); v != "" {
-			s.t.Errorf("%s: %s\n%s\n%s", name, v, o.about, o.notes)
-		}
+	case o.err != nil:
+		s.t.Errorf("%s%+v: %v", name, r, o.err)
+	case s.violation(o) != "":
+		s.t.Errorf("%s%+v: %s\n%s\n%s", name, r, s.violation(o), o.about, o.notes)
 	}
 }
 
@@ -288,7 +280,7 @@ func drawSlips(t *testing.T, first, end uint64) {
 				s.begin()
 				told := s.draw(whileRunning, s.random.IntN(3)) + s.draw(endings, 1) + s.draw(afterwards, s.random.IntN(3))
 				pass(time.Hour)
-				s.check(told)
+				s.check(told, Request{}, 0)
 			})
 		})
 	}

@@ -48,6 +48,41 @@ func TestRestoreWithoutHead(t *testing.T) {
 	wantRun(t, 0, "restored 2 keys", "restore", u.dir, shortDir(t), "--each-shard")
 }
 
+func TestRestoreEachShardAcrossASplit(t *testing.T) {
+	suite.Long(t, "starts a cluster")
+	t.Parallel()
+	u := newUploads(t)
+	p := startRestored(t, startTCP(t, binary).backedUp(), "--cluster")
+	p.restart(u.settings()...)
+	p.eventually("OK", "SET", "b", "1")
+	p.client().runLines("SET a 1") // it moves to the child
+	u.await(p)
+	files := func(pattern string) []string {
+		return must[[]string](t)(filepath.Glob(u.dir + "/history/1/" + pattern))
+	}
+	before := len(files("1/*.changes"))
+	p.eventually("OK", "CLUSTER", "SLOTRULES", "ON")
+	c := p.client()
+	until(t, "a split", func() bool { return c.do("CLUSTER", "SPLIT", "8192", "16383").Err() == nil })
+	p.eventually("OK", "SET", "{a}new", "1")
+	p.eventually("OK", "SET", "{b}new", "1")
+	until(t, "the child's snapshot", func() bool { return len(files("2/*.base")) > 0 })
+	u.await(p)
+	p.stop()
+	for keys, lost := range map[int][]string{4: files("2/*.state"), 3: files("1/*.changes")[before:]} {
+		rename := func(from, to string) {
+			for _, file := range lost {
+				if err := os.Rename(file+from, file+to); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		rename("", ".lost")
+		wantRun(t, 0, fmt.Sprintf("2 shards.*restored %d keys", keys), "restore", u.dir, shortDir(t), "--each-shard", "--cluster")
+		rename(".lost", "")
+	}
+}
+
 // twoSnapshots deletes q1 before the gap of a restore, and q2 after it.
 func twoSnapshots(t *testing.T) *uploads {
 	u := newUploads(t)

@@ -34,9 +34,9 @@ func TestRestoreCountsWhatLimitsRemove(t *testing.T) {
 		args := []string{"restore", target, "--to", p.addr, "--match", "q", "--merge"}
 		wantRun(t, 1, fmt.Sprintf(`"q": %d of 100 entries.*--keep-all`, row.removed), append(args, "--strict")...)
 		c.want(":1", "XLEN", "q")
-		wantRun(t, 0, fmt.Sprintf(`100 entries; limits remove %d entries[^\n]*\n$`, row.removed), args...)
+		wantRun(t, 0, fmt.Sprintf(`100 entries\nrestored 1 key, 1 by a merge; limits remove %d entries[^\n]*\n$`, row.removed), args...)
 		p.eventually(fmt.Sprint(":", row.left), "XLEN", "q")
-		wantRun(t, 0, `XCFGSET "q" `+row.again+`.*100 entries\n$`, append(args, "--keep-all")...)
+		wantRun(t, 0, `XCFGSET "q" `+row.again+`.*by a merge\n$`, append(args, "--keep-all")...)
 		c.runLines("XADD q 9000000000000 f trims", "XDEL q 9000000000000")
 		c.want(":101", "XLEN", "q")
 		c.runLines("XCFGSET q " + row.again)
@@ -45,6 +45,12 @@ func TestRestoreCountsWhatLimitsRemove(t *testing.T) {
 	wantRun(t, 0, "TTL default", "restore", target, "--to", p.addr, "--match", "q", "--replace", "--keep-all")
 	c.runLines("XREADGROUP GROUP g c STREAMS q >")
 	c.want(":100", "XLEN", "q")
+
+	c.runLines("ACL SETUSER narrow on >pw ~* +@all -xpolicy")
+	args := []string{"restore", target, "--to", p.addr, "--match", "q", "--merge", "--user", "narrow", "--password", "pw"}
+	wantRun(t, 0, "limits are not counted", args...)
+	wantRun(t, 1, "NOPERM", append(args, "--strict")...)
+	wantRun(t, 1, "no history.*--password xxxxx", append(args, "--history", "typo")...)
 }
 
 // The printed commands must work as they are, and a restored server continues its history.
@@ -57,7 +63,7 @@ func TestRestoreOffersCommands(t *testing.T) {
 	restored := startRestored(t, target)
 	restored.client().runLines("XADD q * f v")
 	wantRun(t, 0, "is complete", "backup", target, "--addr", restored.addr)
-	wantRun(t, 0, "restored 1 key; 2 entries", "restore", target, shortDir(t))
+	wantRun(t, 0, "restored 1 key with 2 entries", "restore", target, shortDir(t))
 	wantRun(t, 0, `^\{"ok":true,.*"faults":\[\]`, "backup", "verify", target, "--max-age", "1d", "--json")
 	wantRun(t, 1, `"ok":false,"error":"the newest whole state`, "backup", "verify", target, "--max-age", "1ms", "--json")
 
@@ -66,6 +72,6 @@ func TestRestoreOffersCommands(t *testing.T) {
 	wantRun(t, 1, "--history", "backup", "verify", target, "--max-age", "1d")
 	for _, how := range [][]string{{filepath.Join(shortDir(t), "d"), "--cluster"}, {"--to", empty.addr, "--match", "q"}} {
 		offer := wantRun(t, 1, `unrelated histories.*?\n  streamd ([^\n]*)`, append([]string{"restore", target}, how...)...)[1]
-		wantRun(t, 0, "passed over: the unrelated.*restored 1 key; 2 entries", strings.Fields(offer)...)
+		wantRun(t, 0, "passed over: the unrelated.* 1 key with 2 entries", strings.Fields(offer)...)
 	}
 }
