@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/internal/uploader"
+	"github.com/streamd/streamd/server/session"
 )
 
 // continuous is the continuous backup of a server, and its uploader.Host.
@@ -19,6 +20,8 @@ type continuous struct {
 	server  *Server
 	options uploader.Options // Target is nil without backup-target
 	running atomic.Pointer[uploader.Uploader]
+
+	ownUsers func() []string // they count unless a cluster has users
 
 	node *cluster.Node // nil on a single server,
 	tail *aof.Tail     // which has this
@@ -37,6 +40,9 @@ func (c *continuous) prepare(s *Server, o Options) (err error) {
 	}
 	if c.options.Recipients, err = backup.ParseRecipients(b.Recipients); err != nil {
 		return fmt.Errorf("backup-recipient: %w", err)
+	}
+	if b.Users {
+		c.options.Config = c.config
 	}
 	if b.Target == "" {
 		return nil
@@ -68,10 +74,23 @@ func (c *continuous) start(node *cluster.Node) {
 	if c.node, o.Bundles = node, s.bundles; node == nil {
 		c.tail = aof.NewTail(s.log)
 	}
+	s.executor.Look(func(n *session.Node) { c.ownUsers = n.UserLines })
 	u := uploader.Open(o)
 	c.running.Store(u)
 	s.executor.ServeUploader(u)
 	u.Start()
+}
+
+// config is uploader.Options.Config.
+func (c *continuous) config() backup.Config {
+	config := backup.Config{Settings: c.server.settings.BackedUp()}
+	if c.node != nil {
+		config.Users = c.node.View().Users.Lines
+	}
+	if len(config.Users) == 0 {
+		config.Users = c.ownUsers()
+	}
+	return config
 }
 
 // spool is executor.Options.BeforeDrop.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,7 @@ import (
 
 func backupCommand() *cobra.Command {
 	var quick bool
+	var users string
 	var storage storageFlags
 	var cmd *cobra.Command
 	cmd, _ = asking("backup TARGET", "Add a backup of a running server or cluster to a directory or bucket",
@@ -38,6 +40,12 @@ func backupCommand() *cobra.Command {
 				quick = objects.IsURL(args[0])
 			}
 			run := backupRun{asker: a, quick: quick, remarks: cmd.ErrOrStderr()}
+			switch users = cmp.Or(users, os.Getenv("STREAMD_BACKUP_USERS"), "auto"); users {
+			case "auto", "yes", "no":
+				run.users = users == "yes" || users == "auto" && backup.Encrypts(store)
+			default:
+				return usageError{errors.New("--backup-users must be auto, yes or no")}
+			}
 			if err := run.to(store); err != nil {
 				return backupError{err}
 			}
@@ -56,6 +64,7 @@ The exit code is 0 only if the backup is complete. After a break, run the same c
 	cmd.Annotations = map[string]string{ifInterrupted: "the next backup goes on with the bundles that have arrived"}
 	cmd.Flags().Lookup("addr").Usage = "the server, or any node of the cluster, `HOST:PORT`"
 	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
+	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: with users and settings (default: if the backup is encrypted)")
 	cmd.AddCommand(backupListCommand(), backupVerifyCommand())
 	return cmd
 }
@@ -86,6 +95,7 @@ func (p *backupPart) rewind() (cluster.BackupShard, error) {
 type backupRun struct {
 	*asker
 	quick   bool
+	users   bool      // and settings
 	remarks io.Writer // for progress
 	target  *backup.Writer
 	parts   []*backupPart
@@ -100,6 +110,12 @@ func (r *backupRun) to(store objects.Store) (err error) {
 				"BGSAVE, or with `streamd cluster backup`", r.addr))
 		}
 		return err
+	}
+	var config backup.Config
+	if r.users {
+		if config, err = r.fetchConfig(); err != nil {
+			return err
+		}
 	}
 	if r.target, err = backup.Create(r.ctx, store, time.Now()); err != nil {
 		return err
@@ -120,6 +136,11 @@ func (r *backupRun) to(store objects.Store) (err error) {
 			return err
 		}
 		_ = p.Close() // the node may delete these files now
+	}
+	if r.users {
+		if err := r.target.AddConfig(config); err != nil {
+			return err
+		}
 	}
 	if err := commitBackup(r.remarks, r.target); err != nil {
 		return err

@@ -25,7 +25,7 @@ var doors = map[string][]string{
 	"github.com/zeebo/xxh3":             {"internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "internal/fieldmap", "server/machine/set", "server/machine/zset"},
 	"github.com/klauspost/compress":     {"internal/bundles", "internal/backup"},
 	"github.com/minio/minio-go":         {"internal/objects", "tests/s3test"},
-	"filippo.io/age":                    {"internal/backup", "tests/packaging"},
+	"filippo.io/age":                    {"internal/backup", "tests/integration", "tests/packaging"},
 	"gopkg.in/ini.v1":                   {"internal/objects"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},

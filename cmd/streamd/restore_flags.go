@@ -49,6 +49,8 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags.BoolVar(&r.KeepAll, "keep-all", false, "turn such limits off, and print how to set them again")
 	flags.BoolVar(&r.dir.Cluster, "cluster", false, "for the first node of a new cluster, not for a single server")
 	flags.IntVar(&r.dir.Shards, "shards", 0, "divide the keys among `N` shards (default: as many as the backup has)")
+	flags.BoolVar(&r.dir.Users, "with-users", false, "also restore the users and their passwords")
+	flags.BoolVar(&r.dir.Settings, "with-settings", false, "also restore the settings, but for addresses, paths and TLS")
 	flags.BoolVar(&r.dir.AllowDamage, "allow-damage", false, allowDamageUsage)
 	flags.StringVar(&r.to.addr, "to", "", "the running server, or any node: `HOST:PORT`, a socket or a redis:// URL")
 	flags.StringArrayVar(&r.choice.Patterns, "match", nil, "the keys that match this `PATTERN`, as for KEYS; may be repeated")
@@ -96,7 +98,7 @@ func (r *restoreRun) check(cmd *cobra.Command, args []string) (err error) {
 
 func (r *restoreRun) checkTo(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
-	for _, name := range []string{"cluster", "shards", "allow-damage"} {
+	for _, name := range []string{"cluster", "shards", "with-users", "with-settings", "allow-damage"} {
 		if given(name) {
 			return fmt.Errorf("--%s is for a directory, and does not go with --to", name)
 		}

@@ -141,7 +141,7 @@ func TestRefusals(t *testing.T) {
 
 	good := bytes.Clone(disk.ReadFile(firstManifest))
 	for _, tt := range [][3]string{
-		{`"version": 1`, `"more": 1, "version": 2`, "newer version"},
+		{`"version": 1`, `"more": 1, "version": 3`, "newer version"},
 		{`"version": 1`, `"more": 1, "version": 1`, "is damaged"},
 		{`"number": 1`, `"number": 2`, "not the snapshot that the manifest names"},
 	} {

@@ -109,9 +109,15 @@ func (h *History) deleteBefore(ctx context.Context, newest int, ms int64) error 
 			}
 		}
 	}
+	firstConfigMS := map[Line]int64{}
+	for l, base := range first {
+		if h.line(l).head.ConfigMS > 0 {
+			firstConfigMS[l] = configAt(h.configs(l.Era), base.AtMS)
+		}
+	}
 	return h.deleteMatching(ctx, func(kind string, l Line, n []uint64) bool {
 		return l.Era < newest && !kept[l.Era] || kind == headKind && n[0] < h.line(l).head.Serial ||
-			first[l] != nil && first[l].replaces(kind, n)
+			first[l] != nil && first[l].replaces(kind, n) || kind == configKind && int64(n[0]) < firstConfigMS[l]
 	})
 }
 

@@ -64,6 +64,8 @@ type Head struct {
 	Key   string `json:"key,omitempty"`    // Recipients.ID of the writer
 	KeyMS int64  `json:"key_ms,omitempty"` // when it replaced another one
 
+	ConfigMS int64 `json:"config_ms,omitempty"` // of the newest users and settings
+
 	Writer  string `json:"writer"`  // stands for a data directory on a running machine
 	Stopped bool   `json:"stopped"` // the writer was about to stop
 

@@ -19,6 +19,7 @@ const (
 	baseKind    = "base"
 	stateKind   = "state"
 	splitKind   = "split"
+	configKind  = "config"
 )
 
 // Line names the history of one shard in one era. An era ends when the target gets another owner,
@@ -73,7 +74,7 @@ func (l Line) splitName(index uint64) string {
 // numbersInName tells how many numbers the name of each kind has, with those of its folders.
 var numbersInName = map[string]int{
 	ownerKind: 1, headKind: 3, changesKind: 6, gapKind: 6, idleKind: 6,
-	baseKind: 4, stateKind: 4, splitKind: 3,
+	baseKind: 4, stateKind: 4, splitKind: 3, configKind: 4,
 }
 
 // parseName returns the numbers behind those of the line. kind is "" for a name of no history.

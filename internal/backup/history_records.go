@@ -43,7 +43,7 @@ func (e *ObjectError) Unwrap() error { return e.Err }
 
 // record is a small description that is stored as JSON.
 type record interface {
-	Owner | Head | Base | split | changesTrailer | envelope
+	Owner | Head | Base | split | changesTrailer | envelope | configRecord
 }
 
 // versioned is a record that release 0.4.0, which knows version 1, must refuse in some cases.

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	manifestVersion   = 1
+	manifestVersion   = 2 // 1 lacks HasConfig and encryption
 	mostManifestBytes = 1 << 20
 
 	manifestFolder, manifestSuffix = "manifests/", ".json"
@@ -32,6 +32,8 @@ type Manifest struct {
 	Source  string    `json:"source"`  // for people: the address that was asked, or "salvage"
 	Cluster string    `json:"cluster"` // its id; "" for a single server
 	Shards  []Shard   `json:"shards"`
+	// HasConfig reports whether the backup has users and settings.
+	HasConfig bool `json:"config,omitempty"`
 	// Origin is stored at the end of Source, because release 0.4.0 refuses unknown fields.
 	Origin Origin `json:"-"`
 }
@@ -48,7 +50,7 @@ func (m Manifest) encode() ([]byte, error) {
 // Shard is the state of one shard in a backup. The state itself names its bundles.
 type Shard struct {
 	cluster.BackupShard
-	SHA256 string `json:"sha256"` // of the state
+	SHA256 string `json:"sha256"` // of the state, or of its whole object if that is encrypted
 }
 
 func manifestObject(number int) string {
@@ -82,9 +84,9 @@ func Numbers(ctx context.Context, store objects.Store) (all []int, err error) {
 	return all, nil
 }
 
-// snapshotNumber returns the N of snapshots/N-GROUP.snap, and 0 for any other name.
+// snapshotNumber returns the N of snapshots/N-GROUP.snap or .config, and 0 for any other name.
 func snapshotNumber(name string) (number int) {
-	if _, err := fmt.Sscanf(name, snapshotFolder+"%d-%d.snap", &number, new(int)); err != nil {
+	if _, err := fmt.Sscanf(name, snapshotFolder+"%d-%d.", &number, new(int)); err != nil {
 		return 0
 	}
 	return number

@@ -168,6 +168,9 @@ func (r *stickyReader) Read(p []byte) (int, error) {
 
 // Commit reads the states back into progress, and completes the backup with its manifest.
 func (w *Writer) Commit(progress io.Writer) error {
+	if !w.HasConfig && !Encrypts(w.Store) {
+		w.Version = 1 // release 0.4.0 can restore it
+	}
 	back := Reader{w.Manifest, w.Store}
 	for at := range w.Shards {
 		if err := back.readBack(w.ctx, at, progress); err != nil {

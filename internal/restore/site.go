@@ -17,7 +17,7 @@ const (
 )
 
 // leftOver matches the names that an unfinished restore has made, but for its bundles.
-var leftOver = regexp.MustCompile(`^(` + stagingName + `|backup|node|log|group-\d+|\d[\d-]*\.(log|snap))$`)
+var leftOver = regexp.MustCompile(`^(` + stagingName + `|backup|users|restored\.(acl|conf)|node|log|group-\d+|\d[\d-]*\.(log|snap))$`)
 
 // site is a data directory that is being made. It has aof.RestoreMark from before its first file
 // until after its last one. Bundles go to their place at once, all other files through staging.

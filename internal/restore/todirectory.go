@@ -19,6 +19,8 @@ type Directory struct {
 	Cluster     bool // for the first node of a new cluster
 	Shards      int  // of that cluster; 0: as many as the backup has
 	AllowDamage bool // bundles may be damaged or missing
+
+	Users, Settings bool // it gets those of the backup
 }
 
 // ToDirectory makes a data directory. For a cluster it returns the identity of the node. After an
@@ -29,6 +31,11 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		return id, err
 	}
 	defer site.close()
+	config, err := s.readConfig(ctx, d)
+	if err != nil {
+		return id, err
+	}
+	o.Databases = max(o.Databases, config.databases())
 	shelf, err := openShelf(ctx, d.Path, s.origin, bundles.Options{})
 	if err != nil {
 		return id, err
@@ -50,6 +57,9 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		}
 		return b.complete(o.Report)
 	}); err != nil {
+		return id, err
+	}
+	if config, err = s.readConfig(ctx, d); err != nil { // damage may have changed the plan
 		return id, err
 	}
 	s.noteFaults(o.Report)
@@ -78,6 +88,9 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 		err = backup.SaveOrigin(aof.OS(), site.staging(), origin)
 	}
 	if err != nil {
+		return id, err
+	}
+	if err := config.write(site.staging(), o.Report); err != nil {
 		return id, err
 	}
 	return id, site.commit()

@@ -37,6 +37,9 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 			continue
 		}
 		err := v.restore(c.onlySingle(s).source(Request{Number: s.Number}))
+		if err == nil {
+			_, err = s.Config(ctx)
+		}
 		if backup.LacksIdentity(err) {
 			return 0, err
 		}
@@ -105,6 +108,9 @@ func (v *verifier) checkBundles() error {
 func (v *verifier) history(h *backup.History) error {
 	add, stop := v.begin("verified", "", 0)
 	err := h.CheckChanges(v.ctx, add)
+	if err == nil {
+		err = h.CheckConfigs(v.ctx)
+	}
 	if stop(); err != nil {
 		return err
 	}

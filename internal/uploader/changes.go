@@ -70,6 +70,11 @@ func (up *upload) run(ctx context.Context) error {
 		if done && !up.stops && unmeasured(up.head) { // after an error, the next check tells why
 			up.head.Footprint, _ = backup.NewInventory(up.Target, &up.bundleCache).Measure(ctx, up.head)
 		}
+		if done && up.head.Group <= 1 && up.log.Leads() {
+			if err := up.config.update(ctx, &up.Options, &up.head); err != nil {
+				return err
+			}
+		}
 		up.head.Writer, up.head.Stopped = up.identity.writer, up.stops
 		if err := up.head.Put(ctx, up.Target); errors.Is(err, objects.ErrExists) {
 			return errLater // another node was first

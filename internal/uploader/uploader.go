@@ -30,6 +30,7 @@ type Options struct {
 	Target         objects.Store
 	Recipients     *backup.Recipients // nil: the backup is plain
 	Origin         *OriginFile
+	Config         func() backup.Config // does not wait; nil: the backup has no users and settings
 	Bundles        *bundles.Store
 	FS             aof.FS
 	Dir            string // the data directory, which the caller has locked
@@ -43,6 +44,7 @@ type Uploader struct {
 	Options
 	spool   spool
 	packer  atomic.Pointer[backup.Packer] // an idle one: its buffers cost as much as filling them
+	config  configUpload                  // only the upload of the first shard uses it
 	figures figures
 
 	bundleCache backup.BundleCache

@@ -55,7 +55,9 @@ type users struct {
 	commands acl.Vocabulary
 	all      UserSet // never modified: a change makes a new set
 	revision uint64  // revision of the cluster's users; 0 while the node has users of its own
-	own      atomic.Pointer[ownUsers]
+
+	published atomic.Pointer[UserSet] // all, for UserLines
+	own       atomic.Pointer[ownUsers]
 }
 
 // Users returns all users. The caller must not change them.

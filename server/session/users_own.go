@@ -16,6 +16,7 @@ type ownUsers struct {
 
 // publishOwnUsers is called after each change of the users.
 func (n *Node) publishOwnUsers() {
+	n.users.published.Store(new(n.users.all))
 	if !n.Settings.ClusterEnabled() || n.ClusterHasUsers() {
 		n.users.own.Store(nil)
 		return
@@ -25,6 +26,9 @@ func (n *Node) publishOwnUsers() {
 	summary := facts.NodeUsers{Digest: hex.EncodeToString(sum[:]), Open: !n.NeedsPassword(), Named: len(lines) > 1}
 	n.users.own.Store(&ownUsers{summary, lines})
 }
+
+// UserLines returns the users in force, as UserSet.Lines does. It needs no lock.
+func (n *Node) UserLines() []string { return n.users.published.Load().Lines() }
 
 // OwnUsers implements cluster.ConfiguredUsers.
 func (n *Node) OwnUsers() facts.NodeUsers {

@@ -30,6 +30,11 @@ func backupRows() []Row {
 				"Further lines or flags add keys.",
 		},
 		{
+			Name: "backup-users", Kind: Choice, Default: "auto", Values: []string{"auto", "yes", "no"}, When: Protected,
+			Doc: "Whether the backup has the [users and settings](../encryption.md#users-and-settings), " +
+				"with the hashes of passwords. `auto`: if it is encrypted.",
+		},
+		{
 			Name: "backup-endpoint", Kind: String, When: Protected,
 			Doc: "URL of S3-compatible storage other than Amazon's, such as `https://minio.example:9000`.",
 		},
@@ -61,6 +66,7 @@ type Backup struct {
 	Target         string // "": off
 	Keep, Interval time.Duration
 	Recipients     string // public keys; "": the backup is plain
+	Users          bool   // the backup has the users and settings
 
 	Endpoint, Region, CredentialsFile, SSE string
 	MachineRole, HostStyle                 bool
@@ -78,6 +84,7 @@ func (s *Settings) Backup() Backup {
 	return Backup{
 		Target: s.text("backup-target"), Keep: duration("backup-keep"), Interval: duration("backup-interval"),
 		Recipients: s.text("backup-recipient"),
+		Users:      s.text("backup-users") == "yes" || s.text("backup-users") == "auto" && s.text("backup-recipient") != "",
 		Endpoint:   s.text("backup-endpoint"), Region: s.text("backup-region"),
 		CredentialsFile: s.text("backup-credentials-file"), MachineRole: s.text("backup-machine-role") == "yes",
 		SSE: s.text("backup-sse"), HostStyle: s.text("backup-host-style") == "yes",

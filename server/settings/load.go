@@ -58,6 +58,8 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 	for _, p := range from.Flags {
 		l.pair("flag --", p)
 	}
+	l.restoredSettings(l.s.Dir())
+	l.restoredUsers()
 	l.finish()
 	if err := l.err(); err != nil {
 		return nil, nil, err

@@ -164,6 +164,7 @@ func (s *Settings) said(text string) *Settings {
 		l.reading = append(l.reading, info)
 	}
 	l.text(s.file, []byte(text))
+	l.restoredSettings(s.Dir())
 	l.s.defaultSaves()
 	return l.s
 }

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/streamd/streamd/resp"
@@ -17,6 +18,8 @@ type Settings struct {
 	set    []bool         // by row: given by file, environment, flag or CONFIG SET
 	file   string         // the configuration file; "" none
 	users  []UserLine
+
+	storing sync.Mutex // guards values against BackedUp
 
 	portablePoller  bool           // by PollerVariable
 	prioritySubnets []netip.Prefix // as values has them
@@ -70,7 +73,9 @@ func New() *Settings {
 // store makes the canonical text the value of row i.
 func (s *Settings) store(i int, text string) {
 	r := &s.rows[i]
+	s.storing.Lock()
 	s.values[i] = text
+	s.storing.Unlock()
 	if r.word != nil {
 		r.word(s).Store(r.number(text))
 	}

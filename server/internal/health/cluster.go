@@ -124,7 +124,7 @@ func checkUsers(c cluster, found report) {
 // sharedSettings change what clients get, or what is kept safe, when another node takes over.
 // None is a secret.
 var sharedSettings = []string{
-	"backup-target", "backup-keep", "backup-recipient",
+	"backup-target", "backup-keep", "backup-recipient", "backup-users",
 	"cluster-repair-after", "cluster-require-full-coverage", "cluster-timing",
 	"databases", "maxmemory", "notify-keyspace-events",
 	"stream-idmp-duration", "stream-idmp-maxsize", "stream-max-delay", "stream-memory",

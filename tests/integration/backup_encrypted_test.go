@@ -1,0 +1,250 @@
+package integration
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// newBackupKey returns a public key, and the file of its private key.
+func newBackupKey(t *testing.T) (recipient, identity string) {
+	t.Helper()
+	identity = filepath.Join(t.TempDir(), "key")
+	key, err := age.GenerateX25519Identity()
+	if err == nil {
+		err = os.WriteFile(identity, []byte(key.String()), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key.Recipient().String(), identity
+}
+
+// contentsBelow returns all files of a directory by their paths.
+func contentsBelow(t *testing.T, dir string) map[string][]byte {
+	t.Helper()
+	files := map[string][]byte{}
+	if err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			files[path], err = os.ReadFile(path)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// wantAllEncrypted checks that a target has each kind of data, and shows none of it.
+func wantAllEncrypted(t *testing.T, target string) {
+	t.Helper()
+	seen, hash := map[string]bool{}, fmt.Sprintf("%x", sha256.Sum256([]byte("annspassword")))
+	for path, data := range contentsBelow(t, target) {
+		switch kind, text := filepath.Ext(path), string(data); {
+		case strings.Contains(text, "topsecret") || strings.Contains(text, hash):
+			t.Errorf("%s shows a secret", path)
+		case strings.Contains(text, "\nage-encryption.org/v1\n"):
+			seen[kind] = true
+		case text != "" && !slices.Contains([]string{".json", ".owner", ".head", ".base", ".split", ".tmp"}, kind):
+			t.Errorf("%s is plain", path)
+		}
+	}
+	for _, kind := range []string{".snap", ".state", ".changes", ".bundle", ".config"} {
+		if !seen[kind] {
+			t.Errorf("the target has no %s", kind)
+		}
+	}
+}
+
+// wantRestoredWithConfig restores a server, which must have a digest, the user ann and a setting.
+func wantRestoredWithConfig(t *testing.T, digest, backup string, flags ...string) {
+	t.Helper()
+	dir := shortDir(t)
+	wantRun(t, 0, "has the state", append([]string{"restore", backup, dir, "--with-users", "--with-settings"}, flags...)...)
+	p := startStreamd(t, binary, "--dir", dir)
+	defer p.kill()
+	c := p.client()
+	c.want(digest, "DEBUG", "DIGEST")
+	c.want("+OK", "AUTH", "ann", "annspassword")
+	if got := c.do("CONFIG", "GET", "slowlog-max-len").String(); !strings.Contains(got, `"77"`) {
+		t.Errorf("the setting: %s", got)
+	}
+}
+
+func TestEncryptedBackupOfServer(t *testing.T) {
+	suite.Long(t, "package backup tests the format")
+	t.Parallel()
+	u, dir := newUploads(t), filepath.Join(shortDir(t), "new")
+	oldKey, oldFile := newBackupKey(t)
+	key, file := newBackupKey(t)
+	p := startTCP(t, binary, "--user", "ann on >annspassword +@all", "--slowlog-max-len", "77")
+	p.addLastingBundles()
+	p.restart(u.settings("--backup-recipient", oldKey)...)
+	u.await(p)
+	p.client().runLines("SET topsecret topsecret")
+	first, digest := u.dir+"/manifests/00000001.json", p.client().do("DEBUG", "DIGEST").String()
+	wantRun(t, 1, "takes no plain data", "backup", u.dir, "--addr", p.addr)
+	wantRun(t, 2, "the key is empty", "backup", dir, "--addr", p.addr, "--backup-recipient", "")
+	wantRun(t, 0, "0 of 4 bundles.*--identity", "backup", u.dir, "--addr", p.addr, "--backup-recipient", oldKey)
+	wantRestoredWithConfig(t, digest, first, "--identity", oldFile)
+	u.await(p)
+
+	p.restart(u.settings()...)
+	p.client().runLines("SET later topsecret")
+	p.eventually("takes no plain data", "INFO", "backup")
+	p.eventually("takes no plain data", "XBACKUP", "TAKEOVER")
+	p.restart(u.settings("--backup-recipient", key)...)
+	u.await(p)
+	digest = p.client().do("DEBUG", "DIGEST").String()
+	p.stop()
+	wantAllEncrypted(t, u.dir)
+	wantRestoredWithConfig(t, digest, u.dir, "--identity", file)
+	wantRun(t, 0, "any moment", "backup", "list", u.dir)
+	wantRun(t, 0, "no damage", "backup", "verify", u.dir, "--identity", file, "--identity", oldFile)
+	wantRun(t, 1, `^[^\n]*is encrypted to `+oldKey[:20], "backup", "verify", u.dir)
+	wantRun(t, 1, "--identity FILE", "restore", u.dir, dir)
+	wantRun(t, 1, key[:20]+".* but .*"+oldKey[:20], "restore", u.dir, dir, "--identity", oldFile)
+	wantRun(t, 1, oldKey[:20]+".* but .*"+key[:20], "restore", first, dir, "--identity", file)
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("a refused command has made its directory")
+	}
+
+	if err := os.RemoveAll(p.givenDir() + "/bundles"); err != nil {
+		t.Fatal(err)
+	}
+	wantRun(t, 2, "--identity FILE", "check", p.givenDir(), "--repair", "--from", u.dir)
+	wantRun(t, 0, "replaced: .*no damage", "check", p.givenDir(), "--repair", "--from", u.dir, "--identity", file)
+}
+
+func TestEncryptedBackupOfCluster(t *testing.T) {
+	suite.Long(t, "it restarts three nodes")
+	t.Parallel()
+	u := newUploads(t)
+	oldKey, oldFile := newBackupKey(t)
+	key, file := newBackupKey(t)
+	c := startTrio(t, binary, u.settings("--slowlog-max-len", "77", "--backup-recipient", oldKey)...)
+	u.await(c.leader())
+	c.leader().addLastingBundles()
+	c.leader().client().runLines("SET topsecret topsecret", "ACL SETUSER ann on >annspassword +@all")
+	digest := c.leader().client().do("DEBUG", "DIGEST").String()
+	wantRun(t, 0, "is complete", "backup", u.dir, "--addr", c.leader().addr, "--backup-recipient", oldKey)
+	wantRestoredWithConfig(t, digest, u.dir+"/manifests/00000001.json", "--identity", oldFile)
+	for _, p := range c.nodes {
+		p.stop()
+		p.args[slices.Index(p.args, oldKey)] = key
+		p.start()
+		if p == c.nodes[0] {
+			until(t, "a node reports the other key", func() bool {
+				return slices.ContainsFunc(c.nodes, func(p *process) bool {
+					return bytes.Contains(p.client().do("INFO", "backup").Text, []byte("the same backup-recipient"))
+				})
+			})
+		}
+	}
+	for _, p := range c.nodes {
+		u.await(p)
+	}
+	for _, p := range c.nodes {
+		p.kill()
+	}
+	u.check(1)
+	wantAllEncrypted(t, u.dir)
+	wantRestoredWithConfig(t, digest, u.dir, "--identity", file)
+	startRestored(t, u.dir, "--cluster", "--with-users", "--identity", file).eventually("OK", "AUTH", "ann", "annspassword")
+}
+
+func TestPlainBackupHasUsersOnRequest(t *testing.T) {
+	suite.Long(t, "it runs a dozen programs")
+	t.Parallel()
+	p, target := startTCP(t, binary), shortDir(t)
+	key, file := newBackupKey(t)
+	p.addLastingBundles()
+	p.client().runLines("ACL SETUSER ann on >annspassword +@all", "ACL SETUSER cron on >pw +xbackup",
+		"CONFIG SET slowlog-max-len 77 masterauth topsecret")
+	asCron := []string{"backup", target, "--addr", p.addr, "--user", "cron", "--password", "pw"}
+	wantRun(t, 0, "is complete", asCron...)
+	wantRun(t, 1, `NOPERM.*\+acl\|list`, append(asCron, "--backup-users", "yes")...)
+	wantRun(t, 1, "has no users", "restore", target, shortDir(t), "--with-users")
+	wantRun(t, 1, "is not encrypted", "restore", target, shortDir(t), "--identity", file)
+	wantRun(t, 1, "has plain backups", "backup", target, "--addr", p.addr, "--backup-recipient", key)
+
+	if err := os.Truncate(spoilOldestBundle(t, target, target), 100); err != nil {
+		t.Fatal(err)
+	}
+	wantRun(t, 0, "replaced 1 damaged", "backup", target, "--addr", p.addr, "--quick", "--backup-users", "yes")
+	wantRestoredWithConfig(t, p.client().do("DEBUG", "DIGEST").String(), target)
+	wantRun(t, 0, "only --with-users restores", "restore", target, shortDir(t))
+	config := target + "/snapshots/00000002-0.config"
+	if bytes.Contains(contentsBelow(t, target)[config], []byte("topsecret")) {
+		t.Error("the backup has a secret setting")
+	}
+	if err := os.Remove(config); err != nil {
+		t.Fatal(err)
+	}
+	wantRun(t, 1, "config is missing", "backup", "verify", target)
+	wantRun(t, 1, "config is missing", "restore", target, shortDir(t), "--with-users")
+}
+
+func TestExportsAreAudited(t *testing.T) {
+	t.Parallel()
+	p := startTCP(t, binary, newUploads(t).settings()...)
+	wantRun(t, 0, "is complete", "backup", shortDir(t), "--addr", p.addr)
+	p.client().send("SYNC")
+	c := p.client()
+	c.runLines("XBACKUP TAKEOVER", "ACL SETUSER ann on >pw", "AUTH ann pw")
+	c.do("XBACKUP", "BEGIN")
+	for _, line := range []string{
+		`export" command="XBACKUP BEGIN" user=default`, `export" command=SYNC user=default`,
+		`changed" command="XBACKUP TAKEOVER"`, `refused" command="XBACKUP BEGIN" user=ann`,
+	} {
+		until(t, "the log has "+line, func() bool { return strings.Contains(p.log.String(), "security: "+line) })
+	}
+	if strings.Contains(p.log.String(), "XBACKUP READ") {
+		t.Errorf("each piece is logged:\n%s", p.log)
+	}
+}
+
+// TestRelease040LeavesEncryptedTargets runs the old program in the directory of the target's owner.
+func TestRelease040LeavesEncryptedTargets(t *testing.T) {
+	suite.Long(t, "it builds the releases")
+	t.Parallel()
+	for _, r := range suite.Releases {
+		if err := r.Missing(); err != nil {
+			missing(t, err.Error())
+		}
+	}
+	old := must[map[string]string](t)(releasePrograms())["0.4.0"]
+	u := newUploads(t)
+	key, _ := newBackupKey(t)
+	p := startTCP(t, binary, u.settings("--backup-recipient", key)...)
+	u.await(p)
+	p.stop()
+	p.path, p.args = old, p.args[:len(p.args)-2]
+	for _, refusal := range []string{"newer version", "holds backup-encrypted"} {
+		before := contentsBelow(t, u.dir)
+		p.start()
+		p.client().runLines("SET topsecret topsecret")
+		p.eventually("backup_state:failing", "INFO", "backup")
+		p.eventually(refusal, "XBACKUP", "TAKEOVER")
+		if out, err := command(t, old, "backup", u.dir, "--addr", p.addr).CombinedOutput(); err == nil {
+			t.Errorf("its backup succeeds: %s", out)
+		}
+		if p.stop(); !maps.EqualFunc(before, contentsBelow(t, u.dir), bytes.Equal) {
+			t.Error("it has changed the target")
+		}
+		if err := os.RemoveAll(u.dir + "/history"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
