@@ -22,7 +22,7 @@ func (l *bundleList) find(id ID) (e bundledEntry, ok bool) {
 	if id.Less(b.extentOf(d, n).first) {
 		return e, false
 	}
-	loaded := l.source.Block(d, n)
+	loaded := l.excerpt(d, n, ID{})
 	i := loaded.search(id)
 	return bundledEntry{b, d, n, loaded, i}, loaded.ids[i] == id && !b.stateOf(n).deleted(i)
 }
@@ -40,7 +40,7 @@ func (l *bundleList) below(id ID) int64 {
 	n := b.blockFrom(d, id)
 	ordinal := d.blocks[n].ordinal
 	if b.extentOf(d, n).first.Less(id) {
-		ordinal += uint32(l.source.Block(d, n).search(id))
+		ordinal += uint32(l.excerpt(d, n, ID{}).search(id))
 	}
 	return l.before(b) + int64(b.liveIn(d, 0, ordinal))
 }
@@ -71,9 +71,22 @@ func (c *Cursor) enterFrom(id ID) {
 		c.leave()
 		return
 	}
-	loaded := l.source.Block(d, n)
-	i := loaded.search(id)
-	c.b, c.loaded, c.state = &loaded.packed, loaded, b.stateOf(n)
+	if id != c.bound {
+		loaded := l.source.Block(d, n)
+		c.enterAt(loaded, loaded.search(id), b.stateOf(n))
+		return
+	}
+	loaded := l.excerpt(d, n, id)
+	if i := loaded.search(id); loaded.ids[i] == id && !b.stateOf(n).deleted(i) {
+		c.enterAt(loaded, i, nil)
+	} else {
+		c.leave()
+	}
+}
+
+// enterAt puts a forward cursor before entry i of a block.
+func (c *Cursor) enterAt(loaded *Block, i int, state *blockState) {
+	c.b, c.loaded, c.state = &loaded.packed, loaded, state
 	c.next, c.id = int(loaded.offsets[i]), ID{loaded.ids[i].MS, loaded.ids[i].Seq - 1}
 }
 

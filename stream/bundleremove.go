@@ -130,10 +130,9 @@ func (s *Stream) trimWhole(b *bundleState, t *Trim) bool {
 	case !t.KeptFrom.IsZero() && !b.last.Less(t.KeptFrom) || !t.Unasked(b.first, b.last):
 		return false
 	}
-	position, maxDeleted := s.disk().before(b), s.maxDeleted
+	position := s.disk().before(b)
 	s.dropBundle(b)
-	s.dropped(b.extent, position)
-	s.maxDeleted = maxDeleted // a trim does not raise it
+	s.trimmed(b.extent, position)
 	return true
 }
 
@@ -169,12 +168,17 @@ func (s *Stream) DropBundled(first, last ID) int64 {
 
 // dropped is called when the entries of x, which began at a position, have left the bundles.
 func (s *Stream) dropped(x extent, position int64) {
+	if s.trimmed(x, position); s.maxDeleted.Less(x.last) {
+		s.maxDeleted = x.last
+	}
+}
+
+// trimmed is dropped for a trim, which does not raise MaxDeletedID.
+func (s *Stream) trimmed(x extent, position int64) {
 	if s.nodes.takeAt(position, int64(x.live), s.epoch) {
 		s.masterForm = -1 // the newest node may stay folded: its directory may be damaged too
 	}
-	if s.shorten(int64(x.live), x.last); s.maxDeleted.Less(x.last) {
-		s.maxDeleted = x.last
-	}
+	s.shorten(int64(x.live), x.last)
 	if t := s.terms(); t != nil {
 		t.forgetRange(x.first, x.last)
 	}

@@ -186,10 +186,9 @@ func (b *bundleState) deleteIn(d *Directory, n int, loaded *Block, from, to uint
 func (x *blockState) deleteSome(loaded *Block, from, to int) {
 	for i := from; i < to; i++ {
 		if !x.gone.has(i) {
-			_, _, end := loaded.packed.head(int(loaded.offsets[i]))
 			x.gone[i/64] |= 1 << (i % 64)
 			x.live--
-			x.data -= uint32(end) - loaded.offsets[i]
+			x.data -= loaded.sizeOf(i)
 		}
 	}
 	first, last := loaded.search(x.first), loaded.search(x.last)

@@ -210,6 +210,7 @@ type Block struct {
 	whole   extent
 	ids     []ID     // of the entries that were live when the bundle was made
 	offsets []uint32 // of the same entries
+	sizes   []uint32 // of the same entries in an excerpt, else nil
 }
 
 // ParseBlock verifies block n and prepares it for reading. The result refers to raw.
@@ -239,7 +240,7 @@ func (d *Directory) ParseBlock(n int, raw []byte) (*Block, error) {
 
 // SizeBytes estimates the memory of the block.
 func (x *Block) SizeBytes() int64 {
-	return x.packed.memory() + int64(len(x.ids))*int64(unsafe.Sizeof(ID{})+4)
+	return x.packed.memory() + int64(len(x.ids))*int64(unsafe.Sizeof(ID{})+4) + 4*int64(len(x.sizes))
 }
 
 // search returns the index of the first entry that is not below id.

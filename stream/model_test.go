@@ -455,6 +455,7 @@ func modelTrim(r *rand.Rand, f *follower, pick func() ID) error {
 		}
 		want.Keep = t.Keep
 	}
+	t.ByBlock = f.s.Len()%4 != 0
 	t.Unasked = func(first, last ID) bool {
 		var ids []ID
 		for _, e := range f.m.live() {

@@ -16,6 +16,11 @@ type Trim struct {
 	// Unasked, if set, reports whether the entries of a bundle below KeptFrom go without calls of
 	// Keep and Removed. The bundle is then dropped unread. A Trim with a Limit does not call it.
 	Unasked func(first, last ID) bool
+	// ByBlock makes Trim call Unasked for the blocks of a bundle too.
+	ByBlock bool
+	// NextPending, if set, returns the first id from `from` on that makes Unasked false, or else MaxID.
+	// It lets a BatchSource load the blocks of these ids together.
+	NextPending func(from ID) ID
 }
 
 // Trim removes entries and returns how many. Like Redis it goes node by node and ends after the first node that cannot go
@@ -24,10 +29,17 @@ func (s *Stream) Trim(t Trim) int64 {
 	if t.Keep == nil && t.Removed == nil {
 		return s.trimUnasked(t)
 	}
+	if t.NextPending != nil {
+		defer s.wantDivided(&t)
+	}
 	var removed int64
 	var from, askedTo ID
 	for s.length > 0 && (t.ByMinID || s.length > t.MaxLen) {
-		if b := s.disk().ceiling(from); b != nil && askedTo != b.last && !b.first.Less(from) {
+		if b := s.disk().ceiling(from); b != nil && t.ByBlock && t.Limit == 0 {
+			length := s.length
+			from = s.trimBlocks(from, &t)
+			removed += length - s.length
+		} else if b != nil && askedTo != b.last && !b.first.Less(from) {
 			if askedTo = b.last; s.trimWhole(b, &t) {
 				removed += int64(b.live)
 				continue

@@ -95,6 +95,11 @@ func (r replaySource) Keep(b *stream.Bundle) {
 	AwaitWriter(r.store)
 }
 
+// Excerpt implements stream.ExcerptSource.
+func (r replaySource) Excerpt(d *stream.Directory, n int, id stream.ID) *stream.Block {
+	return r.store.Excerpt(d, n, id)
+}
+
 // forReplay gives m the ReplaySource, and returns m.
 func (s *Shard) forReplay(m *machine.Machine) *machine.Machine {
 	if s.bundles != nil {

@@ -1,0 +1,91 @@
+package bundles
+
+import (
+	"context"
+	"slices"
+
+	"github.com/streamd/streamd/stream"
+)
+
+const (
+	// cutAtOnce bounds the whole blocks that one call of LoadExcerpts has in memory.
+	cutAtOnce = 32
+	// guessedExcerptBytes is the size of an excerpt if nobody knows how many are needed.
+	guessedExcerptBytes = 16 << 10
+)
+
+// excerpt returns the key under which the cache has the excerpt of a block.
+func (p Part) excerpt() Part { return Part{p.Name, Head - 1 - p.Block} }
+
+// CachedExcerpt returns the excerpt of a block if one is in memory, or else nil.
+func (s *Store) CachedExcerpt(part Part) *stream.Block {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	it := s.items[part.excerpt()]
+	if it == nil {
+		return nil
+	}
+	s.pin(it)
+	s.unpin(it)
+	return it.block
+}
+
+// Crowded reports whether blocks of this size in all would push each other out of the cache.
+func (s *Store) Crowded(sizeBytes int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.forgetful || sizeBytes > s.limitBytes/2
+}
+
+// Excerpt is stream.ExcerptSource for code that may block. It loads an excerpt if the reader jumps
+// to the block while the cache is filling up, as the replay of many keys' turns does.
+func (s *Store) Excerpt(d *stream.Directory, n int, id stream.ID) (x *stream.Block) {
+	part := Part{d.Name(), n}
+	if cached := s.CachedExcerpt(part); cached != nil && !cached.Lacks(id) {
+		return cached
+	}
+	if s.jumpsInCrowd(part) {
+		s.LoadExcerpts(context.Background(), []Part{part}, func(_ Part, whole *stream.Block) *stream.Block {
+			x = whole.Excerpt([]stream.ID{id}, guessedExcerptBytes)
+			return x
+		})
+	}
+	return x
+}
+
+func (s *Store) jumpsInCrowd(part Part) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stats.CachedBytes > s.limitBytes/2 && s.items[part] == nil && s.items[Part{part.Name, part.Block - 1}] == nil
+}
+
+// LoadExcerpts loads blocks, and caches what cut makes of them in their place. It leaves out the
+// blocks that cannot be read.
+func (s *Store) LoadExcerpts(ctx context.Context, parts []Part, cut func(Part, *stream.Block) *stream.Block) {
+	for some := range slices.Chunk(parts, cutAtOnce) {
+		items, _ := s.load(ctx, some) // the load of the whole block reports the error
+		for _, it := range items {
+			if it != nil {
+				s.replace(it, cut(it.Part, it.block))
+			}
+		}
+	}
+}
+
+// replace unpins a block, and caches its excerpt instead.
+func (s *Store) replace(whole *item, excerpt *stream.Block) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.unpin(whole); excerpt == whole.block {
+		return
+	}
+	it := &item{Part: whole.excerpt(), block: excerpt, pins: 1}
+	for _, part := range [...]Part{whole.Part, it.Part} {
+		if old := s.items[part]; old != nil && old.pins == 0 {
+			s.evict(old)
+		}
+	}
+	s.items[it.Part] = it
+	s.charge(it)
+	s.unpin(it)
+}

@@ -1,0 +1,174 @@
+package stream
+
+import "sort"
+
+// blockTrim is the part of a Trim with ByBlock that takes whole bundles and blocks. It reads a block
+// only if some of its entries may stay.
+type blockTrim struct {
+	*Trim
+	s *Stream
+	// length is the length that s would have if no entry had stayed. A Trim ends after the first
+	// node that it cannot take whole, and counting this way never passes that node.
+	length int64
+	from   ID // entries below it are done
+
+	run      extent // removed entries that the nodes and the length of s still count
+	position int64  // of their first
+}
+
+// trimBlocks trims from a node on, and returns the first id of the node at which Trim goes on.
+func (s *Stream) trimBlocks(from ID, t *Trim) ID {
+	w := blockTrim{Trim: t, s: s, length: s.length, from: from}
+	for b := s.disk().ceiling(from); b != nil && w.bundle(b); {
+		b = s.disk().ceiling(w.from)
+	}
+	if next := s.nodeStart(w.from); from.Less(next) {
+		return next
+	}
+	return from
+}
+
+// nodeStart returns the first id of the node that id divides, or else id.
+func (s *Stream) nodeStart(id ID) ID {
+	s.nodes.eachFrom(id, func(n *node) bool {
+		if n.folded() && n.first.Less(id) {
+			inner := s.Source().Directory(s.disk().ceiling(n.first).name).nodes
+			n = &inner[sort.Search(len(inner), func(i int) bool { return !inner[i].last.Less(id) })].node
+		}
+		if n.first.Less(id) {
+			id = n.first
+		}
+		return false
+	})
+	return id
+}
+
+// covers reports whether the Trim would ask about all entries of x, which come next.
+func (w *blockTrim) covers(x extent) bool {
+	return w.takesWhole(&node{last: x.last, live: x.live}, w.length) && x.last != w.s.lastLive &&
+		(w.KeptFrom.IsZero() || x.last.Less(w.KeptFrom))
+}
+
+func (w *blockTrim) pass(x extent) {
+	w.length -= int64(x.live)
+	w.from, _ = x.last.Next()
+}
+
+// bundle trims the blocks of b that are covered, and reports whether all were.
+func (w *blockTrim) bundle(b *bundleState) bool {
+	l, all := w.s.disk(), b.extent
+	if w.covers(all) && w.s.trimWhole(b, w.Trim) {
+		w.pass(all)
+		return true
+	}
+	if !w.covers(extent{last: all.first, live: 1}) {
+		return false
+	}
+	d := l.source.Directory(b.name)
+	w.position = l.below(b.extentOf(d, b.blockFrom(d, w.from)).first)
+	for !all.last.Less(w.from) {
+		b = l.ceiling(w.from)
+		n := b.blockFrom(d, w.from)
+		x := b.extentOf(d, n)
+		if !w.covers(x) {
+			break
+		}
+		switch w.pass(x); {
+		case w.Unasked(x.first, x.last):
+			w.remove(d, n, nil, 0, int(d.blocks[n].live), x)
+		case w.keepsAll(x):
+			w.keep(x.live)
+		default:
+			w.divide(d, n, b.stateOf(n))
+		}
+	}
+	w.keep(0)
+	return all.last.Less(w.from)
+}
+
+// keepsAll reports whether it is known without a read that the entries of x stay.
+func (t *Trim) keepsAll(x extent) bool {
+	return x.live <= 2 && t.Keep != nil && t.Keep(x.first) && t.Keep(x.last)
+}
+
+// divide asks about each entry of block n.
+func (w *blockTrim) divide(d *Directory, n int, state *blockState) {
+	loaded, from := w.s.disk().excerpt(d, n, ID{}), 0
+	var gone extent
+	for i, id := range loaded.ids {
+		switch {
+		case state.deleted(i):
+		case w.Keep != nil && w.Keep(id):
+			w.remove(d, n, loaded, from, i, gone)
+			w.keep(1)
+			from, gone = i+1, extent{}
+		default:
+			if gone.extend(extent{first: id, last: id, live: 1}); w.Removed != nil {
+				w.Removed(id)
+			}
+		}
+	}
+	w.remove(d, n, loaded, from, len(loaded.ids), gone)
+}
+
+// extend adds the ids and the number of the entries that follow.
+func (x *extent) extend(next extent) {
+	if x.live == 0 {
+		x.first = next.first
+	}
+	x.last, x.live = next.last, x.live+next.live
+}
+
+// remove is bundleState.deleteIn for the entries of x, which may be none, or all of the bundle.
+func (w *blockTrim) remove(d *Directory, n int, loaded *Block, from, to int, x extent) {
+	if x.live == 0 {
+		return
+	}
+	w.run.extend(x)
+	l := w.s.disk()
+	if b := l.ceiling(x.first); b.live == x.live {
+		w.s.dropBundle(b)
+	} else {
+		l.change(b, w.s.epoch, func(b *bundleState) { b.deleteIn(d, n, loaded, uint32(from), uint32(to)) })
+	}
+}
+
+// keep ends the run of removed entries, and passes over n that stay.
+func (w *blockTrim) keep(n uint32) {
+	if w.run.live > 0 {
+		w.s.trimmed(w.run, w.position)
+	}
+	w.run, w.position = extent{}, w.position+int64(n)
+}
+
+// wantDivided is Want for the blocks in which a Trim will meet pending entries.
+func (s *Stream) wantDivided(t *Trim) {
+	src := s.missed()
+	if src == nil {
+		return
+	}
+	var blocks []WantedBlock
+	w, byBlock := blockTrim{Trim: t, s: s, length: s.length}, t.ByBlock && t.Limit == 0
+	for b := range s.disk().from(MinID) {
+		if !w.covers(b.extent) || t.Limit > 0 && s.length-w.length > t.Limit {
+			break
+		}
+		w.pass(b.extent)
+		for id := t.NextPending(b.first); !b.last.Less(id); id = t.NextPending(id) {
+			d := src.WantDirectory(b.name)
+			if d == nil {
+				break
+			}
+			n := b.blockFrom(d, id)
+			x := b.extentOf(d, n)
+			if id, _ = x.last.Next(); !byBlock || !t.keepsAll(x) {
+				blocks = append(blocks, WantedBlock{Directory: d, N: n})
+			}
+		}
+	}
+	if byBlock {
+		src.Want(blocks, 1)
+	} else {
+		src.Want(blocks, 0)
+	}
+}
