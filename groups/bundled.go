@@ -8,6 +8,7 @@ import (
 
 // Appends and changes of rules must not depend on the disk. Where a flow would read a bundle for
 // them, it leaves that to the next delivery or CatchUp. Bundles are state, so all replicas agree.
+// The exception is an append after unread entries were removed: LastID moves as it does in memory.
 
 // mostAbove is countAbove, but counts bundles whole.
 func mostAbove(s *stream.Stream, id stream.ID) int64 {
@@ -39,6 +40,20 @@ func (g *Group) lagsOnDisk(s *stream.Stream) bool {
 	return !s.LastBundledID().Less(oldest)
 }
 
+// settlesOnDisk reports whether Sift settles a group although it lagsOnDisk.
+func (d *Dealer) settlesOnDisk() bool { return (d.swept || d.g.mayHaveLost(d.s)) && d.corrects5() }
+
+// mayHaveLost reports whether the oldest unread entry may have gone in another way than by a trim.
+func (g *Group) mayHaveLost(s *stream.Stream) bool {
+	return g.last.Less(s.MaxDeletedID()) || s.AnyExpired() || g.Idle()
+}
+
+// unsettled reports whether settle would have to search for the entry before the oldest unread one.
+func (g *Group) unsettled() bool {
+	oldest, unread := g.flowing().Oldest()
+	return unread && g.flowing().settled != span{g.last, oldest}
+}
+
 // SiftsInMemory reports whether it is certain that Sift reads no bundle after the next append.
 func (x *Set) SiftsInMemory(s *stream.Stream) (sure bool) {
 	if x.index != nil && x.index.router != nil {
@@ -55,6 +70,7 @@ func (x *Set) SiftsInMemory(s *stream.Stream) (sure bool) {
 func (g *Group) siftsInMemory(s *stream.Stream) bool {
 	f, bundledTo := g.flowing(), s.LastBundledID()
 	oldest, unread := f.Oldest()
+	searches := unread && (bundledTo.Less(oldest) || g.mayHaveLost(s)) && g.unsettled()
 	return f.lookAtMS != 0 || f.Tracks() && f.NumUnlinked() == 0 && !f.Looked().Less(bundledTo) &&
-		(bundledTo.Less(g.last) || !f.NeedsSweep(g.SweepTo(s)) && (!unread || !bundledTo.Less(oldest)))
+		(bundledTo.Less(g.last) || !f.NeedsSweep(g.SweepTo(s)) && !searches)
 }

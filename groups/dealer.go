@@ -37,6 +37,8 @@ type Dealer struct {
 	// Op is the op under way, or nil. If it has the corrected effect, calculations with many digits
 	// count as steps. End clears it.
 	Op interface{ Corrects() bool }
+	// Level is the op under way too, also for Sift, or nil. The caller clears it.
+	Level Level5
 
 	g       *Group
 	f       *flowing
@@ -54,6 +56,8 @@ type Dealer struct {
 
 	scanning bool
 	sifting  bool // Sift is under way
+	swept    bool // the flow has forgotten trimmed entries
+	bounded  bool // the flow has reached a bound of its index
 
 	seeker   stream.Seeker // has the entries of the next turns
 	expected int64         // see Expect
@@ -84,11 +88,11 @@ func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
 	if !d.prepare() {
 		return
 	}
-	if d.to = c; f.lookAtMS != 0 && d.filter == nil {
+	if d.to = c; f.lookAtMS != 0 && !f.lazy() && d.filter == nil {
 		d.spent -= max(d.steps-fewSteps, 0)
 		d.steps = min(d.steps, fewSteps)
 	}
-	if f.Rules().Turns {
+	if f.Rules().Turns && !d.hasEnough() {
 		d.lookAhead() // any entry may belong to the key whose turn it is
 	}
 }
@@ -98,6 +102,7 @@ func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	d.g, d.f, d.s, d.to, d.nowMS, d.steps = g, g.flowing(), s, nil, nowMS, steps
 	d.spent += steps // End subtracts those that are left
 	d.changed, d.scanning, d.keys.Path = false, false, field.Path{Text: d.f.Rules().KeyField}
+	d.swept, d.bounded = false, false
 	d.Expect(0)
 	if d.filter = nil; g.Rules() != nil {
 		d.filter = g.Rules().Filter
@@ -113,7 +118,7 @@ func (d *Dealer) prepare() bool {
 	f := d.f
 	if readTo, goneTo := d.g.SweepTo(d.s); f.sweeping || f.NeedsSweep(readTo, goneTo) {
 		d.steps, d.changed = f.Sweep(readTo, goneTo, d.steps), true
-		f.sweeping = f.NeedsSweep(readTo, goneTo)
+		f.sweeping, d.swept = f.NeedsSweep(readTo, goneTo), true
 	}
 	if !f.Tracks() {
 		d.track()
@@ -228,14 +233,20 @@ func (d *Dealer) advance() bool {
 	return false
 }
 
-// lookAhead reads the keys of unread entries, as far as the steps reach.
+// lookAhead reads the keys of unread entries, as far as the steps and the bounds reach. Only a
+// listed entry makes it stop at a bound, because the router passes over the others without it.
 func (d *Dealer) lookAhead() {
 	for d.steps > 0 && d.link() {
+		if d.hasEnough() {
+			return
+		}
 	}
 	for d.steps > 0 && d.advance() {
 		key, steps := d.keyOf(&d.ahead)
 		d.f.Add(d.ahead.ID(), key)
-		d.steps, d.changed = d.steps-steps, true
+		if d.steps, d.changed = d.steps-steps, true; d.hasEnough() {
+			return
+		}
 	}
 }
 
@@ -295,8 +306,13 @@ func (d *Dealer) choose() bool {
 			d.changed = true
 			continue
 		}
-		if d.steps <= 0 || !f.Rules().On() || f.Rules().Turns {
+		if d.steps <= 0 || !f.Rules().On() || f.Rules().Turns && !d.bounded || d.isFull() {
 			return false
+		}
+		if f.Rules().Turns { // the keys within the bound have had their turns
+			d.bounded = false
+			d.lookAhead()
+			continue
 		}
 		if d.link() {
 			continue
@@ -338,11 +354,9 @@ func (d *Dealer) Deliver(count int64, held bool) {
 
 // End ends the deliveries, and reports whether the group has changed.
 func (d *Dealer) End() (changed bool) {
-	if f := d.f; d.steps <= 0 && f.Rules().On() && f.unseen(d.s) && (f.lookAtMS == 0 || f.lookAtMS > d.nowMS+lookEveryMS) {
-		f.lookAtMS, d.changed = d.nowMS+lookEveryMS, true
-	}
+	d.scheduleLook()
 	d.searching = d.filter != nil && d.to != nil && d.steps <= 0 && d.f.HasRoom() && d.f.unseen(d.s)
-	if changed = d.changed; d.sifting && d.g.lagsOnDisk(d.s) {
+	if changed = d.changed; d.sifting && d.g.lagsOnDisk(d.s) && !d.settlesOnDisk() {
 		d.g.flowChanged(d.f)
 	} else if d.g.settle(d.s) {
 		changed = true
@@ -395,7 +409,14 @@ func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (c
 // could not read them all. A group with a filter looks at them at once.
 func (g *Group) LookSoon(s *stream.Stream, nowMS int64) {
 	f := g.flowing()
-	if f == nil || !f.looksAhead() || f.lookAtMS != 0 {
+	if f == nil || !f.looksAhead() {
+		return
+	}
+	if f.lazy() && !s.Bundled() {
+		g.mustOwn()
+		f.lookAtMS = 0
+	}
+	if f.lookAtMS != 0 {
 		return
 	}
 	if f.Rules().Filter != "" && f.unseen(s) {
@@ -439,7 +460,7 @@ func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
 		return ok
 	}
 	if f.looksAhead() {
-		return f.lookAtMS == 0
+		return f.lookAtMS == 0 || f.lazy() && (!f.IndexFull() || !s.Bundled())
 	}
 	_, ok := f.Admit(stream.ID{}, f.soleKey())
 	return ok || f.NumUnlinked() > 0

@@ -59,6 +59,7 @@ func (g *Group) Unexamined(s *stream.Stream) bool { return g.flowing().unseen(s)
 // to CatchUp if that is working through a backlog.
 func (d *Dealer) Sift(g *Group, s *stream.Stream, nowMS int64) {
 	if g.flowing().lookAtMS != 0 {
+		g.LookSoon(s, nowMS) // a lazy flow may have lost its bundles
 		return
 	}
 	if d.begin(g, s, nowMS, fewSteps); d.prepare() {

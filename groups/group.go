@@ -38,6 +38,8 @@ type Group struct {
 	// dataSince: see DataSince. It is no part of the state: a group that was read from a snapshot has 0.
 	dataSince int64
 
+	verifiedTo stream.ID // see VerifiedTo
+
 	// zone holds the NACKed entries by the position at which they were given back; nil while there never was one.
 	zone     *btrees.Map[uint64, stream.ID]
 	nextZone uint64 // the position given next, minus 1

@@ -30,8 +30,21 @@ func (x *Set) UseOf(first, last stream.ID) (u RangeUse) {
 	return u
 }
 
+// NextPending returns the lowest id from `from` on that a group has pending, or else stream.MaxID.
+func (x *Set) NextPending(from stream.ID) stream.ID {
+	next := stream.MaxID
+	x.Ascend(func(g *Group) bool {
+		if c := g.Pendings(from); c.Next() && c.Pending().ID.Less(next) {
+			next = c.Pending().ID
+		}
+		return true
+	})
+	return next
+}
+
 // GoneRange is Gone for all entries from first to last.
 func (x *Set) GoneRange(first, last stream.ID) {
+	x.Unverify(first)
 	var ids []stream.ID
 	x.Ascend(func(g *Group) bool {
 		if f := g.flowing(); f != nil {

@@ -18,8 +18,12 @@ type flowing struct {
 	active []byte // name of the consumer that gets all entries with SINGLE; nil: none yet
 	lapsed bool   // that consumer has not asked for too long
 
-	lookAtMS int64 // when CatchUp looks at more of a long backlog; 0: it need not
+	lookAtMS int64 // when CatchUp looks at more of a long backlog; 0: it need not; see lazy
 	sweeping bool  // CatchUp has more removed entries to forget
+
+	// settled has LastID and the oldest unread entry of the last search for an entry between them.
+	// It saves the next search, and is no part of the state.
+	settled span
 
 	sizeBytes int64 // the flow's part of Group.sizeBytes
 }
@@ -77,7 +81,7 @@ func (g *Group) flowChanged(f *flowing) {
 	size := f.SizeBytes() + int64(len(f.active))
 	g.charge(size - f.sizeBytes)
 	f.sizeBytes = size
-	if f.TakeFreed() {
+	if f.TakeFreed() || f.lazy() { // any change may make room in a full index
 		g.home.freed = true
 	}
 }
@@ -113,6 +117,9 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 
 // restarted is called when f may have forgotten the keys of the pending entries.
 func (g *Group) restarted(f *flowing) {
+	if f.settled = (span{}); f.lazy() {
+		f.lookAtMS = 0
+	}
 	if g.pending == 0 {
 		f.SetTrackFrom(stream.ID{}, false)
 	}
@@ -169,11 +176,7 @@ func (g *Group) settle(s *stream.Stream) (changed bool) {
 	last := f.Looked()
 	if oldest, ok := f.Oldest(); ok {
 		if last = f.Highest(); !last.Less(oldest) {
-			last = g.last
-			below, _ := oldest.Prev()
-			if c := s.ScanReverse(last, below); c.Next() {
-				last = c.ID()
-			}
+			last = f.entryBefore(s, span{g.last, oldest})
 		}
 	}
 	if changed = g.last.Less(last); changed {
@@ -190,6 +193,18 @@ func (g *Group) settle(s *stream.Stream) (changed bool) {
 	g.ext.flow = nil
 	g.home.flows--
 	return true
+}
+
+// entryBefore returns the last entry of s between two ids, or else the lower id.
+func (f *flowing) entryBefore(s *stream.Stream, between span) stream.ID {
+	if between != f.settled {
+		below, _ := between.to.Prev()
+		if c := s.ScanReverse(between.from, below); c.Next() {
+			between.from = c.ID()
+		}
+		f.settled = between
+	}
+	return between.from
 }
 
 // Unread reports whether `>` has yet to deliver the entry id, if the stream has it.
@@ -255,7 +270,11 @@ func (g *Group) Read(s *stream.Stream) int64 {
 
 // Gone tells the flows of the groups that the entry id was removed from the middle of the stream.
 // They notice by themselves that the oldest entries were trimmed.
-func (x *Set) Gone(id stream.ID) { x.tellFlows(id, (*Group).Needs) }
+func (x *Set) Gone(id stream.ID) {
+	if x.tellFlows(id, (*Group).Needs); x.verifies && x.Pending(id) {
+		x.Unverify(id)
+	}
+}
 
 // Withhold tells the flows of the groups that have not read the entry id that it has expired.
 func (x *Set) Withhold(id stream.ID) { x.tellFlows(id, (*Group).Unread) }

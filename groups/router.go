@@ -35,6 +35,8 @@ type route struct {
 	timed  bool      // the rest may end by time alone
 	dry    bool      // `>` has nothing to deliver
 
+	unsettled bool // Group.unsettled was true when the rest began
+
 	atHead  bool // counted in router.atHead
 	matches bool // the filter matches the entry under way
 
@@ -146,7 +148,7 @@ func (ix *index) rest(r *route, g *Group, s *stream.Stream, nowMS int64, settled
 	case g.PassesAny() || f.Looked().Less(g.last) || f.NeedsSweep(g.SweepTo(s)) || f.NeedsWake(nowMS):
 	default:
 		r.g, r.lowest, r.unread, r.timed = g, f.Lowest(), unread, f.Timed()
-		r.sureTo = stream.ID{}
+		r.sureTo, r.unsettled = stream.ID{}, g.unsettled()
 		r.dry = !unread && f.AllHeld() && !f.lapsed
 	}
 }
@@ -187,8 +189,12 @@ func (a *arrival) follows(looked stream.ID) bool {
 
 // rests reports whether the group of r is still at rest.
 func (a *arrival) rests(r *route) bool {
-	return r.g != nil && !r.lowest.Less(a.first) && !a.unbundled && (!r.timed || !r.g.ext.flow.NeedsWake(a.nowMS))
+	return r.g != nil && !r.lowest.Less(a.first) && !a.unbundled && !r.mayMove(a.s) &&
+		(!r.timed || !r.g.ext.flow.NeedsWake(a.nowMS))
 }
+
+// mayMove reports whether Dealer.Sift may move the LastID of a group at rest, see settlesOnDisk.
+func (r *route) mayMove(s *stream.Stream) bool { return r.unsettled && r.g.mayHaveLost(s) }
 
 // route is SiftAll for a set with an index. d.newest stands on the new entry.
 func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted Sifted) {
@@ -239,7 +245,7 @@ func (v *router) siftsInMemory(x *Set, s *stream.Stream) bool {
 	x.index.settle()
 	bundledTo, first := s.LastBundledID(), s.FirstID()
 	for _, r := range v.routes {
-		if r.g != nil && r.sureTo == bundledTo && !r.lowest.Less(first) {
+		if r.g != nil && r.sureTo == bundledTo && !r.lowest.Less(first) && !r.mayMove(s) {
 			continue
 		}
 		if !x.named(r.name).siftsInMemory(s) {

@@ -35,8 +35,9 @@ type Set struct {
 	askedFrom int64
 	noted     bool
 
-	freed bool  // see TakeFreed
-	flows int32 // groups with a flow
+	freed    bool  // see TakeFreed
+	verifies bool  // a group may have a VerifiedTo
+	flows    int32 // groups with a flow
 
 	filtering *btrees.Tree[string] // names of the groups with a filter; nil: none
 	passes    passes
@@ -220,7 +221,7 @@ func (x *Set) Update(visit func(*Group)) {
 
 // Revive makes the groups forget which pending entries have no data: the stream may get entries of
 // the same ids again.
-func (x *Set) Revive() { x.Update(func(g *Group) { g.dataSince = 0 }) }
+func (x *Set) Revive() { x.Update(func(g *Group) { g.dataSince, g.verifiedTo = 0, stream.ID{} }) }
 
 // lowestLast returns the smallest LastID of all groups; there is at least one.
 func (x *Set) lowestLast() stream.ID {
@@ -286,7 +287,7 @@ func (x *Set) share() *Set {
 		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
 		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
-	c.tallied, c.passes = x.tallied, x.passes
+	c.tallied, c.passes, c.verifies = x.tallied, x.passes, x.verifies
 	if x.filtering != nil {
 		c.filtering = btrees.Copy(x.filtering)
 	}

@@ -21,7 +21,7 @@ var groupState = map[string]func(*Group){
 	"ext":         func(g *Group) { g.PassOver(stream.ID{MS: 5000}) },
 
 	"name": nil, "home": nil, "epoch": nil, "table": nil, "vacant": nil, "tail": nil, "sealed": nil, "age": nil, "recent": nil, "hint": nil,
-	"dataSince": nil, "nextZone": nil, "version": nil, "sizeBytes": nil,
+	"dataSince": nil, "verifiedTo": nil, "nextZone": nil, "version": nil, "sizeBytes": nil,
 }
 
 // extensionState does the same for the extension of a group.

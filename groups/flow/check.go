@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/streamd/streamd/internal/btrees"
-	"github.com/streamd/streamd/stream"
 )
 
 // Check returns an error if the trees and counters of s differ from those that Decode builds from
@@ -48,38 +48,14 @@ func (s *State) derived() (lines []string) {
 		if !hasBack {
 			first = tracked{}
 		}
-		add(k.key, s.keys.find(k.key) == n, k.held, k.waiting, s.chain(k), first.id, first.stage, first.dueMS)
+		add(k.key, s.keys.find(k.key) == n, k.held, k.waiting, s.appendChain(nil, k, math.MaxInt64), first.id, first.stage, first.dueMS)
 	})
 	btrees.MapOf(&s.ready).Scan(func(rank uint64, _ struct{}) bool {
-		n := keyNumber(rank % (1 << numberBits))
-		if !s.rules.Turns {
-			_, n = s.unread.get(rank)
-		}
-		return add("ready", s.keys.get(n).key)
+		return add("ready", s.keys.get(s.keyAt(rank)).key)
 	})
 	btrees.Of(s.retries).Scan(func(r retry) bool { return add("retry", r) })
 	btrees.Of(s.asleep).Scan(func(r retry) bool { return add("asleep", r) })
 	btrees.MapOf(&s.keyRates.totals).Scan(func(key Key, n int64) bool { return add("rate", key, n) })
 	add(s.rate.total(NoKey))
 	return lines
-}
-
-// chain returns the unread entries of a key by following their links.
-func (s *State) chain(k *record) (ids []stream.ID) {
-	for at := k.head; at != 0; {
-		p, _ := btrees.MapOf(&s.unread.pages).Get(at / pageSlots)
-		slot := &p.slots[p.index(at)]
-		if slot.key != keyDeleted {
-			ids = append(ids, p.idOf(slot))
-		}
-		switch uint64(slot.next) {
-		case 0:
-			at = 0
-		case farNext:
-			at, _ = btrees.MapOf(&s.unread.far).Get(at)
-		default:
-			at += uint64(slot.next)
-		}
-	}
-	return ids
 }

@@ -191,8 +191,8 @@ func (s *State) Unlinked() (id stream.ID, ok bool) {
 func (s *State) Link(key Key) {
 	at, _ := s.unread.from(s.linkFrom)
 	n, k := s.recordOf(key, 0)
-	_, slot := s.unread.ownSlot(at)
-	slot.key, slot.next = n, 0
+	p, i := s.unread.ownSlot(at)
+	s.unread.setLink(p, i, 0, n)
 	s.unlinked--
 	s.enqueue(n, k, at)
 }

@@ -1,10 +1,10 @@
 package flow
 
 import (
-	"cmp"
 	"math"
 	"math/bits"
 	"slices"
+	"sort"
 
 	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/stream"
@@ -32,18 +32,11 @@ type unread struct {
 type page struct {
 	base    stream.ID              // id of the page's first entry
 	stored  [pageSlots / 64]uint64 // has a bit for each position that has a slot
-	slots   []slot
+	slots   slotList
 	n       int32 // entries
 	deleted int32 // slots with keyDeleted
 	number  uint64
 	epoch   uint64
-}
-
-// slot is an entry of a page.
-type slot struct {
-	id   uint64 // see page.pack
-	next uint32 // distance to the next entry of the key; 0: none
-	key  keyNumber
 }
 
 type pageBase struct {
@@ -60,8 +53,7 @@ const (
 
 const (
 	pageSlots = 256
-	slotBytes = 16
-	pageBytes = 96 + 96 // a page without its slots, and its items in the trees
+	pageBytes = 128 + 96 // a page without its slots, and its items in the trees
 	// seqBits is how many bits of a packed id are for its second part. The ids of delayed entries
 	// need 41.
 	seqBits = 42
@@ -88,8 +80,10 @@ func (p *page) pack(id stream.ID) (packed uint64, ok bool) {
 	return ms<<seqBits | id.Seq&seqMask, ms < 1<<(64-seqBits) && id.Seq>>seqBits == p.base.Seq>>seqBits
 }
 
-func (p *page) idOf(s *slot) stream.ID {
-	return stream.ID{MS: p.base.MS + s.id>>seqBits, Seq: p.base.Seq&^seqMask | s.id&seqMask}
+// idOf returns the id of slot i.
+func (p *page) idOf(i int) stream.ID {
+	id := p.slots.id(i)
+	return stream.ID{MS: p.base.MS + id>>seqBits, Seq: p.base.Seq&^seqMask | id&seqMask}
 }
 
 // index returns how many slots of p are before a position.
@@ -114,7 +108,7 @@ func (p *page) offset(i int) uint64 {
 	return uint64(w*64 + bits.TrailingZeros64(word))
 }
 
-func (p *page) sizeBytes() int64 { return pageBytes + slotBytes*int64(cap(p.slots)) }
+func (p *page) sizeBytes() int64 { return pageBytes + p.slots.sizeBytes() }
 
 // cached returns a page if it is in u.recent, else nil.
 func (u *unread) cached(number uint64) *page {
@@ -149,18 +143,29 @@ func (u *unread) pageOf(at uint64) *page {
 // get returns the entry at a position.
 func (u *unread) get(at uint64) (stream.ID, keyNumber) {
 	p := u.pageOf(at)
-	s := &p.slots[p.index(at)]
-	return p.idOf(s), s.key
+	i := p.index(at)
+	return p.idOf(i), p.slots.key(i)
+}
+
+// following returns the position that a slot links to, or 0.
+func (u *unread) following(at uint64) (next uint64) {
+	p := u.pageOf(at)
+	if distance := uint64(p.slots.next(p.index(at))); distance == farNext {
+		next, _ = btrees.MapOf(&u.far).Get(at)
+	} else if distance != 0 {
+		next = at + distance
+	}
+	return next
 }
 
 // getAll puts the ids at up to stream.SeekerIDs positions into ids. The slots are read in a loop of
 // their own, so that their cache misses overlap.
 func (u *unread) getAll(positions []uint64, ids []stream.ID) {
 	var pages [stream.SeekerIDs]*page
-	var slots [stream.SeekerIDs]*slot
+	var slots [stream.SeekerIDs]int
 	for i, at := range positions {
 		p := u.pageOf(at)
-		pages[i], slots[i] = p, &p.slots[p.index(at)]
+		pages[i], slots[i] = p, p.index(at)
 	}
 	for i := range positions {
 		ids[i] = pages[i].idOf(slots[i])
@@ -178,7 +183,7 @@ func (u *unread) own(number uint64) *page {
 	}
 	if p.epoch != u.epoch {
 		c := *p
-		c.slots, c.epoch = slices.Clone(p.slots), u.epoch
+		c.slots.words, c.epoch = slices.Clone(p.slots.words), u.epoch
 		u.bytes += c.sizeBytes() - p.sizeBytes()
 		p = &c
 		btrees.MapOf(&u.pages).Set(number, p)
@@ -187,10 +192,17 @@ func (u *unread) own(number uint64) *page {
 	return p
 }
 
-// ownSlot returns the slot at a position for writing, and its page.
-func (u *unread) ownSlot(at uint64) (*page, *slot) {
-	p := u.own(at / pageSlots)
-	return p, &p.slots[p.index(at)]
+// ownSlot returns the page of a position for writing, and the index of its slot.
+func (u *unread) ownSlot(at uint64) (p *page, i int) {
+	p = u.own(at / pageSlots)
+	return p, p.index(at)
+}
+
+// setLink changes slot i of an owned page.
+func (u *unread) setLink(p *page, i int, next uint32, key keyNumber) {
+	u.bytes -= p.sizeBytes()
+	p.slots.setLink(i, next, key)
+	u.bytes += p.sizeBytes()
 }
 
 // push appends an entry and returns its position.
@@ -200,6 +212,9 @@ func (u *unread) push(id stream.ID, key keyNumber) (at uint64) {
 		packed, fits = p.pack(id)
 	}
 	if !fits {
+		if last := u.own((u.end - 1) / pageSlots); last != nil {
+			u.compact(last)
+		}
 		u.end = (u.end + pageSlots - 1) / pageSlots * pageSlots
 		p = &page{base: id, number: u.end / pageSlots, epoch: u.epoch}
 		packed, _ = p.pack(id)
@@ -208,13 +223,10 @@ func (u *unread) push(id stream.ID, key keyNumber) (at uint64) {
 		u.bytes += pageBytes
 		u.cache(p)
 	}
-	if had := cap(p.slots); len(p.slots) == had {
-		room := min(max(4*had, 4), pageSlots)
-		p.slots = append(make([]slot, 0, room), p.slots...)
-		u.bytes += slotBytes * int64(room-had)
-	}
 	at = u.end
-	p.slots = append(p.slots, slot{id: packed, key: key})
+	u.bytes -= p.sizeBytes()
+	p.slots.push(packed, key)
+	u.bytes += p.sizeBytes()
 	p.stored[at%pageSlots/64] |= 1 << (at % 64)
 	p.n++
 	u.n++
@@ -224,53 +236,52 @@ func (u *unread) push(id stream.ID, key keyNumber) (at uint64) {
 
 // link makes the entry at `to` follow the entry at `from`.
 func (u *unread) link(from, to uint64) {
-	_, s := u.ownSlot(from)
-	if s.next = uint32(min(to-from, farNext)); uint64(s.next) == farNext {
+	p, i := u.ownSlot(from)
+	if u.setLink(p, i, uint32(min(to-from, farNext)), p.slots.key(i)); to-from >= farNext {
 		btrees.MapOf(&u.far).Set(from, to)
 	}
 }
 
 // remove removes an entry or a deleted slot. It returns the position that the slot linked to, or 0.
 func (u *unread) remove(at uint64) (next uint64) {
-	p, s := u.ownSlot(at)
-	if uint64(s.next) == farNext {
-		next, _ = btrees.MapOf(&u.far).Delete(at)
-	} else if s.next != 0 {
-		next = at + uint64(s.next)
+	p, i := u.ownSlot(at)
+	if next = u.following(at); next >= at+farNext {
+		btrees.MapOf(&u.far).Delete(at)
 	}
-	if s.key == keyDeleted {
+	if p.slots.key(i) == keyDeleted {
 		p.deleted--
 		u.deleted--
 	} else {
 		p.n--
 		u.n--
 	}
-	s.key = keyDone
+	p.slots.mark(i, keyDone)
 	u.tidy(at/pageSlots, p)
 	return next
 }
 
 // markDeleted removes an entry, but keeps its slot as a link.
 func (u *unread) markDeleted(at uint64) {
-	p, s := u.ownSlot(at)
-	s.key = keyDeleted
+	p, i := u.ownSlot(at)
+	p.slots.mark(i, keyDeleted)
 	p.n, p.deleted = p.n-1, p.deleted+1
 	u.n, u.deleted = u.n-1, u.deleted+1
 }
 
-// tidy frees an owned page that is empty, and shrinks it if more than a fifth is unused.
+// tidy frees an owned page that is empty, and shrinks it if more than half is unused.
 func (u *unread) tidy(number uint64, p *page) {
 	switch used := int(p.n + p.deleted); {
 	case used == 0:
 		u.drop(number, p)
-	case 5*used < 4*len(p.slots) && number != u.end/pageSlots:
+	case 2*used < p.slots.len() && number != u.end/pageSlots:
 		u.compact(p)
 	}
 }
 
-// compact removes the slots that are done from an owned page.
+// compact removes the slots that are done from an owned page, and packs the others.
 func (u *unread) compact(p *page) {
-	kept, rest := make([]slot, 0, p.n+p.deleted), p.slots
+	rest := p.slots.appendTo(make([]slot, 0, pageSlots))
+	kept := rest[:0]
 	for w, word := range p.stored {
 		for ; word != 0; word, rest = word&(word-1), rest[1:] {
 			if rest[0].key == keyDone {
@@ -280,8 +291,9 @@ func (u *unread) compact(p *page) {
 			}
 		}
 	}
-	u.bytes += slotBytes * int64(cap(kept)-cap(p.slots))
-	p.slots = kept
+	u.bytes -= p.sizeBytes()
+	p.slots = packSlots(kept)
+	u.bytes += p.sizeBytes()
 }
 
 // drop removes a page with its entries.
@@ -310,9 +322,9 @@ func (u *unread) forgetLinks() {
 	})
 	for _, number := range numbers {
 		p := u.own(number)
-		for i := range p.slots {
-			if p.slots[i].key == keyDeleted {
-				p.slots[i].key = keyDone
+		for i := range p.slots.len() {
+			if p.slots.key(i) == keyDeleted {
+				p.slots.mark(i, keyDone)
 			}
 		}
 		p.deleted = 0
@@ -335,9 +347,9 @@ func (u *unread) from(start uint64) (at uint64, id stream.ID) {
 		if number == start/pageSlots {
 			i = p.index(start)
 		}
-		for ; i < len(p.slots); i++ {
-			if s := &p.slots[i]; s.key >= keyUnknown {
-				at, id = number*pageSlots+p.offset(i), p.idOf(s)
+		for ; i < p.slots.len(); i++ {
+			if p.slots.key(i) >= keyUnknown {
+				at, id = number*pageSlots+p.offset(i), p.idOf(i)
 				return false
 			}
 		}
@@ -349,9 +361,9 @@ func (u *unread) from(start uint64) (at uint64, id stream.ID) {
 // each visits all entries in id order.
 func (u *unread) each(visit func(stream.ID, keyNumber)) {
 	btrees.MapOf(&u.pages).Scan(func(_ uint64, p *page) bool {
-		for i := range p.slots {
-			if s := &p.slots[i]; s.key >= keyUnknown {
-				visit(p.idOf(s), s.key)
+		for i := range p.slots.len() {
+			if key := p.slots.key(i); key >= keyUnknown {
+				visit(p.idOf(i), key)
 			}
 		}
 		return true
@@ -363,8 +375,8 @@ func (u *unread) find(id stream.ID) (at uint64) {
 	btrees.Of(u.bases).Descend(pageBase{id: id}, func(b pageBase) bool {
 		p, _ := btrees.MapOf(&u.pages).Get(b.page)
 		packed, fits := p.pack(id)
-		i, found := slices.BinarySearchFunc(p.slots, packed, func(s slot, id uint64) int { return cmp.Compare(s.id, id) })
-		if fits && found && p.slots[i].key >= keyUnknown {
+		i := sort.Search(p.slots.len(), func(i int) bool { return p.slots.id(i) >= packed })
+		if fits && i < p.slots.len() && p.slots.id(i) == packed && p.slots.key(i) >= keyUnknown {
 			at = b.page*pageSlots + p.offset(i)
 		}
 		return false
@@ -372,7 +384,7 @@ func (u *unread) find(id stream.ID) (at uint64) {
 	return at
 }
 
-func (p *page) lastID() stream.ID { return p.idOf(&p.slots[len(p.slots)-1]) }
+func (p *page) lastID() stream.ID { return p.idOf(p.slots.len() - 1) }
 
 // countUpTo counts the entries whose ids are not above `to`.
 func (u *unread) countUpTo(to stream.ID) (n int64) {
@@ -381,8 +393,8 @@ func (u *unread) countUpTo(to stream.ID) (n int64) {
 			n += int64(p.n)
 			return true
 		}
-		for i := 0; !to.Less(p.idOf(&p.slots[i])); i++ {
-			if p.slots[i].key >= keyUnknown {
+		for i := 0; !to.Less(p.idOf(i)); i++ {
+			if p.slots.key(i) >= keyUnknown {
 				n++
 			}
 		}
