@@ -67,7 +67,11 @@ func tryDisk(t *testing.T, fs *crashfs.FS, more ...string) (*diskServer, error) 
 		s.Stop()
 		<-ended
 	})
-	t.Cleanup(d.stop)
+	t.Cleanup(func() {
+		if d.stop(); strings.Contains(d.logged(), "an unforeseen read") {
+			t.Error(d.logged())
+		}
+	})
 	return d, nil
 }
 

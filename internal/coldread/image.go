@@ -37,6 +37,11 @@ func (s *imageSource) Block(d *stream.Directory, n int) *stream.Block {
 	return r.block
 }
 
+// Excerpt implements stream.ExcerptSource.
+func (s *imageSource) Excerpt(d *stream.Directory, n int, id stream.ID) *stream.Block {
+	return s.job.reader.Excerpt(d, n, id)
+}
+
 // Keep implements stream.Source.
 func (s *imageSource) Keep(b *stream.Bundle) { s.job.reader.Keep(b) }
 
@@ -99,6 +104,7 @@ func (r *Rest) TryAppend(w *resp.Writer, limit int) (more bool, err error) {
 
 // keepMissing drops the loaded blocks, which a reply has passed.
 func (j *Job) keepMissing() {
+	j.excerpts = nil
 	for part, h := range j.parts {
 		if h.block != nil || h.directory != nil && part.Name != j.missing[0].Name {
 			delete(j.parts, part)

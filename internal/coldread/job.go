@@ -25,10 +25,12 @@ type Job struct {
 	reader    *Reader
 	parts     map[bundles.Part]held
 	missing   []bundles.Part // noted since the last Load
-	whole     []bundles.Name // bundles of which the next Load gets all blocks
-	sizeBytes int64          // of the held parts and the missing blocks
-	run       int            // blocks noted for the last miss
-	imaged    bool           // an image reads through the Job
+	excerpts  map[bundles.Part]*stream.Block
+	cuts      map[bundles.Part]cut // the missing blocks of which an excerpt will do
+	whole     []bundles.Name       // bundles of which the next Load gets all blocks
+	sizeBytes int64                // of the held parts and the missing blocks
+	run       int                  // blocks noted for the last miss
+	imaged    bool                 // an image reads through the Job
 }
 
 // held is a loaded part, or the reason why it could not be loaded. It is empty while the part is
@@ -50,7 +52,10 @@ func (j *Job) Full() bool {
 func (j *Job) mostBytes() int64 { return max(leastHeldBytes, j.reader.store.CacheBytes()) }
 
 // Forget drops the parts and the failures.
-func (j *Job) Forget() { j.parts, j.missing, j.whole, j.sizeBytes, j.run = nil, nil, nil, 0, 0 }
+func (j *Job) Forget() {
+	j.parts, j.missing, j.whole, j.sizeBytes, j.run = nil, nil, nil, 0, 0
+	j.excerpts, j.cuts = nil, nil
+}
 
 // note adds a part to the next Load. d is nil if the part is a directory.
 func (j *Job) note(part bundles.Part, d *stream.Directory) {
@@ -100,6 +105,9 @@ func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int6
 // Load waits for the parts that the last attempt has missed. The caller does not hold the lock. If
 // a part cannot be read, the next attempt that needs it ends with a *Failure.
 func (j *Job) Load(ctx context.Context) {
+	if j.cuts != nil {
+		j.loadExcerpts(ctx)
+	}
 	j.loadMissing(ctx)
 	for _, name := range j.whole {
 		d := j.parts[bundles.Part{Name: name, Block: bundles.Head}].directory

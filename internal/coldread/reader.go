@@ -35,6 +35,8 @@ type Reader struct {
 	block     *stream.Block
 	blockOf   bundles.Part
 
+	sure sureParts
+
 	reached []reached // see ReadAhead
 	aheadOf bundles.Part
 	long    longRead
@@ -45,6 +47,7 @@ type scope struct {
 	job     *Job // nil: none
 	machine *machine.Machine
 	tries   bool // the work is an attempt
+	runs    bool // the work is that of Run
 	stalls  bool // the attempt waits for the disk
 	mode    machine.ReadMode
 	inOrder int64 // bytes of the last blocks that the work has read one after the other
@@ -74,11 +77,13 @@ func (r *Reader) Try(j *Job, m *machine.Machine, work func()) (err error) {
 	return nil
 }
 
-// Run runs work that cannot be undone, with the parts of j.
+// Run runs work that cannot be undone, with the parts of j. j and m may both be nil.
 func (r *Reader) Run(j *Job, m *machine.Machine, work func()) {
-	before := r.enter(scope{job: j, machine: m})
+	before := r.enter(scope{job: j, machine: m, runs: true})
 	work()
-	r.enter(before)
+	if r.enter(before); !r.runs {
+		r.sure.reset()
+	}
 }
 
 // SetMode implements machine.Reader.
@@ -118,7 +123,11 @@ func (r *Reader) turnTo(d *stream.Directory, n int) bool {
 }
 
 // Keep implements stream.Source.
-func (r *Reader) Keep(b *stream.Bundle) { r.store.Keep(b) }
+func (r *Reader) Keep(b *stream.Bundle) {
+	if r.store.Keep(b); r.runs {
+		r.sure.made = append(r.sure.made, b)
+	}
+}
 
 // ForImage implements stream.Source.
 func (r *Reader) ForImage(image *stream.Stream) stream.Source {
@@ -142,10 +151,15 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h held) {
 	default:
 		h.block = r.store.CachedBlock(part.Name, part.Block)
 	}
+	if r.runs && h == (held{}) {
+		h = r.sure.find(part)
+	}
 	switch {
 	case h.directory != nil || h.block != nil:
-		if r.tries && !r.stalls && j.parts != nil && !j.Full() { // the next load may push it out of the cache
+		if r.holds() {
 			j.hold(part, h)
+		} else if r.predicts() {
+			r.sure.seen = append(r.sure.seen, seenPart{part, h})
 		}
 		return h
 	case r.mode == machine.ReadIfLoaded, r.mode == machine.ReadIfPossible && (!r.tries || r.store.Damage(part) != nil):
@@ -164,6 +178,12 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h held) {
 	}
 	panic(machine.Abort{Cause: r.failure(part, d, h.err)})
 }
+
+// holds reports whether the Job keeps cached parts, which its next load may push out of the cache.
+func (r *Reader) holds() bool { return r.tries && !r.stalls && r.job.parts != nil && !r.job.Full() }
+
+// predicts reports whether the work is finding out if it can do without a savepoint.
+func (r *Reader) predicts() bool { return r.runs && r.job != nil && r.mode == machine.ReadIfLoaded }
 
 // miss notes a part for the next load, and aborts the read.
 func (r *Reader) miss(part bundles.Part, d *stream.Directory) {

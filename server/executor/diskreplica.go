@@ -12,8 +12,13 @@ import (
 // must not see half of a transaction. The caller then loads *job without the lock.
 func (r replica) replay(ops []byte, job **coldread.Job) (err error) {
 	ex, m := r.ex, r.sh.Machine
-	if !ex.hasBundles(r.sh) || m.FrameNeedsNothing(ops) {
+	if ex.disk.reader == nil {
 		return r.sh.Replay(ops)
+	}
+	if !m.HasBundles() || m.FrameNeedsNothing(ops) {
+		// The frame may make the first bundle, and then read it.
+		ex.disk.reader.Run(nil, nil, func() { err = r.sh.Replay(ops) })
+		return err
 	}
 	if *job == nil {
 		*job = ex.disk.newJob()

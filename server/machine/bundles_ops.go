@@ -34,7 +34,10 @@ func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
 		return 0
 	}
 	m.willMoveEntries(o)
-	o.Stream.MakeBundle(m.BundleSource(), most, tail)
+	first := !o.Stream.Bundled()
+	if o.Stream.MakeBundle(m.BundleSource(), most, tail); first {
+		o.Groups.Bound(o.Stream, op)
+	}
 	m.traceBundle(o, o.Stream.LastBundledID())
 	return Changed | Quiet
 }

@@ -236,7 +236,7 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 	}
 	if present&hasFlags != 0 {
 		flags := r.uvarint()
-		if unknown := flags &^ uint64(rule.flags|Corrected); unknown != 0 {
+		if unknown := flags &^ uint64(rule.flags|Corrected|Corrected5); unknown != 0 {
 			return nil, newer("%s has flag %#x, which this streamd does not know", op.Kind, unknown)
 		}
 		op.Flags = Flags(flags)

@@ -15,6 +15,9 @@ const Relative Flags = 1 << 31
 // of any kind may have it, and no OpSpec lists it. Op.Corrects sets it.
 const Corrected Flags = 1 << 30
 
+// Corrected5 is Corrected for feature level 5. Op.Corrects5 sets it.
+const Corrected5 Flags = 1 << 21
+
 // RefDelete and RefAcked are DELREF and ACKED in XADD, XTRIM, XDELEX and XACKDEL. At most one is
 // set; without them the op does what KEEPREF does.
 const (

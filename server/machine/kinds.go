@@ -20,7 +20,7 @@ import (
 // - version 2: it uses a field of Fields2 or a flag of Flags2, which were added in 0.2.0
 // - version 3: it uses a field of Fields3 or a flag of Flags3, or its Level is 3
 // - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
-// - version 5: the same for Fields5 and Flags5
+// - version 5: the same for Fields5 and Flags5, or it has the flag Corrected5
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -277,7 +277,7 @@ func (k Kind) String() string {
 // ranges. DecodeOp checks this to find damage that the log's checksums missed. Apply checks it so
 // that no op gets into the log that could not be read back.
 func (r *opRule) wellFormed(op *Op) bool {
-	return op.Flags&^(r.flags|Corrected) == 0 && (r.fits == nil || r.fits(op))
+	return op.Flags&^(r.flags|Corrected|Corrected5) == 0 && (r.fits == nil || r.fits(op))
 }
 
 // OneArg reports whether op has exactly one argument. Many kinds use it as OpSpec.Fits.

@@ -34,3 +34,6 @@ func (op *Op) Corrects() bool { return op.Improved(Corrected, 4) }
 
 // MayCorrect reports what Corrects would, but does not mark op.
 func (op *Op) MayCorrect() bool { return op.Known >= 4 || op.Flags&Corrected != 0 }
+
+// Corrects5 is Corrects for feature level 5.
+func (op *Op) Corrects5() bool { return op.Improved(Corrected5, 5) }

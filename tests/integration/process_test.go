@@ -151,7 +151,7 @@ func (p *process) kill() {
 	p.t.Helper()
 	_ = p.cmd.Process.Kill()
 	<-p.done
-	if out := p.log.String(); strings.Contains(out, "WARNING: DATA RACE") {
+	if out := p.log.String(); strings.Contains(out, "WARNING: DATA RACE") || strings.Contains(out, unforeseenRead) {
 		p.t.Errorf("%s:\n%s", p.path, out)
 	}
 }

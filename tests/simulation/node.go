@@ -119,7 +119,7 @@ func (p *process) open() error {
 	p.node = session.NewNode(m, st)
 	clock := clusterclock.New(p.now)
 	p.ex = executor.New(executor.Options{
-		Node: p.node, Table: admin.NewTable(), Logger: slog.New(slog.DiscardHandler), ClusterClock: clock,
+		Node: p.node, Table: admin.NewTable(), Logger: slog.New(slog.NewTextHandler(stallWatch{p.n.c.t}, nil)), ClusterClock: clock,
 		Replicated: true, Exit: func() {}, Changed: func(string) error { return nil }, Sooner: p.wake, SharedHeap: true,
 		Bundles: p.bundles, FreeSpace: p.n.freeSpace,
 	})

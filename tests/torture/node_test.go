@@ -236,7 +236,7 @@ func (n *node) complaints() error {
 	if readErr != nil {
 		return errors.Join(err, readErr)
 	}
-	for _, bad := range []string{"WARNING: DATA RACE", "\npanic: ", "\nfatal error: "} {
+	for _, bad := range []string{"WARNING: DATA RACE", "\npanic: ", "\nfatal error: ", "an unforeseen read"} {
 		if at := bytes.Index(out, []byte(bad)); at >= 0 && !(n.failed && bytes.HasPrefix(out[at:], []byte(raftGaveUp))) {
 			err = errors.Join(err, fmt.Errorf("%s: %s", n.name, out[at:min(at+3000, len(out))]))
 		}

@@ -132,7 +132,7 @@ func entryAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Objec
 
 // trimAdded is the part of entryAdded that follows the filters.
 func trimAdded(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object, trim *machine.Op) {
-	if trim != nil && trim.Flags&(machine.TrimMaxLen|machine.TrimMinID) != 0 && trimStream(m, o, trim) > 0 {
+	if trim != nil && trim.Flags&(machine.TrimMaxLen|machine.TrimMinID) != 0 && trimStream(m, at, o, trim) > 0 {
 		m.Event(at.DB, 't', "xtrim", key)
 	}
 	if o.Rules != nil {
@@ -232,8 +232,8 @@ func trimLimit(m *machine.Machine, op *machine.Op) int64 {
 }
 
 // trimStream removes what XADD or XTRIM ask for; MINID is the last of op.IDs. It calls WillChange
-// only if there may be something to remove.
-func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
+// only if there may be something to remove. `at` is the op that gets logged.
+func trimStream(m *machine.Machine, at *machine.Op, o *machine.Object, op *machine.Op) int64 {
 	t := stream.Trim{MaxLen: op.N[machine.TrimLength], Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
 	if op.Flags&machine.TrimMinID != 0 {
 		t.ByMinID, t.MinID = true, op.IDs[len(op.IDs)-1]
@@ -252,7 +252,8 @@ func trimStream(m *machine.Machine, o *machine.Object, op *machine.Op) int64 {
 		return 0
 	}
 	m.WillChange(o)
-	if acked := t.Keep != nil; o.Stream.Bundled() {
+	if acked := t.Keep != nil; o.Stream.Bundled() && (acked || t.Removed != nil) {
+		t.ByBlock, t.NextPending = t.Limit == 0 && at.Corrects5(), o.Groups.NextPending
 		t.Unasked = func(first, last stream.ID) bool { return releaseBundle(m, o, first, last, acked) }
 	}
 	return trimEntries(m, o, t)
@@ -290,7 +291,7 @@ func applyXTrim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		return 0
 	}
 	keepReferences(op, o.Rules)
-	removed := trimStream(m, o, op)
+	removed := trimStream(m, op, o, op)
 	if removed > 0 {
 		m.Event(op.DB, 't', "xtrim", op.Key)
 		m.Changed(op.DB, op.Key, trimmed(o))

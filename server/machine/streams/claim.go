@@ -149,7 +149,10 @@ func applyXAutoClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	}
 	expired := expireAll(m, op, op.Key, o)
 	c, changed := seen(m, op, op.Key, g)
-	scratchOf(m).auto.look(op, o.Stream, g)
+	if m.MayAbort() {
+		defer wantClaimed(m, op, o, g)
+	}
+	scratchOf(m).auto.look(op, o, g)
 	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: op.AtMS, retries: -1, life: lifeIn(m, op, op.Key, o, g)}
 	buried := len(scratchOf(m).auto.found)
 	scratchOf(m).auto.found = slices.DeleteFunc(scratchOf(m).auto.found, func(p groups.Pending) bool { return claim.spent(&p) })
@@ -185,31 +188,65 @@ type autoClaim struct {
 }
 
 // look examines the PEL from op's start id on.
-func (a *autoClaim) look(op *machine.Op, s *stream.Stream, g *groups.Group) {
-	count := op.N[machine.AutoClaimCount]
-	budget := int64(math.MaxInt64)
-	if count < budget/autoClaimBudget {
-		budget = count * autoClaimBudget
-	}
-	find := finder{s: s}
-	at := g.Pendings(op.IDs[0])
-	for ; at.Next(); budget-- {
-		p := at.Pending()
-		if budget <= 0 || int64(len(a.found)+len(a.gone)) >= count {
-			a.next = p.ID
-			return
-		}
+func (a *autoClaim) look(op *machine.Op, o *machine.Object, g *groups.Group) {
+	find, verified := finder{s: o.Stream}, stream.MaxID
+	a.next = eachClaimable(op, g, func(p groups.Pending, waits bool) bool {
 		switch {
-		case !find.find(p.ID):
+		case waits && neverDeleted(op, o, p.ID):
+			verified = minID(verified, p.ID)
+			return false
+		case waits && isVerified(o, g, p.ID):
+			return false
+		case !find.find(p.ID), !waits && o.Stream.IsExpired(p.ID):
 			a.gone = append(a.gone, p.ID)
-		case tooYoung(p, op) || p.Retry && (p.SinceMS > op.AtMS || p.Stuck != 0): // XCLAIM alone takes what waits for its BACKOFF
-		case s.IsExpired(p.ID):
-			a.gone = append(a.gone, p.ID)
+		case waits:
+			return false
 		default:
 			a.found = append(a.found, p)
 		}
+		return true
+	})
+	if !a.next.IsZero() {
+		verified = minID(verified, a.next)
 	}
-	a.next = stream.MinID
+	if o.Stream.Bundled() && !g.VerifiedTo().Less(op.IDs[0]) {
+		g.SetVerifiedTo(verified)
+	}
+}
+
+// eachClaimable visits the pending entries that an XAUTOCLAIM examines, and returns the id of the
+// next one, 0-0 at the end. visit reports whether the entry counts for COUNT.
+func eachClaimable(op *machine.Op, g *groups.Group, visit func(p groups.Pending, waits bool) bool) stream.ID {
+	count := op.N[machine.AutoClaimCount]
+	budget := min(count, math.MaxInt64/autoClaimBudget) * autoClaimBudget
+	at := g.Pendings(op.IDs[0])
+	for ; at.Next(); budget-- {
+		p := at.Pending()
+		if budget <= 0 || count <= 0 {
+			return p.ID
+		}
+		// XCLAIM alone takes an entry that waits for its BACKOFF.
+		if visit(p, tooYoung(p, op) || p.Retry && (p.SinceMS > op.AtMS || p.Stuck != 0)) {
+			count--
+		}
+	}
+	return stream.MinID
+}
+
+// neverDeleted reports whether the counters of o show that a pending entry is still in its bundle.
+// XSETID or a payload may have falsified them: XAUTOCLAIM then finds out when the entry is idle.
+func neverDeleted(op *machine.Op, o *machine.Object, id stream.ID) bool {
+	s := o.Stream
+	return amongBundles(s, id) && s.MaxDeletedID().Less(id) && !disregards(o) && op.Corrects5()
+}
+
+// isVerified reports whether an earlier XAUTOCLAIM has found a pending entry in its bundle.
+func isVerified(o *machine.Object, g *groups.Group, id stream.ID) bool {
+	return id.Less(g.VerifiedTo()) && amongBundles(o.Stream, id)
+}
+
+func amongBundles(s *stream.Stream, id stream.ID) bool {
+	return s.Bundled() && !id.Less(s.FirstID()) && !s.LastBundledID().Less(id)
 }
 
 // done forgets all but some room.

@@ -82,11 +82,14 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		return machine.Refuse(w, err)
 	}
 	d, minIdle := delivery{op: op, w: w, room: newAllowance(op)}, op.N[machine.ReadClaimMS]
+	if m.MayAbort() {
+		defer d.wantRest(m)
+	}
 	start := w.Len()
 	top, served := w.Begin(), 0
 	for i, key := range op.Args {
 		o, _ := lookupStream(m, op.DB, key)
-		d.s, d.sets, d.g = o.Stream, o.Groups, changeGroup(m, o, op.Group)
+		d.at, d.s, d.sets, d.g = i, o.Stream, o.Groups, changeGroup(m, o, op.Group)
 		if expireAll(m, op, key, o) {
 			d.changed, d.loud = true, true
 		}
@@ -169,6 +172,7 @@ type delivery struct {
 	loud    bool // more than times and delivery counts
 
 	// Of the key being served.
+	at   int // its index in op
 	s    *stream.Stream
 	sets *groups.Set
 	g    *groups.Group // until sets is frozen

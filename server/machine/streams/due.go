@@ -46,6 +46,9 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	o.Groups.EachDueWhile(op.AtMS, func() bool { return n < limit }, func(g *groups.Group) {
 		visits++
 		l := lifeIn(m, op, op.Key, o, g)
+		if m.MayAbort() {
+			defer l.wantDue(limit - n)
+		}
 		failed := l.timeouts(limit - n)
 		failed += l.unstick(limit - n - failed)
 		due, waits := l.g.FirstRetry()

@@ -50,6 +50,7 @@ func joinStream(m *machine.Machine, o *machine.Object, v *rdb.Value) error {
 	if v.Stream.Len() > 0 && !passed.Less(v.Stream.FirstID()) || o.Groups.Flows() && o.Stream.LastID().Less(passed) {
 		revive(o)
 	}
+	o.Groups.Unverify(stream.MinID)
 	recount(o, v.Groups, o.Stream.EntriesAdded()-added-v.Stream.Len())
 	v.Groups.Ascend(func(from *groups.Group) bool {
 		g, read := o.Groups.Get(from.Name()), from.EntriesRead()

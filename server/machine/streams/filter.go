@@ -18,7 +18,7 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 		return
 	}
 	x, newest := scratchOf(m), o.Stream.LastID()
-	x.unwanted = x.unwanted[:0]
+	x.unwanted, x.sifter.Level = x.unwanted[:0], at
 	traces, kept := o.Stream.History() != nil, false
 	x.sifter.SiftAll(o.Groups, o.Stream, memoOf(m, o), at.ClockMS(), func(g *groups.Group, last stream.ID, ids []stream.ID) {
 		if lastMoved(o, g, last); traces {
@@ -32,6 +32,7 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 			x.unwanted = append(x.unwanted, ids...)
 		}
 	})
+	x.sifter.Level = nil
 	m.Spend(x.sifter.TakeSteps())
 	if kept && len(x.unwanted) == 1 && x.unwanted[0] == newest { // no need to ask who needs it
 		m.Event(at.DB, 't', "xfiltered", key)
@@ -43,6 +44,7 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 
 // filtered is called when a Dealer has ended its work for the group.
 func (l *lifeOf) filtered(d *groups.Dealer) {
+	d.Level = nil
 	ids := d.TakeFiltered()
 	l.m.Spend(d.TakeSteps())
 	noteFiltered(l.m, l.o, l.g, ids)

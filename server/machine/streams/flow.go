@@ -19,7 +19,7 @@ func (d *delivery) dealt(claiming bool) (n int) {
 	deal, held := &scratchOf(d.life.m).dealer, d.op.Flags&machine.ReadNoAck == 0
 	last := d.g.LastID()
 	var unacked []stream.ID // delivered with NOACK
-	deal.Op = d.op
+	deal.Op, deal.Level = d.op, d.op
 	deal.Begin(d.g, d.s, d.to, d.op.AtMS)
 	for deal.Expect(d.room.left()); d.room.more() && deal.Next(); {
 		p, again := deal.Retry()
@@ -90,7 +90,7 @@ func lastMoved(o *machine.Object, g *groups.Group, before stream.ID) {
 // subtracts its work from *steps.
 func (l *lifeOf) catchUp(steps *int) (changed bool) {
 	last, deal := l.g.LastID(), &scratchOf(l.m).dealer
-	deal.Op = l.op
+	deal.Op, deal.Level = l.op, l.op
 	changed = deal.CatchUp(l.g, l.o.Stream, l.op.AtMS, steps)
 	lastMoved(l.o, l.g, last)
 	l.filtered(deal)

@@ -67,6 +67,9 @@ func queryXRead(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	if err := checkXRead(m, op); err != nil {
 		return machine.Refuse(w, err)
 	}
+	if len(op.Args) > 1 && m.MayAbort() {
+		defer wantRead(m, op)
+	}
 	room := newAllowance(op)
 	start := w.Len()
 	top, served := w.Begin(), 0
