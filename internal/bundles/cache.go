@@ -31,6 +31,9 @@ type cache struct {
 	forgetful  bool
 	// readingAheadBytes is the size of the parts that are being read ahead.
 	readingAheadBytes int64
+	// lastRead is the block of the last call of Excerpt, and with readTwice of the one before too.
+	lastRead  Part
+	readTwice bool
 }
 
 // CachedDirectory returns the directory of a bundle if it is in memory, or else nil.

@@ -38,13 +38,14 @@ func (s *Store) Crowded(sizeBytes int64) bool {
 }
 
 // Excerpt is stream.ExcerptSource for code that may block. It loads an excerpt if the reader jumps
-// to the block while the cache is filling up, as the replay of many keys' turns does.
+// from block to block while the cache is filling up, as the replay of many keys' turns does.
 func (s *Store) Excerpt(d *stream.Directory, n int, id stream.ID) (x *stream.Block) {
 	part := Part{d.Name(), n}
+	jumps := !id.IsZero() && s.jumpsInCrowd(part)
 	if cached := s.CachedExcerpt(part); cached != nil && !cached.Lacks(id) {
 		return cached
 	}
-	if s.jumpsInCrowd(part) {
+	if jumps {
 		s.LoadExcerpts(context.Background(), []Part{part}, func(_ Part, whole *stream.Block) *stream.Block {
 			x = whole.Excerpt([]stream.ID{id}, guessedExcerptBytes)
 			return x
@@ -56,7 +57,9 @@ func (s *Store) Excerpt(d *stream.Directory, n int, id stream.ID) (x *stream.Blo
 func (s *Store) jumpsInCrowd(part Part) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.stats.CachedBytes > s.limitBytes/2 && s.items[part] == nil && s.items[Part{part.Name, part.Block - 1}] == nil
+	jumps := part != s.lastRead && !s.readTwice
+	s.lastRead, s.readTwice = part, part == s.lastRead
+	return jumps && s.stats.CachedBytes > s.limitBytes/2 && s.items[part] == nil
 }
 
 // LoadExcerpts loads blocks, and caches what cut makes of them in their place. It leaves out the
