@@ -226,9 +226,8 @@ type Node struct {
 	invited     chan string  // addresses of nodes that this one is asked to join
 
 	openedAt    time.Time
-	room        atomic.Pointer[facts.Room]         // see SetRoom
-	formerNodes []Member                           // the members according to this node's disk; openGroups'
-	handedIn    [1 + store.MaxShards]atomic.Uint64 // by group: the last term that a leader handed to this node
+	room        atomic.Pointer[facts.Room] // see SetRoom
+	formerNodes []Member                   // the members according to this node's disk; openGroups'
 
 	// By group. An element is set before that of groups, and may be read once the group is open.
 	bundled   [1 + store.MaxShards]*bundledShard    // nil without NodeOptions.Bundles
@@ -531,7 +530,7 @@ func (n *Node) refuse(id uint16, from string, kind peer.RPCKind) error {
 		}
 	}
 	if kind == peer.RPCTimeoutNow && from != n.identity.NodeID {
-		n.handedIn[id].Store(g.Raft().CurrentTerm() + 1)
+		g.ExpectHandover()
 	}
 	return nil
 }

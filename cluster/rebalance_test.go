@@ -161,11 +161,14 @@ func TestHandoverIsToldFromFailure(t *testing.T) {
 	withNodes(t, "a b c", 1, noZone, func(k *shardKit) {
 		a, b := k.get("a").node, k.get("b").id()
 		k.must(a.Transfer(within(time.Minute), 1, b))
-		if !a.View().Shards[0].Handed {
+		if !a.View().Shards[0].Handed || k.get("b").node.Shard().Figures().Failovers != 0 {
 			t.Error("a transfer counts as a failure")
 		}
 		k.get("b").crash()
 		k.wait("an election", func() bool { sh := a.View().Shards[0]; return sh.Leader != b && sh.Leader != "" && !sh.Handed })
+		if n := a.Shard().Figures().Failovers + k.get("c").node.Shard().Figures().Failovers; n < 2 {
+			t.Errorf("%d failovers, want the first election and this one", n)
+		}
 	})
 }
 

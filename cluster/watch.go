@@ -296,7 +296,7 @@ func (n *Node) groupState(group uint16) groupState {
 	s := g.Status()
 	s.Leads = s.Leads || g.Pauses() || g.Leads() // the pause may have just ended
 	state := groupState{Group: group, Leads: s.Leads, Term: s.Term, Commit: s.Commit, Applied: s.Applied, Last: s.Last, LogBytes: s.LogBytes}
-	state.Unsaved, state.Handed = g.Unsaved(), s.Leads && n.handedIn[group].Load() == s.Term
+	state.Unsaved, state.Handed = g.Unsaved(), s.Leads && g.HandedIn(s.Term)
 	if lack := g.Lack(); lack != nil && (!g.Unborn() || n.bundled[group] != nil && n.bundled[group].asks.Load()) {
 		state.Needs = lack.Index
 	}

@@ -40,6 +40,7 @@ func (f figures) Shard(id string) *session.ShardFigures {
 		Reads: append(timings("barriers", &g.Barriers), session.Figure{Name: "failed", Value: g.BarriersFailed}),
 		Changes: session.Figures{
 			{Name: "elections_won", Value: g.Elections}, {Name: "leaderships_lost", Value: g.Lost}, {Name: "rebuilds", Value: g.Rebuilds},
+			{Name: "failovers", Value: g.Failovers},
 			{Name: "restores", Value: g.Restores},
 		},
 	}

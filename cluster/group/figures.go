@@ -24,6 +24,7 @@ type Figures struct {
 	BarriersFailed int64
 	LeaderHeard    time.Time  // when a follower last heard its leader; zero: never
 	Followers      []Follower // on a leader: the other replicas
+	Failovers      int64      // elections that this node won without a handover
 }
 
 // Follower is another replica as its leader sees it.
@@ -53,7 +54,7 @@ func (g *Group) Figures() Figures {
 	f := Figures{
 		Status: g.Status(), Lost: c.lost.Load(), Entries: c.entries.Load(), Bytes: c.bytes.Load(), InFlightBytes: c.inFlight.Load(),
 		QueuedBytes: g.proposals.queued.Load(), Refused: g.proposals.refused.Load(), InDoubt: g.proposals.doubted.Load(),
-		Barriers: c.barriers.Stats(time.Now()), BarriersFailed: c.barriersFailed.Load(),
+		Barriers: c.barriers.Stats(time.Now()), BarriersFailed: c.barriersFailed.Load(), Failovers: c.failovers.Load(),
 	}
 	term := g.term.Load()
 	if term == 0 {

@@ -157,12 +157,14 @@ type Group struct {
 	closeOnce     sync.Once
 	running       sync.WaitGroup
 	counters      counters
+	handedIn      atomic.Uint64 // the last term that a leader has offered to this node
 }
 
 type counters struct {
 	rebuilds, restores, elections, lost atomic.Int64
 	entries, bytes, inFlight            atomic.Int64 // proposed; inFlight is bytes that Raft has not told the fate of
 	barriers                            aof.Timings  // that showed that this node leads
+	failovers                           atomic.Int64 // elections won without a handover
 	barriersFailed                      atomic.Int64
 }
 

@@ -45,6 +45,12 @@ func (g *Group) Transfer(id raft.ServerID, addr raft.ServerAddress) error {
 	return nil
 }
 
+// ExpectHandover notes that the leader asks this node to stand for election.
+func (g *Group) ExpectHandover() { g.handedIn.Store(g.raft.CurrentTerm() + 1) }
+
+// HandedIn reports whether a term began with a handover to this node.
+func (g *Group) HandedIn(term uint64) bool { return g.handedIn.Load() == term }
+
 // stopServing ends the host's commands until the event stay, and returns the last sequence number.
 func (g *Group) stopServing() (last uint64, err error) {
 	left := make(chan uint64, 1)

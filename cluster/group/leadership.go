@@ -62,6 +62,9 @@ func (g *Group) watchRaft() {
 			was := g.raftLeads.Swap(leads)
 			if leads {
 				g.counters.elections.Add(1)
+				if !g.HandedIn(g.raft.CurrentTerm()) {
+					g.counters.failovers.Add(1)
+				}
 				g.event(event{kind: won})
 			} else {
 				if was {

@@ -67,7 +67,7 @@ func (t *clusterTable) status() {
 	t.row("cluster", t.s.State)
 	if t.s.Waiting != "" {
 		before := "in no cluster yet: "
-		if len(t.s.Shards) > 0 {
+		if len(t.s.Shards) > 0 || len(t.s.Nodes) > 1 {
 			before = "for "
 		}
 		t.row("waiting", before+t.s.Waiting)

@@ -168,7 +168,7 @@ groups:
         annotations:
           summary: "The copy of shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} on {{ $labels.node }} is {{ $value | humanizeDuration }} behind"
       - alert: StreamdManyElections
-        expr: sum by (job, shard) (increase(streamd_shard_elections_won_total[1h])) > 5
+        expr: sum by (job, shard) (increase(streamd_shard_failovers_total[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} has changed its leader {{ $value | humanize }} times in an hour"
+          summary: "Shard {{ printf `vector(%s + 1)` $labels.shard | query | first | value }} has lost its leader {{ $value | humanize }} times in an hour"

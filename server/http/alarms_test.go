@@ -238,7 +238,7 @@ func countsAs(c counted) func(*rig) {
 // Shard implements session.ClusterFigures.
 func (c counted) Shard(string) *session.ShardFigures {
 	return &session.ShardFigures{
-		Changes:  session.Figures{{Name: "elections_won", Value: c.won}},
+		Changes:  session.Figures{{Name: "elections_won", Value: c.won}, {Name: "failovers", Value: c.won}},
 		Replicas: []session.Figures{{{Name: "node", Value: session.ClusterID("b")}, {Name: "lag_ms", Value: c.lagMS}}},
 	}
 }

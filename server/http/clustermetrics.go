@@ -123,6 +123,7 @@ func clusterMetrics() []metric[clusterView] {
 		{"streamd_shard_applied_index", gauge, "Newest log entry in the state.", ofShard, figureOf(stateOf, "applied")},
 		{"streamd_shard_last_index", gauge, "Newest log entry on this node's disk.", ofShard, figureOf(stateOf, "last_index")},
 		{"streamd_shard_elections_won_total", counter, "Elections that this node has won.", ofShard, figureOf(changesOf, "elections_won")},
+		{"streamd_shard_failovers_total", counter, "Elections that this node has won without a handover.", ofShard, figureOf(changesOf, "failovers")},
 		{"streamd_shard_leaderships_lost_total", counter, "Leaderships that this node has lost or handed over.", ofShard, figureOf(changesOf, "leaderships_lost")},
 		{"streamd_shard_queued_bytes", gauge, "Writes that this node, which leads, has not proposed yet.", ofShard, figureOf(writesOf, "queued_bytes")},
 		{"streamd_shard_refused_total", counter, "Rounds of writes that were answered TRYAGAIN because the leadership was lost.", ofShard, figureOf(writesOf, "refused")},
