@@ -65,7 +65,7 @@ The exit code is 0 only if the backup is complete. After a break, run the same c
 	cmd.Flags().Lookup("addr").Usage = "the server, or any node of the cluster, `HOST:PORT`"
 	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
 	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: with users and settings (default: if the backup is encrypted)")
-	cmd.AddCommand(backupListCommand(), backupVerifyCommand())
+	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupForgetCommand())
 	return cmd
 }
 

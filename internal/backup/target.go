@@ -17,6 +17,10 @@ import (
 
 // Locate divides TARGET/manifests/N.json into the target and N. It returns any other path with 0.
 func Locate(path string) (target string, number int) {
+	if rest, query, ok := strings.Cut(path, "?"); ok && objects.IsURL(path) {
+		target, number = Locate(rest)
+		return target + "?" + query, number
+	}
 	folder, base := filepath.Split(path)
 	if number = manifestNumber(base); number == 0 {
 		return path, 0

@@ -53,6 +53,7 @@ func TestLockedBucket(t *testing.T) {
 	u.await(p)
 	p.eventually("new snapshots", "XBACKUP", "REPAIR", "FORCE")
 	u.await(p)
+	run("streamd backup s3://vault/orders --addr " + p.addr)
 	u.change(p)
 	u.await(p)
 	want, at := p.digest(), time.UnixMilli(nextMS()).Format(time.RFC3339Nano)
@@ -69,6 +70,7 @@ func TestLockedBucket(t *testing.T) {
 	for _, line := range recovery {
 		run(strings.NewReplacer("2027-03-01T14:02:00Z", at, "/var/lib/streamd-", "").Replace(line))
 	}
+	run("streamd restore 's3://vault/orders/manifests/00000001.json?at=" + at + "' single")
 	startTCP(t, binary, "--dir", filepath.Join(dir, "restored")).eventually(want, "DEBUG", "DIGEST")
 }
 
