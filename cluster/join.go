@@ -28,6 +28,7 @@ const (
 	callNotes                            // hear this; not JSON: u64 life of the process, u64 number of the batch, bytes of whoever uses nodes
 	callGather                           // fetch the bundles of my snapshot; how far are you?
 	callSplit                            // may your replica be split?
+	callPurge                            // run this phase of a purge; is it done?
 )
 
 const (

@@ -74,6 +74,8 @@ type NodeOptions struct {
 	Bundles *BundleOptions
 	// Splits is nil if the shards cannot be split. It needs Bundles.
 	Splits *SplitOptions
+	// Purge is nil if the node cannot purge. It needs Bundles.
+	Purge PurgePhases
 
 	// Bootstrap begins a new cluster of this node alone.
 	Bootstrap bool
@@ -378,6 +380,8 @@ func (n *Node) openNet() (err error) {
 	n.net.Handle(callAbsence, n.onceStarted(n.takeAbsence))
 	n.net.Handle(callGather, n.onceStarted(n.takeGather))
 	n.net.Handle(callSplit, n.onceStarted(n.takeSplit))
+	purges := &purger{node: n, runs: map[purgeQuestion]chan purgeAnswer{}}
+	n.net.Handle(callPurge, n.onceStarted(purges.take))
 	if o.TLS != nil {
 		n.net.HandleOpen(callMembers, n.onceStarted(n.takeMembers))
 	}

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"context"
+	"time"
+
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/server/executor"
@@ -34,3 +37,22 @@ func (s *Server) makeBundles(fsys aof.FS, parts *executor.Options) {
 // replayCacheBytes is the size of the cache until the executor sets it. The smallest stream-memory
 // allows this much.
 const replayCacheBytes = 16 << 20
+
+// nodeSaveTimeout bounds the last snapshot of a node, which may wait for a majority that is gone.
+const nodeSaveTimeout = 10 * time.Second
+
+// saveAtStop writes a snapshot if there are bundles. The next start then replays no ops, so a
+// damaged bundle cannot prevent it.
+func (s *Server) saveAtStop() {
+	if !s.serving.Load() || s.bundles.Stats().Bundles == 0 {
+		return
+	}
+	switch m := s.member; {
+	case m == nil:
+		s.executor.FinalSnapshot(context.Background())
+	case m.node != nil && m.node.Err() == nil:
+		ctx, cancel := context.WithTimeout(context.Background(), nodeSaveTimeout)
+		defer cancel()
+		s.executor.FinalSnapshot(ctx)
+	}
+}

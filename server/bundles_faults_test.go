@@ -164,6 +164,53 @@ func TestDiskReserve(t *testing.T) {
 	d.until("writes are taken again", d.takesWrites)
 }
 
+func TestDefaultReserveFitsVolume(t *testing.T) {
+	d := onDisk(t, crashfs.New(), tiny)
+	d.fs.SetSpace(1 << 30)
+	d.fill("s", 1, 3)
+	if d.pass(2); !d.takesWrites() || d.info("disk_reserve_bytes") > 128<<20 {
+		t.Error(d.do("INFO disk"))
+	}
+}
+
+func TestWorkersAtReserve(t *testing.T) {
+	const refusal = "'stream-disk-reserve'"
+	d := onDisk(t, crashfs.New(), tiny)
+	d.fs.SetSpace(1 << 30)
+	d.fill("s", 1, 4)
+	d.do("XGROUP CREATE s g 0", "CONFIG SET stream-disk-reserve 100gb")
+	d.refuses("XADD s * f v", refusal)
+	d.refuses("XGROUP CREATE s g 0 MKSTREAM", "BUSYGROUP")
+	d.do("XGROUP CREATECONSUMER s g c", "XREADGROUP GROUP g c STREAMS s >", "XACKADD s g c 1-0 out * f v",
+		"MULTI", "XACKADD s g c 2-0 out * f v", "EXEC", "EVAL redis.call('xackadd','s','g','c','3-0','out','*','f','v') 0")
+	if d.do("XLEN out") != "3" || d.number("XCFGGET out", "bytes-memory") > 0 {
+		t.Errorf("the results are not on disk: %s", d.do("XCFGGET out"))
+	}
+	d.fs.SetSpace(1)
+	d.until("the reserve is spent", func() bool {
+		_, err := d.try("XACKADD s g c 9-0 out * f v")
+		return err != nil && strings.Contains(err.Error(), refusal)
+	})
+	d.refuses("XGROUP CREATE s g 0", "BUSYGROUP")
+	d.do("XACK s g 4-0", "SUBSCRIBE news")
+}
+
+func TestStartAfterStopNeedsNoBundle(t *testing.T) {
+	d := onDisk(t, crashfs.New(), tiny)
+	d.fill("s", 1, 3)
+	d.do("XGROUP CREATE s g 0", "SAVE", "DEBUG BUNDLES NORMAL", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 1-0", "XADD other 1 f v")
+	for _, d := range []*diskServer{onDisk(t, d.fs.Fork()), d} { // the first has only replayed the changes
+		d.do("PING")
+		d.stop()
+		for _, path := range d.files() {
+			d.fs.WriteFile(path, nil)
+		}
+		if d = onDisk(t, d.fs); d.do("XRANGE other - +") != "1-0 f v" || d.number("XPENDING s g", "") != 2 {
+			t.Error("changes are lost")
+		}
+	}
+}
+
 // TestBundlesFillDisk fills the disk to its last byte, as without a reserve.
 func TestBundlesFillDisk(t *testing.T) {
 	suite.Long(t, "waits for retries of the log and the writer")

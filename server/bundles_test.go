@@ -68,15 +68,31 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
-func TestIdleStreamsSpill(t *testing.T) {
-	d := onDisk(t, crashfs.New(), scarce...)
-	for n := range 20 {
-		d.fill(fmt.Sprint("s", n), 1, 25)
+func TestManyStreamsSpill(t *testing.T) {
+	for _, streams := range []int{30, 300} { // each has room for less than 512 KiB, or than 64 KiB
+		d := onDisk(t, crashfs.New(), "stream-memory auto", "maxmemory 8mb")
+		for n := range 900 {
+			d.do(addition(fmt.Sprint("s", n%streams), n+1))
+		}
+		if got := strings.Count(d.do("XRANGE s0 - +"), entryText); got != 900/streams {
+			t.Errorf("one of %d streams has %d entries", streams, got)
+		}
 	}
-	if d.pass(2); d.info("stream_memory_entries") < 20*25*16<<10 {
-		t.Error("the newest entries have left the memory")
+}
+
+func TestWritesWaitWhileEntriesCanSpill(t *testing.T) {
+	for _, write := range []string{"XADD s * f v", "SET k v", "EVAL redis.call('xadd','s','*','f','v') 0"} {
+		d := onDisk(t, crashfs.New(), "stream-memory 64mb")
+		for n := range 100 {
+			d.fill(fmt.Sprint("s", n), 1, 1)
+		}
+		d.together("CONFIG SET maxmemory 2mb", write)
+		d.do("SETRANGE large 3000000 x")
+		d.refuses(write, "OOM")
+		if n := d.info("stream_memory_entries"); n > 0 {
+			t.Errorf("%s is refused with %d bytes of entries in memory", write, n)
+		}
 	}
-	d.until("idle streams give up entries", func() bool { return d.info("stream_memory_entries") < 4<<20 })
 }
 
 func TestSparseRewritten(t *testing.T) {
@@ -144,7 +160,9 @@ func TestBundlesWithoutLog(t *testing.T) {
 func TestDumpNeedsMemory(t *testing.T) {
 	d := onDisk(t, crashfs.New(), tiny)
 	d.fill("s", 1, 3)
-	d.do("DUMP s")
+	d.do("DUMP s", "CONFIG SET maxmemory 40kb")
+	d.refuses("DUMP s", "larger than 'maxmemory'")
+	d.do("CONFIG SET maxmemory 0")
 	d.memory.Store(1)
 	d.until("DUMP is refused", func() bool { _, err := d.try("DUMP s"); return err != nil })
 	d.refuses("XIMPORT DUMP s", "OOM a DUMP of this stream needs 1 MiB")

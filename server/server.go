@@ -19,6 +19,7 @@ import (
 	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/http"
+	"github.com/streamd/streamd/server/internal/purge"
 	"github.com/streamd/streamd/server/loop"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -39,6 +40,7 @@ type Server struct {
 
 	continuous continuous
 	clock      *clusterclock.Clock // nil outside of clusters
+	directory  purge.Directory
 
 	consolePort int          // see Options
 	certs       *certs.Store // nil without tls-port
@@ -126,6 +128,7 @@ func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger
 		return nil, err
 	}
 	s.serveBackups()
+	s.servePurges(o)
 	if s.member == nil {
 		s.continuous.start(nil)
 	}
@@ -276,6 +279,7 @@ func (s *Server) Close() error {
 		if s.forgetCerts != nil {
 			s.forgetCerts()
 		}
+		s.saveAtStop()
 		s.continuous.close()
 		if s.member != nil {
 			s.closeErr = s.member.close()

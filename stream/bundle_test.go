@@ -121,6 +121,15 @@ func bundleOp(r *rand.Rand, f *follower, src *shelf) error {
 		if left != 0 || src.blocks != 0 {
 			return fmt.Errorf("drop of %v to %v: %d too many, %d reads", first, last, left, src.blocks)
 		}
+	case pick == 15:
+		for at, ok := s.NextDeleted(MinID); ok; at, ok = s.NextDeleted(at) {
+			if !s.RewriteBlock(at) {
+				return fmt.Errorf("the block at %v was not rewritten", at)
+			}
+		}
+		if s.dead != 0 {
+			return fmt.Errorf("%d deleted bytes are left", s.dead)
+		}
 	case pick < 15 && s.tail != nil:
 		s.seal() // more blocks in a bundle
 	}

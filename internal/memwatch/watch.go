@@ -73,6 +73,11 @@ func (w *Watch) Refuses(m *machine.Machine, db int) error {
 	if err := w.DiskRefuses(m); err != nil {
 		return err
 	}
+	return w.MemoryRefuses(m, db)
+}
+
+// MemoryRefuses is Refuses without DiskRefuses.
+func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 	limit, process := w.settings.MaxMemory(), w.process.most
 	if limit == 0 && process == 0 {
 		return nil

@@ -29,6 +29,23 @@ func (v *Saver) Fresh(ctx context.Context) error {
 	return v.lastErr
 }
 
+// Final writes a last snapshot, unless the newest one has all changes. It takes the host's lock.
+// The server runs no more commands. Errors are logged, and lose nothing: the log has all changes.
+func (v *Saver) Final(ctx context.Context) {
+	v.host.Lock()
+	defer v.host.Unlock()
+	v.wantSave, v.wantRewrite, v.final = false, false, true
+	if v.await(ctx) != nil || v.running || !v.host.Shards()[0].Logged() {
+		return
+	}
+	if log := v.options.Log; log != nil && log.Snapshot().Index == log.Written() {
+		return
+	}
+	if v.start(true) == nil {
+		_ = v.await(ctx) // closing the shards gives the snapshot up
+	}
+}
+
 // await lets go of the lock until the snapshot under way has ended.
 func (v *Saver) await(ctx context.Context) error {
 	if done := v.Running(); done != nil {

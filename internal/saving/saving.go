@@ -50,6 +50,7 @@ type Saver struct {
 
 	running bool
 	rewrite bool // the snapshot under way was requested as a rewrite
+	final   bool // the server waits for the snapshot to stop
 
 	// Work that begins when the snapshot or transaction under way ends.
 	wantSave, wantRewrite, thenStop bool
@@ -138,7 +139,7 @@ func (v *Saver) start(rewrite bool) error {
 	v.running, v.rewrite, v.started = true, rewrite, v.options.Clock()
 	v.done = make(chan struct{})
 	// With bundles the log can outgrow the state many times while a snapshot waits for a processor.
-	go v.run(list, v.changes(), v.hasBundles() && v.logSize() > 2*v.snapshotBytes())
+	go v.run(list, v.changes(), v.final || v.hasBundles() && v.logSize() > 2*v.snapshotBytes())
 	return nil
 }
 

@@ -28,6 +28,12 @@ type budget struct {
 	memory  int64 // the part of setting that fits beside the other keys
 	behind  bool  // additions have to wait
 
+	// Streams too small for a bundle of a good size may exceed memory, because each file costs a sync
+	// and some memory. Above maxEntries they get bundles too.
+	maxEntries int64
+	exhausted  bool // a command lacks memory, so all entries go that can
+	backlogged bool // the last step has left streams that are due for a bundle
+
 	// grace is added to the limit after the setting was lowered. It shrinks half as fast as entries
 	// move to disk, so that additions need not wait for all of them.
 	grace int64
@@ -71,9 +77,10 @@ func (s *Spiller) entryBytes() (all, excess int64) {
 func (s *Spiller) divideMemory(hasBundles bool) {
 	b, o := &s.budget, &s.options
 	setting := streamMemory(o.Settings.StreamMemory(), o.Settings.MaxMemory(), o.MemoryLimit())
-	entries, excess := s.entryBytes()
+	entries, _ := s.entryBytes()
 	state, most := s.host.StateBytes(), o.Memory.Most()
-	b.memory = fitted(setting, most, state-excess)
+	b.memory = fitted(setting, most, state-entries)
+	b.maxEntries = (cmp.Or(most, mostMemory) - (state - entries)) / 2
 	if setting != b.setting {
 		b.setting, b.grace = setting, max(entries-b.memory/2, 0)
 	}
@@ -95,8 +102,8 @@ func (s *Spiller) weigh() {
 	}
 	b.grace = min(b.grace, max(entries+n.PendingBytes-b.memory/4*3, 0))
 	kept := max(min(b.imaged, b.moved, b.memory/2)-b.grace, 0)
-	// The newest entries of many streams may take all the memory, and waiting does not free them.
-	b.behind = b.memory > 0 && n.PendingBytes > 0 && excess+n.PendingBytes > b.memory/4 &&
+	// Many small streams may take all the memory, and waiting does not free them.
+	b.behind = b.memory > 0 && n.PendingBytes > 0 && (b.backlogged || excess+n.PendingBytes > b.memory/4) &&
 		entries+n.PendingBytes+kept > b.memory+b.grace
 	if s.store.WriteError() != nil {
 		s.options.Memory.AlsoRefuse(s.refuses)
@@ -116,6 +123,25 @@ func (s *Spiller) writerHasRoom() bool {
 	return false
 }
 
+// MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
+// It reports whether the command should try again after Poll; otherwise nothing more can go.
+func (s *Spiller) MakeRoom() bool {
+	b, memory := &s.budget, s.options.Memory
+	if b.setting == 0 || s.store.WriteError() != nil {
+		return false
+	}
+	s.divideMemory(s.survey.wanted)
+	s.weigh()
+	if memory.Used()-s.store.PendingBytes() > memory.Most() {
+		b.exhausted = true
+		s.makeBundles()
+		b.exhausted = false
+	}
+	writing := s.store.PendingBytes() > 0
+	s.weigh()
+	return writing || b.backlogged || memory.Used() <= memory.Most()
+}
+
 // Refused notes that a write to a stream was refused for lack of memory. Once a minute it logs
 // what can be done about that.
 func (s *Spiller) Refused() {
@@ -129,7 +155,7 @@ func (s *Spiller) Refused() {
 	case !s.options.Settings.AppendOnly():
 		advice = "with appendonly yes and stream-memory, old entries would move to disk"
 	case b.setting > 0:
-		advice = "stream-memory is set, but the newest entries of each stream, pending entries and other keys stay in memory"
+		advice = "stream-memory is set, but up to 4 KiB of each stream, pending and delayed entries and other keys stay in memory"
 	}
 	entries, _ := s.entryBytes()
 	s.options.Logger.Warn("writes to streams are refused for lack of memory; "+advice, "entries", entries, "used", s.options.Memory.Used())

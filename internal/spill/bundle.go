@@ -1,8 +1,6 @@
 package spill
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/streamd/streamd/server/machine"
@@ -13,8 +11,6 @@ const (
 	// pressedFor is how long after its last excess a shard keeps to half of its share. A backlog
 	// causes one snapshot after another, and each holds on to the entries that it began with.
 	pressedFor = time.Minute
-	// mostChosen is how many streams one look at all large streams chooses.
-	mostChosen = 64
 	// searchEvery is the time between two looks that find no stream.
 	searchEvery = time.Second
 )
@@ -22,8 +18,20 @@ const (
 // share is the state of one shard's part of the memory.
 type share struct {
 	pressedUntil time.Duration // see pressedFor
-	searchAt     time.Duration // age from which it is worth looking for idle streams again
-	chosen       []choice      // the streams that give up entries next, the largest first
+	chosen       []choice      // the streams that give up entries next
+	failed       search        // the last search that found no stream
+}
+
+// search describes a look at all large streams of a shard.
+type search struct {
+	age                  time.Duration
+	entryBytes, minBytes int64
+}
+
+// repeats reports whether too little has changed since an earlier search to expect another result.
+func (x search) repeats(earlier search) bool {
+	return x.minBytes == earlier.minBytes && x.age < earlier.age+searchEvery &&
+		x.entryBytes < earlier.entryBytes+x.minBytes
 }
 
 // choice is a stream that may give up entries.
@@ -31,18 +39,19 @@ type choice struct {
 	db    int
 	key   string
 	bytes int64
-	idle  bool
+	tail  bool // it gives up its open block too
 }
 
 // makeBundles bundles entries of the shards that exceed their shares, about one full bundle in all.
 // It reports whether that has used up the step.
 func (s *Spiller) makeBundles() (busy bool) {
-	if s.budget.memory == 0 && !s.rules.eager || s.Full() {
+	s.budget.backlogged = false
+	if s.budget.memory == 0 && !s.rules.eager {
 		return false
 	}
 	for made := int64(0); made < s.rules.bundleBytes/2 || s.rules.eager; {
 		sh := s.fullest()
-		if sh == nil || !s.writerHasRoom() {
+		if s.budget.backlogged = sh != nil; sh == nil || !s.writerHasRoom() {
 			return false
 		}
 		n := s.bundleNext(sh)
@@ -65,21 +74,31 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		if at == len(s.shares) {
 			s.shares = append(s.shares, share{})
 		}
-		p, limit := &s.shares[at], s.budget.memory/4*3/int64(s.host.Crowd(sh))
-		if s.rules.eager {
+		p, b, crowd := &s.shares[at], &s.budget, int64(s.host.Crowd(sh))
+		limit := b.memory / 4 * 3 / crowd
+		switch {
+		case s.rules.eager || b.exhausted:
 			limit = 0
-		} else if age < p.pressedUntil {
+		case age < p.pressedUntil:
 			limit /= 2
+		default:
+			p.chosen = nil
 		}
-		entries, excess := sh.Machine.EntryBytes()
-		if entries <= limit || !sh.MayBundle() || s.host.PeersLackRoom(sh) {
-			p.chosen = p.chosen[:0]
+		entries, _ := sh.Machine.EntryBytes()
+		if entries <= limit || !sh.MayBundle() || s.reserve.spent && s.atReserve(sh) {
 			continue
 		}
 		p.pressedUntil = age + pressedFor
-		if len(p.chosen) == 0 && (excess > 0 || age >= p.searchAt || s.rules.eager) {
-			if p.chosen = s.rules.choose(sh.Machine, s.host.NowMS()); len(p.chosen) == 0 {
-				p.searchAt = age + searchEvery
+		now := search{age, entries, s.rules.leastBytes}
+		if b.exhausted || entries > b.maxEntries/crowd {
+			now.minBytes = s.rules.minBytes
+		}
+		if len(p.chosen) > 0 && p.chosen[0].bytes < now.minBytes {
+			p.chosen = nil
+		}
+		if len(p.chosen) == 0 && (!now.repeats(p.failed) || s.rules.eager) {
+			if p.chosen = s.rules.choose(sh.Machine, now.minBytes, s.host.NowMS()); p.chosen == nil {
+				p.failed = now
 			}
 		}
 		if len(p.chosen) > 0 && entries-limit > most {
@@ -89,41 +108,55 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 	return fullest
 }
 
-// choose returns the streams that should each give up one bundle, the largest first.
-func (r *rules) choose(m *machine.Machine, nowMS int64) (chosen []choice) {
-	least := r.leastBytes
-	for db, l := range m.LargeStreams() {
-		// The clock may have been set back.
-		idle := max(nowMS-l.AddedMS, l.AddedMS-nowMS) >= r.idleAfter.Milliseconds()
-		if l.EntryBytes < least || l.EntryBytes <= machine.NewestBytes && !idle || m.OnHold(l.Object) {
-			continue
-		}
-		at, _ := slices.BinarySearchFunc(chosen, l.EntryBytes, func(c choice, n int64) int { return cmp.Compare(n, c.bytes) })
-		if chosen = slices.Insert(chosen, at, choice{db, l.Key(), l.EntryBytes, idle}); len(chosen) >= mostChosen {
-			chosen = chosen[:mostChosen]
-			least = chosen[mostChosen-1].bytes + 1
+// choose returns the streams that should each give up one bundle: the largest, and those that are
+// nearly as large. It passes over streams with less than minBytes in memory.
+func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choice) {
+	largest := int64(0)
+	for _, l := range m.LargeStreams() {
+		if l.EntryBytes > largest && !m.OnHold(l.Object) {
+			largest = l.EntryBytes
 		}
 	}
-	for len(chosen) > 0 && chosen[len(chosen)-1].bytes < chosen[0].bytes-r.bundleBytes {
-		chosen = chosen[:len(chosen)-1] // the largest will still be larger after its bundle
+	if largest < minBytes {
+		return nil
+	}
+	minBytes = max(minBytes, largest-min(largest/8, r.bundleBytes))
+	for db, l := range m.LargeStreams() {
+		if l.EntryBytes < minBytes || m.OnHold(l.Object) {
+			continue
+		}
+		// The clock may have been set back.
+		idle := max(nowMS-l.AddedMS, l.AddedMS-nowMS) >= r.idleAfter.Milliseconds()
+		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, idle || l.EntryBytes <= machine.NewestBytes})
 	}
 	return chosen
 }
 
+// take removes the next chosen stream from the list, and returns it. It passes over those that have
+// lost most of their entries since, and returns nil if none is left.
+func (p *share) take(m *machine.Machine) (choice, *machine.Object) {
+	for len(p.chosen) > 0 {
+		c := p.chosen[0]
+		p.chosen = p.chosen[1:]
+		o := m.StreamAt(c.db, []byte(c.key))
+		if o != nil && o.Stream.DataBytes()-o.Stream.DiskBytes() > c.bytes/2 {
+			return c, o
+		}
+	}
+	return choice{}, nil
+}
+
 // bundleNext makes a bundle of the next chosen stream of a shard, and returns its size.
 func (s *Spiller) bundleNext(sh *shard.Shard) int64 {
-	p, r := &s.shares[sh.At], s.rules
-	c := p.chosen[0]
-	p.chosen = p.chosen[1:]
-	key := []byte(c.key)
-	o := sh.Machine.StreamAt(c.db, key)
-	if o == nil || o.Stream.DataBytes()-o.Stream.DiskBytes() < r.leastBytes { // it has changed since it was chosen
+	c, o := s.shares[sh.At].take(sh.Machine)
+	if o == nil {
 		return 0
 	}
+	key, r := []byte(c.key), s.rules
 	op := &s.op
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.N[machine.BundleMostBytes] = machine.StreamBundle, c.db, key, r.bundleBytes
-	if c.idle || o.Stream.NextBundleBytes(r.bundleBytes, false) < r.leastBytes {
+	if c.tail || o.Stream.NextBundleBytes(r.bundleBytes, false) < r.leastBytes {
 		op.Flags = machine.BundleTail
 	}
 	n := o.Stream.NextBundleBytes(r.bundleBytes, op.Flags != 0)

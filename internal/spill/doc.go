@@ -4,6 +4,7 @@
 //	bundle.go   which stream gives up entries next
 //	survey.go   a regular walk over all bundles, in steps
 //	rewrite.go  which bundles are rewritten or joined
+//	scrub.go    rewriting all that has deleted bytes, for XPURGE
 //	sweep.go    deleting files, and the snapshot that lets them go
 //	replay.go   the snapshot that keeps a start quick
 //	damage.go   the snapshot and the rewrites that follow damage

@@ -7,19 +7,27 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // ErrReserve answers the commands that maxmemory would refuse, while the disk is short of space.
 const ErrReserve resp.Error = "OOM command not allowed when free disk space < 'stream-disk-reserve'."
 
-// autoReserve is the reserve besides the room for snapshots, unless the setting names one.
-const autoReserve = 1 << 30
+// autoReserve returns the default reserve. usable is the free space plus the server's own files,
+// which is less than the volume if others share it.
+func autoReserve(usable, snapshots int64) int64 { return min(1<<30+2*snapshots, usable/8+snapshots) }
 
 // reserve is the result of the last look at the free disk space.
 type reserve struct {
 	full   atomic.Bool // less than the reserve is free
 	scarce atomic.Bool // less than half of it is free
 	bytes  atomic.Int64
+
+	// Workers may add their results at the reserve, until they have spent half of it. The growth of
+	// the data counts too, because a leader does not know the free space of its followers.
+	reached   bool  // on this node, or on those that a shard needs
+	dataBytes int64 // of the state and the bundles when it was reached
+	spent     bool
 }
 
 // Full reports whether this node has bundles, and less free disk space than its reserve. Any
@@ -50,17 +58,25 @@ func (s *Spiller) snapshotBytes() (n int64) {
 	return n
 }
 
-func (s *Spiller) reserveBytes() int64 {
+// reserveBytes returns the reserve in force, and the default one.
+func (s *Spiller) reserveBytes(free int64) (wanted, auto int64) {
+	snapshots := s.snapshotBytes()
+	auto = autoReserve(free+s.store.Stats().FileBytes+s.host.Shards()[0].LogBytes()+snapshots, snapshots)
 	if n := s.options.Settings.StreamDiskReserve(); n != settings.Auto {
-		return n
+		return n, auto
 	}
-	return autoReserve + 2*s.snapshotBytes()
+	return auto, auto
 }
+
+func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.PeersLackRoom(sh) }
+
+// ReserveSpent reports whether the results of workers get ErrReserve too.
+func (s *Spiller) ReserveSpent() bool { return s.reserve.spent }
 
 // checkReserve compares the free disk space with the reserve.
 func (s *Spiller) checkReserve(hasBundles bool) {
 	free, known := s.freeSpace()
-	wanted := s.reserveBytes()
+	wanted, auto := s.reserveBytes(free)
 	if hasBundles {
 		s.reserve.bytes.Store(wanted)
 	} else {
@@ -75,7 +91,13 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	case was && !full:
 		s.options.Logger.Info("stream-disk-reserve no longer refuses commands", "free", free, "reserve", wanted)
 	}
-	if full || slices.ContainsFunc(s.host.Shards(), s.host.PeersLackRoom) {
+	r, data := &s.reserve, s.host.StateBytes()+s.store.Stats().FileBytes
+	if !r.reached {
+		r.dataBytes = data
+	}
+	r.reached = slices.ContainsFunc(s.host.Shards(), s.atReserve)
+	r.spent = full && free < min(wanted, auto)/2 || r.reached && data-r.dataBytes > wanted/2
+	if r.reached {
 		s.options.Memory.AlsoRefuse(s.refuses)
 	} else {
 		s.options.Memory.AlsoRefuse(nil)
@@ -85,7 +107,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 // refuses returns the error for commands that add data to m, nil if the disks have room.
 func (s *Spiller) refuses(m *machine.Machine) error {
 	for _, sh := range s.host.Shards() {
-		if sh.Machine == m && (s.Full() || s.host.PeersLackRoom(sh)) {
+		if sh.Machine == m && s.atReserve(sh) {
 			return ErrReserve
 		}
 	}

@@ -9,7 +9,8 @@ import (
 // rules are the sizes and times by which a Spiller works.
 type rules struct {
 	bundleBytes int64         // size of a full bundle
-	leastBytes  int64         // size of the smallest bundle that is made of entries in memory
+	leastBytes  int64         // size of the smallest bundle that is made while memory is plentiful
+	minBytes    int64         // the same while it is short
 	idleAfter   time.Duration // a stream without additions for this long gives up all its entries
 	lookBytes   int           // clients add this much between two steps at most
 
@@ -24,9 +25,10 @@ type rules struct {
 }
 
 var usualRules = rules{
-	bundleBytes: 4 << 20, leastBytes: machine.LeastBundleBytes, idleAfter: 30 * time.Second, lookBytes: 1 << 20,
+	bundleBytes: 4 << 20, leastBytes: machine.LeastBundleBytes, minBytes: machine.MinBundleBytes,
+	idleAfter: 30 * time.Second, lookBytes: 1 << 20,
 	smallBytes: 256 << 10, joinCount: 8, sparseAfter: time.Minute, surveyEvery: 10 * time.Second,
 }
 
 // tinyRules are those of settings.SetTinyBundles.
-var tinyRules = rules{bundleBytes: 2 << 10, leastBytes: 1, smallBytes: 256, joinCount: 3, eager: true}
+var tinyRules = rules{bundleBytes: 2 << 10, leastBytes: 1, minBytes: 1, smallBytes: 256, joinCount: 3, eager: true}

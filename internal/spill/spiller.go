@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"context"
 	"log/slog"
 	"math"
 	"sync"
@@ -49,6 +50,7 @@ type Options struct {
 	Workers     *workers.Pool
 	Memory      *memwatch.Watch
 	Saver       Saver
+	Sooner      func()                       // tells the host that Next has changed
 	MemoryLimit func() int64                 // returns the bytes that the process may use, 0 if unknown
 	FreeSpace   func() (free int64, ok bool) // of the data directory; nil: unknown
 }
@@ -74,6 +76,7 @@ type Spiller struct {
 	reserve  reserve
 	damaged  int64 // damaged bundles at the last Review
 	replay   replayCost
+	scrub    *scrub // nil: none is under way
 }
 
 const (
@@ -114,7 +117,7 @@ func (s *Spiller) Review() {
 	s.store.SetCompression(compression)
 	s.store.SetForget(s.rules.eager)
 	s.survey.wanted = some
-	if s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.survey.walks != nil; !s.active && !was {
+	if s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.survey.walks != nil || s.scrub != nil; !s.active && !was {
 		return
 	}
 	s.divideMemory(some)
@@ -161,10 +164,12 @@ func (s *Spiller) Behind() bool { return s.budget.behind }
 func (s *Spiller) step() {
 	s.next, s.added = never, 0
 	busy := s.makeBundles()
-	if s.stepSurvey(); !busy {
+	if s.stepSurvey(); s.scrub != nil {
+		s.stepScrub()
+	} else if !busy {
 		s.stepRewrites()
 	}
-	for s.rules.eager && len(s.rewrites.queue) == 0 && s.surveyIsDue() {
+	for s.rules.eager && s.scrub == nil && len(s.rewrites.queue) == 0 && s.surveyIsDue() {
 		s.stepSurvey()
 		s.stepRewrites()
 	}
@@ -177,6 +182,26 @@ func (s *Spiller) step() {
 // again asks for the next step within some time.
 func (s *Spiller) again(within time.Duration) { s.next = min(s.next, s.host.Age()+within) }
 
+func (s *Spiller) locked(do func()) {
+	s.host.Lock()
+	defer s.host.Unlock()
+	do()
+}
+
+// await makes the host run steps until done, which is called under the lock, returns true.
+func (s *Spiller) await(ctx context.Context, done func() bool) error {
+	for ended := false; ctx.Err() == nil; time.Sleep(5 * Poll) {
+		s.locked(func() {
+			s.active, s.next, ended = true, 0, done()
+			s.options.Sooner()
+		})
+		if ended {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
 // Status returns the figures of INFO disk.
 func (s *Spiller) Status() session.DiskStatus {
 	if s.store == nil {
@@ -184,10 +209,11 @@ func (s *Spiller) Status() session.DiskStatus {
 	}
 	n := s.store.Stats()
 	free, _ := s.freeSpace()
+	reserve, _ := s.reserveBytes(free)
 	entries, _ := s.entryBytes()
 	return session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
-		FreeBytes: free, ReserveBytes: s.reserveBytes(), Full: s.Full(),
+		FreeBytes: free, ReserveBytes: reserve, Full: s.Full(),
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS,

@@ -16,6 +16,7 @@ const surveyedAtOnce = 4096
 type survey struct {
 	wanted bool          // there are bundles
 	urgent bool          // the next survey begins at once
+	number int           // of the last survey that began
 	began  time.Duration // age at which the last survey began
 	ops    uint64        // sum of machine.Ops at that time
 
@@ -61,7 +62,7 @@ func (s *Spiller) stepSurvey() {
 	v, shards := &s.survey, s.host.Shards()
 	if s.surveyIsDue() {
 		v.began, v.ops, v.mark = s.host.Age(), s.countOps(), s.store.Mark()
-		v.urgent = false
+		v.urgent, v.number = false, v.number+1
 		s.rewrites.begin(s.rules, v.began, s.store.Damaged())
 		for _, sh := range shards {
 			v.walks = append(v.walks, sh.Machine.WalkBundles())

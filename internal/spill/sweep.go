@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"context"
 	"maps"
 	"runtime"
 	"time"
@@ -27,28 +28,56 @@ const collectEvery = 30 * time.Second
 type sweeps struct {
 	running     bool
 	next        time.Duration // age from which the next sweep may begin
-	collectAt   time.Duration // age from which a sweep may run the garbage collector; only sweep uses it
+	collectAt   time.Duration // age from which a sweep may run the garbage collector; a running sweep owns it
 	reclaimable int64         // bytes of the files that no state names
 	saving      bool          // a snapshot was begun to free files, and no sweep has followed it
 	saveAt      time.Duration // age from which the next such snapshot may begin
 	// tried has the files that were unused before that snapshot. If they stay, another snapshot
 	// would not free them either.
 	tried nameSet
+
+	// asked makes sweeps begin at once. left has the unused files that the last sweep had to keep,
+	// and survey the number of its survey.
+	asked  bool
+	left   map[bundles.Name]int64
+	survey int
+}
+
+// Sweep deletes the files that no state names, and returns the sizes of those that a snapshot,
+// backup or reply still keeps. It takes the host's lock. The caller does not change the result.
+func (s *Spiller) Sweep(ctx context.Context) (left map[bundles.Name]int64, err error) {
+	if err := s.store.Flush(ctx); err != nil || s.store.Stats().Bundles == 0 {
+		return nil, err
+	}
+	w, v, before := &s.sweeps, &s.survey, 0
+	s.locked(func() { w.asked, before = true, v.number })
+	defer s.locked(func() { w.asked = false })
+	err = s.await(ctx, func() bool {
+		if left = w.left; w.survey <= before && v.walks == nil && !w.running {
+			v.wanted, v.urgent = true, true
+		}
+		return w.survey > before
+	})
+	return left, err
 }
 
 // startSweep deletes the files that are not in use, on a goroutine.
 func (s *Spiller) startSweep(mark bundles.Mark, names []bundles.Name) {
 	w, age := &s.sweeps, s.host.Age()
-	if w.running || age < w.next || s.options.Workers.Context().Err() != nil {
+	if w.running || age < w.next && !w.asked || s.options.Workers.Context().Err() != nil {
 		return
 	}
 	w.running, w.next = true, age+sweepEvery
 	w.saving = w.saving && (s.options.Saver.Running() != nil || s.options.Saver.Status().RewriteWaits)
+	survey := s.survey.number
+	if w.asked {
+		w.collectAt = min(w.collectAt, age+sweepEvery)
+	}
 	s.options.Workers.Go(func() {
 		left := s.sweep(mark, names, age)
 		s.host.Lock()
 		defer s.host.Unlock()
-		w.running = false
+		w.running, w.left, w.survey = false, left, survey
 		s.reclaim(left)
 	})
 }

@@ -135,12 +135,13 @@ type Later func(ctx context.Context) (answer func(w *resp.Writer))
 // Spec is one row of the command table. Exactly one of Local, Parse and Step is set, none for a container (but COMMAND,
 // a container that also answers alone).
 type Spec struct {
-	Name   string // lower case; subcommands as "xgroup|create"
-	Arity  int    // counting the name (and the container's); negative: at least
-	Flags  Flags
-	Hidden Flags  // those of Flags that COMMAND INFO does not show
-	Traits Traits // what the gate has to know besides
-	Frees  bool   // it deletes: that is let through while the disk is full, as long as the log can take it
+	Name      string // lower case; subcommands as "xgroup|create"
+	Arity     int    // counting the name (and the container's); negative: at least
+	Flags     Flags
+	Hidden    Flags     // those of Flags that COMMAND INFO does not show
+	Traits    Traits    // what the gate has to know besides
+	Frees     bool      // it deletes: that is let through while the disk is full, as long as the log can take it
+	AtReserve AtReserve // what becomes of a command with DenyOOM at stream-disk-reserve
 	// Step is carried out by the executor.
 	Step      Step
 	Container bool // has subcommands

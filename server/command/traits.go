@@ -49,6 +49,19 @@ const (
 // Has reports whether t includes all traits in all.
 func (t Traits) Has(all Traits) bool { return t&all == all }
 
+// AtReserve says whether stream-disk-reserve refuses a command. Workers must be able to start and
+// to drain their queues, because that frees the disk.
+type AtReserve uint8
+
+const (
+	// ReserveRefuses is for commands that add data.
+	ReserveRefuses AtReserve = iota
+	// ReserveLends lets a command run until half of the reserve is spent.
+	ReserveLends
+	// ReserveAdmits is for commands that write only a few bytes.
+	ReserveAdmits
+)
+
 // connected reports whether a row must have AnyConnection or OwnConnection.
 func (s *Spec) connected() bool {
 	return !s.Container && (s.Cats&CatConnection != 0 || s.Flags&PubSub != 0 || s.Session != nil)

@@ -13,9 +13,19 @@ func (ex *Executor) ServeBackups(b session.Backups) {
 	ex.node.Backups = b
 }
 
+// ServePurges makes purge carry out XPURGE.
+func (ex *Executor) ServePurges(purge session.Purge) {
+	ex.Lock()
+	defer ex.Unlock()
+	ex.node.Purge = purge
+}
+
 // FreshSnapshot returns when the newest snapshot has all that was answered before the call. The
 // caller does not hold the lock.
 func (ex *Executor) FreshSnapshot(ctx context.Context) error { return ex.saver.Fresh(ctx) }
+
+// FinalSnapshot writes a snapshot after the loops have stopped. The caller does not hold the lock.
+func (ex *Executor) FinalSnapshot(ctx context.Context) { ex.saver.Final(ctx) }
 
 // ServeUploader makes INFO and XBACKUP ask u about the continuous backup.
 func (ex *Executor) ServeUploader(u session.Uploader) {

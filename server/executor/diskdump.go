@@ -10,8 +10,10 @@ import (
 // dumpCopies is how many times a DUMP may have the bundled entries of a stream in memory.
 const dumpCopies = 3
 
-// roomForDump refuses the DUMP of a stream whose bundled entries would exceed the memory of the
-// container or machine. The machine itself refuses a stream that is too large for any DUMP.
+const errDumpExceedsMemory resp.Error = "OOM a DUMP of this stream is larger than 'maxmemory': use MIGRATE or streamd backup"
+
+// roomForDump refuses the DUMP of a bundled stream that is too large for a reply, for maxmemory, or
+// for the memory of the container or machine. It reads no bundle.
 func roomForDump(ex *Executor, c *call) error {
 	if !ex.hasBundles(c.shard) {
 		return nil
@@ -21,8 +23,11 @@ func roomForDump(ex *Executor, c *call) error {
 		return nil
 	}
 	size := dumpCopies * o.Stream.DiskBytes()
-	if least, _ := o.Stream.ListpackBytes(); least > machine.MaxStringBytes {
-		return nil
+	if _, likely := o.Stream.ListpackBytes(); likely > machine.MaxStringBytes {
+		return resp.ErrStringTooLong
+	}
+	if limit := ex.node.Settings.MaxMemory(); limit > 0 && o.Stream.DiskBytes() > limit {
+		return errDumpExceedsMemory
 	}
 	if !ex.memory.HasRoom(int(size)) {
 		return resp.Error(fmt.Sprintf("OOM a DUMP of this stream needs %d MiB, more than the process has left: use MIGRATE or streamd backup", size>>20+1))

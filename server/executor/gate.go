@@ -106,12 +106,15 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case err == errAwaitsLevel:
 		ex.tasks.waitForTick(c)
 		return Again
+	case lacksMemory(err) && ex.awaitsMemory(c):
+		return Again
 	case ex.held.hold(c, ex.several() && !c.placed, err):
 		return Again
 	default:
 		if c.cross && err == resp.ErrCrossSlot {
 			ex.countCrossCommand(c)
 		}
+		ex.noteRefusal(c.spec, err)
 		ex.reject(c.s, c.spec, ex.sentinel.withoutMoved(c.s, c.spec, err))
 		ex.audit.record(c, true)
 	}
@@ -163,8 +166,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		if err := ex.memory.Refuses(c.shard.Machine, s.DB); err != nil {
-			ex.noteRefusal(spec, err)
+		if err := ex.roomToAdd(c, spec); err != nil {
 			return err
 		}
 	}

@@ -259,7 +259,7 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 		return spec, errCallRO
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.memory.Refuses(r.c.shard.Machine, r.c.s.DB); err != nil {
+		if err := ex.roomToAdd(r.c, spec); err != nil {
 			ex.noteRefusal(spec, err)
 			return spec, err
 		}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -18,13 +19,16 @@ func (ex *Executor) makeSpiller() {
 	o := &ex.options
 	ex.spill = spill.New(partHost{ex}, spill.Options{
 		Store: o.Bundles, Settings: ex.node.Settings, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory, Saver: ex.saver,
-		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace,
+		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: func() { o.Sooner() },
 	})
 	if o.Bundles != nil {
 		ex.node.Disk = ex.spill
 		ex.readBundles()
 	}
 }
+
+// Spiller returns the part that makes and deletes bundles.
+func (ex *Executor) Spiller() *spill.Spiller { return ex.spill }
 
 // DiskFull reports whether this node has reached its disk reserve. It is safe without the lock.
 func (ex *Executor) DiskFull() bool { return ex.spill.Full() }
@@ -47,6 +51,10 @@ func (ex *Executor) mustSpill(c *call, cost int) bool {
 	case c.spec.Step == command.StepEval:
 		cost = max(cost, scriptedBytes)
 	}
+	// The gate has not checked the memory for scripts, which cannot wait once they run.
+	if cost >= scriptedBytes && ex.memory.MemoryRefuses(c.shard.Machine, c.s.DB) != nil && ex.awaitsMemory(c) {
+		return true
+	}
 	if ex.admitEntries(cost) {
 		return false
 	}
@@ -54,6 +62,40 @@ func (ex *Executor) mustSpill(c *call, cost int) bool {
 		ex.options.Sooner()
 	}
 	return true
+}
+
+// awaitsMemory parks a command that lacks memory, unless nothing more can move to disk.
+func (ex *Executor) awaitsMemory(c *call) bool {
+	if !ex.spill.Active() || ex.stopping || !ex.spill.MakeRoom() {
+		return false
+	}
+	ex.tasks.waitUntil(c, ex.age+spill.Poll)
+	ex.options.Sooner()
+	return true
+}
+
+func lacksMemory(err error) bool {
+	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull)
+}
+
+// roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
+// spec is that of c, or of a command in its script.
+func (ex *Executor) roomToAdd(c *call, spec *command.Spec) error {
+	err := ex.memory.Refuses(c.shard.Machine, c.s.DB)
+	if err == nil || !errors.Is(err, spill.ErrReserve) {
+		return err
+	}
+	refused := func(q session.Queued) bool { return ex.reserveRefuses(q.Spec.(*command.Spec)) }
+	if ex.reserveRefuses(spec) || spec.Step == command.StepExec && slices.ContainsFunc(c.s.Queue, refused) {
+		return err
+	}
+	return ex.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+}
+
+func (ex *Executor) reserveRefuses(spec *command.Spec) bool {
+	const adds = command.Write | command.DenyOOM
+	return spec.Flags&adds == adds &&
+		(spec.AtReserve == command.ReserveRefuses || spec.AtReserve == command.ReserveLends && ex.spill.ReserveSpent())
 }
 
 // admitEntries is Spiller.Admit. It wakes the loop that ticks if there is more to do.
@@ -82,9 +124,9 @@ func addsEntries(spec *command.Spec) bool {
 	return spec.Flags&command.DenyOOM != 0 && spec.Cats&(command.CatStream|command.CatKeyspace) != 0
 }
 
-// noteRefusal notes that the memory watch has refused a command with err.
+// noteRefusal notes that a command was refused with err.
 func (ex *Executor) noteRefusal(spec *command.Spec, err error) {
-	if spec.Cats&command.CatStream != 0 && (err == resp.ErrOOM || err == memwatch.ErrProcessFull) {
+	if spec.Cats&command.CatStream != 0 && lacksMemory(err) {
 		ex.spill.Refused()
 	}
 }

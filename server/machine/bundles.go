@@ -13,6 +13,17 @@ type diskPart struct {
 	used     bool        // see HasBundles
 	allLarge bool        // see CountAllAsLarge
 	walk     *BundleWalk // nil: none is under way
+	moves    uint64      // see StreamMoves
+}
+
+// StreamMoves changes when a stream gets another key or database, or a copy. A walk over the keys
+// may have missed the stream then.
+func (m *Machine) StreamMoves() uint64 { return m.disk.moves }
+
+func (m *Machine) countMove(o *Object) {
+	if o.kind == TypeStream {
+		m.disk.moves++
+	}
 }
 
 // UseBundles makes src the Source of the machine and of all its streams.
@@ -71,6 +82,7 @@ func (m *Machine) tookStreams(next *Machine) {
 	if m.disk.used = next.disk.used; m.disk.source == nil {
 		m.disk.source = next.disk.source
 	}
+	m.disk.moves++
 	m.UseBundles(m.disk.source)
 	if w := m.disk.walk; w != nil {
 		w.streams, w.from = m.listBundled(), stream.ID{}

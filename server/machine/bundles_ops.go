@@ -13,6 +13,9 @@ import (
 // BundleLevel is the feature level that bundles need.
 const BundleLevel = 4
 
+// PurgeLevel is the feature level that RewriteBlock needs.
+const PurgeLevel = 5
+
 var bundleRow = OpSpec{
 	Name: "bundle", Apply: (*Machine).applyStreamBundle, Since: BundleLevel,
 	What:   "The oldest blocks that a stream has in memory, at least one, become a bundle. TAIL allows the open block too.",
@@ -23,9 +26,10 @@ var bundleRow = OpSpec{
 
 var rewriteRow = OpSpec{
 	Name: "rewrite", Apply: (*Machine).applyStreamRewrite, Since: BundleLevel,
-	What:   "The bundles of a stream that overlap a range become one, without the deleted entries.",
+	What:   "The bundles of a stream that overlap a range become one, without the deleted entries. BLOCK rewrites the block in memory at the first id instead.",
 	Fits:   func(op *Op) bool { return len(op.IDs) == 2 && !op.IDs[1].Less(op.IDs[0]) },
 	Fields: OpFields{Key: "key", IDs: "first and last id of the range"},
+	Flags5: []OpFlag{{RewriteBlock, "BLOCK"}},
 }
 
 func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
@@ -44,6 +48,12 @@ func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
 
 func (m *Machine) applyStreamRewrite(op *Op, _ *resp.Writer) Result {
 	o := m.StreamAt(op.DB, op.Key)
+	if o != nil && op.Flags&RewriteBlock != 0 {
+		if m.willMoveEntries(o); !o.Stream.RewriteBlock(op.IDs[0]) {
+			return 0
+		}
+		return Changed | Quiet
+	}
 	if o == nil || !o.Stream.Bundled() {
 		return 0
 	}

@@ -16,6 +16,9 @@ func (g *randomOps) nextWithBundles() Op {
 		op.Kind, op.Flags, op.N[BundleMostBytes] = StreamBundle, g.flag(BundleTail), 1000
 	case 2:
 		op.Kind, op.IDs = StreamRewrite, []stream.ID{{}, g.id()}
+		if op.IDs[1].Seq%2 == 1 {
+			op.Flags, op.IDs[0] = RewriteBlock, op.IDs[1]
+		}
 	default:
 		return g.next()
 	}

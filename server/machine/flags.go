@@ -243,6 +243,9 @@ const ExpiredInOrder Flags = 1 << 0
 // BundleTail lets StreamBundle take the block that is being written too.
 const BundleTail Flags = 1 << 0
 
+// RewriteBlock makes StreamRewrite take a block in memory instead of bundles.
+const RewriteBlock Flags = 1 << 0
+
 // SlotRulesOn makes SetSlotRules turn the rules on.
 const SlotRulesOn Flags = 1 << 0
 

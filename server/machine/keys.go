@@ -76,6 +76,7 @@ func (m *Machine) applyRename(op *Op, w *resp.Writer) Result {
 // adopt removes o, and gives its value, expiry and mark to key, which does not exist.
 func (m *Machine) adopt(db int, key []byte, o *Object) {
 	m.moveHold(o, db, key)
+	m.countMove(o)
 	blessed := m.remove(o)
 	adopted := &Object{
 		key: string(key), kind: o.kind, form: o.form, str: o.str, StreamBody: o.StreamBody, Items: o.Items, shared: o.shared,
@@ -130,6 +131,7 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 			copied.Groups.IgnoreRequests()
 		}
 	}
+	m.countMove(copied)
 	m.place(db, copied, old, "copy_to")
 	m.blessIf(m.isBlessed(o), copied)
 	w.Int(1)
@@ -241,6 +243,7 @@ func (m *Machine) applySwapDB(op *Op, w *resp.Writer) Result {
 		return 0
 	}
 	m.saveDatabases()
+	m.disk.moves++
 	m.swapHolds(int(a), int(b))
 	m.dbs[a], m.dbs[b] = m.dbs[b], m.dbs[a]
 	if m.Observer != nil { // after the fact: who watches a key that came has to see it

@@ -188,6 +188,7 @@ var goldenCommands = []goldenCommand{
 	{"follow 10.0.0.1 6379 0123456789abcdef0123456789abcdef01234567 1099511627776 3 7 chosen by REPLICAOF a snapshot is being loaded", goldenFollow},
 	{"bundle k 10 TAIL", "71040080a0abfef9624301016b14"},
 	{"rewrite k 1-1 1-1", "72040080a0abfef96222016b0201010101"},
+	{"rewrite k 1-1 1-1 BLOCK", "72050080a0abfef9622301016b0201010101"},
 	{"XDAMAGED DROP k 1-1", "73040080a0abfef962a220016b0101010104"},
 	{"slot rules on", "74040080a0abfef9620101"},
 	{"XIMPORT NOTE k payload", "76040080a0abfef96212016b01077061796c6f6164"},

@@ -3,9 +3,11 @@ package machine
 import "iter"
 
 const (
-	// LeastBundleBytes is the size below which a stream is not worth a bundle.
+	// LeastBundleBytes is the size below which a stream gets a bundle only if memory is short.
 	LeastBundleBytes = 64 << 10
-	// NewestBytes is how much of a stream stays in memory while entries are added to it.
+	// MinBundleBytes is the size below which a stream gets none: its file would take as much.
+	MinBundleBytes = 4 << 10
+	// NewestBytes is the size above which a growing stream keeps its open block in memory.
 	NewestBytes = 512 << 10
 )
 
@@ -50,7 +52,8 @@ func (o *Object) leaveLarge() {
 
 // isLarge reports whether the stream o belongs into the index.
 func (m *Machine) isLarge(o *Object) bool {
-	return o.counted >= LeastBundleBytes || m.disk.allLarge || o.Stream.Bundled()
+	return o.counted >= MinBundleBytes && o.Stream.DataBytes() >= MinBundleBytes ||
+		m.disk.allLarge || o.Stream.Bundled()
 }
 
 // indexLarge brings the index up to date after a change of the stream o.

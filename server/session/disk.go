@@ -1,6 +1,12 @@
 package session
 
-import "time"
+import (
+	"context"
+	"time"
+)
+
+// Purge carries out XPURGE. It waits for the disk and other nodes, and is called without the lock.
+type Purge func(context.Context) error
 
 // DiskStatus describes the bundles of a node, for INFO disk.
 type DiskStatus struct {

@@ -48,6 +48,8 @@ type Node struct {
 	Actions ClusterActions
 	// Backups is nil for an executor without a server.
 	Backups Backups
+	// Purge is nil for an executor without a server.
+	Purge Purge
 	// Syncs is nil while the server is loading its data.
 	Syncs Syncs
 	// Uploader is nil without backup-target, and until the log is open.

@@ -17,8 +17,11 @@ const bundleOpBytes = 64 << 10
 
 // MayBundle reports whether this node may log ops that make or rewrite bundles. They change no
 // data, so a shard that follows a source logs them too.
-func (s *Shard) MayBundle() bool {
-	return s.Logged() && s.Leads() && s.Level >= machine.BundleLevel && !s.Held && s.Writable() == nil &&
+func (s *Shard) MayBundle() bool { return s.Logged() && s.MayRewrite() }
+
+// MayRewrite is MayBundle for a purge, which a server without a log needs too.
+func (s *Shard) MayRewrite() bool {
+	return s.Leads() && s.Level >= machine.BundleLevel && !s.Held && s.Writable() == nil &&
 		!s.Halted() && (!s.ShortOfRoom() || s.Fits(bundleOpBytes) == nil)
 }
 

@@ -1,0 +1,34 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/server/internal/purge"
+)
+
+// servePurges makes the server carry out XPURGE.
+func (s *Server) servePurges(o Options) {
+	s.directory = purge.Directory{FS: cmp.Or(o.FS, aof.OS()), Path: s.settings.Dir(), Clock: o.Clock, Spiller: s.executor.Spiller()}
+	s.executor.ServePurges(s.purge)
+}
+
+func (s *Server) purge(ctx context.Context) error {
+	if s.member == nil {
+		scrubbed := s.directory.Scrub(ctx, 0) // one damaged stream does not keep the others' bytes
+		var next uint64
+		return cmp.Or(scrubbed, s.directory.Erase(ctx,
+			func() (err error) { next, err = s.log.Rotate(); return err },
+			func() error { return s.executor.FreshSnapshot(ctx) },
+			func() error { return s.log.Erase(next) }))
+	}
+	s.executor.Lock()
+	a, joined := s.member.session.Actions.(actions)
+	s.executor.Unlock()
+	if !joined {
+		return errors.New("this node is not in a cluster yet")
+	}
+	return a.node.Purge(ctx)
+}
