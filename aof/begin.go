@@ -43,7 +43,43 @@ func Begin(dir string, fs FS, write func(io.Writer) error) (SnapshotInfo, error)
 		return SnapshotInfo{}, err
 	}
 	defer func() { _ = lock.Close() }()
-	info := SnapshotInfo{Index: beginIndex, CreatedMS: time.Now().UnixMilli(), Chain: uint32(newSalt())}
+	return beginAt(dir, fs, beginIndex, write)
+}
+
+// Supersede gives a single server's directory another state, as if the frame with an index had made
+// it. The log must end before that frame. Its files are kept as Repair keeps them.
+func Supersede(dir string, fs FS, index uint64, write func(io.Writer) error) ([]Aside, error) {
+	lock, err := LockDir(fs, dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = lock.Close() }() // nothing was written to it
+	old, err := fs.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	info, err := beginAt(dir, fs, index, write)
+	if err != nil {
+		return nil, err
+	}
+	p, next := &examination{replay: replay{fs: fs, dir: dir}}, segmentName(index+1)
+	aside := []Aside{{info.Name, p.asideName(info.Name)}, {next, p.asideName(next)}}
+	for _, e := range old {
+		_, segment := parseSegmentName(e.Name)
+		if _, _, snapshot := ParseSnapshotName(e.Name); segment || snapshot {
+			a := Aside{p.asideName(e.Name), e.Name}
+			if err := fs.Rename(filepath.Join(dir, a.To), filepath.Join(dir, a.From)); err != nil {
+				return nil, err
+			}
+			aside = append(aside, a)
+		}
+	}
+	return aside, fs.SyncDir(dir)
+}
+
+// beginAt writes a snapshot with an index, and the segment behind it.
+func beginAt(dir string, fs FS, index uint64, write func(io.Writer) error) (SnapshotInfo, error) {
+	info := SnapshotInfo{Index: index, CreatedMS: time.Now().UnixMilli(), Chain: uint32(newSalt())}
 	f, err := CreateSnapshot(fs, dir, info, "")
 	if err != nil {
 		return SnapshotInfo{}, err
@@ -57,7 +93,7 @@ func Begin(dir string, fs FS, write func(io.Writer) error) (SnapshotInfo, error)
 		return SnapshotInfo{}, err
 	}
 	l := &Log{opts: Options{Dir: dir, FS: fs}.withDefaults(), fs: fs}
-	if err := l.begin(beginIndex + 1); err != nil {
+	if err := l.begin(index + 1); err != nil {
 		return SnapshotInfo{}, err
 	}
 	return info, l.last().file.Close()

@@ -33,10 +33,9 @@ type census struct {
 	frames int64 // intact frames after the damage
 	failed error // error from building the state
 
-	files    *bundles.Store         // nil in a directory without bundles
-	atKept   func(*machine.Machine) // if not nil, sees the state that a repair keeps
-	named    []bundles.Name         // by the snapshot
-	failedAt uint64                 // the frame of failed
+	files  *bundles.Store         // nil in a directory without bundles
+	atKept func(*machine.Machine) // if not nil, sees the state that a repair keeps
+	named  []bundles.Name         // by the snapshot
 }
 
 func (c *census) visitor() *aof.Visitor {
@@ -51,9 +50,9 @@ func (c *census) visitor() *aof.Visitor {
 			c.named = c.state.BundleNames()
 			return err
 		},
-		Apply: func(payload []byte, index uint64) error {
+		Apply: func(payload []byte, _ uint64) error {
 			if c.failed == nil {
-				c.failed, c.failedAt = replay(c.state, payload), index
+				c.failed = replay(c.state, payload)
 			}
 			return nil
 		},

@@ -30,7 +30,7 @@ With --repair it makes a server start again. Everything before the damage stays,
 behind it if what is wrong can be told from the rest, as a single wrong byte can. Each file that it changes
 is kept as it was, under a name that ends in ".dropped", and check says how to undo the repair.
 With --from it first replaces bad bundles, from a TARGET of streamd backup or another data directory.
-A frame of the log that needs a lost block of a bundle counts as damaged.
+If the log needs a lost block of a bundle, a repair drops the entries of that block.
 
 The directory of a node of a cluster is examined as a whole: identity, log, vote and snapshot of each group.
 A repair of it never drops anything: the other nodes have the data.`,
@@ -69,7 +69,7 @@ func checkServer(w io.Writer, dir string, flags checkFlags) error {
 	v, files := c.visitor(), &bundleCheck{}
 	if hasBundles(dir) {
 		var err error
-		if files, v.Unusable, err = checkServerBundles(dir, flags); err != nil {
+		if files, err = checkServerBundles(dir, flags); err != nil {
 			return usageError{err}
 		}
 		if c.files, err = backup.OpenBundles(aof.OS(), dir); err != nil {
@@ -86,7 +86,13 @@ func checkServer(w io.Writer, dir string, flags checkFlags) error {
 	if err != nil && len(report.Damage) == 0 {
 		return usageError{err}
 	}
+	if files.needed != nil && len(report.Damage) == 0 {
+		files.tell(w)
+		return files.giveUpBlocks(w)
+	}
 	switch lost := tell(w, dir, &report, &c, files, flags.repair && err == nil); {
+	case err == nil && flags.repair && files.needed != nil:
+		return checkServer(w, dir, flags) // the log is intact now
 	case err == nil && len(report.Damage) > 0 && !flags.repair:
 		return errors.New("the directory is damaged")
 	case err == nil && lost:

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/lostblocks"
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
@@ -42,6 +43,7 @@ type bundleCheck struct {
 	entries  map[bundles.Part]string // see locate; nil: all bundles of the snapshots count as needed
 	replaced []string
 	lacking  []error // why the backup could not replace a file
+	needed   error   // the lost block at which a start fails; nil: there is none
 }
 
 // used reports whether the directory has or needs bundles.
@@ -100,12 +102,12 @@ func rehearse(dir string) (c *census, err error) {
 	return c, err
 }
 
-// checkServerBundles is checkBundles for a single server. It also returns the first frame whose
-// replay needs a lost block.
-func checkServerBundles(dir string, flags checkFlags) (*bundleCheck, map[uint64]string, error) {
+// checkServerBundles is checkBundles for a single server. It also finds out whether the log needs
+// a lost block.
+func checkServerBundles(dir string, flags checkFlags) (*bundleCheck, error) {
 	start, err := rehearse(dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer start.files.Close()
 	var suspects []bundles.Name
@@ -119,19 +121,45 @@ func checkServerBundles(dir string, flags checkFlags) (*bundleCheck, map[uint64]
 	}
 	c, err := checkBundles(dir, start.named, flags, suspects...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if start.failed != nil && c.replaced != nil {
 		if start, err = rehearse(dir); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		defer start.files.Close()
 	}
-	if start.failed != nil {
-		return c, map[uint64]string{start.failedAt: "the frame needs a bundle: " + start.failed.Error()}, nil
+	if c.needed = start.failed; c.needed == nil {
+		c.locate(start.state)
 	}
-	c.locate(start.state)
-	return c, nil, nil
+	return c, nil
+}
+
+// giveUpBlocks is the end of a check whose log is intact, but needs a lost block.
+func (c *bundleCheck) giveUpBlocks(w io.Writer) error {
+	_, _ = fmt.Fprintf(w, "damage: the log needs a bundle: %v\n", c.needed)
+	r, err := lostblocks.Repair(c.dir, c.repair)
+	if err != nil {
+		return err
+	}
+	verb := "a repair drops"
+	if c.repair {
+		verb = "dropped"
+	}
+	for _, l := range r.Losses {
+		_, _ = fmt.Fprintf(w, "%s: %s of %s in db %d\n", verb, count(l.Entries, "entry", "entries"), resp.Quote([]byte(l.Key)), l.DB)
+	}
+	if r.Refused > 0 {
+		_, _ = fmt.Fprintf(w, "%s: %s that cannot be made without them\n", verb, count(r.Refused, "change", "changes"))
+	}
+	_, _ = fmt.Fprintln(w, "all other changes stay. Groups of these streams may deliver entries again, or have pending "+
+		"entries that no consumer got: XAUTOCLAIM delivers those")
+	if !c.repair {
+		c.advise(w, "Without a good copy, --repair alone drops these entries")
+		return errBundleDamage
+	}
+	tellAside(w, c.dir, &aof.CheckReport{Aside: r.Aside})
+	return checkServer(w, c.dir, c.checkFlags)
 }
 
 // checkBundles finds the bad files of a directory, and replaces them if the flags name a backup.

@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -128,7 +129,7 @@ func TestCheckOfBundles(t *testing.T) {
 	c.want("+OK", "SET", "before", "1")
 	c.want(":1", "XDEL", "s", id)
 	c.want("+OK", "SET", "after", "1")
-	p.stop()
+	p.kill()
 	if err := os.RemoveAll(filepath.Join(dir, "bundles")); err != nil {
 		t.Fatal(err)
 	}
@@ -136,11 +137,18 @@ func TestCheckOfBundles(t *testing.T) {
 	wantRun(t, 0, "replaced: .*no damage", "check", dir, "--repair", "--from", target)
 
 	spoilOldestBundle(t, target, dir)
-	wantRun(t, 1, "the frame needs a bundle.*keeps 20 entries in 2 keys, and loses 0 entries and 1 key", "check", dir)
-	wantRun(t, 1, "dropped: .*XDAMAGED DROP", "check", dir, "--repair")
+	wantRun(t, 1, `the log needs a bundle.*a repair drops: \d entr\w+ of "s"`, "check", dir)
+	undo := wantRun(t, 0, `dropped: .*runs there: ([^\n]*).*no damage`, "check", dir, "--repair")[1]
+	if out, err := exec.Command("sh", "-c", undo).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v, %s", undo, err, out)
+	}
+	wantRun(t, 0, "dropped: ", "check", dir, "--repair")
 	p.start()
-	p.client().want(":2", "EXISTS", "s", "before", "after")
-	wantRun(t, 1, bad+".*XDAMAGED DROP", "backup", target+"2", "--addr", p.addr)
+	p.client().want(":3", "EXISTS", "s", "before", "after")
+	if err := os.RemoveAll(filepath.Join(dir, "bundles")); err != nil {
+		t.Fatal(err)
+	}
+	wantRun(t, 1, "XDAMAGED DROP", "backup", target+"2", "--addr", p.addr)
 	wantRun(t, 1, "no complete backup", "restore", target+"2", shortDir(t))
 }
 

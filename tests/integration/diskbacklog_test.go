@@ -100,3 +100,19 @@ func TestDamageThatTheLogNeedsDoesNotPreventAStart(t *testing.T) {
 	p.start()
 	p.client().want(":1", "XACK", "s", "g", "1-0")
 }
+
+func TestRepairOfLostBlockKeepsOtherChanges(t *testing.T) {
+	t.Parallel()
+	p := startTCP(t, binary, "--stream-compression", "no")
+	c := p.client()
+	c.runLines("DEBUG BUNDLES TINY", "XGROUP CREATE s g 0 MKSTREAM", "XGROUP CREATE s quick 0", "XADD s 1 n entry1.", "XADD s 2 n entry2.",
+		"DEBUG BUNDLES NORMAL", "SAVE", "XREADGROUP GROUP quick c COUNT 1 NOACK STREAMS s >", "XREADGROUP GROUP g c STREAMS s >",
+		"XACKADD s g c 1-0 out 1 f v", "XACK s g 2-0", "XADD s 3 n entry3.", "XADD other 1 f v")
+	const unread = "XREADGROUP GROUP quick c STREAMS s >"
+	want := c.runLines("XRANGE out - +", "XRANGE other - +", "XPENDING s g", "XREAD STREAMS s 1")
+	p.kill()
+	(&gatedDisk{dir: p.givenDir()}).damage(t, "entry1.")
+	wantRun(t, 0, `dropped: 1 entry of "s"`, "check", p.givenDir(), "--repair")
+	p.start()
+	equal(t, "the data", p.client().runLines("XRANGE out - +", "XRANGE other - +", "XPENDING s g", unread), want)
+}

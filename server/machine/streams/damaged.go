@@ -91,3 +91,10 @@ func applyXDamagedDrop(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	m.Changed(op.DB, op.Key, machine.Dirty|machine.Ready)
 	return machine.Changed
 }
+
+// AddResult adds the result of a logged XACKADD whose entry a repair has given up. It reports
+// whether the stream has taken the result.
+func AddResult(m *machine.Machine, op *machine.Op) bool {
+	add := resultOf(op)
+	return m.Apply(&add, nil)&machine.Refused == 0
+}

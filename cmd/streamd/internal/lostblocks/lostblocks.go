@@ -1,0 +1,153 @@
+// Package lostblocks repairs a single server's directory whose log needs blocks of bundles that
+// cannot be read. It gives up the entries of those blocks, and keeps all other changes.
+package lostblocks
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/stream"
+)
+
+// Loss is the entries that a stream gives up.
+type Loss struct {
+	DB      int
+	Key     string
+	Entries int64
+}
+
+// Report says what a repair costs.
+type Report struct {
+	Losses  []Loss
+	Refused int64       // logged ops that fail without the lost entries
+	Aside   []aof.Aside // undoes the repair
+}
+
+// replay applies a log, and drops each lost block when an op needs it.
+type replay struct {
+	Report
+	state *machine.Machine
+}
+
+// Repair replays the log of a directory, which must be intact. With write, the result replaces it.
+func Repair(dir string, write bool) (Report, error) {
+	files, err := bundles.Open(aof.OS(), dir, bundles.Options{Offline: true, ReadOnly: !write})
+	if err != nil {
+		return Report{}, err
+	}
+	defer files.Close()
+	var r replay
+	log, err := aof.Check(dir, aof.OS(), &aof.Visitor{
+		Always: true,
+		Begin: func() {
+			r = replay{state: machine.New(1)}
+			r.state.UseBundles(files.Source())
+		},
+		Restore: func(from io.Reader, _ uint64) error { return r.state.Restore(from) },
+		Apply:   func(ops []byte, _ uint64) error { return r.frame(ops) },
+	})
+	if err == nil && len(log.Damage) > 0 {
+		err = &log.Damage[0]
+	}
+	if err != nil || !write {
+		return r.Report, err
+	}
+	if err := files.Flush(context.Background()); err != nil {
+		return r.Report, err
+	}
+	image := r.state.Freeze()
+	for walked := false; !walked; {
+		walked = image.Step(4096)
+	}
+	r.Aside, err = aof.Supersede(dir, aof.OS(), log.LastIndex+1, image.Encode)
+	return r.Report, err
+}
+
+func (r *replay) frame(ops []byte) error {
+	for len(ops) > 0 {
+		var op machine.Op
+		rest, err := machine.DecodeOp(ops, &op)
+		if err == nil {
+			err = r.apply(&op, ops[:len(ops)-len(rest)])
+		}
+		if err != nil {
+			return err
+		}
+		ops = rest
+	}
+	return nil
+}
+
+// apply replays one op, again after each block that it had to drop.
+func (r *replay) apply(op *machine.Op, encoded []byte) error {
+	for m := r.state; !r.skips(op); {
+		m.Savepoint()
+		refused := false
+		err := bundles.Catch(func() error {
+			before := m.Ops()
+			if refused = m.Replay(encoded) != nil; op.Kind == machine.XAckAdd && m.Ops() == before {
+				refused = !streams.AddResult(m, op) // the result outlives its lost job
+			}
+			return nil
+		})
+		if err == nil {
+			if m.Release(); refused {
+				r.Refused++
+			}
+			return nil
+		}
+		m.Aborted()
+		m.Rollback()
+		damage := restore.LostBundle(err)
+		if damage == nil {
+			return err
+		}
+		if err := bundles.Catch(func() error { return r.drop(damage, op.AtMS) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skips reports whether op is a read with NOACK of a stream that has lost entries. It would pass
+// over others in their place, which no consumer has got.
+func (r *replay) skips(op *machine.Op) bool {
+	return op.Kind == machine.XReadGroup && op.Flags&machine.ReadNoAck != 0 &&
+		slices.ContainsFunc(op.Args, func(key []byte) bool { return r.lossOf(op.DB, key) >= 0 })
+}
+
+func (r *replay) lossOf(db int, key []byte) int {
+	return slices.IndexFunc(r.Losses, func(l Loss) bool { return l.DB == db && l.Key == string(key) })
+}
+
+// drop does for all streams with a damaged part what XDAMAGED DROP does.
+func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
+	var drops []machine.Logged
+	for db, o := range r.state.BundledStreams() {
+		for b := range o.Stream.Bundles(stream.MinID) {
+			if b.Name == damage.Name {
+				drops = append(drops, machine.Logged{Kind: machine.XDamagedDrop, DB: db, AtMS: atMS,
+					Key: []byte(o.Key()), IDs: []stream.ID{b.First}, Numbers: []int64{int64(damage.Block)}})
+			}
+		}
+	}
+	err := fmt.Errorf("no stream can give up the entries: %w", damage)
+	for _, op := range drops {
+		before := r.state.StreamAt(op.DB, op.Key).Stream.Len()
+		if r.state.Apply(&machine.Op{Logged: op}, nil)&machine.Changed == 0 {
+			continue
+		}
+		if err = nil; r.lossOf(op.DB, op.Key) < 0 {
+			r.Losses = append(r.Losses, Loss{DB: op.DB, Key: string(op.Key)})
+		}
+		r.Losses[r.lossOf(op.DB, op.Key)].Entries += before - r.state.StreamAt(op.DB, op.Key).Stream.Len()
+	}
+	return err
+}
