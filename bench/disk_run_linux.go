@@ -15,6 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+type diskLoad struct {
+	name, about string
+	rounds      int
+	run         func(*diskRun) error
+}
+
 // Backlog measures streams that are larger than memory.
 func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err error) {
 	host, err := NewHost(o.Dir)
@@ -23,17 +29,17 @@ func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err e
 	}
 	defer func() { err = errors.Join(err, host.Close()) }()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(largeProcs))
-	for _, load := range []struct {
-		name, about string
-		rounds      int
-		run         func(*diskRun) error
-	}{
+	loads := []diskLoad{
 		{"speed", "fill and drain 1.5 GiB", o.rounds(), (*diskRun).speed},
 		{"large", "20 GiB in one stream", 1, (*diskRun).large},
 		{"space", "10 GiB on disk", 1, (*diskRun).space},
 		{"many", "10,000 streams of 1 MiB", 1, (*diskRun).manyStreams},
 		{"replica", "a replica is away for 1 GiB", 1, (*diskRun).replica},
-	} {
+	}
+	for _, l := range coldLoads {
+		loads = append(loads, diskLoad{l.name, l.about, 1, l.run})
+	}
+	for _, load := range loads {
 		if o.Only != nil && !o.Only(load.name) {
 			continue
 		}

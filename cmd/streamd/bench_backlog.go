@@ -24,6 +24,18 @@ Before a cold read it restarts the server, and drops its files from the page cac
   many      the memory of 10,000 streams of 1 MiB
   replica   the bytes that a replica fetches after it was away for 1 GiB of writes
 
+These loads have settings of their own, and also count the reads of bundles:
+
+  queues-N  4 GiB over 1,000 or 10,000 streams in turn, with maxmemory 256mb
+  keys      KEYORDER over 3 million keys, with maxmemory 100mb
+  turns     KEYTURNS over 2,000 tenants, beside all in memory
+  claim     an XAUTOCLAIM that claims nothing
+  trim      XTRIM ACKED around scattered pending entries
+  reserve   the default disk reserve (try --dir on a small volume), and workers at the reserve
+  damage    a start without bundles after a clean stop
+  dump      a DUMP that is too large
+  purge     XPURGE after the deletion of one old entry
+
 All of it needs 20 GiB of disk and 6 GiB of memory.`,
 		Example: `  go install github.com/nats-io/nats-server/v2@v2.15.3
   streamd bench backlog --nats nats-server

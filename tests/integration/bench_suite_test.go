@@ -172,7 +172,7 @@ func TestBenchBacklog(t *testing.T) {
 	suite.VeryLong(t, "a whole bench, though a small one")
 	out := benchTool(t, "backlog", "--quick")
 	for _, want := range []string{"| cold drain | entries/s |", "| disk_stalls | reads | 0 |", "| all files | MiB |",
-		"| resident a minute later | MiB |", "| catching up takes | ms |"} {
+		"| resident a minute later | MiB |", "| catching up takes | ms |", "| poll: disk_reads | reads | 0 |", "| XPURGE: takes | ms |"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
