@@ -43,28 +43,26 @@ type choice struct {
 }
 
 // makeBundles bundles entries of the shards that exceed their shares, about one full bundle in all.
-// It reports whether that has used up the step.
-func (s *Spiller) makeBundles() (busy bool) {
+func (s *Spiller) makeBundles() {
 	s.budget.backlogged = false
 	if s.budget.memory == 0 && !s.rules.eager {
-		return false
+		return
 	}
 	for made := int64(0); made < s.rules.bundleBytes/2 || s.rules.eager; {
 		sh := s.fullest()
 		if s.budget.backlogged = sh != nil; sh == nil || !s.writerHasRoom() {
-			return false
+			return
 		}
 		n := s.bundleNext(sh)
 		if n == 0 {
 			s.again(Poll)
-			return false
+			return
 		}
 		s.budget.moved += n
 		s.budget.grace = max(s.budget.grace-n/2, 0)
 		made += n
 	}
 	s.again(0)
-	return true
 }
 
 // fullest returns the shard that exceeds its share most and has a chosen stream, nil if none does.

@@ -163,10 +163,14 @@ func (s *Spiller) Behind() bool { return s.budget.behind }
 // step does a few milliseconds of work at most.
 func (s *Spiller) step() {
 	s.next, s.added = never, 0
-	busy := s.makeBundles()
-	if s.stepSurvey(); s.scrub != nil {
+	// Rewrites come first, because producers may leave the writer no room. Joins free memory too.
+	if s.scrub != nil {
 		s.stepScrub()
-	} else if !busy {
+	} else {
+		s.stepRewrites()
+	}
+	s.makeBundles()
+	if s.stepSurvey(); s.scrub == nil {
 		s.stepRewrites()
 	}
 	for s.rules.eager && s.scrub == nil && len(s.rewrites.queue) == 0 && s.surveyIsDue() {
