@@ -36,6 +36,7 @@ var fileKinds = []fileKind{
 	segmentKind,
 	snapshotKind,
 	bundleKind,
+	{"streamd-history ", 0, "one object of an encrypted or continuous backup", "give `streamd restore` or `streamd backup verify` the whole target"},
 	{"REDIS", 0, "an RDB file of Redis", fromDump},
 	{"VALKEY", 0, "an RDB file of Valkey", fromDump},
 	{"\r\n$", 2, "a log of commands (AOF), as Redis writes it", "if it is the only one, `redis-cli --pipe < FILE` sends them to a server that runs; " +

@@ -6,14 +6,17 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"filippo.io/age"
 
+	"github.com/streamd/streamd/tests/s3test"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -113,6 +116,7 @@ func TestEncryptedBackupOfServer(t *testing.T) {
 	wantRun(t, 0, "any moment", "backup", "list", u.dir)
 	wantRun(t, 0, "no damage", "backup", "verify", u.dir, "--identity", file, "--identity", oldFile)
 	wantRun(t, 1, `^[^\n]*is encrypted to `+oldKey[:20], "backup", "verify", u.dir)
+	wantRun(t, 1, "the whole target", "restore", u.dir+"/snapshots/00000001-1.snap", dir)
 	wantRun(t, 1, "--identity FILE", "restore", u.dir, dir)
 	wantRun(t, 1, key[:20]+".* but .*"+oldKey[:20], "restore", u.dir, dir, "--identity", oldFile)
 	wantRun(t, 1, oldKey[:20]+".* but .*"+key[:20], "restore", first, dir, "--identity", file)
@@ -162,6 +166,35 @@ func TestEncryptedBackupOfCluster(t *testing.T) {
 	wantAllEncrypted(t, u.dir)
 	wantRestoredWithConfig(t, digest, u.dir, "--identity", file)
 	startRestored(t, u.dir, "--cluster", "--with-users", "--identity", file).eventually("OK", "AUTH", "ann", "annspassword")
+
+	node, salvaged := c.nodes[0].givenDir(), shortDir(t)+"/salvaged"
+	accept := wantRun(t, 0, `--accept (\S+)`, "cluster", "salvage", node)[1]
+	wantRun(t, 0, "is complete", "cluster", "salvage", node, "--accept", accept, "--to", salvaged, "--backup-recipient", key)
+	wantRun(t, 0, "no damage", "backup", "verify", salvaged, "--identity", file)
+}
+
+func TestEncryptedBackupAfterConflictInBucket(t *testing.T) {
+	suite.VeryLong(t, "its snapshot is large enough for a multipart upload")
+	t.Parallel()
+	s3, p := s3test.Start(t), startTCP(t, binary, "--user", "ann on >annspassword +@all", "--slowlog-max-len", "77")
+	key, file := newBackupKey(t)
+	p.addLastingBundles()
+	p.client().want("+OK", "SET", "large", strings.Repeat("v", 20<<20))
+	var completions atomic.Int64
+	s3.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") && completions.Add(1) == 1 {
+			s3test.Refuse(w, http.StatusConflict, "ConditionalRequestConflict")
+			return
+		}
+		server.ServeHTTP(w, r)
+	})
+	target := s3.Target("orders")
+	backUp := append([]string{"backup", target, "--addr", p.addr, "--backup-recipient", key}, s3.Flags()...)
+	if wantRun(t, 0, "4 of 4 bundles", backUp...); completions.Load() != 2 {
+		t.Errorf("%d attempts to complete the snapshot, want 2", completions.Load())
+	}
+	wantRestoredWithConfig(t, p.client().do("DEBUG", "DIGEST").String(), target, append(s3.Flags(), "--identity", file)...)
+	wantRun(t, 0, "0 of 4 bundles", backUp...)
 }
 
 func TestPlainBackupHasUsersOnRequest(t *testing.T) {
