@@ -39,9 +39,20 @@ func (u *Uploader) startCheck(logs []Log) {
 		if err != nil && !passing(err) && u.ctx.Err() == nil {
 			u.figures.errors.Add(1)
 			u.Logger.Warn("the backup could not be checked for losses", "err", err)
+			u.wake() // a round reports a target that is away or empty
 		}
 		return err
 	})
+}
+
+// checkBetweenRounds is startCheck for a server whose rounds are too rare for it.
+func (u *Uploader) checkBetweenRounds() {
+	if end, err := u.takeTurn(u.ctx); err == nil {
+		defer end()
+		if u.owns {
+			u.startCheck(u.Host.Logs())
+		}
+	}
 }
 
 // check returns a *backup.ObjectError if the newest moment of a shard has lost an object or a part

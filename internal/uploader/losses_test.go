@@ -60,6 +60,18 @@ func TestLossesAreNoticed(t *testing.T) {
 	}
 }
 
+func TestLossIsNoticedBetweenRareUploads(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.u.Interval = 24 * time.Hour
+		r.u.Start()
+		defer r.u.Close()
+		<-time.After(time.Hour + time.Second)
+		r.remove(r.fileOf(".changes"))
+		<-time.After(10 * time.Minute)
+		r.must(r.restore(r.history(), r.nowMS.Load()))
+	})
+}
+
 func TestRolledBackTarget(t *testing.T) {
 	for variant := range 4 {
 		withRig(t, func(r *rig) {

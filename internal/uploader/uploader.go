@@ -135,7 +135,7 @@ func (u *Uploader) led() (set uint64, others bool) {
 // run begins a round whenever the clock passes a multiple of the interval, so that all shards of a
 // cluster reach the same moment. A little later it reads the heads that other nodes have written.
 func (u *Uploader) run() {
-	tick := u.Interval / ticksInInterval
+	tick := min(u.Interval/ticksInInterval, time.Minute)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var uploaded, looked time.Time
@@ -163,6 +163,8 @@ func (u *Uploader) run() {
 			}
 			looked = due
 		}
-		was = led
+		if was = led; led != 0 && u.Interval > time.Minute {
+			u.checkBetweenRounds()
+		}
 	}
 }

@@ -22,8 +22,10 @@ func TestHistoryGoesOnThroughUpgrade(t *testing.T) {
 			u.await(p)
 			p.eventually(":", "INCR", p.addr)
 		}
-		c.same()
-		u.digests[nextMS()] = string(c.nodes[0].client().do("DEBUG", "DIGEST").Text)
+		c.sameAll()
+		replica := c.nodes[0].client()
+		replica.want("+OK", "READONLY") // for the digest of all shards
+		u.digests[nextMS()] = string(replica.do("DEBUG", "DIGEST").Text)
 		u.await(c.nodes[0])
 	}
 	for _, p := range c.nodes {
