@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
@@ -405,8 +406,8 @@ func (m *Member) check() error {
 	if m.Name != "" && !peer.ValidName(m.Name) {
 		return fmt.Errorf("node name %.64q: letters, digits, - and _ only, at most %d", m.Name, peer.MaxNameBytes)
 	}
-	if m.Zone != "" && !peer.ValidName(m.Zone) {
-		return fmt.Errorf("zone %.64q: letters, digits, - and _ only, at most %d", m.Zone, peer.MaxNameBytes)
+	if m.Zone != "" && !peer.ValidName(strings.ReplaceAll(m.Zone, ".", "-")) {
+		return fmt.Errorf("zone %.64q: letters, digits, dots, - and _ only, at most %d", m.Zone, peer.MaxNameBytes)
 	}
 	host, port, err := net.SplitHostPort(m.Peer)
 	if err != nil || !validHost(host) {

@@ -12,8 +12,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// inZone puts a node into the zone that is the first letter of its name.
-func inZone(o *cluster.NodeOptions) { o.Zone = o.Name[:1] }
+// inZone puts a node into the zone named after the first letter of its name.
+func inZone(o *cluster.NodeOptions) { o.Zone = o.Name[:1] + ".eu" }
 
 func noZone(*cluster.NodeOptions) {}
 

@@ -18,6 +18,8 @@ const (
 
 var errLabel = fmt.Errorf("names may only contain letters, digits, - and _, at most %d of them", maxLabel)
 
+var errZone = fmt.Errorf("zones may only contain letters, digits, dots, - and _, at most %d of them", maxLabel)
+
 // validLabel tells whether a name fits into a certificate, see cluster.Authority.
 func validLabel(name string) bool {
 	return name != "" && len(name) <= maxLabel && !strings.ContainsFunc(name, func(c rune) bool {

@@ -40,6 +40,7 @@ func TestClusterSettingsThatDoNotGoTogether(t *testing.T) {
 		"another set":          {[]Pair{{"cluster-name", "x-3"}, {"cluster-peers", "y-0=h:1,y-1=h:2"}}, "cluster-name x-3 is none of cluster-peers, which are y-0, y-1"},
 		"a strange name":       {[]Pair{{"cluster-name", "x"}, {"cluster-peers", "b=h:1,a=h:2"}}, "cluster-name x is none of cluster-peers, which are a, b"},
 		"replicas":             {[]Pair{{"cluster-replicas", "16"}}, "between 1 and 15"},
+		"zone":                 {[]Pair{{"cluster-zone", "eu/1"}}, "zones may only contain"},
 		"timing":               {[]Pair{{"cluster-timing", "slowest"}}, "one of the following: default, fast, slow"},
 	} {
 		_, warnings, err := clusterOf(tt.pairs...)

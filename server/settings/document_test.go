@@ -131,6 +131,8 @@ func (r *Row) describe() string {
 		return "class hard soft seconds, …"
 	case Host:
 		return "host name or address"
+	case Zone:
+		return "letters, digits, dots, - and _"
 	case Label:
 		return "letters, digits, - and _"
 	case Hosts:

@@ -31,6 +31,7 @@ const (
 	Duration // with a unit: ms s m h d; Min … Max are milliseconds
 	Percents // numbers from 0 to 100
 	Amount   // bytes as Memory has them, 0 or at least Min; or "auto"
+	Zone     // like Label, and with dots, as in the labels of Kubernetes
 )
 
 // When says when a setting may change.

@@ -82,6 +82,10 @@ func (r *Row) canonical(value, old string) (string, error) {
 		if len(value) > maxHost || strings.IndexFunc(value, notInHost) >= 0 {
 			return "", errors.New("Hostnames may only contain alphanumeric characters, hyphens or dots")
 		}
+	case Zone:
+		if value != "" && !validLabel(strings.ReplaceAll(value, ".", "-")) {
+			return "", errZone
+		}
 	case Label:
 		if value != "" && !validLabel(value) {
 			return "", errLabel

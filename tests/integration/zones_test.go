@@ -24,7 +24,7 @@ func (c *zonedCluster) scale(n int) {
 		c.nodes = c.nodes[:i]
 	}
 	for i := len(c.nodes); i < n; i++ {
-		args, peer := nodeSettings(c.t, "--cluster-name", fmt.Sprint("n", i), "--cluster-zone", fmt.Sprint("z", i%3),
+		args, peer := nodeSettings(c.t, "--cluster-name", fmt.Sprint("n", i), "--cluster-zone", fmt.Sprint("eu.", i%3),
 			"--cluster-forward", "yes", "--timing", "slow", "--shards", "8")
 		if i == 0 {
 			c.peer, args = peer, append(args, "--bootstrap")
