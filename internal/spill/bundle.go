@@ -109,9 +109,13 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 // choose returns the streams that should each give up one bundle: the largest, and those that are
 // nearly as large. It passes over streams with less than minBytes in memory.
 func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choice) {
-	largest := int64(0)
+	largest, short := int64(0), minBytes < r.leastBytes
+	keepsTail := func(o *machine.Object) bool { return countsBytes(o) && !short }
+	gives := func(o *machine.Object) bool {
+		return !m.OnHold(o) && (!keepsTail(o) || o.Stream.NextBundleBytes(1, false) > 0)
+	}
 	for _, l := range m.LargeStreams() {
-		if l.EntryBytes > largest && !m.OnHold(l.Object) {
+		if l.EntryBytes > largest && gives(l.Object) {
 			largest = l.EntryBytes
 		}
 	}
@@ -120,15 +124,20 @@ func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choi
 	}
 	minBytes = max(minBytes, largest-min(largest/8, r.bundleBytes))
 	for db, l := range m.LargeStreams() {
-		if l.EntryBytes < minBytes || m.OnHold(l.Object) {
+		if l.EntryBytes < minBytes || !gives(l.Object) {
 			continue
 		}
 		// The clock may have been set back.
 		idle := max(nowMS-l.AddedMS, l.AddedMS-nowMS) >= r.idleAfter.Milliseconds()
-		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, idle || l.EntryBytes <= machine.NewestBytes})
+		tail := idle || l.EntryBytes <= machine.NewestBytes || l.Stream.NextBundleBytes(r.bundleBytes, false) < r.leastBytes
+		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, tail && !keepsTail(l.Object)})
 	}
 	return chosen
 }
+
+// countsBytes reports whether o has MAXBYTES. The size of an entry depends on its block, so such a
+// stream keeps the blocks that it would have in memory, unless that wastes much memory or disk.
+func countsBytes(o *machine.Object) bool { return o.Rules != nil && o.Rules.MaxBytes > 0 }
 
 // take removes the next chosen stream from the list, and returns it. It passes over those that have
 // lost most of their entries since, and returns nil if none is left.
@@ -154,7 +163,7 @@ func (s *Spiller) bundleNext(sh *shard.Shard) int64 {
 	op := &s.op
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.N[machine.BundleMostBytes] = machine.StreamBundle, c.db, key, r.bundleBytes
-	if c.tail || o.Stream.NextBundleBytes(r.bundleBytes, false) < r.leastBytes {
+	if c.tail {
 		op.Flags = machine.BundleTail
 	}
 	n := o.Stream.NextBundleBytes(r.bundleBytes, op.Flags != 0)

@@ -74,10 +74,14 @@ func (r *rewrites) begin(by *rules, age time.Duration, damage []*bundles.DamageE
 // consider looks at the next bundle of a stream.
 func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleInfo) {
 	damaged, wasteful := r.damaged[b.Name], r.staysSparse(b)
+	smallBytes := r.rules.smallBytes
+	if countsBytes(o) { // only a lack of memory makes bundles this small, and trims empty the oldest
+		smallBytes, wasteful = r.rules.leastBytes/2, wasteful && b.First != o.Stream.FirstID()
+	}
 	if damaged {
 		wasteful = b.DataBytes < b.StoredBytes // the damaged blocks may be deleted ones
 	}
-	joins := !damaged && (wasteful || b.StoredBytes < r.rules.smallBytes)
+	joins := !damaged && (wasteful || b.StoredBytes < smallBytes)
 	if n := r.open.size; !joins || r.open.object != o || !n.takes(b, r.rules) {
 		r.end()
 	}

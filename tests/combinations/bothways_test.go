@@ -1,0 +1,194 @@
+package combinations
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// twins are two servers that get the same steps. One keeps its entries in tiny bundles.
+type twins struct{ memory, disk *run }
+
+func newTwins(s setup) twins {
+	s.bundles = false
+	memory := newRun(s)
+	s.bundles = true
+	return twins{memory, newRun(s)}
+}
+
+// do carries out a step on both servers, and compares the replies to stream commands, and the views.
+func (x twins) do(s step) resp.Value {
+	reply, onDisk := x.memory.do(s), x.disk.do(s)
+	if !slices.ContainsFunc(s.commands, mayDiffer) {
+		same("a reply differs on disk", wordsOf(reply), wordsOf(onDisk))
+	}
+	same("a stream differs on disk", x.memory.view.words(), x.disk.view.words())
+	return reply
+}
+
+// mayDiffer reports whether a reply may be random, or be about memory.
+func mayDiffer(args []string) bool {
+	spec := specOf(args)
+	return spec == nil || spec.Group != "stream" || spec.Name == "xqueues"
+}
+
+func same(kind string, memory, disk []string) {
+	at := 0
+	for at < min(len(memory), len(disk)) && memory[at] == disk[at] {
+		at++
+	}
+	if from := max(at-6, 0); at < max(len(memory), len(disk)) {
+		fail(kind, "in memory: %q\non disk: %q", memory[from:min(at+3, len(memory))], disk[from:min(at+3, len(disk))])
+	}
+}
+
+// local names the parts of replies that say how entries are stored, or come from a node's samples.
+var local = []string{"bytes-memory", "bytes-disk", "trace-bytes", "without-field", "warning"}
+
+// wordsOf returns the words of a reply, without its local parts.
+func wordsOf(v resp.Value) []string {
+	words := []string{text(v)}
+	for i := 0; i < len(v.Elems); i++ {
+		if slices.Contains(local, text(v.Elems[i])) {
+			i++
+		} else {
+			words = append(words, wordsOf(v.Elems[i])...)
+		}
+	}
+	return words
+}
+
+func (v view) words() (words []string) {
+	for _, at := range places(v) {
+		words = append(append(words, at.String()), wordsOf(resp.Value(v[at].config))...)
+		for _, g := range v[at].groups {
+			words = append(words, wordsOf(resp.Value(g.config))...)
+		}
+		for _, m := range v[at].messages {
+			words = append(words, fmt.Sprint(m, m.deadlineMS, m.expired, m.owed))
+		}
+	}
+	return words
+}
+
+func playBothWays(s setup, steps []step) *finding {
+	defer closeDisks()
+	return catch(func() {
+		x := newTwins(s)
+		for _, next := range steps {
+			x.do(next)
+		}
+	})
+}
+
+// exploreBothWays draws the run of a seed. It returns a short transcript if there is a finding.
+func exploreBothWays(seed uint64) string {
+	defer closeDisks()
+	g := newGenerator(seed)
+	g.setup.shards, g.setup.level = max(g.setup.shards, 1), machine.NewestLevel
+	var steps []step
+	found := catch(func() {
+		x := newTwins(g.setup)
+		for g.run = x.memory; len(steps) < mostSteps && g.run.view.size() < mostMessages; {
+			s := g.step()
+			if strings.Contains(s.String(), "MAXBYTES") { // it must be set first, see TestBothWaysWithMaxBytes
+				continue
+			}
+			steps = append(steps, s)
+			if reply := x.do(s); s.kind == plain && s.commands[0][0] == "DUMP" && reply.Err() == nil {
+				g.payload = text(reply)
+			}
+		}
+	})
+	if found == nil {
+		return ""
+	}
+	for size := len(steps) / 2; size > 0; size /= 2 {
+		for from := len(steps) - size; from >= 0; from -= size {
+			if f := playBothWays(g.setup, without(steps, from, size)); f != nil && f.kind == found.kind {
+				found, steps = f, without(steps, from, size)
+			}
+		}
+	}
+	lines := []string{g.setup.String()}
+	for _, s := range steps {
+		lines = append(lines, s.String())
+	}
+	return strings.Join(append(lines, found.kind, found.detail), "\n")
+}
+
+// TestBothWays checks that stream-memory changes no reply.
+func TestBothWays(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	count := *runs
+	if count == 0 && *duration == 0 {
+		count = suite.Pick[uint64](4, 8)
+	}
+	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {
+		t.Run(itoa(int64(seed)), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				if transcript := exploreBothWays(seed); transcript != "" {
+					t.Errorf("\n%s", transcript)
+				}
+			})
+		})
+	}
+}
+
+// TestBothWaysWithMaxBytes: the limit cuts at the same entries, also after the head was trimmed.
+func TestBothWaysWithMaxBytes(t *testing.T) {
+	if race.Aside(t) {
+		return
+	}
+	for _, overflow := range []string{"TRIM", "REJECT"} {
+		inBubble(t, func(t *testing.T) {
+			defer closeDisks()
+			r, x := rand.New(rand.NewPCG(1, 0)), newTwins(setup{shards: 1, level: machine.NewestLevel})
+			x.memory.unwatched, x.disk.unwatched = true, true
+			found := catch(func() {
+				x.do(send("XPOLICY", "SET", "p", "MATCH", "q", "MAXBYTES", "5000", "OVERFLOW", overflow))
+				for i := range int64(600) {
+					x.do(send("XADD", "q", itoa(1+i/3)+"-*", "field"+itoa(r.Int64N(3)), strings.Repeat("x", r.IntN(100))))
+					if x.do(send("XLEN", "q")); r.IntN(100) == 0 {
+						x.do(send("XTRIM", "q", "MAXLEN", "50"))
+					}
+				}
+			})
+			if found != nil || x.disk.node.disk.reads() == 0 {
+				t.Errorf("%s: %v after %d reads", overflow, found, x.disk.node.disk.reads())
+			}
+		})
+	}
+}
+
+// TestBothWaysAgain plays runs that once differed. Empty lines divide them.
+func TestBothWaysAgain(t *testing.T) {
+	content, err := os.ReadFile("testdata/bothways")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for transcript := range strings.SplitSeq(string(content), "\n\n") {
+		s, steps, err := parseTranscript(transcript)
+		if err != nil {
+			t.Fatal(err)
+		}
+		inBubble(t, func(t *testing.T) {
+			if found := playBothWays(s, steps); found != nil {
+				t.Errorf("\n%s\n%s\n%s", transcript, found.kind, found.detail)
+			}
+		})
+	}
+}
