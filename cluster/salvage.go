@@ -16,6 +16,7 @@ import (
 type Salvage struct {
 	Cluster string // its id
 	Shards  []SalvagedShard
+	Users   []string // as in facts.Users; nil if each node had its own
 	nodes   []*store.OfflineNode
 	meta    *metaState
 }
@@ -34,6 +35,7 @@ type SalvagedCopy struct {
 	Node  string // its id
 	Term  uint64 // of the newest entry
 	Index uint64 // likewise
+	Stale bool   // the shard has moved away, or the copy ends at the split that made the shard
 	from  *store.OfflineNode
 
 	base      *SalvagedCopy // of the parent, for a split's child without a snapshot
@@ -80,6 +82,7 @@ func (s *Salvage) combine() error {
 		return err
 	}
 	s.meta = meta.state
+	s.Users = s.meta.Users.Lines
 	if sp := s.meta.splitting(); sp != nil {
 		s.meta.divide(&metaOp{Child: sp.To})
 	}
@@ -87,6 +90,10 @@ func (s *Salvage) combine() error {
 		copies, err := s.copiesOfShard(p.Group)
 		if err != nil {
 			return err
+		}
+		for i := range copies {
+			copies[i].Stale = copies[i].undivided && s.meta.origin(p.Group).Phase == "" ||
+				!slices.Contains(p.Replicas, copies[i].Node)
 		}
 		s.Shards = append(s.Shards, SalvagedShard{Group: p.Group, Slots: p.Slots, Copies: copies})
 	}

@@ -326,6 +326,9 @@ func tellComplete(w io.Writer, target *backup.Writer, dir string) error {
 	if target.Cluster != "" {
 		how = " --cluster"
 	}
+	if target.HasConfig {
+		how += " --with-users"
+	}
 	if backup.Encrypts(target.Store) {
 		how += " --identity FILE"
 	}

@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/internal/backup"
 	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/objects"
-	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -42,20 +42,27 @@ func (all anyCopy) Keep(b *stream.Bundle) { all[0].Keep(b) }
 // ForImage implements stream.Source.
 func (all anyCopy) ForImage(*stream.Stream) stream.Source { return all }
 
-// salvageToTarget adds the states and their bundles to a target.
-func salvageToTarget(c bundleCopy, to objects.Store, contents *cluster.Backup, states []*machine.Machine) error {
+// writeTarget adds the states, their bundles and the users to a target.
+func (r *salvageRun) writeTarget(to objects.Store, contents *cluster.Backup) error {
+	c := r.bundles
 	target, err := backup.Create(c.ctx, to, time.Now())
 	if err != nil {
 		return err
 	}
 	defer target.Close()
-	target.Source, target.Cluster = "salvage", contents.Cluster
-	for at, m := range states {
-		err := target.AddShard(contents.Shards[at], m.BundleNames(), func(w io.Writer) error { return encodeState(m, w) })
+	target.Source, target.Cluster, target.Origin = "salvage", contents.Cluster, r.origin
+	for _, sh := range contents.Shards {
+		m := r.states[sh.Group]
+		err := target.AddShard(sh, m.BundleNames(), func(w io.Writer) error { return encodeState(m, w) })
 		if err == nil {
 			err = c.toTarget(target, m.BundleNames())
 		}
 		if err != nil {
+			return err
+		}
+	}
+	if r.found.Users != nil {
+		if err := target.AddConfig(backup.Config{Users: r.found.Users}); err != nil {
 			return err
 		}
 	}
@@ -71,5 +78,8 @@ func (c bundleCopy) toTarget(target *backup.Writer, names []bundles.Name) error 
 			return err
 		}
 		return target.CopyBundle(name, c.from...)
-	}, func(name bundles.Name) error { return target.AddDamaged(name, c.from[0]) })
+	}, func(name bundles.Name) error {
+		at := slices.IndexFunc(c.from, func(s *bundles.Store) bool { return s.Has(name) })
+		return target.AddDamaged(name, c.from[max(at, 0)])
+	})
 }

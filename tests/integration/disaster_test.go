@@ -1,0 +1,199 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/streamd/streamd/tests/s3test"
+)
+
+const workstation = "your workstation"
+
+// drillShims stand in for the commands that need root, another machine, or the package age.
+const drillShims = `
+chown() { test -e "$3"; }
+scp() { local to=${*: -1}; cp "${@:1:$#-1}" "$MACHINES/${to/:/}"; }
+systemctl() { echo "systemctl $*"; }
+age-keygen() { echo "$IDENTITY" > "$2"; }
+sleep() { command sleep 0.1; }
+`
+
+// drill runs the commands of docs/disaster-recovery.md. Each machine is a directory.
+type drill struct {
+	t        *testing.T
+	page     string // with the addresses of this test
+	machines string
+	s3       *s3test.Server
+	identity *age.X25519Identity
+	port     int // of node a; b and c have the next ones
+	trio
+}
+
+func newDrill(t *testing.T) *drill {
+	tool(t, "redis-cli")
+	d := &drill{t: t, s3: s3test.Start(t), machines: shortDir(t), port: freePorts(t), trio: trio{t: t}}
+	d.identity = must[*age.X25519Identity](t)(age.GenerateX25519Identity())
+	local := []string{
+		"age1…", d.identity.Recipient().String(), "s3://backups/orders", d.s3.Target("orders"), "bind *", "bind 127.0.0.1",
+		"10.0.0.1:6379", localAddr(d.port), "10.0.0.1 -p 6379", fmt.Sprint("127.0.0.1 -p ", d.port),
+		"1=81734,2=80211,3=backup", "1=backup",
+	}
+	for i := range 3 {
+		local = append(local, fmt.Sprintf("10.0.0.%d:16379", i+1), localAddr(d.port+i+peerOffset))
+	}
+	d.page = strings.NewReplacer(local...).Replace(d.read("../../docs/disaster-recovery.md"))
+	if strings.Contains(d.page, "10.0.0.") {
+		t.Fatal("the page has an address that this test does not replace")
+	}
+	d.write(workstation, "s3.credentials", d.read(d.s3.CredentialsFile))
+	return d
+}
+
+func (d *drill) read(path string) string { return string(must[[]byte](d.t)(os.ReadFile(path))) }
+
+func (d *drill) write(machine, name, text string) {
+	path := filepath.Join(d.machines, machine, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		d.t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+// on moves the absolute paths in a text into the directory of a machine.
+func (d *drill) on(machine, text string) string {
+	return strings.ReplaceAll(text, " /", " "+filepath.Join(d.machines, machine)+"/")
+}
+
+// replaceMachines destroys the nodes, and provides machines on which only the package has run.
+func (d *drill) replaceMachines() {
+	for _, p := range d.nodes {
+		p.kill()
+	}
+	d.nodes = nil
+	for _, name := range []string{"a", "b", "c"} {
+		if err := os.RemoveAll(filepath.Join(d.machines, name)); err != nil {
+			d.t.Fatal(err)
+		}
+		for _, file := range []string{"etc/streamd/streamd.conf", "var/lib/streamd/lock", "root/.profile"} {
+			d.write(name, file, "")
+		}
+	}
+}
+
+// follow runs the code blocks between two places of the page, and returns their output.
+func (d *drill) follow(from, to string) (printed string) {
+	_, text, _ := strings.Cut(d.page, from)
+	text, _, found := strings.Cut(text, to)
+	blocks := regexp.MustCompile(`(?m)^    (.*)\n((?:    .*\n)*)`).FindAllStringSubmatch(text, -1)
+	if !found || blocks == nil {
+		d.t.Fatalf("the page has no commands between %q and %q", from, to)
+	}
+	for _, block := range blocks {
+		if block[1] == "# streamd.conf" {
+			d.write(workstation, "streamd.conf", block[2])
+			continue
+		}
+		for machine := range strings.SplitSeq(strings.TrimPrefix(block[1], "# on "), ", ") {
+			printed += d.run(machine, block[2])
+		}
+	}
+	return printed
+}
+
+func (d *drill) run(machine, script string) string {
+	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, tool(d.t, "bash"), "-ec", drillShims+d.on(machine, script))
+	cmd.Dir, cmd.WaitDelay = filepath.Join(d.machines, machine), time.Second
+	cmd.Env = []string{
+		"PATH=" + filepath.Dir(plainBinary) + ":" + os.Getenv("PATH"), "MACHINES=" + d.machines,
+		"IDENTITY=" + d.identity.String(), "STREAMD_BACKUP_ENDPOINT=" + d.s3.Endpoint,
+	}
+	out, err := cmd.CombinedOutput()
+	d.t.Logf("on %s:\n%s%s", machine, script, out[max(0, len(out)-2000):])
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	if strings.Contains(string(out), "systemctl start streamd") {
+		d.start(machine)
+	}
+	return string(out)
+}
+
+// start does the work of systemd, with further settings for several nodes on one machine.
+func (d *drill) start(machine string) {
+	const name = "etc/streamd/streamd.conf"
+	dir, port := filepath.Join(d.machines, machine), d.port+len(d.nodes)
+	file := filepath.Join(dir, name)
+	d.write(machine, name, fmt.Sprintf("%sport %d\n", d.on(machine, d.read(file)), port))
+	p := &process{t: d.t, path: binary, sock: filepath.Join(dir, "s"), addr: localAddr(port), password: "operators-password"}
+	p.args = append([]string{
+		file, "--unixsocket", p.sock, "--http-port", "0", "--enable-debug-command", "yes", "--stream-disk-reserve", "1mb",
+		"--backup-endpoint", d.s3.Endpoint, "--backup-interval", "200ms",
+	}, patientNodes()...)
+	p.start()
+	d.t.Cleanup(p.kill)
+	d.nodes = append(d.nodes, p)
+}
+
+// awaitBackup waits until the continuous backup has all earlier writes.
+func (p *process) awaitBackup() {
+	c, now := p.client(), time.Now().UnixMilli()
+	until(p.t, "the backup has caught up", func() bool { return int64(c.number("backup", "backup_newest_ms")) > now })
+}
+
+func TestDisasterRecoveryPage(t *testing.T) {
+	t.Parallel()
+	d := newDrill(t)
+	d.replaceMachines()
+	d.follow("## Prepare", "every day")
+	d.follow("### 1.", "### 2.")
+	d.follow("### 3.", "### 4.")
+	d.whole()
+	leader := d.leader()
+	leader.client().runLines("ACL SETUSER worker on >hers ~s +@stream")
+	leader.addLastingBundles()
+	leader.client().runLines("XGROUP CREATE s billing 0", "XREADGROUP GROUP billing ann COUNT 5 STREAMS s >")
+	entries, digest, users := leader.allOfS(), leader.digest(), leader.client().do("ACL", "LIST").String()
+	leader.awaitBackup()
+
+	d.replaceMachines()
+	if out := d.follow("## Recover", "## Salvage"); !strings.Contains(out, "20 entries") || !strings.Contains(out, "billing") {
+		t.Error("the commands do not show the entries and the group")
+	}
+	for _, p := range d.nodes {
+		p.eventually(digest, "DEBUG", "DIGEST")
+		c := p.client()
+		if got := c.do("ACL", "LIST").String(); got != users || c.number("disk", "disk_bundles") == 0 {
+			t.Errorf("%s has no bundles, or the users %s instead of %s", p.addr, got, users)
+		}
+	}
+	d.nodes[0].stop()
+	d.nodes = d.nodes[1:]
+	leader = d.leader()
+	leader.eventually(entries, "XRANGE", "s", "-", "+")
+	worker := leader.client()
+	worker.want("+OK", "AUTH", "worker", "hers")
+	worker.want(":1", "XACK", "s", "billing", "5-0")
+	leader.awaitBackup()
+	d.follow("every day", "## Recover")
+
+	for at, name := range []string{"A", "B"} {
+		d.nodes[at].kill()
+		d.run(workstation, fmt.Sprintf("cp -r ../%c/var/lib/streamd %s", 'b'+at, name))
+	}
+	d.follow("## Salvage", "Salvage only once")
+	wantRun(t, 0, "users: 2.*20 entries",
+		"restore", filepath.Join(d.machines, workstation, "last.backup"), shortDir(t), "--cluster", "--with-users")
+}
