@@ -27,6 +27,7 @@ var doors = map[string][]string{
 	"github.com/minio/minio-go":         {"internal/objects", "tests/s3test"},
 	"filippo.io/age":                    {"internal/backup", "tests/integration", "tests/packaging"},
 	"gopkg.in/ini.v1":                   {"internal/objects"},
+	"github.com/spf13/pflag":            {"cmd/streamd"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},
 	"golang.org/x/text":                 {"internal/entryfile"},

@@ -19,8 +19,8 @@ import (
 // uploadTime is how far a continuous backup in good order is behind at most.
 const uploadTime = 20 * time.Second
 
-// Open opens a target. It waits for uploads that are under way, if the request needs them. A request
-// that cannot be met fails only in the restore, so that no server starts in its directory.
+// Open opens a target. It waits for uploads that are under way, if the request needs them. A
+// request that cannot be met fails only in the restore, so that no server starts in its directory.
 func Open(ctx context.Context, target objects.Store, r Request, report Report) (*Source, error) {
 	s := &Source{origin: origin{target: target}, request: r, chosen: r.UntilMS != 0}
 	awaitedMS := r.UntilMS
@@ -81,8 +81,8 @@ func (c *Catalog) source(r Request) *Source {
 	return &Source{origin: origin{target: c.target}, catalog: c, request: r}
 }
 
-// run builds the states, and then calls finish. If an object of a target turns out to be damaged, it
-// plans again without that object.
+// run builds the states, and then calls finish. If an object of a target turns out to be damaged,
+// it plans again without that object.
 func (s *Source) run(b *builder, finish func() error) (err error) {
 	attempt := func(build func(*builder) error) error {
 		return bundles.Catch(func() error {

@@ -152,8 +152,8 @@ func (r *record) sameAuthor(other *record) bool {
 	return r.Cluster == other.Cluster && (r.Cluster != "" || r.Origin == other.Origin || untold)
 }
 
-// maxSkewMS is how far the clock of streamd backup may differ from the server's, plus the time until
-// its snapshots are taken.
+// maxSkewMS is how far the clock of streamd backup may differ from the server's, plus the time
+// until its snapshots are taken.
 const maxSkewMS = 5 * 60 * 1000
 
 // sameLogs reports whether a single backup was taken during an era, so that their indexes compare.

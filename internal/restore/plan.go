@@ -48,6 +48,9 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 		return nil, c.refuse(p.lineage, r,
 			fmt.Errorf("%s has traces of newer data than it can restore in full:%s", c.target, listed(newer)))
 	}
+	if p.single() == nil {
+		p.notes = append(p.notes, p.lineage.lagging(r.limitMS())...)
+	}
 	for _, text := range newer {
 		p.notes = append(p.notes, "passed over: "+text)
 	}

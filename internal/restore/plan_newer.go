@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/internal/backup"
 )
 
-// newerThan describes the traces of data that a plan lacks. serious is false if that is no more than
-// the rest of the last round of uploads.
+// newerThan describes the traces of data that a plan lacks. serious is false if that is no more
+// than the rest of the last round of uploads.
 func (c *Catalog) newerThan(p *plan, r Request) (traces []string, serious bool) {
 	l := p.lineage
 	for _, s := range c.singles {
@@ -39,7 +39,8 @@ func (c *Catalog) newerThan(p *plan, r Request) (traces []string, serious bool) 
 				serious = serious || !r.AllowDamage
 			}
 			if p.lacks(era, sh) {
-				ahead, serious = append(ahead, sh.Group), serious || slackMS == 0 || sh.ChangedMS > p.ms+slackMS
+				ahead = append(ahead, sh.Group)
+				serious = serious || slackMS == 0 || max(sh.ChangedMS, sh.UntilMS) > p.ms+slackMS
 			}
 		}
 		if ahead != nil {

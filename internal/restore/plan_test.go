@@ -48,6 +48,10 @@ func TestPlans(t *testing.T) {
 		{"a takeover by an empty cluster", 3, emptyTakeover.do, "unrelated.*real.*empty", "unrelated history empty", 0},
 		{"a takeover by a restored cluster", 3, (*story).goBack, "", "was restored to", 0},
 		{"a lagging shard", 3, (*story).lag, "shards 1, 2 .*shard 3 lags", "shard 3 at", 2},
+		{"a lagging shard beside idle ones", 3, func(s *story) {
+			s.nodes[2].access.denied.Store(true)
+			pass(2 * rigInterval)
+		}, "", "shard 3 lags", 0},
 		{"a backup while a shard lags", 3, func(s *story) {
 			s.lag()
 			s.singleBackup()
