@@ -30,6 +30,8 @@ func (a *asker) resize(names []string, removeOnly bool) error {
 		switch waiting := strings.Join(missing, ", "); {
 		case removeOnly && len(surplus) == 0 && s.Waiting == "":
 			return nil
+		case len(surplus) > 0 && len(names) < s.Replicas:
+			return usageError{fmt.Errorf("a shard has %d replicas: name all nodes that stay, not only the new ones", s.Replicas)}
 		case len(missing) > 0 && waiting != said:
 			said = waiting
 			_, _ = fmt.Fprintln(a.out, "waiting for", waiting)
@@ -50,12 +52,16 @@ func (a *asker) resize(names []string, removeOnly bool) error {
 }
 
 // compareMembers returns the names without a node that is online, and the ids of all other nodes.
+// Dead ones come first, because a majority may still need the live ones.
 func compareMembers(s *admin.ClusterStatus, names []string) (missing, surplus []string) {
 	missing = slices.Clone(names)
 	for _, n := range s.Nodes {
-		if !slices.Contains(names, n.Name) {
+		switch stays, online := slices.Contains(names, n.Name), n.Health == "online"; {
+		case !stays && online:
 			surplus = append(surplus, n.ID)
-		} else if n.Health == "online" && s.Waiting == "" {
+		case !stays:
+			surplus = slices.Insert(surplus, 0, n.ID)
+		case online && s.Waiting == "":
 			missing = slices.DeleteFunc(missing, func(name string) bool { return name == n.Name })
 		}
 	}

@@ -69,6 +69,8 @@ func (n *Node) unusable(t *Topology) string {
 		return "it refuses writes: " + log.Refuses.Error()
 	case t == nil:
 		return ""
+	case t.Waiting != "" && len(t.Nodes) > 1:
+		return "it waits for " + t.Waiting
 	case t.Waiting != "":
 		return "it is in no cluster yet and waits for " + t.Waiting
 	case n.UsersUnread:

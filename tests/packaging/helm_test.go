@@ -54,6 +54,9 @@ func TestHelm(t *testing.T) {
 		k.helm("upgrade", "streamd", chart, "--reuse-values", fmt.Sprint("--set=replicas=", replicas))
 		k.wantSpread(replicas)
 	}
+	if out, err := first.command("/streamd", "cluster", "resize", "streamd-5").CombinedOutput(); exitCode(err) != 2 {
+		t.Fatalf("a resize to one node: %v: %s", err, out)
+	}
 	k.loseMajority()
 	k.helm("rollback", "streamd")
 	k.wantSpread(3)
