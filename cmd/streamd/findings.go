@@ -39,7 +39,7 @@ func survivalText(s *admin.ClusterStatusSurvives) string {
 	text := fmt.Sprintf("the loss of any %d nodes", s.Nodes)
 	switch s.Nodes {
 	case 0:
-		return "not every loss of a node"
+		return "no further loss for certain"
 	case 1:
 		text = "the loss of any node"
 	}

@@ -84,6 +84,7 @@ func TestFindings(t *testing.T) {
 	}{
 		{"", "", func(*rig) {}},
 		{"", "", func(r *rig) { r.Replicas, r.Shards[0].Replicas = 1, on(0) }},
+		{"", "", func(r *rig) { r.Shards[0].Leader, r.Brief = -1, true }},
 		{"quorum", "serves shard 1", func(r *rig) { r.Shards[0].Lost = true }},
 		{"quorum", "serves the meta group", func(r *rig) { r.Meta.Leader = -1 }},
 		{"nodes", "node f does not", func(r *rig) { r.Nodes[5].Health, r.Nodes[5].WrongClock = facts.Failed, true }},

@@ -83,9 +83,13 @@ func (c cluster) zones() (zones, without []string) {
 }
 
 func checkQuorum(c cluster, found report) {
-	if down := c.groups(func(g *session.ClusterShard) bool { return !g.Served() }); down != "" {
-		found("no leader with a majority serves "+down,
-			"start the missing nodes; if they are lost for good, see `streamd cluster salvage --help`")
+	advice := "start the missing nodes; if they are lost for good, see `streamd cluster salvage --help`"
+	if len(slices.Collect(c.online)) == len(c.Nodes) {
+		advice = "wait for the election; if `streamd cluster status` keeps saying so, read the nodes' logs"
+	}
+	down := c.groups(func(g *session.ClusterShard) bool { return g.Lost || g.Leader < 0 && !c.Brief })
+	if down != "" {
+		found("no leader with a majority serves "+down, advice)
 	}
 }
 
@@ -125,9 +129,12 @@ func checkZones(c cluster, found report) {
 		return // the cluster was not meant to survive a zone
 	}
 	advice := "run `streamd cluster rebalance`"
-	if live, _ := c.partition(func(n *session.ClusterNode) string { return n.Zone }); len(live) < 3 {
+	switch live, _ := c.partition(func(n *session.ClusterNode) string { return n.Zone }); {
+	case len(zones) < 3:
 		advice = "start a node in a third zone, and " + advice
-	} else if c.Replicas == 4 && len(live) == 3 {
+	case len(live) < 3:
+		advice = "start the missing nodes, and " + advice
+	case c.Replicas == 4 && len(live) == 3:
 		advice = "start a node in a fourth zone, because a shard has 4 replicas, and " + advice
 	}
 	for _, zone := range zones {
