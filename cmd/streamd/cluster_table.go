@@ -112,7 +112,7 @@ func (t *clusterTable) status() {
 			}
 			what := t.name(r.Node)
 			switch lag, known := behind(sh, r); {
-			case !r.Votes:
+			case !r.Votes && sh.Leader != "": // without a leader, the votes may be unknown
 				what += " (catching up)"
 			case known && lag > 0:
 				what += fmt.Sprintf(" (%d behind%s)", lag, late(sh, r, " for "))

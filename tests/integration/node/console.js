@@ -30,7 +30,7 @@ async function act(page, target, { asks, says, command }) {
     assert.match(await page.locator(".command code").innerText(), command);
     await press(page, button(page, "Yes, do it"));
   }
-  const notice = await page.getByRole("status").innerText();
+  const notice = await page.getByRole("status").filter({ hasNotText: /^Warning:/ }).innerText();
   assert.match(notice, says);
   assert.match(notice, command);
 }
