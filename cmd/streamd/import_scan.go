@@ -83,6 +83,14 @@ func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error
 	defer s.Close()
 	const mostPasses = 5 // a busy source always has changes
 	var last importer.Pass
+	stale := false
+	warn := func() { // once for each loss of the link; a pass finds other errors
+		err, before := from.CheckLinked(), stale
+		if stale = errors.Is(err, importer.ErrStale); stale && !before {
+			x.say("warning: %v", err)
+		}
+	}
+	warn()
 	for pass := 1; x.follow || pass <= mostPasses; pass++ {
 		total, _ := from.Keys(x.choice) // only for the estimate
 		stop := x.watchKeys("looked at", total, s.Looked)
@@ -99,6 +107,7 @@ func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error
 		if err != nil {
 			return err
 		}
+		warn()
 		last = next
 		x.say("pass %d: %d keys copied or deleted", pass, last.Changed)
 		if last.Own.Count > 0 && pass == 1 {

@@ -17,6 +17,7 @@ type Back struct {
 	*Verifier // from the streamd to the Redis; Compared counts the keys of the current step
 	source    *handback
 	redis     *redisWriter
+	earlier   takeover // the result of earlier runs
 	tolerance Tolerance
 	report    func(Left)
 	note      func(string)
@@ -50,19 +51,34 @@ func NewBack(from, to *Place, choice Selection, tolerance Tolerance, left func(L
 	if b.source, err = startHandback(from); err != nil {
 		return nil, err
 	}
-	if gone := b.source.goneTo(); gone != "" && gone != b.redis.name() {
+	if err := b.readEarlier(); err != nil {
 		b.Close()
-		return nil, fmt.Errorf("%s has gone back to %s already, so its keys are out of date", from.nodes[0].addr, gone)
+		return nil, err
 	}
 	return b, nil
+}
+
+// readEarlier sets b.earlier, and returns an error if this run cannot be added to it.
+func (b *Back) readEarlier() (err error) {
+	if b.earlier, err = b.source.takenOver(); err != nil {
+		return err
+	}
+	if b.earlier.begun() && b.earlier.addr != b.redis.name() {
+		return fmt.Errorf("%s has gone back to %s already, so its keys are out of date", b.from.nodes[0].addr, b.earlier.addr)
+	}
+	b.earlier.addr = b.redis.name()
+	if !b.Copied() && len(b.earlier.with(b.choice)) > maxTakeoverBytes {
+		return errors.New("the list of all runs' --match and --db is too long to record: use a shorter pattern")
+	}
+	return nil
 }
 
 // Close ends the hold of writes.
 func (b *Back) Close() { b.source.Close() }
 
-// Copied reports whether an earlier run has completed the copy. The Redis may have newer writes
+// Copied reports whether an earlier run has copied the chosen keys. The Redis may have newer writes
 // then, so only Finish may run.
-func (b *Back) Copied() bool { return b.source.goneTo() != "" }
+func (b *Back) Copied() bool { return b.earlier.includes(b.choice) }
 
 // Check names what the Redis cannot hold, and returns an error unless that is tolerated. It changes
 // neither server.
@@ -93,7 +109,7 @@ func (b *Back) checkNotEmpty() error {
 }
 
 // Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
-// holds writes, and copies the last changes.
+// holds writes, copies the last changes, and has the Redis save them.
 func (b *Back) Copy(ctx context.Context) error {
 	b.compared.Store(0)
 	b.source.all = true
@@ -110,7 +126,15 @@ func (b *Back) Copy(ctx context.Context) error {
 		before = took
 	}
 	b.source.heldSince = time.Now()
-	return b.round(ctx)
+	return b.heldRound(ctx)
+}
+
+// heldRound is a round after which the Redis can take over.
+func (b *Back) heldRound(ctx context.Context) error {
+	if err := b.round(ctx); err != nil {
+		return err
+	}
+	return b.save()
 }
 
 // round copies the keys that have changed since the previous round began.
@@ -137,7 +161,7 @@ func (b *Back) endRound() error {
 	if err := b.copyOthers(); err != nil {
 		return err
 	}
-	if err := b.redis.checkUndisturbed(b.choice != Selection{}); err != nil {
+	if err := b.redis.checkUndisturbed(b.choice != Selection{} || b.earlier.begun()); err != nil {
 		return err
 	}
 	return b.tolerance.Judge(b.Skips())
@@ -149,6 +173,9 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 	from, to := b.from.nodes[0].addr, b.redis.name()
 	if !b.Copied() {
 		if err := b.commit(ctx); err != nil {
+			if b.earlier.begun() { // the streamd must go on refusing writes
+				return 0, fmt.Errorf("%w; run the same command again", err)
+			}
 			if failed := b.source.undo(); failed != nil {
 				return 0, fmt.Errorf("%w; %s may refuse writes now (%w): run the same command again, or stay with REPLICAOF NO ONE at each leader", err, from, failed)
 			}
@@ -164,6 +191,9 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 	}
 	if !b.Copied() {
 		held = time.Since(b.source.heldSince)
+		if b.choice != (Selection{}) {
+			b.note(from + " also refuses writes to keys that were not chosen: another --back copies them")
+		}
 	}
 	return held, nil
 }
@@ -172,10 +202,10 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 // hold, as when a blocked reader gets an entry that a rate had kept back.
 func (b *Back) commit(ctx context.Context) error {
 	for range mostRounds {
-		if done, err := b.source.commit(b.redis.name()); done || err != nil {
+		if done, err := b.source.commit(b.earlier.with(b.choice)); done || err != nil {
 			return err
 		}
-		if err := b.round(ctx); err != nil {
+		if err := b.heldRound(ctx); err != nil {
 			return err
 		}
 	}

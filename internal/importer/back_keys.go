@@ -28,9 +28,7 @@ func (b *Back) copyAll(ctx context.Context) error {
 // copyChanged copies those of the keys that were chosen.
 func (b *Back) copyChanged(db int, keys [][]byte) error {
 	other, chosen := b.choice.target(db)
-	keys = slices.DeleteFunc(keys, func(key []byte) bool {
-		return !chosen || b.choice.Match != "" && !resp.Match([]byte(b.choice.Match), key)
-	})
+	keys = slices.DeleteFunc(keys, func(key []byte) bool { return !chosen || !b.choice.matches(key) })
 	for some := range slices.Chunk(keys, keysAtOnce) {
 		if err := b.copyKeys(db, other, some); err != nil {
 			return err
@@ -41,6 +39,10 @@ func (b *Back) copyChanged(db int, keys [][]byte) error {
 
 // copyKeys makes keys of the Redis's database other equal to those of the streamd's database db.
 func (b *Back) copyKeys(db, other int, keys [][]byte) error {
+	keys, err := b.earlier.remaining(db, other, keys)
+	if err != nil {
+		return err
+	}
 	for len(keys) > 0 {
 		if err := b.source.poll(); err != nil {
 			return err
@@ -153,7 +155,7 @@ func (b *Back) deleteExtra(db, other int, keys [][]byte, note func(string)) erro
 	var writes []redisCommand
 	for i, key := range keys {
 		switch kind := string(types[i].Text); {
-		case found[i]:
+		case found[i], b.earlier.owns(db, key):
 		case slices.Contains([]string{"none", "string", "list", "set", "zset", "hash", "stream"}, kind):
 			writes = append(writes, redisCommand{"UNLINK", string(key)})
 		default:

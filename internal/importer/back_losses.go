@@ -91,6 +91,9 @@ var valkeyName = regexp.MustCompile(`(^|[^\w.])server\.(p?call|register_function
 // copyLibraries gives each primary the libraries of the streamd. It deletes other libraries, unless
 // only some keys were chosen.
 func (b *Back) copyLibraries() ([]Left, error) {
+	if b.earlier.begun() { // the first run has copied them, and the Redis may have newer ones
+		return nil, nil
+	}
 	all, left, err := b.from.libraries()
 	if err != nil {
 		return nil, err

@@ -56,12 +56,22 @@ func (h *handback) start() error {
 	return nil
 }
 
-// goneTo returns the server to which an earlier run has handed all shards, or "".
-func (h *handback) goneTo() string {
+// takenOver returns what earlier runs have committed on all shards. After an interrupted commit the
+// shards differ, and the one with the fewest keys counts.
+func (h *handback) takenOver() (least takeover, err error) {
 	if slices.Contains(h.gone, "") {
-		return ""
+		return least, nil
 	}
-	return h.gone[0]
+	for i, text := range h.gone {
+		t, err := parseTakeover(text)
+		if err != nil {
+			return t, err
+		}
+		if i == 0 || !slices.ContainsFunc(t.parts, func(s Selection) bool { return !least.includes(s) }) {
+			least = t
+		}
+	}
+	return least, nil
 }
 
 // poll collects the changes, and begins or prolongs the hold if heldSince is set.

@@ -203,7 +203,11 @@ func (c *checker) settings() error {
 	if len(idle) > 0 {
 		c.add("settings", some(idle), "nothing: they have no effect here", false)
 	}
-	return nil
+	needed, err := neededSettings(c.server)
+	for _, s := range needed {
+		c.add("settings", s.String(), "set it for streamd too: programs may depend on it, and no step copies it", false)
+	}
+	return err
 }
 
 func (c *checker) databases() error {

@@ -154,7 +154,7 @@ func (c *Copier) Take(item *origin.Item) error {
 		return errors.New("a command came within the snapshot")
 	}
 	db, chosen := c.choice.target(p.DB)
-	if !chosen || c.choice.Match != "" && !resp.Match([]byte(c.choice.Match), p.Key) {
+	if !chosen || !c.choice.matches(p.Key) {
 		return nil
 	}
 	if reason, err := c.lacks(db); reason != "" || err != nil {
@@ -178,7 +178,7 @@ func (c *Copier) Take(item *origin.Item) error {
 		return c.takePart(db, p)
 	}
 	if r := c.record; r != nil {
-		r.note(keyHash(p.DB, db, p.Key), r.fingerprint(image{payload: p.Payload, deadlineMS: p.DeadlineMS}))
+		r.noteCopy(keyHash(p.DB, db, p.Key), image{payload: p.Payload, deadlineMS: p.DeadlineMS})
 	}
 	c.keys.Add(1)
 	if err := c.send(db, p, restore(p.Key, p, "REPLACE")...); err != nil {

@@ -1,8 +1,12 @@
 package importer
 
 import (
+	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -16,17 +20,78 @@ import (
 // keyHash names a key in a record. from and to are its databases on the source and on the target.
 func keyHash(from, to int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(from)<<32^uint64(to)) }
 
-// fingerprint returns a hash of a value and its deadline that does not depend on the encoding. It
-// returns 0 if there is no value that can be read.
-func (r *record) fingerprint(i image) uint64 {
+// stageHash names the stage of a hash or set in which its next element expires at nextMS (0: never).
+func stageHash(key uint64, nextMS int64) uint64 {
+	return xxh3.HashSeed(binary.LittleEndian.AppendUint64(nil, uint64(nextMS)), key)
+}
+
+// noteCopy records the fingerprint of a copy, and those that it will have as its elements expire.
+// A value that cannot be read never counts as unchanged.
+func (r *record) noteCopy(key uint64, i image) {
 	v, err := decode(i.payload)
 	if err != nil {
-		return 0
+		r.note(key, 0)
+		return
 	}
+	sum := r.fingerprint(&v, i.deadlineMS)
+	r.note(key, sum)
+	for _, e := range expiries(&v) {
+		sum -= e.sum
+		r.note(stageHash(key, e.nextMS), sum)
+	}
+}
+
+// unchanged reports whether only expiry has changed a copy.
+func (r *record) unchanged(key uint64, i image) bool {
+	v, err := decode(i.payload)
+	if err != nil {
+		return false
+	}
+	sum, nextMS, nowMS := r.fingerprint(&v, i.deadlineMS), int64(0), time.Now().UnixMilli()
+	if r.keys[key].is(sum) {
+		return true
+	}
+	for _, e := range expiries(&v) {
+		if e.atMS > nowMS {
+			nextMS = e.atMS
+			break
+		}
+		sum -= e.sum // the target has yet to remove them
+	}
+	return r.keys[stageHash(key, nextMS)].is(sum)
+}
+
+// expiry describes the elements of a value that share a deadline.
+type expiry struct {
+	atMS   int64
+	nextMS int64  // the following deadline; 0: none
+	sum    uint64 // their share of the fingerprint
+}
+
+// expiries returns the expiries of a value, the earliest first.
+func expiries(v *rdb.Value) (all []expiry) {
+	if v.DeadlinesMS == nil {
+		return nil
+	}
+	sums := map[int64]uint64{}
+	for i, atMS := range v.DeadlinesMS {
+		if atMS != 0 {
+			sums[atMS] += elementHash(v, i)
+		}
+	}
+	times := append(slices.Sorted(maps.Keys(sums)), 0)
+	for i, atMS := range times[:len(sums)] {
+		all = append(all, expiry{atMS, times[i+1], sums[atMS]})
+	}
+	return all
+}
+
+// fingerprint returns a hash of a value and its deadline that does not depend on the encoding.
+func (r *record) fingerprint(v *rdb.Value, deadlineMS int64) uint64 {
 	if !r.to.nodes[0].clocks { // the deadline varies a little
-		i.deadlineMS = min(i.deadlineMS, 1)
+		deadlineMS = min(deadlineMS, 1)
 	}
-	sum := xxh3.HashSeed([]byte{byte(v.Type)}, uint64(i.deadlineMS))
+	sum := xxh3.HashSeed([]byte{byte(v.Type)}, uint64(deadlineMS))
 	switch v.Type {
 	case rdb.String:
 		return xxh3.HashSeed(withoutCount(v.Text), sum)
@@ -36,31 +101,34 @@ func (r *record) fingerprint(i image) uint64 {
 		}
 		return sum
 	case rdb.Stream:
-		return sum + streamHash(&v)
+		return sum + streamHash(v)
 	}
-	return sum + elementsHash(&v)
-}
-
-// elementsHash hashes a hash, set or sorted set, whatever the order of its elements.
-func elementsHash(v *rdb.Value) (sum uint64) {
-	each := 1
-	if v.Type == rdb.Hash {
-		each = 2
-	}
-	for i := range len(v.Texts) / each {
-		h := uint64(0)
-		if v.DeadlinesMS != nil {
-			h = uint64(v.DeadlinesMS[i])
-		} else if v.Scores != nil && v.Scores[i] != 0 { // some encodings turn -0 into 0
-			h = math.Float64bits(v.Scores[i])
-		}
-		h = xxh3.HashSeed(nil, h)
-		for _, text := range v.Texts[i*each : (i+1)*each] {
-			h = xxh3.HashSeed(text, h)
-		}
-		sum += h
+	for i := range len(v.Texts) / textsPerElement(v) {
+		sum += elementHash(v, i) // whatever their order
 	}
 	return sum
+}
+
+func textsPerElement(v *rdb.Value) int {
+	if v.Type == rdb.Hash {
+		return 2
+	}
+	return 1
+}
+
+// elementHash hashes element i of a hash, set or sorted set.
+func elementHash(v *rdb.Value, i int) (h uint64) {
+	if v.DeadlinesMS != nil {
+		h = uint64(v.DeadlinesMS[i])
+	} else if v.Scores != nil && v.Scores[i] != 0 { // some encodings turn -0 into 0
+		h = math.Float64bits(v.Scores[i])
+	}
+	h = xxh3.HashSeed(nil, h)
+	each := textsPerElement(v)
+	for _, text := range v.Texts[i*each : (i+1)*each] {
+		h = xxh3.HashSeed(text, h)
+	}
+	return h
 }
 
 func streamHash(v *rdb.Value) uint64 {

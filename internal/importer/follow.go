@@ -139,6 +139,18 @@ func (p *Place) following() (all Following, err error) {
 	return all, nil
 }
 
+// ErrStale is wrapped by the error of CheckLinked.
+var ErrStale = errors.New("its keys may be out of date")
+
+// CheckLinked returns an error if p is a replica whose link is down.
+func (p *Place) CheckLinked() error {
+	f, err := p.following()
+	if err != nil || f.Addr == "" || f.Up {
+		return err
+	}
+	return fmt.Errorf("%s has no link to its master %s, so %w: read from the master, or promote the replica", p.nodes[0].addr, f.Addr, ErrStale)
+}
+
 // add merges the status of another leader into f.
 func (f *Following) add(other Following) {
 	switch {
@@ -173,6 +185,10 @@ func Follow(to *Place, source Source) error {
 			return err
 		}
 		if keys > 0 {
+			if info, _ := to.nodes[0].replication(); info["handed_back_to"] != "" {
+				return fmt.Errorf("%s still has %d keys from before --back, with all that was left out: to delete them, send REPLICAOF NO ONE and FLUSHALL to %s",
+					to.nodes[0].addr, keys, strings.Join(to.Addrs(), ", "))
+			}
 			return fmt.Errorf("%s has %d keys, which would be lost: FLUSHALL it first, or import without --follow", to.nodes[0].addr, keys)
 		}
 	} else if f.Addr != net.JoinHostPort(source.Host, source.Port) && (f.id == "" || !slices.Contains(source.IDs, f.id)) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -149,15 +150,23 @@ func (s *Scanner) needsCopy(db, other int, key []byte, from, to image) bool {
 	_, recorded := r.keys[keyHash(db, other, key)] // false after the copy was deleted
 	switch {
 	case reason == "" && (!details || again):
-		r.note(keyHash(db, other, key), r.fingerprint(to))
+		r.noteCopy(keyHash(db, other, key), to)
 	case !again:
 		return true
 	case refused:
 		s.leave(refusal)
 	case !recorded, !s.exact() && (reason == otherDeadline || to.payload == nil && from.deadlineMS != 0):
 		return true // the source has made the key anew, or has given it another time to live
-	case from.deadlineMS == 0 || from.deadlineMS > time.Now().UnixMilli()+driftMS: // else it is expiring
+	case !expiring(from):
 		s.leave(Left{DB: db, Key: key, Reason: "a policy or a client of the target changes its copy: " + reason})
 	}
 	return false
+}
+
+// expiring reports whether a key, or the last of its elements, is about to expire or has expired.
+func expiring(i image) bool {
+	soonMS := time.Now().UnixMilli() + driftMS
+	lasts := func(deadlineMS int64) bool { return deadlineMS == 0 || deadlineMS > soonMS }
+	v, err := decode(i.payload)
+	return !lasts(i.deadlineMS) || err == nil && len(v.DeadlinesMS) > 0 && !slices.ContainsFunc(v.DeadlinesMS, lasts)
 }

@@ -75,7 +75,7 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 		}
 		var same, changed [][]byte
 		for i, key := range batch {
-			if r.keys[keyHash(from, db, key)].is(r.fingerprint(images[i])) {
+			if r.unchanged(keyHash(from, db, key), images[i]) {
 				same = append(same, key)
 			} else if images[i].payload != nil || images[i].refused != nil {
 				changed = append(changed, key)
@@ -162,7 +162,7 @@ func (r *record) noteAssembled(from, db int, key, temporary []byte) error {
 	if err := r.to.reopen(); err != nil {
 		return err
 	}
-	value := uint64(0) // a value that is too large to read back never counts as unchanged
+	var value image // a value that is too large to read back never counts as unchanged
 	n := r.to.of(key)
 	if err := n.turnTo(db); err != nil {
 		return err
@@ -173,10 +173,10 @@ func (r *record) noteAssembled(from, db int, key, temporary []byte) error {
 			if err != nil {
 				return err
 			}
-			value = r.fingerprint(images[0])
+			value = images[0]
 		}
 	}
-	r.note(keyHash(from, db, key), value)
+	r.noteCopy(keyHash(from, db, key), value)
 	return r.flush()
 }
 

@@ -19,6 +19,9 @@ func (s *switchover) plan() (err error) {
 	if err := s.planReplicas(); err != nil {
 		return err
 	}
+	if err := s.planSettings(); err != nil {
+		return err
+	}
 	if !hasUsers(s.master.info) && from.runsScripts() {
 		s.gaps = append(s.gaps, from.addr+": "+scriptsWrite)
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/streamd/streamd/resp"
 )
 
 // Selection says which keys an import concerns, and where they go.
@@ -29,6 +31,11 @@ func (s *Selection) source(db int) (from int, chosen bool) {
 		return db, true
 	}
 	return s.From, db == s.To
+}
+
+// matches reports whether a key fits the pattern.
+func (s *Selection) matches(key []byte) bool {
+	return s.Match == "" || resp.Match([]byte(s.Match), key)
 }
 
 // Difference is a key that is not the same on both servers.
@@ -74,8 +81,11 @@ const (
 )
 
 // Run compares all keys, and returns the keys that differ. Keys that change during the run are
-// compared again.
+// compared again. It fails if the source is a stale replica at the start or at the end.
 func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) {
+	if err := v.from.CheckLinked(); err != nil {
+		return nil, err
+	}
 	if err := v.meet(); err != nil {
 		return nil, err
 	}
@@ -100,7 +110,7 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 		}
 		different = append(different, sure...)
 	}
-	return append(different, v.skipped...), nil
+	return append(different, v.skipped...), v.from.CheckLinked()
 }
 
 // difference describes how a key differs from its copy in more than what a replica cannot know.

@@ -36,7 +36,8 @@ func handbackRows() []command.Spec {
 func handedBackTo(n *session.Node, s *session.Session) string {
 	for _, m := range n.Host.Shown(s) {
 		if to := m.HandedBackTo(); to != "" {
-			return to
+			addr, _, _ := strings.Cut(to, " only ") // the chosen keys follow
+			return addr
 		}
 	}
 	return ""

@@ -384,6 +384,9 @@ func infoStats(r *infoReport) {
 }
 
 func infoReplication(r *infoReport) {
+	if infoForSentinel(r) {
+		return
+	}
 	offset, replid := int64(0), r.node.RunID
 	if t := r.node.Topology.Load(); t != nil {
 		offset = infoClusterReplication(r, t)

@@ -60,12 +60,13 @@ func replicaOf(c *command.Ctx) {
 
 // infoFollowing writes the part of INFO replication that only replicas have in Redis.
 // slave_priority is 0 so that no Sentinel makes this server the master when the source stops.
+// replica_announced is 0 so that no Sentinel sends readers here.
 func infoFollowing(r *infoReport, f *session.Following) {
 	r.text("role", "slave")
 	infoSource(r, f, "")
 	r.zeros("slave_priority")
 	r.flag("slave_read_only", true)
-	r.flag("replica_announced", true)
+	r.flag("replica_announced", false)
 	r.zeros("connected_slaves")
 	r.flag("import_configured", r.node.Settings.SourceConfigured())
 }

@@ -129,7 +129,7 @@ func (all *Sources) mayFollow(shards []*shard.Shard, addr string) error {
 	if !all.workers.HasRoom(2) { // one for the work, and one for the client that waits
 		return workers.ErrBusy
 	}
-	own := int64(0)
+	own, advice := int64(0), "FLUSHALL"
 	for _, sh := range shards {
 		if err := sh.Writable(); err != nil {
 			return err
@@ -137,12 +137,15 @@ func (all *Sources) mayFollow(shards []*shard.Shard, addr string) error {
 		if !sh.Machine.Follows() || sh.Machine.HandedBackTo() != "" {
 			own += keysOf(sh.Machine)
 		}
+		if sh.Machine.HandedBackTo() != "" {
+			advice = "REPLICAOF NO ONE and FLUSHALL"
+		}
 	}
 	switch {
 	case addr == "":
 		return nil
 	case own > 0:
-		return resp.Error(fmt.Sprintf("ERR this server has %d keys, which would be lost: FLUSHALL first", own))
+		return resp.Error(fmt.Sprintf("ERR this server has %d keys, which would be lost: %s first", own, advice))
 	}
 	return all.node.Topology.Load().MayLog(followLevel)
 }
