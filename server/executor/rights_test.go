@@ -330,5 +330,8 @@ func lacking(s *command.Spec, read, write bool) string {
 			return fmt.Sprint(acl.KeyAccess, " ", string(ref.Key))
 		}
 	}
+	if len(refs) > 0 && s.KeySets != nil && read {
+		return fmt.Sprint(acl.KeyAccess, " *")
+	}
 	return ""
 }
