@@ -8,6 +8,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // The jobs of each tenant fill about one block, and the cache has room for half of the blocks.
@@ -37,6 +38,7 @@ func (r *rig) holdEvery(n int) (held int64) {
 var oneRound = cost{4, tenants + directories + 2, (tenants + 2) * blockBytes}
 
 func TestKeysLoadTheirBlocksTogether(t *testing.T) {
+	suite.Long(t, "it works through several backlogs")
 	if race.Aside(t) {
 		return
 	}

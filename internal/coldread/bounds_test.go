@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/tests/race"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func (r *rig) indexWithin(sizeBytes int64) {
@@ -48,6 +49,7 @@ func (r *rig) drain(keyOf func(int) int) (count int) {
 }
 
 func TestIndexesAreBounded(t *testing.T) {
+	suite.Long(t, "it works through several backlogs")
 	if race.Aside(t) {
 		return
 	}
@@ -118,5 +120,52 @@ func TestBoundsWaitForTheirLevel(t *testing.T) {
 		r.level = level
 		r.fill(500, func(i int) string { return fmt.Sprint("k ", i) })
 		r.explainsBound(level == 5)
+	}
+}
+
+// TestReplicasAgreeAtTheBounds has enough groups for a router. Only one of the replicas restarts and
+// is rolled back, so no cache may show in the state.
+func TestReplicasAgreeAtTheBounds(t *testing.T) {
+	suite.Long(t, "it works through several backlogs")
+	if race.Aside(t) {
+		return
+	}
+	options := []string{"", "KEYFIELD k KEYORDER yes", "KEYFIELD k KEYTURNS yes", "KEYFIELD n KEYORDER yes VISIBILITY 1s"}
+	for seed := range uint64(2) {
+		r, random, added := newRig(t), rand.New(rand.NewPCG(seed, 2)), 1
+		for g := range 18 {
+			r.do("XGROUP CREATE s %d 0 MKSTREAM FILTER .n==%d %s", g, g%3, options[g%4])
+		}
+		for step := range 300 {
+			r.level, r.nowMS = min(machine.BundleLevel+step/60, machine.NewestLevel), r.nowMS+20
+			g, first := random.IntN(6), int(r.stream().Stream.FirstID().Seq)
+			switch near := first + random.IntN(8); random.IntN(14) {
+			case 0:
+				r.spill("s")
+			case 1:
+				r.restart()
+			case 2:
+				r.catchUp()
+			case 3:
+				r.do("XTRIM s MINID 1-%d", near)
+			case 4:
+				r.do("XDEL s 1-%d", near)
+			case 5:
+				r.do("XREADGROUP GROUP %d c COUNT %d STREAMS s >", g, 1<<random.IntN(10))
+			case 6:
+				r.do("XAUTOCLAIM s %d d 3000 0 COUNT 3", g)
+			case 7:
+				r.do("XGROUP CFGSET s %d KEYPENDING %d", g, random.IntN(3))
+			case 8:
+				r.do("XGROUP SETID s %d 1-%d", g, random.IntN(added))
+			default:
+				for end := added + 1<<random.IntN(7); added < end; added++ {
+					r.do("XADD s 1-%d k %d n %d", added, added, random.IntN(3))
+				}
+			}
+			if r.m.Digest() != r.replica.Digest() {
+				t.Fatalf("seed %d: the replica differs after step %d", seed, step)
+			}
+		}
 	}
 }
