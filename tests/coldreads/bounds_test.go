@@ -1,4 +1,4 @@
-package coldread_test
+package coldreads
 
 import (
 	"fmt"
