@@ -16,7 +16,7 @@ type Trim struct {
 	// Unasked, if set, reports whether the entries of a bundle below KeptFrom go without calls of
 	// Keep and Removed. The bundle is then dropped unread. A Trim with a Limit does not call it.
 	Unasked func(first, last ID) bool
-	// ByBlock makes Trim call Unasked for the blocks of a bundle too.
+	// ByBlock makes Trim call Unasked for single blocks too, also in memory.
 	ByBlock bool
 	// NextPending, if set, returns the first id from `from` on that makes Unasked false, or else MaxID.
 	// It lets a BatchSource load the blocks of these ids together.
@@ -35,7 +35,7 @@ func (s *Stream) Trim(t Trim) int64 {
 	var removed int64
 	var from, askedTo ID
 	for s.length > 0 && (t.ByMinID || s.length > t.MaxLen) {
-		if b := s.disk().ceiling(from); b != nil && t.ByBlock && t.Limit == 0 {
+		if b := s.disk().ceiling(from); t.ByBlock && t.Limit == 0 {
 			length := s.length
 			from = s.trimBlocks(from, &t)
 			removed += length - s.length

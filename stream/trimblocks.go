@@ -22,6 +22,8 @@ func (s *Stream) trimBlocks(from ID, t *Trim) ID {
 	for b := s.disk().ceiling(from); b != nil && w.bundle(b); {
 		b = s.disk().ceiling(w.from)
 	}
+	for s.disk().ceiling(w.from) == nil && w.dropFromMemory() {
+	}
 	if next := s.nodeStart(w.from); from.Less(next) {
 		return next
 	}
@@ -84,6 +86,25 @@ func (w *blockTrim) bundle(b *bundleState) bool {
 	}
 	w.keep(0)
 	return all.last.Less(w.from)
+}
+
+// dropFromMemory removes the next block in memory if all of it goes, and reports whether it has.
+func (w *blockTrim) dropFromMemory() bool {
+	s := w.s
+	c := s.Scan(w.from, MaxID)
+	if !c.Next() {
+		return false
+	}
+	b := s.own(c.b)
+	x := extent{first: b.startID, last: b.lastLive(), live: b.live}
+	if !w.covers(x) || !w.Unasked(x.first, x.last) {
+		return false
+	}
+	position := s.below(x.first)
+	s.drop(b)
+	s.trimmed(x, position)
+	w.pass(x)
+	return true
 }
 
 // keepsAll reports whether it is known without a read that the entries of x stay.
