@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -66,7 +67,7 @@ func (n *Node) Purge(ctx context.Context) error {
 			continue
 		}
 		if err := n.askToPurge(ctx, m.ID, 0); err != nil {
-			failures = append(failures, fmt.Sprintf("node %s (%s): %v", m.ID, m.Peer, err))
+			failures = append(failures, fmt.Sprintf("node %s (%s): %v", cmp.Or(m.Name, m.ID), m.Peer, err))
 		}
 	}
 	if now := n.host.committed.Load(); len(now.Shards) != len(meta.Shards) || len(now.Splits) != len(meta.Splits) {
