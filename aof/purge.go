@@ -4,31 +4,32 @@ import "errors"
 
 var errNoSpare = errors.New("the next segment of the log is not ready")
 
-// Rotate ends the segment that is being written, so that all frames so far can be dropped. It
-// returns the index of the next frame. It fails while the next segment is being prepared.
-func (l *Log) Rotate() (next uint64, err error) {
+// Rotate ends the segment of the frame with an index, so that it can be dropped. It fails while the
+// next segment is being prepared.
+func (l *Log) Rotate(index uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
-		return 0, err
+	if err := l.usable(); err != nil || l.last().first > index {
+		return err
 	}
-	next = l.written.Load() + 1
-	if err = l.rotate(); err == nil && l.last().first < next {
-		l.prepareSpare()
-		err = errNoSpare
+	if err := l.rotate(); err != nil || l.last().first > index {
+		return err
 	}
-	return next, err
+	l.prepareSpare()
+	l.spare.awaited.Store(true)
+	return errNoSpare
 }
 
 // Erase deletes the dropped segments that were kept for reuse. It fails while a file still has
-// frames before an index that Rotate has returned.
-func (l *Log) Erase(next uint64) (err error) {
+// frames up to an index.
+func (l *Log) Erase(upTo uint64) (err error) {
 	l.syncMu.Lock() // no segments are being dropped
 	defer l.syncMu.Unlock()
 	l.mu.Lock()
 	recycled, snapshot := l.spare.recycled, l.snapBase.Index
-	if l.spare.recycled = nil; l.spare.state == sparePreparing {
-		err = errNoSpare // it may be a dropped one
+	if l.spare.recycled = nil; l.spare.state == sparePreparing && l.spare.stale > 0 && l.spare.stale <= upTo {
+		l.spare.awaited.Store(true)
+		err = errNoSpare
 	}
 	l.mu.Unlock()
 	for _, r := range recycled {
@@ -43,7 +44,7 @@ func (l *Log) Erase(next uint64) (err error) {
 	for _, e := range entries {
 		first, isSegment := parseSegmentName(e.Name)
 		index, _, isSnapshot := ParseSnapshotName(e.Name)
-		if isSegment && first < next || isSnapshot && index < snapshot {
+		if isSegment && first <= upTo || isSnapshot && index < snapshot {
 			err = errors.New(e.Name + " has not been dropped")
 		}
 	}
@@ -51,7 +52,7 @@ func (l *Log) Erase(next uint64) (err error) {
 }
 
 // Rotate is Log.Rotate.
-func (s *Shared) Rotate() (next uint64, err error) { return s.log.Rotate() }
+func (s *Shared) Rotate(index uint64) error { return s.log.Rotate(index) }
 
 // Erase is Log.Erase.
-func (s *Shared) Erase(next uint64) error { return s.log.Erase(next) }
+func (s *Shared) Erase(upTo uint64) error { return s.log.Erase(upTo) }

@@ -3,6 +3,7 @@ package aof
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -26,11 +27,15 @@ type spare struct {
 	recycled []recycledFile
 	coarse   bool  // the last full segment was written with few, large syncs
 	syncs    int64 // before the segment that is written to
+
+	stale   uint64      // first frame of the former segment that is being filled; 0: the file is new
+	awaited atomic.Bool // a purge waits, so the filling does not rest; read without Log.mu
 }
 
 type recycledFile struct {
-	name string
-	size int64
+	name  string
+	size  int64
+	first uint64
 }
 
 type spareState uint8
@@ -107,7 +112,8 @@ func (l *Log) prepareSpare() {
 		l.spare.state, l.spare.err = spareFailed, syscall.ENOSPC
 		return
 	}
-	l.spare.state = sparePreparing
+	l.spare.state, l.spare.stale = sparePreparing, 0
+	l.spare.awaited.Store(false)
 	l.spare.serial++
 	job := spareJob{
 		log: l, name: fmt.Sprintf("spare-%d%s", l.spare.serial, tempSuffix),
@@ -116,7 +122,7 @@ func (l *Log) prepareSpare() {
 	if n := len(l.spare.recycled); n > 0 {
 		r := l.spare.recycled[n-1]
 		l.spare.recycled = l.spare.recycled[:n-1]
-		job.name, job.size, job.reuse = r.name, r.size, true
+		job.name, job.size, job.reuse, l.spare.stale = r.name, r.size, true, r.first
 	}
 	l.spawned.Add(1)
 	if l.opts.Spawn != nil {
@@ -181,7 +187,9 @@ func (j *spareJob) drop(file File) {
 func (j *spareJob) prepare() (f File, seed uint32, cold bool, err error) {
 	l := j.log
 	pace := func(took time.Duration) bool {
-		time.Sleep(min(restFactor*took, maxRest))
+		if !l.spare.awaited.Load() {
+			time.Sleep(min(restFactor*took, maxRest))
+		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return l.closed
@@ -300,7 +308,7 @@ func (l *Log) recycleOne(s *segment) error {
 		return err
 	}
 	l.mu.Lock()
-	l.spare.recycled = append(l.spare.recycled, recycledFile{name, s.size})
+	l.spare.recycled = append(l.spare.recycled, recycledFile{name, s.size, s.first})
 	l.mu.Unlock()
 	return nil
 }

@@ -155,10 +155,10 @@ func (p *purger) run(q purgeQuestion) error {
 		steps = append(steps, func() error { return s.dropThrough(scrubbed) })
 	}
 	// The segment ends last, because one group's drop may copy the old entries of another.
-	var next uint64
+	var written uint64
 	return n.options.Purge.Erase(n.ctx, append(steps,
-		func() (err error) { next, err = n.logs.Rotate(); return err },
-		func() error { return n.logs.Erase(next) })...)
+		func() error { written, _ = n.logs.Progress(); return nil },
+		func() error { return n.logs.Erase(written) })...)
 }
 
 func (s *bundledShard) checkReleased() error {

@@ -18,11 +18,11 @@ func (s *Server) servePurges(o Options) {
 func (s *Server) purge(ctx context.Context) error {
 	if s.member == nil {
 		scrubbed := s.directory.Scrub(ctx, 0) // one damaged stream does not keep the others' bytes
-		var next uint64
+		written := s.log.Written()
 		return cmp.Or(scrubbed, s.directory.Erase(ctx,
-			func() (err error) { next, err = s.log.Rotate(); return err },
+			func() error { return s.log.Rotate(written) },
 			func() error { return s.executor.FreshSnapshot(ctx) },
-			func() error { return s.log.Erase(next) }))
+			func() error { return s.log.Erase(written) }))
 	}
 	s.executor.Lock()
 	a, joined := s.member.session.Actions.(actions)

@@ -13,17 +13,18 @@ func (g *GroupLog) DropThrough(index uint64) error {
 	return g.trim(index + 1)
 }
 
-// Rotate is aof.Log.Rotate.
-func (s *NodeLog) Rotate() (next uint64, err error) { return s.log.Rotate() }
-
-// Erase deletes the segments before an index that Rotate has returned. It first writes the entries
-// again that groups still have there. It fails if a group was too busy for that.
-func (s *NodeLog) Erase(next uint64) error {
+// Erase deletes the segments with the records up to a count of Progress. It first writes the entries
+// again that groups still have there. It fails if a group was too busy for that, or the next segment
+// is not ready.
+func (s *NodeLog) Erase(upTo uint64) error {
+	if err := s.log.Rotate(upTo); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	need := next
+	need := s.log.Written() + 1
 	for _, g := range s.groups {
-		if err := g.move(next); err != nil {
+		if err := g.move(upTo + 1); err != nil {
 			return s.failed(err)
 		}
 		need = min(need, g.needs())
@@ -31,5 +32,5 @@ func (s *NodeLog) Erase(next uint64) error {
 	if err := s.log.Drop(need); err != nil {
 		return s.failed(err)
 	}
-	return s.log.Erase(next)
+	return s.log.Erase(upTo)
 }
