@@ -103,12 +103,13 @@ func (r *queueRun) part(name string, bars partCost, do func()) (cost partCost) {
 	return cost
 }
 
+// fill leaves one order out, or else each of many streams would get the same few again and again.
 func (r *queueRun) fill() {
 	r.tell("fill")
 	for i, l := 0, &r.load; i < l.orders && r.err == nil; i++ {
 		key := int64(i) * int64(l.keys) / int64(l.orders)
 		r.p.ask('$', -1, "XADD", "q"+strconv.Itoa(i%l.streams), strconv.Itoa(i/l.streams+1),
-			"k", strconv.FormatInt(key, 10), "data", orders()[i%len(orders())])
+			"k", strconv.FormatInt(key, 10), "data", orders()[i%(len(orders())-1)])
 		if i%orderBatch == 0 {
 			r.flush()
 		}

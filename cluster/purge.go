@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -57,9 +56,9 @@ func (n *Node) Purge(ctx context.Context) error {
 	var failures []string
 	for id := uint16(shardGroup); int(id) < n.ids(); id++ { // also the shards that splits add meanwhile
 		if leader, _ := n.leaderOf(id); leader == "" {
-			failures = append(failures, fmt.Sprintf("group %d has no leader", id))
+			failures = append(failures, fmt.Sprintf("shard %d has no leader", id))
 		} else if err := n.askToPurge(ctx, leader, id); err != nil {
-			failures = append(failures, fmt.Sprintf("group %d: %v", id, err))
+			failures = append(failures, fmt.Sprintf("shard %d: %v", id, err))
 		}
 	}
 	for _, m := range n.host.committed.Load().Nodes { // one at a time, because snapshots slow a node down
@@ -67,7 +66,7 @@ func (n *Node) Purge(ctx context.Context) error {
 			continue
 		}
 		if err := n.askToPurge(ctx, m.ID, 0); err != nil {
-			failures = append(failures, fmt.Sprintf("node %s (%s): %v", cmp.Or(m.Name, m.ID), m.Peer, err))
+			failures = append(failures, fmt.Sprintf("node %s (%s): %v", m.ID, m.Peer, err))
 		}
 	}
 	if now := n.host.committed.Load(); len(now.Shards) != len(meta.Shards) || len(now.Splits) != len(meta.Splits) {
@@ -163,7 +162,7 @@ func (p *purger) run(q purgeQuestion) error {
 
 func (s *bundledShard) checkReleased() error {
 	if s.hasData() {
-		return fmt.Errorf("group %d has moved away, but its data is still here", s.id)
+		return fmt.Errorf("shard %d has moved away, but its data is still here", s.id)
 	}
 	return nil
 }

@@ -11,7 +11,10 @@ import (
 
 // servePurges makes the server carry out XPURGE.
 func (s *Server) servePurges(o Options) {
-	s.directory = purge.Directory{FS: cmp.Or(o.FS, aof.OS()), Path: s.settings.Dir(), Clock: o.Clock, Spiller: s.executor.Spiller()}
+	s.directory = purge.Directory{
+		FS: cmp.Or(o.FS, aof.OS()), Path: s.settings.Dir(), Clock: o.Clock,
+		Spiller: s.executor.Spiller(), UploadEvery: s.continuous.options.Interval,
+	}
 	s.executor.ServePurges(s.purge)
 }
 
@@ -30,5 +33,5 @@ func (s *Server) purge(ctx context.Context) error {
 	if !joined {
 		return errors.New("this node is not in a cluster yet")
 	}
-	return a.node.Purge(ctx)
+	return a.outcome(a.node.Purge(ctx))
 }

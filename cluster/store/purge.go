@@ -8,7 +8,7 @@ func (g *GroupLog) DropThrough(index uint64) error {
 	g.storing.Lock()
 	defer g.storing.Unlock()
 	if end, _ := g.SnapshotEnd(); end < index {
-		return fmt.Errorf("the snapshot of group %d reaches to entry %d, not to %d", g.id, end, index)
+		return fmt.Errorf("the snapshot of shard %d reaches to entry %d, not to %d", g.id, end, index)
 	}
 	return g.trim(index + 1)
 }

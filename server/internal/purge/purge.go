@@ -30,6 +30,8 @@ type Directory struct {
 	Path    string
 	Clock   func() time.Time
 	Spiller *spill.Spiller
+	// UploadEvery is backup-interval. Spooled changes stay about that long.
+	UploadEvery time.Duration
 
 	running sync.Mutex // held during a phase
 }
@@ -81,7 +83,7 @@ func (d *Directory) Erase(ctx context.Context, replaceLog ...func() error) error
 // retryEach runs steps in order, and repeats each one until it succeeds.
 func (d *Directory) retryEach(ctx context.Context, steps ...func() error) error {
 	for _, step := range steps {
-		end := d.Clock().Add(retryTimeout)
+		end := d.Clock().Add(retryTimeout + 2*d.UploadEvery)
 		for err := step(); err != nil; err = step() {
 			if ctx.Err() != nil || d.Clock().After(end) {
 				return err
