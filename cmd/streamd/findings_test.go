@@ -31,7 +31,12 @@ func TestStatusCheck(t *testing.T) {
 	}
 	served := make(chan error)
 	go func() { served <- srv.Serve() }()
-	defer func() { srv.Stop(); <-served }()
+	defer func() {
+		srv.Stop()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	}()
 	t.Setenv("STREAMD_PORT", "0")
 	t.Setenv("STREAMD_UNIXSOCKET", sock)
 	run := func(line string, wantCode int, want string) {

@@ -29,13 +29,13 @@ func sure[T any](value T, err error) T {
 // newKey returns a store as the writer and the reader of a new key see it.
 func newKey(s objects.Store) (writer, reader objects.Store) {
 	var ids Identities
-	key := sure(age.GenerateX25519Identity())
+	key := sure(age.GenerateX25519Identity()) //nolint:staticcheck // most keys in use are of this kind
 	ids.add(key)
 	return WithRecipients(s, sure(ParseRecipients(key.Recipient().String()))), WithIdentities(s, ids)
 }
 
 func TestKeysAreParsed(t *testing.T) {
-	a, b, quantum := sure(age.GenerateX25519Identity()), sure(age.GenerateX25519Identity()), sure(age.GenerateHybridIdentity())
+	a, b, quantum := sure(age.GenerateX25519Identity()), sure(age.GenerateX25519Identity()), sure(age.GenerateHybridIdentity()) //nolint:staticcheck // most keys in use are of this kind
 	publicA, publicB := a.Recipient().String(), b.Recipient().String()
 	both := sure(ParseRecipients(publicA + " " + publicB))
 	if both.ID() != sure(ParseRecipients(publicB+","+publicA+"\n"+publicB)).ID() || both.ID() == sure(ParseRecipients(publicA)).ID() {

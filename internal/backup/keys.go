@@ -40,6 +40,7 @@ func ParseRecipients(text string) (*Recipients, error) {
 	}
 	r := new(Recipients)
 	for at, word := range words {
+		//nolint:staticcheck // teams have X25519 keys, which the successor of this function refuses
 		switch keys, err := age.ParseRecipients(strings.NewReader(word)); {
 		case strings.HasPrefix(word, secretKeyPrefix):
 			return nil, errors.New("this is a private key: give the public one, which " +

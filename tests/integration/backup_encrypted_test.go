@@ -24,7 +24,7 @@ import (
 func newBackupKey(t *testing.T) (recipient, identity string) {
 	t.Helper()
 	identity = filepath.Join(t.TempDir(), "key")
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // most keys in use are of this kind
 	if err == nil {
 		err = os.WriteFile(identity, []byte(key.String()), 0o600)
 	}

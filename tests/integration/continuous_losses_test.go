@@ -16,7 +16,7 @@ import (
 func TestLostAndCutObjectsAreSentAgain(t *testing.T) {
 	suite.Long(t, "package uploader tests the same without bundles and encryption")
 	t.Parallel()
-	u, key, keyFile := newUploads(t), must[*age.X25519Identity](t)(age.GenerateX25519Identity()), filepath.Join(t.TempDir(), "key")
+	u, key, keyFile := newUploads(t), must[*age.HybridIdentity](t)(age.GenerateHybridIdentity()), filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(keyFile, []byte(key.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}

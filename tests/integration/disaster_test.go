@@ -41,7 +41,7 @@ type drill struct {
 func newDrill(t *testing.T) *drill {
 	tool(t, "redis-cli")
 	d := &drill{t: t, s3: s3test.Start(t), machines: shortDir(t), port: freePorts(t), trio: trio{t: t}}
-	d.identity = must[*age.X25519Identity](t)(age.GenerateX25519Identity())
+	d.identity = must[*age.X25519Identity](t)(age.GenerateX25519Identity()) //nolint:staticcheck // most keys in use are of this kind
 	local := []string{
 		"age1…", d.identity.Recipient().String(), "s3://backups/orders", d.s3.Target("orders"), "bind *", "bind 127.0.0.1",
 		"10.0.0.1:6379", localAddr(d.port), "10.0.0.1 -p 6379", fmt.Sprint("127.0.0.1 -p ", d.port),

@@ -31,7 +31,7 @@ func TestHelm(t *testing.T) {
 	k := &kubelet{t: t, network: newNetwork(t), image: today(t)}
 	startAPIServer(t, k.image)
 	s3, certs := s3test.StartMinIO(t), t.TempDir()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	ok(t, err)
 	must(t, "bash", "-ec", `cd "$1"
 		"$0" cluster certs --dir . streamd-{0..5} restored-{0..3} --server restored.default.svc
