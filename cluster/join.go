@@ -29,6 +29,7 @@ const (
 	callGather                           // fetch the bundles of my snapshot; how far are you?
 	callSplit                            // may your replica be split?
 	callPurge                            // run this phase of a purge; is it done?
+	callCommit                           // tell me at once when this entry is committed
 )
 
 const (

@@ -373,6 +373,7 @@ func (n *Node) openNet() (err error) {
 	n.net.HandleOpen(callInvite, n.takeInvitation)
 	n.net.HandleOpen(callJoin, n.onceStarted(n.takeJoin))
 	n.net.HandleOpen(callStatus, n.onceStarted(n.takeStatus))
+	n.net.Handle(callCommit, n.onceStarted(n.takeCommit))
 	n.net.Handle(callFresh, n.onceStarted(n.takeFresh))
 	n.net.Handle(callNotes, n.onceStarted(n.takeBroadcast))
 	n.net.Handle(callMeta, n.onceStarted(n.takeRequest))

@@ -192,6 +192,7 @@ func (m *member) open(ctx context.Context) error {
 	s.executor.Join(node.Groups()...)
 	s.executor.Lock()
 	m.session.Actions, m.session.Figures, m.session.Messenger = actions{node, m.publish}, figures{node}, node
+	m.session.Logs = node
 	m.session.Sentinel.Confirm = node.ConfirmFirstShard
 	s.executor.Unlock()
 	s.replace(func() http.Source { return http.Source{Executor: s.executor, Syncs: node.Syncs} })

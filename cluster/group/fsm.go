@@ -47,6 +47,7 @@ func (f fsm) ApplyBatch(logs []*raft.Log) []any {
 	}
 	g.batch.Store(logs[0].Index)
 	defer g.batch.Store(0)
+	defer g.fsmProgress.advance(logs[len(logs)-1].Index)
 	g.applied.mu.Lock()
 	defer g.applied.mu.Unlock()
 	for _, log := range logs {

@@ -142,6 +142,7 @@ type Group struct {
 	reached       atomic.Uint64 // newest entry whose effects are in the state
 	applying      atomic.Uint64 // newest entry that is being applied, or was
 	frameIndex    frameIndex
+	fsmProgress   progress
 	copiesWanted  atomic.Bool // somebody wants to hear of more copies
 	lateness      lateness
 	succession    succession

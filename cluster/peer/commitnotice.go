@@ -27,6 +27,35 @@ type commitNotice struct {
 	told           uint64    // the newest that it knows to be committed
 	at             time.Time // of its last answer
 	due            bool      // somebody sees to it that it is told
+
+	wanted uint64        // readers at the follower wait for the entries up to this one
+	wake   chan struct{} // ends the pause of tellCommitted
+}
+
+// urgent reports whether readers at the follower wait for a notice.
+func (p *commitNotice) urgent() bool { return p.told < p.wanted }
+
+func (p *commitNotice) wakeIfUrgent() {
+	if p.urgent() {
+		select {
+		case p.wake <- struct{}{}:
+		default: // a wake-up is pending
+		}
+	}
+}
+
+// HurryCommit tells a follower without the usual pause that the entries up to index are committed.
+func (n *Net) HurryCommit(group uint16, id raft.ServerID, index uint64) {
+	t := (*n.groups.Load())[group]
+	if t == nil {
+		return
+	}
+	t.notices.mu.Lock()
+	defer t.notices.mu.Unlock()
+	if p := t.notices.peers[id]; p != nil {
+		p.wanted = max(p.wanted, index)
+		p.wakeIfUrgent()
+	}
 }
 
 // answered notes the answer to entries. It reports whether somebody must see to it that the follower hears what is committed of them.
@@ -41,7 +70,7 @@ func (n *commitNotices) answered(id raft.ServerID, args *raft.AppendEntriesReque
 		if n.peers == nil {
 			n.peers = map[raft.ServerID]*commitNotice{}
 		}
-		p = &commitNotice{}
+		p = &commitNotice{wake: make(chan struct{}, 1)}
 		n.peers[id] = p
 	}
 	p.term, p.at = args.Term, at
@@ -55,6 +84,7 @@ func (n *commitNotices) answered(id raft.ServerID, args *raft.AppendEntriesReque
 	p.told = min(args.LeaderCommitIndex, p.last)
 	begin = p.told < p.last && !p.due
 	p.due = p.due || begin
+	p.wakeIfUrgent()
 	return begin
 }
 
@@ -69,7 +99,7 @@ func (n *commitNotices) next(id raft.ServerID, term, commit uint64, now time.Tim
 	case p.term != term || p.told >= p.last:
 		p.due = false
 		return nil, 0
-	case quiet < noticeAfter:
+	case quiet < noticeAfter && !p.urgent():
 		return nil, noticeAfter - quiet
 	case commit <= p.told:
 		return nil, noticeAfter
@@ -89,11 +119,15 @@ func (n *commitNotices) over(id raft.ServerID) {
 // new, Raft learns it from its heartbeats.
 func (t *Transport) tellCommitted(id raft.ServerID) {
 	r := t.bound.Load()
+	t.notices.mu.Lock()
+	wake := t.notices.peers[id].wake
+	t.notices.mu.Unlock()
 	timer := time.NewTimer(noticeAfter)
 	defer timer.Stop()
 	for {
 		select {
 		case <-timer.C:
+		case <-wake:
 		case <-t.closed:
 			return
 		}

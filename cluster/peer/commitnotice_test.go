@@ -84,7 +84,16 @@ func TestFollowersHearWhatIsCommitted(t *testing.T) {
 			if err := l.apply(fmt.Sprint(i)); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(3 * noticeAfter / 2)
+			pause := 3 * noticeAfter / 2
+			if i%2 == 1 { // readers wait
+				pause = noticeAfter / 2
+				for _, id := range k.others(l.id) {
+					for group, transport := range *l.net.groups.Load() {
+						l.net.HurryCommit(group, raft.ServerID(id), transport.bound.Load().LastIndex())
+					}
+				}
+			}
+			time.Sleep(pause)
 			for _, id := range k.others(l.id) {
 				if got := len(k.nodes[id].fsm.values()); got != i+1 {
 					t.Errorf("%s knows of %d committed entries of %d", id, got, i+1)

@@ -18,6 +18,7 @@ var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
 	"github.com/tidwall/btree":          {"internal/btrees"},
 	"github.com/redis/go-redis":         {"tests/integration"},
+	"github.com/redis/rueidis":          {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"internal/definitions", "tests/packaging"},

@@ -117,6 +117,11 @@ func clientInfo(c *command.Ctx) {
 	c.W.Verbatim(string(append(line, '\n')))
 }
 
+// visible reports whether s exists for the caller. The Sentinel port sees only its own connections.
+func visible(c *command.Ctx, s *session.Session) bool {
+	return s != nil && (s.Sentinel || !c.S.Sentinel)
+}
+
 func clientList(c *command.Ctx) {
 	var filter session.Filter
 	nowMS := c.Node.Host.NowMS()
@@ -136,7 +141,7 @@ func clientList(c *command.Ctx) {
 				c.W.Error(errClientID)
 				return
 			}
-			if s := c.Node.Clients.Get(id); s != nil {
+			if s := c.Node.Clients.Get(id); visible(c, s) {
 				text = append(s.AppendLine(text, nowMS), '\n')
 			}
 		}
@@ -147,7 +152,7 @@ func clientList(c *command.Ctx) {
 		return
 	}
 	for _, s := range c.Node.Clients.All() {
-		if filter.Match(s, nowMS) {
+		if visible(c, s) && filter.Match(s, nowMS) {
 			text = append(s.AppendLine(text, nowMS), '\n')
 		}
 	}
@@ -186,7 +191,7 @@ func clientKill(c *command.Ctx) {
 	nowMS := c.Node.Host.NowMS()
 	killed := 0
 	for _, s := range c.Node.Clients.All() {
-		if !filter.Match(s, nowMS) {
+		if !visible(c, s) || !filter.Match(s, nowMS) {
 			continue
 		}
 		killed++
@@ -225,7 +230,7 @@ func parseKillFilter(c *command.Ctx, f *session.Filter) error {
 			}
 			f.Type = kind
 		case o.Keyword("USER", 1):
-			if f.User = string(o.Next()); c.Node.User(f.User) == nil {
+			if f.User = string(o.Next()); c.Node.User(f.User) == nil || c.S.Sentinel && f.User != session.DefaultUser {
 				return resp.Error("ERR No such user '" + f.User + "'")
 			}
 		case o.Keyword("ADDR", 1):
@@ -276,7 +281,7 @@ func clientUnblock(c *command.Ctx) {
 		return
 	}
 	s := c.Node.Clients.Get(id)
-	c.W.Bool(s != nil && c.Node.Host.Unblock(s, reason))
+	c.W.Bool(s != nil && !c.S.Sentinel && c.Node.Host.Unblock(s, reason))
 }
 
 // clientPause begins a pause or extends the one under way, which it never makes shorter or milder.

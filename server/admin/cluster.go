@@ -33,7 +33,7 @@ func clusterRows() []command.Spec {
 		{Name: "cluster|myshardid", Arity: 2, Flags: command.Loading | command.Stale, Since: "7.2.0", Tips: shown, Summary: "Tells the ID of the shard that this node leads or follows.",
 			Local: clustered(clusterMyShard)},
 		{Name: "cluster|nodes", Arity: 2, Flags: command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Summary: "Lists the nodes with their slots, one a line.",
-			Local: clustered(clusterNodes)},
+			Local: unlessHidden(clustered(clusterNodes))},
 		{Name: "cluster|replicas", Arity: 3, Flags: command.Admin | command.Loading | command.Stale, Since: "5.0.0", Tips: shown, Args: "node-id",
 			Summary: "Lists the nodes that follow a node, one a line.", Local: clustered(clusterReplicas)},
 		{Name: "cluster|slaves", Arity: 3, Flags: command.Admin | command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Args: "node-id",
@@ -71,6 +71,17 @@ func clustered(answer func(c *command.Ctx)) func(c *command.Ctx) {
 			return
 		}
 		c.S.KnowsCluster()
+		answer(c)
+	}
+}
+
+// unlessHidden refuses a command with which clients of Sentinel probe for a cluster.
+func unlessHidden(answer func(c *command.Ctx)) func(c *command.Ctx) {
+	return func(c *command.Ctx) {
+		if c.Node.HidesCluster(c.S) {
+			c.W.Error(resp.ErrNoCluster)
+			return
+		}
 		answer(c)
 	}
 }

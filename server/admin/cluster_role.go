@@ -180,6 +180,7 @@ func infoClusterReplication(r *infoReport, t *session.Topology) (offset int64) {
 		return offset
 	}
 	r.text("role", "slave")
+	r.session.SawReplica = true
 	n, status := session.ClusterNode{}, "down"
 	if master >= 0 {
 		if n = t.Nodes[master]; n.Connected {
@@ -234,6 +235,7 @@ func clusterRole(c *command.Ctx, t *session.Topology) {
 				state = "connected"
 			}
 		}
+		c.S.SawReplica = true
 		c.W.Array(5)
 		c.W.BulkString("slave")
 		c.W.BulkString(n.IP)

@@ -85,7 +85,7 @@ func writeHello(c *command.Ctx) {
 		protocol = 3
 	}
 	mode, role := "standalone", "master"
-	if c.Node.ClusterMode() {
+	if c.Node.ClusterMode() && !c.Node.HidesCluster(c.S) {
 		mode = "cluster"
 	}
 	if t := c.Node.Topology.Load(); t != nil {

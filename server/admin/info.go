@@ -143,7 +143,7 @@ func human(n int64) string {
 func infoServer(r *infoReport) {
 	commit, dirty := command.Revision()
 	mode := "standalone"
-	if r.node.ClusterMode() {
+	if r.node.ClusterMode() && !r.node.HidesCluster(r.session) {
 		mode = "cluster"
 	}
 	port := cmp.Or(r.node.Settings.Port(), r.node.Settings.TLSPort())

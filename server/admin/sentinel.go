@@ -17,6 +17,8 @@ const (
 	errHandingOver   resp.Error = "INPROG Failover already in progress"
 	errOpenFailover  resp.Error = "NOPERM the data has a password and this port has none: set sentinel-requirepass, or send SENTINEL FAILOVER over loopback"
 	errNotMonitoring resp.Error = "ERR this port reports the leader that the nodes elect, and monitors nothing: use `streamd cluster` to change the members"
+	errOnlyHello     resp.Error = "ERR Only HELLO messages are accepted by Sentinel instances."
+	errDataPort      resp.Error = "ERR sentinel-port has no users and does not control the server: send this command to the data port"
 
 	errSentinelShards resp.Error = "ERR sentinel-port needs cluster-forward yes on all nodes of a cluster with several shards"
 )
@@ -31,7 +33,7 @@ const (
 // whose answer depends on which node is the master.
 func NewSentinelTable() *command.Table {
 	rows := sentinelRows()
-	for _, row := range append(serverRows(), connectionRows()...) {
+	for _, row := range slices.Concat(serverRows(), connectionRows(), aclRows()) {
 		switch row.Name {
 		case "info":
 			row.Flags |= command.ReadOnly
@@ -41,7 +43,16 @@ func NewSentinelTable() *command.Table {
 		case "subscribe", "psubscribe":
 			row.Local = fewSubscriptions(row.Local)
 		case "auth", "hello", "ping", "quit", "unsubscribe", "punsubscribe", "client", "client|getname",
-			"client|help", "client|id", "client|info", "client|setinfo", "client|setname":
+			"client|help", "client|id", "client|info", "client|setinfo", "client|setname", "client|caching",
+			"client|getredir", "client|kill", "client|list", "client|no-evict", "client|reply", "client|tracking",
+			"client|trackinginfo", "client|unblock", "acl", "acl|genpass", "acl|help", "acl|whoami":
+		case "acl|users":
+			row.Local = func(c *command.Ctx) { writeNames(c.W, []string{session.DefaultUser}) }
+		case "publish":
+			row.Local = func(c *command.Ctx) { c.W.Error(errOnlyHello) }
+		case "shutdown", "client|pause", "client|unpause", "acl|cat", "acl|deluser", "acl|dryrun", "acl|getuser",
+			"acl|list", "acl|load", "acl|log", "acl|save", "acl|setuser":
+			row.Local = func(c *command.Ctx) { c.W.Error(errDataPort) }
 		default:
 			continue
 		}
@@ -63,12 +74,16 @@ func sentinelRows() []command.Spec {
 		about("master", "Describes the master.", (*sentinelView).writeMaster),
 		{Name: "sentinel|masters", Arity: 2, Flags: command.ReadOnly, Summary: "Describes the master, in a list of one.", Local: sentinelMasters},
 		{Name: "sentinel|myid", Arity: 2, Summary: "Tells the id of this node.", Local: sentinelID},
+		{Name: "sentinel|pending-scripts", Arity: 2, Summary: "Answers an empty list: the port runs no scripts.",
+			Local: func(c *command.Ctx) { c.W.Array(0) }},
 		about("replicas", "Describes the replicas.", (*sentinelView).writeReplicas),
 		about("sentinels", "Describes the Sentinel ports of the other nodes.", (*sentinelView).writeSentinels),
 		about("slaves", "Does what SENTINEL REPLICAS does.", (*sentinelView).writeReplicas),
 		command.HelpRow("sentinel", "", "", 0),
 	}
-	for _, name := range []string{"config", "flushconfig", "monitor", "remove", "reset", "set"} {
+	for _, name := range []string{
+		"config", "debug", "flushconfig", "info-cache", "is-master-down-by-addr", "monitor", "remove", "reset", "set", "simulate-failure",
+	} {
 		rows = append(rows, command.Spec{Name: "sentinel|" + name, Arity: -2, Summary: "Refuses: the cluster knows its members.",
 			Local: func(c *command.Ctx) { c.W.Error(errNotMonitoring) }})
 	}
@@ -95,6 +110,7 @@ func ofMaster(answer func(*sentinelView, *command.Ctx)) func(*command.Ctx) {
 // masterAddress answers null if no master is known, so that the client asks the next Sentinel.
 func masterAddress(c *command.Ctx) {
 	v := viewSentinel(c)
+	c.S.AskedMaster = true
 	address := []string{v.host(&v.master), v.port(&v.master)}
 	switch decline, late := v.steerGoRedis(); {
 	case v.lacksForward:
@@ -133,6 +149,7 @@ func sentinelInfo(c *command.Ctx) {
 	writeInfo(c, []infoSection{
 		{"Server", true, infoServer},
 		{"Clients", true, infoClients},
+		{"Stats", true, infoStats},
 		{"CPU", true, infoCPU},
 		{"Sentinel", true, viewSentinel(c).info},
 	})

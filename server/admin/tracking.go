@@ -56,7 +56,7 @@ func parseTracking(c *command.Ctx) (t session.TrackOptions, err error) {
 			if t.Redirect, err = o.Integer(); err != nil {
 				return t, err
 			}
-			if c.Node.Clients.Get(t.Redirect) == nil {
+			if !visible(c, c.Node.Clients.Get(t.Redirect)) {
 				return t, errNoRedirect
 			}
 		case o.Keyword("BCAST", 0):

@@ -36,7 +36,7 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	ex.author = s
 	c := &ex.call
 	c.s, c.args, c.shard, c.placed, c.seen, c.changes = s, args, ex.shards[0], false, 0, false
-	c.cross = false
+	c.cross, s.FollowerReads.Waiting = false, false
 	out := ex.dispatch(c)
 	if s.Task != 0 && out != Again {
 		ex.tasks.begun(s)

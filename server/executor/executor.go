@@ -142,6 +142,7 @@ type Executor struct {
 	holds      keyHolds
 	forward    forwarding
 	sentinel   sentinelPort
+	reads      followerReads
 }
 
 // call is a command that is being carried out. The next command reuses its memory.

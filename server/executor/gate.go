@@ -22,7 +22,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		ex.audit.record(c, true)
 		return Done
 	}
-	if spec.Reads != nil && ex.writesNothing(spec, c.args[1]) {
+	if spec.Reads != nil && (ex.writesNothing(spec, c.args[1]) || ex.sentinel.triesScript(c)) {
 		spec = spec.Reads
 		c.spec = spec
 	}
@@ -56,6 +56,9 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	}
 	if ex.forward.mustWait(s, spec, away) {
 		return Again // the loop offers it again
+	}
+	if ex.replicated && !away && !c.shard.Leads() && (c.placed || !ex.several()) && ex.reads.hold(c) {
+		return Again
 	}
 	if ex.spill.Active() && !away && ex.mustSpill(c, cost) {
 		return Again

@@ -1,8 +1,11 @@
 package executor
 
 import (
+	"slices"
+
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
 )
 
@@ -28,12 +31,47 @@ func (p *sentinelPort) readsReplica(s *session.Session) bool {
 	return s.ReadOnly || s.SeeksMaster() && !p.several() && (!p.node.Settings.Forward() || s.Track.On())
 }
 
+// triesScript reports whether a follower runs a script that declares no flags. As at a replica of
+// Redis, the script fails at its first write. During an election it is held like a write.
+func (p *sentinelPort) triesScript(c *call) bool {
+	if !c.s.SeeksMaster() || !p.readsReplica(c.s) || c.spec.CallsFunction || c.shard.Leads() {
+		return false
+	}
+	t := p.node.Topology.Load()
+	switch {
+	case len(t.Shards) == 0, t.Shards[0].Leader == t.Self:
+		return false
+	case t.Master() < 0 && (!t.Shards[0].Lost || !p.node.Settings.ReadsWhenDown()):
+		return false
+	case c.spec.WithText != "":
+		return !p.node.Scripts.Declares(c.args[1], script.Declared)
+	}
+	return script.FlagsOf(c.args[1])&script.Declared == 0
+}
+
+// refuseWritesForMS is how long a client may go on sending writes to a follower.
+const refuseWritesForMS = 1000
+
+// refusedWrite notes that s gets READONLY, and hangs up after the reply if s keeps writing. A client
+// that got null from a Sentinel port may return to its old master after dismissSeekers has run
+// there, and would never ask again. An open transaction is not cut, because clients send the rest
+// of it again without MULTI.
+func (p *sentinelPort) refusedWrite(s *session.Session) {
+	switch nowMS := p.ticks.clock.nowMS; {
+	case s.RefusedWriteMS == 0 || s.RefusedWriteMS > nowMS:
+		s.RefusedWriteMS = nowMS
+	case nowMS-s.RefusedWriteMS >= refuseWritesForMS && !s.Multi && s.Upstream.Pending == 0:
+		s.CloseAfter = true
+	}
+}
+
 // withoutMoved translates a refusal for a client that seeks the master.
 func (p *sentinelPort) withoutMoved(s *session.Session, spec *command.Spec, err error) error {
 	switch {
 	case !p.seeksMaster(s):
 		return err
-	case !p.several() && (isMoved(err) || passes(err)) && alters(s, spec):
+	case !p.several() && (isMoved(err) || passes(err)) && alters(s, spec), err == resp.ErrReadOnly && !p.host.Shards()[0].Machine.Follows():
+		p.refusedWrite(s)
 		return resp.ErrReadOnly
 	case !isMoved(err):
 		return err
@@ -60,14 +98,37 @@ func (p *sentinelPort) dismiss(s *session.Session) {
 }
 
 // dismissSeekers makes the clients of a former master look for the next one. A client stays if
-// another node is carrying out its commands.
+// another node is carrying out its commands. If this node was not the master until now, a client
+// with a held read stays too: it probably wants a replica, and would wait for its timeout.
 func (p *sentinelPort) dismissSeekers() {
 	count := 0
 	for _, s := range p.node.Clients.All() {
+		if t := p.tasks.bySession[s]; !p.wasMaster && t != nil && t.spec != nil && !alters(s, t.spec) {
+			continue
+		}
 		if p.seeksMaster(s) && s.Upstream.Pending == 0 {
 			p.dismiss(s)
 			count++
 		}
 	}
-	p.node.Logger.Info("this node is no longer the master: its clients are disconnected, so that they ask Sentinel again", "clients", count)
+	if count > 0 {
+		p.node.Logger.Info("this node is not the master: its clients are disconnected, so that they ask Sentinel again", "clients", count)
+	}
 }
+
+// promoteSeekers runs when this node becomes the master. Sentinel disconnects the clients of a
+// replica that it promotes, and some read the role only when they connect. A transaction that has
+// queued a script as a read ends too, because only its other writes would succeed. The remaining
+// clients stay: other nodes may have sent them here already.
+func (p *sentinelPort) promoteSeekers() {
+	tried := func(q session.Queued) bool { return admittedAsRead(q.Spec.(*command.Spec)) }
+	for _, s := range p.node.Clients.All() {
+		s.RefusedWriteMS = 0
+		if p.seeksMaster(s) && s.Upstream.Pending == 0 && (s.SawReplica || slices.ContainsFunc(s.Queue, tried)) {
+			p.dismiss(s)
+		}
+	}
+}
+
+// admittedAsRead reports whether spec is the Spec.Reads of a command that runs scripts.
+func admittedAsRead(spec *command.Spec) bool { return spec.Hidden&^spec.Flags&command.Write != 0 }

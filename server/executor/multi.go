@@ -105,6 +105,9 @@ func (ex *Executor) exec(c *call) {
 	ex.discard(s)
 	switch {
 	case dirty:
+		if s.RefusedWriteMS != 0 && !c.shard.Leads() {
+			ex.sentinel.refusedWrite(s)
+		}
 		s.W.Error(resp.ErrExecAbort)
 		return
 	case watched:

@@ -48,7 +48,8 @@ func (ex *Executor) makeParts() {
 	ex.warnings = warnings{node: node, clock: clock}
 	ex.holds = keyHolds{file: o.Holds, node: node, warnings: &ex.warnings, sooner: o.Sooner}
 	ex.forward = forwarding{node: node}
-	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held}
+	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held, ticks: &ex.ticks, mayHaveWriters: true}
+	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 }
 
 // ResumeSource makes a single server resume following its source, see follow.Sources.Resume.

@@ -99,8 +99,8 @@ func newReplica(t *testing.T) (*rig, *group) {
 }
 
 // newReplicaOf is newReplica with a group that is made from the usual one.
-func newReplicaOf(t *testing.T, of func(*group) journal.Group) (*rig, journal.Group) {
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "enable-debug-command", Value: "yes"}, {Name: "cluster-hold-timeout", Value: "0"}})
+func newReplicaOf(t *testing.T, of func(*group) journal.Group, more ...settings.Pair) (*rig, journal.Group) {
+	st, _, err := settings.Load("", nil, append([]settings.Pair{{Name: "enable-debug-command", Value: "yes"}, {Name: "cluster-hold-timeout", Value: "0"}}, more...))
 	if err != nil {
 		t.Fatal(err)
 	}

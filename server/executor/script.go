@@ -38,6 +38,7 @@ type scripted struct {
 	ex       *Executor
 	c        *call // call of the EVAL; spec and args are replaced while the script calls a command
 	readOnly bool
+	tried    bool // the script may write, but runs at a follower: see triesScript
 	allowOOM bool
 	// wrote is true once the script may have written. From then on its commands are not refused for
 	// lack of memory.
@@ -101,6 +102,7 @@ func (ex *Executor) eval(c *call) {
 	r := ex.scripted()
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
+	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
 	s.Fieldsets = session.Fieldsets{} // each script has its own
 	if alone {
@@ -184,7 +186,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 	switch f := sc.Flags; {
 	case f&script.Declared == 0:
 		return nil
-	case f&script.NoCluster != 0 && ex.node.Topology.Load() != nil:
+	case f&script.NoCluster != 0 && ex.node.Topology.Load() != nil && (ex.several() || !ex.node.Settings.SentinelStandalone()):
 		return errNoCluster
 	case f&script.NoWrites == 0 && spec.Flags&command.ReadOnly != 0:
 		return errScriptRO
@@ -255,7 +257,11 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 	if err := r.permit(spec, args); err != nil {
 		return spec, err
 	}
-	if r.readOnly && (writes || spec.Traits.Has(command.Publishes)) {
+	if r.tried && writes {
+		ex.sentinel.refusedWrite(r.c.s)
+		return spec, resp.ErrReadOnly
+	}
+	if r.readOnly && !r.tried && (writes || spec.Traits.Has(command.Publishes)) {
 		return spec, errCallRO
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {

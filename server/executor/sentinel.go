@@ -15,6 +15,14 @@ import (
 // confirmWithin is how long a leader waits for a majority before it names no master.
 const confirmWithin = 500 * time.Millisecond
 
+// switchDelay returns how long +switch-master waits after an election for so many connections. The
+// clients of the old master are in the middle of a lookup then, and some give up for good if the
+// event interrupts it. The delay covers a second's pause between two attempts, and the lookups of a
+// busy process that has all these clients.
+func switchDelay(connections int) time.Duration {
+	return min(2*time.Second+time.Duration(connections)*50*time.Millisecond, 10*time.Second)
+}
+
 // sentinelHost is what a sentinelPort needs of the executor.
 type sentinelHost interface {
 	taskHost
@@ -31,11 +39,18 @@ type sentinelPort struct {
 	workers *workers.Pool
 	tasks   *tasks
 	held    *holding
+	ticks   *ticks
 
 	table        *command.Table // nil before the first command
 	begun, ended uint64         // numbers of confirmations; one runs at a time
-	wasMaster    bool           // clients that seek the master may have connected here
+	wasMaster    bool           // this node leads, or has led and still has its clients
 	warned       bool           // the log says that cluster-forward is missing
+	// mayHaveWriters is set from the start, and from an election of this node, until another node
+	// leads. Clients that get no answer from Sentinel return to their last master meanwhile.
+	mayHaveWriters bool
+
+	masterless bool          // no master is known
+	switchDue  time.Duration // age at which +switch-master is published; 0: none waits
 }
 
 // dispatchSentinel is the gate of the Sentinel port. Its commands touch no data, so pauses, memory
@@ -61,6 +76,7 @@ func (ex *Executor) dispatchSentinel(c *call) Outcome {
 		return Again
 	}
 	s.LastCommand, s.LastMS, s.Confirmation = spec.Name, ex.nowMS, 0
+	s.KeepsCaching = spec.Traits.Has(command.KeepsCaching)
 	s.Commands++
 	c.ctx = command.Ctx{Node: ex.node, S: s, W: &s.W, Spec: spec, Args: c.args}
 	spec.Local(&c.ctx)
@@ -133,13 +149,40 @@ func (p *sentinelPort) followMaster(t *session.Topology) {
 		p.node.Logger.Error("sentinel-port names no master: a cluster with several shards needs cluster-forward yes on all nodes")
 	}
 	p.warned = lacks
-	p.node.AnnounceMaster(t)
-	p.node.Tracking.Flush()
+	p.announce(t)
 	switch first := &t.Shards[0]; {
 	case first.Leader == t.Self:
-		p.wasMaster = true
-	case p.wasMaster && (first.Leader >= 0 || first.Lost):
-		p.wasMaster = false
+		if !p.wasMaster {
+			p.promoteSeekers()
+		}
+		p.wasMaster, p.mayHaveWriters = true, true
+	case first.Leader >= 0:
+		if p.wasMaster || p.mayHaveWriters && !p.node.Settings.Forward() {
+			p.dismissSeekers()
+		}
+		p.wasMaster, p.mayHaveWriters = false, false
+	case first.Lost && p.wasMaster:
 		p.dismissSeekers()
+		p.wasMaster = false
+	}
+}
+
+// announce schedules +switch-master if t has a new master, and postpones it after an outage.
+func (p *sentinelPort) announce(t *session.Topology) {
+	before := p.node.Sentinel.Switches
+	p.node.AnnounceMaster(t)
+	p.node.Tracking.Flush()
+	if p.node.Sentinel.Switches != before || p.switchDue != 0 && p.masterless {
+		p.switchDue = p.ticks.clock.age + switchDelay(p.node.Sentinel.Owed)
+		p.ticks.stir()
+	}
+	p.masterless = t.Master() < 0
+}
+
+// tick publishes +switch-master when it is due, unless that master is gone again.
+func (p *sentinelPort) tick() {
+	if p.switchDue != 0 && !p.masterless && p.ticks.clock.age >= p.switchDue {
+		p.switchDue = 0
+		p.node.PublishSwitch()
 	}
 }

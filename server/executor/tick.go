@@ -73,6 +73,7 @@ func (ex *Executor) Tick() {
 	ex.tickWaiters()
 	ex.tickOrphans()
 	ex.tasks.tick()
+	ex.sentinel.tick()
 	if len(ex.parked.syncs) > 0 {
 		ex.tickSyncs()
 	}
@@ -105,7 +106,7 @@ func (ex *Executor) tickAfter() time.Duration {
 	if !ex.node.Stats.Quiet() {
 		return tickEvery
 	}
-	if len(ex.orphans) > 0 || ex.ticks.counting {
+	if len(ex.orphans) > 0 || ex.ticks.counting || ex.sentinel.switchDue != 0 {
 		return tickEvery
 	}
 	after := restEvery

@@ -234,11 +234,12 @@ func (c *conn) execute() {
 	if c.closed {
 		return
 	}
-	if c.eof && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.s.Task.Loads() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
+	if c.eof && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.waitsBriefly() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
 		c.abandon()
 		return
 	}
 	c.queryLen, c.queryFree = len(c.in)-c.start, cap(c.in)-len(c.in)
+	c.s.FollowerReads.InputEnd = c.s.NetIn + int64(c.queryLen)
 	if c.s.W.Buf == nil {
 		c.s.W.Buf = c.l.outBuffer()
 	}
@@ -283,11 +284,14 @@ func (c *conn) execute() {
 	if c.forwarder != nil {
 		c.forwarder.unwatch()
 	}
-	if c.eof && !c.queued && !c.unread && !c.s.Task.Loads() && !c.forwarder.busy() {
+	if c.eof && !c.queued && !c.unread && !c.waitsBriefly() && !c.forwarder.busy() {
 		c.Close("", false) // half-closed: what it sent is carried out and answered
 	}
 	c.afterExecute()
 }
+
+// waitsBriefly reports whether a command is parked that a half-closed connection still gets answered.
+func (c *conn) waitsBriefly() bool { return c.s.Task.Loads() || c.s.FollowerReads.Waiting }
 
 // one parses and carries out one request; more is false when the input is used up or the connection must wait. cost is the
 // bytes read and written: what a round grants to one connection.

@@ -66,6 +66,8 @@ type Node struct {
 	Messenger Messenger
 	// Forwarding counts what cluster-forward has at other nodes.
 	Forwarding Forwarding
+	// Logs is nil until the node is in a cluster.
+	Logs ReplicaLogs
 	// Sentinel is the state of sentinel-port.
 	Sentinel Sentinel
 

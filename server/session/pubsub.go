@@ -138,8 +138,11 @@ func (p *PubSub) Drop(s *Session) {
 
 // Publish queues payload for the subscribers of channel, then for those of the patterns it matches, and returns the number
 // of frames.
-func (p *PubSub) Publish(channel, payload []byte) int {
-	n := p.publish(p.sets[Channel][string(channel)], "message", channel, payload)
+func (p *PubSub) Publish(channel, payload []byte) int { return p.publishTo(channel, payload, nil) }
+
+// publishTo is Publish for the subscribers that only accepts; nil accepts all.
+func (p *PubSub) publishTo(channel, payload []byte, only func(*Session) bool) int {
+	n := p.publish(p.sets[Channel][string(channel)], "message", channel, payload, only)
 	for e := p.patterns.Front(); e != nil; e = e.Next() {
 		t := e.Value.(*topic)
 		if !resp.Match(t.pattern, channel) {
@@ -151,17 +154,17 @@ func (p *PubSub) Publish(channel, payload []byte) int {
 		w.BulkString(t.name)
 		w.Bulk(channel)
 		w.Bulk(payload)
-		n += p.send(t, from)
+		n += p.send(t, from, only)
 	}
 	return n
 }
 
 // PublishShard is Publish for a shard channel.
 func (p *PubSub) PublishShard(channel, payload []byte) int {
-	return p.publish(p.sets[ShardChannel][string(channel)], "smessage", channel, payload)
+	return p.publish(p.sets[ShardChannel][string(channel)], "smessage", channel, payload, nil)
 }
 
-func (p *PubSub) publish(t *topic, kind string, channel, payload []byte) int {
+func (p *PubSub) publish(t *topic, kind string, channel, payload []byte, only func(*Session) bool) int {
 	if t == nil {
 		return 0
 	}
@@ -170,17 +173,19 @@ func (p *PubSub) publish(t *topic, kind string, channel, payload []byte) int {
 	w.BulkString(kind)
 	w.Bulk(channel)
 	w.Bulk(payload)
-	return p.send(t, from)
+	return p.send(t, from, only)
 }
 
-// send queues the frame begun at from for all subscribers of t.
-func (p *PubSub) send(t *topic, from int) int {
+// send queues the frame begun at from for the subscribers of t that only accepts.
+func (p *PubSub) send(t *topic, from int, only func(*Session) bool) int {
 	of, n := &t.feed, t.subscribers.Len()
-	if n == 1 {
+	if n == 1 || only != nil {
 		of = nil
 	}
 	for e := t.subscribers.Front(); e != nil; e = e.Next() {
-		p.pushes.send(e.Value.(*Session), from, of)
+		if s := e.Value.(*Session); only == nil || only(s) {
+			p.pushes.send(s, from, of)
+		}
 	}
 	return n
 }

@@ -17,8 +17,13 @@ type Sentinel struct {
 	Events *PubSub
 	// Last is the latest master that this node knew; its ID is "" before the first.
 	Last ClusterNode
-	// SwitchedMS is the Unix time of the latest +switch-master.
+	// SwitchedMS is the Unix time of the latest change of master.
 	SwitchedMS int64
+	// Switches counts the masters that this node has known.
+	Switches int
+	// Owed counts the connections that the latest AnnounceMaster has left to PublishSwitch.
+	Owed     int
+	switched []byte // the message of the latest +switch-master
 	// Confirm asks a majority whether this node still leads the first shard. It is called without
 	// the lock, and is nil until the node is in a cluster.
 	Confirm func(ctx context.Context) error
@@ -41,6 +46,11 @@ func (t *Topology) Master() int {
 // client does not understand MOVED. It looks for the master again when its connection ends.
 func (s *Session) SeeksMaster() bool { return s.seeksMaster && !s.Forwarded() }
 
+// HidesCluster reports whether this node presents itself to s as a standalone Redis.
+func (n *Node) HidesCluster(s *Session) bool {
+	return s.SeeksMaster() && n.Settings.SentinelStandalone()
+}
+
 // KnowsCluster notes that the client understands MOVED.
 func (s *Session) KnowsCluster() { s.seeksMaster = false }
 
@@ -60,7 +70,9 @@ func (n *Node) SentinelHost(node *ClusterNode) string {
 	return node.IP
 }
 
-// AnnounceMaster publishes +switch-master if the master in t has another address than the last one.
+// AnnounceMaster begins a +switch-master if the master in t has another address than the last one.
+// Connections that may be in a lookup get it with PublishSwitch, the others at once. The first
+// master after a start is announced as its own successor, for the clients that were answered null.
 func (n *Node) AnnounceMaster(t *Topology) {
 	if t.Master() < 0 {
 		return
@@ -70,10 +82,38 @@ func (n *Node) AnnounceMaster(t *Topology) {
 	}
 	last, next := n.Sentinel.Last, t.Nodes[t.Master()]
 	n.Sentinel.Last = next
-	if from, to := address(&last), address(&next); last.ID != "" && from != to {
+	from, to := address(&last), address(&next)
+	switch {
+	case last.ID == "":
+		from = to
+	case from == to:
+		return
+	default:
 		n.Sentinel.SwitchedMS = n.Host.NowMS()
-		n.Sentinel.Events.Publish([]byte("+switch-master"), []byte(n.Settings.SentinelMasterName()+" "+from+" "+to))
 	}
+	n.Sentinel.Switches++
+	n.Sentinel.switched = []byte(n.Settings.SentinelMasterName() + " " + from + " " + to)
+	n.Sentinel.Owed = 0
+	for _, s := range n.Clients.All() {
+		if s.owedSwitch = s.Sentinel && s.mayBeInLookup(); s.owedSwitch {
+			n.Sentinel.Owed++
+		}
+	}
+	n.Sentinel.publish(func(s *Session) bool { return !s.owedSwitch })
+}
+
+// mayBeInLookup reports whether a connection has yet to subscribe, or is a bare failover detector:
+// one channel, while its client looks for the master on other connections.
+func (s *Session) mayBeInLookup() bool {
+	return s.Subs.Count() == 0 || s.Subs.Channels() == 1 && s.Subs.Patterns() == 0 && !s.AskedMaster
+}
+
+// PublishSwitch sends the latest +switch-master to the connections that AnnounceMaster left out.
+// Newer connections do not get it: their clients have found the new master already.
+func (n *Node) PublishSwitch() { n.Sentinel.publish(func(s *Session) bool { return s.owedSwitch }) }
+
+func (p *Sentinel) publish(to func(*Session) bool) {
+	p.Events.publishTo([]byte("+switch-master"), p.switched, to)
 }
 
 // loginSentinel is Login at the Sentinel port, whose only user is the default one. A success does

@@ -118,6 +118,16 @@ type Session struct {
 
 	// Confirmation is the number of the call of Sentinel.Confirm that the command waits for; 0: none.
 	Confirmation uint64
+	// AskedMaster is set once the client has sent SENTINEL GET-MASTER-ADDR-BY-NAME.
+	AskedMaster bool
+	owedSwitch  bool // the latest +switch-master was not published to this connection yet
+	// SawReplica is set once INFO or ROLE has told the client that this node is a replica.
+	SawReplica bool
+	// RefusedWriteMS is the Unix time at which a follower first refused a write of this client of
+	// Sentinel; 0: never.
+	RefusedWriteMS int64
+
+	FollowerReads FollowerReads
 
 	// Closed: Node.Drop forgot this session. Nobody may write to it or serve it any more.
 	Closed bool

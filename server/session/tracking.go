@@ -122,7 +122,7 @@ func (t *Tracking) Enable(s *Session, o TrackOptions) {
 	prefixes := s.Track.prefixes
 	s.Track = TrackState{on: true, bcast: o.Bcast, optIn: o.OptIn, optOut: o.OptOut, noLoop: o.NoLoop,
 		redirect: o.Redirect, caching: s.Track.caching, prefixes: prefixes}
-	if !o.Bcast {
+	if !o.Bcast || s.Sentinel { // the Sentinel port must not learn the names of keys
 		return
 	}
 	if len(o.Prefixes) == 0 {
@@ -259,7 +259,7 @@ func (t *Tracking) invalidate(k *tracked, by *Session) {
 func (t *Tracking) Flushed() {
 	var news invalidation
 	for _, s := range t.clients.list {
-		if s.Track.on {
+		if s.Track.on && !s.Sentinel {
 			t.tell(s, &news)
 		}
 	}

@@ -15,6 +15,7 @@ func sentinelRows() []Row {
 		{Name: "sentinel-port", Kind: Int, Default: "0", Max: 65535, When: AtStart, Doc: "TCP port that answers as a Redis Sentinel, on the addresses of `bind`; 0 none. With it, a follower answers as a replica of Redis does, not with MOVED: see docs/sentinel.md.", word: func(s *Settings) *atomic.Int64 { return &s.sentinelPort }},
 		{Name: "sentinel-master-name", Kind: String, Default: "mymaster", When: AtStart, Doc: "Name by which clients ask for the master; the same on all nodes."},
 		{Name: "sentinel-requirepass", Kind: String, Doc: "Password of `sentinel-port`; empty: none. Users and `requirepass` do not apply to that port."},
+		{Name: "sentinel-redis-mode", Kind: Choice, Default: "cluster", Values: []string{"cluster", "standalone"}, Doc: "Mode that INFO and HELLO report on the data port of a node with `sentinel-port`. `standalone` also refuses CLUSTER NODES, until the connection has sent another CLUSTER command. StackExchange.Redis needs `standalone`; some cluster clients need `cluster`."},
 		{Name: "sentinel-tls", Kind: Choice, Default: "auto", Values: []string{"auto", "yes", "no"}, When: AtStart, Doc: "Whether `sentinel-port` speaks TLS, with the settings of `tls-port`, and names the TLS ports of the nodes. `auto`: if `tls-port` is set."},
 		{Name: "sentinel-announce-port", Kind: Int, Default: "0", Max: 65535, When: AtStart, Doc: "Port that other nodes name for this one in SENTINEL SENTINELS; 0: `sentinel-port`."},
 	}
@@ -37,6 +38,11 @@ func (s *Settings) SentinelMasterName() string { return s.text("sentinel-master-
 
 // SentinelPassword returns the password of the Sentinel port, "" for none.
 func (s *Settings) SentinelPassword() string { return s.text("sentinel-requirepass") }
+
+// SentinelStandalone reports whether clients of Sentinel are told that the node is in no cluster.
+func (s *Settings) SentinelStandalone() bool {
+	return s.SentinelPort() != 0 && s.text("sentinel-redis-mode") == "standalone"
+}
 
 // SentinelTLS reports whether the Sentinel port speaks TLS.
 func (s *Settings) SentinelTLS() bool { return s.TLSPort() != 0 && s.text("sentinel-tls") != "no" }

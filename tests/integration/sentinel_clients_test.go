@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/rueidis"
 
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -149,10 +150,13 @@ func (w *watched) startWriters() map[string]*pulse {
 	t.Cleanup(running.Wait)
 	own := &pulse{}
 	running.Go(func() { writeWithGoRedis(t.Context(), w.sentinels, own) })
-	writers := map[string]*pulse{"go-redis": own}
-	for name, program := range map[string][2]string{
-		"redis-py": {debianPython, "python/sentinel_writer.py"},
-		"ioredis":  {needNodeClients(t), "node/sentinel_writer.js"},
+	other := &pulse{}
+	running.Go(func() { writeWithRueidis(t, w.sentinels, other) })
+	writers := map[string]*pulse{"go-redis": own, "rueidis": other}
+	for name, program := range map[string][]string{
+		"redis-py":         {debianPython, "python/sentinel_writer.py"},
+		"ioredis":          {needNodeClients(t), "node/sentinel_writer.js", "ioredis"},
+		"ioredis-detector": {needNodeClients(t), "node/sentinel_writer.js", "ioredis-detector"},
 	} {
 		p, cmd := &pulse{}, exec.CommandContext(t.Context(), program[0], append(program[1:], w.sentinels...)...)
 		cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = p, &p.errors, endsWithTest(syscall.SysProcAttr{})
@@ -173,6 +177,22 @@ func writeWithGoRedis(ctx context.Context, sentinels []string, p *pulse) {
 	defer func() { _ = c.Close() }()
 	for ; ctx.Err() == nil; <-time.After(10 * time.Millisecond) {
 		if err := c.SAdd(ctx, "go-redis", p.count()).Err(); err != nil {
+			_, _ = fmt.Fprintln(&p.errors, err)
+		} else {
+			_, _ = p.Write([]byte("."))
+		}
+	}
+}
+
+func writeWithRueidis(t *testing.T, sentinels []string, p *pulse) {
+	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: sentinels, Sentinel: rueidis.SentinelOption{MasterSet: "mymaster"}})
+	if err != nil {
+		t.Errorf("rueidis: %v", err)
+		return
+	}
+	defer c.Close()
+	for ctx := t.Context(); ctx.Err() == nil; <-time.After(10 * time.Millisecond) {
+		if err := c.Do(ctx, c.B().Sadd().Key("rueidis").Member(strconv.Itoa(p.count())).Build()).Error(); err != nil {
 			_, _ = fmt.Fprintln(&p.errors, err)
 		} else {
 			_, _ = p.Write([]byte("."))
@@ -214,6 +234,20 @@ func (w *watched) checkWriters(writers map[string]*pulse) {
 			}
 		}
 	}
+}
+
+func TestSentinelLibrariesSurviveKill(t *testing.T) {
+	suite.Long(t, "it waits for elections")
+	t.Parallel()
+	w := watchStreamd(t)
+	w.master()
+	writers := w.startWriters()
+	w.kill(func() {
+		for _, p := range writers {
+			p.pause(t)
+		}
+	})
+	w.checkWriters(writers)
 }
 
 // TestSceneSentinelResume: after a kill of the master, writes resume sooner than with Redis.

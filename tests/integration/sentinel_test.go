@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -119,7 +120,8 @@ func TestSentinelPortOfOneServer(t *testing.T) {
 		{"CLIENT SETNAME me", "OK"},
 		{"GET a", "unknown command"},
 		{"CONFIG GET requirepass", "unknown command"},
-		{"CLIENT LIST", "unknown subcommand"},
+		{"CLIENT TRACKING ON OPTIN", "OK"},
+		{"CLIENT NO-TOUCH ON", "unknown subcommand"},
 		{"SENTINEL MASTER", "wrong number of arguments for 'sentinel|master'"},
 		{"SENTINEL MASTER other", "No such master with that name"},
 		{"SENTINEL CKQUORUM mymaster", "OK 1 usable Sentinels"},
@@ -183,6 +185,8 @@ func TestSentinelPortOfCluster(t *testing.T) {
 			return s.namedMaster() == old.addr && len(replicas) == 2 && !slices.Contains(replicas, old.addr) &&
 				len(others) == 2 && slices.Contains(others, c.ports[old]) == (p != old)
 		})
+		s = clientAt(t, c.ports[p]) // too new for the event of the first election
+		s.namedMaster()
 		s.do("SUBSCRIBE", "+switch-master")
 		subscribers = append(subscribers, s)
 	}
@@ -191,7 +195,19 @@ func TestSentinelPortOfCluster(t *testing.T) {
 	writer.wantText("OK", "SELECT 2")
 	writer.wantText("OK", "MSET a 1 b 2")
 	reader.wantText("OK", "SELECT 2")
-	until(t, "a follower serves reads", func() bool { return string(reader.do("GET", "b").Text) == "2" })
+	for i := range 20 {
+		value := strconv.Itoa(100 + i)
+		writer.wantText("OK", "SET b "+value)
+		writer.want(":2", "WAIT", "2", "0")
+		reader.wantText(value, "GET b")
+	}
+	halfClosed := clientAt(t, follower.addr)
+	writer.wantText("OK", "SET b 2")
+	halfClosed.send("EXISTS", "b")
+	_ = halfClosed.conn.(*net.TCPConn).CloseWrite()
+	if got := halfClosed.read().String(); got != ":0" {
+		t.Errorf("a half-closed reader got %s", got)
+	}
 	for _, line := range []string{"SET a 2", "BRPOP a b 0", "FLUSHALL", "XPOLICY DEL p"} {
 		clientAt(t, follower.addr).wantText("READONLY", line)
 	}

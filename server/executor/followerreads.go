@@ -1,0 +1,63 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/session"
+)
+
+// applyWithin bounds one wait for a follower's entries. A read sits through two at most: the one
+// that runs when it arrives, and its own.
+const applyWithin = 500 * time.Millisecond
+
+// followerReads holds a read at a follower until the entries that arrived before it are applied.
+// A replica of Redis applies a write before it acknowledges it, and clients rely on that after
+// WAIT. A follower acknowledges first, and applies when it learns of the commit.
+type followerReads struct {
+	node  *session.Node
+	tasks *tasks
+
+	awaited map[int]bool // shards for which await runs
+	// overdue has, by shard, an entry that was not applied in time. Until it is, reads do not wait.
+	overdue map[int]uint64
+}
+
+// hold parks a command for a shard that this node does not lead, and reports whether it did.
+func (f *followerReads) hold(c *call) bool {
+	s, at := c.s, c.shard.At
+	if f.node.Logs == nil || s.InProcess || !touchesData(s, c.spec) || s.Multi && c.spec.Step != command.StepExec {
+		return false
+	}
+	received, applied := f.node.Logs.Progress(at)
+	if applied >= min(f.overdue[at], received) {
+		delete(f.overdue, at)
+	}
+	if applied >= s.ReadTarget(at, received) || f.overdue[at] != 0 {
+		return false
+	}
+	if !f.awaited[at] {
+		f.awaited[at] = true
+		f.tasks.workers.Go(func() { f.await(at, received) })
+	}
+	s.FollowerReads.Waiting = true
+	f.tasks.waitForTick(c)
+	return true
+}
+
+// await resumes the reads when an entry is applied or overdue. The caller does not hold the lock.
+func (f *followerReads) await(at int, index uint64) {
+	ctx, cancel := context.WithTimeout(f.tasks.workers.Context(), applyWithin)
+	defer cancel()
+	err := f.node.Logs.AwaitApplied(ctx, at, index)
+	f.tasks.host.Lock()
+	defer f.tasks.host.Unlock()
+	delete(f.awaited, at)
+	if err != nil {
+		f.overdue[at] = index
+	}
+	if !f.tasks.host.Stopping() {
+		f.tasks.resumeAll()
+	}
+}
