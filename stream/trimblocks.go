@@ -3,10 +3,10 @@ package stream
 import "sort"
 
 // blockTrim is the part of a Trim with ByBlock that takes whole bundles and blocks. It reads a block
-// only if some of its entries may stay.
+// only if some of its entries may stay. The stream s is an argument and no field, because a field
+// would move every Trim to the heap.
 type blockTrim struct {
 	*Trim
-	s *Stream
 	// length is the length that s would have if no entry had stayed. A Trim ends after the first
 	// node that it cannot take whole, and counting this way never passes that node.
 	length int64
@@ -18,11 +18,11 @@ type blockTrim struct {
 
 // trimBlocks trims from a node on, and returns the first id of the node at which Trim goes on.
 func (s *Stream) trimBlocks(from ID, t *Trim) ID {
-	w := blockTrim{Trim: t, s: s, length: s.length, from: from}
-	for b := s.disk().ceiling(from); b != nil && w.bundle(b); {
+	w := blockTrim{Trim: t, length: s.length, from: from}
+	for b := s.disk().ceiling(from); b != nil && w.bundle(s, b); {
 		b = s.disk().ceiling(w.from)
 	}
-	for s.disk().ceiling(w.from) == nil && w.dropFromMemory() {
+	for s.disk().ceiling(w.from) == nil && w.dropFromMemory(s) {
 	}
 	if next := s.nodeStart(w.from); from.Less(next) {
 		return next
@@ -46,8 +46,8 @@ func (s *Stream) nodeStart(id ID) ID {
 }
 
 // covers reports whether the Trim would ask about all entries of x, which come next.
-func (w *blockTrim) covers(x extent) bool {
-	return w.takesWhole(&node{last: x.last, live: x.live}, w.length) && x.last != w.s.lastLive &&
+func (w *blockTrim) covers(s *Stream, x extent) bool {
+	return w.takesWhole(&node{last: x.last, live: x.live}, w.length) && x.last != s.lastLive &&
 		(w.KeptFrom.IsZero() || x.last.Less(w.KeptFrom))
 }
 
@@ -57,13 +57,13 @@ func (w *blockTrim) pass(x extent) {
 }
 
 // bundle trims the blocks of b that are covered, and reports whether all were.
-func (w *blockTrim) bundle(b *bundleState) bool {
-	l, all := w.s.disk(), b.extent
-	if w.covers(all) && w.s.trimWhole(b, w.Trim) {
+func (w *blockTrim) bundle(s *Stream, b *bundleState) bool {
+	l, all := s.disk(), b.extent
+	if w.covers(s, all) && s.trimWhole(b, w.Trim) {
 		w.pass(all)
 		return true
 	}
-	if !w.covers(extent{last: all.first, live: 1}) {
+	if !w.covers(s, extent{last: all.first, live: 1}) {
 		return false
 	}
 	d := l.source.Directory(b.name)
@@ -72,32 +72,31 @@ func (w *blockTrim) bundle(b *bundleState) bool {
 		b = l.ceiling(w.from)
 		n := b.blockFrom(d, w.from)
 		x := b.extentOf(d, n)
-		if !w.covers(x) {
+		if !w.covers(s, x) {
 			break
 		}
 		switch w.pass(x); {
 		case w.Unasked(x.first, x.last):
-			w.remove(d, n, nil, 0, int(d.blocks[n].live), x)
+			w.remove(s, d, n, nil, 0, int(d.blocks[n].live), x)
 		case w.keepsAll(x):
-			w.keep(x.live)
+			w.keep(s, x.live)
 		default:
-			w.divide(d, n, b.stateOf(n))
+			w.divide(s, d, n, b.stateOf(n))
 		}
 	}
-	w.keep(0)
+	w.keep(s, 0)
 	return all.last.Less(w.from)
 }
 
 // dropFromMemory removes the next block in memory if all of it goes, and reports whether it has.
-func (w *blockTrim) dropFromMemory() bool {
-	s := w.s
+func (w *blockTrim) dropFromMemory(s *Stream) bool {
 	c := s.Scan(w.from, MaxID)
 	if !c.Next() {
 		return false
 	}
 	b := s.own(c.b)
 	x := extent{first: b.startID, last: b.lastLive(), live: b.live}
-	if !w.covers(x) || !w.Unasked(x.first, x.last) {
+	if !w.covers(s, x) || !w.Unasked(x.first, x.last) {
 		return false
 	}
 	position := s.below(x.first)
@@ -113,15 +112,15 @@ func (t *Trim) keepsAll(x extent) bool {
 }
 
 // divide asks about each entry of block n.
-func (w *blockTrim) divide(d *Directory, n int, state *blockState) {
-	loaded, from := w.s.disk().excerpt(d, n, ID{}), 0
+func (w *blockTrim) divide(s *Stream, d *Directory, n int, state *blockState) {
+	loaded, from := s.disk().excerpt(d, n, ID{}), 0
 	var gone extent
 	for i, id := range loaded.ids {
 		switch {
 		case state.deleted(i):
 		case w.Keep != nil && w.Keep(id):
-			w.remove(d, n, loaded, from, i, gone)
-			w.keep(1)
+			w.remove(s, d, n, loaded, from, i, gone)
+			w.keep(s, 1)
 			from, gone = i+1, extent{}
 		default:
 			if gone.extend(extent{first: id, last: id, live: 1}); w.Removed != nil {
@@ -129,7 +128,7 @@ func (w *blockTrim) divide(d *Directory, n int, state *blockState) {
 			}
 		}
 	}
-	w.remove(d, n, loaded, from, len(loaded.ids), gone)
+	w.remove(s, d, n, loaded, from, len(loaded.ids), gone)
 }
 
 // extend adds the ids and the number of the entries that follow.
@@ -141,23 +140,23 @@ func (x *extent) extend(next extent) {
 }
 
 // remove is bundleState.deleteIn for the entries of x, which may be none, or all of the bundle.
-func (w *blockTrim) remove(d *Directory, n int, loaded *Block, from, to int, x extent) {
+func (w *blockTrim) remove(s *Stream, d *Directory, n int, loaded *Block, from, to int, x extent) {
 	if x.live == 0 {
 		return
 	}
 	w.run.extend(x)
-	l := w.s.disk()
+	l := s.disk()
 	if b := l.ceiling(x.first); b.live == x.live {
-		w.s.dropBundle(b)
+		s.dropBundle(b)
 	} else {
-		l.change(b, w.s.epoch, func(b *bundleState) { b.deleteIn(d, n, loaded, uint32(from), uint32(to)) })
+		l.change(b, s.epoch, func(b *bundleState) { b.deleteIn(d, n, loaded, uint32(from), uint32(to)) })
 	}
 }
 
 // keep ends the run of removed entries, and passes over n that stay.
-func (w *blockTrim) keep(n uint32) {
+func (w *blockTrim) keep(s *Stream, n uint32) {
 	if w.run.live > 0 {
-		w.s.trimmed(w.run, w.position)
+		s.trimmed(w.run, w.position)
 	}
 	w.run, w.position = extent{}, w.position+int64(n)
 }
@@ -169,9 +168,9 @@ func (s *Stream) wantDivided(t *Trim) {
 		return
 	}
 	var blocks []WantedBlock
-	w, byBlock := blockTrim{Trim: t, s: s, length: s.length}, t.ByBlock && t.Limit == 0
+	w, byBlock := blockTrim{Trim: t, length: s.length}, t.ByBlock && t.Limit == 0
 	for b := range s.disk().from(MinID) {
-		if !w.covers(b.extent) || t.Limit > 0 && s.length-w.length > t.Limit {
+		if !w.covers(s, b.extent) || t.Limit > 0 && s.length-w.length > t.Limit {
 			break
 		}
 		w.pass(b.extent)
