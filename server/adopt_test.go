@@ -34,7 +34,9 @@ func TestAdoptionSurvivesFaults(t *testing.T) {
 	d.fill("s", 1, 6)
 	d.until("there are bundles", func() bool { return len(d.files()) > 0 })
 	digest := d.do("DEBUG DIGEST")
+	killed := d.fs.Fork() // a clean stop would write a snapshot that names the bundles
 	d.stop()
+	d.fs = killed
 	if err := d.fs.Remove(d.files()[0]); err != nil { // as if only the log had reached the disk
 		t.Fatal(err)
 	}

@@ -28,10 +28,10 @@ func TestTopologyRefusesContradictions(t *testing.T) {
 	all := []facts.SlotRange{{To: machine.Slots - 1}}
 	for want, top := range map[string]Topology{
 		"this node is not in it":                      {Nodes: nodes(1), Self: 1},
-		"shard 0 is led by a node that is not in it":  {Nodes: nodes(1), Shards: []ClusterShard{{Leader: 1, Slots: all}}},
-		"shard 0 is held by a node that is not in it": {Nodes: nodes(1), Shards: []ClusterShard{{Leader: -1, Slots: all, Replicas: []Replica{{Node: 3}}}}},
-		"shard 0 has no such slots as 5 to 4":         {Nodes: nodes(1), Shards: []ClusterShard{{Slots: []facts.SlotRange{{From: 5, To: 4}}}}},
-		"shard 0 has no such slots as 5 to 16384":     {Nodes: nodes(1), Shards: []ClusterShard{{Slots: []facts.SlotRange{{From: 5, To: 16384}}}}},
+		"shard 1 is led by a node that is not in it":  {Nodes: nodes(1), Shards: []ClusterShard{{Leader: 1, Slots: all}}},
+		"shard 1 is held by a node that is not in it": {Nodes: nodes(1), Shards: []ClusterShard{{Leader: -1, Slots: all, Replicas: []Replica{{Node: 3}}}}},
+		"shard 1 has no such slots as 5 to 4":         {Nodes: nodes(1), Shards: []ClusterShard{{Slots: []facts.SlotRange{{From: 5, To: 4}}}}},
+		"shard 1 has no such slots as 5 to 16384":     {Nodes: nodes(1), Shards: []ClusterShard{{Slots: []facts.SlotRange{{From: 5, To: 16384}}}}},
 		"slot 7 is in two shards":                     {Nodes: nodes(1), Shards: []ClusterShard{{Slots: []facts.SlotRange{{To: 7}}}, {Slots: []facts.SlotRange{{From: 7, To: 9}}}}},
 		"more shards than slots":                      {Nodes: nodes(1), Shards: make([]ClusterShard, machine.Slots)},
 	} {
