@@ -85,7 +85,7 @@ func (d *drill) replaceMachines() {
 		if err := os.RemoveAll(filepath.Join(d.machines, name)); err != nil {
 			d.t.Fatal(err)
 		}
-		for _, file := range []string{"etc/streamd/streamd.conf", "var/lib/streamd/lock", "root/.profile"} {
+		for _, file := range []string{"etc/streamd/streamd.conf", "var/lib/streamd/lock", "run/utmp"} {
 			d.write(name, file, "")
 		}
 	}
