@@ -29,7 +29,7 @@ func TestAdoptionSurvivesFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := onDisk(t, crashfs.New(), tiny)
+	d := onDisk(t, crashfs.New(), tiny, "appendfsync always")
 	d.do("SET a 1", "SAVE", "SELECT 3", "RPUSH l x")
 	d.fill("s", 1, 6)
 	d.until("there are bundles", func() bool { return len(d.files()) > 0 })
