@@ -257,7 +257,7 @@ func TestRelease040LeavesEncryptedTargets(t *testing.T) {
 			missing(t, err.Error())
 		}
 	}
-	old := must[map[string]string](t)(releasePrograms())["0.4.0"]
+	old := must[string](t)(releasePrograms["0.4.0"]())
 	u := newUploads(t)
 	key, _ := newBackupKey(t)
 	p := startTCP(t, binary, u.settings("--backup-recipient", key)...)

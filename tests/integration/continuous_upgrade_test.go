@@ -10,7 +10,7 @@ import (
 // TestHistoryGoesOnThroughUpgrade has nodes of release 0.4.0 and of today write one history.
 func TestHistoryGoesOnThroughUpgrade(t *testing.T) {
 	suite.VeryLong(t, "TestOlderNodesCanReadAllHeads tests the rule")
-	old, u := must[map[string]string](t)(releasePrograms())["0.4.0"], newUploads(t)
+	old, u := must[string](t)(releasePrograms["0.4.0"]()), newUploads(t)
 	c := upgrade{trio: startNodes(t, old, u.settings("--cluster-shards", "6", "--cluster-forward", "yes")...)}
 	step := func() {
 		c.replicated(6)

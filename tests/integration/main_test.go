@@ -48,7 +48,7 @@ func run(m *testing.M) int {
 	}
 	if suite.All() && flag.Lookup("test.run").Value.String() == "" {
 		go func() { // for TestRollingUpgrade: it takes a minute, in which the first tests leave the processors idle half of the time
-			_, _ = releasePrograms()
+			_, _ = releasePrograms[lastRelease.Version]()
 		}()
 	}
 	return m.Run()

@@ -19,16 +19,16 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// releasePrograms builds the programs of all releases, and returns their paths by version.
-var releasePrograms = sync.OnceValues(func() (paths map[string]string, err error) {
-	paths = map[string]string{}
+// releasePrograms has, by version, a function that builds a release once and returns its path.
+var releasePrograms = func() map[string]func() (string, error) {
+	builds := map[string]func() (string, error){}
 	for _, r := range suite.Releases {
-		if paths[r.Version], err = r.Build(filepath.Dir(plainBinary)); err != nil {
-			return nil, err
-		}
+		builds[r.Version] = sync.OnceValues(func() (string, error) { return r.Build(filepath.Dir(plainBinary)) })
 	}
-	return paths, nil
-})
+	return builds
+}()
+
+var lastRelease = suite.Releases[len(suite.Releases)-1]
 
 // shardTags has a hash tag for each of three shards.
 var shardTags = []string{"{a}", "{b}", "{c}"}
@@ -83,18 +83,20 @@ type upgrade struct {
 // programs apply them, and all replicas are equal. A node can go back to the old program until the
 // last one was upgraded.
 func TestRollingUpgrade(t *testing.T) {
-	suite.Long(t, "it builds the program of every release")
+	suite.Long(t, "it builds the program of a release")
 	t.Parallel()
 	for _, r := range suite.Releases {
 		if err := r.Missing(); err != nil {
 			missing(t, err.Error())
 		}
 	}
-	programs := must[map[string]string](t)(releasePrograms())
 	for _, r := range suite.Releases {
 		t.Run(r.Version, func(t *testing.T) {
+			if r != lastRelease {
+				suite.VeryLong(t, "each release takes a build and a cluster")
+			}
 			t.Parallel()
-			old := programs[r.Version]
+			old := must[string](t)(releasePrograms[r.Version]())
 			u := upgrade{trio: startNodes(t, old, "--cluster-shards", "3", "--cluster-forward", "yes"), from: r, old: old}
 			u.run()
 		})
