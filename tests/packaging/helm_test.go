@@ -64,6 +64,7 @@ func TestHelm(t *testing.T) {
 
 	t.Setenv("REDISCLI_AUTH", password)
 	want := must(t, "redis-cli", "-h", first.ip, "XLEN", "orders")
+	must(t, "helm", "uninstall", "streamd") // its processes stay, and upload the last writes
 	k = &kubelet{t: t, network: k.network, image: k.image}
 	k.helm("install", "restored", chart, bucket, "--set=replicas=4,tls.secret=tls,restore.identitySecret=identity",
 		fmt.Sprintf("--set=restore.from=%s,restore.flags={--with-users,--until=%s}", s3.Target("orders"), time.Now().Format(time.RFC3339Nano)))
