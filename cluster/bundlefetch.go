@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/peer"
-	"github.com/streamd/streamd/internal/bundles"
 )
 
 // A node serves two kinds of files, which the length of the name tells apart.

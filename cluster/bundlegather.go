@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/group"
-	"github.com/streamd/streamd/internal/bundles"
 )
 
 // A replica with a group.Lack gets out in one of two ways. Either a node has the bundle after all,

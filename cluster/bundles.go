@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
 )
 
 // Each replica writes its own bundles as it applies the log. A snapshot only names them, so they

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
-	"github.com/streamd/streamd/internal/bundles"
 )
 
 // Before a leader sends a snapshot, the follower fetches the bundles that it lacks: that is a pass.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/aof/exports"
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/exports"
 )
 
 const (

@@ -13,12 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/exports"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/internal/clusterclock"
-	"github.com/streamd/streamd/internal/exports"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/internal/policy"

@@ -10,8 +10,8 @@ import (
 	"runtime/debug"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/machine"

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/exports"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/exports"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/coldread"
-	"github.com/streamd/streamd/internal/holdfile"
+	"github.com/streamd/streamd/server/holdfile"
+	"github.com/streamd/streamd/server/internal/coldread"
 )
 
 // openHolds reads which keys are on hold, and names them in the log. A file that cannot be read

@@ -3,7 +3,7 @@ package server
 import (
 	"fmt"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/server/machine"
 )
 

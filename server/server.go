@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/executor"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/objects"
-	"github.com/streamd/streamd/internal/uploader"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
+	"github.com/streamd/streamd/server/backup/uploader"
 	"github.com/streamd/streamd/server/session"
 )
 

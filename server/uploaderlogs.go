@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/slots"
-	"github.com/streamd/streamd/internal/uploader"
+	"github.com/streamd/streamd/server/backup/uploader"
 	"github.com/streamd/streamd/server/machine"
 )
 

@@ -4,9 +4,10 @@ import (
 	"runtime"
 	"testing"
 	"testing/synctest"
-
-	"github.com/streamd/streamd/tests/race"
 )
+
+// raceEnabled reports whether the race detector is on.
+var raceEnabled bool
 
 // Bubble is synctest.Test. With the race detector it uses one processor.
 //
@@ -14,7 +15,7 @@ import (
 // when two do it at once (golang/go#78156, Go 1.26). It finds races by order, not by chance: one processor will do.
 func Bubble(t *testing.T, f func(*testing.T)) {
 	t.Helper()
-	if race.Enabled {
+	if raceEnabled {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
 	synctest.Test(t, f)

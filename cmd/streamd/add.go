@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/entryfile"
-	"github.com/streamd/streamd/internal/shell"
+	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
 
 // addFlags is the command line of add.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/definitions"
+	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
 	"github.com/streamd/streamd/internal/textfile"
 )
 

@@ -16,12 +16,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/internal/workers"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 )
 
 func backupCommand() *cobra.Command {

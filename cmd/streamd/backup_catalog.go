@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/internal/policy"
-	"github.com/streamd/streamd/internal/restore"
 )
 
 // catalogRun is one run of streamd backup list or verify.

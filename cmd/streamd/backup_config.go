@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/internal/backup"
+	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/settings"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 )

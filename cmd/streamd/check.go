@@ -14,7 +14,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/backup"
+	"github.com/streamd/streamd/server/backup"
 )
 
 func checkCommand() *cobra.Command {

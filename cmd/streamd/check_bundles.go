@@ -10,14 +10,14 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/lostblocks"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/objects"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

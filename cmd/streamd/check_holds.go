@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/holdfile"
 )
 
 // tellHolds names the keys of a data directory that are on hold. A hold is no damage.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/backup/objects"
 )
 
 func clusterBackupCommand() *cobra.Command {

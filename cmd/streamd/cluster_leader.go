@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/streamd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"

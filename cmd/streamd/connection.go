@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // connection holds the flags of the commands that work with the data of a server or a cluster.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/definitions"
+	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
 )
 
 func definitionsCommand() *cobra.Command {

@@ -21,17 +21,17 @@ var doors = map[string][]string{
 	"github.com/redis/rueidis":          {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
-	"go.yaml.in/yaml":                   {"internal/definitions", "tests/packaging"},
+	"go.yaml.in/yaml":                   {"cmd/streamd/internal/definitions", "tests/packaging"},
 	"github.com/anishathalye/porcupine": {"tests/history"},
-	"github.com/zeebo/xxh3":             {"internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "internal/fieldmap", "server/machine/set", "server/machine/zset"},
-	"github.com/klauspost/compress":     {"internal/bundles", "internal/backup"},
-	"github.com/minio/minio-go":         {"internal/objects", "tests/s3test"},
-	"filippo.io/age":                    {"internal/backup", "tests/integration", "tests/packaging"},
-	"gopkg.in/ini.v1":                   {"internal/objects"},
+	"github.com/zeebo/xxh3":             {"cmd/streamd/internal/importer", "stream", "groups/flow", "server/machine", "server/machine/strings", "server/internal/fieldmap", "server/machine/set", "server/machine/zset"},
+	"github.com/klauspost/compress":     {"aof/bundles", "server/backup"},
+	"github.com/minio/minio-go":         {"server/backup/objects", "tests/s3test"},
+	"filippo.io/age":                    {"server/backup", "tests/integration", "tests/packaging"},
+	"gopkg.in/ini.v1":                   {"server/backup/objects"},
 	"github.com/spf13/pflag":            {"cmd/streamd"},
 	"github.com/spf13/cobra":            {"cmd/streamd"},
 	"github.com/yuin/gopher-lua":        {"server/script/lua"},
-	"golang.org/x/text":                 {"internal/entryfile"},
+	"golang.org/x/text":                 {"cmd/streamd/internal/entryfile"},
 	"github.com/HdrHistogram":           {"bench"},
 	"github.com/KimMachineGun":          {"cmd/streamd"},
 	"github.com/prometheus":             {"server/http"},
@@ -39,9 +39,18 @@ var doors = map[string][]string{
 	"golang.org/x/sys":                  {"pages", "bench", "aof", "aof/crashfs", "server/admin", "server/script", "server/loop", "server", "cmd/streamd", "tests/integration", "tests/torture"},
 }
 
+// layers lists the top-level folders from the bottom up, so that no two import each other.
+var layers = strings.Fields(`pages resp internal stream groups rdb aof cluster queue server bench cmd
+	packaging tests`)
+
+func layerOf(pkg string) int {
+	folder, _, _ := strings.Cut(pkg, "/")
+	return slices.Index(layers, folder)
+}
+
 // pure rooms hold state machines: their outcome is a function of their input. Packages below them
 // are pure, too.
-var pure = []string{"internal/btrees", "internal/budget", "internal/decimal", "internal/field", "internal/fieldmap", "internal/filter", "internal/totals", "internal/policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
+var pure = []string{"internal/btrees", "server/internal/budget", "internal/decimal", "internal/field", "server/internal/fieldmap", "internal/filter", "internal/totals", "internal/policy", "internal/library", "server/acl", "stream", "groups", "rdb", "server/machine"}
 
 var impure = []string{"time", "context", "sync", "os", "net", "math/rand", "math/rand/v2", "log/slog"}
 
@@ -82,13 +91,16 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 	}
 	pkg := filepath.ToSlash(filepath.Dir(rel))
 	test := strings.HasSuffix(rel, "_test.go")
-	if allowed[pkg] == nil {
+	if allowed[pkg] == nil || layerOf(pkg) < 0 {
 		t.Errorf("%s: package %s has no place in the order", rel, pkg)
 		return
 	}
 	for _, imp := range f.Imports {
 		name := strings.Trim(imp.Path.Value, `"`)
 		if own, ok := strings.CutPrefix(name, module); ok {
+			if !test && layerOf(own) > layerOf(pkg) {
+				t.Errorf("%s imports %s from a folder above its own", rel, own)
+			}
 			if own != pkg && !allowed[pkg][own] && (!test || !strings.HasPrefix(own, "aof") && own != "cluster/nettest" && own != "cluster/grouptest" && own != "cluster/store" && own != "tests/race" && own != "tests/suite" && own != "tests/s3test" && own != "server/machine/types") {
 				t.Errorf("%s imports %s: the order does not allow it", rel, own)
 			}
@@ -153,19 +165,10 @@ func TestValueTypesAreIndependent(t *testing.T) {
 	}
 }
 
-// readOrder reads the list in docs/internals/architecture.md: package → the packages on its left.
+// readOrder parses importOrder: package → the packages on its left.
 func readOrder(t *testing.T) map[string][]string {
 	direct := map[string][]string{}
-	page, err := os.ReadFile("../../docs/internals/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, order, _ := strings.Cut(string(page), "## Packages, and who may import whom\n\n```\n")
-	order, _, ok := strings.Cut(order, "```\n")
-	if !ok {
-		t.Fatal("docs/internals/architecture.md has no list of who may import whom")
-	}
-	for line := range strings.Lines(order) {
+	for line := range strings.Lines(importOrder) {
 		left, right, ok := strings.Cut(strings.TrimSpace(line), " < ")
 		if !ok {
 			continue

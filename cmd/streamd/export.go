@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 	"github.com/streamd/streamd/internal/filter"
-	"github.com/streamd/streamd/internal/shell"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 )
 
 // fileKind is a kind of file that can be recognized by its first bytes.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 )
 
 // goBack makes the Redis at --to take over from a streamd.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 )
 
 // checkImport prints the features that the server uses and streamd lacks. It returns an error if

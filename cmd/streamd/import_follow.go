@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 )
 
 // followSource makes the target follow the source, and shows the progress until the user

@@ -7,7 +7,7 @@ import (
 	"net"
 	"strings"
 
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 	"github.com/streamd/streamd/internal/textfile"
 	"github.com/streamd/streamd/resp"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/origin"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 )
 
 // compare lists the keys that differ.

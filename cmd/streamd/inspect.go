@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

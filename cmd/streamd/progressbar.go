@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/streamd/streamd/internal/shell"
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
 
 // progressBar is a line on a terminal that remarks do not run into.

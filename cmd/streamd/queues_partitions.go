@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/streamd/streamd/internal/partitions"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/server/partitions"
 )
 
 // busiestQueues returns at least the count queues with most to do, or all if count is 0.

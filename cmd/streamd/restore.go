@@ -14,9 +14,9 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/connect"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
+	"github.com/streamd/streamd/server/backup"
 )
 
 func restoreCommand() *cobra.Command {

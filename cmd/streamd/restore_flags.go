@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/internal/connect"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
 
 const usualDatabases = 16

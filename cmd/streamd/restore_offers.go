@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
 
 // offerCommands returns the command that was typed once for each offer, changed to ask for it.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/stream"
 )
 

@@ -6,9 +6,9 @@ import (
 	"io"
 	"sync"
 
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
+	"github.com/streamd/streamd/server/backup"
 )
 
 const allowDamageUsage = "go on if a bundle is damaged or missing; XDAMAGED then lists its entries"

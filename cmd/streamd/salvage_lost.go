@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/machine"
 )
 

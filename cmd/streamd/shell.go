@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/shell"
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 	"github.com/streamd/streamd/resp"
 )
 

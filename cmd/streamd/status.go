@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 	"github.com/streamd/streamd/server/admin"
 )
 

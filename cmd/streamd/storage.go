@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 )
 
 // storageFlags say how to reach a bucket. All commands that take a TARGET have them.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/internal/shell"
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
 
 func tailCommand() *cobra.Command {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/streamd/streamd/internal/cron"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/cron"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/settings"

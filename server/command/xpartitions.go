@@ -3,8 +3,8 @@ package command
 import (
 	"bytes"
 
-	"github.com/streamd/streamd/internal/partitions"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/partitions"
 )
 
 // longestPartitionName bounds the reply, which repeats the name for each partition.

@@ -3,9 +3,9 @@ package console
 import (
 	"slices"
 
-	"github.com/streamd/streamd/internal/partitions"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/partitions"
 )
 
 func (q *queue) isPartition() bool {

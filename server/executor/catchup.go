@@ -1,8 +1,8 @@
 package executor
 
 import (
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/internal/budget"
+	"github.com/streamd/streamd/server/internal/budget"
 )
 
 // mostTickSteps bounds a tick together with the commands that waited for it.

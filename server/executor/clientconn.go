@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/session"

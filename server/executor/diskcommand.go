@@ -3,8 +3,8 @@ package executor
 import (
 	"slices"
 
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/coldread"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/spill"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/stream"
 )
 

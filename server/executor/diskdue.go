@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/coldread"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"

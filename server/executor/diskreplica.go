@@ -3,8 +3,8 @@ package executor
 import (
 	"errors"
 
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/internal/coldread"
 	"github.com/streamd/streamd/server/machine"
 )
 

@@ -1,8 +1,8 @@
 package executor
 
 import (
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/coldread"
 	"github.com/streamd/streamd/server/machine"
 )
 

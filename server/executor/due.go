@@ -3,7 +3,7 @@ package executor
 import (
 	"time"
 
-	"github.com/streamd/streamd/internal/budget"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"

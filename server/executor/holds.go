@@ -3,8 +3,8 @@ package executor
 import (
 	"slices"
 
-	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/holdfile"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/internal/holdfile"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
+	"github.com/streamd/streamd/server/holdfile"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 )

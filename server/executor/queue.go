@@ -5,8 +5,8 @@ import (
 	"container/heap"
 	"slices"
 
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/internal/filter"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"

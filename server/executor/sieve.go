@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/streamd/streamd/internal/budget"
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/internal/filter"
+	"github.com/streamd/streamd/server/internal/budget"
+	"github.com/streamd/streamd/server/internal/coldread"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/stream"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/internal/field"
+	"github.com/streamd/streamd/server/internal/budget"
 )
 
 // stepsOf returns the steps of work that do takes.

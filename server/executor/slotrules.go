@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/streamd/streamd/internal/obstacles"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/obstacles"
 	"github.com/streamd/streamd/server/session"
 )
 

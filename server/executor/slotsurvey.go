@@ -4,11 +4,11 @@ import (
 	"context"
 	"runtime"
 
-	"github.com/streamd/streamd/internal/budget"
-	"github.com/streamd/streamd/internal/obstacles"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/obstacles"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/streamd/streamd/internal/memwatch"
-	"github.com/streamd/streamd/internal/spill"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/streamd/streamd/internal/memwatch"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/shard"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/memwatch"
 	"github.com/streamd/streamd/server/certs"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/settings"

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/coldread"
 )
 
 // replyLoad is a goroutine that loads blocks for the long reply of a connection.

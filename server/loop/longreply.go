@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/streamd/streamd/internal/coldread"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/coldread"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine/choice"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/budget"
 )
 
 // Ranker makes a list of the streams with the best ranks.

@@ -13,9 +13,9 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/stream"
 )
 

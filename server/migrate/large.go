@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/streamd/streamd/internal/cmath"
+	"github.com/streamd/streamd/server/internal/cmath"
 	"github.com/streamd/streamd/server/script/lua"
 )
 

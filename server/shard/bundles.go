@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"

@@ -1,7 +1,7 @@
 package shard
 
 import (
-	"github.com/streamd/streamd/internal/budget"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 )

@@ -3,7 +3,7 @@ package shard
 import (
 	"slices"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/machine"
 )

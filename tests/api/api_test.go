@@ -31,6 +31,7 @@ func TestCompatibleWithRelease(t *testing.T) {
 	run(t, root, "git", "archive", "--output", archive, release)
 	run(t, dir, "tar", "-xf", archive)
 	kept := importable(t, dir)
+	repeatMoves(t, dir)
 	for _, change := range breaks(load(t, dir, kept), load(t, root, kept), kept) {
 		if !describesRelease.MatchString(change) {
 			t.Errorf("%s; programs written for %s need it as it was", change, release)

@@ -48,7 +48,7 @@ var (
 // load checks the declarations of some packages of the module in dir, and of all that they import.
 // It compiles nothing, so it takes seconds with an empty build cache.
 func load(t *testing.T, dir string, packages []string) tree {
-	args := []string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,Standard"}
+	args := []string{"list", "-e", "-deps", "-json=ImportPath,Dir,GoFiles,Standard"}
 	for _, pkg := range packages {
 		args = append(args, module+pkg)
 	}

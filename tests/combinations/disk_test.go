@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/tests/race"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/tests/s3test"
 )
 

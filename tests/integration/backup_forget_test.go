@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/backup"
+	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/tests/suite"
 )
 

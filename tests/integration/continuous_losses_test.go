@@ -7,8 +7,8 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/tests/s3test"
 	"github.com/streamd/streamd/tests/suite"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/tests/s3test"
 	"github.com/streamd/streamd/tests/suite"
 )

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/objects"
 	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/tests/suite"
 )

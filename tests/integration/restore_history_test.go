@@ -1,15 +1,12 @@
 package integration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/streamd/streamd/internal/restore"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -116,21 +113,6 @@ func TestRestoreFindsAllDeletions(t *testing.T) {
 	wantRun(t, 0, "ended at the gap.*restored 1 key", append(args, "--match", "q*")...)
 	p.client().want(":1", "XLEN", "q2")
 	wantRun(t, 1, "no key matches 'typo'", "restore", p.backedUp(), "--to", p.addr, "--replace", "--match", "q2", "--match", "typo")
-}
-
-func TestExpiryDuringVerifyIsNoDamage(t *testing.T) {
-	suite.Long(t, "waits for uploads")
-	t.Parallel()
-	u := twoSnapshots(t)
-	_, problems, err := restore.Examine(t.Context(), u.store, 0, restore.Report{}, func(ctx context.Context, c *restore.Catalog) (int, error) {
-		if err := u.history().Expire(ctx, 2, time.Now(), 0); err != nil {
-			return 0, err
-		}
-		return c.Verify(ctx, restore.Options{Databases: 16, Scratch: t.TempDir()})
-	})
-	if bases := u.history().Bases(); problems != 0 || err != nil || len(bases) != 1 {
-		t.Errorf("%d problems, %d snapshots: %v", problems, len(bases), err)
-	}
 }
 
 func TestRestoredMomentFollowsNoRedis(t *testing.T) {

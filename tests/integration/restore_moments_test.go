@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,12 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/backup"
-	"github.com/streamd/streamd/internal/connect"
-	"github.com/streamd/streamd/internal/objects"
-	"github.com/streamd/streamd/internal/restore"
-	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/suite"
@@ -37,25 +35,17 @@ type diarist struct {
 
 type timedWrite struct{ sentMS, answeredMS int64 }
 
-func (d *diarist) write(c *connect.Client) error {
-	id := fmt.Sprint(len(d.writes), "-1")
-	out := resp.AppendRequest(nil, "MULTI")
+func (d *diarist) write(ctx context.Context, c redis.UniversalClient) {
+	tx := c.TxPipeline()
 	for _, key := range d.keys {
-		out = resp.AppendRequest(out, "XADD", key, id, "f", "v")
+		tx.XAdd(ctx, &redis.XAddArgs{Stream: key, ID: fmt.Sprint(len(d.writes), "-1"), Values: []string{"f", "v"}})
 	}
 	w := timedWrite{time.Now().UnixMilli(), math.MaxInt64}
-	err := c.Send(resp.AppendRequest(out, "EXEC"))
-	for left := 6; left > 0 && err == nil; left-- {
-		_, _, err = c.Next(nil)
-	}
-	if err == nil {
+	if _, err := tx.Exec(ctx); err == nil {
 		w.answeredMS = time.Now().UnixMilli()
 		d.answered.Add(1)
-	} else {
-		c.Close()
 	}
 	d.writes = append(d.writes, w)
-	return err
 }
 
 func (d *diarist) check(t *testing.T, m *machine.Machine, ms int64) {
@@ -96,11 +86,8 @@ func stateAt(t *testing.T, target string, ms int64) *machine.Machine {
 	t.Helper()
 	dir, m := shortDir(t), machine.New(16)
 	defer func() { _ = os.RemoveAll(dir) }()
-	from, err := restore.Open(t.Context(), objects.Dir(aof.OS(), target), restore.Request{UntilMS: ms}, restore.Report{})
-	if err == nil {
-		_, err = from.ToDirectory(t.Context(), restore.Directory{Path: dir}, restore.Options{Databases: 16})
-	}
-	snapshots, _ := filepath.Glob(dir + "/*.snap")
+	wantRun(t, 0, "has the state", "restore", target, dir, "--until", fmt.Sprint(ms))
+	snapshots, err := filepath.Glob(dir + "/*.snap")
 	if err != nil || len(snapshots) != 1 {
 		t.Fatal(err, snapshots)
 	}
@@ -112,24 +99,19 @@ func stateAt(t *testing.T, target string, ms int64) *machine.Machine {
 }
 
 // checkMoments writes to each quarter of the slots while faults happen, and restores 100 moments.
-func checkMoments(t *testing.T, target, addr string, faults ...func()) {
+func checkMoments(t *testing.T, target string, c redis.UniversalClient, faults ...func()) {
+	defer func() { _ = c.Close() }()
 	ctx, stop := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	defer stop()
 	fromMS, all := uploaded(t, target), []*diarist(nil)
 	for _, tag := range []string{"{a}", "{b}", "{c}", "{d}"} {
-		c, err := connect.Open(ctx, connect.Options{Addr: addr, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		d := &diarist{keys: [2]string{tag + "1", tag + "2"}}
 		all = append(all, d)
 		writing.Go(func() {
 			for ; ctx.Err() == nil; pause(ctx, 10*time.Millisecond) {
-				_ = c.Retry(func() error { return d.write(c) })
+				d.write(ctx, c)
 			}
 		})
 	}
@@ -161,7 +143,7 @@ func TestMomentsOfServer(t *testing.T) {
 	target, args := continuous(t)
 	p := startTCP(t, binary, args...)
 	kill := func() { p.restart() }
-	checkMoments(t, target, p.addr, kill, kill, kill, kill)
+	checkMoments(t, target, redis.NewClient(&redis.Options{Addr: p.addr}), kill, kill, kill, kill)
 }
 
 func TestMomentsOfCluster(t *testing.T) {
@@ -175,7 +157,7 @@ func TestMomentsOfCluster(t *testing.T) {
 		client := c.nodes[0].client()
 		until(t, "a split", func() bool { return client.do("CLUSTER", "SPLIT", "15000", "16383").Err() == nil })
 	}
-	checkMoments(t, target, c.nodes[0].addr, kill(0), split, kill(1), kill(2))
+	checkMoments(t, target, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.nodes[0].addr}}), kill(0), split, kill(1), kill(2))
 	wantRun(t, 0, "with 4 shards", "restore", target, shortDir(t), "--cluster")
 	wantRun(t, 0, "restored 8 keys", "restore", target, "--match", "*", "--merge", "--to", c.nodes[0].addr)
 }

@@ -241,20 +241,20 @@ func state() []mutant {
 			edits: []edit{{"server/machine/streams/deliver.go", "d.changed, d.loud = true, true\n\t\tif !noAck {", "d.changed, d.loud = !noAck, true\n\t\tif !noAck {"}},
 		},
 		{
-			name: "a backup's moment has its own millisecond", pkg: "internal/uploader", test: "TestFaultsLeaveNoGap",
-			edits: []edit{{"internal/backup/history_replay.go", "frameMS(ops, &op) >= t.untilMS", "frameMS(ops, &op) > t.untilMS"}},
+			name: "a backup's moment has its own millisecond", pkg: "server/backup/uploader", test: "TestFaultsLeaveNoGap",
+			edits: []edit{{"server/backup/history_replay.go", "frameMS(ops, &op) >= t.untilMS", "frameMS(ops, &op) > t.untilMS"}},
 		},
 		{
-			name: "a backup continues another log", pkg: "internal/uploader", test: "TestBreaksBeginWithASnapshot",
+			name: "a backup continues another log", pkg: "server/backup/uploader", test: "TestBreaksBeginWithASnapshot",
 			edits: []edit{{"aof/tail.go", "position(after.Index, h.Prev) != after", "false"}},
 		},
 		{
-			name: "a backup continues the spool of another log", pkg: "internal/uploader", test: "TestBreaksBeginWithASnapshot",
-			edits: []edit{{"internal/backup/history_changes.go", " && at.Link == from.Link", ""}},
+			name: "a backup continues the spool of another log", pkg: "server/backup/uploader", test: "TestBreaksBeginWithASnapshot",
+			edits: []edit{{"server/backup/history_changes.go", " && at.Link == from.Link", ""}},
 		},
 		{
-			name: "a backup's changes expire behind their base", pkg: "internal/uploader", test: "TestExpiry",
-			edits: []edit{{"internal/backup/history_expire.go", "numbers[2] < b.Index", "numbers[0] <= b.Index"}},
+			name: "a backup's changes expire behind their base", pkg: "server/backup/uploader", test: "TestExpiry",
+			edits: []edit{{"server/backup/history_expire.go", "numbers[2] < b.Index", "numbers[0] <= b.Index"}},
 		},
 		{
 			name: "tokens are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll",

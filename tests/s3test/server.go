@@ -16,7 +16,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/streamd/streamd/internal/objects"
+	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/tests/suite"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/streamd/streamd/internal/bundles"
+	"github.com/streamd/streamd/aof/bundles"
 )
 
 // A connection begins with a greeting, which has its class at this offset.

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/internal/bundles"
 	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/admin"

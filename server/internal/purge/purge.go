@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/spill"
+	"github.com/streamd/streamd/server/internal/spill"
 )
 
 // A step that fails is tried again after retryEvery, until retryTimeout has passed.

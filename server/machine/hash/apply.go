@@ -1,8 +1,8 @@
 package hash
 
 import (
-	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/longdouble"
 )

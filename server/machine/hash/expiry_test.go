@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/streamd/streamd/internal/fieldmap"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine"
 )
 

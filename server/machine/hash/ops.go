@@ -3,8 +3,8 @@ package hash
 import (
 	"iter"
 
-	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/rdb"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine"
 )
 

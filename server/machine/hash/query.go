@@ -4,8 +4,8 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/choice"
 )

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/streamd/streamd/internal/fieldmap"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math"
 
-	"github.com/streamd/streamd/internal/fieldmap"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 

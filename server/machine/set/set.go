@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/streamd/streamd/internal/fieldmap"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/fieldmap"
 	"github.com/streamd/streamd/server/machine/packed"
 )
 

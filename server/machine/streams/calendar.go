@@ -3,7 +3,7 @@ package streams
 import (
 	"cmp"
 
-	"github.com/streamd/streamd/internal/cron"
+	"github.com/streamd/streamd/server/internal/cron"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

@@ -2,8 +2,8 @@ package streams
 
 import (
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/internal/budget"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/internal/cron"
 	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/server/internal/cron"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

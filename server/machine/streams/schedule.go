@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/streamd/streamd/internal/cron"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/cron"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/streamd/streamd/internal/cmath"
+	"github.com/streamd/streamd/server/internal/cmath"
 )
 
 // Numbers are read and written as in C.

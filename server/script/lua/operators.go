@@ -3,7 +3,7 @@ package lua
 import (
 	"math"
 
-	"github.com/streamd/streamd/internal/cmath"
+	"github.com/streamd/streamd/server/internal/cmath"
 )
 
 // The closures of a program handle the usual operands themselves, and call these methods for all

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/internal/bundles"
-	"github.com/streamd/streamd/internal/restore"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/stream"

@@ -1,0 +1,211 @@
+package exports
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
+)
+
+const (
+	// Idle is how long an export stays open when nobody reads.
+	Idle = time.Minute
+	// MostRead bounds one read.
+	MostRead = 1 << 20
+	// mostOpenBundles bounds the files that an export keeps open between two reads.
+	mostOpenBundles = 8
+)
+
+// Snapshot is an open snapshot.
+type Snapshot struct {
+	File    aof.File
+	Bytes   int64
+	Bundles []bundles.Name // sorted
+}
+
+// Table has the exports of a server. Its methods block, and may be called from any goroutine.
+type Table struct {
+	Store *bundles.Store // nil if no snapshot has bundles
+
+	mu     sync.Mutex // guards what follows, and the exports
+	open   map[string]*export
+	begun  int // exports that are not open yet
+	closed bool
+}
+
+type export struct {
+	Snapshot
+	release func()
+	idle    *time.Timer
+	users   int // the reads under way, and the table
+	// halfRead has the bundles whose end was not read yet. A read takes its file out meanwhile.
+	halfRead map[bundles.Name]*bundles.File
+}
+
+// Begin exports the snapshot that open returns, unless mostBackups backups of all shards are under
+// way. The export belongs to whoever knows its id.
+func (t *Table) Begin(mostBackups, shards int, open func() (Snapshot, error)) (string, error) {
+	t.mu.Lock()
+	if len(t.open)+t.begun >= mostBackups*shards {
+		t.mu.Unlock()
+		return "", fmt.Errorf("%d backups are being read from this node already, which is the limit; "+
+			"one that was cut off counts for a minute", mostBackups)
+	}
+	t.begun++
+	t.mu.Unlock()
+
+	e, err := t.openExport(open)
+	id := rand.Text()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.begun--; err != nil {
+		return "", err
+	}
+	if t.closed {
+		e.close()
+		return "", errors.New("this node is closing")
+	}
+	if t.open == nil {
+		t.open = map[string]*export{}
+	}
+	t.open[id], e.idle = e, time.AfterFunc(Idle, func() { t.End(id) })
+	return id, nil
+}
+
+func (t *Table) openExport(open func() (Snapshot, error)) (*export, error) {
+	if t.Store != nil {
+		defer t.Store.HoldAll()() // a newer snapshot may replace this one before its names are read
+	}
+	s, err := open()
+	if err != nil {
+		return nil, err
+	}
+	e := &export{Snapshot: s, users: 1, halfRead: map[bundles.Name]*bundles.File{}}
+	if len(s.Bundles) > 0 {
+		e.release = t.Store.Hold(s.Bundles)
+	}
+	return e, nil
+}
+
+func (e *export) close() {
+	_ = e.File.Close() // it was only read, as were the bundles
+	for _, f := range e.halfRead {
+		_ = f.Close()
+	}
+	if e.release != nil {
+		e.release()
+	}
+}
+
+// use begins a read, which leave ends.
+func (t *Table) use(id string, offset, count int64) (*export, error) {
+	if offset < 0 || count < 1 || count > MostRead {
+		return nil, fmt.Errorf("%d bytes at offset %d: 1 to %d can be read at a time",
+			count, offset, MostRead)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.open[id]
+	if e == nil {
+		return nil, fmt.Errorf("no backup %.64q is being read from this node; "+
+			"one that nobody reads for %s is given up", id, Idle)
+	}
+	e.users++
+	e.idle.Reset(Idle)
+	return e, nil
+}
+
+func (t *Table) leave(e *export) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e.users--; e.users == 0 {
+		e.close()
+	}
+}
+
+func readPart(f io.ReaderAt, size, offset, count int64) ([]byte, error) {
+	b := make([]byte, min(count, max(size-offset, 0)))
+	if n, err := f.ReadAt(b, offset); n < len(b) {
+		return nil, fmt.Errorf("read for the backup: %w", err)
+	}
+	return b, nil
+}
+
+// Read reads a part of a snapshot: less than count bytes at its end, none behind it.
+func (t *Table) Read(id string, offset, count int64) ([]byte, error) {
+	e, err := t.use(id, offset, count)
+	if err != nil {
+		return nil, err
+	}
+	defer t.leave(e)
+	return readPart(e.File, e.Bytes, offset, count)
+}
+
+// ReadBundle is Read for the file of a bundle that the snapshot needs.
+func (t *Table) ReadBundle(ctx context.Context, id string, name bundles.Name, offset, count int64) ([]byte, error) {
+	e, err := t.use(id, offset, count)
+	if err != nil {
+		return nil, err
+	}
+	defer t.leave(e)
+	order := func(a, b bundles.Name) int { return bytes.Compare(a[:], b[:]) }
+	if _, ok := slices.BinarySearchFunc(e.Bundles, name, order); !ok {
+		return nil, fmt.Errorf("the snapshot of this backup does not need bundle %s", name)
+	}
+	t.mu.Lock()
+	f := e.halfRead[name]
+	delete(e.halfRead, name)
+	t.mu.Unlock()
+	if f == nil {
+		if f, err = t.Store.OpenHealed(ctx, name); errors.As(err, new(*bundles.DamageError)) {
+			err = fmt.Errorf("%w. Replace the file, or give up its entries with XDAMAGED DROP", err)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	b, err := readPart(f, f.Size(), offset, count)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if int64(len(b)) == count && e.halfRead[name] == nil && len(e.halfRead) < mostOpenBundles {
+		e.halfRead[name] = f
+	} else {
+		_ = f.Close() // it was only read
+	}
+	return b, err
+}
+
+// End lets go of an export. It may be called twice.
+func (t *Table) End(id string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.end(id)
+}
+
+func (t *Table) end(id string) {
+	if e := t.open[id]; e != nil {
+		delete(t.open, id)
+		e.idle.Stop()
+		if e.users--; e.users == 0 {
+			e.close()
+		}
+	}
+}
+
+// Close ends all exports, and refuses new ones.
+func (t *Table) Close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closed = true
+	for id := range t.open {
+		t.end(id)
+	}
+}

@@ -1,0 +1,66 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
+)
+
+// retiredAfterMS is how much newer another lineage must be to show that a server no longer uploads.
+const retiredAfterMS = 60 * 60 * 1000
+
+// Forget deletes all backups of the lineage whose id begins with id, and describes them. With
+// dryRun it only describes them.
+func Forget(ctx context.Context, target objects.Store, id string, dryRun bool) (string, error) {
+	c, err := readCatalog(ctx, target, 0)
+	if err != nil {
+		return "", err
+	}
+	l, err := c.chooseLineage(Request{History: id})
+	if err != nil {
+		return "", err
+	}
+	if err := c.checkDispensable(l); err != nil {
+		return "", err
+	}
+	var singles, eras []int
+	for _, r := range l.records {
+		if r.isEra() {
+			eras = append(eras, r.Number)
+		} else {
+			singles = append(singles, r.single.Number)
+		}
+	}
+	about := l.String()
+	if p := l.planNewest(math.MaxInt64); p != nil {
+		about += fmt.Sprintf(", whose newest state has %d bytes of snapshots and changes", p.bytes())
+	}
+	if dryRun {
+		return about, nil
+	}
+	return about, backup.Delete(ctx, target, singles, c.history, eras)
+}
+
+// checkDispensable refuses the only lineage that can be restored, and the one that a server writes.
+func (c *Catalog) checkDispensable(l *lineage) error {
+	var othersMS int64
+	for _, other := range c.lineages {
+		if p := other.planNewest(math.MaxInt64); other != l && p != nil {
+			othersMS = max(othersMS, p.ms)
+		}
+	}
+	if othersMS == 0 {
+		return fmt.Errorf("%s has no whole backup besides %v", c.target, l)
+	}
+	last := l.last((*record).isEra)
+	if last != nil && othersMS < last.untilMS()+retiredAfterMS &&
+		!slices.ContainsFunc(c.history.Eras(), func(e backup.Era) bool { return e.Number > last.Number }) {
+		return fmt.Errorf("history %s is that of the target's owner: first send XBACKUP TAKEOVER "+
+			"to the server that replaces it", l.shortID())
+	}
+	return nil
+}

@@ -1,0 +1,214 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
+)
+
+// uploadTime is how far a continuous backup in good order is behind at most.
+const uploadTime = 20 * time.Second
+
+// Open opens a target. It waits for uploads that are under way, if the request needs them. A
+// request that cannot be met fails only in the restore, so that no server starts in its directory.
+func Open(ctx context.Context, target objects.Store, r Request, report Report) (*Source, error) {
+	s := &Source{origin: origin{target: target}, request: r, chosen: r.UntilMS != 0}
+	awaitedMS := r.UntilMS
+	for began, told := time.Now(), false; ; told = true {
+		c, err := readCatalog(ctx, target, 0)
+		if r.Number != 0 && (err != nil || c.single(r.Number) == nil) {
+			if err != nil {
+				report.note("warning: newer backups are unknown: %v", err)
+			}
+			c, err = readCatalog(ctx, target, r.Number)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if s.catalog = c; r.AllowDamage && !r.EachShard && c.history != nil {
+			c.history.GuessHeads()
+		}
+		if p, err := c.plan(r); err == nil {
+			return s, p.checkIdentity(ctx)
+		}
+		l, _ := c.chooseLineage(r) // the restore reports an error
+		if r.Number != 0 || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
+			return s, nil
+		}
+		// Some shards of a running cluster are always ahead. It is enough that the others follow.
+		newestMS := l.history.NewestMS()
+		awaitedMS = cmp.Or(awaitedMS, l.last((*record).isEra).untilMS())
+		if newestMS >= awaitedMS && told && len(c.Faults()) == 0 {
+			s.request.UntilMS = cmp.Or(r.UntilMS, newestMS)
+		}
+		if newestMS >= awaitedMS || time.Since(time.UnixMilli(newestMS)) > uploadTime ||
+			time.Since(began) > uploadTime || r.UntilMS == 0 && len(c.Faults()) > 0 {
+			return s, nil
+		}
+		if !told {
+			report.note("waiting for the next upload")
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// checkIdentity finds a wrong identity before anything is written.
+func (p *plan) checkIdentity(ctx context.Context) (err error) {
+	if single := p.single(); single != nil {
+		err = single.CheckIdentity(ctx)
+	}
+	if tracks := slices.Concat(p.tracks, p.partTracks()); len(tracks) > 0 && err == nil {
+		err = (&backup.Plan{Tracks: tracks}).CheckIdentity(ctx)
+	}
+	return err
+}
+
+func (c *Catalog) source(r Request) *Source {
+	return &Source{origin: origin{target: c.target}, catalog: c, request: r}
+}
+
+// run builds the states, and then calls finish. If an object of a target turns out to be damaged,
+// it plans again without that object.
+func (s *Source) run(b *builder, finish func() error) (err error) {
+	attempt := func(build func(*builder) error) error {
+		return bundles.Catch(func() error {
+			if err := build(b); err != nil {
+				return err
+			}
+			return finish()
+		})
+	}
+	if s.catalog == nil {
+		return attempt(s.build)
+	}
+	for {
+		if s.plan, err = s.catalog.plan(s.request); err != nil {
+			if unsure, ok := errors.AsType[*UnsureError](err); ok && s.catalog.dropDamaged(b.ctx, unsure.Offers) {
+				continue
+			}
+			return err
+		}
+		b.reset()
+		if err = attempt(s.plan.build); s.request.Number != 0 || !s.catalog.exclude(b.ctx, s.plan, err) {
+			return err
+		}
+	}
+}
+
+// build builds the states of a plan.
+func (p *plan) build(b *builder) error {
+	if b.take = nil; p.parts != nil {
+		b.take = p.take
+	}
+	if err := b.follow(slices.Concat(p.tracks, p.partTracks())...); err != nil {
+		return err
+	}
+	if lost := p.lostSlots(); lost != nil && len(b.shards) > 0 {
+		b.shards = append(b.shards, shard{b.shards[0].EmptyCopy(), lost})
+	}
+	single := p.single()
+	if single == nil {
+		return nil
+	}
+	var shards []cluster.BackupShard
+	for _, sh := range single.Shards {
+		shards = append(shards, sh.BackupShard)
+	}
+	return b.loadAll(shards, func(at int, w io.Writer) ([]bundles.Name, error) { return single.State(b.ctx, at, w) })
+}
+
+// noteFaults tells what a successful run has passed over, and the damage that it has met.
+func (s *Source) noteFaults(r Report) {
+	if s.catalog == nil {
+		return
+	}
+	for _, text := range s.plan.notes {
+		r.note("%s", text)
+	}
+	for _, fault := range s.catalog.Faults() {
+		r.note("damage that this restore can do without: %v", fault)
+	}
+}
+
+// exclude makes later plans do without the damaged object that a plan has met. It reports whether
+// that has changed anything.
+func (c *Catalog) exclude(ctx context.Context, p *plan, err error) bool {
+	fault, ofObject := errors.AsType[*backup.ObjectError](err)
+	if single := p.single(); single != nil && (!ofObject || !fault.OfHistory()) {
+		if ofObject || aof.IsDamage(err) || LostBundle(err) != nil {
+			single.Exclude(err)
+		}
+		return single.Fault != nil
+	}
+	return exclude(ctx, c.history, err)
+}
+
+// exclude makes a history do without the object that err is about. It reports whether that has
+// changed anything.
+func exclude(ctx context.Context, h *backup.History, err error) bool {
+	known := len(h.Faults())
+	if fault, ok := errors.AsType[*backup.ObjectError](err); ok {
+		h.Exclude(fault)
+	} else if lost := LostBundle(err); lost != nil {
+		for _, base := range h.Bases() {
+			if names, _ := base.Bundles(ctx); slices.Contains(names, lost.Name) { // its use shows other errors
+				h.Exclude(lacksBundle(base, err))
+			}
+		}
+	}
+	return len(h.Faults()) > known
+}
+
+func lacksBundle(base *backup.Base, lost error) *backup.ObjectError {
+	return &backup.ObjectError{Name: base.Name, Err: errors.New("it needs a bundle: " + lost.Error())}
+}
+
+// dropDamaged reads what the offers need, and reports whether it has excluded an object. It leaves
+// those of a whole target alone, because they may be large.
+func (c *Catalog) dropDamaged(ctx context.Context, offers []Offer) bool {
+	return len(c.Faults()) > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
+		p, err := c.plan(o.Request)
+		return err == nil && c.exclude(ctx, p, p.probe(ctx))
+	})
+}
+
+// probe reads the snapshots and changes of a plan.
+func (p *plan) probe(ctx context.Context) error {
+	if single := p.single(); single != nil {
+		for at := range single.Shards {
+			if _, err := single.State(ctx, at, io.Discard); err != nil {
+				return err
+			}
+		}
+	}
+	v := backup.Visitor{Frame: func([]byte, uint64) error { return nil }}
+	v.Split = func(_, _ slots.Set, child *backup.Track) error {
+		if child == nil {
+			return nil
+		}
+		return child.Replay(ctx, v)
+	}
+	for _, t := range slices.Concat(p.tracks, p.partTracks()) {
+		if _, err := t.Base.State(ctx, io.Discard); err != nil {
+			return err
+		}
+		if err := t.Replay(ctx, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,209 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/streamd/streamd/server/backup"
+)
+
+// Request says which state of a target is wanted. The zero value asks for the newest one.
+type Request struct {
+	Number    int    // of a single backup
+	History   string // the beginning of the id of a lineage, or of a cluster in it
+	UntilMS   int64  // a moment of the continuous backup
+	EachShard bool   // each shard as far as it reaches, at most to UntilMS
+	// AllowDamage accepts lost heads, and with EachShard the loss of whole shards.
+	AllowDamage bool
+}
+
+func (r Request) limitMS() int64 { return cmp.Or(r.UntilMS, math.MaxInt64) }
+
+// plan is the answer to a Request: a state of all shards at one time, with newer states of some.
+type plan struct {
+	lineage  *lineage
+	record   *record         // nil if there are only parts
+	ms       int64           // the result has all writes before it
+	tracks   []*backup.Track // if the record is an era
+	parts    []part          // they take the place of the record's slots
+	furthest []*backup.Track // the tracks that the parts were chosen from
+	notes    []string
+}
+
+// roundMS is how far apart the shards of one round of uploads may end.
+const roundMS = 1000
+
+// plan decides what a restore takes. It fails with an *UnsureError rather than pass over data that
+// the request asks for.
+func (c *Catalog) plan(r Request) (*plan, error) {
+	p, err := c.choose(r)
+	if err != nil {
+		return nil, err
+	}
+	newer, serious := c.newerThan(p, r)
+	if serious && r.Number == 0 && r.UntilMS == 0 && !r.EachShard {
+		return nil, c.refuse(p.lineage, r,
+			fmt.Errorf("%s has traces of newer data than it can restore in full:%s", c.target, listed(newer)))
+	}
+	if p.single() == nil {
+		p.notes = append(p.notes, p.lineage.lagging(r.limitMS())...)
+	}
+	for _, text := range newer {
+		p.notes = append(p.notes, "passed over: "+text)
+	}
+	p.notes = append(p.notes, c.caveats(p)...)
+	return p, nil
+}
+
+// choose returns the best answer to a request, whatever that passes over.
+func (c *Catalog) choose(r Request) (p *plan, err error) {
+	if r.Number != 0 {
+		for _, l := range c.lineages {
+			if p := l.planSingle(func(s *backup.Single) bool { return s.Number == r.Number }); p != nil {
+				return p, nil
+			}
+		}
+		return nil, c.single(r.Number).Fault
+	}
+	l, err := c.chooseLineage(r)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.EachShard:
+		p, err = l.planEachShard(r)
+	case r.UntilMS != 0:
+		p, err = l.planMoment(r.UntilMS)
+	default:
+		if p = l.planNewest(math.MaxInt64); p == nil && l.history == nil {
+			return nil, errors.Join(c.Faults()...)
+		} else if p == nil {
+			err = new(backup.GapError)
+		}
+	}
+	if err != nil {
+		return nil, c.refuse(l, r, err)
+	}
+	return p, nil
+}
+
+// chooseLineage returns the only lineage that a request can mean.
+func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
+	if len(c.lineages) == 0 {
+		return nil, errors.Join(append(c.Faults(), fmt.Errorf("%s has no complete backup", c.target))...)
+	}
+	var found []*lineage
+	for at, l := range c.lineages {
+		begun := at == 0 || r.History != "" || l.records[0].FromMS <= r.limitMS()
+		if begun && l.hasID(r.History) {
+			found = append(found, l)
+		}
+	}
+	if len(found) == 1 {
+		return found[0], nil
+	}
+	text := "has unrelated histories, as after a start with an empty data directory"
+	if found == nil {
+		found, text = c.lineages, fmt.Sprintf("has no history %q, only", r.History)
+	}
+	unsure, names := new(UnsureError), []string(nil)
+	for _, l := range found {
+		names = append(names, l.String())
+		if r.History = l.shortID(); r.History == "" {
+			continue
+		}
+		offers, about := []Offer(nil), "history "+r.History
+		if p, err := c.only(l).plan(r); err == nil {
+			offers = []Offer{{r, fmt.Sprintf("its state at %s, from %d bytes", ShowMoment(p.ms), p.bytes())}}
+		} else {
+			offers, about = l.offers(r), about+", which is incomplete"
+		}
+		for _, o := range offers {
+			unsure.Offers = append(unsure.Offers, Offer{o.Request, about + ": " + o.About})
+		}
+	}
+	unsure.Reason = fmt.Errorf("%s %s:%s", c.target, text, listed(names))
+	return nil, unsure
+}
+
+func (c *Catalog) only(l *lineage) *Catalog {
+	view := *c
+	view.lineages = []*lineage{l}
+	return &view
+}
+
+// planSingle returns the newest usable single backup that matches, or nil.
+func (l *lineage) planSingle(matches func(*backup.Single) bool) *plan {
+	r := l.last(func(r *record) bool { return !r.isEra() && r.single.Fault == nil && matches(r.single) })
+	if r == nil {
+		return nil
+	}
+	return &plan{lineage: l, record: r, ms: r.FromMS}
+}
+
+func (l *lineage) planMoment(ms int64) (*plan, error) {
+	if l.history == nil {
+		return nil, fmt.Errorf("%v: %w, which the setting backup-target begins", l, backup.ErrNoHistory)
+	}
+	p, err := l.history.Plan(ms)
+	if err != nil {
+		return nil, err
+	}
+	era := l.last(func(r *record) bool { return r.Number == p.Tracks[0].Base.Era })
+	return &plan{lineage: l, record: era, ms: ms, tracks: p.Tracks}, nil
+}
+
+// candidates returns the newest whole moment and the newest single backup up to a time, or nil.
+func (l *lineage) candidates(limitMS int64) (moment, single *plan) {
+	if l.history != nil {
+		if ms, ok := l.history.WholeBefore(min(limitMS, l.history.NewestMS())); ok {
+			moment, _ = l.planMoment(ms) // nil if a newer era has that moment too, but damaged
+		}
+	}
+	return moment, l.planSingle(func(s *backup.Single) bool { return s.AtMS <= limitMS })
+}
+
+// planNewest returns the newest whole state up to a time, or nil. Indexes decide where they can,
+// because the time of a single backup is that of another clock, before its snapshots.
+func (l *lineage) planNewest(limitMS int64) *plan {
+	moment, single := l.candidates(limitMS)
+	if moment == nil || single == nil {
+		return cmp.Or(moment, single)
+	}
+	if s, era := single.record, moment.record; l.sameLogs(s, era) && moment.ms <= single.ms+maxSkewMS {
+		complete := era.changedMS() <= moment.ms
+		switch {
+		case !era.exceeds(s) && (s.exceeds(era) || !complete):
+			return single
+		case era.exceeds(s) && !s.exceeds(era) && complete:
+			return moment
+		}
+	}
+	if single.ms > moment.ms {
+		return single
+	}
+	return moment
+}
+
+// single returns the single backup of the plan, or nil.
+func (p *plan) single() *backup.Single {
+	if p.record == nil {
+		return nil
+	}
+	return p.record.single
+}
+
+// bytes returns the size of the snapshots and changes of a plan.
+func (p *plan) bytes() (n int64) {
+	if s := p.single(); s != nil {
+		for _, sh := range s.Shards {
+			n += sh.Bytes
+		}
+	}
+	for _, t := range slices.Concat(p.tracks, p.partTracks()) {
+		n += t.Base.Bytes + t.Bytes()
+	}
+	return n
+}

@@ -1,0 +1,270 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/server/machine"
+)
+
+const (
+	batchKeys = 500
+	shownKeys = 10
+)
+
+// mostAtOnce bounds the bytes of a batch, and of a value that is sent whole.
+const mostAtOnce int64 = 4 << 20
+
+// Sender brings keys into a running server or cluster.
+type Sender struct {
+	// Open connects to a database.
+	Open func(db int) (*connect.Client, error)
+	// These decide about a key that exists. Merge is only for streams, and goes first.
+	Merge, Replace, SkipExisting bool
+	Report
+
+	Restored, Merged, Skipped, Expired int64 // keys
+
+	client   *connect.Client
+	db       int
+	advance  counter
+	failures []string
+}
+
+// Connect makes sure that the server can take keys, so that no backup is read in vain.
+func (s *Sender) Connect() (err error) {
+	if s.client, err = s.Open(0); err != nil {
+		return err
+	}
+	if _, err = s.client.Do("XIMPORT", "HELP"); err != nil && strings.Contains(err.Error(), "unknown command") {
+		return fmt.Errorf("%s is no streamd of release 0.4.0 or later: restore into a directory instead", s.client.Addr())
+	}
+	return err
+}
+
+// Close ends the connection.
+func (s *Sender) Close() {
+	if s.client != nil {
+		s.client.Close()
+	}
+}
+
+func (s *Sender) turnTo(db int) (err error) {
+	if db != s.db {
+		s.Close()
+		if s.client, err = s.Open(db); err != nil {
+			return fmt.Errorf("keys of database %d match too, which --db 0 leaves out: %w", db, err)
+		}
+		s.db = db
+	}
+	return nil
+}
+
+// sendAll changes nothing if a key exists that no option covers. Each key appears in one step.
+func (s *Sender) sendAll(keys []*Key, l *limits) error {
+	sortKeys(keys)
+	if err := s.inBatches(keys, s.look); err != nil {
+		return err
+	}
+	if err := s.assess(keys, l); err != nil {
+		return err
+	}
+	if err := s.refuseTaken(keys); err != nil {
+		return err
+	}
+	if err := l.conclude(s.Report); err != nil {
+		return err
+	}
+	var stop func()
+	s.advance, stop = s.begin("sent", "", 0)
+	defer stop()
+	err := bundles.Catch(func() error { return s.inBatches(keys, s.send) })
+	if len(s.failures) > 0 {
+		err = errors.Join(err, fmt.Errorf("these keys were not restored:%s", listed(s.failures)))
+	}
+	return err
+}
+
+// inBatches calls do for runs of keys that have the same database and depth.
+func (s *Sender) inBatches(keys []*Key, do func([]*Key) error) error {
+	for len(keys) > 0 {
+		n := 1
+		for n < min(len(keys), batchKeys) && keys[n].db == keys[0].db && keys[n].depth == keys[0].depth {
+			n++
+		}
+		if err := s.turnTo(keys[0].db); err != nil {
+			return err
+		}
+		if err := do(keys[:n]); err != nil {
+			return err
+		}
+		keys = keys[n:]
+	}
+	return nil
+}
+
+// look finds out which keys the server has.
+func (s *Sender) look(keys []*Key) error {
+	types := make([]*request, len(keys))
+	for i, k := range keys {
+		types[i] = ask("TYPE", k.name)
+	}
+	err := exchange(s.client, types...)
+	for i, k := range keys {
+		k.taken, k.mergeable = types[i].reply != "none", k.isStream && types[i].reply == "stream"
+		err = cmp.Or(err, types[i].refusal)
+	}
+	return err
+}
+
+func (s *Sender) refuseTaken(keys []*Key) error {
+	var taken []string
+	merge := ""
+	for _, k := range keys {
+		if !k.taken || s.Replace || s.SkipExisting || s.Merge && k.mergeable || expired(k.image()) {
+			continue
+		}
+		if taken = append(taken, k.String()); k.mergeable {
+			merge = "\n  --merge          streams get their old messages back, and keep the new ones"
+		}
+	}
+	if taken == nil {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed, because the server has these keys:%s\nRun the command again with%s"+
+		"\n  --replace        the keys become as in the backup, and lose all that is newer"+
+		"\n  --skip-existing  they stay as they are", listed(taken), merge)
+}
+
+func (k keyName) String() string {
+	if k.db == 0 {
+		return fmt.Sprintf("%.200q", k.name)
+	}
+	return fmt.Sprintf("%.200q in database %d", k.name, k.db)
+}
+
+// listed returns the first items, each on a new line.
+func listed(items []string) string {
+	if more := len(items) - shownKeys; more > 0 {
+		items = append(slices.Clip(items[:shownKeys]), fmt.Sprintf("and %d more", more))
+	}
+	return "\n  " + strings.Join(items, "\n  ")
+}
+
+func expired(k *machine.KeyImage) bool {
+	return k.DeadlineMS != 0 && k.DeadlineMS <= time.Now().UnixMilli()
+}
+
+// parcel is a key on its way.
+type parcel struct {
+	*Key
+	*machine.KeyImage
+	payload string // of a value that is sent whole
+}
+
+func (p parcel) deadline() string { return strconv.FormatInt(p.DeadlineMS, 10) }
+
+func (s *Sender) merges(k *Key) bool { return s.Merge && k.isStream && (k.mergeable || !k.taken) }
+
+func (s *Sender) send(keys []*Key) error {
+	var small []parcel
+	var size int64
+	for _, k := range keys {
+		var err error
+		switch p := (parcel{Key: k, KeyImage: k.image()}); {
+		case expired(p.KeyImage):
+			s.Expired++
+		case k.taken && !s.merges(k) && !s.Replace:
+			s.Skipped++
+		case k.isStream && (p.Bytes > mostAtOnce || k.taken && s.merges(k)):
+			err = s.settle(p, s.sendStream(p))
+		case p.Bytes > mostAtOnce && p.Parts() != nil:
+			err = s.settle(p, s.sendLarge(p))
+		default:
+			if small, size = append(small, p), size+p.Bytes; size > mostAtOnce {
+				small, size, err = nil, 0, s.sendWhole(small)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.sendWhole(small)
+}
+
+func (s *Sender) sendWhole(parcels []parcel) error {
+	requests := make([]*request, len(parcels))
+	for i := range parcels {
+		p := &parcels[i]
+		payload, err := p.Payload()
+		if err != nil {
+			return fmt.Errorf("%v: %w", p.keyName, err)
+		}
+		p.payload = string(payload)
+		requests[i] = s.restoreRequest(p)
+		s.advance(int64(len(payload)))
+	}
+	if err := exchange(s.client, requests...); err != nil {
+		return err
+	}
+	var first error
+	for i, p := range parcels {
+		err := requests[i].refusal
+		switch {
+		case connect.Code(err) != "BUSYKEY":
+		case requests[i].doubted && s.hasPayload(p):
+			err = nil
+		case s.merges(p.Key):
+			err = s.sendStream(p)
+		}
+		first = cmp.Or(first, s.settle(p, err))
+	}
+	return first
+}
+
+func (s *Sender) restoreRequest(p *parcel) *request {
+	switch replaces := s.Replace && !s.merges(p.Key); {
+	case p.isStream && replaces:
+		return ask("XIMPORT", "RESTORE", p.name, p.deadline(), p.payload)
+	case p.isStream:
+		return ask("XIMPORT", "RESTORE", p.name, p.deadline(), p.payload, "NX")
+	case replaces:
+		return ask("RESTORE", p.name, p.deadline(), p.payload, "ABSTTL", "REPLACE")
+	}
+	return ask("RESTORE", p.name, p.deadline(), p.payload, "ABSTTL")
+}
+
+func (s *Sender) hasPayload(p parcel) bool {
+	v, err := s.client.Do("XIMPORT", "DUMP", p.name)
+	return err == nil && string(v.Text) == p.payload
+}
+
+// keyError concerns only one key.
+type keyError struct{ error }
+
+// settle counts the outcome for a key. It returns the errors that other keys would meet too.
+func (s *Sender) settle(p parcel, err error) error {
+	if err == nil && p.Blessed {
+		_, err = s.client.Do("BLESS", "SET", p.name, "NO-EVICT")
+	}
+	switch code := connect.Code(err); {
+	case err == nil:
+		s.Restored++
+	case code == "BUSYKEY" && s.SkipExisting:
+		s.Skipped++
+	case code == "BUSYKEY":
+		s.failures = append(s.failures, p.String()+" has appeared on the server meanwhile: give --merge or --replace")
+	case code == "ERR" || code == "WRONGTYPE" || code == "CROSSSLOT" || errors.As(err, new(keyError)):
+		s.failures = append(s.failures, fmt.Sprintf("%v: %v", p.keyName, err))
+	default:
+		return fmt.Errorf("%v: %w", p.keyName, err)
+	}
+	return nil
+}

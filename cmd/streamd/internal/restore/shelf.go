@@ -1,0 +1,207 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
+)
+
+// mostPendingBytes bounds the new bundles that wait for the disk during a replay.
+const mostPendingBytes = 32 << 20
+
+// spareBundles is about how many unneeded bundles a shelf keeps.
+const spareBundles = 64
+
+// origin is the place where a backup has its bundles. A file has none.
+type origin struct {
+	target objects.Store
+	files  *bundles.Store // instead of target: those of a data directory
+}
+
+func (o origin) fetch(ctx context.Context, name bundles.Name, to *bundles.Store) error {
+	if o.target != nil {
+		return backup.FetchBundle(ctx, o.target, name, to)
+	}
+	return cmp.Or(ctx.Err(), backup.CopyBundle(to, name, o.files))
+}
+
+func (o origin) fetchDamaged(ctx context.Context, name bundles.Name, to *bundles.Store) error {
+	if o.target != nil {
+		return backup.FetchDamaged(ctx, o.target, name, to)
+	}
+	return to.InstallDamaged(name, o.files)
+}
+
+// LostBundle returns the damage in err, unless the file may be good for another user or release.
+func LostBundle(err error) *bundles.DamageError {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, aof.ErrVersion) || errors.Is(err, stream.ErrNewer) {
+		return nil
+	}
+	damage, _ := errors.AsType[*bundles.DamageError](err)
+	return damage
+}
+
+// shelf is the stream.Source of the states that are being built.
+type shelf struct {
+	*bundles.Store
+	ctx         context.Context
+	from        origin
+	allowDamage bool
+	scratch     string // the directory, if it is temporary
+
+	states  map[*machine.Machine]bool // those whose bundles must stay
+	made    map[bundles.Name]bool     // by a replay, so the backup may lack them
+	swept   int                       // size of made after the last sweep
+	fetched []bundles.Name            // in scratch, the oldest first
+	damaged map[bundles.Name]bool     // fetched in spite of that
+}
+
+func openShelf(ctx context.Context, dir string, from origin, o bundles.Options) (*shelf, error) {
+	o.CacheBytes = 32 << 20
+	store, err := bundles.Open(aof.OS(), dir, o)
+	return &shelf{
+		Store: store, ctx: ctx, from: from,
+		states: map[*machine.Machine]bool{}, made: map[bundles.Name]bool{}, damaged: map[bundles.Name]bool{},
+	}, err
+}
+
+// openScratch makes a shelf in a new directory below parent, or below the system's temporary one.
+func openScratch(ctx context.Context, parent string, from origin) (*shelf, error) {
+	dir, err := os.MkdirTemp(parent, "streamd-restore-")
+	if err != nil {
+		return nil, fmt.Errorf("%w; --scratch names another directory", err)
+	}
+	s, err := openShelf(ctx, dir, from, bundles.Options{Offline: true})
+	if s.scratch = dir; err != nil {
+		return nil, errors.Join(err, os.Remove(dir))
+	}
+	return s, nil
+}
+
+func (s *shelf) close() {
+	if s.Close(); s.scratch != "" {
+		_ = os.RemoveAll(s.scratch) // it only takes room
+	}
+}
+
+// Directory implements stream.Source.
+func (s *shelf) Directory(name bundles.Name) *stream.Directory {
+	return s.sourceOf(name).Directory(name)
+}
+
+// Block implements stream.Source.
+func (s *shelf) Block(d *stream.Directory, n int) *stream.Block {
+	return s.sourceOf(d.Name()).Block(d, n)
+}
+
+// ForImage implements stream.Source.
+func (s *shelf) ForImage(*stream.Stream) stream.Source { return s }
+
+// Keep implements stream.Source.
+func (s *shelf) Keep(b *stream.Bundle) {
+	s.made[b.Directory.Name()] = true
+	s.Store.Keep(b)
+}
+
+func (s *shelf) sourceOf(name bundles.Name) stream.Source {
+	if !s.Has(name) && !s.damaged[name] {
+		if err := s.fetch(name); err != nil {
+			bundles.Fail(err)
+		}
+	}
+	return s.Source()
+}
+
+func (s *shelf) fetch(name bundles.Name) error {
+	if s.scratch != "" {
+		if s.fetched = append(s.fetched, name); len(s.fetched) > 2*spareBundles {
+			old := s.fetched[:spareBundles]
+			s.fetched = s.fetched[spareBundles:]
+			if err := s.keepOnly(func(n bundles.Name) bool { return s.made[n] || !slices.Contains(old, n) }); err != nil {
+				return err
+			}
+		}
+	}
+	err := s.from.fetch(s.ctx, name, s.Store)
+	if s.allowDamage && LostBundle(err) != nil {
+		s.damaged[name] = true
+		return s.from.fetchDamaged(s.ctx, name, s.Store)
+	}
+	return err
+}
+
+func (s *shelf) keepOnly(wanted func(bundles.Name) bool) error {
+	_, err := s.Sweep(s.Mark(), wanted)
+	return err
+}
+
+// used returns the bundles of all states.
+func (s *shelf) used() map[bundles.Name]bool {
+	all := map[bundles.Name]bool{}
+	for m := range s.states {
+		for _, name := range m.BundleNames() {
+			all[name] = true
+		}
+	}
+	return all
+}
+
+// afterFrame keeps the memory and the disk of a long replay level.
+func (s *shelf) afterFrame() error {
+	if s.PendingBytes() > mostPendingBytes {
+		if err := s.WaitBelow(s.ctx, mostPendingBytes/2); err != nil {
+			return err
+		}
+	}
+	if len(s.made) < s.swept+s.swept/8+spareBundles {
+		return s.ctx.Err()
+	}
+	used := s.used()
+	err := s.keepOnly(func(name bundles.Name) bool { return used[name] || !s.made[name] })
+	maps.DeleteFunc(s.made, func(name bundles.Name, _ bool) bool { return !s.Has(name) })
+	s.swept = len(s.made)
+	return err
+}
+
+// complete leaves exactly the bundles of the states, verified and durable.
+func (s *shelf) complete(r Report) error {
+	used := s.used()
+	if err := cmp.Or(s.keepOnly(func(name bundles.Name) bool { return used[name] }), s.Flush(s.ctx)); err != nil || len(used) == 0 {
+		return err
+	}
+	add, stop := r.begin("copied", "bundles", int64(len(used)))
+	defer stop()
+	var printing sync.Mutex // guards r.Note
+	if err := backup.Each(slices.Collect(maps.Keys(used)), func(_ int, name bundles.Name) error {
+		if add(1); s.HasGoodFile(name) {
+			return s.ctx.Err()
+		}
+		err := s.from.fetch(s.ctx, name, s.Store)
+		if LostBundle(err) == nil {
+			return err
+		}
+		if !s.allowDamage {
+			return fmt.Errorf("%w. With --allow-damage you get all other entries", err)
+		}
+		printing.Lock()
+		defer printing.Unlock()
+		r.note("damage: %v", err)
+		return s.from.fetchDamaged(s.ctx, name, s.Store)
+	}); err != nil {
+		return err
+	}
+	return s.NoteDamage()
+}

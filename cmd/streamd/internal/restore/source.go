@@ -1,0 +1,167 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/backup"
+)
+
+// Source is a backup that was opened. It can be restored once.
+type Source struct {
+	Tally // after a restore
+	origin
+	about    string
+	build    func(*builder) error // nil for a target
+	file     *aof.SnapshotReader
+	ancestry backup.Origin // of a server that is restored from a file or directory
+
+	catalog *Catalog // of a target
+	request Request
+	chosen  bool  // the user has named the moment
+	plan    *plan // of the last run
+}
+
+// String says what was restored, and of when it is.
+func (s *Source) String() string {
+	switch p := s.plan; {
+	case s.catalog == nil:
+		return s.about
+	case p == nil:
+		return s.target.String()
+	case p.newestMS() > p.ms:
+		return fmt.Sprintf("%s at %s, some shards up to %s", s.target, ShowMoment(p.ms), ShowMoment(p.newestMS()))
+	case p.single() != nil:
+		return fmt.Sprintf("%v in %s, from %s%s", p.record, s.target, p.single().Source, written(p.single().Created))
+	default:
+		return fmt.Sprintf("%s at %s", s.target, ShowMoment(p.ms))
+	}
+}
+
+// Continuous reports whether the Source is a target with a continuous backup.
+func (s *Source) Continuous() bool { return s.catalog != nil && s.catalog.history != nil }
+
+// newOrigin returns the origin of a server with the restored state.
+func (s *Source) newOrigin() backup.Origin {
+	if s.catalog == nil {
+		return s.ancestry
+	}
+	from := cmp.Or(s.plan.record, s.plan.lineage.last((*record).isEra))
+	return backup.Origin{Lineage: cmp.Or(from.Lineage, from.Cluster, from.Owner, s.plan.lineage.id), RestoredMS: s.plan.newestMS()}
+}
+
+// Close closes the files that the Source has opened.
+func (s *Source) Close() {
+	if s.files != nil {
+		s.files.Close()
+	}
+	if s.file != nil {
+		_ = s.file.Close() // it was only read
+	}
+}
+
+func written(t time.Time) string { return t.UTC().Format(", written 2006-01-02 15:04:05 UTC") }
+
+func slotsOf(sh *cluster.BackupShard) (own slots.Set) {
+	for _, r := range sh.Slots {
+		own = append(own, slots.Range{First: r.From, Last: r.To})
+	}
+	return own
+}
+
+// OpenDirectory opens the data directory of a single server that does not run.
+func OpenDirectory(path string) (*Source, error) {
+	if store.IsNodeDir(aof.OS(), path) {
+		return nil, fmt.Errorf("%s is the directory of a node of a cluster: streamd cluster backup makes a backup of a cluster that runs, "+
+			"streamd cluster salvage of what stopped nodes still have", path)
+	}
+	ancestry, err := backup.LoadOrigin(aof.OS(), path)
+	if err != nil {
+		return nil, err
+	}
+	ancestry.RestoredMS = time.Now().UnixMilli()
+	files, err := backup.OpenBundles(aof.OS(), path)
+	if err != nil {
+		return nil, err
+	}
+	return &Source{origin: origin{files: files}, about: path, ancestry: ancestry, build: func(b *builder) error {
+		m := b.newState()
+		add, stop := b.begin("replayed", "", 0)
+		defer stop()
+		report, err := aof.Read(path, aof.OS(),
+			func(r io.Reader, _ uint64) error { return m.Restore(io.TeeReader(r, add)) },
+			func(ops []byte, _ uint64) error {
+				add(int64(len(ops)))
+				return b.frame(m, ops)
+			})
+		if err == nil && report.Fresh && report.Snapshot.Name == "" {
+			err = fmt.Errorf("%s holds no data of a server", path)
+		}
+		if err == nil {
+			b.done(m, slots.All())
+		}
+		return err
+	}}, nil
+}
+
+// OpenFile opens a snapshot, or a file of `streamd cluster backup`.
+func OpenFile(path string) (*Source, error) {
+	s := new(Source)
+	shards, err := s.readContents(path)
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.about = path + written(s.file.Info().Created())
+	s.build = func(b *builder) error {
+		if err := b.loadAll(shards, func(at int, w io.Writer) ([]bundles.Name, error) {
+			names, err := backup.CopyState(w, io.LimitReader(s.file, shards[at].Bytes))
+			if err == nil && len(names) > 0 {
+				err = bundles.NeededError(len(names))
+			}
+			return nil, err
+		}); err != nil {
+			return err
+		}
+		n, err := io.Copy(io.Discard, s.file) // the end has the digest
+		if err == nil && n > 0 {
+			err = fmt.Errorf("%d bytes behind the last state", n)
+		}
+		return err
+	}
+	return s, nil
+}
+
+// readContents opens s.file, and reads up to its first state.
+func (s *Source) readContents(path string) (_ []cluster.BackupShard, err error) {
+	if s.file, err = aof.OpenSnapshot(aof.OS(), path); err != nil {
+		return nil, err
+	}
+	if contents, err := cluster.ReadBackup(s.file); err == nil {
+		s.ancestry = backup.Origin{Lineage: contents.Cluster, RestoredMS: s.file.Info().Created().UnixMilli()}
+		return contents.Shards, nil
+	} else if !errors.Is(err, cluster.ErrNoBackup) {
+		return nil, err
+	}
+	s.Close()
+	if s.file, err = aof.OpenSnapshot(aof.OS(), path); err != nil {
+		return nil, err
+	}
+	var shard cluster.BackupShard
+	if s.file.Info().Term > 0 {
+		shard, err = cluster.ReadShardSnapshot(s.file)
+	} else {
+		shard.Bytes, err = s.file.BodySize()
+	}
+	shard.Slots = []facts.SlotRange{{From: 0, To: slots.Count - 1}}
+	return []cluster.BackupShard{shard}, err
+}

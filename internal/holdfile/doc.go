@@ -1,3 +1,0 @@
-// Package holdfile keeps the keys on hold (machine.Hold) in the data directory, so that the next
-// start knows them. docs/internals/format/holds.md describes the file.
-package holdfile

@@ -1,0 +1,224 @@
+package backup
+
+import (
+	"context"
+	"errors"
+
+	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/backup/objects"
+)
+
+// Owner says who writes an era. Only the owner of the newest era changes a history.
+type Owner struct {
+	Era    int    `json:"era"`
+	ID     string `json:"id"`     // of the cluster, or of the single server's directory
+	Token  string `json:"token"`  // random: an emptied target uses the numbers of eras again
+	Shards int    `json:"shards"` // when the era began; splits make the others
+
+	Encrypted bool `json:"encrypted,omitempty"`
+	Origin
+}
+
+// version keeps the nodes of release 0.4.0 from adding plain data to an encrypted era.
+func (o Owner) version() int {
+	if o.Encrypted {
+		return 2
+	}
+	return 1
+}
+
+// Claim begins the era. It returns objects.ErrExists if somebody else was first.
+func (o Owner) Claim(ctx context.Context, s objects.Store) error {
+	if err := Mark(ctx, s); err != nil {
+		return err
+	}
+	return s.Put(ctx, ownerName(o.Era), encodeRecord(&o))
+}
+
+// Restate stores the record of the era again, after the target has lost or damaged it.
+func (o Owner) Restate(ctx context.Context, s objects.Store) error {
+	_ = s.Delete(ctx, ownerName(o.Era)) // a lost record needs no permission for this
+	return o.Claim(ctx, s)
+}
+
+// Head says how far a line reaches. Each upload ends with a head of the next serial number. No
+// object is overwritten, so only one of two writers can continue a head.
+type Head struct {
+	Line
+	Serial uint64           `json:"serial"`
+	At     journal.Position `json:"at"`
+	// UntilMS says that all writes which were answered before it are in the log up to At.
+	UntilMS int64 `json:"until_ms"`
+	// StretchMS is the time in the name of the last stretch. UntilMS goes on while nothing changes.
+	StretchMS int64 `json:"stretch_ms"`
+
+	Based    bool  `json:"based"`     // a base or a split lies behind the last gap
+	WholeMS  int64 `json:"whole_ms"`  // the last UntilMS at which the line could be restored
+	RawBytes int64 `json:"raw_bytes"` // of the changes since the newest base
+
+	GapIndex  uint64 `json:"gap_index"` // where the last gap ends
+	BaseIndex uint64 `json:"base_index"`
+	BaseMS    int64  `json:"base_ms"` // 0: the line has no base
+	BaseBytes int64  `json:"base_bytes"`
+
+	Key   string `json:"key,omitempty"`    // Recipients.ID of the writer
+	KeyMS int64  `json:"key_ms,omitempty"` // when it replaced another one
+
+	ConfigMS int64 `json:"config_ms,omitempty"` // of the newest users and settings
+
+	Writer  string `json:"writer"`  // stands for a data directory on a running machine
+	Stopped bool   `json:"stopped"` // the writer was about to stop
+
+	Footprint Footprint `json:"footprint,omitzero"`
+	Idle      []Idle    `json:"idle,omitempty"` // other lines of the era; never changed in place
+}
+
+// Idle says that a line has not changed since one of its heads. It saves writing a head for each
+// idle shard.
+type Idle struct {
+	Line
+	Serial  uint64           `json:"serial"`
+	At      journal.Position `json:"at"`
+	UntilMS int64            `json:"until_ms"`
+}
+
+// version keeps release 0.4.0 from taking the old heads of idle shards for the newest moment.
+func (h *Head) version() int {
+	if len(h.Idle) > 0 {
+		return 2
+	}
+	return 1
+}
+
+// Extend applies what another head says about h, and reports whether h reaches further now.
+func (h *Head) Extend(i Idle) bool {
+	if i.Line != h.Line || i.At != h.At || i.UntilMS <= h.UntilMS {
+		return false
+	}
+	h.UntilMS = i.UntilMS
+	h.noteWhole()
+	return true
+}
+
+func (h *Head) noteWhole() {
+	if h.Based && h.UntilMS >= h.BaseMS {
+		h.WholeMS = h.UntilMS
+	}
+}
+
+// putCounted is putOnce for an object of the footprint.
+func (h *Head) putCounted(ctx context.Context, s objects.Store, name string, data []byte) error {
+	err := s.Put(ctx, name, data)
+	if h.Footprint.add(int64(len(data)), err == nil); errors.Is(err, objects.ErrExists) {
+		return nil
+	}
+	return err
+}
+
+func (h *Head) mark() mark { return mark{h.At.Index, h.StretchMS} }
+
+// Append stores changes that continue h, and moves h behind them. Put makes them count.
+func (h *Head) Append(ctx context.Context, s objects.Store, c *Changes, untilMS int64) error {
+	if idle := (mark{h.At.Index, h.UntilMS}); idle != h.mark() { // its moments shall not depend on c
+		if err := putOnce(ctx, s, h.stretchName(h.mark(), idle, idleKind), nil); err != nil {
+			return err
+		}
+		h.StretchMS = h.UntilMS
+	}
+	if c.Split != nil {
+		if err := h.putCounted(ctx, s, h.splitName(c.Split.Index), encodeRecord(c.Split)); err != nil {
+			return err
+		}
+	}
+	to := mark{c.Last.Index, max(untilMS, h.UntilMS)}
+	name := h.stretchName(h.mark(), to, changesKind)
+	stored, err := encryptData(s, name, c.Data)
+	if err != nil {
+		return err
+	}
+	if err := h.putCounted(ctx, s, name, stored); err != nil {
+		return err
+	}
+	h.At, h.UntilMS, h.StretchMS, h.RawBytes = c.Last, to.untilMS, to.untilMS, h.RawBytes+c.RawBytes
+	return nil
+}
+
+// Skip notes that the changes up to a position will never be stored, and moves h there.
+func (h *Head) Skip(ctx context.Context, s objects.Store, to journal.Position) error {
+	if err := putOnce(ctx, s, h.stretchName(h.mark(), mark{to.Index, h.UntilMS}, gapKind), nil); err != nil {
+		return err
+	}
+	h.At, h.StretchMS, h.GapIndex, h.Based = to, h.UntilMS, to.Index, false
+	return nil
+}
+
+// UseKey notes the Recipients.ID of the objects that follow.
+func (h *Head) UseKey(key string, nowMS int64) {
+	if h.Key != key && h.Serial > 0 {
+		h.KeyMS = max(nowMS, h.BaseMS)
+	}
+	h.Key = key
+}
+
+// NeedsOldKey reports whether the recipients have changed since the newest base.
+func (h *Head) NeedsOldKey() bool { return h.KeyMS > 0 && h.BaseMS <= h.KeyMS }
+
+// Rebase notes a new base, unless it is of no use to h. b may be nil.
+func (h *Head) Rebase(b *Base) {
+	if b != nil && b.Line == h.Line && b.Index >= h.GapIndex && (!h.Based || b.AtMS > h.BaseMS) {
+		h.Based, h.BaseIndex, h.BaseMS, h.BaseBytes, h.RawBytes = true, b.Index, b.AtMS, b.Bytes, 0
+		h.Footprint.Bytes = 0
+	}
+}
+
+// Put stores h as the next head. It returns objects.ErrExists if another writer was first.
+func (h *Head) Put(ctx context.Context, s objects.Store) error {
+	h.Serial++
+	h.noteWhole()
+	if err := s.Put(ctx, h.headName(h.Serial), encodeRecord(h)); err != nil {
+		return err
+	}
+	_ = h.DeletePrevious(ctx, s) // if it stays, Expire deletes it
+	return nil
+}
+
+// DeletePrevious deletes the head that h has replaced.
+func (h *Head) DeletePrevious(ctx context.Context, s objects.Store) error {
+	if h.Serial < 2 {
+		return nil
+	}
+	return s.Delete(ctx, h.headName(h.Serial-1))
+}
+
+// Present is a listing of the owners and heads in a target.
+type Present struct {
+	Era     int             // the newest; 0: the target has no history
+	Serials map[Line]uint64 // of the newest heads
+}
+
+// ReadPresent lists the owners and heads.
+func ReadPresent(ctx context.Context, s objects.Store) (Present, error) {
+	p := Present{Serials: map[Line]uint64{}}
+	for info, err := range s.List(ctx, nowFolder) {
+		if err != nil {
+			return p, err
+		}
+		kind, line, numbers := parseName(info.Name)
+		if p.Era = max(p.Era, line.Era); kind == headKind {
+			p.Serials[line] = max(p.Serials[line], numbers[0])
+		}
+	}
+	return p, nil
+}
+
+// ReadOwner reads who writes an era.
+func ReadOwner(ctx context.Context, s objects.Store, era int) (o Owner, err error) {
+	err = readRecord(ctx, s, ownerName(era), &o)
+	return o, err
+}
+
+// ReadHead reads a head. It is missing if the next one has replaced it since the listing.
+func ReadHead(ctx context.Context, s objects.Store, l Line, serial uint64) (h Head, err error) {
+	err = readRecord(ctx, s, l.headName(serial), &h)
+	return h, err
+}

@@ -1,0 +1,171 @@
+package uploader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/backup"
+)
+
+const (
+	baseEvery = 24 * time.Hour
+	// A busy shard gets a base sooner, so that a restore replays for minutes and not for hours: after
+	// replayBytes of changes, or replayShare times its state if that is more.
+	replayBytes = 4 << 30
+	replayShare = 4
+	// baseTries is how often one snapshot is sent before it is let go.
+	baseTries = 5
+)
+
+// task is slow work beside the rounds. Its goroutine owns the fields until it closes done.
+type task struct {
+	done      chan struct{} // nil: it has never run
+	notBefore time.Time
+	failures  int // in a row
+}
+
+func (t *task) ready() bool {
+	if t.done != nil {
+		select {
+		case <-t.done:
+		default:
+			return false
+		}
+	}
+	return !time.Now().Before(t.notBefore)
+}
+
+// start runs a task. It is ready again after rest, or after a pause that grows with its failures,
+// up to rest.
+func (u *Uploader) start(t *task, rest time.Duration, work func() error) {
+	done := make(chan struct{})
+	t.done = done
+	u.running.Go(func() {
+		defer close(done)
+		if err := work(); err == nil {
+			t.failures = 0
+		} else {
+			rest = min(u.Interval<<min(t.failures, 12), cmp.Or(rest, u.Interval<<6))
+			t.failures++
+		}
+		t.notBefore = time.Now().Add(rest)
+	})
+}
+
+// needsBase reports whether a line should get a base.
+func needsBase(h backup.Head, nowMS int64, keep time.Duration) bool {
+	if !h.Based || h.BaseMS == 0 || h.NeedsOldKey() {
+		return true
+	}
+	old := nowMS-h.BaseMS >= min(baseEvery, keep).Milliseconds()
+	return h.At.Index > h.BaseIndex && (old || h.RawBytes >= max(replayBytes, replayShare*h.BaseBytes))
+}
+
+// startBases uploads the bases that are due, one after the other. errs are the round's results.
+func (u *Uploader) startBases(logs []Log, errs []error) {
+	if !u.basing.ready() {
+		return
+	}
+	var due []func() error
+	for at, log := range logs {
+		sh, head, base := u.shard(log.Group())
+		if head.Rebase(base); errs[at] == nil && head.Serial > 0 && log.Leads() && needsBase(head, u.nowMS(), u.Keep) {
+			due = append(due, func() error { return u.uploadBase(u.ctx, log, sh, head.Line) })
+		}
+	}
+	if len(due) == 0 {
+		u.setError(baseWork, nil)
+		return
+	}
+	u.start(&u.basing, 0, func() (failed error) {
+		for _, upload := range due {
+			if err := upload(); err != nil && failed == nil {
+				failed = fmt.Errorf("upload a snapshot: %w", err)
+			}
+		}
+		u.setError(baseWork, failed)
+		u.wake()
+		return failed
+	})
+}
+
+func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line backup.Line) error {
+	if !log.Leads() || ctx.Err() != nil {
+		return nil
+	}
+	began := time.Now()
+	s, err := log.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	pause(ctx, time.Millisecond) // so that AtMS is behind all its frames
+	base := &backup.Base{Line: line, Cluster: u.Host.Cluster(), Index: s.Index, AtMS: u.nowMS(), Slots: s.Slots}
+	if base.Origin, err = u.Origin.Get(base.Cluster); err != nil {
+		return err
+	}
+	for try := 1; ; try++ {
+		if err = u.putBase(ctx, base, s); err == nil {
+			break
+		}
+		if try == baseTries || !pause(ctx, u.Interval/ticksInInterval) {
+			return err
+		}
+	}
+	u.mu.Lock()
+	sh.base = base
+	u.mu.Unlock()
+	u.Logger.Info("snapshot uploaded", "group", line.Group, "bytes", base.Bytes, "bundles", len(s.Bundles),
+		"seconds", time.Since(began).Seconds())
+	return nil
+}
+
+func (u *Uploader) putBase(ctx context.Context, base *backup.Base, s Snapshot) error {
+	if len(s.Bundles) > 0 {
+		release, err := backup.HoldBundles(ctx, u.Target)
+		if err != nil {
+			return err
+		}
+		defer release()
+		if err := u.putBundles(ctx, s.Bundles); err != nil {
+			return err
+		}
+	}
+	state, err := s.State()
+	if err != nil {
+		return err
+	}
+	return base.Put(ctx, u.Target, state)
+}
+
+// putBundles uploads the bundles that the target lacks.
+func (u *Uploader) putBundles(ctx context.Context, names []bundles.Name) error {
+	err := backup.UploadBundles(ctx, u.Target, names, u.Bundles)
+	if errors.As(err, new(*bundles.DamageError)) {
+		return fmt.Errorf("%w. Replace the file, or give up its entries with XDAMAGED DROP", err)
+	}
+	return err
+}
+
+// awaitFirstBases waits a while for the bases under way, if the changes are of no use without them.
+func (u *Uploader) awaitFirstBases(ctx context.Context, limit time.Duration) {
+	end, err := u.takeTurn(ctx)
+	if err != nil {
+		return
+	}
+	done := u.basing.done
+	end()
+	for _, log := range u.Host.Logs() {
+		if _, head, _ := u.shard(log.Group()); done != nil && (!head.Based || head.NeedsOldKey()) {
+			select {
+			case <-done:
+			case <-time.After(limit):
+			}
+			return
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package coldread
+
+import (
+	"context"
+
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/stream"
+)
+
+const (
+	// leastHeldBytes is how much a Job may hold even if the cache is smaller.
+	leastHeldBytes = 64 << 20
+	// longestRun bounds the blocks that are loaded for one miss.
+	longestRun = 1024
+)
+
+// Job has the parts of bundles that were loaded for one command, piece, frame or timed op. It needs
+// no release. One goroutine uses it at a time.
+type Job struct {
+	// Down says that the work reads towards older entries.
+	Down bool
+	// Stalls says that the work cannot wait: attempts read the disk, and end only at damage.
+	Stalls bool
+
+	reader    *Reader
+	parts     map[bundles.Part]held
+	missing   []bundles.Part // noted since the last Load
+	excerpts  map[bundles.Part]*stream.Block
+	cuts      map[bundles.Part]cut // the missing blocks of which an excerpt will do
+	whole     []bundles.Name       // bundles of which the next Load gets all blocks
+	sizeBytes int64                // of the held parts and the missing blocks
+	run       int                  // blocks noted for the last miss
+	imaged    bool                 // an image reads through the Job
+}
+
+// held is a loaded part, or the reason why it could not be loaded. It is empty while the part is
+// missing.
+type held struct {
+	directory *stream.Directory
+	block     *stream.Block
+	err       error
+}
+
+// NewJob returns an empty Job.
+func (r *Reader) NewJob() *Job { return &Job{reader: r} }
+
+// Full reports whether the Job holds as much as it may. Its attempts then stall.
+func (j *Job) Full() bool {
+	return j.sizeBytes > leastHeldBytes && j.sizeBytes > j.mostBytes()
+}
+
+func (j *Job) mostBytes() int64 { return max(leastHeldBytes, j.reader.store.CacheBytes()) }
+
+// Forget drops the parts and the failures.
+func (j *Job) Forget() {
+	j.parts, j.missing, j.whole, j.sizeBytes, j.run = nil, nil, nil, 0, 0
+	j.excerpts, j.cuts = nil, nil
+}
+
+// note adds a part to the next Load. d is nil if the part is a directory.
+func (j *Job) note(part bundles.Part, d *stream.Directory) {
+	if _, known := j.parts[part]; known {
+		return
+	}
+	if j.parts == nil {
+		j.parts = map[bundles.Part]held{}
+	}
+	j.parts[part], j.missing = held{}, append(j.missing, part)
+	if d != nil {
+		j.sizeBytes += int64(d.BlockBytes(part.Block))
+	}
+}
+
+// hold keeps a part that was found in the cache.
+func (j *Job) hold(part bundles.Part, h held) {
+	if _, noted := j.parts[part]; noted {
+		return
+	}
+	if j.parts[part] = h; h.block != nil {
+		j.sizeBytes += h.block.SizeBytes()
+	}
+}
+
+// noteFollowing adds the blocks after a missing one, if the work reads in order. It adds twice as
+// many each time, and at least the inOrder bytes that the work has read up to there.
+func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int64) {
+	step := 1
+	if j.Down {
+		step = -1
+	}
+	inside := func(n int) bool { return n >= 0 && n < d.Len() }
+	before := bundles.Part{Name: part.Name, Block: part.Block - step}
+	if inside(before.Block) && j.parts[before].block == nil {
+		j.run = 0
+	}
+	j.run = min(max(2*j.run, int(inOrder/int64(d.BlockBytes(part.Block))), 1), longestRun)
+	for range j.run - 1 {
+		if part.Block += step; !inside(part.Block) || j.reader.store.Damage(part) != nil {
+			return
+		}
+		j.note(part, d)
+	}
+}
+
+// Load waits for the parts that the last attempt has missed. The caller does not hold the lock. If
+// a part cannot be read, the next attempt that needs it ends with a *Failure.
+func (j *Job) Load(ctx context.Context) {
+	if j.cuts != nil {
+		j.loadExcerpts(ctx)
+	}
+	j.loadMissing(ctx)
+	for _, name := range j.whole {
+		d := j.parts[bundles.Part{Name: name, Block: bundles.Head}].directory
+		for n := 0; d != nil && n < d.Len(); n++ {
+			if part := (bundles.Part{Name: name, Block: n}); j.reader.store.Damage(part) == nil {
+				j.note(part, d)
+			}
+		}
+	}
+	if j.whole = nil; len(j.missing) > 0 {
+		j.loadMissing(ctx)
+	}
+}
+
+func (j *Job) loadMissing(ctx context.Context) {
+	store := j.reader.store
+	pins := store.NewPins()
+	defer pins.Release()
+	pin := func(part bundles.Part) held {
+		if part.Block == bundles.Head {
+			return held{directory: pins.Directory(part.Name)}
+		}
+		return held{block: pins.Block(part.Name, part.Block)}
+	}
+	for _, part := range j.missing {
+		pin(part)
+	}
+	err := pins.Load(ctx)
+	for _, part := range j.missing {
+		h := pin(part)
+		if h.directory != nil {
+			j.sizeBytes += h.directory.SizeBytes()
+		} else if h.block == nil {
+			h.err = err
+			if damage := store.Damage(part); damage != nil {
+				h.err = damage
+			}
+		}
+		j.parts[part] = h
+	}
+	j.missing = nil
+}

@@ -1,0 +1,41 @@
+package coldread
+
+import (
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/stream"
+)
+
+// sureParts has the parts that the work of Reader.Run counts on. The store does not wait for the
+// executor's lock, so it may drop them from its memory in the middle of that work.
+type sureParts struct {
+	seen []seenPart       // the work has found them in the cache
+	made []*stream.Bundle // the work has made them
+}
+
+type seenPart struct {
+	part bundles.Part
+	held held
+}
+
+func (s *sureParts) find(part bundles.Part) (h held) {
+	for _, seen := range s.seen {
+		if seen.part == part {
+			return seen.held
+		}
+	}
+	for _, b := range s.made {
+		switch {
+		case b.Directory.Name() != part.Name:
+		case part.Block == bundles.Head:
+			h.directory = b.Directory
+		default:
+			h.block, h.err = b.Directory.ParseBlock(part.Block, b.Blocks[part.Block])
+		}
+	}
+	return h
+}
+
+func (s *sureParts) reset() {
+	clear(s.seen)
+	s.seen, s.made = s.seen[:0], nil
+}

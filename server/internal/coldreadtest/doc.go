@@ -1,0 +1,3 @@
+// Package coldreadtest tests what commands cost on streams with bundles. It counts attempts, reads,
+// bytes and the memory of indexes, never time.
+package coldreadtest

@@ -1,0 +1,164 @@
+package spill
+
+import (
+	"time"
+
+	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/shard"
+	"github.com/streamd/streamd/stream"
+)
+
+const (
+	// rewriteEvery leaves most of the time to clients, because a rewrite takes about a millisecond.
+	rewriteEvery = 5 * time.Millisecond
+	// mostJoined bounds the files that one rewrite reads.
+	mostJoined = 64
+)
+
+// rewrites finds the bundles that are worth rewriting, while a survey shows it all bundles.
+type rewrites struct {
+	queue []run
+	next  time.Duration // age from which the first of queue may be proposed
+
+	rules   *rules
+	age     time.Duration // at which the survey began
+	damaged map[bundles.Name]bool
+	open    run // ends with the last bundle that was shown
+	// sparse has the age at which each half empty bundle was first seen as it is now. before is the
+	// same from the previous survey.
+	sparse, before map[version]time.Duration
+}
+
+// version is a bundle with a certain number of live entries.
+type version struct {
+	name    bundles.Name
+	entries int64
+}
+
+// run is a series of neighbouring bundles that may become one.
+type run struct {
+	shard       *shard.Shard
+	object      *machine.Object // nil in the queue, which must not keep a deleted stream alive
+	db          int
+	key         string
+	first, last stream.ID
+	size        runSize
+	wasteful    bool // one of the bundles is worth a rewrite by itself
+}
+
+type runSize struct {
+	count                int
+	entries, storedBytes int64
+}
+
+func (n *runSize) add(b stream.BundleInfo) {
+	n.count, n.entries, n.storedBytes = n.count+1, n.entries+b.Entries, n.storedBytes+b.StoredBytes
+}
+
+// takes reports whether a run of this size has room for b.
+func (n *runSize) takes(b stream.BundleInfo, by *rules) bool {
+	return n.count < mostJoined && n.entries+b.Entries <= stream.MostBundleEntries && n.storedBytes+b.StoredBytes <= by.bundleBytes/2
+}
+
+func (r *rewrites) begin(by *rules, age time.Duration, damage []*bundles.DamageError) {
+	*r = rewrites{
+		next: r.next, rules: by, age: age, before: r.sparse,
+		sparse: map[version]time.Duration{}, damaged: map[bundles.Name]bool{},
+	}
+	for _, d := range damage {
+		r.damaged[d.Name] = true
+	}
+}
+
+// consider looks at the next bundle of a stream.
+func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleInfo) {
+	damaged, wasteful := r.damaged[b.Name], r.staysSparse(b)
+	smallBytes := r.rules.smallBytes
+	if countsBytes(o) { // only a lack of memory makes bundles this small, and trims empty the oldest
+		smallBytes, wasteful = r.rules.leastBytes/2, wasteful && b.First != o.Stream.FirstID()
+	}
+	if damaged {
+		wasteful = b.DataBytes < b.StoredBytes // the damaged blocks may be deleted ones
+	}
+	joins := !damaged && (wasteful || b.StoredBytes < smallBytes)
+	if n := r.open.size; !joins || r.open.object != o || !n.takes(b, r.rules) {
+		r.end()
+	}
+	if !joins && !wasteful {
+		return
+	}
+	if r.open.object == nil {
+		r.open = run{shard: sh, object: o, first: b.First}
+	}
+	r.open.last, r.open.wasteful = b.Last, r.open.wasteful || wasteful
+	if r.open.size.add(b); !joins {
+		r.end()
+	}
+}
+
+// staysSparse reports whether b is half empty, and has been the same for long enough.
+func (r *rewrites) staysSparse(b stream.BundleInfo) bool {
+	if 2*b.DataBytes > b.StoredBytes {
+		return false
+	}
+	v := version{b.Name, b.Entries}
+	since, seen := r.before[v]
+	if !seen {
+		since = r.age
+	}
+	r.sparse[v] = since
+	return r.age-since >= r.rules.sparseAfter
+}
+
+// end closes the open run, and queues it if it is worth a rewrite.
+func (r *rewrites) end() {
+	open := r.open
+	if r.open = (run{}); !open.wasteful && open.size.count < r.rules.joinCount {
+		return
+	}
+	if db, ok := open.shard.Machine.DatabaseOf(open.object); ok {
+		open.db, open.key, open.object = db, open.object.Key(), nil
+		r.queue = append(r.queue, open)
+	}
+}
+
+// current reports whether the bundles of a run are still as the survey saw them.
+func (u *run) current() bool {
+	m, key := u.shard.Machine, []byte(u.key)
+	if u.db >= m.Databases() || m.HoldOf(u.db, key) != nil {
+		return false
+	}
+	var now runSize
+	if o := m.StreamAt(u.db, key); o != nil {
+		for b := range o.Stream.Bundles(u.first) {
+			if u.last.Less(b.First) || now.count > u.size.count {
+				break
+			}
+			now.add(b)
+		}
+	}
+	return now == u.size
+}
+
+// stepRewrites proposes the next rewrite of the queue.
+func (s *Spiller) stepRewrites() {
+	r := &s.rewrites
+	for ; len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(); r.queue = r.queue[1:] {
+		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
+			s.again(wait)
+			return
+		}
+		u, op := &r.queue[0], &s.op
+		if !u.shard.MayBundle() || !u.current() {
+			continue
+		}
+		op.Reset()
+		op.Kind, op.DB, op.Key, op.IDs = machine.StreamRewrite, u.db, []byte(u.key), append(op.IDs, u.first, u.last)
+		if !s.host.Rewrite(u.shard, op) {
+			s.again(Poll)
+			return
+		}
+		r.next = s.host.Age() + rewriteEvery
+	}
+}
