@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
 
@@ -89,12 +90,14 @@ func (f *addFlags) run(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 {
 		args = append(args, "-")
 	}
-	bar := newProgressBar(cmd, !f.quiet && !f.dryRun)
+	if !f.quiet && !f.dryRun {
+		f.options.Progress = progress.New(cmd.ErrOrStderr(), nil)
+	}
 	for _, path := range args[1:] {
 		if path == "-" {
-			if in, ok := cmd.InOrStdin().(*os.File); ok && isTerminal(in) {
-				bar.note(`type one JSON object a line, such as {"order":4711}; Ctrl-D ends`)
-				bar.on = false
+			if in, ok := cmd.InOrStdin().(*os.File); ok && progress.IsTerminal(in) {
+				remark(cmd, `type one JSON object a line, such as {"order":4711}; Ctrl-D ends`)
+				f.options.Progress = nil
 			}
 			f.options.Inputs = append(f.options.Inputs, shell.NewInput("standard input", cmd.InOrStdin()))
 			continue
@@ -109,23 +112,22 @@ func (f *addFlags) run(cmd *cobra.Command, args []string) error {
 		defer func() { _ = file.Close() }() // nothing was written
 		f.options.Inputs = append(f.options.Inputs, shell.NewInput(path, file))
 	}
-	f.options.Checked, f.options.Added = bar.step("checking", false), bar.step("adding", true)
 	if f.dryRun {
-		return shell.Preview(f.options, bar.note, unfiltered(cmd))
+		return shell.Preview(f.options, notes(cmd, nil), unfiltered(cmd))
 	}
-	return f.add(cmd, args[0], bar)
+	return f.add(cmd, args[0])
 }
 
-func (f *addFlags) add(cmd *cobra.Command, key string, bar *progressBar) error {
+func (f *addFlags) add(cmd *cobra.Command, key string) error {
 	ctx, late, stop := interruptible(cmd)
 	defer stop()
-	s, err := f.openStream(late, cmd, key, bar)
+	s, err := f.openStream(late, cmd, key, f.options.Progress)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer s.Client.Close()
 	added, err := s.Add(ctx, f.options)
-	if bar.clear(); err != nil || f.quiet {
+	if err != nil || f.quiet {
 		return err
 	}
 	text := fmt.Sprintf("added %s to %s", shell.Entries(added), key)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
@@ -34,7 +35,7 @@ const (
 
 func exitCode(err error) int {
 	switch {
-	case errors.As(err, new(usageError)), errors.As(err, new(*server.ConfigError)):
+	case errors.As(err, new(usageError)), errors.As(err, new(cli.UsageError)), errors.As(err, new(*server.ConfigError)):
 		return exitUsage
 	case errors.As(err, new(*cluster.RemovedError)):
 		return exitRemoved

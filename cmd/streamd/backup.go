@@ -18,6 +18,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/internal/workers"
 	"github.com/streamd/streamd/server/backup"
@@ -153,8 +154,8 @@ func commitBackup(remarks io.Writer, target *backup.Writer) error {
 	for _, sh := range target.Shards {
 		total += sh.Bytes
 	}
-	shown := startProgress(remarks, "read back", inBytes, total)
-	defer shown.stop()
+	shown := progress.New(remarks, remarks).Start("read back", progress.Bytes, total)
+	defer shown.Stop()
 	return target.Commit(shown)
 }
 
@@ -171,8 +172,8 @@ func closeParts(parts []*backupPart) {
 
 // begin has all snapshots written before the first is fetched, so that their moments are close.
 func (r *backupRun) begin() error {
-	shown := startProgress(r.remarks, "the server has written", "snapshots", 0)
-	defer shown.stop()
+	shown := progress.New(r.remarks, r.remarks).Start("the server has written", "snapshots", 0)
+	defer shown.Stop()
 	p, err := r.beginPart(nil, []string{"XBACKUP"})
 	if err == nil {
 		r.parts = append(r.parts, p)
@@ -191,7 +192,7 @@ const (
 )
 
 // beginShards returns snapshots that have each slot exactly once.
-func (a *asker) beginShards(shown *progress, command ...string) ([]*backupPart, error) {
+func (a *asker) beginShards(shown *progress.Step, command ...string) ([]*backupPart, error) {
 	for range mostBeginnings {
 		s, err := a.status()
 		if err != nil {
@@ -208,7 +209,7 @@ func (a *asker) beginShards(shown *progress, command ...string) ([]*backupPart, 
 				return nil, fmt.Errorf("shard %d: %w", i+1, err)
 			}
 			parts = append(parts, p)
-			shown.add(1)
+			shown.Add(1)
 		}
 		if haveEachSlotOnce(parts) {
 			return parts, nil
@@ -242,8 +243,8 @@ func (r *backupRun) verb(p *backupPart, verb string) string {
 }
 
 func (r *backupRun) fetchState(p *backupPart) error {
-	shown := startProgress(r.remarks, r.verb(p, "copied"), inBytes, p.from.export.Bytes)
-	defer shown.stop()
+	shown := progress.New(r.remarks, r.remarks).Start(r.verb(p, "copied"), progress.Bytes, p.from.export.Bytes)
+	defer shown.Stop()
 	if _, err := p.rewind(); err != nil {
 		return err
 	}
@@ -279,11 +280,11 @@ func (r *backupRun) fetchBundles(p *backupPart) error {
 		nodes[i] = r.another(p.from.node.addr)
 		defer nodes[i].close()
 	}
-	shown := startProgress(r.remarks, r.verb(p, "saved"), "bundles", int64(len(p.bundles)))
-	defer shown.stop()
+	shown := progress.New(r.remarks, r.remarks).Start(r.verb(p, "saved"), "bundles", int64(len(p.bundles)))
+	defer shown.Stop()
 	needs := r.needs(p)
 	return backup.Each(p.bundles, func(worker int, name bundles.Name) error {
-		defer shown.add(1)
+		defer shown.Add(1)
 		if needed, err := needs(name); err != nil || !needed {
 			return err
 		}

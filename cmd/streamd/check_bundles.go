@@ -14,6 +14,7 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/lostblocks"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/backup"
@@ -184,15 +185,15 @@ func checkBundles(dir string, named []bundles.Name, flags checkFlags, suspects .
 	if flags.deep {
 		read = files.Names()
 	}
-	shown := startProgress(flags.remarks, "read", "bundles", int64(len(read)+len(suspects)))
+	shown := progress.New(flags.remarks, flags.remarks).Start("read", "bundles", int64(len(read)+len(suspects)))
 	err = backup.Each(append(read, suspects...), func(_ int, name bundles.Name) error {
-		defer shown.add(1)
+		defer shown.Add(1)
 		if err := files.Check(name); restore.LostBundle(err) == nil {
 			return err
 		}
 		return nil
 	})
-	if shown.stop(); err == nil && flags.from != "" {
+	if shown.Stop(); err == nil && flags.from != "" {
 		err = c.replace(files)
 	}
 	c.stats, c.bad = files.Stats(), files.Damaged()
@@ -210,8 +211,8 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 	}
 	sameFile := func(a, b *bundles.DamageError) bool { return a.Name == b.Name }
 	all := slices.CompactFunc(files.Damaged(), sameFile)
-	shown := startProgress(c.remarks, "fetched", "bundles", int64(len(all)))
-	defer shown.stop()
+	shown := progress.New(c.remarks, c.remarks).Start("fetched", "bundles", int64(len(all)))
+	defer shown.Stop()
 	for _, bad := range all {
 		switch err := backup.FetchBundle(context.Background(), from, bad.Name, files); {
 		case err == nil:
@@ -221,7 +222,7 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 		case c.named[bad.Name]:
 			c.lacking = append(c.lacking, err)
 		}
-		shown.add(1)
+		shown.Add(1)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/backup/objects"
 )
@@ -163,7 +164,7 @@ func (a *asker) backup(path string, stdout, remarks io.Writer) error {
 }
 
 func (a *asker) backupToOutput(stdout, remarks io.Writer) error {
-	if isTerminal(stdout) {
+	if progress.IsTerminal(stdout) {
 		return usageError{errors.New("a backup is not written to a terminal: redirect the output, or name a file")}
 	}
 	out := bufio.NewWriter(stdout) // holds the header back, so that a refused backup writes nothing
@@ -177,9 +178,9 @@ func (a *asker) backupToOutput(stdout, remarks io.Writer) error {
 
 // copyShards writes the body of a backup's file.
 func (a *asker) copyShards(to, remarks io.Writer) error {
-	shown := startProgress(remarks, "the nodes have written", "snapshots", 0)
+	shown := progress.New(remarks, remarks).Start("the nodes have written", "snapshots", 0)
 	parts, err := a.beginShards(shown, "CLUSTER", "BACKUP")
-	shown.stop()
+	shown.Stop()
 	if err != nil {
 		return err
 	}
@@ -191,8 +192,8 @@ func (a *asker) copyShards(to, remarks io.Writer) error {
 	if _, err := contents.WriteTo(to); err != nil {
 		return err
 	}
-	shown = startProgress(remarks, "copied", inBytes, total)
-	defer shown.stop()
+	shown = progress.New(remarks, remarks).Start("copied", progress.Bytes, total)
+	defer shown.Stop()
 	for _, part := range parts {
 		n, err := io.Copy(io.MultiWriter(to, shown), part)
 		if err == nil && n != part.shard.Bytes {

@@ -85,6 +85,11 @@ server/session, server/backup < server/backup/uploader
 server/http, server/loop, server/backup/uploader < server
 
 # The program
+NONE < cmd/streamd/internal/cli
+resp, cmd/streamd/internal/cli < cmd/streamd/internal/progress
+cmd/streamd/internal/progress < cmd/streamd/internal/shell, cmd/streamd/internal/restore
+stream < cmd/streamd/internal/moment
+cmd/streamd/internal/moment < cmd/streamd
 resp < bench, cmd/streamd/internal/connect
 cmd/streamd/internal/connect < cmd/streamd
 cmd/streamd/internal/connect, server/command, server/machine/types < cmd/streamd/internal/definitions

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/moment"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/stream"
@@ -54,7 +58,10 @@ has a column for each field, and an apostrophe before each value that would be t
 			if f.output.Path == "-" || f.output.Path == "/dev/stdout" {
 				f.output.Path = ""
 			}
-			return f.run(cmd, args[0], newProgressBar(cmd, f.output.Path != "" || isFile(unfiltered(cmd))))
+			if f.output.Path != "" || isFile(unfiltered(cmd)) {
+				f.read.Progress = progress.New(cmd.ErrOrStderr(), nil)
+			}
+			return f.run(cmd, args[0])
 		},
 	}
 	flags := cmd.Flags()
@@ -81,19 +88,9 @@ func (f *readFlags) check(cmd *cobra.Command) (err error) {
 	if f.output.Format != "" && !slices.Contains(outputFormats, f.output.Format) {
 		return fmt.Errorf("--format cannot be %q: it takes %s", f.output.Format, strings.Join(outputFormats, ", "))
 	}
-	given, now := cmd.Flags().Changed, time.Now()
-	if given("since") {
-		if f.read.From, _, err = shell.ParseMoment(f.since, now); err != nil {
-			return fmt.Errorf("--since cannot be %q: %w", f.since, err)
-		}
-	}
-	if f.read.To = stream.MaxID; given("until") {
-		if _, f.read.To, err = shell.ParseMoment(f.until, now); err != nil {
-			return fmt.Errorf("--until cannot be %q: %w", f.until, err)
-		}
-	}
-	if f.read.To.Less(f.read.From) {
-		return fmt.Errorf("--since %s is later than --until %s", f.since, f.until)
+	given := cmd.Flags().Changed
+	if err := f.checkRange(given, time.Now()); err != nil {
+		return err
 	}
 	if given("filter") {
 		if f.read.Filter, err = filter.Parse(f.filter); err != nil {
@@ -107,15 +104,41 @@ func (f *readFlags) check(cmd *cobra.Command) (err error) {
 	return err
 }
 
-func (f *readFlags) run(cmd *cobra.Command, key string, bar *progressBar) (err error) {
+// checkRange reads --since and --until. A time without a date is today's, unless the range would
+// begin in the future.
+func (f *readFlags) checkRange(given func(flag string) bool, now time.Time) (err error) {
+	since, until, latest := moment.Span{}, moment.Span{Last: stream.MaxID}, now
+	if f.read.Follow {
+		latest = now.Add(12 * time.Hour) // tail can wait for it
+	}
+	if given("since") {
+		if since, err = moment.Parse(f.since, now, latest); err != nil {
+			return fmt.Errorf("--since cannot be %q: %w", f.since, err)
+		}
+	}
+	if latest = now.AddDate(0, 0, 2); since.Yesterday {
+		latest = time.UnixMilli(int64(since.First.MS)-1).AddDate(0, 0, 1)
+	}
+	if given("until") {
+		if until, err = moment.Parse(f.until, now, latest); err != nil {
+			return fmt.Errorf("--until cannot be %q: %w", f.until, err)
+		}
+	}
+	if f.read.From, f.read.To = since.First, until.Last; f.read.To.Less(f.read.From) {
+		return fmt.Errorf("--since %s is later than --until %s", f.since, f.until)
+	}
+	return nil
+}
+
+func (f *readFlags) run(cmd *cobra.Command, key string) (err error) {
 	if err := f.check(cmd); err != nil {
 		return usageError{err}
 	}
 	ctx, late, stop := interruptible(cmd)
 	defer stop()
-	defer bar.clear()
+	defer f.read.Progress.Clear()
 	ended := make(chan error, 1)
-	go func() { ended <- f.write(ctx, cmd, key, bar) }()
+	go func() { ended <- f.write(ctx, cmd, key) }()
 	select {
 	case err = <-ended:
 	case <-late.Done(): // nobody reads the output
@@ -127,8 +150,8 @@ func (f *readFlags) run(cmd *cobra.Command, key string, bar *progressBar) (err e
 	return err
 }
 
-func (f *readFlags) write(ctx context.Context, cmd *cobra.Command, key string, bar *progressBar) error {
-	s, err := f.openStream(ctx, cmd, key, bar)
+func (f *readFlags) write(ctx context.Context, cmd *cobra.Command, key string) error {
+	s, err := f.openStream(ctx, cmd, key, f.read.Progress)
 	if err != nil {
 		return err
 	}
@@ -138,7 +161,6 @@ func (f *readFlags) write(ctx context.Context, cmd *cobra.Command, key string, b
 		return err
 	}
 	defer out.Close()
-	f.read.Progress = bar.step("exporting", true)
 	if err = s.Read(f.read, out); err == nil {
 		err = out.Finish(ctx)
 	}
@@ -149,13 +171,20 @@ func (f *readFlags) write(ctx context.Context, cmd *cobra.Command, key string, b
 		return fmt.Errorf("%w\n%s was not written", err, f.output.Path)
 	case err != nil:
 		return fmt.Errorf("%w; the output is not complete", err)
-	case out.Count == 0 && isTerminal(cmd.ErrOrStderr()):
-		bar.note("no entries")
-	case bar.on:
-		bar.note("exported " + shell.Entries(out.Count))
+	case out.Count == 0 && progress.IsTerminal(cmd.ErrOrStderr()):
+		s.Note("no entries")
+	case f.read.Progress.Live():
+		s.Note("exported " + shell.Entries(out.Count))
 	}
 	if n := out.Escaped(); n > 0 {
-		bar.note(fmt.Sprintf(`binary and control characters are written like \xff (in %d of the cells); --format jsonl keeps them`, n))
+		s.Note(fmt.Sprintf(`binary and control characters are written like \xff (in %d of the cells); --format jsonl keeps them`, n))
 	}
 	return nil
+}
+
+// isFile reports whether w is a regular file. The program behind a pipe may use the terminal.
+func isFile(w io.Writer) bool {
+	f, _ := w.(*os.File)
+	info, err := f.Stat() // fails for nil
+	return err == nil && info.Mode().IsRegular()
 }

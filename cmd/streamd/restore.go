@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server/backup"
 )
@@ -65,11 +65,8 @@ func (f *backupReading) reading(cmd *cobra.Command, work func(context.Context) e
 	if f.Databases < 1 {
 		return usageError{errors.New("--databases must be at least 1")}
 	}
-	f.Note = func(text string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), text) }
-	f.Progress = func(verb, unit string, total int64) (func(int64), func()) {
-		p := startProgress(cmd.ErrOrStderr(), verb, cmp.Or(unit, inBytes), total)
-		return p.add, p.stop
-	}
+	f.Progress = progress.New(cmd.ErrOrStderr(), cmd.ErrOrStderr())
+	f.Note = func(text string) { _, _ = fmt.Fprintln(f.Progress.Above(cmd.OutOrStdout()), text) }
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	switch err := work(ctx); {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/moment"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
 
@@ -42,7 +43,7 @@ type restoreRun struct {
 func (r *restoreRun) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&r.until, "until", "", "the state at this `TIME`: 2027-03-01T14:02:00Z, a local time like 14:02, or '10m ago'")
+	flags.StringVar(&r.until, "until", "", "the state just before this `MOMENT`: 10m, 14:02, 2027-03-01T14:02:00Z, a day or an id")
 	flags.StringVar(&r.request.History, "history", "", "among unrelated histories in the target, the one with this `ID`")
 	flags.BoolVar(&r.request.EachShard, "each-shard", false, "the newest state of each shard, even if their moments differ")
 	flags.BoolVar(&r.Strict, "strict", false, "fail if MAXLEN, MAXAGE, MAXBYTES or a TTL would remove restored data at once")
@@ -67,14 +68,14 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 // check refuses arguments and flags that do not go together.
 func (r *restoreRun) check(cmd *cobra.Command, args []string) (err error) {
 	given := cmd.Flags().Changed
-	moment := time.Now()
+	untilMS := time.Now().UnixMilli()
 	if given("until") {
-		if moment, err = restore.ParseMoment(r.until, moment); err != nil {
-			return fmt.Errorf("--until: %w", err)
+		if untilMS, err = moment.Start(r.until, time.Now()); err != nil {
+			return fmt.Errorf("--until cannot be %q: %w", r.until, err)
 		}
 	}
 	if r.request.AllowDamage = r.dir.AllowDamage; given("until") || r.choice.Deleted {
-		r.request.UntilMS = max(moment.UnixMilli(), 1)
+		r.request.UntilMS = max(untilMS, 1)
 	}
 	if r.choice.Deleted && r.request.EachShard {
 		return errors.New("give --deleted or --each-shard")

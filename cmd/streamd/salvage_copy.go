@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server/backup"
 )
@@ -24,11 +25,11 @@ type bundleCopy struct {
 
 // each calls copyGood for each name, and copyDamaged if that finds damage that is allowed.
 func (c bundleCopy) each(names []bundles.Name, copyGood, copyDamaged func(bundles.Name) error) error {
-	shown := startProgress(c.remarks, "copied", "bundles", int64(len(names)))
-	defer shown.stop()
+	shown := progress.New(c.remarks, c.remarks).Start("copied", "bundles", int64(len(names)))
+	defer shown.Stop()
 	var printing sync.Mutex // guards c.out
 	return backup.Each(names, func(_ int, name bundles.Name) error {
-		defer shown.add(1)
+		defer shown.Add(1)
 		err := copyGood(name)
 		if restore.LostBundle(err) == nil {
 			return err

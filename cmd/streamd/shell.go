@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 	"github.com/streamd/streamd/resp"
 )
@@ -35,8 +36,8 @@ func interruptible(cmd *cobra.Command) (ctx, late context.Context, stop func()) 
 }
 
 // openStream connects, and refuses another server than streamd.
-func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key string, bar *progressBar) (*shell.Stream, error) {
-	c.note = bar.note
+func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key string, bar *progress.Line) (*shell.Stream, error) {
+	c.note = notes(cmd, bar)
 	client, err := c.open(ctx, cmd)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,12 @@ func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key str
 		client.Close()
 		return nil, err
 	}
-	return &shell.Stream{Client: client, Key: key, Note: bar.note}, nil
+	return &shell.Stream{Client: client, Key: key, Note: c.note}, nil
+}
+
+// notes returns a function that prints remarks above the progress line.
+func notes(cmd *cobra.Command, bar *progress.Line) func(text string) {
+	return func(text string) { _, _ = fmt.Fprintln(printable{bar.Above(cmd.ErrOrStderr())}, "streamd:", text) }
 }
 
 // completeStream completes the first argument with the streams of the server, and the others as

@@ -6,8 +6,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/shell"
+	"github.com/streamd/streamd/stream"
 )
 
 func TestShellPage(t *testing.T) {
@@ -63,5 +67,30 @@ func TestPasswordInURLIsHidden(t *testing.T) {
 	got := fmt.Sprint(secretParts([]string{"-u", "redis://a:b@h", "--addr=redis://:b@h", "redis://h"}))
 	if got != "[{1 8} {2 15}]" {
 		t.Error(got)
+	}
+}
+
+func TestRangeAfterMidnight(t *testing.T) {
+	now := time.Date(2026, 12, 28, 0, 10, 0, 0, time.UTC)
+	for _, c := range []struct {
+		since, until string
+		follow       bool
+		want         string
+	}{
+		{"23:50", "now", false, "27 23:50:00 to 28 00:10:00"},
+		{"23:50", "23:55", false, "27 23:50:00 to 27 23:55:00.999"},
+		{"23:50", "23:50", false, "27 23:50:00 to 27 23:50:00.999"},
+		{"23:50", "00:05:31", false, "27 23:50:00 to 28 00:05:31.999"},
+		{"00:05", "17:00", false, "28 00:05:00 to 28 17:00:00.999"},
+		{"2026-12-27", "17:00", false, "27 00:00:00 to 28 17:00:00.999"},
+		{"23:50", "", true, "27 23:50:00"},
+		{"00:30", "", true, "28 00:30:00"},
+	} {
+		f := readFlags{since: c.since, until: c.until, read: shell.ReadOptions{Follow: c.follow}}
+		err := f.checkRange(func(flag string) bool { return flag == "since" || c.until != "" }, now)
+		show := func(id stream.ID) string { return time.UnixMilli(int64(id.MS)).UTC().Format("02 15:04:05.999") }
+		if got := show(f.read.From) + " to " + show(f.read.To); err != nil || !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: %s, %v", c, got, err)
+		}
 	}
 }

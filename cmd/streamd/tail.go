@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
 
@@ -30,10 +31,10 @@ and says so if entries were deleted before it could read them.`,
 			case given("since") && !given("lines"):
 				f.read.Last = shell.All
 			}
-			if f.output.Format == "" && isTerminal(unfiltered(cmd)) {
+			if f.output.Format == "" && progress.IsTerminal(unfiltered(cmd)) {
 				f.output.Format = "text"
 			}
-			return f.run(cmd, args[0], newProgressBar(cmd, false))
+			return f.run(cmd, args[0])
 		},
 	}
 	flags := cmd.Flags()

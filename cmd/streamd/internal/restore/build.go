@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/machine"
@@ -92,13 +93,13 @@ func (b *builder) done(m *machine.Machine, own slots.Set) {
 
 // load makes a state of a snapshot. An error of copyState goes first, because it names the file.
 func (b *builder) load(size int64, copyState func(io.Writer) ([]bundles.Name, error)) (*machine.Machine, error) {
-	add, stop := b.begin("loaded", "", size)
-	defer stop()
+	step := b.Progress.Start("loaded", progress.Bytes, size)
+	defer step.Stop()
 	r, w := io.Pipe()
 	defer context.AfterFunc(b.ctx, func() { _ = r.Close() })()
 	copied := make(chan error)
 	go func() {
-		_, err := copyState(io.MultiWriter(w, add))
+		_, err := copyState(io.MultiWriter(w, step))
 		_ = w.Close() // it never fails
 		copied <- err
 	}()
@@ -156,9 +157,9 @@ func (b *builder) follow(tracks ...*backup.Track) error {
 		if err != nil {
 			return err
 		}
-		add, stop := b.begin("replayed", "", t.Bytes())
-		err = b.replay(m, t, add)
-		if stop(); err != nil {
+		step := b.Progress.Start("replayed", progress.Bytes, t.Bytes())
+		err = b.replay(m, t, step)
+		if step.Stop(); err != nil {
 			return err
 		}
 		if b.deletions != nil {
@@ -168,9 +169,9 @@ func (b *builder) follow(tracks ...*backup.Track) error {
 	return nil
 }
 
-func (b *builder) replay(m *machine.Machine, t *backup.Track, read counter) error {
+func (b *builder) replay(m *machine.Machine, t *backup.Track, read *progress.Step) error {
 	err := t.Replay(b.ctx, backup.Visitor{
-		Read: read,
+		Read: read.Add,
 		Frame: func(ops []byte, index uint64) error {
 			if err := b.frame(m, ops); err != nil {
 				return fmt.Errorf("replay change %d: %w", index, err)

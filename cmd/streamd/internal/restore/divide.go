@@ -33,8 +33,8 @@ func (b *builder) divide(n int) error {
 	}
 	model, old := machine.EmptyOfAll(states), b.shards
 	b.reset()
-	add, stop := b.begin("filled", "shards", int64(n))
-	defer stop()
+	step := b.Progress.Start("filled", "shards", int64(n))
+	defer step.Stop()
 	for at := range n {
 		sh := shard{model.EmptyCopy(), evenSlots(at, n)}
 		for _, from := range old { // all of them: a script may have left a key in the wrong shard
@@ -43,7 +43,7 @@ func (b *builder) divide(n int) error {
 			}
 		}
 		b.shards, b.states[sh.Machine] = append(b.shards, sh), true
-		add(1)
+		step.Add(1)
 	}
 	return nil
 }

@@ -2,14 +2,16 @@ package restore
 
 import (
 	"fmt"
+	"time"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 )
 
 // Report tells the user how the work goes. The zero value tells nothing.
 type Report struct {
 	// Note prints a line.
-	Note func(text string)
-	// Progress begins a step that counts unit, or bytes if that is empty. A total of 0 is unknown.
-	Progress func(verb, unit string, total int64) (add func(int64), stop func())
+	Note     func(text string)
+	Progress *progress.Line
 }
 
 func (r Report) note(format string, args ...any) {
@@ -18,16 +20,5 @@ func (r Report) note(format string, args ...any) {
 	}
 }
 
-func (r Report) begin(verb, unit string, total int64) (add counter, stop func()) {
-	if r.Progress == nil {
-		return func(int64) {}, func() {}
-	}
-	return r.Progress(verb, unit, total)
-}
-
-type counter func(int64)
-
-func (add counter) Write(p []byte) (int, error) {
-	add(int64(len(p)))
-	return len(p), nil
-}
+// ShowMoment returns a time in the local zone, in a form that --until takes.
+func ShowMoment(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02T15:04:05.000Z07:00") }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -34,7 +35,7 @@ type Sender struct {
 
 	client   *connect.Client
 	db       int
-	advance  counter
+	step     *progress.Step
 	failures []string
 }
 
@@ -82,9 +83,8 @@ func (s *Sender) sendAll(keys []*Key, l *limits) error {
 	if err := l.conclude(s.Report); err != nil {
 		return err
 	}
-	var stop func()
-	s.advance, stop = s.begin("sent", "", 0)
-	defer stop()
+	s.step = s.Progress.Start("sent", progress.Bytes, 0)
+	defer s.step.Stop()
 	err := bundles.Catch(func() error { return s.inBatches(keys, s.send) })
 	if len(s.failures) > 0 {
 		err = errors.Join(err, fmt.Errorf("these keys were not restored:%s", listed(s.failures)))
@@ -209,7 +209,7 @@ func (s *Sender) sendWhole(parcels []parcel) error {
 		}
 		p.payload = string(payload)
 		requests[i] = s.restoreRequest(p)
-		s.advance(int64(len(payload)))
+		s.step.Add(int64(len(payload)))
 	}
 	if err := exchange(s.client, requests...); err != nil {
 		return err

@@ -100,7 +100,7 @@ func (s *Sender) sendParts(p parcel, name string) error {
 			return cmp.Or[error](err, errPartsLost)
 		}
 		how, life = "JOIN", "0"
-		s.advance(int64(len(part)))
+		s.step.Add(int64(len(part)))
 	}
 	return nil
 }
@@ -168,7 +168,7 @@ func (s *Sender) sendEntries(from *stream.Stream, name string) error {
 		if twice := join.doubted && connect.Code(join.refusal) == "ERR"; join.refusal != nil && !twice {
 			return join.refusal
 		}
-		s.advance(int64(len(payload)))
+		s.step.Add(int64(len(payload)))
 	}
 	if arrived, err = s.number("XLEN", name); err == nil && arrived != from.Len() {
 		return errPartsLost

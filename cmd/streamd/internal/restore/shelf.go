@@ -182,11 +182,11 @@ func (s *shelf) complete(r Report) error {
 	if err := cmp.Or(s.keepOnly(func(name bundles.Name) bool { return used[name] }), s.Flush(s.ctx)); err != nil || len(used) == 0 {
 		return err
 	}
-	add, stop := r.begin("copied", "bundles", int64(len(used)))
-	defer stop()
+	step := r.Progress.Start("copied", "bundles", int64(len(used)))
+	defer step.Stop()
 	var printing sync.Mutex // guards r.Note
 	if err := backup.Each(slices.Collect(maps.Keys(used)), func(_ int, name bundles.Name) error {
-		if add(1); s.HasGoodFile(name) {
+		if step.Add(1); s.HasGoodFile(name) {
 			return s.ctx.Err()
 		}
 		err := s.from.fetch(s.ctx, name, s.Store)

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/backup"
 )
@@ -95,12 +96,12 @@ func OpenDirectory(path string) (*Source, error) {
 	}
 	return &Source{origin: origin{files: files}, about: path, ancestry: ancestry, build: func(b *builder) error {
 		m := b.newState()
-		add, stop := b.begin("replayed", "", 0)
-		defer stop()
+		step := b.Progress.Start("replayed", progress.Bytes, 0)
+		defer step.Stop()
 		report, err := aof.Read(path, aof.OS(),
-			func(r io.Reader, _ uint64) error { return m.Restore(io.TeeReader(r, add)) },
+			func(r io.Reader, _ uint64) error { return m.Restore(io.TeeReader(r, step)) },
 			func(ops []byte, _ uint64) error {
-				add(int64(len(ops)))
+				step.Add(int64(len(ops)))
 				return b.frame(m, ops)
 			})
 		if err == nil && report.Fresh && report.Snapshot.Name == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -71,12 +72,12 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 	if err := limits.conclude(o.Report); err != nil {
 		return id, err
 	}
-	add, stop := o.begin("wrote", "", 0)
-	defer stop()
+	step := o.Progress.Start("wrote", progress.Bytes, 0)
+	defer step.Stop()
 	write := func(at int, w io.Writer) error {
 		return bundles.Catch(func() error {
 			b.shards[at].BeginAnew(len(b.shards) > 1, d.Cluster)
-			return encode(ctx, b.shards[at].Freeze(), io.MultiWriter(w, add))
+			return encode(ctx, b.shards[at].Freeze(), io.MultiWriter(w, step))
 		})
 	}
 	if d.Cluster {

@@ -55,10 +55,10 @@ func (b *builder) checkBundlesOf(keys []*Key) error {
 			names = append(names, bundlesOf(k.image().Stream)...)
 		}
 	}
-	add, stop := b.begin("verified", "bundles", int64(len(names)))
-	defer stop()
+	step := b.Progress.Start("verified", "bundles", int64(len(names)))
+	defer step.Stop()
 	err := backup.Each(names, func(_ int, name bundles.Name) error {
-		if add(1); b.Has(name) {
+		if step.Add(1); b.Has(name) {
 			return nil
 		}
 		return backup.CheckBundle(b.ctx, b.from.target, name)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -82,15 +83,15 @@ func (v *verifier) restore(s *Source) error {
 // checkBundles verifies the bundles of the states in the target, each only once in a run.
 func (v *verifier) checkBundles() error {
 	names := slices.Collect(maps.Keys(v.used()))
-	add, stop := v.begin("verified", "bundles", int64(len(names)))
-	defer stop()
+	step := v.Progress.Start("verified", "bundles", int64(len(names)))
+	defer step.Stop()
 	results := make([]error, 0, len(names))
 	var mu sync.Mutex // guards v.checked and results
 	if err := backup.Each(names, func(_ int, name bundles.Name) error {
 		mu.Lock()
 		err, known := v.checked[name]
 		mu.Unlock()
-		if add(1); !known {
+		if step.Add(1); !known {
 			if err = backup.CheckBundle(v.ctx, v.from.target, name); err != nil && LostBundle(err) == nil {
 				return err
 			}
@@ -106,12 +107,12 @@ func (v *verifier) checkBundles() error {
 }
 
 func (v *verifier) history(h *backup.History) error {
-	add, stop := v.begin("verified", "", 0)
-	err := h.CheckChanges(v.ctx, add)
+	step := v.Progress.Start("verified", progress.Bytes, 0)
+	err := h.CheckChanges(v.ctx, step.Add)
 	if err == nil {
 		err = h.CheckConfigs(v.ctx)
 	}
-	if stop(); err != nil {
+	if step.Stop(); err != nil {
 		return err
 	}
 	digests := map[*backup.Base][20]byte{}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -24,8 +25,7 @@ type AddOptions struct {
 	KeepIDs  bool
 	Skip     int64         // entries to leave out at the beginning
 	Patience time.Duration // with a full stream; 0: no limit
-	// Checked and Added report progress, in bytes and in entries. A total of 0 is unknown.
-	Checked, Added func(done, total int64)
+	Progress *progress.Line
 }
 
 // Add checks all files, and then adds the entries of all inputs in order. At the end of ctx it
@@ -40,6 +40,8 @@ func (s *Stream) Add(ctx context.Context, o AddOptions) (added int64, err error)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	step := o.Progress.Start("added", "entries", total)
+	defer step.Stop()
 	ended := make(chan error, 1)
 	go func() { ended <- o.produce(ctx, s.Note, w.batches) }() // may stay in a read of a pipe
 	for err == nil {
@@ -47,7 +49,7 @@ func (s *Stream) Add(ctx context.Context, o AddOptions) (added int64, err error)
 		case b := <-w.batches:
 			for ; b != nil && err == nil; b, w.ahead = w.ahead, nil {
 				err = w.write(b)
-				o.Added(w.added, total)
+				step.Done.Store(w.added)
 			}
 		case <-ctx.Done():
 			err = ErrInterrupted
@@ -93,7 +95,9 @@ func (o *AddOptions) check(ctx context.Context, note func(string)) (total int64,
 		}
 	}
 	p := &pass{ctx: ctx, options: o, note: note}
-	p.pause = func() { o.Checked(p.bytes, size) }
+	step := o.Progress.Start("checked", progress.Bytes, size)
+	defer step.Stop()
+	p.pause = func() { step.Done.Store(p.bytes) }
 	for _, in := range files {
 		if err := p.read(in); err != nil {
 			return 0, err

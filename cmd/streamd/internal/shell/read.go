@@ -7,6 +7,7 @@ import (
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
@@ -21,8 +22,7 @@ type ReadOptions struct {
 	Filter   *filter.Filter // nil: all entries
 	Last     int64          // only so many of the newest entries, or All
 	Follow   bool           // then wait for new entries, until the client ends
-	// Progress reports the entries of the range that were delivered. It may be nil.
-	Progress func(done, total int64)
+	Progress *progress.Line
 }
 
 // Sink takes entries. Read calls Flush before it waits for new ones.
@@ -78,7 +78,8 @@ func (s *Stream) readRange(o ReadOptions, last stream.ID, to Sink) (missing int6
 		return 0, nil
 	}
 	var e entryfile.Entry
-	var done, total int64
+	step := o.Progress.Start("exported", "entries", 0)
+	defer step.Stop()
 	err = s.Client.Retry(func() error {
 		if o.Last != All {
 			first, err := s.firstOfLast(&o)
@@ -88,7 +89,8 @@ func (s *Stream) readRange(o ReadOptions, last stream.ID, to Sink) (missing int6
 			o.From, o.Last = first, All
 		}
 		n, err := s.search(o.filtered("XRANGE", s.Key, o.From.String(), o.To.String())...)
-		for total = max(total, done+int64(n)); n > 0; n-- {
+		step.Total.Store(max(step.Total.Load(), step.Done.Load()+int64(n)))
+		for ; n > 0; n-- {
 			if err := s.readEntry(&e); err != nil {
 				return err
 			}
@@ -97,13 +99,11 @@ func (s *Stream) readRange(o ReadOptions, last stream.ID, to Sink) (missing int6
 			}
 			s.Client.Progressed()
 			o.From, _ = e.ID.Next() // no entry follows the highest id
-			if done++; o.Progress != nil && done%256 == 0 {
-				o.Progress(done, total)
-			}
+			step.Add(1)
 		}
 		return err
 	})
-	return total - done, err
+	return step.Total.Load() - step.Done.Load(), err
 }
 
 // firstOfLast returns the id at which the newest o.Last entries begin, zero if there are none.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
@@ -57,9 +58,5 @@ func Entries(n int64) string {
 	if n == 1 {
 		return "1 entry"
 	}
-	text := strconv.FormatInt(n, 10)
-	for at := len(text) - 3; at > 0; at -= 3 {
-		text = text[:at] + "," + text[at:]
-	}
-	return text + " entries"
+	return cli.Thousands(n) + " entries"
 }

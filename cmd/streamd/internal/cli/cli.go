@@ -1,0 +1,45 @@
+// Package cli has the wording and the error type that all tools share.
+package cli
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// UsageError is an error that was found before anything was started. The exit code is 2.
+type UsageError struct{ error }
+
+func (e UsageError) Unwrap() error { return e.error }
+
+// Usage marks err as a UsageError.
+func Usage(err error) error { return UsageError{err} }
+
+// Usagef formats a UsageError.
+func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, args...)) }
+
+// Quote quotes a word for the shell, if the word needs quoting.
+func Quote(word string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:@%,="
+	if word != "" && strings.Trim(word, plain) == "" {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// Count returns a number with the singular or the plural.
+func Count(n int64, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
+
+// Thousands formats a count like 1,250,000.
+func Thousands(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for at := len(text) - 3; at > 0; at -= 3 {
+		text = text[:at] + "," + text[at:]
+	}
+	return text
+}
