@@ -14,6 +14,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/check"
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server"
@@ -76,7 +77,7 @@ func advice(err error) string {
 	case restore.LostBundle(err) != nil:
 		return "`streamd check DIR --repair --from BACKUP` replaces the bundle. Without a backup, " +
 			"`streamd check DIR` shows what a repair would drop."
-	case errors.Is(err, errNodeDamage), errors.As(err, new(*aof.DamageError)) && errors.As(err, new(*server.NodeError)):
+	case errors.Is(err, check.ErrNodeDamage), errors.As(err, new(*aof.DamageError)) && errors.As(err, new(*server.NodeError)):
 		return "`streamd check DIR` examines all of the directory and changes nothing. If `streamd cluster status` at another node shows a leader for every " +
 			"shard, the others have the data: `streamd cluster remove` this node there, and have it join again with a new --dir. " +
 			"If not, this may be the only copy: keep it, `streamd cluster salvage DIR` shows what can be read of it."
@@ -99,16 +100,8 @@ func advice(err error) string {
 	return ""
 }
 
-// quoted quotes a word for the shell, if the word needs quoting.
-func quoted(word string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
-	}
-	if word != "" && strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+// quoted and count are short for the functions of package cli.
+var quoted, count = cli.Quote, cli.Count
 
 // ownerError says that the data is owned by a different user than the server runs as.
 type ownerError struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/internal/workers"
 	"github.com/streamd/streamd/server/backup"
@@ -28,11 +29,11 @@ import (
 func backupCommand() *cobra.Command {
 	var quick bool
 	var users string
-	var storage storageFlags
+	var access storageFlags
 	var cmd *cobra.Command
 	cmd, _ = asking("backup TARGET", "Add a backup of a running server or cluster to a directory or bucket",
 		cobra.ExactArgs(1), func(a *asker, args []string) error {
-			store, err := storage.create(args[0])
+			store, err := access.Create(args[0])
 			if err != nil {
 				return err
 			}
@@ -52,8 +53,8 @@ func backupCommand() *cobra.Command {
 			}
 			return nil
 		})
-	storage.define(cmd)
-	storage.defineRecipients(cmd)
+	access.define(cmd)
+	access.defineRecipients(cmd)
 	cmd.Long = `backup has the server, or a node of each shard, write a snapshot with all that was answered before.
 It fetches the snapshots, and the bundles that TARGET lacks. Clients are served meanwhile.
 
@@ -143,20 +144,10 @@ func (r *backupRun) to(store objects.Store) (err error) {
 			return err
 		}
 	}
-	if err := commitBackup(r.remarks, r.target); err != nil {
+	if err := storage.Commit(progress.New(r.remarks, r.remarks), r.target); err != nil {
 		return err
 	}
 	return r.report(store.String())
-}
-
-func commitBackup(remarks io.Writer, target *backup.Writer) error {
-	var total int64
-	for _, sh := range target.Shards {
-		total += sh.Bytes
-	}
-	shown := progress.New(remarks, remarks).Start("read back", progress.Bytes, total)
-	defer shown.Stop()
-	return target.Commit(shown)
 }
 
 func (r *backupRun) close() {
@@ -319,23 +310,7 @@ func (r *backupRun) report(dir string) error {
 			count(n, "damaged bundle", "damaged bundles"), dir)
 	}
 	_, _ = fmt.Fprintf(r.out, "fetched %s, %d bytes\n", what, size)
-	return tellComplete(r.out, r.target, dir)
-}
-
-func tellComplete(w io.Writer, target *backup.Writer, dir string) error {
-	how := ""
-	if target.Cluster != "" {
-		how = " --cluster"
-	}
-	if target.HasConfig {
-		how += " --with-users"
-	}
-	if backup.Encrypts(target.Store) {
-		how += " --identity FILE"
-	}
-	_, err := fmt.Fprintf(w, "backup %d is complete: `streamd restore %s DIR%s` makes a data directory of it\n",
-		target.Number, quoted(dir), how)
-	return err
+	return storage.Complete(r.out, r.target, dir)
 }
 
 // remoteBundle reads the file of a bundle from a server.

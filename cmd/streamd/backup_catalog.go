@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/internal/policy"
 )
 
@@ -98,10 +99,10 @@ func (f *catalogRun) setMaxAge(text string) error {
 
 // run returns no summary if the target cannot be read.
 func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*restore.Summary, error) {
-	if !isTarget(path) {
+	if !storage.IsTarget(path) {
 		return nil, fmt.Errorf("%s is no target of backups. `streamd inspect` verifies a file, `streamd check` a data directory", path)
 	}
-	target, number, err := f.storage.open(path)
+	target, number, err := f.storage.Open(path)
 	if err != nil {
 		return nil, err
 	}

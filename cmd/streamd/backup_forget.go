@@ -10,7 +10,7 @@ import (
 )
 
 func backupForgetCommand() *cobra.Command {
-	var storage storageFlags
+	var access storageFlags
 	var id string
 	var confirmed bool
 	cmd := &cobra.Command{
@@ -20,7 +20,7 @@ func backupForgetCommand() *cobra.Command {
 streamd backup list shows their ids. Without --yes it only says what it would delete.`,
 		Args: usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			target, number, err := storage.open(args[0])
+			target, number, err := access.Open(args[0])
 			if err != nil {
 				return err
 			}
@@ -41,6 +41,6 @@ streamd backup list shows their ids. Without --yes it only says what it would de
 	}
 	cmd.Flags().StringVar(&id, "history", "", "the `ID` of the history, or its beginning")
 	cmd.Flags().BoolVar(&confirmed, "yes", false, "delete it for good")
-	storage.define(cmd)
+	access.define(cmd)
 	return cmd
 }

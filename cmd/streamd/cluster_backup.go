@@ -17,6 +17,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/backup/objects"
 )
@@ -160,7 +161,7 @@ func (a *asker) backup(path string, stdout, remarks io.Writer) error {
 	if err := a.copyShards(file, remarks); err != nil {
 		return err
 	}
-	return sealBackup(a.out, file, path)
+	return storage.Seal(a.out, file, path)
 }
 
 func (a *asker) backupToOutput(stdout, remarks io.Writer) error {
@@ -203,24 +204,6 @@ func (a *asker) copyShards(to, remarks io.Writer) error {
 			return fmt.Errorf("shard %d: %w", part.shard.Group, err)
 		}
 	}
-	return nil
-}
-
-// sealBackup ends the file of a backup, and reads it back.
-func sealBackup(w io.Writer, file *aof.SnapshotFile, path string) error {
-	info, err := file.Commit()
-	if err != nil {
-		return err
-	}
-	r, err := aof.OpenSnapshot(aof.OS(), path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Close() }() // it was only read
-	if err := r.Verify(); err != nil {
-		return fmt.Errorf("%s is not what was written: %w", path, err)
-	}
-	fmt.Fprintf(w, "%s: %d bytes, read back and whole; `streamd restore %s DIR` makes a data directory of it\n", path, info.Size, path)
 	return nil
 }
 

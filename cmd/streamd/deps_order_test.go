@@ -88,6 +88,9 @@ server/http, server/loop, server/backup/uploader < server
 NONE < cmd/streamd/internal/cli
 resp, cmd/streamd/internal/cli < cmd/streamd/internal/progress
 cmd/streamd/internal/progress < cmd/streamd/internal/shell, cmd/streamd/internal/restore
+server/backup, cmd/streamd/internal/progress < cmd/streamd/internal/storage
+cmd/streamd/internal/storage < cmd/streamd/internal/restore
+server/holdfile < cmd/streamd/internal/check
 stream < cmd/streamd/internal/moment
 cmd/streamd/internal/moment < cmd/streamd
 resp < bench, cmd/streamd/internal/connect
@@ -100,8 +103,8 @@ cmd/streamd/internal/shell < cmd/streamd
 server/admin, server/origin < cmd/streamd/internal/importer
 server, bench, server/backup, cmd/streamd/internal/importer < cmd/streamd
 server/backup, cmd/streamd/internal/connect, server/obstacles, server/machine/types, server/settings < cmd/streamd/internal/restore
-cmd/streamd/internal/restore < cmd/streamd/internal/lostblocks
-cmd/streamd/internal/lostblocks < cmd/streamd
+cmd/streamd/internal/restore < cmd/streamd/internal/check, cmd/streamd/internal/inspect, cmd/streamd/internal/salvage
+cmd/streamd/internal/check, cmd/streamd/internal/inspect, cmd/streamd/internal/salvage < cmd/streamd
 
 # Tests and tools
 NONE < packaging/nestprofile

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -41,7 +42,7 @@ func TestFilesOfOthers(t *testing.T) {
 // TestFileForAnotherCommand gives commands a file of streamd that belongs to another command.
 func TestFileForAnotherCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	if _, err := aof.Begin(dir, aof.OS(), func(w io.Writer) error { return encodeState(machine.New(1), w) }); err != nil {
+	if _, err := aof.Begin(dir, aof.OS(), func(w io.Writer) error { return restore.Encode(t.Context(), machine.New(1).Freeze(), w) }); err != nil {
 		t.Fatal(err)
 	}
 	snapshot, segment := filepath.Join(dir, "00000000000000000001-0.snap"), filepath.Join(dir, "00000000000000000002.log")

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 )
 
 // importFlags are the flags of `streamd import`.
@@ -112,7 +113,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 		return usageError{err}
 	}
 	if len(args) > 0 {
-		if err := refuseBackup(args[0]); err != nil {
+		if err := storage.RefuseImport(args[0]); err != nil {
 			return err
 		}
 	}

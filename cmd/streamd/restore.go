@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/signal"
 	"path/filepath"
 	"syscall"
@@ -16,7 +15,6 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
-	"github.com/streamd/streamd/server/backup"
 )
 
 func restoreCommand() *cobra.Command {
@@ -91,7 +89,7 @@ func (r *restoreRun) run(ctx context.Context, cmd *cobra.Command, args []string)
 			return err
 		}
 	}
-	err := r.withSource(ctx, args[0], func(from *restore.Source) error {
+	err := restore.With(ctx, args[0], &r.storage.Access, r.request, r.Report, func(from *restore.Source) error {
 		if len(args) == 1 {
 			return r.toServer(ctx, from)
 		}
@@ -104,39 +102,6 @@ func (r *restoreRun) run(ctx context.Context, cmd *cobra.Command, args []string)
 		return fmt.Errorf("%w. `streamd restore %s NEW-DIR` reads that snapshot alone", err, quoted(filepath.Join(args[0], damage.Backup)))
 	}
 	return err
-}
-
-func (r *restoreRun) withSource(ctx context.Context, path string, use func(*restore.Source) error) error {
-	opened := func(from *restore.Source, err error) error {
-		if err != nil {
-			return err
-		}
-		defer from.Close()
-		return use(from)
-	}
-	info, err := os.Stat(path)
-	_, number := backup.Locate(path)
-	switch target := isTarget(path); {
-	case !target && err != nil:
-		return err
-	case (r.request.UntilMS != 0 || r.request.EachShard || r.request.History != "") && (!target || number != 0):
-		return usageError{errors.New("this backup has one state: --until and --deleted need the backup-target of a server, " +
-			"as do --history and --each-shard")}
-	case !target && info.IsDir():
-		return opened(restore.OpenDirectory(path))
-	case !target:
-		if err := wantKind(path, snapshotKind); err != nil {
-			return err
-		}
-		return opened(restore.OpenFile(path))
-	}
-	target, _, err := r.storage.open(path)
-	if err != nil {
-		return err
-	}
-	defer target.Close()
-	r.request.Number = number
-	return opened(restore.Open(ctx, target, r.request, r.Report))
 }
 
 func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir string) error {

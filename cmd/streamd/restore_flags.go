@@ -15,6 +15,8 @@ import (
 
 const usualDatabases = 16
 
+const allowDamageUsage = "go on if a bundle is damaged or missing; XDAMAGED then lists its entries"
+
 // backupReading holds the flags of the commands that read backups.
 type backupReading struct {
 	restore.Options

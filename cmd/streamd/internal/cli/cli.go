@@ -3,8 +3,10 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // UsageError is an error that was found before anything was started. The exit code is 2.
@@ -43,3 +45,19 @@ func Thousands(n int64) string {
 	}
 	return text
 }
+
+// Printer writes the lines of a report.
+type Printer struct {
+	Out io.Writer
+	Err error // of the first write that failed
+}
+
+// Linef formats a line.
+func (p *Printer) Linef(format string, args ...any) {
+	if p.Err == nil {
+		_, p.Err = fmt.Fprintf(p.Out, format+"\n", args...)
+	}
+}
+
+// UTC formats the time at which something was written.
+func UTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

@@ -116,7 +116,7 @@ func (b *builder) loadAll(shards []cluster.BackupShard, copyState func(at int, w
 		if err != nil {
 			return err
 		}
-		own := slotsOf(&shards[at])
+		own := slotsOf(shards[at].Slots)
 		count += own.Len()
 		if err := b.finish(m, own, nil); err != nil {
 			return err

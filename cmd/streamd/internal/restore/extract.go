@@ -9,15 +9,16 @@ import (
 	"strings"
 
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/machine"
 )
 
 // Extraction asks a backup for the shards that a cluster has lost.
 type Extraction struct {
-	Histories   []string    // the backup must have one of these ids, as for Request.History
-	Shards      []slots.Set // the backup may be from before a split
-	AllowDamage bool        // bundles may be damaged or missing
+	Histories   []string            // the backup must have one of these ids, as for Request.History
+	Shards      [][]facts.SlotRange // the backup may be from before a split
+	AllowDamage bool                // bundles may be damaged or missing
 }
 
 // Extracted is the state of one shard of an Extraction.
@@ -83,13 +84,14 @@ func (s *Source) chooseHistory(ids []string) error {
 }
 
 // keepSlots replaces the built shards by the wanted ones.
-func (b *builder) keepSlots(wanted []slots.Set) error {
+func (b *builder) keepSlots(wanted [][]facts.SlotRange) error {
 	old, states := b.shards, []*machine.Machine(nil)
 	for _, sh := range old {
 		states = append(states, sh.Machine)
 	}
 	b.reset()
-	for _, own := range wanted {
+	for _, ranges := range wanted {
+		own := slotsOf(ranges)
 		sh := shard{machine.EmptyOfAll(states), own}
 		for _, from := range old {
 			if slices.Equal(from.own, own) {

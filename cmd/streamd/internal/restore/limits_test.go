@@ -35,7 +35,7 @@ func TestLimitsOfAState(t *testing.T) {
 	wantMatch(t, "MAXAGE 1h.*key expired.*own TTL.*nothing was restored", assess(Options{Strict: true}, Tally{4, 12, 1, 7}))
 	wantMatch(t, `XCFGSET "aged" MAXAGE 1h\nPEXPIREAT "expired"`, assess(Options{KeepAll: true}, Tally{4, 12, 0, 0}))
 	var snapshot bytes.Buffer
-	must(t, encode(t.Context(), m.Freeze(), &snapshot))
+	must(t, Encode(t.Context(), m.Freeze(), &snapshot))
 	m = machine.New(1)
 	must(t, m.Restore(&snapshot))
 	wantMatch(t, "^<nil>$", assess(Options{Strict: true}, Tally{4, 12, 0, 0}))

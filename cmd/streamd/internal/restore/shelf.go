@@ -182,26 +182,34 @@ func (s *shelf) complete(r Report) error {
 	if err := cmp.Or(s.keepOnly(func(name bundles.Name) bool { return used[name] }), s.Flush(s.ctx)); err != nil || len(used) == 0 {
 		return err
 	}
-	step := r.Progress.Start("copied", "bundles", int64(len(used)))
-	defer step.Stop()
-	var printing sync.Mutex // guards r.Note
-	if err := backup.Each(slices.Collect(maps.Keys(used)), func(_ int, name bundles.Name) error {
-		if step.Add(1); s.HasGoodFile(name) {
+	if err := r.CopyBundles(slices.Collect(maps.Keys(used)), s.allowDamage, func(name bundles.Name) error {
+		if s.HasGoodFile(name) {
 			return s.ctx.Err()
 		}
-		err := s.from.fetch(s.ctx, name, s.Store)
+		return s.from.fetch(s.ctx, name, s.Store)
+	}, func(name bundles.Name) error { return s.from.fetchDamaged(s.ctx, name, s.Store) }); err != nil {
+		return err
+	}
+	return s.NoteDamage()
+}
+
+// CopyBundles calls copyGood for each name, and copyDamaged if that finds damage that is allowed.
+func (r Report) CopyBundles(names []bundles.Name, allowDamage bool, copyGood, copyDamaged func(bundles.Name) error) error {
+	shown := r.Progress.Start("copied", "bundles", int64(len(names)))
+	defer shown.Stop()
+	var printing sync.Mutex // guards r.Note
+	return backup.Each(names, func(_ int, name bundles.Name) error {
+		defer shown.Add(1)
+		err := copyGood(name)
 		if LostBundle(err) == nil {
 			return err
 		}
-		if !s.allowDamage {
+		if !allowDamage {
 			return fmt.Errorf("%w. With --allow-damage you get all other entries", err)
 		}
 		printing.Lock()
 		defer printing.Unlock()
 		r.note("damage: %v", err)
-		return s.from.fetchDamaged(s.ctx, name, s.Store)
-	}); err != nil {
-		return err
-	}
-	return s.NoteDamage()
+		return copyDamaged(name)
+	})
 }

@@ -142,7 +142,7 @@ func encodeWrites(ctx context.Context, writes []write, to io.Writer) error {
 			return err
 		}
 	}
-	return encode(ctx, m.Freeze(), to)
+	return Encode(ctx, m.Freeze(), to)
 }
 
 // access is the target as one node sees it.

@@ -2,9 +2,11 @@ package restore
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/streamd/streamd/aof"
@@ -12,9 +14,12 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 )
 
 // Source is a backup that was opened. It can be restored once.
@@ -70,17 +75,47 @@ func (s *Source) Close() {
 	}
 }
 
-func written(t time.Time) string { return t.UTC().Format(", written 2006-01-02 15:04:05 UTC") }
+func written(t time.Time) string { return ", written " + cli.UTC(t) }
 
-func slotsOf(sh *cluster.BackupShard) (own slots.Set) {
-	for _, r := range sh.Slots {
+func slotsOf(ranges []facts.SlotRange) (own slots.Set) {
+	for _, r := range ranges {
 		own = append(own, slots.Range{First: r.From, Last: r.To})
 	}
 	return own
 }
 
-// OpenDirectory opens the data directory of a single server that does not run.
-func OpenDirectory(path string) (*Source, error) {
+// With opens a backup of any kind, and closes it after use.
+func With(ctx context.Context, path string, access *storage.Access, r Request, report Report, use func(*Source) error) error {
+	var from *Source
+	info, err := os.Stat(path)
+	_, r.Number = backup.Locate(path)
+	switch isTarget := storage.IsTarget(path); {
+	case !isTarget && err != nil:
+	case (r.UntilMS != 0 || r.EachShard || r.History != "") && (!isTarget || r.Number != 0):
+		return cli.Usagef("this backup has one state: --until and --deleted need the backup-target of a server, " +
+			"as do --history and --each-shard")
+	case isTarget:
+		var target objects.Store
+		if target, _, err = access.Open(path); err == nil {
+			defer target.Close()
+			from, err = Open(ctx, target, r, report)
+		}
+	case info.IsDir():
+		from, err = openDirectory(path)
+	default:
+		if err = storage.WantKind(path, storage.Snapshot); err == nil {
+			from, err = openFile(path)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	return use(from)
+}
+
+// openDirectory opens the data directory of a single server that does not run.
+func openDirectory(path string) (*Source, error) {
 	if store.IsNodeDir(aof.OS(), path) {
 		return nil, fmt.Errorf("%s is the directory of a node of a cluster: streamd cluster backup makes a backup of a cluster that runs, "+
 			"streamd cluster salvage of what stopped nodes still have", path)
@@ -114,8 +149,8 @@ func OpenDirectory(path string) (*Source, error) {
 	}}, nil
 }
 
-// OpenFile opens a snapshot, or a file of `streamd cluster backup`.
-func OpenFile(path string) (*Source, error) {
+// openFile opens a snapshot, or a file of `streamd cluster backup`.
+func openFile(path string) (*Source, error) {
 	s := new(Source)
 	shards, err := s.readContents(path)
 	if err != nil {

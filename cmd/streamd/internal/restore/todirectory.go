@@ -77,7 +77,7 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 	write := func(at int, w io.Writer) error {
 		return bundles.Catch(func() error {
 			b.shards[at].BeginAnew(len(b.shards) > 1, d.Cluster)
-			return encode(ctx, b.shards[at].Freeze(), io.MultiWriter(w, step))
+			return Encode(ctx, b.shards[at].Freeze(), io.MultiWriter(w, step))
 		})
 	}
 	if d.Cluster {
@@ -118,16 +118,18 @@ func (b *builder) stopFollowing() error {
 	return nil
 }
 
-// encode writes a snapshot in steps, so that it is never in memory as a whole.
-func encode(ctx context.Context, image *machine.Image, w io.Writer) error {
-	e := machine.NewEncoder(w, image)
-	var keys machine.Taken
-	for done := false; !done; {
-		done = image.Step(4096)
-		image.Take(&keys)
-		if err := cmp.Or(e.Objects(&keys), ctx.Err()); err != nil {
-			return err
+// Encode writes a snapshot in steps, so that it is never in memory as a whole.
+func Encode(ctx context.Context, image *machine.Image, w io.Writer) error {
+	return bundles.Catch(func() error {
+		e := machine.NewEncoder(w, image)
+		var keys machine.Taken
+		for done := false; !done; {
+			done = image.Step(4096)
+			image.Take(&keys)
+			if err := cmp.Or(e.Objects(&keys), ctx.Err()); err != nil {
+				return err
+			}
 		}
-	}
-	return e.Close()
+		return e.Close()
+	})
 }

@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 )
@@ -14,14 +15,7 @@ import (
 type holdings struct{ entries, keys int64 }
 
 func (h holdings) String() string {
-	return count(h.entries, "entry", "entries") + " in " + count(h.keys, "key", "keys")
-}
-
-func count(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
+	return cli.Count(h.entries, "entry", "entries") + " in " + cli.Count(h.keys, "key", "keys")
 }
 
 // census counts the data in a damaged log twice: first up to the damage, then including the intact
@@ -52,7 +46,7 @@ func (c *census) visitor() *aof.Visitor {
 		},
 		Apply: func(payload []byte, _ uint64) error {
 			if c.failed == nil {
-				c.failed = replay(c.state, payload)
+				c.failed = c.replay(payload)
 			}
 			return nil
 		},
@@ -68,6 +62,10 @@ func (c *census) visitor() *aof.Visitor {
 	}
 }
 
+func (c *census) replay(ops []byte) error {
+	return bundles.Catch(func() error { return c.state.Replay(ops) })
+}
+
 // lost applies the ops of a frame that follows the damage. It stops at the first op that needs
 // missing data.
 func (c *census) lost(payload []byte) {
@@ -78,7 +76,7 @@ func (c *census) lost(payload []byte) {
 		return
 	}
 	c.state.Savepoint()
-	if replay(c.state, payload) != nil {
+	if c.replay(payload) != nil {
 		c.state.Rollback()
 	} else {
 		c.state.Release()
@@ -86,19 +84,19 @@ func (c *census) lost(payload []byte) {
 }
 
 // text describes what a repair keeps and loses, "" if nothing was damaged.
-func (c *census) text() string {
+func (c *census) text(keeps, loses string) string {
 	switch {
 	case c.state == nil:
 		return ""
 	case c.failed != nil:
 		return "not counted: " + c.failed.Error()
 	case c.frames == 0:
-		return fmt.Sprintf("a repair keeps %v: all that can be read", c.kept)
+		return fmt.Sprintf("%s %v: all that can be read", keeps, c.kept)
 	}
 	all := measure(c.state)
 	lost := holdings{max(0, all.entries-c.kept.entries), max(0, all.keys-c.kept.keys)}
-	return fmt.Sprintf("a repair keeps %v, and loses %s and %s behind the damage, in %s", c.kept,
-		count(lost.entries, "entry", "entries"), count(lost.keys, "key", "keys"), count(c.frames, "frame", "frames"))
+	return fmt.Sprintf("%s %v, and %s %s and %s behind the damage, in %s", keeps, c.kept, loses,
+		cli.Count(lost.entries, "entry", "entries"), cli.Count(lost.keys, "key", "keys"), cli.Count(c.frames, "frame", "frames"))
 }
 
 func measure(m *machine.Machine) (h holdings) {
@@ -106,7 +104,7 @@ func measure(m *machine.Machine) (h holdings) {
 	for db := range m.Databases() {
 		h.keys += m.Len(db)
 		for from, more := uint64(0), true; more; more = from != 0 {
-			from = all.Step(m, db, from, walkKeys, 0)
+			from = all.Step(m, db, from, 1<<16, 0)
 		}
 	}
 	h.entries = all.Totals().Entries

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"bufio"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -26,15 +27,12 @@ type commandWriter struct {
 	gapMS     int64            // time of the first op after the last gap
 }
 
-// writeCommands writes the intact frames of a segment above an index as requests. Ops that no
+// Commands writes the intact frames of a segment above an index as requests. Ops that no
 // client can send are left out: the server makes them itself. notes gets a line for each stream
 // whose entries cannot all keep their ids.
-func writeCommands(w, notes io.Writer, path string, after uint64) error {
-	if err := wantKind(path, segmentKind); err != nil {
+func Commands(w, notes io.Writer, path string, after uint64) error {
+	if err := storage.WantKind(path, storage.Segment); err != nil {
 		return err
-	}
-	if shown, ok := w.(printable); ok {
-		w = shown.w // values may be any bytes
 	}
 	c := commandWriter{
 		out: bufio.NewWriter(w), notes: notes, noted: map[string]bool{}, nowMS: time.Now().UnixMilli(),
@@ -61,7 +59,7 @@ func writeCommands(w, notes io.Writer, path string, after uint64) error {
 		return nil
 	})
 	if err != nil {
-		return backupError{err}
+		return err
 	}
 	return c.out.Flush()
 }

@@ -1,6 +1,4 @@
-// Package lostblocks repairs a single server's directory whose log needs blocks of bundles that
-// cannot be read. It gives up the entries of those blocks, and keeps all other changes.
-package lostblocks
+package check
 
 import (
 	"context"
@@ -16,34 +14,29 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Loss is the entries that a stream gives up.
-type Loss struct {
+// loss is the entries that a stream gives up.
+type loss struct {
 	DB      int
 	Key     string
 	Entries int64
 }
 
-// Report says what a repair costs.
-type Report struct {
-	Losses  []Loss
+// replay applies a log, and drops each lost block when an op needs it.
+type replay struct {
+	state   *machine.Machine
+	Losses  []loss
 	Refused int64       // logged ops that fail without the lost entries
 	Aside   []aof.Aside // undoes the repair
 }
 
-// replay applies a log, and drops each lost block when an op needs it.
-type replay struct {
-	Report
-	state *machine.Machine
-}
-
-// Repair replays the log of a directory, which must be intact. With write, the result replaces it.
-func Repair(dir string, write bool) (Report, error) {
+// dropLostBlocks replays an intact log that needs unreadable blocks of bundles. It gives up the
+// entries of those blocks, and keeps all other changes. With write, the result replaces the log.
+func dropLostBlocks(dir string, write bool) (r replay, err error) {
 	files, err := bundles.Open(aof.OS(), dir, bundles.Options{Offline: true, ReadOnly: !write})
 	if err != nil {
-		return Report{}, err
+		return r, err
 	}
 	defer files.Close()
-	var r replay
 	log, err := aof.Check(dir, aof.OS(), &aof.Visitor{
 		Always: true,
 		Begin: func() {
@@ -57,17 +50,15 @@ func Repair(dir string, write bool) (Report, error) {
 		err = &log.Damage[0]
 	}
 	if err != nil || !write {
-		return r.Report, err
+		return r, err
 	}
 	if err := files.Flush(context.Background()); err != nil {
-		return r.Report, err
+		return r, err
 	}
-	image := r.state.Freeze()
-	for walked := false; !walked; {
-		walked = image.Step(4096)
-	}
-	r.Aside, err = aof.Supersede(dir, aof.OS(), log.LastIndex+1, image.Encode)
-	return r.Report, err
+	r.Aside, err = aof.Supersede(dir, aof.OS(), log.LastIndex+1, func(w io.Writer) error {
+		return restore.Encode(context.Background(), r.state.Freeze(), w)
+	})
+	return r, err
 }
 
 func (r *replay) frame(ops []byte) error {
@@ -124,7 +115,7 @@ func (r *replay) skips(op *machine.Op) bool {
 }
 
 func (r *replay) lossOf(db int, key []byte) int {
-	return slices.IndexFunc(r.Losses, func(l Loss) bool { return l.DB == db && l.Key == string(key) })
+	return slices.IndexFunc(r.Losses, func(l loss) bool { return l.DB == db && l.Key == string(key) })
 }
 
 // drop does for all streams with a damaged part what XDAMAGED DROP does.
@@ -145,7 +136,7 @@ func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 			continue
 		}
 		if err = nil; r.lossOf(op.DB, op.Key) < 0 {
-			r.Losses = append(r.Losses, Loss{DB: op.DB, Key: string(op.Key)})
+			r.Losses = append(r.Losses, loss{DB: op.DB, Key: string(op.Key)})
 		}
 		r.Losses[r.lossOf(op.DB, op.Key)].Entries += before - r.state.StreamAt(op.DB, op.Key).Stream.Len()
 	}

@@ -1,10 +1,9 @@
-package main
+package check
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,9 +12,9 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/cmd/streamd/internal/lostblocks"
-	"github.com/streamd/streamd/cmd/streamd/internal/progress"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/backup/objects"
@@ -26,17 +25,9 @@ import (
 // errBundleDamage ends a check that has already said what to do.
 var errBundleDamage = errors.New("bundles are damaged or missing")
 
-// checkFlags are the flags of check.
-type checkFlags struct {
-	repair, deep bool
-	from         string
-	storage      storageFlags
-	remarks      io.Writer // for progress
-}
-
 // bundleCheck is the result of examining the bundles of a data directory.
 type bundleCheck struct {
-	checkFlags
+	Options
 	dir      string
 	stats    bundles.Stats
 	named    map[bundles.Name]bool // by the snapshots; the log makes all others again
@@ -105,7 +96,7 @@ func rehearse(dir string) (c *census, err error) {
 
 // checkServerBundles is checkBundles for a single server. It also finds out whether the log needs
 // a lost block.
-func checkServerBundles(dir string, flags checkFlags) (*bundleCheck, error) {
+func checkServerBundles(dir string, flags Options) (*bundleCheck, error) {
 	start, err := rehearse(dir)
 	if err != nil {
 		return nil, err
@@ -137,55 +128,55 @@ func checkServerBundles(dir string, flags checkFlags) (*bundleCheck, error) {
 }
 
 // giveUpBlocks is the end of a check whose log is intact, but needs a lost block.
-func (c *bundleCheck) giveUpBlocks(w io.Writer) error {
-	_, _ = fmt.Fprintf(w, "damage: the log needs a bundle: %v\n", c.needed)
-	r, err := lostblocks.Repair(c.dir, c.repair)
+func (c *bundleCheck) giveUpBlocks(w *cli.Printer) error {
+	w.Linef("damage: the log needs a bundle: %v", c.needed)
+	r, err := dropLostBlocks(c.dir, c.Repair)
 	if err != nil {
 		return err
 	}
 	verb := "a repair drops"
-	if c.repair {
+	if c.Repair {
 		verb = "dropped"
 	}
 	for _, l := range r.Losses {
-		_, _ = fmt.Fprintf(w, "%s: %s of %s in db %d\n", verb, count(l.Entries, "entry", "entries"), resp.Quote([]byte(l.Key)), l.DB)
+		w.Linef("%s: %s of %s in db %d", verb, cli.Count(l.Entries, "entry", "entries"), resp.Quote([]byte(l.Key)), l.DB)
 	}
 	if r.Refused > 0 {
-		_, _ = fmt.Fprintf(w, "%s: %s that cannot be made without them\n", verb, count(r.Refused, "change", "changes"))
+		w.Linef("%s: %s that cannot be made without them", verb, cli.Count(r.Refused, "change", "changes"))
 	}
-	_, _ = fmt.Fprintln(w, "all other changes stay. Groups of these streams may deliver entries again, or have pending "+
+	w.Linef("all other changes stay. Groups of these streams may deliver entries again, or have pending " +
 		"entries that no consumer got: XAUTOCLAIM delivers those")
-	if !c.repair {
+	if !c.Repair {
 		c.advise(w, "Without a good copy, --repair alone drops these entries")
 		return errBundleDamage
 	}
 	tellAside(w, c.dir, &aof.CheckReport{Aside: r.Aside})
-	return checkServer(w, c.dir, c.checkFlags)
+	return checkServer(w, c.dir, c.Options)
 }
 
 // checkBundles finds the bad files of a directory, and replaces them if the flags name a backup.
 // It reads the suspects even without --deep.
-func checkBundles(dir string, named []bundles.Name, flags checkFlags, suspects ...bundles.Name) (*bundleCheck, error) {
+func checkBundles(dir string, named []bundles.Name, flags Options, suspects ...bundles.Name) (*bundleCheck, error) {
 	lock, err := aof.LockDir(aof.OS(), dir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = lock.Close() }() // nothing was written to it
-	files, err := bundles.Open(aof.OS(), dir, bundles.Options{Offline: true, ReadOnly: flags.from == ""})
+	files, err := bundles.Open(aof.OS(), dir, bundles.Options{Offline: true, ReadOnly: flags.From == ""})
 	if err != nil {
 		return nil, err
 	}
 	defer files.Close()
-	c := &bundleCheck{checkFlags: flags, dir: dir, named: map[bundles.Name]bool{}}
+	c := &bundleCheck{Options: flags, dir: dir, named: map[bundles.Name]bool{}}
 	for _, name := range named {
 		c.named[name] = true
 	}
 	files.Expect(slices.Values(named))
 	read := files.Noted()
-	if flags.deep {
+	if flags.Deep {
 		read = files.Names()
 	}
-	shown := progress.New(flags.remarks, flags.remarks).Start("read", "bundles", int64(len(read)+len(suspects)))
+	shown := flags.Progress.Start("read", "bundles", int64(len(read)+len(suspects)))
 	err = backup.Each(append(read, suspects...), func(_ int, name bundles.Name) error {
 		defer shown.Add(1)
 		if err := files.Check(name); restore.LostBundle(err) == nil {
@@ -193,7 +184,7 @@ func checkBundles(dir string, named []bundles.Name, flags checkFlags, suspects .
 		}
 		return nil
 	})
-	if shown.Stop(); err == nil && flags.from != "" {
+	if shown.Stop(); err == nil && flags.From != "" {
 		err = c.replace(files)
 	}
 	c.stats, c.bad = files.Stats(), files.Damaged()
@@ -201,7 +192,7 @@ func checkBundles(dir string, named []bundles.Name, flags checkFlags, suspects .
 }
 
 func (c *bundleCheck) replace(files *bundles.Store) error {
-	from, _, err := c.storage.open(c.from) // a data directory has its bundles in the same folder
+	from, _, err := c.Storage.Open(c.From) // a data directory has its bundles in the same folder
 	if err != nil {
 		return err
 	}
@@ -211,7 +202,7 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 	}
 	sameFile := func(a, b *bundles.DamageError) bool { return a.Name == b.Name }
 	all := slices.CompactFunc(files.Damaged(), sameFile)
-	shown := progress.New(c.remarks, c.remarks).Start("fetched", "bundles", int64(len(all)))
+	shown := c.Progress.Start("fetched", "bundles", int64(len(all)))
 	defer shown.Stop()
 	for _, bad := range all {
 		switch err := backup.FetchBundle(context.Background(), from, bad.Name, files); {
@@ -228,9 +219,9 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 }
 
 // wantBundles refuses a --from without bundles, before a repair drops anything for lack of them.
-func wantBundles(from string, storage *storageFlags) error {
+func wantBundles(from string, access *storage.Access) error {
 	if objects.IsURL(from) {
-		stored, _, err := storage.open(from)
+		stored, _, err := access.Open(from)
 		if err != nil {
 			return err
 		}
@@ -242,34 +233,30 @@ func wantBundles(from string, storage *storageFlags) error {
 	if info, err := os.Stat(filepath.Join(from, bundles.Folder)); err == nil && info.IsDir() || backup.Is(aof.OS(), from) {
 		return nil
 	}
-	return usageError{fmt.Errorf("--from %s is neither a directory of `streamd backup` nor a data "+
-		"directory with bundles", from)}
+	return cli.Usagef("--from %s is neither a directory of `streamd backup` nor a data "+
+		"directory with bundles", from)
 }
 
 // tell prints the findings, and reports whether entries are lost.
-func (c *bundleCheck) tell(w io.Writer) (lost bool) {
+func (c *bundleCheck) tell(w *cli.Printer) (lost bool) {
 	if !c.used() {
 		return false
 	}
 	how := "--deep reads them"
-	if c.deep {
+	if c.Deep {
 		how = "all were read"
 	}
-	_, _ = fmt.Fprintf(w, "bundles: %s, %d bytes; %s\n", count(c.stats.Bundles, "file", "files"), c.stats.FileBytes, how)
-	for _, file := range c.replaced {
-		_, _ = fmt.Fprintf(w, "replaced: %s\n", file)
-	}
-	for _, err := range c.lacking {
-		_, _ = fmt.Fprintf(w, "no good copy: %v\n", err)
-	}
+	w.Linef("bundles: %s, %d bytes; %s", cli.Count(c.stats.Bundles, "file", "files"), c.stats.FileBytes, how)
+	tellEach(w, "replaced", c.replaced)
+	tellEach(w, "no good copy", c.lacking)
 	for _, bad := range c.bad {
 		switch {
 		case !c.named[bad.Name]:
-			_, _ = fmt.Fprintf(w, "no loss: %v; a start writes it again from the log, if it is needed\n", bad)
+			w.Linef("no loss: %v; a start writes it again from the log, if it is needed", bad)
 		case c.entries != nil && c.entries[bad.Part] == "":
-			_, _ = fmt.Fprintf(w, "no loss: %v; its entries were deleted\n", bad)
+			w.Linef("no loss: %v; its entries were deleted", bad)
 		default:
-			_, _ = fmt.Fprintf(w, "damage: %v%s\n", bad, c.entries[bad.Part])
+			w.Linef("damage: %v%s", bad, c.entries[bad.Part])
 			lost = true
 		}
 	}
@@ -286,7 +273,7 @@ func (c *bundleCheck) locate(state *machine.Machine) {
 		for b := range o.Stream.Bundles(stream.MinID) {
 			note := func(block int, entries int64, first, last stream.ID) {
 				text[bundles.Part{Name: b.Name, Block: block}] += fmt.Sprintf("; %s of %s in db %d, %v to %v",
-					count(entries, "entry", "entries"), resp.Quote([]byte(o.Key())), db, first, last)
+					cli.Count(entries, "entry", "entries"), resp.Quote([]byte(o.Key())), db, first, last)
 			}
 			if whole, bad := headBad[b.Name]; whole {
 				note(bundles.Head, b.Entries, b.First, b.Last)
@@ -301,7 +288,7 @@ func (c *bundleCheck) locate(state *machine.Machine) {
 }
 
 // advise says how to get bad bundles back, and what else can be done.
-func (c *bundleCheck) advise(w io.Writer, otherwise string) {
-	_, _ = fmt.Fprintf(w, "next: `streamd check %s --repair --from BACKUP` replaces bad bundles. %s\n",
-		quoted(c.dir), otherwise)
+func (c *bundleCheck) advise(w *cli.Printer, otherwise string) {
+	w.Linef("next: `streamd check %s --repair --from BACKUP` replaces bad bundles. %s",
+		cli.Quote(c.dir), otherwise)
 }

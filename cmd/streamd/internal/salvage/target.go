@@ -1,4 +1,4 @@
-package main
+package salvage
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/restore"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/stream"
@@ -43,9 +45,8 @@ func (all anyCopy) Keep(b *stream.Bundle) { all[0].Keep(b) }
 func (all anyCopy) ForImage(*stream.Stream) stream.Source { return all }
 
 // writeTarget adds the states, their bundles and the users to a target.
-func (r *salvageRun) writeTarget(to objects.Store, contents *cluster.Backup) error {
-	c := r.bundles
-	target, err := backup.Create(c.ctx, to, time.Now())
+func (r *run) writeTarget(ctx context.Context, to objects.Store, contents *cluster.Backup) error {
+	target, err := backup.Create(ctx, to, time.Now())
 	if err != nil {
 		return err
 	}
@@ -53,9 +54,9 @@ func (r *salvageRun) writeTarget(to objects.Store, contents *cluster.Backup) err
 	target.Source, target.Cluster, target.Origin = "salvage", contents.Cluster, r.origin
 	for _, sh := range contents.Shards {
 		m := r.states[sh.Group]
-		err := target.AddShard(sh, m.BundleNames(), func(w io.Writer) error { return encodeState(m, w) })
+		err := target.AddShard(sh, m.BundleNames(), func(w io.Writer) error { return restore.Encode(ctx, m.Freeze(), w) })
 		if err == nil {
-			err = c.toTarget(target, m.BundleNames())
+			err = r.addBundles(target, m.BundleNames())
 		}
 		if err != nil {
 			return err
@@ -66,20 +67,20 @@ func (r *salvageRun) writeTarget(to objects.Store, contents *cluster.Backup) err
 			return err
 		}
 	}
-	if err := commitBackup(c.remarks, target); err != nil {
+	if err := storage.Commit(r.Progress, target); err != nil {
 		return err
 	}
-	return tellComplete(c.out, target, to.String())
+	return storage.Complete(r.Out, target, to.String())
 }
 
-func (c bundleCopy) toTarget(target *backup.Writer, names []bundles.Name) error {
-	return c.each(names, func(name bundles.Name) error {
+func (r *run) addBundles(target *backup.Writer, names []bundles.Name) error {
+	return r.CopyBundles(names, r.AllowDamage, func(name bundles.Name) error {
 		if needed, err := target.Needs(name); err != nil || !needed {
 			return err
 		}
-		return target.CopyBundle(name, c.from...)
+		return target.CopyBundle(name, r.bundles...)
 	}, func(name bundles.Name) error {
-		at := slices.IndexFunc(c.from, func(s *bundles.Store) bool { return s.Has(name) })
-		return target.AddDamaged(name, c.from[max(at, 0)])
+		at := slices.IndexFunc(r.bundles, func(s *bundles.Store) bool { return s.Has(name) })
+		return target.AddDamaged(name, r.bundles[max(at, 0)])
 	})
 }

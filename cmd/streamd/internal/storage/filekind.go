@@ -1,4 +1,4 @@
-package main
+package storage
 
 import (
 	"bytes"
@@ -9,11 +9,15 @@ import (
 	"os"
 	"strings"
 
+	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// fileKind is a kind of file that can be recognized by its first bytes.
-type fileKind struct {
+// Kind is a kind of file that can be recognized by its first bytes.
+type Kind struct {
 	magic string
 	at    int
 	what  string
@@ -25,17 +29,18 @@ const (
 	fromLog  = "an empty streamd loads it when it starts in the directory of that Redis, with `appendonly yes` (docs/migration.md)"
 )
 
+// The files of streamd.
 var (
-	segmentKind  = fileKind{"STREAMDL", 0, "a segment of streamd's log", "`streamd inspect FILE` shows it. To restore it, give `streamd restore` the whole data directory"}
-	bundleKind   = fileKind{bundles.Magic, 0, "a bundle of streamd, with old entries of one stream", "`streamd inspect FILE` verifies it. To restore it, give `streamd restore` the whole backup"}
-	snapshotKind = fileKind{"STREAMDS", 0, "a snapshot or backup of streamd", "`streamd inspect FILE` reads all of it, `streamd restore FILE NEW-DIR` makes a data directory of it"}
+	Segment  = Kind{"STREAMDL", 0, "a segment of streamd's log", "`streamd inspect FILE` shows it. To restore it, give `streamd restore` the whole data directory"}
+	Bundle   = Kind{bundles.Magic, 0, "a bundle of streamd, with old entries of one stream", "`streamd inspect FILE` verifies it. To restore it, give `streamd restore` the whole backup"}
+	Snapshot = Kind{"STREAMDS", 0, "a snapshot or backup of streamd", "`streamd inspect FILE` reads all of it, `streamd restore FILE NEW-DIR` makes a data directory of it"}
 )
 
 // fileKinds lists the kinds of file that users may pass in as their data.
-var fileKinds = []fileKind{
-	segmentKind,
-	snapshotKind,
-	bundleKind,
+var fileKinds = []Kind{
+	Segment,
+	Snapshot,
+	Bundle,
 	{"streamd-history ", 0, "one object of an encrypted or continuous backup", "give `streamd restore` or `streamd backup verify` the whole target"},
 	{"REDIS", 0, "an RDB file of Redis", fromDump},
 	{"VALKEY", 0, "an RDB file of Valkey", fromDump},
@@ -51,20 +56,20 @@ var fileKinds = []fileKind{
 	{"ustar", 257, "a tar archive", "`tar -xf FILE` unpacks it"},
 }
 
-// kindOf returns the kind of a file. It returns an error only if the file cannot be read.
-func kindOf(path string) (fileKind, error) {
+// KindOf returns the kind of a file. It returns an error only if the file cannot be read.
+func KindOf(path string) (Kind, error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return fileKind{}, cmp.Or(err, os.ErrInvalid) // reading a pipe would block
+		return Kind{}, cmp.Or(err, os.ErrInvalid) // reading a pipe would block
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return fileKind{}, err
+		return Kind{}, err
 	}
 	defer func() { _ = f.Close() }() // nothing was written
 	head := make([]byte, 512)
 	n, err := io.ReadFull(f, head)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return fileKind{}, err
+		return Kind{}, err
 	}
 	head = head[:n]
 	for _, k := range fileKinds {
@@ -73,19 +78,16 @@ func kindOf(path string) (fileKind, error) {
 		}
 	}
 	if len(head) == 0 {
-		return fileKind{what: "empty"}, nil
+		return Kind{what: "empty"}, nil
 	}
-	return fileKind{}, nil
+	return Kind{}, nil
 }
 
-// wrongFileError says that a command does not accept this kind of file. There is nothing to repair.
-type wrongFileError struct{ error }
-
-// wantKind returns an error if a file is not of a wanted kind. It returns nil for an unreadable
+// WantKind returns an error if a file is not of a wanted kind. It returns nil for an unreadable
 // file, because the code that reads the file reports that error. It also returns nil for a file of
 // unknown kind that is named like a snapshot or a log: such a file counts as damaged.
-func wantKind(path string, wanted ...fileKind) error {
-	k, err := kindOf(path)
+func WantKind(path string, wanted ...Kind) error {
+	k, err := KindOf(path)
 	if err != nil {
 		return nil
 	}
@@ -96,11 +98,25 @@ func wantKind(path string, wanted ...fileKind) error {
 	}
 	switch {
 	case k.next != "":
-		return wrongFileError{fmt.Errorf("%s is %s: %s", path, k.what, strings.ReplaceAll(k.next, "FILE", quoted(path)))}
+		return fmt.Errorf("%s is %s: %s", path, k.what, strings.ReplaceAll(k.next, "FILE", cli.Quote(path)))
 	case k.what == "" && (strings.Contains(path, ".snap") || strings.Contains(path, ".log") || strings.HasSuffix(path, ".bundle")):
 		return nil
 	case k.what == "":
 		k.what = "no file of streamd"
 	}
-	return wrongFileError{fmt.Errorf("%s is %s", path, k.what)}
+	return fmt.Errorf("%s is %s", path, k.what)
+}
+
+// RefuseImport points import to restore, if its source is a backup of streamd.
+func RefuseImport(source string) error {
+	if strings.HasPrefix(source, "s3://") {
+		if err := objects.CheckTarget(source); err != nil {
+			return cli.Usage(err)
+		}
+	} else if k, _ := KindOf(source); k != Snapshot && !backup.Is(aof.OS(), source) {
+		return nil
+	}
+	return fmt.Errorf("import reads the data of Redis, not a backup of streamd: "+
+		"`streamd restore %s NEW-DIR` makes a data directory of one, and "+
+		"`streamd restore %[1]s --match '*' --to HOST:PORT` brings its keys into a server", cli.Quote(source))
 }
