@@ -15,7 +15,7 @@ const (
 // streamRows are the stream commands.
 func streamRows() []Spec {
 	rows := []Spec{
-		{Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Since: "5.0.0",
+		{Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Traits: Appends, Since: "5.0.0",
 			Keys:       noted(keyAt(1, KeyRW|KeyUpdate), "MAXLEN and MINID remove entries, too."),
 			Tips:       []string{"nondeterministic_output"},
 			Args:       "key " + addArgs,

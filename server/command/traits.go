@@ -44,6 +44,9 @@ const (
 	// Remedy means that the command shows or removes what causes timed work in a stream. It waits
 	// only briefly for that work.
 	Remedy
+	// Appends means that the command adds an entry to a stream. It waits for timed work that reads
+	// the disk only if that work affects the new entry.
+	Appends
 )
 
 // Has reports whether t includes all traits in all.

@@ -61,7 +61,7 @@ func (ex *Executor) presentableAcross(s *session.Session, flags command.Flags) e
 // shards or because one of its nodes would not understand the op. err is the error of parsing the
 // op.
 func (ex *Executor) clusterRefuses(t *session.Topology, op *machine.Op, err error) error {
-	err = ex.slotRulesRefuse(t, op, err)
+	err = ex.slots.checkOp(t, op, err)
 	if err == nil && t.Behind() && op.Kind.Writes() && !op.AddsNoLibrary() {
 		err = t.MayLog(op.Level())
 	}
@@ -98,7 +98,7 @@ func (ex *Executor) runAcross(c *call) Outcome {
 		sh.Show()
 		c.seen |= sh.Bit()
 		if !s.Scripted || sh == c.shard { // a script can be undone in its own shard only
-			ex.expireDue(sh)
+			ex.expiry.expireDue(sh)
 		}
 	}
 	run := acrossShards[op.Kind]

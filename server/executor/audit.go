@@ -35,17 +35,17 @@ type audit struct {
 
 // auditBudget counts the lines of one kind that may still be logged.
 type auditBudget struct {
-	until   time.Duration // age of the Executor at which the count starts again
+	until   time.Duration // uptime at which the count starts again
 	lines   int
 	omitted int
 }
 
 // take reports whether a line may be logged, and how many were left out before it. last is true if
 // this line uses up the budget.
-func (b *auditBudget) take(age time.Duration) (ok, last bool, omitted int) {
-	if age >= b.until {
+func (b *auditBudget) take(uptime time.Duration) (ok, last bool, omitted int) {
+	if uptime >= b.until {
 		omitted = b.omitted
-		*b = auditBudget{until: age + auditWithin}
+		*b = auditBudget{until: uptime + auditWithin}
 	}
 	if b.lines == auditMost {
 		b.omitted++
@@ -70,7 +70,7 @@ func (a *audit) record(c *call, refused bool) {
 	case told.Changes == nil || !told.Changes(c.args):
 		return
 	}
-	ok, last, omitted := budget.take(a.clock.age)
+	ok, last, omitted := budget.take(a.clock.uptime)
 	if !ok {
 		return
 	}

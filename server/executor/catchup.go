@@ -17,8 +17,8 @@ import (
 // Both times count from when the stream fell behind, so a pipeline waits only once.
 const (
 	remedyWaitMS = 100
-	// leastCatchUp is the steps that a command gets after other commands have used up the turn.
-	leastCatchUp = budget.TurnSteps / 64
+	// minCatchUp is the steps that a command gets after other commands have used up the turn.
+	minCatchUp = budget.TurnSteps / 64
 )
 
 // catchUp is the timed work that the gate does for one command.
@@ -32,48 +32,49 @@ type catchUp struct {
 // mustCatchUp makes the changes that are due in the streams and hashes of a command, before it
 // runs. It reports whether there are too many changes for one step. In that case the command waits
 // and is retried later.
-func (ex *Executor) mustCatchUp(c *call) (more bool) {
+func (tw *timedWork) mustCatchUp(c *call) (more bool) {
 	if !c.shard.TimeCounts() {
 		return false
 	}
-	s, author, began := c.s, ex.author, ex.meter.Spent()
-	u := catchUp{shard: c.shard, db: s.DB, end: began + max(budget.TurnSteps-ex.caughtUp, leastCatchUp)}
+	s, began := c.s, tw.meter.Spent()
+	u := catchUp{shard: c.shard, db: s.DB, end: began + max(budget.TurnSteps-tw.caughtUp, minCatchUp)}
 	waited := s.Behind.Command == s.Commands+1
 	if waited {
-		u.waitedMS = ex.age.Milliseconds() - s.Behind.SinceMS
+		u.waitedMS = tw.clock.uptime.Milliseconds() - s.Behind.SinceMS
 	}
-	ex.author = nil
-	ex.forgiveJump()
+	author := tw.host.SwapAuthor(nil)
+	tw.absorbClockJump()
 	if c.spec.Step == command.StepExec {
 		for _, q := range s.Queue {
-			more = more || ex.keysBehind(&u, q.Spec.(*command.Spec), q.Args)
+			more = more || tw.keysBehind(&u, q.Spec.(*command.Spec), q.Args)
 		}
 	} else if !s.Multi {
-		more = ex.keysBehind(&u, c.spec, c.args)
+		more = tw.keysBehind(&u, c.spec, c.args)
 	}
-	ex.author, ex.caughtUp = author, ex.caughtUp+ex.meter.Spent()-began
+	tw.host.SwapAuthor(author)
+	tw.caughtUp += tw.meter.Spent() - began
 	if !more {
 		return false
 	}
 	if !waited {
-		s.Behind.Command, s.Behind.SinceMS = s.Commands+1, ex.age.Milliseconds()
+		s.Behind.Command, s.Behind.SinceMS = s.Commands+1, tw.clock.uptime.Milliseconds()
 	}
-	ex.behind = true
-	ex.tasks.waitForTick(c)
+	tw.behind = true
+	tw.tasks.waitForTick(c)
 	return true
 }
 
 // keysBehind does timed work on the keys of a command, and reports whether the command has to wait.
-func (ex *Executor) keysBehind(u *catchUp, spec *command.Spec, args [][]byte) bool {
+func (tw *timedWork) keysBehind(u *catchUp, spec *command.Spec, args [][]byte) bool {
 	m := u.shard.Machine
-	fields := m.AnyFieldExpired(u.db, ex.nowMS)
+	fields := m.AnyFieldExpired(u.db, tw.clock.nowMS)
 	keys, _ := spec.KeysOf(args, nil)
 	for _, key := range keys {
-		if due, ok := m.StreamDueMS(u.db, key); ok && due <= ex.nowMS && ex.streamBehind(u, spec, key) {
+		if due, ok := m.StreamDueMS(u.db, key); ok && due <= tw.clock.nowMS && tw.streamBehind(u, spec, key) {
 			return true
 		}
-		if fields && m.ExpiredFields(u.db, key, ex.nowMS, shard.ExpireBudget+1) > shard.ExpireBudget &&
-			(ex.caughtUp >= budget.TurnSteps || ex.fieldsBehind(u.shard, u.db, key)) {
+		if fields && m.ExpiredFields(u.db, key, tw.clock.nowMS, shard.ExpireBudget+1) > shard.ExpireBudget &&
+			(tw.caughtUp >= budget.TurnSteps || tw.expiry.fieldsBehind(u.shard, u.db, key)) {
 			return true
 		}
 	}
@@ -81,24 +82,24 @@ func (ex *Executor) keysBehind(u *catchUp, spec *command.Spec, args [][]byte) bo
 }
 
 // streamBehind is keysBehind for a stream that may have work due.
-func (ex *Executor) streamBehind(u *catchUp, spec *command.Spec, key []byte) bool {
+func (tw *timedWork) streamBehind(u *catchUp, spec *command.Spec, key []byte) bool {
 	m := u.shard.Machine
 	o := m.StreamAt(u.db, key)
-	behindMS, behind := streams.BehindMS(o, ex.nowMS)
+	behindMS, behind := streams.BehindMS(o, tw.clock.nowMS)
 	lateMS := max(behindMS, u.waitedMS)
 	if lateMS >= remedyWaitMS && spec.Traits.Has(command.Remedy) {
 		return false
 	}
-	overloaded := lateMS >= streams.OverloadMS && streams.Renews(o, ex.nowMS)
-	for !overloaded || streams.Expires(o, ex.nowMS) || streams.Overfull(o, ex.nowMS) {
-		left := int(u.end - ex.meter.Spent())
+	overloaded := lateMS >= streams.OverloadMS && streams.Renews(o, tw.clock.nowMS)
+	for !overloaded || streams.Expires(o, tw.clock.nowMS) || streams.Overfull(o, tw.clock.nowMS) {
+		left := int(u.end - tw.meter.Spent())
 		if !behind && u.waitedMS >= streams.OverloadMS {
-			left = max(left, leastCatchUp) // the command has very many keys, each with a little work
+			left = max(left, minCatchUp) // the command has very many keys, each with a little work
 		}
-		if left <= 0 || behind && ex.caughtUp >= budget.TurnSteps {
+		if left <= 0 || behind && tw.caughtUp >= budget.TurnSteps {
 			return true
 		}
-		if !ex.streamDue(u.shard, u.db, key, left) {
+		if !tw.streamDue(u.shard, u.db, key, left) {
 			break
 		}
 		o, behind = m.StreamAt(u.db, key), true
@@ -108,24 +109,24 @@ func (ex *Executor) streamBehind(u *catchUp, spec *command.Spec, key []byte) boo
 
 // entriesBehind removes some expired entries from the streams of an op that has passed the gate
 // some time ago. It reports whether more are left, which the op would remove in one step.
-func (ex *Executor) entriesBehind(sh *shard.Shard, op *machine.Op) bool {
+func (tw *timedWork) entriesBehind(sh *shard.Shard, op *machine.Op) bool {
 	m := sh.Machine
-	if !op.Kind.Has(machine.Delivers) || !m.AnyStreamDue(ex.nowMS) || !sh.TimeCounts() {
+	if !op.Kind.Has(machine.Delivers) || !m.AnyStreamDue(tw.clock.nowMS) || !sh.TimeCounts() {
 		return false
 	}
-	keys, author := op.Args, ex.author
+	keys := op.Args
 	if !op.Kind.Has(machine.ReadsStreams) {
 		keys = [][]byte{op.Key}
 	}
-	ex.author = nil
-	defer func() { ex.author = author }()
+	author := tw.host.SwapAuthor(nil)
+	defer tw.host.SwapAuthor(author)
 	for _, key := range keys {
-		if due, ok := m.StreamDueMS(op.DB, key); !ok || due > ex.nowMS {
+		if due, ok := m.StreamDueMS(op.DB, key); !ok || due > tw.clock.nowMS {
 			continue
 		}
-		if o := m.StreamAt(op.DB, key); !o.Expiring && streams.Expires(o, ex.nowMS) {
-			ex.forgiveJump()
-			ex.streamDue(sh, op.DB, key, leastCatchUp)
+		if o := m.StreamAt(op.DB, key); !o.Expiring && streams.Expires(o, tw.clock.nowMS) {
+			tw.absorbClockJump()
+			tw.streamDue(sh, op.DB, key, minCatchUp)
 		}
 		if m.StreamAt(op.DB, key).Expiring {
 			return true

@@ -24,9 +24,9 @@ type batchClock struct {
 	inExec bool // a transaction or script runs: its ops share one frame, and nowMS stays the same
 
 	opened   time.Time
-	age      time.Duration // time since opened, whatever the wall clock does; deadlines of waiters use it
-	offsetMS int64         // nowMS minus age, which changes only when the wall clock is set
-	jumpedMS int64         // by how much the wall clock was set forward since the last forgiveJump
+	uptime   time.Duration // time since opened, whatever the wall clock does; deadlines of waiters use it
+	offsetMS int64         // nowMS minus uptime, which changes only when the wall clock is set
+	jumpedMS int64         // by how much the wall clock was set forward since the last absorbClockJump
 }
 
 func newClock(now func() time.Time, cluster *clusterclock.Clock) batchClock {
@@ -52,8 +52,8 @@ func (c *batchClock) startBatch() {
 	}
 	c.startMS = c.batchStart.UnixMilli()
 	c.startRest = time.Duration(c.batchStart.Nanosecond()) % time.Millisecond
-	c.at, c.nowMS, c.age = 0, c.startMS, c.rawStart.Sub(c.opened)
-	if offset := c.startMS - c.age.Milliseconds(); offset != c.offsetMS {
+	c.at, c.nowMS, c.uptime = 0, c.startMS, c.rawStart.Sub(c.opened)
+	if offset := c.startMS - c.uptime.Milliseconds(); offset != c.offsetMS {
 		c.clockSet(offset)
 	}
 	c.lastMono = 0
@@ -93,6 +93,6 @@ func (c *batchClock) advance() time.Duration {
 	mono := c.readClock()
 	took := mono - c.lastMono
 	c.lastMono = mono
-	c.age = c.rawStart.Sub(c.opened) + mono
+	c.uptime = c.rawStart.Sub(c.opened) + mono
 	return took
 }

@@ -19,14 +19,14 @@ const (
 // another thread.
 type cpuClock struct {
 	used time.Duration // processor time at the last reading; 0: there was none
-	next time.Duration // age of the executor at which the next reading is due
+	next time.Duration // uptime at which the next reading is due
 }
 
 // readCPU keeps the last reading fresh. It is called before commands that may take long, so quick
 // ones pay nothing.
 func (t *timing) readCPU() {
-	if c := &t.cpu; t.clock.age >= c.next && t.node.Settings.OffCPUTracking() {
-		c.used, c.next = processTime(), t.clock.age+cpuReadEvery
+	if c := &t.cpu; t.clock.uptime >= c.next && t.node.Settings.OffCPUTracking() {
+		c.used, c.next = processTime(), t.clock.uptime+cpuReadEvery
 	}
 }
 

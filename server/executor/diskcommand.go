@@ -10,38 +10,40 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// runOpOnDisk is the end of runOp for an op that may read bundles.
-func (ex *Executor) runOpOnDisk(c *call, blockMS int64) Outcome {
-	s, sh, op, j := c.s, c.shard, &c.op, ex.disk.shared
-	if !ex.inExec {
-		j = ex.jobOf(s)
+// runOp attempts apply, which runs the op of c and fills out. It reports whether the command has
+// to wait for a block. If a block is damaged, it writes the error and leaves out empty.
+func (d *diskReads) runOp(c *call, out *opOutcome, apply func()) (waits bool) {
+	s, sh, op, j := c.s, c.shard, &c.op, d.shared
+	if !d.clock.inExec {
+		j = d.jobOf(s)
 	}
-	j.Down = readsDown(op)
-	step, gaps := opOutcome{small: j.Full()}, len(s.W.Gaps)
-	err := ex.attemptOp(j, sh, s, op, func() {
-		if ex.applyOp(c, &step); op.Kind.Has(machine.SetsOptions) && step.res&machine.Changed != 0 {
+	j.Down, out.small = readsInReverse(op), j.Full()
+	gaps := len(s.W.Gaps)
+	err := d.attemptOp(j, sh, s, op, func() {
+		if apply(); op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0 {
 			// The warnings for the log begin the counts of fields.
 			streams.NewWarnings(sh.Machine, op)
 		}
 	})
 	switch {
 	case err == coldread.ErrNotLoaded:
-		ex.askForIDs(j, sh, op)
-		ex.tasks.unpark(ex.loadFor(s, c.spec, j), session.TaskPrepares) // the op may have taken a part of its draft
-		return Again
+		d.requestIDs(j, sh, op)
+		d.tasks.unpark(d.loadFor(s, c.spec, j), session.TaskPrepares) // the op may have taken a part of its draft
+		return true
 	case err != nil:
 		s.W.Error(coldread.Reply(err, sh.Machine, op.DB, op.Key))
-		return Done
-	case step.aside != nil:
-		return ex.answerAside(c, asideOnDisk(j, sh.Machine, op, step.aside))
-	case !ex.inExec:
-		ex.disk.endJob(j, s, gaps)
+		*out = opOutcome{}
+	case out.aside != nil:
+		out.aside = asideOnDisk(j, sh.Machine, op, out.aside)
+	case !d.clock.inExec:
+		d.endJob(j, s, gaps)
 	}
-	return ex.endOp(c, &step, blockMS)
+	return false
 }
 
-func readsDown(op *machine.Op) bool {
-	return op.Kind == machine.XRange && op.Flags&machine.RangeReverse != 0 || op.Kind == machine.XSearch
+func readsInReverse(op *machine.Op) bool {
+	reverse := opSteps[op.Kind].reverse
+	return reverse != nil && reverse(op)
 }
 
 // asideOnDisk lets an answer aside wait for the disk, and answer DAMAGED.
@@ -55,11 +57,11 @@ func asideOnDisk(j *coldread.Job, m *machine.Machine, op *machine.Op, find func(
 	}
 }
 
-// pieceOnDisk is applyPiece for a command that may read bundles.
-func (ex *Executor) pieceOnDisk(p *partly) (more bool) {
+// runPiece attempts apply, which runs the next piece of p. It reports whether there may be another.
+func (d *diskReads) runPiece(p *partly, apply func(*partly) bool) (more bool) {
 	if p.load.job == nil {
-		p.load.job = ex.disk.newJob()
-		p.load.job.Down = readsDown(p.Whole())
+		p.load.job = d.newJob()
+		p.load.job.Down = readsInReverse(p.Whole())
 	}
 	j := p.load.job
 	if j.Full() && p.Size > 1 {
@@ -67,19 +69,19 @@ func (ex *Executor) pieceOnDisk(p *partly) (more bool) {
 		j.Forget()
 	}
 	undo, sh, across, since, last := p.Checkpoint(), p.shard, p.across, p.since, p.last
-	err := ex.attempt(j, sh, p.s, func() { more = ex.applyPiece(p) })
+	err := d.attempt(j, sh, p.s, func() { more = apply(p) })
 	if err == nil {
 		if more {
 			j.Forget()
 		}
 		if more && p.task != nil {
-			ex.tasks.unpark(p.task, session.TaskLoads)
+			d.tasks.unpark(p.task, session.TaskLoads)
 		}
 		return more
 	}
 	if p.shard.Machine.Aborted(); err == coldread.ErrNotLoaded {
-		ex.askForIDs(j, p.shard, &p.Piece)
-	} else if p.N == 0 || p.Whole().Kind != machine.XReadGroup { // delivered entries must reach the client
+		d.requestIDs(j, p.shard, &p.Piece)
+	} else if p.N == 0 || !opSteps[p.Whole().Kind].partialReply {
 		p.damage = coldread.Reply(err, p.shard.Machine, p.Whole().DB, p.Whole().Key)
 		if p.N > 0 && p.Whole().Kind.Writes() {
 			p.damage += "; the command was carried out in pieces, and those before are done"
@@ -91,17 +93,14 @@ func (ex *Executor) pieceOnDisk(p *partly) (more bool) {
 		return false
 	}
 	if !p.Begun() { // this may be the only piece
-		ex.tasks.park(p.s, p.spec, session.TaskRuns|session.TaskLoads)
+		d.tasks.park(p.s, p.spec, session.TaskRuns|session.TaskLoads)
 	}
-	ex.startLoad(&p.load, func() {
-		ex.turns.stalled = false
-		ex.options.Sooner()
-	})
+	d.startLoad(&p.load, d.turns.wake)
 	return true
 }
 
 // answerPieces writes the reply of a command whose last piece is done.
-func (ex *Executor) answerPieces(p *partly) (res machine.Result) {
+func (d *diskReads) answerPieces(p *partly) (res machine.Result) {
 	j, w := p.load.job, &p.s.W
 	switch {
 	case j == nil:
@@ -112,16 +111,16 @@ func (ex *Executor) answerPieces(p *partly) (res machine.Result) {
 	gaps, piece := len(w.Gaps), w.Piece
 	answer := func() { res = p.Answer(w) }
 	j.Stalls = piece == 0
-	err := ex.attempt(j, p.shard, p.s, answer)
+	err := d.attempt(j, p.shard, p.s, answer)
 	if err == coldread.ErrNotLoaded { // a search has found entries long ago: put off all of them
 		j.Forget()
 		w.Piece, j.Stalls = 1, true
-		err = ex.attempt(j, p.shard, p.s, answer)
+		err = d.attempt(j, p.shard, p.s, answer)
 		w.Piece = piece
 	}
 	if err != nil {
 		return machine.Refuse(w, coldread.Reply(err, p.shard.Machine, p.Whole().DB, p.Whole().Key))
 	}
-	ex.disk.endJob(j, p.s, gaps)
+	d.endJob(j, p.s, gaps)
 	return res
 }

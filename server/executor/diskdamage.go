@@ -38,8 +38,8 @@ func listDamage(ex *Executor, c *call) error {
 	return nil
 }
 
-// mostRewriteWait bounds the wait of RewriteDamaged.
-const mostRewriteWait = 10 * time.Second
+// maxRewriteWait bounds the wait of RewriteDamaged.
+const maxRewriteWait = 10 * time.Second
 
 // RewriteDamaged waits until the bundles whose damaged entries were deleted have been rewritten,
 // because a backup copies whole files. The caller does not hold the lock.
@@ -50,7 +50,7 @@ func (ex *Executor) RewriteDamaged(ctx context.Context) {
 		ex.options.Sooner()
 		return question()
 	}
-	ctx, cancel := context.WithTimeout(ctx, mostRewriteWait)
+	ctx, cancel := context.WithTimeout(ctx, maxRewriteWait)
 	defer cancel()
 	for busy := ask(ex.spill.RewriteDamaged); busy && ctx.Err() == nil; busy = ask(ex.spill.Rewriting) {
 		time.Sleep(spill.Poll)

@@ -15,7 +15,7 @@ const errDumpExceedsMemory resp.Error = "OOM a DUMP of this stream is larger tha
 // roomForDump refuses the DUMP of a bundled stream that is too large for a reply, for maxmemory, or
 // for the memory of the container or machine. It reads no bundle.
 func roomForDump(ex *Executor, c *call) error {
-	if !ex.hasBundles(c.shard) {
+	if !ex.disk.hasBundles(c.shard) {
 		return nil
 	}
 	o := c.shard.Machine.StreamAt(c.op.DB, c.op.Key)

@@ -3,7 +3,6 @@ package executor
 import (
 	"bytes"
 	"slices"
-	"time"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
@@ -14,8 +13,8 @@ import (
 )
 
 // A transaction cannot be undone, because it may have commands such as CONFIG SET. So its ops on
-// streams are rehearsed until they lack nothing. A script is undone at the first command that lacks
-// a block, and that command is rehearsed before the script runs again.
+// streams get dry runs until all their blocks are loaded. A script is undone at the first command
+// that misses a block, and that command gets dry runs before the script runs again.
 
 // scriptAttempts is how often a script is undone. Its next attempt stalls.
 const scriptAttempts = 3
@@ -23,8 +22,8 @@ const scriptAttempts = 3
 // errScriptWaits ends an attempt of a script. No client sees it.
 const errScriptWaits resp.Error = "ERR the script waits for the disk"
 
-// rehearsal is commands whose blocks are loaded ahead.
-type rehearsal struct {
+// dryRun is a list of commands whose blocks are loaded ahead.
+type dryRun struct {
 	shard    *shard.Shard
 	db       int
 	commands []session.Queued
@@ -32,29 +31,29 @@ type rehearsal struct {
 }
 
 // anyBundles reports whether some shard has bundles, or had when the transaction began.
-func (ex *Executor) anyBundles() bool {
-	if ex.inExec {
-		return ex.disk.shared != nil
+func (d *diskReads) anyBundles() bool {
+	if d.clock.inExec {
+		return d.shared != nil
 	}
-	return slices.ContainsFunc(ex.shards, ex.hasBundles)
+	return slices.ContainsFunc(d.host.Shards(), d.hasBundles)
 }
 
-// eachOp visits the ops of a rehearsal that matter for its needs, until visit returns false.
-func (ex *Executor) eachOp(r *rehearsal, op *machine.Op, visit func() bool) {
+// eachOp visits the ops that decide which blocks r needs, until visit returns false.
+func (d *diskReads) eachOp(r *dryRun, op *machine.Op, visit func() bool) {
 	db := r.db
 	for _, q := range r.commands {
 		spec := q.Spec.(*command.Spec)
-		if spec.Name == "select" {
+		if spec.Traits.Has(command.Selects) {
 			if n, ok := resp.ParseInt(q.Args[1]); ok && n >= 0 && n < int64(r.shard.Machine.Databases()) {
 				db = int(n)
 			}
 		}
-		if spec.Parse == nil || spec.Session != nil || ex.several() && len(spec.Keys) == 0 {
+		if spec.Parse == nil || spec.Session != nil || len(d.host.Shards()) > 1 && len(spec.Keys) == 0 {
 			continue
 		}
 		op.Reset()
 		_, err := spec.Parse(q.Args, op)
-		op.DB, op.MaxDelayMS = db, ex.node.Settings.MaxDelay()
+		op.DB, op.MaxDelayMS = db, d.node.Settings.MaxDelay()
 		matters := op.Kind.ReadsEntries() || op.Kind.MovesEntries() || op.Kind.Has(machine.DeletesKeys)
 		if err == nil && matters && op.Flags&machine.Relative == 0 && (r.shard.Leads() || !op.Kind.Writes()) && !visit() {
 			return
@@ -62,111 +61,112 @@ func (ex *Executor) eachOp(r *rehearsal, op *machine.Op, visit func() bool) {
 	}
 }
 
-// rehearse tries the commands and undoes them. op is room for their ops.
-func (ex *Executor) rehearse(j *coldread.Job, r *rehearsal, op *machine.Op) error {
+// tryAndUndo tries the commands and undoes them. It overwrites op.
+func (d *diskReads) tryAndUndo(j *coldread.Job, r *dryRun, op *machine.Op) error {
 	sh, needless := r.shard, true
-	ex.eachOp(r, op, func() bool {
-		needless = !op.Kind.MovesEntries() && sh.Machine.NeedsOf(op, ex.nowMS) == machine.NeedsNothing
+	d.eachOp(r, op, func() bool {
+		needless = !op.Kind.MovesEntries() && sh.Machine.NeedsOf(op, d.clock.nowMS) == machine.NeedsNothing
 		return needless
 	})
 	if needless || j.Full() {
 		return nil
 	}
 	w := resp.Writer{Piece: r.piece}
-	u := ex.beginAttempt(sh, nil)
+	u := d.beginAttempt(sh, nil)
 	sh.Machine.Observer, sh.Machine.NoTouch = nil, true
-	err := ex.disk.reader.Try(j, sh.Machine, func() {
-		ex.eachOp(r, op, func() bool {
-			if j.Down = readsDown(op); op.Kind.Writes() {
-				sh.Propose(op, nil, ex.nowMS)
+	err := d.reader.Try(j, sh.Machine, func() {
+		d.eachOp(r, op, func() bool {
+			if j.Down = readsInReverse(op); op.Kind.Writes() {
+				sh.Propose(op, nil, d.clock.nowMS)
 			} else {
-				sh.Query(op, &w, ex.nowMS)
+				sh.Query(op, &w, d.clock.nowMS)
 			}
 			return true
 		})
 	})
-	if ex.endAttempt(&u, true); err == coldread.ErrNotLoaded {
-		ex.askForIDs(j, sh, op)
+	if d.endAttempt(&u, true); err == coldread.ErrNotLoaded {
+		d.requestIDs(j, sh, op)
 	}
 	return err
 }
 
-// execOnDisk is exec for a transaction that may read bundles.
-func (ex *Executor) execOnDisk(c *call) Outcome {
-	s, j := c.s, ex.jobOf(c.s)
-	if s.Multi && !s.MultiDirty && !s.WatchDirty && ex.hasBundles(c.shard) {
-		switch err := ex.rehearse(j, &rehearsal{c.shard, s.DB, s.Queue, s.W.Piece}, &c.op); {
+// runExec loads the blocks of a transaction, and then calls exec. If a block is damaged, it
+// writes the error and calls discard instead.
+func (d *diskReads) runExec(c *call, exec func(*call), discard func(*session.Session)) Outcome {
+	s, j := c.s, d.jobOf(c.s)
+	if s.Multi && !s.MultiDirty && !s.WatchDirty && d.hasBundles(c.shard) {
+		switch err := d.tryAndUndo(j, &dryRun{c.shard, s.DB, s.Queue, s.W.Piece}, &c.op); {
 		case err == coldread.ErrNotLoaded:
-			ex.loadFor(s, c.spec, j)
+			d.loadFor(s, c.spec, j)
 			return Again
 		case err != nil:
 			s.W.Error(coldread.Reply(err, c.shard.Machine, c.op.DB, c.op.Key))
-			ex.discard(s)
+			discard(s)
 			return Done
 		}
 	}
 	gaps := len(s.W.Gaps)
-	j.Stalls, ex.disk.shared = true, j
-	ex.exec(c)
-	ex.disk.shared = nil
-	ex.disk.endJob(j, s, gaps)
+	j.Stalls, d.shared = true, j
+	exec(c)
+	d.shared = nil
+	d.endJob(j, s, gaps)
 	return Done
 }
 
-// evalOnDisk is eval for a script that may read bundles.
-func (ex *Executor) evalOnDisk(c *call) Outcome {
-	s, j, alone := c.s, ex.disk.shared, !ex.inExec
+// runScript attempts eval, which runs a script that may read bundles.
+func (d *diskReads) runScript(c *call, eval func(*call)) Outcome {
+	s, j, alone := c.s, d.shared, !d.clock.inExec
 	if alone {
-		j = ex.jobOf(s)
-		if t := ex.tasks.bySession[s]; t != nil && t.lacking.shard != nil {
-			if ex.rehearse(j, &t.lacking, &c.op) == coldread.ErrNotLoaded {
-				ex.loadFor(s, c.spec, j)
+		j = d.jobOf(s)
+		if t := d.tasks.bySession[s]; t != nil && t.miss.shard != nil {
+			if d.tryAndUndo(j, &t.miss, &c.op) == coldread.ErrNotLoaded {
+				d.loadFor(s, c.spec, j)
 				return Again
 			}
 			j.Stalls = t.undone >= scriptAttempts
 		}
-		ex.disk.shared = j
-		defer func() { ex.disk.shared = nil }()
+		d.shared = j
+		defer func() { d.shared = nil }()
 	}
-	r, length, failed := ex.scripted(), s.W.Len(), s.W.Failed
-	ex.eval(c)
-	ex.disk.reader.ReadAhead()
-	err, lacking := r.lack, r.lacking
-	r.lack, r.lacking = nil, rehearsal{}
+	length, failed := s.W.Len(), s.W.Failed
+	eval(c)
+	d.reader.ReadAhead()
+	err, miss := d.scriptErr, d.scriptMiss
+	d.scriptErr, d.scriptMiss = nil, dryRun{}
 	if err != nil {
 		s.W.Rewind(length)
 		s.W.Failed = failed
 	}
 	switch {
 	case err == coldread.ErrNotLoaded:
-		t := ex.loadFor(s, c.spec, j)
-		t.lacking, t.undone = lacking, t.undone+1
+		t := d.loadFor(s, c.spec, j)
+		t.miss, t.undone = miss, t.undone+1
 		return Again
 	case err != nil:
-		s.W.Error(coldread.Reply(err, lacking.shard.Machine, lacking.db, nil))
-		ex.node.Stats.Error(s.W.LastError.Code())
+		s.W.Error(coldread.Reply(err, miss.shard.Machine, miss.db, nil))
+		d.node.Stats.Error(s.W.LastError.Code())
 	case alone:
-		ex.disk.endJob(j, s, len(s.W.Gaps))
+		d.endJob(j, s, len(s.W.Gaps))
 	}
 	return Done
 }
 
-// callOnDisk is runSampled for a command of a script. It stops the script if a block is missing.
-func (r *scripted) callOnDisk() (took time.Duration) {
-	ex, c, sh := r.ex, r.c, r.c.shard
-	r.lack = ex.disk.reader.Try(ex.disk.shared, sh.Machine, func() { took = ex.runSampled(c) })
-	if r.lack == nil {
-		return took
+// runScriptCall attempts run, which runs a command of a script. It reports whether all blocks were
+// in memory. Otherwise the caller must stop the script.
+func (d *diskReads) runScriptCall(c *call, run func()) bool {
+	sh := c.shard
+	d.scriptErr = d.reader.Try(d.shared, sh.Machine, run)
+	if d.scriptErr == nil {
+		return true
 	}
 	c.shard = sh
-	for _, sh := range ex.shards {
+	for _, sh := range d.host.Shards() {
 		sh.Machine.Aborted()
 	}
 	args := make([][]byte, len(c.args))
 	for i, arg := range c.args {
 		args[i] = bytes.Clone(arg)
 	}
-	r.lacking = rehearsal{shard: sh, db: c.s.DB, commands: []session.Queued{{Args: args, Spec: c.spec}}}
-	r.run.Stop(errScriptWaits)
-	return 0
+	d.scriptMiss = dryRun{shard: sh, db: c.s.DB, commands: []session.Queued{{Args: args, Spec: c.spec}}}
+	return false
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/internal/budget"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
@@ -24,11 +25,35 @@ const (
 	rollOutEvery   = time.Millisecond
 )
 
+// timedWork is the part of the executor that makes the changes that are due in streams.
+type timedWork struct {
+	host   timedHost
+	clock  *batchClock
+	meter  *budget.Meter
+	memory *memwatch.Watch
+	tasks  *tasks
+	parked *parking
+	disk   *diskReads
+	expiry *expiry
+
+	behind      bool          // some tasks wait for changes that are due in their streams
+	caughtUp    int64         // steps of timed work that the gate has done since the last tick
+	dueShard    int           // the shard whose timed work had the last turn
+	nextRollOut time.Duration // uptime at which the next idle streams catch up
+}
+
+// timedHost is the executor as timed work and expiry see it.
+type timedHost interface {
+	Shards() []*shard.Shard
+	// SwapAuthor attributes the next changes to s, which may be nil. It returns the former author.
+	SwapAuthor(s *session.Session) *session.Session
+}
+
 // nextDue returns the time until a stream has something to do, at most wait.
-func (ex *Executor) nextDue(now time.Time, wait time.Duration) time.Duration {
-	for _, sh := range ex.shards {
+func (tw *timedWork) nextDue(now time.Time, wait time.Duration) time.Duration {
+	for _, sh := range tw.host.Shards() {
 		if sh.Machine.RollingOut() && !sh.Dividing() {
-			wait = min(wait, ex.nextRollOut-ex.age)
+			wait = min(wait, tw.nextRollOut-tw.clock.uptime)
 		}
 		if !sh.Machine.AnyStreamDue(now.UnixMilli() + wait.Milliseconds() + 1) {
 			continue // NextStreamDue would visit every database
@@ -40,57 +65,53 @@ func (ex *Executor) nextDue(now time.Time, wait time.Duration) time.Duration {
 	return wait
 }
 
-// tickStreams makes changes that are due in streams, for one turn. Then it retries the
+// tick makes changes that are due in streams, for one turn. Then it retries the
 // commands that waited for these changes.
-func (ex *Executor) tickStreams() {
-	if ex.loading {
-		return
-	}
-	before := ex.author
-	ex.author = nil
-	ex.forgiveJump()
-	for _, sh := range ex.shards {
-		if ex.age >= ex.nextRollOut && !sh.Dividing() && sh.Machine.RollOut(rollOutStreams) {
-			ex.nextRollOut = ex.age + rollOutEvery
+func (tw *timedWork) tick() {
+	author := tw.host.SwapAuthor(nil)
+	tw.absorbClockJump()
+	for _, sh := range tw.host.Shards() {
+		if tw.clock.uptime >= tw.nextRollOut && !sh.Dividing() && sh.Machine.RollOut(rollOutStreams) {
+			tw.nextRollOut = tw.clock.uptime + rollOutEvery
 		}
 	}
-	turn := ex.meter.Begin()
-	for range ex.shards {
-		if ex.dueShard++; ex.dueShard >= len(ex.shards) {
-			ex.dueShard = 0
+	turn := tw.meter.Begin()
+	for range tw.host.Shards() {
+		if tw.dueShard++; tw.dueShard >= len(tw.host.Shards()) {
+			tw.dueShard = 0
 		}
-		if ex.streamsDue(ex.shards[ex.dueShard], turn); turn.Over() {
+		if tw.streamsDue(tw.host.Shards()[tw.dueShard], turn); turn.Over() {
 			break
 		}
 	}
-	ex.caughtUp = 0
-	ex.author = before
-	if ex.behind {
-		ex.behind = false
-		ex.tasks.resumeAll()
+	tw.caughtUp = 0
+	tw.host.SwapAuthor(author)
+	if tw.behind {
+		tw.behind = false
+		tw.tasks.resumeAll()
 	}
 }
 
-// forgiveJump prolongs deliveries by the amount that the wall clock has jumped forward.
-func (ex *Executor) forgiveJump() {
-	if ex.jumpedMS == 0 {
+// absorbClockJump prolongs deliveries by the amount that the wall clock has jumped forward.
+func (tw *timedWork) absorbClockJump() {
+	if tw.clock.jumpedMS == 0 {
 		return
 	}
-	for _, sh := range ex.shards {
+	for _, sh := range tw.host.Shards() {
 		if sh.Leads() && sh.TimeCounts() && sh.Machine.Awaits() {
-			sh.ProposeResumed(ex.jumpedMS, ex.nowMS)
+			sh.ProposeResumed(tw.clock.jumpedMS, tw.clock.nowMS)
 		}
 	}
-	ex.jumpedMS = 0
+	tw.clock.jumpedMS = 0
 }
 
 // streamsDue makes changes that are due in the streams of a shard, until the turn is over.
-func (ex *Executor) streamsDue(sh *shard.Shard, turn budget.Turn) {
-	for !turn.Over() && sh.Machine.AnyStreamDue(ex.nowMS) && sh.TimeCounts() {
-		ex.meter.Spend(1)
-		sh.Machine.StreamsDue(ex.nowMS, dueStreams, func(db int, key []byte) {
+func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
+	for !turn.Over() && sh.Machine.AnyStreamDue(tw.clock.nowMS) && sh.TimeCounts() {
+		tw.meter.Spend(1)
+		sh.Machine.StreamsDue(tw.clock.nowMS, dueStreams, func(db int, key []byte) {
 			if !turn.Over() {
-				ex.streamDue(sh, db, key, budget.TurnSteps)
+				tw.streamDue(sh, db, key, budget.TurnSteps)
 			}
 		})
 	}
@@ -98,13 +119,13 @@ func (ex *Executor) streamsDue(sh *shard.Shard, turn budget.Turn) {
 
 // streamDue makes changes that are due in one stream, in about so many steps. It reports whether
 // there are more.
-func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
-	ex.meter.Spend(1)
+func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
+	tw.meter.Spend(1)
 	sh.Machine.BeginWork(machine.WorkStream, db, key)
 	defer sh.Machine.EndWork()
 	var waiting [][]byte
 	if streams.WatchesReaders(sh.Machine, db, key) {
-		if q := ex.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
+		if q := tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
 			for _, l := range q.lines {
 				for _, p := range l.spots {
 					if l.wish.kind == "" {
@@ -114,9 +135,9 @@ func (ex *Executor) streamDue(sh *shard.Shard, db int, key []byte, steps int) (m
 			}
 		}
 	}
-	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && ex.memory.Refuses(sh.Machine, db) != nil
-	if ex.hasBundles(sh) {
-		return ex.dueOnDisk(sh, db, key, waiting, outOfMemory, steps)
+	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && tw.memory.Refuses(sh.Machine, db) != nil
+	if tw.disk.hasBundles(sh) {
+		return tw.disk.runDue(sh, db, key, waiting, outOfMemory, steps)
 	}
-	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, ex.nowMS)
+	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
 }

@@ -91,7 +91,7 @@ func (ex *Executor) run(c *call) Outcome {
 	if spec.Parse != nil {
 		return ex.runOp(c)
 	}
-	ex.expireBefore(c)
+	ex.expiry.expireBefore(c)
 	if spec.Local != nil {
 		c.ctx = command.Ctx{Node: ex.node, S: c.s, W: &c.s.W, Spec: spec, Args: c.args}
 		failures := c.s.W.Failed
@@ -115,7 +115,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 	s, sh, op := c.s, c.shard, &c.op
 	op.Reset()
 	blockMS, err := c.spec.Parse(c.args, op)
-	if t := ex.node.Topology.Load(); t != nil && (ex.node.SlotRules(t) || t.Behind() || ex.searches > 0) {
+	if t := ex.node.Topology.Load(); t != nil && (ex.slots.enforced(t) || t.Behind()) {
 		err = ex.clusterRefuses(t, op, err)
 	}
 	if err == nil && len(sh.Machine.Holds()) > 0 {
@@ -133,11 +133,12 @@ func (ex *Executor) runOp(c *call) Outcome {
 		}
 	}
 	op.DB = s.DB
-	if ex.hasBundles(sh) && op.Kind.ReadsEntries() && !s.Scripted && ex.anyBundles() {
-		return ex.runOpOnDisk(c, blockMS)
-	}
 	var out opOutcome
-	ex.applyOp(c, &out)
+	if !ex.disk.hasBundles(sh) || !op.Kind.ReadsEntries() || s.Scripted || !ex.disk.anyBundles() {
+		ex.applyOp(c, &out)
+	} else if ex.disk.runOp(c, &out, func() { ex.applyOp(c, &out) }) {
+		return Again
+	}
 	return ex.endOp(c, &out, blockMS)
 }
 
@@ -161,8 +162,8 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	if s.Task.Prepares() {
 		op.Draft = ex.tasks.bySession[s].prepared.draft
 	}
-	ex.expireBefore(c)
-	ex.expireTarget(sh, op)
+	ex.expiry.expireBefore(c)
+	ex.expiry.expireTarget(sh, op)
 	if op.Minutes != nil {
 		if err := ex.warnings.checkMinutes(op, sh); err != nil {
 			s.W.Error(err)

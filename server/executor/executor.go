@@ -85,10 +85,6 @@ type Executor struct {
 	replicated bool                           // the node is part of a cluster
 	joined     bool                           // Join was called
 
-	dividing int           // shards whose keys are being handed to a child
-	searches int           // searches for obstacles that will turn the slot rules on
-	promised time.Duration // age until which a split may follow MaySplit; 0: none
-
 	node    *session.Node
 	table   *command.Table
 	logger  *slog.Logger
@@ -104,15 +100,10 @@ type Executor struct {
 
 	queueRooms spares[session.QueueRoom] // of transactions that are over
 
-	turns       turns
-	paused      []*session.Session // clients that wait for the end of CLIENT PAUSE
-	level       levelWait
-	behind      bool                           // some tasks wait for changes that are due in their streams
-	caughtUp    int64                          // steps of timed work that the gate has done since the last tick
-	dueShard    int                            // the shard whose timed work had the last turn
-	orphans     map[*shard.Shard]time.Duration // age at which a shard lost its leader; see orphaned
-	nextRollOut time.Duration                  // age at which the next idle streams catch up
-	noExpire    bool                           // set by DEBUG SET-ACTIVE-EXPIRE 0
+	turns   turns
+	paused  []*session.Session // clients that wait for the end of CLIENT PAUSE
+	level   levelWait
+	orphans map[*shard.Shard]time.Duration // uptime at which a shard lost its leader; see orphaned
 
 	outbox  outbox
 	settled bell // rung by MoreSettled
@@ -131,6 +122,12 @@ type Executor struct {
 	syncs      *rdbsync.Sender
 	departures migrate.Departures
 	disk       diskReads
+	pressure   backPressure
+	timed      timedWork
+	expiry     expiry
+	sieves     sieves
+	splits     splits
+	slots      slotRules
 	tasks      tasks
 	held       holding
 	parked     parking
@@ -194,7 +191,7 @@ func New(o Options) *Executor {
 	ex.makeParts()
 	first.Machine.Observer = &observer{ex, first}
 	ex.node.Host, ex.node.LockTimes = host{ex}, ex.mu.Times
-	ex.node.Surveyor = surveyor{ex}
+	ex.node.Surveyor = &ex.slots
 	ex.BeginBatch()
 	defer ex.EndBatch()
 	ex.watchMemory()

@@ -303,7 +303,7 @@ func HasMarks(args [][]byte) bool {
 // reports whether the connection can do that.
 func (ex *Executor) sendOn(w *waiter) bool {
 	s := w.s
-	if s.Upstream.Parked == nil || ex.keepsClients(w.shard.At) || ex.sentinel.seeksMaster(s) {
+	if s.Upstream.Parked == nil || ex.splits.keepsClients(w.shard.At) || ex.sentinel.seeksMaster(s) {
 		return false
 	}
 	s.Upstream.Parked.Moved = true

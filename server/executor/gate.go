@@ -60,19 +60,19 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	if ex.replicated && !away && !c.shard.Leads() && (c.placed || !ex.several()) && ex.reads.hold(c) {
 		return Again
 	}
-	if ex.spill.Active() && !away && ex.mustSpill(c, cost) {
+	if ex.spill.Active() && !away && ex.pressure.awaitsSpill(c, cost) {
 		return Again
 	}
-	if m := c.shard.Machine; (m.AnyStreamDue(ex.nowMS) || m.RollingOut() || m.AnyFieldExpired(s.DB, ex.nowMS)) && !away && ex.mustCatchUp(c) {
+	if m := c.shard.Machine; (m.AnyStreamDue(ex.nowMS) || m.RollingOut() || m.AnyFieldExpired(s.DB, ex.nowMS)) && !away && ex.timed.mustCatchUp(c) {
 		return Again
 	}
-	if (s.Task.Loads() || len(ex.disk.due) > 0) && !away && ex.mustAwaitDisk(c) {
+	if (s.Task.Loads() || len(ex.disk.due) > 0) && !away && ex.disk.mustWait(c) {
 		return Again
 	}
-	if len(ex.parked.sifting.behind) > 0 && !away && ex.outrunsReaders(c) {
+	if len(ex.sieves.behind) > 0 && !away && ex.sieves.outrunsReaders(c) {
 		return Again
 	}
-	if ex.memory.Brakes() && !away && ex.mustLetSave(c, cost) {
+	if ex.memory.Brakes() && !away && ex.pressure.awaitsSnapshot(c, cost) {
 		return Again
 	}
 	if cost >= stagedCommand && writes && !away && ex.mustStage(c) {
@@ -92,7 +92,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		return ex.send(c)
 	}
 	if c.cross && !s.Task.Loads() { // a command that has waited for the disk is counted already
-		ex.countCrossCommand(c)
+		ex.slots.countCrossCommand(c)
 	}
 	return ex.runTimed(c, cost)
 }
@@ -109,15 +109,15 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case err == errAwaitsLevel:
 		ex.tasks.waitForTick(c)
 		return Again
-	case lacksMemory(err) && ex.awaitsMemory(c):
+	case lacksMemory(err) && ex.pressure.awaitsMemory(c):
 		return Again
 	case ex.held.hold(c, ex.several() && !c.placed, err):
 		return Again
 	default:
 		if c.cross && err == resp.ErrCrossSlot {
-			ex.countCrossCommand(c)
+			ex.slots.countCrossCommand(c)
 		}
-		ex.noteRefusal(c.spec, err)
+		ex.pressure.noteRefusal(c.spec, err)
 		ex.reject(c.s, c.spec, ex.sentinel.withoutMoved(c.s, c.spec, err))
 		ex.audit.record(c, true)
 	}
@@ -158,7 +158,7 @@ func (ex *Executor) admit(c *call) error {
 	across := ex.several() && !c.placed       // no key says yet which shard the command is for
 	anywhere := across && spec.Cluster != nil // any node can pass the command on to the cluster
 	if ex.replicated && flags&(command.Write|command.ReadOnly) != 0 {
-		if s.Multi && (across || len(spec.Keys) == 0 && ex.rehearses(cluster)) && spec.Flags&command.Write != 0 && spec.Step != command.StepEval {
+		if s.Multi && (across || len(spec.Keys) == 0 && ex.slots.simulated(cluster)) && spec.Flags&command.Write != 0 && spec.Step != command.StepEval {
 			if spec.Cats&command.CatScripting != 0 {
 				return errFunctionQueued
 			}
@@ -169,7 +169,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		if err := ex.roomToAdd(c, spec); err != nil {
+		if err := ex.pressure.roomToAdd(c, spec); err != nil {
 			return err
 		}
 	}

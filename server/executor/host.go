@@ -102,7 +102,7 @@ func (h host) SettingChanged(name string) error {
 }
 
 // SetActiveExpire carries out DEBUG SET-ACTIVE-EXPIRE.
-func (h host) SetActiveExpire(on bool) { h.ex.noExpire = !on }
+func (h host) SetActiveExpire(on bool) { h.ex.expiry.lazyOnly = !on }
 
 // UsedMemory estimates the bytes in use.
 func (h host) UsedMemory() int64 { return h.ex.memory.Used() }
@@ -144,7 +144,7 @@ func (h host) LogStatus() session.LogStatus {
 
 // Follow carries out REPLICAOF.
 func (h host) Follow(addr string) (<-chan error, error) {
-	if addr != "" && h.ex.splitIsNear() {
+	if addr != "" && h.ex.splits.imminent() {
 		return nil, errFollowSplit
 	}
 	return h.ex.sources.Follow(addr)

@@ -19,8 +19,8 @@ import (
 // levelWait holds what waits for the feature level. The executor's lock guards it.
 type levelWait struct {
 	elected uint64 // has the Bit of each shard that this node will lead once the level is known
-	// until is the age of the Executor from which commands no longer wait for the level to rise. It
-	// is 0 while no command has waited.
+	// until is the uptime from which commands no longer wait for the level to rise. It is 0 while
+	// no command has waited.
 	until time.Duration
 }
 
@@ -74,9 +74,9 @@ func (ex *Executor) awaitsLevel(t *session.Topology, c *call) bool {
 	}
 	limit := ex.node.Settings.HoldTimeout()
 	if ex.level.until == 0 && limit > 0 {
-		ex.level.until = ex.age + limit
+		ex.level.until = ex.uptime + limit
 	}
-	return ex.age < ex.level.until
+	return ex.uptime < ex.level.until
 }
 
 // mayExceed reports whether a command may need more than a feature level. Scripts and commands such

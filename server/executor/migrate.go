@@ -13,7 +13,7 @@ import (
 // migrate starts a MIGRATE. Its steps on this server run through a Client of its own, so that other
 // commands run in between.
 func (ex *Executor) migrate(c *call) Outcome {
-	if ex.mustLetSplit(c, c.shard.Bit()) {
+	if ex.splits.delaysLongCommand(c, c.shard.Bit()) {
 		return Again
 	}
 	s, sh, db := c.s, c.shard, c.s.DB

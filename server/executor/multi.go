@@ -20,8 +20,8 @@ func (ex *Executor) runStep(c *call) Outcome {
 		s.Multi = true
 		s.W.OK()
 	case command.StepExec:
-		if ex.anyBundles() {
-			return ex.execOnDisk(c)
+		if ex.disk.anyBundles() {
+			return ex.disk.runExec(c, ex.exec, ex.discard)
 		}
 		ex.exec(c)
 	case command.StepDiscard:
@@ -45,8 +45,8 @@ func (ex *Executor) runStep(c *call) Outcome {
 		s.WatchDirty, s.Upstream.Watches = false, false
 		s.W.OK()
 	case command.StepEval:
-		if ex.anyBundles() {
-			return ex.evalOnDisk(c)
+		if ex.disk.anyBundles() {
+			return ex.disk.runScript(c, ex.eval)
 		}
 		ex.eval(c)
 	case command.StepMigrate:
@@ -97,7 +97,7 @@ func (ex *Executor) exec(c *call) {
 		return
 	}
 	for key := range s.Watching { // all watched keys are in c.shard, see choose
-		ex.expireKey(c.shard, key.DB, []byte(key.Key))
+		ex.expiry.expireKey(c.shard, key.DB, []byte(key.Key))
 	}
 	dirty, watched := s.MultiDirty, s.WatchDirty
 	queue, room := s.Queue, s.QueueRoom

@@ -17,9 +17,9 @@ import (
 func checkNewName(ex *Executor, c *call) error {
 	op := &c.op
 	if c.spec.Traits.Has(command.NamesStray) {
-		return ex.checkStray(c)
+		return ex.slots.checkStray(c)
 	}
-	guarded := ex.guardsNames(c.shard.Machine)
+	guarded := ex.slots.guardsNames(c.shard.Machine)
 	if op.Err != nil || c.s.Rights == nil && !ex.several() && !guarded {
 		return nil
 	}
@@ -36,7 +36,7 @@ func checkNewName(ex *Executor, c *call) error {
 			return true
 		}
 		dlq := []byte(policy.DeadLetterKey(pattern, string(op.Destination())))
-		if !ex.owns(c.shard, dlq) {
+		if !ex.slots.owns(c.shard, dlq) {
 			err = resp.Error(fmt.Sprintf("ERR the DLQ of group '%s' would be '%s', which is in another shard: change it with XGROUP CFGSET first",
 				command.Shown(g.Name()), command.Shown(dlq))).Safe()
 		}

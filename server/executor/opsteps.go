@@ -35,6 +35,15 @@ type opStep struct {
 	noKey bool
 	// noSources is set if the draft of the op is made from its arguments, not from keys.
 	noSources bool
+	// reverse reports whether the op reads from newer entries to older ones.
+	reverse func(op *machine.Op) bool
+	// partialReply is set if the client must get the results of the earlier pieces when a later
+	// piece finds a damaged bundle.
+	partialReply bool
+	// wholeBundles is set if the op reads all blocks of the bundles that it names.
+	wholeBundles bool
+	// noObstacle is set if the op may break the slot rules, but leaves no obstacle to a split.
+	noObstacle bool
 }
 
 // opSteps has an entry for each kind of op that needs extra steps.
@@ -50,14 +59,16 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.ListMove:    {movesTo: (*machine.Op).Destination},
 	machine.ZMove:       {movesTo: (*machine.Op).Destination},
 	machine.XRead:       {wish: readWish, after: readAfter},
-	machine.XReadGroup:  {wish: groupWish},
+	machine.XReadGroup:  {wish: groupWish, partialReply: true},
+	machine.XRange:      {reverse: func(op *machine.Op) bool { return op.Flags&machine.RangeReverse != 0 }},
+	machine.XSearch:     {reverse: func(*machine.Op) bool { return true }},
 	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
 	machine.XCorrect:    {before: permitCorrect},
 	machine.XNack:       {before: boundFailure, beforePiece: boundFailureOfPiece},
 	machine.Restore:     {before: beforeRestore, beforePiece: beforeRestorePiece, noSources: true},
 	machine.Place:       {before: beforePlace},
-	machine.Sort:        {before: permitSort},
-	machine.SortRO:      {before: permitSort},
+	machine.Sort:        {before: permitSort, noObstacle: true},
+	machine.SortRO:      {before: permitSort, noObstacle: true},
 	machine.XQueues:     {tells: "xqueues", noKey: true},
 	machine.XTrace:      {tells: "xtrace"},
 	machine.XPolicyList: {before: beforePolicyList, limited: (*rights).listPolicies, noKey: true},
@@ -72,6 +83,8 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.Function:     {before: roomForLibraries},
 	machine.FunctionList: {noKey: true},
 	machine.FunctionDump: {noKey: true},
+
+	machine.StreamRewrite: {wholeBundles: true},
 }
 
 // boundDelay sets the longest delay that the settings allow for XADD and XDELAY.
@@ -83,7 +96,7 @@ func boundDelay(ex *Executor, c *call) error {
 // beforePolicySet marks an XPOLICY SET as applying to a keyspace with one shard, and checks the
 // rights to the policy that it replaces. With several shards, the cluster carries the command out.
 func beforePolicySet(ex *Executor, c *call) error {
-	if !ex.rehearses(ex.node.Topology.Load()) {
+	if !ex.slots.simulated(ex.node.Topology.Load()) {
 		c.op.Flags |= machine.PolicyWhole
 	}
 	return permitFormerPolicy(ex, c)
@@ -108,7 +121,7 @@ func beforeRestorePiece(ex *Executor, p *partly, op *machine.Op) error {
 	if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
 		return err
 	}
-	if err := ex.checkLateRestore(op); err != nil {
+	if err := ex.slots.checkLateRestore(op); err != nil {
 		return err
 	}
 	op.AtMS = p.shard.Stamp(op.Kind, ex.nowMS)

@@ -28,7 +28,6 @@ type parking struct {
 	served    []session.WatchKey   // the previous ready slice, kept for reuse
 	turn      uint64               // number of the last waiter that joined a line
 	open      openLines            // scratch memory of serveKey
-	sifting   sifting
 
 	// After being served, most clients soon wait for the same data again. So their objects are kept
 	// for the next waiter.
@@ -57,12 +56,12 @@ func (p *parking) park(s *session.Session, spec *command.Spec, sh *shard.Shard, 
 // never is the value of waiter.end if there is no deadline.
 const never time.Duration = math.MaxInt64
 
-// after returns the age that the executor will have in ms milliseconds.
+// after returns the uptime that the executor will have in ms milliseconds.
 func (p *parking) after(ms int64) time.Duration {
-	if ms >= (never - max(p.clock.age, 0)).Milliseconds() {
+	if ms >= (never - max(p.clock.uptime, 0)).Milliseconds() {
 		return never
 	}
-	return p.clock.age + time.Duration(ms)*time.Millisecond
+	return p.clock.uptime + time.Duration(ms)*time.Millisecond
 }
 
 // parkWait registers w with its deadline. With blockMS 0 it waits for ever.
@@ -128,6 +127,15 @@ func (p *parking) wake(q *queue, c machine.Change) {
 		p.ready = append(p.ready, q.key)
 	}
 	q.ready |= c
+}
+
+// reschedule makes the next tick try w, and the clients behind it.
+func (p *parking) reschedule(w *waiter) {
+	for i := range w.spots {
+		p.wake(w.spots[i].line.queue, machine.Ready)
+	}
+	p.lookNow(w)
+	p.sooner()
 }
 
 // wakeAll makes serveReady look at all waiters.

@@ -5,12 +5,15 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/internal/workers"
+	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/internal/handback"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/rdbsync"
 	"github.com/streamd/streamd/server/internal/saving"
+	"github.com/streamd/streamd/server/internal/spill"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -25,9 +28,9 @@ func (ex *Executor) makeParts() {
 	})
 	ex.saver = saving.New(h, saving.Options{
 		Settings: node.Settings, Logger: o.Logger, Log: o.Log, Replicated: o.Replicated,
-		Clock: ex.now, Background: ex.saveAside,
+		Clock: ex.now, Background: ex.pressure.startSnapshot,
 	}, ex.now())
-	ex.makeSpiller()
+	ex.makeDiskParts()
 	ex.sources = follow.NewSources(h, follow.Options{
 		Node: node, Table: o.Table, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory,
 		Clock: ex.now, Replicated: o.Replicated,
@@ -50,7 +53,49 @@ func (ex *Executor) makeParts() {
 	ex.forward = forwarding{node: node}
 	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held, ticks: &ex.ticks, mayHaveWriters: true}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
+	ex.turns = turns{sooner: o.Sooner}
+	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter}
+	ex.timed = timedWork{
+		host: h, clock: clock, meter: &ex.meter, memory: ex.memory,
+		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
+	}
+	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
+	ex.slots = slotRules{host: h, node: node, clock: clock, logger: o.Logger, meter: &ex.meter, parked: &ex.parked, replicated: o.Replicated}
+	ex.splits = splits{
+		host: h, node: node, clock: clock, tasks: &ex.tasks, turns: &ex.turns, ticks: &ex.ticks,
+		parked: &ex.parked, slots: &ex.slots, spill: ex.spill, freeSpace: o.FreeSpace,
+	}
 }
+
+// makeDiskParts builds the parts that move old entries to disk and read them back.
+func (ex *Executor) makeDiskParts() {
+	o, h, node, clock := &ex.options, partHost{ex}, ex.node, &ex.batchClock
+	ex.spill = spill.New(h, spill.Options{
+		Store: o.Bundles, Settings: node.Settings, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory, Saver: ex.saver,
+		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner,
+	})
+	ex.pressure = backPressure{
+		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory,
+		sooner: o.Sooner, background: o.Background,
+	}
+	ex.disk = diskReads{
+		host: h, node: node, clock: clock, logger: o.Logger, workers: ex.workers,
+		tasks: &ex.tasks, parked: &ex.parked, turns: &ex.turns, sooner: o.Sooner,
+	}
+	if o.Bundles != nil {
+		node.Disk = ex.spill
+		ex.disk.open(o.Bundles, ex.spill.Source(), o.Abort)
+	}
+}
+
+// Spiller returns the part that makes and deletes bundles.
+func (ex *Executor) Spiller() *spill.Spiller { return ex.spill }
+
+// DiskFull reports whether this node has reached its disk reserve. It is safe without the lock.
+func (ex *Executor) DiskFull() bool { return ex.spill.Full() }
+
+// DiskScarce is like DiskFull, for half of the reserve.
+func (ex *Executor) DiskScarce() bool { return ex.spill.Scarce() }
 
 // ResumeSource makes a single server resume following its source, see follow.Sources.Resume.
 func (ex *Executor) ResumeSource() {
@@ -70,6 +115,12 @@ func (ex *Executor) LoadFiles(files *origin.Files) (outcome <-chan error) {
 	return ex.sources.LoadFiles(files)
 }
 
+// shardHost is the executor as a part sees it that works on shards from its own goroutines.
+type shardHost interface {
+	taskHost
+	Shards() []*shard.Shard
+}
+
 // partHost is all that parts can ask of the executor. Each part declares and describes the methods
 // that it needs in an interface of its own.
 type partHost struct{ ex *Executor }
@@ -86,12 +137,52 @@ func (h partHost) Stir()                      { h.ex.ticks.stir() }
 func (h partHost) EndPause()                  { h.ex.resumePaused() }
 func (h partHost) EndWait(s *session.Session) { h.ex.endWait(s) }
 
-func (h partHost) Round(seen *int, f func()) shard.Fate {
-	waits := h.ex.ownRound(seen, func() {
-		f()
-		h.ex.spillCopied()
-	})
+func (h partHost) Author() *session.Session             { return h.ex.author }
+func (h partHost) Retry(w *waiter) bool                 { return h.ex.retry(w) }
+func (h partHost) AddShards(n int)                      { h.ex.addShards(n) }
+func (h partHost) Orphan(sh *shard.Shard)               { h.ex.orphans[sh] = h.ex.uptime }
+func (h partHost) CutPieces(sh *shard.Shard, err error) { h.ex.cutPieces(sh, err) }
+func (h partHost) ResumeCommands()                      { h.ex.leaderFound(h.ex.node.Topology.Load()) }
+func (h partHost) SplitImminent() bool                  { return h.ex.splits.imminent() }
+
+func (h partHost) ShouldLead(t *session.Topology, sh *shard.Shard) bool {
+	return h.ex.shouldLead(t, sh)
+}
+
+func (h partHost) RedirectClients() {
+	if t := h.ex.node.Topology.Load(); t != nil {
+		h.ex.releaseClients(t, t)
+	}
+}
+
+func (h partHost) Refuse(w *waiter, err error) {
+	h.ex.finish(w, func(to *resp.Writer) { to.Error(err) })
+}
+
+func (h partHost) SwapAuthor(s *session.Session) (former *session.Session) {
+	former, h.ex.author = h.ex.author, s
+	return former
+}
+
+func (h partHost) Batch(f func()) {
+	h.ex.Lock()
+	defer h.ex.Unlock()
+	h.ex.BeginBatch()
+	defer h.ex.EndBatch()
+	defer h.ex.abortAtPanic()
+	f()
+}
+
+func (h partHost) OwnRound(seen *int, f func()) shard.Fate {
+	waits := h.ex.ownRound(seen, f)
 	return func(stop <-chan struct{}) error { return h.ex.awaitFate(waits, stop) }
+}
+
+func (h partHost) Round(seen *int, f func()) shard.Fate {
+	return h.OwnRound(seen, func() {
+		f()
+		h.ex.pressure.spillCopied()
+	})
 }
 
 func (h partHost) StateBytes() (n int64) {
@@ -113,4 +204,32 @@ func (h partHost) UnblockWriters(sh *shard.Shard) {
 
 func (h partHost) UnblockAll(shards []*shard.Shard) {
 	h.ex.unblockForRole(func(w *waiter) bool { return slices.Contains(shards, w.shard) })
+}
+
+func (h partHost) Age() time.Duration { return h.ex.uptime }
+
+func (h partHost) DiskBehind() bool { return h.ex.spill.Behind() }
+
+func (h partHost) Crowd(sh *shard.Shard) int {
+	if t := h.ex.node.Topology.Load(); t != nil && sh.At < len(t.Shards) {
+		return max(t.Shards[sh.At].Crowd, 1)
+	}
+	return len(h.ex.shards)
+}
+
+func (h partHost) PeersLackRoom(sh *shard.Shard) bool {
+	t := h.ex.node.Topology.Load()
+	return t != nil && sh.At < len(t.Shards) && t.Shards[sh.At].NoRoom
+}
+
+func (h partHost) Rewrite(sh *shard.Shard, op *machine.Op) (done bool) {
+	return h.ex.disk.rewrite(sh, op)
+}
+
+func (h partHost) SnapshotProgress() (written int64, writing bool) {
+	for _, sh := range h.ex.shards {
+		n, busy := sh.SnapshotProgress()
+		written, writing = written+n, writing || busy
+	}
+	return written, writing
 }

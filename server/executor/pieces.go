@@ -65,6 +65,13 @@ type partly struct {
 type turns struct {
 	list    []*partly // the next one first; the tasks of some may have ended
 	stalled bool      // no command could continue in the last tick
+	sooner  func()    // see Options.Sooner
+}
+
+// wake makes the next tick come at once, because a command can continue.
+func (t *turns) wake() {
+	t.stalled = false
+	t.sooner()
 }
 
 // whole reports whether a command must not be divided.
@@ -77,7 +84,7 @@ func newPieces(c *call, p *machine.Pieces, across []*shard.Shard) *partly {
 // runPieces carries out the first piece of a command. If that was the only piece, the command is
 // done; otherwise its client is parked.
 func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, across ...*shard.Shard) Outcome {
-	if ex.mustLetSplit(c, c.seen) {
+	if ex.splits.delaysLongCommand(c, c.seen) {
 		return Again
 	}
 	s, p := c.s, newPieces(c, pieces, across)
@@ -87,7 +94,7 @@ func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, ac
 	more := ex.piece(p)
 	ex.remember(c)
 	if !more {
-		return ex.orWait(c, ex.answerPieces(p), p.Whole(), blockMS)
+		return ex.orWait(c, ex.disk.answerPieces(p), p.Whole(), blockMS)
 	}
 	if !p.HasDraft() {
 		p.Keep()
@@ -102,15 +109,15 @@ func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, ac
 
 // piece carries out the next piece of a command, and reports whether there may be another.
 func (ex *Executor) piece(p *partly) (more bool) {
-	if p.HasDraft() && ex.sourcesBehind(p.shard, p.Whole()) || ex.entriesBehind(p.shard, p.Whole()) {
+	if p.HasDraft() && ex.expiry.sourcesBehind(p.shard, p.Whole()) || ex.timed.entriesBehind(p.shard, p.Whole()) {
 		return true
 	}
 	if work := p.Aside(p.shard.Machine, ex.nowMS); work != nil {
 		ex.workAside(p, work)
 		return true
 	}
-	if p.load.job != nil || p.Whole().Kind.ReadsEntries() && !p.HasDraft() && !p.atOnce && ex.anyBundles() {
-		return ex.pieceOnDisk(p)
+	if p.load.job != nil || p.Whole().Kind.ReadsEntries() && !p.HasDraft() && !p.atOnce && ex.disk.anyBundles() {
+		return ex.disk.runPiece(p, ex.applyPiece)
 	}
 	return ex.applyPiece(p)
 }
@@ -128,8 +135,8 @@ func (ex *Executor) applyPiece(p *partly) (more bool) {
 	}
 	sh, out := p.shard, resp.Writer{RESP3: p.s.W.RESP3, Piece: 1}
 	if sh.Machine.AnyExpired(op.DB, ex.nowMS) {
-		ex.expireKey(sh, op.DB, op.Key)
-		ex.expireOf(sh, op)
+		ex.expiry.expireKey(sh, op.DB, op.Key)
+		ex.expiry.expireOf(sh, op)
 	}
 	var res machine.Result
 	if err := ex.refusePiece(p, op); err != nil {
@@ -167,10 +174,7 @@ func (ex *Executor) workAside(p *partly, work func(stopped *atomic.Bool)) {
 		stopped := &atomic.Bool{}
 		context.AfterFunc(ctx, func() { stopped.Store(true) })
 		ex.giveWay(func() { work(stopped) })
-	}, func(bool) {
-		ex.turns.stalled = false
-		ex.options.Sooner()
-	})
+	}, func(bool) { ex.turns.wake() })
 }
 
 // tickPieces carries out some of the pieces that wait.
@@ -259,7 +263,7 @@ func (ex *Executor) endPieces(p *partly, err error) {
 	}
 	if err != nil {
 		s.W.Error(err)
-	} else if ex.answerPieces(p)&machine.Empty != 0 {
+	} else if ex.disk.answerPieces(p)&machine.Empty != 0 {
 		if p.blockMS >= 0 {
 			ex.tasks.end(s)
 			ex.parked.park(s, p.spec, p.shard, p.Whole(), p.blockMS)

@@ -8,7 +8,7 @@ import (
 // beforePlace makes the checks of XIMPORT RESTORE for a payload that lies in a key.
 func beforePlace(ex *Executor, c *call) error {
 	op := &c.op
-	if err := beforeRestore(ex, c); err != nil || !ex.several() && !ex.guardsNames(c.shard.Machine) {
+	if err := beforeRestore(ex, c); err != nil || !ex.several() && !ex.slots.guardsNames(c.shard.Machine) {
 		return err
 	}
 	rest := c.shard.Machine.UnexpiredAt(op.DB, op.Args[1], ex.nowMS)

@@ -289,7 +289,7 @@ func (p *parking) tidy(q *queue) {
 // lookNow makes the next tick check w.
 func (p *parking) lookNow(w *waiter) {
 	soonest := p.due[0].due
-	w.due = min(w.due, p.clock.age)
+	w.due = min(w.due, p.clock.uptime)
 	heap.Fix(&p.due, w.heapPos)
 	if w.due < soonest {
 		p.sooner()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/coldread"
@@ -68,23 +69,18 @@ func (ex *Executor) mayShow(c *call, flags command.Flags, across bool) error {
 }
 
 // Replica returns a shard as the journal.Host for its group.
-func (ex *Executor) Replica(at int) journal.Host { return replica{ex, ex.shardAt(at)} }
+func (ex *Executor) Replica(at int) journal.Host {
+	return replica{ex, splitter{&ex.splits, ex.shardAt(at)}}
+}
 
 // replica is a journal.Host. It takes the executor's lock, and serves the waiters of changed keys.
 type replica struct {
 	ex *Executor
-	sh *shard.Shard
+	splitter
 }
 
 // batch runs f under the lock, as one batch.
-func (r replica) batch(f func()) {
-	r.ex.Lock()
-	defer r.ex.Unlock()
-	r.ex.BeginBatch()
-	defer r.ex.EndBatch()
-	defer r.ex.abortAtPanic()
-	f()
-}
+func (r replica) batch(f func()) { partHost{r.ex}.Batch(f) }
 
 // foresee does the slow work for a frame without the lock, before the frame is applied. Nothing
 // else changes the shard meanwhile.
@@ -110,9 +106,9 @@ func (r replica) Commit(ops []byte) (err error) {
 	for job := (*coldread.Job)(nil); ; job.Load(r.ex.workers.Context()) {
 		r.batch(func() {
 			ruled := r.sh.Machine.SlotRules()
-			err = r.replay(ops, &job)
+			err = r.ex.disk.replay(r.sh, ops, &job)
 			if !ruled && r.sh.Machine.SlotRules() {
-				r.ex.refuseWaiters()
+				r.ex.slots.refuseWaiters()
 			}
 			r.ex.serveReady()
 			r.ex.node.Tracking.Flush()
@@ -121,6 +117,13 @@ func (r replica) Commit(ops []byte) (err error) {
 			return err
 		}
 	}
+}
+
+// Slots implements journal.Splitter.
+func (r replica) Slots() slots.Set {
+	r.ex.Lock()
+	defer r.ex.Unlock()
+	return r.sh.Machine.Slots()
 }
 
 // Freeze implements journal.Host.
@@ -163,7 +166,7 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	if !on {
 		ex.sources.DropLink(sh)
 		ex.cutTasks(sh)
-		ex.orphans[sh] = ex.age
+		ex.orphans[sh] = ex.uptime
 		return
 	}
 	ex.takePolicies(ex.node.Topology.Load(), sh)
@@ -173,10 +176,10 @@ func (ex *Executor) lead(sh *shard.Shard, on bool) {
 	ex.parked.touchedAll(-1, sh) // serve waiters for writes that were made elsewhere
 	if sh.Split == shard.Unannounced {
 		ex.parked.reopen(sh)
-		ex.noteAnnounced(ex.node.Topology.Load())
+		ex.splits.noteAnnounced(ex.node.Topology.Load())
 	}
 	ex.leaderFound(ex.node.Topology.Load())
-	ex.logStrays(sh)
+	ex.slots.logStrays(sh)
 }
 
 // takePolicies writes the cluster's policies and libraries to a shard that this node leads. Only
@@ -213,7 +216,7 @@ func (ex *Executor) tickOrphans() {
 	}
 	for _, sh := range ex.shards {
 		since, yes := ex.orphans[sh]
-		if !yes || ex.age-since < tellAfter {
+		if !yes || ex.uptime-since < tellAfter {
 			continue
 		}
 		delete(ex.orphans, sh)

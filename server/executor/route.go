@@ -27,7 +27,7 @@ func (ex *Executor) route(t *session.Topology, c *call) error {
 	}
 	slot, cross, flags := slotOf(c)
 	if slot < 0 {
-		if ex.dividing > 0 && reachesAnyKey(spec) {
+		if ex.splits.dividing > 0 && reachesAnyKey(spec) {
 			return errSplitting
 		}
 		c.placed = ex.several() && readsOwnDefinitions(t, spec)
@@ -38,7 +38,7 @@ func (ex *Executor) route(t *session.Topology, c *call) error {
 		cross = ex.choose(t, c, slot) || cross
 	}
 	if t.Whole() {
-		cross = c.cross && ex.rehearses(t)
+		cross = c.cross && ex.slots.simulated(t)
 	}
 	if sole && !cross {
 		return nil
@@ -192,7 +192,9 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 	if t != nil {
 		ex.node.TakeUsers(t.Users)
 	}
-	ex.followSplits(t, before)
+	if t != nil && ex.replicated {
+		ex.splits.setTopology(t, before)
+	}
 	ex.takeLevel(t)
 	for _, sh := range ex.shards {
 		ex.takePolicies(t, sh)
@@ -211,7 +213,7 @@ func (ex *Executor) releaseClients(t, before *session.Topology) {
 	ex.release(t, before)
 	ex.node.PubSub.Revoke(func(channel []byte) bool {
 		at := t.ShardOf(machine.Slot(channel))
-		return at < 0 || t.Shards[at].Leader != t.Self && !ex.keepsClients(at)
+		return at < 0 || t.Shards[at].Leader != t.Self && !ex.splits.keepsClients(at)
 	})
 	ex.node.Tracking.Flush()
 }
@@ -250,7 +252,7 @@ func (ex *Executor) release(t, before *session.Topology) {
 				err = resp.ErrUnblockedRole
 			}
 		}
-		if err != nil && !ex.keepsClients(w.shard.At) {
+		if err != nil && !ex.splits.keepsClients(w.shard.At) {
 			ex.sendAway(w, err)
 		}
 	}

@@ -51,9 +51,6 @@ type scripted struct {
 	lastShard int
 
 	slots scriptSlots
-
-	lack    error     // why a read of the disk has stopped the script; nil: none has
-	lacking rehearsal // the command with that read
 }
 
 // scripted returns the memory for the next script.
@@ -119,7 +116,7 @@ func (ex *Executor) eval(c *call) {
 	s.W, r.output = r.output, resp.Writer{}
 	r.run.Keys, r.run.Args, r.run.Replies = nil, nil, nil
 	r.end(ended)
-	if r.slots.crossed && r.lack == nil {
+	if r.slots.crossed && ex.disk.scriptErr == nil {
 		ex.node.Stats.CrossSlotScripts++
 	}
 	s.Deny, s.Scripted, s.DB, s.Fieldsets = deny, false, db, fieldsets
@@ -218,7 +215,8 @@ func (r *scripted) call(args [][]byte) {
 	var took time.Duration
 	if ex.disk.shared == nil {
 		took = ex.runSampled(c)
-	} else if took = r.callOnDisk(); r.lack != nil {
+	} else if !ex.disk.runScriptCall(c, func() { took = ex.runSampled(c) }) {
+		r.run.Stop(errScriptWaits)
 		return
 	}
 	failed := s.W.Failed != failures
@@ -265,8 +263,8 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 		return spec, errCallRO
 	}
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.roomToAdd(r.c, spec); err != nil {
-			ex.noteRefusal(spec, err)
+		if err := ex.pressure.roomToAdd(r.c, spec); err != nil {
+			ex.pressure.noteRefusal(spec, err)
 			return spec, err
 		}
 	}
@@ -297,13 +295,13 @@ func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error 
 	t := ex.node.Topology.Load()
 	slot, cross := spec.Slot(args)
 	switch {
-	case slot < 0 && writes && (ex.several() || ex.rehearses(t)):
+	case slot < 0 && writes && (ex.several() || ex.slots.simulated(t)):
 		return errFlushQueued
 	case slot < 0:
 		return nil
-	case r.leavesSlot(spec, args, slot, cross) && ex.rehearses(t):
+	case ex.slots.leavesSlot(&r.slots, c.s, spec, args, slot, cross) && ex.slots.simulated(t):
 		return errCallShards
-	case !c.shard.Leads() && ex.rehearses(t) && ex.place(t, c.s, slot, false, spec.Flags) != nil:
+	case !c.shard.Leads() && ex.slots.simulated(t) && ex.place(t, c.s, slot, false, spec.Flags) != nil:
 		return errCallAway
 	case !ex.several():
 		return nil
@@ -337,7 +335,7 @@ func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error 
 // allInShard reports whether all keys of a command belong to a shard.
 func (ex *Executor) allInShard(at int, spec *command.Spec, args [][]byte) bool {
 	keys, err := spec.KeysOf(args, nil)
-	return err == nil && at >= 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return !ex.owns(ex.shards[at], key) })
+	return err == nil && at >= 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return !ex.slots.owns(ex.shards[at], key) })
 }
 
 // logScript carries out redis.log.

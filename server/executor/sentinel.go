@@ -50,7 +50,7 @@ type sentinelPort struct {
 	mayHaveWriters bool
 
 	masterless bool          // no master is known
-	switchDue  time.Duration // age at which +switch-master is published; 0: none waits
+	switchDue  time.Duration // uptime at which +switch-master is published; 0: none waits
 }
 
 // dispatchSentinel is the gate of the Sentinel port. Its commands touch no data, so pauses, memory
@@ -173,7 +173,7 @@ func (p *sentinelPort) announce(t *session.Topology) {
 	p.node.AnnounceMaster(t)
 	p.node.Tracking.Flush()
 	if p.node.Sentinel.Switches != before || p.switchDue != 0 && p.masterless {
-		p.switchDue = p.ticks.clock.age + switchDelay(p.node.Sentinel.Owed)
+		p.switchDue = p.ticks.clock.uptime + switchDelay(p.node.Sentinel.Owed)
 		p.ticks.stir()
 	}
 	p.masterless = t.Master() < 0
@@ -181,7 +181,7 @@ func (p *sentinelPort) announce(t *session.Topology) {
 
 // tick publishes +switch-master when it is due, unless that master is gone again.
 func (p *sentinelPort) tick() {
-	if p.switchDue != 0 && !p.masterless && p.ticks.clock.age >= p.switchDue {
+	if p.switchDue != 0 && !p.masterless && p.ticks.clock.uptime >= p.switchDue {
 		p.switchDue = 0
 		p.node.PublishSwitch()
 	}

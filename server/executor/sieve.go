@@ -36,8 +36,23 @@ type hit struct {
 	turn uint64
 }
 
-// sifting is the memory that all sieves share.
-type sifting struct {
+// sieveHost is the executor as sieves see it.
+type sieveHost interface {
+	// Retry runs a blocked read again, and reports whether it was served.
+	Retry(w *waiter) bool
+	// Author returns the client that makes the current changes, or nil.
+	Author() *session.Session
+}
+
+// sieves is the part of the executor that runs the sieves of all keys.
+type sieves struct {
+	host   sieveHost
+	meter  *budget.Meter
+	tasks  *tasks
+	parked *parking
+	disk   *diskReads
+	sooner func() // see Options.Sooner
+
 	behind  []*line // lines whose sieves go on in the next tick
 	matcher filter.Matcher
 	memo    field.Memo
@@ -76,8 +91,8 @@ func (p *spot) leaveSieve() {
 	}
 }
 
-// serveSieve serves the clients of l that new entries match, as far as the turn reaches.
-func (ex *Executor) serveSieve(l *line, turn budget.Turn) {
+// serve serves the clients of l that new entries match, as far as the turn reaches.
+func (x *sieves) serve(l *line, turn budget.Turn) {
 	v, q := l.sieve, l.queue
 	if q.shard.Halted() { // reopen wakes the key again
 		return
@@ -90,9 +105,9 @@ func (ex *Executor) serveSieve(l *line, turn budget.Turn) {
 	newest, wasBehind := o.Stream.LastEntryID(), len(v.hits) > 0
 	entries, more := 0, false
 	if s := o.Stream; v.sifted.Less(s.LastBundledID()) {
-		more = ex.siftOnDisk(l, s, turn)
+		more = x.siftOnDisk(l, s, turn)
 	} else {
-		entries, more = ex.sift(l, s, turn)
+		entries, more = x.sift(l, s, turn)
 	}
 	single := entries == 1 && !more && !wasBehind
 	for first := true; len(v.hits) > 0 && (first || single || !turn.Over()); first = false {
@@ -100,7 +115,7 @@ func (ex *Executor) serveSieve(l *line, turn budget.Turn) {
 		if v.hits = v.hits[1:]; h.spot.turn != h.turn {
 			continue
 		}
-		if !ex.retry(h.spot.w) {
+		if !x.host.Retry(h.spot.w) {
 			h.spot.enterSieve()
 		}
 	}
@@ -108,7 +123,7 @@ func (ex *Executor) serveSieve(l *line, turn budget.Turn) {
 		return
 	}
 	if more || len(v.hits) > 0 {
-		ex.putOffSieve(l, newest)
+		x.postpone(l, newest)
 	} else {
 		v.authors = nil
 	}
@@ -116,8 +131,8 @@ func (ex *Executor) serveSieve(l *line, turn budget.Turn) {
 }
 
 // sift moves the spots of l that new entries of s match to the hits. It examines at least one entry.
-func (ex *Executor) sift(l *line, s *stream.Stream, turn budget.Turn) (entries int, more bool) {
-	v, x := l.sieve, &ex.parked.sifting
+func (x *sieves) sift(l *line, s *stream.Stream, turn budget.Turn) (entries int, more bool) {
+	v := l.sieve
 	if !v.sifted.Less(s.LastEntryID()) {
 		return 0, false
 	}
@@ -137,7 +152,7 @@ func (ex *Executor) sift(l *line, s *stream.Stream, turn budget.Turn) (entries i
 			p.leaveSieve()
 			v.hits = append(v.hits, hit{p, p.turn})
 		}
-		ex.meter.Spend(1 + x.matcher.TakeSteps() + len(x.matched))
+		x.meter.Spend(1 + x.matcher.TakeSteps() + len(x.matched))
 		clear(x.matched)
 		v.sifted, entries = x.cursor.ID(), entries+1
 	}
@@ -146,25 +161,25 @@ func (ex *Executor) sift(l *line, s *stream.Stream, turn budget.Turn) (entries i
 }
 
 // siftOnDisk is sift for entries in bundles. If it has to load a block, the load wakes the key.
-func (ex *Executor) siftOnDisk(l *line, s *stream.Stream, turn budget.Turn) (more bool) {
+func (x *sieves) siftOnDisk(l *line, s *stream.Stream, turn budget.Turn) (more bool) {
 	v, key := l.sieve, l.queue.key
 	if v.load.busy {
 		return false
 	}
 	j, before := v.load.job, v.sifted
 	if v.load.job = nil; j == nil {
-		j = ex.disk.newJob()
+		j = x.disk.newJob()
 	}
-	switch err := ex.disk.reader.Try(j, l.queue.shard.Machine, func() { _, more = ex.sift(l, s, turn) }); {
+	switch err := x.disk.reader.Try(j, l.queue.shard.Machine, func() { _, more = x.sift(l, s, turn) }); {
 	case err == nil:
 		j.Forget()
 	case v.sifted != before: // the next attempt needs other blocks
 		return true
 	case err == coldread.ErrNotLoaded:
 		v.load.job = j
-		ex.startLoad(&v.load, func() {
-			ex.parked.touched(key.DB, []byte(key.Key), machine.Ready)
-			ex.options.Sooner()
+		x.disk.startLoad(&v.load, func() {
+			x.parked.touched(key.DB, []byte(key.Key), machine.Ready)
+			x.sooner()
 		})
 	default: // each client that needs the block gets the error from its own read
 		for _, p := range l.spots {
@@ -179,45 +194,44 @@ func (ex *Executor) siftOnDisk(l *line, s *stream.Stream, turn budget.Turn) (mor
 	return more
 }
 
-// putOffSieve leaves the rest of the work for l to the next tick.
-func (ex *Executor) putOffSieve(l *line, newest stream.ID) {
-	v, x := l.sieve, &ex.parked.sifting
+// postpone leaves the rest of the work for l to the next tick.
+func (x *sieves) postpone(l *line, newest stream.ID) {
+	v := l.sieve
 	if len(v.hits) == 0 {
 		maps.DeleteFunc(v.authors, func(_ *session.Session, id stream.ID) bool { return !v.sifted.Less(id) })
 	}
-	if ex.author != nil && newest != v.newest {
+	if author := x.host.Author(); author != nil && newest != v.newest {
 		if v.authors == nil {
 			v.authors = map[*session.Session]stream.ID{}
 		}
-		v.authors[ex.author] = newest
+		v.authors[author] = newest
 	}
 	if !slices.Contains(x.behind, l) {
 		x.behind = append(x.behind, l)
-		ex.options.Sooner()
+		x.sooner()
 	}
 }
 
-// tickSieves gives a turn to the sieves that are behind.
-func (ex *Executor) tickSieves() {
-	x := &ex.parked.sifting
+// tick gives a turn to the sieves that are behind.
+func (x *sieves) tick() {
 	if len(x.behind) == 0 {
 		return
 	}
-	for turn := ex.meter.Begin(); len(x.behind) > 0 && !turn.Over(); ex.meter.Spend(1) {
+	for turn := x.meter.Begin(); len(x.behind) > 0 && !turn.Over(); x.meter.Spend(1) {
 		l := x.behind[0]
 		if x.behind = slices.Delete(x.behind, 0, 1); l.sieve != nil {
-			ex.serveSieve(l, turn)
+			x.serve(l, turn)
 		}
 	}
-	ex.tasks.resumeAll()
+	x.tasks.resumeAll()
 }
 
 // outrunsReaders reports whether a command has to wait, because a sieve has yet to examine entries
 // that its client has added. The command is then retried later.
-func (ex *Executor) outrunsReaders(c *call) bool {
-	for _, l := range ex.parked.sifting.behind {
+func (x *sieves) outrunsReaders(c *call) bool {
+	for _, l := range x.behind {
 		if l.sieve != nil && !l.sieve.authors[c.s].IsZero() {
-			ex.tasks.waitForTick(c)
+			x.tasks.waitForTick(c)
 			return true
 		}
 	}

@@ -2,21 +2,52 @@ package executor
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/obstacles"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
-// With the slot rules on, a cluster of one shard refuses all that several shards would. This file
-// enforces them, and slotsurvey.go turns them on.
+// slotHost is the executor as the slot rules see it.
+type slotHost interface {
+	shardHost
+	// SplitImminent reports whether a split is under way or about to begin.
+	SplitImminent() bool
+	// OwnRound runs f as a round of the server itself. seen is passed to EndRound.
+	OwnRound(seen *int, f func()) shard.Fate
+	// Refuse answers a blocked client with err.
+	Refuse(w *waiter, err error)
+}
 
-// rehearses reports whether the cluster has one shard, and the slot rules are on.
-func (ex *Executor) rehearses(t *session.Topology) bool {
-	return t != nil && t.Whole() && ex.node.Machine.SlotRules()
+// slotRules is the part of the executor that keeps keys in their slots. With the rules on, a
+// cluster of one shard refuses all that several shards would. This file enforces the rules,
+// slotscan.go turns them on, and strays.go handles keys in a wrong shard.
+type slotRules struct {
+	host       slotHost
+	node       *session.Node
+	clock      *batchClock
+	logger     *slog.Logger
+	meter      *budget.Meter
+	parked     *parking
+	replicated bool
+
+	searches int // number of running searches for obstacles that will turn the rules on
+}
+
+// enforced reports whether the rules apply, or are being turned on.
+func (sr *slotRules) enforced(t *session.Topology) bool {
+	return sr.node.SlotRules(t) || sr.searches > 0
+}
+
+// simulated reports whether the cluster has one shard, and the slot rules are on.
+func (sr *slotRules) simulated(t *session.Topology) bool {
+	return t != nil && t.Whole() && sr.node.Machine.SlotRules()
 }
 
 // otherDatabase returns the error for a client that has selected db before the rules came on.
@@ -24,31 +55,31 @@ func otherDatabase(db int) error {
 	return resp.Error(fmt.Sprintf("ERR database %d is selected, and the slot rules allow only database 0: send SELECT 0", db))
 }
 
-// slotRulesRefuse is command.ClusterRefuses for a cluster that may have one shard. While the
+// checkOp is command.ClusterRefuses for a cluster that may have one shard. While the
 // obstacles are searched, it refuses only the ops that could add or hide one.
-func (ex *Executor) slotRulesRefuse(t *session.Topology, op *machine.Op, err error) error {
-	sorts := op.Kind == machine.Sort || op.Kind == machine.SortRO
-	if ex.node.SlotRules(t) || ex.searches > 0 && !sorts {
+func (sr *slotRules) checkOp(t *session.Topology, op *machine.Op, err error) error {
+	if sr.node.SlotRules(t) || sr.searches > 0 && !opSteps[op.Kind].noObstacle {
 		return command.ClusterRefuses(op, err)
 	}
 	return err
 }
 
 // checkLateRestore checks a RESTORE that may have begun before the rules came on.
-func (ex *Executor) checkLateRestore(op *machine.Op) error {
-	switch t := ex.node.Topology.Load(); {
+func (sr *slotRules) checkLateRestore(op *machine.Op) error {
+	switch t := sr.node.Topology.Load(); {
 	case t == nil || !t.Whole():
 		return nil
-	case op.DB != 0 && ex.rehearses(t):
+	case op.DB != 0 && sr.simulated(t):
 		return otherDatabase(op.DB)
-	default:
-		return ex.slotRulesRefuse(t, op, nil)
+	case sr.enforced(t):
+		return command.ClusterRefuses(op, nil)
 	}
+	return nil
 }
 
 // guardsNames reports whether a stream must keep its DLQs and totals in the slot of a new name.
-func (ex *Executor) guardsNames(m *machine.Machine) bool {
-	return ex.replicated && (m.SlotRules() || ex.searches > 0)
+func (sr *slotRules) guardsNames(m *machine.Machine) bool {
+	return sr.replicated && (m.SlotRules() || sr.searches > 0)
 }
 
 // newObstacle returns an error if the stream o would be an obstacle after a RENAME or COPY.
@@ -65,7 +96,7 @@ func newObstacle(o *machine.Object, op *machine.Op) error {
 
 // beforePolicyList refuses XPOLICY LIST where several shards could not wait for its answer.
 func beforePolicyList(ex *Executor, c *call) error {
-	if c.s.Deny && ex.rehearses(ex.node.Topology.Load()) {
+	if c.s.Deny && ex.slots.simulated(ex.node.Topology.Load()) {
 		return errQueuedWait
 	}
 	return nil
@@ -82,10 +113,10 @@ func watchesElsewhere(s *session.Session, slot int) bool {
 }
 
 // refuseWaiters answers the blocked clients whose commands break the slot rules.
-func (ex *Executor) refuseWaiters() {
-	for _, w := range slices.Clone(ex.parked.due) {
+func (sr *slotRules) refuseWaiters() {
+	for _, w := range slices.Clone(sr.parked.due) {
 		if err := w.breaksSlotRules(); err != nil {
-			ex.finish(w, func(to *resp.Writer) { to.Error(err) })
+			sr.host.Refuse(w, err)
 		}
 	}
 }
@@ -107,9 +138,9 @@ func (w *waiter) breaksSlotRules() error {
 }
 
 // countCrossCommand counts a command or transaction whose keys are in several slots.
-func (ex *Executor) countCrossCommand(c *call) {
-	ex.node.Stats.CrossSlotCommands++
-	example := ex.node.CrossSlot.Renew(c.spec.Name, false, c.s, ex.nowMS)
+func (sr *slotRules) countCrossCommand(c *call) {
+	sr.node.Stats.CrossSlotCommands++
+	example := sr.node.CrossSlot.Renew(c.spec.Name, false, c.s, sr.clock.nowMS)
 	if example == nil {
 		return
 	}
@@ -152,8 +183,7 @@ func (u *scriptSlots) begin(name string, declared [][]byte) {
 
 // leavesSlot notes a command of the script, and reports whether it has a key outside of the
 // script's slot. slot and cross are the results of Spec.Slot.
-func (r *scripted) leavesSlot(spec *command.Spec, args [][]byte, slot int, cross bool) bool {
-	u, ex := &r.slots, r.ex
+func (sr *slotRules) leavesSlot(u *scriptSlots, s *session.Session, spec *command.Spec, args [][]byte, slot int, cross bool) bool {
 	if u.slot < 0 {
 		if keys := slotKeys(spec, args); len(keys) > 0 {
 			u.key = append(u.key, keys[0]...)
@@ -162,8 +192,8 @@ func (r *scripted) leavesSlot(spec *command.Spec, args [][]byte, slot int, cross
 	}
 	leaves := cross || slot != u.slot
 	if leaves && !u.crossed {
-		u.crossed, ex.node.CrossSlot.LastScriptMS = true, ex.nowMS
-		if example := ex.node.CrossSlot.Renew(u.name, true, r.c.s, ex.nowMS); example != nil {
+		u.crossed, sr.node.CrossSlot.LastScriptMS = true, sr.clock.nowMS
+		if example := sr.node.CrossSlot.Renew(u.name, true, s, sr.clock.nowMS); example != nil {
 			example.AddKeys(u.key)
 			example.AddKeys(slotKeys(spec, args)...)
 		}

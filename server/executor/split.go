@@ -9,10 +9,53 @@ import (
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/internal/spill"
+	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
 
-// This file has what a group asks of its shard in a split. splitclients.go has what clients see.
+// splitHost is the executor as splits see it. All methods but Batch need the lock.
+type splitHost interface {
+	// Batch takes the lock and runs f as one batch.
+	Batch(f func())
+	Shards() []*shard.Shard
+	// AddShards adds empty shards until there are n.
+	AddShards(n int)
+	// ShouldLead reports whether t names this node as the leader of sh.
+	ShouldLead(t *session.Topology, sh *shard.Shard) bool
+	// Orphan starts the timeout for the blocked clients of a shard that this node does not lead.
+	Orphan(sh *shard.Shard)
+	// CutPieces answers the commands in pieces on a shard with err.
+	CutPieces(sh *shard.Shard, err error)
+	// ResumeCommands retries the commands that wait for a leader.
+	ResumeCommands()
+	// RedirectClients ends the waits and subscriptions that belong to other nodes.
+	RedirectClients()
+}
+
+// splits is the part of the executor that splits shards. This file has the steps that the Raft
+// group calls, and splitclients.go their effects on clients.
+type splits struct {
+	host      splitHost
+	node      *session.Node
+	clock     *batchClock
+	tasks     *tasks
+	turns     *turns
+	ticks     *ticks
+	parked    *parking
+	slots     *slotRules
+	spill     *spill.Spiller
+	freeSpace func() (free int64, ok bool) // see Options.FreeSpace
+
+	dividing int           // number of shards whose keys are being handed to a child
+	promised time.Duration // uptime until which a split may follow MaySplit; 0: none
+}
+
+// splitter gives the replica of a shard the steps of journal.Splitter.
+type splitter struct {
+	*splits
+	sh *shard.Shard
+}
 
 var _ journal.Splitter = replica{}
 
@@ -23,10 +66,10 @@ const (
 	scriptsCountFor = 24 * time.Hour
 	// readersGrace is how long the long reads on a follower may delay its split.
 	readersGrace = 250 * time.Millisecond
-	// stepsAtOnce is how many steps of a split share one hold of the lock. They take about 2 ms. On
+	// stepsAtOnce is how many steps of a split run without releasing the lock. They take about 2 ms. On
 	// a busy node, each wait for the lock lengthens the pause.
 	stepsAtOnce = 4
-	// drainPoll is the time between two looks at the long commands that a split waits for.
+	// drainPoll is the time between two checks of the long commands that a split waits for.
 	drainPoll = 2 * time.Millisecond
 )
 
@@ -38,40 +81,32 @@ var (
 	errPauseTwice = errors.New("the shard is paused already")
 )
 
-// Slots implements journal.Splitter.
-func (r replica) Slots() slots.Set {
-	r.ex.Lock()
-	defer r.ex.Unlock()
-	return r.sh.Machine.Slots()
-}
-
 // MaySplit implements journal.Splitter.
-func (r replica) MaySplit(force bool) (err error) {
-	ex := r.ex
+func (sp splitter) MaySplit(force bool) (err error) {
 	free, known := int64(0), false
-	if ex.options.FreeSpace != nil {
-		free, known = ex.options.FreeSpace()
+	if sp.freeSpace != nil {
+		free, known = sp.freeSpace()
 	}
-	r.batch(func() {
-		scriptMS := ex.node.CrossSlot.LastScriptMS
-		switch err = ex.unfitToSplit(r.sh); {
+	sp.host.Batch(func() {
+		scriptMS := sp.node.CrossSlot.LastScriptMS
+		switch err = sp.checkState(sp.sh); {
 		case err != nil:
-		case !r.sh.Dividing() && r.sh.Machine.Lagging(): // the child could make no snapshot
+		case !sp.sh.Dividing() && sp.sh.Machine.Lagging(): // the child could make no snapshot
 			err = errRollout
-		case ex.spill.Full() || known && free < r.sh.Machine.SizeBytes():
+		case sp.spill.Full() || known && free < sp.sh.Machine.SizeBytes():
 			err = journal.ErrNoSpace
-		case !force && scriptMS != 0 && ex.nowMS-scriptMS < scriptsCountFor.Milliseconds():
+		case !force && scriptMS != 0 && sp.clock.nowMS-scriptMS < scriptsCountFor.Milliseconds():
 			err = errCrossLua
 		default:
-			ex.promised = ex.age + promiseFor
+			sp.promised = sp.clock.uptime + promiseFor
 		}
 	})
 	return err
 }
 
-// unfitToSplit returns why the state of a shard that this node leads must not be split.
-func (ex *Executor) unfitToSplit(sh *shard.Shard) error {
-	switch t := ex.node.Topology.Load(); {
+// checkState returns why the state of a shard that this node leads must not be split.
+func (sp *splits) checkState(sh *shard.Shard) error {
+	switch t := sp.node.Topology.Load(); {
 	case !sh.Leads():
 		return nil
 	case sh.Machine.Follows():
@@ -81,44 +116,45 @@ func (ex *Executor) unfitToSplit(sh *shard.Shard) error {
 	case !sh.Machine.SlotRules():
 		return errRulesOff
 	}
-	if found := ex.sharedObstacles(sh); found.Count > 0 { // a followed Redis obeys no slot rules
+	if found := sp.slots.sharedObstacles(sh); found.Count > 0 { // a followed Redis obeys no slot rules
 		return errors.New(found.First[0].Reason)
 	}
 	return nil
 }
 
-// splitIsNear reports whether a split is under way or about to begin. It cannot be given up, so its
+// imminent reports whether a split is under way or about to begin. It cannot be given up, so its
 // conditions have to last.
-func (ex *Executor) splitIsNear() bool {
-	t := ex.node.Topology.Load()
-	return t != nil && (t.Splitting() || ex.promised != 0 && ex.age < ex.promised)
+func (sp *splits) imminent() bool {
+	t := sp.node.Topology.Load()
+	return t != nil && (t.Splitting() || sp.promised != 0 && sp.clock.uptime < sp.promised)
 }
 
 // Pause implements journal.Splitter. Nobody waits for the long commands that had begun. Further
 // long commands wait for those that began meanwhile, so that the pause comes at last.
-func (r replica) Pause(ctx context.Context, how journal.Split) (resume func(), err error) {
-	ex, sh := r.ex, r.sh
+func (sp splitter) Pause(ctx context.Context, how journal.Split) (resume func(), err error) {
+	sh := sp.sh
 	var begun []*task
-	r.batch(func() {
-		ex.addShards(how.Child + 1)
-		if begun, err = ex.longTasks(sh), ex.unfitToSplit(sh); sh.Split == shard.Paused {
+	var child *shard.Shard
+	sp.host.Batch(func() {
+		sp.host.AddShards(how.Child + 1)
+		child = sp.host.Shards()[how.Child]
+		if begun, err = sp.longTasks(sh), sp.checkState(sh); sh.Split == shard.Paused {
 			err = errPauseTwice
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	child := ex.shardAt(how.Child)
-	resume = func() { r.batch(func() { ex.endPause(sh, child) }) }
-	paused := r.poll(ctx, func() bool {
+	resume = func() { sp.host.Batch(func() { sp.endPause(sh, child) }) }
+	paused := sp.poll(ctx, func() bool {
 		if slices.ContainsFunc(begun, func(t *task) bool { return !t.ended }) {
 			return false
 		}
-		if sh.Split = shard.Draining; len(ex.longTasks(sh)) > 0 {
+		if sh.Split = shard.Draining; len(sp.longTasks(sh)) > 0 {
 			return false
 		}
-		if sh.Pause(ex.nowMS); !child.Leads() {
-			child.Pause(ex.nowMS)
+		if sh.Pause(sp.clock.nowMS); !child.Leads() {
+			child.Pause(sp.clock.nowMS)
 		}
 		return true
 	})
@@ -130,9 +166,9 @@ func (r replica) Pause(ctx context.Context, how journal.Split) (resume func(), e
 }
 
 // poll calls done under the lock until it returns true or ctx ends. It returns the last result.
-func (r replica) poll(ctx context.Context, done func() bool) (ok bool) {
+func (sp *splits) poll(ctx context.Context, done func() bool) (ok bool) {
 	for {
-		if r.batch(func() { ok = done() }); ok {
+		if sp.host.Batch(func() { ok = done() }); ok {
 			return true
 		}
 		select {
@@ -144,13 +180,13 @@ func (r replica) poll(ctx context.Context, done func() bool) (ok bool) {
 }
 
 // longTasks returns the commands that have begun and will use the state of a shard again.
-func (ex *Executor) longTasks(sh *shard.Shard) (list []*task) {
-	for _, p := range ex.turns.list {
+func (sp *splits) longTasks(sh *shard.Shard) (list []*task) {
+	for _, p := range sp.turns.list {
 		if !p.task.ended && p.task.seen&sh.Bit() != 0 {
 			list = append(list, p.task)
 		}
 	}
-	for _, t := range ex.tasks.bySession {
+	for _, t := range sp.tasks.bySession {
 		if t.migrates == sh {
 			list = append(list, t)
 		}
@@ -159,47 +195,45 @@ func (ex *Executor) longTasks(sh *shard.Shard) (list []*task) {
 }
 
 // endPause lets the clients of some shards go on. If this node does not lead a shard after all,
-// they fare as at any change of leader.
-func (ex *Executor) endPause(shards ...*shard.Shard) {
+// they are treated as at any change of leader.
+func (sp *splits) endPause(shards ...*shard.Shard) {
 	for _, sh := range shards {
 		switch sh.Split {
 		case shard.Draining:
 			sh.Split = shard.NoSplit
 		case shard.Paused:
-			if sh.Unpause(ex.nowMS); !sh.Leads() {
-				ex.orphans[sh] = ex.age
+			if sh.Unpause(sp.clock.nowMS); !sh.Leads() {
+				sp.host.Orphan(sh)
 			}
-			ex.parked.reopen(sh)
+			sp.parked.reopen(sh)
 		}
 	}
-	ex.ticks.stir()
-	t := ex.node.Topology.Load()
-	if ex.leaderFound(t); t != nil {
-		ex.releaseClients(t, t)
-	}
+	sp.ticks.stir()
+	sp.host.ResumeCommands()
+	sp.host.RedirectClients()
 }
 
 // Split implements journal.Splitter. Other shards serve between its steps.
-func (r replica) Split(how journal.Split) (journal.Part, error) {
-	ex, sh := r.ex, r.sh
+func (sp splitter) Split(how journal.Split) (journal.Part, error) {
+	sh := sp.sh
 	grace, cancel := context.WithTimeout(context.Background(), readersGrace)
 	defer cancel()
-	r.poll(grace, func() bool { return len(ex.longTasks(sh)) == 0 })
+	sp.poll(grace, func() bool { return len(sp.longTasks(sh)) == 0 })
 	var part *shard.Part
-	r.batch(func() {
-		ex.addShards(how.Child + 1)
-		ex.cutPieces(sh, errSplitting)
-		ex.node.InheritFresh(how.Child, sh.At)
+	sp.host.Batch(func() {
+		sp.host.AddShards(how.Child + 1)
+		sp.host.CutPieces(sh, errSplitting)
+		sp.node.InheritFresh(how.Child, sh.At)
 		part = sh.Divide(how)
-		ex.dividing++
+		sp.dividing++
 	})
 	for done := false; !done; runtime.Gosched() {
-		r.batch(func() {
+		sp.host.Batch(func() {
 			for n := 0; n < stepsAtOnce && !done; n++ {
 				done = part.Step()
 			}
 			if done {
-				ex.divided(sh, how.Give)
+				sp.divided(sh, how.Give)
 			}
 		})
 	}
@@ -207,12 +241,12 @@ func (r replica) Split(how journal.Split) (journal.Part, error) {
 }
 
 // divided drops all references to the keys that a shard has just given away.
-func (ex *Executor) divided(sh *shard.Shard, given slots.Set) {
-	ex.dividing--
-	ex.spill.ForgetStreams()
-	ex.node.Watches.Moved(given)
-	ex.node.Tracking.Flushed()
-	ex.node.Tracking.Flush()
-	ex.parked.reopen(sh)
-	ex.leaderFound(ex.node.Topology.Load())
+func (sp *splits) divided(sh *shard.Shard, given slots.Set) {
+	sp.dividing--
+	sp.spill.ForgetStreams()
+	sp.node.Watches.Moved(given)
+	sp.node.Tracking.Flushed()
+	sp.node.Tracking.Flush()
+	sp.parked.reopen(sh)
+	sp.host.ResumeCommands()
 }

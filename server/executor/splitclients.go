@@ -51,74 +51,71 @@ func readsOwnDefinitions(t *session.Topology, spec *command.Spec) bool {
 	return spec.Cluster != nil && spec.Flags&command.Write == 0 && t != nil && t.Whole()
 }
 
-// mustLetSplit parks a long command if one of some shards is about to pause, and reports whether it
+// delaysLongCommand parks a long command if one of some shards is about to pause, and reports whether it
 // did. shards has their bits. Commands from this process pass, because they may be steps of MIGRATE.
-func (ex *Executor) mustLetSplit(c *call, shards uint64) bool {
+func (sp *splits) delaysLongCommand(c *call, shards uint64) bool {
 	drains := func(sh *shard.Shard) bool { return sh.Split == shard.Draining && shards&sh.Bit() != 0 }
-	if c.s.InProcess || c.s.Deny || !slices.ContainsFunc(ex.shards, drains) {
+	if c.s.InProcess || c.s.Deny || !slices.ContainsFunc(sp.host.Shards(), drains) {
 		return false
 	}
-	ex.tasks.waitForTick(c)
+	sp.tasks.waitForTick(c)
 	return true
 }
 
-// awaitsSplit reports whether a blocked client cannot be served until a split has gone on.
-func (ex *Executor) awaitsSplit(w *waiter) bool {
+// delaysWaiter reports whether a blocked client cannot be served until a split has gone on.
+func (sp *splits) delaysWaiter(w *waiter) bool {
 	sh := w.shard
-	return sh.Halted() || outdates(sh, ex.node.Topology.Load()) &&
+	return sh.Halted() || outdates(sh, sp.node.Topology.Load()) &&
 		(sh.GaveAway(machine.Slot(w.op.Args[0])) || w.breaksSlotRules() != nil)
 }
 
-// followSplits brings shards and blocked clients in line with a new topology.
-func (ex *Executor) followSplits(t, before *session.Topology) {
-	if t == nil || !ex.replicated {
-		return
-	}
-	ex.addShards(len(t.Shards))
-	ex.noteAnnounced(t)
+// setTopology brings shards and blocked clients in line with a new topology.
+func (sp *splits) setTopology(t, before *session.Topology) {
+	sp.host.AddShards(len(t.Shards))
+	sp.noteAnnounced(t)
 	if t.Splitting() {
-		ex.promised = 0
+		sp.promised = 0
 	}
-	if before == nil || len(t.Shards) == len(before.Shards) || !ex.several() {
+	if before == nil || len(t.Shards) == len(before.Shards) || len(sp.host.Shards()) == 1 {
 		return
 	}
-	ex.inheritFresh(t, before)
-	ex.refuseWaiters()
+	sp.inheritFresh(t, before)
+	sp.slots.refuseWaiters()
 	var moved uint64
-	for key, q := range ex.parked.byKey {
+	for key, q := range sp.parked.byKey {
 		at := t.ShardOf(machine.Slot([]byte(key.Key)))
 		if at < 0 || at == q.shard.At {
 			continue
 		}
-		q.moveTo(ex.shards[at])
+		q.moveTo(sp.host.Shards()[at])
 		moved |= q.shard.Bit()
 	}
-	for _, sh := range ex.shards {
+	for _, sh := range sp.host.Shards() {
 		if moved&sh.Bit() == 0 {
 			continue
 		}
-		if ex.parked.reopen(sh); !sh.Leads() {
-			ex.orphans[sh] = ex.age
-			ex.ticks.stir()
+		if sp.parked.reopen(sh); !sh.Leads() {
+			sp.host.Orphan(sh)
+			sp.ticks.stir()
 		}
 	}
 }
 
 // inheritFresh keeps a follower ready if its topology names a child before its state does.
-func (ex *Executor) inheritFresh(t, before *session.Topology) {
+func (sp *splits) inheritFresh(t, before *session.Topology) {
 	for at := len(before.Shards); at < len(t.Shards); at++ {
 		for _, r := range t.Shards[at].Slots {
-			if parent := before.ShardOf(r.From); parent >= 0 && !ex.shards[parent].GaveAway(r.From) {
-				ex.node.InheritFresh(at, parent)
+			if parent := before.ShardOf(r.From); parent >= 0 && !sp.host.Shards()[parent].GaveAway(r.From) {
+				sp.node.InheritFresh(at, parent)
 			}
 		}
 	}
 }
 
-// noteAnnounced ends the last stage of a split for the shards whose leader t names rightly.
-func (ex *Executor) noteAnnounced(t *session.Topology) {
-	for _, sh := range ex.shards {
-		if sh.Split == shard.Unannounced && t != nil && ex.shouldLead(t, sh) && t.Shards[sh.At].Served() {
+// noteAnnounced ends the last stage of a split for the shards whose leader t names correctly.
+func (sp *splits) noteAnnounced(t *session.Topology) {
+	for _, sh := range sp.host.Shards() {
+		if sh.Split == shard.Unannounced && t != nil && sp.host.ShouldLead(t, sh) && t.Shards[sh.At].Served() {
 			sh.Split = shard.NoSplit
 		}
 	}
@@ -126,8 +123,8 @@ func (ex *Executor) noteAnnounced(t *session.Topology) {
 
 // keepsClients reports whether the blocked clients and subscribers of a shard stay here, whatever
 // the topology says.
-func (ex *Executor) keepsClients(at int) bool {
-	return at < len(ex.shards) && ex.shards[at].Split >= shard.Paused
+func (sp *splits) keepsClients(at int) bool {
+	return at < len(sp.host.Shards()) && sp.host.Shards()[at].Split >= shard.Paused
 }
 
 // moveTo gives a queue and its clients to another shard.

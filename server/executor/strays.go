@@ -13,34 +13,34 @@ import (
 const loggedStrays = 100
 
 // logStrays names the keys of a shard that belong to other shards, see session.Stray.
-func (ex *Executor) logStrays(sh *shard.Shard) {
-	t, st := ex.node.Topology.Load(), ex.node.Settings
+func (sr *slotRules) logStrays(sh *shard.Shard) {
+	t, st := sr.node.Topology.Load(), sr.node.Settings
 	if t == nil {
 		return
 	}
 	list, count := t.Strays(sh.At, sh.Machine, loggedStrays)
 	for _, s := range list {
-		ex.logger.Warn("a key lies in a wrong shard, where no command finds it: CLUSTER RECOVER key newkey gets it back",
+		sr.logger.Warn("a key lies in a wrong shard, where no command finds it: CLUSTER RECOVER key newkey gets it back",
 			"key", st.ForLog(s.Key), "newkey", st.ForLog(s.NewKey), "shard", sh.At+1)
 	}
 	if count > loggedStrays {
-		ex.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At+1)
+		sr.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At+1)
 	}
 }
 
 // owns reports whether a key belongs to a shard.
-func (ex *Executor) owns(sh *shard.Shard, key []byte) bool {
+func (sr *slotRules) owns(sh *shard.Shard, key []byte) bool {
 	slot := machine.Slot(key)
-	return !ex.several() || ex.node.Topology.Load().ShardOf(slot) == sh.At && !sh.GaveAway(slot)
+	return len(sr.host.Shards()) == 1 || sr.node.Topology.Load().ShardOf(slot) == sh.At && !sh.GaveAway(slot)
 }
 
 // checkStray returns an error unless the key that a CLUSTER RECOVER names is a stray of its shard.
-func (ex *Executor) checkStray(c *call) error {
-	if !ex.node.ClusterMode() {
+func (sr *slotRules) checkStray(c *call) error {
+	if !sr.node.ClusterMode() {
 		return resp.ErrNoCluster
 	}
 	op := &c.op
-	if ex.owns(c.shard, op.Key) || c.shard.Machine.UnexpiredAt(op.DB, op.Key, ex.nowMS) == nil {
+	if sr.owns(c.shard, op.Key) || c.shard.Machine.UnexpiredAt(op.DB, op.Key, sr.clock.nowMS) == nil {
 		return resp.Error(fmt.Sprintf("ERR the shard of '%s' has no stray key '%s': CLUSTER STRAYS lists such keys, each with a new name that fits",
 			command.Shown(op.Destination()), command.Shown(op.Key))).Safe()
 	}

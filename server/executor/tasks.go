@@ -42,9 +42,9 @@ type task struct {
 	prepared prepared
 	migrates *shard.Shard // the shard that a MIGRATE takes keys from; nil for other commands
 
-	load    load
-	lacking rehearsal // the command at which a script was undone last
-	undone  int       // how often the script was undone
+	load   load
+	miss   dryRun // the command at which a script was undone last
+	undone int    // how often the script was undone
 }
 
 // prepared is the result of the work that was done ahead of a command.
@@ -77,7 +77,7 @@ type tasks struct {
 
 	bySession map[*session.Session]*task
 	waiting   []*task       // the tasks with TaskWaits, in the order in which they came
-	until     time.Duration // age of the Executor at which waiting is resumed at the latest
+	until     time.Duration // uptime at which waiting is resumed at the latest
 }
 
 // park adds a state to the task of the command of s. It makes the task if there is none.
@@ -167,7 +167,7 @@ func (ts *tasks) prepare(c *call, work func() prepared) {
 	})
 }
 
-// waitUntil parks a command until the next resumeAll, which comes at the age until at the latest.
+// waitUntil parks a command until the next resumeAll, which comes by the uptime until.
 // It reports whether that is the earliest deadline.
 func (ts *tasks) waitUntil(c *call, until time.Duration) (earliest bool) {
 	if earliest = len(ts.waiting) == 0 || until < ts.until; earliest {
@@ -179,7 +179,7 @@ func (ts *tasks) waitUntil(c *call, until time.Duration) (earliest bool) {
 
 // waitForTick parks a command for the time between two regular ticks at most.
 func (ts *tasks) waitForTick(c *call) {
-	ts.waitUntil(c, ts.clock.age+tickEvery)
+	ts.waitUntil(c, ts.clock.uptime+tickEvery)
 	ts.sooner()
 }
 
@@ -200,7 +200,7 @@ func (ts *tasks) resumeAll() {
 
 // tick resumes the tasks that wait once the earliest deadline has passed.
 func (ts *tasks) tick() {
-	if len(ts.waiting) > 0 && ts.clock.age >= ts.until {
+	if len(ts.waiting) > 0 && ts.clock.uptime >= ts.until {
 		ts.resumeAll()
 	}
 }

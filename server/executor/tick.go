@@ -25,8 +25,7 @@ type ticks struct {
 	last time.Time // when periodic last ran
 	next time.Time // when periodic is to run next
 	// in is the longest sleep until the next run of periodic, even if the clock was set back.
-	in     time.Duration
-	expire time.Duration // age at which the removal of expired keys continues; 0: none are left
+	in time.Duration
 
 	counting bool // stream-stats has streams left to count
 }
@@ -37,28 +36,28 @@ func (ex *Executor) NextTick() (now time.Time, wait time.Duration) {
 	now = ex.Now()
 	wait = min(ex.ticks.next.Sub(now), ex.ticks.in) // not above ticks.in, if the clock was set back
 	if len(ex.parked.due) > 0 {
-		wait = min(wait, ex.parked.due[0].due-ex.age)
+		wait = min(wait, ex.parked.due[0].due-ex.uptime)
 	}
 	if len(ex.parked.syncs) > 0 && !ex.replicated { // in a cluster, MoreSettled is called instead
 		wait = min(wait, time.Millisecond)
 	}
-	if len(ex.parked.sifting.behind) > 0 {
+	if len(ex.sieves.behind) > 0 {
 		wait = 0
 	}
 	if len(ex.tasks.waiting) > 0 {
-		wait = min(wait, ex.tasks.until-ex.age)
+		wait = min(wait, ex.tasks.until-ex.uptime)
 	}
 	if until := ex.node.Pause.UntilMS; until > 0 {
 		wait = min(wait, time.UnixMilli(until).Sub(now))
 	}
-	if ex.ticks.expire > 0 {
-		wait = min(wait, ex.ticks.expire-ex.age)
+	if ex.expiry.next > 0 {
+		wait = min(wait, ex.expiry.next-ex.uptime)
 	}
 	if ex.spill.Active() {
-		wait = min(wait, ex.spill.Next()-max(ex.age, 0))
+		wait = min(wait, ex.spill.Next()-max(ex.uptime, 0))
 	}
 	if !ex.loading {
-		wait = ex.nextDue(now, wait)
+		wait = ex.timed.nextDue(now, wait)
 	}
 	return now, max(ex.nextPieces(wait), 0)
 }
@@ -66,10 +65,12 @@ func (ex *Executor) NextTick() (now time.Time, wait time.Duration) {
 // Tick does the work that depends on time alone: deadlines of waiters, expiry, statistics, idle
 // clients, automatic rewrites. The caller holds the lock and has called BeginBatch.
 func (ex *Executor) Tick() {
-	ex.tickStreams()
+	if !ex.loading {
+		ex.timed.tick()
+	}
 	ex.tickPieces()
 	ex.serveReady()
-	ex.tickSieves()
+	ex.sieves.tick()
 	ex.tickWaiters()
 	ex.tickOrphans()
 	ex.tasks.tick()
@@ -80,8 +81,8 @@ func (ex *Executor) Tick() {
 	if p := ex.node.Pause.UntilMS; p > 0 && p <= ex.nowMS {
 		ex.resumePaused()
 	}
-	if ex.ticks.expire > 0 && ex.ticks.expire <= ex.age {
-		ex.expireSome()
+	if ex.expiry.next > 0 && ex.expiry.next <= ex.uptime {
+		ex.expiry.expireSome()
 	}
 	if now := ex.batchStart; !now.Before(ex.ticks.next) || ex.ticks.next.Sub(now) > ex.ticks.in {
 		second := now.Unix() != ex.ticks.last.Unix()
@@ -148,10 +149,10 @@ func (ex *Executor) periodic(second bool) {
 	ex.takeRates()
 	ex.watchMemory()
 	ex.spill.Review()
-	ex.expireSome()
+	ex.expiry.expireSome()
 	if second {
 		ex.closeIdle()
-		ex.forgetLoads()
+		ex.disk.evictLoads()
 		ex.saver.Tick()
 		ex.sources.Tick(ex.batchStart)
 	}
@@ -161,7 +162,7 @@ func (ex *Executor) periodic(second bool) {
 func (ex *Executor) watchMemory() {
 	used := ex.memory.Used()
 	ex.node.Stats.Memory(used)
-	ex.memory.Tick(used, ex.age)
+	ex.memory.Tick(used, ex.uptime)
 }
 
 // countedAtOnce is how many keys one tick looks at for stream-stats. This takes a millisecond or
@@ -194,24 +195,6 @@ func (ex *Executor) takeRates() {
 		}
 		if measured += streams.TakeRates(sh.Machine, ex.nowMS); measured >= ratedAtOnce {
 			return
-		}
-	}
-}
-
-// If very many keys expire at one instant, their removal gets one turn in each expireEvery. Clients
-// have the time in between.
-const expireEvery = 5 * time.Millisecond
-
-// expireSome removes expired keys and fields. If some are left, it continues soon.
-func (ex *Executor) expireSome() {
-	ex.ticks.expire = 0
-	turn := ex.meter.Begin()
-	for _, sh := range ex.shards {
-		for !ex.noExpire && sh.TimeCounts() && ex.expireDue(sh) {
-			if turn.Over() {
-				ex.ticks.expire = ex.age + expireEvery
-				return
-			}
 		}
 	}
 }

@@ -38,9 +38,9 @@ type waiter struct {
 	load  *load       // blocks for the next try; nil: none
 	spots []spot      // the waiter's place in a line at each of its keys
 
-	// due is the age of the Executor at the next check: the deadline, or earlier with CLAIM.
+	// due is the uptime at the next check: the deadline, or earlier with CLAIM.
 	due     time.Duration
-	end     time.Duration // deadline as an age of the Executor, or never
+	end     time.Duration // deadline as an uptime, or never
 	heapPos int           // index in parking.due; -1 once removed
 
 	index    uint64 // waitSync, waitReplicas: position of the client's last write
@@ -139,7 +139,7 @@ func (ex *Executor) serveKey(q *queue, turn budget.Turn) {
 	q.ready = 0
 	open := &ex.parked.open
 	if filtered := ex.openLines(q, kind); filtered != nil {
-		ex.serveSieve(filtered, turn)
+		ex.sieves.serve(filtered, turn)
 	}
 	for len(*open) > 0 {
 		l := (*open)[0]
@@ -206,7 +206,7 @@ func (ex *Executor) retry(w *waiter) bool {
 	if orphan(w) {
 		return false
 	}
-	if ex.several() && ex.awaitsSplit(w) {
+	if ex.several() && ex.splits.delaysWaiter(w) {
 		return false
 	}
 	sh := w.shard
@@ -216,12 +216,12 @@ func (ex *Executor) retry(w *waiter) bool {
 			w.spots[i].skipSifted()
 		}
 	}
-	ex.expireOf(sh, w.op)
-	if ex.entriesBehind(sh, w.op) {
+	ex.expiry.expireOf(sh, w.op)
+	if ex.timed.entriesBehind(sh, w.op) {
 		return false
 	}
-	if ex.hasBundles(sh) && w.op.Kind.ReadsEntries() {
-		return ex.retryOnDisk(w)
+	if ex.disk.hasBundles(sh) && w.op.Kind.ReadsEntries() {
+		return ex.disk.retry(w, ex)
 	}
 	if !sh.Machine.Servable(w.op, ex.nowMS) {
 		return false
@@ -273,16 +273,16 @@ func (ex *Executor) answerWaiter(w *waiter) bool {
 func (ex *Executor) tickWaiters() {
 	for turn := ex.meter.Begin(); len(ex.parked.due) > 0 && !turn.Over(); {
 		w := ex.parked.due[0]
-		if w.due > ex.age {
+		if w.due > ex.uptime {
 			return
 		}
-		if w.end <= ex.age && ex.several() && w.kind == waitData && orphan(w) && ex.orphaned(w.shard) {
+		if w.end <= ex.uptime && ex.several() && w.kind == waitData && orphan(w) && ex.orphaned(w.shard) {
 			// Leaders change whenever they are spread. Learning the next one spares the client an error.
-			w.due = ex.age + tellAfter/8
+			w.due = ex.uptime + tellAfter/8
 			heap.Fix(&ex.parked.due, w.heapPos)
 			continue
 		}
-		if w.end <= ex.age {
+		if w.end <= ex.uptime {
 			ex.timeout(w)
 			continue
 		}

@@ -21,8 +21,8 @@ type holding struct {
 	settings *settings.Settings
 	clock    *batchClock
 	tasks    *tasks
-	// outages has the shards without a leader for which commands were held. The value is the age of
-	// the Executor after which such commands are refused at once. The key nil stands for commands
+	// outages has the shards without a leader for which commands were held. The value is the uptime
+	// after which such commands are refused at once. The key nil stands for commands
 	// without keys, which need all shards.
 	outages map[*shard.Shard]time.Duration
 }
@@ -40,12 +40,12 @@ func (h *holding) hold(c *call, across bool, err error) bool {
 	}
 	until, known := h.outages[about]
 	if !known {
-		if until = h.clock.age + limit; h.outages == nil {
+		if until = h.clock.uptime + limit; h.outages == nil {
 			h.outages = map[*shard.Shard]time.Duration{}
 		}
 		h.outages[about] = until
 	}
-	if h.clock.age >= until {
+	if h.clock.uptime >= until {
 		return false
 	}
 	if h.tasks.waitUntil(c, until) {

@@ -18,7 +18,7 @@ type warnings struct {
 	clock *batchClock
 
 	budget      auditBudget   // for the lines about options
-	nextTrouble time.Duration // age from which mayLogTrouble allows the next line
+	nextTrouble time.Duration // uptime from which mayLogTrouble allows the next line
 }
 
 // checkMinutes handles the durations of op that look like months. It returns an error if one would
@@ -43,7 +43,7 @@ func (w *warnings) checkMinutes(op *machine.Op, shards ...*shard.Shard) error {
 
 // logWarning logs a warning about the key, group or policy of op, unless there were too many.
 func (w *warnings) logWarning(op *machine.Op, x policy.Warning) {
-	if ok, _, _ := w.budget.take(w.clock.age); ok {
+	if ok, _, _ := w.budget.take(w.clock.uptime); ok {
 		w.node.LogWarning(op, x)
 	}
 }
@@ -67,7 +67,7 @@ func (w *warnings) logStoredWarnings(m *machine.Machine) {
 // missing. It also logs the warnings about them.
 func (w *warnings) logLacking(sh *shard.Shard, op *machine.Op) {
 	for _, l := range streams.Lacking(sh.Machine, op) {
-		if ok, _, _ := w.budget.take(w.clock.age); ok {
+		if ok, _, _ := w.budget.take(w.clock.uptime); ok {
 			w.node.LogLacking(op, l)
 		}
 	}
@@ -82,9 +82,9 @@ const troubleEvery = 10 * time.Second
 
 // mayLogTrouble reports whether a lasting problem may be logged now, and if so counts it as logged.
 func (w *warnings) mayLogTrouble() bool {
-	if w.clock.age < w.nextTrouble {
+	if w.clock.uptime < w.nextTrouble {
 		return false
 	}
-	w.nextTrouble = w.clock.age + troubleEvery
+	w.nextTrouble = w.clock.uptime + troubleEvery
 	return true
 }

@@ -172,7 +172,7 @@ func answers() []mutant {
 		},
 		{
 			name: "who waits is not told that the leader has gone", pkg: "tests/simulation", test: "TestWaitersOfADeposedLeader",
-			edits: []edit{{"server/executor/replica.go", "if !yes || ex.age-since < tellAfter {", "if !yes || ex.age-since < 100*tellAfter {"}},
+			edits: []edit{{"server/executor/replica.go", "if !yes || ex.uptime-since < tellAfter {", "if !yes || ex.uptime-since < 100*tellAfter {"}},
 		},
 		{
 			name: "an element goes to who has left", pkg: "tests/simulation", test: "TestWaiters",

@@ -1,0 +1,146 @@
+package executor
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/spill"
+	"github.com/streamd/streamd/server/session"
+)
+
+// backPressure is the part of the executor that delays or refuses commands that add data faster
+// than memory, the disk or a snapshot can take it.
+type backPressure struct {
+	host       taskHost
+	clock      *batchClock
+	tasks      *tasks
+	spill      *spill.Spiller
+	memory     *memwatch.Watch
+	sooner     func()       // see Options.Sooner
+	background func(func()) // see Options.Background
+}
+
+// scriptedBytes is the least size assumed for a script's writes, which its arguments do not show.
+const scriptedBytes = 32 << 10
+
+// awaitsSpill makes the bundles that are due before a command. It reports whether the command has to
+// wait, because it adds entries and the disk is behind.
+func (b *backPressure) awaitsSpill(c *call, cost int) bool {
+	queuedAdds := func(q session.Queued) bool { return addsEntries(q.Spec.(*command.Spec)) }
+	switch {
+	case c.spec.Step == command.StepExec && slices.ContainsFunc(c.s.Queue, queuedAdds):
+		cost = max(c.s.QueueBytes, scriptedBytes)
+	case c.s.Multi || !addsEntries(c.spec):
+		cost = 0
+	case c.spec.Step == command.StepEval:
+		cost = max(cost, scriptedBytes)
+	}
+	// The gate has not checked the memory for scripts, which cannot wait once they run.
+	if cost >= scriptedBytes && b.memory.MemoryRefuses(c.shard.Machine, c.s.DB) != nil && b.awaitsMemory(c) {
+		return true
+	}
+	if b.admitEntries(cost) {
+		return false
+	}
+	if b.tasks.waitUntil(c, b.clock.uptime+spill.Poll) {
+		b.sooner()
+	}
+	return true
+}
+
+// awaitsMemory parks a command that lacks memory, unless nothing more can move to disk.
+func (b *backPressure) awaitsMemory(c *call) bool {
+	if !b.spill.Active() || b.host.Stopping() || !b.spill.MakeRoom() {
+		return false
+	}
+	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)
+	b.sooner()
+	return true
+}
+
+func lacksMemory(err error) bool {
+	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull)
+}
+
+// roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
+// spec is that of c, or of a command in its script.
+func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
+	err := b.memory.Refuses(c.shard.Machine, c.s.DB)
+	if err == nil || !errors.Is(err, spill.ErrReserve) {
+		return err
+	}
+	refused := func(q session.Queued) bool { return b.reserveRefuses(q.Spec.(*command.Spec)) }
+	if b.reserveRefuses(spec) || spec.Step == command.StepExec && slices.ContainsFunc(c.s.Queue, refused) {
+		return err
+	}
+	return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+}
+
+func (b *backPressure) reserveRefuses(spec *command.Spec) bool {
+	const adds = command.Write | command.DenyOOM
+	return spec.Flags&adds == adds &&
+		(spec.AtReserve == command.ReserveRefuses || spec.AtReserve == command.ReserveLends && b.spill.ReserveSpent())
+}
+
+// admitEntries is Spiller.Admit. It wakes the loop that ticks if there is more to do.
+func (b *backPressure) admitEntries(bytes int) bool {
+	next := b.spill.Next()
+	admitted := b.spill.Admit(bytes)
+	if b.spill.Next() < next {
+		b.sooner()
+	}
+	return admitted
+}
+
+// spillCopied makes the bundles that are due after a round with the data of a source.
+func (b *backPressure) spillCopied() {
+	next := b.spill.Next()
+	if b.spill.Step(); b.spill.Next() < next {
+		b.sooner()
+	}
+}
+
+// addsEntries reports whether a command may add entries to a stream.
+func addsEntries(spec *command.Spec) bool {
+	if spec.Step == command.StepEval {
+		return spec.Flags&command.ReadOnly == 0
+	}
+	return spec.Flags&command.DenyOOM != 0 && spec.Cats&(command.CatStream|command.CatKeyspace) != 0
+}
+
+// noteRefusal notes that a command was refused with err.
+func (b *backPressure) noteRefusal(spec *command.Spec, err error) {
+	if spec.Cats&command.CatStream != 0 && lacksMemory(err) {
+		b.spill.Refused()
+	}
+}
+
+// snapshotPoll is the time after which a command that waits for a snapshot is retried.
+const snapshotPoll = 2 * time.Millisecond
+
+// awaitsSnapshot parks a command that may add data if its client outruns a snapshot, and reports
+// whether it did. cost is the size of the arguments.
+func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
+	adds := c.spec.Flags&command.DenyOOM != 0 || c.spec.Step == command.StepEval && c.spec.Flags&command.ReadOnly == 0
+	if !adds || c.s.InProcess || c.s.Task != 0 || b.memory.MayAdd(c.s.ID, cost, b.clock.uptime) {
+		return false
+	}
+	if b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
+		b.sooner()
+	}
+	return true
+}
+
+// startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait for
+// the last snapshot: on a busy machine they would share that priority.
+func (b *backPressure) startSnapshot(write func()) {
+	if b.memory.TakeBraked() {
+		go write()
+		return
+	}
+	b.background(write)
+}
