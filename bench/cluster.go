@@ -114,9 +114,7 @@ func (r ClusterRow) finish(results [][]Result) ClusterReported {
 	return rep
 }
 
-func (r ClusterReported) met() bool {
-	return !slices.ContainsFunc(slices.Concat(r.Other, r.Costs, r.Alone), func(j Judged) bool { return !j.Met })
-}
+func (r ClusterReported) met() bool { return allMet(r.Other, r.Costs, r.Alone) }
 
 // IdleReported is what a cluster costs that nobody asks for anything.
 type IdleReported struct {
@@ -127,14 +125,7 @@ type IdleReported struct {
 	Failed string    `json:"failed,omitempty"`
 }
 
-func (r IdleReported) worst() float64 {
-	if len(r.Nodes) == 0 {
-		return 0
-	}
-	return slices.Max(r.Nodes)
-}
-
-func (r IdleReported) met() bool { return r.Failed == "" && r.worst() < r.Limit }
+func (r IdleReported) met() bool { return len(r.Nodes) > 0 && slices.Max(r.Nodes) < r.Limit }
 
 // Failover is how long nothing could be written after a leader was killed.
 type Failover struct {
@@ -156,26 +147,17 @@ func (f Failover) quantile(percent int) float64 {
 
 func (f Failover) met() bool { return f.Failed == "" && f.quantile(95) <= f.Limit.Seconds() }
 
-// idleRow and failoverRow are the rows that are no loads.
-type idleRow struct {
-	name   string
-	groups int
-	limit  float64 // % of a core
+func idleRows() []IdleReported {
+	return []IdleReported{
+		{Name: "a cluster at rest, 1 group", Groups: 1, Limit: 1},
+		{Name: "a cluster at rest, 16 groups", Groups: 16, Limit: 10},
+	}
 }
 
-func idleRows() []idleRow {
-	return []idleRow{{"a cluster at rest, 1 group", 1, 1}, {"a cluster at rest, 16 groups", 16, 10}}
-}
-
-type failoverRow struct {
-	name, timing string
-	limit        time.Duration
-}
-
-func failoverRows() []failoverRow {
-	return []failoverRow{
-		{"a leader is killed, cluster-timing default", "default", 2 * time.Second},
-		{"a leader is killed, cluster-timing fast", "fast", time.Second},
+func failoverRows() []Failover {
+	return []Failover{
+		{Name: "a leader is killed, cluster-timing default", Timing: "default", Limit: 2 * time.Second},
+		{Name: "a leader is killed, cluster-timing fast", Timing: "fast", Limit: time.Second},
 	}
 }
 
@@ -186,10 +168,10 @@ func (o *ClusterOptions) check() error {
 		names = append(names, r.Name)
 	}
 	for _, r := range idleRows() {
-		names = append(names, r.name)
+		names = append(names, r.Name)
 	}
 	for _, r := range failoverRows() {
-		names = append(names, r.name)
+		names = append(names, r.Name)
 	}
 	if !slices.ContainsFunc(names, o.wants) {
 		return fmt.Errorf("no row matches %q", o.Only)
@@ -197,39 +179,24 @@ func (o *ClusterOptions) check() error {
 	return nil
 }
 
-// Missed returns the names of the rows that missed a bar, Failed those that gave no result.
-func (r ClusterReport) Missed() []string {
-	var names []string
-	r.each(func(name, failed string, met bool) {
-		if failed == "" && !met {
-			names = append(names, name)
-		}
-	})
-	return names
-}
+// Missed returns the names of the rows that missed a bar.
+func (r ClusterReport) Missed() []string { return r.outcomes().missed }
 
 // Failed returns the names of the rows that gave no result.
-func (r ClusterReport) Failed() []string {
-	var names []string
-	r.each(func(name, failed string, _ bool) {
-		if failed != "" {
-			names = append(names, name)
-		}
-	})
-	return names
-}
+func (r ClusterReport) Failed() []string { return r.outcomes().failed }
 
 // Rows is how many rows there are.
 func (r ClusterReport) Rows() int { return len(r.Loads) + len(r.Idle) + len(r.Failovers) }
 
-func (r ClusterReport) each(fn func(name, failed string, met bool)) {
+func (r ClusterReport) outcomes() (all outcomes) {
 	for _, l := range r.Loads {
-		fn(l.Row.Name, l.Failed, l.met())
+		all.add(l.Row.Name, l.Failed, l.met())
 	}
 	for _, i := range r.Idle {
-		fn(i.Name, i.Failed, i.met())
+		all.add(i.Name, i.Failed, i.met())
 	}
 	for _, f := range r.Failovers {
-		fn(f.Name, f.Failed, f.met())
+		all.add(f.Name, f.Failed, f.met())
 	}
+	return all
 }

@@ -18,53 +18,31 @@ const (
 	beforeKill = 200 * time.Millisecond
 )
 
-// failovers kills leaders.
-func (r *clusterRun) failovers(ctx context.Context) error {
-	for _, row := range failoverRows() {
-		if !r.wants(row.name) || r.Kills == 0 {
-			continue
-		}
-		f := Failover{Name: row.name, Timing: row.timing, Limit: row.limit}
-		err := r.kills(ctx, &f)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err != nil {
-			f.Failed = err.Error()
-			fmt.Fprintf(r.Out, "%-42s FAILED: %v\n", row.name, err)
-		} else {
-			fmt.Fprintf(r.Out, "%-42s median %.2f s, p95 %.2f s, longest %.2f s of %d, bar %v\n", row.name, f.quantile(50), f.quantile(95),
-				f.quantile(100), len(f.Times), row.limit)
-		}
-		r.report.Failovers = append(r.report.Failovers, f)
-	}
-	return nil
-}
-
-// kills measures one timing on a cluster of its own.
-func (r *clusterRun) kills(ctx context.Context, f *Failover) error {
-	r.tell(f.Name, "start the servers")
-	nodes, err := r.host.startNodes(ctx, r.Own, []string{"--timing", f.Timing})
-	if err != nil {
+// kills kills so many leaders of a new cluster.
+func (r *runner) kills(f *Failover, kills int) error {
+	if err := r.keepNodes(r.programs[:1], "--timing", f.Timing); err != nil {
 		return err
 	}
-	defer nodes.stop()
+	ctx, nodes := r.ctx, r.kept[0]
 	acked := map[string]string{}
-	for n := range r.Kills {
+	for n := range kills {
 		leader, err := nodes.whole(ctx)
 		if err != nil {
 			return err
 		}
-		r.tell(f.Name, fmt.Sprintf("kill %d of %d", n+1, r.Kills))
+		r.tell(fmt.Sprintf("kill %d of %d", n+1, kills))
 		took, err := killed(ctx, nodes.servers, leader, "kill"+strconv.Itoa(n), acked)
 		if err != nil {
 			return fmt.Errorf("kill %d: %w", n+1, err)
 		}
 		f.Times = append(f.Times, took.Seconds())
-		if nodes.servers[leader], err = r.host.Start(ctx, nodes.servers[leader].Launch); err != nil {
+		back, err := r.host.Start(ctx, nodes.servers[leader].Launch)
+		if err != nil {
 			return err
 		}
+		nodes.servers[leader] = back
 	}
+	r.print("median %.2f s, p95 %.2f s, longest %.2f s of %d", f.quantile(50), f.quantile(95), f.quantile(100), kills)
 	leader, err := nodes.whole(ctx)
 	if err != nil {
 		return err

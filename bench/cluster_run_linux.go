@@ -2,20 +2,11 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 )
-
-// clusterRun is a running Cluster. It belongs to one goroutine.
-type clusterRun struct {
-	ClusterOptions
-	host   *Host
-	kept   []*formation // of the loads, by contender
-	report ClusterReport
-}
 
 // Cluster runs loads on three nodes of ours, on a Redis master with two replicas and WAIT, and on our program alone, in turn; measures
 // what clusters cost that do nothing, and how long writing is not possible when leaders are killed. A row that fails is reported and does
@@ -24,153 +15,92 @@ func Cluster(ctx context.Context, o ClusterOptions) (ClusterReport, error) {
 	if err := o.check(); err != nil {
 		return ClusterReport{}, err
 	}
-	host, measured, err := o.begin()
-	if err != nil {
-		return ClusterReport{Measured: measured}, err
-	}
-	defer host.Close()
-	r := &clusterRun{ClusterOptions: o, host: host}
-	r.report = ClusterReport{Measured: measured, Own: o.Own, Other: o.Other}
-	stop := context.AfterFunc(ctx, func() { _ = host.Close() }) // ends whatever waits for a reply
-	defer stop()
-	for _, part := range []func(context.Context) error{r.loads, r.rests, r.failovers} {
-		if err = part(ctx); err != nil {
-			break
+	report := ClusterReport{Own: o.Own, Other: o.Other}
+	alone := o.Own
+	alone.Name += " alone"
+	err := o.run(ctx, []Program{o.Other, alone}, &report.Measured, func(r *runner) error {
+		_, _ = fmt.Fprintln(o.Out, header())
+		for _, row := range ClusterRows() {
+			row.Spec.Warm, row.Spec.Measure = o.Warm, o.Measure
+			reported := ClusterReported{Row: row}
+			if r.try(row.Name, &reported.Failed, func() error { return r.clusterRow(&reported) }) {
+				report.Loads = append(report.Loads, reported)
+			}
 		}
-	}
-	r.report.Took = time.Since(r.report.Began)
-	return r.report, errors.Join(err, host.Close())
+		for _, row := range idleRows() {
+			if r.try(row.Name, &row.Failed, func() error { return r.rest(&row, o.Idle) }) {
+				report.Idle = append(report.Idle, row)
+			}
+		}
+		for _, row := range failoverRows() {
+			if o.Kills > 0 && r.try(row.Name, &row.Failed, func() error { return r.kills(&row, o.Kills) }) {
+				report.Failovers = append(report.Failovers, row)
+			}
+		}
+		return nil
+	})
+	return report, err
 }
 
-// loads measures the loads.
-func (r *clusterRun) loads(ctx context.Context) error {
-	defer r.release()
-	for _, row := range ClusterRows() {
-		if !r.wants(row.Name) {
-			continue
+// clusterRow measures and judges one load on all contenders.
+func (r *runner) clusterRow(reported *ClusterReported) error {
+	err := r.keep("contenders", r.programs, func(at int, p Program) (*formation, error) {
+		if at == contenderAlone {
+			return r.host.startAlone(r.ctx, Launch{Program: p, Durability: Always})
 		}
-		row.Spec.Warm, row.Spec.Measure = r.Warm, r.Measure
-		results, err := r.load(ctx, row)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		reported := ClusterReported{Row: row}
-		if err != nil {
-			reported.Failed = err.Error()
-			fmt.Fprintf(r.Out, "%-42s FAILED: %v\n", row.Name, err)
-			r.release() // whatever state they are in, the next row needs others
-		} else {
-			reported = row.finish(results)
-			for _, j := range slices.Concat(reported.Other, reported.Costs) {
-				fmt.Fprintf(r.Out, "%-42s than %s with replicas: %s\n", row.Name, r.Other.Name, j.compared())
-			}
-			for _, j := range reported.Alone {
-				fmt.Fprintf(r.Out, "%-42s than alone: %s\n", row.Name, j.compared())
-			}
-		}
-		r.report.Loads = append(r.report.Loads, reported)
+		return r.startThree(at, p)
+	})
+	if err != nil {
+		return err
+	}
+	results, err := r.onKept(reported.Row.Spec)
+	if err != nil {
+		return err
+	}
+	*reported = reported.Row.finish(results)
+	for _, j := range slices.Concat(reported.Other, reported.Costs) {
+		r.print("%s", j.line())
+	}
+	r.row += ", to one server"
+	for _, j := range reported.Alone {
+		r.print("%s", j.line())
 	}
 	return nil
 }
 
-// compared is a bar with its figures, for the table that is printed meanwhile.
-func (j Judged) compared() string {
-	text := fmt.Sprintf("%s %s %s, %s: %s, bar %s", j.Metric.Name, figure(j.Ours), j.Metric.Unit, figure(j.Other), j.Ratio.text(), j.Text())
-	if j.asks() && !j.Met {
-		text += " MISSED"
+// startThree starts a cluster of our program, or a master of another with its replicas.
+func (r *runner) startThree(at int, p Program) (*formation, error) {
+	if at == contenderOwn {
+		return r.host.startNodes(r.ctx, p, nil)
 	}
-	return text
+	return r.host.startReplicated(r.ctx, p)
 }
 
-// load runs one row on all contenders.
-func (r *clusterRun) load(ctx context.Context, row ClusterRow) ([][]Result, error) {
-	if r.kept == nil {
-		r.tell(row.Name, "start the servers")
-		for c := range contenders {
-			f, err := r.start(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			r.kept = append(r.kept, f)
-		}
-	}
-	return inRounds(r.Rounds, len(r.kept), func(round, c int) (Result, error) {
-		f := r.kept[c]
-		t, err := f.target()
-		if err != nil {
-			return Result{}, err
-		}
-		result, err := r.run(ctx, row.Name, round+1, t, row.Spec)
-		if err == nil {
-			err = f.tidy()
-		}
-		return result, errors.Join(err, f.alive())
+// keepNodes is keep for a cluster of each program, with further flags.
+func (r *runner) keepNodes(programs []Program, flags ...string) error {
+	return r.keep(fmt.Sprint("nodes", flags), programs, func(_ int, p Program) (*formation, error) {
+		return r.host.startNodes(r.ctx, p, flags)
 	})
 }
 
-func (r *clusterRun) start(ctx context.Context, contender int) (*formation, error) {
-	switch contender {
-	case contenderOwn:
-		return r.host.startNodes(ctx, r.Own, nil)
-	case contenderOther:
-		return r.host.startReplicated(ctx, r.Other)
-	}
-	return r.host.startAlone(ctx, r.Own)
-}
-
-// release stops the servers of the loads.
-func (r *clusterRun) release() {
-	for _, f := range r.kept {
-		f.stop()
-	}
-	r.kept = nil
-}
-
-func (r *clusterRun) tell(row, phase string) {
-	r.Plan.tell(row, Progress{Target: r.Own.Name, Phase: phase})
-}
-
-// settle is how long a cluster is left alone before its rest is measured: what its start leaves to do is done then.
-const settle = 3 * time.Second
-
-// rests measures clusters at rest.
-func (r *clusterRun) rests(ctx context.Context) error {
-	for _, row := range idleRows() {
-		if !r.wants(row.name) {
-			continue
-		}
-		var extra []string
-		if row.groups > 1 {
-			extra = []string{"--cluster-shards", strconv.Itoa(row.groups)}
-		}
-		reported := IdleReported{Name: row.name, Groups: row.groups, Limit: row.limit}
-		var err error
-		if reported.Nodes, err = r.rest(ctx, row.name, extra); ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err != nil {
-			reported.Failed = err.Error()
-			fmt.Fprintf(r.Out, "%-42s FAILED: %v\n", row.name, err)
-		} else {
-			fmt.Fprintf(r.Out, "%-42s nodes take %.2f %% of a core, bar < %v %%\n", row.name, reported.Nodes, row.limit)
-		}
-		r.report.Idle = append(r.report.Idle, reported)
-	}
-	return nil
-}
-
-func (r *clusterRun) rest(ctx context.Context, name string, extra []string) ([]float64, error) {
-	r.tell(name, "start the servers")
-	f, err := r.host.startNodes(ctx, r.Own, extra)
-	if err != nil {
-		return nil, err
-	}
-	defer f.stop()
-	r.tell(name, phaseMeasure)
+// settle lets new servers finish the work that follows their start.
+func (r *runner) settle() {
 	if !r.Quick {
-		pause(ctx, settle)
+		pause(r.ctx, 3*time.Second)
 	}
-	return f.idleCPU(ctx, r.Idle)
+}
+
+// rest measures a cluster without clients for the given time.
+func (r *runner) rest(row *IdleReported, d time.Duration) (err error) {
+	if err := r.keepNodes(r.programs[:1], "--cluster-shards", strconv.Itoa(row.Groups)); err != nil {
+		return err
+	}
+	r.tell(phaseMeasure)
+	r.settle()
+	if row.Nodes, err = r.kept[0].idleCPU(r.ctx, d); err == nil {
+		r.print("nodes take %.2f %% of a core, bar < %v %%", row.Nodes, row.Limit)
+	}
+	return err
 }
 
 // idleCPU returns the percentage of a core that each server takes in the given time.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,10 +29,28 @@ type formation struct {
 	leader func([]*Server) (int, error)
 }
 
-// stop ends all servers, the first last: it is the leader most likely, and would hand that over to one after the other.
+// form starts n servers, and waits until they are whole.
+func (h *Host) form(ctx context.Context, f *formation, n int, launch func(i int) Launch) (_ *formation, err error) {
+	for i := 0; i < n && err == nil; i++ {
+		var s *Server
+		if s, err = h.Start(ctx, launch(i)); err == nil {
+			f.servers = append(f.servers, s)
+		}
+	}
+	if err == nil {
+		_, err = f.whole(ctx)
+	}
+	if err != nil {
+		f.stop()
+	}
+	return f, err
+}
+
+// stop kills all servers, and removes their data.
 func (f *formation) stop() {
-	for i := len(f.servers) - 1; i >= 0; i-- {
-		f.servers[i].Stop()
+	for _, s := range f.servers {
+		s.Kill()
+		_ = os.RemoveAll(s.Dir) // the host's Close removes the rest
 	}
 }
 
@@ -57,8 +77,8 @@ func (f *formation) whole(ctx context.Context) (leader int, err error) {
 }
 
 // target is the server that is written to, with those that follow.
-func (f *formation) target() (Target, error) {
-	leader, err := f.whole(context.Background())
+func (f *formation) target(ctx context.Context) (Target, error) {
+	leader, err := f.whole(ctx)
 	if err != nil {
 		return Target{}, err
 	}
@@ -72,13 +92,13 @@ func (f *formation) target() (Target, error) {
 	return t, nil
 }
 
-// tidy leaves empty servers with short logs behind.
-func (f *formation) tidy() error {
-	leader, err := f.whole(context.Background())
+// tidy leaves empty servers with short logs behind, so that no run inherits dirty pages.
+func (f *formation) tidy(ctx context.Context) error {
+	leader, err := f.whole(ctx)
 	if err != nil {
 		return err
 	}
-	if err := tidy(f.servers[leader]); err != nil {
+	if err := asked(f.servers[leader], func(a *admin) error { _, err := a.do("FLUSHALL"); return err }); err != nil {
 		return err
 	}
 	for _, s := range f.servers {
@@ -100,34 +120,22 @@ func asked(s *Server, fn func(*admin) error) error {
 }
 
 // startAlone starts one server.
-func (h *Host) startAlone(ctx context.Context, p Program) (*formation, error) {
-	s, err := h.Start(ctx, Launch{Program: p, Durability: Always})
-	if err != nil {
-		return nil, err
-	}
-	return &formation{name: p.Name + " alone", servers: []*Server{s}, leader: func([]*Server) (int, error) { return 0, nil }}, nil
+func (h *Host) startAlone(ctx context.Context, l Launch) (*formation, error) {
+	f := &formation{name: l.Program.Name, leader: func([]*Server) (int, error) { return 0, nil }}
+	return h.form(ctx, f, 1, func(int) Launch { return l })
 }
 
 // startReplicated starts a Redis master with its replicas.
 func (h *Host) startReplicated(ctx context.Context, p Program) (*formation, error) {
 	f := &formation{name: p.Name + " with replicas", wait: 1, leader: mastered}
-	// At once: by default the master waits for further replicas before it begins.
-	extra := []string{"--repl-diskless-sync-delay", "0"}
-	for range copies {
-		s, err := h.Start(ctx, Launch{Program: p, Durability: Always, Extra: extra})
-		if err != nil {
-			f.stop()
-			return nil, err
+	return h.form(ctx, f, copies, func(i int) Launch {
+		extra := []string{"--repl-diskless-sync-delay", "0"} // by default a master waits for more replicas
+		if i > 0 {
+			_, port, _ := net.SplitHostPort(f.servers[0].Addr)
+			extra = []string{"--replicaof", "127.0.0.1", port}
 		}
-		f.servers = append(f.servers, s)
-		_, port, _ := net.SplitHostPort(f.servers[0].Addr)
-		extra = []string{"--replicaof", "127.0.0.1", port}
-	}
-	if _, err := f.whole(ctx); err != nil {
-		f.stop()
-		return nil, err
-	}
-	return f, nil
+		return Launch{Program: p, Durability: Always, Extra: extra}
+	})
 }
 
 // mastered finds out whether all replicas of the first server are online.
@@ -152,33 +160,28 @@ func mastered(servers []*Server) (int, error) {
 
 // startNodes starts a cluster of ours.
 func (h *Host) startNodes(ctx context.Context, p Program, extra []string) (*formation, error) {
-	f := &formation{name: p.Name, leader: led}
-	begin := "--bootstrap"
-	for i := range copies {
-		port, err := freePort()
-		if err != nil {
-			return nil, err
-		}
-		flags := append([]string{"--cluster", "--insecure-peers", "--cluster-port", strconv.Itoa(port), begin}, extra...)
-		if i == 0 {
-			begin = fmt.Sprintf("--join=127.0.0.1:%d", port)
-		}
-		dir, err := h.DataDir() // it outlives the process: nodes are killed and come back
-		if err != nil {
-			return nil, err
-		}
-		s, err := h.Start(ctx, Launch{Program: p, Durability: Always, Extra: flags, Dir: dir})
-		if err != nil {
-			f.stop()
-			return nil, err
-		}
-		f.servers = append(f.servers, s)
-	}
-	if _, err := f.whole(ctx); err != nil {
-		f.stop()
+	ports, err := peerPorts()
+	if err != nil {
 		return nil, err
 	}
-	return f, nil
+	return h.form(ctx, &formation{name: p.Name, leader: led}, copies, func(i int) Launch {
+		begin := "--bootstrap"
+		if i > 0 {
+			begin = "--join=127.0.0.1:" + ports[0]
+		}
+		flags := []string{"--cluster", "--insecure-peers", "--cluster-port", ports[i], begin}
+		return Launch{Program: p, Durability: Always, Extra: append(flags, extra...)}
+	})
+}
+
+// peerPorts returns a free port for each node.
+func peerPorts() (ports []string, err error) {
+	for port := 0; len(ports) < copies && err == nil; {
+		if port, err = freePort(); !slices.Contains(ports, strconv.Itoa(port)) {
+			ports = append(ports, strconv.Itoa(port))
+		}
+	}
+	return ports, err
 }
 
 // nodeStatus is what is read of CLUSTER STATUS.

@@ -66,7 +66,12 @@ func (r *diskRun) speed() error {
 
 func (r *diskRun) onNATS(dir string, n int, do func(orderBroker, int) error) error {
 	r.tell("NATS")
-	return withNATS(r.ctx, r.options.NATS, dir, func(b orderBroker) error { return do(b, n) })
+	s, err := r.host.Start(r.ctx, natsLaunch(r.options.NATS, dir))
+	if err != nil {
+		return err
+	}
+	defer s.Stop()
+	return do(natsBroker(s.Addr), n)
 }
 
 // inMemory fills and drains a server that makes no bundles and no snapshots.

@@ -3,48 +3,20 @@ package bench
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 )
 
-// withNATS runs nats-server with JetStream and its defaults on the data in dir, while do runs.
-func withNATS(ctx context.Context, path, dir string, do func(orderBroker) error) error {
-	port, err := freePort()
-	if err != nil {
-		return err
-	}
-	var log tail
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	cmd := exec.CommandContext(ctx, path, "-js", "-sd", dir, "-a", "127.0.0.1", "-p", strconv.Itoa(port))
-	cmd.Stdout, cmd.Stderr = &log, &log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGINT) }, stopTimeout
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	ended := make(chan struct{})
-	go func() {
-		_ = cmd.Wait() // its log tells how it ended
-		stop()
-		close(ended)
-	}()
-	defer func() { stop(); <-ended }()
-	broker := natsBroker("127.0.0.1:" + strconv.Itoa(port))
-	for began := time.Now(); broker.with(func(orderClient) error { return nil }) != nil; {
-		if !pause(ctx, wholeEvery) || time.Since(began) > startTimeout {
-			return fmt.Errorf("%s does not answer:\n%s", path, log.text())
-		}
-	}
-	return do(broker)
+// natsLaunch starts nats-server with JetStream and its defaults, on the data in dir.
+func natsLaunch(path, dir string, extra ...string) Launch {
+	return Launch{Program: Program{Name: "NATS", Path: path}, Dir: dir, foreign: func(port int, dir string) []string {
+		return append([]string{"-js", "-sd", dir, "-a", "127.0.0.1", "-p", strconv.Itoa(port)}, extra...)
+	}}
 }
 
 // natsOrders is an orderClient of a JetStream stream in files, with a pull consumer.

@@ -1,58 +1,37 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-type diskLoad struct {
-	name, about string
-	rounds      int
-	run         func(*diskRun) error
-}
-
 // Backlog measures streams that are larger than memory.
 func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err error) {
-	host, err := NewHost(o.Dir)
-	if err != nil {
-		return report, err
+	var loads []costLoad
+	add := func(name, about string, rounds int, run func(*diskRun) error) {
+		loads = append(loads, costLoad{name: name, about: about, rounds: rounds, flags: o.flags(),
+			run: func(r *costRun) error { return run(&diskRun{r, o}) }})
 	}
-	defer func() { err = errors.Join(err, host.Close()) }()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(largeProcs))
-	loads := []diskLoad{
-		{"speed", "fill and drain 1.5 GiB", o.rounds(), (*diskRun).speed},
-		{"large", "20 GiB in one stream", 1, (*diskRun).large},
-		{"space", "10 GiB on disk", 1, (*diskRun).space},
-		{"many", "10,000 streams of 1 MiB", 1, (*diskRun).manyStreams},
-		{"replica", "a replica is away for 1 GiB", 1, (*diskRun).replica},
-	}
+	add("speed", "fill and drain 1.5 GiB", o.rounds(), (*diskRun).speed)
+	add("large", "20 GiB in one stream", 1, (*diskRun).large)
+	add("space", "10 GiB on disk", 1, (*diskRun).space)
+	add("many", "10,000 streams of 1 MiB", 1, (*diskRun).manyStreams)
+	add("replica", "a replica is away for 1 GiB", 1, (*diskRun).replica)
 	for _, l := range coldLoads {
-		loads = append(loads, diskLoad{l.name, l.about, 1, l.run})
+		add(l.name, l.about, 1, l.run)
 	}
-	for _, load := range loads {
-		if o.Only != nil && !o.Only(load.name) {
-			continue
-		}
-		rounds := o.ScaleOptions
-		rounds.Versus, rounds.Rounds = nil, cmp.Or(o.Rounds, load.rounds)
-		table, err := rounds.costRounds(ctx, host, costLoad{name: load.name, about: load.about, flags: o.flags(),
-			run: func(r *costRun) error { return load.run(&diskRun{r, o}) }})
-		if err != nil {
-			return report, fmt.Errorf("%s: %w", load.name, err)
-		}
-		report.Loads = append(report.Loads, table)
-	}
-	return report, nil
+	alone := o.ScaleOptions
+	alone.Versus = nil // speed runs these itself
+	err = o.plan().run(ctx, nil, new(Measured), func(r *runner) error { return alone.costs(r, loads, &report.Loads) })
+	return report, err
 }
 
 // flags switch bundles on, and bring back the snapshots that other benches switch off.

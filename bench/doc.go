@@ -11,6 +11,8 @@
 //	Scale: a world a hundred times as large ─▶ CPU of each operation on a server of ours ─▶ ScaleReport
 //	Summary: chosen loads of all three, in one run ─▶ SummaryReport ─▶ docs/benchmarks.md, README
 //
+// These and Backlog share one runner, which starts servers and takes rounds, and one renderer, page.
+//
 // A run belongs to the goroutine that called Run, which is locked to its thread while the engine works; nothing is shared between
 // runs and nothing is locked. Only a Host's list of servers and the last words of each have locks: a signal may end them. The
 // generator has to cost less than the server it loads: requests are encoded before the run, replies are checked where they were read.

@@ -1,16 +1,12 @@
 package bench
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -156,43 +152,22 @@ func (s *floorServer) send(fd, bytes int) {
 }
 
 // floor measures the floor of the row.
-func (s *suite) floor(ctx context.Context, x exchange) (r Result, err error) {
-	port, err := freePort()
+func (r *runner) floor(row Row, x exchange) (result Result, err error) {
+	server, err := r.host.Start(r.ctx, Launch{Program: Program{Name: "floor", Path: r.Own.Path}, foreign: func(port int, dir string) []string {
+		f := Floor{Port: port, Request: x.Request, Reply: x.Reply, Always: row.Durability == Always}
+		if row.writes() {
+			f.Log = filepath.Join(dir, "log")
+		}
+		return f.flags()
+	}})
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	f := Floor{Port: port, Request: x.Request, Reply: x.Reply, Always: s.row.Durability == Always}
-	if s.row.writes() {
-		dir, err := s.host.DataDir()
-		if err != nil {
-			return r, err
-		}
-		defer func() { _ = os.RemoveAll(dir) }() // Close removes the rest
-		f.Log = filepath.Join(dir, "log")
-	}
-	cmd := exec.Command(s.Own.Path, f.flags()...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	if err := cmd.Start(); err != nil {
-		return r, err
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}()
-	t := Target{Name: "floor", Addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), PID: cmd.Process.Pid}
-	for began := time.Now(); ; time.Sleep(askEvery) {
-		conn, err := net.Dial("tcp", t.Addr)
-		if err == nil {
-			_ = conn.Close()
-			break
-		}
-		if time.Since(began) > stopTimeout {
-			return r, fmt.Errorf("floor: %w", err)
-		}
-	}
-	spec, err := Complete(s.row.Spec)
+	defer server.Stop()
+	t := server.Target
+	spec, err := Complete(row.Spec)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	m := newMeter(t, spec, nil)
 	scripts := make([]script, spec.Conns)
@@ -201,11 +176,11 @@ func (s *suite) floor(ctx context.Context, x exchange) (r Result, err error) {
 	}
 	e, err := newEngine(t, m, scripts, spec.Stall)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	defer e.close()
-	err = e.run(ctx)
-	r = Result{Spec: spec, Target: t.Name}
-	m.fill(&r)
-	return r, err
+	err = e.run(r.ctx)
+	result = Result{Spec: spec, Target: t.Name}
+	m.fill(&result)
+	return result, err
 }

@@ -120,14 +120,6 @@ func (a *admin) idle() error {
 	}
 }
 
-// tidy leaves an empty server with a short log behind, so that no run inherits the dirty pages of the one before.
-func (a *admin) tidy() error {
-	if _, err := a.do("FLUSHALL"); err != nil {
-		return err
-	}
-	return a.shorten()
-}
-
 // shorten rewrites a log that is worth it.
 func (a *admin) shorten() error {
 	fields, err := a.info("persistence")

@@ -138,6 +138,9 @@ func (s *Server) await(ctx context.Context, begin time.Time) error {
 		if conn == nil {
 			conn, _ = dialAdmin(s.Target)
 		}
+		if conn != nil && s.foreign != nil {
+			return nil
+		}
 		if conn != nil {
 			if v, err := conn.do("PING"); err == nil && string(v.Text) == "PONG" {
 				ready := time.Since(begin)

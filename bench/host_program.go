@@ -94,10 +94,17 @@ type Launch struct {
 	Extra      []string // further flags
 	Slow       Slowness
 	Dir        string // data to start on; "" is a new directory that goes with the server
+
+	// foreign, unless nil, returns the arguments of a server that does not speak the Redis protocol.
+	// Such a server is ready when it accepts a connection.
+	foreign func(port int, dir string) []string
 }
 
 // flags are all the words a server is started with.
 func (l Launch) flags(port int, dir string) []string {
+	if l.foreign != nil {
+		return l.foreign(port, dir)
+	}
 	flags := []string{"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir, "--maxclients", "20000"}
 	return append(append(flags, l.Durability.settings()...), l.Extra...)
 }

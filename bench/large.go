@@ -1,10 +1,6 @@
 package bench
 
-import (
-	"fmt"
-	"strings"
-	"time"
-)
+import "time"
 
 // LargeRow has the effects of a large task on a server and its other clients.
 type LargeRow struct {
@@ -19,36 +15,20 @@ type LargeRow struct {
 	Refused string        `json:"refused,omitempty"`
 }
 
-// missed reports whether other clients of our own server had to wait longer than allowed.
-func (r *LargeRow) missed(own Program) bool {
-	return r.Server == own.Name && r.Most > 0 && r.Waited > r.Most
-}
-
-// largeMarkdown returns a table of the waiting times.
-func (r ScaleReport) largeMarkdown() string {
-	if len(r.Large) == 0 {
-		return ""
-	}
-	var b strings.Builder
-	b.WriteString("| **one client does** | server | others wait, ms | bar | took, s | CPU, s | memory before, MiB | at most |\n" +
-		"|---|---|--:|--:|--:|--:|--:|--:|\n")
-	for i := range r.Large {
-		row := &r.Large[i]
-		bar := ""
+// largeTable writes a table of the waiting times.
+func (r ScaleReport) largeTable(p *page) {
+	p.table("", "**one client does**|server", "others wait, ms|bar|took, s|CPU, s|memory before, MiB|at most")
+	for _, row := range r.Large {
+		bar, took := "", figure(row.Took.Seconds())
 		if row.Most > 0 && row.Server == r.Program.Name {
-			bar = figure(float64(row.Most.Milliseconds())) + " ✓"
-			if row.missed(r.Program) {
-				bar = figure(float64(row.Most.Milliseconds())) + " ✗"
-			}
+			bar = figure(inMS(row.Most)) + " " + mark(row.Waited <= row.Most)
 		}
-		took := figure(row.Took.Seconds())
 		if row.Refused != "" {
 			took = "refused after " + took
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s | %s |\n", row.Name, row.Server,
-			figure(float64(row.Waited.Microseconds())/1e3), bar, took, figure(row.CPU.Seconds()),
+		p.row(row.Name, row.Server, figure(inMS(row.Waited)), bar, took, figure(row.CPU.Seconds()),
 			figure(float64(row.Before)/(1<<20)), figure(float64(row.Peak)/(1<<20)))
 	}
-	b.WriteString("\n")
-	return b.String()
 }
+
+func inMS(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -2,13 +2,14 @@ package bench
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,15 +31,33 @@ type task struct {
 	start bool // the task is to stop the server and start it again; do is nil
 }
 
-// largeRun runs the tasks of a scene on one server.
+// largeRun is a server for one measurement, with a connection to it.
 type largeRun struct {
-	ctx    context.Context
-	host   *Host
+	*runner
 	server *Server
 	quick  bool
 	p      *pipe
-	tell   func(string)
-	due    time.Time // when the delayed entries of the scene fall due; zero if it has none
+	due    time.Time // when the delayed entries of a scene fall due; zero if it has none
+}
+
+// serve runs do with a new server, which do may stop and start again on its data.
+func (r *largeRun) serve(on *runner, l Launch, do func() error) (err error) {
+	r.runner, r.quick, on.target = on, on.Quick, l.Program.Name
+	r.release()
+	if l.Dir, err = r.host.DataDir(); err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(l.Dir) }() // the host's Close removes the rest
+	defer r.stop()
+	if err = r.start(l); err == nil {
+		r.tell("fill")
+		err = do()
+	}
+	if r.server != nil {
+		err = errors.Join(err, r.server.Alive())
+		r.server.Kill() // its data is not needed
+	}
+	return err
 }
 
 // many returns n, or about a thousandth of it in a quick run.
@@ -50,24 +69,18 @@ func (r *largeRun) many(n int) int {
 }
 
 // large measures all selected tasks, on each program that supports them.
-func (o ScaleOptions) large(ctx context.Context, host *Host, report *ScaleReport) error {
+func (o ScaleOptions) large(on *runner, report *ScaleReport) error {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(largeProcs))
 	for _, s := range scenes() {
-		last := -1
-		for i, t := range s.tasks {
-			if o.Only == nil || o.Only(t.name) {
-				last = i
-			}
-		}
-		if last < 0 {
-			continue
-		}
-		for _, program := range append([]Program{o.Own}, o.Others...) {
-			if s.own && program != o.Own {
+		s.tasks = slices.DeleteFunc(s.tasks, func(t task) bool { return !o.wants(t.name) })
+		for _, program := range on.programs {
+			if len(s.tasks) == 0 || s.own && program != o.Own {
 				continue
 			}
-			if err := o.scene(ctx, host, s.tasks[:last+1], s.fill, program, report); err != nil {
-				return err
+			var r largeRun
+			on.row = s.tasks[0].name
+			if err := r.serve(on, Launch{Program: program, Durability: EverySec}, func() error { return r.play(s, report) }); err != nil {
+				return fmt.Errorf("%s: %s: %w", program.Name, r.row, err)
 			}
 		}
 	}
@@ -78,48 +91,30 @@ func (o ScaleOptions) large(ctx context.Context, host *Host, report *ScaleReport
 // not wait for the goroutines that generate load.
 const largeProcs = 8
 
-func (o ScaleOptions) scene(ctx context.Context, host *Host, tasks []task, fill func(*largeRun) error, program Program, report *ScaleReport) error {
-	r := &largeRun{ctx: ctx, host: host, quick: o.Quick}
-	r.tell = func(what string) {
-		if o.Progress != nil {
-			o.Progress(Progress{Target: program.Name, Phase: what})
-		}
-	}
-	dir, err := host.DataDir()
-	if err != nil {
+func (r *largeRun) play(s scene, report *ScaleReport) error {
+	if err := s.fill(r); err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // the host's Close removes the rest
-	if err := r.launch(Launch{Program: program, Durability: EverySec, Dir: dir}); err != nil {
-		return err
-	}
-	defer func() { r.close() }()
-	r.tell("fill")
-	if err := fill(r); err != nil {
-		return errors.Join(ctx.Err(), err)
-	}
-	for _, t := range tasks {
-		if o.Only != nil && !o.Only(t.name) {
-			continue
-		}
-		r.tell(t.name)
+	for _, t := range s.tasks {
+		r.row = t.name
+		r.tell(phaseMeasure)
 		row, err := r.task(t)
 		if err != nil {
-			return fmt.Errorf("%s: %s: %w", program.Name, t.name, errors.Join(ctx.Err(), err, r.server.Alive()))
+			return err
 		}
 		report.Large = append(report.Large, row)
 	}
 	return nil
 }
 
-func (r *largeRun) launch(l Launch) (err error) {
+func (r *largeRun) start(l Launch) (err error) {
 	if r.server, err = r.host.Start(r.ctx, l); err == nil {
 		r.p, err = dialPipe(r.server.Addr)
 	}
 	return err
 }
 
-func (r *largeRun) close() {
+func (r *largeRun) stop() {
 	if r.p != nil {
 		_ = r.p.conn.Close()
 	}
@@ -130,13 +125,7 @@ func (r *largeRun) close() {
 
 // task measures one task.
 func (r *largeRun) task(t task) (row LargeRow, err error) {
-	a, err := dialAdmin(r.server.Target)
-	if err != nil {
-		return row, err
-	}
-	err = a.idle()
-	a.close()
-	if err != nil {
+	if err := asked(r.server, (*admin).idle); err != nil {
 		return row, err
 	}
 	row = LargeRow{Name: t.name, Server: r.server.Program.Name, Most: t.most}
@@ -144,51 +133,28 @@ func (r *largeRun) task(t task) (row LargeRow, err error) {
 		return row, err
 	}
 	if t.start {
-		l := r.server.Launch
-		r.close()
-		if err := r.launch(l); err != nil {
+		r.stop()
+		if err := r.start(r.server.Launch); err != nil {
 			return row, err
 		}
 		row.Took = r.server.Ready
-	} else if err := usage(r.server.PID).resetPeak(); err != nil {
-		return row, err
-	}
-	stop := context.AfterFunc(r.ctx, r.server.Stop) // ends every wait for a reply
-	defer stop()
-	before := time.Duration(0)
-	if !t.start {
-		if before, err = usage(r.server.PID).cpu(); err != nil {
+		if row.CPU, row.Peak, err = usage(r.server.PID).cost(); err != nil {
 			return row, err
 		}
 	}
-	w, err := watchWaits(r.server.Addr)
-	if err != nil {
-		return row, err
-	}
-	began := time.Now()
-	if r.due.After(began) {
-		began = r.due // the server has nothing to do until then
-	}
-	if t.do != nil {
-		var refused refusedTask
-		if err := t.do(r); errors.As(err, &refused) {
-			row.Refused = string(refused)
-		} else if err != nil {
-			_, _ = w.end()
-			return row, err
+	c, err := r.measure(func() (err error) {
+		began := time.Now().Add(max(time.Until(r.due), 0)) // the server has nothing to do until then
+		if t.do != nil {
+			var refused refusedTask
+			if err = t.do(r); errors.As(err, &refused) {
+				row.Refused, err = string(refused), nil
+			}
+			row.Took = time.Since(began)
 		}
-		row.Took = time.Since(began)
-	}
-	time.Sleep(r.after())
-	if row.Waited, err = w.end(); err != nil {
-		return row, err
-	}
-	after, err := usage(r.server.PID).cpu()
-	if err != nil {
-		return row, err
-	}
-	row.CPU = after - before
-	row.Peak, err = usage(r.server.PID).peak()
+		pause(r.ctx, r.after())
+		return err
+	})
+	row.Waited, row.CPU, row.Peak = c.waited, row.CPU+c.cpu, max(row.Peak, c.peakBytes)
 	return row, err
 }
 
@@ -301,4 +267,11 @@ func (u usage) peak() (int64, error) {
 	}
 	kib, err := strconv.ParseInt(fields[0], 10, 64)
 	return kib << 10, err
+}
+
+// cost returns the process's CPU time and its peak of resident memory.
+func (u usage) cost() (time.Duration, int64, error) {
+	cpu, failed := u.cpu()
+	peak, err := u.peak()
+	return cpu, peak, cmp.Or(failed, err)
 }

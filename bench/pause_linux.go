@@ -12,70 +12,45 @@ const (
 	savingFor = 5 * time.Second
 )
 
-// pauses measures what snapshots and rewrites cost others: a producer and a blocked consumer, paced, each entry timed from when it was
-// due, first undisturbed and then with one snapshot or rewrite after the other going on.
-func (s *suite) pauses(ctx context.Context) ([][]Result, error) {
-	return s.onFilled(ctx, func(server *Server) (Result, error) { return s.pause(ctx, server) })
-}
-
-// onFilled starts a server of each program with the entries of the row, and measures them in rounds.
-func (s *suite) onFilled(ctx context.Context, measure func(*Server) (Result, error)) ([][]Result, error) {
-	servers := make([]*Server, len(s.programs))
-	for p := range s.programs {
-		s.tell("prepare", p)
-		server, err := s.host.Start(ctx, s.launch(p))
-		if err != nil {
-			return nil, err
-		}
-		defer server.Stop()
-		servers[p] = server
-		a, err := dialAdmin(server.Target)
-		if err != nil {
-			return nil, err
-		}
-		defer a.close()
-		if err := errors.Join(fillHeld(a, s.row.Spec, heldStreams), a.save(s.row.Durability)); err != nil {
-			return nil, err
-		}
+// onFilled starts a server of each program with the entries of data, and measures them in rounds.
+func (r *runner) onFilled(data Spec, measure func(*formation) (Result, error)) ([][]Result, error) {
+	if err := r.keepFilled(Row{Durability: EverySec, Spec: data, Snapshot: true}, heldStreams); err != nil {
+		return nil, err
 	}
-	return s.rounds(ctx, func(p int) (Result, error) { return measure(servers[p]) })
+	return r.rounds(len(r.kept), func(at int) (Result, error) { return measure(r.kept[at]) })
 }
 
-// pause measures one server once.
-func (s *suite) pause(ctx context.Context, server *Server) (Result, error) {
-	spec := Spec{Load: "e2e", Rate: s.row.Spec.Rate, Warm: s.row.Spec.Warm, Measure: quietFor}
+// pauses measures what snapshots and rewrites cost a paced producer and a blocked consumer. They
+// run undisturbed first, and then beside one snapshot or rewrite after the other.
+func (r *runner) pauses(f *formation, data Spec) (Result, error) {
+	spec := Spec{Load: "e2e", Rate: data.Rate, Warm: data.Warm, Measure: quietFor}
 	long := savingFor
-	if s.Quick {
-		spec.Measure, long = s.row.Spec.Measure, s.row.Spec.Measure
+	if r.Quick {
+		spec.Measure, long = data.Measure, data.Measure
 	}
-	quiet, err := s.load(ctx, server, spec)
+	quiet, err := r.put(f, spec)
 	if err != nil {
 		return quiet, err
 	}
 	spec.Measure = long
-	busy, err := s.whileSaving(ctx, server, spec)
-	busy.Spec = s.row.Spec
+	busy, err := r.whileSaving(f, spec)
+	busy.Spec = data
 	busy.ExtraP999 = busy.P999 - quiet.P999
 	return busy, err
 }
 
 // whileSaving runs a load while the server rewrites its log and writes snapshots.
-func (s *suite) whileSaving(ctx context.Context, server *Server, spec Spec) (Result, error) {
-	saving, stop := context.WithCancel(ctx)
+func (r *runner) whileSaving(f *formation, spec Spec) (Result, error) {
+	saving, stop := context.WithCancel(r.ctx)
 	saved := make(chan error, 1)
-	go func() { saved <- keepSaving(saving, server.Target) }()
-	busy, err := s.load(ctx, server, spec)
+	go func() { saved <- asked(f.servers[0], func(a *admin) error { return keepSaving(saving, a) }) }()
+	busy, err := r.put(f, spec)
 	stop()
 	return busy, errors.Join(err, <-saved)
 }
 
 // keepSaving has the log rewritten and snapshots written in turn until ctx ends and the last is done.
-func keepSaving(ctx context.Context, t Target) error {
-	a, err := dialAdmin(t)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func keepSaving(ctx context.Context, a *admin) error {
 	commands := []string{"BGREWRITEAOF", "BGSAVE"}
 	for i := 0; ctx.Err() == nil; i++ {
 		if _, err := a.do(commands[i%2]); err != nil {

@@ -53,7 +53,7 @@ type ScaleOptions struct {
 	Only     func(name string) bool // of a dimension, a named load or something large; nil: all
 	Quick    bool                   // a thousandth of the sizes
 	Dir      string                 // for the server's data, see NewHost
-	Progress func(Progress)         // Target and Phase only; nil is allowed
+	Progress func(Progress)         // nil is allowed
 
 	Versus []Program // other builds of streamd, which run the named loads too
 	Rounds int       // of each named load; 0: five, or one in a quick run
@@ -66,6 +66,8 @@ func (o ScaleOptions) rounds() int {
 	}
 	return cmp.Or(o.Rounds, 5)
 }
+
+func (o ScaleOptions) wants(name string) bool { return o.Only == nil || o.Only(name) }
 
 // ScaleReport is what growing costs.
 type ScaleReport struct {
@@ -95,13 +97,13 @@ type ScaleRow struct {
 	Figures []float64 `json:"figures"`
 }
 
-// growth is how many times the first figure the last one is; 0 if either is missing.
-func (r ScaleRow) growth() float64 {
+// growth returns the last figure as a multiple of the first, if both are there and are CPU times.
+func (r ScaleRow) growth() string {
 	first, last := r.Figures[0], r.Figures[len(r.Figures)-1]
-	if first <= 0 || last < 0 {
-		return 0
+	if first <= 0 || last <= 0 || r.Unit != cpuUnit {
+		return ""
 	}
-	return last / first
+	return fmt.Sprintf("%.2f", last/first)
 }
 
 // put writes the figure of one size into the row of that name and unit, which it makes if there is none.
@@ -122,45 +124,26 @@ func (d *ScaleDimension) put(name, unit string, at int, f float64) {
 
 // Markdown returns the complete report.
 func (r ScaleReport) Markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Measured on %s in %s with %s, `appendonly no`. %s.\n\n", r.Began.Format(time.DateOnly), span(r.Took), r.Program.Name,
-		r.Machine.text())
+	var p page
+	p.say("Measured on %s in %s with %s, `appendonly no`. %s.", r.Began.Format(time.DateOnly), span(r.Took), r.Program.Name, r.Machine.text())
 	if r.Quick {
-		b.WriteString("**A quick run at a thousandth of the size: the figures mean nothing.**\n\n")
+		p.say(quickWarning)
 	}
 	for _, d := range r.Dimensions {
-		fmt.Fprintf(&b, "| **%s** | |", d.Name)
-		rule := "|---|---|"
+		var heads []string
 		for _, size := range d.Sizes {
-			fmt.Fprintf(&b, " %s |", grouped(size))
-			rule += "--:|"
+			heads = append(heads, grouped(size))
 		}
-		fmt.Fprintf(&b, " last ÷ first |\n%s--:|\n", rule)
+		p.table("", "**"+d.Name+"**|", append(heads, "last ÷ first")...)
 		for _, row := range d.Rows {
-			fmt.Fprintf(&b, "| %s | %s |", row.Name, row.Unit)
-			for _, f := range row.Figures {
-				if f < 0 {
-					b.WriteString(" – |")
-				} else {
-					fmt.Fprintf(&b, " %s |", figure(f))
-				}
-			}
-			if g := row.growth(); g > 0 && row.Unit == cpuUnit {
-				fmt.Fprintf(&b, " %.2f |\n", g)
-			} else {
-				b.WriteString(" |\n")
-			}
+			p.row(row.Name, row.Unit, strings.Join(figures(row.Figures...), " | "), row.growth())
 		}
-		b.WriteString("\n")
 	}
-	b.WriteString(r.largeMarkdown())
+	r.largeTable(&p)
 	if len(r.Loads) > 0 {
-		fmt.Fprintf(&b, "The named loads ran with `appendfsync everysec`, at %g× their size. Each figure is a median; rounds: %d.\n\n", r.Size, r.Rounds)
+		p.say("The named loads ran with `appendfsync everysec`, at %g× their size. Each figure is a median; rounds: %d.", r.Size, r.Rounds)
 	}
-	for i := range r.Loads {
-		b.WriteString(r.Loads[i].markdown())
-	}
-	return b.String()
+	return p.String() + BacklogReport{r.Loads}.Markdown()
 }
 
 // cpuUnit marks the rows in which growth is what matters.

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -59,9 +58,8 @@ func (l *ScaleLoad) add(program int, name, unit string, value float64, bar Scale
 
 // markdown returns a table of the medians.
 func (l *ScaleLoad) markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "| **%s**: %s | | %s | bar |\n|---|---|%s--:|\n", l.Name, l.About,
-		strings.Join(l.Programs, " | "), strings.Repeat("--:|", len(l.Programs)))
+	var p page
+	p.table("", "**"+l.Name+"**: "+l.About+"|", strings.Join(l.Programs, "|"), "bar")
 	for _, f := range l.Figures {
 		cells, verdict := []string{f.Name, f.Unit}, ""
 		for program, rounds := range f.Rounds {
@@ -74,10 +72,10 @@ func (l *ScaleLoad) markdown() string {
 				verdict = f.Bar.judge(value)
 			}
 		}
-		fmt.Fprintf(&b, "| %s | %s |\n", strings.Join(cells, " | "), verdict)
+		p.row(append(cells, verdict)...)
 	}
 	for _, failure := range l.Failures {
-		fmt.Fprintf(&b, "\n**Failed:** %s\n", failure)
+		p.say("**Failed:** %s", failure)
 	}
-	return b.String() + "\n"
+	return p.String() + p.gap()
 }

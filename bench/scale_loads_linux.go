@@ -2,10 +2,7 @@ package bench
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -15,12 +12,13 @@ import (
 // costLoad is a named load that shows whether a server's cost follows its work. Each round runs it
 // on a new server with `appendfsync everysec`.
 type costLoad struct {
-	name  string
-	about string
-	flags []string               // further flags of the server
-	http  bool                   // the server gets an http-port, at costRun.httpAddr
-	setup func(r *costRun) error // fills the server; nil: it begins empty
-	run   func(r *costRun) error // measures with costRun.timed and costRun.note
+	name   string
+	about  string
+	rounds int                    // unless others are asked for; 0: those of ScaleOptions
+	flags  []string               // further flags of the server
+	http   bool                   // the server gets an http-port, at costRun.httpAddr
+	setup  func(r *costRun) error // fills the server; nil: it begins empty
+	run    func(r *costRun) error // measures with costRun.timed and costRun.note
 }
 
 // costLoads returns all named loads.
@@ -33,52 +31,34 @@ func costLoads() []costLoad {
 	)
 }
 
-// costLoads measures the selected loads.
-func (o ScaleOptions) costLoads(ctx context.Context, host *Host, report *ScaleReport) error {
+// costs runs the selected loads on all programs in turn. If a program other than our own fails,
+// the table says so, and the rounds go on without it.
+func (o ScaleOptions) costs(on *runner, loads []costLoad, tables *[]ScaleLoad) error {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(largeProcs))
-	for _, load := range costLoads() {
-		if o.Only != nil && !o.Only(load.name) {
-			continue
-		}
-		table, err := o.costRounds(ctx, host, load)
+	programs := []Program{o.Own}
+	for _, p := range o.Versus {
+		p.Name = p.Path // two builds may have one version
+		programs = append(programs, p)
+	}
+	for _, load := range slices.DeleteFunc(loads, func(l costLoad) bool { return !o.wants(l.name) }) {
+		table := ScaleLoad{Name: load.name, About: load.about, Programs: programNames(programs)}
+		failed := make([]error, len(programs))
+		on.row, on.Rounds = load.name, cmp.Or(o.Rounds, load.rounds, o.rounds())
+		_, err := on.rounds(len(programs), func(at int) (Result, error) {
+			if failed[at] == nil {
+				r := &costRun{table: &table, program: at, size: cmp.Or(o.Size, 1)}
+				if failed[at] = r.run(on, load, programs[at]); failed[at] != nil {
+					table.Failures = append(table.Failures, fmt.Sprintf("%s: %v", programs[at].Name, failed[at]))
+				}
+			}
+			return Result{}, cmp.Or(on.ctx.Err(), failed[0])
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", load.name, err)
 		}
-		report.Loads = append(report.Loads, table)
+		*tables = append(*tables, table)
 	}
 	return nil
-}
-
-// costRounds runs a load on all programs in turn. Each round begins with another program. If a
-// program other than our own fails, the table says so, and the rounds go on without it.
-func (o ScaleOptions) costRounds(ctx context.Context, host *Host, load costLoad) (ScaleLoad, error) {
-	table := ScaleLoad{Name: load.name, About: load.about, Programs: []string{o.Own.Name}}
-	for _, p := range o.Versus {
-		table.Programs = append(table.Programs, p.Path) // two builds may have one version
-	}
-	programs := append([]Program{o.Own}, o.Versus...)
-	failed := make([]bool, len(programs))
-	for round := range o.rounds() {
-		for turn := range programs {
-			i := (round + turn) % len(programs)
-			if failed[i] {
-				continue
-			}
-			r := &costRun{table: &table, program: i, size: cmp.Or(o.Size, 1)}
-			r.largeRun = largeRun{ctx: ctx, host: host, quick: o.Quick, tell: func(what string) {
-				if o.Progress != nil {
-					o.Progress(Progress{Target: table.Programs[i], Phase: fmt.Sprintf("%s, round %d: %s", load.name, round+1, what)})
-				}
-			}}
-			switch err := r.round(load, programs[i]); {
-			case ctx.Err() != nil || err != nil && i == 0:
-				return table, errors.Join(ctx.Err(), err)
-			case err != nil:
-				failed[i], table.Failures = true, append(table.Failures, fmt.Sprintf("%s: %v", table.Programs[i], err))
-			}
-		}
-	}
-	return table, nil
 }
 
 // costRun is one round of a load on one server.
@@ -88,16 +68,10 @@ type costRun struct {
 	program  int // index in table.Programs
 	size     float64
 	httpAddr string
-	unwatch  func() bool // ends the watch that stops the server when the run is cancelled
 }
 
-func (r *costRun) round(load costLoad, program Program) error {
-	dir, err := r.host.DataDir()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // the host's Close removes the rest
-	l := Launch{Program: program, Durability: EverySec, Dir: dir, Extra: load.flags}
+func (r *costRun) run(on *runner, load costLoad, program Program) error {
+	l := Launch{Program: program, Durability: EverySec, Extra: load.flags}
 	if load.http {
 		port, err := freePort()
 		if err != nil {
@@ -106,37 +80,14 @@ func (r *costRun) round(load costLoad, program Program) error {
 		r.httpAddr = "127.0.0.1:" + strconv.Itoa(port)
 		l.Extra = append([]string{"--http-port", strconv.Itoa(port)}, l.Extra...)
 	}
-	defer r.stop()
-	if err := r.start(l); err != nil {
-		return err
-	}
-	if load.setup != nil {
-		r.tell("fill")
-		err = load.setup(r)
-	}
-	if err == nil {
-		err = load.run(r)
-	}
-	if r.server != nil {
-		err = errors.Join(err, r.server.Alive())
-		r.server.Kill() // its data is not needed
-	}
-	return err
-}
-
-func (r *costRun) start(l Launch) error {
-	err := r.launch(l)
-	if err == nil {
-		r.unwatch = context.AfterFunc(r.ctx, r.server.Kill) // ends every wait for a reply
-	}
-	return err
-}
-
-func (r *costRun) stop() {
-	if r.unwatch != nil {
-		r.unwatch()
-	}
-	r.close()
+	return r.serve(on, l, func() error {
+		if load.setup != nil {
+			if err := load.setup(r); err != nil {
+				return err
+			}
+		}
+		return load.run(r)
+	})
 }
 
 // restart stops the server, starts it on the same data, and notes how long the start took.
@@ -183,7 +134,7 @@ func (r *costRun) timed(part string, most partCost, do func() error) (partCost, 
 }
 
 // measure runs do while a second client sends an INCR every millisecond.
-func (r *costRun) measure(do func() error) (c partCost, err error) {
+func (r *largeRun) measure(do func() error) (c partCost, err error) {
 	server := usage(r.server.PID)
 	if err := server.resetPeak(); err != nil {
 		return c, err
@@ -202,13 +153,7 @@ func (r *costRun) measure(do func() error) (c partCost, err error) {
 	if c.waited, err = w.end(); failed != nil || err != nil {
 		return c, cmp.Or(failed, err)
 	}
-	after, err := server.cpu()
-	if err != nil {
-		return c, err
-	}
-	c.cpu = after - before
-	c.peakBytes, err = server.peak()
+	c.cpu, c.peakBytes, err = server.cost()
+	c.cpu -= before
 	return c, err
 }
-
-func inMS(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -14,7 +14,7 @@ func TestScaleLoadShowsMedians(t *testing.T) {
 |---|---|--:|--:|--:|
 | wait | ms | 15.0 | 150 | ≤ 20.0 ✓ |
 | speed | × | 0.15 | – | ≥ 0.60 ✗ |
-| CPU | ms | 15.0 | – |  |
+| CPU | ms | 15.0 | – | |
 
 **Failed:** old: timeout
 

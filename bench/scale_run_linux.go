@@ -11,36 +11,43 @@ import (
 
 // Scale measures what operations cost a server of ours as what it holds grows a hundredfold.
 func Scale(ctx context.Context, o ScaleOptions) (ScaleReport, error) {
-	host, err := NewHost(o.Dir)
-	if err != nil {
-		return ScaleReport{}, err
-	}
-	defer host.Close()
-	report := ScaleReport{Began: time.Now(), Program: o.Own, Quick: o.Quick, Rounds: o.rounds(), Size: cmp.Or(o.Size, 1)}
-	if report.Machine, err = readMachine(host.dir); err != nil {
-		return report, err
-	}
+	var m Measured
+	report := ScaleReport{Program: o.Own, Quick: o.Quick, Rounds: o.rounds(), Size: cmp.Or(o.Size, 1)}
+	err := o.plan().run(ctx, o.Others, &m, func(r *runner) error {
+		return inOrder(
+			func() error { return o.grow(r, &report) },
+			func() error { return o.large(r, &report) },
+			func() error { return o.costs(r, costLoads(), &report.Loads) })
+	})
+	report.Began, report.Took, report.Machine = m.Began, m.Took, m.Machine
+	return report, err
+}
+
+func (o ScaleOptions) plan() Plan {
+	return Plan{Own: o.Own, Quick: o.Quick, Dir: o.Dir, Progress: func(row string, p Progress) {
+		if p.Target = row + ": " + p.Target; o.Progress != nil {
+			o.Progress(p)
+		}
+	}}
+}
+
+// grow measures the selected dimensions.
+func (o ScaleOptions) grow(r *runner, report *ScaleReport) error {
 	for _, d := range dimensions() {
-		if o.Only != nil && !o.Only(d.name) {
+		if !o.wants(d.name) {
 			continue
 		}
-		table := ScaleDimension{Name: d.name}
-		for _, times := range sizes() {
-			table.Sizes = append(table.Sizes, d.size(shrunk(d.at(times), o.Quick)))
-		}
+		table := ScaleDimension{Name: d.name, Sizes: make([]int64, len(sizes()))}
 		for at, times := range sizes() {
-			m := &scaleRun{host: host, options: o, table: &table, at: at, name: fmt.Sprintf("%s: %s", d.name, grouped(table.Sizes[at]))}
-			if err := m.run(ctx, shrunk(d.at(times), o.Quick)); err != nil {
-				return report, fmt.Errorf("%s: %w", m.name, err)
+			m, w := scaleRun{table: &table, at: at}, shrunk(d.at(times), o.Quick)
+			table.Sizes[at], r.row = d.size(w), d.name+": "+grouped(d.size(w))
+			if err := m.run(r, w); err != nil {
+				return fmt.Errorf("%s: %w", r.row, err)
 			}
 		}
 		report.Dimensions = append(report.Dimensions, table)
 	}
-	if err = o.large(ctx, host, &report); err == nil {
-		err = o.costLoads(ctx, host, &report)
-	}
-	report.Took = time.Since(report.Began)
-	return report, errors.Join(err, host.Close())
+	return nil
 }
 
 // shrunk is w, or for a quick run something small of the same form.
@@ -54,46 +61,26 @@ func shrunk(w world, quick bool) world {
 
 // scaleRun measures one size of one dimension, on a server of its own.
 type scaleRun struct {
-	host    *Host
-	options ScaleOptions
-	table   *ScaleDimension
-	at      int // which size
-	name    string
-	server  *Server
-	only    string // name of the one operation to measure; "": all figures
+	largeRun
+	table *ScaleDimension
+	at    int    // which size
+	only  string // name of the one operation to measure; "": all figures
 }
 
-func (m *scaleRun) tell(what string) {
-	if m.options.Progress != nil {
-		m.options.Progress(Progress{Target: m.name, Phase: what})
-	}
-}
-
-func (m *scaleRun) run(ctx context.Context, w world) (err error) {
-	if m.server, err = m.host.Start(ctx, Launch{Program: m.options.Own, Durability: Off}); err != nil {
-		return err
-	}
-	defer m.server.Stop()
-	stop := context.AfterFunc(ctx, m.server.Stop) // ends whatever waits for a reply
-	defer stop()
-	defer func() { err = errors.Join(ctx.Err(), err) }()
-	p, err := dialPipe(m.server.Addr)
-	if err != nil {
-		return err
-	}
-	defer p.conn.Close()
-	m.tell("fill")
-	c, err := newCrowd(w, p)
-	if err != nil {
-		return err
-	}
-	if err := m.operations(c); err != nil || m.only != "" {
-		return err
-	}
-	if err := m.busy(ctx, w.idle); err != nil {
-		return err
-	}
-	return m.runtime()
+func (m *scaleRun) run(on *runner, w world) error {
+	return m.serve(on, Launch{Program: on.Own, Durability: Off}, func() error {
+		c, err := newCrowd(w, m.p)
+		if err != nil {
+			return err
+		}
+		if err := m.operations(c); err != nil || m.only != "" {
+			return err
+		}
+		if err := m.busy(m.ctx, w.idle); err != nil {
+			return err
+		}
+		return asked(m.server, m.runtime)
+	})
 }
 
 // operations measures all operations while the idle connections are there.
@@ -126,7 +113,7 @@ func (m *scaleRun) busy(ctx context.Context, conns int64) error {
 	}
 	m.tell("as many busy connections")
 	spec := Spec{Load: "xadd", Conns: int(conns), Pipeline: 1}
-	if m.options.Quick {
+	if m.quick {
 		spec.Warm, spec.Measure = 20*time.Millisecond, 50*time.Millisecond
 	}
 	r, err := Run(ctx, m.server.Target, spec, nil)
@@ -151,7 +138,7 @@ func (m *scaleRun) open(n int64) (conns []net.Conn, err error) {
 func (m *scaleRun) operation(op operation, c *crowd) error {
 	var cpus []float64
 	length := scaleSlice
-	if m.options.Quick {
+	if m.quick {
 		length /= 20
 	}
 	for slice := range scaleSlices + 1 {
@@ -185,12 +172,7 @@ func (m *scaleRun) operation(op operation, c *crowd) error {
 }
 
 // runtime reads what the garbage collector did since the server started, and what the server holds.
-func (m *scaleRun) runtime() error {
-	a, err := dialAdmin(m.server.Target)
-	if err != nil {
-		return err
-	}
-	defer a.close()
+func (m *scaleRun) runtime(a *admin) error {
 	fields, err := a.info("runtime")
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 )
 
 // Options say what a suite does.
@@ -88,46 +89,31 @@ func (d Durability) word() string {
 
 // finish judges the results of a row.
 func (r Row) finish(programs []Program, results [][]Result) Reported {
-	names := make([]string, len(programs))
-	for i, p := range programs {
-		names[i] = p.Name
-	}
 	rep := Reported{Row: r, Results: results}
 	if len(results) > len(programs) {
 		rep.Results, rep.Floor = results[:len(programs)], results[len(programs)]
 	}
 	for _, b := range r.Bars {
-		rep.Judged = append(rep.Judged, b.judge(names, rep.Results, rep.Floor))
+		rep.Judged = append(rep.Judged, b.judge(programNames(programs), rep.Results, rep.Floor))
 	}
 	return rep
 }
 
-// Missed returns the titles of the rows that missed a bar, and Failed those that gave no result.
-func (r Report) Missed() []string {
-	return r.titles(func(row Reported) bool { return row.Failed == "" && !row.met() })
-}
+// Missed returns the titles of the rows that missed a bar.
+func (r Report) Missed() []string { return r.outcomes().missed }
 
-func (r Report) Failed() []string {
-	return r.titles(func(row Reported) bool { return row.Failed != "" })
-}
+// Failed returns the titles of the rows that gave no result.
+func (r Report) Failed() []string { return r.outcomes().failed }
 
-func (r Report) titles(which func(Reported) bool) []string {
-	var list []string
+func (r Report) outcomes() (all outcomes) {
 	for _, row := range r.Rows {
-		if which(row) {
-			list = append(list, row.Row.title())
-		}
+		all.add(row.Row.title(), row.Failed, allMet(row.Judged))
 	}
-	return list
+	return all
 }
 
-func (r Reported) met() bool {
-	for _, j := range r.Judged {
-		if !j.Met {
-			return false
-		}
-	}
-	return true
+func allMet(judged ...[]Judged) bool {
+	return !slices.ContainsFunc(slices.Concat(judged...), func(j Judged) bool { return !j.Met })
 }
 
 // header and line are the table that is printed while the suite runs.
@@ -135,7 +121,7 @@ func header() string {
 	return fmt.Sprintf("%-62s %-26s %11s %11s  %-18s %7s %-15s", "load", "figure", "ours", "best other", "ratio (min…max)", "× floor", "bar")
 }
 
-func (j Judged) line(title string) string {
+func (j Judged) line() string {
 	verdict := ""
 	switch {
 	case !j.asks():
@@ -146,7 +132,7 @@ func (j Judged) line(title string) string {
 	default:
 		verdict = "MISSED"
 	}
-	return fmt.Sprintf("%-62s %-26s %11s %11s  %-18s %7s %-15s %s", title, j.Metric.Name+" "+j.Metric.Unit, figure(j.Ours), figure(j.Other),
+	return fmt.Sprintf("%-26s %11s %11s  %-18s %7s %-15s %s", j.Metric.Name+" "+j.Metric.Unit, figure(j.Ours), figure(j.Other),
 		j.Ratio.text(), j.floor(), j.Text(), verdict)
 }
 

@@ -1,10 +1,9 @@
 package bench
 
 import (
-	"context"
 	"fmt"
-	"os"
 	"strconv"
+	"syscall"
 )
 
 // The data that restarts and pauses are measured with. Its keys do not begin with the prefix that loads clean up.
@@ -73,55 +72,40 @@ func checkHeld(a *admin, spec Spec) error {
 }
 
 // restarts measures how long each program takes to start on data it wrote itself, which the kernel still has in its cache.
-func (s *suite) restarts(ctx context.Context) ([][]Result, error) {
-	dirs := make([]string, len(s.programs))
-	for p := range s.programs {
-		var err error
-		if dirs[p], err = s.host.DataDir(); err != nil {
-			return nil, err
-		}
-		defer os.RemoveAll(dirs[p])
-		if err := s.written(ctx, p, dirs[p]); err != nil {
-			return nil, fmt.Errorf("%s: %w", s.programs[p].Name, err)
-		}
+func (r *runner) restarts(row Row) ([][]Result, error) {
+	if err := r.keepFilled(row, 1); err != nil {
+		return nil, err
 	}
-	return s.rounds(ctx, func(p int) (Result, error) {
-		s.tell("measure", p)
-		launch := s.launch(p)
-		launch.Dir = dirs[p]
-		server, err := s.host.Start(ctx, launch)
+	for _, f := range r.kept {
+		f.servers[0].end(syscall.SIGTERM)
+	}
+	return r.rounds(len(r.kept), func(at int) (Result, error) {
+		r.target = r.kept[at].name
+		r.tell(phaseMeasure)
+		server, err := r.host.Start(r.ctx, r.kept[at].servers[0].Launch)
 		if err != nil {
 			return Result{}, err
 		}
 		defer server.Stop()
-		a, err := dialAdmin(server.Target)
-		if err != nil {
-			return Result{}, err
-		}
-		defer a.close()
-		return Result{Spec: s.row.Spec, Target: server.Name, LoadSeconds: server.Ready.Seconds()}, checkHeld(a, s.row.Spec)
+		return Result{Spec: row.Spec, Target: server.Name, LoadSeconds: server.Ready.Seconds()},
+			asked(server, func(a *admin) error { return checkHeld(a, row.Spec) })
 	})
 }
 
-// written leaves the data of a program in dir.
-func (s *suite) written(ctx context.Context, program int, dir string) error {
-	s.tell("prepare", program)
-	launch := s.launch(program)
-	launch.Dir = dir
-	server, err := s.host.Start(ctx, launch)
-	if err != nil {
-		return err
+// keepFilled starts a server of each program, and adds the entries of a row to so many streams.
+func (r *runner) keepFilled(row Row, streams int) error {
+	err := r.keepAlone(r.row, Launch{Durability: row.Durability})
+	for i := 0; i < len(r.kept) && err == nil; i++ {
+		r.target = r.kept[i].name
+		r.tell(phasePrepare)
+		err = asked(r.kept[i].servers[0], func(a *admin) error {
+			if err := fillHeld(a, row.Spec, streams); err != nil || !row.Snapshot {
+				return err
+			}
+			return a.save(row.Durability)
+		})
 	}
-	defer server.Stop()
-	a, err := dialAdmin(server.Target)
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	if err := fillHeld(a, s.row.Spec, 1); err != nil || !s.row.Snapshot {
-		return err
-	}
-	return a.save(s.row.Durability)
+	return err
 }
 
 // save puts all data of a server into a snapshot: with a log, into one that begins with a snapshot.
@@ -134,8 +118,4 @@ func (a *admin) save(d Durability) error {
 		return err
 	}
 	return a.idle()
-}
-
-func (s *suite) tell(phase string, program int) {
-	s.Plan.tell(s.row.title(), Progress{Target: s.programs[program].Name, Phase: phase, Round: s.round, Rounds: s.Rounds})
 }

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"slices"
 	"time"
 )
@@ -16,7 +15,7 @@ type summaryLoad struct {
 
 // measurement returns the results of each column of a table, by round. The results of the load's
 // features follow, in the order of its lines.
-type measurement func(context.Context, *summaryRun) ([][]Result, error)
+type measurement func(*summaryRun) ([][]Result, error)
 
 // summaryFigure describes a line of a table.
 type summaryFigure struct {

@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -27,16 +26,17 @@ func (r SummaryReport) Parts() []Part {
 
 // Headlines returns the table of the README.
 func (r SummaryReport) Headlines() string {
-	text := wrapped(fmt.Sprintf("All servers have the same durability, and share the machine (%s, %d cores) "+
+	var p page
+	p.WriteString(wrapped(fmt.Sprintf("All servers have the same durability, and share the machine (%s, %d cores) "+
 		"with the client. A ratio above 1 means that streamd is better than the best other server.%s",
-		r.Machine.CPU, r.Machine.Cores, r.warnings()))
-	text += "\n" + tableHead([]string{"load", "unit"}, r.comparedHeads())
+		r.Machine.CPU, r.Machine.Cores, r.warnings())) + "\n")
+	p.table("", "load|unit", r.comparedHeads()...)
 	for _, l := range r.Lines {
 		if l.Headline {
-			text += tableRow([]string{l.Text, l.Unit}, comparedCells(l))
+			p.row(append([]string{l.Text, l.Unit}, comparedCells(l)...)...)
 		}
 	}
-	return text
+	return p.String()
 }
 
 // origin says when, where and how the figures were measured.
@@ -51,7 +51,7 @@ func (r SummaryReport) origin() string {
 
 func (r SummaryReport) warnings() (text string) {
 	if r.Quick {
-		text += " **A quick run: the figures mean nothing.**"
+		text += " " + quickWarning
 	}
 	if len(r.Failed) > 0 {
 		text += " **Failed: " + strings.Join(r.Failed, ", ") + ".**"
@@ -60,16 +60,14 @@ func (r SummaryReport) warnings() (text string) {
 }
 
 func (r SummaryReport) table(name string, heads []string, cells func(SummaryLine) []string) Part {
-	text := ""
+	var p page
+	p.table("", "name|load|unit", heads...)
 	for _, l := range r.Lines {
 		if l.Table == name {
-			text += tableRow([]string{"`" + l.Name + "`", l.Text, l.Unit}, cells(l))
+			p.row(append([]string{"`" + l.Name + "`", l.Text, l.Unit}, cells(l)...)...)
 		}
 	}
-	if text != "" {
-		text = tableHead([]string{"name", "load", "unit"}, heads) + text
-	}
-	return Part{name, text}
+	return Part{name, p.String()}
 }
 
 func (r SummaryReport) comparedHeads() []string {
@@ -80,12 +78,7 @@ func (r SummaryReport) comparedHeads() []string {
 	return append(heads, "ratio")
 }
 
-func figureCells(l SummaryLine) (cells []string) {
-	for _, value := range l.printed() {
-		cells = append(cells, figure(value))
-	}
-	return cells
-}
+func figureCells(l SummaryLine) []string { return figures(l.printed()...) }
 
 // comparedCells returns the figure of each program, and the ratio. A difference of less than a
 // tenth is a tie, because the rounds of one server differ by as much.
@@ -107,15 +100,6 @@ func comparedCells(l SummaryLine) []string {
 // line of its own.
 func shareCells(l SummaryLine) []string {
 	return []string{figureCells(l)[0], fmt.Sprintf("%.2f", l.lead())}
-}
-
-func tableHead(words, figures []string) string {
-	rule := strings.Repeat("|---", len(words)) + strings.Repeat("|--:", len(figures))
-	return tableRow(words, figures) + rule + "|\n"
-}
-
-func tableRow(words, figures []string) string {
-	return "| " + strings.Join(slices.Concat(words, figures), " | ") + " |\n"
 }
 
 // wrapped breaks a paragraph into lines of at most 100 columns.

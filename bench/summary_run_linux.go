@@ -8,72 +8,51 @@ import (
 	"time"
 )
 
-// summaryRun is a running Summary. It belongs to one goroutine.
+// summaryRun is a load of a running Summary.
 type summaryRun struct {
-	single     suite      // runs the loads of one server
-	replicated clusterRun // runs the loads of three
-	load       summaryLoad
+	*runner
+	load summaryLoad
 }
 
 // Summary measures the figures of docs/benchmarks.md on servers of its own. A load that fails is
 // reported, and the others still run. An error means that nothing was measured or that ctx ended.
-func Summary(ctx context.Context, o Options) (SummaryReport, error) {
-	loads := slices.DeleteFunc(summaryLoads(), func(l summaryLoad) bool { return !o.wants(l.name) })
-	if len(loads) == 0 {
-		var names []string
-		for _, l := range summaryLoads() {
-			names = append(names, l.name)
+func Summary(ctx context.Context, o Options) (report SummaryReport, err error) {
+	var names []string
+	loads := summaryLoads()
+	for _, l := range loads {
+		names = append(names, l.name)
+	}
+	if !slices.ContainsFunc(names, o.wants) {
+		return report, fmt.Errorf("no load matches %q: loads are %s", o.Only, strings.Join(names, ", "))
+	}
+	err = o.run(ctx, o.Others, &report.Measured, func(r *runner) error {
+		report.Programs = r.programs
+		for _, l := range loads {
+			began, failed := time.Now(), ""
+			r.try(l.name, &failed, func() error {
+				results, err := l.measure(&summaryRun{r, l})
+				if err == nil {
+					report.Lines = append(report.Lines, l.finish(results)...)
+					r.print("took %.1f s", time.Since(began).Seconds())
+				}
+				return err
+			})
+			if failed != "" {
+				report.Failed = append(report.Failed, l.name)
+			}
 		}
-		return SummaryReport{}, fmt.Errorf("no load matches %q: loads are %s", o.Only, strings.Join(names, ", "))
-	}
-	host, measured, err := o.begin()
-	if err != nil {
-		return SummaryReport{}, err
-	}
-	defer func() { _ = host.Close() }() // a complete run returns this error below
-	report := SummaryReport{Measured: measured, Programs: append([]Program{o.Own}, o.Others...)}
-	r := &summaryRun{
-		single:     suite{Options: o, programs: report.Programs, host: host},
-		replicated: clusterRun{ClusterOptions: ClusterOptions{Plan: o.Plan, Kills: o.Rounds}, host: host},
-	}
-	for _, r.load = range loads {
-		began := time.Now()
-		results, err := r.measure(ctx)
-		if ctx.Err() != nil {
-			return report, ctx.Err()
-		}
-		outcome := fmt.Sprintf("took %.1f s", time.Since(began).Seconds())
-		if err != nil {
-			outcome = "FAILED: " + err.Error()
-			report.Failed = append(report.Failed, r.load.name)
-			r.replicated.release()
-		} else {
-			report.Lines = append(report.Lines, r.load.finish(results)...)
-		}
-		_, _ = fmt.Fprintf(o.Out, "%-16s %s\n", r.load.name, outcome)
-	}
-	r.replicated.release()
-	report.Took = time.Since(report.Began)
-	return report, host.Close()
-}
-
-// measure runs r.load. Only the servers of that load are up meanwhile: idle nodes take CPU too.
-func (r *summaryRun) measure(ctx context.Context) ([][]Result, error) {
-	defer r.single.release()
-	if r.load.table != replicasTable {
-		r.replicated.release()
-	}
-	r.single.row, r.single.round = Row{Name: r.load.name, Durability: EverySec}, 0
-	return r.load.measure(ctx, r)
+		return nil
+	})
+	return report, err
 }
 
 // sized returns the spec with the times of the run, and with few entries in a quick run.
 func (r *summaryRun) sized(spec Spec) Spec {
-	spec.Warm, spec.Measure = r.single.Warm, r.single.Measure
-	if r.single.Quick {
+	spec.Warm, spec.Measure = r.Warm, r.Measure
+	if r.Quick {
 		spec = spec.narrowed()
 	}
-	if r.single.Quick && spec.Entries > 0 {
+	if r.Quick && spec.Entries > 0 {
 		spec.Entries = 20_000
 	}
 	return spec

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 )
 
 // benchFlags is what a load is asked for.
@@ -163,9 +164,9 @@ func (f *benchFlags) run(cmd *cobra.Command) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	live := newLiveLine(cmd.ErrOrStderr())
-	c, err := bench.Compare(ctx, targets, f.spec, f.rounds, live.show)
-	live.clear()
+	live := progress.New(cmd.ErrOrStderr(), nil)
+	c, err := bench.Compare(ctx, targets, f.spec, f.rounds, func(p bench.Progress) { live.Show(benchProgress(p)) })
+	live.Clear()
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted; the keys of the bench are deleted")
 	}
@@ -198,10 +199,8 @@ func (f *benchFlags) targets() ([]bench.Target, error) {
 }
 
 func (f *benchFlags) report(w io.Writer, c bench.Comparison, targets []bench.Target) error {
-	if f.json != "" {
-		if err := writeJSON(w, f.json, c); err != nil || f.json == "-" {
-			return err
-		}
+	if err := writeJSON(w, f.json, c); err != nil || f.json == "-" {
+		return err
 	}
 	if err := benchTable(w, c); err != nil {
 		return err
@@ -214,8 +213,11 @@ func (f *benchFlags) report(w io.Writer, c bench.Comparison, targets []bench.Tar
 	return nil
 }
 
-// writeJSON writes v to a file, or to w where path is -.
+// writeJSON writes v to a file, or to w where path is -. Path "" does nothing.
 func writeJSON(w io.Writer, path string, v any) error {
+	if path == "" {
+		return nil
+	}
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
@@ -243,10 +245,8 @@ func newLiveLine(w io.Writer) *liveLine {
 	return &liveLine{w: w, on: err == nil && info.Mode()&os.ModeCharDevice != 0}
 }
 
-func (l *liveLine) show(p bench.Progress) {
-	if !l.on {
-		return
-	}
+// benchProgress returns the text of the progress line.
+func benchProgress(p bench.Progress) string {
 	line := fmt.Sprintf("%s: %s", p.Target, p.Phase)
 	if p.Rounds > 1 {
 		line = fmt.Sprintf("round %d/%d  %s", p.Round, p.Rounds, line)
@@ -257,7 +257,7 @@ func (l *liveLine) show(p bench.Progress) {
 	if p.Elapsed >= 100*time.Millisecond && p.Ops > 0 {
 		line += fmt.Sprintf("  %s/s", thousands(float64(p.Ops)/p.Elapsed.Seconds()))
 	}
-	fmt.Fprintf(l.w, "\r\x1b[K%s", line)
+	return line
 }
 
 func (l *liveLine) clear() {
