@@ -70,6 +70,8 @@ type Result struct {
 	LoadSeconds     float64 `json:"load_seconds,omitempty"`      // from start to the first answer, of restart
 	DueSeconds      float64 `json:"due_seconds,omitempty"`       // from when all entries fell due until all were served, of due
 	ExtraP999       float64 `json:"extra_p999_us,omitempty"`     // of pause: P999 less that of the same load without a snapshot
+	Switches        float64 `json:"switches,omitempty"`          // context switches of the server and its followers for an op
+	Instructions    float64 `json:"instructions,omitempty"`      // of the server for an op, under callgrind
 }
 
 // Progress is what a run tells while it works, a few times a second.

@@ -25,19 +25,24 @@ type natsOrders struct {
 	r                   *bufio.Reader
 	inbox               string
 	out, reply, payload []byte // reply and payload are those of the last message
+	timeout             time.Duration
+	awaitAcks           bool
 }
 
 func natsBroker(addr string) orderBroker {
-	return func() (orderClient, error) {
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			return nil, err
-		}
-		_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
-		c := &natsOrders{conn: conn, r: bufio.NewReaderSize(conn, 256<<10), inbox: "_INBOX." + port}
-		c.out = fmt.Appendf(nil, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", c.inbox)
-		return c, nil
+	return func() (orderClient, error) { return dialNATS(addr, false) }
+}
+
+func dialNATS(addr string, awaitAcks bool) (*natsOrders, error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return nil, err
 	}
+	_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
+	c := &natsOrders{conn: conn, r: bufio.NewReaderSize(conn, 256<<10), inbox: "_INBOX." + port,
+		timeout: adminTimeout, awaitAcks: awaitAcks}
+	c.out = fmt.Appendf(nil, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", c.inbox)
+	return c, nil
 }
 
 // close waits for an answer first, so that the server reads the last acknowledgements.
@@ -56,7 +61,7 @@ func (c *natsOrders) publish(subject, payload string) {
 
 // exchange sends the requests, and calls each after each of the next n messages.
 func (c *natsOrders) exchange(n int, each func() error) error {
-	_ = c.conn.SetDeadline(time.Now().Add(adminTimeout))
+	_ = c.conn.SetDeadline(time.Now().Add(c.timeout))
 	_, err := c.conn.Write(c.out)
 	for c.out = c.out[:0]; err == nil && n > 0; n-- {
 		if err = c.next(); err == nil {
@@ -108,9 +113,10 @@ func (c *natsOrders) create() error {
 	if err := c.call("STREAM.CREATE.orders", `{"name":"orders","storage":"file"}`); err != nil {
 		return err
 	}
-	return c.call("CONSUMER.CREATE.orders.g",
-		`{"stream_name":"orders","config":{"durable_name":"g","ack_policy":"explicit","max_ack_pending":-1}}`)
+	return c.call("CONSUMER.CREATE.orders.g", natsConsumer)
 }
+
+const natsConsumer = `{"stream_name":"orders","config":{"durable_name":"g","ack_policy":"explicit","max_ack_pending":-1}}`
 
 func (c *natsOrders) add(orders []string) error {
 	for _, order := range orders {
@@ -119,16 +125,24 @@ func (c *natsOrders) add(orders []string) error {
 	return c.exchange(len(orders), c.succeeded)
 }
 
-// take does not wait for the acknowledgements, which leave with the next request.
+// take waits for the acknowledgements only with awaitAcks. Else they leave with the next request.
 func (c *natsOrders) take(n int) error {
 	c.publish("$JS.API.CONSUMER.MSG.NEXT.orders.g", strconv.Itoa(n))
-	return c.exchange(n, func() error {
+	err := c.exchange(n, func() error {
 		if !bytes.HasPrefix(c.reply, []byte("$JS.ACK.")) {
 			return errors.New("NATS has ended a read early")
+		}
+		if c.awaitAcks {
+			c.publish(string(c.reply), "")
+			return nil
 		}
 		c.out = append(append(append(c.out, "PUB "...), c.reply...), " 0\r\n\r\n"...)
 		return nil
 	})
+	if err != nil || !c.awaitAcks {
+		return err
+	}
+	return c.exchange(n, c.succeeded)
 }
 
 func (c *natsOrders) drained() error {

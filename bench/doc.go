@@ -11,7 +11,7 @@
 //	Scale: a world a hundred times as large ─▶ CPU of each operation on a server of ours ─▶ ScaleReport
 //	Summary: chosen loads of all three, in one run ─▶ SummaryReport ─▶ docs/benchmarks.md, README
 //
-// These and Backlog share one runner, which starts servers and takes rounds, and one renderer, page.
+// These, Backlog and Writes share a runner for servers and rounds, and one renderer, page.
 //
 // A run belongs to the goroutine that called Run, which is locked to its thread while the engine works; nothing is shared between
 // runs and nothing is locked. Only a Host's list of servers and the last words of each have locks: a signal may end them. The

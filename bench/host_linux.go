@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -81,7 +82,7 @@ func (h *Host) Start(ctx context.Context, l Launch) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	words, err := l.Slow.wrap(append([]string{l.Program.Path}, l.flags(port, s.Dir)...))
+	words, err := l.Slow.wrap(slices.Concat(l.under, []string{l.Program.Path}, l.flags(port, s.Dir)))
 	if err != nil {
 		return nil, err
 	}

@@ -95,6 +95,7 @@ type Launch struct {
 	Slow       Slowness
 	Dir        string // data to start on; "" is a new directory that goes with the server
 
+	under []string // a command that runs the program, such as valgrind
 	// foreign, unless nil, returns the arguments of a server that does not speak the Redis protocol.
 	// Such a server is ready when it accepts a connection.
 	foreign func(port int, dir string) []string

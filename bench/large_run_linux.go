@@ -10,8 +10,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -257,16 +255,7 @@ func (u usage) resetPeak() error {
 // peak returns the largest resident memory in bytes.
 func (u usage) peak() (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", int(u)))
-	if err != nil {
-		return 0, err
-	}
-	_, after, _ := strings.Cut(string(text), "\nVmHWM:")
-	fields := strings.Fields(after)
-	if len(fields) == 0 {
-		return 0, fmt.Errorf("process %d has no VmHWM", int(u))
-	}
-	kib, err := strconv.ParseInt(fields[0], 10, 64)
-	return kib << 10, err
+	return numberAfter(string(text), "\nVmHWM:") << 10, err
 }
 
 // cost returns the process's CPU time and its peak of resident memory.

@@ -34,7 +34,7 @@ type meter struct {
 
 // sample is what was used up to a moment.
 type sample struct {
-	at                        int64
+	at, switches              int64
 	server, followers, client time.Duration
 }
 
@@ -134,7 +134,7 @@ func (m *meter) finish(now int64) error {
 }
 
 func (m *meter) sample(now int64) (sample, error) {
-	s := sample{at: now, client: threadCPU()}
+	s := sample{at: now, client: threadCPU(), switches: m.server.switches()}
 	var err error
 	if s.server, err = m.server.cpu(); err != nil {
 		return s, err
@@ -145,6 +145,7 @@ func (m *meter) sample(now int64) (sample, error) {
 			return s, err
 		}
 		s.followers += used
+		s.switches += f.switches()
 	}
 	return s, nil
 }
@@ -166,6 +167,7 @@ func (m *meter) fill(r *Result) {
 	r.CPUMicros = ratio(float64(m.to.server-m.from.server)/1e3, float64(r.Ops))
 	r.FollowersMicros = ratio(float64(m.to.followers-m.from.followers)/1e3, float64(r.Ops))
 	r.ClientCPUMicros = ratio(float64(m.to.client-m.from.client)/1e3, float64(r.Ops))
+	r.Switches = ratio(float64(m.to.switches-m.from.switches), float64(r.Ops))
 	r.P50, r.P99, r.P999 = m.quantile(50), m.quantile(99), m.quantile(99.9)
 	r.Max = float64(m.latency.Max()) / 1e3
 }

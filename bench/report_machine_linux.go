@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -24,10 +23,7 @@ func readMachine(dir string) (Machine, error) {
 			break
 		}
 	}
-	if _, rest, ok := strings.Cut(readFile("/proc/meminfo"), "MemTotal:"); ok {
-		kib, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-		m.MemoryBytes = kib << 10
-	}
+	m.MemoryBytes = numberAfter(readFile("/proc/meminfo"), "MemTotal:") << 10
 	m.FileSystem = fileSystem(dir)
 	var err error
 	m.SyncMicros, err = timeSync(dir)

@@ -47,10 +47,19 @@ func (p *pipe) ask(kind byte, n int64, words ...string) {
 	p.want = append(p.want, expectation{kind, n})
 }
 
+// send sends the batch.
+func (p *pipe) send() (err error) {
+	_ = p.conn.SetDeadline(time.Now().Add(adminTimeout))
+	if len(p.out) > 0 {
+		_, err = p.conn.Write(p.out)
+	}
+	p.out = p.out[:0]
+	return err
+}
+
 // flush sends the batch and checks its replies.
 func (p *pipe) flush() error {
-	_ = p.conn.SetDeadline(time.Now().Add(adminTimeout))
-	if _, err := p.conn.Write(p.out); err != nil {
+	if err := p.send(); err != nil {
 		return err
 	}
 	for _, want := range p.want {
@@ -62,7 +71,7 @@ func (p *pipe) flush() error {
 			return fmt.Errorf("got %q, want %q and %d", line, want.kind, want.n)
 		}
 	}
-	p.out, p.want = p.out[:0], p.want[:0]
+	p.want = p.want[:0]
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 type Options struct {
 	Plan
 	Others []Program
+	NATS   string // path of nats-server, for Summary; "" leaves out the loads that need it
 }
 
 // Report is all that a suite measured.
@@ -43,9 +44,9 @@ func (s Spec) narrowed() Spec {
 }
 
 // chosen returns the rows that the options ask for.
-func (o Options) chosen() ([]Row, error) {
+func (o Options) chosen(all []Row) ([]Row, error) {
 	var rows []Row
-	for _, r := range Rows() {
+	for _, r := range all {
 		if !o.wants(r.title()) {
 			continue
 		}

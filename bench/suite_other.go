@@ -34,3 +34,6 @@ func Summary(context.Context, Options) (SummaryReport, error) {
 func Backlog(context.Context, BacklogOptions) (BacklogReport, error) {
 	return BacklogReport{}, errors.New("the bench of a backlog runs on Linux only")
 }
+
+// Writes needs Linux for the same reasons.
+func Writes(ctx context.Context, o Options) (Report, error) { return Suite(ctx, o) }

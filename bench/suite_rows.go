@@ -13,6 +13,8 @@ const (
 	onFresh                   // a load on a server started for this run alone: memory
 	restarting                // starts of a server on data it wrote before
 	pausing                   // a paced load beside a snapshot
+	onNodes                   // a load on three nodes
+	counting                  // XADDs to a server under callgrind
 )
 
 // Row is one line of the suite: a load, how the servers are set, and what ours must reach.

@@ -8,8 +8,10 @@ import (
 
 // Suite runs the rows on servers of its own and judges them. A row that fails is reported and does not end the suite; the error
 // tells that nothing could be measured, or that ctx ended. The report then has what was measured so far.
-func Suite(ctx context.Context, o Options) (report Report, err error) {
-	rows, err := o.chosen()
+func Suite(ctx context.Context, o Options) (Report, error) { return o.judge(ctx, Rows()) }
+
+func (o Options) judge(ctx context.Context, all []Row) (report Report, err error) {
+	rows, err := o.chosen(all)
 	if err != nil {
 		return report, err
 	}
@@ -39,6 +41,12 @@ func (r *runner) suiteRow(reported *Reported) (err error) {
 		})
 	case restarting:
 		results, err = r.restarts(row)
+	case onNodes:
+		if err = r.keepNodes(r.programs); err == nil {
+			results, err = r.onKept(row.Spec)
+		}
+	case counting:
+		results, err = r.instructions(row)
 	case pausing:
 		results, err = r.onFilled(row.Spec, func(f *formation) (Result, error) { return r.pauses(f, row.Spec) })
 	}

@@ -111,7 +111,7 @@ func TestRows(t *testing.T) {
 
 // TestAppendsLastTheirTime: rows are compared only if all servers were measured for as long.
 func TestAppendsLastTheirTime(t *testing.T) {
-	rows, err := Options{Plan: Plan{Only: regexp.MustCompile("^XADD 1 KiB"), Measure: 2 * time.Second}}.chosen()
+	rows, err := Options{Plan: Plan{Only: regexp.MustCompile("^XADD 1 KiB"), Measure: 2 * time.Second}}.chosen(Rows())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,12 +6,14 @@ import (
 	"strings"
 )
 
-// SummaryReport has the figures of docs/benchmarks.md and of the README, all from one run.
+// SummaryReport has the figures of docs/benchmarks.md and of the README.
 type SummaryReport struct {
 	Measured
 	Programs []Program     `json:"programs"` // ours first
 	Lines    []SummaryLine `json:"lines"`
 	Failed   []string      `json:"failed,omitempty"` // names of the loads that gave no result
+	NATS     string        `json:"nats,omitempty"`   // its name and version
+	Guided   bool          `json:"guided,omitempty"` // a profile guided the build of our program
 }
 
 // The tables of a summary, and the columns of their lines.
@@ -20,6 +22,9 @@ const (
 	optionsTable  = "options"  // ours with a feature, and without it
 	timesTable    = "times"    // ours
 	replicasTable = "replicas" // each program, with three copies of the data
+	natsTable     = "nats"     // ours, NATS with a sync for each write, NATS without
+	forwardTable  = "forward"  // ours through cluster-forward, and with a cluster client
+	backlogTable  = "backlog"  // ours, NATS
 	failoverTable = "failover" // ours
 	growthTable   = "growth"   // ours with little data, and with a hundred times as much
 )
@@ -46,6 +51,17 @@ func (l SummaryLine) printed() []float64 {
 	return values
 }
 
+// best returns the index of the best column after the first, or 0 if there is none.
+func (l SummaryLine) best() (at int) {
+	values := l.printed()
+	for i := range values {
+		if at == 0 || (values[i] > values[at]) == l.Rate {
+			at = i
+		}
+	}
+	return at
+}
+
 // lead returns how many times better the first column is than the best of the others, or 0 if a
 // figure is missing.
 func (l SummaryLine) lead() float64 {
@@ -54,9 +70,9 @@ func (l SummaryLine) lead() float64 {
 	case len(values) < 2 || slices.Min(values) <= 0:
 		return 0
 	case l.Rate:
-		return values[0] / slices.Max(values[1:])
+		return values[0] / values[l.best()]
 	}
-	return slices.Min(values[1:]) / values[0]
+	return values[l.best()] / values[0]
 }
 
 // spread returns the distance between the lowest and the highest round of a typical figure, as a

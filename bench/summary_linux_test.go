@@ -38,7 +38,7 @@ func TestSummaryTables(t *testing.T) {
 		text += part.Text
 	}
 	for _, want := range []string{
-		"| streamd | Redis 7.0.15 | ratio |\n|---|---|--:|--:|--:|\n| plain | entries/s | 800 | 400 | 2.00 |\n",
+		"| streamd | best other | ratio |\n|---|---|--:|--:|--:|\n| plain | entries/s | 800 | Redis 7.0.15: 400 | 2.00 |\n",
 		"| `add` | plain | entries/s | 800 | 400 | 2.00 |\n",
 		"| `add` | first | entries/s | 600 | 0.75 |\n| `add` | second | entries/s | 200 | 0.25 |\n",
 		"**Failed: due.**",
@@ -66,5 +66,29 @@ func TestKeptUp(t *testing.T) {
 		if err := keptUp([][]Result{{{Spec: Spec{Rate: 200}, OpsPerSec: delivered}}}); (err == nil) != want {
 			t.Errorf("%v of 200 entries a second: %v", delivered, err)
 		}
+	}
+}
+
+func TestUpdateKeepsOtherRows(t *testing.T) {
+	part := func(other string, guided bool, value float64, texts ...string) Part {
+		r := SummaryReport{Programs: []Program{{}, {Name: other}}, Guided: guided}
+		for _, text := range texts {
+			r.Lines = append(r.Lines, SummaryLine{Table: serverTable, Name: "n", Text: text, Unit: "ms", Columns: [][]float64{{value}, {400}}})
+		}
+		return r.table(serverTable, figureCells)
+	}
+	doc, err := "by hand\n", error(nil)
+	for _, p := range []Part{part("redis 8", true, 100, "a", "b"), part("redis 8", false, 200, "c", "a"), part("redis 8", false, 0)} {
+		if doc, err = p.Update(doc); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const want = "by hand\n\n<!-- server: begin -->\n| name | load | unit | streamd | Redis 8 |\n|---|---|---|--:|--:|\n" +
+		"| `n` | a | ms | 200 | 400 |\n| `n` | b | ms | 100 † | 400 |\n| `n` | c | ms | 200 | 400 |\n<!-- server: end -->\n"
+	if doc != want {
+		t.Errorf("got\n%s\nwant\n%s", doc, want)
+	}
+	if doc, err = part("redis 9", false, 1, "a").Update(doc); err == nil {
+		t.Errorf("the figures of two servers share a column:\n%s", doc)
 	}
 }

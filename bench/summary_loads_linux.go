@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -62,14 +63,14 @@ func appending(conns, pipeline int) Spec {
 
 // summaryLoads returns the loads in the order in which they run.
 func summaryLoads() []summaryLoad {
-	return slices.Concat(serverRates(), serverCosts(), featureTimes(), replicatedLoads(), growthLoads())
+	return slices.Concat(serverRates(), serverCosts(), featureTimes(), replicatedLoads(), natsLoads(), forwardLoads(), growthLoads())
 }
 
 func serverRates() []summaryLoad {
 	entries := perSecond("entries")
 	return []summaryLoad{
 		summaryOf("add-alone", serverTable, onServers(EverySec, appending(1, 1)),
-			headline("one client adds entries, one at a time", entries)),
+			pageLine("one client adds entries, one at a time", entries)),
 		summaryOf("add-single", serverTable, onServers(EverySec, appending(50, 1)),
 			headline("50 clients add entries, one at a time", entries)),
 		summaryOf("add-16", serverTable, onServers(EverySec, appending(50, 16)),
@@ -79,10 +80,10 @@ func serverRates() []summaryLoad {
 			featureLine("with `UNIQUE … REPLACE`, 10,000 names", func(s *Spec) { s.Names = 10_000 }),
 			featureLine("with a total by one field", func(s *Spec) { s.Total = "WINDOW 1s BY f0" })),
 		summaryOf("add-128", serverTable, onServers(EverySec, appending(50, 128)),
-			headline("50 clients add 128 at a time", entries)),
+			pageLine("50 clients add 128 at a time", entries)),
 		summaryOf("add-crowd", serverTable, onServers(EverySec, appending(2000, 1)),
 			pageLine("2,000 clients add entries, one at a time", entries)),
-		summaryOf("add-streams", serverTable, onServers(EverySec, manyStreams()),
+		summaryOf("add-streams", serverTable, thrice(onServers(EverySec, manyStreams())),
 			pageLine("50 clients add 16 at a time, over 100,000 streams", entries)),
 		summaryOf("add-4kb", serverTable, onServers(EverySec, mediumEntries()),
 			pageLine("50 clients add 4 entries of 4 KB at a time, `MAXLEN ~ 20000`", entries)),
@@ -98,12 +99,12 @@ func serverRates() []summaryLoad {
 				s.Load, s.Options = "keys", "KEYFIELD key KEYORDER yes"
 			})),
 		summaryOf("range", serverTable, onServers(EverySec, Spec{Load: "xrange", Count: 100}),
-			headline("50 clients read pages of 100 entries", perSecond("pages"))),
+			pageLine("50 clients read pages of 100 entries", perSecond("pages"))),
 		summaryOf("push-pop", serverTable,
 			onServers(EverySec, Spec{Load: "commands", Kind: "list", Conns: 50, Pipeline: 1}),
-			headline("50 clients push to a list and pop", perSecond("commands"))),
+			pageLine("50 clients push to a list and pop", perSecond("commands"))),
 		summaryOf("add-synced", serverTable, onServers(Always, appending(50, 1)),
-			headline("50 clients add entries, each synced before its reply", entries)),
+			pageLine("50 clients add entries, each synced before its reply", entries)),
 	}
 }
 
@@ -116,15 +117,15 @@ func serverCosts() []summaryLoad {
 			besideSaves(Spec{Entries: 1 << 17, Shape: oneField(1024)}, Spec{Load: "e2e", Rate: 1000}),
 			pageLine("the same while 128 MiB are saved, p99", latency99())),
 		summaryOf("script", serverTable, recursiveScript,
-			pageLine("a Lua script computes recursively", elapsed())),
+			headline("a Lua script computes recursively", elapsed())),
 		summaryOf("memory-entry", serverTable, footprint(Spec{Load: "fill"}),
-			headline("memory for an entry of 100 bytes", perEntry().in("bytes", 1))),
+			pageLine("memory for an entry of 100 bytes", perEntry().in("bytes", 1))),
 		summaryOf("memory-pending", serverTable, footprint(Spec{Load: "fill", Shape: fiveNumbers(), Groups: 1}),
 			headline("memory for an unacknowledged delivery", perPending().in("bytes", 1))),
 		summaryOf("memory-list", serverTable, footprint(Spec{Load: "elements", Kind: "list"}),
-			headline("memory for a list element of 16 bytes", perEntry().in("bytes", 1))),
+			pageLine("memory for a list element of 16 bytes", perEntry().in("bytes", 1))),
 		summaryOf("start", serverTable, startFromLog(Spec{Entries: 1_000_000, Shape: oneField(100)}),
-			headline("start from a log of a million entries", loadTime().in("ms", 1e-3))),
+			pageLine("start from a log of a million entries", loadTime().in("ms", 1e-3))),
 	}
 }
 
@@ -156,9 +157,33 @@ func replicatedLoads() []summaryLoad {
 		summaryOf("cluster-single", replicasTable, onReplicated(appending(50, 1)),
 			pageLine("50 clients add entries, one at a time", entries)),
 		summaryOf("cluster-16", replicasTable, onReplicated(appending(50, 16)),
-			pageLine("50 clients add 16 at a time", entries)),
+			headline("50 clients add 16 at a time", entries)),
 		summaryOf("cluster-kill", failoverTable, leaderDeaths,
 			pageLine("from `kill -9` of the leader to the next answered write", elapsed())),
+	}
+}
+
+func natsLoads() []summaryLoad {
+	entries, jobs := perSecond("entries"), perSecond("jobs")
+	filled := Metric{"fill", entries.Unit, most, func(r Result) float64 { return ratio(float64(r.Ops), r.LoadSeconds) }}
+	return []summaryLoad{
+		summaryOf("nats-add-1", natsTable, besideNATS(1, false), headline("one client adds entries", entries)),
+		summaryOf("nats-add-50", natsTable, besideNATS(50, false), pageLine("50 clients add entries", entries)),
+		summaryOf("nats-job-1", natsTable, besideNATS(1, true), pageLine("one client adds, fetches and acknowledges", jobs)),
+		summaryOf("nats-job-50", natsTable, besideNATS(50, true), headline("50 clients add, fetch and acknowledge", jobs)),
+		summaryOf("backlog", backlogTable, once(fillAndDrain),
+			pageLine("fill a backlog of 1.5 GiB", filled), headline("drain a backlog of 1.5 GiB from disk", entries)),
+	}
+}
+
+func forwardLoads() []summaryLoad {
+	load := func(shards, conns int, text string) summaryLoad {
+		name := fmt.Sprintf("forward-%dx%d", shards, conns)
+		return summaryOf(name, forwardTable, forwarded(shards, conns), pageLine(text, perSecond("entries")))
+	}
+	return []summaryLoad{
+		load(1, 1, "one shard, one client"), load(1, 50, "one shard, 50 clients"),
+		load(8, 1, "eight shards, one client"), load(8, 50, "eight shards, 50 clients"),
 	}
 }
 

@@ -14,6 +14,15 @@ func once(m measurement) measurement {
 	}
 }
 
+// thrice measures three times as long, for a load whose first second mostly creates keys.
+func thrice(m measurement) measurement {
+	return func(r *summaryRun) ([][]Result, error) {
+		r.Measure *= 3
+		defer func() { r.Measure /= 3 }()
+		return m(r)
+	}
+}
+
 // onServers runs a load on a server of each program. Each feature of the load has its turn in the
 // same rounds, on a further server of ours.
 func onServers(d Durability, spec Spec) measurement {
@@ -150,4 +159,23 @@ func inWorlds(worlds ...world) measurement {
 			return Result{CPUMicros: table.Rows[0].Figures[at]}, nil
 		})
 	}
+}
+
+// fillAndDrain fills a backlog on disk, and drains it after a cold start, on streamd and on NATS.
+func fillAndDrain(r *summaryRun) ([][]Result, error) {
+	d := diskRun{&costRun{size: 1}, BacklogOptions{ScaleOptions: ScaleOptions{Quick: r.Quick}}}
+	launches := []Launch{{Program: r.Own, Durability: EverySec, Extra: d.options.flags()}, natsLaunch(r.nats.Path, "")}
+	brokers := []func(string) orderBroker{streamBroker, natsBroker}
+	return r.rounds(len(launches), func(at int) (Result, error) {
+		var speed orderSpeed
+		var n int
+		err := d.serve(r.runner, launches[at], func() error {
+			n = d.inGiB(1.5)
+			return inOrder(
+				func() error { return speed.begin(brokers[at](d.server.Addr), n) },
+				func() error { d.stop(); return d.startCold() },
+				func() error { return speed.end(brokers[at](d.server.Addr), n) })
+		})
+		return Result{Ops: int64(n), LoadSeconds: ratio(float64(n), speed.fill), OpsPerSec: speed.drain}, err
+	})
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"debug/buildinfo"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,13 +13,23 @@ import (
 type summaryRun struct {
 	*runner
 	load summaryLoad
+	nats Program
 }
 
 // Summary measures the figures of docs/benchmarks.md on servers of its own. A load that fails is
 // reported, and the others still run. An error means that nothing was measured or that ctx ended.
 func Summary(ctx context.Context, o Options) (report SummaryReport, err error) {
 	var names []string
+	var nats Program
 	loads := summaryLoads()
+	if o.NATS == "" {
+		loads = slices.DeleteFunc(loads, func(l summaryLoad) bool { return l.table == natsTable || l.table == backlogTable })
+	} else if nats, err = Identify(ctx, o.NATS); err != nil {
+		return report, err
+	} else {
+		nats.Name = "NATS " + nats.Version
+	}
+	report.NATS, report.Guided = nats.Name, guided(o.Own)
 	for _, l := range loads {
 		names = append(names, l.name)
 	}
@@ -30,7 +41,7 @@ func Summary(ctx context.Context, o Options) (report SummaryReport, err error) {
 		for _, l := range loads {
 			began, failed := time.Now(), ""
 			r.try(l.name, &failed, func() error {
-				results, err := l.measure(&summaryRun{r, l})
+				results, err := l.measure(&summaryRun{r, l, nats})
 				if err == nil {
 					report.Lines = append(report.Lines, l.finish(results)...)
 					r.print("took %.1f s", time.Since(began).Seconds())
@@ -44,6 +55,12 @@ func Summary(ctx context.Context, o Options) (report SummaryReport, err error) {
 		return nil
 	})
 	return report, err
+}
+
+// guided reports whether a profile guided the build of a Go program.
+func guided(p Program) bool {
+	info, err := buildinfo.ReadFile(p.Path)
+	return err == nil && strings.Contains(info.String(), "\t-pgo=")
 }
 
 // sized returns the spec with the times of the run, and with few entries in a quick run.

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -59,4 +61,21 @@ func threadCPU() time.Duration {
 		return 0
 	}
 	return time.Duration(ts.Nano())
+}
+
+// switches returns the context switches of the process's threads, voluntary or not.
+func (u usage) switches() (n int64) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", int(u))) // the pattern is valid
+	for _, path := range threads {
+		text := readFile(path)
+		n += numberAfter(text, "\nvoluntary_ctxt_switches:") + numberAfter(text, "\nnonvoluntary_ctxt_switches:")
+	}
+	return n
+}
+
+// numberAfter returns the number that follows a label in text, or 0.
+func numberAfter(text, label string) (n int64) {
+	_, rest, _ := strings.Cut(text, label)
+	_, _ = fmt.Sscan(rest, &n)
+	return n
 }

@@ -8,12 +8,14 @@ import (
 )
 
 const (
-	ringEntries  = 256     // different entries that are appended over and over, at least
-	xaddMost     = 1 << 30 // bytes of values that a run without MAXLEN appends at most, unless told otherwise
-	sampleCount  = 500     // entries read back from each end of a stream
-	sampleMost   = 20      // streams that are read back
-	sizedMost    = 1000    // streams whose entries-added is compared
-	maxLenExcess = 1000    // entries by which MAXLEN ~ may leave a stream too long; Redis trims whole nodes, usually of 100 entries
+	ringEntries  = 256      // different entries that are appended over and over, at least
+	ringOrders   = 5        // different orders in which many streams are visited, at most
+	ringBytes    = 64 << 20 // limits ringOrders by the bytes of their values
+	xaddMost     = 1 << 30  // bytes of values that a run without MAXLEN appends at most, unless told otherwise
+	sampleCount  = 500      // entries read back from each end of a stream
+	sampleMost   = 20       // streams that are read back
+	sizedMost    = 1000     // streams whose entries-added and order of ids are checked
+	maxLenExcess = 1000     // entries by which MAXLEN ~ may leave a stream too long; Redis trims whole nodes, usually of 100 entries
 )
 
 // xadd appends to streams in a closed loop.
@@ -39,7 +41,15 @@ func newXAdd(j *job) (work, error) {
 		x.fields = append(x.fields, map[string]bool{})
 	}
 	size := s.Streams * ((max(ringEntries, int(s.Names)) + s.Streams - 1) / s.Streams)
-	order := rand.New(rand.NewPCG(3, 4)).Perm(s.Streams)
+	if s.Streams > sizedMost && s.Names == 0 {
+		// In a single order a server would walk its memory as it was allocated, which spares it the
+		// cache misses of real clients.
+		size *= min(max(ringBytes/(size*s.Shape.Fields*s.Shape.Bytes), 1), ringOrders)
+	}
+	var order []int
+	for random := rand.New(rand.NewPCG(3, 4)); len(order) < size; {
+		order = append(order, random.Perm(s.Streams)...)
+	}
 	m := newMaker(s.Shape)
 	var entry []byte
 	for i := range size + s.Pipeline {
@@ -49,7 +59,7 @@ func newXAdd(j *job) (work, error) {
 			x.ring = append(x.ring, x.ring[x.at[from]:x.at[from+1]]...)
 			continue
 		}
-		stream := order[i%s.Streams]
+		stream := order[i]
 		if i < max(ringEntries, s.Streams) || s.Names == 0 {
 			entry = m.append(entry[:0])
 		}
@@ -90,8 +100,8 @@ func (x *xadd) unfinished() string { return "" }
 func (x *xadd) scripts() []script {
 	scripts := make([]script, x.spec.Conns)
 	for i := range scripts {
-		apart := max(x.spec.Pipeline, max(int(x.spec.Names), x.spec.Streams)/x.spec.Conns) // spreads them over names and streams
-		c := &xaddConn{load: x, wait: newWait(x.target), at: i * apart % len(x.streams), last: make([]entryID, x.spec.Streams)}
+		apart := max(x.spec.Pipeline, len(x.streams)/x.spec.Conns) // spreads them over names and streams
+		c := &xaddConn{load: x, wait: newWait(x.target), at: i * apart % len(x.streams), last: make([]entryID, min(x.spec.Streams, sizedMost))}
 		x.conns = append(x.conns, c)
 		scripts[i] = c
 	}
@@ -107,7 +117,7 @@ type xaddConn struct {
 	at   int    // the next reply's request in the ring
 	left int    // replies of the batch that are to come
 	sent int64
-	last []entryID // by stream, in the order of the ring, which spares the client cache misses
+	last []entryID // of the first streams; more would cost the client a cache miss for each reply
 }
 
 func (c *xaddConn) next(now int64) []byte {
@@ -135,11 +145,13 @@ func (c *xaddConn) hear(now int64, b []byte) (used int, answered bool, err error
 			}
 			break
 		}
-		stream, last := x.streams[c.at], &c.last[c.at%len(c.last)]
-		if !last.less(id) {
-			return 0, false, fmt.Errorf("XADD to %s answered %v after %v: ids have to grow", key(stream), id, *last)
+		stream := x.streams[c.at]
+		if stream < len(c.last) {
+			if !c.last[stream].less(id) {
+				return 0, false, fmt.Errorf("XADD to %s answered %v after %v: ids have to grow", key(stream), id, c.last[stream])
+			}
+			c.last[stream] = id
 		}
-		*last = id
 		x.added[stream]++
 		used += n
 		c.left--

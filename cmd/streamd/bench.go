@@ -59,7 +59,7 @@ keys are left alone, but the load is real: do not point it at a server that othe
 	for _, l := range bench.Loads() {
 		cmd.AddCommand(loadCommand(l))
 	}
-	cmd.AddCommand(summaryCommand(), suiteCommand(), benchClusterCommand(), scaleCommand(), backlogCommand(), floorCommand())
+	cmd.AddCommand(summaryCommand(), suiteCommand(), benchClusterCommand(), scaleCommand(), backlogCommand(), writesCommand(), floorCommand())
 	return cmd
 }
 

@@ -28,8 +28,30 @@ The exit code is 1 if a reply was wrong or a server failed, and with --strict al
 	}, "redis rounds warm time only quick strict dir out readme json", f.suite)
 }
 
-func (f *benchSet) suite(ctx context.Context) error {
-	r, err := bench.Suite(ctx, f.options())
+func (f *benchSet) suite(ctx context.Context) error { return f.judged(bench.Suite(ctx, f.options())) }
+
+func writesCommand() *cobra.Command {
+	f := &benchSet{plan: timedPlan(200*time.Millisecond, time.Second)}
+	return f.command(&cobra.Command{
+		Use:   "writes --vs PROGRAM",
+		Short: "Compare the instructions, CPU and context switches of a write with another release",
+		Long: `writes starts this binary and another streamd, and compares the cost of an XADD as the median of
+paired rounds: the instructions in a pipeline, which needs valgrind, and the CPU and context switches
+of one server and of three nodes. A ratio below 1 means that this binary takes less. Build both
+programs in the same way.
+
+The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
+		Example: `  streamd bench writes --vs old/streamd --only 'three nodes'`,
+	}, "vs rounds warm time only quick strict dir json", func(ctx context.Context) error {
+		if len(f.versus) == 0 {
+			return usageError{errors.New("name the streamd program to compare with, as in: --vs old/streamd")}
+		}
+		return f.judged(bench.Writes(ctx, f.options()))
+	})
+}
+
+// judged writes a report to the files that the flags name, and gives its verdict.
+func (f *benchSet) judged(r bench.Report, err error) error {
 	if err != nil {
 		return err
 	}
@@ -75,19 +97,19 @@ func summaryCommand() *cobra.Command {
 		Use:   "summary",
 		Short: "Measure the published figures: the main loads of one server, of a cluster and of scale",
 		Long: `summary starts this binary and each server given with --redis, runs the loads of docs/benchmarks.md
-on them in rounds, and prints the tables of that page. It takes about ten minutes. All servers are
-stopped and their data is removed at the end.
+on them in rounds, and prints the tables of that page. It takes a quarter of an hour. The loads nats-*
+and backlog need --nats. All servers are stopped and their data is removed at the end.
 
 The exit code is 1 if a reply was wrong or a server failed.`,
 		Example: `  streamd bench summary --redis redis-server,valkey-server
   streamd bench summary --only 'add-16|cluster-kill' --rounds 9`,
 		PreRunE: func(*cobra.Command, []string) error {
-			if f.only != "" && (f.out != "" || f.readme != "") {
-				return usageError{errors.New("--out and --readme replace all figures: leave out --only")}
+			if f.only != "" && !f.update && (f.out != "" || f.readme != "") {
+				return usageError{errors.New("--out and --readme replace all figures: leave out --only, or add --update")}
 			}
 			return nil
 		},
-	}, "redis rounds warm time only quick dir out readme json", f.summary)
+	}, "redis nats rounds warm time only quick dir out readme update json", f.summary)
 }
 
 func (f *benchSet) summary(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -29,7 +30,7 @@ type benchSet struct {
 	size                          float64
 	idle                          time.Duration
 	kills                         int
-	strict                        bool
+	strict, update                bool
 	line                          *progress.Line
 }
 
@@ -55,6 +56,7 @@ func (f *benchSet) command(cmd *cobra.Command, flags string, run func(context.Co
 	all.StringVar(&p.Dir, "dir", "", "where the servers keep their data (default: the directory for temporary files)")
 	all.StringVar(&f.out, "out", "", "write the tables into this Markdown `FILE`, and keep its other text")
 	all.StringVar(&f.readme, "readme", "", "write a short table into this Markdown `FILE`")
+	all.BoolVar(&f.update, "update", false, "replace only the measured rows in --out and --readme")
 	all.StringVar(&f.json, "json", "", "write all results to this `FILE` as JSON")
 	for name := range strings.FieldsSeq(flags) {
 		cmd.Flags().AddFlag(all.Lookup(name))
@@ -120,7 +122,7 @@ func identifyAll(ctx context.Context, paths []string) (programs []bench.Program,
 }
 
 func (f *benchSet) options() bench.Options {
-	o := bench.Options{Plan: f.plan, Others: f.others}
+	o := bench.Options{Plan: f.plan, Others: slices.Concat(f.others, f.versus), NATS: f.nats}
 	o.Own.Own = true
 	return o
 }
@@ -147,6 +149,9 @@ func (f *benchSet) rewrite(path, part, text string) error {
 		return err
 	}
 	doc, err := bench.Rewrite(string(old), part, text)
+	if f.update {
+		doc, err = bench.Part{Name: part, Text: text}.Update(string(old))
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

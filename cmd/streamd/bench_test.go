@@ -90,6 +90,7 @@ func TestBenchCommandRefuses(t *testing.T) {
 		{[]string{"bench", "nosuch"}, 2, `there is no load "nosuch"`},
 		{[]string{"bench", "--vs", "h:1"}, 2, "name a load, as in: streamd bench xadd --vs h:1"},
 		{[]string{"bench", "summary", "--only", "due", "--out", "page.md"}, 2, "leave out --only"},
+		{[]string{"bench", "summary", "--nats", "nosuch-nats"}, 2, "--nats needs the path"},
 		{[]string{"bench", "xadd", "--turn", "3"}, 2, "unknown flag: --turn"},
 		{[]string{"bench", "xadd", "--conns", "-3"}, 2, "conns must be more than 0"},
 		{[]string{"bench", "xadd", "--time", "0s"}, 2, "must be more than 0"},
