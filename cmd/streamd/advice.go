@@ -16,6 +16,8 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cmd/streamd/internal/check"
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
@@ -40,7 +42,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case errors.As(err, new(*cluster.RemovedError)):
 		return exitRemoved
-	case errors.As(err, new(unreadyError)):
+	case errors.As(err, new(unreadyError)), errors.As(err, new(importer.DiffersError)):
 		return exitUnready
 	case errors.As(err, new(differsError)):
 		return exitDiffers
@@ -55,10 +57,10 @@ func exitCode(err error) int {
 func advice(err error) string {
 	var single *server.SingleServerError
 	var damage *aof.DamageError
-	var owner ownerError
+	var advised advisedError
 	switch {
-	case errors.As(err, &owner):
-		return owner.advice
+	case errors.As(err, &advised):
+		return advised.advice
 	case errors.As(err, &single) && single.Joins:
 		dir := strings.TrimRight(single.Dir, "/")
 		return fmt.Sprintf("A joining node cannot bring data. Run `mv %[1]s %[2]s`, and start it again. "+
@@ -88,10 +90,10 @@ func advice(err error) string {
 		return "`streamd check DIR` shows what a repair would drop, `streamd check DIR --repair` does it and keeps what it drops."
 	case errors.Is(err, syscall.EADDRINUSE):
 		return "Another process listens there, `" + showListeners + "` shows which: stop it, or give this one another --port or address."
-	case errors.As(err, new(otherServerError)):
+	case errors.As(err, new(connect.OtherServerError)):
 		return "`" + showListeners + "` shows what listens there. Give the address of a streamd, or stop the other server and start one."
-	case errors.As(err, new(unreachedError)):
-		return "Start that node, or say with --addr which one to ask: any node of the cluster that runs will do."
+	case connect.Code(err) == "CLUSTERDOWN":
+		return "`streamd cluster status` says why."
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "Start a server there, with `streamd` for one, or give the address of one that runs."
 	case errors.Is(err, exec.ErrNotFound):
@@ -103,13 +105,13 @@ func advice(err error) string {
 // quoted and count are short for the functions of package cli.
 var quoted, count = cli.Quote, cli.Count
 
-// ownerError says that the data is owned by a different user than the server runs as.
-type ownerError struct {
+// advisedError brings its own advice.
+type advisedError struct {
 	error
 	advice string
 }
 
-func (e ownerError) Unwrap() error { return e.error }
+func (e advisedError) Unwrap() error { return e.error }
 
 // explainOwner adds advice about ownership to err, if a file in the data directory could not be
 // opened because another user owns it.
@@ -135,7 +137,7 @@ func explainOwner(err error, dir string) error {
 		return err
 	}
 	me := userName(os.Geteuid())
-	return ownerError{err, fmt.Sprintf("%s belongs to %s, and this server runs as %s: as root, run `chown -R %s: %s`",
+	return advisedError{err, fmt.Sprintf("%s belongs to %s, and this server runs as %s: as root, run `chown -R %s: %s`",
 		path, userName(int(stat.Uid)), me, me, quoted(dir))}
 }
 

@@ -9,20 +9,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/settings"
 )
 
 // definedServer is a server to which files are applied.
 type definedServer struct {
-	*asker
+	*connect.Conn
 	t *testing.T
 }
 
 func newDefinedServer(t *testing.T, commands ...string) definedServer {
 	sock, stop := startServer(t, shortDir(t), settings.Pair{Name: "enable-debug-command", Value: "yes"})
-	s := definedServer{&asker{ctx: t.Context(), network: "unix", addr: sock}, t}
+	s := definedServer{connectTo(t, sock), t}
 	t.Cleanup(stop)
-	t.Cleanup(s.close)
+	t.Cleanup(s.Close)
 	s.send(commands...)
 	return s
 }
@@ -31,7 +32,7 @@ func newDefinedServer(t *testing.T, commands ...string) definedServer {
 func (s definedServer) send(commands ...string) (reply string) {
 	s.t.Helper()
 	for _, line := range commands {
-		v, err := s.do(strings.Fields(line)...)
+		v, err := s.Do(strings.Fields(line)...)
 		if err != nil {
 			s.t.Fatalf("%s: %v", line, err)
 		}
@@ -53,7 +54,7 @@ func (s definedServer) apply(file string, wantCode int, want string, flags ...st
 	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	code, stdout, stderr := streamd(append([]string{"apply", path, "--addr", s.addr}, flags...)...)
+	code, stdout, stderr := streamd(append([]string{"apply", path, "--addr", s.Addr}, flags...)...)
 	if code != wantCode || !strings.Contains(stdout+stderr, want) {
 		s.t.Errorf("%s %v: code %d, want %d and %q\n%s%s", file, flags, code, wantCode, want, stdout, stderr)
 	}
@@ -61,7 +62,7 @@ func (s definedServer) apply(file string, wantCode int, want string, flags ...st
 
 func (s definedServer) definitions() string {
 	s.t.Helper()
-	code, stdout, stderr := streamd("definitions", "--addr", s.addr)
+	code, stdout, stderr := streamd("definitions", "--addr", s.Addr)
 	if code != 0 {
 		s.t.Fatal(stderr)
 	}
@@ -157,7 +158,7 @@ func TestApplyHarmsNothingOnTheWay(t *testing.T) {
 	}
 	file += "  z:\n    match: q\n    trimmode: ACKED\nstreams:\n  q:\n    groups:\n      g:\n"
 	s.apply(file, 0, "made 52 changes")
-	v, err := s.do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "q", ">")
+	v, err := s.Do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "q", ">")
 	if err != nil || v.IsNull() || len(v.Elems[0].Elems[1].Elems) != 100 || s.definitions() != file {
 		t.Errorf("the group gets %.200s %v under\n%s", v, err, s.definitions())
 	}
@@ -200,7 +201,7 @@ func TestNewFiltersDeleteNothingOnTheWay(t *testing.T) {
 		s.send(strings.Split(c[0], ";")...)
 		s.apply(c[1], 0, "made")
 		s.apply(c[1], 0, "nothing to change")
-		v, err := s.do("XREADGROUP", "GROUP", "a", "c", "STREAMS", "q", ">")
+		v, err := s.Do("XREADGROUP", "GROUP", "a", "c", "STREAMS", "q", ">")
 		if left, now := s.send("XLEN q"), s.definitions(); left != "100" || err != nil || !v.IsNull() ||
 			strings.Contains(now, ": 0\n") || strings.Contains(now, "''") {
 			t.Errorf("%s leaves %s entries, and a gets %.100s %v under\n%s", c, left, v, err, now)
@@ -220,7 +221,7 @@ func TestApplyWithFewRights(t *testing.T) {
 	s.apply("streams: {a:q: {overflow: trim}}", exitFailure, "stream a:q: up to 100 entries", user, password)
 	s.apply("streams: {a:new: {idmp-maxsize: 100}}", 0, "made 1 change", user, password)
 	s.apply("streams: {a:new: {idmp-maxsize: default}}", 0, "idmp-maxsize: 100 -> (not set)")
-	if _, _, stderr := streamd("definitions", "--addr", s.addr, user, password); !strings.Contains(stderr, "policies") {
+	if _, _, stderr := streamd("definitions", "--addr", s.Addr, user, password); !strings.Contains(stderr, "policies") {
 		t.Errorf("definitions says %q", stderr)
 	}
 }
@@ -253,7 +254,7 @@ func TestPruneLooksAgainAfterTheQuestion(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := applyCommand()
-	cmd.SetArgs([]string{path, "--prune", "--addr", s.addr})
+	cmd.SetArgs([]string{path, "--prune", "--addr", s.Addr})
 	cmd.SetIn(lateYes(func() { s.send("XADD later DELAY 1h * f v") }))
 	cmd.SetOut(io.Discard)
 	cmd.SetErr(io.Discard)

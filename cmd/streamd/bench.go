@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 )
 
@@ -75,7 +77,7 @@ func loadCommand(l bench.Load) *cobra.Command {
 	f.spec.Load = l.Name
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.addr, "addr", "127.0.0.1:6379", "server to load: HOST:PORT, or the path of a unix socket")
+	flags.StringVarP(&f.addr, "addr", "u", "", "server to load: `HOST:PORT`, a socket or a redis:// URL (default: 127.0.0.1:6379, or as STREAMD_… say)")
 	flags.StringSliceVar(&f.versus, "vs", nil, "other servers to compare it with, in rounds: HOST:PORT[,HOST:PORT]")
 	flags.IntVar(&f.rounds, "rounds", 0, "rounds; in each, all servers have their turn (default 5 with --vs, else 1)")
 	flags.IntVar(&f.pid, "pid", 0, "process of the server at --addr, for figures of CPU and memory (found by itself on this machine)")
@@ -155,10 +157,7 @@ func (f *benchFlags) run(cmd *cobra.Command) error {
 	if _, err := bench.Complete(f.spec); err != nil {
 		return usageError{err}
 	}
-	if f.password == "" {
-		f.password = os.Getenv("REDISCLI_AUTH")
-	}
-	targets, err := f.targets()
+	targets, err := f.targets(cmd)
 	if err != nil {
 		return err
 	}
@@ -176,20 +175,28 @@ func (f *benchFlags) run(cmd *cobra.Command) error {
 	return f.report(cmd.OutOrStdout(), c, targets)
 }
 
-func (f *benchFlags) targets() ([]bench.Target, error) {
+func (f *benchFlags) targets(cmd *cobra.Command) ([]bench.Target, error) {
 	var targets []bench.Target
 	for i, addr := range slices.Insert(slices.Clone(f.versus), 0, f.addr) {
-		t := bench.Target{Addr: addr, Password: f.password}
-		if _, _, err := net.SplitHostPort(addr); err != nil && !strings.HasPrefix(addr, "/") {
-			return nil, usageError{fmt.Errorf("%q is not an address: give HOST:PORT", addr)}
+		if addr == "" && (i > 0 || cmd.Flags().Changed("addr")) {
+			return nil, errEmptyAddress
 		}
+		at, err := connect.Login{Password: f.password}.Endpoint(addr, "")
+		if err == nil && at.Network == "unix" {
+			at.Addr, err = filepath.Abs(at.Addr)
+		}
+		if err != nil {
+			return nil, err
+		} else if at.TLSConfig != nil || at.DB != 0 || at.User != "" && at.User != "default" {
+			return nil, cli.Usagef("bench works only without TLS, as the default user, in database 0")
+		}
+		t := bench.Target{Addr: at.Addr, Password: at.Password}
 		if i == 0 {
 			t.PID = f.pid
 		}
-		t, err := bench.Locate(t)
-		if err != nil {
-			if strings.Contains(err.Error(), "NOAUTH") {
-				err = fmt.Errorf("%s asks for a password: give --password, or set REDISCLI_AUTH", addr)
+		if t, err = bench.Locate(t); err != nil {
+			if connect.Code(err) == "NOAUTH" {
+				err = fmt.Errorf("%s asks for a password: give --password, or set REDISCLI_AUTH", at.Addr)
 			}
 			return nil, err
 		}
@@ -230,21 +237,6 @@ func writeJSON(w io.Writer, path string, v any) error {
 	return os.WriteFile(path, text, 0o644)
 }
 
-// liveLine is the line on a terminal that tells how a run goes.
-type liveLine struct {
-	w  io.Writer
-	on bool
-}
-
-func newLiveLine(w io.Writer) *liveLine {
-	file, ok := w.(*os.File)
-	if !ok {
-		return &liveLine{}
-	}
-	info, err := file.Stat()
-	return &liveLine{w: w, on: err == nil && info.Mode()&os.ModeCharDevice != 0}
-}
-
 // benchProgress returns the text of the progress line.
 func benchProgress(p bench.Progress) string {
 	line := fmt.Sprintf("%s: %s", p.Target, p.Phase)
@@ -258,10 +250,4 @@ func benchProgress(p bench.Progress) string {
 		line += fmt.Sprintf("  %s/s", thousands(float64(p.Ops)/p.Elapsed.Seconds()))
 	}
 	return line
-}
-
-func (l *liveLine) clear() {
-	if l.on {
-		fmt.Fprint(l.w, "\r\x1b[K")
-	}
 }

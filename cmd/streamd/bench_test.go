@@ -94,7 +94,7 @@ func TestBenchCommandRefuses(t *testing.T) {
 		{[]string{"bench", "xadd", "--turn", "3"}, 2, "unknown flag: --turn"},
 		{[]string{"bench", "xadd", "--conns", "-3"}, 2, "conns must be more than 0"},
 		{[]string{"bench", "xadd", "--time", "0s"}, 2, "must be more than 0"},
-		{[]string{"bench", "xadd", "--addr", "nowhere"}, 2, `"nowhere" is not an address`},
+		{[]string{"bench", "xadd", "--addr", "7001"}, 2, `"7001" is not an address`},
 		{[]string{"bench", "xadd", "--addr", "127.0.0.1:1"}, 1, "no server can be reached at 127.0.0.1:1: connection refused"},
 		{[]string{"bench", "xadd", "--addr", sock}, 1, "asks for a password: give --password"},
 		{[]string{"bench", "xadd", "--addr", sock, "--password", "wrong"}, 1, "WRONGPASS"},

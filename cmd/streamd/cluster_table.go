@@ -3,44 +3,28 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
-	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
 	"github.com/streamd/streamd/server/admin"
 )
 
 // clusterTable writes what CLUSTER STATUS answered for people.
 type clusterTable struct {
-	s     *admin.ClusterStatus
-	lines []string // cells parted by tabs
-}
-
-func (t *clusterTable) row(cells ...string) {
-	for i := range cells {
-		cells[i] = resp.Printable(cells[i], "") // or a name could add cells and lines
-	}
-	t.lines = append(t.lines, strings.Join(cells, "\t"))
-}
-
-func (t *clusterTable) write(w io.Writer) error {
-	columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, line := range t.lines {
-		fmt.Fprintln(columns, line)
-	}
-	return columns.Flush()
+	s *admin.ClusterStatus
+	cli.Table
 }
 
 func (t *clusterTable) name(id string) string {
 	for i := range t.s.Nodes {
 		if t.s.Nodes[i].ID == id {
-			return label(&t.s.Nodes[i])
+			return clusterctl.Label(&t.s.Nodes[i])
 		}
 	}
-	return shortID(id)
+	return clusterctl.ShortID(id)
 }
 
 // level is the cluster's feature level, and which nodes keep it from rising to what others know.
@@ -52,9 +36,9 @@ func (t *clusterTable) level() string {
 		highest = max(highest, n.Level)
 		switch {
 		case n.Level == 0:
-			older = append(older, label(n)+", which is not heard")
+			older = append(older, clusterctl.Label(n)+", which is not heard")
 		case n.Level <= t.s.Level:
-			older = append(older, fmt.Sprintf("%s, whose streamd knows %d", label(n), n.Level))
+			older = append(older, fmt.Sprintf("%s, whose streamd knows %d", clusterctl.Label(n), n.Level))
 		}
 	}
 	if highest > t.s.Level && len(older) > 0 {
@@ -64,22 +48,22 @@ func (t *clusterTable) level() string {
 }
 
 func (t *clusterTable) status() {
-	t.row("cluster", t.s.State)
+	t.Row("cluster", t.s.State)
 	if t.s.Waiting != "" {
 		before := "in no cluster yet: "
 		if len(t.s.Shards) > 0 || len(t.s.Nodes) > 1 {
 			before = "for "
 		}
-		t.row("waiting", before+t.s.Waiting)
+		t.Row("waiting", before+t.s.Waiting)
 	}
 	var bad []string
 	for i := range t.s.Nodes {
 		if n := &t.s.Nodes[i]; n.Health != "online" && n.SilentMS == 0 {
-			bad = append(bad, label(n)+" "+n.Health+", not heard yet")
+			bad = append(bad, clusterctl.Label(n)+" "+n.Health+", not heard yet")
 		} else if n.Health != "online" {
-			bad = append(bad, fmt.Sprintf("%s %s, silent for %s", label(n), n.Health, seconds(n.SilentMS)))
+			bad = append(bad, fmt.Sprintf("%s %s, silent for %s", clusterctl.Label(n), n.Health, seconds(n.SilentMS)))
 		} else if n.State != "member" {
-			bad = append(bad, label(n)+" "+n.State)
+			bad = append(bad, clusterctl.Label(n)+" "+n.State)
 		}
 	}
 	nodes := strconv.Itoa(len(t.s.Nodes))
@@ -88,16 +72,16 @@ func (t *clusterTable) status() {
 	} else {
 		nodes += ", all online"
 	}
-	t.row("nodes", nodes)
+	t.Row("nodes", nodes)
 	if t.s.Level > 0 { // 0.1.0 does not tell it
-		t.row("level", t.level())
+		t.Row("level", t.level())
 	}
-	t.row("seen from", t.name(t.s.Self))
+	t.Row("seen from", t.name(t.s.Self))
 	if t.s.SlotRules && len(t.s.Shards) == 1 {
-		t.row("slot rules", "on")
+		t.Row("slot rules", "on")
 	}
 	if t.s.Split != nil {
-		t.row("split", describeSplit(t.s.Split))
+		t.Row("split", clusterctl.DescribeSplit(t.s.Split))
 	}
 	for i := range t.s.Shards {
 		sh := &t.s.Shards[i]
@@ -125,15 +109,15 @@ func (t *clusterTable) status() {
 		} else if len(replicas) > 0 {
 			text += ", followed by " + strings.Join(replicas, ", ")
 		}
-		t.row("slots", text)
+		t.Row("slots", text)
 		if sh.Leader == "" {
 			why, advice := t.whyNoLeader(sh)
-			t.row("", "why: "+why)
-			t.row("", "what to do: "+advice)
+			t.Row("", "why: "+why)
+			t.Row("", "what to do: "+advice)
 		}
 	}
 	if t.s.Survives != nil {
-		t.row("survives", survivalText(t.s.Survives))
+		t.Row("survives", survivalText(t.s.Survives))
 	}
 	t.findings(t.s.Findings)
 }
@@ -143,7 +127,7 @@ func (t *clusterTable) nodes() {
 	if slices.ContainsFunc(t.s.Nodes, func(n admin.ClusterStatusNode) bool { return n.Zone != "" }) {
 		head = append(head, "ZONE")
 	}
-	t.row(head...)
+	t.Row(head...)
 	for i := range t.s.Nodes {
 		n := &t.s.Nodes[i]
 		leads, holds := 0, 0
@@ -164,21 +148,21 @@ func (t *clusterTable) nodes() {
 		}
 		log := "-"
 		if n.LogBytes > 0 {
-			log = fmt.Sprintf("%.1f MiB", float64(n.LogBytes)/(1<<20))
+			log = cli.Mebibytes(n.LogBytes)
 		}
 		cells := []string{
-			name, shortID(n.ID), clientAddress(n), strconv.Itoa(n.PeerPort), n.State, health,
+			name, clusterctl.ShortID(n.ID), clusterctl.ClientAddress(n), strconv.Itoa(n.PeerPort), n.State, health,
 			strconv.Itoa(leads), strconv.Itoa(holds), log, cmp.Or(n.Zone, "-"),
 		}
-		t.row(cells[:len(head)]...)
+		t.Row(cells[:len(head)]...)
 	}
 }
 
 func (t *clusterTable) shards() {
-	t.row("SHARD", "SLOTS", "TERM", "NODE", "ROLE", "OFFSET", "BEHIND", "NUMBER")
+	t.Row("SHARD", "SLOTS", "TERM", "NODE", "ROLE", "OFFSET", "BEHIND", "NUMBER")
 	for i := range t.s.Shards {
 		sh := &t.s.Shards[i]
-		id, slots, term := shortID(sh.ID), sh.Slots, strconv.FormatUint(sh.Term, 10)
+		id, slots, term := clusterctl.ShortID(sh.ID), sh.Slots, strconv.FormatUint(sh.Term, 10)
 		for _, r := range sh.Replicas {
 			role, lag := "follower", "-"
 			switch {
@@ -193,7 +177,7 @@ func (t *clusterTable) shards() {
 					lag += late(sh, r, ", ")
 				}
 			}
-			t.row(id, slots, term, t.name(r.Node), role, strconv.FormatInt(r.Offset, 10), lag, strconv.Itoa(i+1))
+			t.Row(id, slots, term, t.name(r.Node), role, strconv.FormatInt(r.Offset, 10), lag, strconv.Itoa(i+1))
 			id, slots, term = "", "", "" // said once
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
 )
@@ -28,7 +28,12 @@ type fakeNode struct {
 
 func newFakeNode(t *testing.T) *fakeNode {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return fakeNodeAt(t, "tcp", "127.0.0.1:0")
+}
+
+func fakeNodeAt(t *testing.T, network, addr string) *fakeNode {
+	t.Helper()
+	listener, err := net.Listen(network, addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,25 +227,6 @@ func TestClusterChangesOnTheCommandLine(t *testing.T) {
 	}
 }
 
-// A snapshot that waits until others are copied is read all the same, else its node gives it up.
-func TestBackupKeepsWhatWaits(t *testing.T) {
-	n := newFakeNode(t)
-	n.answer("CLUSTER BACKUP READ x 0 1", "$1\r\nS\r\n")
-	r := &remote{node: asker{ctx: t.Context(), addr: n.addr}, command: []string{"CLUSTER", "BACKUP"}, export: cluster.Export{ID: "x"}, closed: make(chan struct{})}
-	ticks := make(chan time.Time)
-	r.keeping.Go(func() { r.keep(ticks) })
-	for range 3 { // the third is taken when the second was answered
-		ticks <- time.Time{}
-	}
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	read := "CLUSTER BACKUP READ x 0 1, "
-	if heard := n.asked(); heard != read+read+read+"CLUSTER BACKUP END x" {
-		t.Errorf("heard %q", heard)
-	}
-}
-
 func TestClusterErrorsOnTheCommandLine(t *testing.T) {
 	n := newFakeNode(t)
 	closed := newFakeNode(t)
@@ -265,28 +251,8 @@ func TestClusterErrorsOnTheCommandLine(t *testing.T) {
 	if code, _, stderr := streamd("cluster", "nodes", "--addr", "127.0.0.1:1"); code != 1 || !strings.Contains(stderr, "say with --addr which one to ask") {
 		t.Errorf("code %d, printed %q", code, stderr)
 	}
-	if code, _, stderr := streamd("cluster", "nodes", "--addr", "localhost"); code != 2 || !strings.Contains(stderr, `"localhost" is not an address`) {
+	if code, _, stderr := streamd("cluster", "nodes", "--addr", "7001"); code != 2 || !strings.Contains(stderr, `"7001" is not an address`) {
 		t.Errorf("code %d, printed %q", code, stderr)
-	}
-}
-
-func TestAmbiguousNodes(t *testing.T) {
-	s := &admin.ClusterStatus{Nodes: []admin.ClusterStatusNode{{ID: idOfB, Name: "b"}, {ID: idOfC}, {ID: idOfA, Name: "b0"}}}
-	if _, err := findNode(s, "b"); err != nil {
-		t.Errorf("a name is also the beginning of ids: %v", err)
-	}
-	if n, err := findNode(s, "b0"); err != nil || n.ID != idOfA {
-		t.Errorf("found %v, %v", n, err)
-	}
-	s.Nodes[1].Name = "b" // the one that takes its place
-	if _, err := findNode(s, "b"); err == nil || !strings.Contains(err.Error(), "could be several nodes") || !strings.Contains(err.Error(), "b (b1cccccc)") {
-		t.Errorf("two nodes of a name: %v", err)
-	}
-	s.Nodes[0].Name, s.Nodes[1].Name = "", ""
-	for word, want := range map[string]string{"b": "could be several nodes", "": "could be several nodes", "x": "there is no node"} {
-		if _, err := findNode(s, word); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", word, err)
-		}
 	}
 }
 
@@ -346,7 +312,7 @@ func TestCerts(t *testing.T) {
 	if after := directory(t, dir); after != before {
 		t.Errorf("refused, but now there is %s, before %s", after, before)
 	}
-	if err := makeCerts(dir, "orders", []string{"d"}, time.Now()); err != nil {
+	if err := (&clusterctl.Certs{Nodes: []string{"d"}}).Make(dir, "orders", time.Now()); err != nil {
 		t.Error(err)
 	}
 	code, stdout, stderr = streamd("cluster", "certs", "--dir", dir, "--server", "localhost,127.0.0.1", "--client", "alice")
@@ -371,28 +337,4 @@ func directory(t *testing.T, dir string) string {
 		all = append(all, e.Name()+" "+strconv.FormatInt(info.Size(), 10))
 	}
 	return strings.Join(all, ", ")
-}
-
-func TestRemovalWarning(t *testing.T) {
-	for zones, want := range map[string]string{ // the first node goes; "!" has failed
-		",,,":        "",
-		",,":         "only 2 of their 3 replicas",
-		",,,!":       "only 2 of their 3 replicas",
-		"x,x,y,z":    "",
-		"w,x,y,z":    "",
-		"x,y,y,z":    "add a node in zone x",
-		"x,x!,y,y,z": "add a node in zone x",
-	} {
-		s := &admin.ClusterStatus{Replicas: 3}
-		for i, word := range strings.Split(zones, ",") {
-			n := admin.ClusterStatusNode{ID: strconv.Itoa(i), Zone: strings.TrimSuffix(word, "!")}
-			if n.Zone != word {
-				n.Health = "failed"
-			}
-			s.Nodes = append(s.Nodes, n)
-		}
-		if got := removalWarning(s, "0"); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: %q, want %q", zones, got, want)
-		}
-	}
 }

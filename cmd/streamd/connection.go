@@ -3,17 +3,33 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
+	"math"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
-// connection holds the flags of the commands that work with the data of a server or a cluster.
+// login holds the flags for TLS and authentication.
+type login struct{ connect.Login }
+
+func (l *login) define(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&l.User, l.FlagPrefix+"user", "", "user to log in as (default: default)")
+	flags.StringVar(&l.Password, l.FlagPrefix+"password", "", "its password (default $"+l.Variable()+")")
+	flags.BoolVar(&l.TLS, l.FlagPrefix+"tls", false, "connect with TLS")
+	flags.StringVar(&l.CACert, l.FlagPrefix+"cacert", "", "certificates of authorities that the server's may be of, a PEM `FILE` (default: those of the system)")
+	flags.StringVar(&l.Cert, l.FlagPrefix+"cert", "", "certificate to show, a PEM `FILE`")
+	flags.StringVar(&l.Key, l.FlagPrefix+"key", "", "its key, a PEM `FILE`")
+	flags.StringVar(&l.SNI, l.FlagPrefix+"sni", "", "`NAME` that the server's certificate must have (default: the host of the address)")
+	flags.BoolVar(&l.Insecure, l.FlagPrefix+"insecure", false, "take any certificate of the server: whoever is in between can read and change everything")
+}
+
+// connection holds the flags of the commands that talk to a server or a cluster.
 type connection struct {
 	login
 	addr     string
@@ -22,63 +38,74 @@ type connection struct {
 	note     func(text string) // nil: remark
 }
 
+const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
+	"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: 127.0.0.1:6379, or as STREAMD_… say)"
+
+// define is for commands that work in one database, and retry.
 func (c *connection) define(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.StringVarP(&c.addr, "addr", "u", "", "the server or any node: `HOST:PORT`, a socket, or "+
-		"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: 127.0.0.1:6379, or as STREAMD_… say)")
-	flags.IntVar(&c.db, "db", 0, "the database with this `NUMBER`")
-	flags.DurationVar(&c.patience, "timeout", time.Minute, "give up if the server stays away for this time; 0: never")
+	cmd.Flags().IntVar(&c.db, "db", 0, "the database with this `NUMBER`")
+	c.defineServer(cmd, time.Minute, "give up if the server stays away for this time; 0: never")
+}
+
+func (c *connection) defineServer(cmd *cobra.Command, timeout time.Duration, timeoutUsage string) {
+	cmd.Flags().StringVarP(&c.addr, "addr", "u", "", addrUsage)
+	cmd.Flags().DurationVar(&c.patience, "timeout", timeout, timeoutUsage)
 	c.login.define(cmd)
 }
 
-// open connects. Flags win over the parts of a URL. The caller closes the client.
+var errEmptyAddress = cli.Usagef(`"" is not an address: give HOST:PORT or a redis:// URL`)
+
+// endpoint refuses an empty --addr, because an unset variable must not mean the default.
+func (c *connection) endpoint(cmd *cobra.Command) (connect.Endpoint, error) {
+	if cmd.Flags().Changed("addr") && c.addr == "" {
+		return connect.Endpoint{}, errEmptyAddress
+	}
+	return c.Endpoint(c.addr, "")
+}
+
+// open connects. The caller closes the client.
 func (c *connection) open(ctx context.Context, cmd *cobra.Command) (*connect.Client, error) {
-	var at connect.Address
-	var err error
-	if cmd.Flags().Changed("addr") || c.addr != "" { // an empty variable must not mean the default
-		if at, err = connect.ParseAddress(c.addr); err != nil {
-			return nil, usageError{err}
-		}
-	}
-	if cmd.Flags().Changed("db") || c.db != 0 {
-		at.DB = c.db
-	}
-	c.user, c.password, c.tls = cmp.Or(c.user, at.User), cmp.Or(c.password, at.Password), c.tls || at.TLS
-	secure, err := c.config()
+	at, err := c.endpoint(cmd)
 	if err != nil {
 		return nil, err
 	}
-	a := &asker{network: at.Network, addr: at.Addr, user: c.user, password: c.password, secure: secure}
-	if c.addr == "" {
-		if err := a.own(nil); err != nil {
-			return nil, err
-		}
+	if c.db != 0 || cmd.Flags().Changed("db") {
+		at.DB = c.db
 	}
 	if c.note == nil {
 		c.note = func(text string) { remark(cmd, text) }
 	}
-	return connect.Open(ctx, connect.Options{Addr: a.addr, DB: at.DB, Dial: a.dialLasting, Patience: c.patience, Note: c.note})
+	return connect.Open(ctx, connect.Options{Endpoint: at, RetryTimeout: c.patience, Note: c.note})
 }
 
-// dialLasting returns a connection that has answered once, and that outlives ctx.
-func (a *asker) dialLasting(ctx context.Context, addr string) (net.Conn, error) {
-	other := a.another(addr)
-	other.ctx = ctx
-	err := other.connect()
-	if err == nil && a.password == "" {
-		_, err = other.do("PING")
-		if code := connect.Code(err); code != "" && code != "DENIED" && code != "ERR" {
-			err = nil // the server is loading, or the user may not run PING
+const deadlineUsage = "give up after this time; 0: never"
+
+// once runs a command that does not retry, and that --timeout bounds as a whole.
+func (c *connection) once(ctx context.Context, at connect.Endpoint, run func(*connect.Conn) error) error {
+	ctx, done := context.WithTimeout(ctx, cmp.Or(c.patience, math.MaxInt64))
+	defer done()
+	conn := at.Conn(ctx, at.Addr)
+	defer conn.Close()
+	return run(conn)
+}
+
+// probing completes a command that asks the server at --addr, or that of a configuration file.
+func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) error) *cobra.Command {
+	var c connection
+	c.defineServer(cmd, timeout, deadlineUsage)
+	cmd.Args = usage(cobra.MaximumNArgs(1))
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		file := strings.Join(args, "")
+		if c.addr != "" && file != "" || strings.Contains(file, "://") {
+			return cli.Usagef("give --addr or a configuration file")
 		}
+		at, err := c.Endpoint(c.addr, file)
+		if err != nil {
+			return err
+		}
+		return c.once(cmd.Context(), at, run)
 	}
-	if err == nil && other.forget() {
-		return other.conn, nil
-	}
-	other.close()
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return nil, fmt.Errorf("%s does not answer", addr)
-	}
-	return nil, cmp.Or(context.Cause(ctx), probed(err))
+	return cmd
 }
 
 // remark writes a line to standard error.

@@ -51,7 +51,8 @@ rdb < server/origin
 server/internal/cmath < server/script/lua
 internal/library, server/script/lua < server/script
 internal/policy, server/certs < server/settings
-server/machine, aof/bundles < server/migrate
+rdb < server/migrate/upload
+server/machine, server/migrate/upload, aof/bundles < server/migrate
 server/machine, server/settings < server/internal/memwatch
 server/machine, aof < server/holdfile
 server/machine < server/obstacles
@@ -85,7 +86,7 @@ server/session, server/backup < server/backup/uploader
 server/http, server/loop, server/backup/uploader < server
 
 # The program
-NONE < cmd/streamd/internal/cli
+resp < cmd/streamd/internal/cli
 resp, cmd/streamd/internal/cli < cmd/streamd/internal/progress
 cmd/streamd/internal/progress < cmd/streamd/internal/shell, cmd/streamd/internal/restore
 server/backup, cmd/streamd/internal/progress < cmd/streamd/internal/storage
@@ -94,7 +95,12 @@ server/holdfile < cmd/streamd/internal/check
 stream < cmd/streamd/internal/moment
 cmd/streamd/internal/moment < cmd/streamd
 resp < bench, cmd/streamd/internal/connect
-cmd/streamd/internal/connect < cmd/streamd
+server/machine, server/settings, cmd/streamd/internal/cli < cmd/streamd/internal/connect
+server/admin, cluster, cmd/streamd/internal/connect < cmd/streamd/internal/clusterctl
+cmd/streamd/internal/clusterctl < cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queues
+internal/workers, cmd/streamd/internal/storage < cmd/streamd/internal/fetch
+cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queues < cmd/streamd
+cmd/streamd/internal/connect, cmd/streamd/internal/progress, server/migrate/upload < cmd/streamd/internal/importer, cmd/streamd/internal/restore
 cmd/streamd/internal/connect, server/command, server/machine/types < cmd/streamd/internal/definitions
 cmd/streamd/internal/definitions < cmd/streamd
 stream < cmd/streamd/internal/entryfile

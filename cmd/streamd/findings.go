@@ -27,11 +27,11 @@ func checkFindings(list []facts.Finding) error {
 // findings adds the results of the health checks. list is nil for a server without checks.
 func (t *clusterTable) findings(list []facts.Finding) {
 	if list != nil && len(list) == 0 {
-		t.row("checks", "no findings")
+		t.Row("checks", "no findings")
 	}
 	for _, f := range list {
-		t.row("finding", f.String())
-		t.row("", "what to do: "+f.Advice)
+		t.Row("finding", f.String())
+		t.Row("", "what to do: "+f.Advice)
 	}
 }
 

@@ -49,11 +49,11 @@ func TestStatusCheck(t *testing.T) {
 	run("status --check", 0, "no findings")
 
 	days.Store(30)
-	a := &asker{ctx: t.Context(), network: "unix", addr: sock}
-	defer a.close()
+	a := connectTo(t, sock)
+	defer a.Close()
 	const set = "XSCHEDULE SET s n EVERY 1h * f v"
 	for _, line := range []string{set, "RENAME s t", "SELECT 3", set, "MOVE s 4"} {
-		if _, err := a.do(strings.Fields(line)...); err != nil {
+		if _, err := a.Do(strings.Fields(line)...); err != nil {
 			t.Fatal(err)
 		}
 	}

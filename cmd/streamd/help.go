@@ -24,6 +24,13 @@ func mainFlags() [][2]string {
 	}
 }
 
+// tasks groups the commands for --help.
+var tasks = []struct{ title, commands string }{
+	{"Messages and queues", "add tail export work queues redrive apply definitions"},
+	{"Operate", "status ping cluster reschedule bench completion"},
+	{"Back up, migrate and repair", "backup restore import check inspect"},
+}
+
 // addHelp gives the main command a help text of one screen.
 func addHelp(root *cobra.Command) {
 	root.Flags().Bool(helpAllFlag, false, "list all settings")
@@ -52,9 +59,12 @@ func shortHelp(root *cobra.Command) string {
 	line("streamd serves Redis Streams on a log that survives.\n")
 	line("  streamd                    serve 127.0.0.1:6379, data in ./data")
 	line("  streamd FILE.conf          serve as a file says; a redis.conf will do")
-	for _, cmd := range root.Commands() {
-		if cmd.IsAvailableCommand() {
-			line("  streamd %-18s %s", cmd.Name(), strings.ToLower(cmd.Short[:1])+cmd.Short[1:])
+	for _, task := range tasks {
+		line("\n%s:", task.title)
+		for name := range strings.FieldsSeq(task.commands) {
+			if cmd, _, _ := root.Find([]string{name}); cmd != root {
+				line("  streamd %-18s %s", name, strings.ToLower(cmd.Short[:1])+cmd.Short[1:])
+			}
 		}
 	}
 	line("\nSettings are flags, lines of FILE.conf, and variables such as STREAMD_PORT:\n")

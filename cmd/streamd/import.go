@@ -1,44 +1,42 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/storage"
+	"github.com/streamd/streamd/server/origin"
 )
 
 // importFlags are the flags of `streamd import`.
 type importFlags struct {
-	from, to             login
-	target               string
-	databases            string
-	choice               importer.Selection
-	tolerance            importer.Tolerance
-	check, old           string
-	follow, verify, scan bool
-	users, back          bool
-	sentinelPassword     string
-	psync                string
-	path                 string // SOURCE, if that is a file
+	importer.Run
+	from, to                      login
+	target, databases, check, old string
 }
 
 func importCommand() *cobra.Command {
-	f := &importFlags{to: login{prefix: "to-"}}
+	f := &importFlags{to: login{connect.Login{FlagPrefix: "to-"}}}
 	cmd := &cobra.Command{
 		Use:   "import SOURCE",
-		Short: "Come over from a Redis or Valkey",
+		Short: "Migrate from a Redis or Valkey",
 		Long: `import copies the keys of a running Redis or Valkey into a streamd, or into any node of a cluster, while clients go on. SOURCE is its address,
-HOST[:PORT]. The source sends a snapshot, as to a replica: its user needs +ping +info +replconf +psync. Keys that are there already are replaced.
+HOST[:PORT], a socket or a redis:// URL. The source sends a snapshot, as to a replica: its user needs +ping +info +replconf +psync. Keys that are there already are replaced.
 What cannot be taken is listed, with the reason. After an interruption the same command begins anew.
 
 SOURCE can also be the path of a dump.rdb, of an appendonly.aof or its manifest, or of a directory with them. If a directory has a log and a
@@ -86,66 +84,69 @@ differs, or has to be answered before a move.`,
   streamd import 10.0.0.3:6379 --to 10.0.0.2:6379 --back
   streamd import /var/lib/redis/dump.rdb`,
 		Args: usage(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+		RunE: f.run,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.check, "check", "", "say what the server at `HOST[:PORT]` uses that streamd lacks")
 	flags.StringVar(&f.old, "switch", "", "have the server at --to take over from the one at `OLD`, which it follows")
-	flags.StringVar(&f.target, "to", "", "import into the server at `HOST:PORT` (default: the one that STREAMD_… describes)")
-	flags.StringVar(&f.choice.Match, "match", "", "only keys that match this `PATTERN`")
+	flags.StringVar(&f.target, "to", "", strings.Replace(addrUsage, "/DB", "", 1))
+	flags.StringVar(&f.Choice.Match, "match", "", "only keys that match this `PATTERN`")
 	flags.StringVar(&f.databases, "db", "", "only database N, into database M: `N[:M]` (default: all, each into its own)")
-	flags.BoolVar(&f.follow, "follow", false, "have the server at --to follow the source; with --scan: copy again and again what has changed")
-	flags.BoolVar(&f.verify, "verify", false, "compare every key with its copy")
-	flags.BoolVar(&f.scan, "scan", false, "read with SCAN and DUMP")
-	flags.StringVar(&f.psync, "psync-command", "", "`NAME` that the source has for PSYNC")
-	flags.BoolVar(&f.tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
-	flags.BoolVar(&f.tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
-	flags.BoolVar(&f.users, "users", false, "copy the users that the target lacks, and no keys")
-	flags.StringVar(&f.sentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
-	flags.BoolVar(&f.back, "back", false, "have the Redis at --to take over from the streamd SOURCE")
+	flags.BoolVar(&f.Follow, "follow", false, "have the server at --to follow the source; with --scan: copy again and again what has changed")
+	flags.BoolVar(&f.Verify, "verify", false, "compare every key with its copy")
+	flags.BoolVar(&f.Scan, "scan", false, "read with SCAN and DUMP")
+	flags.StringVar(&f.PSYNC, "psync-command", "", "`NAME` that the source has for PSYNC")
+	flags.BoolVar(&f.Tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
+	flags.BoolVar(&f.Tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
+	flags.BoolVar(&f.Users, "users", false, "copy the users that the target lacks, and no keys")
+	flags.StringVar(&f.SentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
+	flags.BoolVar(&f.Back, "back", false, "have the Redis at --to take over from the streamd SOURCE")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
 }
 
-func (f *importFlags) run(cmd *cobra.Command, args []string) error {
+func (f *importFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if err := f.complete(args); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	if len(args) > 0 {
-		if err := storage.RefuseImport(args[0]); err != nil {
+		if err := cmp.Or(storage.RefuseImport(args[0]), refuseEntries(args[0])); err != nil {
 			return err
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	source, err := f.asker(ctx, cmd, &f.from)
-	if err != nil {
-		return err
+	source := cmp.Or(f.check, f.old, strings.Join(args, ""), "127.0.0.1")
+	if f.Path == "" {
+		if f.Source, err = f.from.Endpoint(source, ""); err != nil {
+			return err
+		}
 	}
-	defer source.close()
 	if f.check != "" {
-		source.at(f.check)
-		return probed(source.checkImport(f.sentinelPassword))
+		return checkImport(ctx, cmd.OutOrStdout(), f.Source, f.SentinelPassword)
 	}
-	if f.old != "" {
-		source.at(f.old)
-	} else {
-		source.at(args[0])
-	}
-	target, err := f.asker(ctx, cmd, &f.to)
-	if err != nil {
+	if f.Target, err = f.to.Endpoint(f.target, ""); err != nil {
 		return err
 	}
-	if f.target != "" {
-		target.at(f.target)
-	} else if err := target.own(nil); err != nil {
-		return err
+	if f.Source.DB != 0 || f.Target.DB != 0 {
+		return cli.Usagef("import copies all databases: leave the number out of the URL, and choose with --db N:M")
 	}
-	x := &importRun{importFlags: f, source: source, target: target, out: cmd.OutOrStdout(), line: newLiveLine(os.Stderr)}
-	err = x.run(ctx)
-	x.line.clear()
-	return probed(err)
+	f.Switch, f.Out, f.Line = f.old != "", cmd.OutOrStdout(), progress.New(cmd.ErrOrStderr(), cmd.OutOrStdout())
+	return f.Do(ctx)
+}
+
+// refuseEntries points to add, if the source is named like a file of entries and is none of Redis.
+func refuseEntries(path string) error {
+	ending := filepath.Ext(path)
+	if !slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson"}, strings.ToLower(ending)) {
+		return nil
+	}
+	if files, err := origin.Open(path, origin.FileOptions{AppendOnly: true}); err == nil && importer.CheckFiles(files) == nil {
+		return nil
+	}
+	return fmt.Errorf("import reads the data of Redis: did you mean `streamd add %s %s`?",
+		cli.Quote(strings.TrimSuffix(filepath.Base(path), ending)), cli.Quote(path))
 }
 
 // complete checks that the flags are compatible, and fills in the fields derived from them.
@@ -157,29 +158,29 @@ func (f *importFlags) complete(args []string) error {
 		return errors.New("--check and --switch name the server themselves: leave out SOURCE")
 	case f.check == "" && f.old == "" && len(args) == 0:
 		return errors.New("SOURCE is missing: `streamd import SOURCE`, or `streamd import --check HOST`")
-	case f.tolerance.Accept && f.tolerance.Strict:
+	case f.Tolerance.Accept && f.Tolerance.Strict:
 		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
-	case f.back && (f.target == "" || len(args) == 0 || f.follow || f.scan || f.verify || f.users):
+	case f.Back && (f.target == "" || len(args) == 0 || f.Follow || f.Scan || f.Verify || f.Users):
 		return errors.New("--back is a step of its own: `streamd import STREAMD --to REDIS --back`")
-	case f.users && (f.check != "" || f.old != "" || f.follow || f.scan || f.verify):
+	case f.Users && (f.check != "" || f.old != "" || f.Follow || f.Scan || f.Verify):
 		return errors.New("--users is a step of its own: `streamd import SOURCE --to NEW --users`")
-	case f.verify && (f.follow || f.scan):
+	case f.Verify && (f.Follow || f.Scan):
 		return errors.New("--verify copies nothing: leave out --follow and --scan")
-	case f.follow && !f.scan && (f.choice.Match != "" || f.databases != ""):
+	case f.Follow && !f.Scan && (f.Choice.Match != "" || f.databases != ""):
 		return errors.New("--follow copies all keys: leave out --match and --db, or add --scan")
-	case f.follow && !f.scan && f.psync != "":
+	case f.Follow && !f.Scan && f.PSYNC != "":
 		return errors.New("--follow is the work of the target, which knows only PSYNC: leave out --psync-command, or add --scan")
 	}
 	if len(args) > 0 {
 		if info, err := os.Stat(args[0]); err == nil && info.Mode()&os.ModeSocket == 0 {
-			f.path = args[0]
+			f.Path = args[0]
 		}
 	}
-	if f.path != "" && (f.follow || f.scan || f.verify || f.users) {
-		return fmt.Errorf("%s is a file: --follow, --scan, --users and --verify need a running server", f.path)
+	if f.Path != "" && (f.Follow || f.Scan || f.Verify || f.Users) {
+		return fmt.Errorf("%s is a file: --follow, --scan, --users and --verify need a running server", f.Path)
 	}
-	if f.path != "" && f.back {
-		return fmt.Errorf("%s is a file: --back needs a running streamd", f.path)
+	if f.Path != "" && f.Back {
+		return fmt.Errorf("%s is a file: --back needs a running streamd", f.Path)
 	}
 	if f.databases == "" {
 		return nil
@@ -189,35 +190,12 @@ func (f *importFlags) complete(args []string) error {
 		to = from
 	}
 	var err error
-	if f.choice.From, err = strconv.Atoi(from); err == nil {
-		f.choice.To, err = strconv.Atoi(to)
+	if f.Choice.From, err = strconv.Atoi(from); err == nil {
+		f.Choice.To, err = strconv.Atoi(to)
 	}
-	if err != nil || f.choice.From < 0 || f.choice.To < 0 {
+	if err != nil || f.Choice.From < 0 || f.Choice.To < 0 {
 		return fmt.Errorf("--db %s: give a database N, or N:M", f.databases)
 	}
-	f.choice.One = true
+	f.Choice.One = true
 	return nil
-}
-
-func (f *importFlags) asker(ctx context.Context, cmd *cobra.Command, l *login) (*asker, error) {
-	secure, err := l.config()
-	if err != nil {
-		return nil, err
-	}
-	return &asker{ctx: ctx, user: l.user, password: l.password, secure: secure, flags: *l, out: cmd.OutOrStdout()}, nil
-}
-
-// defaultPort is the port of an address without one.
-const defaultPort = "6379"
-
-// at sets the address: HOST, HOST:PORT or the path of a unix socket.
-func (a *asker) at(word string) {
-	if strings.HasPrefix(word, "/") {
-		a.network, a.addr = "unix", word
-		return
-	}
-	a.addr = word
-	if _, _, err := net.SplitHostPort(word); err != nil {
-		a.addr = net.JoinHostPort(strings.Trim(word, "[]"), defaultPort)
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,19 +29,29 @@ func run(args []string, stdout, stderr io.Writer) int {
 	root := rootCommand()
 	root.SetOut(printable{stdout})
 	root.SetErr(stderr)
-	args, err := arguments(root, args)
-	if err == nil {
-		root.SetArgs(args)
+	joined, err := arguments(root, args)
+	if err = cmp.Or(err, refuseHostFlag(root, args)); err == nil {
+		root.SetArgs(joined)
 		err = root.Execute()
 	}
 	if err == nil {
 		return 0
 	}
-	_, _ = fmt.Fprintln(printable{stderr}, "streamd:", err) // there is nobody else to tell
-	if advice := advice(err); advice != "" {
-		_, _ = fmt.Fprintln(printable{stderr}, advice)
-	}
+	text := strings.TrimSuffix(err.Error()+"\n"+advice(err), "\n")
+	_, _ = fmt.Fprintln(printable{stderr}, "streamd:", hideLogins(text, args)) // there is nobody else to tell
 	return exitCode(err)
+}
+
+// hideLogins removes the logins of URLs from a message, which may quote a misplaced argument.
+func hideLogins(text string, args []string) string {
+	for _, arg := range args {
+		_, rest, _ := strings.Cut(arg, "://")
+		if login := rest[:strings.LastIndexByte(rest, '@')+1]; login != "" {
+			escaped := strings.Trim(strconv.Quote(login), `"`)
+			text = strings.NewReplacer("/"+login, "/xxxxx@", "/"+escaped, "/xxxxx@").Replace(text)
+		}
+	}
+	return text
 }
 
 func rootCommand() *cobra.Command {
@@ -62,8 +73,8 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 		SilenceUsage:  true,
 		RunE:          serve,
 	}
-	root.SetVersionTemplate(fmt.Sprintf("streamd %s (commit %s, %s, %s/%s, feature level %d)\n",
-		command.Version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH, cluster.FeatureLevel))
+	root.SetVersionTemplate(fmt.Sprintf("streamd %s (%s%s, %s/%s, feature level %d)\n",
+		command.Version, ifCommit("commit %s, ", commit), runtime.Version(), runtime.GOOS, runtime.GOARCH, cluster.FeatureLevel))
 	root.SetFlagErrorFunc(wrongFlag)
 	flags := root.Flags()
 	flags.SortFlags = false
@@ -77,6 +88,14 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 	root.AddCommand(backupCommand(), benchCommand(), checkCommand(), clusterCommand(), importCommand(),
 		inspectCommand(), pingCommand(), queuesCommand(), rescheduleCommand(), restoreCommand(), statusCommand())
 	return root
+}
+
+// ifCommit formats a commit. It returns "" for the zeros of a build that knows none.
+func ifCommit(format, commit string) string {
+	if strings.Trim(commit, "0+") == "" {
+		return ""
+	}
+	return fmt.Sprintf(format, commit)
 }
 
 // oneFile allows one configuration file, and standard input besides.

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -17,7 +18,7 @@ type unreadyError struct{ error }
 func (e unreadyError) Unwrap() error { return e.error }
 
 func pingCommand() *cobra.Command {
-	t, alive := &target{}, false
+	var alive bool
 	cmd := &cobra.Command{
 		Use:   "ping [FILE.conf]",
 		Short: "Tell whether a server is ready, for probes and people",
@@ -28,63 +29,25 @@ Exit codes: 0 it is ready; 1 it does not answer, does not tell, or is no streamd
 		Example: `  streamd ping
   streamd ping /etc/streamd/streamd.conf
   streamd ping --addr 10.0.0.2:6379 --password secret`,
-		Args: usage(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			a, done, err := t.find(args)
-			if err != nil {
-				return err
-			}
-			defer done()
-			if alive {
-				err = a.alive()
-			} else {
-				err = a.ready()
-			}
-			if err == nil {
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), "PONG")
-			}
-			return probed(err)
-		},
 	}
 	cmd.Flags().BoolVar(&alive, "alive", false, "any answer will do, also that it loads or wants a password: for probes that end what does not answer")
-	t.define(cmd)
-	return cmd
-}
-
-// probed unwraps an unreachedError. That type suggests trying another node, but a probe asks only
-// one server.
-func probed(err error) error {
-	if one := (unreachedError{}); errors.As(err, &one) {
-		return one.error
-	}
-	return err
-}
-
-// alive returns an error if the server does not answer.
-func (a *asker) alive() error {
-	_, err := a.do("PING")
-	if err == nil || errors.As(err, new(resp.Error)) || errors.As(err, new(passwordError)) {
-		return a.notStreamd()
-	}
-	return err
-}
-
-// ready returns an error if the server is not ready.
-func (a *asker) ready() error {
-	_, refused := a.do("PING")
-	full := refused != nil && strings.Contains(refused.Error(), "MISCONF") // INFO has the reason
-	if refused != nil && !full && !errors.Is(refused, resp.ErrLoading) {
-		return refused
-	}
-	info, err := a.info("server", "health")
-	if err != nil {
+	return probing(cmd, 5*time.Second, func(c *connect.Conn) error {
+		_, err := c.Do("PING")
+		switch {
+		case alive && (err == nil || connect.Code(err) != ""):
+			err = c.NotStreamd()
+		case err == nil, connect.HasCode(err, "LOADING", "MISCONF"): // INFO has the reason
+			if errors.Is(err, resp.ErrLoading) { // that may be over
+				err = nil
+			}
+			info, failed := c.Info("server", "health")
+			err = cmp.Or(failed, connect.NotStreamd(c.Addr, info), readiness(info), err)
+		}
+		if err == nil {
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "PONG")
+		}
 		return err
-	}
-	err = cmp.Or(notStreamd(a.addr, info), readiness(info))
-	if err == nil && full {
-		return refused
-	}
-	return err
+	})
 }
 
 // readiness interprets the readiness fields of INFO. Release 0.1.0 lacks these fields, so any
@@ -94,23 +57,4 @@ func readiness(info map[string]string) error {
 		return nil
 	}
 	return unreadyError{errors.New("not ready: " + info["not_ready_because"])}
-}
-
-// info requests sections of INFO, and returns their fields.
-func (a *asker) info(sections ...string) (map[string]string, error) {
-	v, err := a.do(append([]string{"INFO"}, sections...)...)
-	if err != nil {
-		return nil, err
-	}
-	return infoFields(v), nil
-}
-
-func infoFields(v resp.Value) map[string]string {
-	fields := map[string]string{}
-	for line := range strings.Lines(string(v.Text)) {
-		if name, value, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields
 }

@@ -49,7 +49,7 @@ func TestPing(t *testing.T) {
 	}
 	ping(0, "PONG", file)
 	ping(exitUsage, "give --addr or a configuration file", file, "--addr", "h:1")
-	ping(exitUsage, "is not an address", "--addr", "h")
+	ping(exitUsage, "is not an address", "--addr", "7001")
 
 	code, stdout, stderr := streamd("status", file, "--json")
 	var s serverStatus

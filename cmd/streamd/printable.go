@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"io"
 
 	"github.com/streamd/streamd/resp"
@@ -8,7 +9,7 @@ import (
 
 // printable replaces characters that a terminal would interpret. The commands write through it,
 // because much of their output comes from untrusted servers and files. Newlines and tabs pass
-// unchanged, so clusterTable and label must remove them from names.
+// unchanged, so cli.Table and clusterctl.Label must remove them from names.
 type printable struct{ w io.Writer }
 
 // lineAndColumn are the control characters that the program itself writes.
@@ -20,4 +21,11 @@ func (p printable) Write(text []byte) (int, error) {
 		return 0, err
 	}
 	return len(text), nil
+}
+
+// printJSON writes the output of --json.
+func printJSON(w io.Writer, v any) error {
+	out := json.NewEncoder(w)
+	out.SetIndent("", "  ")
+	return out.Encode(v)
 }

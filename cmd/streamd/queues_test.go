@@ -28,11 +28,11 @@ func TestQueues(t *testing.T) {
 		}
 	}
 	table("no queues\n")
-	a := &asker{ctx: t.Context(), network: "unix", addr: sock}
-	defer a.close()
+	a := connectTo(t, sock)
+	defer a.Close()
 	for _, line := range []string{"XGROUP CREATE jobs:idle g $ MKSTREAM", "XADD jobs:mail 1-0 a b", "XADD jobs:mail 2-0 a b", "XADD jobs:mail 3-0 a b",
 		"XGROUP CREATE jobs:mail work 0", "XREADGROUP GROUP work w1 COUNT 1 STREAMS jobs:mail >"} {
-		if _, err := a.do(strings.Fields(line)...); err != nil {
+		if _, err := a.Do(strings.Fields(line)...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -41,7 +41,7 @@ func TestQueues(t *testing.T) {
 	table("QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST\n"+mail, "--count", "1")
 	table("no queues\n", "--match", "mail*")
 	for _, words := range []string{"SELECT 3", "XADD log 1-0 a b"} {
-		if _, err := a.do(strings.Fields(words)...); err != nil {
+		if _, err := a.Do(strings.Fields(words)...); err != nil {
 			t.Fatal(err)
 		}
 	}

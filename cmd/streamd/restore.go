@@ -11,8 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
@@ -55,9 +53,6 @@ type backupError struct{ error }
 
 func (e backupError) Unwrap() error { return e.error }
 
-// everySlot is what the only shard of a cluster has.
-func everySlot() []facts.SlotRange { return []facts.SlotRange{{From: 0, To: 16383}} }
-
 // reading runs the work of a command that reads a backup, until Ctrl-C.
 func (f *backupReading) reading(cmd *cobra.Command, work func(context.Context) error) error {
 	if f.Databases < 1 {
@@ -80,12 +75,12 @@ func (f *backupReading) reading(cmd *cobra.Command, work func(context.Context) e
 func (r *restoreRun) run(ctx context.Context, cmd *cobra.Command, args []string) error {
 	if len(args) == 1 {
 		r.sender.Report = r.Report
-		r.sender.Open = func(db int) (*connect.Client, error) {
-			r.to.db = db
-			return r.to.open(ctx, cmd)
+		client, err := r.to.open(ctx, cmd)
+		if err != nil {
+			return err
 		}
-		defer r.sender.Close()
-		if err := r.sender.Connect(); err != nil {
+		defer client.Close()
+		if err := r.sender.Connect(client); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 	"github.com/streamd/streamd/resp"
@@ -43,7 +44,7 @@ func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key str
 		return nil, err
 	}
 	v, _ := client.Once("INFO", "server") // the user may lack the right
-	if err := notStreamd(client.Addr(), infoFields(v)); err != nil {
+	if err := connect.NotStreamd(client.Addr(), connect.ParseInfo(v)); err != nil {
 		client.Close()
 		return nil, err
 	}

@@ -2,15 +2,16 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/importer"
 	"github.com/streamd/streamd/server/admin"
 )
@@ -38,7 +39,7 @@ type serverStatus struct {
 }
 
 func statusCommand() *cobra.Command {
-	t, asJSON, check := &target{}, false, false
+	var asJSON, check bool
 	cmd := &cobra.Command{
 		Use:   "status [FILE.conf]",
 		Short: "Show how a server is, and the cluster that it belongs to",
@@ -49,59 +50,41 @@ A finding is a risk to the server or its cluster, such as a missing replica, a w
 		Example: `  streamd status
   streamd status --check
   streamd status --addr 10.0.0.2:6379 --json`,
-		Args: usage(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			a, done, err := t.find(args)
-			if err != nil {
-				return err
-			}
-			defer done()
-			s, unready := a.serverStatus()
-			if unready = probed(unready); unready == nil && check {
-				unready = checkFindings(s.Findings)
-			}
-			if asJSON {
-				text, err := json.MarshalIndent(s, "", "  ")
-				if err != nil {
-					return err
-				}
-				_, err = cmd.OutOrStdout().Write(append(text, '\n'))
-				return cmp.Or(unready, err)
-			}
-			if s.Version == "" { // nothing to show
-				return unready
-			}
-			return cmp.Or(unready, s.write(cmd.OutOrStdout()))
-		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of a table")
 	cmd.Flags().BoolVar(&check, "check", false, "exit with 6 if there is a finding")
-	t.define(cmd)
-	return cmd
+	return probing(cmd, 5*time.Second, func(c *connect.Conn) error {
+		s, unready := askStatus(c)
+		if unready == nil && check {
+			unready = checkFindings(s.Findings)
+		}
+		if asJSON {
+			return cmp.Or(unready, printJSON(cmd.OutOrStdout(), s))
+		} else if s.Version == "" { // nothing to show
+			return unready
+		}
+		return cmp.Or(unready, s.write(cmd.OutOrStdout()))
+	})
 }
 
-// serverStatus asks the server for its status. err says why the server is not ready, or why it
+// askStatus asks the server for its status. err says why the server is not ready, or why it
 // could not be asked.
-func (a *asker) serverStatus() (s *serverStatus, err error) {
-	s = &serverStatus{Address: a.addr}
+func askStatus(c *connect.Conn) (s *serverStatus, err error) {
+	s = &serverStatus{Address: c.Addr}
 	defer func() {
 		if s.Ready = err == nil; err != nil {
 			s.Reason = err.Error()
 		}
 	}()
-	info, err := a.info("default", "health", "queues", "checks")
+	info, err := c.Info("default", "health", "queues", "checks")
 	if err != nil {
 		return s, err
 	}
-	number := func(name string) int64 {
-		n, _ := strconv.ParseInt(info[name], 10, 64) // 0 if the field is missing
-		return n
-	}
-	s.Version, s.Commit, s.UptimeSeconds = info["streamd_version"], info["redis_git_sha1"], number("uptime_in_seconds")
-	s.Clients, s.ClientsMax, s.CommandsPerSecond = number("connected_clients"), number("maxclients"), number("instantaneous_ops_per_sec")
-	s.MemoryBytes, s.MemoryMaxBytes, s.LogBytes = number("used_memory"), number("maxmemory"), number("aof_current_size")
-	s.DeadLetters, s.Findings = number("dead_letters"), admin.FindingsIn(info)
-	if err := notStreamd(a.addr, info); err != nil {
+	s.Version, s.Commit, s.UptimeSeconds = info["streamd_version"], info["redis_git_sha1"], info.Int("uptime_in_seconds")
+	s.Clients, s.ClientsMax, s.CommandsPerSecond = info.Int("connected_clients"), info.Int("maxclients"), info.Int("instantaneous_ops_per_sec")
+	s.MemoryBytes, s.MemoryMaxBytes, s.LogBytes = info.Int("used_memory"), info.Int("maxmemory"), info.Int("aof_current_size")
+	s.DeadLetters, s.Findings = info.Int("dead_letters"), admin.FindingsIn(info)
+	if err := connect.NotStreamd(c.Addr, info); err != nil {
 		return s, err
 	}
 	_, sharded := info["cluster_shard0"]
@@ -109,7 +92,7 @@ func (a *asker) serverStatus() (s *serverStatus, err error) {
 		s.Source = &f
 	}
 	if _, waits := info["cluster_waiting_for"]; sharded || waits {
-		if s.Cluster, err = a.status(); err != nil {
+		if s.Cluster, err = clusterctl.Status(c); err != nil {
 			return s, err
 		}
 		s.Findings = s.Cluster.Findings // the table shows these
@@ -124,27 +107,25 @@ func (s *serverStatus) write(w io.Writer) error {
 	if !s.Ready {
 		state = s.Reason
 	}
-	t.row("server", state)
-	t.row("version", s.Version+" (commit "+s.Commit+"), up for "+(time.Duration(s.UptimeSeconds)*time.Second).String())
-	t.row("clients", fmt.Sprintf("%d of %d, %d commands a second", s.Clients, s.ClientsMax, s.CommandsPerSecond))
-	memory := mebibytes(s.MemoryBytes)
+	t.Row("server", state)
+	t.Row("version", s.Version+ifCommit(" (commit %s)", s.Commit)+", up for "+(time.Duration(s.UptimeSeconds)*time.Second).String())
+	t.Row("clients", fmt.Sprintf("%d of %d, %d commands a second", s.Clients, s.ClientsMax, s.CommandsPerSecond))
+	memory := cli.Mebibytes(s.MemoryBytes)
 	if s.MemoryMaxBytes > 0 {
-		memory += " of " + mebibytes(s.MemoryMaxBytes)
+		memory += " of " + cli.Mebibytes(s.MemoryMaxBytes)
 	}
-	t.row("memory", memory)
-	t.row("log", mebibytes(s.LogBytes))
+	t.Row("memory", memory)
+	t.Row("log", cli.Mebibytes(s.LogBytes))
 	if s.Source != nil {
-		t.row("source", followingText(s.Source))
+		t.Row("source", s.Source.String())
 	}
 	if s.DeadLetters > 0 {
-		t.row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))
+		t.Row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))
 	}
 	if s.Cluster != nil {
 		t.status()
 	} else {
 		t.findings(s.Findings)
 	}
-	return t.write(w)
+	return t.Print(w)
 }
-
-func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -43,12 +47,37 @@ func explain(cmd *cobra.Command, args []string, err error) error {
 	return err
 }
 
+// redisCLIFlags has our spelling for the flags of redis-cli and similar tools.
+var redisCLIFlags = map[string]string{
+	"host": "--addr HOST", "p": "--addr HOST:PORT", "port": "--addr HOST:PORT", "s": "--addr SOCKET", "a": "--password",
+}
+
+// refuseHostFlag catches the -h HOST of redis-cli, which would print the help and exit with 0.
+func refuseHostFlag(root *cobra.Command, args []string) error {
+	at := slices.Index(args, "-h")
+	if at < 1 || at == len(args)-1 || strings.HasPrefix(args[at+1], "-") || slices.Contains(args[:at], "--") {
+		return nil
+	}
+	cmd, _, _ := root.Find(args[:at])
+	before := cmd.Flag(strings.TrimPrefix(args[at-1], "--"))
+	isValue := strings.HasPrefix(args[at-1], "--") && before != nil && before.NoOptDefVal == ""
+	if sub, _, _ := cmd.Find(args[at+1 : at+2]); cmd.Flag("addr") == nil || isValue || sub != cmd {
+		return nil
+	}
+	return cli.Usagef("-h shows the help: did you mean --addr %s?", args[at+1])
+}
+
 // wrongFlag turns an error about flags into a usage error, which suggests the flag that was
 // probably meant.
 func wrongFlag(cmd *cobra.Command, err error) error {
-	if word, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		word := unknown.GetSpecifiedName()
 		names := regexp.MustCompile(`--[a-z0-9-]+`).FindAllString(cmd.Flags().FlagUsages(), -1)
-		if near := settings.Nearest("--"+word, names); near != "" {
+		near := redisCLIFlags[word]
+		if cmd.Flag("addr") == nil || near == "" {
+			near = settings.Nearest("--"+word, names)
+		}
+		if near != "" {
 			err = fmt.Errorf("%w: did you mean %s?", err, near)
 		}
 	}

@@ -10,11 +10,10 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/migrate/upload"
 )
 
-// A large value is sent in parts. RESTORE with JOIN assembles them under a temporary key. That key
-// has a deadline, which each part extends, so nothing is left behind if the connection breaks. At
-// the end a script renames the key and sets the value's real time to live.
+// Package upload sends a large value. At the end a script gives it its key and its time to live.
 
 // Large is an image of a large value.
 type Large interface {
@@ -119,37 +118,35 @@ func errorOr(err, other error) error {
 // build sends the parts of a value. taken is false if the other server refuses the first one,
 // because it does not know JOIN.
 func (t *target) build(name string, parts iter.Seq[[]byte], timeout time.Duration) (taken bool, err error) {
-	life := strconv.FormatInt((partLife + 2*timeout).Milliseconds(), 10)
+	value := upload.Value{Do: t.do, Name: name, TTL: partLife + 2*timeout, Fresh: true}
 	for part := range parts {
-		if taken {
-			if n, err := t.number("PEXPIRE", name, life); err != nil {
-				return true, err
-			} else if n == 0 {
-				return true, errLost
-			}
-		}
-		err := t.run([]string{"RESTORE", name, life, string(part), "JOIN"})
-		switch {
+		switch err := value.Add(part); {
 		case err == nil:
-			taken = true
 		case err == errReading || err == errWriting:
-			return taken, err
-		case !taken:
+			return false, err
+		case err == upload.ErrLost:
+			_ = value.Discard()
+			return true, errLost
+		case !value.Begun():
 			return false, nil
 		default:
-			_ = t.delete(name)
+			_ = value.Discard() // it expires otherwise
 			return true, err
 		}
 	}
-	return taken, nil
+	return value.Begun(), nil
+}
+
+func (t *target) do(words ...string) (resp.Value, error) {
+	if err := t.send(words); err != nil {
+		return resp.Value{}, err
+	}
+	return t.answer()
 }
 
 // number runs a command that answers with a number.
 func (t *target) number(words ...string) (int64, error) {
-	if err := t.send(words); err != nil {
-		return 0, err
-	}
-	v, err := t.answer()
+	v, err := t.do(words...)
 	n, _ := v.Int()
 	return n, err
 }

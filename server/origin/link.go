@@ -15,6 +15,7 @@ const handshakeTime = 10 * time.Second
 // Link follows a running Redis or Valkey, as its replicas do. Set the fields before the first use.
 type Link struct {
 	Addr     string      // HOST:PORT
+	Unix     bool        // Addr is the path of a socket instead
 	User     string      // empty: the default user
 	Password string      // empty: none
 	TLS      *tls.Config // nil: no TLS
@@ -94,7 +95,11 @@ func (l *Link) dial(ctx context.Context) (*connection, error) {
 	c := &connection{ctx: ctx, link: l}
 	limited, cancel := context.WithTimeout(ctx, l.timeout())
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(limited, "tcp", l.Addr)
+	network := "tcp"
+	if l.Unix {
+		network = "unix"
+	}
+	conn, err := new(net.Dialer).DialContext(limited, network, l.Addr)
 	if err != nil {
 		return nil, c.broken(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -30,6 +31,13 @@ func ParseAddress(text string) (Address, error) {
 		return Address{Network: "unix", Addr: text}, nil
 	case strings.Contains(text, "@"):
 		return Address{}, errors.New("an address with a login begins with redis:// or rediss://")
+	}
+	if _, port, _ := net.SplitHostPort(text); port != "" {
+		if _, err := net.LookupPort("tcp", port); err == nil {
+			return Address{Network: "tcp", Addr: text}, nil
+		}
+	} else if ip, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
+		return Address{Network: "tcp", Addr: net.JoinHostPort(ip.String(), defaultPort)}, nil
 	}
 	a, err := parseURL("redis://" + text)
 	if err != nil || strings.Trim(text, "0123456789") == "" {

@@ -10,6 +10,8 @@ func TestParseAddress(t *testing.T) {
 		"h:1":                      {Network: "tcp", Addr: "h:1"},
 		"h":                        {Network: "tcp", Addr: "h:6379"},
 		"[::1]:2":                  {Network: "tcp", Addr: "[::1]:2"},
+		"::1":                      {Network: "tcp", Addr: "[::1]:6379"},
+		"[fe80::1%lo]:2":           {Network: "tcp", Addr: "[fe80::1%lo]:2"},
 		"./s":                      {Network: "unix", Addr: "./s"},
 		"unix:///run/s?db=3":       {Network: "unix", Addr: "/run/s", DB: 3},
 		"redis://secret@h/":        {Network: "tcp", Addr: "h:6379", Password: "secret"},

@@ -1,3 +1,6 @@
-// Package connect is the connection of a tool to a server or a cluster. It follows MOVED, finds the
-// next leader, and repeats a request after errors that pass.
+// Package connect is how every tool talks to a server or a cluster.
+//
+// An Endpoint has the address, login and TLS configuration. A Conn is one connection that is made
+// from it, and repeats nothing. A Client moves its Conn from node to node and retries. A Pool has a
+// Conn to each primary, for pipelines over many keys. They share SlotMap and the errors.
 package connect

@@ -14,11 +14,11 @@ import (
 // returns the length, and the elements follow. For a string, a status or a number it appends the
 // text to dst. For a null, n is -1. An error reply is returned as a resp.Error.
 func (c *Client) Next(dst []byte) (text []byte, n int, err error) {
-	line, err := c.in.ReadSlice('\n')
+	line, err := c.conn.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
 		line = bytes.Clone(line)
 		var rest []byte
-		rest, err = c.in.ReadBytes('\n')
+		rest, err = c.conn.in.ReadBytes('\n')
 		line = append(line, rest...)
 	}
 	if err != nil {
@@ -44,7 +44,7 @@ func (c *Client) Next(dst []byte) (text []byte, n int, err error) {
 	for left := uint64(length) + 2; left > 0; { // a length that was only announced reserves little
 		from, step := len(dst), int(min(left, 1<<20))
 		dst = slices.Grow(dst, step)[:from+step]
-		if _, err := io.ReadFull(c.in, dst[from:]); err != nil {
+		if _, err := io.ReadFull(c.conn.in, dst[from:]); err != nil {
 			return dst, 0, c.lost(err)
 		}
 		left -= uint64(step)

@@ -9,18 +9,8 @@ import (
 // pipelined is how many commands DoAll sends at a time.
 const pipelined = 1024
 
-// DB returns the database of the next request.
-func (c *Client) DB() int { return c.options.DB }
-
-// Select sends the next requests to another database.
-func (c *Client) Select(db int) {
-	if db != c.options.DB {
-		c.Close()
-		c.options.DB = db
-	}
-}
-
-// OnceAll sends commands once, in a pipeline. Error replies are among the replies.
+// OnceAll sends commands once, in a pipeline. Error replies are among the replies. With an error,
+// it returns the replies that have arrived.
 func (c *Client) OnceAll(commands ...[]string) (replies []resp.Value, err error) {
 	var requests []byte
 	for _, words := range commands {
@@ -29,11 +19,12 @@ func (c *Client) OnceAll(commands ...[]string) (replies []resp.Value, err error)
 	if err := c.Send(requests); err != nil {
 		return nil, err
 	}
-	replies = make([]resp.Value, len(commands))
-	for i := range replies {
-		if replies[i], err = c.replies.Read(); err != nil {
-			return nil, c.lost(err)
+	for range commands {
+		v, err := c.conn.Read()
+		if err != nil {
+			return replies, c.closeAfter(err)
 		}
+		replies = append(replies, v)
 	}
 	return replies, nil
 }
@@ -41,11 +32,18 @@ func (c *Client) OnceAll(commands ...[]string) (replies []resp.Value, err error)
 // DoAll is Do for commands that may run in any order. Lasting errors of single commands are among
 // the replies.
 func (c *Client) DoAll(commands ...[]string) ([]resp.Value, error) {
-	replies := make([]resp.Value, len(commands))
+	replies, _, err := c.DoAllInDoubt(commands...)
+	return replies, err
+}
+
+// DoAllInDoubt is DoAll, and reports for each command whether it may have run twice.
+func (c *Client) DoAllInDoubt(commands ...[]string) (replies []resp.Value, inDoubt []bool, err error) {
+	replies, inDoubt = make([]resp.Value, len(commands)), make([]bool, len(commands))
 	var open []int // the commands that were begun and have no reply yet
 	next := 0
-	return replies, c.Retry(func() (passing error) {
-		for passing == nil && (len(open) > 0 || next < len(commands)) {
+	return replies, inDoubt, c.Retry(func() error {
+		first := c.Connect()
+		for first == nil && (len(open) > 0 || next < len(commands)) {
 			for ; len(open) < pipelined && next < len(commands); next++ {
 				open = append(open, next)
 			}
@@ -53,20 +51,21 @@ func (c *Client) DoAll(commands ...[]string) ([]resp.Value, error) {
 			for i, at := range open {
 				batch[i] = commands[at]
 			}
-			got, err := c.OnceAll(batch...)
-			if err != nil {
-				return err
-			}
+			got, lost := c.OnceAll(batch...)
 			sent := open
 			open = nil
 			for i, at := range sent {
-				if replies[at] = got[i]; Passes(got[i].Err()) {
-					open, passing = append(open, at), cmp.Or(passing, got[i].Err())
+				err := lost
+				if i < len(got) {
+					replies[at], err = got[i], got[i].Err()
+				}
+				if Retryable(err) {
+					open, first, inDoubt[at] = append(open, at), cmp.Or(first, err), inDoubt[at] || InDoubt(err)
 				} else {
 					c.Progressed()
 				}
 			}
 		}
-		return passing
+		return first
 	})
 }

@@ -8,18 +8,24 @@ import (
 )
 
 const (
-	dialWithin  = 5 * time.Second
-	probeAfter  = 3 * time.Second  // of silence, then a second connection asks whether the server lives
-	mostSilence = 20 * time.Second // of a living server, then the connection counts as broken
+	dialTimeout   = 5 * time.Second
+	answerTimeout = 5 * time.Second  // of Ask
+	probeAfter    = 3 * time.Second  // of silence, then a second connection asks whether the server lives
+	maxSilence    = 20 * time.Second // of a living server, then the connection counts as broken
 )
 
-var errSilent = errors.New("the server does not answer")
+// alive reports whether the server answers on a new connection.
+func (c *Conn) alive() bool {
+	probe := c.endpoint.Conn(c.ctx, c.Addr)
+	defer probe.Close()
+	return !InDoubt(probe.open(probeAfter, true))
+}
 
 // watchedConn fails when its server falls silent, as after a power cut.
 type watchedConn struct {
 	net.Conn
 	alive   func() bool
-	patient bool // mostSilence does not apply
+	patient bool // maxSilence does not apply
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {
@@ -31,15 +37,15 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 			return n, err
 		case n > 0:
 			return n, nil
-		case silent >= mostSilence && !c.patient, !c.alive():
-			return 0, errSilent
+		case silent >= maxSilence && !c.patient, !c.alive():
+			return 0, err
 		}
 	}
 }
 
 func (c *watchedConn) Write(p []byte) (done int, err error) {
 	for done < len(p) && err == nil {
-		_ = c.SetWriteDeadline(time.Now().Add(mostSilence)) // Write fails too
+		_ = c.SetWriteDeadline(time.Now().Add(maxSilence)) // Write fails too
 		var n int
 		n, err = c.Conn.Write(p[done:min(len(p), done+256<<10)])
 		done += n

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -56,8 +57,8 @@ func (p *Plan) eachBusyGroup(visit func(d *definition, text string) error) error
 
 func (s *Server) readQueues(into map[id]reply) error {
 	s.client.Select(s.db)
-	return s.onLeaders(func() error {
-		v, err := s.client.Once("XQUEUES")
+	return s.eachLeader(func(c *connect.Conn) error {
+		v, err := c.Do("XQUEUES")
 		for _, row := range v.Elems {
 			if r := pairs(row); !r["group"].IsNull() {
 				into[id{aGroup, s.db, r.text("key"), r.text("group")}] = r

@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -98,8 +99,7 @@ func (q *questions) answer(client *connect.Client) error {
 }
 
 func isMissing(err error) bool {
-	code := connect.Code(err)
-	return code == "WRONGTYPE" || code == "NOGROUP" || code == "ERR" && err.Error() == "ERR no such key"
+	return connect.HasCode(err, "WRONGTYPE", "NOGROUP") || errors.Is(err, resp.ErrNoSuchKey)
 }
 
 // readStreams adds the definitions of those keys that are streams.

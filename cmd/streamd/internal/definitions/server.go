@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -34,14 +33,8 @@ func Meet(client *connect.Client) (*Server, error) {
 	}
 	s := &Server{client: client, db: client.DB(), nowMS: time.Now().UnixMilli(),
 		usual: options{idmpDuration: "100", idmpMaxSize: "100"}}
-	info := map[string]string{}
-	for line := range strings.Lines(string(v.Text)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		info[name] = value
-		if db, err := strconv.Atoi(strings.TrimPrefix(name, "db")); err == nil && db != s.db {
-			s.OtherDatabases = append(s.OtherDatabases, db)
-		}
-	}
+	info := connect.ParseInfo(v)
+	s.OtherDatabases = slices.DeleteFunc(info.Databases(), func(db int) bool { return db == s.db })
 	if info["streamd_version"] == "" {
 		return nil, fmt.Errorf("%s is no streamd, so it has no policies and options", client.Addr())
 	}
@@ -100,74 +93,27 @@ func item(v resp.Value, at int) string {
 	return string(v.Elems[at].Text)
 }
 
-// mostWalks is how often onLeaders tries.
-const mostWalks = 30
-
-// onLeaders calls visit at each leader. It begins again if a shard changes its leader meanwhile,
-// because that shard may have been missed.
-func (s *Server) onLeaders(visit func() error) error {
-	for range mostWalks {
-		before, err := s.layout()
-		if err != nil {
-			return err
-		}
-		leaders, err := s.client.Leaders()
-		if err != nil {
-			return err
-		}
-		for i := 0; i < len(leaders) && err == nil; i++ {
-			s.client.TurnTo(leaders[i])
-			err = visit()
-		}
-		if connect.Passes(err) {
-			time.Sleep(time.Second) // for an election
-			continue
-		} else if err != nil {
-			return err
-		}
-		if after, err := s.layout(); err != nil || after == before {
+func (s *Server) eachLeader(visit func(*connect.Conn) error) error {
+	if s.cluster { // without this permission, the client would take one node for all
+		if _, err := s.client.Do("CLUSTER", "SLOTS"); err != nil {
 			return err
 		}
 	}
-	return errors.New("the streams cannot be listed, because leaders keep changing or connections ending")
-}
-
-// layout returns a text that changes when a slot gets another leader.
-func (s *Server) layout() (string, error) {
-	if !s.cluster {
-		return "", nil
-	}
-	v, err := s.client.Do("CLUSTER", "SLOTS")
-	var ranges []string
-	for _, r := range v.Elems {
-		if len(r.Elems) > 2 {
-			ranges = append(ranges, item(r, 0)+"-"+item(r, 1)+" "+item(r.Elems[2], 2))
-		}
-	}
-	slices.Sort(ranges)
-	return strings.Join(ranges, ","), err
+	return s.client.EachLeader(visit)
 }
 
 // streamKeys lists the streams of a database for which wanted is true. A key may come twice.
 func (s *Server) streamKeys(db int, wanted func(key string) bool) (keys []string, err error) {
 	s.client.Select(db)
-	err = s.onLeaders(func() error {
-		for cursor := "0"; ; {
-			v, err := s.client.Once("SCAN", cursor, "TYPE", "stream", "COUNT", "2000")
-			if err != nil {
-				return fmt.Errorf("SCAN: %w", err)
-			} else if len(v.Elems) != 2 {
-				return resp.ErrReply
-			}
-			for _, key := range v.Elems[1].Elems {
-				if wanted(string(key.Text)) {
-					keys = append(keys, string(key.Text))
+	err = s.eachLeader(func(c *connect.Conn) error {
+		return c.Scan(db, []string{"TYPE", "stream", "COUNT", "2000"}, func(some [][]byte) error {
+			for _, key := range some {
+				if wanted(string(key)) {
+					keys = append(keys, string(key))
 				}
 			}
-			if cursor = item(v, 0); cursor == "0" {
-				return nil
-			}
-		}
+			return nil
+		})
 	})
 	return keys, err
 }

@@ -1,23 +1,17 @@
 package importer
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
 // ask sends a command to a single server, and waits for the answer for a limited time.
-func (p *Place) ask(words ...string) (resp.Value, error) { return p.nodes[0].ask(words...) }
-
-func (n *node) ask(words ...string) (resp.Value, error) {
-	_ = n.conn.SetDeadline(time.Now().Add(answerTime)) // fails only if closed; then the command fails too
-	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
-	return n.do(words...)
-}
+func (p *Place) ask(words ...string) (resp.Value, error) { return p.Nodes[0].Ask(words...) }
 
 // askUntilAnswered is like ask, but reconnects and repeats the command if there is no reply.
 func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.Value, err error) {
@@ -27,57 +21,50 @@ func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.V
 			return v, err
 		}
 		time.Sleep(pause)
-		ctx, cancel := context.WithCancel(p.ctx) // canceling ctx closes the connection
-		late := time.AfterFunc(answerTime, cancel)
-		conn, failed := p.dial(ctx, p.nodes[0].addr)
-		late.Stop()
-		if failed == nil {
-			_ = p.nodes[0].conn.Close()
-			p.nodes[0].conn, p.nodes[0].Client = conn, resp.NewClient(conn)
+		// A refused login must not look like a refusal of the command.
+		if next := p.Conn(p.Nodes[0].Addr); next.Probe() == nil {
+			p.Nodes[0].Close()
+			*p.Nodes[0] = *next
 		}
 	}
 	return v, err
 }
 
-// info returns the fields of a section of INFO.
-func (n *node) info(section string) (map[string]string, error) {
-	v, err := n.ask("INFO", section)
-	return fields(v.Text), err
+// askInfo returns the fields of a section of INFO.
+func askInfo(n *connect.Conn, section string) (connect.Fields, error) {
+	v, err := n.Ask("INFO", section)
+	return connect.ParseInfo(v), err
 }
 
-func (n *node) replication() (map[string]string, error) { return n.info("replication") }
-
-// setting returns the value of a setting.
-func (n *node) setting(name string) (string, error) {
-	v, err := n.ask("CONFIG", "GET", name)
+// askSetting returns the value of a setting.
+func askSetting(n *connect.Conn, name string) (string, error) {
+	v, err := n.Ask("CONFIG", "GET", name)
 	if err != nil {
 		return "", err
 	}
 	if len(v.Elems) != 2 {
-		return "", fmt.Errorf("%s: CONFIG: %w", n.addr, resp.Error("ERR there is no setting "+name))
+		return "", fmt.Errorf("%s: CONFIG: %w", n.Addr, resp.Error("ERR there is no setting "+name))
 	}
 	return string(v.Elems[1].Text), nil
 }
 
 // configFile returns the path of the server's configuration file, "" if it names none.
-func (n *node) configFile() string {
-	info, _ := n.info("server") // empty after an error
+func configFile(n *connect.Conn) string {
+	info, _ := askInfo(n, "server") // empty after an error
 	return info["config_file"]
 }
 
 // sharesConfig reports whether two servers on one host were started with the same file. Neither may
 // rewrite it, because the other would refuse some of the new lines at its next start.
-func sharesConfig(a, b *node) bool {
-	file := a.configFile()
-	return file != "" && file == b.configFile() && a.remoteHost() == b.remoteHost()
+func sharesConfig(a, b *connect.Conn) bool {
+	file := configFile(a)
+	return file != "" && file == configFile(b) && remoteHost(a) == remoteHost(b)
 }
 
 // remoteHost returns the IP address of the server, "" if it runs on this machine.
-func (n *node) remoteHost() string {
-	if addr, ok := n.conn.RemoteAddr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() {
+func remoteHost(n *connect.Conn) string {
+	if addr, ok := n.RemoteAddr().(*net.TCPAddr); ok && !addr.IP.IsLoopback() {
 		return addr.IP.String()
 	}
 	return ""
 }
-
-func (n *node) close() { _ = n.conn.Close() }

@@ -64,7 +64,7 @@ func (b *Back) readEarlier() (err error) {
 		return err
 	}
 	if b.earlier.begun() && b.earlier.addr != b.redis.name() {
-		return fmt.Errorf("%s has gone back to %s already, so its keys are out of date", b.from.nodes[0].addr, b.earlier.addr)
+		return fmt.Errorf("%s has gone back to %s already, so its keys are out of date", b.from.Nodes[0].Addr, b.earlier.addr)
 	}
 	b.earlier.addr = b.redis.name()
 	if !b.Copied() && len(b.earlier.with(b.choice)) > maxTakeoverBytes {
@@ -105,7 +105,7 @@ func (b *Back) checkNotEmpty() error {
 	if err != nil || others == 0 || b.tolerance.Accept {
 		return err
 	}
-	return fmt.Errorf("%s is empty, so the keys of %s would be deleted: if that is right, add --accept-skipped", b.from.nodes[0].addr, b.redis.name())
+	return fmt.Errorf("%s is empty, so the keys of %s would be deleted: if that is right, add --accept-skipped", b.from.Nodes[0].Addr, b.redis.name())
 }
 
 // Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
@@ -170,7 +170,7 @@ func (b *Back) endRound() error {
 // Finish makes the streamd refuse writes, and the Redis accept them. held is how long writes have
 // waited. An error says which server accepts writes.
 func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
-	from, to := b.from.nodes[0].addr, b.redis.name()
+	from, to := b.from.Nodes[0].Addr, b.redis.name()
 	if !b.Copied() {
 		if err := b.commit(ctx); err != nil {
 			if b.earlier.begun() { // the streamd must go on refusing writes

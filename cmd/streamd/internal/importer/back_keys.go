@@ -2,11 +2,12 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -100,14 +101,16 @@ func (b *Back) copyBatch(db, other int, keys [][]byte) error {
 
 // convert returns the image of a key in the form that the Redis takes, and names what it lacks.
 func (b *Back) convert(db int, key []byte, i image) (_ image, losses []string, err error) {
-	if i.refused != nil && strings.Contains(i.refused.Error(), "delayed entries") {
-		if i, err = b.withoutDelayed(db, key); err != nil {
+	if connect.HasDelayed.In(i.refused) {
+		without, err := b.from.dump(db, [][]byte{key}, "HANDBACK", "DUMP")
+		if err != nil {
 			return i, nil, err
 		}
+		i = without[0]
 	}
-	tooLong := i.refused != nil && strings.Contains(i.refused.Error(), string(resp.ErrStringTooLong))
+	tooLong := errors.Is(i.refused, resp.ErrStringTooLong)
 	if i.refused != nil && !tooLong {
-		return i, nil, fmt.Errorf("%s: DUMP %s: %w", b.from.of(key).addr, resp.Quote(key), i.refused)
+		return i, nil, fmt.Errorf("%s: DUMP %s: %w", b.from.Of(key).Addr, resp.Quote(key), i.refused)
 	}
 	if i.payload != nil {
 		if i.payload, losses, err = b.redis.release.Convert(i.payload); err != nil {
@@ -120,18 +123,6 @@ func (b *Back) convert(db int, key []byte, i image) (_ image, losses []string, e
 	return i, losses, nil
 }
 
-// withoutDelayed returns the image of a stream without its delayed entries.
-func (b *Back) withoutDelayed(db int, key []byte) (image, error) {
-	err := b.from.send(db, [][]byte{key}, func(n *node, key []byte) {
-		n.Queue("HANDBACK", "DUMP", string(key))
-		n.Queue("PEXPIRETIME", string(key))
-	})
-	if err != nil {
-		return image{}, err
-	}
-	return b.from.of(key).readImage()
-}
-
 // deleteExtra deletes those keys of the Redis's database db that the streamd lacks. It keeps keys
 // that cannot have been on the streamd, because the Redis has the only copy of them.
 func (b *Back) deleteExtra(db, other int, keys [][]byte, note func(string)) error {
@@ -141,7 +132,7 @@ func (b *Back) deleteExtra(db, other int, keys [][]byte, note func(string)) erro
 	if reason, err := b.from.lacks(other); err != nil {
 		return err
 	} else if reason != "" {
-		note(fmt.Sprintf("kept: %d keys in database %d, which %s does not have", len(keys), db, b.from.nodes[0].addr))
+		note(fmt.Sprintf("kept: %d keys in database %d, which %s does not have", len(keys), db, b.from.Nodes[0].Addr))
 		return nil
 	}
 	found, err := b.from.have(other, keys)
@@ -163,22 +154,4 @@ func (b *Back) deleteExtra(db, other int, keys [][]byte, note func(string)) erro
 		}
 	}
 	return b.redis.writeKeys(db, writes)
-}
-
-// askEach sends a command for each key, with the key as its last word, and returns the replies.
-func (p *Place) askEach(db int, keys [][]byte, words ...string) ([]resp.Value, error) {
-	err := p.send(db, keys, func(n *node, key []byte) { n.Queue(append(slices.Clip(words), string(key))...) })
-	if err != nil {
-		return nil, err
-	}
-	all := make([]resp.Value, len(keys))
-	for i, key := range keys {
-		if all[i], err = p.of(key).Read(); err == nil {
-			err = all[i].Err()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", p.of(key).addr, words[0], err)
-		}
-	}
-	return all, nil
 }

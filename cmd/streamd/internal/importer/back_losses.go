@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -55,24 +56,24 @@ func (b *Back) copyOthers() error {
 }
 
 func (b *Back) lostPolicies() (left []Left, err error) {
-	v, err := b.from.nodes[0].do("XPOLICY", "LIST")
+	v, err := b.from.Nodes[0].Do("XPOLICY", "LIST")
 	for _, p := range v.Elems {
-		left = append(left, Left{Reason: "policy " + pairs(p)["name"]})
+		left = append(left, Left{Reason: "policy " + connect.Pairs(p)["name"]})
 	}
 	return left, err
 }
 
 // lostUsers names the users whose clients could not log in at the Redis.
 func (b *Back) lostUsers() (left []Left, err error) {
-	own, err := b.from.nodes[0].do("ACL", "USERS")
+	own, err := b.from.Nodes[0].Do("ACL", "USERS")
 	if err != nil || len(own.Elems) == 1 {
 		return nil, err
 	}
-	for _, n := range b.to.nodes {
-		has, err := n.do("ACL", "USERS")
-		why := "create it at " + n.addr
-		if unavailable(err) {
-			why = n.addr + " does not list its users"
+	for _, n := range b.to.Nodes {
+		has, err := n.Do("ACL", "USERS")
+		why := "create it at " + n.Addr
+		if connect.Unavailable(err) {
+			why = n.Addr + " does not list its users"
 		} else if err != nil {
 			return nil, err
 		}
@@ -110,8 +111,8 @@ func (b *Back) copyLibraries() ([]Left, error) {
 		}
 		all[name] = "" // the Redis keeps the code that it has
 	}
-	for _, n := range b.to.nodes {
-		own, err := n.libraries()
+	for _, n := range b.to.Nodes {
+		own, err := askLibraries(n)
 		if errors.Is(err, errUnlisted) {
 			return append(left, Left{Reason: err.Error()}), nil
 		}

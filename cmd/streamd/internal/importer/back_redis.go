@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
@@ -36,7 +37,7 @@ const writeTime = 2 * time.Minute
 
 func newRedisWriter(to *Place) (w *redisWriter, err error) {
 	w = &redisWriter{Place: to, longest: longestWord}
-	for _, n := range to.nodes {
+	for _, n := range to.Nodes {
 		if err := w.examine(n); err != nil {
 			return nil, err
 		}
@@ -55,8 +56,8 @@ func newRedisWriter(to *Place) (w *redisWriter, err error) {
 func (w *redisWriter) name() string { return slices.Min(w.Addrs()) }
 
 // examine finds out what a primary takes.
-func (w *redisWriter) examine(n *node) error {
-	info, err := n.info("default")
+func (w *redisWriter) examine(n *connect.Conn) error {
+	info, err := askInfo(n, "default")
 	if err != nil {
 		return err
 	}
@@ -64,20 +65,20 @@ func (w *redisWriter) examine(n *node) error {
 	_, _ = fmt.Sscanf(version, "%d.%d", &r.Major, &r.Minor) // 0 is refused below
 	switch {
 	case info["streamd_version"] != "":
-		return fmt.Errorf("%s is a streamd: write `streamd import STREAMD --to REDIS --back`", n.addr)
+		return fmt.Errorf("%s is a streamd: write `streamd import STREAMD --to REDIS --back`", n.Addr)
 	case r.Major < 5:
-		return fmt.Errorf("%s has version %q, and --back needs Redis 5.0 or later", n.addr, version)
+		return fmt.Errorf("%s has version %q, and --back needs Redis 5.0 or later", n.Addr, version)
 	case info["role"] == "slave":
-		return fmt.Errorf("%s is a replica: give its master %s:%s as --to", n.addr, info["master_host"], info["master_port"])
+		return fmt.Errorf("%s is a replica: give its master %s:%s as --to", n.Addr, info["master_host"], info["master_port"])
 	case w.release.Major == 0 || cmp.Or(r.Major-w.release.Major, r.Minor-w.release.Minor) < 0:
 		w.release = r
 	}
-	text, _ := n.setting("proto-max-bulk-len") // a service may hide its settings
+	text, _ := askSetting(n, "proto-max-bulk-len") // a service may hide its settings
 	if most, err := strconv.Atoi(text); err == nil {
 		w.longest = min(w.longest, most)
 	}
-	if text, _ := n.setting(fenceSetting); text == fenceValue && !w.Sharded() {
-		_, err := n.ask("EVAL", "return 1", "0")
+	if text, _ := askSetting(n, fenceSetting); text == fenceValue && !w.Sharded() {
+		_, err := n.Ask("EVAL", "return 1", "0")
 		w.fenced, w.scripts = true, err == nil
 	}
 	return nil
@@ -93,8 +94,8 @@ func (w *redisWriter) counters() (map[string]int64, error) {
 		count, _ := strconv.ParseInt(text, 10, 64) // 0 if it is missing
 		all[name] += count
 	}
-	for _, n := range w.nodes {
-		info, err := n.info("all")
+	for _, n := range w.Nodes {
+		info, err := askInfo(n, "all")
 		if err != nil {
 			return nil, err
 		}
@@ -126,9 +127,9 @@ func (w *redisWriter) checkUndisturbed(shared bool) error {
 
 // writeKeys carries out each command at the primary that has its key.
 func (w *redisWriter) writeKeys(db int, commands []redisCommand) error {
-	for _, n := range w.nodes {
-		own := slices.DeleteFunc(slices.Clone(commands), func(c redisCommand) bool { return w.of([]byte(c[1])) != n })
-		if err := n.turnTo(db); err != nil {
+	for _, n := range w.Nodes {
+		own := slices.DeleteFunc(slices.Clone(commands), func(c redisCommand) bool { return w.Of([]byte(c[1])) != n })
+		if err := n.Select(db); err != nil {
 			return err
 		}
 		if err := w.write(n, own, w.scripts); err != nil {
@@ -139,33 +140,32 @@ func (w *redisWriter) writeKeys(db int, commands []redisCommand) error {
 }
 
 // write carries out commands at one primary, and returns the first error.
-func (w *redisWriter) write(n *node, commands []redisCommand, scripted bool) (failed error) {
+func (w *redisWriter) write(n *connect.Conn, commands []redisCommand, scripted bool) (failed error) {
 	if len(commands) == 0 {
 		return nil
 	}
 	if w.fenced {
 		commands = throughFence(commands, scripted)
 	}
-	_ = n.conn.SetDeadline(time.Now().Add(writeTime)) // fails only if closed; then Flush fails too
-	defer func() { _ = n.conn.SetDeadline(time.Time{}) }()
+	defer n.Deadline(writeTime)()
 	for _, c := range commands {
 		n.Queue(c...)
 	}
 	if err := n.Flush(); err != nil {
-		return fmt.Errorf("%s: %w", n.addr, err)
+		return err
 	}
 	check := func(c redisCommand, v resp.Value) {
 		if c[0] == "EVAL" {
 			c = c[len(asScript):]
 		}
 		if err := v.Err(); err != nil && failed == nil {
-			failed = fmt.Errorf("%s: %.200q: %w", n.addr, strings.Join(c[:min(len(c), 2)], " "), err)
+			failed = fmt.Errorf("%s: %.200q: %w", n.Addr, strings.Join(c[:min(len(c), 2)], " "), err)
 		}
 	}
 	for i, c := range commands {
 		v, err := n.Read()
 		if err != nil {
-			return cmp.Or(failed, fmt.Errorf("%s: %w", n.addr, err))
+			return cmp.Or(failed, err)
 		}
 		check(c, v)
 		for j, queued := range commands[max(i-len(v.Elems), 0):i] { // only EXEC answers with elements

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // savePoll is the time between two checks of a running save.
@@ -15,14 +17,14 @@ var errSaveFailed = errors.New("BGSAVE failed, and its log says why")
 // writable, with the keys from before the copy. It runs before the commit, because a repeated run
 // trusts a committed copy.
 func (b *Back) save() error {
-	for _, n := range b.to.nodes {
+	for _, n := range b.to.Nodes {
 		err := b.saveNode(n)
 		switch {
 		case err == nil:
 		case !refused(err) && !errors.Is(err, errSaveFailed):
 			return err
 		case b.tolerance.Accept, refused(err) && !b.redis.fenced: // managed services refuse BGSAVE
-			b.note(fmt.Sprintf("warning: a crash of %s before its next snapshot loses the copy (%v)", n.addr, err))
+			b.note(fmt.Sprintf("warning: a crash of %s before its next snapshot loses the copy (%v)", n.Addr, err))
 		default:
 			return fmt.Errorf("%w; a crash would lose the copy: remove the cause, or add --accept-skipped", err)
 		}
@@ -30,8 +32,8 @@ func (b *Back) save() error {
 	return nil
 }
 
-func (b *Back) saveNode(n *node) error {
-	info, err := n.info("persistence")
+func (b *Back) saveNode(n *connect.Conn) error {
+	info, err := askInfo(n, "persistence")
 	if err != nil || info["aof_enabled"] == "1" {
 		return err
 	}
@@ -40,7 +42,7 @@ func (b *Back) saveNode(n *node) error {
 		if _, err := b.awaitSave(n); err != nil { // a running save lacks the last writes
 			return err
 		}
-		if _, err = n.ask("BGSAVE"); !refused(err) {
+		if _, err = n.Ask("BGSAVE"); !refused(err) {
 			break
 		}
 	}
@@ -50,16 +52,16 @@ func (b *Back) saveNode(n *node) error {
 	if ok, err := b.awaitSave(n); ok || err != nil {
 		return err
 	}
-	return fmt.Errorf("%s: %w", n.addr, errSaveFailed)
+	return fmt.Errorf("%s: %w", n.Addr, errSaveFailed)
 }
 
 // awaitSave prolongs the hold until n writes no snapshot. ok reports whether its last save succeeded.
-func (b *Back) awaitSave(n *node) (ok bool, err error) {
+func (b *Back) awaitSave(n *connect.Conn) (ok bool, err error) {
 	for ; ; time.Sleep(savePoll) {
 		if err := b.source.poll(); err != nil {
 			return false, err
 		}
-		info, err := n.info("persistence")
+		info, err := askInfo(n, "persistence")
 		if err != nil || info["rdb_bgsave_in_progress"] != "1" && info["aof_rewrite_in_progress"] != "1" {
 			return info["rdb_last_bgsave_status"] == "ok", err
 		}

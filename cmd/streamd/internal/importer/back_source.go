@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/admin"
 )
 
@@ -25,7 +25,7 @@ type handback struct {
 }
 
 func startHandback(from *Place) (*handback, error) {
-	p, err := Open(from.ctx, from.dial, from.nodes[0].addr)
+	p, err := Open(from.Conn(from.Nodes[0].Addr))
 	if err != nil {
 		return nil, err
 	}
@@ -38,10 +38,10 @@ func startHandback(from *Place) (*handback, error) {
 }
 
 func (h *handback) start() error {
-	for _, n := range h.nodes {
-		v, err := n.ask("HANDBACK", "START")
-		if refused(err) && strings.Contains(err.Error(), "unknown command") {
-			return fmt.Errorf("%s lacks HANDBACK: --back leads from a streamd 0.4.0 or later to the Redis at --to", n.addr)
+	for _, n := range h.Nodes {
+		v, err := n.Ask("HANDBACK", "START")
+		if connect.UnknownCommand.In(err) {
+			return fmt.Errorf("%s lacks HANDBACK: --back leads from a streamd 0.4.0 or later to the Redis at --to", n.Addr)
 		}
 		if err != nil {
 			return err
@@ -50,7 +50,7 @@ func (h *handback) start() error {
 			h.gone = append(h.gone, string(to.Text))
 		}
 	}
-	if len(h.gone) != max(h.shards, 1) {
+	if len(h.gone) != max(h.Shards, 1) {
 		return errors.New("the cluster is changing its leaders: run the same command again")
 	}
 	return nil
@@ -76,13 +76,13 @@ func (h *handback) takenOver() (least takeover, err error) {
 
 // poll collects the changes, and begins or prolongs the hold if heldSince is set.
 func (h *handback) poll() error {
-	for _, n := range h.nodes {
+	for _, n := range h.Nodes {
 		if !h.heldSince.IsZero() {
-			if _, err := n.ask("HANDBACK", "HOLD", strconv.FormatInt(holdTime.Milliseconds(), 10)); err != nil {
+			if _, err := n.Ask("HANDBACK", "HOLD", strconv.FormatInt(holdTime.Milliseconds(), 10)); err != nil {
 				return err
 			}
 		}
-		v, err := n.do("HANDBACK", "CHANGES")
+		v, err := n.Do("HANDBACK", "CHANGES")
 		if err != nil {
 			return err
 		}
@@ -116,8 +116,8 @@ func (h *handback) commit(to string) (bool, error) {
 	if err := h.poll(); err != nil || h.all || len(h.changed) > 0 {
 		return false, err
 	}
-	for _, n := range h.nodes {
-		v, err := n.ask("HANDBACK", "COMMIT", to)
+	for _, n := range h.Nodes {
+		v, err := n.Ask("HANDBACK", "COMMIT", to)
 		if done, _ := v.Int(); err != nil || done == 0 {
 			return false, err
 		}
@@ -140,11 +140,11 @@ func (h *handback) undo() (err error) {
 }
 
 func (h *handback) release() error {
-	if err := h.reopen(); err != nil {
+	if err := h.Reopen(); err != nil {
 		return err
 	}
-	for _, n := range h.nodes {
-		if _, err := n.ask("REPLICAOF", "NO", "ONE"); err != nil && !errors.Is(err, admin.ErrNoSource) {
+	for _, n := range h.Nodes {
+		if _, err := n.Ask("REPLICAOF", "NO", "ONE"); err != nil && !errors.Is(err, admin.ErrNoSource) {
 			return err
 		}
 	}

@@ -1,11 +1,11 @@
 package importer
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/rdb"
@@ -82,16 +82,16 @@ func decode(payload []byte) (rdb.Value, error) {
 
 // dumpsWhole reports whether all nodes answer XIMPORT DUMP.
 func (p *Place) dumpsWhole() bool {
-	return !slices.ContainsFunc(p.nodes, func(n *node) bool {
-		v, err := n.do("XIMPORT", "DUMP", notePrefix)
-		return err == nil && !v.IsNull() || unavailable(err)
+	return !slices.ContainsFunc(p.Nodes, func(n *connect.Conn) bool {
+		v, err := n.Do("XIMPORT", "DUMP", notePrefix)
+		return err == nil && !v.IsNull() || connect.Unavailable(err)
 	})
 }
 
 // meet finds out whether the source is a streamd, and whether its streams can be read whole.
 func (v *Verifier) meet() error {
-	info, err := v.from.nodes[0].do("INFO", "server")
-	v.broker = fields(info.Text)["streamd_version"] != ""
+	info, err := v.from.Nodes[0].Do("INFO", "server")
+	v.broker = connect.ParseInfo(info)["streamd_version"] != ""
 	v.from.whole = v.broker && v.from.dumpsWhole() && v.to.dumpsWhole()
 	v.to.whole = v.from.whole
 	return err
@@ -112,8 +112,8 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 	}
 	var lost []string
 	for _, q := range questions {
-		answer, err := v.from.of(key).do(q[1:]...)
-		if e := resp.Error(""); err != nil && (!errors.As(err, &e) || e.Code() != "ERR") { // ERR: a release without it
+		answer, err := v.from.Of(key).Do(q[1:]...)
+		if err != nil && connect.Code(err) != "ERR" { // ERR: a release without it
 			return "", err
 		}
 		if slices.ContainsFunc(answer.Elems, func(row resp.Value) bool {
@@ -123,7 +123,7 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 		}
 	}
 	if lost == nil {
-		if own, err := v.from.of(key).hasDeadlines(string(key), value.Stream); err != nil || !own {
+		if own, err := hasDeadlines(v.from.Of(key), string(key), value.Stream); err != nil || !own {
 			return "", err
 		}
 		lost = []string{"deadlines of entries"}
@@ -133,10 +133,10 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 
 // hasDeadlines reports whether an entry of s, the stream at key, has a deadline that does not follow
 // from the stream's TTL. s may be nil.
-func (n *node) hasDeadlines(key string, s *stream.Stream) (own bool, err error) {
-	options, err := n.do("XCFGGET", key)
-	ttl, known := pairs(options)["TTL"]
-	if err != nil && !unavailable(err) {
+func hasDeadlines(n *connect.Conn, key string, s *stream.Stream) (own bool, err error) {
+	options, err := n.Do("XCFGGET", key)
+	ttl, known := connect.Pairs(options)["TTL"]
+	if err != nil && !connect.Unavailable(err) {
 		return false, err
 	} else if !known || s == nil { // before release 0.3.0, entries have no deadlines
 		return false, nil
@@ -156,7 +156,7 @@ func (n *node) hasDeadlines(key string, s *stream.Stream) (own bool, err error) 
 			own = own || trace.Err() != nil || ms != 0 && ms != int64(ids[i].MS)+ttlMS
 		}
 		if err != nil {
-			return false, fmt.Errorf("%s: XTRACE: %w", n.addr, err)
+			return false, fmt.Errorf("%s: XTRACE: %w", n.Addr, err)
 		}
 	}
 	return own, nil

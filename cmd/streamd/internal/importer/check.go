@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/settings"
@@ -53,8 +54,8 @@ func (r *Report) add(what, found, advice string, blocks bool) {
 type checker struct {
 	*Report
 	place  *Place
-	server *node
-	info   map[string]string
+	server *connect.Conn
+	info   connect.Fields
 	used   []int64 // databases that have keys on this server
 }
 
@@ -62,21 +63,21 @@ type checker struct {
 // them with what streamd supports. It changes nothing. If the connection's user may not run a
 // query, Check reports that as a finding.
 func Check(place *Place) (*Report, error) {
-	r := &Report{Primaries: len(place.nodes)}
+	r := &Report{Primaries: len(place.Nodes)}
 	var all []*checker
-	for _, n := range place.nodes {
-		v, err := n.do("INFO")
+	for _, n := range place.Nodes {
+		v, err := n.Do("INFO")
 		if err != nil {
 			return nil, err
 		}
-		c := &checker{Report: r, place: place, server: n, info: fields(v.Text)}
+		c := &checker{Report: r, place: place, server: n, info: connect.ParseInfo(v)}
 		c.describe()
 		all = append(all, c)
 	}
 	for _, c := range all {
 		for _, step := range []func() error{c.commands, c.types, c.functions, c.modules, c.settings, c.users, c.databases, c.neighbours, c.switching} {
 			if err := step(); err != nil {
-				return nil, fmt.Errorf("%s: %w", c.server.addr, err)
+				return nil, err
 			}
 		}
 	}
@@ -94,22 +95,6 @@ func rank(f Finding) int {
 	return 1
 }
 
-// fields reads a reply of INFO.
-func fields(text []byte) map[string]string {
-	all := map[string]string{}
-	for line := range strings.Lines(string(text)) {
-		if name, value, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ":"); ok {
-			all[name] = value
-		}
-	}
-	return all
-}
-
-func (c *checker) number(field string) int64 {
-	n, _ := strconv.ParseInt(c.info[field], 10, 64) // 0 if it is missing
-	return n
-}
-
 // describe reads the server's name, version and data size from INFO.
 func (c *checker) describe() {
 	c.Server = "Redis " + c.info["redis_version"]
@@ -118,8 +103,8 @@ func (c *checker) describe() {
 			c.Server = other + " " + version
 		}
 	}
-	c.Uptime = time.Duration(c.number("uptime_in_seconds")) * time.Second
-	c.Bytes += cmp.Or(c.number("used_memory_dataset"), c.number("used_memory"))
+	c.Uptime = time.Duration(c.info.Int("uptime_in_seconds")) * time.Second
+	c.Bytes += cmp.Or(c.info.Int("used_memory_dataset"), c.info.Int("used_memory"))
 	for name, value := range c.info {
 		db, err := strconv.ParseInt(strings.TrimPrefix(name, "db"), 10, 64)
 		if err != nil || !strings.HasPrefix(value, "keys=") {
@@ -145,16 +130,13 @@ func keysOf(line string) int64 {
 // unless the server does not know the command.
 func (c *checker) ask(what string, words ...string) (v resp.Value, ok bool, err error) {
 	v, err = c.server.Do(words...)
-	if err != nil {
-		return v, false, fmt.Errorf("%s: %w", strings.Join(words, " "), err)
-	}
 	if refused := v.Err(); refused != nil {
-		if !strings.HasPrefix(refused.Error(), "ERR unknown") { // an older server lacks the feature
+		if !connect.Unknown.In(refused) { // an older server lacks the feature
 			c.add(what, refused.Error(), "not checked: log in as a user who may use "+strings.Join(words, " "), false)
 		}
 		return v, false, nil
 	}
-	return v, true, nil
+	return v, err == nil, err
 }
 
 func (c *checker) functions() error {
@@ -163,7 +145,7 @@ func (c *checker) functions() error {
 		return err
 	}
 	for _, library := range v.Elems {
-		about := pairs(library)
+		about := connect.Pairs(library)
 		if _, err := script.ReadLibrary([]byte(about["library_code"])); err != nil {
 			c.add("functions", about["library_name"], "streamd cannot load this library: "+err.Error(), true)
 		}
@@ -178,7 +160,7 @@ func (c *checker) modules() error {
 	}
 	var names []string
 	for _, module := range v.Elems {
-		names = append(names, pairs(module)["name"])
+		names = append(names, connect.Pairs(module)["name"])
 	}
 	c.add("modules", some(names), "nothing: what is used of them stands under commands and types", false)
 	return nil
@@ -220,15 +202,6 @@ func (c *checker) databases() error {
 	}
 	c.add("databases", some(names), "nothing, if they move to a single streamd: a cluster has only database 0", false)
 	return nil
-}
-
-// pairs reads a map, or an array of names and values.
-func pairs(v resp.Value) map[string]string {
-	all := map[string]string{}
-	for i := 0; i+1 < len(v.Elems); i += 2 {
-		all[string(v.Elems[i].Text)] = string(v.Elems[i+1].Text)
-	}
-	return all
 }
 
 // mostNamed bounds how many names a finding lists.

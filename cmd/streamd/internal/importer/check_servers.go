@@ -9,7 +9,7 @@ import (
 
 // neighbours names the replicas and Sentinels of a single server.
 func (c *checker) neighbours() error {
-	if len(c.place.nodes) > 1 {
+	if len(c.place.Nodes) > 1 {
 		c.add("cluster", some(c.place.Addrs()), "--switch takes a single server: copy with --scan, and stop the writers for its last run", false)
 		return nil
 	}
@@ -32,14 +32,14 @@ func (c *checker) neighbours() error {
 
 // switching says how --switch differs for an old version of Redis.
 func (c *checker) switching() error {
-	if len(c.place.nodes) > 1 {
+	if len(c.place.Nodes) > 1 {
 		return nil
 	}
 	if !pausesWrites(c.info) {
 		c.add("switch", "Redis before 6.2 cannot hold back writes", "nothing: --switch makes it refuse them a moment earlier", false)
 	}
 	switch {
-	case !hasUsers(c.info) && c.server.runsScripts():
+	case !hasUsers(c.info) && runsScripts(c.server):
 		c.add("switch", "clients run scripts", scriptsWrite, false)
 	case hasUsers(c.info) && scriptsPassFence(c.info):
 		c.add("switch", "scripts ignore "+fenceSetting+" in this version", "--switch takes EVAL from its users: its login needs ACL SETUSER", false)

@@ -16,7 +16,7 @@ func TestCheckOfPrimaries(t *testing.T) {
 		s.replies["CONFIG GET *"] = string(resp.AppendRequest(nil, setting, "no"))
 		s.replies["SCAN"] = "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n"
 		s.replies["TYPE"] = "+list\r\n"
-		cluster.nodes = append(cluster.nodes, s.place().nodes...)
+		cluster.Nodes = append(cluster.Nodes, s.place().Nodes...)
 	}
 	r, err := Check(cluster)
 	if err != nil || r.Keys != 6 || r.Looked != 2 || r.Blocked() > 0 {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/machine"
@@ -27,7 +28,7 @@ func (c *checker) commands() error {
 		return err
 	}
 	table, missing := admin.NewTable(), []use{}
-	for name, value := range fields(v.Text) {
+	for name, value := range connect.ParseInfo(v) {
 		name = strings.TrimPrefix(name, "cmdstat_")
 		counts := map[string]int64{}
 		for part := range strings.SplitSeq(value, ",") {

@@ -9,24 +9,25 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/migrate/upload"
 	"github.com/streamd/streamd/server/origin"
 )
 
 // Copier sends the keys of a snapshot to another server or cluster, and replaces keys that exist
 // there. It is an origin.Sink that stops after the snapshot by returning ErrLoaded.
 type Copier struct {
-	to     *Place
-	choice Selection
-	left   func(Left)
-	pipes  map[*node]*pipe
-	// temporary name of the large value being copied; nil if there is none or it is left out
-	part   []byte
-	partDB int // the database of part
-	keys   atomic.Int64
-	record *record // nil: the copies are not recorded
+	to      *Place
+	choice  Selection
+	left    func(Left)
+	pipes   map[*connect.Conn]*pipe
+	large   *upload.Value // the large value being copied; nil if there is none or it is left out
+	largeDB int
+	keys    atomic.Int64
+	record  *record // nil: the copies are not recorded
 
 	libraries libraries // of all snapshots so far
 	// streams has the copied streams of each source database. It is nil unless the target has policies.
@@ -47,9 +48,9 @@ func NewCopier(to *Place, choice Selection, left func(Left)) *Copier {
 
 // connect makes a pipe to each node.
 func (c *Copier) connect() {
-	c.pipes = map[*node]*pipe{}
-	for _, n := range c.to.nodes {
-		c.pipes[n] = &pipe{node: n, sending: func() error { return c.record.flush() }, refused: func(r request, reason resp.Error) {
+	c.pipes = map[*connect.Conn]*pipe{}
+	for _, n := range c.to.Nodes {
+		c.pipes[n] = &pipe{Conn: n, sending: func() error { return c.record.flush() }, refused: func(r request, reason resp.Error) {
 			c.keys.Add(-1)
 			c.left(Left{r.from, r.key, string(reason), machine.Unusable(string(reason))})
 		}}
@@ -86,7 +87,7 @@ func (c *Copier) Loaded(_ origin.Position, libraries [][]byte) error {
 }
 
 // drain waits until the target has answered all requests sent so far.
-func (c *Copier) drain() error { return c.mend(c.drainPipes()) }
+func (c *Copier) drain() error { return c.resendAfter(c.drainPipes()) }
 
 func (c *Copier) drainPipes() error {
 	for _, p := range c.pipes {
@@ -97,34 +98,21 @@ func (c *Copier) drainPipes() error {
 	return nil
 }
 
-const (
-	// mostMends and mendPause bound how long a cluster may be without a leader.
-	mostMends = 60
-	mendPause = 500 * time.Millisecond
-)
-
-// mend recovers from an error that means that other nodes of the cluster now own the keys. It finds
-// these nodes and resends all unanswered requests. A key may arrive twice, which is harmless
+// resendAfter recovers from an error that means that other nodes of the cluster now own the keys.
+// It resends all unanswered requests to these nodes. A key may arrive twice, which is harmless
 // because both copies are the same.
-func (c *Copier) mend(err error) error {
-	for try := 0; err != nil && c.to.Sharded() && elsewhere(err); try++ {
-		if try == mostMends || c.to.ctx.Err() != nil {
-			return err
-		}
-		if try > 0 {
-			time.Sleep(mendPause)
-		}
-		var again []request
+func (c *Copier) resendAfter(err error) error {
+	if !c.to.Sharded() {
+		return err
+	}
+	return c.to.Recover(err, func() (err error) {
+		var open []request
 		for _, p := range c.pipes {
-			again = append(again, p.unanswered()...)
-		}
-		if c.to.reopen() != nil {
-			continue
+			open = append(open, p.unanswered()...)
 		}
 		c.connect()
-		err = nil
-		for _, r := range again {
-			p := c.pipes[c.to.of(r.key)]
+		for _, r := range open {
+			p := c.pipes[c.to.Of(r.key)]
 			if r.selects {
 				continue
 			}
@@ -137,11 +125,11 @@ func (c *Copier) mend(err error) error {
 			}
 			err = p.putAgain(r)
 		}
-		if err == nil {
-			err = c.drainPipes()
+		if err != nil {
+			return err
 		}
-	}
-	return err
+		return c.drainPipes()
+	})
 }
 
 // Take implements origin.Sink.
@@ -181,7 +169,7 @@ func (c *Copier) Take(item *origin.Item) error {
 		r.noteCopy(keyHash(p.DB, db, p.Key), image{payload: p.Payload, deadlineMS: p.DeadlineMS})
 	}
 	c.keys.Add(1)
-	if err := c.send(db, p, restore(p.Key, p, "REPLACE")...); err != nil {
+	if err := c.send(db, p, restore(p)...); err != nil {
 		return err
 	}
 	return c.bless(db, p)
@@ -204,17 +192,17 @@ func (c *Copier) send(db int, p *rdb.Part, words ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	return c.mend(to.put(request{db: db, from: p.DB, key: bytes.Clone(p.Key)}, words...))
+	return c.resendAfter(to.put(request{db: db, from: p.DB, key: bytes.Clone(p.Key)}, words...))
 }
 
 // pipeTo returns the pipe to the node that has a key, with a database selected.
 func (c *Copier) pipeTo(db int, key []byte) (*pipe, error) {
 	for {
-		to := c.pipes[c.to.of(key)]
-		if to.db == db {
+		to := c.pipes[c.to.Of(key)]
+		if to.DB == db {
 			return to, nil
 		}
-		if err := c.mend(to.turnTo(db)); err != nil {
+		if err := c.resendAfter(to.turnTo(db)); err != nil {
 			return nil, err
 		}
 	}
@@ -232,117 +220,91 @@ func (c *Copier) bless(db int, p *rdb.Part) error {
 // longer argument makes the server close the connection.
 const longestWord = 512 << 20
 
-// restore returns the RESTORE command that stores p under the key name.
-func restore(name []byte, p *rdb.Part, how string) [][]byte {
+// restore returns the RESTORE command that stores p.
+func restore(p *rdb.Part) [][]byte {
 	if rdb.IsWhole(p.Payload) {
-		return [][]byte{[]byte("XIMPORT"), []byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload}
+		return [][]byte{[]byte("XIMPORT"), []byte("RESTORE"), p.Key, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload}
 	}
-	return [][]byte{[]byte("RESTORE"), name, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload, []byte(how), []byte("ABSTTL")}
+	return [][]byte{[]byte("RESTORE"), p.Key, strconv.AppendInt(nil, p.DeadlineMS, 10), p.Payload, []byte("REPLACE"), []byte("ABSTTL")}
 }
 
 // takePart assembles a large value under a temporary name, and renames it once it is complete. So
 // no client sees a partial value under the real key. If a part is refused, the key is left out.
 func (c *Copier) takePart(db int, p *rdb.Part) error {
-	how := "JOIN"
 	if !p.Joins {
-		if err := c.drain(); err != nil {
+		to, err := c.drainedConn(db, p.Key)
+		if err != nil {
 			return err
 		}
-		how, c.part, c.partDB = "REPLACE", temporary(p.Key), db
+		c.large, c.largeDB = &upload.Value{Do: to.Do, Name: temporary(p.Key), MayEmpty: rdb.IsCollection(p.Payload)}, db
 	}
-	if c.part == nil {
+	if c.large == nil {
 		return nil
 	}
-	to, err := c.pipeTo(db, p.Key)
-	if err != nil {
-		return err
-	}
-	refusal, err := to.ask(restore(c.part, p, how)...)
-	if err == nil && refusal == "" && !p.More {
-		err = c.record.noteAssembled(p.DB, db, p.Key, c.part)
-	}
-	if err == nil && refusal == "" && !p.More {
-		refusal, err = c.nameAssembled(to, p)
-		if refusal == "ERR no such key" { // its deadline has passed
-			refusal = ""
-		}
-		if err == nil && refusal == "" {
-			c.part = nil
+	err := c.large.Add(p.Payload)
+	if err == nil && !p.More {
+		if err = c.finishLarge(db, p); err == nil {
+			c.large = nil
 			c.keys.Add(1)
 			return c.bless(db, p)
+		}
+	}
+	if refusal, _ := errors.AsType[resp.Error](err); ofOneKey(err) {
+		c.left(Left{p.DB, bytes.Clone(p.Key), string(refusal), machine.Unusable(string(refusal))})
+		if err = c.large.Discard(); err == nil {
+			c.large = nil
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("%w; this was within the large value %s: import once more", err, resp.Quote(p.Key))
 	}
-	if refusal == "" {
-		return nil
-	}
-	c.left(Left{p.DB, bytes.Clone(p.Key), refusal, machine.Unusable(refusal)})
-	if _, err = to.ask([]byte("DEL"), c.part); err == nil {
-		c.part = nil
-	}
-	return err
+	return nil
 }
 
-// cleanTime bounds how long Close tries to delete an incomplete value.
-const cleanTime = 30 * time.Second
+// drainedConn returns the connection to the owner of a key, with no reply under way.
+func (c *Copier) drainedConn(db int, key []byte) (*connect.Conn, error) {
+	if err := c.drain(); err != nil {
+		return nil, err
+	}
+	n := c.to.Of(key)
+	return n, n.Select(db)
+}
 
-// Close deletes the temporary key of a large value that an error or an interruption left
-// incomplete.
-func (c *Copier) Close() error {
+func (c *Copier) finishLarge(db int, last *rdb.Part) error {
+	if err := c.record.noteAssembled(db, last, []byte(c.large.Name)); err != nil {
+		return err
+	}
+	if last.Rest != nil {
+		return c.large.Place(string(last.Key), last.DeadlineMS, c.large.Name+":rest", last.Rest, "REPLACE")
+	}
+	return c.large.Rename(string(last.Key), last.DeadlineMS, true)
+}
+
+// Close tries to delete a large value that an error or an interruption left incomplete, so that it
+// need not expire.
+func (c *Copier) Close() {
 	if c.record != nil {
 		c.record.to.Close()
 	}
-	if c.part == nil {
-		return nil
+	if c.large == nil {
+		return
 	}
-	ctx, done := context.WithTimeout(context.WithoutCancel(c.to.ctx), cleanTime)
+	ctx, done := context.WithTimeout(context.Background(), 30*time.Second)
 	defer done()
-	for {
-		err := c.to.remove(ctx, c.partDB, c.part)
-		if err == nil {
-			c.part = nil
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the key %s of the target has the begin of a value, and could not be deleted: %w", resp.Quote(c.part), err)
-		case <-time.After(mendPause):
-		}
+	if to, err := c.to.Clone(ctx); err == nil { // the old connections may be broken
+		_, _ = to.Each(c.largeDB, [][]byte{[]byte(c.large.Name)}, []string{"DEL"})
+		to.Close()
 	}
-}
-
-// ask sends a command and waits for the reply. refusal is an error reply that concerns only this
-// command.
-func (p *pipe) ask(words ...[]byte) (refusal string, err error) {
-	if err := p.drain(); err != nil {
-		return "", err
-	}
-	p.QueueBytes(words...)
-	if err := p.Flush(); err != nil {
-		return "", fmt.Errorf("%s: %w", p.addr, err)
-	}
-	v, err := p.Read()
-	if err == nil {
-		err = v.Err()
-	}
-	if reason, ok := err.(resp.Error); ok && ofOneKey(reason) {
-		return string(reason), nil
-	}
-	if err != nil {
-		err = fmt.Errorf("%s: %w", p.addr, err)
-	}
-	return "", err
+	c.large = nil
 }
 
 // temporary returns a name for an incomplete value, in the same slot as key.
-func temporary(key []byte) []byte {
+func temporary(key []byte) string {
 	slot := machine.Slot(key)
 	for i := 0; ; i++ {
 		name := fmt.Appendf(nil, "{%d}streamd-import:%s", i, key)
 		if machine.Slot(name) == slot {
-			return name
+			return string(name)
 		}
 	}
 }

@@ -24,13 +24,14 @@ func TestBrokenValue(t *testing.T) {
 		t.Error(err)
 	}
 	for range 2 {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
+		c.Close()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	want := "DEL " + string(temporary([]byte("k")))
+	if first := "RESTORE " + temporary([]byte("k")) + " 900000  REPLACE"; s.done[0] != first {
+		t.Errorf("the temporary key does not expire: %q", s.done)
+	}
+	want := "DEL " + temporary([]byte("k"))
 	if n := len(s.done); s.done[n-1] != want || slices.Contains(s.done[:n-1], want) {
 		t.Errorf("%q", s.done)
 	}

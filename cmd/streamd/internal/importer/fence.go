@@ -33,12 +33,12 @@ type fenceStep struct{ do, undo []string }
 // newFence plans the fence of a single server, and changes nothing. The result is never nil.
 func newFence(at *Place) (f *fence, err error) {
 	f = &fence{at: at}
-	if f.info, err = at.nodes[0].info("default"); err != nil {
+	if f.info, err = askInfo(at.Nodes[0], "default"); err != nil {
 		return f, err
 	}
-	lag, err := at.nodes[0].setting(lagSetting)
+	lag, err := askSetting(at.Nodes[0], lagSetting)
 	if err == nil {
-		f.before, err = at.nodes[0].setting(fenceSetting)
+		f.before, err = askSetting(at.Nodes[0], fenceSetting)
 	}
 	if err != nil {
 		return f, err
@@ -57,7 +57,7 @@ func settingStep(name, value, before string) fenceStep {
 	return fenceStep{[]string{"CONFIG", "SET", name, value}, []string{"CONFIG", "SET", name, before}}
 }
 
-func (f *fence) addr() string { return f.at.nodes[0].addr }
+func (f *fence) addr() string { return f.at.Nodes[0].Addr }
 
 // raise makes the server refuse writes.
 func (f *fence) raise() error {
@@ -100,7 +100,7 @@ func (f *fence) save() error {
 		return errNoConfig
 	}
 	if scriptsPassFence(f.info) {
-		if file, _ := f.at.nodes[0].setting("aclfile"); file != "" { // Redis 5 has no such setting
+		if file, _ := askSetting(f.at.Nodes[0], "aclfile"); file != "" { // Redis 5 has no such setting
 			if _, err := f.at.ask("ACL", "SAVE"); err != nil {
 				return err
 			}
@@ -132,7 +132,7 @@ func (f *fence) dropWaiting() error {
 // LiftFence makes a server that Switch has fenced accept writes again, and its replicas too. It
 // changes no server that has no fence. notes say what is left for the operator to do.
 func LiftFence(old *Place) (notes []string, err error) {
-	if len(old.nodes) > 1 {
+	if len(old.Nodes) > 1 {
 		return nil, nil // Switch fences no cluster
 	}
 	master, err := newFence(old)

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/admin"
 )
 
@@ -19,15 +20,15 @@ func scriptsPassFence(info map[string]string) bool {
 }
 
 // runsScripts reports whether clients of n may have run scripts.
-func (n *node) runsScripts() bool {
-	used, err := n.info("commandstats")
+func runsScripts(n *connect.Conn) bool {
+	used, err := askInfo(n, "commandstats")
 	return err != nil || used["cmdstat_eval"] != "" || used["cmdstat_evalsha"] != ""
 }
 
 // planScripts adds the steps that take EVAL and EVALSHA from all users.
 func (f *fence) planScripts() error {
 	table := admin.NewTable()
-	users, err := f.at.nodes[0].listUsers(table, f.info)
+	users, err := listUsers(f.at.Nodes[0], table, f.info)
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func expiries(v *rdb.Value) (all []expiry) {
 
 // fingerprint returns a hash of a value and its deadline that does not depend on the encoding.
 func (r *record) fingerprint(v *rdb.Value, deadlineMS int64) uint64 {
-	if !r.to.nodes[0].clocks { // the deadline varies a little
+	if !r.to.clocks { // the deadline varies a little
 		deadlineMS = min(deadlineMS, 1)
 	}
 	sum := xxh3.HashSeed([]byte{byte(v.Type)}, uint64(deadlineMS))

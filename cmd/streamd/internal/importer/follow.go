@@ -41,7 +41,7 @@ func (s *SourceTLS) settings() []string {
 
 // ReplicationIDs returns the value for Source.IDs.
 func (p *Place) ReplicationIDs() ([]string, error) {
-	info, err := p.nodes[0].replication()
+	info, err := askInfo(p.Nodes[0], "replication")
 	if info["role"] != "master" {
 		return nil, err
 	}
@@ -118,23 +118,23 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 // the shard that is furthest behind.
 func (p *Place) Following() (Following, error) {
 	f, err := p.following()
-	if p.shards > 0 && (err != nil || f.Addr != "" && len(f.shards) < p.shards) && p.reopen() == nil {
+	if p.Shards > 0 && (err != nil || f.Addr != "" && len(f.shards) < p.Shards) && p.Reopen() == nil {
 		f, err = p.following() // other nodes may lead now
 	}
-	if err == nil && f.Addr != "" && len(f.shards) < p.shards {
+	if err == nil && f.Addr != "" && len(f.shards) < p.Shards {
 		f.Up, f.Remote, f.offset = false, false, 0
-		f.Trouble = fmt.Sprintf("%d of %d shards have a leader that follows", len(f.shards), p.shards)
+		f.Trouble = fmt.Sprintf("%d of %d shards have a leader that follows", len(f.shards), p.Shards)
 	}
 	return f, err
 }
 
 func (p *Place) following() (all Following, err error) {
-	for _, n := range p.nodes {
-		info, err := n.replication()
+	for _, n := range p.Nodes {
+		info, err := askInfo(n, "replication")
 		if err != nil {
 			return Following{}, err
 		}
-		all.add(FollowingIn(info, p.shards > 0))
+		all.add(FollowingIn(info, p.Shards > 0))
 	}
 	return all, nil
 }
@@ -148,7 +148,7 @@ func (p *Place) CheckLinked() error {
 	if err != nil || f.Addr == "" || f.Up {
 		return err
 	}
-	return fmt.Errorf("%s has no link to its master %s, so %w: read from the master, or promote the replica", p.nodes[0].addr, f.Addr, ErrStale)
+	return fmt.Errorf("%s has no link to its master %s, so %w: read from the master, or promote the replica", p.Nodes[0].Addr, f.Addr, ErrStale)
 }
 
 // add merges the status of another leader into f.
@@ -185,20 +185,20 @@ func Follow(to *Place, source Source) error {
 			return err
 		}
 		if keys > 0 {
-			if info, _ := to.nodes[0].replication(); info["handed_back_to"] != "" {
+			if info, _ := askInfo(to.Nodes[0], "replication"); info["handed_back_to"] != "" {
 				return fmt.Errorf("%s still has %d keys from before --back, with all that was left out: to delete them, send REPLICAOF NO ONE and FLUSHALL to %s",
-					to.nodes[0].addr, keys, strings.Join(to.Addrs(), ", "))
+					to.Nodes[0].Addr, keys, strings.Join(to.Addrs(), ", "))
 			}
-			return fmt.Errorf("%s has %d keys, which would be lost: FLUSHALL it first, or import without --follow", to.nodes[0].addr, keys)
+			return fmt.Errorf("%s has %d keys, which would be lost: FLUSHALL it first, or import without --follow", to.Nodes[0].Addr, keys)
 		}
 	} else if f.Addr != net.JoinHostPort(source.Host, source.Port) && (f.id == "" || !slices.Contains(source.IDs, f.id)) {
-		return fmt.Errorf("%s follows %s already", to.nodes[0].addr, f.Addr)
+		return fmt.Errorf("%s follows %s already", to.Nodes[0].Addr, f.Addr)
 	}
 	if err := to.giveLogin(source); err != nil && f.Addr == "" { // if following already, ignore nodes that are down
 		return err
 	}
-	for _, n := range to.nodes {
-		if _, err := n.do("REPLICAOF", source.Host, source.Port); err != nil {
+	for _, n := range to.Nodes {
+		if _, err := n.Do("REPLICAOF", source.Host, source.Port); err != nil {
 			return fmt.Errorf("%w; the same command tries again", err)
 		}
 	}
@@ -218,17 +218,10 @@ func (p *Place) giveLogin(source Source) (failed error) {
 	if len(set) == 2 {
 		return nil
 	}
-	addrs := p.all
-	if len(addrs) == 0 {
-		addrs = p.Addrs()
-	}
-	others := &Place{}
-	defer others.Close()
-	for _, addr := range addrs {
-		n, err := others.connect(p.ctx, p.dial, addr)
-		if err == nil {
-			_, err = n.do(set...)
-		}
+	for _, addr := range p.Members() {
+		n := p.Conn(addr)
+		_, err := n.Do(set...)
+		n.Close()
 		failed = errors.Join(failed, err)
 	}
 	return failed

@@ -48,7 +48,7 @@ func TestValueDifference(t *testing.T) {
 func TestTemporaryName(t *testing.T) {
 	for _, key := range []string{"k", "{tag}k", "a}b{c", "{}k", ""} {
 		name := temporary([]byte(key))
-		if machine.Slot(name) != machine.Slot([]byte(key)) || !strings.HasSuffix(string(name), ":"+key) {
+		if machine.Slot([]byte(name)) != machine.Slot([]byte(key)) || !strings.HasSuffix(string(name), ":"+key) {
 			t.Errorf("%q becomes %q", key, name)
 		}
 	}

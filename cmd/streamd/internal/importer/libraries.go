@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/script"
@@ -37,14 +38,14 @@ func leftLibrary(name, reason string) Left { return Left{Reason: "library " + na
 // errUnlisted is wrapped by the error for a server that may have libraries, but does not show them.
 var errUnlisted = errors.New("the libraries of functions cannot be read")
 
-// libraries returns the libraries of a server. A server without libraries may refuse FUNCTION LIST.
-func (n *node) libraries() (libraries, error) {
+// askLibraries returns the libraries of a server. A server without libraries may refuse FUNCTION LIST.
+func askLibraries(n *connect.Conn) (libraries, error) {
 	all := libraries{}
-	list, err := n.do("FUNCTION", "LIST", "WITHCODE")
+	list, err := n.Do("FUNCTION", "LIST", "WITHCODE")
 	var refusal resp.Error
 	if !errors.As(err, &refusal) {
 		for _, l := range list.Elems {
-			about := pairs(l)
+			about := connect.Pairs(l)
 			all[about["library_name"]] = about["library_code"]
 		}
 		return all, err
@@ -52,21 +53,21 @@ func (n *node) libraries() (libraries, error) {
 	if refusal.Code() != "ERR" && refusal.Code() != "NOPERM" {
 		return nil, err
 	}
-	info, err := n.do("INFO", "memory")
+	info, err := n.Do("INFO", "memory")
 	if err != nil && !errors.As(err, new(resp.Error)) {
 		return nil, err
 	}
-	if count := fields(info.Text)["number_of_libraries"]; count == "0" || count == "" && refusal.Code() == "ERR" {
+	if count := connect.ParseInfo(info)["number_of_libraries"]; count == "0" || count == "" && refusal.Code() == "ERR" {
 		return all, nil
 	}
-	return nil, fmt.Errorf("%w at %s, which must allow FUNCTION LIST: %s", errUnlisted, n.addr, strings.TrimSpace(string(refusal)))
+	return nil, fmt.Errorf("%w at %s, which must allow FUNCTION LIST: %s", errUnlisted, n.Addr, strings.TrimSpace(string(refusal)))
 }
 
 // libraries returns the libraries of all primaries. left names what cannot be copied from them.
 func (p *Place) libraries() (all libraries, left []Left, err error) {
 	all = libraries{}
-	for _, n := range p.nodes {
-		own, err := n.libraries()
+	for _, n := range p.Nodes {
+		own, err := askLibraries(n)
 		if errors.Is(err, errUnlisted) {
 			left = append(left, Left{Reason: err.Error()})
 		} else if err != nil {
@@ -80,8 +81,8 @@ func (p *Place) libraries() (all libraries, left []Left, err error) {
 // deleteLibraries deletes the chosen libraries on each primary.
 func (p *Place) deleteLibraries(chosen func(name, code string) bool) (deleted int64, err error) {
 	names := map[string]bool{}
-	for _, n := range p.nodes {
-		own, err := n.libraries()
+	for _, n := range p.Nodes {
+		own, err := askLibraries(n)
 		if err != nil {
 			return 0, err
 		}
@@ -89,7 +90,7 @@ func (p *Place) deleteLibraries(chosen func(name, code string) bool) (deleted in
 			if !chosen(name, code) {
 				continue
 			}
-			if _, err := n.do("FUNCTION", "DELETE", name); err != nil {
+			if _, err := n.Do("FUNCTION", "DELETE", name); err != nil {
 				return 0, err
 			}
 			names[name] = true
@@ -104,14 +105,14 @@ func (p *Place) storeLibraries(all libraries) (stored int64, left []Left, err er
 		return 0, nil, nil
 	}
 	sent, refusals := libraries{}, map[string]string{}
-	for _, n := range p.nodes {
-		own, err := n.libraries()
+	for _, n := range p.Nodes {
+		own, err := askLibraries(n)
 		if err != nil && !errors.Is(err, errUnlisted) {
 			return 0, nil, err
 		}
 		lacking := maps.Clone(all)
 		maps.DeleteFunc(lacking, func(name, code string) bool { return own[name] == code })
-		if err := n.storeLibraries(lacking, refusals); err != nil {
+		if err := storeLibraries(n, lacking, refusals); err != nil {
 			return 0, nil, err
 		}
 		maps.Copy(sent, lacking)
@@ -124,19 +125,19 @@ func (p *Place) storeLibraries(all libraries) (stored int64, left []Left, err er
 
 // storeLibraries loads libraries, and notes the reply to each refused one in refusals. It first
 // tries all in one command, because a function may have moved from one library to another.
-func (n *node) storeLibraries(all libraries, refusals map[string]string) error {
+func storeLibraries(n *connect.Conn, all libraries, refusals map[string]string) error {
 	var codes [][]byte
 	for _, name := range all.names() {
 		codes = append(codes, []byte(all[name]))
 	}
 	var refusal resp.Error
 	if len(codes) > 1 {
-		if _, err := n.do("FUNCTION", "RESTORE", string(rdb.AppendLibraries(nil, codes)), "REPLACE"); !errors.As(err, &refusal) {
+		if _, err := n.Do("FUNCTION", "RESTORE", string(rdb.AppendLibraries(nil, codes)), "REPLACE"); !errors.As(err, &refusal) {
 			return err
 		}
 	}
 	for _, name := range all.names() {
-		_, err := n.do("FUNCTION", "LOAD", "REPLACE", all[name])
+		_, err := n.Do("FUNCTION", "LOAD", "REPLACE", all[name])
 		if errors.As(err, &refusal) && (refusal.Code() == "ERR" || refusal.Code() == "NOPERM") {
 			refusals[name] = string(refusal)
 		} else if err != nil {
@@ -185,8 +186,8 @@ func CompareLibraries(from, to *Place, exact bool) (different []Difference, err 
 		return nil, err
 	}
 	reasons := map[string]string{}
-	for _, n := range to.nodes {
-		own, err := n.libraries()
+	for _, n := range to.Nodes {
+		own, err := askLibraries(n)
 		if err != nil {
 			return nil, err
 		}

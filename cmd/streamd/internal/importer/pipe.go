@@ -1,13 +1,10 @@
 package importer
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
-	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -21,7 +18,7 @@ const (
 
 // pipe sends requests to a node without waiting for each reply.
 type pipe struct {
-	*node
+	*connect.Conn
 	sent    []request // sent requests whose replies have not been read
 	queued  []request
 	out     []byte // the queued requests, encoded
@@ -59,10 +56,10 @@ func (p *pipe) unanswered() []request { return slices.Concat(p.sent, p.queued) }
 
 // turnTo selects a database for the next commands.
 func (p *pipe) turnTo(db int) error {
-	if p.db == db {
+	if p.DB == db {
 		return nil
 	}
-	p.db = db
+	p.DB = db
 	return p.put(request{selects: true}, []byte("SELECT"), fmt.Append(nil, db))
 }
 
@@ -72,8 +69,8 @@ func (p *pipe) advance() error {
 		if err := p.sending(); err != nil {
 			return err
 		}
-		if _, err := p.conn.Write(p.out); err != nil {
-			return fmt.Errorf("%s: %w", p.addr, err)
+		if err := p.Send(p.out); err != nil {
+			return err
 		}
 	}
 	before := p.sent
@@ -81,15 +78,14 @@ func (p *pipe) advance() error {
 	for i, r := range before {
 		v, err := p.Read()
 		if err == nil {
-			err = v.Err()
-			if refusal, ok := err.(resp.Error); ok && r.key != nil && ofOneKey(refusal) {
-				p.refused(r, refusal)
+			if err = p.ReplyError(v); err != nil && r.key != nil && ofOneKey(err) {
+				p.refused(r, resp.Error(v.Text))
 				continue
 			}
 		}
 		if err != nil {
 			p.sent = slices.Concat(before[i:], p.sent)
-			return fmt.Errorf("%s: %w", p.addr, err)
+			return err
 		}
 	}
 	return nil
@@ -107,16 +103,6 @@ func (p *pipe) drain() error {
 
 // ofOneKey reports whether an error reply concerns only one command. Other errors concern the state
 // of the server, which would refuse all further commands too.
-func ofOneKey(reason resp.Error) bool {
-	code, _, _ := strings.Cut(string(reason), " ")
-	return code == "ERR" || code == "WRONGTYPE" || code == "BUSYKEY"
-}
-
-// elsewhere reports whether an error can mean that another node of the cluster has the keys now.
-func elsewhere(err error) bool {
-	if reason := resp.Error(""); errors.As(err, &reason) {
-		code, _, _ := strings.Cut(string(reason), " ")
-		return slices.Contains([]string{"MOVED", "TRYAGAIN", "CLUSTERDOWN", "READONLY", "LOADING", "INDOUBT"}, code)
-	}
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError))
+func ofOneKey(err error) bool {
+	return connect.HasCode(err, "ERR", "WRONGTYPE", "BUSYKEY") && !connect.Retryable(err)
 }

@@ -2,15 +2,13 @@ package importer
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // policySet has, for the name of each policy, the arguments of XPOLICY SET that follow the name.
@@ -18,8 +16,8 @@ type policySet map[string][]string
 
 // policySet returns the policies of a server; none if it does not know XPOLICY.
 func (p *Place) policySet() (policySet, error) {
-	v, err := p.nodes[0].do("XPOLICY", "LIST")
-	if e := resp.Error(""); errors.As(err, &e) && strings.HasPrefix(string(e), "ERR unknown command") {
+	v, err := p.Nodes[0].Do("XPOLICY", "LIST")
+	if connect.UnknownCommand.In(err) {
 		err = nil
 	}
 	all := policySet{}
@@ -90,7 +88,7 @@ func (s *Scanner) copyPolicies() error {
 		if err := r.flush(); err != nil {
 			return err
 		}
-		if _, err := s.to.nodes[0].do(words...); unavailable(err) {
+		if _, err := s.to.Nodes[0].Do(words...); connect.Unavailable(err) {
 			s.leave(Left{Reason: fmt.Sprintf("the policy %q (%v)", name, err)})
 		} else if err != nil {
 			return err
@@ -116,15 +114,12 @@ func (c *Copier) checkPolicies() error {
 	for _, from := range slices.Sorted(maps.Keys(c.streams)) {
 		db, _ := c.choice.target(from)
 		for keys := range slices.Chunk(c.streams[from], keysAtOnce) {
-			if err := c.to.send(db, keys, func(n *node, key []byte) { n.Queue("XCFGGET", string(key)) }); err != nil {
+			replies, err := c.to.Each(db, keys, []string{"XCFGGET"})
+			if err != nil {
 				return err
 			}
-			for _, key := range keys {
-				v, err := c.to.of(key).Read()
-				if err != nil {
-					return fmt.Errorf("%s: %w", c.to.of(key).addr, err)
-				}
-				counters := pairs(v) // none if the key has expired or was refused
+			for i, key := range keys {
+				counters := connect.Pairs(replies[i]) // none if the key has expired or was refused
 				if slices.ContainsFunc(removalCounters, func(name string) bool { return cmp.Or(counters[name], "0") != "0" }) {
 					c.left(Left{DB: from, Key: key, Reason: "a policy of the target removes entries of its copy: set policies after the move"})
 				}
@@ -132,4 +127,25 @@ func (c *Copier) checkPolicies() error {
 		}
 	}
 	return nil
+}
+
+// takePolicy carries out an XPOLICY SET from an RDB file of streamd, unless only some keys are
+// copied: it would change others.
+func (c *Copier) takePolicy(command [][]byte) error {
+	if c.choice != (Selection{}) {
+		return nil
+	}
+	var words []string
+	for _, word := range command {
+		words = append(words, string(word))
+	}
+	to, err := c.drainedConn(0, nil) // a cluster with one shard wants it at the leader
+	if err == nil {
+		_, err = to.Do(words...)
+	}
+	if connect.Unavailable(err) {
+		c.left(Left{Reason: fmt.Sprintf("the policy %q (%v)", words[2], err)})
+		return nil
+	}
+	return err
 }

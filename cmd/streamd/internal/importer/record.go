@@ -3,7 +3,6 @@ package importer
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -49,14 +49,14 @@ const (
 
 // openRecord reads the record of a source from a target.
 func openRecord(from, to *Place) (*record, error) {
-	own, err := Open(to.ctx, to.dial, to.nodes[0].addr)
+	own, err := Open(to.Conn(to.Nodes[0].Addr))
 	if err != nil {
 		return nil, err
 	}
 	own.whole = own.dumpsWhole()
 	r := &record{to: own, source: from.identities(), keys: map[uint64]copied{}, series: time.Now().UnixNano()}
 	_, err = r.ask("FORGET", r.prefix()) // deletes nothing, but needs all that a note needs
-	if unavailable(err) {
+	if connect.Unavailable(err) {
 		return r, nil
 	}
 	if r.stored = true; err == nil {
@@ -67,12 +67,6 @@ func openRecord(from, to *Place) (*record, error) {
 		return nil, err
 	}
 	return r, nil
-}
-
-// unavailable reports whether a server lacks a command, or does not allow it to this user.
-func unavailable(err error) bool {
-	var e resp.Error
-	return errors.As(err, &e) && (e.Code() == "ERR" || e.Code() == "NOPERM")
 }
 
 func (r *record) prefix() string { return fmt.Sprintf("%s%016x:", notePrefix, r.series) }
@@ -105,17 +99,13 @@ func (r *record) read() error {
 }
 
 // ask sends a subcommand of XIMPORT. It connects anew if the connection broke or the leader changed.
-func (r *record) ask(words ...string) (resp.Value, error) {
-	for try := 0; ; try++ {
-		v, err := r.to.of([]byte(notePrefix)).do(append([]string{"XIMPORT"}, words...)...)
-		if err == nil || !elsewhere(err) || try == mostMends || try > 0 && !r.to.Sharded() || r.to.ctx.Err() != nil {
-			return v, err
-		}
-		if try > 0 {
-			time.Sleep(mendPause)
-		}
-		_ = r.to.reopen() // if that fails, so does the command
+func (r *record) ask(words ...string) (v resp.Value, err error) {
+	send := func() error {
+		v, err = r.to.Of([]byte(notePrefix)).Do(append([]string{"XIMPORT"}, words...)...)
+		return err
 	}
+	err = r.to.Recover(send(), send)
+	return v, err
 }
 
 // note records that the target has, or will get, a copy with this fingerprint.
@@ -192,9 +182,9 @@ func (r *record) endPass(everything bool) error {
 // identities returns the names by which a later run recognises a source; one match is enough.
 // Addresses outlast a restart, and replication ids outlast a failover or a new address.
 func (p *Place) identities() []string {
-	all := slices.Concat(p.all, p.Addrs())
-	for _, n := range p.nodes {
-		all = append(all, n.conn.RemoteAddr().String())
+	all := p.Members()
+	for _, n := range p.Nodes {
+		all = append(all, n.RemoteAddr().String())
 	}
 	here, _ := os.Hostname()
 	for i, addr := range all {
@@ -202,10 +192,10 @@ func (p *Place) identities() []string {
 			all[i] += "@" + here // on another machine it is another server
 		}
 	}
-	for _, n := range p.nodes {
-		info, _ := n.replication() // the addresses remain
+	for _, n := range p.Nodes {
+		info, _ := askInfo(n, "replication") // the addresses remain
 		for _, id := range []string{info["master_replid"], info["master_replid2"]} {
-			if strings.Trim(id, "0") != "" && p.shards == 0 { // a streamd cluster shows the id of a shard
+			if strings.Trim(id, "0") != "" && p.Shards == 0 { // a streamd cluster shows the id of a shard
 				all = append(all, id)
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // replicasIn returns the addresses of the replicas in the fields of INFO replication. It omits
@@ -58,12 +60,8 @@ func findReplicas(master *fence, except []string) *replicaSet {
 			r.omitted++
 			continue
 		}
-		n, err := visit(master.at.ctx, master.at.dial, addr)
-		if err != nil {
-			r.missed = append(r.missed, missedReplica{addr, err})
-			continue
-		}
-		f, err := newFence(&Place{ctx: master.at.ctx, dial: master.at.dial, nodes: []*node{n}})
+		n := master.at.Conn(addr)
+		f, err := newFence(&Place{Pool: connect.Pool{Nodes: []*connect.Conn{n}}})
 		switch {
 		case f.info["streamd_version"] != "", slices.Contains(except, f.info["run_id"]):
 			r.omitted++
@@ -75,7 +73,7 @@ func findReplicas(master *fence, except []string) *replicaSet {
 			r.reached, addrs = append(r.reached, f), append(addrs, replicasIn(f.info)...)
 			continue
 		}
-		n.close()
+		n.Close()
 	}
 	return r
 }

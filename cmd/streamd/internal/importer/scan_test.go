@@ -24,8 +24,10 @@ func TestReadImage(t *testing.T) {
 		{payload + "-NOPERM\r\n", false, false, true},
 		{"$-1\r\n:-2\r\n", false, false, true},
 	} {
-		n := &node{Client: &resp.Client{Reader: resp.NewReader(strings.NewReader(test.replies))}, clocks: test.clocks}
-		i, err := n.readImage()
+		r := resp.NewReader(strings.NewReader(test.replies))
+		dump, _ := r.Read()
+		deadline, err := r.Read()
+		i := (&Place{clocks: test.clocks}).imageOf(dump, deadline)
 		if err != nil || (i.payload != nil) != test.there || (i.deadlineMS == 0) != test.permanent {
 			t.Errorf("%q: %+v, %v", test.replies, i, err)
 		}
@@ -77,7 +79,7 @@ func TestDatabasesOfACluster(t *testing.T) {
 		"SCAN": "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n", "DUMP": "$12\r\n\x00\x01v123456789\r\n",
 	}}
 	to := &scriptedServer{replies: map[string]string{"DUMP": "$-1\r\n", "PTTL": ":-2\r\n"}}
-	cluster, err := Open(t.Context(), from.place().dial, "old:1")
+	cluster, err := Open(from.place().Conn("old:1"))
 	if err != nil || !cluster.Sharded() {
 		t.Fatal("no cluster:", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -23,14 +24,14 @@ type scriptedServer struct {
 }
 
 func (s *scriptedServer) place() *Place {
-	p := &Place{ctx: context.Background(), dial: func(context.Context, string) (net.Conn, error) {
+	e := connect.Endpoint{Transport: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
 		go s.serve(there)
 		return here, nil
 	}}
-	conn, _ := p.dial(p.ctx, "") // it never fails
-	p.nodes = []*node{{Client: resp.NewClient(conn), conn: conn, addr: "server"}}
-	return p
+	conn := e.Conn(context.Background(), "server")
+	_ = conn.Connect() // it never fails
+	return &Place{Pool: connect.Pool{Nodes: []*connect.Conn{conn}}}
 }
 
 func (s *scriptedServer) serve(conn net.Conn) {
@@ -67,7 +68,7 @@ func (s *scriptedServer) answer(line string, words []string) string {
 		return fmt.Sprintf("$%d\r\n%s\r\n", len(s.info), s.info)
 	case strings.HasPrefix(line, "CONFIG GET"):
 		return string(resp.AppendRequest(nil, []byte(words[2]), []byte(s.settings[words[2]])))
-	case line == "ACL LIST", words[0] == "PUBSUB":
+	case line == "ACL LIST", line == "PING", words[0] == "PUBSUB":
 		return "*0\r\n"
 	case s.refuse != "" && strings.HasPrefix(line, s.refuse):
 		return "-ERR not now\r\n"

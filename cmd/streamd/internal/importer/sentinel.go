@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -22,28 +23,64 @@ const (
 // Master is a server that a Sentinel watches.
 type Master struct{ Name, Addr string }
 
-// Masters returns the masters of the Sentinel at addr, ordered by name. It returns none if the
-// server is no Sentinel.
-func Masters(ctx context.Context, dial Dial, addr string) ([]Master, error) {
-	n, err := visit(ctx, dial, addr)
-	if err != nil {
-		return nil, err
+// Masters returns the masters that a server watches, and none if it is no Sentinel. A Sentinel has
+// the given password, or the login of its master, or none.
+func Masters(ctx context.Context, at connect.Endpoint, password string) ([]Master, error) {
+	sentinel := at
+	if sentinel.User, sentinel.Password = "", password; password != "" {
+		all, err := askMasters(ctx, sentinel)
+		if refusal, ok := errors.AsType[resp.Error](err); ok {
+			err = fmt.Errorf("%s refuses --sentinel-password: %w", at.Addr, refusal)
+		}
+		return all, err
 	}
-	defer n.close()
-	info, err := n.info("server")
+	all, err := askMasters(ctx, at)
+	if connect.Code(err) != "" && at.Password != "" {
+		if open, _ := askMasters(ctx, sentinel); open != nil { // else err says more
+			return open, nil
+		}
+	}
+	if connect.HasCode(err, "NOAUTH", "WRONGPASS") {
+		err = fmt.Errorf("%w; a Sentinel with a password of its own needs --sentinel-password", err)
+	}
+	return all, err
+}
+
+// turnToMaster replaces the address of a Sentinel by that of its master.
+func turnToMaster(ctx context.Context, at *connect.Endpoint, password string) error {
+	all, err := Masters(ctx, *at, password)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if len(all) > 1 {
+		var names []string
+		for _, m := range all {
+			names = append(names, m.Name+" at "+m.Addr)
+		}
+		return fmt.Errorf("%s is a Sentinel of %s: give the address of one of them", at.Addr, strings.Join(names, ", "))
+	}
+	at.Network, at.Addr = "tcp", all[0].Addr
+	return nil
+}
+
+// askMasters returns the masters of a Sentinel, ordered by name, and none for another server.
+func askMasters(ctx context.Context, at connect.Endpoint) ([]Master, error) {
+	n := at.Conn(ctx, at.Addr)
+	defer n.Close()
+	info, err := askInfo(n, "server")
 	if err != nil || info["redis_mode"] != "sentinel" && info["server_mode"] != "sentinel" {
 		return nil, err
 	}
-	v, err := n.ask("SENTINEL", "MASTERS")
+	v, err := n.Ask("SENTINEL", "MASTERS")
 	if err != nil {
 		return nil, err
 	}
 	if len(v.Elems) == 0 {
-		return nil, fmt.Errorf("%s is a Sentinel that watches no master: give the address of your Redis", addr)
+		return nil, fmt.Errorf("%s is a Sentinel that watches no master: give the address of your Redis", at.Addr)
 	}
 	var all []Master
 	for _, row := range v.Elems {
-		about := pairs(row)
+		about := connect.Pairs(row)
 		all = append(all, Master{about["name"], net.JoinHostPort(about["ip"], about["port"])})
 	}
 	slices.SortFunc(all, func(a, b Master) int { return strings.Compare(a.Name, b.Name) })
@@ -65,8 +102,8 @@ func (s sentinels) String() string {
 }
 
 // findSentinels returns the Sentinels that watch n. It waits only if there are any.
-func (p *Place) findSentinels(n *node) (s sentinels, err error) {
-	v, err := n.ask("PUBSUB", "NUMSUB", helloChannel)
+func (p *Place) findSentinels(n *connect.Conn) (s sentinels, err error) {
+	v, err := n.Ask("PUBSUB", "NUMSUB", helloChannel)
 	if err != nil || len(v.Elems) != 2 {
 		return s, err
 	}
@@ -74,21 +111,18 @@ func (p *Place) findSentinels(n *node) (s sentinels, err error) {
 	if s.count = int(count); s.count == 0 {
 		return s, nil
 	}
-	listener, err := visit(p.ctx, p.dial, n.addr)
-	if err != nil {
-		return s, err
-	}
-	defer listener.close()
+	listener := p.Conn(n.Addr)
+	defer listener.Close()
 	s.listen(listener)
 	return s, nil
 }
 
 // listen collects the addresses of the Sentinels, as far as the user may hear them.
-func (s *sentinels) listen(n *node) {
-	if _, err := n.ask("SUBSCRIBE", helloChannel); err != nil {
+func (s *sentinels) listen(n *connect.Conn) {
+	if _, err := n.Ask("SUBSCRIBE", helloChannel); err != nil {
 		return
 	}
-	_ = n.conn.SetDeadline(time.Now().Add(helloTime)) // fails only if closed
+	defer n.Deadline(helloTime)()
 	for len(s.addrs) < s.count {
 		v, err := n.Read()
 		if err != nil || len(v.Elems) != 3 {
@@ -103,18 +137,4 @@ func (s *sentinels) listen(n *node) {
 		}
 	}
 	slices.Sort(s.addrs)
-}
-
-// visit connects to a server that is no part of a Place, and waits a limited time for its login.
-func visit(ctx context.Context, dial Dial, addr string) (*node, error) {
-	ctx, cancel := context.WithCancel(ctx) // canceling ctx closes the connection
-	late := time.AfterFunc(2*answerTime, cancel)
-	conn, err := dial(ctx, addr)
-	if !late.Stop() {
-		return nil, errors.New(addr + " does not answer")
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &node{Client: resp.NewClient(conn), conn: conn, addr: addr}, nil
 }

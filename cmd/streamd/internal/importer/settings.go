@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -52,10 +53,10 @@ func samePubSubLimit(old, next string) bool {
 func (s clientSetting) String() string { return s.name + " " + s.value }
 
 // neededSettings returns the clientSettings of old for which streamd's default does not suffice.
-func neededSettings(old *node) (needed []clientSetting, err error) {
+func neededSettings(old *connect.Conn) (needed []clientSetting, err error) {
 	defaults := settings.New()
 	for _, s := range clientSettings {
-		if s.value, err = old.setting(s.name); err != nil && !refused(err) { // old versions lack some
+		if s.value, err = askSetting(old, s.name); err != nil && !refused(err) { // old versions lack some
 			return nil, err
 		}
 		if value, _ := defaults.Get(s.name); s.value != "" && !s.suffices(s.value, value) {
@@ -67,33 +68,27 @@ func neededSettings(old *node) (needed []clientSetting, err error) {
 
 // planSettings names the settings that programs may miss on any node of the new server.
 func (s *switchover) planSettings() error {
-	old := s.old.nodes[0]
-	if policy, _ := old.setting("maxmemory-policy"); policy != "" && policy != "noeviction" {
-		s.note("programs may depend on `maxmemory-policy %s` of %s: streamd evicts nothing", policy, old.addr)
+	old := s.old.Nodes[0]
+	if policy, _ := askSetting(old, "maxmemory-policy"); policy != "" && policy != "noeviction" {
+		s.note("programs may depend on `maxmemory-policy %s` of %s: streamd evicts nothing", policy, old.Addr)
 	}
 	needed, err := neededSettings(old)
 	if len(needed) == 0 {
 		return err
 	}
 	lacking := make([][]string, len(needed))
-	for _, addr := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.next.all, s.next.Addrs())))) {
-		n, err := visit(s.next.ctx, s.next.dial, addr)
-		for i, want := range needed {
-			value := "" // a node that does not answer is named too
-			if err == nil {
-				value, _ = n.setting(want.name)
-			}
-			if !want.suffices(want.value, value) {
+	for _, addr := range slices.Sorted(slices.Values(s.next.Members())) {
+		n := s.next.Conn(addr)
+		for i, want := range needed { // a node that does not answer is named too
+			if value, _ := askSetting(n, want.name); !want.suffices(want.value, value) {
 				lacking[i] = append(lacking[i], addr)
 			}
 		}
-		if err == nil {
-			n.close()
-		}
+		n.Close()
 	}
 	for i, addrs := range lacking {
 		if len(addrs) > 0 {
-			s.note("programs may depend on `%s` of %s: set it at %s too", needed[i], old.addr, some(addrs))
+			s.note("programs may depend on `%s` of %s: set it at %s too", needed[i], old.Addr, some(addrs))
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -19,7 +21,7 @@ type Swept struct {
 // sweep deletes the copies of keys that the source no longer has, unless they were changed on the
 // target. have reports which keys the source has in a database.
 func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, keys [][]byte) ([]bool, error)) (s Swept, err error) {
-	if err := r.to.reopen(); err != nil { // the connections were idle, and other nodes may lead now
+	if err := r.to.Reopen(); err != nil { // the connections were idle, and other nodes may lead now
 		return s, err
 	}
 	v := Verifier{choice: choice}
@@ -65,8 +67,8 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 		if err != nil {
 			return err
 		}
-		n, batch := r.to.of(keys[0]), keys[:count]
-		if _, err := n.do(withKeys("WATCH", batch)...); err != nil {
+		n, batch := r.to.Of(keys[0]), keys[:count]
+		if _, err := n.Do(withKeys("WATCH", batch)...); err != nil {
 			return err
 		}
 		images, err := r.to.images(db, batch)
@@ -81,7 +83,7 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 				changed = append(changed, key)
 			}
 		}
-		switch done, err := n.deleteWatched(same); {
+		switch done, err := deleteWatched(n, same); {
 		case err != nil:
 			return err
 		case !done && count > 1: // find the key that a client writes to
@@ -102,16 +104,16 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 }
 
 // deleteWatched deletes keys unless a watched key has changed, and reports whether it did.
-func (n *node) deleteWatched(keys [][]byte) (bool, error) {
+func deleteWatched(n *connect.Conn, keys [][]byte) (bool, error) {
 	if len(keys) == 0 {
-		_, err := n.do("UNWATCH")
+		_, err := n.Do("UNWATCH")
 		return true, err
 	}
-	if _, err := n.do("MULTI"); err != nil {
+	if _, err := n.Do("MULTI"); err != nil {
 		return false, err
 	}
-	_, refusal := n.do(withKeys("DEL", keys)...)
-	v, err := n.do("EXEC")
+	_, refusal := n.Do(withKeys("DEL", keys)...)
+	v, err := n.Do("EXEC")
 	if err = cmp.Or(refusal, err); err != nil {
 		return false, fmt.Errorf("delete keys that the source no longer has: %w", err)
 	}
@@ -155,28 +157,28 @@ func (c *Copier) Sweep(ctx context.Context) (Swept, error) {
 
 // noteAssembled records a large value that came in parts, and now has the name temporary. r may be
 // nil.
-func (r *record) noteAssembled(from, db int, key, temporary []byte) error {
+func (r *record) noteAssembled(db int, last *rdb.Part, temporary []byte) error {
 	if r == nil {
 		return nil
 	}
-	if err := r.to.reopen(); err != nil {
+	if err := r.to.Reopen(); err != nil {
 		return err
 	}
 	var value image // a value that is too large to read back never counts as unchanged
-	n := r.to.of(key)
-	if err := n.turnTo(db); err != nil {
+	n := r.to.Of(temporary)
+	if err := n.Select(db); err != nil {
 		return err
 	}
-	if v, err := n.do("MEMORY", "USAGE", string(temporary)); err == nil {
+	if v, err := n.Do("MEMORY", "USAGE", string(temporary)); err == nil {
 		if size, _ := v.Int(); size <= mostReadBack {
 			images, err := r.to.images(db, [][]byte{temporary})
 			if err != nil {
 				return err
 			}
-			value = images[0]
+			value = image{payload: images[0].payload, deadlineMS: last.DeadlineMS}
 		}
 	}
-	r.noteCopy(keyHash(from, db, key), value)
+	r.noteCopy(keyHash(last.DB, db, last.Key), value)
 	return r.flush()
 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/admin"
 )
 
@@ -18,8 +18,6 @@ const (
 	pauseTime = 10 * time.Second
 	// switchTime is how long the new server may take to catch up with the last writes.
 	switchTime = 5 * time.Second
-	// answerTime is how long a server may take for an answer.
-	answerTime = 5 * time.Second
 	// mostAsked bounds the attempts to send a command whose reply gets lost. askAgain is the pause
 	// between two attempts.
 	mostAsked = 20
@@ -63,7 +61,7 @@ type switchover struct {
 // still completes a switch that it cannot undo, so the connections of old and next must not depend
 // on ctx.
 func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switched, error) {
-	if len(old.nodes) > 1 {
+	if len(old.Nodes) > 1 {
 		return Switched{}, errors.New("--switch takes over from a single server, and this is a cluster: stop the writers, and copy with --scan")
 	}
 	s := &switchover{SwitchOptions: options, old: old, next: next, pause: askAgain, replicas: &replicaSet{}}
@@ -123,7 +121,7 @@ func (s *switchover) stopWrites(ctx context.Context) error {
 		}
 	}
 	for _, f := range s.replicas.reached {
-		info, err := f.at.nodes[0].replication()
+		info, err := askInfo(f.at.Nodes[0], "replication")
 		if err != nil {
 			return err
 		}
@@ -143,7 +141,7 @@ func (s *switchover) takeOver(ctx context.Context) error {
 	}
 	// If the reply is lost, it is unknown whether the new server accepts writes. Repeating the
 	// command does no harm.
-	if s.next.shards > 0 {
+	if s.next.Shards > 0 {
 		err = s.releaseShards()
 	} else if _, err = s.next.askUntilAnswered(s.pause, "REPLICAOF", "NO", "ONE"); errors.Is(err, admin.ErrNoSource) {
 		return nil // with cluster-compat: an earlier attempt has arrived
@@ -154,14 +152,11 @@ func (s *switchover) takeOver(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("%w; %s refuses writes, and nobody knows whether %s accepts them. If it does not, type REPLICAOF NO ONE there, or at the old one and its replicas: %s",
-		err, s.old.nodes[0].addr, s.next.nodes[0].addr, s.master.undoByHand())
+		err, s.old.Nodes[0].Addr, s.next.Nodes[0].Addr, s.master.undoByHand())
 }
 
 // refused reports whether a server has answered that it did not carry out a command.
-func refused(err error) bool {
-	var e resp.Error
-	return errors.As(err, &e) && e.Code() != "INDOUBT"
-}
+func refused(err error) bool { return !connect.HasCode(err, "", "INDOUBT") }
 
 // releaseShards makes all shards of a cluster accept writes. The switch cannot be undone once any
 // shard may have accepted a write, so releaseShards keeps retrying through leader changes.
@@ -169,13 +164,13 @@ func (s *switchover) releaseShards() (err error) {
 	for try := range mostAsked {
 		if try > 0 {
 			time.Sleep(s.pause)
-			_ = s.next.reopen() // if that fails, so do the commands
+			_ = s.next.Reopen() // if that fails, so do the commands
 		}
 		err = nil
-		for _, n := range s.next.nodes {
-			_, failed := n.ask("REPLICAOF", "NO", "ONE")
+		for _, n := range s.next.Nodes {
+			_, failed := n.Ask("REPLICAOF", "NO", "ONE")
 			if errors.Is(failed, admin.ErrNoSource) { // an earlier attempt has arrived
-				_, failed = n.ask("DBSIZE") // a read waits until the state that it saw is committed
+				_, failed = n.Ask("DBSIZE") // a read waits until the state that it saw is committed
 			}
 			err = errors.Join(err, failed)
 		}
@@ -209,13 +204,13 @@ func (s *switchover) restore(cause error) error {
 	if failed != nil {
 		return fmt.Errorf("%w; %w", cause, failed)
 	}
-	return fmt.Errorf("%w; %s goes on as before", cause, s.old.nodes[0].addr)
+	return fmt.Errorf("%w; %s goes on as before", cause, s.old.Nodes[0].Addr)
 }
 
 // awaitLast waits until the new server has stored all writes of the old server. It returns an error
 // if one of them was left out, or a failover came between.
 func (s *switchover) awaitLast(ctx context.Context) error {
-	state, err := s.old.nodes[0].replication()
+	state, err := askInfo(s.old.Nodes[0], "replication")
 	if err != nil {
 		return err
 	}
@@ -238,7 +233,7 @@ func (s *switchover) awaitLast(ctx context.Context) error {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return errInterrupted
 			}
-			return fmt.Errorf("%s is still %d bytes behind after %s", s.next.nodes[0].addr, want-next.offset, switchTime)
+			return fmt.Errorf("%s is still %d bytes behind after %s", s.next.Nodes[0].Addr, want-next.offset, switchTime)
 		case <-time.After(time.Millisecond):
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // finish makes a switch last. The new server accepts writes already, so every failure is a note
@@ -33,7 +35,7 @@ func (s *switchover) finish() {
 
 // keep makes a fence outlast a restart.
 func (s *switchover) keep(f *fence) error {
-	if slices.ContainsFunc(s.next.nodes, func(n *node) bool { return sharesConfig(f.at.nodes[0], n) }) {
+	if slices.ContainsFunc(s.next.Nodes, func(n *connect.Conn) bool { return sharesConfig(f.at.Nodes[0], n) }) {
 		return errors.New("streamd reads the same configuration file, and needs a copy of its own first")
 	}
 	return f.save()
@@ -42,20 +44,20 @@ func (s *switchover) keep(f *fence) error {
 // forgetSource takes replicaof out of the configuration file of a single server. If the server
 // restarted without keys, it would follow again, and finished jobs would return.
 func (s *switchover) forgetSource() {
-	if s.next.shards > 0 {
+	if s.next.Shards > 0 {
 		return
 	}
-	to := s.next.nodes[0]
+	to := s.next.Nodes[0]
 	if s.configured {
-		s.note("%s had replicaof in its settings: make sure that its next start is without it", to.addr)
+		s.note("%s had replicaof in its settings: make sure that its next start is without it", to.Addr)
 	}
 	rewritten := slices.Contains(s.users.save, "REWRITE")
-	if !rewritten && !s.configured || to.configFile() == "" || sharesConfig(s.old.nodes[0], to) {
+	if !rewritten && !s.configured || configFile(to) == "" || sharesConfig(s.old.Nodes[0], to) {
 		return
 	}
-	_, _ = to.ask("CONFIG", "SET", "import-user", "", "import-pass", "", "import-cert", "", "import-key", "") // else they stay in the file
-	if _, err := to.ask("CONFIG", "REWRITE"); err != nil {
-		s.note("take replicaof out of the configuration file of %s (%v)", to.addr, err)
+	_, _ = to.Ask("CONFIG", "SET", "import-user", "", "import-pass", "", "import-cert", "", "import-key", "") // else they stay in the file
+	if _, err := to.Ask("CONFIG", "REWRITE"); err != nil {
+		s.note("take replicaof out of the configuration file of %s (%v)", to.Addr, err)
 	}
 }
 

@@ -8,10 +8,10 @@ func (s *switchover) plan() (err error) {
 	if err := s.checkLink(); err != nil {
 		return err
 	}
-	from := s.old.nodes[0]
+	from := s.old.Nodes[0]
 	if s.master, err = newFence(s.old); err != nil {
 		return fmt.Errorf("%s does not let its settings be changed, so that it could refuse writes: %w. Give a login that may run CONFIG, or stop all writers, run --verify, and type REPLICAOF NO ONE at %s",
-			from.addr, err, s.next.nodes[0].addr)
+			from.Addr, err, s.next.Nodes[0].Addr)
 	}
 	if s.users, err = planUsers(s.old, s.next, s.Login); err != nil {
 		return err
@@ -22,8 +22,8 @@ func (s *switchover) plan() (err error) {
 	if err := s.planSettings(); err != nil {
 		return err
 	}
-	if !hasUsers(s.master.info) && from.runsScripts() {
-		s.gaps = append(s.gaps, from.addr+": "+scriptsWrite)
+	if !hasUsers(s.master.info) && runsScripts(from) {
+		s.gaps = append(s.gaps, from.Addr+": "+scriptsWrite)
 	}
 	return judgeGaps(append(s.gaps, s.users.gaps...), s.Tolerance)
 }
@@ -34,8 +34,8 @@ const scriptsWrite = "Redis before 6.0 cannot refuse the writes of scripts. Stop
 // checkLink returns an error if the new server does not follow the old one, or has left out more
 // than it may.
 func (s *switchover) checkLink() error {
-	from, to := s.old.nodes[0].addr, s.next.nodes[0].addr
-	source, err := s.old.nodes[0].replication()
+	from, to := s.old.Nodes[0].Addr, s.next.Nodes[0].Addr
+	source, err := askInfo(s.old.Nodes[0], "replication")
 	if err != nil {
 		return err
 	}
@@ -59,14 +59,14 @@ func (s *switchover) checkLink() error {
 // planReplicas finds the Sentinels and the other replicas of the old server. A replica that cannot
 // be fenced stops the switch only if a Sentinel may promote it.
 func (s *switchover) planReplicas() (err error) {
-	s.sentinels, err = s.old.findSentinels(s.old.nodes[0])
+	s.sentinels, err = s.old.findSentinels(s.old.Nodes[0])
 	if err != nil && !refused(err) {
 		return err
 	}
 	watched := s.sentinels.count > 0 || err != nil
 	own, ports := s.next.Addrs(), []string{}
-	for _, n := range s.next.nodes {
-		info, err := n.info("default")
+	for _, n := range s.next.Nodes {
+		info, err := askInfo(n, "default")
 		if err != nil {
 			return err
 		}

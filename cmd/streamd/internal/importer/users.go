@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/admin"
 )
@@ -19,16 +20,16 @@ type user struct {
 
 // listUsers returns the users of n, whose INFO has the given fields. A server without ACL has at
 // most the default user, with the password of requirepass.
-func (n *node) listUsers(table acl.Vocabulary, info map[string]string) ([]user, error) {
+func listUsers(n *connect.Conn, table acl.Vocabulary, info map[string]string) ([]user, error) {
 	if !hasUsers(info) {
-		password, err := n.setting("requirepass")
+		password, err := askSetting(n, "requirepass")
 		if password == "" {
 			return nil, err
 		}
 		rules, err := acl.Unlimited(table).With(true, ">"+password)
 		return []user{{name: acl.DefaultUser, rules: rules}}, err
 	}
-	v, err := n.ask("ACL", "LIST")
+	v, err := n.Ask("ACL", "LIST")
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func planUsers(old, next *Place, login string) (*userCopy, error) {
 }
 
 func (c *userCopy) plan(login string) error {
-	own, err := c.next.nodes[0].listUsers(c.table, nil)
+	own, err := listUsers(c.next.Nodes[0], c.table, nil)
 	if err != nil {
 		return err
 	}
@@ -110,12 +111,12 @@ func (c *userCopy) plan(login string) error {
 	for _, u := range own {
 		has[u.name] = u.rules
 	}
-	for _, n := range c.old.nodes { // each primary of a Redis Cluster has its own users
-		info, err := n.info("server")
+	for _, n := range c.old.Nodes { // each primary of a Redis Cluster has its own users
+		info, err := askInfo(n, "server")
 		if err != nil {
 			return err
 		}
-		users, err := n.listUsers(c.table, info)
+		users, err := listUsers(n, c.table, info)
 		if err != nil {
 			return err
 		}
@@ -125,7 +126,7 @@ func (c *userCopy) plan(login string) error {
 			}
 		}
 	}
-	if len(c.missing) == 0 || c.next.shards > 0 {
+	if len(c.missing) == 0 || c.next.Shards > 0 {
 		return nil
 	}
 	return c.planSave()
@@ -140,7 +141,7 @@ func (c *userCopy) onlyMoves(u user) bool {
 // consider decides about a user of the old server. has holds the users of the new server, and
 // those that it is going to get.
 func (c *userCopy) consider(u user, has map[string]*acl.User) {
-	to := c.next.nodes[0].addr
+	to := c.next.Nodes[0].Addr
 	say := func(list *[]string, format string, args ...any) {
 		if line := "user " + u.name + ": " + fmt.Sprintf(format, args...); !slices.Contains(*list, line) {
 			*list = append(*list, line)
@@ -205,15 +206,15 @@ func (c *userCopy) denied(old, next *acl.User) (names []string) {
 
 // planSave finds out how a single server stores its users.
 func (c *userCopy) planSave() error {
-	to := c.next.nodes[0]
-	file, err := to.setting("aclfile")
+	to := c.next.Nodes[0]
+	file, err := askSetting(to, "aclfile")
 	if err != nil {
 		return err
 	}
 	switch {
 	case file != "":
 		c.save = []string{"ACL", "SAVE"}
-	case to.configFile() != "" && !sharesConfig(c.old.nodes[0], to):
+	case configFile(to) != "" && !sharesConfig(c.old.Nodes[0], to):
 		c.save = []string{"CONFIG", "REWRITE"}
 	default:
 		c.gaps = append(c.gaps, c.forgets("it has no file for them"))
@@ -223,7 +224,7 @@ func (c *userCopy) planSave() error {
 
 func (c *userCopy) forgets(cause string) string {
 	return fmt.Sprintf("users %s: %s forgets them at a restart (%s). Start it with an aclfile, or a configuration file of its own, that it can write",
-		c.names(), c.next.nodes[0].addr, cause)
+		c.names(), c.next.Nodes[0].Addr, cause)
 }
 
 func (c *userCopy) names() string {

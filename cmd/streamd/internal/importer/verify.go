@@ -1,8 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -145,8 +147,8 @@ func (v *Verifier) walk(ctx context.Context, p *Place, counterpart func(int) (in
 		if !chosen {
 			continue
 		}
-		for _, n := range p.nodes {
-			err := n.scan(db, v.choice.Match, func(keys [][]byte) error {
+		for _, n := range p.Nodes {
+			err := n.Scan(db, []string{"COUNT", strconv.Itoa(keysAtOnce), "MATCH", cmp.Or(v.choice.Match, "*")}, func(keys [][]byte) error {
 				if err := ctx.Err(); err != nil {
 					return err
 				}
@@ -267,7 +269,7 @@ func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 	return sure, nil
 }
 
-func (v *Verifier) exact() bool { return v.from.nodes[0].clocks && v.to.nodes[0].clocks }
+func (v *Verifier) exact() bool { return v.from.clocks && v.to.clocks }
 
 // hash returns the same number as long as neither image changes. It rounds deadlines that were
 // computed from a time to live, because they vary a little.

@@ -35,9 +35,7 @@ func TestFitting(t *testing.T) {
 func TestRenewedDeadline(t *testing.T) {
 	s := &scriptedServer{}
 	v := NewVerifier(s.place(), s.place(), Selection{})
-	for _, n := range []*node{v.from.nodes[0], v.to.nodes[0]} {
-		n.clocks = true
-	}
+	v.from.clocks, v.to.clocks = true, true
 	from, to := image{payload: []byte("v"), deadlineMS: 5}, image{payload: []byte("v"), deadlineMS: 4}
 	seen := v.hash(from, to)
 	if v.hash(from, to) != seen {

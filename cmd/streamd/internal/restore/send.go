@@ -25,8 +25,6 @@ const mostAtOnce int64 = 4 << 20
 
 // Sender brings keys into a running server or cluster.
 type Sender struct {
-	// Open connects to a database.
-	Open func(db int) (*connect.Client, error)
 	// These decide about a key that exists. Merge is only for streams, and goes first.
 	Merge, Replace, SkipExisting bool
 	Report
@@ -34,38 +32,17 @@ type Sender struct {
 	Restored, Merged, Skipped, Expired int64 // keys
 
 	client   *connect.Client
-	db       int
 	step     *progress.Step
 	failures []string
 }
 
 // Connect makes sure that the server can take keys, so that no backup is read in vain.
-func (s *Sender) Connect() (err error) {
-	if s.client, err = s.Open(0); err != nil {
-		return err
-	}
-	if _, err = s.client.Do("XIMPORT", "HELP"); err != nil && strings.Contains(err.Error(), "unknown command") {
+func (s *Sender) Connect(client *connect.Client) (err error) {
+	s.client = client
+	if _, err = client.Do("XIMPORT", "HELP"); connect.UnknownCommand.In(err) {
 		return fmt.Errorf("%s is no streamd of release 0.4.0 or later: restore into a directory instead", s.client.Addr())
 	}
 	return err
-}
-
-// Close ends the connection.
-func (s *Sender) Close() {
-	if s.client != nil {
-		s.client.Close()
-	}
-}
-
-func (s *Sender) turnTo(db int) (err error) {
-	if db != s.db {
-		s.Close()
-		if s.client, err = s.Open(db); err != nil {
-			return fmt.Errorf("keys of database %d match too, which --db 0 leaves out: %w", db, err)
-		}
-		s.db = db
-	}
-	return nil
 }
 
 // sendAll changes nothing if a key exists that no option covers. Each key appears in one step.
@@ -99,8 +76,9 @@ func (s *Sender) inBatches(keys []*Key, do func([]*Key) error) error {
 		for n < min(len(keys), batchKeys) && keys[n].db == keys[0].db && keys[n].depth == keys[0].depth {
 			n++
 		}
-		if err := s.turnTo(keys[0].db); err != nil {
-			return err
+		s.client.Select(keys[0].db)
+		if err := s.client.Connect(); connect.Unavailable(err) { // do meets other errors too
+			return fmt.Errorf("keys of database %d match too, which --db 0 leaves out: %w", keys[0].db, err)
 		}
 		if err := do(keys[:n]); err != nil {
 			return err
@@ -112,14 +90,14 @@ func (s *Sender) inBatches(keys []*Key, do func([]*Key) error) error {
 
 // look finds out which keys the server has.
 func (s *Sender) look(keys []*Key) error {
-	types := make([]*request, len(keys))
+	types := make([][]string, len(keys))
 	for i, k := range keys {
-		types[i] = ask("TYPE", k.name)
+		types[i] = []string{"TYPE", k.name}
 	}
-	err := exchange(s.client, types...)
+	replies, err := s.client.DoAll(types...)
 	for i, k := range keys {
-		k.taken, k.mergeable = types[i].reply != "none", k.isStream && types[i].reply == "stream"
-		err = cmp.Or(err, types[i].refusal)
+		k.taken, k.mergeable = string(replies[i].Text) != "none", k.isStream && string(replies[i].Text) == "stream"
+		err = cmp.Or(err, replies[i].Err())
 	}
 	return err
 }
@@ -200,7 +178,7 @@ func (s *Sender) send(keys []*Key) error {
 }
 
 func (s *Sender) sendWhole(parcels []parcel) error {
-	requests := make([]*request, len(parcels))
+	requests := make([][]string, len(parcels))
 	for i := range parcels {
 		p := &parcels[i]
 		payload, err := p.Payload()
@@ -211,15 +189,16 @@ func (s *Sender) sendWhole(parcels []parcel) error {
 		requests[i] = s.restoreRequest(p)
 		s.step.Add(int64(len(payload)))
 	}
-	if err := exchange(s.client, requests...); err != nil {
+	replies, inDoubt, err := s.client.DoAllInDoubt(requests...)
+	if err != nil {
 		return err
 	}
 	var first error
 	for i, p := range parcels {
-		err := requests[i].refusal
+		err := replies[i].Err()
 		switch {
 		case connect.Code(err) != "BUSYKEY":
-		case requests[i].doubted && s.hasPayload(p):
+		case inDoubt[i] && s.hasPayload(p):
 			err = nil
 		case s.merges(p.Key):
 			err = s.sendStream(p)
@@ -229,16 +208,16 @@ func (s *Sender) sendWhole(parcels []parcel) error {
 	return first
 }
 
-func (s *Sender) restoreRequest(p *parcel) *request {
+func (s *Sender) restoreRequest(p *parcel) []string {
 	switch replaces := s.Replace && !s.merges(p.Key); {
 	case p.isStream && replaces:
-		return ask("XIMPORT", "RESTORE", p.name, p.deadline(), p.payload)
+		return []string{"XIMPORT", "RESTORE", p.name, p.deadline(), p.payload}
 	case p.isStream:
-		return ask("XIMPORT", "RESTORE", p.name, p.deadline(), p.payload, "NX")
+		return []string{"XIMPORT", "RESTORE", p.name, p.deadline(), p.payload, "NX"}
 	case replaces:
-		return ask("RESTORE", p.name, p.deadline(), p.payload, "ABSTTL", "REPLACE")
+		return []string{"RESTORE", p.name, p.deadline(), p.payload, "ABSTTL", "REPLACE"}
 	}
-	return ask("RESTORE", p.name, p.deadline(), p.payload, "ABSTTL")
+	return []string{"RESTORE", p.name, p.deadline(), p.payload, "ABSTTL"}
 }
 
 func (s *Sender) hasPayload(p parcel) bool {

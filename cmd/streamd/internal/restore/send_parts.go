@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc64"
@@ -14,15 +13,9 @@ import (
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/migrate/upload"
 	"github.com/streamd/streamd/stream"
 )
-
-// A large value is assembled under a temporary key, whose deadline each part extends.
-
-// partLifeMS is how long a temporary key waits for its next part, or for the next run.
-const partLifeMS = "900000"
-
-var errPartsLost = keyError{errors.New("the server has lost parts of it: run the command again")}
 
 // temporary returns a name in the slot of the key.
 func (k *Key) temporary(seed uint64) string {
@@ -40,28 +33,22 @@ func (s *Sender) number(words ...string) (int64, error) {
 	return n, err
 }
 
-func (s *Sender) prolong(temporary string) error {
-	n, err := s.number("PEXPIRE", temporary, partLifeMS)
-	if err == nil && n == 0 {
-		return errPartsLost
-	}
-	return err
-}
-
-// discardAfter deletes temporary keys after a refusal. After a break they stay until they expire.
-func (s *Sender) discardAfter(err error, temporaries ...string) {
-	if errors.As(err, new(keyError)) || connect.Code(err) != "" && !connect.Passes(err) {
-		_, _ = s.client.Once(append([]string{"DEL"}, temporaries...)...)
+// discardAfter deletes a temporary key after a refusal. After a break it stays until it expires.
+func (s *Sender) discardAfter(err error, temporary string) {
+	if errors.As(err, new(keyError)) || connect.Code(err) != "" && !connect.Retryable(err) {
+		_, _ = s.client.Once("DEL", temporary)
 	}
 }
 
-// finish sends a command that uses up a temporary key.
-func (s *Sender) finish(words ...string) (reply string, err error) {
-	r := ask(words...)
-	if err := exchange(s.client, r); err != nil || r.doubted && errors.Is(r.refusal, resp.ErrNoSuchKey) {
-		return "", err
+// repeat is Do for the steps of an upload. It passes over the refusals of a step that has run
+// twice: a stream refuses the same entries, and the last step has used up the temporary key.
+func (s *Sender) repeat(words ...string) (resp.Value, error) {
+	replies, inDoubt, err := s.client.DoAllInDoubt(words)
+	refusal := replies[0].Err()
+	if err != nil || inDoubt[0] && (errors.Is(refusal, resp.ErrNoSuchKey) || words[0] == "RESTORE" && connect.Code(refusal) == "ERR") {
+		return resp.Value{}, err
 	}
-	return r.reply, r.refusal
+	return replies[0], refusal
 }
 
 // sendLarge sends a value that is no stream. A part must not arrive twice, so each attempt begins
@@ -69,40 +56,19 @@ func (s *Sender) finish(words ...string) (reply string, err error) {
 func (s *Sender) sendLarge(p parcel) (err error) {
 	name := p.temporary(rand.Uint64())
 	defer func() { s.discardAfter(err, name) }()
-	if err := s.client.Retry(func() error { return s.sendParts(p, name) }); err != nil {
+	if err := s.client.Retry(func() error {
+		value := upload.Value{Do: s.client.Once, Name: name}
+		for part := range p.Parts() {
+			if err := value.Add(part); err != nil {
+				return err
+			}
+			s.step.Add(int64(len(part)))
+		}
+		return nil
+	}); err != nil {
 		return err
 	}
-	deadline, rename := []string{"PERSIST", name}, "RENAMENX"
-	if p.DeadlineMS != 0 {
-		deadline = []string{"PEXPIREAT", name, p.deadline()}
-	}
-	if s.Replace {
-		rename = "RENAME"
-	}
-	if _, err := s.client.Do(deadline...); err != nil {
-		return err
-	}
-	reply, err := s.finish(rename, name, p.name)
-	if reply == "0" {
-		return resp.Error("BUSYKEY the key exists")
-	}
-	return err
-}
-
-func (s *Sender) sendParts(p parcel, name string) error {
-	how, life := "REPLACE", partLifeMS
-	for part := range p.Parts() {
-		if _, err := s.client.Once("RESTORE", name, life, string(part), how); err != nil {
-			return err
-		}
-		// A key that a later part has made anew has no deadline.
-		if v, err := s.client.Once("PEXPIRE", name, partLifeMS, "XX"); err != nil || string(v.Text) == "0" {
-			return cmp.Or[error](err, errPartsLost)
-		}
-		how, life = "JOIN", "0"
-		s.step.Add(int64(len(part)))
-	}
-	return nil
+	return (&upload.Value{Do: s.repeat, Name: name}).Rename(p.name, p.DeadlineMS, s.Replace)
 }
 
 // sendStream sends a stream of any size, and merges it if that is wanted.
@@ -121,19 +87,20 @@ func (s *Sender) sendStream(p parcel) error {
 
 // place asks for the groups only when the entries have arrived, which may take long.
 func (s *Sender) place(p parcel, from *stream.Stream, groupsOf func() (*groups.Set, error), how ...string) (err error) {
-	entries, rest := p.temporary(fingerprint(from)), p.temporary(rand.Uint64())
-	defer func() { s.discardAfter(err, entries, rest) }()
-	if err := s.sendEntries(from, entries); err != nil {
+	value := &upload.Value{Do: s.repeat, Name: p.temporary(fingerprint(from))}
+	defer func() { s.discardAfter(err, value.Name) }()
+	if err := s.sendEntries(from, value); err != nil {
 		return err
 	}
 	all, err := groupsOf()
-	if err == nil {
-		err = s.sendRest(rdb.EncodeWhole(from.WithoutEntries(), all), rest)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = s.finish(append([]string{"XIMPORT", "PLACE", p.name, entries, rest, p.deadline()}, how...)...)
+	rest := rdb.EncodeWhole(from.WithoutEntries(), all)
+	if len(rest) > machine.MaxStringBytes {
+		return keyError{errors.New("its pending and delayed entries take more than 512 MiB: restore into a directory instead")}
 	}
-	return err
+	return value.Place(p.name, p.DeadlineMS, p.temporary(rand.Uint64()), rest, how...)
 }
 
 // fingerprint lets a later run find the entries that have arrived.
@@ -146,44 +113,28 @@ func fingerprint(s *stream.Stream) uint64 {
 }
 
 // sendEntries sends the entries that a temporary stream lacks.
-func (s *Sender) sendEntries(from *stream.Stream, name string) error {
-	if _, err := s.client.Do("XIMPORT", "RESTORE", name, "0", string(rdb.Untrimmed(from)), "NX"); err != nil && connect.Code(err) != "BUSYKEY" {
+func (s *Sender) sendEntries(from *stream.Stream, to *upload.Value) error {
+	if _, err := s.client.Do("XIMPORT", "RESTORE", to.Name, "0", string(rdb.Untrimmed(from)), "NX"); err != nil && connect.Code(err) != "BUSYKEY" {
 		return err
 	}
-	if err := s.prolong(name); err != nil {
+	if err := to.Renew(); err != nil {
 		return err
 	}
-	arrived, err := s.number("XLEN", name)
+	arrived, err := s.number("XLEN", to.Name)
 	if err != nil {
 		return err
 	}
 	left := from.Clone()
 	left.Trim(stream.Trim{MaxLen: max(from.Len()-arrived, 0)})
 	for part := range left.Parts(mostAtOnce / 4) {
-		payload := string(rdb.AppendStream(nil, part, groups.New(), true))
-		join := ask("RESTORE", name, partLifeMS, payload, "JOIN")
-		if err := exchange(s.client, join, ask("PEXPIRE", name, partLifeMS)); err != nil {
+		payload := rdb.AppendStream(nil, part, groups.New(), true)
+		if err := to.Add(payload); err != nil {
 			return err
-		}
-		if twice := join.doubted && connect.Code(join.refusal) == "ERR"; join.refusal != nil && !twice {
-			return join.refusal
 		}
 		s.step.Add(int64(len(payload)))
 	}
-	if arrived, err = s.number("XLEN", name); err == nil && arrived != from.Len() {
-		return errPartsLost
-	}
-	return err
-}
-
-// sendRest puts a payload into a temporary string, in pieces that a cluster takes.
-func (s *Sender) sendRest(payload []byte, name string) error {
-	if len(payload) > machine.MaxStringBytes {
-		return keyError{errors.New("its pending and delayed entries take more than 512 MiB: restore into a directory instead")}
-	}
-	_, err := s.client.Do("SET", name, "", "PX", partLifeMS)
-	for at := 0; at < len(payload) && err == nil; at += int(mostAtOnce) {
-		_, err = s.client.Do("SETRANGE", name, strconv.Itoa(at), string(payload[at:min(at+int(mostAtOnce), len(payload))]))
+	if arrived, err = s.number("XLEN", to.Name); err == nil && arrived != from.Len() {
+		return upload.ErrLost
 	}
 	return err
 }

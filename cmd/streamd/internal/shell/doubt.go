@@ -92,7 +92,7 @@ func takesAll(config state) bool {
 // recheckRefusals looks at the refusals of a transaction that was sent again, because the first
 // attempt may have added these items.
 func (w *writer) recheckRefusals(items []item) error {
-	if len(items) == 1 && w.refusals[0] != nil && !errors.Is(w.refusals[0], resp.ErrIDTooSmall) && !isFull(w.refusals[0]) {
+	if len(items) == 1 && w.refusals[0] != nil && !errors.Is(w.refusals[0], resp.ErrIDTooSmall) && !connect.StreamFull.In(w.refusals[0]) {
 		return w.refusals[0] // the server may have refused it before it looked at the token
 	}
 	ours := false

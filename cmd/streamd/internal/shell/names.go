@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
@@ -10,19 +11,16 @@ import (
 // or when it has about a thousand.
 func SomeStreams(c *connect.Client, prefix string) (keys []string) {
 	pattern := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(prefix) + "*"
-	leaders, _ := c.Leaders()
-	for _, addr := range leaders {
-		c.TurnTo(addr)
-		for cursor, more := "0", true; more && len(keys) < 1000; more = cursor != "0" {
-			v, err := c.Once("SCAN", cursor, "MATCH", pattern, "TYPE", "stream", "COUNT", "1000")
-			if err != nil || len(v.Elems) != 2 {
-				return keys
+	_ = c.EachLeader(func(c *connect.Conn) error {
+		return c.Scan(c.DB, []string{"MATCH", pattern, "TYPE", "stream", "COUNT", "1000"}, func(some [][]byte) error {
+			for _, key := range some {
+				keys = append(keys, string(key))
 			}
-			for _, key := range v.Elems[1].Elems {
-				keys = append(keys, string(key.Text))
+			if len(keys) >= 1000 {
+				return errors.New("enough keys")
 			}
-			cursor = string(v.Elems[0].Text)
-		}
-	}
+			return nil
+		})
+	})
 	return keys
 }

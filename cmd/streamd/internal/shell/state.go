@@ -32,11 +32,7 @@ func (s *Stream) ask(words ...string) (state, error) {
 	case err != nil:
 		return nil, err
 	}
-	all := state{}
-	for i := 0; i+1 < len(v.Elems); i += 2 {
-		all[string(v.Elems[i].Text)] = string(v.Elems[i+1].Text)
-	}
-	return all, nil
+	return state(connect.Pairs(v)), nil
 }
 
 func (s *Stream) info() (state, error) { return s.ask("XINFO", "STREAM") }

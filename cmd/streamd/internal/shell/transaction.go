@@ -91,7 +91,7 @@ func (w *writer) readResults(n int) error {
 		id, _, err := w.Client.Next(last[:0])
 		if err == nil {
 			last = id
-		} else if connect.InDoubt(err) || n == 1 && connect.Passes(err) {
+		} else if connect.InDoubt(err) || n == 1 && connect.Retryable(err) {
 			return err
 		}
 		w.refusals = append(w.refusals, err)
@@ -109,7 +109,7 @@ func (w *writer) readQueued(n int) error {
 	for i := range 1 + n {
 		switch _, _, err := w.Client.Next(room); {
 		case err == nil:
-		case i == 0 && !connect.Passes(err):
+		case i == 0 && !connect.Retryable(err):
 			return errors.Join(errUnexpected, err) // the commands run without a transaction
 		case connect.Code(err) == "":
 			return err

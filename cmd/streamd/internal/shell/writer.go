@@ -96,7 +96,7 @@ func (w *writer) record(input string, items []item) (passed int) {
 
 // awaitRoom pauses, and reports true, if the stream is full and has consumers that may make room.
 func (w *writer) awaitRoom(refusal error, since time.Time) bool {
-	if !isFull(refusal) || w.facts["groups"] == "0" ||
+	if !connect.StreamFull.In(refusal) || w.facts["groups"] == "0" ||
 		w.options.Patience > 0 && time.Since(since) > w.options.Patience {
 		return false
 	}
@@ -136,7 +136,7 @@ func (w *writer) survey() (err error) {
 // optional takes a command that the user may not run, or that the server cannot answer, for an
 // empty reply.
 func optional(s state, err error) (state, error) {
-	if code := connect.Code(err); code == "NOPERM" || code == "DAMAGED" || code == "ERR" && !connect.Passes(err) {
+	if code := connect.Code(err); code == "NOPERM" || code == "DAMAGED" || code == "ERR" && !connect.Retryable(err) {
 		return state{}, nil
 	}
 	return s, err
@@ -181,6 +181,3 @@ func (w *writer) portion(items []item) int {
 	}
 	return int(n)
 }
-
-// isFull reports whether a refusal comes from OVERFLOW REJECT.
-func isFull(refusal error) bool { return strings.HasPrefix(refusal.Error(), "OOM stream ") }

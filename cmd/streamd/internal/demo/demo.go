@@ -1,4 +1,5 @@
-package main
+// Package demo runs a cluster of three child processes.
+package demo
 
 import (
 	"context"
@@ -8,7 +9,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -19,7 +19,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/spf13/cobra"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 const (
@@ -36,52 +38,23 @@ const (
 	demoLogTail = 1000
 )
 
-func demoCommand() *cobra.Command {
-	d := &demo{}
-	cmd := &cobra.Command{
-		Use:   "demo",
-		Short: "Run a cluster of three nodes on this machine until Ctrl-C",
-		Long: `demo runs three nodes as processes of their own, on ports 7001 to 7003 for clients, 8001 to 8003 for the console and 17001
-to 17003 for each other, with certificates made for them. Started again it goes on with the data in its directory. A node that is killed is started again: try it. One that
-was removed from the cluster stays away until its data is removed.`,
-		Args: usage(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			program, err := os.Executable()
-			if err != nil {
-				return err
-			}
-			d.program, d.out = program, cmd.OutOrStdout()
-			if d.port < 1 || d.port+2+demoPeerOffset > 65535 {
-				return usageError{fmt.Errorf("--port must be between 1 and %d", 65535-demoPeerOffset-2)}
-			}
-			signals := make(chan os.Signal, 1)
-			signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-			defer signal.Stop(signals)
-			return d.run(signals)
-		},
-	}
-	cmd.Flags().StringVar(&d.dir, "dir", "streamd-demo", "directory for the data, the certificates and the logs; made when missing")
-	cmd.Flags().IntVar(&d.port, "port", 7001, "port of the first node; the others follow")
-	cmd.Flags().IntVar(&d.shards, "shards", 1, "shards of the cluster, when it is made")
-	return cmd
-}
+// Cluster is a cluster of child processes.
+type Cluster struct {
+	Dir          string
+	Port, Shards int
+	Attributes   *syscall.SysProcAttr // of the processes
 
-// demo is a cluster of child processes.
-type demo struct {
 	program string
-	dir     string
-	port    int
-	shards  int
 	made    atomic.Bool // there is a cluster, of this run or an earlier one
 
-	mu  sync.Mutex // guards out
-	out io.Writer
+	mu  sync.Mutex // guards Out
+	Out io.Writer
 }
 
-func (d *demo) say(format string, values ...any) {
+func (d *Cluster) say(format string, values ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	fmt.Fprintf(d.out, format+"\n", values...)
+	_, _ = fmt.Fprintf(d.Out, format+"\n", values...)
 }
 
 func demoNames() []string { return []string{"a", "b", "c"} }
@@ -92,15 +65,21 @@ type demoNode struct {
 	data       string // directory
 	logFile    string
 	args       []string
-	demo       *demo
+	demo       *Cluster
 	away       atomic.Bool // it has ended by itself, and is not started again as long as it has data
 
 	mu  sync.Mutex // guards cmd: the goroutine that revives it and the one that ends it
 	cmd *exec.Cmd
 }
 
-// run starts the nodes and ends them at a signal.
-func (d *demo) run(signals <-chan os.Signal) error {
+// Run starts the nodes and ends them at a signal.
+func (d *Cluster) Run(signals <-chan os.Signal) (err error) {
+	if d.Port < 1 || d.Port+2+demoPeerOffset > 65535 {
+		return cli.Usagef("--port must be between 1 and %d", 65535-demoPeerOffset-2)
+	}
+	if d.program, err = os.Executable(); err != nil {
+		return err
+	}
 	if err := d.free(); err != nil {
 		return err
 	}
@@ -122,7 +101,6 @@ func (d *demo) run(signals <-chan os.Signal) error {
 	}
 	up := make(chan error, 1)
 	go func() { up <- d.await(ctx, nodes) }()
-	var err error
 	for waiting := true; waiting; {
 		select {
 		case err = <-up:
@@ -136,15 +114,15 @@ func (d *demo) run(signals <-chan os.Signal) error {
 	cancel()
 	running.Wait()
 	if err == nil {
-		d.say("all nodes have ended; the data is in %s", d.dir)
+		d.say("all nodes have ended; the data is in %s", d.Dir)
 	}
 	return err
 }
 
 // free finds out whether all ports can be had: nodes of another demo would answer in place of these.
-func (d *demo) free() error {
+func (d *Cluster) free() error {
 	for i := range demoNames() {
-		for _, port := range []int{d.port + i, d.port + i + demoHTTPOffset, d.port + i + demoPeerOffset} {
+		for _, port := range []int{d.Port + i, d.Port + i + demoHTTPOffset, d.Port + i + demoPeerOffset} {
 			listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			if err != nil {
 				return err
@@ -157,41 +135,41 @@ func (d *demo) free() error {
 	return nil
 }
 
-func (d *demo) certs() string { return filepath.Join(d.dir, "certs") }
+func (d *Cluster) certs() string { return filepath.Join(d.Dir, "certs") }
 
 // prepare makes the directories and, the first time, the certificates.
-func (d *demo) prepare() error {
+func (d *Cluster) prepare() error {
 	for _, name := range demoNames() {
-		if err := os.MkdirAll(filepath.Join(d.dir, name), 0o700); err != nil {
+		if err := os.MkdirAll(filepath.Join(d.Dir, name), 0o700); err != nil {
 			return err
 		}
 		file := filepath.Join(d.certs(), name+".crt")
 		if _, err := os.Lstat(file); err == nil {
 			continue
 		}
-		if err := makeCerts(d.certs(), "demo", []string{name}, time.Now()); err != nil {
+		if err := (&clusterctl.Certs{Nodes: []string{name}}).Make(d.certs(), "demo", time.Now()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *demo) nodes() []*demoNode {
+func (d *Cluster) nodes() []*demoNode {
 	var nodes []*demoNode
 	var peers []string
 	for i, name := range demoNames() {
-		peers = append(peers, fmt.Sprintf("%s=127.0.0.1:%d", name, d.port+i+demoPeerOffset))
+		peers = append(peers, fmt.Sprintf("%s=127.0.0.1:%d", name, d.Port+i+demoPeerOffset))
 	}
 	for i, name := range demoNames() {
-		port := strconv.Itoa(d.port + i)
+		port := strconv.Itoa(d.Port + i)
 		args := append([]string{
 			"--cluster", "--cluster-name", name, "--peers", strings.Join(peers, ","), "--bind", "127.0.0.1", "--port", port,
-			"--cluster-port", strconv.Itoa(d.port + i + demoPeerOffset), "--http-port", strconv.Itoa(d.port + i + demoHTTPOffset), "--dir", filepath.Join(d.dir, name, "data"),
-			"--shards", strconv.Itoa(d.shards),
-		}, certFlags(d.certs(), name)...)
+			"--cluster-port", strconv.Itoa(d.Port + i + demoPeerOffset), "--http-port", strconv.Itoa(d.Port + i + demoHTTPOffset), "--dir", filepath.Join(d.Dir, name, "data"),
+			"--shards", strconv.Itoa(d.Shards),
+		}, clusterctl.CertFlags(d.certs(), name)...)
 		nodes = append(nodes, &demoNode{
-			name: name, addr: net.JoinHostPort("127.0.0.1", port), data: filepath.Join(d.dir, name, "data"),
-			logFile: filepath.Join(d.dir, name, "log"), args: args, demo: d,
+			name: name, addr: net.JoinHostPort("127.0.0.1", port), data: filepath.Join(d.Dir, name, "data"),
+			logFile: filepath.Join(d.Dir, name, "log"), args: args, demo: d,
 		})
 	}
 	return nodes
@@ -259,7 +237,7 @@ func (n *demoNode) start() error {
 			cmd.Env = append(cmd.Env, variable)
 		}
 	}
-	cmd.SysProcAttr = ownGroup()
+	cmd.SysProcAttr = n.demo.Attributes
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cmd = cmd
@@ -282,7 +260,7 @@ func (n *demoNode) pid() int {
 }
 
 // await tells the user when all nodes that have not given up say that the cluster is up.
-func (d *demo) await(ctx context.Context, nodes []*demoNode) error {
+func (d *Cluster) await(ctx context.Context, nodes []*demoNode) error {
 	ctx, cancel := context.WithTimeout(ctx, demoUp)
 	defer cancel()
 	for {
@@ -306,13 +284,11 @@ func (d *demo) await(ctx context.Context, nodes []*demoNode) error {
 func clusterUp(ctx context.Context, addr string, left int) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	a := &asker{ctx: ctx, addr: addr}
-	defer a.close()
-	s, err := a.status()
+	s, err := clusterctl.Status(connect.Endpoint{}.Conn(ctx, addr)) // cancel closes it
 	return err == nil && s.State == "ok" && len(s.Nodes) >= left
 }
 
-func (d *demo) banner(nodes []*demoNode) {
+func (d *Cluster) banner(nodes []*demoNode) {
 	lines := []string{"the cluster is up"}
 	for _, n := range nodes {
 		lines = append(lines, fmt.Sprintf("  %s  %s  process %d  log %s", n.name, n.addr, n.pid(), n.logFile))

@@ -1,4 +1,4 @@
-package main
+package clusterctl
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/admin"
 )
@@ -60,42 +61,42 @@ func (m shardMap) halvings(n int) (steps []splitStep) {
 	return steps
 }
 
-// splitWish is what the command line asks for. Zero values were not given.
-type splitWish struct {
-	shard, shards int
-	slots         slots.Set // one range
+// SplitRequest is what the command line asks for. Zero values were not given.
+type SplitRequest struct {
+	Shard, Shards int
+	Slots         slots.Set // one range
 }
 
 // plan returns the splits that fulfil w, or says why none is needed.
-func (m shardMap) plan(w splitWish) (steps []splitStep, done string, err error) {
+func (m shardMap) plan(w SplitRequest) (steps []splitStep, done string, err error) {
 	switch {
-	case w.shards == len(m):
-		return nil, "the cluster has " + count(int64(len(m)), "shard", "shards") + " already", nil
-	case w.shards > len(m):
-		return m.halvings(w.shards), "", nil
-	case w.shards > 0:
+	case w.Shards == len(m):
+		return nil, "the cluster has " + cli.Count(int64(len(m)), "shard", "shards") + " already", nil
+	case w.Shards > len(m):
+		return m.halvings(w.Shards), "", nil
+	case w.Shards > 0:
 		return nil, "", fmt.Errorf("the cluster has %d shards, and shards never merge", len(m))
-	case w.shard > len(m):
-		return nil, "", usageError{fmt.Errorf("there is no shard %d; `streamd cluster shards` lists them", w.shard)}
-	case w.slots != nil:
+	case w.Shard > len(m):
+		return nil, "", cli.Usagef("there is no shard %d; `streamd cluster shards` lists them", w.Shard)
+	case w.Slots != nil:
 		return m.planSlots(w)
-	case w.shard == 0:
+	case w.Shard == 0:
 		return nil, "", nil
-	case m[w.shard-1].Len() == 1:
-		return nil, "", fmt.Errorf("shard %d has only slot %d; XPARTITIONS spreads a queue over several slots", w.shard, m[w.shard-1][0].First)
+	case m[w.Shard-1].Len() == 1:
+		return nil, "", fmt.Errorf("shard %d has only slot %d; XPARTITIONS spreads a queue over several slots", w.Shard, m[w.Shard-1][0].First)
 	}
-	return []splitStep{{w.shard, len(m) + 1, upperHalf(m[w.shard-1])}}, "", nil
+	return []splitStep{{w.Shard, len(m) + 1, upperHalf(m[w.Shard-1])}}, "", nil
 }
 
-func (m shardMap) planSlots(w splitWish) (steps []splitStep, done string, err error) {
-	step := splitStep{m.owner(w.slots[0]), len(m) + 1, w.slots[0]}
+func (m shardMap) planSlots(w SplitRequest) (steps []splitStep, done string, err error) {
+	step := splitStep{m.owner(w.Slots[0]), len(m) + 1, w.Slots[0]}
 	switch {
 	case step.from == 0:
 		return nil, "", fmt.Errorf("cannot split: the slots are in several shards; `streamd cluster shards` shows where %s are", step.slots())
-	case slices.Equal(m[step.from-1], w.slots):
+	case slices.Equal(m[step.from-1], w.Slots):
 		return nil, fmt.Sprintf("the slots %s are shard %d already", step.slots(), step.from), nil
-	case w.shard != 0 && w.shard != step.from:
-		return nil, "", usageError{fmt.Errorf("the slots %s are in shard %d, not in shard %d", step.slots(), step.from, w.shard)}
+	case w.Shard != 0 && w.Shard != step.from:
+		return nil, "", cli.Usagef("the slots %s are in shard %d, not in shard %d", step.slots(), step.from, w.Shard)
 	}
 	return []splitStep{step}, "", nil
 }

@@ -1,4 +1,4 @@
-package main
+package clusterctl
 
 import (
 	"cmp"
@@ -10,27 +10,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/admin"
 )
 
-func slotRulesCommand() *cobra.Command {
-	cmd, _ := asking("slot-rules [on|off]", "Make one shard refuse all that several would, as a trial before a split",
-		cobra.MaximumNArgs(1), (*asker).slotRules)
-	cmd.ValidArgs = []string{"on", "off"}
-	cmd.Long = `With the slot rules on, the keys of a command, transaction or script must share a slot, and there is
-only database 0. off works until the first split. Without an argument, slot-rules shows the setting.`
-	return cmd
-}
-
-func (a *asker) slotRules(args []string) error {
+// SlotRules turns the slot rules on or off, or without an argument shows them.
+func (a *Admin) SlotRules(args []string) error {
 	word := strings.ToLower(strings.Join(args, ""))
 	if len(args) > 0 && word != "on" && word != "off" {
-		return usageError{fmt.Errorf("slot-rules takes on or off, not %q", args[0])}
+		return cli.Usagef("slot-rules takes on or off, not %q", args[0])
 	}
-	status, err := a.status()
+	status, err := Status(a.Conn)
 	if err != nil {
 		return err
 	}
@@ -48,7 +40,7 @@ func (a *asker) slotRules(args []string) error {
 	case err == nil:
 		a.say("slot rules are %s", word)
 		return nil
-	case strings.Contains(err.Error(), "cannot be turned on"):
+	case connect.SlotRulesRefused.In(err):
 		return fmt.Errorf("%w. `streamd cluster split --check` lists all obstacles, and what to do", err)
 	default:
 		return err
@@ -61,14 +53,14 @@ func knowsSplits(status *admin.ClusterStatus) error {
 	const level = 4
 	for i := range status.Nodes {
 		if n := &status.Nodes[i]; n.Level > 0 && n.Level < level {
-			return fmt.Errorf("splits need feature level %d, and node %s knows %d: upgrade all nodes first", level, label(n), n.Level)
+			return fmt.Errorf("splits need feature level %d, and node %s knows %d: upgrade all nodes first", level, Label(n), n.Level)
 		}
 	}
 	return nil
 }
 
 // checkSlots asks what splitting off r would move, and what stands in the way in its shard.
-func (a *asker) checkSlots(r slots.Range) (c admin.SplitCheck, err error) {
+func (a *Admin) checkSlots(r slots.Range) (c admin.SplitCheck, err error) {
 	v, err := a.atLeader(r.First, "CLUSTER", "SPLITCHECK", strconv.Itoa(r.First), strconv.Itoa(r.Last))
 	if err == nil {
 		err = json.Unmarshal(v.Text, &c)
@@ -77,7 +69,7 @@ func (a *asker) checkSlots(r slots.Range) (c admin.SplitCheck, err error) {
 }
 
 // listObstacles carries out split --check.
-func (a *asker) listObstacles(status *admin.ClusterStatus, shards shardMap) error {
+func (a *Admin) listObstacles(status *admin.ClusterStatus, shards shardMap) error {
 	found, rules := int64(0), true
 	for i, set := range shards {
 		c, err := a.checkSlots(set[0])
@@ -98,7 +90,7 @@ func (a *asker) listObstacles(status *admin.ClusterStatus, shards shardMap) erro
 	}
 	switch {
 	case found > 0:
-		return errors.New(count(found, "obstacle", "obstacles") + " to a split")
+		return errors.New(cli.Count(found, "obstacle", "obstacles") + " to a split")
 	case rules:
 		a.say("no obstacles in the data, and slot rules are on")
 	default:
@@ -108,25 +100,25 @@ func (a *asker) listObstacles(status *admin.ClusterStatus, shards shardMap) erro
 }
 
 // listCrossSlotUse shows the commands and scripts at one node that have used several slots.
-func (a *asker) listCrossSlotUse(status *admin.ClusterStatus, n *admin.ClusterStatusNode) {
+func (a *Admin) listCrossSlotUse(status *admin.ClusterStatus, n *admin.ClusterStatusNode) {
 	if n.Health != "online" && n.ID != status.Self {
-		a.say("node %s was not asked about its clients: its health is %s", label(n), n.Health)
+		a.say("node %s was not asked about its clients: its health is %s", Label(n), n.Health)
 		return
 	}
 	var c admin.SplitCheck
-	v, err := a.atNode(status, n, "CLUSTER", "SPLITCHECK")
+	v, err := a.at(NodeAddr(a.Conn, status, n), "CLUSTER", "SPLITCHECK")
 	if err = cmp.Or(err, json.Unmarshal(v.Text, &c)); err != nil {
-		a.say("node %s was not asked about its clients: %v", label(n), err)
+		a.say("node %s was not asked about its clients: %v", Label(n), err)
 		return
 	}
 	use := c.CrossSlot
 	if use.Commands+use.Scripts == 0 {
 		return
 	}
-	a.say("node %s: since its start, %s and %s used keys of several slots; give such keys one {tag}", label(n),
-		count(use.Commands, "command", "commands"), count(use.Scripts, "script", "scripts"))
+	a.say("node %s: since its start, %s and %s used keys of several slots; give such keys one {tag}", Label(n),
+		cli.Count(use.Commands, "command", "commands"), cli.Count(use.Scripts, "script", "scripts"))
 	for _, e := range use.Examples {
-		a.say("  %s  %s  from %s", time.UnixMilli(e.AtMS).UTC().Format("2006-01-02 15:04:05 UTC"),
+		a.say("  %s  %s  from %s", cli.UTC(time.UnixMilli(e.AtMS)),
 			strings.Join(slices.Concat([]string{e.Command}, e.Keys), " "), e.Client)
 	}
 }

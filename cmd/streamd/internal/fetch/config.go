@@ -1,4 +1,4 @@
-package main
+package fetch
 
 import (
 	"fmt"
@@ -11,12 +11,12 @@ import (
 
 // fetchConfig asks for the users and settings with the commands that have always shown them. So
 // +xbackup gives out no password hashes.
-func (a *asker) fetchConfig() (c backup.Config, err error) {
+func (r *Backup) fetchConfig() (c backup.Config, err error) {
 	explain := func(err error) error {
 		return fmt.Errorf("%w. Users and settings need the permissions +acl|list +config|get; "+
 			"--backup-users no leaves them out", err)
 	}
-	users, err := a.do("ACL", "LIST")
+	users, err := r.Do("ACL", "LIST")
 	if err != nil {
 		return c, explain(err)
 	}
@@ -29,7 +29,7 @@ func (a *asker) fetchConfig() (c backup.Config, err error) {
 			request = append(request, row.Name)
 		}
 	}
-	values, err := a.do(request...)
+	values, err := r.Do(request...)
 	if err != nil {
 		return c, explain(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package importer
 
 import (
 	"context"
@@ -7,32 +7,32 @@ import (
 	"slices"
 	"time"
 
-	"github.com/streamd/streamd/cmd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
 // compare lists the keys that differ.
-func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error {
-	total, err := from.Keys(x.choice)
+func (x *Run) compare(ctx context.Context, from, to *Place) error {
+	total, err := from.Keys(x.Choice)
 	if err != nil {
 		return err
 	}
-	v := importer.NewVerifier(from, to, x.choice)
+	v := NewVerifier(from, to, x.Choice)
 	stop := x.watchKeys("compared", total, v.Compared)
 	different, err := v.Run(ctx)
 	stop()
 	if err != nil {
 		return err
 	}
-	libraries, err := importer.CompareLibraries(from, to, x.choice == importer.Selection{})
+	libraries, err := CompareLibraries(from, to, x.Choice == Selection{})
 	if err != nil {
 		return err
 	}
 	for _, d := range libraries {
-		different = append(different, importer.Difference{Reason: d.Reason})
+		different = append(different, Difference{Reason: d.Reason})
 	}
-	var all, skipped importer.Skips
+	var all, skipped Skips
 	for _, d := range different {
-		item := importer.Left{DB: d.DB, Key: d.Key, Reason: d.Reason}
+		item := Left{DB: d.DB, Key: d.Key, Reason: d.Reason}
 		if all.Add(item); d.Skipped {
 			skipped.Add(item)
 		}
@@ -42,24 +42,24 @@ func (x *importRun) compare(ctx context.Context, from, to *importer.Place) error
 			x.say("%s: %s", item.Name(), d.Reason)
 		}
 	}
-	compared := thousands(float64(v.Compared()))
+	compared := cli.Thousands(v.Compared())
 	switch {
 	case all.Count == 0:
 		x.say("%s keys compared, none differs", compared)
-	case all.Count == skipped.Count && x.tolerance.Accept:
+	case all.Count == skipped.Count && x.Tolerance.Accept:
 		x.say("%s keys compared, %s; no other differs", compared, skipped)
-	case !slices.ContainsFunc(different, func(d importer.Difference) bool { return d.Key != nil }):
-		return unreadyError{fmt.Errorf("the keys are equal, but %s", all.List())}
+	case !slices.ContainsFunc(different, func(d Difference) bool { return d.Key != nil }):
+		return DiffersError{fmt.Errorf("the keys are equal, but %s", all.List())}
 	case skipped.Count > 0:
-		return unreadyError{fmt.Errorf("%d of %d keys differ; a copy has %s, which --accept-skipped allows", all.Count, v.Compared(), skipped)}
+		return DiffersError{fmt.Errorf("%d of %d keys differ; a copy has %s, which --accept-skipped allows", all.Count, v.Compared(), skipped)}
 	default:
-		return unreadyError{fmt.Errorf("%d of %d keys differ", all.Count, v.Compared())}
+		return DiffersError{fmt.Errorf("%d of %d keys differ", all.Count, v.Compared())}
 	}
 	return nil
 }
 
 // sweep deletes the keys that earlier runs have copied and that the snapshot no longer has.
-func (x *importRun) sweep(ctx context.Context, copier *importer.Copier) error {
+func (x *Run) sweep(ctx context.Context, copier *Copier) error {
 	swept, err := copier.Sweep(ctx)
 	for _, l := range swept.Left {
 		x.leave(l)
@@ -75,30 +75,30 @@ const passPause = 100 * time.Millisecond
 
 // scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
 // reached. With --follow it runs until the user interrupts it.
-func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error {
-	s, err := importer.NewScanner(from, to, x.choice, x.leave)
+func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
+	s, err := NewScanner(from, to, x.Choice, x.leave)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	const mostPasses = 5 // a busy source always has changes
-	var last importer.Pass
+	var last Pass
 	stale := false
 	warn := func() { // once for each loss of the link; a pass finds other errors
 		err, before := from.CheckLinked(), stale
-		if stale = errors.Is(err, importer.ErrStale); stale && !before {
+		if stale = errors.Is(err, ErrStale); stale && !before {
 			x.say("warning: %v", err)
 		}
 	}
 	warn()
-	for pass := 1; x.follow || pass <= mostPasses; pass++ {
-		total, _ := from.Keys(x.choice) // only for the estimate
+	for pass := 1; x.Follow || pass <= mostPasses; pass++ {
+		total, _ := from.Keys(x.Choice) // only for the estimate
 		stop := x.watchKeys("looked at", total, s.Looked)
 		next, err := s.Pass(ctx)
 		stop()
 		if ctx.Err() != nil {
 			const text = "interrupted: the same command copies what is missing"
-			if !x.follow {
+			if !x.Follow {
 				return errors.New(text)
 			}
 			x.say(text)
@@ -113,10 +113,10 @@ func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error
 		if last.Own.Count > 0 && pass == 1 {
 			x.say("%d keys are only on the target, and stay there: %s", last.Own.Count, last.Own.List())
 		}
-		if last.Changed == 0 && !x.follow {
+		if last.Changed == 0 && !x.Follow {
 			return x.judgeScan(&last)
 		}
-		if x.follow {
+		if x.Follow {
 			time.Sleep(passPause)
 		}
 	}
@@ -125,8 +125,8 @@ func (x *importRun) scanAll(ctx context.Context, from, to *importer.Place) error
 }
 
 // judgeScan names what the last pass has left out, in an error or in the last line.
-func (x *importRun) judgeScan(last *importer.Pass) error {
-	err := x.tolerance.Judge(last.Left)
+func (x *Run) judgeScan(last *Pass) error {
+	err := x.Tolerance.Judge(last.Left)
 	if err == nil && last.Left.Count > 0 {
 		x.say("%s", last.Left)
 	}

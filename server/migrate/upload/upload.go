@@ -1,0 +1,122 @@
+package upload
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/streamd/streamd/rdb"
+	"github.com/streamd/streamd/resp"
+)
+
+// The errors have the form of replies that refuse one key.
+const (
+	ErrLost   resp.Error = "ERR the server has lost parts of the value: run the command again"
+	errExists resp.Error = "BUSYKEY the key exists"
+)
+
+const (
+	defaultTTL = 15 * time.Minute
+	pieceBytes = 1 << 20
+)
+
+// Value is a large value on its way.
+type Value struct {
+	// Do sends a command. It returns an error reply as an error.
+	Do   func(words ...string) (resp.Value, error)
+	Name string        // of the temporary key, in the slot of the real one
+	TTL  time.Duration // of the temporary key; 0: 15 minutes
+	// Fresh says that no key has this name. Then a server without JOIN refuses the first part.
+	Fresh bool
+	// MayEmpty says that the key may vanish on the way, because all its elements have expired.
+	MayEmpty bool
+
+	renewed time.Time // zero before the first part
+}
+
+func (v *Value) ttlMS() string { return fmt.Sprint(cmp.Or(v.TTL, defaultTTL).Milliseconds()) }
+
+// Begun reports whether the server has taken a part.
+func (v *Value) Begun() bool { return !v.renewed.IsZero() }
+
+// Add sends the next part.
+func (v *Value) Add(part []byte) error {
+	// A key that a later part makes anew gets no deadline, which XX finds out.
+	words, condition := []string{"RESTORE", v.Name, "0", string(part), "JOIN"}, []string{"XX"}
+	switch {
+	case rdb.IsWhole(part):
+		words, condition = append([]string{"XIMPORT"}, words[:4]...), nil
+	case !v.Begun() && !v.Fresh:
+		words[2], words[4] = v.ttlMS(), "REPLACE"
+	case !v.Begun() || v.mayBeGone():
+		words[2] = v.ttlMS()
+	}
+	if _, err := v.Do(words...); err != nil {
+		return err
+	}
+	return v.Renew(condition...)
+}
+
+// Renew sends PEXPIRE for the temporary key. Further parts are added to that key.
+func (v *Value) Renew(condition ...string) error {
+	began := time.Now().Round(0) // the monotonic clock stands still while a machine sleeps
+	reply, err := v.Do(append([]string{"PEXPIRE", v.Name, v.ttlMS()}, condition...)...)
+	if (string(reply.Text) == "0" || v.MayEmpty) && !v.mayBeGone() {
+		return ErrLost
+	}
+	v.renewed = began
+	return err
+}
+
+// mayBeGone reports whether the key may have emptied, but cannot have expired.
+func (v *Value) mayBeGone() bool {
+	return v.MayEmpty && (!v.Begun() || time.Since(v.renewed) < cmp.Or(v.TTL, defaultTTL))
+}
+
+// Rename gives the complete value its key and its deadline; 0: none.
+func (v *Value) Rename(key string, deadlineMS int64, replace bool) error {
+	deadline, rename := []string{"PERSIST", v.Name}, "RENAMENX"
+	if deadlineMS != 0 {
+		deadline = []string{"PEXPIREAT", v.Name, fmt.Sprint(deadlineMS)}
+	}
+	if replace {
+		rename = "RENAME"
+	}
+	set, err := v.Do(deadline...)
+	if err != nil {
+		return err
+	}
+	switch reply, err := v.Do(rename, v.Name, key); {
+	case string(reply.Text) == "0":
+		return errExists
+	case !errors.Is(err, resp.ErrNoSuchKey):
+		return err
+	case deadlineMS != 0 && string(set.Text) == "1", v.mayBeGone(): // the value itself has expired
+		return nil
+	}
+	return ErrLost
+}
+
+// Place is Rename for a stream, with the options of XIMPORT PLACE. rest has all but the entries,
+// and travels in a second temporary key.
+func (v *Value) Place(key string, deadlineMS int64, restName string, rest []byte, options ...string) error {
+	_, err := v.Do("SET", restName, "", "PX", v.ttlMS())
+	for at := 0; at < len(rest) && err == nil; at += pieceBytes {
+		_, err = v.Do("SETRANGE", restName, fmt.Sprint(at), string(rest[at:min(at+pieceBytes, len(rest))]))
+	}
+	if err == nil {
+		_, err = v.Do(append([]string{"XIMPORT", "PLACE", key, v.Name, restName, fmt.Sprint(deadlineMS)}, options...)...)
+	}
+	if refusal, _ := errors.AsType[resp.Error](err); slices.Contains([]string{"ERR", "WRONGTYPE", "BUSYKEY", "OOM", "NOPERM"}, refusal.Code()) {
+		_, _ = v.Do("DEL", restName) // it expires otherwise
+	}
+	return err
+}
+
+// Discard deletes the temporary key.
+func (v *Value) Discard() error {
+	_, err := v.Do("DEL", v.Name)
+	return err
+}
