@@ -162,6 +162,9 @@ func (g *Group) check() error {
 			return err
 		}
 	}
+	if err := g.checkReceipts(); err != nil {
+		return err
+	}
 	if err := g.checkErrors(); err != nil {
 		return err
 	}

@@ -18,11 +18,13 @@ const (
 	tagFiltered // z Counters.Filtered
 	// v errors · for each, in id order: v ms · v seq · its text, empty if it is the text before
 	tagErrors
+	tagReceipts // v receipts · for each, in id order: v ms · v seq · z delivery time · z serial
 )
 
 // hasFields reports whether the group has a tagged field.
 func (g *Group) hasFields() bool {
-	return g.flowing() != nil || g.Counted().Expired != 0 || g.Counted().Filtered != 0 || g.hasErrors()
+	return g.flowing() != nil || g.Counted().Expired != 0 || g.Counted().Filtered != 0 || g.hasErrors() ||
+		g.ext.numReceipts() > 0
 }
 
 func (e *encoder) fields(g *Group, n Counters) {
@@ -35,6 +37,10 @@ func (e *encoder) fields(g *Group, n Counters) {
 	if g.hasErrors() {
 		e.uint(tagErrors)
 		e.failures(g.ext.failures)
+	}
+	if g.ext.numReceipts() > 0 {
+		e.uint(tagReceipts)
+		e.receipts(g.ext)
 	}
 	e.uint(tagEnd)
 }
@@ -68,6 +74,8 @@ func (d *decoder) fields(g *Group) {
 			d.counter(&g.Counters().Filtered)
 		case tag == tagErrors:
 			d.failures(g)
+		case tag == tagReceipts:
+			d.receipts(g)
 		default:
 			d.err = fmt.Errorf("%w: groups with field %d", stream.ErrNewer, tag)
 		}

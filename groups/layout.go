@@ -262,6 +262,7 @@ func (g *Group) dropFrom(seg *segment, c *Consumer) {
 			if g.home.index != nil {
 				g.home.index.changePending(seg.idOf(p), -1)
 			}
+			g.forgetReceipt(seg.idOf(p))
 			if g.hasErrors() {
 				g.forgetError(seg.idOf(p))
 			}

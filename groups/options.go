@@ -27,6 +27,8 @@ type extension struct {
 	flow     *flowing    // nil: entries go in the order of their ids
 	failures *failures   // nil: no pending entry has an error
 
+	receipts *btrees.Tree[receiptItem] // nil: no reader has asked for any
+
 	passes    int64  // how many of Set.passes a group with a filter has seen
 	viewEpoch uint64 // the epoch in which Set.present made this view
 
@@ -58,6 +60,9 @@ func (x *extension) copy() *extension {
 	if x.failures != nil {
 		c.failures = &failures{btrees.Copy(x.failures.byID), x.failures.sizeBytes}
 	}
+	if x.receipts != nil {
+		c.receipts = btrees.Copy(x.receipts)
+	}
 	return &c
 }
 
@@ -70,7 +75,7 @@ func (x *extension) sizeBytes() int64 {
 	if x.failures != nil {
 		n += x.failures.sizeBytes
 	}
-	return n
+	return n + receiptBytes*int64(x.numReceipts())
 }
 
 // Counters count what a group has done by itself.

@@ -145,6 +145,7 @@ func (g *Group) Ack(id stream.ID) bool {
 	g.version++
 	g.hint = i
 	g.removed(seg, i > 0)
+	g.forgetReceipt(id)
 	if g.hasErrors() {
 		g.forgetError(id)
 	}
@@ -163,6 +164,7 @@ func (g *Group) put(e *entry) {
 	}
 	seg, i, found := g.locate(e.id)
 	if found {
+		g.forgetReceipt(e.id)
 		seg = g.own(seg)
 		g.replace(seg, i, e)
 		seg.stale++

@@ -17,6 +17,7 @@ func FuzzParse(f *testing.F) {
 	for _, line := range []string{
 		"s MAXLEN ~ 10 LIMIT 5 * a b", "s IDMP p i * a b", "STREAMS s q 0 $", "GROUP g c COUNT 1 CLAIM 5 NOACK STREAMS s >",
 		"s g c 0 1-0 IDLE 5 TIME 6 RETRYCOUNT 1 FORCE JUSTID LASTID 5", "s g IDLE 5 - + 10 c", "s g FAIL IDS 2 1 2 RETRYCOUNT 5 FORCE",
+		"s g FAIL IDS 1 1 2:3 DELAY 1s ERROR e", "s g c 1 out MINID 1 RECEIPT 2:3 * a b", "GROUP g c WITHRECEIPTS STREAMS s >",
 		"CREATE s g $ MKSTREAM ENTRIESREAD 5", "STREAM s FULL COUNT 1", "s ACKED IDS 3 1 2 3", "k v NX GET EX 10", "0 MATCH * COUNT 5 TYPE stream",
 	} {
 		for id := range table.Specs() {
@@ -52,6 +53,9 @@ func FuzzParse(f *testing.F) {
 		}
 		if s.Flags&MovableKeys != 0 && s.Keys[0].Counted && len(keys)*s.Keys[0].Step != len(op.Args) {
 			t.Fatalf("%s: %d keys found, %d read", s.Name, len(keys), len(op.Args))
+		}
+		if op.Kind.Has(machine.ReadsStreams) && len(keys) != len(op.Args) {
+			t.Fatalf("%s %q: %d keys found, %d read", s.Name, text, len(keys), len(op.Args))
 		}
 		if op.Err == nil {
 			checkNeeds(t, s, args, &op)

@@ -143,6 +143,8 @@ func readOption(word []byte) (option string, values int) {
 		return "GROUP", 2
 	case first == 'b':
 		return "BLOCK", 1
+	case first == 'w':
+		return "WITHRECEIPTS", 0
 	case first == 'n':
 		return "NOACK", 0
 	case second == 'o':

@@ -224,6 +224,10 @@ func xaddOption(c *ArgReader, trim *trimOptions, op *machine.Op) (bool, error) {
 		}
 		op.Name = c.Next()
 		return true, checkName(op.Name)
+	case len(op.IDs) == 1 && c.Keyword("RECEIPT", 1): // only XACKADD has an id by now
+		r, err := parseReceipt(c.Next())
+		op.Flags, op.IDs = op.Flags|machine.AddReceipt, append(op.IDs, stream.ID{MS: uint64(r.AtMS), Seq: uint64(r.Serial)})
+		return true, err
 	case c.Keyword("REPLACE", 0):
 		op.Flags |= machine.AddReplace
 		return true, nil

@@ -46,6 +46,8 @@ func parseXReadGroup(args [][]byte, op *machine.Op) (int64, error) {
 			grouped = true
 		case c.Keyword("NOACK", 0):
 			op.Flags |= machine.ReadNoAck
+		case c.Keyword("WITHRECEIPTS", 0):
+			op.Flags |= machine.ReadReceipts
 		case c.Keyword("CLAIM", 1):
 			op.N[machine.ReadClaimMS], err = claimMinIdle(c.Next())
 		case c.Left() > 1 && resp.Is(c.args[c.at], "FILTER"):
@@ -63,8 +65,15 @@ func parseXReadGroup(args [][]byte, op *machine.Op) (int64, error) {
 	if err := read.checkCaps(); err != nil {
 		return notBlocking, err
 	}
+	receipts := op.Flags&machine.ReadReceipts != 0
+	if receipts && op.Flags&machine.ReadNoAck != 0 {
+		return notBlocking, errReceiptsNoAck
+	}
 	for i, text := range ids {
 		id, err := deliverID(text)
+		if receipts && id != stream.MaxID {
+			return notBlocking, errReceiptsHistory
+		}
 		if err != nil {
 			op.Err, op.ErrAt = err, i
 			break
@@ -212,22 +221,10 @@ func parseNack(args [][]byte, op *machine.Op) error {
 			op.N[machine.NackRetryCount] = n
 		case c.Keyword("FORCE", 0):
 			op.Flags |= machine.NackForce
-		case c.Keyword("DELAY", 1):
-			ms, err := parseDuration(op, "DELAY", c.Next())
-			if err != nil {
+		default:
+			if err := failureOption(&c, op); err != nil {
 				return err
 			}
-			op.Flags |= machine.NackDelay
-			op.N[machine.NackDelayMS] = ms
-		case c.Keyword("DELAY", 0):
-			return errNackDelay
-		case c.Keyword("ERROR", 1):
-			op.Flags |= machine.NackError
-			op.SetFailure(streams.CutError(c.Next()))
-		case c.Keyword("ERROR", 0):
-			return resp.Error("ERR ERROR needs a text that says why the delivery failed")
-		default:
-			return unrecognized("XNACK", c.Next())
 		}
 	}
 	if ids == nil {
@@ -236,6 +233,29 @@ func parseNack(args [][]byte, op *machine.Op) error {
 	var err error
 	op.IDs, err = appendIDs(op.IDs, ids)
 	return err
+}
+
+// failureOption reads DELAY or ERROR of XNACK and XDELIVERY.
+func failureOption(c *ArgReader, op *machine.Op) error {
+	switch {
+	case c.Keyword("DELAY", 1):
+		ms, err := parseDuration(op, "DELAY", c.Next())
+		if err != nil {
+			return err
+		}
+		op.Flags |= machine.NackDelay
+		op.N[machine.NackDelayMS] = ms
+	case c.Keyword("DELAY", 0):
+		return errNackDelay
+	case c.Keyword("ERROR", 1):
+		op.Flags |= machine.NackError
+		op.SetFailure(streams.CutError(c.Next()))
+	case c.Keyword("ERROR", 0):
+		return resp.Error("ERR ERROR needs a text that says why the delivery failed")
+	default:
+		return unrecognized(op.Kind.String(), c.Next())
+	}
+	return nil
 }
 
 // unrecognized is the reply of XCLAIM and XNACK to a word they do not know.

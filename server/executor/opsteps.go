@@ -65,6 +65,7 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
 	machine.XCorrect:    {before: permitCorrect},
 	machine.XNack:       {before: boundFailure, beforePiece: boundFailureOfPiece},
+	machine.XDelivery:   {before: boundFailure, beforePiece: boundFailureOfPiece},
 	machine.Restore:     {before: beforeRestore, beforePiece: beforeRestorePiece, noSources: true},
 	machine.Place:       {before: beforePlace},
 	machine.Sort:        {before: permitSort, noObstacle: true},

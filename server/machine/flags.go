@@ -49,6 +49,7 @@ const (
 	AddTTL        Flags = 1 << 15 // AddTTLMS is given
 	AddReplace    Flags = 1 << 16
 	AddWithin     Flags = 1 << 17 // AddWithinMS is given
+	AddReceipt    Flags = 1 << 19 // XACKADD: IDs[1] has the two numbers of RECEIPT
 )
 
 // Options of XSCHEDULE SET.
@@ -60,7 +61,7 @@ const (
 // SetIDMaxDeleted says that an XSETID has a MAXDELETEDID.
 const SetIDMaxDeleted Flags = 1 << 8
 
-// Options of XREADGROUP, XNACK, XCLAIM and XAUTOCLAIM.
+// Options of XREADGROUP, XNACK, XDELIVERY, XCLAIM and XAUTOCLAIM.
 const (
 	ReadNoAck   Flags = 1 << 11
 	NackForce   Flags = 1 << 12
@@ -72,6 +73,9 @@ const (
 	NackDelay   Flags = 1 << 17 // NackDelayMS is given
 	NackError   Flags = 1 << 19 // Failure is given
 )
+
+// ReadReceipts is WITHRECEIPTS of XREADGROUP.
+const ReadReceipts Flags = 1 << 12
 
 // Strict enforces MAXDELIVER even if the entry cannot be moved to a dead-letter stream. The
 // flag can be on any op that delivers an entry, gives it back, or marks its delivery as failed.

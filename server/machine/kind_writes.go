@@ -116,6 +116,7 @@ const (
 	XTotalDel        Kind = 127
 	Place            Kind = 129
 	XScheduleReset   Kind = 130
+	XDelivery        Kind = 131
 )
 
 // firstHighKind is the first number that releases up to 0.3.0 take for damage in a log, and not for

@@ -115,6 +115,9 @@ var goldenCommands = []goldenCommand{
 	{"FUNCTION LOAD REPLACE c", "70040080a0abfef962d010010a00010161016301016600020161"},
 	{"XTOTAL DEL s n", "7f030080a0abfef96282100173016e"},
 	{"XSCHEDULE DEL s n", "7b030080a0abfef96282100173016e"},
+	{"XACKADD s g c 1-1 out RECEIPT 7:9 * f v", "7d050080a0abfef96233828020036f7574050173016701630166017603010107090000"},
+	{"XREADGROUP GROUP g c WITHRECEIPTS STREAMS s >", "09050080a0abfef962bd0480200167016301017301ffffffffffffffffff01ffffffffffffffffff0101"},
+	{"XDELIVERY s g FAIL IDS 1 1-1 7:9 DELAY 5ms ERROR why", "83050080a0abfef962ef23808038017301670377687901010102010a020e12"},
 	{"XSCHEDULE RESET s", "82050080a0abfef9628220017301d0afabfef962"},
 	{"XSCHEDULE RUN s n", "7c030080a0abfef96282100173016e"},
 	{"XDEL s 1-1", "03030080a0abfef962a220017301010102d0afabfef96200"},
@@ -227,7 +230,7 @@ func TestGoldenCommands(t *testing.T) {
 		c := covered[op.Kind]
 		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&^Corrected}
 	}
-	covered[XAckAdd] = covered[XAdd] // it has the row of XADD
+	covered[XAckAdd] = seen{covered[XAdd].fields, covered[XAdd].flags | covered[XAckAdd].flags} // it has the row of XADD
 	for i := range opKinds {
 		k, rule := Kind(i), opRules[i]
 		if rule.apply == nil {

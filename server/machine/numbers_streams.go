@@ -42,18 +42,26 @@ const (
 // such an XRead at the end of its wait.
 const FilterSteps NumberIndex = 3
 
-// Numbers of XNack.
+// Numbers of XNack and XDelivery.
 const (
 	NackMode       NumberIndex = 0
 	NackRetryCount NumberIndex = 1 // -1: not given
 	NackDelayMS    NumberIndex = 2 // with the flag NackDelay
 )
 
-// Values of NackMode.
+// Values of NackMode. Only XDelivery has the last two.
 const (
 	NackSilent = iota
 	NackFail
 	NackFatal
+	DeliveryAck
+	DeliveryExtend
+)
+
+// Further numbers of XDelivery. They repeat for each id.
+const (
+	ReceiptAtMS   ExtraIndex = 0
+	ReceiptSerial ExtraIndex = 1
 )
 
 // Numbers of XClaim.

@@ -254,6 +254,12 @@ func (a *account) noteGroup(name string, b *book, c call) {
 		if g := b.group(c.args[2]); !c.reply.IsNull() {
 			g.acked = append(g.acked, parseID(c.args[4]))
 		}
+	case "xdelivery":
+		for _, at := range accepted(c) {
+			if g := b.group(c.args[2]); c.args[3] == "ACK" {
+				g.acked = append(g.acked, parseID(c.args[at]))
+			}
+		}
 	case "xclaim", "xnack":
 		g := b.group(c.args[2])
 		if slices.Contains(c.args, "FORCE") {

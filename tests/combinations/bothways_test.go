@@ -57,7 +57,7 @@ var local = []string{"bytes-memory", "bytes-disk", "trace-bytes", "without-field
 
 // wordsOf returns the words of a reply, without its local parts.
 func wordsOf(v resp.Value) []string {
-	words := []string{text(v)}
+	words := []string{receiptText.ReplaceAllString(text(v), "receipt")} // it counts ops, also those of bundles
 	for i := 0; i < len(v.Elems); i++ {
 		if slices.Contains(local, text(v.Elems[i])) {
 			i++

@@ -59,6 +59,7 @@ type generator struct {
 	density   float64            // share of the optional arguments that are in use
 	strays    float64            // share of the commands that are drawn from the whole table
 	extremes  float64            // share of the ids and numbers that are at the end of their range
+	receipts  bool               // consumers mostly use receipts
 	favorites map[string]int     // among values and alternatives
 
 	tokens  int64  // messages so far
@@ -80,6 +81,7 @@ func newGenerator(seed uint64) *generator {
 	g.keys, g.density = pick(g, keySets...), pick(g, 0.15, 0.3, 0.5, 0.8)
 	g.strays, g.extremes = pick(g, 0, 0, 0.05, 0.3), pick(g, 0, 0, 0, 0.05)
 	consumers := g.chance(0.8)
+	g.receipts = g.setup.level >= 5 && seed%3 == 0
 	for _, spec := range table.Specs() {
 		if spec.Parse != nil && (consumers || !strings.Contains(spec.Args, "group")) {
 			g.commands = append(g.commands, slices.Repeat([]*command.Spec{spec}, g.weight(spec, consumers))...)
@@ -106,6 +108,9 @@ func (g *generator) weight(spec *command.Spec, consumers bool) int {
 	}
 	if !g.chance(share) && (consumers || !g.chance(share)) {
 		weight = 0
+	}
+	if g.receipts && spec.Name == "xdelivery" {
+		weight += 24
 	}
 	return staples[spec.Name] + weight
 }
@@ -208,6 +213,9 @@ func (d *draft) wants(a argument) bool {
 	topic, density := d.spec.Name+a.token+a.name, d.density*0.6
 	if (a.token == "NOCASE" || a.token == "WITHERRORS") && slices.Contains(d.words, "TEXT") {
 		return d.chance(0.7) // they need TEXT
+	}
+	if a.token == "WITHRECEIPTS" || a.token == "RECEIPT" {
+		return d.chance(0.005) || d.receipts && d.chance(0.8)
 	}
 	if a.kind == "key" {
 		density = 0.6 // it ties two streams together

@@ -64,7 +64,8 @@ type run struct {
 	// expiry, policies and timed work, and so hide the faults of a server that is behind.
 	unwatched bool
 	nacked    []stream.ID // XNACK has named them
-	corrected bool        // the run has begun at correctedLevel or above
+	receipts  receiptBook
+	corrected bool // the run has begun at correctedLevel or above
 
 	log   *strings.Builder // takes the transcript; may be nil
 	depth int              // of calls of do
@@ -72,6 +73,7 @@ type run struct {
 
 func newRun(s setup) *run {
 	r := &run{node: newNode(s), adds: map[body][]string{}, corrected: s.level >= correctedLevel}
+	r.receipts = receiptBook{map[string][]string{}, map[pendingEntry]string{}}
 	r.connect()
 	return r
 }
@@ -118,6 +120,7 @@ func (r *run) record(prefix string, line fmt.Stringer) {
 // call sends the commands of a step, and returns those that were answered.
 func (r *run) call(s step) (reply resp.Value, calls []call) {
 	var replies []resp.Value
+	s.commands = r.receipts.fill(s.commands)
 	switch s.kind {
 	case multi:
 		reply = r.client.transaction(s.commands)
@@ -139,7 +142,8 @@ func (r *run) call(s step) (reply resp.Value, calls []call) {
 		args := s.commands[i]
 		r.adds[bodyIn(args)] = args
 		calls = append(calls, call{r.db, args, v})
-		if args[0] == "XNACK" {
+		r.receipts.note(calls[i])
+		if args[0] == "XNACK" || args[0] == "XDELIVERY" && slices.Contains([]string{"SILENT", "FAIL", "FATAL"}, args[3]) {
 			r.nacked = append(r.nacked, idsIn(args)...)
 		}
 	}
@@ -177,8 +181,9 @@ func (r *run) direct(s step) {
 		}
 	case drain:
 		if r.unwatched {
-			r.unwatched, r.view = false, r.reader.look()
+			r.view = r.reader.look()
 			r.woken()
+			r.unwatched = false
 		}
 		r.drain()
 	default:
@@ -210,6 +215,9 @@ func (r *run) woken() (calls []call) {
 		if answered {
 			r.record("# a blocked "+c.last[0]+" gets ", reply)
 			calls = append(calls, call{c.session.DB, c.last, reply})
+			if !r.unwatched { // else the reply may be old
+				r.receipts.note(calls[len(calls)-1])
+			}
 		}
 		return answered
 	})

@@ -69,7 +69,7 @@ func suits(spec *command.Spec, m *message, state string) bool {
 	switch spec.Name {
 	case "xreadgroup":
 		return state != "" && state != delivered
-	case "xack", "xackdel", "xackadd", "xnack", "xclaim", "xautoclaim", "xgroup|delconsumer":
+	case "xack", "xackdel", "xackadd", "xnack", "xdelivery", "xclaim", "xautoclaim", "xgroup|delconsumer":
 		return state != "" && state != unread
 	case "xredrive", "xcorrect":
 		_, added := m.body.letter()

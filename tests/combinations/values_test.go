@@ -38,6 +38,7 @@ var vocabulary = map[string][]string{
 	"name":          {"t", "u"},
 	"group":         {"g", "g", "g", "h"},
 	"consumer":      {"w", "v"},
+	"receipt":       {"0:1", "0:1", "0:1", "0:2"}, // see receiptBook
 	"pattern":       {"*", "a*"},
 	"key-pattern":   {"*", "a", "b", "{a}:*", "*:dead"},
 	"group-pattern": {"*", "g", "h"},

@@ -10,7 +10,7 @@ import (
 )
 
 // An XACKADD is the XADD of its result, with three more Args and one more id in front: the stream,
-// the group, the consumer and the entry to acknowledge.
+// the group, the consumer and the entry to acknowledge. RECEIPT follows that id.
 
 // ackArgs is the number of those Args.
 const ackArgs = 3
@@ -19,7 +19,7 @@ const ackArgs = 3
 func ackAddRow(row machine.OpSpec) machine.OpSpec {
 	row.Name, row.Since, row.Apply, row.Words = "XACKADD", 3, applyXAckAdd, wordsXAckAdd
 	row.Fits = func(op *machine.Op) bool {
-		if len(op.Args) < ackArgs || len(op.IDs) == 0 {
+		if len(op.Args) < ackArgs || len(op.IDs) == 0 || op.Flags&machine.AddReceipt != 0 && len(op.IDs) < 3 {
 			return false
 		}
 		add := resultOf(op)
@@ -28,7 +28,8 @@ func ackAddRow(row machine.OpSpec) machine.OpSpec {
 	row.Long = machine.LongSpec{} // Args has more than the entry
 	row.Fields.Key = "destination"
 	row.Fields.Args = "key, group, consumer, then " + row.Fields.Args
-	row.Fields.IDs = "the entry to acknowledge, then " + row.Fields.IDs
+	row.Fields.IDs = "the entry to acknowledge, then RECEIPT if given, then " + row.Fields.IDs
+	row.Flags5 = append([]machine.OpFlag{{machine.AddReceipt, "RECEIPT"}}, row.Flags5...)
 	return row
 }
 
@@ -36,14 +37,25 @@ func ackAddRow(row machine.OpSpec) machine.OpSpec {
 func resultOf(op *machine.Op) machine.Op {
 	add := *op
 	add.Kind, add.Args, add.IDs = machine.XAdd, op.Args[ackArgs:], op.IDs[1:]
+	if op.Flags&machine.AddReceipt != 0 {
+		add.Flags, add.IDs = add.Flags&^machine.AddReceipt, add.IDs[1:]
+	}
 	return add
+}
+
+// receiptOf returns the RECEIPT of an XACKADD that has one.
+func receiptOf(op *machine.Op) groups.Receipt {
+	return groups.Receipt{AtMS: int64(op.IDs[1].MS), Serial: int64(op.IDs[1].Seq)}
 }
 
 func wordsXAckAdd(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Args[:ackArgs]...)
 	w.IDs(op.IDs[0])
+	if w.Bytes(op.Key); op.Flags&machine.AddReceipt != 0 {
+		w.Bytes([]byte("RECEIPT"), receiptOf(op).Append(nil))
+	}
 	add := resultOf(op)
-	wordsXAdd(&add, w)
+	wordsEntry(&add, w)
 }
 
 // applyXAckAdd adds the result and acknowledges the entry, or does neither.
@@ -55,7 +67,8 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		return machine.Refuse(w, err)
 	case g == nil:
 		return machine.Refuse(w, noGroup(key, group))
-	case !leased(g, consumer, id, op.ClockMS()):
+	case !leased(g, consumer, id, op.ClockMS()),
+		op.Flags&machine.AddReceipt != 0 && op.Known > 0 && receiptOf(op) != g.Receipt(id):
 		w.Null()
 		return 0
 	case op.Flags&machine.AddNoMkStream != 0 && !m.Has(op.DB, op.Key): // null would say that the entry was lost
@@ -77,7 +90,7 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	if !first && res&machine.Refused == 0 {
 		acknowledge()
 	}
-	op.Flags, *at = at.Flags, machine.Op{}
+	op.Flags, *at = at.Flags|op.Flags&machine.AddReceipt, machine.Op{}
 	return res
 }
 
@@ -109,9 +122,11 @@ func goesWithAck(o *machine.Object, g *groups.Group, id stream.ID) bool {
 // failed yet.
 func leased(g *groups.Group, consumer []byte, id stream.ID, nowMS int64) bool {
 	p, pending := g.Get(id)
-	if !pending || !isHeld(&p) || string(p.Owner.Name()) != string(consumer) {
-		return false
-	}
+	return pending && isHeld(&p) && string(p.Owner.Name()) == string(consumer) && running(g, &p, nowMS)
+}
+
+// running reports whether the VISIBILITY of the held entry p is not over yet.
+func running(g *groups.Group, p *groups.Pending, nowMS int64) bool {
 	r := g.Rules()
 	return r == nil || r.VisibilityMS == 0 || nowMS < g.HeldSince(p.SinceMS)+r.VisibilityMS
 }

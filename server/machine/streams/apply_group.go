@@ -303,13 +303,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		if p.ID = id; !ok {
 			o.Stream.FreeName(id)
 		}
-		l.heardFrom(id)
-		l.note(stream.Nacked, &p)
-		if op.Flags&machine.NackError != 0 {
-			l.giveBackFailed(p, failure)
-		} else {
-			l.giveBack(op, p)
-		}
+		l.nack(p, failure)
 		nacked++
 	}
 	w.Int(nacked)
@@ -323,7 +317,18 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 // errNackDelay is the reply to an XNACK with DELAY in a group where the delay would have no effect.
 const errNackDelay resp.Error = "ERR DELAY needs a group with VISIBILITY: XGROUP CFGSET key group VISIBILITY duration"
 
-// giveBack is XNACK for one entry.
+// nack is XNACK for one entry.
+func (l *lifeOf) nack(p groups.Pending, failure string) {
+	l.heardFrom(p.ID)
+	l.note(stream.Nacked, &p)
+	if l.op.Flags&machine.NackError != 0 {
+		l.giveBackFailed(p, failure)
+	} else {
+		l.giveBack(l.op, p)
+	}
+}
+
+// giveBack makes p a retry, a NACKed entry or a dead letter.
 func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	mode := op.N[machine.NackMode]
 	if l.rules != nil && mode == machine.NackFatal && (l.bury(&p, reasonFatal) || l.rules.DeadLetters != "" && l.stick(&p, groups.StuckFatal)) {
@@ -334,6 +339,8 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	case l.expired(&p):
 	case !l.retries():
 		l.g.Nack(p.ID, p.Count)
+	case mode == machine.NackSilent && op.N[machine.NackDelayMS] > 0 && op.Corrects5():
+		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS+op.N[machine.NackDelayMS], p.Count)
 	case mode == machine.NackSilent:
 		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS, p.Count)
 	case l.spent(&p):

@@ -125,7 +125,7 @@ func (k *claiming) take(p groups.Pending, c *stream.Cursor) {
 		appendID(k.w, p.ID)
 	} else {
 		k.g.CountDelivery(p.ID, k.op.AtMS)
-		appendDelivered(k.w, c, false, 0, 0)
+		appendDelivered(k.w, c, &entryForm{}, 0, 0)
 	}
 }
 

@@ -85,6 +85,9 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	if m.MayAbort() {
 		defer d.wantRest(m)
 	}
+	if op.Flags&machine.ReadReceipts != 0 {
+		d.form.receipt = newReceipt(m, op)
+	}
 	start := w.Len()
 	top, served := w.Begin(), 0
 	for i, key := range op.Args {
@@ -168,8 +171,9 @@ type delivery struct {
 	op      *machine.Op
 	w       *resp.Writer
 	room    allowance
-	changed bool // something changed so far
-	loud    bool // more than times and delivery counts
+	form    entryForm // of the entries of `>`
+	changed bool      // something changed so far
+	loud    bool      // more than times and delivery counts
 
 	// Of the key being served.
 	at   int // its index in op
@@ -190,32 +194,34 @@ func (d *delivery) result() machine.Result {
 
 // news serves `>` from the group's supply. minIdle is that of CLAIM, negative without.
 func (d *delivery) news(minIdle int64) (n int) {
-	from, claiming := supplyOf(d.g, minIdle), minIdle >= 0
+	from := supplyOf(d.g, minIdle)
+	d.form.claimed = minIdle >= 0
 	if from.retries {
-		n = d.again(claiming)
+		n = d.again()
 	}
 	if from.overdue {
 		n += d.overdue(minIdle)
 	}
 	if from.flow {
-		n += d.dealt(claiming)
+		n += d.dealt()
 		from = supplyOf(d.g, minIdle) // a flow that is switched off ends when it has caught up
 	}
 	if from.fresh {
-		n += d.fresh(claiming)
+		n += d.fresh()
 	}
 	return n
 }
 
-// fresh delivers entries beyond the group's last-delivered id; claiming ones have four elements.
-func (d *delivery) fresh(claiming bool) int {
+// fresh delivers entries beyond the group's last-delivered id.
+func (d *delivery) fresh() int {
 	from, ok := d.g.LastID().Next()
 	if !ok {
 		return 0
 	}
 	n, extra, noAck := 0, int64(0), d.op.Flags&machine.ReadNoAck != 0
-	if claiming {
-		extra = 2 * intSize(0)
+	plain := d.form.plain()
+	if !plain {
+		extra = d.form.extraSize(0, 0)
 	}
 	passes, traces := d.passes(from), d.life.traces()
 	var rest *entryRest               // what is delivered without being written
@@ -231,6 +237,7 @@ func (d *delivery) fresh(claiming bool) int {
 		d.g.Advance(d.s, id)
 		if !noAck {
 			d.g.Put(id, d.to, d.op.AtMS, 1)
+			d.issue(id)
 		}
 		if traces {
 			d.note(id, 1)
@@ -240,13 +247,13 @@ func (d *delivery) fresh(claiming bool) int {
 			rest.left++
 			continue
 		}
-		if claiming || c.InBundle() {
-			appendDelivered(d.w, &c, claiming, 0, 0)
+		if !plain || c.InBundle() {
+			appendDelivered(d.w, &c, &d.form, 0, 0)
 		} else {
 			appendEntry(d.w, &c)
 		}
 		if d.w.Full() && !passes {
-			rest = &entryRest{c: c, claimed: claiming}
+			rest = &entryRest{c: c, form: d.form}
 			rest.c.Detach()
 		}
 	}
@@ -277,10 +284,11 @@ func (d *delivery) overdue(minIdle int64) int {
 		if d.spent(&p, &find) {
 			return true
 		}
-		if !d.write(&find.c, true, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
+		if !d.write(&find.c, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
 			return false
 		}
 		d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
+		d.issue(p.ID)
 		d.g.CountDelivery(p.ID, d.op.AtMS)
 		d.life.note(stream.Claimed, &groups.Pending{ID: p.ID, Owner: d.to, Count: oneMore(p.Count)})
 		n++
@@ -296,18 +304,6 @@ func (d *delivery) overdue(minIdle int64) int {
 // overdueSince returns the latest delivery time that is minIdle ago. It is never below 0, so NACKed entries (time 0) always
 // qualify.
 func overdueSince(nowMS, minIdle int64) int64 { return max(nowMS-minIdle, 0) }
-
-// appendClaimed writes the entry under c as XREADGROUP CLAIM does: with idle time and earlier deliveries.
-func appendClaimed(w *resp.Writer, c *stream.Cursor, idleMS, count int64) {
-	if w == nil {
-		return
-	}
-	w.Array(4)
-	appendID(w, c.ID())
-	w.Buf = c.AppendFields(w.Buf)
-	w.Int(idleMS)
-	w.Int(count)
-}
 
 // intSize is the length of n, which is not negative, as a RESP integer.
 func intSize(n int64) int64 {
@@ -343,7 +339,7 @@ func (d *delivery) history(after stream.ID) int {
 				from = p.ID
 			}
 		case there:
-			appendDelivered(d.w, &find.c, false, 0, 0)
+			appendDelivered(d.w, &find.c, &entryForm{}, 0, 0)
 		default:
 			appendGone(d.w, p.ID)
 		}

@@ -15,7 +15,7 @@ import (
 // list that has an element for each id.
 var (
 	countedIDs = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookNumber, Answer: machine.AnswerNumber}
-	listedIDs  = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: answerEach}
+	listedIDs  = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: answerEach(deleteAbsent)}
 )
 
 func manyIDs(_ *machine.Machine, op *machine.Op, most int64) bool { return int64(len(op.IDs)) > most }
@@ -46,17 +46,19 @@ func nextIDs(p *machine.Pieces, _ *machine.Machine, _ int64) bool {
 }
 
 // answerEach writes a list that has an element for each id. If the command ended early, the
-// remaining ids are answered as absent.
-func answerEach(p *machine.Pieces, w *resp.Writer) machine.Result {
-	if left := len(p.Whole().IDs) - int(p.N); left > 0 {
-		absent := resp.Writer{}
-		absent.Array(left)
-		for range left {
-			absent.Int(deleteAbsent)
+// remaining ids get the answer `rest`.
+func answerEach(rest int64) func(*machine.Pieces, *resp.Writer) machine.Result {
+	return func(p *machine.Pieces, w *resp.Writer) machine.Result {
+		if left := len(p.Whole().IDs) - int(p.N); left > 0 {
+			absent := resp.Writer{}
+			absent.Array(left)
+			for range left {
+				absent.Int(rest)
+			}
+			machine.TookList(p, nil, &absent, 0)
 		}
-		machine.TookList(p, nil, &absent, 0)
+		return machine.AnswerList(p, w)
 	}
-	return machine.AnswerList(p, w)
 }
 
 // always is the PieceSpec.Many for commands whose cost cannot be predicted.

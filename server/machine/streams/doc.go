@@ -20,6 +20,7 @@
 //	schedule.go    XSCHEDULE; calendar.go: the times of runs
 //	filter.go      groups with FILTER; search.go: XRANGE and XREAD with FILTER
 //	ackadd.go      XACKADD
+//	receipts.go    XDELIVERY, and the receipts that identify deliveries
 //	totals.go      XTOTAL, and the end of windows; cycles.go: results that would go round
 //	history.go     the events that TRACE records
 //	divide*.go     how long commands are divided into pieces

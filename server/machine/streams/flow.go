@@ -15,7 +15,7 @@ import (
 func paused(g *groups.Group) bool { return g.Rules() != nil && g.Rules().Paused }
 
 // dealt delivers the entries that the flow chooses.
-func (d *delivery) dealt(claiming bool) (n int) {
+func (d *delivery) dealt() (n int) {
 	deal, held := &scratchOf(d.life.m).dealer, d.op.Flags&machine.ReadNoAck == 0
 	last := d.g.LastID()
 	var unacked []stream.ID // delivered with NOACK
@@ -31,13 +31,14 @@ func (d *delivery) dealt(claiming bool) (n int) {
 		if again {
 			idle = max(d.op.AtMS-p.SinceMS, 0)
 		}
-		if !d.write(deal.Entry(), claiming, idle, p.Count) {
+		if !d.write(deal.Entry(), idle, p.Count) {
 			break
 		}
 		n++
 		if deal.Deliver(oneMore(p.Count), held); d.life.traces() {
 			d.note(deal.Entry().ID(), oneMore(p.Count))
 		}
+		d.issue(deal.Entry().ID())
 		d.s.FreeName(deal.Entry().ID())
 		switch {
 		case again && !held:
@@ -64,17 +65,16 @@ func (d *delivery) dealt(claiming bool) (n int) {
 	return n
 }
 
-// write writes the entry under c if the reply has room for it, and reports whether it has. If
-// claiming is true, the entry comes with its idle time and its number of earlier deliveries.
-func (d *delivery) write(c *stream.Cursor, claiming bool, idleMS, count int64) bool {
+// write writes the entry under c if the reply has room for it, and reports whether it has.
+func (d *delivery) write(c *stream.Cursor, idleMS, count int64) bool {
 	extra := int64(0)
-	if claiming {
-		extra = intSize(idleMS) + intSize(count)
+	if d.room.bySize {
+		extra = d.form.extraSize(idleMS, count)
 	}
 	if !d.room.admitEntry(c, extra) {
 		return false
 	}
-	appendDelivered(d.w, c, claiming, idleMS, count)
+	appendDelivered(d.w, c, &d.form, idleMS, count)
 	return true
 }
 

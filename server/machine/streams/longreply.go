@@ -15,9 +15,9 @@ import (
 
 // entryRest is the rest of a list of entries.
 type entryRest struct {
-	c       stream.Cursor // over an image
-	left    int64
-	claimed bool // entries are written as XREADGROUP CLAIM does
+	c    stream.Cursor // over an image
+	left int64
+	form entryForm
 }
 
 // Append is resp.Rest's.
@@ -26,8 +26,8 @@ func (r *entryRest) Append(w *resp.Writer, limit int) (more bool) {
 		if !r.c.Next() {
 			panic("machine: a stream has fewer entries than it counts")
 		}
-		if r.claimed {
-			appendClaimed(w, &r.c, 0, 0)
+		if !r.form.plain() {
+			r.form.put(w, &r.c, 0, 0)
 		} else {
 			appendEntry(w, &r.c)
 		}

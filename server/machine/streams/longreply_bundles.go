@@ -25,7 +25,7 @@ func keepsBlock(w *resp.Writer, c *stream.Cursor) bool {
 	return c.InBundle() && w != nil && w.Piece > 0 && c.PackedBytes() >= largeEntry
 }
 
-// lateEntry is a delivered entry, with the two numbers of appendClaimed.
+// lateEntry is a delivered entry, with the two numbers of entryForm.put.
 type lateEntry struct {
 	id            stream.ID
 	idleMS, count int64
@@ -35,12 +35,12 @@ type lateEntry struct {
 type lateRest struct {
 	find    finder // over an image
 	entries []lateEntry
-	claimed bool
+	form    entryForm
 }
 
 // putOffBundled puts off the bundled entry under c if the reply is long, and reports whether it has.
 // An op adds no entries to bundles, so the image for the first entry of a run has the others too.
-func putOffBundled(w *resp.Writer, c *stream.Cursor, claimed bool, idleMS, count int64) bool {
+func putOffBundled(w *resp.Writer, c *stream.Cursor, form *entryForm, idleMS, count int64) bool {
 	if w == nil {
 		return false
 	}
@@ -53,7 +53,7 @@ func putOffBundled(w *resp.Writer, c *stream.Cursor, claimed bool, idleMS, count
 			return false
 		}
 		kept := *c
-		rest = &lateRest{find: finder{s: kept.Detach()}, claimed: claimed}
+		rest = &lateRest{find: finder{s: kept.Detach()}, form: *form}
 		w.PutOff(rest)
 	}
 	rest.entries = append(rest.entries, lateEntry{c.ID(), idleMS, count})
@@ -61,11 +61,11 @@ func putOffBundled(w *resp.Writer, c *stream.Cursor, claimed bool, idleMS, count
 }
 
 // appendDelivered writes the entry under c as the next element of a list.
-func appendDelivered(w *resp.Writer, c *stream.Cursor, claimed bool, idleMS, count int64) {
+func appendDelivered(w *resp.Writer, c *stream.Cursor, form *entryForm, idleMS, count int64) {
 	switch {
-	case c.InBundle() && putOffBundled(w, c, claimed, idleMS, count):
-	case claimed:
-		appendClaimed(w, c, idleMS, count)
+	case c.InBundle() && putOffBundled(w, c, form, idleMS, count):
+	case !form.plain():
+		form.put(w, c, idleMS, count)
 	default:
 		appendEntry(w, c)
 	}
@@ -74,14 +74,11 @@ func appendDelivered(w *resp.Writer, c *stream.Cursor, claimed bool, idleMS, cou
 // Append implements resp.Rest.
 func (r *lateRest) Append(w *resp.Writer, limit int) (more bool) {
 	for start := w.Len(); len(r.entries) > 0 && w.Len()-start < limit; r.entries = r.entries[1:] {
-		switch e := r.entries[0]; {
-		case !r.find.find(e.id):
+		e := r.entries[0]
+		if !r.find.find(e.id) {
 			panic("streams: a delivered entry has left an image")
-		case r.claimed:
-			appendClaimed(w, &r.find.c, e.idleMS, e.count)
-		default:
-			appendEntry(w, &r.find.c)
 		}
+		r.form.put(w, &r.find.c, e.idleMS, e.count)
 	}
 	return len(r.entries) > 0
 }

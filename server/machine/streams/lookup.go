@@ -140,17 +140,22 @@ const largeEntry = 64 << 10
 func appendEntry(w *resp.Writer, c *stream.Cursor) {
 	switch {
 	case w == nil:
-	case w.Piece > 0 && c.PackedBytes() >= largeEntry:
-		appendLargeEntry(w, c)
+	case isLarge(w, c):
+		w.Array(2)
+		appendID(w, c.ID())
+		appendLargeFields(w, c)
 	default:
 		w.Buf = c.AppendEntry(w.Buf)
 	}
 }
 
-// appendLargeEntry is appendEntry for one whose long values are not copied, if the reply is long.
-func appendLargeEntry(w *resp.Writer, c *stream.Cursor) {
-	w.Array(2)
-	appendID(w, c.ID())
+// isLarge reports whether w may write the values of the entry under c later.
+func isLarge(w *resp.Writer, c *stream.Cursor) bool {
+	return w.Piece > 0 && c.PackedBytes() >= largeEntry
+}
+
+// appendLargeFields writes the fields under c. It does not copy long values if the reply is long.
+func appendLargeFields(w *resp.Writer, c *stream.Cursor) {
 	fields, later := c.Fields(nil), false
 	w.Array(len(fields))
 	for _, text := range fields {

@@ -26,6 +26,11 @@ func needsOf(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
 		if bundled {
 			return addNeeds(m, op, o, nowMS)
 		}
+	case machine.XDelivery:
+		if op.N[machine.NackMode] <= machine.NackFatal { // it may write dead letters
+			return machine.NeedsUnknown
+		}
+		fallthrough
 	case machine.XAck:
 		if bundled && (o.Stream.AnyExpired() || o.Rules != nil && o.Rules.DeleteAcked) {
 			return deleteNeeds(o.Stream, op.IDs)

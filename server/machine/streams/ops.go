@@ -94,12 +94,16 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields4: machine.OpFields{Consumer: "ERROR"}, Flags4: []machine.OpFlag{{machine.NackError, "ERROR"}},
 		Long: machine.LongSpec{Pieces: countedIDs},
 	},
+	machine.XDelivery: deliveryRow,
 	machine.XReadGroup: {
 		Name: "XREADGROUP", Apply: applyXReadGroup, Words: wordsXReadGroup,
-		Fits: func(op *machine.Op) bool { return len(op.Args) >= 1 && len(op.IDs) == len(op.Args) },
+		Fits: func(op *machine.Op) bool {
+			return len(op.Args) >= 1 && len(op.IDs) == len(op.Args) && machine.AtMostOne(op.Flags&(machine.ReadNoAck|machine.ReadReceipts))
+		},
 		Fields: machine.OpFields{Group: "group", Consumer: "consumer", Args: "keys", IDs: "one for each key, 2^64-1 twice for `>`",
 			N0: "COUNT", N1: "MAXCOUNT", N2: "MAXSIZE", N3: "CLAIM (-1 not given)"},
 		Flags: []machine.OpFlag{{machine.ReadNoAck, "NOACK"}}, Flags3: strictFlag,
+		Flags5: []machine.OpFlag{{machine.ReadReceipts, "WITHRECEIPTS"}},
 		Long: machine.LongSpec{
 			Bound: boundRead, BoundWoken: boundWokenRead,
 			Pieces: &machine.PieceSpec{Many: manyDelivered, Next: nextDelivery, Took: tookDelivery, Answer: answerDelivery},

@@ -12,9 +12,8 @@ const mostAgain = 10000
 
 // again redelivers entries in a group with VISIBILITY. Entries that XNACK gave back before the
 // group had VISIBILITY come first, then the retries that are due, the most overdue first. A group
-// without VISIBILITY gets only its returned entries. If claiming is true, each entry of the reply
-// has four elements.
-func (d *delivery) again(claiming bool) (n int) {
+// without VISIBILITY gets only its returned entries.
+func (d *delivery) again() (n int) {
 	find := finder{s: d.s}
 	serve := func(p groups.Pending) bool {
 		if !d.room.more() || n == mostAgain {
@@ -28,7 +27,7 @@ func (d *delivery) again(claiming bool) (n int) {
 		if d.spent(&p, &find) {
 			return true
 		}
-		if !d.write(&find.c, claiming, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
+		if !d.write(&find.c, max(d.op.AtMS-p.SinceMS, 0), p.Count) {
 			return false
 		}
 		n++
@@ -37,6 +36,7 @@ func (d *delivery) again(claiming bool) (n int) {
 			find.used = false
 		} else {
 			d.g.Put(p.ID, d.to, d.op.AtMS, oneMore(p.Count))
+			d.issue(p.ID)
 		}
 		return true
 	}

@@ -10,6 +10,11 @@ import (
 
 func wordsXAdd(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
+	wordsEntry(op, w)
+}
+
+// wordsEntry adds what follows the key of an XADD.
+func wordsEntry(op *machine.Op, w *machine.Words) {
 	w.Flag(op, machine.AddNoMkStream, "NOMKSTREAM")
 	switch {
 	case op.Flags&machine.AddIdmp != 0:
@@ -91,11 +96,16 @@ func wordsXSetID(op *machine.Op, w *machine.Words) {
 
 func wordsXNack(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key, op.Group)
-	w.Add([]string{machine.NackSilent: "SILENT", machine.NackFail: "FAIL", machine.NackFatal: "FATAL"}[op.N[machine.NackMode]])
+	w.Add(DeliveryModes[op.N[machine.NackMode]])
 	w.Option("IDS", int64(len(op.IDs)), -1)
 	w.IDs(op.IDs...)
 	w.Option("RETRYCOUNT", op.N[machine.NackRetryCount], -1)
 	w.Flag(op, machine.NackForce, "FORCE")
+	wordsFailure(op, w)
+}
+
+// wordsFailure adds the options that XNACK and XDELIVERY share.
+func wordsFailure(op *machine.Op, w *machine.Words) {
 	if op.Flags&machine.NackDelay != 0 {
 		w.Add("DELAY", strconv.FormatInt(op.N[machine.NackDelayMS], 10)+"ms")
 	}
@@ -112,6 +122,7 @@ func wordsXReadGroup(op *machine.Op, w *machine.Words) {
 	w.Option("MAXSIZE", op.N[machine.ReadMaxBytes], 0)
 	w.Option("CLAIM", op.N[machine.ReadClaimMS], -1)
 	w.Flag(op, machine.ReadNoAck, "NOACK")
+	w.Flag(op, machine.ReadReceipts, "WITHRECEIPTS")
 	w.Add("STREAMS")
 	w.Bytes(op.Args...)
 	for _, id := range op.IDs {

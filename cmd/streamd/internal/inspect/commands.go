@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
 )
 
 // commandWriter writes logged ops as requests.
@@ -65,6 +66,9 @@ func Commands(w, notes io.Writer, path string, after uint64) error {
 }
 
 func (c *commandWriter) write(op *machine.Op) {
+	if !streams.StripReceipts(op) {
+		return
+	}
 	words := wordsOf(op)
 	if first := words[0][0]; first >= 'a' && first <= 'z' {
 		return
