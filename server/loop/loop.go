@@ -16,6 +16,9 @@ import (
 const (
 	// batchConns is how many sockets are read before the executor is locked: their input stays in the cache until it is executed.
 	batchConns = 16
+	// replyConns is after how many sockets a round that needs no sync sends its replies. The sockets
+	// are still in the processor's cache then, and their clients work while the round goes on.
+	replyConns = 4 * batchConns
 	// readBytes is the room offered to one read.
 	readBytes = 64 << 10
 	// mostRead bounds one read into a large buffer. The kernel goes on as long as the client sends,
@@ -231,7 +234,7 @@ func (l *Loop) round(events []event) {
 			break // the lock is kept to the end of the round
 		}
 		l.executor.EndBatch()
-		full := l.executor.RoundOver()
+		full := l.executor.RoundOver() || done%replyConns == 0 && !l.settings.ClusterEnabled() && !l.executor.WillSync()
 		if full {
 			l.commit()
 		} else if l.executor.Ahead() {

@@ -106,6 +106,30 @@ func TestSyncIsShared(t *testing.T) {
 	}
 }
 
+// TestCrowdIsAnsweredInParts has 200 clients wait for one round, which only a sync keeps whole.
+func TestCrowdIsAnsweredInParts(t *testing.T) {
+	for fsync, inParts := range map[string]bool{"everysec": true, "always": false} {
+		r := newRig(t, 1, "appendfsync", fsync)
+		all := make([]*client, 200)
+		for i := range all {
+			all[i] = r.client()
+			all[i].want("+PONG", "PING")
+		}
+		before := r.log.Written()
+		r.ex.Lock()
+		for _, c := range all {
+			c.send("SET", "k", "v")
+		}
+		r.ex.Unlock()
+		for _, c := range all {
+			c.want("+OK")
+		}
+		if n := r.log.Written() - before; (n >= 4) != inParts {
+			t.Errorf("appendfsync %s: %d frames", fsync, n)
+		}
+	}
+}
+
 // TestNothingIsAheadOfTheGroup takes the lock again and again while clients make keys: those that are there were appended.
 func TestNothingIsAheadOfTheGroup(t *testing.T) {
 	r := newRigOf(t, 2, true)
