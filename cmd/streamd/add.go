@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
@@ -70,7 +71,7 @@ func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 	_, missing := os.Stat(args[0])
 	switch extension := strings.ToLower(filepath.Ext(args[0])); {
 	case missing == nil && slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson"}, extension):
-		return fmt.Errorf("the name of the stream comes before the file: `streamd add STREAM %s`", quoted(args[0]))
+		return fmt.Errorf("the name of the stream comes before the file: `streamd add STREAM %s`", cli.Quote(args[0]))
 	case args[0] == "":
 		return errors.New("the name of the stream is empty")
 	case f.options.Skip < 0:
@@ -85,7 +86,7 @@ func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 
 func (f *addFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.check(cmd, args); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	if len(args) == 1 {
 		args = append(args, "-")
@@ -104,10 +105,10 @@ func (f *addFlags) run(cmd *cobra.Command, args []string) error {
 		}
 		file, err := os.Open(path)
 		if err != nil && strings.ContainsAny(path, "{=") {
-			err = fmt.Errorf("%w; add one entry with `echo '{\"a\":1}' | streamd add %s`", err, quoted(args[0]))
+			err = fmt.Errorf("%w; add one entry with `echo '{\"a\":1}' | streamd add %s`", err, cli.Quote(args[0]))
 		}
 		if err != nil {
-			return usageError{err}
+			return cli.Usage(err)
 		}
 		defer func() { _ = file.Close() }() // nothing was written
 		f.options.Inputs = append(f.options.Inputs, shell.NewInput(path, file))

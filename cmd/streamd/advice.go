@@ -38,7 +38,7 @@ const (
 
 func exitCode(err error) int {
 	switch {
-	case errors.As(err, new(usageError)), errors.As(err, new(cli.UsageError)), errors.As(err, new(*server.ConfigError)):
+	case errors.As(err, new(cli.UsageError)), errors.As(err, new(*server.ConfigError)):
 		return exitUsage
 	case errors.As(err, new(*cluster.RemovedError)):
 		return exitRemoved
@@ -66,12 +66,12 @@ func advice(err error) string {
 		return fmt.Sprintf("A joining node cannot bring data. Run `mv %[1]s %[2]s`, and start it again. "+
 			"Then `streamd restore %[2]s --match '*' --to HOST:PORT` copies the keys into the cluster. "+
 			"If there is no cluster yet, `streamd restore %[2]s %[1]s --cluster` makes this its first node.",
-			quoted(dir), quoted(dir+".old"))
+			cli.Quote(dir), cli.Quote(dir+".old"))
 	case errors.As(err, &single):
 		to := strings.TrimRight(single.Dir, "/") + "-cluster"
 		return fmt.Sprintf("To make that server the first node of a cluster, in place, stop it and add --cluster-adopt yes. "+
 			"To begin with a copy instead, run `streamd restore --cluster %s %s`, and start the node with --dir %s. "+
-			"Then %s stays as it is; without --cluster it is served as before.", quoted(single.Dir), quoted(to), quoted(to), single.Dir)
+			"Then %s stays as it is; without --cluster it is served as before.", cli.Quote(single.Dir), cli.Quote(to), cli.Quote(to), single.Dir)
 	case errors.Is(err, machine.ErrNewer), errors.Is(err, aof.ErrVersion), errors.Is(err, stream.ErrNewer):
 		return "Nothing is damaged: use the streamd that wrote it, or a later one."
 	case errors.As(err, new(backupError)):
@@ -101,9 +101,6 @@ func advice(err error) string {
 	}
 	return ""
 }
-
-// quoted and count are short for the functions of package cli.
-var quoted, count = cli.Quote, cli.Count
 
 // advisedError brings its own advice.
 type advisedError struct {
@@ -138,7 +135,7 @@ func explainOwner(err error, dir string) error {
 	}
 	me := userName(os.Geteuid())
 	return advisedError{err, fmt.Sprintf("%s belongs to %s, and this server runs as %s: as root, run `chown -R %s: %s`",
-		path, userName(int(stat.Uid)), me, me, quoted(dir))}
+		path, userName(int(stat.Uid)), me, me, cli.Quote(dir))}
 }
 
 func userName(id int) string {

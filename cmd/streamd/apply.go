@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
 	"github.com/streamd/streamd/internal/textfile"
 )
@@ -47,7 +48,7 @@ Exit codes: 0 the server matches, 1 failure, 2 the file has a mistake, 5 --dry-r
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := f.run(cmd, args[0])
 			if errors.As(err, new(definitions.Mistakes)) {
-				return usageError{fmt.Errorf("%s cannot be applied, and nothing was changed:\n%w", args[0], err)}
+				return cli.Usagef("%s cannot be applied, and nothing was changed:\n%w", args[0], err)
 			}
 			return err
 		},
@@ -77,7 +78,7 @@ func readDefinitions(cmd *cobra.Command, path string) (string, error) {
 func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	text, err := readDefinitions(cmd, path)
 	if err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	file, err := definitions.Parse(text)
 	if err != nil {

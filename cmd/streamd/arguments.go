@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -106,7 +107,7 @@ func arguments(root *cobra.Command, args []string) ([]string, error) {
 			l.out, l.rest = append(l.out, word), l.rest[1:]
 		default:
 			if err := l.flag(); err != nil {
-				return nil, usageError{err}
+				return nil, cli.Usage(err)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/internal/policy"
@@ -115,7 +116,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*r
 	s := c.Summary(f.request.History, began)
 	switch age := began.Sub(time.UnixMilli(s.NewestMS)); {
 	case problems > 0:
-		err = fmt.Errorf("%s has %s", target, count(int64(problems), "fault", "faults"))
+		err = fmt.Errorf("%s has %s", target, cli.Count(int64(problems), "fault", "faults"))
 	case f.maxAge == 0:
 	case s.NewestMS == 0:
 		err = fmt.Errorf("%s has no whole state, or --max-age needs the --history of one", target)

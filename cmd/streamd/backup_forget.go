@@ -1,11 +1,11 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
 
@@ -26,7 +26,7 @@ streamd backup list shows their ids. Without --yes it only says what it would de
 			}
 			defer target.Close()
 			if id == "" || number != 0 {
-				return usageError{errors.New("give a whole target, and --history with an id from `streamd backup list`")}
+				return cli.Usagef("give a whole target, and --history with an id from `streamd backup list`")
 			}
 			about, err := restore.Forget(cmd.Context(), target, id, !confirmed)
 			if err != nil {

@@ -54,7 +54,7 @@ keys are left alone, but the load is real: do not point it at a server that othe
 	_ = cmd.Flags().MarkHidden("vs")           // it was defined in the line above
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *versus != "" {
-			return usageError{fmt.Errorf("name a load, as in: streamd bench xadd --vs %s", *versus)}
+			return cli.Usagef("name a load, as in: streamd bench xadd --vs %s", *versus)
 		}
 		return cmd.Help()
 	}
@@ -152,10 +152,10 @@ func (f *benchFlags) run(cmd *cobra.Command) error {
 		}
 	}
 	if f.rounds < 0 || f.spec.Measure <= 0 || f.spec.Stall <= 0 || f.pid < 0 {
-		return usageError{errors.New("--rounds, --time, --stall and --pid must be more than 0")}
+		return cli.Usagef("--rounds, --time, --stall and --pid must be more than 0")
 	}
 	if _, err := bench.Complete(f.spec); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	targets, err := f.targets(cmd)
 	if err != nil {

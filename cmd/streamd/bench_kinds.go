@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
 func suiteCommand() *cobra.Command {
@@ -44,7 +44,7 @@ The exit code is 1 if a reply was wrong or a server failed, and with --strict al
 		Example: `  streamd bench writes --vs old/streamd --only 'three nodes'`,
 	}, "vs rounds warm time only quick strict dir json", func(ctx context.Context) error {
 		if len(f.versus) == 0 {
-			return usageError{errors.New("name the streamd program to compare with, as in: --vs old/streamd")}
+			return cli.Usagef("name the streamd program to compare with, as in: --vs old/streamd")
 		}
 		return f.judged(bench.Writes(ctx, f.options()))
 	})
@@ -81,7 +81,7 @@ func (f *benchSet) cluster(ctx context.Context) error {
 		f.kills, f.plan.Measure, f.idle = 1, time.Second, 200*time.Millisecond
 	}
 	if f.idle <= 0 || f.kills < 1 || len(f.others) != 1 {
-		return usageError{errors.New("--idle and --kills must be more than 0, and --redis must name one program")}
+		return cli.Usagef("--idle and --kills must be more than 0, and --redis must name one program")
 	}
 	r, err := bench.Cluster(ctx, bench.ClusterOptions{Plan: f.plan, Other: f.others[0], Idle: f.idle, Kills: f.kills})
 	if err != nil {
@@ -105,7 +105,7 @@ The exit code is 1 if a reply was wrong or a server failed.`,
   streamd bench summary --only 'add-16|cluster-kill' --rounds 9`,
 		PreRunE: func(*cobra.Command, []string) error {
 			if f.only != "" && !f.update && (f.out != "" || f.readme != "") {
-				return usageError{errors.New("--out and --readme replace all figures: leave out --only, or add --update")}
+				return cli.Usagef("--out and --readme replace all figures: leave out --only, or add --update")
 			}
 			return nil
 		},
@@ -154,7 +154,7 @@ func (f *benchSet) scale(ctx context.Context) error {
 		return err
 	}
 	if len(r.Dimensions)+len(r.Large)+len(r.Loads) == 0 {
-		return usageError{fmt.Errorf("nothing matches %q", f.only)}
+		return cli.Usagef("nothing matches %q", f.only)
 	}
 	f.print(r.Markdown())
 	return errors.Join(f.rewrite(f.out, bench.ScalePart, r.Markdown()), f.writeJSON(r))
@@ -200,7 +200,7 @@ func (f *benchSet) backlog(ctx context.Context) error {
 		return err
 	}
 	if len(r.Loads) == 0 {
-		return usageError{fmt.Errorf("no load matches %q", f.only)}
+		return cli.Usagef("no load matches %q", f.only)
 	}
 	return f.writeJSON(r)
 }

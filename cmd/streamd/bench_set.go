@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 )
 
@@ -66,7 +67,7 @@ func (f *benchSet) command(cmd *cobra.Command, flags string, run func(context.Co
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 		defer stop()
 		if err := f.complete(ctx, cmd.Flag("time") != nil); err != nil {
-			return usageError{err}
+			return cli.Usage(err)
 		}
 		f.line = progress.New(cmd.ErrOrStderr(), nil)
 		defer f.line.Clear()

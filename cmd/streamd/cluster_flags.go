@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -53,7 +54,7 @@ func shortPairs(cmd *cobra.Command) (pairs []settings.Pair, err error) {
 			continue
 		}
 		if flags.Changed(f.directive) {
-			return nil, usageError{fmt.Errorf("--%s and --%s are the same: give one of them", f.name, f.directive)}
+			return nil, cli.Usagef("--%s and --%s are the same: give one of them", f.name, f.directive)
 		}
 		value := flag.Value.String()
 		switch f.kind {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/moment"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
@@ -47,7 +48,7 @@ has a column for each field, and an apostrophe before each value that would be t
 		RunE: func(cmd *cobra.Command, args []string) error {
 			extension := strings.ToLower(filepath.Ext(f.output.Path))
 			if extension == ".xlsx" || extension == ".xls" || extension == ".gz" || extension == ".zip" {
-				return usageError{fmt.Errorf("export writes no %s files: name a .csv or .jsonl file", extension)}
+				return cli.Usagef("export writes no %s files: name a .csv or .jsonl file", extension)
 			}
 			if extension == ".tsv" {
 				f.separator = cmp.Or(f.separator, "tab")
@@ -132,7 +133,7 @@ func (f *readFlags) checkRange(given func(flag string) bool, now time.Time) (err
 
 func (f *readFlags) run(cmd *cobra.Command, key string) (err error) {
 	if err := f.check(cmd); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	ctx, late, stop := interruptible(cmd)
 	defer stop()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"runtime/pprof"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
 // profile writes a CPU profile to path until stop is called; an empty path asks for none.
@@ -13,7 +15,7 @@ func profile(path string) (stop func(), err error) {
 	}
 	f, err := os.Create(path)
 	if err != nil {
-		return nil, usageError{fmt.Errorf("--cpuprofile: %w", err)}
+		return nil, cli.Usagef("--cpuprofile: %w", err)
 	}
 	if err := pprof.StartCPUProfile(f); err != nil {
 		_ = f.Close()

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
 func TestProfile(t *testing.T) {
@@ -19,7 +21,7 @@ func TestProfile(t *testing.T) {
 	if err != nil || !bytes.HasPrefix(data, []byte{0x1f, 0x8b}) {
 		t.Errorf("the profile is %d bytes, not compressed, %v", len(data), err)
 	}
-	if _, err := profile(filepath.Join(t.TempDir(), "missing", "cpu.prof")); !errors.As(err, new(usageError)) {
+	if _, err := profile(filepath.Join(t.TempDir(), "missing", "cpu.prof")); !errors.As(err, new(cli.UsageError)) {
 		t.Errorf("a file that cannot be made: %v", err)
 	}
 	stop, err = profile("")

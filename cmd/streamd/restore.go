@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
@@ -56,7 +57,7 @@ func (e backupError) Unwrap() error { return e.error }
 // reading runs the work of a command that reads a backup, until Ctrl-C.
 func (f *backupReading) reading(cmd *cobra.Command, work func(context.Context) error) error {
 	if f.Databases < 1 {
-		return usageError{errors.New("--databases must be at least 1")}
+		return cli.Usagef("--databases must be at least 1")
 	}
 	f.Progress = progress.New(cmd.ErrOrStderr(), cmd.ErrOrStderr())
 	f.Note = func(text string) { _, _ = fmt.Fprintln(f.Progress.Above(cmd.OutOrStdout()), text) }
@@ -94,7 +95,7 @@ func (r *restoreRun) run(ctx context.Context, cmd *cobra.Command, args []string)
 		return fmt.Errorf("%w%s", err, r.offerCommands(cmd, args, unsure.Offers))
 	}
 	if damage, ok := errors.AsType[*aof.DamageError](err); ok && damage.Backup != "" {
-		return fmt.Errorf("%w. `streamd restore %s NEW-DIR` reads that snapshot alone", err, quoted(filepath.Join(args[0], damage.Backup)))
+		return fmt.Errorf("%w. `streamd restore %s NEW-DIR` reads that snapshot alone", err, cli.Quote(filepath.Join(args[0], damage.Backup)))
 	}
 	return err
 }
@@ -107,26 +108,26 @@ func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir 
 	case r.dir.Cluster:
 		r.Note(fmt.Sprintf("%s has the state of %v: start it with streamd --cluster --dir %s, and other nodes with --join and empty directories\n"+
 			"the new cluster is %s, with %s; nodes of the old one cannot join it as they are",
-			dir, from, quoted(dir), node.ClusterID, count(int64(node.Shards), "shard", "shards")))
+			dir, from, cli.Quote(dir), node.ClusterID, cli.Count(int64(node.Shards), "shard", "shards")))
 	default:
-		r.Note(fmt.Sprintf("%s has the state of %v: start it with streamd --dir %s", dir, from, quoted(dir)))
+		r.Note(fmt.Sprintf("%s has the state of %v: start it with streamd --dir %s", dir, from, cli.Quote(dir)))
 	}
 	if err == nil && from.Continuous() {
 		r.Note("if it replaces the original, send it XBACKUP TAKEOVER, so that it may use the same backup-target")
 	}
 	if err == nil {
 		r.Note(fmt.Sprintf("restored %s with %s%s",
-			count(from.Keys, "key", "keys"), count(from.Entries, "entry", "entries"), showRemoved(from.Tally)))
+			cli.Count(from.Keys, "key", "keys"), cli.Count(from.Entries, "entry", "entries"), showRemoved(from.Tally)))
 	}
 	return err
 }
 
 // showRemoved returns the end of the last line of a restore.
 func showRemoved(t restore.Tally) string {
-	removed := count(t.RemovedEntries, "entry", "entries")
+	removed := cli.Count(t.RemovedEntries, "entry", "entries")
 	switch {
 	case t.RemovedKeys > 0:
-		removed = count(t.RemovedKeys, "key", "keys") + " and " + removed
+		removed = cli.Count(t.RemovedKeys, "key", "keys") + " and " + removed
 	case t.RemovedEntries == 0:
 		return ""
 	}
@@ -136,7 +137,7 @@ func showRemoved(t restore.Tally) string {
 func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
 	s := &r.sender
 	err := from.ToServer(ctx, s, r.choice, r.Options)
-	text := "restored " + count(s.Restored, "key", "keys")
+	text := "restored " + cli.Count(s.Restored, "key", "keys")
 	if s.Merged > 0 {
 		text += fmt.Sprintf(", %d by a merge", s.Merged)
 	}
@@ -147,7 +148,7 @@ func (r *restoreRun) toServer(ctx context.Context, from *restore.Source) error {
 		text += fmt.Sprintf("; left out %d whose time to live is over", s.Expired)
 	}
 	if err == nil {
-		r.Note(fmt.Sprintf("took %s with %s", count(from.Keys, "key", "keys"), count(from.Entries, "entry", "entries")))
+		r.Note(fmt.Sprintf("took %s with %s", cli.Count(from.Keys, "key", "keys"), cli.Count(from.Entries, "entry", "entries")))
 		text += showRemoved(from.Tally)
 	}
 	if err == nil || s.Restored > 0 {

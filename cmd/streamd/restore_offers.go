@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 )
 
@@ -35,7 +36,7 @@ func (r *restoreRun) offerCommands(cmd *cobra.Command, args []string, offers []r
 			words = append(words, "--until", restore.ShowMoment(o.UntilMS))
 		}
 		for at, word := range words {
-			words[at] = quoted(word)
+			words[at] = cli.Quote(word)
 		}
 		fmt.Fprintf(&text, "\n  # %s\n  %s", o.About, strings.Join(words, " "))
 	}

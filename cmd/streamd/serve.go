@@ -9,8 +9,10 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -18,11 +20,11 @@ import (
 func serve(cmd *cobra.Command, args []string) error {
 	st, warnings, err := load(cmd, args)
 	if err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	logger, reopenLog, closeLog, err := openLogger(st, cmd.ErrOrStderr())
 	if err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	defer closeLog()
 	again := &reloader{last: configuredBy(st), logger: logger, read: func() (*settings.Settings, error) {

@@ -1,10 +1,9 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
 )
@@ -23,11 +22,11 @@ and says so if entries were deleted before it could read them.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch given := cmd.Flags().Changed; {
 			case f.read.Last < 0:
-				return usageError{errors.New("-n takes a number from 0 on")}
+				return cli.Usagef("-n takes a number from 0 on")
 			case f.read.Follow && given("until"):
-				return usageError{errors.New("-f never ends, so --until does not go with it")}
+				return cli.Usagef("-f never ends, so --until does not go with it")
 			case f.read.Follow && f.output.Format == "csv":
-				return usageError{errors.New("the columns of CSV are known only at the end: with -f, take jsonl or text")}
+				return cli.Usagef("the columns of CSV are known only at the end: with -f, take jsonl or text")
 			case given("since") && !given("lines"):
 				f.read.Last = shell.All
 			}

@@ -14,16 +14,11 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// usageError is an error that was found before anything was started.
-type usageError struct{ error }
-
-func (e usageError) Unwrap() error { return e.error }
-
 // usage turns errors about arguments into usage errors that say what is missing or not expected.
 func usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
-			return usageError{explain(cmd, args, err)}
+			return cli.Usage(explain(cmd, args, err))
 		}
 		return nil
 	}
@@ -81,7 +76,7 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 			err = fmt.Errorf("%w: did you mean %s?", err, near)
 		}
 	}
-	return usageError{err}
+	return cli.Usage(err)
 }
 
 // noSuch returns the error for an unknown subcommand.

@@ -49,6 +49,7 @@ const (
 	CrossSlotScripts Reason = "scripts have used"
 	SlotRulesRefused Reason = "cannot be turned on"
 	StreamFull       Reason = "OOM stream "
+	aboutPassword    Reason = "password"
 	notDone          Reason = "ERR this was not done"
 )
 

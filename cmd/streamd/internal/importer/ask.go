@@ -15,7 +15,7 @@ func (p *Place) ask(words ...string) (resp.Value, error) { return p.Nodes[0].Ask
 
 // askUntilAnswered is like ask, but reconnects and repeats the command if there is no reply.
 func (p *Place) askUntilAnswered(pause time.Duration, words ...string) (v resp.Value, err error) {
-	for range mostAsked {
+	for range maxAttempts {
 		v, err = p.ask(words...)
 		if err == nil || errors.As(err, new(resp.Error)) && !errors.Is(err, resp.ErrLoading) {
 			return v, err

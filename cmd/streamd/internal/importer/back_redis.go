@@ -90,18 +90,14 @@ const evictions = "evicted_keys"
 // counters returns the number of evictions, and of the calls of each foreign command.
 func (w *redisWriter) counters() (map[string]int64, error) {
 	all := map[string]int64{}
-	add := func(name, text string) {
-		count, _ := strconv.ParseInt(text, 10, 64) // 0 if it is missing
-		all[name] += count
-	}
 	for _, n := range w.Nodes {
 		info, err := askInfo(n, "all")
 		if err != nil {
 			return nil, err
 		}
-		add(evictions, info[evictions])
+		all[evictions] += info.Int(evictions)
 		for _, name := range w.foreign {
-			add(name, attributes(info["cmdstat_"+name], ",")["calls"])
+			all[name] += attributes(info["cmdstat_"+name], ",").Int("calls")
 		}
 	}
 	return all, nil

@@ -128,9 +128,9 @@ func (h *handback) commit(to string) (bool, error) {
 // undo makes all shards accept writes again, also those that have another leader now.
 func (h *handback) undo() (err error) {
 	h.Close() // a commit that has not begun cannot take effect after this
-	for try := range mostAsked {
+	for try := range maxAttempts {
 		if try > 0 {
-			time.Sleep(askAgain)
+			time.Sleep(retryPause)
 		}
 		if err = h.release(); err == nil {
 			return nil

@@ -120,11 +120,7 @@ func (c *checker) describe() {
 }
 
 // keysOf returns the number of keys in a line of INFO keyspace: "keys=12,expires=0".
-func keysOf(line string) int64 {
-	text, _, _ := strings.Cut(strings.TrimPrefix(line, "keys="), ",")
-	n, _ := strconv.ParseInt(text, 10, 64) // the server wrote a number
-	return n
-}
+func keysOf(line string) int64 { return attributes(line, ",").Int("keys") }
 
 // ask sends a query that the server may refuse. After a refusal ok is false, and ask adds a finding
 // unless the server does not know the command.

@@ -138,12 +138,12 @@ func (c *checker) look(db, most int64, found map[string]int64, example map[strin
 			c.server.Queue("TYPE", string(key.Text))
 		}
 		if err := c.server.Flush(); err != nil {
-			return false, fmt.Errorf("TYPE: %w", err)
+			return false, err
 		}
 		for _, key := range keys {
 			v, err := c.server.Read()
 			if err != nil {
-				return false, fmt.Errorf("TYPE: %w", err)
+				return false, err
 			}
 			if name := string(v.Text); v.Err() == nil && name != "none" {
 				found[name]++

@@ -11,5 +11,5 @@
 //	Switch      makes a server take over from the server that it follows
 //	Back        makes a Redis take over from a streamd
 //
-// Place holds the connections that all of these use.
+// Run chooses among these by the flags. Place holds the connections that all of these use.
 package importer

@@ -76,7 +76,7 @@ func (f *fence) raise() error {
 // undo takes back what raise has done.
 func (f *fence) undo() error {
 	for ; f.taken > 0; f.taken-- {
-		if _, err := f.at.askUntilAnswered(askAgain, f.steps[f.taken-1].undo...); err != nil {
+		if _, err := f.at.askUntilAnswered(retryPause, f.steps[f.taken-1].undo...); err != nil {
 			return fmt.Errorf("%s may refuse writes now (%w). So that it accepts them, type there: %s", f.addr(), err, f.undoByHand())
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // Source describes the server to follow.
@@ -74,16 +76,12 @@ func (f *Following) Skips() Skips { return Skips{Count: f.Left, Unusable: f.unus
 
 // FollowingIn parses the fields of INFO replication. clustered means that they come from a node of
 // a streamd cluster, where the fields about the source have the prefix import_.
-func FollowingIn(info map[string]string, clustered bool) Following {
+func FollowingIn(info connect.Fields, clustered bool) Following {
 	prefix := ""
 	if clustered {
 		prefix = "import_"
 	}
 	text := func(field string) string { return info[prefix+field] }
-	number := func(text string) int64 {
-		n, _ := strconv.ParseInt(text, 10, 64) // 0 if it is missing
-		return n
-	}
 	if text("master_host") == "" {
 		return Following{}
 	}
@@ -91,16 +89,16 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 		Addr:          net.JoinHostPort(text("master_host"), text("master_port")),
 		Up:            text("master_link_status") == "up",
 		Loading:       text("master_sync_in_progress") == "1",
-		Loaded:        number(text("master_sync_read_bytes")),
-		Total:         number(text("master_sync_total_bytes")),
-		BehindSeconds: number(info["import_behind_seconds"]),
-		Left:          number(info["import_skipped"]),
+		Loaded:        info.Int(prefix + "master_sync_read_bytes"),
+		Total:         info.Int(prefix + "master_sync_total_bytes"),
+		BehindSeconds: info.Int("import_behind_seconds"),
+		Left:          info.Int("import_skipped"),
 		Trouble:       text("master_link_trouble"),
 		id:            text("master_replid"),
-		offset:        number(text("slave_repl_offset")),
+		offset:        info.Int(prefix + "slave_repl_offset"),
 		shards:        strings.Fields(info["import_shards"]),
 	}
-	f.unusable = number(info["import_skipped_unusable"])
+	f.unusable = info.Int("import_skipped_unusable")
 	for i := range mostNamed {
 		if name := info["import_skipped_item"+strconv.Itoa(i)]; name != "" {
 			f.names = append(f.names, name)
@@ -109,7 +107,7 @@ func FollowingIn(info map[string]string, clustered bool) Following {
 	if f.Left > 0 && f.names == nil { // the follower has restarted since
 		f.names = []string{"an item that the log of the target names"}
 	}
-	f.Behind = max(number(text("slave_read_repl_offset"))-f.offset, 0)
+	f.Behind = max(info.Int(prefix+"slave_read_repl_offset")-f.offset, 0)
 	f.Remote = clustered && len(f.shards) == 0
 	return f
 }

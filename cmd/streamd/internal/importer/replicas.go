@@ -23,7 +23,7 @@ func replicasIn(info map[string]string) (addrs []string) {
 }
 
 // attributes reads a line such as "ip=10.0.0.2,port=6379".
-func attributes(line, separator string) map[string]string {
+func attributes(line, separator string) connect.Fields {
 	all := map[string]string{}
 	for part := range strings.SplitSeq(strings.TrimSpace(line), separator) {
 		name, value, _ := strings.Cut(part, "=")

@@ -81,7 +81,7 @@ func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
 		return err
 	}
 	defer s.Close()
-	const mostPasses = 5 // a busy source always has changes
+	const maxPasses = 5 // a busy source always has changes
 	var last Pass
 	stale := false
 	warn := func() { // once for each loss of the link; a pass finds other errors
@@ -91,7 +91,7 @@ func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
 		}
 	}
 	warn()
-	for pass := 1; x.Follow || pass <= mostPasses; pass++ {
+	for pass := 1; x.Follow || pass <= maxPasses; pass++ {
 		total, _ := from.Keys(x.Choice) // only for the estimate
 		stop := x.watchKeys("looked at", total, s.Looked)
 		next, err := s.Pass(ctx)

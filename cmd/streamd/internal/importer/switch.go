@@ -18,10 +18,10 @@ const (
 	pauseTime = 10 * time.Second
 	// switchTime is how long the new server may take to catch up with the last writes.
 	switchTime = 5 * time.Second
-	// mostAsked bounds the attempts to send a command whose reply gets lost. askAgain is the pause
+	// maxAttempts bounds the attempts to send a command whose reply gets lost. retryPause is the pause
 	// between two attempts.
-	mostAsked = 20
-	askAgain  = 500 * time.Millisecond
+	maxAttempts = 20
+	retryPause  = 500 * time.Millisecond
 )
 
 var errInterrupted = errors.New("interrupted")
@@ -64,7 +64,7 @@ func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switc
 	if len(old.Nodes) > 1 {
 		return Switched{}, errors.New("--switch takes over from a single server, and this is a cluster: stop the writers, and copy with --scan")
 	}
-	s := &switchover{SwitchOptions: options, old: old, next: next, pause: askAgain, replicas: &replicaSet{}}
+	s := &switchover{SwitchOptions: options, old: old, next: next, pause: retryPause, replicas: &replicaSet{}}
 	defer func() { s.replicas.close() }()
 	err := s.plan()
 	if err == nil {
@@ -161,7 +161,7 @@ func refused(err error) bool { return !connect.HasCode(err, "", "INDOUBT") }
 // releaseShards makes all shards of a cluster accept writes. The switch cannot be undone once any
 // shard may have accepted a write, so releaseShards keeps retrying through leader changes.
 func (s *switchover) releaseShards() (err error) {
-	for try := range mostAsked {
+	for try := range maxAttempts {
 		if try > 0 {
 			time.Sleep(s.pause)
 			_ = s.next.Reopen() // if that fails, so do the commands
@@ -187,7 +187,7 @@ func (s *switchover) releaseShards() (err error) {
 // did not get the command. It polls briefly, because a node learns about shards led by other nodes
 // with a delay.
 func (s *switchover) awaitReleased() error {
-	for began := time.Now(); time.Since(began) < askAgain; time.Sleep(time.Millisecond) {
+	for began := time.Now(); time.Since(began) < retryPause; time.Sleep(time.Millisecond) {
 		if f, err := s.next.following(); err != nil || f.Addr == "" {
 			return err
 		}
