@@ -58,8 +58,12 @@ message says how to go on.`,
 	flags.Int64Var(&file.HeaderLine, "header-line", 0, "CSV: the header is in line `N`")
 	flags.StringSliceVar(&file.Columns, "columns", nil, "CSV: the `NAMES` of the columns, if there is no header")
 	flags.StringSliceVar(&file.DecimalComma, "decimal-comma", nil, "CSV: store 1.234,50 in these `COLUMNS` as 1234.50")
+	flags.StringSliceVar(&file.DecimalPoint, "decimal-point", nil, "CSV: store 1,234.50 in these `COLUMNS` as 1234.50")
+	flags.StringVar(&file.Quoting, "quoting", "", "CSV: `MODE` off takes double quotes as text, on always as quoting")
+	flags.BoolVar(&file.ShortRows, "short-rows", false, "CSV: a row may lack its last cells")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "show neither progress nor the result")
 	f.define(cmd)
+	offer(cmd, "quoting", "on", "off")
 	offer(cmd, "format", entryfile.Formats...)
 	offer(cmd, "encoding", "windows-1252", "windows-1250", "windows-1251", "macintosh", "shift_jis", "utf-16le")
 	return cmd

@@ -103,7 +103,7 @@ cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queu
 cmd/streamd/internal/connect, cmd/streamd/internal/progress, server/migrate/upload < cmd/streamd/internal/importer, cmd/streamd/internal/restore
 cmd/streamd/internal/connect, server/command, server/machine/types < cmd/streamd/internal/definitions
 cmd/streamd/internal/definitions < cmd/streamd
-stream < cmd/streamd/internal/entryfile
+stream, cmd/streamd/internal/cli < cmd/streamd/internal/entryfile
 cmd/streamd/internal/connect, cmd/streamd/internal/entryfile < cmd/streamd/internal/shell
 cmd/streamd/internal/shell < cmd/streamd
 server/admin, server/origin < cmd/streamd/internal/importer

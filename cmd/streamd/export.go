@@ -80,7 +80,7 @@ func (f *readFlags) define(cmd *cobra.Command) {
 	flags.StringVar(&f.filter, "filter", "", "only entries that match an `EXPRESSION` such as '.amount > 100 and .type == \"paid\"'")
 	flags.StringVar(&f.since, "since", "", "begin at this `MOMENT`: 2h, 2026-12-01, '2026-12-01 09:30', 09:30, or an id")
 	flags.StringVar(&f.until, "until", "", "end with this `MOMENT`")
-	flags.StringSliceVar(&f.output.Fields, "fields", nil, "only the fields with these `NAMES`, such as order,amount")
+	flags.StringSliceVar(&f.output.Fields, "fields", nil, "only the fields with these `NAMES` or paths, such as order,data.customer")
 	f.connection.define(cmd)
 	offer(cmd, "format", outputFormats...)
 }
@@ -176,6 +176,9 @@ func (f *readFlags) write(ctx context.Context, cmd *cobra.Command, key string) e
 		s.Note("no entries")
 	case f.read.Progress.Live():
 		s.Note("exported " + shell.Entries(out.Count))
+	}
+	if names := out.Fields.Missing(); names != nil && out.Count > 0 {
+		s.Note("--fields: no entry has " + strings.Join(names, " or "))
 	}
 	if n := out.Escaped(); n > 0 {
 		s.Note(fmt.Sprintf(`binary and control characters are written like \xff (in %d of the cells); --format jsonl keeps them`, n))

@@ -3,6 +3,7 @@ package entryfile
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -28,6 +29,7 @@ var likeRow = regexp.MustCompile(`\pL[,;\t|]\pL`)
 
 // sampleRow is one of the first rows of a file.
 type sampleRow struct {
+	spelling
 	line     int64
 	cells    []string // without blanks around them; nil if the row has wrong quotes
 	filled   int      // cells that are not empty
@@ -57,11 +59,15 @@ type layout struct {
 	header    int  // index in rows
 	found     bool // the header has several columns, and at least half of the rows below fit it
 	misfits   int  // rows below the header that do not fit it
+
+	shortRows  bool   // a row may lack its last cells
+	rowNumbers bool   // the header lacks a cell for the first column
+	remark     string // names a guess
 }
 
 // layoutOf reads a sample with one separator. If fixed is set, the table begins with the first row.
-func layoutOf(s source, separator byte, fixed bool) layout {
-	l, d := layout{separator: separator}, dialectOf(separator)
+func layoutOf(s source, separator byte, fixed bool, o *Options) layout {
+	l, d := layout{separator: separator, shortRows: o.ShortRows}, dialectOf(separator, o)
 	var cells Entry
 	for len(l.rows) < sampleRows {
 		line := s.line
@@ -74,18 +80,25 @@ func layoutOf(s source, separator byte, fixed bool) layout {
 			row = sampleRow{line: cells.Line, value: -1}
 			s.skipLine()
 		}
-		row.afterGap = row.line > line
+		row.afterGap, row.spelling = row.line > line, d.last
 		l.rows = append(l.rows, row)
+	}
+	if o.Columns == nil && l.heads(0) {
+		l.findRowNumbers()
+		l.findShortRows()
 	}
 	for i, header := range l.rows[:min(len(l.rows), maxTitleRows+1)] {
 		below, misfits := l.rows[i+1:], 0
 		for _, row := range below {
-			if row.used > header.used || len(row.cells) < header.used {
+			if row.used > header.used || len(row.cells) < header.used && (!l.shortRows || len(row.cells) < 2) {
 				misfits++
 			}
 		}
 		if header.filled > 1 && 2*misfits <= len(below) && (i == 0 || !fixed && len(below) > 0) {
 			l.header, l.found, l.misfits = i, true, misfits
+			if !fixed {
+				l.findYears()
+			}
 			break
 		}
 	}
@@ -139,7 +152,7 @@ func (l *layout) doubt() error {
 	for _, title := range l.rows[:l.header] {
 		if title.filled > 1 && (header.value >= 0 || !header.afterGap && !l.heads(l.header)) {
 			return badLine(header.line, "the row has %d cells, but line %d has %d, so the header is not clear: "+
-				"mend the file, or %s", header.used, title.line, title.used, headerAdvice)
+				"fix the file, allow --short-rows, or %s", header.used, title.line, title.used, headerAdvice)
 		}
 	}
 	if header.value >= 0 {
@@ -161,8 +174,12 @@ func (l *layout) doubt() error {
 		apart := row.afterGap && !l.rows[i+1].afterGap || header.spaced && !row.spaced
 		fuller := row.value < 0 && header.filled > 1 && row.filled > header.filled && len(row.cells) <= len(header.cells)
 		likely := (apart || i == l.header+1 && (row.filled > header.filled || header.filled == 1)) && l.heads(i)
-		if (likely || fuller || l.headsAll(i)) && !slices.Equal(row.cells, header.cells) {
+		switch {
+		case slices.Equal(row.cells, header.cells):
+		case likely || fuller || l.headsAll(i) && !l.wordForValue(i):
 			return twoHeaders(header, row)
+		case l.headsAll(i):
+			l.remark = fmt.Sprintf("line %d is read as data; if it is the header, give --header-line %[1]d", row.line)
 		}
 	}
 	return nil
@@ -179,7 +196,7 @@ func (r *Reader) findLayout(candidates string, fixed bool) (layout, error) {
 		s.crEnd = r.crEnd - r.at
 		var all []layout
 		for _, separator := range []byte(candidates) {
-			all = append(all, layoutOf(s, separator, fixed))
+			all = append(all, layoutOf(s, separator, fixed, &r.options))
 		}
 		slices.SortStableFunc(all, func(a, b layout) int { return slices.Compare(a.rank(), b.rank()) })
 		best := all[0]

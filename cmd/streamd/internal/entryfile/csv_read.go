@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 )
 
-// commaNumber matches numbers as much of Europe writes them.
-var commaNumber = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}([. \x{a0}\x{202f}]\d{3})+)(,\d+)?$`)
-
 type column struct {
-	name         []byte
-	optional     bool // an empty cell makes no field
-	decimalComma bool
+	name     []byte
+	optional bool      // an empty cell makes no field
+	notation *notation // nil: values stay as they are
+	remarked bool      // on a number with a comma
 }
 
 // csvReader reads the rows below the header.
@@ -25,6 +22,8 @@ type csvReader struct {
 	columns       []column
 	spare         int  // columns without a name at the end of the header, which a row may lack
 	exported      bool // a Table has written the file
+	shortRows     bool // a row may lack its last cells
+	trustQuotes   bool // checkQuotes has nothing more to say
 	header, cells Entry
 }
 
@@ -58,16 +57,19 @@ func (r *Reader) beginCSV(declared bool) error {
 			return err
 		}
 	}
-	c := &csvReader{Reader: r, dialect: dialectOf(l.separator)}
+	c := &csvReader{Reader: r, dialect: dialectOf(l.separator, o), shortRows: l.shortRows, trustQuotes: o.Quoting != ""}
+	if l.remark != "" {
+		r.remark("%s", l.remark)
+	}
 	r.next = c.read
 	if err := c.readHeader(&l); err != nil {
 		return err
 	}
-	return c.findDecimalCommas(l.rows[l.header:])
+	return c.setNotations()
 }
 
 func (r *csvReader) readHeader(l *layout) error {
-	names := r.options.Columns
+	names, data := r.options.Columns, l.rows
 	if names == nil || r.options.HeaderLine > 0 {
 		line := l.rows[l.header].line
 		for more := true; more && r.line < line; {
@@ -83,14 +85,18 @@ func (r *csvReader) readHeader(l *layout) error {
 			return err
 		}
 		row := describe(&r.header)
-		if r.padded = row.spaced; names == nil {
+		data, r.padded = l.rows[l.header+1:], row.spaced || len(row.cells) > 1 && !r.last.tight
+		if names == nil {
 			if row.used > 1 { // a single name may be the title of an empty table
 				r.spare = len(row.cells) - row.used
 			}
 			names = row.cells[:row.used+r.spare]
 		}
+		if l.rowNumbers {
+			names = slices.Insert(names, 0, "")
+		}
 		if l.header > 0 {
-			r.Remarks = append(r.Remarks, fmt.Sprintf("the header is in line %d; the text above it is left out", line))
+			r.remark("the header is in line %d; the text above it is left out", line)
 		}
 	}
 	r.exported = r.options.Columns == nil && len(names) > 1 && names[0] == idColumn && names[1] == timeColumn
@@ -100,6 +106,7 @@ func (r *csvReader) readHeader(l *layout) error {
 		}
 		return nil
 	}
+	r.padded = r.padded || padsNumbers(data)
 	for i, name := range names {
 		c := column{name: []byte(name), optional: name == ""}
 		if name == "" {
@@ -110,36 +117,20 @@ func (r *csvReader) readHeader(l *layout) error {
 	return nil
 }
 
-// findDecimalCommas marks the columns that the user has named, and remarks on others like them.
-func (r *csvReader) findDecimalCommas(sample []sampleRow) error {
-	for _, name := range r.options.DecimalComma {
-		if !slices.ContainsFunc(r.columns, func(c column) bool { return string(c.name) == name }) {
-			return fmt.Errorf("--decimal-comma names %q, but there is no such column", name)
-		}
-	}
-	for i := range r.columns {
-		c := &r.columns[i]
-		c.decimalComma = slices.Contains(r.options.DecimalComma, string(c.name))
-		at := slices.IndexFunc(sample, func(row sampleRow) bool {
-			return i < row.used && slices.Contains([]byte(row.cells[i]), ',') && commaNumber.MatchString(row.cells[i])
-		})
-		if at >= 0 && !c.decimalComma && !r.exported {
-			r.Remarks = append(r.Remarks, fmt.Sprintf("%s in line %d stays as it is, so filters and totals see no number; "+
-				"--decimal-comma %q would make its comma a decimal point", sample[at].cells[i], sample[at].line, c.name))
-		}
-	}
-	return nil
-}
-
 func (r *csvReader) read(e *Entry) error {
 	cells := &r.cells
 	for again := true; again; { // files that were concatenated repeat their header
 		if err := r.row(cells, &r.dialect); err != nil {
 			return err
 		}
-		again = len(r.columns)-r.spare > 1 && bytes.Equal(cells.Data, r.header.Data) && slices.Equal(cells.ends, r.header.ends)
+		again = len(r.columns)-r.spare > 1 && r.repeatsHeader(cells)
 	}
 	e.Line = cells.Line
+	if r.last.multiline && !r.trustQuotes && !r.exported {
+		if err := r.checkQuotes(cells); err != nil {
+			return err
+		}
+	}
 	has, want := cells.Words(), len(r.columns)
 	if has != want {
 		want -= r.spare
@@ -147,8 +138,10 @@ func (r *csvReader) read(e *Entry) error {
 	switch {
 	case r.isOtherHeader(cells):
 		return badLine(e.Line, "another header begins here, with other columns: put each table into a file of its own")
+	case has < want && r.shortRows:
+		want = has
 	case has < want:
-		return badLine(e.Line, "the row has only %d of %d cells", has, want)
+		return badLine(e.Line, "the row has only %d of %d cells; --short-rows allows that", has, want)
 	case len(bytes.TrimSpace(cells.Data[cells.start(want):])) > 0:
 		return badLine(e.Line, "the row has %d cells instead of %d: a cell with %q in it needs double quotes", has, want, r.separator)
 	}
@@ -164,13 +157,15 @@ func (r *csvReader) read(e *Entry) error {
 		switch {
 		case len(value) == 0 && c.optional:
 			continue
-		case len(value) > 0 && c.decimalComma:
-			if !commaNumber.Match(value) {
-				return badLine(e.Line, "%s in the column %q is no number like 1.234,50", excerpt(string(value)), c.name)
+		case len(value) > 0 && c.notation != nil:
+			if !c.notation.Match(value) {
+				return badLine(e.Line, "%s in the column %q is no number like %s", excerpt(string(value)), c.name, c.notation.example)
 			}
-			value = bytes.Map(withDecimalPoint, value)
+			value = c.notation.plain(value)
 		case r.exported:
 			value = unguarded(value)
+		case !c.remarked && len(value) > 2 && value[0] <= '9' && bytes.IndexByte(value, ',') > 0:
+			r.remarkOnNumber(c, value)
 		}
 		e.add(c.name)
 		e.add(value)
@@ -191,12 +186,38 @@ func (r *csvReader) isOtherHeader(cells *Entry) bool {
 	return slices.Equal(sorted(cells), sorted(&r.header))
 }
 
-func withDecimalPoint(r rune) rune {
-	switch {
-	case r == ',':
-		return '.'
-	case r == '-' || r >= '0' && r <= '9':
-		return r
+// repeatsHeader reports whether a row is the header, apart from blanks around its cells.
+func (r *csvReader) repeatsHeader(cells *Entry) bool {
+	same := cells.Words() == r.header.Words()
+	for i := 0; same && i < cells.Words(); i++ {
+		same = bytes.Equal(cells.Word(i), r.header.Word(i)) || r.padded && bytes.Equal(cells.Word(i), bytes.Trim(r.header.Word(i), " "))
 	}
-	return -1
+	return same
+}
+
+// checkQuotes looks at a row of several lines. If each line would be a row by itself, the quotes
+// may be text, as in 27". Commas and semicolons are common within cells, so they get only a remark.
+func (r *csvReader) checkQuotes(cells *Entry) error {
+	var text []byte
+	for i := range cells.Words() {
+		text = append(append(text, r.separator), cells.Word(i)...)
+	}
+	lines := 0
+	for line := range bytes.FieldsFuncSeq(text[1:], func(c rune) bool { return c == '\r' || c == '\n' }) {
+		n := 1 + bytes.Count(line, []byte{r.separator})
+		if lines++; n < 2 || n > len(r.columns) || n < len(r.columns)-r.spare && !r.shortRows {
+			return nil
+		}
+	}
+	if lines < 2 {
+		return nil
+	}
+	err := badLine(cells.Line, "quotes join %d lines into one row, but each looks like a row of its own: "+
+		"%s, --quoting on confirms the one row", lines, quotingAdvice)
+	if r.separator == '\t' || r.separator == '|' {
+		return err
+	}
+	r.trustQuotes = true
+	r.remark("%v", err)
+	return nil
 }

@@ -16,18 +16,29 @@ var quotedStops = setOf("\"\r\n")
 type dialect struct {
 	separator byte
 	stops     *byteSet
-	padded    bool // blanks around a cell are not part of it
+	padded    bool     // blanks around a cell are not part of it
+	literal   bool     // a quote is a character like any other
+	last      spelling // of the row that was read last
 }
 
-func dialectOf(separator byte) dialect {
-	return dialect{separator: separator, stops: setOf(string([]byte{separator, '\r', '\n'}))}
+// spelling has the facts about a row that its cells do not show.
+type spelling struct {
+	tight     bool // some separator has no blank after it
+	quoted    bool // the first cell is in quotes
+	multiline bool // a cell has a line break
+}
+
+const quotingAdvice = "--quoting off takes quotes as text"
+
+func dialectOf(separator byte, o *Options) dialect {
+	return dialect{separator: separator, literal: o.Quoting == "off", stops: setOf(string([]byte{separator, '\r', '\n'}))}
 }
 
 // row reads the next row that is not empty. Each cell becomes a word.
 func (s *source) row(cells *Entry, d *dialect) error {
 	for s.take(mark) || s.peek() != end {
 		cells.Reset()
-		cells.Line = s.line
+		cells.Line, d.last = s.line, spelling{}
 		c, err := s.cell(cells, d)
 		for ; c == int(d.separator) && err == nil; c, err = s.cell(cells, d) {
 			s.at++
@@ -53,7 +64,9 @@ func (s *source) cell(cells *Entry, d *dialect) (next int, err error) {
 	for d.separator != ' ' && s.peekAt(blanks) == ' ' {
 		blanks++
 	}
-	if s.peekAt(blanks) == '"' {
+	d.last.tight = d.last.tight || blanks == 0 && cells.Words() > 0
+	if s.peekAt(blanks) == '"' && !d.literal {
+		d.last.quoted = d.last.quoted || cells.Words() == 0
 		s.at += blanks + 1
 		return s.quotedCell(cells, d)
 	}
@@ -70,9 +83,10 @@ func (s *source) quotedCell(cells *Entry, d *dialect) (next int, err error) {
 	for {
 		c := s.copyUntil(cells, quotedStops)
 		if c == end {
-			return end, badLine(line, "a cell lacks its closing quote")
+			return end, badLine(line, "a cell lacks its closing quote; %s", quotingAdvice)
 		}
 		if c != '"' {
+			d.last.multiline = true
 			s.endLine()
 		} else if s.at++; !s.take(`"`) {
 			break
@@ -85,7 +99,7 @@ func (s *source) quotedCell(cells *Entry, d *dialect) (next int, err error) {
 	}
 	if next != end && !d.stops[next] {
 		return next, badLine(line, `%s follows the closing quote of a cell: a quote is missing, or one within `+
-			`the cell is not written as ""`, excerpt(string(s.restOfLine())))
+			`the cell is not written as ""; %s`, excerpt(string(s.restOfLine())), quotingAdvice)
 	}
 	return next, nil
 }

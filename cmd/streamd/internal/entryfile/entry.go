@@ -46,20 +46,6 @@ func (e *Entry) cut(n int) { e.Data, e.ends = e.Data[:e.start(n)], e.ends[:n] }
 // size is about the memory of e, and no less than its size in a log.
 func (e *Entry) size() int { return len(e.Data) + 8*len(e.ends) }
 
-// Choose makes e the part of another entry that has these fields, in the order of the names.
-func (e *Entry) Choose(from *Entry, names []string) {
-	e.Reset()
-	e.ID = from.ID
-	for _, name := range names {
-		for i := 0; i < from.Words(); i += 2 {
-			if string(from.Word(i)) == name {
-				e.add(from.Word(i))
-				e.add(from.Word(i + 1))
-			}
-		}
-	}
-}
-
 // Field implements field.Entry.
 func (e *Entry) Field(name string, _ *field.Room) ([]byte, bool) {
 	for i := e.Words() - 2; i >= 0; i -= 2 {

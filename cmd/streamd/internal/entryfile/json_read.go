@@ -11,7 +11,9 @@ import (
 type jsonReader struct {
 	*Reader
 	inArray bool
-	inner   Entry // the fields of an exported entry
+	begun   bool   // an entry was read
+	list    string // wrappedList of the only entry so far
+	inner   Entry  // the fields of an exported entry
 }
 
 // exportFactor is the most bytes of an export for a byte of an entry, as in \u0001.
@@ -19,6 +21,9 @@ const exportFactor = 6
 
 func (r *jsonReader) read(e *Entry) error {
 	if err := r.seek(); err != nil {
+		if err == io.EOF && r.list != "" {
+			r.remark("the input is one object, so it makes one entry: %s", unwrapAdvice(r.list))
+		}
 		return err
 	}
 	first := r.token()
@@ -41,6 +46,10 @@ func (r *jsonReader) read(e *Entry) error {
 	if err != nil {
 		return blame(e.Line, err)
 	}
+	if r.list = ""; !r.begun && !r.inArray && !nested && r.options.Field == "" && r.options.Format != "objects" {
+		r.list = wrappedList(e)
+	}
+	r.begun = true
 	if err := r.checkText(e); err != nil || !nested || r.options.Format == "objects" {
 		return err
 	}
@@ -87,9 +96,12 @@ func (r *jsonReader) members(e *Entry) (nested bool, err error) {
 		if (c == '{' || c == '[') && string(e.Word(e.Words()-1)) == "fields" {
 			nested, s.limit = true, int(min(exportFactor*int64(r.options.MaxBytes), 1<<31-1))
 		}
-		if c == '"' {
+		switch {
+		case c == '"':
 			err = s.text(e, false)
-		} else {
+		case (c == '{' || c == '[') && r.options.Format != "objects" && string(e.Word(e.Words()-1)) != "fields":
+			err = r.boundedValue(e)
+		default:
 			err = s.value(e, 1)
 		}
 		if err != nil {

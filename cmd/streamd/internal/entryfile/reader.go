@@ -22,11 +22,15 @@ type Options struct {
 	HeaderLine   int64
 	Columns      []string // their names; without HeaderLine the file has no header
 	DecimalComma []string // columns in which 1.234,50 becomes 1234.50
+	DecimalPoint []string // columns in which 1,234.50 becomes 1234.50
+	Quoting      string   // "on", "off", or "": on, unless quotes seem to swallow rows
+	ShortRows    bool     // a row may lack its last cells
 	MaxBytes     int      // of an entry
 }
 
 func (o *Options) saysCSV() bool {
-	return o.Format == "csv" || o.Separator != 0 || o.HeaderLine != 0 || o.Columns != nil || o.DecimalComma != nil
+	return o.Format == "csv" || o.Separator != 0 || o.HeaderLine != 0 || o.Columns != nil ||
+		o.DecimalComma != nil || o.DecimalPoint != nil || o.Quoting != "" || o.ShortRows
 }
 
 // Check refuses options that contradict each other.
@@ -34,6 +38,10 @@ func (o *Options) Check() (err error) {
 	switch {
 	case o.Format != "" && !slices.Contains(Formats, o.Format):
 		return fmt.Errorf("--format cannot be %q: it takes %s", o.Format, strings.Join(Formats, ", "))
+	case o.Quoting != "" && o.Quoting != "on" && o.Quoting != "off":
+		return fmt.Errorf("--quoting cannot be %q: it takes on or off", o.Quoting)
+	case slices.ContainsFunc(o.DecimalComma, func(name string) bool { return slices.Contains(o.DecimalPoint, name) }):
+		return errors.New("--decimal-comma and --decimal-point name the same column")
 	case o.HeaderLine < 0:
 		return errors.New("--header-line counts from 1")
 	case o.saysCSV() && o.Field != "":
@@ -48,7 +56,8 @@ func (o *Options) Check() (err error) {
 
 // Reader reads the entries of a file.
 type Reader struct {
-	// Remarks tell the user how the file was understood, where that is not obvious.
+	// Remarks tell the user how the file was understood, where that is not obvious. Read may add
+	// some.
 	Remarks []string
 
 	source
@@ -71,6 +80,10 @@ func NewReader(in io.Reader, name string, o Options) (*Reader, error) {
 	return r, err
 }
 
+func (r *Reader) remark(format string, args ...any) {
+	r.Remarks = append(r.Remarks, fmt.Sprintf(format, args...))
+}
+
 // choose decides on the format: by the options, else by the first characters, else by the name.
 func (r *Reader) choose(extension string) error {
 	o := &r.options
@@ -81,6 +94,9 @@ func (r *Reader) choose(extension string) error {
 	case o.saysCSV():
 		return r.beginCSV(true)
 	case o.Field != "":
+		if opens && o.Format != "objects" {
+			r.limit = min(r.limit, maxDocumentBytes)
+		}
 		// Lines of JSON with indentation mean nothing by themselves.
 		alone := opens && slices.Contains([]int{'\r', '\n'}, r.peekAt(r.pastBlanks(at+1, " \t")))
 		if o.Format == "" && !alone && (first != '[' || extension != ".json") {
@@ -113,6 +129,8 @@ func (r *Reader) Read(e *Entry) error {
 	switch {
 	case r.err != nil && r.err != io.EOF: // the entry may be cut off
 		return r.err
+	case e.size() > r.limit && r.limit < r.options.MaxBytes && r.options.Field != "":
+		return hugeDocument(e.Line, someList)
 	case e.size() > r.limit:
 		return badLine(e.Line, "the entry is larger than %d bytes, which is the most that the server takes", r.limit)
 	case err == nil && e.Words() == 0:

@@ -59,14 +59,12 @@ func (p *pass) read(in Input) error {
 		p.in = io.NewSectionReader(in.file, 0, in.file.Size())
 	}
 	r, err := entryfile.NewReader(p, in.name, p.options.File)
-	if err == nil && (p.visit == nil || in.file == nil) {
-		for _, text := range r.Remarks {
-			p.note(in.name + ": " + text)
-		}
-	}
 	for e := new(entryfile.Entry); err == nil; {
 		if err = r.Read(e); err == nil {
 			err = p.take(e)
+		}
+		for ; len(r.Remarks) > 0 && (p.visit == nil || in.file == nil); r.Remarks = r.Remarks[1:] {
+			p.note(in.name + ": " + r.Remarks[0])
 		}
 	}
 	switch {

@@ -22,19 +22,19 @@ type OutputOptions struct {
 
 // Output is a Sink that writes entries. A file gets its name only when it is complete.
 type Output struct {
-	Count int64 // entries so far
+	Count  int64 // entries so far
+	Fields *entryfile.Selection
 
 	options OutputOptions
 	w       *bufio.Writer
 	file    *os.File // nil: standard output
 	partial string   // name of file until it is complete; "" for a device or pipe
 	table   *entryfile.Table
-	chosen  entryfile.Entry
 }
 
 // OpenOutput returns an Output. The caller must call Close.
 func OpenOutput(stdout io.Writer, options OutputOptions) (o *Output, err error) {
-	o = &Output{options: options}
+	o = &Output{options: options, Fields: entryfile.Select(options.Fields)}
 	if options.Path != "" {
 		if err := o.create(); err != nil {
 			return nil, err
@@ -79,8 +79,7 @@ func (o *Output) create() (err error) {
 // Add implements Sink.
 func (o *Output) Add(e *entryfile.Entry) (err error) {
 	if o.Count++; o.options.Fields != nil {
-		o.chosen.Choose(e, o.options.Fields)
-		e = &o.chosen
+		e = o.Fields.Of(e)
 	}
 	switch o.options.Format {
 	case "csv":
