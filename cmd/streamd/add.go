@@ -16,6 +16,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/entryfile"
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/shell"
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // addFlags is the command line of add.
@@ -50,6 +51,7 @@ message says how to go on.`,
 	flags.SortFlags = false
 	flags.StringVar(&file.Field, "field", "", "store each line whole, in the field `NAME`")
 	flags.BoolVar(&f.options.KeepIDs, "keep-ids", false, "give the entries of an export their old ids")
+	flags.Func("delay", "deliver each entry this `DURATION` after it is added, such as 10m or 2d", f.setDelay)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the entries instead of adding them; needs no server")
 	flags.Int64Var(&f.options.Skip, "skip", 0, "leave out the first `N` entries, to go on after a stop")
 	flags.StringVar(&file.Format, "format", "", "`FORMAT`: jsonl, json, csv, or objects for JSON that only looks like an export")
@@ -69,6 +71,17 @@ message says how to go on.`,
 	return cmd
 }
 
+func (f *addFlags) setDelay(text string) error {
+	ms, err := policy.ParseDuration("", []byte(text))
+	if err != nil {
+		return errors.New("it takes a duration with its unit, such as 30s, 10m or 2d")
+	} else if policy.LooksLikeMonths(text) {
+		return errors.New(policy.Minutes{Given: text}.Advice())
+	}
+	f.options.Delay = policy.FormatDuration(ms)
+	return nil
+}
+
 func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 	f.options.File.Separator, err = parseSeparator(f.separator)
 	f.options.Patience = f.patience
@@ -82,6 +95,8 @@ func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("--skip takes a number from 0 on")
 	case cmd.Flags().Changed("field") && f.options.File.Field == "":
 		return errors.New("--field needs a name")
+	case f.options.KeepIDs && f.options.Delay != "":
+		return errors.New("a delayed entry gets the id of its due time, so --keep-ids does not go with --delay")
 	case f.options.KeepIDs && f.options.File.Field != "":
 		return errors.New("--field stores whole lines, so there are no ids for --keep-ids")
 	}
@@ -136,7 +151,9 @@ func (f *addFlags) add(cmd *cobra.Command, key string) error {
 		return err
 	}
 	text := fmt.Sprintf("added %s to %s", shell.Entries(added), key)
-	if v, err := s.Client.Once("XLEN", key); err == nil { // the user may lack the right
+	if f.options.Delay != "" {
+		text += ", with a delay of " + f.options.Delay
+	} else if v, err := s.Client.Once("XLEN", key); err == nil { // the user may lack the right
 		if length, _ := v.Int(); length != added {
 			text += ", which now holds " + shell.Entries(length)
 		}

@@ -74,6 +74,27 @@ func TestShellLosesAConnection(t *testing.T) {
 			countsTo(t, startShell(t, p.sock, "export", "k").ends(0, ""), 4000)
 		}
 	}
+	wantDelayed := func(key string) {
+		t.Helper()
+		all := c.do("XDELAYED", key, "COUNT", "9000").Elems
+		for i, e := range all {
+			if n, _ := e.Elems[1].Elems[1].Int(); n != int64(i+1) {
+				t.Fatalf("delayed entry %d is %v", i+1, e)
+			}
+		}
+		if c.want(":0", "XLEN", key); len(all) != 4000 {
+			t.Errorf("%d entries are delayed", len(all))
+		}
+	}
+	for _, word := range []string{request, reply} {
+		c.do("DEL", "d")
+		startShell(t, through(word, "PING"), "add", "d", file, "--delay", "1h").ends(0, "")
+		wantDelayed("d")
+	}
+	startShell(t, through(reply, "XCFGSET e IDMP-DURATION 1"), "add", "e", file, "--delay", "1h").
+		ends(1, "--skip 2000 if they were")
+	startShell(t, p.sock, "add", "e", file, "--delay", "1h", "--skip", "2000").ends(0, "")
+	wantDelayed("e")
 	const late = "$4\r\n3000\r\n"
 	countsTo(t, startShell(t, through(late, "XADD k * n 0"), "export", "k").ends(0, ""), 4000)
 	dir := t.TempDir()

@@ -23,6 +23,7 @@ type AddOptions struct {
 	Inputs   []Input
 	File     entryfile.Options // Add sets MaxBytes
 	KeepIDs  bool
+	Delay    string        // the value of XADD DELAY; "": none
 	Skip     int64         // entries to leave out at the beginning
 	Patience time.Duration // with a full stream; 0: no limit
 	Progress *progress.Line
@@ -192,8 +193,12 @@ func (w *writer) account(err error) error {
 		if w.added == 0 {
 			text = "The server has confirmed nothing."
 		}
-		text += fmt.Sprintf(" Lines %d to %d may have been added: look with `streamd tail`.\nTo go on, give the same input "+
-			"and --skip %d if they were, or --skip %d if not.", w.doubted[0].line, w.doubted[n-1].line, done+int64(n), done)
+		look := "`streamd tail`"
+		if w.options.Delay != "" {
+			look += " and XDELAYED"
+		}
+		text += fmt.Sprintf(" Lines %d to %d may have been added: look with %s.\nTo go on, give the same input "+
+			"and --skip %d if they were, or --skip %d if not.", w.doubted[0].line, w.doubted[n-1].line, look, done+int64(n), done)
 	case w.added == 0:
 		text = "Nothing was added."
 	default:

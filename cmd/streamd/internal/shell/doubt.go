@@ -66,7 +66,7 @@ func (w *writer) arrived(items []item, sent time.Time) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if len(now) > 0 && len(config) > 0 && config["DELAYFIELD"] == "" && config["UNIQUEFIELD"] == "" {
+	if len(now) > 0 && len(config) > 0 && w.options.Delay == "" && config["DELAYFIELD"] == "" && config["UNIQUEFIELD"] == "" {
 		from, _ := w.lastID.Next()
 		found, err := w.holds(from, now.lastID(), items)
 		if found || err != nil || now.lastID() == w.lastID || keepsAllAfter(now, w.lastID) && takesAll(config) {

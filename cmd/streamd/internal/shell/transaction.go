@@ -17,20 +17,23 @@ func (w *writer) encode(items []item, first int64) []byte {
 	if len(items) > 1 {
 		b = resp.AppendRequest(b, "MULTI")
 	}
-	command := appendBulk(appendBulk(nil, "XADD"), w.Key)
+	command, words := appendBulk(appendBulk(nil, "XADD"), w.Key), 2
+	if w.options.Delay != "" {
+		command, words = appendBulk(appendBulk(command, "DELAY"), w.options.Delay), 4
+	}
 	var head []byte
 	var room [48]byte
 	remembered := max(1, int(w.facts.number("idmp-maxsize")))
 	for i := range items {
 		it := &items[i]
 		if w.options.KeepIDs {
-			b = it.id.AppendRESP(append(appendLength(b, '*', 3+it.words), command...))
+			b = it.id.AppendRESP(append(appendLength(b, '*', words+1+it.words), command...))
 		} else {
 			if i%remembered == 0 {
 				head = appendBulk(append(head[:0], command...), "IDMP")
 				head = appendBulk(head, w.producer+strconv.Itoa(i/remembered))
 			}
-			b = append(appendLength(b, '*', 6+it.words), head...)
+			b = append(appendLength(b, '*', words+4+it.words), head...)
 			b = appendBulk(appendBulk(b, strconv.AppendInt(room[:0], first+int64(i), 32)), "*")
 		}
 		b = append(b, it.fields...)
