@@ -1,15 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
+	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/textfile"
 )
 
@@ -18,7 +21,7 @@ type differsError struct{ error }
 
 type applyFlags struct {
 	connection
-	dryRun, prune, yes bool
+	dryRun, prune, yes, strict, check bool
 }
 
 func applyCommand() *cobra.Command {
@@ -42,7 +45,8 @@ change deletes entries. "streamd definitions" writes such a file, and "-" reads 
         per-minute: {window: 1m, sum: amount}
 
 Exit codes: 0 the server matches, 1 failure, 2 the file has a mistake, 5 --dry-run found a difference.`,
-		Example: `  streamd apply queues.yaml --dry-run
+		Example: `  streamd apply queues.yaml --check --strict
+  streamd apply queues.yaml --dry-run
   streamd apply queues.yaml --addr redis://10.0.0.2:6379 --prune`,
 		Args: usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -57,7 +61,9 @@ Exit codes: 0 the server matches, 1 failure, 2 the file has a mistake, 5 --dry-r
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show the difference")
 	flags.BoolVar(&f.prune, "prune", false,
 		"remove the definitions that the file lacks, but no stream, and no group with unfinished messages")
-	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask before a change that deletes entries")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask before a change that deletes or skips entries")
+	flags.BoolVar(&f.strict, "strict", false, "fail if there is a warning, and change nothing")
+	flags.BoolVar(&f.check, "check", false, "only validate the file; needs no server")
 	f.define(cmd)
 	return cmd
 }
@@ -84,6 +90,9 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	if f.check {
+		return f.checkOnly(cmd, file)
+	}
 	client, err := f.open(cmd.Context(), cmd)
 	if err != nil {
 		return err
@@ -101,11 +110,26 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		listUnder("These stay, although the file lacks them; --prune removes them:", plan.Unlisted)+
 		listUnder("The server does not keep these schedules, because they have no run left:", plan.Ended)+
 		listUnder("These groups stay, because they have unfinished messages:", plan.Kept)+
+		listUnder("Warnings:", plan.Warnings)+
+		listUnder("These filters match no waiting message, so their groups skip them all:", plan.Skips)+
 		listUnder("The changes delete entries at once:", plan.Losses))
 	if err != nil {
 		return err
 	}
 	return f.carryOut(cmd, plan)
+}
+
+var errWarnings = errors.New("--strict allows no warnings; nothing was changed")
+
+func (f *applyFlags) checkOnly(cmd *cobra.Command, file definitions.Set) error {
+	warnings, err := definitions.Check(file)
+	if err == nil {
+		_, err = io.WriteString(cmd.OutOrStdout(), cmp.Or(listUnder("Warnings:", warnings), "the file is valid\n"))
+	}
+	if err == nil && f.strict && len(warnings) > 0 {
+		return errWarnings
+	}
+	return err
 }
 
 func listUnder(title string, lines []string) string {
@@ -116,8 +140,16 @@ func listUnder(title string, lines []string) string {
 }
 
 func (f *applyFlags) carryOut(cmd *cobra.Command, plan *definitions.Plan) error {
+	if f.strict && len(plan.Warnings)+len(plan.Skips) > 0 {
+		return errWarnings
+	}
 	if f.dryRun && plan.Len()+len(plan.Kept) > 0 {
 		return differsError{errors.New("the server differs from the file; nothing was changed")}
+	}
+	if in, ok := cmd.InOrStdin().(*os.File); ok && progress.IsTerminal(in) && len(plan.Skips) > 0 && !f.yes {
+		if err := confirm(cmd, "Skip all waiting messages of these groups?"); err != nil {
+			return err
+		}
 	}
 	if len(plan.Losses) > 0 && !f.yes {
 		if err := confirm(cmd, "Delete these entries?"); err != nil {

@@ -158,3 +158,15 @@ func TestShellRefusals(t *testing.T) {
 	startShell(t, "redis://ann:secret@"+p.addr, "add", "own", file, "--skip", "2990").ends(0, "one entry at a time")
 	startShell(t, "redis://ann:secret@"+p.addr, "add", "other", file).ends(1, "Nothing was added")
 }
+
+func TestApplyAsksOnATerminal(t *testing.T) {
+	t.Parallel()
+	p, file := startStreamd(t, binary), shellFile(t, "streams: {q: {groups: {g: {filter: .tpye}}}}")
+	p.client().do("XADD", "q", "*", "type", "paid")
+	for _, c := range [][2]string{{"n\n", "nothing was changed"}, {"y\n", "made 1 change"}} {
+		x := openTerminal(t, binary, "apply", file, "--addr", p.sock)
+		x.shows("Skip all waiting messages")
+		x.typeIn(c[0])
+		x.shows(c[1])
+	}
+}

@@ -116,7 +116,7 @@ func (p *Plan) needsAllPolicies(d *definition, groups []*definition) bool {
 // anyNewFilter reports whether a group gets another filter, which may finish its unread entries.
 func (p *Plan) anyNewFilter(groups ...*definition) bool {
 	for _, g := range groups {
-		is := inForce(p.stages[len(p.policies)], g, policy.OfGroups)["filter"]
+		is := p.final(g)["filter"]
 		if was := p.have.all[g.id]; is != "" && (was == nil || is != inForce(p.stages[0], was, policy.OfGroups)["filter"]) {
 			return true
 		}

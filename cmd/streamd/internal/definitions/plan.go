@@ -20,6 +20,10 @@ type Plan struct {
 	Unlisted []string
 	// Ended names the file's schedules that have no run left.
 	Ended []string
+	// Warnings has what XPOLICY EXPLAIN would warn of after the changes.
+	Warnings []string
+	// Skips names the groups whose new filter matches none of their waiting messages.
+	Skips []string
 
 	server   *Server
 	prune    bool
@@ -57,7 +61,12 @@ func (s *Server) NewPlan(file Set, prune bool) (p *Plan, err error) {
 	if err := p.rehearse(); err != nil {
 		return nil, err
 	}
-	return p, p.countLosses()
+	for _, find := range []func() error{p.findWarnings, p.findSkips, p.countLosses} {
+		if err := find(); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
 }
 
 // readStreams reads the streams of the file, and all others that the plan may affect.

@@ -17,7 +17,7 @@ const streamsAtOnce = 256
 type backlog struct {
 	entries         int64 // of a stream; the unread ones of a group, 0 if that is not known
 	pending, groups int64
-	firstID, lastID string // of a stream
+	firstID, lastID string // of a stream; lastID is also the position of a group
 }
 
 // Read returns the policies, and the definitions of all streams in the client's database.
@@ -135,7 +135,7 @@ func (q *questions) askForParts(set Set, a id) {
 		for _, row := range v.Elems {
 			r := pairs(row)
 			g := set.add(id{aGroup, a.db, a.key, r.text("name")})
-			g.backlog = backlog{entries: r.number("lag"), pending: r.number("pending")}
+			g.backlog = backlog{entries: r.number("lag"), pending: r.number("pending"), lastID: r.text("last-delivered-id")}
 			q.ask(g.words("XPOLICY EXPLAIN"), g.takeOwn)
 		}
 	})

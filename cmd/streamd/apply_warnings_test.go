@@ -1,0 +1,47 @@
+package main
+
+import (
+	"testing"
+)
+
+func TestApplyWarns(t *testing.T) {
+	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM", "XADD q * type old", "XREADGROUP GROUP g c STREAMS q >",
+		"XADD q * type paid", "XADD q * type open", "XGROUP CREATE q done $", "XGROUP CREATE q unlisted 0 MAXDELIVER 3",
+		"XADD q DELAY 1h * wait 1h", "ACL SETUSER u on >p ~* +@all -xrange -xrevrange")
+	const typo, lacks, skips = `{filter: '.tpye == "paid"'}`, "tpye', and all recent entries", "skip them all:\n  group "
+	for file, want := range map[string]string{
+		"streams: {q: {groups: {g: " + typo + "}}}":                   lacks,
+		"streams: {q: {deleteacked: yes, groups: {g: " + typo + "}}}": lacks,
+		"streams: {q: {groups: {new: " + typo + "}}}":                 skips + "new of q",
+		`streams: {q: {groups: {g: {filter: '.type == "old"'}}}}`:     skips + "g of q",
+		"policies: {p: {match: q, group: g, filter: .tpye}}":          skips + "g of q",
+		"policies: {p: {match: q, keyfield: tpye}}":                   lacks,
+		"streams: {q: {uniquefield: tpye}}":                           lacks,
+		"streams: {q: {totals: {t: {window: 1m, by: tpye}}}}":         lacks,
+		"streams: {n: {groups: {a: &x {maxdeliver: 5}, b: *x}}}":      "group a of n and 1 more: MAXDELIVER without VISIBILITY",
+		"policies: {p: {match: 'n*', maxdeliver: 5}}":                 "policy p: MAXDELIVER without VISIBILITY",
+	} {
+		digest := s.send("DEBUG DIGEST")
+		s.apply(file, exitDiffers, want, "--dry-run")
+		if s.apply(file, exitFailure, "allows no warnings", "--strict", "--yes"); s.send("DEBUG DIGEST") != digest {
+			t.Errorf("%s has changed the server", file)
+		}
+	}
+	for _, file := range []string{
+		`streams: {q: {groups: {g: {filter: '.type == "open"'}, h: {filter: .type}}}}`,
+		`streams: {q: {groups: {done: {filter: '.type == "x"'}, new: {start: $, filter: '.type == "x"'}}}}`,
+		"streams: {q: {delayfield: wait}}",
+		"{policies: {p: {match: n, visibility: 1m}}, streams: {n: {groups: {g: {maxdeliver: 5}}}}}",
+	} {
+		s.apply(file, exitDiffers, "differs", "--strict", "--dry-run")
+	}
+	s.apply("streams: {q: {groups: {h: "+typo+"}}}", 0, "could not be tried", "--user", "u", "--password", "p")
+	s.apply("streams: {q: {groups: {g: "+typo+"}}}", 0, skips) // a script is not asked
+
+	check := []string{"--check", "--addr", t.TempDir() + "/none"}
+	s.apply("streams: {q: {groups: {g: "+typo+"}}}", 0, "the file is valid", check...)
+	s.apply("streams: {q: {maxag: 1d}}", exitUsage, "line 1", check...)
+	s.apply("streams: {a: {totals: {t: {window: 1m, to: b}}}, b: {totals: {t: {window: 1m, to: a}}}}", exitUsage, "cannot go to", check...)
+	s.apply("streams: {q: {groups: {g: {maxdeliver: 5}}}}", 0, "without VISIBILITY", check...)
+	s.apply("streams: {q: {groups: {g: {maxdeliver: 5}}}}", exitFailure, "without VISIBILITY", append(check, "--strict")...)
+}
