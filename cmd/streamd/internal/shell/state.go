@@ -25,7 +25,7 @@ type state map[string]string
 func (s *Stream) ask(words ...string) (state, error) {
 	v, err := s.Client.Once(append(words, s.Key)...)
 	switch {
-	case errors.Is(err, resp.Error("ERR no such key")):
+	case errors.Is(err, resp.ErrNoSuchKey):
 		return nil, nil
 	case connect.Code(err) == "WRONGTYPE":
 		return nil, fmt.Errorf("the key %q holds something other than a stream", s.Key)
