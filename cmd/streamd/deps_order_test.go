@@ -93,7 +93,7 @@ server/backup, cmd/streamd/internal/progress < cmd/streamd/internal/storage
 cmd/streamd/internal/storage < cmd/streamd/internal/restore
 server/holdfile < cmd/streamd/internal/check
 stream < cmd/streamd/internal/moment
-cmd/streamd/internal/moment < cmd/streamd
+cmd/streamd/internal/moment < cmd/streamd/internal/restore
 resp < bench, cmd/streamd/internal/connect
 server/machine, server/settings, cmd/streamd/internal/cli < cmd/streamd/internal/connect
 server/admin, cluster, cmd/streamd/internal/connect < cmd/streamd/internal/clusterctl
@@ -102,6 +102,7 @@ internal/workers, cmd/streamd/internal/storage < cmd/streamd/internal/fetch
 cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queues < cmd/streamd
 cmd/streamd/internal/connect, cmd/streamd/internal/progress, server/migrate/upload < cmd/streamd/internal/importer, cmd/streamd/internal/restore
 cmd/streamd/internal/connect, server/command, server/machine/types < cmd/streamd/internal/definitions
+cmd/streamd/internal/cli < cmd/streamd/internal/definitions
 cmd/streamd/internal/definitions < cmd/streamd
 stream, cmd/streamd/internal/cli < cmd/streamd/internal/entryfile
 cmd/streamd/internal/connect, cmd/streamd/internal/entryfile < cmd/streamd/internal/shell

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 )
@@ -53,12 +54,7 @@ func inForce(policies policy.List, d *definition, scope policy.Scope) options {
 	return all
 }
 
-func entries(n int64) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return fmt.Sprint(n, " entries")
-}
+func entries(n int64) string { return cli.Count(n, "entry", "entries") }
 
 func (p *Plan) countLosses() error {
 	groups, hides := p.groupsByStream(), sync.OnceValues(p.server.HidesPolicies)

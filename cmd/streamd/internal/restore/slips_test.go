@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
+	"github.com/streamd/streamd/cmd/streamd/internal/moment"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/server/machine"
@@ -214,9 +215,9 @@ func (s *story) restore(r Request) (o outcome) {
 // momentsIn returns the times in a text.
 func (s *story) momentsIn(text string) (all []int64) {
 	for _, shown := range regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+(Z| UTC|[+-]\d\d:\d\d)`).FindAllString(text, -1) {
-		moment, err := ParseMoment(shown, time.Now())
+		ms, err := moment.Start(shown, time.Now())
 		must(s.t, err)
-		all = append(all, moment.UnixMilli())
+		all = append(all, ms)
 	}
 	return all
 }
