@@ -1,7 +1,8 @@
 .PHONY: run build dist test suites check fuzz torture bench bench-suite bench-cluster scale microbench profile pictures docs
 
-# REDIS is what to compare with: programs, separated by commas. Without it that is each Redis and Valkey that is installed.
-# The servers to compare with. Take the newest releases: make bench REDIS=path/redis-server,path/valkey-server
+# The servers to compare with: make bench REDIS=path/redis-server,path/valkey-server NATS=path/nats-server
+# Without them, the installed ones. ONLY is a pattern for the names of the rows to renew.
+NATS ?= $$(command -v nats-server)
 REDIS ?= $$(command -v redis-server valkey-server | paste -sd, -)
 
 run: ## serve 127.0.0.1:6379 with data in ./data
@@ -37,9 +38,11 @@ torture: ## break clusters of real processes for HOURS, a line for bin/torture.m
 	@mkdir -p bin
 	CI=true SEED=$(or $(SEED),new) go test ./tests/torture -run 'TestTorture$$' -v -timeout 0 -hours $(HOURS) -scene '$(SCENE)' -ledger $(CURDIR)/bin/torture.md
 
-bench: build ## compare with Redis, write the figures of docs/benchmarks.md and the README: ten minutes, Linux
+bench: ## compare a plain build with Redis and NATS, into docs/benchmarks.md and the README: a quarter of an hour, Linux
+	go build -o bin/streamd-plain ./cmd/streamd
 	$(if $(filter file,$(origin REDIS)),packaging/install-bench-tools)
-	bin/streamd bench summary --redis "$(REDIS)" --out docs/benchmarks.md --readme README.md --json bin/benchmarks-summary.json
+	bin/streamd-plain bench summary --redis "$(REDIS)" --nats "$(NATS)" $(if $(ONLY),--only '$(ONLY)' --update) \
+		--out docs/benchmarks.md --readme README.md --json bin/benchmarks-summary.json
 
 bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux
 	packaging/install-bench-tools

@@ -189,10 +189,11 @@ func TestSceneBenchSummary(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	benchTool(t, "summary", "--quick", "--redis", tool(t, "redis-server"), "--out", doc, "--readme", readme)
+	benchTool(t, "summary", "--quick", "--redis", tool(t, "redis-server"), "--nats", tool(t, "nats-server"),
+		"--out", doc, "--readme", readme)
 	for path, old := range before {
 		text := readText(t, path)
-		if strings.Count(text, "<!--") != strings.Count(old, "<!--") || text == old {
+		if strings.Count(text, "<!--") != strings.Count(old, "<!--") || text == old || !strings.Contains(text, "| jobs/s |") {
 			t.Errorf("a table has no marks, or the old figures are still there:\n%s", text)
 		}
 	}
