@@ -23,6 +23,10 @@ const (
 	entryBytes = 512 << 10
 	// entriesUnderWay is how many entries may be on their way at a time: while one is synced, frames are collected for the next.
 	entriesUnderWay = 2
+	// overlapBytes is the least size of an entry that is proposed while another is in flight. Raft
+	// sends a follower one request at a time, so a small entry would wait anyway, and then take a
+	// round trip and a sync for a few clients.
+	overlapBytes = 32 << 10
 	// maxQueued bounds what waits to be proposed; then writes are refused.
 	maxQueued = 64 << 20
 	// doubtAfter is how long a client waits for the fate of what it wrote when leadership is lost.

@@ -283,6 +283,9 @@ func (g *Group) next() (f raft.ApplyFuture, size int64, ok bool) {
 func (g *Group) proposeNext() (f raft.ApplyFuture, size int64) {
 	g.proposing.Lock()
 	defer g.proposing.Unlock()
+	if g.counters.inFlight.Load() > 0 && g.proposals.queued.Load() < overlapBytes {
+		return nil, 0 // the goroutine that waits for the entry in flight takes these frames next
+	}
 	e, ok := g.proposals.take(g.proposer)
 	if !ok {
 		return nil, 0
