@@ -68,6 +68,9 @@ func (g *Group) Copies(seq uint64) (n int64) {
 	}
 	// Set first, so that an answer that arrives during the count is reported too.
 	g.copiesWanted.Store(true)
+	if p, ok := g.options.Peers.(interface{ Hurry() }); ok {
+		p.Hurry()
+	}
 	for _, s := range g.configuration() {
 		if s.ID == g.options.Node || s.Suffrage != raft.Voter {
 			continue

@@ -50,6 +50,7 @@ func (n *Net) HurryCommit(group uint16, id raft.ServerID, index uint64) {
 	if t == nil {
 		return
 	}
+	t.Hurry()
 	t.notices.mu.Lock()
 	defer t.notices.mu.Unlock()
 	if p := t.notices.peers[id]; p != nil {

@@ -21,12 +21,13 @@
 // readbarrier.go proves that this node still leads, which a read needs. copies.go remembers what
 // other nodes have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go and
 // heldanswers.go fill gaps in how Raft v1.8.0 communicates between nodes; each file says why it is
-// needed.
+// needed. spare.go batches the entries for followers that a commit does not need.
 //
 // # Goroutines
 //
 // There is no dedicated sending goroutine. A goroutine that has a frame writes the frame itself,
-// together with any frames that other goroutines have added meanwhile. A reading goroutine never
+// together with any frames that other goroutines have added meanwhile. Raft's goroutine for a
+// follower also syncs this node's log, once it has sent the entries. A reading goroutine never
 // waits for a group or a handler. It refuses a request for which there is no room.
 //
 //	Net.Serve, Net.watch          accept connections; enforce timeouts

@@ -19,6 +19,14 @@ func (t *Transport) holdsAnswers() bool {
 	return voters > 1
 }
 
+// syncSent syncs the entries of a request in this node's own log.
+func (t *Transport) syncSent(args *raft.AppendEntriesRequest) error {
+	if len(args.Entries) == 0 || t.log == nil {
+		return nil
+	}
+	return t.log.Sync(args.Entries[len(args.Entries)-1].Index)
+}
+
 // syncBefore syncs the entries that Raft is about to confirm to a leader. This node may have stored
 // them while it led itself, without syncing them.
 func (t *Transport) syncBefore(q *peerRequest, a raft.RPCResponse) raft.RPCResponse {

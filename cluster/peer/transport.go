@@ -27,6 +27,7 @@ type Transport struct {
 	handovers atomic.Uint64             // see Handover
 	copies    copies
 	notices   commitNotices
+	pauses    sparePauses
 	log       Log                      // nil: see UseLog
 	follower  atomic.Pointer[Follower] // nil: see UseFollower
 
@@ -287,19 +288,24 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			return fmt.Errorf("%s: %w", id, errTermPassed)
 		}
 	}
+	sent := time.Now()
 	err := t.ask(id, target, class, RPCAppendEntries, args, resp)
 	if err != nil {
 		return err
 	}
-	if n := len(args.Entries); n > 0 && resp.Success && t.log != nil {
-		if err := t.log.Sync(args.Entries[n-1].Index); err != nil {
+	if resp.Success {
+		if err := t.syncSent(args); err != nil {
 			return err
 		}
 	}
+	spare := len(args.Entries) > 0 && resp.Success && t.spare(id, args)
 	now := time.Now()
 	t.copies.answered(id, args, resp, now)
 	if t.notices.answered(id, args, resp, now) && t.bound.Load() != nil {
 		t.net.start(func() { t.tellCommitted(id) })
+	}
+	if spare {
+		t.pauses.pause(id, sent)
 	}
 	return nil
 }
@@ -359,11 +365,15 @@ func (t *Transport) ask(id raft.ServerID, target raft.ServerAddress, class connC
 	p := n.pending.Get().(*pendingCall)
 	p.message, p.within = resp, n.limits.RequestTimeout
 	send := c.start
-	if a, ok := args.(*raft.AppendEntriesRequest); ok && heartbeat(a) {
+	a, appends := args.(*raft.AppendEntriesRequest)
+	if appends && heartbeat(a) {
 		send = c.startSoon
 	}
 	request, err := send(kind, t.group, args, p)
 	if err == nil {
+		if appends {
+			_ = t.syncSent(a) // while the follower syncs; AppendEntries gets the error again
+		}
 		select {
 		case err = <-p.done:
 		case <-t.closed:

@@ -28,7 +28,7 @@ func (t *Transport) Handover() { t.handovers.Add(1) }
 func (t *Transport) waitForPeer(ctx context.Context, id raft.ServerID, target raft.ServerAddress, class connClass, term uint64) error {
 	r := t.bound.Load()
 	l, err := t.net.link(linkKey{node: string(id), class: class})
-	if err != nil || r == nil {
+	if err != nil || r == nil || l.current() != nil {
 		return err
 	}
 	handovers := t.handovers.Load()

@@ -28,6 +28,5 @@
 // goroutine that holds NodeLog.mu takes another group's GroupLog.storing only with TryLock. A
 // goroutine that holds Stable.mu, Snapshots.mu or lateSyncs.mu takes no other lock.
 //
-// There is one goroutine, NodeLog.run: it syncs what a leader has written, and notes once a second
-// what is synced.
+// There is one goroutine, NodeLog.run: once a second it syncs the log and notes what is synced.
 package store

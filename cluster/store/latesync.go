@@ -11,8 +11,8 @@ import (
 // the slower of the two, not as long as both together (Ongaro, Consensus: Bridging Theory and
 // Practice, 10.2.1). Raft v1.8.0 does not support this: once StoreLogs returns, it sends the
 // entries and counts its own node among those that have them. So StoreLogs returns before the sync,
-// and the transport calls Sync before it hands Raft a follower's answer. While there is another
-// voter, nothing is committed without such an answer.
+// and the transport calls Sync between sending the entries and handing Raft the follower's answer.
+// While there is another voter, nothing is committed without such an answer.
 
 // lateSyncs lists the writes of a group's log that may not be synced yet.
 type lateSyncs struct {
@@ -32,8 +32,8 @@ type lateWrite struct{ last, position uint64 }
 func (g *GroupLog) SyncLater(allowed func() bool) { g.late.allowed = allowed }
 
 // leavesSync reports whether StoreLogs may return without syncing the write that ends at position.
-// If so, leavesSync has asked NodeLog.run to sync the write. An entry that changes the members is
-// always synced first, because it changes the quorum, and this node alone may be the new quorum.
+// An entry that changes the members is always synced first, because it changes the quorum, and this
+// node alone may be the new quorum.
 func (g *GroupLog) leavesSync(logs []*raft.Log, position uint64) bool {
 	if g.late.allowed == nil || !g.late.allowed() {
 		return false
@@ -55,7 +55,6 @@ func (g *GroupLog) leavesSync(logs []*raft.Log, position uint64) bool {
 		writes = writes[:len(writes)-1]
 	}
 	g.late.writes = append(writes, lateWrite{logs[len(logs)-1].Index, position})
-	g.logs.syncSoon()
 	return true
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"runtime"
 	"sync"
 	"time"
 
@@ -25,7 +24,6 @@ type NodeLog struct {
 	mu     sync.Mutex // guards groups; taken before any GroupLog.mu
 	groups map[uint16]*GroupLog
 
-	soon      chan struct{} // kicked when something is to be synced that nobody waits for yet
 	stop      chan struct{}
 	done      chan struct{}
 	closeOnce sync.Once
@@ -37,7 +35,7 @@ type NodeLog struct {
 func OpenNodeLog(o aof.Options, fatal func(error)) (*NodeLog, aof.Report, error) {
 	s := &NodeLog{
 		fail: NewFailure(fatal), groups: map[uint16]*GroupLog{},
-		soon: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	found := map[uint16]*replayed{}
 	log, report, err := aof.OpenShared(o, func(h aof.Header, payload []byte, at aof.Place) error {
@@ -64,7 +62,7 @@ func OpenNodeLog(o aof.Options, fatal func(error)) (*NodeLog, aof.Report, error)
 	return s, report, nil
 }
 
-// run syncs what was written and left to it, and marks once a second what is synced. It ends with Close.
+// run notes what is synced. It first syncs the entries that a leader could not send to anybody.
 func (s *NodeLog) run() {
 	defer close(s.done)
 	ticker := time.NewTicker(markInterval)
@@ -74,25 +72,16 @@ func (s *NodeLog) run() {
 		select {
 		case <-s.stop:
 			return
-		case <-s.soon:
-			runtime.Gosched() // first what was written leaves for other nodes, whose disks then work at the same time
-			err = s.log.Sync(s.log.Written())
 		case <-ticker.C:
-			err = s.log.Mark()
+			if err = s.log.Sync(s.log.Written()); err == nil {
+				err = s.log.Mark()
+			}
 		}
 		if err != nil {
 			_ = s.fail.Set(fmt.Errorf("log: %w", err))
 			<-s.stop
 			return
 		}
-	}
-}
-
-// syncSoon has run sync the log, and does not wait for it.
-func (s *NodeLog) syncSoon() {
-	select {
-	case s.soon <- struct{}{}:
-	default: // run was told already
 	}
 }
 

@@ -106,7 +106,7 @@ func raftRules() []mutant {
 		},
 		{
 			name: "an entry counts before its leader has synced it", pkg: "cluster/peer", test: "TestCommitNeedsTheLeadersDisk",
-			edits: []edit{{"cluster/peer/transport.go", "if n := len(args.Entries); n > 0 && resp.Success && t.log != nil {", "if n := len(args.Entries); n < 0 {"}},
+			edits: []edit{{"cluster/peer/heldanswers.go", "return t.log.Sync(args.Entries[len(args.Entries)-1].Index)", "return nil"}},
 		},
 		{
 			name: "the only voter does not wait for its disk", pkg: "cluster/peer", test: "TestNodeAloneWaitsForItsDisk",
