@@ -35,6 +35,8 @@ type Options struct {
 	// Progress, if set, hears while Open reads how many of the bytes to read it has read. An error that it returns ends Open, which has
 	// changed nothing then.
 	Progress func(read, all int64) error
+	// Synced, if set, is called after each sync of the log. It must not wait.
+	Synced func()
 	// Calm is never called.
 	//
 	// Deprecated: it has no effect.
@@ -260,6 +262,9 @@ func (l *Log) sync() error {
 	if err == nil {
 		ended := time.Now()
 		l.syncs.Record(ended, ended.Sub(began))
+		if l.opts.Synced != nil {
+			l.opts.Synced()
+		}
 		if err = l.raiseBase(last.first, target); err == nil {
 			err = l.seal(last, target)
 		}

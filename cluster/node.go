@@ -43,6 +43,8 @@ type NodeOptions struct {
 	FS  aof.FS // nil: the operating system's
 	// SegmentBytes is the size of the log's files, as in aof.Options.
 	SegmentBytes int64
+	// Synced is called after each sync of the log, as in aof.Options.
+	Synced func()
 	// Calm is never called.
 	//
 	// Deprecated: it has no effect.
@@ -408,7 +410,9 @@ func (n *Node) onceStarted(answer peer.Handler) peer.Handler {
 func (n *Node) openGroups() (err error) {
 	o := &n.options
 	var report aof.Report
-	n.logs, report, err = store.OpenNodeLog(aof.Options{Dir: store.LogDir(o.Dir), FS: o.FS, SegmentBytes: o.SegmentBytes, Logger: o.Logger}, n.fatal)
+	n.logs, report, err = store.OpenNodeLog(aof.Options{
+		Dir: store.LogDir(o.Dir), FS: o.FS, SegmentBytes: o.SegmentBytes, Logger: o.Logger, Synced: o.Synced,
+	}, n.fatal)
 	if err != nil {
 		return err
 	}

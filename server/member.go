@@ -37,6 +37,7 @@ type member struct {
 	names    *nodeNames
 	tls      *peer.TLS     // nil without certificates; guarded by the executor's lock
 	changed  chan struct{} // kicked when there is a new view
+	synced   func()        // see Options.NodeSynced
 
 	adopt func(context.Context) error // nil unless the directory is still a single server's
 
@@ -79,6 +80,7 @@ func openMember(s *Server, o Options) error {
 	parts.Guard(0, m)
 	s.executor = executor.New(parts)
 	s.member = &member{server: s, session: node, changed: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{})}
+	s.member.synced = o.NodeSynced
 	if adopts {
 		s.member.adopt = func(ctx context.Context) error { return s.adopt(ctx, aof.OS(), parts) }
 	}
@@ -166,7 +168,7 @@ func (m *member) open(ctx context.Context) error {
 		Opened: s.executor.JoinShard, Definitions: s.executor.Definitions,
 	}
 	o.Settled = func() { s.onDurable(0) }
-	o.Changed = m.kick
+	o.Changed, o.Synced = m.kick, m.synced
 	o.Clock = s.clock
 	o.Told = m.told
 	o.Fresh = func(shard int, at time.Time) { m.session.SetFresh(shard, at.UnixMilli()) }

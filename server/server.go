@@ -61,6 +61,8 @@ type Options struct {
 	FS    aof.FS
 	Loops int // event loops, instead of what suits the number of cores
 	Clock func() time.Time
+	// NodeSynced, if set, is called after a node of a cluster has synced its log. It must not wait.
+	NodeSynced func()
 	// Calm is never called.
 	//
 	// Deprecated: it has no effect.

@@ -112,6 +112,8 @@ server, bench, server/backup, cmd/streamd/internal/importer < cmd/streamd
 server/backup, cmd/streamd/internal/connect, server/obstacles, server/machine/types, server/settings < cmd/streamd/internal/restore
 cmd/streamd/internal/restore < cmd/streamd/internal/check, cmd/streamd/internal/inspect, cmd/streamd/internal/salvage
 cmd/streamd/internal/check, cmd/streamd/internal/inspect, cmd/streamd/internal/salvage < cmd/streamd
+NONE < cmd/streamd/internal/sysmon
+cmd/streamd/internal/sysmon < cmd/streamd
 
 # Tests and tools
 NONE < packaging/nestprofile

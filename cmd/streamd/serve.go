@@ -13,6 +13,7 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/sysmon"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -50,7 +51,7 @@ func serve(cmd *cobra.Command, args []string) error {
 	limit, endLimit := fitMemory(logger)
 	defer endLimit()
 	defer paceCollector()()
-	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort}
+	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort, NodeSynced: sysmon.New().Synced}
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	opening, stop := context.WithCancel(context.Background())
