@@ -62,7 +62,6 @@ type conn struct {
 
 	events      uint32 // what the poller was last told to watch
 	readable    bool   // the poller said so
-	onlyInput   bool   // and nothing else
 	queued      bool   // in ready or pending
 	eof         bool
 	backlog     bool // has more input than a round carries out: none is read
@@ -179,9 +178,6 @@ func (c *conn) fill() {
 	c.l.reads++
 	room := c.in[len(c.in):min(len(c.in)+mostRead, cap(c.in))]
 	n, err := c.tls.receive(c.l, c.fd, room)
-	if c.onlyInput && c.tls == nil && n > 0 && n < len(room) {
-		c.l.poller.emptied()
-	}
 	switch {
 	case n > 0:
 		c.in = c.in[:len(c.in)+n]

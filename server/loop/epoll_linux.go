@@ -56,15 +56,12 @@ func (p *epoll) wait(timeout int) ([]event, error) {
 			p.sleeper.heard()
 		case p.timer.fd:
 			p.timer.rang()
-			p.sleeper.emptied()
 		default:
 			p.ready = append(p.ready, event{ev.Events, ev.Fd})
 		}
 	}
 	return p.ready, err
 }
-
-func (p *epoll) emptied() { p.sleeper.emptied() }
 
 func (p *epoll) paused() { p.sleeper.paused() }
 

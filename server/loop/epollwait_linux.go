@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"syscall"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -14,27 +13,25 @@ import (
 // sleeper waits for an epoll descriptor, or until it is woken.
 //
 // On a busy single server the loop sleeps in the kernel, because hardly any other goroutine runs;
-// see lull for one that is not busy. On a node of a cluster a command passes through a dozen
+// see lull for one that is not busy. On a node of a cluster a command passes through several
 // goroutines. There the loop parks like any other goroutine, and Go wakes it when a connection is
 // ready. So one thread can carry a command all the way. A loop with a thread of its own would have
 // to be woken by another thread, and would have to wake other threads in turn.
 type sleeper struct {
 	fd     int
 	events []unix.EpollEvent
-	unread int         // number of events in the last look that may still be pending
 	woken  atomic.Bool // wake was called, and the loop has not noticed yet
 
-	wakefd int      // on a single server: an eventfd, which fd watches too
-	lull   lull     // on a single server
-	watch  *fdWatch // on a node of a cluster: watches fd; else nil
+	wakefd  int     // on a single server: an eventfd, which fd watches too
+	lull    lull    // on a single server
+	parking netpoll // open on a node of a cluster
 }
 
 // open makes the sleeper wait for fd.
 func (s *sleeper) open(fd int, clustered bool) (err error) {
 	s.fd, s.events, s.wakefd = fd, make([]unix.EpollEvent, maxEvents), -1
 	if clustered {
-		s.watch, err = watchFD(fd)
-		return err
+		return s.parking.open(fd)
 	}
 	if s.wakefd, err = unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC); err != nil {
 		return fmt.Errorf("eventfd: %w", err)
@@ -43,8 +40,8 @@ func (s *sleeper) open(fd int, clustered bool) (err error) {
 }
 
 func (s *sleeper) close() {
-	if s.watch != nil {
-		s.watch.close()
+	if s.parking.file != nil {
+		_ = s.parking.file.Close() // nothing was written
 		return
 	}
 	s.lull.end()
@@ -55,8 +52,8 @@ func (s *sleeper) close() {
 func (s *sleeper) wake() {
 	switch {
 	case !s.woken.CompareAndSwap(false, true):
-	case s.watch != nil:
-		s.watch.ring()
+	case s.parking.file != nil:
+		s.parking.interrupt()
 	default:
 		one := [8]byte{1}
 		_, _ = write(s.wakefd, one[:]) // a full counter wakes the loop, too
@@ -76,8 +73,8 @@ func (s *sleeper) wait(timeout int) (n int, err error) {
 	case s.lull.file != nil:
 		n, err = s.rest(timeout)
 	case timeout == 0:
-		n, err = s.look()
-	case s.watch != nil:
+		n, err = s.sleep(0)
+	case s.parking.file != nil:
 		n, err = s.park(timeout)
 	default:
 		n, err = s.sleep(timeout)
@@ -97,43 +94,12 @@ func (s *sleeper) sleep(timeout int) (int, error) {
 	return int(n), nil
 }
 
-// look returns the number of events without waiting.
-func (s *sleeper) look() (int, error) {
-	n, err := s.sleep(0)
-	if err == nil {
-		s.unread = n
-	}
-	return n, err
-}
-
-// emptied notes that the cause of an event is gone. If there was only one event, the next look can
-// wait until something new comes. If there were several events, more are probably ready by now.
-func (s *sleeper) emptied() {
-	if s.unread == 1 {
-		s.unread = 0
-	}
-}
-
 // park waits as a goroutine, not in the kernel.
 func (s *sleeper) park(timeout int) (int, error) {
-	var late <-chan time.Time
-	if timeout > 0 {
-		late = time.After(time.Duration(timeout) * time.Millisecond)
+	defer s.woken.Store(false) // the next round serves all wakes up to here
+	s.parking.limit(timeout)
+	if s.woken.Load() { // limit may have undone the interrupt
+		return s.sleep(0)
 	}
-	for {
-		woken := s.woken.Swap(false)
-		if s.watch.news.Swap(false) || s.unread > 0 {
-			if n, err := s.look(); n > 0 || err != nil {
-				return n, err
-			}
-		}
-		if woken {
-			return 0, nil
-		}
-		select {
-		case <-s.watch.bell:
-		case <-late:
-			return 0, nil
-		}
-	}
+	return s.parking.wait(s)
 }

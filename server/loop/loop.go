@@ -311,7 +311,7 @@ func (l *Loop) event(ev *event) {
 		c.sendLater()
 	}
 	if ev.events&(readable|halfEnded|hungUp|broken) != 0 {
-		c.readable, c.onlyInput = true, ev.events == readable
+		c.readable = true
 		if !c.queued {
 			c.queued = true
 			l.ready = append(l.ready, c)

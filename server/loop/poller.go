@@ -18,9 +18,6 @@ type poller interface {
 	// wait returns the sockets that are ready. It waits timeout ms at most, or for ever if that is
 	// -1. The list is valid until the next call.
 	wait(timeout int) ([]event, error)
-	// emptied may be called after all input was read from a socket that had no other event. The
-	// call is only an optimization.
-	emptied()
 	// paused may be called after a wait that took at least longSleep. The call is only an
 	// optimization.
 	paused()

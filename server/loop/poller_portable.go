@@ -148,8 +148,6 @@ func (p *portable) ring() {
 	}
 }
 
-func (*portable) emptied() {}
-
 func (*portable) paused() {}
 
 func (p *portable) wake() {
