@@ -16,6 +16,8 @@ const (
 	// forwardBytes and forwardSteps bound what one client has under way at another node. Beyond it takes no input until all is answered.
 	forwardBytes = 1 << 20
 	forwardSteps = 4096
+	// maxKeptSteps bounds forwarder.room.
+	maxKeptSteps = 40
 	// wholeBytes is the size up to which a reply is passed on when it is complete: one that breaks off can still be told as an error.
 	wholeBytes = 64 << 10
 	// maxTries bounds how often a command that was refused is offered again; leastPatience is the least time in which it is, whatever
@@ -64,6 +66,7 @@ type forwarder struct {
 	secure   bool // addr speaks TLS
 	upstream *upstreamConn
 	steps    []step
+	room     []step // empty; the memory of earlier steps, for the next pipeline
 	at, next int
 	open     int    // requests without their reply that were put into the upstream
 	text     []byte // of all requests
@@ -148,7 +151,12 @@ func (c *conn) forward(args [][]byte) {
 		st.came, st.asked, st.since, st.tries = r.retrying.came, r.retrying.asked, r.retrying.since, r.retrying.tries
 	}
 	r.count(int64(st.to - st.from))
-	r.steps = append(r.steps, st)
+	if r.steps == nil {
+		r.steps = r.room
+	}
+	if r.steps = append(r.steps, st); cap(r.steps) > cap(r.room) && cap(r.steps) <= maxKeptSteps {
+		r.room = r.steps[:0]
+	}
 	r.pumpSoon()
 }
 
@@ -203,6 +211,9 @@ func (r *forwarder) pump() {
 	}
 	if r.refuseUnsent() {
 		return
+	}
+	if x.out == nil {
+		x.out = r.c.l.outBuffer()
 	}
 	for ; r.next < len(r.steps); r.next++ {
 		st := &r.steps[r.next]
