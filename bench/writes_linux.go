@@ -50,8 +50,9 @@ func (r *runner) instructions(row Row) ([][]Result, error) {
 	if _, err := exec.LookPath("valgrind"); err != nil {
 		return nil, err
 	}
-	// Valgrind cannot follow the signals with which Go preempts goroutines.
-	under := []string{"env", "GODEBUG=asyncpreemptoff=1", "valgrind", "--tool=callgrind", "--fair-sched=yes",
+	// Valgrind cannot follow the signals with which Go preempts goroutines. A garbage collection
+	// would add 5 % to the round that it happens to fall into.
+	under := []string{"env", "GOGC=off", "GODEBUG=asyncpreemptoff=1", "valgrind", "--tool=callgrind", "--fair-sched=yes",
 		"--callgrind-out-file=" + filepath.Join(r.host.dir, "callgrind.%p"), r.host.vgdbFlag()}
 	if err := r.keepAlone(r.row, Launch{Durability: row.Durability, under: under}); err != nil {
 		return nil, err
@@ -82,6 +83,7 @@ func countInstructions(ctx context.Context, s *Server, spec Spec, dump int) (Res
 	}
 	err := asked(s, func(a *admin) error {
 		return inOrder(
+			func() error { return batch.send(a, 20) }, // so that the server has its buffers
 			func() error { return control("zero") },
 			func() error { return batch.send(a, int(spec.Entries)/spec.Pipeline) },
 			func() error { return control("dump") })

@@ -36,9 +36,9 @@ func writesCommand() *cobra.Command {
 		Use:   "writes --vs PROGRAM",
 		Short: "Compare the instructions, CPU and context switches of a write with another release",
 		Long: `writes starts this binary and another streamd, and compares the cost of an XADD as the median of
-paired rounds: the instructions in a pipeline, which needs valgrind, and the CPU and context switches
-of one server and of three nodes. A ratio below 1 means that this binary takes less. Build both
-programs in the same way.
+paired rounds: the instructions in a pipeline (with valgrind, without garbage collection), and the
+CPU and context switches of one server and of three nodes. A ratio below 1 means that this binary
+takes less. Build both programs in the same way.
 
 The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
 		Example: `  streamd bench writes --vs old/streamd --only 'three nodes'`,

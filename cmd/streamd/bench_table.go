@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
 // column is a figure in the table of a load.
@@ -112,11 +113,4 @@ func digits(f float64) string {
 	return strconv.FormatFloat(f, 'f', max(0, 2-int(math.Floor(math.Log10(f)))), 64)
 }
 
-// thousands shows a whole number in groups of three.
-func thousands(f float64) string {
-	s := strconv.FormatFloat(f, 'f', 0, 64)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func thousands(f float64) string { return cli.Thousands(int64(math.Round(f))) }
