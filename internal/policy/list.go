@@ -166,13 +166,16 @@ func remembered[R any](known map[string]*R, id []byte, resolve func() *R) *R {
 
 // Explain returns all options of scope s with the values in force, in the order of the table. The
 // values are those of the stream at key or, if s is OfGroups, those of the named group. own has the
-// options set on that stream or group itself.
+// options set on that stream or group itself. RETRY is left out unless it is set, so that replies
+// about other groups stay as in 0.4.0.
 func (l List) Explain(s Scope, key, group string, own Values) []Setting {
 	chosen, _ := l.applying(s, key, group)
 	r := resolver{own, chosen}
 	var all []Setting
 	for _, o := range Options(s) {
-		all = append(all, r.resolve(o))
+		if setting := r.resolve(o); o != Retry || setting.set || setting.from != nil {
+			all = append(all, setting)
+		}
 	}
 	return all
 }

@@ -44,6 +44,7 @@ const (
 	Paused
 	Expired
 	Filter
+	Retry
 	numOptions = iota
 )
 
@@ -127,7 +128,14 @@ var table = [numOptions]Row{
 	Paused:  {Name: "PAUSED", kind: choice, words: yesNo, Default: "no", Since: 3, What: "`>` delivers nothing, and readers wait"},
 	Expired: {Name: "EXPIRED", kind: choice, words: []string{"DROP", toDLQ}, Default: "DROP", Since: 3, What: "an entry that expires before it is acknowledged is dropped, or becomes a dead letter"},
 	Filter:  {Name: "FILTER", kind: expression, Since: 3, What: "the group gets only entries that match; the others count as read and acknowledged; empty: it gets all"},
+	Retry: {Name: "RETRY", kind: choice, words: yesNo, Default: "no", Since: 5,
+		What: "other defaults: VISIBILITY 30s, BACKOFF 1s,5s,30s,2m,10m, MAXDELIVER 10, CONSUMERTTL 1h. " +
+			"Policies and the group's own options win over them. Replies show RETRY only where it is set"},
 }
+
+// retryDefaults has the defaults of a group with RETRY yes. Logs and snapshots store only RETRY, so
+// these values must never change.
+var retryDefaults = [numOptions]string{Visibility: "30s", Backoff: "1s,5s,30s,2m,10m", MaxDeliver: "10", ConsumerTTL: "1h"}
 
 const noKeys = "entries have no keys, so it has no effect"
 

@@ -135,6 +135,9 @@ func (r resolver) resolve(o Option) Setting {
 		}
 		return Setting{Option: o, Text: v.Canonical(), value: v, from: p}
 	}
+	if retryDefaults[o] != "" && r.resolve(Retry).Text == yes {
+		return Setting{Option: o, Text: retryDefaults[o]}
+	}
 	return Setting{Option: o, Text: table[o].Default}
 }
 

@@ -38,7 +38,8 @@ func TestRulesHaveAllOptions(t *testing.T) {
 		all = all.With(o, sample(o))
 	}
 	for o := range Option(numOptions) {
-		if reflect.DeepEqual(rulesOf(o.Scope(), all), rulesOf(o.Scope(), all.Without(o))) {
+		// RETRY only changes defaults, and all leaves none.
+		if o != Retry && reflect.DeepEqual(rulesOf(o.Scope(), all), rulesOf(o.Scope(), all.Without(o))) {
 			t.Errorf("the rules in force do not depend on %s: rules.go must give them a field for it", o)
 		}
 		if alone := (Values{}).With(o, sample(o)); o.Row().Needs == nil && rulesOf(o.Scope(), alone) == nil {
