@@ -85,6 +85,10 @@ server/machine, cluster < server/backup
 server/session, server/backup < server/backup/uploader
 server/http, server/loop, server/backup/uploader < server
 
+# For other programs
+server < server/servertest
+NONE < queue
+
 # The program
 resp < cmd/streamd/internal/cli
 resp, cmd/streamd/internal/cli < cmd/streamd/internal/progress
@@ -107,6 +111,9 @@ cmd/streamd/internal/definitions < cmd/streamd
 stream, cmd/streamd/internal/cli < cmd/streamd/internal/entryfile
 cmd/streamd/internal/connect, cmd/streamd/internal/entryfile < cmd/streamd/internal/shell
 cmd/streamd/internal/shell < cmd/streamd
+queue, cmd/streamd/internal/connect, cmd/streamd/internal/entryfile < cmd/streamd/internal/work
+cmd/streamd/internal/connect, internal/policy < cmd/streamd/internal/redrive
+cmd/streamd/internal/work, cmd/streamd/internal/redrive < cmd/streamd
 server/admin, server/origin < cmd/streamd/internal/importer
 server, bench, server/backup, cmd/streamd/internal/importer < cmd/streamd
 server/backup, cmd/streamd/internal/connect, server/obstacles, server/machine/types, server/settings < cmd/streamd/internal/restore

@@ -17,7 +17,7 @@ const module = "github.com/streamd/streamd/"
 var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
 	"github.com/tidwall/btree":          {"internal/btrees"},
-	"github.com/redis/go-redis":         {"tests/integration"},
+	"github.com/redis/go-redis":         {"queue", "cmd/streamd/internal/work", "tests/integration"},
 	"github.com/redis/rueidis":          {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
@@ -101,7 +101,7 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 			if !test && layerOf(own) > layerOf(pkg) {
 				t.Errorf("%s imports %s from a folder above its own", rel, own)
 			}
-			if own != pkg && !allowed[pkg][own] && (!test || !strings.HasPrefix(own, "aof") && own != "cluster/nettest" && own != "cluster/grouptest" && own != "cluster/store" && own != "tests/race" && own != "tests/suite" && own != "tests/s3test" && own != "server/machine/types") {
+			if own != pkg && !allowed[pkg][own] && (!test || !strings.HasPrefix(own, "aof") && own != "cluster/nettest" && own != "cluster/grouptest" && own != "cluster/store" && own != "server/servertest" && own != "tests/race" && own != "tests/suite" && own != "tests/s3test" && own != "server/machine/types") {
 				t.Errorf("%s imports %s: the order does not allow it", rel, own)
 			}
 			continue

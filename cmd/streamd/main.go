@@ -84,7 +84,7 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 	addHelp(root)
 	addCompletions(root)
 	root.AddCommand(applyCommand(), definitionsCommand())
-	root.AddCommand(addCommand(), exportCommand(), tailCommand())
+	root.AddCommand(addCommand(), exportCommand(), tailCommand(), workCommand(), redriveCommand())
 	root.AddCommand(backupCommand(), benchCommand(), checkCommand(), clusterCommand(), importCommand(),
 		inspectCommand(), pingCommand(), queuesCommand(), rescheduleCommand(), restoreCommand(), statusCommand())
 	return root

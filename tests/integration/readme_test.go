@@ -8,20 +8,16 @@ import (
 )
 
 // TestReadmeExample pastes the README's example into a shell. It must print the lines that the
-// README shows, and then one dead letter.
+// README shows, and send one dead letter back.
 func TestReadmeExample(t *testing.T) {
 	t.Parallel()
-	tool(t, "redis-cli")
 	p := startStreamd(t, binary)
-	alias := fmt.Sprintf("alias redis-cli='redis-cli -s %q'\n", p.sock)
-	out := runTool(t, alias+readmeBlock(t, "sh"), "sh")
-
-	_, dead, found := strings.Cut(out, readmeBlock(t, "text"))
-	if !found {
-		t.Fatalf("the worker does not print the lines of the README:\n%s", out)
-	}
-	if !strings.Contains(dead, "to\nnobody\n") || strings.Count(dead, "dlq-deliveries\n3\n") != 1 {
-		t.Errorf("want one dead letter to nobody, after three deliveries:\n%s", dead)
+	alias := fmt.Sprintf("set -e; streamd() { tool=$1; shift; %q $tool --addr %q \"$@\"; }\n", binary, p.sock)
+	out := runTool(t, alias+readmeBlock(t, "sh")+"streamd redrive mail\n", "sh")
+	for _, want := range []string{readmeBlock(t, "text"), `"to":"nobody"`, `"dlq-error":"the address has no @"`, "sent back 1 dead letter\n"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("want %q:\n%s", want, out)
+		}
 	}
 }
 

@@ -1,0 +1,148 @@
+package work
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// killAfter is the time between SIGTERM and SIGKILL. It is shorter than the time for which package
+// queue waits for a cancelled handler.
+const killAfter = 2 * time.Second
+
+// Program is a command line. Concurrent runs share Stdout and Stderr.
+type Program struct {
+	Args           []string
+	Stdout, Stderr io.Writer
+	Attr           syscall.SysProcAttr // run sets the process group in a copy
+}
+
+// exitError is the failure of a program that has run. Its text becomes the message's error.
+type exitError struct {
+	code   int // -1 after a signal
+	status string
+	stderr string // the end of standard error
+}
+
+func (e *exitError) Error() string {
+	if e.code < 0 && e.stderr != "" {
+		return e.status + "\n" + e.stderr
+	}
+	return cmp.Or(e.stderr, e.status)
+}
+
+// run runs the program once, in a process group of its own: Ctrl-C at a terminal does not reach
+// it, and its children end with it. Any other error than an *exitError means that it did not start.
+func (p *Program) run(ctx context.Context, input []byte) error {
+	attr := p.Attr
+	group, release, err := guardedGroup()
+	if err != nil {
+		return err
+	}
+	defer release()
+	attr.Setpgid, attr.Pgid = true, group
+	cmd := exec.Command(p.Args[0], p.Args[1:]...)
+	// With a pipe of exec's own, Wait would wait for all children that have inherited it.
+	stderr, stderrEnd, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = stderr.Close() }()
+	cmd.SysProcAttr, cmd.Stdout, cmd.Stderr = &attr, p.Stdout, stderrEnd
+	stdin, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	_ = stderrEnd.Close()
+	if err != nil {
+		return err
+	}
+	go func() {
+		_, _ = stdin.Write(input) // the program need not read it; Wait ends this write
+		_ = stdin.Close()
+	}()
+	end := make(chan string, 1)
+	go func() { end <- copyKeepingEnd(p.Stderr, stderr) }()
+
+	signalled := wait(ctx, cmd, cmp.Or(group, cmd.Process.Pid))
+	_ = stderr.SetReadDeadline(time.Now().Add(time.Second)) // a daemon may keep the pipe open
+	exit := &exitError{cmd.ProcessState.ExitCode(), cmd.ProcessState.String(), <-end}
+	switch {
+	case signalled && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		exit.code, exit.status = -1, "the time limit is over"
+	case signalled: // many programs exit with 0 after SIGTERM, although their work is not done
+		exit.code, exit.status = -1, context.Cause(ctx).Error()
+	case exit.code == 0:
+		return nil
+	}
+	return exit
+}
+
+// wait waits for a program, and then kills the rest of its process group. It reports whether it
+// has ended the program because ctx ended.
+func wait(ctx context.Context, cmd *exec.Cmd, group int) (signalled bool) {
+	signal := func(s syscall.Signal) {
+		_ = syscall.Kill(-group, s)
+		if group != cmd.Process.Pid {
+			_ = syscall.Kill(-cmd.Process.Pid, s) // programs such as timeout(1) start a new group
+		}
+	}
+	defer signal(syscall.SIGKILL)
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	select {
+	case <-exited:
+		return false
+	case <-ctx.Done():
+	}
+	signal(syscall.SIGTERM)
+	defer time.AfterFunc(killAfter, func() { signal(syscall.SIGKILL) }).Stop()
+	<-exited
+	return true
+}
+
+// guardedGroup makes a process group that cannot outlive this process, even after kill -9: its
+// leader is a shell that kills the group when its input ends. Without a shell the group is 0.
+func guardedGroup() (group int, release func(), err error) {
+	guard := exec.Command("/bin/sh", "-c", "trap '' TERM HUP; read line; kill -s KILL 0")
+	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	pipe, err := guard.StdinPipe()
+	if err == nil {
+		err = guard.Start()
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, func() {}, nil
+	} else if err != nil {
+		return 0, nil, err
+	}
+	return guard.Process.Pid, func() { _, _ = pipe.Close(), guard.Wait() }, nil
+}
+
+// maxStderrBytes leaves room for a status in the 4,096 bytes that the server keeps of an error.
+const maxStderrBytes = 4000
+
+// copyKeepingEnd copies r to w, and returns the last lines.
+func copyKeepingEnd(w io.Writer, r io.Reader) string {
+	buf, kept, cut := make([]byte, 8*maxStderrBytes), 0, false
+	for err := error(nil); err == nil; {
+		var n int
+		if n, err = r.Read(buf[kept:]); n > 0 {
+			_, _ = w.Write(buf[kept : kept+n]) // a full log must not fail the message
+		}
+		if kept += n; kept > maxStderrBytes {
+			kept, cut = copy(buf, buf[kept-maxStderrBytes:kept]), true
+		}
+	}
+	end := bytes.TrimSpace(buf[:kept])
+	if cut {
+		end = end[bytes.IndexByte(end, '\n')+1:]
+	}
+	return string(end)
+}

@@ -1,0 +1,67 @@
+package work
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/streamd/streamd/queue"
+)
+
+func TestProgramErrors(t *testing.T) {
+	for script, want := range map[string]string{
+		`exit 0`:                         "", // without reading its input
+		`test $(wc -c) = 1048576`:        "",
+		`exit 3`:                         "exit status 3",
+		`echo no bank >&2; exit 1`:       "no bank",
+		`echo last >&2; kill -s KILL $$`: "signal: killed\nlast",
+		`yes 123456 | head -n 1000000 >&2; echo end >&2; exit 1`: strings.Repeat("123456\n", 570) + "end",
+		`yes | tr -d '\n' | head -c 99999 >&2; exit 1`:           strings.Repeat("y", maxStderrBytes),
+	} {
+		p := Program{Args: []string{"sh", "-c", script}, Stderr: io.Discard}
+		got := ""
+		if err := p.run(t.Context(), make([]byte, 1<<20)); err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", script, got, want)
+		}
+	}
+}
+
+// TestChildrenEnd reads a pipe to its end, which comes when the last child has ended.
+func TestChildrenEnd(t *testing.T) {
+	for script, cancelled := range map[string]bool{
+		`sleep 900 & echo`:                           false,
+		`trap 'exit 0' TERM; sleep 900 & echo; wait`: true,
+	} {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() {
+			ended <- (&Program{Args: []string{"sh", "-c", script}, Stdout: w, Stderr: io.Discard}).run(ctx, nil)
+			_ = w.Close()
+		}()
+		if _, err := r.Read(make([]byte, 1)); err != nil || cancelled {
+			cancel()
+		}
+		_, _ = io.Copy(io.Discard, r)
+		if err := <-ended; (err != nil) != cancelled {
+			t.Errorf("%s: %v", script, err)
+		}
+		cancel()
+		_ = r.Close()
+	}
+}
+
+func TestInput(t *testing.T) {
+	got := input(&queue.Message{ID: "1-2", Attempt: 3, Fields: queue.Fields{"b": "\xff", "a": "$(x)\n"}})
+	if want := `{"id":"1-2","fields":{"a":"$(x)\n","b":{"base64":"/w=="}},"attempt":3}` + "\n"; string(got) != want {
+		t.Errorf("got %swant %s", got, want)
+	}
+}
