@@ -1,145 +1,101 @@
-// A producer and a worker: `go run . produce [count]`, `go run . work [name]`. process.go has
-// `go run . invoice [name]` and `go run . sales`; partitions.go has `scan` and `track`.
+// Producers and workers on package queue: `go run . produce [count]`, `go run . work`. process.go
+// has `invoice` and `sales`; partitions.go has `scan [count]` and `track`.
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
+	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-)
 
-const (
-	stream = "orders"
-	group  = "billing"
+	"github.com/streamd/streamd/queue"
 )
 
 func main() {
-	addrs := os.Getenv("EXAMPLE_ADDR") // of the server, or of several nodes of a cluster, with commas between them
-	if addrs == "" {
-		addrs = "127.0.0.1:6379"
-	}
-	client := connect(strings.Split(addrs, ","), os.Getenv("EXAMPLE_PASSWORD"))
-	defer client.Close()
-	name := arg(2, fmt.Sprintf("worker-%d", os.Getpid()))
-	switch arg(1, "") {
-	case "produce":
-		count, err := strconv.Atoi(arg(2, "10"))
-		if err != nil {
-			log.Fatal(err)
-		}
-		produce(client, count)
-	case "work":
-		retry(func() error { return work(client, name) })
-	case "invoice":
-		retry(func() error { return invoice(client, name) })
-	case "sales":
-		last := "0"
-		retry(func() error { return sales(client, &last) })
-	case "scan":
-		count, err := strconv.Atoi(arg(2, "100"))
-		if err != nil {
-			log.Fatal(err)
-		}
-		scan(client, count)
-	case "track":
-		track(client, name)
-	default:
-		log.Fatal("usage: go run . produce [count] | work [name] | invoice [name] | sales | scan [count] | track [name]")
+	if err := run(append(os.Args[1:], "", "")); err != nil {
+		log.Fatal(err)
 	}
 }
 
-func connect(addrs []string, password string) redis.UniversalClient {
-	if len(addrs) == 1 {
-		return redis.NewClient(&redis.Options{Addr: addrs[0], Password: password})
-	}
-	return redis.NewClusterClient(&redis.ClusterOptions{
-		Addrs: addrs, Password: password,
-		PoolSize: 16, // each blocked read occupies a connection
-		// When a leader dies the client finds the next one by asking who leads. By itself it does so once a minute.
-		ClusterStateReloadInterval: 500 * time.Millisecond,
-		DialerRetries:              1,
+func run(args []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	client := redis.NewUniversalClient(&redis.UniversalOptions{ // several addresses mean a cluster
+		Addrs:    strings.Split(cmp.Or(os.Getenv("EXAMPLE_ADDR"), "127.0.0.1:6379"), ","),
+		Username: os.Getenv("EXAMPLE_USER"),
+		Password: os.Getenv("EXAMPLE_PASSWORD"),
 	})
-}
-
-// retry calls do until it succeeds: the server may be away for a moment.
-func retry(do func() error) {
-	for err := do(); err != nil; err = do() {
-		log.Println(err)
-		time.Sleep(time.Second)
+	defer func() { _ = client.Close() }()
+	orders := queue.New(client, "orders")
+	switch args[0] {
+	case "produce":
+		count, err := strconv.Atoi(cmp.Or(args[1], "10"))
+		if err != nil {
+			return err
+		}
+		return produce(ctx, orders, count)
+	case "work":
+		return orders.Work(ctx, "billing", bill, queue.Concurrency(4))
+	case "invoice":
+		return orders.Work(ctx, "invoicing", invoice, queue.Concurrency(4))
+	case "sales":
+		return sales(ctx, client)
+	case "scan":
+		count, err := strconv.Atoi(cmp.Or(args[1], "100"))
+		if err != nil {
+			return err
+		}
+		return scan(ctx, client, count)
+	case "track":
+		return track(ctx, client)
 	}
-}
-
-func arg(n int, otherwise string) string {
-	if len(os.Args) > n {
-		return os.Args[n]
-	}
-	return otherwise
+	return errors.New("usage: go run . produce [count] | work | invoice | sales | scan [count] | track")
 }
 
 // produce adds orders, and one more that workers get in 30 seconds.
-func produce(client redis.UniversalClient, count int) {
-	producer := rand.Text()
-	for i := range count + 1 {
-		// With IDMP it is added once, however often it is sent.
-		add := []any{"XADD", stream, "IDMP", producer, i}
-		if i == count {
-			add = append(add, "DELAY", "30s")
+func produce(ctx context.Context, orders *queue.Queue, count int) error {
+	for n := range count + 1 {
+		var delay time.Duration
+		if n == count {
+			delay = 30 * time.Second
 		}
-		add = append(add, "*", "order", i, "amount", 100+i, "region", []string{"eu", "us", "asia"}[i%3])
-		retry(func() error {
-			id, err := client.Do(context.Background(), add...).Text()
-			if err == nil {
-				fmt.Println("added", id)
-			}
-			return err
-		})
-	}
-}
-
-// work bills orders. What it does not acknowledge, because it fails or crashes, the server gives to the next worker that asks.
-func work(client redis.UniversalClient, name string) error {
-	ctx := context.Background()
-	err := client.XGroupCreateMkStream(ctx, stream, group, "0").Err()
-	if err != nil && !strings.HasPrefix(err.Error(), "BUSYGROUP") {
-		return err
-	}
-	for {
-		streams, err := client.XReadGroup(ctx, &redis.XReadGroupArgs{
-			Group: group, Consumer: name, Streams: []string{stream, ">"}, Count: 10, Block: 2 * time.Second,
-		}).Result()
-		if errors.Is(err, redis.Nil) { // none within 2 seconds
-			continue
-		}
+		order := queue.Fields{"order": strconv.Itoa(n), "amount": strconv.Itoa(100 + n), "region": []string{"eu", "us", "asia"}[n%3]}
+		id, err := orders.Add(ctx, order, queue.Delay(delay))
 		if err != nil {
 			return err
 		}
-		for _, order := range streams[0].Messages {
-			if why := bill(name, order); why != nil {
-				fmt.Println(name, "failed at", order.ID, why)
-				// FATAL makes a dead letter at once. Send FAIL if a retry can help.
-				err = client.Do(ctx, "XNACK", stream, group, "FATAL", "IDS", 1, order.ID, "ERROR", why.Error()).Err()
-			} else {
-				err = client.XAck(ctx, stream, group, order.ID).Err() // only after the work is done
-			}
-			if err != nil {
-				return err
-			}
-		}
+		fmt.Println("added", id)
 	}
+	return nil
 }
 
-func bill(name string, order redis.XMessage) error {
-	if amount, err := strconv.ParseFloat(fmt.Sprint(order.Values["amount"]), 64); err != nil || amount <= 0 {
-		return errors.New("the amount is not a number above 0")
+func bill(_ context.Context, order *queue.Message) error {
+	amount, err := cents(order)
+	if err != nil {
+		return err
 	}
-	fmt.Println(name, "billed order", order.Values["order"], "as", order.ID)
+	fmt.Println("billed order", order.Fields["order"], "for", amount, "cents")
 	return nil
+}
+
+var amountPattern = regexp.MustCompile(`^(\d{1,9})(?:\.(\d\d?))?$`)
+
+// cents reads an amount such as 19.90. No retry can fix a wrong one, so the error is permanent.
+func cents(order *queue.Message) (int64, error) {
+	if parts := amountPattern.FindStringSubmatch(order.Fields["amount"]); parts != nil {
+		if n, err := strconv.ParseInt(parts[1]+(parts[2] + "00")[:2], 10, 64); err == nil && n > 0 {
+			return n, nil
+		}
+	}
+	return 0, queue.Permanent(errors.New("the amount is not a number above 0, such as 19.90"))
 }

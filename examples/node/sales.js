@@ -1,20 +1,16 @@
 // Shows the orders of each minute by region. It only reads a stream: the server does the sums.
-const { client, retry } = require("./server");
+const { Link, pairs } = require("./server");
 
-const RESULTS = "{orders}:per-minute";
-let last = "0";
-
-async function show() {
-  for (;;) {
-    for (const [, results] of (await client.xread("BLOCK", 2000, "STREAMS", RESULTS, last)) || []) {
-      for (const [entry, fields] of results) {
-        const get = (name) => fields[fields.indexOf(name) + 1];
-        const minute = new Date(Number(get("from"))).toTimeString().slice(0, 5);
-        console.log(minute, get("region"), get("count"), "orders for", get("sum"));
-        last = entry;
-      }
+async function main() {
+  const link = new Link();
+  for (let last = "0"; ; ) {
+    const reply = await link.call(["XREAD", "BLOCK", 2000, "STREAMS", "{orders}:per-minute", last]);
+    for (const [entry, fields] of reply?.[0][1] ?? []) {
+      const { from, region, count, sum } = pairs(fields);
+      console.log(new Date(Number(from)).toTimeString().slice(0, 5), region, count, "orders for", sum);
+      last = entry;
     }
   }
 }
 
-retry(show);
+main();

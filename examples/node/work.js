@@ -1,39 +1,15 @@
-// Bills orders as one consumer of the group "billing". What it does not acknowledge, because it fails or crashes, the server gives to
-// the next worker that asks.
-const { client, retry } = require("./server");
+// Bills orders as one worker of the group "billing".
+const { work, Permanent } = require("./worker");
 
-const STREAM = "orders", GROUP = "billing";
-const name = process.argv[2] || `worker-${process.pid}`;
-
-class BadOrder extends Error {}
-
-function bill(entry, fields) {
-  const get = (field) => fields.find((_, i) => i % 2 && fields[i - 1] === field);
-  if (!(get("amount") > 0)) throw new BadOrder("the amount is not a number above 0");
-  console.log(name, "billed order", get("order"), "as", entry);
+function cents({ fields: { amount } }) {
+  if (/^\d{1,9}(\.\d\d?)?$/.test(amount) && amount > 0) return Math.round(amount * 100);
+  throw new Permanent("the amount is not a number above 0, such as 19.90");
 }
 
-async function work() {
-  await client.xgroup("CREATE", STREAM, GROUP, "0", "MKSTREAM").catch((error) => {
-    if (!error.message.startsWith("BUSYGROUP")) throw error;
-  });
-  for (;;) {
-    const read = await client.xreadgroup("GROUP", GROUP, name, "COUNT", 10, "BLOCK", 2000, "STREAMS", STREAM, ">");
-    for (const [, orders] of read || []) {
-      for (const [entry, fields] of orders) {
-        try {
-          bill(entry, fields);
-        } catch (error) {
-          console.log(name, "failed at", entry, error.message);
-          // FAIL leads to a retry, FATAL to a dead letter. Letters are counted by the first line.
-          const mode = error instanceof BadOrder ? "FATAL" : "FAIL";
-          await client.call("XNACK", STREAM, GROUP, mode, "IDS", 1, entry, "ERROR", error.stack);
-          continue;
-        }
-        await client.xack(STREAM, GROUP, entry); // only after the work is done
-      }
-    }
-  }
+async function bill(order) {
+  console.log(`billed order ${order.fields.order} for ${cents(order)} cents`);
 }
 
-retry(work);
+if (require.main === module) work("orders", "billing", bill, { concurrency: 4 });
+
+module.exports = { cents };

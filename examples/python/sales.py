@@ -1,23 +1,14 @@
 #!/usr/bin/env python3
 """Shows the orders of each minute by region. It only reads a stream: the server does the sums."""
 import time
+from contextlib import suppress
 
-import server
+from server import Link, entries, pairs
 
-RESULTS = "{orders}:per-minute"
-last = "0"
-
-
-def show(client):
-    global last
+link, last = Link(), "0"
+with suppress(KeyboardInterrupt):
     while True:
-        for _, results in client.xread({RESULTS: last}, block=2000) or []:
-            for last, r in results:
-                minute = time.strftime("%H:%M", time.localtime(int(r["from"]) / 1000))
-                print(minute, r["region"], r["count"], "orders for", r["sum"], flush=True)
-
-
-try:
-    server.retry(show)
-except KeyboardInterrupt:
-    pass
+        for last, fields in entries(link.call("XREAD", "BLOCK", 2000, "STREAMS", "{orders}:per-minute", last)):
+            r = pairs(fields)
+            minute = time.strftime("%H:%M", time.localtime(int(r["from"]) / 1000))
+            print(minute, r["region"], r["count"], "orders for", r["sum"], flush=True)

@@ -16,7 +16,7 @@ func (f *exampleFlow) parcels(addrs string, leader *process) {
 	for _, key := range keys {
 		c.do("DEL", string(key.Text))
 	}
-	worker, tracked := f.start(addrs, append(f.words("track"), "alice")...)
+	worker, tracked := f.start(addrs, f.words("track")...)
 	defer func() {
 		_ = worker.Process.Kill()
 		_ = worker.Wait()

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,18 +14,18 @@ func (f *exampleFlow) invoices(addrs string, leader func() *process) {
 	f.t.Helper()
 	client := newClient(f.t, leader().dial())
 	for i := range 3 {
-		worker, out := f.start(addrs, append(f.words("invoice"), fmt.Sprint("worker-", i))...)
+		worker, out := f.start(addrs, f.words("invoice")...)
 		until(f.t, "invoices", func() bool {
 			group := client.do("XINFO", "GROUPS", "orders").String()
 			done := strings.Count(group, `"pending", :0`) == 2 && strings.Count(group, `"lag", :0`) == 2
-			return done || i < 2 && strings.Contains(out.String(), " invoiced ")
+			return done || i < 2 && strings.Contains(out.String(), "invoicing ")
 		})
 		_ = worker.Process.Kill()
 		_ = worker.Wait()
 	}
 	seen := map[string]bool{}
 	for _, e := range client.do("XRANGE", "{orders}:invoices", "-", "+").Elems {
-		order := string(e.Elems[1].Elems[1].Text)
+		order := string(infoValue(e.Elems[1], "order").Text)
 		if seen[order] {
 			f.t.Errorf("order %s has two invoices", order)
 		}
@@ -71,6 +70,13 @@ func (f *exampleFlow) wrongOrder() {
 		return strings.Contains(client.do("XSEARCH", "{orders}:dead", "+", "TALLY", "WITHERRORS").String(), "not a number above 0")
 	})
 	letter := client.do("XRANGE", "{orders}:dead", "-", "+").Elems[0]
-	client.do("XCORRECT", "{orders}:dead", string(letter.Elems[0].Text), "SET", "amount", "5.50")
-	until(f.t, "the corrected order", func() bool { return strings.Contains(out.String(), "billed order 4711") })
+	client.do("XCORRECT", "{orders}:dead", string(letter.Elems[0].Text), "SET", "amount", "19.90")
+	until(f.t, "the corrected order", func() bool { return strings.Contains(out.String(), "billed order 4711 for 1990 cents") })
+
+	invoicer, _ := f.start(p.addr, f.words("invoice")...)
+	until(f.t, "the invoice", func() bool { return client.do("XLEN", "{orders}:invoices").String() != ":0" })
+	_ = invoicer.Process.Kill()
+	_ = invoicer.Wait()
+	invoice := client.do("XRANGE", "{orders}:invoices", "-", "+").Elems[0]
+	equal(f.t, "gross", string(infoValue(invoice.Elems[1], "gross").Text), "23.68")
 }

@@ -83,7 +83,7 @@ func (f *exampleFlow) start(addrs string, words ...string) (cmd *exec.Cmd, out *
 // run has all orders added once and billed. The worker is killed as well: what it had in hand goes to the next, which has another name.
 func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) {
 	f.t.Helper()
-	worker, _ := f.start(addrs, append(f.words("work"), "alice")...)
+	worker, _ := f.start(addrs, f.words("work")...)
 	producer, added := f.start(addrs, append(f.words("produce"), fmt.Sprint(exampleOrders))...)
 	until(f.t, "the first orders", func() bool { return strings.Count(added.String(), "added ") > exampleOrders/10 })
 	restart()
@@ -92,7 +92,7 @@ func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) 
 	}
 	_ = worker.Process.Kill()
 	_ = worker.Wait()
-	worker, billed := f.start(addrs, append(f.words("work"), "bob")...)
+	worker, billed := f.start(addrs, f.words("work")...)
 	defer func() {
 		_ = worker.Process.Kill()
 		_ = worker.Wait()
