@@ -56,6 +56,7 @@ class Slot {
   async run() {
     const { group, name, stopping } = this.worker;
     await this.link.call(["XGROUP", "CREATE", ...this.where, 0, "MKSTREAM", "RETRY", "yes"], stopping).catch((error) => {
+      if (/^ERR unknown/i.test(error.message)) throw new Error("workers need streamd, newer than 0.4.0", { cause: error });
       if (!error.message.startsWith("BUSYGROUP")) throw error;
     });
     // A worker that may not acknowledge must fail before it runs a handler.

@@ -93,6 +93,8 @@ class _Slot(threading.Thread):
             try:
                 self.link.call("XGROUP", "CREATE", *self.where, 0, "MKSTREAM", "RETRY", "yes", unless=w.stopping)
             except exceptions.ResponseError as error:
+                if str(error).lower().startswith("unknown"):
+                    raise RuntimeError("workers need streamd, newer than 0.4.0") from error
                 if not str(error).startswith("BUSYGROUP"):
                     raise
             # A worker that may not acknowledge must fail before it runs a handler.
