@@ -1,6 +1,9 @@
 package groups
 
-import "github.com/streamd/streamd/stream"
+import (
+	"github.com/streamd/streamd/internal/policy"
+	"github.com/streamd/streamd/stream"
+)
 
 // Backlog has the figures by which lists of queues order a group.
 type Backlog struct {
@@ -9,11 +12,14 @@ type Backlog struct {
 	Consumers            int
 	DeadLetters          int64 // how many the group has ever made; 0 if it has no DLQ now
 	Paused, Stuck        bool
+	FiltersAll           bool // see Group.FiltersAll
+	NoRetries            bool // the group expects retries, but only a claim delivers an entry again
 }
 
 // Backlog measures the group, whose stream is s.
 func (g *Group) Backlog(s *stream.Stream) Backlog {
 	b := Backlog{Unread: g.NumUnread(s)}
+	b.FiltersAll = g.FiltersAll(s)
 	b.Lag, _ = g.Lag(s)
 	b.Oldest, _ = g.OldestUnread(s)
 	return g.completed(b)
@@ -34,12 +40,31 @@ func (g *Group) RoughBacklog(s *stream.Stream) (b Backlog) {
 	return g.completed(b)
 }
 
+// minFilteredAll is the number of entries from which on a filter without a match is suspect.
+const minFilteredAll = 5
+
+// FiltersAll reports whether the counters show that the group's filter has rejected every entry
+// since the group began. Entries that were removed before its start leave that open.
+func (g *Group) FiltersAll(s *stream.Stream) bool {
+	rejected, offered := g.Counted().Filtered, s.EntriesAdded()
+	if !g.Filters() || rejected < minFilteredAll || g.pending > 0 {
+		return false
+	}
+	if rejected < offered && !g.Start().IsZero() && !s.Bundled() {
+		offered -= s.Count(stream.MinID, g.Start())
+	}
+	return rejected == offered
+}
+
 // completed adds the figures that do not depend on the stream.
 func (g *Group) completed(b Backlog) Backlog {
 	b.Consumers, b.Stuck = g.NumConsumers(), g.NumStuck() > 0
 	first, _ := g.FirstPending()
 	b.setPending(g.NumPending(), first)
+	_, backoff := g.Options().Get(policy.Backoff)
+	b.NoRetries = backoff || g.NumNacked() > 0
 	if r := g.Rules(); r != nil {
+		b.NoRetries = r.VisibilityMS == 0 && (b.NoRetries || r.MaxDeliver > 0)
 		if b.Paused = r.Paused; r.DeadLetters != "" {
 			b.DeadLetters = g.Counted().DeadLetters
 		}

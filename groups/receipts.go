@@ -57,6 +57,23 @@ func (g *Group) Receipt(id stream.ID) Receipt {
 	return item.Receipt
 }
 
+// DeliveredMS returns when the running delivery of id began. Without a receipt, that is the time of
+// the last claim. ok is false if no consumer holds the entry. Only the group's owner may call it.
+func (g *Group) DeliveredMS(id stream.ID) (ms int64, ok bool) {
+	if g.ext.numReceipts() > 0 {
+		if r := g.Receipt(id); r.Serial != 0 {
+			return r.AtMS, true
+		}
+	}
+	seg, i, found := g.locate(id)
+	if !found {
+		return 0, false
+	}
+	g.hint = i // the caller changes the entry next
+	p := seg.slots[seg.head+i]
+	return seg.sinceOf(p), p.kind() == held && seg.owner(p) != 0
+}
+
 // SetReceipt gives a receipt to the entry id, which a consumer holds.
 func (g *Group) SetReceipt(id stream.ID, r Receipt) {
 	g.mustOwn()

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,6 +49,22 @@ func serverAt(t *testing.T, ms int64) (dir string, send func(requests string) st
 			}
 			replies += v.String() + "\n"
 		}
+	}
+}
+
+func TestCommandsNeedNoReceipts(t *testing.T) {
+	dir, old := serverAt(t, time.Now().UnixMilli()-60_000)
+	read := old("XGROUP CREATE s g 0 MKSTREAM\n" + strings.Repeat("XADD s 1-* f v\n", 4) + "XREADGROUP GROUP g c WITHRECEIPTS STREAMS s >")
+	old(strings.ReplaceAll(`XDELIVERY s g EXTEND IDS 1 1-0 OWN
+		XDELIVERY s g ACK IDS 2 1-0 OWN 1-1 1:1
+		XDELIVERY s g FAIL IDS 1 1-2 OWN
+		XACKADD s g c 1-3 out RECEIPT OWN * f v`, "OWN", regexp.MustCompile(`\d+:\d+`).FindString(read)))
+	_, commands, _ := streamd("inspect", "--commands", filepath.Join(dir, "00000000000000000001.log"))
+	_, again := serverAt(t, time.Now().UnixMilli())
+	again(commands)
+	const look = "XPENDING s g\nXRANGE out - +"
+	if got, want := again(look), old(look); got != want || !strings.Contains(got, "1-2") {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
 

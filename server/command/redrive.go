@@ -22,7 +22,7 @@ func retryRows() []Spec {
 			Parse: parseXGroupKeys},
 		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: sinceBroker,
 			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Span: redriveTo}),
-			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [ERROR line] [TEXT text] [NOCASE] [WITHERRORS] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
+			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [ERROR line] [BYCAUSE] [TEXT text] [NOCASE] [WITHERRORS] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
 			Summary:    "Gives dead letters back to their groups, or adds them to another stream.",
 			Complexity: perID, Parse: parseXRedrive},
 		{Name: "xcorrect", Arity: -5, Flags: Write | DenyOOM, Since: sinceDisk, Keys: keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete),
@@ -101,7 +101,7 @@ func redriveTo(args [][]byte) (first, end int) {
 		if resp.Is(args[at], "TO") {
 			return at + 1, at + 2
 		}
-		if resp.Is(args[at], "NOCASE") || resp.Is(args[at], "WITHERRORS") {
+		if resp.Is(args[at], "NOCASE") || resp.Is(args[at], "BYCAUSE") || resp.Is(args[at], "WITHERRORS") {
 			at-- // the option has no value
 		} else if resp.Is(args[at], "IDS") {
 			ids, _ := resp.ParseInt(args[at+1]) // the parser refuses a wrong number

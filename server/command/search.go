@@ -64,6 +64,9 @@ func (c *ArgReader) chooser(op *machine.Op) (found bool, err error) {
 	case c.Keyword("NOCASE", 0):
 		op.NoCase = true
 		return true, nil
+	case c.Keyword("BYCAUSE", 0):
+		op.ByCause = true
+		return true, nil
 	case c.Keyword("WITHERRORS", 0):
 		op.WithErrors = true
 		return true, nil
@@ -96,7 +99,13 @@ func finishChoosers(op *machine.Op) error {
 		}
 		op.Args[streams.ChooseText] = streams.Fold(op.Args[streams.ChooseText])
 	}
+	if op.ByCause && op.Kind == machine.XRedrive && !given(streams.ChooseError) {
+		return resp.Error("ERR BYCAUSE needs ERROR")
+	}
 	if given(streams.ChooseError) {
+		if op.ByCause {
+			op.Args[streams.ChooseError] = streams.ErrorCause(op.Args[streams.ChooseError])
+		}
 		op.Args[streams.ChooseError] = append([]byte{}, streams.ErrorLine(op.Args[streams.ChooseError])...)
 	}
 	return nil
@@ -104,10 +113,12 @@ func finishChoosers(op *machine.Op) error {
 
 func parseXRates(args [][]byte, op *machine.Op) (int64, error) {
 	op.Kind, op.Key = machine.XRates, args[1]
-	if len(args) > 3 {
+	if len(args) == 4 && resp.Is(args[3], "TIMES") {
+		op.Flags |= machine.RatesTimes
+	} else if len(args) > 3 {
 		return notBlocking, resp.ErrSyntax
 	}
-	if len(args) == 3 {
+	if len(args) >= 3 {
 		op.Group = append([]byte{}, args[2]...) // not nil, even if it is empty
 	}
 	return notBlocking, nil

@@ -46,7 +46,7 @@ func (v *visit) again(n *notice) answer {
 	a := actions[v.param("do")]
 	p := againView{Label: a.label, Key: v.param("key"), URL: address("do", v.parameters(subjects)), Back: v.back(), Input: a.input}
 	if a.edited != nil {
-		p.Editor = &editor{Label: p.Label, URL: p.URL, Back: p.Back, Rows: typedRows(form(v.request.Form)), Escapes: v.has("escapes")}
+		p.Editor = &editor{Label: p.Label, URL: p.URL, Back: p.Back, Rows: typedRows(form(v.request.Form)), Escapes: v.has("escapes"), Warned: v.param("warned")}
 		if v.has("more") {
 			p.Editor.Rows = append(p.Editor.Rows, editorRow{})
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 // originParams are the parameters that choose dead letters by their origin.
-var originParams = []string{"stream", "group", "reason", "error"}
+var originParams = []string{"stream", "group", "reason", "error", "cause"}
 
 // exactParam asks for a search that nodes below feature level 4 understand.
 const exactParam = "exact"
@@ -21,10 +21,23 @@ func (v *visit) form() form {
 	return form(v.request.Form)
 }
 
+// ErrorParam returns the parameter by which the page chooses and counts errors: "cause", or "error"
+// for their first lines. A link keeps its meaning when the feature level rises.
+func (v *visit) ErrorParam() string {
+	if v.has("error") || !v.hasLevel(5) {
+		return "error"
+	}
+	return "cause"
+}
+
 // choosers returns the options of XSEARCH and XREDRIVE for the parameters of a page.
 func choosers(f form) (words []string) {
 	for _, name := range originParams {
-		if f[name] != nil {
+		switch {
+		case f[name] == nil:
+		case name == "cause":
+			words = append(words, "ERROR", f.get(name), "BYCAUSE")
+		default:
 			words = append(words, strings.ToUpper(name), f.get(name))
 		}
 	}

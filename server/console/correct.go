@@ -1,8 +1,12 @@
 package console
 
 import (
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 )
 
 // correctView is the page on which a user corrects a dead letter.
@@ -62,10 +66,33 @@ func correctWords(v *visit, f form) ([]string, error) {
 	if slices.Equal(fields, old) {
 		return nil, errors.New("no field is changed. To deliver the message as it is, go back and press “Send back”")
 	}
+	if err := warnOfBrokenJSON(f, old, fields); err != nil {
+		return nil, err
+	}
 	if changed, ok := changesOf(old, fields); ok {
 		return appendFields([]string{"XCORRECT", f.key(), f.get("id"), "SET"}, changed), nil
 	}
 	return appendFields([]string{"XCORRECT", f.key(), f.get("id"), "REPLACE"}, fields), nil
+}
+
+// warnOfBrokenJSON fails if a field that had a JSON object or array is no JSON any more. It notes
+// the warning in the form, so that the same message passes when it is sent again.
+func warnOfBrokenJSON(f form, old, fields []messageField) error {
+	wasJSON := map[string]bool{}
+	for _, field := range old {
+		wasJSON[field.Name] = strings.IndexAny(strings.TrimSpace(field.Value), "{[") == 0 && json.Valid([]byte(field.Value))
+	}
+	digest := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", fields)))
+	for _, field := range fields {
+		if !wasJSON[field.Name] || f.get("warned") == digest {
+			continue
+		}
+		if err := json.Unmarshal([]byte(field.Value), new(json.RawMessage)); err != nil && !slices.Contains(old, field) {
+			f["warned"] = []string{digest}
+			return fmt.Errorf("nothing was sent: “%s” is no longer valid JSON (%w). Fix it, or press the button again to send it as it is", cut(field.Name, nameBytes), err)
+		}
+	}
+	return nil
 }
 
 // changesOf returns the fields with which SET makes one message of another. ok is false if it cannot.

@@ -38,10 +38,10 @@ type origin struct {
 	Count  int64
 	Partly bool
 	Errors []errorCount // the most frequent first; nil if no letter has an error
-	Rarer  int64        // first lines that are not in Errors
+	Rarer  int64        // causes that are not in Errors
 }
 
-// errorCount counts the dead letters whose errors have one first line.
+// errorCount counts the dead letters whose errors have one cause.
 type errorCount struct {
 	Line  string // "": they have no error
 	Count int64
@@ -62,6 +62,9 @@ func (v *visit) shownErrors(streams int) int {
 func deadPage(v *visit) any {
 	options := choosers(v.form())
 	p, keys := &deadView{Narrowed: options != nil}, []string{v.param("key")}
+	if v.ErrorParam() == "cause" && !v.has("cause") {
+		options = append(options, "BYCAUSE")
+	}
 	if !v.has("key") {
 		keys, p.Cut = v.deadStreams()
 	}
@@ -190,7 +193,7 @@ func (v *visit) tally(key string, options []string, shown int, deadline time.Tim
 	return t
 }
 
-// setCounts takes the numbers of letters by the first line of their error, and keeps the highest.
+// setCounts takes the numbers of letters by the cause of their error, and keeps the highest.
 func (o *origin) setCounts(counts map[string]int64, shown int) {
 	var all []errorCount
 	for line, n := range counts {

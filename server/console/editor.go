@@ -13,7 +13,8 @@ import (
 type editor struct {
 	Label, URL, Back string
 	Rows             []editorRow
-	Escapes          bool // the user writes bytes as \xHH in all rows
+	Escapes          bool   // the user writes bytes as \xHH in all rows
+	Warned           string // see warnOfBrokenJSON
 }
 
 // editorInputs are the parameters of an editor. Each row has the first four.

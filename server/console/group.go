@@ -15,6 +15,7 @@ type groupView struct {
 	Paused         bool
 	Timeouts, Dead int64 // since the group was made
 	Rates          *rates
+	Times          *times
 
 	Members        []consumer
 	ConsumerPaging paging
@@ -35,6 +36,11 @@ type pending struct {
 	ID, Consumer   string
 	MS, Deliveries int64  // MS: since the delivery, or until the next one
 	Error          string // first line of the error of a retry
+}
+
+// Waits reports whether a pending message is among the retries that the page shows.
+func (p *groupView) Waits(id string) bool {
+	return slices.ContainsFunc(p.Due, func(due pending) bool { return due.ID == id })
 }
 
 // waitingKey is a row of XGROUP KEYS.
@@ -65,6 +71,7 @@ func groupPage(v *visit) any {
 		return p
 	}
 	p.Exists, p.groupFigures, p.Rates, p.Options = true, groups[i], v.ratesOf(key, name), v.optionsOf(key, name)
+	p.Times = v.timesOf(key, name, p.Pending)
 	counters := v.askIfAllowed(key, "XGROUP", "CFGGET", key, name)
 	p.Paused, p.Timeouts, p.Dead = textOf(named(counters, "PAUSED")) == "yes", intOf(named(counters, "timeouts")), intOf(named(counters, "dead-letters"))
 	for _, row := range v.askIfAllowed(key, "XINFO", "CONSUMERS", key, name).Elems {

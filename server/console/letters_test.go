@@ -1,7 +1,9 @@
 package console
 
 import (
+	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,4 +91,41 @@ func TestErrorInPlainGroup(t *testing.T) {
 	r := newRig(t)
 	r.do("XGROUP CREATE s g 0 MKSTREAM", "XADD s 1-0 a b", "XNACK s g FATAL IDS 1 1-0 FORCE ERROR broken")
 	r.wantIn(r.page("entry?key=s&id=1-0"), ">broken</pre>", "given up", "XGROUP CFGSET s g VISIBILITY")
+}
+
+func TestErrorsAreGroupedByCause(t *testing.T) {
+	r := newRig(t)
+	r.do("XGROUP CREATE s g 0 MKSTREAM MAXDELIVER 1")
+	trace := `Traceback (most recent call last):` + strings.Repeat(`\n  File \"bill.py\", line 7\n    bill()`, 9) + `\n`
+	for i := range 42 {
+		why := []string{trace + "KeyError: amount", trace + "TimeoutError", fmt.Sprint("no address in order ", i)}[min(i, 2)]
+		r.do(fmt.Sprintf("XADD s 1-%d f v", i), fmt.Sprintf(`XNACK s g FATAL IDS 1 1-%d FORCE ERROR "%s"`, i, why))
+	}
+	page := r.page("dead")
+	r.wantIn(page, ">no address in order #</span>", ">KeyError: amount</span>", ">TimeoutError</span>", ">TimeoutError</div>", "cause=TimeoutError")
+	if strings.Contains(page, "Traceback") || strings.Contains(page, "other error") {
+		t.Error(page)
+	}
+	const send = "POST do?do=send-back-all&key={s}:dead&cause=no+address+in+order+%23"
+	r.wantIn(r.request(send, "back=dead").Body.String(), "BYCAUSE COUNT 40")
+	r.request(send, "sure=yes&count=40")
+	if left, rows := intOf(r.do("XLEN {s}:dead")), named(r.do("XSEARCH {s}:dead + TALLY WITHERRORS"), "matches"); left != 2 || len(rows.Elems) != 1 {
+		t.Errorf("%d letters are left, with the first lines %v", left, rows)
+	}
+}
+
+func TestCorrectWarnsOfBrokenJSON(t *testing.T) {
+	r := newRig(t)
+	r.do("XGROUP CREATE s g 0 MKSTREAM MAXDELIVER 1", "XADD s 1-0 data [1] n 5", "XNACK s g FATAL IDS 1 1-0 FORCE")
+	path := "POST do?do=correct&key={s}:dead&id=" + textOf(at(at(r.do("XRANGE {s}:dead - +"), 0), 0))
+	warned := ""
+	for i, value := range []string{"[2", "[3", "[3"} {
+		page := r.request(path, "field=n&value=five&field=data&value="+value+"&warned="+warned).Body.String()
+		if sent := intOf(r.do("XLEN {s}:dead")) == 0; sent != (i == 2) {
+			t.Fatalf("try %d: sent is %v", i, sent)
+		} else if !sent {
+			r.wantIn(page, "“data” is no longer valid JSON", value+"</textarea>")
+			warned = regexp.MustCompile(`name="warned" value="(\w*)"`).FindStringSubmatch(page)[1]
+		}
+	}
 }

@@ -12,28 +12,37 @@ import (
 
 // queue is a row of XQUEUES.
 type queue struct {
-	Key, Group      string
-	Grouped, Paused bool
-	Unread, Held    int64
-	Retry, Delayed  int64
-	Dead, Consumers int64
-	OldestMS        int64
-	Trouble         string
-	DLQ             string // "" if the group has made no dead letters
-	Rates           *rates // nil: not known
+	Key, Group       string
+	Grouped, Paused  bool
+	Unread, Held     int64
+	Retry, Delayed   int64
+	Dead, Consumers  int64
+	OldestMS         int64
+	Trouble, Warning string
+	DLQ              string // "" if the group has made no dead letters
+	Rates            *rates // nil: not known
 
 	Sum *partitionSum // nil: the row is one stream
 }
 
-// troubleWords say what each of streams.Troubles means.
+// troubleWords say what each of streams.Troubles and each warning means.
 var troubleWords = map[string]string{
 	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
 	"dead-letters": "dead letters", "dead-letters-waiting": "DLQ cannot take dead letters",
-	"on-hold": "on hold after a panic",
+	"on-hold":     "on hold after a panic",
+	"filters-all": "FILTER has matched nothing", "no-retries": "no retries without VISIBILITY",
 }
 
 // TroubleText returns the queue's trouble in words.
 func (q *queue) TroubleText() string { return cmp.Or(troubleWords[q.Trouble], q.Trouble) }
+
+// WarningText returns the queue's warning in words.
+func (q *queue) WarningText() string { return cmp.Or(troubleWords[q.Warning], q.Warning) }
+
+// severity is 0 if all is well. A warning or an unknown trouble counts like the least trouble.
+func (q *queue) severity() int {
+	return max(slices.Index(streams.Troubles[:], q.Trouble), min(len(q.Trouble)+len(q.Warning), 1))
+}
 
 func (q *queue) left() int64 {
 	if !q.Grouped {
@@ -45,7 +54,7 @@ func (q *queue) left() int64 {
 // byTrouble orders queues as XQUEUES … TROUBLE does.
 func byTrouble(a, b *queue) int {
 	return cmp.Or(
-		cmp.Compare(slices.Index(streams.Troubles[:], b.Trouble), slices.Index(streams.Troubles[:], a.Trouble)),
+		cmp.Compare(b.severity(), a.severity()),
 		cmp.Compare(b.left(), a.left()), cmp.Compare(b.Delayed, a.Delayed), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Group, b.Group))
 }
 
@@ -62,7 +71,7 @@ func (v *visit) askQueues(options ...string) (list []*queue) {
 		list = append(list, &queue{
 			Key: text("key"), Group: text("group"), Grouped: !named(row, "group").IsNull(), Paused: text("paused") == "yes",
 			Unread: number("unread"), Held: number("held"), Retry: number("retry"), Delayed: number("delayed"), Dead: number("dead-letters"),
-			Consumers: number("consumers"), OldestMS: number("oldest-ms"), Trouble: text("trouble"), DLQ: text("dlq"),
+			Consumers: number("consumers"), OldestMS: number("oldest-ms"), Trouble: text("trouble"), DLQ: text("dlq"), Warning: text("warning"),
 		})
 	}
 	slices.SortFunc(list, byTrouble)
@@ -101,7 +110,7 @@ func queuesPage(v *visit) any {
 	p.Queues, p.Paging = pageOf(v, "page", list)
 	p.Cut = p.Paging.Last == command.MostQueues || cut && p.Paging.Behind == ""
 	for _, q := range list[:p.Paging.Last] {
-		if p.More = q.Trouble != ""; p.More {
+		if p.More = q.severity() > 0; p.More {
 			p.Troubled++
 		}
 	}

@@ -126,8 +126,10 @@ func address(page string, query url.Values) string {
 }
 
 // upgraded reports whether all nodes know the options NOCASE and WITHERRORS.
-func (v *visit) upgraded() bool {
-	const level = 4
+func (v *visit) upgraded() bool { return v.hasLevel(4) }
+
+// hasLevel reports whether all nodes have a feature level.
+func (v *visit) hasLevel(level int) bool {
 	t := v.topology()
 	return t == nil || !t.Behind() || t.Level >= level
 }

@@ -52,3 +52,29 @@ func TestPagesWarnOfMemoryAndDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestListFlagsMistakenOptions(t *testing.T) {
+	for options, want := range map[string]string{
+		"0 FILTER .n==2": "FILTER has matched nothing", "$ FILTER .n==0": "FILTER has matched nothing",
+		"0 MAXDELIVER 3": "no retries", "0 BACKOFF 1s": "no retries",
+		"0": "All is well", "0 FILTER .n==0": "All is well", "0 MAXDELIVER 3 VISIBILITY 1s": "All is well",
+	} {
+		r := newRig(t)
+		r.do("XADD s * n 0", "XGROUP CREATE s busy 0", "XGROUP CREATE s g "+options)
+		for range 5 {
+			r.do("XADD s * n 1", "XREADGROUP GROUP g w NOACK STREAMS s >")
+		}
+		r.wantIn(r.page("queues"), want)
+		if first := textOf(named(at(r.do("XQUEUES COUNT 1 TROUBLE"), 0), "group")); (first == "busy") != (want == "All is well") {
+			t.Errorf("%s: %s comes first", options, first)
+		}
+	}
+}
+
+func TestGroupPageAgreesWithTheList(t *testing.T) {
+	r := newRig(t)
+	r.do("XGROUP CREATE s g 0 MKSTREAM VISIBILITY 1h", "XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v",
+		"XREADGROUP GROUP g w STREAMS s >", "XNACK s g FAIL IDS 2 1 2 DELAY 1h")
+	r.wantIn(r.page("queues"), `"Held"><data value="1"`)
+	r.wantIn(r.page("group?key=s&group=g"), `Held</dt><dd><data value="1"`, `Retry</dt><dd><data value="2"`, `<progress value="2" max="2"`)
+}

@@ -145,3 +145,27 @@ func TestReceiptsWaitForLevel5(t *testing.T) {
 		XNACK s g SILENT IDS 1 1-0 DELAY 5m
 		R => …1-0…`)
 }
+
+func TestTimes(t *testing.T) {
+	const id = " 1700000000000-"
+	const want = `XRATES s g TIMES => …"waiting", *13[:0, :0, :5, :0, :0, :0, :0, :0,…"working", *13[:1, :0, :0, :0, :4, :1, :0,…"held", :0]`
+	for _, create := range []string{"G VISIBILITY 1m", "G VISIBILITY 1m MAXPENDING 9", "G\nXRATES s g TIMES"} {
+		r := newRig(t)
+		r.playLines(create + strings.Repeat("\nXADD s * f v", 5) + "\ntick 100\nXREADGROUP GROUP g w COUNT 4 STREAMS s >")
+		own := r.take("s")[0]
+		r.play(`
+			tick 900
+			XACK s g` + id + `0` + id + `0
+			XACKDEL s g IDS 1` + id + `1
+			XACKADD s g w` + id + `2 out * f v
+			XNACK s g SILENT IDS 2` + id + `3` + id + `3
+			XREADGROUP GROUP g w CLAIM 5000 STREAMS s >
+			XACK s g` + id + `3
+			XDELIVERY s g EXTEND IDS 1 ` + own + `
+			tick 101
+			XDELIVERY s g ACK IDS 1 ` + own + "\n" + want + `
+			XGROUP DESTROY s g
+			G
+			XRATES s g TIMES => …"working", *13[:0,…`)
+	}
+}

@@ -20,7 +20,8 @@ const mostGroups = 100
 // and the user may read.
 type streamSummary struct {
 	machine.StreamTotals
-	shown []shownStream
+	shown         []shownStream
+	maxHistograms int // of one metric
 }
 
 // shownStream is a stream with metrics of its own.
@@ -34,7 +35,7 @@ type shownStream struct {
 func (s *Server) readStreams(ctx context.Context, client *executor.Client, most int) *streamSummary {
 	overview := &streams.Overview{Most: most}
 	_ = client.SumStreams(ctx, overview) // fails only if the client is gone
-	all := &streamSummary{StreamTotals: overview.Totals()}
+	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: most * histogramsPerStream}
 	for _, p := range overview.Behind() {
 		if f, ok := client.StreamFigures(p.DB, p.Key, mostGroups); ok {
 			all.shown = append(all.shown, shownStream{strconv.Itoa(p.DB), labelText(p.Key), f})
@@ -91,6 +92,24 @@ func eachGroup(value func(g *streams.GroupFigures) (v float64, ok bool)) func(*s
 	}
 }
 
+// histogramsPerStream limits the groups with histograms, on average: each has 30 series.
+const histogramsPerStream = 5
+
+// eachTimed returns the read function of a histogram of groups. It leaves out empty ones.
+func eachTimed(of func(*streams.Timings) *streams.Durations) func(*streamSummary, *values) {
+	return func(all *streamSummary, out *values) {
+		left := all.maxHistograms
+		for _, f := range all.shown {
+			for _, g := range f.Groups {
+				if d := of(g.Timings); d.Count > 0 && left > 0 {
+					out.buckets(d.Count, d.SumMS/1000, d.AtMost(), f.db, f.key, labelText(g.Name))
+					left--
+				}
+			}
+		}
+	}
+}
+
 // earliestMS is the start of the year 2000. The first part of an id is not taken as a timestamp if
 // it is below this value.
 const earliestMS = 946_684_800_000
@@ -135,6 +154,8 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_group_oldest_unread_timestamp_seconds", gauge, "When the oldest unread entry was added, in a group with KEYORDER or KEYPENDING that is not paused. The value stands still while a key is stuck.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
 			return float64(g.WaitingMS) / 1000, g.WaitingMS > 0
 		})},
+		{"streamd_group_waiting_seconds", histogram, "Time from the id of an entry to its first delivery.", ofGroup, eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Waiting })},
+		{"streamd_group_working_seconds", histogram, "Time from a delivery until the entry is acknowledged or given back.", ofGroup, eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Working })},
 		{"streamd_group_paused", gauge, "1 for a group with PAUSED yes. None for other groups.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Paused })},
 		{"streamd_group_retried_total", counter, "Entries that a group has delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Retried), true })},
 		{"streamd_group_timeouts_total", counter, "Deliveries of a group that failed because the time was over.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Timeouts), true })},

@@ -69,3 +69,18 @@ func TestStreamsAtRestCostLittle(t *testing.T) {
 		}
 	}
 }
+
+func TestHistogramsOfGroups(t *testing.T) {
+	r := newRig(t, "metrics-streams", "1")
+	r.do("XADD s 1600000000000-0 f v")
+	for i := range histogramsPerStream + 1 {
+		g := fmt.Sprint("g", i)
+		r.do("XGROUP CREATE s "+g+" 0 VISIBILITY 1h", "XREADGROUP GROUP "+g+" c STREAMS s >", "XACK s "+g+" 1600000000000-0")
+	}
+	r.has(r.figures(), `streamd_group_waiting_seconds_bucket{db="0",group="g0",stream="s",le="3600"} 0`,
+		`streamd_group_waiting_seconds_count{db="0",group="g0",stream="s"} 1`,
+		`streamd_group_working_seconds_bucket{db="0",group="g0",stream="s",le="3600"} 1`)
+	if n := bytes.Count(r.ask(request{path: "/metrics"}).Body.Bytes(), []byte("working_seconds_count")); n != histogramsPerStream {
+		t.Errorf("%d groups have histograms", n)
+	}
+}

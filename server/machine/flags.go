@@ -82,8 +82,9 @@ const ReadReceipts Flags = 1 << 12
 // Apply sets it only where it changes the outcome.
 const Strict Flags = 1 << 18
 
-// Options of XSEARCH and XQUEUES.
+// Options of XSEARCH, XRATES and XQUEUES.
 const (
+	RatesTimes    Flags = 1 << 0
 	SearchTally   Flags = 1 << 0
 	QueuesTrouble Flags = 1 << 0 // queues with trouble come first
 	QueuesDelayed Flags = 1 << 1 // only queues with delayed entries; those with most come first

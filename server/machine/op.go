@@ -90,6 +90,9 @@ type Context struct {
 	// NoCase says that the TEXT of an XSEARCH or XREDRIVE has been folded, and ignores case.
 	NoCase bool
 
+	// ByCause is BYCAUSE of XSEARCH and XREDRIVE.
+	ByCause bool
+
 	// WithErrors is WITHERRORS of XSEARCH, XREDRIVE and XGROUP DUE.
 	WithErrors bool
 }
@@ -121,7 +124,7 @@ func (op *Op) Reset() {
 	op.Err, op.ErrAt, op.Marks, op.Filter, op.Draft = nil, 0, op.Marks[:0], nil, nil
 	op.MaxDelayMS, op.Known = 0, 0
 	op.KeepRef, op.Copied, op.OutOfMemory, op.HasRoom, op.Owned = false, false, false, false, false
-	op.NoCase, op.WithErrors = false, false
+	op.NoCase, op.ByCause, op.WithErrors = false, false, false
 
 	op.Found, op.Minutes, op.Mended, op.Kept = nil, nil, "", false
 }

@@ -214,6 +214,9 @@ func (d *draft) wants(a argument) bool {
 	if (a.token == "NOCASE" || a.token == "WITHERRORS") && slices.Contains(d.words, "TEXT") {
 		return d.chance(0.7) // they need TEXT
 	}
+	if a.token == "BYCAUSE" {
+		return slices.Contains(d.words, "ERROR") && d.chance(0.4)
+	}
 	if a.token == "WITHRECEIPTS" || a.token == "RECEIPT" {
 		return d.chance(0.005) || d.receipts && d.chance(0.8)
 	}

@@ -119,6 +119,7 @@ async function send(form) {
     if (answer.redirected) return location.assign(answer.url);
     const page = parse(await answer.text());
     if (page.querySelector("form[action=login]")) return form.submit();
+    form.elements.warned.value = page.querySelector("[name=warned]")?.value ?? "";
     refusal.textContent = (page.querySelector(".notice > p, .problem") ?? page.body).textContent.trim() || `Status ${answer.status}`;
   } catch {
     refusal.textContent = "The server does not answer. The message may or may not have arrived, so look before you try again.";

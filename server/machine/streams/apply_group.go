@@ -35,6 +35,7 @@ func applyXGroupCreate(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	}
 	g := o.Groups.Create(op.Group, startOf(o, op), entriesReadOf(o, op))
 	g.SetOptions(changeOptions(op, policy.Values{}))
+	delete(scratchOf(m).timings.groups, queueName{op.DB, string(op.Key), string(op.Group), true})
 	governGroup(m, o, g)
 	groupBegins(m, o, g)
 	if first := o.Stream.FirstID(); o.Stream.Len() > 0 && !g.LastID().Less(first) && op.Improved(machine.GroupStart, 3) {
@@ -206,8 +207,9 @@ func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		return machine.Refuse(w, op.Err)
 	}
 	l := lifeIn(m, op, op.Key, o, changeGroup(m, o, op.Group))
-	var acked int64
+	acked, timings := int64(0), l.timings()
 	for _, id := range op.IDs {
+		timings.settling(l.g, id, op.AtMS)
 		if l.acknowledge(id) {
 			acked++
 		}
@@ -250,7 +252,9 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	}
 	g = changeGroup(m, o, op.Group)
 	l, acked, deleted := lifeIn(m, op, op.Key, o, g), false, false
+	timings := l.timings()
 	for _, id := range op.IDs {
+		timings.settling(g, id, op.AtMS)
 		if l.traces() {
 			l.noteAck(id)
 		}
@@ -295,6 +299,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		return machine.Refuse(w, errNackDelay)
 	}
 	failure := string(op.Failure()) // all entries share it
+	timings := l.timings()
 	for _, id := range op.IDs {
 		p, ok := g.Get(id)
 		if !ok && (op.Flags&machine.NackForce == 0 || !o.Stream.Has(id) || o.Stream.IsExpired(id)) {
@@ -303,6 +308,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		if p.ID = id; !ok {
 			o.Stream.FreeName(id)
 		}
+		timings.settling(g, id, op.AtMS)
 		l.nack(p, failure)
 		nacked++
 	}

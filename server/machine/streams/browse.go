@@ -36,6 +36,9 @@ func chooses(op *machine.Op) bool { return op.Filter != nil || len(op.Args) > 0 
 // redriveNeeds is the OpSpec.Needs of XREDRIVE. The log has only the ids that were chosen, but a
 // leader of release 0.2.0 could not choose them, and one of 0.3.0 lacks some options.
 func redriveNeeds(op *machine.Op) int {
+	if op.ByCause {
+		return 5
+	}
 	if op.NoCase || op.WithErrors || len(op.Args) > 0 && op.Args[ChooseError] != nil {
 		return 4
 	}
@@ -57,6 +60,9 @@ func isChosen(m *machine.Machine, op *machine.Op, c *stream.Cursor) bool {
 	x.views = c.Fields(x.views[:0])
 	defer clear(x.views) // the views would keep the stream's memory alive
 	from, letter := originOf(x.views)
+	if op.ByCause && op.Args[ChooseError] != nil {
+		from[ChooseError] = ErrorCause(letter.failure)
+	}
 	for i, want := range op.Args[:len(from)] {
 		if want != nil && (from[0] == nil || !bytes.Equal(want, from[i])) {
 			return false
@@ -88,12 +94,15 @@ func originOf(fields [][]byte) (from origin, letter deadLetter) {
 	return from, letter
 }
 
-// foldSteps returns the steps that NOCASE adds for the entry at c.
-func foldSteps(op *machine.Op, c *stream.Cursor) int64 {
-	if !op.NoCase {
-		return 0
+// foldSteps returns the steps that NOCASE and BYCAUSE add for the entry at c.
+func foldSteps(op *machine.Op, c *stream.Cursor) (steps int64) {
+	if op.ByCause {
+		steps = causeSteps
 	}
-	return 1 + int64(c.PackedBytes()/foldedPerStep)
+	if op.NoCase {
+		steps += 1 + int64(c.PackedBytes()/foldedPerStep)
+	}
+	return steps
 }
 
 // examineSteps returns the cost of examining the entry at c, in the steps of a filter.
@@ -148,9 +157,12 @@ func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		case !chosen:
 		case tallies:
 			fields = c.Fields(fields[:0])
-			counts.add(fields, op.WithErrors)
+			counts.add(fields, op)
 		default:
 			fields = c.Fields(fields[:0])
+			if last := len(fields) - 1; op.ByCause && op.N[machine.ShowCutBytes] > 0 && string(fields[last-1]) == deadError {
+				fields[last] = headline(CutError(fields[last]))
+			}
 			appendCut(w, c.ID(), fields, op.N[machine.ShowCutBytes], 0)
 			found++
 		}
@@ -165,10 +177,12 @@ func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	return 0
 }
 
-func (t tally) add(fields [][]byte, withErrors bool) {
-	from, _ := originOf(fields)
-	if !withErrors {
+func (t tally) add(fields [][]byte, op *machine.Op) {
+	from, letter := originOf(fields)
+	if !op.WithErrors {
 		from[ChooseError] = nil
+	} else if op.ByCause {
+		from[ChooseError] = ErrorCause(letter.failure)
 	}
 	if n := t[tallied{string(from[0]), string(from[1]), string(from[2]), string(from[3]), from[0] != nil}]; n != nil {
 		*n++ // a lookup does not copy the names

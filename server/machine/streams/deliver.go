@@ -176,12 +176,13 @@ type delivery struct {
 	loud    bool      // more than times and delivery counts
 
 	// Of the key being served.
-	at   int // its index in op
-	s    *stream.Stream
-	sets *groups.Set
-	g    *groups.Group // until sets is frozen
-	to   *groups.Consumer
-	life lifeOf
+	at      int // its index in op
+	s       *stream.Stream
+	sets    *groups.Set
+	g       *groups.Group // until sets is frozen
+	to      *groups.Consumer
+	life    lifeOf
+	timings *Timings // nil: the group is not timed
 }
 
 // result tells what the op did to the state.
@@ -195,7 +196,7 @@ func (d *delivery) result() machine.Result {
 // news serves `>` from the group's supply. minIdle is that of CLAIM, negative without.
 func (d *delivery) news(minIdle int64) (n int) {
 	from := supplyOf(d.g, minIdle)
-	d.form.claimed = minIdle >= 0
+	d.form.claimed, d.timings = minIdle >= 0, d.life.timings()
 	if from.retries {
 		n = d.again()
 	}
@@ -238,6 +239,9 @@ func (d *delivery) fresh() int {
 		if !noAck {
 			d.g.Put(id, d.to, d.op.AtMS, 1)
 			d.issue(id)
+		}
+		if d.timings != nil {
+			d.timings.delivered(id, d.op.AtMS)
 		}
 		if traces {
 			d.note(id, 1)

@@ -37,9 +37,10 @@ type GroupFigures struct {
 	// WaitingMS is the time in the id of the oldest unread entry, if held entries can keep a key of
 	// the group waiting. It is 0 otherwise, and in a paused group.
 	WaitingMS int64
+	Timings   *Timings
 }
 
-// figuresOf measures a group of o. It leaves out OldestMS and WaitingMS, which take longer.
+// figuresOf measures a group of o. It leaves out OldestMS, WaitingMS and Timings.
 func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	lag, known := groupLag(o.Stream, g)
 	if !known {
@@ -71,6 +72,7 @@ func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64
 	}
 	for _, g := range mostBehind(o, mostGroups) {
 		group := figuresOf(o, g)
+		group.Timings = lookAtTimings(m, db, []byte(key), g.Name())
 		group.OldestMS, _ = g.OldestHeld()
 		if r := g.Rules(); r != nil && !r.Paused && (r.Flow.Order || r.Flow.KeyPending > 0) {
 			oldest := maxID(g.LastID(), s.FirstID())

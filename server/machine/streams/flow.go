@@ -39,6 +39,9 @@ func (d *delivery) dealt() (n int) {
 			d.note(deal.Entry().ID(), oneMore(p.Count))
 		}
 		d.issue(deal.Entry().ID())
+		if d.timings != nil && !again {
+			d.timings.delivered(deal.Entry().ID(), d.op.AtMS)
+		}
 		d.s.FreeName(deal.Entry().ID())
 		switch {
 		case again && !held:

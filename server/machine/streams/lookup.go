@@ -203,6 +203,7 @@ type scratch struct {
 
 	newest   newestEntry
 	rates    rateBook
+	timings  timingBook
 	censuses censusBook
 }
 

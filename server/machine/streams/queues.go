@@ -19,6 +19,7 @@ type queueFigures struct {
 	key     string
 	grouped bool
 	onHold  bool
+	warning string // see warningOf
 	group   GroupFigures
 
 	unread   int64 // exact number of unread entries; group.Lag is the figure that Redis answers
@@ -66,6 +67,20 @@ func troubleOf(b *groups.Backlog, ageMS int64) int {
 	}
 	return worst
 }
+
+// warningOf names a probable mistake in the options of a group, "" if there is none.
+func warningOf(b *groups.Backlog) string {
+	switch {
+	case b.FiltersAll:
+		return "filters-all"
+	case b.NoRetries:
+		return "no-retries"
+	}
+	return ""
+}
+
+// severity ranks an index in Troubles. A warning counts like the least trouble.
+func severity(trouble int, warning string) int64 { return int64(max(trouble, min(len(warning), 1))) }
 
 // left returns how many entries still have to be done.
 func (q *queueFigures) left() int64 {
@@ -120,7 +135,7 @@ func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group
 		return q
 	}
 	q.group, q.grouped, q.unread, q.rules = figuresOf(o, g), true, b.Unread, g.Rules()
-	q.oldestMS = ageOf(m, b.Oldest)
+	q.oldestMS, q.warning = ageOf(m, b.Oldest), warningOf(b)
 	if n := b.DeadLetters; n > 0 {
 		m.Spend(4 * measureSteps) // the stream of dead letters may be packed
 		key := []byte(q.rules.DeadLetterKey(o.Key()))
@@ -190,7 +205,7 @@ func (h topQueues) write(w *resp.Writer) int {
 
 // write writes a row of XQUEUES. Later releases may add values at its end.
 func (q *queueFigures) write(w *resp.Writer) {
-	w.Map(12)
+	w.Map(12 + min(len(q.warning), 1))
 	w.BulkString("key")
 	w.BulkString(q.key)
 	w.BulkString("group")
@@ -222,5 +237,9 @@ func (q *queueFigures) write(w *resp.Writer) {
 		w.BulkString(q.rules.DeadLetterKey(q.key))
 	} else {
 		w.Null()
+	}
+	if q.warning != "" {
+		w.BulkString(warning)
+		w.BulkString(q.warning)
 	}
 }

@@ -18,8 +18,8 @@ func workLeft(b *groups.Backlog) int64 { return b.Unread + b.Pending + b.DeadLet
 
 // outlookOf returns how the trouble of a group develops while the group does not change.
 func outlookOf(b *groups.Backlog) machine.Outlook {
-	now, addedMS := int64(troubleOf(b, 0)), timeOf(b.Oldest)
-	later := int64(troubleOf(b, lateMS))
+	now, addedMS := severity(troubleOf(b, 0), warningOf(b)), timeOf(b.Oldest)
+	later := severity(troubleOf(b, lateMS), warningOf(b))
 	switch {
 	case addedMS == 0 || later == now:
 		return machine.Outlook{Trouble: now, Later: now, LaterMS: machine.Never}
@@ -128,7 +128,7 @@ func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Ba
 		r.written++
 		return
 	}
-	q.rank, _ = r.rank(q.key, q.left(), q.delayed, machine.Outlook{Later: int64(q.trouble())})
+	q.rank, _ = r.rank(q.key, q.left(), q.delayed, machine.Outlook{Later: severity(q.trouble(), q.warning)})
 	same := func(o queueFigures) bool { return o.key == q.key && o.group.Name == q.group.Name }
 	if !r.found.ranking.Repeats || !slices.ContainsFunc(r.found.queues, same) {
 		r.found.queues.add(q, r.most)

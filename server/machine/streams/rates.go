@@ -85,6 +85,7 @@ func TakeRates(m *machine.Machine, nowMS int64) int {
 	}
 	b.stepMS = nowMS
 	m.AsOf(nowMS)
+	scratchOf(m).timings.expire(nowMS)
 	for name, r := range b.queues {
 		counters, ok := countersOf(m, name)
 		if !ok {
@@ -162,6 +163,10 @@ func queryXRates(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	if err != nil {
 		return machine.Refuse(w, err)
+	}
+	if op.Flags&machine.RatesTimes != 0 {
+		answerTimes(m, op, o.Groups.Get(op.Group), w)
+		return 0
 	}
 	b := &scratchOf(m).rates
 	r := b.queues[name]

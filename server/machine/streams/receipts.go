@@ -87,6 +87,7 @@ func applyXDelivery(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	}
 	g = changeGroup(m, o, op.Group)
 	l, mode, failure, changed := lifeIn(m, op, op.Key, o, g), op.N[machine.NackMode], string(op.Failure()), false
+	timings := l.timings()
 	w.Array(len(op.IDs))
 	for i, id := range op.IDs {
 		p, pending := g.Get(id)
@@ -95,6 +96,9 @@ func applyXDelivery(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 			clear(op.Numbers[2*i : 2*i+2])
 			w.Int(0)
 			continue
+		}
+		if timings != nil && mode != machine.DeliveryExtend {
+			timings.Working.add(op.AtMS - r.AtMS)
 		}
 		switch {
 		case mode == machine.DeliveryAck:

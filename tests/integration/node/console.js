@@ -77,7 +77,7 @@ async function failures(page, redis) {
   await search(page, "data.amount > 200");
   assert.match(await shown(page), /1 match\b/);
   await search(page, "");
-  await act(page, button(row(page, "no bank"), "Send back these"), { asks: /2 dead letters/, says: /Sent back 2/, command: /ERROR 'no bank' COUNT 2/ });
+  await act(page, button(row(page, "no bank"), "Send back these"), { asks: /2 dead letters/, says: /Sent back 2/, command: /ERROR 'no bank' BYCAUSE COUNT 2/ });
   await search(page, "name=müller");
   await press(page, link(page, 'Search all fields for the text "müller"'));
   await press(page, link(row(page, "Müller"), "Correct"));
