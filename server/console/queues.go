@@ -30,7 +30,7 @@ var troubleWords = map[string]string{
 	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
 	"dead-letters": "dead letters", "dead-letters-waiting": "DLQ cannot take dead letters",
 	"on-hold":     "on hold after a panic",
-	"filters-all": "FILTER has matched nothing", "no-retries": "no retries without VISIBILITY",
+	"filters-all": "filters all out", "no-retries": "never retries",
 }
 
 // TroubleText returns the queue's trouble in words.

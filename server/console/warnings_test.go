@@ -55,8 +55,8 @@ func TestPagesWarnOfMemoryAndDisk(t *testing.T) {
 
 func TestListFlagsMistakenOptions(t *testing.T) {
 	for options, want := range map[string]string{
-		"0 FILTER .n==2": "FILTER has matched nothing", "$ FILTER .n==0": "FILTER has matched nothing",
-		"0 MAXDELIVER 3": "no retries", "0 BACKOFF 1s": "no retries",
+		"0 FILTER .n==2": "filters all out", "$ FILTER .n==0": "filters all out",
+		"0 MAXDELIVER 3": "never retries", "0 BACKOFF 1s": "never retries",
 		"0": "All is well", "0 FILTER .n==0": "All is well", "0 MAXDELIVER 3 VISIBILITY 1s": "All is well",
 	} {
 		r := newRig(t)
