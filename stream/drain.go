@@ -19,7 +19,7 @@ func (e *encoder) blocks(s *Stream) {
 	}
 	var blocks []*block
 	s.eachBlock(func(b *block) { blocks = append(blocks, b) })
-	s.tree, s.nodes = nil, nodeList{}
+	s.tree, s.tail, s.nodes = nil, nil, nodeList{}
 	for i, b := range blocks {
 		blocks[i] = nil
 		e.block(b)

@@ -2,9 +2,11 @@ package stream
 
 import (
 	"bytes"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"testing"
+	"weak"
 )
 
 // heapNow returns the live bytes of the heap, and the number of allocations so far.
@@ -79,4 +81,17 @@ func TestDrainToWritesTheEncoding(t *testing.T) {
 	if err := s.Freeze().DrainTo(&got); err != nil || !bytes.Equal(got.Bytes(), s.Encode(nil)) {
 		t.Errorf("the drained image differs from the stream: %v", err)
 	}
+}
+
+func TestDrainToFreesTheOpenBlock(t *testing.T) {
+	s := New()
+	appendNext(t, s, [][]byte{[]byte("v"), make([]byte, 500)})
+	image, buffer := s.Freeze(), weak.Make(&s.tail.buf[0])
+	if err := image.DrainTo(io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	if runtime.GC(); buffer.Value() != nil {
+		t.Error("the drained image keeps its entries")
+	}
+	runtime.KeepAlive(image)
 }
