@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,19 +22,24 @@ const (
 	backlogKeys   = 97 // of each queue
 	// The filter passes over one message in filteredEvery, and one in retriedEvery fails once.
 	filteredEvery, retriedEvery = 10, 251
+	// Clients turn to the next queue after so many commands. With one, the run takes twice the CPU,
+	// because the state of each queue has left the processor's cache by its next turn.
+	addsInTurn, readsInTurn = 20, 5
+	workersAtOnce           = 20
 )
 
 // TestManyQueuesLargerThanMemory fills queues with keys, filters and retries while their workers
 // are away, kills the servers, and drains the queues.
 func TestManyQueuesLargerThanMemory(t *testing.T) {
 	suite.VeryLong(t, "writes gigabytes")
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // replies are much garbage on a small heap
 	flags := []string{"--maxmemory", "256mb", "--stream-memory", "auto"}
 	t.Run("server", func(t *testing.T) {
 		p := startTCP(t, binary, flags...)
 		fillKillAndDrain(t, []*process{p}, func() *process { return p })
 	})
 	t.Run("cluster", func(t *testing.T) {
-		c := startTrio(t, binary, flags...)
+		c := startTrio(t, binary, append(flags, "--cluster-timing", "slow")...)
 		fillKillAndDrain(t, c.nodes, func() *process { c.whole(); return c.leader() })
 		c.same()
 	})
@@ -50,7 +57,7 @@ func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {
 			}
 		}
 	}
-	fillQueues(leader().client(), length)
+	fillQueues(&leaderClient{leader().client(), leader}, length)
 	checkMemory("fill")
 	for _, p := range nodes {
 		p.kill()
@@ -58,11 +65,16 @@ func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {
 	for _, p := range nodes {
 		p.start()
 	}
-	c, workers := leader().client(), make([]queueWorker, backlogQueues)
+	c, workers := &leaderClient{leader().client(), leader}, make([]*queueWorker, backlogQueues)
+	for q := range workers {
+		workers[q] = &queueWorker{queue: backlogQueue(q)}
+	}
 	for left, progress := backlogQueues*(length-length/filteredEvery), time.Now(); left > 0; {
-		for q := range workers {
-			if done := workers[q].work(c, backlogQueue(q)); done > 0 {
-				left, progress = left-done, time.Now()
+		for some := range slices.Chunk(workers, workersAtOnce) {
+			for range readsInTurn {
+				if done := workTogether(c, some); done > 0 {
+					left, progress = left-done, time.Now()
+				}
 			}
 		}
 		if time.Since(progress) > time.Minute {
@@ -75,7 +87,7 @@ func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {
 func backlogQueue(q int) string { return "queue:" + strconv.Itoa(q) }
 
 // fillQueues adds the messages 1-0 to length-0 to all queues in turn.
-func fillQueues(c *client, length int) {
+func fillQueues(c *leaderClient, length int) {
 	noise := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	text, commands := fmt.Sprintf("%x", noise), make([][]string, backlogQueues)
@@ -84,35 +96,86 @@ func fillQueues(c *client, length int) {
 		commands[q] = []string{"XGROUP", "CREATE", backlogQueue(q), "g", "0", "MKSTREAM", "FILTER", `.type != "t0"`}
 	}
 	c.runTogether(commands)
-	for n := 1; n <= length; n++ {
-		id, key, kind := strconv.Itoa(n), strconv.Itoa(n%backlogKeys), "t"+strconv.Itoa(n%filteredEvery)
-		for q := range commands {
-			commands[q] = []string{"XADD", backlogQueue(q), id, "k", key, "type", kind, "text", text[(n+q)*490%len(noise):][:490]}
+	commands = commands[:0]
+	for first := 1; first <= length; first += addsInTurn {
+		for q := range backlogQueues {
+			for n := first; n < first+addsInTurn && n <= length; n++ {
+				commands = append(commands, []string{"XADD", backlogQueue(q), strconv.Itoa(n),
+					"k", strconv.Itoa(n % backlogKeys), "type", "t" + strconv.Itoa(n%filteredEvery),
+					"text", text[(n+q)*490%len(noise):][:490]})
+			}
+			if len(commands) >= 4000 || q == backlogQueues-1 {
+				c.runTogether(commands)
+				commands = commands[:0]
+			}
 		}
-		c.runTogether(commands)
 	}
 }
 
-// runTogether sends commands in one write. None of them may fail.
-func (c *client) runTogether(commands [][]string) {
+// leaderClient follows the leader, because a busy machine may cause an election in so long a run.
+type leaderClient struct {
+	*client
+	leader func() *process
+}
+
+// runTogether sends commands in one write, and returns their replies. It repeats those that an
+// election has refused. No other may fail.
+func (c *leaderClient) runTogether(commands [][]string) []resp.Value {
 	c.pipeline(commands...)
-	for _, words := range commands {
-		if err := c.read().Err(); err != nil {
-			c.t.Fatalf("%q: %v", words[:3], err)
+	replies := make([]resp.Value, len(commands))
+	var refused []int
+	var again [][]string
+	for i, words := range commands {
+		if replies[i] = c.read(); replies[i].Err() == nil {
+			continue
+		}
+		code, _, _ := strings.Cut(string(replies[i].Text), " ")
+		if code != "TRYAGAIN" && code != "CLUSTERDOWN" && code != "MOVED" {
+			c.t.Fatalf("%q: %s", words[:3], replies[i])
+		}
+		refused, again = append(refused, i), append(again, words)
+	}
+	if again != nil {
+		c.t.Logf("repeating %d commands: %s", len(again), replies[refused[0]])
+		c.client = c.leader().client()
+		for i, reply := range c.runTogether(again) {
+			replies[refused[i]] = reply
 		}
 	}
+	return replies
+}
+
+// workTogether lets each worker read once, and returns how many messages they have finished.
+func workTogether(c *leaderClient, workers []*queueWorker) (finished int) {
+	var reads, answers [][]string
+	for _, w := range workers {
+		reads = append(reads, words("XREADGROUP", "GROUP", "g", "c", "COUNT", "100", "STREAMS", w.queue, ">"))
+	}
+	for i, reply := range c.runTogether(reads) {
+		answers = append(answers, workers[i].work(c.t, reply)...)
+	}
+	for i, reply := range c.runTogether(answers) {
+		want := 1
+		if answers[i][0] == "XACK" {
+			want = len(answers[i]) - 3
+			finished += want
+		}
+		if got, _ := reply.Int(); got != int64(want) {
+			c.t.Fatalf("%q: %s, want %d", answers[i][:3], reply, want)
+		}
+	}
+	return finished
 }
 
 // queueWorker has, for each key, the number of the last message that it has finished or failed.
-type queueWorker struct{ finished, failed [backlogKeys]int }
+type queueWorker struct {
+	queue            string
+	finished, failed [backlogKeys]int
+}
 
-// work reads some messages, checks that each is the next of its key, and returns how many it has
-// finished.
-func (w *queueWorker) work(c *client, queue string) int {
-	reply := c.do("XREADGROUP", "GROUP", "g", "c", "COUNT", "100", "STREAMS", queue, ">")
-	if err := reply.Err(); err != nil {
-		c.t.Fatal(err)
-	}
+// work checks that each message of a reply is the next of its key. It returns the commands that
+// acknowledge or fail them.
+func (w *queueWorker) work(t testing.TB, reply resp.Value) (answers [][]string) {
 	var entries []resp.Value
 	if len(reply.Elems) > 0 {
 		entries = reply.Elems[0].Elems[1].Elems
@@ -128,16 +191,16 @@ func (w *queueWorker) work(c *client, queue string) int {
 		}
 		switch {
 		case n%filteredEvery == 0 || before[key] != max(previous, 0):
-			c.t.Fatalf("%s delivers %s after %d-0 of its key", queue, id, before[key])
+			t.Fatalf("%s delivers %s after %d-0 of its key", w.queue, id, before[key])
 		case n%retriedEvery == 0 && w.failed[key] != n:
 			w.failed[key] = n
-			c.want(":1", "XNACK", queue, "g", "FAIL", "IDS", "1", id)
+			answers = append(answers, words("XNACK", w.queue, "g", "FAIL", "IDS", "1", id))
 		default:
 			w.finished[key], finished = n, append(finished, id)
 		}
 	}
 	if len(finished) > 0 {
-		c.want(":"+strconv.Itoa(len(finished)), append([]string{"XACK", queue, "g"}, finished...)...)
+		answers = append(answers, append(words("XACK", w.queue, "g"), finished...))
 	}
-	return len(finished)
+	return answers
 }
