@@ -37,5 +37,10 @@ func (d *diskReads) replay(sh *shard.Shard, ops []byte, job **coldread.Job) (err
 	} else {
 		d.requestIDs(j, sh, op)
 	}
+	j.ProbeFrame(m, ops, func(work func()) {
+		u := d.beginAttempt(sh, nil)
+		work()
+		d.endAttempt(&u, true)
+	})
 	return coldread.ErrNotLoaded
 }

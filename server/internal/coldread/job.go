@@ -30,6 +30,7 @@ type Job struct {
 	whole     []bundles.Name       // bundles of which the next Load gets all blocks
 	sizeBytes int64                // of the held parts and the missing blocks
 	run       int                  // blocks noted for the last miss
+	loads     int                  // calls of Load
 	imaged    bool                 // an image reads through the Job
 }
 
@@ -54,7 +55,7 @@ func (j *Job) mostBytes() int64 { return max(leastHeldBytes, j.reader.store.Cach
 // Forget drops the parts and the failures.
 func (j *Job) Forget() {
 	j.parts, j.missing, j.whole, j.sizeBytes, j.run = nil, nil, nil, 0, 0
-	j.excerpts, j.cuts = nil, nil
+	j.excerpts, j.cuts, j.loads = nil, nil, 0
 }
 
 // note adds a part to the next Load. d is nil if the part is a directory.
@@ -105,7 +106,7 @@ func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int6
 // Load waits for the parts that the last attempt has missed. The caller does not hold the lock. If
 // a part cannot be read, the next attempt that needs it ends with a *Failure.
 func (j *Job) Load(ctx context.Context) {
-	if j.cuts != nil {
+	if j.loads++; j.cuts != nil {
 		j.loadExcerpts(ctx)
 	}
 	j.loadMissing(ctx)
