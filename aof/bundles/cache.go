@@ -52,6 +52,15 @@ func (s *Store) CachedBlock(name Name, n int) *stream.Block {
 	return nil
 }
 
+// Evict drops the parts of bundles from the cache, unless they are in use.
+func (s *Store) Evict(names []Name) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range names {
+		s.evictBundle(name)
+	}
+}
+
 func (s *Store) peek(part Part) *item {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +154,7 @@ func (s *Store) cachedHead(name Name) head {
 	return head{}
 }
 
-// evictBundle drops the unpinned parts of a deleted bundle, if its directory is there to list them.
+// evictBundle drops the unpinned parts of a bundle, if its directory is there to list them.
 func (s *Store) evictBundle(name Name) {
 	d := s.cachedHead(name).directory
 	for n := Head; d != nil && n < d.Len(); n++ {

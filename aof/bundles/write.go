@@ -76,6 +76,13 @@ func (s *Store) Keep(b *stream.Bundle) {
 // PendingBytes returns the memory of the bundles that are not yet durable.
 func (s *Store) PendingBytes() int64 { return s.pendingBytes.Load() }
 
+// NumPending counts the bundles that are not yet durable.
+func (s *Store) NumPending() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.pending)
+}
+
 // WriteError returns why a pending bundle could not be written, or nil. The store keeps trying.
 func (s *Store) WriteError() error {
 	s.mu.Lock()

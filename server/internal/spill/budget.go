@@ -19,6 +19,9 @@ const (
 	mostMemory = 1 << 56
 	// mostPending bounds the bundles that wait for the writer. More would not make it faster.
 	mostPending = 32 << 20
+	// maxPendingFiles does the same for small bundles. Their entries better wait in their streams,
+	// which then make fewer and larger files.
+	maxPendingFiles = 256
 )
 
 // budget divides stream-memory: three quarters are for entries, and one for the cache. A fifth
@@ -29,7 +32,8 @@ type budget struct {
 	behind  bool  // additions have to wait
 
 	// Streams too small for a bundle of a good size may exceed memory, because each file costs a sync
-	// and some memory. Above maxEntries they get bundles too.
+	// and some memory. Above maxEntries they get bundles too. That is less than half of the free
+	// memory, because a snapshot may keep as many entries again, and each file needs bookkeeping.
 	maxEntries int64
 	exhausted  bool // a command lacks memory, so all entries go that can
 	backlogged bool // the last step has left streams that are due for a bundle
@@ -80,7 +84,7 @@ func (s *Spiller) divideMemory(hasBundles bool) {
 	entries, _ := s.entryBytes()
 	state, most := s.host.StateBytes(), o.Memory.Most()
 	b.memory = fitted(setting, most, state-entries)
-	b.maxEntries = (cmp.Or(most, mostMemory) - (state - entries)) / 2
+	b.maxEntries = (cmp.Or(most, mostMemory) - (state - entries)) / 5 * 2
 	if setting != b.setting {
 		b.setting, b.grace = setting, max(entries-b.memory/2, 0)
 	}
@@ -113,8 +117,10 @@ func (s *Spiller) weigh() {
 }
 
 // writerHasRoom reports whether another bundle may be made now. If not, it asks for another step.
-func (s *Spiller) writerHasRoom() bool {
-	if s.store.PendingBytes() < min(cmp.Or(s.budget.memory, offMemory)/4, mostPending) {
+// A rewrite may exceed maxPendingFiles, because it saves files.
+func (s *Spiller) writerHasRoom(rewrite bool) bool {
+	if s.store.PendingBytes() < min(cmp.Or(s.budget.memory, offMemory)/4, mostPending) &&
+		(rewrite || s.rules.eager || s.store.NumPending() < maxPendingFiles) {
 		return true
 	}
 	if s.store.WriteError() == nil {

@@ -50,7 +50,7 @@ func (s *Spiller) makeBundles() {
 	}
 	for made := int64(0); made < s.rules.bundleBytes/2 || s.rules.eager; {
 		sh := s.fullest()
-		if s.budget.backlogged = sh != nil; sh == nil || !s.writerHasRoom() {
+		if s.budget.backlogged = sh != nil; sh == nil || !s.writerHasRoom(false) {
 			return
 		}
 		n := s.bundleNext(sh)

@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"slices"
 	"time"
 
 	"github.com/streamd/streamd/aof/bundles"
@@ -123,11 +124,24 @@ func (r *rewrites) end() {
 	}
 }
 
-// current reports whether the bundles of a run are still as the survey saw them.
-func (u *run) current() bool {
+// finish ends a survey. The next one may replace the queue before it is done, so the runs that free
+// disk space come first, and then those that save the most files.
+func (r *rewrites) finish() {
+	r.end()
+	gain := func(u run) int {
+		if u.wasteful {
+			return mostJoined + 1
+		}
+		return u.size.count
+	}
+	slices.SortStableFunc(r.queue, func(a, b run) int { return gain(b) - gain(a) })
+}
+
+// current returns the bundles of a run, and reports whether they are still as the survey saw them.
+func (u *run) current() (names []bundles.Name, same bool) {
 	m, key := u.shard.Machine, []byte(u.key)
 	if u.db >= m.Databases() || m.HoldOf(u.db, key) != nil {
-		return false
+		return nil, false
 	}
 	var now runSize
 	if o := m.StreamAt(u.db, key); o != nil {
@@ -136,21 +150,26 @@ func (u *run) current() bool {
 				break
 			}
 			now.add(b)
+			names = append(names, b.Name)
 		}
 	}
-	return now == u.size
+	return names, now == u.size
 }
 
 // stepRewrites proposes the next rewrite of the queue.
 func (s *Spiller) stepRewrites() {
 	r := &s.rewrites
-	for ; len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(); r.queue = r.queue[1:] {
+	for ; len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(true); r.queue = r.queue[1:] {
 		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
 			s.again(wait)
 			return
 		}
 		u, op := &r.queue[0], &s.op
-		if !u.shard.MayBundle() || !u.current() {
+		if !u.shard.MayBundle() {
+			continue
+		}
+		replaced, same := u.current()
+		if !same {
 			continue
 		}
 		op.Reset()
@@ -159,6 +178,7 @@ func (s *Spiller) stepRewrites() {
 			s.again(Poll)
 			return
 		}
+		s.store.Evict(replaced)
 		r.next = s.host.Age() + rewriteEvery
 	}
 }

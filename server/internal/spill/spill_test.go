@@ -51,3 +51,14 @@ func TestSnapshotAfterReads(t *testing.T) {
 		}
 	}
 }
+
+func TestBestRewritesComeFirst(t *testing.T) {
+	r := rewrites{rules: &usualRules, queue: []run{
+		{key: "c", size: runSize{count: 8}},
+		{key: "b", size: runSize{count: mostJoined}},
+		{key: "a", size: runSize{count: 1}, wasteful: true},
+	}}
+	if r.finish(); r.queue[0].key+r.queue[1].key+r.queue[2].key != "abc" {
+		t.Errorf("got %+v", r.queue)
+	}
+}

@@ -89,7 +89,7 @@ func (s *Spiller) stepSurvey() {
 		w.End()
 		whole = whole && shards[at].KnowsBundles()
 	}
-	if s.rewrites.end(); whole {
+	if s.rewrites.finish(); whole {
 		s.startSweep(v.mark, v.names)
 	}
 	v.walks, v.names = nil, nil

@@ -1,9 +1,11 @@
 package spill
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/streamd/streamd/aof/bundles"
@@ -84,12 +86,11 @@ func (s *Spiller) startSweep(mark bundles.Mark, names []bundles.Name) {
 
 // sweep deletes files without the lock. It returns the sizes of the unused files that have to stay.
 func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, age time.Duration) (left map[bundles.Name]int64) {
-	used, unused := make(nameSet, len(names)), nameSet{}
-	for _, name := range names {
-		used[name] = true
-	}
+	compare := func(a, b bundles.Name) int { return bytes.Compare(a[:], b[:]) }
+	slices.SortFunc(names, compare) // a map of all names would take twice their memory again
+	unused := nameSet{}
 	_, _ = s.store.Sweep(mark, func(name bundles.Name) bool { // it deletes nothing, and so cannot fail
-		if !used[name] {
+		if _, used := slices.BinarySearchFunc(names, name, compare); !used {
 			unused[name] = true
 		}
 		return true
