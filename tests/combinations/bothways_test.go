@@ -135,7 +135,9 @@ func TestBothWays(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	count := *runs
 	if count == 0 && *duration == 0 {
-		count = suite.Pick[uint64](4, 8)
+		if count = suite.Pick[uint64](4, 8); suite.Suites() {
+			count = 500
+		}
 	}
 	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {
 		t.Run(itoa(int64(seed)), func(t *testing.T) {

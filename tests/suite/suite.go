@@ -27,6 +27,9 @@ func All() bool {
 	}
 }
 
+// Suites reports whether this is the run of `make suites`.
+func Suites() bool { return All() && os.Getenv("TESTS") == "suites" }
+
 // Long skips a test in the quick run. why says what takes the time, or which quick test covers the
 // same.
 func Long(t testing.TB, why string) {
@@ -39,7 +42,7 @@ func Long(t testing.TB, why string) {
 // VeryLong skips a test unless TESTS=suites is set. why says what keeps the test out of CI.
 func VeryLong(t testing.TB, why string) {
 	t.Helper()
-	if !All() || os.Getenv("TESTS") != "suites" {
+	if !Suites() {
 		t.Skipf("%s: TESTS=suites go test runs it", why)
 	}
 }
