@@ -186,13 +186,21 @@ func TestWorkersAtReserve(t *testing.T) {
 	if d.do("XLEN out") != "3" || d.number("XCFGGET out", "bytes-memory") > 0 {
 		t.Errorf("the results are not on disk: %s", d.do("XCFGGET out"))
 	}
+	d.do("MULTI", "XADD out * f v", "INCR done")
+	d.refuses("EXEC", refusal)
+	d.do("MULTI", "XADD out * f v", "INCR done", "XACK s g 4-0", "EXEC")
+	if d.do("XLEN out") != "4" || d.do("GET done") != "1" {
+		t.Error("want the effects of the worker's transaction, and none of the producer's")
+	}
 	d.fs.SetSpace(1)
 	d.until("the reserve is spent", func() bool {
 		_, err := d.try("XACKADD s g c 9-0 out * f v")
 		return err != nil && strings.Contains(err.Error(), refusal)
 	})
 	d.refuses("XGROUP CREATE s g 0", "BUSYGROUP")
-	d.do("XACK s g 4-0", "SUBSCRIBE news")
+	d.do("MULTI", "XACK s g 4-0")
+	d.refuses("XADD out * f v", refusal)
+	d.do("DISCARD", "XACK s g 4-0", "SUBSCRIBE news")
 }
 
 func TestStartAfterStopNeedsNoBundle(t *testing.T) {

@@ -63,6 +63,8 @@ const (
 	ReserveLends
 	// ReserveAdmits is for commands that write only a few bytes.
 	ReserveAdmits
+	// ReserveAcks is for acknowledgements. A transaction with one counts as ReserveLends.
+	ReserveAcks
 )
 
 // connected reports whether a row must have AnyConnection or OwnConnection.

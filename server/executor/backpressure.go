@@ -74,7 +74,11 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 		return err
 	}
 	refused := func(q session.Queued) bool { return b.reserveRefuses(q.Spec.(*command.Spec)) }
-	if b.reserveRefuses(spec) || spec.Step == command.StepExec && slices.ContainsFunc(c.s.Queue, refused) {
+	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).AtReserve == command.ReserveAcks }
+	exec := spec.Step == command.StepExec
+	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
+	lends := c.s.Multi && spec == c.spec && !b.spill.ReserveSpent() && (!exec || slices.ContainsFunc(c.s.Queue, acks))
+	if !lends && (b.reserveRefuses(spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
 		return err
 	}
 	return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
