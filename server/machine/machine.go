@@ -29,6 +29,23 @@ func defaultParams() Params {
 	return Params{NodeMaxBytes: 4096, NodeMaxEntries: 100, IdmpDuration: 100, IdmpMaxsize: 100, Packed: DefaultPacked()}
 }
 
+// state is the replicated part of a Machine, with the indexes over its databases. A snapshot
+// replaces it as a whole.
+type state struct {
+	dbs       []*database
+	params    Params
+	policies  policy.List
+	libraries library.Set
+	source    Source
+	imports   importState
+	slots     slotState
+	lastMS    int64
+	ops       uint64
+
+	rollout   rollout // how far the changes of all streams have reached dbs
+	streamDue int64   // no item of a stream in a due queue is earlier
+}
+
 // Machine is the keyspace and everything that changes it.
 //
 // Owner: whoever holds the executor's lock. No method locks.
@@ -49,15 +66,7 @@ type Machine struct {
 	// process, because an op may be half done. If it is nil, the panic takes its course.
 	Panicked func(reason any, keys []Hold)
 
-	dbs       []*database
-	params    Params
-	policies  policy.List
-	libraries library.Set
-	source    Source
-	imports   importState
-	slots     slotState
-	lastMS    int64
-	ops       uint64
+	state
 
 	seed    uint64        // of the hash; no part of the state
 	random  choice.Random // state of RANDOMKEY's generator; no part of the state
@@ -79,12 +88,10 @@ type Machine struct {
 	image         *Image // whose walk is not over, nil none
 	saved         savepoint
 
-	rollout rollout
 	holds   holds
 	disk    diskPart
 	working []timedWork // the outermost first
 
-	streamDue  int64       // no item of a stream in a due queue is earlier
 	dues       []dueKey    // scratch of visitSoonest
 	dueBuf     []byte      // the key that visitSoonest shows
 	readyKey   []byte      // the key that ready shows
@@ -119,13 +126,10 @@ func NewVacant(databases int) *Machine {
 }
 
 func (m *Machine) clear(databases int) {
-	m.dbs = make([]*database, databases)
+	m.state = state{dbs: make([]*database, databases), params: defaultParams()}
 	for i := range m.dbs {
 		m.dbs[i] = m.newDatabase()
 	}
-	m.params, m.policies, m.source = defaultParams(), policy.List{}, Source{}
-	m.libraries, m.lastMS, m.ops = library.Set{}, 0, 0
-	m.imports, m.slots = importState{}, slotState{}
 }
 
 // reach makes the databases up to db, if they are not there: how many there are at least is a setting, which other nodes of a cluster, or this
@@ -154,10 +158,8 @@ func (m *Machine) Become(next *Machine) {
 		m.image.spoilt = true
 		m.image.Abandon()
 	}
-	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
-	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
+	m.state, m.splitting = next.state, false
 	m.epoch, m.holds.restored = max(m.epoch, next.epoch), next.holds.restored
-	m.libraries, m.imports, m.slots, m.splitting = next.libraries, next.imports, next.slots, false
 	m.trace, m.recent, m.recentStreams, m.last = next.trace, next.recent, next.recentStreams, nil
 	m.tookStreams(next)
 }

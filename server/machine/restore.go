@@ -32,10 +32,7 @@ func (m *Machine) RestoreWith(r io.Reader, run stream.Runner) error {
 	if err := in.restore(next, len(m.dbs)); err != nil {
 		return err
 	}
-	m.trace.whole, m.holds.restored, m.imports = false, next.ops, next.imports
-	m.dbs, m.params, m.policies, m.rollout = next.dbs, next.params, next.policies, next.rollout
-	m.source, m.lastMS, m.ops, m.streamDue = next.source, next.lastMS, next.ops, next.streamDue
-	m.libraries, m.slots = next.libraries, next.slots
+	m.state, m.trace.whole, m.holds.restored = next.state, false, next.ops
 	m.tookStreams(next)
 	return nil
 }
