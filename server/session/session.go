@@ -28,109 +28,117 @@ type Buffers struct {
 }
 
 // Session is the state of one client connection. It is guarded by the node's lock.
+//
+// The fields are grouped by their owner, which is the code that changes them. Others only read
+// them, unless a comment says otherwise. Node.Reset and Node.Drop clear fields of all owners.
 type Session struct {
-	ID   int64
-	Conn Conn
-	W    resp.Writer // replies and pushes not yet taken by the connection
-	// Answers counts the replies in W: should the log fail, each of them becomes INDOUBT.
-	Answers int
-	// Shared is output before W that other sessions have as well, of SharedBytes together. Shares
-	// tells that the connection takes such.
-	Shared      []SharedText
-	SharedBytes int
-	Shares      bool
-	// ReplySpans parts W by the shards that it tells of, in a cluster of several, and by the rounds that wrote it, where it could not be taken at
-	// the end of each.
-	ReplySpans []ReplySpan
+	// Owner: the connection (package loop, or an executor.Client).
 
-	Name, LibName, LibVer string
-	DB                    int
-	User                  string    // see Node.Login and Node.ActAs
-	Rights                *acl.User // what the user may do; nil: everything
-	Authenticated         bool      // it may send commands: it logged in, or the default user needs no password
-	loggedIn              bool      // or no password was needed when it came
-	ChangesUsers          bool      // it has asked the cluster to change users, and waits for the answer
-	expelled              string    // why it is closed as soon as it has that answer, see Node.EndExpelled
-	Local                 bool      // connected over loopback or a unix socket
-	TLS                   bool
-	Unix                  bool
-	InProcess             bool // of an executor.Client: it is told where to go, and never idle for too long
-	Sentinel              bool // connected to sentinel-port: it has no user, and no access to the data
-	seeksMaster           bool // see SeeksMaster
-
-	CreatedMS, LastMS int64  // Unix ms: connected, last command
-	LastCommand       string // full name, "xgroup|create"; "" none yet
-	KeepsCaching      bool   // the last command leaves CLIENT CACHING in force for the next
-	Commands          int64
-	NetIn, NetOut     int64
-
-	// Transaction.
-	Multi      bool
-	MultiDirty bool // a command was refused while queueing: EXEC answers EXECABORT
-	Queue      []Queued
-	QueueRoom  *QueueRoom // memory of Queue, as far as it fits
-	QueueBytes int
-	QueueFlags uint32 // union of the queued commands' flags (command.Flags)
-	Watching   map[WatchKey]struct{}
-	WatchDirty bool // a watched key changed: EXEC answers null
-
-	Fieldsets Fieldsets // of HIMPORT
-	Sync      SyncOptions
-
-	// CLIENT REPLY. SkipNext: the next command's reply is dropped. Skipping: that of the command under way. ReplyOff: all are.
-	ReplyOff, SkipNext, Skipping bool
-
-	Subs     Subscriptions
-	Track    TrackState
-	Monitor  bool
-	Unseen   bool // it acts for a command that monitors and the slow log see, and is not shown there itself
-	NoEvict  bool
-	NoTouch  bool
-	ReadOnly bool
-
-	Blocked     bool // parked in a blocking command,
-	ParkedBytes int  // which takes so much, with what finds it when it can go on
-	Paused      bool // parked by CLIENT PAUSE
-	CloseAfter  bool // close once the output is sent
-	Deny        bool // inside EXEC or a script: blocking commands answer at once
-	Scripted    bool // a script carries out commands in its name
-
-	// Task says how the command under way depends on slow work; 0: it does not.
-	Task TaskState
-	// Behind has the number, as in Commands, of the last command that waited for timed work, and the
-	// age of the server when that wait began.
-	Behind struct{ Command, SinceMS int64 }
+	Conn          Conn
+	Local         bool // connected over loopback or a unix socket
+	TLS           bool
+	Unix          bool
+	InProcess     bool // of an executor.Client: it is told where to go, and never idle for too long
+	Unseen        bool // it acts for a command that monitors and the slow log see, and is not shown there itself
+	Sentinel      bool // connected to sentinel-port: it has no user, and no access to the data
+	Shares        bool // the connection takes Shared output
+	NetIn, NetOut int64
 	// Input is the size of the buffer that the arguments of the command under way are in, if it may
-	// be given away; 0: it may not. InputKept tells that a value was kept in it: nobody may write
-	// to it any more.
-	Input     int
-	InputKept bool
-
-	Upstream Upstream // what it has under way at another node
-
-	// Refused is the last error to a command that was not done and that clients send again with all that they sent behind it. While
-	// RefuseWrites is set these would be done twice, so writes get the same error. The connection knows for how long.
-	Refused      resp.Error
+	// be given away; 0: it may not.
+	Input int
+	// RefuseWrites makes writes fail with Refused, because the client will send them again.
 	RefuseWrites bool
 
-	LastWrite uint64 // log index that holds this connection's last write (WAITAOF)
-	LastShard int    // place in the Topology of the shard whose log that is
+	// Output: commands and pushes add to it, and the connection takes it.
 
-	// Confirmation is the number of the call of Sentinel.Confirm that the command waits for; 0: none.
-	Confirmation uint64
-	// AskedMaster is set once the client has sent SENTINEL GET-MASTER-ADDR-BY-NAME.
-	AskedMaster bool
-	owedSwitch  bool // the latest +switch-master was not published to this connection yet
-	// SawReplica is set once INFO or ROLE has told the client that this node is a replica.
-	SawReplica bool
+	W resp.Writer // replies and pushes not yet taken by the connection
+	// Answers counts the replies in W: should the log fail, each of them becomes INDOUBT.
+	Answers int
+	// Shared is output before W that other sessions have as well, of SharedBytes together.
+	Shared      []SharedText
+	SharedBytes int
+	// ReplySpans divides W by the shards that the replies depend on, and by the rounds that wrote
+	// them.
+	ReplySpans []ReplySpan
+	CloseAfter bool // close once the output is sent
+
+	// Owner: Node and its registries.
+
+	ID            int64
+	CreatedMS     int64     // Unix time of the connection's start
+	Closed        bool      // Node.Drop forgot this session: nobody may write to it or serve it any more
+	User          string    // see Node.Login and Node.ActAs
+	Rights        *acl.User // what the user may do; nil: everything. A trusted executor.Client clears it
+	Authenticated bool      // it logged in, the default user needs no password, or it is trusted
+	loggedIn      bool      // or no password was needed when it came
+	expelled      string    // why it is closed as soon as ChangesUsers ends, see Node.EndExpelled
+	Subs          Subscriptions
+	Track         TrackState
+	Monitor       bool
+	Watching      map[WatchKey]struct{}
+	WatchDirty    bool // a watched key changed: EXEC answers null and clears it. Forwarding sets it too
+	seeksMaster   bool // see SeeksMaster
+	owedSwitch    bool // the latest +switch-master was not published to this connection yet
+
+	// Owner: the client's own commands (packages admin and command).
+
+	Name, LibName, LibVer string
+	DB                    int       // the executor restores it after a script
+	Fieldsets             Fieldsets // of HIMPORT; each script gets its own
+	Sync                  SyncOptions
+	NoEvict               bool
+	NoTouch               bool
+	ReadOnly              bool
+	ChangesUsers          bool // it has asked the cluster to change users, and waits for the answer
+	AskedMaster           bool // the client has sent SENTINEL GET-MASTER-ADDR-BY-NAME
+	SawReplica            bool // INFO or ROLE has told the client that this node is a replica
+	// CLIENT REPLY drops all replies (ReplyOff), the next command's (SkipNext), or that of the
+	// command under way (Skipping). Each command moves SkipNext to Skipping when it starts.
+	ReplyOff, SkipNext, Skipping bool
+
+	// Owner: the executor, for each command.
+
+	LastCommand  string // full name, "xgroup|create"; "" none yet
+	KeepsCaching bool   // the last command leaves CLIENT CACHING in force for the next
+	Commands     int64
+	LastWrite    uint64 // log index that holds this connection's last write (WAITAOF)
+	LastShard    int    // index in the Topology of the shard whose log that is
 	// RefusedWriteMS is the Unix time at which a follower first refused a write of this client of
 	// Sentinel; 0: never.
 	RefusedWriteMS int64
 
-	FollowerReads FollowerReads
+	// Owner: the executor's transactions and scripts.
 
-	// Closed: Node.Drop forgot this session. Nobody may write to it or serve it any more.
-	Closed bool
+	Multi      bool
+	MultiDirty bool   // a command was refused while queueing: EXEC answers EXECABORT
+	Deny       bool   // inside EXEC or a script: blocking commands answer at once
+	Scripted   bool   // a script carries out commands in its name
+	QueueFlags uint32 // union of the queued commands' flags (command.Flags)
+	Queue      []Queued
+	QueueRoom  *QueueRoom // memory of Queue, as far as it fits
+	QueueBytes int
+
+	// Owner: the executor's parts that park commands.
+
+	Blocked     bool      // parked in a blocking command
+	Paused      bool      // parked by CLIENT PAUSE
+	Task        TaskState // how the command under way depends on slow work; 0: it does not
+	ParkedBytes int       // memory of the parked command and its index entries
+	// Behind has the number, as in Commands, of the last command that waited for timed work, and the
+	// server's uptime when that wait began.
+	Behind struct{ Command, SinceMS int64 }
+	// Confirmation is the number of the call of Sentinel.Confirm that the command waits for; 0: none.
+	Confirmation uint64
+
+	// Owners: both the executor and the connection.
+
+	LastMS        int64    // Unix time of the last command
+	Upstream      Upstream // what it has under way at another node
+	FollowerReads FollowerReads
+	// InputKept means that a value was kept in the buffer of Input, so the connection must leave it.
+	InputKept bool
+	// Refused is the last error after which clients send the rest of their pipeline again.
+	Refused resp.Error
 }
 
 // Types of clients, as CLIENT LIST TYPE and CLIENT KILL TYPE name them. There are no replication links yet, so no session is
