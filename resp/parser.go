@@ -96,7 +96,9 @@ func (p *Parser) ParseIn(room *Room, buf []byte, lim *Limits) (args [][]byte, co
 	}
 	if p.state == stateNew {
 		if args, n := ordinary(room.args, buf, lim); n > 0 {
-			room.args = args
+			if room.args = args; !mayBeHTTP(args[0]) {
+				return args, n, nil
+			}
 			return p.finish(args, n)
 		}
 		if buf[0] == tlsHandshake {
@@ -147,9 +149,14 @@ func ordinary(args [][]byte, buf []byte, lim *Limits) (_ [][]byte, consumed int)
 			return nil, 0
 		}
 		line := (*[shortLine]byte)(buf[pos : pos+shortLine])
-		size, length := short(line)
+		size, length := int(line[1]-'0'), len("$1\r\n")
+		if line[2] != '\r' || size < 1 || size > 9 { // most lengths have one digit
+			if size, length = short(line); length == 0 {
+				return nil, 0
+			}
+		}
 		start := pos + length
-		if pos = start + size + 2; line[0] != '$' || length == 0 || pos > len(buf) {
+		if pos = start + size + 2; line[0] != '$' || pos > len(buf) {
 			return nil, 0
 		}
 		args[i] = buf[start : pos-2 : pos-2]
@@ -268,6 +275,9 @@ func (p *Parser) finish(args [][]byte, consumed int) ([][]byte, int, error) {
 	}
 	return args, consumed, nil
 }
+
+// mayBeHTTP is a cheap test that is true whenever isHTTP is. word is not empty.
+func mayBeHTTP(word []byte) bool { return word[0]|0x20 == 'p' || word[0]|0x20 == 'h' }
 
 func isHTTP(word []byte) bool {
 	switch len(word) {

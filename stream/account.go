@@ -7,7 +7,7 @@ import "encoding/binary"
 func (s *Stream) account(id ID, fields [][]byte, form int, size int64, values int, lim Limits) {
 	pairs := int64(len(fields) / 2)
 	n := s.nodes.newest()
-	same := n != nil && s.isMaster(n.master, fields, form)
+	same := n != nil && (int32(form) == s.masterForm || s.isMaster(n.master, fields, form))
 	if n == nil || n.folded() || n.full(size, lim) {
 		m := &master{}
 		if same {
@@ -36,9 +36,6 @@ func (s *Stream) account(id ID, fields [][]byte, form int, size int64, values in
 
 // isMaster tells whether these fields, whose form stands at form in the tail, are those of m, the newest node's.
 func (s *Stream) isMaster(m *master, fields [][]byte, form int) bool {
-	if int32(form) == s.masterForm {
-		return true
-	}
 	names := m.names
 	for i := 0; i < len(fields); i += 2 {
 		name := fields[i]

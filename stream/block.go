@@ -263,12 +263,21 @@ func putForm(buf []byte, fields [][]byte) int {
 
 // formIs tells whether the form at p names these fields, in this order.
 func formIs(buf []byte, p int, fields [][]byte) bool {
-	n, p, _ := formAt(buf, p)
+	// Every append calls this, so varints of one byte are read in place.
+	n := int(buf[p])
+	if buf[p]|buf[p+1] < 0x80 {
+		p += 2
+	} else {
+		n, p, _ = formAt(buf, p)
+	}
 	if n != len(fields)/2 {
 		return false
 	}
 	for i := 0; i < len(fields); i += 2 {
-		size, q := uvarint(buf, p)
+		size, q := uint64(buf[p]), p+1
+		if size >= 0x80 {
+			size, q = longUvarint(buf, p)
+		}
 		name := fields[i]
 		if int(size) != len(name) {
 			return false
@@ -306,16 +315,10 @@ func sumOf(fields [][]byte) uint32 {
 	return h
 }
 
-// find returns the offset of the form of these fields.
-func (r *ring) find(buf []byte, fields [][]byte) (int, bool) {
+// findOther returns the offset of the form of these fields, which is not the one at r.hint.
+func (r *ring) findOther(buf []byte, fields [][]byte) (int, bool) {
 	n := min(r.made, uint32(len(r.slots)))
-	if n == 0 {
-		return 0, false
-	}
-	if off := int(r.slots[r.hint].off); formIs(buf, off, fields) {
-		return off, true
-	}
-	if n == 1 {
+	if n <= 1 {
 		return 0, false
 	}
 	sum := sumOf(fields)

@@ -69,7 +69,12 @@ func (s *Stream) diskSums() bundleSums {
 func (s *Stream) DiskLen() int64 { return s.diskSums().live }
 
 // DiskBytes returns the part of DataBytes that is in bundles.
-func (s *Stream) DiskBytes() int64 { return s.diskSums().data }
+func (s *Stream) DiskBytes() int64 {
+	if l := s.disk(); l != nil {
+		return l.data
+	}
+	return 0
+}
 
 // LastBundledID returns the id of the last live entry in a bundle, 0-0 if there is none.
 func (s *Stream) LastBundledID() ID {

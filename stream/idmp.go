@@ -203,8 +203,13 @@ func (x *Idempotency) Record(pid, iid []byte, id ID) {
 
 // Expire forgets the iids whose entry's ms part is at most nowMS less the duration.
 func (x *Idempotency) Expire(nowMS int64) {
-	cutoff := nowMS - x.seconds*1000
-	if cutoff < 0 || x.byAge == nil {
+	if x.byAge != nil {
+		x.expireUpTo(nowMS - x.seconds*1000)
+	}
+}
+
+func (x *Idempotency) expireUpTo(cutoff int64) {
+	if cutoff < 0 {
 		return
 	}
 	for {

@@ -112,7 +112,10 @@ func (s *Stream) Thinned() bool {
 // DataBytes returns the size of the live entries: the packed size of their ids, fields and values.
 // The names of fields that neighbouring entries share count once. The result depends only on the
 // calls made, not on the memory layout.
-func (s *Stream) DataBytes() int64 { return s.packed - s.dead + s.DiskBytes() }
+func (s *Stream) DataBytes() int64 { return s.ResidentBytes() + s.DiskBytes() }
+
+// ResidentBytes returns the part of DataBytes that is not in bundles.
+func (s *Stream) ResidentBytes() int64 { return s.packed - s.dead }
 
 // MostDataBytes returns an upper bound for the DataBytes of an entry with these fields.
 func MostDataBytes(fields [][]byte) int64 {

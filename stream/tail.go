@@ -59,10 +59,13 @@ func (s *Stream) newTail(id ID, packed int) *block {
 
 // reserve makes room for packed bytes in the tail.
 func (s *Stream) reserve(b *block, packed int) {
-	need := len(b.buf) + packed
-	if need <= cap(b.buf) {
-		return
+	if len(b.buf)+packed > cap(b.buf) {
+		s.growTail(b, packed)
 	}
+}
+
+func (s *Stream) growTail(b *block, packed int) {
+	need := len(b.buf) + packed
 	s.refit(b, min(max(2*cap(b.buf), need, minBuf), int(b.limit)))
 }
 
@@ -93,7 +96,12 @@ func (s *Stream) seal() {
 // formIn returns where the form of an entry stands in a block, -1 if it has to be written, and what the entry takes at most; packed is that
 // without a form.
 func (s *Stream) formIn(b *block, fields [][]byte, packed int) (form, need int) {
-	if off, ok := s.forms.find(b.buf, fields); ok {
+	if r := &s.forms; r.made > 0 {
+		if off := int(r.slots[r.hint].off); formIs(b.buf, off, fields) {
+			return off, packed
+		}
+	}
+	if off, ok := s.forms.findOther(b.buf, fields); ok {
 		return off, packed
 	}
 	return -1, packed + formSize(fields)

@@ -159,7 +159,10 @@ func (t *Table) Sub(container *Spec, name []byte) *Spec {
 // Find returns the row that carries out args (the name first; at least one argument) after checking existence and arity;
 // the error is the reply. With wrong arity the row is returned too: EXEC must know itself.
 func (t *Table) Find(args [][]byte) (*Spec, error) {
-	s := t.Lookup(args[0])
+	s := t.quick.find(args[0])
+	if s == nil {
+		s = t.Lookup(args[0])
+	}
 	if s == nil || s.Parent != nil {
 		return nil, UnknownCommand(args)
 	}

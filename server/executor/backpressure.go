@@ -69,8 +69,11 @@ func lacksMemory(err error) bool {
 // roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
 // spec is that of c, or of a command in its script.
 func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
-	err := b.memory.Refuses(c.shard.Machine, c.s.DB)
-	if err == nil || !errors.Is(err, spill.ErrReserve) {
+	err := b.memory.DiskRefuses(c.shard.Machine)
+	if err == nil {
+		return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+	}
+	if !errors.Is(err, spill.ErrReserve) {
 		return err
 	}
 	refused := func(q session.Queued) bool { return b.reserveRefuses(q.Spec.(*command.Spec)) }

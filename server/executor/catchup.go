@@ -33,7 +33,9 @@ type catchUp struct {
 // runs. It reports whether there are too many changes for one step. In that case the command waits
 // and is retried later.
 func (tw *timedWork) mustCatchUp(c *call) (more bool) {
-	if !c.shard.TimeCounts() {
+	m, nowMS := c.shard.Machine, tw.clock.nowMS
+	due := m.AnyStreamDue(nowMS) || m.RollingOut() || m.AnyFieldExpired(c.s.DB, nowMS)
+	if !due || !c.shard.TimeCounts() {
 		return false
 	}
 	s, began := c.s, tw.meter.Spent()

@@ -45,7 +45,9 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	if out == Again {
 		s.SkipNext = s.Skipping
 	}
-	ex.serveReady()
+	if len(ex.parked.ready) > 0 {
+		ex.serveReady()
+	}
 	if out == Done {
 		ex.node.Tracking.AfterCommand(s)
 	}
@@ -139,7 +141,18 @@ func (ex *Executor) runOp(c *call) Outcome {
 	} else if ex.disk.runOp(c, &out, func() { ex.applyOp(c, &out) }) {
 		return Again
 	}
-	return ex.endOp(c, &out, blockMS)
+	switch {
+	case out.pieces != nil:
+		return ex.runPieces(c, out.pieces, blockMS)
+	case out.aside != nil:
+		return ex.answerAside(c, out.aside)
+	case op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0:
+		ex.warnings.logLacking(sh, op)
+	}
+	if out.res&machine.Empty == 0 {
+		return Done
+	}
+	return ex.block(c, op, blockMS)
 }
 
 // opOutcome is the result of an op, or the way in which it has yet to be carried out.
@@ -153,8 +166,9 @@ type opOutcome struct {
 // applyOp is the part of runOp that savepoints can undo.
 func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	s, sh, op := c.s, c.shard, &c.op
-	if before := opSteps[op.Kind].before; before != nil {
-		if err := before(ex, c); err != nil {
+	step := &opSteps[op.Kind]
+	if step.before != nil {
+		if err := step.before(ex, c); err != nil {
 			s.W.Error(err)
 			return
 		}
@@ -162,8 +176,12 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	if s.Task.Prepares() {
 		op.Draft = ex.tasks.bySession[s].prepared.draft
 	}
-	ex.expiry.expireBefore(c)
-	ex.expiry.expireTarget(sh, op)
+	if sh.Machine.HasDeadlines(s.DB) {
+		ex.expiry.expireBefore(c)
+	}
+	if step.target != nil {
+		ex.expiry.expireTarget(sh, op)
+	}
 	if op.Minutes != nil {
 		if err := ex.warnings.checkMinutes(op, sh); err != nil {
 			s.W.Error(err)
@@ -214,25 +232,8 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	out.res = res
 }
 
-// endOp continues a command after applyOp.
-func (ex *Executor) endOp(c *call, out *opOutcome, blockMS int64) Outcome {
-	switch {
-	case out.pieces != nil:
-		return ex.runPieces(c, out.pieces, blockMS)
-	case out.aside != nil:
-		return ex.answerAside(c, out.aside)
-	case c.op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0:
-		ex.warnings.logLacking(c.shard, &c.op)
-	}
-	return ex.orWait(c, out.res, &c.op, blockMS)
-}
-
-// orWait continues a command after op was run. If op found nothing, the client waits or gets the
-// empty reply.
-func (ex *Executor) orWait(c *call, res machine.Result, op *machine.Op, blockMS int64) Outcome {
-	if res&machine.Empty == 0 {
-		return Done
-	}
+// block parks a command whose op has found nothing. One that may not block gets the empty reply.
+func (ex *Executor) block(c *call, op *machine.Op, blockMS int64) Outcome {
 	if blockMS < 0 || c.s.Deny {
 		op.Nothing(&c.s.W)
 		return Done

@@ -57,11 +57,7 @@ func (e *expiry) expireOf(sh *shard.Shard, op *machine.Op) {
 
 // expireTarget removes an expired key from the destination of a copy or move to another database.
 func (e *expiry) expireTarget(sh *shard.Shard, op *machine.Op) {
-	target := opSteps[op.Kind].target
-	if target == nil {
-		return
-	}
-	if db, key := target(op); op.Err == nil && db >= 0 && db < int64(sh.Machine.Databases()) {
+	if db, key := opSteps[op.Kind].target(op); op.Err == nil && db >= 0 && db < int64(sh.Machine.Databases()) {
 		e.expireKey(sh, int(db), key)
 	}
 }

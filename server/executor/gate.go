@@ -57,26 +57,8 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	if ex.forward.mustWait(s, spec, away) {
 		return Again // the loop offers it again
 	}
-	if ex.replicated && !away && !c.shard.Leads() && (c.placed || !ex.several()) && ex.reads.hold(c) {
+	if active := ex.activeDelays(c, cost); active != 0 && !away && ex.delayed(c, cost, active) {
 		return Again
-	}
-	if ex.spill.Active() && !away && ex.pressure.awaitsSpill(c, cost) {
-		return Again
-	}
-	if m := c.shard.Machine; (m.AnyStreamDue(ex.nowMS) || m.RollingOut() || m.AnyFieldExpired(s.DB, ex.nowMS)) && !away && ex.timed.mustCatchUp(c) {
-		return Again
-	}
-	if (s.Task.Loads() || len(ex.disk.due) > 0) && !away && ex.disk.mustWait(c) {
-		return Again
-	}
-	if len(ex.sieves.behind) > 0 && !away && ex.sieves.outrunsReaders(c) {
-		return Again
-	}
-	if ex.memory.Brakes() && !away && ex.pressure.awaitsSnapshot(c, cost) {
-		return Again
-	}
-	if cost >= stagedCommand && writes && !away && ex.mustStage(c) {
-		return Again // the loop offers the command again when its arguments are in the log's file
 	}
 	s.LastCommand, s.KeepsCaching, s.LastMS = spec.Name, spec.Traits.Has(command.KeepsCaching), ex.nowMS
 	s.Commands++
@@ -298,10 +280,12 @@ func (ex *Executor) reject(s *session.Session, spec *command.Spec, err error) {
 
 // mustPause reports whether CLIENT PAUSE holds this command.
 func (ex *Executor) mustPause(s *session.Session, spec *command.Spec) bool {
+	return ex.node.Pause.UntilMS != 0 && ex.pauseApplies(s, spec)
+}
+
+// pauseApplies is mustPause during a pause. It ends a pause whose time is over.
+func (ex *Executor) pauseApplies(s *session.Session, spec *command.Spec) bool {
 	p := &ex.node.Pause
-	if p.UntilMS == 0 {
-		return false
-	}
 	if p.UntilMS <= ex.nowMS {
 		ex.resumePaused()
 		return false

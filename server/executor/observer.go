@@ -47,7 +47,9 @@ func (o *observer) Event(db int, class byte, name string, key []byte, fields [][
 	case name == "xdeadletter":
 		o.ex.node.Stats.DeadLetters++
 	}
-	o.ex.node.Notify(db, class, name, key, fields)
+	if o.ex.node.Settings.Notify(class) {
+		o.ex.node.Notify(db, class, name, key, fields)
+	}
 }
 
 // HearsFields implements machine.Observer.

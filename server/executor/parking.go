@@ -108,9 +108,12 @@ func (p *parking) forget(w *waiter) {
 
 // touched notes that a key has changed, if a client waits for it.
 func (p *parking) touched(db int, key []byte, c machine.Change) {
-	if len(p.byKey) == 0 {
-		return
+	if len(p.byKey) > 0 {
+		p.wakeKey(db, key, c)
 	}
+}
+
+func (p *parking) wakeKey(db int, key []byte, c machine.Change) {
 	q := p.byKey[session.WatchKey{DB: db, Key: string(key)}]
 	if q == nil {
 		return

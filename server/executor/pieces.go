@@ -94,7 +94,10 @@ func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, ac
 	more := ex.piece(p)
 	ex.remember(c)
 	if !more {
-		return ex.orWait(c, ex.disk.answerPieces(p), p.Whole(), blockMS)
+		if ex.disk.answerPieces(p)&machine.Empty == 0 {
+			return Done
+		}
+		return ex.block(c, p.Whole(), blockMS)
 	}
 	if !p.HasDraft() {
 		p.Keep()

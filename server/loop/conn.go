@@ -319,7 +319,9 @@ func (c *conn) one() (cost int, more bool) {
 	}
 	out := c.l.executor.Execute(c.s, args)
 	c.s.Input, c.staging = 0, c.s.Task.Prepares()
-	c.noteRefused()
+	if c.s.Refused != "" {
+		c.noteRefused()
+	}
 	grown := c.s.W.Len() - before
 	cost = n + grown
 	if pushed = c.l.node.Pushed() - pushed; pushed > 0 {

@@ -62,9 +62,15 @@ func AppendOpWithout(dst []byte, op *Op, least int, apart func(at int, arg []byt
 
 func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []byte {
 	present := op.present()
-	dst = append(dst, byte(op.Kind), opRules[op.Kind].version(op, present))
-	dst = binary.AppendUvarint(dst, uint64(op.DB))
-	dst = appendTime(dst, op.AtMS)
+	version := opRules[op.Kind].version(op, present)
+	if u := uint64(op.AtMS) << 1; uint64(op.DB) < 0x80 && op.AtMS >= 1<<34 && op.AtMS < 1<<41 {
+		// The usual head has a fixed size: from 1971 to 2039 a Unix time in ms takes six bytes.
+		dst = append(dst, byte(op.Kind), version, byte(op.DB),
+			byte(u)|0x80, byte(u>>7)|0x80, byte(u>>14)|0x80, byte(u>>21)|0x80, byte(u>>28)|0x80, byte(u>>35))
+	} else {
+		dst = binary.AppendUvarint(append(dst, byte(op.Kind), version), uint64(op.DB))
+		dst = binary.AppendVarint(dst, op.AtMS)
+	}
 	dst = binary.AppendUvarint(dst, present)
 	if present&hasFlags != 0 {
 		dst = binary.AppendUvarint(dst, uint64(op.Flags))
@@ -95,6 +101,9 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 			dst = binary.AppendUvarint(dst, id.MS)
 			dst = binary.AppendUvarint(dst, id.Seq)
 		}
+	}
+	if present < hasN0 {
+		return dst
 	}
 	if present&(hasN0|hasN1|hasN2|hasN3) != 0 {
 		for _, n := range op.N {
@@ -195,16 +204,6 @@ func (op *Logged) present() uint64 {
 		present |= hasNumbers
 	}
 	return present
-}
-
-// appendTime is binary.AppendVarint, made quick for Unix times in ms. From 1971 to 2039 they take
-// six bytes.
-func appendTime(dst []byte, ms int64) []byte {
-	u := uint64(ms) << 1
-	if ms < 1<<34 || ms >= 1<<41 {
-		return binary.AppendVarint(dst, ms)
-	}
-	return append(dst, byte(u)|0x80, byte(u>>7)|0x80, byte(u>>14)|0x80, byte(u>>21)|0x80, byte(u>>28)|0x80, byte(u>>35))
 }
 
 func appendBytes(dst, b []byte) []byte {

@@ -230,7 +230,8 @@ func TestLevelOfRelativeDeadline(t *testing.T) {
 func TestTimeIsAVarint(t *testing.T) {
 	for bit := range 64 {
 		for _, ms := range []int64{1<<bit - 1, 1 << bit, 1<<bit + 0x5a5a5a5a5, -1 << bit} {
-			if got, want := appendTime(nil, ms), binary.AppendVarint(nil, ms); !bytes.Equal(got, want) {
+			encoded := AppendOp(nil, &Op{Logged: Logged{Kind: FlushAll, AtMS: ms}})
+			if got, want := encoded[3:len(encoded)-1], binary.AppendVarint(nil, ms); !bytes.Equal(got, want) {
 				t.Errorf("%d: %x, want %x", ms, got, want)
 			}
 		}

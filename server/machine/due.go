@@ -89,12 +89,23 @@ func (m *Machine) Volatile(db int) int64 { return int64(m.dbs[db].keys.due.keys)
 // VolatileHashes returns how many hashes and sets of db have elements that expire.
 func (m *Machine) VolatileHashes(db int) int64 { return int64(m.dbs[db].due.fields.Len()) }
 
-// AnyExpired reports whether a key, field or member of db may have expired at nowMS. Every command
-// calls it.
+// MayHaveDueWork is a cheap test that is true whenever AnyStreamDue, RollingOut or AnyFieldExpired
+// is.
+func (m *Machine) MayHaveDueWork(db int, nowMS int64) bool {
+	return m.streamDue <= nowMS || m.RollingOut() || m.dbs[db].due.fields.Len() > 0
+}
+
+// HasDeadlines reports whether a key, field or member of db has a deadline.
+func (m *Machine) HasDeadlines(db int) bool {
+	d := m.dbs[db]
+	return d.keys.due.keys != 0 || d.due.fields.Len() > 0
+}
+
+// AnyExpired reports whether a key, field or member of db may have expired at nowMS.
 func (m *Machine) AnyExpired(db int, nowMS int64) bool {
 	d := m.dbs[db]
 	ms, ok := d.keys.due.next()
-	return ok && ms <= nowMS || m.AnyFieldExpired(db, nowMS)
+	return ok && ms <= nowMS || m.anyFieldDue(d, nowMS)
 }
 
 // AnyFieldExpired is AnyExpired for fields and members alone.
@@ -146,7 +157,7 @@ func (m *Machine) NextStreamDue() (ms int64, ok bool) {
 }
 
 // AnyStreamDue reports whether any stream may have work due at nowMS. It ignores streams that
-// RollOut has not reached yet. Every command calls it.
+// RollOut has not reached yet.
 func (m *Machine) AnyStreamDue(nowMS int64) bool {
 	return m.streamDue <= nowMS && m.lookStreamDue(nowMS)
 }

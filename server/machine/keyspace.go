@@ -40,8 +40,10 @@ const (
 
 // sizeBytes estimates the memory o takes.
 func (o *Object) sizeBytes() int64 {
-	if n := o.packedBytes(); n != 0 {
-		return packedOverhead + int64(allocated(n)) // as it soon will be
+	if o.kind != TypeStream {
+		if n := o.packedBytes(); n != 0 {
+			return packedOverhead + int64(allocated(n)) // as it soon will be
+		}
 	}
 	n := objectOverhead + int64(len(o.key)) + int64(cap(o.str))
 	if o.StreamBody != nil {
@@ -124,7 +126,7 @@ func (m *Machine) seek(db int, key []byte) (o *Object, p *packedKey, b *bucket) 
 // does not exist. Apply looks at no clock.
 func (m *Machine) Lookup(db int, key []byte) *Object {
 	o := m.Find(db, key)
-	if o != nil && !m.live(o) {
+	if o != nil && o.deadlineMS|o.listedMS != 0 && !m.live(o) {
 		return nil
 	}
 	return o

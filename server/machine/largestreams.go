@@ -62,18 +62,19 @@ func (m *Machine) indexLarge(o *Object) {
 		o.home.large = &largeStreams{}
 	}
 	x, s := o.home.large, o.Stream
+	entryBytes := s.ResidentBytes()
 	if o.large == 0 {
 		x.list = append(x.list, LargeStream{Object: o})
 		o.large = int32(len(x.list))
 		if w := m.disk.walk; w != nil && s.Bundled() {
 			w.streams = append(w.streams, o) // its former key may not have been visited
 		}
-	} else if !m.isLarge(o) {
+	} else if min(o.counted, entryBytes) < MinBundleBytes && !m.isLarge(o) {
 		x.remove(o)
 		return
 	}
 	l := &x.list[o.large-1]
-	x.resize(l, s.DataBytes()-s.DiskBytes())
+	x.resize(l, entryBytes)
 	if added := s.EntriesAdded(); added != l.added {
 		l.added, l.AddedMS = added, m.atMS
 	}

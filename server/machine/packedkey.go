@@ -282,6 +282,12 @@ func (m *Machine) noteRecent(o *Object) {
 
 // packIdle packs keys that have not been used lately. It is called between ops.
 func (m *Machine) packIdle() {
+	if len(m.recent) > mostRecent || len(m.recentStreams) > mostRecentStreams {
+		m.packExcess()
+	}
+}
+
+func (m *Machine) packExcess() {
 	if len(m.recent) > mostRecent {
 		m.packOldest(&m.recent, mostRecent)
 	}

@@ -200,11 +200,14 @@ func (t *Tracking) AfterCommand(s *Session) {
 
 // Changed tells the clients that may cache key. by is the session whose command changed it, nil for expiry.
 func (t *Tracking) Changed(key []byte, by *Session) {
+	if len(t.prefixes)+len(t.keys) > 0 {
+		t.announce(key, by)
+	}
+}
+
+func (t *Tracking) announce(key []byte, by *Session) {
 	if len(t.prefixes) > 0 {
 		t.noteChanged(string(key), by)
-	}
-	if len(t.keys) == 0 {
-		return
 	}
 	if k := t.keys[string(key)]; k != nil {
 		t.invalidate(k, by)

@@ -61,9 +61,12 @@ func (x *Watches) Add(s *Session, db int, key []byte) {
 
 // Touch makes every session that watches the key dirty: its EXEC will answer null.
 func (x *Watches) Touch(db int, key []byte) {
-	if len(x.keys) == 0 {
-		return
+	if len(x.keys) > 0 {
+		x.touch(db, key)
 	}
+}
+
+func (x *Watches) touch(db int, key []byte) {
 	sessions := x.keys[WatchKey{DB: db, Key: string(key)}]
 	for s, w := range sessions {
 		if w.expired && x.look(db, key) == missing {

@@ -46,10 +46,10 @@ func (s *Shard) Writable() error {
 	}
 	err := s.journal.Ready()
 	switch {
+	case err == nil && (s.group == nil || s.leads):
+		return nil
 	case s.group == nil:
 		return logRefuses(err)
-	case err == nil && s.leads:
-		return nil
 	case err == nil, errors.Is(err, journal.ErrNotLeader):
 		return resp.ErrClusterDown
 	case errors.Is(err, journal.ErrOverloaded):

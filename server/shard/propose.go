@@ -64,7 +64,7 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	if res&machine.Quiet == 0 {
 		s.changes++
 	}
-	if s.journal != nil && !s.appendStaged(op) {
+	if s.journal != nil && (s.staged == nil || !s.appendStaged(op)) {
 		s.frame = machine.AppendOp(s.frame, op)
 	}
 	if sequel := op.Kind.Sequel(); sequel != nil {

@@ -71,9 +71,6 @@ func (s *Shard) ProposeStaged(op *machine.Op, staged *Staged, w *resp.Writer, no
 
 // appendStaged appends op with its staged arguments, and reports whether that was possible.
 func (s *Shard) appendStaged(op *machine.Op) bool {
-	if s.staged == nil {
-		return false
-	}
 	frame := s.staged.frame
 	s.staged.frame = nil
 	_, ok, err := s.journal.(stager).AppendStaged(frame, splitFrame(op))

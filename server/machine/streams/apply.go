@@ -63,9 +63,11 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	plain := o != nil && !extended && iid == nil
-	if !plain || !m.WillAppend(o, id, op.Args) {
+	if o == nil || extended || iid != nil {
 		o = beginAdd(m, o, op, iid, id)
+	} else if !m.WillAppend(o, id, op.Args) {
+		m.WillChange(o)
+		o.Stream.Idmp().Expire(op.ClockMS())
 	}
 	appendChecked(m, op, o, id, op.Args)
 	if o.Groups.Ruled() {
@@ -112,7 +114,9 @@ func appendChecked(m *machine.Machine, at *machine.Op, o *machine.Object, id str
 	if err := o.Stream.AppendPacked(id, fields, at.Packed(), m.NodeLimits()); err != nil {
 		panic("machine: append of a checked entry: " + err.Error())
 	}
-	note(m, o, stream.Added, id)
+	if o.Stream.History() != nil {
+		note(m, o, stream.Added, id)
+	}
 	forgetNewest(m, o)
 	if !o.NamesNoField {
 		countFields(m, at.DB, o, fields)
