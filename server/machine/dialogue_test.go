@@ -54,6 +54,30 @@ func (d *dialogue) Event(_ int, class byte, name string, key []byte, _ [][]byte)
 
 func (d *dialogue) HearsFields() bool { return false }
 
+// ParseCommand is the server's parser. Package command imports this package, so only the external
+// test package can set it.
+var ParseCommand func(args [][]byte, op *Op) error
+
+// parseLine turns a command into an op. An argument with blanks stands in double quotes.
+func parseLine(t testing.TB, line string) *Op {
+	t.Helper()
+	var args [][]byte
+	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimSpace(rest) {
+		var word string
+		end := " "
+		if rest[0] == '"' {
+			end, rest = `"`, rest[1:]
+		}
+		word, rest, _ = strings.Cut(rest, end)
+		args = append(args, []byte(word))
+	}
+	op := &Op{}
+	if err := ParseCommand(args, op); err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	return op
+}
+
 // do carries out a command and returns its reply.
 func (d *dialogue) do(line string) string {
 	d.t.Helper()

@@ -131,7 +131,7 @@ func (m *retryModel) trace(n int) string {
 	return `*5[:0, "acked", "g", "", :0]`
 }
 
-// queue returns the beginning of the reply to XQUEUES s.
+// queue returns the beginning of the reply to XQUEUES MATCH s.
 func (m *retryModel) queue() string {
 	held := 0
 	for _, e := range m.entries {
@@ -248,7 +248,7 @@ func TestRetryModel(t *testing.T) {
 				if got, want := d.do("XPENDING s g - + 1000"), m.pending(); got != want {
 					t.Fatalf("after %s\n got %s\nwant %s", command, got, want)
 				}
-				if got, want := d.do("XQUEUES s"), m.queue(); !strings.HasPrefix(got, want) {
+				if got, want := d.do("XQUEUES MATCH s"), m.queue(); !strings.HasPrefix(got, want) {
 					t.Fatalf("after %s\n got %s\nwant %s", command, got, want)
 				}
 				if n := 1 + r.IntN(m.added+1); n <= m.added {

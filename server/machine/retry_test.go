@@ -179,8 +179,10 @@ func TestRedriveOfWhatIsGone(t *testing.T) {
 // 0.2.0 take the same.
 func TestRedriveCountsWhatGoes(t *testing.T) {
 	d := newDialogue(t)
+	set := parseLine(t, `XPOLICY SET all MATCH * VISIBILITY 1s BACKOFF 0 MAXDELIVER 1 DLQ dead`)
+	set.Flags, set.AtMS = PolicyWhole, d.nowMS
+	d.apply(set)
 	d.run([][2]string{
-		{`XPOLICY SET all MATCH * WHOLE VISIBILITY 1s BACKOFF 0 MAXDELIVER 1 DLQ dead`, ``},
 		{`XGROUP CREATE gone g 0 MKSTREAM`, ``},
 		{`XGROUP CREATE s g 0 MKSTREAM`, ``},
 	})

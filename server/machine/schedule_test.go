@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -82,7 +81,7 @@ func TestYearOfSchedules(t *testing.T) {
 		}
 		d := newRealDialogue(t)
 		for i, rule := range naiveRules {
-			d.do(fmt.Sprintf("XSCHEDULE SET s%d n CRON %s TZ %s * f v", i, strings.ReplaceAll(rule.text, " ", "_"), name))
+			d.do(fmt.Sprintf("XSCHEDULE SET s%d n CRON %q TZ %s * f v", i, rule.text, name))
 		}
 		for range 12 {
 			d.sleep(yearMS / 12)
@@ -103,7 +102,7 @@ func TestMissedRunsModel(t *testing.T) {
 		r, d := rand.New(rand.NewPCG(seed, 3)), newRealDialogue(t)
 		rule, every := "EVERY 7s", int64(7000)
 		if seed%2 == 0 {
-			rule, every = "CRON *_*_*_*_*", 60_000
+			rule, every = `CRON "* * * * *"`, 60_000
 		}
 		makesUp, until := seed%4 < 2, realTimeMS+r.Int64N(200_000_000)
 		set := fmt.Sprintf("XSCHEDULE SET s n %s UNTIL %d MISSED %s * f ", rule, until, map[bool]string{true: "yes", false: "no"}[makesUp])
@@ -134,7 +133,8 @@ func TestMissedRunsModel(t *testing.T) {
 func TestReplicasTakeTimesFromTheLog(t *testing.T) {
 	d := newRealDialogue(t)
 	d.known = 0
-	set := parseLine(t, `XSCHEDULE SET s n CRON 0_9_*_*_* TZ Not/Known * f v`)
+	set := parseLine(t, `XSCHEDULE SET s n CRON "0 9 * * *" * f v`)
+	set.Consumer = []byte("Not/Known") // a time zone that only the leader knows
 	set.AtMS, set.Numbers = d.nowMS, []int64{realTimeMS + 5, 0}
 	d.apply(set)
 	d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 5, N: [4]int64{10}, Numbers: []int64{realTimeMS + 77, 0}}})

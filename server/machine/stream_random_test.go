@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 	"math/rand"
+	"slices"
 	"strings"
 	"testing"
 
@@ -93,7 +94,7 @@ func runRandomLines(t *testing.T, seed int64, steps int) {
 		if r.Intn(4) == 0 {
 			i = r.Intn(8) // appends
 		}
-		command := fillBlanks(r, d.nowMS, lines[i])
+		command := orderSetID(fillBlanks(r, d.nowMS, lines[i]))
 		before := d.m.Digest()
 		d.do(command)
 		if after := d.m.Digest(); after != before && d.res&Changed == 0 {
@@ -142,4 +143,16 @@ func fillBlanks(r *rand.Rand, nowMS int64, line string) string {
 		}
 		line = rest[1:]
 	}
+}
+
+// orderSetID swaps the ids of an XSETID with MAXDELETEDID if the parser would refuse their order.
+func orderSetID(command string) string {
+	words := strings.Fields(command)
+	if at := slices.Index(words, "MAXDELETEDID") + 1; at > 0 {
+		last, _ := stream.ParseID([]byte(words[2]), 0)
+		if deleted, _ := stream.ParseID([]byte(words[at]), 0); last.Less(deleted) {
+			words[2], words[at] = words[at], words[2]
+		}
+	}
+	return strings.Join(words, " ")
 }

@@ -130,7 +130,7 @@ func randomTermsLine(r *rand.Rand, ids []string) string {
 		"XCFGSET s "+oneOf(r, "TTL 10ms", "TTL 50ms", "TTL default", "UNIQUEFIELD k", "UNIQUEFIELD default", "UNIQUEMODE REPLACE"),
 		"XGROUP CFGSET s "+oneOf(r, "g", "h")+" EXPIRED "+oneOf(r, "DLQ", "default"),
 		oneOf(r, "SET {s}:dead text", "DEL {s}:dead", "DEL {s}:dead", "XGROUP DESTROY s h", "XGROUP CREATE s h 0", "XGROUP CREATE s h 0"),
-		"XDELAY s "+ids[max(len(ids)-2, 0)]+oneOf(r, " 0", " 20"),
+		"XDELAY s "+ids[max(len(ids)-2, 0)]+oneOf(r, " 0", " 20ms"),
 		"XSCHEDULE "+oneOf(r, "SET s a EVERY 10ms * k 1", "SET s a EVERY 20ms OVERLAP no * k 2", "DEL s a", "RUN s a", "LIST s"),
 	)
 }
@@ -139,7 +139,7 @@ func randomTermsLine(r *rand.Rand, ids []string) string {
 func TestDelayKeepsTTL(t *testing.T) {
 	d := newRealDialogue(t)
 	id := strings.Trim(d.do(`XADD s TTL 50ms DELAY 10ms * a b`), `"`)
-	d.run([][2]string{{`XDELAY s ` + id + ` 100`}, {`SLEEP 99`}, {`XLEN s`, `:0`}, {`SLEEP 50`}, {`XLEN s`, `:1`}, {`SLEEP 2`}, {`XLEN s`, `:0`}})
+	d.run([][2]string{{`XDELAY s ` + id + ` 100ms`}, {`SLEEP 99`}, {`XLEN s`, `:0`}, {`SLEEP 50`}, {`XLEN s`, `:1`}, {`SLEEP 2`}, {`XLEN s`, `:0`}})
 }
 
 // TestTermsAnyCommand: whatever commands come, a replica has the same state, no reader gets an

@@ -81,10 +81,10 @@ func TestQueues(t *testing.T) {
 	d := newDialogue(t)
 	d.nowMS = 1_700_000_000_000
 	d.run([][2]string{
-		{`XQUEUES *`, `*0[]`},
+		{`XQUEUES MATCH *`, `*0[]`},
 		{`SET text x`, ``},
 		{`XADD log * a b`, ``},
-		{`XQUEUES *`, `*1[` + log + `]`},
+		{`XQUEUES MATCH *`, `*1[` + log + `]`},
 		{`XGROUP CREATE idle g 0 MKSTREAM`, ``},
 		{`XGROUP CREATE jobs g 0 MKSTREAM`, ``},
 		{`XGROUP CFGSET jobs g VISIBILITY 1h BACKOFF 1h`, ``},
@@ -96,10 +96,10 @@ func TestQueues(t *testing.T) {
 		{`XADD jobs DELAY 1h * n 5`, ``},
 		{`XNACK jobs g FATAL IDS 1 1-0`, `:1`},
 		{`XNACK jobs g FAIL IDS 1 2-0`, `:1`},
-		{`XQUEUES jobs`, `*1[` + busy + `]`},
-		{`XQUEUES * COUNT 1`, `*1[` + busy + `]`},
-		{`XQUEUES [il]* COUNT 5`, `*2[` + idle + `, ` + log + `]`},
+		{`XQUEUES MATCH jobs`, `*1[` + busy + `]`},
+		{`XQUEUES MATCH * COUNT 1`, `*1[` + busy + `]`},
+		{`XQUEUES MATCH [il]* COUNT 5`, `*2[` + idle + `, ` + log + `]`},
 	})
 	d.m.MayRead = func(key []byte) bool { return string(key) == "jobs" }
-	d.run([][2]string{{`XQUEUES *`, `*1[` + row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", $-1, "consumers", :1, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", "{jobs}:dead"`) + `]`}})
+	d.run([][2]string{{`XQUEUES MATCH *`, `*1[` + row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", $-1, "consumers", :1, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", "{jobs}:dead"`) + `]`}})
 }
