@@ -98,8 +98,11 @@ func (n *Node) newest(ctx context.Context) (*metaState, error) {
 // errNotBegun means that the first node has not made the cluster yet.
 var errNotBegun = errors.New("the cluster has not begun yet")
 
-// errRefused is wrapped by what the leader of the meta group will not do.
-var errRefused = errors.New("refused")
+// refusedError is the final answer of the meta group's leader to a request that it will not do.
+type refusedError struct{ reason error }
+
+func (e refusedError) Error() string { return "refused: " + e.reason.Error() }
+func (e refusedError) Unwrap() error { return e.reason }
 
 // request has the leader of the meta group do something, and tries again while there is none. This node may not have heard yet of the
 // revision in which it is done.
@@ -183,12 +186,12 @@ func (n *Node) decide(ctx context.Context, r petition) decision {
 	default:
 		err = n.do(ctx, r)
 	}
-	switch {
+	switch refusal, refused := errors.AsType[refusedError](err); {
 	case err == nil:
 		s := n.host.committed.Load()
 		return decision{Revision: s.Revision, Policies: s.Policies.Revision, Libraries: s.Libraries.Revision, Found: found, Stale: stale, Group: group}
-	case errors.Is(err, errRefused):
-		return decision{Refused: strings.TrimPrefix(err.Error(), errRefused.Error()+": ")}
+	case refused:
+		return decision{Refused: refusal.reason.Error()}
 	}
 	return decision{Again: err.Error(), Doubt: errors.Is(err, journal.ErrInDoubt)}
 }
@@ -197,7 +200,7 @@ func refuse(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", errRefused, err)
+	return refusedError{err}
 }
 
 func (n *Node) do(ctx context.Context, r petition) error {

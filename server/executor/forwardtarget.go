@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
@@ -154,7 +153,7 @@ func (f *forwarding) toward(t *session.Topology, s *session.Session, node int, e
 
 func isMoved(err error) bool {
 	e, ok := err.(resp.Error)
-	return ok && strings.HasPrefix(string(e), "MOVED ")
+	return ok && e.Code() == "MOVED"
 }
 
 // execElsewhere is elsewhere for EXEC. A transaction whose watches are not where its keys are finds them changed: nobody could tell.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/streamd/streamd/resp"
@@ -46,7 +45,7 @@ func (r *forwarder) broken(why error) {
 	var refused refusedUpstream
 	if errors.As(why, &refused) {
 		refusal = resp.Error(refusedPrefix + refused.text).Safe()
-		if strings.HasPrefix(refused.text, "TRYAGAIN ") {
+		if resp.Error(refused.text).Code() == "TRYAGAIN" {
 			refusal = resp.Error(refused.text).Safe()
 		}
 	}
