@@ -133,7 +133,8 @@ NONE < cluster/nettest
 resp < tests/history
 server/admin < tests/packaging
 tests/history < tests/torture
+server/executor < tests/executortest
 server/executor, aof/crashfs < tests/combinations, server/internal/coldreadtest
-server/executor, cluster, cluster/nettest, aof/crashfs, tests/history < tests/simulation
+tests/executortest, cluster, cluster/nettest, aof/crashfs, tests/history < tests/simulation
 cmd/streamd, aof/crashfs, tests/history < tests/integration
 `

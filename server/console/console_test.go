@@ -2,8 +2,6 @@ package console
 
 import (
 	"html"
-	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -15,11 +13,9 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
-	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // rig is a server in memory with its console, and a browser.
@@ -34,20 +30,13 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "enable-debug-command", Value: "yes"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	log, _, err := aof.Open(aof.Options{Dir: "/data", FS: crashfs.New()}, func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	st := executortest.Settings(t, "enable-debug-command", "yes")
+	log := executortest.OpenLog(t, aof.Options{FS: crashfs.New()})
 	journal := aof.NewLocal(log, nil, nil)
 	t.Cleanup(func() { _ = journal.Close() })
 	r := &rig{t: t, mux: http.NewServeMux(), now: time.Now()}
-	r.ex = executor.New(executor.Options{
-		Node: session.NewNode(machine.New(st.Databases()), st), Table: admin.NewTable(), Log: log, Journal: journal,
-		Logger: slog.New(slog.DiscardHandler), Changed: func(string) error { return nil },
+	r.ex = executortest.New(executor.Options{
+		Node: executortest.Node(st), Log: log, Journal: journal,
 	})
 	r.entry = Entry{Executor: r.ex, LocalName: true}
 	c := New(Options{Settings: st, Disk: func() (int64, int64, bool) { return 1, 2, true }, Enter: func(_ *http.Request, use func(Entry)) error {

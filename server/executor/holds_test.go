@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/holdfile"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // buggy is a rig that can be restarted, with a bug in the middle of all changes of one key.
@@ -54,7 +54,7 @@ func (b *buggy) start() {
 	m := machine.New(16)
 	b.node, b.clients, b.order = session.NewNode(m, b.node.Settings), map[string]*fake{}, nil
 	o := executor.Options{
-		Node: b.node, Table: admin.NewTable(), Logger: slog.New(slog.DiscardHandler), Clock: b.time,
+		Node: b.node, Logger: slog.New(slog.DiscardHandler), Clock: b.time,
 		Replicated: b.log == nil, Holds: holds, Abort: func(any, []byte) { b.aborted = true },
 	}
 	if o.Guard(0, m); !o.Replicated {
@@ -65,7 +65,7 @@ func (b *buggy) start() {
 			b.t.Fatal(err)
 		}
 	}
-	b.ex = executor.New(o)
+	b.ex = executortest.New(o)
 	m.Observer = bug{m.Observer, b}
 }
 

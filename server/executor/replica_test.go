@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -13,11 +12,11 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // group is an journal.Group whose fate tests decide.
@@ -108,9 +107,9 @@ func newReplicaOf(t *testing.T, of func(*group) journal.Group, more ...settings.
 	m := machine.New(st.Databases())
 	m.IndexSlots()
 	r.node = session.NewNode(m, st)
-	r.ex = executor.New(executor.Options{
-		Node: r.node, Table: admin.NewTable(), Replicated: true, Logger: slog.New(slog.DiscardHandler), Clock: r.time,
-		Exit: func() { r.exited = true }, Sooner: func() { r.sooner++ }, Changed: func(string) error { return nil },
+	r.ex = executortest.New(executor.Options{
+		Node: r.node, Replicated: true, Clock: r.time,
+		Exit: func() { r.exited = true }, Sooner: func() { r.sooner++ },
 	})
 	g := of(&group{})
 	r.journal = g

@@ -14,11 +14,10 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // rig is a shard on files in memory, with a clock of its own and clients without sockets. It treats them as a loop does.
@@ -74,25 +73,13 @@ func (f *fake) Room() []byte { return nil }
 
 func newRig(t testing.TB, pairs ...string) *rig {
 	t.Helper()
-	list := []settings.Pair{{Name: "enable-debug-command", Value: "yes"}, {Name: "cluster-hold-timeout", Value: "0"}}
-	for i := 0; i < len(pairs); i += 2 {
-		list = append(list, settings.Pair{Name: pairs[i], Value: pairs[i+1]})
-	}
-	st, _, err := settings.Load("", nil, list)
-	if err != nil {
-		t.Fatal(err)
-	}
+	st := executortest.Settings(t, append([]string{"enable-debug-command", "yes", "cluster-hold-timeout", "0"}, pairs...)...)
 	r := &rig{t: t, fs: crashfs.New(), now: time.UnixMilli(1_700_000_000_000), clients: map[string]*fake{}}
 	r.background = func(f func()) { go f() }
-	none := func([]byte, uint64) error { return nil }
 	// The segment after the first is made at once, so that nothing goes on behind the test's back.
 	fsync, _ := st.Get("appendfsync")
 	policy, _ := aof.ParsePolicy(fsync)
-	r.log, _, err = aof.Open(aof.Options{Dir: "/data", FS: r.fs, Policy: policy, InlineSyncLimit: time.Hour, Spawn: func(f func()) { f() }},
-		func(io.Reader, uint64) error { return nil }, none)
-	if err != nil {
-		t.Fatal(err)
-	}
+	r.log = executortest.OpenLog(t, aof.Options{FS: r.fs, Policy: policy, InlineSyncLimit: time.Hour, Spawn: func(f func()) { f() }})
 	if st.AppendOnly() {
 		r.journal = aof.NewLocal(r.log, func(uint64) {
 			if ex := r.toldOf.Load(); ex != nil {
@@ -100,11 +87,11 @@ func newRig(t testing.TB, pairs ...string) *rig {
 			}
 		}, nil)
 	}
-	r.node = session.NewNode(machine.New(st.Databases()), st)
-	r.ex = executor.New(executor.Options{
-		Node: r.node, Table: admin.NewTable(), Log: r.log, Journal: r.journal, Logger: slog.New(slog.NewTextHandler(&r.logged, nil)),
+	r.node = executortest.Node(st)
+	r.ex = executortest.New(executor.Options{
+		Node: r.node, Log: r.log, Journal: r.journal, Logger: slog.New(slog.NewTextHandler(&r.logged, nil)),
 		Clock: r.time, Exit: func() { r.exited = true }, Sooner: func() { r.sooner++ },
-		Changed: func(string) error { return nil }, Background: func(f func()) { r.background(f) },
+		Background:  func(f func()) { r.background(f) },
 		MemoryLimit: func() int64 { return r.memory },
 	})
 	r.toldOf.Store(r.ex)

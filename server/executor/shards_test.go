@@ -9,11 +9,11 @@ import (
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // Keys of the three shards that these tests have: b is in slot 3300, c in 7365, foo in 12182.
@@ -22,17 +22,14 @@ const thirds = 3
 // newShards is a rig in a cluster of three shards, whose groups' fates tests decide. This node leads those of leaders that are self.
 func newShards(t *testing.T, leaders ...int) (*rig, []*group) {
 	t.Helper()
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "enable-debug-command", Value: "yes"}, {Name: "cluster-hold-timeout", Value: "0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	st := executortest.Settings(t, "enable-debug-command", "yes", "cluster-hold-timeout", "0")
 	r := &rig{t: t, now: time.UnixMilli(1_700_000_000_000), clients: map[string]*fake{}}
 	m := machine.New(st.Databases())
 	m.IndexSlots()
 	r.node = session.NewNode(m, st)
-	r.ex = executor.New(executor.Options{
-		Node: r.node, Table: admin.NewTable(), Replicated: true, Logger: slog.New(slog.NewTextHandler(&r.logged, nil)), Clock: r.time,
-		Exit: func() { r.exited = true }, Changed: func(string) error { return nil },
+	r.ex = executortest.New(executor.Options{
+		Node: r.node, Replicated: true, Logger: slog.New(slog.NewTextHandler(&r.logged, nil)), Clock: r.time,
+		Exit: func() { r.exited = true },
 	})
 	r.ex.Split(thirds)
 	var groups []*group

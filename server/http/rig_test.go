@@ -3,7 +3,6 @@ package http
 import (
 	"bytes"
 	"context"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,11 +12,10 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
-	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // rig is a server in memory with its monitoring.
@@ -35,26 +33,17 @@ type rig struct {
 
 func newRig(t testing.TB, pairs ...string) *rig {
 	t.Helper()
-	var list []settings.Pair
-	for i := 0; i < len(pairs); i += 2 {
-		list = append(list, settings.Pair{Name: pairs[i], Value: pairs[i+1]})
-	}
-	st, _, err := settings.Load("", nil, list)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &rig{t: t, st: st, node: session.NewNode(machine.New(st.Databases()), st), disk: crashfs.New()}
+	st := executortest.Settings(t, pairs...)
+	r := &rig{t: t, st: st, node: executortest.Node(st), disk: crashfs.New()}
 	logger := slog.New(slog.NewTextHandler(&r.log, nil))
-	log, _, err := aof.Open(aof.Options{Dir: "/data", FS: r.disk}, func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	log := executortest.OpenLog(t, aof.Options{FS: r.disk})
 	journal := aof.NewLocal(log, nil, nil)
 	t.Cleanup(func() { _ = journal.Close() })
-	r.ex = executor.New(executor.Options{
-		Node: r.node, Table: admin.NewTable(), Log: log, Journal: journal, Logger: logger, Changed: func(string) error { return nil },
+	r.ex = executortest.New(executor.Options{
+		Node: r.node, Log: log, Journal: journal, Logger: logger,
 	})
 	syncs := func() aof.TimingStats { return aof.TimingStats{Count: 3} }
+	var err error
 	if r.http, err = Listen(nil, Options{Settings: st, Logger: logger, Source: Source{Executor: r.ex, Syncs: syncs}}); err != nil {
 		t.Fatal(err)
 	}

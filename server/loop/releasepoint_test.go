@@ -2,7 +2,6 @@ package loop
 
 import (
 	"bytes"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -10,11 +9,11 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 // fatedGroup is an journal.Group whose frames have the fate that a test says, once it is known.
@@ -56,8 +55,7 @@ func connOf(t *testing.T, shards int) (*conn, []*fatedGroup) {
 	st := settings.New()
 	m := machine.New(1)
 	node := session.NewNode(m, st)
-	ex := executor.New(executor.Options{Node: node, Table: admin.NewTable(), Replicated: true, Logger: slog.New(slog.DiscardHandler),
-		Changed: func(string) error { return nil }})
+	ex := executortest.New(executor.Options{Node: node, Replicated: true})
 	ex.Split(shards)
 	var groups []*fatedGroup
 	var joined []journal.Group

@@ -2,7 +2,6 @@ package loop_test
 
 import (
 	"bufio"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -17,13 +16,11 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/loop"
-	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -58,22 +55,11 @@ func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	var list []settings.Pair
-	for i := 0; i < len(pairs); i += 2 {
-		list = append(list, settings.Pair{Name: pairs[i], Value: pairs[i+1]})
-	}
-	st, _, err := settings.Load("", []string{settings.PollerVariable + "=" + os.Getenv(settings.PollerVariable)}, list)
-	if err != nil {
-		t.Fatal(err)
-	}
+	st := executortest.Settings(t, pairs...)
 	r := &rig{t: t, fs: crashfs.New(), sock: filepath.Join(dir, "s"), exit: make(chan struct{})}
 	fsync, _ := st.Get("appendfsync")
 	policy, _ := aof.ParsePolicy(fsync)
-	log, _, err := aof.Open(aof.Options{Dir: "/data", FS: r.fs, Policy: policy, Spawn: func(f func()) { f() }}, // so only the log itself syncs
-		func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	log := executortest.OpenLog(t, aof.Options{FS: r.fs, Policy: policy, Spawn: func(f func()) { f() }}) // so only the log itself syncs
 	r.log = log
 	var all []*loop.Loop
 	wake := func() {
@@ -83,9 +69,9 @@ func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 	}
 	logger := slog.New(slog.DiscardHandler)
 	journal := aof.NewLocal(log, func(uint64) { wake() }, func(error) { wake() })
-	r.node = session.NewNode(machine.New(st.Databases()), st)
-	r.ex = executor.New(executor.Options{Node: r.node, Table: admin.NewTable(), Log: log, Journal: journal, Logger: logger, Replicated: replicated,
-		Exit: func() { close(r.exit) }, Sooner: func() { all[0].Sooner() }, Changed: func(string) error { return nil }, MemoryLimit: r.memory.Load})
+	r.node = executortest.Node(st)
+	r.ex = executortest.New(executor.Options{Node: r.node, Log: log, Journal: journal, Logger: logger, Replicated: replicated,
+		Exit: func() { close(r.exit) }, Sooner: func() { all[0].Sooner() }, MemoryLimit: r.memory.Load})
 	for i := range loops {
 		l, err := loop.New(r.ex, r.node, st, logger, i == 0)
 		if err != nil {

@@ -2,7 +2,6 @@ package combinations
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/streamd/streamd/aof"
@@ -15,6 +14,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 )
 
 var table = admin.NewTable()
@@ -71,7 +71,6 @@ func (n *node) start() {
 	n.sessions = session.NewNode(m, config)
 	options := executor.Options{
 		Node: n.sessions, Table: table, Replicated: n.shards > 0, Clock: n.readClock, SharedHeap: true,
-		Logger: slog.New(slog.DiscardHandler),
 	}
 	if n.bundles {
 		n.useDisk(&options)
@@ -80,7 +79,7 @@ func (n *node) start() {
 		n.stores[0].load(m.Restore, m.Replay)
 		options.Journal, options.Log = n.stores[0], new(aof.Log) // the log is only asked for its size
 	}
-	n.ex = executor.New(options)
+	n.ex = executortest.New(options)
 	if n.shards > 0 {
 		n.join()
 	}

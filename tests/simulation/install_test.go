@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -25,11 +24,11 @@ import (
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -160,9 +159,8 @@ func (k *install) follower(fs *crashfs.FS) (f *follower, err error) {
 	m := machine.New(1)
 	m.IndexSlots()
 	f.node = session.NewNode(m, st)
-	f.ex = executor.New(executor.Options{
-		Node: f.node, Table: admin.NewTable(), Logger: slog.New(slog.DiscardHandler), Replicated: true, Exit: func() {},
-		Changed: func(string) error { return nil }, Sooner: func() {},
+	f.ex = executortest.New(executor.Options{
+		Node: f.node, Replicated: true,
 	})
 	die := func(err error) { f.fatal.CompareAndSwap(nil, &err) }
 	o := aof.Options{Dir: store.LogDir(dataDir), FS: fs, SegmentBytes: 8 << 10, Spawn: func(work func()) { work() }}

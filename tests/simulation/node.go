@@ -18,11 +18,11 @@ import (
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/executortest"
 	"github.com/streamd/streamd/tests/history"
 )
 
@@ -118,9 +118,9 @@ func (p *process) open() error {
 	m.IndexSlots()
 	p.node = session.NewNode(m, st)
 	clock := clusterclock.New(p.now)
-	p.ex = executor.New(executor.Options{
-		Node: p.node, Table: admin.NewTable(), Logger: slog.New(slog.NewTextHandler(stallWatch{p.n.c.t}, nil)), ClusterClock: clock,
-		Replicated: true, Exit: func() {}, Changed: func(string) error { return nil }, Sooner: p.wake, SharedHeap: true,
+	p.ex = executortest.New(executor.Options{
+		Node: p.node, Logger: slog.New(slog.NewTextHandler(stallWatch{p.n.c.t}, nil)), ClusterClock: clock,
+		Replicated: true, Sooner: p.wake, SharedHeap: true,
 		Bundles: p.bundles, FreeSpace: p.n.freeSpace,
 	})
 	listener, err := p.n.host.Listen(peerPort)
