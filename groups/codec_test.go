@@ -313,7 +313,7 @@ func TestEncodeGoldenVersion4(t *testing.T) {
 			t.Errorf("the first %d bytes are accepted", n)
 		}
 	}
-	later := slices.Concat(encoded[:len(encoded)-5], []byte{tagErrors + 1}, encoded[len(encoded)-5:])
+	later := slices.Concat(encoded[:len(encoded)-5], []byte{tagReceipts + 1}, encoded[len(encoded)-5:])
 	if _, _, err := Decode(later); !errors.Is(err, stream.ErrNewer) {
 		t.Errorf("an unknown field: %v", err)
 	}

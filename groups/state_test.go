@@ -37,6 +37,7 @@ var extensionState = map[string]func(*extension){
 	"flow":     func(x *extension) { x.flow = &flowing{State: flow.New(stream.MaxID)} },
 
 	"failures": nil, // see TestErrors
+	"receipts": nil, // see TestReceiptsInAnImage
 
 	"rules": nil, "retries": nil, "returned": nil, "stuck": nil, "tallyFrom": nil, "passes": nil, "viewEpoch": nil,
 }

@@ -35,7 +35,7 @@ func applyXGroupCreate(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	}
 	g := o.Groups.Create(op.Group, startOf(o, op), entriesReadOf(o, op))
 	g.SetOptions(changeOptions(op, policy.Values{}))
-	delete(scratchOf(m).timings.groups, queueName{op.DB, string(op.Key), string(op.Group), true})
+	scratchOf(m).timings.forget(op.DB, op.Key, op.Group)
 	governGroup(m, o, g)
 	groupBegins(m, o, g)
 	if first := o.Stream.FirstID(); o.Stream.Len() > 0 && !g.LastID().Less(first) && op.Improved(machine.GroupStart, 3) {

@@ -58,6 +58,7 @@ type Timings struct {
 	Waiting Durations // from the time in an entry's id to its first delivery
 	Working Durations // from a delivery until it is acknowledged or given back
 
+	name   queueName
 	keptMS int64 // time of the last look, or of the last use if the group has options
 }
 
@@ -84,23 +85,33 @@ func (t *Timings) worked(g *groups.Group, id stream.ID, nowMS int64) {
 // timingBook has the timings of a machine.
 type timingBook struct {
 	groups map[queueName]*Timings
+	last   *Timings // the last that find has found, or nil
 }
 
 // find returns the timings of a group. It begins them if fewer than `room` groups have some.
 func (b *timingBook) find(db int, key, group []byte, room int) *Timings {
+	if t := b.last; t != nil && t.name.db == db && t.name.key == string(key) && t.name.group == string(group) {
+		return t
+	}
 	t := b.groups[queueName{db, string(key), string(group), true}]
-	if t != nil || len(b.groups) >= room || len(key)+len(group) > maxTimedName {
+	if b.last = t; t != nil || len(b.groups) >= room || len(key)+len(group) > maxTimedName {
 		return t
 	}
 	if b.groups == nil {
 		b.groups = map[queueName]*Timings{}
 	}
-	t = new(Timings)
-	b.groups[queueName{db, string(key), string(group), true}] = t
+	t = &Timings{name: queueName{db, string(key), string(group), true}}
+	b.groups[t.name] = t
 	return t
 }
 
+func (b *timingBook) forget(db int, key, group []byte) {
+	b.last = nil
+	delete(b.groups, queueName{db, string(key), string(group), true})
+}
+
 func (b *timingBook) expire(nowMS int64) {
+	b.last = nil
 	maps.DeleteFunc(b.groups, func(_ queueName, t *Timings) bool { return nowMS-t.keptMS > timedForMS })
 }
 

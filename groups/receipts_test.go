@@ -1,0 +1,26 @@
+package groups
+
+import (
+	"testing"
+
+	"github.com/streamd/streamd/stream"
+)
+
+func TestReceiptsInAnImage(t *testing.T) {
+	x, name, id, want := New(), []byte("g"), stream.ID{MS: 1}, Receipt{7, 9}
+	g := x.Create(name, id, 1)
+	g.Put(id, g.AddConsumer(name, 7), 7, 1)
+	g.SetReceipt(id, want)
+	image := x.Freeze()
+	if x.Get(name).Ack(id); x.Get(name).Receipt(id) != (Receipt{}) || x.Encode(nil)[0] != 1 {
+		t.Error("a receipt outlasts its delivery")
+	}
+	encoded := image.Encode(nil)
+	if again, _, err := Decode(encoded); err != nil || again.Get(name).Receipt(id) != want {
+		t.Fatalf("the image has lost its receipt: %v", err)
+	}
+	encoded[len(encoded)-5]++ // the ms of the id
+	if _, _, err := Decode(encoded); err == nil {
+		t.Error("a receipt without a delivery is accepted")
+	}
+}
