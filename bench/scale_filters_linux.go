@@ -85,7 +85,7 @@ func routeByTag(r *costRun) error {
 	read := func(i int) []string {
 		return []string{"XREADGROUP", "GROUP", tagName(i), "c", "BLOCK", "0", "STREAMS", filteredKey, ">"}
 	}
-	err := whileBlocked(r, min(groups, mostBlocked), adds, read, func() error {
+	err := whileBlocked(r, min(groups, maxBlocked), adds, read, func() error {
 		return timeFilteredAdds(r, "2,000 XADDs, readers wait", adds, "t", tag)
 	})
 	if err != nil {
@@ -97,11 +97,11 @@ func routeByTag(r *costRun) error {
 	return r.restart()
 }
 
-// mostBlocked keeps the readers of a load below the default of maxclients.
-const mostBlocked = 9000
+// maxBlocked keeps the readers of a load below the default of maxclients.
+const maxBlocked = 9000
 
 func wakeByTag(r *costRun) error {
-	readers, adds := min(r.many(2000), mostBlocked), r.largeRun.many(500)
+	readers, adds := min(r.many(2000), maxBlocked), r.largeRun.many(500)
 	for _, filter := range []string{".k==", ".k+0=="} { // the second has no tag
 		read := func(i int) []string {
 			return []string{"XREAD", "BLOCK", "0", "FILTER", filter + strconv.Itoa(i), "STREAMS", filteredKey, "$"}

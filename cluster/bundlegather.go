@@ -121,7 +121,7 @@ func (s *bundledShard) gather(ctx context.Context, g *gathering) error {
 	if err != nil {
 		return fmt.Errorf("fetch the list of bundles: %w", err)
 	}
-	names, err := s.holdIncoming(g.Index, list)
+	names, err := s.pinIncoming(g.Index, list)
 	if err != nil {
 		return err
 	}
@@ -187,14 +187,14 @@ func (s *bundledShard) fetchOne(ctx context.Context, g *gathering, f fetcher, na
 	return err
 }
 
-// holdIncoming holds the bundles of the next snapshot instead of those of an earlier pass.
-func (s *bundledShard) holdIncoming(index uint64, list []byte) ([]bundles.Name, error) {
+// pinIncoming pins the bundles of the next snapshot instead of those of an earlier pass.
+func (s *bundledShard) pinIncoming(index uint64, list []byte) ([]bundles.Name, error) {
 	names, err := splitNames(list)
 	if err != nil {
 		return nil, err
 	}
-	s.holding <- struct{}{}
-	defer func() { <-s.holding }()
+	s.pinLock <- struct{}{}
+	defer func() { <-s.pinLock }()
 	s.hold(&s.incoming, index, names)
 	o := &s.node.options
 	return names, store.Incoming.Save(o.FS, o.Dir, s.id, index, list)
@@ -218,8 +218,8 @@ func (s *bundledShard) loadIncoming() {
 
 // dropIncoming ends the hold if the snapshot of an index has outdated it, or the shard is away.
 func (s *bundledShard) dropIncoming(index uint64, away bool) {
-	s.holding <- struct{}{}
-	defer func() { <-s.holding }()
+	s.pinLock <- struct{}{}
+	defer func() { <-s.pinLock }()
 	// A leader that has just added this node may ask before the node hears that it has the shard.
 	away = away && time.Since(s.group.Raft().LastContact()) > gatherSilence
 	if in := s.incoming.Load(); in != nil && (away || in.index <= index) {

@@ -15,8 +15,9 @@ import (
 const (
 	// lackPause is the time between two attempts, on either side.
 	lackPause = time.Second
-	// retryAtMost bounds the growing pause between attempts to build the state without any news.
-	retryAtMost = time.Minute
+	// maxRebuildBackoff bounds the growing pause between attempts to build the state without any
+	// news.
+	maxRebuildBackoff = time.Minute
 )
 
 // tendDamage writes a snapshot when a further bundle cannot be healed. Logged ops may have read the
@@ -94,7 +95,7 @@ func (s *bundledShard) overcomeLack() {
 	for ; lack != nil; lack = s.group.Lack() {
 		if s.snapshotIndex() >= lack.Index || s.obtains(lack.Bundle) || time.Since(tried) >= wait {
 			s.group.Retry()
-			tried, wait = time.Now(), min(2*wait, retryAtMost)
+			tried, wait = time.Now(), min(2*wait, maxRebuildBackoff)
 		}
 		if s.group.Lack() != nil && (!n.pause(lackPause) || s.away() || s.group.Unborn()) {
 			return

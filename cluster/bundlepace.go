@@ -19,21 +19,21 @@ const (
 	fewEntries = 4
 )
 
-// pacedFollower is a peer.Follower.
-type pacedFollower struct {
+// throttledFollower is a peer.Follower.
+type throttledFollower struct {
 	*group.Group
 	shard  *bundledShard
 	commit atomic.Uint64 // the commit index that the leader has told last
 }
 
 // hasBundles reports whether the node has bundles. Other nodes are not paced.
-func (f *pacedFollower) hasBundles() bool {
+func (f *throttledFollower) hasBundles() bool {
 	stats := f.shard.files.Stats()
 	return stats.Bundles > 0 || stats.PendingBytes > 0 || stats.Damaged > 0
 }
 
 // LimitCommit implements peer.Follower.
-func (f *pacedFollower) LimitCommit(commit uint64) uint64 {
+func (f *throttledFollower) LimitCommit(commit uint64) uint64 {
 	f.commit.Store(commit)
 	first, count := f.Queued()
 	switch {
@@ -50,7 +50,7 @@ func (f *pacedFollower) LimitCommit(commit uint64) uint64 {
 
 // Overloaded implements peer.Follower. A short queue ends the delay, because only the leader's next
 // request fills it again.
-func (f *pacedFollower) Overloaded() bool {
+func (f *throttledFollower) Overloaded() bool {
 	first, count := f.Queued()
 	if count <= fewEntries || !f.hasBundles() {
 		return false

@@ -54,7 +54,7 @@ type bundledShard struct {
 
 	tidying, trimming, saving, recovering, yielding atomic.Bool // see chore
 
-	holding  chan struct{}        // has a token while durable, incoming or the note store.Incoming change
+	pinLock  chan struct{}        // has a token while durable, incoming or the note store.Incoming change
 	durable  atomic.Pointer[held] // of the newest snapshot
 	incoming atomic.Pointer[held] // of a snapshot that a leader is about to send, or nil
 
@@ -73,22 +73,22 @@ type held struct {
 // open reads the shard's notes, and opens its group.
 func (s *bundledShard) open(o group.Options) (*group.Group, error) {
 	n := s.node
-	s.files, s.holding, s.transfers = n.options.Bundles.Store, make(chan struct{}, 1), map[string]*catchUp{}
+	s.files, s.pinLock, s.transfers = n.options.Bundles.Store, make(chan struct{}, 1), map[string]*catchUp{}
 	moved, _, err := store.Moved.Load(n.options.FS, n.options.Dir, s.id)
 	if err != nil {
 		return nil, err
 	}
 	s.moved.Store(moved)
 	s.loadIncoming()
-	if err := s.holdDurable(); err != nil {
+	if err := s.pinDurable(); err != nil {
 		return nil, err
 	}
-	s.snapshots.AfterCommit(s.holdDurable)
+	s.snapshots.AfterCommit(s.pinDurable)
 	o.Peers, o.Released, o.Unloaded = bundlesFirst{s.transport, s}, s.released, o.Unloaded || s.released(s.snapshotIndex())
 	if s.group, err = group.Open(o); err != nil {
 		return nil, err
 	}
-	s.transport.UseFollower(&pacedFollower{Group: s.group, shard: s})
+	s.transport.UseFollower(&throttledFollower{Group: s.group, shard: s})
 	n.bundled[s.id] = s
 	return s.group, nil
 }
@@ -120,11 +120,11 @@ func (s *bundledShard) named() (index uint64, names []bundles.Name, err error) {
 	return meta.Index, names, nil
 }
 
-// holdDurable holds the bundles of the newest snapshot instead of those of the one before. Until
-// now they were held by the snapshot's image, or as incoming.
-func (s *bundledShard) holdDurable() error {
-	s.holding <- struct{}{}
-	defer func() { <-s.holding }()
+// pinDurable pins the bundles of the newest snapshot instead of those of the one before. Until
+// now they were pinned by the snapshot's image, or as incoming.
+func (s *bundledShard) pinDurable() error {
+	s.pinLock <- struct{}{}
+	defer func() { <-s.pinLock }()
 	index, names, err := s.named()
 	if err != nil {
 		return err

@@ -27,8 +27,8 @@ func (n *Node) compareClocks() {
 	n.learned()
 }
 
-// lookAtClock adds a node's clock to its view, and converts the view's times to the time in use.
-func (n *Node) lookAtClock(v *NodeView) {
+// addClockToView adds a node's clock to its view, and converts the view's times to the time in use.
+func (n *Node) addClockToView(v *NodeView) {
 	clock := n.options.Clock
 	v.Asked, v.Heard = clock.At(v.Asked), clock.At(v.Heard)
 	if v.ID == n.identity.NodeID {

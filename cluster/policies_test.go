@@ -164,8 +164,8 @@ func TestPoliciesOfABackup(t *testing.T) {
 	})
 }
 
-// TestReplacePolicy: a user whose rights were checked against one policy cannot change another one
-// that has got its name meanwhile.
+// TestReplacePolicy: a user whose permissions were checked against one policy cannot change another
+// one that has got its name meanwhile.
 func TestReplacePolicy(t *testing.T) {
 	in(t, func(base *nodeKit) {
 		k := newPolicyKit(base)

@@ -13,9 +13,9 @@ import (
 	"github.com/streamd/streamd/internal/slots"
 )
 
-// parentPatience is how long a replica of a child that serves elsewhere waits for its own parent to
+// parentTimeout is how long a replica of a child that serves elsewhere waits for its own parent to
 // reach the split. Then it asks for a snapshot.
-const parentPatience = 3 * time.Second
+const parentTimeout = 3 * time.Second
 
 // family is the group.Family of a node's shards.
 type family struct{ node *Node }
@@ -112,7 +112,7 @@ func (s *bundledShard) tendSplit() {
 		s.orphaned = time.Now()
 	}
 	newcomer := sp != nil && !slices.Contains(sp.Voters, n.identity.NodeID)
-	s.asks.Store(newcomer || !s.orphaned.IsZero() && time.Since(s.orphaned) >= parentPatience)
+	s.asks.Store(newcomer || !s.orphaned.IsZero() && time.Since(s.orphaned) >= parentTimeout)
 }
 
 func (s *bundledShard) saveAfterSplit() {

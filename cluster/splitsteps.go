@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// splitAgain is the pause between two looks at a split that is under way.
-	splitAgain = 50 * time.Millisecond
+	// splitPollInterval is the pause between two checks of a split that is under way.
+	splitPollInterval = 50 * time.Millisecond
 	// pauseWithin bounds one wait for the parent's long commands.
 	pauseWithin = time.Minute
 )
@@ -55,7 +55,7 @@ func (d *splitDriver) run() {
 		var again <-chan time.Time
 		waits := ""
 		if sp := state.splitting(); sp != nil {
-			waits, again = d.step(state, sp), time.After(splitAgain)
+			waits, again = d.step(state, sp), time.After(splitPollInterval)
 		}
 		d.waitFor(waits)
 		select {
@@ -211,8 +211,8 @@ func (n *Node) replicaOn(id string, group uint16) groupState {
 	return *cmp.Or(said.of(group), &groupState{})
 }
 
-// lookAtSplit describes the split that is under way.
-func (n *Node) lookAtSplit(state *metaState) facts.Split {
+// describeSplit describes the split that is under way.
+func (n *Node) describeSplit(state *metaState) facts.Split {
 	sp := state.splitting()
 	if sp == nil {
 		return facts.Split{}

@@ -89,7 +89,7 @@ func (n *Node) look() *View {
 	v := &View{
 		Cluster: n.identity.ClusterID, Self: n.identity.NodeID, Epoch: state.Revision, Level: state.Level,
 		Policies: state.Policies.List, Libraries: state.Libraries, Users: state.Users.Users, Current: current,
-		Split: n.lookAtSplit(state), Replicas: state.Replicas,
+		Split: n.describeSplit(state), Replicas: state.Replicas,
 	}
 	if !v.Current && v.Users.Revision < n.former.Revision {
 		v.Users = n.former
@@ -132,7 +132,7 @@ func (n *Node) look() *View {
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
 			nv.Users = n.ownUsers()
 		}
-		n.lookAtClock(&nv)
+		n.addClockToView(&nv)
 		v.Nodes = append(v.Nodes, nv)
 	}
 	n.watch.mu.Unlock()

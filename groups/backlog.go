@@ -34,7 +34,7 @@ func (g *Group) RoughBacklog(s *stream.Stream) (b Backlog) {
 		looked, b.Unread = f.Looked(), f.CountAbove(readTo)
 		oldest, _ = f.Oldest()
 	}
-	if b.Unread += mostAbove(s, looked); b.Unread > 0 {
+	if b.Unread += maxAbove(s, looked); b.Unread > 0 {
 		b.Lag, b.Oldest = b.Unread, higher(higher(oldest, g.last), s.FirstID())
 	}
 	return g.completed(b)

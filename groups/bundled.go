@@ -10,8 +10,8 @@ import (
 // them, it leaves that to the next delivery or CatchUp. Bundles are state, so all replicas agree.
 // The exception is an append after unread entries were removed: LastID moves as it does in memory.
 
-// mostAbove is countAbove, but counts bundles whole.
-func mostAbove(s *stream.Stream, id stream.ID) int64 {
+// maxAbove is countAbove, but counts bundles whole.
+func maxAbove(s *stream.Stream, id stream.ID) int64 {
 	if !s.Bundled() || !id.Less(s.LastBundledID()) {
 		return countAbove(s, id)
 	}

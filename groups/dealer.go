@@ -19,8 +19,8 @@ const (
 	loadedPerStep = 8 << 10
 	// lookEveryMS is how often CatchUp looks at more of a long backlog.
 	lookEveryMS = 2
-	// mostWatched is the largest number of groups for which WatchBacklogs does its work.
-	mostWatched = 64
+	// maxWatched is the largest number of groups for which WatchBacklogs does its work.
+	maxWatched = 64
 )
 
 // Dealer delivers the entries of a group that has a flow:
@@ -257,13 +257,13 @@ func (d *Dealer) Expect(entries int64) {
 	d.seeker.Reset()
 }
 
-// leastScattered is the number of unread entries from which on they hardly are in the processor's
+// minScattered is the number of unread entries from which on they hardly are in the processor's
 // cache.
-const leastScattered = 10_000
+const minScattered = 10_000
 
 // seekTurns finds the entries of the next turns together, if they are scattered over a backlog.
 func (d *Dealer) seekTurns() {
-	if d.to == nil || !d.f.Rules().Turns || d.f.NumListed() < leastScattered || !d.f.HasRoom() {
+	if d.to == nil || !d.f.Rules().Turns || d.f.NumListed() < minScattered || !d.f.HasRoom() {
 		d.expected = 0
 		return
 	}
@@ -422,7 +422,7 @@ func (g *Group) LookSoon(s *stream.Stream, nowMS int64) {
 	if f.Rules().Filter != "" && f.unseen(s) {
 		g.mustOwn()
 		f.lookAtMS = nowMS
-	} else if s.Len() >= FlowSteps/2 && f.NumUnlinked()+mostAbove(s, f.Looked()) >= FlowSteps/2 {
+	} else if s.Len() >= FlowSteps/2 && f.NumUnlinked()+maxAbove(s, f.Looked()) >= FlowSteps/2 {
 		g.mustOwn()
 		f.lookAtMS = nowMS + lookEveryMS
 	}
@@ -431,7 +431,7 @@ func (g *Group) LookSoon(s *stream.Stream, nowMS int64) {
 // WatchBacklogs is called after each append to s. Now and then it calls LookSoon, so that a reader
 // finds the keys known even if nobody has read for long.
 func (x *Set) WatchBacklogs(s *stream.Stream, nowMS int64) {
-	if s.EntriesAdded()%(FlowSteps/2) == 0 && x.Len() <= mostWatched {
+	if s.EntriesAdded()%(FlowSteps/2) == 0 && x.Len() <= maxWatched {
 		x.updateSome(func(g *Group) bool { return g.flowing() != nil }, func(g *Group) { g.LookSoon(s, nowMS) })
 	}
 }

@@ -20,9 +20,9 @@ var FewGroups = 16
 // index when another group is touched or the index is used.
 type index struct {
 	nowMS   int64 // the latest time for which the index was used
-	places  map[string]*place
+	places  map[string]*indexEntry
 	touched *Group
-	at      *place // entry of touched in places
+	at      *indexEntry // entry of touched in places
 
 	read  *btrees.Tree[readItem] // all groups, ordered by how far they have read; idle ones come last
 	due   *btrees.Tree[timeItem] // groups with work to do, by a lower bound for its due time
@@ -47,8 +47,8 @@ type index struct {
 	uncounted, large []string
 }
 
-// place is the index's data about a group.
-type place struct {
+// indexEntry is the index's data about a group.
+type indexEntry struct {
 	route *route // nil: the group is not in index.router
 
 	name    string
@@ -190,7 +190,7 @@ func (ix *index) ask(x *Set, count int) {
 }
 
 func emptyIndex() *index {
-	return &index{places: map[string]*place{}, read: btrees.New(readLess), due: btrees.New(timeLess), watch: map[string]bool{}}
+	return &index{places: map[string]*indexEntry{}, read: btrees.New(readLess), due: btrees.New(timeLess), watch: map[string]bool{}}
 }
 
 // newIndex makes the complete index. No command runs meanwhile, so the trees are built from sorted
@@ -198,10 +198,10 @@ func emptyIndex() *index {
 func newIndex(x *Set) *index {
 	n := btrees.MapOf(&x.groups).Len()
 	ix := emptyIndex()
-	ix.places = make(map[string]*place, n)
-	places, read, due := make([]place, 0, n), make([]readItem, 0, n), []timeItem(nil)
+	ix.places = make(map[string]*indexEntry, n)
+	places, read, due := make([]indexEntry, 0, n), make([]readItem, 0, n), []timeItem(nil)
 	x.scan(func(name string, g *Group) bool {
-		places = append(places, place{name: name, last: g.last, idle: g.Idle(), watched: g.watched(), simple: g.simple(), dueMS: g.Due(0)})
+		places = append(places, indexEntry{name: name, last: g.last, idle: g.Idle(), watched: g.watched(), simple: g.simple(), dueMS: g.Due(0)})
 		p := &places[len(places)-1]
 		ix.places[name] = p
 		read = append(read, readItem{p.idle, p.last, name})
@@ -251,7 +251,7 @@ const indexBytes = 256
 
 // add adds a new group to the index.
 func (ix *index) add(g *Group) {
-	p := &place{name: string(g.name), last: g.last, idle: g.Idle(), dueMS: noTime, counted: ix.pending != nil && g.pending == 0}
+	p := &indexEntry{name: string(g.name), last: g.last, idle: g.Idle(), dueMS: noTime, counted: ix.pending != nil && g.pending == 0}
 	ix.places[p.name] = p
 	btrees.Of(ix.read).Set(readItem{p.idle, p.last, p.name})
 	if ix.asked != nil {
@@ -272,7 +272,7 @@ func (ix *index) touch(g *Group) {
 	ix.touched, ix.at = g, ix.places[text(g.name)]
 }
 
-// settle updates the place of the group that has changed.
+// settle updates the index entry of the group that has changed.
 func (ix *index) settle() {
 	if ix.touched != nil {
 		ix.update(ix.at, ix.touched, false)
@@ -280,9 +280,9 @@ func (ix *index) settle() {
 	}
 }
 
-// update updates the place of a group. Unless exact is true, the due time may stay too early,
+// update updates the index entry of a group. Unless exact is true, the due time may stay too early,
 // because an unnecessary check costs less than moving the item with each change.
-func (ix *index) update(p *place, g *Group, exact bool) {
+func (ix *index) update(p *indexEntry, g *Group, exact bool) {
 	ix.outdate(p)
 	p.simple = g.simple()
 	due := g.Due(ix.nowMS)
@@ -304,7 +304,7 @@ func (ix *index) update(p *place, g *Group, exact bool) {
 }
 
 // fileRead moves a group to its place in ix.read.
-func (ix *index) fileRead(p *place, idle bool, last stream.ID) {
+func (ix *index) fileRead(p *indexEntry, idle bool, last stream.ID) {
 	if idle != p.idle || last != p.last {
 		btrees.Of(ix.read).Delete(readItem{p.idle, p.last, p.name})
 		p.idle, p.last = idle, last

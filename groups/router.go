@@ -43,7 +43,7 @@ type route struct {
 	sureTo stream.ID // siftsInMemory was true during this rest with this LastBundledID
 
 	name   string
-	place  *place
+	place  *indexEntry
 	filter *filter.Filter
 	item   *filter.Item[*route]
 }
@@ -72,7 +72,7 @@ func (v *router) find(name string) (at int, found bool) {
 }
 
 // set gives a group the filter f, which may be nil. p is nil if the group was destroyed.
-func (v *router) set(name string, p *place, f *filter.Filter) {
+func (v *router) set(name string, p *indexEntry, f *filter.Filter) {
 	at, found := v.find(name)
 	if found {
 		r := v.routes[at]
@@ -91,7 +91,7 @@ func (v *router) set(name string, p *place, f *filter.Filter) {
 }
 
 // stir ends the rest of a group. index.update then gives it its true place. v may be nil.
-func (v *router) stir(p *place) {
+func (v *router) stir(p *indexEntry) {
 	if r := p.route; r != nil {
 		if r.atHead {
 			*v.numAtHead(p.idle)--
@@ -118,7 +118,7 @@ func (v *router) lowestAtHead(idle bool) stream.ID {
 
 // spanOf is concern.spanOf for the group at p. No entry is ahead of a group at the head, as long as
 // the caller has called leaveHead.
-func (p *place) spanOf(c concern, g *Group) (s span, ok bool) {
+func (p *indexEntry) spanOf(c concern, g *Group) (s span, ok bool) {
 	if c >= aheadOf && c < seenBy && p.route != nil && p.route.atHead {
 		return s, false
 	}

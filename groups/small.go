@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// mostSmallBytes bounds the memory of a small set.
-	mostSmallBytes = 8 << 10
-	// mostPlainConsumers bounds the consumers of each group that Plain accepts.
-	mostPlainConsumers = 32
+	// maxSmallBytes bounds the memory of a small set.
+	maxSmallBytes = 8 << 10
+	// maxPlainConsumers bounds the consumers of each group that Plain accepts.
+	maxPlainConsumers = 32
 )
 
 // Small reports whether the set has so little content that Encode and Decode take next to no time.
 func (x *Set) Small() bool {
-	return btrees.MapOf(&x.groups).Len() <= FewGroups && x.sizeBytes <= mostSmallBytes
+	return btrees.MapOf(&x.groups).Len() <= FewGroups && x.sizeBytes <= maxSmallBytes
 }
 
 // Plain reports whether src is exactly one valid encoding of a simple set: with few groups and
@@ -31,7 +31,7 @@ type plainGroup struct {
 
 // eachPlain is Plain, and visits each group that it has checked.
 func eachPlain(src []byte, visit func(plainGroup)) bool {
-	if len(src) == 0 || len(src) > mostSmallBytes || src[0] != 1 {
+	if len(src) == 0 || len(src) > maxSmallBytes || src[0] != 1 {
 		return false
 	}
 	d := decoder{src: src[1:], version: 1}
@@ -54,9 +54,9 @@ func eachPlain(src []byte, visit func(plainGroup)) bool {
 
 // plainGroup reads the part of a group's encoding that follows the entries-read counter.
 func (d *decoder) plainGroup(g *plainGroup) bool {
-	var pending, owned [mostPlainConsumers + 1]uint64
+	var pending, owned [maxPlainConsumers + 1]uint64
 	consumers := d.count(4)
-	if consumers > mostPlainConsumers {
+	if consumers > maxPlainConsumers {
 		return false
 	}
 	var last []byte

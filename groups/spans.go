@@ -84,8 +84,8 @@ func (g *Group) buriesExpired() bool { return g.Rules() != nil && g.Rules().Buri
 // spans has the ranges of all groups for one concern.
 type spans struct {
 	tree  *btrees.Tree[spanItem]
-	filed map[*place]span
-	stale []*place // groups that have changed or gone since they were filed
+	filed map[*indexEntry]span
+	stale []*indexEntry // groups that have changed or gone since they were filed
 }
 
 type spanItem struct {
@@ -119,7 +119,7 @@ func (x *Set) TakeSteps() (steps int) {
 }
 
 // outdate notes that the ranges of a group may have changed.
-func (ix *index) outdate(p *place) {
+func (ix *index) outdate(p *indexEntry) {
 	if ix.sorted&^p.stale == 0 {
 		return
 	}
@@ -173,7 +173,7 @@ func (ix *index) sort(x *Set, c concern) {
 		}
 		return true
 	})
-	s := &spans{tree: btrees.New(spanLess), filed: make(map[*place]span, len(items))}
+	s := &spans{tree: btrees.New(spanLess), filed: make(map[*indexEntry]span, len(items))}
 	for _, item := range items {
 		s.filed[ix.places[item.name]] = item.span
 	}

@@ -87,10 +87,10 @@ func (x *Set) LoseIdle(id stream.ID) (needed bool) {
 }
 
 // Joining or leaving a tally takes several times as long as counting an entry. So one call moves
-// one group for each movedShare that it visits, and lets leastJoining more join.
+// one group for each movedShare that it visits, and lets minJoining more join.
 const (
-	movedShare   = 4
-	leastJoining = 256
+	movedShare = 4
+	minJoining = 256
 )
 
 // miss calls change for the groups that need the entry id, unless the tally counts the entry for
@@ -119,7 +119,7 @@ func (x *Set) miss(t tally, id stream.ID, change func(*Group)) (tallied bool) {
 	if x.Pending(id) {
 		x.find(pendingIn, id, needs)
 	}
-	joining := leastJoining + len(x.found)/movedShare
+	joining := minJoining + len(x.found)/movedShare
 	x.updateFound(func(g *Group) {
 		// The group's own counter tells the codec that the group has something to write.
 		if change(g); joining > 0 && g.ext != nil && *t.counter(&g.ext.counters) > 0 &&

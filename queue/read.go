@@ -59,7 +59,7 @@ func (w *worker) start(reply any) int {
 		var parts [4]any
 		copy(parts[:], as[[]any](entry))
 		d := &delivery{id: as[string](parts[0]), attempt: int(as[int64](parts[2])), receipt: as[string](parts[3])}
-		if w.hold(values, d); w.reading.Err() != nil {
+		if w.admit(values, d); w.reading.Err() != nil {
 			w.finish(d, outcome{verb: giveBack})
 		} else {
 			go w.handle(d, as[[]any](parts[1]))
@@ -68,8 +68,8 @@ func (w *worker) start(reply any) int {
 	return len(entries)
 }
 
-// hold gives a delivery a slot and a context.
-func (w *worker) hold(values context.Context, d *delivery) {
+// admit gives a delivery a slot and a context.
+func (w *worker) admit(values context.Context, d *delivery) {
 	d.ctx, d.cancel = context.WithCancelCause(values)
 	if w.timeout > 0 {
 		limited, stopTimer := context.WithTimeout(d.ctx, w.timeout)

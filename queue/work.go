@@ -113,16 +113,16 @@ func (w *worker) run(ctx context.Context) error {
 		return w.unlessStopped(ctx, err)
 	}
 
-	holding, stopHolding := context.WithCancel(context.WithoutCancel(ctx))
+	backgroundCtx, stopBackground := context.WithCancel(context.WithoutCancel(ctx))
 	var background sync.WaitGroup
-	background.Go(func() { w.sendHeartbeats(holding) })
-	background.Go(func() { w.settleAll(holding) })
+	background.Go(func() { w.sendHeartbeats(backgroundCtx) })
+	background.Go(func() { w.settleAll(backgroundCtx) })
 	if err := w.unlessStopped(reading, w.readAll(reading, l)); err != nil {
 		fail(err)
 	}
 	stopReading()
 	err := w.drain()
-	stopHolding()
+	stopBackground()
 	background.Wait()
 	if err = errors.Join(context.Cause(failed), err); err == nil {
 		// This lets the next consumer of SINGLE take over at once. A failure loses nothing.

@@ -10,9 +10,9 @@ import (
 // that of Redis 8.10, and one of the older types. Portable returns a payload unchanged if it needs
 // no conversion, has no such form, or is one that Decode refuses.
 //
-// mended is not empty if the payload of a stream had a wrong number of entries, which was
+// correction is not empty if the payload of a stream had a wrong number of entries, which was
 // corrected. Redis before 5.0.0 could miscount them, and later versions have kept the number.
-func Portable(payload []byte) (portable []byte, mended string) {
+func Portable(payload []byte) (portable []byte, correction string) {
 	end := len(payload) - tailBytes
 	if end < 1 {
 		return payload, ""
@@ -29,13 +29,13 @@ func Portable(payload []byte) (portable []byte, mended string) {
 		return payload, "" // Decode reports the type
 	case isStream(kind):
 		if counted, said, there := recount(value); said != there {
-			value, mended = counted, fmt.Sprintf("%d entries, not %d as its payload says", there, said)
+			value, correction = counted, fmt.Sprintf("%d entries, not %d as its payload says", there, said)
 		}
 	}
-	if mended == "" && version <= newest && want != 0 || want != 0 && want != sum(payload[:end+2]) {
+	if correction == "" && version <= newest && want != 0 || want != 0 && want != sum(payload[:end+2]) {
 		return payload, ""
 	}
-	return seal(value, 0, min(version, newest)), mended
+	return seal(value, 0, min(version, newest)), correction
 }
 
 func isStream(kind byte) bool {

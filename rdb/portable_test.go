@@ -14,10 +14,10 @@ func TestPortable(t *testing.T) {
 	hash := unhex(t, "16"+"02"+"0166"+"0176"+"00d8c32cbb030000"+"0167"+"0177"+"ffffffffffffffff")
 	names := payloadOf(t, "1f"+"01"+"02"+"0161"+"0162"+"0178"+"0179")
 	for _, test := range []struct {
-		name          string
-		payload       []byte
-		kind          byte
-		value, mended string
+		name              string
+		payload           []byte
+		kind              byte
+		value, correction string
 	}{
 		{"Valkey's deadlines", seal(bytes.Clone(hash), 0, 80), typeHashTimed, "f=v@4102444800000 g=w@0 ", ""},
 		{"shared names", names, typeHash, "a=x b=y ", ""},
@@ -28,12 +28,12 @@ func TestPortable(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			before := bytes.Clone(test.payload)
-			got, mended := Portable(test.payload)
+			got, correction := Portable(test.payload)
 			if !bytes.Equal(before, test.payload) {
 				t.Error("the client's payload was changed")
 			}
-			if mended != test.mended || got[0] != test.kind || binary.LittleEndian.Uint16(got[len(got)-tailBytes:]) > newest {
-				t.Errorf("%x, mended: %s", got, mended)
+			if correction != test.correction || got[0] != test.kind || binary.LittleEndian.Uint16(got[len(got)-tailBytes:]) > newest {
+				t.Errorf("%x, mended: %s", got, correction)
 			}
 			v := decode(t, got)
 			value := string(v.Text)
@@ -63,7 +63,7 @@ func TestPortable(t *testing.T) {
 		"torn stream": seal([]byte{typeStream, 5, 1}, 0, 9), "a module's": seal([]byte{7, 1}, 0, 12),
 		"a later type": seal([]byte{99, 1}, 0, 18),
 	} {
-		if got, mended := Portable(payload); !bytes.Equal(got, payload) || mended != "" {
+		if got, correction := Portable(payload); !bytes.Equal(got, payload) || correction != "" {
 			t.Errorf("%s: %x became %x", name, payload, got)
 		}
 	}

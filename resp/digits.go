@@ -32,10 +32,10 @@ func (s scaled) times(by scaled) scaled {
 const (
 	firstPower = -348 // decimal exponent of powers[0]
 	powerStep  = 8
-	// leastScale and mostScale bound the exponent of a number that was multiplied by a power of
+	// minScale and maxScale bound the exponent of a number that was multiplied by a power of
 	// ten. Then its whole part has at most 32 bits.
-	leastScale = -60
-	mostScale  = -32
+	minScale = -60
+	maxScale = -32
 )
 
 // powers has every eighth power of ten.
@@ -57,14 +57,14 @@ var powers = func() (list [87]scaled) {
 }()
 
 // powerFor returns the power of ten that scales a number with the binary exponent exp to between
-// leastScale and mostScale. ten is the decimal exponent of that power.
+// minScale and maxScale. ten is the decimal exponent of that power.
 func powerFor(exp int) (power scaled, ten int) {
 	i := (int(float64(-(exp+len(powers)))*math.Log10(2)) - firstPower) / powerStep
 	for {
 		switch scale := exp + powers[i].exp + 64; {
-		case scale < leastScale:
+		case scale < minScale:
 			i++
-		case scale > mostScale:
+		case scale > maxScale:
 			i--
 		default:
 			return powers[i], firstPower + i*powerStep

@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// mostBackups bounds the backups that are read at a time: each keeps its files on the disk.
-const mostBackups = 16
+// maxBackups bounds the backups that are read at a time: each keeps its files on the disk.
+const maxBackups = 16
 
 // backups is the session.Backups of a server.
 type backups struct {
@@ -35,7 +35,7 @@ func (b *backups) Begin(ctx context.Context, shard string) ([]byte, error) {
 	}
 	b.server.executor.RewriteDamaged(ctx)
 	var e cluster.Export
-	id, err := b.Table.Begin(mostBackups, shards, func() (s exports.Snapshot, err error) {
+	id, err := b.Table.Begin(maxBackups, shards, func() (s exports.Snapshot, err error) {
 		if e, s.File, err = open(); err != nil {
 			return s, err
 		}

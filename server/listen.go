@@ -78,9 +78,9 @@ func (s *Server) listenHTTP() (err error) {
 
 const loopback = "127.0.0.1"
 
-// leastConsoleFiles is the lowest limit of open files at which the server spends descriptors on a
+// minConsoleFiles is the lowest limit of open files at which the server spends descriptors on a
 // port that nobody has asked for.
-const leastConsoleFiles = 1024
+const minConsoleFiles = 1024
 
 // opensConsolePort reports whether Options.ConsolePort is used. It is used only if clients can reach
 // the server at 127.0.0.1 without TLS, so that the console lets in nobody who was kept out.
@@ -90,7 +90,7 @@ func (s *Server) opensConsolePort() bool {
 		return false
 	}
 	var l unix.Rlimit
-	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil && l.Cur < leastConsoleFiles {
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil && l.Cur < minConsoleFiles {
 		return false
 	}
 	return slices.ContainsFunc(st.Bind(), func(word string) bool {

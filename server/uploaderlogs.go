@@ -47,7 +47,7 @@ func (l localLog) Snapshot(ctx context.Context) (uploader.Snapshot, error) {
 	if err != nil {
 		return uploader.Snapshot{}, err
 	}
-	return l.server.holdSnapshot(ctx, open)
+	return l.server.pinSnapshot(ctx, open)
 }
 
 // groupLog is the uploader.Log of a shard in a cluster.
@@ -76,7 +76,7 @@ func (l groupLog) Read(after journal.Position, upTo uint64, visit func(journal.C
 const exportWithin = 10 * time.Second
 
 func (l groupLog) Snapshot(ctx context.Context) (uploader.Snapshot, error) {
-	return l.server.holdSnapshot(ctx, func() (cluster.Export, aof.File, error) {
+	return l.server.pinSnapshot(ctx, func() (cluster.Export, aof.File, error) {
 		ctx, cancel := context.WithTimeout(ctx, exportWithin)
 		defer cancel()
 		for { // a new shard has a leader before the cluster has recorded its slots
@@ -93,8 +93,8 @@ func (l groupLog) Snapshot(ctx context.Context) (uploader.Snapshot, error) {
 	})
 }
 
-// holdSnapshot writes a snapshot, and keeps it and its bundles readable.
-func (s *Server) holdSnapshot(ctx context.Context, open snapshotOpener) (out uploader.Snapshot, err error) {
+// pinSnapshot writes a snapshot, and keeps it and its bundles readable.
+func (s *Server) pinSnapshot(ctx context.Context, open snapshotOpener) (out uploader.Snapshot, err error) {
 	s.executor.RewriteDamaged(ctx)
 	defer s.bundles.HoldAll()() // a newer snapshot may replace this one before its names are read
 	e, file, err := open()

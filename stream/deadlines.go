@@ -25,7 +25,7 @@ func timeIn(value []byte) int64 {
 	return int64(binary.LittleEndian.Uint32(value)) | int64(binary.LittleEndian.Uint16(value[4:]))<<32
 }
 
-// pageTime is a sealed page with its leastMS.
+// pageTime is a sealed page with its minMS.
 type pageTime struct {
 	ms int64
 	to ID
@@ -36,17 +36,17 @@ func pageTimeLess(a, b pageTime) bool { return a.ms < b.ms || a.ms == b.ms && a.
 func (t *table) setDeadline(id ID, ms int64) {
 	value, p := t.put(id)
 	putTime(value, ms)
-	t.setLeast(p, min(p.leastMS, timeIn(value)))
+	t.setLeast(p, min(p.minMS, timeIn(value)))
 }
 
-// setLeast sets the leastMS of an owned page.
+// setLeast sets the minMS of an owned page.
 func (t *table) setLeast(p *tablePage, ms int64) {
-	if ms != p.leastMS && p != t.tail {
-		btrees.Of(t.soonest).Delete(pageTime{p.leastMS, p.to})
+	if ms != p.minMS && p != t.tail {
+		btrees.Of(t.soonest).Delete(pageTime{p.minMS, p.to})
 		btrees.Of(t.soonest).Set(pageTime{ms, p.to})
 		t.noteSoonest()
 	}
-	p.leastMS = ms
+	p.minMS = ms
 }
 
 // noteSoonest is called after each change of t.soonest.
@@ -57,22 +57,22 @@ func (t *table) noteSoonest() {
 	}
 }
 
-// soonestPage returns the first of the pages with the lowest leastMS. The table must not be empty.
+// soonestPage returns the first of the pages with the lowest minMS. The table must not be empty.
 func (t *table) soonestPage() *tablePage {
-	if first, ok := btrees.Of(t.soonest).Min(); ok && first.ms <= t.tail.leastMS {
+	if first, ok := btrees.Of(t.soonest).Min(); ok && first.ms <= t.tail.minMS {
 		return t.pageFor(first.to)
 	}
 	return t.tail
 }
 
-// takeLeast removes the items of an owned page whose deadline is its leastMS, at most limit of
+// takeLeast removes the items of an owned page whose deadline is its minMS, at most limit of
 // them, and appends their ids to dst.
 func (t *table) takeLeast(dst []ID, p *tablePage, limit int) []ID {
 	kept, least := p.start, int64(Forever)
 	for i := p.start; i < len(p.ids); i++ {
 		ms := timeIn(t.value(p, i))
 		switch {
-		case ms != p.leastMS || limit == 0:
+		case ms != p.minMS || limit == 0:
 			if kept != i {
 				p.ids[kept] = p.ids[i]
 				copy(t.value(p, kept), t.value(p, i))
@@ -115,7 +115,7 @@ func (s *Stream) DelayedDeadline(id ID) (ms int64, ok bool) {
 // none.
 func (s *Stream) NextDeadline() int64 {
 	if x := s.terms(); x != nil && x.deadlines.n > 0 {
-		return min(x.deadlines.sealedMS, x.deadlines.tail.leastMS)
+		return min(x.deadlines.sealedMS, x.deadlines.tail.minMS)
 	}
 	return Forever
 }

@@ -218,7 +218,7 @@ func (q *delayQueue) add(id ID, fields [][]byte, note []byte) {
 			x = q.before(id)
 		}
 		size := delayHead + texts
-		if int(x.page.used)+size > mostDelayPage && x.page.n > 0 {
+		if int(x.page.used)+size > maxDelayPage && x.page.n > 0 {
 			q.split(x, id, size)
 			continue
 		}
@@ -238,8 +238,8 @@ func (q *delayQueue) roomFor(x delayItem, size int) *delayPage {
 	if last, _ := btrees.Of(q.pages).Max(); last.page == p {
 		more = int(p.used) // new entries mostly go to the last page
 	}
-	more = max(size, min(more, mostDelayPage-int(p.used)), leastPiece)
-	if p.front || len(p.full) == mostPieces {
+	more = max(size, min(more, maxDelayPage-int(p.used)), minPiece)
+	if p.front || len(p.full) == maxPieces {
 		return q.rebuild(x, more)
 	}
 	q.memory -= p.memory()
@@ -285,13 +285,13 @@ func (q *delayQueue) before(id ID) delayItem {
 func (q *delayQueue) split(x delayItem, id ID, size int) {
 	p, right := x.page, &delayPage{base: id.MS, epoch: q.epoch, sorted: true}
 	if p.last.Less(id) {
-		if last, _ := btrees.Of(q.pages).Max(); last.page == p && size < mostDelayPage/4 {
-			right.buf = pages.NewBuffer(mostDelayPage) // the new page will be filled as well
+		if last, _ := btrees.Of(q.pages).Max(); last.page == p && size < maxDelayPage/4 {
+			right.buf = pages.NewBuffer(maxDelayPage) // the new page will be filled as well
 		}
 	} else {
 		places := p.places(nil)
 		middle := len(places) / 2
-		if size > mostDelayPage/4 || places[len(places)-1].id.Less(id) {
+		if size > maxDelayPage/4 || places[len(places)-1].id.Less(id) {
 			middle = sort.Search(len(places), func(i int) bool { return id.Less(places[i].id) })
 		}
 		if middle < len(places) {
@@ -330,7 +330,7 @@ func (q *delayQueue) remove(x delayItem, at delayPlace) {
 		q.memory -= p.memory()
 		btrees.Of(q.pages).Delete(x)
 	} else {
-		if p.epoch != q.epoch || p.shared || !p.front && p.memory() > 2*int64(p.used)+leastPiece+delayPageBytes {
+		if p.epoch != q.epoch || p.shared || !p.front && p.memory() > 2*int64(p.used)+minPiece+delayPageBytes {
 			p = q.rebuild(x, 0)
 			at, _ = p.find(at.id)
 		}

@@ -25,11 +25,11 @@ type delayPage struct {
 }
 
 const (
-	// mostDelayPage is the largest size of a page, unless it has a single entry.
-	mostDelayPage = 32 << 10
-	// leastPiece and mostPieces keep small queues small, and the number of pieces low.
-	leastPiece = 256
-	mostPieces = 16
+	// maxDelayPage is the largest size of a page, unless it has a single entry.
+	maxDelayPage = 32 << 10
+	// minPiece and maxPieces keep small queues small, and the number of pieces low.
+	minPiece  = 256
+	maxPieces = 16
 
 	// delayHead is the largest size of an entry without its texts.
 	delayHead = 10 + 8 + 5

@@ -112,7 +112,7 @@ func (h *History) sizeBytes() int64 {
 
 // Append adds a record. If the history is full, its oldest records leave.
 func (h *History) Append(r *Record) {
-	if len(h.tail.buf) > chunkRoom-mostRecordBytes {
+	if len(h.tail.buf) > chunkRoom-maxRecordBytes {
 		h.seal()
 		h.tail.buf = make([]byte, 0, chunkRoom)
 	}

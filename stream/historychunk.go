@@ -24,9 +24,9 @@ const (
 	newNames    = 1 << 6
 	newDelivery = 1 << 7
 
-	// mostNameBytes bounds the name of a group or a consumer in a record. Longer ones are cut.
-	mostNameBytes   = 256
-	mostRecordBytes = 2*mostNameBytes + 64
+	// maxNameBytes bounds the name of a group or a consumer in a record. Longer ones are cut.
+	maxNameBytes   = 256
+	maxRecordBytes = 2*maxNameBytes + 64
 )
 
 // pen has what the next record of a chunk is compared with. It follows from the chunk's bytes.
@@ -70,7 +70,7 @@ func (p *pen) write(buf []byte, r *Record) []byte {
 		buf = p.writeID(buf, r.LastID)
 	}
 	if r.Event > Replaced {
-		group, consumer := r.Group[:min(len(r.Group), mostNameBytes)], r.Consumer[:min(len(r.Consumer), mostNameBytes)]
+		group, consumer := r.Group[:min(len(r.Group), maxNameBytes)], r.Consumer[:min(len(r.Consumer), maxNameBytes)]
 		if !hasNames(buf, p.namesAt, group, consumer) {
 			buf, flags = p.writeNames(buf, group, consumer), flags|newNames
 		}

@@ -15,7 +15,7 @@ func (s *Stream) Join(other *Stream) bool {
 	if other.lastID.Less(s.lastLive) || other.length > 0 && !s.lastLive.Less(other.first) {
 		return false
 	}
-	if other = other.Unbundled(); other.packed >= leastShared && s.endsBefore(other) {
+	if other = other.Unbundled(); other.packed >= minShared && s.endsBefore(other) {
 		s.share(other)
 	} else {
 		s.lastID = s.lastLive // allow ids above the last entry again, even if they were given out
@@ -32,9 +32,9 @@ func (s *Stream) Join(other *Stream) bool {
 	return true
 }
 
-// leastShared is the smallest size of a stream whose blocks Join shares. Join copies the entries of
+// minShared is the smallest size of a stream whose blocks Join shares. Join copies the entries of
 // a smaller stream, because such a stream has small blocks.
-const leastShared = 4 * maxBlock
+const minShared = 4 * maxBlock
 
 // endsBefore reports whether all blocks and nodes of s, including their deleted entries, are below
 // those of other. other must not be empty.

@@ -15,20 +15,20 @@ const smallHead = 2
 const (
 	// mostSmall bounds the packed entries of a small stream, and its other parts of variable size.
 	mostSmall = 1 << 10
-	// mostSmallRoom bounds the buffers of the packed entries.
-	mostSmallRoom = 4 << 10
-	// mostSmallNodes bounds the nodes as Redis counts them. A stream has many if the fields of its
+	// maxSmallRoom bounds the buffers of the packed entries.
+	maxSmallRoom = 4 << 10
+	// maxSmallNodes bounds the nodes as Redis counts them. A stream has many if the fields of its
 	// entries often differ.
-	mostSmallNodes = 16
-	// mostSmallTerms bounds the deadlines and names of entries.
-	mostSmallTerms = 16
+	maxSmallNodes = 16
+	// maxSmallTerms bounds the deadlines and names of entries.
+	maxSmallTerms = 16
 )
 
 // Small reports whether AppendSmall may be called. That is true for nearly all streams with few
 // entries.
 func (s *Stream) Small() bool {
-	return s.packed <= mostSmall && s.memory <= mostSmallRoom && s.nodes.count <= mostSmallNodes && s.idmp.memory <= mostSmall &&
-		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= mostSmallTerms && s.ext.options.SizeBytes() <= mostSmall &&
+	return s.packed <= mostSmall && s.memory <= maxSmallRoom && s.nodes.count <= maxSmallNodes && s.idmp.memory <= mostSmall &&
+		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= maxSmallTerms && s.ext.options.SizeBytes() <= mostSmall &&
 			len(s.ext.totals) == 0 && s.ext.disk == nil && s.ext.history.DataBytes() <= mostSmall)
 }
 
@@ -81,7 +81,7 @@ func (l *SmallLoader) Load(src []byte) (text []byte, ok bool) {
 		}
 		x := section{sum: binary.LittleEndian.Uint32(src[4:])}
 		size := uint64(binary.LittleEndian.Uint32(src))
-		if src = src[sectionHead:]; size == 0 || size > mostSmallRoom || size > uint64(len(src)) {
+		if src = src[sectionHead:]; size == 0 || size > maxSmallRoom || size > uint64(len(src)) {
 			return nil, false
 		}
 		if x.body, src = src[:size], src[size:]; crc32.Checksum(x.body, castagnoli) != x.sum {

@@ -40,12 +40,12 @@ type tableItem struct {
 }
 
 type tablePage struct {
-	to      ID // a sealed page is for the ids up to this one that no earlier page is for
-	ids     []ID
-	values  []byte
-	start   int   // items before this one were removed
-	leastMS int64 // in a table of deadlines, no item has an earlier one
-	epoch   uint64
+	to     ID // a sealed page is for the ids up to this one that no earlier page is for
+	ids    []ID
+	values []byte
+	start  int   // items before this one were removed
+	minMS  int64 // in a table of deadlines, no item has an earlier one
+	epoch  uint64
 }
 
 // tablePageBytes is the size of an empty page with its items in the trees.
@@ -230,7 +230,7 @@ func (t *table) put(id ID) (value []byte, p *tablePage) {
 }
 
 func (t *table) beginTail(room int) {
-	t.tail = &tablePage{leastMS: Forever, epoch: t.epoch, ids: make([]ID, 0, room), values: make([]byte, 0, room*t.width)}
+	t.tail = &tablePage{minMS: Forever, epoch: t.epoch, ids: make([]ID, 0, room), values: make([]byte, 0, room*t.width)}
 	t.memory += t.tail.memory()
 }
 
@@ -247,7 +247,7 @@ func (t *table) makeRoom(p *tablePage, i int) {
 		t.beginTail(t.most)
 	default:
 		half := p.start + n/2
-		lower := &tablePage{ids: p.ids[p.start:half], values: p.values[p.start*t.width : half*t.width], leastMS: p.leastMS, epoch: t.epoch}
+		lower := &tablePage{ids: p.ids[p.start:half], values: p.values[p.start*t.width : half*t.width], minMS: p.minMS, epoch: t.epoch}
 		t.memory += lower.memory()
 		t.resize(lower, n/2+4)
 		t.seal(lower)
@@ -267,7 +267,7 @@ func (t *table) seal(p *tablePage) {
 		t.sealedTo = p.to
 	}
 	if t.soonest != nil {
-		btrees.Of(t.soonest).Set(pageTime{p.leastMS, p.to})
+		btrees.Of(t.soonest).Set(pageTime{p.minMS, p.to})
 		t.noteSoonest()
 	}
 }
@@ -278,7 +278,7 @@ func (t *table) drop(p *tablePage) {
 	t.recent = nil
 	btrees.Of(t.sealed).Delete(tableItem{to: p.to})
 	if t.soonest != nil {
-		btrees.Of(t.soonest).Delete(pageTime{p.leastMS, p.to})
+		btrees.Of(t.soonest).Delete(pageTime{p.minMS, p.to})
 		t.noteSoonest()
 	}
 }
@@ -310,7 +310,7 @@ func (t *table) remove(id ID, was []byte) bool {
 func (t *table) tidy(p *tablePage) {
 	switch n := p.len(); {
 	case p == t.tail && n == 0:
-		p.ids, p.values, p.start, p.leastMS = p.ids[:0], p.values[:0], 0, Forever
+		p.ids, p.values, p.start, p.minMS = p.ids[:0], p.values[:0], 0, Forever
 	case p == t.tail:
 	case n == 0:
 		t.drop(p)

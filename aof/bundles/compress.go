@@ -29,9 +29,9 @@ func ParseCompression(name string) (Compression, bool) {
 	return Compression(max(at, 0)), at >= 0
 }
 
-// mostCompressedBytes bounds the blocks that are compressed. A larger block is one huge entry,
+// maxCompressedBytes bounds the blocks that are compressed. A larger block is one huge entry,
 // which would be in memory twice.
-const mostCompressedBytes = 64 << 20
+const maxCompressedBytes = 64 << 20
 
 // codec compresses and expands the blocks of one Store.
 type codec struct {
@@ -49,7 +49,7 @@ func newCodec() *codec {
 		}},
 		decoders: sync.Pool{New: func() any {
 			return must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1),
-				zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(mostCompressedBytes)))
+				zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(maxCompressedBytes)))
 		}},
 	}
 }
@@ -76,7 +76,7 @@ func must[T any](value T, err error) T {
 func (k *codec) compress(c Compression, dst, raw []byte) ([]byte, bool) {
 	at := len(dst)
 	switch {
-	case c == Uncompressed || len(raw) > mostCompressedBytes:
+	case c == Uncompressed || len(raw) > maxCompressedBytes:
 		return dst, false
 	case c == S2:
 		dst = slices.Grow(dst, s2.MaxEncodedLen(len(raw)))
@@ -101,7 +101,7 @@ func (k *codec) expand(h head, n int, stored []byte) (raw []byte, err error) {
 		raw = stored
 	case c == Uncompressed:
 		raw = bytes.Clone(stored)
-	case rawBytes > mostCompressedBytes:
+	case rawBytes > maxCompressedBytes:
 	case c == S2:
 		var size int
 		if size, err = s2.DecodedLen(stored); err == nil && size == rawBytes {

@@ -15,9 +15,9 @@ import (
 const (
 	// healWait is how long a load waits for a good copy.
 	healWait = 5 * time.Second
-	// mendPause is the least time between two attempts to mend one bundle.
-	mendPause = time.Second
-	mostMends = 4
+	// repairPause is the least time between two attempts to repair one bundle.
+	repairPause = time.Second
+	maxRepairs  = 4
 )
 
 // DamageError says that a part of a bundle cannot be read.
@@ -47,20 +47,20 @@ func (s *Store) damageError(part Part, err error) *DamageError {
 type damage struct {
 	parts  []*DamageError
 	wanted Mark      // when it was found
-	tried  time.Time // when the last attempt to mend it ended
+	tried  time.Time // when the last attempt to repair it ended
 }
 
-// mend is an attempt to get a good file: a check, and then a call of the healer.
-type mend struct {
+// repair is an attempt to get a good file: a check, and then a call of the healer.
+type repair struct {
 	began         time.Time
 	checked, done chan struct{}
 }
 
 type damageList struct {
 	damaged map[Name]*damage
-	mends   map[Name]*mend
+	repairs map[Name]*repair
 	healer  func(context.Context, Name) error
-	wake    chan struct{} // tells keepMending that the list has changed
+	wake    chan struct{} // tells keepRepairing that the list has changed
 	// checkedSlice is the slice of time up to which the weekly check has come; 0 before the first.
 	checkedSlice int64
 }
@@ -243,10 +243,10 @@ func (s *Store) healed(name Name) bool {
 	return true
 }
 
-// awaitMend has the file of a part that failed to load checked and healed, and waits for the healer
-// until the deadline. It returns nil if the part is worth loading again.
-func (s *Store) awaitMend(ctx context.Context, part Part, deadline time.Time) error {
-	if m := s.startMend(part, false); m != nil {
+// awaitRepair has the file of a part that failed to load checked and healed, and waits for the
+// healer until the deadline. It returns nil if the part is worth loading again.
+func (s *Store) awaitRepair(ctx context.Context, part Part, deadline time.Time) error {
+	if m := s.startRepair(part, false); m != nil {
 		if end := m.began.Add(healWait); end.Before(deadline) {
 			deadline = end // or else each command of a pipeline would wait for a silent peer
 		}
@@ -254,9 +254,9 @@ func (s *Store) awaitMend(ctx context.Context, part Part, deadline time.Time) er
 			return err
 		}
 		if s.Damage(part) != nil {
-			patience, cancel := context.WithDeadline(ctx, deadline)
+			waitCtx, cancel := context.WithDeadline(ctx, deadline)
 			defer cancel()
-			if err := s.await(patience, m.done); s.ctx.Err() != nil {
+			if err := s.await(waitCtx, m.done); s.ctx.Err() != nil {
 				return cmp.Or(err, ErrClosed)
 			}
 		}
@@ -267,23 +267,23 @@ func (s *Store) awaitMend(ctx context.Context, part Part, deadline time.Time) er
 	return nil
 }
 
-// startMend returns the attempt that is under way or a new one, or nil if one has just failed.
+// startRepair returns the attempt that is under way or a new one, or nil if one has just failed.
 // See check for ifDamaged.
-func (s *Store) startMend(part Part, ifDamaged bool) *mend {
+func (s *Store) startRepair(part Part, ifDamaged bool) *repair {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	name := part.Name
-	if m := s.mends[name]; m != nil {
+	if m := s.repairs[name]; m != nil {
 		return m
 	}
-	if s.damageOf(part) != nil && time.Since(s.damaged[name].tried) < mendPause {
+	if s.damageOf(part) != nil && time.Since(s.damaged[name].tried) < repairPause {
 		return nil
 	}
-	if s.mends == nil {
-		s.mends = map[Name]*mend{}
+	if s.repairs == nil {
+		s.repairs = map[Name]*repair{}
 	}
-	m, heal := &mend{time.Now(), make(chan struct{}), make(chan struct{})}, s.healer
-	s.mends[name] = m
+	m, heal := &repair{time.Now(), make(chan struct{}), make(chan struct{})}, s.healer
+	s.repairs[name] = m
 	s.spawn(func() {
 		s.reading.take()
 		err := s.check(name, ifDamaged)
@@ -303,7 +303,7 @@ func (s *Store) startMend(part Part, ifDamaged bool) *mend {
 		if d := s.damaged[name]; d != nil {
 			d.tried = time.Now()
 		}
-		delete(s.mends, name)
+		delete(s.repairs, name)
 		close(m.done)
 	})
 	return m

@@ -52,7 +52,7 @@ func TestSweptWhileBeingMended(t *testing.T) {
 		}
 		synctest.Wait()
 		s.SetReadDelay(slowRead)
-		time.Sleep(mendEvery + slowRead/2)
+		time.Sleep(repairEvery + slowRead/2)
 		_, err := s.Sweep(s.Mark(), unused)
 		if time.Sleep(time.Second); err != nil || s.Damaged() != nil {
 			t.Fatal(err, s.Damaged())
@@ -99,7 +99,7 @@ func TestOperatorPutsAFileBack(t *testing.T) {
 		}
 		noError(t, disk.MkdirAll(s.folder))
 		disk.WriteFile(s.Path(name), fileOf(b, S2))
-		if time.Sleep(2 * mendEvery); !s.Has(name) {
+		if time.Sleep(2 * repairEvery); !s.Has(name) {
 			t.Fatal(s.Damaged())
 		}
 		_, err := s.Directory(t.Context(), name)

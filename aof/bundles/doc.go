@@ -10,7 +10,7 @@
 // block. A file is open only while it is read or written.
 //
 // The goroutines exist only while they have work: up to four writers, one for each read of
-// neighbouring blocks, one for each bundle being mended, and, once there is a bundle, one that
+// neighbouring blocks, one for each bundle being repaired, and, once there is a bundle, one that
 // checks all files in the course of a week and one that tries damaged ones again.
 //
 // This package is no API: several folders of streamd share it, and any release may change it.

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// mostReads bounds the files that are open for loads which somebody waits for.
-	mostReads = 16
+	// maxReads bounds the files that are open for loads which somebody waits for.
+	maxReads = 16
 	// runBytes bounds the uncompressed blocks of one read. A longer run becomes parallel reads.
 	runBytes = pooledBytes
 	// loadAttempts bounds the loads of a part that fails although its file passes the check.
@@ -63,7 +63,7 @@ func (s *Store) load(ctx context.Context, parts []Part) (items []*item, first er
 	for i, part := range parts {
 		err := s.collect(ctx, items[i])
 		for attempt := 1; err != nil && ctx.Err() == nil && isDamage(err); attempt++ {
-			if still := s.awaitMend(ctx, part, healBy); still != nil {
+			if still := s.awaitRepair(ctx, part, healBy); still != nil {
 				err = still
 				break
 			}

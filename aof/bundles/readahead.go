@@ -11,12 +11,12 @@ import (
 // blocks are used before the cache drops them, and begins anew when many readers crowd each other
 // out.
 const (
-	// mostReadsAhead bounds the files that are open for reading ahead.
-	mostReadsAhead = 8
-	// mostAheadBytes lasts for 40 ms, a directory and a block from a slow disk, at 400 MB a second.
-	mostAheadBytes = 16 << 20
-	// mostAheadParts bounds the work of one call if blocks or bundles are small.
-	mostAheadParts = 512
+	// maxReadsAhead bounds the files that are open for reading ahead.
+	maxReadsAhead = 8
+	// maxAheadBytes lasts for 40 ms, a directory and a block from a slow disk, at 400 MB a second.
+	maxAheadBytes = 16 << 20
+	// maxAheadParts bounds the work of one call if blocks or bundles are small.
+	maxAheadParts = 512
 )
 
 // ReadAhead starts to load the blocks that follow the id, or precede it if down is set, if the
@@ -85,7 +85,7 @@ func (s *Store) visit(st *stream.Stream, w walk) int64 {
 		return 0 // the reader jumped here
 	}
 	reach := 2 * max(it.aheadBytes, 2*int64(d.BlockBytes(block.N)))
-	return min(reach, mostAheadBytes, s.limitBytes/3)
+	return min(reach, maxAheadBytes, s.limitBytes/3)
 }
 
 // readAhead loads the parts within reach. It leaves out blocks that are all in the last quarter,
@@ -94,7 +94,7 @@ func (s *Store) readAhead(st *stream.Stream, w walk, reach int64) {
 	var missing []Part
 	left, parts, urgent := reach, 0, false
 	for b := range w.bundles(st) {
-		if parts++; left <= 0 || parts > mostAheadParts || s.pending[b.Name] != nil ||
+		if parts++; left <= 0 || parts > maxAheadParts || s.pending[b.Name] != nil ||
 			s.damaged[b.Name] != nil {
 			break
 		}
@@ -107,7 +107,7 @@ func (s *Store) readAhead(st *stream.Stream, w walk, reach int64) {
 		for block := range w.blocks(b, d) {
 			near := left > reach/4
 			left -= int64(d.BlockBytes(block.N))
-			if parts++; left < 0 || parts > mostAheadParts {
+			if parts++; left < 0 || parts > maxAheadParts {
 				break
 			}
 			if part := (Part{b.Name, block.N}); s.items[part] == nil {
@@ -128,7 +128,7 @@ func (s *Store) readBundleAhead(b stream.BundleInfo, down bool, size, reach int6
 	}
 	then := func(d *stream.Directory) {
 		var missing []Part
-		for i := range min(d.Len(), mostAheadParts) {
+		for i := range min(d.Len(), maxAheadParts) {
 			part := Part{name, i}
 			if down {
 				part.Block = d.Len() - 1 - i

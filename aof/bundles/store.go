@@ -142,8 +142,8 @@ func New(fsys aof.FS, dataDir string, o Options) *Store {
 		fs: fsys, folder: filepath.Join(dataDir, Folder), options: o, compression: o.Compression,
 		naming: make(places, 1), noting: make(places, 1),
 		cpu:     newCodec(),
-		reading: make(places, mostReads), ahead: make(places, mostReadsAhead),
-		mending: make(places, mostMends),
+		reading: make(places, maxReads), ahead: make(places, maxReadsAhead),
+		mending: make(places, maxRepairs),
 		holds:   map[Name]int{}, unsynced: map[Name]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -66,7 +66,7 @@ func (s *Store) OpenFile(name Name) (*File, error) {
 func (s *Store) OpenHealed(ctx context.Context, name Name) (*File, error) {
 	f, err := s.OpenFile(name)
 	if bad, ok := errors.AsType[*DamageError](err); ok {
-		if err = s.awaitMend(ctx, bad.Part, time.Now().Add(healWait)); err == nil {
+		if err = s.awaitRepair(ctx, bad.Part, time.Now().Add(healWait)); err == nil {
 			return s.OpenFile(name)
 		}
 	}

@@ -16,14 +16,14 @@ const (
 	sliceLength = 7 * 24 * time.Hour / time.Duration(weekSlices)
 	// checkRest is how many times as long as a check took the watch rests after it.
 	checkRest = 9
-	// mendEvery is the pause between the attempts to mend bundles that nobody asks for.
-	mendEvery = 10 * time.Second
+	// repairEvery is the pause between the attempts to repair bundles that nobody asks for.
+	repairEvery = 10 * time.Second
 
 	// The notes are a small file of package aof: the last slice that was checked, u64, and the
 	// names of the damaged bundles.
 	notesName  = "notes"
 	notesMagic = "STREAMDW"
-	mostNoted  = 1 << 16
+	maxNoted   = 1 << 16
 )
 
 func sliceOf(t time.Time) int64 { return t.UnixMilli() / sliceLength.Milliseconds() }
@@ -36,7 +36,7 @@ func (s *Store) startWatch() {
 	if s.checkedSlice == 0 {
 		s.checkedSlice = sliceOf(time.Now())
 	}
-	s.watching = s.spawn(s.checkWeekly) && s.spawn(s.keepMending)
+	s.watching = s.spawn(s.checkWeekly) && s.spawn(s.keepRepairing)
 }
 
 // checkWeekly checks the files of each slice when its time comes, and makes up for the slices in
@@ -81,8 +81,8 @@ func (s *Store) namesOf(first byte) []Name {
 	return slices.Collect(maps.Keys(s.files[first]))
 }
 
-// keepMending notes the damaged bundles, and tries to mend them, one at a time.
-func (s *Store) keepMending() {
+// keepRepairing notes the damaged bundles, and tries to repair them, one at a time.
+func (s *Store) keepRepairing() {
 	var again <-chan time.Time
 	for {
 		select {
@@ -98,12 +98,12 @@ func (s *Store) keepMending() {
 			if s.Damage(e.Part) == nil {
 				continue
 			}
-			if m := s.startMend(e.Part, true); m != nil && s.await(s.ctx, m.done) != nil {
+			if m := s.startRepair(e.Part, true); m != nil && s.await(s.ctx, m.done) != nil {
 				return
 			}
 		}
 		if again = nil; len(damaged) > 0 {
-			again = time.After(max(mendEvery, time.Since(began)))
+			again = time.After(max(repairEvery, time.Since(began)))
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (s *Store) NoteDamage() error {
 	s.mu.Lock()
 	body := le.AppendUint64(nil, uint64(s.checkedSlice))
 	for name := range s.damaged {
-		if s.files.get(name).version != 0 && len(body) < mostNoted*len(name) {
+		if s.files.get(name).version != 0 && len(body) < maxNoted*len(name) {
 			body = append(body, name[:]...)
 		}
 	}
@@ -145,7 +145,7 @@ func (s *Store) readNotes() {
 
 func (s *Store) loadNotes() (checkedSlice int64, damaged []Name) {
 	const nameBytes = len(Name{})
-	body, err := aof.LoadFile(s.fs, s.folder, notesName, notesMagic, 8+mostNoted*nameBytes)
+	body, err := aof.LoadFile(s.fs, s.folder, notesName, notesMagic, 8+maxNoted*nameBytes)
 	if err != nil || len(body)%nameBytes != 8 {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.options.Log.Warn("the notes about bundles are unreadable: the weekly check begins anew",

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// mostWriters lets one file be compressed while others are synced.
-	mostWriters = 4
+	// maxWriters lets one file be compressed while others are synced.
+	maxWriters = 4
 	// A writer syncs the folder once for up to batchBundles files, or batchBytes.
 	batchBundles = 16
 	batchBytes   = 2 << 20
@@ -66,7 +66,7 @@ func (s *Store) Keep(b *stream.Bundle) {
 		}
 		s.pending[name], s.queue = p, append(s.queue, name)
 		s.pendingBytes.Add(p.bytes)
-		if !s.options.ReadOnly && s.writers < mostWriters && s.spawn(s.writeQueued) {
+		if !s.options.ReadOnly && s.writers < maxWriters && s.spawn(s.writeQueued) {
 			s.writers++
 		}
 	}

@@ -20,8 +20,8 @@ const (
 	Idle = time.Minute
 	// MostRead bounds one read.
 	MostRead = 1 << 20
-	// mostOpenBundles bounds the files that an export keeps open between two reads.
-	mostOpenBundles = 8
+	// maxOpenBundles bounds the files that an export keeps open between two reads.
+	maxOpenBundles = 8
 )
 
 // Snapshot is an open snapshot.
@@ -50,14 +50,14 @@ type export struct {
 	halfRead map[bundles.Name]*bundles.File
 }
 
-// Begin exports the snapshot that open returns, unless mostBackups backups of all shards are under
+// Begin exports the snapshot that open returns, unless maxBackups backups of all shards are under
 // way. The export belongs to whoever knows its id.
-func (t *Table) Begin(mostBackups, shards int, open func() (Snapshot, error)) (string, error) {
+func (t *Table) Begin(maxBackups, shards int, open func() (Snapshot, error)) (string, error) {
 	t.mu.Lock()
-	if len(t.open)+t.begun >= mostBackups*shards {
+	if len(t.open)+t.begun >= maxBackups*shards {
 		t.mu.Unlock()
 		return "", fmt.Errorf("%d backups are being read from this node already, which is the limit; "+
-			"one that was cut off counts for a minute", mostBackups)
+			"one that was cut off counts for a minute", maxBackups)
 	}
 	t.begun++
 	t.mu.Unlock()
@@ -175,7 +175,7 @@ func (t *Table) ReadBundle(ctx context.Context, id string, name bundles.Name, of
 	b, err := readPart(f, f.Size(), offset, count)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if int64(len(b)) == count && e.halfRead[name] == nil && len(e.halfRead) < mostOpenBundles {
+	if int64(len(b)) == count && e.halfRead[name] == nil && len(e.halfRead) < maxOpenBundles {
 		e.halfRead[name] = f
 	} else {
 		_ = f.Close() // it was only read

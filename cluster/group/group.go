@@ -33,8 +33,8 @@ const (
 	doubtAfter = 5 * time.Second
 	// TrailEntries is how many entries are kept for nodes that are behind.
 	TrailEntries = 4096
-	// startAgain is the pause before an entry that begins a leader's term is proposed again.
-	startAgain = 20 * time.Millisecond
+	// startRetryDelay is the pause before an entry that begins a leader's term is proposed again.
+	startRetryDelay = 20 * time.Millisecond
 	// clockTimeout bounds the wait for Options.ClockChecked, because the other nodes may be dead.
 	clockTimeout = 3 * time.Second
 )

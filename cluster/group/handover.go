@@ -68,7 +68,7 @@ func (g *Group) stopServing() (last uint64, err error) {
 
 // settle waits until the fate of everything up to seq is known.
 func (g *Group) settle(ctx context.Context, seq uint64) error {
-	again := time.NewTicker(startAgain)
+	again := time.NewTicker(startRetryDelay)
 	defer again.Stop()
 	for g.proposals.settled.Load() < seq {
 		select {

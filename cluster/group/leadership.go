@@ -132,7 +132,7 @@ func (l *leadership) take(e event) {
 		l.end()
 	case failed:
 		l.end()
-		l.again.Reset(startAgain)
+		l.again.Reset(startRetryDelay)
 	case started:
 		if e.seq == l.seq && l.g.raftLeads.Load() {
 			l.lead(e.term)
@@ -160,7 +160,7 @@ func (l *leadership) take(e event) {
 // much.
 func (l *leadership) begin() {
 	if checked := l.g.options.ClockChecked; checked != nil && !checked() && time.Since(l.won) < clockTimeout {
-		l.again.Reset(startAgain)
+		l.again.Reset(startRetryDelay)
 		return
 	}
 	l.beginWith(nil)
@@ -174,7 +174,7 @@ func (l *leadership) beginWith(split *journal.Split) {
 	prev := g.proposals.lastTaken()
 	l.seq = g.proposals.start()
 	if l.seq == 0 {
-		l.again.Reset(startAgain)
+		l.again.Reset(startRetryDelay)
 		return
 	}
 	e := store.Entry{Kind: store.EntryStart, Proposer: g.proposer, Last: l.seq}
@@ -329,7 +329,7 @@ func (g *Group) proveLeadership() {
 			g.proposals.confirmed(seq) // nobody else has led since the term began
 		case g.leading.Load():
 			// It was not shown either that another node leads; when one does, what waits is refused.
-			time.AfterFunc(startAgain, func() { kick(g.proposals.asked) })
+			time.AfterFunc(startRetryDelay, func() { kick(g.proposals.asked) })
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 const (
 	// splitPoll is how often a split looks whether its leader serves again.
 	splitPoll = 2 * time.Millisecond
-	// snapshotPatience is how long a snapshot waits for the end of a split.
-	snapshotPatience = 5 * time.Second
+	// splitWaitTimeout is how long a snapshot waits for the end of a split.
+	splitWaitTimeout = 5 * time.Second
 )
 
 var errSplitUnsaved = errors.New("the shard is being split: it makes no snapshot before the new shard has one")
@@ -137,7 +137,7 @@ func (g *Group) owesChild() bool {
 
 // awaitChildren delays a snapshot that would be refused.
 func (g *Group) awaitChildren() {
-	for began := time.Now(); g.owesChild() && time.Since(began) < snapshotPatience && g.sleep(startAgain); {
+	for began := time.Now(); g.owesChild() && time.Since(began) < splitWaitTimeout && g.sleep(startRetryDelay); {
 	}
 }
 

@@ -18,10 +18,10 @@ type Follower interface {
 }
 
 const (
-	// paceAtMost bounds the delay of an answer, far below the leader's timeout.
-	paceAtMost = time.Second
-	// paceEvery is how often a delayed answer checks whether it may leave.
-	paceEvery = 5 * time.Millisecond
+	// maxThrottleDelay bounds the delay of an answer, far below the leader's timeout.
+	maxThrottleDelay = time.Second
+	// throttlePollInterval is how often a delayed answer checks whether it may leave.
+	throttlePollInterval = 5 * time.Millisecond
 )
 
 // UseFollower tells the transport which replica it serves.
@@ -36,9 +36,9 @@ func (t *Transport) paces(q *peerRequest, a raft.RPCResponse) bool {
 		return false
 	}
 	return t.net.start(func() {
-		tick := time.NewTicker(paceEvery)
+		tick := time.NewTicker(throttlePollInterval)
 		defer tick.Stop()
-		for began := time.Now(); time.Since(began) < paceAtMost && t.net.ctx.Err() == nil && (*f).Overloaded(); {
+		for began := time.Now(); time.Since(began) < maxThrottleDelay && t.net.ctx.Err() == nil && (*f).Overloaded(); {
 			<-tick.C
 		}
 		q.conclude(a)

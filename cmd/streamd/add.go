@@ -84,7 +84,7 @@ func (f *addFlags) setDelay(text string) error {
 
 func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 	f.options.File.Separator, err = parseSeparator(f.separator)
-	f.options.Patience = f.patience
+	f.options.FullTimeout = f.retryTimeout
 	_, missing := os.Stat(args[0])
 	switch extension := strings.ToLower(filepath.Ext(args[0])); {
 	case missing == nil && slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson"}, extension):

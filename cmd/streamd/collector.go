@@ -13,24 +13,24 @@ import (
 // the work of a collection, and never more than Go would.
 const (
 	defaultGCPercent = 100
-	leastGCPercent   = 7
-	leastGarbage     = 32 << 20
+	minGCPercent     = 7
+	minGarbage       = 32 << 20
 	garbagePerScan   = 4 // bytes of garbage for each byte that a collection has to scan
 
-	// paceAgainAfter is the time between two attempts while the server reads its snapshot.
-	paceAgainAfter = 50 * time.Millisecond
+	// tuneRetryDelay is the time between two attempts while the server reads its snapshot.
+	tuneRetryDelay = 50 * time.Millisecond
 )
 
 // gcPercent returns the collector's setting for a heap with so many live bytes, and so many bytes
 // that may hold pointers.
 func gcPercent(live, scanned uint64) int {
-	garbage := max(leastGarbage, garbagePerScan*scanned)
-	return int(min(max(100*garbage/max(live, 1), leastGCPercent), defaultGCPercent))
+	garbage := max(minGarbage, garbagePerScan*scanned)
+	return int(min(max(100*garbage/max(live, 1), minGCPercent), defaultGCPercent))
 }
 
-// paceCollector adjusts the garbage collector after each of its runs, until end is called. It does
+// tuneCollector adjusts the garbage collector after each of its runs, until end is called. It does
 // nothing if the user has set GOGC.
-func paceCollector() (end func()) {
+func tuneCollector() (end func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
@@ -48,7 +48,7 @@ func paceCollector() (end func()) {
 			case <-again:
 			}
 			if !adjustCollector() {
-				again = time.After(paceAgainAfter)
+				again = time.After(tuneRetryDelay)
 			}
 		}
 	}()

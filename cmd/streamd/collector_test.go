@@ -25,7 +25,7 @@ func TestCollectorFollowsTheHeap(t *testing.T) {
 	}
 	debug.SetGCPercent(defaultGCPercent)
 	t.Setenv("GOGC", "")
-	defer paceCollector()()
+	defer tuneCollector()()
 	blocks := make([]byte, 512<<20) // never touched
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	for range 1000 {

@@ -32,10 +32,10 @@ func (l *login) define(cmd *cobra.Command) {
 // connection holds the flags of the commands that talk to a server or a cluster.
 type connection struct {
 	login
-	addr     string
-	db       int
-	patience time.Duration
-	note     func(text string) // nil: remark
+	addr         string
+	db           int
+	retryTimeout time.Duration
+	note         func(text string) // nil: remark
 }
 
 const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
@@ -49,7 +49,7 @@ func (c *connection) define(cmd *cobra.Command) {
 
 func (c *connection) defineServer(cmd *cobra.Command, timeout time.Duration, timeoutUsage string) {
 	cmd.Flags().StringVarP(&c.addr, "addr", "u", "", addrUsage)
-	cmd.Flags().DurationVar(&c.patience, "timeout", timeout, timeoutUsage)
+	cmd.Flags().DurationVar(&c.retryTimeout, "timeout", timeout, timeoutUsage)
 	c.login.define(cmd)
 }
 
@@ -75,14 +75,14 @@ func (c *connection) open(ctx context.Context, cmd *cobra.Command) (*connect.Cli
 	if c.note == nil {
 		c.note = func(text string) { remark(cmd, text) }
 	}
-	return connect.Open(ctx, connect.Options{Endpoint: at, RetryTimeout: c.patience, Note: c.note})
+	return connect.Open(ctx, connect.Options{Endpoint: at, RetryTimeout: c.retryTimeout, Note: c.note})
 }
 
 const deadlineUsage = "give up after this time; 0: never"
 
 // once runs a command that does not retry, and that --timeout bounds as a whole.
 func (c *connection) once(ctx context.Context, at connect.Endpoint, run func(*connect.Conn) error) error {
-	ctx, done := context.WithTimeout(ctx, cmp.Or(c.patience, math.MaxInt64))
+	ctx, done := context.WithTimeout(ctx, cmp.Or(c.retryTimeout, math.MaxInt64))
 	defer done()
 	conn := at.Conn(ctx, at.Addr)
 	defer conn.Close()

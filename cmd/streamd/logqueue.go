@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// logPatience is how long a goroutine waits for its line to be written.
-	logPatience = time.Second
-	// mostQueuedLines bounds the lines that wait for a stalled output. Further lines are lost.
-	mostQueuedLines = 10_000
+	// logWriteTimeout is how long a goroutine waits for its line to be written.
+	logWriteTimeout = time.Second
+	// maxQueuedLines bounds the lines that wait for a stalled output. Further lines are lost.
+	maxQueuedLines = 10_000
 )
 
 // logQueue keeps a stalled output from stopping the goroutines that log. While the output works,
@@ -28,7 +28,7 @@ type logQueue struct {
 // still queued is overdue, and Write does not wait behind it.
 func (q *logQueue) Write(line []byte) (int, error) {
 	q.mu.Lock()
-	if len(q.lines) < mostQueuedLines {
+	if len(q.lines) < maxQueuedLines {
 		q.lines = append(q.lines, bytes.Clone(line))
 	}
 	idle := q.drained == nil
@@ -38,7 +38,7 @@ func (q *logQueue) Write(line []byte) (int, error) {
 	}
 	q.mu.Unlock()
 	if idle {
-		q.wait(time.After(logPatience))
+		q.wait(time.After(logWriteTimeout))
 	}
 	return len(line), nil
 }

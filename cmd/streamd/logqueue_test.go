@@ -15,10 +15,10 @@ func TestStalledLogOutput(t *testing.T) {
 		from, to := io.Pipe()
 		q, began := &logQueue{out: to}, time.Now()
 		_, _ = io.WriteString(q, "first\n")
-		for range 2 * mostQueuedLines {
+		for range 2 * maxQueuedLines {
 			_, _ = io.WriteString(q, "next\n")
 		}
-		if waited := time.Since(began); waited != logPatience { // in fake time
+		if waited := time.Since(began); waited != logWriteTimeout { // in fake time
 			t.Errorf("logging took %v", waited)
 		}
 		go func() {
@@ -26,7 +26,7 @@ func TestStalledLogOutput(t *testing.T) {
 			_ = to.Close()
 		}()
 		got, _ := io.ReadAll(from)
-		if want := "first\n" + strings.Repeat("next\n", mostQueuedLines); string(got) != want {
+		if want := "first\n" + strings.Repeat("next\n", maxQueuedLines); string(got) != want {
 			t.Errorf("%d bytes were written, want %d", len(got), len(want))
 		}
 	})

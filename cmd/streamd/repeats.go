@@ -12,8 +12,8 @@ import (
 const (
 	// repeatsWithin is how long repetitions of a logged line are counted instead of logged.
 	repeatsWithin = time.Minute
-	// repeatsMost bounds the number of remembered lines. Lines beyond this limit are always logged.
-	repeatsMost = 1000
+	// maxRepeats bounds the number of remembered lines. Lines beyond this limit are always logged.
+	maxRepeats = 1000
 )
 
 // repeats logs a line once, and a minute later logs how often the line was repeated. So a node that
@@ -84,7 +84,7 @@ func (h *repeats) Handle(ctx context.Context, r slog.Record) error {
 		s.mu.Unlock()
 		return nil
 	}
-	if len(s.lines) < repeatsMost {
+	if len(s.lines) < maxRepeats {
 		s.lines[key] = &repeatedLine{handler: h.Handler}
 		time.AfterFunc(repeatsWithin, func() { s.tell(key) })
 	}

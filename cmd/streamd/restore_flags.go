@@ -62,7 +62,7 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags.BoolVar(&r.sender.Merge, "merge", false, "a stream that exists gets its old messages back, and keeps the new ones")
 	flags.BoolVar(&r.sender.Replace, "replace", false, "overwrite keys that exist")
 	flags.BoolVar(&r.sender.SkipExisting, "skip-existing", false, "leave keys that exist as they are")
-	flags.DurationVar(&r.to.patience, "timeout", time.Minute, "give up if the server stays away for this time; 0: never")
+	flags.DurationVar(&r.to.retryTimeout, "timeout", time.Minute, "give up if the server stays away for this time; 0: never")
 	r.to.login.define(cmd)
 	r.backupReading.define(cmd)
 }

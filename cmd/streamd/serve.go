@@ -50,7 +50,7 @@ func serve(cmd *cobra.Command, args []string) error {
 	}
 	limit, endLimit := fitMemory(logger)
 	defer endLimit()
-	defer paceCollector()()
+	defer tuneCollector()()
 	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort, NodeSynced: sysmon.New().Synced}
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)

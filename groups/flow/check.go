@@ -42,9 +42,9 @@ func (s *State) derived() (lines []string) {
 		lines = append(lines, fmt.Sprintln(all...))
 		return true
 	}
-	add(s.held, s.unlinked, btrees.Of(s.back).Len())
+	add(s.held, s.unlinked, btrees.Of(s.returned).Len())
 	s.keys.eachInOrder(func(n keyNumber, k *record) {
-		first, hasBack := s.firstBack(n)
+		first, hasBack := s.firstReturned(n)
 		if !hasBack {
 			first = tracked{}
 		}

@@ -157,7 +157,7 @@ func Decode(src []byte, statusOf StatusFunc) (s *State, rest []byte, err error) 
 		return nil, nil, d.err
 	}
 	for _, n := range numbers[1:] {
-		s.refile(n, s.keys.own(n), place{})
+		s.refile(n, s.keys.own(n), priority{})
 	}
 	s.freed = false
 	d.check(s.keys.n == len(numbers)-1, "key without entries")
@@ -189,11 +189,11 @@ func (d *decoder) upTo(most uint64) uint64 {
 	return n
 }
 
-// mostNumber is above all counts and times. The sum of two such numbers does not overflow.
-const mostNumber = 1 << 61
+// maxNumber is above all counts and times. The sum of two such numbers does not overflow.
+const maxNumber = 1 << 61
 
 func (d *decoder) uint() uint64       { return d.upTo(math.MaxUint64) }
-func (d *decoder) number() int64      { return int64(d.upTo(mostNumber)) }
+func (d *decoder) number() int64      { return int64(d.upTo(maxNumber)) }
 func (d *decoder) bool() bool         { return d.upTo(1) == 1 }
 func (d *decoder) count() int         { return int(d.upTo(uint64(max(len(d.src)-1, 0)))) }
 func (d *decoder) wholeID() stream.ID { return stream.ID{MS: d.uint(), Seq: d.uint()} }
@@ -231,7 +231,7 @@ func (d *decoder) window(w *window, limit policy.Limit, keyed bool) {
 	for range d.count() {
 		t := tally{d.number(), Key(d.uint()), d.number()}
 		last, any := btrees.Of(w.tallies).Max()
-		fits := limit.N > 0 && t.n > 0 && w.total(t.key) <= mostNumber && keyed == (t.key != NoKey)
+		fits := limit.N > 0 && t.n > 0 && w.total(t.key) <= maxNumber && keyed == (t.key != NoKey)
 		if !d.check(fits && (!any || btrees.Of(w.tallies).Less(last, t)), "tally") {
 			return
 		}

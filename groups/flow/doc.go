@@ -10,7 +10,7 @@
 //	      │           retries, if keys take no turns
 //	      └ rate, keyRates    the recent deliveries
 //
-// State.placeOf computes where a key stands, from the key's entries and the options alone. Every
+// State.priorityOf computes where a key stands, from the key's entries and the options alone. Every
 // change of a key files the key again, so State.Next only reads the first of a tree. Time comes in
 // through State.Wake, which marks retries as due and forgets old deliveries.
 //

@@ -216,7 +216,7 @@ func TestClockSetBack(t *testing.T) {
 // TestTurnsBeginAnew: the counter of turns never overflows.
 func TestTurnsBeginAnew(t *testing.T) {
 	s := newState(turns)
-	s.ticks = mostTicks
+	s.ticks = maxTicks
 	s.Add(stream.ID{MS: 1}, 7)
 	if !s.NeedsWake(0) {
 		t.Fatal("nothing to do")

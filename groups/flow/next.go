@@ -5,8 +5,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// place says where a key stands among the keys that may go. The zero value: the key has to wait.
-type place struct {
+// priority orders the keys that are ready for delivery. The zero value means that the key waits.
+type priority struct {
 	// rank is the key's item in State.ready. Without turns it is the position of the key's first
 	// unread entry. With turns it is the key's turn, followed by numberBits bits of its number.
 	rank uint64
@@ -19,8 +19,8 @@ const (
 	numberBits = 30
 	// servedBit is set in the turn of a key that was served, so new keys go before it.
 	servedBit = 1 << (63 - numberBits)
-	// mostTicks is when turns begin anew. One op cannot use up the ticks that are left then.
-	mostTicks = servedBit / 4 * 3
+	// maxTicks is when turns begin anew. One op cannot use up the ticks that are left then.
+	maxTicks = servedBit / 4 * 3
 	// fairEvery is the number of deliveries of which one is for the key that waited longest, even
 	// if new keys wait.
 	fairEvery = 10
@@ -46,26 +46,27 @@ func (s *State) withinLimits(key Key, held uint32) bool {
 	return (most == 0 || int64(held) < most) && (rate == 0 || s.keyRates.total(key) < rate)
 }
 
-// placeOf decides whether a key may go, and when. All options about keys take effect here.
-func (s *State) placeOf(n keyNumber, k *record) place {
-	first, hasBack := s.firstBack(n)
+// priorityOf decides whether a key is ready, and its order. All options about keys take effect
+// here.
+func (s *State) priorityOf(n keyNumber, k *record) priority {
+	first, hasBack := s.firstReturned(n)
 	isRetry := hasBack && first.stage == due
 	hasNew := k.waiting > 0 && (!hasBack || !s.ordered(k.key))
 	switch {
 	case !isRetry && !hasNew, !s.withinLimits(k.key, k.held):
-		return place{}
+		return priority{}
 	case s.rules.Turns:
-		return place{rank: k.turn<<numberBits | uint64(n)}
+		return priority{rank: k.turn<<numberBits | uint64(n)}
 	case isRetry:
-		return place{retry: retry{first.dueMS, first.id}, isRetry: true}
+		return priority{retry: retry{first.dueMS, first.id}, isRetry: true}
 	}
-	return place{rank: k.head}
+	return priority{rank: k.head}
 }
 
-// refile moves a key that has changed from the place `was` to its new place. It removes the record
+// refile moves a key that has changed from the priority `was` to its new one. It removes the record
 // of a key that has nothing left.
-func (s *State) refile(n keyNumber, k *record, was place) {
-	if is := s.placeOf(n, k); is != was {
+func (s *State) refile(n keyNumber, k *record, was priority) {
+	if is := s.priorityOf(n, k); is != was {
 		if was.isRetry {
 			btrees.Of(s.retries).Delete(was.retry)
 		} else if was.rank != 0 {
@@ -78,10 +79,10 @@ func (s *State) refile(n keyNumber, k *record, was place) {
 		} else if is.rank != 0 {
 			btrees.MapOf(&s.ready).Set(is.rank, struct{}{})
 		}
-		s.freed = s.freed || was == place{}
+		s.freed = s.freed || was == priority{}
 	}
 	if k.waiting == 0 && k.held == 0 {
-		if _, hasBack := s.firstBack(n); !hasBack {
+		if _, hasBack := s.firstReturned(n); !hasBack {
 			s.keys.remove(n)
 		}
 	}
@@ -121,7 +122,7 @@ func (s *State) Next() (c Choice, ok bool) {
 	}
 	if s.rules.Turns {
 		n := s.whoseTurn(c.at)
-		if first, hasBack := s.firstBack(n); hasBack && first.stage == due {
+		if first, hasBack := s.firstReturned(n); hasBack && first.stage == due {
 			return Choice{ID: first.id, Retry: true, number: n}, true
 		}
 		c.at = s.keys.get(n).head
@@ -169,7 +170,7 @@ func (s *State) Admit(id stream.ID, key Key) (c Choice, ok bool) {
 		return c, s.withinLimits(key, 0)
 	}
 	k := s.keys.get(c.number)
-	_, hasBack := s.firstBack(c.number)
+	_, hasBack := s.firstReturned(c.number)
 	return c, k.waiting == 0 && (!hasBack || !s.ordered(key)) && s.withinLimits(key, k.held)
 }
 
@@ -211,7 +212,7 @@ func (s *State) Deliver(c Choice, nowMS int64, held bool) {
 	} else {
 		n, k = s.keys.add(c.key) // keys that take turns are never admitted
 	}
-	was := s.placeOf(n, k)
+	was := s.priorityOf(n, k)
 	if !c.Retry {
 		s.markRead(c.ID)
 	}

@@ -40,36 +40,36 @@ type retry struct {
 
 func retryLess(a, b retry) bool { return a.dueMS < b.dueMS || a.dueMS == b.dueMS && a.id.Less(b.id) }
 
-// backItem is a pending entry that is not held. The first item of a key is its next retry: in a key
-// with order the lowest id, otherwise the most overdue entry.
-type backItem struct {
+// returnedItem is a pending entry that is not held. The first item of a key is its next retry: in a
+// key with order the lowest id, otherwise the most overdue entry.
+type returnedItem struct {
 	tracked
 	orderMS int64
 }
 
-func backLess(a, b backItem) bool {
+func returnedLess(a, b returnedItem) bool {
 	if a.key != b.key {
 		return a.key < b.key
 	}
 	return retryLess(retry{a.orderMS, a.id}, retry{b.orderMS, b.id})
 }
 
-func (s *State) backItemOf(t tracked, k *record) backItem {
+func (s *State) returnedItemOf(t tracked, k *record) returnedItem {
 	switch {
 	case s.ordered(k.key):
-		return backItem{t, 0}
+		return returnedItem{t, 0}
 	case t.stage == due:
-		return backItem{t, t.dueMS}
+		return returnedItem{t, t.dueMS}
 	}
-	return backItem{t, Never}
+	return returnedItem{t, Never}
 }
 
-// firstBack returns the first item of a key in s.back.
-func (s *State) firstBack(n keyNumber) (first tracked, ok bool) {
-	if btrees.Of(s.back).Len() == 0 {
+// firstReturned returns the first item of a key in s.returned.
+func (s *State) firstReturned(n keyNumber) (first tracked, ok bool) {
+	if btrees.Of(s.returned).Len() == 0 {
 		return first, false
 	}
-	btrees.Of(s.back).Ascend(backItem{tracked{key: n}, -Never - 1}, func(b backItem) bool {
+	btrees.Of(s.returned).Ascend(returnedItem{tracked{key: n}, -Never - 1}, func(b returnedItem) bool {
 		first, ok = b.tracked, b.key == n
 		return false
 	})
@@ -83,7 +83,7 @@ func (s *State) enter(t tracked, k *record) {
 		s.held++
 		return
 	}
-	btrees.Of(s.back).Set(s.backItemOf(t, k))
+	btrees.Of(s.returned).Set(s.returnedItemOf(t, k))
 	if t.stage == Asleep {
 		btrees.Of(s.asleep).Set(retry{t.dueMS, t.id})
 	}
@@ -98,7 +98,7 @@ func (s *State) leave(t tracked, k *record) {
 		s.held--
 		return
 	}
-	btrees.Of(s.back).Delete(s.backItemOf(t, k))
+	btrees.Of(s.returned).Delete(s.returnedItemOf(t, k))
 	if t.stage == Asleep {
 		btrees.Of(s.asleep).Delete(retry{t.dueMS, t.id})
 	}
@@ -107,7 +107,7 @@ func (s *State) leave(t tracked, k *record) {
 // withdraw takes an entry that has left s.pending out of the counts.
 func (s *State) withdraw(t tracked) {
 	k := s.keys.own(t.key)
-	was := s.placeOf(t.key, k)
+	was := s.priorityOf(t.key, k)
 	s.leave(t, k)
 	s.refile(t.key, k, was)
 }
@@ -120,7 +120,7 @@ func (s *State) Update(id stream.ID, status Status) {
 		s.doubt(id)
 	case t.stage != Held || status.Stage != Held:
 		k := s.keys.own(t.key)
-		was := s.placeOf(t.key, k)
+		was := s.priorityOf(t.key, k)
 		s.leave(t, k)
 		t.stage, t.dueMS = status.Stage, status.DueMS
 		btrees.Of(s.pending).Set(t)
@@ -184,7 +184,7 @@ func (s *State) SetTrackFrom(id stream.ID, ok bool) {
 func (s *State) Track(id stream.ID, key Key, status Status) {
 	s.Forget(id)
 	n, k := s.recordOf(key, servedBit)
-	was, t := s.placeOf(n, k), tracked{id, status.DueMS, n, status.Stage}
+	was, t := s.priorityOf(n, k), tracked{id, status.DueMS, n, status.Stage}
 	btrees.Of(s.pending).Set(t)
 	s.enter(t, k)
 	s.refile(n, k, was)

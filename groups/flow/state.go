@@ -8,13 +8,13 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Never is the time of something that does not happen by itself.
+// Never is the due time of an event that no timer triggers.
 const Never = math.MaxInt64
 
-// State is the flow of one group.
+// State is the flow control state of one consumer group.
 //
-// Entries of the stream above Looked are unread. Entries up to Looked are unread only if they are
-// in the list `unread`. If the options are switched off, that list is all that remains.
+// Looked is the scan cursor. Entries above it are unread. Entries up to it are unread only if they
+// are in the list `unread`. If the options are switched off, that list is all that remains.
 type State struct {
 	rules policy.Flow
 
@@ -23,7 +23,7 @@ type State struct {
 	highest stream.ID // highest entry that was read
 
 	keyed
-	rate     window // has only NoKey
+	rate     window // rate limit of the whole group; its only key is NoKey
 	keyRates window
 
 	freed bool // see TakeFreed
@@ -35,10 +35,10 @@ type keyed struct {
 	linkFrom uint64 // unread entries from this position on are not linked to their keys
 	unlinked int64  // number of such entries
 
-	pending *btrees.Tree[tracked]  // the pending entries that have data
-	back    *btrees.Tree[backItem] // those that are not held, by key
-	asleep  *btrees.Tree[retry]    // those that wait for their time
-	held    int64
+	pending  *btrees.Tree[tracked]      // pending entries that are still in the stream
+	returned *btrees.Tree[returnedItem] // pending entries that no consumer is processing, by key
+	asleep   *btrees.Tree[retry]        // pending entries that wait for their retry time
+	held     int64
 	// Entries are mostly delivered and acknowledged in id order, so hints save most searches.
 	delivered, forgotten btrees.Hint
 
@@ -48,8 +48,8 @@ type keyed struct {
 	trackFrom stream.ID
 	unknown   *btrees.Tree[stream.ID]
 
-	ready   btrees.Map[uint64, struct{}] // see place.rank
-	retries *btrees.Tree[retry]          // see place.retry
+	ready   btrees.Map[uint64, struct{}] // see priority.rank
+	retries *btrees.Tree[retry]          // see priority.retry
 	ticks   uint64                       // last value given to a record.turn
 	served  uint64                       // deliveries since the last one to the key that waited longest
 }
@@ -72,14 +72,14 @@ func New(last stream.ID) *State {
 func (s *State) Copy() *State {
 	c := *s
 	c.unread, c.keys, c.rate, c.keyRates = s.unread.copy(), s.keys.copy(), s.rate.copy(), s.keyRates.copy()
-	c.pending, c.back, c.asleep = btrees.Copy(s.pending), btrees.Copy(s.back), btrees.Copy(s.asleep)
+	c.pending, c.returned, c.asleep = btrees.Copy(s.pending), btrees.Copy(s.returned), btrees.Copy(s.asleep)
 	c.unknown, c.retries, c.ready = btrees.Copy(s.unknown), btrees.Copy(s.retries), *btrees.CopyMap(&s.ready)
 	return &c
 }
 
 // SizeBytes estimates the memory of s.
 func (s *State) SizeBytes() int64 {
-	items := btrees.Of(s.pending).Len() + btrees.Of(s.back).Len() + btrees.Of(s.asleep).Len() +
+	items := btrees.Of(s.pending).Len() + btrees.Of(s.returned).Len() + btrees.Of(s.asleep).Len() +
 		btrees.Of(s.unknown).Len() + btrees.Of(s.retries).Len()
 	return stateBytes + s.unread.bytes + s.keys.sizeBytes() + s.rate.sizeBytes() + s.keyRates.sizeBytes() +
 		itemBytes*int64(items) + rankBytes*int64(btrees.MapOf(&s.ready).Len())
@@ -88,7 +88,7 @@ func (s *State) SizeBytes() int64 {
 // Rules returns the options. The caller must not change them.
 func (s *State) Rules() *policy.Flow { return &s.rules }
 
-// SetRules changes the options. If the change affects where keys stand, it calls Restart.
+// SetRules changes the options. If the change affects the priorities of keys, it calls Restart.
 func (s *State) SetRules(rules policy.Flow) {
 	before := s.rules
 	s.rules, s.freed = rules, true
@@ -98,13 +98,14 @@ func (s *State) SetRules(rules policy.Flow) {
 	if rules.KeyRate.N == 0 || rules.KeyField != before.KeyField {
 		s.keyRates = newWindow()
 	}
-	if rules.On() != before.On() || placing(rules) != placing(before) {
+	if rules.On() != before.On() || priorityRules(rules) != priorityRules(before) {
 		s.Restart()
 	}
 }
 
-// placing returns the part of the options that keys and stages of pending entries depend on.
-func placing(f policy.Flow) policy.Flow {
+// priorityRules returns the options that key priorities and the stages of pending entries depend
+// on.
+func priorityRules(f policy.Flow) policy.Flow {
 	f.MaxPending, f.Rate, f.KeyRate.PerMS, f.SingleMS = 0, policy.Limit{}, 0, min(f.SingleMS, 1)
 	return f
 }
@@ -115,7 +116,7 @@ func (s *State) Restart() {
 	s.unread.forgetLinks()
 	s.keyed = keyed{
 		keys: keyTable{epoch: s.keys.epoch}, unlinked: s.unread.n, tracking: s.rules.On(),
-		pending: btrees.New(trackedLess), back: btrees.New(backLess), asleep: btrees.New(retryLess),
+		pending: btrees.New(trackedLess), returned: btrees.New(returnedLess), asleep: btrees.New(retryLess),
 		unknown: btrees.New(stream.ID.Less), retries: btrees.New(retryLess),
 	}
 }
@@ -126,16 +127,16 @@ func (s *State) Rewind(id stream.ID) {
 	s.Restart()
 }
 
-// TakeFreed reports whether a change since the last call may let an entry go that had to wait.
+// TakeFreed reports whether a change since the last call may have unblocked a waiting entry.
 func (s *State) TakeFreed() (freed bool) {
 	freed, s.freed = s.freed, false
 	return freed
 }
 
-// Looked returns the id up to which the entries of the stream were looked at.
+// Looked returns the scan cursor: the id up to which the stream was scanned.
 func (s *State) Looked() stream.ID { return s.looked }
 
-// LookFrom sets the result of Looked. The list of unread entries must have no id above id. Call
+// LookFrom moves the scan cursor. The list of unread entries must have no id above id. Call
 // Restart before you lower the id.
 func (s *State) LookFrom(id stream.ID) {
 	if id.Less(s.looked) {
@@ -219,7 +220,7 @@ func (s *State) enqueue(n keyNumber, k *record, at uint64) {
 		k.tail, k.waiting = at, k.waiting+1
 		return
 	}
-	was := s.placeOf(n, k)
+	was := s.priorityOf(n, k)
 	k.head, k.tail, k.waiting = at, at, 1
 	s.refile(n, k, was)
 }
@@ -249,7 +250,7 @@ func (s *State) removeUnread(at uint64) {
 		k.waiting--
 		return
 	}
-	was := s.placeOf(n, k)
+	was := s.priorityOf(n, k)
 	s.dequeue(k)
 	s.refile(n, k, was)
 }

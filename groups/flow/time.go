@@ -24,7 +24,7 @@ func (s *State) Count(id stream.ID, nowMS int64) {
 		return
 	}
 	k := s.keys.own(t.key)
-	was := s.placeOf(t.key, k)
+	was := s.priorityOf(t.key, k)
 	s.count(k.key, nowMS)
 	s.refile(t.key, k, was)
 }
@@ -44,7 +44,7 @@ func (s *State) Due() int64 {
 
 // NeedsWake reports whether Wake has something to do.
 func (s *State) NeedsWake(nowMS int64) bool {
-	if first, ok := btrees.Of(s.asleep).Min(); ok && first.dueMS <= nowMS || s.ticks >= mostTicks {
+	if first, ok := btrees.Of(s.asleep).Min(); ok && first.dueMS <= nowMS || s.ticks >= maxTicks {
 		return true
 	}
 	_, stale := s.rate.stale(nowMS, s.rules.Rate.PerMS)
@@ -55,7 +55,7 @@ func (s *State) NeedsWake(nowMS int64) bool {
 // Wake marks the retries that are due at nowMS, and forgets deliveries that no longer count. It
 // takes at most `steps` steps, and returns how many are left.
 func (s *State) Wake(nowMS int64, steps int) (left int) {
-	if s.ticks >= mostTicks {
+	if s.ticks >= maxTicks {
 		s.Restart()
 	}
 	s.refreshRate(nowMS)
@@ -90,7 +90,7 @@ func (s *State) refreshKeyRate(t tally, nowMS int64) {
 		return
 	}
 	k := s.keys.own(n)
-	was := s.placeOf(n, k)
+	was := s.priorityOf(n, k)
 	s.keyRates.refresh(t, nowMS, s.rules.KeyRate.PerMS)
 	s.refile(n, k, was)
 }

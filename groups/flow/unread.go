@@ -120,12 +120,12 @@ func (u *unread) cached(number uint64) *page {
 	return nil
 }
 
-// mostRecent bounds the length of unread.recent.
-const mostRecent = 4096
+// maxRecent bounds the length of unread.recent.
+const maxRecent = 4096
 
 // cache puts an owned page into u.recent.
 func (u *unread) cache(p *page) {
-	if n := len(u.recent); n < min(btrees.MapOf(&u.pages).Len(), mostRecent) {
+	if n := len(u.recent); n < min(btrees.MapOf(&u.pages).Len(), maxRecent) {
 		u.recent = make([]*page, max(2*n, 2))
 	}
 	u.recent[p.number&uint64(len(u.recent)-1)] = p

@@ -15,7 +15,7 @@ func (s *State) Upcoming(n int) (ids []stream.ID, keys int) {
 	ready := btrees.MapOf(&s.ready)
 	ready.Scan(func(rank uint64, _ struct{}) bool {
 		number := s.keyAt(rank)
-		if first, ok := s.firstBack(number); ok && first.stage == due {
+		if first, ok := s.firstReturned(number); ok && first.stage == due {
 			ids = append(ids, first.id)
 		}
 		k, depth := s.keys.get(number), int64((n-1)/ready.Len()+1)

@@ -161,19 +161,19 @@ func (n Number) Add(other Number) Number {
 
 // Limits of a product. They bound the time of each calculation.
 const (
-	mostBits  = 2048
-	mostScale = 600
+	maxBits  = 2048
+	maxScale = 600
 )
 
 // Mul returns n * other. ok is false if the product has more than about 600 digits.
 func (n Number) Mul(other Number) (product Number, ok bool) {
 	scale := n.scale + other.scale
 	if units, fits := times(n.small, other.small); fits && n.large == nil && other.large == nil {
-		return Number{small: units, scale: scale}, scale <= mostScale
+		return Number{small: units, scale: scale}, scale <= maxScale
 	}
 	units := n.bigAt(n.scale)
 	units.Mul(units, other.bigAt(other.scale))
-	return fromBig(units, scale), scale <= mostScale && units.BitLen() <= mostBits
+	return fromBig(units, scale), scale <= maxScale && units.BitLen() <= maxBits
 }
 
 // Rem returns the remainder of n / other, with the sign of n. ok is false if other is 0.
@@ -189,8 +189,8 @@ func (n Number) Rem(other Number) (rest Number, ok bool) {
 	return fromBig(units.Rem(units, other.bigAt(scale)), scale), true
 }
 
-// leastQuotient is the smallest integer with 16 digits.
-const leastQuotient = 1e15
+// minQuotient is the smallest integer with 16 digits.
+const minQuotient = 1e15
 
 // Quo returns n / other. A quotient with more than 16 digits may be rounded, half away from zero.
 // ok is false if other is 0, or if the quotient has more than about 600 digits.
@@ -206,7 +206,7 @@ func (n Number) Quo(other Number) (quotient Number, ok bool) {
 	if quotient.scale += n.scale - other.scale; quotient.scale < 0 {
 		quotient = quotient.whole()
 	}
-	return quotient, quotient.scale <= mostScale && (quotient.large == nil || quotient.large.BitLen() <= mostBits)
+	return quotient, quotient.scale <= maxScale && (quotient.large == nil || quotient.large.BitLen() <= maxBits)
 }
 
 // whole turns a Number with a negative scale into a valid one.
@@ -220,7 +220,7 @@ func (n Number) whole() Number {
 func smallQuo(a, b int64) (n Number) {
 	divisor := abs(b)
 	q, rest := abs(a)/divisor, abs(a)%divisor
-	for ; rest != 0 && q < leastQuotient; n.scale++ {
+	for ; rest != 0 && q < minQuotient; n.scale++ {
 		high, low := bits.Mul64(rest, 10)
 		var digit uint64
 		digit, rest = bits.Div64(high, low, divisor)
@@ -237,9 +237,9 @@ func smallQuo(a, b int64) (n Number) {
 
 // bigQuo is smallQuo for integers of any size. It changes both.
 func bigQuo(a, b *big.Int) Number {
-	negative, scale, least := a.Sign() != b.Sign(), 0, big.NewInt(leastQuotient)
+	negative, scale, least := a.Sign() != b.Sign(), 0, big.NewInt(minQuotient)
 	q, rest := new(big.Int).QuoRem(a.Abs(a), b.Abs(b), new(big.Int))
-	// The quotient stays below leastQuotient, which has 50 bits, for at least so many places.
+	// The quotient stays below minQuotient, which has 50 bits, for at least so many places.
 	if places := (b.BitLen() - a.BitLen() + 48) * 301 / 1000; rest.Sign() != 0 && places > 0 {
 		q.QuoRem(a.Mul(a, tenTo(places)), b, rest)
 		for scale = places; rest.Sign() == 0 && q.Int64()%10 == 0; scale-- { // it was exact earlier

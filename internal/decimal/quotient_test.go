@@ -18,7 +18,7 @@ func TestLargeQuotients(t *testing.T) {
 		a, b := number(), number()
 		got, scale := bigQuo(new(big.Int).Set(a), b), 0
 		q, rest := new(big.Int).QuoRem(a, b, new(big.Int))
-		for ; rest.Sign() != 0 && q.Cmp(big.NewInt(leastQuotient)) < 0; scale++ {
+		for ; rest.Sign() != 0 && q.Cmp(big.NewInt(minQuotient)) < 0; scale++ {
 			q.QuoRem(a.Mul(a, ten), b, rest)
 		}
 		if rest.Lsh(rest, 1).Cmp(b) >= 0 {

@@ -10,15 +10,15 @@ import (
 
 // Limits of what Parse accepts. Each float64 in its shortest form is within them.
 const (
-	mostText     = 100
-	mostExponent = 400
-	// mostStored bounds the text of a sum of such numbers.
-	mostStored = 4 * (mostText + mostExponent)
+	maxText     = 100
+	maxExponent = 400
+	// maxStored bounds the text of a sum of such numbers.
+	maxStored = 4 * (maxText + maxExponent)
 )
 
 // Parse reads a number such as 12, -0.50, 007 or 1e-7. It has at most 100 bytes.
 func Parse(text []byte) (n Number, ok bool) {
-	if len(text) > mostText {
+	if len(text) > maxText {
 		return n, false
 	}
 	return parse(text)
@@ -26,7 +26,7 @@ func Parse(text []byte) (n Number, ok bool) {
 
 // ParseStored reads what Append has written for a sum, which may be longer than Parse allows.
 func ParseStored(text []byte) (n Number, ok bool) {
-	if len(text) > mostStored {
+	if len(text) > maxStored {
 		return n, false
 	}
 	return parse(text)
@@ -83,7 +83,7 @@ func parseExponent(text []byte) (exponent int, ok bool) {
 		digits = digits[1:]
 	}
 	for _, c := range digits {
-		if exponent = 10*exponent + int(c-'0'); c-'0' > 9 || exponent > mostExponent {
+		if exponent = 10*exponent + int(c-'0'); c-'0' > 9 || exponent > maxExponent {
 			return 0, false
 		}
 	}

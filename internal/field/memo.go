@@ -3,12 +3,12 @@ package field
 import "slices"
 
 const (
-	// leastRemembered is the size of a field from which a Memo is quicker than parsing again.
-	leastRemembered = 48
-	// mostRemembered bounds the bytes of the values in a Memo.
-	mostRemembered = 1 << 20
-	// leastOutlined and mostOutlined bound the size of a field whose members a Memo lists.
-	leastOutlined, mostOutlined = 1 << 10, 4 << 20
+	// minRemembered is the size of a field from which a Memo is quicker than parsing again.
+	minRemembered = 48
+	// maxRemembered bounds the bytes of the values in a Memo.
+	maxRemembered = 1 << 20
+	// minOutlined and maxOutlined bound the size of a field whose members a Memo lists.
+	minOutlined, maxOutlined = 1 << 10, 4 << 20
 	// keptPaths is the largest number of paths whose room a Memo keeps for the next entry.
 	keptPaths = 64
 )
@@ -75,7 +75,7 @@ func (m *Memo) Find(p Path, get func(field string) (value []byte, ok bool)) (val
 	if !ok || !p.goesOn(s) {
 		return value, ok
 	}
-	if len(value) < leastRemembered || m.Lazy && len(value) < leastOutlined {
+	if len(value) < minRemembered || m.Lazy && len(value) < minOutlined {
 		m.parsed += len(value)
 		return p.goOn(s, value)
 	}
@@ -87,7 +87,7 @@ func (m *Memo) Find(p Path, get func(field string) (value []byte, ok bool)) (val
 		return r.value, r.ok
 	}
 	value, ok = m.follow(p, s, value)
-	if at := len(m.values); at+len(value) <= mostRemembered {
+	if at := len(m.values); at+len(value) <= maxRemembered {
 		if m.found == nil {
 			m.found = map[pathKey]result{}
 		}
@@ -100,7 +100,7 @@ func (m *Memo) Find(p Path, get func(field string) (value []byte, ok bool)) (val
 // follow is Path.goOn. If several paths lead into a large object, it lists the members once.
 func (m *Memo) follow(p Path, s start, text []byte) (value []byte, ok bool) {
 	var members []span
-	if len(m.found) > 1 && len(s.rest) > 0 && len(text) >= leastOutlined && len(text) <= mostOutlined {
+	if len(m.found) > 1 && len(s.rest) > 0 && len(text) >= minOutlined && len(text) <= maxOutlined {
 		members = m.outline(s.field, text)
 	}
 	if members == nil {

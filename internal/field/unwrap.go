@@ -6,14 +6,14 @@ import (
 	"unicode/utf16"
 )
 
-// mostWraps bounds the marks and strings around one JSON value, because each costs a copy.
-const mostWraps = 8
+// maxWraps bounds the marks and strings around one JSON value, because each costs a copy.
+const maxWraps = 8
 
 // Unwrap returns the JSON in a text, without the white space before it. The JSON may be behind a
 // byte-order mark, or inside a JSON string: both happen when a producer encodes a message twice or
 // reads it from a file.
 func Unwrap(text []byte) []byte {
-	for range mostWraps {
+	for range maxWraps {
 		switch text = skipSpace(text); {
 		case len(text) == 0 || text[0] == '{' || text[0] == '[':
 			return text

@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/internal/field"
 )
 
-// mostTags bounds the tags of one filter in an Index.
-const mostTags = 64
+// maxTags bounds the tags of one filter in an Index.
+const maxTags = 64
 
 // Index finds the filters that an entry matches. Most filters need a field to have one of a few
 // values, their tags: `.type == "paid" and .amount > 100` has the tag "paid". An Index evaluates
@@ -171,7 +171,7 @@ func (x *Index[T]) tagsOf(n *node, g field.Grammar) (tags []tag, shared int) {
 	tags, shared = x.tagsOf(n.left, g)
 	right, rightShared := x.tagsOf(n.right, g)
 	switch {
-	case n.kind == or && (tags == nil || right == nil || len(tags)+len(right) > mostTags):
+	case n.kind == or && (tags == nil || right == nil || len(tags)+len(right) > maxTags):
 		return nil, 0
 	case n.kind == or:
 		return append(tags, right...), shared + rightShared
@@ -199,7 +199,7 @@ func (n *node) tags() (tags []tag) {
 	case to.kind == numberValue:
 		values.numbers = []decimal.Number{to.number}
 	}
-	if of.kind != fieldValue || len(values.times) > 0 || len(values.texts)+len(values.numbers) > mostTags {
+	if of.kind != fieldValue || len(values.times) > 0 || len(values.texts)+len(values.numbers) > maxTags {
 		return nil
 	}
 	for _, text := range values.texts {

@@ -22,8 +22,8 @@ import (
 //
 // The grammar field.Revised also has times as values, and ( list ) after `in`.
 
-// mostDepth bounds how deeply parentheses and signs nest.
-const mostDepth = 100
+// maxDepth bounds how deeply parentheses and signs nest.
+const maxDepth = 100
 
 const howToCompare = "comparisons are written == != < <= > >="
 
@@ -77,8 +77,8 @@ func (p *parser) node(k kind, at int, left, right *node) *node {
 
 // nested calls parse, one level deeper.
 func (p *parser) nested(parse func() *node) *node {
-	if p.depth++; p.depth > mostDepth {
-		p.fail(p.at, fmt.Sprintf("it nests more than %d levels deep", mostDepth))
+	if p.depth++; p.depth > maxDepth {
+		p.fail(p.at, fmt.Sprintf("it nests more than %d levels deep", maxDepth))
 	}
 	n := parse()
 	p.depth--

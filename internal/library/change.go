@@ -40,7 +40,7 @@ func Exists(name string) error { return resp.Error("ERR Library '" + name + "' a
 // NewSet returns the set of some libraries. It fails if two of them have the same name, or a
 // function with the same name. The error is a reply.
 func NewSet(all ...*Library) (Set, error) {
-	s := Set{all: slices.Clone(all), functions: make(map[string]place, len(all))}
+	s := Set{all: slices.Clone(all), functions: make(map[string]functionRef, len(all))}
 	slices.SortFunc(s.all, func(a, b *Library) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(s.all); i++ {
 		if s.all[i-1].Name == s.all[i].Name {
@@ -53,7 +53,7 @@ func NewSet(all ...*Library) (Set, error) {
 			// As in Redis, one library may have names that differ only in case.
 			name := strings.ToLower(f.Name)
 			if first, taken := s.functions[name]; !taken {
-				s.functions[name] = place{l, at}
+				s.functions[name] = functionRef{l, at}
 			} else if first.library != l {
 				return Set{}, resp.Error("ERR Function " + f.Name + " already exists")
 			}
@@ -110,9 +110,9 @@ func (s Set) Reflects(c Change) bool {
 
 // CheckSize returns a reply if libraries of some size are too large. It is no part of Apply,
 // because a later release may allow more.
-func CheckSize(sizeBytes, mostBytes int) error {
-	if sizeBytes <= mostBytes {
+func CheckSize(sizeBytes, maxBytes int) error {
+	if sizeBytes <= maxBytes {
 		return nil
 	}
-	return resp.Error(fmt.Sprintf("ERR the libraries would take more than %d MiB, which is the most: FUNCTION DELETE removes one", mostBytes>>20))
+	return resp.Error(fmt.Sprintf("ERR the libraries would take more than %d MiB, which is the most: FUNCTION DELETE removes one", maxBytes>>20))
 }

@@ -38,13 +38,13 @@ type Set struct {
 	// Revision counts the changes in a cluster with several shards. Elsewhere it is 0.
 	Revision uint64
 
-	all       []*Library       // sorted by name
-	functions map[string]place // by name in lower case
+	all       []*Library             // sorted by name
+	functions map[string]functionRef // by name in lower case
 	sizeBytes int
 }
 
-// place says where a function is.
-type place struct {
+// functionRef says where a function is.
+type functionRef struct {
 	library *Library
 	at      int
 }

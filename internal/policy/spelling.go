@@ -9,8 +9,8 @@ import (
 // People write amounts in more ways than the canonical one (kinds.go). DELAYFIELD and TTLFIELD read
 // durations from entries on each replica, so a further spelling of those needs a feature level.
 
-// mostSpelled bounds the bytes of an amount that is not in canonical form.
-const mostSpelled = 64
+// maxSpelled bounds the bytes of an amount that is not in canonical form.
+const maxSpelled = 64
 
 // Names of units, in lower case, with their sizes.
 var (
@@ -39,7 +39,7 @@ const (
 
 // lower returns s without blanks around it, and with small letters. It returns "" if s is too long.
 func lower(s string) string {
-	if len(s) > mostSpelled {
+	if len(s) > maxSpelled {
 		return ""
 	}
 	return strings.Map(func(r rune) rune {
@@ -161,7 +161,7 @@ func parseLimit(s string) (Limit, bool) {
 // here, and months in other programs.
 func LooksLikeMonths(given string) bool {
 	amount, capital := strings.CutSuffix(strings.TrimRight(given, blanks), "M")
-	return capital && len(given) <= mostSpelled && strings.Trim(amount, numberSigns+blanks+"/") == "" && strings.ContainsAny(amount, "123456789")
+	return capital && len(given) <= maxSpelled && strings.Trim(amount, numberSigns+blanks+"/") == "" && strings.ContainsAny(amount, "123456789")
 }
 
 // Minutes is a value of an option that LooksLikeMonths.

@@ -29,8 +29,8 @@ const (
 
 	// outerCallers is the number of outer callers under which a call is added.
 	outerCallers = 8
-	// leastSamples is the number of samples that make a call hot.
-	leastSamples = 2
+	// minSamples is the number of samples that make a call hot.
+	minSamples = 2
 	// weight is the count of an added sample. The compiler ignores the lightest calls, which
 	// together weigh a hundredth. Those are recorded calls with a count of 1.
 	weight = 3
@@ -128,6 +128,6 @@ func hotCalls(p *profile.Profile) []call {
 		}
 	}
 	return slices.DeleteFunc(calls, func(c call) bool {
-		return samples[c] < leastSamples || usesTree[c.callee]
+		return samples[c] < minSamples || usesTree[c.callee]
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Need lists the rights that a command needs. Using the same Need for the next command saves
+// Need lists the permissions that a command needs. Using the same Need for the next command saves
 // allocations.
 type Need struct {
 	Command int // id of the command in the Vocabulary
@@ -91,7 +91,7 @@ func (u *User) ReadsAll(n *Need) bool {
 	})
 }
 
-// Denies returns nil if the user has the rights that a command needs. If no selector allows
+// Denies returns nil if the user has the permissions that a command needs. If no selector allows
 // everything, the reason comes from the selector that passed the most checks, as in Redis. The
 // command is checked first, then each key, then each channel.
 func (u *User) Denies(n *Need) *Denial {

@@ -45,14 +45,14 @@ func TestDenies(t *testing.T) {
 		{"+@all %R~a", "set W:a", "2 a"},
 		{"+@all %W~a", "set W:a", ""},
 		{"+@all %W~a", "set RW:a", "2 a"},
-		{"+@all %R~a %W~a*", "set RW:a", "2 a"}, // one pattern must give both rights
+		{"+@all %R~a %W~a*", "set RW:a", "2 a"}, // one pattern must give both permissions
 		{"+@all %W~a", "get -:a", ""},
 		{"+@all %R~a", "get -:a", ""},
 		{"+@all %R~a", "get -:b", "2 b"},
 		{"+@all %R~r %W~w", "get R:r W:w", ""},
 		{"+@all %R~r %W~w", "get R:w W:r", "2 w"},
 
-		// The rights of several selectors do not add up.
+		// The permissions of several selectors do not add up.
 		{"(+@all %R~r) (+@all %W~w)", "get R:r W:w", "2 w"},
 		{"(+@write ~w) (+@read ~r)", "set W:w", ""},
 		{"(+@write ~w) (+@read ~r)", "get R:r", ""},

@@ -8,6 +8,6 @@
 // use the text of the rules.
 //
 // The package is pure. The command table tells it which commands exist (Vocabulary), and callers
-// tell it which rights a command needs (Need). Users never change, so they may be used from any
-// goroutine.
+// tell it which permissions a command needs (Need). Users never change, so they may be used from
+// any goroutine.
 package acl

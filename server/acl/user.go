@@ -41,8 +41,8 @@ type User struct {
 	selectors    []*selector // the root selector comes first
 }
 
-// New returns a new user as ACL SETUSER makes it: off, without passwords, and without any rights.
-// allChannels is acl-pubsub-default.
+// New returns a new user as ACL SETUSER makes it: off, without passwords, and without any
+// permissions. allChannels is acl-pubsub-default.
 func New(v Vocabulary, name string, allChannels bool) (*User, error) {
 	if name == "" {
 		return nil, errNoName
@@ -57,7 +57,7 @@ func New(v Vocabulary, name string, allChannels bool) (*User, error) {
 }
 
 // Unlimited returns the default user of a server without settings for users: on, nopass, and with
-// all rights.
+// all permissions.
 func Unlimited(v Vocabulary) *User {
 	s := newSelector(v, true)
 	s.allKeys = true

@@ -47,7 +47,7 @@ type ClusterStatusSplit struct {
 
 // A pause takes some rounds of Raft, and a walk over all keys of the shard.
 const (
-	leastPauseMS   = 50
+	minPauseMS     = 50
 	keysPerPauseMS = 2000
 )
 
@@ -163,7 +163,7 @@ func clusterSplitCheck(c *command.Ctx) {
 		found, err := n.Surveyor.Survey(ctx, at, r)
 		check := SplitCheck{
 			Shard: at + 1, Keys: found.Size.Keys, Bytes: found.Size.Bytes, DiskBytes: found.Size.DiskBytes,
-			ShardKeys: found.ShardKeys, PauseMS: leastPauseMS + found.ShardKeys/keysPerPauseMS,
+			ShardKeys: found.ShardKeys, PauseMS: minPauseMS + found.ShardKeys/keysPerPauseMS,
 			Obstacles: found.Obstacles, NumObstacles: found.NumObstacles,
 		}
 		return unlessFailed(err, func(w *resp.Writer) { check.write(w, n) })

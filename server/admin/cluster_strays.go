@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// mostStrays bounds the reply of CLUSTER STRAYS.
-const mostStrays = 1000
+// maxStrays bounds the reply of CLUSTER STRAYS.
+const maxStrays = 1000
 
 // strayRows are the commands about keys that lie in a wrong shard, see session.Stray.
 func strayRows() []command.Spec {
@@ -32,7 +32,7 @@ func clusterStrays(c *command.Ctx) {
 	var all []session.Stray
 	for at, m := range c.Node.Machines {
 		if at < len(t.Shards) && t.Shards[at].Leader == t.Self {
-			list, _ := t.Strays(at, m, mostStrays-len(all))
+			list, _ := t.Strays(at, m, maxStrays-len(all))
 			all = append(all, list...)
 		}
 	}

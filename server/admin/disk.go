@@ -31,8 +31,8 @@ func infoDisk(r *infoReport) {
 	r.number("stream_memory_refused_seconds_ago", ago)
 }
 
-// mostDelayMS bounds DEBUG BUNDLES DELAY.
-const mostDelayMS = 60_000
+// maxDelayMS bounds DEBUG BUNDLES DELAY.
+const maxDelayMS = 60_000
 
 func debugBundles(c *command.Ctx) {
 	tiny := resp.Is(c.Args[2], "TINY")
@@ -45,7 +45,7 @@ func debugBundles(c *command.Ctx) {
 		c.W.OK()
 	case len(c.Args) == 4 && resp.Is(c.Args[2], "DELAY"):
 		ms, ok := resp.ParseInt(c.Args[3])
-		if !ok || ms < 0 || ms > mostDelayMS {
+		if !ok || ms < 0 || ms > maxDelayMS {
 			c.W.Error(resp.Error("ERR the delay must be between 0 and 60000 milliseconds"))
 			return
 		}

@@ -55,7 +55,7 @@ func handbackStart(c *command.Ctx) {
 	}
 }
 
-const errHandbackRights resp.Error = "NOPERM a handback needs the right to read all keys"
+const errHandbackPermissions resp.Error = "NOPERM a handback needs the right to read all keys"
 
 func handbackChanges(c *command.Ctx) {
 	var keys []session.WatchKey
@@ -68,7 +68,7 @@ func handbackChanges(c *command.Ctx) {
 	case err != nil:
 		c.W.Error(err)
 	case denied:
-		c.W.Error(errHandbackRights)
+		c.W.Error(errHandbackPermissions)
 	case all:
 		c.W.Null()
 	default:
@@ -84,7 +84,7 @@ func handbackChanges(c *command.Ctx) {
 // stream, it answers nil. A handback concerns one node, so its commands are never redirected.
 func withStream(c *command.Ctx, answer func(*machine.Machine, *machine.Object)) {
 	if c.S.Rights != nil && !c.S.Rights.MayRead(c.Args[2]) {
-		c.W.Error(errHandbackRights)
+		c.W.Error(errHandbackPermissions)
 		return
 	}
 	for _, m := range c.Node.Host.Shown(c.S) {

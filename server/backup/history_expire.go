@@ -51,7 +51,7 @@ func (h *History) Expire(ctx context.Context, number int, now time.Time, keep ti
 	if err := h.deleteBefore(ctx, number, min(horizon.UnixMilli(), spans[len(spans)-1].UntilMS)); err != nil {
 		return err
 	}
-	_ = h.store.Tidy(ctx, now.Add(-abandonedAfter)) // a backup works without the rights for it
+	_ = h.store.Tidy(ctx, now.Add(-abandonedAfter)) // a backup works without the permissions for it
 	return sweepBundles(ctx, h.store, horizon)
 }
 

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	historyVersion  = 2
-	recordPrefix    = "streamd-history %d %08x\n" // the version, and the checksum of the JSON
-	mostRecordBytes = 1 << 20
+	historyVersion = 2
+	recordPrefix   = "streamd-history %d %08x\n" // the version, and the checksum of the JSON
+	maxRecordBytes = 1 << 20
 )
 
 var (
@@ -92,17 +92,17 @@ func openObject(ctx context.Context, s objects.Store, name string) (io.ReadClose
 	return r, err
 }
 
-func fetchObject(ctx context.Context, s objects.Store, name string, mostBytes int64) ([]byte, error) {
+func fetchObject(ctx context.Context, s objects.Store, name string, maxBytes int64) ([]byte, error) {
 	r, err := openObject(ctx, s, name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }() // it was only read
-	return io.ReadAll(io.LimitReader(r, mostBytes))
+	return io.ReadAll(io.LimitReader(r, maxBytes))
 }
 
 func readRecord[R record](ctx context.Context, s objects.Store, name string, r *R) error {
-	b, err := fetchObject(ctx, s, name, mostRecordBytes)
+	b, err := fetchObject(ctx, s, name, maxRecordBytes)
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	manifestVersion   = 2 // 1 lacks HasConfig and encryption
-	mostManifestBytes = 1 << 20
+	manifestVersion  = 2 // 1 lacks HasConfig and encryption
+	maxManifestBytes = 1 << 20
 
 	manifestFolder, manifestSuffix = "manifests/", ".json"
 	snapshotFolder                 = "snapshots/"
@@ -108,7 +108,7 @@ func WithoutManifest(ctx context.Context, store objects.Store, complete []int) (
 
 func readManifest(ctx context.Context, store objects.Store, number int) (m Manifest, err error) {
 	path := objects.Path(store, manifestObject(number))
-	text, err := objects.Get(ctx, store, manifestObject(number), mostManifestBytes)
+	text, err := objects.Get(ctx, store, manifestObject(number), maxManifestBytes)
 	if err != nil {
 		return m, err
 	}

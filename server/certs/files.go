@@ -10,9 +10,9 @@ import (
 	"github.com/streamd/streamd/internal/textfile"
 )
 
-// mostBytes bounds the size of a PEM file. A system's whole CA bundle is about a quarter of a
+// maxBytes bounds the size of a PEM file. A system's whole CA bundle is about a quarter of a
 // megabyte.
-const mostBytes = 4 << 20
+const maxBytes = 4 << 20
 
 // readFile reads a PEM file of limited size. It refuses devices and pipes, which might never end.
 func readFile(name string) ([]byte, error) {
@@ -23,7 +23,7 @@ func readFile(name string) ([]byte, error) {
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a file", name)
 	}
-	return textfile.ReadPEM(name, mostBytes)
+	return textfile.ReadPEM(name, maxBytes)
 }
 
 // fileStamp holds the file properties that are compared to detect a change.

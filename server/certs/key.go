@@ -66,9 +66,9 @@ type (
 	}
 )
 
-// mostIterations bounds the PBKDF2 iterations that a key file can demand. OpenSSL uses 2048, and
+// maxIterations bounds the PBKDF2 iterations that a key file can demand. OpenSSL uses 2048, and
 // careful users choose a few hundred thousand.
-const mostIterations = 2_000_000
+const maxIterations = 2_000_000
 
 func decryptPKCS8(der []byte, password string) ([]byte, error) {
 	var key encryptedKey
@@ -90,7 +90,7 @@ func decryptPKCS8(der []byte, password string) ([]byte, error) {
 		return nil, fmt.Errorf("encrypted key: %w", err)
 	}
 	digest, length := hashOf(salt.PRF.Algorithm), aesBytes(params.Encryption.Algorithm)
-	if digest == nil || salt.Iterations < 1 || salt.Iterations > mostIterations {
+	if digest == nil || salt.Iterations < 1 || salt.Iterations > maxIterations {
 		return nil, errKeyForm(salt.PRF)
 	}
 	if length == 0 {

@@ -125,15 +125,15 @@ func (s *Store) Client() *tls.Config { return s.now().client }
 func (s *Store) now() *content {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now := time.Now(); now.Sub(s.lookedAt) > lookAgain {
+	if now := time.Now(); now.Sub(s.lookedAt) > minCheckInterval {
 		s.lookedAt = now
-		_ = s.look() // Watch logs the error if it persists
+		_ = s.reloadIfChanged() // Watch logs the error if it persists
 	}
 	return s.content
 }
 
-// look reads the files again if they have changed. The caller holds mu.
-func (s *Store) look() error {
+// reloadIfChanged reads the files again if they have changed. The caller holds mu.
+func (s *Store) reloadIfChanged() error {
 	stamp, err := stamps(s.options)
 	if err != nil {
 		return err
@@ -152,11 +152,11 @@ func (s *Store) look() error {
 }
 
 const (
-	// lookAgain is the minimum time between two checks of the files, because a directory of
+	// minCheckInterval is the minimum time between two checks of the files, because a directory of
 	// authorities can have hundreds of files.
-	lookAgain = 200 * time.Millisecond
-	lookEvery = time.Minute
-	warnEvery = 24 * time.Hour
+	minCheckInterval = 200 * time.Millisecond
+	checkEvery       = time.Minute
+	warnEvery        = 24 * time.Hour
 	// soon is how long before a certificate expires the warnings begin.
 	soon = 21 * 24 * time.Hour
 )
@@ -164,7 +164,7 @@ const (
 // Watch logs files that cannot be used any more, and certificates that expire soon, until ctx ends.
 // Otherwise nobody would notice before clients fail.
 func (s *Store) Watch(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
 		s.complain(time.Now())
@@ -179,7 +179,7 @@ func (s *Store) Watch(ctx context.Context) {
 func (s *Store) complain(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.look()
+	err := s.reloadIfChanged()
 	switch {
 	case err == nil:
 		s.broken = ""

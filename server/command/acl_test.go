@@ -49,7 +49,7 @@ func checkNeeds(t *testing.T, s *Spec, args [][]byte, op *machine.Op) {
 	}
 }
 
-// TestKeysOfOptions checks the rights that a command needs for keys in its options.
+// TestKeysOfOptions checks the permissions that a command needs for keys in its options.
 func TestKeysOfOptions(t *testing.T) {
 	table := NewTable()
 	for _, test := range []struct{ command, want string }{

@@ -37,25 +37,25 @@ func ask(c *Ctx, do func(ctx context.Context, a session.ClusterActions) (reply f
 	}
 }
 
-// deniedError says that the user lacks rights to a policy that the cluster has.
+// deniedError says that the user lacks permissions for a policy that the cluster has.
 type deniedError struct{ *acl.Denial }
 
 func (deniedError) Error() string { return "NOPERM No permissions to access a key" }
 
 // policyChange sets or deletes a policy of the cluster for a user.
 type policyChange struct {
-	spec   *Spec
-	rights *acl.User // nil: all
-	name   string
-	to     *policy.Policy // nil: the policy is deleted
+	spec        *Spec
+	permissions *acl.User // nil: all
+	name        string
+	to          *policy.Policy // nil: the policy is deleted
 }
 
 // do makes the change, and reports whether it has deleted a policy.
 func (c policyChange) do(ctx context.Context, a session.ClusterActions) (deleted bool, err error) {
 	switch {
-	case c.rights == nil && c.to == nil:
+	case c.permissions == nil && c.to == nil:
 		return a.DeletePolicy(ctx, c.name)
-	case c.rights == nil:
+	case c.permissions == nil:
 		return false, a.SetPolicy(ctx, *c.to)
 	}
 	all, err := a.Policies(ctx)
@@ -66,7 +66,7 @@ func (c policyChange) do(ctx context.Context, a session.ClusterActions) (deleted
 	case !found:
 		return a.ReplacePolicy(ctx, nil, c.to)
 	}
-	if d := c.spec.PolicyDeniedTo(c.rights, &old); d != nil {
+	if d := c.spec.PolicyDeniedTo(c.permissions, &old); d != nil {
 		return false, deniedError{d}
 	}
 	return a.ReplacePolicy(ctx, &old, c.to)
@@ -104,10 +104,10 @@ func deleteClusterPolicy(c *Ctx, op *machine.Op) {
 }
 
 func listClusterPolicies(c *Ctx, _ *machine.Op) {
-	spec, rights := c.Spec, c.S.Rights
+	spec, permissions := c.Spec, c.S.Rights
 	ask(c, func(ctx context.Context, a session.ClusterActions) (func(*resp.Writer), error) {
 		all, err := a.Policies(ctx)
-		shown := spec.PoliciesShownTo(rights, all)
+		shown := spec.PoliciesShownTo(permissions, all)
 		return func(w *resp.Writer) { streams.ShowPolicies(w, shown) }, err
 	})
 }

@@ -21,8 +21,8 @@ func parseXDelayed(args [][]byte, op *machine.Op) (_ int64, err error) {
 			err = c.misplaced("COUNT", "FROM", "CUT")
 		}
 	}
-	if err == nil && len(op.IDs) > 0 && (op.N[machine.ShowCount] == 0 || op.N[machine.ShowCount] > mostMatches) {
-		err = resp.Error(fmt.Sprintf("ERR FROM needs a COUNT of %d or less", mostMatches))
+	if err == nil && len(op.IDs) > 0 && (op.N[machine.ShowCount] == 0 || op.N[machine.ShowCount] > maxMatches) {
+		err = resp.Error(fmt.Sprintf("ERR FROM needs a COUNT of %d or less", maxMatches))
 	}
 	return notBlocking, err
 }

@@ -57,7 +57,7 @@ func parseXGroupDue(args [][]byte, op *machine.Op) (int64, error) {
 // Rows of XGROUP KEYS: without COUNT, and at most.
 const (
 	usualKeyRows = 10
-	mostKeyRows  = 1000
+	maxKeyRows   = 1000
 )
 
 const errManyKeyRows resp.Error = "ERR COUNT must be 1000 or less"
@@ -74,7 +74,7 @@ func parseXGroupKeys(args [][]byte, op *machine.Op) (_ int64, err error) {
 	case err != nil:
 	case c.More():
 		err = resp.ErrSyntax
-	case op.N[machine.ShowCount] > mostKeyRows:
+	case op.N[machine.ShowCount] > maxKeyRows:
 		err = errManyKeyRows
 	}
 	return notBlocking, err

@@ -55,8 +55,8 @@ const (
 	errScheduleFields resp.Error = "ERR a schedule ends with its entry: * field value [field value ...]"
 )
 
-// mostRuleBytes bounds a rule of cron. A rule that lists all values has half as many.
-const mostRuleBytes = 1024
+// maxRuleBytes bounds a rule of cron. A rule that lists all values has half as many.
+const maxRuleBytes = 1024
 
 // scheduleWords are the options of XSCHEDULE SET.
 var scheduleWords = []string{"CRON", "EVERY", "TZ", "UNTIL", "MISSED", "OVERLAP"}
@@ -158,8 +158,8 @@ func noScheduleOption(given []byte, op *machine.Op) error {
 }
 
 func checkRule(text []byte) error {
-	if len(text) > mostRuleBytes {
-		return cannotBe("CRON", text, fmt.Sprintf("it takes at most %d bytes", mostRuleBytes))
+	if len(text) > maxRuleBytes {
+		return cannotBe("CRON", text, fmt.Sprintf("it takes at most %d bytes", maxRuleBytes))
 	}
 	if _, err := cron.Parse(string(text)); err != nil {
 		return cannotBe("CRON", text, err.Error())

@@ -13,7 +13,7 @@ import (
 // Entries in a reply of XSEARCH: without COUNT, and at most.
 const (
 	usualMatches = 10
-	mostMatches  = 1000
+	maxMatches   = 1000
 )
 
 const errCutPositive resp.Error = "ERR CUT must be a number of bytes above 0"
@@ -48,8 +48,8 @@ func parseXSearch(args [][]byte, op *machine.Op) (int64, error) {
 	switch {
 	case op.Flags&machine.SearchTally != 0 && op.N[machine.ShowCount]|op.N[machine.ShowCutBytes] != 0:
 		return notBlocking, resp.Error("ERR TALLY answers no entries: leave out COUNT and CUT")
-	case op.N[machine.ShowCount] > mostMatches:
-		return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be %d or less", mostMatches))
+	case op.N[machine.ShowCount] > maxMatches:
+		return notBlocking, resp.Error(fmt.Sprintf("ERR COUNT must be %d or less", maxMatches))
 	case op.N[machine.ShowCount] == 0:
 		op.N[machine.ShowCount] = usualMatches
 	}

@@ -1,8 +1,8 @@
 // Package console serves the pages with which people look at queues and act on them.
 //
 // The console has no way of its own into the data. Each request is a visit: it gets a client with
-// the rights of its user, sends commands, and fills a template with the replies. In a cluster the
-// visit sends each command to the node that leads its key.
+// the permissions of its user, sends commands, and fills a template with the replies. In a cluster
+// the visit sends each command to the node that leads its key.
 //
 //	console.go   the table of pages, and the way of a request
 //	login.go     who a request is from

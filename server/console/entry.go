@@ -19,8 +19,8 @@ const (
 	valueBytes  = 64 << 10
 	entryBytes  = 512 << 10
 	entryFields = 1000
-	// mostDepth bounds the JSON that is indented, because deep nesting takes quadratic room.
-	mostDepth = 32
+	// maxDepth bounds the JSON that is indented, because deep nesting takes quadratic room.
+	maxDepth = 32
 )
 
 // entryView is the page of one message.
@@ -151,7 +151,7 @@ func indented(value string) string {
 		if c := value[i]; c == '}' || c == ']' {
 			depth = max(depth-1, 0)
 		} else if c == '{' || c == '[' {
-			if depth++; depth > mostDepth {
+			if depth++; depth > maxDepth {
 				return ""
 			}
 		}

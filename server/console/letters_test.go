@@ -81,7 +81,7 @@ func TestRefreshReusesLongWalks(t *testing.T) {
 	r.do("XADD s * name MÜLLER-new", "XDEL s 1-0", "CONFIG RESETSTAT")
 	r.wantIn(refresh(), "Müller-old", "MÜLLER-new")
 	r.wantIn(textOf(r.do("INFO commandstats")), "cmdstat_xsearch:calls=2,")
-	if r.now = r.now.Add(mostReuse); strings.Contains(refresh(), "Müller-old") {
+	if r.now = r.now.Add(maxReuse); strings.Contains(refresh(), "Müller-old") {
 		t.Error("a deleted message stays on the page")
 	}
 	r.wantIn(r.page("queues"), `no group, <data value="20001">20,001</data> messages`)

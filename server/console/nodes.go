@@ -19,7 +19,7 @@ import (
 )
 
 // A visit reaches other nodes as a forwarded command does: at their port for clients, with the
-// login of a node that works for the visit's user. The other node checks that user's rights.
+// login of a node that works for the visit's user. The other node checks that user's permissions.
 
 const (
 	dialTime = time.Second
@@ -66,7 +66,7 @@ func (v *visit) send(key string, words []string) (reply resp.Value, err error) {
 }
 
 // persist calls try again while it fails in a way that shows that nothing was done and that an
-// election may mend.
+// election may fix.
 func (v *visit) persist(try func(*session.Topology) error) {
 	for {
 		t := v.topology()

@@ -75,12 +75,12 @@ func (q *queue) addPartition(name partitions.Name, part *queue) {
 	q.OldestMS, q.Paused = max(q.OldestMS, part.OldestMS), q.Paused || part.Paused
 }
 
-// mostPartitionRates bounds the partitions whose rates one page asks for.
-const mostPartitionRates = 2 * partitions.Max
+// maxPartitionRates bounds the partitions whose rates one page asks for.
+const maxPartitionRates = 2 * partitions.Max
 
 // addRates gives the rows of a page their rates.
 func (v *visit) addRates(rows []*queue) {
-	left := mostPartitionRates
+	left := maxPartitionRates
 	for _, q := range rows {
 		var group []string
 		if q.Grouped {

@@ -69,15 +69,15 @@ func queuePage(v *visit) any {
 	return p
 }
 
-// mostNames bounds the fields that the form for a new message proposes.
-const mostNames = 40
+// maxNames bounds the fields that the form for a new message proposes.
+const maxNames = 40
 
 // newestNames returns the names of the fields of the newest message, if they are few and plain.
 func (v *visit) newestNames(key string) (names []string) {
 	reply := v.askIfAllowed(key, "XSEARCH", key, "+", "COUNT", "1", "CUT", strconv.Itoa(nameBytes))
 	fields, _ := readFields(at(at(named(reply, "matches"), 0), 1))
 	for i, f := range fields {
-		if i == mostNames || len(f.Name) == nameBytes || !allText(f.Name, "") {
+		if i == maxNames || len(f.Name) == nameBytes || !allText(f.Name, "") {
 			return nil
 		}
 		names = append(names, f.Name)

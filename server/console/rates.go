@@ -25,8 +25,8 @@ const (
 	curveHeight = 20
 )
 
-// leastWatchedMS is the shortest time from which a rate is worked out.
-const leastWatchedMS = 2000
+// minWatchedMS is the shortest time from which a rate is worked out.
+const minWatchedMS = 2000
 
 // ratesOf returns the rates of a stream, or of one of its groups. It returns nil if the user may not
 // see them, or the queue has just gone.
@@ -78,7 +78,7 @@ func perSecond(counts resp.Value, stepMS, runningMS int64) (list []float64) {
 				n, ms = n+intOf(counts.Elems[i-1]), ms+stepMS
 			}
 		}
-		if ms >= leastWatchedMS {
+		if ms >= minWatchedMS {
 			list = append(list, float64(n)*1000/float64(ms))
 		}
 	}

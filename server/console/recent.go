@@ -8,7 +8,7 @@ import (
 
 // Limits of a recent.
 const (
-	mostRecent = 1000
+	maxRecent  = 1000
 	recentTime = time.Hour
 )
 
@@ -39,7 +39,7 @@ func (r *recent[V]) put(value V, now time.Time) (token string) {
 			oldest = token
 		}
 	}
-	if len(r.kept) >= mostRecent {
+	if len(r.kept) >= maxRecent {
 		delete(r.kept, oldest)
 	}
 	token = rand.Text()

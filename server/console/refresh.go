@@ -13,10 +13,10 @@ const (
 	refreshPause = 1500 * time.Millisecond
 	// A server that needs seconds for a page gets overloadFactor times as long to recover.
 	overloadFactor = 3
-	// The result of a walk serves reuseFactor times as long as the walk took, up to mostReuse.
+	// The result of a walk serves reuseFactor times as long as the walk took, up to maxReuse.
 	reuseFactor = 100
-	mostReuse   = 30 * time.Second
-	mostWalks   = 1000
+	maxReuse    = 30 * time.Second
+	maxWalks    = 1000
 )
 
 // RefreshMS returns after how many milliseconds the browser asks for the page again, 0 for never.
@@ -59,11 +59,11 @@ func (w *walks[V]) reuse(v *visit, command []string, walk func() (V, time.Durati
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.kept, name)
-	if reuseFactor*cost > refreshPause && len(v.Problems) == 0 && len(w.kept) < mostWalks {
+	if reuseFactor*cost > refreshPause && len(v.Problems) == 0 && len(w.kept) < maxWalks {
 		if w.kept == nil {
 			w.kept = map[string]walked[V]{}
 		}
-		w.kept[name] = walked[V]{result, v.began.Add(min(reuseFactor*cost, mostReuse))}
+		w.kept[name] = walked[V]{result, v.began.Add(min(reuseFactor*cost, maxReuse))}
 	}
 	return result, false
 }

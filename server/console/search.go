@@ -105,8 +105,8 @@ type found struct {
 	reach
 }
 
-// mostFollowed is the number of streams up to which each refresh searches their newest messages.
-const mostFollowed = 3
+// maxFollowed is the number of streams up to which each refresh searches their newest messages.
+const maxFollowed = 3
 
 // follow is search for one of the n streams of a page. If a refresh reuses a long search, it
 // searches only the newest messages again.
@@ -117,7 +117,7 @@ func (v *visit) follow(key, from string, options []string, n int, deadline time.
 		f := v.search(key, from, options, count, deadline)
 		return f, f.cost * time.Duration(n)
 	})
-	if !reused || n > mostFollowed {
+	if !reused || n > maxFollowed {
 		return f
 	}
 	newest := v.search(key, from, options, count, time.Time{})
@@ -152,18 +152,18 @@ func (v *visit) search(key, from string, options []string, count int, deadline t
 // A walk that takes longer than this for each further XSEARCH and each entry has waited, which costs
 // nothing.
 const (
-	mostCallCost  = 5 * time.Millisecond
-	mostEntryCost = 2 * time.Microsecond
+	maxCallCost  = 5 * time.Millisecond
+	maxEntryCost = 2 * time.Microsecond
 )
 
 // walk sends XSEARCH again and again while take returns true, until the deadline.
 func (v *visit) walk(key, from string, deadline time.Time, options func() []string, take func(matches []resp.Value) bool) reach {
 	r, began := reach{Next: from}, v.console.now()
-	for bound := time.Duration(0); ; bound += mostCallCost {
+	for bound := time.Duration(0); ; bound += maxCallCost {
 		reply := v.ask(key, append([]string{"XSEARCH", key, r.Next}, options()...)...)
 		r.Examined, r.Next = r.Examined+intOf(named(reply, "examined")), textOf(named(reply, "next"))
 		if !take(named(reply, "matches").Elems) || r.Next == "" || !v.console.now().Before(deadline) {
-			r.cost = min(v.console.now().Sub(began), bound+time.Duration(r.Examined)*mostEntryCost)
+			r.cost = min(v.console.now().Sub(began), bound+time.Duration(r.Examined)*maxEntryCost)
 			return r
 		}
 	}

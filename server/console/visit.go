@@ -159,15 +159,15 @@ func (v *visit) noting(reply resp.Value, err error) resp.Value {
 	return reply
 }
 
-// mostProblems bounds the problems that a page shows.
-const mostProblems = 5
+// maxProblems bounds the problems that a page shows.
+const maxProblems = 5
 
 func (v *visit) problem(err error) {
 	text := err.Error()
 	if code(err) == "LOADING" || errors.Is(err, executor.ErrClientClosed) {
 		text, v.waited = "The server is loading its data, or stopping.", true
 	}
-	if !slices.Contains(v.Problems, text) && len(v.Problems) < mostProblems {
+	if !slices.Contains(v.Problems, text) && len(v.Problems) < maxProblems {
 		v.Problems = append(v.Problems, text)
 	}
 }

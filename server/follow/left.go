@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// mostLogged is the most lines that are logged about skipped keys and commands.
-const mostLogged = 1000
+// maxLogged is the most lines that are logged about skipped keys and commands.
+const maxLogged = 1000
 
 // Left counts and logs the items that cannot be copied from the source, such as the values of
 // modules.
@@ -52,17 +52,17 @@ func (l *Left) Library(name string, reason error) {
 
 func (l *Left) note(what string, about ...any) {
 	switch l.Count++; {
-	case l.Count < mostLogged:
+	case l.Count < maxLogged:
 		l.Logger.Warn(what, about...)
-	case l.Count == mostLogged:
+	case l.Count == maxLogged:
 		l.Logger.Warn("more is left out of what the source sends: INFO replication counts it")
 	}
 }
 
 func (l *Left) shown(name []byte) string { return l.ForLog(string(command.Shown(name))) }
 
-// mostNames bounds Left.Names.
-const mostNames = 6
+// maxNames bounds Left.Names.
+const maxNames = 6
 
 // name remembers an item for INFO and for errors.
 func (l *Left) name(item, reason string, unusable bool) {
@@ -70,9 +70,9 @@ func (l *Left) name(item, reason string, unusable bool) {
 		l.Unusable++
 	} else if l.Cause == "" {
 		l.Cause = item + ": " + reason
-		l.Names = slices.Insert(l.Names[:min(len(l.Names), mostNames-1)], 0, item)
+		l.Names = slices.Insert(l.Names[:min(len(l.Names), maxNames-1)], 0, item)
 	}
-	if len(l.Names) < mostNames && !slices.Contains(l.Names, item) {
+	if len(l.Names) < maxNames && !slices.Contains(l.Names, item) {
 		l.Names = append(l.Names, item)
 	}
 }

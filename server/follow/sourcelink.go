@@ -34,11 +34,12 @@ type sourceLink struct {
 	arrivals []arrival        // see look
 }
 
-// linkAgain is the pause before the next attempt to follow the source. Each snapshot that could not
-// be loaded doubles the pause, up to linkLater, because a snapshot is expensive for the source.
+// minLinkBackoff is the pause before the next attempt to follow the source. Each snapshot that
+// could not be loaded doubles the pause, up to maxLinkBackoff, because a snapshot is expensive for
+// the source.
 const (
-	linkAgain = time.Second
-	linkLater = 5 * time.Minute
+	minLinkBackoff = time.Second
+	maxLinkBackoff = 5 * time.Minute
 )
 
 // ResumeLink begins the link of a shard that follows a source and is led here, unless the shard has
@@ -141,7 +142,7 @@ func (all *Sources) applier(sh *shard.Shard) Applier {
 // run follows the source until ctx ends. After each conversation it begins another one.
 func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 	sink := l.sink
-	for pause := linkAgain; ctx.Err() == nil; {
+	for pause := minLinkBackoff; ctx.Err() == nil; {
 		stored, snapshots := sink.Stored(), link.Progress().Snapshots
 		from, encrypt := l.prepareLink(link)
 		var err error
@@ -156,9 +157,9 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 		}
 		l.linkLost(err)
 		if link.Progress().Snapshots == snapshots || sink.Stored() != stored {
-			pause = linkAgain
+			pause = minLinkBackoff
 		} else {
-			pause = min(2*pause, linkLater)
+			pause = min(2*pause, maxLinkBackoff)
 		}
 		select {
 		case <-time.After(pause):

@@ -19,8 +19,8 @@ type refusal struct {
 	reason string
 }
 
-// ask calls see with a client that has the rights of the request's user. It returns a refusal if
-// that user may not run command. see must be quick, because it blocks the switch of executors at
+// ask calls see with a client that has the permissions of the request's user. It returns a refusal
+// if that user may not run command. see must be quick, because it blocks the switch of executors at
 // the end of loading.
 func (s *Server) ask(r *http.Request, command []string, see func(*executor.Client)) *refusal {
 	s.mu.RLock()
@@ -32,8 +32,8 @@ func (s *Server) ask(r *http.Request, command []string, see func(*executor.Clien
 	return use(client, command, see)
 }
 
-// askWithoutLogin calls see with a client that has all rights, for requests that need no login. see
-// must show only what metrics-without-login allows.
+// askWithoutLogin calls see with a client that has all permissions, for requests that need no
+// login. see must show only what metrics-without-login allows.
 func (s *Server) askWithoutLogin(see func(*executor.Client)) *refusal {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -91,8 +91,8 @@ func (s *Server) enterConsole(r *http.Request, use func(console.Entry)) error {
 	return nil
 }
 
-// enter returns a client with the rights of the request's user, or a refusal if the user may not
-// log in.
+// enter returns a client with the permissions of the request's user, or a refusal if the user may
+// not log in.
 func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
 	o, unguarded, refused := s.admit(r)
 	if refused != nil {

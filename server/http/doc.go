@@ -7,7 +7,7 @@
 //	/version       version, commit and platform of the program
 //	/debug/pprof/  profiles, for users who may run DEBUG
 //
-// A request has the same rights as a client with the same user. Each request gets an
+// A request has the same permissions as a client with the same user. Each request gets an
 // executor.Client, so the executor checks logins, users, certificates and protected mode, and
 // delays the answers to guessed passwords. Everybody may ask whether the server is ready and alive,
 // as with PING. Everybody may also read the metrics if metrics-without-login allows it.

@@ -60,7 +60,7 @@ func (s *Server) handler() http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if r.URL.Path != "/livez" {
 			defer s.requests.Add(-1)
-			if s.requests.Add(1) > mostRequests {
+			if s.requests.Add(1) > maxRequests {
 				w.Header().Set("Connection", "close")
 				say(w, http.StatusServiceUnavailable, "too many requests wait for the server: try again later\n")
 				return

@@ -19,9 +19,9 @@ import (
 // MostConnections is the largest number of connections at a time. Each takes a descriptor.
 const MostConnections = 100
 
-// mostRequests bounds the requests under way, apart from those for /livez. Requests that wait for
+// maxRequests bounds the requests under way, apart from those for /livez. Requests that wait for
 // a stalled disk would otherwise take all connections.
-const mostRequests = MostConnections - 10
+const maxRequests = MostConnections - 10
 
 // Limits for clients.
 const (
@@ -51,7 +51,7 @@ type Server struct {
 	http      *http.Server
 	listeners []net.Listener
 	places    places
-	requests  atomic.Int32 // see mostRequests
+	requests  atomic.Int32 // see maxRequests
 	stopping  atomic.Bool
 	dir       string // data directory
 	space     func(dir string) (free, size int64, ok bool)

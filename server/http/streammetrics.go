@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/server/machine/streams"
 )
 
-// mostGroups is how many groups of a stream are shown.
-const mostGroups = 100
+// maxGroups is how many groups of a stream are shown.
+const maxGroups = 100
 
 // streamSummary is the source of the metrics about streams. It has the streams that this node leads
 // and the user may read.
@@ -37,15 +37,15 @@ func (s *Server) readStreams(ctx context.Context, client *executor.Client, most 
 	_ = client.SumStreams(ctx, overview) // fails only if the client is gone
 	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: most * histogramsPerStream}
 	for _, p := range overview.Behind() {
-		if f, ok := client.StreamFigures(p.DB, p.Key, mostGroups); ok {
+		if f, ok := client.StreamFigures(p.DB, p.Key, maxGroups); ok {
 			all.shown = append(all.shown, shownStream{strconv.Itoa(p.DB), labelText(p.Key), f})
 		}
 	}
 	return all
 }
 
-// mostLabelBytes is the greatest length of a label's value.
-const mostLabelBytes = 256
+// maxLabelBytes is the greatest length of a label's value.
+const maxLabelBytes = 256
 
 // labelText turns a name that a client has chosen into the value of a label: valid text of limited
 // length, and different for each name.
@@ -53,12 +53,12 @@ func labelText(name string) string {
 	// A name that looks like a result of labelText is changed as well, so that no two labels are
 	// equal.
 	made := strings.HasPrefix(name, `"`) && strings.Contains(name, "…")
-	if utf8.ValidString(name) && len(name) <= mostLabelBytes && !made {
+	if utf8.ValidString(name) && len(name) <= maxLabelBytes && !made {
 		return name
 	}
 	sum := sha256.Sum256([]byte(name))
-	text := strconv.Quote(name[:min(len(name), mostLabelBytes/2)])
-	return strings.ToValidUTF8(text[:min(len(text), mostLabelBytes)], "") + "…" + hex.EncodeToString(sum[:4])
+	text := strconv.Quote(name[:min(len(name), maxLabelBytes/2)])
+	return strings.ToValidUTF8(text[:min(len(text), maxLabelBytes)], "") + "…" + hex.EncodeToString(sum[:4])
 }
 
 // total returns the read function of a metric about all streams together.

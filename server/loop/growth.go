@@ -9,9 +9,9 @@ const (
 	// growAside is the size at or above which a separate goroutine enlarges an input buffer, so
 	// that other clients need not wait for the allocation and the copy.
 	growAside = 1 << 20
-	// growMost is the largest factor by which a buffer grows in one step for an argument of known
-	// length. So a client cannot use up memory merely by announcing a length.
-	growMost = 8
+	// maxGrowthFactor is the largest factor by which a buffer grows in one step for an argument of
+	// known length. So a client cannot use up memory merely by announcing a length.
+	maxGrowthFactor = 8
 )
 
 // roomFor returns the next size of the input buffer: large enough for the argument under way, else
@@ -19,7 +19,7 @@ const (
 func (c *conn) roomFor() int {
 	waiting := len(c.in) - c.start
 	if missing := c.parser.Missing(waiting); missing > readBytes {
-		return min(waiting+missing+readBytes, growMost*cap(c.in))
+		return min(waiting+missing+readBytes, maxGrowthFactor*cap(c.in))
 	}
 	return 2 * cap(c.in)
 }

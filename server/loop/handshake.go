@@ -17,11 +17,11 @@ import (
 const (
 	// handshakeTime is the longest time for a client's handshake.
 	handshakeTime = 10 * time.Second
-	// mostHandshakes bounds the handshakes under way for a loop. At the limit, the oldest handshake
+	// maxHandshakes bounds the handshakes under way for a loop. At the limit, the oldest handshake
 	// is aborted if it has taken longer than slowHandshake. Otherwise new connections wait in the
 	// kernel.
-	mostHandshakes = 512
-	slowHandshake  = time.Second
+	maxHandshakes = 512
+	slowHandshake = time.Second
 )
 
 // handshakes are the TLS handshakes under way for a loop. Each has its own goroutine, because it
@@ -150,7 +150,7 @@ func (hs *handshakes) take() bool {
 func (hs *handshakes) full() bool {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
-	if len(hs.open) < mostHandshakes {
+	if len(hs.open) < maxHandshakes {
 		return false
 	}
 	oldest := hs.open[0]

@@ -18,10 +18,10 @@ import (
 // counts as read if input comes after a pause longer than a round trip. During that pause all
 // output must have been acknowledged, and no request may have been incomplete. A client that never
 // pauses does not wait for answers before it sends more. Its writes are accepted again after
-// refusalMost.
+// maxRefusalTime.
 const (
-	refusalPause = 5 * time.Millisecond // shortest pause, to which two round trips are added
-	refusalMost  = time.Second
+	refusalPause   = 5 * time.Millisecond // shortest pause, to which two round trips are added
+	maxRefusalTime = time.Second
 )
 
 // refusal is the state of refusing the writes of a connection.
@@ -66,8 +66,8 @@ func (r *refusal) heard(c *conn, dry bool) {
 	r.last = now
 }
 
-// acceptAgain ends the refusal of writes once the client has read the error, or after refusalMost.
-// It runs before commands are carried out. The caller holds the lock.
+// acceptAgain ends the refusal of writes once the client has read the error, or after
+// maxRefusalTime. It runs before commands are carried out. The caller holds the lock.
 func (c *conn) acceptAgain() {
 	if c.owes() && c.l.executor.Replicated() {
 		c.releaseAll(c.settled) // the fate of earlier commands may be known by now
@@ -78,7 +78,7 @@ func (c *conn) acceptAgain() {
 		c.noteRefused()
 		return
 	}
-	if !r.since.IsZero() && (r.read && !c.forwarder.busy() || time.Since(r.since) > refusalMost) {
+	if !r.since.IsZero() && (r.read && !c.forwarder.busy() || time.Since(r.since) > maxRefusalTime) {
 		c.s.Refused, c.s.RefuseWrites, c.refusal = "", false, refusal{}
 	}
 }

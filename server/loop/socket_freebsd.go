@@ -25,6 +25,6 @@ func GiveUpAfter(fd int, patience time.Duration) error {
 // unacknowledged returns how many bytes of output the kernel still has.
 func unacknowledged(fd int) (int, error) { return unix.IoctlGetInt(fd, fionWrite) }
 
-// roundTrip returns refusalMost, because this system does not report the round trip time. So a
-// client never counts as having read an error before refusalMost is over.
-func roundTrip(int) time.Duration { return refusalMost }
+// roundTrip returns maxRefusalTime, because this system does not report the round trip time. So a
+// client never counts as having read an error before maxRefusalTime is over.
+func roundTrip(int) time.Duration { return maxRefusalTime }

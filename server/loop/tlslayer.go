@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// mostRecord is the longest TLS record with its header. A record layer may hold this much of an
+	// maxRecord is the longest TLS record with its header. A record layer may hold this much of an
 	// incomplete record.
-	mostRecord = recordHeader + 16<<10 + 2<<10
+	maxRecord = recordHeader + 16<<10 + 2<<10
 	// recordHeader is the size of a record's header: type, version, and a length of two bytes.
 	recordHeader = 5
 	// sealedAtOnce is how much output is encrypted at a time. It makes three records, which fit
@@ -50,7 +50,7 @@ func (t *tlsLayer) receive(l *Loop, fd int, p []byte) (int, error) {
 	if l.sealed == nil {
 		l.sealed = make([]byte, readBytes)
 	}
-	n, err := receive(fd, l.sealed[:min(len(p)-mostRecord, len(l.sealed))])
+	n, err := receive(fd, l.sealed[:min(len(p)-maxRecord, len(l.sealed))])
 	if n == 0 {
 		return 0, err
 	}

@@ -95,8 +95,8 @@ const (
 	errPlainClient = "a client without TLS on the port for TLS"
 	// plainAnswer is the reply to a client without TLS. A browser does not show it.
 	plainAnswer = "-ERR this port is for clients with TLS: use the other port, or connect with TLS (redis-cli --tls)\r\n"
-	// mostTold is how many failed handshakes are logged in a minute.
-	mostTold = 10
+	// maxTold is how many failed handshakes are logged in a minute.
+	maxTold = 10
 )
 
 // tellHandshake logs why a handshake has failed. If the client only checked whether the port is
@@ -111,7 +111,7 @@ func (ln *Listener) tellHandshake(remote string, err error) {
 		ln.tls.toldSince, ln.tls.told = now, 0
 	}
 	if level == slog.LevelInfo {
-		if ln.tls.told++; ln.tls.told > mostTold {
+		if ln.tls.told++; ln.tls.told > maxTold {
 			return
 		}
 	}
@@ -119,7 +119,7 @@ func (ln *Listener) tellHandshake(remote string, err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		reason = "it took too long"
 	}
-	if ln.tls.told == mostTold {
+	if ln.tls.told == maxTold {
 		reason += "; further ones are not logged for a minute"
 	}
 	ln.logger.Log(context.Background(), level, "a client could not connect with TLS", "addr", remote, "reason", reason)

@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Host is a client of this server with all rights, in the database and shard of the keys that
+// Host is a client of this server with all permissions, in the database and shard of the keys that
 // leave. Callers of its methods do not hold the server's lock.
 type Host interface {
 	// DoIf runs a command if holds, which is called under the lock just before, returns true or is
@@ -50,8 +50,8 @@ type largeValue struct {
 
 func (v largeValue) Payloads() iter.Seq[[]byte] { return v.parts.Payloads }
 
-// Temporary returns a name that begins with the key, so that the same rights and policies apply to
-// both names.
+// Temporary returns a name that begins with the key, so that the same permissions and policies
+// apply to both names.
 func (v largeValue) Temporary() string {
 	slot := machine.Slot([]byte(v.key))
 	for n := rand.Uint64(); ; n++ {

@@ -26,7 +26,7 @@ type Order struct {
 	Keys    []string
 }
 
-// Source is the server that has the keys. Do runs a command with all rights.
+// Source is the server that has the keys. Do runs a command with all permissions.
 type Source interface {
 	Do(ctx context.Context, args ...string) (resp.Value, error)
 	// Large returns an image of the value at key, nil if it is small or missing. The data in the
@@ -37,7 +37,7 @@ type Source interface {
 const (
 	batchKeys  = 100     // most keys to send before the replies are read
 	batchBytes = 4 << 20 // a batch ends with the key that reaches this many bytes
-	mostTries  = 3       // most attempts to copy a key that keeps changing
+	maxTries   = 3       // most attempts to copy a key that keeps changing
 )
 
 // remove is a script that deletes the keys that have not changed since they were copied. For each
@@ -177,7 +177,7 @@ func (p *payload) removed(result int64, to *target, again []payload) ([]payload,
 	switch {
 	case result > 0:
 		return again, nil
-	case result == 0 && p.tries+1 < mostTries:
+	case result == 0 && p.tries+1 < maxTries:
 		return append(again, payload{key: p.key, tries: p.tries + 1}), nil
 	}
 	// The key was deleted here in between, or keeps changing.

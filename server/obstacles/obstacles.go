@@ -14,7 +14,7 @@ import (
 type Obstacle struct{ Reason, Remedy string }
 
 const (
-	mostListed = 100
+	maxListed  = 100
 	stepKeys   = 256 // keys that AddStreams looks at
 	shownBytes = 128 // of a name
 
@@ -41,7 +41,7 @@ func All(m *machine.Machine, own slots.Set) (l List) {
 
 // Add adds an obstacle.
 func (l *List) Add(reason, remedy string) {
-	if l.Count++; len(l.First) < mostListed {
+	if l.Count++; len(l.First) < maxListed {
 		l.First = append(l.First, Obstacle{reason, remedy})
 	}
 }
@@ -96,7 +96,7 @@ func (l *List) AddStrays(m *machine.Machine, own slots.Set) {
 			continue
 		}
 		count := l.Count + m.CountKeysInSlot(slot)
-		m.KeysInSlot(slot, mostListed-len(l.First), func(key []byte) {
+		m.KeysInSlot(slot, maxListed-len(l.First), func(key []byte) {
 			l.Add("the key "+quote(string(key))+" lies in a wrong shard", "get it back with CLUSTER STRAYS and CLUSTER RECOVER")
 		})
 		l.Count = count

@@ -12,7 +12,7 @@ import (
 const (
 	inputBytes = 256 << 10 // size of the buffer, unless a command is longer
 	maxLine    = 4096      // longest single-line reply
-	mostAhead  = 64 << 20  // most bytes allocated ahead for data that has not arrived
+	maxAhead   = 64 << 20  // most bytes allocated ahead for data that has not arrived
 )
 
 // errNotRedis is returned for a reply that is not a line of text.
@@ -48,7 +48,7 @@ func (in *input) fetch(b []byte) (int, error) {
 func (in *input) more(n int) error {
 	const least = inputBytes / 4 // room for a read
 	rest := in.buf[in.at:]
-	size := max(inputBytes, len(rest)+min(n, mostAhead)+least)
+	size := max(inputBytes, len(rest)+min(n, maxAhead)+least)
 	if len(rest) > inputBytes/2 {
 		size = max(size, 2*len(rest))
 	}

@@ -40,7 +40,7 @@ func TestLongCommands(t *testing.T) {
 // alone takes little memory.
 func TestAnnouncedLength(t *testing.T) {
 	in := input{from: strings.NewReader("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$4294967296\r\nx")}
-	if _, _, err := in.command(); !errors.Is(err, io.EOF) || cap(in.buf) > 2*mostAhead {
+	if _, _, err := in.command(); !errors.Is(err, io.EOF) || cap(in.buf) > 2*maxAhead {
 		t.Errorf("%v, the buffer has %d bytes", err, cap(in.buf))
 	}
 }

@@ -312,7 +312,7 @@ func loadCode(L *lua.State, code, name string) int {
 // chunkName returns the name of a program in errors: the text after '=' or '@', or else its first
 // line.
 func chunkName(name string) string {
-	const most, mostOfLine = 59, 43
+	const most, maxOfLine = 59, 43
 	switch {
 	case strings.HasPrefix(name, "="):
 		return name[1:min(len(name), 1+most)]
@@ -326,7 +326,7 @@ func chunkName(name string) string {
 	if end := strings.IndexAny(name, "\r\n"); end >= 0 {
 		line = name[:end]
 	}
-	if line = line[:min(len(line), mostOfLine)]; len(line) < len(name) {
+	if line = line[:min(len(line), maxOfLine)]; len(line) < len(name) {
 		line += "..."
 	}
 	return `[string "` + line + `"]`

@@ -107,7 +107,7 @@ func (l *loader) other(where string, words []string) error {
 		l.idle = append(l.idle, name)
 	case strings.Contains(name, "."):
 		return fmt.Errorf("%q belongs to a module: modules cannot be loaded", words[0])
-	case len(l.problems) < mostProblems:
+	case len(l.problems) < maxProblems:
 		if near := Nearest(name, l.s.names()); near != "" {
 			return fmt.Errorf("unknown directive %q: did you mean %s?", words[0], near)
 		}

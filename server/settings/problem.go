@@ -13,9 +13,9 @@ type problem struct {
 	err error
 }
 
-// mostProblems limits how many errors are listed. A file with more errors is probably not a
+// maxProblems limits how many errors are listed. A file with more errors is probably not a
 // configuration file.
-const mostProblems = 30
+const maxProblems = 30
 
 func (l *loader) problem(where string, err error) {
 	l.problems = append(l.problems, problem{place{l.order, where}, err})
@@ -44,7 +44,7 @@ func (list problemList) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d problems in the configuration:", len(list))
 	for i, err := range list {
-		if i == mostProblems {
+		if i == maxProblems {
 			fmt.Fprintf(&b, "\n  and %d more", len(list)-i)
 			break
 		}

@@ -19,7 +19,7 @@ type call struct {
 
 // account has the messages from before a step, and what the replies to the step say about them.
 type account struct {
-	books map[place]*book
+	books map[dbKey]*book
 	clock
 	level int
 	adds  map[body][]string // the commands that have added messages, in this step or before
@@ -67,7 +67,7 @@ type groupBook struct {
 }
 
 func openAccount(before view, adds map[body][]string, now clock, level int) *account {
-	a := &account{books: map[place]*book{}, adds: adds, clock: now, level: level}
+	a := &account{books: map[dbKey]*book{}, adds: adds, clock: now, level: level}
 	for at, q := range before {
 		b := a.book(at)
 		b.was, b.void = q, q.expiresMS > 0 && q.expiresMS <= a.nowMS
@@ -82,7 +82,7 @@ func openAccount(before view, adds map[body][]string, now clock, level int) *acc
 	return a
 }
 
-func (a *account) book(at place) *book {
+func (a *account) book(at dbKey) *book {
 	if a.books[at] == nil {
 		a.books[at] = &book{was: &queue{}, groups: map[string]*groupBook{}}
 	}
@@ -125,7 +125,7 @@ func (a *account) note(c call) {
 	case spec.Name == "xreadgroup":
 		a.noteRead(c)
 	default:
-		b := a.book(place{c.db, keys[0]})
+		b := a.book(dbKey{c.db, keys[0]})
 		a.noteEntries(spec.Name, b, c)
 		a.noteGroup(spec.Name, b, c)
 	}
@@ -134,7 +134,7 @@ func (a *account) note(c call) {
 // noteKeys enters a command that treats a stream as a whole.
 func (a *account) noteKeys(name string, c call) {
 	a.rekeyed = true
-	key := func(i int) place { return place{c.db, c.args[i]} }
+	key := func(i int) dbKey { return dbKey{c.db, c.args[i]} }
 	switch name {
 	case "rename", "renamenx", "move", "copy":
 		if text(c.reply) == "0" {
@@ -142,7 +142,7 @@ func (a *account) noteKeys(name string, c call) {
 		}
 		b, to := a.book(key(1)), key(2)
 		if name == "move" {
-			to = place{atoi(c.args[2]), c.args[1]}
+			to = dbKey{atoi(c.args[2]), c.args[1]}
 		} else if db := after(c.args, "DB"); db != "" {
 			to.db = atoi(db)
 		}
@@ -153,7 +153,7 @@ func (a *account) noteKeys(name string, c call) {
 		a.reconfigs++ // other policies may match
 	case "swapdb":
 		x, y := atoi(c.args[1]), atoi(c.args[2])
-		swapped := map[place]*book{}
+		swapped := map[dbKey]*book{}
 		for at, b := range a.books {
 			if at.db == x || at.db == y {
 				at.db = x + y - at.db
@@ -162,10 +162,10 @@ func (a *account) noteKeys(name string, c call) {
 		}
 		a.books = swapped
 	case "flushdb", "flushall":
-		maps.DeleteFunc(a.books, func(at place, _ *book) bool { return name == "flushall" || at.db == c.db })
+		maps.DeleteFunc(a.books, func(at dbKey, _ *book) bool { return name == "flushall" || at.db == c.db })
 	default: // DEL, EXPIRE, RESTORE, SET, and the commands that store a result
 		for _, key := range keysOf(c.args) {
-			a.book(place{c.db, key}).void = true
+			a.book(dbKey{c.db, key}).void = true
 		}
 	}
 }
@@ -176,7 +176,7 @@ func (a *account) noteEntries(name string, b *book, c call) {
 	case "xadd":
 		a.noteAdd(b, c)
 	case "xackadd":
-		a.noteAdd(a.book(place{c.db, c.args[5]}), c)
+		a.noteAdd(a.book(dbKey{c.db, c.args[5]}), c)
 	case "xtrim":
 		b.noteTrim(c.args)
 	case "xdel", "xdelex", "xackdel":
@@ -294,7 +294,7 @@ func (a *account) noteRead(c call) {
 		return
 	}
 	for _, part := range c.reply.Elems {
-		g := a.book(place{c.db, text(part.Elems[0])}).group(after(c.args, "GROUP"))
+		g := a.book(dbKey{c.db, text(part.Elems[0])}).group(after(c.args, "GROUP"))
 		for _, entry := range part.Elems[1].Elems {
 			g.taken = append(g.taken, messageOf(entry).body)
 		}

@@ -27,7 +27,7 @@ func (a *account) audit(now view) {
 			}
 		}
 	}
-	for _, at := range places(a.books) {
+	for _, at := range sortedDBKeys(a.books) {
 		b := a.books[at]
 		if b.void {
 			continue
@@ -61,7 +61,7 @@ func (b *book) match() {
 }
 
 // auditEntries demands a cause for each entry that has come or gone.
-func (a *account) auditEntries(at place, b *book) {
+func (a *account) auditEntries(at dbKey, b *book) {
 	var claims []claim
 	for _, it := range b.items {
 		_, added := it.body.letter()
@@ -89,7 +89,7 @@ func (a *account) finished(b *book, it *item) bool {
 }
 
 // auditGroup demands a cause for each message that a group is done with, or has got back.
-func (a *account) auditGroup(at place, b *book, g *groupBook) {
+func (a *account) auditGroup(at dbKey, b *book, g *groupBook) {
 	name := g.was.name
 	is, where := b.is.group(name), "group "+name+" of "+at.String()
 	if is == nil {
@@ -134,7 +134,7 @@ func (a *account) debtBefore(g *groupBook, it *item) debt {
 // sentBack reports whether XREDRIVE may have taken a group's letter of a message.
 func (a *account) sentBack(it *item, group string) bool {
 	return slices.ContainsFunc(a.redrives, func(c call) bool {
-		return a.writes > 1 || slices.ContainsFunc(a.book(place{c.db, c.args[1]}).items, func(letter *item) bool {
+		return a.writes > 1 || slices.ContainsFunc(a.book(dbKey{c.db, c.args[1]}).items, func(letter *item) bool {
 			original, added := letter.body.letter()
 			return letter.now == nil && original == it.body && added.field("dlq-group") == group
 		})
@@ -143,7 +143,7 @@ func (a *account) sentBack(it *item, group string) bool {
 
 // auditRedrive demands that the message of each letter that XREDRIVE took is where it was sent.
 func (a *account) auditRedrive(c call) {
-	from := a.book(place{c.db, c.args[1]})
+	from := a.book(dbKey{c.db, c.args[1]})
 	if c.args[0] == "XCORRECT" {
 		a.auditCorrection(c, from)
 		return
@@ -177,7 +177,7 @@ func (a *account) auditCorrection(c call, from *book) {
 			continue
 		}
 		_, added := it.body.letter()
-		to := a.books[place{c.db, added.field("dlq-stream")}].is
+		to := a.books[dbKey{c.db, added.field("dlq-stream")}].is
 		i := slices.IndexFunc(to.messages, func(m *message) bool { return m.id == parseID(text(c.reply)) })
 		if i < 0 || it.now != nil || to.messages[i].body.field(tokenField) != bodyIn(c.args).field(tokenField) {
 			fail("a corrected letter has not moved", "%v", it)
@@ -194,12 +194,12 @@ func (a *account) auditCorrection(c call, from *book) {
 func (a *account) redriven(c call, letter body) bool {
 	original, added := letter.letter()
 	if key := after(c.args, "TO"); key != "" {
-		to := a.books[place{c.db, key}]
+		to := a.books[dbKey{c.db, key}]
 		return to != nil && (to.rise("filtered") > 0 || to.trimmedUnwanted(original) || slices.ContainsFunc(to.items, func(it *item) bool {
 			return it.arrived && it.body == original
 		}))
 	}
-	to := a.books[place{c.db, added.field("dlq-stream")}]
+	to := a.books[dbKey{c.db, added.field("dlq-stream")}]
 	return to != nil && slices.ContainsFunc(to.is.messages, func(m *message) bool {
 		return m.body == original && m.owed[added.field("dlq-group")].state != ""
 	})

@@ -69,7 +69,7 @@ func wordsOf(v resp.Value) []string {
 }
 
 func (v view) words() (words []string) {
-	for _, at := range places(v) {
+	for _, at := range sortedDBKeys(v) {
 		words = append(append(words, at.String()), wordsOf(resp.Value(v[at].config))...)
 		for _, g := range v[at].groups {
 			words = append(words, wordsOf(resp.Value(g.config))...)
@@ -99,7 +99,7 @@ func exploreBothWays(seed uint64) string {
 	var steps []step
 	found := catch(func() {
 		x := newTwins(g.setup)
-		for g.run = x.memory; len(steps) < mostSteps && g.run.view.size() < mostMessages; {
+		for g.run = x.memory; len(steps) < maxSteps && g.run.view.size() < maxMessages; {
 			s := g.step()
 			if strings.Contains(s.String(), "MAXBYTES") { // it must be set first, see TestBothWaysWithMaxBytes
 				continue

@@ -23,9 +23,9 @@ var (
 )
 
 const (
-	allSeeds     = 300
-	mostSteps    = 120
-	mostMessages = 100 // a run with more ends early, because each step reads them all
+	allSeeds    = 300
+	maxSteps    = 120
+	maxMessages = 100 // a run with more ends early, because each step reads them all
 )
 
 // explore draws the run of a seed, and plays it with and without reads between its steps. heard
@@ -47,7 +47,7 @@ func explore(seed uint64, bundles bool, heard func(step, resp.Value)) *failure {
 	}
 	f.finding = catch(func() {
 		g.run = newRun(g.setup)
-		for len(f.steps) < mostSteps && g.run.view.size() < mostMessages {
+		for len(f.steps) < maxSteps && g.run.view.size() < maxMessages {
 			do(g.step())
 		}
 		do(step{kind: snapshot})

@@ -45,7 +45,7 @@ func (r *run) comeToRest() {
 		if r.do(step{kind: stall, n: 2000}); added() == before {
 			return
 		}
-		if r.view.size() > 50*mostMessages {
+		if r.view.size() > 50*maxMessages {
 			break
 		}
 	}
@@ -53,7 +53,7 @@ func (r *run) comeToRest() {
 }
 
 func (r *run) eachQueue(visit func(key string, q *queue)) {
-	for _, at := range places(r.view) {
+	for _, at := range sortedDBKeys(r.view) {
 		if at.db != r.db {
 			r.do(step{kind: use, n: int64(at.db)})
 		}
@@ -103,7 +103,7 @@ func (r *run) work(key string, q *queue, g *group) bool {
 	}
 	// One message at a time would take minutes, because each step reads them all.
 	for _, limit := range []string{"RATE", "KEYRATE", "MAXPENDING", "KEYPENDING", "KEYORDER"} {
-		if g.config.has(limit) && r.view.size() > 3*mostMessages {
+		if g.config.has(limit) && r.view.size() > 3*maxMessages {
 			r.do(send("XGROUP", "CFGSET", key, g.name, limit, "default"))
 		}
 	}
@@ -120,7 +120,7 @@ func (r *run) work(key string, q *queue, g *group) bool {
 
 // unfinished describes a message that a group is not done with, "" if there is none.
 func (r *run) unfinished() string {
-	for _, at := range places(r.view) {
+	for _, at := range sortedDBKeys(r.view) {
 		for _, m := range r.view[at].messages {
 			for _, g := range r.view[at].groups {
 				if state := m.owed[g.name].state; state != "" && state != unclear {

@@ -14,7 +14,7 @@ var receiptText = regexp.MustCompile(`^\d+:\d+$`)
 
 // pendingEntry names an entry in a group.
 type pendingEntry struct {
-	place
+	dbKey
 	group, id string
 }
 
@@ -63,7 +63,7 @@ func (b *receiptBook) note(c call) {
 func (b *receiptBook) noteRead(c call) {
 	for _, part := range c.reply.Elems {
 		for _, entry := range part.Elems[1].Elems {
-			p := pendingEntry{place{c.db, text(part.Elems[0])}, after(c.args, "GROUP"), text(entry.Elems[0])}
+			p := pendingEntry{dbKey{c.db, text(part.Elems[0])}, after(c.args, "GROUP"), text(entry.Elems[0])}
 			if slices.Contains(c.args, "WITHRECEIPTS") {
 				b.valid[p] = text(entry.Elems[len(entry.Elems)-1])
 				b.issued[p.group+p.id] = append(b.issued[p.group+p.id], b.valid[p])
@@ -76,7 +76,7 @@ func (b *receiptBook) noteRead(c call) {
 
 // use enters a receipt that the server has accepted.
 func (b *receiptBook) use(c call, id, receipt string) {
-	p := pendingEntry{place{c.db, c.args[1]}, c.args[2], id}
+	p := pendingEntry{dbKey{c.db, c.args[1]}, c.args[2], id}
 	if valid, known := b.valid[p]; known && valid != receipt || strings.HasPrefix(receipt, "0:") {
 		fail("a stale receipt works", "%q, but the receipt of %s is %q", c.args, id, valid)
 	}

@@ -27,12 +27,12 @@ func (g *generator) subjects(spec *command.Spec) (list []subject) {
 	creates := strings.Contains(spec.Args, "[MKSTREAM]")
 	if creates || spec.Name == "xadd" || spec.Group != "stream" && spec.Group != "generic" {
 		for _, key := range g.keys {
-			if g.run.view[place{g.run.db, key}] == nil {
+			if g.run.view[dbKey{g.run.db, key}] == nil {
 				list = append(list, subject{key: key})
 			}
 		}
 	}
-	for _, at := range places(g.run.view) {
+	for _, at := range sortedDBKeys(g.run.view) {
 		switch q := g.run.view[at]; {
 		case at.db != g.run.db, !slices.Contains(g.keys, at.key) && spec.Name != "xredrive" && spec.Name != "xcorrect" && g.chance(0.7):
 		case creates:

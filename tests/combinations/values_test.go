@@ -167,7 +167,7 @@ func (d *draft) newID() string {
 		return pick(d.generator, most+"-"+most, most+"-18446744073709551614", "9223372036854775807-0", "1-"+most)
 	}
 	next, nowMS := int64(1), d.run.node.nowMS
-	if q := d.run.view[place{d.run.db, d.key}]; q != nil {
+	if q := d.run.view[dbKey{d.run.db, d.key}]; q != nil {
 		if favor(d.generator, "counter", "ms", "ms", "ms", "seq") == "seq" {
 			return stream.ID{MS: q.last.MS, Seq: q.last.Seq + 1}.String()
 		}

@@ -12,17 +12,17 @@ import (
 )
 
 // view has all streams, as read commands show them.
-type view map[place]*queue
+type view map[dbKey]*queue
 
-type place struct {
+type dbKey struct {
 	db  int
 	key string
 }
 
-func (p place) String() string { return fmt.Sprintf("%s of database %d", p.key, p.db) }
+func (p dbKey) String() string { return fmt.Sprintf("%s of database %d", p.key, p.db) }
 
-func places[V *queue | *book](m map[place]V) []place {
-	return slices.SortedFunc(maps.Keys(m), func(a, b place) int {
+func sortedDBKeys[V *queue | *book](m map[dbKey]V) []dbKey {
+	return slices.SortedFunc(maps.Keys(m), func(a, b dbKey) int {
 		return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.key, b.key))
 	})
 }
@@ -147,7 +147,7 @@ func (c *client) readDatabase(into view, db int) {
 				fail("a key is out of reach", "KEYS shows %q, and commands do not find %s", keys, key)
 			}
 		case kind == "stream":
-			into[place{db, key}] = c.readQueue(key)
+			into[dbKey{db, key}] = c.readQueue(key)
 		}
 	}
 }

@@ -19,7 +19,7 @@ const (
 	// waitersEach sets the mix of clients in Plan.Waiters: one client in waitersEach adds elements,
 	// and the others wait.
 	waitersEach = 10
-	mostWaitMS  = 6000
+	maxWaitMS   = 6000
 )
 
 // waitMix returns the actions of the n-th client of Plan.Waiters.
@@ -35,7 +35,7 @@ func (k *Worker) feed(ctx context.Context) { k.putInto(ctx, pick(k, waitQueues))
 // wait waits for an element. One client in eight leaves before its timeout is over.
 func (k *Worker) wait(ctx context.Context) {
 	q := pick(k, waitQueues)
-	o := Op{Kind: Take, Verb: pick(k, q.take), Key: q.key, Into: q.into, Back: q.back, BlockMS: 100 + k.rng.Int64N(mostWaitMS)}
+	o := Op{Kind: Take, Verb: pick(k, q.take), Key: q.key, Into: q.into, Back: q.back, BlockMS: 100 + k.rng.Int64N(maxWaitMS)}
 	if q.also != "" && k.rng.IntN(2) == 0 {
 		o.Also = q.also
 	}

@@ -33,7 +33,7 @@ func wantParts(t *testing.T, out string, parts ...string) {
 	}
 }
 
-// TestBack: a fenced Redis becomes equal while clients write, with the rights of the manual.
+// TestBack: a fenced Redis becomes equal while clients write, with the permissions of the manual.
 func TestBack(t *testing.T) {
 	t.Parallel()
 	eachSource(t, func(t *testing.T, old *process) {

@@ -52,7 +52,7 @@ func TestClusterUsers(t *testing.T) {
 	}
 }
 
-// TestForwardedUser: the leader carries out a forwarded command with the rights of its user,
+// TestForwardedUser: the leader carries out a forwarded command with the permissions of its user,
 // whatever the password of the default user is.
 func TestForwardedUser(t *testing.T) {
 	t.Parallel()

@@ -50,7 +50,7 @@ func importSays(t *testing.T, code int, args []string, parts ...string) string {
 	return string(out)
 }
 
-// TestSwitchUnderSentinel moves by the address of a Sentinel, with the rights of the manual.
+// TestSwitchUnderSentinel moves by the address of a Sentinel, with the permissions of the manual.
 func TestSwitchUnderSentinel(t *testing.T) {
 	t.Parallel()
 	redis := tool(t, "redis-server")

@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// scratch is the directory for the files of this process. Users without rights must be able to
+// scratch is the directory for the files of this process. Users without permissions must be able to
 // enter it.
 var scratch = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "sdp")

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// mostShards bounds the shards of a run.
-const mostShards = 16
+// maxShards bounds the shards of a run.
+const maxShards = 16
 
 // TestSplit splits shards while nodes are killed or lose power.
 func TestSplit(t *testing.T) {
@@ -35,7 +35,7 @@ func duringSplits(faults []fault) (list []fault) {
 func (m *nemesis) duringSplit(f fault) (heal func() error, majority bool, err error) {
 	s := m.s
 	shards := 1 + int(s.splits.Load())
-	if shards == mostShards {
+	if shards == maxShards {
 		return f.do(m)
 	}
 	admin := s.client(2, s.up())

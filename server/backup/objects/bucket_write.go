@@ -21,8 +21,8 @@ import (
 const (
 	// S3 takes 10,000 parts of at least 5 MiB. Cloudflare R2 wants them equal, so they grow only
 	// after equalParts.
-	mostParts, equalParts = 10_000, 5_000
-	firstPartBytes        = 8 << 20
+	maxParts, equalParts = 10_000, 5_000
+	firstPartBytes       = 8 << 20
 
 	// writerHeader has a random word for each write. A repeated request finds its own word there if
 	// only the answer to the first one was lost.
@@ -115,7 +115,7 @@ func (u *upload) options() minio.PutObjectOptions {
 
 func (u *upload) sendPart() error {
 	b, number := u.bucket, len(u.parts)+1
-	if number > mostParts {
+	if number > maxParts {
 		return finalError("it needs more than the 10,000 parts that S3 allows")
 	}
 	if u.id == "" {

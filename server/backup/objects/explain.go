@@ -16,11 +16,11 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-const mostErrorRunes = 400
+const maxErrorRunes = 400
 
 // explain turns the error of a request into advice. The result wraps nothing from the network, so
 // that no caller takes a broken connection for the end of an object, or for damage.
-func (b *bucket) explain(err error, rights string) error {
+func (b *bucket) explain(err error, permissions string) error {
 	if final, ok := errors.AsType[finalError](err); ok {
 		return final
 	}
@@ -28,7 +28,7 @@ func (b *bucket) explain(err error, rights string) error {
 		return err
 	}
 	if a := answer(err); a.Code != "" || a.StatusCode != 0 {
-		return errors.New(b.explainAnswer(a, rights))
+		return errors.New(b.explainAnswer(a, permissions))
 	}
 	if inner, ok := errors.AsType[*url.Error](err); ok {
 		err = inner.Err
@@ -51,7 +51,7 @@ func (b *bucket) explain(err error, rights string) error {
 	return fmt.Errorf("no usable answer from %s: %s%s", o.Endpoint, b.quote(err.Error()), advice)
 }
 
-func (b *bucket) explainAnswer(a minio.ErrorResponse, rights string) string {
+func (b *bucket) explainAnswer(a minio.ErrorResponse, permissions string) string {
 	o, keys := b.options, b.keys.origin()
 	switch {
 	case a.Code == minio.NoSuchBucket:
@@ -80,7 +80,7 @@ func (b *bucket) explainAnswer(a minio.ErrorResponse, rights string) string {
 		return "it was moved to an archive class: restore it in the storage first"
 	case a.Code == minio.AccessDenied:
 		return fmt.Sprintf("%s denies access: the key from %s needs %s on the bucket %s (%s)",
-			o.Endpoint, keys, rights, b.name, b.quote(a.Message))
+			o.Endpoint, keys, permissions, b.name, b.quote(a.Message))
 	}
 	return fmt.Sprintf("%s answered %s", o.Endpoint, b.quote(a.Code+": "+a.Message))
 }
@@ -88,5 +88,5 @@ func (b *bucket) explainAnswer(a minio.ErrorResponse, rights string) string {
 // quote makes one short line of a server's text, which may repeat the headers of the request.
 func (b *bucket) quote(text string) string {
 	words := strings.FieldsFunc(b.keys.hide(text), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
-	return fmt.Sprintf("%.*s", mostErrorRunes, strings.Join(words, " "))
+	return fmt.Sprintf("%.*s", maxErrorRunes, strings.Join(words, " "))
 }

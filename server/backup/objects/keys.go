@@ -154,7 +154,7 @@ func roleKeys() (credentials.Value, error) {
 	keys, err := role.Retrieve()
 	if err != nil {
 		return keys, fmt.Errorf("the role of this machine gave no credentials: %.*q",
-			mostErrorRunes, longToken.ReplaceAllString(err.Error(), "(hidden)"))
+			maxErrorRunes, longToken.ReplaceAllString(err.Error(), "(hidden)"))
 	}
 	return keys, nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/streamd/streamd/internal/textfile"
 )
 
-const mostProfileBytes = 1 << 20
+const maxProfileBytes = 1 << 20
 
 // profile is one section of the files of AWS's tools, with its names in lower case.
 type profile map[string]string
@@ -37,7 +37,7 @@ func readProfile(file string) (profile, error) {
 		paths = []string{usualFile("AWS_CONFIG_FILE", "config"), usualFile("AWS_SHARED_CREDENTIALS_FILE", "credentials")}
 	}
 	for _, path := range paths {
-		text, err := textfile.Read(path, mostProfileBytes)
+		text, err := textfile.Read(path, maxProfileBytes)
 		if file == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) {
 			continue
 		} else if err != nil {

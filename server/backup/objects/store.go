@@ -74,16 +74,16 @@ func Stat(ctx context.Context, s Store, name string) (Info, error) {
 	return Info{}, missingError(Path(s, name))
 }
 
-// Get returns an object of at most mostBytes.
-func Get(ctx context.Context, s Store, name string, mostBytes int64) ([]byte, error) {
+// Get returns an object of at most maxBytes.
+func Get(ctx context.Context, s Store, name string, maxBytes int64) ([]byte, error) {
 	r, err := s.Open(ctx, name, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }() // it was only read
-	data, err := io.ReadAll(io.LimitReader(r, mostBytes+1))
-	if err == nil && int64(len(data)) > mostBytes {
-		return nil, fmt.Errorf("%s has more than %d bytes", Path(s, name), mostBytes)
+	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	if err == nil && int64(len(data)) > maxBytes {
+		return nil, fmt.Errorf("%s has more than %d bytes", Path(s, name), maxBytes)
 	}
 	return data, err
 }

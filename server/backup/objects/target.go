@@ -69,8 +69,8 @@ var (
 )
 
 const (
-	mostBucketBytes = 63
-	mostPrefixBytes = 768 // a key has at most 1024
+	maxBucketBytes = 63
+	maxPrefixBytes = 768 // a key has at most 1024
 )
 
 // parseBucket returns a prefix that is empty or ends in a slash.
@@ -83,12 +83,12 @@ func parseBucket(target string) (bucket, prefix string, err error) {
 		return "", "", errTarget
 	case strings.Contains(rest, "@") && strings.ContainsAny(bucket, ":@"):
 		return "", "", errSecret
-	case !bucketName.MatchString(bucket) || len(bucket) > mostBucketBytes:
+	case !bucketName.MatchString(bucket) || len(bucket) > maxBucketBytes:
 		return "", "", errors.New("the bucket in s3://bucket/prefix has 3 to 63 letters, digits, " +
 			"dots and hyphens; the address of the server is the endpoint")
 	case prefix == "":
 		return bucket, "", nil
-	case checkName(prefix+"/x") != nil || strings.Contains(prefix, "?") || len(prefix) > mostPrefixBytes:
+	case checkName(prefix+"/x") != nil || strings.Contains(prefix, "?") || len(prefix) > maxPrefixBytes:
 		return "", "", errors.New(`the prefix in s3://bucket/prefix has at most 768 bytes, ` +
 			`and no "?", "//", "/./" or "/../"`)
 	}

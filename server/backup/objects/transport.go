@@ -18,9 +18,9 @@ import (
 const (
 	dialWithin = 10 * time.Second
 	// silenceLimit ends a connection on which no byte moves. A slow transfer has no limit.
-	silenceLimit        = time.Minute
-	mostIdleConnections = 16
-	mostRefusalBytes    = 64 << 10
+	silenceLimit       = time.Minute
+	maxIdleConnections = 16
+	maxRefusalBytes    = 64 << 10
 )
 
 // transport carries the requests of one bucket, over HTTP/1.
@@ -35,7 +35,7 @@ type transport struct {
 func newTransport(caFile string) (*transport, error) {
 	t := &transport{silence: silenceLimit}
 	t.Proxy, t.DialContext, t.DisableCompression = http.ProxyFromEnvironment, t.dial, true
-	t.MaxIdleConnsPerHost, t.IdleConnTimeout = mostIdleConnections, silenceLimit/2
+	t.MaxIdleConnsPerHost, t.IdleConnTimeout = maxIdleConnections, silenceLimit/2
 	t.TLSHandshakeTimeout = dialWithin
 	if caFile == "" {
 		return t, nil
@@ -76,7 +76,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		if at, err := http.ParseTime(r.Header.Get("Date")); err == nil {
 			t.skew.Store(int64(time.Since(at)))
 		}
-		body, err := io.ReadAll(io.LimitReader(r.Body, mostRefusalBytes))
+		body, err := io.ReadAll(io.LimitReader(r.Body, maxRefusalBytes))
 		_ = r.Body.Close() // it was only read
 		if err != nil {
 			return nil, err

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// mostSetBackMS is how far the clock may be behind a head. Beyond that a new era begins,
+	// maxSetBackMS is how far the clock may be behind a head. Beyond that a new era begins,
 	// because the times of a line never go back.
-	mostSetBackMS = 60_000
+	maxSetBackMS = 60_000
 	// leaderWithin bounds the wait for a majority.
 	leaderWithin = time.Second
 )
@@ -59,7 +59,7 @@ func (up *upload) run(ctx context.Context) error {
 		return errLostLog
 	}
 	up.beganEmpty.Store(false)
-	if up.head.UntilMS > up.nowMS()+mostSetBackMS && up.log.Leads() {
+	if up.head.UntilMS > up.nowMS()+maxSetBackMS && up.log.Leads() {
 		return brokenError("the clock is more than a minute behind the last upload")
 	}
 	for began := time.Now(); up.stops || time.Since(began) < up.Interval/2; {

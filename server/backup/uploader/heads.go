@@ -69,9 +69,9 @@ func (u *Uploader) extendHeads() {
 	}
 }
 
-// lookAround reads the heads of the shards that other nodes lead. The shards that were idle come
-// last, because the other heads usually cover them again.
-func (u *Uploader) lookAround(ctx context.Context, logs []Log, errs []error) {
+// readRemoteHeads reads the heads of the shards that other nodes lead. The shards that were idle
+// come last, because the other heads usually cover them again.
+func (u *Uploader) readRemoteHeads(ctx context.Context, logs []Log, errs []error) {
 	wasCovered := make([]bool, len(logs))
 	for at, log := range logs {
 		sh, _, _ := u.shard(log.Group())

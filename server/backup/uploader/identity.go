@@ -22,15 +22,15 @@ const (
 	folder = aof.UploadsName
 
 	noteName, noteMagic = "identity", "STREAMDU"
-	mostNoteBytes       = 1 << 16
-	// mostWriters is how many boots a server may go through without reaching its target.
-	mostWriters = 64
+	maxNoteBytes        = 1 << 16
+	// maxWriters is how many boots a server may go through without reaching its target.
+	maxWriters = 64
 )
 
 // note is what a data directory remembers of its backup.
 type note struct {
 	ID       string   `json:"id"` // names a single server as an owner
-	Place    place    `json:"place"`
+	Place    location `json:"place"`
 	Writers  []string `json:"writers"`  // that this directory has been, see identity.writer
 	Target   string   `json:"target"`   // the last one in which it had a history
 	Era      int      `json:"era"`      // the last one that it wrote there
@@ -38,8 +38,8 @@ type note struct {
 	Unlogged bool     `json:"unlogged"` // the state may have changed without a frame in the log
 }
 
-// place tells a directory from its copies.
-type place struct {
+// location distinguishes a directory from its copies.
+type location struct {
 	Inode uint64 `json:"inode"`
 	Path  string `json:"path"` // with the name of the host
 }
@@ -47,7 +47,7 @@ type place struct {
 // identity is the note, and what holds for this process.
 type identity struct {
 	note
-	place place
+	location location
 	// writer stands for this directory until the machine boots again. Even a clone of the whole
 	// machine has another one. It is "" until load has succeeded.
 	writer string
@@ -59,7 +59,7 @@ type identity struct {
 // copied reports whether the note was written elsewhere. Either sign alone can change: a container
 // gets another host name, and some file systems number their inodes anew at each mount.
 func (id *identity) copied() bool {
-	return id.Place.Inode != id.place.Inode && id.Place.Path != id.place.Path
+	return id.Place.Inode != id.location.Inode && id.Place.Path != id.location.Path
 }
 
 // load reads or makes the note, once.
@@ -81,13 +81,13 @@ func (id *identity) load(fsys aof.FS, dir string) error {
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	sum := sha256.Sum256(fmt.Appendf(boot, " %d %d", stat.Dev, stat.Ino))
 	writer := hex.EncodeToString(sum[:8])
-	id.place = place{stat.Ino, host + ":" + path}
+	id.location = location{stat.Ino, host + ":" + path}
 	err := id.change(func(n *note) {
 		if n.ID == "" {
-			n.ID, n.Place = rand.Text(), id.place
+			n.ID, n.Place = rand.Text(), id.location
 		}
 		if !slices.Contains(n.Writers, writer) {
-			n.Writers = append(n.Writers[max(len(n.Writers)-mostWriters, 0):], writer)
+			n.Writers = append(n.Writers[max(len(n.Writers)-maxWriters, 0):], writer)
 		}
 	})
 	if err == nil {
@@ -98,7 +98,7 @@ func (id *identity) load(fsys aof.FS, dir string) error {
 
 // read leaves the note empty if its file is missing or damaged. The server is then a new one.
 func (id *identity) read() error {
-	text, err := aof.LoadFile(id.fs, id.dir, noteName, noteMagic, mostNoteBytes)
+	text, err := aof.LoadFile(id.fs, id.dir, noteName, noteMagic, maxNoteBytes)
 	if errors.Is(err, fs.ErrNotExist) || aof.IsDamage(err) {
 		return nil
 	}

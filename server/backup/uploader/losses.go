@@ -92,7 +92,7 @@ func (u *Uploader) makeUpFor(ctx context.Context, owner backup.Owner, loss lossE
 	if err := u.checkOwner(ctx); err != nil || u.owner != owner { // a missing mount is no loss
 		return err
 	}
-	if err := u.beginAgain(ctx, loss); err != nil {
+	if err := u.beginNewEra(ctx, loss); err != nil {
 		return err
 	}
 	u.setError(repairWork, loss)

@@ -77,7 +77,7 @@ func TestRolledBackTarget(t *testing.T) {
 		withRig(t, func(r *rig) {
 			earlier := r.disk.Fork()
 			if r.write(); variant&1 != 0 {
-				r.must(r.u.beginAgain(r.t.Context(), errAway))
+				r.must(r.u.beginNewEra(r.t.Context(), errAway))
 			}
 			r.catchUp()
 			r.save()

@@ -154,8 +154,8 @@ func (u *Uploader) succeed(ctx context.Context, last backup.Owner, reason string
 	return u.claim(ctx, last.Era+1, false)
 }
 
-// beginAgain ends an era that cannot be continued.
-func (u *Uploader) beginAgain(ctx context.Context, reason error) error {
+// beginNewEra ends an era that cannot be continued.
+func (u *Uploader) beginNewEra(ctx context.Context, reason error) error {
 	if err := u.claim(ctx, u.owner.Era+1, false); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
 		return err
 	}
 	if me := &u.identity; me.copied() || fresh {
-		if err := me.change(func(n *note) { n.ID, n.Place = rand.Text(), me.place }); err != nil {
+		if err := me.change(func(n *note) { n.ID, n.Place = rand.Text(), me.location }); err != nil {
 			return err
 		}
 	}
@@ -198,7 +198,7 @@ func (u *Uploader) follow(owner backup.Owner) error {
 		return err
 	}
 	if err := me.change(func(n *note) {
-		n.Target, n.Era, n.Place, n.Unlogged = u.Target.String(), owner.Era, me.place, false
+		n.Target, n.Era, n.Place, n.Unlogged = u.Target.String(), owner.Era, me.location, false
 	}); err != nil {
 		return err
 	}

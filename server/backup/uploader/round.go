@@ -57,7 +57,7 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 	}
 	errs := make([]error, len(logs))
 	if p.look {
-		u.lookAround(ctx, logs, errs)
+		u.readRemoteHeads(ctx, logs, errs)
 	} else {
 		u.uploadAll(ctx, logs, p, errs)
 	}
@@ -73,7 +73,7 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 		return cmp.Or(u.makeUpFor(ctx, u.owner, loss), errLater)
 	}
 	if reason, ok := errors.AsType[brokenError](all); ok {
-		return cmp.Or(u.beginAgain(ctx, reason), errLater)
+		return cmp.Or(u.beginNewEra(ctx, reason), errLater)
 	}
 	if !p.look && p.stopMS == 0 {
 		u.startBases(logs, errs)

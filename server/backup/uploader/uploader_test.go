@@ -132,7 +132,7 @@ func TestBreaksBeginWithASnapshot(t *testing.T) {
 			r.must(Off(r.fs, "/data", false))
 			r.boot(r.fs.Killed())
 		},
-		"clock set back": func(r *rig) { r.nowMS.Add(-10 * mostSetBackMS) },
+		"clock set back": func(r *rig) { r.nowMS.Add(-10 * maxSetBackMS) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, func(r *rig) {
@@ -176,7 +176,7 @@ func TestOthersLeaveTheHistoryAlone(t *testing.T) {
 	}
 	for want, start := range map[refusal]func(*rig) *rig{
 		errRestoreFirst: func(r *rig) *rig { return startRig(r.t, r.world, crashfs.New()) },
-		errCopy:         func(r *rig) *rig { return clone(r, func(id *identity) { id.place = place{7, "elsewhere"} }) },
+		errCopy:         func(r *rig) *rig { return clone(r, func(id *identity) { id.location = location{7, "elsewhere"} }) },
 		errRival:        func(r *rig) *rig { return clone(r, func(*identity) {}) },
 	} {
 		withRig(t, func(r *rig) {
@@ -243,7 +243,7 @@ func TestExpiry(t *testing.T) {
 			r.catchUp()
 			spans := 1
 			if n == 10 {
-				_ = r.u.beginAgain(r.t.Context(), errAway)
+				_ = r.u.beginNewEra(r.t.Context(), errAway)
 				r.catchUp()
 			}
 			if n >= 10 && n < 13 {

@@ -37,13 +37,13 @@ func (t Turn) Left() int { return int(t.end - t.meter.spent) }
 // Over reports whether the budget is spent.
 func (t Turn) Over() bool { return t.meter.spent >= t.end }
 
-// Many connections in one round share roundTurns turns, but each gets at least 1/mostShares of one.
-const roundTurns, mostShares = 4, 32
+// Many connections in one round share roundTurns turns, but each gets at least 1/maxShares of one.
+const roundTurns, maxShares = 4, 32
 
 // OverWith is Over for one of the connections of a round, which has also read and written bytes.
 // The share of a connection does not limit its bytes: cutting a cheap pipeline only adds system
 // calls.
 func (t Turn) OverWith(bytes, connections int) bool {
-	shares := min(max(connections/roundTurns, 1), mostShares)
+	shares := min(max(connections/roundTurns, 1), maxShares)
 	return (TurnSteps-t.Left())*shares+bytes/StepBytes >= TurnSteps
 }

@@ -13,8 +13,8 @@ var (
 	ln10 = wide{ln10Head, math.Ln10 - ln10Head}
 )
 
-// mostExponent is a bound above which e^x is infinite, and e^-x zero, as a float64.
-const mostExponent = 800
+// maxExponent is a bound above which e^x is infinite, and e^-x zero, as a float64.
+const maxExponent = 800
 
 // expm1 returns e^x - 1 for |x| up to about ln(2)/2.
 func expm1(x wide) wide { return series(x, 1, 1).mul(x) }
@@ -38,7 +38,7 @@ func log(x float64) wide {
 
 // Exp returns e^x.
 func Exp(x float64) float64 {
-	if !ordinary(x) || math.Abs(x) > mostExponent {
+	if !ordinary(x) || math.Abs(x) > maxExponent {
 		return special(math.Exp(x), x, 0)
 	}
 	f, power := exp(widen(x))
@@ -75,9 +75,9 @@ func Pow(x, y float64) float64 {
 	}
 	r, l := 0.0, log(math.Abs(x))
 	switch size := l.hi * y; {
-	case size > mostExponent:
+	case size > maxExponent:
 		r = math.Inf(1)
-	case size > -mostExponent:
+	case size > -maxExponent:
 		f, power := exp(l.mul(widen(y)))
 		r = math.Ldexp(f.hi, power)
 	}
@@ -111,7 +111,7 @@ func hyperbolic(x float64) (sinh, cosh wide, power int) {
 		square := product(x, x)
 		return series(square, 1, 2).mul(widen(x)), series(square, 0, 2), 0
 	}
-	up, power := exp(widen(min(math.Abs(x), mostExponent)))
+	up, power := exp(widen(min(math.Abs(x), maxExponent)))
 	down := widen(math.Ldexp(1, -2*power)).div(up)
 	return up.sub(down).mul(widen(math.Copysign(1, x))), up.add(down), power - 1
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// mostReached bounds the streams that are read ahead after one attempt.
-const mostReached = 64
+// maxReached bounds the streams that are read ahead after one attempt.
+const maxReached = 64
 
 // reached is the furthest block that work has read in a stream.
 type reached struct {
@@ -35,7 +35,7 @@ func (r *Reader) noteReached(d *stream.Directory, n int) {
 		if r.reached[last].id.Less(x.id) != x.down {
 			r.reached[last] = x
 		}
-	case len(r.reached) < mostReached && x.part != r.aheadOf:
+	case len(r.reached) < maxReached && x.part != r.aheadOf:
 		r.reached = append(r.reached, x)
 	}
 }
@@ -81,7 +81,7 @@ func (j *Job) noteBundles(s *stream.Stream, from *reached, sizeBytes int64) {
 	if from.down {
 		beyond = s.BundlesDown(from.id)
 	}
-	sizeBytes = min(sizeBytes, j.mostBytes()-j.sizeBytes)
+	sizeBytes = min(sizeBytes, j.maxRetainedBytes()-j.sizeBytes)
 	for b := range beyond {
 		if b.Name == from.part.Name {
 			continue

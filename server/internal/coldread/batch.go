@@ -36,7 +36,7 @@ func (r *Reader) WantDirectory(name stream.BundleName) *stream.Directory {
 	}
 	d := r.store.CachedDirectory(name)
 	if d != nil {
-		j.hold(part, held{directory: d})
+		j.retain(part, loadedPart{directory: d})
 	} else if r.store.Damage(part) == nil {
 		j.note(part, nil)
 	}
@@ -46,14 +46,14 @@ func (r *Reader) WantDirectory(name stream.BundleName) *stream.Directory {
 // Want implements stream.BatchSource.
 func (r *Reader) Want(blocks []stream.WantedBlock, positions int) {
 	j, maxBytes := r.job, r.excerptBytes(blocks, positions)
-	room := j.mostBytes() / 4 * 3 // a full Job would stall
+	room := j.maxRetainedBytes() / 4 * 3 // a full Job would stall
 	for _, b := range blocks {
 		part := bundles.Part{Name: b.Directory.Name(), Block: b.N}
-		if h := j.parts[part]; j.sizeBytes > room || h != (held{}) || r.store.Damage(part) != nil {
+		if h := j.parts[part]; j.sizeBytes > room || h != (loadedPart{}) || r.store.Damage(part) != nil {
 			continue
 		}
 		if x := r.cachedExcerpt(part); x != nil && positions > 0 && !slices.ContainsFunc(b.IDs, x.Lacks) {
-			j.holdExcerpt(part, x)
+			j.retainExcerpt(part, x)
 			continue
 		}
 		j.note(part, b.Directory)
@@ -90,8 +90,8 @@ func (r *Reader) Excerpt(d *stream.Directory, n int, id stream.ID) *stream.Block
 	if x == nil || x.Lacks(id) {
 		return nil
 	}
-	if r.holds() || r.predicts() {
-		r.job.holdExcerpt(part, x)
+	if r.retains() || r.predicts() {
+		r.job.retainExcerpt(part, x)
 	}
 	return x
 }
@@ -105,7 +105,7 @@ func (r *Reader) cachedExcerpt(part bundles.Part) *stream.Block {
 	return r.store.CachedExcerpt(part)
 }
 
-func (j *Job) holdExcerpt(part bundles.Part, x *stream.Block) {
+func (j *Job) retainExcerpt(part bundles.Part, x *stream.Block) {
 	if j.excerpts == nil {
 		j.excerpts = map[bundles.Part]*stream.Block{}
 	}
@@ -134,7 +134,7 @@ func (j *Job) loadExcerpts(ctx context.Context) {
 		x := whole.Excerpt(c.ids, c.maxBytes)
 		delete(j.parts, part)
 		if j.sizeBytes -= c.sizeBytes; !j.Full() { // large entries make larger excerpts than expected
-			j.holdExcerpt(part, x)
+			j.retainExcerpt(part, x)
 		}
 		return x
 	})

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// leastHeldBytes is how much a Job may hold even if the cache is smaller.
-	leastHeldBytes = 64 << 20
+	// minRetainedBytes is how much a Job may retain even if the cache is smaller.
+	minRetainedBytes = 64 << 20
 	// longestRun bounds the blocks that are loaded for one miss.
 	longestRun = 1024
 )
@@ -23,20 +23,20 @@ type Job struct {
 	Stalls bool
 
 	reader    *Reader
-	parts     map[bundles.Part]held
+	parts     map[bundles.Part]loadedPart
 	missing   []bundles.Part // noted since the last Load
 	excerpts  map[bundles.Part]*stream.Block
 	cuts      map[bundles.Part]cut // the missing blocks of which an excerpt will do
 	whole     []bundles.Name       // bundles of which the next Load gets all blocks
-	sizeBytes int64                // of the held parts and the missing blocks
+	sizeBytes int64                // of the retained parts and the missing blocks
 	run       int                  // blocks noted for the last miss
 	loads     int                  // calls of Load
 	imaged    bool                 // an image reads through the Job
 }
 
-// held is a loaded part, or the reason why it could not be loaded. It is empty while the part is
-// missing.
-type held struct {
+// loadedPart is a block or directory, or the reason why it could not be loaded. It is empty while
+// the part is missing.
+type loadedPart struct {
 	directory *stream.Directory
 	block     *stream.Block
 	err       error
@@ -45,12 +45,12 @@ type held struct {
 // NewJob returns an empty Job.
 func (r *Reader) NewJob() *Job { return &Job{reader: r} }
 
-// Full reports whether the Job holds as much as it may. Its attempts then stall.
+// Full reports whether the Job retains as much as it may. Its attempts then stall.
 func (j *Job) Full() bool {
-	return j.sizeBytes > leastHeldBytes && j.sizeBytes > j.mostBytes()
+	return j.sizeBytes > minRetainedBytes && j.sizeBytes > j.maxRetainedBytes()
 }
 
-func (j *Job) mostBytes() int64 { return max(leastHeldBytes, j.reader.store.CacheBytes()) }
+func (j *Job) maxRetainedBytes() int64 { return max(minRetainedBytes, j.reader.store.CacheBytes()) }
 
 // Forget drops the parts and the failures.
 func (j *Job) Forget() {
@@ -64,16 +64,16 @@ func (j *Job) note(part bundles.Part, d *stream.Directory) {
 		return
 	}
 	if j.parts == nil {
-		j.parts = map[bundles.Part]held{}
+		j.parts = map[bundles.Part]loadedPart{}
 	}
-	j.parts[part], j.missing = held{}, append(j.missing, part)
+	j.parts[part], j.missing = loadedPart{}, append(j.missing, part)
 	if d != nil {
 		j.sizeBytes += int64(d.BlockBytes(part.Block))
 	}
 }
 
-// hold keeps a part that was found in the cache.
-func (j *Job) hold(part bundles.Part, h held) {
+// retain keeps a part that was found in the cache.
+func (j *Job) retain(part bundles.Part, h loadedPart) {
 	if _, noted := j.parts[part]; noted {
 		return
 	}
@@ -127,11 +127,11 @@ func (j *Job) loadMissing(ctx context.Context) {
 	store := j.reader.store
 	pins := store.NewPins()
 	defer pins.Release()
-	pin := func(part bundles.Part) held {
+	pin := func(part bundles.Part) loadedPart {
 		if part.Block == bundles.Head {
-			return held{directory: pins.Directory(part.Name)}
+			return loadedPart{directory: pins.Directory(part.Name)}
 		}
-		return held{block: pins.Block(part.Name, part.Block)}
+		return loadedPart{block: pins.Block(part.Name, part.Block)}
 	}
 	for _, part := range j.missing {
 		pin(part)

@@ -138,7 +138,7 @@ func (r *Reader) ForImage(image *stream.Stream) stream.Source {
 }
 
 // find returns a part, or does not return. d is nil if the part is a directory.
-func (r *Reader) find(part bundles.Part, d *stream.Directory) (h held) {
+func (r *Reader) find(part bundles.Part, d *stream.Directory) (h loadedPart) {
 	j := r.job
 	if j != nil {
 		h = j.parts[part]
@@ -151,13 +151,13 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h held) {
 	default:
 		h.block = r.store.CachedBlock(part.Name, part.Block)
 	}
-	if r.runs && h == (held{}) {
+	if r.runs && h == (loadedPart{}) {
 		h = r.sure.find(part)
 	}
 	switch {
 	case h.directory != nil || h.block != nil:
-		if r.holds() {
-			j.hold(part, h)
+		if r.retains() {
+			j.retain(part, h)
 		} else if r.predicts() {
 			r.sure.seen = append(r.sure.seen, seenPart{part, h})
 		}
@@ -179,8 +179,9 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h held) {
 	panic(machine.Abort{Cause: r.failure(part, d, h.err)})
 }
 
-// holds reports whether the Job keeps cached parts, which its next load may push out of the cache.
-func (r *Reader) holds() bool { return r.tries && !r.stalls && r.job.parts != nil && !r.job.Full() }
+// retains reports whether the Job keeps cached parts, which its next load may push out of the
+// cache.
+func (r *Reader) retains() bool { return r.tries && !r.stalls && r.job.parts != nil && !r.job.Full() }
 
 // predicts reports whether the work is finding out if it can do without a savepoint.
 func (r *Reader) predicts() bool { return r.runs && r.job != nil && r.mode == machine.ReadIfLoaded }
@@ -203,7 +204,7 @@ func (r *Reader) miss(part bundles.Part, d *stream.Directory) {
 }
 
 // wait reads a part from the disk.
-func (r *Reader) wait(part bundles.Part, d *stream.Directory) held {
+func (r *Reader) wait(part bundles.Part, d *stream.Directory) loadedPart {
 	if !r.aside {
 		r.store.CountStall()
 	}

@@ -13,14 +13,14 @@ type sureParts struct {
 }
 
 type seenPart struct {
-	part bundles.Part
-	held held
+	part       bundles.Part
+	loadedPart loadedPart
 }
 
-func (s *sureParts) find(part bundles.Part) (h held) {
+func (s *sureParts) find(part bundles.Part) (h loadedPart) {
 	for _, seen := range s.seen {
 		if seen.part == part {
-			return seen.held
+			return seen.loadedPart
 		}
 	}
 	for _, b := range s.made {

@@ -42,8 +42,8 @@ var zoneWord = regexp.MustCompile(`[A-Za-z0-9]+`)
 
 // ZoneName returns the name that LoadZone takes for a zone in any mix of small and capital letters.
 func ZoneName(given string) (name string, ok bool) {
-	const mostBytes = 128
-	if len(given) > mostBytes {
+	const maxBytes = 128
+	if len(given) > maxBytes {
 		return "", false
 	}
 	if strings.EqualFold(given, "Z") {

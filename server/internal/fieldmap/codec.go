@@ -142,13 +142,13 @@ func (l *large) append(e *element) bool {
 	s, _ := btrees.Of(l.blocks).Max()
 	n := len(s.b.index)
 	if n > 0 {
-		last := place{field: s.b.field(n - 1)}
+		last := sortKey{field: s.b.field(n - 1)}
 		last.hash = xxh3.Hash(last.field)
-		if !last.less(place{hash, e.field}) {
+		if !last.less(sortKey{hash, e.field}) {
 			return false
 		}
 		if n >= maxElements*3/4 || s.b.alone() { // splitting would leave both halves half full
-			s = slot{place: place{hash: hash}, b: &block{epoch: l.epoch}}
+			s = slot{sortKey: sortKey{hash: hash}, b: &block{epoch: l.epoch}}
 			if last.hash == hash {
 				s.field = bytes.Clone(e.field)
 			}

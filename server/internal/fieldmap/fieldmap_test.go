@@ -68,7 +68,7 @@ func (m *model) sorted() []element {
 	all := slices.Clone(m.all)
 	if m.large {
 		slices.SortFunc(all, func(a, b element) int {
-			if (place{xxh3.Hash(a.field), a.field}).less(place{xxh3.Hash(b.field), b.field}) {
+			if (sortKey{xxh3.Hash(a.field), a.field}).less(sortKey{xxh3.Hash(b.field), b.field}) {
 				return -1
 			}
 			return 1

@@ -22,26 +22,26 @@ type large struct {
 	bytes  int64                  // memory of the blocks
 }
 
-// slot is a block with its lower bound (place). The block holds the elements from that bound up to
-// the bound of the next block.
+// slot is a block with its lower bound (sortKey). The block holds the elements from that bound up
+// to the bound of the next block.
 type slot struct {
-	place
+	sortKey
 	b *block
 }
 
-// place is the lower bound of the elements of a block. The first block has the zero place.
-type place struct {
+// sortKey is the lower bound of the elements of a block. The first block has the zero sortKey.
+type sortKey struct {
 	hash  uint64
 	field []byte // set only if fields with the same hash are in two blocks
 }
 
-func (p place) less(q place) bool {
+func (p sortKey) less(q sortKey) bool {
 	return p.hash < q.hash || p.hash == q.hash && bytes.Compare(p.field, q.field) < 0
 }
 
 type dueBlock struct {
 	ms int64
-	place
+	sortKey
 }
 
 // Overheads for SizeBytes: the structs, and the places in trees whose nodes are two thirds full.
@@ -53,7 +53,7 @@ const (
 
 func newLarge() *large {
 	l := &large{}
-	l.blocks = btrees.New(func(a, b slot) bool { return a.less(b.place) })
+	l.blocks = btrees.New(func(a, b slot) bool { return a.less(b.sortKey) })
 	first := slot{b: &block{}}
 	btrees.Of(l.blocks).Set(first)
 	l.bytes = first.b.size()
@@ -82,7 +82,7 @@ func (b *block) size() int64 {
 
 // seek returns the block that holds a field, or would hold it.
 func (l *large) seek(hash uint64, field []byte) (s slot) {
-	btrees.Of(l.blocks).Descend(slot{place: place{hash, field}}, func(found slot) bool {
+	btrees.Of(l.blocks).Descend(slot{sortKey: sortKey{hash, field}}, func(found slot) bool {
 		s = found
 		return false
 	})
@@ -136,10 +136,10 @@ func (l *large) done(s slot) {
 	l.list(s)
 }
 
-// border returns a place for upper, the block behind lower. Neither may be empty.
-func border(lower, upper *block) place {
+// border returns a sortKey for upper, the block behind lower. Neither may be empty.
+func border(lower, upper *block) sortKey {
 	first := upper.field(0)
-	p := place{hash: xxh3.Hash(first)}
+	p := sortKey{hash: xxh3.Hash(first)}
 	if xxh3.Hash(lower.field(len(lower.index)-1)) == p.hash {
 		p.field = bytes.Clone(first)
 	}
@@ -153,7 +153,7 @@ func (l *large) list(s slot) {
 		if ms != s.b.dueMS {
 			l.unlist(s)
 			if ms != 0 {
-				btrees.Of(l.dues()).Set(dueBlock{ms, s.place})
+				btrees.Of(l.dues()).Set(dueBlock{ms, s.sortKey})
 			}
 			s.b.dueMS = ms
 		}
@@ -166,7 +166,7 @@ func (l *large) list(s slot) {
 
 func (l *large) unlist(s slot) {
 	if s.b.dueMS != 0 {
-		btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.place})
+		btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.sortKey})
 		s.b.dueMS = 0
 	}
 }
@@ -174,7 +174,7 @@ func (l *large) unlist(s slot) {
 func (l *large) dues() *btrees.Tree[dueBlock] {
 	if l.due == nil {
 		l.due = btrees.New(func(a, b dueBlock) bool {
-			return a.ms < b.ms || a.ms == b.ms && a.less(b.place)
+			return a.ms < b.ms || a.ms == b.ms && a.less(b.sortKey)
 		})
 	}
 	return l.due
@@ -248,9 +248,9 @@ func (l *large) take(b *block) (created bool) {
 	return !found
 }
 
-// successor returns the place immediately after a field: no other field sorts between the two.
-func successor(hash uint64, field []byte) place {
-	return place{hash, append(bytes.Clone(field), 0)}
+// successor returns the sortKey immediately after a field: no other field sorts between the two.
+func successor(hash uint64, field []byte) sortKey {
+	return sortKey{hash, append(bytes.Clone(field), 0)}
 }
 
 // beside returns a new empty block next to s, whose single long element stays where it is. The new
@@ -261,14 +261,14 @@ func (l *large) beside(s slot, i int) slot {
 	if i > 0 {
 		return l.empty(successor(hash, field))
 	}
-	l.move(s, place{hash, bytes.Clone(field)})
-	return l.empty(s.place)
+	l.move(s, sortKey{hash, bytes.Clone(field)})
+	return l.empty(s.sortKey)
 }
 
 // move gives a block another lower bound. The block's contents do not change.
-func (l *large) move(s slot, to place) slot {
+func (l *large) move(s slot, to sortKey) slot {
 	if ms := s.b.dueMS; ms != 0 {
-		btrees.Of(l.due).Delete(dueBlock{ms, s.place})
+		btrees.Of(l.due).Delete(dueBlock{ms, s.sortKey})
 		btrees.Of(l.due).Set(dueBlock{ms, to})
 	}
 	btrees.Of(l.blocks).Delete(s)
@@ -276,8 +276,8 @@ func (l *large) move(s slot, to place) slot {
 	return slot{to, s.b}
 }
 
-// empty adds an empty block at a place. Call done after filling it.
-func (l *large) empty(at place) slot {
+// empty adds an empty block at a sortKey. Call done after filling it.
+func (l *large) empty(at sortKey) slot {
 	s := slot{at, &block{epoch: l.epoch}}
 	btrees.Of(l.blocks).Set(s)
 	return s
@@ -297,7 +297,7 @@ func (l *large) partAt(s slot, i int, hash uint64, field []byte) slot {
 		return s
 	}
 	l.done(s)
-	return l.empty(place{hash, bytes.Clone(field)})
+	return l.empty(sortKey{hash, bytes.Clone(field)})
 }
 
 // cut removes element i from s. Call done or shrunk after that.
@@ -305,9 +305,9 @@ func (l *large) cut(s *slot, i int) {
 	if s.b.alone() { // edit might copy the long element
 		l.bytes -= s.b.size()
 		if s.b.dueMS != 0 {
-			btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.place})
+			btrees.Of(l.due).Delete(dueBlock{s.b.dueMS, s.sortKey})
 		}
-		*s = l.empty(s.place)
+		*s = l.empty(s.sortKey)
 		return
 	}
 	l.edit(s)
@@ -341,7 +341,7 @@ func (l *large) shrunk(s slot) {
 		return
 	case empty && next.b != s.b:
 		l.unlist(s)
-		l.move(next, s.place)
+		l.move(next, s.sortKey)
 		return
 	case next.b != s.b && s.b.fits(next.b):
 		l.join(s, next)
@@ -380,7 +380,7 @@ func (l *large) join(s, next slot) {
 	l.bytes -= next.b.size()
 	btrees.Of(l.blocks).Delete(next)
 	if next.b.dueMS != 0 {
-		btrees.Of(l.due).Delete(dueBlock{next.b.dueMS, next.place})
+		btrees.Of(l.due).Delete(dueBlock{next.b.dueMS, next.sortKey})
 	}
 	s.b.join(next.b)
 	l.done(s)
@@ -412,7 +412,7 @@ func (l *large) nextDue() int64 {
 
 func (l *large) soonest() []byte {
 	first, _ := btrees.Of(l.due).Min()
-	s, _ := btrees.Of(l.blocks).Get(slot{place: first.place})
+	s, _ := btrees.Of(l.blocks).Get(slot{sortKey: first.sortKey})
 	for i := 0; ; i++ {
 		if e := s.b.element(i); e.deadlineMS == first.ms {
 			return e.field
@@ -428,7 +428,7 @@ func (l *large) countDue(nowMS int64, limit int) (n int) {
 		if x.ms > nowMS {
 			return false
 		}
-		s, _ := btrees.Of(l.blocks).Get(slot{place: x.place})
+		s, _ := btrees.Of(l.blocks).Get(slot{sortKey: x.sortKey})
 		for i := range s.b.index {
 			if e := s.b.element(i); e.due(nowMS) {
 				n++
@@ -446,7 +446,7 @@ func (l *large) expire(nowMS int64, limit int, gone func(field []byte)) (n int) 
 			break
 		}
 		first, _ := btrees.Of(l.due).Min()
-		s, _ := btrees.Of(l.blocks).Get(slot{place: first.place})
+		s, _ := btrees.Of(l.blocks).Get(slot{sortKey: first.sortKey})
 		l.edit(&s)
 		n += s.b.expire(nowMS, limit-n, gone)
 		l.shrunk(s)

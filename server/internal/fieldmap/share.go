@@ -2,12 +2,12 @@ package fieldmap
 
 import "slices"
 
-// leastShared is the fewest elements that share moves. Fewer are not worth the work.
-const leastShared = 3
+// minShared is the fewest elements that share moves. Fewer are not worth the work.
+const minShared = 3
 
 // share moves elements of a full block to its emptier neighbour, if that has room. Blocks that are
 // only ever split stay about a third empty. The caller must have called edit for s, and calls done
-// for the result, which is s with its new place.
+// for the result, which is s with its new sortKey.
 func (l *large) share(s slot) slot {
 	prev, next := l.neighbours(s)
 	other := next // a missing neighbour is s itself, which is fuller than any other
@@ -15,11 +15,11 @@ func (l *large) share(s slot) slot {
 		other = prev
 	}
 	n := (len(s.b.index) - len(other.b.index)) / 2
-	if n < leastShared || other.b.timed != s.b.timed || len(other.b.data)+len(s.b.data)/2 > maxBytes {
+	if n < minShared || other.b.timed != s.b.timed || len(other.b.data)+len(s.b.data)/2 > maxBytes {
 		return s
 	}
 	l.edit(&other)
-	if other.less(s.place) {
+	if other.less(s.sortKey) {
 		s.b.moveTo(other.b, len(other.b.index), 0, n)
 		s = l.move(s, border(other.b, s.b))
 	} else {

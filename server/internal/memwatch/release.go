@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// leastGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
-const leastGarbage = 32 << 20
+// minGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
+const minGarbage = 32 << 20
 
 // heapWatch holds measurements of Go's heap, and when memory was returned to the system.
 type heapWatch struct {
 	collecting atomic.Bool   // giveBack or Tick is running the garbage collector
-	gaveBack   time.Duration // age at which memory was last returned to the system
+	gaveBack   time.Duration // uptime at which memory was last returned to the system
 	released   int64         // bytes of clients' buffers that were freed since gaveBack
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
 	before     int64         // bytes on the heap at the last check
@@ -43,7 +43,7 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 	}
 	w.watchProcess(used, h)
 	w.giveBack(used, h, age)
-	if measure || limit > 0 && h.more() > leastGarbage && h.more() > h.live/8 && h.all-limit > limit/8 {
+	if measure || limit > 0 && h.more() > minGarbage && h.more() > h.live/8 && h.all-limit > limit/8 {
 		w.heap.collecting.Store(true)
 		go func() {
 			runtime.GC()
@@ -60,14 +60,14 @@ const giveBackEvery = 10 * time.Second
 // than the state uses. Third, much was written and the writes have stopped. Go by itself would need
 // minutes for that on an idle server.
 func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
-	calm := h.all >= w.heap.before && h.all-w.heap.before < leastGarbage/512 && !w.host.ImportsKeys()
+	calm := h.all >= w.heap.before && h.all-w.heap.before < minGarbage/512 && !w.host.ImportsKeys()
 	w.heap.before = h.all
 	if age-w.heap.gaveBack < giveBackEvery {
 		return
 	}
-	deleted := h.live >= 2*leastGarbage && h.live >= 4*used && h.live > w.heap.stays.Load()+leastGarbage
-	written := calm && h.more()+h.free > max(leastGarbage/2, h.live/8)
-	if !deleted && !written && w.heap.released < max(2*leastGarbage, used) && !w.process.lacks() {
+	deleted := h.live >= 2*minGarbage && h.live >= 4*used && h.live > w.heap.stays.Load()+minGarbage
+	written := calm && h.more()+h.free > max(minGarbage/2, h.live/8)
+	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !w.process.lacks() {
 		return
 	}
 	w.heap.gaveBack, w.heap.released = age, 0

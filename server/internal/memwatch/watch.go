@@ -32,13 +32,13 @@ type Options struct {
 
 // Watch tracks the memory of a server. The host's lock guards it, unless a method says otherwise.
 type Watch struct {
-	host     Host
-	settings *settings.Settings
-	options  Options
-	heap     heapWatch
-	process  processMemory
-	bundles  bundleMemory
-	brake    brake
+	host         Host
+	settings     *settings.Settings
+	options      Options
+	heap         heapWatch
+	process      processMemory
+	bundles      bundleMemory
+	backPressure backPressure
 }
 
 // New returns a Watch, which knows the limit of the process after the first Tick.

@@ -14,8 +14,8 @@ import (
 const (
 	// stepKeys is how many keys the walk reads under the lock at a time.
 	stepKeys = 256
-	// mostWalks bounds how often snapshots may spoil the walk.
-	mostWalks = 20
+	// maxWalks bounds how often snapshots may spoil the walk.
+	maxWalks = 20
 	// A SYNC waits for snapshots and splits up to busyWait, and for a leader up to leaderWait.
 	busyWait, leaderWait = 30 * time.Minute, 10 * time.Second
 	waitPause            = 20 * time.Millisecond
@@ -42,7 +42,7 @@ func (f *file) take() error {
 		}
 		f.host.Unlock()
 		switch waited := time.Since(began); {
-		case err == errOccupied && waited < busyWait && walks < mostWalks:
+		case err == errOccupied && waited < busyWait && walks < maxWalks:
 		case err == errBehind && waited < leaderWait:
 		default:
 			return err

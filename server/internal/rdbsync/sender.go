@@ -28,9 +28,9 @@ type Host interface {
 }
 
 const (
-	// mostTransfers bounds the files under way: each keeps deleted data in memory and on disk.
-	mostTransfers            = 4
-	errBusy       resp.Error = "ERR 4 RDB files are being sent already: try again later"
+	// maxTransfers bounds the files under way: each keeps deleted data in memory and on disk.
+	maxTransfers            = 4
+	errBusy      resp.Error = "ERR 4 RDB files are being sent already: try again later"
 
 	markBytes = 40
 )
@@ -54,7 +54,7 @@ func New(host Host, node *session.Node, pool *workers.Pool, version string) *Sen
 // Begin implements session.Syncs.
 func (all *Sender) Begin(s *session.Session) (func(context.Context) func(*resp.Writer), error) {
 	switch {
-	case len(all.running) == mostTransfers || all.running[s] != nil:
+	case len(all.running) == maxTransfers || all.running[s] != nil:
 		return nil, errBusy
 	case !all.workers.Accepts():
 		return nil, workers.ErrBusy

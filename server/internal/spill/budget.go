@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// leastAuto and unknownAuto are the lowest result of `stream-memory auto`, and its result if no
+	// minAuto and unknownAuto are the lowest result of `stream-memory auto`, and its result if no
 	// limit is known.
-	leastAuto, unknownAuto = 64 << 20, 1 << 30
+	minAuto, unknownAuto = 64 << 20, 1 << 30
 	// offMemory stands in for stream-memory while that is 0. A quarter of it is the cache.
 	offMemory = 256 << 20
-	// leastMemory is what streams get if other keys take nearly all of maxmemory.
-	leastMemory = 4 << 20
+	// minMemory is what streams get if other keys take nearly all of maxmemory.
+	minMemory = 4 << 20
 	// mostMemory keeps sums of sizes from overflowing.
 	mostMemory = 1 << 56
-	// mostPending bounds the bundles that wait for the writer. More would not make it faster.
-	mostPending = 32 << 20
+	// maxPending bounds the bundles that wait for the writer. More would not make it faster.
+	maxPending = 32 << 20
 	// maxPendingFiles does the same for small bundles. Their entries better wait in their streams,
 	// which then make fewer and larger files.
 	maxPendingFiles = 256
@@ -48,13 +48,13 @@ type budget struct {
 	imaged, moved int64
 
 	refusedMS int64         // see session.DiskStatus
-	adviseAt  time.Duration // age from which the next refusal is logged
+	adviseAt  time.Duration // uptime from which the next refusal is logged
 }
 
 // streamMemory returns the setting in bytes. A limit of 0 is none.
 func streamMemory(setting, maxMemory, processLimit int64) int64 {
 	if setting == settings.Auto {
-		setting = max(cmp.Or(maxMemory, processLimit, 3*unknownAuto)/3, leastAuto)
+		setting = max(cmp.Or(maxMemory, processLimit, 3*unknownAuto)/3, minAuto)
 	}
 	return min(setting, mostMemory)
 }
@@ -65,7 +65,7 @@ func fitted(memory, most, others int64) int64 {
 	if most == 0 {
 		return memory
 	}
-	return min(memory, max((most-others)/3*2, leastMemory))
+	return min(memory, max((most-others)/3*2, minMemory))
 }
 
 // entryBytes sums up machine.EntryBytes.
@@ -112,19 +112,19 @@ func (s *Spiller) weigh() {
 	if s.store.WriteError() != nil {
 		s.options.Memory.AlsoRefuse(s.refuses)
 	} else if b.behind {
-		s.again(Poll)
+		s.reschedule(Poll)
 	}
 }
 
 // writerHasRoom reports whether another bundle may be made now. If not, it asks for another step.
 // A rewrite may exceed maxPendingFiles, because it saves files.
 func (s *Spiller) writerHasRoom(rewrite bool) bool {
-	if s.store.PendingBytes() < min(cmp.Or(s.budget.memory, offMemory)/4, mostPending) &&
+	if s.store.PendingBytes() < min(cmp.Or(s.budget.memory, offMemory)/4, maxPending) &&
 		(rewrite || s.rules.eager || s.store.NumPending() < maxPendingFiles) {
 		return true
 	}
 	if s.store.WriteError() == nil {
-		s.again(Poll)
+		s.reschedule(Poll)
 	}
 	return false
 }
@@ -136,7 +136,7 @@ func (s *Spiller) MakeRoom() bool {
 	if b.setting == 0 || s.store.WriteError() != nil {
 		return false
 	}
-	s.divideMemory(s.survey.wanted)
+	s.divideMemory(s.scan.wanted)
 	s.weigh()
 	if memory.Used()-s.store.PendingBytes() > memory.Most() {
 		b.exhausted = true

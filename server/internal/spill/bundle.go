@@ -24,13 +24,13 @@ type share struct {
 
 // search describes a look at all large streams of a shard.
 type search struct {
-	age                  time.Duration
+	uptime               time.Duration
 	entryBytes, minBytes int64
 }
 
 // repeats reports whether too little has changed since an earlier search to expect another result.
 func (x search) repeats(earlier search) bool {
-	return x.minBytes == earlier.minBytes && x.age < earlier.age+searchEvery &&
+	return x.minBytes == earlier.minBytes && x.uptime < earlier.uptime+searchEvery &&
 		x.entryBytes < earlier.entryBytes+x.minBytes
 }
 
@@ -55,19 +55,19 @@ func (s *Spiller) makeBundles() {
 		}
 		n := s.bundleNext(sh)
 		if n == 0 {
-			s.again(Poll)
+			s.reschedule(Poll)
 			return
 		}
 		s.budget.moved += n
 		s.budget.grace = max(s.budget.grace-n/2, 0)
 		made += n
 	}
-	s.again(0)
+	s.reschedule(0)
 }
 
 // fullest returns the shard that exceeds its share most and has a chosen stream, nil if none does.
 func (s *Spiller) fullest() (fullest *shard.Shard) {
-	age, most := s.host.Age(), int64(0)
+	uptime, most := s.host.Age(), int64(0)
 	for at, sh := range s.host.Shards() {
 		if at == len(s.shares) {
 			s.shares = append(s.shares, share{})
@@ -77,7 +77,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		switch {
 		case s.rules.eager || b.exhausted:
 			limit = 0
-		case age < p.pressedUntil:
+		case uptime < p.pressedUntil:
 			limit /= 2
 		default:
 			p.chosen = nil
@@ -86,8 +86,8 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		if entries <= limit || !sh.MayBundle() || s.reserve.spent && s.atReserve(sh) {
 			continue
 		}
-		p.pressedUntil = age + pressedFor
-		now := search{age, entries, s.rules.leastBytes}
+		p.pressedUntil = uptime + pressedFor
+		now := search{uptime, entries, s.rules.leastBytes}
 		if b.exhausted || entries > b.maxEntries/crowd {
 			now.minBytes = s.rules.minBytes
 		}
@@ -168,6 +168,6 @@ func (s *Spiller) bundleNext(sh *shard.Shard) int64 {
 	}
 	n := o.Stream.NextBundleBytes(r.bundleBytes, op.Flags != 0)
 	sh.ProposeBundle(op, s.host.NowMS())
-	s.survey.wanted = true
+	s.scan.wanted = true
 	return n
 }

@@ -22,18 +22,18 @@ func (s *Spiller) DropsDamage() {
 	s.RewriteDamaged()
 }
 
-// RewriteDamaged begins a survey at once if bundles are damaged, and reports whether some are. The
-// survey has those rewritten whose bad blocks hold no live entries.
+// RewriteDamaged begins a scan at once if bundles are damaged, and reports whether some are. The
+// scan has those rewritten whose bad blocks hold no live entries.
 func (s *Spiller) RewriteDamaged() bool {
 	if s.store == nil || s.store.Stats().Damaged == 0 {
 		return false
 	}
-	s.survey.urgent = true
-	s.again(0)
+	s.scan.urgent = true
+	s.reschedule(0)
 	return true
 }
 
 // Rewriting reports whether the work of RewriteDamaged may still be under way.
 func (s *Spiller) Rewriting() bool {
-	return s.survey.urgent || s.survey.walks != nil || len(s.rewrites.queue) > 0
+	return s.scan.urgent || s.scan.walks != nil || len(s.rewrites.queue) > 0
 }

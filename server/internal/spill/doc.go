@@ -2,7 +2,7 @@
 //
 //	budget.go   how much memory entries and the cache may take, and when additions wait
 //	bundle.go   which stream gives up entries next
-//	survey.go   a regular walk over all bundles, in steps
+//	scan.go     the compaction scan: a periodic walk over all bundles, in steps
 //	rewrite.go  which bundles are rewritten or joined
 //	scrub.go    rewriting all that has deleted bytes, for XPURGE
 //	sweep.go    deleting files, and the snapshot that lets them go

@@ -5,8 +5,8 @@ package spill
 const (
 	// readBytes is the usual size of a block.
 	readBytes = 64 << 10
-	// A snapshot is due when leastReplayed bytes were read, and replayedStates times its own size.
-	leastReplayed  = 512 << 20
+	// A snapshot is due when minReplayed bytes were read, and replayedStates times its own size.
+	minReplayed    = 512 << 20
 	replayedStates = 8
 )
 
@@ -21,7 +21,7 @@ func (c *replayCost) due(reads, saves, changes, stateBytes int64) bool {
 	if saves != c.saves {
 		c.saves, c.reads = saves, reads
 	}
-	if changes == 0 || (reads-c.reads)*readBytes < max(leastReplayed, replayedStates*stateBytes) {
+	if changes == 0 || (reads-c.reads)*readBytes < max(minReplayed, replayedStates*stateBytes) {
 		return false
 	}
 	c.reads = reads

@@ -13,21 +13,21 @@ import (
 const (
 	// rewriteEvery leaves most of the time to clients, because a rewrite takes about a millisecond.
 	rewriteEvery = 5 * time.Millisecond
-	// mostJoined bounds the files that one rewrite reads.
-	mostJoined = 64
+	// maxJoined bounds the files that one rewrite reads.
+	maxJoined = 64
 )
 
-// rewrites finds the bundles that are worth rewriting, while a survey shows it all bundles.
+// rewrites finds the bundles that are worth rewriting, while a scan shows it all bundles.
 type rewrites struct {
 	queue []run
-	next  time.Duration // age from which the first of queue may be proposed
+	next  time.Duration // uptime from which the first of queue may be proposed
 
 	rules   *rules
-	age     time.Duration // at which the survey began
+	uptime  time.Duration // at which the scan began
 	damaged map[bundles.Name]bool
 	open    run // ends with the last bundle that was shown
-	// sparse has the age at which each half empty bundle was first seen as it is now. before is the
-	// same from the previous survey.
+	// sparse has the uptime at which each half empty bundle was first seen as it is now. before is
+	// the same from the previous scan.
 	sparse, before map[version]time.Duration
 }
 
@@ -59,12 +59,12 @@ func (n *runSize) add(b stream.BundleInfo) {
 
 // takes reports whether a run of this size has room for b.
 func (n *runSize) takes(b stream.BundleInfo, by *rules) bool {
-	return n.count < mostJoined && n.entries+b.Entries <= stream.MostBundleEntries && n.storedBytes+b.StoredBytes <= by.bundleBytes/2
+	return n.count < maxJoined && n.entries+b.Entries <= stream.MostBundleEntries && n.storedBytes+b.StoredBytes <= by.bundleBytes/2
 }
 
-func (r *rewrites) begin(by *rules, age time.Duration, damage []*bundles.DamageError) {
+func (r *rewrites) begin(by *rules, uptime time.Duration, damage []*bundles.DamageError) {
 	*r = rewrites{
-		next: r.next, rules: by, age: age, before: r.sparse,
+		next: r.next, rules: by, uptime: uptime, before: r.sparse,
 		sparse: map[version]time.Duration{}, damaged: map[bundles.Name]bool{},
 	}
 	for _, d := range damage {
@@ -106,10 +106,10 @@ func (r *rewrites) staysSparse(b stream.BundleInfo) bool {
 	v := version{b.Name, b.Entries}
 	since, seen := r.before[v]
 	if !seen {
-		since = r.age
+		since = r.uptime
 	}
 	r.sparse[v] = since
-	return r.age-since >= r.rules.sparseAfter
+	return r.uptime-since >= r.rules.sparseAfter
 }
 
 // end closes the open run, and queues it if it is worth a rewrite.
@@ -124,20 +124,20 @@ func (r *rewrites) end() {
 	}
 }
 
-// finish ends a survey. The next one may replace the queue before it is done, so the runs that free
+// finish ends a scan. The next one may replace the queue before it is done, so the runs that free
 // disk space come first, and then those that save the most files.
 func (r *rewrites) finish() {
 	r.end()
 	gain := func(u run) int {
 		if u.wasteful {
-			return mostJoined + 1
+			return maxJoined + 1
 		}
 		return u.size.count
 	}
 	slices.SortStableFunc(r.queue, func(a, b run) int { return gain(b) - gain(a) })
 }
 
-// current returns the bundles of a run, and reports whether they are still as the survey saw them.
+// current returns the bundles of a run, and reports whether they are still as the scan saw them.
 func (u *run) current() (names []bundles.Name, same bool) {
 	m, key := u.shard.Machine, []byte(u.key)
 	if u.db >= m.Databases() || m.HoldOf(u.db, key) != nil {
@@ -161,7 +161,7 @@ func (s *Spiller) stepRewrites() {
 	r := &s.rewrites
 	for ; len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(true); r.queue = r.queue[1:] {
 		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
-			s.again(wait)
+			s.reschedule(wait)
 			return
 		}
 		u, op := &r.queue[0], &s.op
@@ -175,7 +175,7 @@ func (s *Spiller) stepRewrites() {
 		op.Reset()
 		op.Kind, op.DB, op.Key, op.IDs = machine.StreamRewrite, u.db, []byte(u.key), append(op.IDs, u.first, u.last)
 		if !s.host.Rewrite(u.shard, op) {
-			s.again(Poll)
+			s.reschedule(Poll)
 			return
 		}
 		s.store.Evict(replaced)

@@ -17,7 +17,7 @@ type rules struct {
 	smallBytes  int64         // bundles below this size are joined
 	joinCount   int           // this many small neighbours are worth joining
 	sparseAfter time.Duration // a half empty bundle is rewritten if it stays the same for this long
-	surveyEvery time.Duration
+	scanEvery   time.Duration
 
 	// eager means that no entry may stay in memory, and that a step does all work and waits for
 	// the files.
@@ -27,7 +27,7 @@ type rules struct {
 var usualRules = rules{
 	bundleBytes: 4 << 20, leastBytes: machine.LeastBundleBytes, minBytes: machine.MinBundleBytes,
 	idleAfter: 30 * time.Second, lookBytes: 1 << 20,
-	smallBytes: 256 << 10, joinCount: 8, sparseAfter: time.Minute, surveyEvery: 10 * time.Second,
+	smallBytes: 256 << 10, joinCount: 8, sparseAfter: time.Minute, scanEvery: 10 * time.Second,
 }
 
 // tinyRules are those of settings.SetTinyBundles.

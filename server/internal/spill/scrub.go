@@ -24,7 +24,7 @@ const (
 // scrub rewrites all blocks and bundles of a shard that have the bytes of deleted entries.
 type scrub struct {
 	shard *shard.Shard
-	ranAt time.Duration // age at the last step that could write
+	ranAt time.Duration // uptime at the last step that could write
 	walks int
 	moves uint64 // Machine.StreamMoves when the walk began
 
@@ -75,7 +75,7 @@ func (s *Spiller) stepScrub() {
 	if c.done {
 		return
 	}
-	s.again(Poll)
+	s.reschedule(Poll)
 	switch sh := c.shard; {
 	case !sh.Leads():
 		c.done, c.err = true, errors.New("the shard has another leader now")

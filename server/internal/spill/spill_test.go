@@ -15,10 +15,10 @@ func TestMemoryInForce(t *testing.T) {
 		{0, 900 * mb, 0, 0, 0},
 		{256 * mb, 0, 0, 0, 256 * mb},
 		{256 * mb, 400 * mb, 0, 100 * mb, 200 * mb},
-		{256 * mb, 400 * mb, 0, 500 * mb, leastMemory},
+		{256 * mb, 400 * mb, 0, 500 * mb, minMemory},
 		{settings.Auto, 900 * mb, 3000 * mb, 0, 300 * mb},
 		{settings.Auto, 0, 3000 * mb, 0, 1000 * mb},
-		{settings.Auto, 0, 150 * mb, 0, leastAuto},
+		{settings.Auto, 0, 150 * mb, 0, minAuto},
 		{settings.Auto, 0, 0, 0, unknownAuto},
 	} {
 		if got := fitted(streamMemory(c.setting, c.maxMemory, c.process), c.maxMemory, c.others); got != c.want {
@@ -55,7 +55,7 @@ func TestSnapshotAfterReads(t *testing.T) {
 func TestBestRewritesComeFirst(t *testing.T) {
 	r := rewrites{rules: &usualRules, queue: []run{
 		{key: "c", size: runSize{count: 8}},
-		{key: "b", size: runSize{count: mostJoined}},
+		{key: "b", size: runSize{count: maxJoined}},
 		{key: "a", size: runSize{count: 1}, wasteful: true},
 	}}
 	if r.finish(); r.queue[0].key+r.queue[1].key+r.queue[2].key != "abc" {

@@ -63,13 +63,13 @@ type Spiller struct {
 	rules   *rules
 
 	active bool          // stream-memory is set, or there are bundles
-	next   time.Duration // age at which the next step is due
+	next   time.Duration // uptime at which the next step is due
 	added  int           // bytes that clients have added since the last step
 	op     machine.Op
 
 	budget   budget
 	shares   []share // by the place of the shard
-	survey   survey
+	scan     scan
 	rewrites rewrites
 	sweeps   sweeps
 	images   images
@@ -82,7 +82,7 @@ type Spiller struct {
 const (
 	// Poll is the time after which work that waits for the disk looks again.
 	Poll = 2 * time.Millisecond
-	// never is the age for a step that only Review asks for.
+	// never is the uptime for a step that only Review asks for.
 	never time.Duration = math.MaxInt64
 )
 
@@ -94,7 +94,7 @@ func New(host Host, o Options) *Spiller {
 // Active reports whether commands have to call Admit.
 func (s *Spiller) Active() bool { return s.active }
 
-// Next returns the age at which Tick has work to do.
+// Next returns the uptime at which Tick has work to do.
 func (s *Spiller) Next() time.Duration { return s.next }
 
 // Review reads the settings and the free disk space. The host calls it at least once a second, and
@@ -116,8 +116,8 @@ func (s *Spiller) Review() {
 	compression, _ := bundles.ParseCompression(st.StreamCompression()) // the settings have checked it
 	s.store.SetCompression(compression)
 	s.store.SetForget(s.rules.eager)
-	s.survey.wanted = some
-	if s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.survey.walks != nil || s.scrub != nil; !s.active && !was {
+	s.scan.wanted = some
+	if s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil; !s.active && !was {
 		return
 	}
 	s.divideMemory(some)
@@ -170,11 +170,11 @@ func (s *Spiller) step() {
 		s.stepRewrites()
 	}
 	s.makeBundles()
-	if s.stepSurvey(); s.scrub == nil {
+	if s.stepScan(); s.scrub == nil {
 		s.stepRewrites()
 	}
-	for s.rules.eager && s.scrub == nil && len(s.rewrites.queue) == 0 && s.surveyIsDue() {
-		s.stepSurvey()
+	for s.rules.eager && s.scrub == nil && len(s.rewrites.queue) == 0 && s.scanIsDue() {
+		s.stepScan()
 		s.stepRewrites()
 	}
 	if s.rules.eager && s.store.PendingBytes() > 0 && s.store.WriteError() == nil {
@@ -183,8 +183,8 @@ func (s *Spiller) step() {
 	s.weigh()
 }
 
-// again asks for the next step within some time.
-func (s *Spiller) again(within time.Duration) { s.next = min(s.next, s.host.Age()+within) }
+// reschedule asks for the next step within some time.
+func (s *Spiller) reschedule(within time.Duration) { s.next = min(s.next, s.host.Age()+within) }
 
 func (s *Spiller) locked(do func()) {
 	s.host.Lock()

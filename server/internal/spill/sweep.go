@@ -13,8 +13,8 @@ import (
 
 // A file may go when nothing names it:
 //
-//	the states           the survey has visited them
-//	newer bundles        the store spares what was made or received since the survey's mark
+//	the states           the scan has visited them
+//	newer bundles        the store spares what was made or received since the scan's mark
 //	images               see Track
 //	snapshots, backups   they have a hold in the store
 //
@@ -29,20 +29,20 @@ const collectEvery = 30 * time.Second
 // sweeps is the state of deleting files.
 type sweeps struct {
 	running     bool
-	next        time.Duration // age from which the next sweep may begin
-	collectAt   time.Duration // age from which a sweep may run the garbage collector; a running sweep owns it
+	next        time.Duration // uptime from which the next sweep may begin
+	collectAt   time.Duration // uptime from which a sweep may run the garbage collector; a running sweep owns it
 	reclaimable int64         // bytes of the files that no state names
 	saving      bool          // a snapshot was begun to free files, and no sweep has followed it
-	saveAt      time.Duration // age from which the next such snapshot may begin
+	saveAt      time.Duration // uptime from which the next such snapshot may begin
 	// tried has the files that were unused before that snapshot. If they stay, another snapshot
 	// would not free them either.
 	tried nameSet
 
 	// asked makes sweeps begin at once. left has the unused files that the last sweep had to keep,
-	// and survey the number of its survey.
-	asked  bool
-	left   map[bundles.Name]int64
-	survey int
+	// and scan the number of its scan.
+	asked bool
+	left  map[bundles.Name]int64
+	scan  int
 }
 
 // Sweep deletes the files that no state names, and returns the sizes of those that a snapshot,
@@ -51,41 +51,41 @@ func (s *Spiller) Sweep(ctx context.Context) (left map[bundles.Name]int64, err e
 	if err := s.store.Flush(ctx); err != nil || s.store.Stats().Bundles == 0 {
 		return nil, err
 	}
-	w, v, before := &s.sweeps, &s.survey, 0
+	w, v, before := &s.sweeps, &s.scan, 0
 	s.locked(func() { w.asked, before = true, v.number })
 	defer s.locked(func() { w.asked = false })
 	err = s.await(ctx, func() bool {
-		if left = w.left; w.survey <= before && v.walks == nil && !w.running {
+		if left = w.left; w.scan <= before && v.walks == nil && !w.running {
 			v.wanted, v.urgent = true, true
 		}
-		return w.survey > before
+		return w.scan > before
 	})
 	return left, err
 }
 
 // startSweep deletes the files that are not in use, on a goroutine.
 func (s *Spiller) startSweep(mark bundles.Mark, names []bundles.Name) {
-	w, age := &s.sweeps, s.host.Age()
-	if w.running || age < w.next && !w.asked || s.options.Workers.Context().Err() != nil {
+	w, uptime := &s.sweeps, s.host.Age()
+	if w.running || uptime < w.next && !w.asked || s.options.Workers.Context().Err() != nil {
 		return
 	}
-	w.running, w.next = true, age+sweepEvery
+	w.running, w.next = true, uptime+sweepEvery
 	w.saving = w.saving && (s.options.Saver.Running() != nil || s.options.Saver.Status().RewriteWaits)
-	survey := s.survey.number
+	scan := s.scan.number
 	if w.asked {
-		w.collectAt = min(w.collectAt, age+sweepEvery)
+		w.collectAt = min(w.collectAt, uptime+sweepEvery)
 	}
 	s.options.Workers.Go(func() {
-		left := s.sweep(mark, names, age)
+		left := s.sweep(mark, names, uptime)
 		s.host.Lock()
 		defer s.host.Unlock()
-		w.running, w.left, w.survey = false, left, survey
+		w.running, w.left, w.scan = false, left, scan
 		s.reclaim(left)
 	})
 }
 
 // sweep deletes files without the lock. It returns the sizes of the unused files that have to stay.
-func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, age time.Duration) (left map[bundles.Name]int64) {
+func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, uptime time.Duration) (left map[bundles.Name]int64) {
 	compare := func(a, b bundles.Name) int { return bytes.Compare(a[:], b[:]) }
 	slices.SortFunc(names, compare) // a map of all names would take twice their memory again
 	unused := nameSet{}
@@ -99,8 +99,8 @@ func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, age time.Durati
 		return nil
 	}
 	imaged := s.images.among(unused)
-	if len(imaged) > 0 && age >= s.sweeps.collectAt {
-		s.sweeps.collectAt = age + collectEvery
+	if len(imaged) > 0 && uptime >= s.sweeps.collectAt {
+		s.sweeps.collectAt = uptime + collectEvery
 		runtime.GC() // an idle server would keep its old images for minutes
 		imaged = s.images.among(unused)
 	}
@@ -134,7 +134,7 @@ func (s *Spiller) reclaim(unused map[bundles.Name]int64) {
 	if !worth || !log.Enabled || saver.Running() != nil || s.host.Age() < w.saveAt {
 		return
 	}
-	w.saveAt, w.saving, w.tried = s.host.Age()+usualRules.surveyEvery/2, true, nameSet{}
+	w.saveAt, w.saving, w.tried = s.host.Age()+usualRules.scanEvery/2, true, nameSet{}
 	for name := range unused {
 		w.tried[name] = true
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// mostRepeated is the maximum number of elements in a reply with repeats, if the reply cannot be
+// maxRepeated is the maximum number of elements in a reply with repeats, if the reply cannot be
 // written in parts (in a script, for example).
-const mostRepeated = 1 << 24
+const maxRepeated = 1 << 24
 
 // Source is a collection from which a command returns random elements.
 type Source interface {
@@ -33,7 +33,7 @@ func Reply(w *resp.Writer, from Source, counted bool, count int64, seed uint64) 
 		}
 	case from == nil || count == 0:
 		w.Array(0)
-	case count < -mostRepeated && w.Room() == math.MaxInt:
+	case count < -maxRepeated && w.Room() == math.MaxInt:
 		return resp.ErrOutOfRange
 	case count >= int64(from.Len()):
 		from.PutAll(w)

@@ -36,8 +36,8 @@ const (
 	dense  = 0
 	sparse = 1
 
-	// mostSparse is the longest sparse string, the default of Redis's hll-sparse-max-bytes.
-	mostSparse = 3000
+	// maxSparse is the longest sparse string, the default of Redis's hll-sparse-max-bytes.
+	maxSparse = 3000
 )
 
 // Errors for strings that are not valid HyperLogLogs.
@@ -109,9 +109,9 @@ func Add(b []byte, elements [][]byte, own func() []byte) (_ []byte, changed bool
 	return b, changed, nil
 }
 
-// valueAt returns the value of a register. If b is sparse, `at` must be the place of the register's
+// valueAt returns the value of a register. If b is sparse, `at` must be the start of the register's
 // run, as returned by seek.
-func valueAt(b []byte, index int, at place) uint8 {
+func valueAt(b []byte, index int, at runStart) uint8 {
 	if b[atEncoding] == dense {
 		return denseAt(b, index)
 	}
@@ -120,7 +120,7 @@ func valueAt(b []byte, index int, at place) uint8 {
 
 // raise sets a register to value, which must be higher than its current value. `at` has the same
 // meaning as in valueAt.
-func raise(b []byte, index int, value uint8, at place) []byte {
+func raise(b []byte, index int, value uint8, at runStart) []byte {
 	if b[atEncoding] == sparse {
 		if longer, fits := raiseSparse(b, index, value, at); fits {
 			return longer

@@ -89,7 +89,7 @@ func TestRaise(t *testing.T) {
 		if Check(thin) != nil || valuesOf(thin) != model || valuesOf(wide) != model {
 			t.Fatalf("round %d: other registers than the model (%v)", round, Check(thin))
 		}
-		if thin[atEncoding] == sparse && len(thin) > mostSparse {
+		if thin[atEncoding] == sparse && len(thin) > maxSparse {
 			t.Fatalf("sparse with %d bytes", len(thin))
 		}
 	}

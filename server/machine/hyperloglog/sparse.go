@@ -10,11 +10,11 @@ type run struct {
 }
 
 const (
-	longRun   = 0x40 // marks a run of zeros that has two bytes
-	valueRun  = 0x80 // marks a run of a non-zero value
-	mostShort = 64   // the longest run of zeros in one byte
-	mostValue = 32   // the largest value of a run
-	mostEqual = 4    // the longest run of a non-zero value
+	longRun  = 0x40 // marks a run of zeros that has two bytes
+	valueRun = 0x80 // marks a run of a non-zero value
+	maxShort = 64   // the longest run of zeros in one byte
+	maxValue = 32   // the largest value of a run
+	maxEqual = 4    // the longest run of a non-zero value
 )
 
 // runAt reads the run at a byte offset.
@@ -40,32 +40,32 @@ var spans = func() (all [256]uint8) {
 	return all
 }()
 
-// place is the beginning of a run.
-type place struct {
+// runStart is the beginning of a run.
+type runStart struct {
 	at     int // byte offset in the string
 	first  int // the first register of the run
 	before int // offset of the previous run; equal to `at` for the first run
 }
 
-var start = place{headBytes, 0, headBytes}
+var start = runStart{headBytes, 0, headBytes}
 
-// seek returns the place of the run that contains register `index`, and the place of the previous
+// seek returns the start of the run that contains register `index`, and the start of the previous
 // run. The search starts at `from`. If no run contains the register, found is the end of the
 // string.
-func seek(b []byte, index int, from place) (found, last place) {
+func seek(b []byte, index int, from runStart) (found, last runStart) {
 	last = from
 	for from.at < len(b) {
 		n, size := int(spans[b[from.at]]), 1
 		if n == 0 {
 			r := runAt(b, from.at)
 			if n, size = r.n, r.size; size == 0 {
-				return place{at: len(b)}, last
+				return runStart{at: len(b)}, last
 			}
 		}
 		if from.first+n > index {
 			break
 		}
-		last, from = from, place{from.at + size, from.first + n, from.at}
+		last, from = from, runStart{from.at + size, from.first + n, from.at}
 	}
 	return from, last
 }
@@ -77,7 +77,7 @@ func appendRun(b []byte, value uint8, n int) []byte {
 		return b
 	case value > 0:
 		return append(b, valueRun|(value-1)<<2|uint8(n))
-	case n < mostShort:
+	case n < maxShort:
 		return append(b, uint8(n))
 	}
 	return append(b, longRun|uint8(n>>8), uint8(n))
@@ -85,8 +85,8 @@ func appendRun(b []byte, value uint8, n int) []byte {
 
 // raiseSparse is raise for the sparse encoding. It returns false, and changes nothing, if the value
 // or the string would be too large.
-func raiseSparse(b []byte, index int, value uint8, p place) (_ []byte, fits bool) {
-	if value > mostValue {
+func raiseSparse(b []byte, index int, value uint8, p runStart) (_ []byte, fits bool) {
+	if value > maxValue {
 		return b, false
 	}
 	r := runAt(b, p.at)
@@ -94,7 +94,7 @@ func raiseSparse(b []byte, index int, value uint8, p place) (_ []byte, fits bool
 	parts := appendRun(room[:0], r.value, index-p.first)
 	parts = appendRun(parts, value, 1)
 	parts = appendRun(parts, r.value, p.first+r.n-1-index)
-	if len(parts) > r.size && len(b)+len(parts)-r.size > mostSparse {
+	if len(parts) > r.size && len(b)+len(parts)-r.size > maxSparse {
 		return b, false
 	}
 	return join(slices.Replace(b, p.at, p.at+r.size, parts...), p.before), true
@@ -106,7 +106,7 @@ func join(b []byte, at int) []byte {
 	for steps := 5; steps > 0 && at < len(b); steps-- {
 		r := runAt(b, at)
 		if r.value > 0 && at+1 < len(b) {
-			if next := runAt(b, at+1); next.value == r.value && r.n+next.n <= mostEqual {
+			if next := runAt(b, at+1); next.value == r.value && r.n+next.n <= maxEqual {
 				appendRun(b[:at], r.value, r.n+next.n)
 				b = slices.Delete(b, at+1, at+2)
 				continue

@@ -149,7 +149,7 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	if from == nil || int64(source.Len()) < leastMoved(op) {
+	if from == nil || int64(source.Len()) < minMoved(op) {
 		return machine.Empty
 	}
 	to, destination, err := machine.ItemsAt[*List](m, op.DB, op.Destination())

@@ -99,7 +99,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 			{machine.MoveMany, "answer with an array"}, {machine.MoveExactly, "EXACTLY"},
 			{machine.MoveBulk, "BULK"},
 		},
-		Awaits: machine.Awaits{Type: machine.TypeList, Least: leastMoved, Nothing: nothingMoved},
+		Awaits: machine.Awaits{Type: machine.TypeList, Least: minMoved, Nothing: nothingMoved},
 	},
 	machine.ListSet: {
 		Name: "LSET", Apply: applySet, Fits: machine.OneArg,
@@ -128,7 +128,7 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.LPos:   {Answer: queryPos},
 }
 
-func leastMoved(op *machine.Op) int64 {
+func minMoved(op *machine.Op) int64 {
 	if op.Flags&machine.MoveExactly != 0 {
 		return op.N[machine.MoveCount]
 	}

@@ -29,8 +29,8 @@ type Limits struct {
 
 // Bounds that no setting can raise, as in Redis.
 const (
-	mostInts     = 1 << 30
-	mostFewBytes = 1 << 30
+	maxInts     = 1 << 30
+	maxFewBytes = 1 << 30
 )
 
 // Set is a set of texts. Only one goroutine may use a Set while it changes. Other goroutines may
@@ -207,7 +207,7 @@ func (s *Set) addInt(n int64, l *Limits) bool {
 	}
 	s.write()
 	s.setInts(ints{s.small, list.size}.insert(at, n))
-	if int64(s.Len()) > min(l.IntsetEntries, mostInts) {
+	if int64(s.Len()) > min(l.IntsetEntries, maxInts) {
 		s.becomeMany()
 	}
 	return true
@@ -215,7 +215,7 @@ func (s *Set) addInt(n int64, l *Limits) bool {
 
 // fitsFew reports whether text can be added without exceeding the limits of formFew.
 func (s *Set) fitsFew(text []byte, l *Limits) bool {
-	return int64(s.Len()) < l.ListpackEntries && int64(len(text)) <= l.ListpackValue && len(s.small)+len(text) < mostFewBytes
+	return int64(s.Len()) < l.ListpackEntries && int64(len(text)) <= l.ListpackValue && len(s.small)+len(text) < maxFewBytes
 }
 
 func (s *Set) addFew(text []byte) {
@@ -290,7 +290,7 @@ func (s *Set) becomeMany() {
 // becomeInts converts a set to an intset (formInts), unless it has too many members. All members
 // must be integers without a deadline.
 func (s *Set) becomeInts(l *Limits) {
-	if s.form == formInts || int64(s.Len()) > min(l.IntsetEntries, mostInts) {
+	if s.form == formInts || int64(s.Len()) > min(l.IntsetEntries, maxInts) {
 		return
 	}
 	numbers := make([]int64, 0, s.Len())
@@ -330,7 +330,7 @@ func (s *Set) Load(members [][]byte, packed bool, l *Limits) {
 		if s.Len() == 0 {
 			s.form = formFew
 		}
-	} else if s.form != formMany && int64(s.Len()+len(members)) > min(l.IntsetEntries, mostInts) {
+	} else if s.form != formMany && int64(s.Len()+len(members)) > min(l.IntsetEntries, maxInts) {
 		s.becomeMany()
 	}
 	for _, text := range members {

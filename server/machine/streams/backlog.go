@@ -12,8 +12,8 @@ import (
 const (
 	// OverloadMS is how long a stream must be behind before it can count as overloaded.
 	OverloadMS = 1000
-	// leastRenewed is how many new entries show that the work of a stream renews itself.
-	leastRenewed = 1000
+	// minRenewed is how many new entries show that the work of a stream renews itself.
+	minRenewed = 1000
 	// leapMS is how much time an overloaded schedule gains when it leaves out runs. Without that
 	// gain, its next run would be too late again when its turn comes.
 	leapMS = 5000
@@ -38,7 +38,7 @@ func entriesEver(s *stream.Stream) int64 {
 // backlogOf returns the backlog of o, nil if there is none. A backlog ends if the server stood
 // still, or if the clock was set.
 func backlogOf(o *machine.Object, nowMS int64) *machine.Backlog {
-	if b := o.Backlog; b != nil && b.SinceMS <= nowMS && nowMS-b.LastMS < mostLateMS {
+	if b := o.Backlog; b != nil && b.SinceMS <= nowMS && nowMS-b.LastMS < maxLateMS {
 		return b
 	}
 	return nil
@@ -71,7 +71,7 @@ func Renews(o *machine.Object, nowMS int64) bool {
 		return true
 	}
 	if b := backlogOf(o, nowMS); b != nil {
-		return entriesEver(o.Stream)-b.Entries >= leastRenewed
+		return entriesEver(o.Stream)-b.Entries >= minRenewed
 	}
 	return o.Stream.NumSchedules() > 0
 }
@@ -93,9 +93,9 @@ func Overfull(o *machine.Object, nowMS int64) bool {
 // judgedAt returns the time from which the lateness of a run counts that was due at dueMS.
 func judgedAt(o *machine.Object, dueMS, nowMS int64) int64 {
 	switch b := backlogOf(o, nowMS); {
-	case b == nil || dueMS >= nowMS-mostLateMS:
+	case b == nil || dueMS >= nowMS-maxLateMS:
 		return nowMS
-	case dueMS < b.SinceMS-mostLateMS || nowMS < b.SinceMS+OverloadMS:
+	case dueMS < b.SinceMS-maxLateMS || nowMS < b.SinceMS+OverloadMS:
 		return b.SinceMS // the time that catching up takes does not add to an outage
 	}
 	return nowMS + leapMS

@@ -2,12 +2,12 @@ package streams
 
 import "github.com/streamd/streamd/server/machine"
 
-// mostMaxSize is the largest MAXSIZE. It equals the number of bytes of long replies that the event
+// maxSizeLimit is the largest MAXSIZE. It equals the number of bytes of long replies that the event
 // loop writes in one round.
-const mostMaxSize = 256 << 10
+const maxSizeLimit = 256 << 10
 
 func boundRead(op *machine.Op) {
-	op.N[machine.ReadMaxBytes] = min(op.N[machine.ReadMaxBytes], mostMaxSize)
+	op.N[machine.ReadMaxBytes] = min(op.N[machine.ReadMaxBytes], maxSizeLimit)
 }
 
 // boundWokenRead limits an XREADGROUP that has waited and would now get very many entries.

@@ -213,8 +213,8 @@ func (t tally) write(w *resp.Writer, withErrors bool) int {
 	return len(t)
 }
 
-// mostCutTexts is how many names and values of an entry CUT leaves.
-const mostCutTexts = 100
+// maxCutTexts is how many names and values of an entry CUT leaves.
+const maxCutTexts = 100
 
 // appendCut writes an entry. If cutBytes is above 0, each name and value is cut to that length,
 // fields in the middle of a long entry are left out, and the size of all fields follows. The
@@ -231,10 +231,10 @@ func appendCut(w *resp.Writer, id stream.ID, fields [][]byte, cutBytes int64, fu
 	}
 	w.Array(3 + further)
 	appendID(w, id)
-	w.Array(min(len(fields), mostCutTexts))
+	w.Array(min(len(fields), maxCutTexts))
 	size := 0
 	for i, f := range fields {
-		if size += len(f); i < mostCutTexts/2 || len(fields)-i <= mostCutTexts/2 {
+		if size += len(f); i < maxCutTexts/2 || len(fields)-i <= maxCutTexts/2 {
 			w.Bulk(f[:min(int64(len(f)), cutBytes)])
 		}
 	}

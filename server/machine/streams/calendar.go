@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// mostLateMS is how late a run may be without counting as missed.
-	mostLateMS = 60_000
+	// maxLateMS is how late a run may be without counting as missed.
+	maxLateMS = 60_000
 	// missedAtOnce bounds the missed runs of a rule of cron that one step counts, and missedPerStep
 	// says how many of them take as long as an entry.
 	missedAtOnce  = 256
@@ -60,9 +60,9 @@ func (c *calendar) after(ms int64) (next int64) {
 // are left out because they are too late. next is the run after them, or after this run if it takes
 // place.
 func (c *calendar) follow(dueMS, nowMS int64) (next, missed int64) {
-	late := func(ms int64) bool { return ms != 0 && ms < nowMS-mostLateMS }
+	late := func(ms int64) bool { return ms != 0 && ms < nowMS-maxLateMS }
 	if c.EveryMS > 0 {
-		lastLate := min(nowMS-mostLateMS-1, cmp.Or(c.UntilMS, machine.Never))
+		lastLate := min(nowMS-maxLateMS-1, cmp.Or(c.UntilMS, machine.Never))
 		missed = max(lastLate-dueMS, 0) / c.EveryMS
 		dueMS += missed * c.EveryMS
 	}

@@ -19,11 +19,11 @@ const (
 	recentEntries = 100
 	// sampleBytes bounds the entries with which a count begins.
 	sampleBytes = 64 << 10
-	// mostCensuses, mostCounted and mostCensusKey bound the streams of a machine that have counts,
+	// maxCensuses, maxCounted and maxCensusKey bound the streams of a machine that have counts,
 	// the fields of each, and the bytes of its key.
-	mostCensuses  = 4096
-	mostCounted   = 32
-	mostCensusKey = 1024
+	maxCensuses  = 4096
+	maxCounted   = 32
+	maxCensusKey = 1024
 	// censusIdleMS is the time without entries after which a stream gives way to another one.
 	censusIdleMS = 60_000
 )
@@ -95,7 +95,7 @@ func (c *census) follow(o *machine.Object, room *field.Room) {
 	c.counts = nil
 	add := func(_ string, p field.Path) {
 		switch n := before.find(p); {
-		case len(c.counts) == mostCounted || c.find(p) != nil:
+		case len(c.counts) == maxCounted || c.find(p) != nil:
 		case n != nil:
 			c.counts = append(c.counts, *n)
 		default:
@@ -105,7 +105,7 @@ func (c *census) follow(o *machine.Object, room *field.Room) {
 	eachStreamPath(o, add)
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		eachGroupPath(g, add)
-		return len(c.counts) < mostCounted
+		return len(c.counts) < maxCounted
 	})
 	o.Surveyed, o.NamesNoField = true, len(c.counts) == 0
 }
@@ -131,7 +131,7 @@ func eachGroupPath(g *groups.Group, visit func(about string, p field.Path)) {
 }
 
 func eachPath(visit func(about string, p field.Path), about string, paths ...field.Path) {
-	paths = paths[:min(len(paths), mostCounted)]
+	paths = paths[:min(len(paths), maxCounted)]
 	for i, p := range paths {
 		if p.Text != "" && !slices.ContainsFunc(paths[:i], p.Equal) {
 			visit(about, p)
@@ -139,8 +139,8 @@ func eachPath(visit func(about string, p field.Path), about string, paths ...fie
 	}
 }
 
-// resurvey is called when other fields may be named for o.
-func resurvey(o *machine.Object) { o.Surveyed, o.NamesNoField = false, false }
+// invalidateCensus is called when other fields may be named for o.
+func invalidateCensus(o *machine.Object) { o.Surveyed, o.NamesNoField = false, false }
 
 // streamName names a stream of a machine.
 type streamName struct {
@@ -158,7 +158,7 @@ type censusBook struct {
 // hasRoom reports whether b can take another stream. It tries one of the others at random to make
 // room.
 func (b *censusBook) hasRoom(key string, nowMS int64) bool {
-	if len(b.streams) == mostCensuses {
+	if len(b.streams) == maxCensuses {
 		for name, c := range b.streams {
 			if c.usedMS+censusIdleMS < nowMS {
 				delete(b.streams, name)
@@ -166,7 +166,7 @@ func (b *censusBook) hasRoom(key string, nowMS int64) bool {
 			break
 		}
 	}
-	return len(b.streams) < mostCensuses && len(key) <= mostCensusKey
+	return len(b.streams) < maxCensuses && len(key) <= maxCensusKey
 }
 
 // censusOf returns the counts of o. It has none if o names no field, or if the book is full.

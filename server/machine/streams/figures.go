@@ -52,13 +52,13 @@ func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	}
 }
 
-// mostBriefGroups bounds how many groups of a stream metrics look at, because other clients
+// maxBriefGroups bounds how many groups of a stream metrics look at, because other clients
 // wait meanwhile.
-const mostBriefGroups = 10_000
+const maxBriefGroups = 10_000
 
 // Measure returns the figures of a stream and of the groups with the largest lag, at most
-// mostGroups of them. ok is false if the stream does not exist.
-func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64) (f Figures, ok bool) {
+// maxGroups of them. ok is false if the stream does not exist.
+func Measure(m *machine.Machine, db int, key string, maxGroups int, nowMS int64) (f Figures, ok bool) {
 	m.AsOf(nowMS)
 	o := m.Lookup(db, []byte(key))
 	if o == nil || o.Type() != machine.TypeStream {
@@ -70,7 +70,7 @@ func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64
 		DiskBytes:  s.DiskBytes(),
 		TraceBytes: s.History().DataBytes(),
 	}
-	for _, g := range mostBehind(o, mostGroups) {
+	for _, g := range maxBehind(o, maxGroups) {
 		group := figuresOf(o, g)
 		group.Timings = lookAtTimings(m, db, []byte(key), g.Name())
 		group.OldestMS, _ = g.OldestHeld()
@@ -84,8 +84,8 @@ func Measure(m *machine.Machine, db int, key string, mostGroups int, nowMS int64
 	return f, true
 }
 
-// mostBehind returns the count groups of o that have the largest lag, in the order of their names.
-func mostBehind(o *machine.Object, count int) []*groups.Group {
+// maxBehind returns the count groups of o that have the largest lag, in the order of their names.
+func maxBehind(o *machine.Object, count int) []*groups.Group {
 	type behind struct {
 		g   *groups.Group
 		lag int64
@@ -94,7 +94,7 @@ func mostBehind(o *machine.Object, count int) []*groups.Group {
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		lag, _ := groupLag(o.Stream, g)
 		all = append(all, behind{g, lag})
-		return len(all) < mostBriefGroups
+		return len(all) < maxBriefGroups
 	})
 	if len(all) > count {
 		slices.SortStableFunc(all, func(a, b behind) int { return cmp.Compare(b.lag, a.lag) })

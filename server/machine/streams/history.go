@@ -129,9 +129,9 @@ var eventWords = [...]string{
 	stream.Acked: traceAcked, stream.Filtered: traceFiltered, stream.Buried: traceDeadLetter, stream.Redriven: "redriven",
 }
 
-// mostEvents bounds the events that XTRACE shows. Of a longer history it shows the first and the
+// maxEvents bounds the events that XTRACE shows. Of a longer history it shows the first and the
 // last ones.
-const mostEvents = 2000
+const maxEvents = 2000
 
 // eventSearch finds the events of one entry in the history of its stream.
 type eventSearch struct {
@@ -155,7 +155,7 @@ func (s *eventSearch) look(most int) {
 				return // the range has gaps
 			}
 			s.removed = s.removed || r.Event >= stream.Trimmed && r.Event <= stream.Replaced
-			if s.events = append(s.events, *r); len(s.events) == 2*mostEvents {
+			if s.events = append(s.events, *r); len(s.events) == 2*maxEvents {
 				s.shorten()
 			}
 		})
@@ -164,7 +164,7 @@ func (s *eventSearch) look(most int) {
 }
 
 func (s *eventSearch) shorten() {
-	if n := len(s.events); n > mostEvents {
-		s.events = slices.Delete(s.events, mostEvents/2, n-mostEvents/2)
+	if n := len(s.events); n > maxEvents {
+		s.events = slices.Delete(s.events, maxEvents/2, n-maxEvents/2)
 	}
 }

@@ -9,14 +9,14 @@ import (
 
 // A delivery leaves bundled entries on disk once its output has one of these sizes. Short replies,
 // and the few matches of a filter, are not worth a second read.
-const mostCopied, mostCopiedInPiece = 1 << 20, 4 << 10
+const maxCopied, maxCopiedInPiece = 1 << 20, 4 << 10
 
 // holdsEnough reports whether the bundled entry under c should stay out of w.
 func holdsEnough(w *resp.Writer, c *stream.Cursor) bool {
 	if w.Piece == 1 { // the Writer of one piece of a command, which is kept until the last piece
-		return w.Len() >= mostCopiedInPiece || keepsBlock(w, c)
+		return w.Len() >= maxCopiedInPiece || keepsBlock(w, c)
 	}
-	return w.Full() && w.Len() >= mostCopied || len(w.Gaps) > 0 && keepsBlock(w, c)
+	return w.Full() && w.Len() >= maxCopied || len(w.Gaps) > 0 && keepsBlock(w, c)
 }
 
 // keepsBlock reports whether a reply would keep the whole block of the entry under c in memory.

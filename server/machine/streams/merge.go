@@ -41,7 +41,7 @@ func mergeStream(m *machine.Machine, o *machine.Object, v *rdb.Value, sameTo str
 	})
 	o.Stream.FreeNamesUpTo(readTo)
 	letGo(o)
-	resurvey(o)
+	invalidateCensus(o)
 	m.Reschedule(o, machine.Never) // settle finds out anew when something is due
 	return nil
 }

@@ -101,15 +101,15 @@ func deletesAtOnce(o *machine.Object, option policy.Option, before, after *polic
 	return deletes
 }
 
-// mostTried bounds the entries that anyUpTo looks at.
-const mostTried = 10_000
+// maxTried bounds the entries that anyUpTo looks at.
+const maxTried = 10_000
 
 // anyUpTo reports whether goes is true for an entry between an id and a time. It also reports true
 // if there are too many entries to tell.
 func anyUpTo(s *stream.Stream, from stream.ID, toMS int64, goes func(stream.ID) bool) bool {
 	c := s.Scan(from, stream.ID{MS: uint64(toMS), Seq: stream.MaxID.Seq})
 	for tried := 0; c.Next(); tried++ {
-		if tried == mostTried || goes(c.ID()) {
+		if tried == maxTried || goes(c.ID()) {
 			return true
 		}
 	}

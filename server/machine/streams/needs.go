@@ -11,8 +11,8 @@ import (
 // Each function knows a few simple cases. A wrong answer costs a stall, which the tests with tiny
 // bundles report.
 
-// mostTrimmedAhead bounds the entries of a trim whose needs are found by looking at them.
-const mostTrimmedAhead = 256
+// maxTrimmedAhead bounds the entries of a trim whose needs are found by looking at them.
+const maxTrimmedAhead = 256
 
 // needsOf implements machine.StreamSpec.Needs.
 func needsOf(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
@@ -68,23 +68,23 @@ func addNeeds(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS int64
 	case o.Groups.Filters() && !o.Groups.SiftsInMemory(s):
 		return machine.NeedsUnknown
 	case trims && !limited && references(o, op) == policy.KeepRef:
-		return ifLoaded(s, func() bool { return lookAtTrim(m, op, s) })
+		return ifLoaded(s, func() bool { return prefetchTrim(m, op, s) })
 	case trims:
 		return machine.NeedsUnknown
 	case limited:
-		return ifLoaded(s, func() bool { return lookAtLimits(op, o, nowMS) })
+		return ifLoaded(s, func() bool { return prefetchLimits(op, o, nowMS) })
 	}
 	return machine.NeedsNothing
 }
 
-// lookAtTrim reads what the trim of an XADD will read, and reports whether that is all.
-func lookAtTrim(m *machine.Machine, op *machine.Op, s *stream.Stream) bool {
+// prefetchTrim reads what the trim of an XADD will read, and reports whether that is all.
+func prefetchTrim(m *machine.Machine, op *machine.Op, s *stream.Stream) bool {
 	t := stream.Trim{MaxLen: max(op.N[machine.TrimLength]-1, 0), Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
 	if op.Flags&machine.TrimMinID != 0 {
 		t.ByMinID, t.MinID = true, op.IDs[len(op.IDs)-1]
 	}
 	n := s.TrimLen(t)
-	if n == 0 || n > mostTrimmedAhead || n == s.Len() {
+	if n == 0 || n > maxTrimmedAhead || n == s.Len() {
 		return n == 0
 	}
 	var c stream.Cursor
@@ -94,9 +94,9 @@ func lookAtTrim(m *machine.Machine, op *machine.Op, s *stream.Stream) bool {
 	return true
 }
 
-// lookAtLimits reads the entries that the limits of o may remove for an XADD, and the next one. It
-// reports whether the XADD reads no others.
-func lookAtLimits(op *machine.Op, o *machine.Object, nowMS int64) bool {
+// prefetchLimits reads the entries that the limits of o may remove for an XADD, and the next one.
+// It reports whether the XADD reads no others.
+func prefetchLimits(op *machine.Op, o *machine.Object, nowMS int64) bool {
 	s, r, young := o.Stream, o.Rules, youngFrom(o, nowMS)
 	length, size := s.Len()+1, s.DataBytes()+stream.MostDataBytes(op.Args)
 	switch {
@@ -111,7 +111,7 @@ func lookAtLimits(op *machine.Op, o *machine.Object, nowMS int64) bool {
 	}
 	var c stream.Cursor
 	for c.Start(s, stream.MinID, s.LastBundledID()); c.Next() && (exceeds(r, length, size) || c.ID().Less(young)); {
-		if length, size = length-1, size-int64(c.PackedBytes()); s.Len()-length > mostTrimmedAhead {
+		if length, size = length-1, size-int64(c.PackedBytes()); s.Len()-length > maxTrimmedAhead {
 			return false
 		}
 	}

@@ -15,7 +15,7 @@ type Overview struct {
 
 	ranking machine.Ranking
 	db      int // of the step under way
-	top     behindMost
+	top     backlogHeap
 }
 
 // Place is a stream in an Overview, ranked by its lag, its pending entries and its entries.
@@ -47,7 +47,7 @@ func (v *Overview) Wants(r *machine.Rank) bool {
 // Rate implements machine.Ranker.
 func (v *Overview) Rate(o *machine.Object, into *machine.Summary) {
 	t := machine.StreamTotals{Streams: 1, Entries: o.Stream.Len(), Delayed: o.Stream.NumDelayed(), Groups: int64(o.Groups.Len())}
-	left := mostBriefGroups
+	left := maxBriefGroups
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		lag, _ := groupLag(o.Stream, g)
 		t.Lag = max(t.Lag, lag)
@@ -76,18 +76,18 @@ func (v *Overview) add(key string, t *machine.StreamTotals, into *machine.Summar
 	}
 }
 
-// behindMost is a heap of streams. Its root is the one that is least behind.
-type behindMost []Place
+// backlogHeap is a heap of streams. Its root is the one that is least behind.
+type backlogHeap []Place
 
-func (h behindMost) Len() int           { return len(h) }
-func (h behindMost) Less(i, j int) bool { return h[i].Compare(&h[j].Rank) < 0 }
-func (h behindMost) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h backlogHeap) Len() int           { return len(h) }
+func (h backlogHeap) Less(i, j int) bool { return h[i].Compare(&h[j].Rank) < 0 }
+func (h backlogHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 
 // Push implements heap.Interface.
-func (h *behindMost) Push(x any) { *h = append(*h, x.(Place)) }
+func (h *backlogHeap) Push(x any) { *h = append(*h, x.(Place)) }
 
 // Pop implements heap.Interface.
-func (h *behindMost) Pop() any {
+func (h *backlogHeap) Pop() any {
 	last := len(*h) - 1
 	p := (*h)[last]
 	*h = (*h)[:last]

@@ -143,7 +143,7 @@ func governStream(m *machine.Machine, o *machine.Object) {
 		o.Rules = m.PoliciesInForce().StreamRules(o.Key(), own)
 	}
 	if o.Rules != before {
-		resurvey(o)
+		invalidateCensus(o)
 		newRules(m, o, before)
 	}
 	if m.AtMS() != 0 {
@@ -171,7 +171,7 @@ func setRules(m *machine.Machine, o *machine.Object, g *groups.Group, rules *pol
 		return false
 	}
 	g.SetRules(rules)
-	resurvey(o)
+	invalidateCensus(o)
 	if g.NumStuck() > 0 && m.AtMS() != 0 {
 		reviewStuck(m, o, g, before)
 	}

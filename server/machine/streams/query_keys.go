@@ -117,8 +117,8 @@ func (c *keyCensus) answer() func(*resp.Writer) {
 	}
 }
 
-// mostNameBytes is the length at which XGROUP KEYS cuts a key.
-const mostNameBytes = 1024
+// maxNameBytes is the length at which XGROUP KEYS cuts a key.
+const maxNameBytes = 1024
 
 func (c *keyCensus) nameOf(r *keyRow) []byte {
 	at := c.s.Scan(r.oldest, r.oldest)
@@ -126,7 +126,7 @@ func (c *keyCensus) nameOf(r *keyRow) []byte {
 		return nil
 	}
 	name, _, _ := c.keys.Name(&at)
-	return append([]byte{}, name[:min(len(name), mostNameBytes)]...)
+	return append([]byte{}, name[:min(len(name), maxNameBytes)]...)
 }
 
 // keyOf returns the key of the entry under a cursor, which is not used without KEYFIELD.
@@ -220,9 +220,9 @@ func (c *keyCensus) wait(r *keyRow) (ms int64, reason string) {
 	} else if r.unread == 0 {
 		dueMS = r.soonMS
 	}
-	mostHeld, rateMS := int64(0), int64(0)
+	maxHeld, rateMS := int64(0), int64(0)
 	if f != nil {
-		mostHeld, rateMS = f.MostHeld(r.key), f.RateWaitMS(r.key, c.nowMS)
+		maxHeld, rateMS = f.MostHeld(r.key), f.RateWaitMS(r.key, c.nowMS)
 	}
 	lapseMS, single := c.g.LapseMS()
 	switch {
@@ -230,7 +230,7 @@ func (c *keyCensus) wait(r *keyRow) (ms int64, reason string) {
 		return 0, ""
 	case c.rules.Paused:
 		return untilActed, waitsPaused
-	case mostHeld > 0 && r.held >= mostHeld, rules.MaxPending > 0 && c.held >= rules.MaxPending:
+	case maxHeld > 0 && r.held >= maxHeld, rules.MaxPending > 0 && c.held >= rules.MaxPending:
 		return untilActed, waitsHeld
 	case dueMS == flow.Never:
 		return untilActed, waitsRetry

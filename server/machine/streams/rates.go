@@ -14,8 +14,8 @@ import (
 const (
 	rateStepMS = 60_000
 	rateSteps  = 60
-	// mostRated bounds the queues of a machine that have rates. Together they take less than 1 MB.
-	mostRated = 1000
+	// maxRated bounds the queues of a machine that have rates. Together they take less than 1 MB.
+	maxRated = 1000
 	// rateWalkKeys is how many keys a step looks at to find further queues.
 	rateWalkKeys = 2000
 )
@@ -109,7 +109,7 @@ func (b *rateBook) findMore(m *machine.Machine) {
 		}
 		b.db, b.from = b.db+1, 0
 	}
-	if b.db %= m.Databases(); len(b.queues) >= mostRated || m.Len(b.db) == 0 {
+	if b.db %= m.Databases(); len(b.queues) >= maxRated || m.Len(b.db) == 0 {
 		return
 	}
 	var names []queueName
@@ -123,7 +123,7 @@ func (b *rateBook) findMore(m *machine.Machine) {
 		})
 	})
 	for _, name := range names {
-		if len(b.queues) < mostRated && b.queues[name] == nil {
+		if len(b.queues) < maxRated && b.queues[name] == nil {
 			b.begin(m, name)
 		}
 	}
@@ -138,7 +138,7 @@ func (b *rateBook) begin(m *machine.Machine, name queueName) *queueRates {
 	if b.queues == nil {
 		b.queues = map[queueName]*queueRates{}
 	}
-	if len(b.queues) >= mostRated {
+	if len(b.queues) >= maxRated {
 		oldest, askedMS := name, int64(math.MaxInt64)
 		for other, r := range b.queues {
 			if r.askedMS < askedMS {

@@ -6,9 +6,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// mostAgain bounds how many retries of a stream one XREADGROUP without COUNT delivers, because a
-// million may be due at once.
-const mostAgain = 10000
+// maxRedeliveries bounds how many retries of a stream one XREADGROUP without COUNT delivers,
+// because a million may be due at once.
+const maxRedeliveries = 10000
 
 // again redelivers entries in a group with VISIBILITY. Entries that XNACK gave back before the
 // group had VISIBILITY come first, then the retries that are due, the most overdue first. A group
@@ -16,7 +16,7 @@ const mostAgain = 10000
 func (d *delivery) again() (n int) {
 	find := finder{s: d.s}
 	serve := func(p groups.Pending) bool {
-		if !d.room.more() || n == mostAgain {
+		if !d.room.more() || n == maxRedeliveries {
 			return false
 		}
 		if !find.find(p.ID) {

@@ -24,16 +24,16 @@ func wordsXRedrive(op *machine.Op, w *machine.Words) {
 	}
 }
 
-// redriveMost bounds how many dead letters one XREDRIVE without COUNT and IDS takes. The reply says
+// maxRedriven bounds how many dead letters one XREDRIVE without COUNT and IDS takes. The reply says
 // how many it took.
-const redriveMost = 100_000
+const maxRedriven = 100_000
 
-// mostTaken returns how many dead letters op takes at most if it has no ids.
-func mostTaken(op *machine.Op) int64 {
+// maxTaken returns how many dead letters op takes at most if it has no ids.
+func maxTaken(op *machine.Op) int64 {
 	if op.N[machine.RedriveCount] > 0 {
 		return op.N[machine.RedriveCount]
 	}
-	return redriveMost
+	return maxRedriven
 }
 
 // applyXRedrive returns dead letters to the groups that they come from, or with TO adds them to
@@ -55,7 +55,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	}
 	// The log names the ids, because nodes of 0.2.0 would take the first entries instead.
 	if (op.Known > 0 || chooses(op)) && len(op.IDs) == 0 {
-		chosen := chooseLetters(m, op, o, stream.MinID, mostTaken(op), math.MaxInt64)
+		chosen := chooseLetters(m, op, o, stream.MinID, maxTaken(op), math.MaxInt64)
 		if chosen.err != nil {
 			return machine.Refuse(w, chosen.err)
 		}
@@ -134,7 +134,7 @@ func redriveIDs(m *machine.Machine, op *machine.Op, o *machine.Object) (ids []st
 		slices.SortFunc(ids, stream.ID.Compare)
 		return slices.Compact(ids)
 	}
-	for c, most := o.Stream.Scan(stream.MinID, stream.MaxID), mostTaken(op); int64(len(ids)) < most && c.Next(); {
+	for c, most := o.Stream.Scan(stream.MinID, stream.MaxID), maxTaken(op); int64(len(ids)) < most && c.Next(); {
 		ids = append(ids, c.ID())
 	}
 	return ids
@@ -147,7 +147,7 @@ func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 		return false
 	}
 	idMS := op.AtMS
-	if to != nil && leavesIDs(op, to, to.Stream.LastID()) {
+	if to != nil && producerOwnsIDs(op, to, to.Stream.LastID()) {
 		idMS = 0
 	}
 	return addAt(m, op, op.Destination(), to, letter.fields, lasting(streamRules(m, to, op.Destination())), idMS)
@@ -190,7 +190,7 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 		if o.Stream.LastID() == stream.MaxID || !storable(letter.fields) {
 			return stream.ID{}
 		}
-		id = addAgain(m, op, o, letter)
+		id = reappend(m, op, o, letter)
 	}
 	noteRedriven(m, o, letter.id, letter)
 	l := lifeIn(m, op, letter.stream, o, o.Groups.Get(letter.group))
@@ -202,9 +202,9 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 	return id
 }
 
-// addAgain adds the message of a dead letter to o, for no group, and returns its id. Totals and
+// reappend adds the message of a dead letter to o, for no group, and returns its id. Totals and
 // filters have seen the original.
-func addAgain(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
+func reappend(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
 	id := appendLetter(m, op, o, letter)
 	setTerms(o, id, lasting(o.Rules), op.AtMS)
 	if m.Event(op.DB, 't', "xadd", letter.stream); !op.Corrects() {

@@ -88,7 +88,7 @@ func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter dead
 	default:
 		why = whyStays(m, op, from, letter, line.renewed)
 	}
-	place := placeOf(letter, c.ID())
+	place := letterRankOf(letter, c.ID())
 	if line.holdsBack(place) {
 		return false
 	}
@@ -131,7 +131,7 @@ func whyNotTaken(op *machine.Op, o *machine.Object, fields [][]byte) string {
 		return traceRefused
 	case lacksRoom(o, fields) != "" || pushesOut(o, fields):
 		return traceNoRoom
-	case besideOlder(op) && agedByClockID(o):
+	case besideOlder(op) && autoIDWouldExpire(o):
 		return traceUpgrade
 	}
 	return ""

@@ -15,25 +15,25 @@ import (
 // consumer still holds an earlier one. So XREDRIVE moves its letters in the order of their original
 // ids, also if it works in pieces.
 
-// letterPlace is the place of a dead letter in that order.
-type letterPlace struct{ original, id stream.ID }
+// letterRank is the position of a dead letter in that order.
+type letterRank struct{ original, id stream.ID }
 
-func (p letterPlace) compare(q letterPlace) int {
+func (p letterRank) compare(q letterRank) int {
 	return cmp.Or(p.original.Compare(q.original), p.id.Compare(q.id))
 }
 
-// placeOf returns the place of the entry id of a dead-letter stream.
-func placeOf(letter deadLetter, id stream.ID) letterPlace {
-	return letterPlace{cmp.Or(letter.id, id), id}
+// letterRankOf returns the rank of the entry id of a dead-letter stream.
+func letterRankOf(letter deadLetter, id stream.ID) letterRank {
+	return letterRank{cmp.Or(letter.id, id), id}
 }
 
-// placesOf returns the places of the entries of o that have these ids.
-func placesOf(o *machine.Object, ids []stream.ID) (places []letterPlace) {
+// letterRanksOf returns the ranks of the entries of o that have these ids.
+func letterRanksOf(o *machine.Object, ids []stream.ID) (places []letterRank) {
 	find := finder{s: o.Stream}
 	for _, id := range ids {
 		if find.find(id) {
 			letter, _ := letterAt(&find.c)
-			places = append(places, placeOf(letter, id))
+			places = append(places, letterRankOf(letter, id))
 		}
 	}
 	return places
@@ -41,8 +41,8 @@ func placesOf(o *machine.Object, ids []stream.ID) (places []letterPlace) {
 
 // inOriginalOrder sorts the ids of dead letters in o by their places. It overwrites ids.
 func inOriginalOrder(o *machine.Object, ids []stream.ID) []stream.ID {
-	places := placesOf(o, ids)
-	slices.SortFunc(places, letterPlace.compare)
+	places := letterRanksOf(o, ids)
+	slices.SortFunc(places, letterRank.compare)
 	for i, p := range places {
 		ids[i] = p.id
 	}
@@ -54,11 +54,11 @@ func inOriginalOrder(o *machine.Object, ids []stream.ID) []stream.ID {
 type letterLine struct {
 	renewed   bool // a letter has got a new id, so the later ones need new ids too
 	stopped   bool // a letter has found no room
-	stoppedAt letterPlace
+	stoppedAt letterRank
 }
 
 // holdsBack reports whether a letter has to stay because an earlier one of its line does.
-func (l *letterLine) holdsBack(place letterPlace) bool {
+func (l *letterLine) holdsBack(place letterRank) bool {
 	return l.stopped && l.stoppedAt.compare(place) < 0
 }
 
@@ -74,10 +74,10 @@ type redriving struct {
 	before map[*letterLine]letterLine
 
 	// An XREDRIVE in pieces first chooses all its letters, and then moves them.
-	chosen  *btrees.Tree[letterPlace] // letters that are yet to be moved
-	from    stream.ID                 // entries before this id were looked at
-	moving  bool                      // all letters are chosen
-	letters bool                      // at least one dead letter was found
+	chosen  *btrees.Tree[letterRank] // letters that are yet to be moved
+	from    stream.ID                // entries before this id were looked at
+	moving  bool                     // all letters are chosen
+	letters bool                     // at least one dead letter was found
 }
 
 // SizeBytes implements machine.Found.
@@ -88,7 +88,7 @@ func (r *redriving) SizeBytes() int {
 
 func redrivingOf(op *machine.Op) *redriving {
 	if op.Found == nil {
-		less := func(p, q letterPlace) bool { return p.compare(q) < 0 }
+		less := func(p, q letterRank) bool { return p.compare(q) < 0 }
 		op.Found = &redriving{lines: map[lineName]*letterLine{}, chosen: btrees.New(less)}
 	}
 	return op.Found.(*redriving)
@@ -150,7 +150,7 @@ func nextDead(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 	var ids []stream.ID
 	chosen := btrees.Of(r.chosen)
 	if !r.moving {
-		for _, place := range placesOf(o, r.choose(p, m, o)) {
+		for _, place := range letterRanksOf(o, r.choose(p, m, o)) {
 			chosen.Set(place)
 		}
 	} else {
@@ -172,7 +172,7 @@ func (r *redriving) choose(p *machine.Pieces, m *machine.Machine, o *machine.Obj
 		p.At, r.moving = p.At+n, n == len(ids)
 		return ids[:n]
 	}
-	left := mostTaken(p.Whole()) - int64(btrees.Of(r.chosen).Len())
+	left := maxTaken(p.Whole()) - int64(btrees.Of(r.chosen).Len())
 	found := chooseLetters(m, p.Whole(), o, r.from, min(left, p.Size), p.Size)
 	r.from, r.letters = found.next, r.letters || found.any
 	r.moving = found.ended || int64(len(found.ids)) == left

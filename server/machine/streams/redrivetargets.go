@@ -32,7 +32,7 @@ func RedriveTargets(m *machine.Machine, op *machine.Op) (targets [][]byte) {
 		}
 		return targets
 	}
-	chosen, last := chooseLetters(m, op, o, stream.MinID, mostTaken(op), math.MaxInt64), stream.MaxID
+	chosen, last := chooseLetters(m, op, o, stream.MinID, maxTaken(op), math.MaxInt64), stream.MaxID
 	if !chosen.ended {
 		last = chosen.ids[len(chosen.ids)-1]
 	}

@@ -15,14 +15,14 @@ import (
 )
 
 // The next run of a schedule is a delayed entry. When that entry is due or is cancelled, the same
-// op delays the run after it. So a run takes place once, whichever node leads.
+// op schedules the following run. So each run happens once, even across a change of leader.
 //
-// Programs may have different time zone data. Therefore only the node that orders the log computes
-// the times of runs. It writes them into the op's Numbers, and replicas read them from there.
+// Nodes may have different time zone data, so only the leader (or a standalone server) computes the
+// times of runs. It writes them into the op's Numbers, and replicas read them from there.
 
 const (
-	// mostSchedules bounds the schedules of a shard.
-	mostSchedules = 10_000
+	// maxSchedules bounds the schedules of a shard.
+	maxSchedules = 10_000
 	// LeastEveryMS is the shortest interval of a schedule.
 	LeastEveryMS = 10
 )
@@ -32,7 +32,7 @@ type planner struct {
 	m    *machine.Machine
 	op   *machine.Op
 	o    *machine.Object
-	read int // Numbers of op that were read
+	read int // how many of op.Numbers were consumed
 }
 
 func plannerFor(m *machine.Machine, op *machine.Op, o *machine.Object) planner {
@@ -42,7 +42,8 @@ func plannerFor(m *machine.Machine, op *machine.Op, o *machine.Object) planner {
 	return planner{m: m, op: op, o: o}
 }
 
-// decide returns the results of calendar.follow, as the node that orders the log has them.
+// decide returns the results of calendar.follow. The leader computes them and records them in the
+// op; replicas and replay use the recorded values.
 func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int64) {
 	op := p.op
 	if p.read += 2; p.read <= len(op.Numbers) {
@@ -57,13 +58,14 @@ func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int6
 	return next, missed
 }
 
-// after returns the first run after a time, 0 if there is none.
+// after returns the time of the first run after ms, or 0 if there is none.
 func (p *planner) after(t stream.Timing, ms int64) int64 {
 	next, _ := p.decide(t, ms, ms)
 	return next
 }
 
-// plan delays the next run of a schedule, which has none. It removes the schedule if nextMS is 0.
+// plan adds the delayed entry for the next run of x, which must have none. It deletes the schedule
+// if nextMS is 0 or no id is left.
 func (p *planner) plan(x *stream.Schedule, nextMS int64, fields [][]byte) {
 	s := p.o.Stream
 	id, ok := s.PromiseID(uint64(nextMS))
@@ -77,8 +79,8 @@ func (p *planner) plan(x *stream.Schedule, nextMS int64, fields [][]byte) {
 	s.PutSchedule(x)
 }
 
-// run handles the run e of a schedule, which is due and was taken from the delayed entries. It
-// returns how many steps that took.
+// run appends the due entry e of schedule x, or counts it as missed, and plans the next run. The
+// caller has removed e from the delayed entries. run returns its cost in steps.
 func (p *planner) run(x *stream.Schedule, e *stream.DelayedEntry) (steps int64) {
 	m, op, o := p.m, p.op, p.o
 	next, missed := p.decide(x.Timing, int64(e.ID.MS), judgedAt(o, int64(e.ID.MS), op.AtMS))
@@ -92,7 +94,7 @@ func (p *planner) run(x *stream.Schedule, e *stream.DelayedEntry) (steps int64) 
 	}
 	p.plan(x, next, e.Fields)
 	steps = 2 + min(missed, missedAtOnce)/missedPerStep
-	if m.Spend(dueEntrySteps); x.EveryMS == 0 { // a rule of cron counts its missed runs one by one
+	if m.Spend(dueEntrySteps); x.EveryMS == 0 { // a cron expression counts its missed runs one by one
 		m.Spend(int(steps) * dueEntrySteps)
 	}
 	return steps
@@ -104,7 +106,7 @@ func unfinished(o *machine.Object, id stream.ID) bool {
 }
 
 // cancel removes the delayed entry id, and reports whether there was one. If the entry is the next
-// run of a schedule, the run after it takes its place.
+// run of a schedule, the following run is planned instead.
 func (p *planner) cancel(id stream.ID) bool {
 	s := p.o.Stream
 	x, isRun := s.ScheduleOf(id)
@@ -145,7 +147,7 @@ func fitsPlans(op *machine.Op) bool {
 	return len(op.Numbers)%2 == 0 && !slices.ContainsFunc(op.Numbers, func(n int64) bool { return n < 0 || n > 2*stream.Forever })
 }
 
-var errManySchedules = resp.Error(fmt.Sprintf("ERR there are %d schedules: XSCHEDULE DEL removes one", mostSchedules))
+var errManySchedules = resp.Error(fmt.Sprintf("ERR there are %d schedules: XSCHEDULE DEL removes one", maxSchedules))
 
 func applyXScheduleSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
@@ -175,7 +177,7 @@ func applyXScheduleSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 		return machine.Refuse(w, resp.ErrIDExhausted)
 	case !storable(op.Args):
 		return machine.Refuse(w, resp.ErrEntryTooLarge)
-	case !exists && op.Known > 0 && m.NumSchedules() >= mostSchedules:
+	case !exists && op.Known > 0 && m.NumSchedules() >= maxSchedules:
 		return machine.Refuse(w, errManySchedules)
 	case o == nil:
 		p.o = m.CreateStream(op.DB, op.Key)
@@ -244,8 +246,8 @@ func applyXScheduleRun(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	return machine.Changed
 }
 
-// queryXScheduleList answers a row for each schedule: name, rule, zone, the times of the next and
-// the last run, the id of the last run, and how many runs were left out.
+// queryXScheduleList replies with a row for each schedule: name, rule, zone, the times of the next
+// and the last run, the id of the last run, and how many runs were missed.
 func queryXScheduleList(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := readStream(m, op.DB, op.Key)
 	if err != nil {
@@ -272,8 +274,8 @@ func queryXScheduleList(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 	return 0
 }
 
-// queryXScheduleGet answers the arguments of the XSCHEDULE SET that makes a schedule, from behind
-// its name on. It answers null if there is no such schedule.
+// queryXScheduleGet replies with the arguments after the name in the XSCHEDULE SET that would
+// recreate a schedule, or with null if there is no such schedule.
 func queryXScheduleGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := readStream(m, op.DB, op.Key)
 	if err != nil {

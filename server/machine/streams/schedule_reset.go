@@ -17,7 +17,7 @@ const sampledSchedules = 100
 // resumesAt returns the first run of a stalled schedule after nowMS, 0 if it does not stall.
 func resumesAt(m *machine.Machine, key []byte, x *stream.Schedule, nowMS int64) int64 {
 	reachedMS := max(m.LastMS(), x.LastMS)
-	if reachedMS <= nowMS+mostLateMS {
+	if reachedMS <= nowMS+maxLateMS {
 		return 0
 	}
 	c := calendarOf(m, key, x.Timing)
@@ -29,7 +29,7 @@ func resumesAt(m *machine.Machine, key []byte, x *stream.Schedule, nowMS int64) 
 
 // SchedulesStall reports whether a sample of the schedules has one that XSCHEDULE RESET would move.
 func SchedulesStall(m *machine.Machine, nowMS int64) (found bool) {
-	if m.LastMS() <= nowMS+mostLateMS {
+	if m.LastMS() <= nowMS+maxLateMS {
 		return false
 	}
 	left := sampledSchedules

@@ -56,23 +56,25 @@ func ResolveMarks(m *machine.Machine, op *machine.Op) {
 	}
 }
 
-// leastLookMS is how long an XREADGROUP CLAIM waits at least before it looks for what others were given meanwhile.
-const leastLookMS = 10
+// minLookMS is how long an XREADGROUP CLAIM waits at least before it looks for what others were
+// given meanwhile.
+const minLookMS = 10
 
 // ClaimDueMS tells when a waiting XREADGROUP CLAIM is to be looked at again because the oldest pending entry may reach the
-// min-idle time, or a min-idle time from now, but at least leastLookMS, when none is pending. False: op has no CLAIM.
+// min-idle time, or a min-idle time from now, but at least minLookMS, when none is pending. False:
+// op has no CLAIM.
 func ClaimDueMS(m *machine.Machine, op *machine.Op, nowMS int64) (ms int64, ok bool) {
 	if op.Kind != machine.XReadGroup || op.N[machine.ReadClaimMS] < 0 {
 		return 0, false
 	}
 	m.AsOf(nowMS)
-	oldest := nowMS + max(leastLookMS-op.N[machine.ReadClaimMS], 0)
+	oldest := nowMS + max(minLookMS-op.N[machine.ReadClaimMS], 0)
 	for _, key := range op.Args {
 		o, g, err := lookupGroup(m, op.DB, key, op.Group)
 		if err != nil || g == nil || !supplyOf(g, op.N[machine.ReadClaimMS]).overdue {
 			continue
 		}
-		since := nowMS + leastLookMS - op.N[machine.ReadClaimMS] // that look loads the block
+		since := nowMS + minLookMS - op.N[machine.ReadClaimMS] // that look loads the block
 		machine.ReadIfLoaded.Read(o.Stream, func() { since = dataSince(o, g, overdueSince(nowMS, op.N[machine.ReadClaimMS])) })
 		oldest = min(oldest, since)
 	}

@@ -15,8 +15,8 @@ import (
 // windows and appends their results to other streams. So each result is added once, whichever node
 // leads.
 
-// mostTotals bounds the totals of a stream.
-const mostTotals = 64
+// maxTotals bounds the totals of a stream.
+const maxTotals = 64
 
 // TotalWords are the options of XTOTAL SET whose values are the Args of its op, in this order.
 var TotalWords = [...]string{"BY", "SUM", "MIN", "MAX", "FILTER"}
@@ -57,7 +57,7 @@ func wordsXTotalSet(op *machine.Op, w *machine.Words) {
 	w.Add("TO", string(op.Destination()))
 }
 
-var errManyTotals = resp.Error(fmt.Sprintf("ERR the stream has %d totals: XTOTAL DEL removes one", mostTotals))
+var errManyTotals = resp.Error(fmt.Sprintf("ERR the stream has %d totals: XTOTAL DEL removes one", maxTotals))
 
 func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, old, err := namedTotal(m, op)
@@ -71,7 +71,7 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	case old != nil && old.SameTexts(spec):
 		m.WillChange(o)
 		_ = o.Stream.Total(old.Name).SetGrammar(spec.Grammar) // fitsTotal has checked the texts
-		resurvey(o)
+		invalidateCensus(o)
 		w.OK()
 		return machine.Changed
 	case why != "":
@@ -80,14 +80,14 @@ func applyXTotalSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the results cannot go to '%.128s': %s", op.Destination(), inCycle)).Safe())
 	case o == nil:
 		o = m.CreateStream(op.DB, op.Key)
-	case old == nil && len(o.Stream.Totals()) >= mostTotals:
+	case old == nil && len(o.Stream.Totals()) >= maxTotals:
 		return machine.Refuse(w, errManyTotals)
 	default:
 		m.WillChange(o)
 	}
 	t, _ := totals.New(string(op.Name), spec, op.AtMS) // fitsTotal has checked the texts
 	o.Stream.PutTotal(t)
-	resurvey(o)
+	invalidateCensus(o)
 	m.Event(op.DB, 't', "xtotal-set", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	w.OK()
@@ -113,7 +113,7 @@ func applyXTotalDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	}
 	m.WillChange(o)
 	o.Stream.DeleteTotal(t.Name)
-	resurvey(o)
+	invalidateCensus(o)
 	m.Event(op.DB, 't', "xtotal-del", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty)
 	w.Int(1)

@@ -88,9 +88,9 @@ type letterSearch struct {
 	found []tracedLetter
 }
 
-// mostLetters is the maximum number of dead letters that one search examines. Each takes a tenth of
+// maxLetters is the maximum number of dead letters that one search examines. Each takes a tenth of
 // a microsecond.
-const mostLetters = 100_000
+const maxLetters = 100_000
 
 // tracedLetter is a dead letter of the entry that is traced.
 type tracedLetter struct {
@@ -119,7 +119,7 @@ func lettersFrom(id stream.ID) stream.ID {
 // If the entry is gone, begin also adds the default dead-letter stream, because a group that no
 // longer exists may have put the entry there.
 func (s *letterSearch) begin(m *machine.Machine, o *machine.Object, id stream.ID) {
-	s.begun, s.from, s.left = true, lettersFrom(id), mostLetters
+	s.begun, s.from, s.left = true, lettersFrom(id), maxLetters
 	seen := map[string]bool{o.Key(): true}
 	add := func(key string) {
 		switch {

@@ -11,15 +11,15 @@ import (
 // errScoreNaN is the reply if a command adds inf and -inf.
 const errScoreNaN resp.Error = "ERR resulting score is not a number (NaN)"
 
-// leastUndone is the minimum size of a set whose changes are undone one by one when a script fails.
+// minUndone is the minimum size of a set whose changes are undone one by one when a script fails.
 // A smaller set is copied before the change instead, because copying it is quick and the change may
 // alter its form.
-const leastUndone = 256
+const minUndone = 256
 
 // willChangeMember is Machine.WillChange for an op that gives a member a score or removes it. `was`
 // is what Find returned before the change.
 func willChangeMember(m *machine.Machine, o *machine.Object, set *T, member []byte, was Place) {
-	if !m.NeedsUndo(o) || set.Len() < leastUndone || set.Encoding() != "skiplist" {
+	if !m.NeedsUndo(o) || set.Len() < minUndone || set.Encoding() != "skiplist" {
 		m.WillChange(o)
 		return
 	}

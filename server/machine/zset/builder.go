@@ -62,15 +62,15 @@ func (x *texts) treeOf(items []item) *node {
 		}
 		return bytes.Compare(x.text(a.id), x.text(b.id))
 	})
-	level := make([]kid, 0, len(items)/(mostItems*3/4)+1)
-	for part := range slices.Chunk(items, mostItems*3/4) {
-		n := &node{epoch: x.epoch, items: append(make([]item, 0, mostItems), part...)}
+	level := make([]kid, 0, len(items)/(maxItems*3/4)+1)
+	for part := range slices.Chunk(items, maxItems*3/4) {
+		n := &node{epoch: x.epoch, items: append(make([]item, 0, maxItems), part...)}
 		level = append(level, n.asKid())
 	}
 	for len(level) > 1 {
-		above := make([]kid, 0, len(level)/(mostKids*3/4)+1)
-		for part := range slices.Chunk(level, mostKids*3/4) {
-			n := &node{epoch: x.epoch, kids: append(make([]kid, 0, mostKids), part...)}
+		above := make([]kid, 0, len(level)/(maxKids*3/4)+1)
+		for part := range slices.Chunk(level, maxKids*3/4) {
+			n := &node{epoch: x.epoch, kids: append(make([]kid, 0, maxKids), part...)}
 			above = append(above, n.asKid())
 		}
 		level = above

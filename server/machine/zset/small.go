@@ -59,7 +59,7 @@ func smallText(text []byte, score float64, member []byte) []byte {
 }
 
 func (t *T) fitsSmall(member []byte) bool {
-	return t.n < mostSmall && len(t.small)+packed.Size(1+scoreBytes+len(member)) <= mostSmallBytes
+	return t.n < maxSmall && len(t.small)+packed.Size(1+scoreBytes+len(member)) <= maxSmallBytes
 }
 
 func (t *T) findSmall(member []byte) Place {

@@ -39,10 +39,10 @@ type page struct {
 }
 
 const (
-	slotBits   = 9
-	pageBytes  = 8 << 10 // size of a page, unless leastSlots slots need more
-	leastSlots = 8
-	largest    = 64 << 10 // a larger slot has a page of its own
+	slotBits  = 9
+	pageBytes = 8 << 10 // size of a page, unless minSlots slots need more
+	minSlots  = 8
+	largest   = 64 << 10 // a larger slot has a page of its own
 
 	fineClasses = 16 // sizes 8, 16, … 128; after that 8 sizes for each doubling
 	classes     = fineClasses + 9*8 + 2
@@ -68,7 +68,7 @@ func (p *page) slots() int {
 	if p.size > largest {
 		return 1
 	}
-	return max(pageBytes/p.size, leastSlots)
+	return max(pageBytes/p.size, minSlots)
 }
 
 func (p *page) full() bool { return p.free == 0 && int(p.cut) == p.slots() }

@@ -32,8 +32,8 @@ type kid struct {
 
 // With these limits, a full node takes about a kilobyte.
 const (
-	mostItems = 84
-	mostKids  = 42
+	maxItems = 84
+	maxKids  = 42
 )
 
 func (n *node) asKid() kid {
@@ -142,7 +142,7 @@ func (n *node) own(epoch uint64) *node {
 	if n.kids == nil {
 		c.items = append(make([]item, 0, cap(n.items)), n.items...)
 	} else {
-		c.kids = append(make([]kid, 0, mostKids), n.kids...)
+		c.kids = append(make([]kid, 0, maxKids), n.kids...)
 	}
 	return c
 }
@@ -155,7 +155,7 @@ func (x *texts) insert(root **node, it item, text []byte) {
 	}
 	left, right := x.insertAt(*root, it, text)
 	if right != nil {
-		left = &node{epoch: x.epoch, kids: append(make([]kid, 0, mostKids), left.asKid(), right.asKid())}
+		left = &node{epoch: x.epoch, kids: append(make([]kid, 0, maxKids), left.asKid(), right.asKid())}
 	}
 	*root = left
 }
@@ -166,7 +166,7 @@ func (x *texts) insertAt(n *node, it item, text []byte) (left, right *node) {
 	n = n.own(x.epoch)
 	if n.kids == nil {
 		i := x.search(n.items, it.key(), text, false)
-		n.items, right = insertInto(n.items, i, it, mostItems, x.epoch, func(r *node, items []item) { r.items = items })
+		n.items, right = insertInto(n.items, i, it, maxItems, x.epoch, func(r *node, items []item) { r.items = items })
 		return n, right
 	}
 	i := x.searchKids(n.kids, it.key(), text, false)
@@ -178,7 +178,7 @@ func (x *texts) insertAt(n *node, it item, text []byte) (left, right *node) {
 		return n, nil
 	}
 	*k = low.asKid()
-	n.kids, right = insertInto(n.kids, i+1, high.asKid(), mostKids, x.epoch, func(r *node, kids []kid) { r.kids = kids })
+	n.kids, right = insertInto(n.kids, i+1, high.asKid(), maxKids, x.epoch, func(r *node, kids []kid) { r.kids = kids })
 	return n, right
 }
 
@@ -252,14 +252,14 @@ func (x *texts) deleteAt(n *node, key uint64, text []byte) *node {
 
 // join joins kid i of n, which has become small, with a neighbour, if the result has room for more.
 func (x *texts) join(n *node, i int) {
-	if k := n.kids[i].node; len(k.items) > mostItems/4 || len(k.kids) > mostKids/4 || len(n.kids) == 1 {
+	if k := n.kids[i].node; len(k.items) > maxItems/4 || len(k.kids) > maxKids/4 || len(n.kids) == 1 {
 		return
 	}
 	if i == len(n.kids)-1 {
 		i--
 	}
 	left, right := n.kids[i].node, n.kids[i+1].node
-	if len(left.items)+len(right.items) > mostItems*3/4 || len(left.kids)+len(right.kids) > mostKids*3/4 {
+	if len(left.items)+len(right.items) > maxItems*3/4 || len(left.kids)+len(right.kids) > maxKids*3/4 {
 		return
 	}
 	left = left.own(x.epoch)

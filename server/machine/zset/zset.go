@@ -33,9 +33,9 @@ func (l Limits) fit(n, longest int) bool { return n <= l.Entries && longest <= l
 // Thresholds at which a set switches between the small and the large form. Between the thresholds,
 // a set keeps its current form.
 const (
-	mostSmall      = 128 // maximum number of members in the small form
-	mostSmallBytes = 16 << 10
-	leastLarge     = 32 // below this many members, a large set may become small
+	maxSmall      = 128 // maximum number of members in the small form
+	maxSmallBytes = 16 << 10
+	minLarge      = 32 // below this many members, a large set may become small
 )
 
 // New returns an empty set.
@@ -261,7 +261,7 @@ func (t *T) enlarge() {
 
 // mayShrink converts a large set to the small form if it has become small enough.
 func (t *T) mayShrink() {
-	if t.n >= leastLarge || t.large.texts.used > mostSmallBytes/2 {
+	if t.n >= minLarge || t.large.texts.used > maxSmallBytes/2 {
 		return
 	}
 	var small []byte

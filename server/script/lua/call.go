@@ -146,13 +146,13 @@ func (L *State) call(callee Value, at int, from *site) {
 }
 
 func (L *State) enter(weight int) {
-	if L.depth += weight; L.depth > mostDepth || L.Alert.Load() {
+	if L.depth += weight; L.depth > maxDepth || L.Alert.Load() {
 		L.refuse()
 	}
 }
 
 func (L *State) refuse() {
-	if L.Poll(); L.depth > mostDepth {
+	if L.Poll(); L.depth > maxDepth {
 		L.Fail("stack overflow")
 	}
 }

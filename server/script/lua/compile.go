@@ -94,17 +94,17 @@ func (c *compiler) site(at ast.PositionHolder, left, right name) *site {
 // nestingPerWeight is how many levels of closures take as much Go stack as a call.
 const nestingPerWeight = 16
 
-// The length of a text bounds the Go stack of the compiler. Beyond longText, mostNesting does.
+// The length of a text bounds the Go stack of the compiler. Beyond longText, maxNesting does.
 const (
-	longText    = 256 << 10
-	mostNesting = 1 << 14
+	longText   = 256 << 10
+	maxNesting = 1 << 14
 )
 
 // nest notes that the compiler goes one level deeper, or comes back.
 func (c *compiler) nest(by int) {
 	f := c.function
 	f.nesting += by
-	if c.nesting += by; c.long && c.nesting > mostNesting {
+	if c.nesting += by; c.long && c.nesting > maxNesting {
 		c.fail(1, "chunk has too many syntax levels")
 	}
 	f.weight = max(f.weight, 1+f.nesting/nestingPerWeight)

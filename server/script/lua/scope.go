@@ -86,8 +86,8 @@ func (f *function) upvalue(v *variable) int {
 	return len(f.upvalues) - 1
 }
 
-// mostUpvalues bounds the outer variables of one function. Lua allows 60.
-const mostUpvalues = 1000
+// maxUpvalues bounds the outer variables of one function. Lua allows 60.
+const maxUpvalues = 1000
 
 // holder returns the closure that reads the slot or the upvalue of v. For a shared variable that is
 // its cell.
@@ -96,8 +96,8 @@ func (c *compiler) holder(v *variable, line int) operand {
 		return inSlot(v.slot)
 	}
 	i := c.function.upvalue(v)
-	if i == mostUpvalues {
-		c.fail(line, fmt.Sprintf("function has more than %d upvalues", mostUpvalues))
+	if i == maxUpvalues {
+		c.fail(line, fmt.Sprintf("function has more than %d upvalues", maxUpvalues))
 	}
 	return computed(func(L *State) Value { return L.fn.upvalues[i] })
 }

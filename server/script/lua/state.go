@@ -38,8 +38,8 @@ type State struct {
 
 // Limits of the stack.
 const (
-	mostSlots  = 1 << 20
-	mostDepth  = 20_000
+	maxSlots   = 1 << 20
+	maxDepth   = 20_000
 	firstSlots = 32
 	keptSlots  = 4096
 )
@@ -65,7 +65,7 @@ func (L *State) Reset() {
 
 // grow makes the stack have more than n slots.
 func (L *State) grow(n int) {
-	if n >= mostSlots {
+	if n >= maxSlots {
 		L.Fail("stack overflow")
 	}
 	L.stack = slices.Grow(L.stack, n+firstSlots-len(L.stack))[:n+firstSlots]

@@ -97,10 +97,10 @@ func (p *Plan) rehearse() error {
 	return mistakes.err()
 }
 
-// checkPhase is checkRights with the commands that frame the steps of a phase.
+// checkPhase is checkPermissions with the commands that frame the steps of a phase.
 func (s *Server) checkPhase(ph phase) error {
 	if len(ph.steps) == 0 || ph.way < byStream {
-		return s.checkRights(ph.steps)
+		return s.checkPermissions(ph.steps)
 	}
 	err := s.client.Retry(func() (err error) {
 		if ph.way == ifFinished {
@@ -114,12 +114,12 @@ func (s *Server) checkPhase(ph phase) error {
 	if err != nil {
 		return err
 	}
-	return s.checkRights(ph.steps)
+	return s.checkPermissions(ph.steps)
 }
 
-// checkRights lets the server queue the steps in a transaction that is discarded. So it tells
-// beforehand whether it would refuse one for lack of rights or memory.
-func (s *Server) checkRights(steps []step) error {
+// checkPermissions lets the server queue the steps in a transaction that is discarded. So it tells
+// beforehand whether it would refuse one for lack of permissions or memory.
+func (s *Server) checkPermissions(steps []step) error {
 	for some := range slices.Chunk(steps, streamsAtOnce) {
 		var replies []resp.Value
 		err := s.client.Retry(func() (err error) {

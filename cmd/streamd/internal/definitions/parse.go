@@ -21,10 +21,10 @@ import (
 const (
 	// MostFileBytes bounds a file.
 	MostFileBytes = 64 << 20
-	// mostRepeated bounds the names and values that aliases add to a file.
-	mostRepeated = 2_000_000
-	mostMerges   = 16 // inside each other
-	mostMistakes = 20 // that are reported
+	// maxRepeated bounds the names and values that aliases add to a file.
+	maxRepeated = 2_000_000
+	maxMerges   = 16 // inside each other
+	maxMistakes = 20 // that are reported
 )
 
 // Mistake is an error in a file.
@@ -46,7 +46,7 @@ func (all Mistakes) Error() string {
 
 func (all *Mistakes) add(line int, text string) {
 	m := Mistake{line, strings.TrimPrefix(text, "ERR ")}
-	if len(*all) < mostMistakes && !slices.Contains(*all, m) {
+	if len(*all) < maxMistakes && !slices.Contains(*all, m) {
 		*all = append(*all, m)
 	}
 }
@@ -91,7 +91,7 @@ func (p *parser) index(text string) {
 
 // Parse reads a file. Its error is of type Mistakes.
 func Parse(text string) (Set, error) {
-	p := parser{set: newSet(), left: len(text) + mostRepeated}
+	p := parser{set: newSet(), left: len(text) + maxRepeated}
 	documents, err := decode(text)
 	if err != nil {
 		return p.set, Mistakes{syntaxMistake(text, err)}
@@ -197,7 +197,7 @@ func (p *parser) content(n *yaml.Node) []*yaml.Node {
 
 // members returns those of a mapping, with those that << merges into it.
 func (p *parser) members(n *yaml.Node, what string, depth int) (list []member) {
-	if n = resolved(n); n.Kind != yaml.MappingNode && !isNull(n) || depth > mostMerges {
+	if n = resolved(n); n.Kind != yaml.MappingNode && !isNull(n) || depth > maxMerges {
 		p.mistakes.add(n.Line, what+" takes lines of the form 'name: value', without '-'")
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// mostKeyBytes bounds a key of YAML that no question mark announces.
-const mostKeyBytes = 1000
+// maxKeyBytes bounds a key of YAML that no question mark announces.
+const maxKeyBytes = 1000
 
 var plain = regexp.MustCompile(`^[\pL\d_]([\pL\d_.:/*-]*[\pL\d_*])?$`)
 
@@ -33,7 +33,7 @@ func quotedFields(fields []string) string {
 	names := map[string]bool{}
 	for pair := range slices.Chunk(fields, 2) {
 		name, value := quoted(pair[0]), quoted(pair[1])
-		if pairs, items = append(pairs, name+": "+value), append(items, name, value); len(name) <= mostKeyBytes {
+		if pairs, items = append(pairs, name+": "+value), append(items, name, value); len(name) <= maxKeyBytes {
 			names[name] = true
 		}
 	}
@@ -49,7 +49,7 @@ func (s Set) YAML() string {
 	var b strings.Builder
 	line := func(depth int, name, value string) {
 		indent := strings.Repeat("  ", depth)
-		if name = quoted(name); len(name) > mostKeyBytes {
+		if name = quoted(name); len(name) > maxKeyBytes {
 			name = "? " + name + "\n" + indent
 		}
 		b.WriteString(indent + name + strings.TrimSpace(": "+value) + "\n")

@@ -35,8 +35,8 @@ const (
 	// overdueMS is the new delay of an entry that is due by now. If it arrived at once, its new id
 	// would rule out the old ids of the entries after it.
 	overdueMS = 10_000
-	// mostScriptWords bounds the commands that go through keepID: a script has a limited stack.
-	mostScriptWords = 100_000
+	// maxScriptWords bounds the commands that go through keepID: a script has a limited stack.
+	maxScriptWords = 100_000
 )
 
 func adds(op *machine.Op) bool { return op.Kind == machine.XAdd || op.Kind == machine.XAckAdd }
@@ -65,7 +65,7 @@ func (c *commandWriter) writeAddition(op *machine.Op) {
 		c.note(op, "entries with UNIQUE get new ids, and so do all after them")
 	case op.Kind == machine.XAckAdd && op.Flags&idempotent != 0:
 		c.note(op, "entries of XACKADD with IDMP get new ids, and so do all after them")
-	case len(op.Args) > mostScriptWords:
+	case len(op.Args) > maxScriptWords:
 		c.note(op, "entries with very many fields get new ids, and so do all after them")
 	default:
 		c.writeWithOldID(op)

@@ -58,8 +58,8 @@ func (c *Catalog) single(number int) *backup.Single {
 	return nil
 }
 
-// mostListings bounds how often Examine begins.
-const mostListings = 5
+// maxListings bounds how often Examine begins.
+const maxListings = 5
 
 // Examine lists a target, and lets count look for problems. It begins again if they may stem from
 // old backups that have expired meanwhile.
@@ -77,7 +77,7 @@ func Examine(ctx context.Context, target objects.Store, number int, r Report,
 		if problems == 0 && err == nil || c.history == nil || !c.history.Outdated(ctx) {
 			return c, problems, err
 		}
-		if listings == mostListings {
+		if listings == maxListings {
 			r.note("backups expire faster than they can be read, so a missing object need not be damage")
 			return c, problems, err
 		}

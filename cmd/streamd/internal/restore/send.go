@@ -20,8 +20,8 @@ const (
 	shownKeys = 10
 )
 
-// mostAtOnce bounds the bytes of a batch, and of a value that is sent whole.
-const mostAtOnce int64 = 4 << 20
+// maxAtOnce bounds the bytes of a batch, and of a value that is sent whole.
+const maxAtOnce int64 = 4 << 20
 
 // Sender brings keys into a running server or cluster.
 type Sender struct {
@@ -48,7 +48,7 @@ func (s *Sender) Connect(client *connect.Client) (err error) {
 // sendAll changes nothing if a key exists that no option covers. Each key appears in one step.
 func (s *Sender) sendAll(keys []*Key, l *limits) error {
 	sortKeys(keys)
-	if err := s.inBatches(keys, s.look); err != nil {
+	if err := s.inBatches(keys, s.probeKeys); err != nil {
 		return err
 	}
 	if err := s.assess(keys, l); err != nil {
@@ -88,8 +88,8 @@ func (s *Sender) inBatches(keys []*Key, do func([]*Key) error) error {
 	return nil
 }
 
-// look finds out which keys the server has.
-func (s *Sender) look(keys []*Key) error {
+// probeKeys finds out which keys the server has.
+func (s *Sender) probeKeys(keys []*Key) error {
 	types := make([][]string, len(keys))
 	for i, k := range keys {
 		types[i] = []string{"TYPE", k.name}
@@ -161,12 +161,12 @@ func (s *Sender) send(keys []*Key) error {
 			s.Expired++
 		case k.taken && !s.merges(k) && !s.Replace:
 			s.Skipped++
-		case k.isStream && (p.Bytes > mostAtOnce || k.taken && s.merges(k)):
+		case k.isStream && (p.Bytes > maxAtOnce || k.taken && s.merges(k)):
 			err = s.settle(p, s.sendStream(p))
-		case p.Bytes > mostAtOnce && p.Parts() != nil:
+		case p.Bytes > maxAtOnce && p.Parts() != nil:
 			err = s.settle(p, s.sendLarge(p))
 		default:
-			if small, size = append(small, p), size+p.Bytes; size > mostAtOnce {
+			if small, size = append(small, p), size+p.Bytes; size > maxAtOnce {
 				small, size, err = nil, 0, s.sendWhole(small)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// mostReturned bounds the unread entries of a stream that a merge makes pending, because the server
+// maxReturned bounds the unread entries of a stream that a merge makes pending, because the server
 // does that in one step.
-const mostReturned int64 = 2_000_000
+const maxReturned int64 = 2_000_000
 
 // firstClockMS is the lowest first part of an id that is taken for a time.
 const firstClockMS = 1e12
@@ -69,7 +69,7 @@ func (s *Sender) pages(key string, above, last stream.ID, visit func(page *strea
 				return err
 			}
 		}
-		more, count = visit(page), min(1+page.Len()*mostAtOnce/page.DataBytes(), 1000)
+		more, count = visit(page), min(1+page.Len()*maxAtOnce/page.DataBytes(), 1000)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, most int6
 // plainGroups returns the groups of a stream in the form that a merge takes. A group that the
 // server has too keeps its position there, so its unread entries travel as returned ones.
 func (s *Sender) plainGroups(p parcel, moved func(stream.ID) stream.ID) (_ *groups.Set, failed error) {
-	plain, room, end := groups.New(), mostReturned, p.Stream.LastID()
+	plain, room, end := groups.New(), maxReturned, p.Stream.LastID()
 	p.Groups.Ascend(func(g *groups.Group) bool {
 		unread := g.NumUnread(p.Stream)
 		skipped, exists, err := s.skipped(p.name, g, moved(end), room-unread)

@@ -126,7 +126,7 @@ func (s *Sender) sendEntries(from *stream.Stream, to *upload.Value) error {
 	}
 	left := from.Clone()
 	left.Trim(stream.Trim{MaxLen: max(from.Len()-arrived, 0)})
-	for part := range left.Parts(mostAtOnce / 4) {
+	for part := range left.Parts(maxAtOnce / 4) {
 		payload := rdb.AppendStream(nil, part, groups.New(), true)
 		if err := to.Add(payload); err != nil {
 			return err

@@ -19,8 +19,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// mostPendingBytes bounds the new bundles that wait for the disk during a replay.
-const mostPendingBytes = 32 << 20
+// maxPendingBytes bounds the new bundles that wait for the disk during a replay.
+const maxPendingBytes = 32 << 20
 
 // spareBundles is about how many unneeded bundles a shelf keeps.
 const spareBundles = 64
@@ -161,8 +161,8 @@ func (s *shelf) used() map[bundles.Name]bool {
 
 // afterFrame keeps the memory and the disk of a long replay level.
 func (s *shelf) afterFrame() error {
-	if s.PendingBytes() > mostPendingBytes {
-		if err := s.WaitBelow(s.ctx, mostPendingBytes/2); err != nil {
+	if s.PendingBytes() > maxPendingBytes {
+		if err := s.WaitBelow(s.ctx, maxPendingBytes/2); err != nil {
 			return err
 		}
 	}

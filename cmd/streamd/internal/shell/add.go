@@ -20,13 +20,13 @@ var ErrInterrupted = errors.New("interrupted")
 
 // AddOptions say what Add adds.
 type AddOptions struct {
-	Inputs   []Input
-	File     entryfile.Options // Add sets MaxBytes
-	KeepIDs  bool
-	Delay    string        // the value of XADD DELAY; "": none
-	Skip     int64         // entries to leave out at the beginning
-	Patience time.Duration // with a full stream; 0: no limit
-	Progress *progress.Line
+	Inputs      []Input
+	File        entryfile.Options // Add sets MaxBytes
+	KeepIDs     bool
+	Delay       string        // the value of XADD DELAY; "": none
+	Skip        int64         // entries to leave out at the beginning
+	FullTimeout time.Duration // with a full stream; 0: no limit
+	Progress    *progress.Line
 }
 
 // Add checks all files, and then adds the entries of all inputs in order. At the end of ctx it

@@ -69,7 +69,7 @@ func (w *writer) exchange(items []item, last bool) error {
 // stage sends the next batch without its EXEC, if that batch is ready. The server queues it while
 // the writer reads the results of the current one.
 func (w *writer) stage(first int64) error {
-	if w.ahead != nil || w.alone || w.doubted != nil || w.needsSurvey() {
+	if w.ahead != nil || w.alone || w.doubted != nil || w.needsRefresh() {
 		return nil
 	}
 	select {

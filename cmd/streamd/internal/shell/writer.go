@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// surveyEvery is how long a writer trusts what it knows about the options of its stream.
-const surveyEvery = time.Second
+// refreshEvery is how long a writer trusts what it knows about the options of its stream.
+const refreshEvery = time.Second
 
 // writer adds batches to a stream.
 type writer struct {
@@ -27,7 +27,7 @@ type writer struct {
 	staged  bool   // the server has queued the next transaction, and waits for its EXEC
 
 	facts, config state // of XINFO STREAM and XCFGGET; empty if the user may not ask
-	surveyed      time.Time
+	refreshed     time.Time
 	alone         bool // the user may not run transactions
 	toldFull      bool
 
@@ -56,7 +56,7 @@ func (w *writer) write(b *batch) error {
 		if w.ctx.Err() != nil {
 			return ErrInterrupted
 		}
-		if err := w.Client.Retry(w.survey); err != nil {
+		if err := w.Client.Retry(w.refresh); err != nil {
 			return err
 		}
 		if first, last := items[0], w.facts.lastID(); w.options.KeepIDs && !last.Less(first.id) {
@@ -97,7 +97,7 @@ func (w *writer) record(input string, items []item) (passed int) {
 // awaitRoom pauses, and reports true, if the stream is full and has consumers that may make room.
 func (w *writer) awaitRoom(refusal error, since time.Time) bool {
 	if !connect.StreamFull.In(refusal) || w.facts["groups"] == "0" ||
-		w.options.Patience > 0 && time.Since(since) > w.options.Patience {
+		w.options.FullTimeout > 0 && time.Since(since) > w.options.FullTimeout {
 		return false
 	}
 	if !w.toldFull {
@@ -108,16 +108,16 @@ func (w *writer) awaitRoom(refusal error, since time.Time) bool {
 	return true
 }
 
-func (w *writer) needsSurvey() bool {
-	return w.facts == nil || w.config["OVERFLOW"] == "REJECT" || time.Since(w.surveyed) > surveyEvery
+func (w *writer) needsRefresh() bool {
+	return w.facts == nil || w.config["OVERFLOW"] == "REJECT" || time.Since(w.refreshed) > refreshEvery
 }
 
-// survey renews what the writer knows about the stream.
-func (w *writer) survey() (err error) {
-	if w.staged || !w.needsSurvey() {
+// refresh renews what the writer knows about the stream.
+func (w *writer) refresh() (err error) {
+	if w.staged || !w.needsRefresh() {
 		return nil
 	}
-	if w.surveyed.IsZero() {
+	if w.refreshed.IsZero() {
 		if err := w.tryTransaction(); err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (w *writer) survey() (err error) {
 	}
 	config, err := optional(w.ask("XCFGGET"))
 	if err == nil {
-		w.facts, w.config, w.surveyed, w.lastID = facts, config, time.Now(), facts.lastID()
+		w.facts, w.config, w.refreshed, w.lastID = facts, config, time.Now(), facts.lastID()
 	}
 	return err
 }

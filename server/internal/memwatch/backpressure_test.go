@@ -51,12 +51,12 @@ func TestBrake(t *testing.T) {
 	}
 	expect(1, 0, freeBytes+1024)
 	expect(2, 0, freeBytes)
-	h.written += brakeShare * mb
+	h.written += writeRatio * mb
 	expect(1, 0, mb)
 	expect(2, 0, 0)
 	expect(2, time.Second, freeBytes)
 	w.watchSnapshots(2500*mb, 3100*mb)
-	h.written += brakeShare * mb
+	h.written += writeRatio * mb
 	expect(2, time.Second, mb/2)
 	if !w.TakeBraked() || w.TakeBraked() {
 		t.Error("the brake is not reported exactly once")

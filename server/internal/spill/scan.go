@@ -8,19 +8,19 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// surveyedAtOnce is how many bundles one step visits. This takes less than a millisecond.
-const surveyedAtOnce = 4096
+// bundlesPerScanStep is how many bundles one step visits. This takes less than a millisecond.
+const bundlesPerScanStep = 4096
 
-// survey is a walk over the bundles of all shards. It finds the bundles to rewrite, and the names
-// that a sweep has to spare.
-type survey struct {
+// scan is the compaction scan, an incremental walk over the bundles of all shards. It finds the
+// bundles to rewrite, and the live bundles, whose files a sweep must not delete.
+type scan struct {
 	wanted bool          // there are bundles
-	urgent bool          // the next survey begins at once
-	number int           // of the last survey that began
-	began  time.Duration // age at which the last survey began
-	ops    uint64        // sum of machine.Ops at that time
+	urgent bool          // the next scan begins at once
+	number int           // sequence number of the last scan that began
+	began  time.Duration // uptime at which the last scan began
+	ops    uint64        // sum of machine.Ops when the last scan began
 
-	walks []*machine.BundleWalk // by the place of the shard; nil: no survey is under way
+	walks []*machine.BundleWalk // indexed like host.Shards; nil between scans
 	mark  bundles.Mark
 	names []bundles.Name
 }
@@ -32,35 +32,35 @@ func (s *Spiller) countOps() (n uint64) {
 	return n
 }
 
-// surveyIsDue reports whether a survey should begin.
-func (s *Spiller) surveyIsDue() bool {
-	v := &s.survey
+// scanIsDue reports whether a scan should begin.
+func (s *Spiller) scanIsDue() bool {
+	v := &s.scan
 	since := s.host.Age() - v.began
 	switch {
 	case !v.wanted || v.walks != nil:
 		return false
-	case v.urgent, since >= s.rules.surveyEvery && v.ops != s.countOps():
+	case v.urgent, since >= s.rules.scanEvery && v.ops != s.countOps():
 		return true
 	case s.Full() || s.sweeps.saving:
 		return since >= sweepEvery
 	}
-	return since >= usualRules.surveyEvery
+	return since >= usualRules.scanEvery
 }
 
-// ForgetStreams drops the survey under way and the chosen streams, because some streams have left
+// ForgetStreams drops the running scan and the chosen streams, because some streams have left
 // their shard.
 func (s *Spiller) ForgetStreams() {
-	v := &s.survey
+	v := &s.scan
 	for _, w := range v.walks {
 		w.End()
 	}
 	v.walks, v.names, s.rewrites.open, s.shares = nil, nil, run{}, nil
 }
 
-// stepSurvey begins or continues a survey.
-func (s *Spiller) stepSurvey() {
-	v, shards := &s.survey, s.host.Shards()
-	if s.surveyIsDue() {
+// stepScan begins or continues a scan.
+func (s *Spiller) stepScan() {
+	v, shards := &s.scan, s.host.Shards()
+	if s.scanIsDue() {
 		v.began, v.ops, v.mark = s.host.Age(), s.countOps(), s.store.Mark()
 		v.urgent, v.number = false, v.number+1
 		s.rewrites.begin(s.rules, v.began, s.store.Damaged())
@@ -71,8 +71,8 @@ func (s *Spiller) stepSurvey() {
 	if v.walks == nil {
 		return
 	}
-	// All walks must end in the same step, because a shard may get another state in between.
-	end := len(v.names) + surveyedAtOnce
+	// All walks must end in the same step, because a shard's state may be replaced between steps.
+	end := len(v.names) + bundlesPerScanStep
 	for at, w := range v.walks {
 		sh, leads := shards[at], shards[at].MayBundle()
 		if !w.Step(end-len(v.names), func(o *machine.Object, b stream.BundleInfo) {
@@ -80,7 +80,7 @@ func (s *Spiller) stepSurvey() {
 				s.rewrites.consider(sh, o, b)
 			}
 		}) {
-			s.again(Poll)
+			s.reschedule(Poll)
 			return
 		}
 	}

@@ -6,44 +6,44 @@ import (
 )
 
 // A snapshot keeps the data that clients delete before it has written them. If producers outran it,
-// a queue would be in memory twice. So once a snapshot keeps much, the brake ties the busiest
+// a queue would be in memory twice. So once a snapshot keeps much, back pressure ties the busiest
 // producers to its progress.
 const (
-	// The brake is on while snapshots keep more than leastKept bytes, and more than 1/keptShare of
-	// the data.
-	leastKept = 64 << 20
+	// Back pressure is on while snapshots keep more than minKept bytes, and more than 1/keptShare
+	// of the data.
+	minKept   = 64 << 20
 	keptShare = 32
-	// brakeShare is how many bytes a snapshot writes for each byte that clients may add. It is
-	// doubled while the snapshot keeps more than 1/urgentShare of the data besides leastKept.
-	brakeShare  = 8
+	// writeRatio is how many bytes a snapshot writes for each byte that clients may add. It is
+	// doubled while the snapshot keeps more than 1/urgentShare of the data besides minKept.
+	writeRatio  = 8
 	urgentShare = 20
-	// brakeChecks is how often the heap is measured during a snapshot that has the brake on.
-	brakeChecks = 8
+	// heapChecks is how often the heap is measured during a snapshot that has back pressure on.
+	heapChecks = 8
 	// freeBytes is how much each client may add in a second without waiting. The first command of
 	// a second never waits, so a stalled snapshot stops nobody for longer.
 	freeBytes = 64 << 10
 )
 
-// brake tracks the memory that snapshots keep, and what clients have added meanwhile.
-type brake struct {
+// backPressure tracks the memory that snapshots keep, and what clients have added meanwhile.
+type backPressure struct {
 	writing bool  // a snapshot was being written at the last tick
 	live    int64 // live bytes of the heap at the last tick
 	besides int64 // live bytes besides keys and values, measured between snapshots
 	most    int64 // most bytes of keys and values since the snapshot began
 
-	braked  atomic.Bool // the brake was on since the last call of TakeBraked
+	wasOn   atomic.Bool // back pressure was on since the last call of TakeBraked
 	on      bool
-	share   int64           // see brakeShare
+	share   int64           // see writeRatio
 	checked int64           // bytes that snapshots had written when the heap was measured
 	paid    int64           // bytes that snapshots must have written before the next addition
-	second  time.Duration   // age at which added was emptied
+	second  time.Duration   // uptime at which added was emptied
 	added   map[int64]int64 // bytes by the id of the client
 }
 
-// watchSnapshots turns the brake on or off. Only a run of the garbage collector shows how much a
-// snapshot keeps, and slowed clients cause few runs. So it reports whether one is due.
+// watchSnapshots turns back pressure on or off. Only a run of the garbage collector shows how much
+// a snapshot keeps, and slowed clients cause few runs. So it reports whether one is due.
 func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
-	b := &w.brake
+	b := &w.backPressure
 	written, writing := w.host.SnapshotProgress()
 	measured := live != b.live && writing == b.writing
 	b.live, b.writing, b.most = live, writing, max(b.most, used)
@@ -53,30 +53,30 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 			b.besides = max(live-used, 0)
 		}
 	case !measured:
-	case live-b.besides-b.most <= max(leastKept, b.most/keptShare):
+	case live-b.besides-b.most <= max(minKept, b.most/keptShare):
 		b.on = false
 	case !b.on:
-		b.braked.Store(true)
+		b.wasOn.Store(true)
 		b.on, b.paid, b.added = true, written, map[int64]int64{}
 	}
 	if measured {
-		if b.checked, b.share = written, brakeShare; live-b.besides-b.most > leastKept+b.most/urgentShare {
+		if b.checked, b.share = written, writeRatio; live-b.besides-b.most > minKept+b.most/urgentShare {
 			b.share *= 2
 		}
 	}
-	return b.on && written-b.checked > max(leastKept, b.most/brakeChecks)
+	return b.on && written-b.checked > max(minKept, b.most/heapChecks)
 }
 
 // Brakes reports whether commands that add data have to ask MayAdd.
-func (w *Watch) Brakes() bool { return w.brake.on }
+func (w *Watch) Brakes() bool { return w.backPressure.on }
 
-// TakeBraked reports whether the brake was on since the last call. Any goroutine may call it.
-func (w *Watch) TakeBraked() bool { return w.brake.braked.Swap(false) }
+// TakeBraked reports whether back pressure was on since the last call. Any goroutine may call it.
+func (w *Watch) TakeBraked() bool { return w.backPressure.wasOn.Swap(false) }
 
 // MayAdd reports whether a client may add so many bytes now, and counts them if so. age is the time
 // since the server started.
 func (w *Watch) MayAdd(client int64, bytes int, age time.Duration) bool {
-	b := &w.brake
+	b := &w.backPressure
 	if age-b.second >= time.Second {
 		b.second = age
 		clear(b.added)
