@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +18,9 @@ type Pool struct {
 
 	members []string // of a cluster, including replicas
 	owners  []*Conn  // of each slot; nil: a single server
+
+	slots     SlotMap // that owners was made from
+	slotsFrom string  // the node that sent it; another one may spell addresses differently
 }
 
 // OpenPool takes a connection over, and connects to all primaries if it leads into a cluster.
@@ -26,7 +28,7 @@ func OpenPool(first *Conn) (Pool, error) {
 	p := Pool{Nodes: []*Conn{first}}
 	info, err := first.Info("cluster")
 	if info["cluster_enabled"] == "1" {
-		for info["cluster_shard"+strconv.Itoa(p.Shards)] != "" {
+		for info[shardField(p.Shards)] != "" {
 			p.Shards++
 		}
 		err = p.findPrimaries(first)
@@ -45,6 +47,7 @@ func (p *Pool) findPrimaries(first *Conn) error {
 	if err = cmp.Or(err, m.Check()); err != nil {
 		return err
 	}
+	p.slots, p.slotsFrom = m, first.Addr
 	p.members, p.owners = m.members(), make([]*Conn, machine.Slots)
 	for _, r := range m {
 		for slot, n := r.First, p.node(r.Nodes[0]); slot <= r.Last; slot++ {

@@ -69,6 +69,12 @@ func (m SlotMap) members() (all []string) {
 	return all
 }
 
+// sameLeaders reports whether both maps have the same ranges with the same leaders.
+func (m SlotMap) sameLeaders(other SlotMap) bool {
+	same := func(a, b SlotRange) bool { return a.Range == b.Range && a.Nodes[0] == b.Nodes[0] }
+	return slices.EqualFunc(m, other, same)
+}
+
 func appendNew(all []string, addrs ...string) []string {
 	for _, addr := range addrs {
 		if !slices.Contains(all, addr) {
@@ -99,7 +105,7 @@ func (c *Conn) At(addr string, visit func(*Conn) error) error {
 	return visit(c)
 }
 
-// ErrLeaderChanged is a retryable error of EachLeader, which may have missed a shard.
+// ErrLeaderChanged is a retryable error of EachLeader and Stable, which may have missed a shard.
 const ErrLeaderChanged resp.Error = "TRYAGAIN a shard has changed its leader"
 
 // EachLeader calls visit for each leader in the slot map that read returns. If slots have no
@@ -115,8 +121,7 @@ func (c *Conn) EachLeader(read func(*Conn) (SlotMap, error), visit func(*Conn) e
 		return err
 	}
 	after, err := read(c)
-	same := func(a, b SlotRange) bool { return a.Range == b.Range && a.Nodes[0] == b.Nodes[0] }
-	if err == nil && !slices.EqualFunc(before, after, same) {
+	if err == nil && !before.sameLeaders(after) {
 		return ErrLeaderChanged
 	}
 	return err

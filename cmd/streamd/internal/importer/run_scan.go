@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
 // compare lists the keys that differ.
@@ -104,7 +105,9 @@ func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
 			x.say(text)
 			return x.judgeScan(&last)
 		}
-		if err != nil {
+		if x.Follow && errors.Is(err, connect.ErrLeaderChanged) { // resharding can take hours
+			continue
+		} else if err != nil {
 			return err
 		}
 		warn()

@@ -86,7 +86,7 @@ func (s *Scanner) Pass(ctx context.Context) (Pass, error) {
 		return s.pass, err
 	}
 	copied := s.copier.Keys()
-	if err := s.walk(ctx, s.from, s.choice.target, s.inBatches(s.copy)); err != nil {
+	if err := s.walkWithRetry(ctx, s.from, s.choice.target, func() { s.looked.Store(0) }, s.inBatches(s.copy)); err != nil {
 		return s.pass, err
 	}
 	swept, err := s.copier.record.sweep(ctx, s.choice, s.from.have)

@@ -26,7 +26,7 @@ type scriptedServer struct {
 func (s *scriptedServer) place() *Place {
 	e := connect.Endpoint{Transport: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
-		go s.serve(there)
+		go serve(there, s.answer)
 		return here, nil
 	}}
 	conn := e.Conn(context.Background(), "server")
@@ -34,7 +34,7 @@ func (s *scriptedServer) place() *Place {
 	return &Place{Pool: connect.Pool{Nodes: []*connect.Conn{conn}}}
 }
 
-func (s *scriptedServer) serve(conn net.Conn) {
+func serve(conn net.Conn, reply func(line string, words []string) string) {
 	defer func() { _ = conn.Close() }()
 	for r := resp.NewReader(conn); ; {
 		v, err := r.Read()
@@ -45,7 +45,7 @@ func (s *scriptedServer) serve(conn net.Conn) {
 		for _, word := range v.Elems {
 			words = append(words, string(word.Text))
 		}
-		answer := s.answer(strings.Join(words, " "), words)
+		answer := reply(strings.Join(words, " "), words)
 		if answer == "" {
 			return
 		}

@@ -25,7 +25,8 @@ func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, 
 		return s, err
 	}
 	v := Verifier{choice: choice}
-	err = v.walk(ctx, r.to, choice.source, func(db, from int, keys [][]byte) error {
+	reset := func() { s = Swept{Deleted: s.Deleted} }
+	err = v.walkWithRetry(ctx, r.to, choice.source, reset, func(db, from int, keys [][]byte) error {
 		found, err := have(from, keys)
 		if err != nil {
 			return err

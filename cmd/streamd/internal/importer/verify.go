@@ -1,10 +1,8 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"hash/maphash"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -94,10 +92,15 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 	if different, err = v.comparePolicies(); err != nil {
 		return nil, err
 	}
-	if err := v.walk(ctx, v.from, v.choice.target, v.inBatches(v.compare)); err != nil {
+	reset := func() {
+		v.compared.Store(0)
+		v.doubts, v.skipped = nil, nil
+	}
+	if err := v.walkWithRetry(ctx, v.from, v.choice.target, reset, v.inBatches(v.compare)); err != nil {
 		return nil, err
 	}
-	if err := v.walk(ctx, v.to, v.choice.source, v.findExtra); err != nil {
+	ofSource := v.doubts
+	if err := v.walkWithRetry(ctx, v.to, v.choice.source, func() { v.doubts = ofSource }, v.findExtra); err != nil {
 		return nil, err
 	}
 	for look := 1; len(v.doubts) > 0; look++ {
@@ -133,33 +136,6 @@ func (v *Verifier) explain(d Difference, db int, from image) Difference {
 		d.Reason += ": " + cause
 	}
 	return d
-}
-
-// walk visits the chosen keys of p. The argument other of visit is the corresponding database on
-// the other server.
-func (v *Verifier) walk(ctx context.Context, p *Place, counterpart func(int) (int, bool), visit func(db, other int, keys [][]byte) error) error {
-	all, err := p.databases()
-	if err != nil {
-		return err
-	}
-	for _, db := range all {
-		other, chosen := counterpart(db)
-		if !chosen {
-			continue
-		}
-		for _, n := range p.Nodes {
-			err := n.Scan(db, []string{"COUNT", strconv.Itoa(keysAtOnce), "MATCH", cmp.Or(v.choice.Match, "*")}, func(keys [][]byte) error {
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				return visit(db, other, keys)
-			})
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // fitting returns how many of the keys can be compared at once.
