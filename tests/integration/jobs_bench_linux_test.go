@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/bench"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // jobLoads are programs that add and do jobs as fast as they can.
@@ -38,7 +39,7 @@ var jobLoads = []struct {
 //	go test ./tests/integration -run xxx -bench Jobs -benchtime 5x
 func BenchmarkJobs(b *testing.B) {
 	own := filepath.Join(b.TempDir(), "streamd")
-	if err := build(own, "-trimpath", "-pgo=../../packaging/streamd.pgo"); err != nil {
+	if err := suite.BuildProgram(own, nil, "-trimpath", "-pgo=../../packaging/streamd.pgo"); err != nil {
 		b.Fatal(err)
 	}
 	var programs []bench.Program

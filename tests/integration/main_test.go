@@ -34,12 +34,14 @@ func run(m *testing.M) int {
 	defer os.RemoveAll(dir)
 	plainBinary = filepath.Join(dir, "streamd")
 	binary = plainBinary
-	if err := build(plainBinary); err != nil {
+	if err := suite.BuildProgram(plainBinary, nil); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	if race.Enabled {
 		binary = filepath.Join(dir, "streamd-race")
-		if err := build(binary, "-race"); err != nil {
+		if err := suite.BuildProgram(binary, nil, "-race"); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 	}
@@ -52,13 +54,6 @@ func run(m *testing.M) int {
 		}()
 	}
 	return m.Run()
-}
-
-// build makes the program that the tests start.
-func build(out string, flags ...string) error {
-	cmd := exec.Command("go", append(append([]string{"build", "-ldflags=-w"}, flags...), "-o", out, "../../cmd/streamd")...)
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	return cmd.Run()
 }
 
 // tool returns the path of a program the test needs. Without it the test skips, but in CI it fails.

@@ -3,7 +3,6 @@
 package packaging
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,7 +43,7 @@ var scratch = sync.OnceValues(func() (string, error) {
 // todaysProgram builds the static binary of today's image, and releaseProgram that of 0.1.0 from
 // the repository's history.
 var (
-	todaysProgram  = sync.OnceValues(func() (string, error) { return build("../..", "streamd") })
+	todaysProgram  = sync.OnceValues(build)
 	releaseProgram = sync.OnceValues(func() (string, error) {
 		dir, err := scratch()
 		if err != nil {
@@ -56,18 +55,13 @@ var (
 
 // build builds a static binary with the flags of packaging/dist. With these flags the result does
 // not depend on the source folder, so the next build can use the cache.
-func build(source, name string) (string, error) {
+func build() (string, error) {
 	dir, err := scratch()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, name)
-	cmd := exec.Command("go", "build", "-trimpath", "-pgo=off", "-o", path, "./cmd/streamd")
-	cmd.Dir, cmd.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", source, err, out)
-	}
-	return path, nil
+	path := filepath.Join(dir, "streamd")
+	return path, suite.BuildProgram(path, []string{"CGO_ENABLED=0"}, "-trimpath", "-pgo=off")
 }
 
 // needs ends a test that cannot run on this machine. In CI the test fails, elsewhere it is skipped.

@@ -58,15 +58,10 @@ func build(flags ...string) (string, error) {
 		return "", err
 	}
 	out := filepath.Join(dir, fmt.Sprintf("streamd%d", len(flags)))
-	args := []string{"build", "-o", out}
 	if race.Enabled && len(flags) == 0 {
-		args = append(args, "-race")
+		flags = []string{"-race"}
 	}
-	cmd := exec.Command("go", append(append(args, flags...), "../../cmd/streamd")...)
-	if text, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build streamd: %w\n%s", err, text)
-	}
-	return out, nil
+	return out, suite.BuildProgram(out, nil, flags...)
 }
 
 // needs ends a test for which there is no time, or where the machine cannot do what it does: in CI it fails then, elsewhere it skips.
