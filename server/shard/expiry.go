@@ -70,8 +70,13 @@ func (s *Shard) mayExpire() bool {
 
 // ExpireDue removes keys whose deadline has passed, up to ExpireBudget of them, roughly the longest ago first. It returns how many.
 func (s *Shard) ExpireDue(nowMS int64) (removed int) {
+	return s.ExpireDueExcept(nowMS, func(int, []byte) bool { return false })
+}
+
+// ExpireDueExcept is ExpireDue, but leaves the keys for which waits returns true.
+func (s *Shard) ExpireDueExcept(nowMS int64, waits func(db int, key []byte) bool) (removed int) {
 	s.Machine.Expired(nowMS, ExpireBudget, func(db int, key []byte) {
-		if s.mayExpire() && s.expire(db, key, nowMS)&machine.Changed != 0 {
+		if s.mayExpire() && !waits(db, key) && s.expire(db, key, nowMS)&machine.Changed != 0 {
 			removed++
 		}
 	})
