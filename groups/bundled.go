@@ -7,7 +7,7 @@ import (
 )
 
 // Appends and changes of rules must not depend on the disk. Where a flow would read a bundle for
-// them, it leaves that to the next delivery or CatchUp. Bundles are state, so all replicas agree.
+// them, it leaves that to the next delivery or timed work. Bundles are state, so replicas agree.
 // The exception is an append after unread entries were removed: LastID moves as it does in memory.
 
 // maxAbove is countAbove, but counts bundles whole.

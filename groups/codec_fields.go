@@ -135,5 +135,6 @@ func (d *decoder) flow(g *Group) {
 	}
 	g.extend().flow = f
 	g.home.flows++
+	g.noteLeftover()
 	g.flowChanged(f)
 }

@@ -109,7 +109,8 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 	f.lookAtMS, f.sweeping = 0, false
 	g.LookSoon(s, nowMS)
 	if g.settleReads(s) {
-		f.lookAtMS = nowMS // CatchUp settles
+		f.lookAtMS = nowMS // CatchUp or SettleLeftovers settles
+		g.noteLeftover()
 	} else {
 		g.settle(s)
 	}

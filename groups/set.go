@@ -35,6 +35,8 @@ type Set struct {
 	askedFrom int64
 	noted     bool
 
+	leftovers leftovers
+
 	freed    bool  // see TakeFreed
 	verifies bool  // a group may have a VerifiedTo
 	flows    int32 // groups with a flow
@@ -287,7 +289,7 @@ func (x *Set) share() *Set {
 		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
 		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
-	c.tallied, c.passes, c.verifies = x.tallied, x.passes, x.verifies
+	c.tallied, c.passes, c.verifies, c.leftovers = x.tallied, x.passes, x.verifies, x.leftovers
 	if x.filtering != nil {
 		c.filtering = btrees.Copy(x.filtering)
 	}

@@ -278,7 +278,7 @@ func (m *Machine) Schedule(o *Object) {
 
 // timed reports whether the stream o can have scheduled work.
 func (o *Object) timed() bool {
-	return o.Rules != nil || o.Groups.Ruled() || o.Stream.Timed() || o.schedules > 0
+	return o.Rules != nil || o.Groups.Ruled() || o.Stream.Timed() || o.schedules > 0 || o.Groups.LeftoversDue()
 }
 
 // NextDue returns when o next has work due, or an earlier time. It assumes that the work due at

@@ -182,15 +182,62 @@ func TestBothWaysAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for transcript := range strings.SplitSeq(string(content), "\n\n") {
+	for i, transcript := range strings.Split(string(content), "\n\n") {
 		s, steps, err := parseTranscript(transcript)
 		if err != nil {
 			t.Fatal(err)
 		}
-		inBubble(t, func(t *testing.T) {
-			if found := playBothWays(s, steps); found != nil {
-				t.Errorf("\n%s\n%s\n%s", transcript, found.kind, found.detail)
-			}
+		t.Run(itoa(int64(i)), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				if found := playBothWays(s, steps); found != nil {
+					t.Errorf("\n%s\n%s\n%s", transcript, found.kind, found.detail)
+				}
+			})
 		})
+	}
+}
+
+// replyAfter plays lines of a transcript without reads in between, and returns the last reply.
+func replyAfter(t *testing.T, s setup, lines ...string) (reply resp.Value) {
+	inBubble(t, func(t *testing.T) {
+		defer closeDisks()
+		if found := catch(func() {
+			r := newRun(s)
+			r.unwatched = true
+			for _, line := range lines {
+				reply = r.do(parseStep(line))
+			}
+			r.node.checkReplicas()
+		}); found != nil {
+			t.Errorf("%v: %v", s, found)
+		}
+	})
+	return reply
+}
+
+// TestExpiredKeyLeavesItsLetters: whatever finds the key first, its timed work comes before.
+func TestExpiredKeyLeavesItsLetters(t *testing.T) {
+	for _, bundles := range []bool{false, true} {
+		for _, first := range []string{"@wait 1", "> DBSIZE", "> EXISTS q", "> XADD q NOMKSTREAM * msg m2"} {
+			got := replyAfter(t, setup{shards: 1, level: machine.NewestLevel, bundles: bundles},
+				"> XGROUP CREATE q g $ MKSTREAM EXPIRED DLQ", "> XADD q TTL 1s * msg m1", "> PEXPIRE q 2000",
+				"@wait 1", "@stall 3000", first, "@wait 200", "@multi XLEN {q}:dead ; DBSIZE")
+			if got.String() != "*2[:1, :1]" {
+				t.Errorf("bundles %t, %s: letters and keys are %v", bundles, first, got)
+			}
+		}
+	}
+}
+
+// TestLeftoverFlowWaitsForLevel5: below level 5 the flow stays as in 0.4.0, and the server rests.
+func TestLeftoverFlowWaitsForLevel5(t *testing.T) {
+	for level, want := range map[int]string{4: "1", 5: ""} {
+		got := replyAfter(t, setup{shards: 1, level: level, bundles: true},
+			"> XADD q 1 msg m1", "> XGROUP CREATE q g 0 KEYORDER yes", "@wait 1",
+			"> XGROUP CFGSET q g KEYORDER default", "@snapshot", "@restart 1", "@wait 200",
+			"> XGROUP SETID q g 3", "> XINFO GROUPS q")
+		if read := after(wordsOf(got), "entries-read"); read != want {
+			t.Errorf("level %d: entries-read is %q, want %q", level, read, want)
+		}
 	}
 }

@@ -90,6 +90,9 @@ func AddAwaitsDue(m *machine.Machine, db int, key []byte, nowMS int64) bool {
 	if o == nil {
 		return false
 	}
+	if ms := o.DeadlineMS(); ms != 0 && ms <= nowMS || o.Groups.LeftoversDue() {
+		return true
+	}
 	first, delayed := o.Stream.FirstDelayed()
 	limits := o.Rules != nil && (o.Rules.MaxLen > 0 || o.Rules.MaxBytes > 0)
 	return delayed && int64(first.MS) <= nowMS || totalsDue(o) <= nowMS || Overfull(o, nowMS) ||

@@ -5,6 +5,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
 )
 
 // applyStreamDue does the work that is due for a stream and its groups at op's time: it expires
@@ -27,6 +28,10 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	m.WillChange(o)
 	countRejected(o, op.N[machine.DueRejected])
 	changed := blockedIn(o, op.Args, op.AtMS) || op.N[machine.DueRejected] > 0
+	o.Groups.SettleLeftovers(o.Stream, op, func(g *groups.Group, last stream.ID) {
+		lastMoved(o, g, last)
+		changed = true
+	})
 	limit, spent := op.N[machine.DueLimit], m.Spent()
 	n := expire(m, op, op.Key, o, limit)
 	if promoted := promote(m, op, o, limit-n); promoted > 0 {
@@ -117,7 +122,7 @@ func (l *lifeOf) removeStale() (changed bool) {
 // has been done.
 func due(o *machine.Object, nowMS int64) int64 {
 	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS), expiryDueSoon(o, nowMS), totalsDue(o), historyDue(o))
-	if o.Expiring {
+	if o.Expiring || o.Groups.LeftoversDue() {
 		return min(next, nowMS)
 	}
 	if o.Stream.SweepsNames() {
