@@ -38,6 +38,10 @@ func TestOptionsPage(t *testing.T) {
 	}
 }
 
+// spellings removes the examples that the page gives once, under "Spellings".
+var spellings = strings.NewReplacer(
+	" such as 500ms, 30s, 10m, 12h or 7d", "", " such as 65536, 64kb, 10mb or 1gb", "", "1000000000000000", "10^15")
+
 func optionsTable(s Scope) string {
 	var b strings.Builder
 	b.WriteString("| option | default | takes | meaning |\n|---|---|---|---|\n")
@@ -51,7 +55,7 @@ func optionsTable(s Scope) string {
 		for _, need := range r.Needs {
 			what += ". Without " + need.String() + ": " + need.Alone
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, r.Takes(), what)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, spellings.Replace(r.Takes()), what)
 	}
 	return b.String()
 }

@@ -1,4 +1,4 @@
-# Alarms for streamd. `critical` needs somebody at once, `warning` within the day. docs/monitoring.md says what to do about each.
+# Alerts for streamd. `critical` needs somebody at once, `warning` within the day. docs/reference/alerts.md says what to do about each.
 groups:
   - name: streamd
     rules:

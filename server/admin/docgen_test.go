@@ -4,13 +4,14 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/resp"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/reference/commands.md and testdata/command-info.txt")
+var update = flag.Bool("update", false, "rewrite the lists of commands in docs, and testdata/command-info.txt")
 
 func TestDocsPage(t *testing.T) {
 	path := filepath.Join("..", "..", "docs", "reference", "commands.md")
@@ -26,6 +27,40 @@ func TestDocsPage(t *testing.T) {
 	}
 	if string(got) != string(want) {
 		t.Error("docs/reference/commands.md is stale: run go test ./server/admin -run DocsPage -update")
+	}
+}
+
+// TestAddedCommandsInDocsPage: docs/compatibility.md lists the commands that Redis lacks.
+func TestAddedCommandsInDocsPage(t *testing.T) {
+	const path, begin, end = "../../docs/compatibility.md", "<!-- added: begin -->", "\n<!-- added: end -->"
+	table := NewTable()
+	var names []string
+	for _, s := range table.Specs() {
+		container, _, isSub := strings.Cut(s.Name, "|")
+		if isSub && strings.HasPrefix(table.Lookup([]byte(container)).Since, "0.") {
+			continue // the container stands for its subcommands
+		}
+		if strings.HasPrefix(s.Since, "0.") {
+			names = append(names, "`"+strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))+"`")
+		}
+	}
+	slices.Sort(names)
+	want := ""
+	for line := range slices.Chunk(names, 5) {
+		want += "\n" + strings.Join(line, " ")
+	}
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(page), begin)
+	got, after, found := strings.Cut(rest, end)
+	if *update && found {
+		if err := os.WriteFile(path, []byte(before+begin+want+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if got != want {
+		t.Error("docs/compatibility.md is stale: run go test ./server/admin -run DocsPage -update")
 	}
 }
 

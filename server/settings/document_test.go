@@ -59,10 +59,11 @@ func document() string {
 		if section.rows[0].Accepted() {
 			b.WriteString("Tools and existing files use these directives. They have no effect, except that `dbfilename`,\n" +
 				"`appendfilename` and `appenddirname` name the files of Redis that a first start loads.\n\n" +
-				"| directive | default | values | change |\n|---|---|---|---|\n")
-		} else {
-			b.WriteString("| directive | default | values | change | meaning |\n|---|---|---|---|---|\n")
+				"| directives, with their defaults | values | change |\n|---|---|---|\n")
+			writeAccepted(&b, section.rows)
+			continue
 		}
+		b.WriteString("| directive | default | values | change | meaning |\n|---|---|---|---|---|\n")
 		for i := range section.rows {
 			if section.rows[i].Refused == "" {
 				writeRow(&b, &section.rows[i])
@@ -87,21 +88,33 @@ func writeRefused(b *strings.Builder) {
 	}
 }
 
+// writeAccepted lists the directives without an effect. Those that take the same values share a line.
+func writeAccepted(b *strings.Builder, rows []Row) {
+	alike := map[string][]string{}
+	for i := range rows {
+		if r := &rows[i]; r.Refused == "" {
+			name, shown, rules := r.cells()
+			alike[rules] = append(alike[rules], name+" ("+shown+")")
+		}
+	}
+	for _, rules := range slices.Sorted(maps.Keys(alike)) {
+		fmt.Fprintf(b, "| %s | %s |\n", strings.Join(alike[rules], "; "), rules)
+	}
+}
+
 func writeRow(b *strings.Builder, r *Row) {
-	name := "`" + r.Name + "`"
+	name, shown, rules := r.cells()
+	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, shown, rules, r.Doc)
+}
+
+// cells returns a row's names, its default, and the two cells "values" and "change".
+func (r *Row) cells() (name, shown, rules string) {
+	name = "`" + r.Name + "`"
 	if r.Alias != "" {
 		name += ", `" + r.Alias + "`"
 	}
-	shown := `""`
-	if r.Default != "" {
-		shown = r.Default
-	}
 	change := [...]string{Always: "CONFIG SET", AtStart: "at start", NextStart: "at start", Protected: "at start", Once: "command line"}[r.When]
-	fmt.Fprintf(b, "| %s | `%s` | %s | %s |", name, shown, r.describe(), change)
-	if !r.Accepted() {
-		fmt.Fprintf(b, " %s |", r.Doc)
-	}
-	b.WriteByte('\n')
+	return name, "`" + cmp.Or(r.Default, `""`) + "`", r.describe() + " | " + change
 }
 
 // describe says which values a row takes.

@@ -14,7 +14,7 @@ import (
 	"github.com/streamd/streamd/tests/s3test"
 )
 
-// TestLockedBucket follows the section Object Lock of docs/s3.md.
+// TestLockedBucket follows the sections on locked buckets in docs/backups.md and docs/restore.md.
 func TestLockedBucket(t *testing.T) {
 	s3, dir := s3test.StartMinIO(t), shortDir(t)
 	if _, err := exec.LookPath("mc"); err != nil {
@@ -36,7 +36,7 @@ func TestLockedBucket(t *testing.T) {
 			}
 		}
 	}
-	page := string(must[[]byte](t)(os.ReadFile("../../docs/s3.md")))
+	page := readText(t, "../../docs/backups.md") + readText(t, "../../docs/restore.md")
 	commands := regexp.MustCompile(`(?m)^    (mc|streamd) .*vault.*`).FindAllString(page, -1)
 	policy := regexp.MustCompile("(?s)```json(.*?)```").FindStringSubmatch(page)[1]
 	setUp, renew, recovery := commands[:3], commands[3], commands[4:]

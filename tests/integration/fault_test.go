@@ -391,7 +391,7 @@ func TestTornEnd(t *testing.T) {
 	p.inLog(regexp.QuoteMeta(filepath.Base(path)))
 }
 
-// TestRestoreFromSnapshot restores a backup as docs/operations.md says: the snapshot alone is refused, with advice; after the
+// TestRestoreFromSnapshot restores a backup as docs/reference/backups.md says: the snapshot alone is refused, with advice; after the
 // repair that is advised the server starts with everything in it.
 func TestRestoreFromSnapshot(t *testing.T) {
 	t.Parallel()

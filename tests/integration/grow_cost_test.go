@@ -96,7 +96,7 @@ func (p *process) storedBytes() (n int64) {
 	return n
 }
 
-// TestCostOfGrowth prints the figures of docs/sizing.md: the data and the CPU of each node, before
+// TestCostOfGrowth prints the figures of docs/benchmarks.md: the data and the CPU of each node, before
 // and after three nodes with one shard become six with eight.
 func TestCostOfGrowth(t *testing.T) {
 	suite.VeryLong(t, "it measures, and needs the machine for itself")

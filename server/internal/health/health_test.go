@@ -147,7 +147,7 @@ func TestSurvives(t *testing.T) {
 }
 
 func TestManualHasChecksAndSettings(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/monitoring.md")
+	page, err := os.ReadFile("../../../docs/reference/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
