@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"bytes"
 	"maps"
 	"time"
 
@@ -28,6 +29,9 @@ type dueLoad struct {
 	paused  bool          // the work has met damage; commands do not wait for it
 	retryAt time.Duration // uptime at the next attempt
 	waiting []*task       // commands that wait for the load
+	// blocked has the groups and consumers of the reads that blocked at the first attempt. They
+	// count as seen even if they time out during the load.
+	blocked [][]byte
 }
 
 // runDue runs the timed work of a stream as an attempt. It reports whether more can be done now.
@@ -39,7 +43,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	}
 	j := d.newJob()
 	if l != nil && l.job != nil {
-		j = l.job
+		j, waiting = l.job, append(waiting, l.blocked...)
 	}
 	op := &d.dueOp
 	op.Kind, op.DB, op.Key = machine.StreamDue, db, key
@@ -52,6 +56,9 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	name := dueStream{sh, db, string(key)}
 	if l == nil {
 		l = &dueLoad{}
+		for _, word := range waiting {
+			l.blocked = append(l.blocked, bytes.Clone(word))
+		}
 		d.due[name] = l
 	}
 	rescheduleKey(sh, db, key, d.clock.nowMS+duePause.Milliseconds())
@@ -64,7 +71,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 		d.logger.Warn("the timed work of a stream pauses until a bundle can be read; see XDAMAGED LIST",
 			"key", d.node.Settings.ForLog(name.key), "err", err)
 	}
-	l.job, l.paused, l.retryAt = nil, true, d.clock.uptime+duePause-tickEvery
+	l.job, l.blocked, l.paused, l.retryAt = nil, nil, true, d.clock.uptime+duePause-tickEvery
 	if o := sh.Machine.StreamAt(db, key); o.Expiring { // readers would wait for the work
 		o.Expiring = false
 		d.parked.touched(db, key, machine.Ready)
