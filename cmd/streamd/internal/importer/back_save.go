@@ -47,7 +47,7 @@ func (b *Back) saveNode(n *connect.Conn) error {
 		}
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("BGSAVE: %w", err)
 	}
 	if ok, err := b.awaitSave(n); ok || err != nil {
 		return err

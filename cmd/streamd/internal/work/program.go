@@ -95,8 +95,11 @@ func wait(ctx context.Context, cmd *exec.Cmd, group int) (signalled bool) {
 		}
 	}
 	defer signal(syscall.SIGKILL)
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }()
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		_ = cmd.Wait() // the caller reads ProcessState
+	}()
 	select {
 	case <-exited:
 		return false
