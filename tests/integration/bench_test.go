@@ -241,7 +241,7 @@ var lies = []struct {
 }
 
 func TestBenchNoticesLies(t *testing.T) {
-	suite.Long(t, "it runs loads of the bench")
+	suite.VeryLong(t, "it runs loads of the bench")
 	t.Parallel()
 	for _, tt := range lies {
 		t.Run(tt.load+": "+tt.name, func(t *testing.T) {
