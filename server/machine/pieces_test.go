@@ -57,7 +57,13 @@ func (g *randomOps) manyOf() Op {
 	for i := range ids {
 		ids[i] = g.id()
 	}
-	switch g.r.IntN(21) {
+	switch g.r.IntN(22) {
+	case 21:
+		op.Kind, op.IDs, op.Consumer = XDelivery, append(ids, g.id()), nil
+		op.N = [4]int64{g.r.Int64N(DeliveryExtend + 1), -1}
+		for range op.IDs { // a serial of 0 is stale
+			op.Numbers = append(op.Numbers, g.nowMS, g.r.Int64N(3))
+		}
 	case 19:
 		op.Kind, op.IDs, op.N[0], op.Flags = XRange, []stream.ID{stream.MinID, stream.MaxID}, oneOf[int64](g.r, -1, 2), g.flag(RangeReverse)
 		op.Filter = slowFilter
