@@ -11,7 +11,8 @@ import (
 // A command sees the result of the timed work of its keys. The gate does that work first, and lets
 // the command wait if there is much. The wait has two limits:
 //
-//   - A command that can find or remove the cause of the work waits for remedyWaitMS.
+//   - A command that can find or remove the cause of the work waits for remedyWaitMS, unless the
+//     key has expired.
 //   - If the work renews itself, other commands wait for streams.OverloadMS.
 //
 // Both times count from when the stream fell behind, so a pipeline waits only once.
@@ -19,6 +20,8 @@ const (
 	remedyWaitMS = 100
 	// minCatchUp is the steps that a command gets after other commands have used up the turn.
 	minCatchUp = budget.TurnSteps / 64
+	// maxFinishOps bounds finishExpired. Each op handles up to shard.DueBudget entries.
+	maxFinishOps = 1 << 16
 )
 
 // catchUp is the timed work that the gate does for one command.
@@ -89,7 +92,7 @@ func (tw *timedWork) streamBehind(u *catchUp, spec *command.Spec, key []byte) bo
 	o := m.StreamAt(u.db, key)
 	behindMS, behind := streams.BehindMS(o, tw.clock.nowMS)
 	lateMS := max(behindMS, u.waitedMS)
-	if lateMS >= remedyWaitMS && spec.Traits.Has(command.Remedy) {
+	if lateMS >= remedyWaitMS && isRemedy(spec, o, tw.clock.nowMS) {
 		return false
 	}
 	overloaded := lateMS >= streams.OverloadMS && streams.Renews(o, tw.clock.nowMS)
@@ -135,4 +138,44 @@ func (tw *timedWork) entriesBehind(sh *shard.Shard, op *machine.Op) bool {
 		}
 	}
 	return false
+}
+
+// isRemedy reports whether a command may run before the timed work of the stream o, which may be
+// nil. On an expired key it may not, because the key's removal needs all that work.
+func isRemedy(spec *command.Spec, o *machine.Object, nowMS int64) bool {
+	return spec.Traits.Has(command.Remedy) && (o == nil || o.DeadlineMS() == 0 || o.DeadlineMS() > nowMS)
+}
+
+// delaysExpiry reports whether an expired key is a stream with unfinished timed work, which may
+// write dead letters and totals to other keys. Its removal waits as a command does.
+func (tw *timedWork) delaysExpiry(sh *shard.Shard, db int, key []byte) bool {
+	nowMS := tw.clock.nowMS
+	due, ok := sh.Machine.StreamDueMS(db, key)
+	if !ok || due > nowMS && tw.disk.loadingDue(sh, db, key) == nil {
+		return false
+	}
+	o := sh.Machine.StreamAt(db, key)
+	behindMS, _ := streams.BehindMS(o, nowMS)
+	return behindMS < streams.OverloadMS || !streams.Renews(o, nowMS)
+}
+
+// finishExpired does the timed work of an expired stream in one step, for a command that removes
+// the key and cannot wait. The gate misses keys that a command does not name: watched keys,
+// undeclared keys of scripts, and keys of other databases.
+func (tw *timedWork) finishExpired(sh *shard.Shard, db int, key []byte) {
+	m, nowMS := sh.Machine, tw.clock.nowMS
+	if !m.AnyStreamDue(nowMS) && !m.RollingOut() && len(tw.disk.due) == 0 {
+		return
+	}
+	if ms, ok := m.Deadline(db, key); !ok || ms > nowMS || !tw.delaysExpiry(sh, db, key) {
+		return
+	}
+	waiting, outOfMemory := tw.dueArgs(sh, db, key)
+	tw.disk.runNow(sh, func() {
+		for range maxFinishOps {
+			if !sh.StreamDue(db, key, waiting, outOfMemory, nowMS) {
+				return
+			}
+		}
+	})
 }

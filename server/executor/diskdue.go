@@ -79,6 +79,18 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	return false
 }
 
+// runNow runs timed work in the middle of a command. It becomes a part of the command's attempt, if
+// there is one. Otherwise it stalls for its blocks, and is undone if one is damaged.
+func (d *diskReads) runNow(sh *shard.Shard, work func()) {
+	if !d.hasBundles(sh) || sh.Machine.MayAbort() {
+		work()
+		return
+	}
+	j := d.reader.NewJob()
+	j.Stalls = true
+	_ = d.attempt(j, sh, nil, work) // the store has noted the damage
+}
+
 func rescheduleKey(sh *shard.Shard, db int, key []byte, ms int64) {
 	if sh.Dividing() {
 		return // the work is tried again after duePause
@@ -135,7 +147,7 @@ func (d *diskReads) mustWait(c *call) bool {
 			if s.Behind.Command != s.Commands+1 {
 				s.Behind.Command, s.Behind.SinceMS = s.Commands+1, d.clock.uptime.Milliseconds()
 			}
-			if spec.Traits.Has(command.Remedy) {
+			if isRemedy(spec, c.shard.Machine.StreamAt(s.DB, key), d.clock.nowMS) {
 				if d.clock.uptime.Milliseconds()-s.Behind.SinceMS >= remedyWaitMS {
 					continue
 				}

@@ -123,7 +123,15 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 	tw.meter.Spend(1)
 	sh.Machine.BeginWork(machine.WorkStream, db, key)
 	defer sh.Machine.EndWork()
-	var waiting [][]byte
+	waiting, outOfMemory := tw.dueArgs(sh, db, key)
+	if tw.disk.hasBundles(sh) {
+		return tw.disk.runDue(sh, db, key, waiting, outOfMemory, steps)
+	}
+	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
+}
+
+// dueArgs returns the arguments of Shard.StreamDue that only this node knows.
+func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]byte, outOfMemory bool) {
 	if streams.WatchesReaders(sh.Machine, db, key) {
 		if q := tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
 			for _, l := range q.lines {
@@ -135,9 +143,5 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 			}
 		}
 	}
-	outOfMemory := streams.HasSchedules(sh.Machine, db, key) && tw.memory.Refuses(sh.Machine, db) != nil
-	if tw.disk.hasBundles(sh) {
-		return tw.disk.runDue(sh, db, key, waiting, outOfMemory, steps)
-	}
-	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
+	return waiting, streams.HasSchedules(sh.Machine, db, key) && tw.memory.Refuses(sh.Machine, db) != nil
 }

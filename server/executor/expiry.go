@@ -7,7 +7,6 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -18,7 +17,7 @@ type expiry struct {
 	node  *session.Node
 	clock *batchClock
 	meter *budget.Meter
-	disk  *diskReads
+	timed *timedWork
 
 	lazyOnly bool          // set by DEBUG SET-ACTIVE-EXPIRE 0
 	next     time.Duration // uptime at which expireSome continues; 0: no expired keys are left
@@ -68,6 +67,7 @@ func (e *expiry) expireTarget(sh *shard.Shard, op *machine.Op) {
 // the author of that change.
 func (e *expiry) expireKey(sh *shard.Shard, db int, key []byte) {
 	author := e.host.SwapAuthor(nil)
+	e.timed.finishExpired(sh, db, key)
 	if sh.Expire(db, key, e.clock.nowMS) {
 		e.node.Stats.Expired(1)
 	} else {
@@ -80,7 +80,7 @@ func (e *expiry) expireKey(sh *shard.Shard, db int, key []byte) {
 // may be left.
 func (e *expiry) expireDue(sh *shard.Shard) (more bool) {
 	author := e.host.SwapAuthor(nil)
-	removed := sh.ExpireDueExcept(e.clock.nowMS, func(db int, key []byte) bool { return e.awaitsWork(sh, db, key) })
+	removed := sh.ExpireDueExcept(e.clock.nowMS, func(db int, key []byte) bool { return e.timed.delaysExpiry(sh, db, key) })
 	fields, stats := sh.ExpireFieldsDue(e.clock.nowMS), e.node.Stats
 	stats.Expired(int64(removed))
 	stats.SweptKeys += int64(removed)
@@ -88,19 +88,6 @@ func (e *expiry) expireDue(sh *shard.Shard) (more bool) {
 	stats.SweptFields += int64(fields)
 	e.host.SwapAuthor(author)
 	return removed == shard.ExpireBudget || fields == shard.ExpireBudget
-}
-
-// awaitsWork reports whether an expired key is a stream with unfinished timed work, which may write
-// dead letters and totals to other keys. Its removal waits as a command does (catchup.go).
-func (e *expiry) awaitsWork(sh *shard.Shard, db int, key []byte) bool {
-	nowMS := e.clock.nowMS
-	due, ok := sh.Machine.StreamDueMS(db, key)
-	if !ok || due > nowMS && e.disk.loadingDue(sh, db, key) == nil {
-		return false
-	}
-	o := sh.Machine.StreamAt(db, key)
-	behindMS, _ := streams.BehindMS(o, nowMS)
-	return behindMS < streams.OverloadMS || !streams.Renews(o, nowMS)
 }
 
 // fieldsBehind removes some fields of a hash if very many have expired at one instant. It reports

@@ -54,7 +54,7 @@ func (ex *Executor) makeParts() {
 	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held, ticks: &ex.ticks, mayHaveWriters: true}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 	ex.turns = turns{sooner: o.Sooner}
-	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, disk: &ex.disk}
+	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}
 	ex.timed = timedWork{
 		host: h, clock: clock, meter: &ex.meter, memory: ex.memory,
 		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
