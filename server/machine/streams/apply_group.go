@@ -70,7 +70,9 @@ func applyXGroupSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 	if g.LastID() == last && g.EntriesRead() == entriesRead && g.Flow() == nil {
 		return 0
 	}
-	g = changeGroup(m, o, op.Group)
+	m.WillChange(o)
+	settleLeftovers(o, op) // in a transaction, no timed work has come before
+	g = o.Groups.Get(op.Group)
 	g.SetLastID(last)
 	g.SetEntriesRead(entriesRead)
 	groupMoves(o, g)

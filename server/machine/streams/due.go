@@ -28,10 +28,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	m.WillChange(o)
 	countRejected(o, op.N[machine.DueRejected])
 	changed := blockedIn(o, op.Args, op.AtMS) || op.N[machine.DueRejected] > 0
-	o.Groups.SettleLeftovers(o.Stream, op, func(g *groups.Group, last stream.ID) {
-		lastMoved(o, g, last)
-		changed = true
-	})
+	changed = settleLeftovers(o, op) || changed
 	limit, spent := op.N[machine.DueLimit], m.Spent()
 	n := expire(m, op, op.Key, o, limit)
 	if promoted := promote(m, op, o, limit-n); promoted > 0 {
@@ -82,6 +79,16 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	m.Reschedule(o, next)
 	w.Int(n)
 	return changedIf(n > 0 || changed)
+}
+
+// settleLeftovers ends the flows of o whose options were switched off, and reports whether it had
+// any. The caller has called WillChange.
+func settleLeftovers(o *machine.Object, op *machine.Op) (changed bool) {
+	o.Groups.SettleLeftovers(o.Stream, op, func(g *groups.Group, last stream.ID) {
+		lastMoved(o, g, last)
+		changed = true
+	})
+	return changed
 }
 
 // blockedIn marks the consumers that are blocked in a read of o as seen at nowMS. waiting has pairs
