@@ -16,6 +16,10 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
+// overtaken ends a run without a finding. While the timed work of one stream waits for the disk,
+// that of others goes on, so their dead letters and results may arrive in another order.
+const overtaken = "timed work ran in another order"
+
 // twins are two servers that get the same steps. One keeps its entries in tiny bundles.
 type twins struct{ memory, disk *run }
 
@@ -28,12 +32,24 @@ func newTwins(s setup) twins {
 
 // do carries out a step on both servers, and compares the replies to stream commands, and the views.
 func (x twins) do(s step) resp.Value {
+	x.memory.node.timed, x.disk.node.timed = nil, nil
 	reply, onDisk := x.memory.do(s), x.disk.do(s)
 	if !slices.ContainsFunc(s.commands, mayDiffer) {
-		same("a reply differs on disk", wordsOf(reply), wordsOf(onDisk))
+		x.same("a reply differs on disk", wordsOf(reply), wordsOf(onDisk))
 	}
-	same("a stream differs on disk", x.memory.view.words(), x.disk.view.words())
+	x.same("a stream differs on disk", x.memory.view.words(), x.disk.view.words())
 	return reply
+}
+
+// reordered reports whether the timed work of two streams began in another order on disk.
+func (x twins) reordered() bool {
+	var order []int
+	for _, at := range x.memory.node.timed {
+		if i := slices.Index(x.disk.node.timed, at); i >= 0 {
+			order = append(order, i)
+		}
+	}
+	return !slices.IsSorted(order)
 }
 
 // mayDiffer reports whether a reply may be random, or be about memory.
@@ -42,12 +58,17 @@ func mayDiffer(args []string) bool {
 	return spec == nil || spec.Group != "stream" || spec.Name == "xqueues"
 }
 
-func same(kind string, memory, disk []string) {
+func (x twins) same(kind string, memory, disk []string) {
+	// Timed work marks blocked consumers as seen, and a stream on disk has more timed work.
+	free := func(at int) bool { return at > 0 && memory[at-1] == "seen-time" && len(x.memory.blocked) > 0 }
 	at := 0
-	for at < min(len(memory), len(disk)) && memory[at] == disk[at] {
+	for at < min(len(memory), len(disk)) && (memory[at] == disk[at] || free(at)) {
 		at++
 	}
 	if from := max(at-6, 0); at < max(len(memory), len(disk)) {
+		if x.reordered() {
+			kind = overtaken
+		}
 		fail(kind, "in memory: %q\non disk: %q", memory[from:min(at+3, len(memory))], disk[from:min(at+3, len(disk))])
 	}
 }
@@ -110,7 +131,7 @@ func exploreBothWays(seed uint64) string {
 			}
 		}
 	})
-	if found == nil {
+	if found == nil || found.kind == overtaken {
 		return ""
 	}
 	for size := len(steps) / 2; size > 0; size /= 2 {
@@ -218,12 +239,24 @@ func replyAfter(t *testing.T, s setup, lines ...string) (reply resp.Value) {
 // TestExpiredKeyLeavesItsLetters: whatever finds the key first, its timed work comes before.
 func TestExpiredKeyLeavesItsLetters(t *testing.T) {
 	for _, bundles := range []bool{false, true} {
-		for _, first := range []string{"@wait 1", "> DBSIZE", "> EXISTS q", "> XADD q NOMKSTREAM * msg m2"} {
+		for _, finder := range []struct{ before, first string }{
+			{"> PING", "@wait 1"},
+			{"> PING", "> DBSIZE"},
+			{"> PING", "> EXISTS q"},
+			{"> PING", "> XADD q NOMKSTREAM * msg m2"},
+			{"> PING", "@script 0 EXISTS q"},
+			{"> PING", "@script 0 XRANGE q - +"},
+			{"> WATCH q", "@multi PING"},
+			{"@select 1", "@multi SET q 1 PX 1 ; MOVE q 0"},
+			{"@select 1", "@multi SET q 1 PX 1 ; COPY q q DB 0"},
+			{"@select 1", "@multi SELECT 0 ; XRANGE q - +"},
+		} {
 			got := replyAfter(t, setup{shards: 1, level: machine.NewestLevel, bundles: bundles},
 				"> XGROUP CREATE q g $ MKSTREAM EXPIRED DLQ", "> XADD q TTL 1s * msg m1", "> PEXPIRE q 2000",
-				"@wait 1", "@stall 3000", first, "@wait 200", "@multi XLEN {q}:dead ; DBSIZE")
+				"@wait 1", finder.before, "@stall 3000", finder.first, "@wait 200",
+				"@select 0", "@multi XLEN {q}:dead ; DBSIZE")
 			if got.String() != "*2[:1, :1]" {
-				t.Errorf("bundles %t, %s: letters and keys are %v", bundles, first, got)
+				t.Errorf("bundles %t, %s: letters and keys are %v", bundles, finder.first, got)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package combinations
 import (
 	"bytes"
 	"io"
+	"slices"
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/machine"
@@ -53,16 +54,19 @@ func (s *store) load(restore func(io.Reader) error, replay func([]byte) error) {
 	}
 }
 
-// replicate gives the new frames to the replica, which knows only ops up to level.
-func (s *store) replicate(level int) {
+// replicate gives the new frames of s to its replica, which knows only ops up to the node's level.
+func (n *node) replicate(s *store) {
 	for _, ops := range s.unsent {
 		for rest := ops; len(rest) > 0; {
 			var op machine.Op
 			var err error
 			rest, err = machine.DecodeOp(rest, &op)
 			must("an op cannot be decoded", err)
-			if op.Level() > level {
+			if op.Level() > n.level {
 				fail("an op exceeds the feature level", "kind %v has level %d", op.Kind, op.Level())
+			}
+			if at := (dbKey{op.DB, string(op.Key)}); op.Kind == machine.StreamDue && !slices.Contains(n.timed, at) {
+				n.timed = append(n.timed, at)
 			}
 		}
 		must("the log cannot be replayed", s.replica.Replay(ops))

@@ -27,6 +27,8 @@ type node struct {
 	meta     metaGroup
 	disk     *disk // nil without bundles
 	readings int   // of the clock in this round
+	// timed lists the streams that have done timed work, in the order in which they began.
+	timed []dbKey
 
 	ex       *executor.Executor
 	sessions *session.Node
@@ -139,7 +141,7 @@ func (n *node) round(work func()) {
 	n.ex.EndRound(new(int))
 	n.ex.EndBatch()
 	for _, s := range n.stores {
-		s.replicate(n.level)
+		n.replicate(s)
 	}
 }
 
