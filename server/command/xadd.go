@@ -143,11 +143,7 @@ func parseXAdd(args [][]byte, op *machine.Op) (int64, error) {
 	if len(args) >= 5 && len(args)%2 == 1 && string(args[2]) == "*" { // nearly all have no options
 		op.Flags |= machine.AddAutoID
 		op.IDs = append(op.IDs, stream.ID{})
-		if len(args) == 5 { // most entries have one field, which is cheaper to copy without a call
-			op.Args = append(op.Args, args[3], args[4])
-		} else {
-			op.Args = append(op.Args, args[3:]...)
-		}
+		op.Args = append(op.Args, args[3:]...)
 		return notBlocking, nil
 	}
 	var trim trimOptions
