@@ -32,6 +32,15 @@ func Pairs(v resp.Value) Fields {
 	return all
 }
 
+// Members reads an array of names and values of any type. It turns the names into lower case.
+func Members(v resp.Value) map[string]resp.Value {
+	all := map[string]resp.Value{}
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		all[strings.ToLower(string(v.Elems[i].Text))] = v.Elems[i+1]
+	}
+	return all
+}
+
 // Int returns a value, 0 if it is missing or no number.
 func (f Fields) Int(name string) int64 {
 	n, _ := strconv.ParseInt(f[name], 10, 64)

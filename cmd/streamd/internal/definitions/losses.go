@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 )
@@ -232,7 +233,7 @@ func timeOf(entryID string) int64 {
 // dataBytes returns the size that MAXBYTES limits.
 func (s *Server) dataBytes(key string) (int64, error) {
 	v, err := s.client.Do("XCFGGET", key)
-	r := pairs(v)
+	r := reply(connect.Members(v))
 	size := r.number("bytes-memory") + r.number("bytes-disk")
 	if size == 0 && err == nil { // release 0.3.0 does not tell
 		v, err = s.client.Do("MEMORY", "USAGE", key)

@@ -60,7 +60,7 @@ func (s *Server) readQueues(into map[id]reply) error {
 	return s.eachLeader(func(c *connect.Conn) error {
 		v, err := c.Do("XQUEUES")
 		for _, row := range v.Elems {
-			if r := pairs(row); !r["group"].IsNull() {
+			if r := reply(connect.Members(row)); !r["group"].IsNull() {
 				into[id{aGroup, s.db, r.text("key"), r.text("group")}] = r
 			}
 		}
@@ -90,7 +90,7 @@ func (s *Server) removeGroup(x step) error {
 func (s *Server) hasFinished(group id) (bool, error) {
 	v, err := s.client.Once(group.stream().words("XINFO GROUPS")...)
 	for _, row := range v.Elems {
-		r := pairs(row)
+		r := reply(connect.Members(row))
 		if r.text("name") != group.name {
 			continue
 		}

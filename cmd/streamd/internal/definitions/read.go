@@ -40,7 +40,7 @@ func (s *Server) readPolicies() (Set, error) {
 		return set, fmt.Errorf("XPOLICY LIST: %w", err)
 	}
 	for _, row := range v.Elems {
-		r := pairs(row)
+		r := reply(connect.Members(row))
 		set.add(id{kind: aPolicy, name: r.text("name")}).take(r)
 	}
 	return set, nil
@@ -111,7 +111,7 @@ func (s *Server) readStreams(set Set, db int, keys []string) error {
 		for _, key := range some {
 			a := id{aStream, db, key, ""}
 			q.ask(a.words("XINFO STREAM"), func(v resp.Value) {
-				d, r := set.add(a), pairs(v)
+				d, r := set.add(a), reply(connect.Members(v))
 				d.backlog = backlog{entries: r.number("length"), groups: r.number("groups"),
 					firstID: r.text("recorded-first-entry-id"), lastID: r.text("last-generated-id")}
 				for _, name := range []string{idmpDuration, idmpMaxSize} {
@@ -133,7 +133,7 @@ func (s *Server) readStreams(set Set, db int, keys []string) error {
 func (q *questions) askForParts(set Set, a id) {
 	q.ask(a.words("XINFO GROUPS"), func(v resp.Value) {
 		for _, row := range v.Elems {
-			r := pairs(row)
+			r := reply(connect.Members(row))
 			g := set.add(id{aGroup, a.db, a.key, r.text("name")})
 			g.backlog = backlog{entries: r.number("lag"), pending: r.number("pending"), lastID: r.text("last-delivered-id")}
 			q.ask(g.words("XPOLICY EXPLAIN"), g.takeOwn)
@@ -141,7 +141,7 @@ func (q *questions) askForParts(set Set, a id) {
 	})
 	q.ask(a.words("XTOTAL LIST"), func(v resp.Value) {
 		for _, row := range v.Elems {
-			r := pairs(row)
+			r := reply(connect.Members(row))
 			set.add(id{aTotal, a.db, a.key, r.text("name")}).take(r)
 		}
 	})
@@ -162,5 +162,5 @@ func takeSchedule(set Set, a id, words []resp.Value) {
 	for _, v := range words[star+1:] {
 		d.fields = append(d.fields, string(v.Text))
 	}
-	d.take(pairs(resp.Value{Elems: words[:star]}))
+	d.take(connect.Members(resp.Value{Elems: words[:star]}))
 }

@@ -51,7 +51,7 @@ func Meet(client *connect.Client) (*Server, error) {
 		s.slotRules = len(slots.Elems) > 1 || json.Unmarshal(v.Text, &status) == nil && status.SlotRules
 	}
 	settings, _ := client.Do("CONFIG", "GET", "stream-idmp-*") // the user may lack the right
-	for name, value := range pairs(settings) {
+	for name, value := range connect.Members(settings) {
 		s.usual[strings.TrimPrefix(name, "stream-")] = string(value.Text)
 	}
 	return s, nil
@@ -69,14 +69,6 @@ func (s *Server) HidesPolicies() (bool, error) {
 
 // reply has the values of a reply by their names.
 type reply map[string]resp.Value
-
-func pairs(v resp.Value) reply {
-	all := reply{}
-	for i := 0; i+1 < len(v.Elems); i += 2 {
-		all[strings.ToLower(string(v.Elems[i].Text))] = v.Elems[i+1]
-	}
-	return all
-}
 
 func (r reply) text(name string) string { return string(r[name].Text) }
 

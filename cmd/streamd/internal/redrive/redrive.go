@@ -8,7 +8,6 @@ import (
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/policy"
-	"github.com/streamd/streamd/resp"
 )
 
 // batchSize is the largest COUNT of XSEARCH.
@@ -42,10 +41,10 @@ func Find(c *connect.Client, stream, group string, options []string) (found []Le
 			if err != nil {
 				return nil, fmt.Errorf("search %s: %w", key, err)
 			}
-			for _, match := range member(page, "matches").Elems {
+			for _, match := range connect.Members(page)["matches"].Elems {
 				l.IDs = append(l.IDs, string(match.Elems[0].Text))
 			}
-			from = string(member(page, "next").Text)
+			from = connect.Pairs(page)["next"]
 		}
 		slices.Reverse(l.IDs)
 		found = append(found, l)
@@ -64,17 +63,17 @@ func deadLetterKeys(c *connect.Client, stream, group string) ([]string, error) {
 		return nil, fmt.Errorf("stream %s: %w", stream, err)
 	}
 	if len(last.Elems) == 0 && len(groups.Elems) == 0 ||
-		len(last.Elems) > 0 && len(member(last.Elems[0].Elems[1], "dlq-id").Text) > 0 {
+		len(last.Elems) > 0 && connect.Pairs(last.Elems[0].Elems[1])["dlq-id"] != "" {
 		return []string{stream}, nil
 	}
 	var keys []string
 	for _, g := range groups.Elems {
-		if name := string(member(g, "name").Text); group == "" || name == group {
+		if name := connect.Pairs(g)["name"]; group == "" || name == group {
 			config, err := c.Do("XGROUP", "CFGGET", stream, name)
 			if err != nil {
 				return nil, fmt.Errorf("group %s: %w", name, err)
 			}
-			keys = append(keys, policy.DeadLetterKey(string(member(config, "DLQ").Text), stream))
+			keys = append(keys, policy.DeadLetterKey(connect.Pairs(config)["DLQ"], stream))
 		}
 	}
 	if keys == nil && group != "" {
@@ -116,14 +115,4 @@ func (l Letters) Send(c *connect.Client) (sent int, err error) {
 		}
 	}
 	return sent, nil
-}
-
-// member returns the value of a name in a list of names and values.
-func member(pairs resp.Value, name string) resp.Value {
-	for list := pairs.Elems; len(list) > 1; list = list[2:] {
-		if string(list[0].Text) == name {
-			return list[1]
-		}
-	}
-	return resp.Value{}
 }
