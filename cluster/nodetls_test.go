@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -64,22 +63,9 @@ func (k *tlsKit) begin(names ...string) {
 }
 
 // diary is what a node logs.
-type diary struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
+type diary struct{ suite.Log }
 
-func (d *diary) Write(b []byte) (int, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.text.Write(b)
-}
-
-func (d *diary) says(text string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return strings.Contains(d.text.String(), text)
-}
+func (d *diary) says(text string) bool { return strings.Contains(d.String(), text) }
 
 func (d *diary) keep(how func(*cluster.NodeOptions)) func(*cluster.NodeOptions) {
 	return func(o *cluster.NodeOptions) {

@@ -2,11 +2,8 @@ package server_test
 
 import (
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +12,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -23,50 +21,26 @@ type diskServer struct {
 	*resp.Client
 	t      *testing.T
 	fs     *crashfs.FS
-	socket string
-	stop   func()
+	server *inprocess.Server
 	ahead  atomic.Int64 // a time.Duration
 	memory atomic.Int64 // limit of the process; 0: none
-
-	mu  sync.Mutex // guards log
-	log strings.Builder
 }
 
-// tiny stands for settings.SetTinyBundles among the settings of a diskServer.
-const tiny = "tiny"
+// tiny turns on tiny bundles, as one of the settings of a diskServer.
+const tiny = settings.BundlesVariable + "=tiny"
 
 // tryDisk starts a server. Each setting is a name, a blank and a value.
 func tryDisk(t *testing.T, fs *crashfs.FS, more ...string) (*diskServer, error) {
 	t.Helper()
-	d := &diskServer{t: t, fs: fs, socket: filepath.Join(t.TempDir(), "s")}
-	var pairs []settings.Pair
-	var environ []string
-	for _, line := range append([]string{"port 0", "dir /data", "unixsocket " + d.socket, "enable-debug-command yes"}, more...) {
-		if name, value, _ := strings.Cut(line, " "); name == tiny {
-			environ = []string{settings.BundlesVariable + "=tiny"}
-		} else {
-			pairs = append(pairs, settings.Pair{Name: name, Value: value})
-		}
-	}
-	st, _, err := settings.Load("", environ, pairs)
-	if err != nil {
-		return nil, err
-	}
+	d := &diskServer{t: t, fs: fs}
 	clock := func() time.Time { return time.Now().Add(time.Duration(d.ahead.Load())) }
-	s, err := server.OpenWith(st, slog.New(slog.NewTextHandler(d, nil)), server.Options{FS: fs, Loops: 1, Clock: clock, MemoryLimit: d.memory.Load})
-	if err != nil {
+	o := server.Options{FS: fs, Loops: 1, Clock: clock, MemoryLimit: d.memory.Load}
+	var err error
+	if d.server, err = inprocess.Open(t, o, append([]string{"enable-debug-command yes"}, more...)...); err != nil {
 		return nil, err
 	}
 	d.Client = d.dial()
-	ended := make(chan struct{})
-	go func() {
-		_ = s.Serve() // the tests make the disk fail
-		close(ended)
-	}()
-	d.stop = sync.OnceFunc(func() {
-		s.Stop()
-		<-ended
-	})
+	d.server.Run()
 	t.Cleanup(func() {
 		if d.stop(); strings.Contains(d.logged(), "an unforeseen read") {
 			t.Error(d.logged())
@@ -85,7 +59,7 @@ func onDisk(t *testing.T, fs *crashfs.FS, more ...string) *diskServer {
 }
 
 func (d *diskServer) dial() *resp.Client {
-	c, err := suite.DialUnix(d.socket)
+	c, err := suite.DialUnix(d.server.Socket)
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -93,17 +67,9 @@ func (d *diskServer) dial() *resp.Client {
 	return resp.NewClient(c)
 }
 
-func (d *diskServer) Write(line []byte) (int, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.log.Write(line)
-}
+func (d *diskServer) stop() { _ = d.server.End() } // the tests make the disk fail
 
-func (d *diskServer) logged() string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.log.String()
-}
+func (d *diskServer) logged() string { return d.server.Log.String() }
 
 // try returns the reply to a command as text, or the error of the reply or the connection.
 func (d *diskServer) try(command string) (string, error) {

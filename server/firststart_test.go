@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"bytes"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // TestFailedFirstStart: if files of a Redis are missing, each start fails, until they are back.
@@ -27,35 +26,17 @@ func TestFailedFirstStart(t *testing.T) {
 		}
 	}
 	write("appendonly.aof.manifest", "file appendonly.aof.1.incr.aof seq 1 type i\n")
-	open := func() (*server.Server, error) {
-		// the parameters of the state differ from the defaults, so that the log has something at
-		// once
-		st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: dir},
-			{Name: "unixsocket", Value: filepath.Join(dir, "s")}, {Name: "stream-node-max-entries", Value: "7"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return server.Open(st, slog.New(slog.DiscardHandler))
-	}
+	// The parameters of the state differ from the defaults, so that the log has something at once.
+	lines := []string{"dir " + dir, "stream-node-max-entries 7"}
 	for range 2 {
-		if s, err := open(); err == nil || !strings.Contains(err.Error(), "appendonly.aof.1.incr.aof") {
+		if s, err := inprocess.Open(t, server.Options{}, lines...); err == nil || !strings.Contains(err.Error(), "appendonly.aof.1.incr.aof") {
 			t.Fatalf("%v, %v", s, err)
 		}
 	}
 	write("appendonly.aof.1.incr.aof", "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n")
-	s, err := open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error)
-	go func() { served <- s.Serve() }()
-	c := dial(t, filepath.Join(dir, "s"))
+	c := dial(t, inprocess.Start(t, server.Options{}, lines...).Socket)
 	c.ask("GET k", "$1")
 	c.hears("v")
-	s.Stop()
-	if err := <-served; err != nil {
-		t.Error(err)
-	}
 }
 
 // TestFirstStartFiles: a first start loads what Redis loads, and fails if it leaves something out.
@@ -88,26 +69,23 @@ func TestFirstStartFiles(t *testing.T) {
 					err = os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)
 				}
 			}
-			pairs := []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: dir}, {Name: "unixsocket", Value: filepath.Join(dir, "s")}}
-			if name, value, ok := strings.Cut(test.setting, " "); ok {
-				pairs = append(pairs, settings.Pair{Name: name, Value: value})
+			if err != nil {
+				t.Fatal(err)
 			}
-			st, _, failed := settings.Load("", nil, pairs)
-			if err != nil || failed != nil {
-				t.Fatal(err, failed)
+			lines := []string{"dir " + dir}
+			if test.setting != "" {
+				lines = append(lines, test.setting)
 			}
-			s, err := server.Open(st, slog.New(slog.DiscardHandler))
+			s, err := inprocess.Open(t, server.Options{}, lines...)
 			if (err == nil) != (test.fails == "") || err != nil && !strings.Contains(err.Error(), test.fails) {
 				t.Fatalf("%v, want %q", err, test.fails)
 			}
 			if err != nil {
 				return
 			}
-			served := make(chan error)
-			go func() { served <- s.Serve() }()
-			dial(t, filepath.Join(dir, "s")).ask("DBSIZE", test.keys)
-			s.Stop()
-			if err := <-served; err != nil {
+			s.Run()
+			dial(t, s.Socket).ask("DBSIZE", test.keys)
+			if err := s.End(); err != nil {
 				t.Error(err)
 			}
 		})

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"log/slog"
-	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -14,8 +12,8 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 const segment = "/data/00000000000000000001.log"
@@ -59,12 +57,8 @@ func written(t *testing.T, frames [][]byte) *crashfs.FS {
 // open starts a server on fs.
 func open(t *testing.T, fs *crashfs.FS) (*server.Server, error) {
 	t.Helper()
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: "/data"},
-		{Name: "unixsocket", Value: filepath.Join(t.TempDir(), "s")}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{FS: fs})
+	s, err := inprocess.Open(t, server.Options{FS: fs})
+	return s.Server, err
 }
 
 // inOrder is what a start without anything beside it says to the log.

@@ -3,15 +3,13 @@ package server_test
 import (
 	"bufio"
 	"fmt"
-	"log/slog"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // TestFullDisk: on a full disk writes are refused with MISCONF before they are carried out, however large the values are, and however many
@@ -21,19 +19,8 @@ func TestFullDisk(t *testing.T) {
 		t.Run(fmt.Sprint(test.size), func(t *testing.T) {
 			fs := crashfs.New()
 			fs.SetSpace(1<<20 + 4<<10) // the first segment, but not the next
-			socket := filepath.Join(t.TempDir(), "s")
-			st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: "/data"},
-				{Name: "unixsocket", Value: socket}, {Name: "appendfsync", Value: "always"}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			s, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{FS: fs, Loops: 1})
-			if err != nil {
-				t.Fatal(err)
-			}
-			ended := make(chan error, 1)
-			go func() { ended <- s.Serve() }()
-			c, err := net.Dial("unix", socket)
+			s := inprocess.Start(t, server.Options{FS: fs, Loops: 1}, "appendfsync always")
+			c, err := net.Dial("unix", s.Socket)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -46,11 +33,11 @@ func TestFullDisk(t *testing.T) {
 					line, err := r.ReadString('\n')
 					switch {
 					case err != nil:
-						t.Fatalf("%v; the server: %v", err, <-ended)
+						t.Fatalf("%v; the server: %v", err, s.End())
 					case strings.HasPrefix(line, "-MISCONF"):
 						refused = true
 					case line[0] != '$':
-						t.Fatalf("%s; the server: %v", line, <-ended)
+						t.Fatalf("%s; the server: %v", line, s.End())
 					default:
 						_, _ = r.ReadString('\n')
 					}
@@ -69,10 +56,6 @@ func TestFullDisk(t *testing.T) {
 				if line, err := r.ReadString('\n'); err != nil || !strings.HasPrefix(line, frees.reply) {
 					t.Errorf("%s on a full disk: %q, %v, want %s", frees.request, line, err, frees.reply)
 				}
-			}
-			s.Stop()
-			if err := <-ended; err != nil {
-				t.Error(err)
 			}
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestExitOfRemovedNode: a removed node ends with the exit code after which the service unit does
@@ -30,7 +31,7 @@ func TestExitOfRemovedNode(t *testing.T) {
 // TestDataOfNewerStreamd: an old program that is started on data of a newer one says so, and does
 // not call the data damaged.
 func TestDataOfNewerStreamd(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	data := filepath.Join(dir, "data")
 	serveOnce(t, dir, []string{"SET", "k", "v"})
 	log, _, err := aof.Open(aof.Options{Dir: data}, func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })

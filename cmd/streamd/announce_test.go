@@ -10,10 +10,11 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func TestAnnounce(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	socket, pidfile := filepath.Join(dir, "n"), filepath.Join(dir, "pid")
 	conn, err := net.ListenPacket("unixgram", socket)
 	if err != nil {

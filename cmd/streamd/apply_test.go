@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // definedServer is a server to which files are applied.
@@ -20,7 +20,7 @@ type definedServer struct {
 }
 
 func newDefinedServer(t *testing.T, commands ...string) definedServer {
-	sock, stop := startServer(t, shortDir(t), settings.Pair{Name: "enable-debug-command", Value: "yes"})
+	sock, stop := startServer(t, suite.ShortDir(t), "enable-debug-command yes")
 	s := definedServer{connectTo(t, sock), t}
 	t.Cleanup(stop)
 	t.Cleanup(s.Close)

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/bench"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // serveBench starts a server and returns the path of its socket.
 func serveBench(t *testing.T) string {
 	t.Helper()
-	sock, stop := startServer(t, shortDir(t), settings.Pair{Name: "requirepass", Value: "secret"})
+	sock, stop := startServer(t, suite.ShortDir(t), "requirepass secret")
 	t.Cleanup(stop)
 	return sock
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func connectTo(t *testing.T, sock string) *connect.Conn {
@@ -54,7 +55,7 @@ func connectingLines(t *testing.T) (lines [][]string) {
 
 // TestEveryToolConnectsAlike uses servers that refuse the login, so each tool ends there.
 func TestEveryToolConnectsAlike(t *testing.T) {
-	tcp, socket := newFakeNode(t), fakeNodeAt(t, "unix", filepath.Join(shortDir(t), "s"))
+	tcp, socket := newFakeNode(t), fakeNodeAt(t, "unix", filepath.Join(suite.ShortDir(t), "s"))
 	for _, n := range []*fakeNode{tcp, socket} {
 		n.answer("AUTH s3cret", "-WRONGPASS no\r\n")
 		n.answer("AUTH ann s3cret", "-WRONGPASS no\r\n")

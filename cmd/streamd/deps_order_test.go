@@ -134,6 +134,7 @@ resp < tests/history
 server/admin < tests/packaging
 tests/history < tests/torture
 server/executor < tests/executortest
+server, tests/suite < tests/inprocess
 server/executor, aof/crashfs < tests/combinations, server/internal/coldreadtest
 tests/executortest, cluster, cluster/nettest, aof/crashfs, tests/history < tests/simulation
 cmd/streamd, aof/crashfs, tests/history < tests/integration

@@ -102,7 +102,7 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 				t.Errorf("%s imports %s from a folder above its own", rel, own)
 			}
 			if own != pkg && !allowed[pkg][own] && (!test || !strings.HasPrefix(own, "aof") && own != "cluster/nettest" && own != "cluster/grouptest" && own != "cluster/store" && own != "server/servertest" && own != "tests/race" && own != "tests/suite" && own != "tests/s3test" && own != "server/machine/types" &&
-				own != "tests/executortest" && f.Name.Name != "machine_test") {
+				own != "tests/executortest" && own != "tests/inprocess" && f.Name.Name != "machine_test") {
 				t.Errorf("%s imports %s: the order does not allow it", rel, own)
 			}
 			continue

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"log/slog"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,33 +8,14 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // TestStatusCheck follows the advice of a finding, on a server whose clock was ahead.
 func TestStatusCheck(t *testing.T) {
-	dir := shortDir(t)
-	sock := filepath.Join(dir, "s")
-	st, _, err := settings.Load("", nil, []settings.Pair{
-		{Name: "port", Value: "0"}, {Name: "unixsocket", Value: sock}, {Name: "dir", Value: filepath.Join(dir, "data")},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	var days atomic.Int64
 	clock := func() time.Time { return time.Now().AddDate(0, 0, int(days.Load())) }
-	srv, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{FS: crashfs.New(), Clock: clock})
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error)
-	go func() { served <- srv.Serve() }()
-	defer func() {
-		srv.Stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	}()
+	sock := inprocess.Start(t, server.Options{FS: crashfs.New(), Clock: clock}).Socket
 	t.Setenv("STREAMD_PORT", "0")
 	t.Setenv("STREAMD_UNIXSOCKET", sock)
 	run := func(line string, wantCode int, want string) {

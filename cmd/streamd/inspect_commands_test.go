@@ -1,7 +1,6 @@
 package main
 
 import (
-	"log/slog"
 	"net"
 	"path/filepath"
 	"regexp"
@@ -12,29 +11,14 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // serverAt starts a server whose clock stands still. send returns the replies to requests.
 func serverAt(t *testing.T, ms int64) (dir string, send func(requests string) string) {
 	dir = t.TempDir()
-	socket := filepath.Join(dir, "s")
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: dir}, {Name: "unixsocket", Value: socket}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{Clock: func() time.Time { return time.UnixMilli(ms) }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error)
-	go func() { ended <- s.Serve() }()
-	t.Cleanup(func() {
-		s.Stop()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
+	clock := func() time.Time { return time.UnixMilli(ms) }
+	socket := inprocess.Start(t, server.Options{Clock: clock}, "dir "+dir).Socket
 	return dir, func(requests string) (replies string) {
 		c, err := net.Dial("unix", socket)
 		if err != nil {

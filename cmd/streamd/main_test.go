@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // streamd runs a command line that does not serve.
@@ -68,38 +69,12 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// startServer starts a server on dir; what it returns ends it.
-func startServer(t *testing.T, dir string, more ...settings.Pair) (sock string, stop func()) {
+// startServer starts a server on dir. The lines are settings.
+func startServer(t *testing.T, dir string, lines ...string) (sock string, stop func()) {
 	t.Helper()
-	sock = filepath.Join(dir, "s")
-	pairs := append([]settings.Pair{{Name: "port", Value: "0"}, {Name: "unixsocket", Value: sock}, {Name: "dir", Value: filepath.Join(dir, "data")}}, more...)
-	st, _, err := settings.Load("", nil, pairs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv, err := server.Open(st, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- srv.Serve() }()
-	return sock, func() {
-		srv.Stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// shortDir makes a directory whose path is short enough for a unix socket in it.
-func shortDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "streamd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return dir
+	lines = append([]string{"unixsocket " + filepath.Join(dir, "s"), "dir " + filepath.Join(dir, "data")}, lines...)
+	s := inprocess.Start(t, server.Options{}, lines...)
+	return s.Socket, func() { _ = s.End() } // Start reports the error
 }
 
 // serveOnce starts a server on dir, carries out commands and stops.
@@ -126,7 +101,7 @@ func dial(t *testing.T, sock string) net.Conn {
 }
 
 func TestCheckAndInspect(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	data := filepath.Join(dir, "data")
 	serveOnce(t, dir, []string{"XADD", "s", "1-1", "f", "v"}, []string{"SET", "k", "a b"}, []string{"SAVE"}, []string{"DEL", "k"})
 	if code, stdout, stderr := streamd("check", data); code != 0 || !strings.Contains(stdout, "no damage") {

@@ -12,14 +12,14 @@ import (
 
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestPing: ping finds the server with the settings that the server was started with, as in a
 // container.
 func TestPing(t *testing.T) {
-	dir := shortDir(t)
-	sock, stop := startServer(t, dir, settings.Pair{Name: "requirepass", Value: "secret"})
+	dir := suite.ShortDir(t)
+	sock, stop := startServer(t, dir, "requirepass secret")
 	defer stop()
 	ping := func(code int, want string, args ...string) {
 		t.Helper()
@@ -77,7 +77,7 @@ func TestPingHanging(t *testing.T) {
 // TestPingEncrypted pings a server that has a TLS port only. The certificate in the settings is
 // accepted although it names another host.
 func TestPingEncrypted(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	ca, err := peer.NewAuthority("test", time.Now())
 	if err == nil {
 		err = ca.Save(dir)
@@ -94,16 +94,12 @@ func TestPingEncrypted(t *testing.T) {
 	}
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	_ = l.Close()
-	pairs := []settings.Pair{
-		{Name: "tls-port", Value: port}, {Name: "tls-cert-file", Value: filepath.Join(dir, "server.crt")}, {Name: "tls-key-file", Value: filepath.Join(dir, "server.key")},
-		{Name: "tls-ca-cert-file", Value: filepath.Join(dir, "ca.crt")}, {Name: "tls-auth-clients", Value: "no"},
+	lines := []string{
+		"tls-port " + port, "tls-cert-file " + filepath.Join(dir, "server.crt"), "tls-key-file " + filepath.Join(dir, "server.key"),
+		"tls-ca-cert-file " + filepath.Join(dir, "ca.crt"), "tls-auth-clients no",
 	}
-	_, stop := startServer(t, dir, pairs...)
-	defer stop()
-	text := "port 0\n"
-	for _, p := range pairs {
-		text += p.Name + " " + p.Value + "\n"
-	}
+	startServer(t, dir, lines...)
+	text := "port 0\n" + strings.Join(lines, "\n") + "\n"
 	file := filepath.Join(dir, "a.conf")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

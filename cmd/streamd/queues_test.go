@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // oneBlank reduces the spaces between the columns of a table to one.
@@ -17,7 +19,7 @@ func oneBlank(table string) string {
 }
 
 func TestQueues(t *testing.T) {
-	sock, stop := startServer(t, shortDir(t))
+	sock, stop := startServer(t, suite.ShortDir(t))
 	defer stop()
 	t.Setenv("STREAMD_PORT", "0")
 	t.Setenv("STREAMD_UNIXSOCKET", sock)

@@ -87,7 +87,7 @@ func TestAdoptionOfReleaseData(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	for _, file := range files {
-		first, second := filepath.Join(shortDir(t), "data"), filepath.Join(shortDir(t), "data")
+		first, second := filepath.Join(suite.ShortDir(t), "data"), filepath.Join(suite.ShortDir(t), "data")
 		unpack(t, file, first)
 		unpack(t, file, second)
 		args, _ := nodeSettings(t, "--cluster-adopt", "yes", "--dir", second)

@@ -120,7 +120,7 @@ func TestHandback(t *testing.T) {
 	}
 	reader := p.client()
 	reader.send("XREAD", "BLOCK", "0", "STREAMS", "quiet", "$")
-	within(t, "the reader waits", func() bool { return c.number("clients", "blocked_clients") == 1 })
+	until(t, "the reader waits", func() bool { return c.number("clients", "blocked_clients") == 1 })
 	for _, commits := range []bool{false, true} {
 		mover.until(`*1[""]`, "HANDBACK", "START")
 		mover.script("SET brief v PX 50", "HANDBACK HOLD 3600000", "HANDBACK CHANGES")
@@ -152,7 +152,7 @@ func TestBackFromCluster(t *testing.T) {
 	for _, key := range keys {
 		w.until("+OK", "SET", key, "v")
 	}
-	within(t, "the command succeeds between changes of leaders", func() bool {
+	until(t, "the command succeeds between changes of leaders", func() bool {
 		out, err := command(t, binary, "import", c.nodes[1].addr, "--to", old.addr, "--back").CombinedOutput()
 		t.Logf("%s", out)
 		return err == nil
@@ -164,7 +164,7 @@ func TestBackFromCluster(t *testing.T) {
 		w.until(readOnlyReply, "SET", key, "w")
 	}
 	other := c.nodes[1].client()
-	within(t, "all shards accept writes again", func() bool {
+	until(t, "all shards accept writes again", func() bool {
 		w.do("REPLICAOF", "NO", "ONE")
 		other.do("REPLICAOF", "NO", "ONE")
 		return !slices.ContainsFunc(keys, func(key string) bool { return w.do("SET", key, "w").Err() != nil })

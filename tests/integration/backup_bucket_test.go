@@ -10,6 +10,7 @@ import (
 
 	"github.com/streamd/streamd/server/backup/objects"
 	"github.com/streamd/streamd/tests/s3test"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func TestSingleBackupsInBucket(t *testing.T) {
@@ -24,7 +25,7 @@ func TestSingleBackupsInBucket(t *testing.T) {
 	want := p.allOfS()
 	wantRestored := func(from string) {
 		t.Helper()
-		dir := shortDir(t)
+		dir := suite.ShortDir(t)
 		run(0, "", "restore", from, dir)
 		startTCP(t, binary, "--dir", dir).eventually(want, "XRANGE", "s", "-", "+")
 	}
@@ -57,11 +58,11 @@ func TestSingleBackupsInBucket(t *testing.T) {
 	if err := store.Delete(t.Context(), bad); err != nil {
 		t.Fatal(err)
 	}
-	run(1, bad+" is missing", "restore", target, shortDir(t))
+	run(1, bad+" is missing", "restore", target, suite.ShortDir(t))
 	if err := store.Put(t.Context(), bad, []byte("spoilt")); err != nil {
 		t.Fatal(err)
 	}
-	run(0, "damage: .*"+bad, "restore", target, shortDir(t), "--allow-damage")
+	run(0, "damage: .*"+bad, "restore", target, suite.ShortDir(t), "--allow-damage")
 	run(0, "replaced 1 damaged bundle", "backup", target, "--addr", p.addr, "--quick=false")
 
 	p.kill()

@@ -74,14 +74,14 @@ func spoilOldestBundle(t *testing.T, target, dir string) string {
 
 func TestBackupOfBundles(t *testing.T) {
 	t.Parallel()
-	p, target, dir := startTCP(t, binary), filepath.Join(shortDir(t), "target"), shortDir(t)
+	p, target, dir := startTCP(t, binary), filepath.Join(suite.ShortDir(t), "target"), suite.ShortDir(t)
 	p.addLastingBundles()
 	earlier := p.allOfS()
 	wantRun(t, 0, "backup 1 is complete", "backup", target, "--addr", p.addr)
 	wantRun(t, 0, "fetched 1 snapshot and 0 of", "backup", target, "--addr", p.addr)
 	wantRun(t, 1, `this snapshot needs \d+ bundles: use streamd backup`,
 		"restore", target+"/snapshots/00000001-1.snap", dir)
-	wantRun(t, 1, "holds backups", "--port", "0", "--unixsocket", shortDir(t)+"/s", "--dir", target)
+	wantRun(t, 1, "holds backups", "--port", "0", "--unixsocket", suite.ShortDir(t)+"/s", "--dir", target)
 	wantRun(t, 1, "needs an empty directory", "backup", p.givenDir(), "--addr", p.addr)
 
 	bad := spoilOldestBundle(t, target, target)
@@ -103,7 +103,7 @@ func TestBackupOfBundles(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRun(t, 0, "lacks manifests/00000003.json", "backup", "list", target)
-	wantRun(t, 0, "lacks manifests/00000003.json.*the state of backup 2", "restore", target, shortDir(t))
+	wantRun(t, 0, "lacks manifests/00000003.json.*the state of backup 2", "restore", target, suite.ShortDir(t))
 	p.addBundled(31, 40)
 	want := p.allOfS()
 	if p.kill(); startRestored(t, p.givenDir()).allOfS() != want {
@@ -113,7 +113,7 @@ func TestBackupOfBundles(t *testing.T) {
 
 func TestCheckOfBundles(t *testing.T) {
 	t.Parallel()
-	p, target := startTCP(t, binary), filepath.Join(shortDir(t), "target")
+	p, target := startTCP(t, binary), filepath.Join(suite.ShortDir(t), "target")
 	dir := p.givenDir()
 	p.addLastingBundles()
 	wantRun(t, 0, "is complete", "backup", target, "--addr", p.addr)
@@ -149,13 +149,13 @@ func TestCheckOfBundles(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRun(t, 1, "XDAMAGED DROP", "backup", target+"2", "--addr", p.addr)
-	wantRun(t, 1, "no complete backup", "restore", target+"2", shortDir(t))
+	wantRun(t, 1, "no complete backup", "restore", target+"2", suite.ShortDir(t))
 }
 
 func TestClusterBackupOfBundles(t *testing.T) {
 	suite.Long(t, "starts two clusters")
 	t.Parallel()
-	c, target := startTrio(t, binary), filepath.Join(shortDir(t), "target")
+	c, target := startTrio(t, binary), filepath.Join(suite.ShortDir(t), "target")
 	leader := c.leader()
 	leader.addLastingBundles()
 	wantRun(t, 0, "is complete", "backup", target, "--addr", leader.addr)

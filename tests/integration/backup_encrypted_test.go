@@ -73,7 +73,7 @@ func wantAllEncrypted(t *testing.T, target string) {
 // wantRestoredWithConfig restores a server, which must have a digest, the user ann and a setting.
 func wantRestoredWithConfig(t *testing.T, digest, backup string, flags ...string) {
 	t.Helper()
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	wantRun(t, 0, "has the state", append([]string{"restore", backup, dir, "--with-users", "--with-settings"}, flags...)...)
 	p := startStreamd(t, binary, "--dir", dir)
 	defer p.kill()
@@ -88,7 +88,7 @@ func wantRestoredWithConfig(t *testing.T, digest, backup string, flags ...string
 func TestEncryptedBackupOfServer(t *testing.T) {
 	suite.Long(t, "package backup tests the format")
 	t.Parallel()
-	u, dir := newUploads(t), filepath.Join(shortDir(t), "new")
+	u, dir := newUploads(t), filepath.Join(suite.ShortDir(t), "new")
 	oldKey, oldFile := newBackupKey(t)
 	key, file := newBackupKey(t)
 	p := startTCP(t, binary, "--user", "ann on >annspassword +@all", "--slowlog-max-len", "77")
@@ -167,7 +167,7 @@ func TestEncryptedBackupOfCluster(t *testing.T) {
 	wantRestoredWithConfig(t, digest, u.dir, "--identity", file)
 	startRestored(t, u.dir, "--cluster", "--with-users", "--identity", file).eventually("OK", "AUTH", "ann", "annspassword")
 
-	node, salvaged := c.nodes[0].givenDir(), shortDir(t)+"/salvaged"
+	node, salvaged := c.nodes[0].givenDir(), suite.ShortDir(t)+"/salvaged"
 	accept := wantRun(t, 0, `--accept (\S+)`, "cluster", "salvage", node)[1]
 	wantRun(t, 0, "is complete", "cluster", "salvage", node, "--accept", accept, "--to", salvaged, "--backup-recipient", key)
 	wantRun(t, 0, "no damage", "backup", "verify", salvaged, "--identity", file)
@@ -200,7 +200,7 @@ func TestEncryptedBackupAfterConflictInBucket(t *testing.T) {
 func TestPlainBackupHasUsersOnRequest(t *testing.T) {
 	suite.Long(t, "it runs a dozen programs")
 	t.Parallel()
-	p, target := startTCP(t, binary), shortDir(t)
+	p, target := startTCP(t, binary), suite.ShortDir(t)
 	key, file := newBackupKey(t)
 	p.addLastingBundles()
 	p.client().runLines("ACL SETUSER ann on >annspassword +@all", "ACL SETUSER cron on >pw +xbackup",
@@ -208,8 +208,8 @@ func TestPlainBackupHasUsersOnRequest(t *testing.T) {
 	asCron := []string{"backup", target, "--addr", p.addr, "--user", "cron", "--password", "pw"}
 	wantRun(t, 0, "is complete", asCron...)
 	wantRun(t, 1, `NOPERM.*\+acl\|list`, append(asCron, "--backup-users", "yes")...)
-	wantRun(t, 1, "has no users", "restore", target, shortDir(t), "--with-users")
-	wantRun(t, 1, "is not encrypted", "restore", target, shortDir(t), "--identity", file)
+	wantRun(t, 1, "has no users", "restore", target, suite.ShortDir(t), "--with-users")
+	wantRun(t, 1, "is not encrypted", "restore", target, suite.ShortDir(t), "--identity", file)
 	wantRun(t, 1, "has plain backups", "backup", target, "--addr", p.addr, "--backup-recipient", key)
 
 	if err := os.Truncate(spoilOldestBundle(t, target, target), 100); err != nil {
@@ -217,7 +217,7 @@ func TestPlainBackupHasUsersOnRequest(t *testing.T) {
 	}
 	wantRun(t, 0, "replaced 1 damaged", "backup", target, "--addr", p.addr, "--quick", "--backup-users", "yes")
 	wantRestoredWithConfig(t, p.client().do("DEBUG", "DIGEST").String(), target)
-	wantRun(t, 0, "only --with-users restores", "restore", target, shortDir(t))
+	wantRun(t, 0, "only --with-users restores", "restore", target, suite.ShortDir(t))
 	config := target + "/snapshots/00000002-0.config"
 	if bytes.Contains(contentsBelow(t, target)[config], []byte("topsecret")) {
 		t.Error("the backup has a secret setting")
@@ -226,13 +226,13 @@ func TestPlainBackupHasUsersOnRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRun(t, 1, "config is missing", "backup", "verify", target)
-	wantRun(t, 1, "config is missing", "restore", target, shortDir(t), "--with-users")
+	wantRun(t, 1, "config is missing", "restore", target, suite.ShortDir(t), "--with-users")
 }
 
 func TestExportsAreAudited(t *testing.T) {
 	t.Parallel()
 	p := startTCP(t, binary, newUploads(t).settings()...)
-	wantRun(t, 0, "is complete", "backup", shortDir(t), "--addr", p.addr)
+	wantRun(t, 0, "is complete", "backup", suite.ShortDir(t), "--addr", p.addr)
 	p.client().send("SYNC")
 	c := p.client()
 	c.runLines("XBACKUP TAKEOVER", "ACL SETUSER ann on >pw", "AUTH ann pw")

@@ -42,7 +42,7 @@ func TestHistoryOfEmptyReplacementIsForgotten(t *testing.T) {
 	restored.eventually("OK", "XBACKUP", "TAKEOVER")
 	u.await(restored)
 	forget(1, "nothing was deleted", 2)
-	wantRun(t, 1, "unrelated", "restore", u.dir, shortDir(t))
+	wantRun(t, 1, "unrelated", "restore", u.dir, suite.ShortDir(t))
 	forget(0, "deleted history", 2, "--yes")
 	startRestored(t, u.dir).client().want(":1", "XLEN", "jobs")
 	u.check(2)

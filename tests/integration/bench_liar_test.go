@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // liar stands between a client and an honest server, one for each connection, and carries commands one by one.
@@ -167,7 +168,7 @@ func (l *liar) serve(tell lie) {
 // listenLiar serves the lie on a socket in front of the server at backend.
 func listenLiar(t *testing.T, backend string, tell lie) (sock string) {
 	t.Helper()
-	sock = filepath.Join(shortDir(t), "s")
+	sock = filepath.Join(suite.ShortDir(t), "s")
 	listener, err := net.Listen("unix", sock)
 	if err != nil {
 		t.Fatal(err)

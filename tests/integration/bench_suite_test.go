@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/streamd/streamd/bench"
 	"github.com/streamd/streamd/tests/suite"
@@ -98,26 +97,17 @@ func TestBenchSuiteRefuses(t *testing.T) {
 // TestBenchSuiteInterrupted stops a suite in the middle: its servers are gone with it, and so are their files.
 func TestBenchSuiteInterrupted(t *testing.T) {
 	dir := t.TempDir()
-	cmd := command(t, plainBinary, "bench", "suite", "--redis", plainBinary, "--only", "^XADD", "--dir", dir)
-	var out syncBuffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	for deadline := time.Now().Add(replyTimeout); ; time.Sleep(10 * time.Millisecond) {
-		if data, _ := filepath.Glob(filepath.Join(dir, "*", "*", "lock")); len(data) == 2 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no servers:\n%s", &out)
-		}
-	}
+	cmd := suite.Start(t, command(t, plainBinary, "bench", "suite", "--redis", plainBinary, "--only", "^XADD", "--dir", dir))
+	cmd.Until("two servers run", func() bool {
+		data, _ := filepath.Glob(filepath.Join(dir, "*", "*", "lock"))
+		return len(data) == 2
+	})
 	if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
 	err := cmd.Wait()
-	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(out.String(), "interrupted") {
-		t.Errorf("%v\n%s", err, &out)
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(cmd.Log.String(), "interrupted") {
+		t.Errorf("%v\n%s", err, cmd.Log)
 	}
 	isEmpty(t, dir)
 }

@@ -290,7 +290,7 @@ func TestBenchWaits(t *testing.T) {
 					}
 					return l.number(2), true
 				}
-				honest := host(t, crashfs.New(), server.Options{}, "appendonly", "no")
+				honest := host(t, crashfs.New(), server.Options{}, "appendonly no")
 				target := bench.Target{Name: "liar", Addr: listenLiar(t, honest.sock, claim), PID: os.Getpid(), Wait: 1}
 				_, err := bench.Run(context.Background(), target, brief(bench.Spec{Load: load}), nil)
 				switch {

@@ -197,7 +197,7 @@ func TestGoRedisScanAndLocks(t *testing.T) {
 			equal(t, "unlock", must[int](t)(unlock.Run(ctx, c, []string{"lock"}, token).Int()), i)
 		}
 		equal(t, "third", lock(t)(c.SetNX(ctx, "lock", "carol", 5*time.Millisecond).Result()), true)
-		within(t, "the lock expires", func() bool { return lock(t)(c.SetNX(ctx, "lock", "dave", 0).Result()) })
+		until(t, "the lock expires", func() bool { return lock(t)(c.SetNX(ctx, "lock", "dave", 0).Result()) })
 	})
 }
 

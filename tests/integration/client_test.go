@@ -56,18 +56,6 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// within polls until ok, and fails the test when that takes too long.
-func within(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(replyTimeout); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", replyTimeout, what)
-		}
-	}
-}
-
 // idsOf are the ids of entries, with * behind those that were deleted while they were pending.
 func idsOf(entries []redis.XMessage) string {
 	var b []string
@@ -296,7 +284,7 @@ func TestGoRedisBlockingReads(t *testing.T) {
 		must[string](t)(c.XGroupCreate(ctx, "s", "g", "$").Result())
 		blocked := func(n int) {
 			t.Helper()
-			within(t, fmt.Sprintf("%d blocked clients", n), func() bool {
+			until(t, fmt.Sprintf("%d blocked clients", n), func() bool {
 				return strings.Contains(must[string](t)(c.Info(ctx, "clients").Result()), fmt.Sprintf("\r\nblocked_clients:%d\r\n", n))
 			})
 		}

@@ -47,7 +47,7 @@ func TestClockGoesBack(t *testing.T) {
 		c.want("*-1", "XREAD", "BLOCK", "5", "STREAMS", "s", "$")
 		if i%2 == 1 {
 			before := c.do("DEBUG", "DIGEST").String()
-			if err := h.end(); err != nil {
+			if err := h.End(); err != nil {
 				t.Fatal(err)
 			}
 			fs = fs.Killed()

@@ -61,7 +61,7 @@ func TestClusterBackup(t *testing.T) {
 	client.want(`+OK`, "SET", "lock", "mine", "EX", "100000")
 	want := leader.digest()
 
-	file := filepath.Join(shortDir(t), "all.backup")
+	file := filepath.Join(suite.ShortDir(t), "all.backup")
 	if code, out := runStreamd(t, "cluster", "backup", file, "--addr", c.nodes[1].addr); code != 0 || !strings.Contains(out, "read back and whole") {
 		t.Fatalf("backup: code %d, %s", code, out)
 	}
@@ -94,7 +94,7 @@ func TestClusterBackup(t *testing.T) {
 	if err := os.WriteFile(file, damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out := runStreamd(t, "restore", file, filepath.Join(shortDir(t), "data")); code != 1 || !strings.Contains(out, "is damaged") {
+	if code, out := runStreamd(t, "restore", file, filepath.Join(suite.ShortDir(t), "data")); code != 1 || !strings.Contains(out, "is damaged") {
 		t.Errorf("restored a damaged backup: code %d, %s", code, out)
 	}
 	salvage(t, c)
@@ -110,7 +110,7 @@ func TestBackupOfSeveralShards(t *testing.T) {
 	for i := range 300 {
 		must[string](t)(load.Set(t.Context(), fmt.Sprint("key", i), i, 0).Result())
 	}
-	file := filepath.Join(shortDir(t), "all.backup")
+	file := filepath.Join(suite.ShortDir(t), "all.backup")
 	if code, out := runStreamd(t, "cluster", "backup", file, "--addr", c.nodes[0].addr); code != 0 {
 		t.Fatalf("backup: code %d, %s", code, out)
 	}
@@ -152,7 +152,7 @@ func TestSalvageOfSeveralShards(t *testing.T) {
 	if code != 0 || accept == nil || strings.Count(out, "  entry ") != 9 || !strings.HasSuffix(strings.Split(out, "\n")[3], dirs[0]) {
 		t.Fatalf("salvage: code %d, %s", code, out)
 	}
-	file := filepath.Join(shortDir(t), "last.backup")
+	file := filepath.Join(suite.ShortDir(t), "last.backup")
 	if code, out := runStreamd(t, "cluster", "salvage", dirs[0], "--to", file, "--accept", accept[1]); code != 1 || !strings.Contains(out, "and --accept wants") {
 		t.Errorf("salvaged the copies that stayed behind: code %d, %s", code, out)
 	}
@@ -175,7 +175,8 @@ func TestSalvageOfSeveralShards(t *testing.T) {
 // startRestored starts a server, or with --cluster a node, from a backup.
 func startRestored(t *testing.T, file string, how ...string) *process {
 	t.Helper()
-	p := &process{t: t, path: binary, dir: shortDir(t), addr: freeAddr(t)}
+	p := newProcess(t, binary)
+	p.addr = freeAddr(t)
 	data := filepath.Join(p.dir, "data")
 	if code, out := runStreamd(t, append([]string{"restore", file, data}, how...)...); code != 0 {
 		t.Fatalf("restore: code %d, %s", code, out)
@@ -184,15 +185,12 @@ func startRestored(t *testing.T, file string, how ...string) *process {
 		t.Errorf("check: code %d, %s", code, out)
 	}
 	_, port, _ := net.SplitHostPort(p.addr)
-	p.sock = filepath.Join(p.dir, "s")
 	p.args = []string{"--port", port, "--unixsocket", p.sock, "--dir", data, "--enable-debug-command", "yes"}
 	if len(how) > 0 {
 		_, peers, _ := net.SplitHostPort(freeAddr(t))
 		p.args = append(p.args, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", peers)
 	}
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 // salvage loses all nodes but one.
@@ -213,7 +211,7 @@ func salvage(t *testing.T, c *trio) {
 	if code != 0 || at == nil || !strings.Contains(out, "--accept 1="+at[2]+"\n") {
 		t.Fatalf("salvage: code %d, %s", code, out)
 	}
-	file := filepath.Join(shortDir(t), "last.backup")
+	file := filepath.Join(suite.ShortDir(t), "last.backup")
 	for _, refused := range []struct {
 		accept []string
 		code   int

@@ -12,21 +12,16 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// followBy has a cluster follow a source with `streamd import --follow`, and ends the display.
+// followBy has a server follow a source with `streamd import --follow`, and ends the display.
 func followBy(t *testing.T, source, node *process, more ...string) {
 	t.Helper()
-	cmd := command(t, binary, append([]string{"import", source.addr, "--to", node.addr, "--follow"}, more...)...)
-	out := &syncBuffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	within(t, "progress is shown", func() bool { return out.String() != "" })
+	cmd := suite.Start(t, command(t, binary, append([]string{"import", source.addr, "--to", node.addr, "--follow"}, more...)...))
+	until(t, "progress is shown", func() bool { return cmd.Log.String() != "" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "goes on following") {
-		t.Fatalf("%v\n%s", err, out)
+	if err := cmd.Wait(); err != nil || !strings.Contains(cmd.Log.String(), "goes on following") {
+		t.Fatalf("%v\n%s", err, cmd.Log)
 	}
 }
 
@@ -82,7 +77,7 @@ func TestClusterFollows(t *testing.T) {
 			defer stop()
 			goesOn := func() {
 				since := rounds.Load()
-				within(t, "all shards have stored more", func() bool {
+				until(t, "all shards have stored more", func() bool {
 					from.do("SET", "caught up", "?")
 					n, _ := from.do("WAIT", fmt.Sprint(shards), "100").Int()
 					return n >= int64(shards) && rounds.Load() > since+50
@@ -106,7 +101,7 @@ func TestClusterFollows(t *testing.T) {
 			}
 			if shards > 1 {
 				c.spread(shards)
-				within(t, "the key of database 3 is counted as left out", func() bool {
+				until(t, "the key of database 3 is counted as left out", func() bool {
 					left := 0
 					for _, p := range c.nodes {
 						left += strings.Count(string(p.client().do("INFO", "replication").Text), "import_skipped:1\r")
@@ -119,7 +114,7 @@ func TestClusterFollows(t *testing.T) {
 			if shards > 1 {
 				switching = append(switching, "--accept-skipped")
 			}
-			within(t, "the switch is made", func() bool {
+			until(t, "the switch is made", func() bool {
 				code, out := runStreamd(t, switching...)
 				if code != 0 && !strings.Contains(out, "has no connection") {
 					t.Fatal(out)
@@ -128,7 +123,7 @@ func TestClusterFollows(t *testing.T) {
 			})
 			stop()
 			for _, p := range c.nodes {
-				within(t, "each node has the user", func() bool { return slices.Contains(textsIn(p.client().do("ACL", "USERS")), "ann") })
+				until(t, "each node has the user", func() bool { return slices.Contains(textsIn(p.client().do("ACL", "USERS")), "ann") })
 				p.client().want("+OK", "AUTH", "ann", "secret")
 			}
 			importing(t, 0, source, c.nodes[0], append(only, "--verify")...)

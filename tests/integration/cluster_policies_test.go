@@ -56,7 +56,7 @@ func TestClusterPolicies(t *testing.T) {
 	c.nodes[1].eventually("cluster_state:ok", "CLUSTER", "INFO")
 	visible(t, c.nodes, "20s")
 
-	file := filepath.Join(shortDir(t), "all.backup")
+	file := filepath.Join(suite.ShortDir(t), "all.backup")
 	if code, out := runStreamd(t, "cluster", "backup", file, "--addr", c.nodes[0].addr); code != 0 {
 		t.Fatalf("backup: code %d, %s", code, out)
 	}

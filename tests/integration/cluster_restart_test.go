@@ -133,7 +133,7 @@ func TestClusterStartsAgain(t *testing.T) {
 			all.Wait()
 			for i, p := range nodes {
 				select {
-				case <-p.done:
+				case <-p.cmd.Done:
 					t.Fatalf("%s: a node has ended\n%s", round.name, p.log)
 				default:
 				}

@@ -26,7 +26,7 @@ func TestNodeClusterKills(t *testing.T) {
 		args = append(args, p.addr)
 	}
 	cmd := command(t, node, args...)
-	stderr := &syncBuffer{}
+	stderr := &suite.Log{}
 	cmd.Stderr = stderr
 	in, out := must[io.WriteCloser](t)(cmd.StdinPipe()), must[io.ReadCloser](t)(cmd.StdoutPipe())
 	if err := cmd.Start(); err != nil {
@@ -89,7 +89,7 @@ func TestRedisCLICluster(t *testing.T) {
 	eventually := func(p *process, want string, args ...string) {
 		t.Helper()
 		got := ""
-		within(t, strings.Join(args, " "), func() bool {
+		until(t, strings.Join(args, " "), func() bool {
 			got = run(p, args...)
 			return !strings.HasPrefix(got, "CLUSTERDOWN ") && !strings.HasPrefix(got, "TRYAGAIN ")
 		})
@@ -101,12 +101,12 @@ func TestRedisCLICluster(t *testing.T) {
 			key := fmt.Sprint(round, i)
 			eventually(p, "1-1\n", "-c", "XADD", key, "1-1", "a", "b")
 			eventually(p, "1\n", "-c", "-3", "XLEN", key)
-			within(t, "a redirected pipe", func() bool {
+			until(t, "a redirected pipe", func() bool {
 				leads := c.leader() == p
 				piped := runTool(t, "SET n"+key+" x\nGET n"+key+"\n", cli, "-c", "-p", port(p))
 				return strings.HasSuffix(piped, "OK\nx\n") && strings.Contains(piped, "-> Redirected to slot [") != leads
 			})
-			within(t, "MOVED from all but the leader", func() bool {
+			until(t, "MOVED from all but the leader", func() bool {
 				leader := c.leader()
 				moved := regexp.MustCompile(`^MOVED \d+ ` + regexp.QuoteMeta(leader.addr) + `\n`).MatchString(run(p, "GET", "n"+key))
 				return moved == (p != leader)
@@ -122,7 +122,7 @@ func TestRedisCLICluster(t *testing.T) {
 	c.nodes = without(c.nodes, dead)
 	c.leader()
 	// Both survivors know: the others no longer send anybody to the dead.
-	within(t, "redirects to the new leader", func() bool {
+	until(t, "redirects to the new leader", func() bool {
 		for _, p := range c.nodes {
 			if run(p, "-c", "GET", "nwhole0") != "x\n" {
 				return false
@@ -170,7 +170,7 @@ func checkTopology(t *testing.T, cli string, p *process) {
 		{[]string{"call", p.addr, "PING"}, []string{": PONG\n"}},
 	} {
 		args := append([]string{"--cluster"}, test.words...)
-		within(t, strings.Join(args, " "), func() bool {
+		until(t, strings.Join(args, " "), func() bool {
 			out, err := command(t, cli, args...).CombinedOutput()
 			for _, want := range test.want {
 				if err != nil || !strings.Contains(string(out), want) {

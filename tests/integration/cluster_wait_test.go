@@ -33,7 +33,7 @@ func TestClusterWait(t *testing.T) {
 	}
 	stop(syscall.SIGSTOP)
 	t.Cleanup(func() { _ = stopped.cmd.Process.Signal(syscall.SIGCONT) })
-	within(t, "the follower stands still", func() bool { // its threads run on until one takes the signal
+	until(t, "the follower stands still", func() bool { // its threads run on until one takes the signal
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(stopped.cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)
 		return err == nil && pid > 0
@@ -44,7 +44,7 @@ func TestClusterWait(t *testing.T) {
 	client.want(":1", "WAIT", "2", "100")
 	client.want(":1", "WAIT", "1", "0")
 	client.want("*2[:1, :1]", "WAITAOF", "1", "2", "100")
-	within(t, "a follower that falls behind in INFO", func() bool {
+	until(t, "a follower that falls behind in INFO", func() bool {
 		lags := 0
 		for _, fields := range client.infoLines("cluster").replicas() {
 			if fields["lag"] != "0" && fields["lag_ms"] != "0" && fields["votes"] == "1" {
@@ -54,14 +54,14 @@ func TestClusterWait(t *testing.T) {
 		return lags == 1
 	})
 	client.send("WAIT", "2", "0")
-	within(t, "a waiter", func() bool {
+	until(t, "a waiter", func() bool {
 		return strings.Contains(string(other.do("INFO", "clients").Text), "blocked_clients:1\r\n")
 	})
 	stop(syscall.SIGCONT)
 	if v := client.read(); v.String() != ":2" {
 		t.Errorf("WAIT for a follower that went on answers %s", v)
 	}
-	within(t, "nobody behind", func() bool {
+	until(t, "nobody behind", func() bool {
 		for _, fields := range client.infoLines("cluster").replicas() {
 			if fields["lag"] != "0" {
 				return false
@@ -124,7 +124,7 @@ func TestClusterFigures(t *testing.T) {
 	}
 	for _, p := range c.nodes {
 		client := p.client()
-		within(t, "everything applied", func() bool {
+		until(t, "everything applied", func() bool {
 			return client.infoLines("cluster")["cluster_shard0_applied"] == writer.infoLines("cluster")["cluster_shard0_applied"]
 		})
 		lines := client.infoLines("cluster")
@@ -194,7 +194,7 @@ func TestClusterFiguresOfClients(t *testing.T) {
 	if v, err := rdb.Do(ctx, "WAITAOF", 1, 2, 10000).Int64Slice(); err != nil || !slices.Equal(v, []int64{1, 2}) {
 		t.Errorf("WAITAOF: %v, %v", v, err)
 	}
-	within(t, "links", func() bool {
+	until(t, "links", func() bool {
 		links, err := rdb.ClusterLinks(ctx).Result()
 		if err != nil {
 			t.Fatal(err)

@@ -12,11 +12,12 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/tests/s3test"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestLockedBucket follows the sections on locked buckets in docs/backups.md and docs/restore.md.
 func TestLockedBucket(t *testing.T) {
-	s3, dir := s3test.StartMinIO(t), shortDir(t)
+	s3, dir := s3test.StartMinIO(t), suite.ShortDir(t)
 	if _, err := exec.LookPath("mc"); err != nil {
 		missing(t, "mc, the client of MinIO, is not in PATH")
 	}

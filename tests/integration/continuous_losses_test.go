@@ -39,7 +39,7 @@ func TestLostAndCutObjectsAreSentAgain(t *testing.T) {
 			t.Fatalf("%s: %s\n%s", loss.files, reply, p.log)
 		}
 		u.await(p)
-		wantRun(t, 0, "", "restore", u.dir, shortDir(t), "--identity", keyFile)
+		wantRun(t, 0, "", "restore", u.dir, suite.ShortDir(t), "--identity", keyFile)
 	}
 }
 

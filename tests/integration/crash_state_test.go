@@ -119,8 +119,8 @@ func TestStateSurvives(t *testing.T) {
 		{"rewrite", func(c *client) { rewrite(t, c) }},
 		{"rewrite and kill -9", func(c *client) { rewrite(t, c); p.restart() }},
 		{"SAVE and kill -9", func(c *client) { c.want("+OK", "SAVE"); p.restart() }},
-		{"SHUTDOWN SAVE", func(c *client) { c.send("SHUTDOWN", "SAVE"); <-p.done; p.start() }},
-		{"SHUTDOWN NOSAVE", func(c *client) { c.send("SHUTDOWN", "NOSAVE"); <-p.done; p.start() }},
+		{"SHUTDOWN SAVE", func(c *client) { c.send("SHUTDOWN", "SAVE"); <-p.cmd.Done; p.start() }},
+		{"SHUTDOWN NOSAVE", func(c *client) { c.send("SHUTDOWN", "NOSAVE"); <-p.cmd.Done; p.start() }},
 		{"appendonly no, after SAVE", func(c *client) { c.want("+OK", "SAVE"); p.restart("--appendonly", "no") }},
 		{"a second rewrite and SIGTERM", func(c *client) { p.restart(); rewrite(t, p.client()); orderly() }},
 	} {

@@ -23,46 +23,15 @@ type demo struct {
 	t    *testing.T
 	dir  string
 	port int
-	cmd  *exec.Cmd
-	out  *syncBuffer
-	done chan struct{}
+	cmd  *suite.Process
 }
-
-const demoPatience = time.Minute
 
 func startDemo(t *testing.T, dir string, port int) *demo {
 	t.Helper()
-	d := &demo{t: t, dir: dir, port: port, out: &syncBuffer{}, done: make(chan struct{})}
-	d.cmd = exec.Command(binary, "cluster", "demo", "--dir", dir, "--port", strconv.Itoa(port))
-	d.cmd.Stdout, d.cmd.Stderr = d.out, d.out
-	if err := d.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = d.cmd.Wait()
-		close(d.done)
-	}()
-	t.Cleanup(func() {
-		_ = d.cmd.Process.Signal(syscall.SIGTERM)
-		<-d.done
-	})
-	d.until("the cluster is up", func() bool { return strings.Contains(d.out.String(), "Ctrl-C ends all of them") })
-	return d
-}
-
-// until waits for something.
-func (d *demo) until(what string, holds func() bool) {
-	d.t.Helper()
-	for deadline := time.Now().Add(demoPatience); !holds(); {
-		select {
-		case <-d.done:
-			d.t.Fatalf("the demo has ended before %s:\n%s", what, d.out)
-		case <-time.After(50 * time.Millisecond):
-		}
-		if time.Now().After(deadline) {
-			d.t.Fatalf("not within %s: %s\n%s", demoPatience, what, d.out)
-		}
-	}
+	cmd := suite.Start(t, exec.Command(binary, "cluster", "demo", "--dir", dir, "--port", strconv.Itoa(port)))
+	t.Cleanup(func() { cmd.Stop(syscall.SIGTERM) })
+	cmd.Until("the cluster is up", func() bool { return strings.Contains(cmd.Log.String(), "Ctrl-C ends all of them") })
+	return &demo{t: t, dir: dir, port: port, cmd: cmd}
 }
 
 // ask runs a command of `streamd cluster` at one of the nodes, counted from 0.
@@ -101,7 +70,7 @@ func (d *demo) leader(as int) int {
 func (d *demo) eventually(want string, words ...string) {
 	d.t.Helper()
 	node := 0
-	d.until(want+" to "+strings.Join(words, " "), func() bool {
+	d.cmd.Until(want+" to "+strings.Join(words, " "), func() bool {
 		node = (node + 1) % 3
 		conn, err := net.Dial("tcp", d.addr(node))
 		if err != nil {
@@ -117,7 +86,7 @@ func (d *demo) eventually(want string, words ...string) {
 // processes are the ids in what the demo printed first.
 func (d *demo) processes() []int {
 	var ids []int
-	for _, m := range regexp.MustCompile(`process (\d+)`).FindAllStringSubmatch(d.out.String(), -1) {
+	for _, m := range regexp.MustCompile(`process (\d+)`).FindAllStringSubmatch(d.cmd.Log.String(), -1) {
 		id, _ := strconv.Atoi(m[1])
 		ids = append(ids, id)
 	}
@@ -127,14 +96,8 @@ func (d *demo) processes() []int {
 // stop ends it as Ctrl-C does.
 func (d *demo) stop() {
 	d.t.Helper()
-	_ = d.cmd.Process.Signal(syscall.SIGINT)
-	select {
-	case <-d.done:
-	case <-time.After(demoPatience):
-		d.t.Fatalf("no end after SIGINT:\n%s", d.out)
-	}
-	if code := d.cmd.ProcessState.ExitCode(); code != 0 {
-		d.t.Errorf("exit code %d:\n%s", code, d.out)
+	if code := d.cmd.Stop(syscall.SIGINT); code != 0 {
+		d.t.Errorf("exit code %d:\n%s", code, d.cmd.Log)
 	}
 	for _, id := range d.processes() {
 		if err := syscall.Kill(id, 0); !errors.Is(err, syscall.ESRCH) {
@@ -153,14 +116,14 @@ func TestDemo(t *testing.T) {
 	}
 	d.eventually("OK", "SET", "k", "v")
 	first := -1
-	d.until("a leader", func() bool { first = d.leader(0); return first >= 0 })
+	d.cmd.Until("a leader", func() bool { first = d.leader(0); return first >= 0 })
 	other := (first + 1) % 3
 	killed := d.processes()[first]
 	if err := syscall.Kill(killed, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	name := string(rune('a' + first))
-	d.until("the leader's end", func() bool { return strings.Contains(d.out.String(), "node "+name+" was ended") })
+	d.cmd.Until("the leader's end", func() bool { return strings.Contains(d.cmd.Log.String(), "node "+name+" was ended") })
 	d.eventually("v", "GET", "k")
 	d.eventually("OK", "SET", "k", "w")
 	allOnline := func() bool { // as the node itself sees it, and another one
@@ -171,16 +134,16 @@ func TestDemo(t *testing.T) {
 		}
 		return true
 	}
-	d.until("the killed node's return", allOnline)
+	d.cmd.Until("the killed node's return", allOnline)
 
 	if text, err := d.ask(first, "remove", name); err != nil {
 		t.Fatalf("remove: %s (%v)", text, err)
 	}
-	d.until("the removed node's end", func() bool { return strings.Contains(d.out.String(), "node "+name+" has ended by itself") })
+	d.cmd.Until("the removed node's end", func() bool { return strings.Contains(d.cmd.Log.String(), "node "+name+" has ended by itself") })
 	if err := os.RemoveAll(filepath.Join(d.dir, name, "data")); err != nil {
 		t.Fatal(err)
 	}
-	d.until("the removed node's return as a new one", allOnline)
+	d.cmd.Until("the removed node's return as a new one", allOnline)
 	d.stop()
 
 	d = startDemo(t, d.dir, d.port)
@@ -192,14 +155,14 @@ func TestDemo(t *testing.T) {
 
 	d = startDemo(t, d.dir, d.port)
 	d.eventually("w", "GET", "k")
-	d.until("the removed node stays away", func() bool { return strings.Contains(d.out.String(), "Remove "+filepath.Join(d.dir, name, "data")) })
+	d.cmd.Until("the removed node stays away", func() bool { return strings.Contains(d.cmd.Log.String(), "Remove "+filepath.Join(d.dir, name, "data")) })
 	if text, err := d.ask(other, "status"); err != nil || !strings.Contains(text, "2, all online") {
 		t.Errorf("status: %s (%v)", text, err)
 	}
 	if err := os.RemoveAll(filepath.Join(d.dir, name, "data")); err != nil {
 		t.Fatal(err)
 	}
-	d.until("its return as a new one", allOnline)
+	d.cmd.Until("its return as a new one", allOnline)
 	d.stop()
 	for _, name := range []string{"a", "b", "c"} {
 		log, err := os.ReadFile(filepath.Join(d.dir, name, "log"))

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -266,10 +265,7 @@ func cut(s string) string {
 // startRedisAt starts the real redis-server at path.
 func startRedisAt(t *testing.T, path string) *process {
 	t.Helper()
-	p := &process{t: t, path: path, dir: shortDir(t)}
-	p.sock = p.dir + string(os.PathSeparator) + "s"
+	p := newProcess(t, path)
 	p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", p.dir, "--save", "", "--appendonly", "no"}
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }

@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/streamd/streamd/tests/s3test"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const workstation = "your workstation"
@@ -40,7 +41,7 @@ type drill struct {
 
 func newDrill(t *testing.T) *drill {
 	tool(t, "redis-cli")
-	d := &drill{t: t, s3: s3test.Start(t), machines: shortDir(t), port: freePorts(t), trio: trio{t: t}}
+	d := &drill{t: t, s3: s3test.Start(t), machines: suite.ShortDir(t), port: freePorts(t), trio: trio{t: t}}
 	d.identity = must[*age.X25519Identity](t)(age.GenerateX25519Identity()) //nolint:staticcheck // most keys in use are of this kind
 	local := []string{
 		"age1…", d.identity.Recipient().String(), "s3://backups/orders", d.s3.Target("orders"), "bind *", "bind 127.0.0.1",
@@ -142,8 +143,7 @@ func (d *drill) start(machine string) {
 		file, "--unixsocket", p.sock, "--http-port", "0", "--enable-debug-command", "yes", "--stream-disk-reserve", "1mb",
 		"--backup-endpoint", d.s3.Endpoint, "--backup-interval", "200ms",
 	}, patientNodes()...)
-	p.start()
-	d.t.Cleanup(p.kill)
+	p.launch()
 	d.nodes = append(d.nodes, p)
 }
 
@@ -195,5 +195,5 @@ func TestDisasterRecoveryPage(t *testing.T) {
 	}
 	d.follow("## Salvage", "Salvage only once")
 	wantRun(t, 0, "users: 2.*20 entries",
-		"restore", filepath.Join(d.machines, workstation, "last.backup"), shortDir(t), "--cluster", "--with-users")
+		"restore", filepath.Join(d.machines, workstation, "last.backup"), suite.ShortDir(t), "--cluster", "--with-users")
 }

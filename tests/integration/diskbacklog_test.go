@@ -77,9 +77,9 @@ func TestBackupRightAfterDropOfDamage(t *testing.T) {
 	c.want("+OK", "CONFIG", "SET", "maxmemory", "0")
 	c.want("+OK", "SAVE")
 	(&gatedDisk{dir: p.givenDir()}).damage(t, "entry50.")
-	wantRun(t, 1, "XDAMAGED DROP", "backup", filepath.Join(shortDir(t), "target"), "--addr", p.addr)
+	wantRun(t, 1, "XDAMAGED DROP", "backup", filepath.Join(suite.ShortDir(t), "target"), "--addr", p.addr)
 	c.do("XDAMAGED", "DROP", "s")
-	wantRun(t, 0, "is complete", "backup", filepath.Join(shortDir(t), "target"), "--addr", p.addr)
+	wantRun(t, 0, "is complete", "backup", filepath.Join(suite.ShortDir(t), "target"), "--addr", p.addr)
 }
 
 func TestDamageThatTheLogNeedsDoesNotPreventAStart(t *testing.T) {

@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // gatedDisk is the machine's file system. Nobody can open a bundle while gate is locked.
@@ -60,19 +60,11 @@ func (d *gatedDisk) damage(t *testing.T, text string) (file string, mend func())
 func serveOnDisk(t *testing.T) (*process, *client, *gatedDisk) {
 	t.Parallel()
 	d := &gatedDisk{FS: aof.OS(), dir: t.TempDir()}
-	p := &process{t: t, sock: filepath.Join(shortDir(t), "s"), log: &syncBuffer{}}
-	st, _, err := settings.Load("", []string{settings.BundlesVariable + "=tiny"}, []settings.Pair{
-		{Name: "unixsocket", Value: p.sock}, {Name: "port", Value: "0"}, {Name: "dir", Value: d.dir}, {Name: "appendfsync", Value: "no"},
-		{Name: "stream-compression", Value: "no"}, {Name: "stream-disk-reserve", Value: "1mb"}, {Name: "enable-debug-command", Value: "yes"},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := must[*server.Server](t)(server.OpenWith(st, slog.New(slog.NewTextHandler(p.log, nil)), server.Options{FS: d, Loops: 1}))
-	served := make(chan error, 1)
-	go func() { served <- s.Serve() }()
+	s := inprocess.Start(t, server.Options{FS: d, Loops: 1}, settings.BundlesVariable+"=tiny", "dir "+d.dir,
+		"appendfsync no", "stream-compression no", "stream-disk-reserve 1mb", "enable-debug-command yes")
+	p := &process{t: t, sock: s.Socket, log: s.Log}
 	t.Cleanup(func() {
-		if s.Stop(); <-served != nil || strings.Contains(p.log.String(), unforeseenRead) {
+		if s.End() != nil || strings.Contains(p.log.String(), unforeseenRead) {
 			t.Error(p.log.String())
 		}
 	})

@@ -18,8 +18,7 @@ func (f *exampleFlow) parcels(addrs string, leader *process) {
 	}
 	worker, tracked := f.start(addrs, f.words("track")...)
 	defer func() {
-		_ = worker.Process.Kill()
-		_ = worker.Wait()
+		worker.Kill()
 		if f.t.Failed() {
 			f.t.Logf("the worker:\n%s", tracked)
 		}

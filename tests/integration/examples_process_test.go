@@ -20,8 +20,7 @@ func (f *exampleFlow) invoices(addrs string, leader func() *process) {
 			done := strings.Count(group, `"pending", :0`) == 2 && strings.Count(group, `"lag", :0`) == 2
 			return done || i < 2 && strings.Contains(out.String(), "invoicing ")
 		})
-		_ = worker.Process.Kill()
-		_ = worker.Wait()
+		worker.Kill()
 	}
 	seen := map[string]bool{}
 	for _, e := range client.do("XRANGE", "{orders}:invoices", "-", "+").Elems {
@@ -49,8 +48,7 @@ func (f *exampleFlow) sales(addrs string) {
 		}
 		return orders >= f.done/(exampleOrders+1)*exampleOrders
 	})
-	_ = reader.Process.Kill()
-	_ = reader.Wait()
+	reader.Kill()
 }
 
 // wrongOrder lets the worker say why an order fails, and bill the corrected one.
@@ -60,10 +58,7 @@ func (f *exampleFlow) wrongOrder() {
 	p.password = examplePassword
 	p.eventually("+OK", "XPOLICY", "SET", "orders", "MATCH", "orders*", "VISIBILITY", "1h", "MAXDELIVER", "5")
 	worker, out := f.start(p.addr, f.words("work")...)
-	defer func() {
-		_ = worker.Process.Kill()
-		_ = worker.Wait()
-	}()
+	defer worker.Kill()
 	client := newClient(f.t, p.dial())
 	client.do("XADD", "orders", "*", "order", "4711", "amount", "-5")
 	until(f.t, "the error", func() bool {
@@ -75,8 +70,7 @@ func (f *exampleFlow) wrongOrder() {
 
 	invoicer, _ := f.start(p.addr, f.words("invoice")...)
 	until(f.t, "the invoice", func() bool { return client.do("XLEN", "{orders}:invoices").String() != ":0" })
-	_ = invoicer.Process.Kill()
-	_ = invoicer.Wait()
+	invoicer.Kill()
 	invoice := client.do("XRANGE", "{orders}:invoices", "-", "+").Elems[0]
 	equal(f.t, "gross", string(infoValue(invoice.Elems[1], "gross").Text), "23.68")
 }

@@ -65,19 +65,16 @@ type exampleFlow struct {
 	done  int // orders in the stream, or to be delivered later, when it has ended
 }
 
-func (f *exampleFlow) start(addrs string, words ...string) (cmd *exec.Cmd, out *syncBuffer) {
+func (f *exampleFlow) start(addrs string, words ...string) (*suite.Process, *suite.Log) {
 	f.t.Helper()
-	cmd, out = command(f.t, words[0], words[1:]...), &syncBuffer{}
+	cmd := command(f.t, words[0], words[1:]...)
 	modules, err := filepath.Abs("node/node_modules")
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+addrs, "EXAMPLE_PASSWORD="+examplePassword, "NODE_PATH="+modules, "PYTHONDONTWRITEBYTECODE=1")
-	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
-		f.t.Fatal(err)
-	}
-	return cmd, out
+	p := suite.Start(f.t, cmd)
+	return p, p.Log
 }
 
 // run has all orders added once and billed. The worker is killed as well: what it had in hand goes to the next, which has another name.
@@ -90,12 +87,10 @@ func (f *exampleFlow) run(addrs string, leader func() *process, restart func()) 
 	if err := producer.Wait(); err != nil {
 		f.t.Fatalf("the producer: %v\n%s", err, added)
 	}
-	_ = worker.Process.Kill()
-	_ = worker.Wait()
+	worker.Kill()
 	worker, billed := f.start(addrs, f.words("work")...)
 	defer func() {
-		_ = worker.Process.Kill()
-		_ = worker.Wait()
+		worker.Kill()
 		if f.t.Failed() {
 			f.t.Logf("the producer:\n%s\nthe worker:\n%s", added, billed)
 		}

@@ -186,7 +186,7 @@ func TestLogWriteFailsAlways(t *testing.T) {
 	fileLimit(p, 300<<10)
 	y := writers(p, 4)
 	select {
-	case <-p.done:
+	case <-p.cmd.Done:
 	case <-time.After(replyTimeout):
 		t.Fatalf("the process goes on:\n%s", p.log)
 	}
@@ -208,7 +208,7 @@ func TestFullDisk(t *testing.T) {
 	if os.Getuid() != 0 {
 		missing(t, "mounting a file system needs root")
 	}
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	if err := mountMemory(dir, "3m", false); err != nil {
 		t.Skipf("mount tmpfs: %v", err) // root of a container that may not mount
 	}
@@ -256,7 +256,7 @@ func runOnce(t *testing.T, args ...string) (int, string) {
 // refusedStart tries to start a second server on a directory. It must refuse.
 func refusedStart(t *testing.T, dir string) string {
 	t.Helper()
-	code, out := runOnce(t, "--port", "0", "--unixsocket", filepath.Join(shortDir(t), "s"), "--dir", dir)
+	code, out := runOnce(t, "--port", "0", "--unixsocket", filepath.Join(suite.ShortDir(t), "s"), "--dir", dir)
 	if code != 1 || strings.Contains(out, "goroutine ") {
 		t.Errorf("exit code %d, want 1:\n%s", code, out)
 	}
@@ -458,7 +458,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 
 func TestForeignDirectoryIsRefused(t *testing.T) {
 	for _, name := range []string{"dump.rdb", "thesis.txt", "00000000000000000001 (copy).log", "appendonlydir/appendonly.aof.manifest"} {
-		dir := shortDir(t)
+		dir := suite.ShortDir(t)
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
@@ -499,7 +499,7 @@ func TestDrain(t *testing.T) {
 			}()
 			y := writers(p, 4)
 			select {
-			case <-p.done:
+			case <-p.cmd.Done:
 			case <-time.After(replyTimeout):
 				t.Fatalf("%s, %s: no end:\n%s", way, policy, p.log)
 			}

@@ -29,14 +29,12 @@ func eachSource(t *testing.T, f func(t *testing.T, source *process)) {
 }
 
 func startSource(t *testing.T, path string) *process {
-	p := &process{t: t, path: path, dir: shortDir(t), addr: freeAddr(t)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, path)
+	p.addr = freeAddr(t)
 	_, port, _ := net.SplitHostPort(p.addr)
 	p.args = []string{"--port", port, "--unixsocket", p.sock, "--dir", p.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
 		"--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb"}
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 // replicaof returns the words of REPLICAOF that name p.
@@ -48,7 +46,7 @@ func (p *process) replicaof() []string {
 // caughtUp waits until a follower has stored everything that the source did.
 func caughtUp(t *testing.T, source, follower *client) {
 	t.Helper()
-	within(t, "the follower has all", func() bool {
+	until(t, "the follower has all", func() bool {
 		if !strings.Contains(string(follower.do("INFO", "replication").Text), "master_link_status:up") {
 			return false
 		}
@@ -341,7 +339,7 @@ func TestFollowKilled(t *testing.T) {
 					}
 				}
 			}()
-			within(t, "some writes arrive", func() bool {
+			until(t, "some writes arrive", func() bool {
 				n, _ := to.do("GET", "n").Int()
 				return n > int64(500*(round+1))
 			})
@@ -382,10 +380,9 @@ func TestFirstStart(t *testing.T) {
 				from.want("+OK", "SAVE")
 			}
 			before := filesIn(t, source.dir)
-			p := &process{t: t, path: binary, dir: source.dir, sock: filepath.Join(shortDir(t), "s")}
+			p := &process{t: t, path: binary, dir: source.dir, sock: filepath.Join(suite.ShortDir(t), "s")}
 			p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", source.dir, "--enable-debug-command", "yes", "--appendonly", logs, "--save", "1 1"}
-			p.start()
-			t.Cleanup(p.kill)
+			p.launch()
 			sameKeys(t, from, p.client())
 			source.kill()
 			for name, text := range before {

@@ -94,7 +94,7 @@ func TestFrameworksRetry(t *testing.T) {
 		q.holds(0, 1)
 		letter := must[[]redis.XMessage](q.t)(q.c.XRange(q.t.Context(), q.dead(), "-", "+").Result())[0].Values
 		equal(q.t, "the dead letter", joined(letter["dlq-stream"], letter["dlq-deliveries"], letter["dlq-reason"]), q.stream+" 3 maxdeliver")
-		picky.kill()
+		picky.Kill()
 
 		equal(q.t, "XREDRIVE", must[int64](q.t)(q.c.Do(q.t.Context(), "XREDRIVE", q.dead()).Int64()), 1)
 		q.start("work").finishes("bad")
@@ -151,12 +151,9 @@ func (q *jobs) team(workers int, role string) (output func() string) {
 	file := must[*os.File](q.t)(os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600))
 	defer func() { _ = file.Close() }() // the workers have their own descriptors
 	for range workers {
-		w := &worker{t: q.t, cmd: command(q.t, q.program[0], slices.Concat(q.program[1:], []string{q.addr, q.stream, role})...)}
-		w.cmd.Stdout, w.cmd.Stderr = file, file
-		if err := w.cmd.Start(); err != nil {
-			q.t.Fatal(err)
-		}
-		q.t.Cleanup(w.kill)
+		cmd := command(q.t, q.program[0], slices.Concat(q.program[1:], []string{q.addr, q.stream, role})...)
+		cmd.Stdout, cmd.Stderr = file, file
+		q.t.Cleanup(suite.Start(q.t, cmd).Kill)
 	}
 	return func() string { return string(must[[]byte](q.t)(os.ReadFile(path))) }
 }
@@ -184,11 +181,11 @@ func (q *jobs) crash(texts ...string) {
 	w := q.start("crash")
 	until(q.t, "a group", func() bool { return len(q.c.XInfoGroups(q.t.Context(), q.stream).Val()) == 1 })
 	q.publish(texts...)
-	if err := w.cmd.Wait(); err == nil {
-		q.t.Fatalf("the worker did not crash:\n%s", w.out)
+	if err := w.Wait(); err == nil {
+		q.t.Fatalf("the worker did not crash:\n%s", w.Log)
 	}
 	if must[[]redis.XInfoGroup](q.t)(q.c.XInfoGroups(q.t.Context(), q.stream).Result())[0].Pending == 0 {
-		q.t.Fatalf("the crashed worker had nothing in hand:\n%s", w.out)
+		q.t.Fatalf("the crashed worker had nothing in hand:\n%s", w.Log)
 	}
 }
 
@@ -203,37 +200,27 @@ func (q *jobs) holds(jobs, dead int64) {
 
 // worker is a program that works until the test ends.
 type worker struct {
-	t   *testing.T
-	cmd *exec.Cmd
-	out *syncBuffer
+	*suite.Process
+	t *testing.T
 }
 
 func (q *jobs) start(role string, args ...string) *worker {
 	q.t.Helper()
-	w := &worker{t: q.t, out: &syncBuffer{}}
-	w.cmd = command(q.t, q.program[0], slices.Concat(q.program[1:], []string{q.addr, q.stream, role}, args)...)
-	w.cmd.Stdout, w.cmd.Stderr = w.out, w.out
-	if err := w.cmd.Start(); err != nil {
-		q.t.Fatal(err)
-	}
+	cmd := command(q.t, q.program[0], slices.Concat(q.program[1:], []string{q.addr, q.stream, role}, args)...)
+	w := &worker{suite.Start(q.t, cmd), q.t}
 	q.t.Cleanup(func() {
-		w.kill()
+		w.Kill()
 		if q.t.Failed() {
-			q.t.Logf("%s:\n%s", role, w.out)
+			q.t.Logf("%s:\n%s", role, w.Log)
 		}
 	})
 	return w
-}
-
-func (w *worker) kill() {
-	_ = w.cmd.Process.Kill()
-	_ = w.cmd.Wait()
 }
 
 // finishes waits until the worker has reported the jobs with these texts as done.
 func (w *worker) finishes(texts ...string) {
 	w.t.Helper()
 	for _, text := range texts {
-		until(w.t, text+" done", func() bool { return strings.Contains(w.out.String(), "done "+text+"\n") })
+		until(w.t, text+" done", func() bool { return strings.Contains(w.Log.String(), "done "+text+"\n") })
 	}
 }

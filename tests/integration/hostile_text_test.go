@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // evil are bytes that end a reply, end a line of a log, or drive a terminal.
@@ -141,7 +143,7 @@ func TestSecretsStaySecret(t *testing.T) {
 	shown += p.log.String()
 	p.start()
 	_ = p.cmd.Process.Signal(syscall.SIGQUIT) // Go shows what all goroutines do
-	<-p.done
+	<-p.cmd.Done
 	if crash := p.log.String(); strings.Contains(crash, "goroutine 1 ") {
 		shown += crash
 	} else {
@@ -172,18 +174,12 @@ func (p *process) commandLine() string {
 
 // TestFilePermissions: whatever the umask, what holds data belongs to its owner alone.
 func TestFilePermissions(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	sock, data, logFile := filepath.Join(dir, "s"), filepath.Join(dir, "data"), filepath.Join(dir, "log")
 	cmd := exec.Command("sh", "-c", `umask 0; exec "$0" "$@"`, binary, "--port", "0", "--unixsocket", sock, "--unixsocketperm", "700", "--dir", data, "--logfile", logFile)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}()
+	defer suite.Start(t, cmd).Kill()
 	p := &process{t: t, sock: sock}
-	within(t, "the server is up", p.serves)
+	until(t, "the server is up", p.serves)
 	c := p.client()
 	c.want("+OK", "SET", "a", "b")
 	c.want("+OK", "SAVE")
@@ -274,11 +270,9 @@ func TestProtectedMode(t *testing.T) {
 
 // TestNoBackDoors: the commands that turned a Redis into a shell are refused, and DEBUG is off by default.
 func TestNoBackDoors(t *testing.T) {
-	dir := shortDir(t)
-	p := &process{t: t, path: binary, dir: dir, sock: filepath.Join(dir, "s")}
-	p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", filepath.Join(dir, "data")}
-	p.start()
-	t.Cleanup(p.kill)
+	p := newProcess(t, binary)
+	p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", filepath.Join(p.dir, "data")}
+	p.launch()
 	c := p.client()
 	for _, words := range [][]string{
 		{"CONFIG", "SET", "dir", "/etc"}, {"CONFIG", "SET", "dbfilename", "authorized_keys"}, {"CONFIG", "SET", "logfile", "/etc/passwd"},

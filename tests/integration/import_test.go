@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -175,24 +174,8 @@ func TestImportFollow(t *testing.T) {
 		t.Error(out)
 	}
 	c.want(":1", "DEL", "own")
-	for round := range 2 {
-		cmd := command(t, binary, "import", old.addr, "--to", to.addr, "--follow", "--password", "secret")
-		out := &syncBuffer{}
-		cmd.Stdout, cmd.Stderr = out, out
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		for deadline := time.Now().Add(patience); out.String() == ""; time.Sleep(time.Millisecond) { // the first progress
-			if time.Now().After(deadline) {
-				t.Fatal("no progress is shown")
-			}
-		}
-		if err := cmd.Process.Signal(os.Interrupt); err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "goes on following") {
-			t.Fatalf("round %d: %v\n%s", round, err, out)
-		}
+	for range 2 {
+		followBy(t, old, to, "--password", "secret")
 		r.do("XADD", "orders", "*", "n", "v")
 		c.until(fmt.Sprintf("%q", r.do("INCR", "count").Text), "GET", "count")
 	}

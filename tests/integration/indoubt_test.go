@@ -3,9 +3,6 @@ package integration
 import (
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,56 +12,22 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server"
-	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 )
 
 // hosted is a server inside the test, on files in memory that fail on request.
 type hosted struct {
-	t      *testing.T
-	fs     *crashfs.FS
-	sock   string
-	log    *syncBuffer
-	srv    *server.Server
-	served chan error
+	*inprocess.Server
+	*process
+	fs *crashfs.FS
 }
 
-func host(t *testing.T, fs *crashfs.FS, o server.Options, pairs ...string) *hosted {
+func host(t *testing.T, fs *crashfs.FS, o server.Options, lines ...string) *hosted {
 	t.Helper()
-	h := &hosted{t: t, fs: fs, sock: filepath.Join(shortDir(t), "s"), log: &syncBuffer{}, served: make(chan error, 1)}
-	list := []settings.Pair{{Name: "port", Value: "0"}, {Name: "unixsocket", Value: h.sock}, {Name: "dir", Value: "/data"},
-		{Name: "enable-debug-command", Value: "yes"}}
-	for i := 0; i < len(pairs); i += 2 {
-		list = append(list, settings.Pair{Name: pairs[i], Value: pairs[i+1]})
-	}
-	st, _, err := settings.Load("", nil, list)
-	if err != nil {
-		t.Fatal(err)
-	}
 	o.FS = fs
-	if h.srv, err = server.OpenWith(st, slog.New(slog.NewTextHandler(h.log, nil)), o); err != nil {
-		t.Fatal(err)
-	}
-	go func() { h.served <- h.srv.Serve() }()
-	t.Cleanup(func() { _ = h.end() })
-	return h
-}
-
-// end stops the server and returns what Serve returned; may be called twice.
-func (h *hosted) end() error {
-	h.srv.Stop()
-	err := <-h.served
-	h.served <- err
-	return err
-}
-
-func (h *hosted) client() *client {
-	h.t.Helper()
-	conn, err := net.Dial("unix", h.sock)
-	if err != nil {
-		h.t.Fatalf("%v\n%s", err, h.log)
-	}
-	h.t.Cleanup(func() { conn.Close() })
-	return newClient(h.t, conn)
+	s := must[*inprocess.Server](t)(inprocess.Open(t, o, append(lines, "enable-debug-command yes")...))
+	s.Run()
+	return &hosted{s, &process{t: t, sock: s.Socket, log: s.Log}, fs}
 }
 
 // onLog tells whether op is on the log's first segment, which was made under the other name, and not on a spare.
@@ -155,7 +118,7 @@ func TestHeldAnswersWhenTheSyncFails(t *testing.T) {
 	t.Parallel()
 	var offset atomic.Int64
 	clock := func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
-	h := host(t, crashfs.New(), server.Options{Clock: clock}, "appendfsync", "everysec")
+	h := host(t, crashfs.New(), server.Options{Clock: clock}, "appendfsync everysec")
 	begun, release := make(chan struct{}), make(chan struct{})
 	var once sync.Once
 	h.fs.SetHook(func(op crashfs.Op) error {
@@ -200,16 +163,15 @@ func TestHeldAnswersWhenTheSyncFails(t *testing.T) {
 
 // TestSyncFailsAlways: no answer but INDOUBT after a failed sync, and Serve ends with the reason.
 func TestSyncFailsAlways(t *testing.T) {
-	h := host(t, crashfs.New(), server.Options{}, "appendfsync", "always")
+	h := host(t, crashfs.New(), server.Options{}, "appendfsync always")
 	c := h.client()
 	c.want("+OK", "SET", "a", "1")
 	h.logFails(crashfs.Sync)
 	c.send("SET", "a", "2")
 	c.wantInDoubt("a write whose sync failed")
 	select {
-	case err := <-h.served:
-		h.served <- err
-		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "appendfsync always") {
+	case <-h.Done:
+		if err := h.End(); !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "appendfsync always") {
 			t.Errorf("Serve: %v", err)
 		}
 	case <-time.After(replyTimeout):
@@ -234,7 +196,7 @@ func TestFailureUnderLoadOnManyLoops(t *testing.T) {
 
 func failUnderLoad(t *testing.T, policy string, kind crashfs.Kind, loops int) {
 	fs := crashfs.New()
-	h := host(t, fs, server.Options{Loops: loops}, "appendfsync", policy)
+	h := host(t, fs, server.Options{Loops: loops}, "appendfsync "+policy)
 	var left atomic.Int64
 	left.Store(150)
 	if kind == crashfs.Sync && policy == "everysec" {
@@ -246,8 +208,7 @@ func failUnderLoad(t *testing.T, policy string, kind crashfs.Kind, loops int) {
 		}
 		return nil
 	})
-	p := &process{t: t, sock: h.sock, log: h.log}
-	y := writers(p, 8)
+	y := writers(h.process, 8)
 	if policy == "everysec" && len(y.unanswered) > 0 {
 		t.Errorf("%d commands were not answered", len(y.unanswered))
 	}
@@ -266,7 +227,7 @@ func failUnderLoad(t *testing.T, policy string, kind crashfs.Kind, loops int) {
 	if policy == "always" {
 		next = next.PowerCut(nil)
 	}
-	_ = h.end()
+	_ = h.End()
 	h = host(t, next, server.Options{Loops: loops})
 	y.audit(h.client(), 8)
 }

@@ -121,7 +121,7 @@ func cpuOf(b *testing.B, server *bench.Server) time.Duration {
 type talker struct {
 	b   *testing.B
 	out io.Reader
-	log syncBuffer // the program's other output
+	log suite.Log // the program's other output
 }
 
 // startTalker starts a program that ends with ctx.

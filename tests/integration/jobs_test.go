@@ -133,9 +133,9 @@ func withJobLibraries(t *testing.T, nodes []*process, do func(c *crew)) (crews [
 // report parses the output of one program.
 type report struct {
 	c    *crew
-	line []byte     // beginning of an incomplete line
-	last int        // the last finished job, -1: none
-	rest syncBuffer // output that is not about jobs
+	line []byte    // beginning of an incomplete line
+	last int       // the last finished job, -1: none
+	rest suite.Log // output that is not about jobs
 }
 
 func (r *report) Write(p []byte) (int, error) {
@@ -176,16 +176,9 @@ func (r *report) says(line string) {
 	}
 }
 
-// shift is a running program.
-type shift struct {
-	cmd  *exec.Cmd
-	over chan struct{}
-	err  error // valid when over is closed
-}
-
 // start starts a program of the library. The program and its child processes end with the test at
 // the latest.
-func (c *crew) start(role string, numbers ...int) *shift {
+func (c *crew) start(role string, numbers ...int) *suite.Process {
 	c.Helper()
 	args := slices.Clone(c.program[1:])
 	if proxy := c.proxies[role]; proxy != nil {
@@ -195,22 +188,16 @@ func (c *crew) start(role string, numbers ...int) *shift {
 	for _, n := range numbers {
 		args = append(args, strconv.Itoa(n))
 	}
-	out, s := &report{c: c, last: -1}, &shift{cmd: exec.Command(c.program[0], args...), over: make(chan struct{})}
-	s.cmd.Stdout, s.cmd.Stderr = out, &out.rest
-	s.cmd.SysProcAttr = endsWithTest(syscall.SysProcAttr{Setpgid: true})
-	s.cmd.WaitDelay = time.Second // child processes that live on may keep the output open
-	if err := s.cmd.Start(); err != nil {
-		c.Fatal(err)
-	}
-	go func() {
-		s.err = s.cmd.Wait()
-		close(s.over)
-	}()
+	out, cmd := &report{c: c, last: -1}, exec.Command(c.program[0], args...)
+	cmd.Stdout, cmd.Stderr = out, &out.rest
+	cmd.SysProcAttr = endsWithTest(syscall.SysProcAttr{Setpgid: true})
+	cmd.WaitDelay = time.Second // child processes that live on may keep the output open
+	s := suite.Start(c, cmd)
 	c.Cleanup(func() {
-		_ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL)
-		<-s.over
+		_ = syscall.Kill(-s.Process.Pid, syscall.SIGKILL)
+		err := s.Wait()
 		if text := out.rest.String(); c.Failed() {
-			c.Logf("%s %v: %v\n%s", role, numbers, s.err, text[max(0, len(text)-4000):])
+			c.Logf("%s %v: %v\n%s", role, numbers, err, text[max(0, len(text)-4000):])
 		}
 	})
 	return s
@@ -253,12 +240,12 @@ func (c *crew) finish(crash, lost int) (workers int) {
 
 // supervise replaces the worker w whenever it ends, until finished reports true. It returns the
 // last worker, and how many there were.
-func (c *crew) supervise(w *shift, finished func() bool) (last *shift, workers int) {
+func (c *crew) supervise(w *suite.Process, finished func() bool) (last *suite.Process, workers int) {
 	c.Helper()
 	workers = 1
 	for deadline := time.Now().Add(2 * patience); !finished(); {
 		select {
-		case <-w.over:
+		case <-w.Done:
 			w, workers = c.start("work"), workers+1
 		case <-time.After(5 * time.Millisecond):
 		}
@@ -274,12 +261,12 @@ func (c *crew) addAll() {
 	c.Helper()
 	add := c.start("add", c.jobs, 0)
 	select {
-	case <-add.over:
+	case <-add.Done:
 	case <-time.After(2 * patience):
 		c.Fatalf("the jobs were not added within %v", 2*patience)
 	}
-	if add.err != nil {
-		c.Fatal(add.err)
+	if err := add.Wait(); err != nil {
+		c.Fatal(err)
 	}
 }
 

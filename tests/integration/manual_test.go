@@ -21,7 +21,7 @@ func TestTutorial(t *testing.T) {
 		local = append(local, fmt.Sprint(17001+i), fmt.Sprint(port+peerOffset+i), fmt.Sprint(7001+i), fmt.Sprint(port+i))
 	}
 	page := strings.NewReplacer(local...).Replace(readText(t, "../../docs/tutorial.md"))
-	out := paste(t, shortDir(t), fenced(t, page, "sh"))
+	out := paste(t, suite.ShortDir(t), fenced(t, page, "sh"))
 	for line := range strings.Lines(fenced(t, page, "text") + `"dlq-error":"the address has no @"`) {
 		if !strings.Contains(out, line) {
 			t.Errorf("the output lacks %q", line)
@@ -32,7 +32,7 @@ func TestTutorial(t *testing.T) {
 func TestProductionChecklist(t *testing.T) {
 	suite.Long(t, "waits for uploads")
 	t.Parallel()
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	page := strings.ReplaceAll(readText(t, "../../docs/production.md"), " /", " "+dir+"/")
 	if err := os.WriteFile(filepath.Join(dir, "streamd.conf"), []byte(fenced(t, page, "conf")), 0o600); err != nil {
 		t.Fatal(err)
@@ -69,10 +69,7 @@ func paste(t *testing.T, dir, script string, env ...string) string {
 	cmd := command(t, tool(t, "bash"), "-ec", poll+script)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setpgid = dir, log, log, true
 	cmd.Env = append(env, "PATH="+filepath.Dir(plainBinary)+":"+os.Getenv("PATH"), "STREAMD_HTTP_PORT=0")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	err := cmd.Wait()
+	err := suite.Start(t, cmd).Wait()
 	out := readText(t, log.Name())
 	t.Log(out)
 	if err != nil {

@@ -88,7 +88,7 @@ func TestCopyFromStaleReplica(t *testing.T) {
 	importSays(t, 0, with("--verify"), "none differs")
 	old.client().script("ACL SETUSER default -psync -sync", "CLIENT KILL TYPE replica", "SET missed v")
 	r := replica.client()
-	within(t, "the link is down", func() bool { return strings.Contains(r.do("INFO").String(), "master_link_status:down") })
+	until(t, "the link is down", func() bool { return strings.Contains(r.do("INFO").String(), "master_link_status:down") })
 	importSays(t, 0, with("--scan"), "warning: ", "no link to its master "+old.addr)
 	importSays(t, 1, with("--verify"), "no link to its master "+old.addr)
 }

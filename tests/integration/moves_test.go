@@ -17,8 +17,8 @@ import (
 type move struct {
 	t         *testing.T
 	old, next *process
-	events    syncBuffer // the output of all services, in order
-	services  *exec.Cmd
+	events    suite.Log // the output of all services, in order
+	services  *suite.Process
 	starts    int
 }
 
@@ -32,25 +32,21 @@ func newMove(t *testing.T, old, next *process) *move {
 func (m *move) command(kind string, at *process, backlog int) *exec.Cmd {
 	m.starts++
 	cmd := command(m.t, needNodeClients(m.t), "node/move.js", kind, at.addr, strconv.Itoa(m.starts), strconv.Itoa(backlog))
-	cmd.Stdout, cmd.Stderr = &m.events, &syncBuffer{}
+	cmd.Stdout, cmd.Stderr = &m.events, &suite.Log{}
 	return cmd
 }
 
 // serve starts the services anew, with the address of a server.
 func (m *move) serve(kind string, at *process) {
 	m.stop()
-	cmd := m.command(kind, at, 1000)
-	if err := cmd.Start(); err != nil {
-		m.t.Fatal(err)
-	}
-	m.services = cmd
+	m.services = suite.Start(m.t, m.command(kind, at, 1000))
 	m.work()
 }
 
 // work waits until the workers of both queues have finished more jobs.
 func (m *move) work() {
 	from := len(m.events.String())
-	within(m.t, "jobs are finished", func() bool {
+	until(m.t, "jobs are finished", func() bool {
 		since := m.events.String()[from:]
 		return strings.Count(since, "finished stream") >= 50 && strings.Count(since, "finished bullmq") >= 50
 	})
@@ -59,8 +55,7 @@ func (m *move) work() {
 // stop kills the services in the middle of their jobs.
 func (m *move) stop() {
 	if m.services != nil {
-		_ = m.services.Process.Kill()
-		_ = m.services.Wait()
+		m.services.Kill()
 		m.services = nil
 	}
 }
@@ -72,14 +67,10 @@ func (m *move) step(line string) {
 		m.t.Errorf("the manual lacks %q (%v)", line, err)
 	}
 	words := strings.Fields(strings.NewReplacer("OLD", m.old.addr, "NEW", m.next.addr).Replace(line))
-	cmd, out := command(m.t, binary, words[1:]...), &syncBuffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	defer func() { m.t.Logf("%s\n%s", line, out) }()
-	if err := cmd.Start(); err != nil {
-		m.t.Fatal(err)
-	}
+	cmd := suite.Start(m.t, command(m.t, binary, words[1:]...))
+	defer func() { m.t.Logf("%s\n%s", line, cmd.Log) }()
 	if strings.HasSuffix(line, "--follow") {
-		within(m.t, "the snapshot has arrived", m.linked)
+		until(m.t, "the snapshot has arrived", m.linked)
 		m.work()
 		_ = cmd.Process.Signal(os.Interrupt) // fails if the command has ended, which Wait reports
 	}
@@ -153,16 +144,14 @@ func (m *move) finish(kind string, at *process) {
 func redisFromFile(t *testing.T, config string, args ...string) *process {
 	t.Helper()
 	port := freePorts(t)
-	p := &process{t: t, path: sources(t)[0], dir: shortDir(t), addr: localAddr(port)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, sources(t)[0])
+	p.addr = localAddr(port)
 	file := filepath.Join(p.dir, "redis.conf")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %d\nunixsocket %s\ndir %s\n%s\n", port, p.sock, p.dir, config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p.args = append([]string{file}, args...)
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 const syncAtOnce = "repl-diskless-sync-delay 0"
@@ -190,7 +179,7 @@ func oldSentinels(t *testing.T) (sentinel *process) {
 		sentinel = redisFromFile(t, "sentinel monitor mymaster "+master+" 2", "--sentinel")
 	}
 	c := sentinel.client()
-	within(t, "the Sentinels know all", func() bool { return strings.Contains(string(c.do("INFO").Text), "slaves=1,sentinels=3") })
+	until(t, "the Sentinels know all", func() bool { return strings.Contains(string(c.do("INFO").Text), "slaves=1,sentinels=3") })
 	return sentinel
 }
 
@@ -204,7 +193,7 @@ func oldCluster(t *testing.T) *process {
 	}
 	for _, p := range nodes {
 		c := p.client()
-		within(t, "the cluster is whole", func() bool { return strings.Contains(string(c.do("CLUSTER", "INFO").Text), "cluster_state:ok") })
+		until(t, "the cluster is whole", func() bool { return strings.Contains(string(c.do("CLUSTER", "INFO").Text), "cluster_state:ok") })
 	}
 	return nodes[0]
 }

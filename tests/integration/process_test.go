@@ -2,7 +2,6 @@ package integration
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"net"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -29,38 +27,32 @@ type process struct {
 	sock     string // unix socket, without a port that another test could take
 	addr     string // TCP address, if asked for
 	password string // to log in with, "" none
-	cmd      *exec.Cmd
-	log      *syncBuffer
-	done     chan struct{}
+	cmd      *suite.Process
+	log      *suite.Log
 }
 
-type syncBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
+// newProcess prepares a server with its own directory and socket.
+func newProcess(t *testing.T, path string) *process {
+	t.Helper()
+	dir := suite.ShortDir(t)
+	return &process{t: t, path: path, dir: dir, sock: filepath.Join(dir, "s")}
 }
 
-func (s *syncBuffer) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.Write(p)
-}
-
-func (s *syncBuffer) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.String()
+// launch starts a server for the first time. It is killed when the test ends.
+func (p *process) launch() *process {
+	p.t.Helper()
+	p.start()
+	p.t.Cleanup(p.kill)
+	return p
 }
 
 // startStreamd starts streamd in a directory of its own and waits until it answers.
 func startStreamd(t *testing.T, path string, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, path: path, args: args, dir: shortDir(t)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, path)
 	p.args = append([]string{"--port", "0", "--unixsocket", p.sock, "--dir", filepath.Join(p.dir, "data"),
 		"--enable-debug-command", "yes"}, args...)
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 // startTCP is startStreamd on a free TCP port as well.
@@ -76,56 +68,19 @@ func startTCP(t *testing.T, path string, args ...string) *process {
 // startRedis starts a real redis-server.
 func startRedis(t *testing.T) *process {
 	t.Helper()
-	p := &process{t: t, path: tool(t, "redis-server"), dir: shortDir(t)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, tool(t, "redis-server"))
 	p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", p.dir, "--save", "", "--appendonly", "no",
 		"--enable-debug-command", "yes"}
-	p.start()
-	t.Cleanup(p.kill)
-	return p
-}
-
-// shortDir returns a temporary directory whose path leaves room for a socket's name.
-func shortDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "sd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
+	return p.launch()
 }
 
 func (p *process) start() {
 	p.t.Helper()
-	p.cmd = exec.Command(p.path, p.args...)
-	p.log = &syncBuffer{}
-	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
-	p.cmd.SysProcAttr = endsWithTest(syscall.SysProcAttr{})
-	if err := p.cmd.Start(); err != nil {
-		p.t.Fatal(err)
-	}
-	done := make(chan struct{})
-	p.done = done
-	cmd := p.cmd
-	go func() {
-		_ = cmd.Wait()
-		close(done)
-	}()
-	deadline := time.Now().Add(patience)
-	for {
-		if p.serves() {
-			return
-		}
-		select {
-		case <-done:
-			p.t.Fatalf("%s ended at start:\n%s", p.path, p.log)
-		case <-time.After(2 * time.Millisecond):
-		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("%s does not answer:\n%s", p.path, p.log)
-		}
-	}
+	cmd := exec.Command(p.path, p.args...)
+	cmd.SysProcAttr = endsWithTest(syscall.SysProcAttr{})
+	p.cmd = suite.Start(p.t, cmd)
+	p.log = p.cmd.Log
+	p.cmd.Until("it answers", p.serves)
 }
 
 // serves tells whether the process listens, and has loaded its data.
@@ -149,8 +104,7 @@ func (p *process) serves() bool {
 // kill ends the process as kill -9 does. The test fails if the race detector had something to report.
 func (p *process) kill() {
 	p.t.Helper()
-	_ = p.cmd.Process.Kill()
-	<-p.done
+	p.cmd.Kill()
 	if out := p.log.String(); strings.Contains(out, "WARNING: DATA RACE") || strings.Contains(out, unforeseenRead) {
 		p.t.Errorf("%s:\n%s", p.path, out)
 	}
@@ -170,13 +124,7 @@ func (p *process) restart(extra ...string) {
 // stop ends the process as an operator does and returns its exit code.
 func (p *process) stop() int {
 	p.t.Helper()
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-p.done:
-	case <-time.After(patience):
-		p.t.Fatalf("no end %v after SIGTERM:\n%s", patience, p.log)
-	}
-	return p.cmd.ProcessState.ExitCode()
+	return p.cmd.Stop(syscall.SIGTERM)
 }
 
 func (p *process) dial() net.Conn {
@@ -221,7 +169,7 @@ const (
 	// replyTimeout is how long a reply may take before the test fails.
 	replyTimeout = time.Minute
 	// patience is how long a test waits for what has to happen in the end, on a machine that has much else to do.
-	patience = 90 * time.Second
+	patience = suite.Patience
 )
 
 func (c *client) read() resp.Value {

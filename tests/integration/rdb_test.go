@@ -16,7 +16,7 @@ import (
 
 // fetchRDB runs redis-cli with --rdb or --functions-rdb, and returns the file, alone in a directory.
 func (p *process) fetchRDB(flag string) string {
-	path := filepath.Join(shortDir(p.t), "dump.rdb")
+	path := filepath.Join(suite.ShortDir(p.t), "dump.rdb")
 	if out, err := command(p.t, "redis-cli", "-u", "redis://"+p.addr, flag, path).CombinedOutput(); err != nil {
 		p.t.Fatalf("%v: %s\n%s", err, out, p.log)
 	}
@@ -48,11 +48,9 @@ func eachRedisWith(t *testing.T, file string, check func(*process)) {
 		if regexp.MustCompile(` v=([2-6]|7\.0)\.`).MatchString(runTool(t, "", path, "--version")) {
 			continue
 		}
-		p := &process{t: t, path: path, dir: shortDir(t)}
-		p.sock = filepath.Join(p.dir, "s")
+		p := newProcess(t, path)
 		p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", filepath.Dir(file), "--save", "", "--sanitize-dump-payload", "yes"}
-		p.start()
-		t.Cleanup(p.kill)
+		p.launch()
 		p.eventually(":", "DBSIZE")
 		check(p)
 	}
@@ -141,7 +139,7 @@ func TestLargeRDBFile(t *testing.T) {
 	p.inLog("the client has left")
 	_ = slow[0].conn.SetDeadline(time.Now().Add(patience))
 	data, err := io.ReadAll(slow[0].conn)
-	if file = filepath.Join(shortDir(t), "dump.rdb"); err == nil {
+	if file = filepath.Join(suite.ShortDir(t), "dump.rdb"); err == nil {
 		err = os.WriteFile(file, data, 0o600) // with the mark, as from redis-cli --rdb -
 	}
 	if err != nil {
@@ -173,9 +171,9 @@ func TestFilesOfCluster(t *testing.T) {
 	wantRun(t, 0, "copied 1 key", "import", single.fetchRDB("--rdb"), "--to", first.addr)
 	first.eventually(`"delayed", :1`, "XCFGGET", "late")
 	first.eventually(`"7"`, "XPOLICY", "LIST")
-	runTool(t, "", "redis-cli", "--cluster", "backup", first.addr, shortDir(t))
+	runTool(t, "", "redis-cli", "--cluster", "backup", first.addr, suite.ShortDir(t))
 
-	file := filepath.Join(shortDir(t), "piped")
+	file := filepath.Join(suite.ShortDir(t), "piped")
 	data, err := command(t, binary, "cluster", "backup", "-", "--addr", first.addr).Output()
 	if err == nil {
 		err = os.WriteFile(file, data, 0o600)
@@ -183,6 +181,6 @@ func TestFilesOfCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantRun(t, 0, "", "restore", file, shortDir(t), "--cluster")
+	wantRun(t, 0, "", "restore", file, suite.ShortDir(t), "--cluster")
 	wantRun(t, 1, "streamd restore", "import", file, "--to", first.addr)
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // diskOps has the commands that came with 0.4.0.
@@ -59,7 +61,7 @@ func (p *process) digestLine(name string) string {
 // packSingle packs a single backup of p as PREFIX-single.tgz, and returns the line of its digest.
 func packSingle(t *testing.T, p *process, prefix string) string {
 	t.Helper()
-	single := shortDir(t)
+	single := suite.ShortDir(t)
 	runRelease(t, "backup", single, "--addr", p.addr)
 	pack(t, prefix+"-single.tgz", single)
 	return p.digestLine(filepath.Base(prefix) + "-single")
@@ -71,7 +73,7 @@ func packHistory(t *testing.T, p *process, target, prefix string) string {
 	uploaded(t, target)
 	copied := ""
 	until(t, "a copy of the target between two uploads", func() bool {
-		copied = shortDir(t)
+		copied = suite.ShortDir(t)
 		return os.CopyFS(copied, os.DirFS(target)) == nil
 	})
 	runRelease(t, "backup", "verify", copied)
@@ -89,7 +91,7 @@ func openBackups(t *testing.T, dir string, digests map[string]string) {
 			name := strings.TrimSuffix(filepath.Base(file), ".tgz")
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				target := shortDir(t)
+				target := suite.ShortDir(t)
 				unpack(t, file, target)
 				wantRun(t, 0, "no damage", "backup", "verify", target)
 				p := startRestored(t, target, source.flags...)

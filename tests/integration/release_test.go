@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const (
@@ -50,7 +52,7 @@ func TestReleaseData(t *testing.T) {
 			openBackups(t, dir, digests)
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
-				files := shortDir(t)
+				files := suite.ShortDir(t)
 				unpack(t, filepath.Join(dir, "backup.tgz"), files)
 				p := startRestored(t, filepath.Join(files, "all.backup"), "--cluster")
 				p.eventually("cluster_state:ok", "CLUSTER", "INFO")
@@ -62,7 +64,7 @@ func TestReleaseData(t *testing.T) {
 }
 
 func openServer(t *testing.T, file, policy, digest string) {
-	p := &process{t: t, path: binary, dir: shortDir(t)}
+	p := newProcess(t, binary)
 	data := filepath.Join(p.dir, "data")
 	unpack(t, file, data)
 	if code, out := runStreamd(t, "check", data); code != 0 || !strings.Contains(out, "no damage") {
@@ -72,10 +74,8 @@ func openServer(t *testing.T, file, policy, digest string) {
 	if _, out := runStreamd(t, "inspect", logs[len(logs)-1]); !strings.Contains(out, ": 1 places are not what was written") { // the incomplete last frame
 		t.Errorf("inspect: %s", out)
 	}
-	p.sock = filepath.Join(p.dir, "s")
 	p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", data, "--enable-debug-command", "yes", "--appendfsync", policy}
-	p.start()
-	t.Cleanup(p.kill)
+	p.launch()
 	if got := p.digest(); got != digest {
 		t.Fatalf("%s was written, and %s is read:\n%s", digest, got, p.log)
 	}
@@ -117,17 +117,15 @@ func releaseNodes(t *testing.T) (args [3][]string) {
 func openCluster(t *testing.T, dir, digest string) {
 	c := &trio{t: t}
 	for i, args := range releaseNodes(t) {
-		p := &process{t: t, path: binary, dir: shortDir(t)}
+		p := newProcess(t, binary)
 		data := filepath.Join(p.dir, "data")
 		unpack(t, filepath.Join(dir, fmt.Sprintf("node-%d.tgz", i+1)), data)
 		if code, out := runStreamd(t, "check", data); code != 0 || !strings.Contains(out, "no damage") {
 			t.Errorf("check: code %d, %s", code, out)
 		}
-		p.sock = filepath.Join(p.dir, "s")
 		p.args = append([]string{"--port", freePort(t), "--unixsocket", p.sock, "--dir", data, "--enable-debug-command", "yes"}, args...)
 		c.nodes = append(c.nodes, p)
-		p.start()
-		t.Cleanup(p.kill)
+		p.launch()
 	}
 	c.replicated(2)
 	c.sameAll()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 var (
@@ -409,7 +410,7 @@ func writeCluster(t *testing.T, to string) (digests string) {
 	c.replicated(2)
 	c.sameAll()
 	digests = c.nodes[0].digestLine("backup")
-	backup := filepath.Join(shortDir(t), "all.backup") // such a file cannot have bundles
+	backup := filepath.Join(suite.ShortDir(t), "all.backup") // such a file cannot have bundles
 	runRelease(t, "cluster", "backup", backup, "--addr", c.nodes[0].addr)
 	pack(t, filepath.Join(to, "backup.tgz"), filepath.Dir(backup))
 	client.playOnDisk("{a}", c.nodes...)

@@ -31,9 +31,9 @@ func TestRestoreWithoutHead(t *testing.T) {
 			}
 		}
 		wantRun(t, 1, `1-1-\S+head is`, "backup", "verify", u.dir)
-		whole := wantRun(t, 1, `1-1-\S+head is .*--until (\S+)`, "restore", u.dir, shortDir(t))[1]
-		wantRun(t, 0, "has the state", "restore", u.dir, shortDir(t), "--until", whole)
-		dir := shortDir(t)
+		whole := wantRun(t, 1, `1-1-\S+head is .*--until (\S+)`, "restore", u.dir, suite.ShortDir(t))[1]
+		wantRun(t, 0, "has the state", "restore", u.dir, suite.ShortDir(t), "--until", whole)
+		dir := suite.ShortDir(t)
 		wantRun(t, 0, "head is", "restore", u.dir, dir, "--allow-damage")
 		startRestored(t, dir).client().want(":2", "DBSIZE")
 	}
@@ -41,8 +41,8 @@ func TestRestoreWithoutHead(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRun(t, 1, "head is missing", "backup", "verify", u.dir)
-	wantRun(t, 1, "head is missing.*--each-shard", "restore", u.dir, shortDir(t))
-	wantRun(t, 0, "restored 2 keys", "restore", u.dir, shortDir(t), "--each-shard")
+	wantRun(t, 1, "head is missing.*--each-shard", "restore", u.dir, suite.ShortDir(t))
+	wantRun(t, 0, "restored 2 keys", "restore", u.dir, suite.ShortDir(t), "--each-shard")
 }
 
 func TestRestoreEachShardAcrossASplit(t *testing.T) {
@@ -75,7 +75,7 @@ func TestRestoreEachShardAcrossASplit(t *testing.T) {
 			}
 		}
 		rename("", ".lost")
-		wantRun(t, 0, fmt.Sprintf("2 shards.*restored %d keys", keys), "restore", u.dir, shortDir(t), "--each-shard", "--cluster")
+		wantRun(t, 0, fmt.Sprintf("2 shards.*restored %d keys", keys), "restore", u.dir, suite.ShortDir(t), "--each-shard", "--cluster")
 		rename(".lost", "")
 	}
 }
@@ -118,7 +118,7 @@ func TestRestoreFindsAllDeletions(t *testing.T) {
 func TestRestoredMomentFollowsNoRedis(t *testing.T) {
 	suite.Long(t, "starts a Redis")
 	t.Parallel()
-	u, source, dir := newUploads(t), startSource(t, tool(t, "redis-server")), shortDir(t)
+	u, source, dir := newUploads(t), startSource(t, tool(t, "redis-server")), suite.ShortDir(t)
 	p := startTCP(t, binary, u.settings()...)
 	u.await(p)
 	source.client().runLines("XADD q 1 f v", "XADD q 2 f v")

@@ -24,7 +24,7 @@ func (c *client) runLines(lines ...string) (replies string) {
 }
 
 func (p *process) backedUp() (target string) {
-	target = filepath.Join(shortDir(p.t), "target")
+	target = filepath.Join(suite.ShortDir(p.t), "target")
 	wantRun(p.t, 0, "is complete", "backup", target, "--addr", p.addr)
 	return target
 }
@@ -172,9 +172,9 @@ func TestRestoreWithOtherShards(t *testing.T) {
 		}
 		return text + c.runLines("XPOLICY LIST")
 	}
-	dir, far := shortDir(t), p.backedUp()
+	dir, far := suite.ShortDir(t), p.backedUp()
 	wantRun(t, 1, "database 1 has keys.*the DLQ of group 'g' of 'far'", "restore", far, dir, "--cluster", "--shards", "2")
-	wantRun(t, 1, "has not finished", "--port", "0", "--unixsocket", shortDir(t)+"/s", "--dir", dir)
+	wantRun(t, 1, "has not finished", "--port", "0", "--unixsocket", suite.ShortDir(t)+"/s", "--dir", dir)
 	wantRun(t, 0, "with 1 shard;", "restore", far, dir, "--cluster")
 	c.runLines("DEL far", "SELECT 1", "DEL k", "SELECT 0")
 
@@ -203,17 +203,12 @@ func TestRestoreKeysThroughFailover(t *testing.T) {
 		from.do("XADD", "q", "*", "k", "a", "n", "1", "data", strings.Repeat("v", 1<<20))
 	}
 	leader := c.leader()
-	command := exec.CommandContext(t.Context(), binary, "restore", p.backedUp(), "--match", "q", "--to", leader.addr)
-	var out syncBuffer
-	command.Stdout, command.Stderr = &out, &out
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	command := suite.Start(t, exec.CommandContext(t.Context(), binary, "restore", p.backedUp(), "--match", "q", "--to", leader.addr))
 	watcher := leader.client()
 	until(t, "the first part", func() bool { return watcher.do("DBSIZE").String() != ":0" })
 	leader.restart()
 	if err := command.Wait(); err != nil {
-		t.Fatal(err, &out)
+		t.Fatal(err, command.Log)
 	}
 	c.whole()
 	if c.same(); c.leader().client().richQueue("q") != from.richQueue("q") {

@@ -63,14 +63,14 @@ func TestRestoreOffersCommands(t *testing.T) {
 	restored := startRestored(t, target)
 	restored.client().runLines("XADD q * f v")
 	wantRun(t, 0, "is complete", "backup", target, "--addr", restored.addr)
-	wantRun(t, 0, "restored 1 key with 2 entries", "restore", target, shortDir(t))
+	wantRun(t, 0, "restored 1 key with 2 entries", "restore", target, suite.ShortDir(t))
 	wantRun(t, 0, `^\{"ok":true,.*"faults":\[\]`, "backup", "verify", target, "--max-age", "1d", "--json")
 	wantRun(t, 1, `"ok":false,"error":"the newest whole state`, "backup", "verify", target, "--max-age", "1ms", "--json")
 
 	wantRun(t, 0, "is complete", "backup", target, "--addr", empty.addr)
 	wantRun(t, 0, "unrelated histories", "backup", "list", target)
 	wantRun(t, 1, "--history", "backup", "verify", target, "--max-age", "1d")
-	for _, how := range [][]string{{filepath.Join(shortDir(t), "d"), "--cluster"}, {"--to", empty.addr, "--match", "q"}} {
+	for _, how := range [][]string{{filepath.Join(suite.ShortDir(t), "d"), "--cluster"}, {"--to", empty.addr, "--match", "q"}} {
 		offer := wantRun(t, 1, `unrelated histories.*?\n  streamd ([^\n]*)`, append([]string{"restore", target}, how...)...)[1]
 		wantRun(t, 0, "passed over: the unrelated.* 1 key with 2 entries", strings.Fields(offer)...)
 	}

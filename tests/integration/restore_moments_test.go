@@ -63,7 +63,7 @@ func (d *diarist) check(t *testing.T, m *machine.Machine, ms int64) {
 
 // continuous returns a new target, and the settings of a server that uploads to it often.
 func continuous(t *testing.T) (target string, args []string) {
-	target = shortDir(t)
+	target = suite.ShortDir(t)
 	return target, []string{"--backup-target", target, "--backup-interval", "100ms"}
 }
 
@@ -84,7 +84,7 @@ func uploaded(t *testing.T, target string) (ms int64) {
 // stateAt restores a moment, and reads the directory.
 func stateAt(t *testing.T, target string, ms int64) *machine.Machine {
 	t.Helper()
-	dir, m := shortDir(t), machine.New(16)
+	dir, m := suite.ShortDir(t), machine.New(16)
 	defer func() { _ = os.RemoveAll(dir) }()
 	wantRun(t, 0, "has the state", "restore", target, dir, "--until", fmt.Sprint(ms))
 	snapshots, err := filepath.Glob(dir + "/*.snap")
@@ -158,14 +158,14 @@ func TestMomentsOfCluster(t *testing.T) {
 		until(t, "a split", func() bool { return client.do("CLUSTER", "SPLIT", "15000", "16383").Err() == nil })
 	}
 	checkMoments(t, target, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.nodes[0].addr}}), kill(0), split, kill(1), kill(2))
-	wantRun(t, 0, "with 4 shards", "restore", target, shortDir(t), "--cluster")
+	wantRun(t, 0, "with 4 shards", "restore", target, suite.ShortDir(t), "--cluster")
 	wantRun(t, 0, "restored 8 keys", "restore", target, "--match", "*", "--merge", "--to", c.nodes[0].addr)
 }
 
 func TestRestoreFromDamagedHistory(t *testing.T) {
 	t.Parallel()
 	target, args := continuous(t)
-	p, dir := startTCP(t, binary, args...), shortDir(t)
+	p, dir := startTCP(t, binary, args...), suite.ShortDir(t)
 	uploaded(t, target)
 	p.addBundled(1, 20)
 	want := p.allOfS()
@@ -183,7 +183,7 @@ func TestRestoreFromDamagedHistory(t *testing.T) {
 	}
 	wantRun(t, 1, "damage: .*"+filepath.Base(bad), "backup", "verify", target)
 	whole := wantRun(t, 1, filepath.Base(bad)+`.*--until (\S+)`, "restore", target, dir)[1]
-	wantRun(t, 1, "has not finished", "--port", "0", "--unixsocket", shortDir(t)+"/s", "--dir", dir)
+	wantRun(t, 1, "has not finished", "--port", "0", "--unixsocket", suite.ShortDir(t)+"/s", "--dir", dir)
 	if err := os.Remove(bad); err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 func TestSalvageOfLostShard(t *testing.T) {
 	suite.Long(t, "it restores three clusters")
 	t.Parallel()
-	work := shortDir(t)
+	work := suite.ShortDir(t)
 	continuous, single, foreign := work+"/continuous", work+"/single", work+"/foreign"
 	p, _ := startMember(t, "--bootstrap", "--shards", "4", "--backup-target", continuous, "--backup-interval", "100ms")
 	p.eventually("cluster_state:ok", "CLUSTER", "INFO")
@@ -53,7 +53,7 @@ func TestSalvageOfLostShard(t *testing.T) {
 	accept := wantRun(t, 0, `--accept (\S+`+lost+`=backup\S*) --from BACKUP`, "cluster", "salvage", dir)[1]
 	salvage := func(code int, pattern, how string, more ...string) string {
 		t.Helper()
-		to := filepath.Join(shortDir(t), "last")
+		to := filepath.Join(suite.ShortDir(t), "last")
 		args := []string{"cluster", "salvage", dir, "--to", to, "--accept", strings.Replace(accept, "backup", how, 1)}
 		wantRun(t, code, pattern, slices.Concat(args, more)...)
 		return to

@@ -3,9 +3,7 @@ package integration
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,16 +38,7 @@ func watchStreamd(t *testing.T) *watched {
 func watchRedis(t *testing.T) *watched {
 	t.Helper()
 	start := func(config string, args ...string) *process {
-		p := &process{t: t, path: tool(t, "redis-server"), dir: shortDir(t), addr: freeAddr(t)}
-		p.sock = filepath.Join(p.dir, "s")
-		p.args = append([]string{filepath.Join(p.dir, "conf")}, args...)
-		config = fmt.Sprintf("bind 127.0.0.1\nport %s\nunixsocket %s\ndir %s\n%s\n", portIn(p.addr), p.sock, p.dir, config)
-		if err := os.WriteFile(p.args[0], []byte(config), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		p.start()
-		t.Cleanup(p.kill)
-		return p
+		return startFromFile(t, tool(t, "redis-server"), config, args...)
 	}
 	const server = "appendonly yes\nrepl-diskless-sync-delay 0\n"
 	first := start(server)
@@ -109,7 +98,7 @@ func (w *watched) stall(resumed func()) {
 // pulse counts the answered writes of a client, which adds 0, 1, 2 … to a set and prints one byte
 // for each answer.
 type pulse struct {
-	errors syncBuffer
+	errors suite.Log
 
 	mu       sync.Mutex // guards the fields below
 	answered int

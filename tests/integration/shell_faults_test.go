@@ -17,7 +17,7 @@ import (
 // cuttingProxy passes connections on to p. It breaks the first one in which word passes, before the
 // bytes with that word. First it calls cut.
 func cuttingProxy(t *testing.T, p *process, word string, cut func()) string {
-	l, err := net.Listen("unix", filepath.Join(shortDir(t), "p"))
+	l, err := net.Listen("unix", filepath.Join(suite.ShortDir(t), "p"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // shellRun is a run of add, tail or export.
@@ -17,7 +19,7 @@ type shellRun struct {
 	t        *testing.T
 	cmd      *exec.Cmd
 	in       io.WriteCloser
-	out, err syncBuffer
+	out, err suite.Log
 }
 
 func startShell(t *testing.T, addr string, args ...string) *shellRun {

@@ -26,7 +26,7 @@ func TestRedisConfigurationKeepsData(t *testing.T) {
 		p.client().want(`*2["save", "3600 1 300 100 60 10000"]`, "CONFIG", "GET", "save")
 		p.client().do("XADD", "s", "*", "a", "b")
 		stop()
-		<-p.done
+		<-p.cmd.Done
 		if !strings.Contains(p.log.String(), "without effect here: dbfilename, hll-sparse-max-bytes") {
 			t.Errorf("nothing tells what has no effect:\n%s", p.log)
 		}
@@ -38,7 +38,7 @@ func TestRedisConfigurationKeepsData(t *testing.T) {
 	p.client().want("+OK", "CONFIG", "SET", "save", "")
 	p.client().do("DEL", "s")
 	p.client().send("SHUTDOWN")
-	<-p.done
+	<-p.cmd.Done
 	p.start()
 	if got, _ := p.client().do("XLEN", "s").Int(); got != int64(len(ways)) {
 		t.Errorf("save \"\" has nothing written at a stop, but %d entries are there", got)

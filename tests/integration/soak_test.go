@@ -104,7 +104,7 @@ func (s *soak) watch(t *testing.T, all time.Duration) (first, last usage) {
 	begin, step := time.Now(), all/50
 	for time.Since(begin) < all {
 		select {
-		case <-s.p.done:
+		case <-s.p.cmd.Done:
 			t.Fatalf("the server ended:\n%s", s.p.log)
 		case <-time.After(step):
 		}

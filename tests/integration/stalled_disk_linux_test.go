@@ -8,18 +8,18 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	monitoring "github.com/streamd/streamd/server/http"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // onEachDiskCall runs a test for each system call by which the log waits for the disk. The servers
 // have one processor, so a call that kept it would stop them.
 func onEachDiskCall(t *testing.T, test func(t *testing.T, program, call string)) {
-	program := shortDir(t) + "/streamd"
+	program := suite.ShortDir(t) + "/streamd"
 	script := fmt.Sprintf("#!/bin/sh\nGOMAXPROCS=1 exec %q \"$@\"\n", plainBinary)
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
@@ -38,21 +38,15 @@ func onEachDiskCall(t *testing.T, test func(t *testing.T, program, call string))
 func (p *process) stallWrite(call string) (writer *client, resume func()) {
 	p.t.Helper()
 	writer = p.client()
-	var trace syncBuffer
 	cmd := exec.Command(tool(p.t, "strace"), "-f", "-p", strconv.Itoa(p.cmd.Process.Pid),
 		"-e", "signal=none", "-e", "trace="+call, "-e", "inject="+call+":delay_enter=1000s")
-	cmd.Stderr, cmd.SysProcAttr = &trace, endsWithTest(syscall.SysProcAttr{})
-	if err := cmd.Start(); err != nil {
-		p.t.Fatal(err)
-	}
-	resume = sync.OnceFunc(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	cmd.SysProcAttr = endsWithTest(syscall.SysProcAttr{})
+	strace := suite.Start(p.t, cmd)
+	trace, resume := strace.Log, strace.Kill
 	p.t.Cleanup(resume)
 	until(p.t, "strace reports", func() bool { return strings.Contains(trace.String(), "\n") })
 	if !strings.Contains(trace.String(), "attached") {
-		p.t.Skipf("this machine does not allow tracing: %s", &trace)
+		p.t.Skipf("this machine does not allow tracing: %s", trace)
 	}
 	writer.send("SET", "stalled", "1")
 	until(p.t, call+" blocks", func() bool { return strings.Contains(trace.String(), call+"(") })

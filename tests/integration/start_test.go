@@ -13,18 +13,17 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // startLimited starts streamd with a limit of open files.
 func startLimited(t *testing.T, files int, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, path: "/bin/sh", dir: shortDir(t)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, "/bin/sh")
 	p.args = append([]string{"-c", "ulimit -n " + strconv.Itoa(files) + `; exec "$0" "$@"`, binary,
 		"--port", "0", "--unixsocket", p.sock, "--dir", filepath.Join(p.dir, "data")}, args...)
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 // TestMoreClientsThanDescriptors: surplus clients get an error, and the log can still open its next
@@ -83,7 +82,7 @@ func (c *client) ping() (string, error) {
 // TestSignalsThatDoNotEnd: the server keeps running when its terminal is closed, or when the reader
 // of its output ends. A log file that was renamed or removed is created again.
 func TestSignalsThatDoNotEnd(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	path := filepath.Join(dir, "x.log")
 	p := startStreamd(t, binary, "--logfile", path)
 	c := p.client()
@@ -121,7 +120,7 @@ func TestSignalsThatDoNotEnd(t *testing.T) {
 // TestHangUpReadsTheConfigurationAgain: SIGHUP applies all changes of the configuration file, or
 // none if it has an error. Changes by CONFIG SET stay.
 func TestHangUpReadsTheConfigurationAgain(t *testing.T) {
-	path := filepath.Join(shortDir(t), "s.conf")
+	path := filepath.Join(suite.ShortDir(t), "s.conf")
 	write := func(text string) {
 		t.Helper()
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -159,7 +158,7 @@ func TestHangUpReadsTheConfigurationAgain(t *testing.T) {
 
 // TestReaderOfTheOutputEnds tests `streamd | head -1`.
 func TestReaderOfTheOutputEnds(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	sock := filepath.Join(dir, "s")
 	out, in, err := os.Pipe()
 	if err != nil {
@@ -168,24 +167,18 @@ func TestReaderOfTheOutputEnds(t *testing.T) {
 	cmd := exec.Command(binary, "--port", "0", "--unixsocket", sock, "--dir", filepath.Join(dir, "data"))
 	cmd.Stdout, cmd.Stderr = in, in
 	_ = out.Close()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	server := suite.Start(t, cmd)
 	_ = in.Close()
-	defer func() { _ = cmd.Process.Kill() }()
-	p := &process{t: t, sock: sock, log: &syncBuffer{}}
-	for deadline := time.Now().Add(patience); !p.serves(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it does not answer")
-		}
-	}
+	defer server.Kill()
+	p := &process{t: t, sock: sock, log: server.Log}
+	server.Until("it answers", p.serves)
 	c := p.client()
 	c.want("+OK", "SAVE") // writes to the log
 	c.want("+PONG", "PING")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Wait(); err != nil {
+	if err := server.Wait(); err != nil {
 		t.Error(err)
 	}
 }
@@ -193,7 +186,7 @@ func TestReaderOfTheOutputEnds(t *testing.T) {
 // TestDirectoryWithOtherFiles: a server starts although its data directory has other files, and a
 // start that is refused leaves nothing behind.
 func TestDirectoryWithOtherFiles(t *testing.T) {
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	for _, folder := range []string{"lost+found", ".snapshot", "certs"} {
 		if err := os.Mkdir(filepath.Join(dir, folder), 0o700); err != nil {
 			t.Fatal(err)
@@ -212,7 +205,7 @@ func TestDirectoryWithOtherFiles(t *testing.T) {
 	p.args = append(p.args, "--logfile", filepath.Join(dir, "y.log"))
 	p.start()
 
-	foreign := shortDir(t)
+	foreign := suite.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(foreign, "thesis.txt"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -229,7 +222,7 @@ func TestDirectoryWithOtherFiles(t *testing.T) {
 	}
 	defer func() { _ = taken.Close() }()
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
-	data := filepath.Join(shortDir(t), "data")
+	data := filepath.Join(suite.ShortDir(t), "data")
 	if code, out := runOnce(t, "--port", port, "--dir", data); code != 1 || !strings.Contains(out, "127.0.0.1:"+port) {
 		t.Errorf("a port in use: %d\n%s", code, out)
 	}

@@ -8,22 +8,22 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // startFromFile starts a Redis, a Sentinel or a streamd with a configuration file.
 func startFromFile(t *testing.T, path, text string, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, path: path, dir: shortDir(t), addr: freeAddr(t)}
-	p.sock = filepath.Join(p.dir, "s")
+	p := newProcess(t, path)
+	p.addr = freeAddr(t)
 	_, port, _ := net.SplitHostPort(p.addr)
-	file := filepath.Join(shortDir(t), "conf")
+	file := filepath.Join(suite.ShortDir(t), "conf")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %s\nunixsocket %s\ndir %s\n%s\n", port, p.sock, p.dir, text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p.args = append([]string{file}, args...)
-	p.start()
-	t.Cleanup(p.kill)
-	return p
+	return p.launch()
 }
 
 // moverOfManual returns the command of docs/migration.md that makes the user for a move.
@@ -81,7 +81,7 @@ func TestSwitchUnderSentinel(t *testing.T) {
 	r.want(":1", "DEL", "job")
 	replica.client().want("+OK", moverOfManual(t)...)
 	old.client().send("XREAD", "BLOCK", "0", "STREAMS", "s", "$")
-	within(t, "the reader waits", func() bool { return r.number("clients", "blocked_clients") == 1 })
+	until(t, "the reader waits", func() bool { return r.number("clients", "blocked_clients") == 1 })
 	importSays(t, 0, with("--switch", sentinel.addr), "copied the users ann\n", "SENTINEL REMOVE jobs")
 	if r.number("clients", "blocked_clients") != 0 {
 		t.Error("the reader still waits")

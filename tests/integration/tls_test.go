@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/peer"
-	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -24,7 +23,7 @@ type certificates struct {
 
 func newCertificates(t *testing.T, clients ...string) *certificates {
 	t.Helper()
-	c := &certificates{t, shortDir(t)}
+	c := &certificates{t, suite.ShortDir(t)}
 	now := time.Now()
 	ca, err := peer.NewAuthority("test", now)
 	if err == nil {
@@ -42,15 +41,15 @@ func newCertificates(t *testing.T, clients ...string) *certificates {
 func (c *certificates) path(file string) string { return filepath.Join(c.dir, file) }
 
 // server returns the settings of a server with a TLS port.
-func (c *certificates) server(port string) []settings.Pair {
-	return []settings.Pair{{Name: "tls-port", Value: port}, {Name: "tls-cert-file", Value: c.path("server.crt")},
-		{Name: "tls-key-file", Value: c.path("server.key")}, {Name: "tls-ca-cert-file", Value: c.path("ca.crt")}}
+func (c *certificates) server(port string) []string {
+	return []string{"tls-port " + port, "tls-cert-file " + c.path("server.crt"),
+		"tls-key-file " + c.path("server.key"), "tls-ca-cert-file " + c.path("ca.crt")}
 }
 
 // flags returns the same settings as command line flags.
 func (c *certificates) flags(port string) (flags []string) {
-	for _, p := range c.server(port) {
-		flags = append(flags, "--"+p.Name, p.Value)
+	for _, line := range c.server(port) {
+		flags = append(flags, strings.SplitN("--"+line, " ", 2)...)
 	}
 	return flags
 }
@@ -93,7 +92,7 @@ func TestTranscriptTLS(t *testing.T) {
 	certs := newCertificates(t, "alice")
 	addr := freeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
-	serveWith(t, 2, nil, certs.server(port)...)
+	serveHere(t, 2, append(certs.server(port), "unixsocket ")...)
 	playAll(t, stage{dial: func() *client { return certs.dial(addr, "alice") }})
 }
 

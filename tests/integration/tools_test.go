@@ -49,14 +49,14 @@ func runTool(t *testing.T, stdin, name string, args ...string) string {
 type terminal struct {
 	t    *testing.T
 	tty  *os.File
-	out  *syncBuffer
+	out  *suite.Log
 	done chan error
 	cmd  *exec.Cmd
 }
 
 func openTerminal(t *testing.T, name string, args ...string) *terminal {
 	t.Helper()
-	x := &terminal{t: t, out: &syncBuffer{}, done: make(chan error, 1), cmd: command(t, name, args...)}
+	x := &terminal{t: t, out: &suite.Log{}, done: make(chan error, 1), cmd: command(t, name, args...)}
 	tty, err := pty.StartWithAttrs(x.cmd, &pty.Winsize{Rows: 50, Cols: 200},
 		endsWithTest(syscall.SysProcAttr{Setsid: true, Setctty: true}))
 	if err != nil {
@@ -105,9 +105,7 @@ func (x *terminal) shows(text string) {
 
 func (x *terminal) typeIn(text string) {
 	x.t.Helper()
-	x.out.mu.Lock()
-	x.out.b.Reset()
-	x.out.mu.Unlock()
+	x.out.Reset()
 	if _, err := x.tty.WriteString(text); err != nil {
 		x.t.Fatal(err)
 	}
@@ -169,7 +167,7 @@ func TestRedisCLI(t *testing.T) {
 	}
 	// The last act: redis-cli ends the server, and nothing is lost.
 	run("SHUTDOWN")
-	<-p.done
+	<-p.cmd.Done
 	equal(t, "exit code", p.cmd.ProcessState.ExitCode(), 0)
 	p.restart()
 	equal(t, "XLEN after SHUTDOWN", run("XLEN", "s"), "2\n")
@@ -261,7 +259,7 @@ func TestRedisCLIWatching(t *testing.T) {
 	}
 	stat := openTerminal(t, cli, "-s", p.sock, "--stat", "-i", "0.05")
 	stat.shows("keys       mem      clients blocked requests            connections")
-	within(t, "a second line of --stat", func() bool { return len(regexp.MustCompile(`\(\+\d+\)`).FindAllString(stat.out.String(), 2)) == 2 })
+	until(t, "a second line of --stat", func() bool { return len(regexp.MustCompile(`\(\+\d+\)`).FindAllString(stat.out.String(), 2)) == 2 })
 
 	monitor := openTerminal(t, cli, "-s", p.sock, "monitor")
 	monitor.shows("OK\n")

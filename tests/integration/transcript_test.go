@@ -2,8 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"log/slog"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,6 +14,7 @@ import (
 	"github.com/streamd/streamd/server/admin"
 	spec "github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/inprocess"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -43,38 +42,16 @@ func TestTranscriptMemory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &process{t: t, sock: serveHere(t, tt.loops, tt.environ...), log: &syncBuffer{}}
-			playAll(t, stage{dial: p.client})
+			playAll(t, stage{dial: serveHere(t, tt.loops, tt.environ...).client})
 		})
 	}
 }
 
-// serveHere runs a server in this process and returns its socket.
-func serveHere(t *testing.T, loops int, environ ...string) string {
-	sock := filepath.Join(shortDir(t), "s")
-	serveWith(t, loops, environ, settings.Pair{Name: "unixsocket", Value: sock})
-	return sock
-}
-
-// serveWith runs a server in this process that listens only where pairs say, and writes nothing.
-func serveWith(t *testing.T, loops int, environ []string, pairs ...settings.Pair) {
-	st, _, err := settings.Load("", environ, append(pairs, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: t.TempDir()},
-		{Name: "appendonly", Value: "no"}, {Name: "save", Value: ""}, {Name: "enable-debug-command", Value: "yes"}}...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := server.OpenWith(st, slog.New(slog.DiscardHandler), server.Options{Loops: loops})
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- s.Serve() }()
-	t.Cleanup(func() {
-		s.Stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	})
+// serveHere runs a server in this process that writes nothing.
+func serveHere(t *testing.T, loops int, lines ...string) *process {
+	lines = append([]string{"appendonly no", "save ", "enable-debug-command yes"}, lines...)
+	s := inprocess.Start(t, server.Options{Loops: loops}, lines...)
+	return &process{t: t, sock: s.Socket, log: s.Log}
 }
 
 // TestTranscriptSocket plays every transcript on a server process.
@@ -260,7 +237,7 @@ func (p *player) hearAll() {
 		if command[0] == "SET" {
 			want = ":1"
 		}
-		within(p.t, "the node does what is logged", func() bool { return reader.do("EXISTS", p.d.name).String() == want })
+		until(p.t, "the node does what is logged", func() bool { return reader.do("EXISTS", p.d.name).String() == want })
 	}
 	listener := p.st.dial()
 	defer func() { _ = listener.conn.Close() }()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // ended checks that the server closes the connection after a last reply.
@@ -42,7 +44,7 @@ func TestUsersOfTheConfiguration(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := shortDir(t)
+			dir := suite.ShortDir(t)
 			conf, users := filepath.Join(dir, "s.conf"), filepath.Join(dir, "users.acl")
 			if err := errors.Join(os.WriteFile(conf, []byte(strings.ReplaceAll(how.file, "DIR", dir)), 0o600),
 				os.WriteFile(users, []byte("user alice on >secret ~* +@all\n"), 0o600)); err != nil {
@@ -71,7 +73,7 @@ func TestUsersOfTheConfiguration(t *testing.T) {
 // ignoring that rule could let anybody in.
 func TestWrongUserStopsTheStart(t *testing.T) {
 	t.Parallel()
-	dir := shortDir(t)
+	dir := suite.ShortDir(t)
 	conf, users := filepath.Join(dir, "s.conf"), filepath.Join(dir, "users.acl")
 	for _, tt := range []struct{ conf, users, want string }{
 		{"port 0\nuser alice on secret", "", conf + ":2: user alice: rule 2: Syntax error"},

@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -133,7 +132,7 @@ func (s *workerScene) wrongPassword() {
 
 // workersFailOver kills the leader for good while each worker has a job and a blocked read.
 func workersFailOver(t *testing.T, c *trio) {
-	workers := map[*workerScene]*exec.Cmd{}
+	workers := map[*workerScene]*suite.Process{}
 	for _, kind := range workerKinds {
 		s := newWorkerScene(t, kind, c.leader, c.nodes[0].addr+","+c.nodes[1].addr+","+c.nodes[2].addr)
 		s.set(sceneVisibility.String())
@@ -168,7 +167,7 @@ type workerScene struct {
 	password, stopSeconds      string
 	leader                     func() *process
 	added                      int
-	out                        syncBuffer // of all workers
+	out                        suite.Log // of all workers
 }
 
 func newWorkerScene(t *testing.T, kind string, leader func() *process, addrs string) *workerScene {
@@ -208,7 +207,7 @@ func (s *workerScene) timeOut(n int64) {
 	s.set("1h")
 }
 
-func (s *workerScene) start() *exec.Cmd {
+func (s *workerScene) start() *suite.Process {
 	first, _, _ := strings.Cut(s.addrs, ",")
 	words := map[string][]string{
 		"go":     {os.Args[0], "scene-worker"},
@@ -221,19 +220,18 @@ func (s *workerScene) start() *exec.Cmd {
 	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+s.addrs, "EXAMPLE_USER=worker", "EXAMPLE_PASSWORD="+s.password, "GORACE=atexit_sleep_ms=0",
 		"SCENE_STREAM="+s.stream, "SCENE_GATES="+s.gates, "SCENE_STOP="+s.stopSeconds, "NODE_PATH=node/node_modules")
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setpgid = &s.out, &s.out, true
-	if err := cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	return cmd
+	return suite.Start(s.t, cmd)
 }
 
 // exits waits for a worker and for all its descendants, which share its output.
-func (s *workerScene) exits(w *exec.Cmd, code int) {
+func (s *workerScene) exits(w *suite.Process, code int) {
 	s.t.Helper()
-	ended := make(chan error, 1)
-	go func() { ended <- w.Wait() }()
-	until(s.t, "the end of the worker and its children", func() bool { return len(ended) > 0 })
-	if err := <-ended; w.ProcessState.ExitCode() != code {
+	select {
+	case <-w.Done:
+	case <-time.After(patience):
+		s.t.Fatalf("not within %v: the end of the worker and its children", patience)
+	}
+	if err := w.Wait(); w.ProcessState.ExitCode() != code {
 		s.t.Fatalf("the worker ended with %v, want exit code %d", err, code)
 	}
 }
@@ -282,7 +280,7 @@ func (s *workerScene) starts() string {
 }
 
 // finish lets w work the queue off, stops it, and checks the outcome.
-func (s *workerScene) finish(w *exec.Cmd, starts string, dead ...string) {
+func (s *workerScene) finish(w *suite.Process, starts string, dead ...string) {
 	s.t.Helper()
 	s.awaitPending(0)
 	_ = w.Process.Signal(syscall.SIGTERM)

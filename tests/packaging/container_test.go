@@ -3,7 +3,6 @@
 package packaging
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // user is the user of the image's process.
@@ -73,9 +74,7 @@ type container struct {
 	env   map[string]string
 	image *image
 
-	cmd  *exec.Cmd
-	log  *bytes.Buffer
-	done chan struct{}
+	cmd *suite.Process
 }
 
 // add makes a container with an empty volume /data.
@@ -102,7 +101,7 @@ func (n *network) add(name string, env map[string]string) *container {
 		}
 		c.kill() // the container must end before its log is read
 		if n.t.Failed() && c.cmd != nil {
-			n.t.Logf("%s says %sand has logged\n%s", c.name, health, c.log)
+			n.t.Logf("%s says %sand has logged\n%s", c.name, health, c.cmd.Log)
 		}
 	})
 	return c
@@ -181,37 +180,21 @@ func (c *container) start(im *image) {
 	if err := os.Link(im.program, program); err != nil {
 		c.n.t.Fatal(err)
 	}
-	c.cmd, c.log, c.done = c.command(im.entrypoint...), &bytes.Buffer{}, make(chan struct{})
-	c.cmd.Stdout, c.cmd.Stderr = c.log, c.log
-	if err := c.cmd.Start(); err != nil {
-		c.n.t.Fatal(err)
-	}
-	go func(cmd *exec.Cmd, done chan struct{}) {
-		_ = cmd.Wait() // the process state has the exit code
-		close(done)
-	}(c.cmd, c.done)
+	c.cmd = suite.Start(c.n.t, c.command(im.entrypoint...))
 }
 
 // stop stops the container as a container engine does, and returns its log.
 func (c *container) stop() string {
 	c.n.t.Helper()
-	_ = c.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-c.done:
-	case <-time.After(patience):
-		c.n.t.Errorf("%s does not stop", c.name)
-		c.kill()
+	if code := c.cmd.Stop(syscall.SIGTERM); code != 0 {
+		c.n.t.Errorf("%s ended with exit code %d:\n%s", c.name, code, c.cmd.Log)
 	}
-	if code := c.cmd.ProcessState.ExitCode(); code != 0 {
-		c.n.t.Errorf("%s ended with exit code %d:\n%s", c.name, code, c.log)
-	}
-	return c.log.String()
+	return c.cmd.Log.String()
 }
 
 func (c *container) kill() {
-	if c.cmd != nil && c.cmd.Process != nil {
-		_ = c.cmd.Process.Kill()
-		<-c.done
+	if c.cmd != nil {
+		c.cmd.Kill()
 	}
 }
 

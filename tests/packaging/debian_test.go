@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -46,9 +45,8 @@ func (u unit) one(t *testing.T, name string) string {
 
 // installed is the installed package, whose service runs as its unit would run it.
 type installed struct {
-	t    *testing.T
-	cmd  *exec.Cmd
-	done chan struct{}
+	t   *testing.T
+	cmd *suite.Process
 }
 
 // start runs the unit's command as the unit's user. It has its own network, because the ports of
@@ -58,35 +56,17 @@ func (s *installed) start() {
 	u := readUnit(s.t, "/usr/lib/systemd/system/streamd.service")
 	line := append([]string{"netns", "exec", space, "setpriv", "--reuid=" + u.one(s.t, "User"), "--regid=" + u.one(s.t, "User"), "--init-groups", "--no-new-privs"},
 		strings.Fields(u.one(s.t, "ExecStart"))...)
-	s.cmd, s.done = exec.Command("ip", line...), make(chan struct{})
-	log := &strings.Builder{}
-	s.cmd.Stdout, s.cmd.Stderr, s.cmd.Dir = log, log, "/"
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	go func(cmd *exec.Cmd, done chan struct{}) {
-		_ = cmd.Wait()
-		close(done)
-	}(s.cmd, s.done)
-	until(s.t, "the service is ready", func() bool {
-		select {
-		case <-s.done:
-			s.t.Fatalf("the service has ended:\n%s", log)
-		default:
-		}
+	cmd := exec.Command("ip", line...)
+	cmd.Dir = "/"
+	s.cmd = suite.Start(s.t, cmd)
+	s.cmd.Until("the service is ready", func() bool {
 		return exec.Command("ip", "netns", "exec", space, "streamd", "ping", "/etc/streamd/streamd.conf").Run() == nil
 	})
 }
 
 func (s *installed) stop() {
 	s.t.Helper()
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-s.done:
-	case <-time.After(patience):
-		s.t.Error("the service does not stop")
-		_ = s.cmd.Process.Kill()
-	}
+	s.cmd.Stop(syscall.SIGTERM)
 }
 
 // cli runs redis-cli in the service's network.
@@ -173,18 +153,14 @@ func TestDebianPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := exec.Command("ip", "netns", "exec", space, "setpriv", "--reuid=streamd", "--regid=streamd", "--init-groups", old, "--dir", "/var/lib/streamd")
-	if err := before.Start(); err != nil {
-		t.Fatal(err)
-	}
+	before := suite.Start(t, exec.Command("ip", "netns", "exec", space, "setpriv", "--reuid=streamd", "--regid=streamd", "--init-groups", old, "--dir", "/var/lib/streamd"))
 	s := &installed{t: t}
 	until(t, "0.1.0 answers", func() bool {
 		return exec.Command("ip", "netns", "exec", space, "redis-cli", "ping").Run() == nil
 	})
 	s.cli("XADD", "orders", "1-1", "n", "1")
 	s.cli("XGROUP", "CREATE", "orders", "billing", "0")
-	_ = before.Process.Signal(syscall.SIGTERM)
-	_ = before.Wait()
+	before.Stop(syscall.SIGTERM)
 
 	s.start()
 	s.cli("XADD", "orders", "2-1", "n", "2")

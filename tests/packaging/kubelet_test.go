@@ -92,7 +92,7 @@ func (k *kubelet) startPod(c *container) {
 
 func (k *kubelet) succeeds(c *container) bool {
 	select {
-	case <-c.done:
+	case <-c.cmd.Done:
 	case <-time.After(3 * patience):
 		k.t.Fatalf("%s does not end", c.name)
 	}

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // dashboard has the parts of the Grafana dashboard that this test needs.
@@ -62,16 +64,10 @@ func startPrometheus(t *testing.T, nodes []*container) *prometheus {
 	p := &prometheus{t: t, address: free.Addr().String()}
 	_ = free.Close()
 	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
-	log := &strings.Builder{}
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	running := suite.Start(t, cmd)
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Log(log)
+		if running.Kill(); t.Failed() {
+			t.Log(running.Log)
 		}
 	})
 	return p

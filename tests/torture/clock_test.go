@@ -183,13 +183,7 @@ func TestClockSetForward(t *testing.T) {
 	}
 	cmd := exec.Command(program, "--port", "0", "--unixsocket", filepath.Join(dir, "s"), "--dir", filepath.Join(dir, "data"))
 	cmd.Env = append(os.Environ(), clockEnv+"="+n.clock())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}()
+	defer suite.Start(t, cmd).Kill()
 	dialer := &history.Dialer{Timeout: 10 * time.Second, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", addr)
 	}}
