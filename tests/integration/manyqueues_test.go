@@ -1,9 +1,14 @@
 package integration
 
 import (
+	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -33,16 +38,44 @@ const (
 func TestManyQueuesLargerThanMemory(t *testing.T) {
 	suite.VeryLong(t, "writes gigabytes")
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // replies are much garbage on a small heap
-	flags := []string{"--maxmemory", "256mb", "--stream-memory", "auto"}
+	flags := []string{"--stream-memory", "auto"}
+	program, err := inMemoryCgroup(t, binary, 512<<20)
+	if err != nil {
+		t.Logf("maxmemory stands in for a cgroup: %v", err)
+		program, flags = binary, append(flags, "--maxmemory", "256mb")
+	}
 	t.Run("server", func(t *testing.T) {
-		p := startTCP(t, binary, flags...)
+		p := startTCP(t, program, flags...)
 		fillKillAndDrain(t, []*process{p}, func() *process { return p })
 	})
 	t.Run("cluster", func(t *testing.T) {
-		c := startTrio(t, binary, append(flags, "--cluster-timing", "slow")...)
+		c := startTrio(t, program, append(flags, "--cluster-timing", "slow")...)
 		fillKillAndDrain(t, c.nodes, func() *process { c.whole(); return c.leader() })
 		c.same()
 	})
+}
+
+// inMemoryCgroup returns a script that runs program in a new memory cgroup, below that of the test.
+// It needs root and version 1 of cgroups.
+func inMemoryCgroup(t *testing.T, program string, limitBytes int) (script string, err error) {
+	list, err := os.ReadFile("/proc/self/cgroup")
+	own := regexp.MustCompile(`:memory:(.*)`).FindSubmatch(list)
+	if own == nil {
+		return "", cmp.Or(err, errors.New("the process has no memory cgroup of version 1"))
+	}
+	parent, err := os.MkdirTemp("/sys/fs/cgroup/memory"+string(own[1]), "streamd")
+	if err != nil {
+		return "", err
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(parent) }) // it removes an empty cgroup in spite of its files
+	script = filepath.Join(t.TempDir(), "streamd")
+	return script, os.WriteFile(script, fmt.Appendf(nil, `#!/bin/sh -e
+group=%s/$$
+mkdir "$group"
+echo %d >"$group/memory.limit_in_bytes"
+echo $$ >"$group/cgroup.procs"
+exec %q "$@"
+`, parent, limitBytes, program), 0o700)
 }
 
 func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {

@@ -169,7 +169,7 @@ const (
 	// replyTimeout is how long a reply may take before the test fails.
 	replyTimeout = time.Minute
 	// patience is how long a test waits for what has to happen in the end, on a machine that has much else to do.
-	patience = suite.Patience
+	patience = suite.Timeout
 )
 
 func (c *client) read() resp.Value {

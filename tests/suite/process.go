@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Patience is how long a test waits for something that must happen, on a busy machine.
-const Patience = 90 * time.Second
+// Timeout is how long a test waits for something that must happen, on a busy machine.
+const Timeout = 90 * time.Second
 
 // Log collects output that a test reads while it is written.
 type Log struct {
@@ -68,16 +68,16 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 }
 
 // Until waits for a condition. The test fails if the program ends first.
-func (p *Process) Until(what string, holds func() bool) {
+func (p *Process) Until(what string, condition func() bool) {
 	p.t.Helper()
-	for begin := time.Now(); !holds(); {
+	for begin := time.Now(); !condition(); {
 		select {
 		case <-p.Done:
 			p.t.Fatalf("%s has ended before %s:\n%s", p.Path, what, p.Log)
 		case <-time.After(min(2*time.Millisecond+time.Since(begin)/20, 50*time.Millisecond)):
 		}
-		if time.Since(begin) > Patience {
-			p.t.Fatalf("%s: not within %v: %s\n%s", p.Path, Patience, what, p.Log)
+		if time.Since(begin) > Timeout {
+			p.t.Fatalf("%s: not within %v: %s\n%s", p.Path, Timeout, what, p.Log)
 		}
 	}
 }
@@ -100,9 +100,9 @@ func (p *Process) Stop(signal os.Signal) int {
 	_ = p.Process.Signal(signal) // the program may have ended
 	select {
 	case <-p.Done:
-	case <-time.After(Patience):
+	case <-time.After(Timeout):
 		_ = p.Process.Kill()
-		p.t.Fatalf("%s: no end %v after the signal %q:\n%s", p.Path, Patience, signal, p.Log)
+		p.t.Fatalf("%s: no end %v after the signal %q:\n%s", p.Path, Timeout, signal, p.Log)
 	}
 	return p.ProcessState.ExitCode()
 }
