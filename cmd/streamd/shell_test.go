@@ -21,18 +21,25 @@ func TestShellPage(t *testing.T) {
 	page := "# Flags of add, tail and export\n\n[Streams in the shell](../shell.md) explains the commands. " +
 		"This page is made from their `--help`.\n"
 	row := regexp.MustCompile(`(?m)^ +((?:-., )?--(\S+).*?)  +(.*)$`)
-	for _, cmd := range []*cobra.Command{addCommand(), tailCommand(), exportCommand(), shared} {
-		title := "streamd " + cmd.Use
-		if cmd == shared {
-			title = "All three"
-		}
+	tail, export := tailCommand(), exportCommand()
+	inBoth := func(name string) bool {
+		a, b := tail.Flags().Lookup(name), export.Flags().Lookup(name)
+		return a != nil && b != nil && a.Usage == b.Usage
+	}
+	own := func(name string) bool { return shared.Flag(name) == nil && !inBoth(name) }
+	section := func(title string, cmd *cobra.Command, lists func(name string) bool) {
 		page += "\n## " + title + "\n\n| flag | meaning |\n|---|---|\n"
 		for _, m := range row.FindAllStringSubmatch(cmd.Flags().FlagUsages(), -1) {
-			if cmd == shared || shared.Flag(m[2]) == nil {
+			if lists(m[2]) {
 				page += fmt.Sprintf("| `%s` | %s |\n", m[1], m[3])
 			}
 		}
 	}
+	for _, cmd := range []*cobra.Command{addCommand(), tail, export} {
+		section("streamd "+cmd.Use, cmd, own)
+	}
+	section("tail and export", tail, func(name string) bool { return shared.Flag(name) == nil && inBoth(name) })
+	section("All three", shared, func(string) bool { return true })
 	if *update {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)

@@ -38,9 +38,11 @@ func TestOptionsPage(t *testing.T) {
 	}
 }
 
-// spellings removes the examples that the page gives once, under "Spellings".
+// spellings removes the examples and limits that the page gives once, under "Spellings".
 var spellings = strings.NewReplacer(
-	" such as 500ms, 30s, 10m, 12h or 7d", "", " such as 65536, 64kb, 10mb or 1gb", "", "1000000000000000", "10^15")
+	" such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0", "", " such as 65536, 64kb, 10mb or 1gb", "",
+	" from 0 to 1000000000000000", "", " of at most 1024 bytes", "",
+	"a number from 1 to 1000000000000000 and a duration, such as 100/1s or 5/10m, or 0", "a rate")
 
 func optionsTable(s Scope) string {
 	var b strings.Builder

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -22,25 +23,89 @@ func (t *Table) Markdown() []byte {
 	}
 	slices.SortFunc(names, func(x, y string) int { return strings.Compare(sortKey(x), sortKey(y)) })
 	var b bytes.Buffer
-	b.WriteString("# Commands\n\n")
-	b.WriteString("Generated from the command table (`go test ./server/admin -run Docs -update`); do not edit.\n\n")
-	b.WriteString("*Since* is the release of Redis that brought the command; 0.x is a release of streamd, for those that\nRedis does not have. `<container> HELP` lists the subcommands of a container.\n")
+	b.WriteString(strings.ReplaceAll(commandsIntro, "'", "`"))
 	for _, name := range names {
-		fmt.Fprintf(&b, "\n## %s\n\n", title(name))
-		b.WriteString("| command | since | flags | ACL categories | summary | complexity |\n|---|---|---|---|---|---|\n")
 		specs := groups[name]
 		slices.SortFunc(specs, func(x, y *Spec) int { return strings.Compare(x.Name, y.Name) })
-		for _, s := range specs {
-			cats := namesOf(categoryNames(), s.Cats)
-			for i := range cats {
-				cats[i] = "@" + cats[i]
-			}
-			usage := strings.TrimRight(strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))+" "+s.Args, " ")
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", cell(usage), s.Since,
-				strings.Join(namesOf(flagNames(), s.Flags&^s.Hidden), " "), strings.Join(cats, " "), cell(s.Summary), cell(s.Complexity))
-		}
+		writeGroup(&b, title(name), specs)
 	}
 	return b.Bytes()
+}
+
+// commandsIntro begins the page, with ' for the backquotes that a raw string cannot have. Its table
+// describes impliedCategories.
+const commandsIntro = `# Commands
+
+Generated from the command table ('go test ./server/admin -run Docs -update'); do not edit.
+
+*Since* is the release of Redis that brought the command, or with 0.x that of streamd.
+'<container> HELP' lists the subcommands of a container. Besides the ACL categories in its row and
+its section, a command has those that follow from its flags:
+
+| flag | ACL categories |
+|---|---|
+| write, blocking, pubsub | @write, @blocking, @pubsub, respectively |
+| readonly | @read, except for scripts and functions |
+| admin | @admin and @dangerous |
+| fast | @fast; all other commands are in @slow |
+`
+
+// writeGroup writes the section of one group. The ACL category and the meaning of N that most rows
+// would repeat stand once, above the table.
+func writeGroup(b *bytes.Buffer, heading string, specs []*Spec) {
+	fmt.Fprintf(b, "\n## %s\n\n", heading)
+	category, rows := mostFrequent(specs, ownCategories)
+	if rows > len(specs)/2 {
+		fmt.Fprintf(b, "The ACL category is %s.\n", category)
+	} else {
+		category = ""
+	}
+	unit, rows := mostFrequent(specs, func(s *Spec) []string { return unitOfN.FindAllString(s.Complexity, 1) })
+	if rows >= 5 {
+		fmt.Fprintf(b, "N counts %s, unless a row says otherwise.\n", strings.TrimPrefix(unit, " for N "))
+	} else {
+		unit = ""
+	}
+	if category != "" || unit != "" {
+		b.WriteByte('\n')
+	}
+	b.WriteString("| command | since | flags and categories | summary | complexity |\n|---|---|---|---|---|\n")
+	for _, s := range specs {
+		traits := append(namesOf(flagNames(), s.Flags&^s.Hidden), ownCategories(s)...)
+		if at := slices.Index(traits, category); at >= 0 {
+			traits = slices.Delete(traits, at, at+1)
+		} else if category != "" {
+			traits = append(traits, "(not "+category+")")
+		}
+		usage := strings.TrimRight(strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))+" "+s.Args, " ")
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", cell(usage), s.Since, strings.Join(traits, " "),
+			cell(s.Summary), cell(strings.TrimSuffix(s.Complexity, unit)))
+	}
+}
+
+// unitOfN matches the end of a complexity such as "O(N) for N fields".
+var unitOfN = regexp.MustCompile(` for N \w+$`)
+
+// ownCategories returns the ACL categories of a command that do not follow from its flags.
+func ownCategories(s *Spec) []string {
+	names := namesOf(categoryNames(), s.Cats&^impliedCategories(s.Flags&^s.Hidden, s.Cats))
+	for i := range names {
+		names[i] = "@" + names[i]
+	}
+	return names
+}
+
+// mostFrequent returns the text that texts gives for most of the commands, and their number.
+func mostFrequent(specs []*Spec, texts func(*Spec) []string) (best string, count int) {
+	counts := map[string]int{}
+	for _, s := range specs {
+		for _, text := range texts(s) {
+			if counts[text]++; counts[text] > count {
+				best, count = text, counts[text]
+			}
+		}
+	}
+	return best, count
 }
 
 // sortKey orders the groups of commands: streams first, then the others by their headings.
