@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// The encoding of a list (docs/internals/format/list.md):
+// The encoding of a list (docs/internals/format/state.md):
 //
 //	version u8 | 0 listpack, 1 quicklist u8 | number of elements | bytes that follow | elements
 //	element: length | text | length backwards
