@@ -40,13 +40,15 @@ func TestOptionsPage(t *testing.T) {
 
 // spellings removes the examples and limits that the page gives once, under "Spellings".
 var spellings = strings.NewReplacer(
-	" such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0", "", " such as 65536, 64kb, 10mb or 1gb", "",
+	" such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0", "",
+	" such as 500ms, 30s, 10m, 12h or 7d", "", " such as 65536, 64kb, 10mb or 1gb", "",
 	" from 0 to 1000000000000000", "", " of at most 1024 bytes", "",
 	"a number from 1 to 1000000000000000 and a duration, such as 100/1s or 5/10m, or 0", "a rate")
 
 func optionsTable(s Scope) string {
 	var b strings.Builder
 	b.WriteString("| option | default | takes | meaning |\n|---|---|---|---|\n")
+	saidFor := map[string]string{} // the first option with each effect of a missing option
 	for _, o := range Options(s) {
 		r := o.Row()
 		shown := "`" + r.Default + "`"
@@ -55,7 +57,13 @@ func optionsTable(s Scope) string {
 		}
 		what := r.What
 		for _, need := range r.Needs {
-			what += ". Without " + need.String() + ": " + need.Alone
+			effect := need.Alone
+			if first, said := saidFor[effect]; said {
+				effect = "as for " + first
+			} else {
+				saidFor[effect] = r.Name
+			}
+			what += ". Without " + need.String() + ": " + effect
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, spellings.Replace(r.Takes()), what)
 	}

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/streamd/streamd/internal/policy"
 )
 
 // Markdown renders the table as docs/reference/commands.md.
@@ -39,8 +41,9 @@ const commandsIntro = `# Commands
 Generated from the command table ('go test ./server/admin -run Docs -update'); do not edit.
 
 *Since* is the release of Redis that brought the command, or with 0.x that of streamd.
-'<container> HELP' lists the subcommands of a container. Besides the ACL categories in its row and
-its section, a command has those that follow from its flags:
+[Options](options.md) have their own page. The complexity is O(1) where none is given. A command
+with the flag loading has stale too. Besides the ACL categories in its row and its section, a
+command has those that follow from its flags:
 
 | flag | ACL categories |
 |---|---|
@@ -62,7 +65,7 @@ func writeGroup(b *bytes.Buffer, heading string, specs []*Spec) {
 	}
 	unit, rows := mostFrequent(specs, func(s *Spec) []string { return unitOfN.FindAllString(s.Complexity, 1) })
 	if rows >= 5 {
-		fmt.Fprintf(b, "N counts %s, unless a row says otherwise.\n", strings.TrimPrefix(unit, " for N "))
+		fmt.Fprintf(b, "Complexities are%s, unless a row says otherwise.\n", unit)
 	} else {
 		unit = ""
 	}
@@ -71,20 +74,33 @@ func writeGroup(b *bytes.Buffer, heading string, specs []*Spec) {
 	}
 	b.WriteString("| command | since | flags and categories | summary | complexity |\n|---|---|---|---|---|\n")
 	for _, s := range specs {
-		traits := append(namesOf(flagNames(), s.Flags&^s.Hidden), ownCategories(s)...)
+		flags := s.Flags &^ s.Hidden
+		if flags&Loading != 0 {
+			if flags&Stale == 0 {
+				panic("the page says that commands with the flag loading have stale too, unlike " + s.Name)
+			}
+			flags &^= Stale
+		}
+		traits := append(namesOf(flagNames(), flags), ownCategories(s)...)
 		if at := slices.Index(traits, category); at >= 0 {
 			traits = slices.Delete(traits, at, at+1)
 		} else if category != "" {
 			traits = append(traits, "(not "+category+")")
 		}
-		usage := strings.TrimRight(strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))+" "+s.Args, " ")
+		args := strings.Replace(s.Args, optionGrammar(policy.OfStreams), "[option value ...]", 1)
+		args = strings.Replace(args, optionGrammar(policy.OfGroups), "[option value ...]", 1)
+		complexity := strings.TrimSuffix(s.Complexity, unit)
+		if complexity == "O(1)" {
+			complexity = ""
+		}
+		usage := strings.TrimRight(strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))+" "+args, " ")
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", cell(usage), s.Since, strings.Join(traits, " "),
-			cell(s.Summary), cell(strings.TrimSuffix(s.Complexity, unit)))
+			cell(s.Summary), cell(complexity))
 	}
 }
 
 // unitOfN matches the end of a complexity such as "O(N) for N fields".
-var unitOfN = regexp.MustCompile(` for N \w+$`)
+var unitOfN = regexp.MustCompile(` for [A-Z] [^;]+$`)
 
 // ownCategories returns the ACL categories of a command that do not follow from its flags.
 func ownCategories(s *Spec) []string {

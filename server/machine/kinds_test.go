@@ -339,6 +339,7 @@ func TestOpsPage(t *testing.T) {
 func kindsTable() string {
 	var b strings.Builder
 	b.WriteString("| kind | command | version | fields | flags |\n|---|---|---|---|---|\n")
+	saidFor := map[string]int{} // the first kind with each long description of a field
 	for i := range opKinds {
 		k := &opKinds[i]
 		if k.Apply == nil {
@@ -359,6 +360,11 @@ func kindsTable() string {
 				later = fmt.Sprintf(" (v%d)", part.version)
 			}
 			for at, what := range part.fields.list() {
+				if first, said := saidFor[what]; said {
+					what = fmt.Sprintf("as in kind %d", first)
+				} else if len(what) > 40 {
+					saidFor[what] = i
+				}
 				if name := fieldNames[at+1]; what != "" && what != name {
 					fields = append(fields, name+": "+what+later)
 				} else if what != "" {
