@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// At most auditMost lines of each kind are logged within auditWithin. Changes and refusals are
-	// counted separately: anybody can provoke refusals, and their lines must neither fill the disk
-	// nor keep changes out of the log.
-	auditWithin = time.Minute
-	auditMost   = 100
-	// auditWord is the most bytes that a log line shows of one argument. auditText is the
-	// approximate limit for the whole command, and for its answer.
+	// At most maxAuditLines lines of each kind are logged within auditWithin. Changes and refusals
+	// are counted separately: anybody can provoke refusals, and their lines must neither fill the
+	// disk nor keep changes out of the log.
+	auditWithin   = time.Minute
+	maxAuditLines = 100
+	// auditWord is the maximum number of bytes that a log line shows of one argument. auditText is
+	// the approximate limit for the whole command, and for its answer.
 	auditWord = 64
 	auditText = 512
 )
@@ -47,12 +47,12 @@ func (b *auditBudget) take(uptime time.Duration) (ok, last bool, omitted int) {
 		omitted = b.omitted
 		*b = auditBudget{until: uptime + auditWithin}
 	}
-	if b.lines == auditMost {
+	if b.lines == maxAuditLines {
 		b.omitted++
 		return false, false, 0
 	}
 	b.lines++
-	return true, b.lines == auditMost, omitted
+	return true, b.lines == maxAuditLines, omitted
 }
 
 // record logs the current command if it concerns security and has made a change, exported data

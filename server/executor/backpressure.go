@@ -27,8 +27,8 @@ type backPressure struct {
 // scriptedBytes is the least size assumed for a script's writes, which its arguments do not show.
 const scriptedBytes = 32 << 10
 
-// awaitsSpill makes the bundles that are due before a command. It reports whether the command has to
-// wait, because it adds entries and the disk is behind.
+// awaitsSpill creates the bundles that are due before a command runs. It reports whether the
+// command has to wait, because it adds entries and the disk is behind.
 func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	queuedAdds := func(q session.Queued) bool { return addsEntries(q.Spec.(*command.Spec)) }
 	switch {
@@ -52,7 +52,7 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	return true
 }
 
-// awaitsMemory parks a command that lacks memory, unless nothing more can move to disk.
+// awaitsMemory parks a command that lacks memory, unless no more entries can move to disk.
 func (b *backPressure) awaitsMemory(c *call) bool {
 	if !b.spill.Active() || b.host.Stopping() || !b.spill.MakeRoom() {
 		return false
@@ -67,7 +67,7 @@ func lacksMemory(err error) bool {
 }
 
 // roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
-// spec is that of c, or of a command in its script.
+// spec describes the command of c, or a command that its script calls.
 func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 	err := b.memory.DiskRefuses(c.shard.Machine)
 	if err == nil {
@@ -93,7 +93,8 @@ func (b *backPressure) reserveRefuses(spec *command.Spec) bool {
 		(spec.AtReserve == command.ReserveRefuses || spec.AtReserve == command.ReserveLends && b.spill.ReserveSpent())
 }
 
-// admitEntries is Spiller.Admit. It wakes the loop that ticks if there is more to do.
+// admitEntries calls Spiller.Admit, and wakes the loop that calls Tick if the spiller has more
+// work.
 func (b *backPressure) admitEntries(bytes int) bool {
 	next := b.spill.Next()
 	admitted := b.spill.Admit(bytes)
@@ -103,7 +104,7 @@ func (b *backPressure) admitEntries(bytes int) bool {
 	return admitted
 }
 
-// spillCopied makes the bundles that are due after a round with the data of a source.
+// spillCopied creates the bundles that are due after a round has applied data from a source.
 func (b *backPressure) spillCopied() {
 	next := b.spill.Next()
 	if b.spill.Step(); b.spill.Next() < next {
@@ -142,8 +143,8 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 	return true
 }
 
-// startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait for
-// the last snapshot: on a busy machine they would share that priority.
+// startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait
+// for the last snapshot: on a busy machine they would share that priority.
 func (b *backPressure) startSnapshot(write func()) {
 	if b.memory.TakeBraked() {
 		go write()

@@ -20,8 +20,8 @@ func (ex *Executor) ServePurges(purge session.Purge) {
 	ex.node.Purge = purge
 }
 
-// FreshSnapshot returns when the newest snapshot has all that was answered before the call. The
-// caller does not hold the lock.
+// FreshSnapshot returns once the newest snapshot contains every change that was acknowledged before
+// the call. The caller does not hold the lock.
 func (ex *Executor) FreshSnapshot(ctx context.Context) error { return ex.saver.Fresh(ctx) }
 
 // FinalSnapshot writes a snapshot after the loops have stopped. The caller does not hold the lock.

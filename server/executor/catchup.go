@@ -18,18 +18,19 @@ import (
 // Both times count from when the stream fell behind, so a pipeline waits only once.
 const (
 	remedyWaitMS = 100
-	// minCatchUp is the steps that a command gets after other commands have used up the turn.
+	// minCatchUp is the minimum number of steps that a command gets, even if other commands have
+	// used up the turn.
 	minCatchUp = budget.TurnSteps / 64
 	// maxFinishOps bounds finishExpired. Each op handles up to shard.DueBudget entries.
 	maxFinishOps = 1 << 16
 )
 
-// catchUp is the timed work that the gate does for one command.
+// catchUp tracks the timed work that the gate does before one command.
 type catchUp struct {
 	shard    *shard.Shard
 	db       int
 	waitedMS int64 // how long the command has waited for timed work
-	end      int64 // count of the meter at which the work stops
+	end      int64 // meter reading at which the work stops
 }
 
 // mustCatchUp makes the changes that are due in the streams and hashes of a command, before it
@@ -86,7 +87,7 @@ func (tw *timedWork) keysBehind(u *catchUp, spec *command.Spec, args [][]byte) b
 	return false
 }
 
-// streamBehind is keysBehind for a stream that may have work due.
+// streamBehind does the timed work of one stream, and reports whether the command has to wait.
 func (tw *timedWork) streamBehind(u *catchUp, spec *command.Spec, key []byte) bool {
 	m := u.shard.Machine
 	o := m.StreamAt(u.db, key)
@@ -140,8 +141,9 @@ func (tw *timedWork) entriesBehind(sh *shard.Shard, op *machine.Op) bool {
 	return false
 }
 
-// isRemedy reports whether a command may run before the timed work of the stream o, which may be
-// nil. On an expired key it may not, because the key's removal needs all that work.
+// isRemedy reports whether a command can find or remove the cause of timed work, and so may run
+// before the timed work of the stream o. o may be nil. No command is a remedy on an expired key,
+// because the key's removal needs all that work.
 func isRemedy(spec *command.Spec, o *machine.Object, nowMS int64) bool {
 	return spec.Traits.Has(command.Remedy) && (o == nil || o.DeadlineMS() == 0 || o.DeadlineMS() > nowMS)
 }

@@ -62,12 +62,12 @@ func (c *Client) Do(ctx context.Context, args ...string) (resp.Value, error) {
 	return c.doIf(ctx, nil, args...)
 }
 
-// doIf is like Do, but carries out the command only if holds returns true just before. Otherwise
-// the reply is 0. holds is called under the lock; nil means no condition.
-func (c *Client) doIf(ctx context.Context, holds func() bool, args ...string) (resp.Value, error) {
+// doIf is like Do, but carries out the command only if cond returns true just before. Otherwise the
+// reply is 0. cond is called under the lock; nil means no condition.
+func (c *Client) doIf(ctx context.Context, cond func() bool, args ...string) (resp.Value, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.conn.holds = holds
+	c.conn.cond = cond
 	if err := ctx.Err(); err != nil {
 		return resp.Value{}, fmt.Errorf("%w: %w", ErrNotDone, err)
 	}

@@ -28,7 +28,7 @@ type clientConn struct {
 	foreign bool     // a loop's round wrote the reply, and calls Seal when it ends
 	seen    int      // number of log failures that were reported to this client, see EndRound
 
-	holds func() bool // condition for request, see Client.doIf
+	cond func() bool // condition for request, see Client.doIf
 }
 
 const errNeedsConnection resp.Error = "ERR this command needs a connection on which more than one reply can be sent"
@@ -62,7 +62,7 @@ func newClientConn(ex *Executor, o ClientOptions) *clientConn {
 	return c
 }
 
-// answer is a reply that is held until the fate of its changes (committed or lost) is known.
+// answer is a reply that waits until its changes are known to be committed or lost.
 type answer struct {
 	text    []byte
 	gaps    []resp.Gap
@@ -130,7 +130,7 @@ func (c *clientConn) round(request [][]byte) (r answer, done bool, err error) {
 
 // execute offers the request to the gate. The caller holds the lock.
 func (c *clientConn) execute() {
-	if c.holds != nil && !c.holds() {
+	if c.cond != nil && !c.cond() {
 		c.s.W.Int(0)
 		c.request = nil
 		return

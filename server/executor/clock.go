@@ -59,14 +59,14 @@ func (c *batchClock) startBatch() {
 	c.lastMono = 0
 }
 
-// leastJumpMS is how far the wall clock must jump forward before consumers get more time for their
+// minJumpMS is how far the wall clock must jump forward before consumers get more time for their
 // deliveries. Smaller jumps come from clock corrections.
-const leastJumpMS = 1000
+const minJumpMS = 1000
 
 // clockSet notes that the wall clock was set. If the clock jumped forward, deliveries are extended
 // by the skipped time, which consumers could not use.
 func (c *batchClock) clockSet(offsetMS int64) {
-	if jump := offsetMS - c.offsetMS; c.offsetMS != 0 && jump >= leastJumpMS {
+	if jump := offsetMS - c.offsetMS; c.offsetMS != 0 && jump >= minJumpMS {
 		c.jumpedMS += jump
 	}
 	c.offsetMS = offsetMS

@@ -6,12 +6,12 @@ import (
 )
 
 const (
-	// leastCPUMeasured is how long a command must take for the slow log to report its processor
+	// minCPUMeasured is how long a command must take for the slow log to report its processor
 	// time, as in Redis.
-	leastCPUMeasured = 10 * time.Millisecond
+	minCPUMeasured = 10 * time.Millisecond
 	// cpuReadEvery limits how often the processor time is read before commands, because each
 	// reading is a system call. Work that was done since the reading counts for the command too.
-	cpuReadEvery = leastCPUMeasured / 2
+	cpuReadEvery = minCPUMeasured / 2
 )
 
 // cpuClock gives the slow log an upper bound for the processor time of a command
@@ -34,7 +34,7 @@ func (t *timing) readCPU() {
 // is not measured. The argument before is a reading from before the command; took is the duration
 // of the command.
 func (t *timing) cpuSince(before, took time.Duration) time.Duration {
-	if took < leastCPUMeasured || !t.node.Settings.OffCPUTracking() {
+	if took < minCPUMeasured || !t.node.Settings.OffCPUTracking() {
 		return 0
 	}
 	now := processTime()

@@ -50,7 +50,7 @@ func (ex *Executor) delayed(c *call, cost int, active delays) (waits bool) {
 		first := active & -active
 		switch first {
 		case delayFollower:
-			waits = (c.placed || !ex.several()) && ex.reads.hold(c)
+			waits = (c.placed || !ex.several()) && ex.reads.mustWait(c)
 		case delaySpill:
 			waits = ex.pressure.awaitsSpill(c, cost)
 		case delayTimed:

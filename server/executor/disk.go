@@ -15,18 +15,19 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Work that may read bundles runs as an attempt (package coldread), under a savepoint. If a block is
-// missing, the work is undone, a goroutine loads the block, and the work runs again.
+// Work that may read bundles runs as an attempt (package coldread), under a savepoint. If a block
+// is missing, the work is undone, a goroutine loads the block, and the work runs again.
 //
 //	work                        file               while the block is loaded
 //	a command, a piece          diskcommand.go     the client has TaskLoads
-//	EXEC, a script              diskscript.go      likewise
+//	EXEC, a script              diskscript.go      the client has TaskLoads
 //	a blocked read              diskwaiter.go      the client stays blocked
 //	timed work, a rewrite       diskdue.go         the stream leaves the head of the due queue
 //	a frame of a follower       diskreplica.go     the group's goroutine waits
 //	the rest of a long reply    loop/diskreply.go  the connection gets no turn
 
-// diskReads is the part of the executor that reads bundles. Its callers pass it the work to attempt.
+// diskReads is the part of the executor that reads bundles. Its callers pass it the work to
+// attempt.
 type diskReads struct {
 	host    shardHost
 	node    *session.Node
@@ -38,8 +39,8 @@ type diskReads struct {
 	turns   *turns
 	sooner  func() // see Options.Sooner
 
-	reader *coldread.Reader // nil: there are no files
-	spare  *coldread.Job    // empty, for the next command; may be nil
+	reader *coldread.Reader // nil: there are no bundle files
+	spare  *coldread.Job    // an empty Job for the next command; may be nil
 	// shared is the Job of the transaction or script under way; nil: it has no bundles to read.
 	shared     *coldread.Job
 	scriptErr  error  // the failed read that has stopped the running script; nil: none
@@ -51,10 +52,10 @@ type diskReads struct {
 	stallAt     time.Duration // uptime from which the next stall is logged
 }
 
-// load is a Job that goroutines load for work without a task.
+// load is a Job for work that has no task, such as timed work or a blocked read.
 type load struct {
 	job  *coldread.Job // nil before the first attempt
-	busy bool          // a goroutine has the Job
+	busy bool          // a goroutine is loading the Job
 }
 
 // stallLogEvery is the shortest time between two log lines about stalls.
@@ -74,7 +75,7 @@ func (d *diskReads) hasBundles(sh *shard.Shard) bool {
 	return sh.Machine.HasBundles() && d.reader != nil
 }
 
-// stalled is called after a read that no attempt has covered.
+// stalled is called after a read outside of an attempt has blocked on the disk under the lock.
 func (d *diskReads) stalled(store *bundles.Store, abort func(any, []byte), err error) {
 	if err != nil {
 		d.logger.Error("a bundle cannot be read in the middle of a change; the server exits", "err", err)
@@ -155,8 +156,8 @@ func (d *diskReads) endAttempt(u *undoPoint, undo bool) {
 	d.reader.ReadAhead()
 }
 
-// attempt runs work for s, which may be nil. After an error of coldread.Reader.Try, the work has left
-// no trace.
+// attempt runs work for s, which may be nil. After an error of coldread.Reader.Try, the work has
+// left no trace.
 func (d *diskReads) attempt(j *coldread.Job, sh *shard.Shard, s *session.Session, work func()) error {
 	u := d.beginAttempt(sh, s)
 	err := d.reader.Try(j, sh.Machine, work)
@@ -164,8 +165,8 @@ func (d *diskReads) attempt(j *coldread.Job, sh *shard.Shard, s *session.Session
 	return err
 }
 
-// attemptOp is attempt for work that reads no more than op does. It needs no savepoint if the blocks
-// are known to be in memory.
+// attemptOp is attempt for work that reads no more than op does. It needs no savepoint if the
+// blocks are known to be in memory.
 func (d *diskReads) attemptOp(j *coldread.Job, sh *shard.Shard, s *session.Session, op *machine.Op, work func()) error {
 	known := false
 	d.reader.Run(j, sh.Machine, func() {
@@ -182,14 +183,15 @@ func (d *diskReads) attemptOp(j *coldread.Job, sh *shard.Shard, s *session.Sessi
 
 // requestIDs adds the blocks of the ids of op to a Job that has missed one.
 func (d *diskReads) requestIDs(j *coldread.Job, sh *shard.Shard, op *machine.Op) {
-	_ = d.reader.Try(j, nil, func() { sh.Machine.AskForIDs(op) }) // the Job lacks parts in any case
+	// The error does not matter: the Job has already missed a block.
+	_ = d.reader.Try(j, nil, func() { sh.Machine.AskForIDs(op) })
 }
 
 // startLoad loads the blocks that an attempt has missed, and then calls done under the lock. Loads
 // do not count against the worker limit: each client or stream has one at most, and the store
 // bounds the reads.
 func (d *diskReads) startLoad(l *load, done func()) {
-	d.reader.ReadAhead() // it may add to the Job
+	d.reader.ReadAhead() // may add blocks to the Job
 	l.busy = true
 	ctx, j := d.workers.Context(), l.job
 	if ctx.Err() != nil {

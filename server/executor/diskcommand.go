@@ -21,7 +21,8 @@ func (d *diskReads) runOp(c *call, out *opOutcome, apply func()) (waits bool) {
 	gaps := len(s.W.Gaps)
 	err := d.attemptOp(j, sh, s, op, func() {
 		if apply(); op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0 {
-			// The warnings for the log begin the counts of fields.
+			// NewWarnings starts the field counts, which reads entries, so it runs inside the
+			// attempt.
 			streams.NewWarnings(sh.Machine, op)
 		}
 	})
@@ -46,7 +47,8 @@ func readsInReverse(op *machine.Op) bool {
 	return reverse != nil && reverse(op)
 }
 
-// asideOnDisk lets an answer aside wait for the disk, and answer DAMAGED.
+// asideOnDisk wraps a query that is answered without the lock, so that it may wait for the disk. If
+// a block is damaged, the reply is DAMAGED.
 func asideOnDisk(j *coldread.Job, m *machine.Machine, op *machine.Op, find func() func(*resp.Writer)) func() func(*resp.Writer) {
 	db, key := op.DB, slices.Clone(op.Key)
 	return func() (answer func(*resp.Writer)) {
@@ -58,7 +60,7 @@ func asideOnDisk(j *coldread.Job, m *machine.Machine, op *machine.Op, find func(
 }
 
 // runPiece attempts apply, which runs the next piece of p. It reports whether there may be another.
-func (d *diskReads) runPiece(p *partly, apply func(*partly) bool) (more bool) {
+func (d *diskReads) runPiece(p *piecewise, apply func(*piecewise) bool) (more bool) {
 	if p.load.job == nil {
 		p.load.job = d.newJob()
 		p.load.job.Down = readsInReverse(p.Whole())
@@ -100,7 +102,7 @@ func (d *diskReads) runPiece(p *partly, apply func(*partly) bool) (more bool) {
 }
 
 // answerPieces writes the reply of a command whose last piece is done.
-func (d *diskReads) answerPieces(p *partly) (res machine.Result) {
+func (d *diskReads) answerPieces(p *piecewise) (res machine.Result) {
 	j, w := p.load.job, &p.s.W
 	switch {
 	case j == nil:
@@ -112,7 +114,9 @@ func (d *diskReads) answerPieces(p *partly) (res machine.Result) {
 	answer := func() { res = p.Answer(w) }
 	j.Stalls = piece == 0
 	err := d.attempt(j, p.shard, p.s, answer)
-	if err == coldread.ErrNotLoaded { // a search has found entries long ago: put off all of them
+	// The entries that a search found may have left the cache since. Defer reading all of them
+	// until the reply is sent.
+	if err == coldread.ErrNotLoaded {
 		j.Forget()
 		w.Piece, j.Stalls = 1, true
 		err = d.attempt(j, p.shard, p.s, answer)

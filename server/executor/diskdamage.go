@@ -9,7 +9,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// listDamage adds the damaged parts of a stream to the op of XDAMAGED. A query gets the files too.
+// listDamage adds the damaged parts of a stream to the op of XDAMAGED. For a query it also adds the
+// file names.
 func listDamage(ex *Executor, c *call) error {
 	op := &c.op
 	o := c.shard.Machine.StreamAt(op.DB, op.Key)

@@ -16,21 +16,21 @@ import (
 // duePause is how long timed work pauses after it has found a damaged block.
 const duePause = time.Second
 
-// dueStream names a stream whose timed work lacks a block.
+// dueStream identifies a stream whose timed work needs a block that is not in memory.
 type dueStream struct {
 	shard *shard.Shard
 	db    int
 	key   string
 }
 
-// dueLoad is the state of that work.
+// dueLoad is the state of a stream's timed work while it waits for blocks.
 type dueLoad struct {
 	load
-	paused  bool          // the work has met damage; commands do not wait for it
+	paused  bool          // the work found a damaged block; commands do not wait for it
 	retryAt time.Duration // uptime at the next attempt
 	waiting []*task       // commands that wait for the load
-	// blocked has the groups and consumers of the reads that blocked at the first attempt. They
-	// count as seen even if they time out during the load.
+	// blocked lists the group and consumer of each read that was blocked at the first attempt.
+	// These consumers count as seen even if their reads time out during the load.
 	blocked [][]byte
 }
 
@@ -100,7 +100,7 @@ func rescheduleKey(sh *shard.Shard, db int, key []byte, ms int64) {
 	}
 }
 
-// dueLoaded lets timed work go on, and the commands that wait for it.
+// dueLoaded resumes timed work whose blocks have arrived, and the commands that wait for it.
 func (d *diskReads) dueLoaded(name dueStream, l *dueLoad) {
 	rescheduleKey(name.shard, name.db, []byte(name.key), d.clock.nowMS)
 	d.parked.touched(name.db, []byte(name.key), machine.Ready)
@@ -160,12 +160,13 @@ func (d *diskReads) mustWait(c *call) bool {
 	return false
 }
 
-// evictLoads drops the blocks of timed work that has not come back for them.
+// evictLoads drops the blocks that were loaded for timed work which has not run again to use them.
 func (d *diskReads) evictLoads() {
 	maps.DeleteFunc(d.due, func(_ dueStream, l *dueLoad) bool { return !l.busy && d.clock.uptime > l.retryAt+5*duePause })
 }
 
-// rewrite proposes a StreamRewrite, or gives it up at damage. It returns false while it loads blocks.
+// rewrite proposes a StreamRewrite, or abandons it if a block is damaged. It returns false while
+// blocks are being loaded.
 func (d *diskReads) rewrite(sh *shard.Shard, op *machine.Op) (done bool) {
 	l := &d.rewriteLoad
 	if l.busy {

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// dumpCopies is how many times a DUMP may have the bundled entries of a stream in memory.
+// dumpCopies is how many copies of a stream's bundled entries a DUMP may have in memory at once.
 const dumpCopies = 3
 
 const errDumpExceedsMemory resp.Error = "OOM a DUMP of this stream is larger than 'maxmemory': use MIGRATE or streamd backup"

@@ -8,8 +8,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// replay applies a frame. If it returns coldread.ErrNotLoaded, it has changed nothing, because readers
-// must not see half of a transaction. The caller then loads *job without the lock.
+// replay applies a frame. If it returns coldread.ErrNotLoaded, it has changed nothing, because
+// readers must not see half of a transaction. The caller then loads *job without the lock.
 func (d *diskReads) replay(sh *shard.Shard, ops []byte, job **coldread.Job) (err error) {
 	m := sh.Machine
 	if d.reader == nil {
@@ -33,7 +33,8 @@ func (d *diskReads) replay(sh *shard.Shard, ops []byte, job **coldread.Job) (err
 		return err
 	}
 	if op := m.Replayed(); opSteps[op.Kind].wholeBundles {
-		_ = d.reader.Try(j, nil, func() { m.AskForBundles(op) }) // the Job lacks parts in any case
+		// The error does not matter: the Job has already missed a block.
+		_ = d.reader.Try(j, nil, func() { m.AskForBundles(op) })
 	} else {
 		d.requestIDs(j, sh, op)
 	}

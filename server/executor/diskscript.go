@@ -16,7 +16,8 @@ import (
 // streams get dry runs until all their blocks are loaded. A script is undone at the first command
 // that misses a block, and that command gets dry runs before the script runs again.
 
-// scriptAttempts is how often a script is undone. Its next attempt stalls.
+// scriptAttempts is how often a script may be undone for a missing block. The attempt after that
+// waits for the disk under the lock.
 const scriptAttempts = 3
 
 // errScriptWaits ends an attempt of a script. No client sees it.
@@ -61,7 +62,8 @@ func (d *diskReads) eachOp(r *dryRun, op *machine.Op, visit func() bool) {
 	}
 }
 
-// tryAndUndo tries the commands and undoes them. It overwrites op.
+// tryAndUndo runs the commands to find out which blocks they need, and undoes them. It overwrites
+// op.
 func (d *diskReads) tryAndUndo(j *coldread.Job, r *dryRun, op *machine.Op) error {
 	sh, needless := r.shard, true
 	d.eachOp(r, op, func() bool {

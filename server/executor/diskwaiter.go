@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/server/internal/coldread"
 )
 
-// waiterHost has the steps with which the executor serves a blocked client.
+// waiterHost is the part of the executor that serves a blocked client.
 type waiterHost interface {
 	refusedNow(w *waiter) bool
 	answerWaiter(w *waiter) bool
@@ -39,7 +39,8 @@ func (d *diskReads) retry(w *waiter, host waiterHost) (served bool) {
 		l := &load{job: j}
 		w.load = l
 		d.startLoad(l, func() {
-			if w.load == l { // else the client has left, and another may have its waiter
+			// If w.load has changed, the client has left, and w may now belong to another client.
+			if w.load == l {
 				d.parked.reschedule(w)
 			}
 		})

@@ -117,8 +117,8 @@ func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
 	}
 }
 
-// streamDue makes changes that are due in one stream, in about so many steps. It reports whether
-// there are more.
+// streamDue makes the changes that are due in one stream, in about the given number of steps. It
+// reports whether more are due.
 func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
 	tw.meter.Spend(1)
 	sh.Machine.BeginWork(machine.WorkStream, db, key)

@@ -246,13 +246,13 @@ func (ex *Executor) block(c *call, op *machine.Op, blockMS int64) Outcome {
 func (ex *Executor) query(sh *shard.Shard, op *machine.Op, s *session.Session, w *resp.Writer) machine.Result {
 	step := &opSteps[op.Kind]
 	if s.Rights != nil && step.limited != nil {
-		step.limited(&ex.rights, sh, s, w)
+		step.limited(&ex.permissions, sh, s, w)
 		return 0
 	}
 	misses := ex.misses
 	sh.Machine.NoTouch = s.NoTouch && !op.Kind.Has(machine.AlwaysTouches)
 	if s.Rights != nil && step.tells != "" {
-		sh.Machine.MayRead, sh.Machine.Reader = ex.rights.readable(s, step.tells), s.Rights
+		sh.Machine.MayRead, sh.Machine.Reader = ex.permissions.readable(s, step.tells), s.Rights
 	}
 	res := sh.Query(op, w, ex.nowMS)
 	sh.Machine.NoTouch, sh.Machine.MayRead, sh.Machine.Reader = false, nil, nil

@@ -113,33 +113,33 @@ type Executor struct {
 	stopping bool  // no command runs any more; in a cluster set after the loops have stopped
 
 	// The parts have their own state, and see the Executor through interfaces at most (parts.go).
-	workers    *workers.Pool
-	memory     *memwatch.Watch
-	saver      *saving.Saver
-	spill      *spill.Spiller
-	sources    *follow.Sources
-	handback   *handback.Recorder
-	syncs      *rdbsync.Sender
-	departures migrate.Departures
-	disk       diskReads
-	pressure   backPressure
-	timed      timedWork
-	expiry     expiry
-	sieves     sieves
-	splits     splits
-	slots      slotRules
-	tasks      tasks
-	held       holding
-	parked     parking
-	ticks      ticks
-	timing     timing
-	rights     rights
-	audit      audit
-	warnings   warnings
-	holds      keyHolds
-	forward    forwarding
-	sentinel   sentinelPort
-	reads      followerReads
+	workers     *workers.Pool
+	memory      *memwatch.Watch
+	saver       *saving.Saver
+	spill       *spill.Spiller
+	sources     *follow.Sources
+	handback    *handback.Recorder
+	syncs       *rdbsync.Sender
+	departures  migrate.Departures
+	disk        diskReads
+	pressure    backPressure
+	timed       timedWork
+	expiry      expiry
+	sieves      sieves
+	splits      splits
+	slots       slotRules
+	tasks       tasks
+	leaderWait  leaderWait
+	parked      parking
+	ticks       ticks
+	timing      timing
+	permissions permissions
+	audit       audit
+	warnings    warnings
+	holds       keyHolds
+	forward     forwarding
+	sentinel    sentinelPort
+	reads       followerReads
 }
 
 // call is a command that is being carried out. The next command reuses its memory.

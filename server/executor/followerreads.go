@@ -8,24 +8,26 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// applyWithin bounds one wait for a follower's entries. A read sits through two at most: the one
-// that runs when it arrives, and its own.
+// applyWithin bounds one wait for a follower to apply its entries. A read waits twice at most: for
+// the wait that is under way when it arrives, and for its own.
 const applyWithin = 500 * time.Millisecond
 
-// followerReads holds a read at a follower until the entries that arrived before it are applied.
-// A replica of Redis applies a write before it acknowledges it, and clients rely on that after
-// WAIT. A follower acknowledges first, and applies when it learns of the commit.
+// followerReads delays a read at a follower until the entries that arrived before it are applied. A
+// replica of Redis applies a write before it acknowledges it, and clients rely on that after WAIT.
+// A follower acknowledges first, and applies when it learns of the commit.
 type followerReads struct {
 	node  *session.Node
 	tasks *tasks
 
 	awaited map[int]bool // shards for which await runs
-	// overdue has, by shard, an entry that was not applied in time. Until it is, reads do not wait.
+	// overdue maps a shard to the index of an entry that was not applied in time. Reads do not wait
+	// until that entry is applied.
 	overdue map[int]uint64
 }
 
-// hold parks a command for a shard that this node does not lead, and reports whether it did.
-func (f *followerReads) hold(c *call) bool {
+// mustWait parks a read until this follower has applied the entries that it received before the
+// read. It reports whether it parked the read.
+func (f *followerReads) mustWait(c *call) bool {
 	s, at := c.s, c.shard.At
 	if f.node.Logs == nil || s.InProcess || !touchesData(s, c.spec) || s.Multi && c.spec.Step != command.StepExec {
 		return false

@@ -93,7 +93,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 		return Again
 	case lacksMemory(err) && ex.pressure.awaitsMemory(c):
 		return Again
-	case ex.held.hold(c, ex.several() && !c.placed, err):
+	case ex.leaderWait.park(c, ex.several() && !c.placed, err):
 		return Again
 	default:
 		if c.cross && err == resp.ErrCrossSlot {
@@ -127,7 +127,7 @@ func (ex *Executor) admit(c *call) error {
 		return resp.Error("ERR Command not allowed inside a transaction")
 	}
 	if s.Rights != nil {
-		if err := ex.rights.permit(c); err != nil {
+		if err := ex.permissions.permit(c); err != nil {
 			return err
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// keyHolds keeps the keys on hold of the machines and of the file in step.
+// keyHolds keeps the machines' lists of keys on hold and the hold file consistent.
 type keyHolds struct {
-	file     *holdfile.File // nil: holds are not stored
+	file     *holdfile.File // nil: the keys on hold are not stored
 	node     *session.Node
 	warnings *warnings
 	sooner   func() // see Options.Sooner
@@ -38,7 +38,7 @@ func (k *keyHolds) store(sh *shard.Shard, list []machine.Hold) error {
 	return k.file.Set(sh.At, list)
 }
 
-// lift ends the hold of a key, and reports whether it had one. The next tick does the work.
+// lift takes a key off hold, and reports whether it was on hold. The next tick does the work.
 func (k *keyHolds) lift(shards []*shard.Shard, db int, key []byte) (lifted bool, err error) {
 	for _, sh := range shards {
 		if sh.Machine.HoldOf(db, key) == nil {
@@ -61,8 +61,8 @@ func (k *keyHolds) lift(shards []*shard.Shard, db int, key []byte) (lifted bool,
 	return lifted, nil
 }
 
-// refusesHeld returns an error if a write names a stream whose rollout is held back. The write
-// would have to do that rollout first.
+// refusesHeld returns an error if a write names a stream whose rollout is on hold. The write would
+// have to do that rollout first.
 func refusesHeld(c *call) error {
 	if !c.op.Kind.Writes() || c.op.Kind.Has(machine.DeletesKeys) {
 		return nil

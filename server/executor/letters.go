@@ -5,9 +5,10 @@ import (
 	"github.com/streamd/streamd/server/machine/streams"
 )
 
-// permitCorrect returns an error if the user may not write to the stream that the letter names.
+// permitCorrect returns an error if the user may not write to the stream that a dead letter came
+// from.
 func permitCorrect(ex *Executor, c *call) error {
-	return ex.rights.permitTargets(c.s, c.spec, c.shard, &c.op)
+	return ex.permissions.permitTargets(c.s, c.spec, c.shard, &c.op)
 }
 
 func boundFailure(ex *Executor, c *call) error {
@@ -15,7 +16,7 @@ func boundFailure(ex *Executor, c *call) error {
 	return nil
 }
 
-func boundFailureOfPiece(ex *Executor, p *partly, op *machine.Op) error {
+func boundFailureOfPiece(ex *Executor, p *piecewise, op *machine.Op) error {
 	ex.shortenFailure(p.shard.Machine, op)
 	return nil
 }

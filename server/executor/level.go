@@ -12,11 +12,12 @@ import (
 )
 
 // The feature level of a cluster decides which ops may be logged, and what some of them do. No
-// guess is safe: a level that is too high ends older nodes, and one that is too low brings back
-// faults that were corrected. So a node that is elected before it knows the level does not act as
-// the leader until it does.
+// guess is safe: a level that is too high stops older nodes, and one that is too low brings back
+// bugs that were fixed. So a node that is elected before it knows the level does not act as the
+// leader until it does.
 
-// levelWait holds what waits for the feature level. The executor's lock guards it.
+// levelWait tracks the leaderships and commands that wait for the feature level. The executor's
+// lock guards it.
 type levelWait struct {
 	elected uint64 // has the Bit of each shard that this node will lead once the level is known
 	// until is the uptime from which commands no longer wait for the level to rise. It is 0 while
@@ -54,7 +55,8 @@ func (ex *Executor) takeLevel(t *session.Topology) {
 	}
 }
 
-// errAwaitsLevel is what the gate says of a command that awaitsLevel. It is never sent.
+// errAwaitsLevel is the gate's internal error for a command that waits for the feature level. It is
+// never sent.
 const errAwaitsLevel resp.Error = "awaits the feature level"
 
 // awaitsLevel reports whether a command should wait for a feature level that is about to come.

@@ -49,7 +49,7 @@ func (c *Client) check(args []string, record bool) error {
 	case s.Rights == nil:
 		return nil
 	}
-	if d := spec.DeniedTo(s.Rights, words, &ex.rights.need); d != nil {
+	if d := spec.DeniedTo(s.Rights, words, &ex.permissions.need); d != nil {
 		if record {
 			s.LastCommand = spec.Name
 			ex.node.Denied(s, d, session.TopLevel)
@@ -79,7 +79,7 @@ type streamWalk struct {
 }
 
 // unpausedTurns is how many turns SumStreams takes without a pause. They are enough for the first
-// look at a million small streams.
+// scan of a million small streams.
 const unpausedTurns = 400
 
 // SumStreams adds to an overview the streams that this node leads and that the client's user may
@@ -116,7 +116,7 @@ func (ex *Executor) lookStep(at *streamWalk, s *session.Session, into *streams.O
 		}
 		if m := sh.Machine; m.Len(at.db) > 0 || at.from != 0 {
 			if s.Rights != nil {
-				m.MayRead, m.Reader = ex.rights.inspectable(s), s.Rights
+				m.MayRead, m.Reader = ex.permissions.inspectable(s), s.Rights
 			}
 			at.from = into.Step(m, at.db, at.from, turn.Left(), nowMS)
 			m.MayRead, m.Reader = nil, nil
@@ -128,16 +128,16 @@ func (ex *Executor) lookStep(at *streamWalk, s *session.Session, into *streams.O
 	return true
 }
 
-// StreamFigures measures a stream that SumStreams has found. It includes the mostGroups groups
+// StreamFigures measures a stream that SumStreams has found. It includes the maxGroups groups
 // that are furthest behind. ok is false if the stream no longer exists or is no longer led here.
-func (c *Client) StreamFigures(db int, key string, mostGroups int) (f streams.Figures, ok bool) {
+func (c *Client) StreamFigures(db int, key string, maxGroups int) (f streams.Figures, ok bool) {
 	ex := c.conn.ex
 	ex.Lock()
 	defer ex.Unlock()
 	m := ex.node.MachineOf([]byte(key))
 	for _, sh := range ex.shards {
 		if sh.Machine == m && sh.Leads() && db < m.Databases() {
-			return streams.Measure(m, db, key, mostGroups, ex.now().UnixMilli())
+			return streams.Measure(m, db, key, maxGroups, ex.now().UnixMilli())
 		}
 	}
 	return f, false

@@ -32,7 +32,7 @@ func (p *sentinelPort) readsReplica(s *session.Session) bool {
 }
 
 // triesScript reports whether a follower runs a script that declares no flags. As at a replica of
-// Redis, the script fails at its first write. During an election it is held like a write.
+// Redis, the script fails at its first write. During an election it waits like a write.
 func (p *sentinelPort) triesScript(c *call) bool {
 	if !c.s.SeeksMaster() || !p.readsReplica(c.s) || c.spec.CallsFunction || c.shard.Leads() {
 		return false
@@ -52,10 +52,10 @@ func (p *sentinelPort) triesScript(c *call) bool {
 // refuseWritesForMS is how long a client may go on sending writes to a follower.
 const refuseWritesForMS = 1000
 
-// refusedWrite notes that s gets READONLY, and hangs up after the reply if s keeps writing. A client
-// that got null from a Sentinel port may return to its old master after dismissSeekers has run
-// there, and would never ask again. An open transaction is not cut, because clients send the rest
-// of it again without MULTI.
+// refusedWrite notes that s gets READONLY, and hangs up after the reply if s keeps writing. A
+// client that got null from a Sentinel port may return to its old master after dismissSeekers has
+// run there, and would never ask again. An open transaction is not cut, because clients send the
+// rest of it again without MULTI.
 func (p *sentinelPort) refusedWrite(s *session.Session) {
 	switch nowMS := p.ticks.clock.nowMS; {
 	case s.RefusedWriteMS == 0 || s.RefusedWriteMS > nowMS:
@@ -65,7 +65,7 @@ func (p *sentinelPort) refusedWrite(s *session.Session) {
 	}
 }
 
-// withoutMoved translates a refusal for a client that seeks the master.
+// withoutMoved replaces an error such as MOVED with one that a client of Sentinel understands.
 func (p *sentinelPort) withoutMoved(s *session.Session, spec *command.Spec, err error) error {
 	switch {
 	case !p.seeksMaster(s):
@@ -82,7 +82,7 @@ func (p *sentinelPort) withoutMoved(s *session.Session, spec *command.Spec, err 
 }
 
 // sendAway ends a wait that this node can no longer serve. A client that seeks the master loses its
-// connection instead of getting err, because many workers end at an error that they do not know.
+// connection instead of getting err, because many workers exit on an error that they do not know.
 func (ex *Executor) sendAway(w *waiter, err error) {
 	if ex.sentinel.seeksMaster(w.s) {
 		ex.sentinel.dismiss(w.s)
@@ -99,7 +99,7 @@ func (p *sentinelPort) dismiss(s *session.Session) {
 
 // dismissSeekers makes the clients of a former master look for the next one. A client stays if
 // another node is carrying out its commands. If this node was not the master until now, a client
-// with a held read stays too: it probably wants a replica, and would wait for its timeout.
+// with a waiting read stays too: it probably wants a replica, and would wait for its timeout.
 func (p *sentinelPort) dismissSeekers() {
 	count := 0
 	for _, s := range p.node.Clients.All() {

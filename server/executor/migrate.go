@@ -49,8 +49,8 @@ type migrateHost struct {
 	shard  *shard.Shard
 }
 
-func (h migrateHost) DoIf(ctx context.Context, holds func(*machine.Machine) bool, args ...string) (resp.Value, error) {
-	return h.client.doIf(ctx, func() bool { return holds == nil || holds(h.shard.Machine) }, args...)
+func (h migrateHost) DoIf(ctx context.Context, cond func(*machine.Machine) bool, args ...string) (resp.Value, error) {
+	return h.client.doIf(ctx, func() bool { return cond == nil || cond(h.shard.Machine) }, args...)
 }
 
 func (h migrateHost) Locked(f func(*machine.Machine)) {

@@ -122,7 +122,7 @@ func (ex *Executor) exec(c *call) {
 	for _, q := range queue {
 		c.spec, c.args = q.Spec.(*command.Spec), q.Args
 		if s.Rights != nil {
-			if err := ex.rights.permitQueued(c); err != nil {
+			if err := ex.permissions.permitQueued(c); err != nil {
 				s.W.Error(err)
 				ex.node.Stats.Error(s.W.LastError.Code())
 				continue

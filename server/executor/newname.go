@@ -13,7 +13,7 @@ import (
 
 // checkNewName checks a RENAME or COPY of a stream that sends entries to other keys. The options of
 // its groups go along to the new name, and with RENAME its totals. So the command must meet the
-// conditions for setting them there: the user's rights, and a DLQ in the same shard.
+// conditions for setting them there: the user's permissions, and a DLQ in the same shard.
 func checkNewName(ex *Executor, c *call) error {
 	op := &c.op
 	if c.spec.Traits.Has(command.NamesStray) {
@@ -54,5 +54,5 @@ func checkNewName(ex *Executor, c *call) error {
 	if err != nil || c.s.Rights == nil {
 		return err
 	}
-	return ex.rights.refusal(c.s, c.s.Rights.Denies(&acl.Need{Command: c.spec.ID, Keys: keys}))
+	return ex.permissions.refusal(c.s, c.s.Rights.Denies(&acl.Need{Command: c.spec.ID, Keys: keys}))
 }

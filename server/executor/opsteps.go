@@ -9,14 +9,15 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// opStep holds the steps that the executor adds for one kind of op. Any of them may be nil.
+// opStep contains the extra steps that the executor takes for one kind of op. Any of them may be
+// nil.
 type opStep struct {
 	// before completes an op that has just been parsed. It returns an error if the client may not
 	// run the op.
 	before func(ex *Executor, c *call) error
-	// beforePiece checks a piece again, because a condition that held when its command arrived may
-	// have changed.
-	beforePiece func(ex *Executor, p *partly, op *machine.Op) error
+	// beforePiece repeats the checks for each piece, because a condition that was true when the
+	// command arrived may have changed.
+	beforePiece func(ex *Executor, p *piecewise, op *machine.Op) error
 	// target returns the key in another database that the op writes to.
 	target func(op *machine.Op) (db int64, key []byte)
 	// movesTo returns the key to which the op moves elements. If that key has expired, it has to go
@@ -26,8 +27,8 @@ type opStep struct {
 	wish func(op *machine.Op, known *line) wish
 	// after returns the id after which a blocked read wants entries of its key number i.
 	after func(op *machine.Op, i int) stream.ID
-	// limited answers a query in place of the machine if the user has limits.
-	limited func(r *rights, sh *shard.Shard, s *session.Session, w *resp.Writer)
+	// limited answers a query in place of the machine if the user's permissions are restricted.
+	limited func(r *permissions, sh *shard.Shard, s *session.Session, w *resp.Writer)
 	// tells is the name of the command if its reply mentions keys that are not among its arguments.
 	// The reply then includes only keys that the user may read. For other commands tells is "".
 	tells string
@@ -72,7 +73,7 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.SortRO:      {before: permitSort, noObstacle: true},
 	machine.XQueues:     {tells: "xqueues", noKey: true},
 	machine.XTrace:      {tells: "xtrace"},
-	machine.XPolicyList: {before: beforePolicyList, limited: (*rights).listPolicies, noKey: true},
+	machine.XPolicyList: {before: beforePolicyList, limited: (*permissions).listPolicies, noKey: true},
 	machine.Keys:        {noKey: true},
 	machine.Scan:        {noKey: true},
 	machine.RandomKey:   {noKey: true},
@@ -95,7 +96,8 @@ func boundDelay(ex *Executor, c *call) error {
 }
 
 // beforePolicySet marks an XPOLICY SET as applying to a keyspace with one shard, and checks the
-// rights to the policy that it replaces. With several shards, the cluster carries the command out.
+// user's permissions for the policy that it replaces. With several shards, the cluster carries the
+// command out.
 func beforePolicySet(ex *Executor, c *call) error {
 	if !ex.slots.simulated(ex.node.Topology.Load()) {
 		c.op.Flags |= machine.PolicyWhole
@@ -118,7 +120,7 @@ func beforeRestore(ex *Executor, c *call) error {
 
 // beforeRestorePiece refuses a key that a MIGRATE has reserved meanwhile, and lets the TTL count
 // from now.
-func beforeRestorePiece(ex *Executor, p *partly, op *machine.Op) error {
+func beforeRestorePiece(ex *Executor, p *piecewise, op *machine.Op) error {
 	if err := ex.departures.Refuses(op.DB, string(op.Key)); err != nil {
 		return err
 	}
@@ -129,8 +131,8 @@ func beforeRestorePiece(ex *Executor, p *partly, op *machine.Op) error {
 	return command.ResolveRelative(op, p.spec.Name)
 }
 
-func permitRedrivePiece(ex *Executor, p *partly, op *machine.Op) error {
-	return ex.rights.permitTargets(p.s, p.spec, p.shard, op)
+func permitRedrivePiece(ex *Executor, p *piecewise, op *machine.Op) error {
+	return ex.permissions.permitTargets(p.s, p.spec, p.shard, op)
 }
 
 func copyTarget(op *machine.Op) (db int64, key []byte) {

@@ -8,11 +8,11 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// mostCause bounds how many characters of the text of a panic a hold keeps.
-const mostCause = 500
+// maxCause bounds how many characters of a panic's text are stored with a key on hold.
+const maxCause = 500
 
-// Guard gives the machine of a shard its holds, and makes a panic in its timed work put the key on
-// hold and end the process. It is called before the machine gets its data.
+// Guard gives the machine of a shard its list of keys on hold. From then on, a panic in timed work
+// puts the key on hold and ends the process. Guard is called before the machine gets its data.
 func (o *Options) Guard(shard int, m *machine.Machine) {
 	if o.Holds == nil {
 		return
@@ -24,7 +24,7 @@ func (o *Options) Guard(shard int, m *machine.Machine) {
 	m.SetHolds(o.Holds.Of(shard))
 	m.Panicked = func(reason any, keys []machine.Hold) {
 		for i := range keys {
-			keys[i].Cause, keys[i].SinceMS = fmt.Sprintf("%.*s", mostCause, fmt.Sprint(reason)), now().UnixMilli()
+			keys[i].Cause, keys[i].SinceMS = fmt.Sprintf("%.*s", maxCause, fmt.Sprint(reason)), now().UnixMilli()
 		}
 		err := o.Holds.Add(shard, keys)
 		for _, h := range keys {
@@ -40,8 +40,8 @@ func (o *Options) Guard(shard int, m *machine.Machine) {
 }
 
 // abortAtPanic ends the process at a panic, while the lock is still held. Functions that change the
-// state defer it after Unlock. Otherwise other goroutines would get the lock and see a half-done op,
-// and an HTTP handler would even recover.
+// state defer it after Unlock. Otherwise other goroutines would get the lock and see a half-done
+// op, and an HTTP handler would even recover.
 func (ex *Executor) abortAtPanic() {
 	if ex.options.Abort == nil {
 		return

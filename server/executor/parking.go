@@ -12,8 +12,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// parking holds all waiters. None of this is in the log: when a command is woken, its op is
-// proposed anew.
+// parking contains all waiters. Nothing about them is logged: when a command is woken, its op is
+// proposed again.
 type parking struct {
 	node       *session.Node
 	clock      *batchClock
@@ -83,7 +83,7 @@ func (p *parking) parkWait(w *waiter, blockMS int64) {
 }
 
 // nextLook returns the time at which w has to be checked even if its keys do not change. If several
-// clients wait for the same pending entries, only the first one looks for them.
+// clients wait for the same pending entries, only the first one checks for them.
 func (p *parking) nextLook(w *waiter) time.Duration {
 	if w.kind == waitData && w.isFirst() && !w.shard.Halted() {
 		if dueMS, ok := streams.ClaimDueMS(w.shard.Machine, w.op, p.clock.nowMS); ok {

@@ -39,19 +39,19 @@ func (ex *Executor) makeParts() {
 	ex.syncs = rdbsync.New(h, node, ex.workers, command.Version)
 	node.Syncs = ex.syncs
 	ex.tasks = tasks{host: h, workers: ex.workers, clock: clock, sooner: o.Sooner, bySession: map[*session.Session]*task{}}
-	ex.held = holding{settings: node.Settings, clock: clock, tasks: &ex.tasks}
+	ex.leaderWait = leaderWait{settings: node.Settings, clock: clock, tasks: &ex.tasks}
 	ex.parked = parking{
 		node: node, clock: clock, sooner: o.Sooner, replicated: o.Replicated,
 		byKey: map[session.WatchKey]*queue{}, bySession: map[*session.Session]*waiter{}, syncs: map[*waiter]struct{}{},
 	}
 	ex.ticks = ticks{node: node, clock: clock, sooner: o.Sooner}
 	ex.timing = timing{node: node, clock: clock, ticks: &ex.ticks, parked: &ex.parked}
-	ex.rights = rights{node: node, table: o.Table}
+	ex.permissions = permissions{node: node, table: o.Table}
 	ex.audit = audit{node: node, table: o.Table, clock: clock}
 	ex.warnings = warnings{node: node, clock: clock}
 	ex.holds = keyHolds{file: o.Holds, node: node, warnings: &ex.warnings, sooner: o.Sooner}
 	ex.forward = forwarding{node: node}
-	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, held: &ex.held, ticks: &ex.ticks, mayHaveWriters: true}
+	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, leaderWait: &ex.leaderWait, ticks: &ex.ticks, mayHaveWriters: true}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 	ex.turns = turns{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}

@@ -26,10 +26,10 @@ import (
 // the size of each command is checked against the room that is left.
 
 const (
-	// A piece counts as the steps that it reports, or as those that fit into its time, and at least
-	// as leastPieceSteps.
-	stepTime        = time.Millisecond / budget.TurnSteps
-	leastPieceSteps = budget.TurnSteps / 16
+	// A piece is charged the steps that it reports or the steps that fit into its duration, but at
+	// least minPieceSteps.
+	stepTime      = time.Millisecond / budget.TurnSteps
+	minPieceSteps = budget.TurnSteps / 16
 	// stalledFor is the pause after a tick in which no piece could run, because writes are paused
 	// or too many writes wait to be replicated.
 	stalledFor = 10 * time.Millisecond
@@ -42,8 +42,8 @@ const errNotBegun resp.Error = "TRYAGAIN changes had to be refused before this w
 // what was done, as after any other INDOUBT.
 const errCutOff resp.Error = "INDOUBT this was being carried out in pieces when changes had to be refused: a part of it may have been done"
 
-// partly is the state of a command in pieces.
-type partly struct {
+// piecewise is the state of a command that runs in pieces.
+type piecewise struct {
 	*machine.Pieces
 	s       *session.Session
 	spec    *command.Spec
@@ -61,11 +61,11 @@ type partly struct {
 	entry  session.SlowEntry // entry of the command for the slow log
 }
 
-// turns holds the commands in pieces.
+// turns is the round-robin queue of the commands that run in pieces.
 type turns struct {
-	list    []*partly // the next one first; the tasks of some may have ended
-	stalled bool      // no command could continue in the last tick
-	sooner  func()    // see Options.Sooner
+	list    []*piecewise // the next one first; the tasks of some may have ended
+	stalled bool         // no command could continue in the last tick
+	sooner  func()       // see Options.Sooner
 }
 
 // wake makes the next tick come at once, because a command can continue.
@@ -77,8 +77,8 @@ func (t *turns) wake() {
 // whole reports whether a command must not be divided.
 func (ex *Executor) whole(c *call) bool { return ex.inExec || c.s.Deny || c.shard.ShortOfRoom() }
 
-func newPieces(c *call, p *machine.Pieces, across []*shard.Shard) *partly {
-	return &partly{Pieces: p, s: c.s, spec: c.spec, shard: c.shard, across: across}
+func newPieces(c *call, p *machine.Pieces, across []*shard.Shard) *piecewise {
+	return &piecewise{Pieces: p, s: c.s, spec: c.spec, shard: c.shard, across: across}
 }
 
 // runPieces carries out the first piece of a command. If that was the only piece, the command is
@@ -111,7 +111,7 @@ func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, ac
 }
 
 // piece carries out the next piece of a command, and reports whether there may be another.
-func (ex *Executor) piece(p *partly) (more bool) {
+func (ex *Executor) piece(p *piecewise) (more bool) {
 	if p.HasDraft() && ex.expiry.sourcesBehind(p.shard, p.Whole()) || ex.timed.entriesBehind(p.shard, p.Whole()) {
 		return true
 	}
@@ -126,7 +126,7 @@ func (ex *Executor) piece(p *partly) (more bool) {
 }
 
 // applyPiece is the part of piece that can be undone.
-func (ex *Executor) applyPiece(p *partly) (more bool) {
+func (ex *Executor) applyPiece(p *piecewise) (more bool) {
 	op := p.Next(p.shard.Machine, ex.nowMS)
 	for op == nil {
 		if len(p.across) == 0 {
@@ -159,7 +159,7 @@ func (ex *Executor) applyPiece(p *partly) (more bool) {
 }
 
 // refusePiece returns an error if a piece may not be carried out any more.
-func (ex *Executor) refusePiece(p *partly, op *machine.Op) error {
+func (ex *Executor) refusePiece(p *piecewise, op *machine.Op) error {
 	if check := opSteps[op.Kind].beforePiece; check != nil {
 		return check(ex, p, op)
 	}
@@ -168,7 +168,7 @@ func (ex *Executor) refusePiece(p *partly, op *machine.Op) error {
 
 // workAside runs work without the lock. The command continues in the first tick after that. If the
 // workers have no room, that tick tries again.
-func (ex *Executor) workAside(p *partly, work func(stopped *atomic.Bool)) {
+func (ex *Executor) workAside(p *piecewise, work func(stopped *atomic.Bool)) {
 	if !ex.workers.HasRoom(1) {
 		return
 	}
@@ -206,7 +206,7 @@ func (ex *Executor) tickPieces() {
 			took := ex.advance()
 			p.took += took
 			reported := left - turn.Left()
-			ex.meter.Spend(max(reported, int(took/stepTime), leastPieceSteps) - reported)
+			ex.meter.Spend(max(reported, int(took/stepTime), minPieceSteps) - reported)
 			if more {
 				p.s.ParkedBytes = p.SizeBytes()
 				continue
@@ -222,7 +222,7 @@ func (ex *Executor) tickPieces() {
 
 // mayGoOn reports whether a command in pieces may continue now. It returns an error if the command
 // can never continue.
-func (ex *Executor) mayGoOn(p *partly) (ready bool, err error) {
+func (ex *Executor) mayGoOn(p *piecewise) (ready bool, err error) {
 	if p.task.busy || p.load.busy || p.HasDraft() && !ex.workers.HasRoom(1) || ex.mustPause(p.s, p.spec) {
 		return false, nil
 	}
@@ -244,7 +244,7 @@ func (ex *Executor) mayGoOn(p *partly) (ready bool, err error) {
 // inStep reports whether the changes that a command in pieces made in earlier rounds are committed.
 // If the command did not wait for that, its changes would pile up in one log entry, which a
 // follower would have to apply at once.
-func (ex *Executor) inStep(p *partly) bool {
+func (ex *Executor) inStep(p *piecewise) bool {
 	last, sh := p.last, p.shard
 	if last == 0 || last == sh.Index() && sh.FrameBytes() > 0 {
 		return true
@@ -254,7 +254,7 @@ func (ex *Executor) inStep(p *partly) bool {
 }
 
 // endPieces answers a command in pieces, with err if it was cut off.
-func (ex *Executor) endPieces(p *partly, err error) {
+func (ex *Executor) endPieces(p *piecewise, err error) {
 	s := p.s
 	for left := p.task.seen; left != 0; left &= left - 1 {
 		ex.shards[bits.TrailingZeros64(left)].Show()

@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// beforePlace makes the checks of XIMPORT RESTORE for a payload that lies in a key.
+// beforePlace checks an XIMPORT RESTORE whose payload is stored in a key.
 func beforePlace(ex *Executor, c *call) error {
 	op := &c.op
 	if err := beforeRestore(ex, c); err != nil || !ex.several() && !ex.slots.guardsNames(c.shard.Machine) {

@@ -13,7 +13,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// queue holds the clients that wait for one key. Clients with the same wish form a line.
+// queue contains the clients that wait for one key. Clients with the same wish form a line.
 type queue struct {
 	key    session.WatchKey
 	shard  *shard.Shard
@@ -114,7 +114,7 @@ func (l *line) unname(p *spot) {
 	}
 }
 
-// spot is the place of a waiter in a line.
+// spot is the position of a waiter in a line.
 type spot struct {
 	w     *waiter
 	line  *line

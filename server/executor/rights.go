@@ -10,19 +10,20 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// The rights of a user with limits are checked when a command arrives, and again if it is carried
-// out later: by EXEC, by a script, or at the end of a wait. If Session.Rights is nil, the client
-// may do everything, and none of these checks runs.
+// The permissions of a restricted user are checked when a command arrives, and again if it is
+// carried out later: by EXEC, by a script, or at the end of a wait. If Session.Rights is nil, the
+// client may do everything, and none of these checks runs.
 
-// rights checks commands against the rules of their users, and records refusals in ACL LOG.
-type rights struct {
+// permissions checks commands against the ACL rules of their users, and records refusals in ACL
+// LOG.
+type permissions struct {
 	node  *session.Node
 	table *command.Table
 	need  acl.Need // scratch memory of one check
 }
 
 // permit returns an error if the user of a session may not run a command that has just arrived.
-func (r *rights) permit(c *call) error {
+func (r *permissions) permit(c *call) error {
 	d := c.spec.DeniedTo(c.s.Rights, c.args, &r.need)
 	if d == nil {
 		return nil
@@ -36,7 +37,7 @@ func (r *rights) permit(c *call) error {
 	return resp.Error("NOPERM " + missing(c.s, d)).Safe()
 }
 
-// missing names the right that the user of s lacks.
+// missing names the permission that the user of s lacks.
 func missing(s *session.Session, d *acl.Denial) string {
 	switch d.Reason {
 	case acl.KeyAccess:
@@ -48,7 +49,7 @@ func missing(s *session.Session, d *acl.Denial) string {
 }
 
 // permitQueued checks a command of a transaction when EXEC carries it out.
-func (r *rights) permitQueued(c *call) error {
+func (r *permissions) permitQueued(c *call) error {
 	d := c.spec.DeniedTo(c.s.Rights, c.args, &r.need)
 	if d == nil {
 		return nil
@@ -70,14 +71,14 @@ func (r *scripted) permit(spec *command.Spec, args [][]byte) error {
 	if s.Rights == nil {
 		return nil
 	}
-	d := spec.DeniedTo(s.Rights, args, &r.ex.rights.need)
+	d := spec.DeniedTo(s.Rights, args, &r.ex.permissions.need)
 	if d == nil {
 		return nil
 	}
-	return r.ex.rights.deniedInScript(s, d)
+	return r.ex.permissions.deniedInScript(s, d)
 }
 
-func (r *rights) deniedInScript(s *session.Session, d *acl.Denial) error {
+func (r *permissions) deniedInScript(s *session.Session, d *acl.Denial) error {
 	r.node.Denied(s, d, session.InScript)
 	return resp.Error("ERR ACL failure in script: " + missing(s, d)).Safe()
 }
@@ -90,7 +91,7 @@ func (r *scripted) mayCall(args [][]byte) (may, known bool) {
 		return false, false
 	}
 	rights := r.c.s.Rights
-	return rights == nil || spec.DeniedTo(rights, args, &r.ex.rights.need) == nil, true
+	return rights == nil || spec.DeniedTo(rights, args, &r.ex.permissions.need) == nil, true
 }
 
 // permitRedrive returns an error if the user may not write to the streams to which dead letters
@@ -99,12 +100,12 @@ func permitRedrive(ex *Executor, c *call) error {
 	if !ex.whole(c) && streams.SearchesInPieces(c.shard.Machine, &c.op) {
 		return nil // refusePiece checks each piece
 	}
-	return ex.rights.permitTargets(c.s, c.spec, c.shard, &c.op)
+	return ex.permissions.permitTargets(c.s, c.spec, c.shard, &c.op)
 }
 
 // permitTargets does the check for permitRedrive. It is repeated during an XREDRIVE, because the
-// stream may hold other dead letters by then.
-func (r *rights) permitTargets(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op) error {
+// stream may contain other dead letters by then.
+func (r *permissions) permitTargets(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op) error {
 	if s.Rights == nil {
 		return nil
 	}
@@ -117,24 +118,25 @@ func (r *rights) permitTargets(s *session.Session, spec *command.Spec, sh *shard
 	return r.refusal(s, s.Rights.Denies(need))
 }
 
-// permitFormerPolicy returns an error if the user lacks rights to the policy that a command
+// permitFormerPolicy returns an error if the user lacks permissions for the policy that a command
 // replaces or deletes.
 func permitFormerPolicy(ex *Executor, c *call) error {
 	old, found := c.shard.Machine.Policies().Get(string(c.op.Key))
 	if !found || c.s.Rights == nil {
 		return nil
 	}
-	return ex.rights.refusal(c.s, c.spec.PolicyDeniedTo(c.s.Rights, &old))
+	return ex.permissions.refusal(c.s, c.spec.PolicyDeniedTo(c.s.Rights, &old))
 }
 
-// listPolicies answers XPOLICY LIST for a user with limits.
-func (r *rights) listPolicies(sh *shard.Shard, s *session.Session, w *resp.Writer) {
+// listPolicies answers XPOLICY LIST for a restricted user.
+func (r *permissions) listPolicies(sh *shard.Shard, s *session.Session, w *resp.Writer) {
 	spec := r.table.Lookup([]byte("xpolicy|list"))
 	streams.ShowPolicies(w, spec.PoliciesShownTo(s.Rights, sh.Machine.Policies()))
 }
 
-// refusal records that a command under way lacks a right, and returns its error; nil if d is nil.
-func (r *rights) refusal(s *session.Session, d *acl.Denial) error {
+// refusal records that a command under way lacks a permission, and returns its error; nil if d is
+// nil.
+func (r *permissions) refusal(s *session.Session, d *acl.Denial) error {
 	switch {
 	case d == nil:
 		return nil
@@ -151,7 +153,7 @@ func (r *rights) refusal(s *session.Session, d *acl.Denial) error {
 
 // readable returns a function that reports whether the reply of a command may tell the user of s
 // about a stream that the command does not name.
-func (r *rights) readable(s *session.Session, name string) func(key []byte) bool {
+func (r *permissions) readable(s *session.Session, name string) func(key []byte) bool {
 	rights, need := s.Rights, acl.Key{Reads: true}
 	command := r.table.Lookup([]byte(name)).ID
 	return func(key []byte) bool {
@@ -160,9 +162,9 @@ func (r *rights) readable(s *session.Session, name string) func(key []byte) bool
 	}
 }
 
-// inspectable returns a function that reports whether the user of s, who has limits, may look at a
+// inspectable returns a function that reports whether the restricted user of s may inspect a
 // stream. It does not record a refusal in ACL LOG.
-func (r *rights) inspectable(s *session.Session) func(key []byte) bool {
+func (r *permissions) inspectable(s *session.Session) func(key []byte) bool {
 	words := [][]byte{[]byte("XINFO"), []byte("STREAM"), nil}
 	spec, err := r.table.Find(words)
 	return func(key []byte) bool {
@@ -177,8 +179,8 @@ const (
 )
 
 // permitSort returns an error if the user may not use SORT to look up other keys. The names of
-// these keys depend on the data, so the user needs the right to read all keys. It also marks a SORT
-// that a script calls.
+// these keys depend on the data, so the user needs permission to read all keys. It also marks a
+// SORT that a script calls.
 func permitSort(ex *Executor, c *call) error {
 	s, spec, op := c.s, c.spec, &c.op
 	if s.Scripted {
@@ -187,7 +189,7 @@ func permitSort(ex *Executor, c *call) error {
 	if s.Rights == nil || len(op.SortBy()) == 0 && len(op.Args) == 0 {
 		return nil
 	}
-	need := &ex.rights.need
+	need := &ex.permissions.need
 	need.Command, need.Args, need.Channels = spec.ID, nil, nil
 	need.Keys = append(need.Keys[:0], acl.Key{Name: op.Key, Reads: true})
 	if op.Flags&machine.SortStore != 0 {
@@ -209,7 +211,7 @@ func (ex *Executor) refusedNow(w *waiter) bool {
 	if s.Rights == nil {
 		return false
 	}
-	d := w.spec.StillDeniedTo(s.Rights, w.op, &ex.rights.need)
+	d := w.spec.StillDeniedTo(s.Rights, w.op, &ex.permissions.need)
 	if d == nil {
 		return false
 	}

@@ -15,10 +15,10 @@ import (
 // confirmWithin is how long a leader waits for a majority before it names no master.
 const confirmWithin = 500 * time.Millisecond
 
-// switchDelay returns how long +switch-master waits after an election for so many connections. The
-// clients of the old master are in the middle of a lookup then, and some give up for good if the
-// event interrupts it. The delay covers a second's pause between two attempts, and the lookups of a
-// busy process that has all these clients.
+// switchDelay returns how long +switch-master is delayed after an election, given the number of
+// connections. The clients of the old master are looking up the new one at that time, and some give
+// up for good if the event interrupts the lookup. The delay covers a pause of one second between
+// two attempts, and the lookups of a busy process that runs all these clients.
 func switchDelay(connections int) time.Duration {
 	return min(2*time.Second+time.Duration(connections)*50*time.Millisecond, 10*time.Second)
 }
@@ -31,20 +31,20 @@ type sentinelHost interface {
 	EndWait(s *session.Session)
 }
 
-// sentinelPort knows when the port that answers as a Sentinel may name the master, and how the data
-// port treats the clients that seek it.
+// sentinelPort decides when the Sentinel port may name the master, and how the data port treats the
+// clients of Sentinel.
 type sentinelPort struct {
-	host    sentinelHost
-	node    *session.Node
-	workers *workers.Pool
-	tasks   *tasks
-	held    *holding
-	ticks   *ticks
+	host       sentinelHost
+	node       *session.Node
+	workers    *workers.Pool
+	tasks      *tasks
+	leaderWait *leaderWait
+	ticks      *ticks
 
 	table        *command.Table // nil before the first command
 	begun, ended uint64         // numbers of confirmations; one runs at a time
 	wasMaster    bool           // this node leads, or has led and still has its clients
-	warned       bool           // the log says that cluster-forward is missing
+	warned       bool           // the warning about cluster-forward was logged
 	// mayHaveWriters is set from the start, and from an election of this node, until another node
 	// leads. Clients that get no answer from Sentinel return to their last master meanwhile.
 	mayHaveWriters bool
@@ -54,7 +54,7 @@ type sentinelPort struct {
 }
 
 // dispatchSentinel is the gate of the Sentinel port. Its commands touch no data, so pauses, memory
-// limits and the rights of users do not apply.
+// limits and the permissions of users do not apply.
 func (ex *Executor) dispatchSentinel(c *call) Outcome {
 	if ex.sentinel.table == nil {
 		ex.sentinel.table = admin.NewSentinelTable()
@@ -89,8 +89,8 @@ func (ex *Executor) dispatchSentinel(c *call) Outcome {
 	return Done
 }
 
-// awaitsMaster holds a question about the master until its answer is known, and reports whether it
-// did. During an election, waiting is quicker than the pauses of clients between their attempts.
+// awaitsMaster parks a query for the master until the answer is known, and reports whether it did.
+// During an election, waiting is quicker than the pauses of clients between their attempts.
 func (p *sentinelPort) awaitsMaster(c *call) bool {
 	t := p.node.Topology.Load()
 	if t == nil || !t.Healthy || len(t.Shards) == 0 || t.Shards[0].Lost {
@@ -98,16 +98,17 @@ func (p *sentinelPort) awaitsMaster(c *call) bool {
 	}
 	c.placed = true
 	named, leads := t.Master() == t.Self, c.shard.Leads()
-	if (t.Master() < 0 || named != leads) && p.held.hold(c, false, resp.ErrClusterDown) {
+	if (t.Master() < 0 || named != leads) && p.leaderWait.park(c, false, resp.ErrClusterDown) {
 		c.s.Confirmation = 0
 		return true
 	}
 	return named && p.awaitsConfirmation(c)
 }
 
-// awaitsConfirmation holds a question until a majority was asked, after the question came, whether
-// this node still leads. A node that was stalled or cut off could name itself otherwise. All
-// questions that wait share one confirmation. It reports whether the question is held.
+// awaitsConfirmation parks a query for the master until a majority was asked whether this node
+// still leads. The confirmation must begin after the query arrived; otherwise a node that was
+// stalled or partitioned could name itself. All waiting queries share one confirmation.
+// awaitsConfirmation reports whether it parked the query.
 func (p *sentinelPort) awaitsConfirmation(c *call) bool {
 	s := c.s
 	if s.Confirmation == 0 {

@@ -14,23 +14,24 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// sieve finds the clients in XREAD FILTER that the new entries of a stream are for. It reads each
-// entry once for all of them.
+// sieve finds the clients blocked in XREAD FILTER whose filters match the new entries of a stream.
+// It reads each entry once for all of them.
 //
 // A single new entry is handled at once. If a command adds so many that a turn is not enough, the
 // sieve goes on in the next ticks, and the next command of that client waits for it.
 type sieve struct {
 	filters filter.Index[*spot] // the spots without a match
-	sifted  stream.ID           // these spots want no entry up to this id
+	sifted  stream.ID           // no entry up to this id matches those spots
 	hits    []hit               // the spots with a match, in the order in which they are served
 
-	load load // of entries that are on disk
+	load load // loads the entries that are on disk
 
 	newest  stream.ID                      // last entry of the stream when the sieve last ran
 	authors map[*session.Session]stream.ID // clients that wait, and the last entry of each
 }
 
-// hit is a spot with a match. If the spot has another turn by now, its client has left.
+// hit is a spot whose filter has matched. If the spot's turn has changed since, its client has
+// left.
 type hit struct {
 	spot *spot
 	turn uint64
@@ -70,7 +71,7 @@ func (p *spot) skipSifted() {
 	}
 }
 
-// enterSieve makes the sieve of its line look for a match for p.
+// enterSieve adds the filter of p to the sieve of its line.
 func (p *spot) enterSieve() {
 	l := p.line
 	if l.sieve == nil {
@@ -91,7 +92,7 @@ func (p *spot) leaveSieve() {
 	}
 }
 
-// serve serves the clients of l that new entries match, as far as the turn reaches.
+// serve serves the clients of l whose filters match new entries, until the turn is used up.
 func (x *sieves) serve(l *line, turn budget.Turn) {
 	v, q := l.sieve, l.queue
 	if q.shard.Halted() { // reopen wakes the key again
@@ -130,7 +131,8 @@ func (x *sieves) serve(l *line, turn budget.Turn) {
 	v.newest = newest
 }
 
-// sift moves the spots of l that new entries of s match to the hits. It examines at least one entry.
+// sift moves the spots of l that new entries of s match to the hits. It examines at least one
+// entry.
 func (x *sieves) sift(l *line, s *stream.Stream, turn budget.Turn) (entries int, more bool) {
 	v := l.sieve
 	if !v.sifted.Less(s.LastEntryID()) {

@@ -55,8 +55,8 @@ func otherDatabase(db int) error {
 	return resp.Error(fmt.Sprintf("ERR database %d is selected, and the slot rules allow only database 0: send SELECT 0", db))
 }
 
-// checkOp is command.ClusterRefuses for a cluster that may have one shard. While the
-// obstacles are searched, it refuses only the ops that could add or hide one.
+// checkOp is command.ClusterRefuses for a cluster that may have one shard. During the search for
+// obstacles, it refuses only the ops that could add or hide an obstacle.
 func (sr *slotRules) checkOp(t *session.Topology, op *machine.Op, err error) error {
 	if sr.node.SlotRules(t) || sr.searches > 0 && !opSteps[op.Kind].noObstacle {
 		return command.ClusterRefuses(op, err)
@@ -165,11 +165,11 @@ func slotKeys(spec *command.Spec, args [][]byte) [][]byte {
 	return keys
 }
 
-// scriptSlots follows the slots that a script uses in a cluster.
+// scriptSlots tracks the slots that a script uses in a cluster.
 type scriptSlots struct {
 	name    string // the script's hash, or the function's name
-	slot    int    // of the first key; -1 before
-	key     []byte // a copy of that key
+	slot    int    // slot of the first key; -1: no key yet
+	key     []byte // a copy of the first key
 	crossed bool
 }
 

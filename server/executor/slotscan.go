@@ -44,7 +44,7 @@ func (v shardScan) turn(f func() error) error {
 	return f()
 }
 
-// walk calls step with its own last result, from 0 until that is 0 again.
+// walk calls step with a cursor, starting at 0, until step returns 0.
 func (v shardScan) walk(ctx context.Context, step func(cursor uint64) uint64) (err error) {
 	const minSteps = budget.TurnSteps / 8
 	for cursor, more := uint64(0), true; more && err == nil; runtime.Gosched() {
@@ -96,8 +96,9 @@ func (sr *slotRules) Survey(ctx context.Context, at int, r slots.Range) (out ses
 	return out, err
 }
 
-// SetSlotRules implements session.Surveyor. New obstacles in streams are refused from the beginning
-// of the search. The others are looked for again in the round that turns the rules on.
+// SetSlotRules implements session.Surveyor. Ops that would add an obstacle to a stream are refused
+// from the start of the search. Other kinds of obstacles are checked again in the round that turns
+// the rules on.
 func (sr *slotRules) SetSlotRules(ctx context.Context, on bool) error {
 	v := sr.newScan(0)
 	m := v.shard.Machine

@@ -4,8 +4,8 @@ package executor
 type spares[T any] struct{ list []*T }
 
 const (
-	mostSpares = 64  // most objects that are kept
-	spareRoom  = 128 // most elements or bytes that a kept object may have room for
+	maxSpares = 64  // maximum number of objects that are kept
+	spareRoom = 128 // maximum capacity of a kept object, in elements or bytes
 )
 
 // next returns the object that take would return, without removing it.
@@ -25,7 +25,7 @@ func (s *spares[T]) take() *T {
 // give keeps x for the next user, unless it is too large. room is the number of elements for which
 // its slices and maps have memory.
 func (s *spares[T]) give(x *T, room int) {
-	if room <= spareRoom && len(s.list) < mostSpares {
+	if room <= spareRoom && len(s.list) < maxSpares {
 		s.list = append(s.list, x)
 	}
 }

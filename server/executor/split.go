@@ -60,14 +60,14 @@ type splitter struct {
 var _ journal.Splitter = replica{}
 
 const (
-	// promiseFor is how long the intent of a split may take to arrive after MaySplit.
+	// promiseFor is how long after MaySplit the cluster's intent to split may take to arrive.
 	promiseFor = 10 * time.Second
-	// scriptsCountFor is how long a script with keys of several slots keeps splits from beginning.
+	// scriptsCountFor is how long splits are refused after a script has used keys of several slots.
 	scriptsCountFor = 24 * time.Hour
 	// readersGrace is how long the long reads on a follower may delay its split.
 	readersGrace = 250 * time.Millisecond
-	// stepsAtOnce is how many steps of a split run without releasing the lock. They take about 2 ms. On
-	// a busy node, each wait for the lock lengthens the pause.
+	// stepsAtOnce is how many steps of a split run without releasing the lock. They take about 2
+	// ms. On a busy node, each wait for the lock lengthens the pause.
 	stepsAtOnce = 4
 	// drainPoll is the time between two checks of the long commands that a split waits for.
 	drainPoll = 2 * time.Millisecond
@@ -122,15 +122,16 @@ func (sp *splits) checkState(sh *shard.Shard) error {
 	return nil
 }
 
-// imminent reports whether a split is under way or about to begin. It cannot be given up, so its
-// conditions have to last.
+// imminent reports whether a split is under way or about to begin. Such a split cannot be
+// cancelled, so its preconditions must stay true.
 func (sp *splits) imminent() bool {
 	t := sp.node.Topology.Load()
 	return t != nil && (t.Splitting() || sp.promised != 0 && sp.clock.uptime < sp.promised)
 }
 
-// Pause implements journal.Splitter. Nobody waits for the long commands that had begun. Further
-// long commands wait for those that began meanwhile, so that the pause comes at last.
+// Pause implements journal.Splitter. It first waits for the long commands that are already running,
+// and delays no client meanwhile. Then it keeps new long commands from starting until the remaining
+// ones have ended, so that the pause cannot starve.
 func (sp splitter) Pause(ctx context.Context, how journal.Split) (resume func(), err error) {
 	sh := sp.sh
 	var begun []*task

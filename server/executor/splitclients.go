@@ -31,8 +31,8 @@ func outdates(sh *shard.Shard, t *session.Topology) bool {
 	})
 }
 
-// duringSplit corrects what the topology says of a command for a slot of sh. err is nil if the
-// topology lets this node serve it.
+// duringSplit adjusts the routing result for a command on a slot of sh while a split is under way.
+// err is the result according to the topology: nil if this node serves the slot.
 func duringSplit(sh *shard.Shard, slot int, err error) error {
 	if err == nil && (sh.Halted() || sh.GaveAway(slot)) || sh.Split >= shard.Paused && passes(err) {
 		return errSplitting
@@ -51,8 +51,9 @@ func readsOwnDefinitions(t *session.Topology, spec *command.Spec) bool {
 	return spec.Cluster != nil && spec.Flags&command.Write == 0 && t != nil && t.Whole()
 }
 
-// delaysLongCommand parks a long command if one of some shards is about to pause, and reports whether it
-// did. shards has their bits. Commands from this process pass, because they may be steps of MIGRATE.
+// delaysLongCommand parks a long command if one of its shards is about to pause, and reports
+// whether it did. shards has a bit for each of them. Commands from this process pass, because they
+// may be steps of MIGRATE.
 func (sp *splits) delaysLongCommand(c *call, shards uint64) bool {
 	drains := func(sh *shard.Shard) bool { return sh.Split == shard.Draining && shards&sh.Bit() != 0 }
 	if c.s.InProcess || c.s.Deny || !slices.ContainsFunc(sp.host.Shards(), drains) {
@@ -101,7 +102,8 @@ func (sp *splits) setTopology(t, before *session.Topology) {
 	}
 }
 
-// inheritFresh keeps a follower ready if its topology names a child before its state does.
+// inheritFresh keeps a follower ready if its topology names a child shard before the split has
+// reached its state.
 func (sp *splits) inheritFresh(t, before *session.Topology) {
 	for at := len(before.Shards); at < len(t.Shards); at++ {
 		for _, r := range t.Shards[at].Slots {

@@ -68,7 +68,7 @@ type taskHost interface {
 	Stopping() bool
 }
 
-// tasks holds the tasks of all clients. The host's lock guards it.
+// tasks contains the tasks of all clients. The host's lock guards it.
 type tasks struct {
 	host    taskHost
 	workers *workers.Pool
@@ -117,7 +117,7 @@ func (ts *tasks) unpark(t *task, states session.TaskState) {
 	}
 }
 
-// begun ends the states that come before a command.
+// begun removes the states in which a task waits before its command runs.
 func (ts *tasks) begun(s *session.Session) {
 	states := session.TaskPrepares
 	if s.Task&session.TaskRuns == 0 {
@@ -167,8 +167,8 @@ func (ts *tasks) prepare(c *call, work func() prepared) {
 	})
 }
 
-// waitUntil parks a command until the next resumeAll, which comes by the uptime until.
-// It reports whether that is the earliest deadline.
+// waitUntil parks a command until the next resumeAll, which runs at the uptime `until` at the
+// latest. It reports whether that is the earliest deadline.
 func (ts *tasks) waitUntil(c *call, until time.Duration) (earliest bool) {
 	if earliest = len(ts.waiting) == 0 || until < ts.until; earliest {
 		ts.until = until

@@ -86,7 +86,7 @@ func (ex *Executor) Tick() {
 	}
 	if now := ex.batchStart; !now.Before(ex.ticks.next) || ex.ticks.next.Sub(now) > ex.ticks.in {
 		second := now.Unix() != ex.ticks.last.Unix()
-		if ex.ticks.last.UnixMilli()-now.UnixMilli() >= leastJumpMS {
+		if ex.ticks.last.UnixMilli()-now.UnixMilli() >= minJumpMS {
 			ex.parked.wakeAll() // a RATE counts from now, so blocked readers must not wait for the old time
 		}
 		ex.ticks.last = now

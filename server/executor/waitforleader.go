@@ -10,14 +10,14 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// holding keeps commands that wait for their shard to have a leader. This happens while a leader is
+// leaderWait parks commands until their shard has a leader. They wait while a leader is
 // being elected, is taking over, or is about to announce itself. If such commands were refused at
 // once, clients would repeat them a few times within a tenth of a second, which is less than an
 // election takes, and then give up.
 //
-// Holding begins with the first command that finds no leader, and ends at a deadline. Later
+// The wait begins with the first command that finds no leader, and ends at a deadline. Later
 // commands are refused at once, because nodes without a majority must report an error and not hang.
-type holding struct {
+type leaderWait struct {
 	settings *settings.Settings
 	clock    *batchClock
 	tasks    *tasks
@@ -27,9 +27,9 @@ type holding struct {
 	outages map[*shard.Shard]time.Duration
 }
 
-// hold keeps a command that would be refused with err, to offer it again later. It reports whether
-// the command is held. across means that the command covers several shards.
-func (h *holding) hold(c *call, across bool, err error) bool {
+// park keeps a command that would be refused with err, to offer it again later. It reports whether
+// the command was parked. across means that the command covers several shards.
+func (h *leaderWait) park(c *call, across bool, err error) bool {
 	limit := h.settings.HoldTimeout()
 	if limit == 0 || !passes(err) {
 		return false
@@ -71,9 +71,9 @@ func (ex *Executor) leaderFound(t *session.Topology) {
 	if t != nil && t.Healthy {
 		leaderless := func(sh *shard.Shard) bool { return !ex.hasLeader(t, sh) }
 		known := ex.shards[:min(len(ex.shards), len(t.Shards))]
-		for sh := range ex.held.outages {
+		for sh := range ex.leaderWait.outages {
 			if sh != nil && !leaderless(sh) || sh == nil && t.Covered() && !slices.ContainsFunc(known, leaderless) {
-				delete(ex.held.outages, sh)
+				delete(ex.leaderWait.outages, sh)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// warnings logs doubtful options of streams and lasting problems, at a limited rate.
+// warnings logs suspicious stream options and lasting problems, at a limited rate.
 type warnings struct {
 	node  *session.Node
 	clock *batchClock
@@ -21,8 +21,9 @@ type warnings struct {
 	nextTrouble time.Duration // uptime from which mayLogTrouble allows the next line
 }
 
-// checkMinutes handles the durations of op that look like months. It returns an error if one would
-// delete entries in the shards at once. Otherwise it logs a warning.
+// checkMinutes handles durations in op, such as 6M, that mean minutes but look like months. It
+// returns an error if such a duration would delete entries in the shards at once. Otherwise it logs
+// a warning.
 func (w *warnings) checkMinutes(op *machine.Op, shards ...*shard.Shard) error {
 	t := w.node.Topology.Load()
 	for _, sh := range shards {
