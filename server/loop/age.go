@@ -7,11 +7,11 @@ import (
 )
 
 // A write that this node forwards must not arrive long after its client has given up and sent it
-// elsewhere, because its IDMP token may be forgotten by then. A process that was suspended may hold
-// such writes in its own buffers and in the kernel's. So each write carries its time of arrival,
-// from this machine's monotonic clock, and is refused if it is too old when it is about to be sent.
-// Writes that the kernel has already taken cannot be stopped: TCP may deliver them some seconds
-// later.
+// elsewhere, because its IDMP token may be forgotten by then. A process that was suspended may
+// still have such writes in its own buffers and in the kernel's. So each write carries its time of
+// arrival, from this machine's monotonic clock, and is refused if it is too old when it is about to
+// be sent. Writes that the kernel has already taken cannot be stopped: TCP may deliver them some
+// seconds later.
 
 const errLate resp.Error = "TRYAGAIN this waited too long on its way to the leader of the shard; nothing was done"
 
@@ -20,7 +20,7 @@ const errLate resp.Error = "TRYAGAIN this waited too long on its way to the lead
 const awayFor = 250 * time.Millisecond
 
 // lateAfter returns the age at which a write is too old to be forwarded. This is a little longer
-// than the time for which commands are held and retried.
+// than the time for which commands wait for a leader and are retried.
 func (l *Loop) lateAfter() time.Duration { return l.patience() + leastPatience }
 
 // begin records when a round began.

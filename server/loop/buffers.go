@@ -9,11 +9,11 @@ import (
 // because another goroutine may still read a buffer of that size.
 const widestBuffer = growAside / 2
 
-// wideBuffers holds free read buffers of 2, 4 and 8 times readBytes, as *[]byte. The garbage
+// wideBuffers pools free read buffers of 2, 4 and 8 times readBytes, as *[]byte. The garbage
 // collector frees them when large requests have stopped coming.
 var wideBuffers [3]sync.Pool
 
-// doublings returns how often readBytes has to be doubled to hold size bytes.
+// doublings returns how often readBytes has to be doubled to reach size bytes.
 func doublings(size int) int { return bits.Len(uint((size - 1) / readBytes)) }
 
 // buffer returns a free read buffer of readBytes.

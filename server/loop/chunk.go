@@ -14,10 +14,10 @@ import (
 // carries out the part that exceeds aheadBytes.
 const aheadBytes = 16 << 20
 
-// mostUnasked limits how many bytes larger a client's unsent replies may be than the requests they
+// maxUnasked limits how many bytes larger a client's unsent replies may be than the requests they
 // answer. Above the limit, its next commands wait until it reads. A client that sends only write
-// commands is not held up, because those are larger than their replies.
-const mostUnasked = 1 << 20
+// commands is never paused, because those are larger than their replies.
+const maxUnasked = 1 << 20
 
 // chunk is a part of a connection's output: text, followed by the rest of a reply that is generated
 // while it is being sent. A connection has a list of chunks, so that long output need not be
@@ -81,8 +81,8 @@ func (c *conn) goesOn() bool { return len(c.later) > 0 || c.queueLater > 0 }
 
 // mustRead reports whether the client has to read replies before the server generates more. A
 // client that has sent a lot may be unable to read until it has written everything. Such a client
-// has to read only once its unsent replies exceed client-query-buffer-limit. It is disconnected if
-// it then sends that much again without reading.
+// is not made to read until its unsent replies exceed client-query-buffer-limit. It is disconnected
+// if it then sends that much again without reading.
 func (c *conn) mustRead() bool {
 	return c.mayWait() || int64(c.counted()) > c.l.settings.QueryBufferLimit()
 }
@@ -253,7 +253,7 @@ func (c *conn) caughtUp() {
 		c.softSince = time.Time{}
 	}
 	c.unasked = min(c.unasked, c.waiting())
-	if c.unread && !c.goesOn() && c.unasked <= mostUnasked/2 {
+	if c.unread && !c.goesOn() && c.unasked <= maxUnasked/2 {
 		c.stillWanted()
 		c.look()
 	}

@@ -247,7 +247,7 @@ func (c *conn) execute() {
 	turn, bytes := c.l.executor.BeginTurn(), 0
 	c.backlog, c.unread = false, false
 	for ahead := 1; !c.parked && !c.s.CloseAfter; ahead-- {
-		if begins := len(c.s.W.Gaps) > 0; begins || c.goesOn() && c.mustRead() || c.unasked > mostUnasked && c.mayWait() {
+		if begins := len(c.s.W.Gaps) > 0; begins || c.goesOn() && c.mustRead() || c.unasked > maxUnasked && c.mayWait() {
 			c.unread = true
 			if begins && !c.mustRead() {
 				c.look() // a reply that goes on is the last of its round

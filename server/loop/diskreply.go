@@ -16,7 +16,7 @@ type replyLoad struct {
 	done   atomic.Bool
 }
 
-// replyLoads are those of a loop.
+// replyLoads tracks the running loads of a loop.
 type replyLoads struct {
 	list    []*replyLoad
 	running sync.WaitGroup
@@ -49,7 +49,7 @@ func (c *conn) appendRest(rest resp.Rest, w *resp.Writer, limit int) (more bool,
 	return more, err
 }
 
-// takeLoaded lets the replies go on whose blocks have arrived.
+// takeLoaded resumes the replies whose blocks have arrived.
 func (l *Loop) takeLoaded() {
 	waiting := l.loads.list[:0]
 	for _, load := range l.loads.list {

@@ -98,7 +98,7 @@ func (s *sleeper) sleep(timeout int) (int, error) {
 func (s *sleeper) park(timeout int) (int, error) {
 	defer s.woken.Store(false) // the next round serves all wakes up to here
 	s.parking.limit(timeout)
-	if s.woken.Load() { // limit may have undone the interrupt
+	if s.woken.Load() { // the call of limit may have undone an interrupt
 		return s.sleep(0)
 	}
 	return s.parking.wait(s)

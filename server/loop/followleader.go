@@ -8,7 +8,8 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// With cluster-forward, a command that is blocked at this node follows its shard to the next leader.
+// With cluster-forward, a command that is blocked at this node follows its shard to the next
+// leader.
 
 // keepRequest keeps a copy of the request that has just been parked, if it could be sent again.
 func (c *conn) keepRequest(args [][]byte, sizeBytes int) {
@@ -38,8 +39,8 @@ func (c *conn) followLeader() {
 	})
 }
 
-// renew forgets the age and the refusals of a command that has waited for data at a leader. Its
-// client is not late, and each change of the leader deserves the same patience.
+// renew resets the age and the refusal count of a command that was blocked at a leader. Its client
+// is not late, and each change of leader gets the full retry timeout.
 func (r *forwarder) renew(st *step) {
 	if st.hop.Blocks && time.Since(st.asked) > waited {
 		st.came, st.since, st.tries = r.c.l.began, time.Time{}, 0

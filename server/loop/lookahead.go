@@ -11,7 +11,7 @@ import (
 // lookAheadBytes bounds the input that lookAhead parses.
 const lookAheadBytes = 16 << 10
 
-// lookAhead has the streams of the next pipelined XADDs brought into the processor's cache. It
+// lookAhead prefetches the streams of the next pipelined XADDs into the processor's cache. It
 // returns after how many requests it should be called again in this turn. The caller holds the
 // lock.
 func (c *conn) lookAhead() (requests int) {

@@ -3,13 +3,13 @@ package loop
 import "time"
 
 // Go takes the processor from a thread that has slept in the kernel for 10 ms. When that thread
-// comes back, Go's watcher thread wakes some sixty times in a row. At 80 commands a second this
+// comes back, Go's sysmon thread wakes some sixty times in a row. At 80 commands a second this
 // would take fifteen times the CPU of the commands. So after one long sleep a loop waits in Go's
-// network poller, where it keeps no processor. Such a wait costs more than a sleep in the
-// kernel, so the loop goes back there when commands come densely again.
+// network poller, where it keeps no processor. Such a wait costs more than a sleep in the kernel,
+// so the loop goes back there when commands arrive frequently again.
 const (
-	// lullEvents is how many events without a long sleep end a lull. Their extra cost is about that
-	// of the watcher's wakes after a sleep in the kernel.
+	// lullEvents is the number of events without a long sleep that ends a lull. The extra cost of
+	// these events about equals that of sysmon's wakeups after one sleep in the kernel.
 	lullEvents = 128
 	// shortestDoze is the shortest timeout for which a loop waits in Go's poller.
 	shortestDoze = 500 * time.Millisecond
@@ -37,7 +37,7 @@ func (s *sleeper) paused() {
 	s.lull.left = lullEvents
 }
 
-// rest is wait during a lull.
+// rest replaces wait during a lull.
 func (s *sleeper) rest(timeout int) (n int, err error) {
 	if timeout >= 0 && int64(timeout) < shortestDoze.Milliseconds() {
 		n, err = s.sleep(timeout)
@@ -49,7 +49,7 @@ func (s *sleeper) rest(timeout int) (n int, err error) {
 	if l.left -= n; l.left > 0 {
 		return n, err
 	}
-	// Without an idle processor, Go takes the loop's even during short sleeps.
+	// If no processor is idle, Go takes the loop's processor even during short sleeps.
 	if l.left = lullEvents; spareProcessor() {
 		l.end()
 	}

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// With at most fewSockets sockets, every look polls all of them. On few cores the goroutines may be
-// late to report a socket, and every ready client should be part of the round.
+// With at most fewSockets sockets, the poller polls all of them every time. On few cores the
+// goroutines may be late to report a socket, and every ready client should be part of the round.
 const fewSockets = 64
 
 // portable is the poller of systems without epoll. For each socket, a goroutine waits in Go's
@@ -23,8 +23,8 @@ const fewSockets = 64
 // an event that the loop watches for. So events are repeated until their cause is gone.
 type portable struct {
 	sockets map[int]*watched
-	asked   []*watched // sockets whose state was asked for in the last look
-	looks   uint64     // number of looks so far
+	asked   []*watched // sockets that were polled last
+	looks   uint64     // number of polls so far
 	polls   []unix.PollFd
 	ready   []event
 
@@ -49,7 +49,7 @@ type watched struct {
 	events  uint32
 	ignored bool // the socket was removed, but not closed
 	closed  bool
-	look    uint64      // number of the last look that included the socket
+	look    uint64      // number of the last poll that included the socket
 	stirred bool        // the socket is in portable.stirred; guarded by portable.mu
 	awaited atomic.Bool // a goroutine waits until the socket takes output
 }
@@ -125,7 +125,7 @@ func (p *portable) awaitRoom(s *watched) {
 	p.tell(s)
 }
 
-// stir makes the next look include a socket.
+// stir makes the next poll include a socket.
 func (p *portable) stir(s *watched) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -182,7 +182,7 @@ func (p *portable) wait(timeout int) ([]event, error) {
 	}
 }
 
-// choose selects the sockets for the next look. It takes at most maxEvents stirred sockets; left is
+// choose selects the sockets for the next poll. It takes at most maxEvents stirred sockets; left is
 // true if more are stirred.
 func (p *portable) choose() (left bool) {
 	p.looks++

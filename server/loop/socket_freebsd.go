@@ -15,10 +15,10 @@ const (
 	fionWrite    = 0x40046677 // FIONWRITE: bytes in the send queue
 )
 
-// GiveUpAfter makes the kernel close a connection if sent data is not acknowledged within patience.
+// GiveUpAfter makes the kernel close a connection if sent data is not acknowledged within timeout.
 // FreeBSD before 14 does not support the option; GiveUpAfter returns no error then.
-func GiveUpAfter(fd int, patience time.Duration) error {
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, maxUnackTime, int(patience.Seconds()))
+func GiveUpAfter(fd int, timeout time.Duration) error {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, maxUnackTime, int(timeout.Seconds()))
 	return nil
 }
 

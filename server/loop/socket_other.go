@@ -58,7 +58,7 @@ func ownSocket(open func() (int, error)) (fd int, err error) {
 // acknowledge does nothing. Only Linux delays acknowledgements for long.
 func acknowledge(int) {}
 
-// unpaced does nothing. Only Linux may pace connections within the machine.
+// unpaced does nothing. Only Linux applies TCP pacing to connections within the machine.
 func unpaced(int) {}
 
 // silence returns 0, as if the newest input had just come, because these systems do not report its

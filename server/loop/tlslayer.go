@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxRecord is the longest TLS record with its header. A record layer may hold this much of an
-	// incomplete record.
+	// maxRecord is the longest TLS record with its header. A record layer may buffer this much of
+	// an incomplete record.
 	maxRecord = recordHeader + 16<<10 + 2<<10
 	// recordHeader is the size of a record's header: type, version, and a length of two bytes.
 	recordHeader = 5

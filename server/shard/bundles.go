@@ -33,36 +33,37 @@ func (s *Shard) ProposeBundle(op *machine.Op, nowMS int64) {
 	s.Propose(op, nil, nowMS)
 }
 
-// KnowsBundles reports whether the machine and the holds in the store name all bundles that the
-// shard needs. They do not before Join, or while another state is being built.
+// KnowsBundles reports whether the machine and the pins in the store together name all bundles that
+// the shard needs. It is false before Join, and while another state is being built.
 func (s *Shard) KnowsBundles() bool {
 	return s.building == 0 && (s.joining == nil || s.joining.joined.Load() != nil)
 }
 
-// mostUnwritten is how many bytes of bundles a replay may be ahead of the disk.
-const mostUnwritten = 32 << 20
+// maxUnwritten bounds the bytes of bundles that a replay may create before they are written.
+const maxUnwritten = 32 << 20
 
 // AwaitWriter blocks while too many bundles wait to be written. It does not wait for a disk that
 // fails, because only later ops can free space. store may be nil.
 func AwaitWriter(store *bundles.Store) {
-	if store != nil && store.PendingBytes() > mostUnwritten && store.WriteError() == nil {
-		_ = store.WaitBelow(context.Background(), mostUnwritten) // the store logs an error, and tries again
+	if store != nil && store.PendingBytes() > maxUnwritten && store.WriteError() == nil {
+		_ = store.WaitBelow(context.Background(), maxUnwritten) // the store logs an error, and tries again
 	}
 }
 
-// PaceReplica is AwaitWriter for a replica, without the lock. If the disk fails, it returns a
-// journal.LackError, because the leader goes on and the unwritten bundles would fill the memory.
+// PaceReplica throttles a replica as AwaitWriter does. It runs without the lock. If the disk fails,
+// it returns a journal.LackError, because the leader continues and the unwritten bundles would fill
+// the memory.
 func (s *Shard) PaceReplica() error {
-	if s.bundles == nil || s.bundles.PendingBytes() <= mostUnwritten {
+	if s.bundles == nil || s.bundles.PendingBytes() <= maxUnwritten {
 		return nil
 	}
-	if err := s.bundles.WaitBelow(context.Background(), mostUnwritten); err != nil {
+	if err := s.bundles.WaitBelow(context.Background(), maxUnwritten); err != nil {
 		return &journal.LackError{Cause: fmt.Errorf("bundles cannot be written: %w", err)}
 	}
 	return nil
 }
 
-// replicaState is a state that a group builds. Trouble with bundles is not final for it.
+// replicaState is a state that a Raft group builds. A damaged bundle is not fatal for it.
 type replicaState struct {
 	state
 	shard *Shard
@@ -76,7 +77,7 @@ func (s replicaState) Commit(ops []byte) error {
 	return asLack(s.state.Commit(ops))
 }
 
-// asLack turns the damage of a bundle into a journal.LackError.
+// asLack turns the error for a damaged bundle into a journal.LackError.
 func asLack(err error) error {
 	if damage, ok := errors.AsType[*bundles.DamageError](err); ok {
 		return &journal.LackError{Bundle: damage.Name, Cause: err}
@@ -111,13 +112,14 @@ func (s *Shard) forReplay(m *machine.Machine) *machine.Machine {
 	return m
 }
 
-// BundleHold keeps the files that a snapshot names. The zero value keeps none.
+// BundleHold pins the files that a snapshot names, so that no sweep deletes them. The zero value
+// pins none.
 type BundleHold struct {
 	names   []stream.BundleName
 	release func()
 }
 
-// Take holds the names, unless h holds some already. store may be nil.
+// Take pins the named bundles, unless h pins some already. store may be nil.
 func (h *BundleHold) Take(store *bundles.Store, names []stream.BundleName) {
 	if store != nil && h.release == nil && len(names) > 0 {
 		h.names, h.release = names, store.Hold(names)

@@ -19,8 +19,8 @@ type ChangeSet struct {
 }
 
 const (
-	// mostChangedBytes bounds the memory of a ChangeSet whose client does not read it.
-	mostChangedBytes = 64 << 20
+	// maxChangedBytes bounds the memory of a ChangeSet whose client does not read it.
+	maxChangedBytes = 64 << 20
 	// changedKeyBytes is the memory that a key takes besides its name.
 	changedKeyBytes = 64
 )
@@ -30,7 +30,7 @@ func (c *ChangeSet) Add(db int, key []byte) {
 	if _, known := c.Keys[ChangedKey{db, string(key)}]; known || c.All {
 		return
 	}
-	if c.sizeBytes += changedKeyBytes + len(key); c.sizeBytes > mostChangedBytes {
+	if c.sizeBytes += changedKeyBytes + len(key); c.sizeBytes > maxChangedBytes {
 		c.AddAll()
 		return
 	}
@@ -40,8 +40,8 @@ func (c *ChangeSet) Add(db int, key []byte) {
 	c.Keys[ChangedKey{db, string(key)}] = struct{}{}
 }
 
-// addOp notes the keys in which op may have changed groups, which no observer hears of. The
-// machine's observer has to add all other keys.
+// addOp notes the keys in which op may have changed groups, because observers are not notified of
+// such changes. The machine's observer has to add all other keys.
 func (c *ChangeSet) addOp(op *machine.Op) {
 	if !op.Kind.Has(machine.ReadsStreams) {
 		c.Add(op.DB, op.Key)

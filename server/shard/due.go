@@ -17,7 +17,7 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool
 	return s.StreamDueWithin(db, key, waiting, outOfMemory, budget.TurnSteps, nowMS)
 }
 
-// StreamDueWithin is StreamDue for about so many steps of work.
+// StreamDueWithin is like StreamDue, but does about the given number of steps of work.
 func (s *Shard) StreamDueWithin(db int, key []byte, waiting [][]byte, outOfMemory bool, steps int, nowMS int64) (more bool) {
 	if !s.mayExpire() {
 		return false

@@ -215,7 +215,7 @@ func (s *Shard) Settled(index uint64) (settled bool, fate error) {
 }
 
 // Synced reports whether the changes up to index are on the disk of this machine. In a cluster this
-// holds once they are committed, because the leader syncs them before that.
+// is true once they are committed, because the leader syncs them before that.
 func (s *Shard) Synced(index uint64) bool {
 	if s.group != nil {
 		settled, fate := s.journal.Settled(index)
@@ -245,7 +245,7 @@ func (s *Shard) Copies(index uint64) int64 {
 // RequestSync asks for a sync of everything that was committed.
 func (s *Shard) RequestSync() { s.journal.Request() }
 
-// DelayedFsyncs counts the syncs that took so long that replies were held.
+// DelayedFsyncs counts the syncs that took so long that replies had to wait.
 func (s *Shard) DelayedFsyncs() int64 {
 	if s.journal == nil {
 		return 0

@@ -7,7 +7,7 @@ import (
 
 // The libraries of a cluster with several shards reach each shard as its policies do (policies.go).
 
-// loggedLibraries holds the libraries in the state, and the journal index that must be settled
+// loggedLibraries contains the libraries in the state, and the journal index that must be settled
 // before they count as committed. The index is 0 if they are known to be committed.
 type loggedLibraries struct {
 	all   library.Set

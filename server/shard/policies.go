@@ -9,8 +9,8 @@ import (
 // each shard copies the policies to the shard's own log. A revision number shows which policies are
 // newer, because a new leader may know older policies than the previous leader did.
 
-// loggedPolicies holds the policies in the state, and the journal index that must be settled before
-// they count as committed. The index is 0 if they are known to be committed.
+// loggedPolicies contains the policies in the state, and the journal index that must be settled
+// before they count as committed. The index is 0 if they are known to be committed.
 type loggedPolicies struct {
 	list  policy.List
 	index uint64

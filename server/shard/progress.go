@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// progress shows how a shard's snapshots get on. Their goroutines change it without the lock.
+// progress tracks the snapshots of a shard. Their goroutines update it without the lock.
 type progress struct {
 	writers atomic.Int32
 	written atomic.Int64

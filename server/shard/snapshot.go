@@ -81,21 +81,21 @@ func (n *Snapshot) Write(lock sync.Locker, run Runner) error {
 	if n.img == nil {
 		return n.s.group.Snapshot()
 	}
-	var hold BundleHold
-	defer hold.end()
-	if err := n.s.encode(n.img, n.out, lock, run, &hold); err != nil {
+	var pins BundleHold
+	defer pins.end()
+	if err := n.s.encode(n.img, n.out, lock, run, &pins); err != nil {
 		return err
 	}
-	if err := hold.await(n.s.bundles); err != nil {
+	if err := pins.await(n.s.bundles); err != nil {
 		return err
 	}
 	n.s.willDrop(lock == Unlocked{})
 	return run(func() error {
 		_, err := n.out.Commit()
 		if err == nil {
-			n.s.durable, hold = hold, n.s.durable
+			n.s.durable, pins = pins, n.s.durable
 		} else if n.s.log.Err() != nil {
-			hold = BundleHold{} // the next start may find either snapshot, so both keep their files
+			pins = BundleHold{} // the next start may find either snapshot, so both stay pinned
 		}
 		return err
 	})
@@ -121,8 +121,8 @@ func (n *Snapshot) End(err error) {
 func (s *Shard) Saved(err error) { s.saveErr = err }
 
 // encode writes img to w. It reads the image under lock, one step at a time, and passes the work
-// that needs no lock to run. It puts the bundles of the image into hold.
-func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Runner, hold *BundleHold) error {
+// that needs no lock to run. It pins the bundles of the image in pins.
+func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Runner, pins *BundleHold) error {
 	s.progress.writers.Add(1)
 	defer s.progress.writers.Add(-1)
 	enc := machine.NewEncoder(progressWriter{w, &s.progress}, img)
@@ -147,8 +147,8 @@ func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Ru
 		if err := run(func() error { return enc.Drain(&keys) }); err != nil {
 			return err
 		}
-		hold.Take(s.bundles, enc.Bundles())
-		runtime.KeepAlive(&keys) // its images have kept the files so far
+		pins.Take(s.bundles, enc.Bundles())
+		runtime.KeepAlive(&keys) // the images in keys have protected the files up to here
 	}
 	return run(enc.Close)
 }
@@ -174,22 +174,22 @@ func (s *Shard) Freeze(now func()) (journal.Image, error) {
 type image struct {
 	s    *Shard
 	img  *machine.Image
-	hold *BundleHold
+	pins *BundleHold
 }
 
 // Write implements journal.Image: it takes the lock for a few keys at a time. It returns when the
 // bundles of the image are durable. They stay until Release.
 func (i image) Write(w io.Writer) error {
-	if err := i.s.encode(i.img, w, i.s.lock, Here, i.hold); err != nil {
+	if err := i.s.encode(i.img, w, i.s.lock, Here, i.pins); err != nil {
 		return err
 	}
 	i.s.willDrop(false)
-	return i.hold.await(i.s.bundles)
+	return i.pins.await(i.s.bundles)
 }
 
 // Release implements journal.Image.
 func (i image) Release() {
-	i.hold.end()
+	i.pins.end()
 	i.s.lock.Lock()
 	defer i.s.lock.Unlock()
 	i.img.Abandon()
@@ -220,9 +220,9 @@ func (s *Shard) Reload(from *machine.Machine) error {
 	}
 	defer img.Abandon()
 	var b bytes.Buffer
-	var hold BundleHold
-	defer hold.end()
-	if err := s.encode(img, &b, Unlocked{}, Here, &hold); err != nil {
+	var pins BundleHold
+	defer pins.end()
+	if err := s.encode(img, &b, Unlocked{}, Here, &pins); err != nil {
 		return err
 	}
 	return s.Machine.Restore(&b)

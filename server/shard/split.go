@@ -8,8 +8,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// SplitStage is how far a split has come on the node that leads the parent. The child begins with
-// Paused.
+// SplitStage is the progress of a split on the node that leads the parent shard. The child shard
+// starts at Paused.
 type SplitStage uint8
 
 const (
@@ -17,7 +17,8 @@ const (
 	NoSplit SplitStage = iota
 	// Draining means that no long command may begin.
 	Draining
-	// Paused means that commands and timed work wait, and that this node expects to lead afterwards.
+	// Paused means that commands and timed work wait, and that this node expects to lead
+	// afterwards.
 	Paused
 	// Unannounced means that this node leads after the pause, but its topology does not say so yet.
 	Unannounced
@@ -26,7 +27,7 @@ const (
 // Pause begins the stage Paused.
 func (s *Shard) Pause(nowMS int64) { s.Split, s.pausedMS = Paused, nowMS }
 
-// Unpause ends a pause that no new leadership has ended.
+// Unpause ends a pause. It is called if no new leadership has ended the pause already.
 func (s *Shard) Unpause(nowMS int64) {
 	if s.Writable() == nil {
 		s.BeginServing(nowMS)
