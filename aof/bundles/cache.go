@@ -2,28 +2,30 @@ package bundles
 
 import "github.com/streamd/streamd/stream"
 
-// itemBytes is what an item and its place in the map take.
+// itemBytes is the memory of an item and its map entry.
 const itemBytes = 256
 
-// item is a part in the cache, or on its way there. Store.mu guards its fields; directory, block
-// and err do not change once loaded is closed.
+// item is a part in the cache, or one that is being loaded. Store.mu guards its fields; directory,
+// block and err do not change once loaded is closed.
 type item struct {
 	Part
-	head                // of a directory
-	block *stream.Block // of a block
+	head                // set for a directory
+	block *stream.Block // set for a block
 	err   error         // why the load failed; the item has then left the cache
 	bytes int64         // 0 unless the load has succeeded
 	// loaded is closed when the load ends; nil for the part of a pending bundle.
 	loaded chan struct{}
-	// pins counts the users, the load among them. An item without any is in the ring.
+	// pins counts the users of the item, including its load. An item without users is in the LRU
+	// ring.
 	pins         int
 	newer, older *item
-	// aheadBytes is how far the load of this block reached; visited, that ReadAhead has seen it.
+	// aheadBytes is the read-ahead distance of the load that brought this block. visited is set
+	// once ReadAhead has seen the block.
 	aheadBytes int64
 	visited    bool
 }
 
-// cache drops the part that was not used for the longest time.
+// cache is an LRU cache of parts.
 type cache struct {
 	items      map[Part]*item
 	recent     item // closes the ring: recent.older is the newest item, recent.newer the oldest
@@ -31,7 +33,8 @@ type cache struct {
 	forgetful  bool
 	// readingAheadBytes is the size of the parts that are being read ahead.
 	readingAheadBytes int64
-	// lastRead is the block of the last call of Excerpt, and with readTwice of the one before too.
+	// lastRead is the block of the last call of Excerpt. readTwice is set if the call before had
+	// the same block.
 	lastRead  Part
 	readTwice bool
 }
@@ -71,7 +74,7 @@ func (s *Store) peek(part Part) *item {
 	return it
 }
 
-// pinCached pins a part that is in memory, or returns nil. The caller holds mu, as for all
+// pinCached pins a part that is in memory, or returns nil. The caller holds mu, as it does for all
 // functions below.
 func (s *Store) pinCached(part Part) *item {
 	if it := s.items[part]; it != nil && it.bytes > 0 {
@@ -88,12 +91,12 @@ func (s *Store) pinCached(part Part) *item {
 	} else {
 		it.block = must(p.Directory.ParseBlock(part.Block, p.Blocks[part.Block]))
 	}
-	s.items[part] = it // in place of a load that may be under way
+	s.items[part] = it // replaces the item of a load that may be under way
 	s.charge(it)
 	return it
 }
 
-// charge counts the memory of an item that got its content.
+// charge accounts for the memory of an item whose content has been loaded.
 func (s *Store) charge(it *item) {
 	s.stats.CachedBytes -= it.bytes
 	if it.Block == Head {

@@ -35,14 +35,14 @@ const maxCompressedBytes = 64 << 20
 
 // codec compresses and expands the blocks of one Store.
 type codec struct {
-	places // leave half of the cores to the clients
+	semaphore // leaves half of the cores to the clients
 	// The coders of zstd take megabytes, so they are kept only while they are in use.
 	encoders, decoders sync.Pool
 }
 
 func newCodec() *codec {
 	return &codec{
-		places: make(places, max(1, runtime.GOMAXPROCS(0)/2)),
+		semaphore: make(semaphore, max(1, runtime.GOMAXPROCS(0)/2)),
 		encoders: sync.Pool{New: func() any {
 			return must(zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
 				zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20)))
@@ -54,8 +54,8 @@ func newCodec() *codec {
 	}
 }
 
-// compute runs the work on one block in a place. A huge block takes none, because all other blocks
-// would wait for it.
+// compute runs the work on one block under the semaphore. A huge block bypasses it, because all
+// other blocks would have to wait.
 func (k *codec) compute(blockBytes int, work func()) {
 	if blockBytes <= pooledBytes {
 		k.take()

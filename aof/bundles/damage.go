@@ -46,7 +46,7 @@ func (s *Store) damageError(part Part, err error) *DamageError {
 // damage is the result of the last check of a bad file.
 type damage struct {
 	parts  []*DamageError
-	wanted Mark      // when it was found
+	wanted Mark      // when the damage was found
 	tried  time.Time // when the last attempt to repair it ended
 }
 
@@ -61,7 +61,7 @@ type damageList struct {
 	repairs map[Name]*repair
 	healer  func(context.Context, Name) error
 	wake    chan struct{} // tells keepRepairing that the list has changed
-	// checkedSlice is the slice of time up to which the weekly check has come; 0 before the first.
+	// checkedSlice is the last time slice that the weekly check has finished; 0 before the first.
 	checkedSlice int64
 }
 
@@ -76,7 +76,8 @@ func (s *Store) SetHealer(heal func(context.Context, Name) error) {
 	}
 }
 
-// Damage returns why a part is known to be unreadable, or nil. A bad Head stands for all blocks.
+// Damage returns why a part is known to be unreadable, or nil. If the Head is bad, all blocks are
+// unreadable.
 func (s *Store) Damage(part Part) *DamageError {
 	if !s.anyDamage.Load() {
 		return nil
@@ -110,7 +111,7 @@ func (s *Store) Damaged() (all []*DamageError) {
 	return all
 }
 
-// Expect lists the bundles that are neither pending nor have a file as damaged.
+// Expect marks each of the bundles as damaged if it is neither pending nor has a file.
 func (s *Store) Expect(names iter.Seq[Name]) {
 	missing, example := 0, Name{}
 	for name := range names {
@@ -157,7 +158,7 @@ func (s *Store) check(name Name, ifDamaged bool) error {
 		s.mu.Lock()
 		if s.files.get(name).version != before || needless() {
 			s.mu.Unlock()
-			continue // the result is about a file that is gone
+			continue // the file was replaced or deleted meanwhile
 		}
 		known := s.damaged[name] != nil
 		s.setRows(name, h.rows)
@@ -183,7 +184,7 @@ func (s *Store) verify(name Name, how depth) (head, []fault) {
 	return file.verify(name, how, s.cpu)
 }
 
-// HasGoodFile reports whether the bundle has a file whose checksums hold. It blocks.
+// HasGoodFile reports whether the bundle has a file with valid checksums. It blocks.
 func (s *Store) HasGoodFile(name Name) bool {
 	if s.FileBytes(name) == 0 {
 		return false
@@ -192,7 +193,7 @@ func (s *Store) HasGoodFile(name Name) bool {
 	return faults == nil
 }
 
-// adopt lists a file that an operator has copied into the folder.
+// adopt registers a file that an operator has copied into the folder.
 func (s *Store) adopt(name Name) {
 	s.naming.take()
 	defer s.naming.leave()
@@ -243,8 +244,8 @@ func (s *Store) healed(name Name) bool {
 	return true
 }
 
-// awaitRepair has the file of a part that failed to load checked and healed, and waits for the
-// healer until the deadline. It returns nil if the part is worth loading again.
+// awaitRepair starts a check and repair of the file of a part that failed to load, and waits for
+// the healer until the deadline. It returns nil if the part is worth loading again.
 func (s *Store) awaitRepair(ctx context.Context, part Part, deadline time.Time) error {
 	if m := s.startRepair(part, false); m != nil {
 		if end := m.began.Add(healWait); end.Before(deadline) {
@@ -267,8 +268,8 @@ func (s *Store) awaitRepair(ctx context.Context, part Part, deadline time.Time) 
 	return nil
 }
 
-// startRepair returns the attempt that is under way or a new one, or nil if one has just failed.
-// See check for ifDamaged.
+// startRepair returns the running repair of a bundle, or starts one. It returns nil if a repair has
+// just failed. See check for ifDamaged.
 func (s *Store) startRepair(part Part, ifDamaged bool) *repair {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -292,11 +293,11 @@ func (s *Store) startRepair(part Part, ifDamaged bool) *repair {
 			defer close(m.checked)
 		} else {
 			close(m.checked)
-			s.mending.take()
+			s.repairing.take()
 			if err := heal(s.ctx, name); err != nil {
 				s.options.Log.Debug("found no good copy of a bundle", "file", s.Path(name), "error", err)
 			}
-			s.mending.leave()
+			s.repairing.leave()
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -6,7 +6,7 @@
 //	file ─▶ checksum, decompress, hash ─▶ cache ─▶ CachedBlock, Pins
 //	          └▶ damaged ─▶ check again, ask the healer ─▶ Install
 //
-// All methods of Store may be called from any goroutine. Those that touch the disk say that they
+// All methods of Store may be called from any goroutine. Methods that touch the disk say that they
 // block. A file is open only while it is read or written.
 //
 // The goroutines exist only while they have work: up to four writers, one for each read of

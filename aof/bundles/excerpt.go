@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// cutAtOnce bounds the whole blocks that one call of LoadExcerpts has in memory.
+	// cutAtOnce bounds how many whole blocks one call of LoadExcerpts has in memory.
 	cutAtOnce = 32
-	// guessedExcerptBytes is the size of an excerpt if nobody knows how many are needed.
+	// guessedExcerptBytes is the size of an excerpt if the number of needed excerpts is unknown.
 	guessedExcerptBytes = 16 << 10
 )
 
@@ -30,7 +30,7 @@ func (s *Store) CachedExcerpt(part Part) *stream.Block {
 	return it.block
 }
 
-// Crowded reports whether blocks of this size in all would push each other out of the cache.
+// Crowded reports whether blocks of this total size would evict each other from the cache.
 func (s *Store) Crowded(sizeBytes int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,7 +38,8 @@ func (s *Store) Crowded(sizeBytes int64) bool {
 }
 
 // Excerpt is stream.ExcerptSource for code that may block. It loads an excerpt if the reader jumps
-// from block to block while the cache is filling up, as the replay of many keys' turns does.
+// from block to block while the cache is filling up, as in the replay of a group whose many keys
+// take turns.
 func (s *Store) Excerpt(d *stream.Directory, n int, id stream.ID) (x *stream.Block) {
 	part := Part{d.Name(), n}
 	jumps := !id.IsZero() && s.jumpsInCrowd(part)
@@ -62,8 +63,8 @@ func (s *Store) jumpsInCrowd(part Part) bool {
 	return jumps && s.stats.CachedBytes > s.limitBytes/2 && s.items[part] == nil
 }
 
-// LoadExcerpts loads blocks, and caches what cut makes of them in their place. It leaves out the
-// blocks that cannot be read.
+// LoadExcerpts loads blocks, and caches the excerpts that cut returns instead of the blocks. It
+// skips the blocks that cannot be read.
 func (s *Store) LoadExcerpts(ctx context.Context, parts []Part, cut func(Part, *stream.Block) *stream.Block) {
 	for some := range slices.Chunk(parts, cutAtOnce) {
 		items, _ := s.load(ctx, some) // the load of the whole block reports the error

@@ -185,8 +185,8 @@ func parseRows(b []byte, at int64, d *stream.Directory) ([]row, error) {
 	return rows, nil
 }
 
-// blocks gives each the stored bytes of the blocks first to last, with their checksums verified, or
-// the reason why it cannot. The bytes are valid during the call.
+// blocks reads the blocks first to last and verifies their checksums. It calls `each` for every
+// block, with the stored bytes or with an error. The bytes are valid during the call.
 func (r reader) blocks(h head, first, last int, each func(n int, stored []byte, err error)) {
 	for first <= last {
 		end := first
@@ -211,7 +211,7 @@ func (r reader) blocksAtOnce(h head, first, last int, each func(int, []byte, err
 	for n := first; n <= last; n++ {
 		switch at := h.rows[n]; {
 		case err != nil && first < last:
-			r.blocksAtOnce(h, n, n, each) // one bad sector must not cost the neighbours
+			r.blocksAtOnce(h, n, n, each) // one bad sector must not fail the other blocks
 		case err != nil:
 			each(n, nil, err)
 		case checksum(buf[at.from-from:at.to-from]) != at.crc:
@@ -224,7 +224,7 @@ func (r reader) blocksAtOnce(h head, first, last int, each func(int, []byte, err
 
 // fault is the reason why a part of a file cannot be read.
 type fault struct {
-	block int // or Head
+	block int // block number, or Head
 	err   error
 }
 

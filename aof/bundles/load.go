@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// maxReads bounds the files that are open for loads which somebody waits for.
+	// maxReads bounds the open files of loads that a caller waits for.
 	maxReads = 16
 	// runBytes bounds the uncompressed blocks of one read. A longer run becomes parallel reads.
 	runBytes = pooledBytes
@@ -55,8 +55,8 @@ func (s *Store) get(ctx context.Context, part Part) (*item, error) {
 	return items[0], nil
 }
 
-// load returns a pinned item for each part, or nil for one that it could not get, and the error of
-// the first of those.
+// load returns a pinned item for each part. A part that cannot be loaded gets nil, and the error is
+// that of the first such part.
 func (s *Store) load(ctx context.Context, parts []Part) (items []*item, first error) {
 	items = s.request(parts)
 	healBy := time.Now().Add(healWait)
@@ -95,7 +95,7 @@ func (s *Store) collect(ctx context.Context, it *item) error {
 	return err
 }
 
-// isDamage reports whether the error of a read says something about the file.
+// isDamage reports whether a read error means that the file is damaged.
 func isDamage(err error) bool { return !errors.Is(err, ErrClosed) && !isShortage(err) }
 
 func isShortage(err error) bool {
@@ -131,7 +131,7 @@ func (s *Store) request(parts []Part) []*item {
 	return items
 }
 
-// newLoad lists an item that the caller must have read. The caller holds mu.
+// newLoad adds an item that is not loaded yet; the caller must start its read. The caller holds mu.
 func (s *Store) newLoad(part Part) *item {
 	it := &item{Part: part, pins: 1, loaded: make(chan struct{})}
 	s.items[part] = it
@@ -183,7 +183,7 @@ func (h head) rawBytes(n int) int64 {
 // read is the load of a directory, or of neighbouring blocks.
 type read struct {
 	items []*item
-	head  head // as far as it is cached
+	head  head // the cached part of the head
 	bytes int64
 	ahead bool
 	then  func(*stream.Directory) // if not nil, runs under the lock when a directory has arrived

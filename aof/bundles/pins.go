@@ -10,7 +10,7 @@ import (
 const (
 	// fewPins is how many parts a Pins searches without a map.
 	fewPins = 8
-	// guessedBytes stands for the size of a missing part that no cached directory describes.
+	// guessedBytes is the assumed size of a missing part that no cached directory describes.
 	guessedBytes = 8 << 10
 )
 
@@ -19,7 +19,7 @@ const (
 type Pins struct {
 	store *Store
 	parts []pinned
-	index map[Part]int // into parts, once these are more than fewPins
+	index map[Part]int // index into parts; nil up to fewPins parts
 	bytes int64
 }
 
@@ -49,7 +49,7 @@ func (p *Pins) Block(name Name, n int) *stream.Block {
 }
 
 func (p *Pins) add(part Part) *item {
-	at := p.place(part)
+	at := p.entryFor(part)
 	if at.item != nil {
 		return at.item
 	}
@@ -71,8 +71,8 @@ func (p *Pins) set(at *pinned, it *item, size int64) {
 	at.item, at.bytes = it, size
 }
 
-// place returns the place of a part, which it adds if necessary.
-func (p *Pins) place(part Part) *pinned {
+// entryFor returns the element of p.parts for a part. It adds the part if necessary.
+func (p *Pins) entryFor(part Part) *pinned {
 	if i, ok := p.index[part]; ok {
 		return &p.parts[i]
 	}
@@ -115,7 +115,7 @@ func (p *Pins) Load(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, it := range slices.DeleteFunc(items, func(it *item) bool { return it == nil }) {
-		p.set(p.place(it.Part), it, it.bytes)
+		p.set(p.entryFor(it.Part), it, it.bytes)
 	}
 	return err
 }

@@ -6,14 +6,15 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The store keeps no list of readers. Each block remembers how far the load that brought it
-// reached, and the first reader of the block reaches twice as far. So the distance grows while
-// blocks are used before the cache drops them, and begins anew when many readers crowd each other
-// out.
+// The store keeps no list of readers. Each block records the read-ahead distance of the load that
+// brought it, and the first reader of the block doubles that distance. So the distance grows while
+// blocks are used before they are evicted, and starts again when many readers evict each other's
+// blocks.
 const (
 	// maxReadsAhead bounds the files that are open for reading ahead.
 	maxReadsAhead = 8
-	// maxAheadBytes lasts for 40 ms, a directory and a block from a slow disk, at 400 MB a second.
+	// maxAheadBytes is enough for 40 ms of reading at 400 MB a second. A slow disk takes that long
+	// for a directory and a block.
 	maxAheadBytes = 16 << 20
 	// maxAheadParts bounds the work of one call if blocks or bundles are small.
 	maxAheadParts = 512
@@ -37,7 +38,7 @@ func (s *Store) ReadAhead(st *stream.Stream, id stream.ID, down bool) {
 	}
 }
 
-// walk is a way through the bundles of a stream.
+// walk iterates over the bundles of a stream in one direction.
 type walk struct {
 	from stream.ID
 	down bool
@@ -88,8 +89,8 @@ func (s *Store) visit(st *stream.Stream, w walk) int64 {
 	return min(reach, maxAheadBytes, s.limitBytes/3)
 }
 
-// readAhead loads the parts within reach. It leaves out blocks that are all in the last quarter,
-// because a later call can read more of them at once.
+// readAhead loads the parts within the read-ahead distance. It skips the missing blocks if they are
+// all in the last quarter of that distance, because a later call can read more of them at once.
 func (s *Store) readAhead(st *stream.Stream, w walk, reach int64) {
 	var missing []Part
 	left, parts, urgent := reach, 0, false

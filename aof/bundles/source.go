@@ -12,7 +12,7 @@ func (s *Store) Source() stream.Source { return source{s} }
 
 type source struct{ store *Store }
 
-// readFailure is what a source panics with.
+// readFailure is the panic value of a source.
 type readFailure struct{ error }
 
 func (f readFailure) Unwrap() error { return f.error }
@@ -43,8 +43,9 @@ func (s source) Keep(b *stream.Bundle) { s.store.Keep(b) }
 // ForImage implements stream.Source.
 func (s source) ForImage(*stream.Stream) stream.Source { return s }
 
-// Catch runs work, and returns its error, or the error with which a Source or a panic with a
-// *DamageError cut it off. The state that work was changing is then unusable.
+// Catch runs work and returns its error. If a Source aborts work, or work panics with a
+// *DamageError, Catch returns that error instead. The state that work was changing is then
+// unusable.
 func Catch(work func() error) (err error) {
 	defer func() {
 		switch cause := recover().(type) {

@@ -24,7 +24,7 @@ type Name = stream.BundleName
 // Part is a block of a bundle, or its directory.
 type Part struct {
 	Name  Name
-	Block int // or Head
+	Block int // block number, or Head
 }
 
 const (
@@ -62,7 +62,7 @@ type Options struct {
 
 // Stats are the figures of a Store.
 type Stats struct {
-	Bundles      int64 // files
+	Bundles      int64 // number of files
 	FileBytes    int64
 	PendingBytes int64 // uncompressed
 	CachedBytes  int64
@@ -73,7 +73,7 @@ type Stats struct {
 	WriteErrors  int64
 }
 
-// Store is the bundles of one data directory.
+// Store manages the bundles of one data directory.
 type Store struct {
 	fs      aof.FS
 	folder  string
@@ -82,38 +82,38 @@ type Store struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	// naming is held while a file gets or loses its name, together with the change of files. It is
-	// taken before mu.
-	naming places
+	// naming is held while a file is renamed into place or removed and Store.files is updated to
+	// match. It is taken before mu.
+	naming semaphore
 	// noting is held while the notes are written.
-	noting                  places
-	cpu                     *codec
-	reading, ahead, mending places
+	noting                    semaphore
+	cpu                       *codec
+	reading, ahead, repairing semaphore
 
 	pendingBytes atomic.Int64
 	readDelay    atomic.Int64 // a time.Duration
 	anyDamage    atomic.Bool
 	temps        atomic.Uint64 // numbers the unfinished files
 
-	mu          sync.Mutex // guards all below; never held while the disk works
-	files       fileTable
-	clock       Mark // rises with each change of a file or of its use
-	holds       map[Name]int
-	holdsOfAll  int
-	unsynced    map[Name]bool // installed files whose names may not be durable
-	compression Compression
-	stats       Stats
+	mu           sync.Mutex // guards all fields below; never held during disk I/O
+	files        fileTable
+	clock        Mark // rises with each change of a file or of its use
+	filePins     map[Name]int
+	allFilesPins int
+	unsynced     map[Name]bool // installed files whose names may not be durable
+	compression  Compression
+	stats        Stats
 	cache
 	writeQueue
 	damageList
 	watching, notifying, news bool
 }
 
-// file is what the store knows of a file without reading it.
+// file is the metadata that the store keeps about a bundle's file.
 type file struct {
 	bytes   int64
 	version Mark // when the file got its name; 0 if there is no file
-	wanted  Mark // when the name was last kept, installed or held
+	wanted  Mark // when the bundle was last kept, installed or pinned by Hold
 }
 
 // fileTable has the files by the first byte of their names, so that no walk holds the lock for
@@ -140,11 +140,11 @@ func New(fsys aof.FS, dataDir string, o Options) *Store {
 	}
 	s := &Store{
 		fs: fsys, folder: filepath.Join(dataDir, Folder), options: o, compression: o.Compression,
-		naming: make(places, 1), noting: make(places, 1),
+		naming: make(semaphore, 1), noting: make(semaphore, 1),
 		cpu:     newCodec(),
-		reading: make(places, maxReads), ahead: make(places, maxReadsAhead),
-		mending: make(places, maxRepairs),
-		holds:   map[Name]int{}, unsynced: map[Name]bool{},
+		reading: make(semaphore, maxReads), ahead: make(semaphore, maxReadsAhead),
+		repairing: make(semaphore, maxRepairs),
+		filePins:  map[Name]int{}, unsynced: map[Name]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.items, s.pending, s.damaged = map[Part]*item{}, map[Name]*pendingBundle{}, map[Name]*damage{}
@@ -185,13 +185,14 @@ func (s *Store) list() error {
 			s.addFile(name, e.Size)
 			s.mu.Unlock()
 		} else if unfinished(e.Name) && !s.options.ReadOnly {
-			_ = s.fs.Remove(filepath.Join(s.folder, e.Name)) // it only takes room
+			_ = s.fs.Remove(filepath.Join(s.folder, e.Name)) // a leftover file only wastes space
 		}
 	}
 	if s.options.ReadOnly {
 		return nil
 	}
-	return s.fs.SyncDir(s.folder) // a killed process may have renamed a file and not synced that
+	// A killed process may have renamed a file without syncing the folder.
+	return s.fs.SyncDir(s.folder)
 }
 
 // Close ends the goroutines. It does not write the pending bundles, which a replay makes again.
@@ -202,14 +203,14 @@ func (s *Store) Close() {
 	s.running.Wait()
 }
 
-// ParseFileName returns the bundle that a file of this name holds.
+// ParseFileName returns the name of the bundle that a file of this name contains.
 func ParseFileName(base string) (Name, bool) {
 	hex, isBundle := strings.CutSuffix(base, fileSuffix)
 	name, ok := stream.ParseBundleName(hex)
 	return name, ok && isBundle
 }
 
-// unfinished reports whether create has made a file of this name.
+// unfinished reports whether a file name is one of the temporary names that create uses.
 func unfinished(base string) bool {
 	hex, _, _ := strings.Cut(base, "-")
 	_, ok := stream.ParseBundleName(hex)
@@ -252,7 +253,7 @@ func (s *Store) CacheBytes() int64 {
 	return s.limitBytes
 }
 
-// CountStall counts a read that held up other clients.
+// CountStall counts a read that blocked other clients.
 func (s *Store) CountStall() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -309,7 +310,7 @@ func (s *Store) spawn(work func()) bool {
 	return true
 }
 
-// notify wakes those who wait for the writers, and has Options.Changed called.
+// notify wakes the goroutines that wait for the writers, and schedules a call of Options.Changed.
 func (s *Store) notify() {
 	if s.progress != nil {
 		close(s.progress)
@@ -344,7 +345,7 @@ func (s *Store) await(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// sleep reports false if Close ended it.
+// sleep waits for the given time. It returns false if Close has interrupted it.
 func (s *Store) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -354,8 +355,8 @@ func (s *Store) sleep(d time.Duration) bool {
 	}
 }
 
-// places bounds how many goroutines do something at a time.
-type places chan struct{}
+// semaphore bounds how many goroutines do something at a time.
+type semaphore chan struct{}
 
-func (p places) take()  { p <- struct{}{} }
-func (p places) leave() { <-p }
+func (p semaphore) take()  { p <- struct{}{} }
+func (p semaphore) leave() { <-p }

@@ -10,55 +10,57 @@ import (
 	"sync"
 )
 
-// Mark is a moment in the life of a Store.
+// Mark is a reading of the Store's logical clock.
 type Mark uint64
 
-// holdStep is how many names are held or released without letting go of the lock.
-const holdStep = 512
+// namesPerLock is how many names Hold pins or unpins before it releases the lock.
+const namesPerLock = 512
 
-// Mark returns the present moment. Take it before collecting the names for Sweep.
+// Mark returns the present reading of the clock. Call it before collecting the names for Sweep.
 func (s *Store) Mark() Mark {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.clock
 }
 
-// Hold keeps Sweep from deleting the bundles, also those that arrive later, until release is
-// called. release may be called twice. The caller does not change names meanwhile.
+// Hold pins the files of bundles (Pins does so for parts in the cache). Sweep does not delete them
+// until release is called, even if they arrive later. release may be called twice. The caller does
+// not change names meanwhile.
 func (s *Store) Hold(names []Name) (release func()) {
-	s.addHolds(names, 1)
-	return sync.OnceFunc(func() { s.addHolds(names, -1) })
+	s.addFilePins(names, 1)
+	return sync.OnceFunc(func() { s.addFilePins(names, -1) })
 }
 
-func (s *Store) addHolds(names []Name, n int) {
-	for some := range slices.Chunk(names, holdStep) {
+func (s *Store) addFilePins(names []Name, n int) {
+	for some := range slices.Chunk(names, namesPerLock) {
 		s.mu.Lock()
 		for _, name := range some {
-			if s.holds[name] += n; s.holds[name] == 0 {
-				delete(s.holds, name)
-				s.want(name) // the holder may have given the name to a state that a sweep has not seen
+			if s.filePins[name] += n; s.filePins[name] == 0 {
+				delete(s.filePins, name)
+				// The caller may have given the name to a state that a running sweep has not seen.
+				s.want(name)
 			}
 		}
-		if len(s.holds) == 0 {
-			s.holds = map[Name]int{} // a map never shrinks
+		if len(s.filePins) == 0 {
+			s.filePins = map[Name]int{} // a map never shrinks
 		}
 		s.mu.Unlock()
 	}
 }
 
-// HoldAll keeps Sweep from deleting any bundle until release is called. It bridges the time in
-// which the names of a snapshot are read for Hold.
+// HoldAll pins all bundles until release is called. It covers the time in which the names of a
+// snapshot are read for Hold.
 func (s *Store) HoldAll() (release func()) {
 	add := func(n int) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.holdsOfAll += n
+		s.allFilesPins += n
 	}
 	add(1)
 	return sync.OnceFunc(func() { add(-1) })
 }
 
-// want protects a bundle from the sweeps that have their marks already. The caller holds mu.
+// want protects a bundle from the sweeps that have already taken their Mark. The caller holds mu.
 func (s *Store) want(name Name) {
 	now := s.tick()
 	if f := s.files.get(name); f.version != 0 {
@@ -70,8 +72,8 @@ func (s *Store) want(name Name) {
 	}
 }
 
-// Sweep blocks while it deletes the bundles that are not used, not held, and were not kept,
-// installed or held since the mark. It calls used without a lock. After an error it goes on with
+// Sweep deletes the bundles that are not used, not pinned by Hold, and were not kept, installed or
+// pinned since the mark. It blocks, and calls used without a lock. After an error it continues with
 // the other files.
 func (s *Store) Sweep(since Mark, used func(Name) bool) (freedBytes int64, first error) {
 	if s.options.ReadOnly {
@@ -119,7 +121,7 @@ func (s *Store) forget(name Name, since Mark) file {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, p, d := s.files.get(name), s.pending[name], s.damaged[name]
-	if s.holdsOfAll > 0 || s.holds[name] > 0 || f.wanted > since || p != nil && p.wanted > since ||
+	if s.allFilesPins > 0 || s.filePins[name] > 0 || f.wanted > since || p != nil && p.wanted > since ||
 		d != nil && d.wanted > since {
 		return file{}
 	}

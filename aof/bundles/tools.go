@@ -11,7 +11,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// NeededError refuses to take a snapshot for a backup without its bundles. It is their number.
+// NeededError refuses a snapshot as a backup because its bundles would be missing. The value is the
+// number of bundles.
 type NeededError int
 
 func (e NeededError) Error() string {
@@ -26,7 +27,7 @@ func (s *Store) Names() (names []Name) {
 	return names
 }
 
-// Noted blocks while it reads which files the last server found damaged.
+// Noted returns the files that the last server found damaged. It blocks.
 func (s *Store) Noted() []Name {
 	_, names := s.loadNotes()
 	return names
@@ -37,7 +38,8 @@ func (s *Store) InstallDamaged(name Name, from *Store) error {
 	return from.ReadDamaged(name, func(r io.Reader) error { return s.InstallUnverified(name, r) })
 }
 
-// ReadDamaged gives a bad file to use, with zeros for its bad sectors. A missing file is no error.
+// ReadDamaged passes a damaged file to the function use, with zeros for its bad sectors. A missing
+// file is no error.
 func (s *Store) ReadDamaged(name Name, use func(io.Reader) error) error {
 	in, file, err := s.open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,7 +58,7 @@ func (s *Store) InstallUnverified(name Name, from io.Reader) error {
 	}); err != nil {
 		return err
 	}
-	_ = s.Check(name) // it lists the damage
+	_ = s.Check(name) // records the damage
 	return s.syncFolder()
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	// ErrBadCopy is wrapped by the error of Install if it was not given the bundle's file.
+	// ErrBadCopy is wrapped by the error of Install if the data is not a valid file of the bundle.
 	ErrBadCopy = errors.New("the copy is damaged")
 
 	errReadOnly = errors.New("the bundles are open only for reading")
@@ -57,7 +57,7 @@ func (s *Store) OpenFile(name Name) (*File, error) {
 		return nil, bad.err
 	}
 	if s.listed(name) {
-		_ = s.Check(name) // it logs and lists the damage
+		_ = s.Check(name) // logs and records the damage
 	}
 	return nil, s.damageError(Part{name, bad.block}, bad.err)
 }
@@ -117,7 +117,7 @@ func (s *Store) Install(name Name, from io.Reader) error {
 	return nil
 }
 
-// receive copies a file and reads it back.
+// receive copies a file to disk, and reads it back to verify it.
 func (s *Store) receive(f aof.File, name Name, from io.Reader) (int64, error) {
 	buf, giveBack := borrow(pooledBytes)
 	size, err := io.CopyBuffer(io.NewOffsetWriter(f, 0), from, buf)

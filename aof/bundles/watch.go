@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	// A week has a slice of time for each first byte of a name.
+	// The week is divided into time slices, one for each first byte of a bundle's name.
 	weekSlices  = int64(len(fileTable{}))
 	sliceLength = 7 * 24 * time.Hour / time.Duration(weekSlices)
-	// checkRest is how many times as long as a check took the watch rests after it.
+	// checkRest throttles the weekly check: after each file it sleeps this many times as long as
+	// the file took.
 	checkRest = 9
-	// repairEvery is the pause between the attempts to repair bundles that nobody asks for.
+	// repairEvery is the pause between background attempts to repair damaged bundles.
 	repairEvery = 10 * time.Second
 
 	// The notes are a small file of package aof: the last slice that was checked, u64, and the
@@ -55,7 +56,7 @@ func (s *Store) checkWeekly() {
 			began := time.Now()
 			// Check comes second: it would list a file that was deleted meanwhile as missing.
 			if _, faults := s.verify(name, hashes); faults != nil && s.listed(name) {
-				_ = s.Check(name) // it logs and lists the damage
+				_ = s.Check(name) // logs and records the damage
 			}
 			if !s.sleep(min(checkRest*time.Since(began), time.Second)) {
 				return
@@ -81,7 +82,7 @@ func (s *Store) namesOf(first byte) []Name {
 	return slices.Collect(maps.Keys(s.files[first]))
 }
 
-// keepRepairing notes the damaged bundles, and tries to repair them, one at a time.
+// keepRepairing stores the list of damaged bundles, and tries to repair them one at a time.
 func (s *Store) keepRepairing() {
 	var again <-chan time.Time
 	for {
@@ -139,7 +140,7 @@ func (s *Store) readNotes() {
 	s.checkedSlice = slice
 	s.mu.Unlock()
 	for _, name := range names {
-		_ = s.Check(name) // it logs and lists the damage
+		_ = s.Check(name) // logs and records the damage
 	}
 }
 

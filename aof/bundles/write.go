@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxWriters lets one file be compressed while others are synced.
+	// maxWriters is above 1, so that one file can be compressed while others are synced.
 	maxWriters = 4
 	// A writer syncs the folder once for up to batchBundles files, or batchBytes.
 	batchBundles = 16
@@ -29,7 +29,7 @@ type pendingBundle struct {
 	*stream.Bundle
 	name   Name
 	bytes  int64
-	wanted Mark // when the name was last kept or held
+	wanted Mark // when the bundle was last kept or pinned by Hold
 	// failed says that an attempt to write the bundle failed. After a failed sync a file may read
 	// well and still not be on the disk.
 	failed bool
@@ -40,7 +40,7 @@ type writeQueue struct {
 	pending  map[Name]*pendingBundle
 	queue    []Name // pending bundles that no writer has taken, and some that are no longer pending
 	writers  int
-	writeErr error         // of the last failed write, while failing > 0
+	writeErr error         // error of the last failed write, while failing > 0
 	failedAt Mark          // when writeErr was set
 	failing  int           // pending bundles whose last write failed
 	progress chan struct{} // closed at the next change; nil if nobody waits
@@ -61,7 +61,7 @@ func (s *Store) Keep(b *stream.Bundle) {
 			p.bytes += int64(len(raw))
 		}
 		if s.damaged[name] != nil {
-			s.dropFile(name) // so that it is replaced even if its checksums hold
+			s.dropFile(name) // so that it is replaced even if its checksums are valid
 			s.healed(name)
 		}
 		s.pending[name], s.queue = p, append(s.queue, name)
@@ -117,8 +117,8 @@ func (s *Store) WaitBelow(ctx context.Context, pendingBytes int64) error {
 	return s.waitUntil(ctx, func() bool { return s.PendingBytes() <= max(pendingBytes, 0) })
 }
 
-// waitUntil asks done under the lock. Only a failure during the wait counts: the cause of an
-// earlier one may be gone.
+// waitUntil blocks until done, which is called under the lock, returns true. Only a write failure
+// during the wait counts: the cause of an earlier one may be gone.
 func (s *Store) waitUntil(ctx context.Context, done func() bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,7 +140,7 @@ func (s *Store) waitUntil(ctx context.Context, done func() bool) error {
 	return nil
 }
 
-// writeQueued is a writer.
+// writeQueued is the loop of a writer goroutine.
 func (s *Store) writeQueued() {
 	pause := firstRetry
 	for batch := s.takeBatch(); batch != nil; batch = s.takeBatch() {
@@ -205,8 +205,8 @@ func (s *Store) syncFolder() error {
 	return nil
 }
 
-// settle frees the written bundles of a batch, and queues the others again: the one that failed
-// last, so that it does not hold up the rest.
+// settle frees the written bundles of a batch, and queues the others again. The bundle that failed
+// goes last, so that it does not block the rest.
 func (s *Store) settle(batch []*pendingBundle, written int, err error) {
 	s.mu.Lock()
 	before := s.writeErr
@@ -249,8 +249,8 @@ func (s *Store) dropPending(p *pendingBundle) {
 	}
 }
 
-// create has fill write a new file and return its size, syncs the file, and gives it the name of
-// the bundle. The caller syncs the folder.
+// create makes a new file, calls fill to write it, syncs it, and renames it to the name of the
+// bundle. fill returns the size. The caller syncs the folder.
 func (s *Store) create(name Name, fill func(aof.File) (int64, error)) error {
 	temp := filepath.Join(s.folder, fmt.Sprintf("%s-%d%s", name, s.temps.Add(1), tempSuffix))
 	f, err := s.fs.Create(temp)
@@ -273,7 +273,7 @@ func (s *Store) create(name Name, fill func(aof.File) (int64, error)) error {
 		err = s.rename(temp, name, size)
 	}
 	if err != nil {
-		_ = s.fs.Remove(temp) // or else the next start does
+		_ = s.fs.Remove(temp) // on failure, the next start removes it
 		return fmt.Errorf("write %s: %w", s.Path(name), err)
 	}
 	return nil

@@ -224,7 +224,7 @@ func (s *Store) reclaimable(used func(Name) bool) (fileBytes int64) {
 		unused := slices.DeleteFunc(s.namesOf(byte(b)), used)
 		s.mu.Lock()
 		for _, name := range unused {
-			if s.holds[name] == 0 {
+			if s.filePins[name] == 0 {
 				fileBytes += s.files.get(name).bytes
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // maxReached bounds the streams that are read ahead after one attempt.
 const maxReached = 64
 
-// reached is the furthest block that work has read in a stream.
+// reached is the furthest block that an attempt has read in a stream.
 type reached struct {
 	key  machine.KeyRef
 	part bundles.Part
@@ -40,8 +40,8 @@ func (r *Reader) noteReached(d *stream.Directory, n int) {
 	}
 }
 
-// ReadAhead lets the store load the blocks that follow those which Try and Run have read. It is called
-// when the work is done or undone, and before Job.Load.
+// ReadAhead makes the store prefetch the blocks after those that Try and Run have read. It is
+// called when the work is done or undone, and before Job.Load.
 func (r *Reader) ReadAhead() {
 	for i := range r.reached {
 		x := &r.reached[i]
@@ -59,8 +59,9 @@ func (r *Reader) ReadAhead() {
 // longReadBytes is how much an attempt must read in order before whole bundles are loaded for it.
 const longReadBytes = 256 << 10
 
-// longRead is such an attempt that has missed a part. Its Job gets as much again as it has read, so
-// that all its attempts together take about twice the time of the last one.
+// longRead describes an attempt that has read at least longReadBytes in order and then missed a
+// part. Its Job loads as much again as the attempt has read, so that all attempts together take
+// about twice the time of the last one.
 type longRead struct {
 	job       *Job
 	key       machine.KeyRef
@@ -75,7 +76,8 @@ func (r *Reader) follows(part bundles.Part, d *stream.Directory) bool {
 	return part.Block == 0 || part.Block == d.Len()-1
 }
 
-// noteBundles adds the bundles of s beyond a block to the next Load, up to a size.
+// noteBundles adds the bundles of s that lie beyond the block `from` to the next Load, up to
+// sizeBytes.
 func (j *Job) noteBundles(s *stream.Stream, from *reached, sizeBytes int64) {
 	beyond := s.Bundles(from.id)
 	if from.down {

@@ -8,13 +8,14 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Work that was aborted names the entries that it would have read next, and the Job loads their
-// blocks together. If the blocks would crowd the cache, only excerpts of them are kept.
+// Aborted work lists the entries that it would have read next, and the Job loads their blocks
+// together. If the blocks do not fit well into the cache, only excerpts of them are kept.
 
 const (
 	// maxExcerptBytes is the size of an excerpt for one entry if the cache has room.
 	maxExcerptBytes = 16 << 10
-	// denseEntries is the average of wanted entries in a block from which on blocks stay whole.
+	// denseEntries is the average number of wanted entries per block at or above which whole blocks
+	// are kept.
 	denseEntries = 8
 )
 
@@ -22,7 +23,7 @@ const (
 type cut struct {
 	ids       []stream.ID
 	maxBytes  int
-	sizeBytes int64 // its part of Job.sizeBytes
+	sizeBytes int64 // the excerpt's share of Job.sizeBytes
 }
 
 // Missed implements stream.BatchSource.
@@ -57,7 +58,7 @@ func (r *Reader) Want(blocks []stream.WantedBlock, positions int) {
 			continue
 		}
 		j.note(part, b.Directory)
-		// A block is cut once for a Job, so each attempt gets further.
+		// A Job makes an excerpt of a block only once, so each attempt gets further.
 		if _, twice := j.cuts[part]; maxBytes > 0 && !twice && j.excerpts[part] == nil {
 			j.noteCut(part, b, maxBytes)
 		}
@@ -126,7 +127,7 @@ func (j *Job) noteCut(part bundles.Part, b stream.WantedBlock, maxBytes int) {
 	j.sizeBytes -= int64(whole - size)
 }
 
-// loadExcerpts loads the blocks of j.cuts. Those that cannot be read stay missing.
+// loadExcerpts loads the blocks of j.cuts. Blocks that cannot be read stay missing.
 func (j *Job) loadExcerpts(ctx context.Context) {
 	parts := slices.DeleteFunc(slices.Clone(j.missing), func(p bundles.Part) bool { return j.cuts[p].maxBytes == 0 })
 	j.reader.store.LoadExcerpts(ctx, parts, func(part bundles.Part, whole *stream.Block) *stream.Block {

@@ -1,4 +1,4 @@
-// Package coldread reads bundled entries without holding up other clients.
+// Package coldread reads bundled entries without blocking other clients.
 //
 // Code under the executor's lock must not wait for the disk. So it runs as an attempt, which a
 // Reader cuts off at the first directory or block that is not in memory:

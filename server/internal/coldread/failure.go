@@ -15,8 +15,8 @@ type Failure struct {
 	bundles.Part
 	Err error
 
-	directory *stream.Directory // nil if that is the part
-	key       machine.KeyRef    // most likely the stream of the part
+	directory *stream.Directory // nil if the failed part is the directory
+	key       machine.KeyRef    // the stream that the part most likely belongs to
 }
 
 func (f *Failure) Error() string { return f.Err.Error() }
@@ -51,7 +51,8 @@ func Reply(err error, m *machine.Machine, db int, key []byte) resp.Error {
 	return resp.Error(fmt.Sprintf("DAMAGED entries%s cannot be read from %s", entries, damage.File)).Safe()
 }
 
-// entriesOf names the entries that o has in the part, "" if it has none. o may be nil.
+// entriesOf describes the entries of o that lie in the failed part, "" if there are none. o may be
+// nil.
 func (f *Failure) entriesOf(o *machine.Object) string {
 	if o == nil {
 		return ""

@@ -56,7 +56,7 @@ func (s *imageSource) SetMode(mode machine.ReadMode) machine.ReadMode {
 // HasImages reports whether the work has made an image of a stream with bundles.
 func (j *Job) HasImages() bool { return j.imaged }
 
-// leaveLock gives the images a Reader of their own.
+// leaveLock gives the images their own Reader, so that they can be read without the lock.
 func (j *Job) leaveLock() {
 	j.reader, j.Stalls = &Reader{store: j.reader.store, options: j.reader.options, aside: true}, false
 }
@@ -68,8 +68,8 @@ func (j *Job) Aside(work func()) error {
 	return j.reader.Try(j, nil, work)
 }
 
-// End ends the Job under the lock. gaps are those of its reply: each gets a *Rest if it may need
-// the disk.
+// End ends the Job. The caller holds the lock. gaps are the gaps of the Job's reply; each gap that
+// may need the disk is wrapped in a *Rest.
 func (j *Job) End(gaps []resp.Gap) {
 	if j.Forget(); !j.imaged || len(gaps) == 0 {
 		return
@@ -102,7 +102,7 @@ func (r *Rest) TryAppend(w *resp.Writer, limit int) (more bool, err error) {
 	return more || err != nil, err
 }
 
-// keepMissing drops the loaded blocks, which a reply has passed.
+// keepMissing drops the loaded blocks, because the reply is past them.
 func (j *Job) keepMissing() {
 	j.excerpts = nil
 	for part, h := range j.parts {
@@ -112,10 +112,11 @@ func (j *Job) keepMissing() {
 	}
 }
 
-// Load waits for what TryAppend has missed.
+// Load waits for the parts that TryAppend has missed.
 func (r *Rest) Load(ctx context.Context) { r.job.Load(ctx) }
 
-// Append implements resp.Rest for callers that may wait. At damage it panics, see bundles.Catch.
+// Append implements resp.Rest for callers that may wait. It panics if a block is damaged, see
+// bundles.Catch.
 func (r *Rest) Append(w *resp.Writer, limit int) (more bool) {
 	more, err := r.TryAppend(w, limit)
 	if err == ErrNotLoaded {

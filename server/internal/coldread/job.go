@@ -14,21 +14,22 @@ const (
 	longestRun = 1024
 )
 
-// Job has the parts of bundles that were loaded for one command, piece, frame or timed op. It needs
-// no release. One goroutine uses it at a time.
+// Job contains the parts of bundles that were loaded for one command, piece, frame or timed op. It
+// need not be released. One goroutine uses it at a time.
 type Job struct {
 	// Down says that the work reads towards older entries.
 	Down bool
-	// Stalls says that the work cannot wait: attempts read the disk, and end only at damage.
+	// Stalls says that the work cannot be retried later: attempts block on the disk, and fail only
+	// on damage.
 	Stalls bool
 
 	reader    *Reader
 	parts     map[bundles.Part]loadedPart
-	missing   []bundles.Part // noted since the last Load
+	missing   []bundles.Part // parts that were missed since the last Load
 	excerpts  map[bundles.Part]*stream.Block
-	cuts      map[bundles.Part]cut // the missing blocks of which an excerpt will do
+	cuts      map[bundles.Part]cut // missing blocks of which an excerpt is enough
 	whole     []bundles.Name       // bundles of which the next Load gets all blocks
-	sizeBytes int64                // of the retained parts and the missing blocks
+	sizeBytes int64                // size of the retained parts and the missing blocks
 	run       int                  // blocks noted for the last miss
 	loads     int                  // calls of Load
 	imaged    bool                 // an image reads through the Job
@@ -82,8 +83,9 @@ func (j *Job) retain(part bundles.Part, h loadedPart) {
 	}
 }
 
-// noteFollowing adds the blocks after a missing one, if the work reads in order. It adds twice as
-// many each time, and at least the inOrder bytes that the work has read up to there.
+// noteFollowing adds the blocks after a missing one to the next Load, if the work reads in order.
+// The number doubles with each miss, and covers at least inOrder bytes, the amount that the work
+// has read in order so far.
 func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int64) {
 	step := 1
 	if j.Down {

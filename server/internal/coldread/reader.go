@@ -15,8 +15,8 @@ var ErrNotLoaded = errors.New("a part of a bundle is not in memory")
 // Options are what a Reader is made from.
 type Options struct {
 	Store *bundles.Store
-	// Waiting is a Source that waits for the disk. It serves the images that no Job has made, and
-	// hears of all others.
+	// Waiting is a Source that blocks on the disk. It serves the images that were made outside of a
+	// Job, and is notified of all other images.
 	Waiting stream.Source
 	// Stalled is called after a read outside of an attempt, with its error. After an error it must
 	// not return, because an op may be half done.
@@ -47,10 +47,10 @@ type scope struct {
 	job     *Job // nil: none
 	machine *machine.Machine
 	tries   bool // the work is an attempt
-	runs    bool // the work is that of Run
+	runs    bool // the work was started by Run
 	stalls  bool // the attempt waits for the disk
 	mode    machine.ReadMode
-	inOrder int64 // bytes of the last blocks that the work has read one after the other
+	inOrder int64 // bytes of the latest run of consecutive blocks
 }
 
 // New returns a Reader.
@@ -108,7 +108,7 @@ func (r *Reader) Block(d *stream.Directory, n int) *stream.Block {
 	return r.block
 }
 
-// turnTo sets r.block, and reports whether it was another one before.
+// turnTo sets r.block, and reports whether that has changed it.
 func (r *Reader) turnTo(d *stream.Directory, n int) bool {
 	part := bundles.Part{Name: d.Name(), Block: n}
 	if r.block != nil && r.blockOf == part {
@@ -137,7 +137,7 @@ func (r *Reader) ForImage(image *stream.Stream) stream.Source {
 	return r.job.sourceFor(image)
 }
 
-// find returns a part, or does not return. d is nil if the part is a directory.
+// find returns a part, or panics to abort the work. d is nil if the part is a directory.
 func (r *Reader) find(part bundles.Part, d *stream.Directory) (h loadedPart) {
 	j := r.job
 	if j != nil {
@@ -179,11 +179,11 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h loadedPart) {
 	panic(machine.Abort{Cause: r.failure(part, d, h.err)})
 }
 
-// retains reports whether the Job keeps cached parts, which its next load may push out of the
-// cache.
+// retains reports whether the Job keeps references to cached parts, because its next load may evict
+// them from the cache.
 func (r *Reader) retains() bool { return r.tries && !r.stalls && r.job.parts != nil && !r.job.Full() }
 
-// predicts reports whether the work is finding out if it can do without a savepoint.
+// predicts reports whether the work only checks if an op can run without a savepoint.
 func (r *Reader) predicts() bool { return r.runs && r.job != nil && r.mode == machine.ReadIfLoaded }
 
 // miss notes a part for the next load, and aborts the read.

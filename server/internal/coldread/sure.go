@@ -5,11 +5,11 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// sureParts has the parts that the work of Reader.Run counts on. The store does not wait for the
-// executor's lock, so it may drop them from its memory in the middle of that work.
+// sureParts keeps the parts that the work of Reader.Run relies on. The store does not take the
+// executor's lock, so it may evict them in the middle of that work.
 type sureParts struct {
-	seen []seenPart       // the work has found them in the cache
-	made []*stream.Bundle // the work has made them
+	seen []seenPart       // parts that the work found in the cache
+	made []*stream.Bundle // bundles that the work created
 }
 
 type seenPart struct {

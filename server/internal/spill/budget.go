@@ -15,35 +15,38 @@ const (
 	offMemory = 256 << 20
 	// minMemory is what streams get if other keys take nearly all of maxmemory.
 	minMemory = 4 << 20
-	// mostMemory keeps sums of sizes from overflowing.
-	mostMemory = 1 << 56
-	// maxPending bounds the bundles that wait for the writer. More would not make it faster.
+	// maxSetting caps stream-memory, so that sums of sizes cannot overflow.
+	maxSetting = 1 << 56
+	// maxPending bounds the bytes of the bundles that wait for the writer. A longer queue would not
+	// make the writer faster.
 	maxPending = 32 << 20
-	// maxPendingFiles does the same for small bundles. Their entries better wait in their streams,
-	// which then make fewer and larger files.
+	// maxPendingFiles bounds the number of waiting bundles, which matters if they are small.
+	// Further entries stay in their streams, which later make fewer and larger files.
 	maxPendingFiles = 256
 )
 
-// budget divides stream-memory: three quarters are for entries, and one for the cache. A fifth
-// quarter is for the time in which the disk is slower than the producers.
+// budget divides stream-memory: three quarters are for entries, and one quarter is for the cache.
+// Another quarter on top absorbs bursts in which the disk is slower than the producers.
 type budget struct {
 	setting int64 // stream-memory in bytes; 0: off
 	memory  int64 // the part of setting that fits beside the other keys
 	behind  bool  // additions have to wait
 
-	// Streams too small for a bundle of a good size may exceed memory, because each file costs a sync
-	// and some memory. Above maxEntries they get bundles too. That is less than half of the free
-	// memory, because a snapshot may keep as many entries again, and each file needs bookkeeping.
+	// Streams too small for a bundle of a good size may exceed memory, because each file costs a
+	// sync and some memory. Above maxEntries they get bundles too. That is less than half of the
+	// free memory, because a snapshot may keep as many entries again, and each file needs
+	// bookkeeping.
 	maxEntries int64
-	exhausted  bool // a command lacks memory, so all entries go that can
+	exhausted  bool // a command lacks memory, so every entry that can move to disk does
 	backlogged bool // the last step has left streams that are due for a bundle
 
 	// grace is added to the limit after the setting was lowered. It shrinks half as fast as entries
 	// move to disk, so that additions need not wait for all of them.
 	grace int64
 
-	// A snapshot keeps entries in memory after they were bundled. snapshot identifies the one under
-	// way, imaged is the size of its entries, and moved what was bundled since it began.
+	// A snapshot keeps entries in memory after they were bundled. snapshot identifies the running
+	// one, imaged is the size of its entries, and moved is the size of the entries bundled since it
+	// began.
 	snapshot      <-chan struct{}
 	imaged, moved int64
 
@@ -56,11 +59,11 @@ func streamMemory(setting, maxMemory, processLimit int64) int64 {
 	if setting == settings.Auto {
 		setting = max(cmp.Or(maxMemory, processLimit, 3*unknownAuto)/3, minAuto)
 	}
-	return min(setting, mostMemory)
+	return min(setting, maxSetting)
 }
 
-// fitted returns as much of memory as fits into `most` beside other keys, with room for its fifth
-// quarter. A `most` of 0 is no limit.
+// fitted lowers memory until it fits into the limit `most`, together with the other keys and the
+// extra quarter (see budget). A `most` of 0 is no limit.
 func fitted(memory, most, others int64) int64 {
 	if most == 0 {
 		return memory
@@ -84,7 +87,7 @@ func (s *Spiller) divideMemory(hasBundles bool) {
 	entries, _ := s.entryBytes()
 	state, most := s.host.StateBytes(), o.Memory.Most()
 	b.memory = fitted(setting, most, state-entries)
-	b.maxEntries = (cmp.Or(most, mostMemory) - (state - entries)) / 5 * 2
+	b.maxEntries = (cmp.Or(most, maxSetting) - (state - entries)) / 5 * 2
 	if setting != b.setting {
 		b.setting, b.grace = setting, max(entries-b.memory/2, 0)
 	}
@@ -96,7 +99,7 @@ func (s *Spiller) divideMemory(hasBundles bool) {
 	o.Memory.AimAt(heap)
 }
 
-// weigh counts the memory of the store, and decides whether additions have to wait.
+// weigh accounts for the memory of the store, and decides whether additions have to wait.
 func (s *Spiller) weigh() {
 	b, n := &s.budget, s.store.Stats()
 	s.options.Memory.CountBundles(n.CachedBytes + n.PendingBytes)
@@ -130,7 +133,8 @@ func (s *Spiller) writerHasRoom(rewrite bool) bool {
 }
 
 // MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
-// It reports whether the command should try again after Poll; otherwise nothing more can go.
+// It reports whether the command should try again after Poll; otherwise no more entries can move to
+// disk.
 func (s *Spiller) MakeRoom() bool {
 	b, memory := &s.budget, s.options.Memory
 	if b.setting == 0 || s.store.WriteError() != nil {

@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	// pressedFor is how long after its last excess a shard keeps to half of its share. A backlog
-	// causes one snapshot after another, and each holds on to the entries that it began with.
+	// pressedFor is how long a shard stays within half of its share after it last exceeded the
+	// share. A backlog causes one snapshot after another, and each snapshot pins the entries that
+	// were in memory when it began.
 	pressedFor = time.Minute
-	// searchEvery is the time between two looks that find no stream.
+	// searchEvery is the time between two searches if they find no stream to bundle.
 	searchEvery = time.Second
 )
 
 // share is the state of one shard's part of the memory.
 type share struct {
 	pressedUntil time.Duration // see pressedFor
-	chosen       []choice      // the streams that give up entries next
+	chosen       []choice      // the streams to bundle next
 	failed       search        // the last search that found no stream
 }
 
-// search describes a look at all large streams of a shard.
+// search describes one scan of all large streams of a shard for streams to bundle.
 type search struct {
 	uptime               time.Duration
 	entryBytes, minBytes int64
@@ -34,12 +35,12 @@ func (x search) repeats(earlier search) bool {
 		x.entryBytes < earlier.entryBytes+x.minBytes
 }
 
-// choice is a stream that may give up entries.
+// choice is a stream whose oldest entries in memory may move to a bundle.
 type choice struct {
 	db    int
 	key   string
 	bytes int64
-	tail  bool // it gives up its open block too
+	tail  bool // the bundle includes the open block
 }
 
 // makeBundles bundles entries of the shards that exceed their shares, about one full bundle in all.
@@ -106,8 +107,8 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 	return fullest
 }
 
-// choose returns the streams that should each give up one bundle: the largest, and those that are
-// nearly as large. It passes over streams with less than minBytes in memory.
+// choose returns the streams that should each get one new bundle: the largest, and those that are
+// nearly as large. It skips streams with less than minBytes in memory.
 func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choice) {
 	largest, short := int64(0), minBytes < r.leastBytes
 	keepsTail := func(o *machine.Object) bool { return countsBytes(o) && !short }

@@ -1,7 +1,7 @@
 package spill
 
-// noticeDamage asks for a snapshot when more bundles are damaged than before. The log may have ops
-// that have read them, and a start could not replay those.
+// noticeDamage asks for a snapshot when the number of damaged bundles has grown. The log may
+// contain ops that read these bundles, and a restart could not replay such ops.
 func (s *Spiller) noticeDamage(damaged int64) {
 	if damaged > s.damaged {
 		s.replaceLog()
@@ -22,8 +22,8 @@ func (s *Spiller) DropsDamage() {
 	s.RewriteDamaged()
 }
 
-// RewriteDamaged begins a scan at once if bundles are damaged, and reports whether some are. The
-// scan has those rewritten whose bad blocks hold no live entries.
+// RewriteDamaged starts a scan at once if any bundle is damaged, and reports whether one is. The
+// scan queues a rewrite for each bundle whose bad blocks contain no live entries.
 func (s *Spiller) RewriteDamaged() bool {
 	if s.store == nil || s.store.Stats().Damaged == 0 {
 		return false

@@ -1,11 +1,12 @@
-// Package spill decides when the entries of streams move into bundles, and when bundles go.
+// Package spill decides when the entries of streams move into bundles, and when bundles are
+// deleted.
 //
 //	budget.go   how much memory entries and the cache may take, and when additions wait
-//	bundle.go   which stream gives up entries next
+//	bundle.go   which stream is bundled next
 //	scan.go     the compaction scan: a periodic walk over all bundles, in steps
 //	rewrite.go  which bundles are rewritten or joined
-//	scrub.go    rewriting all that has deleted bytes, for XPURGE
-//	sweep.go    deleting files, and the snapshot that lets them go
+//	scrub.go    rewriting all blocks with deleted entries, for XPURGE
+//	sweep.go    deleting files, and the snapshot that frees them
 //	replay.go   the snapshot that keeps a start quick
 //	damage.go   the snapshot and the rewrites that follow damage
 //	reserve.go  the disk reserve

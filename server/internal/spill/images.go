@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// images knows the images of streams that may still be read. Nobody closes an image, so only the
-// garbage collector can tell.
+// images tracks the images of streams that may still be read. Images are never closed, so only the
+// garbage collector can tell when one is no longer used.
 type images struct {
 	mu      sync.Mutex // guards the fields below
 	list    []weak.Pointer[stream.Stream]
@@ -54,7 +54,7 @@ func (all *images) reachable() (list []*stream.Stream) {
 	return list
 }
 
-// among returns those of the names that a reachable image has.
+// among returns the subset of names that reachable images refer to.
 func (all *images) among(names nameSet) nameSet {
 	found := nameSet{}
 	for _, image := range all.reachable() {

@@ -5,7 +5,8 @@ package spill
 const (
 	// readBytes is the usual size of a block.
 	readBytes = 64 << 10
-	// A snapshot is due when minReplayed bytes were read, and replayedStates times its own size.
+	// A snapshot is due when the bytes read reach both minReplayed and replayedStates times the
+	// size of the state.
 	minReplayed    = 512 << 20
 	replayedStates = 8
 )
@@ -13,10 +14,10 @@ const (
 // replayCost counts the reads since the last snapshot. Reads of queries count too.
 type replayCost struct {
 	saves int64 // snapshots so far
-	reads int64 // reads of the store before the last of them
+	reads int64 // the store's read count at the last snapshot
 }
 
-// due reports whether a snapshot of stateBytes should begin, and then counts anew.
+// due reports whether a snapshot of stateBytes should begin. If so, it resets the count.
 func (c *replayCost) due(reads, saves, changes, stateBytes int64) bool {
 	if saves != c.saves {
 		c.saves, c.reads = saves, reads

@@ -10,23 +10,24 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// ErrReserve answers the commands that maxmemory would refuse, while the disk is short of space.
+// ErrReserve is the reply, while disk space is short, to the commands that maxmemory would refuse.
 const ErrReserve resp.Error = "OOM command not allowed when free disk space < 'stream-disk-reserve'."
 
 // autoReserve returns the default reserve. usable is the free space plus the server's own files,
 // which is less than the volume if others share it.
 func autoReserve(usable, snapshots int64) int64 { return min(1<<30+2*snapshots, usable/8+snapshots) }
 
-// reserve is the result of the last look at the free disk space.
+// reserve is the result of the last check of the free disk space.
 type reserve struct {
 	full   atomic.Bool // less than the reserve is free
 	scarce atomic.Bool // less than half of it is free
 	bytes  atomic.Int64
 
-	// Workers may add their results at the reserve, until they have spent half of it. The growth of
-	// the data counts too, because a leader does not know the free space of its followers.
-	reached   bool  // on this node, or on those that a shard needs
-	dataBytes int64 // of the state and the bundles when it was reached
+	// After the reserve is reached, workers may still add their results until half of it is spent.
+	// The growth of the data counts too, because a leader does not know the free space of its
+	// followers.
+	reached   bool  // on this node, or on nodes that a shard needs for its majority
+	dataBytes int64 // size of the state and the bundles when the reserve was reached
 	spent     bool
 }
 

@@ -17,17 +17,17 @@ const (
 	maxJoined = 64
 )
 
-// rewrites finds the bundles that are worth rewriting, while a scan shows it all bundles.
+// rewrites finds the bundles that are worth rewriting. A scan passes it all bundles in order.
 type rewrites struct {
 	queue []run
-	next  time.Duration // uptime from which the first of queue may be proposed
+	next  time.Duration // uptime from which queue[0] may be proposed
 
 	rules   *rules
-	uptime  time.Duration // at which the scan began
+	uptime  time.Duration // uptime at which the scan began
 	damaged map[bundles.Name]bool
-	open    run // ends with the last bundle that was shown
-	// sparse has the uptime at which each half empty bundle was first seen as it is now. before is
-	// the same from the previous scan.
+	open    run // the run that ends with the last bundle of the scan so far
+	// sparse maps each half-empty bundle to the uptime at which it was first seen with its present
+	// number of entries. before is the same map from the previous scan.
 	sparse, before map[version]time.Duration
 }
 
@@ -76,11 +76,13 @@ func (r *rewrites) begin(by *rules, uptime time.Duration, damage []*bundles.Dama
 func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleInfo) {
 	damaged, wasteful := r.damaged[b.Name], r.staysSparse(b)
 	smallBytes := r.rules.smallBytes
-	if countsBytes(o) { // only a lack of memory makes bundles this small, and trims empty the oldest
+	// With MAXBYTES, only the tiny bundles that a lack of memory has caused are joined. The oldest
+	// bundle is left to trims, which will empty it.
+	if countsBytes(o) {
 		smallBytes, wasteful = r.rules.leastBytes/2, wasteful && b.First != o.Stream.FirstID()
 	}
 	if damaged {
-		wasteful = b.DataBytes < b.StoredBytes // the damaged blocks may be deleted ones
+		wasteful = b.DataBytes < b.StoredBytes // the damaged blocks may contain only deleted entries
 	}
 	joins := !damaged && (wasteful || b.StoredBytes < smallBytes)
 	if n := r.open.size; !joins || r.open.object != o || !n.takes(b, r.rules) {
@@ -98,7 +100,7 @@ func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleI
 	}
 }
 
-// staysSparse reports whether b is half empty, and has been the same for long enough.
+// staysSparse reports whether b is half empty and has not changed for sparseAfter.
 func (r *rewrites) staysSparse(b stream.BundleInfo) bool {
 	if 2*b.DataBytes > b.StoredBytes {
 		return false

@@ -10,8 +10,8 @@ import (
 type rules struct {
 	bundleBytes int64         // size of a full bundle
 	leastBytes  int64         // size of the smallest bundle that is made while memory is plentiful
-	minBytes    int64         // the same while it is short
-	idleAfter   time.Duration // a stream without additions for this long gives up all its entries
+	minBytes    int64         // the smallest size while memory is short
+	idleAfter   time.Duration // a stream without additions for this long is bundled completely
 	lookBytes   int           // clients add this much between two steps at most
 
 	smallBytes  int64         // bundles below this size are joined

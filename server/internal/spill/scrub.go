@@ -21,7 +21,7 @@ const (
 	scrubTimeout = 10 * time.Second
 )
 
-// scrub rewrites all blocks and bundles of a shard that have the bytes of deleted entries.
+// scrub rewrites all blocks and bundles of a shard that still contain the bytes of deleted entries.
 type scrub struct {
 	shard *shard.Shard
 	ranAt time.Duration // uptime at the last step that could write
@@ -31,12 +31,12 @@ type scrub struct {
 	db     int
 	cursor uint64
 	listed bool     // cursor has passed all keys of db
-	keys   []string // of db, still to scrub
+	keys   []string // keys of db that are still to be scrubbed
 	at     scrubPosition
 
 	done  bool
 	err   error
-	index uint64 // of the journal, when the scrub was done
+	index uint64 // journal index when the scrub was done
 }
 
 // scrubPosition is the progress in one stream. Its blocks come before its bundles, because a block
@@ -46,8 +46,9 @@ type scrubPosition struct {
 	from, last       stream.ID
 }
 
-// Scrub returns when the state of a shard has no bytes of the entries that were deleted before the
-// call, and that is committed. It takes the host's lock. Only one call may run at a time.
+// Scrub returns once the state of a shard contains no bytes of the entries that were deleted before
+// the call, and the rewrites are committed. It takes the host's lock. Only one call may run at a
+// time.
 func (s *Spiller) Scrub(ctx context.Context, at int) error {
 	var c *scrub
 	s.locked(func() {
@@ -153,7 +154,8 @@ func (s *Spiller) scrubBlock(c *scrub, st *stream.Stream) bool {
 	return found
 }
 
-// scrubBundle is scrubBlock for bundles. It may only begin to load one.
+// scrubBundle is like scrubBlock, but for bundles. If the bundle is not in memory, it only starts
+// the load.
 func (s *Spiller) scrubBundle(c *scrub, st *stream.Stream) bool {
 	m, op, p := c.shard.Machine, &s.op, &c.at
 	for b := range st.Bundles(p.from) {

@@ -26,7 +26,8 @@ type Host interface {
 	Age() time.Duration
 	// StateBytes estimates the memory of the keys and values of all shards.
 	StateBytes() int64
-	// Crowd returns how many shards share the memory of the fullest node that has sh.
+	// Crowd returns the number of shards on the fullest node that has a replica of sh. They share
+	// that node's memory.
 	Crowd(sh *shard.Shard) int
 	// PeersLackRoom reports whether no majority of the nodes of sh is above its disk reserve.
 	PeersLackRoom(sh *shard.Shard) bool
@@ -68,7 +69,7 @@ type Spiller struct {
 	op     machine.Op
 
 	budget   budget
-	shares   []share // by the place of the shard
+	shares   []share // indexed like host.Shards
 	scan     scan
 	rewrites rewrites
 	sweeps   sweeps
@@ -80,9 +81,9 @@ type Spiller struct {
 }
 
 const (
-	// Poll is the time after which work that waits for the disk looks again.
+	// Poll is the retry interval of work that waits for the disk.
 	Poll = 2 * time.Millisecond
-	// never is the uptime for a step that only Review asks for.
+	// never is the value of Spiller.next while no step is due until Review asks for one.
 	never time.Duration = math.MaxInt64
 )
 
@@ -135,8 +136,8 @@ func (s *Spiller) Tick() {
 	}
 }
 
-// Admit is called before a command, which adds about so many bytes to streams. It reports whether
-// the command may run. Otherwise the command has to ask again after Poll.
+// Admit is called before a command, with an estimate of the bytes that the command adds to streams.
+// It reports whether the command may run. Otherwise the command has to ask again after Poll.
 func (s *Spiller) Admit(bytes int) bool {
 	if bytes > 0 && s.budget.behind {
 		s.Tick()
@@ -183,7 +184,7 @@ func (s *Spiller) step() {
 	s.weigh()
 }
 
-// reschedule asks for the next step within some time.
+// reschedule makes the next step run within the given time.
 func (s *Spiller) reschedule(within time.Duration) { s.next = min(s.next, s.host.Age()+within) }
 
 func (s *Spiller) locked(do func()) {

@@ -11,19 +11,20 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 )
 
-// A file may go when nothing names it:
+// A file may be deleted when none of these refers to it:
 //
 //	the states           the scan has visited them
 //	newer bundles        the store spares what was made or received since the scan's mark
 //	images               see Track
-//	snapshots, backups   they have a hold in the store
+//	snapshots, backups   they pin their bundles with Store.Hold
 //
 // The log needs no file besides those of its snapshot, because a replay makes the others again.
 
 // sweepEvery is the shortest time between two sweeps.
 const sweepEvery = time.Second
 
-// collectEvery is the shortest time between two garbage collections for the sake of files.
+// collectEvery is the shortest time between two garbage collections that a sweep forces to find
+// unused files.
 const collectEvery = 30 * time.Second
 
 // sweeps is the state of deleting files.
@@ -34,12 +35,12 @@ type sweeps struct {
 	reclaimable int64         // bytes of the files that no state names
 	saving      bool          // a snapshot was begun to free files, and no sweep has followed it
 	saveAt      time.Duration // uptime from which the next such snapshot may begin
-	// tried has the files that were unused before that snapshot. If they stay, another snapshot
-	// would not free them either.
+	// tried lists the files that were unused before the last snapshot made to free files. If they
+	// are still there, another snapshot would not free them either.
 	tried nameSet
 
-	// asked makes sweeps begin at once. left has the unused files that the last sweep had to keep,
-	// and scan the number of its scan.
+	// asked makes sweeps begin at once. left lists the unused files that the last sweep had to
+	// keep, and scan is the number of that sweep's scan.
 	asked bool
 	left  map[bundles.Name]int64
 	scan  int
