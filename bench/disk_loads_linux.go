@@ -90,7 +90,7 @@ func (r *diskRun) inMemory(p Program, n int, speed *orderSpeed) error {
 	})
 }
 
-// large takes one stream through its life.
+// large measures one large stream through its whole life cycle.
 func (r *diskRun) large() error {
 	gib, most := r.inGiB(1), partCost{peakBytes: 512 << 20}
 	var speed orderSpeed

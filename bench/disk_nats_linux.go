@@ -125,7 +125,8 @@ func (c *natsOrders) add(orders []string) error {
 	return c.exchange(len(orders), c.succeeded)
 }
 
-// take waits for the acknowledgements only with awaitAcks. Else they leave with the next request.
+// take waits for the acknowledgements only if awaitAcks is set. Otherwise they are sent with the
+// next request.
 func (c *natsOrders) take(n int) error {
 	c.publish("$JS.API.CONSUMER.MSG.NEXT.orders.g", strconv.Itoa(n))
 	err := c.exchange(n, func() error {

@@ -101,7 +101,7 @@ func (dial orderBroker) fill(n int) (perSecond float64, err error) {
 	return dial.inBatches(n, orderClient.add)
 }
 
-// drain takes n orders, which must be all.
+// drain reads n orders, and checks that none are left.
 func (dial orderBroker) drain(n int) (perSecond float64, err error) {
 	perSecond, err = dial.inBatches(n, func(c orderClient, batch []string) error { return c.take(len(batch)) })
 	if err != nil {

@@ -94,7 +94,7 @@ func (r *queueRun) info(section, name string) (n float64) {
 	return n
 }
 
-// part is timed, and also notes the reads of bundles.
+// part measures a part of the load as timed does, and also notes the reads of bundles.
 func (r *queueRun) part(name string, bars partCost, do func()) (cost partCost) {
 	if before := r.info("disk", "disk_reads"); r.err == nil {
 		cost, r.err = r.timed(name, bars, func() error { do(); return r.err })
@@ -103,7 +103,8 @@ func (r *queueRun) part(name string, bars partCost, do func()) (cost partCost) {
 	return cost
 }
 
-// fill leaves one order out, or else each of many streams would get the same few again and again.
+// fill adds the orders. It skips one of the sample orders; otherwise each of many streams would get
+// the same few again and again.
 func (r *queueRun) fill() {
 	r.tell("fill")
 	for i, l := 0, &r.load; i < l.orders && r.err == nil; i++ {

@@ -29,12 +29,12 @@ func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err e
 		add(l.name, l.about, 1, l.run)
 	}
 	alone := o.ScaleOptions
-	alone.Versus = nil // speed runs these itself
+	alone.Versus = nil // the load "speed" runs the other builds itself
 	err = o.plan().run(ctx, nil, new(Measured), func(r *runner) error { return alone.costs(r, loads, &report.Loads) })
 	return report, err
 }
 
-// flags switch bundles on, and bring back the snapshots that other benches switch off.
+// flags switch bundles on, and re-enable the snapshots that other benchmarks switch off.
 func (o BacklogOptions) flags() []string {
 	memory := "256mb"
 	if o.Quick {
@@ -49,7 +49,7 @@ type diskRun struct {
 	options BacklogOptions
 }
 
-// inGiB returns the number of orders in so many GiB, at the size that was asked for.
+// inGiB returns the number of orders in the given number of GiB, scaled to the requested size.
 func (r *diskRun) inGiB(size float64) int {
 	if r.quick {
 		size /= 200

@@ -38,7 +38,7 @@ var dueKinds = []dueKind{
 		n, err := a.number("XLEN", key(0))
 		return entries - n, err
 	}},
-	{"retry", (*due).addPending, held},
+	{"retry", (*due).addPending, countInFlight},
 	{"age", (*due).addOld, present},
 	{"ttl", (*due).addExpiring, present},
 }
@@ -160,8 +160,8 @@ func (d *due) addPending() (time.Time, error) {
 	return at, err
 }
 
-// held counts the deliveries that have not failed yet.
-func held(a *admin, entries int64) (int64, error) {
+// countInFlight counts the deliveries that have not failed yet.
+func countInFlight(a *admin, entries int64) (int64, error) {
 	v, err := a.do("XGROUP", "CFGGET", key(0), groupName)
 	n, _ := field(v, "timeouts").Int()
 	return entries - n, err

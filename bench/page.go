@@ -10,7 +10,7 @@ import (
 // page renders the Markdown of any report.
 type page struct {
 	strings.Builder
-	head string // of a table that has no row yet
+	head string // header of a table that has no row yet
 }
 
 // say writes a paragraph.
@@ -26,8 +26,8 @@ func (p *page) gap() string {
 	return ""
 }
 
-// table begins a table below an optional introduction. Its columns have words, and then figures;
-// "|" separates their names. A table without rows is left out.
+// table begins a table below an optional introduction. The text columns come first, then the
+// columns of figures; "|" separates their names. A table without rows is left out.
 func (p *page) table(intro, words string, figures ...string) {
 	left, right := strings.Split(words, "|"), strings.Split(strings.Join(figures, "|"), "|")
 	p.head = tableRow(slices.Concat(left, right)) + strings.Repeat("|---", len(left)) + strings.Repeat("|--:", len(right)) + "|\n"
@@ -72,7 +72,7 @@ const quickWarning = "**A quick run: the figures mean nothing.**"
 type outcomes struct {
 	met            int
 	missed, failed []string // names of rows
-	reasons        []string // for failed
+	reasons        []string // one for each failed row
 }
 
 func (o *outcomes) add(name, failed string, met bool) {

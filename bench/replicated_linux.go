@@ -16,13 +16,13 @@ import (
 	"time"
 )
 
-// The loads of this file work as services do: each client is a goroutine with connections of its
-// own, and awaits every answer. All brokers get the same client, apart from the protocol.
+// The loads of this file behave like real services: each client is a goroutine with its own
+// connections, and awaits every answer. All brokers get the same client, apart from the protocol.
 
 const messageBytes = 200
 
-// closedLoop has spec.Conns clients add spec.Pipeline messages again and again. For jobs, each also
-// fetches and acknowledges as many.
+// closedLoop makes spec.Conns clients add spec.Pipeline messages again and again. For jobs, each
+// client also fetches and acknowledges that many.
 func (dial orderBroker) closedLoop(ctx context.Context, spec Spec, jobs bool) (Result, error) {
 	var done atomic.Int64
 	var connected, running sync.WaitGroup
@@ -57,7 +57,8 @@ func (dial orderBroker) closedLoop(ctx context.Context, spec Spec, jobs bool) (R
 	return result, dial.with(orderClient.drained)
 }
 
-// besideNATS runs a load on three nodes, and on three of NATS with and without a sync for each write.
+// besideNATS runs a load on three nodes, and on three of NATS with and without a sync for each
+// write.
 func besideNATS(conns int, jobs bool) measurement {
 	return func(r *summaryRun) ([][]Result, error) {
 		err := r.keep(fmt.Sprint("NATS", jobs), []Program{r.Own, r.nats, r.nats}, func(at int, p Program) (*formation, error) {

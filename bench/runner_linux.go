@@ -15,7 +15,7 @@ type runner struct {
 	host     *Host
 	programs []Program // ours first
 
-	row, target string // what is being measured, for Plan.Progress
+	row, target string // the row and server being measured, for Plan.Progress
 	round       int    // from 1; 0 outside of rounds
 
 	kept    []*formation // servers that stay up between rows

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// costLoad is a named load that shows whether a server's cost follows its work. Each round runs it
-// on a new server with `appendfsync everysec`.
+// costLoad is a named load that shows whether a server's cost is proportional to its work. Each
+// round runs it on a new server with `appendfsync everysec`.
 type costLoad struct {
 	name   string
 	about  string
-	rounds int                    // unless others are asked for; 0: those of ScaleOptions
+	rounds int                    // default number of rounds; 0: as in ScaleOptions
 	flags  []string               // further flags of the server
 	http   bool                   // the server gets an http-port, at costRun.httpAddr
 	setup  func(r *costRun) error // fills the server; nil: it begins empty
@@ -102,7 +102,7 @@ func (r *costRun) restart() error {
 	return nil
 }
 
-// many returns n at the size that was asked for. A load uses it for the one number that grows.
+// many scales n to the requested size. A load uses it for the one number that grows.
 func (r *costRun) many(n int) int { return r.largeRun.many(max(int(float64(n)*r.size), 1)) }
 
 // note records a figure of this round.
@@ -114,7 +114,7 @@ func (r *costRun) note(name, unit string, value float64, bar ScaleBar) {
 type partCost struct {
 	took      time.Duration
 	waited    time.Duration // longest wait of a second client
-	cpu       time.Duration // of the server
+	cpu       time.Duration // processor time of the server
 	peakBytes int64         // largest resident memory of the server
 }
 

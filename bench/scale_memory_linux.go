@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	standingBytes = 2_000_000_000 // of the values in a standing backlog
+	standingBytes = 2_000_000_000 // total size of the values in a standing backlog
 	standingBatch = 400_000       // bytes of values in a pipeline
 	standingTurns = 2             // how often all values are replaced
 
@@ -36,13 +36,13 @@ func memoryLoads() []costLoad {
 	}
 }
 
-// standing is a backlog whose oldest values go as new ones come.
+// standing is a backlog of constant size: its oldest values are removed as new ones are added.
 type standing struct {
 	bytes, keys          int
 	list, limited, acked bool
 }
 
-// batch returns a pipeline that adds standingBatch bytes to a backlog of so many bytes.
+// batch returns a pipeline that adds standingBatch bytes to a backlog of the given size.
 func (s standing) batch(backlog int) repeated {
 	var b repeated
 	value, length := strings.Repeat("v", s.bytes), backlog/s.bytes/s.keys
@@ -108,7 +108,7 @@ func (b *repeated) add(words ...string) {
 	b.requests++
 }
 
-// send sends the pipeline so many times, and awaits its replies each time.
+// send sends the pipeline the given number of times, and awaits its replies each time.
 func (b *repeated) send(a *admin, times int) error {
 	for range times {
 		if err := a.send(b.text); err != nil {
@@ -159,7 +159,8 @@ func replaceNames(r *costRun) error {
 	return compareReplacing(r)
 }
 
-// compareReplacing notes the speed of 50 clients that replace entries, by that of plain XADDs.
+// compareReplacing notes the speed of 50 clients that replace entries, relative to that of plain
+// XADDs.
 func compareReplacing(r *costRun) error {
 	spec := appending(50, 16)
 	if spec.Warm, spec.Measure = 200*time.Millisecond, time.Second; r.quick {

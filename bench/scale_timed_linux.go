@@ -20,7 +20,7 @@ func timedLoads() []costLoad {
 // othersWait is the bar for the second client during timed work.
 const othersWait = 20 * time.Millisecond
 
-// pass lets a time pass, or a hundredth of it in a quick run.
+// pass sleeps for the given time, or a hundredth of it in a quick run.
 func (r *costRun) pass(d time.Duration) error {
 	if r.quick {
 		d /= 100
@@ -33,7 +33,7 @@ func (r *costRun) pass(d time.Duration) error {
 }
 
 func overloadSchedules(r *costRun) error {
-	// A server takes no more schedules, so the time grows with the size.
+	// A server accepts no more schedules than this, so a larger size prolongs the run instead.
 	n, runFor := r.largeRun.many(10_000), time.Duration(2*r.size*float64(time.Second))
 	r.p.ask('+', -1, "XPOLICY", "SET", "short", "MATCH", "runs", "MAXLEN", "100000")
 	r.p.ask('+', -1, "MULTI")

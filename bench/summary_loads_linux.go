@@ -44,7 +44,7 @@ func featureLine(text string, change func(*Spec)) summaryFigure {
 
 func perSecond(things string) Metric { return throughput().in(things+"/s", 1) }
 
-// in returns the metric in another unit, which is so many of its own.
+// in converts the metric to a larger unit, given as a multiple of the present unit.
 func (m Metric) in(unit string, size float64) Metric {
 	return Metric{m.Name, unit, m.sense, func(r Result) float64 { return m.of(r) / size }}
 }

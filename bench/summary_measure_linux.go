@@ -109,8 +109,8 @@ func onReplicated(spec Spec) measurement {
 	}
 }
 
-// keptUp refuses the results of a paced load that has overloaded a server. That server's latency
-// would only tell how long the load ran.
+// keptUp rejects the results of a rate-limited load that has overloaded a server. That server's
+// latency would only show how long the load ran.
 func keptUp(results [][]Result) error {
 	for _, rounds := range results {
 		if m := medians(rounds); m.OpsPerSec < 0.9*m.Rate {

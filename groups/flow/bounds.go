@@ -6,31 +6,32 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 )
 
-// The bounds of the index for a stream with bundles. They decide how far a flow looks, so replicas
-// must agree on them, and they count content instead of memory.
+// These limits bound the index of a stream with bundles. They decide how far a flow scans, so
+// replicas must agree on them. That is why they count content instead of memory.
 const (
-	// maxAhead is how many entries are enough while one of them may go.
+	// maxAhead is how many listed entries are enough, as long as one of them is deliverable.
 	maxAhead = 1 << 14
-	// A flow lists minKeys keys that may go, and one more for each dataPerKey bytes of the stream.
+	// A flow lists minKeys ready keys, and one more for each dataPerKey bytes of the stream.
 	minKeys    = 256
 	dataPerKey = 16 << 10
-	// maxIndexBytes bounds the search for a key that may go, or whose turn it is.
+	// maxIndexBytes bounds the search for a key that is ready, or whose turn it is.
 	maxIndexBytes = 32 << 20
 	keyBytes      = 80
 )
 
-// EnoughKeys reports whether as many keys may go as a stream of this size is allowed to list.
+// EnoughKeys reports whether the flow lists as many ready keys as a stream of this size allows.
 func (s *State) EnoughKeys(dataBytes int64) bool {
 	return int64(btrees.MapOf(&s.ready).Len()) >= minKeys+dataBytes/dataPerKey
 }
 
-// Enough reports whether the flow can leave further entries to its readers.
+// Enough reports whether the flow has scanned far enough, and can leave further entries to its
+// readers.
 func (s *State) Enough(dataBytes int64) bool {
 	return s.IndexFull() || s.EnoughKeys(dataBytes) ||
 		!s.rules.Turns && s.unread.n-s.unlinked >= maxAhead && btrees.MapOf(&s.ready).Len() > 0
 }
 
-// IndexFull reports whether the flow should link no further entry, even if none may go.
+// IndexFull reports whether the flow should link no further entry, even if none is deliverable.
 func (s *State) IndexFull() bool {
 	linked := s.unread.n - s.unlinked
 	if s.rules.KeyField == "" { // no entry can overtake another

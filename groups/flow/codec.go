@@ -30,8 +30,8 @@ import (
 // encodeChunk is how much Encode gathers before it writes.
 const encodeChunk = 64 << 10
 
-// Encode appends the state to buf. If w is not nil, Encode moves the front of the buffer to w
-// whenever much has gathered.
+// Encode appends the state to buf. If w is not nil, Encode flushes the front of the buffer to w
+// whenever it has about encodeChunk bytes.
 func (s *State) Encode(buf []byte, w io.Writer) ([]byte, error) {
 	e := encoder{buf: buf, w: w}
 	r := &s.rules
@@ -164,7 +164,7 @@ func Decode(src []byte, statusOf StatusFunc) (s *State, rest []byte, err error) 
 	return s, d.src, d.err
 }
 
-// ErrCorrupt says that bytes are no encoding of a state.
+// ErrCorrupt means that the input is not a valid encoding of a state.
 var ErrCorrupt = errors.New("bad flow")
 
 // decoder reads from the front of src. After a failure it reads zeros, and keeps the first error.

@@ -34,8 +34,8 @@ const (
 	stepFields = 32
 )
 
-// Name returns the key of the entry under c as text, valid until the next call. steps says how much
-// work that was.
+// Name returns the key of the entry under c as text, valid until the next call. steps is the work
+// that this took.
 func (r *KeyReader) Name(c *stream.Cursor) (name []byte, ok bool, steps int) {
 	steps = 1 + c.NumFields()/stepFields
 	name, ok = r.Memo.Find(r.Path, func(name string) ([]byte, bool) {
@@ -46,7 +46,7 @@ func (r *KeyReader) Name(c *stream.Cursor) (name []byte, ok bool, steps int) {
 	return name, ok, steps
 }
 
-// Key is Name with the hash of the key.
+// Key is like Name, but returns the hash of the key.
 func (r *KeyReader) Key(c *stream.Cursor) (key Key, steps int) {
 	name, ok, steps := r.Name(c)
 	if !ok {

@@ -9,27 +9,30 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 )
 
-// keyNumber finds the record of a key. Numbers begin at pageKeys, and are not part of the state.
+// keyNumber is the index of a key's record. Numbers begin at pageKeys, and are not part of the
+// state.
 type keyNumber uint32
 
-// record is a key that has something unread or pending.
+// record is the state of a key that has unread or pending entries.
 type record struct {
-	key        Key
-	turn       uint64 // with KEYTURNS: when the key came, or with servedBit when it was last served
+	key Key
+	// Turn, with KEYTURNS, is the tick at which the key appeared, or with servedBit at which it was
+	// last served.
+	turn       uint64
 	head, tail uint64 // positions of the key's first and last unread entry; 0: none
 	waiting    uint32 // unread entries
 	held       uint32
 	chain      keyNumber // next record in the same bucket; 0: none
 }
 
-// keyTable has the records of the keys, and finds them by linear hashing: the table grows and
+// keyTable contains the records of the keys, and finds them by linear hashing: the table grows and
 // shrinks by one bucket at a time.
 type keyTable struct {
 	pages   []*keyPage                      // by number / pageKeys; nil: no record of the page is used
 	roomy   btrees.Map[keyNumber, struct{}] // pages that are nil or not full
 	buckets []*bucketPage
-	n       int    // records
-	size    uint64 // buckets
+	n       int    // number of records
+	size    uint64 // number of buckets
 	used    int    // pages that are not nil
 	epoch   uint64
 }
@@ -122,7 +125,7 @@ func (t *keyTable) find(key Key) keyNumber {
 	return n
 }
 
-// file puts the records of a chain into their buckets.
+// file inserts the records of a chain into their buckets.
 func (t *keyTable) file(n keyNumber) {
 	for n != 0 {
 		k := t.own(n)

@@ -19,17 +19,17 @@ const (
 	numberBits = 30
 	// servedBit is set in the turn of a key that was served, so new keys go before it.
 	servedBit = 1 << (63 - numberBits)
-	// maxTicks is when turns begin anew. One op cannot use up the ticks that are left then.
+	// maxTicks is the tick count at which turns are reset. One op cannot use up the ticks above it.
 	maxTicks = servedBit / 4 * 3
-	// fairEvery is the number of deliveries of which one is for the key that waited longest, even
-	// if new keys wait.
+	// One in every fairEvery deliveries goes to the key that has waited longest, even if new keys
+	// wait.
 	fairEvery = 10
 )
 
-// ordered reports whether the entries of a key go one at a time, in id order.
+// ordered reports whether the entries of a key are delivered one at a time, in id order.
 func (s *State) ordered(key Key) bool { return s.rules.Order && key != NoKey }
 
-// MostHeld returns how many entries of a key may be held, 0 if there is no limit.
+// MostHeld returns how many entries of a key consumers may own at once, 0 if there is no limit.
 func (s *State) MostHeld(key Key) int64 {
 	switch {
 	case key == NoKey:
@@ -63,8 +63,8 @@ func (s *State) priorityOf(n keyNumber, k *record) priority {
 	return priority{rank: k.head}
 }
 
-// refile moves a key that has changed from the priority `was` to its new one. It removes the record
-// of a key that has nothing left.
+// refile moves a changed key from the priority `was` to its new priority. It removes the record of
+// a key that has no entries left.
 func (s *State) refile(n keyNumber, k *record, was priority) {
 	if is := s.priorityOf(n, k); is != was {
 		if was.isRetry {
@@ -106,8 +106,8 @@ type Choice struct {
 	key    Key
 }
 
-// Next returns the entry that goes next, among the pending entries and those that were looked at.
-// It changes nothing.
+// Next returns the entry to deliver next, among the pending entries and those that were scanned. It
+// changes nothing.
 func (s *State) Next() (c Choice, ok bool) {
 	if !s.rules.On() {
 		c.at, c.ID = s.unread.from(0)
@@ -132,7 +132,8 @@ func (s *State) Next() (c Choice, ok bool) {
 }
 
 // NextTurns fills room with the first unread entries of the keys whose turns come next, and returns
-// the part that it has filled. room has at most stream.SeekerIDs places. The keys must take turns.
+// the part that it has filled. The length of room is at most stream.SeekerIDs. The keys must take
+// turns.
 func (s *State) NextTurns(room []stream.ID) []stream.ID {
 	var heads [stream.SeekerIDs]uint64
 	n := 0
@@ -150,7 +151,7 @@ func (s *State) NextTurns(room []stream.ID) []stream.ID {
 	return room[:n]
 }
 
-// whoseTurn returns the key that goes next. rank is the first item of s.ready.
+// whoseTurn returns the key to serve next. rank is the first item of s.ready.
 func (s *State) whoseTurn(rank uint64) keyNumber {
 	const firstServed = servedBit << numberBits
 	if s.served == fairEvery-1 && rank < firstServed {
@@ -162,8 +163,8 @@ func (s *State) whoseTurn(rank uint64) keyNumber {
 	return keyNumber(rank % (1 << numberBits))
 }
 
-// Admit reports whether the entry after Looked may go at once, without being added first. Call it
-// only if Next has nothing and all entries are linked.
+// Admit reports whether the entry after Looked may be delivered at once, without being added first.
+// Call it only if Next returns nothing and all entries are linked.
 func (s *State) Admit(id stream.ID, key Key) (c Choice, ok bool) {
 	c = Choice{ID: id, key: key, number: s.keys.find(key)}
 	if c.number == 0 {
@@ -181,7 +182,7 @@ func (s *State) Skip(c Choice) {
 	}
 }
 
-// Pass is Skip for the unread entry id, which Next has not chosen.
+// Pass marks the unread entry id as read, as Skip does for an entry that Next has chosen.
 func (s *State) Pass(id stream.ID) {
 	c := Choice{ID: id}
 	if !s.looked.Less(id) {
@@ -210,7 +211,7 @@ func (s *State) Deliver(c Choice, nowMS int64, held bool) {
 	if n != 0 {
 		k = s.keys.own(n)
 	} else {
-		n, k = s.keys.add(c.key) // keys that take turns are never admitted
+		n, k = s.keys.add(c.key) // Admit accepts no key that takes turns
 	}
 	was := s.priorityOf(n, k)
 	if !c.Retry {

@@ -10,13 +10,13 @@ type Stage uint8
 
 // The stages.
 const (
-	Held   Stage = iota // a consumer has the entry
-	Asleep              // the entry is delivered again from a time on
-	Parked              // the entry waits for a claim, or for a place as a dead letter
+	Held   Stage = iota // a consumer owns the entry
+	Asleep              // the entry waits for its retry time
+	Parked              // the entry waits for a claim, or for a stream to take its dead letter
 	due                 // the entry was Asleep, and Wake has seen that its time has come
 )
 
-// Status is the stage of a pending entry, and with Asleep the time.
+// Status is the stage of a pending entry, and for Asleep its retry time.
 type Status struct {
 	Stage Stage
 	DueMS int64
@@ -32,7 +32,7 @@ type tracked struct {
 
 func trackedLess(a, b tracked) bool { return a.id.Less(b.id) }
 
-// retry is a pending entry with the time from which on it is delivered again.
+// retry is a pending entry with the time at which it may be delivered again.
 type retry struct {
 	dueMS int64
 	id    stream.ID
@@ -40,8 +40,8 @@ type retry struct {
 
 func retryLess(a, b retry) bool { return a.dueMS < b.dueMS || a.dueMS == b.dueMS && a.id.Less(b.id) }
 
-// returnedItem is a pending entry that is not held. The first item of a key is its next retry: in a
-// key with order the lowest id, otherwise the most overdue entry.
+// returnedItem is a pending entry that no consumer owns. The first item of a key is its next retry:
+// in a key with order the lowest id, otherwise the most overdue entry.
 type returnedItem struct {
 	tracked
 	orderMS int64
@@ -91,7 +91,8 @@ func (s *State) enter(t tracked, k *record) {
 
 // leave undoes enter.
 func (s *State) leave(t tracked, k *record) {
-	s.freed = s.freed || k.key == OnlyKey // its entries wait without being looked at
+	// The entries of OnlyKey wait without being scanned.
+	s.freed = s.freed || k.key == OnlyKey
 	if t.stage == Held {
 		s.freed = s.freed || s.held == s.rules.MaxPending
 		k.held--
@@ -129,14 +130,16 @@ func (s *State) Update(id stream.ID, status Status) {
 	}
 }
 
-// doubt makes Untracked return a pending entry, unless tracking has yet to reach that entry.
+// doubt marks the key of a pending entry as unknown, so that Untracked returns the entry. It does
+// nothing if tracking has yet to reach that entry.
 func (s *State) doubt(id stream.ID) {
 	if s.rules.On() && (!s.tracking || id.Less(s.trackFrom)) {
 		btrees.Of(s.unknown).Set(id)
 	}
 }
 
-// hint returns h, or nil if turns scatter the ids so that a hint would only mislead.
+// hint returns h as a search hint. It returns nil if keys take turns and have a backlog: ids are
+// then delivered out of order, and a hint would only mislead.
 func (s *State) hint(h *btrees.Hint) *btrees.Hint {
 	if s.rules.Turns && s.unread.n > s.held {
 		return nil
@@ -169,8 +172,8 @@ func (s *State) Tracks() bool { return !s.tracking && btrees.Of(s.unknown).Len()
 // Untracked takes a pending entry from the list of those that need a call of Track.
 func (s *State) Untracked() (stream.ID, bool) { return btrees.Of(s.unknown).PopMin() }
 
-// TrackFrom returns the id from which on all pending entries need a call of Track. ok is false if
-// there are none.
+// TrackFrom returns the first id of the range in which all pending entries need a call of Track. ok
+// is false if there are none.
 func (s *State) TrackFrom() (id stream.ID, ok bool) { return s.trackFrom, s.tracking }
 
 // SetTrackFrom sets the results of TrackFrom.

@@ -23,10 +23,11 @@ func (s *State) Timed() bool {
 	return btrees.Of(s.asleep).Len() > 0 || s.rate.firstEnd() != Never || s.keyRates.firstEnd() != Never
 }
 
-// AllHeld reports whether consumers hold all pending entries, so that none waits for a retry.
+// AllHeld reports whether consumers own all pending entries, so that none waits for a retry.
 func (s *State) AllHeld() bool { return s.held == int64(btrees.Of(s.pending).Len()) }
 
-// PassTo is Pass for all entries from Looked up to id. It reports whether earlier ones are unread.
+// PassTo calls Pass, in effect, for all entries from Looked up to id. It reports whether earlier
+// entries are unread.
 func (s *State) PassTo(id stream.ID) (unread bool) {
 	s.markRead(id)
 	return s.unread.n > 0

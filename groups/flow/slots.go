@@ -9,8 +9,8 @@ type slot struct {
 	key  keyNumber
 }
 
-// slotList has the slots of a page as bit fields. A page that still grows has 16 bytes for a slot.
-// The others have as many bits as their largest values need, mostly 2 to 4 bytes.
+// slotList stores the slots of a page as bit fields. A page that still grows uses 16 bytes per
+// slot. Other pages use as many bits as their largest values need, mostly 2 to 4 bytes.
 type slotList struct {
 	words []uint64
 	slotLayout

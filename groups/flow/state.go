@@ -285,7 +285,9 @@ func (s *State) Sweep(readTo, goneTo stream.ID, steps int) (left int) {
 	cost := 1
 	if s.unlinked == s.unread.n {
 		s.unread.dropPagesUpTo(readTo)
-		s.unlinked, cost = s.unread.n, 0 // the rest of a page depends on the layout, so it is free
+		// The rest of the last page costs no steps, because its size depends on the memory layout,
+		// and the result must not.
+		s.unlinked, cost = s.unread.n, 0
 	}
 	for ; steps > 0 && s.unread.n > 0 || cost == 0; steps -= cost {
 		at, id := s.unread.from(0)

@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// count adds a delivery to the rates. The caller files the key again.
+// count adds a delivery to the rates. The caller then calls refile for the key.
 func (s *State) count(key Key, nowMS int64) {
 	if rate := s.rules.Rate; rate.N > 0 {
 		s.rate.add(tally{endOf(nowMS, rate.PerMS), NoKey, 1})
@@ -29,8 +29,8 @@ func (s *State) Count(id stream.ID, nowMS int64) {
 	s.refile(t.key, k, was)
 }
 
-// Due returns when Wake may let an entry go, or free memory. It returns Never if there is no such
-// time.
+// Due returns when Wake may make an entry deliverable, or free memory. It returns Never if there is
+// no such time.
 func (s *State) Due() int64 {
 	next := s.keyRates.firstEnd()
 	if first, ok := btrees.Of(s.asleep).Min(); ok {
@@ -83,7 +83,8 @@ func (s *State) refreshRate(nowMS int64) {
 }
 
 func (s *State) refreshKeyRate(t tally, nowMS int64) {
-	s.freed = s.freed || t.key == OnlyKey // its entries wait without being looked at
+	// The entries of OnlyKey wait without being scanned.
+	s.freed = s.freed || t.key == OnlyKey
 	n := s.keys.find(t.key)
 	if n == 0 {
 		s.keyRates.refresh(t, nowMS, s.rules.KeyRate.PerMS)

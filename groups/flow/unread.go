@@ -18,13 +18,13 @@ type unread struct {
 	far   btrees.Map[uint64, uint64] // links that do not fit into slot.next
 	end   uint64                     // position of the next entry
 
-	n       int64 // entries
+	n       int64 // number of entries
 	deleted int64 // slots with keyDeleted
 	bytes   int64 // memory of the pages
 	epoch   uint64
 
-	// recent has pages that were written to, at their numbers modulo its length. It saves searches
-	// in pages.
+	// recent caches the pages that were written to, indexed by page number modulo its length. It
+	// saves searches in the tree `pages`.
 	recent []*page
 }
 
@@ -33,7 +33,7 @@ type page struct {
 	base    stream.ID              // id of the page's first entry
 	stored  [pageSlots / 64]uint64 // has a bit for each position that has a slot
 	slots   slotList
-	n       int32 // entries
+	n       int32 // number of entries
 	deleted int32 // slots with keyDeleted
 	number  uint64
 	epoch   uint64
@@ -44,10 +44,10 @@ type pageBase struct {
 	page uint64
 }
 
-// Values of slot.key that are no numbers of keys.
+// Special values of slot.key, which are not key numbers.
 const (
 	keyDone    keyNumber = iota // the entry has left the list
-	keyDeleted                  // the same, but the slot still links the entries of its key
+	keyDeleted                  // the entry has left, but the slot still links the entries of its key
 	keyUnknown                  // the entry is not linked yet
 )
 
