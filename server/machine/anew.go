@@ -1,7 +1,7 @@
 package machine
 
-// EmptyOfAll is EmptyCopy for the shards of a backup. Those were saved at different moments, so it
-// takes the newest policies and libraries.
+// EmptyOfAll is EmptyCopy for the shards of a backup. The shards were saved at different moments,
+// so it takes the newest policies and libraries.
 func EmptyOfAll(shards []*Machine) *Machine {
 	next := shards[0].EmptyCopy()
 	for _, m := range shards {
@@ -15,8 +15,9 @@ func EmptyOfAll(shards []*Machine) *Machine {
 	return next
 }
 
-// BeginAnew makes a restored state that of a new server, or of a shard of a new cluster. It forgets
-// splits. A cluster with several shards takes over only policies and libraries with a revision.
+// BeginAnew turns a restored state into the state of a new server, or of a shard of a new cluster.
+// It forgets splits. A cluster with several shards takes over only policies and libraries with a
+// revision.
 func (m *Machine) BeginAnew(several, inCluster bool) {
 	m.slots = slotState{rules: m.slots.rules && inCluster && !several}
 	revision := func(was uint64, zero bool) uint64 {

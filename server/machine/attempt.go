@@ -2,17 +2,17 @@ package machine
 
 import "github.com/streamd/streamd/stream"
 
-// Any read of a bundled entry may panic with an Abort. The executor then rolls the op, query or piece
-// back, loads the block, and runs it again. So code that reads entries follows three rules:
+// Any read of a bundled entry may panic with an Abort. The executor then rolls the op, query or
+// piece back, loads the block, and runs it again. So code that reads entries follows three rules:
 //
 //   - It changes a key only after WillChange.
-//   - What it keeps outside of keys is valid at each read, or StreamSpec.Aborted resets it.
+//   - Its state outside of keys is valid at each read, or StreamSpec.Aborted resets it.
 //   - StreamSpec.Govern and Resume read nothing, because any lookup may call them.
 
 // Abort is the panic of a read that does not wait for the disk.
 type Abort struct{ Cause error }
 
-// CauseOfAbort returns the cause of a recovered Abort. Any other panic goes on.
+// CauseOfAbort returns the cause of a recovered Abort. It panics again with any other value.
 func CauseOfAbort(recovered any) error {
 	abort, ok := recovered.(Abort)
 	if !ok && recovered != nil {
@@ -21,7 +21,7 @@ func CauseOfAbort(recovered any) error {
 	return abort.Cause
 }
 
-// ReadMode says how much a read matters.
+// ReadMode says what a read does if its block is not in memory.
 type ReadMode uint8
 
 const (
@@ -40,8 +40,8 @@ type Reader interface {
 	SetMode(ReadMode) (before ReadMode)
 }
 
-// Read calls read, which reads s and changes nothing. It reports whether read has come to its end.
-// The state must not depend on that.
+// Read calls read, which reads s and changes nothing. It reports whether read ran to completion.
+// The state must not depend on the result.
 func (mode ReadMode) Read(s *stream.Stream, read func()) (done bool) {
 	r, ok := s.Source().(Reader)
 	if !ok {
@@ -58,13 +58,13 @@ func (mode ReadMode) Read(s *stream.Stream, read func()) (done bool) {
 	return true
 }
 
-// Aborted tidies up after an Abort. Rollback comes next.
+// Aborted cleans up after an Abort. Call Rollback next.
 func (m *Machine) Aborted() {
 	m.NoTouch, m.MayRead, m.Reader, m.holds.applying = false, nil, nil, 0
 	streams().Aborted(m)
 }
 
-// Needs says what an op needs of the disk.
+// Needs says whether an op may have to wait for the disk.
 type Needs uint8
 
 const (
@@ -87,8 +87,8 @@ func (k Kind) MovesEntries() bool {
 	return k == Rename || k == Copy || k == Move || k == SwapDB || k == StreamBundle || k == Place
 }
 
-// NeedsOf returns what op needs at nowMS. It saves the savepoint of frequent ops, and answers
-// NeedsUnknown if in doubt.
+// NeedsOf predicts whether op reads the disk at nowMS, so that frequent ops need no savepoint. It
+// returns NeedsUnknown if in doubt.
 func (m *Machine) NeedsOf(op *Op, nowMS int64) Needs {
 	switch {
 	case !op.Kind.ReadsEntries(), op.Kind == Restore && op.Flags&RestoreJoin == 0:
@@ -185,8 +185,8 @@ func (p *Pieces) Checkpoint() (undo func()) {
 // InSmallPieces is InPieces for an op whose blocks do not fit into the memory at once.
 func (m *Machine) InSmallPieces(op *Op) *Pieces { return m.divide(op, PieceSize/4, 1) }
 
-// AskForBundles makes the attempt under way ask for all blocks of a StreamRewrite. It reports whether
-// they are in memory.
+// AskForBundles makes the attempt under way ask for all blocks of a StreamRewrite. It reports
+// whether they are in memory.
 func (m *Machine) AskForBundles(op *Op) (loaded bool) {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
@@ -215,5 +215,5 @@ func (m *Machine) MayAbort() bool { return m.saved.on && m.HasBundles() }
 // OnRollback adds a step that undoes a change outside of keys. Call it only if MayAbort is true.
 func (m *Machine) OnRollback(undo func()) { m.saved.steps = append(m.saved.steps, undo) }
 
-// Guessed keeps a summary from being used again, because it has figures that are not exact.
+// Guessed marks the summary being built as inexact, so that it is not reused.
 func (s *Summary) Guessed() { s.untilMS = 0 }

@@ -5,5 +5,5 @@ package machine
 type Backlog struct {
 	SinceMS int64 // time of the first op that left work undone
 	LastMS  int64 // time of the latest op that left work undone
-	Entries int64 // entries that the stream had ever got, delayed or left out at SinceMS
+	Entries int64 // entries ever added, delayed or skipped, as of SinceMS
 }

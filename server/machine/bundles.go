@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// diskPart is what a machine knows about bundles. It is not part of the state.
+// diskPart is a machine's bookkeeping about bundles. It is not part of the state.
 type diskPart struct {
 	source   stream.Source
 	used     bool        // see HasBundles
@@ -16,8 +16,8 @@ type diskPart struct {
 	moves    uint64      // see StreamMoves
 }
 
-// StreamMoves changes when a stream gets another key or database, or a copy. A walk over the keys
-// may have missed the stream then.
+// StreamMoves returns a counter that grows when a stream is renamed, moved or copied. A walk over
+// the keys may have missed such a stream.
 func (m *Machine) StreamMoves() uint64 { return m.disk.moves }
 
 func (m *Machine) countMove(o *Object) {

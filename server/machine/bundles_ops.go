@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// These ops change only where entries are stored. So no observer hears of them, and they are no
-// access to their key.
+// These ops change only where entries are stored. So observers are not notified, and the ops do not
+// count as an access to their key.
 
 // BundleLevel is the feature level that bundles need.
 const BundleLevel = 4

@@ -12,7 +12,7 @@ import (
 type BundleWalk struct {
 	m       *Machine
 	streams []*Object // still to visit
-	from    stream.ID // where the walk goes on in the first of them
+	from    stream.ID // where the walk continues in streams[0]
 }
 
 // WalkBundles begins a walk, which replaces the one under way.

@@ -158,8 +158,8 @@ func FuzzDecodeOp(f *testing.F) {
 }
 
 func TestAllocations(t *testing.T) {
-	defer func(n int) { mostRecent = n }(mostRecent)
-	mostRecent = 10
+	defer func(n int) { maxRecent = n }(maxRecent)
+	maxRecent = 10
 	x := newWorld(t)
 	x.m.Observer = nil
 	x.fill("key", "value")

@@ -3,10 +3,10 @@ package machine
 import "github.com/streamd/streamd/internal/btrees"
 
 // deadlines finds the keys that expire. It has one item per bucket of the table, not per key. An
-// item holds the bucket and a lower bound for the deadlines of its keys. So about twenty keys share
-// an item, and the item can stay when a key's deadline is postponed or removed. When an item's time
-// has come, table.expired checks all keys of the bucket, and table.relist schedules the bucket for
-// its next deadline.
+// item contains the bucket and a lower bound for the deadlines of its keys. So about twenty keys
+// share an item, and the item can stay when a key's deadline is postponed or removed. When an
+// item's time has come, table.expired checks all keys of the bucket, and table.relist schedules the
+// bucket for its next deadline.
 type deadlines struct {
 	keys    int                     // number of keys that expire
 	buckets *btrees.Tree[dueBucket] // soonest first; nil if no key has had a deadline
@@ -84,8 +84,8 @@ func (t *table) expired(nowMS int64, limit int, skip func(key string) bool, visi
 	return looked
 }
 
-// relist schedules the bucket that holds hash for the earliest deadline of its keys, apart from
-// those to skip.
+// relist schedules the bucket of hash for the earliest deadline of its keys, apart from those to
+// skip.
 func (t *table) relist(hash uint64, skip func(key string) bool) {
 	b, first := t.bucket(hash), int64(0)
 	b.eachDeadline(func(ms int64, key string) {

@@ -75,9 +75,9 @@ type Plan interface {
 	Update(result Collection, members [][]byte)
 }
 
-// mostBegun is the maximum number of times that a draft is computed from scratch. If the sources
+// maxBegun is the maximum number of times that a draft is computed from scratch. If the sources
 // have changed too much each time, the op is carried out without a draft.
-const mostBegun = 3
+const maxBegun = 3
 
 // catchUp brings the draft up to date with the sources of op. If the update would take long,
 // catchUp returns it as a function to run without the lock. Call catchUp again when the work is
@@ -103,7 +103,7 @@ func (d *Draft) catchUp(m *Machine, op *Op) (work func(stopped *atomic.Bool)) {
 				return
 			}
 		}
-		if d.givenUp = d.begun == mostBegun; d.givenUp {
+		if d.givenUp = d.begun == maxBegun; d.givenUp {
 			return
 		}
 		d.begun++

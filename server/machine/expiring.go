@@ -26,7 +26,7 @@ const MaxFieldDeadlineMS = 1<<46 - 1
 const (
 	ElementMissing    = -2
 	ElementTimeless   = -1
-	ElementNot        = 0 // a condition did not hold
+	ElementNot        = 0 // a condition was not met
 	ElementDone       = 1
 	ElementGoneAtOnce = 2 // the deadline had passed, so the element was deleted
 )

@@ -26,9 +26,9 @@ const (
 	fillChunk = 128 // 3 KB, which Go allocates without waste
 )
 
-// leastFilled is the minimum number of keys for which a database is read with a filler. Tests lower
+// minFilled is the minimum number of keys for which a database is read with a filler. Tests lower
 // it.
-var leastFilled = 1 << 13
+var minFilled = 1 << 13
 
 func (f *filler) add(p packedKey) {
 	part := &f.parts[p.upper>>(32-fillBits)]

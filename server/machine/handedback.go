@@ -2,8 +2,9 @@ package machine
 
 import "strings"
 
-// HandedBack begins Source.Addr if another server has taken over the keys. Its address follows.
-// Such a machine stands still like any that Follows, but nothing is copied into it.
+// HandedBack is the prefix of Source.Addr if another server has taken over the keys. That server's
+// address follows. The machine is passive, like any machine that Follows, but nothing is copied
+// into it.
 const HandedBack = "handed back to "
 
 // HandedBackTo returns the address of the server that has taken over the keys, or "".

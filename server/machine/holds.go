@@ -6,13 +6,13 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// A key is put on hold when its timed work has panicked (timedwork.go). The machine then reports
-// nothing as due for that key, and queries ignore the key's deadlines.
+// A key is put on hold (quarantined) when its timed work has panicked (timedwork.go). The machine
+// then reports nothing as due for that key, and queries ignore the key's deadlines.
 //
 // Holds belong to one node and are no part of the state. They decide which ops the node proposes,
 // never what an op does. So a log replays to the same state with them and without them.
 
-// Hold names a key whose timed work is held back.
+// Hold names a quarantined key, whose timed work is suspended.
 type Hold struct {
 	DB      int
 	Key     string
@@ -20,7 +20,7 @@ type Hold struct {
 	Cause   string // the text of the panic
 	SinceMS int64
 
-	// Ops and LastMS are those of the state in which the key had this name. A replay passes through
+	// Ops and LastMS identify the state in which the key had this name. A replay passes through
 	// earlier states, whose ops must neither move nor end the hold.
 	Ops    uint64
 	LastMS int64
@@ -60,7 +60,7 @@ func (m *Machine) SetHolds(list []Hold) {
 	}
 }
 
-// Is reports whether h holds a key.
+// Is reports whether h is the hold of the given key.
 func (h *Hold) Is(db int, key string) bool { return !h.Deleted && h.DB == db && h.Key == key }
 
 // HoldOf returns the hold of a key, nil if it has none.
@@ -102,15 +102,15 @@ func (m *Machine) skipsIn(d *database) func(key string) bool {
 // timeless reports whether a query ignores the deadlines of o and its elements.
 func (m *Machine) timeless(o *Object) bool { return m.holds.applying == 0 && m.OnHold(o) }
 
-// readBeforeExpiry makes a query on a held hash or set answer as of a time at which no element had
-// expired.
+// readBeforeExpiry makes a query on a hash or set on hold answer as of a time at which no element
+// had expired.
 func (m *Machine) readBeforeExpiry(op *Op) {
 	if o, _, _ := m.seek(op.DB, op.Key); o != nil && m.Passed(o.listedMS) && m.OnHold(o) {
 		m.readMS = o.listedMS - 1
 	}
 }
 
-// reached reports whether the state is the one that h was noted in, or a later one. The count of
+// reached reports whether the machine has reached the state in which h was recorded. The count of
 // ops alone cannot tell, because the last ops before a panic are not logged.
 func (m *Machine) reached(h *Hold) bool { return m.ops >= h.Ops || m.lastMS > h.LastMS }
 
@@ -122,7 +122,7 @@ func (m *Machine) applyBesideHolds(op *Op, w *resp.Writer) Result {
 	return res
 }
 
-// followHolds lets the holds follow the op under way. change gets a copy of each hold.
+// followHolds updates the holds for the op under way. change gets a copy of each hold.
 func (m *Machine) followHolds(change func(h Hold) Hold) {
 	for i, was := range m.holds.list {
 		if was.Deleted || !m.reached(&was) && m.atMS <= was.LastMS {

@@ -2,8 +2,8 @@ package machine
 
 import "github.com/streamd/streamd/stream"
 
-// undelay makes the delayed entries of o ordinary entries of f, its value for DUMP, if o is a stream
-// on hold. DUMP refuses delayed entries, and here they would never arrive.
+// undelay turns the delayed entries of a stream on hold into ordinary entries of f, the stream's
+// value for DUMP. DUMP refuses delayed entries, and on hold they would never arrive.
 func (m *Machine) undelay(o *Object, f *Frozen) {
 	if o.kind != TypeStream || !m.OnHold(o) || o.Stream.NumDelayed() == o.Stream.NumSchedules() {
 		return

@@ -2,18 +2,18 @@ package machine
 
 import "slices"
 
-// A rollout is the rest of an op that is logged already, so a hold cannot leave it out. The hold
-// only puts it off: the walk, queries and DEL pass the stream by, and the changes that it lacks are
-// remembered. Any other op that looks the stream up makes it catch up first, as on all replicas.
+// A rollout finishes an op that is already logged, so a hold cannot skip it, only postpone it. The
+// walk, queries and DEL skip the stream, and the changes that it lacks are remembered. Any other op
+// that looks the stream up makes it catch up first, as on all replicas.
 
-// laggard is a stream that a rollout has passed by.
+// laggard is a stream on hold that a rollout has skipped.
 type laggard struct {
 	home *database
 	key  string
 }
 
-// holdsRollout reports whether rollouts are held back for a key of d.
-func (m *Machine) holdsRollout(d *database, key string) bool {
+// rolloutOnHold reports whether rollouts are postponed for a key of d.
+func (m *Machine) rolloutOnHold(d *database, key string) bool {
 	for i := range m.holds.list {
 		// In a state before that of the hold, the stream may be in another database.
 		h := &m.holds.list[i]
@@ -24,13 +24,14 @@ func (m *Machine) holdsRollout(d *database, key string) bool {
 	return false
 }
 
-// passesBy reports whether the stream o stays without changes that may affect it, and notes that.
+// passesBy reports whether a rollout skips the stream o although its changes may affect o. If so,
+// it records o as lagging.
 func (m *Machine) passesBy(o *Object) bool {
 	r := &m.rollout
 	lacks := func(c wideChange) bool {
 		return after(c.number, o.seen) && (c.awayMS > 0 || applyTo(c.changed, o.key))
 	}
-	if !m.holdsRollout(o.home, o.key) || !slices.ContainsFunc(r.changes, lacks) {
+	if !m.rolloutOnHold(o.home, o.key) || !slices.ContainsFunc(r.changes, lacks) {
 		return false
 	}
 	if l := (laggard{o.home, o.key}); !slices.Contains(r.lagging, l) {
@@ -39,7 +40,7 @@ func (m *Machine) passesBy(o *Object) bool {
 	return true
 }
 
-// reviewLagging lets the streams catch up that were passed by and are no longer on hold.
+// reviewLagging makes the skipped streams catch up if they are no longer on hold.
 func (m *Machine) reviewLagging() {
 	lagging := m.rollout.lagging
 	if len(lagging) == 0 {

@@ -9,7 +9,8 @@ import (
 )
 
 // importNote is a text that `streamd import` keeps on its target, so that a later run knows which
-// keys are copies. Notes are logged and replicated, but they are no keys, and no part of the digest.
+// keys are copies. Notes are logged and replicated, but they are no keys, and no part of the
+// digest.
 type importNote struct{ name, text string }
 
 // importNotes are sorted by name. Images and savepoints share the slice, so its elements are never

@@ -11,7 +11,7 @@ import (
 type KeyImage struct {
 	DeadlineMS int64
 	Blessed    bool
-	Bytes      int64          // in memory and in bundles
+	Bytes      int64          // size in memory and in bundles
 	Stream     *stream.Stream // nil for other types
 	Groups     *groups.Set
 

@@ -110,6 +110,6 @@ const (
 	FunctionDump // no fields
 	ImportNext   // Key: it reads the note whose name follows
 
-	// NumKinds is the length of a table that has a place for every kind.
+	// NumKinds is the length of a table that has an element for every kind.
 	NumKinds
 )

@@ -7,8 +7,8 @@ import (
 )
 
 // OpSpec describes a kind of op that changes state. It is that kind's row in the table of ops. The
-// codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about the kind
-// from it.
+// codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about
+// the kind from it.
 //
 // A new option of a command is an entry in Fields5 or Flags5 of its row. A new kind has Since: 5.
 //
@@ -54,8 +54,8 @@ type OpSpec struct {
 	Long   LongSpec
 }
 
-// OpFields says what each field of an op holds. An empty text means that the kind does not use the
-// field.
+// OpFields says what each field of an op contains. An empty text means that the kind does not use
+// the field.
 type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores, Name, Numbers string }
 
 // list returns the texts in the order in which an encoded op has the fields.

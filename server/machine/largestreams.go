@@ -5,7 +5,8 @@ import "iter"
 const (
 	// LeastBundleBytes is the size below which a stream gets a bundle only if memory is short.
 	LeastBundleBytes = 64 << 10
-	// MinBundleBytes is the size below which a stream gets none: its file would take as much.
+	// MinBundleBytes is the size below which a stream gets no bundle, because the file would cost
+	// as much as it saves.
 	MinBundleBytes = 4 << 10
 	// NewestBytes is the size above which a growing stream keeps its open block in memory.
 	NewestBytes = 512 << 10
@@ -83,7 +84,8 @@ func (m *Machine) indexLarge(o *Object) {
 	}
 }
 
-// CountAllAsLarge makes streams of any size large at their next change, or ends that.
+// CountAllAsLarge switches a mode on or off in which streams of any size count as large from their
+// next change.
 func (m *Machine) CountAllAsLarge(on bool) { m.disk.allLarge = on }
 
 // LargeStreams yields the large streams and their databases. The caller must not change the

@@ -32,7 +32,7 @@ func (m *Machine) encodeLibraries() string {
 	return string(m.libraries.Append(nil))
 }
 
-// LibraryOp makes an empty op carry out a change.
+// LibraryOp fills an empty op so that it carries out a change of the libraries.
 func LibraryOp(op *Op, c library.Change) {
 	op.Kind, op.N[FunctionMode] = Function, int64(c.Mode)
 	if c.Name != "" {

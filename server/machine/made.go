@@ -23,8 +23,8 @@ type made struct {
 // LongTexts says how to carry out an op ahead, on an empty machine, so that the real run can take
 // over the long texts.
 type LongTexts struct {
-	// Without has the flags to clear for the run on the empty machine, because their conditions do
-	// not hold there.
+	// Without has the flags to clear for the run on the empty machine, because their conditions are
+	// not met there.
 	Without Flags
 	// Edits says that the op writes into the string at its key, so the empty machine is given that
 	// string first.
@@ -93,7 +93,7 @@ func (o *Object) write(op *Op, at int, text []byte) {
 // SameText reports whether a string is unchanged since it was shared. For a long string it compares
 // addresses, because every op copies a shared string before changing it.
 func SameText(is, was []byte) bool {
-	if len(is) != len(was) || len(is) < leastNotedBytes {
+	if len(is) != len(was) || len(is) < minNotedBytes {
 		return string(is) == string(was)
 	}
 	return &is[0] == &was[0]

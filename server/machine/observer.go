@@ -27,6 +27,7 @@ type Observer interface {
 	Event(db int, class byte, name string, key []byte, fields [][]byte)
 	// HearsFields reports whether anybody wants to know which fields or members events are about.
 	HearsFields() bool
-	// Trouble is for the log: something keeps the server from doing what the options of key ask for.
+	// Trouble is for the log: something keeps the server from doing what the options of key ask
+	// for.
 	Trouble(key []byte, what string)
 }

@@ -3,9 +3,9 @@ package machine
 // NewestLevel is the highest level that an op can need.
 const NewestLevel = newestVersion
 
-// Level returns the feature level (docs/internals/format/cluster.md) of the programs that
-// understand op: each level brought the version of its number. An op can be asked before its
-// deadline is made absolute.
+// Level returns the feature level (docs/internals/format/cluster.md) that a program needs to
+// understand op. Level n introduced op version n. Level may be called before the op's deadline is
+// made absolute.
 func (op *Op) Level() int {
 	flags := op.Flags
 	op.Flags &^= Relative
@@ -18,9 +18,10 @@ func (op *Op) Level() int {
 	return level
 }
 
-// Improved reports whether op is to do what a later feature level has made better, which the flag
-// stands for. An op that a release before has logged does what it did there, and so does one that
-// some node of the cluster would read without knowing the flag.
+// Improved reports whether op uses the behaviour that a later feature level introduced, and that
+// flag stands for. It sets the flag if all nodes know that level. An op logged by an earlier
+// release keeps its old behaviour, and so does an op that some node would read without knowing the
+// flag.
 func (op *Op) Improved(flag Flags, level int) bool {
 	if op.Known >= level {
 		op.Flags |= flag

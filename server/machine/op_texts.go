@@ -1,7 +1,7 @@
 package machine
 
-// The log has two places for texts beside the key, which are called group and consumer. Kinds that
-// are not about a consumer group keep other texts there. These methods name them.
+// An op in the log has two text fields besides the key, called group and consumer. Kinds that are
+// not about a consumer group store other texts there. These methods name those texts.
 
 // Destination returns the second key of an op, which it writes to: in Rename, Copy, Sort, XRedrive,
 // XTotalSet, ZRangeStore, GeoSearchStore, and the kinds that move elements.

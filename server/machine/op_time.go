@@ -1,7 +1,7 @@
 package machine
 
-// ClockMS is the time that durations are counted from. It is AtMS but for ops that make ids: the
-// clock may be behind the latest id.
+// ClockMS returns the time from which durations are counted. It equals AtMS, except in ops that
+// make ids, because the clock may be behind the latest id.
 func (op *Op) ClockMS() int64 {
 	if op.Kind.Has(MakesIDs) {
 		return op.AtMS - op.N[StampAheadMS]
@@ -22,8 +22,8 @@ func (op *Op) DeadlineMS() int64 {
 	return 0
 }
 
-// Stamp gives op its time: stampMS becomes part of its ids, while the clock shows nowMS. Nodes of
-// 0.2.0 know only stampMS.
+// Stamp sets the time of op. stampMS becomes part of its ids, and nowMS is the reading of the
+// clock. Nodes of 0.2.0 know only stampMS.
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
 	if op.Kind.Has(MakesIDs) {

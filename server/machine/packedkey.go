@@ -35,11 +35,11 @@ type packedKey struct {
 }
 
 const (
-	// mostPackedKey and mostPackedBytes bound the length of a key and of its whole text. Packing a
+	// maxPackedKey and maxPackedBytes bound the length of a key and of its whole text. Packing a
 	// larger key would save little, and the first change after each idle period would have to copy
 	// it.
-	mostPackedKey   = 255
-	mostPackedBytes = 1 << 10
+	maxPackedKey   = 255
+	maxPackedBytes = 1 << 10
 
 	// Bits of the first byte.
 	hasDeadline = 1 << 6
@@ -49,21 +49,21 @@ const (
 	_ = 7 - lastType
 )
 
-// mostRecent and mostRecentStreams are how many of the most recently used keys and streams stay
+// maxRecent and maxRecentStreams are how many of the most recently used keys and streams stay
 // unpacked. Unpacking a stream takes as long as an XADD, so streams used in the last
-// packStreamsAfterS seconds stay unpacked too, up to mostUsedStreams. Tests set other limits.
+// packStreamsAfterS seconds stay unpacked too, up to maxUsedStreams. Tests set other limits.
 var (
-	mostRecent        = 1 << 8
-	mostRecentStreams = 1 << 13
+	maxRecent         = 1 << 8
+	maxRecentStreams  = 1 << 13
 	packStreamsAfterS = uint32(10)
 )
 
 const (
-	mostUsedStreams = 1 << 17
-	packedAtOnce    = 64 // maximum number of idle streams packed after one op
-	packedInRest    = 1000
-	// packPauseOps is for how many ops packIdle rests after it has met a stream in use. Each look
-	// costs a cache miss.
+	maxUsedStreams = 1 << 17
+	packedAtOnce   = 64 // maximum number of idle streams packed after one op
+	packedInRest   = 1000
+	// packPauseOps is for how many ops packIdle pauses after it has found a stream in use. Each
+	// check costs a cache miss.
 	packPauseOps = 8
 )
 
@@ -133,7 +133,7 @@ func (p *packedKey) value() []byte {
 // packedBytes returns the length that o would have as a packedKey. It returns 0 if o has to stay an
 // object, and for streams, whose length takes longer to find out.
 func (o *Object) packedBytes() int {
-	if o.kind == TypeStream || len(o.key) > mostPackedKey {
+	if o.kind == TypeStream || len(o.key) > maxPackedKey {
 		return 0
 	}
 	n := 2 + len(o.key)
@@ -149,7 +149,7 @@ func (o *Object) packedBytes() int {
 		}
 		n += size
 	}
-	if n > mostPackedBytes {
+	if n > maxPackedBytes {
 		return 0
 	}
 	return n
@@ -206,7 +206,7 @@ func (m *Machine) addPacked(db int, key []byte) bool {
 	o, d := &m.packing, m.dbs[db]
 	// o.key borrows the caller's bytes, so each way out clears o.
 	o.key, o.home, o.epoch = unsafe.String(unsafe.SliceData(key), len(key)), d, m.epoch
-	if len(m.recent) < mostRecent || m.saved.on || o.packedBytes() == 0 {
+	if len(m.recent) < maxRecent || m.saved.on || o.packedBytes() == 0 {
 		*o = Object{}
 		return false
 	}
@@ -282,17 +282,17 @@ func (m *Machine) noteRecent(o *Object) {
 
 // packIdle packs keys that have not been used lately. It is called between ops.
 func (m *Machine) packIdle() {
-	if len(m.recent) > mostRecent || len(m.recentStreams) > mostRecentStreams {
+	if len(m.recent) > maxRecent || len(m.recentStreams) > maxRecentStreams {
 		m.packExcess()
 	}
 }
 
 func (m *Machine) packExcess() {
-	if len(m.recent) > mostRecent {
-		m.packOldest(&m.recent, mostRecent)
+	if len(m.recent) > maxRecent {
+		m.packOldest(&m.recent, maxRecent)
 	}
-	if len(m.recentStreams) > mostRecentStreams && !m.saved.on { // packing would invalidate marks
-		if m.packPause--; m.packPause > 0 && len(m.recentStreams) <= mostUsedStreams {
+	if len(m.recentStreams) > maxRecentStreams && !m.saved.on { // packing would invalidate marks
+		if m.packPause--; m.packPause > 0 && len(m.recentStreams) <= maxUsedStreams {
 			return
 		}
 		before := len(m.recentStreams)
@@ -313,7 +313,7 @@ func (m *Machine) Rest(nowMS int64) {
 }
 
 func (m *Machine) packStreams(most int) {
-	for ; most > 0 && len(m.recentStreams) > mostRecentStreams && !m.keepsOldest(); most-- {
+	for ; most > 0 && len(m.recentStreams) > maxRecentStreams && !m.keepsOldest(); most-- {
 		m.packOldest(&m.recentStreams, len(m.recentStreams)-1)
 	}
 }
@@ -322,7 +322,7 @@ func (m *Machine) packStreams(most int) {
 // that stream to the end of the list.
 func (m *Machine) keepsOldest() bool {
 	o := m.recentStreams[0]
-	if o.home == nil || m.nowS-o.usedS >= packStreamsAfterS || len(m.recentStreams) > mostUsedStreams {
+	if o.home == nil || m.nowS-o.usedS >= packStreamsAfterS || len(m.recentStreams) > maxUsedStreams {
 		return false
 	}
 	m.recentStreams[0] = nil
@@ -351,7 +351,7 @@ func (m *Machine) packOldest(recent *[]*Object, most int) {
 		}
 		p := m.packed(hash, o)
 		if o.kind == TypeStream {
-			if p.size() > mostPackedBytes {
+			if p.size() > maxPackedBytes {
 				continue
 			}
 			p.setSketch(m.sketchOf(o))

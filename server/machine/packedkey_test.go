@@ -9,10 +9,10 @@ import (
 )
 
 // In these tests, nearly every op finds its keys packed.
-func init() { mostRecent, mostRecentStreams, packStreamsAfterS = 1, 1, 0 }
+func init() { maxRecent, maxRecentStreams, packStreamsAfterS = 1, 1, 0 }
 
 // In these tests, databases soon have enough keys for a filler.
-func init() { leastFilled = 50 }
+func init() { minFilled = 50 }
 
 // In these tests, images freeze some streams and encode others.
 func init() { mostEncoded = 1500 }
@@ -43,7 +43,7 @@ func added(key string, fields ...string) Op { return on(XAdd, key, fields...).wi
 func TestPackedKeys(t *testing.T) {
 	x := newWorld(t)
 	x.m.IndexSlots()
-	long := strings.Repeat("x", mostPackedBytes)
+	long := strings.Repeat("x", maxPackedBytes)
 	for _, test := range []struct {
 		key         string
 		make, grow  Op
@@ -162,7 +162,7 @@ func TestStreamsInUseAreNotPacked(t *testing.T) {
 		t.Errorf("%d of 50 streams are objects after 9 s", n)
 	}
 	m.Rest(1_700_000_010_000)
-	if n := objects(); n > mostRecentStreams {
+	if n := objects(); n > maxRecentStreams {
 		t.Errorf("%d of 50 streams are objects after 10 s", n)
 	}
 }

@@ -9,8 +9,8 @@ import (
 const (
 	// PartBytes is the approximate payload size of one part of a large value.
 	PartBytes = 1 << 20
-	// leastInParts is the minimum size of a value that is sent to another server in parts.
-	leastInParts = 16 << 20
+	// minInParts is the minimum size of a value that is sent to another server in parts.
+	minInParts = 16 << 20
 )
 
 // Parts is an image of a large value, which can be read in parts and without the lock. RESTORE with
@@ -26,7 +26,7 @@ type Parts struct {
 // value is so small that DUMP can return it.
 func (m *Machine) PartsOf(db int, key []byte) *Parts {
 	o, _, _ := m.seek(db, key)
-	if o == nil || o.counted+o.diskBytes() < leastInParts {
+	if o == nil || o.counted+o.diskBytes() < minInParts {
 		return nil
 	}
 	f, p := o.freeze(db), m.params

@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// A stream of any size arrives under two temporary keys: a stream with its entries, and a string
-// with a payload of rdb.EncodeWhole that has the rest. Place puts them together.
+// A stream of any size is imported under two temporary keys: a stream with its entries, and a
+// string with an rdb.EncodeWhole payload that contains the rest. Place joins them.
 
 var placeRow = OpSpec{
 	Name: "XIMPORT PLACE", Apply: (*Machine).applyPlace, Words: wordsPlace, Since: 4,
@@ -55,7 +55,7 @@ func (m *Machine) applyPlace(op *Op, w *resp.Writer) Result {
 	if v.Stream.Len() > 0 || v.Stream.LastID() != entries.Stream.LastID() || v.Stream.EntriesAdded() != entries.Stream.EntriesAdded() {
 		return Refuse(w, errPartsDiffer)
 	}
-	m.WillChange(entries) // cloning marks what both share
+	m.WillChange(entries) // cloning marks the shared parts, which is a change
 	v.Stream.TakeEntries(entries.Stream)
 	switch {
 	case merges:
@@ -79,8 +79,7 @@ func (m *Machine) applyPlace(op *Op, w *resp.Writer) Result {
 	return Changed
 }
 
-// An attempt begins again for each block that it lacks. So a merge reads its blocks before its long
-// steps.
+// An attempt restarts for each missing block. So a merge reads its blocks before its long steps.
 
 // readSeam reads the bundle with the first entry above an id.
 func readSeam(s *stream.Stream, above stream.ID) {
@@ -92,7 +91,7 @@ func readSeam(s *stream.Stream, above stream.ID) {
 	}
 }
 
-// readPositions reads the blocks at which groups stand.
+// readPositions reads the blocks that contain the last-delivered-ids of the groups.
 func readPositions(s *stream.Stream, all *groups.Set) {
 	for _, mode := range []ReadMode{ReadIfPossible, ReadAlways} {
 		all.Ascend(func(g *groups.Group) bool {

@@ -31,38 +31,38 @@ func ReadPolicies(encoded []byte) (policy.List, error) {
 // Policies returns the policies. Reading them needs the lock of the machine, except for reading the
 // revision or a result of All.
 func (m *Machine) Policies() policy.List {
-	if m.imports.holding {
-		return m.imports.held
+	if m.imports.suspending {
+		return m.imports.suspended
 	}
 	return m.policies
 }
 
-// PoliciesInForce returns the policies that govern streams: none while they are held.
+// PoliciesInForce returns the policies that govern streams: none while they are suspended.
 func (m *Machine) PoliciesInForce() policy.List { return m.policies }
 
-// HoldPolicies takes the policies out of force if the keys are copied from another server, because
-// they would make the copy differ. They take effect when the keys become this server's own.
-// Policies that come with files stay in force, because the streams in the files depend on them.
+// HoldPolicies suspends the policies if the keys are copied from another server, because they would
+// make the copy differ. They take effect when the keys become this server's own. Policies that come
+// with files stay in force, because the streams in the files depend on them.
 func (m *Machine) HoldPolicies(op *Op) {
 	copying := (m.source.Partial || m.source.ID != "") && !strings.HasPrefix(m.source.Addr, FromFiles)
-	if all := m.policies; copying && !m.imports.holding && op.Corrects() {
+	if all := m.policies; copying && !m.imports.suspending && op.Corrects() {
 		m.SetPolicies(policy.List{}, all.All()...)
-		m.imports.holding, m.imports.held = true, all
+		m.imports.suspending, m.imports.suspended = true, all
 	}
 }
 
-// releasePolicies puts the held policies in force.
+// releasePolicies puts the suspended policies in force.
 func (m *Machine) releasePolicies() {
-	all := m.imports.held
-	m.imports.holding, m.imports.held = false, policy.List{}
+	all := m.imports.suspended
+	m.imports.suspending, m.imports.suspended = false, policy.List{}
 	m.SetPolicies(all, all.All()...)
 }
 
 // SetPolicies replaces the policies. changed has the old and the new version of each changed
 // policy. Streams that match none of these keep their rules.
 func (m *Machine) SetPolicies(all policy.List, changed ...policy.Policy) {
-	if m.imports.holding {
-		m.imports.held = all
+	if m.imports.suspending {
+		m.imports.suspended = all
 		return
 	}
 	before := m.policies

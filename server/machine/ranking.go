@@ -19,11 +19,11 @@ type Ranker interface {
 	RateSketch(key string, s *Sketch, into *Summary) bool
 }
 
-// Ranking is a walk that shows a Ranker the streams of databases, in steps. It passes over a range
+// Ranking is an incremental walk that passes the streams of databases to a Ranker. It skips a range
 // whose summary (summaries.go) is still valid and has no rank that the Ranker wants. A stream that
 // exists during the whole walk counts once.
 type Ranking struct {
-	Totals StreamTotals // of the ranges that are done
+	Totals StreamTotals // totals of the ranges that are done
 	// Repeats reports whether a step was cut off by a panic and taken again. The Ranker may then
 	// see a stream twice, and Totals may count it twice.
 	Repeats  bool
@@ -32,14 +32,14 @@ type Ranking struct {
 	question Question
 	home     *database // the database of the last step
 	answer   *answer   // its summaries; nil: none are kept
-	open     Summary   // of the range under way
-	keepAt   *Summary  // the place for `open` when its range is done; nil: none
+	open     Summary   // summary of the range under way
+	keepAt   *Summary  // where `open` is stored when its range is done; nil: nowhere
 
 	ahead         lookahead
 	pattern, name []byte
 	sketch        Sketch
 	objects       []*Object   // streams of the bucket under way that wait for Ranker.Rate
-	packed        []packedKey // likewise
+	packed        []packedKey // the same for packed streams
 }
 
 // Steps of work, see package budget.
@@ -49,8 +49,8 @@ const (
 	unpackSteps   = 12 // for a stream, and again for each of its groups
 )
 
-// Step continues the walk over db at the cursor, which is 0 at first. It stops after about so many
-// steps of work, and returns the next cursor, 0 at the end. It heeds AsOf and MayRead.
+// Step continues the walk over db at the cursor, which is 0 at first. It stops after about the
+// given number of steps, and returns the next cursor, 0 at the end. It heeds AsOf and MayRead.
 func (r *Ranking) Step(m *Machine, db int, q Question, ranker Ranker, cursor uint64, steps int) (next uint64) {
 	r.resume(m, m.dbs[db], q, cursor)
 	for end := m.Spent() + int64(steps); ; {
@@ -142,8 +142,8 @@ func (r *Ranking) covers(m *Machine, key string) bool {
 	return (all || resp.Match(r.pattern, r.name)) && (m.MayRead == nil || m.MayRead(r.name))
 }
 
-// lasts ends the open summary when a stream expires. It returns false, and voids the summary, if the
-// deadline has passed or the stream is on hold.
+// lasts limits the validity of the open summary to the deadline of a stream. It returns false, and
+// invalidates the summary, if the deadline has passed or the stream is on hold.
 func (r *Ranking) lasts(m *Machine, key string, deadlineMS int64) bool {
 	if m.Passed(deadlineMS) || len(m.holds.list) > 0 && m.onHold(r.home, key) {
 		r.open.untilMS = 0
@@ -204,7 +204,8 @@ func (m *Machine) lacksPolicy(seen uint32, key string) bool {
 	return false
 }
 
-// rateGathered rates the gathered streams. They have waited because a lookup may change the bucket.
+// rateGathered rates the gathered streams. This is done last, because a lookup may change the
+// bucket.
 func (r *Ranking) rateGathered(m *Machine, db int, ranker Ranker) {
 	for _, o := range r.objects {
 		if r.question.Governed && m.lacksPolicy(o.seen, o.key) {

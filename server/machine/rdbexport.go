@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// Export is an image for an RDB file. A snapshot that begins during its walk spoils it.
+// Export is an image for an RDB file. A snapshot that begins during its walk invalidates it.
 //
 // A slow reader must not prolong the walk. So the caller stores the small keys, which the walk
 // copies, and the Export keeps the large values, which share their memory with the state.

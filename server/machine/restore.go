@@ -245,8 +245,8 @@ func (in *snapshotReader) policies(m *Machine, encoded []byte) error {
 	case err != nil:
 		return badSnapshot("its policies are damaged")
 	}
-	if m.imports.holding {
-		m.imports.held = list
+	if m.imports.suspending {
+		m.imports.suspended = list
 	} else {
 		m.policies = list
 	}
@@ -275,7 +275,7 @@ func (in *snapshotReader) key(m *Machine, kind ValueType) error {
 	}
 	m.reach(int64(db))
 	o, d := &in.object, m.dbs[db]
-	in.small.begin(d.keys.n >= leastFilled && len(in.name) <= mostPackedKey && m.policies.Len() == 0)
+	in.small.begin(d.keys.n >= minFilled && len(in.name) <= maxPackedKey && m.policies.Len() == 0)
 	*o = Object{key: unsafe.String(unsafe.SliceData(in.name), len(in.name)), kind: kind, deadlineMS: deadline, usedS: m.nowS}
 	if kind > lastType || valueTypes[kind].read == nil {
 		return newer("key %q has type %d, which this streamd does not know", in.name, kind)
@@ -286,7 +286,7 @@ func (in *snapshotReader) key(m *Machine, kind ValueType) error {
 	if in.err != nil {
 		return in.failed()
 	}
-	if d.keys.n >= leastFilled && o.packedBytes() != 0 {
+	if d.keys.n >= minFilled && o.packedBytes() != 0 {
 		in.filler(d, int(db)).add(m.packed(m.hash(o.key), o))
 		d.bytes += o.sizeBytes()
 		return nil

@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/rdb"
 )
 
-// leastForeseen is the minimum length of a RESTORE payload that is decoded ahead, without the lock.
-const leastForeseen = 64 << 10
+// minForeseen is the minimum length of a RESTORE payload that is decoded ahead, without the lock.
+const minForeseen = 64 << 10
 
 // restorePlan is the plan of a RESTORE, which makes a value from a payload.
 type restorePlan struct {
@@ -28,7 +28,7 @@ type restored struct {
 // manyRestored reports whether the payload of a RESTORE is long. It returns false if the command is
 // refused anyway, because the key exists.
 func manyRestored(m *Machine, op *Op, _ int64) bool {
-	return len(op.Args[0]) >= leastForeseen && (op.Flags&(RestoreReplace|RestoreJoin) != 0 || !m.Has(op.DB, op.Key))
+	return len(op.Args[0]) >= minForeseen && (op.Flags&(RestoreReplace|RestoreJoin) != 0 || !m.Has(op.DB, op.Key))
 }
 
 func planRestore(m *Machine, op *Op) Plan { return m.restorePlan(op) }

@@ -60,13 +60,13 @@ func (d *Draft) Slow() bool {
 		return false
 	}
 	plan, restores := d.plan.(*restorePlan)
-	return !restores || len(plan.payload) >= leastForeseen
+	return !restores || len(plan.payload) >= minForeseen
 }
 
 // loadSmall decodes a payload into o if the payload is a small collection, and reports whether it
 // did.
 func loadSmall(o *Object, payload []byte, decoder *rdb.Decoder, params *Params) bool {
-	if len(payload) > mostPackedBytes/2 || !rdb.IsCollection(payload) {
+	if len(payload) > maxPackedBytes/2 || !rdb.IsCollection(payload) {
 		return false
 	}
 	defer decoder.Release()

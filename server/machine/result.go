@@ -1,6 +1,6 @@
 package machine
 
-// Result tells what an op did.
+// Result describes what an op did.
 type Result uint8
 
 const (
@@ -11,9 +11,9 @@ const (
 	// Empty: a command that may block had nothing to serve; nothing was written to the reply.
 	// Together with Changed when the op created a consumer or touched its seen-time.
 	Empty
-	// Quiet: what changed are times and delivery counts only. It is logged, but is no change that a
-	// snapshot is due for.
+	// Quiet: only times and delivery counts changed. The op is logged, but does not count towards
+	// the next snapshot.
 	Quiet
-	// Lapsed: a value was to be set whose deadline has passed. It counts as a key that expired.
+	// Lapsed: the op was to set a value whose deadline has passed. This counts as an expired key.
 	Lapsed
 )

@@ -17,7 +17,7 @@ func (m *Machine) applyResumed(op *Op, w *resp.Writer) Result {
 }
 
 // Awaits reports whether downtime of the server would affect any stream. It would if a consumer
-// holds an entry of a group with VISIBILITY, or if GROUPIDLE could treat a group as idle.
+// owns an entry of a group with VISIBILITY, or if GROUPIDLE could treat a group as idle.
 func (m *Machine) Awaits() bool { return m.RollingOut() || m.anyAwaits() }
 
 // anyAwaits is Awaits for the streams that have caught up with all changes. Every stream that
@@ -25,7 +25,7 @@ func (m *Machine) Awaits() bool { return m.RollingOut() || m.anyAwaits() }
 func (m *Machine) anyAwaits() (found bool) {
 	for _, d := range m.dbs {
 		d.due.streams.Scan(func(x due) bool {
-			found = m.holdsRollout(d, x.key) || m.awaitsAt(d, x.key)
+			found = m.rolloutOnHold(d, x.key) || m.awaitsAt(d, x.key)
 			return !found
 		})
 		if found {

@@ -38,9 +38,9 @@ type wideChange struct {
 	awayMS   int64           // how long the server was unavailable; 0: a change of policies
 }
 
-// mostChanges bounds how many changes are remembered. When a further change arrives, all streams
+// maxChanges bounds how many changes are remembered. When a further change arrives, all streams
 // catch up at once.
-const mostChanges = 1000
+const maxChanges = 1000
 
 // after reports whether change a came after b. It is right even after the numbers have overflowed.
 func after(a, b uint32) bool { return int32(a-b) > 0 }
@@ -48,7 +48,7 @@ func after(a, b uint32) bool { return int32(a-b) > 0 }
 // rollOut begins to roll out a change.
 func (m *Machine) rollOut(c wideChange) {
 	r := &m.rollout
-	if len(r.changes) >= mostChanges && !m.saved.on {
+	if len(r.changes) >= maxChanges && !m.saved.on {
 		m.rollOutAll()
 	}
 	r.last++

@@ -13,12 +13,12 @@ import (
 // before its first change. An image shares the value, as in snapshots: a key that does not change
 // costs nothing, and a large value costs only the parts that change. Scripts for queues mostly
 // push, pop, score or append one element. For these changes the savepoint keeps an undo function or
-// a mark, which costs less than copying the part that holds the element.
+// a mark, which costs less than copying the part that contains the element.
 type savepoint struct {
 	on     bool
 	keys   []savedKey    // in the order of their first changes
 	images []Object      // for the keys with savedImage, in the same order
-	marks  []stream.Mark // likewise for savedMark
+	marks  []stream.Mark // the same for savedMark
 	// dbs has all databases as they were before one was emptied or swapped; nil: none was.
 	dbs []*database
 	// flushed has the objects that were removed from the lists of recently used keys when a
@@ -59,8 +59,8 @@ const (
 	savedMark                  // an entry was appended, and savepoint.marks has its mark
 )
 
-// mostSavedKeys bounds how much room is kept for the next savepoint.
-const mostSavedKeys = 1 << 10
+// maxSavedKeys bounds how much room is kept for the next savepoint.
+const maxSavedKeys = 1 << 10
 
 // Savepoint makes the machine remember its state until Release or Rollback. Observers are notified
 // of changes as usual.
@@ -84,7 +84,7 @@ func (m *Machine) Release() {
 
 // emptied returns a list of a savepoint without its items, and without its room if that is large.
 func emptied[T any](list []T) []T {
-	if cap(list) > mostSavedKeys {
+	if cap(list) > maxSavedKeys {
 		return nil
 	}
 	clear(list)
@@ -178,16 +178,16 @@ func (m *Machine) mark(o *Object, id stream.ID, fields [][]byte) bool {
 	return true
 }
 
-// leastNotedBytes is the minimum length of a string for which a savepoint keeps only the bytes that
+// minNotedBytes is the minimum length of a string for which a savepoint keeps only the bytes that
 // change, instead of a whole copy.
-const leastNotedBytes = 4 << 10
+const minNotedBytes = 4 << 10
 
 // willWrite is WillChange for an op that writes n bytes into a string, starting at position `from`,
 // which may be past its end.
 func (m *Machine) willWrite(o *Object, from, n int) {
 	switch {
 	case !m.saved.on || o.saved:
-	case len(o.str) < leastNotedBytes:
+	case len(o.str) < minNotedBytes:
 		m.save(o)
 	default:
 		m.saved.bytes(o, from, n)

@@ -124,7 +124,7 @@ func TestRollbackOfElements(t *testing.T) {
 		x.do(on(ListPush, "l", fmt.Sprint("element", i)))
 	}
 	x.do(on(ListPush, "one", ""))
-	x.fill("s", strings.Repeat("0123456789", leastNotedBytes))
+	x.fill("s", strings.Repeat("0123456789", minNotedBytes))
 	state := func() string {
 		return fmt.Sprintf("%x %s %s", x.m.Digest(), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("z")}}), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("l")}}))
 	}
@@ -144,7 +144,7 @@ func TestRollbackOfElements(t *testing.T) {
 		x.do(Op{Logged: Logged{Kind: ListMove, N: [4]int64{1}, Args: list("one"), Group: []byte("l"), Flags: MoveToLeft}})
 		x.do(Op{Logged: Logged{Kind: ListMove, N: [4]int64{1}, Args: list("l"), Group: []byte("other")}})
 		x.do(on(Append, "s", "more"))
-		for _, at := range []int64{5, 10*leastNotedBytes - 3, 20 * leastNotedBytes} {
+		for _, at := range []int64{5, 10*minNotedBytes - 3, 20 * minNotedBytes} {
 			x.do(on(SetRange, "s", "other").with(0, at))
 		}
 		if round == 1 { // also a change for which the whole value is copied

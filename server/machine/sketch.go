@@ -6,14 +6,14 @@ import "math"
 // the packedKey, so it takes no memory, and is read without unpacking the stream.
 type Sketch struct {
 	Entries, Groups int64
-	Lag             int64 // of the group that is furthest behind
-	Pending         int64 // of all groups
+	Lag             int64 // lag of the group that is furthest behind
+	Pending         int64 // pending entries of all groups
 	Left            int64 // upper bound for the work that any one group has left
 	Outlook
 }
 
-// Outlook is an upper bound for the trouble of queues that do not change. Trouble grows with the
-// age of their entries.
+// Outlook is an upper bound for the trouble (see streams.Troubles) that queues will have if they do
+// not change. Their trouble grows as their entries get older.
 type Outlook struct {
 	Trouble int64 // before LaterMS
 	Later   int64 // from LaterMS on
@@ -40,11 +40,11 @@ const (
 	leftField    bitField = 40<<8 | 9 // the largest value stands for all larger ones
 	troubleField bitField = 49<<8 | 3
 	laterField   bitField = 52<<8 | 3
-	calmField    bitField = 55<<8 | 9 // seconds from usedS to LaterMS, or fewer; 0: Later holds
+	calmField    bitField = 55<<8 | 9 // seconds from usedS to LaterMS, or fewer; 0: Later applies
 
 	// This does not compile if sizeField is too narrow. A stream from a snapshot may have
-	// mostPackedBytes beside its key and its head.
-	_ = uint(1<<(sizeField&63) - mostPackedBytes - mostPackedKey - 16)
+	// maxPackedBytes beside its key and its head.
+	_ = uint(1<<(sizeField&63) - maxPackedBytes - maxPackedKey - 16)
 )
 
 func (f bitField) most() int64 { return 1<<(f&63) - 1 }

@@ -8,8 +8,8 @@ import (
 // slottedVersion is the first version of snapshots that has a slotState.
 const slottedVersion = 7
 
-// slotState is the part of the state that tells which commands a shard may take. The executor
-// enforces it. It is no part of the digest.
+// slotState is the part of the state that decides which commands a shard may accept. The executor
+// enforces it. It is not part of the digest.
 type slotState struct {
 	rules bool
 	own   slots.Set // nil without rules

@@ -26,7 +26,7 @@ func (r *smallReader) stream(body *chunkReader) (ok bool) {
 	if !r.wanted {
 		return false
 	}
-	if r.encode, ok = body.peek(r.encode, mostPackedBytes); ok {
+	if r.encode, ok = body.peek(r.encode, maxPackedBytes); ok {
 		r.text, ok = r.loader.Load(r.encode)
 	}
 	return ok
@@ -34,7 +34,7 @@ func (r *smallReader) stream(body *chunkReader) (ok bool) {
 
 // groups adds the encoded groups of the stream. ok is false if they are too large or have options.
 func (r *smallReader) groups(encoded []byte) (ok bool) {
-	if len(r.text)+len(encoded) > mostPackedBytes {
+	if len(r.text)+len(encoded) > maxPackedBytes {
 		return false
 	}
 	s := r.loader.Stream()

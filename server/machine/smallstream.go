@@ -63,7 +63,7 @@ func (m *Machine) RestingBytes(o *Object) int64 {
 			n += 8
 		}
 		m.packBuf = o.appendPacked(m.packBuf[:0])
-		if n += len(m.packBuf); n <= mostPackedBytes {
+		if n += len(m.packBuf); n <= maxPackedBytes {
 			return packedOverhead + int64(allocated(n))
 		}
 	}
@@ -75,7 +75,7 @@ func (o *Object) mayPack() bool {
 	if o.kind != TypeStream {
 		return o.packedBytes() != 0
 	}
-	return o.large == 0 && !o.Expiring && o.Stream.Small() && o.Groups.Small() && len(o.key) <= mostPackedKey
+	return o.large == 0 && !o.Expiring && o.Stream.Small() && o.Groups.Small() && len(o.key) <= maxPackedKey
 }
 
 // seenAt returns the number of the newest rolled-out change that has reached the packed streams
@@ -132,7 +132,7 @@ func (r *rollout) policiesAt(seen uint32, now policy.List) policy.List {
 func (m *Machine) catchUpIn(d *database, b *bucket) (n int) {
 	for i := 0; i < len(b.packed); n++ {
 		if p := &b.packed[i]; m.behind(d, p, d.walk.to) {
-			m.unpack(d, b, p) // moves another packed key to place i
+			m.unpack(d, b, p) // moves another packed key to index i
 		} else {
 			i++
 		}

@@ -110,7 +110,7 @@ func TestLongPayloadsAreReadAside(t *testing.T) {
 			var got, want, one resp.Writer
 			x.whole.Apply(op, &want)
 			p := x.drafted.divide(op, 1, 1)
-			if len(payload) < leastForeseen {
+			if len(payload) < minForeseen {
 				t.Fatalf("%s is too small", key)
 			}
 			for work := p.Aside(x.drafted, 1); work != nil; work = p.Aside(x.drafted, 1) {
@@ -136,7 +136,7 @@ func TestLongPayloadsAreReadAside(t *testing.T) {
 // TestCopiesOfLongStrings: COPY shares the bytes of a long string until one of the two changes.
 func TestCopiesOfLongStrings(t *testing.T) {
 	x := newWorld(t)
-	long := strings.Repeat("a", 3*leastNotedBytes)
+	long := strings.Repeat("a", 3*minNotedBytes)
 	x.want(on(Set, "k", long), "+OK")
 	copied := on(Copy, "k")
 	copied.Group, copied.N[0] = []byte("c"), -1

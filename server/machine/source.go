@@ -27,9 +27,9 @@ const FromFiles = "file:"
 
 // importState is the state that imports keep beside the Source.
 type importState struct {
-	holding bool        // the policies wait for the end of the copy; see HoldPolicies
-	held    policy.List // the policies while holding
-	notes   importNotes
+	suspending bool        // the policies are suspended until the copy ends; see HoldPolicies
+	suspended  policy.List // the suspended policies
+	notes      importNotes
 }
 
 // Source returns where the keys come from.
@@ -69,7 +69,7 @@ func (m *Machine) applyFollow(op *Op, w *resp.Writer) Result {
 	s.Offset, s.DB, s.Left, s.Unusable = op.N[FollowOffset], int(op.N[FollowDB]), op.N[FollowLeft], op.N[FollowUnusable]
 	if m.policies.Len() > 0 {
 		m.HoldPolicies(op)
-	} else if m.imports.holding && !m.Follows() {
+	} else if m.imports.suspending && !m.Follows() {
 		m.releasePolicies()
 	}
 	w.OK()
@@ -80,7 +80,7 @@ func (m *Machine) applyFollow(op *Op, w *resp.Writer) Result {
 const (
 	sourceTyped = 1 << iota
 	sourcePartial
-	sourceHolding
+	sourceSuspended
 	sourceUnusable
 	sourceNotes
 	sourceFlagsEnd
@@ -89,7 +89,7 @@ const (
 // appendSource appends the source as it is in the header of a snapshot.
 func appendSource(b []byte, s *Source, x *importState) []byte {
 	flags := byte(0)
-	for bit, set := range []bool{s.Typed, s.Partial, x.holding, s.Unusable != 0, len(x.notes) > 0} {
+	for bit, set := range []bool{s.Typed, s.Partial, x.suspending, s.Unusable != 0, len(x.notes) > 0} {
 		if set {
 			flags |= 1 << bit
 		}
@@ -109,7 +109,7 @@ func (in *snapshotReader) source() (s Source, x importState) {
 	s.Addr = string(in.bytes()) // a statement of its own: the next read reuses the buffer
 	s.ID = string(in.bytes())
 	flags := in.byte()
-	s.Typed, s.Partial, x.holding = flags&sourceTyped != 0, flags&sourcePartial != 0, flags&sourceHolding != 0
+	s.Typed, s.Partial, x.suspending = flags&sourceTyped != 0, flags&sourcePartial != 0, flags&sourceSuspended != 0
 	s.Offset, s.DB, s.Left = in.varint(), int(in.uvarint()), in.varint()
 	if flags >= sourceFlagsEnd && in.err == nil {
 		in.fail(newer("a snapshot has a source of a kind that this streamd does not know"))

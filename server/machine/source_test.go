@@ -111,7 +111,7 @@ func TestImportState(t *testing.T) {
 	op := &Op{}
 	SourceOp(op, &Source{}, &Source{Addr: "a", ID: "i", Left: 2, Unusable: 1})
 	m.Apply(op, nil)
-	if m.HoldPolicies(op); m.imports.holding {
+	if m.HoldPolicies(op); m.imports.suspending {
 		t.Error("an op of an earlier release holds the policies")
 	}
 	m.HoldPolicies(&Op{Logged: Logged{Flags: Corrected}})

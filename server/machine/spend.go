@@ -1,7 +1,7 @@
 package machine
 
-// Spend counts steps of work, see package budget. Every loop calls it whose length the size of the
-// command and its reply does not bound.
+// Spend counts steps of work, see package budget. A loop must call it unless the size of the
+// command and its reply bounds the loop's length.
 func (m *Machine) Spend(steps int) { m.Meter.Spend(steps) }
 
 // Spent returns the steps of work so far. The effect of an op must not depend on it.

@@ -12,12 +12,12 @@ import (
 // splitStepKeys is how many keys a step of a split looks at. Tests have fewer.
 var splitStepKeys = 2048
 
-// mostImagedInSplit is how many keys a split walks to complete an image.
-const mostImagedInSplit = 10_000
+// maxImagedInSplit is how many keys a split walks to complete an image.
+const maxImagedInSplit = 10_000
 
 // Split hands the keys of some slots of database 0 to another machine. It moves values and copies
-// none, so its cost follows the number of keys. Both machines hash alike, so it reads and fills
-// their tables in order, and hands over the table of each slot whole.
+// none, so its cost is proportional to the number of keys. Both machines hash alike, so it reads
+// and fills their tables in order, and hands over the table of each slot whole.
 //
 // No op, query or RollOut may use the parent until the last step. Until then the parent makes no
 // new image, and still lists all streams with bundles.
@@ -27,8 +27,8 @@ type Split struct {
 	phases        []func() (done bool)
 
 	imaged int       // keys that finishImage has walked
-	cursor uint64    // of moveKeys
-	recent []*Object // of moveRecent
+	cursor uint64    // position of moveKeys
+	recent []*Object // state of moveRecent
 	twice  string    // a key that the child had already
 	joins  bool      // the child had keys
 }
@@ -102,14 +102,14 @@ func (s *Split) Child() *Machine { return s.child }
 
 func (s *Split) moves(key string) bool { return s.give.Has(Slot([]byte(key))) }
 
-// finishImage ends the walk of an image, which must see all keys. It spoils the image if much is
-// left, because clients wait.
+// finishImage completes the walk of an image, which must see all keys. It invalidates the image if
+// many keys are left, because clients are waiting.
 func (s *Split) finishImage() bool {
 	img, count := s.parent.image, max(1, splitStepKeys/streamSteps)
 	if img == nil || img.Step(count) {
 		return true
 	}
-	if s.imaged += count; s.imaged >= mostImagedInSplit {
+	if s.imaged += count; s.imaged >= maxImagedInSplit {
 		img.spoilt = true
 		img.Abandon()
 	}

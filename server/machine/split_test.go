@@ -103,7 +103,7 @@ func TestSplitLeavesLongWalks(t *testing.T) {
 	x, whole := newWorld(t), newWorld(t)
 	for _, w := range []*world{x, whole} {
 		w.m.IndexSlots()
-		for i := range 3 * mostImagedInSplit / 2 {
+		for i := range 3 * maxImagedInSplit / 2 {
 			op := added(fmt.Sprint("s", i), "f", "v")
 			w.m.Apply(&op, nil)
 		}
@@ -116,7 +116,7 @@ func TestSplitLeavesLongWalks(t *testing.T) {
 	for _, w := range []*world{x, whole} {
 		w.want(on(XPolicySet, "p", "s*", "", "MAXAGE", "1h"), "+OK")
 	}
-	x.m.RollOut(mostImagedInSplit)
+	x.m.RollOut(maxImagedInSplit)
 	child := split(x.m, slots.Range{First: 8192, Last: Slots - 1})
 	if !x.m.RollingOut() || !child.RollingOut() {
 		t.Error("the split has ended the rollout")

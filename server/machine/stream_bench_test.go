@@ -142,8 +142,8 @@ func BenchmarkStreamOps(b *testing.B) {
 // BenchmarkSmallStreams adds entries to many small streams in turns. As long as there are not too
 // many, they stay objects; else each is packed when its turn comes, and again when it is over.
 func BenchmarkSmallStreams(b *testing.B) {
-	defer func(n int, s uint32) { mostRecentStreams, packStreamsAfterS = n, s }(mostRecentStreams, packStreamsAfterS)
-	mostRecentStreams, packStreamsAfterS = 1<<13, 10
+	defer func(n int, s uint32) { maxRecentStreams, packStreamsAfterS = n, s }(maxRecentStreams, packStreamsAfterS)
+	maxRecentStreams, packStreamsAfterS = 1<<13, 10
 	for _, streams := range []int{100_000, 200_000} {
 		b.Run(strconv.Itoa(streams), func(b *testing.B) { addToMany(b, streams) })
 	}

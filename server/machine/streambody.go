@@ -35,7 +35,7 @@ type StreamBody struct {
 	// op has left nothing undone. Both are not part of the state.
 	DueSteps uint16
 	Backlog  *Backlog
-	// large is the place in largeStreams.list, counted from 1; 0: the stream is not there.
+	// large is the index in largeStreams.list plus 1; 0: the stream is not listed.
 	large int32
 
 	first groups.Set // the set that Groups points to initially
@@ -84,7 +84,7 @@ type StreamSpec struct {
 	Needs func(m *Machine, op *Op, nowMS int64) Needs
 	// Aborted resets the room that an op was using when it was aborted.
 	Aborted func(*Machine)
-	// Sketch returns the sketch of a stream with so many entries and these groups.
+	// Sketch returns the sketch of a stream with the given number of entries and these groups.
 	Sketch func(entries int64, backlogs []groups.Backlog) Sketch
 }
 

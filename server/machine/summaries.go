@@ -13,18 +13,18 @@ import (
 // the state, and a database that is never asked has none.
 
 const (
-	// mostQuestions bounds the questions that a database remembers.
-	mostQuestions = 8
-	// mostRangeBits bounds the summaries of one question to 7 MiB.
-	mostRangeBits = 16
-	// mostPatternBytes bounds the pattern of a remembered question.
-	mostPatternBytes = 1 << 10
+	// maxQuestions bounds the questions that a database remembers.
+	maxQuestions = 8
+	// maxRangeBits bounds the summaries of one question to 7 MiB.
+	maxRangeBits = 16
+	// maxPatternBytes bounds the pattern of a remembered question.
+	maxPatternBytes = 1 << 10
 )
 
 // rangeKeys is about how many keys a range has. Tests lower it.
 var rangeKeys = 256
 
-// Rank is the place of a stream in a list.
+// Rank is the position of a stream in a list.
 type Rank struct {
 	By  [3]int64 // the first number decides first
 	Key string
@@ -46,7 +46,7 @@ func (r *Rank) Compare(o *Rank) int {
 // StreamTotals are figures of several streams together.
 type StreamTotals struct {
 	Streams, Entries, Delayed, Groups, Pending int64
-	Lag                                        int64 // of the group that is furthest behind
+	Lag                                        int64 // lag of the group that is furthest behind
 }
 
 // Add adds the figures of further streams.
@@ -64,11 +64,12 @@ type Summary struct {
 	Totals  StreamTotals
 	best    Rank   // no stream of the range comes before it
 	untilMS int64  // from this time on the summary is void
-	version uint32 // of the range when the summary was begun
+	version uint32 // version of the range when the summary was begun
 	ranked  bool   // best is set
 }
 
-// Note records that a stream of the range has this rank at best, before untilMS.
+// Note records an upper bound for the rank of a stream in the range. The bound is valid before
+// untilMS.
 func (s *Summary) Note(r *Rank, untilMS int64) {
 	if !s.ranked || r.Compare(&s.best) > 0 {
 		s.best, s.ranked = *r, true
@@ -98,11 +99,11 @@ type answer struct {
 // summaries are the answers that a database remembers.
 type summaries struct {
 	bits     int       // leading bits of a hash that select its range
-	versions []uint32  // of each range
-	answers  []*answer // the last one was used last
+	versions []uint32  // version of each range
+	answers  []*answer // the most recently used comes last
 }
 
-// outdate voids the summaries that cover the stream with this hash.
+// outdate invalidates the summaries that cover the stream with this hash.
 func (d *database) outdate(hash uint64) {
 	if s := d.summaries; s != nil {
 		s.versions[hash>>(64-s.bits)]++
@@ -111,11 +112,11 @@ func (d *database) outdate(hash uint64) {
 
 // answerTo returns the summaries for a question, nil if they are not worth keeping.
 func (d *database) answerTo(q Question) *answer {
-	want := min(bits.Len(uint(d.keys.n/rangeKeys)), mostRangeBits)
+	want := min(bits.Len(uint(d.keys.n/rangeKeys)), maxRangeBits)
 	if want == 0 {
 		d.summaries = nil
 	}
-	if want == 0 || len(q.Pattern) > mostPatternBytes {
+	if want == 0 || len(q.Pattern) > maxPatternBytes {
 		return nil
 	}
 	s := d.summaries
@@ -129,7 +130,7 @@ func (d *database) answerTo(q Question) *answer {
 		s.answers = append(slices.Delete(s.answers, i, i+1), a)
 		return a
 	}
-	if len(s.answers) == mostQuestions {
+	if len(s.answers) == maxQuestions {
 		s.answers = slices.Delete(s.answers, 0, 1)
 	}
 	a := &answer{q, make([]Summary, len(s.versions))}

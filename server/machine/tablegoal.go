@@ -15,16 +15,17 @@ type tableGoal struct {
 }
 
 const (
-	// trustedFrom is the part of the announced keys that must have come before a table follows its
-	// goal. So a damaged number wastes little memory.
+	// trustedFrom sets the fraction of the announced keys that must have arrived before a table
+	// follows its goal. So a corrupt number wastes little memory.
 	trustedFrom = 16
 	// goalFill is the highest average number of keys in a bucket at the goal.
 	goalFill = bucketRoom * 3 / 4
 )
 
-// Expect announces that db will soon have about so many keys. The state does not change.
+// Expect announces that db will soon have about the given number of keys. The state does not
+// change.
 func (m *Machine) Expect(db int, keys int64) {
-	if db >= len(m.dbs) || keys <= int64(leastFilled) || keys > math.MaxInt32 {
+	if db >= len(m.dbs) || keys <= int64(minFilled) || keys > math.MaxInt32 {
 		return
 	}
 	depth := bits.Len64(uint64(keys-1) / goalFill)

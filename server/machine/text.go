@@ -9,7 +9,7 @@ import (
 )
 
 // Package strings has the ops and queries of strings. The keyspace itself stores the texts, because
-// packed keys and images hold a text directly, without a separate value object.
+// packed keys and images contain a text directly, without a separate value object.
 
 // MaxStringBytes is the maximum length of a string, 512 MiB.
 const MaxStringBytes = 512 << 20
@@ -201,7 +201,7 @@ func (m *Machine) addString(db int, key, text []byte, deadlineMS int64) {
 
 // cloneString lets two keys share a long string. An op that writes to it copies it first.
 func cloneString(from, to *Object) {
-	if len(from.str) < leastNotedBytes {
+	if len(from.str) < minNotedBytes {
 		to.str = append([]byte(nil), from.str...)
 		return
 	}

@@ -33,7 +33,7 @@ func (m *Machine) beginRollout(d *database, key string) {
 	t.key = append(t.key, key...)
 }
 
-// pushWork adds work with an empty key, which has the room of an earlier one.
+// pushWork adds work with an empty key, and reuses the key buffer of earlier work.
 func (m *Machine) pushWork(work Work, d *database) *timedWork {
 	n := len(m.working)
 	m.working = slices.Grow(m.working, 1)[:n+1]

@@ -1,7 +1,7 @@
 package machine
 
-// Traits are properties of a kind of op. They stand in its row, so that code for all kinds names
-// none.
+// Traits are properties of a kind of op. They are listed in its row, so that generic code need not
+// name single kinds.
 type Traits uint8
 
 const (
@@ -9,7 +9,7 @@ const (
 	MakesIDs Traits = 1 << iota
 	// KeepsInput means that the op can store Args[0] without a copy, if Op.Owned allows it.
 	KeepsInput
-	// DeletesKeys means that the op only deletes whole keys, whatever they hold.
+	// DeletesKeys means that the op only deletes whole keys, whatever their type.
 	DeletesKeys
 	// AlwaysTouches means that the query counts as an access to its keys despite CLIENT NO-TOUCH.
 	AlwaysTouches

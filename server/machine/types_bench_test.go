@@ -10,8 +10,8 @@ import (
 // BenchmarkTypes measures the commands of queue libraries in turns, as `streamd bench commands`
 // sends them. The time includes encoding the ops for the log.
 func BenchmarkTypes(b *testing.B) {
-	defer func(n int) { mostRecent = n }(mostRecent)
-	mostRecent = 1 << 8
+	defer func(n int) { maxRecent = n }(maxRecent)
+	maxRecent = 1 << 8
 	hashes := func(keys int) []Op {
 		var ops []Op
 		for i := range keys {

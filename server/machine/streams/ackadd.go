@@ -95,8 +95,9 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	return res
 }
 
-// fitsAfterAck reports whether the XADD `add` meets a limit of o, and is sure to append its entry
-// once g has acknowledged the entry id. The acknowledgement then comes first, to free its room.
+// fitsAfterAck reports whether the XADD `add` hits a limit of o now, but is sure to append its
+// entry once g has acknowledged the entry id. In that case the acknowledgement comes first, to free
+// room.
 func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream.ID) bool {
 	r := o.Rules
 	if r == nil || r.MaxLen == 0 && r.MaxBytes == 0 && add.Flags&machine.TrimMaxLen == 0 {
@@ -109,11 +110,11 @@ func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream
 	if _, err := nextID(o.Stream, add); err != nil || !storable(add.Args) {
 		return false
 	}
-	return lacksRoom(o, add.Args, a.leaving()) == "" ||
-		id != a.leaving() && goesWithAck(o, g, id) && lacksRoom(o, add.Args, a.leaving(), id) == ""
+	return lacksRoom(o, add.Args, a.replacedID()) == "" ||
+		id != a.replacedID() && goesWithAck(o, g, id) && lacksRoom(o, add.Args, a.replacedID(), id) == ""
 }
 
-// goesWithAck reports whether the entry id leaves o when g acknowledges it.
+// goesWithAck reports whether the entry id is removed from o when g acknowledges it.
 func goesWithAck(o *machine.Object, g *groups.Group, id stream.ID) bool {
 	return o.Stream.IsExpired(id) && !o.Groups.PendingBesides(g, id) ||
 		o.Rules.DeleteAcked && !g.Unread(id) && !o.Groups.NeedsBesides(g, id, disregards(o))
@@ -126,7 +127,7 @@ func leased(g *groups.Group, consumer []byte, id stream.ID, nowMS int64) bool {
 	return pending && isHeld(&p) && string(p.Owner.Name()) == string(consumer) && running(g, &p, nowMS)
 }
 
-// running reports whether the VISIBILITY of the held entry p is not over yet.
+// running reports whether the VISIBILITY of the delivered entry p is not over yet.
 func running(g *groups.Group, p *groups.Pending, nowMS int64) bool {
 	r := g.Rules()
 	return r == nil || r.VisibilityMS == 0 || nowMS < g.HeldSince(p.SinceMS)+r.VisibilityMS

@@ -14,13 +14,13 @@ import (
 // or else from the field that an option of the stream names.
 //
 // While an entry with a name waits, no other entry of that name is added, unless it replaces the
-// first. An entry waits until a group has received it or was placed behind it. In a stream without
-// groups, only delayed entries wait.
+// first. An entry waits until a group has received it or its position was set past it. In a stream
+// without groups, only delayed entries wait.
 
 // MaxNameBytes bounds the name of an entry or a schedule.
 const MaxNameBytes = 512
 
-// addition is what the options and the fields of an XADD ask for.
+// addition describes the delay, TTL and name that the options and fields of an XADD ask for.
 type addition struct {
 	dueMS int64
 	terms stream.Terms
@@ -145,8 +145,9 @@ func (a *addition) prolong(op *machine.Op, o *machine.Object) {
 	}
 }
 
-// leaving returns the id of the entry that the XADD removes from the stream, 0-0 if there is none.
-func (a *addition) leaving() stream.ID {
+// replacedID returns the id of the entry that the XADD removes from the stream, 0-0 if there is
+// none.
+func (a *addition) replacedID() stream.ID {
 	if a.replaces && !a.waiting.Delayed {
 		return a.waiting.ID
 	}
@@ -169,7 +170,8 @@ func (a *addition) removeReplaced(m *machine.Machine, op *machine.Op, o *machine
 	m.Event(op.DB, 't', "xreplaced", op.Key)
 }
 
-// setTerms gives terms to the entry id, which was just appended to o. Its TTL counts from fromMS.
+// setTerms sets the deadline and name of the entry id, which was just appended to o. Its TTL counts
+// from fromMS.
 func setTerms(o *machine.Object, id stream.ID, terms stream.Terms, fromMS int64) {
 	if terms.DeadlineMS == 0 {
 		terms.DeadlineMS = streamDeadline(o, id, fromMS)

@@ -58,7 +58,7 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		err = resp.ErrEntryTooLarge
 	}
 	if err == nil && rules != nil && o != nil && !op.HasRoom {
-		err = overflow(m, o, op.Args, a.leaving())
+		err = overflow(m, o, op.Args, a.replacedID())
 	}
 	if err != nil {
 		return machine.Refuse(w, err)

@@ -72,8 +72,8 @@ func (r *redriving) Checkpoint() (undo func()) {
 	}
 }
 
-// expiryDueSoon is expiryDue without the disk. If a block is missing it returns nowMS, so that
-// StreamDue finds out.
+// expiryDueSoon is like expiryDue, but never reads the disk. If a block is missing it returns
+// nowMS, so that StreamDue does the check.
 func expiryDueSoon(o *machine.Object, nowMS int64) int64 {
 	if !o.Stream.Bundled() {
 		return expiryDue(o, nowMS)

@@ -6,30 +6,30 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Most timed work comes to an end if the commands on its stream wait. Schedules and totals make new
-// work by themselves, and may do so faster than the server does it. Then the stream is overloaded.
+// Most timed work ends by itself if the commands on its stream wait. Schedules and totals create
+// new work, and may do so faster than the server can finish it. Such a stream is overloaded.
 
 const (
 	// OverloadMS is how long a stream must be behind before it can count as overloaded.
 	OverloadMS = 1000
 	// minRenewed is how many new entries show that the work of a stream renews itself.
 	minRenewed = 1000
-	// leapMS is how much time an overloaded schedule gains when it leaves out runs. Without that
-	// gain, its next run would be too late again when its turn comes.
+	// leapMS is how far an overloaded schedule jumps ahead when it skips runs. Without the jump,
+	// its next run would be too late again when its turn comes.
 	leapMS = 5000
 )
 
 // Steps of package budget.
 const (
-	dueOpSteps    = 8 // of a StreamDue without its entries
-	dueEntrySteps = 3 // of an entry that expires, arrives or fails
+	dueOpSteps    = 8 // cost of a StreamDue without its entries
+	dueEntrySteps = 3 // cost of an entry that expires, arrives or fails
 	// copiedPerStep is how many bytes of a new entry are copied in one step.
 	copiedPerStep = 8 * budget.StepBytes
 	// scannedPerStep is how many entries are passed over in one step.
 	scannedPerStep = 8
 )
 
-// entriesEver counts the entries that s has got, has delayed or has left out. The arrival of a
+// entriesEver counts the entries that s has ever added, delayed or skipped. The arrival of a
 // delayed entry does not change the count.
 func entriesEver(s *stream.Stream) int64 {
 	return s.EntriesAdded() + s.NumDelayed() + s.Counted().Missed
@@ -80,8 +80,8 @@ func Renews(o *machine.Object, nowMS int64) bool {
 // them all.
 func Expires(o *machine.Object, nowMS int64) bool { return expiryDueSoon(o, nowMS) <= nowMS }
 
-// Overfull reports whether the limits of the stream o ask to remove entries, and have done so for a
-// while if the limit is an age. An XADD would remove them all.
+// Overfull reports whether the stream o has entries over its limits, all of which an XADD would
+// remove. With a limit on age, they must have been over it for a while.
 func Overfull(o *machine.Object, nowMS int64) bool {
 	if o.Rules == nil || o.Stream.Len() == 0 {
 		return false
@@ -90,7 +90,7 @@ func Overfull(o *machine.Object, nowMS int64) bool {
 	return oldest != stream.MaxID && (full(o) || oldest.Less(youngFrom(o, nowMS-OverloadMS)))
 }
 
-// judgedAt returns the time from which the lateness of a run counts that was due at dueMS.
+// judgedAt returns the time at which the lateness of a run that was due at dueMS is measured.
 func judgedAt(o *machine.Object, dueMS, nowMS int64) int64 {
 	switch b := backlogOf(o, nowMS); {
 	case b == nil || dueMS >= nowMS-maxLateMS:
@@ -101,16 +101,16 @@ func judgedAt(o *machine.Object, dueMS, nowMS int64) int64 {
 	return nowMS + leapMS
 }
 
-// starves reports whether late runs of schedules take all steps of the ops on o, although it may
-// have other timed work. It returns the time up to which all delayed entries have arrived.
+// starves reports whether late runs of schedules use up all steps of the ops on o, and so starve
+// its other timed work. It also returns the time up to which all delayed entries have arrived.
 func starves(op *machine.Op, o *machine.Object) (arrivedMS int64, ok bool) {
 	first, _ := o.Stream.FirstDelayed()
 	others := o.Rules != nil || o.Groups.Ruled() || o.Stream.Totals() != nil
 	return int64(first.MS) - 1, others && o.Stream.NumSchedules() > 0 && int64(first.MS) <= op.AtMS-OverloadMS
 }
 
-// DueLimit returns how many entries the next StreamDue of the stream at key can handle in about so
-// many steps.
+// DueLimit returns how many entries the next StreamDue of the stream at key can handle in about the
+// given number of steps.
 func DueLimit(m *machine.Machine, db int, key []byte, steps int, nowMS int64) int64 {
 	each := int64(dueEntrySteps)
 	if o := m.StreamAt(db, key); o != nil {

@@ -13,14 +13,13 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// XSEARCH examines a bounded number of entries with each call, and the client goes on from the id
-// that it answers.
+// Each XSEARCH examines a bounded number of entries. The client continues from the id in the reply.
 
 // ChooserWords are the options of XSEARCH and XREDRIVE that choose entries, besides FILTER. Their
 // values are the Args of the op, in this order; a value that is not given is nil.
 var ChooserWords = [...]string{"STREAM", "GROUP", "REASON", "ERROR", "TEXT"}
 
-// Places of ERROR and TEXT in ChooserWords.
+// Indexes of ERROR and TEXT in ChooserWords.
 const (
 	ChooseError = 3
 	ChooseText  = 4
@@ -33,8 +32,8 @@ type origin [4][]byte
 // chooses reports whether op has a FILTER or one of the ChooserWords.
 func chooses(op *machine.Op) bool { return op.Filter != nil || len(op.Args) > 0 }
 
-// redriveNeeds is the OpSpec.Needs of XREDRIVE. The log has only the ids that were chosen, but a
-// leader of release 0.2.0 could not choose them, and one of 0.3.0 lacks some options.
+// redriveNeeds is the OpSpec.Needs of XREDRIVE. The log contains only the chosen ids, but a leader
+// of release 0.2.0 could not choose them, and a leader of 0.3.0 lacks some options.
 func redriveNeeds(op *machine.Op) int {
 	if op.ByCause {
 		return 5
@@ -213,7 +212,7 @@ func (t tally) write(w *resp.Writer, withErrors bool) int {
 	return len(t)
 }
 
-// maxCutTexts is how many names and values of an entry CUT leaves.
+// maxCutTexts is how many names and values of an entry remain with CUT.
 const maxCutTexts = 100
 
 // appendCut writes an entry. If cutBytes is above 0, each name and value is cut to that length,

@@ -11,8 +11,8 @@ import (
 const (
 	// maxLateMS is how late a run may be without counting as missed.
 	maxLateMS = 60_000
-	// missedAtOnce bounds the missed runs of a rule of cron that one step counts, and missedPerStep
-	// says how many of them take as long as an entry.
+	// missedAtOnce bounds how many missed runs of a cron rule one step counts. missedPerStep is how
+	// many of them take as long as one entry.
 	missedAtOnce  = 256
 	missedPerStep = 2
 )
@@ -24,7 +24,8 @@ type calendar struct {
 	zone *cron.Zone
 }
 
-// calendarOf returns the calendar of a timing that XSCHEDULE SET has accepted on some node.
+// calendarOf returns the calendar for a timing. XSCHEDULE SET may have accepted the timing on
+// another node, whose release or time zones differ.
 func calendarOf(m *machine.Machine, key []byte, t stream.Timing) calendar {
 	c := calendar{Timing: t}
 	if t.EveryMS > 0 {
@@ -56,9 +57,9 @@ func (c *calendar) after(ms int64) (next int64) {
 	return next
 }
 
-// follow decides about the run that was due at dueMS. missed counts the runs from that one on that
-// are left out because they are too late. next is the run after them, or after this run if it takes
-// place.
+// follow decides whether the run that was due at dueMS takes place. missed counts the runs,
+// starting with that one, that are skipped because they are too late. next is the run after the
+// skipped ones, or after this run if it takes place.
 func (c *calendar) follow(dueMS, nowMS int64) (next, missed int64) {
 	late := func(ms int64) bool { return ms != 0 && ms < nowMS-maxLateMS }
 	if c.EveryMS > 0 {

@@ -29,8 +29,8 @@ func headline(text []byte) []byte {
 	}
 }
 
-// ErrorCause returns the headline of an error, with # for each word that has a digit or an @.
-// Status codes stay, because they tell causes apart.
+// ErrorCause returns the headline of an error, with each word that contains a digit or an @
+// replaced by #. Status codes stay, because they tell causes apart.
 func ErrorCause(text []byte) []byte {
 	line := headline(CutError(text))
 	cause, before := make([]byte, 0, min(len(line), errorLineBytes)), []byte(nil)

@@ -11,27 +11,28 @@ import (
 )
 
 // Each machine counts the entries that lack a field which an option or a total names. It counts
-// them as they arrive, because DELETEACKED deletes filtered entries at once. The counts are not part
-// of the state. They begin with the newest entries that the stream has.
+// them as they arrive, because DELETEACKED deletes filtered entries at once. The counts are not
+// part of the state. They begin with the newest entries that the stream has.
 
 const (
 	// recentEntries is how many entries in a row must lack a field for a warning.
 	recentEntries = 100
-	// sampleBytes bounds the entries with which a count begins.
+	// sampleBytes bounds the size of the existing entries that a new count examines.
 	sampleBytes = 64 << 10
-	// maxCensuses, maxCounted and maxCensusKey bound the streams of a machine that have counts,
-	// the fields of each, and the bytes of its key.
+	// maxCensuses bounds the streams of a machine that have counts, maxCounted the fields of each
+	// stream, and maxCensusKey the bytes of its key.
 	maxCensuses  = 4096
 	maxCounted   = 32
 	maxCensusKey = 1024
-	// censusIdleMS is the time without entries after which a stream gives way to another one.
+	// censusIdleMS is the time without new entries after which a stream's counts may be evicted for
+	// another stream.
 	censusIdleMS = 60_000
 )
 
 // fieldCount counts the entries of a stream for one path.
 type fieldCount struct {
 	path    field.Path
-	wider   field.Path // finds more than path; empty if no path does
+	wider   field.Path // a path that matches more than path does; empty if there is none
 	seen    int64
 	lacking int64
 	inARow  int64 // newest entries that all lack the field
@@ -76,7 +77,7 @@ func sample(s *stream.Stream, p field.Path, room *field.Room) fieldCount {
 type census struct {
 	counts []fieldCount
 	// added and last are the stream's entries-added and last id at the newest count. If they do not
-	// fit, another stream has taken the key.
+	// match the stream, another stream has taken the key.
 	added  int64
 	last   stream.ID
 	usedMS int64
@@ -89,7 +90,7 @@ func (c *census) find(p field.Path) *fieldCount {
 	return nil
 }
 
-// follow makes c count the fields that are named for o now.
+// follow updates c to count the fields that the options and totals of o name now.
 func (c *census) follow(o *machine.Object, room *field.Room) {
 	before := census{counts: c.counts}
 	c.counts = nil
@@ -139,7 +140,7 @@ func eachPath(visit func(about string, p field.Path), about string, paths ...fie
 	}
 }
 
-// invalidateCensus is called when other fields may be named for o.
+// invalidateCensus is called when the set of fields to count for o may have changed.
 func invalidateCensus(o *machine.Object) { o.Surveyed, o.NamesNoField = false, false }
 
 // streamName names a stream of a machine.
@@ -155,8 +156,8 @@ type censusBook struct {
 	room    field.Room
 }
 
-// hasRoom reports whether b can take another stream. It tries one of the others at random to make
-// room.
+// hasRoom reports whether b can take another stream. If b is full, it tries to evict one stream
+// chosen at random.
 func (b *censusBook) hasRoom(key string, nowMS int64) bool {
 	if len(b.streams) == maxCensuses {
 		for name, c := range b.streams {
@@ -240,8 +241,8 @@ func eachCount(m *machine.Machine, op *machine.Op, o *machine.Object, visit func
 	}
 }
 
-// withoutField returns how many entries lacked the field of op's stream or group that was missing
-// most often.
+// withoutField returns the highest count of entries that lacked a field, among the fields that op's
+// stream or group names.
 func withoutField(m *machine.Machine, op *machine.Op, o *machine.Object) (most int64) {
 	eachCount(m, op, o, func(_ string, n *fieldCount) { most = max(most, n.lacking) })
 	return most

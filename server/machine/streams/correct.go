@@ -62,8 +62,8 @@ func applyXCorrect(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 
 var letterFields = []string{deadStream, deadGroup, deadConsumer, deadID, deadDeliveries, deadReason, deadAt, deadError}
 
-// correctedFields returns the fields that an XCORRECT makes of those of a message. Of fields with
-// the same name, SET changes the last.
+// correctedFields returns the fields of a message after the changes of an XCORRECT. If several
+// fields have the same name, SET changes the last one.
 func correctedFields(op *machine.Op, old [][]byte) ([][]byte, error) {
 	fields, valueAt := slices.Clone(old), map[string]int{}
 	for i := 0; i < len(old); i += 2 {

@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// inCycle says why a total is refused or stopped.
+// inCycle is the reason given when a total is refused or stopped because of a cycle.
 const inCycle = "the results would come back to their own stream in a cycle"
 
 // leadsTo reports whether an entry of the stream `from` makes an entry in the stream `to` without
@@ -15,7 +15,7 @@ func leadsTo(m *machine.Machine, db int, from, to string, nowMS int64) bool {
 	return ways.from(from)
 }
 
-// waysTo answers leadsTo for one destination. It looks at a stream that leads elsewhere only once.
+// waysTo answers leadsTo for one destination. It visits each stream that leads elsewhere only once.
 type waysTo struct {
 	m     *machine.Machine
 	db    int

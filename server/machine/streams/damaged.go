@@ -6,8 +6,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Only a node knows which of its files are damaged. So the executor lists the parts in the op: an
-// id in each bundle, and the number of the block, or a negative number for the whole bundle.
+// Only a node knows which of its files are damaged. So the executor lists the parts in the op: for
+// each part an id in its bundle, and the number of the block, or a negative number for the whole
+// bundle.
 
 var damagedDropRow = machine.OpSpec{
 	Name: "XDAMAGED DROP", Apply: applyXDamagedDrop, Since: machine.BundleLevel,
@@ -18,7 +19,7 @@ var damagedDropRow = machine.OpSpec{
 
 // damagedPart is a part that an op lists, with its live entries.
 type damagedPart struct {
-	at          int // in the op's lists
+	at          int // index in the op's lists
 	first, last stream.ID
 	entries     int64
 }
@@ -92,8 +93,8 @@ func applyXDamagedDrop(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	return machine.Changed
 }
 
-// AddResult adds the result of a logged XACKADD whose entry a repair has given up. It reports
-// whether the stream has taken the result.
+// AddResult adds the result of a logged XACKADD whose acknowledged entry was lost in a repair. It
+// reports whether the stream has accepted the result.
 func AddResult(m *machine.Machine, op *machine.Op) bool {
 	add := resultOf(op)
 	return m.Apply(&add, nil)&machine.Refused == 0

@@ -54,7 +54,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 		l.trouble("'" + p.ID.String() + "' is a dead letter already. XGROUP CFGSET key group DLQ key names a stream for it")
 		return false
 	}
-	key, to, ok := l.grave()
+	key, to, ok := l.letterStream()
 	if !ok {
 		return false
 	}
@@ -84,9 +84,9 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	return true
 }
 
-// grave returns the key of the dead-letter stream and the stream, which is nil if it does not exist
-// yet. ok is false if that key cannot take dead letters.
-func (l *lifeOf) grave() (key []byte, to *machine.Object, ok bool) {
+// letterStream returns the key of the dead-letter stream and the stream, which is nil if it does
+// not exist yet. ok is false if that key cannot take dead letters.
+func (l *lifeOf) letterStream() (key []byte, to *machine.Object, ok bool) {
 	key = []byte(l.rules.DeadLetterKey(string(l.key)))
 	if !l.rules.OtherSlot && machine.Slot(key) != machine.Slot(l.key) {
 		l.trouble("'" + string(key) + "' may be in another shard. XGROUP CFGSET key group DLQ key names another stream")
@@ -144,8 +144,8 @@ func checkDeadLetters(m *machine.Machine, op *machine.Op) error {
 	return nil
 }
 
-// noGrave returns why the stream at key cannot take dead letters, "" if it can. The key need not
-// exist.
+// noGrave returns why the stream at key cannot take dead letters, "" if it can. The key need
+// not exist.
 func noGrave(m *machine.Machine, op *machine.Op, key []byte) string {
 	o := m.UnexpiredAt(op.DB, key, op.AtMS)
 	switch {
@@ -207,8 +207,8 @@ func letterAt(c *stream.Cursor) (letter deadLetter, ok bool) {
 	return letter, letter.stream != nil
 }
 
-// circles reports whether an entry has come from the stream at key by expiring, once or many times.
-// If it expired back into that stream, it would go round and grow for ever.
+// circles reports whether an entry came from the stream at key by expiring, directly or through
+// other streams. If it expired back into that stream, it would loop and grow for ever.
 func circles(fields [][]byte, key []byte) bool {
 	for {
 		letter := readDeadLetter(fields)

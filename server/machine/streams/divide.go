@@ -61,7 +61,7 @@ func answerEach(rest int64) func(*machine.Pieces, *resp.Writer) machine.Result {
 	}
 }
 
-// always is the PieceSpec.Many for commands whose cost cannot be predicted.
+// always is the PieceSpec.Many of commands whose cost cannot be predicted. It returns true.
 func always(*machine.Machine, *machine.Op, int64) bool { return true }
 
 // manyListed reports whether an XPENDING lists so many entries that it is divided. A list of all

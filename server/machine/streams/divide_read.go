@@ -142,7 +142,7 @@ func tookDelivery(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mac
 	if p.Whole().IDs[p.At] != stream.MaxID {
 		d.after = scratchOf(m).lastRead
 	}
-	// With COUNT, a filter searches on only while the reply would be empty.
+	// With COUNT, a filter continues its search only while nothing has been delivered.
 	searches := scratchOf(m).searching && (p.N == 0 || p.Whole().N[machine.ReadCount] <= 0)
 	if n < p.Piece.N[machine.ReadCount] && !searches || d.left <= 0 {
 		p.At, d.open = p.At+1, false

@@ -20,7 +20,8 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return 0
 	}
 	if ms := o.DeadlineMS(); op.Known > 0 && ms != 0 && ms <= op.AtMS && !op.Corrects() {
-		// The key is about to be removed. Nodes below feature level 4 can crash at work on it.
+		// The key is about to be removed. Nodes below feature level 4 can crash in timed work on
+		// it.
 		m.Reschedule(o, op.AtMS+1)
 		w.Int(0)
 		return 0
@@ -38,7 +39,8 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	if ms, ok := starves(op, o); ok && op.Corrects() {
 		arrivedMS, starved, limit = ms, true, n+limit
 	}
-	n += closeWindows(m, op, o, arrivedMS, limit-n) // only after all delayed entries, which may count in them
+	// Windows close only after all delayed entries have arrived, because those may count in them.
+	n += closeWindows(m, op, o, arrivedMS, limit-n)
 	if n >= limit && (o.Rules != nil || o.Groups.Ruled()) && totalsDue(o) <= op.AtMS-OverloadMS && op.Corrects() {
 		starved, limit = true, n+op.N[machine.DueLimit]
 	}
@@ -148,7 +150,7 @@ func awaits(o *machine.Object) (found bool) {
 	}
 	if o.Groups.Ruled() {
 		o.Groups.Ascend(func(g *groups.Group) bool {
-			found = holds(g)
+			found = hasRunningTimeout(g)
 			return !found
 		})
 	}
@@ -158,14 +160,14 @@ func awaits(o *machine.Object) (found bool) {
 // resume extends the deliveries of o by awayMS, the length of a downtime that ended at nowMS.
 func resume(o *machine.Object, nowMS, awayMS int64) {
 	if o.Groups.Ruled() {
-		var holding [][]byte
+		var timed [][]byte
 		o.Groups.Ascend(func(g *groups.Group) bool {
-			if holds(g) {
-				holding = append(holding, g.Name())
+			if hasRunningTimeout(g) {
+				timed = append(timed, g.Name())
 			}
 			return true
 		})
-		for _, name := range holding {
+		for _, name := range timed {
 			o.Groups.Get(name).Restart(nowMS, awayMS)
 		}
 	}
@@ -174,8 +176,9 @@ func resume(o *machine.Object, nowMS, awayMS int64) {
 	}
 }
 
-// holds reports whether a time runs for a consumer of g: the VISIBILITY of an entry, or SINGLE.
-func holds(g *groups.Group) bool {
+// hasRunningTimeout reports whether a timeout runs for a consumer of g: the VISIBILITY of an entry,
+// or SINGLE.
+func hasRunningTimeout(g *groups.Group) bool {
 	r := g.Rules()
 	if r == nil {
 		return false

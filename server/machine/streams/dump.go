@@ -76,7 +76,7 @@ func joinStream(m *machine.Machine, o *machine.Object, v *rdb.Value) error {
 	govern(m, o)
 	if o.Rules != nil {
 		letGo(o)
-		m.Reschedule(o, machine.Never) // settle finds out anew when something is due
+		m.Reschedule(o, machine.Never) // settle computes the due time again
 	}
 	return nil
 }

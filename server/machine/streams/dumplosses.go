@@ -11,7 +11,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// DumpLosses names the parts of a stream that Redis's payloads have no room for.
+// DumpLosses names the parts of a stream that a DUMP payload of Redis cannot represent.
 func DumpLosses(o *machine.Object) (losses []string) {
 	note := func(has bool, text string) {
 		if has {

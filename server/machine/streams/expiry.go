@@ -13,7 +13,7 @@ import (
 // passed since the time in its id. The entry is then deleted, and each group that still waited for
 // it counts it or makes a dead letter of it.
 //
-// An entry that a consumer holds stays in the stream, marked as expired: the consumer may finish,
+// An entry that a consumer owns stays in the stream, marked as expired: the consumer may finish,
 // and a failure may need the data for a dead letter. No group delivers a marked entry.
 
 // expiryDue returns when expire has something to do, or an earlier time that is after nowMS. It
@@ -111,8 +111,8 @@ func takeAged(dst []stream.ID, o *machine.Object, nowMS int64, most int) (_ []st
 	return dst, others
 }
 
-// expireEntry takes an entry from the groups that wait for it, and deletes it unless a group keeps
-// it. again is true for an entry that was kept before.
+// expireEntry removes an entry from the groups that wait for it, and deletes it unless a group
+// keeps it. again is true for an entry that was kept before.
 func expireEntry(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, id stream.ID, again bool) {
 	if !again {
 		o.Stream.Counters().Expired++
@@ -191,7 +191,7 @@ func deadlineOf(o *machine.Object, id stream.ID) (ms int64, ok bool) {
 	return timeOf(id) + o.Rules.TTLMS, true
 }
 
-// lasting returns the terms of an entry that must not expire by the TTL of o.
+// lasting returns the terms that exempt an entry from the TTL of o.
 func lasting(rules *policy.StreamRules) (t stream.Terms) {
 	if rules != nil && rules.TTLMS > 0 {
 		t.DeadlineMS = stream.Forever

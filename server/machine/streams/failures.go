@@ -15,8 +15,8 @@ const errorLineBytes = 200
 // CutError returns the part of an error that a group keeps.
 func CutError(text []byte) []byte { return cutText(text, groups.MaxErrorBytes) }
 
-// ErrorLine returns the line by which errors are counted and chosen: the beginning of the first one
-// that is not blank.
+// ErrorLine returns the beginning of the first non-blank line of an error. Errors are counted and
+// selected by this line.
 func ErrorLine(text []byte) []byte {
 	line, _, _ := bytes.Cut(cutText(bytes.TrimSpace(text), errorLineBytes), []byte("\n"))
 	return bytes.TrimSpace(line)
@@ -35,7 +35,7 @@ func cutText(text []byte, n int) []byte {
 	return text[:n]
 }
 
-// giveBackFailed is giveBack with an error.
+// giveBackFailed stores the worker's error with p, and then calls giveBack.
 func (l *lifeOf) giveBackFailed(p groups.Pending, failure string) {
 	l.g.SetError(p.ID, failure)
 	l.giveBack(l.op, p)

@@ -44,7 +44,8 @@ func readFieldTime(op *machine.Op, name string, value []byte) (t fieldTime, err 
 // TimeForm is the end of the error for a date without a clock or a zone.
 const TimeForm = "a time needs its zone, as in 2030-12-31T23:59:00Z or 2030-12-31T23:59:00+01:00"
 
-// end returns the time that t stands for if it counts from fromMS. That is never before fromMS.
+// end returns t as a Unix time, with a duration counted from fromMS. The result is never before
+// fromMS.
 func (t fieldTime) end(fromMS int64) int64 {
 	if t.absolute {
 		return max(min(t.ms, stream.Forever), fromMS)

@@ -15,7 +15,7 @@ type Figures struct {
 	Entries, Delayed int64
 	Added            int64 // entries added since the stream was created, as in XINFO STREAM
 	SizeBytes        int64 // memory of the stream with its groups
-	DiskBytes        int64 // of the entries in bundles, uncompressed
+	DiskBytes        int64 // uncompressed size of the entries in bundles
 	TraceBytes       int64 // size of the history
 	First            stream.ID
 	Counters         stream.Counters
@@ -31,11 +31,11 @@ type GroupFigures struct {
 	Retries   int64 // pending entries that wait to be delivered again
 	Nacked    int64 // pending entries that were given back and have no consumer
 	Stuck     int64 // retries whose dead letters no stream can take
-	OldestMS  int64 // delivery time of the entry held longest; 0: none is held
+	OldestMS  int64 // delivery time of the oldest entry that a consumer owns; 0: none
 	Counters  groups.Counters
 	Paused    bool
-	// WaitingMS is the time in the id of the oldest unread entry, if held entries can keep a key of
-	// the group waiting. It is 0 otherwise, and in a paused group.
+	// WaitingMS is the time in the id of the oldest unread entry, if entries that consumers own can
+	// keep a key of the group waiting. It is 0 otherwise, and in a paused group.
 	WaitingMS int64
 	Timings   *Timings
 }
@@ -108,8 +108,8 @@ func maxBehind(o *machine.Object, count int) []*groups.Group {
 	return list
 }
 
-// Figures about many streams must not fail for one block, and metrics do not wait for the disk. So
-// the next two functions guess if a block is missing.
+// Figures about many streams must not fail because of one block, and metrics do not wait for the
+// disk. So the next two functions return an estimate if a block is missing.
 
 // groupBacklog is Group.Backlog.
 func groupBacklog(s *stream.Stream, g *groups.Group) (b groups.Backlog, exact bool) {

@@ -10,7 +10,7 @@ import (
 )
 
 // A group with FILTER counts the entries that do not match as read and acknowledged (package
-// groups). This file does what follows from that for the stream.
+// groups). This file applies the consequences to the stream.
 
 // sift lets the groups with a filter look at the entry that was just appended to o.
 func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
@@ -34,7 +34,7 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 	})
 	x.sifter.Level = nil
 	m.Spend(x.sifter.TakeSteps())
-	if kept && len(x.unwanted) == 1 && x.unwanted[0] == newest { // no need to ask who needs it
+	if kept && len(x.unwanted) == 1 && x.unwanted[0] == newest { // the groups need not be checked
 		m.Event(at.DB, 't', "xfiltered", key)
 		return
 	}
@@ -65,7 +65,7 @@ func dropFiltered(m *machine.Machine, db int, key []byte, o *machine.Object, ids
 	}
 	m.Event(db, 't', "xfiltered", key)
 	if !o.Surveyed {
-		censusOf(m, db, o) // while the entries are there
+		censusOf(m, db, o) // count before the entries are removed
 	}
 	length := o.Stream.Len()
 	for _, id := range ids {

@@ -14,7 +14,7 @@ import (
 // paused reports whether `>` delivers nothing in g.
 func paused(g *groups.Group) bool { return g.Rules() != nil && g.Rules().Paused }
 
-// dealt delivers the entries that the flow chooses.
+// dealt delivers the entries that the group's flow chooses.
 func (d *delivery) dealt() (n int) {
 	deal, held := &scratchOf(d.life.m).dealer, d.op.Flags&machine.ReadNoAck == 0
 	last := d.g.LastID()
@@ -81,8 +81,9 @@ func (d *delivery) write(c *stream.Cursor, idleMS, count int64) bool {
 	return true
 }
 
-// lastMoved is called after the flow of g may have moved the group's last-delivered-id on from
-// `before`. Entries in between may have been acknowledged long ago, so TRIMMODE ACKED looks again.
+// lastMoved is called after the flow of g may have advanced the group's last-delivered-id from
+// `before`. Entries in between may have been acknowledged long ago, so TRIMMODE ACKED has to check
+// them again.
 func lastMoved(o *machine.Object, g *groups.Group, before stream.ID) {
 	if o.Rules != nil && o.Rules.TrimMode == policy.Acked && g.LastID() != before {
 		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, before)
@@ -100,8 +101,8 @@ func (l *lifeOf) catchUp(steps *int) (changed bool) {
 	return l.g.Lapse(l.op.AtMS) || changed
 }
 
-// regulate makes the flow of g follow the rules that were just put in force. `before` has the rules
-// until now. It reports whether readers may get more entries than before.
+// regulate updates the flow of g for the rules that were just put in force. `before` has the
+// previous rules. It reports whether readers may get more entries than before.
 func regulate(m *machine.Machine, o *machine.Object, g *groups.Group, before *policy.GroupRules) (more bool) {
 	var was policy.GroupRules
 	if before != nil {
@@ -131,8 +132,8 @@ func deleteEntry(m *machine.Machine, o *machine.Object, id stream.ID, why stream
 	return true
 }
 
-// trimmed returns what observers hear when the oldest entries of o were removed. A flow no longer
-// counts these entries as held, so readers may get others.
+// trimmed returns the change to report to observers after the oldest entries of o were removed.
+// These entries no longer count against the limits of a flow, so readers may get others.
 func trimmed(o *machine.Object) machine.Change {
 	if o.Groups.Flows() {
 		return machine.Dirty | machine.Ready
@@ -141,7 +142,7 @@ func trimmed(o *machine.Object) machine.Change {
 }
 
 // heardFrom notes that a client has acknowledged or given back the entry id. If the active consumer
-// of SINGLE holds the entry, that counts as a request of the consumer.
+// of SINGLE owns the entry, that counts as a request of the consumer.
 func (l *lifeOf) heardFrom(id stream.ID) {
 	if l.rules == nil || l.rules.Flow.SingleMS == 0 {
 		return

@@ -9,12 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// NOCASE compares folded texts. Folding makes letters small and writes ß as ss. It also reads
-// \u00fc as ü, because many encoders of JSON write all letters beyond ASCII that way.
+// NOCASE compares folded texts. Folding converts letters to lower case and writes ß as ss. It also
+// reads \u00fc as ü, because many encoders of JSON write all letters beyond ASCII that way.
 
 const (
 	foldWindow    = 16 << 10 // bytes of a value that are folded at a time
-	foldedPerStep = 128      // bytes
+	foldedPerStep = 128      // in bytes
 )
 
 // Fold returns the form of a text that NOCASE searches for.
@@ -36,7 +36,7 @@ func appendFolded(dst, text []byte, most int) (folded, rest []byte) {
 		}
 		r, n := firstRune(text[i:])
 		switch r = unicode.ToLower(unicode.ToUpper(r)); {
-		case n == 1: // a backslash, or a byte that is no text
+		case n == 1: // a backslash, or invalid UTF-8
 			dst = append(dst, text[i])
 		case r == 'ß':
 			dst = append(dst, "ss"...)

@@ -26,8 +26,8 @@ func noteIn(m *machine.Machine, o *machine.Object, g *groups.Group, e stream.Eve
 	}
 }
 
-// noteRedriven records that XREDRIVE has taken a dead letter. id is the letter, its original, or the
-// entry that replaces the original.
+// noteRedriven records that XREDRIVE has taken a dead letter. id is the letter, its original, or
+// the entry that replaces the original.
 func noteRedriven(m *machine.Machine, o *machine.Object, id stream.ID, letter deadLetter) {
 	if h := o.Stream.History(); h != nil {
 		h.Append(&stream.Record{MS: m.AtMS(), Event: stream.Redriven, ID: id, Group: letter.group})
@@ -81,7 +81,7 @@ func trimEntries(m *machine.Machine, o *machine.Object, t stream.Trim) (n int64)
 	return n
 }
 
-// followTrace begins or ends the history of o, as its rules ask.
+// followTrace starts or stops the history of o according to its rules.
 func followTrace(m *machine.Machine, o *machine.Object) {
 	if o.Rules != nil && o.Rules.TraceMS > 0 {
 		o.Stream.BeginHistory(m.AtMS())
@@ -122,7 +122,7 @@ func historySince(o *machine.Object, nowMS int64) int64 {
 	return 0
 }
 
-// eventWords are the events in the words of XTRACE.
+// eventWords are the names of the events in the reply of XTRACE.
 var eventWords = [...]string{
 	stream.Added: traceAdded, stream.Expired: traceExpired, stream.Trimmed: "trimmed", stream.TrimmedRange: "trimmed", stream.Deleted: traceRemoved,
 	stream.Replaced: "replaced", stream.Delivered: traceDelivered, stream.Claimed: "claimed", stream.TimedOut: "timeout", stream.Nacked: traceNack,

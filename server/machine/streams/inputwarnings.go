@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// inputWarnings is the part of warningsAt about paths, filters, durations and rules of cron.
+// inputWarnings is the part of warningsAt about paths, filters, durations and cron rules.
 func inputWarnings(m *machine.Machine, op *machine.Op, settings []policy.Setting) (list []policy.Warning) {
 	for _, s := range settings {
 		list = append(list, s.Warnings()...)
@@ -70,8 +70,8 @@ func NewWarnings(m *machine.Machine, op *machine.Op) (list []policy.Warning) {
 	})
 }
 
-// EachStoredWarning visits the warnings about the texts that the streams among the first `keys` keys
-// of each database store. group is nil for a warning about a stream.
+// EachStoredWarning visits the warnings about the texts that the streams among the first `keys`
+// keys of each database store. group is nil for a warning about a stream.
 func EachStoredWarning(m *machine.Machine, keys int, visit func(key string, group []byte, x policy.Warning)) {
 	for db := range m.Databases() {
 		m.ReadStreams(db, 0, keys, func(o *machine.Object) {

@@ -11,9 +11,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The pattern of a queue's policy often matches the queue's dead-letter stream too. Its TTL spares
-// the letters, because many of them are there for having expired. Its other limits apply, and the
-// letters that they remove count as lost.
+// The pattern of a queue's policy often matches the queue's dead-letter stream too. The policy's
+// TTL does not apply to the dead letters, because many of them are there for having expired. Its
+// other limits apply, and the letters that they remove count as lost.
 
 // ttlOf returns the TTL that the stream o gives to its entry id, 0 for none. spared is true if the
 // entry is a dead letter, and the TTL in force for o comes from a policy of the letter's queue.
@@ -30,8 +30,8 @@ func ttlOf(m *machine.Machine, o *machine.Object, id stream.ID) (ms int64, spare
 	return o.Rules.TTLMS, false
 }
 
-// spare reports whether the entry id of o stays although its time is over. If a policy for the dead
-// letters has a TTL too, the entry gets that deadline.
+// spare reports whether the entry id of o is exempt from the TTL although its time is over. If a
+// policy for the dead-letter stream has a TTL too, the entry gets that deadline.
 func spare(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) bool {
 	ms, spared := ttlOf(m, o, id)
 	if !spared || ms > 0 && timeOf(id)+ms <= op.AtMS || !op.Corrects() {
@@ -43,13 +43,14 @@ func spare(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) 
 	return true
 }
 
-// spareNew is spare for a new entry whose id is ahead of the clock. The TTL would give it a deadline
-// of its own, which would outlast the queue's policy.
+// spareNew is spare for a new entry whose id is ahead of the clock. The TTL would give it a
+// deadline of its own, which would outlast the queue's policy.
 func spareNew(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) bool {
 	return streamDeadline(o, id, op.AtMS) != 0 && spare(m, op, o, id)
 }
 
-// reviewSpared makes the TTL of o look at the spared letters again, because options have changed.
+// reviewSpared makes the TTL of o check the exempt dead letters again, because options have
+// changed.
 func reviewSpared(o *machine.Object) {
 	if s := o.Stream; s.Bundled() { // counting the letters would read blocks
 		if s.FirstID().Less(s.AgedFrom()) {
@@ -60,8 +61,9 @@ func reviewSpared(o *machine.Object) {
 	}
 }
 
-// lostLetters counts the dead letters that no group of o has read or waits for, among the first n
-// entries from an id on. Entries that a group waits for count as lost in any stream.
+// lostLetters counts, among the first n entries from an id on, the dead letters that no group of o
+// has read or waits for. Entries that a group waits for are counted as lost elsewhere, as in any
+// stream.
 func lostLetters(op *machine.Op, o *machine.Object, from stream.ID, n int64) (lost int64) {
 	var c stream.Cursor
 	for c.Start(o.Stream, from, stream.MaxID); n > 0 && c.Next(); n-- {

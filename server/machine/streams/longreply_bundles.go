@@ -11,8 +11,9 @@ import (
 // and the few matches of a filter, are not worth a second read.
 const maxCopied, maxCopiedInPiece = 1 << 20, 4 << 10
 
-// holdsEnough reports whether the bundled entry under c should stay out of w.
-func holdsEnough(w *resp.Writer, c *stream.Cursor) bool {
+// shouldDefer reports whether the bundled entry under c should be read later, when the reply is
+// sent, instead of being copied to w.
+func shouldDefer(w *resp.Writer, c *stream.Cursor) bool {
 	if w.Piece == 1 { // the Writer of one piece of a command, which is kept until the last piece
 		return w.Len() >= maxCopiedInPiece || keepsBlock(w, c)
 	}
@@ -33,13 +34,14 @@ type lateEntry struct {
 
 // lateRest is a run of delivered entries that are read again when the client takes them.
 type lateRest struct {
-	find    finder // over an image
+	find    finder // reads an image of the stream
 	entries []lateEntry
 	form    entryForm
 }
 
-// putOffBundled puts off the bundled entry under c if the reply is long, and reports whether it has.
-// An op adds no entries to bundles, so the image for the first entry of a run has the others too.
+// putOffBundled defers the bundled entry under c if the reply is long, and reports whether it did.
+// An op adds no entries to bundles, so the image made for the first entry of a run contains the
+// others too.
 func putOffBundled(w *resp.Writer, c *stream.Cursor, form *entryForm, idleMS, count int64) bool {
 	if w == nil {
 		return false
@@ -49,7 +51,7 @@ func putOffBundled(w *resp.Writer, c *stream.Cursor, form *entryForm, idleMS, co
 		rest, _ = w.Gaps[n-1].Rest.(*lateRest)
 	}
 	if rest == nil {
-		if !holdsEnough(w, c) {
+		if !shouldDefer(w, c) {
 			return false
 		}
 		kept := *c

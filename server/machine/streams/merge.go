@@ -42,7 +42,7 @@ func mergeStream(m *machine.Machine, o *machine.Object, v *rdb.Value, sameTo str
 	o.Stream.FreeNamesUpTo(readTo)
 	letGo(o)
 	invalidateCensus(o)
-	m.Reschedule(o, machine.Never) // settle finds out anew when something is due
+	m.Reschedule(o, machine.Never) // settle computes the due time again
 	return nil
 }
 
@@ -68,9 +68,10 @@ func mergeProducers(m *machine.Machine, own, older *stream.Idempotency) {
 	*own = *all
 }
 
-// mergeGroup gives a group of o the unfinished entries of its older form. If that has an
-// entries-read, all of them are pending, and the group keeps its position beyond end, the LastID of
-// the older stream. Otherwise it goes back to its old position.
+// mergeGroup adds the unfinished entries of a group of the older stream to the same group of o. If
+// the older group has an entries-read, all its unfinished entries are pending, and the group keeps
+// its position beyond `end`, the LastID of the older stream. Otherwise the group goes back to its
+// old position.
 func mergeGroup(m *machine.Machine, o *machine.Object, from *groups.Group, end stream.ID) {
 	g := o.Groups.Get(from.Name())
 	switch {

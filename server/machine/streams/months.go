@@ -17,8 +17,8 @@ import (
 // ageLimits are the options whose durations delete entries.
 var ageLimits = []policy.Option{policy.MaxAge, policy.TTL, policy.GroupIdle}
 
-// DoubtfulLimits returns the values of op.Minutes that may delete entries. It leaves out those that
-// the policy of op has already.
+// DoubtfulLimits returns the values of op.Minutes that may delete entries. It omits the values that
+// the policy of op already has.
 func DoubtfulLimits(op *machine.Op, policies policy.List) (list []policy.Minutes) {
 	if !op.Kind.Has(machine.SetsOptions) {
 		return nil
@@ -104,8 +104,8 @@ func deletesAtOnce(o *machine.Object, option policy.Option, before, after *polic
 // maxTried bounds the entries that anyUpTo looks at.
 const maxTried = 10_000
 
-// anyUpTo reports whether goes is true for an entry between an id and a time. It also reports true
-// if there are too many entries to tell.
+// anyUpTo reports whether the function `goes` returns true for an entry between an id and a time.
+// It also reports true if there are too many entries to check.
 func anyUpTo(s *stream.Stream, from stream.ID, toMS int64, goes func(stream.ID) bool) bool {
 	c := s.Scan(from, stream.ID{MS: uint64(toMS), Seq: stream.MaxID.Seq})
 	for tried := 0; c.Next(); tried++ {

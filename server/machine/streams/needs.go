@@ -7,11 +7,11 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The most frequent ops tell beforehand which blocks they read, so that they need no savepoint.
-// Each function knows a few simple cases. A wrong answer costs a stall, which the tests with tiny
-// bundles report.
+// The most frequent ops predict which blocks they will read, so that they need no savepoint. Each
+// function here covers a few simple cases. A wrong prediction costs a stall, which the tests with
+// tiny bundles report.
 
-// maxTrimmedAhead bounds the entries of a trim whose needs are found by looking at them.
+// maxTrimmedAhead bounds the entries that are examined to predict the reads of a trim.
 const maxTrimmedAhead = 256
 
 // needsOf implements machine.StreamSpec.Needs.
@@ -77,7 +77,8 @@ func addNeeds(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS int64
 	return machine.NeedsNothing
 }
 
-// prefetchTrim reads what the trim of an XADD will read, and reports whether that is all.
+// prefetchTrim reads the entries that the trim of an XADD will read. It reports whether the trim
+// reads no others.
 func prefetchTrim(m *machine.Machine, op *machine.Op, s *stream.Stream) bool {
 	t := stream.Trim{MaxLen: max(op.N[machine.TrimLength]-1, 0), Approx: op.Flags&machine.TrimApprox != 0, Limit: trimLimit(m, op)}
 	if op.Flags&machine.TrimMinID != 0 {

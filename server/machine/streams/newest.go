@@ -5,8 +5,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// newestEntry has the values that paths have found in the entry that was appended last. Filters,
-// keys, totals and the census share them.
+// newestEntry caches the values that paths have found in the last appended entry. Filters, keys,
+// totals and the census share them.
 type newestEntry struct {
 	of   *machine.Object
 	memo field.Memo

@@ -14,7 +14,7 @@ type Overview struct {
 	Most int // how many streams Behind returns at most
 
 	ranking machine.Ranking
-	db      int // of the step under way
+	db      int // database of the step under way
 	top     backlogHeap
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// What the next entry of a key waits for, in the words of XGROUP KEYS.
+// Reasons why the next entry of a key waits, as XGROUP KEYS shows them.
 const (
 	waitsHeld     = "held"
 	waitsRate     = "rate"
@@ -25,15 +25,15 @@ const (
 // untilActed is the time that XGROUP KEYS shows if waiting alone does not help.
 const untilActed = -1
 
-// keyRow has the entries of one key in a group.
+// keyRow sums up the entries of one key in a group.
 type keyRow struct {
 	key     flow.Key
-	oldest  stream.ID // the key's oldest entry, which has its name
+	oldest  stream.ID // the key's oldest entry, from which its name is read
 	held    int64
 	unread  int64
-	back    int64 // pending entries that are not held
-	firstMS int64 // when the one of them with the lowest id is due, or flow.Never
-	soonMS  int64 // when any of them is due, or flow.Never
+	back    int64 // pending entries that no consumer owns
+	firstMS int64 // when the unowned entry with the lowest id is due, or flow.Never
+	soonMS  int64 // when the first unowned entry is due, or flow.Never
 }
 
 func (r *keyRow) waiting() int64 { return r.unread + r.back }
@@ -44,12 +44,12 @@ type keyCensus struct {
 	g     *groups.Group
 	rules policy.GroupRules
 	nowMS int64
-	most  int      // rows of the reply
+	most  int      // maximum number of rows in the reply
 	only  flow.Key // with KEY: the key to show; else NoKey
 
 	keys flow.KeyReader
 	rows map[flow.Key]*keyRow
-	held int64 // entries of all keys
+	held int64 // entries of all keys that consumers own
 }
 
 func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64) *keyCensus {
@@ -98,7 +98,7 @@ func (c *keyCensus) answer() func(*resp.Writer) {
 	lines := make([]line, min(len(rows), c.most))
 	for i := range lines {
 		r := rows[i]
-		ms, reason := c.wait(r)
+		ms, reason := c.nextWait(r)
 		lines[i] = line{c.nameOf(r), r.held, r.waiting(), ms, reason}
 	}
 	return func(w *resp.Writer) {
@@ -188,7 +188,8 @@ func (c *keyCensus) countPending() {
 	}
 }
 
-// countUnread takes the counts of the flow where it has them, and reads the other entries.
+// countUnread counts the unread entries by key. It uses the flow's counts where they exist, and
+// reads the other entries.
 func (c *keyCensus) countUnread() {
 	from, any := c.g.OldestUnread(c.s)
 	if !any {
@@ -211,8 +212,8 @@ func (c *keyCensus) countUnread() {
 	}
 }
 
-// wait returns how long the next entry of a key waits, and for what.
-func (c *keyCensus) wait(r *keyRow) (ms int64, reason string) {
+// nextWait returns how long the next entry of a key has to wait, and why.
+func (c *keyCensus) nextWait(r *keyRow) (ms int64, reason string) {
 	f, rules := c.g.Flow(), &c.rules.Flow
 	dueMS := c.nowMS
 	if rules.Order && r.key != flow.NoKey && r.back > 0 {

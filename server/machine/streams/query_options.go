@@ -82,8 +82,8 @@ func infoMissing(w *resp.Writer, lacks []policy.Lack) {
 }
 
 // infoSettings begins a map for the options in force and `more` other pairs. It writes the options
-// of release 0.2.0, and returns the others. The caller writes those after its counters, so that
-// all pairs of that release keep their places.
+// of release 0.2.0, and returns the others. The caller writes those after its counters, so that all
+// pairs of that release keep their positions.
 func infoSettings(w *resp.Writer, settings []policy.Setting, more int) (later []policy.Setting) {
 	w.Map(len(settings) + more)
 	if first := slices.IndexFunc(settings, func(s policy.Setting) bool { return s.Option.Row().Since > 2 }); first >= 0 {

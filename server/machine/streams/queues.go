@@ -31,7 +31,8 @@ type queueFigures struct {
 	rank  machine.Rank       // by the figure that TROUBLE or DELAYED asks for, then left, then delayed
 }
 
-// Troubles has what can be wrong with a queue, the worst last. The first means that nothing is.
+// Troubles lists the problems that a queue can have, the worst last. The first item means no
+// problem.
 var Troubles = [...]string{"", "paused", "late", "no-consumers", "dead-letters", "dead-letters-waiting", "on-hold"}
 
 // An unfinished entry of this age makes its queue late. A queue without consumers is in trouble
@@ -79,7 +80,7 @@ func warningOf(b *groups.Backlog) string {
 	return ""
 }
 
-// severity ranks an index in Troubles. A warning counts like the least trouble.
+// severity returns the rank for an index in Troubles. A warning ranks like the mildest trouble.
 func severity(trouble int, warning string) int64 { return int64(max(trouble, min(len(warning), 1))) }
 
 // left returns how many entries still have to be done.

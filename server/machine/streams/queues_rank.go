@@ -16,7 +16,7 @@ import (
 // workLeft returns an upper bound for queueFigures.left.
 func workLeft(b *groups.Backlog) int64 { return b.Unread + b.Pending + b.DeadLetters }
 
-// outlookOf returns how the trouble of a group develops while the group does not change.
+// outlookOf predicts how the trouble of a group grows if the group does not change.
 func outlookOf(b *groups.Backlog) machine.Outlook {
 	now, addedMS := severity(troubleOf(b, 0), warningOf(b)), timeOf(b.Oldest)
 	later := severity(troubleOf(b, lateMS), warningOf(b))
@@ -74,7 +74,7 @@ func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer
 	return r.written
 }
 
-// rank returns the rank of a queue, and until when it holds.
+// rank returns the rank of a queue, and until when that rank is valid.
 func (r *queueRanker) rank(key string, left, delayed int64, outlook machine.Outlook) (rank machine.Rank, untilMS int64) {
 	first, untilMS := int64(0), int64(machine.Never)
 	if r.byTrouble {

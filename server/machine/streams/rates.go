@@ -30,7 +30,7 @@ type queueName struct {
 	grouped    bool
 }
 
-// queueRates is the memory of one queue.
+// queueRates is the rate history of one queue.
 type queueRates struct {
 	steps   [len(rateNames)][rateSteps]uint32 // a ring for each counter
 	taken   int                               // number of steps that were ever written
@@ -101,7 +101,7 @@ func TakeRates(m *machine.Machine, nowMS int64) int {
 	return len(b.queues)
 }
 
-// findMore gives rates to further queues while there is room.
+// findMore starts to record the rates of further queues while there is room.
 func (b *rateBook) findMore(m *machine.Machine) {
 	for range min(m.Databases(), rateWalkKeys) {
 		if b.db %= m.Databases(); m.Len(b.db) > 0 {
@@ -132,8 +132,8 @@ func (b *rateBook) findMore(m *machine.Machine) {
 	}
 }
 
-// begin gives rates to a queue. If there is no room, the queue that was not asked for longest loses
-// its rates.
+// begin starts to record the rates of a queue. If there is no room, it evicts the queue that was
+// queried least recently.
 func (b *rateBook) begin(m *machine.Machine, name queueName) *queueRates {
 	if b.queues == nil {
 		b.queues = map[queueName]*queueRates{}

@@ -16,12 +16,14 @@ import (
 // acknowledgement also replays after ops were salvaged or skipped, when reads get other receipts.
 
 // newReceipt returns the receipt of all deliveries of op. The count of ops outlives any group or
-// key. The time tells ops apart if a crash has lost the end of the log, or a key has changed shards.
+// key. The time tells ops apart if a crash has lost the end of the log, or a key has changed
+// shards.
 func newReceipt(m *machine.Machine, op *machine.Op) groups.Receipt {
 	return groups.Receipt{AtMS: op.AtMS, Serial: int64(m.Ops()) + 1}
 }
 
-// issue gives the entry id, which was just delivered, a receipt if the reader wants one.
+// issue assigns a receipt to the entry id, which was just delivered, if the reader has asked for
+// receipts.
 func (d *delivery) issue(id stream.ID) {
 	if d.form.hasReceipt() {
 		d.g.SetReceipt(id, d.form.receipt)

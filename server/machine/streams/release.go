@@ -78,7 +78,7 @@ func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 	}
 }
 
-// release does what the rules ask for if no group needs the entry id. It reports whether it has
+// release applies the rules of o to the entry id if no group needs it. It reports whether it has
 // removed the entry.
 func release(m *machine.Machine, o *machine.Object, id stream.ID) (removed bool) {
 	r := o.Rules
@@ -112,8 +112,7 @@ func missed(o *machine.Object, id stream.ID) {
 	}
 }
 
-// letGo marks all entries to be checked again, because a group may have become done with any of
-// them.
+// letGo marks all entries to be checked again, because a group may no longer need any of them.
 func letGo(o *machine.Object) {
 	marks := groups.Marks{}
 	if o.Rules != nil && o.Rules.DeleteAcked && o.Groups.Len() > 0 && o.Stream.Len() > 0 {
@@ -188,7 +187,7 @@ func newRules(m *machine.Machine, o *machine.Object, before *policy.StreamRules)
 		return
 	}
 	letGo(o)
-	m.Reschedule(o, machine.Never) // settle finds out anew when something is due
+	m.Reschedule(o, machine.Never) // settle computes the due time again
 	idle := r != nil && r.GroupIdleMS > 0
 	if !idle && (before == nil || before.GroupIdleMS == 0) {
 		return
@@ -228,8 +227,8 @@ func askedLater(o *machine.Object, nowMS, extraMS int64) {
 	})
 }
 
-// idleDue returns when disregard has to look again. It looks at least four times during GROUPIDLE,
-// so that groups with blocked readers do not count as idle.
+// idleDue returns when disregard has to run again. It runs at least four times during GROUPIDLE, so
+// that groups with blocked readers do not count as idle.
 func idleDue(o *machine.Object, nowMS int64) int64 {
 	if !watchesIdle(o) {
 		return machine.Never

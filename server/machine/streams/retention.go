@@ -15,8 +15,8 @@ import (
 // removes the entries that no group needs any more (release.go). XADD and XACK do their part at
 // once, and StreamDue does the rest.
 
-// retain does what the rules of o ask for at op's time. It looks at no more than limit entries and
-// returns how many it looked at, 0 if nothing has changed.
+// retain applies the retention rules of o at op's time. It examines at most limit entries and
+// returns how many it examined, 0 if nothing has changed.
 func retain(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	if o.Rules == nil || limit <= 0 {
 		return 0
@@ -38,8 +38,8 @@ func retain(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) 
 	return n
 }
 
-// trimmedForEntry bounds the entries that make room for one that timed work has added. If a limit
-// was lowered, retain removes the others in pieces.
+// trimmedForEntry bounds the entries that are trimmed for each entry that timed work adds. If a
+// limit was lowered, retain removes the others in pieces.
 const trimmedForEntry = 64
 
 // retainAdded is retain for a stream that has just got the entry id.
@@ -65,7 +65,7 @@ func retainAdded(m *machine.Machine, op *machine.Op, key []byte, o *machine.Obje
 // too large. The newest entry stays, however large it is.
 func full(o *machine.Object) bool { return exceeds(o.Rules, o.Stream.Len(), o.Stream.DataBytes()) }
 
-// exceeds is full for a stream with so many entries and bytes.
+// exceeds reports whether a stream with the given number of entries and bytes would be full.
 func exceeds(r *policy.StreamRules, length, size int64) bool {
 	return !r.Reject && (r.MaxLen > 0 && length > r.MaxLen || r.MaxBytes > 0 && size > r.MaxBytes && length > 1)
 }
@@ -90,7 +90,8 @@ func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int
 	for n < limit && o.Stream.Bundled() && o.Rules.TrimMode != policy.Acked {
 		n += dropBundles(m, o, young, limit-n)
 		b, _, _ := o.Stream.BundleAt(0)
-		most := max(min(limit-n, b.Entries), 0) // the bundle after it may go unread again
+		// Stop at the end of this bundle: the next one may be dropped without being read.
+		most := max(min(limit-n, b.Entries), 0)
 		trimmed := trimToLimits(m, op, o, young, most)
 		if n += trimmed; trimmed < most {
 			return n
@@ -191,7 +192,7 @@ func maxID(a, b stream.ID) stream.ID {
 	return a
 }
 
-// oldestRemovable returns the id from which on the limits of o may remove entries.
+// oldestRemovable returns the lowest id that the limits of o may remove.
 func oldestRemovable(o *machine.Object) stream.ID {
 	if o.Rules.TrimMode == policy.Acked {
 		return maxID(o.Stream.FirstID(), o.Groups.Marks.HeldTo)

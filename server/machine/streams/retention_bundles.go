@@ -6,11 +6,12 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// bundleAsEntries is the work of dropping a bundle, in entries that are looked at.
+// bundleAsEntries is the cost of dropping a bundle, as a number of examined entries.
 const bundleAsEntries = 4
 
-// dropBundles is the part of keepWithin that removes whole bundles, without reading them. It stops
-// at a bundle whose entries have to be looked at, because only some of them count as lost or may go.
+// dropBundles is the part of keepWithin that removes whole bundles without reading them. It stops
+// at a bundle that has to be read, because only some of its entries may be removed or count as
+// lost.
 func dropBundles(m *machine.Machine, o *machine.Object, young stream.ID, limit int64) (n int64) {
 	s, mode := o.Stream, o.Rules.TrimMode
 	for ; n < limit; n += bundleAsEntries + int64(o.Groups.Len()) {
@@ -32,13 +33,14 @@ func dropBundles(m *machine.Machine, o *machine.Object, young stream.ID, limit i
 	return n
 }
 
-// releaseBundle is Trim.Unasked for ACKED and DELREF: a bundle goes unless an entry is pending.
+// releaseBundle implements Trim.Unasked for ACKED and DELREF. It reports whether a bundle may be
+// removed, which is the case unless one of its entries is pending.
 func releaseBundle(m *machine.Machine, o *machine.Object, first, last stream.ID, acked bool) bool {
 	use := o.Groups.UseOf(first, last)
 	if m.Spend(o.Groups.Len()); use.Pending {
 		return false
 	}
-	if acked && use.SomeUnread { // by idle groups
+	if acked && use.SomeUnread { // only idle groups have not read them
 		o.Groups.GoneRange(first, last)
 	}
 	if h := o.Stream.History(); h != nil && acked { // trimEntries records the range of DELREF

@@ -11,10 +11,10 @@ import (
 )
 
 // XRANGE, XREVRANGE and XREAD with FILTER first collect the ids of the matching entries, and then
-// write the reply. A long search goes on in pieces over images, so the reply shows the streams of
-// one moment.
+// write the reply. A long search continues in pieces on images, so the reply shows the streams as
+// of one moment.
 
-// search is such a command under way.
+// search is the state of an XRANGE, XREVRANGE or XREAD with FILTER.
 type search struct {
 	op      *machine.Op
 	matcher filter.Matcher
@@ -38,7 +38,7 @@ const stepsPerItem = 4
 // searchPieces divides XRANGE and XREAD. They are carried out whole unless they have a filter.
 var searchPieces = &machine.PieceSpec{Many: manySearched, Next: nextSearch, Took: tookSearch, Answer: answerSearch}
 
-// begin starts the search anew, in the streams as they are.
+// begin restarts the search on the present state of the streams.
 func (x *search) begin(m *machine.Machine, op *machine.Op) {
 	*x = search{op: op, room: newAllowance(op)}
 	if x.room.nextKey(); op.Kind == machine.XRange {
@@ -89,7 +89,7 @@ func (x *search) look(m *machine.Machine, steps int64) {
 	}
 }
 
-// freeze lets the search go on over images.
+// freeze makes the search continue on images of the streams.
 func (x *search) freeze() {
 	for i := range x.keys {
 		if k := &x.keys[i]; k.s != nil && !x.frozen {
@@ -107,8 +107,8 @@ func (x *search) SizeBytes() (n int) {
 	return n
 }
 
-// passUnwanted is called for an XREAD that has found nothing. It moves the ids of the op behind
-// the entries that were examined, so that a client who waits does not examine them again.
+// passUnwanted is called for an XREAD that has found nothing. It moves the ids of the op past the
+// entries that were examined, so that a blocked client does not examine them again.
 func (x *search) passUnwanted() {
 	for i := range x.keys {
 		if s := x.keys[i].s; s != nil {

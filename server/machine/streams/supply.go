@@ -67,8 +67,9 @@ func anyOverdue(o *machine.Object, g *groups.Group, sinceMS int64) bool {
 	return dataSince(o, g, sinceMS) <= sinceMS
 }
 
-// dataSince returns the smallest delivery time of a pending entry that still has data, math.MaxInt64 if none has any. Where that is
-// above dueMS it may be too small. All that wait for a group share what one of them found: thousands of pending entries may have no data.
+// dataSince returns the earliest delivery time of a pending entry that still has data, or
+// math.MaxInt64 if there is none. A result above dueMS is only a lower bound. The group caches the
+// result for all its blocked readers, because thousands of pending entries may have no data.
 func dataSince(o *machine.Object, g *groups.Group, dueMS int64) int64 {
 	if since := g.DataSince(); since > dueMS {
 		return since

@@ -9,11 +9,12 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// A leader times the messages of some groups: of those with options while there is room, and of
-// those that somebody looks at. Like rates, timings are not part of the state.
+// A leader measures how long the messages of some groups wait and are worked on. It times the
+// groups with options while there is room, and the groups whose timings a client has asked for.
+// Like rates, timings are not part of the state.
 
 const (
-	maxTimedUnasked = 1000   // from this many timed groups on, only a look adds another
+	maxTimedUnasked = 1000   // once this many groups are timed, only a query adds another
 	maxTimed        = 10_000 // each takes about 400 bytes and its names
 	maxTimedName    = 1024   // bytes of the key and the group's name together
 	timedForMS      = 3_600_000
@@ -59,7 +60,7 @@ type Timings struct {
 	Working Durations // from a delivery until it is acknowledged or given back
 
 	name   queueName
-	keptMS int64 // time of the last look, or of the last use if the group has options
+	keptMS int64 // time of the last query, or of the last use if the group has options
 }
 
 // delivered counts the first delivery of the entry id.
@@ -69,7 +70,8 @@ func (t *Timings) delivered(id stream.ID, nowMS int64) {
 	}
 }
 
-// settling counts the delivery of the entry id, which is about to end. t may be nil.
+// settling records the duration of the delivery of the entry id, which is about to end. t may be
+// nil.
 func (t *Timings) settling(g *groups.Group, id stream.ID, nowMS int64) {
 	if t != nil {
 		t.worked(g, id, nowMS)
@@ -85,10 +87,11 @@ func (t *Timings) worked(g *groups.Group, id stream.ID, nowMS int64) {
 // timingBook has the timings of a machine.
 type timingBook struct {
 	groups map[queueName]*Timings
-	last   *Timings // the last that find has found, or nil
+	last   *Timings // the last result of find, or nil
 }
 
-// find returns the timings of a group. It begins them if fewer than `room` groups have some.
+// find returns the timings of a group. If the group has none, find creates them, unless `room`
+// groups are timed already.
 func (b *timingBook) find(db int, key, group []byte, room int) *Timings {
 	if t := b.last; t != nil && t.name.db == db && t.name.key == string(key) && t.name.group == string(group) {
 		return t
@@ -115,7 +118,7 @@ func (b *timingBook) expire(nowMS int64) {
 	maps.DeleteFunc(b.groups, func(_ queueName, t *Timings) bool { return nowMS-t.keptMS > timedForMS })
 }
 
-// timings returns the histograms in which the op under way counts, nil if there are none.
+// timings returns the histograms that the op under way updates, nil if there are none.
 func (l *lifeOf) timings() *Timings {
 	b, room := &scratchOf(l.m).timings, 0
 	if l.rules != nil {

@@ -32,7 +32,7 @@ func (w *wanted) add(p groups.Pending) (more bool) {
 	return len(w.ids) < w.n
 }
 
-// wantAfter asks for the block in which a scan above id begins.
+// wantAfter requests the block in which a scan above id begins.
 func wantAfter(s *stream.Stream, id stream.ID) {
 	if next, ok := id.Next(); ok {
 		s.Want([]stream.ID{next}, 0)

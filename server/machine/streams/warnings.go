@@ -19,7 +19,7 @@ func warningsAt(m *machine.Machine, op *machine.Op, settings []policy.Setting) [
 	return slices.Concat(letterWarnings(m, op), inputWarnings(m, op, settings), indexWarnings(m, op))
 }
 
-// indexWarnings returns a warning if the index of op's group has reached a bound.
+// indexWarnings returns a warning if the flow index of op's group has reached a limit.
 func indexWarnings(m *machine.Machine, op *machine.Op) []policy.Warning {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil || op.Group == nil || o.Groups.Get(op.Group) == nil {
