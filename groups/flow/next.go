@@ -211,7 +211,7 @@ func (s *State) Deliver(c Choice, nowMS int64, held bool) {
 	if n != 0 {
 		k = s.keys.own(n)
 	} else {
-		n, k = s.keys.add(c.key) // Admit accepts no key that takes turns
+		n, k = s.keys.add(c.key) // keys that take turns are never admitted
 	}
 	was := s.priorityOf(n, k)
 	if !c.Retry {
