@@ -58,6 +58,9 @@ func TestLockedBucket(t *testing.T) {
 	u.change(p)
 	u.await(p)
 	want, at := p.digest(), time.UnixMilli(nextMS()).Format(time.RFC3339Nano)
+	// mc rounds the end of a lock down to a second, and MinIO refuses to shorten a lock.
+	uploaded := time.Now().Unix()
+	until(t, "the next second begins", func() bool { return time.Now().Unix() > uploaded })
 	run(renew)
 	p.kill()
 

@@ -146,7 +146,7 @@ func raftRules() []mutant {
 		},
 		{
 			name: "the place of a snapshot is not checked", pkg: "tests/simulation", test: "TestDamagedSnapshotIsNotInstalled",
-			edits: []edit{{"cluster/store/position.go", "if crc32.Checksum(b[:positionCovered], castagnoli) != le.Uint32(b[positionCovered:]) {", "if false && crc32.Checksum(nil, wireTable) > 0 {"}},
+			edits: []edit{{"cluster/store/position.go", "if crc32.Checksum(b[:positionCovered], castagnoli) != le.Uint32(b[positionCovered:]) {", "if false && crc32.Checksum(nil, castagnoli) > 0 {"}},
 		},
 	}
 }
