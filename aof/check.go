@@ -170,7 +170,7 @@ func examine(dir string, fs FS, v *Visitor) (CheckReport, *examination, error) {
 		if v.Begin != nil {
 			v.Begin()
 		}
-		p = &examination{replay: replay{fs: fs, dir: dir, layout: names, mending: &mending{}, restore: v.Restore, apply: v.Apply}, bad: bad}
+		p = &examination{replay: replay{fs: fs, dir: dir, layout: names, mending: &logFixes{}, restore: v.Restore, apply: v.Apply}, bad: bad}
 		p.unusable = v.Unusable
 		if err = p.run(); err == nil {
 			break

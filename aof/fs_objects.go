@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Link gives a file a second name, which must be free. Unlike Rename it has one winner among
-// processes, also on NFS. The error is errors.ErrUnsupported if the file system has no links.
+// Link gives a file a second name, which must be free. Unlike with Rename, only one of several
+// competing processes succeeds, even on NFS. The error is errors.ErrUnsupported if the file system
+// has no links.
 func (*osFS) Link(from, to string) error {
 	err := os.Link(from, to)
 	if errors.Is(err, os.ErrPermission) { // the answer of FAT and some network file systems

@@ -175,7 +175,7 @@ func (l *Log) write(s *segment, frame []byte) error {
 	}
 	if err != nil {
 		err = fmt.Errorf("write %s at offset %d: %w", s.name, s.tail, err)
-		if passes(err) {
+		if isTemporary(err) {
 			return fmt.Errorf("%w: %w", journal.ErrNoSpace, err)
 		}
 		return l.fail(err)
@@ -242,7 +242,7 @@ func (l *Log) sync() error {
 		l.mu.Unlock()
 		return err
 	}
-	owes := l.pay()
+	owes := l.writeOwed()
 	if l.failed != nil {
 		l.mu.Unlock()
 		return owes

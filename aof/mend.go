@@ -7,11 +7,10 @@ import (
 	"path/filepath"
 )
 
-// mending lets a replay continue past damage that has destroyed no data. That is the case if the
-// rest of the files prove what the damaged bytes must be. mending collects the corrections that a
-// repair writes.
-type mending struct {
-	list  []mend
+// logFixes collects the corrections that a repair writes. With them, a replay can continue past
+// damage that has destroyed no data: the rest of the files must prove what the damaged bytes were.
+type logFixes struct {
+	list  []fix
 	seals []seal
 }
 
@@ -24,15 +23,15 @@ type seal struct {
 	header Header
 }
 
-// see records the seals among the frames that are read.
-func (m *mending) see(r *segmentReader, off int64, h *Header) {
+// noteSeal records a frame that was read, if it is a seal.
+func (m *logFixes) noteSeal(r *segmentReader, off int64, h *Header) {
 	if m != nil && h.Synced > h.Index {
 		m.seals = append(m.seals, seal{r.name, off, r.seed, *h})
 	}
 }
 
 // unseal corrects all seals that promise entries after last, the end of the repaired log.
-func (m *mending) unseal(last uint64) {
+func (m *logFixes) unseal(last uint64) {
 	for _, s := range m.seals {
 		if s.header.Synced <= last {
 			continue
@@ -40,12 +39,12 @@ func (m *mending) unseal(last uint64) {
 		b := make([]byte, HeaderSize)
 		s.header.Synced = s.header.Index
 		s.header.put(b, s.seed)
-		m.add(mend{file: s.file, offset: s.offset, bytes: b})
+		m.add(fix{file: s.file, offset: s.offset, bytes: b})
 	}
 }
 
-// mend is one place of a file where a repair restores the original bytes.
-type mend struct {
+// fix restores the original bytes at one offset of a file.
+type fix struct {
 	file     string
 	offset   int64
 	what     string
@@ -53,7 +52,7 @@ type mend struct {
 	snapshot []byte // new header of a snapshot file; nil: write the field bytes instead
 }
 
-func (m *mending) add(one mend) { m.list = append(m.list, one) }
+func (m *logFixes) add(one fix) { m.list = append(m.list, one) }
 
 // correct changes one byte in a copy of b so that valid accepts the copy, and returns the copy. It
 // returns nil if there is no such copy, or more than one.
@@ -76,7 +75,7 @@ func correct(b []byte, valid func([]byte) bool) (found []byte) {
 
 // snapshotHeader restores a snapshot header in which one byte is wrong. The checksums of the chunks
 // and the digest in the trailer prove that the restored header is right.
-func (m *mending) snapshotHeader(p *replay, snap snapshotFile, damage error) (*SnapshotReader, error) {
+func (m *logFixes) snapshotHeader(p *replay, snap snapshotFile, damage error) (*SnapshotReader, error) {
 	f, err := p.fs.Open(filepath.Join(p.dir, snap.name), false)
 	if err != nil {
 		return nil, err
@@ -105,14 +104,14 @@ func (m *mending) snapshotHeader(p *replay, snap snapshotFile, damage error) (*S
 	if err := r.useHeader(header); err != nil {
 		return give(damage)
 	}
-	m.add(mend{file: snap.name, what: "one byte of the snapshot's header was wrong: its state is whole", snapshot: header})
+	m.add(fix{file: snap.name, what: "one byte of the snapshot's header was wrong: its state is whole", snapshot: header})
 	return r, nil
 }
 
 // segmentHeader finds the seed of a segment whose header is damaged: the first frame has the right
 // checksum only with that seed. The seed is proven right if this frame is the next one in the log
 // and its payload matches its header.
-func (m *mending) segmentHeader(p *replay, i int, damage error) (*segmentReader, error) {
+func (m *logFixes) segmentHeader(p *replay, i int, damage error) (*segmentReader, error) {
 	f, err := p.fs.Open(filepath.Join(p.dir, p.live[i].name), false)
 	if err != nil {
 		return nil, err
@@ -129,7 +128,7 @@ func (m *mending) segmentHeader(p *replay, i int, damage error) (*segmentReader,
 	r.made = r.size
 	header := make([]byte, segmentHeaderSize)
 	putSegmentHeader(header, saltOf(r.seed), r.size)
-	m.add(mend{file: r.name, what: "the header of the segment is written again: its frames are whole", bytes: header})
+	m.add(fix{file: r.name, what: "the header of the segment is written again: its frames are whole", bytes: header})
 	return r, nil
 }
 
@@ -206,7 +205,7 @@ func saltOf(seed uint32) uint64 {
 
 // frame restores the damaged bytes at off if no data is lost. It can restore a frame with one wrong
 // byte, and mark frames, which carry no data.
-func (m *mending) frame(p *replay, r *segmentReader, off int64) (mended bool, err error) {
+func (m *logFixes) frame(p *replay, r *segmentReader, off int64) (mended bool, err error) {
 	if m == nil || !p.chained || r.size-off < HeaderSize || r.mended[off] != nil {
 		return false, nil
 	}
@@ -221,7 +220,7 @@ func (m *mending) frame(p *replay, r *segmentReader, off int64) (mended bool, er
 	if header != nil {
 		r.mend(off, header)
 		if h, _, reason, err := r.frame(off); err == nil && h.Type != 0 && reason == "" {
-			m.add(mend{file: r.name, offset: off, what: "one byte of a frame's header was wrong", bytes: header})
+			m.add(fix{file: r.name, offset: off, what: "one byte of a frame's header was wrong", bytes: header})
 			return true, nil
 		}
 		delete(r.mended, off)
@@ -243,13 +242,13 @@ func (m *mending) frame(p *replay, r *segmentReader, off int64) (mended bool, er
 		b := make([]byte, HeaderSize)
 		mark.put(b, r.seed)
 		r.mend(off, b)
-		m.add(mend{file: r.name, offset: off, what: "a mark is written again, which holds no data", bytes: b})
+		m.add(fix{file: r.name, offset: off, what: "a mark is written again, which holds no data", bytes: b})
 	}
 	return true, nil
 }
 
 // payload restores a payload with one wrong byte, if the frame's header has the right checksum.
-func (m *mending) payload(p *replay, r *segmentReader, off int64) (mended bool, err error) {
+func (m *logFixes) payload(p *replay, r *segmentReader, off int64) (mended bool, err error) {
 	h, _, reason, err := r.frame(off)
 	if err != nil || reason != badPayload || p.check(&h) != "" {
 		return false, err
@@ -266,7 +265,7 @@ func (m *mending) payload(p *replay, r *segmentReader, off int64) (mended bool, 
 	b = bytes.Clone(b)
 	b[at] ^= by
 	r.mend(from, b)
-	m.add(mend{file: r.name, offset: from + int64(at), what: "one byte of a frame was wrong", bytes: b[at : at+1]})
+	m.add(fix{file: r.name, offset: from + int64(at), what: "one byte of a frame was wrong", bytes: b[at : at+1]})
 	return true, nil
 }
 

@@ -45,7 +45,7 @@ func open(o Options, p *replay, shared bool) (*Log, Report, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c, ok := l.fs.(copier); ok && !shared {
+	if c, ok := l.fs.(copyOnWriteFS); ok && !shared {
 		l.reserve.wanted = c.CopiesOnWrite(o.Dir)
 	}
 	l.prepareSpare()
@@ -73,7 +73,7 @@ func (l *Log) open(p *replay, shared bool) (Report, error) {
 		return Report{}, err
 	}
 	p.dir, p.layout = l.opts.Dir, names
-	if p.fs, err = l.opts.hear(l.fs, &names); err != nil {
+	if p.fs, err = l.opts.withProgress(l.fs, &names); err != nil {
 		return Report{}, err
 	}
 	err = p.run()

@@ -5,18 +5,18 @@ import (
 	"syscall"
 )
 
-// owed holds frames that were appended while the disk was full. Their ops are carried out already,
-// so they must be in the log before any later frame. They are written at the same place as soon as
-// there is room. Guarded by Log.mu.
+// owed has the frames that were appended while the disk was full, and are not written yet. Their
+// ops are applied already, so they must be in the log before any later frame. They are written at
+// their original offset as soon as there is room. Guarded by Log.mu.
 type owed struct {
 	frames []byte // the frames with their headers, one after the other
 	why    error  // wraps journal.ErrNoSpace; nil while nothing is owed
 }
 
-// passes reports whether the error of a write or a rename is temporary: a shortage that can end
-// without a restart. The next attempt overwrites the part that was written. A failed sync is never
-// temporary, whatever its cause, because the contents of the disk are unknown afterwards.
-func passes(err error) bool {
+// isTemporary reports whether the error of a write or a rename is temporary: a shortage that can
+// end without a restart. The next attempt overwrites the part that was written. A failed sync is
+// never temporary, whatever its cause, because the contents of the disk are unknown afterwards.
+func isTemporary(err error) bool {
 	for _, cause := range [...]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE} {
 		if errors.Is(err, cause) {
 			return true
@@ -37,8 +37,8 @@ func (l *Log) owe(frame []byte, err error) error {
 	return l.owed.why
 }
 
-// pay writes the owed frames. The caller holds mu.
-func (l *Log) pay() error {
+// writeOwed writes the owed frames. The caller holds mu.
+func (l *Log) writeOwed() error {
 	if len(l.owed.frames) == 0 {
 		return nil
 	}

@@ -2,23 +2,24 @@ package aof
 
 import "path/filepath"
 
-// heard is a file system that reports to Options.Progress how much of the log was read at a start.
-type heard struct {
+// progressFS is a file system that reports to Options.Progress how much of the log was read at
+// startup.
+type progressFS struct {
 	FS
 	progress func(read, all int64) error
 	read     int64 // bytes of the files that were read before the open one
 	all      int64
 }
 
-// hear wraps fs so that it reports progress while the snapshot and the segments in names are read.
-// Without Options.Progress it returns fs itself.
-func (o *Options) hear(fs FS, names *layout) (FS, error) {
+// withProgress wraps fs so that it reports progress while the snapshot and the segments in names
+// are read. Without Options.Progress it returns fs itself.
+func (o *Options) withProgress(fs FS, names *layout) (FS, error) {
 	if o.Progress == nil {
 		return fs, nil
 	}
 	snapshot, found := names.newest()
 	_, live := names.live(snapshot.index)
-	h := &heard{FS: fs, progress: o.Progress}
+	h := &progressFS{FS: fs, progress: o.Progress}
 	if found {
 		h.all = dataIn(fs, filepath.Join(o.Dir, snapshot.name))
 	}
@@ -46,28 +47,28 @@ func dataIn(fs FS, path string) int64 {
 	return size
 }
 
-func (h *heard) tell(at int64) error { return h.progress(min(h.read+at, h.all), h.all) }
+func (h *progressFS) tell(at int64) error { return h.progress(min(h.read+at, h.all), h.all) }
 
 // Open implements FS.
-func (h *heard) Open(path string, write bool) (File, error) {
+func (h *progressFS) Open(path string, write bool) (File, error) {
 	f, err := h.FS.Open(path, write)
 	if err != nil {
 		return nil, err
 	}
-	return &heardFile{File: f, h: h}, nil
+	return &progressFile{File: f, h: h}, nil
 }
 
-// heardFile is a file that heard has opened. Only one is open at a time.
-type heardFile struct {
+// progressFile is a file that a progressFS has opened. Only one is open at a time.
+type progressFile struct {
 	File
-	h    *heard
+	h    *progressFS
 	read int64 // offset up to which the file was read
 }
 
-var _ sparse = (*heardFile)(nil)
+var _ sparse = (*progressFile)(nil)
 
 // ReadAt implements File. It fails if Options.Progress returns an error, which aborts the startup.
-func (f *heardFile) ReadAt(b []byte, off int64) (int, error) {
+func (f *progressFile) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(b, off)
 	f.read = max(f.read, off+int64(n))
 	if end := f.h.tell(f.read); end != nil {
@@ -77,7 +78,7 @@ func (f *heardFile) ReadAt(b []byte, off int64) (int, error) {
 }
 
 // DataEnd implements sparse.
-func (f *heardFile) DataEnd(size int64) int64 {
+func (f *progressFile) DataEnd(size int64) int64 {
 	if s, ok := f.File.(sparse); ok {
 		return s.DataEnd(size)
 	}
@@ -85,14 +86,14 @@ func (f *heardFile) DataEnd(size int64) int64 {
 }
 
 // Forget implements sparse.
-func (f *heardFile) Forget(end int64) {
+func (f *progressFile) Forget(end int64) {
 	if s, ok := f.File.(sparse); ok {
 		s.Forget(end)
 	}
 }
 
 // Close implements File.
-func (f *heardFile) Close() error {
+func (f *progressFile) Close() error {
 	f.h.read += f.read
 	return f.File.Close()
 }

@@ -4,8 +4,8 @@ import "errors"
 
 var errNoSpare = errors.New("the next segment of the log is not ready")
 
-// Rotate ends the segment of the frame with an index, so that it can be dropped. It fails while the
-// next segment is being prepared.
+// Rotate ends the segment that contains the frame with the given index, so that the segment can be
+// dropped. It fails while the next segment is being prepared.
 func (l *Log) Rotate(index uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -20,8 +20,8 @@ func (l *Log) Rotate(index uint64) error {
 	return errNoSpare
 }
 
-// Erase deletes the dropped segments that were kept for reuse. It fails while a file still has
-// frames up to an index.
+// Erase deletes the dropped segments that were kept for reuse. It fails while any file still has
+// frames up to the given index.
 func (l *Log) Erase(upTo uint64) (err error) {
 	l.syncMu.Lock() // no segments are being dropped
 	defer l.syncMu.Unlock()

@@ -61,8 +61,8 @@ type replay struct {
 	doubt   []stretch // frames that nothing says were synced, in order
 	short   []Short
 	cut     *Cut
-	mending *mending // nil: refuse what is damaged, as a start does
-	lost    remains  // what cut, or the damage, takes away
+	mending *logFixes // nil: refuse what is damaged, as a start does
+	lost    remains   // what cut, or the damage, takes away
 	problem problem
 }
 
@@ -189,7 +189,7 @@ func (p *replay) loadSnapshot(snap snapshotFile) error {
 		return err
 	}
 	if r.torn {
-		p.mending.add(mend{file: snap.name, what: "the snapshot is written again: its state is whole", snapshot: r.header})
+		p.mending.add(fix{file: snap.name, what: "the snapshot is written again: its state is whole", snapshot: r.header})
 	}
 	p.base = r.info
 	return nil
@@ -236,7 +236,7 @@ func (p *replay) segment(i int) (done bool, err error) {
 			return true, &DamageError{File: r.name, Offset: off, LastGood: p.next - 1, Reason: why}
 		}
 		p.note(i, off, &h)
-		p.mending.see(r, off, &h)
+		p.mending.noteSeal(r, off, &h)
 		if err := p.accept(&h, payload, Place{Segment: p.live[i].first, Offset: off, Size: HeaderSize + int64(len(payload))}); err != nil {
 			return true, fmt.Errorf("%s at offset %d: apply index %d: %w", r.name, off, h.Index, err)
 		}

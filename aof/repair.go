@@ -18,7 +18,7 @@ func (p *examination) repair(report *CheckReport) error {
 	if p.damage != nil {
 		p.mending.unseal(p.next - 1)
 	}
-	edits := map[string][]mend{}
+	edits := map[string][]fix{}
 	for _, m := range p.mending.list {
 		if m.snapshot != nil {
 			if err := p.rewriteSnapshot(m); err != nil {
@@ -82,7 +82,7 @@ func (p *examination) asideName(name string) string {
 
 // edit saves a copy of a segment, then writes the corrections to the segment. Unless cut is
 // negative, it also zeroes the segment from offset cut on. Afterwards the file has its full length.
-func (p *examination) edit(name string, mends []mend, cut int64) error {
+func (p *examination) edit(name string, mends []fix, cut int64) error {
 	if len(mends) == 0 && cut < 0 {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (p *examination) keepCopy(f File, name string, size int64) error {
 }
 
 // rewriteSnapshot rewrites a snapshot whose body is intact, and gives it the right header.
-func (p *examination) rewriteSnapshot(m mend) error {
+func (p *examination) rewriteSnapshot(m fix) error {
 	f, err := p.fs.Open(filepath.Join(p.dir, m.file), false)
 	if err != nil {
 		return err

@@ -9,10 +9,10 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 )
 
-// reserve is disk space that the log of a single server keeps on a file system that copies on
-// write. There a full disk refuses even a write into a segment that is allocated. The log then
-// frees the reserve for deletions and a snapshot, and Ready refuses other writes until it has a new
-// one. Guarded by Log.mu.
+// reserve is disk space that the log of a single server sets aside on a copy-on-write file system.
+// When such a disk is full, it refuses even a write into an allocated segment. The log then frees
+// the reserve for deletions and a snapshot, and Ready refuses other writes until there is a new
+// reserve. Guarded by Log.mu.
 type reserve struct {
 	wanted  bool
 	kept    bool      // the file exists
@@ -25,8 +25,8 @@ const (
 	reserveBytes = 16 << 20
 )
 
-// copier is an FS that knows where overwriting a file needs free space.
-type copier interface {
+// copyOnWriteFS is an FS that can report whether overwriting a file needs free space.
+type copyOnWriteFS interface {
 	CopiesOnWrite(dir string) bool
 }
 
@@ -64,7 +64,7 @@ func (l *Log) spendReserve(err error) bool {
 	return true
 }
 
-// noteTrouble notes whether Ready has something to say. The caller holds mu.
+// noteTrouble updates the flag that says whether Ready may return an error. The caller holds mu.
 func (l *Log) noteTrouble() {
 	l.trouble.Store(l.failed != nil || l.spare.err != nil || len(l.owed.frames) > 0 || l.reserve.spent != nil)
 }

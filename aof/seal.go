@@ -32,12 +32,12 @@ func (l *Log) seal(last *segment, target uint64) error {
 	if err == nil {
 		if _, err = f.WriteAt(b, tail); err == nil {
 			err = f.Sync()
-		} else if passes(err) {
+		} else if isTemporary(err) {
 			return f.Close() // the disk is full: the next sync tries again
 		}
 		err = errors.Join(err, f.Close())
 	}
-	if passes(err) {
+	if isTemporary(err) {
 		return nil // no free descriptor: the next sync tries again
 	}
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// Short is a segment file that was truncated in the part that held no frames yet. The cause is an
-// incomplete copy, or a file system that lost the end of the file.
+// Short is a segment file that was truncated in the part that contained no frames yet. The cause is
+// an incomplete copy, or a file system that lost the end of the file.
 type Short struct {
 	File string
 	Size int64

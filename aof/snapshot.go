@@ -92,7 +92,7 @@ func (l *Log) BeginSnapshot() (*SnapshotWriter, uint64, error) {
 	if l.snapshot != nil {
 		return nil, 0, ErrSnapshotBusy
 	}
-	if err := l.pay(); err != nil {
+	if err := l.writeOwed(); err != nil {
 		return nil, 0, err
 	}
 	// With a segment of their own for what comes after it, all frames of the snapshot can be dropped with it.

@@ -6,7 +6,8 @@ import (
 	"io"
 )
 
-// WriteSealed writes the bytes of a file of CreateSealed to a stream. fill writes the body.
+// WriteSealed writes to a stream the bytes that CreateSealed would write to a file. fill writes the
+// body.
 func WriteSealed(to io.Writer, createdMS int64, fill func(io.Writer) error) error {
 	w := &SnapshotFile{
 		file: &pipeFile{to: to}, info: SnapshotInfo{CreatedMS: createdMS}, digest: sha256.New(),

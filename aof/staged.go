@@ -100,9 +100,9 @@ func (s *Staged) Drop() {
 	_ = s.log.fs.Remove(s.log.path(s.name)) // if it stays, the next start removes it
 }
 
-// holds reports whether f has large texts of the same sizes at the same places as the staged frame.
-// It assumes that their contents are the same.
-func (s *Staged) holds(f SplitFrame) bool {
+// matches reports whether f has large texts of the same sizes at the same offsets as the staged
+// frame. It assumes that their contents are the same.
+func (s *Staged) matches(f SplitFrame) bool {
 	if len(f.Large) != len(s.at) || int64(segmentHeaderSize+f.size()) != s.size {
 		return false
 	}
@@ -125,7 +125,7 @@ func (l *Log) AppendStaged(s *Staged, f SplitFrame) (index uint64, ok bool, err 
 		return 0, true, err
 	}
 	first := l.taken.Load() + 1
-	if len(l.owed.frames) > 0 || l.last().first == first || !s.holds(f) {
+	if len(l.owed.frames) > 0 || l.last().first == first || !s.matches(f) {
 		s.Drop()
 		return 0, false, nil
 	}
@@ -139,7 +139,7 @@ func (l *Log) AppendStaged(s *Staged, f SplitFrame) (index uint64, ok bool, err 
 		return 0, false, nil
 	}
 	next := &segment{name: segmentName(first), first: first, file: s.file, seed: s.seed, chain: l.chain, tail: s.size, size: s.size}
-	if err := l.fs.Rename(l.path(s.name), l.path(next.name)); passes(err) {
+	if err := l.fs.Rename(l.path(s.name), l.path(next.name)); isTemporary(err) {
 		s.Drop()
 		return 0, false, nil
 	} else if err != nil {

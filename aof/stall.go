@@ -37,6 +37,6 @@ func (w *waiters) waited() time.Duration {
 	return time.Since(w.since)
 }
 
-// Waiting returns for how long calls of Append, or of Sync, have been under way without one of
-// them ending. It answers while the disk stalls.
+// Waiting returns how long calls of Append, or of Sync, have been under way without any of them
+// returning. It does not block, even while the disk stalls.
 func (s *Shared) Waiting() time.Duration { return max(s.appends.waited(), s.syncs.waited()) }

@@ -12,11 +12,11 @@ import (
 // from any goroutine.
 type Tail struct {
 	log  *Log
-	last atomic.Pointer[tailPlace] // where a read has ended, so that the next need not search
+	last atomic.Pointer[tailCursor] // where the last read ended, so that the next need not search
 }
 
-// tailPlace is the place in a segment behind the frame of a position.
-type tailPlace struct {
+// tailCursor is the offset in a segment just after the frame of a position.
+type tailCursor struct {
 	segment *segment
 	at      journal.Position
 	offset  int64
@@ -29,13 +29,13 @@ func position(index uint64, chain uint32) journal.Position {
 	return journal.Position{Index: index, Link: [2]uint64{0, uint64(chain)}}
 }
 
-// Start returns the position of the newest snapshot. The log has all frames behind it.
+// Start returns the position of the newest snapshot. The log has all frames after it.
 func (t *Tail) Start() journal.Position {
 	info := t.log.Snapshot()
 	return position(info.Index, info.Chain)
 }
 
-// End returns the position behind the last frame, which may not be synced yet.
+// End returns the position after the last frame, which may not be synced yet.
 func (t *Tail) End() journal.Position {
 	l := t.log
 	l.mu.Lock()
@@ -43,9 +43,9 @@ func (t *Tail) End() journal.Position {
 	return position(l.taken.Load(), l.chain)
 }
 
-// Read visits the frames behind a position up to a synced index, until visit returns false. Its
-// error wraps journal.ErrGone if they were dropped or are damaged, and is journal.ErrDiverged for
-// a position of another log.
+// Read visits the frames after a position, up to a synced index, until visit returns false. The
+// error wraps journal.ErrGone if they were dropped or are damaged. It is journal.ErrDiverged for a
+// position of another log.
 func (t *Tail) Read(after journal.Position, upTo uint64, visit func(journal.Change) bool) error {
 	for more := true; more && after.Index < upTo; {
 		place, end := t.find(after.Index)
@@ -68,9 +68,9 @@ func (t *Tail) Read(after journal.Position, upTo uint64, visit func(journal.Chan
 	return nil
 }
 
-// find returns a place at or before the end of a frame, in the segment that has the next frame, and
-// the end of that segment. The place is nil if the segment was dropped.
-func (t *Tail) find(index uint64) (_ *tailPlace, end int64) {
+// find returns a cursor at or before the end of a frame, in the segment that has the next frame. It
+// also returns the end of that segment. The cursor is nil if the segment was dropped.
+func (t *Tail) find(index uint64) (_ *tailCursor, end int64) {
 	l := t.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +79,7 @@ func (t *Tail) find(index uint64) (_ *tailPlace, end int64) {
 		if s.first > index+1 {
 			continue
 		}
-		place := tailPlace{s, position(s.first-1, s.chain), segmentHeaderSize}
+		place := tailCursor{s, position(s.first-1, s.chain), segmentHeaderSize}
 		if last := t.last.Load(); last != nil && last.segment == s && last.at.Index <= index {
 			place = *last
 		}
@@ -89,7 +89,7 @@ func (t *Tail) find(index uint64) (_ *tailPlace, end int64) {
 }
 
 // readSegment moves p on to the end of its segment, or until visit returns false.
-func (t *Tail) readSegment(p *tailPlace, end int64, after journal.Position, visit func(journal.Change) bool) error {
+func (t *Tail) readSegment(p *tailCursor, end int64, after journal.Position, visit func(journal.Change) bool) error {
 	f, err := t.log.fs.Open(t.log.path(p.segment.name), false)
 	if err != nil {
 		return err

@@ -7,12 +7,13 @@ import "time"
 // is told to write such a log at once and to use its pages again. This is only advice: durability
 // still comes from syncs alone. A slower log stays in the cache, for a quick restart.
 const (
-	behindBytes  = 8 << 20               // appended between two pieces of advice
-	behindWithin = 32 * time.Millisecond // a log is fast if that takes no longer
+	behindBytes  = 8 << 20               // bytes appended between two hints to the kernel
+	behindWithin = 32 * time.Millisecond // a log is fast if it grows by behindBytes within this time
 	// behindSegments is how many segments the advice covers. The kernel keeps pages that are not on
 	// the disk yet, so it has to be told again.
 	behindSegments = 3
-	// behindTail is left alone before the tail, because the next frame may go into the same pages.
+	// behindTail is how many bytes before the tail stay in the cache, because the next frame may go
+	// into the same pages.
 	behindTail = 2 << 20
 )
 
@@ -24,7 +25,7 @@ type evicter interface {
 
 // writeBehind measures how fast the log grows. Guarded by Log.mu.
 type writeBehind struct {
-	bytes int // appended after since
+	bytes int // bytes appended since the time `since`
 	since time.Time
 	busy  bool // a goroutine advises the kernel
 }
@@ -51,8 +52,8 @@ func (l *Log) noteGrowth(bytes int) {
 	l.spawned.Go(func() { l.evict(newest) })
 }
 
-// evict advises the kernel about segments up to their tails. It opens them itself, so that a slow
-// disk holds no lock.
+// evict advises the kernel about segments up to their tails. It opens them itself, so that no lock
+// is held while the disk is slow.
 func (l *Log) evict(segments []segment) {
 	for _, s := range segments {
 		f, err := l.fs.Open(l.path(s.name), false)

@@ -19,7 +19,8 @@ var zeros = make([]byte, 1<<20)
 
 func isZero(b []byte) bool { return len(b) <= len(zeros) && bytes.Equal(b, zeros[:len(b)]) }
 
-// keep returns a copy of b. The caller must not change the copy.
+// keep returns a copy of b, or a slice of the shared zeros if b is all zeros. The caller must not
+// change the result.
 func keep(b []byte) []byte {
 	if isZero(b) {
 		return zeros[:len(b)]
@@ -35,7 +36,7 @@ func (c *content) clone() content {
 	return content{c.size, pages}
 }
 
-// put carries out a write.
+// put applies a write to the content.
 func (c *content) put(w write) {
 	c.size = max(c.size, w.off+int64(len(w.data)))
 	for off, b := int(w.off), w.data; len(b) > 0; {
@@ -55,7 +56,7 @@ func (c *content) put(w write) {
 // extended returns s with at least n elements.
 func extended[T any](s []T, n int) []T { return append(s, make([]T, max(n-len(s), 0))...) }
 
-// readAt fills b from off on, and returns how many bytes the file has for it.
+// readAt fills b from offset off, and returns how many of those bytes the file has.
 func (c *content) readAt(b []byte, off int64) int {
 	b = b[:max(0, min(int64(len(b)), c.size-off))]
 	for done := 0; done < len(b); {

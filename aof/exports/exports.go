@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// Idle is how long an export stays open when nobody reads.
+	// Idle is how long an export stays open without a read.
 	Idle = time.Minute
-	// MostRead bounds one read.
+	// MostRead is the maximum size of one read, in bytes.
 	MostRead = 1 << 20
 	// maxOpenBundles bounds the files that an export keeps open between two reads.
 	maxOpenBundles = 8
@@ -35,7 +35,7 @@ type Snapshot struct {
 type Table struct {
 	Store *bundles.Store // nil if no snapshot has bundles
 
-	mu     sync.Mutex // guards what follows, and the exports
+	mu     sync.Mutex // guards the fields below, and the exports
 	open   map[string]*export
 	begun  int // exports that are not open yet
 	closed bool
@@ -45,13 +45,14 @@ type export struct {
 	Snapshot
 	release func()
 	idle    *time.Timer
-	users   int // the reads under way, and the table
-	// halfRead has the bundles whose end was not read yet. A read takes its file out meanwhile.
+	users   int // reference count: the reads under way, plus 1 for the table
+	// halfRead has the open files of bundles that were not read to their end yet. A read removes
+	// its file from the map while it uses it.
 	halfRead map[bundles.Name]*bundles.File
 }
 
 // Begin exports the snapshot that open returns, unless maxBackups backups of all shards are under
-// way. The export belongs to whoever knows its id.
+// way. Any client that knows the export's id may read it.
 func (t *Table) Begin(maxBackups, shards int, open func() (Snapshot, error)) (string, error) {
 	t.mu.Lock()
 	if len(t.open)+t.begun >= maxBackups*shards {
@@ -105,7 +106,7 @@ func (e *export) close() {
 	}
 }
 
-// use begins a read, which leave ends.
+// use takes a reference to an export for one read. leave releases the reference.
 func (t *Table) use(id string, offset, count int64) (*export, error) {
 	if offset < 0 || count < 1 || count > MostRead {
 		return nil, fmt.Errorf("%d bytes at offset %d: 1 to %d can be read at a time",
@@ -139,7 +140,8 @@ func readPart(f io.ReaderAt, size, offset, count int64) ([]byte, error) {
 	return b, nil
 }
 
-// Read reads a part of a snapshot: less than count bytes at its end, none behind it.
+// Read reads up to count bytes of a snapshot. It returns fewer at the end of the file, and none
+// after it.
 func (t *Table) Read(id string, offset, count int64) ([]byte, error) {
 	e, err := t.use(id, offset, count)
 	if err != nil {
@@ -183,7 +185,7 @@ func (t *Table) ReadBundle(ctx context.Context, id string, name bundles.Name, of
 	return b, err
 }
 
-// End lets go of an export. It may be called twice.
+// End releases an export. It may be called twice.
 func (t *Table) End(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
