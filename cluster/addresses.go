@@ -3,7 +3,7 @@ package cluster
 import "context"
 
 // SetTLSPort sets the port on which clients with TLS reach this node; 0 means that there is none.
-// The node tells the cluster of it soon after.
+// The node announces the port to the cluster soon after.
 func (n *Node) SetTLSPort(port int) { n.tlsPort.Store(int32(port)) }
 
 // readableAt returns m without the fields that are unknown at the given feature level. Each node
@@ -18,8 +18,8 @@ func (m Member) readableAt(level int) Member {
 	return m
 }
 
-// correctRecord sends the cluster this node's addresses and zone if its record has others.
-// At startup, the method arrive sends the addresses.
+// correctRecord sends this node's addresses and zone to the cluster if the membership record has
+// different ones. At startup, the method arrive sends the addresses.
 func (n *Node) correctRecord(state *metaState) {
 	m, own := state.find(n.identity.NodeID), n.record().readableAt(state.Level)
 	if m == nil || state.Level < UsersLevel || m.Client == own.Client && m.Zone == own.Zone || !n.correcting.CompareAndSwap(false, true) {

@@ -15,13 +15,13 @@ import (
 	"github.com/streamd/streamd/cluster/peer"
 )
 
-// A node serves two kinds of files, which the length of the name tells apart.
+// A node serves two kinds of files, and tells them apart by the length of the name.
 const (
 	bundleNameBytes = len(bundles.Name{})
 	passNameBytes   = 8 // the number of a pass; the file lists the names of its bundles
 )
 
-// healWithin is how long heal tries again while a node may still deliver.
+// healWithin is how long heal retries while some node may still deliver the bundle.
 const healWithin = 5 * time.Second
 
 func joinNames(names []bundles.Name) []byte {
@@ -99,7 +99,7 @@ func (f fetcher) fetch(ctx context.Context, id string, name []byte, take func(io
 	return err
 }
 
-// from fetches a bundle from the node id. On success the file is verified and durable.
+// from fetches a bundle from the node with this id. On success the file is verified and durable.
 func (f fetcher) from(ctx context.Context, id string, name bundles.Name) error {
 	return f.fetch(ctx, id, name[:], func(r io.Reader) error { return f.node.options.Bundles.Store.Install(name, r) })
 }
@@ -127,8 +127,8 @@ func (f fetcher) fromAny(ctx context.Context, name bundles.Name) error {
 	return failure
 }
 
-// knowsWhoLives reports whether each other member is either heard or counts as failed.
-func (n *Node) knowsWhoLives(state *metaState) bool {
+// livenessKnown reports whether each other member either answers or counts as failed.
+func (n *Node) livenessKnown(state *metaState) bool {
 	unsure := func(id string) bool { return !n.alive(id) && n.silent(id) < failedAfter }
 	return !slices.ContainsFunc(n.others(state), unsure)
 }
@@ -144,7 +144,7 @@ func (n *Node) heal(ctx context.Context, name bundles.Name) error {
 	f := n.newFetcher()
 	defer f.close()
 	for began := time.Now(); ; {
-		allAsked := n.knowsWhoLives(n.host.committed.Load())
+		allAsked := n.livenessKnown(n.host.committed.Load())
 		err := f.fromAny(ctx, name)
 		if err == nil {
 			return nil

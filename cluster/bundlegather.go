@@ -22,18 +22,19 @@ const (
 	fetchers = 4
 	// gatherPoll is how long the answer to callGather waits for the end of the pass.
 	gatherPoll = 250 * time.Millisecond
-	// gatherSilence ends a pass on either side when the other side has not been heard.
+	// gatherSilence is the timeout after which either side ends a pass if it has not heard from the
+	// other.
 	gatherSilence = 10 * time.Second
 )
 
-// gatherRequest is the question of callGather. The leader repeats it until the pass is over.
+// gatherRequest is the request of callGather. The leader repeats it until the pass is over.
 type gatherRequest struct {
 	Group uint16 `json:"group"`
-	Index uint64 `json:"index"` // of the snapshot
+	Index uint64 `json:"index"` // index of the snapshot
 	Pass  uint64 `json:"pass"`  // random
 }
 
-// gatherProgress is the answer.
+// gatherProgress is the response to a gatherRequest.
 type gatherProgress struct {
 	Lacked int64  `json:"lacked,omitempty"` // bundles that the follower lacked when the pass began
 	Done   bool   `json:"done,omitempty"`
@@ -63,7 +64,8 @@ func (n *Node) takeGather(ctx context.Context, from string, payload []byte) ([]b
 		return nil, peer.ErrNoGroup
 	}
 	s := n.bundled[q.Group]
-	// Raft knows of no other leader while it installs a snapshot, so that one's bundles stay held.
+	// Raft knows of no other leader while it installs a snapshot. So this check keeps the bundles
+	// of that snapshot pinned.
 	if _, leader := s.group.Raft().LeaderWithID(); string(leader) != from {
 		return nil, fmt.Errorf("node %s is not known here as the leader of group %d", from, q.Group)
 	}
@@ -81,7 +83,7 @@ func (n *Node) takeGather(ctx context.Context, from string, payload []byte) ([]b
 	return json.Marshal(answer)
 }
 
-// gatheringFor returns the pass that a leader asks about. A new one replaces the one before.
+// gatheringFor returns the pass that a leader asks about. A new pass replaces the previous one.
 func (s *bundledShard) gatheringFor(leader string, q gatherRequest) *gathering {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,8 +163,8 @@ func (s *bundledShard) fetchAll(ctx context.Context, g *gathering, names []bundl
 	return context.Cause(ctx)
 }
 
-// fetchOne fetches a bundle from the leader, or else from any node. If no live node has it, it
-// counts as damaged here too, and the pass goes on: the majority may need this replica, even to
+// fetchOne fetches a bundle from the leader, or else from any node. If no live node has the bundle,
+// it counts as damaged here too, and the pass goes on. The majority may need this replica, even to
 // drop the damaged entries.
 func (s *bundledShard) fetchOne(ctx context.Context, g *gathering, f fetcher, name bundles.Name) error {
 	if err := s.node.roomToFetch(); err != nil {
@@ -172,7 +174,7 @@ func (s *bundledShard) fetchOne(ctx context.Context, g *gathering, f fetcher, na
 	// A node that has just started may not have heard yet of the member with a good copy.
 	for n := s.node; errors.Is(err, peer.ErrNoFile); {
 		state := n.host.committed.Load()
-		last := state.find(n.identity.NodeID) != nil && n.knowsWhoLives(state) || time.Since(g.began) > healWithin
+		last := state.find(n.identity.NodeID) != nil && n.livenessKnown(state) || time.Since(g.began) > healWithin
 		if err = f.fromAny(ctx, name); last || !errors.Is(err, peer.ErrNoFile) || ctx.Err() != nil || !n.pause(requestAgain) {
 			break
 		}
@@ -195,12 +197,12 @@ func (s *bundledShard) pinIncoming(index uint64, list []byte) ([]bundles.Name, e
 	}
 	s.pinLock <- struct{}{}
 	defer func() { <-s.pinLock }()
-	s.hold(&s.incoming, index, names)
+	s.replacePin(&s.incoming, index, names)
 	o := &s.node.options
 	return names, store.Incoming.Save(o.FS, o.Dir, s.id, index, list)
 }
 
-// loadIncoming holds the bundles of a transfer that a restart has interrupted.
+// loadIncoming pins the bundles of a transfer that a restart has interrupted.
 func (s *bundledShard) loadIncoming() {
 	n := s.node
 	index, list, err := store.Incoming.Load(n.options.FS, n.options.Dir, s.id)
@@ -212,11 +214,12 @@ func (s *bundledShard) loadIncoming() {
 		n.logger.Warn("an interrupted transfer of bundles may have to begin anew", "group", s.id, "error", err)
 		store.Incoming.Remove(n.options.FS, n.options.Dir, s.id)
 	} else if index > 0 {
-		s.hold(&s.incoming, index, names)
+		s.replacePin(&s.incoming, index, names)
 	}
 }
 
-// dropIncoming ends the hold if the snapshot of an index has outdated it, or the shard is away.
+// dropIncoming unpins the incoming bundles if the snapshot at index has outdated them, or if the
+// shard has moved away.
 func (s *bundledShard) dropIncoming(index uint64, away bool) {
 	s.pinLock <- struct{}{}
 	defer func() { <-s.pinLock }()

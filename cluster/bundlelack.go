@@ -10,18 +10,18 @@ import (
 	"github.com/streamd/streamd/cluster/group"
 )
 
-// A replica with a group.Lack gets out in one of two ways. Either a node has the bundle after all,
-// or the leader sends a snapshot that lies behind the entry which needs it.
+// A replica with a group.Lack recovers in one of two ways. Either some node has the bundle after
+// all, or the leader sends a snapshot that includes the entry which needs the bundle.
 const (
 	// lackPause is the time between two attempts, on either side.
 	lackPause = time.Second
-	// maxRebuildBackoff bounds the growing pause between attempts to build the state without any
-	// news.
+	// maxRebuildBackoff bounds the backoff between attempts to rebuild the state while nothing has
+	// changed.
 	maxRebuildBackoff = time.Minute
 )
 
-// tendDamage writes a snapshot when a further bundle cannot be healed. Logged ops may have read the
-// bundle, so after a restart of all nodes none could apply them.
+// tendDamage writes a snapshot when another bundle turns out to be beyond repair. Logged ops may
+// have read that bundle, so no node could replay them after a restart of all nodes.
 func (s *bundledShard) tendDamage() {
 	n := s.node
 	unhealed := n.unhealed.Load()
@@ -41,7 +41,8 @@ func (s *bundledShard) tendDamage() {
 	s.unhealed = unhealed
 }
 
-// tendLack helps this node's replica, or on a leader those of the followers.
+// tendLack starts the recovery of this node's replica if it lacks a bundle. On a leader, it starts
+// the recovery of such followers.
 func (s *bundledShard) tendLack() {
 	n := s.node
 	if s.group.Lack() != nil && !s.group.Unborn() && !s.away() {
@@ -55,7 +56,7 @@ func (s *bundledShard) tendLack() {
 		return
 	}
 	for _, sv := range *servers {
-		needs := s.saidBy(sv.ID).Needs
+		needs := s.reportedBy(sv.ID).Needs
 		// Raft itself sends a snapshot to a follower whose log is behind.
 		if needs == 0 || s.group.SyncedBy(raft.ServerID(sv.ID)) < max(needs, s.group.Status().SnapshotIndex) {
 			continue
@@ -72,8 +73,9 @@ func (s *bundledShard) tendLack() {
 	}
 }
 
-// saidBy returns what another node has lately told of its replica.
-func (s *bundledShard) saidBy(id string) groupState {
+// reportedBy returns the state that another node has last reported for its replica. It returns the
+// zero value if that node is down.
+func (s *bundledShard) reportedBy(id string) groupState {
 	said := s.node.watch.said(id)
 	if state := said.of(s.id); state != nil && s.node.alive(id) {
 		return *state
@@ -81,7 +83,8 @@ func (s *bundledShard) saidBy(id string) groupState {
 	return groupState{}
 }
 
-// overcomeLack asks for the bundle and builds the state again, until the replica applies entries.
+// overcomeLack fetches the missing bundle and rebuilds the state, until the replica applies entries
+// again.
 func (s *bundledShard) overcomeLack() {
 	n, lack := s.node, s.group.Lack()
 	if lack == nil || n.ctx.Err() != nil {
@@ -93,7 +96,7 @@ func (s *bundledShard) overcomeLack() {
 	}
 	tried, wait := time.Now(), 4*lackPause
 	for ; lack != nil; lack = s.group.Lack() {
-		if s.snapshotIndex() >= lack.Index || s.obtains(lack.Bundle) || time.Since(tried) >= wait {
+		if s.snapshotIndex() >= lack.Index || s.ensureBundle(lack.Bundle) || time.Since(tried) >= wait {
 			s.group.Retry()
 			tried, wait = time.Now(), min(2*wait, maxRebuildBackoff)
 		}
@@ -104,8 +107,9 @@ func (s *bundledShard) overcomeLack() {
 	n.logger.Info("this replica applies entries again", "group", s.id)
 }
 
-// obtains fetches a bundle unless it is here, and reports whether it is here then.
-func (s *bundledShard) obtains(name bundles.Name) bool {
+// ensureBundle fetches a bundle unless this node has it, and reports whether the node has it
+// afterwards.
+func (s *bundledShard) ensureBundle(name bundles.Name) bool {
 	return name != bundles.Name{} && (s.files.Has(name) || s.node.heal(s.node.ctx, name) == nil)
 }
 
@@ -114,7 +118,7 @@ func (s *bundledShard) obtains(name bundles.Name) bool {
 func (s *bundledShard) yield() {
 	r := s.group.Raft()
 	for _, sv := range r.GetConfiguration().Configuration().Servers {
-		if sv.Suffrage != raft.Voter || s.saidBy(string(sv.ID)).Applied == 0 {
+		if sv.Suffrage != raft.Voter || s.reportedBy(string(sv.ID)).Applied == 0 {
 			continue
 		}
 		s.transport.Handover()
@@ -124,7 +128,7 @@ func (s *bundledShard) yield() {
 	}
 }
 
-// rescue sends a follower a snapshot of at least the index needs, after its bundles.
+// rescue sends a follower a snapshot whose index is at least `needs`. It sends the bundles first.
 func (s *bundledShard) rescue(t *catchUp, id raft.ServerID, needs uint64) error {
 	term := s.group.Raft().CurrentTerm()
 	if s.snapshotIndex() < needs {
@@ -147,7 +151,8 @@ func (s *bundledShard) rescue(t *catchUp, id raft.ServerID, needs uint64) error 
 			return err
 		}
 	}
-	// Otherwise the follower's Raft would install the snapshot, while this node's sends it entries.
+	// If the follower's log ended before the snapshot, its Raft would install the snapshot while
+	// this node's Raft sends it entries.
 	if synced, _ := s.transport.Copied(id, term); synced < index {
 		return errors.New("its log has not reached the snapshot")
 	}

@@ -13,9 +13,9 @@ import (
 const (
 	// queueBytes bounds the entries that Raft queues.
 	queueBytes = 16 << 20
-	// queueEntries is the length of Raft's queue from which it gets no further entries.
+	// queueEntries is the length at which Raft's queue gets no further entries.
 	queueEntries = 64
-	// fewEntries may always be queued, without a look at their sizes.
+	// fewEntries is how many entries may always be queued, whatever their sizes.
 	fewEntries = 4
 )
 
@@ -23,10 +23,10 @@ const (
 type throttledFollower struct {
 	*group.Group
 	shard  *bundledShard
-	commit atomic.Uint64 // the commit index that the leader has told last
+	commit atomic.Uint64 // the last commit index that the leader has sent
 }
 
-// hasBundles reports whether the node has bundles. Other nodes are not paced.
+// hasBundles reports whether the node has bundles. Nodes without bundles are not throttled.
 func (f *throttledFollower) hasBundles() bool {
 	stats := f.shard.files.Stats()
 	return stats.Bundles > 0 || stats.PendingBytes > 0 || stats.Damaged > 0

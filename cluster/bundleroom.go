@@ -16,9 +16,9 @@ func (n *Node) diskReady() error {
 	return n.options.Bundles.Store.WriteError()
 }
 
-// roomToFetch returns an error if further bundles would endanger the log, which all shards need.
-// A transfer may use a part of the reserve, because the leader may have filled its own disk up to
-// there.
+// roomToFetch returns an error if further bundles would endanger the log, which all shards need. A
+// transfer may use a part of the reserve, because the leader may have filled its own disk up to the
+// reserve.
 func (n *Node) roomToFetch() error {
 	if n.options.Bundles.Scarce() {
 		return errNoRoom
@@ -26,7 +26,8 @@ func (n *Node) roomToFetch() error {
 	return n.diskReady()
 }
 
-// Crowd returns how many shards the fullest node of a shard has, at least 1.
+// Crowd returns the highest number of shards on any node that has a replica of the given shard. The
+// result is at least 1.
 func (v *View) Crowd(shard *ShardView) int {
 	most := 1
 	for _, own := range shard.Replicas {
@@ -44,7 +45,7 @@ func (v *View) Crowd(shard *ShardView) int {
 }
 
 // LacksRoom reports whether a commit of a shard needs a voter whose disk has reached its reserve.
-// Silent voters alone are no lack of room: clients get another error for that.
+// Voters that are merely down do not count: clients get another error for that.
 func (v *View) LacksRoom(shard *ShardView) bool {
 	voters, with, without := 0, 0, 0
 	for _, r := range shard.Replicas {

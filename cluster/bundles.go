@@ -27,14 +27,14 @@ import (
 // BundleOptions connect a node to the bundles of its shards. All fields are required.
 type BundleOptions struct {
 	Store *bundles.Store
-	// Named reads from the head of a shard's state which bundles the state needs.
+	// Named reads the names of the bundles that a shard's state needs from the head of that state.
 	Named func(state io.Reader) ([]bundles.Name, error)
-	// Full reports whether less than the disk reserve is free, and Scarce whether less than half of
-	// it is. They must not wait.
+	// Full reports whether the free disk space is below the reserve, and Scarce whether it is below
+	// half of the reserve. They must not block.
 	Full, Scarce func() bool
 }
 
-// bundledShard looks after the bundles of one shard on this node.
+// bundledShard manages the bundles of one shard on this node.
 type bundledShard struct {
 	node      *Node
 	id        uint16
@@ -45,27 +45,27 @@ type bundledShard struct {
 	transport *peer.Transport
 
 	moved    atomic.Uint64 // index of the note store.Moved, 0 without one
-	unhealed int64         // Node.unhealed as tendDamage saw it last; exchangeAll's
+	unhealed int64         // Node.unhealed at the last tendDamage; owned by exchangeAll
 
-	emptied    atomic.Uint64 // extent after the last release
+	emptied    atomic.Uint64 // result of extent after the last release
 	asks       atomic.Bool   // an unborn replica asks for a snapshot
-	orphaned   time.Time     // since when it has waited for its parent; exchangeAll's
+	orphaned   time.Time     // when it began to wait for its parent; owned by exchangeAll
 	complained time.Time     // when saveAfterSplit last logged a failure
 
 	tidying, trimming, saving, recovering, yielding atomic.Bool // see chore
 
-	pinLock  chan struct{}        // has a token while durable, incoming or the note store.Incoming change
-	durable  atomic.Pointer[held] // of the newest snapshot
-	incoming atomic.Pointer[held] // of a snapshot that a leader is about to send, or nil
+	pinLock  chan struct{}                 // semaphore for changes of durable, incoming and the note store.Incoming
+	durable  atomic.Pointer[pinnedBundles] // bundles of the newest snapshot
+	incoming atomic.Pointer[pinnedBundles] // bundles of a snapshot that a leader is about to send, or nil
 
 	mu        sync.Mutex          // guards the fields below
 	gathering *gathering          // the newest pass of a leader, nil before the first
 	transfers map[string]*catchUp // on a leader, by follower
 }
 
-// held keeps the bundles of a snapshot from being deleted. It never changes.
-type held struct {
-	index   uint64 // of the snapshot
+// pinnedBundles keeps the bundles of a snapshot from being deleted. It is immutable.
+type pinnedBundles struct {
+	index   uint64 // index of the snapshot
 	names   []bundles.Name
 	release func()
 }
@@ -98,11 +98,11 @@ func (s *bundledShard) snapshotIndex() uint64 {
 	return index
 }
 
-// released reports whether the snapshot of an index has given up its bundles.
+// released reports whether the bundles of the snapshot at index were released.
 func (s *bundledShard) released(index uint64) bool { return index > 0 && index <= s.moved.Load() }
 
-// named returns the index of the newest snapshot, and the bundles that it keeps.
-func (s *bundledShard) named() (index uint64, names []bundles.Name, err error) {
+// snapshotBundles returns the index of the newest snapshot, and the bundles that it keeps.
+func (s *bundledShard) snapshotBundles() (index uint64, names []bundles.Name, err error) {
 	meta, r, err := s.snapshots.ReadNewest()
 	if err != nil || meta == nil {
 		return 0, nil, err
@@ -125,23 +125,23 @@ func (s *bundledShard) named() (index uint64, names []bundles.Name, err error) {
 func (s *bundledShard) pinDurable() error {
 	s.pinLock <- struct{}{}
 	defer func() { <-s.pinLock }()
-	index, names, err := s.named()
+	index, names, err := s.snapshotBundles()
 	if err != nil {
 		return err
 	}
-	s.hold(&s.durable, index, names)
+	s.replacePin(&s.durable, index, names)
 	s.files.Expect(slices.Values(names))
 	return nil
 }
 
-// hold replaces one of the shard's holds.
-func (s *bundledShard) hold(place *atomic.Pointer[held], index uint64, names []bundles.Name) {
-	if old := place.Swap(&held{index, names, s.files.Hold(names)}); old != nil {
+// replacePin pins the given bundles, and unpins those that the same field pinned before.
+func (s *bundledShard) replacePin(place *atomic.Pointer[pinnedBundles], index uint64, names []bundles.Name) {
+	if old := place.Swap(&pinnedBundles{index, names, s.files.Hold(names)}); old != nil {
 		old.release()
 	}
 }
 
-// bundledShards returns those of all open shards.
+// bundledShards returns the bundledShard of each open shard.
 func (n *Node) bundledShards() []*bundledShard {
 	if n.options.Bundles == nil {
 		return nil
@@ -173,8 +173,8 @@ func (s *bundledShard) chore(runs *atomic.Bool, do func()) {
 	}
 }
 
-// away reports whether the shard has been moved off this node. A leader tells its members between
-// changes, so a removal that it tells of is committed.
+// away reports whether the shard has been moved off this node. A leader reports its members only
+// between membership changes, so a reported removal is committed.
 func (s *bundledShard) away() bool {
 	n, self := s.node, s.node.identity.NodeID
 	p := n.host.committed.Load().shard(s.id)
@@ -185,7 +185,7 @@ func (s *bundledShard) away() bool {
 	return len(servers) > 0 && !slices.ContainsFunc(servers, func(sv server) bool { return sv.ID == self })
 }
 
-// tidy lets go of the bundles and notes that the shard no longer needs.
+// tidy releases the bundles and notes that the shard no longer needs.
 func (s *bundledShard) tidy(away bool) {
 	o, index := &s.node.options, s.durable.Load().index
 	if moved := s.moved.Load(); moved > 0 && index > moved {
@@ -204,11 +204,11 @@ func (s *bundledShard) damagedElsewhere() bool {
 	return slices.ContainsFunc(s.node.serversOf(s.id), func(sv server) bool { return s.node.watch.said(sv.ID).Damaged })
 }
 
-// extent changes when the replica gets an entry or a snapshot.
+// extent returns a number that changes whenever the replica gets an entry or a snapshot.
 func (s *bundledShard) extent() uint64 { return s.group.Raft().LastIndex() + s.snapshotIndex() }
 
-// hasData reports whether release may free something. Programs of lower levels could not open the
-// directory afterwards.
+// hasData reports whether release may free something. It returns false below splitLevel, because
+// older programs could not open the directory after a release.
 func (s *bundledShard) hasData() bool {
 	return s.extent() != s.emptied.Load() && s.node.host.committed.Load().Level >= splitLevel
 }
@@ -229,7 +229,7 @@ func (s *bundledShard) release(committed uint64) {
 		s.moved.Store(index)
 		n.logger.Info("the shard has moved away, so its data is deleted here", "group", s.id, "bundles", len(snapshot.names))
 	}
-	// A failure of the disk ends the node. Any other comes from a newer snapshot.
+	// A disk failure stops the node. Any other error means that there is a newer snapshot.
 	if s.log.Hollow(index) == nil {
 		s.emptied.Store(s.extent())
 	}

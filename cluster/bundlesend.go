@@ -19,7 +19,7 @@ import (
 // pass fetches only the bundles that were made meanwhile. From the last pass on, the leader keeps
 // its log until the follower has caught up.
 const (
-	// fewBundles make a pass the last one.
+	// fewBundles is the number of missing bundles up to which a pass counts as the last one.
 	fewBundles = 64
 	// keepFor is how long the log is kept for a follower that makes no progress.
 	keepFor = 30 * time.Second
@@ -34,11 +34,11 @@ var (
 type catchUp struct {
 	busy   bool           // a pass or a snapshot is under way
 	pass   uint64         // see gatherRequest
-	names  []bundles.Name // of that pass; nil when it is over
+	names  []bundles.Name // bundles of that pass; nil when it is over
 	lacked int64          // bundles that the previous complete pass had to fetch; 0: none
 	keep   uint64         // the log is kept from this entry on; 0: not at all
-	goal   uint64         // the log's last entry at the previous look
-	active time.Time      // of the last progress
+	goal   uint64         // the log's last entry at the previous check
+	active time.Time      // time of the last progress
 	warned time.Time      // when a failure was last logged
 }
 
@@ -54,8 +54,8 @@ type bundlesFirst struct {
 	shard *bundledShard
 }
 
-// InstallSnapshot implements raft.Transport. Raft calls it on the follower's own goroutine, and
-// sends heartbeats on another one.
+// InstallSnapshot implements raft.Transport. Raft calls it on its replication goroutine for the
+// follower, and sends heartbeats on another one.
 func (b bundlesFirst) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	s := b.shard
@@ -129,9 +129,11 @@ func (s *bundledShard) namesOfPass(pass uint64) []bundles.Name {
 	return nil
 }
 
-// pass returns nil once a follower has the bundles of the newest snapshot, whose index is given.
+// pass has a follower fetch the bundles of the newest snapshot, whose index is given. It returns
+// nil once the follower has them all.
 func (s *bundledShard) pass(t *catchUp, id raft.ServerID, term, index uint64, names []bundles.Name) error {
-	// Nothing is held for a node that is down. A failure would make Raft pause for ever longer.
+	// Wait for a node that is down, without pinning anything. An error would make Raft back off
+	// longer and longer.
 	for began := time.Now(); !s.node.alive(string(id)); {
 		if time.Since(began) > keepFor && s.snapshotIndex() != index || !s.transport.Replicates(id, term) || !s.node.pause(requestAgain) {
 			return peer.ErrTimeout
@@ -139,7 +141,7 @@ func (s *bundledShard) pass(t *catchUp, id raft.ServerID, term, index uint64, na
 	}
 	defer s.files.Hold(names)()
 	if s.snapshotIndex() != index {
-		return errOutdated // its bundles may have gone before the hold
+		return errOutdated // its bundles may have been deleted before they were pinned
 	}
 	q := gatherRequest{Group: s.id, Index: index, Pass: rand.Uint64()}
 	s.change(func() { t.pass, t.names, t.keep = q.Pass, names, index })
@@ -199,8 +201,8 @@ func (n *Node) pause(d time.Duration) bool {
 	}
 }
 
-// tendTransfers moves the kept part of the log along with the followers that catch up, and drops
-// it when they have caught up or make no progress. A disk without room keeps nothing for them.
+// tendTransfers moves the kept part of the log along with the followers that catch up, and drops it
+// when they have caught up or make no progress. If the disk is full, no log is kept for them.
 func (s *bundledShard) tendTransfers() {
 	noRoom := s.node.noRoom()
 	freed := false

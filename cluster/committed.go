@@ -8,8 +8,9 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 )
 
-// Answered returns a position in this node's copy of a shard, behind all writes that any node has
-// answered before the call. It fails at once if the shard has no leader.
+// Answered returns a position in this node's replica of a shard. The position is after all writes
+// that any node has acknowledged before the call. Answered fails at once if the shard has no
+// leader.
 func (n *Node) Answered(ctx context.Context, group uint16) (journal.Position, error) {
 	answer, err := n.askFresh(ctx, group)
 	for err == nil {

@@ -35,8 +35,9 @@ func (n *Node) ownUsers() facts.NodeUsers {
 	return n.options.Configured.OwnUsers()
 }
 
-// membersWithUsers returns the names of the members whose configured users match. It asks them,
-// because a password may just have changed. A silent member counts with its last status.
+// membersWithUsers returns the names of the members whose configured users match. It queries the
+// members, because a password may just have changed. For a member that does not answer, its last
+// status counts.
 func (n *Node) membersWithUsers(ctx context.Context, match func(facts.NodeUsers) bool) []string {
 	ctx, cancel := context.WithTimeout(ctx, exchangeWithin)
 	defer cancel()
@@ -82,8 +83,9 @@ func (n *Node) mayShareUsers(ctx context.Context) error {
 		"and those of %s differ: compare ACL LIST, and %s", strings.Join(others, ", "), sameUsersAdvice)
 }
 
-// admitUsers returns an error if a joining node would open a protected cluster. The only member of
-// a cluster shares its ACL file instead, because that replaces the users of no other member.
+// admitUsers returns an error if a joining node would let clients into a protected cluster without
+// a login. If the cluster has only one member, that member shares its ACL file instead, because
+// this overwrites the users of no other member.
 func (n *Node) admitUsers(ctx context.Context, joining facts.NodeUsers) error {
 	if n.options.Configured == nil && n.firstUsers == nil {
 		return nil

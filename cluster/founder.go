@@ -35,8 +35,8 @@ func (n *Node) checkFounder() error {
 	}
 }
 
-// judgeSeeds returns the reasons for a founder to wait, or an error if it must give way. Among
-// restored peers, the first by name stays.
+// judgeSeeds returns the reasons for a founder to wait, or an error if it must not start. If
+// several peers were restored, the first by name wins.
 func (n *Node) judgeSeeds(seeds []seedAnswer) (waiting []string, err error) {
 	for _, s := range seeds {
 		other := cmp.Or(s.Name, s.at)

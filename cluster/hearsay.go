@@ -38,9 +38,9 @@ func (w *watch) others() (list []otherNode) {
 	return list
 }
 
-// eachTold calls do with each report that another node has made about a node, and with how long
+// eachReport calls do with each report that another node has made about a node, and with how long
 // that node has been silent to the reporter. Called with mu held.
-func (w *watch) eachTold(do func(o *otherNode, silent time.Duration)) {
+func (w *watch) eachReport(do func(o *otherNode, silent time.Duration)) {
 	for _, p := range w.peers {
 		since := time.Since(p.heardAt)
 		for i := range p.status.Others {
@@ -57,7 +57,7 @@ func (w *watch) silence(id string) time.Duration {
 	if p := w.peers[id]; p != nil {
 		least = min(least, time.Since(p.heardAt))
 	}
-	w.eachTold(func(o *otherNode, silent time.Duration) {
+	w.eachReport(func(o *otherNode, silent time.Duration) {
 		if o.Node == id {
 			least = min(least, silent)
 		}
@@ -65,12 +65,12 @@ func (w *watch) silence(id string) time.Duration {
 	return least
 }
 
-// toldLeader returns the node that leads a group according to recent reports of other nodes, or ""
-// if there is none.
-func (n *Node) toldLeader(group uint16) (id string, term uint64) {
+// reportedLeader returns the node that leads a group according to recent reports of other nodes, or
+// "" if there is none.
+func (n *Node) reportedLeader(group uint16) (id string, term uint64) {
 	w := &n.watch
 	w.mu.Lock()
-	w.eachTold(func(o *otherNode, silent time.Duration) {
+	w.eachReport(func(o *otherNode, silent time.Duration) {
 		if t := o.Leads[group]; t > term && silent < suspectAfter && o.Node != n.identity.NodeID {
 			id, term = o.Node, t
 		}
@@ -82,10 +82,10 @@ func (n *Node) toldLeader(group uint16) (id string, term uint64) {
 	return id, term
 }
 
-// listens notes that this node receives reports. After a pause, for example when the process was
-// stopped, the silence of all other nodes is counted from now on, because the gap was this node's
-// own fault.
-func (w *watch) listens() {
+// noteListening records that this node receives reports. After a pause, for example when the
+// process was stopped, the silence of all other nodes is counted from now on, because the gap was
+// this node's own fault.
+func (w *watch) noteListening() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()

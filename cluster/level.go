@@ -7,8 +7,9 @@ import (
 )
 
 // FeatureLevel is the feature level of this program: it says which log entries, snapshots and
-// messages the program understands. docs/internals/format/cluster.md lists what each level introduced. A
-// release raises the level by one if it writes something that the previous release cannot read.
+// messages the program understands. docs/internals/format/cluster.md lists what each level
+// introduced. A release raises the level by one if it writes something that the previous release
+// cannot read.
 const FeatureLevel = 5
 
 const (
@@ -62,7 +63,7 @@ func (n *Node) levelOf(id string) int {
 	return max(p.status.Level, firstLevel)
 }
 
-// mayRise reports whether every member understands the level above the cluster's.
+// mayRise reports whether every member understands the next feature level after the cluster's.
 func (n *Node) mayRise(s *metaState) bool {
 	if s.Revision == 0 || s.Level >= n.options.Level {
 		return false

@@ -35,9 +35,9 @@ type metaPolicy struct {
 	Options map[string]metaText `json:"options,omitempty"` // values by the names of their options
 }
 
-// metaText is a text that comes from a client. JSON cannot hold invalid UTF-8, and escapes some
-// other characters with six bytes each. So the text is written as an array with one Base64 string
-// if it is invalid UTF-8, or if that form is shorter.
+// metaText is a text that comes from a client. JSON cannot represent invalid UTF-8, and escapes
+// some other characters with six bytes each. So the text is written as an array with one Base64
+// string if it is invalid UTF-8, or if that form is shorter.
 type metaText string
 
 // MarshalJSON implements json.Marshaler.

@@ -32,8 +32,9 @@ func (sp *metaSplit) entry() journal.Split {
 	return journal.Split{Child: int(sp.To) - shardGroup, Keep: slotSet(sp.Keep...), Give: slotSet(sp.Slots)}
 }
 
-// ahead reports whether a parent whose state has the slots own has not applied the split yet.
-func (sp *metaSplit) ahead(own slots.Set) bool { return own == nil || own.Has(sp.Slots.From) }
+// pendingFor reports whether the split is yet to be applied by a parent whose state has the slots
+// `own`.
+func (sp *metaSplit) pendingFor(own slots.Set) bool { return own == nil || own.Has(sp.Slots.From) }
 
 func slotSet(ranges ...facts.SlotRange) (set slots.Set) {
 	for _, r := range ranges {
@@ -57,7 +58,7 @@ func (s *metaState) splitting() *metaSplit {
 	return nil
 }
 
-// origin returns the split that makes a group, or nil.
+// origin returns the split that creates a group, or nil.
 func (s *metaState) origin(group uint16) *metaSplit {
 	if i := slices.IndexFunc(s.Splits, func(sp metaSplit) bool { return sp.To == group }); i >= 0 {
 		return &s.Splits[i]
@@ -71,11 +72,13 @@ func (s *metaState) pinned(group uint16) bool {
 	return sp != nil && (sp.From == group || sp.To == group)
 }
 
-// awaitsDefinitions reports whether the first split is about to bring the policies and libraries.
+// awaitsDefinitions reports whether the first split is under way. That split moves the policies and
+// libraries from the only shard to the meta group.
 func (s *metaState) awaitsDefinitions() bool { return len(s.Shards) == 1 && s.splitting() != nil }
 
-// exactly returns the group that has or is getting just these slots, or 0.
-func (s *metaState) exactly(r facts.SlotRange) uint16 {
+// groupWithSlots returns the group that has exactly the slots r, or will have them after the
+// current split. It returns 0 if there is none.
+func (s *metaState) groupWithSlots(r facts.SlotRange) uint16 {
 	sp := s.splitting()
 	if sp != nil && sp.Slots == r {
 		return sp.To
@@ -116,7 +119,7 @@ func (s *metaState) planSplit(r facts.SlotRange) (metaSplit, error) {
 
 // beginSplit carries out metaBeginSplit.
 func (s *metaState) beginSplit(r facts.SlotRange) (changed bool, err error) {
-	if s.exactly(r) != 0 {
+	if s.groupWithSlots(r) != 0 {
 		return false, nil
 	}
 	sp, err := s.planSplit(r)

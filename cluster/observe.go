@@ -6,7 +6,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 )
 
-// SetRoom sets how much this node can hold, and holds. The cluster moves replicas to the node only
+// SetRoom sets the capacity and the usage of this node. The cluster moves replicas to the node only
 // if they fit.
 func (n *Node) SetRoom(room facts.Room) { n.room.Store(&room) }
 
@@ -41,7 +41,7 @@ func (n *Node) observe(id string) observedNode {
 // due returns the shards that the cluster should move by itself, as far as this node knows.
 func (n *Node) due(s *metaState) []Placement {
 	var repairAfter time.Duration
-	if n.options.RepairAfter != nil && s.Level >= zonesLevel { // below it, zones are not known
+	if n.options.RepairAfter != nil && s.Level >= zonesLevel { // zones are not known below this level
 		repairAfter = n.options.RepairAfter()
 	}
 	return n.plan(s).due(repairAfter)

@@ -30,8 +30,8 @@ func (e *DoubtError) Unwrap() error { return e.cause }
 // is in force in all shards, and a *DoubtError if it is unknown whether the policy was set.
 func (n *Node) SetPolicy(ctx context.Context, p policy.Policy) error { return n.setPolicy(ctx, p, nil) }
 
-// ReplacePolicy is SetPolicy of p, or DeletePolicy of old if p is nil. It changes nothing and fails
-// if their name belongs to a third policy by then. old is nil if the name was free.
+// ReplacePolicy is a compare-and-swap: it sets p, or deletes old if p is nil. It fails and changes
+// nothing if the name belongs to a third policy by then. old is nil if the name was free.
 func (n *Node) ReplacePolicy(ctx context.Context, old, p *policy.Policy) (deleted bool, err error) {
 	former := toMeta(cmp.Or(old, p))
 	if p == nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// commitQuestion is the question of callCommit.
+// commitQuestion is the request of callCommit.
 type commitQuestion struct {
 	Group uint16 `json:"group"`
 	Index uint64 `json:"index"`
 }
 
-// Progress returns the newest entry that this node's replica of a shard has received, and the newest
-// that it has applied.
+// Progress returns the newest entry that this node's replica of a shard has received, and the
+// newest that it has applied.
 func (n *Node) Progress(shard int) (received, applied uint64) {
 	if g := n.group(uint16(shardGroup + shard)); g != nil {
 		return g.Progress()
@@ -36,7 +36,8 @@ func (n *Node) AwaitApplied(ctx context.Context, shard int, index uint64) error 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if leader, _ := n.leaderOf(id); leader != "" && g.Raft().CommitIndex() < index {
-		// If the call fails, as it does at a leader of 0.4.0, the notice comes after its usual pause.
+		// If the call fails, as it does with a leader of 0.4.0, the commit notice arrives after its
+		// usual delay.
 		call.Go(func() { _, _ = ask[struct{}](ctx, n, leader, callCommit, commitQuestion{id, index}) })
 	}
 	return g.AwaitApplied(ctx, index)

@@ -14,7 +14,7 @@ import (
 const (
 	// purgeLevel is the feature level that callPurge needs.
 	purgeLevel = 5
-	// A node answers callPurge after purgePoll at the latest, and counts as away after purgeTimeout.
+	// A node answers callPurge within purgePoll, and counts as down after purgeTimeout.
 	purgePoll, purgeTimeout = time.Second, 15 * time.Second
 )
 
@@ -26,8 +26,8 @@ type PurgePhases interface {
 	Erase(ctx context.Context, replaceLog ...func() error) error
 }
 
-// purgeQuestion is the question of callPurge. A phase may take longer than a call, so the question
-// is repeated until the answer is Done.
+// purgeQuestion is the request of callPurge. A phase may take longer than a call, so the request is
+// repeated until the answer is Done.
 type purgeQuestion struct {
 	ID    string `json:"id"`
 	Scrub uint16 `json:"scrub,omitempty"` // the group to scrub; 0: erase
@@ -153,7 +153,8 @@ func (p *purger) run(q purgeQuestion) error {
 		}
 		steps = append(steps, func() error { return s.dropThrough(scrubbed) })
 	}
-	// The segment ends last, because one group's drop may copy the old entries of another.
+	// The segment is rotated last, because dropping one group's entries may copy old entries of
+	// another group into it.
 	var written uint64
 	return n.options.Purge.Erase(n.ctx, append(steps,
 		func() error { written, _ = n.logs.Progress(); return nil },

@@ -47,7 +47,8 @@ func (n *Node) awaitZones(ctx context.Context) error {
 	return nil
 }
 
-// rollCall waits until each member has been heard anew or is down. It returns those that are up.
+// rollCall waits until each member has either answered since the call began or counts as failed. It
+// returns the members that have answered.
 func (n *Node) rollCall(ctx context.Context) (up []string, err error) {
 	began := time.Now()
 	err = n.untilState(ctx, 0, func(s *metaState) bool {
@@ -102,8 +103,8 @@ func (n *Node) spreadReplicas(ctx context.Context) error {
 	return nil
 }
 
-// inPlace reports whether all groups have the members that they should have, as far as nodes that
-// are down allow.
+// inPlace reports whether all groups have their planned members, as far as that is possible while
+// some nodes are down.
 func (n *Node) inPlace(p *planner) bool {
 	for _, sh := range p.state.Shards {
 		servers := n.serversOf(sh.Group)
@@ -116,7 +117,7 @@ func (n *Node) inPlace(p *planner) bool {
 		}
 	}
 	voters := votersOf(n.serversOf(metaGroup))
-	return p.state.Level < zonesLevel || sameSet(voters, p.metaVoters(voters)) // older leaders choose others
+	return p.state.Level < zonesLevel || sameSet(voters, p.metaVoters(voters)) // older leaders differ
 }
 
 // unbalanced says what a rebalance has left undone, or returns nil.

@@ -11,8 +11,8 @@ import (
 	"github.com/streamd/streamd/internal/slots"
 )
 
-// The copies of a salvage may end before or after a split, each on its own. Every split that the
-// meta group has begun counts as made, and states from before it are divided afterwards.
+// The replicas of a salvage may each end before or after a split. Every split that the meta group
+// has begun counts as done, and states from before it are divided afterwards.
 
 // slotted is a state that can be salvaged from a cluster with splits.
 type slotted interface {
@@ -20,14 +20,15 @@ type slotted interface {
 	Slots() slots.Set
 }
 
-// skimmed is a state that keeps nothing.
-type skimmed struct{}
+// discardState is a journal.State that keeps nothing.
+type discardState struct{}
 
-func (skimmed) Restore(io.Reader) error         { return nil }
-func (skimmed) Commit([]byte) error             { return nil }
-func (skimmed) Split(journal.Split, bool) error { return nil }
+func (discardState) Restore(io.Reader) error         { return nil }
+func (discardState) Commit([]byte) error             { return nil }
+func (discardState) Split(journal.Split, bool) error { return nil }
 
-// copiesOfShard returns the copies whose states can be built. The parents are in s.Shards already.
+// copiesOfShard returns the replicas of a shard whose states can be built. The shard's parent must
+// be in s.Shards already.
 func (s *Salvage) copiesOfShard(group uint16) ([]SalvagedCopy, error) {
 	copies, sp := copiesOf(group, s.nodes), s.meta.origin(group)
 	unsaved := func(c SalvagedCopy) bool { return !c.from.HasSnapshot(group) }
@@ -37,7 +38,7 @@ func (s *Salvage) copiesOfShard(group uint16) ([]SalvagedCopy, error) {
 	parents := s.Shards[sp.From-shardGroup].Copies
 	var base *SalvagedCopy
 	for i := 0; i < len(parents) && base == nil && !parents[i].undivided; i++ {
-		switch err := parents[i].from.ReadChild(sp.From, sp.entry().Child, skimmed{}); {
+		switch err := parents[i].from.ReadChild(sp.From, sp.entry().Child, discardState{}); {
 		case errors.Is(err, store.ErrChildBuilt):
 			base = &parents[i]
 		case err != nil:
@@ -61,7 +62,8 @@ func (s *Salvage) copiesOfShard(group uint16) ([]SalvagedCopy, error) {
 	return copies, nil
 }
 
-// build builds the state of a copy, or the first state of its child at a place other than 0.
+// build builds the state of a replica. If child is not 0, it builds the initial state of the child
+// shard with that index instead.
 func (s *Salvage) build(group uint16, c *SalvagedCopy, child int, into journal.State) error {
 	if c.base != nil {
 		if err := s.build(s.meta.origin(group).From, c.base, int(group)-shardGroup, into); err != nil {
@@ -82,7 +84,7 @@ func (s *Salvage) build(group uint16, c *SalvagedCopy, child int, into journal.S
 		return nil
 	}
 	for _, sp := range s.meta.Splits {
-		if e := sp.entry(); sp.From == group && sp.ahead(state.Slots()) {
+		if e := sp.entry(); sp.From == group && sp.pendingFor(state.Slots()) {
 			if err := state.Split(e, e.Child == child); err != nil || e.Child == child {
 				return err
 			}

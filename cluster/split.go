@@ -19,11 +19,12 @@ import (
 //	split.go       the request, and its refusals
 //	metasplit.go   the three operations of the meta group
 //	splitsteps.go  the steps that the leaders of parent and child take
-//	splitchild.go  every node's care for its replica of the child
+//	splitchild.go  how each node opens its replica of the child
 
 // SplitOptions let a node add shards while it runs. All fields are required.
 type SplitOptions struct {
-	// Host adds the shard at a place, and returns it. Like all hosts, it is a journal.Splitter.
+	// Host adds the shard with the given index, and returns it. Like all hosts, it is a
+	// journal.Splitter.
 	Host func(at int) journal.Host
 	// Opened gives that shard its group, before the group starts.
 	Opened func(at int, g journal.Group)
@@ -31,7 +32,7 @@ type SplitOptions struct {
 	Definitions func(at int) (policy.List, library.Set)
 }
 
-// errSplitting delays a request to the meta group.
+// errSplitting makes a request to the meta group wait for the end of a split.
 var errSplitting = errors.New("a split is under way: see CLUSTER STATUS")
 
 // Split makes a shard of the slots r, and returns its group when the split has ended. If they are a
@@ -69,7 +70,8 @@ func (n *Node) awaitSplit(ctx context.Context) error {
 	return nil
 }
 
-// waitsForSplit reports whether the leader of the meta group puts a request off.
+// waitsForSplit reports whether the leader of the meta group defers the request until the current
+// split has ended.
 func (r *petition) waitsForSplit(s *metaState) bool {
 	switch r.Do {
 	case doDrain, doRemove, doRebalance:
@@ -89,7 +91,7 @@ func (n *Node) proposeSplit(ctx context.Context, r facts.SlotRange, force bool) 
 	if checked.Revision == 0 || checked.Level < splitLevel && n.mayRise(checked) {
 		return 0, errNotBegun
 	}
-	if group = checked.exactly(r); group == 0 {
+	if group = checked.groupWithSlots(r); group == 0 {
 		sp, err := checked.planSplit(r)
 		if err != nil {
 			return 0, refuse(err)
@@ -107,7 +109,7 @@ func (n *Node) proposeSplit(ctx context.Context, r facts.SlotRange, force bool) 
 	})
 }
 
-// splitQuestion is the question of callSplit.
+// splitQuestion is the request of callSplit.
 type splitQuestion struct {
 	Group uint16 `json:"group"`
 	Force bool   `json:"force,omitempty"`
@@ -120,7 +122,8 @@ type splitAnswer struct {
 	Applied uint64 `json:"applied"`
 }
 
-// maySplit asks the replicas of a shard, because a split cannot be given up once it has begun.
+// maySplit asks the replicas of a shard whether it may be split, because a split cannot be aborted
+// once it has begun.
 func (n *Node) maySplit(ctx context.Context, s *metaState, parent uint16, force bool) error {
 	_, state := n.leaderOf(parent)
 	replicas := s.shard(parent).Replicas
@@ -151,7 +154,7 @@ func (n *Node) maySplit(ctx context.Context, s *metaState, parent uint16, force 
 	return nil
 }
 
-// nameOf returns what users call a node.
+// nameOf returns the name by which users know a node.
 func (s *metaState) nameOf(id string) string {
 	if m := s.find(id); m != nil {
 		return cmp.Or(m.Name, m.Peer, id)
@@ -159,7 +162,7 @@ func (s *metaState) nameOf(id string) string {
 	return id
 }
 
-// askSplit returns the zero value for a node that does not answer.
+// askSplit sends callSplit to a node. It returns the zero value if the node does not answer.
 func (n *Node) askSplit(ctx context.Context, id string, q splitQuestion) (answer splitAnswer) {
 	if id == n.identity.NodeID {
 		return n.answerSplit(q)
@@ -204,7 +207,8 @@ func (n *Node) answerSplit(q splitQuestion) splitAnswer {
 	return splitAnswer{Leads: term != 0 && term == g.LeadingTerm(), Applied: g.Applied()}
 }
 
-// definitionsFit returns an error if the meta group cannot take over from the only shard.
+// definitionsFit returns an error if the meta group cannot take over the policies and libraries of
+// the only shard.
 func (n *Node) definitionsFit() error {
 	policies, libraries := n.definitions(0)
 	if libraries.SizeBytes() > maxLibraryBytes {

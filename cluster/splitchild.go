@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/internal/slots"
 )
 
-// parentTimeout is how long a replica of a child that serves elsewhere waits for its own parent to
-// reach the split. Then it asks for a snapshot.
+// parentTimeout is how long a replica of a child waits for the local parent to reach the split,
+// while the child serves on other nodes. Then the replica asks for a snapshot.
 const parentTimeout = 3 * time.Second
 
 // family is the group.Family of a node's shards.
@@ -35,8 +35,8 @@ func (n *Node) ownSlots(group uint16) slots.Set {
 	return nil
 }
 
-// firstShards returns the shards that this node begins a cluster with. Restored states may name
-// their slots.
+// firstShards returns the shards with which this node starts a new cluster. Restored states may
+// specify their slots.
 func (n *Node) firstShards() []Placement {
 	list := firstPlacement(n.identity.Shards, n.identity.NodeID)
 	for i := range list {
@@ -57,7 +57,8 @@ func (n *Node) openChildren(state *metaState) error {
 	return nil
 }
 
-// openChild begins and starts a group. The identity counts it before it can vote.
+// openChild creates and starts the group of a child. The node's identity counts the group before it
+// can vote.
 func (n *Node) openChild(sp *metaSplit) error {
 	select {
 	case n.splits.opening <- struct{}{}:
@@ -88,7 +89,8 @@ func (n *Node) openChild(sp *metaSplit) error {
 	return nil
 }
 
-// tendSplit writes the snapshots that a split calls for, and helps a replica to its first state.
+// tendSplit writes the snapshots that a split requires, and gets an unborn replica its initial
+// state.
 func (s *bundledShard) tendSplit() {
 	n, g := s.node, s.group
 	if g.SnapshotDue() && !g.Saving() {

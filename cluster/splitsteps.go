@@ -27,10 +27,10 @@ const (
 type splitDriver struct {
 	node    *Node
 	kick    chan struct{}
-	opening chan struct{}          // has a token while a group is opened, and for good after Close
+	opening chan struct{}          // semaphore: taken while a group is opened, and for good after Close
 	waiting atomic.Pointer[string] // what this node's next step waits for
 
-	child uint16    // of the split that was seen last
+	child uint16    // group of the child in the last split that was seen
 	seen  time.Time // when that split was first seen
 	stood time.Time // when this node last stood for election in the child
 }
@@ -67,7 +67,8 @@ func (d *splitDriver) run() {
 	}
 }
 
-// step takes the next step if that is this node's, and returns what it waits for.
+// step takes the next step of the split if it is this node's turn, and returns what the split waits
+// for.
 func (d *splitDriver) step(state *metaState, sp *metaSplit) (waits string) {
 	n := d.node
 	if d.child != sp.To {
@@ -80,7 +81,7 @@ func (d *splitDriver) step(state *metaState, sp *metaSplit) (waits string) {
 		return d.divide(state, sp)
 	}
 	term := n.group(sp.From).LeadingTerm()
-	if term == 0 || !sp.ahead(n.splitters[sp.From].Slots()) {
+	if term == 0 || !sp.pendingFor(n.splitters[sp.From].Slots()) {
 		return ""
 	}
 	if waits = d.prepare(state, sp); waits != "" {
@@ -94,8 +95,8 @@ func (d *splitDriver) step(state *metaState, sp *metaSplit) (waits string) {
 	return ""
 }
 
-// prepare does all that need not be in the pause. The parent's leader wins the child's election
-// first, so clients stay where they are.
+// prepare does the work that needs no pause of the parent. The parent's leader first wins the
+// child's election, so that clients need not change nodes.
 func (d *splitDriver) prepare(state *metaState, sp *metaSplit) (waits string) {
 	n := d.node
 	for _, id := range sp.Voters {
@@ -111,7 +112,7 @@ func (d *splitDriver) prepare(state *metaState, sp *metaSplit) (waits string) {
 		}
 		return fmt.Sprintf("an election in shard %d", sp.To)
 	}
-	if n.group(sp.From).Saving() && time.Since(d.seen) < time.Minute { // its walk would be in the pause
+	if n.group(sp.From).Saving() && time.Since(d.seen) < time.Minute { // its walk would prolong the pause
 		return fmt.Sprintf("a snapshot of shard %d", sp.From)
 	}
 	return ""
@@ -142,7 +143,7 @@ func (d *splitDriver) cut(state *metaState, sp *metaSplit, term uint64) error {
 	return nil
 }
 
-// awaitLead reports whether this node begins to serve the child within the time of an election.
+// awaitLead reports whether this node begins to serve the child within one election timeout.
 func (d *splitDriver) awaitLead(child *group.Group) bool {
 	late := time.After(2 * d.node.options.Timing.Election)
 	for !child.Leads() {
@@ -202,7 +203,7 @@ func (d *splitDriver) record(r petition) (waits string) {
 	return ""
 }
 
-// replicaOn returns what a node has last told of its replica of a group.
+// replicaOn returns the state that a node has last reported for its replica of a group.
 func (n *Node) replicaOn(id string, group uint16) groupState {
 	if id == n.identity.NodeID {
 		return n.groupState(group)

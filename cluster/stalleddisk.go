@@ -15,7 +15,7 @@ const (
 	// stalledAfter is how long a write or sync of the log may take. It is far above the election
 	// timeout, because large entries keep a sound disk busy for seconds.
 	stalledAfter = 5 * time.Second
-	// checkDiskEvery is how often watchDisk looks.
+	// checkDiskEvery is how often watchDisk checks the disk.
 	checkDiskEvery = time.Second
 )
 
@@ -60,7 +60,8 @@ func (n *Node) resign(id uint16) {
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, checkDiskEvery)
 	defer cancel()
-	// While Raft waits for a write, it does not notice that it was replaced. So the voters are asked.
+	// While Raft waits for a write, it does not notice that another node leads now. So ask the
+	// voters whether this node still leads.
 	if len(able) <= voters/2 || g.StillLeads(ctx) != nil {
 		return
 	}

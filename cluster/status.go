@@ -65,7 +65,7 @@ func (n *Node) exchangeAll() {
 		case <-n.ctx.Done():
 			return
 		}
-		n.watch.listens()
+		n.watch.noteListening()
 		state := n.host.committed.Load()
 		if state != known {
 			known = state

@@ -174,7 +174,7 @@ func (n *Node) lookAt(p Placement, members []Member) ShardView {
 		}
 	}
 	if leader == "" {
-		if told, term := n.toldLeader(p.Group); told != "" {
+		if told, term := n.reportedLeader(p.Group); told != "" {
 			sh.Leader, sh.Term = told, term
 		}
 	}

@@ -10,7 +10,7 @@ var (
 	errAtReserve  = errors.New("its disk has reached stream-disk-reserve")
 )
 
-// yields returns why a node should leave the leadership of a group to another, or nil. A node
+// yields returns why a node should hand the leadership of a group to another node, or nil. A node
 // yields only to a better one, so some voter always remains that may lead.
 func (v *View) yields(group uint16, id string) error {
 	shard, node := v.Shard(group), v.Find(id)

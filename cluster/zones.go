@@ -8,8 +8,8 @@ import (
 // maxMetaVoters bounds who decides on changes of the cluster; the other members follow.
 const maxMetaVoters = 5
 
-// zones has the zone of each node that has one. All other nodes share the zone "", so a cluster
-// without zones is a cluster of one zone.
+// zones maps each node to its zone. Nodes without a zone share the zone "", so a cluster without
+// zones is a cluster of one zone.
 type zones map[string]string
 
 func (s *metaState) zones() zones {
@@ -69,7 +69,8 @@ func without(ids []string, id string) []string {
 
 // metaVoters returns who should vote in the meta group: an odd number, at most five, spread over
 // the zones. As far as the zones allow, a voter keeps its vote, even if that makes the number even.
-// It gives the vote to another node when it drains or leaves, or is down and has no replica left.
+// A voter gives its vote to another node when it drains or leaves, or is down and has no replica
+// left.
 func (p *planner) metaVoters(voters []string) []string {
 	var live, silent, others, lost, draining []string
 	for _, m := range p.state.members() {

@@ -19,5 +19,5 @@ func (f Finding) String() string {
 // Report is what a node tells the others for their health checks. It is never modified.
 type Report struct {
 	Findings []Finding         `json:"findings,omitempty"` // about the node itself
-	Settings map[string]string `json:"settings,omitempty"` // those that all nodes should share
+	Settings map[string]string `json:"settings,omitempty"` // settings that all nodes should share
 }

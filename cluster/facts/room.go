@@ -6,8 +6,8 @@ type Size struct {
 	Disk   int64 `json:"disk,omitempty"`
 }
 
-// Room says how much a node can hold, and how much it holds.
+// Room is the capacity of a node, and how much of it is used.
 type Room struct {
 	Max    Size   `json:"max,omitzero"`     // for all its replicas together; 0: no limit is known
-	Shards []Size `json:"shards,omitempty"` // its replica of each shard, in their order
+	Shards []Size `json:"shards,omitempty"` // size of its replica of each shard, by shard
 }

@@ -1,6 +1,6 @@
 package facts
 
-// SplitPhase says how far a split has come.
+// SplitPhase says how far a split has progressed.
 type SplitPhase string
 
 const (

@@ -7,23 +7,23 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 )
 
-// The group of a split's child is an ordinary one, and runs before the split. But the state before
-// its first entry is not empty: it is a part of the parent's. Until a replica has that part or a
-// snapshot, it has a Lack, so it stores entries and votes, but does not serve.
+// The Raft group of a split's child is an ordinary group, and runs before the split. But its
+// initial state is not empty: it is a part of the parent's state. Until a replica has that part or
+// a snapshot, it has a Lack. So it stores entries and votes, but does not serve.
 
-// unborn is that Lack. Any snapshot helps against it.
+// unborn is the Lack of a replica that waits for its initial state. Any snapshot ends it.
 var unborn = &Lack{&journal.LackError{Cause: errors.New("the shard has not got its keys from a split yet")}, 1}
 
-// Unborn reports whether this replica waits for its first state.
+// Unborn reports whether this replica waits for its initial state.
 func (g *Group) Unborn() bool { return g.Lack() == unborn }
 
 // Unsaved reports whether this is a replica of a child that has no snapshot yet.
 func (g *Group) Unsaved() bool { return g.options.Child > 0 && g.snapshotIndex.Load() == 0 }
 
-// HasBase reports whether Retry would find something to build a child's state from.
+// HasBase reports whether Retry has a snapshot or a parent from which to build a child's state.
 func (g *Group) HasBase() bool { return !g.Unsaved() || g.parent() != nil }
 
-// parent returns the group whose files lead to this child's first state, or nil.
+// parent returns the group whose snapshot and log can rebuild this child's initial state, or nil.
 func (g *Group) parent() *Group {
 	for at := range g.options.Child {
 		if p := g.options.Family.Shard(at); p != nil && p.carries(g.options.Child) {
@@ -33,7 +33,8 @@ func (g *Group) parent() *Group {
 	return nil
 }
 
-// inherit builds the state of an unborn replica from a part and the log.
+// inherit builds the state of an unborn replica from its part of the parent's state, and from the
+// log.
 func (g *Group) inherit(part journal.Part) {
 	g.applied.mu.Lock()
 	defer g.applied.mu.Unlock()
@@ -47,8 +48,8 @@ func (g *Group) inherit(part journal.Part) {
 	}
 }
 
-// loadBase builds the state that the log continues: see loadSnapshot. A child without a snapshot
-// takes part, or else replays its parent. loadBase needs no lock.
+// loadBase builds the state to which the log is applied: see loadSnapshot. A child without a
+// snapshot adopts the argument `part`, or else replays its parent. loadBase needs no lock.
 func (g *Group) loadBase(into journal.State, part journal.Part) (at store.Position, index uint64, err error) {
 	if at, index, err = g.loadSnapshot(into); err != nil || index > 0 || g.options.Child == 0 {
 		return at, index, err
@@ -64,7 +65,7 @@ func (g *Group) loadBase(into journal.State, part journal.Part) (at store.Positi
 	return at, 0, parent.loadPart(into, g.options.Child)
 }
 
-// loadPart builds the first state of a child from this group's files.
+// loadPart builds the initial state of a child from this group's snapshot and log.
 func (g *Group) loadPart(into journal.State, child int) error {
 	newest := g.newestSnapshot()
 	at, snapshot, err := g.loadBase(into, nil)
@@ -77,7 +78,7 @@ func (g *Group) loadPart(into journal.State, child int) error {
 		return nil
 	case lacks:
 		return &Lack{lack.LackError, 1}
-	case err == nil, g.newestSnapshot() != newest: // another snapshot has replaced the entries
+	case err == nil, g.newestSnapshot() != newest: // a newer snapshot has replaced the split entry
 		return unborn
 	}
 	return err

@@ -13,8 +13,8 @@ func position(index uint64, c store.Chain) journal.Position {
 	return journal.Position{Index: index, Link: [2]uint64{c.Proposer, c.Last}}
 }
 
-// AppliedPosition returns the position behind the committed entries in the state. ok is false while
-// this node has no state.
+// AppliedPosition returns the position after the last committed entry that was applied. ok is false
+// while this node has no state.
 func (g *Group) AppliedPosition() (at journal.Position, ok bool) {
 	g.applied.mu.Lock()
 	defer g.applied.mu.Unlock()
@@ -27,7 +27,8 @@ func (g *Group) SnapshotPosition() (journal.Position, error) {
 	return at, err
 }
 
-// snapshotPosition also returns the index that Raft gave the snapshot.
+// snapshotPosition is like SnapshotPosition, but also returns the index that Raft gave the
+// snapshot.
 func (g *Group) snapshotPosition() (_ journal.Position, index uint64, err error) {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
@@ -42,11 +43,11 @@ func (g *Group) snapshotPosition() (_ journal.Position, index uint64, err error)
 	return position(at.Index, at.Chain), list[0].Index, err
 }
 
-// ReadCommitted visits the entries behind a position up to an applied one, until visit returns
-// false. Void entries come without ops. It returns journal.ErrGone if the entries were dropped, and
-// journal.ErrDiverged for a position of another log.
+// ReadCommitted visits the entries after a position, up to an applied index, until visit returns
+// false. Entries that replicas skip come without ops. It returns journal.ErrGone if the entries
+// were dropped, and journal.ErrDiverged for a position of another log.
 func (g *Group) ReadCommitted(after journal.Position, upTo uint64, visit func(journal.Change) bool) error {
-	index, err := g.behind(after)
+	index, err := g.nextAfter(after)
 	if err != nil {
 		return err
 	}
@@ -94,10 +95,10 @@ func (g *Group) storedEntry(index uint64, log *raft.Log) (store.Entry, error) {
 	return store.Entry{}, err
 }
 
-// behind verifies a position, and returns the first entry to read behind it.
-func (g *Group) behind(at journal.Position) (next uint64, err error) {
+// nextAfter verifies a position, and returns the index of the first entry to read after it.
+func (g *Group) nextAfter(at journal.Position) (next uint64, err error) {
 	var log raft.Log
-	for index := at.Index; index > 0; index-- { // back to the last entry that counted
+	for index := at.Index; index > 0; index-- { // search backwards for the last entry that was not skipped
 		e, err := g.storedEntry(index, &log)
 		switch {
 		case errors.Is(err, journal.ErrGone):
@@ -118,5 +119,5 @@ func (g *Group) behindSnapshot(at journal.Position) (next uint64, err error) {
 	if err == nil && snapshot.Link != at.Link {
 		err = journal.ErrGone
 	}
-	return max(at.Index, snapshot.Index, index) + 1, err // no entry in between has counted
+	return max(at.Index, snapshot.Index, index) + 1, err // all entries in between were skipped
 }

@@ -75,7 +75,7 @@ func (g *Group) Figures() Figures {
 	return f
 }
 
-// lateness remembers since when the leader has had entries that its followers lack.
+// lateness tracks how long each follower has been missing entries that the leader has.
 type lateness struct {
 	mu   sync.Mutex // guards late; no other lock is taken while it is held
 	late map[raft.ServerID]late

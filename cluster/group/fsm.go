@@ -242,7 +242,7 @@ func (f fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if g.unloaded.Load() {
 		return nil, raft.ErrNothingNewToSnapshot // of the state; the newest snapshot and the log behind it are all that there is of it
 	}
-	if g.owesChild() {
+	if g.childNeedsLog() {
 		return nil, errSplitUnsaved
 	}
 	fr := &pendingSnapshot{at: make(chan store.Position, 1)}

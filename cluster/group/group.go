@@ -149,7 +149,7 @@ type Group struct {
 	fsmProgress   progress
 	copiesWanted  atomic.Bool // somebody wants to hear of more copies
 	lateness      lateness
-	succession    succession
+	succession    leaderHistory
 	snapshotIndex atomic.Uint64 // of the newest snapshot, for those who ask
 	configured    atomic.Uint64 // newest entry seen that says who the members are: Raft does not tell (v1.8.0)
 	progress      chan struct{} // kicked when the fate of more is known, for Transfer

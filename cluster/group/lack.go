@@ -10,15 +10,15 @@ import (
 	"github.com/streamd/streamd/internal/journal"
 )
 
-// A replica that lacks a bundle cannot apply the entry that needs it. It must not hold up Raft,
+// A replica that lacks a bundle cannot apply the entry that needs it. It must not block Raft,
 // because the majority may need its log and its vote. So it frees its state, and goes on storing
-// entries without applying them. It applies no entry that begins a term either, so it does not
-// lead. The node calls Retry when the bundle or a newer snapshot has arrived.
+// entries without applying them. It also skips the entry that begins a term, so it never serves as
+// the leader. The node calls Retry when the bundle or a newer snapshot has arrived.
 
 // Lack says why a replica applies no entries.
 type Lack struct {
 	*journal.LackError
-	Index uint64 // a snapshot of at least this index would help
+	Index uint64 // a snapshot of at least this index ends the Lack
 }
 
 // lackAt adds the index of a log entry to a journal.LackError, and passes other errors on.
@@ -68,8 +68,8 @@ func (g *Group) Retry() {
 	}
 }
 
-// Adopt stores a leader's snapshot if it helps against a Lack. The log has the snapshot's last
-// entry, so for Raft this is like a snapshot of its own after which the log was not shortened.
+// Adopt stores a leader's snapshot if that ends this replica's Lack. The log has the snapshot's
+// last entry, so Raft sees it like a local snapshot after which the log was not compacted.
 func (g *Group) Adopt(m *raft.InstallSnapshotRequest, data io.Reader) error {
 	if lack := g.Lack(); lack == nil || m.LastLogIndex < lack.Index || m.LastLogIndex <= g.snapshotIndex.Load() {
 		return nil

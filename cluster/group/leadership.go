@@ -203,7 +203,7 @@ func (l *leadership) lead(term uint64) {
 	g.leading.Store(true)
 	g.host.Lead(true)
 	if !l.won.IsZero() {
-		g.logSuccession(time.Since(l.won))
+		g.logLeaderChange(time.Since(l.won))
 		l.won = time.Time{}
 	}
 }

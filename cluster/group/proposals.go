@@ -33,7 +33,7 @@ type proposals struct {
 	fates   []fate // outcomes of items that were not done; grows only when the leader changes
 	queue   []pendingEntry
 	taken   uint64 // sequence number of the last frame or start given to Raft
-	dirty   bool   // the state holds frames that are not in the log and never will be
+	dirty   bool   // the state contains frames that are not in the log and never will be
 	work    chan struct{}
 	asked   chan struct{}
 	awaited []*awaited
@@ -55,7 +55,7 @@ type fate struct {
 	err         error
 }
 
-// pendingEntry holds the frames that are going to be one log entry.
+// pendingEntry collects the frames that are going to be one log entry.
 type pendingEntry struct {
 	ops  []byte // ops of all frames, after room for the entry's header
 	last uint64 // sequence number of the last frame
@@ -132,7 +132,7 @@ func (p *proposals) start() uint64 {
 	return p.written
 }
 
-// lastTaken returns the sequence number that the next entry continues.
+// lastTaken returns the last sequence number that was given to Raft. The next entry continues it.
 func (p *proposals) lastTaken() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -320,7 +320,7 @@ func (p *proposals) advance() bool {
 	}
 	dirty := p.dirty
 	p.items = slices.DeleteFunc(p.items, func(it item) bool { return it.closed && it.seq <= upTo })
-	p.tell(dirty)
+	p.notifyWaiters(dirty)
 	if upTo <= p.settled.Load() {
 		return false
 	}
@@ -328,9 +328,9 @@ func (p *proposals) advance() bool {
 	return true
 }
 
-// tell notifies each waiter in p.awaited whose frames all have a known fate. Once a frame is lost,
-// tell notifies all waiters that their frames were not done.
-func (p *proposals) tell(dirty bool) {
+// notifyWaiters notifies each waiter in p.awaited whose frames all have a known fate. Once a frame
+// is lost, it notifies all waiters that their frames were not done.
+func (p *proposals) notifyWaiters(dirty bool) {
 	p.awaited = slices.DeleteFunc(p.awaited, func(m *awaited) bool {
 		if !dirty && p.pending(m.seq) {
 			return false
@@ -369,7 +369,7 @@ func (p *proposals) await() (m *awaited, open uint64) {
 		}
 	}
 	p.awaited = append(p.awaited, m)
-	p.tell(p.dirty)
+	p.notifyWaiters(p.dirty)
 	return m, open
 }
 
@@ -391,7 +391,7 @@ func (p *proposals) fate(seq uint64) (settled bool, err error) {
 	return true, nil
 }
 
-// unclean reports whether the state may hold frames that are not committed yet or never will be.
+// unclean reports whether the state may contain frames that are not committed yet or never will be.
 func (p *proposals) unclean() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -406,8 +406,8 @@ func (p *proposals) unclean() bool {
 	return false
 }
 
-// mustRebuild reports whether the state has to be built again now: it holds frames that will never
-// be in the log, and no other frame is open any more.
+// mustRebuild reports whether the state has to be built again now: it contains frames that will
+// never be in the log, and no other frame is open any more.
 func (p *proposals) mustRebuild() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

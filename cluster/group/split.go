@@ -13,11 +13,11 @@ import (
 
 // This file is the parent's side of a split; birth.go is the child's.
 //
-// The leader stops as for a handover, and goes on with a split entry in the place of the entry that
+// The leader stops as for a handover, and resumes with a split entry instead of the entry that
 // begins a term. So every replica applies the split after its commit, to the same state.
 
 const (
-	// splitPoll is how often a split looks whether its leader serves again.
+	// splitPoll is how often a split checks whether its leader serves again.
 	splitPoll = 2 * time.Millisecond
 	// splitWaitTimeout is how long a snapshot waits for the end of a split.
 	splitWaitTimeout = 5 * time.Second
@@ -25,7 +25,8 @@ const (
 
 var errSplitUnsaved = errors.New("the shard is being split: it makes no snapshot before the new shard has one")
 
-// Family connects a shard's group with the other shards of its node. Shards go by their places.
+// Family connects a shard's group with the other shards of its node. It identifies shards by their
+// indexes.
 type Family interface {
 	// Shard returns nil if the shard's group is not open.
 	Shard(at int) *Group
@@ -33,7 +34,7 @@ type Family interface {
 	Saved(at int) bool
 }
 
-// LeadingTerm returns the term in which the host carries out commands, or 0.
+// LeadingTerm returns the term in which this node serves as the leader, or 0.
 func (g *Group) LeadingTerm() uint64 {
 	if term := g.term.Load(); g.leading.Load() {
 		return term
@@ -41,14 +42,15 @@ func (g *Group) LeadingTerm() uint64 {
 	return 0
 }
 
-// Pauses reports whether this node leads, and is in a call of Split.
+// Pauses reports whether this node leads, and has paused commands for a call of Split.
 func (g *Group) Pauses() bool { return g.pauses.Load() && g.term.Load() != 0 }
 
 // Splitting reports whether this replica is logging or applying a split.
 func (g *Group) Splitting() bool { return g.Pauses() || g.dividing.Load() }
 
 // Split logs a split, and returns when the host carries out commands again. The argument term is
-// from LeadingTerm. After an error, the split may have been logged or not; it is never logged twice.
+// from LeadingTerm. After an error, the split may have been logged or not; it is never logged
+// twice.
 func (g *Group) Split(term uint64, s journal.Split) error {
 	select {
 	case g.handover <- struct{}{}:
@@ -117,12 +119,13 @@ func (g *Group) applySplit(e *store.Entry, index uint64) error {
 
 func (g *Group) notePassed(child int, index uint64) { g.splits[child].Store(index) }
 
-// carries reports whether the snapshot and the committed log lead to the first state of a child.
+// carries reports whether replaying the committed log from the snapshot reaches the split that
+// creates a child.
 func (g *Group) carries(child int) bool { return g.splits[child].Load() > g.snapshotIndex.Load() }
 
-// owesChild reports whether a snapshot would destroy the base of a child that still needs it: on a
-// majority of nodes, or on this one.
-func (g *Group) owesChild() bool {
+// childNeedsLog reports whether a snapshot would drop a split entry that a child still needs. The
+// child needs the entry until it has its own snapshot on a majority of nodes, and on this node.
+func (g *Group) childNeedsLog() bool {
 	for at := range g.splits {
 		if !g.carries(at) {
 			continue
@@ -135,9 +138,9 @@ func (g *Group) owesChild() bool {
 	return false
 }
 
-// awaitChildren delays a snapshot that would be refused.
+// awaitChildren delays a snapshot that would be refused because a child still needs the log.
 func (g *Group) awaitChildren() {
-	for began := time.Now(); g.owesChild() && time.Since(began) < splitWaitTimeout && g.sleep(startRetryDelay); {
+	for began := time.Now(); g.childNeedsLog() && time.Since(began) < splitWaitTimeout && g.sleep(startRetryDelay); {
 	}
 }
 
@@ -148,5 +151,5 @@ func (g *Group) SnapshotDue() bool {
 	for at := range g.splits {
 		due = due || g.carries(at)
 	}
-	return due && g.Applied() > 0 && !g.owesChild()
+	return due && g.Applied() > 0 && !g.childNeedsLog()
 }

@@ -36,7 +36,7 @@ func (g *Group) Leads() bool { return g.leading.Load() }
 // Applied returns the newest entry whose effects are in the state, 0 while the state is freed.
 func (g *Group) Applied() uint64 { return g.reached.Load() }
 
-// Queued returns the first of the committed entries that Raft holds in memory until they are
+// Queued returns the first of the committed entries that Raft queues in memory until they are
 // applied, and how many there are.
 func (g *Group) Queued() (first, count uint64) {
 	next := g.raft.AppliedIndex() + 1

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// succession remembers the present and the previous leader of the group, so that a change of leader
-// can be logged in one line.
-type succession struct {
+// leaderHistory remembers the current and the previous leader of the group, so that a change of
+// leader can be logged in one line.
+type leaderHistory struct {
 	mu     sync.Mutex // guards the fields below
 	leader string     // the last known leader
 	before string     // the leader before `leader`; "" if none was known
@@ -19,9 +19,9 @@ type succession struct {
 	took   time.Duration
 }
 
-// leaves notes that the group has no known leader. heard is when the previous leader was last
-// heard.
-func (s *succession) leaves(heard time.Time) {
+// noteNoLeader records that the group has no known leader. heard is when the previous leader was
+// last heard.
+func (s *leaderHistory) noteNoLeader(heard time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost.IsZero() {
@@ -29,8 +29,8 @@ func (s *succession) leaves(heard time.Time) {
 	}
 }
 
-// follows notes who leads, and reports whether the leader has changed.
-func (s *succession) follows(leader string, now time.Time) bool {
+// noteLeader records who leads, and reports whether the leader has changed.
+func (s *leaderHistory) noteLeader(leader string, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	lost := s.lost
@@ -53,21 +53,21 @@ func (g *Group) watchLeader(o *raft.Observation) bool {
 	switch now := time.Now(); {
 	case !ok:
 	case news.LeaderID != "":
-		if g.succession.follows(string(news.LeaderID), now) && string(news.LeaderID) != self {
-			g.logSuccession(0)
+		if g.succession.noteLeader(string(news.LeaderID), now) && string(news.LeaderID) != self {
+			g.logLeaderChange(0)
 		}
 	case o.Raft.LastContact().IsZero(), g.raftLeads.Load():
-		g.succession.leaves(now)
+		g.succession.noteNoLeader(now)
 	default:
-		g.succession.leaves(o.Raft.LastContact())
+		g.succession.noteNoLeader(o.Raft.LastContact())
 	}
 	return false
 }
 
-// logSuccession logs who leads. more is the time that the new leader needed after its election.
+// logLeaderChange logs who leads. more is the time that the new leader needed after its election.
 // Operators ask about shards, so changes in the meta group (Options.Small) are logged at level
 // debug.
-func (g *Group) logSuccession(more time.Duration) {
+func (g *Group) logLeaderChange(more time.Duration) {
 	s := &g.succession
 	s.mu.Lock()
 	before, leader, took := s.before, s.leader, s.took+more

@@ -12,17 +12,17 @@ import (
 // last heard until there is a new one.
 func TestSuccession(t *testing.T) {
 	at := func(ms int) time.Time { return time.UnixMilli(int64(ms)) }
-	var s succession
-	if !s.follows("a", at(0)) || s.before != "" || s.took != 0 {
+	var s leaderHistory
+	if !s.noteLeader("a", at(0)) || s.before != "" || s.took != 0 {
 		t.Errorf("the first leader: %s before it, %v", s.before, s.took)
 	}
-	s.leaves(at(100))
-	if s.follows("a", at(150)) {
+	s.noteNoLeader(at(100))
+	if s.noteLeader("a", at(150)) {
 		t.Error("a leader that is elected again is no other one")
 	}
-	s.leaves(at(1000))
-	s.leaves(at(1200)) // an election that nobody won
-	if !s.follows("b", at(1500)) || s.before != "a" || s.leader != "b" || s.took != 500*time.Millisecond {
+	s.noteNoLeader(at(1000))
+	s.noteNoLeader(at(1200)) // an election that nobody won
+	if !s.noteLeader("b", at(1500)) || s.before != "a" || s.leader != "b" || s.took != 500*time.Millisecond {
 		t.Errorf("%s after %s in %v", s.leader, s.before, s.took)
 	}
 }

@@ -9,9 +9,9 @@ import "errors"
 // removal that this node has heard of may never be committed. As long as the log is kept, nothing
 // is lost: the state is rebuilt from the disk before another entry is applied.
 //
-// Once the removal is committed, the node releases the data too: bundles, state and applied entries.
-// It keeps the vote and the end of the log. The state then returns only with a newer snapshot
-// (lack.go).
+// Once the removal is committed, the node releases the data too: bundles, state and applied
+// entries. It keeps the vote and the end of the log. The state then returns only with a newer
+// snapshot (lack.go).
 
 // ErrReleased is the cause of a Lack after a shard has come back to this node.
 var ErrReleased = errors.New("the shard's data was deleted when it moved away")
@@ -52,7 +52,7 @@ func (g *Group) unload() error {
 	if g.applied.index == 0 && !g.Unsaved() || g.unloaded.Load() {
 		return nil
 	}
-	if g.applied.chain.Proposer == g.proposer { // its successor may remove it before it hears more
+	if g.applied.chain.Proposer == g.proposer { // the next leader may remove this node first
 		if g.raftLeads.Load() || g.leading.Load() {
 			return nil
 		}

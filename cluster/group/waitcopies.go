@@ -90,7 +90,7 @@ func (g *Group) copied() {
 	}
 }
 
-// configuration returns the members of the group as this node's Raft knows them. It does not wait.
+// configuration returns the members of the group as this node's Raft knows them. It does not block.
 func (g *Group) configuration() []raft.Server {
 	f := g.raft.GetConfiguration()
 	if f.Error() != nil {

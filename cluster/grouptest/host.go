@@ -19,12 +19,12 @@ import (
 type Host struct {
 	Group *group.Group
 
-	mu      sync.Mutex
-	words   []string
-	leads   bool
-	knew    []string      // copy of words, made when the host last began to lead
-	settled chan struct{} // closed and replaced when more writes or reads are settled
-	Hold    chan struct{} // if not nil, no further entries are applied until it is closed
+	mu        sync.Mutex
+	words     []string
+	leads     bool
+	beganWith []string      // copy of words from when the host last began to lead
+	settled   chan struct{} // closed and replaced when more writes or reads are settled
+	Hold      chan struct{} // if not nil, no further entries are applied until it is closed
 }
 
 // NewHost returns a host without words.
@@ -43,7 +43,7 @@ func (h *Host) Lead(on bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.leads = on; on {
-		h.knew = slices.Clone(h.words)
+		h.beganWith = slices.Clone(h.words)
 	}
 }
 
@@ -51,7 +51,7 @@ func (h *Host) Lead(on bool) {
 func (h *Host) BeganWith() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.knew
+	return h.beganWith
 }
 
 // Freeze implements journal.Host.

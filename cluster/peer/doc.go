@@ -11,8 +11,8 @@
 //	                                         └── snapshot ─▶ inConn        one connection each
 //	        FileConn ─────────────────────────── files ────▶ inConn ────── Options.OpenFile
 //
-// docs/internals/format/peers.md describes the wire format. wire.go has the frames, messages.go has their
-// contents, and handshake.go has the exchange before the first frame.
+// docs/internals/format/peers.md describes the wire format. wire.go has the frames, messages.go has
+// their contents, and handshake.go has the exchange before the first frame.
 //
 // With TLS a certificate proves the name of a node, not its id. Options.Vouch says which id belongs
 // to which name. A node whose id Options.Vouch does not know is a stranger: it may make the calls
@@ -35,7 +35,7 @@
 //	outConn.read, Net.accepted    one for each connection: read answers; read requests
 //	Transport.answer              one for each group: sends what Raft answers
 //	Transport.tellCommitted       one for a follower that must be told the commit index
-//	Transport.paces's             one for an answer that waits for an overloaded follower
+//	Transport.throttle's          one for an answer that waits for an overloaded follower
 //	heartbeatBatch.leave's        one for each connection, short-lived: writes the batch
 //
 // There is also one goroutine for each attempt to connect and for each call that is handled, and

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Files travel on connections of their own, so they hold up neither Raft nor calls. A connection
-// carries one file at a time, and TCP holds the sender back:
+// Files travel on connections of their own, so they block neither Raft nor calls. A connection
+// carries one file at a time, and TCP's flow control slows the sender:
 //
 //	asking side     request (the file's name)
 //	answering side  answer (data), answer (data), …, answer (no data); or a refusal at any point
 const fileChunkBytes = 128 << 10
 
-// ErrNoFile says that a node has no sound copy of a file. Its text is part of the protocol.
+// ErrNoFile says that a node has no intact copy of a file. Its text is part of the protocol.
 var ErrNoFile = errors.New("no sound copy")
 
 // FileConn fetches files from one node. It belongs to one goroutine.
@@ -25,7 +25,7 @@ type FileConn struct {
 	in   *wireReader
 	stop func() bool
 	rest []byte // unread data of the last answer
-	end  error  // why the present file has no further answers; io.EOF if it is complete
+	end  error  // why the current file has no further answers; io.EOF if it is complete
 }
 
 // DialFiles connects to a node of feature level 4 or higher. The connection ends with ctx.

@@ -27,10 +27,10 @@ const (
 // UseFollower tells the transport which replica it serves.
 func (t *Transport) UseFollower(f Follower) { t.follower.Store(&f) }
 
-// paces delays the answer to a request with entries while the follower is overloaded, and reports
-// whether it does. A leader has one such request under way, so it waits. Answers to heartbeats
-// overtake the delayed one.
-func (t *Transport) paces(q *peerRequest, a raft.RPCResponse) bool {
+// throttle delays the answer to a request with entries while the follower is overloaded, and
+// reports whether it did. A leader has only one such request in flight, so it waits. Answers to
+// heartbeats overtake the delayed answer.
+func (t *Transport) throttle(q *peerRequest, a raft.RPCResponse) bool {
 	f := t.follower.Load()
 	if f == nil || len(q.append.Entries) == 0 || !(*f).Overloaded() {
 		return false
@@ -46,7 +46,7 @@ func (t *Transport) paces(q *peerRequest, a raft.RPCResponse) bool {
 	})
 }
 
-// offer passes a snapshot that Raft must not see to the follower, and returns the sender's answer.
+// offer passes a snapshot to the follower, bypassing Raft, and returns the answer for the sender.
 func (t *Transport) offer(m *raft.InstallSnapshotRequest, data io.Reader) raft.RPCResponse {
 	a := raft.RPCResponse{Response: &raft.InstallSnapshotResponse{Term: m.Term, Success: true}}
 	if f := t.follower.Load(); f != nil {
@@ -65,7 +65,8 @@ func (t *Transport) Offer(id raft.ServerID, term uint64, meta *raft.SnapshotMeta
 	return t.sendSnapshot(id, raft.ServerAddress(id), args, &raft.InstallSnapshotResponse{}, data)
 }
 
-// Replicates reports whether this node leads in a term, and another node belongs to the group.
+// Replicates reports whether this node leads in the given term, and the given node is a member of
+// the group.
 func (t *Transport) Replicates(id raft.ServerID, term uint64) bool {
 	r := t.bound.Load()
 	return r != nil && wanted(r, id, term)

@@ -30,7 +30,7 @@ func (b *heartbeatBatch) add(c *outConn) {
 }
 
 // leave writes the heartbeats that wait. Each connection has its own goroutine, so that a blocked
-// connection does not hold up the others.
+// connection does not delay the others.
 func (b *heartbeatBatch) leave() {
 	b.mu.Lock()
 	conns := b.conns

@@ -2,10 +2,10 @@ package peer
 
 import "github.com/hashicorp/raft"
 
-// holdsAnswers reports whether an entry that this node stores now needs the answer of a follower to
-// be committed. Such an answer is passed to Raft only after the entry is synced here too: see
+// delaysAnswers reports whether an entry that this node stores now needs the answer of a follower
+// to be committed. Such an answer is passed to Raft only after the entry is synced here too: see
 // GroupLog.SyncLater.
-func (t *Transport) holdsAnswers() bool {
+func (t *Transport) delaysAnswers() bool {
 	r := t.bound.Load()
 	if r == nil || r.State() != raft.Leader {
 		return false

@@ -7,10 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A commit needs only the fastest majority. A follower that answers later is spare: while entries
-// come densely, the leader pauses before its next request, so that the follower receives and syncs
-// many entries at once. Each answer decides anew. If a follower of the majority slows down or dies,
-// a commit waits for the rest of one pause, and the spare follower takes its place.
+// A commit needs only the fastest majority. A follower that answers later is spare. Under load, the
+// leader pauses before its next request to a spare follower, so that the follower receives and
+// syncs many entries at once. The leader decides this again at each answer. If a follower of the
+// majority slows down or dies, a commit waits for the rest of one pause, and the spare follower
+// takes its place.
 const (
 	sparePause = 4 * time.Millisecond
 	// hurryFor is how long there are no pauses after a client has waited for a spare follower.

@@ -99,7 +99,7 @@ type Log interface {
 // Raft starts.
 func (t *Transport) UseLog(log Log) {
 	t.log = log
-	log.SyncLater(t.holdsAnswers)
+	log.SyncLater(t.delaysAnswers)
 }
 
 // Bind tells which Raft this is the transport of, as soon as there is one. Until then this node answers no other node that has to prove its
@@ -222,7 +222,7 @@ func (t *Transport) answered(q *peerRequest, a raft.RPCResponse) {
 	t.waiting--
 	t.bytes -= q.size
 	t.mu.Unlock()
-	if t.paces(q, a) {
+	if t.throttle(q, a) {
 		return
 	}
 	q.conclude(a)

@@ -34,7 +34,8 @@ func Adopted(fsys aof.FS, dir string) bool {
 }
 
 // Adopt turns the directory of a single server into that of the first node of a new cluster with
-// one shard. The caller has locked it, and has called UndoAdoption. state writes the server's state.
+// one shard. The caller has locked it, and has called UndoAdoption. state writes the server's
+// state.
 func Adopt(fsys aof.FS, dir string, state func(io.Writer) error) (Identity, error) {
 	id := NewNodeID()
 	identity := Identity{NodeID: id, ClusterID: id, Shards: 1}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// The log entries of a shard's group have this form, little-endian. docs/internals/format/cluster.md shows
-// the same bytes.
+// The log entries of a shard's group have this form, little-endian.
+// docs/internals/format/cluster.md shows the same bytes.
 //
 //	0         1      2          8          16     24     32
 //	┌─────────┬──────┬──────────┬──────────┬──────┬──────┬─────┐
@@ -89,8 +89,8 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// Chain names the newest entry that counted. After the same log entry every replica has the same
-// chain.
+// Chain identifies the newest entry that was not skipped. After the same log entry, every replica
+// has the same chain.
 type Chain struct{ Proposer, Last uint64 }
 
 // Counts reports whether e continues the chain. If it does, e becomes the newest entry of the

@@ -1,14 +1,15 @@
 package store
 
-// keepBytes bounds the entries that Keep holds back, or four times the snapshot if that is more.
+// keepBytes bounds the size of the entries that Keep retains. The bound is four times the
+// snapshot's size if that is more.
 const keepBytes = 1 << 30
 
-// Keep makes DeleteRange spare the entries from an index on, for a node that catches up. 0 ends
-// that.
+// Keep makes DeleteRange retain the entries from an index on, for a node that catches up. Index 0
+// ends the retention.
 func (g *GroupLog) Keep(from uint64) { g.kept.Store(from) }
 
-// keptBegin returns the first entry that stays behind a snapshot of the given size. The caller
-// holds mu.
+// keptBegin returns the first entry that stays in the log after a snapshot of the given size. The
+// caller holds mu.
 func (g *GroupLog) keptBegin(snapshotBytes int64) uint64 {
 	begin := g.trailBegin(max(trailBytes, snapshotBytes))
 	from := g.kept.Load()
@@ -18,8 +19,8 @@ func (g *GroupLog) keptBegin(snapshotBytes int64) uint64 {
 	return from
 }
 
-// Reach returns the entry with which the entries behind after exceed a size, or upTo if that is
-// lower. It does not wait for the disk: ok is false while the log is being written.
+// Reach returns the first index at which the entries after `after` exceed the given size, or upTo
+// if that is lower. It does not wait for the disk: ok is false while the log is being written.
 func (g *GroupLog) Reach(after, upTo uint64, bytes int64) (index uint64, ok bool) {
 	if !g.mu.TryRLock() {
 		return 0, false

@@ -12,7 +12,7 @@ import (
 // Chain.Counts skips.
 type Position struct {
 	Index uint64
-	Chain Chain // the newest entry up to Index that counted
+	Chain Chain // the newest entry up to Index that was not skipped
 }
 
 // The state in a snapshot of a group begins with its position. The position can be above the index

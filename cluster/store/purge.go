@@ -2,8 +2,8 @@ package store
 
 import "fmt"
 
-// DropThrough drops the entries up to an index, also those that are kept for nodes that are behind.
-// It fails unless the newest snapshot has them.
+// DropThrough drops the entries up to an index, even those that are retained for lagging nodes. It
+// fails unless the newest snapshot includes them.
 func (g *GroupLog) DropThrough(index uint64) error {
 	g.storing.Lock()
 	defer g.storing.Unlock()
@@ -13,9 +13,9 @@ func (g *GroupLog) DropThrough(index uint64) error {
 	return g.trim(index + 1)
 }
 
-// Erase deletes the segments with the records up to a count of Progress. It first writes the entries
-// again that groups still have there. It fails if a group was too busy for that, or the next segment
-// is not ready.
+// Erase deletes the segments that contain records up to a count that Progress has returned. It
+// first rewrites the entries that groups still have in these segments. It fails if a group was too
+// busy for that, or if the next segment is not ready.
 func (s *NodeLog) Erase(upTo uint64) error {
 	if err := s.log.Rotate(upTo); err != nil {
 		return err

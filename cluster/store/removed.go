@@ -15,8 +15,8 @@ const removedName = "removed"
 // MarkRemoved records that the cluster has removed the node of a directory.
 func MarkRemoved(dir string) error { return os.WriteFile(filepath.Join(dir, removedName), nil, 0o600) }
 
-// ClearRemoved empties a directory after MarkRemoved, and reports whether it has the mark. The mark
-// goes last, so the next call finishes an interrupted one.
+// ClearRemoved empties a directory that MarkRemoved has marked, and reports whether it had the
+// mark. The mark is removed last, so the next call finishes an interrupted one.
 func ClearRemoved(dir string) (bool, error) {
 	mark := filepath.Join(dir, removedName)
 	if _, err := os.Stat(mark); errors.Is(err, fs.ErrNotExist) {

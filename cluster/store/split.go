@@ -45,9 +45,10 @@ var (
 type Replay struct {
 	Into  journal.State
 	Chain Chain
-	// Child is the place of a shard whose first state is wanted instead of the group's own, or 0.
+	// Child is the index of a child shard whose initial state is built instead of the group's own,
+	// or 0.
 	Child int
-	// Passed is told of each split after which the replay goes on. It may be nil.
+	// Passed is called for each split after which the replay continues. It may be nil.
 	Passed func(child int, index uint64)
 }
 
