@@ -30,9 +30,9 @@ type bundleCheck struct {
 	Options
 	dir      string
 	stats    bundles.Stats
-	named    map[bundles.Name]bool // by the snapshots; the log makes all others again
+	named    map[bundles.Name]bool // bundles that the snapshots need; a replay rebuilds all others
 	bad      []*bundles.DamageError
-	entries  map[bundles.Part]string // see locate; nil: all bundles of the snapshots count as needed
+	entries  map[bundles.Part]string // result of locate; nil: all bundles of the snapshots count as needed
 	replaced []string
 	lacking  []error // why the backup could not replace a file
 	needed   error   // the lost block at which a start fails; nil: there is none
@@ -41,8 +41,8 @@ type bundleCheck struct {
 // used reports whether the directory has or needs bundles.
 func (c *bundleCheck) used() bool { return c.stats.Bundles > 0 || len(c.named)+len(c.bad) > 0 }
 
-// snapshotBundles returns the bundles that the file of a snapshot names. The check of the snapshot
-// itself reports an unreadable one.
+// snapshotBundles returns the bundles that a snapshot file names. It ignores an unreadable file,
+// which the check of the snapshot reports.
 func snapshotBundles(path string) []bundles.Name {
 	r, err := aof.OpenSnapshot(aof.OS(), path)
 	if err != nil {
@@ -77,8 +77,8 @@ func hasBundles(dir string) bool {
 	})
 }
 
-// rehearse builds the state as a start would, up to the first damage.
-func rehearse(dir string) (c *census, err error) {
+// dryRunStart builds the state as a server would at startup, up to the first damage.
+func dryRunStart(dir string) (c *census, err error) {
 	c = &census{}
 	if c.files, err = backup.OpenBundles(aof.OS(), dir); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func rehearse(dir string) (c *census, err error) {
 // checkServerBundles is checkBundles for a single server. It also finds out whether the log needs
 // a lost block.
 func checkServerBundles(dir string, flags Options) (*bundleCheck, error) {
-	start, err := rehearse(dir)
+	start, err := dryRunStart(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func checkServerBundles(dir string, flags Options) (*bundleCheck, error) {
 		return nil, err
 	}
 	if start.failed != nil && c.replaced != nil {
-		if start, err = rehearse(dir); err != nil {
+		if start, err = dryRunStart(dir); err != nil {
 			return nil, err
 		}
 		defer start.files.Close()
@@ -127,7 +127,8 @@ func checkServerBundles(dir string, flags Options) (*bundleCheck, error) {
 	return c, nil
 }
 
-// giveUpBlocks is the end of a check whose log is intact, but needs a lost block.
+// giveUpBlocks handles a log that is intact but needs a lost block. It prints which entries a
+// repair drops, and with --repair drops them.
 func (c *bundleCheck) giveUpBlocks(w *cli.Printer) error {
 	w.Linef("damage: the log needs a bundle: %v", c.needed)
 	r, err := dropLostBlocks(c.dir, c.Repair)
@@ -150,7 +151,7 @@ func (c *bundleCheck) giveUpBlocks(w *cli.Printer) error {
 		c.advise(w, "Without a good copy, --repair alone drops these entries")
 		return errBundleDamage
 	}
-	tellAside(w, c.dir, &aof.CheckReport{Aside: r.Aside})
+	printAside(w, c.dir, &aof.CheckReport{Aside: r.Aside})
 	return checkServer(w, c.dir, c.Options)
 }
 
@@ -218,7 +219,8 @@ func (c *bundleCheck) replace(files *bundles.Store) error {
 	return nil
 }
 
-// wantBundles refuses a --from without bundles, before a repair drops anything for lack of them.
+// wantBundles returns an error if --from has no bundles. Otherwise a repair would drop entries that
+// the right backup could have restored.
 func wantBundles(from string, access *storage.Access) error {
 	if objects.IsURL(from) {
 		stored, _, err := access.Open(from)
@@ -237,8 +239,8 @@ func wantBundles(from string, access *storage.Access) error {
 		"directory with bundles", from)
 }
 
-// tell prints the findings, and reports whether entries are lost.
-func (c *bundleCheck) tell(w *cli.Printer) (lost bool) {
+// print prints the findings, and reports whether entries are lost.
+func (c *bundleCheck) print(w *cli.Printer) (lost bool) {
 	if !c.used() {
 		return false
 	}
@@ -247,8 +249,8 @@ func (c *bundleCheck) tell(w *cli.Printer) (lost bool) {
 		how = "all were read"
 	}
 	w.Linef("bundles: %s, %d bytes; %s", cli.Count(c.stats.Bundles, "file", "files"), c.stats.FileBytes, how)
-	tellEach(w, "replaced", c.replaced)
-	tellEach(w, "no good copy", c.lacking)
+	printEach(w, "replaced", c.replaced)
+	printEach(w, "no good copy", c.lacking)
 	for _, bad := range c.bad {
 		switch {
 		case !c.named[bad.Name]:

@@ -11,10 +11,10 @@ import (
 	"github.com/streamd/streamd/server/machine/streams"
 )
 
-// holdings has the number of entries and keys in a state.
-type holdings struct{ entries, keys int64 }
+// stateCounts has the number of entries and keys in a state.
+type stateCounts struct{ entries, keys int64 }
 
-func (h holdings) String() string {
+func (h stateCounts) String() string {
 	return cli.Count(h.entries, "entry", "entries") + " in " + cli.Count(h.keys, "key", "keys")
 }
 
@@ -23,13 +23,13 @@ func (h holdings) String() string {
 // count can be too low, but never too high.
 type census struct {
 	state  *machine.Machine // nil if nothing was damaged
-	kept   holdings
+	kept   stateCounts
 	frames int64 // intact frames after the damage
 	failed error // error from building the state
 
 	files  *bundles.Store         // nil in a directory without bundles
-	atKept func(*machine.Machine) // if not nil, sees the state that a repair keeps
-	named  []bundles.Name         // by the snapshot
+	atKept func(*machine.Machine) // if not nil, is called with the state that a repair keeps
+	named  []bundles.Name         // bundles that the snapshot needs
 }
 
 func (c *census) visitor() *aof.Visitor {
@@ -94,12 +94,12 @@ func (c *census) text(keeps, loses string) string {
 		return fmt.Sprintf("%s %v: all that can be read", keeps, c.kept)
 	}
 	all := measure(c.state)
-	lost := holdings{max(0, all.entries-c.kept.entries), max(0, all.keys-c.kept.keys)}
+	lost := stateCounts{max(0, all.entries-c.kept.entries), max(0, all.keys-c.kept.keys)}
 	return fmt.Sprintf("%s %v, and %s %s and %s behind the damage, in %s", keeps, c.kept, loses,
 		cli.Count(lost.entries, "entry", "entries"), cli.Count(lost.keys, "key", "keys"), cli.Count(c.frames, "frame", "frames"))
 }
 
-func measure(m *machine.Machine) (h holdings) {
+func measure(m *machine.Machine) (h stateCounts) {
 	var all streams.Overview
 	for db := range m.Databases() {
 		h.keys += m.Len(db)

@@ -49,7 +49,7 @@ func Run(out io.Writer, dir string, flags Options) error {
 	return checkServer(&cli.Printer{Out: out}, dir, flags)
 }
 
-// checkServer is check for the directory of a single server.
+// checkServer checks the directory of a single server.
 func checkServer(w *cli.Printer, dir string, flags Options) error {
 	var c census
 	v, files := c.visitor(), &bundleCheck{}
@@ -73,10 +73,10 @@ func checkServer(w *cli.Printer, dir string, flags Options) error {
 		return cli.Usage(err)
 	}
 	if files.needed != nil && len(report.Damage) == 0 {
-		files.tell(w)
+		files.print(w)
 		return files.giveUpBlocks(w)
 	}
-	switch lost := tell(w, dir, &report, &c, files, flags.Repair && err == nil); {
+	switch lost := printFindings(w, dir, &report, &c, files, flags.Repair && err == nil); {
 	case err == nil && flags.Repair && files.needed != nil:
 		return checkServer(w, dir, flags) // the log is intact now
 	case err == nil && len(report.Damage) > 0 && !flags.Repair:
@@ -87,8 +87,8 @@ func checkServer(w *cli.Printer, dir string, flags Options) error {
 	return err
 }
 
-// tell prints all findings, and reports whether entries in bundles are lost.
-func tell(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bundleCheck, repaired bool) (lost bool) {
+// printFindings prints all findings, and reports whether entries in bundles are lost.
+func printFindings(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bundleCheck, repaired bool) (lost bool) {
 	if r.Snapshot.Name != "" {
 		w.Linef("snapshot %s: index %d, %d bytes, written %s", r.Snapshot.Name, r.Snapshot.Index, r.Snapshot.Size,
 			cli.UTC(r.Snapshot.Created()))
@@ -97,8 +97,8 @@ func tell(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bund
 	if r.Shared {
 		what = "records of a cluster node's groups"
 	}
-	tellLog(w, dir, r, what)
-	lost = files.tell(w)
+	printLog(w, dir, r, what)
+	lost = files.print(w)
 	for i := range r.Damage {
 		w.Linef("damage: %v", &r.Damage[i])
 	}
@@ -109,8 +109,8 @@ func tell(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bund
 	for _, name := range backups(r.Damage) {
 		w.Linef("if %s is a backup: `streamd restore %s NEW-DIR` makes a data directory of it", name, cli.Quote(filepath.Join(dir, name)))
 	}
-	tellEach(w, mends, r.Mends)
-	tellEach(w, verb, r.Drops)
+	printEach(w, mends, r.Mends)
+	printEach(w, verb, r.Drops)
 	if lost {
 		files.advise(w, "Without a good copy, XDAMAGED DROP gives up their entries once the server runs")
 	}
@@ -124,7 +124,7 @@ func tell(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bund
 		w.Linef("no damage")
 	case repaired:
 		w.Linef("%s", c.text("kept", "lost"))
-		tellAside(w, dir, r)
+		printAside(w, dir, r)
 		w.Linef("next: `streamd --dir %s`", cli.Quote(dir))
 	default:
 		w.Linef("%s", c.text("a repair keeps", "loses"))
@@ -134,7 +134,7 @@ func tell(w *cli.Printer, dir string, r *aof.CheckReport, c *census, files *bund
 	return lost
 }
 
-// backups lists the snapshots that are whole, and not of this log.
+// backups lists the snapshots that are intact, but do not belong to this log.
 func backups(damage []aof.DamageError) (names []string) {
 	for i := range damage {
 		if name := damage[i].Backup; name != "" && !slices.Contains(names, name) {
@@ -154,8 +154,8 @@ func asideOf(r *aof.CheckReport, name string) string {
 	return name
 }
 
-// tellAside says where the files are as they were before a repair, and how to have them back.
-func tellAside(w *cli.Printer, dir string, r *aof.CheckReport) {
+// printAside prints where a repair has kept the original files, and how to undo the repair.
+func printAside(w *cli.Printer, dir string, r *aof.CheckReport) {
 	undo := "cd " + cli.Quote(dir)
 	for _, a := range r.Aside {
 		if strings.HasSuffix(a.From, ".dropped") {
@@ -175,8 +175,8 @@ func tellAside(w *cli.Printer, dir string, r *aof.CheckReport) {
 	w.Linef("to undo the repair, before a server runs there: %s", undo)
 }
 
-// tellLog says what is in a log, apart from damage, and which keys are on hold.
-func tellLog(w *cli.Printer, dir string, r *aof.CheckReport, what string) {
+// printLog prints what a log contains, apart from damage, and which keys are on hold.
+func printLog(w *cli.Printer, dir string, r *aof.CheckReport, what string) {
 	w.Linef("log: %d segments, %d %s, %d bytes, last index %d", r.Segments, r.Frames, what, r.Bytes, r.LastIndex)
 	if r.Cut != nil {
 		w.Linef("unfinished end: %s from offset %d on, %d bytes; a start removes it, nothing of it was ever synced",
@@ -185,7 +185,7 @@ func tellLog(w *cli.Printer, dir string, r *aof.CheckReport, what string) {
 	for _, s := range r.Short {
 		w.Linef("short: %v; nothing was written to the rest, which a start adds again", s)
 	}
-	tellEach(w, "not ours", r.Ignored)
+	printEach(w, "not ours", r.Ignored)
 	holds, err := holdfile.Open(aof.OS(), dir)
 	if err != nil {
 		w.Linef("on hold: not known: %v; deleting that file lifts all holds", err)
@@ -196,8 +196,8 @@ func tellLog(w *cli.Printer, dir string, r *aof.CheckReport, what string) {
 	}
 }
 
-// tellEach prints a line for each item.
-func tellEach[T any](w *cli.Printer, label string, items []T) {
+// printEach prints a line for each item.
+func printEach[T any](w *cli.Printer, label string, items []T) {
 	for _, item := range items {
 		w.Linef("%s: %v", label, item)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// loss is the entries that a stream gives up.
+// loss counts the entries that a repair drops from one stream.
 type loss struct {
 	DB      int
 	Key     string
@@ -107,8 +107,8 @@ func (r *replay) apply(op *machine.Op, encoded []byte) error {
 	return nil
 }
 
-// skips reports whether op is a read with NOACK of a stream that has lost entries. It would pass
-// over others in their place, which no consumer has got.
+// skips reports whether op is a read with NOACK on a stream that has lost entries. Replaying it
+// would consume other entries instead, which no consumer has received.
 func (r *replay) skips(op *machine.Op) bool {
 	return op.Kind == machine.XReadGroup && op.Flags&machine.ReadNoAck != 0 &&
 		slices.ContainsFunc(op.Args, func(key []byte) bool { return r.lossOf(op.DB, key) >= 0 })

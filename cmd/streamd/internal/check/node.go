@@ -9,19 +9,20 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 )
 
-// ErrNodeDamage is what is wrong with a node's directory; its advice is another than that for a single server.
+// ErrNodeDamage reports damage in the directory of a node. Its advice differs from that for a
+// single server.
 var ErrNodeDamage = errors.New("the node's directory is damaged")
 
-// checkNode is check for the directory of a node of a cluster.
+// checkNode checks the directory of a cluster node.
 func checkNode(w *cli.Printer, dir string, flags Options) error {
 	if flags.Repair {
 		mended, err := store.MendLog(aof.OS(), dir)
 		if err != nil {
 			return cli.Usage(err)
 		}
-		tellEach(w, "mended", mended.Mends)
+		printEach(w, "mended", mended.Mends)
 		if len(mended.Mends) > 0 {
-			tellAside(w, store.LogDir(dir), &mended)
+			printAside(w, store.LogDir(dir), &mended)
 		}
 	}
 	r, err := store.CheckNode(aof.OS(), dir)
@@ -50,13 +51,13 @@ func checkNode(w *cli.Printer, dir string, flags Options) error {
 		}
 		w.Linef("%s", what)
 	}
-	tellLog(w, dir, &r.Log, "records of all groups")
+	printLog(w, dir, &r.Log, "records of all groups")
 	files, err := checkBundles(dir, nodeBundles(dir, &r), flags)
 	if err != nil {
 		return cli.Usage(err)
 	}
-	lost := files.tell(w)
-	tellEach(w, "damage", r.Damage)
+	lost := files.print(w)
+	printEach(w, "damage", r.Damage)
 	switch {
 	case len(r.Damage) == 0 && lost:
 		files.advise(w, "Or start the node: it fetches them from the other nodes when it finds them bad")
@@ -65,7 +66,7 @@ func checkNode(w *cli.Printer, dir string, flags Options) error {
 	case flags.Repair:
 		return cli.Usagef("a node's directory is not repaired: what it would drop others count on")
 	case r.Log.Unrepairable == "" && len(r.Log.Mends) > 0:
-		tellEach(w, "a repair mends", r.Log.Mends)
+		printEach(w, "a repair mends", r.Log.Mends)
 		w.Linef("next: `streamd check --repair %s` loses nothing of the log", cli.Quote(dir))
 		fallthrough
 	default:

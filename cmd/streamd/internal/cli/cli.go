@@ -49,7 +49,7 @@ func Thousands(n int64) string {
 // Printer writes the lines of a report.
 type Printer struct {
 	Out io.Writer
-	Err error // of the first write that failed
+	Err error // error of the first write that failed
 }
 
 // Linef formats a line.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// electionTimeout is how long a command waits for an election or the like.
+	// electionTimeout is how long a command waits for an election or a similar change.
 	electionTimeout = 15 * time.Second
 	pollInterval    = 100 * time.Millisecond
 )
@@ -26,7 +26,7 @@ func (a *Admin) say(format string, args ...any) {
 	_, _ = fmt.Fprintln(a.Out, resp.Printable(fmt.Sprintf(format, args...), ""))
 }
 
-// at sends one command to a node. a stays with the node that has told the status.
+// at sends one command to the node at addr. It does not move a's own connection.
 func (a *Admin) at(addr string, words ...string) (v resp.Value, err error) {
 	err = a.At(addr, func(c *connect.Conn) (err error) {
 		v, err = c.Do(words...)

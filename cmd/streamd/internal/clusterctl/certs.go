@@ -18,7 +18,7 @@ import (
 
 // Certs says which certificates to make.
 type Certs struct {
-	Nodes   []string // by which nodes of a cluster know each other
+	Nodes   []string // names by which the nodes of a cluster know each other
 	Hosts   []string // where clients with TLS find servers: one certificate for all of them
 	Clients []string // users
 }
@@ -27,13 +27,14 @@ const (
 	// The authority's files.
 	AuthorityCert = "ca.crt"
 	AuthorityKey  = "ca.key"
-	// ServerCert is what the certificate for servers is called.
+	// ServerCert is the name of the servers' certificate.
 	ServerCert = "server"
 	// DefaultCertCluster is the name of a cluster in a new directory.
 	DefaultCertCluster = "streamd"
 )
 
-// certName is what cluster.Authority.Issue takes. It is checked before anything is written.
+// certName matches the names that cluster.Authority.Issue accepts. Names are checked before
+// anything is written.
 var certName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 // CertFlags are the flags of a node that has its certificate in dir.
@@ -45,7 +46,7 @@ func CertFlags(dir, node string) []string {
 	}
 }
 
-// check looks whether all files may be written.
+// check returns an error unless all files may be written.
 func (c *Certs) check(dir, name string) error {
 	if name != "" && !certName.MatchString(name) {
 		return cli.Usagef("%q cannot be the name of a cluster: letters, digits, - and _ only, at most 64", name)

@@ -47,8 +47,9 @@ func (a *Admin) Add(address string, peerPort int) error {
 // nodeIDBytes is the length of a whole id, as clients know nodes.
 const nodeIDBytes = 20
 
-// Remove asks another node, because a node cannot forget itself. It prints the id first: a new
-// node may take the name, so only the id is safe to repeat. An unknown id counts as removed.
+// Remove removes a node from the cluster. It sends the command to another node, because a node
+// cannot forget itself. It prints the id first: a new node may reuse the name, so only a retry with
+// the id is safe. An unknown id counts as removed.
 func (a *Admin) Remove(word string) error {
 	s, err := Status(a.Conn)
 	if err != nil {
@@ -100,7 +101,7 @@ func removalWarning(s *admin.ClusterStatus, id string) string {
 // Drain moves leaderships and replicas away from a node.
 func (a *Admin) Drain(node string) error { return a.onNode(node, "drained", "DRAIN") }
 
-// Transfer makes a node the leader of a shard, or with "" of all its shards.
+// Transfer makes a node the leader of a shard, or of all its shards if the shard is "".
 func (a *Admin) Transfer(node, shard string) error {
 	if shard == "" {
 		return a.onNode(node, "the leader of its shards", "TRANSFER")
@@ -112,7 +113,8 @@ func (a *Admin) Transfer(node, shard string) error {
 	return a.onNode(node, "the leader of shard "+strconv.Itoa(number), "TRANSFER", id)
 }
 
-// onNode sends a subcommand about a node. done is what the node is then.
+// onNode sends a CLUSTER subcommand about a node. done describes the node afterwards, for the
+// output.
 func (a *Admin) onNode(word, done, subcommand string, more ...string) error {
 	s, err := Status(a.Conn)
 	if err != nil {
@@ -128,7 +130,7 @@ func (a *Admin) onNode(word, done, subcommand string, more ...string) error {
 	return err
 }
 
-// Snapshot has the first of the nodes write snapshots, or the connected node if there are none.
+// Snapshot makes nodes[0] write snapshots, or the connected node if nodes is empty.
 func (a *Admin) Snapshot(nodes []string) error {
 	s, err := Status(a.Conn)
 	if err != nil {
@@ -144,7 +146,8 @@ func (a *Admin) Snapshot(nodes []string) error {
 	return err
 }
 
-// Resize removes no node before all named ones are online, so a mistyped name removes none.
+// Resize removes the nodes that are not named, and then rebalances. It does so only once all named
+// nodes are online, so a mistyped name removes none.
 func (a *Admin) Resize(names []string, removeOnly bool) error {
 	for said := ""; ; {
 		s, err := Status(a.Conn)
@@ -174,8 +177,8 @@ func (a *Admin) Resize(names []string, removeOnly bool) error {
 	}
 }
 
-// compareMembers returns the names without a node that is online, and the ids of all other nodes.
-// Dead ones come first, because a majority may still need the live ones.
+// compareMembers returns the names that match no online node, and the ids of the nodes that are not
+// named. Dead nodes come first, because a majority may still need the live ones.
 func compareMembers(s *admin.ClusterStatus, names []string) (missing, surplus []string) {
 	missing = slices.Clone(names)
 	for _, n := range s.Nodes {

@@ -27,7 +27,7 @@ func (a *Admin) SlotRules(args []string) error {
 		return err
 	}
 	if word == "" {
-		c, err := a.checkSlots(slots.Range{}) // only a node with a copy knows
+		c, err := a.checkSlots(slots.Range{}) // only a node with a replica knows
 		if err == nil {
 			a.say("slot rules are %s", map[bool]string{true: "on", false: "off"}[c.SlotRules])
 		}

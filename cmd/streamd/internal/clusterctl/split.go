@@ -124,7 +124,8 @@ func (s *Splitter) splitAll(steps []splitStep) error {
 
 func isBusy(err error) bool { return connect.ReplicaBehind.In(err) || connect.SplitUnderWay.In(err) }
 
-// split returns the number of the new shard. If that takes long, it says what the cluster waits for.
+// split returns the number of the new shard. If that takes long, it says what the cluster waits
+// for.
 func (s *Splitter) split(step splitStep) (int64, error) {
 	words := []string{"CLUSTER", "SPLIT", strconv.Itoa(step.First), strconv.Itoa(step.Last)}
 	if s.Force {

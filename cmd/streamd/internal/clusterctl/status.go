@@ -32,7 +32,8 @@ func Status(c *connect.Conn) (*admin.ClusterStatus, error) {
 	return s, nil
 }
 
-// NodeAddr returns the address at which a tool reaches a node. c has told the status.
+// NodeAddr returns the address at which a tool reaches a node. c is the connection that has
+// returned s.
 func NodeAddr(c *connect.Conn, s *admin.ClusterStatus, n *admin.ClusterStatusNode) string {
 	if n.ID == s.Self { // it may be reachable only through a tunnel or a socket
 		return c.Addr
@@ -57,7 +58,8 @@ func Leaders(c *connect.Conn) (m connect.SlotMap, err error) {
 	return m, err
 }
 
-// findNode finds the node that a user means: by its id, else by its name, else by the beginning of its id or its address.
+// findNode finds the node that a user means: by its id, else by its name, else by the prefix of its
+// id or its address.
 func findNode(s *admin.ClusterStatus, word string) (*admin.ClusterStatusNode, error) {
 	var named, found []*admin.ClusterStatusNode
 	var names []string
@@ -118,10 +120,10 @@ func ClientAddress(n *admin.ClusterStatusNode) string {
 	return net.JoinHostPort(n.IP, strconv.Itoa(n.Port))
 }
 
-// ShortID is enough of an id for people.
+// ShortID abbreviates an id for display.
 func ShortID(id string) string { return resp.Printable(id[:min(len(id), 8)], "") }
 
-// Label names a node for people.
+// Label returns the name of a node for display.
 func Label(n *admin.ClusterStatusNode) string {
 	if n.Name != "" {
 		return resp.Printable(n.Name, "")

@@ -14,7 +14,7 @@ type Options struct {
 	Endpoint
 	// RetryTimeout bounds how long a request is repeated after its first failure; 0: for ever.
 	RetryTimeout time.Duration
-	// Note tells the user that the Client waits. It may be nil.
+	// Note prints a message while the Client waits. It may be nil.
 	Note func(text string)
 }
 
@@ -29,7 +29,7 @@ type Client struct {
 	failingSince time.Time // zero while requests succeed
 }
 
-// Open connects. It fails at once if the server is not there. The end of ctx ends all requests.
+// Open connects. It fails at once if the server is unreachable. Cancelling ctx aborts all requests.
 func Open(ctx context.Context, o Options) (*Client, error) {
 	c := &Client{options: o, conn: o.Conn(ctx, o.Addr), nodes: []string{o.Addr}}
 	c.conn.DB, c.conn.watched = o.DB, true
@@ -118,7 +118,8 @@ func (c *Client) Send(requests []byte) error {
 	return c.closeAfter(c.conn.Send(requests))
 }
 
-// AwaitSearch is Next for the length of an array that may take any time while the server lives.
+// AwaitSearch is like Next for the length of an array, but has no timeout as long as the server is
+// alive.
 func (c *Client) AwaitSearch() (n int, err error) {
 	conn := c.conn.raw.(*watchedConn)
 	conn.patient = true

@@ -30,17 +30,17 @@ type Conn struct {
 	DB   int // the selected database
 
 	endpoint Endpoint
-	ctx      context.Context // its end closes the connection
+	ctx      context.Context // cancelling it closes the connection
 	watched  bool            // raw becomes a watchedConn
 	raw      net.Conn        // nil: not connected yet
-	failed   error           // of the attempt to connect
+	failed   error           // error of the attempt to connect
 	forget   func() bool     // stops ctx from closing raw
 	in       *bufio.Reader
 	replies  *resp.Reader // reads from in
 	out      []byte       // the requests that Flush sends
 }
 
-// Conn returns a connection to database 0 of a node. The end of ctx ends all its requests.
+// Conn returns a connection to database 0 of a node. Cancelling ctx aborts all its requests.
 func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 	return &Conn{Addr: addr, endpoint: e, ctx: ctx}
 }
@@ -75,7 +75,7 @@ func (c *Conn) Endpoint() Endpoint { return c.endpoint }
 func (c *Conn) Close() {
 	if c.raw != nil {
 		c.forget()
-		_ = c.raw.Close() // replies tell what has arrived
+		_ = c.raw.Close() // the replies show which requests have arrived
 	}
 }
 
@@ -158,9 +158,10 @@ func (c *Conn) logIn(ping bool) (err error) {
 	return err
 }
 
-// Deadline makes requests fail after a timeout, until lift is called. A timeout of 0 is none.
+// Deadline makes requests fail after a timeout, until lift is called. A timeout of 0 means no
+// timeout.
 func (c *Conn) Deadline(timeout time.Duration) (lift func()) {
-	if timeout == 0 || c.open(2*timeout, false) != nil { // the next request reports that
+	if timeout == 0 || c.open(2*timeout, false) != nil { // the next request reports a failure of open
 		return func() {}
 	}
 	_ = c.raw.SetDeadline(time.Now().Add(timeout)) // fails only if closed

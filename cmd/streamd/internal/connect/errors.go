@@ -34,10 +34,11 @@ func Code(err error) string {
 // HasCode reports whether Code(err) is one of the codes.
 func HasCode(err error, codes ...string) bool { return slices.Contains(codes, Code(err)) }
 
-// Reason tells apart error replies that share a code. Its text is what released servers send.
+// Reason distinguishes error replies that share a code. Its value is the text that released servers
+// send.
 type Reason string
 
-// These are all texts of replies that a tool depends on.
+// These constants are the only reply texts that the tools depend on.
 const (
 	Unknown          Reason = "ERR unknown" // command or subcommand
 	UnknownCommand   Reason = "ERR unknown command"

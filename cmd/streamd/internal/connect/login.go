@@ -27,8 +27,9 @@ func (l Login) Variable() string {
 	return "REDISCLI_AUTH"
 }
 
-// Endpoint combines the flags with an address, over whose login they win. Without an address it
-// finds the server that a configuration file, which may be "", and the environment describe.
+// Endpoint combines the flags with an address. The flags override a login in the address. Without
+// an address, Endpoint finds the server that the environment and a configuration file describe. The
+// file may be "".
 func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if addr != "" {
 		if e.Address, err = ParseAddress(addr); err != nil {

@@ -41,7 +41,7 @@ func (c *Client) Next(dst []byte) (text []byte, n int, err error) {
 	case kind == '*' || length < 0:
 		return dst, int(length), nil
 	}
-	for left := uint64(length) + 2; left > 0; { // a length that was only announced reserves little
+	for left := uint64(length) + 2; left > 0; { // grow in steps, so that a false length allocates little
 		from, step := len(dst), int(min(left, 1<<20))
 		dst = slices.Grow(dst, step)[:from+step]
 		if _, err := io.ReadFull(c.conn.in, dst[from:]); err != nil {

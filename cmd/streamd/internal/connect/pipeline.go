@@ -29,8 +29,8 @@ func (c *Client) OnceAll(commands ...[]string) (replies []resp.Value, err error)
 	return replies, nil
 }
 
-// DoAll is Do for commands that may run in any order. Lasting errors of single commands are among
-// the replies.
+// DoAll is Do for commands that may run in any order. Errors that are not retryable are returned
+// among the replies.
 func (c *Client) DoAll(commands ...[]string) ([]resp.Value, error) {
 	replies, _, err := c.DoAllInDoubt(commands...)
 	return replies, err

@@ -14,12 +14,12 @@ import (
 // Pool holds a connection to a single server, or to each primary of a streamd or Redis cluster.
 type Pool struct {
 	Nodes  []*Conn
-	Shards int // of a streamd cluster; 0 for anything else
+	Shards int // number of shards of a streamd cluster; 0 for anything else
 
-	members []string // of a cluster, including replicas
-	owners  []*Conn  // of each slot; nil: a single server
+	members []string // addresses of a cluster's nodes, including replicas
+	owners  []*Conn  // the owner of each slot; nil: a single server
 
-	slots     SlotMap // that owners was made from
+	slots     SlotMap // the map from which owners was built
 	slotsFrom string  // the node that sent it; another one may spell addresses differently
 }
 

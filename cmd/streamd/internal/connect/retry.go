@@ -38,7 +38,7 @@ func (c *Client) Retry(attempt func() error) error {
 	}
 }
 
-// Progressed tells Retry that the running attempt has got further, which renews its timeout.
+// Progressed tells Retry that the current attempt has made progress, which restarts its timeout.
 func (c *Client) Progressed() { c.failingSince = time.Time{} }
 
 // turnAfter chooses the server for the attempt after err.

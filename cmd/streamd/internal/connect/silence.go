@@ -9,9 +9,9 @@ import (
 
 const (
 	dialTimeout   = 5 * time.Second
-	answerTimeout = 5 * time.Second  // of Ask
-	probeAfter    = 3 * time.Second  // of silence, then a second connection asks whether the server lives
-	maxSilence    = 20 * time.Second // of a living server, then the connection counts as broken
+	answerTimeout = 5 * time.Second  // timeout of Ask
+	probeAfter    = 3 * time.Second  // silence after which a second connection checks the server
+	maxSilence    = 20 * time.Second // silence after which the connection counts as broken anyway
 )
 
 // alive reports whether the server answers on a new connection.

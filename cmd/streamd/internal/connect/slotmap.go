@@ -40,7 +40,7 @@ func (c *Conn) Slots() (m SlotMap, err error) {
 	return m, err
 }
 
-// Resolve completes a HOST:PORT that the server has named. A node without a host is on c's host.
+// Resolve completes a HOST:PORT from a reply. An empty host means the host of c.
 func (c *Conn) Resolve(addr string) string {
 	colon := strings.LastIndexByte(addr, ':')
 	own, _, _ := net.SplitHostPort(c.Addr) // "" for a socket, which means this machine

@@ -12,13 +12,14 @@ import (
 
 const (
 	separators   = ",;\t|"
-	sampleRows   = 100 // decide on the layout
+	sampleRows   = 100 // rows from which the layout is guessed
 	maxTitleRows = 20
 
 	headerAdvice = "give --header-line N, or --columns NAME,NAME,… if there is no header"
 )
 
-// likeValue matches cells that hardly name a column: numbers, dates, times and mail addresses.
+// likeValue matches cells that are unlikely to be column names: numbers, dates, times and mail
+// addresses.
 var likeValue = regexp.MustCompile(`^[-+$€£]?\d[-+\d.,:/ TZ%€]*$|^\S+@\S+\.\w+$|^\d{4}-\d\d-\d\d[ T]\d\d:`)
 
 // likeGap matches words that stand for a missing value.
@@ -35,7 +36,7 @@ type sampleRow struct {
 	filled   int      // cells that are not empty
 	used     int      // cells up to the last filled one
 	value    int      // index of the first cell like a value, -1: none
-	afterGap bool     // an empty row stands above
+	afterGap bool     // the row above is empty
 	spaced   bool     // a blank follows each separator
 }
 
@@ -62,7 +63,7 @@ type layout struct {
 
 	shortRows  bool   // a row may lack its last cells
 	rowNumbers bool   // the header lacks a cell for the first column
-	remark     string // names a guess
+	remark     string // tells the user what was guessed
 }
 
 // layoutOf reads a sample with one separator. If fixed is set, the table begins with the first row.
@@ -83,7 +84,7 @@ func layoutOf(s source, separator byte, fixed bool, o *Options) layout {
 		row.afterGap, row.spelling = row.line > line, d.last
 		l.rows = append(l.rows, row)
 	}
-	if o.Columns == nil && l.heads(0) {
+	if o.Columns == nil && l.looksLikeHeader(0) {
 		l.findRowNumbers()
 		l.findShortRows()
 	}
@@ -118,8 +119,9 @@ func (l *layout) rank() []int {
 	return []int{0, int(l.rows[l.header].line), l.misfits}
 }
 
-// heads reports whether row i has only names, and one of them stands above a column of values.
-func (l *layout) heads(i int) bool {
+// looksLikeHeader reports whether row i has only names, and one of them stands above a value in the
+// next row.
+func (l *layout) looksLikeHeader(i int) bool {
 	if i+1 >= len(l.rows) || l.rows[i].value >= 0 {
 		return false
 	}
@@ -127,9 +129,10 @@ func (l *layout) heads(i int) bool {
 	return column >= 0 && column < l.rows[i].used && l.rows[i].cells[column] != ""
 }
 
-// headsAll is heads for a column that has nothing but values below row i, and none above it.
-func (l *layout) headsAll(i int) bool {
-	if !l.heads(i) || i+2 >= len(l.rows) {
+// headsValueColumn is a stricter looksLikeHeader: that column has only values below row i, and none
+// above it.
+func (l *layout) headsValueColumn(i int) bool {
+	if !l.looksLikeHeader(i) || i+2 >= len(l.rows) {
 		return false
 	}
 	column := l.rows[i+1].value
@@ -146,11 +149,12 @@ func twoHeaders(upper, lower sampleRow) error {
 		"give --header-line %d or --header-line %[1]d", lower.line, upper.line)
 }
 
-// doubt returns an error if the header could as well be another row, or none.
-func (l *layout) doubt() error {
+// checkAmbiguous returns an error if another row could just as well be the header, or if there may
+// be no header.
+func (l *layout) checkAmbiguous() error {
 	header := l.rows[l.header]
 	for _, title := range l.rows[:l.header] {
-		if title.filled > 1 && (header.value >= 0 || !header.afterGap && !l.heads(l.header)) {
+		if title.filled > 1 && (header.value >= 0 || !header.afterGap && !l.looksLikeHeader(l.header)) {
 			return badLine(header.line, "the row has %d cells, but line %d has %d, so the header is not clear: "+
 				"fix the file, allow --short-rows, or %s", header.used, title.line, title.used, headerAdvice)
 		}
@@ -161,7 +165,7 @@ func (l *layout) doubt() error {
 	}
 	for _, title := range l.rows[:l.header] {
 		odd := title.cells == nil || title.used == header.used || header.spaced || likeRow.MatchString(title.cells[0])
-		if odd && !header.afterGap && !l.heads(l.header) {
+		if odd && !header.afterGap && !l.looksLikeHeader(l.header) {
 			return twoHeaders(title, header)
 		}
 	}
@@ -173,12 +177,12 @@ func (l *layout) doubt() error {
 		row := l.rows[i]
 		apart := row.afterGap && !l.rows[i+1].afterGap || header.spaced && !row.spaced
 		fuller := row.value < 0 && header.filled > 1 && row.filled > header.filled && len(row.cells) <= len(header.cells)
-		likely := (apart || i == l.header+1 && (row.filled > header.filled || header.filled == 1)) && l.heads(i)
+		likely := (apart || i == l.header+1 && (row.filled > header.filled || header.filled == 1)) && l.looksLikeHeader(i)
 		switch {
 		case slices.Equal(row.cells, header.cells):
-		case likely || fuller || l.headsAll(i) && !l.wordForValue(i):
+		case likely || fuller || l.headsValueColumn(i) && !l.wordForValue(i):
 			return twoHeaders(header, row)
-		case l.headsAll(i):
+		case l.headsValueColumn(i):
 			l.remark = fmt.Sprintf("line %d is read as data; if it is the header, give --header-line %[1]d", row.line)
 		}
 	}
@@ -206,8 +210,8 @@ func (r *Reader) findLayout(candidates string, fixed bool) (layout, error) {
 			continue
 		}
 		// A comma in a title and decimal commas below it look like a table too.
-		titled := len(all) > 1 && best.found && !best.heads(best.header) &&
-			all[1].found && all[1].misfits == 0 && all[1].heads(all[1].header)
+		titled := len(all) > 1 && best.found && !best.looksLikeHeader(best.header) &&
+			all[1].found && all[1].misfits == 0 && all[1].looksLikeHeader(all[1].header)
 		if titled && best.misfits > 0 && best.rows[best.header].spaced {
 			return all[1], nil
 		}
@@ -219,7 +223,8 @@ func (r *Reader) findLayout(candidates string, fixed bool) (layout, error) {
 	}
 }
 
-// candidates returns the separators to try. It passes over a line like sep=; which Excel knows.
+// candidates returns the separators to try. It skips a line such as `sep=;`, which Excel
+// understands.
 func (r *Reader) candidates() string {
 	named := r.options.Separator
 	if r.has("sep=") && (r.peekAt(5) == '\r' || r.peekAt(5) == '\n') {

@@ -21,7 +21,8 @@ var notations = [...]notation{
 		regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}([. \x{a0}\x{202f}]\d{3})+)(,\d+)?$`)},
 }
 
-// plain returns a number as filters and totals read it.
+// plain converts a number to the form that filters and totals read: no digit groups, and a decimal
+// point.
 func (n *notation) plain(number []byte) []byte {
 	return bytes.Map(func(r rune) rune {
 		switch {
@@ -52,7 +53,7 @@ func (r *csvReader) setNotations() error {
 	return nil
 }
 
-// remarkOnNumber names each reading of a value with a comma.
+// remarkOnNumber adds a remark that lists the possible meanings of a value with a comma.
 func (r *csvReader) remarkOnNumber(c *column, value []byte) {
 	var readings []string
 	for _, n := range notations {

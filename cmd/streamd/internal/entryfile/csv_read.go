@@ -12,7 +12,7 @@ type column struct {
 	name     []byte
 	optional bool      // an empty cell makes no field
 	notation *notation // nil: values stay as they are
-	remarked bool      // on a number with a comma
+	remarked bool      // a remark about a number with a comma was made
 }
 
 // csvReader reads the rows below the header.
@@ -23,7 +23,7 @@ type csvReader struct {
 	spare         int  // columns without a name at the end of the header, which a row may lack
 	exported      bool // a Table has written the file
 	shortRows     bool // a row may lack its last cells
-	trustQuotes   bool // checkQuotes has nothing more to say
+	trustQuotes   bool // checkQuotes is turned off
 	header, cells Entry
 }
 
@@ -51,7 +51,7 @@ func (r *Reader) beginCSV(declared bool) error {
 		return badLine(l.rows[0].line, "this is neither JSON nor a table of several columns and rows: "+
 			"--field NAME stores each line whole, --format csv takes the first line as a header")
 	case !fixed:
-		if err := l.doubt(); err != nil && !declared {
+		if err := l.checkAmbiguous(); err != nil && !declared {
 			return fmt.Errorf("%w; --field NAME stores each line whole", err)
 		} else if err != nil {
 			return err

@@ -18,7 +18,7 @@ type dialect struct {
 	stops     *byteSet
 	padded    bool     // blanks around a cell are not part of it
 	literal   bool     // a quote is a character like any other
-	last      spelling // of the row that was read last
+	last      spelling // spelling of the row that was read last
 }
 
 // spelling has the facts about a row that its cells do not show.

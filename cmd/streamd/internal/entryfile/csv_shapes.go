@@ -18,8 +18,9 @@ var (
 		`score|age|sales|revenue|date|time|year|e?mail|preis|betrag|menge|datum)(\b|_)`)
 )
 
-// wordForValue reports whether row i, which headsAll, is more likely data with a word such as "free"
-// for a number: the columns of values have only that one word below the header.
+// wordForValue reports whether row i, for which headsValueColumn is true, is more likely data with
+// a word such as "free" in place of a number. That is the case if the columns of values have only
+// this one word below the header.
 func (l *layout) wordForValue(i int) bool {
 	word := l.rows[i].cells[l.rows[i+1].value]
 	for column, below := range l.rows[i+1].cells {

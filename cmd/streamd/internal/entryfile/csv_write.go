@@ -18,11 +18,11 @@ const (
 	idColumn   = "stream-id"
 	timeColumn = "stream-time"
 
-	maxColumns = 16384 - 2 // spreadsheets have no more
+	maxColumns = 16384 - 2 // the limit of spreadsheets
 )
 
 // Table writes entries as CSV. Its columns are known only after the last entry, so the rows wait in
-// a temporary file, each behind its length and its number of cells.
+// a temporary file, each after its length and its number of cells.
 type Table struct {
 	// Escaped counts the cells whose binary or control characters were written as escapes.
 	Escaped int64
@@ -30,7 +30,7 @@ type Table struct {
 	separator byte
 	header    []byte
 	columns   map[string][]int // indexes in cells; a name that an entry repeats has several
-	cells     [][]byte         // of the current row; nil: the entry lacks the field
+	cells     [][]byte         // cells of the current row; nil: the entry lacks the field
 	row       []byte
 	unicode   bool // a cell is not ASCII
 	file      *os.File
@@ -129,8 +129,8 @@ func (t *Table) appendCell(b, cell []byte) []byte {
 	return append(append(append(b, '"'), bytes.ReplaceAll(cell, []byte(`"`), []byte(`""`))...), '"')
 }
 
-// needsGuard reports whether a spreadsheet may take a cell for a formula. A cell that looks guarded
-// is guarded again, so that unguarded can tell the two apart.
+// needsGuard reports whether a spreadsheet may take a cell for a formula. A cell that already looks
+// guarded is guarded again, so that the function unguarded can reverse the guard.
 func needsGuard(cell []byte) bool {
 	text := bytes.TrimLeft(cell, "' \n")
 	return len(text) > 0 && bytes.IndexByte([]byte("=+-@\t\r"), text[0]) >= 0 && !isNumber(cell)
@@ -151,7 +151,7 @@ func (t *Table) Finish(ctx context.Context, w io.Writer) error {
 	in := bufio.NewReaderSize(io.NewSectionReader(t.file, 0, 1<<62), bufferBytes)
 	padding := append(bytes.Repeat([]byte{t.separator}, len(t.cells)), '\n')
 	var row []byte
-	if t.unicode { // Excel reads UTF-8 only behind the mark
+	if t.unicode { // Excel reads UTF-8 only after a byte-order mark
 		row = []byte(mark)
 	}
 	row = append(append(row, t.header...), '\n')

@@ -43,7 +43,7 @@ func (e *Entry) add(word []byte) {
 // cut keeps the first n words.
 func (e *Entry) cut(n int) { e.Data, e.ends = e.Data[:e.start(n)], e.ends[:n] }
 
-// size is about the memory of e, and no less than its size in a log.
+// size estimates the memory of e. The result is at least the size of e in a log.
 func (e *Entry) size() int { return len(e.Data) + 8*len(e.ends) }
 
 // Field implements field.Entry.

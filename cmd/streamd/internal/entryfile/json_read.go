@@ -16,7 +16,7 @@ type jsonReader struct {
 	inner   Entry  // the fields of an exported entry
 }
 
-// exportFactor is the most bytes of an export for a byte of an entry, as in \u0001.
+// exportFactor is the maximum number of exported bytes for one byte of an entry, as in \u0001.
 const exportFactor = 6
 
 func (r *jsonReader) read(e *Entry) error {
@@ -56,7 +56,8 @@ func (r *jsonReader) read(e *Entry) error {
 	return r.unwrap(e)
 }
 
-// blame names the first line of an object, because a line that is cut off fails only in the next.
+// blame adds the first line of the object to an error, because a truncated line causes an error
+// only in the next line.
 func blame(line int64, err error) error {
 	if bad := new(LineError); errors.As(err, &bad) && bad.Line != line {
 		return badLine(line, "the object that begins here is incomplete or wrong (%v)", bad)
@@ -77,7 +78,7 @@ func (r *jsonReader) seek() (err error) {
 			return io.EOF
 		case c == '[' && (r.options.Field == "" || r.options.Format != "jsonl"):
 			r.inArray = r.enter(']')
-		case !r.take(mark) && !r.take("\x1e") && !r.take("\x1a"): // of jq --seq, and of DOS
+		case !r.take(mark) && !r.take("\x1e") && !r.take("\x1a"): // jq --seq, and the end mark of DOS
 			return nil
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Formats are the values of Options.Format. "objects" is JSON without regard to the form of exports.
+// Formats are the values of Options.Format. "objects" is JSON without regard to the form of
+// exports.
 var Formats = []string{"jsonl", "json", "csv", "objects"}
 
 // Options say how to read a file. A Reader finds out what they leave open.
@@ -20,12 +21,12 @@ type Options struct {
 	Encoding     string
 	Separator    byte
 	HeaderLine   int64
-	Columns      []string // their names; without HeaderLine the file has no header
+	Columns      []string // column names; without HeaderLine the file has no header
 	DecimalComma []string // columns in which 1.234,50 becomes 1234.50
 	DecimalPoint []string // columns in which 1,234.50 becomes 1234.50
 	Quoting      string   // "on", "off", or "": on, unless quotes seem to swallow rows
 	ShortRows    bool     // a row may lack its last cells
-	MaxBytes     int      // of an entry
+	MaxBytes     int      // maximum size of an entry
 }
 
 func (o *Options) saysCSV() bool {

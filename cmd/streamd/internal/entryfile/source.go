@@ -31,8 +31,8 @@ type source struct {
 	at    int
 	err   error // why r has ended
 	line  int64
-	crEnd int // index in buf behind the last CR, where an LF ends no further line
-	limit int // of Entry.size
+	crEnd int // index in buf after the last CR, where an LF ends no further line
+	limit int // maximum of Entry.size
 }
 
 func newSource(r io.Reader, limit int) source {

@@ -27,14 +27,14 @@ import (
 type Backup struct {
 	*connect.Conn
 	Quick bool // trust the bundles in the store if their length is right
-	Users bool // and settings
+	Users bool // also back up users and settings
 	Out   io.Writer
 	Line  *progress.Line
 
 	target *backup.Writer
 	parts  []*backupPart
 
-	fetched, fetchedBytes, replaced atomic.Int64 // of bundles
+	fetched, fetchedBytes, replaced atomic.Int64 // counters of bundles
 }
 
 // ToStore adds a backup to a directory or bucket.
@@ -94,7 +94,8 @@ func closeParts(parts []*backupPart) {
 	}
 }
 
-// begin has all snapshots written before the first is fetched, so that their moments are close.
+// begin makes all shards write their snapshots before the first is fetched, so that the snapshots
+// are close in time.
 func (r *Backup) begin() error {
 	shown := r.Line.Start("the server has written", "snapshots", 0)
 	defer shown.Stop()
@@ -172,7 +173,7 @@ func haveEachSlotOnce(parts []*backupPart) bool {
 	return left.Len() == 0
 }
 
-// verb names the shard in a line of progress, if there are several.
+// verb returns the text of the progress line, which names the shard if there are several.
 func (r *Backup) verb(p *backupPart, verb string) string {
 	if len(r.parts) == 1 {
 		return verb
@@ -196,13 +197,13 @@ func (r *Backup) fetchState(p *backupPart) error {
 	})
 }
 
-// needs returns the test whether a bundle has to be fetched.
+// needs returns a function that reports whether a bundle has to be fetched.
 func (r *Backup) needs(p *backupPart) func(bundles.Name) (bool, error) {
 	if !r.Quick {
 		return r.target.Needs
 	}
 	sizes := map[bundles.Name]int64{}
-	if told := p.from.export.BundleBytes; len(told) == len(p.bundles) { // 0.4.0 tells none
+	if told := p.from.export.BundleBytes; len(told) == len(p.bundles) { // release 0.4.0 reports no sizes
 		for at, name := range p.bundles {
 			sizes[name] = told[at]
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// fetchConfig asks for the users and settings with the commands that have always shown them. So
-// +xbackup gives out no password hashes.
+// fetchConfig asks for the users and settings with the ordinary commands that show them. So the
+// permission +xbackup alone reveals no password hashes.
 func (r *Backup) fetchConfig() (c backup.Config, err error) {
 	explain := func(err error) error {
 		return fmt.Errorf("%w. Users and settings need the permissions +acl|list +config|get; "+

@@ -27,7 +27,7 @@ func (r *Backup) ToFile(path string) error {
 
 // ToWriter writes the contents of such a file.
 func (r *Backup) ToWriter(w io.Writer) error {
-	out := bufio.NewWriter(w) // holds the header back, so that a refused backup writes nothing
+	out := bufio.NewWriter(w) // buffers the header, so that a refused backup writes nothing
 	if err := aof.WriteSealed(out, time.Now().UnixMilli(), r.copyShards); err != nil {
 		return err
 	}

@@ -20,13 +20,14 @@ import (
 	"github.com/streamd/streamd/internal/workers"
 )
 
-// remote is a snapshot that a node keeps open for this program: an aof.File that can only be read, front to back for the most part.
+// remote is a snapshot that a node keeps open for this program. It is a read-only aof.File, and is
+// mostly read sequentially.
 type remote struct {
-	mu      sync.Mutex // guards node: keep asks it too
+	mu      sync.Mutex // guards node, which keepAlive uses too
 	node    *connect.Conn
 	command []string // XBACKUP, or CLUSTER BACKUP
 	export  cluster.Export
-	window  []byte // what was read last, from at on
+	window  []byte // the bytes that were read last; they begin at offset `at`
 	at      int64
 
 	closed  chan struct{}
@@ -36,12 +37,13 @@ type remote struct {
 const (
 	// backupWindow is how much is fetched at a time.
 	backupWindow = 1 << 20
-	// backupKeep is the pause between two reads of a snapshot that waits for its turn: the node gives up what nobody reads for a minute.
+	// backupKeep is the interval between keepalive reads of a snapshot that waits for its turn. The
+	// node closes a snapshot that nobody reads for a minute.
 	backupKeep = 20 * time.Second
 )
 
-// beginPart has a server write a snapshot, in a cluster of one shard, and reads up to its state. It
-// takes the connection over.
+// beginPart makes a server write a snapshot (in a cluster, of one shard), and reads up to the
+// beginning of its state. It takes ownership of the connection.
 func beginPart(node *connect.Conn, command []string, shard ...string) (*backupPart, error) {
 	r := &remote{node: node, command: command, closed: make(chan struct{})}
 	v, err := r.node.Do(append(r.words("BEGIN"), shard...)...)
@@ -57,7 +59,7 @@ func beginPart(node *connect.Conn, command []string, shard ...string) (*backupPa
 	ticker := time.NewTicker(backupKeep)
 	r.keeping.Go(func() {
 		defer ticker.Stop()
-		r.keep(ticker.C)
+		r.keepAlive(ticker.C)
 	})
 	p := &backupPart{from: r}
 	if p.shard, err = p.rewind(); err != nil {
@@ -67,16 +69,17 @@ func beginPart(node *connect.Conn, command []string, shard ...string) (*backupPa
 	return p, nil
 }
 
-// keep reads a byte at each tick until Close. The header of a backup names all shards, so their snapshots are made before the first of them is
-// copied, and the last waits for all others.
-func (r *remote) keep(ticks <-chan time.Time) {
+// keepAlive reads one byte at each tick until Close, so that the node keeps the snapshot open. The
+// header of a backup names all shards. So all snapshots are made before the first is copied, and
+// the last one waits for all others.
+func (r *remote) keepAlive(ticks <-chan time.Time) {
 	for {
 		select {
 		case <-r.closed:
 			return
 		case <-ticks:
 			if _, err := r.read(0, 1); err != nil {
-				return // the copy meets it too
+				return // the copy will get the same error
 			}
 		}
 	}
@@ -113,7 +116,7 @@ func (r *remote) ReadAt(p []byte, off int64) (int, error) {
 // Size implements aof.File.
 func (r *remote) Size() (int64, error) { return r.export.Bytes, nil }
 
-// Close implements aof.File: the node lets go of the snapshot, which it would do by itself after a while.
+// Close implements aof.File. The node releases the snapshot, as it would by itself after a timeout.
 func (r *remote) Close() error {
 	if r.node == nil {
 		return nil
@@ -161,7 +164,7 @@ type remoteBundle struct {
 	id     string
 	name   bundles.Name
 	offset int64
-	err    error // of the server or the connection
+	err    error // error of the server or the connection
 }
 
 func (b *remoteBundle) Read(p []byte) (int, error) {
@@ -178,7 +181,8 @@ func (b *remoteBundle) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// fetchTimeout bounds the wait for one piece, so that a silent server does not keep a target locked.
+// fetchTimeout bounds the wait for one piece, so that a silent server does not keep a target
+// locked.
 const fetchTimeout = 2 * time.Minute
 
 // fetch asks for a piece of a file. It waits for a server whose workers are all busy.

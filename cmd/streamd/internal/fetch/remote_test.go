@@ -35,7 +35,7 @@ func TestBackupKeepsWhatWaits(t *testing.T) {
 	at := connect.Endpoint{Transport: func(context.Context, string, string) (net.Conn, error) { return here, nil }}
 	r := &remote{node: at.Conn(t.Context(), "node"), command: []string{"CLUSTER", "BACKUP"}, export: cluster.Export{ID: "x"}, closed: make(chan struct{})}
 	ticks := make(chan time.Time)
-	r.keeping.Go(func() { r.keep(ticks) })
+	r.keeping.Go(func() { r.keepAlive(ticks) })
 	for range 3 { // the third is taken when the second was answered
 		ticks <- time.Time{}
 	}

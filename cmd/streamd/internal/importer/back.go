@@ -34,15 +34,15 @@ type dbKey struct {
 }
 
 const (
-	// Writes are held once a round of changed keys takes less than shortRound, or is not shorter
+	// Writes are paused once a round of changed keys takes less than shortRound, or is not shorter
 	// than the round before.
 	shortRound = 100 * time.Millisecond
-	// mostRounds bounds the rounds before the hold, and those during it.
-	mostRounds = 20
+	// maxRounds bounds the rounds before the pause of writes, and those during it.
+	maxRounds = 20
 )
 
-// NewBack prepares the way back for the chosen keys. left is called for each item that the Redis
-// cannot hold, and note for anything else that the operator should know.
+// NewBack prepares the migration of the chosen keys back to a Redis. left is called for each item
+// that the Redis cannot store, and note for anything else that the operator should know.
 func NewBack(from, to *Place, choice Selection, tolerance Tolerance, left func(Left), note func(string)) (b *Back, err error) {
 	b = &Back{Verifier: NewVerifier(from, to, choice), tolerance: tolerance, report: left, note: note, keysLeft: map[dbKey]Left{}}
 	if b.redis, err = newRedisWriter(to); err != nil {
@@ -73,15 +73,15 @@ func (b *Back) readEarlier() (err error) {
 	return nil
 }
 
-// Close ends the hold of writes.
+// Close ends the pause of writes.
 func (b *Back) Close() { b.source.Close() }
 
 // Copied reports whether an earlier run has copied the chosen keys. The Redis may have newer writes
 // then, so only Finish may run.
 func (b *Back) Copied() bool { return b.earlier.includes(b.choice) }
 
-// Check names what the Redis cannot hold, and returns an error unless that is tolerated. It changes
-// neither server.
+// Check names what the Redis cannot store, and returns an error unless that is tolerated. It
+// changes neither server.
 func (b *Back) Check(ctx context.Context) error {
 	b.dry = true
 	defer func() { b.dry = false }()
@@ -109,12 +109,12 @@ func (b *Back) checkNotEmpty() error {
 }
 
 // Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
-// holds writes, copies the last changes, and has the Redis save them.
+// pauses writes, copies the last changes, and has the Redis save them.
 func (b *Back) Copy(ctx context.Context) error {
 	b.compared.Store(0)
 	b.source.all = true
 	before := time.Duration(math.MaxInt64)
-	for range mostRounds {
+	for range maxRounds {
 		began := time.Now()
 		if err := b.round(ctx); err != nil {
 			return err
@@ -125,12 +125,12 @@ func (b *Back) Copy(ctx context.Context) error {
 		}
 		before = took
 	}
-	b.source.heldSince = time.Now()
-	return b.heldRound(ctx)
+	b.source.pausedSince = time.Now()
+	return b.finalRound(ctx)
 }
 
-// heldRound is a round after which the Redis can take over.
-func (b *Back) heldRound(ctx context.Context) error {
+// finalRound is a round that runs while writes are paused. After it the Redis can take over.
+func (b *Back) finalRound(ctx context.Context) error {
 	if err := b.round(ctx); err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 		b.note(text)
 	}
 	if !b.Copied() {
-		held = time.Since(b.source.heldSince)
+		held = time.Since(b.source.pausedSince)
 		if b.choice != (Selection{}) {
 			b.note(from + " also refuses writes to keys that were not chosen: another --back copies them")
 		}
@@ -198,14 +198,15 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 	return held, nil
 }
 
-// commit ends the writes of each leader. A leader declines if something has changed in spite of the
-// hold, as when a blocked reader gets an entry that a rate had kept back.
+// commit makes each leader refuse writes for good. A leader declines if something has changed in
+// spite of the pause, for example because a blocked reader got an entry that a rate limit had
+// delayed.
 func (b *Back) commit(ctx context.Context) error {
-	for range mostRounds {
+	for range maxRounds {
 		if done, err := b.source.commit(b.earlier.with(b.choice)); done || err != nil {
 			return err
 		}
-		if err := b.heldRound(ctx); err != nil {
+		if err := b.finalRound(ctx); err != nil {
 			return err
 		}
 	}

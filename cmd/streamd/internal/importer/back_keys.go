@@ -26,7 +26,7 @@ func (b *Back) copyAll(ctx context.Context) error {
 	return sweep(b.note)
 }
 
-// copyChanged copies those of the keys that were chosen.
+// copyChanged copies those of the changed keys that are in the selection.
 func (b *Back) copyChanged(db int, keys [][]byte) error {
 	other, chosen := b.choice.target(db)
 	keys = slices.DeleteFunc(keys, func(key []byte) bool { return !chosen || !b.choice.matches(key) })

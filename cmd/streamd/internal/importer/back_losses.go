@@ -23,7 +23,8 @@ func (b *Back) Skips() (s Skips) {
 	return s
 }
 
-// noteLosses records what the newest copy of a key lacks, and reports it if that is news.
+// noteLosses records what the newest copy of a key lacks, and reports it unless it was reported
+// before.
 func (b *Back) noteLosses(k dbKey, losses []string) {
 	if len(losses) == 0 {
 		delete(b.keysLeft, k)

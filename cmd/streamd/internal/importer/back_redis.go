@@ -36,7 +36,7 @@ type redisCommand []string
 const writeTime = 2 * time.Minute
 
 func newRedisWriter(to *Place) (w *redisWriter, err error) {
-	w = &redisWriter{Place: to, longest: longestWord}
+	w = &redisWriter{Place: to, longest: maxWordBytes}
 	for _, n := range to.Nodes {
 		if err := w.examine(n); err != nil {
 			return nil, err
@@ -55,7 +55,7 @@ func newRedisWriter(to *Place) (w *redisWriter, err error) {
 // name returns the same address for a cluster, whichever of its nodes was given.
 func (w *redisWriter) name() string { return slices.Min(w.Addrs()) }
 
-// examine finds out what a primary takes.
+// examine finds out which payloads and commands a primary accepts.
 func (w *redisWriter) examine(n *connect.Conn) error {
 	info, err := askInfo(n, "default")
 	if err != nil {

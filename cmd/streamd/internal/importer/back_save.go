@@ -55,7 +55,8 @@ func (b *Back) saveNode(n *connect.Conn) error {
 	return fmt.Errorf("%s: %w", n.Addr, errSaveFailed)
 }
 
-// awaitSave prolongs the hold until n writes no snapshot. ok reports whether its last save succeeded.
+// awaitSave prolongs the pause of writes until n is not writing a snapshot. ok reports whether its
+// last save succeeded.
 func (b *Back) awaitSave(n *connect.Conn) (ok bool, err error) {
 	for ; ; time.Sleep(savePoll) {
 		if err := b.source.poll(); err != nil {

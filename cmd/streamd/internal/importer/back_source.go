@@ -11,17 +11,17 @@ import (
 	"github.com/streamd/streamd/server/admin"
 )
 
-// holdTime is how long a streamd holds writes if this program hangs, or is cut off.
-const holdTime = 30 * time.Second
+// writePauseTimeout is how long a streamd keeps writes paused if this program hangs or is cut off.
+const writePauseTimeout = 30 * time.Second
 
 // handback is the client of HANDBACK. It has its own connection to each leader, because a server
-// records changes and holds writes only as long as that connection lasts.
+// records changes and pauses writes only as long as that connection lasts.
 type handback struct {
 	*Place
-	gone      []string       // for each shard, where an earlier run has handed it; "": nowhere
-	changed   map[dbKey]bool // since the last take
-	all       bool           // any key may have changed since the last take
-	heldSince time.Time      // zero: writes are not held
+	gone        []string       // for each shard, the Redis to which an earlier run has handed it; "": none
+	changed     map[dbKey]bool // since the last take
+	all         bool           // any key may have changed since the last take
+	pausedSince time.Time      // zero: writes are not paused
 }
 
 func startHandback(from *Place) (*handback, error) {
@@ -74,11 +74,11 @@ func (h *handback) takenOver() (least takeover, err error) {
 	return least, nil
 }
 
-// poll collects the changes, and begins or prolongs the hold if heldSince is set.
+// poll collects the changes. If pausedSince is set, it also begins or prolongs the pause of writes.
 func (h *handback) poll() error {
 	for _, n := range h.Nodes {
-		if !h.heldSince.IsZero() {
-			if _, err := n.Ask("HANDBACK", "HOLD", strconv.FormatInt(holdTime.Milliseconds(), 10)); err != nil {
+		if !h.pausedSince.IsZero() {
+			if _, err := n.Ask("HANDBACK", "HOLD", strconv.FormatInt(writePauseTimeout.Milliseconds(), 10)); err != nil {
 				return err
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The streams of a streamd have parts that the payload of DUMP cannot hold. Between two servers
+// The streams of a streamd have parts that the payload of DUMP cannot carry. Between two servers
 // with XIMPORT these parts are copied and compared. Otherwise they are named as left out.
 
 // brokerParts lists these parts. hash adds nothing for a stream without the part.
@@ -88,8 +88,9 @@ func (p *Place) dumpsWhole() bool {
 	})
 }
 
-// meet finds out whether the source is a streamd, and whether its streams can be read whole.
-func (v *Verifier) meet() error {
+// detectSource finds out whether the source is a streamd, and whether its streams can be read
+// whole.
+func (v *Verifier) detectSource() error {
 	info, err := v.from.Nodes[0].Do("INFO", "server")
 	v.broker = connect.ParseInfo(info)["streamd_version"] != ""
 	v.from.whole = v.broker && v.from.dumpsWhole() && v.to.dumpsWhole()
@@ -131,8 +132,8 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 	return "its " + strings.Join(slices.Compact(lost), " and ") + " need XIMPORT on both servers: upgrade them, and allow the command", nil
 }
 
-// hasDeadlines reports whether an entry of s, the stream at key, has a deadline that does not follow
-// from the stream's TTL. s may be nil.
+// hasDeadlines reports whether an entry of s, the stream at key, has a deadline that does not
+// follow from the stream's TTL. s may be nil.
 func hasDeadlines(n *connect.Conn, key string, s *stream.Stream) (own bool, err error) {
 	options, err := n.Do("XCFGGET", key)
 	ttl, known := connect.Pairs(options)["TTL"]
@@ -141,7 +142,7 @@ func hasDeadlines(n *connect.Conn, key string, s *stream.Stream) (own bool, err 
 	} else if !known || s == nil { // before release 0.3.0, entries have no deadlines
 		return false, nil
 	}
-	ttlMS, _ := policy.ParseDuration("TTL", []byte(ttl)) // the server has written it
+	ttlMS, _ := policy.ParseDuration("TTL", []byte(ttl)) // the server has formatted it, so it is valid
 	for all, more := s.Scan(stream.MinID, stream.MaxID), true; more && !own; {
 		var ids []stream.ID
 		for len(ids) < keysAtOnce && all.Next() {

@@ -43,7 +43,7 @@ func (c *checker) commands() error {
 		return nil
 	}
 	slices.SortFunc(missing, func(a, b use) int { return cmp.Or(cmp.Compare(b.calls, a.calls), cmp.Compare(a.name, b.name)) })
-	operation, err := c.operation(missing)
+	operation, err := c.adminCommands(missing)
 	if err != nil {
 		return err
 	}
@@ -71,9 +71,9 @@ func (c *checker) hasOwn(name string) bool {
 	return name == "saddex" && c.info["dragonfly_version"] != ""
 }
 
-// operation returns which of the used commands are meant for operators and replicas, according to
-// the admin flag in the server's COMMAND INFO.
-func (c *checker) operation(used []use) (map[string]bool, error) {
+// adminCommands returns which of the used commands are meant for operators and replicas, according
+// to the admin flag in the server's COMMAND INFO.
+func (c *checker) adminCommands(used []use) (map[string]bool, error) {
 	words := []string{"COMMAND", "INFO"}
 	for _, u := range used {
 		words = append(words, u.name)
@@ -93,8 +93,8 @@ func (c *checker) operation(used []use) (map[string]bool, error) {
 }
 
 const (
-	// mostLooked bounds the number of keys whose type is checked, over all databases.
-	mostLooked = 100_000
+	// maxSampledKeys bounds the number of keys whose type is checked, over all databases.
+	maxSampledKeys = 100_000
 	// keysAtOnce is how many keys are requested in one batch. The server answers other clients
 	// between batches.
 	keysAtOnce = 200
@@ -105,8 +105,8 @@ const (
 func (c *checker) types() error {
 	found, example := map[string]int64{}, map[string]string{}
 	for _, db := range c.used {
-		share := mostLooked * keysOf(c.info["db"+strconv.FormatInt(db, 10)]) / max(c.Keys, 1)
-		if ok, err := c.look(db, max(share, keysAtOnce), found, example); !ok {
+		share := maxSampledKeys * keysOf(c.info["db"+strconv.FormatInt(db, 10)]) / max(c.Keys, 1)
+		if ok, err := c.countTypes(db, max(share, keysAtOnce), found, example); !ok {
 			return err
 		}
 	}
@@ -119,8 +119,8 @@ func (c *checker) types() error {
 	return nil
 }
 
-// look counts the keys of a database by type. It stops after about most keys.
-func (c *checker) look(db, most int64, found map[string]int64, example map[string]string) (ok bool, err error) {
+// countTypes counts the keys of a database by type. It stops after about `most` keys.
+func (c *checker) countTypes(db, most int64, found map[string]int64, example map[string]string) (ok bool, err error) {
 	if _, ok, err := c.ask("types", "SELECT", strconv.FormatInt(db, 10)); !ok {
 		return false, err
 	}

@@ -29,8 +29,9 @@ type Copier struct {
 	keys    atomic.Int64
 	record  *record // nil: the copies are not recorded
 
-	libraries libraries // of all snapshots so far
-	// streams has the copied streams of each source database. It is nil unless the target has policies.
+	libraries libraries // libraries of all snapshots so far
+	// streams has the copied streams of each source database. It is nil unless the target has
+	// policies.
 	streams map[int][][]byte
 }
 
@@ -155,7 +156,7 @@ func (c *Copier) Take(item *origin.Item) error {
 		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped, rdb.OfModule(p.Skipped)})
 		return nil
 	}
-	if len(p.Payload) > longestWord {
+	if len(p.Payload) > maxWordBytes {
 		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload)), false})
 		return nil
 	}
@@ -175,7 +176,7 @@ func (c *Copier) Take(item *origin.Item) error {
 	return c.bless(db, p)
 }
 
-// lacks says why the target cannot hold keys in a database, or returns "".
+// lacks says why the target cannot store keys in a database, or returns "".
 func (c *Copier) lacks(db int) (string, error) {
 	if _, known := c.to.lacking[db]; !known && db != 0 {
 		if err := c.drain(); err != nil {
@@ -216,9 +217,9 @@ func (c *Copier) bless(db int, p *rdb.Part) error {
 	return c.send(db, p, []byte("BLESS"), []byte("SET"), p.Key, []byte("NO-EVICT"))
 }
 
-// longestWord is the longest argument that a server accepts with the default proto-max-bulk-len. A
+// maxWordBytes is the longest argument that a server accepts with the default proto-max-bulk-len. A
 // longer argument makes the server close the connection.
-const longestWord = 512 << 20
+const maxWordBytes = 512 << 20
 
 // restore returns the RESTORE command that stores p.
 func restore(p *rdb.Part) [][]byte {

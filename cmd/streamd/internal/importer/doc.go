@@ -2,7 +2,7 @@
 //
 //	Check       lists the features in use that streamd lacks or implements differently
 //	Copier      sends the keys of a snapshot to a server or cluster
-//	CheckFiles  checks that files hold only a snapshot, which a Copier can copy
+//	CheckFiles  checks that files contain only a snapshot, which a Copier can copy
 //	Follow      makes a server replicate the source
 //	Scanner     copies with SCAN and DUMP, for sources that forbid replication
 //	Verifier    compares all keys with their copies

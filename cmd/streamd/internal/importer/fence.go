@@ -27,7 +27,7 @@ type fence struct {
 	taken  int // number of steps that may have taken effect
 }
 
-// fenceStep is a command, and the command that takes it back.
+// fenceStep is a command, and the command that undoes it.
 type fenceStep struct{ do, undo []string }
 
 // newFence plans the fence of a single server, and changes nothing. The result is never nil.
@@ -73,7 +73,7 @@ func (f *fence) raise() error {
 	return nil
 }
 
-// undo takes back what raise has done.
+// undo reverses raise.
 func (f *fence) undo() error {
 	for ; f.taken > 0; f.taken-- {
 		if _, err := f.at.askUntilAnswered(retryPause, f.steps[f.taken-1].undo...); err != nil {
@@ -94,7 +94,7 @@ func (f *fence) undoByHand() string {
 
 var errNoConfig = errors.New("it runs without a configuration file")
 
-// save writes the present settings to the server's files, so that they outlast a restart.
+// save writes the current settings to the server's files, so that they outlast a restart.
 func (f *fence) save() error {
 	if f.info["config_file"] == "" {
 		return errNoConfig

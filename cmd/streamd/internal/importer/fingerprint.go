@@ -17,10 +17,12 @@ import (
 
 // Targets store these hashes, so a change to them needs a new version in notePrefix.
 
-// keyHash names a key in a record. from and to are its databases on the source and on the target.
+// keyHash identifies a key in a record. from and to are its databases on the source and on the
+// target.
 func keyHash(from, to int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(from)<<32^uint64(to)) }
 
-// stageHash names the stage of a hash or set in which its next element expires at nextMS (0: never).
+// stageHash identifies one stage in the life of a hash or set: the stage in which its next element
+// expires at nextMS (0: never).
 func stageHash(key uint64, nextMS int64) uint64 {
 	return xxh3.HashSeed(binary.LittleEndian.AppendUint64(nil, uint64(nextMS)), key)
 }
@@ -65,7 +67,7 @@ func (r *record) unchanged(key uint64, i image) bool {
 type expiry struct {
 	atMS   int64
 	nextMS int64  // the following deadline; 0: none
-	sum    uint64 // their share of the fingerprint
+	sum    uint64 // these elements' share of the fingerprint
 }
 
 // expiries returns the expiries of a value, the earliest first.

@@ -68,7 +68,7 @@ type Following struct {
 	shards []string // in a cluster: the shards whose leaders reported this status
 
 	unusable int64    // see Skips.Unusable
-	names    []string // of some items that were left out
+	names    []string // names of some items that were left out
 }
 
 // Skips returns the items that the follower has left out.

@@ -38,7 +38,8 @@ func leftLibrary(name, reason string) Left { return Left{Reason: "library " + na
 // errUnlisted is wrapped by the error for a server that may have libraries, but does not show them.
 var errUnlisted = errors.New("the libraries of functions cannot be read")
 
-// askLibraries returns the libraries of a server. A server without libraries may refuse FUNCTION LIST.
+// askLibraries returns the libraries of a server. A server without libraries may refuse FUNCTION
+// LIST.
 func askLibraries(n *connect.Conn) (libraries, error) {
 	all := libraries{}
 	list, err := n.Do("FUNCTION", "LIST", "WITHCODE")

@@ -17,9 +17,9 @@ type Place struct {
 
 	clocks  bool           // all nodes have PEXPIRETIME
 	whole   bool           // images are read with XIMPORT DUMP
-	lacking map[int]string // the answers of lacks
+	lacking map[int]string // cached results of lacks, by database
 
-	bundles   bool // the answer of hasBundles
+	bundles   bool // cached result of hasBundles
 	askedDisk time.Time
 }
 
@@ -209,8 +209,8 @@ func (p *Place) askEach(db int, keys [][]byte, words ...string) ([]resp.Value, e
 	return replies, err
 }
 
-// lacks says why p cannot hold keys in a database, or returns "". At the first question about a
-// database other than 0, no reply may be under way.
+// lacks says why p cannot store keys in a database, or returns "". The first call for a database
+// other than 0 sends a command, so no reply may be outstanding then.
 func (p *Place) lacks(db int) (reason string, err error) {
 	reason, known := p.lacking[db]
 	if known || db == 0 {

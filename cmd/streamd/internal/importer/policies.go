@@ -62,7 +62,8 @@ func (v *Verifier) comparePolicies() (different []Difference, err error) {
 	return different, err
 }
 
-// copyPolicies treats policies as a pass treats keys.
+// copyPolicies copies the policies that differ. It deletes unchanged copies of the policies that
+// the source no longer has.
 func (s *Scanner) copyPolicies() error {
 	from, to, names, err := s.bothPolicies()
 	if err != nil {
@@ -129,8 +130,8 @@ func (c *Copier) checkPolicies() error {
 	return nil
 }
 
-// takePolicy carries out an XPOLICY SET from an RDB file of streamd, unless only some keys are
-// copied: it would change others.
+// takePolicy sends an XPOLICY SET from an RDB file of streamd to the target. It skips the policy if
+// only some keys are copied, because the policy would affect other keys.
 func (c *Copier) takePolicy(command [][]byte) error {
 	if c.choice != (Selection{}) {
 		return nil
@@ -139,7 +140,7 @@ func (c *Copier) takePolicy(command [][]byte) error {
 	for _, word := range command {
 		words = append(words, string(word))
 	}
-	to, err := c.drainedConn(0, nil) // a cluster with one shard wants it at the leader
+	to, err := c.drainedConn(0, nil) // a cluster with one shard accepts it only at the leader
 	if err == nil {
 		_, err = to.Do(words...)
 	}

@@ -17,10 +17,10 @@ import (
 )
 
 // record says which keys of a target are copies from one source, and with which values. The target
-// stores it as notes of XIMPORT (docs/internals/format/state.md), so the next run finds it from any machine.
-// A key is noted before it is written, so an interruption leaves no copy unknown.
+// stores it as notes of XIMPORT (docs/internals/format/state.md), so the next run finds it from any
+// machine. A key is noted before it is written, so an interruption leaves no copy unknown.
 type record struct {
-	to     *Place   // connections of its own, because a Copier's have replies under way
+	to     *Place   // separate connections, because a Copier's have replies outstanding
 	source []string // see Place.identities
 	keys   map[uint64]copied
 	stored bool // the target keeps notes; otherwise the record ends with this run
@@ -30,7 +30,7 @@ type record struct {
 	notes   int      // how many notes that series has
 	earlier []string // name prefixes of the earlier series of this source
 	unsent  []byte   // pairs for the next note
-	stale   bool     // the notes have pairs that no longer hold
+	stale   bool     // the notes have pairs that are out of date
 }
 
 // copied has the fingerprints of a key's last two copies: the last one may not have arrived.
@@ -55,7 +55,7 @@ func openRecord(from, to *Place) (*record, error) {
 	}
 	own.whole = own.dumpsWhole()
 	r := &record{to: own, source: from.identities(), keys: map[uint64]copied{}, series: time.Now().UnixNano()}
-	_, err = r.ask("FORGET", r.prefix()) // deletes nothing, but needs all that a note needs
+	_, err = r.ask("FORGET", r.prefix()) // deletes nothing, but needs the same permissions as a note
 	if connect.Unavailable(err) {
 		return r, nil
 	}
@@ -98,7 +98,8 @@ func (r *record) read() error {
 	}
 }
 
-// ask sends a subcommand of XIMPORT. It connects anew if the connection broke or the leader changed.
+// ask sends a subcommand of XIMPORT. It connects anew if the connection broke or the leader
+// changed.
 func (r *record) ask(words ...string) (v resp.Value, err error) {
 	send := func() error {
 		v, err = r.to.Of([]byte(notePrefix)).Do(append([]string{"XIMPORT"}, words...)...)

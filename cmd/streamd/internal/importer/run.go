@@ -17,10 +17,10 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-// Run is one run of `streamd import`. Its switches are the flags of that command.
+// Run is one run of `streamd import`. Its fields are the flags of that command.
 type Run struct {
 	Source, Target                            connect.Endpoint
-	Path                                      string // of the source, if that is a file
+	Path                                      string // path of the source, if that is a file
 	Choice                                    Selection
 	Tolerance                                 Tolerance
 	SentinelPassword, PSYNC                   string
@@ -34,7 +34,7 @@ type Run struct {
 // DiffersError says that a copy differs from its source.
 type DiffersError struct{ error }
 
-// Do carries the run out. The end of ctx interrupts it.
+// Do performs the run. Cancelling ctx interrupts it.
 func (x *Run) Do(ctx context.Context) error {
 	defer x.Line.Clear()
 	follows := x.Follow && !x.Scan && !x.Switch
@@ -85,7 +85,7 @@ func (x *Run) Do(ctx context.Context) error {
 
 // say clears the progress line and prints a line of output.
 func (x *Run) say(format string, args ...any) {
-	_, _ = fmt.Fprintf(x.Line.Above(x.Out), format+"\n", args...) // there is nobody else to tell
+	_, _ = fmt.Fprintf(x.Line.Above(x.Out), format+"\n", args...) // there is nowhere else to report it
 }
 
 // leave reports a key that is left out.

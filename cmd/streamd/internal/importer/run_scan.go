@@ -71,7 +71,8 @@ func (x *Run) sweep(ctx context.Context, copier *Copier) error {
 	return err
 }
 
-// passPause keeps --scan --follow from spinning on a small source.
+// passPause is the pause between passes, which keeps --scan --follow from spinning on a small
+// source.
 const passPause = 100 * time.Millisecond
 
 // scanAll copies the keys that differ, in passes, until none differs or the limit of passes is

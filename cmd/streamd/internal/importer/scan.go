@@ -45,7 +45,7 @@ type Pass struct {
 func NewScanner(from, to *Place, choice Selection, left func(Left)) (*Scanner, error) {
 	s := &Scanner{Verifier: NewVerifier(from, to, choice), tell: left}
 	s.copier = NewCopier(to, choice, s.leave)
-	if err := s.meet(); err != nil {
+	if err := s.detectSource(); err != nil {
 		return nil, err
 	}
 	return s, s.copier.Record(from)
@@ -127,7 +127,8 @@ func (s *Scanner) copy(db, other int, keys [][]byte) error {
 	return s.copier.drain()
 }
 
-// needsCopy reports whether a key is to be sent. It leaves out a key for which that is of no use.
+// needsCopy reports whether a key has to be sent. It counts a key as left out if sending it would
+// not help.
 func (s *Scanner) needsCopy(db, other int, key []byte, from, to image) bool {
 	if from.refused != nil {
 		s.leave(Left{DB: db, Key: key, Reason: from.refused.Error()})

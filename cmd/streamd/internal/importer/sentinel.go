@@ -90,8 +90,8 @@ func askMasters(ctx context.Context, at connect.Endpoint) ([]Master, error) {
 // sentinels describes the Sentinels that watch a server.
 type sentinels struct {
 	count  int
-	addrs  []string // of the Sentinels that were heard
-	master string   // their name for the server
+	addrs  []string // addresses of the Sentinels that were heard
+	master string   // the Sentinels' name for the server
 }
 
 func (s sentinels) String() string {

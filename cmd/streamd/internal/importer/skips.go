@@ -8,13 +8,13 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// Left is a key, or something else, that was left out.
+// Left describes a key, or another item, that was left out.
 type Left struct {
 	DB     int
 	Key    []byte // nil: it is no key, and Reason names it
 	Reason string
 	// Unusable reports whether the value belongs to a module or is damaged, so that no streamd
-	// could hold it.
+	// could store it.
 	Unusable bool
 }
 
@@ -30,7 +30,7 @@ func (l Left) Name() string {
 type Skips struct {
 	Count    int64
 	Unusable int64    // how many of Count are values of modules or damaged keys
-	Names    []string // of the first few
+	Names    []string // names of the first few items
 }
 
 // Add counts an item.

@@ -60,8 +60,9 @@ func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, 
 	return s, r.endPass(choice == Selection{})
 }
 
-// deleteCopies deletes the keys that still are as they were copied. One transaction can hold all
-// the keys. WATCH protects the writes of clients between the comparison and the deletion.
+// deleteCopies deletes the keys that have not changed since they were copied. The keys must fit
+// into one transaction. WATCH protects the writes of clients between the comparison and the
+// deletion.
 func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 	for most := len(keys); len(keys) > 0; {
 		count, err := r.to.fitting(db, keys[:min(most, len(keys))])
@@ -171,7 +172,7 @@ func (r *record) noteAssembled(db int, last *rdb.Part, temporary []byte) error {
 		return err
 	}
 	if v, err := n.Do("MEMORY", "USAGE", string(temporary)); err == nil {
-		if size, _ := v.Int(); size <= mostReadBack {
+		if size, _ := v.Int(); size <= maxReadBackBytes {
 			images, err := r.to.images(db, [][]byte{temporary})
 			if err != nil {
 				return err
@@ -183,5 +184,5 @@ func (r *record) noteAssembled(db int, last *rdb.Part, temporary []byte) error {
 	return r.flush()
 }
 
-// mostReadBack is the size of the largest value that noteAssembled reads.
-const mostReadBack = 128 << 20
+// maxReadBackBytes is the size of the largest value that noteAssembled reads.
+const maxReadBackBytes = 128 << 20

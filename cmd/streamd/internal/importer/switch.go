@@ -18,8 +18,8 @@ const (
 	pauseTime = 10 * time.Second
 	// switchTime is how long the new server may take to catch up with the last writes.
 	switchTime = 5 * time.Second
-	// maxAttempts bounds the attempts to send a command whose reply gets lost. retryPause is the pause
-	// between two attempts.
+	// maxAttempts bounds the attempts to send a command whose reply gets lost. retryPause is the
+	// pause between two attempts.
 	maxAttempts = 20
 	retryPause  = 500 * time.Millisecond
 )
@@ -47,8 +47,8 @@ type switchover struct {
 	Switched
 	old, next  *Place
 	pause      time.Duration // time to wait before a retry
-	master     *fence        // of the old server
-	replicas   *replicaSet   // of the old server, without the new one
+	master     *fence        // fence of the old server
+	replicas   *replicaSet   // replicas of the old server, without the new one
 	sentinels  sentinels
 	users      *userCopy
 	gaps       []string // ways in which writes could get past the fences
@@ -77,7 +77,7 @@ func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switc
 		return Switched{}, s.restore(err)
 	}
 	began := time.Now()
-	if err := s.holdAndTakeOver(ctx); err != nil {
+	if err := s.pauseAndTakeOver(ctx); err != nil {
 		return Switched{}, err
 	}
 	s.Paused = time.Since(began)
@@ -95,9 +95,9 @@ func (s *switchover) fences() []*fence {
 	return append(slices.Clip(s.replicas.reached), s.master)
 }
 
-// holdAndTakeOver pauses the writes of the old server during takeOver, so that its clients see no
+// pauseAndTakeOver pauses the writes of the old server during takeOver, so that its clients see no
 // error if the switch fails.
-func (s *switchover) holdAndTakeOver(ctx context.Context) error {
+func (s *switchover) pauseAndTakeOver(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return s.restore(errInterrupted)
 	}

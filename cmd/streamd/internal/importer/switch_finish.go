@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 )
 
-// finish makes a switch last. The new server accepts writes already, so every failure is a note
-// for the operator.
+// finish makes a switch permanent. The new server accepts writes already, so a failure only adds a
+// note for the operator.
 func (s *switchover) finish() {
 	for _, f := range s.fences() {
 		if err := f.dropWaiting(); err != nil {
@@ -19,7 +19,7 @@ func (s *switchover) finish() {
 		if f != s.master {
 			s.note("replica %s refuses writes too, also if it is promoted", f.addr())
 		}
-		if err := s.keep(f); err != nil {
+		if err := s.persistFence(f); err != nil {
 			s.note("%s accepts writes again after a restart (%v): add `%s %s` to its settings, or stop it for good", f.addr(), err, fenceSetting, fenceValue)
 		}
 	}
@@ -33,8 +33,8 @@ func (s *switchover) finish() {
 	}
 }
 
-// keep makes a fence outlast a restart.
-func (s *switchover) keep(f *fence) error {
+// persistFence makes a fence outlast a restart.
+func (s *switchover) persistFence(f *fence) error {
 	if slices.ContainsFunc(s.next.Nodes, func(n *connect.Conn) bool { return sharesConfig(f.at.Nodes[0], n) }) {
 		return errors.New("streamd reads the same configuration file, and needs a copy of its own first")
 	}

@@ -121,8 +121,8 @@ func (c *userCopy) plan(login string) error {
 			return err
 		}
 		for _, u := range users {
-			if u.name != login || !c.onlyMoves(u) {
-				c.consider(u, has)
+			if u.name != login || !c.isReadOnly(u) {
+				c.planUser(u, has)
 			}
 		}
 	}
@@ -132,15 +132,15 @@ func (c *userCopy) plan(login string) error {
 	return c.planSave()
 }
 
-// onlyMoves reports whether a user cannot write, like one that was made for the move.
-func (c *userCopy) onlyMoves(u user) bool {
+// isReadOnly reports whether a user cannot write, like one that was created for the migration.
+func (c *userCopy) isReadOnly(u user) bool {
 	writes, _ := c.table.CommandIDs("write")
 	return u.name != acl.DefaultUser && u.rules != nil && !slices.ContainsFunc(writes, u.rules.MayRun)
 }
 
-// consider decides about a user of the old server. has holds the users of the new server, and
-// those that it is going to get.
-func (c *userCopy) consider(u user, has map[string]*acl.User) {
+// planUser decides whether a user of the old server is copied. `has` contains the users of the new
+// server, and those that it is going to get.
+func (c *userCopy) planUser(u user, has map[string]*acl.User) {
 	to := c.next.Nodes[0].Addr
 	say := func(list *[]string, format string, args ...any) {
 		if line := "user " + u.name + ": " + fmt.Sprintf(format, args...); !slices.Contains(*list, line) {

@@ -43,18 +43,18 @@ type Difference struct {
 	DB      int    // database on the source
 	Key     []byte // nil: it is no key, and Reason names it
 	Reason  string
-	Skipped bool // a copy leaves it out, because the target cannot hold it
+	Skipped bool // a copy leaves it out, because the target cannot store it
 }
 
 // Verifier compares keys with their copies, in both directions.
 type Verifier struct {
-	from, to *Place
-	choice   Selection
-	seed     maphash.Seed
-	compared atomic.Int64
-	doubts   []doubt
-	broker   bool         // the source is a streamd
-	skipped  []Difference // streams with parts that cannot be compared
+	from, to   *Place
+	choice     Selection
+	seed       maphash.Seed
+	compared   atomic.Int64
+	mismatches []mismatch
+	broker     bool         // the source is a streamd
+	skipped    []Difference // streams with parts that cannot be compared
 }
 
 // NewVerifier returns a Verifier of the chosen keys.
@@ -65,8 +65,8 @@ func NewVerifier(from, to *Place, choice Selection) *Verifier {
 // Compared returns how many source keys were compared. It is safe to call from any goroutine.
 func (v *Verifier) Compared() int64 { return v.compared.Load() }
 
-// doubt is a key that differed from its copy at the last comparison.
-type doubt struct {
+// mismatch is a key that differed from its copy at the last comparison.
+type mismatch struct {
 	Difference
 	seen uint64 // hash of the key and its copy at that comparison
 }
@@ -76,8 +76,8 @@ const (
 	// different. If either changes in that time, a client has written to the key, or a write is
 	// still being replicated.
 	settleTime = time.Second
-	// mostLooks bounds how often a key that keeps changing is compared.
-	mostLooks = 30
+	// maxComparisons bounds how often a key that keeps changing is compared.
+	maxComparisons = 30
 )
 
 // Run compares all keys, and returns the keys that differ. Keys that change during the run are
@@ -86,7 +86,7 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 	if err := v.from.CheckLinked(); err != nil {
 		return nil, err
 	}
-	if err := v.meet(); err != nil {
+	if err := v.detectSource(); err != nil {
 		return nil, err
 	}
 	if different, err = v.comparePolicies(); err != nil {
@@ -94,22 +94,22 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 	}
 	reset := func() {
 		v.compared.Store(0)
-		v.doubts, v.skipped = nil, nil
+		v.mismatches, v.skipped = nil, nil
 	}
 	if err := v.walkWithRetry(ctx, v.from, v.choice.target, reset, v.inBatches(v.compare)); err != nil {
 		return nil, err
 	}
-	ofSource := v.doubts
-	if err := v.walkWithRetry(ctx, v.to, v.choice.source, func() { v.doubts = ofSource }, v.findExtra); err != nil {
+	ofSource := v.mismatches
+	if err := v.walkWithRetry(ctx, v.to, v.choice.source, func() { v.mismatches = ofSource }, v.findExtra); err != nil {
 		return nil, err
 	}
-	for look := 1; len(v.doubts) > 0; look++ {
+	for look := 1; len(v.mismatches) > 0; look++ {
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-time.After(settleTime):
 		}
-		sure, err := v.lookAgain(look >= mostLooks)
+		sure, err := v.recheck(look >= maxComparisons)
 		if err != nil {
 			return nil, err
 		}
@@ -118,7 +118,8 @@ func (v *Verifier) Run(ctx context.Context) (different []Difference, err error) 
 	return append(different, v.skipped...), v.from.CheckLinked()
 }
 
-// difference describes how a key differs from its copy in more than what a replica cannot know.
+// difference describes how a key differs from its copy. It ignores details that Redis does not send
+// to replicas.
 func (v *Verifier) difference(from, to image) string {
 	if v.broker {
 		return difference(from, to, v.exact())
@@ -182,7 +183,7 @@ func (v *Verifier) compare(db, other int, keys [][]byte) error {
 			v.skipped = append(v.skipped, Difference{DB: db, Key: key, Reason: lost, Skipped: true})
 		}
 		if reason := v.difference(images[i], copies[i]); reason != "" {
-			v.doubts = append(v.doubts, doubt{Difference{DB: db, Key: key, Reason: reason}, v.hash(images[i], copies[i])})
+			v.mismatches = append(v.mismatches, mismatch{Difference{DB: db, Key: key, Reason: reason}, v.hash(images[i], copies[i])})
 		}
 	}
 	return nil
@@ -196,17 +197,18 @@ func (v *Verifier) findExtra(db, other int, keys [][]byte) error {
 	}
 	for i, key := range keys {
 		if !found[i] {
-			v.doubts = append(v.doubts, doubt{Difference: Difference{DB: other, Key: key, Reason: "extra"}})
+			v.mismatches = append(v.mismatches, mismatch{Difference: Difference{DB: other, Key: key, Reason: "extra"}})
 		}
 	}
 	return nil
 }
 
-// lookAgain compares the keys in v.doubts again. It returns the keys that still differ and have not
-// changed since the previous comparison. If last is true, it returns all keys that still differ.
-func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
-	doubts := v.doubts
-	v.doubts = nil
+// recheck compares the keys in v.mismatches again. It returns the keys that still differ and have
+// not changed since the previous comparison. If last is true, it returns all keys that still
+// differ.
+func (v *Verifier) recheck(last bool) (sure []Difference, err error) {
+	doubts := v.mismatches
+	v.mismatches = nil
 	for len(doubts) > 0 {
 		db := doubts[0].DB
 		var keys [][]byte
@@ -237,7 +239,7 @@ func (v *Verifier) lookAgain(last bool) (sure []Difference, err error) {
 			case seen == d.seen || last:
 				sure = append(sure, v.explain(Difference{DB: db, Key: d.Key, Reason: reason}, to, images[i]))
 			default:
-				v.doubts = append(v.doubts, doubt{Difference{DB: db, Key: d.Key, Reason: reason}, seen})
+				v.mismatches = append(v.mismatches, mismatch{Difference{DB: db, Key: d.Key, Reason: reason}, seen})
 			}
 		}
 		doubts = doubts[n:]

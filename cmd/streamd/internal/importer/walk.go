@@ -23,7 +23,8 @@ func (v *Verifier) walk(ctx context.Context, p *Place, counterpart func(int) (in
 }
 
 // walkWithRetry is walk, but after a retryable error of a cluster it reopens p, calls reset and
-// begins again. An error of visit is final, because it can leave replies of the other server unread.
+// begins again. An error of visit is final, because it can leave replies of the other server
+// unread.
 func (v *Verifier) walkWithRetry(ctx context.Context, p *Place, counterpart func(int) (int, bool), reset func(), visit visitor) error {
 	if !p.Sharded() {
 		return v.walk(ctx, p, counterpart, visit)

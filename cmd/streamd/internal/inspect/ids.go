@@ -10,12 +10,12 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The log has an XADD with its `*` and its time, and later commands name the id that came of both.
-// `TIME-*` makes the same id again.
+// The log stores an XADD with its `*` and its time, and later commands refer to the resulting id.
+// `TIME-*` generates the same id again.
 
 // keepID is a script that adds an entry under its old id. If the stream refuses that id, the script
 // adds the entry under a new one and answers an error, because redis-cli --pipe shows only errors.
-// ARGV has the place of the id in ARGV, the producer and the token of IDMP, then the command.
+// ARGV has the index of the id in ARGV, the producer and the token of IDMP, then the command.
 const keepID = `local at, lost = tonumber(ARGV[1]), nil
 local id = redis.pcall(unpack(ARGV, 4))
 if type(id) == 'table' then

@@ -104,7 +104,8 @@ func showOps(w *cli.Printer, ops []byte) (err error) {
 // shownBytes is how much of a long word is shown.
 const shownBytes = 80
 
-// appendWord appends a word as redis-cli takes it: in quotes only if it needs them. Of a long one it shows the beginning and the length.
+// appendWord appends a word in the syntax of redis-cli, with quotes only if it needs them. A long
+// word is cut to its beginning, followed by its length.
 func appendWord(text, word []byte) []byte {
 	if len(word) > 2*shownBytes {
 		return fmt.Appendf(resp.AppendQuoted(text, word[:shownBytes]), "…(%d bytes)", len(word))

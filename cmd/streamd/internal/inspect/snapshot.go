@@ -22,8 +22,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// showSnapshot shows every key: a string with its value, a stream as XINFO STREAM FULL shows it. A backup has several states; the
-// snapshot of the members' group has none with keys, and is shown as it is.
+// showSnapshot shows every key: a string with its value, a stream as XINFO STREAM FULL shows it. A
+// backup has several states; the snapshot of the members' group has none with keys, and is shown as
+// it is.
 func showSnapshot(w *cli.Printer, path string, databases int) error {
 	if databases < 1 {
 		return cli.Usagef("--databases must be at least 1")
@@ -127,7 +128,7 @@ func showKey(w *cli.Printer, m *machine.Machine, db int, key []byte) error {
 	return w.Err
 }
 
-// ask carries out a query at the time of the last op, when no key that is there has expired.
+// ask runs a query at the time of the last op, so that no key in the state counts as expired.
 func ask(m *machine.Machine, op *machine.Op) (resp.Value, error) {
 	w := resp.Writer{RESP3: true}
 	if err := bundles.Catch(func() error {

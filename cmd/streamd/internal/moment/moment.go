@@ -26,7 +26,8 @@ var (
 		"a time such as '2026-12-01 09:30' or 09:30, or an id such as 1798400000000-0")
 )
 
-// Span is the ids of a moment: of a whole day, a whole second, a millisecond, or one id.
+// Span is the range of ids that a moment covers: a whole day, a whole second, a millisecond, or one
+// id.
 type Span struct {
 	First, Last stream.ID
 	Yesterday   bool // the text has no date, and today's time would be too late
@@ -43,7 +44,7 @@ func between(fromMS, toMS int64) Span {
 func Start(text string, now time.Time) (ms int64, err error) {
 	if age, ok := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), "ago"); ok {
 		if ms, err := policy.ParseDuration("", []byte(strings.TrimSpace(age))); err == nil {
-			return now.UnixMilli() - ms, nil // released: restore takes "10M ago" for minutes
+			return now.UnixMilli() - ms, nil // for compatibility, restore reads "10M ago" as minutes
 		}
 	}
 	s, err := Parse(text, now, now)

@@ -1,4 +1,4 @@
-// Package progress shows how far a tool is, in one line that other output does not run into.
+// Package progress shows the progress of a tool in one line, which other output does not overwrite.
 package progress
 
 import (
@@ -103,7 +103,8 @@ func (a above) Write(p []byte) (int, error) {
 	return a.to.Write(p)
 }
 
-// Watch shows text after each Pause, so short work shows nothing. stop may be called twice.
+// Watch shows the result of text after each Pause, so a short task shows nothing. stop may be
+// called twice.
 func (l *Line) Watch(text func(since time.Duration) string) (stop func()) {
 	began, stopped := time.Now(), make(chan struct{})
 	go func() {

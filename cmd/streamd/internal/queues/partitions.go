@@ -11,7 +11,7 @@ import (
 	"github.com/streamd/streamd/server/partitions"
 )
 
-// Busiest returns at least the count queues with most to do, or all if count is 0.
+// Busiest returns at least the `count` queues with the largest backlog, or all if count is 0.
 func Busiest(c *connect.Conn, match string, count int) ([]*Queue, error) {
 	if count == 0 || count > command.MostQueues {
 		return list(c, "MATCH", match)

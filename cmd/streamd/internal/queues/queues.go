@@ -31,9 +31,9 @@ func (q *Queue) Number(name string) int64 {
 	return n
 }
 
-// left counts the entries that still need work. Without a group it returns 0, because a stream that
-// no group reads is not always a queue.
-func (q *Queue) left() int64 {
+// backlog counts the entries that still need work. Without a group it returns 0, because a stream
+// that no group reads is not always a queue.
+func (q *Queue) backlog() int64 {
 	if q.Values["group"] == nil {
 		return 0
 	}
@@ -88,10 +88,10 @@ func eachDatabase(c *connect.Conn, reset func(), visit func(*connect.Conn) error
 	}
 }
 
-// sortQueues puts the queues with most to do first.
+// sortQueues puts the queues with the largest backlog first.
 func sortQueues(list []*Queue) {
 	slices.SortFunc(list, func(a, b *Queue) int {
-		return cmp.Or(cmp.Compare(b.left(), a.left()), cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.DB, b.DB))
+		return cmp.Or(cmp.Compare(b.backlog(), a.backlog()), cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.DB, b.DB))
 	})
 }
 

@@ -16,13 +16,14 @@ import (
 	_ "github.com/streamd/streamd/server/machine/types" // a state has values of all types
 )
 
-// Options are those that all uses of a backup have.
+// Options are common to all commands that read a backup.
 type Options struct {
 	Report
-	Databases int    // of the server that wrote the backup
+	Databases int    // number of databases of the server that wrote the backup
 	Scratch   string // where temporary bundles go; "": the system's temporary directory
 
-	// If limits would remove restored data at once, KeepAll turns them off, or else Strict fails.
+	// These apply if limits would remove restored data at once. KeepAll turns those limits off.
+	// Otherwise Strict makes the restore fail.
 	Strict, KeepAll bool
 }
 
@@ -35,15 +36,15 @@ type shard struct {
 // builder builds the states of a backup.
 type builder struct {
 	Options
-	*shelf
+	*bundleCache
 	choice    *Choice    // nil: all keys are wanted
 	deletions *deletions // nil: they are not watched
-	// take returns the slots to keep of the state of a track, or with nil of a snapshot. It is nil if
-	// all are kept.
+	// take returns the slots to keep from the state of a track, or from a snapshot if the track is
+	// nil. The field is nil if all slots are kept.
 	take func(*backup.Track) slots.Set
 
-	shards []shard // the result without a choice
-	keys   []*Key  // the result with one
+	shards []shard // the result if choice is nil
+	keys   []*Key  // the result if choice is not nil
 }
 
 func (b *builder) reset() {
@@ -53,13 +54,13 @@ func (b *builder) reset() {
 
 func (b *builder) newState() *machine.Machine {
 	m := machine.New(b.Databases)
-	m.UseBundles(b.shelf)
+	m.UseBundles(b.bundleCache)
 	b.states[m] = true
 	return m
 }
 
-// finish is done for the state of a track, or with nil of a snapshot. It drops the slots that a
-// newer state has.
+// finish drops the slots that come from a newer state, and passes the rest to done. t is the track
+// that has built m, or nil for a snapshot.
 func (b *builder) finish(m *machine.Machine, own slots.Set, t *backup.Track) error {
 	if b.take == nil || subtract(own, b.take(t)) == nil {
 		b.done(m, own)
@@ -76,7 +77,7 @@ func (b *builder) finish(m *machine.Machine, own slots.Set, t *backup.Track) err
 	return err
 }
 
-// done takes a finished state.
+// done adds a finished state to the result.
 func (b *builder) done(m *machine.Machine, own slots.Set) {
 	had := len(b.keys)
 	if b.choice == nil {
@@ -91,7 +92,8 @@ func (b *builder) done(m *machine.Machine, own slots.Set) {
 	}
 }
 
-// load makes a state of a snapshot. An error of copyState goes first, because it names the file.
+// load builds a state from a snapshot. An error of copyState takes precedence, because it names the
+// file.
 func (b *builder) load(size int64, copyState func(io.Writer) ([]bundles.Name, error)) (*machine.Machine, error) {
 	step := b.Progress.Start("loaded", progress.Bytes, size)
 	defer step.Stop()
@@ -144,8 +146,9 @@ func (b *builder) frame(m *machine.Machine, ops []byte) error {
 	return b.afterFrame()
 }
 
-// follow builds the states at the ends of tracks that have a base, and of their children.
-func (b *builder) follow(tracks ...*backup.Track) error {
+// replayTracks loads the base of each track and replays its changes. That also builds the states of
+// the track's children.
+func (b *builder) replayTracks(tracks ...*backup.Track) error {
 	for _, t := range tracks {
 		if b.choice != nil && !b.choice.mayBeIn(t.Base.Slots) {
 			continue

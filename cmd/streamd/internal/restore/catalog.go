@@ -12,14 +12,15 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Catalog says what a target holds: whose backups, how far each shard reaches, and what is missing.
+// Catalog lists the contents of a target: whose backups it has, how far each shard reaches, and
+// what is missing.
 type Catalog struct {
 	target     objects.Store
 	history    *backup.History  // nil: there is none
 	singles    []*backup.Single // by number
 	lineages   []*lineage       // the oldest first
 	unfinished []int            // single backups without a manifest
-	findings   []error          // of Verify, about no single object
+	findings   []error          // problems that Verify has found, and that concern no single object
 }
 
 // readCatalog lists a target, or only the backup with a number other than 0. It reads manifests and
@@ -58,11 +59,11 @@ func (c *Catalog) single(number int) *backup.Single {
 	return nil
 }
 
-// maxListings bounds how often Examine begins.
+// maxListings bounds how often Examine starts over.
 const maxListings = 5
 
-// Examine lists a target, and lets count look for problems. It begins again if they may stem from
-// old backups that have expired meanwhile.
+// Examine lists a target, and calls count to look for problems. It starts over if the problems may
+// stem from old backups that have expired meanwhile.
 func Examine(ctx context.Context, target objects.Store, number int, r Report,
 	count func(context.Context, *Catalog) (int, error),
 ) (c *Catalog, problems int, err error) {
@@ -113,7 +114,7 @@ func (c *Catalog) findMissingBundles(ctx context.Context) error {
 	return nil
 }
 
-// excludeBase makes a history do without a base if err is about damage. It returns other errors.
+// excludeBase excludes a base from a history if err reports damage. It returns any other error.
 func excludeBase(ctx context.Context, h *backup.History, base *backup.Base, err error) error {
 	if LostBundle(err) != nil {
 		err = lacksBundle(base, err)
@@ -140,8 +141,8 @@ func (c *Catalog) Faults() []error {
 	return all
 }
 
-// lacksManifest describes a backup without a manifest. That is no fault, because a lost manifest
-// cannot be told from one that was never written.
+// lacksManifest describes a backup without a manifest. Such a backup is no fault, because a lost
+// manifest looks the same as one that was never written.
 func lacksManifest(number int) string {
 	return fmt.Sprintf("backup %d lacks manifests/%08[1]d.json: it still runs, was cut off, or has lost that file", number)
 }

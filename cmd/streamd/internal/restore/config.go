@@ -33,7 +33,7 @@ func (s *Source) readConfig(ctx context.Context, d Directory) (c config, err err
 	if c.dir = d; s.catalog != nil {
 		p, _ := s.catalog.plan(s.request)
 		if p == nil {
-			return c, nil // the run says why
+			return c, nil // the run reports the error
 		}
 		c.Config, err = p.config(ctx, s.chosen)
 	}
@@ -51,8 +51,9 @@ func (s *Source) readConfig(ctx context.Context, d Directory) (c config, err err
 	return c, nil
 }
 
-// config takes the newest config of an era unless the moment was chosen, because the first shard,
-// which has the configs, may be ahead of the others.
+// config returns the users and settings for the plan. Unless the user has chosen a moment, it takes
+// the newest config of the era. The first shard stores the configs, and may be ahead of the other
+// shards.
 func (p *plan) config(ctx context.Context, chosen bool) (backup.Config, error) {
 	ms, era := int64(math.MaxInt64), p.record
 	if chosen {
@@ -79,7 +80,7 @@ func (c config) databases() (n int) {
 	return n
 }
 
-// write puts the requested files into a staging directory, and tells their effect.
+// write puts the requested files into a staging directory, and prints what effect they will have.
 func (c config) write(staging string, r Report) error {
 	if err := c.writeUsers(staging, r); err != nil {
 		return err

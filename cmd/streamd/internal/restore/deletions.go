@@ -12,21 +12,21 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// deletions keeps each chosen stream as it was just before a replay deleted it last.
+// deletions keeps each chosen stream as it was just before its last deletion in the replay.
 type deletions struct {
 	Choice
-	shelf *shelf
-	found map[keyName]*deletion
-	op    machine.Op
+	bundleCache *bundleCache
+	found       map[keyName]*deletion
+	op          machine.Op
 
-	searched map[*backup.Base]bool // the changes behind these were replayed
+	searched map[*backup.Base]bool // bases whose following changes were replayed
 }
 
 type deletion struct {
 	keyName
 	image   *machine.KeyImage
 	atMS    int64
-	release func() // ends the hold of its bundles
+	release func() // unpins its bundles
 }
 
 // replay is Machine.Replay.
@@ -83,7 +83,7 @@ func (d *deletions) keep(x *deletion) {
 	if expired(x.image) {
 		x.image.DeadlineMS = 0
 	}
-	d.found[x.keyName], x.release = x, d.shelf.Hold(bundlesOf(x.image.Stream))
+	d.found[x.keyName], x.release = x, d.bundleCache.Hold(bundlesOf(x.image.Stream))
 }
 
 func (d *deletions) keys() (keys []*Key) {
@@ -93,7 +93,7 @@ func (d *deletions) keys() (keys []*Key) {
 	return keys
 }
 
-// deleted goes back through a history, snapshot by snapshot, until it has found the deletions for
+// deleted searches a history backwards, snapshot by snapshot, until it has found the deletions for
 // each pattern.
 func (s *Source) deleted(b *builder) ([]*Key, error) {
 	l, err := s.catalog.chooseLineage(s.request)
@@ -107,7 +107,7 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 		}
 	}
 	wanted := *b.choice
-	d := &deletions{Choice: wanted, shelf: b.shelf, found: map[keyName]*deletion{}, searched: map[*backup.Base]bool{}}
+	d := &deletions{Choice: wanted, bundleCache: b.bundleCache, found: map[keyName]*deletion{}, searched: map[*backup.Base]bool{}}
 	b.deletions, b.choice = d, &d.Choice
 	for search := s; len(d.Patterns) > 0; {
 		if err := search.run(b, func() error { return b.checkBundlesOf(d.keys()) }); err != nil {
@@ -145,15 +145,15 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 	return d.keys(), nil
 }
 
-// stopAtGap ends the search at a moment that cannot be restored. It fails if the last deletion for a
-// pattern may lie in that gap.
+// stopAtGap ends the search at a moment that cannot be restored. It fails if the last deletion for
+// a pattern may lie in that gap.
 func (d *deletions) stopAtGap(r Report, h *backup.History, endMS int64, cause *UnsureError) error {
 	gap := "up to " + ShowMoment(endMS)
 	if fromMS, ok := h.WholeBefore(endMS); ok {
 		gap = fmt.Sprintf("from %s to %s", ShowMoment(fromMS), ShowMoment(endMS))
 	}
 	for _, pattern := range d.Patterns {
-		if d.sinceMS(d.only(pattern))+togetherMS > endMS {
+		if d.sinceMS(d.only(pattern))+deletionWindowMS > endMS {
 			continue
 		}
 		reason := fmt.Errorf("nothing was changed: the last deletion of '%s' may lie in the gap of the backup %s. "+
@@ -167,14 +167,15 @@ func (d *deletions) stopAtGap(r Report, h *backup.History, endMS int64, cause *U
 	return nil
 }
 
-// togetherMS is how long before the newest deletion of a pattern its other deletions count.
-const togetherMS = 60 * 60 * 1000
+// deletionWindowMS is how much older than the newest deletion for a pattern its other deletions may
+// be, and still be restored.
+const deletionWindowMS = 60 * 60 * 1000
 
 // sinceMS returns the time from which the deletions of a choice count, or 0 if none was found.
 func (d *deletions) sinceMS(c Choice) (ms int64) {
 	for _, x := range d.found {
 		if c.has(x.db, x.name) {
-			ms = max(ms, x.atMS-togetherMS)
+			ms = max(ms, x.atMS-deletionWindowMS)
 		}
 	}
 	return ms

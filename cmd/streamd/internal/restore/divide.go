@@ -16,7 +16,7 @@ func evenSlots(at, n int) slots.Set {
 	return slots.Set{{First: at * slots.Count / n, Last: (at+1)*slots.Count/n - 1}}
 }
 
-// divide makes n even shards of those that were built.
+// divide redistributes the built states over n shards of equal size.
 func (b *builder) divide(n int) error {
 	slices.SortFunc(b.shards, func(x, y shard) int { return x.own[0].First - y.own[0].First })
 	even, states := len(b.shards) == n, []*machine.Machine(nil)

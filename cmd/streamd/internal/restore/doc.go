@@ -1,9 +1,10 @@
 // Package restore makes use of backups, for `streamd restore` and `streamd backup verify`.
 //
-// A Catalog says what a target holds. Its plan answers a Request, or refuses it with offers.
+// A Catalog lists the contents of a target. It plans the restore for a Request, or refuses the
+// request and offers alternatives.
 //
-// A Source builds the states of all shards in memory, as a server would. Their bundles lie on a
-// shelf, a local folder that fetches each one when it is first read. From there:
+// A Source builds the states of all shards in memory, as a server would. Their bundles are in a
+// bundleCache, a local folder that fetches each one when it is first read. From there:
 //
 //	ToDirectory   divides the keys among any number of shards, and writes a data directory
 //	ToServer      gives some keys to a Sender, which brings them into a running server or cluster

@@ -14,7 +14,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Extraction asks a backup for the shards that a cluster has lost.
+// Extraction is a request to read from a backup the shards that a cluster has lost.
 type Extraction struct {
 	Histories   []string            // the backup must have one of these ids, as for Request.History
 	Shards      [][]facts.SlotRange // the backup may be from before a split
@@ -39,7 +39,7 @@ func (s *Source) Extract(ctx context.Context, e Extraction, o Options, use func(
 	}
 	defer shelf.close()
 	shelf.allowDamage = e.AllowDamage
-	b := &builder{Options: o, shelf: shelf}
+	b := &builder{Options: o, bundleCache: shelf}
 	if err := s.run(b, func() error {
 		if err := b.keepSlots(e.Shards); err != nil {
 			return err
@@ -51,7 +51,7 @@ func (s *Source) Extract(ctx context.Context, e Extraction, o Options, use func(
 	s.noteFaults(o.Report)
 	var list []Extracted
 	for _, sh := range b.shards {
-		list = append(list, Extracted{sh.Machine, s.aboutSlots(sh.own)})
+		list = append(list, Extracted{sh.Machine, s.describeSlots(sh.own)})
 	}
 	return use(list, shelf.Store)
 }
@@ -77,7 +77,7 @@ func (s *Source) chooseHistory(ids []string) error {
 		}
 	}
 	if others == nil {
-		return nil // the run says why nothing is usable
+		return nil // the run reports why nothing is usable
 	}
 	return fmt.Errorf("%v is no backup of this cluster. To use it anyway, give --history with one of these:%s",
 		s, listed(others))
@@ -107,8 +107,9 @@ func (b *builder) keepSlots(wanted [][]facts.SlotRange) error {
 	return nil
 }
 
-// aboutSlots is String for some slots, which may be newer than the others.
-func (s *Source) aboutSlots(own slots.Set) string {
+// describeSlots is like String, but for some slots only. These may be restored to a later moment
+// than the others.
+func (s *Source) describeSlots(own slots.Set) string {
 	if s.plan == nil || intersect(own, s.plan.rest()) != nil {
 		return s.String()
 	}

@@ -45,7 +45,8 @@ func Forget(ctx context.Context, target objects.Store, id string, dryRun bool) (
 	return about, backup.Delete(ctx, target, singles, c.history, eras)
 }
 
-// checkDispensable refuses the only lineage that can be restored, and the one that a server writes.
+// checkDispensable returns an error for the only lineage that can be restored, and for one that a
+// server still writes.
 func (c *Catalog) checkDispensable(l *lineage) error {
 	var othersMS int64
 	for _, other := range c.lineages {

@@ -16,11 +16,12 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// uploadTime is how far a continuous backup in good order is behind at most.
+// uploadTime is the maximum lag of a healthy continuous backup.
 const uploadTime = 20 * time.Second
 
 // Open opens a target. It waits for uploads that are under way, if the request needs them. A
-// request that cannot be met fails only in the restore, so that no server starts in its directory.
+// request that cannot be met fails later, in the restore, so that the directory gets its mark and
+// no server starts in it.
 func Open(ctx context.Context, target objects.Store, r Request, report Report) (*Source, error) {
 	s := &Source{origin: origin{target: target}, request: r, chosen: r.UntilMS != 0}
 	awaitedMS := r.UntilMS
@@ -45,7 +46,8 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		if r.Number != 0 || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
 			return s, nil
 		}
-		// Some shards of a running cluster are always ahead. It is enough that the others follow.
+		// Some shards of a running cluster are always ahead. It is enough that the others catch up
+		// with them.
 		newestMS := l.history.NewestMS()
 		awaitedMS = cmp.Or(awaitedMS, l.last((*record).isEra).untilMS())
 		if newestMS >= awaitedMS && told && len(c.Faults()) == 0 {
@@ -66,7 +68,7 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 	}
 }
 
-// checkIdentity finds a wrong identity before anything is written.
+// checkIdentity detects a wrong decryption key before anything is written.
 func (p *plan) checkIdentity(ctx context.Context) (err error) {
 	if single := p.single(); single != nil {
 		err = single.CheckIdentity(ctx)
@@ -114,7 +116,7 @@ func (p *plan) build(b *builder) error {
 	if b.take = nil; p.parts != nil {
 		b.take = p.take
 	}
-	if err := b.follow(slices.Concat(p.tracks, p.partTracks())...); err != nil {
+	if err := b.replayTracks(slices.Concat(p.tracks, p.partTracks())...); err != nil {
 		return err
 	}
 	if lost := p.lostSlots(); lost != nil && len(b.shards) > 0 {
@@ -131,7 +133,7 @@ func (p *plan) build(b *builder) error {
 	return b.loadAll(shards, func(at int, w io.Writer) ([]bundles.Name, error) { return single.State(b.ctx, at, w) })
 }
 
-// noteFaults tells what a successful run has passed over, and the damage that it has met.
+// noteFaults prints what a successful run has skipped, and the damage that it has found.
 func (s *Source) noteFaults(r Report) {
 	if s.catalog == nil {
 		return
@@ -144,7 +146,7 @@ func (s *Source) noteFaults(r Report) {
 	}
 }
 
-// exclude makes later plans do without the damaged object that a plan has met. It reports whether
+// exclude removes the damaged object that a plan has hit from all later plans. It reports whether
 // that has changed anything.
 func (c *Catalog) exclude(ctx context.Context, p *plan, err error) bool {
 	fault, ofObject := errors.AsType[*backup.ObjectError](err)
@@ -157,15 +159,15 @@ func (c *Catalog) exclude(ctx context.Context, p *plan, err error) bool {
 	return exclude(ctx, c.history, err)
 }
 
-// exclude makes a history do without the object that err is about. It reports whether that has
-// changed anything.
+// exclude removes the object that err is about from a history. It reports whether that has changed
+// anything.
 func exclude(ctx context.Context, h *backup.History, err error) bool {
 	known := len(h.Faults())
 	if fault, ok := errors.AsType[*backup.ObjectError](err); ok {
 		h.Exclude(fault)
 	} else if lost := LostBundle(err); lost != nil {
 		for _, base := range h.Bases() {
-			if names, _ := base.Bundles(ctx); slices.Contains(names, lost.Name) { // its use shows other errors
+			if names, _ := base.Bundles(ctx); slices.Contains(names, lost.Name) { // other errors show up when the base is used
 				h.Exclude(lacksBundle(base, err))
 			}
 		}
@@ -177,8 +179,8 @@ func lacksBundle(base *backup.Base, lost error) *backup.ObjectError {
 	return &backup.ObjectError{Name: base.Name, Err: errors.New("it needs a bundle: " + lost.Error())}
 }
 
-// dropDamaged reads what the offers need, and reports whether it has excluded an object. It leaves
-// those of a whole target alone, because they may be large.
+// dropDamaged reads the objects that the offers need, and reports whether it has excluded a damaged
+// one. It reads nothing if the target has no known fault, because the objects may be large.
 func (c *Catalog) dropDamaged(ctx context.Context, offers []Offer) bool {
 	return len(c.Faults()) > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
 		p, err := c.plan(o.Request)

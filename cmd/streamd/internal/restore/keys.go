@@ -61,13 +61,13 @@ type Key struct {
 	keyName
 	isStream  bool
 	in        *machine.Machine
-	deleted   *machine.KeyImage // instead of in
+	deleted   *machine.KeyImage // the key before its deletion; used instead of `in`
 	deletedMS int64
 	kept      *loss // the limits to turn off; nil: none
 
 	slot, depth int
 	taken       bool // the server has a key of this name
-	mergeable   bool // both are streams
+	mergeable   bool // the key is a stream both here and on the server
 }
 
 func (k *Key) image() *machine.KeyImage {
@@ -109,8 +109,8 @@ func (k *Key) outputs() (names []string) {
 	return names
 }
 
-// sortKeys puts each stream behind its outputs, which it would otherwise make anew as soon as it
-// arrives. Beyond that, keys of one shard stay together.
+// sortKeys sorts each stream after its outputs. Otherwise the stream would recreate them as soon as
+// it arrives. Apart from that, keys of one shard stay together.
 func sortKeys(keys []*Key) {
 	streams := map[keyName]*Key{}
 	for _, k := range keys {

@@ -34,22 +34,23 @@ func newLimits(o Options) *limits {
 	return &limits{strict: o.Strict, keepAll: o.KeepAll, nowMS: time.Now().UnixMilli()}
 }
 
-// destination is what a key finds on its server.
+// destination describes the limits and entries that a restored key meets on the server.
 type destination struct {
 	policies                 policy.List
-	options                  policy.Values // of the stream, after a merge
-	newerEntries, newerBytes int64         // that a merge keeps
+	options                  policy.Values // the stream's options after a merge
+	newerEntries, newerBytes int64         // entries on the server that a merge keeps
 }
 
-// loss is what limits remove of one key.
+// loss describes what limits remove from one key.
 type loss struct {
-	wholeKey     bool // its deadline has passed
+	wholeKey     bool // the key's deadline has passed
 	entries      int64
-	options      []policy.Option // that remove entries
+	options      []policy.Option // the options that remove entries
 	due, delayed []stream.ID     // the entries whose own deadline has passed
 }
 
-// assess counts a key. With keepAll it returns the limits to turn off, or else nil.
+// assess adds a key to the tally. With keepAll it returns the limits to turn off, and otherwise
+// nil.
 func (l *limits) assess(name keyName, k *machine.KeyImage, to destination) *loss {
 	x, entries := &loss{wholeKey: k.DeadlineMS != 0 && k.DeadlineMS <= l.nowMS}, int64(0)
 	if k.Stream != nil {

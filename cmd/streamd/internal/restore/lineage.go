@@ -12,14 +12,14 @@ import (
 // lineage has the backups of a server or cluster, and of those that were restored from it. Commands
 // and messages call it a history.
 type lineage struct {
-	id      string          // "" if no backup tells it
+	id      string          // "" if no backup records it
 	records []*record       // in the order in which they began
 	history *backup.History // a view of its eras; nil if it has none
 }
 
 // record is an era or a single backup.
 type record struct {
-	backup.Era                // of a single backup: no Number, and each shard ends at FromMS
+	backup.Era                // for a single backup: no Number, and each shard ends at FromMS
 	single     *backup.Single // nil for an era
 }
 
@@ -146,7 +146,7 @@ func (r *record) exceeds(other *record) bool {
 	return slices.ContainsFunc(r.Shards, func(sh backup.Reach) bool { return sh.LastIndex > other.shard(sh.Group).LastIndex })
 }
 
-// sameAuthor reports whether nothing tells the authors of two records apart.
+// sameAuthor reports whether two records may have the same author, as far as is known.
 func (r *record) sameAuthor(other *record) bool {
 	untold := r.Lineage == "" && other.RestoredMS == 0 || other.Lineage == "" && r.RestoredMS == 0
 	return r.Cluster == other.Cluster && (r.Cluster != "" || r.Origin == other.Origin || untold)
@@ -156,7 +156,8 @@ func (r *record) sameAuthor(other *record) bool {
 // until its snapshots are taken.
 const maxSkewMS = 5 * 60 * 1000
 
-// sameLogs reports whether a single backup was taken during an era, so that their indexes compare.
+// sameLogs reports whether a single backup was taken during an era, so that their indexes are
+// comparable.
 func (l *lineage) sameLogs(single, era *record) bool {
 	if single.isEra() || !era.isEra() || !single.sameAuthor(era) {
 		return false
@@ -171,8 +172,8 @@ func (l *lineage) sameLogs(single, era *record) bool {
 	return fromMS <= single.FromMS && single.FromMS <= untilMS
 }
 
-// abandoned describes the changes that a server has left behind, because it went on from an earlier
-// state, on the way to a record.
+// abandoned describes the changes before the record `to` that are not part of its state, because a
+// server continued from an earlier state.
 func (l *lineage) abandoned(to *record) (notes []string) {
 	before := slices.DeleteFunc(slices.Clone(l.records), func(r *record) bool {
 		return r == to || r.FromMS > to.untilMS()

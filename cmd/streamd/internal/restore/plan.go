@@ -12,9 +12,9 @@ import (
 
 // Request says which state of a target is wanted. The zero value asks for the newest one.
 type Request struct {
-	Number    int    // of a single backup
+	Number    int    // number of a single backup
 	History   string // the beginning of the id of a lineage, or of a cluster in it
-	UntilMS   int64  // a moment of the continuous backup
+	UntilMS   int64  // the moment for a point-in-time recovery from the continuous backup
 	EachShard bool   // each shard as far as it reaches, at most to UntilMS
 	// AllowDamage accepts lost heads, and with EachShard the loss of whole shards.
 	AllowDamage bool
@@ -28,7 +28,7 @@ type plan struct {
 	record   *record         // nil if there are only parts
 	ms       int64           // the result has all writes before it
 	tracks   []*backup.Track // if the record is an era
-	parts    []part          // they take the place of the record's slots
+	parts    []part          // newer states that replace some slots of the record
 	furthest []*backup.Track // the tracks that the parts were chosen from
 	notes    []string
 }
@@ -36,8 +36,8 @@ type plan struct {
 // roundMS is how far apart the shards of one round of uploads may end.
 const roundMS = 1000
 
-// plan decides what a restore takes. It fails with an *UnsureError rather than pass over data that
-// the request asks for.
+// plan decides which objects a restore reads. It fails with an *UnsureError rather than skip data
+// that the request asks for.
 func (c *Catalog) plan(r Request) (*plan, error) {
 	p, err := c.choose(r)
 	if err != nil {
@@ -58,7 +58,7 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 	return p, nil
 }
 
-// choose returns the best answer to a request, whatever that passes over.
+// choose returns the best plan for a request, even if that plan skips newer data.
 func (c *Catalog) choose(r Request) (p *plan, err error) {
 	if r.Number != 0 {
 		for _, l := range c.lineages {
@@ -165,8 +165,9 @@ func (l *lineage) candidates(limitMS int64) (moment, single *plan) {
 	return moment, l.planSingle(func(s *backup.Single) bool { return s.AtMS <= limitMS })
 }
 
-// planNewest returns the newest whole state up to a time, or nil. Indexes decide where they can,
-// because the time of a single backup is that of another clock, before its snapshots.
+// planNewest returns the newest complete state up to a time, or nil. It compares log indexes where
+// it can. The time of a single backup is less reliable: it comes from another clock, and is earlier
+// than its snapshots.
 func (l *lineage) planNewest(limitMS int64) *plan {
 	moment, single := l.candidates(limitMS)
 	if moment == nil || single == nil {

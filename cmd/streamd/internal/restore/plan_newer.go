@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/backup"
 )
 
-// newerThan describes the traces of data that a plan lacks. serious is false if that is no more
-// than the rest of the last round of uploads.
+// newerThan describes the signs that the target has had newer data than a plan restores. serious is
+// false if only the rest of the last round of uploads is missing.
 func (c *Catalog) newerThan(p *plan, r Request) (traces []string, serious bool) {
 	l := p.lineage
 	for _, s := range c.singles {
@@ -85,7 +85,7 @@ func (p *plan) lacks(era *record, sh backup.Reach) bool {
 	return sh.ChangedMS > p.ms
 }
 
-// caveats returns what else an operator has to know of a plan.
+// caveats returns the warnings that an operator should see about a plan.
 func (c *Catalog) caveats(p *plan) []string {
 	notes := p.lineage.abandoned(cmp.Or(p.record, p.lineage.last((*record).isEra)))
 	for _, l := range c.lineages {

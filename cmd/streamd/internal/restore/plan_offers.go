@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// UnsureError refuses a request that has no answer, or more than one.
+// UnsureError refuses a request that cannot be met, or is ambiguous.
 type UnsureError struct {
 	Reason error
 	Offers []Offer
 }
 
-// Offer is a request that can be met.
+// Offer is an alternative request that can be met.
 type Offer struct {
 	Request
 	About string

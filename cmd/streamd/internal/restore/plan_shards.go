@@ -12,7 +12,7 @@ import (
 // part is the newest state of one shard.
 type part struct {
 	*backup.Track
-	take slots.Set // fewer than the track's if that ends before a split
+	take slots.Set // fewer than the track's slots if the track ends before a split
 }
 
 // planEachShard takes each slot from the newest state that has it: that of its shard, or else the
@@ -82,8 +82,8 @@ func (p *plan) newestMS() int64 {
 	return ms
 }
 
-// take returns the slots that the plan takes from the end of a track, or with nil from its single
-// backup.
+// take returns the slots that the plan takes from the end of a track, or from its single backup if
+// the track is nil.
 func (p *plan) take(t *backup.Track) slots.Set {
 	if at := slices.IndexFunc(p.parts, func(part part) bool { return part.Track == t }); at >= 0 {
 		return p.parts[at].take

@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 )
 
-// Report tells the user how the work goes. The zero value tells nothing.
+// Report shows the progress of the work to the user. The zero value shows nothing.
 type Report struct {
 	// Note prints a line.
 	Note     func(text string)

@@ -25,11 +25,12 @@ const maxAtOnce int64 = 4 << 20
 
 // Sender brings keys into a running server or cluster.
 type Sender struct {
-	// These decide about a key that exists. Merge is only for streams, and goes first.
+	// These options decide what happens to a key that exists. Merge applies only to streams, and
+	// takes precedence.
 	Merge, Replace, SkipExisting bool
 	Report
 
-	Restored, Merged, Skipped, Expired int64 // keys
+	Restored, Merged, Skipped, Expired int64 // numbers of keys
 
 	client   *connect.Client
 	step     *progress.Step
@@ -45,7 +46,8 @@ func (s *Sender) Connect(client *connect.Client) (err error) {
 	return err
 }
 
-// sendAll changes nothing if a key exists that no option covers. Each key appears in one step.
+// sendAll sends the keys. It changes nothing if a key exists and no option says what to do with it.
+// Each key appears atomically.
 func (s *Sender) sendAll(keys []*Key, l *limits) error {
 	sortKeys(keys)
 	if err := s.inBatches(keys, s.probeKeys); err != nil {
@@ -77,7 +79,7 @@ func (s *Sender) inBatches(keys []*Key, do func([]*Key) error) error {
 			n++
 		}
 		s.client.Select(keys[0].db)
-		if err := s.client.Connect(); connect.Unavailable(err) { // do meets other errors too
+		if err := s.client.Connect(); connect.Unavailable(err) { // do reports the other errors
 			return fmt.Errorf("keys of database %d match too, which --db 0 leaves out: %w", keys[0].db, err)
 		}
 		if err := do(keys[:n]); err != nil {
@@ -140,31 +142,31 @@ func expired(k *machine.KeyImage) bool {
 	return k.DeadlineMS != 0 && k.DeadlineMS <= time.Now().UnixMilli()
 }
 
-// parcel is a key on its way.
-type parcel struct {
+// outgoingKey is a key that is being sent.
+type outgoingKey struct {
 	*Key
 	*machine.KeyImage
-	payload string // of a value that is sent whole
+	payload string // payload of a value that is sent whole
 }
 
-func (p parcel) deadline() string { return strconv.FormatInt(p.DeadlineMS, 10) }
+func (p outgoingKey) deadline() string { return strconv.FormatInt(p.DeadlineMS, 10) }
 
 func (s *Sender) merges(k *Key) bool { return s.Merge && k.isStream && (k.mergeable || !k.taken) }
 
 func (s *Sender) send(keys []*Key) error {
-	var small []parcel
+	var small []outgoingKey
 	var size int64
 	for _, k := range keys {
 		var err error
-		switch p := (parcel{Key: k, KeyImage: k.image()}); {
+		switch p := (outgoingKey{Key: k, KeyImage: k.image()}); {
 		case expired(p.KeyImage):
 			s.Expired++
 		case k.taken && !s.merges(k) && !s.Replace:
 			s.Skipped++
 		case k.isStream && (p.Bytes > maxAtOnce || k.taken && s.merges(k)):
-			err = s.settle(p, s.sendStream(p))
+			err = s.recordOutcome(p, s.sendStream(p))
 		case p.Bytes > maxAtOnce && p.Parts() != nil:
-			err = s.settle(p, s.sendLarge(p))
+			err = s.recordOutcome(p, s.sendLarge(p))
 		default:
 			if small, size = append(small, p), size+p.Bytes; size > maxAtOnce {
 				small, size, err = nil, 0, s.sendWhole(small)
@@ -177,7 +179,7 @@ func (s *Sender) send(keys []*Key) error {
 	return s.sendWhole(small)
 }
 
-func (s *Sender) sendWhole(parcels []parcel) error {
+func (s *Sender) sendWhole(parcels []outgoingKey) error {
 	requests := make([][]string, len(parcels))
 	for i := range parcels {
 		p := &parcels[i]
@@ -203,12 +205,12 @@ func (s *Sender) sendWhole(parcels []parcel) error {
 		case s.merges(p.Key):
 			err = s.sendStream(p)
 		}
-		first = cmp.Or(first, s.settle(p, err))
+		first = cmp.Or(first, s.recordOutcome(p, err))
 	}
 	return first
 }
 
-func (s *Sender) restoreRequest(p *parcel) []string {
+func (s *Sender) restoreRequest(p *outgoingKey) []string {
 	switch replaces := s.Replace && !s.merges(p.Key); {
 	case p.isStream && replaces:
 		return []string{"XIMPORT", "RESTORE", p.name, p.deadline(), p.payload}
@@ -220,16 +222,16 @@ func (s *Sender) restoreRequest(p *parcel) []string {
 	return []string{"RESTORE", p.name, p.deadline(), p.payload, "ABSTTL"}
 }
 
-func (s *Sender) hasPayload(p parcel) bool {
+func (s *Sender) hasPayload(p outgoingKey) bool {
 	v, err := s.client.Do("XIMPORT", "DUMP", p.name)
 	return err == nil && string(v.Text) == p.payload
 }
 
-// keyError concerns only one key.
+// keyError is an error that concerns only one key.
 type keyError struct{ error }
 
-// settle counts the outcome for a key. It returns the errors that other keys would meet too.
-func (s *Sender) settle(p parcel, err error) error {
+// recordOutcome counts the outcome for a key. It returns only errors that other keys would get too.
+func (s *Sender) recordOutcome(p outgoingKey, err error) error {
 	if err == nil && p.Blessed {
 		_, err = s.client.Do("BLESS", "SET", p.name, "NO-EVICT")
 	}

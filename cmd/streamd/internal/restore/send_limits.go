@@ -39,7 +39,7 @@ func (s *Sender) assess(keys []*Key, l *limits) error {
 	})
 }
 
-// withLimit adds an option if it decides which entries a stream keeps.
+// withLimit adds an option to v if that option decides which entries a stream keeps.
 func withLimit(v policy.Values, name, text []byte) policy.Values {
 	if o, known := policy.Find(name); known && (o <= policy.Overflow || o == policy.TTL) {
 		return v.With(o, string(text))
@@ -83,7 +83,7 @@ func (s *Sender) readDestination(key string, above stream.ID, to *destination) e
 	if r == nil || r.Reject || r.MaxLen == 0 && r.MaxBytes == 0 {
 		return nil
 	}
-	length, err := s.number("XLEN", key) // so that producers cannot keep this going
+	length, err := s.number("XLEN", key) // bounds the loop, which producers could otherwise keep going
 	if err != nil {
 		return err
 	}

@@ -16,10 +16,10 @@ import (
 // does that in one step.
 const maxReturned int64 = 2_000_000
 
-// firstClockMS is the lowest first part of an id that is taken for a time.
+// firstClockMS is the lowest first part of an id that counts as a timestamp.
 const firstClockMS = 1e12
 
-func (s *Sender) merge(p parcel) error {
+func (s *Sender) merge(p outgoingKey) error {
 	sameTo, other, err := s.compare(p)
 	if err != nil {
 		return err
@@ -47,7 +47,8 @@ func (s *Sender) merge(p parcel) error {
 	return err
 }
 
-// pages reads the entries that the server has above an id and up to last, until visit returns false.
+// pages reads the entries that the server has above an id and up to last, until visit returns
+// false.
 func (s *Sender) pages(key string, above, last stream.ID, visit func(page *stream.Stream) bool) error {
 	var fields [][]byte
 	for more, count := true, int64(4); more && above.Less(last); {
@@ -76,7 +77,7 @@ func (s *Sender) pages(key string, above, last stream.ID, visit func(page *strea
 
 // compare reads the entries that the server has in the range of the old ids. It returns the first
 // one that the backup lacks, or 0-0, and the one before it.
-func (s *Sender) compare(p parcel) (sameTo, other stream.ID, err error) {
+func (s *Sender) compare(p outgoingKey) (sameTo, other stream.ID, err error) {
 	end := p.Stream.LastID()
 	err = s.pages(p.name, sameTo, end, func(page *stream.Stream) bool {
 		for theirs := page.Scan(stream.MinID, end); theirs.Next(); sameTo = theirs.ID() {
@@ -93,8 +94,8 @@ func (s *Sender) compare(p parcel) (sameTo, other stream.ID, err error) {
 	return sameTo, other, err
 }
 
-// skipped returns the entries above an id that a group has skipped on the server, by beginning
-// again behind them. It stops when it has more than most.
+// skipped returns the entries above an id that a group on the server has skipped, because it was
+// started after them. It stops once it has more than `most`.
 func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, most int64) (ids []stream.ID, exists bool, err error) {
 	v, err := s.client.Do("XIMPORT", "START", key, string(g.Name()))
 	if connect.Code(err) == "NOGROUP" || errors.Is(err, resp.ErrXGroupNeedsKey) {
@@ -110,9 +111,10 @@ func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, most int6
 	return ids, true, err
 }
 
-// plainGroups returns the groups of a stream in the form that a merge takes. A group that the
-// server has too keeps its position there, so its unread entries travel as returned ones.
-func (s *Sender) plainGroups(p parcel, moved func(stream.ID) stream.ID) (_ *groups.Set, failed error) {
+// plainGroups returns the groups of a stream in the form that a merge takes. A group that also
+// exists on the server keeps its position there, so its unread entries are sent as returned
+// entries.
+func (s *Sender) plainGroups(p outgoingKey, moved func(stream.ID) stream.ID) (_ *groups.Set, failed error) {
 	plain, room, end := groups.New(), maxReturned, p.Stream.LastID()
 	p.Groups.Ascend(func(g *groups.Group) bool {
 		unread := g.NumUnread(p.Stream)
@@ -123,7 +125,7 @@ func (s *Sender) plainGroups(p parcel, moved func(stream.ID) stream.ID) (_ *grou
 			for _, id := range skipped {
 				copied.PutRetry(id, nil, groups.ReturnedMS, 0)
 			}
-			copied.SetEntriesRead(p.Stream.EntriesAdded()) // the sign that it keeps its position
+			copied.SetEntriesRead(p.Stream.EntriesAdded()) // signals that the group keeps its position
 		} else if plain.AddPlain(g, p.Stream, stream.MinID, moved); exists {
 			s.note("the group %q of %v has too many unread entries to keep its position: it goes back to them, "+
 				"and so gets the newer ones again", g.Name(), p.keyName)

@@ -26,22 +26,23 @@ func (k *Key) temporary(seed uint64) string {
 	}
 }
 
-// number sends a command that may run twice, and answers a number.
+// number sends a command that is safe to repeat, and returns its integer reply.
 func (s *Sender) number(words ...string) (int64, error) {
 	v, err := s.client.Do(words...)
 	n, _ := v.Int()
 	return n, err
 }
 
-// discardAfter deletes a temporary key after a refusal. After a break it stays until it expires.
+// discardAfter deletes a temporary key after the server has refused a command. After a lost
+// connection the key stays until it expires.
 func (s *Sender) discardAfter(err error, temporary string) {
 	if errors.As(err, new(keyError)) || connect.Code(err) != "" && !connect.Retryable(err) {
 		_, _ = s.client.Once("DEL", temporary)
 	}
 }
 
-// repeat is Do for the steps of an upload. It passes over the refusals of a step that has run
-// twice: a stream refuses the same entries, and the last step has used up the temporary key.
+// repeat is Do for the steps of an upload. It ignores the errors of a step that has run twice: a
+// stream refuses the same entries, and the last step has already consumed the temporary key.
 func (s *Sender) repeat(words ...string) (resp.Value, error) {
 	replies, inDoubt, err := s.client.DoAllInDoubt(words)
 	refusal := replies[0].Err()
@@ -53,7 +54,7 @@ func (s *Sender) repeat(words ...string) (resp.Value, error) {
 
 // sendLarge sends a value that is no stream. A part must not arrive twice, so each attempt begins
 // anew.
-func (s *Sender) sendLarge(p parcel) (err error) {
+func (s *Sender) sendLarge(p outgoingKey) (err error) {
 	name := p.temporary(rand.Uint64())
 	defer func() { s.discardAfter(err, name) }()
 	if err := s.client.Retry(func() error {
@@ -72,7 +73,7 @@ func (s *Sender) sendLarge(p parcel) (err error) {
 }
 
 // sendStream sends a stream of any size, and merges it if that is wanted.
-func (s *Sender) sendStream(p parcel) error {
+func (s *Sender) sendStream(p outgoingKey) error {
 	whole := func() (*groups.Set, error) { return p.Groups, nil }
 	if s.Replace && !s.merges(p.Key) {
 		return s.place(p, p.Stream, whole, "REPLACE")
@@ -85,8 +86,9 @@ func (s *Sender) sendStream(p parcel) error {
 	return s.merge(p)
 }
 
-// place asks for the groups only when the entries have arrived, which may take long.
-func (s *Sender) place(p parcel, from *stream.Stream, groupsOf func() (*groups.Set, error), how ...string) (err error) {
+// place uploads the entries of a stream, and then moves it to its key together with its groups. It
+// calls groupsOf only after the upload, which may take long.
+func (s *Sender) place(p outgoingKey, from *stream.Stream, groupsOf func() (*groups.Set, error), how ...string) (err error) {
 	value := &upload.Value{Do: s.repeat, Name: p.temporary(fingerprint(from))}
 	defer func() { s.discardAfter(err, value.Name) }()
 	if err := s.sendEntries(from, value); err != nil {
@@ -103,7 +105,7 @@ func (s *Sender) place(p parcel, from *stream.Stream, groupsOf func() (*groups.S
 	return value.Place(p.name, p.DeadlineMS, p.temporary(rand.Uint64()), rest, how...)
 }
 
-// fingerprint lets a later run find the entries that have arrived.
+// fingerprint identifies the entries of a stream, so that a later run can resume their upload.
 func fingerprint(s *stream.Stream) uint64 {
 	text := fmt.Append(nil, s.FirstID(), s.LastID(), s.Len(), s.EntriesAdded(), s.DataBytes())
 	if c := s.ScanReverse(stream.MinID, stream.MaxID); c.Next() {

@@ -22,13 +22,13 @@ import (
 // maxPendingBytes bounds the new bundles that wait for the disk during a replay.
 const maxPendingBytes = 32 << 20
 
-// spareBundles is about how many unneeded bundles a shelf keeps.
+// spareBundles is about how many unneeded bundles a bundleCache keeps.
 const spareBundles = 64
 
-// origin is the place where a backup has its bundles. A file has none.
+// origin says where a backup has its bundles. A backup in a single file has none.
 type origin struct {
 	target objects.Store
-	files  *bundles.Store // instead of target: those of a data directory
+	files  *bundles.Store // the bundles of a data directory; used instead of target
 }
 
 func (o origin) fetch(ctx context.Context, name bundles.Name, to *bundles.Store) error {
@@ -45,7 +45,8 @@ func (o origin) fetchDamaged(ctx context.Context, name bundles.Name, to *bundles
 	return to.InstallDamaged(name, o.files)
 }
 
-// LostBundle returns the damage in err, unless the file may be good for another user or release.
+// LostBundle returns the bundle damage that err reports. It returns nil if another user or a later
+// release may be able to read the file.
 func LostBundle(err error) *bundles.DamageError {
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, aof.ErrVersion) || errors.Is(err, stream.ErrNewer) {
 		return nil
@@ -54,32 +55,34 @@ func LostBundle(err error) *bundles.DamageError {
 	return damage
 }
 
-// shelf is the stream.Source of the states that are being built.
-type shelf struct {
+// bundleCache is the stream.Source of the states that are being built. It keeps their bundles in a
+// local directory.
+type bundleCache struct {
 	*bundles.Store
 	ctx         context.Context
 	from        origin
 	allowDamage bool
 	scratch     string // the directory, if it is temporary
 
-	states  map[*machine.Machine]bool // those whose bundles must stay
-	made    map[bundles.Name]bool     // by a replay, so the backup may lack them
+	states  map[*machine.Machine]bool // the states whose bundles must stay
+	made    map[bundles.Name]bool     // bundles that a replay has made, so the backup may lack them
 	swept   int                       // size of made after the last sweep
 	fetched []bundles.Name            // in scratch, the oldest first
-	damaged map[bundles.Name]bool     // fetched in spite of that
+	damaged map[bundles.Name]bool     // damaged bundles that were fetched anyway
 }
 
-func openShelf(ctx context.Context, dir string, from origin, o bundles.Options) (*shelf, error) {
+func openShelf(ctx context.Context, dir string, from origin, o bundles.Options) (*bundleCache, error) {
 	o.CacheBytes = 32 << 20
 	store, err := bundles.Open(aof.OS(), dir, o)
-	return &shelf{
+	return &bundleCache{
 		Store: store, ctx: ctx, from: from,
 		states: map[*machine.Machine]bool{}, made: map[bundles.Name]bool{}, damaged: map[bundles.Name]bool{},
 	}, err
 }
 
-// openScratch makes a shelf in a new directory below parent, or below the system's temporary one.
-func openScratch(ctx context.Context, parent string, from origin) (*shelf, error) {
+// openScratch makes a bundleCache in a new directory below parent, or below the system's temporary
+// one.
+func openScratch(ctx context.Context, parent string, from origin) (*bundleCache, error) {
 	dir, err := os.MkdirTemp(parent, "streamd-restore-")
 	if err != nil {
 		return nil, fmt.Errorf("%w; --scratch names another directory", err)
@@ -91,32 +94,32 @@ func openScratch(ctx context.Context, parent string, from origin) (*shelf, error
 	return s, nil
 }
 
-func (s *shelf) close() {
+func (s *bundleCache) close() {
 	if s.Close(); s.scratch != "" {
-		_ = os.RemoveAll(s.scratch) // it only takes room
+		_ = os.RemoveAll(s.scratch) // leftovers only waste disk space
 	}
 }
 
 // Directory implements stream.Source.
-func (s *shelf) Directory(name bundles.Name) *stream.Directory {
+func (s *bundleCache) Directory(name bundles.Name) *stream.Directory {
 	return s.sourceOf(name).Directory(name)
 }
 
 // Block implements stream.Source.
-func (s *shelf) Block(d *stream.Directory, n int) *stream.Block {
+func (s *bundleCache) Block(d *stream.Directory, n int) *stream.Block {
 	return s.sourceOf(d.Name()).Block(d, n)
 }
 
 // ForImage implements stream.Source.
-func (s *shelf) ForImage(*stream.Stream) stream.Source { return s }
+func (s *bundleCache) ForImage(*stream.Stream) stream.Source { return s }
 
 // Keep implements stream.Source.
-func (s *shelf) Keep(b *stream.Bundle) {
+func (s *bundleCache) Keep(b *stream.Bundle) {
 	s.made[b.Directory.Name()] = true
 	s.Store.Keep(b)
 }
 
-func (s *shelf) sourceOf(name bundles.Name) stream.Source {
+func (s *bundleCache) sourceOf(name bundles.Name) stream.Source {
 	if !s.Has(name) && !s.damaged[name] {
 		if err := s.fetch(name); err != nil {
 			bundles.Fail(err)
@@ -125,7 +128,7 @@ func (s *shelf) sourceOf(name bundles.Name) stream.Source {
 	return s.Source()
 }
 
-func (s *shelf) fetch(name bundles.Name) error {
+func (s *bundleCache) fetch(name bundles.Name) error {
 	if s.scratch != "" {
 		if s.fetched = append(s.fetched, name); len(s.fetched) > 2*spareBundles {
 			old := s.fetched[:spareBundles]
@@ -143,13 +146,13 @@ func (s *shelf) fetch(name bundles.Name) error {
 	return err
 }
 
-func (s *shelf) keepOnly(wanted func(bundles.Name) bool) error {
+func (s *bundleCache) keepOnly(wanted func(bundles.Name) bool) error {
 	_, err := s.Sweep(s.Mark(), wanted)
 	return err
 }
 
 // used returns the bundles of all states.
-func (s *shelf) used() map[bundles.Name]bool {
+func (s *bundleCache) used() map[bundles.Name]bool {
 	all := map[bundles.Name]bool{}
 	for m := range s.states {
 		for _, name := range m.BundleNames() {
@@ -159,8 +162,9 @@ func (s *shelf) used() map[bundles.Name]bool {
 	return all
 }
 
-// afterFrame keeps the memory and the disk of a long replay level.
-func (s *shelf) afterFrame() error {
+// afterFrame bounds the memory and the disk space of a long replay. It waits for unwritten bundles,
+// and deletes unused ones.
+func (s *bundleCache) afterFrame() error {
 	if s.PendingBytes() > maxPendingBytes {
 		if err := s.WaitBelow(s.ctx, maxPendingBytes/2); err != nil {
 			return err
@@ -176,8 +180,8 @@ func (s *shelf) afterFrame() error {
 	return err
 }
 
-// complete leaves exactly the bundles of the states, verified and durable.
-func (s *shelf) complete(r Report) error {
+// complete makes the directory contain exactly the bundles of the states, verified and durable.
+func (s *bundleCache) complete(r Report) error {
 	used := s.used()
 	if err := cmp.Or(s.keepOnly(func(name bundles.Name) bool { return used[name] }), s.Flush(s.ctx)); err != nil || len(used) == 0 {
 		return err

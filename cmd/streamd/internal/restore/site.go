@@ -16,31 +16,33 @@ const (
 	lockName    = "lock"
 )
 
-// leftOver matches the names that an unfinished restore has made, but for its bundles.
+// leftOver matches the names of the files that an unfinished restore has made, except for its
+// bundles.
 var leftOver = regexp.MustCompile(`^(` + stagingName + `|backup|users|restored\.(acl|conf)|node|log|group-\d+|\d[\d-]*\.(log|snap))$`)
 
-// site is a data directory that is being made. It has aof.RestoreMark from before its first file
-// until after its last one. Bundles go to their place at once, all other files through staging.
-type site struct {
+// stagedDir is a data directory that is being restored. It has aof.RestoreMark from before its
+// first file until after its last one. Bundles are written to their final paths, and all other
+// files go through a staging directory.
+type stagedDir struct {
 	fs       aof.FS
 	dir      string
 	lock     io.Closer
 	finished bool
 }
 
-func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
+func (s *stagedDir) path(name string) string { return filepath.Join(s.dir, name) }
 
-func (s *site) staging() string { return s.path(stagingName) }
+func (s *stagedDir) staging() string { return s.path(stagingName) }
 
-// openSite locks a vacant or unfinished directory.
-func openSite(fs aof.FS, dir string) (s *site, err error) {
+// openStagedDir locks a directory that is empty or has an unfinished restore.
+func openStagedDir(fs aof.FS, dir string) (s *stagedDir, err error) {
 	usable := func() error {
 		if aof.CheckRestored(fs, dir) != nil {
 			return nil
 		}
 		return aof.Vacant(fs, dir)
 	}
-	s = &site{fs: fs, dir: dir}
+	s = &stagedDir{fs: fs, dir: dir}
 	if err := usable(); err != nil {
 		return nil, err
 	}
@@ -59,7 +61,7 @@ func openSite(fs aof.FS, dir string) (s *site, err error) {
 	return s, nil
 }
 
-func (s *site) mark() error {
+func (s *stagedDir) mark() error {
 	if aof.CheckRestored(s.fs, s.dir) != nil {
 		return s.clear()
 	}
@@ -70,7 +72,7 @@ func (s *site) mark() error {
 	return errors.Join(f.Close(), s.fs.SyncDir(s.dir))
 }
 
-func (s *site) clear() error {
+func (s *stagedDir) clear() error {
 	entries, err := s.fs.ReadDir(s.dir)
 	for _, e := range entries {
 		if leftOver.MatchString(e.Name) {
@@ -80,7 +82,7 @@ func (s *site) clear() error {
 	return err
 }
 
-func (s *site) commit() error {
+func (s *stagedDir) commit() error {
 	entries, err := s.fs.ReadDir(s.staging())
 	for _, e := range entries {
 		if e.Name != lockName {
@@ -94,9 +96,9 @@ func (s *site) commit() error {
 	return errors.Join(s.fs.Remove(s.path(aof.RestoreMark)), s.fs.SyncDir(s.dir))
 }
 
-// close unlocks the directory. After a failure it keeps its mark, even without bundles: a script
-// that starts the server anyway must not get an empty one.
-func (s *site) close() {
+// close unlocks the directory. After a failure the directory keeps its mark, even without bundles.
+// Otherwise a script that starts the server anyway would get an empty server.
+func (s *stagedDir) close() {
 	if !s.finished {
 		_ = s.clear() // the next restore tries again
 	}

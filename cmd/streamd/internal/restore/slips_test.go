@@ -194,7 +194,7 @@ func (s *story) newBuilder(from *Source, report Report) *builder {
 	shelf, err := openScratch(s.t.Context(), s.scratch, from.origin)
 	must(s.t, err)
 	s.t.Cleanup(shelf.close)
-	return &builder{Options: Options{Report: report, Databases: 1}, shelf: shelf}
+	return &builder{Options: Options{Report: report, Databases: 1}, bundleCache: shelf}
 }
 
 func (s *story) restore(r Request) (o outcome) {

@@ -29,15 +29,15 @@ type Source struct {
 	about    string
 	build    func(*builder) error // nil for a target
 	file     *aof.SnapshotReader
-	ancestry backup.Origin // of a server that is restored from a file or directory
+	ancestry backup.Origin // origin for a server that is restored from a file or directory
 
-	catalog *Catalog // of a target
+	catalog *Catalog // set only for a target
 	request Request
 	chosen  bool  // the user has named the moment
-	plan    *plan // of the last run
+	plan    *plan // plan of the last run
 }
 
-// String says what was restored, and of when it is.
+// String describes what was restored, and the time of that state.
 func (s *Source) String() string {
 	switch p := s.plan; {
 	case s.catalog == nil:

@@ -25,7 +25,7 @@ type historySummary struct {
 	ID      string          `json:"id"`
 	Backups []backupSummary `json:"backups"`
 	Spans   []backup.Span   `json:"spans"`
-	Shards  []shardSummary  `json:"shards"` // of the newest era
+	Shards  []shardSummary  `json:"shards"` // shards of the newest era
 }
 
 type backupSummary struct {

@@ -18,16 +18,16 @@ import (
 type Directory struct {
 	Path        string
 	Cluster     bool // for the first node of a new cluster
-	Shards      int  // of that cluster; 0: as many as the backup has
+	Shards      int  // number of shards of the new cluster; 0: as in the backup
 	AllowDamage bool // bundles may be damaged or missing
 
-	Users, Settings bool // it gets those of the backup
+	Users, Settings bool // also restore the users and the settings of the backup
 }
 
 // ToDirectory makes a data directory. For a cluster it returns the identity of the node. After an
 // error, no server starts in the directory, and the next call goes on with its bundles.
 func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id store.Identity, err error) {
-	site, err := openSite(aof.OS(), d.Path)
+	site, err := openStagedDir(aof.OS(), d.Path)
 	if err != nil {
 		return id, err
 	}
@@ -43,7 +43,7 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 	}
 	defer shelf.close()
 	shelf.allowDamage = d.AllowDamage
-	b := &builder{Options: o, shelf: shelf}
+	b := &builder{Options: o, bundleCache: shelf}
 	if !d.Cluster {
 		d.Shards = 1
 	}
@@ -97,7 +97,8 @@ func (s *Source) ToDirectory(ctx context.Context, d Directory, o Options) (id st
 	return id, site.commit()
 }
 
-// stopFollowing keeps a restored moment: a server that followed a Redis would fetch all later changes.
+// stopFollowing turns replication from a Redis off. Otherwise the restored server would fetch all
+// later changes, and lose the restored moment.
 func (b *builder) stopFollowing() error {
 	for _, sh := range b.shards {
 		if !sh.Follows() {

@@ -17,7 +17,7 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 		return err
 	}
 	defer shelf.close()
-	b := &builder{Options: o, shelf: shelf, choice: &c}
+	b := &builder{Options: o, bundleCache: shelf, choice: &c}
 	if c.Deleted {
 		b.keys, err = s.deleted(b)
 	} else if err = s.run(b, func() error { return b.checkBundlesOf(b.keys) }); err == nil {

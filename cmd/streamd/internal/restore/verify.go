@@ -21,8 +21,8 @@ type verifier struct {
 	catalog *Catalog
 }
 
-// Verify restores all that a catalog has, and notes the outcomes. It returns the number of problems.
-// Afterwards the catalog lists only what is whole.
+// Verify restores all that a catalog has, and notes the outcomes. It returns the number of
+// problems. Afterwards the catalog lists only what is whole.
 func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err error) {
 	if err := backup.RefusePlain(ctx, c.target); err != nil {
 		return 0, err
@@ -32,7 +32,7 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 		return 0, err
 	}
 	defer shelf.close()
-	v := &verifier{builder: &builder{Options: o, shelf: shelf}, checked: map[bundles.Name]error{}, catalog: c}
+	v := &verifier{builder: &builder{Options: o, bundleCache: shelf}, checked: map[bundles.Name]error{}, catalog: c}
 	for _, s := range c.singles {
 		if s.Fault != nil {
 			continue
@@ -52,7 +52,8 @@ func (c *Catalog) Verify(ctx context.Context, o Options) (problems int, err erro
 	return len(c.Faults()), errors.Join(err, ctx.Err())
 }
 
-// onlySingle spares the plan of a single backup the comparison with all others.
+// onlySingle returns a catalog with only one backup, so that its plan need not be compared with all
+// others.
 func (c *Catalog) onlySingle(s *backup.Single) *Catalog {
 	one := []*backup.Single{s}
 	return &Catalog{target: c.target, singles: one, lineages: lineagesOf(nil, one)}
@@ -144,10 +145,10 @@ func (v *verifier) history(h *backup.History) error {
 	return nil
 }
 
-// prove replays the changes between two snapshots.
+// prove replays the changes between two snapshots, and checks that the result equals the second.
 func (v *verifier) prove(p backup.Proof, want [20]byte) error {
 	v.reset()
-	if err := v.follow(p.Track); err != nil {
+	if err := v.replayTracks(p.Track); err != nil {
 		return err
 	}
 	if got := v.shards[0].Digest(); got != want {

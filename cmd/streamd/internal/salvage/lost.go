@@ -14,7 +14,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// These values of --accept take a shard from elsewhere than the directories.
+// These values of --accept take a shard from another source than the directories.
 const (
 	acceptBackup = "backup"
 	acceptEmpty  = "empty"

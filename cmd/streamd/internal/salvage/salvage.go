@@ -44,7 +44,7 @@ type run struct {
 	bundles anyCopy
 }
 
-// Run lists the copies in the directories. With o.To, it writes a backup of the accepted ones.
+// Run lists the replicas in the directories. With o.To, it writes a backup of the accepted ones.
 func Run(ctx context.Context, dirs []string, o Options) (err error) {
 	r := &run{Options: o, states: map[uint16]*machine.Machine{}}
 	if r.Users != "auto" && r.Users != "yes" && r.Users != "no" {
@@ -86,7 +86,7 @@ func Run(ctx context.Context, dirs []string, o Options) (err error) {
 	return r.withBackup(ctx, func() error { return r.write(ctx, to) })
 }
 
-// list says what there is, and how to accept all of it.
+// list prints the replicas that were found, and the flags that accept all of them.
 func list(w io.Writer, s *cluster.Salvage) error {
 	_, _ = fmt.Fprintf(w, "cluster %s\n", s.Cluster)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -111,7 +111,7 @@ func list(w io.Writer, s *cluster.Salvage) error {
 	return t.Flush()
 }
 
-// checkAccepted returns an error unless the newest copies reach as far as is wanted.
+// checkAccepted returns an error unless the newest replicas reach as far as --accept demands.
 func checkAccepted(s *cluster.Salvage, accept map[string]string, from string) error {
 	known, needsBackup := map[string]bool{}, false
 	for _, sh := range s.Shards {
@@ -176,7 +176,8 @@ func (s salvaged) Split(how journal.Split, asChild bool) error {
 	return nil
 }
 
-// readShards completes r.states, and lists them. All are in memory, because their sizes come first.
+// readShards completes r.states, and lists them. All states are in memory, because a backup begins
+// with their sizes.
 func (r *run) readShards(ctx context.Context) (*cluster.Backup, error) {
 	contents := &cluster.Backup{Cluster: r.found.Cluster}
 	for _, sh := range r.found.Shards {
@@ -203,7 +204,7 @@ func (r *run) readShards(ctx context.Context) (*cluster.Backup, error) {
 	return contents, nil
 }
 
-// write writes the backup, as one file if that can hold it.
+// write writes the backup, as one file if possible.
 func (r *run) write(ctx context.Context, to objects.Store) error {
 	contents, err := r.readShards(ctx)
 	if err != nil {

@@ -25,26 +25,26 @@ type AddOptions struct {
 	KeepIDs     bool
 	Delay       string        // the value of XADD DELAY; "": none
 	Skip        int64         // entries to leave out at the beginning
-	FullTimeout time.Duration // with a full stream; 0: no limit
+	FullTimeout time.Duration // how long to wait while the stream is full; 0: no limit
 	Progress    *progress.Line
 }
 
-// Add checks all files, and then adds the entries of all inputs in order. At the end of ctx it
-// finishes the transaction under way, so the client should last a little longer. An error says what
-// was added, and how to go on.
+// Add checks all files, and then adds the entries of all inputs in order. When ctx is cancelled,
+// Add finishes the current transaction, so the client's context should last a little longer. An
+// error says what was added, and how to resume.
 func (s *Stream) Add(ctx context.Context, o AddOptions) (added int64, err error) {
 	w := newWriter(ctx, s, &o)
 	o.File.MaxBytes = s.largestEntry()
 	total, err := o.check(ctx, s.Note)
 	if err != nil {
-		return 0, w.account(err)
+		return 0, w.withProgress(err)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	step := o.Progress.Start("added", "entries", total)
 	defer step.Stop()
 	ended := make(chan error, 1)
-	go func() { ended <- o.produce(ctx, s.Note, w.batches) }() // may stay in a read of a pipe
+	go func() { ended <- o.produce(ctx, s.Note, w.batches) }() // may stay blocked in a read of a pipe
 	for err == nil {
 		select {
 		case b := <-w.batches:
@@ -62,7 +62,7 @@ func (s *Stream) Add(ctx context.Context, o AddOptions) (added int64, err error)
 			}
 		}
 	}
-	return w.added, w.account(err)
+	return w.added, w.withProgress(err)
 }
 
 // Limits of a server whose settings the user may not read, and of a cluster's log.
@@ -153,7 +153,8 @@ func (o *AddOptions) produce(ctx context.Context, note func(string), to chan<- *
 	return nil
 }
 
-// Preview reads the inputs as Add does, and writes the entries as JSON Lines instead of adding them.
+// Preview reads the inputs as Add does, and writes the entries as JSON Lines instead of adding
+// them.
 func Preview(o AddOptions, note func(string), to io.Writer) error {
 	o.File.MaxBytes = usualEntryBytes
 	ctx, stop := context.WithCancel(context.Background())
@@ -181,8 +182,8 @@ func Preview(o AddOptions, note func(string), to io.Writer) error {
 	return w.Flush()
 }
 
-// account adds to an error what has reached the stream.
-func (w *writer) account(err error) error {
+// withProgress adds to an error how many entries have reached the stream.
+func (w *writer) withProgress(err error) error {
 	done := w.options.Skip + w.added + int64(len(w.leftOut))
 	text := fmt.Sprintf("Added %s, up to line %d of %s.", Entries(w.added), w.lastLine, w.lastInput)
 	if len(w.leftOut) > 0 {

@@ -20,7 +20,7 @@ type batch struct {
 	wire  []byte // memory of the items' fields
 }
 
-// item is an entry on its way.
+// item is an entry that is being sent.
 type item struct {
 	id     stream.ID // from the file
 	line   int64

@@ -6,5 +6,5 @@
 // its own id, so a transaction can be repeated, even if the first one arrives later.
 //
 // Read asks for its whole range with one XRANGE. The server writes a long reply piece by piece from
-// an image, so the result shows one moment, and neither side holds it in memory.
+// an image, so the result shows one moment, and neither side keeps it in memory.
 package shell

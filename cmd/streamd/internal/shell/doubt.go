@@ -19,7 +19,7 @@ const usualIdmpSeconds = 100
 
 // deliver has the server carry out one transaction exactly once, and fills refusals.
 func (w *writer) deliver(items []item, last bool) error {
-	var sent time.Time // of the first attempt whose outcome is not known
+	var sent time.Time // time of the first attempt whose outcome is not known
 	err := w.Client.Retry(func() error {
 		if err := w.Client.Connect(); err != nil {
 			return err
@@ -45,8 +45,8 @@ func (w *writer) deliver(items []item, last bool) error {
 	return err
 }
 
-// arrived decides about a transaction in doubt. It reports true if the stream shows the items,
-// false if they can safely be sent again, and else an error.
+// arrived resolves a transaction whose outcome is unknown. It returns true if the stream has the
+// items, false if they can safely be sent again, and otherwise an error.
 func (w *writer) arrived(items []item, sent time.Time) (bool, error) {
 	if w.options.KeepIDs {
 		return false, nil
@@ -55,8 +55,8 @@ func (w *writer) arrived(items []item, sent time.Time) (bool, error) {
 	if err != nil || now == nil {
 		return false, err
 	}
-	// A change of the options makes the stream forget its tokens. Half of their life is kept for
-	// the way to the server.
+	// A change of the options makes the stream forget its tokens. Only half of their lifetime
+	// counts, to leave a margin for the request to reach the server.
 	same := w.facts == nil || now["idmp-duration"] == w.facts["idmp-duration"] && now["idmp-maxsize"] == w.facts["idmp-maxsize"]
 	life := time.Duration(cmp.Or(now.number("idmp-duration"), usualIdmpSeconds)) * time.Second
 	if same && time.Since(sent) < life/2 {
@@ -68,7 +68,7 @@ func (w *writer) arrived(items []item, sent time.Time) (bool, error) {
 	}
 	if len(now) > 0 && len(config) > 0 && w.options.Delay == "" && config["DELAYFIELD"] == "" && config["UNIQUEFIELD"] == "" {
 		from, _ := w.lastID.Next()
-		found, err := w.holds(from, now.lastID(), items)
+		found, err := w.contains(from, now.lastID(), items)
 		if found || err != nil || now.lastID() == w.lastID || keepsAllAfter(now, w.lastID) && takesAll(config) {
 			return found, err
 		}
@@ -103,7 +103,7 @@ func (w *writer) recheckRefusals(items []item) error {
 		if id := items[i].id; !ours {
 			now, err := w.info()
 			if ours = now.lastID() == id || slices.Contains(w.refusals[i:], nil); !ours && err == nil {
-				ours, err = w.holds(id, id, items[i:i+1])
+				ours, err = w.contains(id, id, items[i:i+1])
 			}
 			if !ours {
 				return cmp.Or(err, errors.New("a reply was lost, and another client has added higher ids since"))
@@ -114,8 +114,8 @@ func (w *writer) recheckRefusals(items []item) error {
 	return nil
 }
 
-// holds reports whether a range of the stream has the fields of all items, in their order.
-func (w *writer) holds(from, to stream.ID, items []item) (bool, error) {
+// contains reports whether a range of the stream has the fields of all items, in their order.
+func (w *writer) contains(from, to stream.ID, items []item) (bool, error) {
 	n, err := w.search("XRANGE", w.Key, from.String(), to.String())
 	var e entryfile.Entry
 	var fields []byte

@@ -25,8 +25,8 @@ type follower struct {
 	matcher filter.Matcher
 	entry   entryfile.Entry
 
-	at      stream.ID // of the last entry read
-	passed  int64     // entries that the stream has ever had up to at, as far as known
+	at      stream.ID // id of the last entry read
+	passed  int64     // entries that were ever added to the stream up to `at`, as far as known
 	mark    state     // the stream at a moment that the follower has not reached yet, or nil
 	counted time.Time // when mark was taken
 }
@@ -82,7 +82,8 @@ func (f *follower) await() (n int, err error) {
 	return n, err
 }
 
-// compare is called when all entries up to the last id of mark were read, and no later one.
+// compare reports the entries that were removed before they could be read. It is called when all
+// entries up to the last id of mark were read, and no later one.
 func (f *follower) compare() {
 	mark := f.mark
 	added := mark.number("entries-added")

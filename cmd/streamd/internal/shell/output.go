@@ -15,7 +15,7 @@ import (
 // OutputOptions say where and how an Output writes.
 type OutputOptions struct {
 	Format    string   // jsonl, csv or text
-	Separator byte     // of csv
+	Separator byte     // between the cells of csv
 	Fields    []string // only these fields; nil: all
 	Path      string   // a file to write instead of standard output
 }

@@ -26,7 +26,7 @@ type writer struct {
 	ahead   *batch // taken from batches, to be written next
 	staged  bool   // the server has queued the next transaction, and waits for its EXEC
 
-	facts, config state // of XINFO STREAM and XCFGGET; empty if the user may not ask
+	facts, config state // replies of XINFO STREAM and XCFGGET; empty if the user may not ask
 	refreshed     time.Time
 	alone         bool // the user may not run transactions
 	toldFull      bool
@@ -36,11 +36,11 @@ type writer struct {
 	refusals []error // the outcome of the last transaction: nil for an item that was added
 
 	added     int64
-	lastID    stream.ID // no entry under way has a lower id, unless the stream delays or drops some
+	lastID    stream.ID // lower bound for the ids in flight, unless the stream delays or drops entries
 	lastInput string
 	lastLine  int64
 	leftOut   []int64 // lines before lastLine that were refused
-	doubted   []item  // were sent, and the outcome is not known
+	doubted   []item  // items that were sent, with an unknown outcome
 }
 
 func newWriter(ctx context.Context, s *Stream, o *AddOptions) *writer {
@@ -133,8 +133,8 @@ func (w *writer) refresh() (err error) {
 	return err
 }
 
-// optional takes a command that the user may not run, or that the server cannot answer, for an
-// empty reply.
+// optional returns an empty reply for a command that the user may not run, or that the server
+// cannot answer.
 func optional(s state, err error) (state, error) {
 	if code := connect.Code(err); code == "NOPERM" || code == "DAMAGED" || code == "ERR" && !connect.Retryable(err) {
 		return state{}, nil

@@ -1,4 +1,4 @@
-// Package storage Opens and completes the places that hold backups, and recognizes data files.
+// Package storage opens and completes backup targets, and recognizes data files.
 package storage
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Access says how to reach a bucket, and with which keys of age.
+// Access says how to reach a bucket, and which age keys encrypt or decrypt the backup.
 type Access struct {
 	objects.Options
 	Recipients []string // public keys
@@ -56,8 +56,8 @@ func IsTarget(path string) bool {
 	return objects.IsURL(path) || backup.Is(aof.OS(), path) || backup.IsCutCopy(path)
 }
 
-// connect is Open without keys. The server's variables stand in for missing flags, so that a
-// command in its container needs none.
+// connect is Open without keys. Missing flags default to the server's environment variables, so
+// that a command in the server's container needs no flags.
 func (a *Access) connect(path string) (store objects.Store, number int, err error) {
 	o := a.Options
 	for name, field := range map[string]*string{

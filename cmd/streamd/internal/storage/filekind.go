@@ -107,7 +107,8 @@ func WantKind(path string, wanted ...Kind) error {
 	return fmt.Errorf("%s is %s", path, k.what)
 }
 
-// RefuseImport points import to restore, if its source is a backup of streamd.
+// RefuseImport returns an error that suggests `streamd restore`, if the source of an import is a
+// backup of streamd.
 func RefuseImport(source string) error {
 	if strings.HasPrefix(source, "s3://") {
 		if err := objects.CheckTarget(source); err != nil {

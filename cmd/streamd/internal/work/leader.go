@@ -66,7 +66,7 @@ func (c *leaderClient) find(key string) error {
 	return nil
 }
 
-// finalError counts as a refusal of the server, so the worker does not retry.
+// finalError looks like an error reply of the server, so the worker does not retry.
 type finalError struct{ error }
 
 func (finalError) RedisError() {}

@@ -60,7 +60,7 @@ func (w *Worker) Run(ctx context.Context, client *connect.Client) error {
 			return queue.Later(0)
 		case exit.code == exitNotExecutable || exit.code == exitNotFound:
 			stop(startError{err})
-			return queue.Later(5 * time.Second) // if only this message causes it, a restart gets on
+			return queue.Later(5 * time.Second) // if only this message causes it, a restarted worker can do the others
 		case exit.code < 0 && working.Err() != nil: // systemd signals the programs too
 			return queue.Later(0)
 		case exit.code == exitDataError:
