@@ -33,12 +33,12 @@ func addCommand() *cobra.Command {
 		Use:   "add STREAM [FILE...]",
 		Short: "Add the lines of JSON or CSV files to a stream",
 		Long: `add makes an entry of each JSON object or CSV row, from files or from standard input. Members and
-columns become fields; a member that is null is left out. add finds out the format, the separator
-and the header, and also takes what "streamd export" writes.
+columns become fields; a member that is null is left out. add detects the format, the separator
+and the header, and also reads the output of "streamd export".
 
 Files are checked before anything is added. Lines from a pipe are added as they arrive. A lost
-connection or a failover adds nothing twice. The exit code is 0 only if all was added; otherwise the
-message says how to go on.`,
+connection or a failover adds nothing twice. The exit code is 0 only if all entries were added.
+Otherwise the message says how to resume.`,
 		Example: `  streamd add orders orders.jsonl
   streamd add orders orders.csv --dry-run | head
   echo '{"order":4711,"amount":19.90}' | streamd add orders
@@ -65,9 +65,9 @@ message says how to go on.`,
 	flags.BoolVar(&file.ShortRows, "short-rows", false, "CSV: a row may lack its last cells")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "show neither progress nor the result")
 	f.define(cmd)
-	offer(cmd, "quoting", "on", "off")
-	offer(cmd, "format", entryfile.Formats...)
-	offer(cmd, "encoding", "windows-1252", "windows-1250", "windows-1251", "macintosh", "shift_jis", "utf-16le")
+	completeValues(cmd, "quoting", "on", "off")
+	completeValues(cmd, "format", entryfile.Formats...)
+	completeValues(cmd, "encoding", "windows-1252", "windows-1250", "windows-1251", "macintosh", "shift_jis", "utf-16le")
 	return cmd
 }
 
@@ -153,11 +153,11 @@ func (f *addFlags) add(cmd *cobra.Command, key string) error {
 	text := fmt.Sprintf("added %s to %s", shell.Entries(added), key)
 	if f.options.Delay != "" {
 		text += ", with a delay of " + f.options.Delay
-	} else if v, err := s.Client.Once("XLEN", key); err == nil { // the user may lack the right
+	} else if v, err := s.Client.Once("XLEN", key); err == nil { // the user may lack the permission
 		if length, _ := v.Int(); length != added {
 			text += ", which now holds " + shell.Entries(length)
 		}
 	}
-	_, _ = fmt.Fprintln(cmd.OutOrStdout(), text) // a failure would make a script add all again
+	_, _ = fmt.Fprintln(cmd.OutOrStdout(), text) // an error exit would make a script add everything again
 	return nil
 }

@@ -102,7 +102,7 @@ func advice(err error) string {
 	return ""
 }
 
-// advisedError brings its own advice.
+// advisedError is an error that includes its own advice.
 type advisedError struct {
 	error
 	advice string

@@ -44,17 +44,17 @@ func backupCommand() *cobra.Command {
 		})
 	access.define(cmd)
 	access.defineRecipients(cmd)
-	cmd.Long = `backup has the server, or a node of each shard, write a snapshot with all that was answered before.
+	cmd.Long = `backup makes the server, or one node of each shard, write a snapshot with all acknowledged writes.
 It fetches the snapshots, and the bundles that TARGET lacks. Clients are served meanwhile.
 
 TARGET is a directory on this machine or s3://bucket/prefix: new, empty, or with earlier backups.
-The exit code is 0 only if the backup is complete. After a break, run the same command again.`
+The exit code is 0 only if the backup is complete. After an interruption, run the command again.`
 	cmd.Example = `  streamd backup /backup/orders --addr 10.0.0.1:6379
   streamd backup s3://backups/orders --backup-endpoint https://storage.example.com
   streamd restore /backup/orders /var/lib/streamd-restored`
 	cmd.Annotations = map[string]string{ifInterrupted: "the next backup goes on with the bundles that have arrived"}
 	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
-	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: with users and settings (default: if the backup is encrypted)")
+	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: include users and settings (default: yes if the backup is encrypted)")
 	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupForgetCommand())
 	return cmd
 }
@@ -74,9 +74,10 @@ func clusterBackupCommand() *cobra.Command {
 			}
 			return run.ToWriter(unfiltered(cmd))
 		})
-	cmd.Long = `backup has a node with a copy of each shard write a snapshot, with all that was answered before, and fetches it. Clients are served
-meanwhile. FILE must not exist; it has its name once it is whole and was read back. With - as FILE,
-the backup goes to standard output, and is whole only if the exit code is 0.
+	cmd.Long = `backup makes one replica of each shard write a snapshot with all acknowledged writes, and fetches
+the snapshots. Clients are served meanwhile. FILE must not exist. It gets its name once it is
+complete and was read back. If FILE is -, the backup goes to standard output, and is complete only
+if the exit code is 0.
 
 A cluster with bundles (stream-memory) needs streamd backup instead.`
 	return cmd

@@ -49,7 +49,7 @@ func backupVerifyCommand() *cobra.Command {
 		}
 		return problems, err
 	})
-	cmd.Use, cmd.Short = "verify TARGET", "Restore all backups of a target for a trial, and compare digests"
+	cmd.Use, cmd.Short = "verify TARGET", "Test-restore all backups of a target, and compare digests"
 	cmd.Long = `verify loads every snapshot of a target, reads its bundles, and replays the changes after it. The
 result must have the digest of the next snapshot. It ends with the times that can be restored, and
 exits with 1 after any damage. It needs the memory of a server with this data, and changes nothing.`
@@ -57,7 +57,7 @@ exits with 1 after any damage. It needs the memory of a server with this data, a
 	return cmd
 }
 
-// examiner counts the problems of a target.
+// examiner counts the problems in a backup target.
 type examiner func(context.Context, *restore.Catalog) (problems int, err error)
 
 // catalogCommand returns a command that examines a target, and then lists it.
@@ -82,8 +82,8 @@ func (f *catalogRun) catalogCommand(examine examiner) *cobra.Command {
 		})
 	}}
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
-	cmd.Flags().StringVar(&f.request.History, "history", "", "among unrelated histories, --max-age is for the one with this `ID`")
-	cmd.Flags().Func("max-age", "fail if the newest whole state is older than this `DURATION`, like 10m or 2d", f.setMaxAge)
+	cmd.Flags().StringVar(&f.request.History, "history", "", "if there are unrelated histories, apply --max-age to the one with this `ID`")
+	cmd.Flags().Func("max-age", "fail if the newest complete state is older than this `DURATION`, like 10m or 2d", f.setMaxAge)
 	return cmd
 }
 
@@ -121,7 +121,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*r
 	case s.NewestMS == 0:
 		err = fmt.Errorf("%s has no whole state, or --max-age needs the --history of one", target)
 	case age > f.maxAge:
-		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
+		err = fmt.Errorf("the newest complete state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}
 	return &s, err
 }

@@ -39,8 +39,8 @@ streamd backup list shows their ids. Without --yes it only says what it would de
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&id, "history", "", "the `ID` of the history, or its beginning")
-	cmd.Flags().BoolVar(&confirmed, "yes", false, "delete it for good")
+	cmd.Flags().StringVar(&id, "history", "", "the `ID` of the history, or a prefix of it")
+	cmd.Flags().BoolVar(&confirmed, "yes", false, "delete the history permanently")
 	access.define(cmd)
 	return cmd
 }

@@ -12,7 +12,7 @@ func floorCommand() *cobra.Command {
 	var f bench.Floor
 	cmd := &cobra.Command{
 		Use:    "floor",
-		Short:  "Take requests of a size, and send replies of a size",
+		Short:  "Answer requests of a fixed size with replies of a fixed size",
 		Args:   usage(cobra.NoArgs),
 		Hidden: true,
 		RunE:   func(*cobra.Command, []string) error { return f.Serve() },
@@ -22,6 +22,6 @@ func floorCommand() *cobra.Command {
 	flags.IntVar(&f.Request, "request", 100, "bytes of a request")
 	flags.IntVar(&f.Reply, "reply", 20, "bytes of a reply")
 	flags.StringVar(&f.Log, "log", "", "write requests to this `FILE`")
-	flags.BoolVar(&f.Always, "always", false, "sync the file before replies leave")
+	flags.BoolVar(&f.Always, "always", false, "sync the file before replies are sent")
 	return cmd
 }

@@ -16,10 +16,11 @@ func suiteCommand() *cobra.Command {
 	f := &benchSet{plan: timedPlan(300*time.Millisecond, 2*time.Second), redis: []string{"redis-server"}}
 	return f.command(&cobra.Command{
 		Use:   "suite",
-		Short: "Start this binary and other servers, run all loads on them in turn, and judge the ratios",
-		Long: `suite starts this binary and each server given with --redis, with the same durability and data directories of their own, and runs
-every load on all of them in rounds. Each ratio is that of ours and the best other server of the same round; the median of the rounds is
-held against a bar. All servers are stopped and their data is removed at the end. It needs strace, for the rows with slowed syncs.
+		Short: "Run all loads on this binary and on other servers, and compare the results",
+		Long: `suite starts this binary and each server given with --redis, with the same durability and separate
+data directories. It runs every load on all of them, in rounds. Each ratio compares this binary with
+the best other server of the same round. The median ratio must reach a target, called a bar. At the
+end all servers are stopped and their data is removed. The rows with slowed syncs need strace.
 
 The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
 		Example: `  streamd bench suite
@@ -28,7 +29,9 @@ The exit code is 1 if a reply was wrong or a server failed, and with --strict al
 	}, "redis rounds warm time only quick strict dir out readme json", f.suite)
 }
 
-func (f *benchSet) suite(ctx context.Context) error { return f.judged(bench.Suite(ctx, f.options())) }
+func (f *benchSet) suite(ctx context.Context) error {
+	return f.finishReport(bench.Suite(ctx, f.options()))
+}
 
 func writesCommand() *cobra.Command {
 	f := &benchSet{plan: timedPlan(200*time.Millisecond, time.Second)}
@@ -46,12 +49,12 @@ The exit code is 1 if a reply was wrong or a server failed, and with --strict al
 		if len(f.versus) == 0 {
 			return cli.Usagef("name the streamd program to compare with, as in: --vs old/streamd")
 		}
-		return f.judged(bench.Writes(ctx, f.options()))
+		return f.finishReport(bench.Writes(ctx, f.options()))
 	})
 }
 
-// judged writes a report to the files that the flags name, and gives its verdict.
-func (f *benchSet) judged(r bench.Report, err error) error {
+// finishReport writes a report to the files that the flags name, and prints its verdict.
+func (f *benchSet) finishReport(r bench.Report, err error) error {
 	if err != nil {
 		return err
 	}
@@ -64,10 +67,12 @@ func benchClusterCommand() *cobra.Command {
 	return f.command(&cobra.Command{
 		Use:   "cluster",
 		Short: "Compare three nodes of this binary with a Redis master, two replicas and WAIT, and with one server alone",
-		Long: `cluster starts three nodes of this binary, a Redis master with two replicas, and this binary alone, all of which sync what they write,
-and runs loads on them in turn, in rounds. On Redis a WAIT 1 0 follows each batch of writes, for without it nothing would be known of
-the replicas; a cluster of ours answers when a majority has synced. It also measures the CPU of clusters at rest, and how long nothing
-can be written when a leader is killed. All servers are stopped and their data is removed at the end.
+		Long: `cluster starts three nodes of this binary, a Redis master with two replicas, and this binary alone.
+All of them sync their writes. It runs loads on them in turn, in rounds. A streamd cluster replies
+when a majority has synced. To match that, WAIT 1 0 follows each batch of writes on Redis.
+
+It also measures the CPU of idle clusters, and how long writes fail after a leader is killed. At the
+end all servers are stopped and their data is removed.
 
 The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
 		Example: `  streamd bench cluster
@@ -130,12 +135,14 @@ func scaleCommand() *cobra.Command {
 	f := &benchSet{}
 	return f.command(&cobra.Command{
 		Use:   "scale",
-		Short: "Show what operations cost as data grows a hundredfold, and what others wait while one client does something large",
-		Long: `scale starts this binary, fills it and measures the server's CPU for each operation at 1, 10 and 100 times the size: up to 50 million
-entries, 100,000 streams, 10,000 groups, 10 million pending entries, 10,000 connections.
+		Short: "Measure the cost of operations as data grows, and the latency that large commands cause",
+		Long: `scale starts this binary, fills it, and measures the server's CPU for each operation at 1, 10 and
+100 times the size: up to 50 million entries, 100,000 streams, 10,000 groups, 10 million pending
+entries and 10,000 connections.
 
-Then one client does something large, such as a ZUNIONSTORE of 5 million elements, while another sends an INCR each millisecond: the
-longest that it waits is shown, also for each server given with --redis.
+Then one client runs a large command, such as a ZUNIONSTORE of 5 million elements, while another
+sends an INCR each millisecond. scale shows the highest latency of these INCRs, also for each server
+given with --redis.
 
 Last come the loads whose names begin with cost-, such as cost-streams. Each shows the time, the CPU,
 the resident memory and the longest wait of a second client, as medians of five rounds on new servers.
@@ -172,7 +179,7 @@ Before a cold read it restarts the server, and drops its files from the page cac
   large     20 GiB in one stream: memory, starts after kill -9, a slow disk, a large trim
   space     the files of 10 GiB, beside NATS
   many      the memory of 10,000 streams of 1 MiB
-  replica   the bytes that a replica fetches after it was away for 1 GiB of writes
+  replica   the bytes that a replica fetches after it was down for 1 GiB of writes
 
 These loads have settings of their own, and also count the reads of bundles:
 
@@ -195,7 +202,7 @@ All of it needs 20 GiB of disk and 6 GiB of memory.`,
 
 func (f *benchSet) backlog(ctx context.Context) error {
 	r, err := bench.Backlog(ctx, bench.BacklogOptions{ScaleOptions: f.scaleOptions(), NATS: f.nats})
-	f.print(r.Markdown()) // also the loads before one that failed
+	f.print(r.Markdown()) // includes the loads that ran before a failed one
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ import (
 type benchSet struct {
 	plan                          bench.Plan
 	redis, vs                     []string
-	others, versus                []bench.Program // the programs of redis and vs
+	others, versus                []bench.Program // the programs of --redis and --vs
 	only, nats, out, readme, json string
 	size                          float64
 	idle                          time.Duration
@@ -45,10 +45,10 @@ func (f *benchSet) command(cmd *cobra.Command, flags string, run func(context.Co
 	all.StringSliceVar(&f.redis, "redis", f.redis, "`PROGRAMS` to compare with: redis-server, or others that take its flags")
 	all.StringSliceVar(&f.vs, "vs", nil, "other streamd `PROGRAMS` to compare with")
 	all.StringVar(&f.nats, "nats", "", "the nats-server `PROGRAM` to compare with")
-	all.IntVar(&p.Rounds, "rounds", p.Rounds, "rounds; in each, all servers have their turn")
-	all.DurationVar(&p.Warm, "warm", p.Warm, "load before each measurement begins")
+	all.IntVar(&p.Rounds, "rounds", p.Rounds, "number of rounds; each runs on all servers")
+	all.DurationVar(&p.Warm, "warm", p.Warm, "warm-up time before each measurement")
 	all.DurationVar(&p.Measure, "time", p.Measure, "how long each measurement takes")
-	all.DurationVar(&f.idle, "idle", 10*time.Second, "how long a cluster at rest is measured")
+	all.DurationVar(&f.idle, "idle", 10*time.Second, "how long an idle cluster is measured")
 	all.IntVar(&f.kills, "kills", 20, "leaders to kill, for each cluster-timing")
 	all.Float64Var(&f.size, "size", 1, "multiply the size of each load by this `FACTOR`")
 	all.StringVar(&f.only, "only", "", "run only the loads that match this `REGEXP`")
@@ -159,7 +159,8 @@ func (f *benchSet) rewrite(path, part, text string) error {
 	return os.WriteFile(path, []byte(doc), 0o644)
 }
 
-// verdict tells how many rows meet their bars. A failed row is an error, and with --strict a miss.
+// verdict prints how many rows meet their targets. It returns an error if a row has failed, or with
+// --strict if a row has missed its target.
 func (f *benchSet) verdict(rows int, missed, failed []string, took time.Duration) error {
 	f.print(fmt.Sprintf("\n%d of %d rows meet their bars, in %v.\n", rows-len(missed)-len(failed), rows, took.Round(time.Second)))
 	if len(missed) > 0 {

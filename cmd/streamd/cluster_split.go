@@ -38,7 +38,7 @@ A split cannot be undone. Before the first one, run split --check and then slot-
 	cmd.Flags().IntVar(&s.Request.Shards, "shards", 0, "halve the widest shard until there are `N`")
 	cmd.Flags().BoolVar(&s.Check, "check", false, "list obstacles and change nothing; exit code 1 if there are any")
 	cmd.Flags().BoolVar(&s.Yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&s.Force, "force", false, "go on although a node is down, or scripts have used keys of several slots")
+	cmd.Flags().BoolVar(&s.Force, "force", false, "split even if a node is down, or scripts have used keys of several slots")
 	return cmd
 }
 

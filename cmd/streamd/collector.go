@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// By default Go collects garbage when the heap has doubled. That suits heaps that take long to
+// By default Go collects garbage when the heap has doubled. This suits heaps that take long to
 // scan, but entries lie in blocks without pointers. So the program allows garbage in proportion to
 // the work of a collection, and never more than Go would.
 const (
@@ -22,7 +22,7 @@ const (
 )
 
 // gcPercent returns the collector's setting for a heap with so many live bytes, and so many bytes
-// that may hold pointers.
+// that may contain pointers.
 func gcPercent(live, scanned uint64) int {
 	garbage := max(minGarbage, garbagePerScan*scanned)
 	return int(min(max(100*garbage/max(live, 1), minGCPercent), defaultGCPercent))

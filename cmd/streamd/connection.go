@@ -35,13 +35,13 @@ type connection struct {
 	addr         string
 	db           int
 	retryTimeout time.Duration
-	note         func(text string) // nil: remark
+	note         func(text string) // prints a note for the user; nil: use remark
 }
 
 const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
 	"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: 127.0.0.1:6379, or as STREAMD_… say)"
 
-// define is for commands that work in one database, and retry.
+// define adds the flags of a command that works in one database and retries.
 func (c *connection) define(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&c.db, "db", 0, "the database with this `NUMBER`")
 	c.defineServer(cmd, time.Minute, "give up if the server stays away for this time; 0: never")
@@ -55,7 +55,8 @@ func (c *connection) defineServer(cmd *cobra.Command, timeout time.Duration, tim
 
 var errEmptyAddress = cli.Usagef(`"" is not an address: give HOST:PORT or a redis:// URL`)
 
-// endpoint refuses an empty --addr, because an unset variable must not mean the default.
+// endpoint returns the server that the flags name. It refuses an empty --addr, because an unset
+// variable must not mean the default.
 func (c *connection) endpoint(cmd *cobra.Command) (connect.Endpoint, error) {
 	if cmd.Flags().Changed("addr") && c.addr == "" {
 		return connect.Endpoint{}, errEmptyAddress
@@ -89,7 +90,8 @@ func (c *connection) once(ctx context.Context, at connect.Endpoint, run func(*co
 	return run(conn)
 }
 
-// probing completes a command that asks the server at --addr, or that of a configuration file.
+// probing adds the flags and the run function to a command that queries one server: the one at
+// --addr, or the one that a configuration file describes.
 func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) error) *cobra.Command {
 	var c connection
 	c.defineServer(cmd, timeout, deadlineUsage)
@@ -110,5 +112,5 @@ func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) 
 
 // remark writes a line to standard error.
 func remark(cmd *cobra.Command, text string) {
-	_, _ = fmt.Fprintln(printable{cmd.ErrOrStderr()}, "streamd:", text) // there is nobody else to tell
+	_, _ = fmt.Fprintln(printable{cmd.ErrOrStderr()}, "streamd:", text) // there is nowhere else to report it
 }

@@ -82,7 +82,7 @@ func (f *readFlags) define(cmd *cobra.Command) {
 	flags.StringVar(&f.until, "until", "", "end with this `MOMENT`")
 	flags.StringSliceVar(&f.output.Fields, "fields", nil, "only the fields with these `NAMES` or paths, such as order,data.customer")
 	f.connection.define(cmd)
-	offer(cmd, "format", outputFormats...)
+	completeValues(cmd, "format", outputFormats...)
 }
 
 func (f *readFlags) check(cmd *cobra.Command) (err error) {

@@ -17,8 +17,8 @@ func mainFlags() [][2]string {
 		{"bind", "addresses to listen on (127.0.0.1)"},
 		{"requirepass", "password of clients; other machines need one"},
 		{"dir", "where the data is (./data)"},
-		{"appendfsync", "when a write is on disk: everysec, always, no"},
-		{"maxmemory", "most memory for data, such as 4gb"},
+		{"appendfsync", "when writes are synced: everysec, always, no"},
+		{"maxmemory", "memory limit for data, such as 4gb"},
 		{"http-port", "port for the console, /metrics and /readyz"},
 		{"cluster", "be a node of a cluster, with --bootstrap or --join"},
 	}
@@ -40,7 +40,7 @@ func addHelp(root *cobra.Command) {
 			full(cmd, args)
 			return
 		}
-		// If this fails, there is nobody to tell.
+		// If this fails, there is nowhere to report it.
 		_, _ = fmt.Fprint(cmd.OutOrStdout(), shortHelp(root))
 	})
 	serve := root.RunE

@@ -35,47 +35,55 @@ func importCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import SOURCE",
 		Short: "Migrate from a Redis or Valkey",
-		Long: `import copies the keys of a running Redis or Valkey into a streamd, or into any node of a cluster, while clients go on. SOURCE is its address,
-HOST[:PORT], a socket or a redis:// URL. The source sends a snapshot, as to a replica: its user needs +ping +info +replconf +psync. Keys that are there already are replaced.
-What cannot be taken is listed, with the reason. After an interruption the same command begins anew.
+		Long: `import copies the keys of a running Redis or Valkey into a streamd, or into any node of a cluster,
+while clients keep working. SOURCE is its address: HOST[:PORT], a socket or a redis:// URL. The
+address of a Sentinel stands for its master. The source sends a snapshot, as to a replica, so its
+user needs +ping +info +replconf +psync. Existing keys are replaced. Items that cannot be copied are
+listed, with the reason. After an interruption the same command starts over.
 
-SOURCE can also be the path of a dump.rdb, of an appendonly.aof or its manifest, or of a directory with them. If a directory has a log and a
-dump, the log is read: name the dump if that is newer. A log that has commands is refused: an empty streamd that starts with the directory as its
-dir, and with appendonly yes, loads it.
+SOURCE can also be the path of a dump.rdb, of an appendonly.aof or its manifest, or of a directory
+with them. If a directory has both a log and a dump, import reads the log: name the dump if that is
+newer. A log that contains commands is refused. To load such a log, start an empty streamd with the
+directory as its dir, and with appendonly yes.
 
---check asks a server what its clients use, and lists what streamd lacks or does in another way, with what to do about it: commands that were
-sent since the server started, types of keys, settings, functions, modules, users. It changes nothing. Of more than 100,000 keys it looks at a
-sample.
+--check asks a server what its clients use: the commands sent since it started, types of keys,
+settings, functions, modules and users. It lists the ones that streamd lacks or handles differently,
+with what to do. It changes nothing. Above 100,000 keys it checks a sample.
 
---follow has the server or cluster at --to follow SOURCE, with REPLICAOF, and shows how far it is. The target must be empty, and reach SOURCE at
-the same address. Clients can only read there until --switch. Ctrl-C ends only the display, and the same command shows it again. The login for
-SOURCE becomes import-user and import-pass of each node, and --tls its tls-replication. The nodes also get the contents of --cacert, --cert
-and --key, which they use only for SOURCE. A node that starts again has them only from its
-configuration, or when the command is repeated.
+--follow makes the server or cluster at --to replicate SOURCE, with REPLICAOF, and shows its lag.
+The target must be empty, and must reach SOURCE at the same address. It is read-only until --switch.
+Ctrl-C ends only the display, and the same command shows it again. The login for SOURCE becomes
+import-user and import-pass of each node, and --tls sets tls-replication. The nodes also get the
+contents of --cacert, --cert and --key, which they use only for SOURCE. After a restart a node needs
+them in its configuration, or the command must be repeated.
 
---scan is for services that forbid replication, and with --follow for a Redis Cluster too. It reads with SCAN and DUMP, then again what has changed. Stop
-the writers, and run it once more.
+--scan is for services that forbid replication, and with --follow also for a Redis Cluster. It reads
+all keys with SCAN and DUMP, and then the changed keys again. Stop the writers, and run it once more.
 
---switch ends a move with REPLICAOF: the server at --to has followed OLD, gets the users that it lacks, and takes over. OLD holds back writes for
-less than a second, until the last one has arrived. From then on OLD and its replicas refuse them (min-replicas-to-write, kept by CONFIG
-REWRITE), so that nobody who was forgotten writes there. Blocked readers and subscribers are disconnected.
+--switch completes a migration with REPLICAOF. The server at --to, which has followed OLD, gets the
+users that it lacks and takes over. OLD pauses writes for less than a second, until the last one is
+replicated. From then on OLD and its replicas refuse writes (min-replicas-to-write, saved by CONFIG
+REWRITE), so that no forgotten client writes there. Blocked readers and subscribers are disconnected.
 
---users copies only the users that the target lacks, for a move without --switch. It never changes a user or password of the target.
+--users copies only the users that the target lacks, for a migration without --switch. It never
+changes a user or password of the target.
 
---back goes back: SOURCE is a streamd, and the Redis at --to takes over. It first names what Redis cannot hold, then copies while clients go on,
-and holds writes for the last changes. Keys that SOURCE lacks are deleted. Then the Redis accepts writes, and SOURCE refuses them.
+--back migrates back: SOURCE is a streamd, and the Redis at --to takes over. It first lists the
+items that Redis cannot store. Then it copies while clients keep working, and pauses writes for the
+last changes. Keys that SOURCE lacks are deleted. Then the Redis accepts writes, and SOURCE refuses
+them.
 
-The address of a Sentinel stands for its master.
+--verify copies nothing. It compares every key with its copy, and lists the differences.
 
---verify copies nothing. It compares every key with its copy and lists those that differ, with the reason.
+A repeated copy from a server deletes the keys that an earlier run copied and the source no longer
+has, unless they were changed on the target.
 
-A repeated copy from a server deletes the keys that an earlier run copied and the source no longer has, unless they were changed on the target.
+If a step leaves an item out, it names the item and fails, unless --accept-skipped is given. Values
+of modules and damaged keys are named in the last line, and make a copy or a switch fail only with
+--strict.
 
-A step that leaves something out names it and fails, unless --accept-skipped is given. Values of modules and damaged keys are named in the last
-line, and make a copy or a switch fail only with --strict.
-
-Exit codes: 0 done, nothing differs, or nothing stands in the way; 1 failed; 2 the command line is wrong; 4 of --verify and --check: something
-differs, or has to be answered before a move.`,
+Exit codes: 0 done, no differences, or no obstacles; 1 failed; 2 the command line is wrong;
+4 --verify has found a difference, or --check has found an obstacle to the migration.`,
 		Example: `  streamd import --check 10.0.0.2
   streamd import 10.0.0.2:6379 --password secret --to 10.0.0.3:6379
   streamd import 10.0.0.2:6379 --to 10.0.0.3:6379 --follow
@@ -87,20 +95,20 @@ differs, or has to be answered before a move.`,
 		RunE: f.run,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.check, "check", "", "say what the server at `HOST[:PORT]` uses that streamd lacks")
-	flags.StringVar(&f.old, "switch", "", "have the server at --to take over from the one at `OLD`, which it follows")
+	flags.StringVar(&f.check, "check", "", "list the features that the server at `HOST[:PORT]` uses and streamd lacks")
+	flags.StringVar(&f.old, "switch", "", "make the server at --to take over from the one at `OLD`, which it follows")
 	flags.StringVar(&f.target, "to", "", strings.Replace(addrUsage, "/DB", "", 1))
 	flags.StringVar(&f.Choice.Match, "match", "", "only keys that match this `PATTERN`")
 	flags.StringVar(&f.databases, "db", "", "only database N, into database M: `N[:M]` (default: all, each into its own)")
-	flags.BoolVar(&f.Follow, "follow", false, "have the server at --to follow the source; with --scan: copy again and again what has changed")
+	flags.BoolVar(&f.Follow, "follow", false, "make the server at --to replicate the source; with --scan: keep copying the changed keys")
 	flags.BoolVar(&f.Verify, "verify", false, "compare every key with its copy")
 	flags.BoolVar(&f.Scan, "scan", false, "read with SCAN and DUMP")
 	flags.StringVar(&f.PSYNC, "psync-command", "", "`NAME` that the source has for PSYNC")
-	flags.BoolVar(&f.Tolerance.Accept, "accept-skipped", false, "succeed although something was left out")
+	flags.BoolVar(&f.Tolerance.Accept, "accept-skipped", false, "succeed even if items were left out")
 	flags.BoolVar(&f.Tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
 	flags.BoolVar(&f.Users, "users", false, "copy the users that the target lacks, and no keys")
 	flags.StringVar(&f.SentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
-	flags.BoolVar(&f.Back, "back", false, "have the Redis at --to take over from the streamd SOURCE")
+	flags.BoolVar(&f.Back, "back", false, "make the Redis at --to take over from the streamd SOURCE")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -136,7 +144,8 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) (err error) {
 	return f.Do(ctx)
 }
 
-// refuseEntries points to add, if the source is named like a file of entries and is none of Redis.
+// refuseEntries returns an error that suggests `streamd add`, if the source has the extension of a
+// CSV or JSON file and is no data file of Redis.
 func refuseEntries(path string) error {
 	ending := filepath.Ext(path)
 	if !slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson"}, strings.ToLower(ending)) {

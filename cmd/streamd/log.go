@@ -8,7 +8,7 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// level is the present value of the setting loglevel, which can change while the server runs.
+// level is the current value of the setting loglevel, which can change while the server runs.
 type level struct{ st *settings.Settings }
 
 // Level returns the lowest severity that is logged.

@@ -64,7 +64,7 @@ func (q *logQueue) drain() {
 		q.lines = nil
 		q.mu.Unlock()
 		for _, line := range lines {
-			_, _ = q.out.Write(line) // there is nobody to tell
+			_, _ = q.out.Write(line) // there is nowhere to report it
 		}
 		q.mu.Lock()
 	}

@@ -21,16 +21,18 @@ func pingCommand() *cobra.Command {
 	var alive bool
 	cmd := &cobra.Command{
 		Use:   "ping [FILE.conf]",
-		Short: "Tell whether a server is ready, for probes and people",
-		Long: `ping asks a server whether it is ready to be used: its data is loaded, it takes writes, and in a cluster it has caught up and hears a
-majority. Without --addr that is the server that FILE.conf and the environment describe: inside its container "streamd ping" is enough.
+		Short: "Check whether a server is ready, for probes and people",
+		Long: `ping checks whether a server is ready: its data is loaded, it accepts writes, and in a cluster it
+has caught up and reaches a majority. Without --addr, it asks the server that FILE.conf and the
+environment describe. So inside the server's container "streamd ping" is enough.
 
-Exit codes: 0 it is ready; 1 it does not answer, does not tell, or is no streamd; 2 the command line is wrong; 4 it answers and is not ready.`,
+Exit codes: 0 ready; 1 no answer, no permission to ask, or not a streamd; 2 the command line is
+wrong; 4 the server answers but is not ready.`,
 		Example: `  streamd ping
   streamd ping /etc/streamd/streamd.conf
   streamd ping --addr 10.0.0.2:6379 --password secret`,
 	}
-	cmd.Flags().BoolVar(&alive, "alive", false, "any answer will do, also that it loads or wants a password: for probes that end what does not answer")
+	cmd.Flags().BoolVar(&alive, "alive", false, "liveness probe: succeed on any answer, even if the server is loading or needs a password")
 	return probing(cmd, 5*time.Second, func(c *connect.Conn) error {
 		_, err := c.Do("PING")
 		switch {

@@ -19,17 +19,22 @@ func queuesCommand() *cobra.Command {
 	asJSON, each, match, count := false, false, "*", 0
 	cmd := &cobra.Command{
 		Use:   "queues [FILE.conf]",
-		Short: "List all queues and how much they have to do",
-		Long: `queues lists the streams of a server with their consumer groups, those with most to do first, in all databases and on all nodes of a
-cluster. Without --addr that is the server that FILE.conf and the environment describe.
+		Short: "List all queues with their backlogs",
+		Long: `queues lists the streams of a server with their consumer groups, the largest backlog first, in all
+databases and on all nodes of a cluster. Without --addr, it asks the server that FILE.conf and the
+environment describe. The streams that XPARTITIONS names are summed up in one row, NAME:*.
 
-UNREAD waits for a consumer, HELD is in work, RETRY failed and is delivered again, DELAYED is added later, DEAD are the dead letters. OLDEST is the age
-of the oldest message that is not done. The streams that XPARTITIONS names are summed up in one row, NAME:*.`,
+  UNREAD   messages that wait for a consumer
+  HELD     messages that consumers are working on
+  RETRY    messages that have failed, and will be delivered again
+  DELAYED  messages that will be added later
+  DEAD     dead letters
+  OLDEST   the age of the oldest message that is not done`,
 		Example: `  streamd queues
   streamd queues --addr 10.0.0.2:6379 --match 'jobs:*' --count 20`,
 	}
 	cmd.Flags().StringVar(&match, "match", match, "only streams whose keys match this `PATTERN`")
-	cmd.Flags().IntVar(&count, "count", 0, "only the `N` with most to do (default: all)")
+	cmd.Flags().IntVar(&count, "count", 0, "only the `N` queues with the largest backlog (default: all)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of a table")
 	cmd.Flags().BoolVar(&each, "partitions", false, "list each partition instead of their sum")
 	return probing(cmd, time.Minute, func(c *connect.Conn) error { // there may be very many queues

@@ -86,14 +86,14 @@ func (h *repeats) Handle(ctx context.Context, r slog.Record) error {
 	}
 	if len(s.lines) < maxRepeats {
 		s.lines[key] = &repeatedLine{handler: h.Handler}
-		time.AfterFunc(repeatsWithin, func() { s.tell(key) })
+		time.AfterFunc(repeatsWithin, func() { s.logCount(key) })
 	}
 	s.mu.Unlock()
 	return h.Handler.Handle(ctx, r)
 }
 
-// tell logs how often a line was repeated. If it was not, tell forgets the line.
-func (s *repeatsSeen) tell(key string) {
+// logCount logs how often a line was repeated. If it was not repeated, logCount forgets the line.
+func (s *repeatsSeen) logCount(key string) {
 	s.mu.Lock()
 	line := s.lines[key]
 	if line == nil || line.count == 0 {
@@ -104,7 +104,7 @@ func (s *repeatsSeen) tell(key string) {
 	r := line.last
 	r.AddAttrs(slog.Int("repeated", line.count))
 	line.count = 0
-	time.AfterFunc(repeatsWithin, func() { s.tell(key) })
+	time.AfterFunc(repeatsWithin, func() { s.logCount(key) })
 	s.mu.Unlock()
 	_ = line.handler.Handle(context.Background(), r) // slog.Logger ignores errors as well
 }
@@ -121,7 +121,7 @@ func (h *repeats) flush() {
 	}
 	s.mu.Unlock()
 	for _, key := range left {
-		s.tell(key)
+		s.logCount(key)
 	}
 }
 

@@ -14,9 +14,10 @@ import (
 func rescheduleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reschedule [FILE.conf]",
-		Short: "Get schedules going again after a clock was ahead",
-		Long: `reschedule sends XSCHEDULE RESET for the streams of all databases and shards. Schedules that wait for the time of a clock that
-was ahead then run at their next regular time. Set the clock first. Ids do not change, and the command may be repeated.`,
+		Short: "Resume stalled schedules after a clock was ahead",
+		Long: `reschedule sends XSCHEDULE RESET for the streams of all databases and shards. A schedule stalls if
+it has run while the clock was ahead. After the reset it runs at its next regular time. Correct the
+clock first. Ids do not change, and the command may be repeated.`,
 		Example: `  streamd reschedule --addr 10.0.0.2:6379`,
 	}
 	return probing(cmd, time.Minute, func(c *connect.Conn) (err error) {

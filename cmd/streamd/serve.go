@@ -35,7 +35,7 @@ func serve(cmd *cobra.Command, args []string) error {
 		st, _, err := load(cmd, args)
 		return st, err
 	}}
-	defer outlive(func() {
+	defer surviveHangup(func() {
 		reopenLog()
 		again.reload()
 	})()
@@ -78,10 +78,10 @@ func serve(cmd *cobra.Command, args []string) error {
 	return explainOwner(err, st.Dir())
 }
 
-// outlive keeps the server running when its terminal is closed, or when the program that reads its
-// output ends. On SIGHUP it calls hangUp. Log rotation sends that signal, and so do operators who
-// have changed the configuration. end restores the normal behaviour.
-func outlive(hangUp func()) (end func()) {
+// surviveHangup keeps the server running when its terminal is closed, or when the program that
+// reads its output ends. On SIGHUP it calls hangUp. Log rotation sends that signal, and so do
+// operators who have changed the configuration. end restores the normal behaviour.
+func surviveHangup(hangUp func()) (end func()) {
 	signal.Ignore(syscall.SIGPIPE) // writes return an error instead
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)

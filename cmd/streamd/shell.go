@@ -43,7 +43,7 @@ func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key str
 	if err != nil {
 		return nil, err
 	}
-	v, _ := client.Once("INFO", "server") // the user may lack the right
+	v, _ := client.Once("INFO", "server") // the user may lack the permission
 	if err := connect.NotStreamd(client.Addr(), connect.ParseInfo(v)); err != nil {
 		client.Close()
 		return nil, err
@@ -77,8 +77,8 @@ func (c *connection) completeStream(others cobra.ShellCompDirective) cobra.Compl
 	}
 }
 
-// offer completes a flag with fixed values.
-func offer(cmd *cobra.Command, flag string, values ...string) {
+// completeValues makes the shell complete a flag with fixed values.
+func completeValues(cmd *cobra.Command, flag string, values ...string) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 }
 

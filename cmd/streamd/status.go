@@ -42,11 +42,12 @@ func statusCommand() *cobra.Command {
 	var asJSON, check bool
 	cmd := &cobra.Command{
 		Use:   "status [FILE.conf]",
-		Short: "Show how a server is, and the cluster that it belongs to",
-		Long: `status shows in a few lines how a server is. Without --addr that is the server that FILE.conf and the environment describe. The exit codes
-are those of streamd ping.
+		Short: "Show the health of a server and of its cluster",
+		Long: `status shows the health of a server in a few lines. Without --addr, it asks the server that
+FILE.conf and the environment describe. The exit codes are those of streamd ping.
 
-A finding is a risk to the server or its cluster, such as a missing replica, a wrong clock or a failing backup. Each says what to do.`,
+A finding is a risk to the server or its cluster, such as a missing replica, a wrong clock or a
+failing backup. Each finding says what to do.`,
 		Example: `  streamd status
   streamd status --check
   streamd status --addr 10.0.0.2:6379 --json`,

@@ -9,24 +9,24 @@ import (
 // storageFlags are the flags of all commands that take a TARGET.
 type storageFlags struct{ storage.Access }
 
-// define names the flags like the server's settings.
+// define adds the flags, with the same names as the server's settings.
 func (f *storageFlags) define(cmd *cobra.Command) {
 	o, flags := &f.Options, cmd.Flags()
 	o.Prefix = "--backup-"
-	flags.StringVar(&o.Endpoint, "backup-endpoint", "", "for s3://: the `URL` of a storage other than Amazon's")
-	flags.StringVar(&o.Region, "backup-region", "", "for s3://: the bucket's `REGION`, if the storage does not tell it")
+	flags.StringVar(&o.Endpoint, "backup-endpoint", "", "for s3://: the `URL` of an S3-compatible service other than Amazon's")
+	flags.StringVar(&o.Region, "backup-region", "", "for s3://: the bucket's `REGION`, if the service does not report it")
 	flags.StringVar(&o.CredentialsFile, "backup-credentials-file", "", "for s3://: a `FILE` like ~/.aws/credentials")
 	flags.BoolVar(&o.MachineRole, "backup-machine-role", false, "for s3://: use the role of this machine, container or pod")
 	flags.StringVar(&o.SSE, "backup-sse", "", "for s3://: server-side `ENCRYPTION`: AES256, aws:kms or a key's ARN")
 	flags.BoolVar(&o.HostStyle, "backup-host-style", false, "for s3://: address the bucket as BUCKET.HOST")
 }
 
-// defineRecipients is for the commands that call Create.
+// defineRecipients adds the flags of the commands that call Create.
 func (f *storageFlags) defineRecipients(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.Recipients, "backup-recipient", nil, "encrypt to this public `KEY` of age; may be repeated")
+	cmd.Flags().StringArrayVar(&f.Recipients, "backup-recipient", nil, "encrypt to this age public `KEY`; may be repeated")
 }
 
-// defineIdentities is for the commands that read the data of a backup.
+// defineIdentities adds the flags of the commands that read the data of a backup.
 func (f *storageFlags) defineIdentities(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.Identities, "identity", nil, "decrypt with the private keys in this `FILE` of age-keygen; may be repeated")
+	cmd.Flags().StringArrayVar(&f.Identities, "identity", nil, "decrypt with the private keys in this `FILE` from age-keygen; may be repeated")
 }

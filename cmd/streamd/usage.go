@@ -42,7 +42,7 @@ func explain(cmd *cobra.Command, args []string, err error) error {
 	return err
 }
 
-// redisCLIFlags has our spelling for the flags of redis-cli and similar tools.
+// redisCLIFlags maps the flags of redis-cli and similar tools to ours.
 var redisCLIFlags = map[string]string{
 	"host": "--addr HOST", "p": "--addr HOST:PORT", "port": "--addr HOST:PORT", "s": "--addr SOCKET", "a": "--password",
 }
