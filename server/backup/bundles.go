@@ -17,7 +17,8 @@ import (
 // BundleObject returns the name of a bundle in a plain target.
 func BundleObject(name bundles.Name) string { return bundleObject("", name) }
 
-// bundleObject gives each set of recipients a folder, so that a new key needs no old object.
+// bundleObject returns the object name of a bundle. Each set of recipients has its own folder, so
+// that a new key needs no old object.
 func bundleObject(key string, name bundles.Name) string {
 	return path.Join(bundles.Folder, key, bundles.FileName(name))
 }
@@ -43,8 +44,9 @@ type storedBundle struct {
 
 func (b storedBundle) path() string { return objects.Path(b.store, b.object) }
 
-// lost returns the *bundles.DamageError for a reason, unless that is nil or a missing identity.
-func (b storedBundle) lost(reason error) error {
+// damageError wraps a reason in a *bundles.DamageError, unless the reason is nil or a missing
+// identity.
+func (b storedBundle) damageError(reason error) error {
 	if reason == nil || LacksIdentity(reason) {
 		return reason
 	}
@@ -53,7 +55,7 @@ func (b storedBundle) lost(reason error) error {
 
 func isDamage(err error) bool { return errors.As(err, new(*bundles.DamageError)) }
 
-// read gives the stored bytes to use. A missing object or a bad sector is damage.
+// read passes the stored bytes to use. A missing object or a bad sector counts as damage.
 func (b storedBundle) read(ctx context.Context, offset int64, use func(io.Reader) error) error {
 	r, err := b.store.Open(ctx, b.object, offset)
 	if err == nil {
@@ -65,27 +67,27 @@ func (b storedBundle) read(ctx context.Context, offset int64, use func(io.Reader
 		err = from.err
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) {
-		return b.lost(err)
+		return b.damageError(err)
 	}
 	return err
 }
 
-// readFile is read for the decrypted bytes.
+// readFile is like read, but passes the decrypted bytes.
 func (b storedBundle) readFile(ctx context.Context, use func(io.Reader) error) error {
 	return b.read(ctx, 0, func(stored io.Reader) error {
 		plain, err := b.store.decrypt(b.object, stored)
 		if err != nil {
-			return b.lost(err)
+			return b.damageError(err)
 		}
 		from := &stickyReader{from: plain}
 		err = use(from)
-		return cmp.Or(b.lost(from.err), err)
+		return cmp.Or(b.damageError(from.err), err)
 	})
 }
 
 func (b storedBundle) check(ctx context.Context) error {
 	if b.store.recipients != nil {
-		return b.read(ctx, 0, func(r io.Reader) error { return b.lost(verifyEnvelope(r)) })
+		return b.read(ctx, 0, func(r io.Reader) error { return b.damageError(verifyEnvelope(r)) })
 	}
 	return b.readFile(ctx, func(r io.Reader) error { return bundles.VerifyCopy(b.name, b.path(), r, false) })
 }
@@ -112,7 +114,7 @@ func FetchBundle(ctx context.Context, store objects.Store, name bundles.Name, to
 		b := storedBundle{k, name, object}
 		err := b.readFile(ctx, func(r io.Reader) error { return to.Install(name, r) })
 		if errors.Is(err, bundles.ErrBadCopy) { // the check names the block
-			err = cmp.Or(b.check(ctx), b.lost(err))
+			err = cmp.Or(b.check(ctx), b.damageError(err))
 		}
 		if !isDamage(err) {
 			return err

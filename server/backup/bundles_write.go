@@ -17,7 +17,7 @@ var errLength = errors.New("it has the wrong length")
 type bundleWriter struct {
 	ctx    context.Context
 	store  *keyedStore
-	stored map[string]int64 // StoredBundles, when the backup began
+	stored map[string]int64 // result of StoredBundles when the backup began
 }
 
 // UploadBundles copies the bundles that a target lacks, or has with a wrong length.
@@ -60,9 +60,10 @@ func (w *bundleWriter) Needs(name bundles.Name) (bool, error) {
 	return damageIn(w.bundle(name).check(w.ctx))
 }
 
-// NeedsByLength reports whether the target's copy of a bundle is missing or cut. fileBytes is the
-// size of the server's file, or 0. Another size proves nothing, because the compression may differ.
-// The copy itself then has to tell its length, which costs one small read.
+// NeedsByLength reports whether the target's copy of a bundle is missing or truncated. fileBytes is
+// the size of the server's file, or 0. A different size proves nothing, because the compression may
+// differ. In that case NeedsByLength reads the expected length from the copy, which costs one small
+// read.
 func (w *bundleWriter) NeedsByLength(name bundles.Name, fileBytes int64) (bool, error) {
 	b := w.bundle(name)
 	switch size := w.stored[b.object]; {
@@ -97,7 +98,7 @@ func (b storedBundle) checkLength(ctx context.Context, size int64) error {
 		if err == nil && length != size {
 			err = errLength
 		}
-		return b.lost(err)
+		return b.damageError(err)
 	})
 }
 
@@ -130,7 +131,7 @@ func (w *bundleWriter) AddBundle(name bundles.Name, from io.Reader) error {
 	})
 }
 
-// CopyBundle is the function CopyBundle for a bundle that the target needs.
+// CopyBundle calls the function CopyBundle for a bundle that the target needs.
 func (w *bundleWriter) CopyBundle(name bundles.Name, from ...*bundles.Store) error {
 	return firstGood(name, from, w.AddBundle)
 }

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// configMagic comes before the record, which alone would pass for an envelope.
+	// configMagic precedes the record, because a record alone would look like the envelope of an
+	// encrypted object.
 	configMagic    = "streamd-config\n"
 	maxConfigBytes = 64 << 20
 )
@@ -20,7 +21,7 @@ const (
 // Config has the users and settings of a server. The zero value stands for a backup without them.
 type Config struct {
 	Users    []string          // lines of an ACL file, without the word "user"
-	Settings map[string]string // those that differ from their defaults; nil: not known
+	Settings map[string]string // settings that differ from their defaults; nil: not known
 }
 
 // Equal reports whether two configs have the same users and settings.
@@ -115,7 +116,8 @@ func (c *StoredConfig) Intact(ctx context.Context, s objects.Store) bool {
 	return err == nil && bytes.Equal(data, c.stored)
 }
 
-// configs returns the names of an era's configs by their times. A lost one has a pattern as name.
+// configs maps the times of an era's configs to their names. The name of a lost config is a
+// pattern.
 func (h *History) configs(era int) map[int64]string {
 	names := map[int64]string{}
 	expect := func(l Line, ms int64) {

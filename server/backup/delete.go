@@ -14,7 +14,7 @@ import (
 func Delete(ctx context.Context, s objects.Store, singles []int, h *History, eras []int) error {
 	var names []string
 	for _, number := range singles {
-		names = append(names, manifestObject(number)) // first, so that a break leaves no damaged backup
+		names = append(names, manifestObject(number)) // first, so that an interruption leaves no damaged backup
 		for info, err := range s.List(ctx, fmt.Sprintf("%s%08d-", snapshotFolder, number)) {
 			if err != nil {
 				return err

@@ -6,8 +6,8 @@
 //	manifests/N.json          written last: backup N is complete
 //	history/, holds/          the continuous backup: see History and HoldBundles
 //
-// Each file gets its name when it is whole, and never changes. So a backup that is cut off spoils
-// no earlier one, and leaves its bundles to the next.
+// Each file gets its name when it is whole, and never changes. So an interrupted backup damages no
+// earlier one, and leaves its bundles to the next.
 //
 // A target is plain or encrypted from its first backup on: see WithRecipients and WithIdentities.
 //

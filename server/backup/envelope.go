@@ -18,8 +18,8 @@ import (
 //
 //	envelope, a record │ an age file │ length of all before u64 │ CRC-32C of all before the length u32
 //
-// The age file has the name of the object, and then its data. So no object can stand in for
-// another. The footer lets a writer, which has no identity, find cut and damaged objects.
+// The age file has the name of the object, and then its data. So no object can be swapped for
+// another. The footer lets a writer, which has no identity, find truncated and damaged objects.
 const (
 	envelopeMagic = "streamd-history "
 	footerBytes   = 12
@@ -30,8 +30,8 @@ const (
 // envelope is the readable front of an encrypted object.
 type envelope struct {
 	Key        string   `json:"key"`               // Recipients.ID
-	Recipients []string `json:"recipients"`        // hints
-	Bundles    []string `json:"bundles,omitempty"` // that a state needs
+	Recipients []string `json:"recipients"`        // prefixes of the public keys
+	Bundles    []string `json:"bundles,omitempty"` // the bundles that a state needs
 }
 
 func (e *envelope) bundleNames() (names []bundles.Name, err error) {
@@ -45,7 +45,7 @@ func (e *envelope) bundleNames() (names []bundles.Name, err error) {
 	return names, nil
 }
 
-// footer sums up the bytes that are written to it.
+// footer computes the length and the checksum of the bytes that are written to it.
 type footer struct {
 	length uint64
 	crc    uint32
@@ -94,7 +94,8 @@ func (r *Recipients) measure() error {
 	return r.encrypt((*counter)(&r.emptyBytes), "", nil, func(io.Writer) error { return nil })
 }
 
-// storedBytes returns the size of an object that has so much data and lists no bundles.
+// storedBytes returns the stored size of an object with the given amount of data and no list of
+// bundles.
 func (r *Recipients) storedBytes(name string, size int64) int64 {
 	if r == nil {
 		return size
@@ -103,7 +104,8 @@ func (r *Recipients) storedBytes(name string, size int64) int64 {
 	return r.emptyBytes + size + (size-1)/ageChunkBytes*ageTagBytes
 }
 
-// openEnvelope returns the envelope and the age file of an object, or nil and all of a plain one.
+// openEnvelope returns the envelope and the age file of an encrypted object. For a plain object it
+// returns nil and the whole object.
 func openEnvelope(from io.Reader) (*envelope, io.Reader, error) {
 	in := bufio.NewReaderSize(from, 16<<10)
 	if magic, err := in.Peek(len(envelopeMagic)); err != nil && err != io.EOF {
@@ -161,7 +163,7 @@ func (ids *Identities) decryptDamaged(name string, from io.Reader) (data []byte)
 	if body == nil {
 		return nil
 	}
-	file, _ := io.ReadAll(body) // the damage is known
+	file, _ := io.ReadAll(body) // the caller knows that it is damaged
 	if plain, size, err := age.DecryptReaderAt(bytes.NewReader(file), int64(len(file)), ids.keys...); err == nil {
 		data = make([]byte, size)
 		for at := int64(0); at < size; at += ageChunkBytes {

@@ -29,25 +29,26 @@ type History struct {
 // era has the shards of one era, by group. So a parent comes before its children.
 type era []*shardHistory
 
-// shardHistory has the objects of one line.
+// shardHistory has the objects of one Line: one shard in one era.
 type shardHistory struct {
 	Line
 	head      Head       // Serial is 0 if there is none
 	bases     []*Base    // by index
 	stretches []*stretch // by index, each beginning where the last one ends
 	splits    []*split   // by index
-	pastHead  []*stretch // those that end behind the head, by their ends
-	lastState mark       // of the newest base, even if it is incomplete
+	pastHead  []*stretch // stretches that end after the head, sorted by their ends
+	lastState mark       // mark of the newest base, even if that is incomplete
 
 	headFault *ObjectError // why it has no head
 }
 
-// stretch is a part of a log: an object of changes, a gap, or a hole where an object should be.
+// stretch is a range of a log: an object of changes, a recorded gap, or a hole where an object is
+// missing.
 type stretch struct {
 	name     string
 	from, to mark
 	bytes    int64
-	gap      bool // then the state at from.index holds until to.untilMS
+	gap      bool // the state at from.index then stays valid until to.untilMS
 	fault    *ObjectError
 }
 
@@ -61,7 +62,7 @@ func newStretch(info objects.Info, kind string, n []uint64) *stretch {
 // ReadHistory lists a history. Its owner may go on writing meanwhile.
 func ReadHistory(ctx context.Context, s objects.Store) (*History, error) {
 	h := &History{store: s, lines: map[Line]*shardHistory{}, owners: map[int]Owner{}}
-	if err := h.readHeads(ctx); err != nil { // first, so that the listing has all that they name
+	if err := h.readHeads(ctx); err != nil { // heads first, so that the listing has all that they name
 		return nil, err
 	}
 	listed := map[string]bool{}
@@ -175,8 +176,8 @@ func (m mark) compare(o mark) int {
 	return cmp.Or(cmp.Compare(m.index, o.index), cmp.Compare(m.untilMS, o.untilMS))
 }
 
-// chain follows the stretches backwards from the head. That leaves out those of a writer that
-// failed to put its head, and finds the holes.
+// chain follows the stretches backwards from the head, and finds the holes between them. This
+// leaves out the stretches of a writer that failed to store its head.
 func (h *History) chain(sh *shardHistory) {
 	all := sh.stretches
 	slices.SortFunc(all, func(a, b *stretch) int { return a.to.compare(b.to) })
@@ -198,14 +199,15 @@ func (h *History) chain(sh *shardHistory) {
 		if s == nil {
 			s = h.hole(sh, all, at)
 		}
-		if at = s.from; at.index < s.to.index { // of an idle time, the next stretch says all
+		if at = s.from; at.index < s.to.index { // skip an idle stretch: the next one implies it
 			sh.stretches = append(sh.stretches, s)
 		}
 	}
 	slices.Reverse(sh.stretches)
 }
 
-// hole returns the missing stretch that ends at a mark. Before the first base, it has expired.
+// hole returns the missing stretch that ends at a mark. A stretch that is missing before the first
+// base has merely expired.
 func (h *History) hole(sh *shardHistory, before []*stretch, to mark) *stretch {
 	s := &stretch{to: to}
 	if len(before) > 0 {
@@ -242,7 +244,7 @@ func (h *History) Bases() (list []*Base) {
 	return slices.DeleteFunc(list, func(b *Base) bool { return b.fault != nil })
 }
 
-// Exclude makes later plans and spans do without an object.
+// Exclude removes an object from later plans and spans.
 func (h *History) Exclude(fault *ObjectError) {
 	_ = h.note(fault) // it is an *ObjectError
 	kind, l, n := parseName(fault.Name)

@@ -15,16 +15,17 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Base is a state of a shard in a history. A restore begins with one, and replays the changes.
+// Base is a snapshot of a shard in a history. A restore begins with a base, and replays the changes
+// after it.
 type Base struct {
-	Name string `json:"-"` // of the object with the state
+	Name string `json:"-"` // name of the object with the state
 	Line
-	Origin            // as in the Owner, whose record may get lost
-	Cluster string    `json:"cluster"` // its id; "" for a single server
-	Index   uint64    `json:"index"`   // of the last change in the state
+	Origin            // repeats the Owner's origin, because that record may get lost
+	Cluster string    `json:"cluster"` // id of the cluster; "" for a single server
+	Index   uint64    `json:"index"`   // index of the last change in the state
 	AtMS    int64     `json:"at_ms"`   // all changes in the state are older
 	Slots   slots.Set `json:"slots"`
-	Bytes   int64     `json:"bytes"`  // of the state, before compression
+	Bytes   int64     `json:"bytes"`  // size of the state before compression
 	SHA256  string    `json:"sha256"` // "" if it is encrypted
 
 	store objects.Store
@@ -33,7 +34,7 @@ type Base struct {
 
 func (b *Base) recordName() string { return b.baseName(b.Index, b.AtMS, baseKind) }
 
-// Put stores the state, and then the record that makes it count. The caller has stored the bundles.
+// Put stores the state, and then the record that commits it. The caller has stored the bundles.
 func (b *Base) Put(ctx context.Context, s objects.Store, state io.Reader) error {
 	b.Name, b.store = b.baseName(b.Index, b.AtMS, stateKind), s
 	needs, state, err := PeekBundles(state)
@@ -46,12 +47,12 @@ func (b *Base) Put(ctx context.Context, s objects.Store, state io.Reader) error 
 	}
 	pack := func(to io.Writer) (err error) {
 		packed := s2.NewWriter(to, s2.WriterConcurrency(1), s2.WriterBlockSize(blockBytes))
-		b.Bytes, err = io.Copy(struct{ io.Writer }{packed}, state) // its ReadFrom accepts a cut input
+		b.Bytes, err = io.Copy(struct{ io.Writer }{packed}, state) // hides ReadFrom, which accepts a truncated input
 		return cmp.Or(err, packed.Close())
 	}
 	if err := objects.Write(ctx, s, b.Name, func(to io.Writer) error {
 		return keyed(s).recipients.encrypt(to, b.Name, needs, pack)
-	}); err != nil && !errors.Is(err, objects.ErrExists) { // an earlier attempt got that far
+	}); err != nil && !errors.Is(err, objects.ErrExists) { // it exists if an earlier attempt stored it
 		return err
 	}
 	if !Encrypts(s) {
@@ -102,7 +103,7 @@ func (b *Base) bundleList(ctx context.Context) (list bundleList, err error) {
 	return list, err
 }
 
-// read gives the object to use, whose errors count as damage unless the target has failed.
+// read passes the object to use. Errors of use count as damage, unless the target has failed.
 func (b *Base) read(ctx context.Context, use func(io.Reader) error) error {
 	r, err := openObject(ctx, b.store, b.Name)
 	if err != nil {

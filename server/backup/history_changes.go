@@ -34,7 +34,8 @@ type changesTrailer struct {
 	Last  journal.Position `json:"last"`
 	// LastMS is the time of one of the last frames, 0 if it is unknown.
 	LastMS int64 `json:"last_ms"`
-	// PackedMS is the clock when all changes were committed. No frame counts as later.
+	// PackedMS is a time at which all these changes were committed. No frame counts as later than
+	// this.
 	PackedMS int64  `json:"packed_ms"`
 	RawBytes int64  `json:"raw_bytes"`
 	Split    *split `json:"split,omitempty"` // the last change, if that is a split
@@ -44,7 +45,7 @@ type changesTrailer struct {
 type split struct {
 	Index uint64    `json:"index"`
 	AtMS  int64     `json:"at_ms"`
-	Child uint16    `json:"child"` // its group
+	Child uint16    `json:"child"` // group of the child
 	Keep  slots.Set `json:"keep"`
 	Give  slots.Set `json:"give"`
 }
@@ -63,13 +64,15 @@ type Packer struct {
 	raw, out []byte
 }
 
-// Begin begins with the changes behind a position. upTo is the highest index that may be added.
+// Begin starts an object with the changes after a position. upTo is the highest index that may be
+// added.
 func (p *Packer) Begin(after journal.Position, upTo uint64) {
 	p.trailer, p.upTo = changesTrailer{After: after, Last: after}, upTo
 	p.raw, p.out = p.raw[:0], p.out[:0]
 }
 
-// timedFrames is how many of the last changes are decoded for their time. Not all have ops.
+// timedFrames is how many of the last changes are decoded to find their time. Some changes have no
+// ops, and so no time.
 const timedFrames = 8
 
 // Add adds the next change, and reports whether there is room for more.
@@ -129,7 +132,7 @@ func frameMS(ops []byte, op *machine.Op) (ms int64) {
 		if ops, err = machine.DecodeOp(ops, op); err != nil {
 			break // the replay reports it
 		}
-		if op.Kind != machine.Check { // has the time of the ids, which may be ahead
+		if op.Kind != machine.Check { // a Check has the time of the ids, which may be ahead
 			ms = max(ms, op.ClockMS())
 		}
 	}
@@ -150,7 +153,7 @@ func ParseChanges(data []byte) (*Changes, error) {
 	return c, decodeRecord(data[blocks:end], &c.changesTrailer)
 }
 
-// Continues reports whether c has the changes behind a position, and comes from the same log.
+// Continues reports whether c has the changes after a position, and comes from the same log.
 func (c *Changes) Continues(from journal.Position) bool {
 	at := c.After
 	err := c.each(func(next journal.Position, _ []byte) bool {
@@ -195,7 +198,7 @@ type unpacker struct {
 	raw    []byte // the unread end of buf
 }
 
-// fill reports whether it could give raw so many bytes.
+// fill decompresses blocks until raw has the given number of bytes, and reports whether it could.
 func (u *unpacker) fill(size uint64) bool {
 	if uint64(len(u.raw)) >= size {
 		return true

@@ -13,10 +13,10 @@ type Era struct {
 	Shards []Reach // by group
 }
 
-// Reach says how far a target knows the log of a shard, whether or not it can be restored.
+// Reach says how much of a shard's log a target has, whether or not it can be restored.
 type Reach struct {
 	Group   uint16
-	UntilMS int64 // of the last upload; 0: there was none
+	UntilMS int64 // time of the last upload; 0: there was none
 	// ChangedMS is an upper bound for the time of the newest change that has left a trace.
 	ChangedMS int64
 	// FirstIndex is that of the oldest base, and LastIndex that of the newest change.
@@ -59,7 +59,7 @@ func (sh *shardHistory) reach() Reach {
 	if n := len(sh.stretches); n > 0 {
 		last := sh.stretches[n-1]
 		if r.LastIndex, r.ChangedMS = last.to.index, last.to.untilMS; last.gap {
-			r.ChangedMS = sh.head.UntilMS // a gap does not say when it ends
+			r.ChangedMS = sh.head.UntilMS // a gap does not record its end time
 			for _, b := range slices.Backward(sh.bases) {
 				if b.Index >= r.LastIndex {
 					r.ChangedMS = b.AtMS

@@ -31,8 +31,9 @@ func (h *History) Broken(number int) *ObjectError {
 	return fault
 }
 
-// Expire deletes the objects that no moment of the last keep needs, and then the bundles that no
-// backup needs. The newest moment of each lineage stays. The caller owns the era of this number.
+// Expire deletes the objects that no moment within the retention period `keep` needs, and then the
+// bundles that no backup needs. The newest moment of each lineage stays. The caller must own the
+// era with this number.
 func (h *History) Expire(ctx context.Context, number int, now time.Time, keep time.Duration) error {
 	e := h.newest(number)
 	if e == nil {
@@ -76,8 +77,9 @@ func (h *History) Outdated(ctx context.Context) bool {
 	})
 }
 
-// lastStates returns the eras that outlast backup-keep, each with its last whole moment or 0. Of
-// every lineage but the owner's, these are the last era with such a moment, and the later ones.
+// lastStates returns the eras that outlast backup-keep, each with its last restorable moment or 0.
+// For every lineage except the owner's, these are the last era with such a moment and all later
+// eras.
 func (h *History) lastStates(newest int) map[int]int64 {
 	lineages, last := h.Lineages(), map[int]int64{}
 	done := map[string]bool{lineages[newest]: true}
@@ -93,7 +95,7 @@ func (h *History) lastStates(newest int) map[int]int64 {
 	return last
 }
 
-// deleteBefore deletes what only the moments before ms need, and what writers have left behind.
+// deleteBefore deletes the objects that only moments before ms need, and the leftovers of writers.
 func (h *History) deleteBefore(ctx context.Context, newest int, ms int64) error {
 	first, kept, lastStates := map[Line]*Base{}, map[int]bool{}, h.lastStates(newest)
 	for _, e := range h.eras {
@@ -123,7 +125,8 @@ func (h *History) deleteBefore(ctx context.Context, newest int, ms int64) error 
 
 // deleteMatching deletes the objects whose parsed names match.
 func (h *History) deleteMatching(ctx context.Context, match func(kind string, l Line, numbers []uint64) bool) error {
-	// Records go first, and changes from the oldest on, so that a break leaves no hole.
+	// Records are deleted first, and changes from the oldest on, so that an interruption leaves no
+	// hole.
 	var owners, heads, records, rest []string
 	for _, info := range h.objects {
 		kind, l, n := parseName(info.Name)
@@ -144,7 +147,7 @@ func (h *History) deleteMatching(ctx context.Context, match func(kind string, l 
 	return deleteAll(ctx, h.store, slices.Concat(owners, heads, records, rest)...)
 }
 
-// replaces reports whether a restore from b needs nothing of an object of its line.
+// replaces reports whether b makes an object of its line unnecessary for a restore.
 func (b *Base) replaces(kind string, numbers []uint64) bool {
 	switch kind {
 	case baseKind, stateKind:
@@ -157,8 +160,8 @@ func (b *Base) replaces(kind string, numbers []uint64) bool {
 	return false
 }
 
-// sweepBundles deletes the bundles that no backup names. Those that were stored after the horizon
-// stay for the backup that was cut off.
+// sweepBundles deletes the bundles that no backup names. Bundles that were stored after the horizon
+// stay, because an interrupted backup may reuse them.
 func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error {
 	unused := map[string]bool{}
 	for info, err := range s.List(ctx, bundles.Folder+"/") {
@@ -170,7 +173,7 @@ func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error
 		}
 	}
 	users := bundleUsers{s, unused, map[string]bool{}}
-	if err := users.strike(ctx); err != nil || len(unused) == 0 {
+	if err := users.markUsed(ctx); err != nil || len(unused) == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepLimit)
@@ -183,7 +186,7 @@ func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error
 	if writes, err := otherSigns(ctx, s, own, writeSign, writeValid); writes || err != nil {
 		return err
 	}
-	if err := users.strike(ctx); err != nil { // the backups that were completed meanwhile
+	if err := users.markUsed(ctx); err != nil { // again, for the backups that were completed meanwhile
 		return err
 	}
 	return deleteAll(ctx, s, slices.Sorted(maps.Keys(unused))...)
@@ -193,12 +196,12 @@ func sweepBundles(ctx context.Context, s objects.Store, horizon time.Time) error
 type bundleUsers struct {
 	store  objects.Store
 	unused map[string]bool // objects that no backup has named so far
-	read   map[string]bool // states
+	read   map[string]bool // names of the states that were read
 }
 
-// strike takes the bundles of all backups out of unused. It reads the states themselves, so a
+// markUsed removes the bundles of all backups from u.unused. It reads the states themselves, so a
 // backup with a damaged manifest keeps its bundles too.
-func (u bundleUsers) strike(ctx context.Context) error {
+func (u bundleUsers) markUsed(ctx context.Context) error {
 	if len(u.unused) == 0 {
 		return nil
 	}
@@ -210,7 +213,7 @@ func (u bundleUsers) strike(ctx context.Context) error {
 		r := &Reader{Manifest{Shards: make([]Shard, 1)}, u.store}
 		_, other := fmt.Sscanf(info.Name, snapshotFolder+"%d-%d.snap", &r.Number, &r.Shards[0].Group)
 		if _, complete := slices.BinarySearch(numbers, r.Number); complete && other == nil {
-			err = u.strikeOne(ctx, info.Name, r.BundleObjects)
+			err = u.markUsedBy(ctx, info.Name, r.BundleObjects)
 		}
 		if err != nil {
 			return err
@@ -218,7 +221,7 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	}
 	for info, err := range u.store.List(ctx, historyFolder) {
 		if kind, _, _ := parseName(info.Name); err == nil && kind == stateKind {
-			err = u.strikeOne(ctx, info.Name, (&Base{Name: info.Name, store: u.store}).BundleObjects)
+			err = u.markUsedBy(ctx, info.Name, (&Base{Name: info.Name, store: u.store}).BundleObjects)
 		}
 		if err != nil {
 			return err
@@ -227,7 +230,7 @@ func (u bundleUsers) strike(ctx context.Context) error {
 	return nil
 }
 
-func (u bundleUsers) strikeOne(ctx context.Context, name string, list func(context.Context) ([]string, error)) error {
+func (u bundleUsers) markUsedBy(ctx context.Context, name string, list func(context.Context) ([]string, error)) error {
 	if u.read[name] {
 		return nil
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// A listing of the heads gets slower with age: a versioned bucket keeps a delete marker for each,
-// and without the permission to delete the heads themselves stay. So the functions here ask for
-// the next numbers by name, and list only if that fails.
+// Listing the heads gets slower over time. A versioned bucket keeps a delete marker for each old
+// head, and without the permission to delete, the heads themselves stay. So the functions here
+// probe the next serial numbers by name, and list only if that fails.
 
 const (
 	// maxProbes bounds the serials that FindHead tries before it lists.
@@ -71,7 +71,7 @@ type headSearch struct {
 	line  Line
 	found Head  // Serial 0: none
 	fault error // why found is damaged
-	err   error // of the store
+	err   error // error of the store
 }
 
 // try reports whether a head exists.
@@ -92,8 +92,8 @@ func (f *headSearch) try(ctx context.Context, serial uint64) bool {
 	return true
 }
 
-// probe tries the serials from one on, and reports whether the search is over. A writer puts a
-// head before it deletes the last one, so a search in ascending order cannot miss both.
+// probe tries the serials in ascending order from the given one, and reports whether the search is
+// over. A writer stores a head before it deletes the previous one, so the search cannot miss both.
 func (f *headSearch) probe(ctx context.Context, from, margin uint64) bool {
 	for serial := from; serial < from+maxProbes && f.err == nil; serial++ {
 		if f.found.Serial > 0 && serial > f.found.Serial+1+margin {
@@ -112,8 +112,8 @@ func (f *headSearch) result() (Head, error) {
 }
 
 // FindHead returns the newest head of a line. known is a serial that the line has had, or 0. An old
-// head that its writer failed to delete hides the newest one, unless at most margin serials lie
-// between the two. The results are those of ListHead.
+// head that its writer failed to delete can hide the newest one, but only if more than `margin`
+// serials lie between the two. The results are the same as those of ListHead.
 func FindHead(ctx context.Context, s objects.Store, l Line, known, margin uint64) (Head, error) {
 	if known > 0 {
 		f, from := headSearch{store: s, line: l}, known+1

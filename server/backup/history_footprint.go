@@ -10,14 +10,15 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Footprint measures the objects that the newest moment of a line needs: its base with the bundles,
-// and the changes and splits since. So a listing shows whether one of them was cut.
+// Footprint is the total size of the objects that the newest moment of a line needs: its base with
+// the bundles, and the later changes and splits. Comparing it with a listing shows whether one of
+// them was truncated.
 type Footprint struct {
 	Bytes     int64  `json:"bytes"`      // as stored; 0: not measured yet
-	FromIndex uint64 `json:"from_index"` // the names of the line's objects have no lower index
+	FromIndex uint64 `json:"from_index"` // the lowest index in the names of these objects
 }
 
-// add counts a new object. After one of an unknown size, the footprint is measured again.
+// add counts a new object. After an object of unknown size, the footprint has to be measured again.
 func (f *Footprint) add(storedBytes int64, known bool) {
 	if f.Bytes > 0 && known {
 		f.Bytes += storedBytes
@@ -29,15 +30,16 @@ func (f *Footprint) add(storedBytes int64, known bool) {
 // Measurable reports whether the newest moment of the line begins with a base of its own.
 func (h *Head) Measurable() bool { return h.Based && h.BaseMS > 0 && h.At.Index >= h.BaseIndex }
 
-// Inventory measures footprints. It lists the bundles at most once, so it serves only the heads
-// that were read before its first use.
+// Inventory measures footprints. It lists the bundles at most once, so it is valid only for the
+// heads that were read before its first use.
 type Inventory struct {
 	store   objects.Store
 	cache   *BundleCache
 	bundles map[string]int64 // sizes; nil: not listed yet
 }
 
-// BundleCache saves reading the bundles of the same bases at each check. Its zero value is ready.
+// BundleCache remembers which bundles each base needs, so that checks need not read them again. Its
+// zero value is ready.
 type BundleCache struct {
 	mu     sync.Mutex // guards shards
 	shards map[uint16]baseBundles

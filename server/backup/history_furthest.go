@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// FollowPastHeads makes the changes behind each head count. They exist if the writer was killed
-// before its next head, or if the heads are older than the rest of the target, as in a copy.
+// FollowPastHeads includes the changes after each head in the history. Such changes exist if the
+// writer was killed before its next head. They also exist if the heads are older than the rest of
+// the target, as in a copy of it.
 func (h *History) FollowPastHeads() {
 	for _, sh := range slices.Concat(h.eras...) {
 		at := mark{sh.head.At.Index, sh.head.UntilMS}
@@ -26,9 +27,9 @@ func (h *History) FollowPastHeads() {
 	}
 }
 
-// Furthest returns the way of each shard to its own newest state, at most to limitMS. It uses the
-// newest era that has any. Children come before their parents, and a parent that lags behind a
-// split still has the slots of its child. The tracks may lack slots.
+// Furthest returns, for each shard, the track to its newest state at or before limitMS. It uses the
+// newest era that has any track. Children come before their parents, and a parent that ends before
+// a split still has the slots of its child. The tracks may not cover all slots.
 func (h *History) Furthest(limitMS int64) (tracks []*Track) {
 	for _, e := range slices.Backward(h.eras) {
 		children := map[uint16]*Track{}
@@ -48,7 +49,7 @@ func (h *History) Furthest(limitMS int64) (tracks []*Track) {
 				continue
 			}
 			t.untilMS = min(limitMS, sh.wholeUntilMS(t.after))
-			if ok, _ := t.lay(); !ok {
+			if ok, _ := t.resolve(); !ok {
 				continue
 			}
 			if tracks = append(tracks, t); t.Base == nil {
@@ -63,7 +64,7 @@ func (h *History) Furthest(limitMS int64) (tracks []*Track) {
 	return tracks
 }
 
-// wholeUntilMS returns the moment up to which the changes behind an index have no gap or fault.
+// wholeUntilMS returns the moment up to which the changes after an index have no gap or fault.
 func (sh *shardHistory) wholeUntilMS(after uint64) int64 {
 	for _, s := range sh.stretches {
 		switch {
@@ -77,8 +78,8 @@ func (sh *shardHistory) wholeUntilMS(after uint64) int64 {
 	return sh.head.UntilMS
 }
 
-// UntilMS returns the moment before which the end of the track has all writes. If nothing but its
-// base is left, that is the time of the base.
+// UntilMS returns the moment before which all writes are in the state at the end of the track. If
+// only the base is left, that is the time of the base.
 func (t *Track) UntilMS() int64 {
 	if t.Base == nil {
 		return max(t.untilMS, t.bornMS)

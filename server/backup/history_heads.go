@@ -8,18 +8,20 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Owner says who writes an era. Only the owner of the newest era changes a history.
+// Owner identifies the server or cluster that writes an era. Only the owner of the newest era
+// changes a history.
 type Owner struct {
 	Era    int    `json:"era"`
-	ID     string `json:"id"`     // of the cluster, or of the single server's directory
-	Token  string `json:"token"`  // random: an emptied target uses the numbers of eras again
-	Shards int    `json:"shards"` // when the era began; splits make the others
+	ID     string `json:"id"`     // id of the cluster, or of the single server's directory
+	Token  string `json:"token"`  // random, because an emptied target reuses the numbers of eras
+	Shards int    `json:"shards"` // number of shards when the era began; splits add the others
 
 	Encrypted bool `json:"encrypted,omitempty"`
 	Origin
 }
 
-// version keeps the nodes of release 0.4.0 from adding plain data to an encrypted era.
+// version returns a version that keeps nodes of release 0.4.0 from adding plain data to an
+// encrypted era.
 func (o Owner) version() int {
 	if o.Encrypted {
 		return 2
@@ -35,9 +37,9 @@ func (o Owner) Claim(ctx context.Context, s objects.Store) error {
 	return s.Put(ctx, ownerName(o.Era), encodeRecord(&o))
 }
 
-// Restate stores the record of the era again, after the target has lost or damaged it.
+// Restate stores the owner record of the era again, after the target has lost or damaged it.
 func (o Owner) Restate(ctx context.Context, s objects.Store) error {
-	_ = s.Delete(ctx, ownerName(o.Era)) // a lost record needs no permission for this
+	_ = s.Delete(ctx, ownerName(o.Era)) // fails without the permission, which a lost record does not need
 	return o.Claim(ctx, s)
 }
 
@@ -47,14 +49,15 @@ type Head struct {
 	Line
 	Serial uint64           `json:"serial"`
 	At     journal.Position `json:"at"`
-	// UntilMS says that all writes which were answered before it are in the log up to At.
+	// UntilMS is a time such that all writes acknowledged before it are in the log up to At.
 	UntilMS int64 `json:"until_ms"`
-	// StretchMS is the time in the name of the last stretch. UntilMS goes on while nothing changes.
+	// StretchMS is the time in the name of the last stretch. UntilMS advances beyond it while the
+	// shard is idle.
 	StretchMS int64 `json:"stretch_ms"`
 
-	Based    bool  `json:"based"`     // a base or a split lies behind the last gap
+	Based    bool  `json:"based"`     // there is a base or a split after the last gap
 	WholeMS  int64 `json:"whole_ms"`  // the last UntilMS at which the line could be restored
-	RawBytes int64 `json:"raw_bytes"` // of the changes since the newest base
+	RawBytes int64 `json:"raw_bytes"` // uncompressed size of the changes since the newest base
 
 	GapIndex  uint64 `json:"gap_index"` // where the last gap ends
 	BaseIndex uint64 `json:"base_index"`
@@ -62,18 +65,18 @@ type Head struct {
 	BaseBytes int64  `json:"base_bytes"`
 
 	Key   string `json:"key,omitempty"`    // Recipients.ID of the writer
-	KeyMS int64  `json:"key_ms,omitempty"` // when it replaced another one
+	KeyMS int64  `json:"key_ms,omitempty"` // when that key replaced another one
 
-	ConfigMS int64 `json:"config_ms,omitempty"` // of the newest users and settings
+	ConfigMS int64 `json:"config_ms,omitempty"` // time of the newest users and settings
 
-	Writer  string `json:"writer"`  // stands for a data directory on a running machine
+	Writer  string `json:"writer"`  // identifies a data directory on a running machine
 	Stopped bool   `json:"stopped"` // the writer was about to stop
 
 	Footprint Footprint `json:"footprint,omitzero"`
 	Idle      []Idle    `json:"idle,omitempty"` // other lines of the era; never changed in place
 }
 
-// Idle says that a line has not changed since one of its heads. It saves writing a head for each
+// Idle records that a line has not changed since one of its heads. It saves writing a head for each
 // idle shard.
 type Idle struct {
 	Line
@@ -82,7 +85,8 @@ type Idle struct {
 	UntilMS int64            `json:"until_ms"`
 }
 
-// version keeps release 0.4.0 from taking the old heads of idle shards for the newest moment.
+// version returns a version that keeps release 0.4.0 from taking the old heads of idle shards for
+// the newest moment.
 func (h *Head) version() int {
 	if len(h.Idle) > 0 {
 		return 2
@@ -90,7 +94,7 @@ func (h *Head) version() int {
 	return 1
 }
 
-// Extend applies what another head says about h, and reports whether h reaches further now.
+// Extend advances h.UntilMS by an Idle record from another head, and reports whether it did.
 func (h *Head) Extend(i Idle) bool {
 	if i.Line != h.Line || i.At != h.At || i.UntilMS <= h.UntilMS {
 		return false
@@ -117,9 +121,9 @@ func (h *Head) putCounted(ctx context.Context, s objects.Store, name string, dat
 
 func (h *Head) mark() mark { return mark{h.At.Index, h.StretchMS} }
 
-// Append stores changes that continue h, and moves h behind them. Put makes them count.
+// Append stores changes that continue h, and advances h to their end. Put commits them.
 func (h *Head) Append(ctx context.Context, s objects.Store, c *Changes, untilMS int64) error {
-	if idle := (mark{h.At.Index, h.UntilMS}); idle != h.mark() { // its moments shall not depend on c
+	if idle := (mark{h.At.Index, h.UntilMS}); idle != h.mark() { // record the idle time, so that it can be restored without c
 		if err := putOnce(ctx, s, h.stretchName(h.mark(), idle, idleKind), nil); err != nil {
 			return err
 		}
@@ -160,10 +164,12 @@ func (h *Head) UseKey(key string, nowMS int64) {
 	h.Key = key
 }
 
-// NeedsOldKey reports whether the recipients have changed since the newest base.
+// NeedsOldKey reports whether a restore needs the previous key, because the recipients have changed
+// since the newest base.
 func (h *Head) NeedsOldKey() bool { return h.KeyMS > 0 && h.BaseMS <= h.KeyMS }
 
-// Rebase notes a new base, unless it is of no use to h. b may be nil.
+// Rebase records b as the newest base of h. It ignores b if b is nil, of another line, before the
+// last gap, or not newer than the current base.
 func (h *Head) Rebase(b *Base) {
 	if b != nil && b.Line == h.Line && b.Index >= h.GapIndex && (!h.Based || b.AtMS > h.BaseMS) {
 		h.Based, h.BaseIndex, h.BaseMS, h.BaseBytes, h.RawBytes = true, b.Index, b.AtMS, b.Bytes, 0
@@ -193,7 +199,7 @@ func (h *Head) DeletePrevious(ctx context.Context, s objects.Store) error {
 // Present is a listing of the owners and heads in a target.
 type Present struct {
 	Era     int             // the newest; 0: the target has no history
-	Serials map[Line]uint64 // of the newest heads
+	Serials map[Line]uint64 // serials of the newest heads
 }
 
 // ReadPresent lists the owners and heads.

@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// CheckHeadless returns an *ObjectError if a line without a head must have had one: a base is only
-// uploaded after the first head.
+// CheckHeadless returns an *ObjectError if a line without a head must have lost it. A base proves
+// that, because a base is uploaded only after the first head.
 func CheckHeadless(ctx context.Context, s objects.Store, l Line) error {
 	for info, err := range s.List(ctx, l.folder()) {
 		if err != nil {
@@ -37,7 +37,8 @@ func (l Line) missingHead() *ObjectError {
 	return &ObjectError{fmt.Sprintf("%s%d-%d-*.%s", nowFolder, l.Era, l.Group, headKind), fs.ErrNotExist}
 }
 
-// findLostHeads passes over the older eras without an owner, which expiry has begun to delete.
+// findLostHeads records a fault for each line that has a base but no head. It skips older eras
+// without an owner record, which expiry has begun to delete.
 func (h *History) findLostHeads(ctx context.Context, listed map[string]bool) error {
 	for _, sh := range slices.Concat(h.eras...) {
 		expired := !listed[ownerName(sh.Era)] && h.newest(sh.Era) == nil

@@ -29,7 +29,7 @@ type Line struct {
 	Group uint16 `json:"group"` // 0 for a single server
 }
 
-// mark says that all writes which were answered before untilMS are in the log up to index.
+// mark records that all writes acknowledged before untilMS are in the log up to index.
 type mark struct {
 	index   uint64
 	untilMS int64
@@ -71,13 +71,14 @@ func (l Line) splitName(index uint64) string {
 	return fmt.Sprintf("%s%012d.%s", l.folder(), index, splitKind)
 }
 
-// numbersInName tells how many numbers the name of each kind has, with those of its folders.
+// numbersInName has, for each kind of object, how many numbers its name and its folders contain.
 var numbersInName = map[string]int{
 	ownerKind: 1, headKind: 3, changesKind: 6, gapKind: 6, idleKind: 6,
 	baseKind: 4, stateKind: 4, splitKind: 3, configKind: 4,
 }
 
-// parseName returns the numbers behind those of the line. kind is "" for a name of no history.
+// parseName returns the kind and the line of an object, and the other numbers in its name. kind is
+// "" if the name is not part of a history.
 func parseName(name string) (kind string, line Line, numbers []uint64) {
 	name, kind, _ = strings.Cut(strings.TrimPrefix(strings.TrimPrefix(name, nowFolder), historyFolder), ".")
 	for digits := range strings.FieldsFuncSeq(name, func(r rune) bool { return r == '/' || r == '-' }) {

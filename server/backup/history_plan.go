@@ -12,11 +12,12 @@ import (
 	"github.com/streamd/streamd/internal/slots"
 )
 
-// Plan says how to restore a moment. The result has the frames whose time is below UntilMS.
+// Plan describes a point-in-time recovery. The restored state has the frames whose time is before
+// UntilMS.
 type Plan struct {
 	UntilMS int64
-	Cluster string   // its id; "" for a single server
-	Tracks  []*Track // those with a base, by group
+	Cluster string   // id of the cluster; "" for a single server
+	Tracks  []*Track // the tracks that have a base, by group
 }
 
 // Span is a time in which every moment can be restored, both ends included.
@@ -67,7 +68,8 @@ func (h *History) Plan(untilMS int64) (*Plan, error) {
 	return nil, gap
 }
 
-// plan begins with the children: one without a base needs its parent from before the split.
+// plan plans the restore of a moment from one era. It begins with the children, because a child
+// without a base needs its parent from before the split.
 func (h *History) plan(e era, ms int64) (*Plan, error) {
 	p, children, lacking, count := &Plan{UntilMS: ms}, map[uint16]*Track{}, slots.All(), 0
 	var fault *ObjectError
@@ -87,9 +89,9 @@ func (h *History) plan(e era, ms int64) (*Plan, error) {
 		} else if birth := e.birth(sh.Group); birth != nil && birth.AtMS < ms {
 			t.Slots, children[sh.Group] = birth.Give, t
 		} else {
-			continue // it did not exist yet, or its slots will be lacking
+			continue // the shard did not exist yet, or its slots will be missing
 		}
-		if ok, bad := t.lay(); !ok {
+		if ok, bad := t.resolve(); !ok {
 			fault, count = cmp.Or(bad, fault), -1
 			break
 		}
@@ -157,8 +159,8 @@ func (sh *shardHistory) baseFor(ms int64, before uint64) (_ *Base, fault *Object
 	return nil, fault
 }
 
-// lay finds the stretches and splits of a track, and reports whether they reach its end.
-func (t *Track) lay() (ok bool, fault *ObjectError) {
+// resolve finds the stretches and splits of a track, and reports whether they reach its end.
+func (t *Track) resolve() (ok bool, fault *ObjectError) {
 	t.needed = t.after
 	for _, s := range t.shard.splits {
 		if s.Index > t.after && s.Index <= t.lastIndex && s.AtMS < t.untilMS {
@@ -248,13 +250,13 @@ func (h *History) WholeBefore(ms int64) (whole int64, ok bool) {
 	return whole, ok
 }
 
-// Proof is a track that must end in the state of another base.
+// Proof is a track from one base to the next. Its replay must end in the state of that next base.
 type Proof struct {
 	Track *Track
 	Next  *Base
 }
 
-// Proofs returns a proof for each two bases that the changes connect.
+// Proofs returns a proof for each pair of bases that stored changes connect.
 func (h *History) Proofs() (list []Proof) {
 	bases := h.Bases()
 	for i := 1; i < len(bases); i++ {
@@ -263,7 +265,7 @@ func (h *History) Proofs() (list []Proof) {
 			Group: b.Group, Slots: b.Slots, Base: b,
 			history: h, shard: h.lines[b.Line], after: b.Index, untilMS: math.MaxInt64, lastIndex: next.Index,
 		}
-		if ok, _ := t.lay(); ok && b.Line == next.Line {
+		if ok, _ := t.resolve(); ok && b.Line == next.Line {
 			list = append(list, Proof{t, next})
 		}
 	}

@@ -46,11 +46,11 @@ type record interface {
 	Owner | Head | Base | split | changesTrailer | envelope | configRecord
 }
 
-// versioned is a record that release 0.4.0, which knows version 1, must refuse in some cases.
+// versioned is a record that sometimes needs a version above 1, so that release 0.4.0 refuses it.
 type versioned interface{ version() int }
 
 func encodeRecord[R record](r *R) []byte {
-	text, _ := json.Marshal(r) // records hold only numbers and strings
+	text, _ := json.Marshal(r) // cannot fail: records contain only numbers and strings
 	text = append(text, '\n')
 	version := 1
 	if v, ok := any(r).(versioned); ok {

@@ -14,10 +14,10 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Track is the way of one shard to a moment.
+// Track has the base and the changes that bring one shard to a moment.
 type Track struct {
 	Group uint16
-	Slots slots.Set // at the end
+	Slots slots.Set // slots of the shard at the end of the track
 	Base  *Base     // nil if it begins with a split of its parent
 
 	history   *History
@@ -25,7 +25,7 @@ type Track struct {
 	stretches []*stretch
 	children  map[uint16]*Track // the plan's tracks without a base
 	after     uint64            // index of the state that it begins with
-	needed    uint64            // the changes up to here count whatever their time: a split follows
+	needed    uint64            // a split follows, so changes up to here count whatever their time
 	lastIndex uint64
 	untilMS   int64
 	bornMS    int64 // the time of the split that it begins with; only Furthest sets it
@@ -35,9 +35,10 @@ type Track struct {
 type Visitor struct {
 	// Frame applies ops, which are valid during the call.
 	Frame func(ops []byte, index uint64) error
-	// Split divides the state. The keys of give go on with child, or are dropped if that is nil.
+	// Split divides the state. The keys in the slots `give` go to child, or are dropped if child is
+	// nil.
 	Split func(keep, give slots.Set, child *Track) error
-	// Read hears the size of each object that was replayed. It may be nil.
+	// Read is called with the size of each object that was replayed. It may be nil.
 	Read func(storedBytes int64)
 }
 

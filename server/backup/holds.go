@@ -11,7 +11,8 @@ import (
 )
 
 // A writer relies on bundles that no backup names yet, and expiry deletes such bundles. So each of
-// them first puts up a sign, and then looks for signs of the other kind. One will see the other.
+// the two first stores a marker object, called a sign, and then looks for signs of the other kind.
+// At least one of them sees the other.
 const (
 	holdFolder             = "holds/"
 	writeSign, sweepSign   = ".write", ".sweep"
@@ -24,7 +25,7 @@ const (
 func putSign(ctx context.Context, s objects.Store, kind string) (name string, err error) {
 	name = holdFolder + rand.Text() + kind
 	if err = putOnce(ctx, s, name, nil); err != nil {
-		dropSign(ctx, s, name) // it may have arrived
+		dropSign(ctx, s, name) // the write may have succeeded anyway
 	}
 	return name, err
 }
@@ -32,11 +33,11 @@ func putSign(ctx context.Context, s objects.Store, kind string) (name string, er
 func dropSign(ctx context.Context, s objects.Store, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWithin)
 	defer cancel()
-	_ = s.Delete(ctx, name) // or else it loses its force with time
+	_ = s.Delete(ctx, name) // otherwise the sign expires
 }
 
-// otherSigns reports whether a sign of a kind is at most so much older than the own one. It
-// compares only times of the store, and deletes the older signs.
+// otherSigns reports whether the store has a sign of the given kind that is at most `valid` older
+// than the sign `own`. It compares only timestamps of the store, and deletes the older signs.
 func otherSigns(ctx context.Context, s objects.Store, own, kind string, valid time.Duration) (found bool, err error) {
 	var others []objects.Info
 	var now time.Time

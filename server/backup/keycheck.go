@@ -16,8 +16,8 @@ func (r *Reader) CheckIdentity(ctx context.Context) error {
 	return checkIdentity(ctx, r.Store, snapshotObject(r.Number, r.Shards[0].Group))
 }
 
-// CheckIdentity returns an error if the store's identities do not fit the moment. After a change
-// of recipients a base follows, so the last changes stand for those before them.
+// CheckIdentity returns an error if the store's identities do not fit the moment. After a change of
+// recipients a base follows, so checking the last object of changes is enough.
 func (p *Plan) CheckIdentity(ctx context.Context) error {
 	var names []string
 	for _, t := range p.Tracks {
@@ -60,7 +60,8 @@ func RefusePlain(ctx context.Context, s objects.Store) error {
 	return fmt.Errorf("%s is not encrypted: leave out --identity", s)
 }
 
-// checkIdentity leaves missing and damaged objects to the restore, which may do without them.
+// checkIdentity returns an error if the store's identities cannot decrypt the named objects. It
+// ignores missing and damaged objects, because the restore may not need them.
 func checkIdentity(ctx context.Context, s objects.Store, names ...string) error {
 	for _, name := range names {
 		if err := keyed(s).probe(ctx, name); LacksIdentity(err) {

@@ -16,8 +16,8 @@ import (
 
 var errPlain = errors.New("it is not encrypted")
 
-// keyedStore carries keys to the functions of this package that write and read data. Its own
-// methods see the stored bytes.
+// keyedStore is a store with encryption keys, which the functions of this package use to write and
+// read data. Its own methods see the stored bytes.
 type keyedStore struct {
 	objects.Store
 	recipients *Recipients
@@ -50,7 +50,8 @@ func keyed(s objects.Store) *keyedStore {
 
 func (k *keyedStore) decrypts() bool { return len(k.identities.keys) > 0 }
 
-// decrypt returns the data of an object. An error is one of from, an *IdentityError, or damage.
+// decrypt returns the data of an object. An error is an error of the reader `from`, an
+// *IdentityError, or damage.
 func (k *keyedStore) decrypt(name string, from io.Reader) (io.Reader, error) {
 	e, body, err := openEnvelope(from)
 	given := func(hint string) bool { return slices.Contains(k.identities.hints, hint) }
@@ -87,8 +88,8 @@ func (k *keyedStore) noteOpened(key string) {
 	}
 }
 
-// bundleCopies returns the objects in which a reader looks for a bundle. A reader has always
-// decrypted a state before it needs the bundles, and these have the same recipients.
+// bundleCopies returns the objects in which a reader looks for a bundle. A reader always decrypts a
+// state before it needs its bundles, and the bundles have the same recipients as the state.
 func (k *keyedStore) bundleCopies(name bundles.Name) (copies []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

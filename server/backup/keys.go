@@ -73,7 +73,7 @@ func hint(publicKey string) string { return publicKey[:hintLength] + "..." }
 // Identities are the private keys with which a backup is read.
 type Identities struct {
 	keys  []age.Identity
-	hints []string // of their public keys
+	hints []string // prefixes of their public keys
 }
 
 // ReadIdentities reads files that age-keygen has written. Its errors quote no key.
@@ -108,10 +108,11 @@ func (ids *Identities) add(keys ...age.Identity) {
 	}
 }
 
-// IdentityError says that no given identity decrypts an object. That is no damage.
+// IdentityError says that none of the given identities decrypts an object. It does not count as
+// damage.
 type IdentityError struct {
 	path          string
-	needed, given []string // hints
+	needed, given []string // prefixes of public keys
 }
 
 func (e *IdentityError) Error() string {

@@ -29,8 +29,8 @@ type Manifest struct {
 	Version int       `json:"version"`
 	Number  int       `json:"number"`
 	Created time.Time `json:"created"`
-	Source  string    `json:"source"`  // for people: the address that was asked, or "salvage"
-	Cluster string    `json:"cluster"` // its id; "" for a single server
+	Source  string    `json:"source"`  // for display: the address of the server, or "salvage"
+	Cluster string    `json:"cluster"` // id of the cluster; "" for a single server
 	Shards  []Shard   `json:"shards"`
 	// HasConfig reports whether the backup has users and settings.
 	HasConfig bool `json:"config,omitempty"`
@@ -50,7 +50,7 @@ func (m Manifest) encode() ([]byte, error) {
 // Shard is the state of one shard in a backup. The state itself names its bundles.
 type Shard struct {
 	cluster.BackupShard
-	SHA256 string `json:"sha256"` // of the state, or of its whole object if that is encrypted
+	SHA256 string `json:"sha256"` // hash of the state, or of its object if that is encrypted
 }
 
 func manifestObject(number int) string {

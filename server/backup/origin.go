@@ -19,7 +19,7 @@ type Origin struct {
 
 // SaveOrigin records the origin of a data directory.
 func SaveOrigin(fsys aof.FS, dataDir string, o Origin) error {
-	text, _ := json.Marshal(o) // it holds only a number and a string
+	text, _ := json.Marshal(o) // cannot fail: it contains only a number and a string
 	return store.SaveOrigin(fsys, dataDir, text)
 }
 
@@ -35,7 +35,7 @@ func LoadOrigin(fsys aof.FS, dataDir string) (o Origin, err error) {
 // Author is the server or cluster that wrote an era or a single backup. Any field may be unknown.
 type Author struct {
 	Origin
-	Cluster string // its id; "" for a single server
+	Cluster string // id of the cluster; "" for a single server
 	Owner   string // the id in the era's Owner
 }
 

@@ -66,7 +66,8 @@ func (r *Reader) State(ctx context.Context, at int, to io.Writer) (names []bundl
 	return names, err
 }
 
-// readBack verifies a state as far as its writer can, which has no identity.
+// readBack verifies a stored state as far as that is possible without an identity, which the writer
+// lacks.
 func (r *Reader) readBack(ctx context.Context, at int, progress io.Writer) error {
 	if !Encrypts(r.Store) {
 		_, err := r.State(ctx, at, progress)
@@ -105,7 +106,8 @@ func (r *Reader) BundleObjects(ctx context.Context) (all []string, err error) {
 	return all, nil
 }
 
-// read gives the object of a state to use. An error of the store takes the place of use's.
+// read passes the object of a state to use. An error of the store takes precedence over that of
+// use.
 func (r *Reader) read(ctx context.Context, at int, use func(name string, stored io.Reader) error) error {
 	name := snapshotObject(r.Number, r.Shards[at].Group)
 	from, err := r.Store.Open(ctx, name, 0)

@@ -15,7 +15,8 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// Locate divides TARGET/manifests/N.json into the target and N. It returns any other path with 0.
+// Locate splits TARGET/manifests/N.json into the target and N. It returns any other path unchanged,
+// with 0.
 func Locate(path string) (target string, number int) {
 	if rest, query, ok := strings.Cut(path, "?"); ok && objects.IsURL(path) {
 		target, number = Locate(rest)
@@ -103,7 +104,7 @@ func Mark(ctx context.Context, store objects.Store) error {
 		if strings.HasPrefix(info.Name, ".") {
 			continue
 		}
-		if marked, err := markedForWriter(ctx, store); marked || err != nil { // by a quicker writer
+		if marked, err := markedForWriter(ctx, store); marked || err != nil { // another writer was quicker
 			return err
 		}
 		return fmt.Errorf("%s holds %s: a backup needs an empty directory or prefix, or one with "+
@@ -116,8 +117,8 @@ func Mark(ctx context.Context, store objects.Store) error {
 	return err
 }
 
-// IsCutCopy reports whether a path is, or lies in, a directory with snapshots of backups. A copy
-// that was cut off lacks the mark of a target, whose name sorts last.
+// IsCutCopy reports whether a path is, or lies in, a directory with snapshots of backups. An
+// interrupted copy lacks the mark of a target, whose name sorts last.
 func IsCutCopy(path string) bool {
 	dir, _ := Locate(path)
 	bases, _ := fs.Glob(os.DirFS(dir), historyFolder+"*/*/*."+baseKind)

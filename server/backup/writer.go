@@ -35,10 +35,10 @@ type Writer struct {
 	Store    objects.Store
 
 	bundleWriter
-	lock   io.Closer // of a directory
+	lock   io.Closer // lock of a target that is a directory
 	unused []string  // snapshots that no manifest names yet
 
-	release func() // ends the hold on the bundles
+	release func() // releases the target's hold on the bundles
 }
 
 // Create begins the next backup of a target, or the first of an empty store. It locks a directory.
@@ -62,7 +62,7 @@ func (w *Writer) prepare() (err error) {
 			return w.explain(err)
 		}
 	}
-	_ = w.Store.Tidy(w.ctx, w.Created.Add(-abandonedAfter)) // a backup needs no right to delete
+	_ = w.Store.Tidy(w.ctx, w.Created.Add(-abandonedAfter)) // a backup needs no permission to delete
 	if err := w.takeNumber(); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (w *Writer) explain(err error) error {
 	return err
 }
 
-// takeNumber finds a free number, and deletes the old snapshots that have no manifest.
+// takeNumber finds a free backup number, and deletes the old snapshots that have no manifest.
 func (w *Writer) takeNumber() error {
 	complete, err := Numbers(w.ctx, w.Store)
 	if err != nil {
@@ -98,7 +98,7 @@ func (w *Writer) takeNumber() error {
 		w.Number = max(w.Number, number+1)
 		_, needed := slices.BinarySearch(complete, number)
 		if !needed && w.Created.Sub(info.Modified) > abandonedAfter {
-			_ = w.Store.Delete(w.ctx, info.Name) // or else the next backup does
+			_ = w.Store.Delete(w.ctx, info.Name) // otherwise the next backup deletes it
 		}
 	}
 	return nil
@@ -152,7 +152,7 @@ func PeekBundles(state io.Reader) ([]bundles.Name, io.Reader, error) {
 	return names, io.MultiReader(&front, state), cmp.Or(tee.err, err)
 }
 
-// stickyReader remembers an error that a buffer above it may never pass on.
+// stickyReader remembers a read error, which a buffered reader on top of it may never return.
 type stickyReader struct {
 	from io.Reader
 	err  error
@@ -192,12 +192,12 @@ func (w *Writer) Commit(progress io.Writer) error {
 	return w.explain(w.Store.Put(w.ctx, manifestObject(w.Number), append(text, '\n')))
 }
 
-// Close unlocks the target. Without Commit, only the bundles stay.
+// Close unlocks the target. Without Commit, it deletes the snapshots and keeps only the bundles.
 func (w *Writer) Close() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), cleanUpWithin)
 	defer cancel()
 	for _, name := range slices.Backward(w.unused) {
-		_ = w.Store.Delete(ctx, name) // or else a later backup does
+		_ = w.Store.Delete(ctx, name) // otherwise a later backup deletes it
 	}
 	w.unused = nil
 	if w.release != nil {

@@ -17,7 +17,7 @@ import (
 
 const (
 	amazonEndpoint = "https://s3.amazonaws.com"
-	// pageNames is the most that S3 lists in one answer.
+	// pageNames is the maximum number of names that S3 lists in one response.
 	pageNames = 1000
 )
 
@@ -120,7 +120,7 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 	err := b.retry(ctx, func() error {
 		return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 	})
-	if err == nil || answer(err).Code == minio.NoSuchKey {
+	if err == nil || errorResponse(err).Code == minio.NoSuchKey {
 		return nil
 	}
 	return fmt.Errorf("delete %s: %w", Path(b, name), b.explain(err, "s3:DeleteObject"))
@@ -139,11 +139,11 @@ func (b *bucket) Tidy(ctx context.Context, before time.Time) error {
 			if err == nil && upload.Initiated.Before(before) {
 				err = b.abortIfIdle(ctx, upload, before)
 			}
-			if answer(err).Code == minio.NoSuchUpload {
+			if errorResponse(err).Code == minio.NoSuchUpload {
 				err = nil
 			}
 		}
-		if notImplemented(answer(err)) {
+		if notImplemented(errorResponse(err)) {
 			return nil
 		} else if err != nil {
 			return fmt.Errorf("remove abandoned uploads from %s: %w", b, b.explain(err,
@@ -156,7 +156,8 @@ func (b *bucket) Tidy(ctx context.Context, before time.Time) error {
 	return nil
 }
 
-// abortIfIdle judges by the newest part, since some servers do not tell when an upload began.
+// abortIfIdle aborts an upload whose newest part is old. It judges by that part, because some
+// servers do not report when an upload began.
 func (b *bucket) abortIfIdle(ctx context.Context, upload minio.ObjectMultipartInfo, before time.Time) error {
 	last := upload.Initiated
 	for from, more := 0, true; more; {

@@ -39,7 +39,7 @@ func (b *bucket) openVersion(ctx context.Context, name, version string, offset i
 }
 
 func (d *download) failure(err error) error {
-	if answer(err).Code == minio.NoSuchKey {
+	if errorResponse(err).Code == minio.NoSuchKey {
 		return missingError(Path(d.bucket, d.name))
 	}
 	permission := "s3:GetObject"
@@ -56,7 +56,7 @@ func (d *download) request() error {
 	}
 	body, info, header, err := d.bucket.client.GetObject(d.ctx, d.bucket.name, d.bucket.prefix+d.name, o)
 	switch {
-	case answer(err).StatusCode == http.StatusRequestedRangeNotSatisfiable:
+	case errorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable:
 		d.body = http.NoBody
 		return nil
 	case err != nil:

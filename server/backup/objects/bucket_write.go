@@ -19,18 +19,19 @@ import (
 )
 
 const (
-	// S3 takes 10,000 parts of at least 5 MiB. Cloudflare R2 wants them equal, so they grow only
-	// after equalParts.
+	// S3 takes 10,000 parts of at least 5 MiB. Cloudflare R2 requires parts of equal size, so they
+	// grow only after equalParts parts.
 	maxParts, equalParts = 10_000, 5_000
 	firstPartBytes       = 8 << 20
 
-	// writerHeader has a random word for each write. A repeated request finds its own word there if
-	// only the answer to the first one was lost.
+	// writerHeader carries a random token for each write. If only the response to a request was
+	// lost, the retry finds its own token in the object.
 	writerHeader = "X-Amz-Meta-Streamd-Writer"
 	abortWithin  = 3 * time.Second
 )
 
-// partBytes returns the size of the part with n parts before it. All parts hold 523 GiB.
+// partBytes returns the size of the part with n parts before it. All parts together can take 523
+// GiB.
 func partBytes(n int) int {
 	if n < equalParts {
 		return firstPartBytes
@@ -43,9 +44,9 @@ type upload struct {
 	ctx       context.Context
 	bucket    *bucket
 	name, key string
-	word      string // see writerHeader
+	word      string // token of this write; see writerHeader
 	waiting   []byte // the next part
-	id        string // of the multipart upload, while it is open
+	id        string // id of the multipart upload, while it is open
 	parts     []minio.CompletePart
 	err       error
 }
@@ -82,7 +83,7 @@ func (u *upload) failure(err error) error {
 		return nil
 	}
 	advice := ""
-	if o := u.bucket.options; answer(err).Code == minio.AccessDenied && o.SSE == "" {
+	if o := u.bucket.options; errorResponse(err).Code == minio.AccessDenied && o.SSE == "" {
 		advice = "; if the bucket demands server-side encryption, set " + o.Prefix + "sse"
 	}
 	err = u.bucket.explain(err, "s3:PutObject, s3:GetObject and s3:ListBucket")
@@ -137,7 +138,8 @@ func (u *upload) sendPart() error {
 	})
 }
 
-// send repeats a request whose body is u.waiting. A bucket with Object Lock demands the MD5 sum.
+// send sends a request whose body is u.waiting, with retries. A bucket with Object Lock demands the
+// MD5 sum.
 func (u *upload) send(request func(body io.Reader, size int64, md5Sum, shaSum string) error) error {
 	md5Sum, shaSum := md5.Sum(u.waiting), sha256.Sum256(u.waiting)
 	return u.bucket.retry(u.ctx, func() error {
@@ -184,12 +186,12 @@ func (u *upload) commit() error {
 		return err
 	}
 	err := u.publish(!u.bucket.unconditional.Load())
-	if notImplemented(answer(err)) {
+	if notImplemented(errorResponse(err)) {
 		if err = u.publish(false); err == nil {
 			u.bucket.unconditional.Store(true)
 		}
 	}
-	if a := answer(err); a.StatusCode == http.StatusPreconditionFailed || a.StatusCode == http.StatusConflict || err == errDiscarded {
+	if a := errorResponse(err); a.StatusCode == http.StatusPreconditionFailed || a.StatusCode == http.StatusConflict || err == errDiscarded {
 		if ours, failed := u.arrived(); ours || failed != nil {
 			err = failed
 		}
@@ -213,7 +215,7 @@ func (u *upload) arrived() (bool, error) {
 		return err
 	})
 	switch {
-	case answer(err).Code == minio.NoSuchKey:
+	case errorResponse(err).Code == minio.NoSuchKey:
 		return false, nil
 	case err == nil && word != u.word:
 		return false, ErrExists
@@ -231,7 +233,7 @@ func (u *upload) publish(ifAbsent bool) error {
 		o.UserMetadata, o.ServerSideEncryption = nil, nil // the first request had them
 		return b.retry(u.ctx, func() error {
 			_, err := b.client.CompleteMultipartUpload(u.ctx, b.name, u.key, u.id, u.parts, o)
-			if code := answer(err).Code; code == "ConditionalRequestConflict" || code == minio.NoSuchUpload {
+			if code := errorResponse(err).Code; code == "ConditionalRequestConflict" || code == minio.NoSuchUpload {
 				return errDiscarded // S3 does not let such an upload go on
 			}
 			return err
@@ -247,7 +249,7 @@ func (u *upload) Abort() {
 	if u.id != "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), abortWithin)
 		defer cancel()
-		_ = u.bucket.abort(ctx, u.key, u.id) // or else Tidy does
+		_ = u.bucket.abort(ctx, u.key, u.id) // otherwise Tidy aborts it
 	}
 	u.id, u.waiting, u.err = "", nil, errEnded
 }

@@ -26,7 +26,7 @@ type directory struct {
 	seen atomic.Bool // root has existed
 
 	shared sync.Once  // runs shareExisting
-	naming sync.Mutex // joins the test for a name and the rename, where there are no links
+	naming sync.Mutex // makes the check for a name and the rename atomic, where there are no links
 }
 
 // realFS is the part of aof.OS that aof.FS lacks.

@@ -12,7 +12,7 @@ import (
 const staleTries = 5
 
 // retryStale repeats a call after ESTALE, which NFS gives for a file that another machine has
-// deleted. The next lookup tells whether the file is gone. A lasting ESTALE means a broken mount,
+// deleted. The next lookup shows whether the file is gone. A lasting ESTALE means a broken mount,
 // and must not pass for a missing object.
 func retryStale(call func() error) (err error) {
 	for range staleTries {
@@ -31,8 +31,8 @@ func sameFile(a, b string) bool {
 	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
-// sharedFolder returns the status of a folder that its group may write, or else nil. A sticky
-// folder, such as the temporary one, keeps the files of its users apart.
+// sharedFolder returns the status of a folder that its group may write to, or else nil. A sticky
+// folder, such as /tmp, does not count, because it keeps the files of its users apart.
 func sharedFolder(path string) fs.FileInfo {
 	if info, err := os.Stat(path); err == nil && info.Mode()&(0o020|fs.ModeSticky) == 0o020 {
 		return info
@@ -41,8 +41,8 @@ func sharedFolder(path string) fs.FileInfo {
 }
 
 // share opens a file or folder to the group of a shared folder above it, so that nodes with
-// different uids can go on with each other's backup. It ignores failures: only the owner may make
-// the change, and some file systems have no modes.
+// different uids can continue each other's backup. It ignores failures: only the owner may make the
+// change, and some file systems have no modes.
 func (d *directory) share(path string) {
 	if _, ok := d.fs.(realFS); !ok {
 		return

@@ -14,7 +14,8 @@ import (
 
 const (
 	unfinishedSuffix = ".part" + tempSuffix
-	// syncEveryBytes bounds the wait of a log that shares its disk with the target.
+	// syncEveryBytes is how much is written between syncs. It bounds the wait of a log that shares
+	// its disk with the target.
 	syncEveryBytes = 16 << 20
 )
 
@@ -66,7 +67,7 @@ func (d *directory) makeRoot(path string) error {
 	return d.fs.MkdirAll(path)
 }
 
-// failure names the object in place of its temporary file.
+// failure returns an error that names the object instead of its temporary file.
 func (w *fileWriter) failure(err error) error {
 	if inner, ok := errors.AsType[*fs.PathError](err); ok && inner.Path == w.temp {
 		err = inner.Err
@@ -98,7 +99,7 @@ func (w *fileWriter) Commit() error {
 	if err == nil {
 		err = w.name()
 	}
-	_ = w.dir.remove(w.temp) // or else Tidy does
+	_ = w.dir.remove(w.temp) // otherwise Tidy removes it
 	// The writer of an existing file may have died before it synced the name.
 	if err == nil || errors.Is(err, ErrExists) {
 		err = cmp.Or(w.dir.fs.SyncDir(filepath.Dir(w.path)), err)
@@ -133,8 +134,8 @@ func (w *fileWriter) name() error {
 
 func (w *fileWriter) Abort() {
 	if w.file != nil {
-		_ = w.file.Close()       // it is given up
-		_ = w.dir.remove(w.temp) // or else Tidy does
+		_ = w.file.Close()       // the file is discarded
+		_ = w.dir.remove(w.temp) // otherwise Tidy removes it
 		w.file, w.err = nil, errEnded
 	}
 }

@@ -27,7 +27,7 @@ func (b *bucket) explain(err error, permissions string) error {
 	if err == ErrExists || err == context.Canceled || err == context.DeadlineExceeded {
 		return err
 	}
-	if a := answer(err); a.Code != "" || a.StatusCode != 0 {
+	if a := errorResponse(err); a.Code != "" || a.StatusCode != 0 {
 		return errors.New(b.explainAnswer(a, permissions))
 	}
 	if inner, ok := errors.AsType[*url.Error](err); ok {

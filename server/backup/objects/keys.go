@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// rereadAfter is how long keys without an end are used before their source is read again.
+	// rereadAfter is how long keys without an expiry time are used before their source is read
+	// again.
 	rereadAfter = 10 * time.Second
 	roleWithin  = 5 * time.Second
 )
@@ -41,7 +42,8 @@ func (s *keySource) RetrieveWithCredContext(*credentials.CredContext) (credentia
 	return s.Retrieve()
 }
 
-// Retrieve keeps accepted keys while their source fails: a file may be half written.
+// Retrieve returns the keys. While their source fails, it keeps the keys that the server has
+// accepted, because a file may be half written.
 func (s *keySource) Retrieve() (credentials.Value, error) {
 	keys, from, err := findKeys(s.options)
 	if err == nil && (keys.AccessKeyID == "" || keys.SecretAccessKey == "") {
@@ -111,7 +113,7 @@ func findKeys(o Options) (keys credentials.Value, from string, err error) {
 }
 
 func profileKeys(o Options) (keys credentials.Value, from string, err error) {
-	file := cmp.Or(o.CredentialsFile, usualFile("AWS_SHARED_CREDENTIALS_FILE", "credentials"), "~/.aws/credentials")
+	file := cmp.Or(o.CredentialsFile, awsFilePath("AWS_SHARED_CREDENTIALS_FILE", "credentials"), "~/.aws/credentials")
 	from = fmt.Sprintf("the profile [%s] of %s", profileName(), file)
 	p, err := readProfile(o.CredentialsFile)
 	keys.AccessKeyID, keys.SecretAccessKey = p["aws_access_key_id"], p["aws_secret_access_key"]

@@ -22,19 +22,21 @@ type profile map[string]string
 
 func profileName() string { return cmp.Or(os.Getenv("AWS_PROFILE"), "default") }
 
-// usualFile returns the path in a variable, or else that of a file in ~/.aws, or else "".
-func usualFile(variable, name string) string {
+// awsFilePath returns the path in an environment variable. Without it, it returns the path of the
+// named file in ~/.aws, or "" if there is no home directory.
+func awsFilePath(variable, name string) string {
 	if home, err := os.UserHomeDir(); err == nil {
 		return cmp.Or(os.Getenv(variable), filepath.Join(home, ".aws", name))
 	}
 	return os.Getenv(variable)
 }
 
-// readProfile reads one file, or with "" the usual two. A service may be barred from those.
+// readProfile reads one file, or the two files in ~/.aws if the path is "". A service may not be
+// allowed to read those two.
 func readProfile(file string) (profile, error) {
 	paths, p := []string{file}, profile{}
 	if file == "" {
-		paths = []string{usualFile("AWS_CONFIG_FILE", "config"), usualFile("AWS_SHARED_CREDENTIALS_FILE", "credentials")}
+		paths = []string{awsFilePath("AWS_CONFIG_FILE", "config"), awsFilePath("AWS_SHARED_CREDENTIALS_FILE", "credentials")}
 	}
 	for _, path := range paths {
 		text, err := textfile.Read(path, maxProfileBytes)

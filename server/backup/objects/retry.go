@@ -19,19 +19,19 @@ const (
 	firstTries = 4
 )
 
-// finalError is a failure that a repeated request would meet again. Its text holds no secret.
+// finalError is an error that a retry would get again. Its text contains no secret.
 type finalError string
 
 func (e finalError) Error() string { return string(e) }
 
-// answer returns the server's refusal in an error, or the zero value.
-func answer(err error) minio.ErrorResponse {
+// errorResponse returns the server's error response in err, or the zero value.
+func errorResponse(err error) minio.ErrorResponse {
 	a, _ := errors.AsType[minio.ErrorResponse](err)
 	return a
 }
 
-// retry repeats one request with growing pauses, which is also the answer to throttling. The
-// library's own retries cover neither broken downloads, nor conflicts, nor replaced credentials.
+// retry repeats one request with backoff, which also handles throttling. The library's own retries
+// cover neither broken downloads, nor conflicts, nor replaced credentials.
 func (b *bucket) retry(ctx context.Context, request func() error) error {
 	var giveUp time.Time
 	for tries, pause, renewed := 1, firstPause, false; ; tries, pause = tries+1, min(2*pause, longestPause) {
@@ -42,7 +42,7 @@ func (b *bucket) retry(ctx context.Context, request func() error) error {
 		if tries == 1 {
 			giveUp = time.Now().Add(b.retryFor)
 		}
-		switch a := answer(err); {
+		switch a := errorResponse(err); {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case !renewed && (refusesKeys(a) || refusesRegion(a)):
@@ -50,7 +50,7 @@ func (b *bucket) retry(ctx context.Context, request func() error) error {
 			renewed = true
 			b.keys.forget()
 			continue
-		case !mayPass(err), !time.Now().Before(giveUp), tries >= firstTries && !b.transport.answered.Load():
+		case !retryable(err), !time.Now().Before(giveUp), tries >= firstTries && !b.transport.answered.Load():
 			return err
 		}
 		select {
@@ -90,9 +90,9 @@ func refusesRegion(a minio.ErrorResponse) bool {
 		a.Code == "PermanentRedirect" || a.Code == "IllegalLocationConstraintException"
 }
 
-// mayPass reports whether the same request may succeed later.
-func mayPass(err error) bool {
-	a := answer(err)
+// retryable reports whether the same request may succeed later.
+func retryable(err error) bool {
+	a := errorResponse(err)
 	switch a.Code {
 	case "RequestTimeout", "SlowDown", "InternalError", // also within an answer 200
 		"ConditionalRequestConflict", "OperationAborted", // another write to the name is under way

@@ -23,11 +23,11 @@ type Store interface {
 	// Open reads an object from an offset. The error wraps fs.ErrNotExist only if the store has
 	// answered that there is no such object.
 	Open(ctx context.Context, name string, offset int64) (io.ReadCloser, error)
-	// List yields the objects whose names begin with prefix, at any depth. The objects of one folder
-	// come sorted by name. An error ends the list.
+	// List yields the objects whose names begin with prefix, at any depth. The objects of one
+	// folder come sorted by name. An error ends the list.
 	List(ctx context.Context, prefix string) iter.Seq2[Info, error]
-	// ListAfter is List for the names that sort after a text. That may not be the name of a folder,
-	// which SeaweedFS would skip.
+	// ListAfter is List for the names that sort after a text. The text must not be the name of a
+	// folder, because SeaweedFS would skip that folder.
 	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Info, error]
 	// Delete removes an object if it exists.
 	Delete(ctx context.Context, name string) error
@@ -55,7 +55,7 @@ type Info struct {
 	Modified time.Time // by the clock of the store; zero if it has none
 }
 
-// Path returns the name of an object for people.
+// Path returns the name of an object for display.
 func Path(s Store, name string) string { return strings.TrimSuffix(s.String(), "/") + "/" + name }
 
 // missingError is the path of an object that does not exist.
@@ -64,7 +64,8 @@ type missingError string
 func (e missingError) Error() string { return string(e) + " is missing" }
 func (missingError) Unwrap() error   { return fs.ErrNotExist }
 
-// Stat describes one object. It lists, since S3 gives no reason when it refuses a HEAD request.
+// Stat describes one object. It uses a listing, because S3 gives no reason when it refuses a HEAD
+// request.
 func Stat(ctx context.Context, s Store, name string) (Info, error) {
 	for info, err := range s.List(ctx, name) {
 		if err != nil || info.Name == name {
@@ -105,7 +106,8 @@ const tempSuffix = ".tmp"
 
 var errEnded = errors.New("the object was committed or aborted")
 
-// checkName keeps a name that was read from a target within that target.
+// checkName returns an error for a name that could lead out of the target. Names that were read
+// from a target are not trusted.
 func checkName(name string) error {
 	if !fs.ValidPath(name) || name == "." || strings.HasSuffix(name, tempSuffix) {
 		return fmt.Errorf("%q is not the name of an object", name)

@@ -20,8 +20,8 @@ type Options struct {
 	MachineRole     bool   // ask the machine, container or pod for credentials
 	SSE             string // server-side encryption: AES256, aws:kms, or the ARN of a KMS key
 	HostStyle       bool   // the bucket is part of the host's name, not of the path
-	// Prefix stands before the names of these options in the advice of errors. The default is
-	// "backup-", for the server's settings.
+	// Prefix is put before the names of these options in error messages. The default is "backup-",
+	// for the server's settings.
 	Prefix string
 }
 
@@ -49,7 +49,7 @@ func IsURL(target string) bool {
 	return strings.Contains(target, "://") || strings.HasPrefix(strings.ToLower(target), "s3:")
 }
 
-// CheckTarget checks the form of a target. The error omits the text, which may hold a secret.
+// CheckTarget checks the form of a target. The error omits the text, which may contain a secret.
 func CheckTarget(target string) (err error) {
 	switch {
 	case target == "" || target == "-":

@@ -92,8 +92,8 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	return r, nil
 }
 
-// watchedConn moves both deadlines with each call, because net/http waits for the answer while it
-// still sends the request.
+// watchedConn extends both deadlines at each read and write, because net/http waits for the
+// response while it still sends the request.
 type watchedConn struct {
 	net.Conn
 	silence time.Duration

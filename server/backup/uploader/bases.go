@@ -13,19 +13,21 @@ import (
 
 const (
 	baseEvery = 24 * time.Hour
-	// A busy shard gets a base sooner, so that a restore replays for minutes and not for hours: after
-	// replayBytes of changes, or replayShare times its state if that is more.
+	// A busy shard gets a new base sooner, so that a restore replays for minutes and not for hours.
+	// It gets one after replayBytes of changes, or after replayShare times the size of its state if
+	// that is more.
 	replayBytes = 4 << 30
 	replayShare = 4
-	// baseTries is how often one snapshot is sent before it is let go.
+	// baseTries is how often the upload of one snapshot is tried before the snapshot is released.
 	baseTries = 5
 )
 
-// task is slow work beside the rounds. Its goroutine owns the fields until it closes done.
+// task is slow work that runs beside the upload rounds. Its goroutine owns the fields until it
+// closes done.
 type task struct {
 	done      chan struct{} // nil: it has never run
 	notBefore time.Time
-	failures  int // in a row
+	failures  int // consecutive failures
 }
 
 func (t *task) ready() bool {
@@ -39,8 +41,8 @@ func (t *task) ready() bool {
 	return !time.Now().Before(t.notBefore)
 }
 
-// start runs a task. It is ready again after rest, or after a pause that grows with its failures,
-// up to rest.
+// start runs a task. After a success, the task may run again once the time `rest` has passed. After
+// a failure it backs off exponentially, up to rest.
 func (u *Uploader) start(t *task, rest time.Duration, work func() error) {
 	done := make(chan struct{})
 	t.done = done
@@ -103,7 +105,7 @@ func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line back
 		return err
 	}
 	defer s.Close()
-	pause(ctx, time.Millisecond) // so that AtMS is behind all its frames
+	pause(ctx, time.Millisecond) // so that AtMS is later than all frames of the base
 	base := &backup.Base{Line: line, Cluster: u.Host.Cluster(), Index: s.Index, AtMS: u.nowMS(), Slots: s.Slots}
 	if base.Origin, err = u.Origin.Get(base.Cluster); err != nil {
 		return err

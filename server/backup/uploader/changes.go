@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxSetBackMS is how far the clock may be behind a head. Beyond that a new era begins,
-	// because the times of a line never go back.
+	// maxSetBackMS is how far the clock may be behind the time of a head. Beyond that a new era
+	// begins, because the times of a line never go back.
 	maxSetBackMS = 60_000
 	// leaderWithin bounds the wait for a majority.
 	leaderWithin = time.Second
@@ -25,7 +25,8 @@ var errLater = errors.New("the upload is tried again")
 
 func passing(err error) bool { return errors.Is(err, errLater) }
 
-// serve uploads one shard, whose head has just been read. The new head speaks for the idle shards.
+// serve uploads one shard, whose head has just been read. The new head also carries the records of
+// the idle shards.
 func (u *Uploader) serve(ctx context.Context, log Log, p pass, idle []backup.Idle) error {
 	sh, head, base := u.shard(log.Group())
 	if !sh.writing && (!p.copies || head.Serial == 0 || head.UntilMS >= p.stopMS) {
@@ -67,7 +68,7 @@ func (up *upload) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if done && !up.stops && unmeasured(up.head) { // after an error, the next check tells why
+		if done && !up.stops && unmeasured(up.head) { // if this fails, the next check reports why
 			up.head.Footprint, _ = backup.NewInventory(up.Target, &up.bundleCache).Measure(ctx, up.head)
 		}
 		if done && up.head.Group <= 1 && up.log.Leads() {
@@ -89,10 +90,11 @@ func (up *upload) run(ctx context.Context) error {
 	return nil
 }
 
-// advance stores at most one stretch, and reports whether the head has reached the present.
+// advance stores at most one stretch, and reports whether the head has caught up with the log.
 func (up *upload) advance(ctx context.Context) (done bool, err error) {
 	head := &up.head
-	// A shard that a split has made in this era goes on from its parent. Others need a base.
+	// A shard that a split has created in this era continues from its parent. The other shards need
+	// a base.
 	begins := head.Serial == 0 && int(head.Group) <= up.owner.Shards
 	if head.Serial == 0 {
 		head.Based = !begins
@@ -133,7 +135,7 @@ func (u *Uploader) answered(ctx context.Context, log Log) (journal.Position, err
 	return end, err
 }
 
-// fromLog is advance for a log that has changes behind the head.
+// fromLog is advance for a log that has changes after the head.
 func (up *upload) fromLog(ctx context.Context, end journal.Position, untilMS int64) (done bool, err error) {
 	head := &up.head
 	err = up.pack(up.log, head.At, end.Index, func(c *backup.Changes) error {
@@ -154,7 +156,7 @@ func (up *upload) fromLog(ctx context.Context, end journal.Position, untilMS int
 	return true, up.skip(ctx, end, err)
 }
 
-// pack gives use one object of the changes behind a position.
+// pack packs the changes after a position into one object, and passes it to use.
 func (u *Uploader) pack(log Log, after journal.Position, upTo uint64, use func(*backup.Changes) error) error {
 	p := cmp.Or(u.packer.Swap(nil), new(backup.Packer))
 	defer u.packer.Store(p)
@@ -164,17 +166,17 @@ func (u *Uploader) pack(log Log, after journal.Position, upTo uint64, use func(*
 	}
 	c := p.End(u.nowMS())
 	if c.Last == after {
-		return errLater // the log begins behind upTo, but lacks no change
+		return errLater // the log begins after upTo, but no change is missing
 	}
 	return use(c)
 }
 
-// skip leaves a gap up to end.
+// skip records a gap up to end.
 func (up *upload) skip(ctx context.Context, end journal.Position, cause error) error {
 	if !up.log.Leads() {
 		return errLater
 	}
-	if err := up.awaitRival(); err != nil { // nothing shows that the head is of this log
+	if err := up.awaitRival(); err != nil { // nothing proves that the head belongs to this log
 		return err
 	}
 	if err := up.head.Skip(ctx, up.Target, end); err != nil {
@@ -186,12 +188,12 @@ func (up *upload) skip(ctx context.Context, end journal.Position, cause error) e
 	return nil
 }
 
-// diverged returns the error for a head that is not of this log. No cluster takes back what it has
-// committed, so there it comes from a copy of the cluster.
+// diverged returns the error for a head that does not belong to this log. A cluster never rolls
+// back committed entries, so in a cluster such a head must come from a clone of the cluster.
 func (up *upload) diverged() error {
 	switch {
 	case !up.log.Leads():
-		return errLater // only a leader surely has all that is committed
+		return errLater // only the leader is sure to have all committed entries
 	case up.Host.Cluster() != "":
 		return errRival
 	}

@@ -16,9 +16,9 @@ type configUpload struct {
 	checked time.Time
 }
 
-// update stores the config, unless the head names an equal one of this process. Another writer's
-// cannot be compared without an identity. An empty config follows the last one when backup-users is
-// switched off, so that no restore brings back outdated users.
+// update stores the config, unless the head names an equal one that this process has stored. The
+// config of another writer cannot be compared without an identity. When backup-users is switched
+// off, update stores an empty config, so that no restore brings back outdated users.
 func (c *configUpload) update(ctx context.Context, o *Options, head *backup.Head) (err error) {
 	var now backup.Config
 	if o.Config != nil {

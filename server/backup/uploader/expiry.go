@@ -6,7 +6,7 @@ import (
 	"github.com/streamd/streamd/server/backup"
 )
 
-// expiriesInKeep is how often in backup-keep the old objects are deleted.
+// expiriesInKeep is how many times per backup-keep period the old objects are deleted.
 const expiriesInKeep = 28
 
 // startExpiry deletes old objects, if it is time and this node leads the first shard.
@@ -17,7 +17,8 @@ func (u *Uploader) startExpiry(logs []Log) {
 	owner := u.owner
 	_, head, _ := u.shard(logs[0].Group())
 	u.start(&u.expiring, max(u.Keep/expiriesInKeep, u.Interval), func() error {
-		// A target that refuses deletions grows for ever, and listing it would be in vain.
+		// Try one deletion first. A target that refuses deletions grows for ever, and listing it
+		// would be wasted work.
 		err := head.DeletePrevious(u.ctx, u.Target)
 		if err == nil {
 			err = u.expire(u.ctx, owner)
@@ -30,14 +31,15 @@ func (u *Uploader) startExpiry(logs []Log) {
 	})
 }
 
-// expire deletes nothing if the target has lost an object that the newest moment needs.
+// expire deletes old objects. It deletes nothing if the target has lost an object that the newest
+// moment needs.
 func (u *Uploader) expire(ctx context.Context, owner backup.Owner) error {
 	h, err := backup.ReadHistory(ctx, u.Target)
 	if err != nil {
 		return err
 	}
 	if fault := h.Broken(owner.Era); fault != nil {
-		return u.inTurn(ctx, func() error { return u.makeUpFor(ctx, owner, lossError{fault}) })
+		return u.inTurn(ctx, func() error { return u.recoverFromLoss(ctx, owner, lossError{fault}) })
 	}
 	return h.Expire(ctx, owner.Era, u.Clock(), u.Keep)
 }

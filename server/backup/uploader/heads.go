@@ -12,13 +12,15 @@ import (
 const (
 	// idleLevel is the feature level from which all nodes read backup.Head.Idle.
 	idleLevel = 5
-	// A node that begins to write a line looks so many serials beyond the head that it finds.
+	// newWriterMargin is how many serials a node probes beyond the head that it finds, when it
+	// begins to write a line.
 	newWriterMargin = 8
-	// A head that is so many intervals old may be one that its writer failed to delete.
+	// staleIntervals is the age, in intervals, from which a head may be one that its writer failed
+	// to delete.
 	staleIntervals = 6
 )
 
-// readHead brings the known head of a shard up to date. writes tells whether an upload follows.
+// readHead brings the known head of a shard up to date. writes is true if an upload follows.
 func (u *Uploader) readHead(ctx context.Context, log Log, writes bool) error {
 	sh, known, _ := u.shard(log.Group())
 	line, begins := backup.Line{Era: u.owner.Era, Group: log.Group()}, writes && !sh.writing
@@ -34,7 +36,7 @@ func (u *Uploader) readHead(ctx context.Context, log Log, writes bool) error {
 		head, err = backup.ListHead(ctx, u.Target, line, head.Serial)
 	}
 	if err == nil && head.Serial == 0 && log.Leads() {
-		err = backup.CheckHeadless(ctx, u.Target, line) // a new first head would cut off all moments
+		err = backup.CheckHeadless(ctx, u.Target, line) // a new first head would make all earlier moments unreachable
 	}
 	switch {
 	case errors.As(err, new(*backup.ObjectError)) && log.Leads():
@@ -56,7 +58,8 @@ func (u *Uploader) setHead(sh *shard, head backup.Head) {
 	u.spool.drop(func(f spooled) bool { return f.group == head.Group && f.last <= head.At.Index })
 }
 
-// extendHeads applies what the known heads say about idle shards, and marks those as covered.
+// extendHeads applies the Idle records of the known heads to the idle shards, and marks those
+// shards as covered.
 func (u *Uploader) extendHeads() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -100,8 +103,8 @@ func (u *Uploader) proveIdle(ctx context.Context, log Log) (backup.Idle, bool) {
 	return backup.Idle{Line: head.Line, Serial: head.Serial, At: head.At, UntilMS: nowMS}, err == nil && end == head.At
 }
 
-// mergeIdle returns the list for the next head. An old entry stays until its shard has a newer
-// head, because nothing else may say how far that shard reaches.
+// mergeIdle returns the Idle records for the next head. An old record stays until its shard has a
+// newer head, because it may be the only record of how far that shard reaches.
 func (u *Uploader) mergeIdle(old, proven []backup.Idle) []backup.Idle {
 	return append(slices.DeleteFunc(slices.Clone(old), func(i backup.Idle) bool {
 		_, head, _ := u.shard(i.Group)

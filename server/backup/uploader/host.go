@@ -17,7 +17,7 @@ type Host interface {
 	Alone() bool
 	// Level returns the feature level of the cluster. A single server is not asked.
 	Level() int
-	// Logs returns the logs of all shards in their order, whether this node has a copy or not.
+	// Logs returns the logs of all shards in their order, whether this node has a replica or not.
 	Logs() []Log
 	// FreeBytes returns the free disk space beyond stream-disk-reserve.
 	FreeBytes() int64
@@ -31,16 +31,18 @@ type Log interface {
 	Leads() bool
 	// Last returns the highest index in the log, committed or not.
 	Last() uint64
-	// Committed returns an index up to which no crash takes a change back, 0 without a copy.
+	// Committed returns an index up to which no crash can roll a change back. It returns 0 if this
+	// node has no replica.
 	Committed() (uint64, error)
-	// Answered returns a committed position behind all writes that were answered before the call.
+	// Answered returns a committed position after all writes that were acknowledged before the
+	// call.
 	Answered(ctx context.Context) (journal.Position, error)
 	// Start returns the position of the newest snapshot.
 	Start() (journal.Position, error)
-	// Read visits the changes behind a position up to a committed index, until visit returns false.
+	// Read visits the changes after a position up to a committed index, until visit returns false.
 	// Its error may wrap journal.ErrGone or journal.ErrDiverged.
 	Read(after journal.Position, upTo uint64, visit func(journal.Change) bool) error
-	// Snapshot writes a snapshot with all that was answered before the call.
+	// Snapshot writes a snapshot with all writes that were acknowledged before the call.
 	Snapshot(ctx context.Context) (Snapshot, error)
 }
 
@@ -49,6 +51,6 @@ type Snapshot struct {
 	Index   uint64
 	Slots   slots.Set
 	Bundles []bundles.Name
-	State   func() (io.Reader, error) // from its beginning
+	State   func() (io.Reader, error) // returns a reader at the beginning of the state
 	Close   func()
 }

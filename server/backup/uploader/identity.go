@@ -23,16 +23,16 @@ const (
 
 	noteName, noteMagic = "identity", "STREAMDU"
 	maxNoteBytes        = 1 << 16
-	// maxWriters is how many boots a server may go through without reaching its target.
+	// maxWriters is how many times the machine may boot before its server reaches the target again.
 	maxWriters = 64
 )
 
-// note is what a data directory remembers of its backup.
+// note is the file in which a data directory records the state of its backup.
 type note struct {
 	ID       string   `json:"id"` // names a single server as an owner
 	Place    location `json:"place"`
-	Writers  []string `json:"writers"`  // that this directory has been, see identity.writer
-	Target   string   `json:"target"`   // the last one in which it had a history
+	Writers  []string `json:"writers"`  // writer ids that this directory has had; see identity.writer
+	Target   string   `json:"target"`   // the last target in which it had a history
 	Era      int      `json:"era"`      // the last one that it wrote there
 	Yielded  string   `json:"yielded"`  // token of an era that a copy has continued
 	Unlogged bool     `json:"unlogged"` // the state may have changed without a frame in the log
@@ -44,20 +44,21 @@ type location struct {
 	Path  string `json:"path"` // with the name of the host
 }
 
-// identity is the note, and what holds for this process.
+// identity is the note, together with the location and the writer id of this process.
 type identity struct {
 	note
 	location location
-	// writer stands for this directory until the machine boots again. Even a clone of the whole
-	// machine has another one. It is "" until load has succeeded.
+	// writer identifies this directory until the machine boots again. Even a clone of the whole
+	// machine has another value. It is "" until load has succeeded.
 	writer string
 
 	fs  aof.FS
 	dir string
 }
 
-// copied reports whether the note was written elsewhere. Either sign alone can change: a container
-// gets another host name, and some file systems number their inodes anew at each mount.
+// copied reports whether the note was written in another location. Both the path and the inode must
+// differ, because either can change alone: a container gets another host name, and some file
+// systems renumber their inodes at each mount.
 func (id *identity) copied() bool {
 	return id.Place.Inode != id.location.Inode && id.Place.Path != id.location.Path
 }
@@ -75,7 +76,7 @@ func (id *identity) load(fsys aof.FS, dir string) error {
 		return err
 	}
 	var stat syscall.Stat_t
-	_ = syscall.Stat(dir, &stat) // each of these signs may be lacking
+	_ = syscall.Stat(dir, &stat) // each of these values may be unavailable
 	host, _ := os.Hostname()
 	path, _ := filepath.Abs(dir)
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
@@ -111,7 +112,7 @@ func (id *identity) read() error {
 // change edits the note durably, or not at all.
 func (id *identity) change(edit func(*note)) error {
 	next := id.note
-	before, _ := json.Marshal(next) // it holds only numbers and strings
+	before, _ := json.Marshal(next) // cannot fail: it contains only numbers and strings
 	edit(&next)
 	if text, _ := json.Marshal(next); !bytes.Equal(text, before) {
 		if err := aof.SaveFile(id.fs, id.dir, noteName, noteMagic, text); err != nil {
@@ -122,8 +123,8 @@ func (id *identity) change(edit func(*note)) error {
 	return nil
 }
 
-// Off tidies a data directory whose server runs without a target. logged tells whether all its
-// changes go into the log, so that a later backup may go on from there.
+// Off cleans up a data directory whose server runs without a target. logged is true if all its
+// changes go into the log, so that a later backup can continue from there.
 func Off(fsys aof.FS, dir string, logged bool) error {
 	var s spool
 	s.open(fsys, filepath.Join(dir, folder))

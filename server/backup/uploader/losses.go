@@ -39,7 +39,7 @@ func (u *Uploader) startCheck(logs []Log) {
 		if err != nil && !passing(err) && u.ctx.Err() == nil {
 			u.figures.errors.Add(1)
 			u.Logger.Warn("the backup could not be checked for losses", "err", err)
-			u.wake() // a round reports a target that is away or empty
+			u.wake() // a round reports a target that is unreachable or empty
 		}
 		return err
 	})
@@ -84,11 +84,12 @@ func (u *Uploader) repair(ctx context.Context, owner backup.Owner, logs []Log) (
 			return nil, err
 		}
 	}
-	return found, u.inTurn(ctx, func() error { return u.makeUpFor(ctx, owner, lossError{found}) })
+	return found, u.inTurn(ctx, func() error { return u.recoverFromLoss(ctx, owner, lossError{found}) })
 }
 
-// makeUpFor ends the era that has a loss. The backup counts as failing until it is whole again.
-func (u *Uploader) makeUpFor(ctx context.Context, owner backup.Owner, loss lossError) error {
+// recoverFromLoss ends the era that has lost an object. The backup counts as failing until it is
+// complete again.
+func (u *Uploader) recoverFromLoss(ctx context.Context, owner backup.Owner, loss lossError) error {
 	if err := u.checkOwner(ctx); err != nil || u.owner != owner { // a missing mount is no loss
 		return err
 	}
@@ -99,15 +100,15 @@ func (u *Uploader) makeUpFor(ctx context.Context, owner backup.Owner, loss lossE
 	return nil
 }
 
-// Repair checks all shards at once, and says what it has found. New snapshots follow after a loss,
-// and with force in any case.
+// Repair checks all shards now, and returns a description of the result. It schedules new snapshots
+// after a loss, or in any case with force.
 func (u *Uploader) Repair(ctx context.Context, force bool) (string, error) {
 	owner, err := u.currentOwner(ctx)
 	if err != nil {
 		return "", forClient(err)
 	}
 	if force {
-		err := u.inTurn(ctx, func() error { return u.makeUpFor(ctx, owner, lossError{errForced}) })
+		err := u.inTurn(ctx, func() error { return u.recoverFromLoss(ctx, owner, lossError{errForced}) })
 		return "new snapshots are sent", forClient(err)
 	}
 	found, err := u.repair(ctx, owner, u.Host.Logs())

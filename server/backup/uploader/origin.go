@@ -38,7 +38,8 @@ func (f *OriginFile) Get(cluster string) (backup.Origin, error) {
 	return o, backup.SaveOrigin(f.FS, f.Dir, o)
 }
 
-// inherit takes the origin of an era that this server has written, unless it has one.
+// inherit adopts the origin of an era that this server has written, unless the server has an origin
+// already.
 func (f *OriginFile) inherit(owner backup.Owner) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,8 @@ import (
 	"github.com/streamd/streamd/server/backup/objects"
 )
 
-// refusal says why this server leaves a target alone, and what the operator can do.
+// refusal is an error that says why this server does not write to a target, and what the operator
+// can do.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -39,8 +40,8 @@ var errVanished = errors.New("backup-target has lost the history of this server.
 // errLostLog means that a data directory has kept its identity, but none of its data.
 var errLostLog = errors.New("the log is gone")
 
-// relistIntervals is for how many intervals an era counts as known. After a longer break, the era
-// that followed it may have expired.
+// relistIntervals is for how many intervals the known era is trusted without a listing. After a
+// longer break, the era that followed it may have expired.
 const relistIntervals = 30
 
 // brokenError says why the owner cannot continue its era.
@@ -86,7 +87,7 @@ func (u *Uploader) checkOwner(ctx context.Context) (err error) {
 	return u.claim(ctx, 1, false)
 }
 
-// currentOwner is checkOwner outside of a round.
+// currentOwner is checkOwner for callers outside of a round.
 func (u *Uploader) currentOwner(ctx context.Context) (owner backup.Owner, err error) {
 	err = u.inTurn(ctx, func() error {
 		err := u.checkOwner(ctx)
@@ -108,16 +109,16 @@ func (u *Uploader) checkEra(ctx context.Context, owner backup.Owner) error {
 	case owner.Token == me.Yielded:
 		return errRival
 	case owner.ID != u.id():
-		return u.succeed(ctx, owner, "the server has become a cluster")
+		return u.continueInNewEra(ctx, owner, "the server has become a cluster")
 	case me.Unlogged:
-		return u.succeed(ctx, owner, "the server has run with appendonly no")
+		return u.continueInNewEra(ctx, owner, "the server has run with appendonly no")
 	case u.Host.Cluster() == "" && me.Target == u.Target.String() && owner.Era < me.Era:
-		return u.succeed(ctx, owner, "backup-target was rolled back")
+		return u.continueInNewEra(ctx, owner, "backup-target was rolled back")
 	}
-	return u.follow(owner)
+	return u.adoptEra(owner)
 }
 
-// foreign returns the refusal for the history of another owner.
+// foreign returns the refusal for a history that another owner writes.
 func (u *Uploader) foreign(owner backup.Owner) error {
 	origin, err := u.Origin.Get(u.Host.Cluster())
 	switch {
@@ -129,8 +130,9 @@ func (u *Uploader) foreign(owner backup.Owner) error {
 	return errRestoreFirst
 }
 
-// disown makes a new server of one whose data is gone, so that it does not continue the history.
-func (u *Uploader) disown() error {
+// resetIdentity gives a new id to a server whose data is gone, so that it does not continue the old
+// history.
+func (u *Uploader) resetIdentity() error {
 	id := rand.Text()
 	if err := u.Origin.reset(id); err != nil {
 		return err
@@ -138,8 +140,9 @@ func (u *Uploader) disown() error {
 	return cmp.Or[error](u.identity.change(func(n *note) { n.ID, n.Target = id, "" }), errRestoreFirst)
 }
 
-// succeed ends the era of a single server, if that was this directory to the last.
-func (u *Uploader) succeed(ctx context.Context, last backup.Owner, reason string) error {
+// continueInNewEra ends the era of a single server and claims the next, if this directory wrote the
+// era's last head.
+func (u *Uploader) continueInNewEra(ctx context.Context, last backup.Owner, reason string) error {
 	head, err := backup.ListHead(ctx, u.Target, backup.Line{Era: last.Era}, 0)
 	if err != nil {
 		return err
@@ -185,11 +188,11 @@ func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
 	}
 	u.newest = owner
 	u.spool.drop(func(spooled) bool { return true })
-	return u.follow(owner)
+	return u.adoptEra(owner)
 }
 
-// follow makes an era the one that this node writes.
-func (u *Uploader) follow(owner backup.Owner) error {
+// adoptEra makes an era the one that this node writes.
+func (u *Uploader) adoptEra(owner backup.Owner) error {
 	if owner == u.owner {
 		return nil
 	}
@@ -210,7 +213,8 @@ func (u *Uploader) follow(owner backup.Owner) error {
 	return nil
 }
 
-// yield gives the era up for good. The sign of the rival may be gone at the next look.
+// yield records that this server has given the era up for good, because the evidence of the rival
+// may be gone at the next check.
 func (u *Uploader) yield() error {
 	return cmp.Or[error](u.identity.change(func(n *note) { n.Yielded = u.owner.Token }), errRival)
 }
@@ -234,7 +238,7 @@ func (u *Uploader) TakeOver(ctx context.Context) error {
 	return forClient(err)
 }
 
-// forClient words the error of a command.
+// forClient converts an error to the reply of a command.
 func forClient(err error) error {
 	if passing(err) {
 		return errors.New("another server or node is claiming the target: see INFO backup, and try again")
@@ -242,7 +246,7 @@ func forClient(err error) error {
 	return err
 }
 
-// checkWriter finds a clone of this machine or of its disk, which has the same identity.
+// checkWriter detects a clone of this machine or of its disk, which has the same identity.
 func (up *upload) checkWriter() error {
 	switch {
 	case up.Host.Cluster() == "" && up.head.Serial > 0 && !slices.Contains(up.identity.Writers, up.head.Writer):
@@ -253,15 +257,16 @@ func (up *upload) checkWriter() error {
 	return nil
 }
 
-// rival watches a head that another machine, or this one before a reboot, has written.
+// rival tracks a head that another writer has stored: another machine, or this one before a reboot.
 type rival struct {
 	serial  uint64
 	untilMS int64
 	since   time.Time
-	heads   int // that it has seen
+	heads   int // number of different heads that were seen
 }
 
-// awaitRival returns nil once the writer of the head has shown to be gone.
+// awaitRival returns nil once the head has stayed unchanged for so long that its writer must be
+// gone.
 func (up *upload) awaitRival() error {
 	r, head := &up.sh.rival, &up.head
 	if head.Serial == 0 || head.Stopped || head.Writer == up.identity.writer {

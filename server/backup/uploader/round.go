@@ -13,8 +13,8 @@ import (
 // pass says what a round does. The zero value uploads the shards that this node leads.
 type pass struct {
 	look   bool  // only read the heads of the other shards
-	copies bool  // upload the shards that this node follows, too
-	stopMS int64 // the node stops, and wants all heads to reach this time; 0: it goes on
+	copies bool  // also upload the shards of which this node is a follower
+	stopMS int64 // the node stops, and all heads should reach this time; 0: it keeps running
 }
 
 // takeTurn waits until no round runs.
@@ -50,7 +50,7 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 		sh, _, _ := u.shard(log.Group())
 		sh.writing = sh.writing && log.Leads()
 	}
-	if led, _ := u.led(); !p.look || led == 0 || !u.owns { // or else the last upload has just checked
+	if led, _ := u.led(); !p.look || led == 0 || !u.owns { // otherwise the last upload has just checked the owner
 		if err := u.checkOwner(ctx); err != nil {
 			return err
 		}
@@ -67,10 +67,10 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 		return u.yield()
 	}
 	if errors.Is(all, errLostLog) {
-		return u.disown()
+		return u.resetIdentity()
 	}
 	if loss, ok := errors.AsType[lossError](all); ok {
-		return cmp.Or(u.makeUpFor(ctx, u.owner, loss), errLater)
+		return cmp.Or(u.recoverFromLoss(ctx, u.owner, loss), errLater)
 	}
 	if reason, ok := errors.AsType[brokenError](all); ok {
 		return cmp.Or(u.beginNewEra(ctx, reason), errLater)
@@ -83,8 +83,8 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 	return cmp.Or(cmp.Or(slices.DeleteFunc(errs, passing)...), all)
 }
 
-// uploadAll uploads the shards of a pass. Of the idle shards only the first gets a new head, which
-// speaks for the others.
+// uploadAll uploads the shards of a pass. Only the first idle shard gets a new head, which carries
+// Idle records for the other idle shards.
 func (u *Uploader) uploadAll(ctx context.Context, logs []Log, p pass, errs []error) {
 	idle, proofs, due := make([]bool, len(logs)), make([]backup.Idle, len(logs)), make([]bool, len(logs))
 	if p.stopMS == 0 && len(logs) > 1 && u.Host.Level() >= idleLevel {

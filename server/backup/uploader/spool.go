@@ -15,12 +15,12 @@ import (
 	"github.com/streamd/streamd/server/backup"
 )
 
-// The spool grows while the disk has spoolShare times as much free. It is given up when the disk
-// has less free than the spool takes.
+// The spool may grow while the free disk space is spoolShare times its size. It is deleted when the
+// free space is less than its size.
 const spoolShare = 4
 
-// A snapshot in the background waits uploadWithin for the target, if the last upload of its shard
-// had busyBytes and took less.
+// A background snapshot waits up to uploadWithin for the upload of its shard, instead of spooling.
+// It does so if the last upload had at least busyBytes, and took less than uploadWithin.
 const busyBytes, uploadWithin = 1 << 20, 2 * time.Second
 
 const spooledName = "%d-%d-%d.changes"
@@ -68,7 +68,7 @@ func (s *spool) add(group uint16, c *backup.Changes) error {
 		return err
 	}
 	if err := aof.ReplaceFile(s.fs, s.dir, f.name(), c.Data); err != nil {
-		_ = s.fs.Remove(filepath.Join(s.dir, f.name()+".tmp")) // if it was made
+		_ = s.fs.Remove(filepath.Join(s.dir, f.name()+".tmp")) // it may not exist
 		return err
 	}
 	s.mu.Lock()
@@ -111,7 +111,7 @@ func (s *spool) furthest(match func(spooled) bool) *backup.Changes {
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	data := make([]byte, best.bytes)
-	n, _ := file.ReadAt(data, 0) // the checksum tells
+	n, _ := file.ReadAt(data, 0) // the checksum detects a short read
 	c, err := backup.ParseChanges(data[:n])
 	if err != nil {
 		return nil
@@ -129,10 +129,10 @@ func (s *spool) next(group uint16, at journal.Position) *backup.Changes {
 }
 
 // Spool copies the changes of a shard that the target lacks from the log to the spool. A snapshot
-// calls it before it replaces the log. at is the place of the shard, and locked tells whether the
+// calls it before it replaces the log. at is the index of the shard, and locked is true if the
 // caller holds the executor's lock.
 func (u *Uploader) Spool(at int, locked bool) {
-	u.makeRoom() // also while a round hangs
+	u.makeRoom() // even while a round hangs
 	logs := u.Host.Logs()
 	if at >= len(logs) || refused(u.figures.lastError()) {
 		return
@@ -157,8 +157,8 @@ func (u *Uploader) Spool(at int, locked bool) {
 	}
 }
 
-// uploadsInstead reports whether a round has uploaded the changes of a busy shard in time. That
-// saves writing them twice.
+// uploadsInstead starts a round for a busy shard, and reports whether it has uploaded the shard's
+// changes in time. The changes then need not be written to the spool too.
 func (u *Uploader) uploadsInstead(log Log) bool {
 	if sh, _, _ := u.shard(log.Group()); !sh.busy.Swap(false) {
 		return false
@@ -187,7 +187,7 @@ func (u *Uploader) spoolFrom(log Log, from journal.Position) error {
 	return err
 }
 
-// makeRoom gives the spool up if the data needs the disk.
+// makeRoom deletes the spool if the data needs its disk space.
 func (u *Uploader) makeRoom() {
 	if bytes := u.spool.bytes.Load(); bytes > 0 && bytes > u.Host.FreeBytes() {
 		u.spool.drop(func(spooled) bool { return true })

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// A stop waits so long for the target. The next start, or the next leader, uploads the rest.
+	// flushWithin is how long a shutdown waits for the target. The next start, or the next leader,
+	// uploads the rest.
 	flushWithin = 2 * time.Second
 	closeWithin = 5 * time.Second
 	// Nodes that stop together get in each other's way, so they try several times.
@@ -14,7 +15,7 @@ const (
 	stopPause = 50 * time.Millisecond
 )
 
-// Flush uploads all shards of which this node has a copy. A node calls it before it retires,
+// Flush uploads all shards of which this node has a replica. A node calls it before it retires,
 // because the others may lose their majority with it.
 func (u *Uploader) Flush() {
 	u.within(flushWithin, func(ctx context.Context) { _ = u.lastRound(ctx, true) }) // Close reports errors
@@ -38,8 +39,8 @@ func (u *Uploader) Close() {
 	u.Target.Close()
 }
 
-// within runs work for a limited time. It leaves work behind that does not end with its context, as
-// on a hanging mount.
+// within runs work for a limited time. It abandons work that does not return when its context ends,
+// as on a hanging mount.
 func (u *Uploader) within(limit time.Duration, work func(context.Context)) {
 	ctx, cancel := context.WithTimeout(u.ctx, limit)
 	defer cancel()
@@ -64,7 +65,7 @@ func (u *Uploader) lastRound(ctx context.Context, copies bool) error {
 	}
 }
 
-// pause waits, and reports whether ctx goes on.
+// pause waits, and reports whether ctx is still alive.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

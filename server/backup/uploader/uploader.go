@@ -17,10 +17,10 @@ import (
 const (
 	// workers is how many shards are uploaded at a time. Each takes the memory of one object.
 	workers = 8
-	// ticksInInterval is how often in an interval a new leadership is noticed, or a failed round
-	// is tried again.
+	// ticksInInterval is how many times per interval the uploader checks for a new leadership, or
+	// retries a failed round.
 	ticksInInterval = 10
-	// roundWithin ends a round whose target hangs.
+	// roundWithin is the timeout of a round, for a target that hangs.
 	roundWithin = 15 * time.Minute
 )
 
@@ -43,7 +43,7 @@ type Options struct {
 type Uploader struct {
 	Options
 	spool   spool
-	packer  atomic.Pointer[backup.Packer] // an idle one: its buffers cost as much as filling them
+	packer  atomic.Pointer[backup.Packer] // an idle Packer for reuse: allocating its buffers is costly
 	config  configUpload                  // only the upload of the first shard uses it
 	figures figures
 
@@ -56,11 +56,11 @@ type Uploader struct {
 	kick    chan struct{} // asks for a round
 	closing atomic.Bool   // no more rounds begin by themselves
 
-	turn     chan struct{} // has a token during a round, and guards the next group of fields
+	turn     chan struct{} // semaphore that a round takes; guards the next group of fields
 	identity identity
-	owner    backup.Owner // of the era that this node writes, or last wrote
+	owner    backup.Owner // owner of the era that this node writes, or last wrote
 	owns     bool         // the last checkOwner has succeeded
-	newest   backup.Owner // of the newest era in the target, at newestAt
+	newest   backup.Owner // owner of the newest era in the target, as of newestAt
 	newestAt time.Time
 	checking task
 	basing   task
@@ -77,11 +77,11 @@ type shard struct {
 
 	busy atomic.Bool // its last upload was large and quick
 
-	// Only rounds use the rest.
+	// Only rounds use the fields below.
 	rival    rival
 	writing  bool      // this node has led the shard ever since it last read the head
-	uploaded bool      // and has then written one that is not its last
-	covered  bool      // at the last look, the head of another shard said that this one is idle
+	uploaded bool      // its last upload succeeded, and was not the final one of a shutdown
+	covered  bool      // at the last check, another shard's head had an Idle record for this one
 	listed   time.Time // when its heads were last listed because the known one was old
 }
 
