@@ -30,7 +30,7 @@ func mustAdopt(fsys aof.FS, st *settings.Settings) (bool, error) {
 			"(node, log/, group-*/): move those away that do not belong there", dir)
 	case st.ClusterAdopt() && !joins && st.ClusterShards() <= 1:
 		return true, nil
-	case holdsNoData(fsys, st):
+	case hasNoData(fsys, st):
 		return false, removeServer(fsys, dir)
 	case !st.ClusterAdopt():
 		return false, &SingleServerError{Dir: dir, Joins: joins}
@@ -41,8 +41,8 @@ func mustAdopt(fsys aof.FS, st *settings.Settings) (bool, error) {
 		"leave out cluster-shards")}
 }
 
-// holdsNoData reports whether a stopped single server surely has no keys, policies or functions.
-func holdsNoData(fsys aof.FS, st *settings.Settings) bool {
+// hasNoData reports whether a stopped single server surely has no keys, policies or functions.
+func hasNoData(fsys aof.FS, st *settings.Settings) bool {
 	files, err := bundles.Open(fsys, st.Dir(), bundles.Options{ReadOnly: true})
 	if err != nil {
 		return false
@@ -103,7 +103,7 @@ func (s *Server) becomeNode(ctx context.Context, fsys aof.FS, parts executor.Opt
 		return store.Identity{}, errors.New("the server has not finished loading the files of a Redis: " +
 			"start it once without the cluster's settings")
 	}
-	if err := s.bundles.Flush(ctx); err != nil { // only the old log could make them again
+	if err := s.bundles.Flush(ctx); err != nil { // only the old log could rebuild unwritten bundles
 		return store.Identity{}, err
 	}
 	return store.Adopt(fsys, s.settings.Dir(), func(w io.Writer) error {

@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/executor"
 )
 
-// spaceTeller is a file system other than the machine's that knows its free space.
-type spaceTeller interface {
+// freeSpaceFS is a file system, other than the machine's own, that can report its free space.
+type freeSpaceFS interface {
 	FreeSpace() (free int64, ok bool)
 }
 
@@ -18,7 +18,7 @@ type spaceTeller interface {
 // directory is locked. fsys is nil for the machine's own file system.
 func (s *Server) makeBundles(fsys aof.FS, parts *executor.Options) {
 	dir := s.settings.Dir()
-	if teller, ok := fsys.(spaceTeller); ok {
+	if teller, ok := fsys.(freeSpaceFS); ok {
 		parts.FreeSpace = teller.FreeSpace
 	} else {
 		parts.FreeSpace = func() (int64, bool) {

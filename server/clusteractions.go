@@ -45,8 +45,8 @@ func (a actions) findShard(id string) (uint16, error) {
 	return 0, errors.New("unknown shard")
 }
 
-// outcome ends a change of the cluster. The next command sees the change, and an error names nodes
-// as `streamd cluster` takes them.
+// outcome publishes the cluster's view after a change, so that the next command sees the change. It
+// rewrites err to name nodes as `streamd cluster` does.
 func (a actions) outcome(err error) error {
 	if a.publish(); err == nil {
 		return nil

@@ -76,8 +76,9 @@ func (s *Server) fitClients() error {
 	return nil
 }
 
-// bearable returns an error if the settings need more descriptors than the process may have.
-func (s *Server) bearable() error {
+// checkDescriptors returns an error if the settings need more descriptors than the process may
+// have.
+func (s *Server) checkDescriptors() error {
 	limit, own, err := s.descriptors()
 	if most := limit - own - forwards(s.settings); err == nil && s.settings.MaxClients() > most {
 		return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", max(most, 1)))

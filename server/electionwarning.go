@@ -21,8 +21,8 @@ type elections struct {
 	began map[uint16][]time.Time // start times of the newest terms, at most manyElections
 }
 
-// look records the terms in a view. It returns the shards with many recent terms.
-func (e *elections) look(shards []cluster.ShardView, now time.Time) (restless []uint16) {
+// observe records the terms in a view. It returns the shards with many recent terms.
+func (e *elections) observe(shards []cluster.ShardView, now time.Time) (restless []uint16) {
 	if e.terms == nil {
 		e.terms, e.began = map[uint16]uint64{}, map[uint16][]time.Time{}
 	}
@@ -50,7 +50,7 @@ func (e *elections) look(shards []cluster.ShardView, now time.Time) (restless []
 
 // warn logs the shards with many recent terms, with advice for the operator.
 func (e *elections) warn(logger *slog.Logger, shards []cluster.ShardView, now time.Time) {
-	for _, id := range e.look(shards, now) {
+	for _, id := range e.observe(shards, now) {
 		logger.Warn("the leader of a shard is replaced again and again: its machine or the network is slower than cluster-timing allows for; cluster-timing slow on all nodes waits longer",
 			"shard", id, "elections", manyElections, "within", electionsWithin)
 	}

@@ -25,8 +25,8 @@ func TestRestlessShards(t *testing.T) {
 		for i := range c.terms {
 			at := start.Add(time.Duration(i) * c.every)
 			view := []cluster.ShardView{{Group: 1, Term: uint64(40 + i)}, {Group: 2, Term: 7}, {Group: 3, Term: uint64(1 + i), Handed: true}}
-			got = append(got, e.look(view, at)...)
-			got = append(got, e.look(view, at.Add(time.Second))...) // the same term counts once
+			got = append(got, e.observe(view, at)...)
+			got = append(got, e.observe(view, at.Add(time.Second))...) // the same term counts once
 		}
 		if !slices.Equal(slices.Compact(got), c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)

@@ -23,7 +23,7 @@ func (s *Server) filesOfRedis() (names []string, data bool) {
 	var others []string
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == o.AppendDirname && holdsNoLog(filepath.Join(s.settings.Dir(), name)):
+		case name == o.AppendDirname && isFreshDir(filepath.Join(s.settings.Dir(), name)):
 			names = append(names, name)
 		case name == o.DBFilename, name == o.AppendDirname, name == o.AppendFilename:
 			names, data = append(names, name), true
@@ -41,8 +41,8 @@ func (s *Server) filesOfRedis() (names []string, data bool) {
 	return names, data
 }
 
-// holdsNoLog reports whether a directory is empty, apart from hidden and unfinished files.
-func holdsNoLog(dir string) bool {
+// isFreshDir reports whether a directory is empty, apart from hidden and unfinished files.
+func isFreshDir(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		return !strings.HasPrefix(e.Name(), "temp-") && !strings.HasPrefix(e.Name(), ".") && e.Name() != "lost+found"
@@ -56,7 +56,7 @@ type sourceFiles struct {
 }
 
 // findSource returns the files that a Redis has left in the data directory, or nil if there is
-// nothing to load. fresh means that the directory held no streamd data. Call findSource before
+// nothing to load. fresh means that the directory contained no streamd data. Call findSource before
 // anything is written to the log, so that the directory is still fresh after an error.
 func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error) {
 	_, data := s.filesOfRedis()

@@ -31,7 +31,7 @@ func (s *Server) openHolds(fsys aof.FS) (*holdfile.File, error) {
 }
 
 // abort ends the process after a panic. It closes nothing, because closing would write the open
-// frame. The output and the exit code are those of a panic that nothing recovers.
+// frame. The output and the exit code are those of an unrecovered panic.
 func (s *Server) abort(reason any, stack []byte) {
 	if failure, ok := reason.(*coldread.Failure); ok { // a fault of the disk, not of the program
 		_, _ = fmt.Fprintf(os.Stderr, "streamd: %v\n", failure)

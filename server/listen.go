@@ -78,12 +78,12 @@ func (s *Server) listenHTTP() (err error) {
 
 const loopback = "127.0.0.1"
 
-// minConsoleFiles is the lowest limit of open files at which the server spends descriptors on a
-// port that nobody has asked for.
+// minConsoleFiles is the lowest limit of open files at which the server opens the console's default
+// port.
 const minConsoleFiles = 1024
 
-// opensConsolePort reports whether Options.ConsolePort is used. It is used only if clients can reach
-// the server at 127.0.0.1 without TLS, so that the console lets in nobody who was kept out.
+// opensConsolePort reports whether Options.ConsolePort is used. It is used only if clients can
+// reach the server at 127.0.0.1 without TLS, so that the console lets in nobody who was kept out.
 func (s *Server) opensConsolePort() bool {
 	st := s.settings
 	if s.consolePort == 0 || st.HTTPPortGiven() || !st.Console() || st.Port() == 0 {

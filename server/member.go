@@ -140,7 +140,7 @@ func (m *member) open(ctx context.Context) error {
 		d := net.Dialer{Control: impatient}
 		return d.DialContext(ctx, "tcp", address)
 	}
-	o.Waiting, o.Users, o.Configured = m.waits, m.knew, m.session
+	o.Waiting, o.Users, o.Configured = m.waits, m.loadKnownUsers, m.session
 	o.Shards = s.settings.ClusterShards()
 	o.Hosts = func(shards int) (hosts []journal.Host) {
 		if err := s.bundles.Load(); err != nil { // the node has locked its directory
@@ -257,7 +257,7 @@ func (m *member) waits(id, what string) {
 	}
 	m.session.Topology.Store(t)
 	if !t.Loading {
-		m.knew(facts.Users{}) // it has no cluster that could have users
+		m.loadKnownUsers(facts.Users{}) // it has no cluster that could have users
 	}
 }
 

@@ -7,9 +7,10 @@ import (
 )
 
 const (
-	// waitsForLevel says what a node waits for in a cluster that has just begun or been upgraded.
+	// waitsForLevel describes what a node waits for in a cluster that was just created or upgraded.
 	waitsForLevel = "the feature level of the cluster to rise"
-	// levelWithin bounds that wait, because a member that is down holds the level back.
+	// levelWithin bounds the wait for the feature level, because a member that is down keeps the
+	// level from rising.
 	levelWithin = 3 * time.Second
 )
 

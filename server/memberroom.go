@@ -5,8 +5,9 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// measureRoom estimates how much a node can hold, and what its shards take. The disk counts only
-// with stream-memory, because otherwise the memory bounds the data. It needs the executor's lock.
+// measureRoom estimates the capacity of a node, and the size of its shards. The disk counts only
+// with stream-memory, because otherwise the memory bounds the data. The caller holds the executor's
+// lock.
 func measureRoom(n *session.Node) facts.Room {
 	room := facts.Room{Max: facts.Size{Memory: n.Host.MostMemory()}}
 	spills := n.Settings.StreamMemory() != 0

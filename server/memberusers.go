@@ -23,9 +23,9 @@ func formerUsers(u facts.Users) facts.Users {
 	return u
 }
 
-// knew restores the users that the node knew when it last ran. This happens before the node reads
-// its data, which may take long.
-func (m *member) knew(u facts.Users) {
+// loadKnownUsers restores the users that the node knew when it last ran. This happens before the
+// node reads its data, which may take long.
+func (m *member) loadKnownUsers(u facts.Users) {
 	ex := m.server.executor
 	ex.Lock()
 	defer ex.Unlock()

@@ -20,7 +20,7 @@ func (s *Server) servePurges(o Options) {
 
 func (s *Server) purge(ctx context.Context) error {
 	if s.member == nil {
-		scrubbed := s.directory.Scrub(ctx, 0) // one damaged stream does not keep the others' bytes
+		scrubbed := s.directory.Scrub(ctx, 0) // a damaged stream must not stop the erasure
 		written := s.log.Written()
 		return cmp.Or(scrubbed, s.directory.Erase(ctx,
 			func() error { return s.log.Rotate(written) },

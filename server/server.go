@@ -38,7 +38,7 @@ type Server struct {
 	member   *member      // nil outside of clusters
 	monitor  *http.Server // nil without http-port
 
-	continuous continuous
+	continuous continuousBackup
 	clock      *clusterclock.Clock // nil outside of clusters
 	directory  purge.Directory
 
@@ -347,7 +347,7 @@ func (s *Server) settingChanged(name string) error {
 	case s.member != nil && name == "appendfsync":
 		return errors.New("in a cluster every write is logged, and synced by a majority of the nodes before it is answered")
 	case name == "maxclients", name == "cluster-forward", name == "cluster-forward-connections":
-		return s.bearable()
+		return s.checkDescriptors()
 	case strings.HasPrefix(name, "tls-") && s.certs != nil:
 		if err := s.certs.Use(s.settings.TLS()); err != nil {
 			return fmt.Errorf("Unable to update TLS configuration: %w", err) //nolint:staticcheck // as Redis begins it

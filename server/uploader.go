@@ -15,20 +15,20 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// continuous is the continuous backup of a server, and its uploader.Host.
-type continuous struct {
+// continuousBackup is the continuous backup of a server. It implements uploader.Host.
+type continuousBackup struct {
 	server  *Server
 	options uploader.Options // Target is nil without backup-target
 	running atomic.Pointer[uploader.Uploader]
 
-	ownUsers func() []string // they count unless a cluster has users
+	ownUsers func() []string // the node's users, which apply unless the cluster has users
 
-	node *cluster.Node // nil on a single server,
-	tail *aof.Tail     // which has this
+	node *cluster.Node // nil on a single server
+	tail *aof.Tail     // nil in a cluster
 }
 
-// prepare checks the settings. It does not ask the target, which may be away.
-func (c *continuous) prepare(s *Server, o Options) (err error) {
+// prepare checks the settings. It does not ask the target, which may be unreachable.
+func (c *continuousBackup) prepare(s *Server, o Options) (err error) {
 	b := s.settings.Backup()
 	c.server, c.options = s, uploader.Options{
 		Host: c, FS: cmp.Or(o.FS, aof.OS()), Dir: s.settings.Dir(),
@@ -63,7 +63,7 @@ func (c *continuous) prepare(s *Server, o Options) (err error) {
 }
 
 // start begins the backup when the log is open. node is nil on a single server.
-func (c *continuous) start(node *cluster.Node) {
+func (c *continuousBackup) start(node *cluster.Node) {
 	s, o := c.server, c.options
 	if o.Target == nil {
 		if err := uploader.Off(o.FS, o.Dir, s.settings.AppendOnly()); err != nil {
@@ -82,7 +82,7 @@ func (c *continuous) start(node *cluster.Node) {
 }
 
 // config is uploader.Options.Config.
-func (c *continuous) config() backup.Config {
+func (c *continuousBackup) config() backup.Config {
 	config := backup.Config{Settings: c.server.settings.BackedUp()}
 	if c.node != nil {
 		config.Users = c.node.View().Users.Lines
@@ -94,28 +94,28 @@ func (c *continuous) config() backup.Config {
 }
 
 // spool is executor.Options.BeforeDrop.
-func (c *continuous) spool(at int, locked bool) {
+func (c *continuousBackup) spool(at int, locked bool) {
 	if u := c.running.Load(); u != nil {
 		u.Spool(at, locked)
 	}
 }
 
 // flush is called before a node retires.
-func (c *continuous) flush() {
+func (c *continuousBackup) flush() {
 	if u := c.running.Load(); u != nil {
 		u.Flush()
 	}
 }
 
 // close is called when the loops have stopped.
-func (c *continuous) close() {
+func (c *continuousBackup) close() {
 	if u := c.running.Load(); u != nil {
 		u.Close()
 	}
 }
 
 // Cluster implements uploader.Host.
-func (c *continuous) Cluster() string {
+func (c *continuousBackup) Cluster() string {
 	if c.node == nil {
 		return ""
 	}
@@ -123,13 +123,13 @@ func (c *continuous) Cluster() string {
 }
 
 // Alone implements uploader.Host.
-func (c *continuous) Alone() bool { return c.node == nil || len(c.node.View().Nodes) < 2 }
+func (c *continuousBackup) Alone() bool { return c.node == nil || len(c.node.View().Nodes) < 2 }
 
 // Level implements uploader.Host.
-func (c *continuous) Level() int { return c.node.View().Level }
+func (c *continuousBackup) Level() int { return c.node.View().Level }
 
 // Logs implements uploader.Host.
-func (c *continuous) Logs() (logs []uploader.Log) {
+func (c *continuousBackup) Logs() (logs []uploader.Log) {
 	if c.node == nil {
 		return []uploader.Log{localLog{c.server, c.tail}}
 	}
@@ -140,9 +140,9 @@ func (c *continuous) Logs() (logs []uploader.Log) {
 }
 
 // FreeBytes implements uploader.Host.
-func (c *continuous) FreeBytes() int64 {
+func (c *continuousBackup) FreeBytes() int64 {
 	free, _, ok := aof.DiskSpace(c.options.Dir)
-	if teller, tells := c.options.FS.(spaceTeller); tells {
+	if teller, tells := c.options.FS.(freeSpaceFS); tells {
 		free, ok = teller.FreeSpace()
 	}
 	if !ok {

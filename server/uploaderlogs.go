@@ -32,7 +32,8 @@ func (l localLog) Committed() (uint64, error) {
 
 func (l localLog) Answered(context.Context) (journal.Position, error) { return l.end() }
 
-// end syncs through the journal, which has to hear of a failure.
+// end returns the end of the log once it is synced. It syncs through the journal, which has to
+// learn of a failure.
 func (l localLog) end() (journal.Position, error) {
 	end, j := l.End(), l.server.journal
 	if j.Synced() >= end.Index {
@@ -72,7 +73,8 @@ func (l groupLog) Read(after journal.Position, upTo uint64, visit func(journal.C
 	return l.group.ReadCommitted(after, upTo, visit)
 }
 
-// exportWithin bounds how long a failed snapshot is tried again. It ends none that is under way.
+// exportWithin bounds how long a failed snapshot is retried. It does not abort a snapshot that is
+// under way.
 const exportWithin = 10 * time.Second
 
 func (l groupLog) Snapshot(ctx context.Context) (uploader.Snapshot, error) {

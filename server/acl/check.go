@@ -26,7 +26,7 @@ type Key struct {
 	Reads, Writes bool
 }
 
-// Reason says which kind of right is missing.
+// Reason says which kind of permission is missing.
 type Reason uint8
 
 // Reasons as ACL LOG names them.
@@ -38,7 +38,7 @@ const (
 	Certificate // a client's certificate that names no user
 )
 
-// Denial says which right a user lacks.
+// Denial says which permission a user lacks.
 type Denial struct {
 	Reason Reason
 	Object string // the full name of the command, the key or the channel
@@ -62,20 +62,20 @@ func (u *User) MayAll() bool {
 
 // MayHear reports whether the user may subscribe to a channel or, if pattern is set, to a pattern.
 func (u *User) MayHear(channel []byte, pattern bool) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.hears(channel, pattern) })
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allowsChannel(channel, pattern) })
 }
 
 // MayRead reports whether the user may read a key. It checks only the key patterns, not the
 // commands.
 func (u *User) MayRead(key []byte) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allKeys || s.opens(&Key{Name: key, Reads: true}) })
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allKeys || s.allowsKey(&Key{Name: key, Reads: true}) })
 }
 
 // MayUse reports whether a quick check allows the user to run a command with one key. If it returns
 // false, call Denies, which also looks at first arguments and returns the reason.
 func (u *User) MayUse(command int, key *Key) bool {
 	for _, s := range u.selectors {
-		if s.commands.has(command) && (s.allKeys || s.opens(key)) {
+		if s.commands.has(command) && (s.allKeys || s.allowsKey(key)) {
 			return true
 		}
 	}
@@ -121,27 +121,27 @@ func (u *User) Denies(n *Need) *Denial {
 	return d
 }
 
-// denies returns the kind of right that is missing, and the index of the refused key or channel.
-// reason is 0 if the selector allows everything.
+// denies returns the kind of permission that is missing, and the index of the refused key or
+// channel. reason is 0 if the selector allows everything.
 func (s *selector) denies(n *Need) (reason Reason, at int) {
 	if !s.commands.has(n.Command) && !s.allowsWith(n) {
 		return Command, 0
 	}
 	if !s.allKeys {
 		for i := range n.Keys {
-			if !s.opens(&n.Keys[i]) {
+			if !s.allowsKey(&n.Keys[i]) {
 				return KeyAccess, i
 			}
 		}
 		for i := range n.KeySets {
-			if !s.opensAll(&n.KeySets[i]) {
+			if !s.allowsAllKeys(&n.KeySets[i]) {
 				return KeyAccess, len(n.Keys) + i
 			}
 		}
 	}
 	if !s.allChannels {
 		for i, channel := range n.Channels {
-			if !s.hears(channel, n.Patterns) {
+			if !s.allowsChannel(channel, n.Patterns) {
 				return Channel, i
 			}
 		}
@@ -158,8 +158,9 @@ func (s *selector) allowsWith(n *Need) bool {
 	return len(n.Args) > 1 && slices.ContainsFunc(args, func(arg string) bool { return arg == lower(string(n.Args[1])) })
 }
 
-// opens reports whether the selector allows the key k with the access (read, write) that k needs.
-func (s *selector) opens(k *Key) bool {
+// allowsKey reports whether the selector allows the key k with the access (read, write) that k
+// needs.
+func (s *selector) allowsKey(k *Key) bool {
 	for i := range s.keys {
 		p := &s.keys[i]
 		if (p.reads || !k.Reads) && (p.writes || !k.Writes) && p.pattern.matches(k.Name) {
@@ -169,9 +170,9 @@ func (s *selector) opens(k *Key) bool {
 	return false
 }
 
-// hears reports whether the selector allows a channel. A pattern is allowed only if a rule has
-// exactly the same pattern.
-func (s *selector) hears(channel []byte, pattern bool) bool {
+// allowsChannel reports whether the selector allows a channel. A pattern is allowed only if a rule
+// has exactly the same pattern.
+func (s *selector) allowsChannel(channel []byte, pattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(allowed glob) bool {
 		if pattern {
 			return bytes.Equal(allowed.text, channel)

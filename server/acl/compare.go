@@ -33,8 +33,10 @@ func (u *User) MayRunLike(other *User, command int) bool {
 
 // covers reports whether s allows the keys and channels of other.
 func (s *selector) covers(other *selector) bool {
-	closed := func(p keyPattern) bool { return !s.opens(&Key{Name: p.pattern.text, Reads: p.reads, Writes: p.writes}) }
-	unheard := func(g glob) bool { return !s.hears(g.text, true) && !s.hears(g.text, false) }
+	closed := func(p keyPattern) bool {
+		return !s.allowsKey(&Key{Name: p.pattern.text, Reads: p.reads, Writes: p.writes})
+	}
+	unheard := func(g glob) bool { return !s.allowsChannel(g.text, true) && !s.allowsChannel(g.text, false) }
 	same := s.keyRules() == other.keyRules() // a pattern with brackets does not match itself
 	return (same || s.allKeys || !other.allKeys && !slices.ContainsFunc(other.keys, closed)) &&
 		(s.allChannels || !other.allChannels && !slices.ContainsFunc(other.channels, unheard))

@@ -16,15 +16,15 @@ type KeySet struct {
 
 // MayUseAll reports whether the user may run a command with every key of a set.
 func (u *User) MayUseAll(command int, set *KeySet) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.commands.has(command) && (s.allKeys || s.opensAll(set)) })
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.commands.has(command) && (s.allKeys || s.allowsAllKeys(set)) })
 }
 
 // coverSteps bounds the work of comparing a set of keys with the patterns of a selector, which can
 // grow exponentially. A set that needs more is denied.
 const coverSteps = 1 << 18
 
-// opensAll reports whether the selector allows every key of a set.
-func (s *selector) opensAll(set *KeySet) bool {
+// allowsAllKeys reports whether the selector allows every key of a set.
+func (s *selector) allowsAllKeys(set *KeySet) bool {
 	c := cover{wanted: set.Elements, seen: map[coverState]bool{}, left: coverSteps}
 	var places []int32
 	for i := range s.keys {
@@ -34,16 +34,16 @@ func (s *selector) opensAll(set *KeySet) bool {
 			places = c.reach(places, first)
 		}
 	}
-	return c.holds(0, places)
+	return c.covered(0, places)
 }
 
 // cover looks for a key that matches the wanted pattern and none of the allowed ones. It builds
-// keys byte by byte, and keeps track of the places that the allowed patterns can have reached.
+// keys byte by byte, and keeps track of the positions that the allowed patterns can have reached.
 type cover struct {
 	wanted  [][]byte
-	allowed [][]byte // the elements of all allowed patterns, with nil behind each pattern
+	allowed [][]byte // the elements of all allowed patterns, with nil after each pattern
 	seen    map[coverState]bool
-	left    int // steps
+	left    int // steps left
 }
 
 type coverState struct {
@@ -53,7 +53,8 @@ type coverState struct {
 
 func isStar(element []byte) bool { return string(element) == "*" }
 
-// reach adds a place in allowed to a sorted list, and the place behind a star, which may be empty.
+// reach adds a position in allowed to a sorted list. For a star it also adds the next position,
+// because a star may match nothing.
 func (c *cover) reach(places []int32, at int32) []int32 {
 	if len(places) == 0 || places[len(places)-1] < at {
 		places = append(places, at)
@@ -64,9 +65,9 @@ func (c *cover) reach(places []int32, at int32) []int32 {
 	return places
 }
 
-// holds reports whether every text that matches wanted[at:] also matches an allowed pattern from
-// one of the places on.
-func (c *cover) holds(at int, places []int32) bool {
+// covered reports whether every text that matches wanted[at:] also matches an allowed pattern,
+// starting from one of the given positions.
+func (c *cover) covered(at int, places []int32) bool {
 	var id []byte
 	for _, p := range places {
 		if isStar(c.allowed[p]) && c.allowed[p+1] == nil || c.allowed[p] == nil && at == len(c.wanted) {
@@ -81,7 +82,7 @@ func (c *cover) holds(at int, places []int32) bool {
 	c.seen[state] = true
 	element, next := c.wanted[at], at+1
 	if isStar(element) {
-		if next = at; !c.holds(at+1, places) {
+		if next = at; !c.covered(at+1, places) {
 			return false
 		}
 	}
@@ -90,14 +91,14 @@ func (c *cover) holds(at int, places []int32) bool {
 		from, to = int(element[0]), int(element[0])
 	}
 	for b := from; b <= to; b++ {
-		if c.left < 0 || c.takes(element, byte(b)) && !c.holds(next, c.after(places, byte(b))) {
+		if c.left < 0 || c.takes(element, byte(b)) && !c.covered(next, c.after(places, byte(b))) {
 			return false
 		}
 	}
 	return true
 }
 
-// after returns the places that the allowed patterns reach with one more byte.
+// after returns the positions that the allowed patterns reach with one more byte.
 func (c *cover) after(places []int32, b byte) (next []int32) {
 	for _, p := range places {
 		switch element := c.allowed[p]; {

@@ -34,9 +34,9 @@ func TestKeySetsAgainstAllKeys(t *testing.T) {
 		one, other, wanted := pattern(), pattern(), []byte(pattern())
 		s := allowing(one, other)
 		want := !slices.ContainsFunc(keys, func(key string) bool {
-			return resp.Match(wanted, []byte(key)) && !s.opens(&Key{Name: []byte(key)})
+			return resp.Match(wanted, []byte(key)) && !s.allowsKey(&Key{Name: []byte(key)})
 		})
-		if got := s.opensAll(&KeySet{Elements: resp.PatternElements(wanted)}); got != want {
+		if got := s.allowsAllKeys(&KeySet{Elements: resp.PatternElements(wanted)}); got != want {
 			t.Errorf("~%s ~%s allow all of %s: %v", one, other, wanted, got)
 		}
 	}
@@ -44,7 +44,7 @@ func TestKeySetsAgainstAllKeys(t *testing.T) {
 
 func TestIntricateKeySetIsDenied(t *testing.T) {
 	tail := strings.Repeat("?", 40)
-	if allowing("*a"+tail, "*[^a]"+tail).opensAll(&KeySet{Elements: resp.PatternElements([]byte("*?" + tail))}) {
+	if allowing("*a"+tail, "*[^a]"+tail).allowsAllKeys(&KeySet{Elements: resp.PatternElements([]byte("*?" + tail))}) {
 		t.Error("allowed, which takes 2^40 steps to find out")
 	}
 }

@@ -15,11 +15,11 @@ import (
 // SplitCheck is the reply of CLUSTER SPLITCHECK, as JSON. Without a range of slots, only SlotRules
 // and CrossSlot are set.
 type SplitCheck struct {
-	Shard     int   `json:"shard"` // its number
+	Shard     int   `json:"shard"` // number of the shard
 	SlotRules bool  `json:"slot_rules"`
 	Keys      int64 `json:"keys"`       // in the range
-	Bytes     int64 `json:"bytes"`      // of these keys in memory
-	DiskBytes int64 `json:"disk_bytes"` // of their entries in bundles
+	Bytes     int64 `json:"bytes"`      // memory of the keys in the range
+	DiskBytes int64 `json:"disk_bytes"` // size of their entries in bundles
 	ShardKeys int64 `json:"shard_keys"`
 	PauseMS   int64 `json:"pause_ms"` // an estimate
 
@@ -28,7 +28,7 @@ type SplitCheck struct {
 	CrossSlot    CrossSlotUse       `json:"crossslot"`
 }
 
-// CrossSlotUse tells of the commands and scripts with keys of several slots that one node has seen.
+// CrossSlotUse lists the commands and scripts with keys of several slots that one node has seen.
 type CrossSlotUse struct {
 	Commands     int64                      `json:"commands"`
 	Scripts      int64                      `json:"scripts"`
@@ -45,7 +45,7 @@ type ClusterStatusSplit struct {
 	WaitingFor string `json:"waiting_for"`
 }
 
-// A pause takes some rounds of Raft, and a walk over all keys of the shard.
+// The pause of a split takes some round trips of Raft, and a walk over all keys of the shard.
 const (
 	minPauseMS     = 50
 	keysPerPauseMS = 2000

@@ -34,7 +34,7 @@ func (r *infoReport) histogram(name string, h *machine.Histogram) {
 	var parts []string
 	for place, n := range h {
 		if n != 0 {
-			parts = append(parts, placeName(place)+"="+strconv.FormatInt(n, 10))
+			parts = append(parts, bucketName(place)+"="+strconv.FormatInt(n, 10))
 		}
 	}
 	if parts != nil {
@@ -42,8 +42,8 @@ func (r *infoReport) histogram(name string, h *machine.Histogram) {
 	}
 }
 
-// placeName returns the lower bound of a histogram bucket: 0, 1, 2, 4 … 512, 1K, 2K.
-func placeName(place int) string {
+// bucketName returns the lower bound of a histogram bucket: 0, 1, 2, 4 … 512, 1K, 2K.
+func bucketName(place int) string {
 	if place == 0 {
 		return "0"
 	}

@@ -45,7 +45,7 @@ func TestInfoStreams(t *testing.T) {
 
 func TestPlaceName(t *testing.T) {
 	for place, want := range map[int]string{0: "0", 1: "1", 2: "2", 10: "512", 11: "1K", 20: "512K", 21: "1M", 63: "4E"} {
-		if got := placeName(place); got != want {
+		if got := bucketName(place); got != want {
 			t.Errorf("place %d is %s, want %s", place, got, want)
 		}
 	}

@@ -13,13 +13,13 @@ import (
 // Sentinel port of the master dies with the master, so the master steers go-redis to the others.
 const (
 	steerForMS   = 1000 // how long a master, or a connection, counts as new
-	headStartMS  = 25   // by which the other nodes answer a new connection sooner
+	headStartMS  = 25   // how much sooner the other nodes answer a new connection
 	goRedisEvent = "+replica-reconf-done"
 )
 
-// steerGoRedis says how to answer GET-MASTER-ADDR-BY-NAME. A new master declines on connections
-// from before its election, if a failover client is subscribed. That client then asks all nodes on
-// new connections, where the master answers late.
+// steerGoRedis decides how to answer GET-MASTER-ADDR-BY-NAME. If a failover client is subscribed, a
+// new master names no master on connections from before its election. That client then asks all
+// nodes on new connections, where the master delays its answer.
 func (v *sentinelView) steerGoRedis() (decline, late bool) {
 	online := func(n *session.ClusterNode) bool { return n.Health == facts.Online }
 	if !strings.HasPrefix(v.client.LibName, "go-redis") || v.t.Master() != v.t.Self || !slices.ContainsFunc(v.sentinels(), online) {

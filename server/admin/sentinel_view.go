@@ -56,7 +56,7 @@ func (v *sentinelView) address(n *session.ClusterNode) string {
 	return net.JoinHostPort(v.host(n), v.port(n))
 }
 
-// replicas returns the copies of the shard, without the master's.
+// replicas returns the replicas of the shard, except for the master.
 func (v *sentinelView) replicas() (list []session.Replica) {
 	for _, r := range v.shard.Replicas {
 		if v.t.Nodes[r.Node].ID != v.master.ID {
@@ -76,7 +76,7 @@ func (v *sentinelView) sentinels() (list []*session.ClusterNode) {
 	return list
 }
 
-// voters returns how many voters of the shard this node hears, and how many an election needs.
+// voters returns how many voters of the shard are online, and how many an election needs.
 func (v *sentinelView) voters() (usable, quorum int) {
 	all := 0
 	for _, r := range v.shard.Replicas {
@@ -110,7 +110,7 @@ func (v *sentinelView) instance(n *session.ClusterNode, name, port, flags string
 	}
 }
 
-// server is instance for a master or a replica.
+// server is like instance, with the further fields of a master or a replica.
 func (v *sentinelView) server(n *session.ClusterNode, name, role, flags string) []string {
 	silent := v.silentMS(n)
 	return append(v.instance(n, name, v.port(n), flags), "info-refresh", silent, "role-reported", role, "role-reported-time", silent)

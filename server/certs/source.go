@@ -20,7 +20,7 @@ type Source struct {
 // server presents its certificate if it has one. ToSource also works if this server offers no TLS
 // to its own clients. Without any authority it trusts those of the system.
 func ToSource(o Options, s Source) (*tls.Config, error) {
-	least, most, ciphers, err := o.speak()
+	least, most, ciphers, err := o.protocolsAndCiphers()
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (s *Source) shown(o Options) ([]tls.Certificate, error) {
 	return []tls.Certificate{pair}, err
 }
 
-// textOrFile returns the PEM text that a setting holds or names. The error does not quote the
+// textOrFile returns the PEM text that a setting contains or names. The error does not quote the
 // value, which may be a damaged key.
 func textOrFile(setting, value string) ([]byte, error) {
 	if strings.Contains(value, "-----BEGIN ") {

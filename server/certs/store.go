@@ -50,12 +50,12 @@ func (o *Options) Check() error {
 	case !trusts && o.Connects:
 		return errors.New("nodes connect to each other with TLS, and there is no authority to check certificates with: set tls-ca-cert-file")
 	}
-	_, _, _, err := o.speak()
+	_, _, _, err := o.protocolsAndCiphers()
 	return err
 }
 
-// speak returns the TLS versions, and the cipher suites of TLS 1.2.
-func (o *Options) speak() (least, most uint16, ciphers []uint16, err error) {
+// protocolsAndCiphers returns the range of TLS versions, and the cipher suites of TLS 1.2.
+func (o *Options) protocolsAndCiphers() (least, most uint16, ciphers []uint16, err error) {
 	if least, most, err = ParseProtocols(o.Protocols); err != nil {
 		return 0, 0, nil, fmt.Errorf("tls-protocols: %w", err)
 	}
@@ -157,8 +157,8 @@ const (
 	minCheckInterval = 200 * time.Millisecond
 	checkEvery       = time.Minute
 	warnEvery        = 24 * time.Hour
-	// soon is how long before a certificate expires the warnings begin.
-	soon = 21 * 24 * time.Hour
+	// expiryWarning is how long before a certificate expires the warnings begin.
+	expiryWarning = 21 * 24 * time.Hour
 )
 
 // Watch logs files that cannot be used any more, and certificates that expire soon, until ctx ends.
@@ -188,7 +188,7 @@ func (s *Store) complain(now time.Time) {
 		s.logger.Error("the certificates for clients cannot be read again, the former ones are used", "err", err)
 	}
 	left := s.content.expires.Sub(now)
-	if left > soon || now.Sub(s.warnedAt) < warnEvery {
+	if left > expiryWarning || now.Sub(s.warnedAt) < warnEvery {
 		return
 	}
 	s.warnedAt = now
@@ -210,7 +210,7 @@ func read(o Options) (*content, error) {
 	if c.stamp, err = stamps(o); err != nil { // stamp first, so that no change is missed
 		return nil, err
 	}
-	least, most, ciphers, err := o.speak()
+	least, most, ciphers, err := o.protocolsAndCiphers()
 	if err != nil {
 		return nil, err
 	}

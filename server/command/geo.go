@@ -5,7 +5,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// geoRows are the commands on places, which are members of sorted sets.
+// geoRows are the GEO commands, whose locations are members of sorted sets.
 func geoRows() []Spec {
 	const unit = "<M | KM | FT | MI>"
 	const with = " [WITHCOORD] [WITHDIST] [WITHHASH]"

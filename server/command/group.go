@@ -43,7 +43,7 @@ func parseXGroupCreate(args [][]byte, op *machine.Op) (int64, error) {
 		}
 		found, err := c.option(op, policy.OfGroups, 0)
 		if !found {
-			if err = c.slip(policy.OfGroups); err == nil {
+			if err = c.explainBadOption(policy.OfGroups); err == nil {
 				err = entriesRead(&c, op)
 			}
 		}
@@ -191,7 +191,7 @@ func parseCfg(c ArgReader, op *machine.Op) error {
 		default:
 			var found bool
 			if found, err = c.option(op, policy.OfStreams, 0); !found {
-				err = cmp.Or(c.slip(policy.OfStreams), error(resp.ErrSyntax))
+				err = cmp.Or(c.explainBadOption(policy.OfStreams), error(resp.ErrSyntax))
 			}
 		}
 		if err != nil {

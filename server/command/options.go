@@ -106,7 +106,7 @@ func (c *ArgReader) mustOption(op *machine.Op, scope policy.Scope, from int, oth
 	if found || err != nil {
 		return err
 	}
-	if err = c.slip(scope, others...); err != nil {
+	if err = c.explainBadOption(scope, others...); err != nil {
 		return err
 	}
 	whose := "streams and groups"
@@ -123,11 +123,11 @@ func optionNames(scope policy.Scope) (names []string) {
 	return names
 }
 
-// slip returns an error that explains why the next argument is not an option of the scope: its
-// value is missing, it belongs to the other scope, or it is misspelt. For a misspelt word, slip
-// suggests an option or one of the keywords in others. It returns nil if the word resembles none of
-// them; the caller then answers as Redis does.
-func (c *ArgReader) slip(scope policy.Scope, others ...string) error {
+// explainBadOption returns an error that explains why the next argument is not an option of the
+// scope: its value is missing, it belongs to the other scope, or it is misspelt. For a misspelt
+// word, it suggests an option or one of the keywords in others. It returns nil if the word
+// resembles none of them; the caller then answers as Redis does.
+func (c *ArgReader) explainBadOption(scope policy.Scope, others ...string) error {
 	word := c.args[c.at]
 	if o, known := policy.Find(word); known && o.Scope()&scope != 0 {
 		return resp.Error("ERR " + o.String() + " needs a value: " + o.Row().Takes())
@@ -261,7 +261,7 @@ func (c *ArgReader) policyOption(op *machine.Op, scope policy.Scope, from int) e
 	if resp.Is(op.Key, "MATCH") && op.Args[0] == nil {
 		return errPolicyName
 	}
-	if _, known := policy.Find(word); !known && op.Args[0] == nil && len(op.Args) == from && c.slip(scope, "MATCH", "GROUP") == nil {
+	if _, known := policy.Find(word); !known && op.Args[0] == nil && len(op.Args) == from && c.explainBadOption(scope, "MATCH", "GROUP") == nil {
 		return resp.Error(fmt.Sprintf("ERR MATCH is missing before '%s': XPOLICY SET name MATCH pattern option value", Shown(word)))
 	}
 	return c.mustOption(op, scope, from, "MATCH", "GROUP")

@@ -16,12 +16,12 @@ import (
 // user who sets, replaces or deletes one must be allowed to read and write all keys that it can
 // match, and to write all keys that its DLQ can stand for.
 
-// longestChecked bounds the patterns whose keys are compared with a user's. A longer pattern counts
-// as one that matches every key.
-const longestChecked = 4096
+// maxCheckedPatternBytes bounds the patterns whose keys are compared with a user's. A longer
+// pattern counts as one that matches every key.
+const maxCheckedPatternBytes = 4096
 
 func elementsOf(pattern string) [][]byte {
-	if len(pattern) > longestChecked {
+	if len(pattern) > maxCheckedPatternBytes {
 		pattern = "*"
 	}
 	return resp.PatternElements([]byte(pattern))
@@ -67,7 +67,7 @@ func taggedForms(match [][]byte) [][][]byte {
 func deadLetterPattern(dlq string, match, tagged [][]byte) (elements [][]byte) {
 	for ; dlq != ""; dlq = dlq[1:] {
 		switch {
-		case len(elements) > longestChecked:
+		case len(elements) > maxCheckedPatternBytes:
 			return append(elements, []byte("*"))
 		case strings.HasPrefix(dlq, "{*}"):
 			elements, dlq = append(elements, tagged...), dlq[2:]
@@ -82,8 +82,8 @@ func deadLetterPattern(dlq string, match, tagged [][]byte) (elements [][]byte) {
 	return elements
 }
 
-// PolicyDeniedTo returns the right that u lacks to replace or delete a policy with this command,
-// nil if there is none.
+// PolicyDeniedTo returns the permission that u lacks to replace or delete a policy with this
+// command, nil if there is none.
 func (s *Spec) PolicyDeniedTo(u *acl.User, p *policy.Policy) *acl.Denial {
 	return u.Denies(&acl.Need{Command: s.ID, KeySets: keysOfPolicy(p)})
 }

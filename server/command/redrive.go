@@ -94,7 +94,7 @@ func (c *ArgReader) onlyCount(n *int64) (err error) {
 	return err
 }
 
-// redriveTo returns the place of the key behind TO. It skips the values of the other options, which
+// redriveTo returns the index of the key after TO. It skips the values of the other options, which
 // may be spelled "to".
 func redriveTo(args [][]byte) (first, end int) {
 	for at := 2; at+1 < len(args); at += 2 {

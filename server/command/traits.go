@@ -59,7 +59,7 @@ type AtReserve uint8
 const (
 	// ReserveRefuses is for commands that add data.
 	ReserveRefuses AtReserve = iota
-	// ReserveLends lets a command run until half of the reserve is spent.
+	// ReserveLends lets a command run until half of the reserve is used up.
 	ReserveLends
 	// ReserveAdmits is for commands that write only a few bytes.
 	ReserveAdmits

@@ -99,7 +99,7 @@ func parseImportDeadline(arg []byte, op *machine.Op) error {
 	return nil
 }
 
-// readsEveryKey is the KeySets of a command whose reply can tell of any key.
+// readsEveryKey is the KeySets of a command whose reply can reveal any key.
 func readsEveryKey([][]byte) []acl.KeySet {
 	return []acl.KeySet{{Elements: elementsOf("*"), Reads: true}}
 }

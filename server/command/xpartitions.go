@@ -7,8 +7,8 @@ import (
 	"github.com/streamd/streamd/server/partitions"
 )
 
-// longestPartitionName bounds the reply, which repeats the name for each partition.
-const longestPartitionName = 4096
+// maxPartitionNameBytes bounds the reply, which repeats the name for each partition.
+const maxPartitionNameBytes = 4096
 
 func partitionsRow() Spec {
 	return Spec{Name: "xpartitions", Arity: 3, Flags: Loading | Stale | Fast, Since: "0.4.0", Traits: AnyConnection | Independent,
@@ -23,7 +23,7 @@ func xpartitions(c *Ctx) {
 		c.W.Error(resp.Error("ERR partitions must be 1 to 256"))
 	case bytes.ContainsAny(name, "{}"):
 		c.W.Error(resp.Error("ERR the name must not contain braces"))
-	case len(name) > longestPartitionName:
+	case len(name) > maxPartitionNameBytes:
 		c.W.Error(resp.Error("ERR the name must have at most 4096 bytes"))
 	default:
 		c.W.Array(int(n))

@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// notice tells the next page what an action has done. It stays in the server, so that a link cannot
-// make the console say something.
+// notice is the result of an action, which the next page shows. It is stored in the server, so that
+// a crafted link cannot make the console show a text.
 type notice struct {
 	Text, Command string
 	Failed        bool
@@ -52,14 +52,14 @@ func (v *visit) Button(name string, pairs ...string) *button {
 	return b
 }
 
-// question is the page that asks before an action that cannot be undone.
+// question is the confirmation page for an action that cannot be undone.
 type question struct {
 	Label, Warning, Command string
 	URL, Back               string
 	Fields                  url.Values // the form, to be sent again
 }
 
-// act carries out the action of a form, and leads back to the page that it came from.
+// act runs the action of a form, and redirects to the page that the form came from.
 func act(v *visit) answer {
 	a, f := actions[v.param("do")], v.form()
 	if a == nil {
@@ -77,7 +77,7 @@ func act(v *visit) answer {
 		v.request.PostForm["count"] = f["count"]
 	}
 	if a.edited != nil && v.has("more") {
-		return v.again(nil)
+		return v.showFormAgain(nil)
 	}
 	words, err := a.words(f)
 	if a.edited != nil {
@@ -97,7 +97,8 @@ func act(v *visit) answer {
 	return v.report(notice{Text: a.done(f, reply), Command: shownCommand(words)})
 }
 
-// carryOut sends the command of an action. The error says whether the command may have been done.
+// carryOut sends the command of an action. The error says whether the command may have taken
+// effect.
 func (v *visit) carryOut(a *action, f form, words []string) (reply resp.Value, err error) {
 	if t := v.topology(); a.onNode && t != nil && f.get("node") != "" {
 		reply, err = v.sendTo(t, t.Find(f.get("node")), words)
@@ -117,11 +118,11 @@ func (v *visit) carryOut(a *action, f form, words []string) (reply resp.Value, e
 	return reply, fmt.Errorf("the command may or may not have been done, so look before you try again: %w", err)
 }
 
-// report leads to the page that the form was on, or after a success to the page named by "then". After
-// a failure, typed input comes back.
+// report redirects to the page that the form was on, or after a success to the page named by
+// "then". After a failure it shows the form again with the user's input.
 func (v *visit) report(n notice) answer {
 	if n.Failed && v.Unsent() != nil {
-		return v.again(&n)
+		return v.showFormAgain(&n)
 	}
 	next := v.back()
 	if n.user = v.User; !n.Failed && v.has("then") {

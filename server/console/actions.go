@@ -18,11 +18,11 @@ type action struct {
 	// words returns the command. It is also called without what the user types or selects, to
 	// find out whether the user may press the button.
 	words func(f form) ([]string, error)
-	// warns returns what the user has to know before the command is sent. It is nil if the action
-	// can be undone.
+	// warns returns the warning that the user must confirm before the command is sent. It is nil if
+	// the action can be undone.
 	warns func(f form) string
 	done  func(f form, reply resp.Value) string
-	// edited takes the place of words when the form of an editor is sent.
+	// edited is used instead of words when the form of an editor is sent.
 	edited func(v *visit, f form) ([]string, error)
 	input  input // what the user types, without an editor
 	ifNull error // the failure that a null reply stands for

@@ -2,7 +2,7 @@ package console
 
 import "net/url"
 
-// A form that fails, or meets an ended login, comes back with all that the user has typed.
+// If a form fails or its login has expired, the form is shown again with all of the user's input.
 
 // input is the one text that a user types for an action.
 type input struct{ Name, Label string }
@@ -10,17 +10,17 @@ type input struct{ Name, Label string }
 // subjects are the parameters that say what an action with typed input is about.
 var subjects = []string{"do", "db", "key", "group", "id", "name", "option", "then"}
 
-// againView is the page with such a form.
-type againView struct {
+// retryView is the page that shows such a form again.
+type retryView struct {
 	Label, Key, URL, Back string
 	Input                 input
-	Editor                *editor // in place of Input
+	Editor                *editor // used instead of Input
 }
 
 func (a *action) takesInput() bool { return a != nil && (a.input.Name != "" || a.edited != nil) }
 
-// Unsent returns the parameters of a form with typed input, nil for any other request. The form to
-// log in passes them on.
+// Unsent returns the parameters of a form with user input, or nil for any other request. The login
+// form passes them on.
 func (v *visit) Unsent() url.Values {
 	a := actions[v.param("do")]
 	if !a.takesInput() || len(v.request.PostForm) == 0 {
@@ -41,12 +41,12 @@ func (v *visit) parameters(lists ...[]string) url.Values {
 	return some
 }
 
-// again answers with the form of the request, below a notice that may be nil.
-func (v *visit) again(n *notice) answer {
+// showFormAgain answers with the form of the request, below a notice that may be nil.
+func (v *visit) showFormAgain(n *notice) answer {
 	a := actions[v.param("do")]
-	p := againView{Label: a.label, Key: v.param("key"), URL: address("do", v.parameters(subjects)), Back: v.back(), Input: a.input}
+	p := retryView{Label: a.label, Key: v.param("key"), URL: address("do", v.parameters(subjects)), Back: v.back(), Input: a.input}
 	if a.edited != nil {
-		p.Editor = &editor{Label: p.Label, URL: p.URL, Back: p.Back, Rows: typedRows(form(v.request.Form)), Escapes: v.has("escapes"), Warned: v.param("warned")}
+		p.Editor = &editor{Label: p.Label, URL: p.URL, Back: p.Back, Rows: submittedRows(form(v.request.Form)), Escapes: v.has("escapes"), Warned: v.param("warned")}
 		if v.has("more") {
 			p.Editor.Rows = append(p.Editor.Rows, editorRow{})
 		}

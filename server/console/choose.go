@@ -53,13 +53,13 @@ func choosers(f form) (words []string) {
 	}
 }
 
-// typedSearch is the meaning of a search.
+// typedSearch is the parsed form of a search that the user has typed.
 type typedSearch struct {
 	Filter string // "": it is a search for Text
 	Text   string // with a filter: a text that the user may look for instead
 }
 
-// Quoted returns the search for Text, "" if quotes cannot hold it.
+// Quoted returns the search for Text in quotes, or "" if Text cannot be quoted.
 func (s typedSearch) Quoted() string {
 	if strings.ContainsAny(s.Text, `"\`) || s.Text == "" {
 		return ""
@@ -80,8 +80,8 @@ var (
 	expression = regexp.MustCompile(`^(\(|!|(?i:not) )*\$?\.|["'] (not )?in \.`)
 	// equality matches a search for the value of one field.
 	equality = regexp.MustCompile(`^(` + pathPattern + `) ?= ?([^=].*)$`)
-	// comparison matches a part of a filter without its dot: a prefix, a field, an operator, a value,
-	// and closing brackets.
+	// comparison matches a part of a filter without its dot: a prefix, a field, an operator, a
+	// value, and closing brackets.
 	comparison = regexp.MustCompile(`^((?:\(|!|(?i:not) )*)("[^"]*"|` + pathPattern + `(?: [\pL\w]+)*?) *([=!<>]=|[=<>]| (?:not )?in ) *(\([^()]*\)|[^=<> ].*?)(\)*)$`)
 	// joint matches the words between comparisons, and the quoted texts in which they do not count.
 	joint   = regexp.MustCompile(quotedPattern + `|( (?i:and|or) | ?(?:&&|\|\|) ?)`)

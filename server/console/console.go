@@ -33,7 +33,7 @@ type Options struct {
 	Disk     func() (free, size int64, ok bool)
 }
 
-// Entry is the way of one request into the server.
+// Entry connects one request to the server.
 type Entry struct {
 	Executor  *executor.Executor
 	Client    executor.ClientOptions // without a user
@@ -45,10 +45,10 @@ type Entry struct {
 type Console struct {
 	options Options
 	now     func() time.Time
-	logins  recent[login]
-	notices recent[notice]
+	logins  tokenCache[login]
+	notices tokenCache[notice]
 
-	searches  walks[found]
+	searches  walks[searchResult]
 	tallies   walks[tallied]
 	groups    walks[[]groupFigures]
 	histories walks[[]event]
@@ -92,7 +92,8 @@ func (c *Console) Home(w http.ResponseWriter, r *http.Request) {
 	c.guard(c.serve(func(v *visit) answer { return v.show("queues") })).ServeHTTP(w, r)
 }
 
-// guard refuses requests if the console is off, and forms that come from another site.
+// guard refuses all requests if the console is off, and otherwise forms that come from another
+// site.
 func (c *Console) guard(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(refuseOrigin))
@@ -119,7 +120,8 @@ type answer struct {
 }
 
 // serve returns a handler that calls build for a user who is logged in. With a nil build, the
-// request is a login. The answer is sent afterwards, so a slow browser holds nothing in the server.
+// request is a login. The answer is sent afterwards, so a slow browser ties up no client of the
+// server.
 func (c *Console) serve(build func(*visit) answer) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, formBytes)
@@ -172,7 +174,7 @@ func (a *answer) send(w http.ResponseWriter) {
 // frame is what a template gets.
 type frame struct {
 	*visit
-	Name   string // of the template
+	Name   string // name of the template
 	Page   any
 	Notice *notice
 }

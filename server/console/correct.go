@@ -20,7 +20,7 @@ type correctView struct {
 var errNoLetter = errors.New("there is no such dead letter: it may have been sent back or deleted")
 
 func correctPage(v *visit) any {
-	v.still = true
+	v.noRefresh = true
 	fields, letter := readFields(v.entryOf())
 	p := &correctView{Key: v.param("key"), ID: v.param("id"), Letter: letter}
 	switch {
@@ -43,7 +43,7 @@ func (v *visit) CorrectLink(key, stream, id string) string {
 	if !v.may("XCORRECT", key, id, "SET", "f", "v") || !v.upgraded() {
 		return ""
 	}
-	if !v.may("XCORRECT", stream, id, "SET", "f", "v") && !v.may("XREDRIVE", key, "TO", stream) { // either needs the right to write there
+	if !v.may("XCORRECT", stream, id, "SET", "f", "v") && !v.may("XREDRIVE", key, "TO", stream) { // both need the permission to write there
 		return ""
 	}
 	return v.Link("correct", "key", key, "id", id)
@@ -53,7 +53,7 @@ func (v *visit) CorrectLink(key, stream, id string) string {
 func correctWords(v *visit, f form) ([]string, error) {
 	old, letter := readFields(v.entryOf())
 	if problems := v.Problems; len(problems) > 0 {
-		v.Problems = nil // the notice tells it
+		v.Problems = nil // the notice shows the error
 		return nil, errors.New("nothing was done: " + problems[0])
 	}
 	if letter == nil {
@@ -95,7 +95,8 @@ func warnOfBrokenJSON(f form, old, fields []messageField) error {
 	return nil
 }
 
-// changesOf returns the fields with which SET makes one message of another. ok is false if it cannot.
+// changesOf returns the fields that SET needs to turn one message into another. ok is false if SET
+// cannot do that.
 func changesOf(old, fields []messageField) (changed []messageField, ok bool) {
 	seen := map[string]bool{}
 	for i, f := range fields {

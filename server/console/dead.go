@@ -47,7 +47,8 @@ type errorCount struct {
 	Count int64
 }
 
-// shownErrors returns how many errors a page with so many dead-letter streams shows for each origin.
+// shownErrors returns how many errors a page with so many dead-letter streams shows for each
+// origin.
 func (v *visit) shownErrors(streams int) int {
 	const few = 5
 	switch {
@@ -160,8 +161,8 @@ func (v *visit) deadStreams() (keys []string, cut bool) {
 // tallied has the dead letters of one stream by their origin.
 type tallied struct {
 	origins []*origin
-	length  int64 // of the stream, before they were counted
-	reach
+	length  int64 // length of the stream before the count
+	walkProgress
 }
 
 // tally counts the dead letters that match by their origin, and by up to `shown` errors of each.
@@ -170,7 +171,7 @@ func (v *visit) tally(key string, options []string, shown int, deadline time.Tim
 		options = append(options, "WITHERRORS")
 	}
 	counts := map[letter]map[string]int64{}
-	t.reach = v.walk(key, "+", deadline, func() []string { return options }, func(rows []resp.Value) bool {
+	t.walkProgress = v.walk(key, "+", deadline, func() []string { return options }, func(rows []resp.Value) bool {
 		for _, row := range rows {
 			if at(row, 0).IsNull() {
 				continue

@@ -1,10 +1,10 @@
 // Package console serves the pages with which people look at queues and act on them.
 //
-// The console has no way of its own into the data. Each request is a visit: it gets a client with
-// the permissions of its user, sends commands, and fills a template with the replies. In a cluster
-// the visit sends each command to the node that leads its key.
+// The console has no direct access to the data. Each request is a visit: it gets a client with the
+// permissions of its user, sends commands, and fills a template with the replies. In a cluster the
+// visit sends each command to the node that leads its key.
 //
-//	console.go   the table of pages, and the way of a request
+//	console.go   the table of pages, and the path of a request
 //	login.go     who a request is from
 //	visit.go     commands, here and on other nodes (nodes.go)
 //	actions.go   the table of buttons; act.go asks, sends and reports

@@ -23,7 +23,7 @@ var editorInputs = []string{"field", "value", "was", "shown", "escapes"}
 // editorRow is a field as a browser has it.
 type editorRow struct {
 	Name, Value string
-	Was         string // the field's place in the dead letter; "" for a new field
+	Was         string // the field's index in the dead letter; "" for a new field
 	Shown       string // "" for text, or one of the constants below
 }
 
@@ -59,7 +59,7 @@ func rowsOf(fields []messageField) (rows []editorRow) {
 	return rows
 }
 
-func typedRows(f form) (rows []editorRow) {
+func submittedRows(f form) (rows []editorRow) {
 	for i, name := range f["field"] {
 		get := func(input string) string {
 			if i < len(f[input]) {
@@ -76,7 +76,7 @@ func typedRows(f form) (rows []editorRow) {
 // that the user has not touched keeps its bytes.
 func editedFields(f form, old []messageField) (fields []messageField, err error) {
 	before := rowsOf(old)
-	for _, r := range typedRows(f) {
+	for _, r := range submittedRows(f) {
 		field := messageField{strings.TrimSpace(r.Name), r.Value}
 		if r.Shown != "" || f["escapes"] != nil {
 			field = messageField{unescape(field.Name), unescape(field.Value)}

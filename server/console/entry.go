@@ -37,7 +37,7 @@ type entryView struct {
 
 type shownField struct {
 	Name, Value string
-	Number      string // its place in the message
+	Number      string // its index in the message
 	Bytes       int64
 	Cut         bool
 	JSON        string // the value indented, if it is an object or an array
@@ -102,7 +102,7 @@ func entryPage(v *visit) any {
 		}
 		p.Fields, room = append(p.Fields, shown), room-len(shown.Value)-len(shown.JSON)
 	}
-	v.still = p.LeftOut > 0 || slices.ContainsFunc(p.Fields, func(f shownField) bool { return f.Cut }) // too large to be read often
+	v.noRefresh = p.LeftOut > 0 || slices.ContainsFunc(p.Fields, func(f shownField) bool { return f.Cut }) // too large to be read often
 	if len(v.Problems) == 0 {
 		p.History = v.historyOf(p.Key, p.ID)
 	}

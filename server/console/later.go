@@ -69,7 +69,7 @@ type scheduleView struct {
 }
 
 func schedulePage(v *visit) any {
-	v.still = true
+	v.noRefresh = true
 	p := &scheduleView{Key: v.param("key"), Name: v.param("name")}
 	reply := v.ask(p.Key, "XSCHEDULE", "GET", p.Key, p.Name)
 	var words []string

@@ -45,8 +45,8 @@ func (v *visit) token() string {
 	return ""
 }
 
-// enter finds out who the request is from, and calls build for that user. If nobody is logged in,
-// it answers with the form to log in. With a nil build the request is that form.
+// enter authenticates the request, and calls build for its user. If nobody is logged in, it answers
+// with the login form. With a nil build, the request is the submitted login form.
 func (v *visit) enter(build func(*visit) answer) answer {
 	options := v.entry.Client
 	if l, ok := v.console.logins.get(v.token(), v.began, !v.refreshes()); ok && build != nil {
@@ -111,7 +111,7 @@ func (v *visit) logIn() answer {
 	next := answer{location: v.back()}
 	if v.Unsent() != nil {
 		v.User, v.LoggedIn = user, true
-		next = v.again(&notice{Text: "Nothing was done yet, because the login had ended. Send the form again."})
+		next = v.showFormAgain(&notice{Text: "Nothing was done yet, because the login had ended. Send the form again."})
 	}
 	next.cookie = v.cookie(v.console.logins.put(login{user, hashes}, v.began))
 	return next

@@ -52,7 +52,7 @@ func (v *visit) topology() (t *session.Topology) {
 
 // send runs a command on the node that leads key.
 func (v *visit) send(key string, words []string) (reply resp.Value, err error) {
-	v.persist(func(t *session.Topology) error {
+	v.retry(func(t *session.Topology) error {
 		if t == nil {
 			reply, err = v.client.Do(v.ctx, words...)
 		} else if shard := t.ShardOf(machine.Slot([]byte(key))); shard < 0 || t.Shards[shard].Leader < 0 {
@@ -65,9 +65,9 @@ func (v *visit) send(key string, words []string) (reply resp.Value, err error) {
 	return reply, err
 }
 
-// persist calls try again while it fails in a way that shows that nothing was done and that an
-// election may fix.
-func (v *visit) persist(try func(*session.Topology) error) {
+// retry calls try again as long as the error shows that nothing was done, and that an election may
+// fix it.
+func (v *visit) retry(try func(*session.Topology) error) {
 	for {
 		t := v.topology()
 		err := try(t)
@@ -86,7 +86,7 @@ func (v *visit) persist(try func(*session.Topology) error) {
 // askLeaders runs a command on each node that leads a shard, and returns the rows of all replies.
 func (v *visit) askLeaders(words ...string) (rows []resp.Value) {
 	var errs []error
-	v.persist(func(t *session.Topology) error {
+	v.retry(func(t *session.Topology) error {
 		leaders := leadersOf(t)
 		replies := make([]resp.Value, len(leaders))
 		rows, errs = nil, make([]error, len(leaders))
@@ -113,7 +113,7 @@ func (v *visit) askLeaders(words ...string) (rows []resp.Value) {
 	return rows
 }
 
-// leadersOf returns the places of the nodes that lead shards, with -1 if a shard has no leader.
+// leadersOf returns the indexes of the nodes that lead shards, with -1 if a shard has no leader.
 func leadersOf(t *session.Topology) (nodes []int) {
 	if t == nil {
 		return []int{0}

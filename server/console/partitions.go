@@ -14,10 +14,10 @@ func (q *queue) isPartition() bool {
 	return ok
 }
 
-// partitionSum is what a row has besides if it sums up partitions.
+// partitionSum has the additional fields of a row that sums up partitions.
 type partitionSum struct {
 	Keys    []string
-	Pattern string // finds the partitions
+	Pattern string // matches the keys of the partitions
 }
 
 // summedQueues returns at least the first count queues by their trouble, with one row for the

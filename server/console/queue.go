@@ -23,7 +23,7 @@ type queueView struct {
 	Progress    progress
 	Live        bool // the page shows the newest messages, and follows them
 	Options     []option
-	Names       []string // of the fields of the newest message
+	Names       []string // field names of the newest message
 	Add         *editor
 }
 

@@ -28,8 +28,8 @@ const (
 // minWatchedMS is the shortest time from which a rate is worked out.
 const minWatchedMS = 2000
 
-// ratesOf returns the rates of a stream, or of one of its groups. It returns nil if the user may not
-// see them, or the queue has just gone.
+// ratesOf returns the rates of a stream, or of one of its groups. It returns nil if the user may
+// not see them, or the queue has just gone.
 func (v *visit) ratesOf(key string, group ...string) *rates {
 	return v.summedRates([]string{key}, group)
 }

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Limits of a recent.
+// Limits of a tokenCache.
 const (
 	maxRecent  = 1000
 	recentTime = time.Hour
 )
 
-// recent keeps values under tokens that nobody can guess. It forgets a value that was not used for
-// an hour, and the oldest one if there are too many. The zero value is ready.
-type recent[V any] struct {
+// tokenCache keeps values under tokens that nobody can guess. It forgets a value that was not used
+// for an hour, and the oldest one if there are too many. The zero value is ready.
+type tokenCache[V any] struct {
 	mu   sync.Mutex // guards kept
 	kept map[string]*kept[V]
 }
@@ -25,7 +25,7 @@ type kept[V any] struct {
 }
 
 // put keeps a value, and returns its token.
-func (r *recent[V]) put(value V, now time.Time) (token string) {
+func (r *tokenCache[V]) put(value V, now time.Time) (token string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.kept == nil {
@@ -47,8 +47,8 @@ func (r *recent[V]) put(value V, now time.Time) (token string) {
 	return token
 }
 
-// get returns the value of a token. If use is set, the value's hour begins anew.
-func (r *recent[V]) get(token string, now time.Time, use bool) (value V, ok bool) {
+// get returns the value of a token. If use is set, the value's expiry time starts over.
+func (r *tokenCache[V]) get(token string, now time.Time, use bool) (value V, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.kept[token]
@@ -61,7 +61,7 @@ func (r *recent[V]) get(token string, now time.Time, use bool) (value V, ok bool
 	return k.value, true
 }
 
-func (r *recent[V]) forget(token string) {
+func (r *tokenCache[V]) forget(token string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.kept, token)

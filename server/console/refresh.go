@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// A visible page asks for itself again and again, and is to take at most 2 % of a core. Half of that
-// is for walks over long streams: a refresh reuses their results instead of repeating them.
+// A visible page refreshes itself periodically, and should take at most 2 % of a core. Half of that
+// budget is for walks over long streams: a refresh reuses their results instead of repeating them.
 const (
 	refreshPause = 1500 * time.Millisecond
-	// A server that needs seconds for a page gets overloadFactor times as long to recover.
+	// If a page takes seconds, the server gets overloadFactor times as long to recover.
 	overloadFactor = 3
-	// The result of a walk serves reuseFactor times as long as the walk took, up to maxReuse.
+	// The result of a walk is reused for reuseFactor times as long as the walk took, up to
+	// maxReuse.
 	reuseFactor = 100
 	maxReuse    = 30 * time.Second
 	maxWalks    = 1000
@@ -22,7 +23,7 @@ const (
 // RefreshMS returns after how many milliseconds the browser asks for the page again, 0 for never.
 func (f *frame) RefreshMS() int64 {
 	switch {
-	case f.still || f.User == "" || pages[f.Name] == nil:
+	case f.noRefresh || f.User == "" || pages[f.Name] == nil:
 		return 0
 	case f.waited: // the time went into waiting for a node
 		return refreshPause.Milliseconds()

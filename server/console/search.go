@@ -92,28 +92,28 @@ func readMessage(key string, row resp.Value) *message {
 	return m
 }
 
-// reach tells how far a walk has got.
-type reach struct {
+// walkProgress says how far a walk has got.
+type walkProgress struct {
 	Examined int64
 	Next     string // id at which to go on; "" at the end of the stream
 	cost     time.Duration
 }
 
-// found is the result of a search from an id back.
-type found struct {
+// searchResult is the result of a backward search from an id.
+type searchResult struct {
 	Messages []*message
-	reach
+	walkProgress
 }
 
 // maxFollowed is the number of streams up to which each refresh searches their newest messages.
 const maxFollowed = 3
 
-// follow is search for one of the n streams of a page. If a refresh reuses a long search, it
-// searches only the newest messages again.
-func (v *visit) follow(key, from string, options []string, n int, deadline time.Time) found {
+// follow is like search, for one of the n streams of a page. If a refresh reuses a long search,
+// follow searches only the newest messages again.
+func (v *visit) follow(key, from string, options []string, n int, deadline time.Time) searchResult {
 	count := max(pageRows/n, 1)
 	command := slices.Concat([]string{"XSEARCH", key, from, "COUNT", strconv.Itoa(count)}, options)
-	f, reused := v.console.searches.reuse(v, command, func() (found, time.Duration) {
+	f, reused := v.console.searches.reuse(v, command, func() (searchResult, time.Duration) {
 		f := v.search(key, from, options, count, deadline)
 		return f, f.cost * time.Duration(n)
 	})
@@ -136,9 +136,10 @@ func (v *visit) follow(key, from string, options []string, n int, deadline time.
 	return f
 }
 
-// search lists at most `count` messages that match. It asks once, and goes on until the deadline.
-func (v *visit) search(key, from string, options []string, count int, deadline time.Time) (f found) {
-	f.reach = v.walk(key, from, deadline, func() []string {
+// search lists at most `count` messages that match. It sends at least one XSEARCH, and continues
+// until the deadline.
+func (v *visit) search(key, from string, options []string, count int, deadline time.Time) (f searchResult) {
+	f.walkProgress = v.walk(key, from, deadline, func() []string {
 		return append(slices.Clone(options), "COUNT", strconv.Itoa(count-len(f.Messages)), "CUT", strconv.Itoa(listBytes))
 	}, func(matches []resp.Value) bool {
 		for _, row := range matches {
@@ -149,16 +150,16 @@ func (v *visit) search(key, from string, options []string, count int, deadline t
 	return f
 }
 
-// A walk that takes longer than this for each further XSEARCH and each entry has waited, which costs
-// nothing.
+// These bound the cost of each further XSEARCH and of each entry. A walk that takes longer has
+// spent the rest waiting, which uses no CPU.
 const (
 	maxCallCost  = 5 * time.Millisecond
 	maxEntryCost = 2 * time.Microsecond
 )
 
 // walk sends XSEARCH again and again while take returns true, until the deadline.
-func (v *visit) walk(key, from string, deadline time.Time, options func() []string, take func(matches []resp.Value) bool) reach {
-	r, began := reach{Next: from}, v.console.now()
+func (v *visit) walk(key, from string, deadline time.Time, options func() []string, take func(matches []resp.Value) bool) walkProgress {
+	r, began := walkProgress{Next: from}, v.console.now()
 	for bound := time.Duration(0); ; bound += maxCallCost {
 		reply := v.ask(key, append([]string{"XSEARCH", key, r.Next}, options()...)...)
 		r.Examined, r.Next = r.Examined+intOf(named(reply, "examined")), textOf(named(reply, "next"))
@@ -169,16 +170,16 @@ func (v *visit) walk(key, from string, deadline time.Time, options func() []stri
 	}
 }
 
-// progress tells how far a search of one stream has got.
+// progress says how far the search of one stream has got.
 type progress struct {
 	Searching bool
-	Examined  int64 // with the pages before
+	Examined  int64 // includes the earlier pages
 	Length    int64
 	Further   string // address of the next page; "" at the end
 	Continues bool   // nothing was found yet, so the script goes on by itself
 }
 
-func (v *visit) progressOf(f found, length int64, searching bool) progress {
+func (v *visit) progressOf(f searchResult, length int64, searching bool) progress {
 	p := progress{Searching: searching, Examined: v.number("seen") + f.Examined, Length: length}
 	if f.Next != "" {
 		p.Further, p.Continues = v.Here("from", f.Next, "at", "", "zone", "", "seen", strconv.FormatInt(p.Examined, 10)), len(f.Messages) == 0

@@ -34,7 +34,7 @@ type clusterNode struct {
 
 type clusterShard struct {
 	ID, Slots string
-	Leader    string // its name; "" if there is none
+	Leader    string // name of the leader; "" if there is none
 	Followers []follower
 }
 

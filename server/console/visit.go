@@ -22,20 +22,20 @@ const pageRows = 100
 // visit is one request. Templates use its exported fields and methods.
 type visit struct {
 	User     string
-	LoggedIn bool // by the form
+	LoggedIn bool // the user has logged in with the form
 	DB       string
 	Problems []string // what could not be asked, and why
-	Warnings []string // of XPOLICY EXPLAIN and INFO checks
+	Warnings []string // warnings of XPOLICY EXPLAIN and INFO checks
 
-	console *Console
-	ctx     context.Context
-	request *http.Request
-	entry   Entry
-	began   time.Time
-	client  *executor.Client
-	others  map[string]*remote // by the id of the node
-	waited  bool               // the visit has waited for a node or an election
-	still   bool               // the page does not refresh itself
+	console   *Console
+	ctx       context.Context
+	request   *http.Request
+	entry     Entry
+	began     time.Time
+	client    *executor.Client
+	others    map[string]*remote // by the id of the node
+	waited    bool               // the visit has waited for a node or an election
+	noRefresh bool               // the page does not refresh itself
 }
 
 func (c *Console) newVisit(ctx context.Context, r *http.Request, e Entry) *visit {
@@ -55,7 +55,7 @@ func (v *visit) close() {
 // param returns a parameter that a link of the console has written.
 func (v *visit) param(name string) string { return unescape(v.request.Form.Get(name)) }
 
-// typed returns a parameter that the user has typed.
+// typed returns a parameter that the user has typed, rather than one from a link.
 func (v *visit) typed(name string) string { return strings.TrimSpace(v.request.Form.Get(name)) }
 
 func (v *visit) has(name string) bool { return v.request.Form.Has(name) }
@@ -66,7 +66,7 @@ func (v *visit) number(name string) int64 {
 	return max(n, 0)
 }
 
-// Typed returns a parameter as it has come, to fill a form.
+// Typed returns a parameter unchanged, to fill in a form.
 func (v *visit) Typed(name string) string { return v.request.Form.Get(name) }
 
 // NowMS returns the time of the visit.
@@ -105,7 +105,8 @@ func (v *visit) Here(pairs ...string) string {
 // back returns the page that a form was on.
 func (v *visit) back() string { return v.ownPage(v.request.Form.Get("back")) }
 
-// ownPage returns an address with further parameters if it is that of a page, else the first page.
+// ownPage adds parameters to an address if it is a page of the console. For any other address it
+// returns the first page.
 func (v *visit) ownPage(link string, pairs ...string) string {
 	page, text, _ := strings.Cut(link, "?")
 	query, err := url.ParseQuery(text)
@@ -143,7 +144,7 @@ func (v *visit) here(words ...string) resp.Value { return v.noting(v.client.Do(v
 // ask is like here, on the node that leads key.
 func (v *visit) ask(key string, words ...string) resp.Value { return v.noting(v.send(key, words)) }
 
-// askIfAllowed is like ask, for a part of a page that is left out if the user lacks the right.
+// askIfAllowed is like ask, for a part of a page that is left out if the user lacks the permission.
 func (v *visit) askIfAllowed(key string, words ...string) resp.Value {
 	if !v.may(words...) {
 		return resp.Value{}
@@ -205,7 +206,7 @@ func intOf(reply resp.Value) int64 {
 	return n
 }
 
-// paging is the place of a page in a list that is numbered.
+// paging is the position of a page in a numbered list.
 type paging struct {
 	First, Last    int // numbers of the rows shown, from 1
 	Before, Behind string

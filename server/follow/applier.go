@@ -22,7 +22,7 @@ type Applier struct {
 	// listens.
 	Publish func(channel, message []byte, sharded bool)
 	Left    Left
-	// ShardOf returns the place of the shard that has a key; nil: there is only one shard.
+	// ShardOf returns the index of the shard that has a key; nil: there is only one shard.
 	ShardOf func(key []byte) int
 
 	keys [][]byte

@@ -25,7 +25,8 @@ func keyOp(op *machine.Op, p *rdb.Part) {
 	}
 }
 
-// placeRest completes a large stream of streamd, whose entries have arrived under its key.
+// placeRest completes a large stream from a streamd, whose entries have already arrived under its
+// key.
 func (a *Applier) placeRest(p *rdb.Part, nowMS int64) {
 	entries, rest := []byte(rand.Text()), []byte(rand.Text())
 	left := a.Left.Count

@@ -46,8 +46,8 @@ func (a *Applier) Libraries(c library.Change, nowMS int64) error {
 // shards. ok is false for other commands, and for malformed ones, which Command counts as left out.
 // It needs no lock.
 //
-// The cluster stores the change apart from the position in the source, so some changes come again
-// after a failover. They must then succeed, although the libraries are ahead of them.
+// The cluster stores the change separately from the position in the source, so some changes come
+// again after a failover. They must then succeed, although the libraries are ahead of them.
 func (a *Applier) LibraryChange(args [][]byte) (c library.Change, ok bool) {
 	if len(args) == 0 || !resp.Is(args[0], "FUNCTION") {
 		return c, false

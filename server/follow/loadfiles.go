@@ -37,7 +37,7 @@ func (all *Sources) LoadFiles(files *origin.Files) (outcome <-chan error) {
 				left.Cause, skippedAdvice)
 		}
 		if err == nil {
-			err = k.alone(false, func() {
+			err = k.runAlone(false, func() {
 				k.apply.Source(position(sh.Machine.Source(), origin.Position{}), all.host.NowMS())
 				all.DropLink(sh)
 				all.takeOver(sh)

@@ -46,10 +46,10 @@ type sink struct {
 	restorer   *machine.Restorer // for the goroutine that calls Take
 	files      bool              // loading files: keys are complete only after the last file
 	seen       int               // see Host.Round
-	over       chan struct{}     // closed by end
+	over       chan struct{}     // closed by the method end
 	done       chan struct{}     // closed when run has returned
-	complained time.Time         // see complain
-	rounds     []shard.Fate      // fates of the last rounds, oldest first; see alone
+	complained time.Time         // see logBlocked
+	rounds     []shard.Fate      // fates of the last rounds, oldest first; see runAlone
 
 	mu      sync.Mutex // guards all below; taken while the host's lock is held, never the reverse
 	changed sync.Cond
@@ -147,7 +147,7 @@ func (k *sink) Begin(full bool) error {
 	if err := k.drain(); err != nil {
 		return err
 	}
-	return k.alone(false, func() {
+	return k.runAlone(false, func() {
 		all, sh := k.all, k.apply.Shard
 		if k.link.trouble = ""; !full {
 			all.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
@@ -172,7 +172,7 @@ func (k *sink) Loaded(at origin.Position, libraries [][]byte) error {
 	if err := k.loadLibraries(libraries); err != nil {
 		return err
 	}
-	return k.alone(false, func() {
+	return k.runAlone(false, func() {
 		all, sh := k.all, k.apply.Shard
 		if k.files {
 			return // the same files may still contain commands
@@ -248,7 +248,7 @@ func (k *sink) run() {
 		b, k.filling, k.busy = k.filling, b, true
 		k.mu.Unlock()
 		for at := 0; at < len(b.items); {
-			if k.alone(k.grows(&b.items[at]), func() { at = k.turn(b.items, at) }) != nil {
+			if k.runAlone(k.grows(&b.items[at]), func() { at = k.turn(b.items, at) }) != nil {
 				return
 			}
 		}
@@ -354,18 +354,18 @@ func (k *sink) room(grows bool) error {
 	return nil
 }
 
-// complain logs once a minute that the copy cannot go on. It ignores the errors of a leader that is
-// handing over.
-func (k *sink) complain(err error) {
+// logBlocked logs once a minute that the copy cannot go on. It ignores the errors of a leader that
+// is handing over.
+func (k *sink) logBlocked(err error) {
 	if now := time.Now(); now.Sub(k.complained) >= time.Minute && err != resp.ErrClusterDown {
 		k.complained = now
 		k.all.logger.Error("what the source sends has to wait", "reason", err)
 	}
 }
 
-// alone runs f under the lock, as a round of its own. It first waits until the disk and the memory
-// have room, and until replicas have caught up; grows says whether f needs memory.
-func (k *sink) alone(grows bool, f func()) error {
+// runAlone runs f under the lock, as a round of its own. It first waits until the disk and the
+// memory have room, and until replicas have caught up; grows says whether f needs memory.
+func (k *sink) runAlone(grows bool, f func()) error {
 	all := k.all
 	if len(k.rounds) == sinkAhead {
 		_ = k.rounds[0](k.over) // a round fails only if this node stops leading, which ends the sink
@@ -385,7 +385,7 @@ func (k *sink) alone(grows bool, f func()) error {
 		retry := retryBundles
 		if err != nil {
 			retry = retryRoom
-			k.complain(err)
+			k.logBlocked(err)
 		}
 		select {
 		case <-time.After(retry):

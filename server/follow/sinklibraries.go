@@ -8,7 +8,7 @@ import (
 )
 
 // A cluster with several shards keeps its libraries outside of the shards. The sink of the first
-// shard passes the source's changes on to the cluster before it stores a position behind them.
+// shard passes the source's changes on to the cluster before it stores a position after them.
 
 // loadLibraries replaces the libraries by those of the source's snapshot. The sink is drained.
 func (k *sink) loadLibraries(codes [][]byte) error {
@@ -18,7 +18,7 @@ func (k *sink) loadLibraries(codes [][]byte) error {
 	all, several := k.all, k.apply.ShardOf != nil
 	change, refused := ReadLibraries(codes)
 	needed := len(change.Add.All()) > 0
-	err := k.alone(false, func() {
+	err := k.runAlone(false, func() {
 		for _, r := range refused {
 			k.apply.Left.Library(r.Name, r.Reason)
 		}

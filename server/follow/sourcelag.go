@@ -17,10 +17,10 @@ type arrival struct {
 	at     time.Time
 }
 
-// look returns the progress of a link, and how long the oldest received byte has been waiting to be
-// stored. It is called at least once a second, so the result is accurate to a second. While the
-// link is down, the wait counts from when the link was lost.
-func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duration) {
+// measureLag returns the progress of a link, and how long the oldest received byte has been waiting
+// to be stored. It is called at least once a second, so the result is accurate to a second. While
+// the link is down, the wait counts from when the link was lost.
+func (l *sourceLink) measureLag(now time.Time) (p origin.Progress, behind time.Duration) {
 	const unknown = math.MaxInt64
 	switch p = l.progress(); {
 	case p.Stage != origin.Following:
@@ -42,7 +42,7 @@ func (l *sourceLink) look(now time.Time) (p origin.Progress, behind time.Duratio
 // Tick notes how much each link has received. Call it once a second.
 func (all *Sources) Tick(now time.Time) {
 	for _, l := range all.links {
-		l.look(now)
+		l.measureLag(now)
 	}
 }
 
@@ -89,7 +89,7 @@ func (all *Sources) Status() (out *session.Following) {
 // describe writes the progress of the link to out.
 func (l *sourceLink) describe(out *session.Following) {
 	now := l.all.now()
-	p, behind := l.look(now)
+	p, behind := l.measureLag(now)
 	out.Offset = l.sink.Stored().Offset
 	out.Trouble, out.BehindMS, out.LoadedBytes, out.TotalBytes = l.trouble, behind.Milliseconds(), p.Loaded, p.Total
 	switch p.Stage {

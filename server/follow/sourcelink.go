@@ -31,7 +31,7 @@ type sourceLink struct {
 	trouble  string           // why there is no connection; "": there is one, or it was never tried
 	lost     time.Time        // when the connection was lost, or first tried
 	since    time.Time        // when the snapshot began
-	arrivals []arrival        // see look
+	arrivals []arrival        // see measureLag
 }
 
 // minLinkBackoff is the pause before the next attempt to follow the source. Each snapshot that
@@ -104,8 +104,8 @@ func (all *Sources) DropLink(sh *shard.Shard) {
 	}
 }
 
-// mute(true) stops notifying clients of changes, when a snapshot begins to load. mute(false), after
-// the snapshot, tells clients that all keys have changed.
+// mute turns notifications of clients off while a snapshot is loaded, and on again afterwards.
+// Turning them on also tells clients that all keys have changed.
 func (l *sourceLink) mute(on bool) {
 	m := l.shard.Machine
 	switch {

@@ -26,14 +26,14 @@ type Host interface {
 	Shards() []*shard.Shard
 	// NowMS returns the time for the ops of the command or round under way.
 	NowMS() int64
-	// Round runs f as a round of its own, and logs its changes. seen counts the failures of the log
-	// that the caller has met, and begins at zero.
+	// Round runs f as a round of its own, and logs its changes. seen counts the log failures that
+	// the caller knows of, and begins at zero.
 	Round(seen *int, f func()) shard.Fate
 	// RoundTime brings NowMS up to date, and returns how long ago the round began.
 	RoundTime() time.Duration
 	// UnblockWriters answers the blocked commands that would write to a shard with an error.
 	UnblockWriters(sh *shard.Shard)
-	// Stir makes an idle server look for timed work soon.
+	// Stir wakes an idle server, so that it checks for timed work soon.
 	Stir()
 	// DiskBehind reports whether additions to streams have to wait for bundles being written.
 	DiskBehind() bool

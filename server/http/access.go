@@ -37,10 +37,10 @@ func (s *Server) ask(r *http.Request, command []string, see func(*executor.Clien
 func (s *Server) askWithoutLogin(see func(*executor.Client)) *refusal {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return use(s.source.Executor.NewClient(executor.ClientOptions{Trusted: true}), mayWatch(), see)
+	return use(s.source.Executor.NewClient(executor.ClientOptions{Trusted: true}), metricsCommand(), see)
 }
 
-// use calls see if the client may run the command, and closes the client.
+// use calls the function `see` if the client may run the command, and then closes the client.
 func use(client *executor.Client, command []string, see func(*executor.Client)) *refusal {
 	defer client.Close()
 	switch err := client.May(command...); {
@@ -123,8 +123,8 @@ func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
 	return client, nil
 }
 
-// tell answers a request with the refusal.
-func (f *refusal) tell(w http.ResponseWriter) {
+// write answers a request with the refusal.
+func (f *refusal) write(w http.ResponseWriter) {
 	if f.status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", `Basic realm="streamd", charset="UTF-8"`)
 	}

@@ -32,8 +32,8 @@ func ofPeers(value func(v clusterView, n *session.ClusterNode) float64) func(clu
 	}
 }
 
-// ofShards returns the read function of a metric about each shard that this node has a copy of. If
-// ok is false, the shard is left out.
+// ofShards returns the read function of a metric about each shard that this node has a replica of.
+// If ok is false, the shard is left out.
 func ofShards(value func(v clusterView, at int) (n float64, ok bool)) func(clusterView, *values) {
 	return func(v clusterView, out *values) {
 		for at := range v.t.Shards {

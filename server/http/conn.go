@@ -38,7 +38,7 @@ const handshakeRecord = 0x16
 
 func (c *conn) Read(p []byte) (int, error) {
 	if c.stream == nil {
-		first := &begun{Conn: c.Conn}
+		first := &peekedConn{Conn: c.Conn}
 		if _, err := c.Conn.Read(first.byte[:]); err != nil {
 			return 0, err
 		}
@@ -89,14 +89,14 @@ func (c *conn) certificate() *x509.Certificate {
 	return nil
 }
 
-// begun is a connection whose first byte was read already.
-type begun struct {
+// peekedConn is a connection whose first byte was read already.
+type peekedConn struct {
 	net.Conn
 	byte [1]byte
 	told bool
 }
 
-func (b *begun) Read(p []byte) (int, error) {
+func (b *peekedConn) Read(p []byte) (int, error) {
 	if b.told || len(p) == 0 {
 		return b.Conn.Read(p)
 	}
@@ -114,16 +114,16 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 // connOf returns the connection that a request came on.
 func connOf(r *http.Request) *conn { return r.Context().Value(connKey{}).(*conn) }
 
-// places counts the connections, and closes the longest idle one when there are too many. So a
-// client that holds many connections does not keep other clients out.
-type places struct {
+// connLimiter counts the connections, and closes the longest idle one when there are too many. So a
+// client that keeps many connections open does not lock other clients out.
+type connLimiter struct {
 	mu    sync.Mutex // guards the fields below
 	count int
 	idle  map[net.Conn]time.Time // since when the connection has been idle
 }
 
 // changed implements http.Server.ConnState.
-func (p *places) changed(c net.Conn, state http.ConnState) {
+func (p *connLimiter) changed(c net.Conn, state http.ConnState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.idle == nil {

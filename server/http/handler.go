@@ -55,7 +55,7 @@ func (s *Server) handler() http.Handler {
 		if !strings.HasPrefix(r.URL.Path, "/debug/") { // profiles take as long as the request says
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerTime)) // connections support deadlines
 		}
-		defer s.caught(w, r)
+		defer s.recoverPanic(w, r)
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if r.URL.Path != "/livez" {
@@ -70,8 +70,8 @@ func (s *Server) handler() http.Handler {
 	})
 }
 
-// caught recovers from a panic in a handler, logs the stack, and answers with status 500.
-func (s *Server) caught(w http.ResponseWriter, r *http.Request) {
+// recoverPanic recovers from a panic in a handler, logs the stack, and answers with status 500.
+func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	why := recover()
 	if why == nil {
 		return
@@ -89,13 +89,13 @@ func say(w http.ResponseWriter, status int, text string) {
 	_, _ = w.Write([]byte(text)) // the client may be gone
 }
 
-// mayWatch returns the command that a user must be allowed to run to see metrics.
-func mayWatch() []string { return []string{"INFO"} }
+// metricsCommand returns the command that a user must be allowed to run to see metrics.
+func metricsCommand() []string { return []string{"INFO"} }
 
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok\n") }
 
-// readyz tells everybody whether the server is ready. If it is not ready, only users who may run
-// INFO get the reason.
+// readyz reports to any client whether the server is ready. If it is not ready, only users who may
+// run INFO get the reason.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	check := (*session.Node).Unready
 	if r.URL.Query().Get("scope") == "node" {
@@ -106,7 +106,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		say(w, http.StatusOK, "ready\n")
 		return
 	}
-	if s.ask(r, mayWatch(), func(*executor.Client) {}) != nil {
+	if s.ask(r, metricsCommand(), func(*executor.Client) {}) != nil {
 		why = "log in to be told why"
 	}
 	say(w, http.StatusServiceUnavailable, "not ready: "+why+"\n")
@@ -123,8 +123,8 @@ func (s *Server) unready(check func(*session.Node) string) (why string) {
 }
 
 func (s *Server) version(w http.ResponseWriter, r *http.Request) {
-	if refused := s.ask(r, mayWatch(), func(*executor.Client) {}); refused != nil {
-		refused.tell(w)
+	if refused := s.ask(r, metricsCommand(), func(*executor.Client) {}); refused != nil {
+		refused.write(w)
 		return
 	}
 	commit, dirty := command.Revision()
@@ -137,7 +137,7 @@ func (s *Server) version(w http.ResponseWriter, r *http.Request) {
 // pprof serves the pages of package net/http/pprof, except for the command line of the process.
 func (s *Server) pprof(w http.ResponseWriter, r *http.Request) {
 	if refused := s.ask(r, []string{"DEBUG", "SLEEP", "0"}, func(*executor.Client) {}); refused != nil {
-		refused.tell(w)
+		refused.write(w)
 		return
 	}
 	switch strings.TrimPrefix(r.URL.Path, "/debug/pprof/") {

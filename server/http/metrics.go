@@ -100,7 +100,7 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 		list = s.readNode()
 		list = read(list, streamMetrics(), s.readStreams(r.Context(), client, most))
 	}
-	refused := s.ask(r, mayWatch(), see)
+	refused := s.ask(r, metricsCommand(), see)
 	_, _, named := r.BasicAuth()
 	if answers, streams := s.options.Settings.MetricsWithoutLogin(); refused != nil && !named && answers {
 		if !streams {
@@ -109,7 +109,7 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 		refused = s.askWithoutLogin(see)
 	}
 	if refused != nil {
-		refused.tell(w)
+		refused.write(w)
 		return
 	}
 	registry := prometheus.NewRegistry()

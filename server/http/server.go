@@ -50,7 +50,7 @@ type Server struct {
 	options   Options
 	http      *http.Server
 	listeners []net.Listener
-	places    places
+	places    connLimiter
 	requests  atomic.Int32 // see maxRequests
 	stopping  atomic.Bool
 	dir       string // data directory

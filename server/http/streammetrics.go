@@ -21,7 +21,7 @@ const maxGroups = 100
 type streamSummary struct {
 	machine.StreamTotals
 	shown         []shownStream
-	maxHistograms int // of one metric
+	maxHistograms int // maximum number of histograms of one metric
 }
 
 // shownStream is a stream with metrics of its own.
@@ -92,7 +92,8 @@ func eachGroup(value func(g *streams.GroupFigures) (v float64, ok bool)) func(*s
 	}
 }
 
-// histogramsPerStream limits the groups with histograms, on average: each has 30 series.
+// histogramsPerStream limits the average number of groups with histograms per stream, because each
+// group adds 30 series.
 const histogramsPerStream = 5
 
 // eachTimed returns the read function of a histogram of groups. It leaves out empty ones.

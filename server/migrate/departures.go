@@ -9,9 +9,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Departures holds the keys that a MIGRATE is about to delete here. Meanwhile nobody else may
-// migrate or restore them. Otherwise a key could be deleted together with its copy, if it is sent
-// to the server that already holds it, or twice to the same server. The server's lock guards it.
+// Departures has the keys that a MIGRATE is about to delete here. Meanwhile nobody else may migrate
+// or restore them. Otherwise a key could be deleted together with its copy, if it is sent to the
+// server that already has it, or twice to the same server. The server's lock guards it.
 type Departures struct{ keys map[dbKey]bool }
 
 type dbKey struct {

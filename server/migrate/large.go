@@ -13,7 +13,8 @@ import (
 	"github.com/streamd/streamd/server/migrate/upload"
 )
 
-// Package upload sends a large value. At the end a script gives it its key and its time to live.
+// A large value is sent with package upload, under a temporary name. A script then renames it to
+// its key, and sets its time to live.
 
 // Large is an image of a large value.
 type Large interface {
@@ -35,9 +36,9 @@ const errBusy resp.Error = "ERR Target instance replied with error: BUSYKEY Targ
 // errLost is the reply if the incomplete value has disappeared from the other server.
 const errLost resp.Error = "IOERR the other server took so long for a part of the value that the others have expired"
 
-// place is a script that renames a complete value to its final key. ARGV[1] says whether it may
-// replace an existing key. ARGV[2] is the time to live in ms, 0 for none.
-const place = `if ARGV[1] == '0' and redis.call('EXISTS', KEYS[2]) == 1 then
+// renameScript is a script that renames a complete value to its final key. ARGV[1] says whether it
+// may replace an existing key. ARGV[2] is the time to live in ms, 0 for none.
+const renameScript = `if ARGV[1] == '0' and redis.call('EXISTS', KEYS[2]) == 1 then
   redis.call('DEL', KEYS[1])
   return 0
 end
@@ -95,7 +96,7 @@ func (o *Order) moveLarge(ctx context.Context, source Source, to *target, value 
 	if replace {
 		flag = "1"
 	}
-	if n, err := to.number("EVAL", place, "2", name, p.key, flag, strconv.FormatInt(ttl, 10)); err != nil || n == 0 {
+	if n, err := to.number("EVAL", renameScript, "2", name, p.key, flag, strconv.FormatInt(ttl, 10)); err != nil || n == 0 {
 		return true, nil, errorOr(err, errBusy)
 	}
 	if o.Copy {

@@ -13,8 +13,8 @@ import (
 // Host is a client of this server with all permissions, in the database and shard of the keys that
 // leave. Callers of its methods do not hold the server's lock.
 type Host interface {
-	// DoIf runs a command if holds, which is called under the lock just before, returns true or is
-	// nil. Otherwise the reply is 0.
+	// DoIf runs a command if the condition `holds` is nil or returns true. The condition is called
+	// under the lock, just before the command. Otherwise the reply is 0.
 	DoIf(ctx context.Context, holds func(*machine.Machine) bool, args ...string) (resp.Value, error)
 	// Locked calls f under the lock.
 	Locked(f func(*machine.Machine))

@@ -40,9 +40,9 @@ const (
 	maxTries   = 3       // most attempts to copy a key that keeps changing
 )
 
-// remove is a script that deletes the keys that have not changed since they were copied. For each
-// key it returns 1 if it was deleted, 0 if it has changed, and -1 if it no longer exists.
-const remove = `local results = {}
+// removeScript is a script that deletes the keys that have not changed since they were copied. For
+// each key it returns 1 if it was deleted, 0 if it has changed, and -1 if it no longer exists.
+const removeScript = `local results = {}
 for i, key in ipairs(KEYS) do
   local now = redis.call('DUMP', key)
   if not now then results[i] = -1
@@ -146,7 +146,7 @@ func (o *Order) nextBatch(ctx context.Context, source Source, left []payload) (b
 // removeCopied deletes the copied keys here. It returns the keys that have changed meanwhile and
 // must be copied again.
 func (o *Order) removeCopied(ctx context.Context, source Source, to *target, copied []payload) (again []payload, err error) {
-	words := []string{"EVAL", remove, strconv.Itoa(len(copied))}
+	words := []string{"EVAL", removeScript, strconv.Itoa(len(copied))}
 	for _, p := range copied {
 		words = append(words, p.key)
 	}

@@ -23,18 +23,18 @@ type target struct {
 	stop   func() bool // cancels the callback that closes conn when the context ends
 }
 
-// patient limits the time of each read and write of a connection.
-type patient struct {
+// deadlineConn limits the time of each read and write of a connection.
+type deadlineConn struct {
 	net.Conn
 	timeout time.Duration
 }
 
-func (p patient) Read(b []byte) (int, error) {
+func (p deadlineConn) Read(b []byte) (int, error) {
 	_ = p.SetReadDeadline(time.Now().Add(p.timeout))
 	return p.Conn.Read(b)
 }
 
-func (p patient) Write(b []byte) (n int, err error) {
+func (p deadlineConn) Write(b []byte) (n int, err error) {
 	const portion = 64 << 10 // each portion gets the full timeout, to allow for slow links
 	for n < len(b) && err == nil {
 		_ = p.SetWriteDeadline(time.Now().Add(p.timeout))
@@ -51,7 +51,7 @@ func dial(ctx context.Context, o *Order) (*target, error) {
 	if err != nil {
 		return nil, errConnecting
 	}
-	p := patient{conn, o.Timeout}
+	p := deadlineConn{conn, o.Timeout}
 	t := &target{conn: p, client: resp.NewClient(p), stop: context.AfterFunc(ctx, func() { _ = conn.Close() })}
 	var commands [][]string
 	if o.Login != nil {

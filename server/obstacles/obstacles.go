@@ -16,7 +16,7 @@ type Obstacle struct{ Reason, Remedy string }
 const (
 	maxListed  = 100
 	stepKeys   = 256 // keys that AddStreams looks at
-	shownBytes = 128 // of a name
+	shownBytes = 128 // bytes of a name that are shown
 
 	useOwnDLQ = "redrive its letters, then use {*}:dead"
 )

@@ -63,7 +63,7 @@ func (l *logReader) next() ([][]byte, error) {
 	return args, err
 }
 
-// annotation skips a line, which may hold any text.
+// annotation skips a line, which may contain any text.
 func (l *logReader) annotation() error {
 	for {
 		if end := bytes.IndexByte(l.in.buf[l.in.at:], '\n'); end >= 0 {
@@ -77,8 +77,8 @@ func (l *logReader) annotation() error {
 	}
 }
 
-// damaged returns the error for bytes that are no command, or nil if they begin an end of the log
-// that may be ignored.
+// damaged returns the error for bytes that are not a command. It returns nil if they begin a
+// damaged tail of the log that may be ignored.
 func (l *logReader) damaged(cause error) error {
 	if l.last && l.corruptTailBytes > 0 && (l.in.err == nil || errors.Is(l.in.err, io.EOF)) {
 		if _, err := io.Copy(io.Discard, l.in); err != nil {
@@ -98,7 +98,7 @@ func (l *logReader) command(args [][]byte) error {
 	if len(args) == 0 {
 		return nil
 	}
-	switch aboutConversation(args) {
+	switch controlCommand(args) {
 	case "":
 		l.open = l.transaction
 		return l.sink.Take(&Item{Command: args, DB: l.db, Together: l.transaction})

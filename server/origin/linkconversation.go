@@ -72,7 +72,7 @@ func (c *conversation) follow(known string) error {
 func (c *conversation) command(args [][]byte, size int) error {
 	c.now.Offset += int64(size)
 	var ended, asked bool
-	switch aboutConversation(args) {
+	switch controlCommand(args) {
 	case "":
 		if !c.transaction {
 			c.at = c.now
@@ -107,9 +107,9 @@ func (c *conversation) command(args [][]byte, size int) error {
 	return nil
 }
 
-// aboutConversation returns the name of a control command, which the sink does not get. It returns
-// "" for all other commands.
-func aboutConversation(args [][]byte) string {
+// controlCommand returns the name of a control command, which the sink does not get. It returns ""
+// for all other commands.
+func controlCommand(args [][]byte) string {
 	if len(args) == 0 {
 		return "an empty line"
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// reads is the version that this replica reports to the source. Valkey uses it to decide which
-// value types to put into a snapshot. Package rdb reads or skips every type of Valkey 9.0.
-const reads = "9.0.0"
+// reportedVersion is the version that this replica reports to the source. Valkey uses it to decide
+// which value types to put into a snapshot. Package rdb reads or skips every type of Valkey 9.0.
+const reportedVersion = "9.0.0"
 
 // begin logs in and asks the source for its data. Afterwards c.full and c.at say what the source
 // will send.
@@ -21,7 +21,7 @@ func (c *conversation) begin(from Position) error {
 		return l.hungUp(err)
 	}
 	// AUTH may still grant the permission
-	if strings.HasPrefix(answer, "-") && !lacksRight(answer) {
+	if strings.HasPrefix(answer, "-") && !lacksPermission(answer) {
 		return l.answered("PING", answer)
 	}
 	if l.User != "" || l.Password != "" {
@@ -40,22 +40,22 @@ func (c *conversation) begin(from Position) error {
 		if answer, err = c.ask(append([]string{"REPLCONF"}, option...)...); err != nil {
 			return err
 		}
-		if lacksRight(answer) { // other errors only mean that the source lacks the option
+		if lacksPermission(answer) { // other errors only mean that the source lacks the option
 			return l.answered("REPLCONF", answer)
 		}
 	}
 	return c.psync(from)
 }
 
-// lacksRight reports whether a command was refused because a login or a permission is missing.
-func lacksRight(answer string) bool {
+// lacksPermission reports whether a command was refused because a login or a permission is missing.
+func lacksPermission(answer string) bool {
 	return strings.HasPrefix(answer, "-NOAUTH") || strings.HasPrefix(answer, "-NOPERM") ||
 		strings.HasPrefix(answer, "-ERR operation not permitted")
 }
 
 // options returns the REPLCONF options that describe this replica to the source.
 func (l *Link) options() [][]string {
-	options := [][]string{{"capa", "eof", "capa", "psync2"}, {"version", reads}}
+	options := [][]string{{"capa", "eof", "capa", "psync2"}, {"version", reportedVersion}}
 	if l.Port != 0 {
 		options = append(options, []string{"listening-port", strconv.Itoa(l.Port)})
 	}

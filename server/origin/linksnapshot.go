@@ -78,7 +78,7 @@ func (c *conversation) frame() (io.Reader, error) {
 	}
 	if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) == 40 {
 		c.link.progress.load(0)
-		return &marked{in: &c.in, mark: []byte(mark)}, nil
+		return &eofMarkReader{in: &c.in, mark: []byte(mark)}, nil
 	}
 	length, ok := strings.CutPrefix(line, "$")
 	size, err := strconv.ParseInt(length, 10, 64)
@@ -101,8 +101,8 @@ func (c counter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// marked reads a snapshot of unknown length, which ends with an EOF mark.
-type marked struct {
+// eofMarkReader reads a snapshot of unknown length, which ends with an EOF mark.
+type eofMarkReader struct {
 	in    *input
 	mark  []byte
 	clean int  // number of buffered bytes known to belong to the snapshot
@@ -110,7 +110,7 @@ type marked struct {
 }
 
 // Read returns bytes of the snapshot, and io.EOF at the mark.
-func (m *marked) Read(b []byte) (int, error) {
+func (m *eofMarkReader) Read(b []byte) (int, error) {
 	for m.clean == 0 {
 		if m.ended {
 			m.in.at += len(m.mark)

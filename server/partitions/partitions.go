@@ -15,7 +15,7 @@ const (
 	Pattern = "*[0-9]:{[0-9]*}*"
 )
 
-// tags has for each slot the smallest number whose digits hash to it.
+// tags has, for each slot, the smallest number whose decimal digits hash to that slot.
 var tags = sync.OnceValue(func() *[machine.Slots]int32 {
 	const largest = 109757
 	var tags [machine.Slots]int32
@@ -46,7 +46,7 @@ type Name struct {
 // String returns the name for people, such as orders:* or orders:*:dead.
 func (n Name) String() string { return n.Base + ":*" + n.Rest }
 
-// Whole returns the Name that key belongs to, and reports whether key begins with that of a
+// Whole returns the Name that key belongs to, and reports whether key begins with the key of a
 // partition.
 func Whole(key string) (Name, bool) {
 	parts := shape.FindStringSubmatch(key)

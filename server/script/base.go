@@ -223,8 +223,8 @@ func xpcall(L *lua.State) int {
 	return L.Top()
 }
 
-// namedFunction returns the function that the first argument of getfenv or setfenv is, or whose
-// level it is.
+// namedFunction returns the function that the first argument of getfenv or setfenv names, directly
+// or by its stack level.
 func namedFunction(L *lua.State, level int) *lua.Function {
 	if f := L.Get(1).AsFunction(); f != nil {
 		return f

@@ -13,7 +13,7 @@ type jsonReader struct {
 	*jsonSettings
 	L     *lua.State
 	text  string
-	at    int // position of the next token, or of an error in the present one
+	at    int // position of the next token, or of an error in the current one
 	steps int
 	empty *lua.Table // metatable of empty lists, if they get one
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	mostExamples    = 10
-	exampleEveryMS  = 1000 // an example stays for so long, so that most commands only count
+	maxExamples     = 10
+	exampleEveryMS  = 1000 // an example is kept this long, so that most commands are only counted
 	exampleKeyBytes = 128
 )
 
@@ -22,19 +22,19 @@ type CrossSlot struct {
 // CrossSlotExample is one use of keys of several slots.
 type CrossSlotExample struct {
 	AtMS    int64    `json:"at_ms"`
-	Command string   `json:"command"` // its name; of a script, the hash or the function's name
+	Command string   `json:"command"` // name of the command or function, or hash of the script
 	Script  bool     `json:"script"`
 	Keys    []string `json:"keys"`   // two that are in different slots
-	Client  string   `json:"client"` // its address, and its name if it has one
+	Client  string   `json:"client"` // address of the client, and its name if it has one
 
-	slot int // of the first key
+	slot int // slot of the first key
 }
 
-// Renew begins a new example for a command, to which the caller adds keys. It returns nil if that
-// would replace a recent one.
+// Renew begins a new example for a command, to which the caller adds keys. It returns nil if the
+// new example would replace a recent one.
 func (x *CrossSlot) Renew(command string, script bool, s *Session, nowMS int64) *CrossSlotExample {
 	old := slices.IndexFunc(x.Examples, func(e CrossSlotExample) bool { return e.Command == command && e.Script == script })
-	if old < 0 && len(x.Examples) == mostExamples {
+	if old < 0 && len(x.Examples) == maxExamples {
 		old = 0
 	}
 	if old >= 0 {

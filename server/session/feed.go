@@ -17,7 +17,7 @@ type sharedFrames struct {
 
 type sharedBuffer [16 << 10]byte
 
-// add returns a copy of frame and its place in the feed. The copy must not be changed.
+// add returns a copy of frame and its position in the feed. The copy must not be changed.
 func (f *sharedFrames) add(frame []byte) ([]byte, Place) {
 	at := Place{f, f.total}
 	f.total += int64(len(frame))
@@ -40,7 +40,7 @@ type Place struct {
 	at int64
 }
 
-// Behind returns the place after text, which begins at p.
+// Behind returns the position after text, which begins at p.
 func (p Place) Behind(text []byte) Place { return Place{p.of, p.at + int64(len(text))} }
 
 // SharedText is output that a session shares with others. It is sent before the output in

@@ -24,8 +24,8 @@ type readTarget struct {
 	index    uint64
 }
 
-// ReadTarget returns the entry that the current command waits for, given the newest that a shard has
-// received. Commands that have arrived together share a target, so a pipeline waits only once.
+// ReadTarget returns the entry that the current command waits for, given the newest that a shard
+// has received. Commands that have arrived together share a target, so a pipeline waits only once.
 func (s *Session) ReadTarget(shard int, received uint64) uint64 {
 	r := &s.FollowerReads
 	for len(r.targets) <= shard {

@@ -14,7 +14,7 @@ type Handback interface {
 	// Changes visits the keys that have changed since the last call. all reports whether any other
 	// key may have changed too.
 	Changes(s *Session, visit func(db int, key string)) (all bool, err error)
-	// Hold makes writes and timed work wait for ms milliseconds from now.
+	// Hold pauses writes and timed work for ms milliseconds from now.
 	Hold(s *Session, ms int64) error
 	// Commit makes the shards refuse writes for good, and reports whether it did. It does nothing
 	// if there are changes that s has not read. The caller does not hold the lock.

@@ -8,16 +8,16 @@ import (
 // LogLacking logs that after op, an option is set but a second option that it depends on is not. It
 // may be called from any goroutine.
 func (n *Node) LogLacking(op *machine.Op, l policy.Lack) {
-	n.Logger.Warn("an option needs another one", append(n.placeOf(op), "option", l.Option.String(), "missing", l.Need.String(), "reason", l.String())...)
+	n.Logger.Warn("an option needs another one", append(n.logAttrsOf(op), "option", l.Option.String(), "missing", l.Need.String(), "reason", l.String())...)
 }
 
 // LogWarning logs a warning about a setting of op. It may be called from any goroutine.
 func (n *Node) LogWarning(op *machine.Op, x policy.Warning) {
-	n.Logger.Warn("a setting may not do what is meant", append(n.placeOf(op), "reason", n.Settings.ForLog(x.Text))...)
+	n.Logger.Warn("a setting may not do what is meant", append(n.logAttrsOf(op), "reason", n.Settings.ForLog(x.Text))...)
 }
 
-// placeOf returns the attributes that name the policy, stream or group of op in the log.
-func (n *Node) placeOf(op *machine.Op) []any {
+// logAttrsOf returns the attributes that name the policy, stream or group of op in the log.
+func (n *Node) logAttrsOf(op *machine.Op) []any {
 	fields := []any{"key", n.Settings.ForLog(string(op.Key))}
 	switch {
 	case op.Kind == machine.XPolicySet:

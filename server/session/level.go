@@ -28,19 +28,20 @@ func (t *Topology) MostLogged() int {
 	return t.Level
 }
 
-// Rising reports whether the feature level is about to rise: all nodes are heard, and know more.
+// Rising reports whether the feature level is about to rise: all nodes answer, and support a higher
+// level.
 func (t *Topology) Rising() bool {
 	return t.isBehind() && !slices.ContainsFunc(t.Nodes, func(n ClusterNode) bool { return n.Level <= t.Level })
 }
 
-// MayRise is Rising, but passes over the nodes that are not heard.
+// MayRise is like Rising, but ignores the nodes that do not answer.
 func (t *Topology) MayRise() bool {
 	return t.isBehind() && !slices.ContainsFunc(t.Nodes, func(n ClusterNode) bool { return n.Level != 0 && n.Level <= t.Level })
 }
 
-// MayLog returns nil if all nodes understand ops of a feature level (docs/internals/format/cluster.md), and
-// otherwise an error that names a node without that level. For a single server, whose topology is
-// nil, the answer is always nil.
+// MayLog returns nil if all nodes understand ops of a feature level
+// (docs/internals/format/cluster.md), and otherwise an error that names a node without that level.
+// For a single server, whose topology is nil, the answer is always nil.
 func (t *Topology) MayLog(level int) error {
 	if t == nil || level <= t.Level {
 		return nil

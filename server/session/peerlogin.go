@@ -15,7 +15,7 @@ import (
 // user name contains spaces, so no real user can have it. The password is derived from the
 // cluster's secret and the id of the other node, so a machine that poses as one node cannot reuse
 // the password at other nodes. The user name also names the user for whom the connection works. The
-// connection has the rights of that user, also in scripts and while it waits for data.
+// connection has the permissions of that user, also in scripts and while it waits for data.
 
 // peerLogin is the beginning of the user name with which a node logs in at another one. The prefix
 // is followed by the revision of the user list that the connecting node has, a space, and the user
@@ -48,8 +48,8 @@ func (t *Topology) peerPassword(node string) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// LoginPeer handles a login by another node of the cluster. The result is reports whether name and
-// password belong to such a login. If this node does not have the cluster's secret or the given
+// LoginPeer handles a login by another node of the cluster. The result `is` reports whether name
+// and password belong to such a login. If this node does not have the cluster's secret or the given
 // revision of the users yet, the error is TRYAGAIN, and the other node retries. An unknown user is
 // an error too.
 func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error) {
@@ -70,7 +70,7 @@ func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error)
 	case revision > t.Users.Revision:
 		return true, resp.Error("TRYAGAIN this node has not heard yet how the users of its cluster have changed")
 	case len(user) == 0:
-		n.become(s, DefaultUser, nil)
+		n.switchUser(s, DefaultUser, nil)
 		s.loggedIn, s.Authenticated = true, true
 	case !n.ActAs(s, string(user)):
 		return true, resp.Error(fmt.Sprintf("ERR there is no user %.64q at that node", user)).Safe()

@@ -34,7 +34,7 @@ func (n *Node) Unready() string {
 }
 
 // NodeUnready is Unready for a load balancer. It ignores the shards that nobody serves, as long as
-// one is served: else one shard without a majority would take all nodes out of service.
+// one shard is served. Otherwise one shard without a majority would take all nodes out of service.
 func (n *Node) NodeUnready() string {
 	t := n.Topology.Load()
 	if why := n.unusable(t); why != "" || t == nil {

@@ -21,7 +21,8 @@ type Sentinel struct {
 	SwitchedMS int64
 	// Switches counts the masters that this node has known.
 	Switches int
-	// Owed counts the connections that the latest AnnounceMaster has left to PublishSwitch.
+	// Owed counts the connections to which PublishSwitch still has to send the latest
+	// +switch-master.
 	Owed     int
 	switched []byte // the message of the latest +switch-master
 	// Confirm asks a majority whether this node still leads the first shard. It is called without
@@ -33,7 +34,7 @@ type Sentinel struct {
 	HandingOver atomic.Bool
 }
 
-// Master returns the place in Nodes of the leader of the first shard, -1 if this node knows no
+// Master returns the index in Nodes of the leader of the first shard, -1 if this node knows no
 // leader with a majority.
 func (t *Topology) Master() int {
 	if !t.Healthy || len(t.Shards) == 0 || !t.Shards[0].Served() {
@@ -102,8 +103,9 @@ func (n *Node) AnnounceMaster(t *Topology) {
 	n.Sentinel.publish(func(s *Session) bool { return !s.owedSwitch })
 }
 
-// mayBeInLookup reports whether a connection has yet to subscribe, or is a bare failover detector:
-// one channel, while its client looks for the master on other connections.
+// mayBeInLookup reports whether the client may be looking up the master right now. That is the case
+// if the connection has not subscribed yet. It is also the case for a mere failover detector, which
+// has one channel and asks for the master on other connections.
 func (s *Session) mayBeInLookup() bool {
 	return s.Subs.Count() == 0 || s.Subs.Channels() == 1 && s.Subs.Patterns() == 0 && !s.AskedMaster
 }

@@ -17,16 +17,16 @@ type SplitActions interface {
 	Split(ctx context.Context, first, last int, force bool) (group int, err error)
 }
 
-// Surveyor prepares shards that this node leads for a split. Its methods are called without the
+// Surveyor prepares the shards that this node leads for a split. Its methods are called without the
 // lock, and take it for a millisecond at a time.
 type Surveyor interface {
-	// Survey examines a shard, and weighs the keys in a range of its slots.
+	// Survey scans a shard for obstacles, and measures the keys in a range of its slots.
 	Survey(ctx context.Context, shard int, r slots.Range) (Survey, error)
 	// SetSlotRules turns the slot rules of the only shard on or off.
 	SetSlotRules(ctx context.Context, on bool) error
 }
 
-// Survey is what a Surveyor has found.
+// Survey is the result of Surveyor.Survey.
 type Survey struct {
 	Size         machine.SlotSize
 	ShardKeys    int64
@@ -54,7 +54,8 @@ func (s *ClusterShard) SlotSet() (set slots.Set) {
 	return set
 }
 
-// Moved ends the watches of keys that have changed shards, and makes their sessions dirty.
+// Moved ends the watches of the keys that a split has moved to another shard, and makes the
+// transactions of their sessions fail.
 func (x *Watches) Moved(given slots.Set) {
 	for k, sessions := range x.keys {
 		if !given.Has(machine.Slot([]byte(k.Key))) {
@@ -68,7 +69,7 @@ func (x *Watches) Moved(given slots.Set) {
 	}
 }
 
-// NoteRest records a span for the output that was written while there was only one shard.
+// NoteRest records a ReplySpan for the output that was written while there was only one shard.
 func (s *Session) NoteRest(shards uint64) {
 	answers := s.Answers
 	for i := range s.ReplySpans {

@@ -10,7 +10,7 @@ import (
 // Scripts could make such keys up to release 0.3.0.
 type Stray struct {
 	Key    string
-	NewKey string // Key behind a hash tag of the shard in which it lies
+	NewKey string // Key, prefixed with a hash tag of the shard in which it lies
 }
 
 // Strays returns at most `most` stray keys of a shard whose state is m, and how many there are.

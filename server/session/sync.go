@@ -6,7 +6,7 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// SyncOptions are the wishes of REPLCONF for the next SYNC.
+// SyncOptions are the options that REPLCONF has set for the next SYNC.
 type SyncOptions struct {
 	Marked    bool // the file may end with a mark, so its length need not be known before
 	Functions bool // only the libraries are wanted
@@ -16,6 +16,7 @@ type SyncOptions struct {
 
 // Syncs carries out SYNC.
 type Syncs interface {
-	// Begin is called under the lock. later waits, without it, until the reply can begin.
+	// Begin is called under the lock. The function `later` is called without the lock, and waits
+	// until the reply can begin.
 	Begin(s *Session) (later func(context.Context) func(*resp.Writer), err error)
 }

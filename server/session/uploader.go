@@ -24,8 +24,8 @@ type BackupStatus struct {
 	Err     error // why uploads fail at the moment
 
 	NewestMS   int64 // the newest moment that can be restored; 0: none is known
-	BehindMS   int64 // its age, or the time since the start
-	SnapshotMS int64 // of the newest snapshot in the target
+	BehindMS   int64 // age of NewestMS, or the time since the start
+	SnapshotMS int64 // time of the newest snapshot in the target
 
 	UploadedBytes int64
 	SpoolBytes    int64 // of the changes that wait outside of the log

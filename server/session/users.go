@@ -71,16 +71,16 @@ func (n *Node) User(name string) *acl.User { return n.users.all[name] }
 func (n *Node) ClusterHasUsers() bool { return n.users.revision > 0 }
 
 // ChangeUsers changes the users of this node: new or changed users by name, and nil for users to
-// delete. Commands, files and the cluster all use it. Sessions get the new rights of their user at
-// once. A session is closed if its user was deleted. It is also closed if one of its subscriptions
-// is no longer allowed for the user who made that subscription. by is the session that asked for
-// the change, or nil; it gets its answer before it is closed.
+// delete. Commands, files and the cluster all use it. Sessions get the new permissions of their
+// user at once. A session is closed if its user was deleted. It is also closed if one of its
+// subscriptions is no longer allowed for the user who made that subscription. by is the session
+// that asked for the change, or nil; it gets its answer before it is closed.
 func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 	all, err := n.users.all.Changed(changes)
 	if err != nil {
 		return err
 	}
-	n.Tracking.broadcast() // send pending invalidations under the old rights
+	n.Tracking.broadcast() // send pending invalidations under the old permissions
 	n.users.all = all
 	n.publishOwnUsers()
 	rights := make(map[string]*acl.User, len(changes))
@@ -132,7 +132,7 @@ func limits(u *acl.User) *acl.User {
 }
 
 // mayListen reports whether the subscriptions of s are still allowed after users have changed. Each
-// subscription depends on the rights of the user who made it.
+// subscription depends on the permissions of the user who made it.
 func mayListen(s *Session, changes UserSet) bool {
 	for kind, names := range s.Subs.sets {
 		for name := range names {
@@ -148,8 +148,8 @@ func mayListen(s *Session, changes UserSet) bool {
 	return true
 }
 
-// expel closes the connection of a session whose user was deleted or lost the right to a
-// subscription. Until then the session keeps its rights, because it may be in the middle of a
+// expel closes the connection of a session whose user was deleted or lost the permission to a
+// subscription. Until then the session keeps its permissions, because it may be in the middle of a
 // transaction.
 func (n *Node) expel(s, by *Session, reason string) {
 	switch {
@@ -193,8 +193,8 @@ func (n *Node) TakeUsers(list facts.Users) {
 
 // ReadUsers reads lines of an ACL file without the word "user", as UserSet.Lines returns them.
 // Another release may have written them. If a user's rules cannot be parsed, the error is in
-// unread, and the user is returned without any rights. A default user without a line gets no rights
-// either.
+// unread, and the user is returned without any permissions. A default user without a line gets no
+// permissions either.
 func ReadUsers(commands acl.Vocabulary, lines []string) (all UserSet, unread map[string]error) {
 	all, unread = make(UserSet, len(lines)), map[string]error{}
 	for _, line := range lines {

@@ -37,7 +37,7 @@ func (n *Node) LoadUsers(commands acl.Vocabulary) error {
 // ConfiguredUsers returns the users in the settings, from the ACL file or from user lines. The
 // default user is always among them.
 func ConfiguredUsers(commands acl.Vocabulary, st *settings.Settings) (UserSet, error) {
-	unsaid, err := unsaidDefault(commands, st)
+	unsaid, err := implicitDefault(commands, st)
 	if err != nil {
 		return nil, fmt.Errorf("requirepass: %w", err)
 	}
@@ -76,9 +76,9 @@ func ruleNumber(rules []string, err error) string {
 	return ""
 }
 
-// unsaidDefault returns the default user for a configuration without a "user default" line. The
+// implicitDefault returns the default user for a configuration without a "user default" line. The
 // user gets the password in requirepass, if that is set.
-func unsaidDefault(commands acl.Vocabulary, st *settings.Settings) (*acl.User, error) {
+func implicitDefault(commands acl.Vocabulary, st *settings.Settings) (*acl.User, error) {
 	return acl.Unlimited(commands).With(st.AllChannels(), passwordRules(st.RequirePass())...)
 }
 
@@ -90,7 +90,7 @@ func passwordRules(password string) []string {
 	return []string{"resetpass", ">" + password}
 }
 
-// PasswordChanged gives the default user the present password of requirepass.
+// PasswordChanged gives the default user the current password of requirepass.
 func (n *Node) PasswordChanged() error {
 	if n.ClusterHasUsers() {
 		return errors.New(errClusterUsers)
@@ -107,7 +107,7 @@ func (n *Node) RewriteConfig() error {
 	if n.ClusterHasUsers() || n.Settings.ACLFile() != "" {
 		return n.Settings.Rewrite(nil)
 	}
-	unsaid, err := unsaidDefault(n.users.commands, n.Settings)
+	unsaid, err := implicitDefault(n.users.commands, n.Settings)
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (n *Node) ReloadUsers(by *Session) error {
 	if err != nil {
 		return err
 	}
-	unsaid, err := unsaidDefault(n.users.commands, n.Settings)
+	unsaid, err := implicitDefault(n.users.commands, n.Settings)
 	if err != nil {
 		return err
 	}
@@ -189,8 +189,8 @@ type userFileError string
 
 func (e userFileError) Error() string { return string(e) }
 
-// mostWrongLines is the largest number of lines that a userFileError lists.
-const mostWrongLines = 30
+// maxWrongLines is the largest number of lines that a userFileError lists.
+const maxWrongLines = 30
 
 // readUserFile adds the users of an ACL file to the set all, which may already contain the default
 // user.
@@ -218,13 +218,13 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 			all[name] = u
 			continue
 		}
-		if wrong++; wrong <= mostWrongLines {
+		if wrong++; wrong <= maxWrongLines {
 			text += problem + ". "
 		}
 	}
 	switch {
-	case wrong > mostWrongLines:
-		text += fmt.Sprintf("And %d more. ", wrong-mostWrongLines)
+	case wrong > maxWrongLines:
+		text += fmt.Sprintf("And %d more. ", wrong-maxWrongLines)
 	case len(all) > MaxUsers:
 		return fmt.Errorf("%s names more than %d users", path, MaxUsers)
 	}

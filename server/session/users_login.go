@@ -19,7 +19,7 @@ func (n *Node) logOut(s *Session) {
 		s.Authenticated = n.Settings.SentinelPassword() == ""
 		return
 	}
-	n.become(s, DefaultUser, limits(n.users.all[DefaultUser]))
+	n.switchUser(s, DefaultUser, limits(n.users.all[DefaultUser]))
 	s.loggedIn = !n.NeedsPassword()
 	s.Authenticated = s.loggedIn
 }
@@ -48,14 +48,14 @@ func (n *Node) ActAs(s *Session, name string) bool {
 	if u == nil {
 		return false
 	}
-	n.become(s, name, limits(u))
+	n.switchUser(s, name, limits(u))
 	s.loggedIn, s.Authenticated = true, true
 	return true
 }
 
-// become changes the user of s. Existing subscriptions stay with the user who made them, and
-// pending tracking invalidations are sent under the old rights.
-func (n *Node) become(s *Session, name string, rights *acl.User) {
+// switchUser changes the user of s. Existing subscriptions stay with the user who made them, and
+// pending tracking invalidations are sent under the old permissions.
+func (n *Node) switchUser(s *Session, name string, rights *acl.User) {
 	n.Tracking.broadcast()
 	if name != s.User {
 		s.Subs.madeBy(s.User)

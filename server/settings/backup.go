@@ -72,14 +72,14 @@ type Backup struct {
 	MachineRole, HostStyle                 bool
 }
 
-// longestKeep stands for any longer backup-keep, which a time.Duration may not hold.
-const longestKeep = 100 * 365 * 24 * time.Hour
+// maxKeep replaces any longer backup-keep, which may not fit into a time.Duration.
+const maxKeep = 100 * 365 * 24 * time.Hour
 
 // Backup returns the settings of the continuous backup.
 func (s *Settings) Backup() Backup {
 	duration := func(name string) time.Duration {
 		ms, _ := policy.ParseDuration(name, []byte(s.text(name))) // it is in canonical form
-		return time.Duration(min(ms, longestKeep.Milliseconds())) * time.Millisecond
+		return time.Duration(min(ms, maxKeep.Milliseconds())) * time.Millisecond
 	}
 	return Backup{
 		Target: s.text("backup-target"), Keep: duration("backup-keep"), Interval: duration("backup-interval"),

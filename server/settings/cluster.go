@@ -178,7 +178,7 @@ func (s *Settings) HoldTimeout() time.Duration {
 
 // ClusterRepairAfter returns how long a node may be down before it loses its replicas; 0: for ever.
 func (s *Settings) ClusterRepairAfter() time.Duration {
-	return time.Duration(min(s.repairAfter.Load(), longestKeep.Milliseconds())) * time.Millisecond
+	return time.Duration(min(s.repairAfter.Load(), maxKeep.Milliseconds())) * time.Millisecond
 }
 
 // Forward tells whether commands for other nodes are sent there.

@@ -44,7 +44,7 @@ func (l *loader) text(name string, data []byte) {
 		where := fmt.Sprintf("%s:%d", name, n+1)
 		words, comment, err := splitLine(line)
 		if err == nil && len(words) > 0 {
-			err = cmp.Or(l.unclear(words[0], comment), l.directive(where, words))
+			err = cmp.Or(l.checkComment(words[0], comment), l.directive(where, words))
 		}
 		if err != nil {
 			if strings.ContainsRune(line, '\u00a0') {
@@ -55,9 +55,9 @@ func (l *loader) text(name string, data []byte) {
 	}
 }
 
-// unclear returns an error for a comment that may be meant as a part of the value: "requirepass one
-// #two".
-func (l *loader) unclear(name, comment string) error {
+// checkComment returns an error for a comment that may be meant as a part of the value:
+// "requirepass one #two".
+func (l *loader) checkComment(name, comment string) error {
 	i, known := l.s.index[strings.ToLower(name)]
 	if !known || l.s.rows[i].Kind != String || len(comment) < 2 || strings.ContainsRune(" \t#", rune(comment[1])) {
 		return nil

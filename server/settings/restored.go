@@ -51,8 +51,9 @@ func (r *Row) portable(cluster bool) bool {
 	return r.When == Always || r.Name == "cluster-replicas" || r.Name == "cluster-timing"
 }
 
-// FormatRestored returns the text of RestoredSettings for the values of a backup. It has the values
-// that belong to the old machine, or that this release cannot use, as comments, and names them.
+// FormatRestored returns the text of RestoredSettings for the values of a backup. Values that
+// belong to the old machine, or that this release cannot use, become comments. FormatRestored also
+// returns their names.
 func FormatRestored(values map[string]string, cluster bool) (text string, commented []string) {
 	s, comments := New(), ""
 	text = "# The settings of the backup. A configuration file, a variable or a flag overrides them.\n"
@@ -71,7 +72,7 @@ func FormatRestored(values map[string]string, cluster bool) (text string, commen
 	return text + "\n# Not applied, because they may not suit this machine:\n" + comments, commented
 }
 
-// restoredSettings gives the settings that are still unset the values of RestoredSettings in dir.
+// restoredSettings reads the file RestoredSettings in dir, for the settings that are still unset.
 func (l *loader) restoredSettings(dir string) {
 	path, from := join(dir, RestoredSettings), newLoader()
 	if _, err := os.Stat(path); err != nil {

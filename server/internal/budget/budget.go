@@ -1,6 +1,6 @@
 // Package budget counts work in steps, so that a turn ends after the same amount of work whatever
-// the work is. A step takes about a quarter of a microsecond: a look at a group, a waiter, a stream
-// or a small entry.
+// the work is. A step takes about a quarter of a microsecond: a visit of a group, a waiter, a
+// stream or a small entry.
 //
 // The count is no part of the state, and differs between replicas. It may decide whether another op
 // begins, but never what an op does.

@@ -25,7 +25,8 @@ func exp(x wide) (fraction wide, power int) {
 	return expm1(x.sub(ln2.mul(widen(k)))).add(widen(1)), int(k)
 }
 
-// log returns the logarithm of a positive, finite x. It corrects Go's by one step of Newton's method.
+// log returns the logarithm of a positive, finite x. It corrects Go's by one step of Newton's
+// method.
 func log(x float64) wide {
 	f, power := math.Frexp(x)
 	if f < math.Sqrt2/2 {

@@ -44,7 +44,7 @@ func (a wide) sqrt() wide {
 	return sum(r, a.sub(product(r, r)).hi/(2*r))
 }
 
-// inverseFactorials has 1/n! at place n.
+// inverseFactorials has 1/n! at index n.
 var inverseFactorials = func() (all [24]wide) {
 	all[0] = widen(1)
 	for n := 1; n < len(all); n++ {
@@ -75,7 +75,8 @@ func ordinary(x float64) bool { return x != 0 && math.Abs(x) <= math.MaxFloat64 
 func NaN() float64 { return math.Float64frombits(0x7FF8 << 48) }
 
 // special returns r, Go's result for the arguments x and y. It gives a NaN the sign that it has in
-// C on amd64, where scripts print it: that of an argument that is NaN, else minus.
+// C on amd64, because scripts print the sign. That is the sign of an argument that is NaN, or else
+// minus.
 func special(r, x, y float64) float64 {
 	switch {
 	case !math.IsNaN(r):

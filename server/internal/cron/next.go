@@ -42,8 +42,8 @@ func offsetOf(t time.Time) int64 {
 	return int64(seconds)
 }
 
-// onClock returns the first matching time from `wall` on, for a clock that never jumps. Both are
-// seconds since that clock showed the start of 1970.
+// onClock returns the first matching time from `wall` on, for a clock that never jumps. Both times
+// are seconds since the start of 1970 on that clock.
 func (r *Rule) onClock(wall int64) int64 {
 	const daySeconds = 24 * 3600
 	for wall = (wall + 59) / 60 * 60; ; {

@@ -51,11 +51,11 @@ func Parse(text string) (Rule, error) { return ParseAs(text, true) }
 func Differs(text string) bool {
 	old, oldErr := ParseAs(text, false)
 	now, err := ParseAs(text, true)
-	return oldErr != nil || err != nil || old.plain() != now.plain()
+	return oldErr != nil || err != nil || old.canonical() != now.canonical()
 }
 
-// plain returns r in one form for all ways to write its days.
-func (r *Rule) plain() Rule {
+// canonical returns r in a form that is the same for all ways to write its days.
+func (r *Rule) canonical() Rule {
 	const allDays, allWeekdays = 1<<32 - 2, 1<<sunday - 1
 	p := *r
 	if p.eitherDay && (p.days == allDays || p.weekdays == allWeekdays) {
@@ -64,8 +64,8 @@ func (r *Rule) plain() Rule {
 	return p
 }
 
-// ParseAs is Parse for a stored rule. A rule from before feature level 4 is not revised: there `*/2`
-// restricts a day as a list does, `mon/2` goes on to Sunday, and no range wraps around.
+// ParseAs is Parse for a stored rule. A rule from before feature level 4 is not revised: there
+// `*/2` restricts a day as a list does, `mon/2` goes on to Sunday, and no range wraps around.
 func ParseAs(text string, revised bool) (r Rule, err error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if long, ok := shorthands[text]; ok {

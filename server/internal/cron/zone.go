@@ -34,7 +34,7 @@ func LoadZone(name string) (zone *Zone, ok bool) {
 	return zone, true
 }
 
-// oddWords are the words in names of zones that have other capitals than their first letter.
+// oddWords are the words in zone names that are not simply capitalized.
 var oddWords = strings.Fields(`of es au US GB NZ UTC UCT GMT GMT0 ACT LHI NSW McMurdo DumontDUrville
 	ComodRivadavia DeNoronha EasterIsland BajaNorte BajaSur IN`)
 

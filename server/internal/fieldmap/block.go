@@ -83,7 +83,7 @@ func (b *block) first(hash uint64) int {
 // insert inserts e at index i.
 func (b *block) insert(i int, hash uint64, e *element) {
 	if e.deadlineMS != 0 {
-		b.time()
+		b.addDeadlines()
 	}
 	at := len(b.data)
 	if i < len(b.index) {
@@ -122,8 +122,8 @@ func (b *block) cut(from, to int) {
 	b.shift(from, start-end)
 }
 
-// time adds room for a deadline to each element, unless the block already has that room.
-func (b *block) time() {
+// addDeadlines adds room for a deadline to each element, unless the block already has that room.
+func (b *block) addDeadlines() {
 	if !b.timed {
 		b.retime(true)
 	}
@@ -181,8 +181,8 @@ func (b *block) full() bool {
 	return len(b.index) > maxElements || len(b.data) > maxBytes && len(b.index) > 1
 }
 
-// alone reports whether b holds just one element, which is longer than maxBytes. No other element
-// is put into such a block, so that the long element never has to be moved.
+// alone reports whether b contains just one element, which is longer than maxBytes. No other
+// element is put into such a block, so that the long element never has to be moved.
 func (b *block) alone() bool { return len(b.index) == 1 && len(b.data) > maxBytes }
 
 // split removes the upper half of b and returns it as a new block.
@@ -227,7 +227,7 @@ func (b *block) cutOff(i int) *block {
 func (b *block) join(upper *block) {
 	data := upper.data
 	if b.timed != upper.timed {
-		b.time()
+		b.addDeadlines()
 		if !upper.timed {
 			data = retime(data, false, true)
 		}

@@ -99,8 +99,7 @@ func (t *T) Scan(cursor uint64, count int, visit func(c *Cursor)) (next uint64) 
 	return next
 }
 
-// Places returns the number of places (positions) that At accepts. In a large hash some places are
-// empty.
+// Places returns the number of positions that At accepts. In a large hash some positions are empty.
 func (t *T) Places() int {
 	if t.large != nil {
 		return btrees.Of(t.large.blocks).Len() * maxElements
@@ -108,7 +107,7 @@ func (t *T) Places() int {
 	return t.Len()
 }
 
-// At returns the element in a place. found is false if the place is empty.
+// At returns the element at a position. found is false if the position is empty.
 func (t *T) At(place int) (field, value []byte, found bool) {
 	var e element
 	if t.large != nil {

@@ -114,10 +114,10 @@ func (l *large) edit(s *slot) {
 	btrees.Of(l.blocks).Set(*s)
 }
 
-// roomyBytes is the size from which a hash leaves room in the blocks that it splits. Blocks that
-// grow step by step leave their old memory behind, between the blocks that stay. In a hash of this
-// size those holes take more than the room does, and the system cannot have them back. Such a
-// hash fills the room of a neighbour before it splits a block (share.go). Tests set another size.
+// roomyBytes is the size from which a hash preallocates room in the blocks that it splits. Blocks
+// that grow step by step leave holes in the heap, which cannot be returned to the system. In a hash
+// of this size, the holes would take more memory than the preallocated room. Such a hash fills the
+// room of a neighbour before it splits a block (share.go). Tests set another size.
 var roomyBytes int64 = 1 << 20
 
 // done completes a change that edit began. It splits the block of s if the block has become too
@@ -130,10 +130,10 @@ func (l *large) done(s slot) {
 		if upper.b.full() {
 			l.done(upper)
 		} else {
-			l.list(upper)
+			l.account(upper)
 		}
 	}
-	l.list(s)
+	l.account(s)
 }
 
 // border returns a sortKey for upper, the block behind lower. Neither may be empty.
@@ -146,8 +146,8 @@ func border(lower, upper *block) sortKey {
 	return p
 }
 
-// list updates the hash's memory count and its index of deadlines after a block has changed.
-func (l *large) list(s slot) {
+// account updates the hash's memory count and its index of deadlines after a block has changed.
+func (l *large) account(s slot) {
 	if s.b.timed {
 		ms := s.b.soonest()
 		if ms != s.b.dueMS {
@@ -394,7 +394,7 @@ func (l *large) setDeadline(field []byte, ms int64) {
 		return
 	}
 	l.edit(&s)
-	s.b.time()
+	s.b.addDeadlines()
 	e := s.b.element(i)
 	e.deadlineMS = ms
 	at := s.b.at(i)

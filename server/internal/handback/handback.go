@@ -1,5 +1,5 @@
 // Package handback is the server's side of HANDBACK. It records which keys change while a client
-// copies the data to a Redis, holds writes for the last changes, and then refuses writes for good.
+// copies the data to a Redis, pauses writes for the last changes, and then refuses writes for good.
 package handback
 
 import (
@@ -26,20 +26,20 @@ type Host interface {
 	UnblockAll(shards []*shard.Shard)
 	// EndPause ends the pause of clients.
 	EndPause()
-	// Stir makes an idle server look for timed work soon.
+	// Stir wakes an idle server, so that it checks for timed work soon.
 	Stir()
 }
 
-// Recorder implements session.Handback. The hold only lets the client catch up. Commit alone
-// ensures that no change is missed, so the hold may end at any time.
+// Recorder implements session.Handback. The pause of writes (Hold) only lets the client catch up.
+// Commit alone ensures that no change is missed, so the pause may end at any time.
 type Recorder struct {
 	host Host
 	node *session.Node
 
 	owner   *session.Session // nil: no handback is under way
-	shards  []*shard.Shard   // those that were led here at Start
+	shards  []*shard.Shard   // the shards that this node led at Start
 	changes shard.ChangeSet
-	untilMS int64 // end of the last hold
+	untilMS int64 // end of the last pause of writes
 }
 
 // New returns a Recorder with no handback under way.
@@ -159,7 +159,7 @@ func (b *Recorder) ResumeTime() {
 	b.host.Stir()
 }
 
-// End ends the recording and the hold, if s owns them.
+// End ends the recording and the pause of writes, if s owns them.
 func (b *Recorder) End(s *session.Session) {
 	if b.owner != s {
 		return

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// ampleBytes of free space are no finding, however large the disk is.
+	// ampleBytes is the free disk space that never causes a finding, however large the disk is.
 	ampleBytes = 10 << 30
 	// refusalShown is how long a write that was refused for lack of memory stays a finding.
 	refusalShown = 10 * time.Minute

@@ -65,7 +65,7 @@ func (c cluster) groups(match func(*session.ClusterShard) bool) string {
 	return strings.Join(parts, " and ")
 }
 
-// stoppedBy names the groups that have a majority only with a zone.
+// stoppedBy names the groups that lose their majority if the given zone fails.
 func (c cluster) stoppedBy(zone string) string {
 	return c.groups(func(g *session.ClusterShard) bool { return c.spare(g, "") >= 0 && c.spare(g, zone) < 0 })
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A snapshot keeps the data that clients delete before it has written them. If producers outran it,
-// a queue would be in memory twice. So once a snapshot keeps much, back pressure ties the busiest
-// producers to its progress.
+// A snapshot retains the data that clients delete before it has written them. If producers outran
+// the snapshot, a queue would be in memory twice. So once a snapshot retains much data, back
+// pressure limits the busiest producers to its rate of progress.
 const (
 	// Back pressure is on while snapshots keep more than minKept bytes, and more than 1/keptShare
 	// of the data.
@@ -28,20 +28,20 @@ const (
 type backPressure struct {
 	writing bool  // a snapshot was being written at the last tick
 	live    int64 // live bytes of the heap at the last tick
-	besides int64 // live bytes besides keys and values, measured between snapshots
-	most    int64 // most bytes of keys and values since the snapshot began
+	besides int64 // live bytes other than keys and values, measured between snapshots
+	most    int64 // peak bytes of keys and values since the snapshot began
 
 	wasOn   atomic.Bool // back pressure was on since the last call of TakeBraked
 	on      bool
 	share   int64           // see writeRatio
-	checked int64           // bytes that snapshots had written when the heap was measured
+	checked int64           // bytes that snapshots had written when the heap was last measured
 	paid    int64           // bytes that snapshots must have written before the next addition
-	second  time.Duration   // uptime at which added was emptied
+	second  time.Duration   // uptime at which `added` was last cleared
 	added   map[int64]int64 // bytes by the id of the client
 }
 
-// watchSnapshots turns back pressure on or off. Only a run of the garbage collector shows how much
-// a snapshot keeps, and slowed clients cause few runs. So it reports whether one is due.
+// watchSnapshots turns back pressure on or off, and reports whether a garbage collection is due.
+// Only a collection shows how much a snapshot retains, and throttled clients cause few collections.
 func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	b := &w.backPressure
 	written, writing := w.host.SnapshotProgress()
@@ -67,14 +67,14 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	return b.on && written-b.checked > max(minKept, b.most/heapChecks)
 }
 
-// Brakes reports whether commands that add data have to ask MayAdd.
+// Brakes reports whether back pressure is on, so that commands that add data have to ask MayAdd.
 func (w *Watch) Brakes() bool { return w.backPressure.on }
 
 // TakeBraked reports whether back pressure was on since the last call. Any goroutine may call it.
 func (w *Watch) TakeBraked() bool { return w.backPressure.wasOn.Swap(false) }
 
-// MayAdd reports whether a client may add so many bytes now, and counts them if so. age is the time
-// since the server started.
+// MayAdd reports whether a client may add so many bytes now, and counts them if so. age is the
+// server's uptime.
 func (w *Watch) MayAdd(client int64, bytes int, age time.Duration) bool {
 	b := &w.backPressure
 	if age-b.second >= time.Second {

@@ -13,7 +13,7 @@ type bundleMemory struct {
 func (w *Watch) CountBundles(bytes int64) { w.bundles.bytes = bytes }
 
 // AimAt makes Tick keep the heap near a size, as it does for maxmemory; 0: no size. Blocks that
-// pass through the memory are much garbage, and cheap to collect.
+// pass through the cache produce much garbage, which is cheap to collect.
 func (w *Watch) AimAt(heapBytes int64) { w.bundles.heap = heapBytes }
 
 // AlsoRefuse makes Refuses return the errors of f too; nil: there are none.

@@ -26,7 +26,7 @@ func (w *Watch) Released(bytes int) { w.heap.released += int64(bytes) }
 
 // Tick measures the heap, and runs the garbage collector once the heap has grown beyond maxmemory
 // by an eighth. Go by itself would wait until the heap is twice as large as after the last run.
-// used is the result of Used, and age the time since the server started.
+// used is the result of Used, and age is the server's uptime.
 func (w *Watch) Tick(used int64, age time.Duration) {
 	limit := w.settings.MaxMemory()
 	if aim := w.bundles.heap; limit == 0 || aim > 0 && aim < limit {

@@ -36,7 +36,7 @@ type Directory struct {
 	running sync.Mutex // held during a phase
 }
 
-// Scrub runs the first phase for the shard at a place.
+// Scrub runs the first phase for the shard with the given index.
 func (d *Directory) Scrub(ctx context.Context, at int) error {
 	if !d.running.TryLock() {
 		return errBusy
@@ -67,17 +67,17 @@ func (d *Directory) Erase(ctx context.Context, replaceLog ...func() error) error
 	err = d.retryEach(ctx,
 		func() error {
 			left, err := d.Spiller.Sweep(ctx)
-			return errors.Join(err, noneLeft(unused, left, "a backup, transfer or reply still needs the bundle %v"))
+			return errors.Join(err, checkNoneLeft(unused, left, "a backup, transfer or reply still needs the bundle %v"))
 		},
 		func() error {
 			left, err := d.find(spool, ".changes")
-			return errors.Join(err, noneLeft(spooled, left, "%v still waits for backup-target"))
+			return errors.Join(err, checkNoneLeft(spooled, left, "%v still waits for backup-target"))
 		})
 	if err != nil {
 		return err
 	}
 	kept, err := d.find(d.Path, ".dropped")
-	return errors.Join(err, noneLeft(kept, kept, "a repair has kept %v: delete such files by hand"))
+	return errors.Join(err, checkNoneLeft(kept, kept, "a repair has kept %v: delete such files by hand"))
 }
 
 // retryEach runs steps in order, and repeats each one until it succeeds.
@@ -94,8 +94,9 @@ func (d *Directory) retryEach(ctx context.Context, steps ...func() error) error 
 	return nil
 }
 
-// noneLeft returns an error that names one of the files that are in both lists, if there is one.
-func noneLeft[Name comparable](before, now map[Name]int64, format string) error {
+// checkNoneLeft returns an error that names one of the files that are in both lists, if there is
+// one.
+func checkNoneLeft[Name comparable](before, now map[Name]int64, format string) error {
 	for name := range before {
 		if _, left := now[name]; left {
 			return fmt.Errorf(format, name)

@@ -17,7 +17,7 @@ type file struct {
 	*Sender
 	ctx           context.Context
 	options       session.SyncOptions
-	askedMS, atMS int64 // of the SYNC, and of the images
+	askedMS, atMS int64 // times of the SYNC and of the images
 
 	libraries library.Set
 	policies  []policy.Policy

@@ -14,7 +14,7 @@ import (
 const (
 	// stepKeys is how many keys the walk reads under the lock at a time.
 	stepKeys = 256
-	// maxWalks bounds how often snapshots may spoil the walk.
+	// maxWalks bounds how often the walk starts over because a snapshot has interrupted it.
 	maxWalks = 20
 	// A SYNC waits for snapshots and splits up to busyWait, and for a leader up to leaderWait.
 	busyWait, leaderWait = 30 * time.Minute, 10 * time.Second
@@ -97,8 +97,8 @@ func (f *file) freezeShards() error {
 	return nil
 }
 
-// ownShards returns the shards of which this node has a copy. Those that it merely leads change too
-// often for a backup job.
+// ownShards returns the shards of which this node has a replica. Taking only the shards that it
+// leads would not suit a backup job, because leaders change too often.
 func (f *file) ownShards() (own []*shard.Shard, _ error) {
 	t, all, nowMS := f.node.Topology.Load(), f.host.Shards(), f.host.NowMS()
 	switch {

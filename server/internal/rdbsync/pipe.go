@@ -13,7 +13,8 @@ import (
 const (
 	// piecesAhead is how many writes may wait for the client.
 	piecesAhead = 8
-	// stallLimit frees the images of a client that has stopped reading, like Redis's repl-timeout.
+	// stallLimit is the timeout after which the images of a client that has stopped reading are
+	// freed, like Redis's repl-timeout.
 	stallLimit = time.Minute
 )
 
@@ -24,13 +25,13 @@ type pipe struct {
 	pieces, spare chan []byte
 	err           error // set before pieces is closed
 
-	// Of the writer.
+	// These fields belong to the writer.
 	ctx     context.Context
 	written int64
 
-	// Of the reader.
+	// These fields belong to the reader.
 	piece []byte
-	read  int // of piece
+	read  int // bytes of piece that were read
 	open  bool
 }
 
@@ -60,7 +61,8 @@ func (p *pipe) close(err error) {
 	close(p.pieces)
 }
 
-// begin writes the first piece, after Load, and reports whether that was no error.
+// begin writes the first piece after Load, or else an error reply. It reports whether it wrote the
+// piece.
 func (p *pipe) begin(w *resp.Writer) bool {
 	_, err := p.TryAppend(w, len(p.piece))
 	if err == nil {
@@ -72,7 +74,7 @@ func (p *pipe) begin(w *resp.Writer) bool {
 	return false
 }
 
-// TryAppend never waits: after coldread.ErrNotLoaded the caller calls Load.
+// TryAppend never blocks. After coldread.ErrNotLoaded the caller calls Load.
 func (p *pipe) TryAppend(w *resp.Writer, limit int) (more bool, _ error) {
 	if p.piece == nil {
 		select {

@@ -30,7 +30,8 @@ func (s *spool) add(b []byte) (err error) {
 		return nil
 	}
 	if s.file == nil {
-		// A start deletes files of this name, should the process end before the next line.
+		// Startup deletes files with this name, in case the process ends before the file is
+		// unlinked.
 		if s.file, err = os.CreateTemp(s.dir, "received-*.tmp"); err != nil {
 			return err
 		}

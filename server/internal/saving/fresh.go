@@ -42,11 +42,11 @@ func (v *Saver) Final(ctx context.Context) {
 		return
 	}
 	if v.start(true) == nil {
-		_ = v.await(ctx) // closing the shards gives the snapshot up
+		_ = v.await(ctx) // closing the shards aborts the snapshot
 	}
 }
 
-// await lets go of the lock until the snapshot under way has ended.
+// await releases the lock until the current snapshot has ended.
 func (v *Saver) await(ctx context.Context) error {
 	if done := v.Running(); done != nil {
 		v.host.Unlock()

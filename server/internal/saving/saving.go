@@ -50,9 +50,9 @@ type Saver struct {
 
 	running bool
 	rewrite bool // the snapshot under way was requested as a rewrite
-	final   bool // the server waits for the snapshot to stop
+	final   bool // the server is stopping, and waits for this snapshot
 
-	// Work that begins when the snapshot or transaction under way ends.
+	// These requests wait for the end of the current snapshot or transaction.
 	wantSave, wantRewrite, thenStop bool
 
 	started  time.Time
@@ -149,7 +149,7 @@ func (v *Saver) run(list []*shard.Snapshot, changes int64, urgent bool) {
 	defer close(v.done)
 	run, end := shard.Runner(shard.Here), func() {}
 	if !urgent {
-		run, end = v.aside()
+		run, end = v.lowPriority()
 	}
 	errs := make([]error, len(list))
 	for at, snapshot := range list {
@@ -173,10 +173,11 @@ func (v *Saver) run(list []*shard.Snapshot, changes int64, urgent bool) {
 	v.StartScheduled()
 }
 
-// aside returns a function that runs tasks on a goroutine of low priority, until end is called. The
-// caller waits for each task, and takes the host's lock itself. On few cores the kernel may
-// stop a low-priority thread for milliseconds; if it held the lock, the loops would wait as long.
-func (v *Saver) aside() (run shard.Runner, end func()) {
+// lowPriority returns a function that runs tasks on a goroutine of low priority, until end is
+// called. The caller waits for each task, and takes the host's lock itself. On few cores the kernel
+// may stop a low-priority thread for milliseconds; if it held the lock, the loops would wait as
+// long.
+func (v *Saver) lowPriority() (run shard.Runner, end func()) {
 	tasks, results := make(chan func() error), make(chan error)
 	v.options.Background(func() {
 		for task := range tasks {
@@ -301,7 +302,8 @@ func (v *Saver) Tick() {
 		v.baseSize = min(v.baseSize, size) // the log was kept for a node that has caught up since
 	}
 	if v.options.Replicated && percentage != 0 && v.rewrite && v.lastErr != nil {
-		// A split or a move refuses snapshots, and then shortens the log itself. The error would stay.
+		// A split or a move refuses snapshots, and then shortens the log itself. Without this
+		// retry, no later snapshot would clear the error.
 		_ = v.start(true) // the error is in lastErr and in the log
 		return
 	}
@@ -313,7 +315,7 @@ func (v *Saver) Tick() {
 	snapshots := v.snapshotBytes()
 	base := v.baseSize + snapshots
 	if !v.options.Replicated && v.hasBundles() {
-		base = min(base, 2*snapshots) // the log that a slow snapshot has left does not enlarge the next one
+		base = min(base, 2*snapshots) // a log that grew during a slow snapshot must not delay the next
 	}
 	if size+snapshots < base+base*percentage/100 {
 		return

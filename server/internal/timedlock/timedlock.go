@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	// sampleEvery is about how often a busy Mutex times a hold.
+	// sampleEvery is about how often a busy Mutex times a critical section.
 	sampleEvery = time.Millisecond
 	// sparsest is the largest Mutex.shift.
 	sparsest = 6
 )
 
-// Mutex is a sync.Mutex that times every wait and a random sample of the holds. The sample shrinks
-// from all holds to one in 64 as they become more frequent. The zero value is unlocked.
+// Mutex is a sync.Mutex that times every wait and a random sample of the critical sections. The
+// sample shrinks from all sections to one in 64 as they become more frequent. The zero value is
+// unlocked.
 type Mutex struct {
 	mu           sync.Mutex // also guards the other fields
-	timing       bool       // this hold is in the sample
-	shift        uint8      // one hold in 1<<shift is timed, and counts that many times
+	timing       bool       // this critical section is in the sample
+	shift        uint8      // one section in 1<<shift is timed, and counts that many times
 	frequent     bool       // this sample began soon after the previous one
 	random       uint32
-	began        time.Time // of the newest sample
+	began        time.Time // start of the newest sample
 	held, waited time.Duration
 }
 
@@ -54,6 +55,6 @@ func (m *Mutex) Unlock() {
 	m.mu.Unlock()
 }
 
-// Times returns an estimate of the sum of all finished holds, and the sum of all waits. The caller
-// holds the lock.
+// Times returns an estimate of how long the lock was held, and the sum of all waits. It leaves out
+// the current critical section. The caller holds the lock.
 func (m *Mutex) Times() (held, waited time.Duration) { return m.held, m.waited }

@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// Choice is a random sequence of places (positions) in a collection. Each place occurs once, unless
+// Choice is a random sequence of positions in a collection. Each position occurs once, unless
 // `again` allows repeats.
 type Choice struct {
 	random Random
 	places uint64
-	again  bool      // a place may come more than once
-	come   uint64    // places returned so far; unused with `again`
-	keys   [6]uint64 // select the permutation of the places
+	again  bool      // a position may occur more than once
+	come   uint64    // positions returned so far; unused with `again`
+	keys   [6]uint64 // select the permutation of the positions
 }
 
-// One returns a random place.
+// One returns a random position.
 func One(seed uint64, places int) int {
 	r := Random(seed)
 	return r.Below(uint64(places))
 }
 
-// Many returns a Choice of several places. If `again` is set, places may repeat.
+// Many returns a Choice of several positions. If `again` is set, positions may repeat.
 func Many(seed uint64, places int, again bool) Choice {
 	c := Choice{random: Random(seed), places: uint64(places), again: again}
 	for i := range c.keys {
@@ -30,7 +30,7 @@ func Many(seed uint64, places int, again bool) Choice {
 	return c
 }
 
-// Next returns the next place. If places may not repeat, the caller must stop once Next has
+// Next returns the next position. If positions may not repeat, the caller must stop once Next has
 // returned all of them.
 func (c *Choice) Next() int {
 	if c.again {
@@ -40,7 +40,7 @@ func (c *Choice) Next() int {
 	return int(permuted(c.come-1, c.places, &c.keys))
 }
 
-// Sorted returns the next count places in ascending order.
+// Sorted returns the next count positions in ascending order.
 func (c *Choice) Sorted(count int) []int {
 	all := make([]int, count)
 	for i := range all {

@@ -13,8 +13,8 @@ const maxRepeated = 1 << 24
 // Source is a collection from which a command returns random elements.
 type Source interface {
 	Len() int
-	NumPlaces() int                     // the number of places; a place has one element or is empty
-	Put(w *resp.Writer, place int) bool // writes the element in a place; false: the place is empty
+	NumPlaces() int                     // number of positions; each has one element or is empty
+	Put(w *resp.Writer, place int) bool // writes the element at a position; false: it is empty
 	PutAll(w *resp.Writer)              // writes the whole reply, in the order of the collection
 	Paired() bool                       // reports whether an element is a pair: field and value
 	Image() Source                      // returns an image, which never changes
@@ -47,7 +47,7 @@ func Reply(w *resp.Writer, from Source, counted bool, count int64, seed uint64) 
 
 // Rest is the part of a list of chosen elements that is not written yet.
 type Rest struct {
-	From   Source // must be an image if the rest is written later
+	From   Source // the collection; must be an image if the rest is written later
 	Choice Choice
 	Left   int64
 }

@@ -13,7 +13,8 @@
 //	      node … node           node: up to 8 KiB of package packed, with room at both ends
 //
 // The tail has the last elements. A short list has nothing but its tail. Node boundaries are not
-// part of the value: neither a reply nor the encoding (docs/internals/format/state.md) depends on them.
+// part of the value: neither a reply nor the encoding (docs/internals/format/state.md) depends on
+// them.
 //
 // Redis keeps short lists as a listpack and long ones as a quicklist, and clients can ask which.
 // Here both look the same in memory. The list only tracks which form Redis would use (encoding.go).

@@ -10,7 +10,7 @@ import (
 // nodeBytes is the maximum size of a node, unless the node has a single long element.
 const nodeBytes = 8 << 10
 
-// node has a few elements, packed in b[from:]. There may be room before and behind them.
+// node has a few elements, packed in b[from:]. There may be room before and after them.
 type node struct {
 	b     []byte
 	epoch uint64 // the list's epoch when b was made; if the list has a later one, b may be shared

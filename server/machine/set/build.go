@@ -57,7 +57,7 @@ func (b *treeBuilder) tree() *tree {
 				above = append(above, t.above())
 			}
 			up := above[len(above)-1]
-			up.hang(up.n, v)
+			up.insertBranch(up.n, v)
 		}
 		level = above
 	}

@@ -201,7 +201,7 @@ func (d *decoder) set() (*Set, error) {
 		s.setInts(intsOf(d.numbers))
 	case formFew:
 		d.few.form = formFew
-		if s = &d.few; s.repeats() {
+		if s = &d.few; s.hasDuplicate() {
 			return nil, packed.Damaged("a member comes twice")
 		}
 		s.small = bytes.Clone(s.small) // frees the unused capacity
@@ -220,8 +220,8 @@ func (d *decoder) set() (*Set, error) {
 	return s, nil
 }
 
-// repeats reports whether a small set (formFew) has a member twice.
-func (s *Set) repeats() bool {
+// hasDuplicate reports whether a small set (formFew) has a member twice.
+func (s *Set) hasDuplicate() bool {
 	const many = 200 // from this number on, a tree is quicker
 	t := newTree()
 	for c := s.Members(); c.Next(); {

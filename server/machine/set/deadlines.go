@@ -9,8 +9,8 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// longestInt is the length of the longest integer as text.
-const longestInt = 20
+// maxIntLength is the length of the longest integer as text.
+const maxIntLength = 20
 
 // Deadline returns when a member expires. It returns 0 if it never does, or if text is not a
 // member.
@@ -37,7 +37,7 @@ func (s *Set) Find(text []byte) (deadlineMS int64, found bool) {
 func (s *Set) AllowDeadlines(l *Limits) {
 	switch {
 	case s.deadlines != nil || s.form == formMany:
-	case int64(s.Len()) > l.ListpackEntries || s.form == formInts && l.ListpackValue < longestInt:
+	case int64(s.Len()) > l.ListpackEntries || s.form == formInts && l.ListpackValue < maxIntLength:
 		s.becomeMany()
 	default:
 		if s.form == formInts {

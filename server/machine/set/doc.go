@@ -15,7 +15,8 @@
 //	many (hashtable)    by hash, then by text               tree.go: pieces of up to 62 members
 //
 // Once a member of a listpack gets a deadline (listpackex), the set is sorted by deadline, with the
-// members that have none at the end. An intset cannot hold deadlines, so it changes its form first.
+// members that have none at the end. An intset cannot store deadlines, so it changes its form
+// first.
 //
 // Clients can see the order, and the form in OBJECT ENCODING. So a set changes its form exactly
 // when it would in Redis, and never changes back by itself. Nothing depends on randomness, on time

@@ -10,7 +10,7 @@ import (
 // takes the member's earliest deadline, a union its latest, and a difference its deadline in the
 // first set. As in Redis, a set in which the member has no deadline does not count.
 func inherited(how int64, sets []*Set, text []byte) (deadlineMS int64) {
-	for _, s := range bequeathing(how, sets) {
+	for _, s := range deadlineSources(how, sets) {
 		if s == nil {
 			continue
 		}
@@ -21,8 +21,8 @@ func inherited(how int64, sets []*Set, text []byte) (deadlineMS int64) {
 	return deadlineMS
 }
 
-// bequeathing returns the sets whose deadlines go into the result.
-func bequeathing(how int64, sets []*Set) []*Set {
+// deadlineSources returns the sets whose deadlines go into the result.
+func deadlineSources(how int64, sets []*Set) []*Set {
 	if how == machine.SetDiff {
 		return sets[:1]
 	}
@@ -31,7 +31,7 @@ func bequeathing(how int64, sets []*Set) []*Set {
 
 // inherit gives each member of s its inherited deadline. s is the result of combining sets.
 func (s *Set) inherit(how int64, sets []*Set, l *Limits) {
-	if !slices.ContainsFunc(bequeathing(how, sets), func(from *Set) bool { return from != nil && from.NextDue() != 0 }) {
+	if !slices.ContainsFunc(deadlineSources(how, sets), func(from *Set) bool { return from != nil && from.NextDue() != 0 }) {
 		return
 	}
 	for text := range s.Freeze().All() {

@@ -181,8 +181,8 @@ func (v *node) cutLong(place byte) {
 	v.long = v.long[:last]
 }
 
-// hang inserts kid as branch `at` of v.
-func (v *node) hang(at int, kid *node) {
+// insertBranch inserts kid as branch `at` of v.
+func (v *node) insertBranch(at int, kid *node) {
 	copy(v.below[at+1:], v.below[at:v.n])
 	copy(v.low[at+1:], v.low[at:v.n])
 	v.below[at], v.low[at] = kid.branch(), kid.low[0]

@@ -80,8 +80,8 @@ func (t *tree) add(text []byte) bool {
 	}
 	if right != nil {
 		root := t.above()
-		root.hang(0, left)
-		root.hang(1, right)
+		root.insertBranch(0, left)
+		root.insertBranch(1, right)
 		left = root
 	}
 	t.root = branch{left, t.root.members + 1}
@@ -130,7 +130,7 @@ func (t *tree) insert(v *node, h uint32, text []byte) (left, right *node) {
 			to, at = right, at-left.n
 		}
 	}
-	to.hang(at, more)
+	to.insertBranch(at, more)
 	return left, right
 }
 
@@ -141,8 +141,8 @@ func (t *tree) put(leaf *node, at int, h uint32, text []byte) {
 }
 
 // In a set of roomyBytes, both halves of a split leaf keep room for a full leaf, unless its texts
-// have more than roomyTexts bytes. Leaves that grow step by step leave more garbage behind than that
-// room takes.
+// have more than roomyTexts bytes. Leaves that grow step by step leave more garbage behind than
+// that room takes.
 const (
 	roomyBytes = 1 << 20
 	roomyTexts = 2 << 10

@@ -28,7 +28,7 @@ func wordsXRedrive(op *machine.Op, w *machine.Words) {
 // how many it took.
 const maxRedriven = 100_000
 
-// maxTaken returns how many dead letters op takes at most if it has no ids.
+// maxTaken returns the maximum number of dead letters that op takes if it names no ids.
 func maxTaken(op *machine.Op) int64 {
 	if op.N[machine.RedriveCount] > 0 {
 		return op.N[machine.RedriveCount]
@@ -53,7 +53,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		w.Int(0)
 		return 0
 	}
-	// The log names the ids, because nodes of 0.2.0 would take the first entries instead.
+	// The log entry names the ids, because nodes of 0.2.0 would otherwise take the first entries.
 	if (op.Known > 0 || chooses(op)) && len(op.IDs) == 0 {
 		chosen := chooseLetters(m, op, o, stream.MinID, maxTaken(op), math.MaxInt64)
 		if chosen.err != nil {
@@ -69,9 +69,9 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	return changedIf(moved > 0)
 }
 
-// moveLetters moves the dead letters of o that op is about, and returns how many. An op that is yet
-// to be logged then names exactly these letters, and in Numbers those that needed a new entry to
-// stay in order.
+// moveLetters moves the dead letters of o that op selects, and returns their number. If op is not
+// logged yet, moveLetters rewrites it to name exactly these letters. op.Numbers then lists the
+// letters that needed a new entry to stay in order.
 func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 	ids, decides := redriveIDs(m, op, o), op.Known > 0
 	if op.Corrects() {
@@ -106,16 +106,16 @@ func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 	return int64(len(moved))
 }
 
-// removeLetter deletes a dead letter that was sent on.
+// removeLetter deletes a dead letter that was moved.
 func removeLetter(m *machine.Machine, o *machine.Object, id stream.ID, letter deadLetter) {
 	m.WillChange(o)
 	noteRedriven(m, o, id, letter)
 	deleteEntry(m, o, id, stream.Deleted)
-	o.Groups.Drop(id) // a group that reads the dead letters has no more to do with this one
+	o.Groups.Drop(id) // groups that read the dead letters no longer have it pending
 }
 
-// planMove decides whether the dead letter under c, which can go, keeps its id. at is the number of
-// letters that op has moved.
+// planMove decides whether the movable dead letter under c keeps its id. at is the number of
+// letters that op has moved so far.
 func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) {
 	if op.Flags&machine.RedriveTo != 0 || !op.Corrects() {
 		return
@@ -153,7 +153,7 @@ func redriveTo(m *machine.Machine, op *machine.Op, letter deadLetter) bool {
 	return addAt(m, op, op.Destination(), to, letter.fields, lasting(streamRules(m, to, op.Destination())), idMS)
 }
 
-// lasts reports whether o has the entry id, and the entry never expires.
+// lasts reports whether o has the entry id, and the entry has no deadline and has not expired.
 func lasts(o *machine.Object, id stream.ID) bool {
 	_, expires := deadlineOf(o, id)
 	return !expires && !o.Stream.IsExpired(id) && o.Stream.Has(id)
@@ -195,7 +195,7 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 	noteRedriven(m, o, letter.id, letter)
 	l := lifeIn(m, op, letter.stream, o, o.Groups.Get(letter.group))
 	l.requeue(id, 0)
-	if anew { // only now the limits see that the group needs the entry
+	if anew { // trim only now, so that the limits see that the group needs the entry
 		trimAdded(m, op, letter.stream, o, nil)
 	}
 	m.Changed(op.DB, letter.stream, machine.Ready)

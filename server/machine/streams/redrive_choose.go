@@ -9,9 +9,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The node that orders the log decides which dead letters an XREDRIVE moves. The log names them.
+// The leader decides which dead letters an XREDRIVE moves, and the log entry names them.
 
-// nameLetters limits an XREDRIVE to the dead letters with these ids. Without ids it takes none.
+// nameLetters limits an XREDRIVE to the dead letters with these ids. With an empty list it takes
+// none.
 func nameLetters(op *machine.Op, ids []stream.ID) {
 	op.Args, op.Filter = nil, nil
 	if op.N[machine.RedriveCount], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
@@ -24,7 +25,7 @@ type chosenLetters struct {
 	ids   []stream.ID
 	any   bool      // at least one dead letter was found
 	stays bool      // a dead letter cannot be moved; the server's log reports it
-	next  stream.ID // id from which to go on
+	next  stream.ID // id at which the search continues
 	ended bool      // all entries were looked at
 	err   error     // all entries were looked at, and none is a dead letter
 }
@@ -75,8 +76,8 @@ func noLetters(key []byte) resp.Error {
 	return resp.Error(fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it", key)).Safe()
 }
 
-// canGo reports whether XREDRIVE can move the dead letter under c out of the stream `from`. A letter
-// that has to wait also holds back the later letters of its line.
+// canGo reports whether XREDRIVE can move the dead letter under c out of the stream `from`. A
+// letter that has to wait also blocks the later letters of its letterLine.
 func canGo(m *machine.Machine, op *machine.Op, from *machine.Object, letter deadLetter, c *stream.Cursor) bool {
 	var why string
 	line := lineOf(m, op, letter, c)
@@ -110,7 +111,7 @@ func whyStays(m *machine.Machine, op *machine.Op, from *machine.Object, letter d
 		return traceNoGroup
 	case !anew && hasOriginal(o, letter):
 		return ""
-	case besideOlder(op) && lasts(o, letter.id): // that node would take the entry for the original
+	case besideOlder(op) && lasts(o, letter.id): // an older node would take that entry for the original
 		return traceUpgrade
 	default:
 		return whyNotTaken(op, o, letter.fields)
@@ -120,8 +121,8 @@ func whyStays(m *machine.Machine, op *machine.Op, from *machine.Object, letter d
 // besideOlder reports whether a member of the cluster lacks the corrections of feature level 4.
 func besideOlder(op *machine.Op) bool { return op.Known > 0 && op.Known < 4 }
 
-// whyNotTaken returns why XREDRIVE cannot add an entry to o, which is nil if the key does not exist.
-// It returns "" if it can.
+// whyNotTaken returns why XREDRIVE cannot add an entry to o, which is nil if the key does not
+// exist. It returns "" if it can.
 func whyNotTaken(op *machine.Op, o *machine.Object, fields [][]byte) string {
 	switch {
 	case len(fields) == 0 || !storable(fields):

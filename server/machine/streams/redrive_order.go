@@ -11,9 +11,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Messages do not die in the order in which they were added: an unread one may expire while a
-// consumer still holds an earlier one. So XREDRIVE moves its letters in the order of their original
-// ids, also if it works in pieces.
+// Messages do not become dead letters in the order in which they were added: an unread one may
+// expire while a consumer still owns an earlier one. So XREDRIVE moves its letters in the order of
+// their original ids, even if it works in pieces.
 
 // letterRank is the position of a dead letter in that order.
 type letterRank struct{ original, id stream.ID }
@@ -39,7 +39,7 @@ func letterRanksOf(o *machine.Object, ids []stream.ID) (places []letterRank) {
 	return places
 }
 
-// inOriginalOrder sorts the ids of dead letters in o by their places. It overwrites ids.
+// inOriginalOrder sorts the ids of dead letters in o by their ranks. It overwrites ids.
 func inOriginalOrder(o *machine.Object, ids []stream.ID) []stream.ID {
 	places := letterRanksOf(o, ids)
 	slices.SortFunc(places, letterRank.compare)
@@ -49,15 +49,15 @@ func inOriginalOrder(o *machine.Object, ids []stream.ID) []stream.ID {
 	return ids[:len(places)]
 }
 
-// letterLine stands for dead letters that must not overtake each other: those of one key in a group
-// with KEYORDER, or all of an XREDRIVE with TO.
+// letterLine is a sequence of dead letters that must not overtake each other: those of one key in a
+// group with KEYORDER, or all letters of an XREDRIVE with TO.
 type letterLine struct {
 	renewed   bool // a letter has got a new id, so the later ones need new ids too
 	stopped   bool // a letter has found no room
 	stoppedAt letterRank
 }
 
-// holdsBack reports whether a letter has to stay because an earlier one of its line does.
+// holdsBack reports whether a letter has to stay because an earlier letter of its line stays.
 func (l *letterLine) holdsBack(place letterRank) bool {
 	return l.stopped && l.stoppedAt.compare(place) < 0
 }
@@ -67,10 +67,11 @@ type lineName struct {
 	key           flow.Key
 }
 
-// redriving is the progress of an XREDRIVE on the node that orders the log.
+// redriving is the progress of an XREDRIVE on the leader.
 type redriving struct {
 	lines map[lineName]*letterLine
-	// before has the lines that were used since Checkpoint, as they were; nil without a checkpoint.
+	// before has the previous values of the lines that were used since Checkpoint. It is nil
+	// without a checkpoint.
 	before map[*letterLine]letterLine
 
 	// An XREDRIVE in pieces first chooses all its letters, and then moves them.
@@ -140,8 +141,8 @@ func manyDead(m *machine.Machine, op *machine.Op, most int64) bool {
 	return o != nil && (manyIDs(m, op, most) || len(op.IDs) == 0 && o.Stream.Len() > most)
 }
 
-// nextDead chooses more dead letters, and gives the next piece nothing to do. Once all are chosen,
-// it gives the piece the first of them.
+// nextDead prepares the next piece of an XREDRIVE. While letters are still being chosen, it chooses
+// more and leaves the piece empty. After that, it gives the piece the first of the chosen letters.
 func nextDead(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 	o, r := m.StreamAt(p.Whole().DB, p.Whole().Key), redrivingOf(p.Whole())
 	if o == nil {

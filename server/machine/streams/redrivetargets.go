@@ -45,9 +45,9 @@ func RedriveTargets(m *machine.Machine, op *machine.Op) (targets [][]byte) {
 	return targets
 }
 
-// SearchesInPieces reports whether an XREDRIVE chooses its dead letters among so many entries that
-// it is divided wherever that is possible. RedriveTargets would then take too long for the whole
-// command, and is asked for each piece only.
+// SearchesInPieces reports whether an XREDRIVE searches so many entries that it runs in pieces
+// wherever possible. RedriveTargets would then take too long for the whole command, so it is called
+// for each piece.
 func SearchesInPieces(m *machine.Machine, op *machine.Op) bool {
 	return chooses(op) && manyDead(m, op, machine.MostAtOnce)
 }

@@ -164,7 +164,7 @@ func applyXScheduleSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 		w.Int(int64(x.Next.MS))
 		return 0
 	}
-	if exists { // a run that is due is not lost, and a clock that was set back repeats none
+	if exists { // keep a run that is due, and repeat none if the clock was set back
 		from = max(min(from, int64(x.Next.MS)-1), x.LastMS)
 	}
 	p := plannerFor(m, op, o)

@@ -8,13 +8,15 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// A clock that is ahead makes the runs of the future. When it is corrected, a schedule stalls until
-// that time has come, because no run takes place twice. XSCHEDULE RESET allows the repetition.
+// While the clock is ahead, a schedule performs runs that lie in the future. Once the clock is
+// corrected, the schedule stalls until that time has come, because no run takes place twice.
+// XSCHEDULE RESET allows these runs to be repeated.
 
 // sampledSchedules bounds the work of SchedulesStall. A wrong clock stalls all schedules alike.
 const sampledSchedules = 100
 
-// resumesAt returns the first run of a stalled schedule after nowMS, 0 if it does not stall.
+// resumesAt returns the first run of a stalled schedule after nowMS. It returns 0 if the schedule
+// is not stalled.
 func resumesAt(m *machine.Machine, key []byte, x *stream.Schedule, nowMS int64) int64 {
 	reachedMS := max(m.LastMS(), x.LastMS)
 	if reachedMS <= nowMS+maxLateMS {
@@ -51,8 +53,8 @@ func fitsReset(op *machine.Op) bool {
 	return !slices.ContainsFunc(op.Numbers, func(ms int64) bool { return ms < 0 || ms > 2*stream.Forever })
 }
 
-// applyXScheduleReset plans the stalled schedules of a stream from op's time, and answers how many
-// there were.
+// applyXScheduleReset plans the stalled schedules of a stream again from op's time, and replies
+// with their number.
 func applyXScheduleReset(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := lookupStream(m, op.DB, op.Key)
 	if err != nil {

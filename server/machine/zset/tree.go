@@ -132,7 +132,7 @@ func (n *node) leaf(rank int) (items []item, at int) {
 	return n.items, rank
 }
 
-// own returns n if it has the present epoch of the set. Otherwise it returns a copy, because other
+// own returns n if it has the current epoch of the set. Otherwise it returns a copy, because other
 // sets may use n.
 func (n *node) own(epoch uint64) *node {
 	if n.epoch == epoch {

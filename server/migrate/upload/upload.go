@@ -22,15 +22,16 @@ const (
 	pieceBytes = 1 << 20
 )
 
-// Value is a large value on its way.
+// Value is a large value that is being uploaded.
 type Value struct {
 	// Do sends a command. It returns an error reply as an error.
 	Do   func(words ...string) (resp.Value, error)
-	Name string        // of the temporary key, in the slot of the real one
-	TTL  time.Duration // of the temporary key; 0: 15 minutes
+	Name string        // name of the temporary key, in the slot of the real one
+	TTL  time.Duration // time to live of the temporary key; 0: 15 minutes
 	// Fresh says that no key has this name. Then a server without JOIN refuses the first part.
 	Fresh bool
-	// MayEmpty says that the key may vanish on the way, because all its elements have expired.
+	// MayEmpty says that the key may vanish during the upload, because all its elements have
+	// expired.
 	MayEmpty bool
 
 	renewed time.Time // zero before the first part
@@ -43,7 +44,8 @@ func (v *Value) Begun() bool { return !v.renewed.IsZero() }
 
 // Add sends the next part.
 func (v *Value) Add(part []byte) error {
-	// A key that a later part makes anew gets no deadline, which XX finds out.
+	// If the key has vanished, a later part recreates it without a deadline. PEXPIRE with XX
+	// detects that.
 	words, condition := []string{"RESTORE", v.Name, "0", string(part), "JOIN"}, []string{"XX"}
 	switch {
 	case rdb.IsWhole(part):
@@ -99,8 +101,8 @@ func (v *Value) Rename(key string, deadlineMS int64, replace bool) error {
 	return ErrLost
 }
 
-// Place is Rename for a stream, with the options of XIMPORT PLACE. rest has all but the entries,
-// and travels in a second temporary key.
+// Place is Rename for a stream, with the options of XIMPORT PLACE. rest has everything except the
+// entries, and is sent in a second temporary key.
 func (v *Value) Place(key string, deadlineMS int64, restName string, rest []byte, options ...string) error {
 	_, err := v.Do("SET", restName, "", "PX", v.ttlMS())
 	for at := 0; at < len(rest) && err == nil; at += pieceBytes {

@@ -11,7 +11,8 @@ type arena struct {
 	functions slab[Function]
 }
 
-// stringBytes is the size of a buffer for strings. Each run begins with a quarter of it at least.
+// stringBytes is the size of a buffer for strings. Each run begins with at least a quarter of it
+// free.
 const stringBytes = 32 << 10
 
 func newArena() arena {

@@ -34,7 +34,7 @@ func NewFunction(f Go) Value { return (&Function{native: f}).Value() }
 // Value returns f as a value.
 func (f *Function) Value() Value { return Value{unsafe.Pointer(f), uint64(FunctionKind)} }
 
-// site is a place in a program, with the names that errors give to the operands there.
+// site is a position in a program, with the names that errors give to the operands there.
 type site struct {
 	program     string
 	line        int

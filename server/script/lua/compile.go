@@ -14,21 +14,22 @@ import (
 // and its closures are thrown away.
 //
 // If the globals are locked, and a program has no way to change its environment, the second pass
-// treats globals and the fields of libraries as constants. So it does with variables that are never
-// assigned and begin with a constant, and with the functions that the program defines once, if they
-// use no other outer variables. Job libraries define dozens of functions in each run, and call few.
+// treats globals and the fields of libraries as constants. It does the same with variables that are
+// initialized with a constant and never assigned, and with functions that the program defines once
+// and that use no other outer variables. Job libraries define dozens of functions in each run, and
+// call few.
 type compiler struct {
 	L       *State
 	program string
 	usages  []*usage // in the order of the declarations
 	second  bool
-	dynamic bool // globals and functions are no constants
+	dynamic bool // globals and functions cannot be treated as constants
 
 	function *function
 	visible  map[string][]*variable
 	declared int
 	labels   int
-	nesting  int  // of all open functions together
+	nesting  int  // depth in all open functions together
 	long     bool // the text has more than longText bytes
 }
 
@@ -84,7 +85,7 @@ func syntaxError(text, name string, err error) error {
 	return fmt.Errorf("%s:%d: %s near '%s'", name, line, strings.Replace(syntax.Message, "syntax error", "unexpected symbol", 1), near)
 }
 
-// binds reports whether globals and variables may be constants.
+// binds reports whether this pass may treat globals and variables as constants.
 func (c *compiler) binds() bool { return c.second && !c.dynamic }
 
 func (c *compiler) site(at ast.PositionHolder, left, right name) *site {
@@ -94,7 +95,8 @@ func (c *compiler) site(at ast.PositionHolder, left, right name) *site {
 // nestingPerWeight is how many levels of closures take as much Go stack as a call.
 const nestingPerWeight = 16
 
-// The length of a text bounds the Go stack of the compiler. Beyond longText, maxNesting does.
+// The length of a text bounds the Go stack that the compiler needs. For texts longer than longText,
+// maxNesting bounds it.
 const (
 	longText   = 256 << 10
 	maxNesting = 1 << 14
@@ -174,7 +176,7 @@ func (c *compiler) closure(e *ast.FunctionExpr, method bool, self *variable) ope
 	}
 	sources := make([]source, len(f.upvalues))
 	for i, v := range f.upvalues {
-		sources[i] = c.holder(v, e.Line()).source
+		sources[i] = c.slotReader(v, e.Line()).source
 	}
 	return computed(func(L *State) Value {
 		made := &L.arena.functions.take(1)[0]

@@ -19,7 +19,8 @@ type operand struct {
 	fixed bool // the value is known
 	value Value
 	name  name
-	// late is the variable of the running function that the operand reads, if a call can change it.
+	// late is the local variable that the operand reads, if a call can change it. Such a variable
+	// is read after the other operands.
 	late *variable
 }
 
@@ -128,7 +129,7 @@ func (c *compiler) variable(e *ast.IdentExpr) (o operand) {
 	}
 	if v.read = true; v.fixed {
 		o = constant(v.value)
-	} else if o = c.holder(v, e.Line()); v.inCell() {
+	} else if o = c.slotReader(v, e.Line()); v.inCell() {
 		holder := o
 		o = computed(func(L *State) Value { return *holder.get(L).cell() })
 	}
@@ -212,7 +213,7 @@ type caller struct {
 	args     []member
 	rest     pusher // the last argument, if it may have several values
 	site     *site
-	lookup   *site // of the method
+	lookup   *site // where the method is looked up
 	method   Value
 }
 

@@ -33,7 +33,7 @@ func (c *compiler) operator(e ast.Expr) operand {
 	case *ast.LogicalOpExpr:
 		a, b, or := c.expr(e.Lhs), c.expr(e.Rhs), e.Operator == "or"
 		if a.isLiteral() && a.value.IsTrue() != or {
-			return b // Lua drops such a literal, so a local variable is read as late as without it
+			return b // Lua drops such a literal, so b must be read as late as it would be alone
 		}
 		return computed(func(L *State) Value {
 			if v := a.get(L); v.IsTrue() == or {

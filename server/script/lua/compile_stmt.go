@@ -42,7 +42,7 @@ func (c *compiler) block(all []ast.Stmt) stmt {
 	return sequence(c.statements(all, true))
 }
 
-// statements compiles the statements of the present block. ends is false if code follows that sees
+// statements compiles the statements of the current block. ends is false if code follows that sees
 // their variables.
 func (c *compiler) statements(all []ast.Stmt, ends bool) (compiled []stmt) {
 	c.nest(2)
@@ -113,7 +113,7 @@ func (c *compiler) statement(s ast.Stmt) []stmt {
 		}
 	case *ast.GotoStmt:
 		j, at := &jump{label: s.Label, line: s.Line(), active: len(c.function.active)}, c.site(s, name{}, name{})
-		c.aim(j)
+		c.resolveGoto(j)
 		one = func(L *State) signal {
 			L.poll(at)
 			return j.to
@@ -234,7 +234,7 @@ func (c *compiler) local(s *ast.LocalAssignStmt) (compiled []stmt) {
 
 func (c *compiler) setVariable(v *variable, line int, value operand) stmt {
 	v.assigned = true
-	holder := c.holder(v, line)
+	holder := c.slotReader(v, line)
 	if !v.inCell() {
 		return store(holder.slot, value.source)
 	}
@@ -284,7 +284,7 @@ func (c *compiler) set(t target, value operand) stmt {
 	if object.late != nil || key.late != nil {
 		return func(L *State) signal {
 			o, k, v := object.get(L), key.get(L), value.get(L)
-			L.assign(at, object.again(L, o), key.again(L, k), v)
+			L.assign(at, object.reread(L, o), key.reread(L, k), v)
 			return next
 		}
 	}
@@ -299,8 +299,8 @@ func (c *compiler) set(t target, value operand) stmt {
 	}
 }
 
-// again returns the present value of a late operand. For other operands it returns v.
-func (o *operand) again(L *State, v Value) Value {
+// reread returns the current value of a late operand. For other operands it returns v.
+func (o *operand) reread(L *State, v Value) Value {
 	if o.late != nil {
 		return o.get(L)
 	}
@@ -323,7 +323,7 @@ func (c *compiler) assignment(s *ast.AssignStmt) stmt {
 		if assigned[t.variable] = true; t.variable == nil {
 			for _, o := range []*operand{&t.key, &t.object} {
 				if places = append(places, o.member()); o.late == nil || assigned[o.late] {
-					back := len(places) + i + 1 // below the values that are left
+					back := len(places) + i + 1 // offset below the values not yet assigned
 					*o = computed(func(L *State) Value { return L.stack[L.top-back] })
 				}
 				o.late = nil

@@ -70,7 +70,7 @@ func (v Value) ToNumber() (f float64, ok bool) {
 	return f, size > 0 && strings.Trim(text[size:], Blanks) == ""
 }
 
-// readDigits reads up to 15 digits, which a float64 holds exactly.
+// readDigits reads up to 15 digits, which a float64 represents exactly.
 func readDigits(text string) (n int64, size int) {
 	for ; size < min(len(text), 15) && text[size]-'0' <= 9; size++ {
 		n = 10*n + int64(text[size]-'0')

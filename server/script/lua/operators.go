@@ -56,14 +56,14 @@ func (s *site) unnamed() *site {
 	return &site{program: s.program, line: s.line}
 }
 
-// longestChain bounds how many metatables an index is passed on to.
-const longestChain = 100
+// maxIndexChain bounds how many metatables an index is passed on to.
+const maxIndexChain = 100
 
 // Index returns v[key].
 func (L *State) Index(v, key Value) Value { return L.index(nil, v, key) }
 
 func (L *State) index(at *site, v, key Value) Value {
-	for i := range longestChain {
+	for i := range maxIndexChain {
 		t := v.AsTable()
 		if t != nil {
 			if found := t.Get(key); !found.IsNil() || t.Meta == nil {
@@ -89,7 +89,7 @@ func (L *State) index(at *site, v, key Value) Value {
 
 // assign carries out v[key] = value.
 func (L *State) assign(at *site, v, key, value Value) {
-	for i := range longestChain {
+	for i := range maxIndexChain {
 		t, handler := v.AsTable(), Nil
 		if t == nil || t.Meta != nil && t.Get(key).IsNil() {
 			handler = L.Metamethod(v, "__newindex")

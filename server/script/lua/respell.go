@@ -15,7 +15,7 @@ import (
 
 // The parser's lexer refuses some of Lua 5.1: form feeds and vertical tabs, line comments that
 // begin with `--[=`, hexadecimal numbers with an exponent, and `goto` as a name. So the text is
-// spelled anew for it, line for line.
+// rewritten for the lexer, with the same line numbers.
 
 // parseText returns the syntax tree of a text that errors shall call name.
 func parseText(text, name string) ([]ast.Stmt, error) {
@@ -70,7 +70,8 @@ func (r *respeller) respell() error {
 	return nil
 }
 
-// gotoAlias returns a name that the text does not have: no text has its own hash in it.
+// gotoAlias returns a name that does not occur in the text. The name contains the text's hash,
+// which a text cannot contain.
 func (r *respeller) gotoAlias() string {
 	if r.alias == "" {
 		hash := sha256.Sum256([]byte(r.text))

@@ -30,9 +30,9 @@ type function struct {
 	active   []*variable // the variables that are visible, by their slots
 	upvalues []*variable
 	block    *block
-	loops    int  // loops around the present statement
+	loops    int  // loops around the current statement
 	dots     bool // the function uses `...`
-	nesting  int  // of the present expression or statement
+	nesting  int  // depth of the current expression or statement
 }
 
 // block is a block that is being compiled.
@@ -89,9 +89,9 @@ func (f *function) upvalue(v *variable) int {
 // maxUpvalues bounds the outer variables of one function. Lua allows 60.
 const maxUpvalues = 1000
 
-// holder returns the closure that reads the slot or the upvalue of v. For a shared variable that is
-// its cell.
-func (c *compiler) holder(v *variable, line int) operand {
+// slotReader returns the closure that reads the slot or the upvalue of v. For a shared variable
+// that is its cell.
+func (c *compiler) slotReader(v *variable, line int) operand {
 	if v.owner == c.function {
 		return inSlot(v.slot)
 	}
@@ -118,19 +118,20 @@ func (c *compiler) closeBlock() {
 			c.fail(j.line, "no visible label '"+j.label+"' for <goto>")
 		}
 		j.active = b.active
-		c.aim(j)
+		c.resolveGoto(j)
 	}
 }
 
-// aim gives a goto its label, if the present block has had that label. Otherwise the goto waits.
-func (c *compiler) aim(j *jump) {
+// resolveGoto gives a goto its label, if the current block has had that label. Otherwise the goto
+// waits.
+func (c *compiler) resolveGoto(j *jump) {
 	b := c.function.block
 	if j.to = b.labels[j.label]; j.to == next {
 		b.pending = append(b.pending, j)
 	}
 }
 
-// label adds a label to the present block, and returns the signal of its gotos. A goto may skip
+// label adds a label to the current block, and returns the signal of its gotos. A goto may skip
 // declarations only if the label is last in its block.
 func (c *compiler) label(word string, line int, last bool) signal {
 	b, to := c.function.block, firstLabel+signal(c.labels)

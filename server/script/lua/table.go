@@ -15,7 +15,7 @@ import (
 type Table struct {
 	list  []Value // may have nils
 	pairs []pair  // a removed key keeps its pair until the next resize, with the value nil
-	index []int32 // open addressing: a place in pairs plus 1; nil while the pairs are few
+	index []int32 // open addressing: an index in pairs plus 1; nil while the pairs are few
 	Meta  *Table
 
 	room    int32 // pairs at which the next new key makes the table resize
@@ -278,7 +278,7 @@ func (L *State) resize(t *Table, key Value) {
 
 // listSize returns the size that the list of t should have with one more key.
 func (t *Table) listSize(key Value) (size int) {
-	var counts [28]int // of the keys up to each power of two, and above the one before
+	var counts [28]int // keys up to each power of two, and above the one before
 	count := func(key Value) {
 		if i := int(key.float()); key.isNumber() && float64(i) == key.float() && i > 0 && i < 1<<(len(counts)-1) {
 			counts[bits.Len(uint(i-1))]++

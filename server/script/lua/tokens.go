@@ -97,12 +97,12 @@ func longBrackets(text string) int {
 	return len(text) - len(rest)
 }
 
-// hasAt reports whether text has one of the bytes of set at place i.
+// hasAt reports whether text has one of the bytes of set at index i.
 func hasAt(text string, i int, set string) bool {
 	return i < len(text) && strings.IndexByte(set, text[i]) >= 0
 }
 
-// skipAll returns the first place from i on at which text has no byte of set.
+// skipAll returns the first index from i on at which text has no byte of set.
 func skipAll(text string, i int, set string) int {
 	for hasAt(text, i, set) {
 		i++
