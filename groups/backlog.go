@@ -5,10 +5,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Backlog has the figures by which lists of queues order a group.
+// Backlog has the figures by which lists of queues sort a group.
 type Backlog struct {
 	Lag, Unread, Pending int64     // Lag is 0 if it is not known
-	Oldest               stream.ID // of the unread and pending entries; zero if there are none
+	Oldest               stream.ID // oldest unread or pending entry; zero if there is none
 	Consumers            int
 	DeadLetters          int64 // how many the group has ever made; 0 if it has no DLQ now
 	Paused, Stuck        bool
@@ -25,8 +25,8 @@ func (g *Group) Backlog(s *stream.Stream) Backlog {
 	return g.completed(b)
 }
 
-// RoughBacklog is Backlog without reading bundles. It counts all of the bundle in which the group
-// stands as unread.
+// RoughBacklog is Backlog without reading bundles. It counts the whole bundle that contains the
+// group's position as unread.
 func (g *Group) RoughBacklog(s *stream.Stream) (b Backlog) {
 	looked, oldest := g.last, g.last
 	if f := g.flowing(); f != nil {
@@ -40,11 +40,13 @@ func (g *Group) RoughBacklog(s *stream.Stream) (b Backlog) {
 	return g.completed(b)
 }
 
-// minFilteredAll is the number of entries from which on a filter without a match is suspect.
+// minFilteredAll is how many entries a filter must have rejected, without any match, before that
+// looks like a mistake.
 const minFilteredAll = 5
 
 // FiltersAll reports whether the counters show that the group's filter has rejected every entry
-// since the group began. Entries that were removed before its start leave that open.
+// since the group began. If entries were removed before the group's start, the counters cannot show
+// that.
 func (g *Group) FiltersAll(s *stream.Stream) bool {
 	rejected, offered := g.Counted().Filtered, s.EntriesAdded()
 	if !g.Filters() || rejected < minFilteredAll || g.pending > 0 {

@@ -5,37 +5,40 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The index of a stream with bundles is bounded (flow/bounds.go). A flow that reaches a bound turns
-// lazy: appends and timed work no longer look at entries, and readers look only as far as they
-// must. That lasts until they reach the end of the stream, or one of them runs out of steps.
+// The index of a stream with bundles has a size limit (flow/bounds.go). A flow that reaches the
+// limit turns lazy: appends and timed work no longer index entries, and readers index only as many
+// as they must. The flow stays lazy until the readers reach the end of the stream, or one of them
+// runs out of steps.
 
 // lazy reports whether the flow has stopped looking ahead.
 func (f *flowing) lazy() bool { return f.lookAtMS == flow.Never }
 
-// AtBound reports whether s has entries that the group has not indexed because of a bound. full
-// says that they wait even if no indexed entry may go.
+// AtBound reports whether s has entries that the group has not indexed because its index is at a
+// limit. full means that these entries wait even if no indexed entry can be delivered.
 func (g *Group) AtBound(s *stream.Stream) (reached, full bool) {
 	f := g.flowing()
 	reached = f != nil && f.lazy() && f.unseen(s) && s.Bundled()
 	return reached, reached && f.IndexFull() && f.Rules().KeyField != ""
 }
 
-// Level5 is an op that may have the effect of feature level 5. Corrects5 is called only where that
-// makes a difference.
+// Level5 is an op that may use the corrected behaviour of feature level 5. Corrects5 is called only
+// where that makes a difference.
 type Level5 interface{ Corrects5() bool }
 
 func (d *Dealer) corrects5() bool { return d.Level != nil && d.Level.Corrects5() }
 
-// hasEnough reports whether lookAhead stops at a bound.
+// hasEnough reports whether the index has reached the limit at which lookAhead stops. It stores the
+// result in d.bounded.
 func (d *Dealer) hasEnough() bool {
 	d.bounded = d.s.Bundled() && d.f.Enough(d.s.DataBytes()) && d.corrects5()
 	return d.bounded
 }
 
-// isFull reports whether even a reader without an entry stops at a bound.
+// isFull reports whether the index has reached the limit at which even a reader that has found no
+// entry stops.
 func (d *Dealer) isFull() bool { return d.s.Bundled() && d.f.IndexFull() && d.hasEnough() }
 
-// scheduleLook decides when CatchUp looks at more entries.
+// scheduleLook decides when CatchUp indexes more entries.
 func (d *Dealer) scheduleLook() {
 	f, soon := d.f, d.nowMS+lookEveryMS
 	before := f.lookAtMS
@@ -51,8 +54,8 @@ func (d *Dealer) scheduleLook() {
 	d.changed = d.changed || f.lookAtMS != before
 }
 
-// Bound is called when op has made the first bundle of s. The groups that have indexed too many
-// keys until then forget them.
+// Bound applies the index limits, when op has made the first bundle of s. Groups that have indexed
+// too many keys until then forget them.
 func (x *Set) Bound(s *stream.Stream, op Level5) {
 	if !x.Flows() {
 		return

@@ -6,11 +6,12 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// Appends and changes of rules must not depend on the disk. Where a flow would read a bundle for
-// them, it leaves that to the next delivery or timed work. Bundles are state, so replicas agree.
-// The exception is an append after unread entries were removed: LastID moves as it does in memory.
+// Appends and changes of rules must not depend on the disk. If a flow would have to read a bundle
+// for them, it defers that work to the next delivery or to timed work. Bundles are replicated
+// state, so all replicas defer the same work. The exception is an append after unread entries were
+// removed: LastID then moves as it does for a stream in memory.
 
-// maxAbove is countAbove, but counts bundles whole.
+// maxAbove returns an upper bound for countAbove. It counts whole bundles, so it reads none.
 func maxAbove(s *stream.Stream, id stream.ID) int64 {
 	if !s.Bundled() || !id.Less(s.LastBundledID()) {
 		return countAbove(s, id)
@@ -31,7 +32,8 @@ func (g *Group) settleReads(s *stream.Stream) bool {
 	return !f.Rules().On() || unread && !f.Highest().Less(oldest)
 }
 
-// lagsOnDisk reports whether settle would search a bundle for the entry before an unread one there.
+// lagsOnDisk reports whether the oldest unread entry is in a bundle, and settle would have to read
+// a bundle to find the entry before it.
 func (g *Group) lagsOnDisk(s *stream.Stream) bool {
 	if !g.settleReads(s) {
 		return false
@@ -40,10 +42,11 @@ func (g *Group) lagsOnDisk(s *stream.Stream) bool {
 	return !s.LastBundledID().Less(oldest)
 }
 
-// settlesOnDisk reports whether Sift settles a group although it lagsOnDisk.
+// settlesOnDisk reports whether Sift calls settle even if lagsOnDisk is true.
 func (d *Dealer) settlesOnDisk() bool { return (d.swept || d.g.mayHaveLost(d.s)) && d.corrects5() }
 
-// mayHaveLost reports whether the oldest unread entry may have gone in another way than by a trim.
+// mayHaveLost reports whether the oldest unread entry may have been removed by something other than
+// a trim.
 func (g *Group) mayHaveLost(s *stream.Stream) bool {
 	return g.last.Less(s.MaxDeletedID()) || s.AnyExpired() || g.Idle()
 }

@@ -57,7 +57,7 @@ func (x *Set) Check() (err error) {
 // check is Check for the index.
 func (ix *index) check(x *Set) (err error) {
 	ix.settle()
-	ix.place(x, math.MaxInt)
+	ix.addGroups(x, math.MaxInt)
 	if ix.asked != nil {
 		ix.ask(x, math.MaxInt)
 	}

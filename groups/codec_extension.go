@@ -8,7 +8,7 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// version returns the lowest version of the encoding that can hold all of x.
+// version returns the lowest version of the encoding that can represent all of x.
 func (x *Set) version() byte {
 	version := byte(1)
 	if x.Marks != (Marks{}) || x.askedFrom != 0 && x.Len() > 0 {

@@ -34,10 +34,11 @@ const (
 //
 // Instead of calling Deliver, the caller may stop, or change the entry if it is a retry.
 type Dealer struct {
-	// Op is the op under way, or nil. If it has the corrected effect, calculations with many digits
-	// count as steps. End clears it.
+	// Op is the current op, or nil. If Op.Corrects is true, calculations with many digits count as
+	// steps. End clears the field.
 	Op interface{ Corrects() bool }
-	// Level is the op under way too, also for Sift, or nil. The caller clears it.
+	// Level is the current op too, or nil. Unlike Op it is also set during Sift, and the caller
+	// clears it.
 	Level Level5
 
 	g       *Group
@@ -49,17 +50,17 @@ type Dealer struct {
 	changed bool
 
 	choice flow.Choice
-	entry  *stream.Cursor // stands on the entry of choice
-	found  stream.Cursor  // stands on the entry of the last seek
-	ahead  stream.Cursor  // stands on the entry Looked, if scanning is set
+	entry  *stream.Cursor // cursor on the chosen entry
+	found  stream.Cursor  // cursor on the entry of the last seek
+	ahead  stream.Cursor  // cursor on the entry Looked, if scanning is set
 	keys   flow.KeyReader
 
 	scanning bool
 	sifting  bool // Sift is under way
 	swept    bool // the flow has forgotten trimmed entries
-	bounded  bool // the flow has reached a bound of its index
+	bounded  bool // the flow's index has reached its limit
 
-	seeker   stream.Seeker // has the entries of the next turns
+	seeker   stream.Seeker // finds the entries of the next turns
 	expected int64         // see Expect
 
 	filter    *filter.Filter // nil: the group gets all entries
@@ -67,9 +68,9 @@ type Dealer struct {
 	filtered  []stream.ID // see TakeFiltered
 	searching bool        // see Searching
 
-	newest stream.Cursor // stands on the new entry during SiftAll
-	memo   *field.Memo   // of that entry
-	passed [1]stream.ID  // its id
+	newest stream.Cursor // cursor on the new entry during SiftAll
+	memo   *field.Memo   // parsed fields of the new entry
+	passed [1]stream.ID  // id of the new entry
 
 	spent int // see TakeSteps
 }
@@ -100,7 +101,7 @@ func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
 func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	g.mustOwn()
 	d.g, d.f, d.s, d.to, d.nowMS, d.steps = g, g.flowing(), s, nil, nowMS, steps
-	d.spent += steps // End subtracts those that are left
+	d.spent += steps // End subtracts the unused steps
 	d.changed, d.scanning, d.keys.Path = false, false, field.Path{Text: d.f.Rules().KeyField}
 	d.swept, d.bounded = false, false
 	d.Expect(0)
@@ -233,8 +234,9 @@ func (d *Dealer) advance() bool {
 	return false
 }
 
-// lookAhead reads the keys of unread entries, as far as the steps and the bounds reach. Only a
-// listed entry makes it stop at a bound, because the router passes over the others without it.
+// lookAhead indexes the keys of unread entries, until the steps are used up or the index is at its
+// limit. It checks the limit only after it has indexed an entry, because the router skips the other
+// entries without calling it.
 func (d *Dealer) lookAhead() {
 	for d.steps > 0 && d.link() {
 		if d.hasEnough() {
@@ -257,7 +259,7 @@ func (d *Dealer) Expect(entries int64) {
 	d.seeker.Reset()
 }
 
-// minScattered is the number of unread entries from which on they hardly are in the processor's
+// minScattered is the number of unread entries above which they are unlikely to be in the CPU
 // cache.
 const minScattered = 10_000
 
@@ -273,7 +275,7 @@ func (d *Dealer) seekTurns() {
 	d.seeker.Find(d.s, ids)
 }
 
-// Next finds the entry that goes next, and reports whether there is one.
+// Next finds the next entry to deliver, and reports whether there is one.
 func (d *Dealer) Next() bool {
 	if d.expected > 1 && d.seeker.Left() == 0 {
 		d.seekTurns()
@@ -294,7 +296,7 @@ func (d *Dealer) Next() bool {
 	return false
 }
 
-// choose sets d.choice and d.entry. It looks at further entries only while none may go.
+// choose sets d.choice and d.entry. It examines further entries only while none can be delivered.
 func (d *Dealer) choose() bool {
 	for f := d.f; ; {
 		var ok bool
@@ -309,7 +311,7 @@ func (d *Dealer) choose() bool {
 		if d.steps <= 0 || !f.Rules().On() || f.Rules().Turns && !d.bounded || d.isFull() {
 			return false
 		}
-		if f.Rules().Turns { // the keys within the bound have had their turns
+		if f.Rules().Turns { // all indexed keys have had their turns
 			d.bounded = false
 			d.lookAhead()
 			continue
@@ -323,7 +325,7 @@ func (d *Dealer) choose() bool {
 		key, steps := d.keyOf(&d.ahead)
 		if d.choice, ok = f.Admit(d.ahead.ID(), key); ok || !f.looksAhead() {
 			d.entry = &d.ahead
-			return ok // without keys, no later entry may go either
+			return ok // without keys, no later entry can be delivered either
 		}
 		f.Add(d.ahead.ID(), key)
 		d.steps, d.changed = d.steps-steps, true
@@ -399,7 +401,7 @@ func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (c
 		if ready && f.looksAhead() {
 			d.lookAhead()
 		}
-		f.lookAtMS, d.changed = 0, true // End sets it again if there is more to look at
+		f.lookAtMS, d.changed = 0, true // End sets it again if there is more to index
 	}
 	*steps, g.home.freed = d.steps, true
 	return d.End()
@@ -436,9 +438,9 @@ func (x *Set) WatchBacklogs(s *stream.Stream, nowMS int64) {
 	}
 }
 
-// Offers reports whether a Dealer may have an entry for a consumer. If it returns true, the Dealer
-// delivers or gets further. If it returns false, an entry that may go later makes Set.TakeFreed
-// true, unless that entry is appended later.
+// Offers reports whether a Dealer may have an entry for a consumer. After true, the Dealer delivers
+// an entry or makes progress. After false, Set.TakeFreed becomes true when an existing entry
+// becomes deliverable. It does not do so for an entry that is appended later.
 func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
 	f := g.flowing()
 	if active := g.Active(); active != nil && string(active.name) != string(consumer) || f.sweeping {
@@ -469,7 +471,7 @@ func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
 // flowDue returns when the flow of g has something to do, or a lower bound for that time.
 func (g *Group) flowDue(nowMS int64) int64 {
 	f := g.flowing()
-	if ms, active := g.LapseMS(); active { // a consumer that waits in a read is seen when something is due
+	if ms, active := g.LapseMS(); active { // a blocked reader counts as seen at timed work
 		return min(f.due(), ms, nowMS+max(f.Rules().SingleMS/StaleChecks, 1))
 	}
 	return f.due()

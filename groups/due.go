@@ -120,7 +120,7 @@ func (x *Set) EachDueWhile(nowMS int64, more func() bool, visit func(*Group)) {
 	}
 }
 
-// Ruled reports whether any group has rules.
+// Ruled reports whether any group has rules in force.
 func (x *Set) Ruled() bool { return x.ruled > 0 }
 
 // WatchesConsumers reports whether any group has CONSUMERTTL or SINGLE.
@@ -236,7 +236,7 @@ func (x *Set) NeedsBesides(besides *Group, id stream.ID, unlessIdle bool) (needs
 	if needs || !ix.isPending(x, id) {
 		return needs
 	}
-	if besides != nil || unlessIdle && ix.lowest(true) != stream.MaxID { // not all holders count
+	if besides != nil || unlessIdle && ix.lowest(true) != stream.MaxID { // some groups that have it pending do not count
 		return x.anyConcerned(pendingIn, id, func(g *Group) bool { return !ask(g) })
 	}
 	return true

@@ -47,8 +47,9 @@ func (g *Group) LastError(id stream.ID) string {
 	return f.text
 }
 
-// SetError keeps a text of at most MaxErrorBytes until the entry id leaves the group. An empty text
-// removes the error. If id is not pending, the caller makes it pending or removes the error again.
+// SetError stores an error text of at most MaxErrorBytes until the entry id leaves the group. An
+// empty text removes the error. If id is not pending, the caller must make it pending or remove the
+// error again.
 func (g *Group) SetError(id stream.ID, text string) {
 	if g.mustOwn(); g.hasErrors() {
 		g.forgetError(id)

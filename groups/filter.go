@@ -69,9 +69,9 @@ func (d *Dealer) Sift(g *Group, s *stream.Stream, nowMS int64) {
 	d.End()
 }
 
-// Sifted hears that a group has looked at new entries. last is its LastID before, and passed has the
-// entries that did not match. Unless the stream has a history, it hears of only one of the groups
-// that have done the same.
+// Sifted is called after a group has filtered new entries. last is the group's previous LastID, and
+// passed has the entries that did not match. If several groups have done the same, it is called for
+// only one of them, unless the stream has a history.
 type Sifted func(g *Group, last stream.ID, passed []stream.ID)
 
 // SiftAll does what Sift does for all groups of x that have a filter, in the order of their names.
@@ -98,7 +98,7 @@ func (d *Dealer) siftOne(g *Group, s *stream.Stream, nowMS int64, sifted Sifted)
 	sifted(g, last, d.TakeFiltered())
 }
 
-// own is Set.Get for a group that exists.
+// own returns an existing group for writing, like Set.Get, and counts the steps that this takes.
 func (d *Dealer) own(x *Set, name string) *Group {
 	g, _ := btrees.MapOf(&x.groups).Get(name)
 	if d.spent++; g.epoch != x.epoch {
@@ -141,8 +141,8 @@ func (d *Dealer) wants(c *stream.Cursor) bool {
 	return false
 }
 
-// TakeFiltered returns the entries that a filter has passed over since the last call. They are
-// valid until the Dealer is used again.
+// TakeFiltered returns the entries that a filter has skipped since the last call. They are valid
+// until the Dealer is used again.
 func (d *Dealer) TakeFiltered() (ids []stream.ID) {
 	ids, d.filtered = d.filtered, d.filtered[:0]
 	return ids

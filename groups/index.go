@@ -22,7 +22,7 @@ type index struct {
 	nowMS   int64 // the latest time for which the index was used
 	places  map[string]*indexEntry
 	touched *Group
-	at      *indexEntry // entry of touched in places
+	at      *indexEntry // index entry of the touched group
 
 	read  *btrees.Tree[readItem] // all groups, ordered by how far they have read; idle ones come last
 	due   *btrees.Tree[timeItem] // groups with work to do, by a lower bound for its due time
@@ -31,7 +31,7 @@ type index struct {
 
 	idleMS int64
 
-	spans  [concerns]*spans // nil: nobody has asked
+	spans  [concerns]*spans // an element is nil until its concern is first queried
 	sorted uint16           // has a bit for each of spans that is not nil
 	steps  int              // see Set.TakeSteps
 
@@ -56,7 +56,7 @@ type indexEntry struct {
 	idle    bool
 	watched bool
 	simple  bool   // see Group.simple
-	stale   uint16 // has a bit for each of index.spans that has to file the group again
+	stale   uint16 // has a bit for each of index.spans in which the group is out of date
 	counted bool   // the group's pending entries are in index.pending
 	dueMS   int64  // key of the group's item in index.due; noTime: there is none
 	askedMS int64  // key of the group's item in index.asked
@@ -103,12 +103,12 @@ func (x *Set) indexed() *index {
 		ix = newIndex(x)
 		x.index = ix
 	}
-	ix.place(x, math.MaxInt)
+	ix.addGroups(x, math.MaxInt)
 	ix.settle()
 	return ix
 }
 
-// stepwise is a walk over all groups in several steps. Groups may come and go in between.
+// stepwise is a walk over all groups in several steps. Groups may be added and removed in between.
 type stepwise struct {
 	running bool
 	next    string // name of the first group of the next step
@@ -149,7 +149,7 @@ func (x *Set) Prepare(idleMS int64, count int) (more bool) {
 	}
 	ix := x.index
 	ix.settle()
-	count -= ix.place(x, count)
+	count -= ix.addGroups(x, count)
 	if ix.placing.running || idleMS == 0 {
 		return ix.placing.running
 	}
@@ -169,9 +169,9 @@ func (x *Set) unprepared(idleMS int64) bool {
 	return ix == nil || ix.placing.running || idleMS > 0 && (ix.asked == nil || ix.idleMS != idleMS || ix.asking.running)
 }
 
-// place adds up to count more groups to the map ix.places. It does nothing once Prepare has
+// addGroups adds up to count more groups to the map ix.places. It does nothing once Prepare has
 // finished building that map.
-func (ix *index) place(x *Set, count int) int {
+func (ix *index) addGroups(x *Set, count int) int {
 	return ix.placing.step(x, count, func(g *Group) {
 		if ix.places[text(g.name)] == nil { // else the group was added when it changed
 			ix.add(g)
@@ -179,7 +179,7 @@ func (ix *index) place(x *Set, count int) int {
 	})
 }
 
-// ask adds at most count groups to asked, if Prepare is still building that tree.
+// ask adds at most count groups to the tree ix.asked, if Prepare is still building that tree.
 func (ix *index) ask(x *Set, count int) {
 	ix.asking.step(x, count, func(g *Group) {
 		p := ix.places[text(g.name)]
@@ -286,8 +286,8 @@ func (ix *index) update(p *indexEntry, g *Group, exact bool) {
 	ix.outdate(p)
 	p.simple = g.simple()
 	due := g.Due(ix.nowMS)
-	ix.router.stir(p)
-	ix.fileRead(p, g.Idle(), g.last)
+	ix.router.wake(p)
+	ix.moveInRead(p, g.Idle(), g.last)
 	if watched := g.watched() && (!exact || !g.restsUntil(due)); watched != p.watched {
 		if p.watched = watched; watched {
 			ix.watch[p.name] = true
@@ -303,8 +303,8 @@ func (ix *index) update(p *indexEntry, g *Group, exact bool) {
 	}
 }
 
-// fileRead moves a group to its place in ix.read.
-func (ix *index) fileRead(p *indexEntry, idle bool, last stream.ID) {
+// moveInRead moves a group to its current position in ix.read.
+func (ix *index) moveInRead(p *indexEntry, idle bool, last stream.ID) {
 	if idle != p.idle || last != p.last {
 		btrees.Of(ix.read).Delete(readItem{p.idle, p.last, p.name})
 		p.idle, p.last = idle, last

@@ -5,8 +5,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// A flow is left over if its options were switched off, and Regulate could not settle it without
-// the disk. Its group may have no rules any more, so EachDue does not find it.
+// A flow is left over if its options were switched off, but Regulate could not remove it without
+// reading the disk. Its group may have no rules any more, so EachDue does not find it.
 
 // leftovers says whether a set may have leftover flows. It is no part of the state.
 type leftovers uint8
@@ -14,7 +14,7 @@ type leftovers uint8
 const (
 	noLeftovers leftovers = iota
 	leftoversDue
-	leftoversAwaitLevel // the last op was below feature level 5, so the set asks for no other
+	leftoversAwaitLevel // the last op was below feature level 5, so the set requests no further op
 )
 
 func (g *Group) hasLeftover() bool {

@@ -64,9 +64,9 @@ func (g *Group) EachWanted(s *stream.Stream, above, last stream.ID, visit func(s
 	}
 }
 
-// AddPlain adds a copy of a group of the stream s that has read all entries up to its LastID, and
-// none beyond. That id is at least readTo. Unread entries below it become returned ones. moved gives
-// the ids of the copy, in the same order.
+// AddPlain adds a copy of a group of the stream s. The copy has read all entries up to its LastID,
+// which is at least readTo, and none beyond. Unread entries below that id become returned entries.
+// moved maps the original ids to those of the copy, and must keep their order.
 func (x *Set) AddPlain(from *Group, s *stream.Stream, readTo stream.ID, moved func(stream.ID) stream.ID) *Group {
 	readTo = higher(readTo, from.last)
 	if f := from.flowing(); f != nil {

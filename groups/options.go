@@ -32,8 +32,8 @@ type extension struct {
 	passes    int64  // how many of Set.passes a group with a filter has seen
 	viewEpoch uint64 // the epoch in which Set.present made this view
 
-	// tallyFrom has the number of the first entry that each tally has counted for the group; 0: the
-	// group is not in the tally.
+	// tallyFrom has, for each tally, the number of the first entry that it has counted for the
+	// group. 0 means that the group is not in the tally.
 	tallyFrom [tallies]int64
 }
 
@@ -139,7 +139,7 @@ func (x *Set) countRules(r *policy.GroupRules, n int32) {
 	}
 }
 
-// Counted returns the present counters, without the entries that Set.Expire and Set.LoseIdle have
+// Counted returns the current counters, without the entries that Set.Expire and Set.LoseIdle have
 // counted for many groups at once. Set.Counted includes them.
 func (g *Group) Counted() Counters {
 	if g.ext == nil {

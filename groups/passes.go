@@ -5,9 +5,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The router does not visit a group at rest for an entry that does not match. It counts the entry
-// once in the set, and the group passes over all such entries when it is next looked at. So an XADD
-// neither changes nor copies the groups that it does not concern.
+// The router does not visit a group at rest (see router) for an entry that does not match its
+// filter. It counts the entry once in the set, and the group skips all such entries when it is next
+// accessed. So an XADD neither changes nor copies the groups that it does not concern.
 //
 // Each group that is taken from Set.groups must go through Set.present first.
 
@@ -17,7 +17,7 @@ type passes struct {
 	last stream.ID
 }
 
-// present returns g, a group of x, after it has passed over the entries that the router has left to
+// present returns g, a group of x, after g has skipped the entries that the router has counted for
 // it. If x shares g, the result is a view: a shallow copy, which counts as shared too.
 func (x *Set) present(g *Group) *Group {
 	if x.passes.n == 0 {
@@ -38,7 +38,7 @@ func (x *Set) catchUp(g *Group) *Group {
 	return g
 }
 
-// passTo lets a group at rest pass over entries that do not match.
+// passTo makes a group at rest skip entries that do not match its filter.
 func (g *Group) passTo(to passes) {
 	x := g.ext
 	x.counters.Filtered += to.n - x.passes

@@ -10,8 +10,8 @@ import (
 )
 
 // Receipt identifies one delivery of an entry. A group keeps receipts beside its pending entries,
-// and only for readers that ask. Every change of a pending entry except Extend ends its receipt.
-// The zero value is no receipt.
+// and only for readers that ask. Every change of a pending entry except Extend invalidates its
+// receipt. The zero value is no receipt.
 type Receipt struct {
 	AtMS   int64 // time of the delivery
 	Serial int64 // tells apart the deliveries of one millisecond; at least 1
@@ -58,7 +58,7 @@ func (g *Group) Receipt(id stream.ID) Receipt {
 }
 
 // DeliveredMS returns when the running delivery of id began. Without a receipt, that is the time of
-// the last claim. ok is false if no consumer holds the entry. Only the group's owner may call it.
+// the last claim. ok is false if no consumer owns the entry. Only the group's owner may call it.
 func (g *Group) DeliveredMS(id stream.ID) (ms int64, ok bool) {
 	if g.ext.numReceipts() > 0 {
 		if r := g.Receipt(id); r.Serial != 0 {
@@ -74,7 +74,7 @@ func (g *Group) DeliveredMS(id stream.ID) (ms int64, ok bool) {
 	return seg.sinceOf(p), p.kind() == held && seg.owner(p) != 0
 }
 
-// SetReceipt gives a receipt to the entry id, which a consumer holds.
+// SetReceipt gives a receipt to the entry id, which a consumer owns.
 func (g *Group) SetReceipt(id stream.ID, r Receipt) {
 	g.mustOwn()
 	x := g.extend()
@@ -90,7 +90,7 @@ func (g *Group) SetReceipt(id stream.ID, r Receipt) {
 func (g *Group) Extend(p Pending, r Receipt, nowMS int64) {
 	g.mustOwn()
 	e := g.deliver(p.ID, p.Owner, nowMS, p.Count)
-	g.put(&e) // the entry stays held, so a flow need not know
+	g.put(&e) // the entry keeps its owner, so a flow need not know
 	g.SetReceipt(p.ID, r)
 }
 
@@ -107,7 +107,7 @@ func (g *Group) deleteReceipt(id stream.ID) {
 	}
 }
 
-// isHeld reports whether a consumer holds the entry id.
+// isHeld reports whether a consumer owns the entry id and is working on it.
 func (g *Group) isHeld(id stream.ID) bool {
 	p, _ := g.Get(id)
 	return p.Owner != nil && !p.Retry

@@ -11,18 +11,18 @@ import (
 // entries and decides which entry goes next. Such a group may read entries ahead of LastID. If the
 // options are switched off, the group keeps the State until LastID has caught up.
 
-// flowing is the flow of a group.
+// flowing is the flow.State of a group, with the fields that the group adds to it.
 type flowing struct {
 	*flow.State
 
 	active []byte // name of the consumer that gets all entries with SINGLE; nil: none yet
-	lapsed bool   // that consumer has not asked for too long
+	lapsed bool   // the active consumer has been silent for too long
 
-	lookAtMS int64 // when CatchUp looks at more of a long backlog; 0: it need not; see lazy
+	lookAtMS int64 // when CatchUp indexes more of a long backlog; 0: never; see lazy
 	sweeping bool  // CatchUp has more removed entries to forget
 
-	// settled has LastID and the oldest unread entry of the last search for an entry between them.
-	// It saves the next search, and is no part of the state.
+	// settled caches the last search for an entry between LastID and the oldest unread entry: it
+	// has those two ids. It is not part of the state.
 	settled span
 
 	sizeBytes int64 // the flow's part of Group.sizeBytes
@@ -66,8 +66,8 @@ func (x *Set) HighestRead() (id stream.ID) {
 	return id
 }
 
-// TakeFreed reports whether a change since the last call may let an entry go that a flow had kept
-// waiting.
+// TakeFreed reports whether a change since the last call may have unblocked an entry that a flow
+// had kept waiting.
 func (x *Set) TakeFreed() bool {
 	if !x.freed {
 		return false
@@ -109,7 +109,7 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 	f.lookAtMS, f.sweeping = 0, false
 	g.LookSoon(s, nowMS)
 	if g.settleReads(s) {
-		f.lookAtMS = nowMS // CatchUp or SettleLeftovers settles
+		f.lookAtMS = nowMS // CatchUp or SettleLeftovers calls settle later
 		g.noteLeftover()
 	} else {
 		g.settle(s)
@@ -128,8 +128,7 @@ func (g *Group) restarted(f *flowing) {
 }
 
 // Reread makes the flow read the keys of all entries again, because the stream or the pending
-// entries have changed in ways that the flow was not told. The stream may get entries of ids that
-// it had before.
+// entries have changed without its knowledge. The stream may reuse ids that it had before.
 func (g *Group) Reread(s *stream.Stream) {
 	f := g.flowing()
 	if f == nil {

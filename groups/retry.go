@@ -68,7 +68,7 @@ func (g *Group) HeldBound() (sinceMS int64, ok bool) {
 	return g.bound(held), true
 }
 
-// OldestHeld returns the delivery time of the entry that a consumer has held the longest. ok is
+// OldestHeld returns the delivery time of the entry that a consumer has owned the longest. ok is
 // false if no entry is held.
 func (g *Group) OldestHeld() (sinceMS int64, ok bool) {
 	if _, any := g.HeldBound(); !any {

@@ -9,20 +9,20 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// router shows new entries to many groups with filters. It is a part of the index, and changes no
-// result.
+// router dispatches new entries to many groups with filters. It is a part of the index, and only
+// saves time: it changes no result.
 //
-// A group is at rest if Dealer.Sift would do nothing but pass over an entry that does not match.
-// The router leaves that to Set.present. Any other change of the group ends its rest.
+// A group is at rest if, for an entry that does not match, Dealer.Sift would only skip the entry.
+// The router defers the skipping to Set.present. Any other change of the group ends its rest.
 type router struct {
 	routes  []*route // in the order of the names
 	filters filter.Index[*route]
-	matched []*route // scratch of route
+	matched []*route // scratch space of the method route
 
-	// Groups at rest without unread entries all have the LastID head. They stand in index.read at
-	// stream.MaxID, so that they need not move there with each entry.
+	// head is the LastID of all groups that are at rest and have no unread entries. index.read
+	// lists these groups at stream.MaxID, so that they need not be moved with each entry.
 	head   stream.ID
-	atHead [2]int // how many of them are not idle, and idle
+	atHead [2]int // number of groups at the head: those that are not idle, and idle ones
 
 	bundledTo stream.ID // LastBundledID of the stream at the last entry
 }
@@ -38,9 +38,9 @@ type route struct {
 	unsettled bool // Group.unsettled was true when the rest began
 
 	atHead  bool // counted in router.atHead
-	matches bool // the filter matches the entry under way
+	matches bool // the filter matches the current entry
 
-	sureTo stream.ID // siftsInMemory was true during this rest with this LastBundledID
+	sureTo stream.ID // LastBundledID for which siftsInMemory was true during this rest
 
 	name   string
 	place  *indexEntry
@@ -55,7 +55,7 @@ const (
 	passesPerStep = 32 // groups at rest that pass over an entry
 )
 
-// routed returns the router of a complete index.
+// routed returns the router of a complete index, and builds it on first use.
 func (ix *index) routed(x *Set) *router {
 	if ix.router == nil {
 		ix.router = &router{}
@@ -79,7 +79,7 @@ func (v *router) set(name string, p *indexEntry, f *filter.Filter) {
 		if r.filter.Equal(f) {
 			return
 		}
-		v.stir(r.place)
+		v.wake(r.place)
 		v.filters.Remove(r.item)
 		v.routes, r.place.route = slices.Delete(v.routes, at, at+1), nil
 	}
@@ -90,8 +90,9 @@ func (v *router) set(name string, p *indexEntry, f *filter.Filter) {
 	}
 }
 
-// stir ends the rest of a group. index.update then gives it its true place. v may be nil.
-func (v *router) stir(p *indexEntry) {
+// wake ends the rest of a group. index.update then moves the group to its true position. v may be
+// nil.
+func (v *router) wake(p *indexEntry) {
 	if r := p.route; r != nil {
 		if r.atHead {
 			*v.numAtHead(p.idle)--
@@ -125,7 +126,8 @@ func (p *indexEntry) spanOf(c concern, g *Group) (s span, ok bool) {
 	return c.spanOf(g)
 }
 
-// leaveHead gives the groups at the head their true places, if they have yet to read the entry id.
+// leaveHead moves the groups at the head to their true positions, if they have yet to read the
+// entry id.
 func (ix *index) leaveHead(x *Set, id stream.ID) {
 	if v := ix.router; v != nil && v.head.Less(id) && v.atHead != [2]int{} {
 		for _, r := range v.routes {
@@ -153,17 +155,17 @@ func (ix *index) rest(r *route, g *Group, s *stream.Stream, nowMS int64, settled
 	}
 }
 
-// pass lets a group at rest pass over the new entry at once.
+// pass makes a group at rest skip the new entry at once.
 func (ix *index) pass(r *route, g *Group, to passes) {
 	if g.passTo(to); !r.unread && !r.atHead {
-		ix.fileRead(r.place, r.place.idle, stream.MaxID)
+		ix.moveInRead(r.place, r.place.idle, stream.MaxID)
 		ix.outdate(r.place)
 		r.atHead = true
 		*ix.router.numAtHead(r.place.idle)++
 	}
 }
 
-// arrival is a new entry on its way through the router.
+// arrival is a new entry that the router is dispatching.
 type arrival struct {
 	s     *stream.Stream
 	id    stream.ID
@@ -174,7 +176,7 @@ type arrival struct {
 	unbundled bool
 
 	looked stream.ID // last argument of follows
-	isNext bool      // and its result
+	isNext bool      // last result of follows
 }
 
 // follows reports whether a is the next entry after an id.
@@ -200,7 +202,7 @@ func (r *route) mayMove(s *stream.Stream) bool { return r.unsettled && r.g.mayHa
 func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted Sifted) {
 	v, id := ix.routed(x), d.newest.ID()
 	a := arrival{s: s, id: id, first: s.FirstID(), nowMS: nowMS, looked: id, unbundled: s.LastBundledID().Less(v.bundledTo)}
-	before, to := v.head, passes{x.passes.n + 1, id} // groups at rest have looked up to before
+	before, to := v.head, passes{x.passes.n + 1, id} // groups at rest have examined the entries up to `before`
 	v.head, v.bundledTo, d.matcher.Memo = id, s.LastBundledID(), d.memo
 	v.matched = v.filters.Match(v.matched[:0], &d.matcher, &d.newest)
 	for _, r := range v.matched {
@@ -208,7 +210,7 @@ func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted 
 	}
 	clear(v.matched)
 	expired, traces := s.IsExpired(id), s.History() != nil
-	told, toldHead := false, false // sifted has heard of a group at rest, and of one at the head
+	told, toldHead := false, false // whether sifted was called for a group at rest, and for one at the head
 	for _, r := range v.routes {
 		unwanted := !r.matches && !expired
 		if r.matches = false; unwanted && (r.unread && told || r.atHead && toldHead) && a.rests(r) {
@@ -240,7 +242,7 @@ func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted 
 	d.spent += len(v.routes) / passesPerStep
 }
 
-// siftsInMemory is Set.SiftsInMemory. It looks at a group at rest once for each new bundle.
+// siftsInMemory is Set.SiftsInMemory. It checks a group at rest only once for each new bundle.
 func (v *router) siftsInMemory(x *Set, s *stream.Stream) bool {
 	x.index.settle()
 	bundledTo, first := s.LastBundledID(), s.FirstID()
@@ -256,9 +258,9 @@ func (v *router) siftsInMemory(x *Set, s *stream.Stream) bool {
 	return true
 }
 
-// Dry reports whether it is known, without a look at the group, that `>` has nothing to deliver in
-// it. newest is the last entry of the stream. The caller keeps *hint for its next call about the
-// same group.
+// Dry reports whether the router knows, without accessing the group, that `>` has nothing to
+// deliver in it. newest is the last entry of the stream. The caller keeps *hint for its next call
+// about the same group.
 func (x *Set) Dry(name string, newest stream.ID, hint *int) bool {
 	if x.index == nil || x.index.router == nil || x.index.router.head.Less(newest) {
 		return false

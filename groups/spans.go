@@ -8,10 +8,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// An entry concerns a group in several ways. For each way, the index knows a range of ids for each
-// group, outside of which no entry concerns the group. The index sorts the ranges of a way when it
-// is first asked for them, and files a group that has changed when it is asked again. So streams
-// pay only for the questions that their options ask.
+// An entry can concern a group in several ways: it may be pending there, or unread, and so on. For
+// each such concern, the index keeps one range of ids per group, outside of which no entry concerns
+// the group. The index sorts the ranges of a concern when it is first queried, and updates the
+// changed groups at each later query. So a stream pays only for the queries that its options need.
 
 // concern is a way in which entries concern groups.
 type concern uint8
@@ -62,8 +62,9 @@ func (c concern) spanOf(g *Group) (s span, ok bool) {
 	return s, ok
 }
 
-// atMost returns an upper bound for a position of the group that holds until the group is filed
-// again. A filter passes over new entries without that.
+// atMost returns an upper bound for a position of the group, valid until the group's range is next
+// updated. A group with a filter skips new entries without such an update, so its bound is
+// stream.MaxID.
 func (g *Group) atMost(id stream.ID) stream.ID {
 	if g.Filters() {
 		return stream.MaxID
@@ -85,7 +86,7 @@ func (g *Group) buriesExpired() bool { return g.Rules() != nil && g.Rules().Buri
 type spans struct {
 	tree  *btrees.Tree[spanItem]
 	filed map[*indexEntry]span
-	stale []*indexEntry // groups that have changed or gone since they were filed
+	stale []*indexEntry // groups that have changed or were removed since the last update
 }
 
 type spanItem struct {
@@ -105,8 +106,8 @@ func spanLess(a, b spanItem) bool {
 
 // Steps of work, see TakeSteps.
 const (
-	fileSteps    = 4  // of filing a group
-	spansPerStep = 16 // ranges that are passed over in one step
+	fileSteps    = 4  // cost of updating the range of a group
+	spansPerStep = 16 // ranges that are skipped in one step
 )
 
 // TakeSteps returns the work that searches for groups have taken since the last call, in the steps
@@ -126,7 +127,7 @@ func (ix *index) outdate(p *indexEntry) {
 	for c, s := range ix.spans {
 		switch bit := uint16(1) << c; {
 		case s == nil || p.stale&bit != 0:
-		case len(s.stale) > 2*len(ix.places): // groups come and go, and nobody asks
+		case len(s.stale) > 2*len(ix.places): // groups come and go, but nothing queries the ranges
 			ix.spans[c], ix.sorted = nil, ix.sorted&^bit
 		default:
 			s.stale, p.stale = append(s.stale, p), p.stale|bit
@@ -134,7 +135,7 @@ func (ix *index) outdate(p *indexEntry) {
 	}
 }
 
-// ranges returns the present ranges of a concern. The index must be complete.
+// ranges returns the current ranges of a concern. The index must be complete.
 func (ix *index) ranges(x *Set, c concern) *btrees.Tree[spanItem] {
 	if ix.settle(); ix.spans[c] == nil {
 		ix.sort(x, c)
@@ -209,7 +210,7 @@ func (x *Set) anyConcerned(c concern, id stream.ID, test func(*Group) bool) (fou
 	return found
 }
 
-// find adds the wanted groups among those that the entry id concerns to x.found.
+// find appends to x.found the groups that the entry id concerns and for which wanted returns true.
 func (x *Set) find(c concern, id stream.ID, wanted func(*Group, stream.ID) bool) {
 	x.anyConcerned(c, id, func(g *Group) bool {
 		if wanted(g, id) {

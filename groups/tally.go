@@ -34,7 +34,8 @@ func (t tally) applies(g *Group) bool { return t == expiredTally || g.Idle() }
 // has reports whether g is in the tally.
 func (t tally) has(g *Group) bool { return g.ext != nil && g.ext.tallyFrom[t] != 0 }
 
-// suits reports whether g counts every entry above seenTo, and does nothing else with it.
+// suits reports whether g can join the tally: it would count every entry above seenTo, and do
+// nothing else with it.
 func (t tally) suits(g *Group) bool {
 	last, _ := g.LastPending()
 	return t.applies(g) && !g.Filters() && !g.PassesAny() && !g.seenTo().Less(last) &&
@@ -131,8 +132,9 @@ func (x *Set) miss(t tally, id stream.ID, change func(*Group)) (tallied bool) {
 	return tallied
 }
 
-// fitTally takes groups out of a tally, and reports whether all that are left count the entry id.
-// If most groups of the tally have seen the entry, it is cheaper to visit the others.
+// fitTally removes the groups that have seen the entry id from a tally. It reports whether the
+// tally now has groups, and all of them count the entry. It gives up if most groups have seen the
+// entry, because visiting the others is cheaper then.
 func (x *Set) fitTally(t tally, id stream.ID) bool {
 	c, behind := seenBy+concern(t), 0
 	members := btrees.Of(x.index.ranges(x, c))

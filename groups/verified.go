@@ -2,8 +2,8 @@ package groups
 
 import "github.com/streamd/streamd/stream"
 
-// XAUTOCLAIM reports the pending entries that were deleted, and only its block tells whether a
-// bundled entry is still there. So a group remembers how far it has looked. That is no part of the
+// XAUTOCLAIM reports the pending entries that were deleted. For a bundled entry, that check needs a
+// read of its block. So a group remembers how far it has checked. This position is not part of the
 // state.
 
 // VerifiedTo returns an id below which each pending entry is in the stream, or below its first id.

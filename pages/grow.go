@@ -17,7 +17,7 @@ const copyPiece = 1 << 20
 func copyOne(dst, src []byte) { copy(dst, src) }
 
 // Copy copies text of any size in pieces, so that the garbage collector can stop it in between.
-// Only goroutines that need the same lock are held up.
+// Only goroutines that need the same lock have to wait.
 func Copy(dst, src []byte) int {
 	if len(src) <= copyPiece {
 		return copy(dst, src)

@@ -31,7 +31,8 @@ func (c *groupConfig) retryDelay(attempt int) time.Duration {
 	return d + rand.N(d/4+1)
 }
 
-// join creates the group unless it exists, so a user of an existing group needs no such permission.
+// join creates the group unless it exists. So a user of an existing group needs no permission to
+// create groups.
 func (w *worker) join(ctx context.Context, l *link) error {
 	_, err := w.fetchConfig(ctx, l)
 	if missing(err) {
@@ -40,7 +41,8 @@ func (w *worker) join(ctx context.Context, l *link) error {
 	if err != nil && code(err) != "BUSYGROUP" {
 		return explain(err)
 	}
-	// No delivery has this id. A worker that cannot acknowledge must fail before it runs a handler.
+	// No delivery has this id. The command checks the permission: a worker that cannot acknowledge
+	// must fail before it runs a handler.
 	if _, err := l.do(ctx, w.deliveryCommand("EXTEND", []*delivery{{id: "0-0", receipt: "1:1"}})...); err != nil {
 		return explain(err)
 	}

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// sendHeartbeats keeps the running deliveries, and follows the group's options, until ctx ends.
+// sendHeartbeats keeps the running deliveries alive, and refreshes the group's options, until ctx
+// ends.
 func (w *worker) sendHeartbeats(ctx context.Context) {
 	l := &link{w: w}
 	defer l.close()

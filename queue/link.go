@@ -75,7 +75,8 @@ type link struct {
 	private *redis.Client // nil: not connected
 }
 
-// client returns the caller's client itself only if that hides its options.
+// client returns the link's private client. It falls back to the caller's client if that does not
+// expose its options.
 func (l *link) client(ctx context.Context) (redis.UniversalClient, error) {
 	if l.private != nil {
 		return l.private, nil

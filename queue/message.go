@@ -29,7 +29,7 @@ var (
 // Message is one delivery of an entry of the stream.
 type Message struct {
 	ID      string
-	Fields  Fields // of several fields with one name, the last
+	Fields  Fields // if several fields have one name, the last one counts
 	Attempt int    // 1 for the first delivery
 
 	resultStream string

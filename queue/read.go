@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 )
 
-// delivery is a message that the worker holds.
+// delivery is a message that the worker has read and not yet settled.
 type delivery struct {
 	message     Message // belongs to the handler
 	id, receipt string
 	attempt     int
-	ctx         context.Context // of the handler; heartbeats end with its deadline
+	ctx         context.Context // the handler's context; heartbeats end with its deadline
 	cancel      context.CancelCauseFunc
 	done        atomic.Bool // the outcome is decided
 	outcome
@@ -78,7 +78,7 @@ func (w *worker) admit(values context.Context, d *delivery) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.held[d] = struct{}{}
+	w.inFlight[d] = struct{}{}
 }
 
 var errGoexit = errors.New("the handler called runtime.Goexit")

@@ -123,7 +123,7 @@ func (w *worker) send(ctx context.Context, c redis.UniversalClient, batch []*del
 		replies[i] = pipe.Do(ctx, w.settleCommand(part)...)
 	}
 	if refill != nil {
-		_ = pipe.Process(ctx, refill) // only queues it
+		_ = pipe.Process(ctx, refill) // only adds it to the pipeline
 	}
 	if _, err := pipe.Exec(ctx); err != nil && replies[0].Err() == nil && replies[0].Val() == nil {
 		return batch, err // the login failed, so nothing was sent
@@ -194,9 +194,9 @@ func (w *worker) deliveryCommand(verb string, batch []*delivery) []any {
 func (w *worker) release(batch []*delivery) {
 	w.mu.Lock()
 	for _, d := range batch {
-		delete(w.held, d)
+		delete(w.inFlight, d)
 	}
-	if len(w.held) < w.concurrency && len(w.released) == 0 {
+	if len(w.inFlight) < w.concurrency && len(w.released) == 0 {
 		w.released <- struct{}{}
 	}
 	w.mu.Unlock()

@@ -23,7 +23,8 @@ type workOptions struct {
 	log                  *slog.Logger
 }
 
-// Concurrency lets n handlers run at once. The default is 1. A worker never holds more messages.
+// Concurrency lets n handlers run at once. The default is 1. A worker never has more than n
+// messages at a time.
 func Concurrency(n int) WorkOption { return func(o *workOptions) { o.concurrency = n } }
 
 // Timeout ends the context of a handler after d. Its heartbeats end too, so the attempt fails even
@@ -59,11 +60,11 @@ type worker struct {
 	offline atomic.Bool // the log has reported an outage, and not its end
 	fail    func(error) // stops the worker with an error
 
-	finished chan *delivery // deliveries with an outcome; has room for all that are held
-	released chan struct{}  // signals that held has shrunk
+	finished chan *delivery // deliveries with an outcome; has room for all that are in flight
+	released chan struct{}  // signals that inFlight has shrunk
 
-	mu   sync.Mutex             // guards held
-	held map[*delivery]struct{} // read and not yet settled; each takes a slot
+	mu       sync.Mutex             // guards inFlight
+	inFlight map[*delivery]struct{} // read and not yet settled; each takes a slot
 }
 
 // Work calls handler for the messages of a consumer group until ctx ends. Workers of one group
@@ -93,7 +94,7 @@ func (q *Queue) Work(ctx context.Context, group string, handler Handler, options
 		consumer: fmt.Sprintf("%s-%d-%.6s", host, os.Getpid(), rand.Text()),
 		finished: make(chan *delivery, o.concurrency),
 		released: make(chan struct{}, 1),
-		held:     map[*delivery]struct{}{},
+		inFlight: map[*delivery]struct{}{},
 	}
 	if err := w.run(ctx); err != nil {
 		return fmt.Errorf("stream %s, group %s: %w", q.stream, group, err)
@@ -144,7 +145,7 @@ func (w *worker) unlessStopped(ctx context.Context, err error) error {
 	return nil
 }
 
-// drain finishes or gives back the deliveries that the worker holds.
+// drain finishes or gives back the deliveries that are in flight.
 func (w *worker) drain() (err error) {
 	settledWithin := func(d time.Duration) bool {
 		ctx, cancel := context.WithTimeout(context.Background(), d)
@@ -184,18 +185,19 @@ func (w *worker) awaitSlots(ctx context.Context, n int) int {
 	}
 }
 
-// freeSlots is negative while settleAll replaces a batch by the next.
+// freeSlots returns the number of free slots. It is negative while settleAll replaces a batch by
+// the next.
 func (w *worker) freeSlots() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.concurrency - len(w.held)
+	return w.concurrency - len(w.inFlight)
 }
 
 // running returns the deliveries whose handlers have not returned.
 func (w *worker) running() (list []*delivery) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for d := range w.held {
+	for d := range w.inFlight {
 		if !d.done.Load() {
 			list = append(list, d)
 		}

@@ -15,8 +15,8 @@ import (
 //	REDIS0011 or VALKEY080 | mark … | type u8, key, value | mark … | 255 | CRC-64, or 0 for none
 //
 // File finds the end of a value without decoding it, so most payloads contain the file's bytes
-// unchanged. File never holds more than 4 MiB of a value, unless a single element is larger,
-// or a note of streamd.
+// unchanged. File never buffers more than 4 MiB of a value, unless a single element is larger, or a
+// note of streamd.
 type File struct {
 	in        input
 	version   uint16
@@ -165,7 +165,7 @@ func (f *File) value(kind byte) {
 			f.payload(in.kept())
 			return
 		}
-		in.again(1)
+		in.rewind(1)
 		f.next = f.parts(kind, fields)
 		f.nextPart()
 	}

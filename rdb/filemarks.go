@@ -130,7 +130,7 @@ func (f *File) template() {
 func (f *File) end() {
 	const summed = 5 // the first version with a checksum
 	if f.version >= summed {
-		f.in.settle()
+		f.in.commitRead()
 		sum := f.in.sum
 		if want := binary.LittleEndian.Uint64(f.in.take(8)); want != 0 && want != sum {
 			f.err = errors.New("the RDB file is damaged: its checksum is wrong")

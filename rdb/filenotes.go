@@ -9,25 +9,26 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// The notes of streamd, which Redis passes over (docs/internals/format/rdb.md). All but notePolicy
-// are about the next key, and the values of repeated ones are joined.
+// The notes of streamd, which Redis ignores (docs/internals/format/rdb.md). All but notePolicy are
+// about the next key, and the values of repeated ones are joined.
 const (
 	notePolicy    = "streamd-policy"    // the arguments of XPOLICY SET, as texts
 	noteStream    = "streamd-stream"    // a stream without its entries, then its groups
 	noteDeadlines = "streamd-deadlines" // a length for each element of a hash or set; 0: none
 	noteBlessed   = "streamd-blessed"   // empty
 
-	// noteForm begins each value. It is 0, so that tools in C print nothing of the bytes behind it.
+	// noteForm begins each value. It is 0, so that tools in C print nothing of the bytes after it.
 	noteForm = 0
 )
 
 // keyNotes are the notes about the key that is being read.
 type keyNotes struct {
 	stream    []byte // a payload of EncodeWhole, without its tail
-	deadlines []byte // of the elements that are not read yet; nil without the note
+	deadlines []byte // deadlines of the elements not read yet; nil without the note
 }
 
-// TakePolicies returns the commands that set the policies which Next has passed since the last call.
+// TakePolicies returns the commands that set the policies which Next has passed since the last
+// call.
 func (f *File) TakePolicies() (commands [][][]byte) {
 	commands, f.policies = f.policies, nil
 	return commands
@@ -129,7 +130,7 @@ func (f *File) wholeStream(kind byte, fields []field) {
 			f.smallWhole(&whole)
 			return
 		}
-		in.again(1)
+		in.rewind(1)
 	}
 	f.part.Payload, f.part.More, f.next = Untrimmed(stream.New()), true, f.wholeParts(rest)
 }
@@ -162,8 +163,8 @@ func (f *File) wholeParts(rest []byte) func() (more bool) {
 	}
 }
 
-// Untrimmed returns the payload of an empty stream with the counters of s, which no policy trims.
-// The entries for XIMPORT PLACE are gathered in it.
+// Untrimmed returns the payload of an empty stream that has the counters of s, and that no policy
+// trims. The entries for XIMPORT PLACE are collected in that stream.
 func Untrimmed(s *stream.Stream) []byte {
 	empty := stream.New()
 	empty.SetID(s.LastID(), s.MaxDeletedID(), s.EntriesAdded())

@@ -67,7 +67,7 @@ func (f *File) textParts() func() (more bool) {
 	in := &f.in
 	first := in.byte()
 	if first == squeezed {
-		return f.squeezedParts()
+		return f.compressedParts()
 	}
 	left := in.lengthFrom(first)
 	return func() bool {
@@ -78,10 +78,10 @@ func (f *File) textParts() func() (more bool) {
 	}
 }
 
-// squeezedParts splits a compressed string.
-func (f *File) squeezedParts() func() (more bool) {
+// compressedParts splits a compressed string.
+func (f *File) compressedParts() func() (more bool) {
 	in := &f.in
-	packed, size := in.squeezed()
+	packed, size := in.compressedSizes()
 	var text []byte
 	return func() bool {
 		text = append(text[:0], text[max(len(text)-farthest, 0):]...) // for back-references

@@ -7,10 +7,10 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// largeStream reads a stream in parts. The first parts each hold some of its nodes. The next parts
-// each hold some pending entries of its groups. The last part has the final counters. Each part
-// carries the last id and the counters of the stream up to and including that part, but its entry
-// count covers only its own nodes.
+// largeStream reads a stream in parts. The first parts each contain some of its nodes. The next
+// parts each contain some pending entries of its groups. The last part has the final counters. Each
+// part carries the last id and the counters of the stream up to and including that part, but its
+// entry count covers only its own nodes.
 type largeStream struct {
 	file  *File
 	kind  byte
@@ -105,7 +105,7 @@ func (x *largeStream) nodesPart() {
 	value = appendPair(appendLength(value, length), x.last)
 	value = appendPair(appendPair(value, x.first), stream.ID{})
 	value = appendLength(value, x.length)
-	x.file.payload(appendLength(value, 0)) // groups
+	x.file.payload(appendLength(value, 0)) // the part has 0 groups
 }
 
 // count counts the entries of nodes, and notes the first and the last id.

@@ -12,13 +12,13 @@ import (
 )
 
 // errLarge ends the walk over a value that is larger than input.limit, or that has a text of more
-// than longestText bytes.
+// than maxTextBytes bytes.
 var errLarge = errors.New("rdb: a text of more than 1 GiB")
 
-// longestText is the size of the longest text that is read in one piece. A longer text is either a
+// maxTextBytes is the size of the longest text that is read in one piece. A longer text is either a
 // string value, which is read in parts, or has a damaged length. A damaged length must not pull the
 // rest of the file into memory.
-const longestText = 1 << 30
+const maxTextBytes = 1 << 30
 
 // input reads a file through a buffer. After an error, err is set and all reads return zeros.
 //
@@ -51,7 +51,7 @@ func (in *input) fill(n int) bool {
 	if in.err != nil {
 		return false
 	}
-	in.settle()
+	in.commitRead()
 	rest := in.buf[in.at:in.end]
 	if len(in.buf) != in.size { // buf was the memory of a large value
 		in.spare, in.buf = in.buf[:0], make([]byte, in.size)
@@ -77,8 +77,9 @@ func (in *input) fill(n int) bool {
 	return err == nil
 }
 
-// settle adds all that was read to the checksum, and to the value if one is kept.
-func (in *input) settle() {
+// commitRead adds all bytes that were read to the checksum, and to the value if one is being
+// collected.
+func (in *input) commitRead() {
 	if in.summed < in.at {
 		in.sum = ^crc64.Update(^in.sum, sums, in.buf[in.summed:in.at])
 		in.summed = in.at
@@ -119,13 +120,13 @@ func (in *input) kept() []byte {
 // valueBytes is the size of the value so far, decompressed.
 func (in *input) valueBytes() int { return len(in.value) + in.at - in.from + in.unpacked }
 
-// again stops collecting the value and rewinds the input. The value is then read a second time,
+// rewind stops collecting the value and rewinds the input. The value is then read a second time,
 // except for its first `front` bytes.
-func (in *input) again(front int) {
+func (in *input) rewind(front int) {
 	if errors.Is(in.err, errLarge) {
 		in.err = nil
 	}
-	in.settle()
+	in.commitRead()
 	in.before += int64(in.at - len(in.value))
 	in.summed += len(in.value) - in.at
 	in.buf = pages.Append(in.value, in.buf[in.at:in.end])
@@ -177,7 +178,7 @@ func (in *input) pass(n uint64) {
 // bytes appends the next n bytes to dst. dst grows only as the bytes arrive, so a large n alone
 // allocates nothing.
 func (in *input) bytes(dst []byte, n uint64) []byte {
-	if n > longestText {
+	if n > maxTextBytes {
 		in.stop(errLarge)
 		return dst
 	}
@@ -214,8 +215,8 @@ func (in *input) lengthFrom(first byte) uint64 {
 	return 0
 }
 
-// squeezed reads the sizes of a compressed text, before and after it is decompressed.
-func (in *input) squeezed() (packed, size uint64) {
+// compressedSizes reads the two sizes of a compressed text: compressed, and decompressed.
+func (in *input) compressedSizes() (packed, size uint64) {
 	packed, size = in.length(), in.length()
 	if packed > math.MaxInt32 || size > math.MaxInt32 {
 		in.fail()
@@ -234,14 +235,14 @@ func (in *input) passText() {
 	case asInt32:
 		in.pass(4)
 	case squeezed:
-		packed, size := in.squeezed()
+		packed, size := in.compressedSizes()
 		in.pass(packed)
 		if in.unpacked += int(size) - int(packed); in.from >= 0 && in.err == nil && in.valueBytes() > in.limit {
 			in.err = errLarge
 		}
 	default:
 		n := in.lengthFrom(first)
-		if n > longestText && in.from >= 0 {
+		if n > maxTextBytes && in.from >= 0 {
 			in.stop(errLarge)
 			return
 		}
@@ -259,7 +260,7 @@ func (in *input) text(dst []byte) []byte {
 	case asInt32:
 		return strconv.AppendInt(dst, int64(int32(binary.LittleEndian.Uint32(in.take(4)))), 10)
 	case squeezed:
-		packed, size := in.squeezed()
+		packed, size := in.compressedSizes()
 		text, ok := unsqueeze(in.bytes(nil, packed), size)
 		if !ok {
 			in.fail()

@@ -2,7 +2,7 @@ package rdb
 
 import "encoding/binary"
 
-// TextOf returns the text in a payload that has no checksum and holds a string. ok is false for
+// TextOf returns the text in a payload that has no checksum and contains a string. ok is false for
 // other payloads. The text may be a part of the payload.
 func TextOf(payload []byte) (text []byte, ok bool) {
 	end := len(payload) - tailBytes

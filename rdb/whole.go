@@ -10,7 +10,7 @@ import (
 )
 
 // typeWhole begins a payload that only streamd reads. Its value is the encoding of a stream and
-// then of its groups, as in a snapshot. So it has all that Redis's forms cannot hold, such as
+// then of its groups, as in a snapshot. So it has all that Redis's forms cannot represent, such as
 // options, delayed entries, schedules and totals. Decode refuses it.
 const typeWhole = 0xc8
 

@@ -14,7 +14,7 @@ import (
 const flushBytes = 64 << 10
 
 // Writer writes an RDB file in the version of Redis 7.2. Notes carry the state that this version
-// has no place for: see filenotes.go. After an error it writes nothing more.
+// cannot represent: see filenotes.go. After an error it writes nothing more.
 type Writer struct {
 	to   io.Writer
 	buf  []byte
@@ -48,7 +48,8 @@ func (w *Writer) flush() {
 	w.buf = w.buf[:0]
 }
 
-// put takes w.buf with something appended, and reports whether the Writer can go on.
+// put replaces w.buf by its argument, which is w.buf with something appended. It reports whether
+// the Writer can go on.
 func (w *Writer) put(buf []byte) bool {
 	if w.buf = buf; len(buf) >= flushBytes {
 		w.flush()
@@ -56,7 +57,7 @@ func (w *Writer) put(buf []byte) bool {
 	return w.err == nil
 }
 
-// raw writes bytes of any length without a copy of that length.
+// raw writes bytes of any length without copying them all at once.
 func (w *Writer) raw(b []byte) {
 	for piece := range slices.Chunk(b, flushBytes) {
 		w.put(append(w.buf, piece...))
@@ -136,7 +137,7 @@ func (w *Writer) Collection(k Key, n int, timed bool, parts iter.Seq[[]byte]) {
 	}
 }
 
-// decode fails only for a payload that was cut off because of its length.
+// decode decodes a payload. It fails only for one that was truncated because it was too long.
 func (w *Writer) decode(part []byte) (Value, bool) {
 	v, err := Decode(part)
 	if err != nil && w.err == nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// keeperName is the consumer that gets the pending entries without an owner, which Redis 7.2 refuses.
+// keeperName is the consumer that gets the pending entries without an owner, which Redis 7.2
+// refuses.
 const keeperName = "streamd-returned"
 
 // Stream writes a stream with its groups, one node at a time. Neither changes.

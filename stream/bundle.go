@@ -27,9 +27,9 @@ type Bundle struct {
 	Blocks    [][]byte // for Directory.ParseBlock
 }
 
-// Source keeps the bundles of streams. Directory and Block return the right part or never return,
-// so the result of a call on a stream does not depend on the disk. If they panic in a method that
-// changes the stream, the change may be half done.
+// Source stores the bundles of streams. Directory and Block either return the right part or do not
+// return at all, so the result of a call on a stream does not depend on the disk. If they panic in
+// a method that changes the stream, the change may be half done.
 type Source interface {
 	Directory(BundleName) *Directory
 	Block(d *Directory, n int) *Block
@@ -43,8 +43,8 @@ const (
 	// MostBundleEntries bounds the entries that MakeBundle moves at once, and so the time that it
 	// takes to rewrite a bundle of tiny entries.
 	MostBundleEntries = 1 << 16
-	// mostBundleBytes keeps the size of a bundle within 32 bits, whatever the caller asks for.
-	mostBundleBytes = 1 << 30
+	// maxBundleBytes keeps the size of a bundle within 32 bits, whatever the caller asks for.
+	maxBundleBytes = 1 << 30
 )
 
 // disk returns the bundles of the stream, nil if it has none.
@@ -104,7 +104,7 @@ func (s *Stream) nextBundle(most int64, tail bool) (blocks []*block, size int64)
 	entries, room := uint32(0), true
 	take := func(b *block) bool {
 		more := size + int64(len(b.buf))
-		room = size == 0 || more <= min(most, mostBundleBytes) && entries+b.live <= MostBundleEntries
+		room = size == 0 || more <= min(most, maxBundleBytes) && entries+b.live <= MostBundleEntries
 		if room {
 			blocks, size, entries = append(blocks, b), more, entries+b.live
 		}
@@ -126,8 +126,8 @@ func (s *Stream) NextBundleBytes(most int64, tail bool) int64 {
 }
 
 // MakeBundle moves the oldest blocks in memory into a bundle, which it gives to src. It takes
-// blocks of up to most bytes together, or one larger block. The block that is being written is
-// among them only with tail. MakeBundle reports whether there was a block. It reads no bundle.
+// blocks of up to `most` bytes together, or one larger block. It includes the block that is being
+// written only if tail is true. MakeBundle reports whether there was a block. It reads no bundle.
 func (s *Stream) MakeBundle(src Source, most int64, tail bool) bool {
 	blocks, _ := s.nextBundle(most, tail)
 	if len(blocks) == 0 {
@@ -170,8 +170,8 @@ func (s *Stream) bundleOf(blocks []*block) *bundleState {
 }
 
 // RewriteBundles replaces the bundles that overlap the range from first to last by one bundle
-// without deleted entries. It reports whether there were any, and they fit into one. It reads
-// their directories and their blocks with live entries.
+// without deleted entries. It reports whether it did: there must be such bundles, and their entries
+// must fit into one. It reads their directories and their blocks with live entries.
 func (s *Stream) RewriteBundles(first, last ID) bool {
 	var old []*bundleState
 	var size int64
@@ -181,7 +181,7 @@ func (s *Stream) RewriteBundles(first, last ID) bool {
 		}
 		old, size = append(old, b), size+int64(b.data)
 	}
-	if len(old) == 0 || size > mostBundleBytes {
+	if len(old) == 0 || size > maxBundleBytes {
 		return false
 	}
 	blocks := s.repack(old[0].first, old[len(old)-1].last)

@@ -2,15 +2,15 @@ package stream
 
 import "iter"
 
-// LetterField is the field by which a dead letter is known. Retention counts the letters that it
-// removes, so it drops a bundle unread only if it has none.
+// LetterField is the field that marks an entry as a dead letter. Retention counts the letters that
+// it removes, so it drops a bundle without reading it only if the bundle has no letters.
 const LetterField = "dlq-stream"
 
 // BundleInfo describes a bundle of a stream, until the stream changes.
 type BundleInfo struct {
 	Name        BundleName
-	First, Last ID    // of the live entries
-	Entries     int64 // live ones
+	First, Last ID    // first and last live entry
+	Entries     int64 // number of live entries
 	DataBytes   int64 // of the live entries
 	StoredBytes int64 // of all blocks, uncompressed
 	Letters     bool  // some entry had LetterField when the bundle was made
@@ -30,7 +30,8 @@ func (b *bundleState) info() BundleInfo {
 	return BundleInfo{b.name, b.first, b.last, int64(b.live), int64(b.data), int64(b.stored), b.letters, b}
 }
 
-// Bundles yields the bundles with entries at or above from, upwards. It reads none of them.
+// Bundles yields the bundles with entries at or above `from`, in ascending order. It reads none of
+// them.
 func (s *Stream) Bundles(from ID) iter.Seq[BundleInfo] {
 	return func(yield func(BundleInfo) bool) {
 		for b := range s.disk().from(from) {
@@ -41,7 +42,7 @@ func (s *Stream) Bundles(from ID) iter.Seq[BundleInfo] {
 	}
 }
 
-// BundlesDown yields the bundles with entries at or below from, downwards.
+// BundlesDown yields the bundles with entries at or below `from`, in descending order.
 func (s *Stream) BundlesDown(from ID) iter.Seq[BundleInfo] {
 	return func(yield func(BundleInfo) bool) {
 		for b := s.disk().floor(from); b != nil && yield(b.info()); {
@@ -61,12 +62,13 @@ func (s *Stream) BundleAt(position int64) (info BundleInfo, before int64, ok boo
 	return b.info(), before, true
 }
 
-// Blocks yields the blocks with entries at or above from, upwards. d is the bundle's directory.
+// Blocks yields the blocks with entries at or above `from`, in ascending order. d is the bundle's
+// directory.
 func (b BundleInfo) Blocks(d *Directory, from ID) iter.Seq[BlockInfo] {
 	return b.state.blocks(d, b.state.blockFrom(d, from), 1)
 }
 
-// BlocksDown yields the blocks with entries at or below from, downwards.
+// BlocksDown yields the blocks with entries at or below `from`, in descending order.
 func (b BundleInfo) BlocksDown(d *Directory, from ID) iter.Seq[BlockInfo] {
 	return b.state.blocks(d, b.state.blockUpTo(d, from), -1)
 }

@@ -17,11 +17,11 @@ type bundleList struct {
 // bundleSums are sums over bundles.
 type bundleSums struct {
 	count, live, data, memory int64
-	// hidden counts the nodes in directories, less the folded nodes that stand for them.
+	// hidden counts the nodes in directories, minus the folded nodes that stand for them.
 	hidden int64
 }
 
-// add counts a bundle with sign 1, and takes it out again with -1.
+// add adds a bundle to the sums if sign is 1, and subtracts it if sign is -1.
 func (s *bundleSums) add(b *bundleState, sign int64) {
 	s.count += sign
 	s.live += sign * int64(b.live)
@@ -30,8 +30,8 @@ func (s *bundleSums) add(b *bundleState, sign int64) {
 	s.hidden += sign * max(int64(b.nodes)-1, 0)
 }
 
-// chunkBundles is the most bundles in a chunk. A TiB of full bundles takes a thousand chunks, over
-// which Freeze and Count walk.
+// chunkBundles is the maximum number of bundles in a chunk. A TiB of full bundles takes a thousand
+// chunks, over which Freeze and Count walk.
 const chunkBundles = 256
 
 type bundleChunk struct {
@@ -46,7 +46,7 @@ func (l *bundleList) oldest() *bundleState { return l.chunks[0].bundles[0] }
 
 func (l *bundleList) newest() *bundleState { return l.chunks[len(l.chunks)-1].newest() }
 
-// fork returns a list that shares the chunks; both sides go on under a higher epoch.
+// fork returns a list that shares the chunks. Both lists continue under a higher epoch.
 func (l *bundleList) fork() *bundleList {
 	if l == nil {
 		return nil
@@ -62,8 +62,8 @@ func (l *bundleList) own(chunk int, epoch uint64) *bundleChunk {
 	return l.chunks[chunk]
 }
 
-// search returns the place of the first bundle that does not end below id. If there is none, chunk
-// is the number of chunks.
+// search returns the position of the first bundle that does not end below id. If there is none,
+// chunk is the number of chunks.
 func (l *bundleList) search(id ID) (chunk, at int) {
 	chunk = sort.Search(len(l.chunks), func(i int) bool { return !l.chunks[i].newest().last.Less(id) })
 	if chunk == len(l.chunks) {

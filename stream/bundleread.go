@@ -2,7 +2,7 @@ package stream
 
 import "slices"
 
-// bundledEntry is the place of a live entry in a bundle.
+// bundledEntry is the position of a live entry in a bundle.
 type bundledEntry struct {
 	bundle    *bundleState
 	directory *Directory
@@ -27,7 +27,7 @@ func (l *bundleList) find(id ID) (e bundledEntry, ok bool) {
 	return bundledEntry{b, d, n, loaded, i}, loaded.ids[i] == id && !b.stateOf(n).deleted(i)
 }
 
-// below counts the live entries below id. It reads a block only if id divides it.
+// below counts the live entries below id. It reads a block only if id falls inside it.
 func (l *bundleList) below(id ID) int64 {
 	b := l.ceiling(id)
 	switch {
@@ -90,8 +90,8 @@ func (c *Cursor) enterAt(loaded *Block, i int, state *blockState) {
 	c.next, c.id = int(loaded.offsets[i]), ID{loaded.ids[i].MS, loaded.ids[i].Seq - 1}
 }
 
-// enterUpTo is enterFrom for a reverse cursor, and for an id in memory too: it loads the run of
-// the last entry at or below id.
+// enterUpTo is enterFrom for a reverse cursor: it loads the run of the last entry at or below id.
+// The id may also be in memory.
 func (c *Cursor) enterUpTo(id ID) {
 	if b := c.s.floor(id); b != nil {
 		c.b, c.group = b, b.groupOf(id)

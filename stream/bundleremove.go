@@ -23,7 +23,8 @@ func (s *Stream) removeBundled(id ID) bool {
 	return true
 }
 
-// shorten is called when n entries up to the id last have left the bundles.
+// shorten updates the length and the first and last ids, after n entries up to the id `last` have
+// left the bundles.
 func (s *Stream) shorten(n int64, last ID) {
 	if s.length -= n; s.length == 0 {
 		s.first, s.lastLive = ID{}, ID{}
@@ -34,7 +35,7 @@ func (s *Stream) shorten(n int64, last ID) {
 	}
 }
 
-// dropBundle takes a bundle out of the stream. The nodes and the length are the caller's.
+// dropBundle removes a bundle from the stream. The caller updates the nodes and the length.
 func (s *Stream) dropBundle(b *bundleState) {
 	if s.disk().remove(b, s.epoch); s.disk().count == 0 {
 		s.ext.disk = nil
@@ -42,7 +43,7 @@ func (s *Stream) dropBundle(b *bundleState) {
 }
 
 // dropOldestBundled removes up to n of the first live entries from the bundles, and returns how
-// many are left to remove. It reads only the block that it divides.
+// many are left to remove. It reads only the block that it removes in part.
 func (s *Stream) dropOldestBundled(n int64) (left int64) {
 	l := s.disk()
 	for s.Bundled() && int64(l.oldest().live) <= n {
@@ -56,7 +57,7 @@ func (s *Stream) dropOldestBundled(n int64) (left int64) {
 	return n
 }
 
-// dropOldest deletes the first count live entries; there are more.
+// dropOldest deletes the first `count` live entries. The bundle must have more than that.
 func (b *bundleState) dropOldest(src Source, count uint32) {
 	for d := src.Directory(b.name); count > 0; {
 		n := b.blockFrom(d, b.first)
@@ -111,7 +112,7 @@ func (s *Stream) TrimLen(t Trim) (count int64) {
 	return s.length - t.MaxLen
 }
 
-// trimBundled is trimUnasked in one step, so that it divides one block at most.
+// trimBundled is trimUnasked in one step, so that it cuts into one block at most.
 func (s *Stream) trimBundled(t Trim) int64 {
 	count := s.TrimLen(t)
 	if s.dropOldest(count); s.nodes.takeAt(0, count, s.epoch) {
@@ -166,17 +167,18 @@ func (s *Stream) DropBundled(first, last ID) int64 {
 	return length - s.length
 }
 
-// dropped is called when the entries of x, which began at a position, have left the bundles.
+// dropped updates the stream after the entries of x, which began at the given position, were
+// deleted from the bundles.
 func (s *Stream) dropped(x extent, position int64) {
 	if s.trimmed(x, position); s.maxDeleted.Less(x.last) {
 		s.maxDeleted = x.last
 	}
 }
 
-// trimmed is dropped for a trim, which does not raise MaxDeletedID.
+// trimmed is like dropped, but for a trim, which does not raise MaxDeletedID.
 func (s *Stream) trimmed(x extent, position int64) {
 	if s.nodes.takeAt(position, int64(x.live), s.epoch) {
-		s.masterForm = -1 // the newest node may stay folded: its directory may be damaged too
+		s.masterForm = -1 // do not unfold the newest node: its directory may be damaged too
 	}
 	s.shorten(int64(x.live), x.last)
 	if t := s.terms(); t != nil {

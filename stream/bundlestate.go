@@ -14,7 +14,7 @@ type bundleState struct {
 	stored  uint32        // size of all blocks
 	nodes   uint32        // nodes of the directory with a live entry; 0 after unfold
 	changed []*blockState // the blocks that have lost entries, ascending
-	words   int32         // in the bits of changed
+	words   int32         // number of words in the bitsets of changed
 	letters bool          // see BundleInfo.Letters
 	epoch   uint64
 }

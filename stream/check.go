@@ -218,7 +218,7 @@ func (q *delayQueue) check() error {
 	btrees.Of(q.pages).Scan(func(x delayItem) bool {
 		p := x.page
 		memory += p.memory()
-		places := p.places(nil)
+		places := p.positions(nil)
 		used := uint32(0)
 		for i, at := range places {
 			if n++; n == 1 {

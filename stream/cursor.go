@@ -36,7 +36,7 @@ type Cursor struct {
 	formOf                       *block
 	form, pairs, names, namesEnd int
 	asked                        string // the name that Field has looked for last
-	askedAt                      int    // its place in that form, see placeOf; 0: not known
+	askedAt                      int    // its place in that form, see fieldNumber; 0: not known
 
 	headOf  ID                   // the first of ten ids whose heads are the same but for the last digit
 	headSeq int                  // where its seq begins; 0: there is no head yet

@@ -36,11 +36,11 @@ func pageTimeLess(a, b pageTime) bool { return a.ms < b.ms || a.ms == b.ms && a.
 func (t *table) setDeadline(id ID, ms int64) {
 	value, p := t.put(id)
 	putTime(value, ms)
-	t.setLeast(p, min(p.minMS, timeIn(value)))
+	t.setMinMS(p, min(p.minMS, timeIn(value)))
 }
 
-// setLeast sets the minMS of an owned page.
-func (t *table) setLeast(p *tablePage, ms int64) {
+// setMinMS sets the minMS of an owned page.
+func (t *table) setMinMS(p *tablePage, ms int64) {
 	if ms != p.minMS && p != t.tail {
 		btrees.Of(t.soonest).Delete(pageTime{p.minMS, p.to})
 		btrees.Of(t.soonest).Set(pageTime{ms, p.to})
@@ -65,9 +65,9 @@ func (t *table) soonestPage() *tablePage {
 	return t.tail
 }
 
-// takeLeast removes the items of an owned page whose deadline is its minMS, at most limit of
+// takeEarliest removes the items of an owned page whose deadline is its minMS, at most limit of
 // them, and appends their ids to dst.
-func (t *table) takeLeast(dst []ID, p *tablePage, limit int) []ID {
+func (t *table) takeEarliest(dst []ID, p *tablePage, limit int) []ID {
 	kept, least := p.start, int64(Forever)
 	for i := p.start; i < len(p.ids); i++ {
 		ms := timeIn(t.value(p, i))
@@ -86,7 +86,7 @@ func (t *table) takeLeast(dst []ID, p *tablePage, limit int) []ID {
 		t.n--
 	}
 	p.ids, p.values = p.ids[:kept], p.values[:kept*timeBytes]
-	t.setLeast(p, least)
+	t.setMinMS(p, least)
 	t.tidy(p)
 	return dst
 }
@@ -125,7 +125,7 @@ func (s *Stream) NextDeadline() int64 {
 func (s *Stream) TakeDue(dst []ID, nowMS int64, limit int) []ID {
 	for end := len(dst) + limit; len(dst) < end && s.NextDeadline() <= min(nowMS, Forever-1); {
 		t := &s.ext.terms.deadlines
-		dst = t.takeLeast(dst, t.own(t.soonestPage()), end-len(dst))
+		dst = t.takeEarliest(dst, t.own(t.soonestPage()), end-len(dst))
 	}
 	return dst
 }
@@ -179,7 +179,7 @@ func (s *Stream) TakeReview(dst []ID, limit int) []ID {
 	return dst
 }
 
-// AgedFrom returns the first id that the TTL of the stream has not been applied to.
+// AgedFrom returns the first id to which the TTL of the stream has not been applied yet.
 func (s *Stream) AgedFrom() ID {
 	if x := s.terms(); x != nil {
 		return x.agedFrom
@@ -187,7 +187,8 @@ func (s *Stream) AgedFrom() ID {
 	return ID{}
 }
 
-// NumSpared counts the entries from an id up to AgedFrom that have neither expired nor a deadline.
+// NumSpared counts the entries from an id up to AgedFrom that have not expired and have no
+// deadline.
 func (s *Stream) NumSpared(from ID) int64 {
 	end := s.AgedFrom()
 	if !from.Less(end) {

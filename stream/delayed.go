@@ -142,7 +142,7 @@ func (s *Stream) IsDelayed(id ID) bool {
 	return ok
 }
 
-func (s *Stream) findDelayed(id ID) (x delayItem, at delayPlace, ok bool) {
+func (s *Stream) findDelayed(id ID) (x delayItem, at delayPos, ok bool) {
 	if s.NumDelayed() == 0 || id.Less(s.ext.delayed.first) || id.Seq < PromisedSeq {
 		return x, at, false
 	}
@@ -168,7 +168,7 @@ func (s *Stream) EachDelayed(from ID, visit func(id ID, fields [][]byte) bool) {
 		return
 	}
 	var fields [][]byte
-	s.ext.delayed.each(from, func(p *delayPage, at delayPlace) bool {
+	s.ext.delayed.each(from, func(p *delayPage, at delayPos) bool {
 		fields, _ = appendTexts(fields[:0], p.texts(at))
 		return visit(at.id, fields)
 	})
@@ -176,11 +176,11 @@ func (s *Stream) EachDelayed(from ID, visit func(id ID, fields [][]byte) bool) {
 
 // each visits the entries from an id on, in order. It changes nothing, so it may be used with an
 // image.
-func (q *delayQueue) each(from ID, visit func(p *delayPage, at delayPlace) bool) {
-	var places []delayPlace
+func (q *delayQueue) each(from ID, visit func(p *delayPage, at delayPos) bool) {
+	var places []delayPos
 	first, _ := q.floor(from)
 	btrees.Of(q.pages).Ascend(first, func(x delayItem) bool {
-		places = x.page.places(places[:0])
+		places = x.page.positions(places[:0])
 		for _, at := range places {
 			if !at.id.Less(from) && !visit(x.page, at) {
 				return false
@@ -259,7 +259,7 @@ func (q *delayQueue) roomFor(x delayItem, size int) *delayPage {
 
 // rebuild turns the page in x into one piece, with room for size more bytes.
 func (q *delayQueue) rebuild(x delayItem, size int) *delayPage {
-	p := x.page.part(x.page.places(nil), size, q.epoch)
+	p := x.page.part(x.page.positions(nil), size, q.epoch)
 	p.front = x.page.front
 	q.replace(x, p)
 	return p
@@ -289,7 +289,7 @@ func (q *delayQueue) split(x delayItem, id ID, size int) {
 			right.buf = pages.NewBuffer(maxDelayPage) // the new page will be filled as well
 		}
 	} else {
-		places := p.places(nil)
+		places := p.positions(nil)
 		middle := len(places) / 2
 		if size > maxDelayPage/4 || places[len(places)-1].id.Less(id) {
 			middle = sort.Search(len(places), func(i int) bool { return id.Less(places[i].id) })
@@ -323,7 +323,7 @@ func (q *delayQueue) front() delayItem {
 }
 
 // remove removes an entry from its page.
-func (q *delayQueue) remove(x delayItem, at delayPlace) {
+func (q *delayQueue) remove(x delayItem, at delayPos) {
 	p := x.page
 	q.n--
 	if p.n == 1 {

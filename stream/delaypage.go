@@ -37,8 +37,8 @@ const (
 	delayPageBytes = 96 + 40 // size of an empty page with its item in the tree
 )
 
-// delayPlace is the position of an entry in a page.
-type delayPlace struct {
+// delayPos is the position of an entry in a page.
+type delayPos struct {
 	id               ID
 	piece            int32
 	from, texts, end uint32 // offsets in the piece: of the entry, its texts and its end
@@ -61,18 +61,18 @@ func (p *delayPage) memory() int64 {
 }
 
 // texts returns the texts of an entry.
-func (p *delayPage) texts(at delayPlace) []byte { return (*p.piece(at.piece))[at.texts:at.end] }
+func (p *delayPage) texts(at delayPos) []byte { return (*p.piece(at.piece))[at.texts:at.end] }
 
 // at reads the head of the entry at an offset in buf, which is a piece.
-func (p *delayPage) at(buf []byte, from int) delayPlace {
+func (p *delayPage) at(buf []byte, from int) delayPos {
 	ms, q := uvarint(buf, from)
 	seq, q := uvarint(buf, q)
 	size, q := uvarint(buf, q)
-	return delayPlace{id: ID{p.base + uint64(unzigzag(ms)), PromisedSeq + seq}, from: uint32(from), texts: uint32(q), end: uint32(q + int(size))}
+	return delayPos{id: ID{p.base + uint64(unzigzag(ms)), PromisedSeq + seq}, from: uint32(from), texts: uint32(q), end: uint32(q + int(size))}
 }
 
-// places appends the positions of all entries, ordered by id.
-func (p *delayPage) places(dst []delayPlace) []delayPlace {
+// positions appends the positions of all entries, ordered by id.
+func (p *delayPage) positions(dst []delayPos) []delayPos {
 	dst = slices.Grow(dst, int(p.n))
 	from := int(p.start)
 	for i := range int32(len(p.full) + 1) {
@@ -84,13 +84,13 @@ func (p *delayPage) places(dst []delayPlace) []delayPlace {
 		from = 0
 	}
 	if !p.sorted {
-		slices.SortFunc(dst, func(a, b delayPlace) int { return a.id.Compare(b.id) })
+		slices.SortFunc(dst, func(a, b delayPos) int { return a.id.Compare(b.id) })
 	}
 	return dst
 }
 
 // find returns the position of the entry with this id.
-func (p *delayPage) find(id ID) (at delayPlace, ok bool) {
+func (p *delayPage) find(id ID) (at delayPos, ok bool) {
 	from := int(p.start)
 	for i := range int32(len(p.full) + 1) {
 		for buf := *p.piece(i); from < len(buf); from = int(at.end) {
@@ -117,7 +117,7 @@ func (p *delayPage) add(id ID, texts int) []byte {
 	case p.n == 0 || p.last.Less(id):
 		p.last = id
 	case p.front:
-		from = p.placeFor(id)
+		from = p.insertOffset(id)
 	default:
 		p.sorted = false
 	}
@@ -131,8 +131,8 @@ func (p *delayPage) add(id ID, texts int) []byte {
 	return p.buf[from+size-texts : from+size]
 }
 
-// placeFor returns the offset of the first entry above id in the first page.
-func (p *delayPage) placeFor(id ID) int {
+// insertOffset returns the offset of the first entry above id in the first page.
+func (p *delayPage) insertOffset(id ID) int {
 	from := int(p.start)
 	for from < len(p.buf) {
 		at := p.at(p.buf, from)
@@ -145,7 +145,7 @@ func (p *delayPage) placeFor(id ID) int {
 }
 
 // drop removes an entry.
-func (p *delayPage) drop(at delayPlace) {
+func (p *delayPage) drop(at delayPos) {
 	p.n--
 	p.used -= at.end - at.from
 	if p.front && at.from == p.start {
@@ -156,9 +156,9 @@ func (p *delayPage) drop(at delayPlace) {
 	*piece = append((*piece)[:at.from], (*piece)[at.end:]...)
 }
 
-// part returns a page of one piece with the entries at places, which are in ascending order, and
-// room for size more bytes.
-func (p *delayPage) part(places []delayPlace, size int, epoch uint64) *delayPage {
+// part returns a page of one piece with the entries at the given positions, which are in ascending
+// order, and room for size more bytes.
+func (p *delayPage) part(places []delayPos, size int, epoch uint64) *delayPage {
 	c := &delayPage{epoch: epoch, sorted: true}
 	if len(places) > 0 {
 		c.base = places[0].id.MS

@@ -33,7 +33,7 @@ type Directory struct {
 type extent struct {
 	first, last ID
 	live        uint32
-	data        uint32 // their part of DataBytes
+	data        uint32 // the live entries' part of DataBytes
 }
 
 type listedBlock struct {
@@ -41,16 +41,16 @@ type listedBlock struct {
 	base        ID
 	start, size uint32
 	sum         xxh3.Uint128
-	ordinal     uint32 // of its first entry
+	ordinal     uint32 // ordinal of the first entry
 }
 
 type listedNode struct {
 	node
-	ordinal uint32 // of its first entry
+	ordinal uint32 // ordinal of the first entry
 }
 
 func listBlock(b *block, ordinal uint32) listedBlock {
-	own, size := *b, uint32(len(b.buf)) // lastLive writes to the struct, which an image may share
+	own, size := *b, uint32(len(b.buf)) // a copy: lastLive writes to b, which an image may share
 	live := extent{b.startID, own.lastLive(), b.live, size - b.start - b.dead}
 	return listedBlock{live, b.base, b.start, size, xxh3.Hash128(b.buf), ordinal}
 }
@@ -151,7 +151,8 @@ func (r *payload) listedBlocks(blocks []listedBlock) (entries uint64) {
 	return entries
 }
 
-// listedNodes fills nodes, which begin at an ordinal, and returns the ordinal behind them.
+// listedNodes fills nodes, which begin at an ordinal, and returns the ordinal after the last of
+// them.
 func (r *payload) listedNodes(nodes []listedNode, ordinal uint32) (end uint64) {
 	var before node
 	end = uint64(ordinal)
@@ -208,9 +209,9 @@ func (d *Directory) VerifyBlock(n int, raw []byte) error {
 type Block struct {
 	packed  block
 	whole   extent
-	ids     []ID     // of the entries that were live when the bundle was made
-	offsets []uint32 // of the same entries
-	sizes   []uint32 // of the same entries in an excerpt, else nil
+	ids     []ID     // ids of the entries that were live when the bundle was made
+	offsets []uint32 // offsets of the entries in ids
+	sizes   []uint32 // sizes of the entries in ids; nil unless this is an excerpt
 }
 
 // ParseBlock verifies block n and prepares it for reading. The result refers to raw.

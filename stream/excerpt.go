@@ -2,9 +2,9 @@ package stream
 
 import "math"
 
-// Thousands of keys that take turns each read a block of their own, one entry at a time. The blocks
-// may not fit into a cache, but their next few entries do. An excerpt is a Block that knows the ids
-// and sizes of all its entries, but has the fields of only some.
+// When thousands of keys take turns, each reads a different block, one entry at a time. These
+// blocks may not fit into a cache, but their next few entries do. An excerpt is a Block that has
+// the ids and sizes of all its entries, but the fields of only some.
 
 // absent is the offset of an entry whose fields an excerpt lacks.
 const absent = math.MaxUint32
@@ -79,6 +79,7 @@ func (l *bundleList) excerpt(d *Directory, n int, id ID) *Block {
 
 // ExcerptSource is a Source that keeps excerpts.
 type ExcerptSource interface {
-	// Excerpt returns an excerpt of block n that does not lack id, or nil to have Block called.
+	// Excerpt returns an excerpt of block n that has the fields of id. If it returns nil, the
+	// stream calls Block.
 	Excerpt(d *Directory, n int, id ID) *Block
 }

@@ -35,7 +35,7 @@ func (e *encoder) delayed(q *delayQueue) {
 		return
 	}
 	before := uint64(0)
-	q.each(MinID, func(p *delayPage, at delayPlace) bool {
+	q.each(MinID, func(p *delayPage, at delayPos) bool {
 		e.num(at.id.MS - before)
 		e.num(at.id.Seq - PromisedSeq)
 		e.buf = append(e.buf, p.texts(at)...)

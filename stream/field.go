@@ -11,7 +11,7 @@ import (
 func (c *Cursor) Field(name string, room *field.Room) (value []byte, ok bool) {
 	buf, p := c.b.buf, c.readForm()
 	if c.askedAt == 0 || name != c.asked {
-		c.asked, c.askedAt = name, c.placeOf(name)
+		c.asked, c.askedAt = name, c.fieldNumber(name)
 	}
 	if c.askedAt < 0 {
 		return nil, false
@@ -31,9 +31,9 @@ func (c *Cursor) Field(name string, room *field.Room) (value []byte, ok bool) {
 	return buf[from:to:to], true
 }
 
-// placeOf returns the place of the last field with a name in the form read last, counted from 1. It
-// returns -1 if the form has no such field.
-func (c *Cursor) placeOf(name string) (place int) {
+// fieldNumber returns the position, counted from 1, of the last field with this name in the form
+// that was read last. It returns -1 if the form has no such field.
+func (c *Cursor) fieldNumber(name string) (place int) {
 	buf, form := c.b.buf, c.names
 	place = -1
 	for i := range c.pairs {
@@ -50,7 +50,7 @@ func (c *Cursor) placeOf(name string) (place int) {
 // HasField reports whether the entry has a field with this name.
 func (c *Cursor) HasField(name string) bool {
 	c.readForm()
-	return c.placeOf(name) > 0
+	return c.fieldNumber(name) > 0
 }
 
 // hasField reports whether any entry of the block, deleted or not, has a field with this name.

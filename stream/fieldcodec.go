@@ -81,7 +81,7 @@ func (e *encoder) fields(s *Stream) {
 	e.endField()
 }
 
-// item begins an item of a field, in a new section if the present one is full.
+// item begins an item of a field, in a new section if the current one is full.
 func (e *encoder) item(tag uint64) {
 	if e.gathered() >= sectionDelayed {
 		e.flush(nil)
@@ -140,7 +140,7 @@ func (e *encoder) table(tag uint64, t *table) {
 }
 
 func (d *decoder) fields(s *Stream) error {
-	var before ID // last id of the present table
+	var before ID // last id of the current table
 	for last := uint64(tagEnd); ; {
 		r, err := d.section()
 		if err != nil {

@@ -43,7 +43,7 @@ type History struct {
 	sealed  []chunk
 	shared  bool // a copy refers to the array of sealed
 	tail    chunk
-	pen     pen
+	pen     recordWriter
 	sinceMS int64
 }
 
@@ -126,7 +126,7 @@ func (h *History) seal() {
 	if h.sealed = append(h.sealed, h.tail); len(h.sealed) >= MostHistoryBytes/chunkRoom {
 		h.dropOldest()
 	}
-	h.tail, h.pen = chunk{}, pen{}
+	h.tail, h.pen = chunk{}, recordWriter{}
 }
 
 func (h *History) own() {
@@ -163,7 +163,7 @@ func (h *History) dropOldest() {
 	if *h.oldest() = (chunk{}); len(h.sealed) > 0 {
 		h.sealed = h.sealed[1:]
 	} else {
-		h.pen = pen{}
+		h.pen = recordWriter{}
 	}
 }
 

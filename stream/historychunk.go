@@ -29,15 +29,16 @@ const (
 	maxRecordBytes = 2*maxNameBytes + 64
 )
 
-// pen has what the next record of a chunk is compared with. It follows from the chunk's bytes.
-type pen struct {
+// recordWriter has the values with which the next record of a chunk is compared. They can be
+// derived from the chunk's bytes.
+type recordWriter struct {
 	ms, deliveries int64
 	id             ID
 	namesAt        int        // offset of the last names; 0: both are empty
 	known          [64]uint16 // offsets of earlier names, by their hash
 }
 
-func (p *pen) slot(group, consumer []byte) *uint16 {
+func (p *recordWriter) slot(group, consumer []byte) *uint16 {
 	return &p.known[(xxh3.Hash(group)>>8^xxh3.Hash(consumer))%uint64(len(p.known))]
 }
 
@@ -58,7 +59,7 @@ func hasNames(buf []byte, at int, group, consumer []byte) bool {
 }
 
 // write appends a record to a chunk.
-func (p *pen) write(buf []byte, r *Record) []byte {
+func (p *recordWriter) write(buf []byte, r *Record) []byte {
 	head, flags := len(buf), byte(r.Event)
 	if buf = append(buf, 0); r.MS != p.ms {
 		buf, flags, p.ms = binary.AppendVarint(buf, r.MS-p.ms), flags|newTime, r.MS
@@ -82,11 +83,11 @@ func (p *pen) write(buf []byte, r *Record) []byte {
 	return buf
 }
 
-func (p *pen) writeID(buf []byte, id ID) []byte {
+func (p *recordWriter) writeID(buf []byte, id ID) []byte {
 	return binary.AppendUvarint(binary.AppendVarint(buf, int64(id.MS-p.id.MS)), id.Seq)
 }
 
-func (p *pen) writeNames(buf, group, consumer []byte) []byte {
+func (p *recordWriter) writeNames(buf, group, consumer []byte) []byte {
 	slot := p.slot(group, consumer)
 	if p.namesAt = int(*slot); p.namesAt != 0 && hasNames(buf, p.namesAt, group, consumer) {
 		return binary.AppendUvarint(buf, uint64(p.namesAt))
@@ -102,7 +103,7 @@ func (p *pen) writeNames(buf, group, consumer []byte) []byte {
 // recordReader reads the records of a chunk, which may be damaged.
 type recordReader struct {
 	payload
-	pen pen
+	pen recordWriter
 }
 
 // next reads the next record without its names. It returns false at the end, or if in.bad is set.

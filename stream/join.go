@@ -98,7 +98,7 @@ func (s *Stream) take(other *Stream, n *node) {
 		lim = Limits{}
 	}
 	if n.live < n.total {
-		s.likeNewest(n, end)
+		s.matchNewestNode(n, end)
 	}
 }
 
@@ -122,11 +122,11 @@ func (s *Stream) Parts(sizeBytes int64) iter.Seq[*Stream] {
 	}
 }
 
-// likeNewest makes the newest node count as full as n, because deleted entries take room in a node
-// too. The newest node already has the live entries of n. If n begins with deleted entries whose
-// ids are not above end, the newest node begins with its first live entry instead, so that it does
-// not overlap earlier nodes.
-func (s *Stream) likeNewest(n *node, end ID) {
+// matchNewestNode makes the newest node count as full as n, because deleted entries take room in a
+// node too. The newest node already has the live entries of n. If n begins with deleted entries
+// whose ids are not above end, the newest node begins with its first live entry instead, so that it
+// does not overlap earlier nodes.
+func (s *Stream) matchNewestNode(n *node, end ID) {
 	l := &s.nodes
 	last := len(l.chunks) - 1
 	c := l.own(last, s.epoch)

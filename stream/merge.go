@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// WithoutEntries returns a copy that has all of s but its entries. TakeEntries makes it whole.
+// WithoutEntries returns a copy of s that has everything except the entries. TakeEntries completes
+// it.
 func (s *Stream) WithoutEntries() *Stream {
 	rest := s.Clone()
 	rest.TakeEntries(New())
@@ -28,9 +29,9 @@ func (s *Stream) TakeEntries(from *Stream) {
 // mergedBundleBytes is the size of the bundles that Merge makes.
 const mergedBundleBytes = 4 << 20
 
-// Merge makes s begin with an older stream, which it uses up. The entries of older take the place
-// of all entries up to its LastID. s also gets the delayed entries, schedules, totals, names and
-// options that it lacks. The caller merges the producers.
+// Merge puts the entries of an older stream before those of s. The older stream must not be used
+// afterwards. Its entries replace all entries of s up to its LastID. s also gets the delayed
+// entries, schedules, totals, names and options that it lacks. The caller merges the producers.
 func (s *Stream) Merge(older *Stream) {
 	s.mergeDelayed(older)
 	s.mergeEntries(older)
@@ -63,8 +64,8 @@ func (s *Stream) mergeEntries(older *Stream) {
 		max(s.added, older.added+newer, s.length))
 }
 
-// continueWith appends the entries of rest, which are above LastID, and uses rest up. The oldest
-// block and node of rest may begin with removed entries whose ids s has too.
+// continueWith appends the entries of rest, which are above LastID. rest must not be used
+// afterwards. Its oldest block and node may begin with removed entries whose ids s has too.
 func (s *Stream) continueWith(rest *Stream) {
 	if rest.Bundled() {
 		rest.RewriteBundles(rest.first, rest.first)
@@ -102,7 +103,7 @@ func (s *Stream) mergeDelayed(older *Stream) {
 	q.promised = max(q.promised, older.ext.delayed.promised, uint64(q.n+older.NumDelayed()))
 	for e, more := older.TakeDelayed(); more; e, more = older.TakeDelayed() {
 		x, isRun := older.ScheduleOf(e.ID)
-		if _, known := s.Schedule(x.Name); isRun && known || !isRun && s.knows(&e) {
+		if _, known := s.Schedule(x.Name); isRun && known || !isRun && s.hasDelayed(&e) {
 			continue
 		}
 		if s.IsDelayed(e.ID) {
@@ -123,8 +124,9 @@ func (s *Stream) mergeDelayed(older *Stream) {
 	}
 }
 
-// knows reports whether e is delayed in s, or has arrived there.
-func (s *Stream) knows(e *DelayedEntry) bool {
+// hasDelayed reports whether s has the entry e with the same fields, either still delayed or
+// already in the stream.
+func (s *Stream) hasDelayed(e *DelayedEntry) bool {
 	fields := s.DelayedFields(e.ID)
 	if c := s.Scan(e.ID, e.ID); fields == nil && c.Next() {
 		fields = c.Fields(nil)
@@ -161,9 +163,10 @@ func (s *Stream) mergeTerms(older *Stream) {
 // vacatedSeq is the first seq of ids that have moved. Promised ids never get that far in practice.
 const vacatedSeq = 1 << 52
 
-// VacateLastMS moves the ids of the millisecond of LastID to the end of the one before. A stream
-// that was deleted and made again within that millisecond has given them out a second time. The
-// result maps each id to its new one. It is nil, and nothing has changed, if there is no room.
+// VacateLastMS moves the ids in the millisecond of LastID to the end of the previous millisecond.
+// That is needed if the stream was deleted and recreated within that millisecond, and so has issued
+// these ids twice. The result maps each id to its new one. It is nil, and nothing has changed, if
+// there is no room.
 func (s *Stream) VacateLastMS() (moved func(ID) ID) {
 	last, ms, added := s.lastID, s.lastID.MS, s.added
 	if ms == 0 || last.Seq >= vacatedSeq || s.Count(ID{ms - 1, vacatedSeq}, ID{ms - 1, MaxID.Seq}) > 0 {

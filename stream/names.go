@@ -17,7 +17,7 @@ func NameOf(text []byte) Name {
 	return Name{sum.Hi, sum.Lo}
 }
 
-// Holder is the entry that has a name.
+// Holder is the entry that owns a name.
 type Holder struct {
 	ID      ID
 	SinceMS int64 // see Terms
@@ -51,8 +51,8 @@ func (x *terms) byID(delayed bool) *table {
 	return &x.named
 }
 
-// Holder returns the entry that has a name. It notes the name's place for a SetTerms that follows,
-// so two goroutines must not call it on one image.
+// Holder returns the entry that owns a name. It caches the name's position for a following
+// SetTerms, so two goroutines must not call it on one image.
 func (s *Stream) Holder(name Name) (h Holder, ok bool) {
 	x := s.terms()
 	if x == nil || x.names.n == 0 {
@@ -66,8 +66,8 @@ func (s *Stream) Holder(name Name) (h Holder, ok bool) {
 	return h, h.Delayed || x.freeTo.Less(h.ID)
 }
 
-// hold gives a name to an entry.
-func (x *terms) hold(name Name, h Holder) {
+// assignName gives a name to an entry.
+func (x *terms) assignName(name Name, h Holder) {
 	if !h.Delayed && !x.freeTo.Less(h.ID) { // after XSETID
 		x.sweep(math.MaxInt64)
 	}
@@ -140,8 +140,8 @@ func (s *Stream) FreeNamesUpTo(id ID) bool {
 // SweepsNames reports whether SweepNames has something to do.
 func (s *Stream) SweepsNames() bool { return s.terms() != nil && !s.ext.terms.freeTo.IsZero() }
 
-// SweepNames gives back the memory of free names, of at most limit. It returns the number of its
-// steps, which is 0 if nothing has changed.
+// SweepNames frees the memory of at most `limit` unused names. It returns the number of steps that
+// it took, which is 0 if nothing has changed.
 func (s *Stream) SweepNames(limit int64) int64 {
 	if !s.SweepsNames() || limit <= 0 {
 		return 0

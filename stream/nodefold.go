@@ -5,9 +5,10 @@ import (
 	"sort"
 )
 
-// The nodes that lie wholly inside a bundle are in its directory. In the list, one folded node
-// stands for them: it has their range and the sum of their live entries, and a total of 0. A node
-// that reaches beyond its bundle stays in the list, and so does the newest one, which still grows.
+// The nodes that lie wholly inside a bundle are stored in its directory. In the node list, one
+// folded node stands for them: it has their range, the sum of their live entries, and a total of 0.
+// A node that reaches beyond its bundle stays in the list, and so does the newest node, which still
+// grows.
 
 func (n *node) folded() bool { return n.total == 0 }
 
@@ -44,7 +45,8 @@ func (l *nodeList) fold(first, last ID, epoch uint64) (inner []node) {
 	return inner
 }
 
-// replace puts nodes in the place of those from the one with the id first to the one with last.
+// replace replaces the nodes from the one with the id `first` to the one with `last` by the given
+// nodes.
 func (l *nodeList) replace(first, last ID, nodes []node, epoch uint64) {
 	from, _ := l.find(first)
 	to, _ := l.find(last)
@@ -63,8 +65,8 @@ func (l *nodeList) replace(first, last ID, nodes []node, epoch uint64) {
 	l.tally(from.chunk, from.chunk+len(chunks), 1)
 }
 
-// tally adds the nodes and masters of the chunks from `from` to before `to` to the counts, with a
-// sign. It includes the two neighbours, which may share masters with them.
+// tally adds the nodes and masters of chunks[from:to] to the counts, or subtracts them if sign is
+// -1. It includes the two neighbouring chunks, which may share masters with them.
 func (l *nodeList) tally(from, to int, sign int64) {
 	var shared *master
 	for _, c := range l.chunks[max(from-1, 0):min(to+1, len(l.chunks))] {

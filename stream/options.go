@@ -92,7 +92,7 @@ func (s *Stream) ExplicitIDs() bool { return s.ext != nil && s.ext.explicitIDs }
 // SetExplicitIDs sets the result of ExplicitIDs.
 func (s *Stream) SetExplicitIDs(yes bool) { s.extend().explicitIDs = yes }
 
-// Counted returns the present counters.
+// Counted returns the current counters.
 func (s *Stream) Counted() Counters {
 	if s.ext == nil {
 		return Counters{}

@@ -26,9 +26,9 @@ func Pack(fields [][]byte) *Packed {
 	return &Packed{fields, b.buf, form, values}
 }
 
-// holds reports whether p was made from these fields. It compares the memory of the texts, not
+// madeFrom reports whether p was made from these fields. It compares the memory of the texts, not
 // their contents, which would take long.
-func (p *Packed) holds(fields [][]byte) bool {
+func (p *Packed) madeFrom(fields [][]byte) bool {
 	if p == nil || len(fields) != len(p.fields) {
 		return false
 	}

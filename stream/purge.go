@@ -6,8 +6,8 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 )
 
-// NextDeleted finds the first block in memory, from the one at an id on, that still has the bytes of
-// deleted entries. It returns an id for RewriteBlock.
+// NextDeleted finds the first block in memory, from the one at an id on, that still has the bytes
+// of deleted entries. It returns an id for RewriteBlock.
 func (s *Stream) NextDeleted(from ID) (at ID, ok bool) {
 	clean := func(in item) bool {
 		at, ok = in.block.startID, in.block.live < in.block.count

@@ -4,8 +4,8 @@ package stream
 const SeekerIDs = 16
 
 // Seeker finds entries that are scattered over a long stream. The search for one entry has a dozen
-// cache misses in a row. A Seeker takes each step for all ids in turn, so that their misses overlap.
-// Any change of the stream ends the validity of what it has found.
+// cache misses in a row. A Seeker takes each step for all ids in turn, so that their misses
+// overlap. Any change of the stream invalidates its results.
 type Seeker struct {
 	found   [SeekerIDs]sought
 	next, n int
@@ -92,8 +92,8 @@ func (k *Seeker) narrow(all []sought, guessed bool) (more bool) {
 	return more
 }
 
-// loadRuns reads the names of the fields, and the places in each run at which entries of equal size
-// would begin.
+// loadRuns reads the names of the fields, and the offsets in each run at which entries of equal
+// size would begin.
 func (k *Seeker) loadRuns(all []sought) {
 	loaded := k.loaded
 	for i := range all {

@@ -13,8 +13,9 @@ import (
 const smallHead = 2
 
 const (
-	// mostSmall bounds the packed entries of a small stream, and its other parts of variable size.
-	mostSmall = 1 << 10
+	// maxSmallBytes bounds the packed entries of a small stream, and its other parts of variable
+	// size.
+	maxSmallBytes = 1 << 10
 	// maxSmallRoom bounds the buffers of the packed entries.
 	maxSmallRoom = 4 << 10
 	// maxSmallNodes bounds the nodes as Redis counts them. A stream has many if the fields of its
@@ -27,9 +28,9 @@ const (
 // Small reports whether AppendSmall may be called. That is true for nearly all streams with few
 // entries.
 func (s *Stream) Small() bool {
-	return s.packed <= mostSmall && s.memory <= maxSmallRoom && s.nodes.count <= maxSmallNodes && s.idmp.memory <= mostSmall &&
-		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= maxSmallTerms && s.ext.options.SizeBytes() <= mostSmall &&
-			len(s.ext.totals) == 0 && s.ext.disk == nil && s.ext.history.DataBytes() <= mostSmall)
+	return s.packed <= maxSmallBytes && s.memory <= maxSmallRoom && s.nodes.count <= maxSmallNodes && s.idmp.memory <= maxSmallBytes &&
+		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= maxSmallTerms && s.ext.options.SizeBytes() <= maxSmallBytes &&
+			len(s.ext.totals) == 0 && s.ext.disk == nil && s.ext.history.DataBytes() <= maxSmallBytes)
 }
 
 // AppendSmall appends the text of a small stream.

@@ -175,7 +175,7 @@ func (s *Stream) AppendPacked(id ID, fields [][]byte, p *Packed, lim Limits) err
 		packed += formSize(fields)
 	}
 	values := 0
-	if b == nil && p.holds(fields) && s.nextLimit(packed) == packed {
+	if b == nil && p.madeFrom(fields) && s.nextLimit(packed) == packed {
 		b, form, values = s.takePacked(id, p, packed)
 	} else {
 		if b == nil {

@@ -18,7 +18,7 @@ type table struct {
 
 	sealed   *btrees.Tree[tableItem] // nil until there is a page before the tail
 	tail     *tablePage              // has the highest ids; may be empty, and is nil at first
-	sealedTo ID                      // no sealed page is for a higher id
+	sealedTo ID                      // no sealed page covers a higher id
 	soonest  *btrees.Tree[pageTime]  // has the sealed pages if the values are deadlines, else nil
 	sealedMS int64                   // time of the first item of soonest; Forever if it has none
 
@@ -40,7 +40,7 @@ type tableItem struct {
 }
 
 type tablePage struct {
-	to     ID // a sealed page is for the ids up to this one that no earlier page is for
+	to     ID // the page covers the ids up to this one that no earlier page covers
 	ids    []ID
 	values []byte
 	start  int   // items before this one were removed
@@ -102,7 +102,7 @@ func (t *table) pageFor(id ID) *tablePage {
 }
 
 // locate returns the page for an id, and the result of its search. Changes often follow each other
-// at one place, so it remembers that place. The table must have a tail.
+// at one position, so it caches that position. The table must have a tail.
 func (t *table) locate(id ID) (p *tablePage, i int, found bool) {
 	if p = t.recent; p == nil || id.Less(t.recentFrom) || p.to.Less(id) {
 		if p = t.pageFor(id); p != t.tail {

@@ -15,18 +15,18 @@ type Terms struct {
 
 // terms has the Terms of a stream's entries. An item leaves its table together with its entry.
 type terms struct {
-	deadlines        table // of entries in the stream that have not expired
+	deadlines        table // deadlines of the entries in the stream that have not expired
 	delayedDeadlines table
 	expired          table // entries that stay although they have expired; no values
 	agedFrom         ID    // see AgedFrom
-	review           ID    // see Review
+	review           ID    // see ReviewExpired
 
-	names        table // a holder by the hash of its name
-	named        table // the first half of that hash by the id of an entry in the stream
+	names        table // maps the hash of a name to the entry that owns it
+	named        table // maps the id of an entry in the stream to the first half of that hash
 	delayedNames table // the same for delayed entries
 	freeTo       ID    // names of entries up to this id are free, but still in the tables
 
-	// These spare searches when entries replace each other. They are not part of the state.
+	// These fields save searches when entries replace each other. They are not part of the state.
 	nameless ID // the entry that has lost its name last
 	removed  removal
 }
@@ -103,14 +103,14 @@ func (s *Stream) Timed() bool {
 	return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil || s.ext.totals != nil)
 }
 
-// SetTerms gives terms to the entry id of the stream. A deadline replaces the one that it has. A
-// name is only for an entry without one, which takes it from any other entry that has it.
+// SetTerms gives terms to the entry id of the stream. A deadline replaces the entry's old one. A
+// name may be given only to an entry without one, and is taken from any other entry that has it.
 func (s *Stream) SetTerms(id ID, t Terms) {
 	if t.DeadlineMS != 0 {
 		s.ownTerms().deadlines.setDeadline(id, t.DeadlineMS)
 	}
 	if t.Name != (Name{}) {
-		s.ownTerms().hold(t.Name, Holder{ID: id, SinceMS: t.SinceMS})
+		s.ownTerms().assignName(t.Name, Holder{ID: id, SinceMS: t.SinceMS})
 	}
 }
 
@@ -121,7 +121,7 @@ func (s *Stream) SetDelayedTerms(id ID, t Terms) {
 		putTime(value, t.DeadlineMS)
 	}
 	if t.Name != (Name{}) {
-		s.ownTerms().hold(t.Name, Holder{ID: id, SinceMS: t.SinceMS, Delayed: true})
+		s.ownTerms().assignName(t.Name, Holder{ID: id, SinceMS: t.SinceMS, Delayed: true})
 	}
 }
 

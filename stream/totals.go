@@ -64,7 +64,7 @@ func totalsBytes(all []*totals.Total) (n int64) {
 	return n
 }
 
-// totals writes all totals if they belong under a tag.
+// totals writes all totals if tag is the one that their grammar needs, and otherwise nothing.
 func (e *encoder) totals(all []*totals.Total, tag uint64) {
 	if slices.ContainsFunc(all, func(t *totals.Total) bool { return t.Grammar == field.Revised }) != (tag == tagRevisedTotals) {
 		return

@@ -2,9 +2,9 @@ package stream
 
 import "sort"
 
-// blockTrim is the part of a Trim with ByBlock that takes whole bundles and blocks. It reads a block
-// only if some of its entries may stay. The stream s is an argument and no field, because a field
-// would move every Trim to the heap.
+// blockTrim is the part of a Trim with ByBlock that removes whole bundles and blocks. It reads a
+// block only if some of its entries may stay. The methods take the stream as an argument, because a
+// field would move every Trim to the heap.
 type blockTrim struct {
 	*Trim
 	// length is the length that s would have if no entry had stayed. A Trim ends after the first
@@ -13,7 +13,7 @@ type blockTrim struct {
 	from   ID // entries below it are done
 
 	run      extent // removed entries that the nodes and the length of s still count
-	position int64  // of their first
+	position int64  // position of the first entry of run
 }
 
 // trimBlocks trims from a node on, and returns the first id of the node at which Trim goes on.
@@ -56,7 +56,7 @@ func (w *blockTrim) pass(x extent) {
 	w.from, _ = x.last.Next()
 }
 
-// bundle trims the blocks of b that are covered, and reports whether all were.
+// bundle trims the blocks of b that the Trim covers, and reports whether it covers all of them.
 func (w *blockTrim) bundle(s *Stream, b *bundleState) bool {
 	l, all := s.disk(), b.extent
 	if w.covers(s, all) && s.trimWhole(b, w.Trim) {
@@ -111,7 +111,7 @@ func (t *Trim) keepsAll(x extent) bool {
 	return x.live <= 2 && t.Keep != nil && t.Keep(x.first) && t.Keep(x.last)
 }
 
-// divide asks about each entry of block n.
+// divide decides for each entry of block n whether it stays.
 func (w *blockTrim) divide(s *Stream, d *Directory, n int, state *blockState) {
 	loaded, from := s.disk().excerpt(d, n, ID{}), 0
 	var gone extent
@@ -131,7 +131,7 @@ func (w *blockTrim) divide(s *Stream, d *Directory, n int, state *blockState) {
 	w.remove(s, d, n, loaded, from, len(loaded.ids), gone)
 }
 
-// extend adds the ids and the number of the entries that follow.
+// extend adds the range and the count of the following entries to x.
 func (x *extent) extend(next extent) {
 	if x.live == 0 {
 		x.first = next.first
@@ -153,7 +153,7 @@ func (w *blockTrim) remove(s *Stream, d *Directory, n int, loaded *Block, from, 
 	}
 }
 
-// keep ends the run of removed entries, and passes over n that stay.
+// keep commits the current run of removed entries, and skips n entries that stay.
 func (w *blockTrim) keep(s *Stream, n uint32) {
 	if w.run.live > 0 {
 		s.trimmed(w.run, w.position)

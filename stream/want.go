@@ -1,13 +1,14 @@
 package stream
 
-// BatchSource is a Source that aborts work at a missing part, and loads further parts with it.
+// BatchSource is a Source that aborts work when a part is not in memory, and then loads that part
+// together with further ones.
 type BatchSource interface {
-	// Missed reports whether the work under way lacks a part, and will be repeated.
+	// Missed reports whether the current work was aborted for a missing part, and will be repeated.
 	Missed() bool
 	// WantDirectory returns a directory if it is in memory. Otherwise it adds it to the next load.
 	WantDirectory(BundleName) *Directory
-	// Want adds blocks to the next load. The stream is read at about so many positions side by side;
-	// 0 asks for whole blocks.
+	// Want adds blocks to the next load. positions is about how many places of the stream are read
+	// side by side; 0 asks for whole blocks.
 	Want(blocks []WantedBlock, positions int)
 }
 
@@ -26,8 +27,8 @@ func (s *Stream) missed() BatchSource {
 	return nil
 }
 
-// Want is for a deferred call in work that a BatchSource may abort. It names the entries that the
-// work would have read next. Otherwise each of their blocks would abort the work again.
+// Want tells a BatchSource which entries the aborted work would have read next. Otherwise each of
+// their blocks would abort the work again. Call it with defer.
 func (s *Stream) Want(ids []ID, positions int) {
 	src := s.missed()
 	if src == nil {

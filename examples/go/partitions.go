@@ -17,7 +17,8 @@ func partitions(ctx context.Context, client redis.UniversalClient) ([]string, er
 	return client.Do(ctx, "XPARTITIONS", "parcels", 8).StringSlice()
 }
 
-// scan adds the steps of 20 parcels. All steps of a parcel go to one partition, and so stay in order.
+// scan adds the steps of 20 parcels. All steps of a parcel go to one partition, and so stay in
+// order.
 func scan(ctx context.Context, client redis.UniversalClient, count int) error {
 	keys, err := partitions(ctx, client)
 	if err != nil {

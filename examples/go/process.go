@@ -26,7 +26,8 @@ func invoice(_ context.Context, order *queue.Message) error {
 	return nil
 }
 
-// sales shows the orders of each minute by region. It only reads a stream: the server does the sums.
+// sales shows the orders of each minute by region. It only reads a stream: the server does the
+// sums.
 func sales(ctx context.Context, client redis.UniversalClient) error {
 	for last := "0"; ctx.Err() == nil; {
 		streams, err := client.XRead(ctx, &redis.XReadArgs{Streams: []string{"{orders}:per-minute", last}, Block: time.Second}).Result()
@@ -35,7 +36,7 @@ func sales(ctx context.Context, client redis.UniversalClient) error {
 			continue
 		case redis.IsAuthError(err) || redis.IsPermissionError(err):
 			return err
-		case err != nil: // the server may be away for a moment
+		case err != nil: // the server may be down for a moment
 			log.Println(err)
 			if cluster, ok := client.(*redis.ClusterClient); ok {
 				cluster.ReloadState(ctx)

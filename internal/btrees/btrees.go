@@ -1,9 +1,9 @@
-// Package btrees lets structures hold the B-trees of tidwall/btree without slowing the build.
+// Package btrees lets structures contain the B-trees of tidwall/btree without slowing the build.
 //
 // The compiler generates all methods of a generic type again in each package from which the type
 // can be reached, even through unexported fields. For the trees of streams and groups that would be
 // 2,800 functions and several seconds in each of twenty packages. The types here have no methods,
-// so only a package that calls Of or MapOf pays. Those calls cost nothing at run time.
+// so only a package that calls Of or MapOf pays. These calls cost nothing at run time.
 package btrees
 
 import (

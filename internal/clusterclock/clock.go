@@ -33,10 +33,10 @@ type Clock struct {
 	peers map[string]sample
 }
 
-// Reading is what a node tells others about its time. Release 0.4.0 tells nothing.
+// Reading is the time that a node reports to the others. Release 0.4.0 reports none.
 type Reading struct {
 	WallMS int64 `json:"wallMS"`
-	// MajorityMS is the time of a majority that the node has asked itself; 0: it knows of none.
+	// MajorityMS is the time of a majority that the node has queried itself; 0: it knows of none.
 	MajorityMS int64 `json:"majorityMS,omitempty"`
 	Outvoted   bool  `json:"outvoted,omitempty"`
 }
@@ -49,7 +49,7 @@ type sample struct {
 
 // verdict is the result of a comparison. It never changes.
 type verdict struct {
-	origin   int64 // of the time in use
+	origin   int64 // origin of the time in use
 	outvoted bool  // origin is the majority's, not this node's
 	majority bool  // the readings that this node has collected contain a majority
 	checked  bool  // see Clock.Checked
@@ -102,7 +102,7 @@ func (c *Clock) Outvoted() bool { return c.verdict.Load().outvoted }
 // Checked reports whether enough nodes have answered to rely on Now.
 func (c *Clock) Checked() bool { return c.verdict.Load().checked }
 
-// Reading returns what this node tells the others.
+// Reading returns the time that this node reports to the others.
 func (c *Clock) Reading() Reading {
 	now, v := time.Now(), c.verdict.Load()
 	wall, _ := c.own(now)
@@ -145,7 +145,7 @@ func (c *Clock) Compare(others []string) (changed bool) {
 	maps.DeleteFunc(c.peers, func(id string, _ sample) bool { return !slices.Contains(others, id) })
 	_, own := c.own(time.Now())
 	origins := []int64{own}
-	var witness sample // the newest one that knows a majority
+	var witness sample // the newest reading from a node that knows a majority
 	for _, s := range c.peers {
 		if s.WallMS != 0 {
 			origins = append(origins, s.WallMS-s.elapsedMS)
@@ -177,8 +177,8 @@ func (c *Clock) Compare(others []string) (changed bool) {
 	return next.outvoted != old.outvoted
 }
 
-// majority looks for quorum clocks that agree, and returns their median. It returns own if that is
-// one of them, or if there are none.
+// majority looks for `quorum` clocks that agree, and returns their median. It returns own if own is
+// among them, or if there are not enough.
 func majority(sorted []int64, quorum int, own int64) (origin int64, found bool) {
 	origin = own
 	for ; len(sorted) >= quorum; sorted = sorted[1:] {

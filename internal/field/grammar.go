@@ -7,7 +7,8 @@ type Grammar uint8
 const (
 	// Original splits a path at each dot, and looks only into objects.
 	Original Grammar = iota
-	// Revised came with feature level 4. It has quotes, indexes and a leading dot, and unwraps JSON.
+	// Revised came with feature level 4. It has quotes, indexes and a leading dot, and unwraps
+	// JSON.
 	Revised
 )
 

@@ -22,8 +22,8 @@ func member(object []byte, name string) (value []byte, ok bool) {
 	return value, ok
 }
 
-// eachMember visits the members of an object, each with the text behind it. It reports whether the
-// object is valid.
+// eachMember visits the members of an object, each with the text that follows it. It reports
+// whether the object is valid.
 func eachMember(object []byte, visit func(name, value, rest []byte)) (valid bool) {
 	rest, found := after(object, '{')
 	for found {

@@ -9,12 +9,12 @@ const (
 	maxRemembered = 1 << 20
 	// minOutlined and maxOutlined bound the size of a field whose members a Memo lists.
 	minOutlined, maxOutlined = 1 << 10, 4 << 20
-	// keptPaths is the largest number of paths whose room a Memo keeps for the next entry.
+	// keptPaths is the maximum number of paths whose memory a Memo reuses for the next entry.
 	keptPaths = 64
 )
 
-// Memo remembers what paths into JSON have found in one entry, so that each is followed once. It
-// has copies, so the entry may move meanwhile. The zero value is ready.
+// Memo caches the values that JSON paths have found in one entry, so that each path is followed
+// once. It stores copies, so the entry may move meanwhile. The zero value is ready.
 type Memo struct {
 	// Lazy says that few paths are followed twice, so only large fields are worth remembering.
 	Lazy bool
@@ -22,13 +22,13 @@ type Memo struct {
 	found    map[pathKey]result
 	values   []byte
 	outlines map[string][]span // members of the object in a field; nil if it is not an object
-	parsed   int               // bytes
+	parsed   int               // bytes parsed
 }
 
 type pathKey struct {
 	text  string
 	field string // where a Revised path begins
-	names int    // how many names lead on from there; 0: the path is Original
+	names int    // number of names after the field; 0: the path is Original
 }
 
 type result struct {
@@ -72,12 +72,12 @@ func (m *Memo) Find(p Path, get func(field string) (value []byte, ok bool)) (val
 		return p.Find(get)
 	}
 	s, value, ok := p.begin(get)
-	if !ok || !p.goesOn(s) {
+	if !ok || !p.descends(s) {
 		return value, ok
 	}
 	if len(value) < minRemembered || m.Lazy && len(value) < minOutlined {
 		m.parsed += len(value)
-		return p.goOn(s, value)
+		return p.descend(s, value)
 	}
 	key := pathKey{text: p.Text}
 	if p.route != nil {
@@ -97,7 +97,7 @@ func (m *Memo) Find(p Path, get func(field string) (value []byte, ok bool)) (val
 	return value, ok
 }
 
-// follow is Path.goOn. If several paths lead into a large object, it lists the members once.
+// follow is Path.descend. If several paths lead into a large object, it lists the members once.
 func (m *Memo) follow(p Path, s start, text []byte) (value []byte, ok bool) {
 	var members []span
 	if len(m.found) > 1 && len(s.rest) > 0 && len(text) >= minOutlined && len(text) <= maxOutlined {
@@ -105,7 +105,7 @@ func (m *Memo) follow(p Path, s start, text []byte) (value []byte, ok bool) {
 	}
 	if members == nil {
 		m.parsed += len(text)
-		return p.goOn(s, text)
+		return p.descend(s, text)
 	}
 	m.parsed += len(members)
 	for _, member := range slices.Backward(members) {

@@ -77,7 +77,7 @@ type pathScanner struct {
 	err        *SyntaxError
 }
 
-// peek returns the byte that is n bytes ahead, 0 behind the end.
+// peek returns the byte that is n bytes ahead, 0 after the end.
 func (s *pathScanner) peek(n int) byte {
 	if s.at+n < len(s.text) {
 		return s.text[s.at+n]
@@ -141,7 +141,7 @@ func (s *pathScanner) name() {
 	s.names = append(s.names, name)
 }
 
-// signsInNames are common in names of JSON (@type, $oid), and are no operators of filters.
+// signsInNames are common in JSON names (@type, $oid), and are not operators of filters.
 const signsInNames = "@$:#"
 
 func (s *pathScanner) inBareName() bool {
@@ -153,7 +153,7 @@ func (s *pathScanner) inBareName() bool {
 }
 
 // atBracket reports whether an index or a quoted name in brackets is next. In an option, user[id]
-// is one name, as forms of the web have it.
+// is one name, as in web forms.
 func (s *pathScanner) atBracket() bool {
 	return s.peek(0) == '[' && (s.inFilter || !isLetter(s.peek(1)))
 }

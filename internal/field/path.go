@@ -15,7 +15,7 @@ type Path struct {
 // route is a path in the Revised grammar.
 type route struct {
 	name   string  // the names of the path, with dots between them
-	key    string  // the names without doubt about their ends, however the path is spelt
+	key    string  // unambiguous form of the names, however the path is spelt
 	starts []start // the first one whose field exists counts
 }
 
@@ -57,7 +57,7 @@ func (p Path) Name() string {
 }
 
 // Widened returns a path through the same names in the Revised grammar. ok is false if that path
-// finds no more than p.
+// finds nothing that p does not find.
 func (p Path) Widened() (_ Path, ok bool) {
 	if p.route != nil || !strings.Contains(p.Text, ".") {
 		return p, false
@@ -68,10 +68,10 @@ func (p Path) Widened() (_ Path, ok bool) {
 // Find returns the value that p names. get returns the value of one field of the entry.
 func (p Path) Find(get func(field string) (value []byte, ok bool)) (value []byte, ok bool) {
 	s, value, ok := p.begin(get)
-	if !ok || !p.goesOn(s) {
+	if !ok || !p.descends(s) {
 		return value, ok
 	}
-	return p.goOn(s, value)
+	return p.descend(s, value)
 }
 
 // begin returns the field in which p begins, and its value.
@@ -92,13 +92,13 @@ func (p Path) begin(get func(field string) (value []byte, ok bool)) (s start, va
 	return s, nil, false
 }
 
-// goesOn reports whether p leads into the value of the field in which it begins.
-func (p Path) goesOn(s start) bool {
+// descends reports whether p leads into the value of the field in which it begins.
+func (p Path) descends(s start) bool {
 	return len(s.rest) > 0 || p.route == nil && len(s.field) < len(p.Text)
 }
 
-// goOn follows p into the value of that field.
-func (p Path) goOn(s start, value []byte) (_ []byte, ok bool) {
+// descend follows p into the value of the field in which p begins.
+func (p Path) descend(s start, value []byte) (_ []byte, ok bool) {
 	if p.route == nil {
 		return inJSON(value, p.Text[len(s.field)+1:])
 	}

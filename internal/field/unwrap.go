@@ -9,7 +9,7 @@ import (
 // maxWraps bounds the marks and strings around one JSON value, because each costs a copy.
 const maxWraps = 8
 
-// Unwrap returns the JSON in a text, without the white space before it. The JSON may be behind a
+// Unwrap returns the JSON in a text, without the white space before it. The JSON may follow a
 // byte-order mark, or inside a JSON string: both happen when a producer encodes a message twice or
 // reads it from a file.
 func Unwrap(text []byte) []byte {

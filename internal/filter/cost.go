@@ -5,13 +5,13 @@ import (
 	"github.com/streamd/streamd/internal/field"
 )
 
-// A Matcher counts its work in bytes: the time that it takes to parse a byte of JSON.
+// A Matcher measures its work in units of the time that it takes to parse one byte of JSON.
 const (
 	nodeWork = 8  // evaluating a node
 	readWork = 24 // finding a field
 )
 
-// powerSteps is the cost of the products behind a power that has many digits.
+// powerSteps is the cost of the multiplications for a power that has many digits.
 const powerSteps = 16
 
 // TakeSteps returns the work of m and its Memo since the last call, in the steps of package budget.

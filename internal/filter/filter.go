@@ -42,7 +42,7 @@ func (f *Filter) Equal(other *Filter) bool {
 	return f == other || f != nil && other != nil && f.text == other.text && f.grammar == other.grammar
 }
 
-// Doubt describes a part of f that is valid and probably a mistake, "" if there is none. The text
+// Doubt describes a part of f that is valid but probably a mistake, or returns "". The text
 // continues a sentence whose subject is the filter.
 func (f *Filter) Doubt() string { return f.doubt }
 

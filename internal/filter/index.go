@@ -46,7 +46,7 @@ type bucket[T any] struct {
 	links []*link[T]
 }
 
-// link is the place of a filter in a bucket.
+// link is the position of a filter in a bucket.
 type link[T any] struct {
 	item   *Item[T]
 	bucket *bucket[T]
@@ -156,8 +156,9 @@ func shortest(room []byte, n decimal.Number) []byte {
 	return bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte("."))
 }
 
-// tagsOf returns tags of which an entry must have one to meet n, nil if it finds none. shared counts
-// the filters that have these tags already. Of the two sides of `and`, the rarer one wins.
+// tagsOf returns the tags of which an entry must have one to match n, or nil if it finds none.
+// shared counts the filters that have these tags already. For `and`, it takes the side with the
+// rarer tags.
 func (x *Index[T]) tagsOf(n *node, g field.Grammar) (tags []tag, shared int) {
 	if n.kind != and && n.kind != or {
 		tags = n.tags()

@@ -31,10 +31,10 @@ type parser struct {
 	scanner
 	filter     *Filter
 	depth      int
-	difference field.Difference // of the text so far
+	difference field.Difference // how far the grammars disagree about the text so far
 }
 
-// Parse checks an expression. The error names the place of the first mistake.
+// Parse checks an expression. The error gives the position of the first mistake.
 func Parse(text string) (*Filter, error) { return ParseAs(text, field.Revised) }
 
 // ParseAs is Parse for a stored expression, which has its own grammar.
@@ -130,7 +130,8 @@ type operator struct {
 	kind kind
 }
 
-// The operators of each level. A sign comes before shorter ones that it begins with.
+// The operators of each precedence level. An operator is listed before the shorter ones that are
+// its prefixes.
 var (
 	comparisons = []operator{{"==", equal}, {"!=", notEqual}, {"<=", lessOrEqual}, {">=", greaterOrEqual}, {"<", less}, {">", greater}, {"in", in}, {"not", notIn}}
 	sums        = []operator{{"+", add}, {"-", subtract}}

@@ -38,7 +38,7 @@ func (s *scanner) skip(n int) {
 	s.at = len(s.text) - len(strings.TrimLeft(s.text[min(s.at+n, len(s.text)):], " \t\r\n"))
 }
 
-// peek returns the byte that is n bytes ahead, 0 behind the end.
+// peek returns the byte that is n bytes ahead, 0 after the end.
 func (s *scanner) peek(n int) byte {
 	if s.at+n < len(s.text) {
 		return s.text[s.at+n]

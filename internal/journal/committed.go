@@ -2,11 +2,11 @@ package journal
 
 import "errors"
 
-// Position is a place in a shard's log, behind the frame or entry of Index.
+// Position is a point in a shard's log, just after the frame or entry with this Index.
 type Position struct {
 	Index uint64 `json:"index"`
-	// Link tells two logs apart that have the same index. It is the checksum of the frame on a
-	// single server, and the chain of proposer and sequence number in a cluster.
+	// Link distinguishes two logs at the same index. On a single server it is the checksum of the
+	// frame. In a cluster it is the proposer and its sequence number.
 	Link [2]uint64 `json:"link"`
 }
 
@@ -20,7 +20,7 @@ type Change struct {
 }
 
 var (
-	// ErrGone means that a log no longer has the changes behind a position.
+	// ErrGone means that a log no longer has the changes after a position.
 	ErrGone = errors.New("the log no longer has these changes")
 	// ErrDiverged means that a position belongs to another log.
 	ErrDiverged = errors.New("the log has other changes at this index")

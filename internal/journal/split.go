@@ -8,7 +8,7 @@ import (
 
 // Split says how a shard, the parent, is divided.
 type Split struct {
-	Child      int       // the new shard's place among the shards: its group number minus one
+	Child      int       // index of the new shard: its group number minus one
 	Keep, Give slots.Set // the slots of the parent and of the child afterwards
 }
 
@@ -26,7 +26,8 @@ type Splitter interface {
 	// asked. ErrNoSpace means that the disk has no room for a snapshot.
 	MaySplit(force bool) error
 	// Pause returns when the leader's long commands have ended. Until resume is called, clients
-	// wait through the gap in the leadership. After an error, Pause is called again later.
+	// wait instead of getting errors while the shard has no leader. After an error, Pause is called
+	// again later.
 	Pause(ctx context.Context, s Split) (resume func(), err error)
 	// Split takes the child's keys out of the state. An error is final, unless it is a LackError.
 	Split(s Split) (Part, error)

@@ -28,7 +28,7 @@ type Change struct {
 	Add  Set    `json:"add,omitzero"`
 }
 
-// MostBytes bounds the size of a server's libraries, so that one entry of any log can hold them.
+// MostBytes bounds the size of a server's libraries, so that they fit into one entry of any log.
 const MostBytes = 16 << 20
 
 // ErrNotFound is the reply to the deletion of a library that does not exist.
@@ -95,7 +95,7 @@ func (c Change) removes(l *Library) bool {
 	})
 }
 
-// Reflects reports whether s is already what a change asks for.
+// Reflects reports whether s already has the effect of a change.
 func (s Set) Reflects(c Change) bool {
 	if c.Mode == Delete {
 		return s.Get(c.Name) == nil

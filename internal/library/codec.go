@@ -6,8 +6,8 @@ import (
 	"errors"
 )
 
-// The encoding of a Set (docs/internals/format/state.md). Numbers are uvarints, and each text follows its
-// length.
+// The encoding of a Set (docs/internals/format/state.md). Numbers are uvarints, and each text
+// follows its length.
 //
 //	revision | number of libraries
 //	per library:   name | code | number of functions

@@ -66,7 +66,7 @@ func ReadValues(src []byte) (v Values, rest []byte, err error) {
 		if text, src, ok = readText(src); !ok {
 			return Values{}, nil, ErrDamaged
 		}
-		x, err := recall(name, text)
+		x, err := decodeValue(name, text)
 		if err != nil {
 			return Values{}, nil, err
 		}
@@ -76,8 +76,8 @@ func ReadValues(src []byte) (v Values, rest []byte, err error) {
 	return v, src, nil
 }
 
-// recall returns the value that was stored with this name and text.
-func recall(name, text string) (Value, error) {
+// decodeValue returns the value that was stored with this name and text.
+func decodeValue(name, text string) (Value, error) {
 	plain, revised := strings.CutSuffix(name, revisedSuffix)
 	o, known := Find([]byte(plain))
 	if !known || table[o].Name != plain {
@@ -109,7 +109,7 @@ func (v Values) Changed(pairs [][]byte, of Scope) (Values, error) {
 		if o, known := Find(pairs[i]); known && back {
 			text = table[o].Default
 		}
-		x, err := recall(name, text)
+		x, err := decodeValue(name, text)
 		switch {
 		case err != nil:
 			return v, err

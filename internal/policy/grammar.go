@@ -99,8 +99,9 @@ func (s Setting) filter() *filter.Filter {
 	return f
 }
 
-// mustBeRead takes the error of parsing s. Data with a value that fails Value.check is refused when
-// it is read. To go on without the value would deliver or delete the wrong entries.
+// mustBeRead panics if parsing s has failed. That breaks an invariant, because data with a value
+// that fails Value.check is refused when it is read. Going on without the value would deliver or
+// delete the wrong entries.
 func (s Setting) mustBeRead(err error) {
 	if err != nil {
 		panic("policy: " + s.Option.String() + " was checked and cannot be read: " + err.Error())

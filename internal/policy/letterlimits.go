@@ -5,8 +5,8 @@ import (
 )
 
 // LetterTTL returns the TTL that policies give to a dead letter of the stream `queue` in the stream
-// dlq, 0 for none. Policies that also match the queue do not count. spared reports whether such a
-// policy has the TTL that is in force for dlq.
+// dlq, 0 for none. Policies that also match the queue are ignored. spared reports whether the TTL
+// in force for dlq comes from such an ignored policy.
 func (l List) LetterTTL(dlq, queue string) (ms int64, spared bool) {
 	chosen, _ := l.applying(OfStreams, dlq, "")
 	spared = resolver{policies: chosen}.resolve(TTL).AlsoFor(queue)

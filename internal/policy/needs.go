@@ -35,7 +35,7 @@ func Lacking(settings []Setting) (list []Lack) {
 	for _, s := range settings {
 		needs := s.Option.Row().Needs
 		for i := range needs {
-			if s.does() && !slices.ContainsFunc(needs[i].oneOf, func(v needed) bool { return holds(settings, v) }) {
+			if s.hasEffect() && !slices.ContainsFunc(needs[i].oneOf, func(v needed) bool { return hasValue(settings, v) }) {
 				list = append(list, Lack{s.Option, &needs[i]})
 			}
 		}
@@ -57,16 +57,16 @@ func (l List) Lacking(p *Policy) (list []Lack) {
 	return list
 }
 
-// does reports whether the option was set and has an effect: its value is not the default, or the
-// default does not switch it off.
-func (s Setting) does() bool {
+// hasEffect reports whether the option was set and has an effect: its value is not the default, or
+// the default does not switch it off.
+func (s Setting) hasEffect() bool {
 	r := s.Option.Row()
 	return (s.set || s.from != nil) && (s.Text != r.Default || r.defaultActs)
 }
 
-// holds reports whether an option has the value that v names. If v.Text is empty, any value but the
-// default counts.
-func holds(settings []Setting, v needed) bool {
+// hasValue reports whether an option has the value that v names. If v.Text is empty, any value but
+// the default counts.
+func hasValue(settings []Setting, v needed) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
 		return s.Option == v.Option && (v.Text != "" && s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
 	})

@@ -76,8 +76,8 @@ type GroupRules struct {
 	Filter         *filter.Filter // Flow.Filter, parsed
 }
 
-// OtherGrammar reports whether the flow of r reads the same KEYFIELD or FILTER as the flow of
-// `before`, but in another grammar.
+// OtherGrammar reports whether r has the same KEYFIELD or FILTER text as `before`, but reads it in
+// another grammar.
 func (r *GroupRules) OtherGrammar(before *GroupRules) bool {
 	return r.Flow.KeyField != "" && r.Flow.KeyField == before.Flow.KeyField && !r.KeyPath.Equal(before.KeyPath) ||
 		r.Flow.Filter == before.Flow.Filter && !r.Filter.Equal(before.Filter)

@@ -167,7 +167,7 @@ func LooksLikeMonths(given string) bool {
 // Minutes is a value of an option that LooksLikeMonths.
 type Minutes struct{ Option, Given string }
 
-// Advice says how to write the value without doubt.
+// Advice says how to write the value unambiguously.
 func (m Minutes) Advice() string {
 	given := strings.Trim(m.Given, blanks)
 	advice := "M means minutes, not months: write " + strings.ToLower(given) + " for minutes, or "

@@ -22,8 +22,8 @@ import (
 // Limits of a total.
 const (
 	LeastEveryMS = 10
-	MostPanes    = 100    // of one window
-	MostValues   = 10_000 // values of BY; further ones count under Other
+	MostPanes    = 100    // maximum number of panes in one window
+	MostValues   = 10_000 // maximum number of values of BY; further ones count under Other
 	// MostValueBytes bounds a value of BY. Longer ones count under Other.
 	MostValueBytes = 1024
 	// MostMS bounds durations and times, so that their sums fit into an int64.
@@ -44,7 +44,7 @@ type Spec struct {
 	Sum, Min, Max     string // names of fields
 	Filter            string
 	To                string        // key of the stream for the results
-	Grammar           field.Grammar // of the names of fields and of the filter
+	Grammar           field.Grammar // grammar of the field names and of the filter
 }
 
 // Fields returns the values of BY, SUM, MIN and MAX.
@@ -79,13 +79,13 @@ type Total struct {
 
 	beganMS  int64  // when the total was set
 	closedMS int64  // end of the last window that Close has begun with; a multiple of EveryMS
-	closing  bool   // that window has more results
+	closing  bool   // the window that ends at closedMS has more results
 	nextRow  string // if closing, the rows from this value on are left
 	firstMS  int64  // end of the earliest cell, leaving out the rows that are left; Never: none
 
 	rows   btrees.Map[string, *row]
 	cells  int64
-	memory int64 // of the rows
+	memory int64 // bytes of the rows
 	epoch  uint64
 }
 
@@ -212,7 +212,7 @@ func (t *Total) Add(r *Reader, e field.Entry, ms int64) {
 	t.memory += c.sizeBytes()
 }
 
-// merge adds the entries of other to c.
+// merge adds the counts and figures of other to c.
 func (c *cell) merge(other *cell) {
 	c.count, c.skipped = c.count+other.count, c.skipped+other.skipped
 	if other.sum.n > 0 {
@@ -222,7 +222,8 @@ func (c *cell) merge(other *cell) {
 	c.max.keep(&other.max, +1)
 }
 
-// keep merges other into f. It takes the value of other if that is beyond f's, in a direction.
+// keep merges other into f, for MIN or MAX. It takes the value of other if that lies further in the
+// given direction.
 func (f *figure) keep(other *figure, direction int) {
 	if other.n > 0 && (f.n == 0 || other.value.Compare(f.value) == direction) {
 		f.value = other.value

@@ -9,14 +9,14 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// most is the number of places in a Pool.
-const most = 64
+// maxWorkers is the number of slots in a Pool.
+const maxWorkers = 64
 
-// ErrBusy answers a command whose work finds no place.
+// ErrBusy answers a command whose work finds no free slot.
 const ErrBusy resp.Error = "ERR too many slow operations are under way"
 
-// Pool has a fixed number of places for slow work. The callers of HasRoom, Occupy and Vacate hold
-// one lock, so a place can become free in the same step in which its result takes effect.
+// Pool has a fixed number of slots for slow work. The callers of HasRoom, Occupy and Vacate hold
+// one lock, so a slot can become free in the same step in which its result takes effect.
 type Pool struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -24,29 +24,30 @@ type Pool struct {
 	running  sync.WaitGroup
 }
 
-// New returns a Pool whose places are all free.
+// New returns a Pool whose slots are all free.
 func New() *Pool {
 	p := &Pool{}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
 
-// HasRoom reports whether n places are free.
-func (p *Pool) HasRoom(n int) bool { return p.occupied+n <= most }
+// HasRoom reports whether n slots are free.
+func (p *Pool) HasRoom(n int) bool { return p.occupied+n <= maxWorkers }
 
-// Accepts reports whether a place is free and Stop was not called. The caller holds the lock.
+// Accepts reports whether a slot is free and Stop was not called. The caller holds the lock.
 func (p *Pool) Accepts() bool { return p.HasRoom(1) && p.ctx.Err() == nil }
 
-// Occupy takes a place and runs work on a goroutine. work must call Vacate.
+// Occupy takes a slot and runs work on a goroutine. work must call Vacate.
 func (p *Pool) Occupy(work func()) {
 	p.occupied++
 	p.Go(work)
 }
 
-// Vacate frees a place.
+// Vacate frees a slot.
 func (p *Pool) Vacate() { p.occupied-- }
 
-// Go runs work on a goroutine that takes no place. The caller bounds the number of those.
+// Go runs work on a goroutine that takes no slot. The caller must bound the number of such
+// goroutines.
 func (p *Pool) Go(work func()) { p.running.Go(work) }
 
 // Context returns a context that ends when Stop is called.

@@ -32,7 +32,7 @@ const (
 	// minSamples is the number of samples that make a call hot.
 	minSamples = 2
 	// weight is the count of an added sample. The compiler ignores the lightest calls, which
-	// together weigh a hundredth. Those are recorded calls with a count of 1.
+	// together weigh a hundredth. Recorded calls with a count of 1 are among them.
 	weight = 3
 )
 
