@@ -70,13 +70,13 @@ Exit codes: 0 the server matches, 1 failure, 2 the file has a mistake, 5 --dry-r
 
 func readDefinitions(cmd *cobra.Command, path string) (string, error) {
 	if path != "-" {
-		return textfile.Read(path, definitions.MostFileBytes)
+		return textfile.Read(path, definitions.MaxFileBytes)
 	}
-	data, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), definitions.MostFileBytes+1))
+	data, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), definitions.MaxFileBytes+1))
 	if err != nil {
 		return "", err
-	} else if len(data) > definitions.MostFileBytes {
-		return "", fmt.Errorf("standard input has more than %d bytes", definitions.MostFileBytes)
+	} else if len(data) > definitions.MaxFileBytes {
+		return "", fmt.Errorf("standard input has more than %d bytes", definitions.MaxFileBytes)
 	}
 	return textfile.Decode(data)
 }

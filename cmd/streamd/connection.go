@@ -20,13 +20,13 @@ type login struct{ connect.Login }
 func (l *login) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&l.User, l.FlagPrefix+"user", "", "user to log in as (default: default)")
-	flags.StringVar(&l.Password, l.FlagPrefix+"password", "", "its password (default $"+l.Variable()+")")
+	flags.StringVar(&l.Password, l.FlagPrefix+"password", "", "password of the user (default $"+l.Variable()+")")
 	flags.BoolVar(&l.TLS, l.FlagPrefix+"tls", false, "connect with TLS")
-	flags.StringVar(&l.CACert, l.FlagPrefix+"cacert", "", "certificates of authorities that the server's may be of, a PEM `FILE` (default: those of the system)")
-	flags.StringVar(&l.Cert, l.FlagPrefix+"cert", "", "certificate to show, a PEM `FILE`")
-	flags.StringVar(&l.Key, l.FlagPrefix+"key", "", "its key, a PEM `FILE`")
+	flags.StringVar(&l.CACert, l.FlagPrefix+"cacert", "", "CA certificates to verify the server with, a PEM `FILE` (default: those of the system)")
+	flags.StringVar(&l.Cert, l.FlagPrefix+"cert", "", "client certificate, a PEM `FILE`")
+	flags.StringVar(&l.Key, l.FlagPrefix+"key", "", "key of the client certificate, a PEM `FILE`")
 	flags.StringVar(&l.SNI, l.FlagPrefix+"sni", "", "`NAME` that the server's certificate must have (default: the host of the address)")
-	flags.BoolVar(&l.Insecure, l.FlagPrefix+"insecure", false, "take any certificate of the server: whoever is in between can read and change everything")
+	flags.BoolVar(&l.Insecure, l.FlagPrefix+"insecure", false, "do not verify the certificate of the server, so an attacker can read and change everything")
 }
 
 // connection holds the flags of the commands that talk to a server or a cluster.
@@ -44,7 +44,7 @@ const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
 // define adds the flags of a command that works in one database and retries.
 func (c *connection) define(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&c.db, "db", 0, "the database with this `NUMBER`")
-	c.defineServer(cmd, time.Minute, "give up if the server stays away for this time; 0: never")
+	c.defineServer(cmd, time.Minute, "give up if the server is unreachable for this time; 0: never")
 }
 
 func (c *connection) defineServer(cmd *cobra.Command, timeout time.Duration, timeoutUsage string) {

@@ -28,8 +28,8 @@ type Change struct {
 	Add  Set    `json:"add,omitzero"`
 }
 
-// MostBytes bounds the size of a server's libraries, so that they fit into one entry of any log.
-const MostBytes = 16 << 20
+// MaxBytes bounds the size of a server's libraries, so that they fit into one entry of any log.
+const MaxBytes = 16 << 20
 
 // ErrNotFound is the reply to the deletion of a library that does not exist.
 const ErrNotFound resp.Error = "ERR Library not found"

@@ -127,11 +127,11 @@ func (r *reader) head(kind int64) *Total {
 		*text = r.text()
 	}
 	nextRow := r.text()
-	if spec.WindowMS, spec.EveryMS = r.upTo(MostMS), r.upTo(MostMS); !spec.Valid() {
+	if spec.WindowMS, spec.EveryMS = r.upTo(MaxMS), r.upTo(MaxMS); !spec.Valid() {
 		return nil
 	}
-	t, err := New(name, spec, r.upTo(MostMS))
-	t.closedMS, t.firstMS, t.closing, t.nextRow = r.upTo(MostMS), r.upTo(Never), r.upTo(1) == 1, nextRow
+	t, err := New(name, spec, r.upTo(MaxMS))
+	t.closedMS, t.firstMS, t.closing, t.nextRow = r.upTo(MaxMS), r.upTo(Never), r.upTo(1) == 1, nextRow
 	r.check(err == nil && (t.closing || nextRow == ""))
 	return t
 }
@@ -141,7 +141,7 @@ func (r *reader) row(t *Total) {
 	before, _, others := btrees.MapOf(&t.rows).Max()
 	r.check(len(r.rest) > 0 && (!others || before < by))
 	for row, lastMS := t.newRow(by), int64(0); len(r.rest) > 0; {
-		c := cell{endMS: r.upTo(2 * MostMS), count: r.upTo(math.MaxInt64), skipped: r.upTo(math.MaxInt64)}
+		c := cell{endMS: r.upTo(2 * MaxMS), count: r.upTo(math.MaxInt64), skipped: r.upTo(math.MaxInt64)}
 		r.check(c.endMS > lastMS && c.count > 0)
 		for _, f := range c.figures() {
 			if f.n = r.upTo(c.count); f.n > 0 {

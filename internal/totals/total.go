@@ -21,13 +21,13 @@ import (
 
 // Limits of a total.
 const (
-	LeastEveryMS = 10
-	MostPanes    = 100    // maximum number of panes in one window
-	MostValues   = 10_000 // maximum number of values of BY; further ones count under Other
-	// MostValueBytes bounds a value of BY. Longer ones count under Other.
-	MostValueBytes = 1024
-	// MostMS bounds durations and times, so that their sums fit into an int64.
-	MostMS = 1 << 50
+	MinEveryMS = 10
+	MaxPanes   = 100    // maximum number of panes in one window
+	MaxValues  = 10_000 // maximum number of values of BY; further ones count under Other
+	// MaxValueBytes bounds a value of BY. Longer ones count under Other.
+	MaxValueBytes = 1024
+	// MaxMS bounds durations and times, so that their sums fit into an int64.
+	MaxMS = 1 << 50
 )
 
 // Other is the value of BY for the entries that get no row of their own.
@@ -67,7 +67,7 @@ func (s *Spec) Differs() field.Difference {
 
 // Valid reports whether the durations of s fit together.
 func (s *Spec) Valid() bool {
-	return s.EveryMS >= LeastEveryMS && s.WindowMS >= s.EveryMS && s.WindowMS <= MostMS && s.WindowMS%s.EveryMS == 0 && s.WindowMS/s.EveryMS <= MostPanes
+	return s.EveryMS >= MinEveryMS && s.WindowMS >= s.EveryMS && s.WindowMS <= MaxMS && s.WindowMS%s.EveryMS == 0 && s.WindowMS/s.EveryMS <= MaxPanes
 }
 
 // Total has the open windows of one Spec.
@@ -240,7 +240,7 @@ func (t *Total) rowFor(by []byte) *row {
 		return r
 	case found:
 		return t.own(string(by), r)
-	case string(by) != Other && (len(by) > MostValueBytes || rows.Len() >= MostValues):
+	case string(by) != Other && (len(by) > MaxValueBytes || rows.Len() >= MaxValues):
 		return t.rowFor([]byte(Other))
 	}
 	return t.newRow(string(by))

@@ -79,7 +79,7 @@ func readLibraries(codes ...[]byte) (library.Set, error) {
 			return library.Set{}, err
 		}
 		all, size = append(all, l), size+l.SizeBytes()
-		if err := library.CheckSize(size, library.MostBytes); err != nil {
+		if err := library.CheckSize(size, library.MaxBytes); err != nil {
 			return library.Set{}, err
 		}
 	}

@@ -76,7 +76,7 @@ func parseXTotalSet(args [][]byte, op *machine.Op) (int64, error) {
 	case !seen["WINDOW"]:
 		return notBlocking, errTotalWindow
 	case !spec.Valid():
-		return notBlocking, resp.Error(fmt.Sprintf("ERR WINDOW must be a multiple of EVERY, %d times at most", totals.MostPanes))
+		return notBlocking, resp.Error(fmt.Sprintf("ERR WINDOW must be a multiple of EVERY, %d times at most", totals.MaxPanes))
 	case string(op.Destination()) == string(op.Key):
 		return notBlocking, cannotBe("TO", op.Destination(), "that is the stream itself")
 	}
@@ -91,8 +91,8 @@ func totalOption(word string, value []byte, op *machine.Op) (err error) {
 		if word == "EVERY" {
 			ms = &op.N[machine.TotalEveryMS]
 		}
-		if *ms, err = parseDuration(op, word, value); err == nil && *ms < totals.LeastEveryMS {
-			err = cannotBe(word, value, "it takes "+policy.FormatDuration(totals.LeastEveryMS)+" or more")
+		if *ms, err = parseDuration(op, word, value); err == nil && *ms < totals.MinEveryMS {
+			err = cannotBe(word, value, "it takes "+policy.FormatDuration(totals.MinEveryMS)+" or more")
 		}
 		return err
 	case "TO":
@@ -102,8 +102,8 @@ func totalOption(word string, value []byte, op *machine.Op) (err error) {
 		_, err = policy.ParseFilter(value)
 		noteGrammar(op, filter.Differs(string(value)))
 	default:
-		if len(value) == 0 || len(value) > totals.MostValueBytes {
-			return cannotBe(word, value, fmt.Sprintf("it takes the name of a field, of 1 to %d bytes", totals.MostValueBytes))
+		if len(value) == 0 || len(value) > totals.MaxValueBytes {
+			return cannotBe(word, value, fmt.Sprintf("it takes the name of a field, of 1 to %d bytes", totals.MaxValueBytes))
 		}
 		err = policy.CheckPath(word, value)
 		noteGrammar(op, field.Differs(string(value)))

@@ -70,7 +70,7 @@ func (m *Machine) applyFunction(op *Op, w *resp.Writer) Result {
 	}
 	next, err := m.libraries.Apply(c)
 	if err == nil && op.Known > 0 && !op.AddsNoLibrary() && c.Add.Revision == 0 {
-		if err = library.CheckSize(next.SizeBytes(), library.MostBytes); op.Known < library.Level {
+		if err = library.CheckSize(next.SizeBytes(), library.MaxBytes); op.Known < library.Level {
 			err = errLibraryLevel
 		}
 	}

@@ -128,7 +128,7 @@ func TestTotalOfManyValues(t *testing.T) {
 	}
 	d := newRealDialogue(t)
 	d.do(`XTOTAL SET s n WINDOW 1s EVERY 1s BY k TO out`)
-	d.addKeyed(totals.MostValues+5, func(i int) string { return fmt.Sprint("z", i) })
+	d.addKeyed(totals.MaxValues+5, func(i int) string { return fmt.Sprint("z", i) })
 	d.nowMS += 1000
 	d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS, N: [4]int64{100}}})
 	d.restore()

@@ -48,7 +48,7 @@ func ReadLibrary(code []byte) (*library.Library, error) {
 		return nil, err
 	}
 	l.Functions = r.functions
-	return l, library.CheckSize(l.SizeBytes(), library.MostBytes)
+	return l, library.CheckSize(l.SizeBytes(), library.MaxBytes)
 }
 
 // LibraryName returns the name in the first line of a library: #!lua name=jobs. An error is the

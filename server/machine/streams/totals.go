@@ -34,7 +34,7 @@ func specOf(op *machine.Op) totals.Spec {
 }
 
 func fitsTotal(op *machine.Op) bool {
-	if !fitsName(op) || len(op.Args) != len(TotalWords) || op.AtMS < 0 || op.AtMS > totals.MostMS {
+	if !fitsName(op) || len(op.Args) != len(TotalWords) || op.AtMS < 0 || op.AtMS > totals.MaxMS {
 		return false
 	}
 	spec := specOf(op)

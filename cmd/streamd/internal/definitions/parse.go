@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// MostFileBytes bounds a file.
-	MostFileBytes = 64 << 20
+	// MaxFileBytes bounds a file.
+	MaxFileBytes = 64 << 20
 	// maxRepeated bounds the names and values that aliases add to a file.
 	maxRepeated = 2_000_000
 	maxMerges   = 16 // inside each other
