@@ -23,6 +23,7 @@ type watched struct {
 	t         *testing.T
 	servers   []*process
 	sentinels []string
+	control   bool // the servers are Redis's, and only serve as a comparison
 }
 
 func watchStreamd(t *testing.T) *watched {
@@ -43,7 +44,7 @@ func watchRedis(t *testing.T) *watched {
 	const server = "appendonly yes\nrepl-diskless-sync-delay 0\n"
 	first := start(server)
 	master := "127.0.0.1 " + portIn(first.addr)
-	w := &watched{t: t, servers: []*process{first, start(server + "replicaof " + master), start(server + "replicaof " + master)}}
+	w := &watched{t: t, control: true, servers: []*process{first, start(server + "replicaof " + master), start(server + "replicaof " + master)}}
 	for range 3 {
 		w.sentinels = append(w.sentinels, start("sentinel monitor mymaster "+master+" 2\n"+
 			"sentinel down-after-milliseconds mymaster 1000\nsentinel failover-timeout mymaster 3000", "--sentinel").addr)
@@ -119,15 +120,19 @@ func (p *pulse) count() int {
 	return p.answered
 }
 
-// pause waits for some more answers, and returns the longest pause since its last call.
-func (p *pulse) pause(t *testing.T) (longest time.Duration) {
-	t.Helper()
+// pause waits for some more answers, and returns the longest pause since its last call. resumed is
+// false if the answers did not come.
+func (p *pulse) pause() (longest time.Duration, resumed bool) {
 	before := p.count()
-	until(t, "writes resume", func() bool { return p.count() > before+20 })
+	for deadline := time.Now().Add(patience); p.count() <= before+20; <-time.After(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			return patience, false
+		}
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	longest, p.longest = p.longest, 0
-	return longest.Round(time.Millisecond)
+	return longest.Round(time.Millisecond), true
 }
 
 // startWriters starts a client of each library, with default options. Its name is also its key.
@@ -155,8 +160,10 @@ func (w *watched) startWriters() map[string]*pulse {
 		running.Go(func() { _ = cmd.Wait() })
 		writers[name] = p
 	}
-	for _, p := range writers {
-		p.pause(t)
+	for name, p := range writers {
+		if _, writes := p.pause(); !writes {
+			t.Fatalf("%s does not write:\n%s", name, &p.errors)
+		}
 	}
 	return writers
 }
@@ -195,7 +202,14 @@ func (w *watched) medianPauses(writers map[string]*pulse, what string, fault fun
 	for range 7 {
 		fault(func() {
 			for name, p := range writers {
-				pauses[name] = append(pauses[name], p.pause(w.t))
+				pause, resumed := p.pause()
+				if pauses[name] = append(pauses[name], pause); resumed {
+					continue
+				}
+				w.t.Logf("%s, %s: writes do not resume:\n%s", what, name, &p.errors)
+				if delete(writers, name); !w.control {
+					w.t.FailNow()
+				}
 			}
 		})
 	}
