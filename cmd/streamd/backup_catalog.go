@@ -121,7 +121,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*r
 	case s.NewestMS == 0:
 		err = fmt.Errorf("%s has no whole state, or --max-age needs the --history of one", target)
 	case age > f.maxAge:
-		err = fmt.Errorf("the newest complete state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
+		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}
 	return &s, err
 }
