@@ -146,7 +146,7 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait
 // for the last snapshot: on a busy machine they would share that priority.
 func (b *backPressure) startSnapshot(write func()) {
-	if b.memory.TakeBackPressure() {
+	if b.memory.TakeBraked() {
 		go write()
 		return
 	}

@@ -35,7 +35,7 @@ func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if len(ex.sieves.behind) > 0 {
 		active |= delaySieve
 	}
-	if ex.memory.BackPressure() {
+	if ex.memory.Brakes() {
 		active |= delaySnapshot
 	}
 	if cost >= stagedCommand {

@@ -31,7 +31,7 @@ type backPressure struct {
 	besides int64 // live bytes other than keys and values, measured between snapshots
 	most    int64 // peak bytes of keys and values since the snapshot began
 
-	wasOn   atomic.Bool // back pressure was on since the last call of TakeBackPressure
+	wasOn   atomic.Bool // back pressure was on since the last call of TakeBraked
 	on      bool
 	share   int64           // see writeRatio
 	checked int64           // bytes that snapshots had written when the heap was last measured
@@ -67,11 +67,11 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	return b.on && written-b.checked > max(minKept, b.most/heapChecks)
 }
 
-// BackPressure reports whether back pressure is on, so that commands that add data have to ask MayAdd.
-func (w *Watch) BackPressure() bool { return w.backPressure.on }
+// Brakes reports whether back pressure is on, so that commands that add data have to ask MayAdd.
+func (w *Watch) Brakes() bool { return w.backPressure.on }
 
-// TakeBackPressure reports whether back pressure was on since the last call. Any goroutine may call it.
-func (w *Watch) TakeBackPressure() bool { return w.backPressure.wasOn.Swap(false) }
+// TakeBraked reports whether back pressure was on since the last call. Any goroutine may call it.
+func (w *Watch) TakeBraked() bool { return w.backPressure.wasOn.Swap(false) }
 
 // MayAdd reports whether a client may add so many bytes now, and counts them if so. age is the
 // server's uptime.

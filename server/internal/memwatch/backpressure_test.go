@@ -35,8 +35,8 @@ func TestBackPressure(t *testing.T) {
 		{"that falls behind", 2500, 2900, 2000, true, true, false},
 	} {
 		h.written, h.writing = step.written*mb, step.writing
-		if collect := w.watchSnapshots(step.used*mb, step.live*mb); w.BackPressure() != step.on || collect != step.collect {
-			t.Fatalf("%s: back pressure %v, collects %v", step.what, w.BackPressure(), collect)
+		if collect := w.watchSnapshots(step.used*mb, step.live*mb); w.Brakes() != step.on || collect != step.collect {
+			t.Fatalf("%s: back pressure %v, collects %v", step.what, w.Brakes(), collect)
 		}
 	}
 	expect := func(client int64, age time.Duration, want int) {
@@ -58,7 +58,7 @@ func TestBackPressure(t *testing.T) {
 	w.watchSnapshots(2500*mb, 3100*mb)
 	h.written += writeRatio * mb
 	expect(2, time.Second, mb/2)
-	if !w.TakeBackPressure() || w.TakeBackPressure() {
+	if !w.TakeBraked() || w.TakeBraked() {
 		t.Error("the brake is not reported exactly once")
 	}
 }
