@@ -160,12 +160,17 @@ func (w *watched) startWriters() map[string]*pulse {
 		running.Go(func() { _ = cmd.Wait() })
 		writers[name] = p
 	}
+	awaitWriters(t, writers)
+	return writers
+}
+
+func awaitWriters(t *testing.T, writers map[string]*pulse) {
+	t.Helper()
 	for name, p := range writers {
 		if _, writes := p.pause(); !writes {
 			t.Fatalf("%s does not write:\n%s", name, &p.errors)
 		}
 	}
-	return writers
 }
 
 func writeWithGoRedis(ctx context.Context, sentinels []string, p *pulse) {
@@ -246,9 +251,7 @@ func TestSentinelLibrariesSurviveKill(t *testing.T) {
 	w.master()
 	writers := w.startWriters()
 	w.kill(func() {
-		for _, p := range writers {
-			p.pause(t)
-		}
+		awaitWriters(t, writers)
 	})
 	w.checkWriters(writers)
 }
