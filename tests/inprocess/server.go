@@ -44,7 +44,7 @@ func Open(t testing.TB, o server.Options, lines ...string) (*Server, error) {
 	}
 	conf, _, err := settings.Load("", environ, pairs)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	s := &Server{Socket: conf.UnixSocket(), Log: &suite.Log{}, Done: make(chan struct{}), t: t}
 	s.Server, err = server.OpenWith(conf, slog.New(slog.NewTextHandler(s.Log, nil)), o)
