@@ -46,7 +46,7 @@ func benchTarget(t *testing.T) bench.Target {
 }
 
 func TestBenchLoads(t *testing.T) {
-	suite.Long(t, "it runs loads of the bench")
+	suite.VeryLong(t, "it runs every load of the bench")
 	t.Parallel()
 	target, err := bench.Locate(bench.Target{Addr: startStreamd(t, plainBinary).sock}) // a process whose memory settles, as some loads wait for
 	if err != nil {

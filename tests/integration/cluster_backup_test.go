@@ -127,7 +127,7 @@ func TestBackupOfSeveralShards(t *testing.T) {
 
 // TestSalvageOfSeveralShards: of each shard the newest copy is taken, whichever node has it.
 func TestSalvageOfSeveralShards(t *testing.T) {
-	suite.Long(t, "TestClusterBackup does the same with one shard")
+	suite.VeryLong(t, "TestClusterBackup does the same with one shard")
 	t.Parallel()
 	c := startNodes(t, binary, "--cluster-shards", "3")
 	c.spread(3)

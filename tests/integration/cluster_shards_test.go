@@ -292,7 +292,7 @@ func TestTranscriptShards(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	_, port, _ := net.SplitHostPort(freeAddr(t))
-	p := startTCP(t, binary, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port, "--cluster-bootstrap", "yes",
+	p := startTCP(t, plainBinary, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port, "--cluster-bootstrap", "yes",
 		"--cluster-shards", "3")
 	for deadline := time.Now().Add(patience); ; <-time.After(20 * time.Millisecond) {
 		s := p.clusterStatus(t)

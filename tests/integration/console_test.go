@@ -38,7 +38,7 @@ func TestConsole(t *testing.T) {
 
 // TestConsoleInCluster uses the console of a follower while the leader dies.
 func TestConsoleInCluster(t *testing.T) {
-	suite.Long(t, "it starts a browser")
+	suite.VeryLong(t, "TestConsole uses the same pages on one server")
 	t.Parallel()
 	c := startTrio(t, plainBinary)
 	web := c.follower().withConsole()

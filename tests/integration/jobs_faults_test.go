@@ -11,16 +11,16 @@ import (
 func TestJobLibrariesRefused(t *testing.T) { failEachWrite(t, refusedWrite) }
 
 // TestJobLibrariesInDoubt: the same if each kind of write takes effect once without its reply.
-func TestJobLibrariesInDoubt(t *testing.T) { failEachWrite(t, doubtfulWrite) }
+func TestJobLibrariesInDoubt(t *testing.T) {
+	suite.VeryLong(t, "a library takes up to two minutes to find a job whose delivery was lost")
+	failEachWrite(t, doubtfulWrite)
+}
 
 func failEachWrite(t *testing.T, fault writeFault) {
 	suite.Long(t, "the libraries pause after errors")
 	t.Parallel()
 	server := startTCP(t, plainBinary)
 	_, wait := withJobLibraries(t, []*process{server}, func(c *crew) {
-		if c.library.patient && fault.applied {
-			suite.VeryLong(c, "it takes two minutes to find a job whose delivery was lost")
-		}
 		c.jobs, c.proxies = 20, map[string]*faultProxy{} // two of twenty jobs fail at first, and one is delayed
 		for _, role := range []string{"add", "work", "schedule"} {
 			proxy := startFaultProxy(c.T, server, fault)

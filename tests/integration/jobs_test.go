@@ -27,7 +27,6 @@ type jobLibrary struct {
 	cluster bool // the library has a client for clusters, which takes the addresses of all nodes
 	forks   bool // each job has its own process: a crash ends only that, and the worker continues
 	popped  bool // takes jobs by BRPOP or similar: if the leader dies, a job may be lost, as with Redis, or be many minutes late
-	patient bool // jobs of a crashed worker are repeated only after a minute, which cannot be changed
 
 	scheduler bool // a program with the role "schedule" enqueues the jobs that are due
 	popsDue   bool // like popped, but only for delayed jobs and retries
@@ -41,7 +40,7 @@ var jobLibraries = []jobLibrary{
 	{name: "rq", program: pythonJobs("rq"), jobs: 40, forks: true, popped: true, scheduler: true},
 	{name: "sidekiq", program: rubyJobs, jobs: 1000, popped: true},
 	{name: "messenger", program: phpJobs, jobs: 1000, popsDue: true},
-	{name: "asynq", program: goWorker, jobs: 1000, cluster: true, patient: true},
+	{name: "asynq", program: goWorker, jobs: 1000, cluster: true},
 }
 
 func nodeJobs(t *testing.T, name string) []string {

@@ -102,7 +102,7 @@ func TestRDBFile(t *testing.T) {
 func TestLargeRDBFile(t *testing.T) {
 	suite.Long(t, "it has values of several parts")
 	t.Parallel()
-	p := startTCP(t, binary)
+	p := startTCP(t, plainBinary)
 	c := p.client()
 	c.each("XPOLICY SET short MATCH * MAXLEN 10", "XGROUP CREATE s g 0 MKSTREAM", "XCFGSET s MAXLEN 0")
 	c.want(":1", "EVAL", `for i = 1, 600 do
@@ -117,7 +117,7 @@ func TestLargeRDBFile(t *testing.T) {
 
 	file := p.fetchRDB("--rdb")
 	eachRedisWith(t, file, func(redis *process) { wantSameAnswers(t, p, redis, plain...) })
-	imported := startTCP(t, binary)
+	imported := startTCP(t, plainBinary)
 	wantRun(t, 0, "copied 603 keys", "import", file, "--to", imported.addr)
 	for _, to := range []*process{imported, startBeside(t, file)} {
 		wantSameAnswers(t, p, to, append(plain, "XPOLICY EXPLAIN s", "BLESS GET s", "DEBUG DIGEST-VALUE late", "HPEXPIRETIME h FIELDS 2 299 300")...)

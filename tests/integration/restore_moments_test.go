@@ -147,7 +147,7 @@ func TestMomentsOfServer(t *testing.T) {
 }
 
 func TestMomentsOfCluster(t *testing.T) {
-	suite.Long(t, "restores 100 times")
+	suite.VeryLong(t, "TestMomentsOfServer restores as many moments")
 	t.Parallel()
 	target, args := continuous(t)
 	c := startNodes(t, binary, append(args, "--cluster-shards", "3")...)

@@ -48,7 +48,7 @@ func TestTranscriptBundles(t *testing.T) {
 }
 
 func TestTranscriptBundlesInCluster(t *testing.T) {
-	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
+	suite.VeryLong(t, "TestTranscriptBundles and TestTranscriptCluster play the same transcripts")
 	t.Parallel()
 	c := startTrio(t, binary)
 	playOnDisk(t, stage{pick: c.leader, cluster: true}, c.nodes[:]...)
