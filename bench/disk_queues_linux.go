@@ -194,14 +194,15 @@ func (r *queueRun) workAtReserve() {
 	r.note("default reserve, to the free space", "ratio", ratio(r.info("disk", "disk_reserve_bytes"), free), ScaleBar{Most: 0.5})
 	r.do(fmt.Sprintf("CONFIG SET stream-disk-reserve %.0f", 2*free))
 	r.do("XGROUP CREATE q0 g 0")
-	r.part("drain with XACKADD", partCost{}, func() {
-		for ids := r.read(); ids != nil; ids = r.read() {
-			for _, id := range ids {
-				r.p.ask('$', -1, "XACKADD", "q0", "g", "c", id, "results", "*", "of", id)
-			}
-			r.flush()
+	// This is no timed part, because the server refuses the INCRs of a bystander at the reserve.
+	for ids := r.read(); ids != nil; ids = r.read() {
+		for _, id := range ids {
+			r.p.ask('$', -1, "XACKADD", "q0", "g", "c", id, "results", "*", "of", id)
 		}
-	})
+		r.flush()
+	}
+	results, _ := r.do("XLEN results").Int()
+	r.note("results of XACKADD", "entries", float64(results), ScaleBar{Least: float64(r.load.orders)})
 }
 
 func (r *queueRun) startDamaged() {
