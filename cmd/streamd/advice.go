@@ -97,7 +97,7 @@ func advice(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "Start a server there, with `streamd` for one, or give the address of one that runs."
 	case errors.Is(err, exec.ErrNotFound):
-		return "Install it, or name another program; `make bench` installs redis-server from Debian."
+		return "Install it, or name another program."
 	}
 	return ""
 }
