@@ -17,7 +17,7 @@ import (
 // fetchRDB runs redis-cli with --rdb or --functions-rdb, and returns the file, alone in a directory.
 func (p *process) fetchRDB(flag string) string {
 	path := filepath.Join(suite.ShortDir(p.t), "dump.rdb")
-	if out, err := command(p.t, "redis-cli", "-u", "redis://"+p.addr, flag, path).CombinedOutput(); err != nil {
+	if out, err := command(p.t, tool(p.t, "redis-cli"), "-u", "redis://"+p.addr, flag, path).CombinedOutput(); err != nil {
 		p.t.Fatalf("%v: %s\n%s", err, out, p.log)
 	}
 	return path
