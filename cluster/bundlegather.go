@@ -41,8 +41,8 @@ type gatherProgress struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// gathering is one pass over the bundles of a snapshot, on the follower.
-type gathering struct {
+// gatherPass is one pass over the bundles of a snapshot, on the follower.
+type gatherPass struct {
 	gatherRequest
 	leader  string
 	began   time.Time
@@ -84,7 +84,7 @@ func (n *Node) takeGather(ctx context.Context, from string, payload []byte) ([]b
 }
 
 // gatheringFor returns the pass that a leader asks about. A new pass replaces the previous one.
-func (s *bundledShard) gatheringFor(leader string, q gatherRequest) *gathering {
+func (s *bundledShard) gatheringFor(leader string, q gatherRequest) *gatherPass {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.gathering
@@ -93,7 +93,7 @@ func (s *bundledShard) gatheringFor(leader string, q gatherRequest) *gathering {
 		return before
 	}
 	ctx, cancel := context.WithCancel(s.node.ctx)
-	g := &gathering{
+	g := &gatherPass{
 		gatherRequest: q, leader: leader, began: time.Now(),
 		cancel: cancel, silence: time.AfterFunc(gatherSilence, cancel), done: make(chan struct{}),
 	}
@@ -111,7 +111,7 @@ func (s *bundledShard) gatheringFor(leader string, q gatherRequest) *gathering {
 }
 
 // gather makes the bundles of a leader's snapshot durable on this node.
-func (s *bundledShard) gather(ctx context.Context, g *gathering) error {
+func (s *bundledShard) gather(ctx context.Context, g *gatherPass) error {
 	n := s.node
 	var list []byte
 	f := n.newFetcher()
@@ -143,7 +143,7 @@ func (s *bundledShard) gather(ctx context.Context, g *gathering) error {
 }
 
 // fetchAll fetches bundles on several connections, until the first error.
-func (s *bundledShard) fetchAll(ctx context.Context, g *gathering, names []bundles.Name) error {
+func (s *bundledShard) fetchAll(ctx context.Context, g *gatherPass, names []bundles.Name) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var taken atomic.Int64
@@ -166,7 +166,7 @@ func (s *bundledShard) fetchAll(ctx context.Context, g *gathering, names []bundl
 // fetchOne fetches a bundle from the leader, or else from any node. If no live node has the bundle,
 // it counts as damaged here too, and the pass goes on. The majority may need this replica, even to
 // drop the damaged entries.
-func (s *bundledShard) fetchOne(ctx context.Context, g *gathering, f fetcher, name bundles.Name) error {
+func (s *bundledShard) fetchOne(ctx context.Context, g *gatherPass, f fetcher, name bundles.Name) error {
 	if err := s.node.roomToFetch(); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (n *Node) roomToFetch() error {
 // Crowd returns the highest number of shards on any node that has a replica of the given shard. The
 // result is at least 1.
 func (v *View) Crowd(shard *ShardView) int {
-	most := 1
+	maxShards := 1
 	for _, own := range shard.Replicas {
 		count := 0
 		for i := range v.Shards {
@@ -39,9 +39,9 @@ func (v *View) Crowd(shard *ShardView) int {
 				}
 			}
 		}
-		most = max(most, count)
+		maxShards = max(maxShards, count)
 	}
-	return most
+	return maxShards
 }
 
 // LacksRoom reports whether a commit of a shard needs a voter whose disk has reached its reserve.

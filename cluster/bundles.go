@@ -59,7 +59,7 @@ type bundledShard struct {
 	incoming atomic.Pointer[pinnedBundles] // bundles of a snapshot that a leader is about to send, or nil
 
 	mu        sync.Mutex          // guards the fields below
-	gathering *gathering          // the newest pass of a leader, nil before the first
+	gathering *gatherPass         // the newest pass of a leader, nil before the first
 	transfers map[string]*catchUp // on a leader, by follower
 }
 

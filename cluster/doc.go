@@ -17,7 +17,7 @@
 //	      ├─ bundledShard, one for each shard: moves its bundles between nodes (bundles.go)
 //	      └─ View: all that a node knows of its cluster, for those who ask
 //
-// Pure functions decide: metaState.apply, placeShards, metaVoters, situation.next, successor. Only the leader of the meta group changes who is a member
+// Pure functions decide: metaState.apply, planner, metaVoters, situation.next, successor. Only the leader of the meta group changes who is a member
 // and which node should have which shard, and spreads leaderships (balance.go). Only the leader of a group changes the group's members. What a node says
 // of its own state is used for questions of time alone: who seems alive, who has nearly caught up, where a client may look.
 //

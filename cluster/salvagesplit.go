@@ -14,8 +14,8 @@ import (
 // The replicas of a salvage may each end before or after a split. Every split that the meta group
 // has begun counts as done, and states from before it are divided afterwards.
 
-// slotted is a state that can be salvaged from a cluster with splits.
-type slotted interface {
+// slottedState is a state that can be salvaged from a cluster with splits.
+type slottedState interface {
 	journal.Divisible
 	Slots() slots.Set
 }
@@ -77,7 +77,7 @@ func (s *Salvage) build(group uint16, c *SalvagedCopy, child int, into journal.S
 			return err
 		}
 	}
-	state, ok := into.(slotted)
+	state, ok := into.(slottedState)
 	if !ok && len(s.meta.Splits) > 0 {
 		return store.ErrNoSplits
 	} else if !ok {

@@ -11,7 +11,7 @@ import (
 // runs out of steps.
 
 // lazy reports whether the flow has stopped looking ahead.
-func (f *flowing) lazy() bool { return f.lookAtMS == flow.Never }
+func (f *groupFlow) lazy() bool { return f.lookAtMS == flow.Never }
 
 // AtBound reports whether s has entries that the group has not indexed because its index is at a
 // limit. full means that these entries wait even if no indexed entry can be delivered.

@@ -99,7 +99,7 @@ func (d *decoder) bool() bool {
 	return n == 1
 }
 
-func (e *encoder) flow(f *flowing) {
+func (e *encoder) flow(f *groupFlow) {
 	if e.bool(f.active != nil); f.active != nil {
 		e.name(f.active)
 		e.bool(f.lapsed)
@@ -112,7 +112,7 @@ func (e *encoder) flow(f *flowing) {
 }
 
 func (d *decoder) flow(g *Group) {
-	f := new(flowing)
+	f := new(groupFlow)
 	if d.bool() {
 		c := g.Consumer(d.name())
 		if c == nil {

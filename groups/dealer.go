@@ -42,7 +42,7 @@ type Dealer struct {
 	Level Level5
 
 	g       *Group
-	f       *flowing
+	f       *groupFlow
 	s       *stream.Stream
 	to      *Consumer // nil: the consumer gets nothing
 	nowMS   int64
@@ -188,7 +188,7 @@ func (d *Dealer) keyOf(c *stream.Cursor) (key flow.Key, steps int) {
 }
 
 // soleKey returns the key of all entries if the flow has no KEYFIELD.
-func (f *flowing) soleKey() flow.Key {
+func (f *groupFlow) soleKey() flow.Key {
 	if f.Rules().Order {
 		return flow.OnlyKey
 	}
@@ -370,15 +370,15 @@ func (d *Dealer) End() (changed bool) {
 }
 
 // looksAhead reports whether the flow examines unread entries even if the first one has to wait.
-func (f *flowing) looksAhead() bool { return f.Rules().KeyField != "" || f.Rules().Filter != "" }
+func (f *groupFlow) looksAhead() bool { return f.Rules().KeyField != "" || f.Rules().Filter != "" }
 
 // unseen reports whether s has unread entries whose keys the flow does not know.
-func (f *flowing) unseen(s *stream.Stream) bool {
+func (f *groupFlow) unseen(s *stream.Stream) bool {
 	return f.NumUnlinked() > 0 || f.Looked().Less(s.LastEntryID())
 }
 
 // due returns when CatchUp has something to do, math.MaxInt64 if it has nothing.
-func (f *flowing) due() int64 {
+func (f *groupFlow) due() int64 {
 	switch {
 	case f.sweeping || !f.Tracks():
 		return 1 // at once, before any command on the stream

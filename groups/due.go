@@ -169,7 +169,7 @@ func (ix *index) askedFor(x *Set, idleMS int64) {
 		ix.ask(x, math.MaxInt)
 		return
 	}
-	ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, stepwise{}
+	ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, groupWalk{}
 	asked := make([]timeItem, 0, btrees.MapOf(&x.groups).Len())
 	x.scan(func(name string, g *Group) bool {
 		p := ix.places[name]

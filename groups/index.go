@@ -37,8 +37,8 @@ type index struct {
 
 	router *router // nil: no filter has needed it
 
-	placing stepwise // the walk with which Prepare adds groups to places
-	asking  stepwise // the walk with which Prepare adds groups to asked
+	placing groupWalk // the walk with which Prepare adds groups to places
+	asking  groupWalk // the walk with which Prepare adds groups to asked
 
 	// pending maps an id to the number of groups that have it pending; nil: not needed. Two lists
 	// name the groups that it leaves out: `uncounted` has the groups that are not counted yet, and
@@ -108,14 +108,14 @@ func (x *Set) indexed() *index {
 	return ix
 }
 
-// stepwise is a walk over all groups in several steps. Groups may be added and removed in between.
-type stepwise struct {
+// groupWalk is a walk over all groups in several steps. Groups may be added and removed in between.
+type groupWalk struct {
 	running bool
 	next    string // name of the first group of the next step
 }
 
 // step visits at most count groups, and returns how many it visited.
-func (s *stepwise) step(x *Set, count int, visit func(*Group)) (n int) {
+func (s *groupWalk) step(x *Set, count int, visit func(*Group)) (n int) {
 	if !s.running {
 		return 0
 	}
@@ -154,7 +154,7 @@ func (x *Set) Prepare(idleMS int64, count int) (more bool) {
 		return ix.placing.running
 	}
 	if ix.asked == nil || ix.idleMS != idleMS {
-		ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, stepwise{running: true}
+		ix.asked, ix.idleMS, ix.asking = btrees.New(timeLess), idleMS, groupWalk{running: true}
 	}
 	ix.ask(x, count)
 	return ix.asking.running

@@ -24,7 +24,7 @@ type extension struct {
 	retries  int64       // number of retries
 	returned int64       // number of retries that are due at ReturnedMS
 	stuck    int64       // number of stuck retries
-	flow     *flowing    // nil: entries go in the order of their ids
+	flow     *groupFlow  // nil: entries go in the order of their ids
 	failures *failures   // nil: no pending entry has an error
 
 	receipts *btrees.Tree[receiptItem] // nil: no reader has asked for any

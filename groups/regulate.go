@@ -11,8 +11,8 @@ import (
 // entries and decides which entry goes next. Such a group may read entries ahead of LastID. If the
 // options are switched off, the group keeps the State until LastID has caught up.
 
-// flowing is the flow.State of a group, with the fields that the group adds to it.
-type flowing struct {
+// groupFlow is the flow.State of a group, with the fields that the group adds to it.
+type groupFlow struct {
 	*flow.State
 
 	active []byte // name of the consumer that gets all entries with SINGLE; nil: none yet
@@ -29,7 +29,7 @@ type flowing struct {
 }
 
 // flowing returns the flow of the group, nil if it has none.
-func (g *Group) flowing() *flowing {
+func (g *Group) flowing() *groupFlow {
 	if g.ext == nil {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (x *Set) TakeFreed() bool {
 }
 
 // flowChanged must be called after each change of the flow f.
-func (g *Group) flowChanged(f *flowing) {
+func (g *Group) flowChanged(f *groupFlow) {
 	size := f.SizeBytes() + int64(len(f.active))
 	g.charge(size - f.sizeBytes)
 	f.sizeBytes = size
@@ -98,7 +98,7 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 	}
 	g.mustOwn()
 	if f == nil {
-		f = &flowing{State: flow.New(g.last)}
+		f = &groupFlow{State: flow.New(g.last)}
 		g.extend().flow = f
 		g.home.flows++
 	}
@@ -117,7 +117,7 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 }
 
 // restarted is called when f may have forgotten the keys of the pending entries.
-func (g *Group) restarted(f *flowing) {
+func (g *Group) restarted(f *groupFlow) {
 	if f.settled = (span{}); f.lazy() {
 		f.lookAtMS = 0
 	}
@@ -196,7 +196,7 @@ func (g *Group) settle(s *stream.Stream) (changed bool) {
 }
 
 // entryBefore returns the last entry of s between two ids, or else the lower id.
-func (f *flowing) entryBefore(s *stream.Stream, between span) stream.ID {
+func (f *groupFlow) entryBefore(s *stream.Stream, between span) stream.ID {
 	if between != f.settled {
 		below, _ := between.to.Prev()
 		if c := s.ScanReverse(between.from, below); c.Next() {

@@ -51,7 +51,7 @@ func (g *Group) FirstDue(nowMS int64) int64 {
 }
 
 // takeOver makes c the active consumer. The entries of its predecessor become the first retries.
-func (g *Group) takeOver(f *flowing, c *Consumer, nowMS int64) {
+func (g *Group) takeOver(f *groupFlow, c *Consumer, nowMS int64) {
 	if before := g.Consumer(f.active); f.active != nil && before != c {
 		dueMS := g.FirstDue(nowMS)
 		for at := g.PendingsOf(before, stream.MinID); at.Next(); {
@@ -66,7 +66,7 @@ func (g *Group) takeOver(f *flowing, c *Consumer, nowMS int64) {
 }
 
 // leaveFlow takes a consumer that is about to be deleted out of the flow, with its entries.
-func (g *Group) leaveFlow(f *flowing, c *Consumer) {
+func (g *Group) leaveFlow(f *groupFlow, c *Consumer) {
 	for at := g.PendingsOf(c, stream.MinID); at.Next(); {
 		f.Forget(at.Pending().ID)
 	}

@@ -34,7 +34,7 @@ var extensionState = map[string]func(*extension){
 	"start":    func(x *extension) { x.start.Seq++ },
 	"restarts": func(x *extension) { x.restarts = append(x.restarts, restart{7000, 7}) },
 	"passed":   func(x *extension) { x.passed = append(x.passed, stream.MaxID) },
-	"flow":     func(x *extension) { x.flow = &flowing{State: flow.New(stream.MaxID)} },
+	"flow":     func(x *extension) { x.flow = &groupFlow{State: flow.New(stream.MaxID)} },
 
 	"failures": nil, // see TestErrors
 	"receipts": nil, // see TestReceiptsInAnImage

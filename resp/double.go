@@ -22,18 +22,18 @@ func AppendDouble(b []byte, f float64) []byte {
 	case f >= -1<<62 && f <= 1<<62 && f == math.Trunc(f):
 		return strconv.AppendInt(b, int64(f), 10)
 	}
-	most := 18
+	maxDigits := 18
 	if f < 0 {
-		b, f, most = append(b, '-'), -f, 17
+		b, f, maxDigits = append(b, '-'), -f, 17
 	}
 	var room [32]byte
 	digits, zeros := digitsOf(room[:0], f)
-	return appendDigits(b, digits, zeros, most)
+	return appendDigits(b, digits, zeros, maxDigits)
 }
 
 // appendDigits appends the number digits * 10^zeros. If zeros is negative, -zeros digits come after
-// the decimal point. most is the largest number of digits in the form with an exponent.
-func appendDigits(b, digits []byte, zeros, most int) []byte {
+// the decimal point. maxDigits is the largest number of digits in the form with an exponent.
+func appendDigits(b, digits []byte, zeros, maxDigits int) []byte {
 	exponent := zeros + len(digits) - 1
 	size := max(exponent, -exponent)
 	switch {
@@ -54,7 +54,7 @@ func appendDigits(b, digits []byte, zeros, most int) []byte {
 		}
 		return append(b, digits...)
 	}
-	digits = digits[:min(len(digits), most)]
+	digits = digits[:min(len(digits), maxDigits)]
 	b = append(b, digits[0])
 	if len(digits) > 1 {
 		b = append(append(b, '.'), digits[1:]...)

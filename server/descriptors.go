@@ -80,8 +80,8 @@ func (s *Server) fitClients() error {
 // have.
 func (s *Server) checkDescriptors() error {
 	limit, own, err := s.descriptors()
-	if most := limit - own - forwards(s.settings); err == nil && s.settings.MaxClients() > most {
-		return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", max(most, 1)))
+	if maxClients := limit - own - forwards(s.settings); err == nil && s.settings.MaxClients() > maxClients {
+		return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", max(maxClients, 1)))
 	}
 	return nil
 }

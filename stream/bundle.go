@@ -100,11 +100,11 @@ func (s *Stream) SetSource(src Source) {
 }
 
 // nextBundle returns the blocks that MakeBundle moves, and their size.
-func (s *Stream) nextBundle(most int64, tail bool) (blocks []*block, size int64) {
+func (s *Stream) nextBundle(maxBytes int64, tail bool) (blocks []*block, size int64) {
 	entries, room := uint32(0), true
 	take := func(b *block) bool {
 		more := size + int64(len(b.buf))
-		room = size == 0 || more <= min(most, maxBundleBytes) && entries+b.live <= MostBundleEntries
+		room = size == 0 || more <= min(maxBytes, maxBundleBytes) && entries+b.live <= MostBundleEntries
 		if room {
 			blocks, size, entries = append(blocks, b), more, entries+b.live
 		}
@@ -120,16 +120,16 @@ func (s *Stream) nextBundle(most int64, tail bool) (blocks []*block, size int64)
 }
 
 // NextBundleBytes returns the size of the blocks that MakeBundle would move.
-func (s *Stream) NextBundleBytes(most int64, tail bool) int64 {
-	_, size := s.nextBundle(most, tail)
+func (s *Stream) NextBundleBytes(maxBytes int64, tail bool) int64 {
+	_, size := s.nextBundle(maxBytes, tail)
 	return size
 }
 
 // MakeBundle moves the oldest blocks in memory into a bundle, which it gives to src. It takes
-// blocks of up to `most` bytes together, or one larger block. It includes the block that is being
+// blocks of up to maxBytes bytes together, or one larger block. It includes the block that is being
 // written only if tail is true. MakeBundle reports whether there was a block. It reads no bundle.
-func (s *Stream) MakeBundle(src Source, most int64, tail bool) bool {
-	blocks, _ := s.nextBundle(most, tail)
+func (s *Stream) MakeBundle(src Source, maxBytes int64, tail bool) bool {
+	blocks, _ := s.nextBundle(maxBytes, tail)
 	if len(blocks) == 0 {
 		return false
 	}

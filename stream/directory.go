@@ -126,9 +126,9 @@ func ParseDirectory(name BundleName, encoded []byte) (*Directory, error) {
 		return nil, fmt.Errorf("%w: a bundle of version %d, this streamd reads %d",
 			ErrNewer, version, directoryVersion)
 	}
-	most := uint64(len(encoded) / 8) // a node takes at least 8 bytes, a block more
-	d.blocks = make([]listedBlock, r.count(most))
-	d.nodes = make([]listedNode, r.count(most))
+	maxCount := uint64(len(encoded) / 8) // a node takes at least 8 bytes, a block more
+	d.blocks = make([]listedBlock, r.count(maxCount))
+	d.nodes = make([]listedNode, r.count(maxCount))
 	before := r.uint32()
 	entries := r.listedBlocks(d.blocks)
 	if end := r.listedNodes(d.nodes, before); !r.done() || entries == 0 || end > entries {

@@ -103,7 +103,7 @@ func (s *Stream) EachSchedule(visit func(*Schedule)) {
 // caller has delayed the next run, and has taken or cancelled a former one.
 func (s *Stream) PutSchedule(x *Schedule) {
 	if s.extend().schedules == nil {
-		s.ext.schedules = &schedules{byNext: table{width: 8, most: idsInPage}}
+		s.ext.schedules = &schedules{byNext: table{width: 8, pageItems: idsInPage}}
 	}
 	in := s.ext.schedules
 	if x.number == 0 {

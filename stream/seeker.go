@@ -7,13 +7,13 @@ const SeekerIDs = 16
 // cache misses in a row. A Seeker takes each step for all ids in turn, so that their misses
 // overlap. Any change of the stream invalidates its results.
 type Seeker struct {
-	found   [SeekerIDs]sought
+	found   [SeekerIDs]idSearch
 	next, n int
 	loaded  byte // keeps the compiler from dropping the reads that fill the cache
 }
 
-// sought is the search for one id.
-type sought struct {
+// idSearch is the search for one id.
+type idSearch struct {
 	id, before ID
 	b          *block // nil: Cursor.Start has to search
 	low, high  int    // the entry is in one of these runs
@@ -66,7 +66,7 @@ func (b *block) guess(id ID) int {
 
 // narrow takes one step of each search for a run, and reports whether any needs another. After a
 // guess, a search tries the neighbour. From then on it is a binary search.
-func (k *Seeker) narrow(all []sought, guessed bool) (more bool) {
+func (k *Seeker) narrow(all []idSearch, guessed bool) (more bool) {
 	loaded := k.loaded
 	for i := range all {
 		if x := &all[i]; x.low < x.high {
@@ -94,7 +94,7 @@ func (k *Seeker) narrow(all []sought, guessed bool) (more bool) {
 
 // loadRuns reads the names of the fields, and the offsets in each run at which entries of equal
 // size would begin.
-func (k *Seeker) loadRuns(all []sought) {
+func (k *Seeker) loadRuns(all []idSearch) {
 	loaded := k.loaded
 	for i := range all {
 		x := &all[i]
@@ -115,7 +115,7 @@ func (k *Seeker) loadRuns(all []sought) {
 }
 
 // walk goes from the start of the run to the entry.
-func (x *sought) walk() {
+func (x *idSearch) walk() {
 	if x.off, x.before = x.b.seekFrom(x.off, x.id); x.off < int(x.b.start) {
 		x.b = nil
 	}

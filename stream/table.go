@@ -13,8 +13,8 @@ import (
 //
 // No result depends on how the items are spread over the pages.
 type table struct {
-	width int // bytes of a value
-	most  int // items of a full page
+	width     int // bytes of a value
+	pageItems int // items of a full page
 
 	sealed   *btrees.Tree[tableItem] // nil until there is a page before the tail
 	tail     *tablePage              // has the highest ids; may be empty, and is nil at first
@@ -218,7 +218,7 @@ func (t *table) put(id ID) (value []byte, p *tablePage) {
 	if p = t.own(p); found {
 		return t.value(p, i), p
 	}
-	if len(p.ids) == cap(p.ids) || len(p.ids) >= t.most {
+	if len(p.ids) == cap(p.ids) || len(p.ids) >= t.pageItems {
 		t.makeRoom(p, i)
 		return t.put(id)
 	}
@@ -238,13 +238,13 @@ func (t *table) beginTail(room int) {
 func (t *table) makeRoom(p *tablePage, i int) {
 	n, appends := p.len(), p == t.tail && i == len(p.ids)
 	switch {
-	case len(p.ids) < t.most && appends:
-		t.resize(p, min(max(2*n, cap(p.ids), 2), t.most))
-	case len(p.ids) < t.most || 2*n <= t.most:
-		t.resize(p, min(n+n/8+4, t.most))
+	case len(p.ids) < t.pageItems && appends:
+		t.resize(p, min(max(2*n, cap(p.ids), 2), t.pageItems))
+	case len(p.ids) < t.pageItems || 2*n <= t.pageItems:
+		t.resize(p, min(n+n/8+4, t.pageItems))
 	case appends:
 		t.seal(p)
-		t.beginTail(t.most)
+		t.beginTail(t.pageItems)
 	default:
 		half := p.start + n/2
 		lower := &tablePage{ids: p.ids[p.start:half], values: p.values[p.start*t.width : half*t.width], minMS: p.minMS, epoch: t.epoch}

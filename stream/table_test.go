@@ -77,7 +77,7 @@ func (m tableModel) compare(t *testing.T) {
 func TestTable(t *testing.T) {
 	for seed := range uint64(4) {
 		r, m := rand.New(rand.NewPCG(seed, 1)), tableModel{New(), map[ID]int64{}}
-		m.table().most = 32
+		m.table().pageItems = 32
 		image := tableModel{m.s.Freeze(), nil}
 		for step := range 4000 {
 			if m.step(t, r, step); step%200 == 0 {

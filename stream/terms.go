@@ -38,12 +38,12 @@ const (
 
 func newTerms() *terms {
 	return &terms{
-		deadlines:        table{width: timeBytes, most: idsInPage, soonest: btrees.New(pageTimeLess), sealedMS: Forever},
-		delayedDeadlines: table{width: timeBytes, most: idsInPage},
-		expired:          table{most: idsInPage},
-		names:            table{width: holderBytes, most: namesInPage},
-		named:            table{width: halfHashBytes, most: idsInPage},
-		delayedNames:     table{width: halfHashBytes, most: idsInPage},
+		deadlines:        table{width: timeBytes, pageItems: idsInPage, soonest: btrees.New(pageTimeLess), sealedMS: Forever},
+		delayedDeadlines: table{width: timeBytes, pageItems: idsInPage},
+		expired:          table{pageItems: idsInPage},
+		names:            table{width: holderBytes, pageItems: namesInPage},
+		named:            table{width: halfHashBytes, pageItems: idsInPage},
+		delayedNames:     table{width: halfHashBytes, pageItems: idsInPage},
 	}
 }
 

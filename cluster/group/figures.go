@@ -75,13 +75,13 @@ func (g *Group) Figures() Figures {
 	return f
 }
 
-// lateness tracks how long each follower has been missing entries that the leader has.
-type lateness struct {
+// followerLags tracks how long each follower has been missing entries that the leader has.
+type followerLags struct {
 	mu   sync.Mutex // guards late; no other lock is taken while it is held
-	late map[raft.ServerID]late
+	late map[raft.ServerID]followerLag
 }
 
-type late struct {
+type followerLag struct {
 	next     uint64    // index of the first entry that the follower lacked
 	appended time.Time // when the leader appended the entry `next`
 	seen     time.Time // when Measure first found that the follower lacked `next`
@@ -89,7 +89,7 @@ type late struct {
 
 // The method of returns how late follower id is. synced is the index up to which the follower has
 // synced the log.
-func (l *lateness) of(id raft.ServerID, synced uint64) time.Duration {
+func (l *followerLags) of(id raft.ServerID, synced uint64) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at, ok := l.late[id]
@@ -108,7 +108,7 @@ func (l *lateness) of(id raft.ServerID, synced uint64) time.Duration {
 func (g *Group) Measure() {
 	l := &g.lateness
 	term, last, now := g.term.Load(), g.raft.LastIndex(), time.Now()
-	found := map[raft.ServerID]late{}
+	found := map[raft.ServerID]followerLag{}
 	for _, s := range g.configuration() {
 		synced, _ := g.options.Peers.Copied(s.ID, term)
 		if term == 0 || s.ID == g.options.Node || synced >= last {

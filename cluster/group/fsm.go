@@ -29,7 +29,7 @@ type applied struct {
 
 // pendingSnapshot is a snapshot whose position in the log is not known yet.
 type pendingSnapshot struct {
-	committed *awaited
+	committed *fateWaiter
 	last      uint64 // the frame that ends it, if that is not committed; else 0
 	at        chan store.Position
 }

@@ -148,7 +148,7 @@ type Group struct {
 	frameIndex    frameIndex
 	fsmProgress   progress
 	copiesWanted  atomic.Bool // somebody wants to hear of more copies
-	lateness      lateness
+	lateness      followerLags
 	succession    leaderHistory
 	snapshotIndex atomic.Uint64 // of the newest snapshot, for those who ask
 	configured    atomic.Uint64 // newest entry seen that says who the members are: Raft does not tell (v1.8.0)

@@ -14,13 +14,13 @@ func newLogger(logger *slog.Logger) hclog.Logger {
 	if !logger.Enabled(context.Background(), slog.LevelDebug) {
 		return hclog.NewNullLogger()
 	}
-	return hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: lines{logger}, DisableTime: true})
+	return hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: hclogWriter{logger}, DisableTime: true})
 }
 
-// lines takes the lines that hclog writes, "[WARN]  text: key=value", and logs their text.
-type lines struct{ logger *slog.Logger }
+// hclogWriter takes the lines that hclog writes, "[WARN]  text: key=value", and logs their text.
+type hclogWriter struct{ logger *slog.Logger }
 
-func (w lines) Write(line []byte) (int, error) {
+func (w hclogWriter) Write(line []byte) (int, error) {
 	_, text, _ := bytes.Cut(line, []byte("]"))
 	w.logger.Debug("raft: " + string(bytes.TrimSpace(text)))
 	return len(line), nil

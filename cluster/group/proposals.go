@@ -36,7 +36,7 @@ type proposals struct {
 	dirty   bool   // the state contains frames that are not in the log and never will be
 	work    chan struct{}
 	asked   chan struct{}
-	awaited []*awaited
+	awaited []*fateWaiter
 }
 
 // item is a frame or a confirmation whose fate is not known yet.
@@ -62,8 +62,8 @@ type pendingEntry struct {
 	ends bool   // no further frame may join the entry
 }
 
-// awaited receives the fate of all frames up to a sequence number, once it is known.
-type awaited struct {
+// fateWaiter receives the fate of all frames up to a sequence number, once it is known.
+type fateWaiter struct {
 	seq  uint64
 	done chan bool // receives one value: whether all these frames were done
 }
@@ -331,7 +331,7 @@ func (p *proposals) advance() bool {
 // notifyWaiters notifies each waiter in p.awaited whose frames all have a known fate. Once a frame
 // is lost, it notifies all waiters that their frames were not done.
 func (p *proposals) notifyWaiters(dirty bool) {
-	p.awaited = slices.DeleteFunc(p.awaited, func(m *awaited) bool {
+	p.awaited = slices.DeleteFunc(p.awaited, func(m *fateWaiter) bool {
 		if !dirty && p.pending(m.seq) {
 			return false
 		}
@@ -356,10 +356,10 @@ func (p *proposals) pending(seq uint64) bool {
 // await returns an awaited for everything up to the last frame appended. It closes the entry of
 // that frame to further frames, so that a snapshot can end with this entry. open is the sequence
 // number of the last frame if its fate is not known, else 0.
-func (p *proposals) await() (m *awaited, open uint64) {
+func (p *proposals) await() (m *fateWaiter, open uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	m = &awaited{seq: p.written, done: make(chan bool, 1)}
+	m = &fateWaiter{seq: p.written, done: make(chan bool, 1)}
 	if n := len(p.queue); n > 0 {
 		p.queue[n-1].ends = true
 	}

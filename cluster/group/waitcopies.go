@@ -14,13 +14,13 @@ const maxRemembered = 4096
 
 // frameIndex maps each frame of this node to the log entry that contains it.
 type frameIndex struct {
-	mu   sync.Mutex // guards list; no other lock is taken while it is held
-	list []proposed // ascending by seq and by index
+	mu   sync.Mutex        // guards list; no other lock is taken while it is held
+	list []appliedProposal // ascending by seq and by index
 }
 
-// proposed is a log entry that this node proposed and that was applied. seq is the sequence number
-// of its last frame.
-type proposed struct{ seq, index uint64 }
+// appliedProposal is a log entry that this node proposed and that was applied. seq is the sequence
+// number of its last frame.
+type appliedProposal struct{ seq, index uint64 }
 
 // note remembers the newest entry that was applied.
 func (w *frameIndex) note(seq, index uint64) {
@@ -29,7 +29,7 @@ func (w *frameIndex) note(seq, index uint64) {
 	if len(w.list) >= 2*maxRemembered {
 		w.list = append(w.list[:0], w.list[len(w.list)-maxRemembered:]...)
 	}
-	w.list = append(w.list, proposed{seq, index})
+	w.list = append(w.list, appliedProposal{seq, index})
 }
 
 // The method of returns the index of the entry that contains frame seq, or 0 if that entry is not
@@ -38,7 +38,7 @@ func (w *frameIndex) note(seq, index uint64) {
 func (w *frameIndex) of(seq uint64) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	i, _ := slices.BinarySearchFunc(w.list, seq, func(p proposed, seq uint64) int {
+	i, _ := slices.BinarySearchFunc(w.list, seq, func(p appliedProposal, seq uint64) int {
 		switch {
 		case p.seq < seq:
 			return -1

@@ -132,13 +132,13 @@ func (h *Host) Write(word string) error {
 
 // Read returns the last words. It waits until they are committed, because a client must not see
 // them earlier.
-func (h *Host) Read(most int) ([]string, error) {
+func (h *Host) Read(limit int) ([]string, error) {
 	h.mu.Lock()
 	if !h.leads {
 		h.mu.Unlock()
 		return nil, ErrNotLeader
 	}
-	words := slices.Clone(h.words[max(0, len(h.words)-most):])
+	words := slices.Clone(h.words[max(0, len(h.words)-limit):])
 	index := h.Group.Confirm()
 	h.mu.Unlock()
 	return words, h.fate(index)

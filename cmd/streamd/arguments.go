@@ -13,8 +13,8 @@ import (
 	"github.com/streamd/streamd/server/settings"
 )
 
-// given holds the directives of a command line in order. The order matters for includes.
-type given struct {
+// directiveList holds the directives of a command line in order. The order matters for includes.
+type directiveList struct {
 	// directives before the word redis-server; a configuration file overrides them
 	defaults []settings.Pair
 	pairs    []settings.Pair
@@ -23,7 +23,7 @@ type given struct {
 // directive is the flag value for one configuration directive.
 type directive struct {
 	name, text string
-	all        *given
+	all        *directiveList
 }
 
 func (d *directive) String() string { return d.text }
@@ -62,7 +62,7 @@ const (
 
 // addDirectives defines a flag for every setting.
 func addDirectives(cmd *cobra.Command) {
-	flags, all := cmd.Flags(), &given{}
+	flags, all := cmd.Flags(), &directiveList{}
 	for _, r := range settings.New().Rows() {
 		flags.Var(&directive{r.Name, r.Default, all}, r.Name, strings.ReplaceAll(r.Doc, "`", ""))
 		if r.Accepted() {
@@ -77,10 +77,12 @@ func addDirectives(cmd *cobra.Command) {
 }
 
 // givenOn returns the directives of a parsed command line.
-func givenOn(cmd *cobra.Command) *given { return cmd.Flags().Lookup(programFlag).Value.(*program).all }
+func givenOn(cmd *cobra.Command) *directiveList {
+	return cmd.Flags().Lookup(programFlag).Value.(*program).all
+}
 
-// line is a command line that is being converted to the form that cobra needs.
-type line struct {
+// commandLine is a command line that is being converted to the form that cobra needs.
+type commandLine struct {
 	root  *cobra.Command
 	rest  []string
 	out   []string
@@ -92,7 +94,7 @@ type line struct {
 // which begins with the program name, may follow other flags. This happens in a container whose
 // entrypoint has its own flags.
 func arguments(root *cobra.Command, args []string) ([]string, error) {
-	l := &line{root: root, rest: args}
+	l := &commandLine{root: root, rest: args}
 	for len(l.rest) > 0 {
 		word := l.rest[0]
 		switch {
@@ -121,7 +123,7 @@ func isProgram(word string) bool {
 }
 
 // flag consumes the first flag in l.rest, together with its values.
-func (l *line) flag() error {
+func (l *commandLine) flag() error {
 	word := l.rest[0]
 	l.rest = l.rest[1:]
 	if blank, equal := strings.IndexAny(word, " \t"), strings.IndexByte(word, '='); blank >= 0 && (equal < 0 || blank < equal) {
@@ -156,7 +158,7 @@ func (l *line) flag() error {
 }
 
 // words consumes the values of a flag: either one word, or all words up to the next flag.
-func (l *line) words(name string, row *settings.Row) error {
+func (l *commandLine) words(name string, row *settings.Row) error {
 	next := ""
 	if len(l.rest) > 0 {
 		next = l.rest[0]
@@ -190,7 +192,7 @@ func (l *line) words(name string, row *settings.Row) error {
 
 // isFile reports whether the word l.rest[at] is the configuration file rather than a value of the
 // preceding flag. It is if no file was named yet and the word looks like a file name.
-func (l *line) isFile(at int) bool {
+func (l *commandLine) isFile(at int) bool {
 	word := l.rest[at]
 	last := at+1 == len(l.rest) || strings.HasPrefix(l.rest[at+1], "--")
 	if strings.ContainsAny(word[:min(len(word), 1)], "~&><#!%(") { // a rule of --user
@@ -199,7 +201,7 @@ func (l *line) isFile(at int) bool {
 	return l.files == 0 && last && (word == "-" || strings.HasSuffix(word, ".conf") || strings.Contains(word, "/"))
 }
 
-func (l *line) add(name, value string) {
+func (l *commandLine) add(name, value string) {
 	if l.root.Flags().Lookup(name) == nil {
 		name, value = otherFlag, name+" "+value
 	}
@@ -207,7 +209,7 @@ func (l *line) add(name, value string) {
 }
 
 // lookup finds a flag or a directive by any of its names. row is nil if it is not a setting.
-func (l *line) lookup(name string) (known string, row *settings.Row, ok bool) {
+func (l *commandLine) lookup(name string) (known string, row *settings.Row, ok bool) {
 	if row := settings.Find(name); row != nil {
 		return row.Name, row, true
 	}
@@ -219,7 +221,7 @@ func (l *line) lookup(name string) (known string, row *settings.Row, ok bool) {
 	return name, nil, l.root.Flags().Lookup(name) != nil || settings.IsDirective(name)
 }
 
-func (l *line) unknown(name string) error {
+func (l *commandLine) unknown(name string) error {
 	names := []string{"help", helpAllFlag, "version"}
 	for _, r := range settings.New().Rows() {
 		names = append(names, r.Name)

@@ -57,11 +57,11 @@ exits with 1 after any damage. It needs the memory of a server with this data, a
 	return cmd
 }
 
-// examiner counts the problems in a backup target.
-type examiner func(context.Context, *restore.Catalog) (problems int, err error)
+// targetChecker counts the problems in a backup target.
+type targetChecker func(context.Context, *restore.Catalog) (problems int, err error)
 
 // catalogCommand returns a command that examines a target, and then lists it.
-func (f *catalogRun) catalogCommand(examine examiner) *cobra.Command {
+func (f *catalogRun) catalogCommand(examine targetChecker) *cobra.Command {
 	cmd := &cobra.Command{Args: usage(cobra.ExactArgs(1)), RunE: func(cmd *cobra.Command, args []string) error {
 		return f.reading(cmd, func(ctx context.Context) error {
 			if f.json {
@@ -99,7 +99,7 @@ func (f *catalogRun) setMaxAge(text string) error {
 }
 
 // run returns no summary if the target cannot be read.
-func (f *catalogRun) run(ctx context.Context, path string, examine examiner) (*restore.Summary, error) {
+func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker) (*restore.Summary, error) {
 	if !storage.IsTarget(path) {
 		return nil, fmt.Errorf("%s is no target of backups. `streamd inspect` verifies a file, `streamd check` a data directory", path)
 	}

@@ -25,10 +25,10 @@ const (
 // system might kill the process before then. limit returns the size of that memory, or 0 if it is
 // unknown. end stops the periodic check of the limit.
 func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
-	var most atomic.Int64
+	var maxCount atomic.Int64
 	look := func() {
 		now := readMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem)
-		if before := most.Swap(now); now == before {
+		if before := maxCount.Swap(now); now == before {
 			return
 		}
 		logger.Info("memory limit", "bytes", now)
@@ -51,7 +51,7 @@ func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 			}
 		}
 	}()
-	return most.Load, func() {
+	return maxCount.Load, func() {
 		close(stop)
 		<-stopped
 	}

@@ -180,9 +180,9 @@ func (d *decoder) check(ok bool, what string) bool {
 	return d.err == nil
 }
 
-func (d *decoder) upTo(most uint64) uint64 {
+func (d *decoder) upTo(limit uint64) uint64 {
 	n, size := binary.Uvarint(d.src)
-	if !d.check(size > 0 && (size == 1 || d.src[size-1] != 0) && n <= most, "number") {
+	if !d.check(size > 0 && (size == 1 || d.src[size-1] != 0) && n <= limit, "number") {
 		return 0
 	}
 	d.src = d.src[size:]

@@ -42,8 +42,8 @@ func (s *State) MostHeld(key Key) int64 {
 
 // withinLimits reports whether the limits of a key allow another delivery.
 func (s *State) withinLimits(key Key, held uint32) bool {
-	most, rate := s.MostHeld(key), s.rules.KeyRate.N
-	return (most == 0 || int64(held) < most) && (rate == 0 || s.keyRates.total(key) < rate)
+	limit, rate := s.MostHeld(key), s.rules.KeyRate.N
+	return (limit == 0 || int64(held) < limit) && (rate == 0 || s.keyRates.total(key) < rate)
 }
 
 // priorityOf decides whether a key is ready, and its order. All options about keys take effect

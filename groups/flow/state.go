@@ -22,15 +22,15 @@ type State struct {
 	looked  stream.ID
 	highest stream.ID // highest entry that was read
 
-	keyed
+	keyState
 	rate     window // rate limit of the whole group; its only key is NoKey
 	keyRates window
 
 	freed bool // see TakeFreed
 }
 
-// keyed is the part of a State that Restart drops.
-type keyed struct {
+// keyState is the part of a State that Restart drops.
+type keyState struct {
 	keys     keyTable
 	linkFrom uint64 // unread entries from this position on are not linked to their keys
 	unlinked int64  // number of such entries
@@ -114,7 +114,7 @@ func priorityRules(f policy.Flow) policy.Flow {
 // steps, with Track and Link.
 func (s *State) Restart() {
 	s.unread.forgetLinks()
-	s.keyed = keyed{
+	s.keyState = keyState{
 		keys: keyTable{epoch: s.keys.epoch}, unlinked: s.unread.n, tracking: s.rules.On(),
 		pending: btrees.New(trackedLess), returned: btrees.New(returnedLess), asleep: btrees.New(retryLess),
 		unknown: btrees.New(stream.ID.Less), retries: btrees.New(retryLess),

@@ -19,8 +19,8 @@ func (s *State) Upcoming(n int) (ids []stream.ID, keys int) {
 			ids = append(ids, first.id)
 		}
 		k, depth := s.keys.get(number), int64((n-1)/ready.Len()+1)
-		if most := s.MostHeld(k.key); most > 0 {
-			depth = min(depth, most)
+		if limit := s.MostHeld(k.key); limit > 0 {
+			depth = min(depth, limit)
 		}
 		ids = s.appendChain(ids, k, depth)
 		return len(ids) < n

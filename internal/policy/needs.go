@@ -9,12 +9,12 @@ import (
 type Need struct {
 	// oneOf lists options of which at least one must be set. An item without a text stands for any
 	// value but the default.
-	oneOf []needed
+	oneOf []requirement
 	Alone string // effect of the option if none of them is set
 }
 
-// needed is an option with the value that another option needs.
-type needed struct {
+// requirement is an option with the value that another option needs.
+type requirement struct {
 	Option Option
 	Text   string
 }
@@ -35,7 +35,7 @@ func Lacking(settings []Setting) (list []Lack) {
 	for _, s := range settings {
 		needs := s.Option.Row().Needs
 		for i := range needs {
-			if s.hasEffect() && !slices.ContainsFunc(needs[i].oneOf, func(v needed) bool { return hasValue(settings, v) }) {
+			if s.hasEffect() && !slices.ContainsFunc(needs[i].oneOf, func(v requirement) bool { return hasValue(settings, v) }) {
 				list = append(list, Lack{s.Option, &needs[i]})
 			}
 		}
@@ -66,7 +66,7 @@ func (s Setting) hasEffect() bool {
 
 // hasValue reports whether an option has the value that v names. If v.Text is empty, any value but
 // the default counts.
-func hasValue(settings []Setting, v needed) bool {
+func hasValue(settings []Setting, v requirement) bool {
 	return slices.ContainsFunc(settings, func(s Setting) bool {
 		return s.Option == v.Option && (v.Text != "" && s.Text == v.Text || v.Text == "" && s.Text != v.Option.Row().Default)
 	})
@@ -83,7 +83,7 @@ func (n *Need) String() string {
 
 // Touches reports whether setting o may have caused or removed the lack.
 func (l Lack) Touches(o Option) bool {
-	return o == l.Option || slices.ContainsFunc(l.Need.oneOf, func(v needed) bool { return v.Option == o })
+	return o == l.Option || slices.ContainsFunc(l.Need.oneOf, func(v requirement) bool { return v.Option == o })
 }
 
 // orList joins words with commas and "or".

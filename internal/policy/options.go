@@ -87,37 +87,37 @@ var table = [numOptions]Row{
 	MaxAge:   {Name: "MAXAGE", kind: duration, Default: "0", What: "how long an entry stays, by the time in its id; 0: no limit"},
 	MaxBytes: {Name: "MAXBYTES", kind: size, Default: "0", What: "most bytes of data in the stream; 0: no limit"},
 	TrimMode: {Name: "TRIMMODE", kind: choice, words: []string{"KEEPREF", "DELREF", acked}, Default: "KEEPREF", What: "what trimming does about groups: leave them alone, take the entry from them, too, or spare what they have not acknowledged",
-		Needs: []Need{{[]needed{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, "it holds for what commands trim"}}},
+		Needs: []Need{{[]requirement{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, "it holds for what commands trim"}}},
 	DeleteAcked: {Name: "DELETEACKED", kind: choice, words: yesNo, Default: "no", What: "delete an entry when a group received it and none has it unread or pending: the stream is a queue"},
 	GroupIdle: {Name: "GROUPIDLE", kind: duration, Default: "0", What: "groups without a request for so long hold nothing back; 0: they always do",
-		Needs: []Need{{[]needed{{DeleteAcked, yes}, {TrimMode, acked}}, "only commands with ACKED wait for groups"}}},
+		Needs: []Need{{[]requirement{{DeleteAcked, yes}, {TrimMode, acked}}, "only commands with ACKED wait for groups"}}},
 	Overflow: {Name: "OVERFLOW", kind: choice, words: []string{"TRIM", reject}, Default: "TRIM", What: "when the stream is full, remove old entries or refuse the XADD",
-		Needs: []Need{{[]needed{{MaxLen, ""}, {MaxBytes, ""}}, "the stream is never full, and no XADD refused"}}},
+		Needs: []Need{{[]requirement{{MaxLen, ""}, {MaxBytes, ""}}, "the stream is never full, and no XADD refused"}}},
 	DelayField: {Name: "DELAYFIELD", kind: path, What: "entries with this field, or path into JSON, are delayed by its value; empty: none"},
 
 	TTL:         {Name: "TTL", kind: duration, Default: "0", Since: 3, What: "entries expire so long after they were added, unless they have a TTL of their own; 0: never"},
 	TTLField:    {Name: "TTLFIELD", kind: path, Since: 3, What: "the field, or path into JSON, whose value is the TTL of an entry; empty: none"},
 	UniqueField: {Name: "UNIQUEFIELD", kind: path, Since: 3, What: "the field, or path into JSON, whose value is the name of an entry; one entry of a name waits at a time; empty: none"},
 	UniqueMode: {Name: "UNIQUEMODE", kind: choice, words: []string{"KEEP", replace}, Default: "KEEP", Since: 3, What: "when an entry of the same name waits, keep it or replace it",
-		Needs: []Need{{[]needed{{UniqueField, ""}}, "only XADD with UNIQUE gives names to entries"}}},
+		Needs: []Need{{[]requirement{{UniqueField, ""}}, "only XADD with UNIQUE gives names to entries"}}},
 	UniqueWithin: {Name: "UNIQUEWITHIN", kind: duration, Default: "1h", Since: 3, What: "entries of a name replace each other for so long, then the waiting one stays; 0: no limit",
-		Needs: []Need{{[]needed{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}}},
+		Needs: []Need{{[]requirement{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}}},
 	Trace: {Name: "TRACE", kind: duration, Default: "0", Since: 3, What: "how long XTRACE remembers what happened to each entry, in at most 64mb; 0: off"},
 
 	Visibility: {Name: "VISIBILITY", kind: duration, Default: "0", What: "how long a consumer may hold an entry before that counts as a failure; 0: for ever"},
 	Backoff: {Name: "BACKOFF", kind: durations, Default: "1s", What: "wait before the 1st, 2nd, … retry; the last repeats",
-		Needs: []Need{{[]needed{{Visibility, ""}}, "no entry is delivered again by itself"}}, defaultActs: true},
+		Needs: []Need{{[]requirement{{Visibility, ""}}, "no entry is delivered again by itself"}}, defaultActs: true},
 	MaxDeliver: {Name: "MAXDELIVER", kind: count, Default: "0", What: "most deliveries of an entry, then it is a dead letter; 0: no limit",
-		Needs: []Need{{[]needed{{Visibility, ""}}, "no entry is delivered again by itself, and the limit is for claims"}}},
+		Needs: []Need{{[]requirement{{Visibility, ""}}, "no entry is delivered again by itself, and the limit is for claims"}}},
 	DeadLetters: {Name: "DLQ", kind: someText, Default: ownDeadLetters, What: "stream for dead letters: `*` stands for the key, `{*}` for the key in braces, or as it is if it has a hash tag",
-		Needs: []Need{{[]needed{{MaxDeliver, ""}, {Expired, toDLQ}}, "only XNACK with FATAL makes dead letters"}}, defaultActs: true},
+		Needs: []Need{{[]requirement{{MaxDeliver, ""}, {Expired, toDLQ}}, "only XNACK with FATAL makes dead letters"}}, defaultActs: true},
 	ConsumerTTL: {Name: "CONSUMERTTL", kind: duration, Default: "0", What: "a consumer without pending entries that has not asked for so long is removed; 0: never"},
 
 	KeyField: {Name: "KEYFIELD", kind: path, Since: 3, What: "the field, or path into JSON, whose value is the key of an entry; empty: none"},
 	KeyOrder: {Name: "KEYORDER", kind: choice, words: yesNo, Default: "no", Since: 3, What: "entries of one key are worked on one at a time, in the order of their ids; without KEYFIELD all entries have the same key",
-		Needs: []Need{needsVisibility, {[]needed{{MaxDeliver, ""}}, "one message that always fails stops its key"}}},
+		Needs: []Need{needsVisibility, {[]requirement{{MaxDeliver, ""}}, "one message that always fails stops its key"}}},
 	KeyTurns: {Name: "KEYTURNS", kind: choice, words: yesNo, Default: "no", Since: 3, What: "keys take turns, so that a key with many entries holds up no other",
-		Needs: []Need{{[]needed{{KeyField, ""}}, noKeys}}},
+		Needs: []Need{{[]requirement{{KeyField, ""}}, noKeys}}},
 	KeyPending: {Name: "KEYPENDING", kind: count, Default: "0", Since: 3, What: "most entries of one key that consumers hold at a time; 0: no limit",
 		Needs: []Need{needsKeys, needsVisibility}},
 	MaxPending: {Name: "MAXPENDING", kind: count, Default: "0", Since: 3, What: "most entries that consumers hold at a time; 0: no limit",
@@ -141,8 +141,8 @@ const noKeys = "entries have no keys, so it has no effect"
 
 // Needs that several options have.
 var (
-	needsVisibility = Need{[]needed{{Visibility, ""}}, "the entries of a dead worker count as held until they are claimed"}
-	needsKeys       = Need{[]needed{{KeyField, ""}, {KeyOrder, yes}}, noKeys}
+	needsVisibility = Need{[]requirement{{Visibility, ""}}, "the entries of a dead worker count as held until they are claimed"}
+	needsKeys       = Need{[]requirement{{KeyField, ""}, {KeyOrder, yes}}, noKeys}
 )
 
 // Values that rules compare with.

@@ -67,11 +67,11 @@ func (r *reader) atDigit() bool {
 	return r.at < len(r.text) && '0' <= r.text[r.at] && r.text[r.at] <= '9'
 }
 
-func (r *reader) number(digits int, least, most int64) (n int64) {
+func (r *reader) number(digits int, lower, upper int64) (n int64) {
 	for ; digits > 0 && r.atDigit(); digits, r.at = digits-1, r.at+1 {
 		n = 10*n + int64(r.text[r.at]-'0')
 	}
-	r.check(digits == 0 && least <= n && n <= most)
+	r.check(digits == 0 && lower <= n && n <= upper)
 	return n
 }
 

@@ -87,9 +87,9 @@ func (r *reader) check(ok bool) {
 	}
 }
 
-func (r *reader) upTo(most int64) int64 {
+func (r *reader) upTo(limit int64) int64 {
 	n, size := binary.Uvarint(r.rest)
-	if r.check(size > 0 && n <= uint64(max(most, 0))); r.bad {
+	if r.check(size > 0 && n <= uint64(max(limit, 0))); r.bad {
 		return 0
 	}
 	r.rest = r.rest[size:]

@@ -23,7 +23,7 @@ func aclRows() []command.Spec {
 			Summary: "Tells whether a user may send a command, which is not run.", Local: aclDryRun},
 		{Name: "acl|genpass", Arity: -2, Flags: flags, Since: "6.0.0", Args: "[bits]",
 			Summary: "Makes up a password of random hexadecimal digits.", Local: aclGenPass},
-		{Name: "acl|getuser", Arity: 3, Flags: adminFlags, Since: "6.0.0", Args: "username", Summary: "Shows the rights of a user, part by part.",
+		{Name: "acl|getuser", Arity: 3, Flags: adminFlags, Since: "6.0.0", Args: "username", Summary: "Shows the permissions of a user, part by part.",
 			Complexity: "O(N) for N rules", Secrets: command.SecretsFrom(2), Local: aclGetUser},
 		{Name: "acl|list", Arity: 2, Flags: adminFlags, Since: "6.0.0", Summary: "Shows all users as lines of an ACL file.",
 			Complexity: "O(N) for N users", Local: aclList},

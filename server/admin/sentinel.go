@@ -202,11 +202,11 @@ func (v *sentinelView) successor() (best *session.ClusterNode) {
 	if v.down {
 		return nil
 	}
-	most := int64(-1)
+	bestOffset := int64(-1)
 	for _, r := range v.replicas() {
 		n := &v.t.Nodes[r.Node]
-		if !r.Loading && n.Health == facts.Online && (n.State == "" || n.State == "member") && r.Offset > most {
-			best, most = n, r.Offset
+		if !r.Loading && n.Health == facts.Online && (n.State == "" || n.State == "member") && r.Offset > bestOffset {
+			best, bestOffset = n, r.Offset
 		}
 	}
 	return best

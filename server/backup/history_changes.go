@@ -102,11 +102,11 @@ func (p *Packer) Add(c journal.Change) bool {
 }
 
 func (p *Packer) endBlock() {
-	at, most := len(p.out), 4+s2.MaxEncodedLen(len(p.raw))
-	if cap(p.out)-at < most {
-		p.out = slices.Grow(p.out, max(most, min(at, fullPackedBytes/4)))
+	at, maxBytes := len(p.out), 4+s2.MaxEncodedLen(len(p.raw))
+	if cap(p.out)-at < maxBytes {
+		p.out = slices.Grow(p.out, max(maxBytes, min(at, fullPackedBytes/4)))
 	}
-	n := len(s2.Encode(p.out[at+4:at+most], p.raw))
+	n := len(s2.Encode(p.out[at+4:at+maxBytes], p.raw))
 	p.out, p.raw = binary.LittleEndian.AppendUint32(p.out, uint32(n))[:at+4+n], p.raw[:0]
 }
 

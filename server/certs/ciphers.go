@@ -167,7 +167,7 @@ func CheckSuites(list string) error {
 }
 
 // ParseProtocols parses TLS versions with OpenSSL's names. An empty list means all safe versions.
-func ParseProtocols(list string) (least, most uint16, err error) {
+func ParseProtocols(list string) (minVersion, maxVersion uint16, err error) {
 	for _, word := range strings.Fields(strings.ToLower(list)) {
 		version := uint16(0)
 		switch word {
@@ -180,13 +180,13 @@ func ParseProtocols(list string) (least, most uint16, err error) {
 		default:
 			return 0, 0, fmt.Errorf("there is no protocol %q: use TLSv1.2, TLSv1.3 or both", short(word))
 		}
-		if least == 0 || version < least {
-			least = version
+		if minVersion == 0 || version < minVersion {
+			minVersion = version
 		}
-		most = max(most, version)
+		maxVersion = max(maxVersion, version)
 	}
-	if least == 0 {
+	if minVersion == 0 {
 		return tls.VersionTLS12, tls.VersionTLS13, nil
 	}
-	return least, most, nil
+	return minVersion, maxVersion, nil
 }

@@ -20,11 +20,11 @@ type Source struct {
 // server presents its certificate if it has one. ToSource also works if this server offers no TLS
 // to its own clients. Without any authority it trusts those of the system.
 func ToSource(o Options, s Source) (*tls.Config, error) {
-	least, most, ciphers, err := o.protocolsAndCiphers()
+	minVersion, maxVersion, ciphers, err := o.protocolsAndCiphers()
 	if err != nil {
 		return nil, err
 	}
-	c := &tls.Config{MinVersion: least, MaxVersion: most, CipherSuites: ciphers, ServerName: s.Name, DynamicRecordSizingDisabled: true}
+	c := &tls.Config{MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, ServerName: s.Name, DynamicRecordSizingDisabled: true}
 	if c.Certificates, err = s.shown(o); err != nil {
 		return nil, err
 	}

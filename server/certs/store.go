@@ -55,19 +55,19 @@ func (o *Options) Check() error {
 }
 
 // protocolsAndCiphers returns the range of TLS versions, and the cipher suites of TLS 1.2.
-func (o *Options) protocolsAndCiphers() (least, most uint16, ciphers []uint16, err error) {
-	if least, most, err = ParseProtocols(o.Protocols); err != nil {
+func (o *Options) protocolsAndCiphers() (minVersion, maxVersion uint16, ciphers []uint16, err error) {
+	if minVersion, maxVersion, err = ParseProtocols(o.Protocols); err != nil {
 		return 0, 0, nil, fmt.Errorf("tls-protocols: %w", err)
 	}
 	if ciphers, err = ParseCiphers(o.Ciphers); err != nil {
 		return 0, 0, nil, fmt.Errorf("tls-ciphers: %w", err)
 	}
-	if most == tls.VersionTLS13 {
+	if maxVersion == tls.VersionTLS13 {
 		if err := CheckSuites(o.Suites); err != nil {
 			return 0, 0, nil, fmt.Errorf("tls-ciphersuites: %w", err)
 		}
 	}
-	return least, most, ciphers, nil
+	return minVersion, maxVersion, ciphers, nil
 }
 
 // Store holds the contents of the files in its Options. Its methods are safe from any goroutine.
@@ -210,7 +210,7 @@ func read(o Options) (*content, error) {
 	if c.stamp, err = stamps(o); err != nil { // stamp first, so that no change is missed
 		return nil, err
 	}
-	least, most, ciphers, err := o.protocolsAndCiphers()
+	minVersion, maxVersion, ciphers, err := o.protocolsAndCiphers()
 	if err != nil {
 		return nil, err
 	}
@@ -229,12 +229,12 @@ func read(o Options) (*content, error) {
 		return nil, err
 	}
 	c.server = &tls.Config{
-		MinVersion: least, MaxVersion: most, CipherSuites: ciphers, Certificates: []tls.Certificate{pair}, ClientCAs: pool,
+		MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, Certificates: []tls.Certificate{pair}, ClientCAs: pool,
 		ClientAuth:             [...]tls.ClientAuthType{tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven}[o.Clients],
 		SessionTicketsDisabled: !o.Tickets, DynamicRecordSizingDisabled: true,
 	}
 	c.client = &tls.Config{
-		MinVersion: least, MaxVersion: most, CipherSuites: ciphers, Certificates: []tls.Certificate{own}, RootCAs: pool,
+		MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, Certificates: []tls.Certificate{own}, RootCAs: pool,
 		DynamicRecordSizingDisabled: true,
 		// Node certificates do not contain the nodes' addresses. Any server certificate signed by a
 		// trusted authority is accepted.

@@ -49,7 +49,7 @@ type Console struct {
 	notices tokenCache[notice]
 
 	searches  walks[searchResult]
-	tallies   walks[tallied]
+	tallies   walks[deadSummary]
 	groups    walks[[]groupFigures]
 	histories walks[[]event]
 }

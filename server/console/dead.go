@@ -97,7 +97,7 @@ func deadPage(v *visit) any {
 // may have some that match.
 func (p *deadView) count(v *visit, key string, options []string, streams int) bool {
 	length := intOf(v.askIfAllowed(key, "XLEN", key))
-	t, reused := v.console.tallies.reuse(v, append([]string{"XSEARCH", key, "+"}, options...), func() (tallied, time.Duration) {
+	t, reused := v.console.tallies.reuse(v, append([]string{"XSEARCH", key, "+"}, options...), func() (deadSummary, time.Duration) {
 		t := v.tally(key, options, v.shownErrors(streams), v.share(tallyTime, streams))
 		t.length = length
 		return t, t.cost * time.Duration(streams)
@@ -158,15 +158,15 @@ func (v *visit) deadStreams() (keys []string, cut bool) {
 	return keys[:min(len(keys), pageRows)], len(keys) > pageRows
 }
 
-// tallied has the dead letters of one stream by their origin.
-type tallied struct {
+// deadSummary has the dead letters of one stream by their origin.
+type deadSummary struct {
 	origins []*origin
 	length  int64 // length of the stream before the count
 	walkProgress
 }
 
 // tally counts the dead letters that match by their origin, and by up to `shown` errors of each.
-func (v *visit) tally(key string, options []string, shown int, deadline time.Time) (t tallied) {
+func (v *visit) tally(key string, options []string, shown int, deadline time.Time) (t deadSummary) {
 	if options = append(slices.Clone(options), "TALLY"); shown > 0 {
 		options = append(options, "WITHERRORS")
 	}

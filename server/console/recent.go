@@ -16,10 +16,10 @@ const (
 // for an hour, and the oldest one if there are too many. The zero value is ready.
 type tokenCache[V any] struct {
 	mu   sync.Mutex // guards kept
-	kept map[string]*kept[V]
+	kept map[string]*tokenEntry[V]
 }
 
-type kept[V any] struct {
+type tokenEntry[V any] struct {
 	value V
 	used  time.Time
 }
@@ -29,7 +29,7 @@ func (r *tokenCache[V]) put(value V, now time.Time) (token string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.kept == nil {
-		r.kept = map[string]*kept[V]{}
+		r.kept = map[string]*tokenEntry[V]{}
 	}
 	oldest := ""
 	for token, k := range r.kept {
@@ -43,7 +43,7 @@ func (r *tokenCache[V]) put(value V, now time.Time) (token string) {
 		delete(r.kept, oldest)
 	}
 	token = rand.Text()
-	r.kept[token] = &kept[V]{value, now}
+	r.kept[token] = &tokenEntry[V]{value, now}
 	return token
 }
 

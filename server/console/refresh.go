@@ -37,10 +37,10 @@ func (v *visit) refreshes() bool { return v.request.Header.Get(refreshHeader) !=
 // walks keeps the results of long walks. The zero value is ready.
 type walks[V any] struct {
 	mu   sync.Mutex // guards kept
-	kept map[string]walked[V]
+	kept map[string]cachedWalk[V]
 }
 
-type walked[V any] struct {
+type cachedWalk[V any] struct {
 	result V // never changed
 	until  time.Time
 }
@@ -50,7 +50,7 @@ type walked[V any] struct {
 func (w *walks[V]) reuse(v *visit, command []string, walk func() (V, time.Duration)) (result V, reused bool) {
 	name := fmt.Sprintf("%q %q %q %q", v.request.URL.Path, v.User, v.DB, command)
 	w.mu.Lock()
-	maps.DeleteFunc(w.kept, func(_ string, old walked[V]) bool { return !v.began.Before(old.until) })
+	maps.DeleteFunc(w.kept, func(_ string, old cachedWalk[V]) bool { return !v.began.Before(old.until) })
 	old, found := w.kept[name]
 	w.mu.Unlock()
 	if found && v.refreshes() && v.may(command...) {
@@ -62,9 +62,9 @@ func (w *walks[V]) reuse(v *visit, command []string, walk func() (V, time.Durati
 	delete(w.kept, name)
 	if reuseFactor*cost > refreshPause && len(v.Problems) == 0 && len(w.kept) < maxWalks {
 		if w.kept == nil {
-			w.kept = map[string]walked[V]{}
+			w.kept = map[string]cachedWalk[V]{}
 		}
-		w.kept[name] = walked[V]{result, v.began.Add(min(reuseFactor*cost, maxReuse))}
+		w.kept[name] = cachedWalk[V]{result, v.began.Add(min(reuseFactor*cost, maxReuse))}
 	}
 	return result, false
 }

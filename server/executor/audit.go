@@ -135,9 +135,9 @@ func auditLine(told *command.Audit, args [][]byte, hideNames bool) string {
 }
 
 // cutText returns the beginning of a long text.
-func cutText(text string, most int) string {
-	if len(text) > most {
-		return text[:most] + "…"
+func cutText(text string, limit int) string {
+	if len(text) > limit {
+		return text[:limit] + "…"
 	}
 	return text
 }

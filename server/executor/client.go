@@ -93,14 +93,14 @@ func (c *Client) Close() { c.conn.hangUp() }
 // journal has settled more. It is safe without the lock.
 func (ex *Executor) MoreSettled() { ex.settled.ring() }
 
-// bell wakes all goroutines that wait for a repeated event.
-type bell struct {
+// broadcaster wakes all goroutines that wait for a repeated event.
+type broadcaster struct {
 	mu   sync.Mutex    // guards rung
 	rung chan struct{} // closed at the next event; nil: nobody waits
 }
 
-// next returns a channel that is closed when the bell rings next.
-func (b *bell) next() <-chan struct{} {
+// next returns a channel that is closed at the next event.
+func (b *broadcaster) next() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.rung == nil {
@@ -109,7 +109,7 @@ func (b *bell) next() <-chan struct{} {
 	return b.rung
 }
 
-func (b *bell) ring() {
+func (b *broadcaster) ring() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.rung != nil {

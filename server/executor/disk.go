@@ -36,7 +36,7 @@ type diskReads struct {
 	workers *workers.Pool
 	tasks   *tasks
 	parked  *parking
-	turns   *turns
+	turns   *pieceScheduler
 	sooner  func() // see Options.Sooner
 
 	reader *coldread.Reader // nil: there are no bundle files

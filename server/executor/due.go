@@ -135,8 +135,8 @@ func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]b
 	if streams.WatchesReaders(sh.Machine, db, key) {
 		if q := tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
 			for _, l := range q.lines {
-				for _, p := range l.spots {
-					if l.wish.kind == "" {
+				for _, p := range l.items {
+					if l.condition.kind == "" {
 						waiting = append(waiting, p.w.op.Group, p.w.op.Consumer)
 					}
 				}

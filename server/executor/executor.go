@@ -96,17 +96,17 @@ type Executor struct {
 	call   call             // the command under way, or the last one
 	author *session.Session // client that makes the changes; nil: none, as when a key expires
 	tx     transaction
-	script *scripted // the script under way, or the last one; nil before the first
+	script *runningScript // the script under way, or the last one; nil before the first
 
-	queueRooms spares[session.QueueRoom] // of transactions that are over
+	queueRooms freeList[session.QueueRoom] // of transactions that are over
 
-	turns   turns
+	turns   pieceScheduler
 	paused  []*session.Session // clients that wait for the end of CLIENT PAUSE
 	level   levelWait
 	orphans map[*shard.Shard]time.Duration // uptime at which a shard lost its leader; see orphaned
 
 	outbox  outbox
-	settled bell // rung by MoreSettled
+	settled broadcaster // signalled by MoreSettled
 
 	misses   int64 // keys that reads did not find
 	loading  bool  // this executor serves while another one reads the state, see NewLoading

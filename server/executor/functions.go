@@ -18,7 +18,7 @@ func (ex *Executor) prepareFunction(c *call) (keys int, sc *script.Script, err e
 	if !ex.several() {
 		c.shard.Show() // the library may not be durable yet
 	}
-	if sc, err = ex.node.Scripts.Function(ex.node.Libraries(), c.args[1], ex.scripted().run.Log); err != nil {
+	if sc, err = ex.node.Scripts.Function(ex.node.Libraries(), c.args[1], ex.nextScript().run.Log); err != nil {
 		return 0, nil, err
 	}
 	if keys, err = countKeys(c.args, errKeysBad); err != nil {

@@ -59,7 +59,7 @@ func (h host) BlockedKeys() (keys, onNoKey int) {
 		}
 		keys++
 		for _, l := range q.lines {
-			if l.wish.kind == "" {
+			if l.condition.kind == "" {
 				onNoKey++
 				break
 			}

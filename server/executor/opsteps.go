@@ -23,8 +23,8 @@ type opStep struct {
 	// movesTo returns the key to which the op moves elements. If that key has expired, it has to go
 	// first, or the elements would be deleted with it.
 	movesTo func(op *machine.Op) []byte
-	// wish replaces Op.Awaits for reads of streams, see wishOf.
-	wish func(op *machine.Op, known *line) wish
+	// condition replaces Op.Awaits for reads of streams, see conditionOf.
+	condition func(op *machine.Op, known *line) waitCondition
 	// after returns the id after which a blocked read wants entries of its key number i.
 	after func(op *machine.Op, i int) stream.ID
 	// limited answers a query in place of the machine if the user's permissions are restricted.
@@ -59,8 +59,8 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.Move:        {target: moveTarget},
 	machine.ListMove:    {movesTo: (*machine.Op).Destination},
 	machine.ZMove:       {movesTo: (*machine.Op).Destination},
-	machine.XRead:       {wish: readWish, after: readAfter},
-	machine.XReadGroup:  {wish: groupWish, partialReply: true},
+	machine.XRead:       {condition: readCondition, after: readAfter},
+	machine.XReadGroup:  {condition: groupCondition, partialReply: true},
 	machine.XRange:      {reverse: func(op *machine.Op) bool { return op.Flags&machine.RangeReverse != 0 }},
 	machine.XSearch:     {reverse: func(*machine.Op) bool { return true }},
 	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
@@ -141,12 +141,12 @@ func copyTarget(op *machine.Op) (db int64, key []byte) {
 
 func moveTarget(op *machine.Op) (db int64, key []byte) { return op.N[machine.TargetDB], op.Key }
 
-func readWish(op *machine.Op, _ *line) wish {
-	return wish{kind: "stream", minIdleMS: -1, filters: op.Filter != nil}
+func readCondition(op *machine.Op, _ *line) waitCondition {
+	return waitCondition{kind: "stream", minIdleMS: -1, filters: op.Filter != nil}
 }
 
-func groupWish(op *machine.Op, known *line) wish {
-	return wish{group: text(known.wish.group, op.Group), minIdleMS: max(op.N[machine.ReadClaimMS], -1)}
+func groupCondition(op *machine.Op, known *line) waitCondition {
+	return waitCondition{group: text(known.condition.group, op.Group), minIdleMS: max(op.N[machine.ReadClaimMS], -1)}
 }
 
 func readAfter(op *machine.Op, i int) stream.ID {

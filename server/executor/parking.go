@@ -31,9 +31,9 @@ type parking struct {
 
 	// After being served, most clients soon wait for the same data again. So their objects are kept
 	// for the next waiter.
-	queues  spares[queue]
-	lines   spares[line]
-	waiters spares[waiter] // waiters of kind waitData
+	queues  freeList[queue]
+	lines   freeList[line]
+	waiters freeList[waiter] // waiters of kind waitData
 
 }
 
@@ -43,7 +43,7 @@ const waitingKeyBytes = 256
 // park makes the client of s wait until one of the keys of op can be served.
 func (p *parking) park(s *session.Session, spec *command.Spec, sh *shard.Shard, op *machine.Op, blockMS int64) {
 	w := p.waiters.take()
-	*w = waiter{s: s, spec: spec, kind: waitData, shard: sh, own: w.own, texts: w.texts, spots: w.spots}
+	*w = waiter{s: s, spec: spec, kind: waitData, shard: sh, own: w.own, texts: w.texts, items: w.items}
 	w.op, w.texts = &w.own, op.CopyTo(&w.own, w.texts[:0])
 	streams.ResolveMarks(w.shard.Machine, w.op)
 	for _, key := range w.op.Args {
@@ -134,8 +134,8 @@ func (p *parking) wake(q *queue, c machine.Change) {
 
 // reschedule makes the next tick try w, and the clients behind it.
 func (p *parking) reschedule(w *waiter) {
-	for i := range w.spots {
-		p.wake(w.spots[i].line.queue, machine.Ready)
+	for i := range w.items {
+		p.wake(w.items[i].line.queue, machine.Ready)
 	}
 	p.lookNow(w)
 	p.sooner()

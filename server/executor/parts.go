@@ -53,7 +53,7 @@ func (ex *Executor) makeParts() {
 	ex.forward = forwarding{node: node}
 	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, leaderWait: &ex.leaderWait, ticks: &ex.ticks, mayHaveWriters: true}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
-	ex.turns = turns{sooner: o.Sooner}
+	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}
 	ex.timed = timedWork{
 		host: h, clock: clock, meter: &ex.meter, memory: ex.memory,

@@ -61,15 +61,15 @@ type piecewise struct {
 	entry  session.SlowEntry // entry of the command for the slow log
 }
 
-// turns is the round-robin queue of the commands that run in pieces.
-type turns struct {
+// pieceScheduler is the round-robin queue of the commands that run in pieces.
+type pieceScheduler struct {
 	list    []*piecewise // the next one first; the tasks of some may have ended
 	stalled bool         // no command could continue in the last tick
 	sooner  func()       // see Options.Sooner
 }
 
 // wake makes the next tick come at once, because a command can continue.
-func (t *turns) wake() {
+func (t *pieceScheduler) wake() {
 	t.stalled = false
 	t.sooner()
 }

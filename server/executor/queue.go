@@ -13,25 +13,25 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// queue contains the clients that wait for one key. Clients with the same wish form a line.
+// queue contains the clients that wait for one key. Clients with the same condition form a line.
 type queue struct {
-	key    session.WatchKey
-	shard  *shard.Shard
-	lines  []*line
-	byWish map[wish]*line // the lines; nil until there are more than fewLines
-	ready  machine.Change // changes of the key since its waiters were last served
+	key         session.WatchKey
+	shard       *shard.Shard
+	lines       []*line
+	byCondition map[waitCondition]*line // the lines; nil until there are more than fewLines
+	ready       machine.Change          // changes of the key since its waiters were last served
 }
 
 // fewLines is how many lines a queue searches one by one. Most queues have a single line.
 const fewLines = 8
 
-// find returns the line with a wish, nil if there is none.
-func (q *queue) find(what wish) *line {
-	if q.byWish != nil {
-		return q.byWish[what]
+// find returns the line with a condition, nil if there is none.
+func (q *queue) find(what waitCondition) *line {
+	if q.byCondition != nil {
+		return q.byCondition[what]
 	}
 	for _, l := range q.lines {
-		if l.wish == what {
+		if l.condition == what {
 			return l
 		}
 	}
@@ -41,12 +41,12 @@ func (q *queue) find(what wish) *line {
 func (q *queue) add(l *line) {
 	l.queue, l.pos = q, len(q.lines)
 	switch q.lines = append(q.lines, l); {
-	case q.byWish != nil:
-		q.byWish[l.wish] = l
+	case q.byCondition != nil:
+		q.byCondition[l.condition] = l
 	case len(q.lines) > fewLines:
-		q.byWish = make(map[wish]*line)
+		q.byCondition = make(map[waitCondition]*line)
 		for _, l := range q.lines {
-			q.byWish[l.wish] = l
+			q.byCondition[l.condition] = l
 		}
 	}
 }
@@ -56,40 +56,40 @@ func (q *queue) remove(l *line) {
 	q.lines[last].pos = l.pos
 	q.lines[l.pos], q.lines[last] = q.lines[last], nil
 	if q.lines = q.lines[:last]; last == 0 {
-		q.byWish = nil
-	} else if q.byWish != nil {
-		delete(q.byWish, l.wish)
+		q.byCondition = nil
+	} else if q.byCondition != nil {
+		delete(q.byCondition, l.condition)
 	}
 }
 
-// wish is the event at a key that a client waits for.
-type wish struct {
+// waitCondition is the event at a key that a client waits for.
+type waitCondition struct {
 	kind      string // type that the key must have; "": any, for XREADGROUP
-	least     int64  // number of elements that the key must have; 0 for XREAD
+	minLen    int64  // number of elements that the key must have; 0 for XREAD
 	group     string // group of XREADGROUP
 	minIdleMS int64  // CLAIM of XREADGROUP, -1 without
 	filters   bool   // XREAD has a FILTER
 }
 
-// line is a heap of the clients with the same wish at one key, in the order in which they are
+// line is a heap of the clients with the same condition at one key, in the order in which they are
 // served. If the first client cannot be served, no other client in the line can, except for the
 // active consumer of a group with SINGLE. Readers of a stream are ordered by the ids after which
 // they read, readers of a group by their arrival. Readers with filters are served by a sieve.
 type line struct {
-	queue *queue
-	pos   int // index in queue.lines
-	wish  wish
-	spots []*spot
-	named map[string][]*spot // the spots by consumer; nil until firstOf is called
-	sieve *sieve             // nil without wish.filters
-	hint  int                // for groups.Set.Dry
+	queue     *queue
+	pos       int // index in queue.lines
+	condition waitCondition
+	items     []*lineItem
+	named     map[string][]*lineItem // the items by consumer; nil until firstOf is called
+	sieve     *sieve                 // nil without condition.filters
+	hint      int                    // for groups.Set.Dry
 }
 
 // firstOf returns the first waiter of a consumer, nil if the consumer does not wait in l.
 func (l *line) firstOf(consumer []byte) *waiter {
 	if l.named == nil {
-		l.named = map[string][]*spot{}
-		for _, p := range slices.SortedFunc(slices.Values(l.spots), func(a, b *spot) int { return cmp.Compare(a.turn, b.turn) }) {
+		l.named = map[string][]*lineItem{}
+		for _, p := range slices.SortedFunc(slices.Values(l.items), func(a, b *lineItem) int { return cmp.Compare(a.turn, b.turn) }) {
 			l.name(p)
 		}
 	}
@@ -99,12 +99,12 @@ func (l *line) firstOf(consumer []byte) *waiter {
 	return nil
 }
 
-func (l *line) name(p *spot) {
+func (l *line) name(p *lineItem) {
 	consumer := string(p.w.op.Consumer)
 	l.named[consumer] = append(l.named[consumer], p)
 }
 
-func (l *line) unname(p *spot) {
+func (l *line) unname(p *lineItem) {
 	consumer := string(p.w.op.Consumer)
 	own := l.named[consumer]
 	if at := slices.Index(own, p); len(own) > 1 {
@@ -114,22 +114,22 @@ func (l *line) unname(p *spot) {
 	}
 }
 
-// spot is the position of a waiter in a line.
-type spot struct {
+// lineItem is the position of a waiter in a line.
+type lineItem struct {
 	w     *waiter
 	line  *line
-	pos   int       // index in line.spots
+	pos   int       // index in line.items
 	after stream.ID // XREAD: the waiter gets entries after this id
 	turn  uint64    // number of the waiter, in order of arrival
 
-	arg  int                 // index of the key in the op
-	item *filter.Item[*spot] // nil unless the sieve of the line looks for a match
+	arg  int                     // index of the key in the op
+	item *filter.Item[*lineItem] // nil unless the sieve of the line looks for a match
 }
 
-func (l *line) Len() int { return len(l.spots) }
+func (l *line) Len() int { return len(l.items) }
 
 func (l *line) Less(i, j int) bool {
-	a, b := l.spots[i], l.spots[j]
+	a, b := l.items[i], l.items[j]
 	if a.after != b.after {
 		return a.after.Less(b.after)
 	}
@@ -137,25 +137,25 @@ func (l *line) Less(i, j int) bool {
 }
 
 func (l *line) Swap(i, j int) {
-	l.spots[i], l.spots[j] = l.spots[j], l.spots[i]
-	l.spots[i].pos, l.spots[j].pos = i, j
+	l.items[i], l.items[j] = l.items[j], l.items[i]
+	l.items[i].pos, l.items[j].pos = i, j
 }
 
 // Push implements heap.Interface.
 func (l *line) Push(x any) {
-	p := x.(*spot)
-	p.pos = len(l.spots)
-	if l.spots = append(l.spots, p); l.named != nil {
+	p := x.(*lineItem)
+	p.pos = len(l.items)
+	if l.items = append(l.items, p); l.named != nil {
 		l.name(p)
 	}
 }
 
 // Pop implements heap.Interface.
 func (l *line) Pop() any {
-	last := len(l.spots) - 1
-	p := l.spots[last]
-	l.spots[last] = nil
-	if l.spots = l.spots[:last]; last == 0 {
+	last := len(l.items) - 1
+	p := l.items[last]
+	l.items[last] = nil
+	if l.items = l.items[:last]; last == 0 {
 		l.named, l.sieve = nil, nil
 	} else if l.named != nil {
 		l.unname(p)
@@ -168,7 +168,7 @@ func (l *line) Pop() any {
 type openLines []*line
 
 func (o openLines) Len() int           { return len(o) }
-func (o openLines) Less(i, j int) bool { return o[i].spots[0].turn < o[j].spots[0].turn }
+func (o openLines) Less(i, j int) bool { return o[i].items[0].turn < o[j].items[0].turn }
 func (o openLines) Swap(i, j int)      { o[i], o[j] = o[j], o[i] }
 
 // Push implements heap.Interface.
@@ -183,14 +183,14 @@ func (o *openLines) Pop() any {
 	return l
 }
 
-// wishOf returns the wish of op, which is the same at all its keys. If the group name equals
-// known.wish.group, that string is reused to avoid a copy.
-func wishOf(op *machine.Op, known *line) wish {
-	if own := opSteps[op.Kind].wish; own != nil {
+// conditionOf returns the condition of op, which is the same at all its keys. If the group name
+// equals known.condition.group, that string is reused to avoid a copy.
+func conditionOf(op *machine.Op, known *line) waitCondition {
+	if own := opSteps[op.Kind].condition; own != nil {
 		return own(op, known)
 	}
-	kind, least := op.Awaits()
-	return wish{kind: kind, least: least, minIdleMS: -1}
+	kind, minLen := op.Awaits()
+	return waitCondition{kind: kind, minLen: minLen, minIdleMS: -1}
 }
 
 // text returns b as a string. It returns known if that is equal, which saves an allocation.
@@ -205,8 +205,8 @@ func text(known string, b []byte) string {
 func (p *parking) join(w *waiter) {
 	keys := w.op.Args
 	p.turn++
-	what := wishOf(w.op, p.lines.next())
-	w.spots = slices.Grow(w.spots[:0], len(keys)) // the spots must not move from now on
+	what := conditionOf(w.op, p.lines.next())
+	w.items = slices.Grow(w.items[:0], len(keys)) // the items must not move from now on
 	var places map[string]int
 	if len(keys) > 1 {
 		places = make(map[string]int, len(keys))
@@ -217,30 +217,30 @@ func (p *parking) join(w *waiter) {
 			after = own(w.op, i)
 		}
 		if at, twice := places[string(key)]; twice {
-			if s := &w.spots[at]; after.Less(s.after) {
+			if s := &w.items[at]; after.Less(s.after) {
 				s.after, s.arg = after, i
 				heap.Fix(s.line, s.pos)
 			}
 			continue
 		}
 		if places != nil {
-			places[string(key)] = len(w.spots)
+			places[string(key)] = len(w.items)
 		}
 		l := p.lineFor(w, key, what)
-		w.spots = append(w.spots, spot{w: w, line: l, after: after, turn: p.turn, arg: i})
-		heap.Push(l, &w.spots[len(w.spots)-1])
+		w.items = append(w.items, lineItem{w: w, line: l, after: after, turn: p.turn, arg: i})
+		heap.Push(l, &w.items[len(w.items)-1])
 	}
 	if what.filters {
 		w.op.N[machine.FilterSteps] = budget.TurnSteps
-		for i := range w.spots {
-			w.spots[i].enterSieve()
-			w.s.ParkedBytes += w.spots[i].item.SizeBytes()
+		for i := range w.items {
+			w.items[i].enterSieve()
+			w.s.ParkedBytes += w.items[i].item.SizeBytes()
 		}
 	}
 }
 
 // lineFor returns the line at a key that w has to join.
-func (p *parking) lineFor(w *waiter, key []byte, what wish) *line {
+func (p *parking) lineFor(w *waiter, key []byte, what waitCondition) *line {
 	q := p.byKey[session.WatchKey{DB: w.op.DB, Key: string(key)}]
 	if q == nil {
 		q = p.queues.take()
@@ -250,7 +250,7 @@ func (p *parking) lineFor(w *waiter, key []byte, what wish) *line {
 	l := q.find(what)
 	if l == nil {
 		l = p.lines.take()
-		l.wish = what
+		l.condition = what
 		q.add(l)
 	}
 	return l
@@ -259,23 +259,23 @@ func (p *parking) lineFor(w *waiter, key []byte, what wish) *line {
 // leave removes w from all its lines. With CLAIM, the next client in a line takes over the search
 // for entries that have been pending too long.
 func (p *parking) leave(w *waiter) {
-	for i := range w.spots {
-		at := &w.spots[i]
+	for i := range w.items {
+		at := &w.items[i]
 		l, wasFirst := at.line, at.pos == 0
 		at.leaveSieve()
 		heap.Remove(l, at.pos)
 		switch {
-		case len(l.spots) == 0:
+		case len(l.items) == 0:
 			l.queue.remove(l)
 			p.tidy(l.queue)
 			l.queue = nil
-			p.lines.give(l, cap(l.spots))
-		case wasFirst && l.wish.minIdleMS >= 0:
-			p.lookNow(l.spots[0].w)
+			p.lines.give(l, cap(l.items))
+		case wasFirst && l.condition.minIdleMS >= 0:
+			p.lookNow(l.items[0].w)
 		}
 	}
-	clear(w.spots)
-	w.spots = w.spots[:0]
+	clear(w.items)
+	w.items = w.items[:0]
 }
 
 // tidy removes a queue without waiters.
@@ -298,8 +298,8 @@ func (p *parking) lookNow(w *waiter) {
 
 // isFirst reports whether w is the first in any of its lines.
 func (w *waiter) isFirst() bool {
-	for i := range w.spots {
-		if w.spots[i].pos == 0 {
+	for i := range w.items {
+		if w.items[i].pos == 0 {
 			return true
 		}
 	}

@@ -66,7 +66,7 @@ func (r *permissions) permitQueued(c *call) error {
 }
 
 // permit checks a command that a script calls.
-func (r *scripted) permit(spec *command.Spec, args [][]byte) error {
+func (r *runningScript) permit(spec *command.Spec, args [][]byte) error {
 	s := r.c.s
 	if s.Rights == nil {
 		return nil
@@ -85,7 +85,7 @@ func (r *permissions) deniedInScript(s *session.Session, d *acl.Denial) error {
 
 // mayCall carries out redis.acl_check_cmd. It reports whether the user is allowed to run the
 // command in args, and whether that command exists.
-func (r *scripted) mayCall(args [][]byte) (may, known bool) {
+func (r *runningScript) mayCall(args [][]byte) (may, known bool) {
 	spec, _ := r.ex.table.Find(args)
 	if spec == nil {
 		return false, false

@@ -158,8 +158,8 @@ func (ex *Executor) elected(at int) bool {
 
 // stale tells that the replica of a shard here is further behind than READONLY connections may read.
 func (ex *Executor) stale(at int) bool {
-	most := ex.node.Settings.MaxStaleness()
-	return most > 0 && ex.node.StaleMS(at, ex.nowMS) > most
+	limit := ex.node.Settings.MaxStaleness()
+	return limit > 0 && ex.node.StaleMS(at, ex.nowMS) > limit
 }
 
 // redirects tells whether err sends a client elsewhere or to a later time. EXEC answers it as it is.

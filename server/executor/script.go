@@ -33,8 +33,8 @@ const (
 	errCallShards  resp.Error = "ERR Script attempted to access keys that do not hash to the same slot"
 )
 
-// scripted is a script that is running. The next script reuses its memory.
-type scripted struct {
+// runningScript is a script that is running. The next script reuses its memory.
+type runningScript struct {
 	ex       *Executor
 	c        *call // call of the EVAL; spec and args are replaced while the script calls a command
 	readOnly bool
@@ -53,10 +53,10 @@ type scripted struct {
 	slots scriptSlots
 }
 
-// scripted returns the memory for the next script.
-func (ex *Executor) scripted() *scripted {
+// nextScript returns the memory for the next script.
+func (ex *Executor) nextScript() *runningScript {
 	if ex.script == nil {
-		r := &scripted{ex: ex}
+		r := &runningScript{ex: ex}
 		r.run = script.Run{
 			Call: r.call, MayCall: r.mayCall, Log: ex.logScript,
 			Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
@@ -68,14 +68,14 @@ func (ex *Executor) scripted() *scripted {
 
 // begin sets a savepoint, so that the script can be undone if the server has to end it. Nothing may
 // have changed yet.
-func (r *scripted) begin() {
+func (r *runningScript) begin() {
 	r.lastWrite, r.lastShard = r.c.s.LastWrite, r.c.s.LastShard
 	r.c.shard.Savepoint()
 	r.ex.node.Savepoint()
 }
 
 // end keeps the changes of the script, or undoes them.
-func (r *scripted) end(undo bool) {
+func (r *runningScript) end(undo bool) {
 	if !undo {
 		r.c.shard.Release()
 		r.ex.node.Release()
@@ -96,7 +96,7 @@ func (ex *Executor) eval(c *call) {
 		ex.node.Stats.Error(s.W.LastError.Code())
 		return
 	}
-	r := ex.scripted()
+	r := ex.nextScript()
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
@@ -198,7 +198,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 }
 
 // call carries out a command of the script.
-func (r *scripted) call(args [][]byte) {
+func (r *runningScript) call(args [][]byte) {
 	ex, c, s := r.ex, r.c, r.c.s
 	spec, err := r.admit(args)
 	if err != nil {
@@ -232,7 +232,7 @@ func (r *scripted) call(args [][]byte) {
 
 // mayGoOn ends the script if one of its commands was refused because the log has no room. A script
 // cannot know how much room there is, so it must not be left half done.
-func (r *scripted) mayGoOn() {
+func (r *runningScript) mayGoOn() {
 	if err := r.c.s.W.LastError; err == errTooLarge || err.Code() == "MISCONF" {
 		r.run.Stop(err)
 	}
@@ -240,7 +240,7 @@ func (r *scripted) mayGoOn() {
 
 // admit checks a command of the script. It makes only the checks of the gate that depend on the
 // command; the other checks were made for the script as a whole.
-func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
+func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 	ex := r.ex
 	spec, err := ex.table.Find(args)
 	writes := spec != nil && spec.Flags&command.Write != 0
@@ -287,7 +287,7 @@ func (r *scripted) admit(args [][]byte) (*command.Spec, error) {
 // must use the same shard, so that the script is carried out whole or not at all. It is the shard
 // of the keys that EVAL names, or else of the first command with keys. One shard with the slot
 // rules keeps a script to one slot.
-func (r *scripted) locate(spec *command.Spec, args [][]byte, writes bool) error {
+func (r *runningScript) locate(spec *command.Spec, args [][]byte, writes bool) error {
 	ex, c := r.ex, r.c
 	if !ex.replicated && !ex.several() {
 		return nil

@@ -20,9 +20,9 @@ import (
 // A single new entry is handled at once. If a command adds so many that a turn is not enough, the
 // sieve goes on in the next ticks, and the next command of that client waits for it.
 type sieve struct {
-	filters filter.Index[*spot] // the spots without a match
-	sifted  stream.ID           // no entry up to this id matches those spots
-	hits    []hit               // the spots with a match, in the order in which they are served
+	filters filter.Index[*lineItem] // the items without a match
+	sifted  stream.ID               // no entry up to this id matches those items
+	hits    []hit                   // the items with a match, in the order in which they are served
 
 	load load // loads the entries that are on disk
 
@@ -30,10 +30,10 @@ type sieve struct {
 	authors map[*session.Session]stream.ID // clients that wait, and the last entry of each
 }
 
-// hit is a spot whose filter has matched. If the spot's turn has changed since, its client has
+// hit is an item whose filter has matched. If the item's turn has changed since, its client has
 // left.
 type hit struct {
-	spot *spot
+	item *lineItem
 	turn uint64
 }
 
@@ -58,26 +58,26 @@ type sieves struct {
 	matcher filter.Matcher
 	memo    field.Memo
 	cursor  stream.Cursor
-	matched []*spot
+	matched []*lineItem
 }
 
 // position returns the id after which the op of p reads.
-func (p *spot) position() stream.ID { return readAfter(p.w.op, p.arg) }
+func (p *lineItem) position() stream.ID { return readAfter(p.w.op, p.arg) }
 
 // skipSifted moves the op of p behind the entries that the sieve has found not to match.
-func (p *spot) skipSifted() {
+func (p *lineItem) skipSifted() {
 	if op, to := p.w.op, p.line.sieve.sifted; p.item != nil && p.position().Less(to) {
 		op.IDs[p.arg], op.Marks[p.arg] = to, 0
 	}
 }
 
 // enterSieve adds the filter of p to the sieve of its line.
-func (p *spot) enterSieve() {
+func (p *lineItem) enterSieve() {
 	l := p.line
 	if l.sieve == nil {
 		l.sieve = &sieve{sifted: p.position()}
 	} else if p.position().Less(l.sieve.sifted) {
-		for _, other := range l.spots {
+		for _, other := range l.items {
 			other.skipSifted()
 		}
 		l.sieve.sifted = p.position()
@@ -85,7 +85,7 @@ func (p *spot) enterSieve() {
 	p.item = l.sieve.filters.Add(p.w.op.Filter, p)
 }
 
-func (p *spot) leaveSieve() {
+func (p *lineItem) leaveSieve() {
 	if p.item != nil {
 		p.line.sieve.filters.Remove(p.item)
 		p.item = nil
@@ -113,11 +113,11 @@ func (x *sieves) serve(l *line, turn budget.Turn) {
 	single := entries == 1 && !more && !wasBehind
 	for first := true; len(v.hits) > 0 && (first || single || !turn.Over()); first = false {
 		h := v.hits[0]
-		if v.hits = v.hits[1:]; h.spot.turn != h.turn {
+		if v.hits = v.hits[1:]; h.item.turn != h.turn {
 			continue
 		}
-		if !x.host.Retry(h.spot.w) {
-			h.spot.enterSieve()
+		if !x.host.Retry(h.item.w) {
+			h.item.enterSieve()
 		}
 	}
 	if l.sieve == nil { // all clients were served
@@ -131,7 +131,7 @@ func (x *sieves) serve(l *line, turn budget.Turn) {
 	v.newest = newest
 }
 
-// sift moves the spots of l that new entries of s match to the hits. It examines at least one
+// sift moves the items of l that new entries of s match to the hits. It examines at least one
 // entry.
 func (x *sieves) sift(l *line, s *stream.Stream, turn budget.Turn) (entries int, more bool) {
 	v := l.sieve
@@ -143,7 +143,7 @@ func (x *sieves) sift(l *line, s *stream.Stream, turn budget.Turn) (entries int,
 	for more = x.cursor.Next(); more && (entries == 0 || !turn.Over()); more = x.cursor.Next() {
 		x.memo.Reset()
 		x.matched = v.filters.Match(x.matched[:0], &x.matcher, &x.cursor)
-		slices.SortFunc(x.matched, func(a, b *spot) int { return cmp.Compare(a.turn, b.turn) })
+		slices.SortFunc(x.matched, func(a, b *lineItem) int { return cmp.Compare(a.turn, b.turn) })
 		for _, p := range x.matched {
 			if !p.position().Less(x.cursor.ID()) {
 				continue
@@ -184,7 +184,7 @@ func (x *sieves) siftOnDisk(l *line, s *stream.Stream, turn budget.Turn) (more b
 			x.sooner()
 		})
 	default: // each client that needs the block gets the error from its own read
-		for _, p := range l.spots {
+		for _, p := range l.items {
 			if p.item != nil {
 				p.skipSifted()
 				p.leaveSieve()

@@ -40,7 +40,7 @@ type splits struct {
 	node      *session.Node
 	clock     *batchClock
 	tasks     *tasks
-	turns     *turns
+	turns     *pieceScheduler
 	ticks     *ticks
 	parked    *parking
 	slots     *slotRules

@@ -133,7 +133,7 @@ func (sp *splits) keepsClients(at int) bool {
 func (q *queue) moveTo(sh *shard.Shard) {
 	q.shard = sh
 	for _, l := range q.lines {
-		for _, p := range l.spots {
+		for _, p := range l.items {
 			p.w.shard = sh
 		}
 	}

@@ -36,7 +36,7 @@ type waiter struct {
 	own   machine.Op  // memory for op
 	texts []byte      // memory for the texts of op
 	load  *load       // blocks for the next try; nil: none
-	spots []spot      // the waiter's place in a line at each of its keys
+	items []lineItem  // the waiter's place in a line at each of its keys
 
 	// due is the uptime at the next check: the deadline, or earlier with CLAIM.
 	due     time.Duration
@@ -143,7 +143,7 @@ func (ex *Executor) serveKey(q *queue, turn budget.Turn) {
 	}
 	for len(*open) > 0 {
 		l := (*open)[0]
-		if !ex.retry(l.spots[0].w) && !ex.retryActive(l) || len(l.spots) == 0 {
+		if !ex.retry(l.items[0].w) && !ex.retryActive(l) || len(l.items) == 0 {
 			heap.Pop(open)
 			continue
 		}
@@ -173,7 +173,7 @@ func (ex *Executor) openLines(q *queue, kind string) (filtered *line) {
 	open := &ex.parked.open
 	*open = (*open)[:0]
 	for _, l := range q.lines {
-		switch w := &l.wish; {
+		switch w := &l.condition; {
 		case w.kind != "" && w.kind != kind:
 		case w.filters:
 			filtered = l
@@ -189,10 +189,10 @@ func (ex *Executor) openLines(q *queue, kind string) (filtered *line) {
 // retryActive is retry for the active consumer of a group with SINGLE, if it waits further back in
 // the line l.
 func (ex *Executor) retryActive(l *line) bool {
-	if len(l.spots) < 2 || l.wish.kind != "" {
+	if len(l.items) < 2 || l.condition.kind != "" {
 		return false
 	}
-	first, key := l.spots[0].w, l.queue.key
+	first, key := l.items[0].w, l.queue.key
 	consumer, single := streams.ActiveConsumer(first.shard.Machine, key.DB, []byte(key.Key), first.op.Group)
 	if !single {
 		return false
@@ -210,10 +210,10 @@ func (ex *Executor) retry(w *waiter) bool {
 		return false
 	}
 	sh := w.shard
-	ex.meter.Spend(retrySteps * len(w.spots))
+	ex.meter.Spend(retrySteps * len(w.items))
 	if w.op.Filter != nil {
-		for i := range w.spots {
-			w.spots[i].skipSifted()
+		for i := range w.items {
+			w.items[i].skipSifted()
 		}
 	}
 	ex.expiry.expireOf(sh, w.op)

@@ -258,7 +258,7 @@ func (k *sink) run() {
 // turn applies some items, starting at index at, and returns the index of the next item. The
 // changes of a command are logged in the same frame as the source position that follows the
 // command.
-func (k *sink) turn(items []taken, at int) int {
+func (k *sink) turn(items []copiedItem, at int) int {
 	all, sh := k.all, k.apply.Shard
 	if items[at].isPart {
 		return k.keys(items, at)
@@ -303,7 +303,7 @@ func (k *sink) divide(cost int) {
 }
 
 // keys does the work of turn for the keys of a snapshot.
-func (k *sink) keys(items []taken, at int) int {
+func (k *sink) keys(items []copiedItem, at int) int {
 	for n := 1; at < len(items) && items[at].isPart; n++ {
 		t := &items[at]
 		large := len(t.part.Payload) >= sinkLarge
@@ -322,7 +322,7 @@ func (k *sink) keys(items []taken, at int) int {
 }
 
 // prefetch prepares the lookups of the next keys of a snapshot.
-func (k *sink) prefetch(items []taken) {
+func (k *sink) prefetch(items []copiedItem) {
 	var keys [machine.MostPrefetched][]byte
 	for i := range items {
 		keys[i] = items[i].part.Key
@@ -331,7 +331,7 @@ func (k *sink) prefetch(items []taken) {
 }
 
 // grows reports whether an item needs memory. For a transaction, the first item decides.
-func (k *sink) grows(t *taken) bool {
+func (k *sink) grows(t *copiedItem) bool {
 	if len(t.args) == 0 {
 		return t.isPart
 	}

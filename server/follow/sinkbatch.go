@@ -12,12 +12,12 @@ import (
 type batch struct {
 	buf   []byte // bytes that the items refer to
 	args  [][]byte
-	items []taken
+	items []copiedItem
 	open  bool // the last item belongs to an unfinished transaction
 }
 
-// taken is a copy of an origin.Item.
-type taken struct {
+// copiedItem is a copy of an origin.Item.
+type copiedItem struct {
 	part     rdb.Part
 	draft    machine.Draft // draft of the value in part
 	isPart   bool
@@ -37,7 +37,7 @@ func (b *batch) add(item *origin.Item, draft *machine.Draft) {
 	if b.buf == nil {
 		b.buf = make([]byte, 0, sinkBytes)
 	}
-	t := taken{together: item.Together, db: item.DB, at: item.At}
+	t := copiedItem{together: item.Together, db: item.DB, at: item.At}
 	if item.Part != nil {
 		t.part, t.isPart = *item.Part, true
 		t.part.Key, t.part.Payload = b.own(item.Part.Key), b.own(item.Part.Payload)

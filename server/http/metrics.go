@@ -93,18 +93,18 @@ func (m measured) Collect(out chan<- prometheus.Metric) {
 // metrics answers with all metrics that the user may see.
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 	var list measured
-	most := s.options.Settings.MetricsStreams()
+	limit := s.options.Settings.MetricsStreams()
 	see := func(client *executor.Client) {
 		s.reading.Lock()
 		defer s.reading.Unlock()
 		list = s.readNode()
-		list = read(list, streamMetrics(), s.readStreams(r.Context(), client, most))
+		list = read(list, streamMetrics(), s.readStreams(r.Context(), client, limit))
 	}
 	refused := s.ask(r, metricsCommand(), see)
 	_, _, named := r.BasicAuth()
 	if answers, streams := s.options.Settings.MetricsWithoutLogin(); refused != nil && !named && answers {
 		if !streams {
-			most = 0
+			limit = 0
 		}
 		refused = s.askWithoutLogin(see)
 	}

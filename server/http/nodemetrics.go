@@ -108,8 +108,8 @@ func nodeMetrics() []metric[*view] {
 
 		{"streamd_memory_used_bytes", gauge, "Memory of keys and values, which maxmemory limits.", nil, one(func(v *view) int64 { return v.Host.UsedMemory() })},
 		{"streamd_memory_max_bytes", gauge, "Memory that keys and values may take: maxmemory, or what the container or machine leaves them; +Inf without a limit.", nil, func(v *view, out *values) {
-			if most := v.Host.MostMemory(); most > 0 {
-				out.set(float64(most))
+			if limit := v.Host.MostMemory(); limit > 0 {
+				out.set(float64(limit))
 			} else {
 				out.set(math.Inf(1))
 			}

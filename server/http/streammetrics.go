@@ -31,11 +31,11 @@ type shownStream struct {
 }
 
 // readStreams reads the totals of all streams. It also reads detailed figures for the streams whose
-// groups are furthest behind. The argument most limits the number of these streams.
-func (s *Server) readStreams(ctx context.Context, client *executor.Client, most int) *streamSummary {
-	overview := &streams.Overview{Most: most}
+// groups are furthest behind. limit is the maximum number of these streams.
+func (s *Server) readStreams(ctx context.Context, client *executor.Client, limit int) *streamSummary {
+	overview := &streams.Overview{Most: limit}
 	_ = client.SumStreams(ctx, overview) // fails only if the client is gone
-	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: most * histogramsPerStream}
+	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: limit * histogramsPerStream}
 	for _, p := range overview.Behind() {
 		if f, ok := client.StreamFigures(p.DB, p.Key, maxGroups); ok {
 			all.shown = append(all.shown, shownStream{strconv.Itoa(p.DB), labelText(p.Key), f})

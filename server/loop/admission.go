@@ -24,7 +24,7 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	n := c.l.node
 	st, count := n.Settings, n.Clients.Count()
 	from := session.Source(c.remote)
-	most := st.MaxClientsPerAddress()
+	limit := st.MaxClientsPerAddress()
 	switch {
 	case c.sentinel && !loopback && st.ProtectedMode() && st.SentinelPassword() == "":
 		ln.tell(&ln.toldDenied, "protected mode: sentinel-port refuses other hosts until sentinel-requirepass is set", c.remote)
@@ -40,7 +40,7 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	case count >= st.MaxClients()-st.ReservedClients():
 		ln.tell(&ln.toldFull, "maxclients is reached, but for what maxclients-reserved keeps: connections are refused", c.remote)
 		return resp.ErrMaxClients
-	case most > 0 && n.Clients.CountFrom(from) >= most:
+	case limit > 0 && n.Clients.CountFrom(from) >= limit:
 		n.Stats.AddressRejected++
 		ln.tell(&ln.toldCrowd, "maxclients-per-address is reached: connections are refused", c.remote)
 		return errAddressFull

@@ -229,11 +229,11 @@ func (w *tlsWire) Read(p []byte) (int, error) {
 	if w.got == recordHeader && w.left == 0 {
 		w.got = 0
 	}
-	most := w.left
+	limit := w.left
 	if w.got < recordHeader {
-		most = recordHeader - w.got
+		limit = recordHeader - w.got
 	}
-	n, err := w.take(p[:min(most, len(p))])
+	n, err := w.take(p[:min(limit, len(p))])
 	if w.got == recordHeader {
 		w.left -= n
 		return n, err

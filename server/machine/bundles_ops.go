@@ -33,13 +33,13 @@ var rewriteRow = OpSpec{
 }
 
 func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
-	o, most, tail := m.StreamAt(op.DB, op.Key), op.N[BundleMostBytes], op.Flags&BundleTail != 0
-	if o == nil || o.Stream.NextBundleBytes(most, tail) == 0 {
+	o, maxBytes, tail := m.StreamAt(op.DB, op.Key), op.N[BundleMostBytes], op.Flags&BundleTail != 0
+	if o == nil || o.Stream.NextBundleBytes(maxBytes, tail) == 0 {
 		return 0
 	}
 	m.willMoveEntries(o)
 	first := !o.Stream.Bundled()
-	if o.Stream.MakeBundle(m.BundleSource(), most, tail); first {
+	if o.Stream.MakeBundle(m.BundleSource(), maxBytes, tail); first {
 		o.Groups.Bound(o.Stream, op)
 	}
 	m.traceBundle(o, o.Stream.LastBundledID())

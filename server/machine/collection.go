@@ -36,8 +36,8 @@ type Members interface {
 	// UnchangedSince reports whether the set is certainly the same as an earlier image of it.
 	UnchangedSince(image Members) bool
 	// ChangesSince returns the members in which the set and an earlier image may differ. ok is
-	// false if they are more than most, or too costly to find.
-	ChangesSince(image Members, most int) (members [][]byte, ok bool)
+	// false if they are more than limit, or too costly to find.
+	ChangesSince(image Members, limit int) (members [][]byte, ok bool)
 }
 
 // CollectionOf is a collection that can be copied, and shared with an image, in constant time.

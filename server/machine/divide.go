@@ -6,7 +6,7 @@ import (
 
 // This file divides commands into pieces. Package streams divides the stream commands.
 
-func manyArgs(_ *Machine, op *Op, most int64) bool { return int64(len(op.Args)) > most }
+func manyArgs(_ *Machine, op *Op, limit int64) bool { return int64(len(op.Args)) > limit }
 
 func nextArgs(p *Pieces, _ *Machine, _ int64) bool {
 	first := p.At
@@ -16,7 +16,7 @@ func nextArgs(p *Pieces, _ *Machine, _ int64) bool {
 	return first < p.At
 }
 
-func manyKeys(m *Machine, op *Op, most int64) bool { return m.Len(op.DB) > most }
+func manyKeys(m *Machine, op *Op, limit int64) bool { return m.Len(op.DB) > limit }
 
 // nextKeys continues at the cursor where the last piece stopped.
 func nextKeys(p *Pieces, _ *Machine, _ int64) bool {
@@ -36,9 +36,9 @@ func (p *Pieces) Restart() { p.Ended = false }
 // answer with them. keyOf returns that key, or nil for an op that cannot be divided.
 func Taking(keyOf func(*Op) []byte) *PieceSpec {
 	return &PieceSpec{
-		Many: func(m *Machine, op *Op, most int64) bool { // removing all elements is quick
+		Many: func(m *Machine, op *Op, limit int64) bool { // removing all elements is quick
 			key := keyOf(op)
-			return key != nil && op.N[PopCount] > most && m.weightAt(op.DB, key) > op.N[PopCount]
+			return key != nil && op.N[PopCount] > limit && m.weightAt(op.DB, key) > op.N[PopCount]
 		},
 		Next: nextTaken, Took: tookTaken, Answer: AnswerList,
 	}

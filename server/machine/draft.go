@@ -21,7 +21,7 @@ type Draft struct {
 	givenUp bool       // the draft was abandoned because the sources kept changing
 
 	entry *stream.Packed // packed entry of an XADD, which has no plan; else nil
-	made  *made          // result of a write with long texts, which has no plan; else nil
+	made  *precomputed   // result of a write with long texts, which has no plan; else nil
 	small prepacked      // small value of a RESTORE, which has no plan
 }
 
@@ -67,8 +67,8 @@ type Plan interface {
 	// Same reports whether the collections are unchanged since image was made.
 	Same(image Plan) bool
 	// Changes returns the members that may differ between the results of this plan and of image. ok
-	// is false if there are more than `most`, or if any member may differ.
-	Changes(image Plan, most int) (members [][]byte, ok bool)
+	// is false if there are more than limit, or if any member may differ.
+	Changes(image Plan, limit int) (members [][]byte, ok bool)
 	// Compute returns the result. If stopped is set meanwhile, the result may be incomplete.
 	Compute(stopped *atomic.Bool) Collection
 	// Update brings members of the result up to date.
@@ -163,14 +163,14 @@ func (m *Machine) Drafted(op *Op) Collection {
 // StoringArgs is the PieceSpec for ops that combine the values at the keys in Args, store the
 // result, and answer with a number. These ops have a Plan.
 var StoringArgs = &PieceSpec{
-	Many: func(m *Machine, op *Op, most int64) bool { return m.WeightOf(op) > most && m.planOf(op) != nil },
+	Many: func(m *Machine, op *Op, limit int64) bool { return m.WeightOf(op) > limit && m.planOf(op) != nil },
 	Next: nextStored, Took: TookNumber, Answer: AnswerNumber,
 }
 
 // StoringKey is StoringArgs for ops that compute their result from the value at Key.
 var StoringKey = &PieceSpec{
-	Many: func(m *Machine, op *Op, most int64) bool {
-		return m.weightAt(op.DB, op.Key) > most && m.planOf(op) != nil
+	Many: func(m *Machine, op *Op, limit int64) bool {
+		return m.weightAt(op.DB, op.Key) > limit && m.planOf(op) != nil
 	},
 	Next: nextStored, Took: TookNumber, Answer: AnswerNumber,
 }

@@ -6,8 +6,8 @@ import "slices"
 // walk, queries and DEL skip the stream, and the changes that it lacks are remembered. Any other op
 // that looks the stream up makes it catch up first, as on all replicas.
 
-// laggard is a stream on hold that a rollout has skipped.
-type laggard struct {
+// skippedStream is a stream on hold that a rollout has skipped.
+type skippedStream struct {
 	home *database
 	key  string
 }
@@ -34,7 +34,7 @@ func (m *Machine) passesBy(o *Object) bool {
 	if !m.rolloutOnHold(o.home, o.key) || !slices.ContainsFunc(r.changes, lacks) {
 		return false
 	}
-	if l := (laggard{o.home, o.key}); !slices.Contains(r.lagging, l) {
+	if l := (skippedStream{o.home, o.key}); !slices.Contains(r.lagging, l) {
 		r.lagging = append(r.lagging, l)
 	}
 	return true

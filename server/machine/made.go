@@ -14,8 +14,8 @@ import (
 // longText is the minimum length of a text that is copied ahead, without the lock.
 const longText = 1 << 20
 
-// made is the machine on which an op was carried out ahead.
-type made struct {
+// precomputed is the machine on which an op was carried out ahead.
+type precomputed struct {
 	m  *Machine
 	of []byte // the string before an APPEND or SETRANGE
 }
@@ -38,7 +38,7 @@ func (op *Op) makesLong() bool {
 
 // makeAside returns a draft for op, which is complete when work has returned.
 func (m *Machine) makeAside(op *Op) (d *Draft, work func(*atomic.Bool)) {
-	alone, x, how := *op, &made{m: New(1)}, longSpecs[op.Kind].Texts
+	alone, x, how := *op, &precomputed{m: New(1)}, longSpecs[op.Kind].Texts
 	alone.DB, alone.Args, alone.Flags = 0, slices.Clone(op.Args), op.Flags&^how.Without
 	x.m.params = m.params
 	if how.Edits {

@@ -182,7 +182,7 @@ func (m *Machine) packedWith(hash uint64, o *Object, text []byte) packedKey {
 	m.packBuf = text
 	own := make([]byte, len(text))
 	copy(own, text)
-	return packedKey{uint32(hash >> 32), o.usedS, &own[0], uint64(min(int64(len(own)), sizeField.most()))}
+	return packedKey{uint32(hash >> 32), o.usedS, &own[0], uint64(min(int64(len(own)), sizeField.limit()))}
 }
 
 // packHead returns the part of o's packed text that comes before the value.
@@ -312,8 +312,8 @@ func (m *Machine) Rest(nowMS int64) {
 	m.packStreams(packedInRest)
 }
 
-func (m *Machine) packStreams(most int) {
-	for ; most > 0 && len(m.recentStreams) > maxRecentStreams && !m.keepsOldest(); most-- {
+func (m *Machine) packStreams(limit int) {
+	for ; limit > 0 && len(m.recentStreams) > maxRecentStreams && !m.keepsOldest(); limit-- {
 		m.packOldest(&m.recentStreams, len(m.recentStreams)-1)
 	}
 }
@@ -330,9 +330,9 @@ func (m *Machine) keepsOldest() bool {
 	return true
 }
 
-// packOldest packs the oldest keys of the list `recent` until `most` are left.
-func (m *Machine) packOldest(recent *[]*Object, most int) {
-	for len(*recent) > most {
+// packOldest packs the oldest keys of the list `recent` until limit are left.
+func (m *Machine) packOldest(recent *[]*Object, limit int) {
+	for len(*recent) > limit {
 		o := (*recent)[0]
 		(*recent)[0] = nil
 		*recent = (*recent)[1:]

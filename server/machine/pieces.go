@@ -47,9 +47,9 @@ type Found interface{ SizeBytes() int }
 // PieceSpec says how ops of a kind are divided. For ops that remove elements from one value, use
 // Taking. For ops that store a result computed from other values, use StoringArgs or StoringKey.
 type PieceSpec struct {
-	// Many reports whether op handles more than `most` entries, ids or keys. The count may be
+	// Many reports whether op handles more than limit entries, ids or keys. The count may be
 	// slightly off.
-	Many func(m *Machine, op *Op, most int64) bool
+	Many func(m *Machine, op *Op, limit int64) bool
 	// Next makes the next piece. It returns false if there is none.
 	Next func(p *Pieces, m *Machine, nowMS int64) bool
 	// Took takes the answer of a piece from w. The answer is never an error.

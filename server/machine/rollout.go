@@ -25,7 +25,7 @@ type rollout struct {
 	// unpacked counts the idle streams that could not be packed since the last ReplayBatch.
 	unpacked int
 
-	lagging []laggard // streams on hold, which lack changes before `reached` too
+	lagging []skippedStream // streams on hold, which lack changes before `reached` too
 }
 
 // wideChange is a change for all streams.

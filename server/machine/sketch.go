@@ -47,15 +47,15 @@ const (
 	_ = uint(1<<(sizeField&63) - maxPackedBytes - maxPackedKey - 16)
 )
 
-func (f bitField) most() int64 { return 1<<(f&63) - 1 }
+func (f bitField) limit() int64 { return 1<<(f&63) - 1 }
 
-func (f bitField) fits(n int64) bool { return n >= 0 && n <= f.most() }
+func (f bitField) fits(n int64) bool { return n >= 0 && n <= f.limit() }
 
-func (p *packedKey) get(f bitField) int64 { return int64(p.bits>>(f>>8)) & f.most() }
+func (p *packedKey) get(f bitField) int64 { return int64(p.bits>>(f>>8)) & f.limit() }
 
 // set stores n, or the nearest number that fits.
 func (p *packedKey) set(f bitField, n int64) {
-	p.bits = p.bits&^(uint64(f.most())<<(f>>8)) | uint64(min(max(n, 0), f.most()))<<(f>>8)
+	p.bits = p.bits&^(uint64(f.limit())<<(f>>8)) | uint64(min(max(n, 0), f.limit()))<<(f>>8)
 }
 
 // setSketch gives p a sketch, if its figures fit.
@@ -76,7 +76,7 @@ func (p *packedKey) setSketch(s Sketch) {
 // sketch reads the sketch of p into s, and reports whether p has one.
 func (p *packedKey) sketch(s *Sketch) bool {
 	s.Entries, s.Groups, s.Lag, s.Pending = p.get(entriesField), p.get(groupsField)-1, p.get(lagField), p.get(pendingField)
-	if s.Left = p.get(leftField); s.Left == leftField.most() {
+	if s.Left = p.get(leftField); s.Left == leftField.limit() {
 		s.Left = math.MaxInt64
 	}
 	s.Trouble, s.Later, s.LaterMS = p.get(troubleField), p.get(laterField), 0

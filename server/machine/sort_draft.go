@@ -104,8 +104,8 @@ func (p *sortPlan) Compute(*atomic.Bool) Collection {
 
 // manySorted reports whether a SORT of many elements has a draft. A SORT that neither stores nor
 // looks up keys has none: it is answered from an image.
-func manySorted(m *Machine, op *Op, most int64) bool {
-	if op.Flags&SortStore == 0 && !op.looksUp() || m.weightAt(op.DB, op.Key) <= most {
+func manySorted(m *Machine, op *Op, limit int64) bool {
+	if op.Flags&SortStore == 0 && !op.looksUp() || m.weightAt(op.DB, op.Key) <= limit {
 		return false
 	}
 	return m.planOf(op) != nil

@@ -318,7 +318,7 @@ func (s *Split) moveHolds() {
 	m.holds.list = slices.DeleteFunc(slices.Clone(m.holds.list), moves)
 	for _, l := range m.rollout.lagging {
 		if l.home == m.dbs[0] && s.moves(l.key) {
-			child.rollout.lagging = append(child.rollout.lagging, laggard{child.dbs[0], l.key})
+			child.rollout.lagging = append(child.rollout.lagging, skippedStream{child.dbs[0], l.key})
 			child.rollout.changes = slices.Clone(m.rollout.changes)
 		}
 	}

@@ -312,10 +312,10 @@ func loadCode(L *lua.State, code, name string) int {
 // chunkName returns the name of a program in errors: the text after '=' or '@', or else its first
 // line.
 func chunkName(name string) string {
-	const most, maxOfLine = 59, 43
+	const maxName, maxOfLine = 59, 43
 	switch {
 	case strings.HasPrefix(name, "="):
-		return name[1:min(len(name), 1+most)]
+		return name[1:min(len(name), 1+maxName)]
 	case strings.HasPrefix(name, "@"):
 		if name = name[1:]; len(name) > 52 {
 			name = "..." + name[len(name)-52:]

@@ -41,7 +41,7 @@ func newJSON(L *lua.State, t *lua.Table, s *jsonSettings) {
 			return 1
 		},
 		"encode_sparse_array": func(L *lua.State) int {
-			most(L, 3)
+			maxArgs(L, 3)
 			s.convertSparse = optSwitch(L, 1, s.convertSparse)
 			s.sparseRatio = optWithin(L, 2, s.sparseRatio, 0, math.MaxInt32)
 			s.sparseSafe = optWithin(L, 3, s.sparseSafe, 0, math.MaxInt32)
@@ -57,7 +57,7 @@ func newJSON(L *lua.State, t *lua.Table, s *jsonSettings) {
 		"decode_invalid_numbers":     switchSetting(&s.invalidDecoded),
 		"decode_array_with_array_mt": switchSetting(&s.markEmpty),
 		"encode_invalid_numbers": func(L *lua.State) int {
-			most(L, 1)
+			maxArgs(L, 1)
 			s.invalidEncoded = optChoice(L, 1, s.invalidEncoded, "off", "on", "null")
 			if s.invalidEncoded == 2 {
 				L.Push(lua.String("null"))
@@ -72,8 +72,8 @@ func newJSON(L *lua.State, t *lua.Table, s *jsonSettings) {
 	L.SetField(t, "_VERSION", lua.String("2.1.0"))
 }
 
-// most raises an error if the call has more than n arguments.
-func most(L *lua.State, n int) {
+// maxArgs raises an error if the call has more than n arguments.
+func maxArgs(L *lua.State, n int) {
 	if L.Top() > n {
 		L.ArgError(n+1, "found too many arguments")
 	}
@@ -81,7 +81,7 @@ func most(L *lua.State, n int) {
 
 func intSetting(setting *int, greatest int) lua.Go {
 	return func(L *lua.State) int {
-		most(L, 1)
+		maxArgs(L, 1)
 		*setting = optWithin(L, 1, *setting, 1, greatest)
 		L.Push(lua.Number(*setting))
 		return 1
@@ -90,7 +90,7 @@ func intSetting(setting *int, greatest int) lua.Go {
 
 func switchSetting(setting *bool) lua.Go {
 	return func(L *lua.State) int {
-		most(L, 1)
+		maxArgs(L, 1)
 		*setting = optSwitch(L, 1, *setting)
 		L.Push(lua.Bool(*setting))
 		return 1

@@ -17,15 +17,15 @@ func structFunctions() map[string]lua.Go {
 
 // structFormat is the state of parsing a format string.
 type structFormat struct {
-	L    *lua.State
-	rest string
-	big  bool // numbers are big-endian
-	most int  // numbers are aligned to their size, but to no more than this many bytes
+	L        *lua.State
+	rest     string
+	big      bool // numbers are big-endian
+	maxAlign int  // numbers are aligned to their size, but to no more than this many bytes
 }
 
 func newStructFormat(L *lua.State) *structFormat {
 	format, _, _ := strings.Cut(L.CheckString(1), "\x00")
-	return &structFormat{L: L, rest: format, most: 1}
+	return &structFormat{L: L, rest: format, maxAlign: 1}
 }
 
 // number reads a number from the format. If there is none, it returns the default value otherwise.
@@ -65,7 +65,7 @@ func (f *structFormat) next(position int) (option byte, size, gap int) {
 		}
 	}
 	if size > 0 {
-		unit := min(size, f.most)
+		unit := min(size, f.maxAlign)
 		gap = (unit - position&(unit-1)) & (unit - 1)
 	}
 	return option, size, gap
@@ -78,8 +78,8 @@ func (f *structFormat) control(option byte) {
 	case '>', '<':
 		f.big = option == '>'
 	case '!':
-		if f.most = f.number(8); f.most <= 0 || f.most&(f.most-1) != 0 {
-			f.L.Fail("alignment %d is not a power of 2", f.most)
+		if f.maxAlign = f.number(8); f.maxAlign <= 0 || f.maxAlign&(f.maxAlign-1) != 0 {
+			f.L.Fail("alignment %d is not a power of 2", f.maxAlign)
 		}
 	default:
 		f.L.ArgError(1, "invalid format option '"+string([]byte{option})+"'")

@@ -24,13 +24,13 @@ type Fieldsets struct {
 func (s *Fieldsets) Find(name []byte) *Fieldset { return s.named[string(name)] }
 
 // Prepare stores a fieldset under a name, and replaces an older one. If all fieldsets together
-// would take more than most bytes, it stores nothing and returns false.
-func (s *Fieldsets) Prepare(name string, f *Fieldset, most int64) bool {
+// would take more than limit bytes, it stores nothing and returns false.
+func (s *Fieldsets) Prepare(name string, f *Fieldset, limit int64) bool {
 	bytes := s.bytes + size(name, f)
 	if old := s.named[name]; old != nil {
 		bytes -= size(name, old)
 	}
-	if int64(bytes) > most {
+	if int64(bytes) > limit {
 		return false
 	}
 	if s.named == nil {

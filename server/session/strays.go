@@ -13,8 +13,8 @@ type Stray struct {
 	NewKey string // Key, prefixed with a hash tag of the shard in which it lies
 }
 
-// Strays returns at most `most` stray keys of a shard whose state is m, and how many there are.
-func (t *Topology) Strays(shard int, m *machine.Machine, most int) (list []Stray, count int64) {
+// Strays returns at most limit stray keys of a shard whose state is m, and how many there are.
+func (t *Topology) Strays(shard int, m *machine.Machine, limit int) (list []Stray, count int64) {
 	if t.whole || !t.owned || shard >= len(t.Shards) || len(t.Shards[shard].Slots) == 0 || m.Len(0) == 0 {
 		return nil, 0
 	}
@@ -22,7 +22,7 @@ func (t *Topology) Strays(shard int, m *machine.Machine, most int) (list []Stray
 	for slot := range machine.Slots {
 		if n := m.CountKeysInSlot(slot); n > 0 && t.ShardOf(slot) != shard {
 			count += n
-			m.KeysInSlot(slot, most-len(list), func(key []byte) { list = append(list, Stray{string(key), tag + string(key)}) })
+			m.KeysInSlot(slot, limit-len(list), func(key []byte) { list = append(list, Stray{string(key), tag + string(key)}) })
 		}
 	}
 	return list, count

@@ -62,8 +62,8 @@ func (n *Node) Denied(s *Session, d *acl.Denial, where Context) {
 // refused adds r to the log, after it has filled in the fields that describe s.
 func (n *Node) refused(s *Session, r *Refusal) {
 	n.Refusals.Total[r.Reason]++
-	most := n.Settings.ACLLogMaxLen()
-	if most == 0 {
+	limit := n.Settings.ACLLogMaxLen()
+	if limit == 0 {
 		n.Refusals.trim(0)
 		return
 	}
@@ -72,7 +72,7 @@ func (n *Node) refused(s *Session, r *Refusal) {
 	r.Count, r.CreatedMS, r.UpdatedMS = 1, now, now
 	r.Client = string(s.AppendLine(nil, now))
 	n.Refusals.add(r)
-	n.Refusals.trim(most)
+	n.Refusals.trim(limit)
 }
 
 func cutName(name string) string {
@@ -102,9 +102,9 @@ func (l *Refusals) add(r *Refusal) {
 	l.list.PushFront(r)
 }
 
-// trim drops the oldest entries until there are no more than most.
-func (l *Refusals) trim(most int) {
-	for l.list.Len() > most {
+// trim drops the oldest entries until there are no more than limit.
+func (l *Refusals) trim(limit int) {
+	for l.list.Len() > limit {
 		l.list.Remove(l.list.Back())
 	}
 }

@@ -11,8 +11,8 @@ import (
 // maxReached bounds the streams that are read ahead after one attempt.
 const maxReached = 64
 
-// reached is the furthest block that an attempt has read in a stream.
-type reached struct {
+// readPosition is the furthest block that an attempt has read in a stream.
+type readPosition struct {
 	key  machine.KeyRef
 	part bundles.Part
 	id   stream.ID // see entrance
@@ -29,8 +29,8 @@ func entrance(d *stream.Directory, n int, down bool) stream.ID {
 }
 
 func (r *Reader) noteReached(d *stream.Directory, n int) {
-	x := reached{r.machine.LastKey(), r.blockOf, entrance(d, n, r.job.Down), r.job.Down}
-	switch last := slices.IndexFunc(r.reached, func(y reached) bool { return y.key == x.key }); {
+	x := readPosition{r.machine.LastKey(), r.blockOf, entrance(d, n, r.job.Down), r.job.Down}
+	switch last := slices.IndexFunc(r.reached, func(y readPosition) bool { return y.key == x.key }); {
 	case last >= 0:
 		if r.reached[last].id.Less(x.id) != x.down {
 			r.reached[last] = x
@@ -51,7 +51,7 @@ func (r *Reader) ReadAhead() {
 				r.long.job.noteBundles(o.Stream, x, r.long.sizeBytes)
 			}
 		}
-		r.aheadOf, *x = x.part, reached{}
+		r.aheadOf, *x = x.part, readPosition{}
 	}
 	r.reached, r.long = r.reached[:0], longRead{}
 }
@@ -78,7 +78,7 @@ func (r *Reader) follows(part bundles.Part, d *stream.Directory) bool {
 
 // noteBundles adds the bundles of s that lie beyond the block `from` to the next Load, up to
 // sizeBytes.
-func (j *Job) noteBundles(s *stream.Stream, from *reached, sizeBytes int64) {
+func (j *Job) noteBundles(s *stream.Stream, from *readPosition, sizeBytes int64) {
 	beyond := s.Bundles(from.id)
 	if from.down {
 		beyond = s.BundlesDown(from.id)

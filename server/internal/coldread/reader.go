@@ -35,9 +35,9 @@ type Reader struct {
 	block     *stream.Block
 	blockOf   bundles.Part
 
-	sure sureParts
+	pinned pinnedParts
 
-	reached []reached // see ReadAhead
+	reached []readPosition // see ReadAhead
 	aheadOf bundles.Part
 	long    longRead
 }
@@ -82,7 +82,7 @@ func (r *Reader) Run(j *Job, m *machine.Machine, work func()) {
 	before := r.enter(scope{job: j, machine: m, runs: true})
 	work()
 	if r.enter(before); !r.runs {
-		r.sure.reset()
+		r.pinned.reset()
 	}
 }
 
@@ -125,7 +125,7 @@ func (r *Reader) turnTo(d *stream.Directory, n int) bool {
 // Keep implements stream.Source.
 func (r *Reader) Keep(b *stream.Bundle) {
 	if r.store.Keep(b); r.runs {
-		r.sure.made = append(r.sure.made, b)
+		r.pinned.made = append(r.pinned.made, b)
 	}
 }
 
@@ -152,14 +152,14 @@ func (r *Reader) find(part bundles.Part, d *stream.Directory) (h loadedPart) {
 		h.block = r.store.CachedBlock(part.Name, part.Block)
 	}
 	if r.runs && h == (loadedPart{}) {
-		h = r.sure.find(part)
+		h = r.pinned.find(part)
 	}
 	switch {
 	case h.directory != nil || h.block != nil:
 		if r.retains() {
 			j.retain(part, h)
 		} else if r.predicts() {
-			r.sure.seen = append(r.sure.seen, seenPart{part, h})
+			r.pinned.seen = append(r.pinned.seen, seenPart{part, h})
 		}
 		return h
 	case r.mode == machine.ReadIfLoaded, r.mode == machine.ReadIfPossible && (!r.tries || r.store.Damage(part) != nil):

@@ -23,9 +23,9 @@ type Rule struct {
 
 // field describes one of the five fields.
 type field struct {
-	name        string
-	least, most int
-	names       []string // names of the values from least on
+	name         string
+	lower, upper int
+	names        []string // names of the values from lower on
 }
 
 var (
@@ -117,12 +117,12 @@ func (f *field) list(word string, revised bool) (bits uint64, err error) {
 		}
 		step := 1
 		if stepped {
-			if step, err = strconv.Atoi(stepText); err != nil || step < 1 || step > f.most+1 {
-				return 0, fmt.Errorf("%s %s needs a step from 1 to %d", f.name, item, f.most+1)
+			if step, err = strconv.Atoi(stepText); err != nil || step < 1 || step > f.upper+1 {
+				return 0, fmt.Errorf("%s %s needs a step from 1 to %d", f.name, item, f.upper+1)
 			}
 		}
 		for n := from; n <= to; n += step {
-			bits |= 1 << (f.least + (n-f.least)%f.cycle())
+			bits |= 1 << (f.lower + (n-f.lower)%f.cycle())
 		}
 	}
 	return bits, nil
@@ -133,14 +133,14 @@ func (f *field) cycle() int {
 	if f == &weekday {
 		return sunday
 	}
-	return f.most - f.least + 1
+	return f.upper - f.lower + 1
 }
 
 // span parses `*`, a value or a range. With a step, a value means the range from it to the end. In
 // a range that wraps around, `to` is one cycle higher.
 func (f *field) span(text string, stepped, revised bool) (from, to int, err error) {
 	if isAll(text) {
-		return f.least, f.most, nil
+		return f.lower, f.upper, nil
 	}
 	first, last, isRange := strings.Cut(text, "-")
 	if first == "" || isRange && last == "" {
@@ -152,7 +152,7 @@ func (f *field) span(text string, stepped, revised bool) (from, to int, err erro
 	case !isRange && stepped && revised && f == &weekday:
 		return from % sunday, sunday - 1, nil
 	case !isRange && stepped:
-		return from, f.most, nil
+		return from, f.upper, nil
 	case !isRange:
 		return from, from, nil
 	}
@@ -170,17 +170,17 @@ func (f *field) span(text string, stepped, revised bool) (from, to int, err erro
 
 // value parses a number, or a name of at least three letters.
 func (f *field) value(text string) (int, error) {
-	if n, err := strconv.ParseUint(text, 10, 8); err == nil && int(n) >= f.least && int(n) <= f.most {
+	if n, err := strconv.ParseUint(text, 10, 8); err == nil && int(n) >= f.lower && int(n) <= f.upper {
 		return int(n), nil
 	}
 	if i := slices.IndexFunc(f.names, func(name string) bool { return len(text) >= 3 && strings.HasPrefix(name, text) }); i >= 0 {
-		return f.least + i, nil
+		return f.lower + i, nil
 	}
 	if text == "" {
 		return 0, fmt.Errorf("a %s is missing in a list", f.name)
 	}
 	if f.names == nil {
-		return 0, fmt.Errorf("%s %s is no number from %d to %d", f.name, text, f.least, f.most)
+		return 0, fmt.Errorf("%s %s is no number from %d to %d", f.name, text, f.lower, f.upper)
 	}
-	return 0, fmt.Errorf("%s %s is no number from %d to %d, and no name such as %.3s", f.name, text, f.least, f.most, f.names[1])
+	return 0, fmt.Errorf("%s %s is no number from %d to %d, and no name such as %.3s", f.name, text, f.lower, f.upper, f.names[1])
 }

@@ -29,7 +29,7 @@ type backPressure struct {
 	writing bool  // a snapshot was being written at the last tick
 	live    int64 // live bytes of the heap at the last tick
 	besides int64 // live bytes other than keys and values, measured between snapshots
-	most    int64 // peak bytes of keys and values since the snapshot began
+	peak    int64 // peak bytes of keys and values since the snapshot began
 
 	wasOn   atomic.Bool // back pressure was on since the last call of TakeBraked
 	on      bool
@@ -46,25 +46,25 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	b := &w.backPressure
 	written, writing := w.host.SnapshotProgress()
 	measured := live != b.live && writing == b.writing
-	b.live, b.writing, b.most = live, writing, max(b.most, used)
+	b.live, b.writing, b.peak = live, writing, max(b.peak, used)
 	switch {
 	case !writing:
-		if b.on, b.added, b.most = false, nil, used; measured {
+		if b.on, b.added, b.peak = false, nil, used; measured {
 			b.besides = max(live-used, 0)
 		}
 	case !measured:
-	case live-b.besides-b.most <= max(minKept, b.most/keptShare):
+	case live-b.besides-b.peak <= max(minKept, b.peak/keptShare):
 		b.on = false
 	case !b.on:
 		b.wasOn.Store(true)
 		b.on, b.paid, b.added = true, written, map[int64]int64{}
 	}
 	if measured {
-		if b.checked, b.share = written, writeRatio; live-b.besides-b.most > minKept+b.most/urgentShare {
+		if b.checked, b.share = written, writeRatio; live-b.besides-b.peak > minKept+b.peak/urgentShare {
 			b.share *= 2
 		}
 	}
-	return b.on && written-b.checked > max(minKept, b.most/heapChecks)
+	return b.on && written-b.checked > max(minKept, b.peak/heapChecks)
 }
 
 // Brakes reports whether back pressure is on, so that commands that add data have to ask MayAdd.

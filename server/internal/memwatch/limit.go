@@ -21,10 +21,10 @@ const inputShare = 90
 // processMemory tracks the memory of the whole process: keys and values, and all requests and
 // replies.
 type processMemory struct {
-	live int64 // live bytes after the last run of the garbage collector
-	used int64 // bytes of keys and values at the last run of the garbage collector
-	most int64 // most bytes that keys and values may use; 0: the process has no known limit
-	full bool  // keys and values use more than `most`, and the log has said so
+	live     int64 // live bytes after the last run of the garbage collector
+	used     int64 // bytes of keys and values at the last run of the garbage collector
+	maxBytes int64 // bytes that keys and values may use; 0: the process has no known limit
+	full     bool  // keys and values use more than maxBytes, and the log has said so
 
 	// room is how many bytes the buffers of large requests may use, 0 without a known limit. input
 	// is how many they use now. Loops access both without the lock.
@@ -59,31 +59,31 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	if h.live != p.live {
 		p.live, p.used, p.held = h.live, used, p.input.Load()
 	}
-	if p.most = 0; limit > 0 {
-		p.most = max(limit/100*fullShare-max(p.live-p.used, 0), 1)
+	if p.maxBytes = 0; limit > 0 {
+		p.maxBytes = max(limit/100*fullShare-max(p.live-p.used, 0), 1)
 		p.room.Store(max(limit/100*inputShare-max(p.live-p.held, 0)-max(used-p.used, 0), 1))
 	} else {
 		p.room.Store(0)
 	}
-	full := p.most > 0 && used > p.most
+	full := p.maxBytes > 0 && used > p.maxBytes
 	if full == p.full {
 		return
 	}
 	if p.full = full; full {
-		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.most, "limit", limit)
+		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.maxBytes, "limit", limit)
 	} else {
-		w.options.Logger.Info("commands that need memory are carried out again", "keys", used, "most", p.most, "limit", limit)
+		w.options.Logger.Info("commands that need memory are carried out again", "keys", used, "most", p.maxBytes, "limit", limit)
 	}
 }
 
 // Most returns how many bytes keys and values may use, 0 if there is no limit.
 func (w *Watch) Most() int64 {
-	most, process := w.settings.MaxMemory(), w.process.most
-	if most == 0 || process > 0 && process < most {
+	maxBytes, process := w.settings.MaxMemory(), w.process.maxBytes
+	if maxBytes == 0 || process > 0 && process < maxBytes {
 		return process
 	}
-	return most
+	return maxBytes
 }
 
 // ProcessFull reports whether keys and values use all that the limit of the process leaves them.
-func (w *Watch) ProcessFull() bool { return w.process.most > 0 && w.Used() > w.process.most }
+func (w *Watch) ProcessFull() bool { return w.process.maxBytes > 0 && w.Used() > w.process.maxBytes }

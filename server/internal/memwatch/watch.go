@@ -78,7 +78,7 @@ func (w *Watch) Refuses(m *machine.Machine, db int) error {
 
 // MemoryRefuses is Refuses without DiskRefuses.
 func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
-	limit, process := w.settings.MaxMemory(), w.process.most
+	limit, process := w.settings.MaxMemory(), w.process.maxBytes
 	if limit == 0 && process == 0 {
 		return nil
 	}

@@ -62,13 +62,13 @@ func streamMemory(setting, maxMemory, processLimit int64) int64 {
 	return min(setting, maxSetting)
 }
 
-// fitted lowers memory until it fits into the limit `most`, together with the other keys and the
-// extra quarter (see budget). A `most` of 0 is no limit.
-func fitted(memory, most, others int64) int64 {
-	if most == 0 {
+// fitted lowers memory until it fits into the limit maxMemory, together with the other keys and the
+// extra quarter (see budget). A maxMemory of 0 is no limit.
+func fitted(memory, maxMemory, others int64) int64 {
+	if maxMemory == 0 {
 		return memory
 	}
-	return min(memory, max((most-others)/3*2, minMemory))
+	return min(memory, max((maxMemory-others)/3*2, minMemory))
 }
 
 // entryBytes sums up machine.EntryBytes.
@@ -85,13 +85,13 @@ func (s *Spiller) divideMemory(hasBundles bool) {
 	b, o := &s.budget, &s.options
 	setting := streamMemory(o.Settings.StreamMemory(), o.Settings.MaxMemory(), o.MemoryLimit())
 	entries, _ := s.entryBytes()
-	state, most := s.host.StateBytes(), o.Memory.Most()
-	b.memory = fitted(setting, most, state-entries)
-	b.maxEntries = (cmp.Or(most, maxSetting) - (state - entries)) / 5 * 2
+	state, maxMemory := s.host.StateBytes(), o.Memory.Most()
+	b.memory = fitted(setting, maxMemory, state-entries)
+	b.maxEntries = (cmp.Or(maxMemory, maxSetting) - (state - entries)) / 5 * 2
 	if setting != b.setting {
 		b.setting, b.grace = setting, max(entries-b.memory/2, 0)
 	}
-	s.store.SetCacheBytes(cmp.Or(b.memory, fitted(offMemory, most, state)) / 4)
+	s.store.SetCacheBytes(cmp.Or(b.memory, fitted(offMemory, maxMemory, state)) / 4)
 	heap := int64(0)
 	if setting > 0 && hasBundles {
 		heap = 2*(state-entries) + max(entries, b.memory)/4*5

@@ -68,7 +68,7 @@ func (s *Spiller) makeBundles() {
 
 // fullest returns the shard that exceeds its share most and has a chosen stream, nil if none does.
 func (s *Spiller) fullest() (fullest *shard.Shard) {
-	uptime, most := s.host.Age(), int64(0)
+	uptime, maxExcess := s.host.Age(), int64(0)
 	for at, sh := range s.host.Shards() {
 		if at == len(s.shares) {
 			s.shares = append(s.shares, share{})
@@ -88,7 +88,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 			continue
 		}
 		p.pressedUntil = uptime + pressedFor
-		now := search{uptime, entries, s.rules.leastBytes}
+		now := search{uptime, entries, s.rules.minNormalBytes}
 		if b.exhausted || entries > b.maxEntries/crowd {
 			now.minBytes = s.rules.minBytes
 		}
@@ -100,8 +100,8 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 				p.failed = now
 			}
 		}
-		if len(p.chosen) > 0 && entries-limit > most {
-			fullest, most = sh, entries-limit
+		if len(p.chosen) > 0 && entries-limit > maxExcess {
+			fullest, maxExcess = sh, entries-limit
 		}
 	}
 	return fullest
@@ -110,7 +110,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 // choose returns the streams that should each get one new bundle: the largest, and those that are
 // nearly as large. It skips streams with less than minBytes in memory.
 func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choice) {
-	largest, short := int64(0), minBytes < r.leastBytes
+	largest, short := int64(0), minBytes < r.minNormalBytes
 	keepsTail := func(o *machine.Object) bool { return countsBytes(o) && !short }
 	gives := func(o *machine.Object) bool {
 		return !m.OnHold(o) && (!keepsTail(o) || o.Stream.NextBundleBytes(1, false) > 0)
@@ -130,7 +130,7 @@ func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choi
 		}
 		// The clock may have been set back.
 		idle := max(nowMS-l.AddedMS, l.AddedMS-nowMS) >= r.idleAfter.Milliseconds()
-		tail := idle || l.EntryBytes <= machine.NewestBytes || l.Stream.NextBundleBytes(r.bundleBytes, false) < r.leastBytes
+		tail := idle || l.EntryBytes <= machine.NewestBytes || l.Stream.NextBundleBytes(r.bundleBytes, false) < r.minNormalBytes
 		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, tail && !keepsTail(l.Object)})
 	}
 	return chosen

@@ -79,7 +79,7 @@ func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleI
 	// With MAXBYTES, only the tiny bundles that a lack of memory has caused are joined. The oldest
 	// bundle is left to trims, which will empty it.
 	if countsBytes(o) {
-		smallBytes, wasteful = r.rules.leastBytes/2, wasteful && b.First != o.Stream.FirstID()
+		smallBytes, wasteful = r.rules.minNormalBytes/2, wasteful && b.First != o.Stream.FirstID()
 	}
 	if damaged {
 		wasteful = b.DataBytes < b.StoredBytes // the damaged blocks may contain only deleted entries

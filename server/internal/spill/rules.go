@@ -8,11 +8,11 @@ import (
 
 // rules are the sizes and times by which a Spiller works.
 type rules struct {
-	bundleBytes int64         // size of a full bundle
-	leastBytes  int64         // size of the smallest bundle that is made while memory is plentiful
-	minBytes    int64         // the smallest size while memory is short
-	idleAfter   time.Duration // a stream without additions for this long is bundled completely
-	lookBytes   int           // clients add this much between two steps at most
+	bundleBytes    int64         // size of a full bundle
+	minNormalBytes int64         // size of the smallest bundle that is made while memory is plentiful
+	minBytes       int64         // the smallest size while memory is short
+	idleAfter      time.Duration // a stream without additions for this long is bundled completely
+	lookBytes      int           // clients add this much between two steps at most
 
 	smallBytes  int64         // bundles below this size are joined
 	joinCount   int           // this many small neighbours are worth joining
@@ -25,10 +25,10 @@ type rules struct {
 }
 
 var usualRules = rules{
-	bundleBytes: 4 << 20, leastBytes: machine.LeastBundleBytes, minBytes: machine.MinBundleBytes,
+	bundleBytes: 4 << 20, minNormalBytes: machine.LeastBundleBytes, minBytes: machine.MinBundleBytes,
 	idleAfter: 30 * time.Second, lookBytes: 1 << 20,
 	smallBytes: 256 << 10, joinCount: 8, sparseAfter: time.Minute, scanEvery: 10 * time.Second,
 }
 
 // tinyRules are those of settings.SetTinyBundles.
-var tinyRules = rules{bundleBytes: 2 << 10, leastBytes: 1, minBytes: 1, smallBytes: 256, joinCount: 3, eager: true}
+var tinyRules = rules{bundleBytes: 2 << 10, minNormalBytes: 1, minBytes: 1, smallBytes: 256, joinCount: 3, eager: true}

@@ -58,18 +58,18 @@ func (t Integer) low(n uint64) int64 {
 // As in Redis, n counts as too large if t is unsigned and n is negative, and also if n lies so far
 // below t that the distance to t's largest number overflows.
 func (t Integer) Add(n, by int64, o Overflow) (sum int64, ok bool) {
-	least, most := int64(0), int64(math.MaxInt64>>(64-t.Bits))
+	lower, upper := int64(0), int64(math.MaxInt64>>(64-t.Bits))
 	if t.Signed {
-		least = -most - 1
+		lower = -upper - 1
 	} else {
-		most = most<<1 | 1
+		upper = upper<<1 | 1
 	}
 	nearest := int64(0)
 	switch {
-	case n > most, n < 0 && !t.Signed, n < least && most-n < 0, by > 0 && uint64(by) > uint64(most-n):
-		nearest = most
-	case n < least, by < 0 && uint64(-by) > uint64(n-least):
-		nearest = least
+	case n > upper, n < 0 && !t.Signed, n < lower && upper-n < 0, by > 0 && uint64(by) > uint64(upper-n):
+		nearest = upper
+	case n < lower, by < 0 && uint64(-by) > uint64(n-lower):
+		nearest = lower
 	default:
 		return n + by, true
 	}

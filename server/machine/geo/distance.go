@@ -9,22 +9,22 @@ import (
 // earthRadius is Redis's value for the radius of the earth, in metres.
 const earthRadius = 6372797.560856
 
-// spot is a place in radians.
-type spot struct{ longitude, latitude, cosine float64 }
+// radianPoint is a place in radians.
+type radianPoint struct{ longitude, latitude, cosine float64 }
 
-func (p Place) spot() spot {
+func (p Place) radians() radianPoint {
 	latitude := radians(p.Latitude)
-	return spot{radians(p.Longitude), latitude, cosine(latitude)}
+	return radianPoint{radians(p.Longitude), latitude, cosine(latitude)}
 }
 
 // Distance returns the metres between two places.
 func Distance(p, q Place) float64 {
-	from, to := p.spot(), q.spot()
+	from, to := p.radians(), q.radians()
 	return from.distance(&to)
 }
 
 // distance returns the metres between two places, by the haversine formula.
-func (s *spot) distance(t *spot) float64 {
+func (s *radianPoint) distance(t *radianPoint) float64 {
 	across := sine((t.longitude - s.longitude) / 2)
 	if across == 0 {
 		return s.northward(t)
@@ -34,12 +34,12 @@ func (s *spot) distance(t *spot) float64 {
 }
 
 // northward returns the metres between the latitudes of two places.
-func (s *spot) northward(t *spot) float64 {
+func (s *radianPoint) northward(t *radianPoint) float64 {
 	return float64(earthRadius * math.Abs(t.latitude-s.latitude))
 }
 
 // eastward returns the metres from s to the point with the latitude of s and the longitude of t.
-func (s *spot) eastward(t *spot) float64 {
+func (s *radianPoint) eastward(t *radianPoint) float64 {
 	across := sine((t.longitude - s.longitude) / 2)
 	return arc(s.cosine * s.cosine * across * across)
 }

@@ -257,12 +257,12 @@ func applyRemove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 		w.Int(0)
 		return 0
 	}
-	most := int(max(op.N[machine.RemoveCount], -op.N[machine.RemoveCount]))
-	if most <= 0 {
-		most = l.Len()
+	limit := int(max(op.N[machine.RemoveCount], -op.N[machine.RemoveCount]))
+	if limit <= 0 {
+		limit = l.Len()
 	}
 	m.WillChange(o)
-	removed := l.Remove(limitOf(m), op.Args[0], most, op.N[machine.RemoveCount] < 0)
+	removed := l.Remove(limitOf(m), op.Args[0], limit, op.N[machine.RemoveCount] < 0)
 	w.Int(int64(removed))
 	if removed == 0 {
 		return 0

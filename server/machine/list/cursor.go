@@ -5,7 +5,7 @@ import "github.com/streamd/streamd/server/machine/packed"
 // Cursor walks the elements of a list. The list must not change meanwhile.
 type Cursor struct {
 	l    *List
-	at   spot
+	at   position
 	b    []byte // the node's elements
 	next int    // the position in b
 	back bool
@@ -18,7 +18,7 @@ func (l *List) Cursor(i int, back bool) Cursor {
 	if i < 0 || i >= l.Len() {
 		return c
 	}
-	c.at = l.spot(i)
+	c.at = l.locate(i)
 	nd := l.node(c.at)
 	if back {
 		c.at.i++
@@ -52,10 +52,10 @@ func (c *Cursor) behind() bool {
 	if c.b == nil {
 		return false
 	}
-	at := spot{part: c.at.part, node: c.at.node + 1}
+	at := position{part: c.at.part, node: c.at.node + 1}
 	nd := c.l.node(at)
 	if nd == nil {
-		at = spot{part: at.part + 1}
+		at = position{part: at.part + 1}
 		nd = c.l.node(at)
 	}
 	if nd == nil {
@@ -67,7 +67,7 @@ func (c *Cursor) behind() bool {
 
 // before moves to the previous node, and reports whether there is one.
 func (c *Cursor) before() bool {
-	at := spot{part: c.at.part, node: c.at.node - 1}
+	at := position{part: c.at.part, node: c.at.node - 1}
 	if at.node < 0 {
 		if at.part--; at.part < 0 || c.b == nil {
 			return false

@@ -6,19 +6,19 @@ import (
 	"github.com/streamd/streamd/server/machine/packed"
 )
 
-// spot is the position of an element: element i of a node of a part. The tail counts as the only
+// position locates an element: element i of a node of a part. The tail counts as the only
 // node of one more part at the end.
-type spot struct{ part, node, i int }
+type position struct{ part, node, i int }
 
-// spot returns the position of the i-th element.
-func (l *List) spot(i int) spot {
+// locate returns the position of the i-th element.
+func (l *List) locate(i int) position {
 	if l.alone() || i >= l.rest.n {
 		if l.alone() {
-			return spot{i: i}
+			return position{i: i}
 		}
-		return spot{part: len(l.rest.parts), i: i - l.rest.n}
+		return position{part: len(l.rest.parts), i: i - l.rest.n}
 	}
-	at := spot{}
+	at := position{}
 	for ; i >= l.rest.parts[at.part].n; at.part++ {
 		i -= l.rest.parts[at.part].n
 	}
@@ -29,8 +29,8 @@ func (l *List) spot(i int) spot {
 	return at
 }
 
-// node returns the node of a spot, nil if the part has no such node.
-func (l *List) node(at spot) *node {
+// node returns the node at a position, nil if the part has no such node.
+func (l *List) node(at position) *node {
 	parts := 0
 	if l.rest != nil {
 		parts = len(l.rest.parts)
@@ -46,7 +46,7 @@ func (l *List) node(at spot) *node {
 
 // At returns the i-th element, which must exist.
 func (l *List) At(i int) []byte {
-	at := l.spot(i)
+	at := l.locate(i)
 	nd := l.node(at)
 	text, _ := packed.Next(nd.b, nd.place(at.i))
 	return text
@@ -55,17 +55,17 @@ func (l *List) At(i int) []byte {
 // Set replaces the i-th element, which must exist.
 func (l *List) Set(limit Limit, i int, text []byte) {
 	l.grow(limit, text)
-	l.replace(l.spot(i), 1, text)
+	l.replace(l.locate(i), 1, text)
 	l.shrink(limit)
 }
 
 // Insert puts text before the first element that equals pivot, or after it if `behind` is set. It
 // returns false if no element equals pivot.
 func (l *List) Insert(limit Limit, pivot, text []byte, behind bool) bool {
-	at := spot{}
+	at := position{}
 	for nd := l.node(at); ; nd = l.node(at) {
 		if nd == nil { // the part has no more nodes
-			at = spot{part: at.part + 1}
+			at = position{part: at.part + 1}
 			continue
 		}
 		if at.i = nd.find(pivot); at.i >= 0 {
@@ -84,8 +84,8 @@ func (l *List) Insert(limit Limit, pivot, text []byte, behind bool) bool {
 	return true
 }
 
-// replace puts text at a spot. With n = 1 it replaces the element there, with n = 0 it inserts.
-func (l *List) replace(at spot, n int, text []byte) {
+// replace puts text at a position. With n = 1 it replaces the element there, with n = 0 it inserts.
+func (l *List) replace(at position, n int, text []byte) {
 	if l.node(at) == &l.tail {
 		l.tail.replace(at.i, n, text, l.epoch)
 		if pieces := l.tail.split(l.epoch); len(pieces) > 1 {
@@ -126,10 +126,10 @@ func (r *rest) halve(i int) {
 	r.parts = slices.Insert(r.parts, i+1, second)
 }
 
-// Remove removes up to `most` elements that are equal to text, and returns how many it removed. It
-// starts at the front, or at the back if `last` is set.
-func (l *List) Remove(limit Limit, text []byte, most int, last bool) int {
-	left := most
+// Remove removes up to maxCount elements that are equal to text, and returns how many it removed.
+// It starts at the front, or at the back if `last` is set.
+func (l *List) Remove(limit Limit, text []byte, maxCount int, last bool) int {
+	left := maxCount
 	if last {
 		left -= l.tail.remove(text, left, last, l.epoch)
 	}
@@ -144,7 +144,7 @@ func (l *List) Remove(limit Limit, text []byte, most int, last bool) int {
 			}
 			left -= l.removeIn(i, text, left, last)
 		}
-		if left < most {
+		if left < maxCount {
 			r := l.own()
 			r.parts = slices.DeleteFunc(r.parts, func(p part) bool { return p.n == 0 })
 		}
@@ -152,16 +152,16 @@ func (l *List) Remove(limit Limit, text []byte, most int, last bool) int {
 	if !last && left > 0 {
 		left -= l.tail.remove(text, left, last, l.epoch)
 	}
-	if left < most {
+	if left < maxCount {
 		l.refill()
 		l.shrink(limit)
 	}
-	return most - left
+	return maxCount - left
 }
 
 // removeIn is Remove for one part. The part may be empty after that.
-func (l *List) removeIn(i int, text []byte, most int, last bool) int {
-	left := most
+func (l *List) removeIn(i int, text []byte, limit int, last bool) int {
+	left := limit
 	nodes := len(l.rest.parts[i].nodes)
 	for k := range nodes {
 		if left == 0 {
@@ -180,10 +180,10 @@ func (l *List) removeIn(i int, text []byte, most int, last bool) int {
 			r.changed(i, before, nd.sums())
 		}
 	}
-	if left < most {
+	if left < limit {
 		l.rest.own(i).tidy(l.epoch)
 	}
-	return most - left
+	return limit - left
 }
 
 // tidy removes empty nodes, and joins nodes that have become small.

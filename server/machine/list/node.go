@@ -148,17 +148,17 @@ func (nd *node) replace(i, n int, text []byte, epoch uint64) {
 	nd.redis += uint32(redisBytes(text))
 }
 
-// remove removes up to `most` elements that are equal to text, the last ones if last is set. It
+// remove removes up to limit elements that are equal to text, the last ones if last is set. It
 // returns how many.
-func (nd *node) remove(text []byte, most int, last bool, epoch uint64) int {
+func (nd *node) remove(text []byte, limit int, last bool, epoch uint64) int {
 	matches := 0
-	for at := int(nd.from); at < len(nd.b) && (last || matches < most); {
+	for at := int(nd.from); at < len(nd.b) && (last || matches < limit); {
 		var e []byte
 		if e, at = packed.Next(nd.b, at); bytes.Equal(e, text) {
 			matches++
 		}
 	}
-	removed := min(matches, most)
+	removed := min(matches, limit)
 	if removed == 0 {
 		return 0
 	}

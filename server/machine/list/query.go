@@ -128,8 +128,8 @@ func queryPos(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 // eachMatch calls f with the index of each element that LPOS finds, until f returns false.
 func eachMatch(l *List, op *machine.Op, f func(index int) bool) {
 	rank, look := op.N[machine.PosRank], l.Len()
-	if most := op.N[machine.PosMaxLen]; most > 0 {
-		look = int(min(most, int64(look)))
+	if limit := op.N[machine.PosMaxLen]; limit > 0 {
+		look = int(min(limit, int64(look)))
 	}
 	at, step := 0, 1
 	if rank < 0 {

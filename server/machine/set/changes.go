@@ -15,15 +15,15 @@ func (s *Set) Same(image *Set) bool {
 
 // Changes returns the members that were added, removed or given another deadline since `image` was
 // taken from s. It looks only at nodes that have changed. ok is false if it would have to look at
-// more than `most` members, or if the two sets differ and either is small.
-func (s *Set) Changes(image *Set, most int) (members [][]byte, ok bool) {
+// more than limit members, or if the two sets differ and either is small.
+func (s *Set) Changes(image *Set, limit int) (members [][]byte, ok bool) {
 	if s.form != formMany || image.form != formMany {
 		return nil, s.Same(image)
 	}
 	now, then := []*node{s.tree.root.node}, []*node{image.tree.root.node}
 	for {
 		now, then = differing(now, then)
-		if fan*(len(now)+len(then)-2) > most {
+		if fan*(len(now)+len(then)-2) > limit {
 			return nil, false
 		}
 		a, b := height(now), height(then)
@@ -126,8 +126,8 @@ func (s *Set) AsStoredDiff(sets []*Set, l *Limits) *Set {
 }
 
 // ChangesOf is Changes for sets that may be small or nil. If Changes cannot compare the two sets,
-// and they have at most min(most, few) members together, ChangesOf returns all their members.
-func ChangesOf(now, then *Set, most, few int) (members [][]byte, ok bool) {
+// and they have at most min(limit, few) members together, ChangesOf returns all their members.
+func ChangesOf(now, then *Set, limit, few int) (members [][]byte, ok bool) {
 	all := 0
 	for _, s := range []*Set{now, then} {
 		if s != nil {
@@ -135,11 +135,11 @@ func ChangesOf(now, then *Set, most, few int) (members [][]byte, ok bool) {
 		}
 	}
 	if now != nil && then != nil {
-		if members, ok = now.Changes(then, most); ok {
+		if members, ok = now.Changes(then, limit); ok {
 			return members, true
 		}
 	}
-	if all > min(most, few) {
+	if all > min(limit, few) {
 		return nil, false
 	}
 	for _, s := range []*Set{now, then} {

@@ -69,13 +69,13 @@ func (p *storePlan) Same(image machine.Plan) bool {
 	return true
 }
 
-func (p *storePlan) Changes(image machine.Plan, most int) (members [][]byte, ok bool) {
+func (p *storePlan) Changes(image machine.Plan, limit int) (members [][]byte, ok bool) {
 	then := image.(*storePlan)
 	if p.limits != then.limits {
 		return nil, false
 	}
 	for i, s := range p.sets {
-		changed, ok := ChangesOf(s, then.sets[i], most-len(members), machine.MostAtOnce)
+		changed, ok := ChangesOf(s, then.sets[i], limit-len(members), machine.MostAtOnce)
 		if !ok {
 			return nil, false
 		}

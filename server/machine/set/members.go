@@ -12,6 +12,6 @@ func (s *Set) Image() machine.Members { return s.Freeze() }
 func (s *Set) UnchangedSince(image machine.Members) bool { return s.Same(image.(*Set)) }
 
 // ChangesSince implements machine.Members.
-func (s *Set) ChangesSince(image machine.Members, most int) (members [][]byte, ok bool) {
-	return ChangesOf(s, image.(*Set), most, machine.MostAtOnce)
+func (s *Set) ChangesSince(image machine.Members, limit int) (members [][]byte, ok bool) {
+	return ChangesOf(s, image.(*Set), limit, machine.MostAtOnce)
 }

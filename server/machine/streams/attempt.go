@@ -39,7 +39,7 @@ func saveCensus(m *machine.Machine, db int, o *machine.Object, c *census) {
 }
 
 // Checkpoint implements machine.Checkpointer.
-func (d *delivering) Checkpoint() (undo func()) {
+func (d *readProgress) Checkpoint() (undo func()) {
 	was := *d
 	was.streams = slices.Clone(d.streams)
 	return func() { *d = was }
@@ -60,7 +60,7 @@ func (f *found) Checkpoint() (undo func()) {
 }
 
 // Checkpoint implements machine.Checkpointer.
-func (r *redriving) Checkpoint() (undo func()) {
+func (r *redriveProgress) Checkpoint() (undo func()) {
 	r.before = map[*letterLine]letterLine{}
 	was := *r
 	was.chosen = btrees.Copy(r.chosen)

@@ -125,9 +125,9 @@ func arithmeticSteps(m *machine.Machine, op *machine.Op) int64 {
 const searchSteps = 10_000
 
 // tally counts entries by their origin.
-type tally map[tallied]*int64
+type tally map[tallyKey]*int64
 
-type tallied struct {
+type tallyKey struct {
 	stream, group, reason, line string
 	letter                      bool
 }
@@ -183,16 +183,16 @@ func (t tally) add(fields [][]byte, op *machine.Op) {
 	} else if op.ByCause {
 		from[ChooseError] = ErrorCause(letter.failure)
 	}
-	if n := t[tallied{string(from[0]), string(from[1]), string(from[2]), string(from[3]), from[0] != nil}]; n != nil {
+	if n := t[tallyKey{string(from[0]), string(from[1]), string(from[2]), string(from[3]), from[0] != nil}]; n != nil {
 		*n++ // a lookup does not copy the names
 		return
 	}
-	t[tallied{string(from[0]), string(from[1]), string(from[2]), string(from[3]), from[0] != nil}] = new(int64(1))
+	t[tallyKey{string(from[0]), string(from[1]), string(from[2]), string(from[3]), from[0] != nil}] = new(int64(1))
 }
 
 // write writes a row for each origin, and returns the number of rows.
 func (t tally) write(w *resp.Writer, withErrors bool) int {
-	byName := func(a, b tallied) int {
+	byName := func(a, b tallyKey) int {
 		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.group, b.group), cmp.Compare(a.reason, b.reason), cmp.Compare(a.line, b.line))
 	}
 	for _, from := range slices.SortedFunc(maps.Keys(t), byName) {

@@ -149,8 +149,8 @@ type streamName struct {
 	key string
 }
 
-// censusBook has the counts of a machine.
-type censusBook struct {
+// censusTable has the counts of a machine.
+type censusTable struct {
 	streams map[streamName]*census
 	fields  field.List
 	room    field.Room
@@ -158,7 +158,7 @@ type censusBook struct {
 
 // hasRoom reports whether b can take another stream. If b is full, it tries to evict one stream
 // chosen at random.
-func (b *censusBook) hasRoom(key string, nowMS int64) bool {
+func (b *censusTable) hasRoom(key string, nowMS int64) bool {
 	if len(b.streams) == maxCensuses {
 		for name, c := range b.streams {
 			if c.usedMS+censusIdleMS < nowMS {
@@ -243,7 +243,7 @@ func eachCount(m *machine.Machine, op *machine.Op, o *machine.Object, visit func
 
 // withoutField returns the highest count of entries that lacked a field, among the fields that op's
 // stream or group names.
-func withoutField(m *machine.Machine, op *machine.Op, o *machine.Object) (most int64) {
-	eachCount(m, op, o, func(_ string, n *fieldCount) { most = max(most, n.lacking) })
-	return most
+func withoutField(m *machine.Machine, op *machine.Op, o *machine.Object) (highest int64) {
+	eachCount(m, op, o, func(_ string, n *fieldCount) { highest = max(highest, n.lacking) })
+	return highest
 }

@@ -29,7 +29,7 @@ func applyXClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	c, touched := seen(m, op, op.Key, g)
 	changed = changed || touched
-	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: claimSince(op),
+	claim := claimRun{op: op, w: w, g: g, to: c, sinceMS: claimSince(op),
 		retries: op.N[machine.ClaimRetryCount], life: lifeIn(m, op, op.Key, o, g)}
 	find := finder{s: o.Stream}
 	mark, claimed := w.Begin(), 0
@@ -79,8 +79,8 @@ func tooYoung(p groups.Pending, op *machine.Op) bool {
 	return (p.Owner != nil || p.Retry) && op.N[machine.ClaimMinIdleMS] > 0 && op.AtMS-p.SinceMS < op.N[machine.ClaimMinIdleMS]
 }
 
-// claiming is one XCLAIM or XAUTOCLAIM under way.
-type claiming struct {
+// claimRun is one XCLAIM or XAUTOCLAIM under way.
+type claimRun struct {
 	op      *machine.Op
 	w       *resp.Writer
 	g       *groups.Group
@@ -92,14 +92,14 @@ type claiming struct {
 
 // others tells whether somebody else has p, and the claim is but a heartbeat: XCLAIM with min-idle 0 and JUSTID in a group with VISIBILITY, by which a
 // consumer renews what it still has.
-func (k *claiming) others(p *groups.Pending) bool {
+func (k *claimRun) others(p *groups.Pending) bool {
 	return k.life.retries() && k.op.Kind == machine.XClaim && k.op.N[machine.ClaimMinIdleMS] == 0 &&
 		k.op.Flags&machine.ClaimJustID != 0 && p.Owner != k.to
 }
 
 // spent reports whether p was given up instead of being delivered once more. A consumer may renew
 // an expired entry that it holds.
-func (k *claiming) spent(p *groups.Pending) bool {
+func (k *claimRun) spent(p *groups.Pending) bool {
 	if k.op.Flags&machine.ClaimJustID == 0 {
 		return k.life.spent(p)
 	}
@@ -107,7 +107,7 @@ func (k *claiming) spent(p *groups.Pending) bool {
 }
 
 // take makes p the claimer's and answers its entry, on which c stands.
-func (k *claiming) take(p groups.Pending, c *stream.Cursor) {
+func (k *claimRun) take(p groups.Pending, c *stream.Cursor) {
 	justID := k.op.Flags&machine.ClaimJustID != 0
 	count := p.Count
 	switch {
@@ -153,7 +153,7 @@ func applyXAutoClaim(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		defer wantClaimed(m, op, o, g)
 	}
 	scratchOf(m).auto.look(op, o, g)
-	claim := claiming{op: op, w: w, g: g, to: c, sinceMS: op.AtMS, retries: -1, life: lifeIn(m, op, op.Key, o, g)}
+	claim := claimRun{op: op, w: w, g: g, to: c, sinceMS: op.AtMS, retries: -1, life: lifeIn(m, op, op.Key, o, g)}
 	buried := len(scratchOf(m).auto.found)
 	scratchOf(m).auto.found = slices.DeleteFunc(scratchOf(m).auto.found, func(p groups.Pending) bool { return claim.spent(&p) })
 	found, gone, next := scratchOf(m).auto.found, scratchOf(m).auto.gone, scratchOf(m).auto.next
@@ -251,7 +251,7 @@ func amongBundles(s *stream.Stream, id stream.ID) bool {
 
 // done forgets all but some room.
 func (a *autoClaim) done() {
-	if most := 1000; cap(a.found) > most || cap(a.gone) > most {
+	if limit := 1000; cap(a.found) > limit || cap(a.gone) > limit {
 		*a = autoClaim{}
 		return
 	}

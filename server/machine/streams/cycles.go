@@ -11,12 +11,13 @@ const inCycle = "the results would come back to their own stream in a cycle"
 // leadsTo reports whether an entry of the stream `from` makes an entry in the stream `to` without
 // any client: through results of totals, or dead letters of expired entries.
 func leadsTo(m *machine.Machine, db int, from, to string, nowMS int64) bool {
-	ways := waysTo{m: m, db: db, to: to, nowMS: nowMS}
+	ways := reachability{m: m, db: db, to: to, nowMS: nowMS}
 	return ways.from(from)
 }
 
-// waysTo answers leadsTo for one destination. It visits each stream that leads elsewhere only once.
-type waysTo struct {
+// reachability answers leadsTo for one destination. It visits each stream that leads elsewhere only
+// once.
+type reachability struct {
 	m     *machine.Machine
 	db    int
 	to    string
@@ -24,7 +25,7 @@ type waysTo struct {
 	seen  map[string]bool
 }
 
-func (w *waysTo) from(start string) bool {
+func (w *reachability) from(start string) bool {
 	if w.seen == nil || w.seen[w.to] {
 		w.seen = map[string]bool{}
 	}

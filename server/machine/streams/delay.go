@@ -216,11 +216,11 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	return 0
 }
 
-// countDelayed counts the delayed entries from an id on, up to most.
-func countDelayed(s *stream.Stream, from stream.ID, most int64) (n int64) {
+// countDelayed counts the delayed entries from an id on, up to limit.
+func countDelayed(s *stream.Stream, from stream.ID, limit int64) (n int64) {
 	s.EachDelayed(from, func(stream.ID, [][]byte) bool {
 		n++
-		return n < most
+		return n < limit
 	})
 	return n
 }

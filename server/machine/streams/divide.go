@@ -18,7 +18,7 @@ var (
 	listedIDs  = &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: answerEach(deleteAbsent)}
 )
 
-func manyIDs(_ *machine.Machine, op *machine.Op, most int64) bool { return int64(len(op.IDs)) > most }
+func manyIDs(_ *machine.Machine, op *machine.Op, limit int64) bool { return int64(len(op.IDs)) > limit }
 
 // nextIDs gives the piece the next ids of the list. The last id of an XCLAIM may be its LASTID,
 // which only the first piece gets.
@@ -66,8 +66,8 @@ func always(*machine.Machine, *machine.Op, int64) bool { return true }
 
 // manyListed reports whether an XPENDING lists so many entries that it is divided. A list of all
 // pending entries is never divided: it is written from an image, whatever its length.
-func manyListed(m *machine.Machine, op *machine.Op, most int64) bool {
-	if op.N[machine.PendingCount] <= most || allPending(op) {
+func manyListed(m *machine.Machine, op *machine.Op, limit int64) bool {
+	if op.N[machine.PendingCount] <= limit || allPending(op) {
 		return false
 	}
 	o := m.StreamAt(op.DB, op.Key)
@@ -75,7 +75,7 @@ func manyListed(m *machine.Machine, op *machine.Op, most int64) bool {
 		return false
 	}
 	g := o.Groups.Get(op.Group)
-	return g != nil && g.NumPending() > most
+	return g != nil && g.NumPending() > limit
 }
 
 // allPending reports whether an XPENDING lists all entries, whatever their ids and idle times.
@@ -100,13 +100,13 @@ func tookPending(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mach
 // manyReferred reports whether op is an XTRIM with DELREF that may remove enough entries to be
 // divided. Other XTRIMs are never divided. KEEPREF removes whole blocks at once. With ACKED, each
 // piece would have to recheck all the entries that stay.
-func manyReferred(m *machine.Machine, op *machine.Op, most int64) bool {
+func manyReferred(m *machine.Machine, op *machine.Op, maxCount int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil || op.KeepRef || references(o, op) != policy.DelRef {
 		return false
 	}
 	limit := trimLimit(m, op)
-	return o.Stream.Len() > most && (limit > most || limit == trimLimitUnlimited)
+	return o.Stream.Len() > maxCount && (limit > maxCount || limit == trimLimitUnlimited)
 }
 
 // nextTrim trims a few nodes at a time, as LIMIT does, until no whole node is left to remove. The

@@ -10,8 +10,8 @@ import (
 // each stream it delivers at most as many entries as were available when it started on that stream.
 // So it ends even if clients add entries faster than it reads.
 
-// delivering is the progress of an XREADGROUP that is divided into pieces.
-type delivering struct {
+// readProgress is the progress of an XREADGROUP that is divided into pieces.
+type readProgress struct {
 	open    bool         // reading of the stream at index Pieces.At has begun
 	again   bool         // a stream was read with an id instead of `>`, which turns CLAIM off
 	left    int64        // entries that this stream may still deliver
@@ -28,10 +28,10 @@ type fromStream struct {
 }
 
 // progress returns how far an XREADGROUP in pieces has got.
-func progress(p *machine.Pieces) *delivering {
-	d, _ := p.Progress.(*delivering)
+func progress(p *machine.Pieces) *readProgress {
+	d, _ := p.Progress.(*readProgress)
 	if d == nil {
-		d = &delivering{}
+		d = &readProgress{}
 		p.Progress = d
 	}
 	return d
@@ -40,8 +40,8 @@ func progress(p *machine.Pieces) *delivering {
 // manyDelivered reports whether an XREADGROUP delivers so many entries that it is divided. An
 // XREADGROUP with MAXSIZE is not divided: Bound limits it. An XREADGROUP is also divided while a
 // filter has many entries to examine.
-func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
-	few := op.N[machine.ReadCount] > 0 && op.N[machine.ReadCount] <= most/int64(len(op.Args)) || op.N[machine.ReadMaxCount] > 0 && op.N[machine.ReadMaxCount] <= most
+func manyDelivered(m *machine.Machine, op *machine.Op, limit int64) bool {
+	few := op.N[machine.ReadCount] > 0 && op.N[machine.ReadCount] <= limit/int64(len(op.Args)) || op.N[machine.ReadMaxCount] > 0 && op.N[machine.ReadMaxCount] <= limit
 	searches := filtersBacklog(m, op)
 	if few && !searches || op.N[machine.ReadMaxBytes] > 0 {
 		return false
@@ -54,7 +54,7 @@ func manyDelivered(m *machine.Machine, op *machine.Op, most int64) bool {
 		}
 		all += n
 	}
-	return all > most || searches
+	return all > limit || searches
 }
 
 // filtersBacklog reports whether the group of an XREADGROUP has a filter that has not examined all

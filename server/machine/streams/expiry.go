@@ -54,12 +54,12 @@ func expire(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l
 	s, x := o.Stream, scratchOf(m)
 	steps, length := 1+int64(o.Groups.Len())/2, s.Len() // steps of one entry
 	for n < limit && expiryDue(o, op.AtMS) <= op.AtMS {
-		most := int(min(max((limit-n)/steps, 1), expiredAtOnce))
+		maxCount := int(min(max((limit-n)/steps, 1), expiredAtOnce))
 		again, looked := s.Reviews(), 0
 		if again {
-			x.expiring, looked = s.TakeReview(x.expiring[:0], most), 1
-		} else if x.expiring = s.TakeDue(x.expiring[:0], op.AtMS, most); len(x.expiring) == 0 {
-			x.expiring, looked = takeAged(x.expiring, o, op.AtMS, most)
+			x.expiring, looked = s.TakeReview(x.expiring[:0], maxCount), 1
+		} else if x.expiring = s.TakeDue(x.expiring[:0], op.AtMS, maxCount); len(x.expiring) == 0 {
+			x.expiring, looked = takeAged(x.expiring, o, op.AtMS, maxCount)
 		}
 		for _, id := range x.expiring {
 			if again || !spare(m, op, o, id) {
@@ -85,16 +85,16 @@ func expireAll(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object
 	return (o.Rules != nil || o.Stream.Timed()) && !m.Follows() && expire(m, op, key, o, math.MaxInt64) > 0
 }
 
-// takeAged looks at up to `most` entries that are older than the TTL of the stream. It appends the
+// takeAged looks at up to limit entries that are older than the TTL of the stream. It appends the
 // ids of those that have no deadline of their own to dst, and counts the others.
-func takeAged(dst []stream.ID, o *machine.Object, nowMS int64, most int) (_ []stream.ID, others int) {
+func takeAged(dst []stream.ID, o *machine.Object, nowMS int64, limit int) (_ []stream.ID, others int) {
 	if o.Rules == nil || o.Rules.TTLMS == 0 {
 		return dst, 0
 	}
 	s, next := o.Stream, stream.ID{}
-	for c := s.Scan(agedFrom(s), stream.MaxID); c.Next(); most-- {
+	for c := s.Scan(agedFrom(s), stream.MaxID); c.Next(); limit-- {
 		id := c.ID()
-		if most == 0 || timeOf(id) == 0 || timeOf(id)+o.Rules.TTLMS > nowMS {
+		if limit == 0 || timeOf(id) == 0 || timeOf(id)+o.Rules.TTLMS > nowMS {
 			next = id
 			break
 		}

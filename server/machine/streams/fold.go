@@ -23,10 +23,10 @@ func Fold(text []byte) []byte {
 	return folded
 }
 
-// appendFolded folds about `most` bytes of text, and returns the rest too.
-func appendFolded(dst, text []byte, most int) (folded, rest []byte) {
+// appendFolded folds about limit bytes of text, and returns the rest too.
+func appendFolded(dst, text []byte, limit int) (folded, rest []byte) {
 	i := 0
-	for end := min(most, len(text)); i < end; {
+	for end := min(limit, len(text)); i < end; {
 		if c := text[i]; c < utf8.RuneSelf && c != '\\' {
 			if c-'A' < 26 {
 				c += 'a' - 'A'

@@ -147,9 +147,9 @@ func (s *eventSearch) begin(o *machine.Object, id stream.ID, nowMS int64) {
 	}
 }
 
-// look searches at most `most` more chunks of the history.
-func (s *eventSearch) look(most int) {
-	for ; most > 0 && s.Left() > 0; most-- {
+// look searches at most limit more chunks of the history.
+func (s *eventSearch) look(limit int) {
+	for ; limit > 0 && s.Left() > 0; limit-- {
 		s.Next(func(r *stream.Record) {
 			if r.Event == stream.TrimmedRange && (s.removed || s.never) {
 				return // the range has gaps

@@ -202,9 +202,9 @@ type scratch struct {
 	views       [][]byte // of originOf
 
 	newest   newestEntry
-	rates    rateBook
-	timings  timingBook
-	censuses censusBook
+	rates    rateTable
+	timings  timingTable
+	censuses censusTable
 }
 
 func scratchOf(m *machine.Machine) *scratch {

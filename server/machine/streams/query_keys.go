@@ -44,7 +44,7 @@ type keyCensus struct {
 	g     *groups.Group
 	rules policy.GroupRules
 	nowMS int64
-	most  int      // maximum number of rows in the reply
+	limit int      // maximum number of rows in the reply
 	only  flow.Key // with KEY: the key to show; else NoKey
 
 	keys flow.KeyReader
@@ -53,7 +53,7 @@ type keyCensus struct {
 }
 
 func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64) *keyCensus {
-	c := &keyCensus{s: s, g: g, nowMS: nowMS, most: int(op.N[machine.ShowCount]), rows: map[flow.Key]*keyRow{}}
+	c := &keyCensus{s: s, g: g, nowMS: nowMS, limit: int(op.N[machine.ShowCount]), rows: map[flow.Key]*keyRow{}}
 	if g.Rules() != nil {
 		c.rules = *g.Rules()
 	}
@@ -95,7 +95,7 @@ func (c *keyCensus) answer() func(*resp.Writer) {
 		ms            int64
 		reason        string
 	}
-	lines := make([]line, min(len(rows), c.most))
+	lines := make([]line, min(len(rows), c.limit))
 	for i := range lines {
 		r := rows[i]
 		ms, reason := c.nextWait(r)

@@ -115,10 +115,10 @@ func (h *topQueues) Pop() any {
 	return &q
 }
 
-// add adds a queue, and keeps only the `most` queues with the most to do.
-func (h *topQueues) add(q *queueFigures, most int) {
+// add adds a queue, and keeps only the limit queues with the most to do.
+func (h *topQueues) add(q *queueFigures, limit int) {
 	switch {
-	case len(*h) < most:
+	case len(*h) < limit:
 		heap.Push(h, q)
 	case (*h)[0].compare(q) < 0:
 		(*h)[0] = *q

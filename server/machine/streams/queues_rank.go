@@ -49,7 +49,7 @@ type queueRanker struct {
 	m                    *machine.Machine
 	db                   int
 	byTrouble, byDelayed bool
-	most                 int // COUNT; 0: all queues are written to w at once
+	limit                int // COUNT; 0: all queues are written to w at once
 	found                *found
 	w                    *resp.Writer
 	written              int
@@ -60,7 +60,7 @@ type queueRanker struct {
 // has written. With COUNT it collects the queues with the most to do.
 func findQueues(m *machine.Machine, op *machine.Op, found *found, w *resp.Writer) (written int) {
 	r := &queueRanker{
-		m: m, db: op.DB, most: int(op.N[machine.QueuesCount]), found: found, w: w,
+		m: m, db: op.DB, limit: int(op.N[machine.QueuesCount]), found: found, w: w,
 		byTrouble: op.Flags&machine.QueuesTrouble != 0, byDelayed: op.Flags&machine.QueuesDelayed != 0,
 	}
 	q := machine.Question{Order: "work", Pattern: string(op.Args[0]), Governed: true, OnlyDelayed: r.byDelayed}
@@ -87,7 +87,7 @@ func (r *queueRanker) rank(key string, left, delayed int64, outlook machine.Outl
 
 // Wants implements machine.Ranker.
 func (r *queueRanker) Wants(rank *machine.Rank) bool {
-	return r.most == 0 || len(r.found.queues) < r.most || rank.Compare(&r.found.queues[0].rank) >= 0
+	return r.limit == 0 || len(r.found.queues) < r.limit || rank.Compare(&r.found.queues[0].rank) >= 0
 }
 
 // RateSketch implements machine.Ranker.
@@ -123,7 +123,7 @@ func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Ba
 	}
 	r.m.Spend(measureSteps)
 	q := &r.measured
-	if *q = measureQueue(r.m, r.db, o, g, b); r.most == 0 {
+	if *q = measureQueue(r.m, r.db, o, g, b); r.limit == 0 {
 		q.write(r.w)
 		r.written++
 		return
@@ -131,6 +131,6 @@ func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Ba
 	q.rank, _ = r.rank(q.key, q.left(), q.delayed, machine.Outlook{Later: severity(q.trouble(), q.warning)})
 	same := func(o queueFigures) bool { return o.key == q.key && o.group.Name == q.group.Name }
 	if !r.found.ranking.Repeats || !slices.ContainsFunc(r.found.queues, same) {
-		r.found.queues.add(q, r.most)
+		r.found.queues.add(q, r.limit)
 	}
 }

@@ -39,8 +39,8 @@ type queueRates struct {
 	askedMS int64                             // time of the last XRATES; 0: there was none
 }
 
-// rateBook has the rates of a machine.
-type rateBook struct {
+// rateTable has the rates of a machine.
+type rateTable struct {
 	queues map[queueName]*queueRates
 	stepMS int64 // when the running step began
 	db     int   // with from: the position of the walk that finds further queues
@@ -102,7 +102,7 @@ func TakeRates(m *machine.Machine, nowMS int64) int {
 }
 
 // findMore starts to record the rates of further queues while there is room.
-func (b *rateBook) findMore(m *machine.Machine) {
+func (b *rateTable) findMore(m *machine.Machine) {
 	for range min(m.Databases(), rateWalkKeys) {
 		if b.db %= m.Databases(); m.Len(b.db) > 0 {
 			break
@@ -134,7 +134,7 @@ func (b *rateBook) findMore(m *machine.Machine) {
 
 // begin starts to record the rates of a queue. If there is no room, it evicts the queue that was
 // queried least recently.
-func (b *rateBook) begin(m *machine.Machine, name queueName) *queueRates {
+func (b *rateTable) begin(m *machine.Machine, name queueName) *queueRates {
 	if b.queues == nil {
 		b.queues = map[queueName]*queueRates{}
 	}

@@ -134,7 +134,7 @@ func redriveIDs(m *machine.Machine, op *machine.Op, o *machine.Object) (ids []st
 		slices.SortFunc(ids, stream.ID.Compare)
 		return slices.Compact(ids)
 	}
-	for c, most := o.Stream.Scan(stream.MinID, stream.MaxID), maxTaken(op); int64(len(ids)) < most && c.Next(); {
+	for c, limit := o.Stream.Scan(stream.MinID, stream.MaxID), maxTaken(op); int64(len(ids)) < limit && c.Next(); {
 		ids = append(ids, c.ID())
 	}
 	return ids

@@ -30,12 +30,12 @@ type chosenLetters struct {
 	err   error     // all entries were looked at, and none is a dead letter
 }
 
-// chooseLetters finds entries of o that an XREDRIVE can take, at most `most` of them. It begins at
+// chooseLetters finds entries of o that an XREDRIVE can take, at most limit of them. It begins at
 // the id `from` and looks at no more than `look` entries. The state does not change.
-func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from stream.ID, most, look int64) (chosen chosenLetters) {
+func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from stream.ID, limit, look int64) (chosen chosenLetters) {
 	c := o.Stream.Scan(from, stream.MaxID)
 	for chosen.next = from; ; look-- {
-		if int64(len(chosen.ids)) >= most || look <= 0 {
+		if int64(len(chosen.ids)) >= limit || look <= 0 {
 			return chosen
 		}
 		if !c.Next() {

@@ -67,8 +67,8 @@ type lineName struct {
 	key           flow.Key
 }
 
-// redriving is the progress of an XREDRIVE on the leader.
-type redriving struct {
+// redriveProgress is the progress of an XREDRIVE on the leader.
+type redriveProgress struct {
 	lines map[lineName]*letterLine
 	// before has the previous values of the lines that were used since Checkpoint. It is nil
 	// without a checkpoint.
@@ -82,17 +82,17 @@ type redriving struct {
 }
 
 // SizeBytes implements machine.Found.
-func (r *redriving) SizeBytes() int {
+func (r *redriveProgress) SizeBytes() int {
 	const lineBytes, placeBytes = 128, 48
 	return lineBytes*len(r.lines) + placeBytes*btrees.Of(r.chosen).Len()
 }
 
-func redrivingOf(op *machine.Op) *redriving {
+func redrivingOf(op *machine.Op) *redriveProgress {
 	if op.Found == nil {
 		less := func(p, q letterRank) bool { return p.compare(q) < 0 }
-		op.Found = &redriving{lines: map[lineName]*letterLine{}, chosen: btrees.New(less)}
+		op.Found = &redriveProgress{lines: map[lineName]*letterLine{}, chosen: btrees.New(less)}
 	}
-	return op.Found.(*redriving)
+	return op.Found.(*redriveProgress)
 }
 
 // lineOf returns the line of the dead letter under c. A letter without order has a line of its own.
@@ -136,9 +136,9 @@ func orderKey(o *machine.Object, group []byte, c *stream.Cursor) flow.Key {
 	return key
 }
 
-func manyDead(m *machine.Machine, op *machine.Op, most int64) bool {
+func manyDead(m *machine.Machine, op *machine.Op, limit int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
-	return o != nil && (manyIDs(m, op, most) || len(op.IDs) == 0 && o.Stream.Len() > most)
+	return o != nil && (manyIDs(m, op, limit) || len(op.IDs) == 0 && o.Stream.Len() > limit)
 }
 
 // nextDead prepares the next piece of an XREDRIVE. While letters are still being chosen, it chooses
@@ -167,7 +167,7 @@ func nextDead(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 
 // choose returns the next of the ids that the command names, or else searches o for more. Only dead
 // letters that can be moved count towards COUNT.
-func (r *redriving) choose(p *machine.Pieces, m *machine.Machine, o *machine.Object) []stream.ID {
+func (r *redriveProgress) choose(p *machine.Pieces, m *machine.Machine, o *machine.Object) []stream.ID {
 	if ids := p.Whole().IDs[p.At:]; len(ids) > 0 {
 		n := min(len(ids), int(p.Size))
 		p.At, r.moving = p.At+n, n == len(ids)

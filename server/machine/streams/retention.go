@@ -91,9 +91,9 @@ func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int
 		n += dropBundles(m, o, young, limit-n)
 		b, _, _ := o.Stream.BundleAt(0)
 		// Stop at the end of this bundle: the next one may be dropped without being read.
-		most := max(min(limit-n, b.Entries), 0)
-		trimmed := trimToLimits(m, op, o, young, most)
-		if n += trimmed; trimmed < most {
+		maxCount := max(min(limit-n, b.Entries), 0)
+		trimmed := trimToLimits(m, op, o, young, maxCount)
+		if n += trimmed; trimmed < maxCount {
 			return n
 		}
 	}

@@ -84,15 +84,15 @@ func (t *Timings) worked(g *groups.Group, id stream.ID, nowMS int64) {
 	}
 }
 
-// timingBook has the timings of a machine.
-type timingBook struct {
+// timingTable has the timings of a machine.
+type timingTable struct {
 	groups map[queueName]*Timings
 	last   *Timings // the last result of find, or nil
 }
 
 // find returns the timings of a group. If the group has none, find creates them, unless `room`
 // groups are timed already.
-func (b *timingBook) find(db int, key, group []byte, room int) *Timings {
+func (b *timingTable) find(db int, key, group []byte, room int) *Timings {
 	if t := b.last; t != nil && t.name.db == db && t.name.key == string(key) && t.name.group == string(group) {
 		return t
 	}
@@ -108,12 +108,12 @@ func (b *timingBook) find(db int, key, group []byte, room int) *Timings {
 	return t
 }
 
-func (b *timingBook) forget(db int, key, group []byte) {
+func (b *timingTable) forget(db int, key, group []byte) {
 	b.last = nil
 	delete(b.groups, queueName{db, string(key), string(group), true})
 }
 
-func (b *timingBook) expire(nowMS int64) {
+func (b *timingTable) expire(nowMS int64) {
 	b.last = nil
 	maps.DeleteFunc(b.groups, func(_ queueName, t *Timings) bool { return nowMS-t.keptMS > timedForMS })
 }

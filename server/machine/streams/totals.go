@@ -148,7 +148,7 @@ func totalsDue(o *machine.Object) int64 {
 // closeWindows adds the results of the windows that have ended at nowMS. It takes about `limit`
 // steps at most, and returns how many it took.
 func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, limit int64) (n int64) {
-	ways := waysTo{m: m, db: op.DB, to: o.Key(), nowMS: op.AtMS}
+	ways := reachability{m: m, db: op.DB, to: o.Key(), nowMS: op.AtMS}
 	for _, t := range o.Stream.Totals() {
 		stopped := n < limit && t.Due() <= nowMS && t.To != o.Key() && op.MayCorrect() && ways.from(t.To) && op.Corrects()
 		n += t.Close(nowMS, limit-n, func(fields [][]byte) {
@@ -178,7 +178,7 @@ func queryXTotalList(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		return 0
 	}
 	w.Array(len(o.Stream.Totals()))
-	ways := waysTo{m: m, db: op.DB, to: o.Key(), nowMS: m.AsOfMS()}
+	ways := reachability{m: m, db: op.DB, to: o.Key(), nowMS: m.AsOfMS()}
 	for _, t := range o.Stream.Totals() {
 		pairs := []string{"name", t.Name, "WINDOW", policy.FormatDuration(t.WindowMS), "EVERY", policy.FormatDuration(t.EveryMS)}
 		for i, value := range [...]string{t.By, t.Sum, t.Min, t.Max, t.Filter} {

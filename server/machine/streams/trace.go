@@ -157,20 +157,20 @@ func (s *letterSearch) count(m *machine.Machine, db int) (n int64) {
 	return n
 }
 
-// look continues the search and examines up to `most` entries.
-func (s *letterSearch) look(m *machine.Machine, op *machine.Op, most int64) {
+// look continues the search and examines up to limit entries.
+func (s *letterSearch) look(m *machine.Machine, op *machine.Op, limit int64) {
 	var fields [][]byte
 	for ; len(s.keys) > 0; s.keys, s.from = s.keys[1:], lettersFrom(op.IDs[0]) {
 		o := m.StreamAt(op.DB, []byte(s.keys[0]))
 		if o == nil {
 			continue
 		}
-		for c := o.Stream.Scan(s.from, stream.MaxID); c.Next(); most-- {
+		for c := o.Stream.Scan(s.from, stream.MaxID); c.Next(); limit-- {
 			switch {
 			case s.left == 0:
 				s.keys, s.cut = nil, true
 				return
-			case most == 0:
+			case limit == 0:
 				s.from = c.ID()
 				return
 			}
@@ -410,7 +410,7 @@ func neverRead(g *groups.Group) bool {
 
 // manyLetters reports whether an XTRACE has to look for the entry among many dead letters, or
 // in a long history.
-func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
+func manyLetters(m *machine.Machine, op *machine.Op, limit int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
 	if o == nil {
 		return false
@@ -418,7 +418,7 @@ func manyLetters(m *machine.Machine, op *machine.Op, most int64) bool {
 	var search found
 	search.letters.begin(m, o, op.IDs[0])
 	search.events.begin(o, op.IDs[0], m.AsOfMS())
-	return search.letters.count(m, op.DB) > most || search.events.Left() > 2
+	return search.letters.count(m, op.DB) > limit || search.events.Left() > 2
 }
 
 // nextLetters makes a piece that searches more dead letters. When the search is complete, it makes

@@ -19,13 +19,13 @@ func hasMissed(m *machine.Machine) bool {
 	return ok && src.Missed()
 }
 
-// wanted collects up to n pending entries.
-type wanted struct {
+// prefetchList collects up to n pending entries.
+type prefetchList struct {
 	ids []stream.ID
 	n   int
 }
 
-func (w *wanted) add(p groups.Pending) (more bool) {
+func (w *prefetchList) add(p groups.Pending) (more bool) {
 	if len(w.ids) < w.n {
 		w.ids = append(w.ids, p.ID)
 	}
@@ -62,7 +62,7 @@ func (d *delivery) wantRest(m *machine.Machine) {
 
 // wantDeliveries asks for the next n entries that op reads from o after an id.
 func wantDeliveries(op *machine.Op, after stream.ID, o *machine.Object, n int) {
-	s, g, w, positions := o.Stream, o.Groups.Get(op.Group), wanted{n: n}, 1
+	s, g, w, positions := o.Stream, o.Groups.Get(op.Group), prefetchList{n: n}, 1
 	from := supplyOf(g, op.N[machine.ReadClaimMS])
 	if next, isHistory := after.Next(); isHistory {
 		if c := g.Consumer(op.Consumer); c != nil {
@@ -108,7 +108,7 @@ func (l *lifeOf) wantDue(limit int64) {
 	if !hasMissed(l.m) {
 		return
 	}
-	w := wanted{n: int(min(limit, machine.MostAtOnce))}
+	w := prefetchList{n: int(min(limit, machine.MostAtOnce))}
 	if l.retries() {
 		l.g.ByHeld(l.op.AtMS-l.rules.VisibilityMS, w.add)
 	}

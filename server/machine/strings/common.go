@@ -5,9 +5,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// common describes a longest common subsequence of two texts: bytes that both contain in the same
-// order, possibly with gaps.
-type common struct {
+// subsequence describes a longest common subsequence of two texts: bytes that both contain in the
+// same order, possibly with gaps.
+type subsequence struct {
 	length int
 	runs   []commonRun // from the last to the first
 }
@@ -17,13 +17,13 @@ type common struct {
 type commonRun struct{ a, b, n int }
 
 // commonTexts compares two texts. With LEN, it returns only the length.
-func commonTexts(op *machine.Op, texts [2][]byte) common {
+func commonTexts(op *machine.Op, texts [2][]byte) subsequence {
 	a, b := texts[0], texts[1]
 	var steps []uint64
 	if op.Flags&machine.LCSLen == 0 {
 		steps = make([]uint64, (len(a)*len(b)+63)/64)
 	}
-	c := common{length: commonLength(a, b, steps)}
+	c := subsequence{length: commonLength(a, b, steps)}
 	if steps == nil {
 		return c
 	}
@@ -72,7 +72,7 @@ func commonLength(a, b []byte, steps []uint64) int {
 }
 
 // answerLCS writes the reply to LCS.
-func answerLCS(w *resp.Writer, op *machine.Op, a []byte, c common) {
+func answerLCS(w *resp.Writer, op *machine.Op, a []byte, c subsequence) {
 	switch {
 	case op.Flags&machine.LCSLen != 0:
 		w.Int(int64(c.length))

@@ -119,16 +119,16 @@ func addBounded(op *machine.Op, o *machine.Object, w *resp.Writer) ([]byte, erro
 			return nil, resp.ErrNotInteger
 		}
 	}
-	by, least, most := op.N[machine.IncrExBy], op.N[machine.IncrExLower], op.N[machine.IncrExUpper]
+	by, lower, upper := op.N[machine.IncrExBy], op.N[machine.IncrExLower], op.N[machine.IncrExUpper]
 	sum := n + by
 	overflows := (sum > n) != (by > 0) && by != 0
-	above := overflows && by > 0 || !overflows && sum > most
+	above := overflows && by > 0 || !overflows && sum > upper
 	refused := false
-	if above || overflows || sum < least {
+	if above || overflows || sum < lower {
 		if refused = op.Flags&machine.IncrSaturate == 0; refused {
 			sum = n
-		} else if sum = least; above {
-			sum = most
+		} else if sum = lower; above {
+			sum = upper
 		}
 	}
 	delta := sum - n
@@ -166,18 +166,18 @@ func addBoundedFloats(op *machine.Op, o *machine.Object, w *resp.Writer) ([]byte
 			return nil, err
 		}
 	}
-	by, least, most := given[0], given[1], given[2]
+	by, lower, upper := given[0], given[1], given[2]
 	if by.IsInf() {
 		return nil, longdouble.ErrNaN
 	}
 	sum := longdouble.New().Add(n, by)
-	above := sum.Cmp(most) > 0 || longdouble.TooLarge(sum) && by.Sign() > 0
+	above := sum.Cmp(upper) > 0 || longdouble.TooLarge(sum) && by.Sign() > 0
 	refused := false
-	if above || sum.Cmp(least) < 0 || longdouble.TooLarge(sum) {
+	if above || sum.Cmp(lower) < 0 || longdouble.TooLarge(sum) {
 		if refused = op.Flags&machine.IncrSaturate == 0; refused {
 			sum = n
-		} else if sum = least; above {
-			sum = most
+		} else if sum = lower; above {
+			sum = upper
 		}
 	}
 	delta := longdouble.New().Sub(sum, n)

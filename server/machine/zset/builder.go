@@ -44,11 +44,11 @@ func (b *Builder) Set() *T {
 
 // all returns the items of a tree in their order.
 func (n *node) all() (list []item) {
-	if n.kids == nil {
+	if n.children == nil {
 		return n.items
 	}
-	for i := range n.kids {
-		list = append(list, n.kids[i].node.all()...)
+	for i := range n.children {
+		list = append(list, n.children[i].node.all()...)
 	}
 	return list
 }
@@ -62,15 +62,15 @@ func (x *texts) treeOf(items []item) *node {
 		}
 		return bytes.Compare(x.text(a.id), x.text(b.id))
 	})
-	level := make([]kid, 0, len(items)/(maxItems*3/4)+1)
+	level := make([]childRef, 0, len(items)/(maxItems*3/4)+1)
 	for part := range slices.Chunk(items, maxItems*3/4) {
 		n := &node{epoch: x.epoch, items: append(make([]item, 0, maxItems), part...)}
 		level = append(level, n.asKid())
 	}
 	for len(level) > 1 {
-		above := make([]kid, 0, len(level)/(maxKids*3/4)+1)
+		above := make([]childRef, 0, len(level)/(maxKids*3/4)+1)
 		for part := range slices.Chunk(level, maxKids*3/4) {
-			n := &node{epoch: x.epoch, kids: append(make([]kid, 0, maxKids), part...)}
+			n := &node{epoch: x.epoch, children: append(make([]childRef, 0, maxKids), part...)}
 			above = append(above, n.asKid())
 		}
 		level = above

@@ -21,9 +21,9 @@ func (t *T) Same(image *T) bool {
 
 // Changes returns the members that were added, were removed or got another score since `image` was
 // taken from t. It may also return some unchanged members. It looks only at pages that have
-// changed. ok is false if there are more than `most` such members, or if the two sets differ and
+// changed. ok is false if there are more than limit such members, or if the two sets differ and
 // either is small.
-func (t *T) Changes(image *T, most int) (members [][]byte, ok bool) {
+func (t *T) Changes(image *T, limit int) (members [][]byte, ok bool) {
 	if t.Same(image) {
 		return nil, true
 	}
@@ -42,7 +42,7 @@ func (t *T) Changes(image *T, most int) (members [][]byte, ok bool) {
 		if a == b {
 			continue
 		}
-		if members = a.others(b, b.others(a, members)); len(members) > most {
+		if members = a.others(b, b.others(a, members)); len(members) > limit {
 			return nil, false
 		}
 	}

@@ -85,13 +85,13 @@ func (s scored) same(then *scored) bool {
 	return then.items == nil
 }
 
-func (p *storePlan) Changes(image machine.Plan, most int) (members [][]byte, ok bool) {
+func (p *storePlan) Changes(image machine.Plan, limit int) (members [][]byte, ok bool) {
 	then := image.(*storePlan)
 	if p.limits != then.limits || !p.alike(then) {
 		return nil, false
 	}
 	for _, s := range p.sources {
-		changed, ok := s.changes(then.source(s.place), most-len(members))
+		changed, ok := s.changes(then.source(s.place), limit-len(members))
 		if !ok {
 			return nil, false
 		}
@@ -102,20 +102,20 @@ func (p *storePlan) Changes(image machine.Plan, most int) (members [][]byte, ok 
 
 // changes returns the members whose scores may differ between s and its image `then`. Members that
 // only one of them has are included.
-func (s scored) changes(then *scored, most int) (members [][]byte, ok bool) {
+func (s scored) changes(then *scored, limit int) (members [][]byte, ok bool) {
 	switch items := s.items.(type) {
 	case *T:
 		if old, is := then.items.(*T); is {
-			if members, ok = items.Changes(old, most); ok {
+			if members, ok = items.Changes(old, limit); ok {
 				return members, true
 			}
 		}
 	case plainSet:
 		if old, is := then.items.(plainSet); is {
-			return items.ChangesSince(old.Members, most)
+			return items.ChangesSince(old.Members, limit)
 		}
 	}
-	if s.len()+then.len() > min(most, machine.MostAtOnce) {
+	if s.len()+then.len() > min(limit, machine.MostAtOnce) {
 		return nil, false
 	}
 	for _, items := range []scoredItems{s.items, then.items} {
@@ -231,9 +231,9 @@ func (p *rangePlan) Same(image machine.Plan) bool {
 
 // Changes also returns the members near the ends of the range, which may have entered or left it: n
 // changes move the rank of another member by at most 2n.
-func (p *rangePlan) Changes(image machine.Plan, most int) (members [][]byte, ok bool) {
+func (p *rangePlan) Changes(image machine.Plan, limit int) (members [][]byte, ok bool) {
 	then := image.(*rangePlan)
-	if members, ok = p.set.Changes(then.set, most/16); !ok || p.limits != then.limits {
+	if members, ok = p.set.Changes(then.set, limit/16); !ok || p.limits != then.limits {
 		return nil, false
 	}
 	far := 2 * len(members)

@@ -89,12 +89,12 @@ func (p *searchPlan) Same(image machine.Plan) bool {
 }
 
 // Changes implements machine.Plan. With COUNT, one change can move any member into the result.
-func (p *searchPlan) Changes(image machine.Plan, most int) (members [][]byte, ok bool) {
+func (p *searchPlan) Changes(image machine.Plan, limit int) (members [][]byte, ok bool) {
 	then := image.(*searchPlan)
 	if p.count > 0 || !p.alike(then) {
 		return nil, false
 	}
-	return p.set.Changes(then.set, most)
+	return p.set.Changes(then.set, limit)
 }
 
 // Compute implements machine.Plan.

@@ -13,9 +13,9 @@ type mover struct {
 	op  *machine.Op
 	to  *machine.Object // the destination; nil: it does not exist yet
 	set *T              // the destination's value
-	// most is the maximum number of members to be moved. Redis uses it to choose the encoding of a
+	// limit is the maximum number of members to be moved. Redis uses it to choose the encoding of a
 	// new destination.
-	most int
+	limit int
 
 	created, changed bool
 }
@@ -48,7 +48,7 @@ func (x *mover) put(member []byte, score float64) {
 	limits := limitsOf(x.m.Limits())
 	if x.to == nil {
 		x.set = New()
-		x.set.Expect(x.most, len(member), limits)
+		x.set.Expect(x.limit, len(member), limits)
 		x.to = x.m.Create(x.op.DB, x.op.Destination(), machine.TypeZSet, x.set)
 		x.created = true
 	}
@@ -101,13 +101,13 @@ func applyMove(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	case op.Flags&machine.PopMax != 0:
 		c, event = set.BackFrom(to-1), "zpopmax"
 	}
-	x.most = to - from
-	if x.most == 0 {
+	x.limit = to - from
+	if x.limit == 0 {
 		w.NullArray()
 		return 0
 	}
-	w.Array(x.most)
-	for range x.most {
+	w.Array(x.limit)
+	for range x.limit {
 		c.Next()
 		answerMoved(w, c.Member, c.Score)
 		x.put(c.Member, c.Score)
@@ -123,8 +123,8 @@ func moveRange(op *machine.Op, set *T) (from, to int) {
 	if op.Flags&machine.RangeByScore != 0 {
 		from, to = memberRange(op, set)
 	}
-	if most := op.N[machine.MoveCount]; most > 0 && most < int64(to-from) {
-		to = from + int(most)
+	if limit := op.N[machine.MoveCount]; limit > 0 && limit < int64(to-from) {
+		to = from + int(limit)
 	}
 	if op.Flags&machine.PopMax != 0 {
 		return set.Len() - (to - from), set.Len()
@@ -149,8 +149,8 @@ func applyMoveMembers(m *machine.Machine, op *machine.Op, w *resp.Writer) machin
 		return res
 	}
 	set := source.Items.(*T)
-	x.most = min(len(op.Args), set.Len())
-	moved, scores := make([][]byte, 0, x.most), make([]float64, 0, x.most)
+	x.limit = min(len(op.Args), set.Len())
+	moved, scores := make([][]byte, 0, x.limit), make([]float64, 0, x.limit)
 	for _, member := range op.Args {
 		is := set.Find(member)
 		if !is.Found || !x.wants(member) {
@@ -182,7 +182,7 @@ func (x *mover) wants(member []byte) bool {
 // pieces together move at most as many members as were movable before the first piece. Without that
 // limit, two clients that move everything back and forth would never finish.
 var movedInPieces = &machine.PieceSpec{
-	Many: func(m *machine.Machine, op *machine.Op, most int64) bool { return movable(m, op) > most },
+	Many: func(m *machine.Machine, op *machine.Op, limit int64) bool { return movable(m, op) > limit },
 	Next: func(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 		if p.Progress == nil {
 			p.Progress = movable(m, p.Whole())

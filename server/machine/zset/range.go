@@ -24,17 +24,17 @@ func memberRange(op *machine.Op, set *T) (from, to int) {
 	if from >= to || !limited(op) {
 		return from, max(from, to)
 	}
-	skip, most := op.N[machine.LimitOffset], op.N[machine.LimitCount]
+	skip, limit := op.N[machine.LimitOffset], op.N[machine.LimitCount]
 	if skip < 0 || skip >= int64(to-from) {
 		return from, from
 	}
-	if left := int64(to-from) - skip; most < 0 || most > left {
-		most = left
+	if left := int64(to-from) - skip; limit < 0 || limit > left {
+		limit = left
 	}
 	if op.Flags&machine.RangeReverse != 0 {
-		return to - int(skip+most), to - int(skip)
+		return to - int(skip+limit), to - int(skip)
 	}
-	return from + int(skip), from + int(skip+most)
+	return from + int(skip), from + int(skip+limit)
 }
 
 // limited reports whether op can have a LIMIT.

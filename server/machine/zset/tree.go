@@ -18,13 +18,13 @@ func (i *item) key() uint64 { return uint64(i.high)<<32 | uint64(i.low) }
 // node is a node of a tree, whose items are in the order (key, text). A nil node is an empty tree.
 // No other node is empty.
 type node struct {
-	epoch uint64 // the set's epoch when the node was made or copied
-	items []item // set in a leaf
-	kids  []kid  // set in an inner node
+	epoch    uint64     // the set's epoch when the node was made or copied
+	items    []item     // set in a leaf
+	children []childRef // set in an inner node
 }
 
-// kid is an inner node's entry for one child.
-type kid struct {
+// childRef is an inner node's entry for one child.
+type childRef struct {
 	node  *node
 	first item
 	n     uint32 // number of items in the child's subtree
@@ -36,13 +36,13 @@ const (
 	maxKids  = 42
 )
 
-func (n *node) asKid() kid {
-	if n.kids == nil {
-		return kid{n, n.items[0], uint32(len(n.items))}
+func (n *node) asKid() childRef {
+	if n.children == nil {
+		return childRef{n, n.items[0], uint32(len(n.items))}
 	}
-	k := kid{node: n, first: n.kids[0].first}
-	for i := range n.kids {
-		k.n += n.kids[i].n
+	k := childRef{node: n, first: n.children[0].first}
+	for i := range n.children {
+		k.n += n.children[i].n
 	}
 	return k
 }
@@ -70,12 +70,12 @@ func (x *texts) search(items []item, key uint64, text []byte, or bool) int {
 	return low
 }
 
-// searchKids returns the kid in which (key, text) belongs: the last one that begins before it. With
-// `or`, a kid may also begin with an equal item.
-func (x *texts) searchKids(kids []kid, key uint64, text []byte, or bool) int {
-	low, high := 1, len(kids)
+// searchChildren returns the child in which (key, text) belongs: the last one that begins before
+// it. With `or`, a child may also begin with an equal item.
+func (x *texts) searchChildren(children []childRef, key uint64, text []byte, or bool) int {
+	low, high := 1, len(children)
 	for low < high {
-		if mid := int(uint(low+high) / 2); x.before(&kids[mid].first, key, text, or) {
+		if mid := int(uint(low+high) / 2); x.before(&children[mid].first, key, text, or) {
 			low = mid + 1
 		} else {
 			high = mid
@@ -89,12 +89,12 @@ func (x *texts) rank(n *node, key uint64, text []byte, or bool) (rank int) {
 	if n == nil {
 		return 0
 	}
-	for n.kids != nil {
-		i := x.searchKids(n.kids, key, text, or)
+	for n.children != nil {
+		i := x.searchChildren(n.children, key, text, or)
 		for j := range i {
-			rank += int(n.kids[j].n)
+			rank += int(n.children[j].n)
 		}
-		n = n.kids[i].node
+		n = n.children[i].node
 	}
 	return rank + x.search(n.items, key, text, or)
 }
@@ -104,8 +104,8 @@ func (x *texts) find(n *node, key uint64, text []byte) (id uint32, ok bool) {
 	if n == nil {
 		return 0, false
 	}
-	for n.kids != nil {
-		n = n.kids[x.searchKids(n.kids, key, text, true)].node
+	for n.children != nil {
+		n = n.children[x.searchChildren(n.children, key, text, true)].node
 	}
 	i := x.search(n.items, key, text, false)
 	if i == len(n.items) || n.items[i].key() != key || string(x.text(n.items[i].id)) != string(text) {
@@ -122,12 +122,12 @@ func (n *node) at(rank int) uint32 {
 
 // leaf returns the leaf that holds the item with the given rank, and the item's index in that leaf.
 func (n *node) leaf(rank int) (items []item, at int) {
-	for n.kids != nil {
+	for n.children != nil {
 		i := 0
-		for ; rank >= int(n.kids[i].n); i++ {
-			rank -= int(n.kids[i].n)
+		for ; rank >= int(n.children[i].n); i++ {
+			rank -= int(n.children[i].n)
 		}
-		n = n.kids[i].node
+		n = n.children[i].node
 	}
 	return n.items, rank
 }
@@ -139,10 +139,10 @@ func (n *node) own(epoch uint64) *node {
 		return n
 	}
 	c := &node{epoch: epoch}
-	if n.kids == nil {
+	if n.children == nil {
 		c.items = append(make([]item, 0, cap(n.items)), n.items...)
 	} else {
-		c.kids = append(make([]kid, 0, maxKids), n.kids...)
+		c.children = append(make([]childRef, 0, maxKids), n.children...)
 	}
 	return c
 }
@@ -155,7 +155,7 @@ func (x *texts) insert(root **node, it item, text []byte) {
 	}
 	left, right := x.insertAt(*root, it, text)
 	if right != nil {
-		left = &node{epoch: x.epoch, kids: append(make([]kid, 0, maxKids), left.asKid(), right.asKid())}
+		left = &node{epoch: x.epoch, children: append(make([]childRef, 0, maxKids), left.asKid(), right.asKid())}
 	}
 	*root = left
 }
@@ -164,13 +164,13 @@ func (x *texts) insert(root **node, it item, text []byte) {
 // was no room.
 func (x *texts) insertAt(n *node, it item, text []byte) (left, right *node) {
 	n = n.own(x.epoch)
-	if n.kids == nil {
+	if n.children == nil {
 		i := x.search(n.items, it.key(), text, false)
 		n.items, right = insertInto(n.items, i, it, maxItems, x.epoch, func(r *node, items []item) { r.items = items })
 		return n, right
 	}
-	i := x.searchKids(n.kids, it.key(), text, false)
-	k := &n.kids[i]
+	i := x.searchChildren(n.children, it.key(), text, false)
+	k := &n.children[i]
 	low, high := x.insertAt(k.node, it, text)
 	if high == nil {
 		k.node, k.first = low, low.first()
@@ -178,35 +178,35 @@ func (x *texts) insertAt(n *node, it item, text []byte) (left, right *node) {
 		return n, nil
 	}
 	*k = low.asKid()
-	n.kids, right = insertInto(n.kids, i+1, high.asKid(), maxKids, x.epoch, func(r *node, kids []kid) { r.kids = kids })
+	n.children, right = insertInto(n.children, i+1, high.asKid(), maxKids, x.epoch, func(r *node, children []childRef) { r.children = children })
 	return n, right
 }
 
 func (n *node) first() item {
-	if n.kids == nil {
+	if n.children == nil {
 		return n.items[0]
 	}
-	return n.kids[0].first
+	return n.children[0].first
 }
 
 // insertInto inserts e at i. If there is no room, a second node gets some of the items. Usually it
 // gets half. If e goes at the end, as when items arrive in order, the second node gets only e, so
 // that nodes become full.
-func insertInto[E any](all []E, i int, e E, most int, epoch uint64, fill func(*node, []E)) ([]E, *node) {
-	if len(all) < most {
+func insertInto[E any](all []E, i int, e E, limit int, epoch uint64, fill func(*node, []E)) ([]E, *node) {
+	if len(all) < limit {
 		if len(all) == cap(all) {
-			all = append(make([]E, 0, min(2*len(all)+2, most)), all...)
+			all = append(make([]E, 0, min(2*len(all)+2, limit)), all...)
 		}
 		return slices.Insert(all, i, e), nil
 	}
-	cut := most / 2
-	if i == most {
-		cut = most
+	cut := limit / 2
+	if i == limit {
+		cut = limit
 	}
-	right := append(make([]E, 0, most), all[cut:]...)
+	right := append(make([]E, 0, limit), all[cut:]...)
 	clear(all[cut:])
 	all = all[:cut]
-	if i > cut || i == most {
+	if i > cut || i == limit {
 		right = slices.Insert(right, i-cut, e)
 	} else {
 		all = slices.Insert(all, i, e)
@@ -219,8 +219,8 @@ func insertInto[E any](all []E, i int, e E, most int, epoch uint64, fill func(*n
 // delete removes an item, which the tree must have.
 func (x *texts) delete(root **node, key uint64, text []byte) {
 	n := x.deleteAt(*root, key, text)
-	for n != nil && len(n.kids) == 1 {
-		n = n.kids[0].node
+	for n != nil && len(n.children) == 1 {
+		n = n.children[0].node
 	}
 	*root = n
 }
@@ -229,17 +229,17 @@ func (x *texts) delete(root **node, key uint64, text []byte) {
 // nothing is left.
 func (x *texts) deleteAt(n *node, key uint64, text []byte) *node {
 	n = n.own(x.epoch)
-	if n.kids == nil {
+	if n.children == nil {
 		i := x.search(n.items, key, text, false)
 		if n.items = slices.Delete(n.items, i, i+1); len(n.items) == 0 {
 			return nil
 		}
 		return n
 	}
-	i := x.searchKids(n.kids, key, text, true)
-	k := &n.kids[i]
+	i := x.searchChildren(n.children, key, text, true)
+	k := &n.children[i]
 	if k.node = x.deleteAt(k.node, key, text); k.node == nil {
-		if n.kids = slices.Delete(n.kids, i, i+1); len(n.kids) == 0 {
+		if n.children = slices.Delete(n.children, i, i+1); len(n.children) == 0 {
 			return nil
 		}
 		return n
@@ -250,26 +250,27 @@ func (x *texts) deleteAt(n *node, key uint64, text []byte) *node {
 	return n
 }
 
-// join joins kid i of n, which has become small, with a neighbour, if the result has room for more.
+// join joins child i of n, which has become small, with a neighbour, if the result has room for
+// more.
 func (x *texts) join(n *node, i int) {
-	if k := n.kids[i].node; len(k.items) > maxItems/4 || len(k.kids) > maxKids/4 || len(n.kids) == 1 {
+	if k := n.children[i].node; len(k.items) > maxItems/4 || len(k.children) > maxKids/4 || len(n.children) == 1 {
 		return
 	}
-	if i == len(n.kids)-1 {
+	if i == len(n.children)-1 {
 		i--
 	}
-	left, right := n.kids[i].node, n.kids[i+1].node
-	if len(left.items)+len(right.items) > maxItems*3/4 || len(left.kids)+len(right.kids) > maxKids*3/4 {
+	left, right := n.children[i].node, n.children[i+1].node
+	if len(left.items)+len(right.items) > maxItems*3/4 || len(left.children)+len(right.children) > maxKids*3/4 {
 		return
 	}
 	left = left.own(x.epoch)
-	if left.kids == nil {
+	if left.children == nil {
 		left.items = append(left.items, right.items...)
 	} else {
-		left.kids = append(left.kids, right.kids...)
+		left.children = append(left.children, right.children...)
 	}
-	n.kids[i] = left.asKid()
-	n.kids = slices.Delete(n.kids, i+1, i+2)
+	n.children[i] = left.asKid()
+	n.children = slices.Delete(n.children, i+1, i+2)
 }
 
 // walker walks the items of a tree, beginning at a given rank.

@@ -21,9 +21,9 @@ func (L *State) Format(f float64) Value {
 
 // AppendRounded writes a number with as many digits, as C's %g does with a precision.
 func AppendRounded(b []byte, f float64, digits int) []byte {
-	most := math.Pow10(digits) // the least that gets an exponent
+	limit := math.Pow10(digits) // the least that gets an exponent
 	switch {
-	case f == math.Trunc(f) && math.Abs(f) < most && (f != 0 || !math.Signbit(f)):
+	case f == math.Trunc(f) && math.Abs(f) < limit && (f != 0 || !math.Signbit(f)):
 		return strconv.AppendInt(b, int64(f), 10)
 	case math.IsNaN(f) || math.IsInf(f, 0):
 		return appendSpecial(b, f)
@@ -31,7 +31,7 @@ func AppendRounded(b []byte, f float64, digits int) []byte {
 		return strconv.AppendFloat(b, f, 'g', digits, 64)
 	}
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(f, 'g', digits, 64), 64)
-	if size := math.Abs(rounded); size >= 1e-4 && size < most || f == 0 {
+	if size := math.Abs(rounded); size >= 1e-4 && size < limit || f == 0 {
 		return strconv.AppendFloat(b, rounded, 'f', -1, 64)
 	}
 	return strconv.AppendFloat(b, rounded, 'e', -1, 64)

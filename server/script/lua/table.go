@@ -295,7 +295,7 @@ func (t *Table) listSize(key Value) (size int) {
 		}
 	}
 	count(key)
-	for power, used, most := 0, 0, len(t.list)+len(t.pairs)+1; power < len(counts) && 1<<power/2 < most; power++ {
+	for power, used, total := 0, 0, len(t.list)+len(t.pairs)+1; power < len(counts) && 1<<power/2 < total; power++ {
 		if used += counts[power]; counts[power] > 0 && used > 1<<power/2 {
 			size = 1 << power
 		}

@@ -31,14 +31,14 @@ func commandsOf(steps []step) (commands [][]string) {
 // phase has steps that begin when the phase before is complete.
 type phase struct {
 	steps []step
-	way   way
+	way   sendMode
 }
 
-// way says how steps are sent. The last two use transactions.
-type way int
+// sendMode says how steps are sent. The last two use transactions.
+type sendMode int
 
 const (
-	pipelined way = iota // in any order
+	pipelined sendMode = iota // in any order
 	singly
 	byStream   // those of one stream at once
 	ifFinished // each removes a group, unless that has got messages

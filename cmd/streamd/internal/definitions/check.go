@@ -16,7 +16,7 @@ import (
 // checkFile finds the mistakes that depend on the server: keys of other types or in other slots.
 func (s *Server) checkFile(file Set) error {
 	var mistakes Mistakes
-	var q questions
+	var q queryBatch
 	for _, d := range file.sorted() {
 		key := d.key
 		if d.kind != aStream {

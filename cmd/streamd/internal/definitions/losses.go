@@ -201,7 +201,7 @@ func (p *Plan) finished(l *loss, groups []*definition) (n int64, received bool, 
 	}
 	// Switching DELETEACKED on also deletes the entries before the start of a new group.
 	received = l.stream.backlog.groups > 0 || len(groups) > 0 && !l.was.DeleteAcked
-	var q questions
+	var q queryBatch
 	for _, g := range groups {
 		was, filters := p.have.all[g.id], p.anyNewFilter(g)
 		switch received = received || filters; {

@@ -68,21 +68,21 @@ func (d *definition) takeOwn(v resp.Value) {
 	}
 }
 
-// questions are commands with the functions that take their replies. These may ask more.
-type questions struct {
+// queryBatch has commands with the functions that take their replies. These may ask more.
+type queryBatch struct {
 	commands [][]string
 	takers   []func(resp.Value)
 }
 
-func (q *questions) ask(words []string, take func(resp.Value)) {
+func (q *queryBatch) ask(words []string, take func(resp.Value)) {
 	q.commands, q.takers = append(q.commands, words), append(q.takers, take)
 }
 
 // answer sends all questions. It passes over those about missing streams and groups.
-func (q *questions) answer(client *connect.Client) error {
+func (q *queryBatch) answer(client *connect.Client) error {
 	for len(q.commands) > 0 {
 		now := *q
-		*q = questions{}
+		*q = queryBatch{}
 		replies, err := client.DoAll(now.commands...)
 		if err != nil {
 			return err
@@ -107,7 +107,7 @@ func (s *Server) readStreams(set Set, db int, keys []string) error {
 	s.client.Select(db)
 	slices.Sort(keys)
 	for some := range slices.Chunk(slices.Compact(keys), streamsAtOnce) {
-		var q questions
+		var q queryBatch
 		for _, key := range some {
 			a := id{aStream, db, key, ""}
 			q.ask(a.words("XINFO STREAM"), func(v resp.Value) {
@@ -130,7 +130,7 @@ func (s *Server) readStreams(set Set, db int, keys []string) error {
 	return nil
 }
 
-func (q *questions) askForParts(set Set, a id) {
+func (q *queryBatch) askForParts(set Set, a id) {
 	q.ask(a.words("XINFO GROUPS"), func(v resp.Value) {
 		for _, row := range v.Elems {
 			r := reply(connect.Members(row))

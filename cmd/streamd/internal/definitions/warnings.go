@@ -27,8 +27,8 @@ func Check(file Set) (warnings []string, err error) {
 	return p.Warnings, err
 }
 
-// rehearsal has the definitions of one database after the changes.
-type rehearsal struct {
+// dryRun has the definitions of one database after the changes.
+type dryRun struct {
 	*Plan
 	state *machine.Machine
 	warn  func(d *definition, text string)
@@ -37,7 +37,7 @@ type rehearsal struct {
 // findWarnings fills p.Warnings. Definitions with the same warning share a line.
 func (p *Plan) findWarnings() error {
 	about, byDB, parts := map[string][]id{}, map[int][]*definition{}, map[id][]*definition{}
-	r := rehearsal{Plan: p, warn: func(d *definition, text string) { about[text] = append(about[text], d.id) }}
+	r := dryRun{Plan: p, warn: func(d *definition, text string) { about[text] = append(about[text], d.id) }}
 	var policies []*definition
 	for _, d := range p.next.sorted() {
 		switch d.kind {
@@ -76,9 +76,9 @@ func (p *Plan) findWarnings() error {
 }
 
 // do ignores refusals: the file was checked, and a text of an older grammar only loses its warning.
-func (r *rehearsal) do(words ...string) { _ = try(r.state, words, r.server.nowMS) }
+func (r *dryRun) do(words ...string) { _ = try(r.state, words, r.server.nowMS) }
 
-func (r *rehearsal) explainPolicy(d *definition) {
+func (r *dryRun) explainPolicy(d *definition) {
 	if d.line == 0 {
 		return
 	}
@@ -92,7 +92,7 @@ func (r *rehearsal) explainPolicy(d *definition) {
 }
 
 // stream finds the warnings about a stream and its groups and totals.
-func (r *rehearsal) stream(d *definition, parts []*definition) error {
+func (r *dryRun) stream(d *definition, parts []*definition) error {
 	all := append([]*definition{d}, parts...)
 	if was := r.have.all[d.id]; was != nil && was.backlog.entries > 0 && slices.ContainsFunc(all, r.namesField) {
 		if err := r.copyRecent(d); err != nil {
@@ -138,7 +138,7 @@ func (a id) scope() policy.Scope {
 func (p *Plan) final(d *definition) options { return inForce(p.stages[len(p.policies)], d, d.scope()) }
 
 // namesField reports whether a definition depends on the fields of entries.
-func (r *rehearsal) namesField(d *definition) bool {
+func (r *dryRun) namesField(d *definition) bool {
 	for name, value := range r.final(d) {
 		if value != "" && (name == "filter" || strings.HasSuffix(name, "field")) {
 			return true
@@ -148,7 +148,7 @@ func (r *rehearsal) namesField(d *definition) bool {
 }
 
 // copyRecent copies the newest entries of a stream, if the user may read them.
-func (r *rehearsal) copyRecent(d *definition) error {
+func (r *dryRun) copyRecent(d *definition) error {
 	reads := [][]string{{"XREVRANGE", d.key, "+", "-", "COUNT", "100"}}
 	if r.final(d)[nameOf(policy.DelayField)] != "" { // all entries with that field may be delayed
 		reads = append(reads, []string{"XDELAYED", d.key, "COUNT", "10"})

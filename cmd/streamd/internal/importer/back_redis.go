@@ -74,8 +74,8 @@ func (w *redisWriter) examine(n *connect.Conn) error {
 		w.release = r
 	}
 	text, _ := askSetting(n, "proto-max-bulk-len") // a service may hide its settings
-	if most, err := strconv.Atoi(text); err == nil {
-		w.longest = min(w.longest, most)
+	if limit, err := strconv.Atoi(text); err == nil {
+		w.longest = min(w.longest, limit)
 	}
 	if text, _ := askSetting(n, fenceSetting); text == fenceValue && !w.Sharded() {
 		_, err := n.Ask("EVAL", "return 1", "0")

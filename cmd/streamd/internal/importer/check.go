@@ -200,13 +200,13 @@ func (c *checker) databases() error {
 	return nil
 }
 
-// mostNamed bounds how many names a finding lists.
-const mostNamed = 6
+// maxNamed bounds how many names a finding lists.
+const maxNamed = 6
 
 // some joins names with commas. It shortens a long list to the first names and "and N more".
 func some(names []string) string {
-	if len(names) > mostNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNamed-1], ", "), len(names)-mostNamed+1)
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed-1], ", "), len(names)-maxNamed+1)
 	}
 	return strings.Join(names, ", ")
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// use is a command that clients have sent.
-type use struct {
+// commandUsage is a command that clients have sent.
+type commandUsage struct {
 	name  string
 	calls int64 // number of calls, not counting failed calls
 }
@@ -27,7 +27,7 @@ func (c *checker) commands() error {
 	if !ok {
 		return err
 	}
-	table, missing := admin.NewTable(), []use{}
+	table, missing := admin.NewTable(), []commandUsage{}
 	for name, value := range connect.ParseInfo(v) {
 		name = strings.TrimPrefix(name, "cmdstat_")
 		counts := map[string]int64{}
@@ -36,13 +36,13 @@ func (c *checker) commands() error {
 			counts[key], _ = strconv.ParseInt(number, 10, 64) // 0 for usec_per_call, which is not used
 		}
 		if calls := counts["calls"] - counts["failed_calls"]; calls > 0 && (table.Lookup([]byte(name)) == nil || c.hasOwn(name)) {
-			missing = append(missing, use{name, calls})
+			missing = append(missing, commandUsage{name, calls})
 		}
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	slices.SortFunc(missing, func(a, b use) int { return cmp.Or(cmp.Compare(b.calls, a.calls), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(missing, func(a, b commandUsage) int { return cmp.Or(cmp.Compare(b.calls, a.calls), cmp.Compare(a.name, b.name)) })
 	operation, err := c.adminCommands(missing)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c *checker) hasOwn(name string) bool {
 
 // adminCommands returns which of the used commands are meant for operators and replicas, according
 // to the admin flag in the server's COMMAND INFO.
-func (c *checker) adminCommands(used []use) (map[string]bool, error) {
+func (c *checker) adminCommands(used []commandUsage) (map[string]bool, error) {
 	words := []string{"COMMAND", "INFO"}
 	for _, u := range used {
 		words = append(words, u.name)
@@ -119,12 +119,12 @@ func (c *checker) types() error {
 	return nil
 }
 
-// countTypes counts the keys of a database by type. It stops after about `most` keys.
-func (c *checker) countTypes(db, most int64, found map[string]int64, example map[string]string) (ok bool, err error) {
+// countTypes counts the keys of a database by type. It stops after about limit keys.
+func (c *checker) countTypes(db, limit int64, found map[string]int64, example map[string]string) (ok bool, err error) {
 	if _, ok, err := c.ask("types", "SELECT", strconv.FormatInt(db, 10)); !ok {
 		return false, err
 	}
-	for cursor := ""; cursor != "0" && most > 0; {
+	for cursor := ""; cursor != "0" && limit > 0; {
 		page, ok, err := c.ask("types", "SCAN", cmp.Or(cursor, "0"), "COUNT", strconv.Itoa(keysAtOnce))
 		if !ok {
 			return false, err
@@ -150,7 +150,7 @@ func (c *checker) countTypes(db, most int64, found map[string]int64, example map
 				example[name] = string(key.Text)
 			}
 		}
-		most -= int64(len(keys))
+		limit -= int64(len(keys))
 		c.Looked += int64(len(keys))
 	}
 	return true, nil

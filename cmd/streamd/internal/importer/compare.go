@@ -176,8 +176,8 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 // producersDifference compares the idempotent producers and their ids. It ignores expired ids,
 // which a server need not remember.
 func producersDifference(from, to *stream.Idempotency, nowMS int64) string {
-	seconds, most := from.Config()
-	if s, m := to.Config(); s != seconds || m != most {
+	seconds, maxSize := from.Config()
+	if s, m := to.Config(); s != seconds || m != maxSize {
 		return "another IDMP-DURATION or IDMP-MAXSIZE"
 	}
 	from.Expire(nowMS)

@@ -99,7 +99,7 @@ func FollowingIn(info connect.Fields, clustered bool) Following {
 		shards:        strings.Fields(info["import_shards"]),
 	}
 	f.unusable = info.Int("import_skipped_unusable")
-	for i := range mostNamed {
+	for i := range maxNamed {
 		if name := info["import_skipped_item"+strconv.Itoa(i)]; name != "" {
 			f.names = append(f.names, name)
 		}

@@ -56,7 +56,7 @@ func TestTemporaryName(t *testing.T) {
 
 func TestSome(t *testing.T) {
 	var names []string
-	for i := range mostNamed + 3 {
+	for i := range maxNamed + 3 {
 		names = append(names, fmt.Sprint(i))
 	}
 	if got := some(names[:2]) + "; " + some(names); got != "0, 1; 0, 1, 2, 3, 4 and 4 more" {

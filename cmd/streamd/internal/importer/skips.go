@@ -38,7 +38,7 @@ func (s *Skips) Add(l Left) {
 	if s.Count++; l.Unusable {
 		s.Unusable++
 	}
-	if len(s.Names) < mostNamed {
+	if len(s.Names) < maxNamed {
 		s.Names = append(s.Names, l.Name())
 	}
 }

@@ -64,8 +64,8 @@ func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, 
 // into one transaction. WATCH protects the writes of clients between the comparison and the
 // deletion.
 func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
-	for most := len(keys); len(keys) > 0; {
-		count, err := r.to.fitting(db, keys[:min(most, len(keys))])
+	for batchSize := len(keys); len(keys) > 0; {
+		count, err := r.to.fitting(db, keys[:min(batchSize, len(keys))])
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 		case err != nil:
 			return err
 		case !done && count > 1: // find the key that a client writes to
-			most = 1
+			batchSize = 1
 			continue
 		case !done:
 			same, changed = nil, batch

@@ -85,15 +85,15 @@ func (l *Line) Above(w io.Writer) io.Writer {
 	if l == nil {
 		return w
 	}
-	return above{l, w}
+	return aboveLineWriter{l, w}
 }
 
-type above struct {
+type aboveLineWriter struct {
 	*Line
 	to io.Writer
 }
 
-func (a above) Write(p []byte) (int, error) {
+func (a aboveLineWriter) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.shown {

@@ -95,8 +95,8 @@ func (s *Sender) compare(p outgoingKey) (sameTo, other stream.ID, err error) {
 }
 
 // skipped returns the entries above an id that a group on the server has skipped, because it was
-// started after them. It stops once it has more than `most`.
-func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, most int64) (ids []stream.ID, exists bool, err error) {
+// started after them. It stops once it has more than limit.
+func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, limit int64) (ids []stream.ID, exists bool, err error) {
 	v, err := s.client.Do("XIMPORT", "START", key, string(g.Name()))
 	if connect.Code(err) == "NOGROUP" || errors.Is(err, resp.ErrXGroupNeedsKey) {
 		return nil, false, nil
@@ -106,7 +106,7 @@ func (s *Sender) skipped(key string, g *groups.Group, above stream.ID, most int6
 	start, _ := stream.ParseID(v.Text, 0)
 	err = s.pages(key, above, start, func(page *stream.Stream) bool {
 		g.EachWanted(page, above, start, func(id stream.ID) { ids = append(ids, id) })
-		return int64(len(ids)) <= most
+		return int64(len(ids)) <= limit
 	})
 	return ids, true, err
 }

@@ -1,7 +1,7 @@
 package executor
 
-// spares keeps unused objects for the next user, which saves allocations.
-type spares[T any] struct{ list []*T }
+// freeList keeps unused objects for the next user, which saves allocations.
+type freeList[T any] struct{ list []*T }
 
 const (
 	maxSpares = 64  // maximum number of objects that are kept
@@ -9,14 +9,14 @@ const (
 )
 
 // next returns the object that take would return, without removing it.
-func (s *spares[T]) next() *T {
+func (s *freeList[T]) next() *T {
 	if len(s.list) == 0 {
 		s.list = append(s.list, new(T))
 	}
 	return s.list[len(s.list)-1]
 }
 
-func (s *spares[T]) take() *T {
+func (s *freeList[T]) take() *T {
 	x := s.next()
 	s.list = s.list[:len(s.list)-1]
 	return x
@@ -24,7 +24,7 @@ func (s *spares[T]) take() *T {
 
 // give keeps x for the next user, unless it is too large. room is the number of elements for which
 // its slices and maps have memory.
-func (s *spares[T]) give(x *T, room int) {
+func (s *freeList[T]) give(x *T, room int) {
 	if room <= spareRoom && len(s.list) < maxSpares {
 		s.list = append(s.list, x)
 	}

@@ -5,9 +5,9 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// sureParts keeps the parts that the work of Reader.Run relies on. The store does not take the
+// pinnedParts keeps the parts that the work of Reader.Run relies on. The store does not take the
 // executor's lock, so it may evict them in the middle of that work.
-type sureParts struct {
+type pinnedParts struct {
 	seen []seenPart       // parts that the work found in the cache
 	made []*stream.Bundle // bundles that the work created
 }
@@ -17,7 +17,7 @@ type seenPart struct {
 	loadedPart loadedPart
 }
 
-func (s *sureParts) find(part bundles.Part) (h loadedPart) {
+func (s *pinnedParts) find(part bundles.Part) (h loadedPart) {
 	for _, seen := range s.seen {
 		if seen.part == part {
 			return seen.loadedPart
@@ -35,7 +35,7 @@ func (s *sureParts) find(part bundles.Part) (h loadedPart) {
 	return h
 }
 
-func (s *sureParts) reset() {
+func (s *pinnedParts) reset() {
 	clear(s.seen)
 	s.seen, s.made = s.seen[:0], nil
 }
