@@ -142,7 +142,7 @@ type Group struct {
 	dividing atomic.Bool                    // applySplit runs
 	saving   atomic.Int32                   // calls of Snapshot that wait for Raft
 
-	proposing     sync.Mutex    // held while the next entry is taken and handed to Raft
+	proposing     longLock      // held while the next entry is taken and handed to Raft
 	reached       atomic.Uint64 // newest entry whose effects are in the state
 	applying      atomic.Uint64 // newest entry that is being applied, or was
 	frameIndex    frameIndex

@@ -164,6 +164,7 @@ func TestLeadsWithAllThatIsCommitted(t *testing.T) {
 		r := newSlowTrio(t, 5*time.Millisecond) // so that nothing is committed in no time
 		defer r.close()
 		old := r.leader()
+		<-time.After(100 * time.Millisecond) // the first term begins; the test is about later ones
 		for i := range 5 {
 			word := fmt.Sprint("answered", i)
 			if err := r.nodes[old].Write(word); err != nil {

@@ -2,8 +2,8 @@ package group
 
 import "sync"
 
-// longLock is a mutex whose holder may wait for other nodes. Simulated time stands still while a
-// goroutine waits for a sync.Mutex, so such a holder would never get its answer.
+// longLock is a mutex whose holder may wait for other nodes or the disk. Simulated time stands
+// still while a goroutine waits for a sync.Mutex, so such a holder would never get its answer.
 type longLock struct {
 	once  sync.Once
 	token chan struct{}
