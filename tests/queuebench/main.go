@@ -24,7 +24,8 @@ import (
 	"github.com/streamd/streamd/queue"
 )
 
-const slots, rounds = 50, 5
+// A round takes a second, and rounds differ by a quarter on a shared machine.
+const slots, rounds = 50, 21
 
 var payload = strings.Repeat("x", 100)
 
@@ -56,9 +57,12 @@ func main() {
 	}
 	missed := false
 	for _, x := range all {
-		slices.Sort(x.rates)
-		fmt.Printf("%-15s %7.0f messages/s (%.0f to %.0f)", x.name, x.rates[rounds/2], x.rates[0], x.rates[rounds-1])
-		if ratio := all[0].rates[rounds/2] / x.rates[rounds/2]; x.bar > 0 {
+		fmt.Printf("%-15s %7.0f messages/s (%.0f to %.0f)", x.name, median(x.rates), slices.Min(x.rates), slices.Max(x.rates))
+		ratios := make([]float64, rounds) // of the same round, because the machine's speed drifts
+		for i := range ratios {
+			ratios[i] = all[0].rates[i] / x.rates[i]
+		}
+		if ratio := median(ratios); x.bar > 0 {
 			fmt.Printf("; queue reaches %.2f times this, the bar is %v", ratio, x.bar)
 			missed = missed || ratio < x.bar
 		}
@@ -68,6 +72,8 @@ func main() {
 		os.Exit(1)
 	}
 }
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // measure takes the time from the first call of the handler to the last.
 func (x *contender) measure() error {
