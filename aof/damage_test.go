@@ -72,7 +72,7 @@ func TestEveryBitFlipOfALog(t *testing.T) {
 			min = n
 		}
 		refused, cut, whole := 0, 0, 0
-		for bit := 0; bit < len(file)*8; bit += suite.Pick(19, 1) {
+		for bit := 0; bit < len(file)*8; bit += suite.Scale(19, 7, 1) {
 			file[bit/8] ^= 1 << (bit % 8)
 			s, report, err := openFiles(map[string][]byte{firstSegment: file})
 			file[bit/8] ^= 1 << (bit % 8)
@@ -117,6 +117,9 @@ func TestTornLastFrame(t *testing.T) {
 // No crash makes a segment shorter: it had its size before it had its name. So a short one is
 // refused, unless zeros show that nothing followed.
 func TestTruncatedSegment(t *testing.T) {
+	if race.AsideInCI(t) {
+		return
+	}
 	const n = 40
 	file, starts := segmentOf8K(t, n, false)
 	for size := range len(file) {

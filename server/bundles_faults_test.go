@@ -112,6 +112,9 @@ func TestBundleCrashes(t *testing.T) {
 }
 
 func TestBundleErrors(t *testing.T) {
+	if race.AsideInCI(t) {
+		return
+	}
 	states, r := lifeStates(t), rand.New(rand.NewPCG(1, 2))
 	for n, more := 1, true; more; n += suite.Pick(17, 1) {
 		var answered atomic.Int64
@@ -285,6 +288,9 @@ func TestWriterFails(t *testing.T) {
 }
 
 func TestLostBundle(t *testing.T) {
+	if race.AsideInCI(t) {
+		return
+	}
 	d := onDisk(t, crashfs.New(), tiny)
 	d.do("MULTI", "XADD s 1 f a", "XADD s 2 f b", "XADD s 3 f c", "EXEC", "XLEN s")
 	path, logged := d.files()[0], d.fs.Fork()

@@ -283,7 +283,7 @@ func TestModel(t *testing.T) {
 		return
 	}
 	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
-	for range suite.Pick(2, 16) {
+	for range suite.Scale(2, 6, 16) {
 		run := r.Uint64()
 		disturbed, err := modelRun(run, 400, true)
 		if err != nil {

@@ -41,7 +41,7 @@ func TestThreeNodesElectAndCommit(t *testing.T) {
 // end, once and in order, and on all nodes.
 func TestNothingIsLostUnderFaults(t *testing.T) {
 	suite.Long(t, "it simulates many faults")
-	for seed := range race.Rounds(t, uint64(4)) {
+	for seed := range race.Rounds(t, suite.Scale[uint64](2, 2, 4)) {
 		nettest.Bubble(t, func(t *testing.T) {
 			k := newPeerKit(t, "a", "b", "c", "d", "e")
 			k.start()

@@ -14,7 +14,7 @@ var (
 	docHeading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	docFence   = regexp.MustCompile("(?ms)^```.*?^```")
 	docPunct   = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
-	docNamed   = regexp.MustCompile(`\bdocs/[a-z0-9/-]+\.md\b`)
+	docNamed   = regexp.MustCompile(`docs/[a-z0-9/-]+\.md\b`)
 )
 
 // TestDocLinks: all links of the documentation lead somewhere, and all pages that are named in the

@@ -119,7 +119,7 @@ func TestFilterModel(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(4, 60)) {
+	for seed := range uint64(suite.Scale(4, 20, 60)) {
 		x := filterRun{dialogue: newRealDialogue(t), r: rand.New(rand.NewPCG(seed, 4))}
 		indexGroups(t, seed%4 < 2)
 		options := oneOf(x.r, "", " VISIBILITY 1h", " KEYFIELD n KEYPENDING 1000")

@@ -449,7 +449,7 @@ func TestFlowModel(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(25, 300)) {
+	for seed := range uint64(suite.Scale(25, 100, 300)) {
 		indexGroups(t, seed%4 == 0)
 		d := newDialogue(t)
 		f := &flowRun{dialogue: d, x: &flowModel{nowMS: d.nowMS, turnOf: map[string]flowTurn{}}, r: rand.New(rand.NewPCG(seed, 28)), changes: seed%3 == 0}

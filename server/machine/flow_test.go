@@ -189,7 +189,7 @@ func TestFlowAnyCommand(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(3, 40)) {
+	for seed := range uint64(suite.Scale(3, 12, 40)) {
 		r, ids := rand.New(rand.NewPCG(seed, 29)), []string{"1-0"}
 		d, twin := newDialogue(t), newDialogue(t)
 		d.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM KEYFIELD k KEYORDER yes BACKOFF 5ms`}, {`XGROUP CREATE s h 0`}})

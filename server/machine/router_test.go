@@ -41,7 +41,7 @@ func TestRouterChangesNoResult(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(10, 150)) {
+	for seed := range uint64(suite.Scale(10, 40, 150)) {
 		r, ids := rand.New(rand.NewPCG(seed, 45)), []string{"1-0"}
 		both := [2]*dialogue{newRealDialogue(t), newRealDialogue(t)}
 		for step := range 400 {

@@ -174,7 +174,7 @@ func TestTermsModel(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(6, 60)) {
+	for seed := range uint64(suite.Scale(6, 20, 60)) {
 		x := termsRun{dialogue: newDialogue(t), r: rand.New(rand.NewPCG(seed, 2)), ttlMS: int64(seed % 3 * 7)}
 		x.nowMS = realTimeMS
 		indexGroups(t, seed%4 < 2)

@@ -148,7 +148,7 @@ func TestTermsAnyCommand(t *testing.T) {
 	if race.Aside(t) {
 		return
 	}
-	for seed := range uint64(suite.Pick(4, 40)) {
+	for seed := range uint64(suite.Scale(4, 12, 40)) {
 		r, ids := rand.New(rand.NewPCG(seed, 30)), []string{"1-0"}
 		d, twin := newRealDialogue(t), newRealDialogue(t)
 		d.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM BACKOFF 5ms`}, {`XGROUP CREATE s h 0`}})

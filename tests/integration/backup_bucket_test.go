@@ -15,7 +15,7 @@ import (
 
 func TestSingleBackupsInBucket(t *testing.T) {
 	t.Parallel()
-	s3, p := s3test.Start(t), startTCP(t, binary)
+	s3, p := s3test.Start(t), startTCP(t, heavyBinary)
 	target := s3.Target("orders")
 	run := func(code int, pattern string, args ...string) []string {
 		t.Helper()
@@ -27,7 +27,7 @@ func TestSingleBackupsInBucket(t *testing.T) {
 		t.Helper()
 		dir := suite.ShortDir(t)
 		run(0, "", "restore", from, dir)
-		startTCP(t, binary, "--dir", dir).eventually(want, "XRANGE", "s", "-", "+")
+		startTCP(t, heavyBinary, "--dir", dir).eventually(want, "XRANGE", "s", "-", "+")
 	}
 
 	var bundle atomic.Pointer[string]

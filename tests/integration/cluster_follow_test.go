@@ -64,7 +64,7 @@ func TestClusterFollows(t *testing.T) {
 			from := source.client()
 			fillRedis(from)
 			from.want("+OK", "CONFIG", "SET", "appendfsync", "no")
-			c := startNodes(t, binary, "--cluster-shards", fmt.Sprint(shards))
+			c := startNodes(t, heavyBinary, "--cluster-shards", fmt.Sprint(shards))
 			var only []string
 			if shards == 1 {
 				c.whole()

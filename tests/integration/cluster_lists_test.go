@@ -79,7 +79,7 @@ func TestListJobsKills(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	c := startTrio(t, binary, "--cluster-forward", "yes")
+	c := startTrio(t, heavyBinary, "--cluster-forward", "yes")
 	home := c.nodes[0]
 	q := &listJobs{t: t, added: map[string]bool{}, done: map[string]int{}, doubted: map[string]bool{}}
 	var adding sync.WaitGroup

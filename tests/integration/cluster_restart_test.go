@@ -100,7 +100,7 @@ func (c *trio) fill(megabytes, keys int) int {
 func TestClusterStartsAgain(t *testing.T) {
 	suite.Long(t, "it waits for elections")
 	t.Parallel()
-	c := startTrio(t, binary, "--auto-aof-rewrite-percentage", "0")
+	c := startTrio(t, heavyBinary, "--auto-aof-rewrite-percentage", "0")
 	limit := "1mb"
 	if *restartMB > 64 {
 		limit = "64mb"

@@ -142,7 +142,7 @@ func (c *trio) same() {
 func TestTranscriptCluster(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
-	c := startTrio(t, binary)
+	c := startTrio(t, heavyBinary)
 	playAll(t, stage{pick: c.leader, cluster: true})
 	c.same()
 }

@@ -217,7 +217,7 @@ func TestContinuousBackupOfCluster(t *testing.T) {
 	suite.Long(t, "TestContinuousBackupGoesOn has a cluster of one")
 	t.Parallel()
 	u := newUploads(t)
-	c := startTrio(t, binary, u.settings()...)
+	c := startTrio(t, heavyBinary, u.settings()...)
 	u.await(c.leader())
 	u.change(c.leader())
 	c.leader().restart()

@@ -36,7 +36,7 @@ func TestDifferential(t *testing.T) {
 	d.release = d.theirs.release()
 	t.Logf("against Redis %s", d.release)
 	if *diffCommands == 0 {
-		*diffCommands = suite.Pick(15_000, 120_000)
+		*diffCommands = suite.Scale(15_000, 40_000, 120_000)
 	}
 	commands, sessions, first, last := 0, 0, 0, 1<<30
 	if *diffSession >= 0 {

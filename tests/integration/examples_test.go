@@ -24,9 +24,9 @@ func TestExamples(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-C", "../../examples/go", "-o", program, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	single := startTCP(t, binary, "--requirepass", examplePassword)
+	single := startTCP(t, heavyBinary, "--requirepass", examplePassword)
 	single.password = examplePassword
-	c := startNodes(t, binary, "--requirepass", examplePassword)
+	c := startNodes(t, heavyBinary, "--requirepass", examplePassword)
 	var addrs []string
 	for _, p := range c.nodes {
 		p.password = examplePassword

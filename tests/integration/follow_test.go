@@ -380,7 +380,7 @@ func TestFirstStart(t *testing.T) {
 				from.want("+OK", "SAVE")
 			}
 			before := filesIn(t, source.dir)
-			p := &process{t: t, path: binary, dir: source.dir, sock: filepath.Join(suite.ShortDir(t), "s")}
+			p := &process{t: t, path: heavyBinary, dir: source.dir, sock: filepath.Join(suite.ShortDir(t), "s")}
 			p.args = []string{"--port", "0", "--unixsocket", p.sock, "--dir", source.dir, "--enable-debug-command", "yes", "--appendonly", logs, "--save", "1 1"}
 			p.launch()
 			sameKeys(t, from, p.client())

@@ -275,7 +275,7 @@ func (c *crew) addAll() {
 func TestJobLibraries(t *testing.T) {
 	suite.Long(t, "the libraries wait up to a minute for a crashed worker")
 	t.Parallel()
-	_, wait := withJobLibraries(t, []*process{startTCP(t, binary)}, func(c *crew) {
+	_, wait := withJobLibraries(t, []*process{startTCP(t, heavyBinary)}, func(c *crew) {
 		c.sure = true
 		c.addAll()
 		if workers := c.finish(c.jobs/4, 0); workers == 1 && !c.library.forks {

@@ -19,6 +19,10 @@ import (
 // binary and plainBinary are streamd as the tests start it: with the race detector if the tests have it, and without.
 var binary, plainBinary string
 
+// heavyBinary is for tests that the race detector slows down too much for CI. It is binary with
+// RACE=all, and otherwise plainBinary.
+var heavyBinary string
+
 func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
@@ -44,6 +48,9 @@ func run(m *testing.M) int {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
+	}
+	if heavyBinary = plainBinary; race.Everywhere() {
+		heavyBinary = binary
 	}
 	if parallel := flag.Lookup("test.parallel"); parallel.Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
 		_ = parallel.Value.Set(strconv.Itoa(suite.Pick(3, 2) * runtime.GOMAXPROCS(0))) // most of their time they wait for servers

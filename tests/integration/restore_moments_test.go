@@ -141,7 +141,7 @@ func TestMomentsOfServer(t *testing.T) {
 	suite.Long(t, "restores 100 times")
 	t.Parallel()
 	target, args := continuous(t)
-	p := startTCP(t, binary, args...)
+	p := startTCP(t, heavyBinary, args...)
 	kill := func() { p.restart() }
 	checkMoments(t, target, redis.NewClient(&redis.Options{Addr: p.addr}), kill, kill, kill, kill)
 }

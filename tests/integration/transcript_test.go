@@ -41,6 +41,9 @@ func TestTranscriptMemory(t *testing.T) {
 		"loops=1": {loops: 1}, "loops=3": {loops: 3}, "portable": {loops: 1, environ: []string{settings.PollerVariable + "=portable"}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "loops=1" {
+				suite.VeryLong(t, "TestTranscriptSocket has one loop too")
+			}
 			t.Parallel()
 			playAll(t, stage{dial: serveHere(t, tt.loops, tt.environ...).client})
 		})
@@ -62,6 +65,7 @@ func TestTranscriptSocket(t *testing.T) {
 }
 
 // TestTranscriptRestart plays every transcript with a kill -9 and a restart before any step that allows it.
+// CI takes every fourth of these steps.
 func TestTranscriptRestart(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
@@ -191,6 +195,7 @@ func play(t *testing.T, st stage, d dialogue) {
 	if st.forward {
 		p.hearAll()
 	}
+	changes := 0
 	for i := range d.steps {
 		s := &d.steps[i]
 		if st.version != "" && older(st.version, s.since) {
@@ -200,8 +205,10 @@ func play(t *testing.T, st stage, d dialogue) {
 			continue
 		}
 		if st.restart != nil && s.restart && s.kind == '>' && p.changed && len(p.unheard) == 0 && len(p.inTransaction) == 0 {
-			p.closeAll()
-			st.restart(p.flags...)
+			if changes++; changes%suite.Scale(4, 4, 1) == 0 {
+				p.closeAll()
+				st.restart(p.flags...)
+			}
 			p.changed = false
 		}
 		if err := p.step(s); err != nil {

@@ -43,6 +43,16 @@ func Aside(t *testing.T) bool {
 	return true
 }
 
+// Everywhere reports whether RACE=all is set, as in the suite "race" of `make suites`.
+func Everywhere() bool { return os.Getenv("RACE") == "all" }
+
+// AsideInCI is Aside for a test that the race detector slows down too much for CI. With RACE=all
+// the test keeps the detector.
+func AsideInCI(t *testing.T) bool {
+	t.Helper()
+	return !Everywhere() && Aside(t)
+}
+
 // Rounds returns how many of n rounds a test with several goroutines runs in this process. With the
 // race detector that is one, and all n run aside. The detector judges the order of what goroutines
 // do, so further seeds tell it little.

@@ -289,7 +289,7 @@ func TestDamagedSnapshotIsNotInstalled(t *testing.T) {
 		k := newInstall(t)
 		defer func() { _ = k.leader.Close() }()
 		files := k.prepared(first)
-		step := suite.Pick(33, 1)
+		step := suite.Scale(33, 7, 1)
 		if race.Enabled {
 			step = max(step, 7)
 		}

@@ -34,7 +34,12 @@ func tiny(seed uint64) bool { return seed%3 == 0 || *tinyFlag }
 // eachSeed runs a simulation with each of the seeds. The race detector, which looks for the order of what goroutines do and not for a moment
 // of bad luck, sees the first one; the others run without it, in a tenth of the time.
 func eachSeed(t *testing.T, simulation func(*testing.T, uint64)) {
-	someSeeds(t, suite.Pick(1, 3), simulation)
+	someSeeds(t, suite.Pick(1, 3), func(t *testing.T, seed uint64) {
+		if seed == *fromFlag+1 && *runsFlag == 0 {
+			suite.VeryLong(t, "CI runs one seed with tiny bundles and one without")
+		}
+		simulation(t, seed)
+	})
 }
 
 // someSeeds is eachSeed with n seeds, unless -runs says otherwise.

@@ -3,7 +3,7 @@
 //
 //	go test ./...   the quick run
 //	TESTS=all       the full run of `make test` and CI: see Long and Pick
-//	TESTS=suites    the run of `make suites`: see VeryLong
+//	TESTS=suites    the run of `make suites`: see VeryLong and Scale
 package suite
 
 import (
@@ -54,4 +54,12 @@ func Pick[T any](quick, all T) T {
 		return all
 	}
 	return quick
+}
+
+// Scale is Pick for a test whose whole work takes too long for CI.
+func Scale[T any](quick, all, suites T) T {
+	if Suites() {
+		return suites
+	}
+	return Pick(quick, all)
 }
