@@ -9,6 +9,8 @@ import (
 type Backlog struct {
 	Lag, Unread, Pending int64     // Lag is 0 if it is not known
 	Oldest               stream.ID // oldest unread or pending entry; zero if there is none
+	OldestUnread         stream.ID // zero if there is none
+	Retries              int64     // pending entries that no consumer holds
 	Consumers            int
 	DeadLetters          int64 // how many the group has ever made; 0 if it has no DLQ now
 	Paused, Stuck        bool
@@ -61,6 +63,8 @@ func (g *Group) FiltersAll(s *stream.Stream) bool {
 // completed adds the figures that do not depend on the stream.
 func (g *Group) completed(b Backlog) Backlog {
 	b.Consumers, b.Stuck = g.NumConsumers(), g.NumStuck() > 0
+	b.OldestUnread = b.Oldest
+	b.Retries = g.NumRetries() + g.NumNacked()
 	first, _ := g.FirstPending()
 	b.setPending(g.NumPending(), first)
 	_, backoff := g.Options().Get(policy.Backoff)

@@ -223,7 +223,7 @@ func TestAcrossShards(t *testing.T) {
 func TestQueuesOfShards(t *testing.T) {
 	r, _ := newShards(t, self, self, third)
 	row := func(key string, unread int) string {
-		return fmt.Sprintf(`*24["key", "%s", "group", "g", "unread", :%d, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1]`, key, unread)
+		return fmt.Sprintf(`*28["key", "%s", "group", "g", "unread", :%d, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1, "finished", :0, "finished-bytes", :0]`, key, unread)
 	}
 	r.talk(`
 		c: XGROUP CREATE b g 0 MKSTREAM

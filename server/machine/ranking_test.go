@@ -27,8 +27,7 @@ func (adder) Wants(*Rank) bool { return false }
 func (adder) Rate(o *Object, into *Summary) {
 	into.Totals.Add(&StreamTotals{Streams: 1, Entries: o.Stream.Len(), Delayed: o.Stream.NumDelayed()})
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		lag, _ := g.Lag(o.Stream)
-		into.Totals.Add(&StreamTotals{Groups: 1, Pending: g.NumPending(), Lag: lag})
+		into.Totals.Add(&StreamTotals{Groups: 1, Pending: g.NumPending(), Lag: g.NumUnread(o.Stream)})
 		return true
 	})
 }
@@ -68,7 +67,7 @@ func askQueues(t *testing.T, m *Machine, db int, nowMS int64, pattern string, co
 		text := func(i int) string { return string(v.Elems[2*i+1].Text) }
 		number := func(i int) int64 { n, _ := v.Elems[2*i+1].Int(); return n }
 		row := queueRow{text: v.String(), key: text(0), group: text(1), trouble: int64(slices.Index(troubles, text(9))), delayed: number(5)}
-		if len(v.Elems) > 24 { // a warning ranks like the least trouble
+		if len(v.Elems) > 28 { // a warning ranks like the least trouble
 			row.trouble = max(row.trouble, 1)
 		}
 		if !v.Elems[3].IsNull() {

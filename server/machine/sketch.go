@@ -6,10 +6,13 @@ import "math"
 // the packedKey, so it takes no memory, and is read without unpacking the stream.
 type Sketch struct {
 	Entries, Groups int64
-	Lag             int64 // lag of the group that is furthest behind
+	Lag             int64 // unread entries of the group that is furthest behind
 	Pending         int64 // pending entries of all groups
 	Left            int64 // upper bound for the work that any one group has left
 	Outlook
+	// Alike counts the groups with work, if Lag and Outlook are exact for each of them: they have
+	// only unread or only held entries, and no group has trouble before LaterMS. Otherwise it is 0.
+	Alike int64
 }
 
 // Outlook is an upper bound for the trouble (see streams.Troubles) that queues will have if they do
@@ -37,7 +40,8 @@ const (
 	entriesField bitField = 16<<8 | 8
 	lagField     bitField = 24<<8 | 8
 	pendingField bitField = 32<<8 | 8
-	leftField    bitField = 40<<8 | 9 // the largest value stands for all larger ones
+	leftField    bitField = 40<<8 | 7 // the largest value stands for all larger ones
+	alikeField   bitField = 47<<8 | 2
 	troubleField bitField = 49<<8 | 3
 	laterField   bitField = 52<<8 | 3
 	calmField    bitField = 55<<8 | 9 // seconds from usedS to LaterMS, or fewer; 0: Later applies
@@ -70,7 +74,11 @@ func (p *packedKey) setSketch(s Sketch) {
 	p.set(leftField, s.Left)
 	p.set(troubleField, s.Trouble)
 	p.set(laterField, s.Later)
-	p.set(calmField, s.LaterMS/1000-int64(p.usedS))
+	calm := s.LaterMS/1000 - int64(p.usedS)
+	p.set(calmField, calm)
+	if alikeField.fits(s.Alike) && (s.Later == 0 || calm <= calmField.limit()) {
+		p.set(alikeField, s.Alike)
+	}
 }
 
 // sketch reads the sketch of p into s, and reports whether p has one.
@@ -83,6 +91,7 @@ func (p *packedKey) sketch(s *Sketch) bool {
 	if calm := p.get(calmField); calm > 0 {
 		s.LaterMS = (int64(p.usedS) + calm) * 1000
 	}
+	s.Alike = p.get(alikeField)
 	return s.Groups >= 0
 }
 

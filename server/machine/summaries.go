@@ -15,7 +15,7 @@ import (
 const (
 	// maxQuestions bounds the questions that a database remembers.
 	maxQuestions = 8
-	// maxRangeBits bounds the summaries of one question to 7 MiB.
+	// maxRangeBits bounds the summaries of one question to 9 MiB.
 	maxRangeBits = 16
 	// maxPatternBytes bounds the pattern of a remembered question.
 	maxPatternBytes = 1 << 10
@@ -47,6 +47,11 @@ func (r *Rank) Compare(o *Rank) int {
 type StreamTotals struct {
 	Streams, Entries, Delayed, Groups, Pending int64
 	Lag                                        int64 // lag of the group that is furthest behind
+
+	Ready   int64 // entries that wait for a worker
+	Stalled int64 // groups in which a ready entry has waited too long
+	Late    int64 // groups with the trouble late or no-consumers
+	Paused  int64 // paused groups
 }
 
 // Add adds the figures of further streams.
@@ -57,6 +62,10 @@ func (t *StreamTotals) Add(o *StreamTotals) {
 	t.Groups += o.Groups
 	t.Pending += o.Pending
 	t.Lag = max(t.Lag, o.Lag)
+	t.Ready += o.Ready
+	t.Stalled += o.Stalled
+	t.Late += o.Late
+	t.Paused += o.Paused
 }
 
 // Summary is the result of a question for one range.

@@ -74,10 +74,10 @@ func TestTraceUntouched(t *testing.T) {
 
 // TestQueues has a queue in each state that XQUEUES counts.
 func TestQueues(t *testing.T) {
-	row := func(key, rest string) string { return `*24["key", "` + key + `", "group", ` + rest + `]` }
-	busy := row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", :1, "consumers", :1, "oldest-ms", :0, "trouble", "dead-letters", "paused", "no", "dlq", "{jobs}:dead"`)
-	idle := row("idle", `"g", "unread", :0, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1`)
-	log := row("log", `$-1, "unread", :1, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1`)
+	row := func(key, rest string) string { return `*28["key", "` + key + `", "group", ` + rest + `]` }
+	busy := row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", :1, "consumers", :1, "oldest-ms", :0, "trouble", "dead-letters", "paused", "no", "dlq", "{jobs}:dead", "finished", :1, "finished-bytes", :9`)
+	idle := row("idle", `"g", "unread", :0, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1, "finished", :0, "finished-bytes", :0`)
+	log := row("log", `$-1, "unread", :1, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1, "finished", :0, "finished-bytes", :0`)
 	d := newDialogue(t)
 	d.nowMS = 1_700_000_000_000
 	d.run([][2]string{
@@ -101,5 +101,5 @@ func TestQueues(t *testing.T) {
 		{`XQUEUES MATCH [il]* COUNT 5`, `*2[` + idle + `, ` + log + `]`},
 	})
 	d.m.MayRead = func(key []byte) bool { return string(key) == "jobs" }
-	d.run([][2]string{{`XQUEUES MATCH *`, `*1[` + row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", $-1, "consumers", :1, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", "{jobs}:dead"`) + `]`}})
+	d.run([][2]string{{`XQUEUES MATCH *`, `*1[` + row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", $-1, "consumers", :1, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", "{jobs}:dead", "finished", :1, "finished-bytes", :9`) + `]`}})
 }

@@ -38,9 +38,15 @@ type GroupFigures struct {
 	// keep a key of the group waiting. It is 0 otherwise, and in a paused group.
 	WaitingMS int64
 	Timings   *Timings
+
+	Unread     int64               // as in XQUEUES
+	Ready      int64               // entries that wait for a worker, see readyIn
+	ReadyAgeMS int64               // how long the oldest of them has waited; 0: not known
+	Has        [len(Troubles)]bool // which of Troubles hold; the first item means nothing
+	DLQ        string              // the stream with the group's dead letters; "": it has none
 }
 
-// figuresOf measures a group of o. It leaves out OldestMS, WaitingMS and Timings.
+// figuresOf measures a group of o. It leaves out OldestMS, and the fields from WaitingMS on.
 func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 	lag, known := groupLag(o.Stream, g)
 	if !known {
@@ -71,7 +77,7 @@ func Measure(m *machine.Machine, db int, key string, maxGroups int, nowMS int64)
 		TraceBytes: s.History().DataBytes(),
 	}
 	for _, g := range maxBehind(o, maxGroups) {
-		group := figuresOf(o, g)
+		group := measureGroup(m, db, o, g)
 		group.Timings = lookAtTimings(m, db, []byte(key), g.Name())
 		group.OldestMS, _ = g.OldestHeld()
 		if r := g.Rules(); r != nil && !r.Paused && (r.Flow.Order || r.Flow.KeyPending > 0) {
@@ -84,7 +90,26 @@ func Measure(m *machine.Machine, db int, key string, maxGroups int, nowMS int64)
 	return f, true
 }
 
-// maxBehind returns the count groups of o that have the largest lag, in the order of their names.
+// measureGroup is figuresOf with the fields from Unread on.
+func measureGroup(m *machine.Machine, db int, o *machine.Object, g *groups.Group) GroupFigures {
+	b := loadedBacklog(o.Stream, g)
+	q := measureQueue(m, db, o, g, &b)
+	ready := readyIn(m, g, &b)
+	f := q.group
+	f.Unread = b.Unread
+	f.Ready = ready.count
+	f.ReadyAgeMS = max(m.AsOfMS()-ready.sinceMS, 0)
+	b.DeadLetters = q.dead
+	f.Has = troublesOf(&b, q.oldestMS)
+	f.Has[len(Troubles)-1] = q.onHold
+	if q.dead > 0 {
+		f.DLQ = q.rules.DeadLetterKey(o.Key())
+	}
+	return f
+}
+
+// maxBehind returns the count groups of o with the most unread entries and retries, in the order of
+// their names.
 func maxBehind(o *machine.Object, count int) []*groups.Group {
 	type behind struct {
 		g   *groups.Group
@@ -92,8 +117,8 @@ func maxBehind(o *machine.Object, count int) []*groups.Group {
 	}
 	var all []behind
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		lag, _ := groupLag(o.Stream, g)
-		all = append(all, behind{g, lag})
+		b := loadedBacklog(o.Stream, g)
+		all = append(all, behind{g, b.Unread + b.Retries})
 		return len(all) < maxBriefGroups
 	})
 	if len(all) > count {
@@ -109,7 +134,7 @@ func maxBehind(o *machine.Object, count int) []*groups.Group {
 }
 
 // Figures about many streams must not fail because of one block, and metrics do not wait for the
-// disk. So the next two functions return an estimate if a block is missing.
+// disk. So the next functions return an estimate if a block is missing.
 
 // groupBacklog is Group.Backlog.
 func groupBacklog(s *stream.Stream, g *groups.Group) (b groups.Backlog, exact bool) {
@@ -120,6 +145,23 @@ func groupBacklog(s *stream.Stream, g *groups.Group) (b groups.Backlog, exact bo
 		b = g.RoughBacklog(s)
 	}
 	return b, exact
+}
+
+// loadedBacklog is groupBacklog for callers that never repeat their work with the missing blocks.
+func loadedBacklog(s *stream.Stream, g *groups.Group) groups.Backlog {
+	if !s.Bundled() {
+		return g.Backlog(s)
+	}
+	if _, skips := s.Source().(machine.Reader); !skips {
+		return g.RoughBacklog(s)
+	}
+	b, exact := groupBacklog(s, g)
+	if !exact {
+		if lag, known := groupLag(s, g); known { // the counters are closer than whole bundles
+			b.Unread = min(b.Unread, lag)
+		}
+	}
+	return b
 }
 
 // groupLag is Group.Lag.

@@ -14,11 +14,13 @@ type Overview struct {
 	Most int // how many streams Behind returns at most
 
 	ranking machine.Ranking
-	db      int // database of the step under way
+	m       *machine.Machine // machine of the step under way
+	db      int              // its database
 	top     backlogHeap
 }
 
-// Place is a stream in an Overview, ranked by its lag, its pending entries and its entries.
+// Place is a stream in an Overview, ranked by its ready or unread entries, its pending entries and
+// all its entries.
 type Place struct {
 	DB int
 	machine.Rank
@@ -27,8 +29,10 @@ type Place struct {
 // Step continues the walk over db, as machine.Ranking.Step does.
 func (v *Overview) Step(m *machine.Machine, db int, cursor uint64, steps int, nowMS int64) (next uint64) {
 	m.AsOf(nowMS)
-	v.db = db
-	return v.ranking.Step(m, db, machine.Question{Order: "lag", Pattern: "*"}, v, cursor, steps)
+	v.m, v.db = m, db
+	// Without a time, the lookups of a governed walk would unpack streams for good.
+	q := machine.Question{Order: "lag", Pattern: "*", Governed: nowMS != 0}
+	return v.ranking.Step(m, db, q, v, cursor, steps)
 }
 
 // Totals returns the figures of all streams together.
@@ -47,27 +51,33 @@ func (v *Overview) Wants(r *machine.Rank) bool {
 // Rate implements machine.Ranker.
 func (v *Overview) Rate(o *machine.Object, into *machine.Summary) {
 	t := machine.StreamTotals{Streams: 1, Entries: o.Stream.Len(), Delayed: o.Stream.NumDelayed(), Groups: int64(o.Groups.Len())}
+	clock := summaryClock{v.m.AsOfMS(), machine.Never}
 	left := maxBriefGroups
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		lag, _ := groupLag(o.Stream, g)
-		t.Lag = max(t.Lag, lag)
-		t.Pending += g.NumPending()
+		b := loadedBacklog(o.Stream, g)
+		group := groupTotals(&b, readyIn(v.m, g, &b), &clock)
+		t.Add(&group)
 		left--
 		return left > 0
 	})
-	v.add(o.Key(), &t, into)
+	v.add(o.Key(), &t, clock.untilMS, into)
 }
 
 // RateSketch implements machine.Ranker.
 func (v *Overview) RateSketch(key string, s *machine.Sketch, into *machine.Summary) bool {
-	v.add(key, &machine.StreamTotals{Streams: 1, Entries: s.Entries, Groups: s.Groups, Pending: s.Pending, Lag: s.Lag}, into)
-	return true
+	clock := summaryClock{v.m.AsOfMS(), machine.Never}
+	t, ok := sketchTotals(s, &clock)
+	if ok {
+		t.Streams, t.Entries, t.Groups = 1, s.Entries, s.Groups
+		v.add(key, &t, clock.untilMS, into)
+	}
+	return ok
 }
 
-func (v *Overview) add(key string, t *machine.StreamTotals, into *machine.Summary) {
-	r := machine.Rank{By: [3]int64{t.Lag, t.Pending, t.Entries}, Key: key}
+func (v *Overview) add(key string, t *machine.StreamTotals, untilMS int64, into *machine.Summary) {
+	r := machine.Rank{By: [3]int64{max(t.Ready, t.Lag), t.Pending, t.Entries}, Key: key}
 	into.Totals.Add(t)
-	into.Note(&r, machine.Never)
+	into.Note(&r, untilMS)
 	if len(v.top) < v.Most {
 		heap.Push(&v.top, Place{v.db, r})
 	} else if v.Wants(&r) {

@@ -27,6 +27,8 @@ type queueFigures struct {
 	dead     int64 // dead letters of the group that still exist, or unknownCount
 	oldestMS int64 // age of the oldest unfinished entry; 0: none, or its id is not a timestamp
 
+	finished, finishedBytes int64 // of the stream, see countFinished
+
 	rules *policy.GroupRules // nil: the group has none
 	rank  machine.Rank       // by the figure that TROUBLE or DELAYED asks for, then left, then delayed
 }
@@ -56,12 +58,17 @@ func (q *queueFigures) trouble() int {
 	}, q.oldestMS)
 }
 
-// troubleOf returns the index in Troubles for a group whose oldest unfinished entry has this age.
-func troubleOf(b *groups.Backlog, ageMS int64) int {
+// troublesOf reports which of Troubles a group has whose oldest unfinished entry has this age.
+func troublesOf(b *groups.Backlog, ageMS int64) [len(Troubles)]bool {
 	works := !b.Paused && b.Unread+b.Pending > 0
-	has := [len(Troubles)]bool{
+	return [len(Troubles)]bool{
 		true, b.Paused, works && ageMS >= lateMS, works && b.Consumers == 0 && ageMS >= unattendedMS, b.DeadLetters > 0, b.Stuck,
 	}
+}
+
+// troubleOf returns the index of the worst of these troubles.
+func troubleOf(b *groups.Backlog, ageMS int64) int {
+	has := troublesOf(b, ageMS)
 	worst := len(has) - 1
 	for !has[worst] {
 		worst--
@@ -206,7 +213,7 @@ func (h topQueues) write(w *resp.Writer) int {
 
 // write writes a row of XQUEUES. Later releases may add values at its end.
 func (q *queueFigures) write(w *resp.Writer) {
-	w.Map(12 + min(len(q.warning), 1))
+	w.Map(14 + min(len(q.warning), 1))
 	w.BulkString("key")
 	w.BulkString(q.key)
 	w.BulkString("group")
@@ -243,4 +250,6 @@ func (q *queueFigures) write(w *resp.Writer) {
 		w.BulkString(warning)
 		w.BulkString(q.warning)
 	}
+	infoInt(w, "finished", q.finished)
+	infoInt(w, "finished-bytes", q.finishedBytes)
 }

@@ -20,13 +20,10 @@ func workLeft(b *groups.Backlog) int64 { return b.Unread + b.Pending + b.DeadLet
 func outlookOf(b *groups.Backlog) machine.Outlook {
 	now, addedMS := severity(troubleOf(b, 0), warningOf(b)), timeOf(b.Oldest)
 	later := severity(troubleOf(b, lateMS), warningOf(b))
-	switch {
-	case addedMS == 0 || later == now:
+	if addedMS == 0 || later == now {
 		return machine.Outlook{Trouble: now, Later: now, LaterMS: machine.Never}
-	case b.Consumers == 0:
-		return machine.Outlook{Trouble: now, Later: later, LaterMS: addedMS + unattendedMS}
 	}
-	return machine.Outlook{Trouble: now, Later: later, LaterMS: addedMS + lateMS}
+	return machine.Outlook{Trouble: now, Later: later, LaterMS: addedMS + lateAfterMS(b)}
 }
 
 // sketch returns the sketch of a stream with these entries and groups.
@@ -34,15 +31,19 @@ func sketch(entries int64, backlogs []groups.Backlog) machine.Sketch {
 	s := machine.Sketch{Entries: entries, Groups: int64(len(backlogs)), Outlook: machine.Outlook{LaterMS: machine.Never}}
 	for i := range backlogs {
 		b := &backlogs[i]
-		s.Lag, s.Pending, s.Left = max(s.Lag, b.Lag), s.Pending+b.Pending, max(s.Left, workLeft(b))
+		s.Lag, s.Pending, s.Left = max(s.Lag, b.Unread), s.Pending+b.Pending, max(s.Left, workLeft(b))
 		o := outlookOf(b)
 		s.Trouble, s.Later, s.LaterMS = max(s.Trouble, o.Trouble), max(s.Later, o.Later), min(s.LaterMS, o.LaterMS)
 	}
+	s.Alike = countAlike(backlogs)
 	return s
 }
 
 // measureSteps is the work of measuring a queue and listing it, see package budget.
 const measureSteps = 4
+
+// maxFinishingGroups bounds the groups that XQUEUES measures to count the finished entries.
+const maxFinishingGroups = 100
 
 // queueRanker is the machine.Ranker of one step of XQUEUES.
 type queueRanker struct {
@@ -54,6 +55,7 @@ type queueRanker struct {
 	w                    *resp.Writer
 	written              int
 	measured             queueFigures
+	finished             int64 // finished entries of the stream being rated, or unknownCount
 }
 
 // findQueues looks at some more keys. Without COUNT it writes their queues and returns how many it
@@ -102,6 +104,7 @@ func (r *queueRanker) RateSketch(key string, s *machine.Sketch, into *machine.Su
 
 // Rate implements machine.Ranker.
 func (r *queueRanker) Rate(o *machine.Object, into *machine.Summary) {
+	r.finished = unknownCount
 	if o.Groups.Len() == 0 {
 		r.rateQueue(o, nil, &groups.Backlog{}, into)
 	}
@@ -122,8 +125,14 @@ func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Ba
 		return
 	}
 	r.m.Spend(measureSteps)
+	if r.finished == unknownCount {
+		r.finished = countFinished(r.m, o, maxFinishingGroups)
+	}
 	q := &r.measured
-	if *q = measureQueue(r.m, r.db, o, g, b); r.limit == 0 {
+	*q = measureQueue(r.m, r.db, o, g, b)
+	q.finished = r.finished
+	q.finishedBytes = bytesOfSome(r.finished, o.Stream.Len(), o.Stream.DataBytes())
+	if r.limit == 0 {
 		q.write(r.w)
 		r.written++
 		return
