@@ -34,6 +34,8 @@ var checks = []check{
 	{name: "ready", server: checkReady},
 	{name: "disk", server: checkDisk},
 	{name: "memory", server: checkMemory},
+	{name: "finished", server: checkFinished},
+	{name: "dead-letters", server: checkDeadLetters},
 	{name: "data", server: checkData},
 	{name: "backup", server: checkBackup},
 	{name: "certificates", server: checkCertificates},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 )
@@ -32,6 +33,28 @@ func newServer(n *session.Node) *server {
 	return s
 }
 
+// led returns the states of the shards that the node leads.
+func (s *server) led() (list []*machine.Machine) {
+	t := s.Topology.Load()
+	for i, m := range s.Machines {
+		if t == nil || i < len(t.Shards) && t.Shards[i].Leader == t.Self {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+// nearlyFull reports whether the data takes over 90 % of its memory limit.
+func (s *server) nearlyFull() bool {
+	limit := s.Host.MostMemory()
+	return limit > 0 && s.Host.UsedMemory() > limit-limit/10
+}
+
+// refusedLately reports whether a write was refused for lack of memory within refusalShown.
+func (s *server) refusedLately() bool {
+	return s.disk.RefusedMS > 0 && s.now.Sub(time.UnixMilli(s.disk.RefusedMS)) < refusalShown
+}
+
 func checkReady(s *server, found report) {
 	if t := s.Topology.Load(); t != nil && t.Healthy && !t.Covered() {
 		return // checkQuorum reports this once for all nodes
@@ -42,7 +65,8 @@ func checkReady(s *server, found report) {
 }
 
 func checkDisk(s *server, found report) {
-	const advice = "enlarge the disk, or shorten streams with `XTRIM` and send `BGREWRITEAOF`"
+	const advice = "enlarge the disk, or shorten streams with `XTRIM` and send `BGREWRITEAOF`; " +
+		"`streamd queues --finished` shows what the option KEEP can free"
 	room, limit := s.disk.FreeBytes, "the disk is full"
 	if s.disk.Bundles > 0 {
 		room, limit = max(room-s.disk.ReserveBytes, 0), "stream-disk-reserve is reached"
@@ -62,9 +86,9 @@ func checkMemory(s *server, found report) {
 			"small streams, pending entries and other keys stay in memory"
 	}
 	switch used, limit := s.Host.UsedMemory(), s.Host.MostMemory(); {
-	case s.disk.RefusedMS > 0 && s.now.Sub(time.UnixMilli(s.disk.RefusedMS)) < refusalShown:
+	case s.refusedLately():
 		found("entries were refused for lack of memory in the last ten minutes", advice)
-	case limit > 0 && used > limit-limit/10:
+	case s.nearlyFull():
 		found(fmt.Sprintf("the data takes %d %% of its memory limit", 100*used/limit), advice)
 	}
 }
@@ -111,10 +135,8 @@ func checkCertificates(s *server, found report) {
 }
 
 func checkSchedules(s *server, found report) {
-	t := s.Topology.Load()
-	for i, m := range s.Machines {
-		leads := t == nil || i < len(t.Shards) && t.Shards[i].Leader == t.Self
-		if leads && streams.SchedulesStall(m, s.now.UnixMilli()) {
+	for _, m := range s.led() {
+		if streams.SchedulesStall(m, s.now.UnixMilli()) {
 			found("schedules stand still, because a clock has already shown "+
 				time.UnixMilli(m.LastMS()).UTC().Format(time.RFC3339),
 				"if the clock is right now, run `streamd reschedule`")

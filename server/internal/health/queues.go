@@ -1,0 +1,70 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/streamd/streamd/server/machine/streams"
+)
+
+const (
+	// sampledStreams is about how many streams a node measures to estimate its finished entries.
+	sampledStreams = 128
+	// leastSample is the same for each of many shards.
+	leastSample = 8
+)
+
+// finishedMemory estimates the finished entries of the node from the shards that it leads.
+func (s *server) finishedMemory() (f streams.FinishedMemory) {
+	var ledBytes, allBytes int64
+	led := s.led()
+	for _, m := range led {
+		f.Sample(m, max(sampledStreams/len(led), leastSample), s.now.UnixMilli())
+		ledBytes += m.SizeBytes()
+	}
+	for _, m := range s.Machines {
+		allBytes += m.SizeBytes()
+	}
+	scale := float64(allBytes) / float64(max(ledBytes, 1))
+	f.Bytes = int64(scale * float64(f.Bytes))
+	f.UnlimitedBytes = int64(scale * float64(f.UnlimitedBytes))
+	return f
+}
+
+func checkFinished(s *server, found report) {
+	used, limit := s.Host.UsedMemory(), s.Host.MostMemory()
+	short := s.nearlyFull() || s.refusedLately()
+	if limit == 0 || !short && (used < limit/2 || s.disk.StreamMemory > 0) {
+		return
+	}
+	// A history with a retention is meant to be there, so it counts only when memory is short.
+	f := s.finishedMemory()
+	size, least := f.UnlimitedBytes, limit/4
+	if short {
+		size, least = f.Bytes, limit/10
+	}
+	if size > least {
+		found(fmt.Sprintf("finished entries take about %d MiB, %d %% of the memory limit", max(size>>20, 1), 100*size/limit),
+			"`streamd queues --finished --count 10` names their streams. Let them go with `XCFGSET key KEEP 1d`, "+
+				"a policy with KEEP, or `streamd work --keep 1d`")
+	}
+}
+
+func checkDeadLetters(s *server, found report) {
+	var waiting int64
+	for _, m := range s.led() {
+		waiting += m.NumStuck()
+	}
+	switch {
+	case waiting == 0:
+	case s.nearlyFull():
+		found(fmt.Sprintf("dead letters wait in their groups, because the memory is full: %d", waiting),
+			"they move when there is room: add memory, let workers drain the queues, or empty a dead-letter stream "+
+				"with `XREDRIVE dlq`, `XTRIM dlq MAXLEN 0` or `DEL dlq`. `streamd queues` names the groups, and "+
+				"`XGROUP DUE key group` the ids. `XACKDEL key group IDS 1 id` deletes one, and a higher "+
+				"`XGROUP CFGSET key group MAXDELIVER n` retries all but FATAL failures")
+	default:
+		found(fmt.Sprintf("dead letters wait in their groups, because their DLQ cannot take them: %d", waiting),
+			"`streamd queues` names the groups, and the server's log the cause. Remove it, "+
+				"or name another stream with `XGROUP CFGSET key group DLQ other`")
+	}
+}
