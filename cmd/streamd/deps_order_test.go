@@ -131,7 +131,7 @@ server/backup/objects, tests/suite < tests/s3test
 cluster/group < cluster/grouptest
 NONE < cluster/nettest
 resp < tests/history
-server/admin < tests/packaging
+server < tests/packaging
 tests/history < tests/torture
 server/executor < tests/executortest
 server, tests/suite < tests/inprocess

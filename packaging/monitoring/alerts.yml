@@ -98,6 +98,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots: its log grows"
 
+      - alert: StreamdQueueStalled
+        expr: streamd_streams_stalled_groups > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages wait for a worker in {{ $value }} groups on {{ $labels.instance }}: streamd queues names them"
+      - alert: StreamdQueueLate
+        expr: streamd_streams_late_groups > 0
+        for: 2h # the attempts of RETRY yes take about an hour
+        labels: {severity: warning}
+        annotations:
+          summary: "Old messages are not finished in {{ $value }} groups on {{ $labels.instance }}: streamd queues names them"
       - alert: StreamdLagGrows
         expr: min_over_time(streamd_group_lag_entries[15m]) > 1000 and deriv(streamd_group_lag_entries[15m]) > 0
         for: 5m
@@ -142,7 +154,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} entries that always fail, and their DLQ cannot take them"
+          summary: "{{ $labels.instance }} has {{ $value }} entries that always fail, and cannot become dead letters: streamd status says why"
       - alert: StreamdKeyOnHold
         expr: streamd_keys_on_hold > 0
         labels: {severity: critical}

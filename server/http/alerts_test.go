@@ -43,6 +43,9 @@ func alarms() map[string]alarm {
 				r.t.Error("a snapshot had room on a full disk")
 			}
 		}},
+		"StreamdQueueStalled": {doing("XADD jobs 1500000000000-1 a 1"), doing("XGROUP CREATE jobs g 0")},
+		"StreamdQueueLate": {doing("XADD jobs 1500000000000-1 a 1"),
+			doing("XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c STREAMS jobs >")},
 		"StreamdLagGrows": {doing("XGROUP CREATE jobs g $ MKSTREAM"), func(r *rig) {
 			for range 1001 {
 				r.do("XADD jobs * a 1")

@@ -172,7 +172,7 @@ func nodeMetrics() []metric[*view] {
 
 		{"streamd_delivery_timeouts_total", counter, "Deliveries that failed because a consumer did not acknowledge in time (VISIBILITY).", nil, one(func(v *view) int64 { return v.Stats.DeliveryTimeouts })},
 		{"streamd_dead_letters_total", counter, "Entries that were put aside because they always failed.", nil, one(func(v *view) int64 { return v.Stats.DeadLetters })},
-		{"streamd_dead_letters_waiting", gauge, "Entries that always failed and wait in their groups, because the dead-letter stream cannot take them.", nil, one(func(v *view) (n int64) {
+		{"streamd_dead_letters_waiting", gauge, "Entries that always failed and wait in their groups, because the dead-letter stream cannot take them or the memory is full.", nil, one(func(v *view) (n int64) {
 			for _, m := range v.Machines {
 				n += m.NumStuck()
 			}

@@ -43,7 +43,9 @@ func rows[T any](t *testing.T, b *strings.Builder, title string, table []metric[
 			if !strings.HasPrefix(m.name, prefix) {
 				continue
 			}
-			if own = nil; !slices.Equal(m.labels, named) {
+			n := min(len(named), len(m.labels))
+			own = m.labels[n:]
+			if !slices.Equal(m.labels[:n], named) {
 				t.Errorf("%s has the labels %v, but the page says %v", m.name, m.labels, named)
 			}
 		}

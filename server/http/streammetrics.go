@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -38,10 +39,20 @@ func (s *Server) readStreams(ctx context.Context, client *executor.Client, limit
 	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: limit * histogramsPerStream}
 	for _, p := range overview.Behind() {
 		if f, ok := client.StreamFigures(p.DB, p.Key, maxGroups); ok {
+			hideDeadLetters(client, f.Groups)
 			all.shown = append(all.shown, shownStream{strconv.Itoa(p.DB), labelText(p.Key), f})
 		}
 	}
 	return all
+}
+
+// hideDeadLetters takes that trouble from the groups whose DLQ the user may not read, as XQUEUES does.
+func hideDeadLetters(client *executor.Client, groups []streams.GroupFigures) {
+	for i := range groups {
+		if g := &groups[i]; g.DLQ != "" && !client.Allowed("XINFO", "STREAM", g.DLQ) {
+			g.Has[slices.Index(streams.Troubles[:], "dead-letters")] = false
+		}
+	}
 }
 
 // maxLabelBytes is the greatest length of a label's value.
@@ -92,6 +103,18 @@ func eachGroup(value func(g *streams.GroupFigures) (v float64, ok bool)) func(*s
 	}
 }
 
+func readTroubles(all *streamSummary, out *values) {
+	for _, f := range all.shown {
+		for _, g := range f.Groups {
+			for i, trouble := range streams.Troubles {
+				if trouble != "" && g.Has[i] {
+					out.set(1, f.db, f.key, labelText(g.Name), trouble)
+				}
+			}
+		}
+	}
+}
+
 // histogramsPerStream limits the average number of groups with histograms per stream, because each
 // group adds 30 series.
 const histogramsPerStream = 5
@@ -126,6 +149,15 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_streams_groups", gauge, "Groups of all streams.", nil, total(func(all *streamSummary) int64 { return all.Groups })},
 		{"streamd_streams_pending_entries", gauge, "Entries that were delivered and not acknowledged, in all groups.", nil, total(func(all *streamSummary) int64 { return all.Pending })},
 		{"streamd_streams_lag_max_entries", gauge, "Entries that the group which is behind most has not delivered.", nil, total(func(all *streamSummary) int64 { return all.Lag })},
+		{"streamd_streams_ready_entries", gauge, "Entries that wait for a worker, in all groups.",
+			nil, total(func(all *streamSummary) int64 { return all.Ready })},
+		{"streamd_streams_stalled_groups", gauge,
+			"Groups in which a ready entry has waited for 5 minutes, or for 10 seconds without consumers.",
+			nil, total(func(all *streamSummary) int64 { return all.Stalled })},
+		{"streamd_streams_late_groups", gauge, "Groups with the trouble late or no-consumers.",
+			nil, total(func(all *streamSummary) int64 { return all.Late })},
+		{"streamd_streams_paused_groups", gauge, "Groups with PAUSED yes.",
+			nil, total(func(all *streamSummary) int64 { return all.Paused })},
 
 		{"streamd_stream_entries", gauge, "Entries of a stream.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Entries), true })},
 		{"streamd_stream_added_total", counter, "Entries that were ever added to a stream.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Added), true })},
@@ -144,7 +176,19 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_stream_lost_results_total", counter, "Results of totals that were lost, because their key was no stream that could take them.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.LostResults), true })},
 		{"streamd_stream_trace_bytes", gauge, "Size of the history that TRACE keeps. None if there is no history.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.TraceBytes), f.TraceBytes > 0 })},
 
-		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet. None if that cannot be known, because entries were deleted.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Lag), g.Lag >= 0 })},
+		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Unread), true })},
+		{"streamd_group_ready_entries", gauge,
+			"Entries that wait for a worker: unread, redriven, given back or due for a retry. 0 in a paused group.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Ready), true })},
+		{"streamd_group_oldest_ready_seconds", gauge, "How long the oldest ready entry has waited. 0 if there is none.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.ReadyAgeMS) / 1000, true })},
+		{"streamd_group_held_entries", gauge, "Entries that consumers are working on.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Pending - g.Retries - g.Nacked), true
+			})},
+		{"streamd_group_trouble", gauge, "1 for each trouble of XQUEUES that a group has. None for other troubles.",
+			[]string{"db", "stream", "group", "trouble"}, readTroubles},
 		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},
 		{"streamd_group_pending_entries", gauge, "Entries that a group has delivered and that were not acknowledged.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Pending), true })},
 		{"streamd_group_retrying_entries", gauge, "Those of them that wait to be delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Retries - g.Stuck), true })},

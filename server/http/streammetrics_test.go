@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/server/machine"
@@ -82,5 +85,57 @@ func TestHistogramsOfGroups(t *testing.T) {
 		`streamd_group_working_seconds_bucket{db="0",group="g0",stream="s",le="3600"} 1`)
 	if n := bytes.Count(r.ask(request{path: "/metrics"}).Body.Bytes(), []byte("working_seconds_count")); n != histogramsPerStream {
 		t.Errorf("%d groups have histograms", n)
+	}
+}
+
+// TestMetricsAgreeWithQueues begins each case with a group and 50 old messages.
+func TestMetricsAgreeWithQueues(t *testing.T) {
+	const (
+		first   = "1500000000000-0"
+		readOne = "XREADGROUP GROUP g c COUNT 1 STREAMS s >;"
+		holdOne = readOne + "XREADGROUP GROUP g c NOACK STREAMS s >;"
+		bury    = "XNACK s g FATAL IDS 1 " + first + ";"
+	)
+	for name, c := range map[string]struct {
+		commands                  string
+		lag, ready, held, stalled int
+		troubles                  string
+	}{
+		"a deleted message": {"XDEL s 1500000000000-7;", 49, 49, 0, 1, "late no-consumers"},
+		"a dead worker":     {readOne + bury, 49, 49, 0, 1, "dead-letters late"},
+		"a blocked key":     {"XGROUP CFGSET s g KEYORDER yes;" + readOne, 49, 49, 1, 1, "late"},
+		"a long job":        {holdOne, 0, 0, 1, 0, "late"},
+		"a later retry":     {holdOne + "XNACK s g FAIL IDS 1 " + first + " DELAY 1h;", 0, 0, 0, 0, "late"},
+		"a redrive":         {holdOne + bury + "XREDRIVE {s}:dead;", 0, 1, 0, 0, "late"},
+		"a waiting letter":  {holdOne + "SET {s}:dead x;" + bury, 0, 0, 0, 0, "dead-letters-waiting late"},
+		"a pause":           {"XPOLICY SET p MATCH s PAUSED yes;", 50, 0, 0, 0, "paused"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, "metrics-without-login", "totals")
+			r.do("XGROUP CREATE s g 0 MKSTREAM VISIBILITY 1h")
+			r.do(slices.Repeat([]string{"XADD s 1500000000000-* f v"}, 50)...)
+			r.do(strings.Split(strings.TrimSuffix(c.commands, ";"), ";")...)
+			const labels = `{db="0",group="g",stream="s"} `
+			figures := r.figures()
+			r.has(figures, fmt.Sprint("streamd_group_lag_entries", labels, c.lag),
+				fmt.Sprint("streamd_group_ready_entries", labels, c.ready), fmt.Sprint("streamd_group_held_entries", labels, c.held))
+			var troubles []string
+			for _, m := range regexp.MustCompile(`trouble="(.+)"`).FindAllStringSubmatch(figures, -1) {
+				troubles = append(troubles, m[1])
+			}
+			age := series(figures, "streamd_group_oldest_ready_seconds")[0]
+			if strings.Join(troubles, " ") != c.troubles || (age > 3600) != (c.stalled > 0) {
+				t.Errorf("troubles %v, age %v", troubles, age)
+			}
+
+			r.do("ACL SETUSER own on >secret +@all ~s", "CONFIG SET requirepass secret")
+			own := r.ask(request{path: "/metrics", user: "own", password: "secret"}).Body.String()
+			totals := r.figures()
+			if strings.Contains(own, `trouble="dead-letters"`) || strings.Contains(totals, "streamd_group_") {
+				t.Error("the metrics show more than the user may see")
+			}
+			r.has(totals, fmt.Sprint("streamd_streams_lag_max_entries ", c.lag),
+				fmt.Sprint("streamd_streams_ready_entries ", c.ready), fmt.Sprint("streamd_streams_stalled_groups ", c.stalled))
+		})
 	}
 }

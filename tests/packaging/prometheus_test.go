@@ -34,7 +34,17 @@ type prometheus struct {
 	address string
 }
 
-func startPrometheus(t *testing.T, nodes []*container) *prometheus {
+// freeAddress returns an address on loopback at which nothing listens.
+func freeAddress(t *testing.T) string {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = free.Close() }()
+	return free.Addr().String()
+}
+
+func startPrometheus(t *testing.T, targets ...string) *prometheus {
 	t.Helper()
 	dir := t.TempDir()
 	for _, name := range []string{"prometheus.yml", "alerts.yml"} {
@@ -42,14 +52,10 @@ func startPrometheus(t *testing.T, nodes []*container) *prometheus {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var targets []string
-		for _, c := range nodes {
-			targets = append(targets, c.ip+":9121")
-		}
 		// Set the password as the file's comments say, and a shorter interval.
 		changed := strings.NewReplacer("[127.0.0.1:9121]", "["+strings.Join(targets, ", ")+"]", "interval: 15s", "interval: 1s",
 			"# basic_auth: {username: monitor, password: secret}", fmt.Sprintf("basic_auth: {username: default, password: %q}", password)).Replace(string(text))
-		if name == "prometheus.yml" && (strings.Contains(changed, "127.0.0.1") || !strings.Contains(changed, password)) {
+		if name == "prometheus.yml" && (strings.Contains(changed, "127.0.0.1:9121") || !strings.Contains(changed, password)) {
 			t.Fatalf("%s has other words than this test knows:\n%s", name, changed)
 		}
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(changed), 0o600); err != nil {
@@ -57,12 +63,7 @@ func startPrometheus(t *testing.T, nodes []*container) *prometheus {
 		}
 	}
 	must(t, "promtool", "check", "config", filepath.Join(dir, "prometheus.yml"))
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &prometheus{t: t, address: free.Addr().String()}
-	_ = free.Close()
+	p := &prometheus{t: t, address: freeAddress(t)}
 	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
 	running := suite.Start(t, cmd)
 	t.Cleanup(func() {
@@ -130,7 +131,7 @@ func TestDashboard(t *testing.T) {
 	}
 	load := produce(password, servers)
 	defer load.check(t)
-	p := startPrometheus(t, nodes)
+	p := startPrometheus(t, nodes[0].address("9121"), nodes[1].address("9121"), nodes[2].address("9121"))
 
 	text, err := os.ReadFile("../../packaging/monitoring/dashboard.json")
 	if err != nil {
