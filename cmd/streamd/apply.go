@@ -33,12 +33,12 @@ func applyCommand() *cobra.Command {
 change deletes entries. "streamd definitions" writes such a file, and "-" reads standard input.
 
   policies:
-    jobs: {match: 'jobs:*', visibility: 30s, maxdeliver: 5}
+    jobs: {match: 'jobs:*', retry: yes, keep: 1d}
   streams:
     orders:
       maxage: 7d
       groups:
-        billing: {visibility: 1m}
+        billing: {retry: yes, visibility: 1m}
       schedules:
         report: {cron: '0 9 * * 1-5', tz: Europe/Berlin, fields: {kind: report}}
       totals:
@@ -110,6 +110,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		listUnder("These stay, although the file lacks them; --prune removes them:", plan.Unlisted)+
 		listUnder("The server does not keep these schedules, because they have no run left:", plan.Ended)+
 		listUnder("These groups stay, because they have unfinished messages:", plan.Kept)+
+		listUnder("Notes:", plan.Notes)+
 		listUnder("Warnings:", plan.Warnings)+
 		listUnder("These filters match no waiting message, so their groups skip them all:", plan.Skips)+
 		listUnder("The changes delete entries at once:", plan.Losses))
@@ -122,9 +123,10 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 var errWarnings = errors.New("--strict allows no warnings; nothing was changed")
 
 func (f *applyFlags) checkOnly(cmd *cobra.Command, file definitions.Set) error {
-	warnings, err := definitions.Check(file)
+	warnings, notes, err := definitions.Check(file)
 	if err == nil {
-		_, err = io.WriteString(cmd.OutOrStdout(), cmp.Or(listUnder("Warnings:", warnings), "the file is valid\n"))
+		verdict := cmp.Or(listUnder("Warnings:", warnings), "the file is valid\n")
+		_, err = io.WriteString(cmd.OutOrStdout(), listUnder("Notes:", notes)+verdict)
 	}
 	if err == nil && f.strict && len(warnings) > 0 {
 		return errWarnings

@@ -2,6 +2,8 @@ package main
 
 import (
 	"testing"
+
+	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
 )
 
 func TestApplyWarns(t *testing.T) {
@@ -44,4 +46,39 @@ func TestApplyWarns(t *testing.T) {
 	s.apply("streams: {a: {totals: {t: {window: 1m, to: b}}}, b: {totals: {t: {window: 1m, to: a}}}}", exitUsage, "cannot go to", check...)
 	s.apply("streams: {q: {groups: {g: {maxdeliver: 5}}}}", 0, "without VISIBILITY", check...)
 	s.apply("streams: {q: {groups: {g: {maxdeliver: 5}}}}", exitFailure, "without VISIBILITY", append(check, "--strict")...)
+}
+
+func TestApplyNotesShortAttempts(t *testing.T) {
+	s := newDefinedServer(t)
+	const short = "visibility: 30s, maxdeliver: 10"
+	const note = ": a failing message can spend its 10 attempts in 9s"
+	for _, flag := range []string{"--check", "--prune"} {
+		s.apply("policies: {p: {match: 'jobs:*', "+short+"}}", 0, "policy p"+note, "--strict", flag)
+		s.apply("streams: {q: {groups: {g: {"+short+"}}}}", 0, "group g of q"+note, "--strict", flag)
+	}
+	for _, text := range []string{
+		"policies: {p: {match: q, " + short + ", retry: yes}}",
+		"policies: {p: {match: q, " + short + ", backoff: 1s}}",
+		"policies: {p: {match: q, visibility: 30s, maxdeliver: 1}}",
+		"policies: {p: {match: q, visibility: 30s, maxdeliver: 1000}}",
+		"{policies: {p: {match: '*', retry: yes}}, streams: {q: {groups: {g: {" + short + "}}}}}",
+	} {
+		file, err := definitions.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, notes, err := definitions.Check(file); err != nil || notes != nil {
+			t.Errorf("%s: %q, %v", text, notes, err)
+		}
+	}
+}
+
+func TestPruneNotesLostRetry(t *testing.T) {
+	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM RETRY yes")
+	const file = "streams: {q: {groups: {g: }}}"
+	const note = "group g of q: RETRY is taken away (visibility 30s -> 0;"
+	s.apply(file, 0, "on group g of q\nnothing to change")
+	s.apply(file, exitDiffers, note, "--prune", "--dry-run")
+	s.apply(file+"\npolicies: {p: {match: q, retry: yes}}", 0, "(not set)\nmade 2 changes", "--prune")
+	s.apply(file, 0, note, "--prune", "--strict")
 }

@@ -22,6 +22,8 @@ type Plan struct {
 	Ended []string
 	// Warnings has what XPOLICY EXPLAIN would warn of after the changes.
 	Warnings []string
+	// Notes points out retries that may be shorter than intended. Unlike warnings, they stop nothing.
+	Notes []string
 	// Skips names the groups whose new filter matches none of their waiting messages.
 	Skips []string
 
@@ -66,6 +68,7 @@ func (s *Server) NewPlan(file Set, prune bool) (p *Plan, err error) {
 			return nil, err
 		}
 	}
+	p.findNotes()
 	return p, nil
 }
 

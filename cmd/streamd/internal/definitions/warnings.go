@@ -18,13 +18,14 @@ import (
 // A server warns only about options that are set, and by then a wrong filter has done its harm. So
 // the plan is rehearsed on a machine of this program, with the newest entries of each stream.
 
-// Check validates a file without a server, and returns its warnings.
-func Check(file Set) (warnings []string, err error) {
+// Check validates a file without a server, and returns its warnings and notes.
+func Check(file Set) (warnings, notes []string, err error) {
 	p := &Plan{server: &Server{nowMS: time.Now().UnixMilli()}, have: newSet(), next: newSet()}
 	p.merge(file)
 	p.compare()
 	err = cmp.Or(p.rehearse(), p.findWarnings())
-	return p.Warnings, err
+	p.findNotes()
+	return p.Warnings, p.Notes, err
 }
 
 // dryRun has the definitions of one database after the changes.
@@ -36,8 +37,8 @@ type dryRun struct {
 
 // findWarnings fills p.Warnings. Definitions with the same warning share a line.
 func (p *Plan) findWarnings() error {
-	about, byDB, parts := map[string][]id{}, map[int][]*definition{}, map[id][]*definition{}
-	r := dryRun{Plan: p, warn: func(d *definition, text string) { about[text] = append(about[text], d.id) }}
+	about, byDB, parts := remarks{}, map[int][]*definition{}, map[id][]*definition{}
+	r := dryRun{Plan: p, warn: about.add}
 	var policies []*definition
 	for _, d := range p.next.sorted() {
 		switch d.kind {
@@ -64,14 +65,7 @@ func (p *Plan) findWarnings() error {
 			}
 		}
 	}
-	for text, ids := range about {
-		more := ""
-		if len(ids) > 1 {
-			more = fmt.Sprintf(" and %d more", len(ids)-1)
-		}
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s%s: %s", ids[0], more, text))
-	}
-	slices.Sort(p.Warnings)
+	p.Warnings = about.lines()
 	return nil
 }
 
