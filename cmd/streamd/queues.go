@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 
 func queuesCommand() *cobra.Command {
 	asJSON, each, match, count := false, false, "*", 0
+	byFinished := false
 	cmd := &cobra.Command{
 		Use:   "queues [FILE.conf]",
 		Short: "List all queues with their backlogs",
@@ -24,12 +26,15 @@ func queuesCommand() *cobra.Command {
 databases and on all nodes of a cluster. Without --addr, it asks the server that FILE.conf and the
 environment describe. The streams that XPARTITIONS names are summed up in one row, NAME:*.
 
-  UNREAD   messages that wait for a consumer
-  HELD     messages that consumers are working on
-  RETRY    messages that have failed, and will be delivered again
-  DELAYED  messages that will be added later
-  DEAD     dead letters
-  OLDEST   the age of the oldest message that is not done`,
+  UNREAD    messages that wait for a consumer
+  HELD      messages that consumers are working on
+  RETRY     messages that have failed, and will be delivered again
+  DELAYED   messages that will be added later
+  DEAD      dead letters
+  OLDEST    the age of the oldest message that is not done
+  FINISHED  the estimated size of the stream's messages that all groups are done with;
+            the option KEEP deletes them
+  TROUBLE   what needs a look, such as no-consumers, late or paused`,
 		Example: `  streamd queues
   streamd queues --addr 10.0.0.2:6379 --match 'jobs:*' --count 20`,
 	}
@@ -37,6 +42,7 @@ environment describe. The streams that XPARTITIONS names are summed up in one ro
 	cmd.Flags().IntVar(&count, "count", 0, "only the `N` queues with the largest backlog (default: all)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of a table")
 	cmd.Flags().BoolVar(&each, "partitions", false, "list each partition instead of their sum")
+	cmd.Flags().BoolVar(&byFinished, "finished", false, "sort by the size of finished messages instead of the backlog")
 	return probing(cmd, time.Minute, func(c *connect.Conn) error { // there may be very many queues
 		if count < 0 {
 			return cli.Usagef("--count cannot be %d: it takes a number from 0 on", count)
@@ -45,9 +51,16 @@ environment describe. The streams that XPARTITIONS names are summed up in one ro
 		if each {
 			ask = queues.Busiest
 		}
-		list, err := ask(c, match, count)
+		asked := count
+		if byFinished {
+			asked = 0 // the server does not know this order
+		}
+		list, err := ask(c, match, asked)
 		if err != nil && len(list) == 0 {
 			return err
+		}
+		if byFinished {
+			queues.SortByFinished(list)
 		}
 		if count > 0 {
 			list = list[:min(count, len(list))]
@@ -65,7 +78,7 @@ func writeQueues(w io.Writer, list []*queues.Queue) error {
 		_, err := fmt.Fprintln(w, "no queues")
 		return err
 	}
-	head := []string{"QUEUE", "GROUP", "UNREAD", "HELD", "RETRY", "DELAYED", "DEAD", "OLDEST"}
+	head := []string{"QUEUE", "GROUP", "UNREAD", "HELD", "RETRY", "DELAYED", "DEAD", "OLDEST", "FINISHED", "TROUBLE"}
 	many := slices.ContainsFunc(list, func(q *queues.Queue) bool { return q.DB > 0 })
 	if many {
 		head = append([]string{"DB"}, head...)
@@ -92,7 +105,14 @@ func writeQueues(w io.Writer, list []*queues.Queue) error {
 		if ms := q.Number("oldest-ms"); ms > 0 {
 			oldest = (time.Duration(ms) * time.Millisecond).Truncate(time.Second).String()
 		}
-		if cells = append(cells, oldest); many {
+		finished := "-"
+		if size := q.Number("finished-bytes"); size > 1<<20/10 {
+			finished = cli.Mebibytes(size)
+		} else if size > 0 {
+			finished = "<0.1 MiB"
+		}
+		cells = append(cells, oldest, finished, cmp.Or(strings.Join(q.Troubles(), ","), "-"))
+		if many {
 			cells = append([]string{strconv.Itoa(q.DB)}, cells...)
 		}
 		t.Row(cells...)

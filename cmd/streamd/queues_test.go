@@ -38,16 +38,16 @@ func TestQueues(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const mail = "jobs:mail work 2 1 0 0 0 -\n"
-	table("QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST\n" + mail + "jobs:idle g 0 0 0 0 0 -\n")
-	table("QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST\n"+mail, "--count", "1")
+	const mail = "jobs:mail work 2 1 0 0 0 - - -\n"
+	table("QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST FINISHED TROUBLE\n" + mail + "jobs:idle g 0 0 0 0 0 - - -\n")
+	table("QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST FINISHED TROUBLE\n"+mail, "--count", "1")
 	table("no queues\n", "--match", "mail*")
 	for _, words := range []string{"SELECT 3", "XADD log 1-0 a b"} {
 		if _, err := a.Do(strings.Fields(words)...); err != nil {
 			t.Fatal(err)
 		}
 	}
-	table("DB QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST\n0 " + mail + "0 jobs:idle g 0 0 0 0 0 -\n3 log - 1 0 0 0 0 -\n")
+	table("DB QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST FINISHED TROUBLE\n0 " + mail + "0 jobs:idle g 0 0 0 0 0 - - -\n3 log - 1 0 0 0 0 - - -\n")
 
 	var list []map[string]any
 	if _, stdout, _ := streamd("queues", "--json", "--match", "jobs:mail"); json.Unmarshal([]byte(stdout), &list) != nil || len(list) != 1 || list[0]["held"] != 1.0 {
@@ -55,6 +55,20 @@ func TestQueues(t *testing.T) {
 	}
 	if code, _, stderr := streamd("queues", "--count", "-1"); code != exitUsage {
 		t.Errorf("--count -1: code %d, %s", code, stderr)
+	}
+}
+
+func TestQueuesShowTroublesAndFinished(t *testing.T) {
+	s := newDefinedServer(t, "XADD old 1500000000000-0 f v", "XGROUP CREATE old g 0",
+		"XGROUP CREATE slip g 0 MKSTREAM PAUSED yes MAXDELIVER 3",
+		"XADD worked * f "+strings.Repeat("v", 2<<20), "XGROUP CREATE worked g $")
+	_, table, _ := streamd("queues", "--addr", s.Addr)
+	if !strings.Contains(oneBlank(table), " - no-consumers\nslip g 0 0 0 0 0 - - paused,no-retries\n") {
+		t.Error(table)
+	}
+	_, table, _ = streamd("queues", "--addr", s.Addr, "--finished", "--count", "1")
+	if !strings.HasSuffix(oneBlank(table), "TROUBLE\nworked g 0 0 0 0 0 - 2.0 MiB -\n") {
+		t.Error(table)
 	}
 }
 
@@ -66,7 +80,7 @@ func TestQueuesOfCluster(t *testing.T) {
 	a.answer("INFO keyspace cluster", "$"+strconv.Itoa(len(info))+"\r\n"+info+"\r\n")
 	a.answer("XQUEUES MATCH *", "*1\r\n*6\r\n$3\r\nkey\r\n$1\r\nq\r\n$6\r\nunread\r\n:5\r\n$5\r\nlater\r\n$1\r\nx\r\n")
 	code, stdout, stderr := streamd("queues", "--addr", a.addr)
-	if code != exitFailure || !strings.Contains(oneBlank(stdout), "\nq - 5 - - - - -\n") || !strings.Contains(stderr, "8192-16383 have no leader") {
+	if code != exitFailure || !strings.Contains(oneBlank(stdout), "\nq - 5 - - - - - - -\n") || !strings.Contains(stderr, "8192-16383 have no leader") {
 		t.Errorf("code %d\n%s%s", code, stdout, stderr)
 	}
 }

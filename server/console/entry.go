@@ -56,7 +56,7 @@ var eventWords = map[string]string{
 	"unread": "not read yet", "delivered": "delivered", "claimed": "taken over", "timeout": "not acknowledged in time (VISIBILITY)",
 	"retry": "failed; the next delivery is due", "nack": "given back", "acked": "acknowledged", "skipped": "skipped by the group",
 	"filtered": "does not match the group's FILTER", "dead-letter": "became a dead letter", "redriven": "sent back",
-	"dead-letter-waiting": "failed for good, but the DLQ cannot take it", "moved-to": "is now the dead letter", "moved-from": "was the message",
+	"dead-letter-waiting": "failed for good, but its dead letter has no room", "moved-to": "is now the dead letter", "moved-from": "was the message",
 	"stream-gone": "cannot be sent back: its stream is gone", "group-gone": "cannot be sent back: its group is gone",
 	"no-room":       "cannot be sent back yet: its stream is full",
 	"needs-upgrade": "cannot be sent back until all nodes are upgraded",

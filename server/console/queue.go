@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -122,6 +123,24 @@ func (v *visit) optionsOf(key string, group ...string) (list []option) {
 			o.What, o.Takes = known.Row().What, known.Row().Takes()
 		}
 		list = append(list, o)
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	if len(group) > 0 {
+		return withUnset(list, policy.OfGroups)
+	}
+	return withUnset(list, policy.OfStreams)
+}
+
+// withUnset adds the options that replies show only where they are set, so that a user can set them.
+func withUnset(list []option, scope policy.Scope) []option {
+	for i, o := range policy.Options(scope) {
+		r := o.Row()
+		if !slices.ContainsFunc(list, func(x option) bool { return x.Name == r.Name }) {
+			unset := option{Name: r.Name, Value: r.Default, Source: policy.Default, What: r.What, Takes: r.Takes()}
+			list = slices.Insert(list, i, unset)
+		}
 	}
 	return list
 }

@@ -18,6 +18,7 @@ type queue struct {
 	Retry, Delayed   int64
 	Dead, Consumers  int64
 	OldestMS         int64
+	FinishedBytes    int64 // of the stream
 	Trouble, Warning string
 	DLQ              string // "" if the group has made no dead letters
 	Rates            *rates // nil: not known
@@ -28,7 +29,7 @@ type queue struct {
 // troubleWords say what each of streams.Troubles and each warning means.
 var troubleWords = map[string]string{
 	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
-	"dead-letters": "dead letters", "dead-letters-waiting": "DLQ cannot take dead letters",
+	"dead-letters": "dead letters", "dead-letters-waiting": "dead letters have no room",
 	"on-hold":     "on hold after a panic",
 	"filters-all": "filters all out", "no-retries": "never retries",
 }
@@ -72,6 +73,7 @@ func (v *visit) askQueues(options ...string) (list []*queue) {
 			Key: text("key"), Group: text("group"), Grouped: !named(row, "group").IsNull(), Paused: text("paused") == "yes",
 			Unread: number("unread"), Held: number("held"), Retry: number("retry"), Delayed: number("delayed"), Dead: number("dead-letters"),
 			Consumers: number("consumers"), OldestMS: number("oldest-ms"), Trouble: text("trouble"), DLQ: text("dlq"), Warning: text("warning"),
+			FinishedBytes: number("finished-bytes"),
 		})
 	}
 	slices.SortFunc(list, byTrouble)

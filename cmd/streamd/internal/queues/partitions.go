@@ -73,7 +73,7 @@ func (q *Queue) addPartition(name partitions.Name, part *Queue) {
 		q.names = append(q.names, "partitions")
 	}
 	q.Values["key"], q.Values["partitions"] = name.String(), max(q.Number("partitions"), 1)+1
-	for _, figure := range []string{"unread", "held", "retry", "delayed", "dead-letters"} {
+	for _, figure := range []string{"unread", "held", "retry", "delayed", "dead-letters", "finished", "finished-bytes"} {
 		if q.Values[figure] == nil || part.Values[figure] == nil {
 			q.Values[figure] = nil
 		} else {
@@ -85,6 +85,10 @@ func (q *Queue) addPartition(name partitions.Name, part *Queue) {
 	}
 	if part.troubleRank() > q.troubleRank() {
 		q.Values["trouble"] = part.Values["trouble"]
+	}
+	if q.Values["warning"] == nil && part.Values["warning"] != nil {
+		q.names = append(q.names, "warning")
+		q.Values["warning"] = part.Values["warning"]
 	}
 	if part.Values["paused"] == "yes" {
 		q.Values["paused"] = "yes"

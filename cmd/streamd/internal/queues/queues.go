@@ -31,6 +31,21 @@ func (q *Queue) Number(name string) int64 {
 	return n
 }
 
+// Troubles returns the queue's worst trouble, its pause and its warning, as far as it has them.
+func (q *Queue) Troubles() (list []string) {
+	trouble, _ := q.Values["trouble"].(string)
+	if trouble != "" {
+		list = append(list, trouble)
+	}
+	if q.Values["paused"] == "yes" && trouble != "paused" {
+		list = append(list, "paused")
+	}
+	if warning, ok := q.Values["warning"].(string); ok {
+		list = append(list, warning)
+	}
+	return list
+}
+
 // backlog counts the entries that still need work. Without a group it returns 0, because a stream
 // that no group reads is not always a queue.
 func (q *Queue) backlog() int64 {
@@ -92,6 +107,13 @@ func eachDatabase(c *connect.Conn, reset func(), visit func(*connect.Conn) error
 func sortQueues(list []*Queue) {
 	slices.SortFunc(list, func(a, b *Queue) int {
 		return cmp.Or(cmp.Compare(b.backlog(), a.backlog()), cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.DB, b.DB))
+	})
+}
+
+// SortByFinished puts the queues first whose finished messages take the most bytes.
+func SortByFinished(list []*Queue) {
+	slices.SortStableFunc(list, func(a, b *Queue) int {
+		return cmp.Compare(b.Number("finished-bytes"), a.Number("finished-bytes"))
 	})
 }
 
