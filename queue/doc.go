@@ -2,7 +2,7 @@
 //
 //	q := queue.New(rdb, "orders")
 //	id, err := q.Add(ctx, queue.Fields{"amount": "19.90"})
-//	err = q.Work(ctx, "billing", bill, queue.Concurrency(8))
+//	err = q.Work(ctx, "billing", bill, queue.Concurrency(8), queue.Keep(24*time.Hour))
 //
 // The client may be go-redis's for a single server, for Sentinel or for a cluster. Producers and
 // workers go on through restarts, failovers and splits.

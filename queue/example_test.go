@@ -20,7 +20,7 @@ func Example() {
 		fmt.Println("billing", m.Fields["amount"])
 		return nil
 	}
-	if err := q.Work(ctx, "billing", bill, queue.Concurrency(8), queue.UntilEmpty()); err != nil {
+	if err := q.Work(ctx, "billing", bill, queue.Concurrency(8), queue.UntilEmpty(), queue.Keep(time.Hour)); err != nil {
 		log.Fatal(err)
 	}
 	// Output: billing 19.90
@@ -46,7 +46,7 @@ func ExampleHandler_middleware() {
 	if _, err := q.Add(ctx, parcel); err != nil {
 		log.Fatal(err)
 	}
-	if err := q.Work(ctx, "shipping", traced(ship), queue.UntilEmpty()); err != nil {
+	if err := q.Work(ctx, "shipping", traced(ship), queue.UntilEmpty(), queue.Keep(time.Hour)); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(rdb.XRange(ctx, "{parcels}:labels", "-", "+").Val()[0].Values["traceparent"])
@@ -61,7 +61,7 @@ func ExamplePermanent() {
 	send := func(context.Context, *queue.Message) error {
 		return queue.Permanent(errors.New("the address has no @"))
 	}
-	if err := q.Work(ctx, "senders", send, queue.UntilEmpty()); err != nil {
+	if err := q.Work(ctx, "senders", send, queue.UntilEmpty(), queue.Keep(time.Hour)); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(rdb.XRange(ctx, "{mail}:dead", "-", "+").Val()[0].Values["dlq-error"])

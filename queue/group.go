@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"slices"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,16 +17,30 @@ import (
 type groupConfig struct {
 	visibility, single time.Duration
 	backoff            []time.Duration // never empty
+	attempts           int             // MAXDELIVER; 0: no limit
+	retry              bool
 }
 
-// heartbeatInterval is at most a second, so that a worker soon learns of a lost delivery or a
-// shorter VISIBILITY.
-func (c *groupConfig) heartbeatInterval() time.Duration {
-	interval := min(c.visibility/4, time.Second)
-	if c.single > 0 {
-		interval = min(interval, c.single/4)
+func parseGroupConfig(reply any) *groupConfig {
+	options := asMap(reply)
+	c := &groupConfig{
+		visibility: parseDuration(as[string](options["VISIBILITY"])),
+		single:     parseDuration(as[string](options["SINGLE"])),
+		retry:      options["RETRY"] == "yes",
 	}
-	return max(interval, 5*time.Millisecond)
+	c.attempts, _ = strconv.Atoi(as[string](options["MAXDELIVER"])) // the server sends a number
+	for wait := range strings.SplitSeq(as[string](options["BACKOFF"]), ",") {
+		c.backoff = append(c.backoff, parseDuration(wait))
+	}
+	return c
+}
+
+// lease is how long a delivery lasts without a heartbeat.
+func (c *groupConfig) lease() time.Duration {
+	if c.single > 0 {
+		return min(c.visibility, c.single)
+	}
+	return c.visibility
 }
 
 // retryDelay adds jitter to BACKOFF, so that messages that failed together come back apart.
@@ -31,76 +49,170 @@ func (c *groupConfig) retryDelay(attempt int) time.Duration {
 	return d + rand.N(d/4+1)
 }
 
-// join creates the group unless it exists. So a user of an existing group needs no permission to
-// create groups.
-func (w *worker) join(ctx context.Context, l *link) error {
-	_, err := w.fetchConfig(ctx, l)
-	if missing(err) {
-		_, err = l.do(ctx, "xgroup", "create", w.stream, w.group, "0", "MKSTREAM", "RETRY", "yes")
+func formatBackoff(waits []time.Duration) string {
+	words := make([]string, len(waits))
+	for i, d := range waits {
+		words[i] = readableDuration(d)
 	}
-	if err != nil && code(err) != "BUSYGROUP" {
+	return strings.Join(words, ",")
+}
+
+// source is the worker's group in one of its streams.
+type source struct {
+	stream, group string
+	options       *workOptions
+	log           *slog.Logger
+	config        atomic.Pointer[groupConfig]
+	keeper        keeper // belongs to the heartbeats after join
+	held          int    // unsettled deliveries; see slots
+}
+
+func newSource(stream, group string, o *workOptions) *source {
+	s := &source{stream: stream, group: group, options: o, log: o.log.With("stream", stream, "group", group)}
+	s.keeper = keeper{stream: stream, keep: o.keep, log: s.log}
+	return s
+}
+
+// join prepares the group and the stream for the worker.
+func (s *source) join(ctx context.Context, l *link) error {
+	if err := s.create(ctx, l); err != nil {
 		return explain(err)
 	}
 	// No delivery has this id. The command checks the permission: a worker that cannot acknowledge
 	// must fail before it runs a handler.
-	if _, err := l.do(ctx, w.deliveryCommand("EXTEND", []*delivery{{id: "0-0", receipt: "1:1"}})...); err != nil {
+	probe := deliveryCommand("EXTEND", []*delivery{{source: s, id: "0-0", receipt: "1:1"}})
+	if _, err := l.do(ctx, probe...); err != nil {
 		return explain(err)
 	}
-	return w.refreshConfig(ctx, l)
-}
-
-// refreshConfig reads the group's options, and turns retries on if the group has none.
-func (w *worker) refreshConfig(ctx context.Context, l *link) error {
-	c, err := w.fetchConfig(ctx, l)
-	if err == nil && c.visibility == 0 {
-		if _, err := l.do(ctx, "xgroup", "cfgset", w.stream, w.group, "RETRY", "yes"); err != nil {
-			return fmt.Errorf("the group has no VISIBILITY, and setting RETRY yes failed: %w", explain(err))
-		}
-		c, err = w.fetchConfig(ctx, l)
-	}
-	switch {
-	case missing(err):
-		return errDeleted
-	case err != nil:
+	if err := s.configure(ctx, l); err != nil {
 		return err
-	case c.visibility == 0:
-		return errors.New("the group or its policy sets VISIBILITY 0, so no message would be retried")
 	}
-	w.config.Store(c)
+	s.warnOfQuickAttempts(ctx, l)
+	s.keeper.check(func(args ...any) (any, error) { return l.do(ctx, args...) })
 	return nil
 }
 
-func (w *worker) fetchConfig(ctx context.Context, l *link) (*groupConfig, error) {
-	reply, err := l.do(ctx, "xgroup", "cfgget", w.stream, w.group)
+// create creates the group unless it exists. So a user of an existing group needs no permission to
+// create groups.
+func (s *source) create(ctx context.Context, l *link) error {
+	command := []any{"xgroup", "create", s.stream, s.group, "0", "MKSTREAM", "RETRY", "yes"}
+	for _, c := range s.changes(&groupConfig{}) {
+		command = append(command, c.option, c.to)
+	}
+	for refusals := 0; ; refusals++ {
+		_, err := l.do(ctx, s.configCommand()...)
+		if missing(err) {
+			_, err = l.do(ctx, command...)
+		}
+		switch {
+		case code(err) == "BUSYGROUP":
+			return nil
+		case code(err) != "OOM":
+			return err
+		case refusals == 0:
+			s.log.Warn("waiting for the server", "error", err)
+		}
+		if !l.w.awaitRetry(ctx, refusals) {
+			return ctx.Err()
+		}
+	}
+}
+
+type optionChange struct{ option, from, to string }
+
+// changes lists the options of the worker that differ from those in c.
+func (s *source) changes(c *groupConfig) (list []optionChange) {
+	if n := s.options.attempts; n != nil && *n != c.attempts {
+		list = append(list, optionChange{"MAXDELIVER", strconv.Itoa(c.attempts), strconv.Itoa(*n)})
+	}
+	if waits := s.options.backoff; waits != nil && !slices.EqualFunc(waits, c.backoff, sameDuration) {
+		list = append(list, optionChange{"BACKOFF", formatBackoff(c.backoff), formatBackoff(waits)})
+	}
+	return list
+}
+
+// configure turns retries on if the group has none, and sets the options of the worker.
+func (s *source) configure(ctx context.Context, l *link) error {
+	c, err := s.fetchConfig(ctx, l)
+	if err == nil && c.visibility == 0 {
+		c, err = s.switchRetryOn(ctx, l)
+	}
+	if err != nil {
+		return err
+	}
+	for _, change := range s.changes(c) {
+		if _, err := l.do(ctx, "xgroup", "cfgset", s.stream, s.group, change.option, change.to); err != nil {
+			return fmt.Errorf("change %s from %s to %s: %w", change.option, change.from, change.to, err)
+		}
+		s.log.Info("changed an option", "option", change.option, "from", change.from, "to", change.to)
+		if c, err = s.fetchConfig(ctx, l); err != nil {
+			return err
+		}
+	}
+	s.config.Store(c)
+	return nil
+}
+
+func (s *source) switchRetryOn(ctx context.Context, l *link) (*groupConfig, error) {
+	command := []any{"xgroup", "cfgset", s.stream, s.group, "RETRY", "yes"}
+	for _, c := range s.changes(&groupConfig{}) { // else the defaults of RETRY would apply for a moment
+		command = append(command, c.option, c.to)
+	}
+	if _, err := l.do(ctx, command...); err != nil {
+		return nil, fmt.Errorf("the group has no VISIBILITY, and setting RETRY yes failed: %w", explain(err))
+	}
+	c, err := s.fetchConfig(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	options := asMap(reply)
-	c := &groupConfig{
-		visibility: parseDuration(as[string](options["VISIBILITY"])),
-		single:     parseDuration(as[string](options["SINGLE"])),
+	if c.visibility == 0 {
+		return nil, errors.New("the group or its policy sets VISIBILITY 0, so no message would be retried")
 	}
-	for wait := range strings.SplitSeq(as[string](options["BACKOFF"]), ",") {
-		c.backoff = append(c.backoff, parseDuration(wait))
-	}
+	s.log.Info("switched RETRY on", "visibility", c.visibility, "attempts", c.attempts)
 	return c, nil
 }
 
-// parseDuration reads a duration in a reply: a number with one unit. Any other text is 0.
-func parseDuration(text string) time.Duration {
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		return 24 * parseDuration(days+"h")
+// adopt takes over the options that a heartbeat has fetched.
+func (s *source) adopt(ctx context.Context, l *link, c *groupConfig) error {
+	if c.visibility == 0 {
+		return s.configure(ctx, l)
 	}
-	d, _ := time.ParseDuration(text)
-	return d
+	s.config.Store(c)
+	return nil
+}
+
+func (s *source) configCommand() []any { return []any{"xgroup", "cfgget", s.stream, s.group} }
+
+func (s *source) fetchConfig(ctx context.Context, l *link) (*groupConfig, error) {
+	reply, err := l.do(ctx, s.configCommand()...)
+	if missing(err) {
+		return nil, errDeleted
+	}
+	return parseGroupConfig(reply), err
+}
+
+// warnOfQuickAttempts warns if the default BACKOFF of a second spends all attempts within a minute.
+func (s *source) warnOfQuickAttempts(ctx context.Context, l *link) {
+	c := s.config.Load()
+	if s.options.backoff != nil || c.retry || formatBackoff(c.backoff) != "1s" || c.attempts < 2 || c.attempts > 60 {
+		return
+	}
+	rows, _ := l.do(ctx, "xpolicy", "explain", s.stream, s.group) // without the permission, assume the default
+	for _, row := range as[[]any](rows) {
+		if words := as[[]any](row); len(words) > 2 && words[0] == "BACKOFF" && words[2] != "default" {
+			return
+		}
+	}
+	s.log.Warn("attempts end within seconds", "attempts", c.attempts, "backoff", "1s",
+		"fix", fmt.Sprintf("XGROUP CFGSET %s %s RETRY yes", s.stream, s.group))
 }
 
 // isEmpty reports whether the group has neither unread nor pending messages. Call it after a read
 // that got nothing, because the server does not always know the lag.
-func (w *worker) isEmpty(ctx context.Context, l *link) (bool, error) {
-	reply, err := l.do(ctx, "xinfo", "groups", w.stream)
+func (s *source) isEmpty(ctx context.Context, l *link) (bool, error) {
+	reply, err := l.do(ctx, "xinfo", "groups", s.stream)
 	for _, row := range as[[]any](reply) {
-		if g := asMap(row); g["name"] == w.group {
+		if g := asMap(row); g["name"] == s.group {
 			return as[int64](g["pending"]) == 0 && as[int64](g["lag"]) == 0, nil
 		}
 	}
@@ -120,6 +232,8 @@ func explain(err error) error {
 		return fmt.Errorf("workers need streamd, newer than 0.4.0 on all nodes; the server says: %w", err)
 	case "MOVED":
 		return fmt.Errorf("the server is a node of a cluster, so use a cluster client: %w", err)
+	case "CROSSSLOT":
+		return fmt.Errorf("the streams of a worker need the same hash tag, as in {mail}:high and {mail}:low: %w", err)
 	case "NOGROUP":
 		return errDeleted
 	}

@@ -2,77 +2,35 @@ package queue
 
 import (
 	"context"
-	"crypto/tls"
-	"errors"
-	"math/rand/v2"
+	"fmt"
 	"net"
-	"strings"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// clusterClient is a *redis.ClusterClient, or a type that embeds one.
-type clusterClient interface {
-	MasterForKey(ctx context.Context, key string) (*redis.Client, error)
-	ReloadState(ctx context.Context)
-}
+// The bounds for the wait for a heartbeat's reply.
+const (
+	minHeartbeatTimeout = 500 * time.Millisecond
+	maxHeartbeatTimeout = 5 * time.Second
+)
 
-// code returns the first word of an error reply, and "" for other errors.
-func code(err error) string {
-	reply, ok := errors.AsType[redis.Error](err)
-	if !ok {
-		return ""
-	}
-	word, _, _ := strings.Cut(reply.Error(), " ")
-	return word
-}
-
-// retryable reports whether a failed request may succeed after a restart, failover or split.
-func (q *Queue) retryable(err error) bool {
-	switch code(err) {
-	case "":
-		_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-		op, _ := errors.AsType[*net.OpError](err)
-		alert := op != nil && op.Op == "remote error" // crypto/tls: the server refuses the handshake
-		return err != nil && !untrusted && !alert && !errors.Is(err, redis.ErrClosed)
-	case "LOADING", "TRYAGAIN", "CLUSTERDOWN", "INDOUBT", "UNBLOCKED", "READONLY", "BUSY", "MISCONF":
-		return true
-	case "MOVED":
-		_, follows := q.client.(clusterClient)
-		return follows
-	}
-	// These two replies have no code of their own.
-	return redis.IsMaxClientsError(err) || redis.HasErrorPrefix(err, "this was not done")
-}
-
-// awaitRetry pauses after a failure, and reports whether ctx is still alive.
-func (q *Queue) awaitRetry(ctx context.Context, failures int) bool {
-	if cluster, ok := q.client.(clusterClient); ok {
-		cluster.ReloadState(ctx) // by itself go-redis looks for a new leader once a minute
-	}
-	pause := 10 * time.Millisecond << min(failures, 4)
-	if failures > 25 { // longer than a failover
-		pause = 500 * time.Millisecond
-	}
-	return sleep(ctx, pause+rand.N(pause))
-}
-
-// sleep waits for d, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
+// A connection counts as broken after a silence of the client's ReadTimeout, within these bounds.
+const (
+	minSilence = 5 * time.Second // longer than a blocked read
+	maxSilence = 10 * time.Second
+)
 
 // link is the connection of one goroutine of a worker to the leader of the stream. It lies outside
 // the pool of the caller's client, where handlers and blocked reads could starve the heartbeats.
 type link struct {
 	w       *worker
 	private *redis.Client // nil: not connected
+	timeout time.Duration // for a whole round trip, with dial and login; 0: none
+	server  atomic.Value  // the address of the last connection, as a string
 }
 
 // client returns the link's private client. It falls back to the caller's client if that does not
@@ -96,8 +54,9 @@ func (l *link) client(ctx context.Context) (redis.UniversalClient, error) {
 	}
 	o.PoolSize, o.MinIdleConns, o.PipelinePoolSize = 1, 0, -1
 	o.MaxRetries, o.DialerRetries, o.ContextTimeoutEnabled = -1, 1, false
-	o.ReadTimeout = max(o.ReadTimeout, 5*time.Second) // longer than a blocked read
-	o.Protocol = 2                                    // with RESP3, go-redis looks for push messages around each command
+	o.Dialer = l.watching(o.Dialer, min(max(o.ReadTimeout, minSilence), maxSilence))
+	o.ReadTimeout, o.WriteTimeout = -2, -2 // go-redis sets no deadlines
+	o.Protocol = 2                         // with RESP3, go-redis looks for push messages around each command
 	o.PushNotificationProcessor, o.ClientSideCache, o.ClientSideCacheConfig = nil, nil, nil
 	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 	l.private = redis.NewClient(&o)
@@ -106,26 +65,53 @@ func (l *link) client(ctx context.Context) (redis.UniversalClient, error) {
 
 func (l *link) close() {
 	if l.private != nil {
-		_ = l.private.Close() // no request is under way
+		_ = l.private.Close() // no reply is awaited
 		l.private = nil
 	}
 }
 
+// send makes one round trip. If it returns no error, each reply may still have one.
+func (l *link) send(ctx context.Context, commands [][]any) ([]*redis.Cmd, error) {
+	c, err := l.client(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if l.timeout == 0 {
+		return pipeline(ctx, c, commands), nil
+	}
+	// A deadline in ctx would reach neither every dialer nor the caller's own client.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answered := make(chan []*redis.Cmd, 1)
+	go func() { answered <- pipeline(ctx, c, commands) }()
+	select {
+	case replies := <-answered:
+		return replies, nil
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-time.After(l.timeout):
+		err = fmt.Errorf("no reply within %v", l.timeout)
+		l.timeout = min(2*l.timeout, maxHeartbeatTimeout) // the server may only be slow
+	}
+	l.close()
+	return nil, err
+}
+
 // retry calls request until it succeeds, its error is not retryable, or ctx ends.
-func (l *link) retry(ctx context.Context, request func(redis.UniversalClient) error) error {
+func (l *link) retry(ctx context.Context, request func() error) error {
 	for failures := 0; ; failures++ {
-		c, err := l.client(ctx)
-		if err == nil {
-			err = request(c)
-		}
+		err := request()
 		if err == nil || !l.w.retryable(err) {
 			if failures > 0 && l.w.offline.Swap(false) {
 				l.w.log.Info("the server answers again")
 			}
 			return err
 		}
-		if failures == 1 && ctx.Err() == nil && !l.w.offline.Swap(true) {
-			l.w.log.Warn("waiting for the server", "error", err)
+		if ctx.Err() == nil {
+			l.w.failedAt.Store(int64(l.w.uptime()))
+			if failures == 1 && !l.w.offline.Swap(true) {
+				l.w.log.Warn("waiting for the server", "error", explainNoLeader(err))
+			}
 		}
 		l.close()
 		if !l.w.awaitRetry(ctx, failures) {
@@ -134,31 +120,57 @@ func (l *link) retry(ctx context.Context, request func(redis.UniversalClient) er
 	}
 }
 
+// once sends a command without retries. A null reply is nil.
+func (l *link) once(ctx context.Context, args ...any) (any, error) {
+	replies, err := l.send(ctx, [][]any{args})
+	if err != nil {
+		return nil, err
+	}
+	return replies[0].Result()
+}
+
 // do sends a command that may safely run twice. A null reply is nil.
 func (l *link) do(ctx context.Context, args ...any) (reply any, err error) {
-	err = l.retry(ctx, func(c redis.UniversalClient) (err error) {
-		if reply, err = c.Do(ctx, args...).Result(); errors.Is(err, redis.Nil) {
-			return nil
-		}
+	err = l.retry(ctx, func() (err error) {
+		reply, err = l.once(ctx, args...)
 		return err
 	})
 	return reply, err
 }
 
-// as returns a part of a reply, or the zero value if the part has another type.
-func as[T any](reply any) T {
-	v, _ := reply.(T)
-	return v
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// watching returns a dialer whose connections fail after this silence.
+func (l *link) watching(dial dialer, silence time.Duration) dialer {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
+		return &watchedConn{conn, silence}, nil
+	}
 }
 
-// asMap reads a map of RESP3, or the list that stands for it in RESP2.
-func asMap(reply any) map[any]any {
-	if m, ok := reply.(map[any]any); ok {
-		return m
+// watchedConn renews its deadline whenever bytes move, so a large message passes a slow network.
+type watchedConn struct {
+	net.Conn
+	silence time.Duration
+}
+
+func (c *watchedConn) Read(p []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // some tunnels have no deadlines
+	return c.Conn.Read(p)
+}
+
+func (c *watchedConn) Write(p []byte) (written int, err error) {
+	for piece := range slices.Chunk(p, 64<<10) {
+		_ = c.SetWriteDeadline(time.Now().Add(c.silence))
+		n, err := c.Conn.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
 	}
-	m := map[any]any{}
-	for list := as[[]any](reply); len(list) > 1; list = list[2:] {
-		m[as[string](list[0])] = list[1]
-	}
-	return m
+	return written, nil
 }

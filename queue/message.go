@@ -31,6 +31,7 @@ type Message struct {
 	ID      string
 	Fields  Fields // if several fields have one name, the last one counts
 	Attempt int    // 1 for the first delivery
+	Stream  string // the queue's stream, or one of [LowerPriority]
 
 	resultStream string
 	result       []any // the last arguments of XADD; nil: no result
@@ -38,7 +39,8 @@ type Message struct {
 
 // SetResult names a message that the server adds to a stream if the handler returns nil. The server
 // adds it and acknowledges m in one step, so m gets exactly one result however often it is
-// delivered. If the server refuses the result, the attempt fails. A later call replaces the result.
+// delivered. A result waits for room (see [ResultTimeout]); if the server refuses it for another
+// reason, the attempt fails. A later call replaces the result.
 //
 // In a cluster both streams must share a slot, as "orders" and "{orders}:invoices" do.
 func (m *Message) SetResult(stream string, fields Fields) {

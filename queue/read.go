@@ -5,20 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
-	"sync/atomic"
 )
 
-// delivery is a message that the worker has read and not yet settled.
-type delivery struct {
-	message     Message // belongs to the handler
-	id, receipt string
-	attempt     int
-	ctx         context.Context // the handler's context; heartbeats end with its deadline
-	cancel      context.CancelCauseFunc
-	done        atomic.Bool // the outcome is decided
-	outcome
-}
+// maxReadBytes bounds a reply, whose messages get no heartbeats until all have arrived. A larger
+// message comes alone.
+const maxReadBytes = 256 << 10
 
 // readAll fills free slots with messages until ctx ends, or the group is empty with UntilEmpty.
 func (w *worker) readAll(ctx context.Context, l *link) error {
@@ -27,16 +18,28 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 	if w.untilEmpty {
 		blockMS = 50
 	}
+	refusals := 0
 	for {
-		free := w.awaitSlots(ctx, 1)
+		sources, free := w.slots.awaitRoom(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		reply, err := l.do(ctx, w.readCommand(free, "BLOCK", blockMS)...)
+		reply, err := l.do(ctx, w.readCommand(sources, free, "BLOCK", blockMS)...)
+		if code(err) == "OOM" { // the server delivers again once workers have settled enough
+			if refusals == 0 {
+				w.log.Warn("waiting for the server", "error", err)
+			}
+			refusals++
+			w.awaitRetry(ctx, refusals)
+			continue
+		}
 		if err != nil {
 			return explain(err)
 		}
-		if w.start(reply) == 0 && w.untilEmpty {
+		refusals = 0
+		// A running handler could add its result to a stream that isEmpty has passed.
+		mayEnd := w.untilEmpty && (len(w.sources) == 1 || free == w.concurrency)
+		if w.start(reply) == 0 && mayEnd {
 			if empty, err := w.isEmpty(ctx, l); empty || err != nil {
 				return err
 			}
@@ -44,28 +47,60 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 	}
 }
 
-func (w *worker) readCommand(count int, options ...any) []any {
-	return slices.Concat([]any{"xreadgroup", "GROUP", w.group, w.consumer, "COUNT", count}, options,
-		[]any{"WITHRECEIPTS", "STREAMS", w.stream, ">"})
+func (w *worker) isEmpty(ctx context.Context, l *link) (bool, error) {
+	for _, s := range w.sources {
+		if empty, err := s.isEmpty(ctx, l); !empty {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// readCommand reads up to count messages. The server takes them from the first streams first.
+func (w *worker) readCommand(sources []*source, count int, options ...any) []any {
+	args := make([]any, 0, 10+len(options)+2*len(sources))
+	args = append(args, "xreadgroup", "GROUP", w.group, w.consumer, "MAXCOUNT", count, "MAXSIZE", maxReadBytes)
+	args = append(args, options...)
+	args = append(args, "WITHRECEIPTS", "STREAMS")
+	for _, s := range sources {
+		args = append(args, s.stream)
+	}
+	for range sources {
+		args = append(args, ">")
+	}
+	return args
 }
 
 // start runs handlers for the messages in the reply to a read, and returns their number.
-func (w *worker) start(reply any) int {
-	if streams := as[[]any](reply); len(streams) == 1 { // RESP2
-		reply = streams[0]
-	}
-	entries, values := as[[]any](asMap(reply)[w.stream]), context.WithoutCancel(w.reading)
-	for _, entry := range entries {
-		var parts [4]any
-		copy(parts[:], as[[]any](entry))
-		d := &delivery{id: as[string](parts[0]), attempt: int(as[int64](parts[2])), receipt: as[string](parts[3])}
-		if w.admit(values, d); w.reading.Err() != nil {
-			w.finish(d, outcome{verb: giveBack})
-		} else {
-			go w.handle(d, as[[]any](parts[1]))
+func (w *worker) start(reply any) (n int) {
+	values := context.WithoutCancel(w.reading)
+	now := w.uptime()
+	for _, s := range w.sources {
+		for _, entry := range entriesOf(reply, s.stream) {
+			var parts [4]any
+			copy(parts[:], as[[]any](entry))
+			d := &delivery{source: s, id: as[string](parts[0]), attempt: int(as[int64](parts[2])), receipt: as[string](parts[3])}
+			d.confirmedAt.Store(int64(now))
+			w.admit(values, d)
+			if w.reading.Err() != nil {
+				w.finish(d, outcome{verb: giveBack})
+			} else {
+				go w.handle(d, as[[]any](parts[1]))
+			}
+			n++
 		}
 	}
-	return len(entries)
+	return n
+}
+
+// entriesOf returns the entries of one stream in the reply to a read.
+func entriesOf(reply any, stream string) []any {
+	for _, row := range as[[]any](reply) { // RESP2
+		if pair := as[[]any](row); len(pair) == 2 && pair[0] == stream {
+			return as[[]any](pair[1])
+		}
+	}
+	return as[[]any](as[map[any]any](reply)[stream])
 }
 
 // admit gives a delivery a slot and a context.
@@ -76,26 +111,25 @@ func (w *worker) admit(values context.Context, d *delivery) {
 		cancel := d.cancel
 		d.ctx, d.cancel = limited, func(cause error) { cancel(cause); stopTimer() }
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.inFlight[d] = struct{}{}
+	w.slots.take(d)
 }
 
 var errGoexit = errors.New("the handler called runtime.Goexit")
 
 func (w *worker) handle(d *delivery, words []any) {
-	d.message = Message{ID: d.id, Attempt: d.attempt, Fields: make(Fields, len(words)/2)}
+	d.message = Message{ID: d.id, Stream: d.source.stream, Attempt: d.attempt, Fields: make(Fields, len(words)/2)}
 	for ; len(words) > 1; words = words[2:] {
 		d.message.Fields[as[string](words[0])] = as[string](words[1])
 	}
 	var o outcome
 	defer func() {
 		if p := recover(); p != nil {
-			o = w.outcomeOf(d, fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
+			o = d.outcomeOf(fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
 		} else if o.verb == "" {
-			o = w.outcomeOf(d, errGoexit)
+			o = d.outcomeOf(errGoexit)
 		}
+		d.returned.Store(true)
 		w.finish(d, o)
 	}()
-	o = w.outcomeOf(d, w.handler(d.ctx, &d.message))
+	o = d.outcomeOf(w.handler(d.ctx, &d.message))
 }

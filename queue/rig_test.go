@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/streamd/streamd/queue"
 	"github.com/streamd/streamd/server/servertest"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // rdb is the client of the examples.
@@ -59,6 +61,7 @@ type rig struct {
 	ctx           context.Context
 	admin, client *redis.Client
 	q             *queue.Queue
+	log           suite.Log // of workOff and start
 }
 
 func newRig(t *testing.T, o redis.Options, directives ...string) *rig {
@@ -96,9 +99,43 @@ func (r *rig) add(names ...string) {
 
 func (r *rig) option(name string) any { return r.do("XGROUP", "CFGGET", "s", "g").(map[any]any)[name] }
 
+func (r *rig) logger() queue.WorkOption {
+	return queue.Logger(slog.New(slog.NewTextHandler(&r.log, nil)))
+}
+
+func (r *rig) logged(text string) int { return strings.Count(r.log.String(), text) }
+
+func (r *rig) awaitLog(text string) {
+	r.Helper()
+	r.until(text, func() bool { return r.logged(text) > 0 })
+}
+
+// run sends commands that are separated by semicolons.
+func (r *rig) run(commands string) {
+	r.Helper()
+	for command := range strings.SplitSeq(commands, ";") {
+		var args []any
+		for word := range strings.FieldsSeq(command) {
+			args = append(args, word)
+		}
+		if args != nil {
+			r.do(args...)
+		}
+	}
+}
+
+func (r *rig) wantError(err error, text string) {
+	r.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		r.Errorf("got the error %v, want %q", err, text)
+	}
+}
+
+func succeed(context.Context, *queue.Message) error { return nil }
+
 func (r *rig) workOff(h queue.Handler, options ...queue.WorkOption) {
 	r.Helper()
-	if err := r.q.Work(r.ctx, "g", h, append(options, queue.UntilEmpty())...); err != nil {
+	if err := r.q.Work(r.ctx, "g", h, append(options, queue.UntilEmpty(), r.logger())...); err != nil {
 		r.Fatal(err)
 	}
 }
@@ -107,7 +144,7 @@ func (r *rig) workOff(h queue.Handler, options ...queue.WorkOption) {
 func (r *rig) start(h queue.Handler, options ...queue.WorkOption) (stop func(), ended <-chan error) {
 	ctx, stop := context.WithCancel(r.ctx)
 	result := make(chan error, 1)
-	go func() { result <- r.q.Work(ctx, "g", h, options...) }()
+	go func() { result <- r.q.Work(ctx, "g", h, append(options, r.logger())...) }()
 	return stop, result
 }
 
@@ -125,7 +162,7 @@ func (r *rig) until(what string, holds func() bool) {
 	r.Helper()
 	for ; !holds(); <-time.After(2 * time.Millisecond) {
 		if r.ctx.Err() != nil {
-			r.Fatalf("gave up waiting for %s", what)
+			r.Fatalf("gave up waiting for %s\n%s", what, &r.log)
 		}
 	}
 }

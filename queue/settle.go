@@ -3,51 +3,13 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
-// The verbs of XDELIVERY that end a delivery.
-const (
-	acknowledge = "ACK"
-	giveBack    = "SILENT"
-	failAttempt = "FAIL"
-	deadLetter  = "FATAL"
-)
-
-// maxErrorBytes is how much of an error the server keeps.
-const maxErrorBytes = 4096
-
-// outcome says how a delivery ends.
-type outcome struct {
-	verb  string
-	delay time.Duration // until the next delivery; 0: as the server decides
-	text  string        // the handler's error
-}
-
-// outcomeOf interprets the error of a handler, and logs a failure.
-func (w *worker) outcomeOf(d *delivery, err error) outcome {
-	if err == nil {
-		return outcome{verb: acknowledge}
-	}
-	if cause := context.Cause(d.ctx); errors.Is(cause, ErrStopped) || errors.Is(cause, ErrLost) {
-		return outcome{verb: giveBack}
-	}
-	if later, ok := errors.AsType[laterError](err); ok {
-		return outcome{verb: giveBack, delay: time.Duration(later)}
-	}
-	text := err.Error()
-	text = text[:min(len(text), maxErrorBytes)]
-	w.log.Warn("message failed", "id", d.id, "attempt", d.attempt, "error", err)
-	if _, ok := errors.AsType[permanentError](err); ok {
-		return outcome{verb: deadLetter, text: text}
-	}
-	return outcome{verb: failAttempt, delay: w.config.Load().retryDelay(d.attempt), text: text}
-}
+// resultRetryInterval is the wait before a refused result is sent again.
+const resultRetryInterval = 250 * time.Millisecond
 
 // finish passes a delivery to settleAll. Only the first outcome counts.
 func (w *worker) finish(d *delivery, o outcome) {
@@ -63,11 +25,17 @@ func (w *worker) finish(d *delivery, o outcome) {
 func (w *worker) settleAll(ctx context.Context) {
 	l := &link{w: w}
 	defer l.close()
+	var parked []*delivery
+	var retryParked <-chan time.Time // nil while none is parked
 	for {
 		var batch []*delivery
 		select {
 		case d := <-w.finished:
 			batch = append(batch, d)
+		case <-retryParked:
+			batch = parked
+			parked = nil
+			retryParked = nil
 		case <-ctx.Done():
 			return
 		}
@@ -80,22 +48,23 @@ func (w *worker) settleAll(ctx context.Context) {
 		if err := w.settle(ctx, l, batch); err != nil && ctx.Err() == nil {
 			w.fail(err)
 		}
-		w.release(batch)
+		parked = append(parked, w.slots.release(batch)...)
+		if len(parked) > 0 && retryParked == nil {
+			retryParked = time.After(resultRetryInterval)
+		}
 	}
 }
 
 // settle sends the outcomes of a batch until the server has all. A busy worker refills the slots
 // of the batch in the same round trip. If that read fails, readAll gets the slots and the error.
 func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err error) {
-	var refill *redis.Cmd
-	if w.freeSlots() == 0 && w.reading.Err() == nil {
-		refill = redis.NewCmd(ctx, w.readCommand(len(batch))...)
+	var refill []any
+	if w.slots.full() && w.reading.Err() == nil {
+		refill = w.readCommand(w.sources, len(batch))
 	}
 	for len(batch) > 0 && err == nil {
-		err = l.retry(ctx, func(c redis.UniversalClient) (err error) {
-			if batch, err = w.send(ctx, c, batch, refill); refill != nil && refill.Err() == nil {
-				w.start(refill.Val())
-			}
+		err = l.retry(ctx, func() (err error) {
+			batch, err = w.send(ctx, l, batch, refill)
 			refill = nil
 			return err
 		})
@@ -104,45 +73,85 @@ func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err er
 }
 
 // send sends a batch, and then refill unless it is nil, in one pipeline. It returns the deliveries
-// that must be sent again.
-func (w *worker) send(ctx context.Context, c redis.UniversalClient, batch []*delivery, refill *redis.Cmd) (rest []*delivery, failure error) {
+// that must be sent again at once.
+func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []any) (rest []*delivery, failure error) {
 	var parts [][]*delivery // one for each command
-	acks := make([]*delivery, 0, len(batch))
+	var acks batchesBySource
 	for _, d := range batch {
+		d.refused = false
 		if d.verb == acknowledge && !d.hasResult() {
-			acks = append(acks, d)
+			acks.add(d, len(batch))
 		} else {
 			parts = append(parts, []*delivery{d})
 		}
 	}
-	if len(acks) > 0 {
-		parts = append(parts, acks)
-	}
-	pipe, replies := c.Pipeline(), make([]*redis.Cmd, len(parts))
-	for i, part := range parts {
-		replies[i] = pipe.Do(ctx, w.settleCommand(part)...)
+	parts = append(parts, acks...)
+	commands := make([][]any, 0, len(parts)+1)
+	for _, part := range parts {
+		commands = append(commands, w.settleCommand(part))
 	}
 	if refill != nil {
-		_ = pipe.Process(ctx, refill) // only adds it to the pipeline
+		commands = append(commands, refill)
 	}
-	if _, err := pipe.Exec(ctx); err != nil && replies[0].Err() == nil && replies[0].Val() == nil {
-		return batch, err // the login failed, so nothing was sent
+	replies, err := l.send(ctx, commands)
+	if err != nil {
+		return batch, err
 	}
 	for i, part := range parts {
 		switch reply, err := replies[i].Result(); {
-		case err == nil || errors.Is(err, redis.Nil):
-			for j, d := range part {
-				if done := as[[]any](reply); reply == nil || j < len(done) && done[j] == int64(0) {
-					w.log.Warn("the delivery had already ended", "id", d.id, "attempt", d.attempt)
-				}
+		case err == nil:
+			w.reportLost(part, reply)
+		case part[0].hasResult() && (code(err) == "OOM" || code(err) == "MISCONF"):
+			if !w.awaitsRoom(part[0], err) {
+				rest = append(rest, part...)
 			}
 		case !w.retryable(err) && w.fallBack(part[0], err):
 			rest = append(rest, part...)
 		default:
-			rest, failure = append(rest, part...), err
+			for _, d := range part {
+				d.inDoubt = true
+			}
+			rest = append(rest, part...)
+			failure = err
 		}
 	}
+	if refill != nil {
+		w.start(replies[len(parts)].Val())
+	}
 	return rest, failure
+}
+
+// reportLost logs the deliveries whose outcomes came too late.
+func (w *worker) reportLost(part []*delivery, reply any) {
+	settled := as[[]any](reply)
+	for i, d := range part {
+		switch ended := reply == nil || i < len(settled) && settled[i] == int64(0); {
+		case ended && d.inDoubt:
+			d.lose("the server was unreachable; it may have recorded the outcome at an earlier try")
+		case ended:
+			d.lose(w.likelyCause(d))
+		}
+	}
+}
+
+// awaitsRoom reports whether a result for which the server has no room gets another try. If not,
+// the new outcome gives the message back.
+func (w *worker) awaitsRoom(d *delivery, err error) bool {
+	if d.refusedAt == 0 {
+		d.refusedAt = w.uptime()
+		d.log().Warn("result refused", "to", d.message.resultStream, "error", err)
+	}
+	switch {
+	case w.stopTimedOut.Load():
+		d.outcome = outcome{verb: giveBack}
+	case w.uptime()-d.refusedAt >= w.resultTimeout:
+		d.outcome = outcome{verb: giveBack, delay: w.resultTimeout}
+	default:
+		d.refused = true
+		return true
+	}
+	d.log().Warn("result still refused", "to", d.message.resultStream, "error", err, "again_in", d.delay)
+	return false
 }
 
 // fallBack replaces an outcome that the server refused, and reports whether it has a simpler one.
@@ -154,7 +163,9 @@ func (w *worker) fallBack(d *delivery, err error) bool {
 			w.fail(err)
 			err = Later(0)
 		}
-		d.outcome = w.outcomeOf(d, err)
+		d.outcome = d.outcomeOf(err)
+	case d.delay > 0 && d.refusedAt > 0: // the ResultTimeout exceeds the server's longest delay
+		d.delay = 0
 	case d.delay > 0 && code == "ERR":
 		d.outcome = outcome{verb: failAttempt, text: cmp.Or(d.text, err.Error())}
 	default:
@@ -163,16 +174,14 @@ func (w *worker) fallBack(d *delivery, err error) bool {
 	return true
 }
 
-func (d *delivery) hasResult() bool { return d.verb == acknowledge && d.message.result != nil }
-
 // settleCommand returns the command for deliveries with the same outcome.
 func (w *worker) settleCommand(part []*delivery) []any {
 	d := part[0]
 	if d.hasResult() {
-		args := []any{"xackadd", w.stream, w.group, w.consumer, d.id, d.message.resultStream, "RECEIPT", d.receipt}
+		args := []any{"xackadd", d.source.stream, w.group, w.consumer, d.id, d.message.resultStream, "RECEIPT", d.receipt}
 		return append(args, d.message.result...)
 	}
-	args := w.deliveryCommand(d.verb, part)
+	args := deliveryCommand(d.verb, part)
 	if d.delay > 0 {
 		args = append(args, "DELAY", formatDuration(d.delay))
 	}
@@ -180,24 +189,4 @@ func (w *worker) settleCommand(part []*delivery) []any {
 		args = append(args, "ERROR", d.text)
 	}
 	return args
-}
-
-func (w *worker) deliveryCommand(verb string, batch []*delivery) []any {
-	args := append(make([]any, 0, 6+2*len(batch)), "xdelivery", w.stream, w.group, verb, "IDS", len(batch))
-	for _, d := range batch {
-		args = append(args, &d.id, &d.receipt) // a pointer needs no allocation
-	}
-	return args
-}
-
-// release frees the slots of a batch.
-func (w *worker) release(batch []*delivery) {
-	w.mu.Lock()
-	for _, d := range batch {
-		delete(w.inFlight, d)
-	}
-	if len(w.inFlight) < w.concurrency && len(w.released) == 0 {
-		w.released <- struct{}{}
-	}
-	w.mu.Unlock()
 }

@@ -45,9 +45,9 @@ func run(args []string) error {
 		}
 		return produce(ctx, orders, count)
 	case "work":
-		return orders.Work(ctx, "billing", bill, queue.Concurrency(4))
+		return orders.Work(ctx, "billing", bill, queue.Concurrency(4), queue.Keep(24*time.Hour))
 	case "invoice":
-		return orders.Work(ctx, "invoicing", invoice, queue.Concurrency(4))
+		return orders.Work(ctx, "invoicing", invoice, queue.Concurrency(4), queue.Keep(24*time.Hour))
 	case "sales":
 		return sales(ctx, client)
 	case "scan":

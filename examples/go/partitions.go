@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"strconv"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -42,7 +43,7 @@ func track(ctx context.Context, client redis.UniversalClient) error {
 	keys, err := partitions(ctx, client)
 	ended := make(chan error)
 	for _, key := range keys {
-		go func() { ended <- queue.New(client, key).Work(ctx, "tracking", trackStep) }()
+		go func() { ended <- queue.New(client, key).Work(ctx, "tracking", trackStep, queue.Keep(24*time.Hour)) }()
 	}
 	for range keys {
 		err = errors.Join(err, <-ended)

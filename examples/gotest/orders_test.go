@@ -22,7 +22,7 @@ func TestBilling(t *testing.T) {
 	err := orders.Work(t.Context(), "billing", func(_ context.Context, m *queue.Message) error {
 		billed += m.Fields["amount"]
 		return nil
-	}, queue.UntilEmpty())
+	}, queue.UntilEmpty(), queue.Keep(0))
 	if err != nil || billed != "19.90" {
 		t.Errorf("billed %q, error %v", billed, err)
 	}
