@@ -77,7 +77,7 @@ func loadCommand(l bench.Load) *cobra.Command {
 	f.spec.Load = l.Name
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&f.addr, "addr", "u", "", "server to load: `HOST:PORT`, a socket or a redis:// URL (default: 127.0.0.1:6379, or as STREAMD_… say)")
+	flags.StringVarP(&f.addr, "addr", "u", "", "server to load: `HOST:PORT`, a socket or a redis:// URL (default: as STREAMD_PORT or STREAMD_URL say, else 127.0.0.1:6379)")
 	flags.StringSliceVar(&f.versus, "vs", nil, "other servers to compare it with, in rounds: HOST:PORT[,HOST:PORT]")
 	flags.IntVar(&f.rounds, "rounds", 0, "rounds; in each, all servers have their turn (default 5 with --vs, else 1)")
 	flags.IntVar(&f.pid, "pid", 0, "process of the server at --addr, for figures of CPU and memory (found by itself on this machine)")

@@ -39,7 +39,7 @@ type connection struct {
 }
 
 const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
-	"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: 127.0.0.1:6379, or as STREAMD_… say)"
+	"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: as STREAMD_PORT or STREAMD_URL say, else 127.0.0.1:6379)"
 
 // define adds the flags of a command that works in one database and retries.
 func (c *connection) define(cmd *cobra.Command) {
@@ -49,7 +49,7 @@ func (c *connection) define(cmd *cobra.Command) {
 
 func (c *connection) defineServer(cmd *cobra.Command, timeout time.Duration, timeoutUsage string) {
 	cmd.Flags().StringVarP(&c.addr, "addr", "u", "", addrUsage)
-	cmd.Flags().DurationVar(&c.retryTimeout, "timeout", timeout, timeoutUsage)
+	cmd.Flags().Var(newDurationFlag(&c.retryTimeout, timeout), "timeout", timeoutUsage)
 	c.login.define(cmd)
 }
 

@@ -84,6 +84,14 @@ func TestEveryToolConnectsAlike(t *testing.T) {
 		}
 		if last := len(line) - 1; line[last] == "--addr" {
 			try(1, tcp, "AUTH s3cret", line[:last:last]...)
+			t.Setenv("STREAMD_URL", "unix://:s3cret@"+socket.addr)
+			try(1, tcp, "AUTH s3cret", line[:last:last]...)
+			t.Setenv("STREAMD_PORT", "")
+			try(1, socket, "AUTH s3cret", line[:last:last]...)
+			try(1, tcp, "AUTH s3cret", with("redis://:s3cret@"+tcp.addr)...)
+			t.Setenv("STREAMD_URL", "ann:s3cret@"+tcp.addr)
+			try(2, tcp, "", line[:last:last]...)
+			t.Setenv("STREAMD_PORT", strconv.Itoa(tcp.port(t)))
 		}
 		t.Setenv("REDISCLI_AUTH", "s3cret")
 		try(1, socket, "AUTH s3cret", with(socket.addr)...)
@@ -117,6 +125,13 @@ func TestSlipsWithAddresses(t *testing.T) {
 		{"cluster add " + url, 2, "is not an address"},
 		{"cluster add redis://s3cret@127.0.0.1", 2, "is not an address"},
 		{"backup " + url, 2, "s3://"},
+		{"work --help", 0, "GROUP [flags] -- PROGRAM [ARGUMENT...]\n"},
+		{"work s g --password s3cret --later 1d --timeout 1w -- true --addr HOST", 1, "--addr after -- goes to the program"},
+		{"work s g --keep 6M -- true", 2, "30d for a month"},
+		{"work s g --keep 7 -- true", 2, "a number with a unit"},
+		{"work s g --backoff 1s,-1s -- true", 2, "negative"},
+		{"work s g --attempts 0 -- true", 2, "above 0"},
+		{"work s g --lower-priority s -- true", 2, "another stream"},
 		{"ping --password s3cret", 1, "unknown command 'AUTH'"},
 	} {
 		code, stdout, stderr := streamd(strings.Fields(tt.line)...)

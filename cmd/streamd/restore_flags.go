@@ -62,7 +62,7 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags.BoolVar(&r.sender.Merge, "merge", false, "add the old messages to a stream that exists, and keep its new ones")
 	flags.BoolVar(&r.sender.Replace, "replace", false, "overwrite keys that exist")
 	flags.BoolVar(&r.sender.SkipExisting, "skip-existing", false, "leave keys that exist as they are")
-	flags.DurationVar(&r.to.retryTimeout, "timeout", time.Minute, "give up if the server is unreachable for this long; 0: never")
+	flags.Var(newDurationFlag(&r.to.retryTimeout, time.Minute), "timeout", "give up if the server is unreachable for this long; 0: never")
 	r.to.login.define(cmd)
 	r.backupReading.define(cmd)
 }

@@ -1,6 +1,9 @@
 package main
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 // showListeners is a command that shows which process listens on which port.
 const showListeners = "ss -ltnp"
@@ -9,4 +12,12 @@ const showListeners = "ss -ltnp"
 // them if this process is killed.
 func ownGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+}
+
+// hideMemory keeps other processes of the user from reading this one's environment and memory.
+func hideMemory() error {
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_DUMPABLE, 0, 0); errno != 0 {
+		return os.NewSyscallError("prctl", errno)
+	}
+	return nil
 }

@@ -10,3 +10,6 @@ const showListeners = "lsof -nP -iTCP -sTCP:LISTEN"
 // ownGroup returns the attributes of child processes. Ctrl-C does not reach them. They live on if
 // this process is killed.
 func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+// hideMemory has an effect only on Linux.
+func hideMemory() error { return nil }

@@ -23,6 +23,10 @@ contents:
     expand: true
     dst: /usr/lib/systemd/system/streamd.service
     file_info: {mode: 0644}
+  - src: ${WORK}/streamd-work@.service
+    expand: true
+    dst: /usr/lib/systemd/system/streamd-work@.service
+    file_info: {mode: 0644}
   - dst: /etc/streamd
     type: dir
     file_info: {mode: 0750}

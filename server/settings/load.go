@@ -126,7 +126,7 @@ func newLoader() *loader {
 func (l *loader) environ(variables []string) {
 	for _, variable := range variables {
 		name, value, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, EnvPrefix) {
+		if !strings.HasPrefix(name, EnvPrefix) || name == EnvPrefix+"URL" { // the tools read STREAMD_URL
 			continue
 		}
 		if name == BundlesVariable && value == "tiny" {

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -24,7 +26,18 @@ func TestQueueFollowsItsStream(t *testing.T) {
 		c := startSentinelTrio(t, plainBinary)
 		c.whole()
 		client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: slices.Collect(maps.Values(c.ports))})
-		queueThrough(t, client, func() { c.leader().restart() })
+		queueThrough(t, client, func() {
+			leader := c.leader()
+			others := slices.DeleteFunc(slices.Clone(c.nodes), func(p *process) bool { return p == leader })
+			leader.kill()
+			others[0].kill()
+			until(t, "a Sentinel without a leader", func() bool {
+				_, err := client.Options().Dialer(t.Context(), "tcp", "")
+				return errors.Is(err, redis.Nil)
+			})
+			leader.launch()
+			others[0].launch()
+		})
 	})
 	t.Run("split", func(t *testing.T) {
 		c := startTrio(t, plainBinary)
@@ -38,6 +51,8 @@ func TestQueueFollowsItsStream(t *testing.T) {
 				return len(s.Shards) == 2 && s.Split == nil
 			})
 		})
+		c.nodes[0].toolSays(1, "same hash tag", "work", "foo", "g", "--lower-priority", "bar", "--", "true")
+		c.nodes[0].toolSays(0, "", "work", "foo", "g", "--lower-priority", "{foo}:low", "--until-empty", "--", "true")
 	})
 }
 
@@ -72,6 +87,10 @@ func queueThrough(t *testing.T, client redis.UniversalClient, event func()) {
 	until(t, "all results", func() bool { return results() >= added || len(ended) > 0 })
 	equal(t, "messages", client.XLen(ctx, "foo").Val(), added)
 	equal(t, "results", results(), added)
+	_, err := q.Schedule(ctx, "new year", queue.Cron("@yearly", ""), queue.Fields{"a": "b"})
+	equal(t, "Schedule", err, nil)
+	ids := must[[]string](t)(q.AddMany(ctx, []queue.Fields{{"a": "b"}, {"a": "c"}}, queue.Delay(time.Hour)))
+	equal(t, "Cancel", must[bool](t)(q.Cancel(ctx, ids[1])), true)
 	stop()
 	equal(t, "Work", <-ended, nil)
 }

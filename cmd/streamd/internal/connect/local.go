@@ -21,6 +21,17 @@ import (
 // only together with that server's flags.
 var addressVariable = regexp.MustCompile(`^STREAMD_(PORT|BIND|UNIXSOCKET|REQUIREPASS|TLS_)`)
 
+// URLVariable names the server for all tools, in any form that ParseAddress reads.
+const URLVariable = "STREAMD_URL"
+
+// settingsNameServer reports whether variables of a server's settings give an address.
+func settingsNameServer() bool {
+	return slices.ContainsFunc([]string{"PORT", "TLS_PORT", "BIND", "UNIXSOCKET"}, func(name string) bool {
+		value := strings.TrimSpace(os.Getenv(settings.EnvPrefix + name))
+		return value != "" && !strings.HasPrefix(value, "tcp://") // Kubernetes sets these for a service "streamd"
+	})
+}
+
 // findLocal finds the server that the settings describe.
 func (e *Endpoint) findLocal(file string) error {
 	st, _, err := settings.Load(file, os.Environ(), nil)

@@ -28,16 +28,23 @@ func (l Login) Variable() string {
 }
 
 // Endpoint combines the flags with an address. The flags override a login in the address. Without
-// an address, Endpoint finds the server that the environment and a configuration file describe. The
-// file may be "".
+// an address, Endpoint finds the server that the environment and a configuration file describe, or
+// else the one in STREAMD_URL. The file may be "".
 func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
-	if addr != "" {
+	var lastPassword string
+	if url := os.Getenv(URLVariable); url != "" && addr == "" && file == "" && !settingsNameServer() {
+		if e.Address, err = ParseAddress(url); err != nil {
+			return e, cli.Usagef("%s: %v", URLVariable, err)
+		}
+		addr = url
+		lastPassword = os.Getenv("STREAMD_REQUIREPASS")
+	} else if addr != "" {
 		if e.Address, err = ParseAddress(addr); err != nil {
 			return e, cli.Usage(err)
 		}
 	}
 	e.Login, e.Login.TLS = l, l.TLS || e.TLS
-	e.User, e.Password = cmp.Or(l.User, e.User), cmp.Or(l.Password, e.Password, os.Getenv(l.Variable()))
+	e.User, e.Password = cmp.Or(l.User, e.User), cmp.Or(l.Password, e.Password, os.Getenv(l.Variable()), lastPassword)
 	if e.User != "" && e.Password == "" {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}

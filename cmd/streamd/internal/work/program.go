@@ -1,14 +1,16 @@
 package work
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -17,11 +19,17 @@ import (
 // queue waits for a cancelled handler.
 const killAfter = 2 * time.Second
 
+// signalSpread is the time within which a service manager has signalled all processes of a service.
+const signalSpread = 100 * time.Millisecond
+
 // Program is a command line. Concurrent runs share Stdout and Stderr.
 type Program struct {
 	Args           []string
 	Stdout, Stderr io.Writer
 	Attr           syscall.SysProcAttr // run sets the process group in a copy
+	Env            []string            // nil: that of this process
+
+	stopping <-chan struct{} // closed when the worker has got its signal to stop
 }
 
 // exitError is the failure of a program that has run. Its text becomes the message's error.
@@ -42,13 +50,15 @@ func (e *exitError) Error() string {
 // it, and its children end with it. Any other error than an *exitError means that it did not start.
 func (p *Program) run(ctx context.Context, input []byte) error {
 	attr := p.Attr
-	group, release, err := guardedGroup()
+	guard, err := startGuard()
 	if err != nil {
 		return err
 	}
-	defer release()
-	attr.Setpgid, attr.Pgid = true, group
+	endGuard := sync.OnceValue(guard.end)
+	defer endGuard()
+	attr.Setpgid, attr.Pgid = true, guard.group
 	cmd := exec.Command(p.Args[0], p.Args[1:]...)
+	cmd.Env = p.Env
 	// With a pipe of exec's own, Wait would wait for all children that have inherited it.
 	stderr, stderrEnd, err := os.Pipe()
 	if err != nil {
@@ -71,7 +81,9 @@ func (p *Program) run(ctx context.Context, input []byte) error {
 	end := make(chan string, 1)
 	go func() { end <- copyKeepingEnd(p.Stderr, stderr) }()
 
-	signalled := wait(ctx, cmd, cmp.Or(group, cmd.Process.Pid))
+	signalled := wait(ctx, cmd, cmp.Or(guard.group, cmd.Process.Pid))
+	interrupted := !signalled && p.signalledWithWorker(endGuard)
+	endGuard()
 	_ = stderr.SetReadDeadline(time.Now().Add(time.Second)) // a daemon may keep the pipe open
 	exit := &exitError{cmd.ProcessState.ExitCode(), cmd.ProcessState.String(), <-end}
 	switch {
@@ -79,14 +91,35 @@ func (p *Program) run(ctx context.Context, input []byte) error {
 		exit.code, exit.status = -1, "the time limit is over"
 	case signalled: // many programs exit with 0 after SIGTERM, although their work is not done
 		exit.code, exit.status = -1, context.Cause(ctx).Error()
+	case interrupted:
+		exit.code, exit.status = -1, "SIGTERM reached the program together with the worker"
 	case exit.code == 0:
 		return nil
 	}
 	return exit
 }
 
-// wait waits for a program, and then kills the rest of its process group. It reports whether it
-// has ended the program because ctx ended.
+// signalledWithWorker reports whether one SIGTERM went to the worker and to the processes of a
+// program that has just ended. The guard alone proves nothing: scripts signal their own group.
+func (p *Program) signalledWithWorker(endGuard func() (terminated bool)) bool {
+	select {
+	case <-p.stopping:
+		time.Sleep(signalSpread)
+	default:
+	}
+	if !endGuard() {
+		return false
+	}
+	select {
+	case <-p.stopping:
+		return true
+	case <-time.After(signalSpread):
+		return false
+	}
+}
+
+// wait waits for a program, and then kills the process group that it leads, if any. It reports
+// whether it has ended the program because ctx ended.
 func wait(ctx context.Context, cmd *exec.Cmd, group int) (signalled bool) {
 	signal := func(s syscall.Signal) {
 		_ = syscall.Kill(-group, s)
@@ -94,7 +127,7 @@ func wait(ctx context.Context, cmd *exec.Cmd, group int) (signalled bool) {
 			_ = syscall.Kill(-cmd.Process.Pid, s) // programs such as timeout(1) start a new group
 		}
 	}
-	defer signal(syscall.SIGKILL)
+	defer func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }()
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
@@ -111,21 +144,23 @@ func wait(ctx context.Context, cmd *exec.Cmd, group int) (signalled bool) {
 	return true
 }
 
-// guardedGroup makes a process group that cannot outlive this process, even after kill -9: its
-// leader is a shell that kills the group when its input ends. Without a shell the group is 0.
-func guardedGroup() (group int, release func(), err error) {
-	guard := exec.Command("/bin/sh", "-c", "trap '' TERM HUP; read line; kill -s KILL 0")
-	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	pipe, err := guard.StdinPipe()
-	if err == nil {
-		err = guard.Start()
+// lacksInterpreter reports whether the program begins with "#!/usr/bin/env NAME", and there is no
+// such command.
+func (p *Program) lacksInterpreter() bool {
+	path, _ := exec.LookPath(p.Args[0]) // Open fails too
+	file, err := os.Open(path)
+	if err != nil {
+		return false
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, func() {}, nil
-	} else if err != nil {
-		return 0, nil, err
+	defer func() { _ = file.Close() }()
+	line, _ := bufio.NewReader(file).ReadSlice('\n')
+	name, ok := strings.CutPrefix(string(line), "#!/usr/bin/env ")
+	name = strings.Trim(name, " \t\n") // env takes a carriage return as a part of the name
+	if !ok || strings.ContainsAny(name, " \t") {
+		return false
 	}
-	return guard.Process.Pid, func() { _, _ = pipe.Close(), guard.Wait() }, nil
+	_, err = exec.LookPath(name)
+	return errors.Is(err, exec.ErrNotFound)
 }
 
 // maxStderrBytes leaves room for a status in the 4,096 bytes that the server keeps of an error.

@@ -60,8 +60,65 @@ func TestChildrenEnd(t *testing.T) {
 }
 
 func TestInput(t *testing.T) {
-	got := input(&queue.Message{ID: "1-2", Attempt: 3, Fields: queue.Fields{"b": "\xff", "a": "$(x)\n"}})
+	got := input(&queue.Message{ID: "1-2", Attempt: 3, Fields: queue.Fields{"b": "\xff", "a": "$(x)\n"}}, false)
 	if want := `{"id":"1-2","fields":{"a":"$(x)\n","b":{"base64":"/w=="}},"attempt":3}` + "\n"; string(got) != want {
 		t.Errorf("got %swant %s", got, want)
+	}
+}
+
+func TestSuspects(t *testing.T) {
+	// A letter is a message that ends with 127, and a dot is another run.
+	for runs, want := range map[string]verdict{
+		"a":                      undecided,
+		".a":                     undecided,
+		"aaaaaaaaaaaa":           stillUndecided,
+		".aba":                   stillUndecided, // the program may have broken
+		"a.a":                    blameMessage,
+		".aa":                    blameMessage,
+		"abcde.fghij.abcdefghij": blameMessage,
+		".abcdefghij":            blameProgram,
+	} {
+		var s suspects
+		var got verdict
+		for _, name := range runs {
+			s.begin()
+			if name == '.' {
+				s.ran("good")
+			} else {
+				got = s.couldNotRun(string(name))
+			}
+		}
+		if got != want {
+			t.Errorf("%s: got verdict %d, want %d", runs, got, want)
+		}
+	}
+}
+
+func TestSignalToAllProcesses(t *testing.T) {
+	stopped := make(chan struct{})
+	close(stopped)
+	for _, c := range []struct {
+		script   string
+		stopping chan struct{}
+		done     bool
+	}{
+		{`trap 'exit 0' TERM; kill 0; sleep 900`, stopped, false},
+		{`trap 'exit 65' TERM; sleep 0.1; kill 0; sleep 900`, stopped, false},
+		{`trap '' TERM; kill 0`, nil, true},
+		{`exit 0`, stopped, true},
+	} {
+		p := Program{Args: []string{"sh", "-c", c.script}, Stderr: io.Discard, stopping: c.stopping}
+		err := p.run(t.Context(), nil)
+		if (err == nil) != c.done || err != nil && !strings.Contains(err.Error(), "SIGTERM reached") {
+			t.Errorf("%s: %v", c.script, err)
+		}
+	}
+}
+
+func TestWithoutPasswords(t *testing.T) {
+	got := WithoutPasswords(strings.Fields(`REDISCLI_AUTH=x STREAMD_REQUIREPASS=x STREAMD_MASTERAUTH=x USER=ann
+STREAMD_PORT=1 STREAMD_URL=rediss://ann:x@host:1/2 STREAMD_URL=redis://x@host STREAMD_URL=ann:x@host`))
+	if strings.Join(got, " ") != "USER=ann STREAMD_PORT=1 STREAMD_URL=rediss://host:1/2 STREAMD_URL=redis://host" {
+		t.Error(got)
 	}
 }
