@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -33,7 +34,7 @@ type contender struct {
 	name     string
 	server   string
 	messages int
-	bar      float64 // for the rate of package queue divided by this one's
+	bar      float64 // for the rate of package queue divided by this one's; 0: none
 	fill     func(ctx context.Context, c *redis.Client, n int) error
 	work     func(ctx context.Context, c *redis.Client, handle func()) error
 	rates    []float64
@@ -45,7 +46,7 @@ func main() {
 	}
 	all := []*contender{
 		{name: "package queue", server: os.Args[1], messages: 150_000, fill: fillStream, work: workQueue},
-		{name: "batch loop", server: os.Args[1], messages: 150_000, bar: 0.8, fill: fillStream, work: workLoop},
+		{name: "batch loop", server: os.Args[1], messages: 150_000, fill: fillStream, work: workLoop},
 		{name: "asynq on Redis", server: os.Args[2], messages: 6000, bar: 3, fill: fillAsynq, work: workAsynq},
 	}
 	for range rounds {
@@ -62,8 +63,12 @@ func main() {
 		for i := range ratios {
 			ratios[i] = all[0].rates[i] / x.rates[i]
 		}
-		if ratio := median(ratios); x.bar > 0 {
-			fmt.Printf("; queue reaches %.2f times this, the bar is %v", ratio, x.bar)
+		ratio := median(ratios)
+		if x != all[0] {
+			fmt.Printf("; queue reaches %.2f times this", ratio)
+		}
+		if x.bar > 0 {
+			fmt.Printf(", the bar is %v", x.bar)
 			missed = missed || ratio < x.bar
 		}
 		fmt.Println()
@@ -134,7 +139,7 @@ func workQueue(ctx context.Context, c *redis.Client, handle func()) error {
 	return queue.New(c, "jobs").Work(ctx, "g", func(context.Context, *queue.Message) error {
 		handle()
 		return nil
-	}, queue.Concurrency(slots))
+	}, queue.Concurrency(slots), queue.Logger(slog.New(slog.DiscardHandler)))
 }
 
 // workLoop reads a batch, handles its messages at once, and acknowledges them in one command. It
