@@ -12,7 +12,7 @@ import (
 
 // guardScript reports a SIGTERM, which may end its first read, and kills its process group when its
 // input ends.
-const guardScript = `trap '' HUP; trap 'trap "" TERM; echo' TERM; read line; read line; kill -s KILL 0`
+const guardScript = `trap '' HUP PIPE; trap 'trap "" TERM; echo' TERM; read line; read line; kill -s KILL 0`
 
 // guard is a shell that leads the process group of a program. So the group cannot outlive this
 // process, even after kill -9, and the worker learns of signals that others send to all processes.
