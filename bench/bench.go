@@ -72,6 +72,7 @@ type Result struct {
 	ExtraP999       float64 `json:"extra_p999_us,omitempty"`     // of pause: P999 less that of the same load without a snapshot
 	Switches        float64 `json:"switches,omitempty"`          // context switches of the server and its followers for an op
 	Instructions    float64 `json:"instructions,omitempty"`      // of the server for an op, under callgrind
+	WrittenBytes    float64 `json:"written_bytes,omitempty"`     // to disk for an op, by the server or follower that wrote most
 }
 
 // Progress is what a run tells while it works, a few times a second.

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/streamd/streamd/internal/slowlink"
 )
 
 const (
@@ -24,7 +26,8 @@ const (
 type formation struct {
 	name    string
 	servers []*Server
-	wait    int // copies to ask for with WAIT
+	proxies []*slowlink.Proxy // between the servers
+	wait    int               // copies to ask for with WAIT
 	// leader returns the place of the server that is written to, or says why there is none yet.
 	leader func([]*Server) (int, error)
 }
@@ -51,6 +54,9 @@ func (f *formation) stop() {
 	for _, s := range f.servers {
 		s.Kill()
 		_ = os.RemoveAll(s.Dir) // the host's Close removes the rest
+	}
+	for _, p := range f.proxies {
+		p.Close()
 	}
 }
 
@@ -158,19 +164,35 @@ func mastered(servers []*Server) (int, error) {
 	})
 }
 
-// startNodes starts a cluster of ours.
+// startNodes starts a cluster of ours that makes no snapshots by itself.
 func (h *Host) startNodes(ctx context.Context, p Program, extra []string) (*formation, error) {
+	return h.startCluster(ctx, Launch{Program: p, Durability: Always, Extra: extra}, 0)
+}
+
+// startCluster starts three nodes. Unless roundTrip is 0, they reach each other through proxies.
+func (h *Host) startCluster(ctx context.Context, l Launch, roundTrip time.Duration) (*formation, error) {
 	ports, err := peerPorts()
 	if err != nil {
 		return nil, err
 	}
-	return h.form(ctx, &formation{name: p.Name, leader: led}, copies, func(i int) Launch {
+	f := &formation{name: l.Program.Name, leader: led}
+	announced := slices.Clone(ports)
+	for i := 0; i < copies && roundTrip > 0; i++ {
+		if announced[i], err = f.delayPort(ports[i], roundTrip); err != nil {
+			f.stop()
+			return nil, err
+		}
+	}
+	return h.form(ctx, f, copies, func(i int) Launch {
 		begin := "--bootstrap"
 		if i > 0 {
-			begin = "--join=127.0.0.1:" + ports[0]
+			begin = "--join=127.0.0.1:" + announced[0]
 		}
-		flags := []string{"--cluster", "--insecure-peers", "--cluster-port", ports[i], begin}
-		return Launch{Program: p, Durability: Always, Extra: append(flags, extra...)}
+		node := l
+		node.Extra = append([]string{
+			"--cluster", "--insecure-peers", "--cluster-port", ports[i], "--cluster-announce-bus-port", announced[i], begin,
+		}, l.Extra...)
+		return node
 	})
 }
 

@@ -145,6 +145,7 @@ func medians(rounds []Result) Result {
 	of(func(r *Result) *float64 { return &r.BytesPerPending })
 	of(func(r *Result) *float64 { return &r.LoadSeconds })
 	of(func(r *Result) *float64 { return &r.Switches })
+	of(func(r *Result) *float64 { return &r.WrittenBytes })
 	ops := make([]float64, len(rounds))
 	for i, r := range rounds {
 		ops[i] = float64(r.Ops)

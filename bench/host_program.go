@@ -26,6 +26,8 @@ const (
 	Off      Durability = "off"
 	EverySec Durability = "everysec"
 	Always   Durability = "always"
+
+	byDefault Durability = "default settings" // automatic snapshots included
 )
 
 // versionWord is a version as `--version` prints it: "Redis server v=7.0.15 sha=…", "Valkey server v=8.0.1", "streamd 0.1.0 (…)".
@@ -69,6 +71,9 @@ func environment() []string {
 
 // settings are the directives that every server of a suite is started with, the same words for all.
 func (d Durability) settings() []string {
+	if d == byDefault {
+		return nil
+	}
 	flags := []string{"--save", "", "--auto-aof-rewrite-percentage", "0"}
 	if d == Off {
 		return append(flags, "--appendonly", "no")

@@ -116,7 +116,7 @@ group is set back to its beginning. An op is an acknowledged entry. Latency is t
 			Details: `One producer sends entries at a fixed rate, never waiting for replies. Consumers wait in XREADGROUP … BLOCK. Latency counts from when an
 entry was due, so a server that holds up the producer does not hide it. An op is an acknowledged entry. With --delay an entry is due that
 much later, and latency tells how late the server is. With --conns, so many producers take turns.`,
-			Uses:    []string{"rate", "conns", "shape", "consumers", "count", "options", "delay"},
+			Uses:    []string{"rate", "conns", "shape", "consumers", "count", "maxlen", "options", "delay"},
 			Default: defaults(func(s *Spec) { s.Rate, s.Consumers, s.Count = 1000, 1, 100 }),
 		},
 		{

@@ -36,6 +36,7 @@ type meter struct {
 type sample struct {
 	at, switches              int64
 	server, followers, client time.Duration
+	written                   []int64 // bytes, by the server and each follower
 }
 
 func newMeter(t Target, s Spec, progress func(Progress)) *meter {
@@ -135,6 +136,7 @@ func (m *meter) finish(now int64) error {
 
 func (m *meter) sample(now int64) (sample, error) {
 	s := sample{at: now, client: threadCPU(), switches: m.server.switches()}
+	s.written = append(s.written, m.server.written())
 	var err error
 	if s.server, err = m.server.cpu(); err != nil {
 		return s, err
@@ -146,6 +148,7 @@ func (m *meter) sample(now int64) (sample, error) {
 		}
 		s.followers += used
 		s.switches += f.switches()
+		s.written = append(s.written, f.written())
 	}
 	return s, nil
 }
@@ -168,6 +171,9 @@ func (m *meter) fill(r *Result) {
 	r.FollowersMicros = ratio(float64(m.to.followers-m.from.followers)/1e3, float64(r.Ops))
 	r.ClientCPUMicros = ratio(float64(m.to.client-m.from.client)/1e3, float64(r.Ops))
 	r.Switches = ratio(float64(m.to.switches-m.from.switches), float64(r.Ops))
+	for i, written := range m.to.written {
+		r.WrittenBytes = max(r.WrittenBytes, ratio(float64(written-m.from.written[i]), float64(r.Ops)))
+	}
 	r.P50, r.P99, r.P999 = m.quantile(50), m.quantile(99), m.quantile(99.9)
 	r.Max = float64(m.latency.Max()) / 1e3
 }

@@ -30,7 +30,8 @@ type Reported struct {
 
 // quick makes a row small.
 func (r Row) quick() Row {
-	if r.Spec.Entries > 0 || r.Kind != onKept || r.Spec.Load == "xrange" || r.Spec.Load == "xread" || r.Spec.Load == "drain" {
+	if r.Spec.Entries > 0 || r.Kind != onKept && r.Kind != deployed ||
+		r.Spec.Load == "xrange" || r.Spec.Load == "xread" || r.Spec.Load == "drain" {
 		r.Spec.Entries = 20_000
 	}
 	r.Spec = r.Spec.narrowed()

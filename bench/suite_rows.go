@@ -15,6 +15,7 @@ const (
 	pausing                   // a paced load beside a snapshot
 	onNodes                   // a load on three nodes
 	counting                  // XADDs to a server under callgrind
+	deployed                  // a long load on three new nodes with default settings
 )
 
 // Row is one line of the suite: a load, how the servers are set, and what ours must reach.

@@ -45,6 +45,10 @@ func (r *runner) suiteRow(reported *Reported) (err error) {
 		if err = r.keepNodes(r.programs); err == nil {
 			results, err = r.onKept(row.Spec)
 		}
+	case deployed:
+		results, err = r.rounds(len(r.programs), func(at int) (Result, error) {
+			return r.putDeployed(r.programs[at], 0, row.Spec, serviceTimes)
+		})
 	case counting:
 		results, err = r.instructions(row)
 	case pausing:

@@ -25,6 +25,7 @@ const (
 	natsTable     = "nats"     // ours, NATS with a sync for each write, NATS without
 	forwardTable  = "forward"  // ours through cluster-forward, and with a cluster client
 	backlogTable  = "backlog"  // ours, NATS
+	serviceTable  = "service"  // ours without a delay between the nodes, and with zoneRoundTrip
 	failoverTable = "failover" // ours
 	growthTable   = "growth"   // ours with little data, and with a hundred times as much
 )

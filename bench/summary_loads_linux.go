@@ -63,7 +63,8 @@ func appending(conns, pipeline int) Spec {
 
 // summaryLoads returns the loads in the order in which they run.
 func summaryLoads() []summaryLoad {
-	return slices.Concat(serverRates(), serverCosts(), featureTimes(), replicatedLoads(), natsLoads(), forwardLoads(), growthLoads())
+	return slices.Concat(serverRates(), serverCosts(), featureTimes(), replicatedLoads(), serviceLoads(),
+		natsLoads(), forwardLoads(), growthLoads())
 }
 
 func serverRates() []summaryLoad {
@@ -160,6 +161,19 @@ func replicatedLoads() []summaryLoad {
 			headline("50 clients add 16 at a time", entries)),
 		summaryOf("cluster-kill", failoverTable, leaderDeaths,
 			pageLine("from `kill -9` of the leader to the next answered write", elapsed())),
+	}
+}
+
+func serviceLoads() []summaryLoad {
+	p50 := latency50().in("ms", 1000)
+	return []summaryLoad{
+		summaryOf("service-lone", serviceTable, inZones(appending(1, 1), 2),
+			pageLine("one client adds entries of 100 bytes, one at a time, median", p50)),
+		summaryOf("service-steady", serviceTable, inZones(serviceLoad(), serviceTimes),
+			pageLine("2,000 entries of 4 KB a second reach a consumer, median", p50),
+			pageLine("the same, p99", latency99().in("ms", 1000)),
+			pageLine("the busiest node writes to disk, for each byte added", amplification().in("bytes", 1)),
+			pageLine("start of a follower after that load and `kill -9`", loadTime())),
 	}
 }
 

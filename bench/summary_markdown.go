@@ -48,6 +48,7 @@ func (r SummaryReport) Parts() []Part {
 			return append(comparedCells(l), figure(r.Machine.SyncMicros/1000))
 		}, "ratio", "a sync, ms"),
 		r.table(forwardTable, shareCells, "of a cluster client"),
+		r.table(serviceTable, figureCells),
 		r.table(failoverTable, figureCells),
 		r.table(backlogTable, comparedCells, "ratio"),
 		r.table(growthTable, figureCells),
@@ -128,6 +129,8 @@ func (r SummaryReport) columns(table string) []string {
 		return append(heads, r.NATS+", synced", r.NATS+", not synced")
 	case backlogTable:
 		return append(heads, r.NATS)
+	case serviceTable:
+		return []string{"no delay", "round trip of 2 ms"}
 	case growthTable:
 		return []string{"few", "many"}
 	}

@@ -73,6 +73,12 @@ func (u usage) switches() (n int64) {
 	return n
 }
 
+// written returns how many bytes the process has made the kernel write to disks. A page counts again
+// each time that it changes after a sync.
+func (u usage) written() int64 {
+	return numberAfter(readFile(fmt.Sprintf("/proc/%d/io", int(u))), "\nwrite_bytes:")
+}
+
 // numberAfter returns the number that follows a label in text, or 0.
 func numberAfter(text, label string) (n int64) {
 	_, rest, _ := strings.Cut(text, label)

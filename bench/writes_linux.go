@@ -10,8 +10,8 @@ import (
 )
 
 // Writes compares the cost of an XADD with that of other builds of streamd: the instructions of a
-// server, and the CPU and context switches of one server and of three nodes. Failures are reported
-// as by Suite.
+// server, and the CPU and context switches of one server and of three nodes. It also compares
+// the latency of a cluster that makes snapshots. Failures are reported as by Suite.
 func Writes(ctx context.Context, o Options) (Report, error) { return o.judge(ctx, writeRows()) }
 
 // writeRows returns the rows of Writes. Their bars leave room for the noise of each figure.
@@ -42,7 +42,16 @@ func writeRows() []Row {
 			rows = append(rows, row)
 		}
 	}
-	return rows
+	return append(rows, Row{
+		Name: "service, 2,000 entries of 4 KB a second", Kind: deployed, Durability: byDefault, Spec: serviceLoad(),
+		Bars: []Bar{
+			limit(1.3, "latency p50", "µs", latency50().of),
+			limit(2, "latency p99", "µs", latency99().of),
+			{Metric: amplification(), AtMost: 1.15},
+			limit(1.2, "context switches", "per op", func(r Result) float64 { return r.Switches }),
+			limit(1.5, "start", "s", loadTime().of),
+		},
+	})
 }
 
 // instructions runs each program under callgrind, and counts its instructions outside the kernel.

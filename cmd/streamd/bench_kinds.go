@@ -40,8 +40,9 @@ func writesCommand() *cobra.Command {
 		Short: "Compare the instructions, CPU and context switches of a write with another release",
 		Long: `writes starts this binary and another streamd, and compares the cost of an XADD as the median of
 paired rounds: the instructions in a pipeline (with valgrind, without garbage collection), and the
-CPU and context switches of one server and of three nodes. A ratio below 1 means that this binary
-takes less. Build both programs in the same way.
+CPU and context switches of one server and of three nodes. The row "service" runs 45 times as long,
+on a cluster that makes snapshots, and compares latency, bytes written and a start after kill -9.
+A ratio below 1 means that this binary takes less. Build both programs in the same way.
 
 The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
 		Example: `  streamd bench writes --vs old/streamd --only 'three nodes'`,
@@ -102,7 +103,7 @@ func summaryCommand() *cobra.Command {
 		Use:   "summary",
 		Short: "Measure the published figures: the main loads of one server, of a cluster and of scale",
 		Long: `summary starts this binary and each server given with --redis, runs the loads of docs/benchmarks.md
-on them in rounds, and prints the tables of that page. It takes a quarter of an hour. The loads nats-*
+on them in rounds, and prints the tables of that page. It takes about 25 minutes. The loads nats-*
 and backlog need --nats. All servers are stopped and their data is removed at the end.
 
 The exit code is 1 if a reply was wrong or a server failed.`,

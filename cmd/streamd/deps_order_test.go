@@ -98,6 +98,8 @@ cmd/streamd/internal/storage < cmd/streamd/internal/restore
 server/holdfile < cmd/streamd/internal/check
 stream < cmd/streamd/internal/moment
 cmd/streamd/internal/moment < cmd/streamd/internal/restore
+NONE < internal/slowlink
+internal/slowlink < bench, tests/torture
 resp < bench, cmd/streamd/internal/connect
 server/machine, server/settings, cmd/streamd/internal/cli < cmd/streamd/internal/connect
 server/admin, cluster, cmd/streamd/internal/connect < cmd/streamd/internal/clusterctl
