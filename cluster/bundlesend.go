@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,7 +18,7 @@ import (
 // Before a leader sends a snapshot, the follower fetches the bundles that it lacks: that is a pass.
 // A long pass outlasts the log, so its snapshot is not sent. Raft then tries a newer one, whose
 // pass fetches only the bundles that were made meanwhile. From the last pass on, the leader keeps
-// its log until the follower has caught up.
+// its log until the follower has caught up. It does so for a snapshot without bundles too.
 const (
 	// fewBundles is the number of missing bundles up to which a pass counts as the last one.
 	fewBundles = 64
@@ -66,14 +67,21 @@ func (b bundlesFirst) InstallSnapshot(id raft.ServerID, target raft.ServerAddres
 		return errOutdated
 	case s.released(index):
 		return group.ErrReleased
-	case len(names) == 0:
-		return b.Transport.InstallSnapshot(id, target, args, resp, data)
 	}
 	t := s.beginTransfer(string(id))
 	if t == nil {
 		return errTransferRuns
 	}
 	defer s.endTransfer(t)
+	if len(names) == 0 {
+		// The transport reads only once it has a connection, so no log is kept for a dead node.
+		keep := sync.OnceFunc(func() { s.change(func() { t.keep = index }) })
+		err := b.Transport.InstallSnapshot(id, target, args, resp, watchedReader{data, keep})
+		if err != nil {
+			s.change(func() { t.keep = 0 })
+		}
+		return err
+	}
 	if err := s.pass(t, id, args.Term, index, names); err != nil {
 		return err
 	}
@@ -83,6 +91,17 @@ func (b bundlesFirst) InstallSnapshot(id raft.ServerID, target raft.ServerAddres
 		return errOutdated
 	}
 	return b.Transport.InstallSnapshot(id, target, args, resp, data)
+}
+
+// watchedReader calls a function before each read.
+type watchedReader struct {
+	io.Reader
+	before func()
+}
+
+func (r watchedReader) Read(p []byte) (int, error) {
+	r.before()
+	return r.Reader.Read(p)
 }
 
 // change calls f with mu held, and tells the log which entries the transfers need now.
