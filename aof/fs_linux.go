@@ -3,6 +3,7 @@ package aof
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -98,4 +99,19 @@ func (f osFile) Evict(end int64) { _ = unix.Fadvise(int(f.Fd()), 0, end, unix.FA
 func (*osFS) CopiesOnWrite(dir string) bool {
 	var disk unix.Statfs_t
 	return unix.Statfs(dir, &disk) == nil && uint32(disk.Type) == unix.BTRFS_SUPER_MAGIC
+}
+
+// lastReference reports whether a file has no name and no other descriptor, in any process. A
+// backup may still read a replaced file, or have a hard link to it. The kernel grants a write lease
+// only to the sole user of a file.
+func lastReference(f *os.File) bool {
+	var stat unix.Stat_t
+	if unix.Fstat(int(f.Fd()), &stat) != nil || stat.Nlink > 0 {
+		return false
+	}
+	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
+		return false
+	}
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
+	return err == nil
 }

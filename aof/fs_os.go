@@ -19,6 +19,8 @@ type osFS struct {
 	// held are the directories that have a lock here. They stay open, so that they can be synced when the process has run out of
 	// descriptors: a new segment whose name may not last would be the end of the log.
 	held map[string]*os.File
+
+	discards discards
 }
 
 type osFile struct{ *os.File }

@@ -2,7 +2,11 @@
 
 package aof
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 // Sync is os.File.Sync, which on macOS also empties the drive's cache.
 func (f osFile) Sync() error { return f.File.Sync() }
@@ -14,3 +18,7 @@ func (f osFile) Allocate(size int64) error {
 	}
 	return f.Truncate(size)
 }
+
+// lastReference reports false, because these systems do not tell whether another process reads a
+// file.
+func lastReference(*os.File) bool { return false }

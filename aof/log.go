@@ -74,16 +74,17 @@ func (o Options) withDefaults() Options {
 
 // Log is an ordered sequence of frames on disk. One goroutine at a time appends; the other methods may be called from any.
 type Log struct {
-	opts Options
-	fs   FS
-	lock io.Closer
+	opts   Options
+	fs     FS
+	lock   io.Closer
+	shared bool // the log is that of a Shared
 
 	taken   atomic.Uint64 // index of the last frame appended, owed ones included
 	written atomic.Uint64 // index of the last frame handed to the kernel
 	synced  atomic.Uint64 // index up to which all is on disk
 	size    atomic.Int64  // bytes of all live segments up to their tails
 	trouble atomic.Bool   // Ready has something to say
-	prefill atomic.Bool   // each round waits for a sync: fill new segments with zeros, unless spare.coarse
+	prefill atomic.Bool   // each round waits for a sync: fill new segments with zeros, unless spare.noZeros
 	syncs   Timings       // of the files of one sync
 	average atomic.Int64  // ns, moving average of sync times
 
@@ -259,8 +260,8 @@ func (l *Log) sync() error {
 
 	began := time.Now()
 	err := l.syncFiles(last, dirDirty)
+	ended := time.Now()
 	if err == nil {
-		ended := time.Now()
 		l.syncs.Record(ended, ended.Sub(began))
 		if l.opts.Synced != nil {
 			l.opts.Synced()
@@ -287,6 +288,7 @@ func (l *Log) sync() error {
 	if err != nil {
 		return l.fail(fmt.Errorf("close a full segment: %w", err))
 	}
+	l.spare.noteSync(ended.Sub(began) <= l.opts.InlineSyncLimit)
 	l.synced.Store(target)
 	return owes
 }

@@ -32,7 +32,7 @@ func open(o Options, p *replay, shared bool) (*Log, Report, error) {
 	if err != nil {
 		return nil, Report{}, err
 	}
-	l := &Log{opts: o, fs: o.FS, lock: lock, syncMu: newTurn()}
+	l := &Log{opts: o, fs: o.FS, lock: lock, shared: shared, syncMu: newTurn()}
 	l.prefill.Store(o.Policy == Always)
 	report, err := l.open(p, shared)
 	if err != nil {

@@ -166,7 +166,7 @@ func (l *Log) install(w *SnapshotFile) error {
 	l.mu.Unlock()
 	err := l.recycle(dropped)
 	if old.Name != "" && old.Name != w.info.Name {
-		err = errors.Join(err, l.fs.Remove(l.path(old.Name)))
+		err = errors.Join(err, Discard(l.fs, l.path(old.Name)))
 	}
 	if err != nil {
 		l.opts.Logger.Warn("files that a snapshot replaced stay until the next start", "err", err)

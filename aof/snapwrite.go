@@ -123,6 +123,14 @@ func (w *SnapshotFile) put(b []byte) {
 	}
 }
 
+// Sync sends the complete chunks to the disk. An error is final.
+func (w *SnapshotFile) Sync() error {
+	if w.err == nil && w.unsynced > 0 {
+		w.sync()
+	}
+	return w.err
+}
+
 func (w *SnapshotFile) sync() {
 	if err := w.file.Sync(); err != nil {
 		w.err = fmt.Errorf("sync snapshot: %w", err)

@@ -25,8 +25,10 @@ type spare struct {
 	// recycled are the names of former segments, kept under temporary names to be filled with zeros and used again:
 	// overwriting blocks that a file already has makes its syncs twice as fast.
 	recycled []recycledFile
-	coarse   bool  // the last full segment was written with few, large syncs
-	syncs    int64 // before the segment that is written to
+
+	noZeros bool       // zeros did not pay for the last full segment
+	use     segmentUse // counts the syncs of the segment that is written to
+	began   time.Time  // of that segment; zero for the first one after a start
 
 	stale   uint64      // first frame of the former segment that is being filled; 0: the file is new
 	awaited atomic.Bool // a purge waits, so the filling does not rest; read without Log.mu
@@ -50,9 +52,6 @@ const (
 const (
 	maxRecycled     = 2
 	spareRetryAfter = time.Second
-	// fillBelow is how much each sync may write, on average, for zeros to pay. What they save a sync does not depend on how much it writes
-	// (60 µs without a journal of the file system, 300 with one on a loop device), but the disk has to write all of them too.
-	fillBelow = 128 << 10
 	// While a segment is filled with zeros the disk is left to others for restFactor times as long as each part took, up to maxRest.
 	restFactor = 7
 	maxRest    = 100 * time.Millisecond
@@ -91,9 +90,7 @@ func (l *Log) rotate() error {
 
 // follow has next, whose file has its name, be the segment that is written to. Called with mu held.
 func (l *Log) follow(next *segment) {
-	syncs := l.syncs.Stats(time.Now()).Count
-	l.spare.coarse = l.last().tail > fillBelow*max(syncs-l.spare.syncs, 1)
-	l.spare.syncs = syncs
+	l.spare.noteFull(l.last().tail, l.opts.Now(), l.shared)
 	l.unsynced = append(l.unsynced, l.last())
 	l.segments = append(l.segments, next)
 	l.dirDirty = true
@@ -101,7 +98,7 @@ func (l *Log) follow(next *segment) {
 }
 
 // fills reports whether new segments are to be filled with zeros. Called with mu held.
-func (l *Log) fills() bool { return l.prefill.Load() && !l.spare.coarse }
+func (l *Log) fills() bool { return l.prefill.Load() && !l.spare.noZeros }
 
 // prepareSpare starts preparing a spare unless there is one. Called with mu held.
 func (l *Log) prepareSpare() {
@@ -302,7 +299,7 @@ func (l *Log) recycleOne(s *segment) error {
 	name := fmt.Sprintf("spare-%d%s", l.spare.serial, tempSuffix)
 	l.mu.Unlock()
 	if !keep {
-		return l.fs.Remove(l.path(s.name))
+		return Discard(l.fs, l.path(s.name))
 	}
 	if err := l.fs.Rename(l.path(s.name), l.path(name)); err != nil {
 		return err
