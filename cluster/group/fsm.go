@@ -296,7 +296,7 @@ func (s *frozenState) Persist(sink raft.SnapshotSink) error {
 	if _, err := sink.Write(at.Encode()); err != nil {
 		return err
 	}
-	return s.image.Write(sink)
+	return s.image.Write(throttled(sink, s.g.logs.Bytes, s.g.closing))
 }
 
 // Release implements raft.FSMSnapshot.

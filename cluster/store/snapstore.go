@@ -299,6 +299,14 @@ func (k *snapshotSink) Write(p []byte) (int, error) {
 	return n, nil
 }
 
+// Sync lets the writer choose how much the disk gets at a time.
+func (k *snapshotSink) Sync() error {
+	if err := k.file.Sync(); err != nil {
+		return k.store.fail.Set(fmt.Errorf("%s: %w", k.store.dir, err))
+	}
+	return nil
+}
+
 // Close implements io.Closer: the snapshot is the newest from now on, durably. The state machine calls it, and then Raft once more.
 func (k *snapshotSink) Close() error {
 	if !k.ended {
@@ -328,7 +336,7 @@ func (k *snapshotSink) commit() error {
 		return s.fail.Set(fmt.Errorf("%s: %w", s.dir, err))
 	}
 	if s.newest != "" && s.newest != info.Name {
-		_ = s.fs.Remove(filepath.Join(s.dir, s.newest)) // if it stays, the next start removes it
+		_ = aof.Discard(s.fs, filepath.Join(s.dir, s.newest)) // if it stays, the next start removes it
 	}
 	s.newest, s.bytes = info.Name, info.Size
 	return nil
