@@ -25,6 +25,7 @@ type plan struct {
 	spares int // hosts besides, for nodes that come later
 	disk   diskKind
 	flags  []string
+	links  bool // nodes reach each other through proxies
 }
 
 // cluster is a set of nodes in a fabric.
@@ -34,6 +35,7 @@ type cluster struct {
 	dir      string // logs
 	replicas int    // of the shard
 	fabric   *fabric
+	links    *links  // nil unless the plan asks for them
 	nodes    []*node // the members first, then the spares
 	leader   atomic.Pointer[node]
 	term     atomic.Uint64
@@ -62,6 +64,9 @@ func newCluster(t testing.TB, program string, p plan) *cluster {
 			t.Fatal(err)
 		}
 		t.Cleanup(n.kill)
+	}
+	if p.links {
+		c.links = newLinks(t, c.nodes)
 	}
 	if err := c.nodes[0].start(program, "--bootstrap"); err != nil {
 		t.Fatal(err)

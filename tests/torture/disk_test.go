@@ -126,6 +126,18 @@ func (d *disk) powerOn() error {
 	return fmt.Errorf("%s stays in use", d.file)
 }
 
+// freeze makes all writes to an image hang until thaw.
+func (d *disk) freeze() error {
+	if _, err := run("", "mountpoint", d.dir); err != nil {
+		return err // fsfreeze would stop the machine's own file system
+	}
+	_, err := run("", "fsfreeze", "--freeze", d.dir)
+	return err
+}
+
+// thaw ends a freeze, if there is one.
+func thaw(dir string) { _, _ = run("", "fsfreeze", "--unfreeze", dir) }
+
 func (d *disk) ballast() string { return filepath.Join(d.dir, "ballast") }
 
 // fill leaves the node no room but what it has reserved already.

@@ -116,6 +116,7 @@ func sweep() {
 	mounts, _ := os.ReadFile("/proc/self/mounts")
 	for line := range strings.Lines(string(mounts)) {
 		if f := strings.Fields(line); len(f) > 1 && dead(f[1]) {
+			thaw(f[1])
 			_ = unix.Unmount(f[1], unix.MNT_DETACH)
 		}
 	}
