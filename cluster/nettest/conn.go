@@ -28,6 +28,7 @@ type pipe struct {
 	closed   bool // the writing end is closed
 	err      error
 	last     time.Time // arrival of the newest chunk: chunks do not overtake each other
+	busy     time.Time // when the newest chunk has left a throttled line
 	wake     *time.Timer
 
 	readBy, writeBy       time.Time // deadlines, zero for none
@@ -68,16 +69,35 @@ func (p *pipe) release() {
 	for i := range p.chunks {
 		if p.chunks[i].held {
 			p.chunks[i].held = false
-			p.chunks[i].at = p.arrival()
+			p.chunks[i].at = p.arrival(len(p.chunks[i].data))
 		}
 	}
 	p.changed.Broadcast()
 }
 
-// arrival is when a chunk that leaves now arrives.
-func (p *pipe) arrival() time.Time {
+// departure returns when the last byte of a chunk that is written now has left.
+func (p *pipe) departure(size, bandwidth int) time.Time {
+	now := time.Now()
+	if bandwidth == 0 {
+		return now
+	}
+	sharing := 1
+	for c := range p.net.conns {
+		if o := c.out; o != p && o.from == p.from && o.to == p.to && o.busy.After(now) {
+			sharing++
+		}
+	}
+	if p.busy.Before(now) {
+		p.busy = now
+	}
+	p.busy = p.busy.Add(time.Duration(size*sharing) * time.Second / time.Duration(bandwidth))
+	return p.busy
+}
+
+// arrival is when a chunk that is written now arrives.
+func (p *pipe) arrival(size int) time.Time {
 	r := p.net.rule(p.from, p.to)
-	at := time.Now().Add(r.delay)
+	at := p.departure(size, r.bandwidth).Add(r.delay)
 	if r.jitter > 0 {
 		at = at.Add(time.Duration(p.net.random.Int64N(int64(r.jitter))))
 	}
@@ -99,9 +119,9 @@ func (p *pipe) push(data []byte, end bool) {
 	if p.silent {
 		return
 	}
-	c := chunk{data: data, end: end, held: r.cut}
+	c := chunk{data: data, end: end, held: r.cut || r.mtu > 0 && len(data) > r.mtu}
 	if !c.held {
-		c.at = p.arrival()
+		c.at = p.arrival(len(data))
 	}
 	p.chunks = append(p.chunks, c)
 	p.size += len(data)

@@ -7,7 +7,7 @@
 //	   ├──── pipe a→b ──────────▶┤   chunk: bytes and the time they arrive
 //	   ├◀─── pipe b→a ───────────┤
 //	          ▲
-//	          └ rule of the direction: cut, dark, delay, jitter, loss
+//	          └ rule of the direction: cut, dark, delay, jitter, loss, bandwidth, MTU
 //
 // A connection is a stream, as TCP is: what a fault takes away is sent again later or the connection is dead; bytes are never
 // missing in the middle. So Cut holds bytes until Heal (those already on their way still arrive), Delay and Lose make them

@@ -37,6 +37,8 @@ type rule struct {
 	refuse        bool // dials, on behalf of the other host
 	delay, jitter time.Duration
 	loss          float64
+	bandwidth     int // bytes a second; 0: no limit
+	mtu           int // larger writes are lost; 0: no limit
 }
 
 // New returns a network without hosts. The seed decides jitter and loss.
@@ -88,6 +90,18 @@ func (n *Network) Delay(from, to string, delay, jitter time.Duration) {
 // Lose loses each chunk with the given probability; it is sent again and so arrives later.
 func (n *Network) Lose(from, to string, share float64) {
 	n.change(from, to, func(r *rule) { r.loss = share })
+}
+
+// Throttle limits a direction to so many bytes a second, which its busy connections share evenly.
+// 0 lifts the limit.
+func (n *Network) Throttle(from, to string, bytesPerSecond int) {
+	n.change(from, to, func(r *rule) { r.bandwidth = bytesPerSecond })
+}
+
+// LoseLarge loses each write of more than mtu bytes, until HealAll. Later bytes of that connection
+// wait behind it.
+func (n *Network) LoseLarge(from, to string, mtu int) {
+	n.change(from, to, func(r *rule) { r.mtu = mtu })
 }
 
 // Blackout makes each connection over which something is sent in this direction silent for good, until it is closed.
