@@ -240,8 +240,8 @@ func (g *Group) config() *raft.Config {
 	c.ElectionTimeout = g.options.Timing.Election
 	c.LeaderLeaseTimeout = g.options.Timing.Election // it only ends a leadership: no read relies on it
 	c.CommitTimeout = g.options.Timing.Commit
-	c.MaxAppendEntries = 16
-	c.BatchApplyCh = false // with a buffer, what is handed to Raft while it shuts down would never be answered
+	c.MaxAppendEntries = 16 // the transport adds more: see batch.go in package peer
+	c.BatchApplyCh = false  // with a buffer, what is handed to Raft while it shuts down would never be answered
 	c.NotifyCh = g.notify
 	c.Logger = newLogger(g.logger)
 	c.NoLegacyTelemetry = true

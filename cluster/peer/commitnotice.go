@@ -144,7 +144,7 @@ func (t *Transport) tellCommitted(id raft.ServerID) {
 			return
 		}
 		if args != nil {
-			args.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: t.self, Addr: t.self}
+			args.RPCHeader = t.header()
 			args.Leader = t.self
 			if err := t.ask(id, "", classControl, RPCAppendEntries, args, &raft.AppendEntriesResponse{}); err != nil {
 				t.notices.over(id)

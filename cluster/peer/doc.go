@@ -19,9 +19,10 @@
 // of Net.HandleOpen, for example to join, and nothing else (vouch.go).
 //
 // readbarrier.go proves that this node still leads, which a read needs. copies.go remembers what
-// other nodes have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go and
-// heldanswers.go fill gaps in how Raft v1.8.0 communicates between nodes; each file says why it is
-// needed. spare.go batches the entries for followers that a commit does not need.
+// other nodes have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go,
+// busyfollower.go and heldanswers.go fill gaps in how Raft v1.8.0 communicates between nodes; each
+// file says why it is needed. spare.go batches the entries for followers that a commit does not
+// need, and batch.go for those that are far away.
 //
 // # Goroutines
 //

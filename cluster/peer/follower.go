@@ -58,7 +58,7 @@ func (t *Transport) offer(m *raft.InstallSnapshotRequest, data io.Reader) raft.R
 // Offer sends a snapshot to a follower whose log has all its entries: see Follower.Adopt.
 func (t *Transport) Offer(id raft.ServerID, term uint64, meta *raft.SnapshotMeta, data io.Reader) error {
 	args := &raft.InstallSnapshotRequest{
-		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: t.self, Addr: t.self},
+		RPCHeader:       t.header(),
 		SnapshotVersion: meta.Version, Term: term, Leader: t.self, LastLogIndex: meta.Index, LastLogTerm: meta.Term,
 		Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex, Size: meta.Size,
 	}

@@ -215,6 +215,12 @@ func (c *inConn) entries(h wireHead, payload []byte) error {
 	if !c.isPeer(&a.RPCHeader) || string(a.Leader) != string(c.peer) || len(a.Entries) > 0 && c.class != classBulk {
 		return fmt.Errorf("%w: %s in another node's name, or on a wrong connection", errWirePayload, h.kind)
 	}
+	if t := c.net.Transport(h.group); t != nil {
+		if answer := t.answerBusy(a); answer != nil {
+			q.release(c.net)
+			return c.collect(h, answer)
+		}
+	}
 	q.conn, q.head, q.size, q.command = c, h, len(payload), a
 	if refused := c.hand(q, nil); refused != nil {
 		return c.collect(h, refused)

@@ -34,6 +34,7 @@ type Limits struct {
 	PingTimeout      time.Duration // then the connection is given up
 	IdlePing         time.Duration // of silence otherwise
 	HeartbeatDelay   time.Duration // that a heartbeat waits for others to leave with
+	HandoverTimeout  time.Duration // of a request to take over; Raft takes no entries meanwhile
 }
 
 func (l *Limits) fill() {
@@ -55,6 +56,7 @@ func (l *Limits) fill() {
 		{&l.RequestTimeout, 10 * time.Second}, {&l.DialTimeout, 2 * time.Second}, {&l.HandshakeTimeout, 3 * time.Second},
 		{&l.SnapshotStall, 30 * time.Second}, {&l.PingAfter, 400 * time.Millisecond}, {&l.PingTimeout, 800 * time.Millisecond},
 		{&l.IdlePing, 15 * time.Second}, {&l.HeartbeatDelay, 15 * time.Millisecond},
+		{&l.HandoverTimeout, time.Second},
 	} {
 		if *d.field <= 0 {
 			*d.field = d.value

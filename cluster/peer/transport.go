@@ -31,6 +31,8 @@ type Transport struct {
 	log       Log                      // nil: see UseLog
 	follower  atomic.Pointer[Follower] // nil: see UseFollower
 
+	abstainUntil atomic.Pointer[time.Time] // see Resign
+
 	consume chan raft.RPC
 	order   chan *peerRequest // the same requests, for the goroutine that answers
 	closed  chan struct{}
@@ -39,6 +41,7 @@ type Transport struct {
 	ended   bool
 	waiting int // requests taken and not answered
 	bytes   int // their size
+	busy    busyFollower
 }
 
 var (
@@ -151,6 +154,9 @@ func (t *Transport) take(q *peerRequest, data io.Reader) error {
 	t.admitCandidate(q.command)
 	t.waiting++
 	t.bytes += q.size
+	if len(q.append.Entries) > 0 {
+		t.busy.term = q.append.Term
+	}
 	// Invariant: each queue has room for all that are waiting, so neither send waits.
 	t.order <- q
 	t.consume <- raft.RPC{Command: q.command, Reader: data, RespChan: q.answer}
@@ -175,13 +181,17 @@ func (t *Transport) StandForElection(still func() bool) bool {
 	if t.ended || t.waiting > 0 || !still() {
 		return false
 	}
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: t.self, Addr: t.self}
 	q := t.net.received.Get().(*peerRequest)
-	q.head, q.size, q.command = wireHead{}, 0, &raft.TimeoutNowRequest{RPCHeader: header}
+	q.head, q.size, q.command = wireHead{}, 0, &raft.TimeoutNowRequest{RPCHeader: t.header()}
 	t.waiting++
 	t.order <- q
 	t.consume <- raft.RPC{Command: q.command, RespChan: q.answer}
 	return true
+}
+
+// header begins a message that the transport makes in place of Raft.
+func (t *Transport) header() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: t.self, Addr: t.self}
 }
 
 // answer sends what Raft answers. It runs on a goroutine of its own.
@@ -221,6 +231,9 @@ func (t *Transport) answered(q *peerRequest, a raft.RPCResponse) {
 	t.mu.Lock()
 	t.waiting--
 	t.bytes -= q.size
+	if len(q.append.Entries) > 0 {
+		t.busy = busyFollower{}
+	}
 	t.mu.Unlock()
 	if t.throttle(q, a) {
 		return
@@ -268,8 +281,8 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// AppendEntries implements raft.Transport. It may send fewer entries than asked and says so in args, where Raft looks up how
-// far it has come.
+// AppendEntries implements raft.Transport. It may send fewer or more entries than asked, and says
+// so in args, where Raft looks up how far it has come.
 //
 // Raft reads the log for it entry by entry, and may follow another leader meanwhile, which replaces entries. It takes on that leader's
 // term first. So all that is in args is of one log, that of the term, if that is the term still.
@@ -278,7 +291,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	class := classControl
 	if len(args.Entries) > 0 {
 		class = classBulk
-		args.Entries = args.Entries[:t.fitting(args.Entries)]
+		entries, err := t.batch(args.Entries)
+		if err != nil {
+			return fmt.Errorf("%s: %w", id, err)
+		}
+		args.Entries = entries
 	}
 	if !heartbeat(args) {
 		if err := t.waitForPeer(t.net.ctx, id, target, class, args.Term); err != nil {
@@ -310,18 +327,6 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return nil
 }
 
-// fitting returns how many entries go into one request: at least one.
-func (t *Transport) fitting(entries []*raft.Log) int {
-	size := 0
-	for i, e := range entries {
-		size += entryHeadBytes + len(e.Data) + len(e.Extensions)
-		if i > 0 && size > t.net.limits.AppendBytes || i == maxEntriesPerFrame {
-			return i
-		}
-	}
-	return len(entries)
-}
-
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) error {
@@ -331,6 +336,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 // RequestPreVote implements raft.WithPreVote. Raft takes one error's text for consent; no error here has it.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
+	if t.abstains() {
+		return errAbstains
+	}
 	err := t.ask(id, target, classControl, RPCRequestPreVote, args, resp)
 	if err != nil && strings.Contains(err.Error(), "unexpected command") {
 		return fmt.Errorf("%s: %w", id, ErrRefused)
@@ -364,6 +372,9 @@ func (t *Transport) ask(id raft.ServerID, target raft.ServerAddress, class connC
 	}
 	p := n.pending.Get().(*pendingCall)
 	p.message, p.within = resp, n.limits.RequestTimeout
+	if kind == RPCTimeoutNow {
+		p.within = n.limits.HandoverTimeout
+	}
 	send := c.start
 	a, appends := args.(*raft.AppendEntriesRequest)
 	if appends && heartbeat(a) {

@@ -76,6 +76,10 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/level.go", "if n.levelOf(m.ID) <= s.Level {", "if n.levelOf(m.ID) < 0 {"}},
 		},
 		{
+			name: "a follower gets the placeholder of an entry", pkg: "cluster/peer", test: "TestBatch",
+			edits: []edit{{"cluster/peer/batch.go", "if e.Type != raft.LogNoop || t.log == nil {", "if e != nil {"}},
+		},
+		{
 			name: "heartbeats past the main loop", pkg: "cluster/peer", test: "TestDeposedLeaderAppendsNothing",
 			edits: []edit{
 				{"cluster/peer/transport.go", "type Transport struct {", "type Transport struct {\n\tfast atomic.Pointer[func(raft.RPC)]"},
