@@ -11,14 +11,17 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
 )
 
 // What users may ask of a cluster, through any of its nodes. Each waits for the outcome, or for the end of ctx.
 
-// Transfer makes a node the leader of a shard. What is under way is finished first.
+// Transfer makes a node the leader of a shard. What is under way is finished first. It refuses a
+// node that does not become fit within a few seconds.
 func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
-	for {
+	for began := time.Now(); ; {
 		v := n.View()
 		sh := v.Shard(group)
 		switch {
@@ -38,6 +41,12 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 		if why := v.yields(group, to); why != nil {
 			return fmt.Errorf("node %s cannot lead: %w", cmp.Or(v.Find(to).Name, to), why)
 		}
+		if f := n.assess(group, sh.servers())[to]; f.Grade != facts.Fit {
+			if f.Grade.Impaired() || time.Since(began) >= fitWithin || ctx.Err() != nil || !n.pause(requestAgain) {
+				return unfitError(to, group, f)
+			}
+			continue
+		}
 		if err := n.sendTransfer(ctx, sh.Leader, transfer{group, to}); err != nil {
 			return err
 		}
@@ -48,6 +57,21 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 			return fmt.Errorf("node %s was elected instead of %s", v.Shard(group).Leader, to)
 		}
 	}
+}
+
+// fitWithin is how long a planned action waits for a replica to become fit.
+const fitWithin = 3 * time.Second
+
+func unfitError(id string, group uint16, f facts.Fitness) error {
+	return fmt.Errorf("node %s cannot take over %s: it %v", id, groupName(group), f)
+}
+
+// transferTo hands over a group that this node leads. Up to three entries are under way, and each
+// takes a sync and a round trip.
+func (n *Node) transferTo(g *group.Group, id string) error {
+	own := n.monitor.vitals()
+	extra := min(3*max(own.Sync.High, own.RoundTrip.High), stalledAfter)
+	return g.TransferSlowly(raft.ServerID(id), raft.ServerAddress(id), extra)
 }
 
 func noLeaderError(group uint16) error {
@@ -83,11 +107,11 @@ func (n *Node) takeTransfer(_ context.Context, _ string, payload []byte) ([]byte
 	if g == nil {
 		return nil, peer.ErrNoGroup
 	}
-	if !n.alive(t.To) {
-		return nil, fmt.Errorf("node %s is not heard of at the moment", t.To)
+	// The caller may run an older program. A short lag is left to the group, which knows it exactly.
+	if f := n.assess(t.Group, configuredServers(g.Raft()))[t.To]; f.Grade.Impaired() || f.Grade == facts.Silent {
+		return nil, unfitError(t.To, t.Group, f)
 	}
-	err := g.Transfer(raft.ServerID(t.To), raft.ServerAddress(t.To))
-	return []byte("{}"), err
+	return []byte("{}"), n.transferTo(g, t.To)
 }
 
 // joinWithin bounds the wait for a node that was invited. Only that node knows why it is refused.
@@ -164,7 +188,7 @@ func (n *Node) Drain(ctx context.Context, id string) error {
 }
 
 // untilMoved is untilState for replicas that move away from node id. It fails if one of them waits
-// for a node that is down, and cannot go elsewhere.
+// for a node that is down or stalled, and cannot go elsewhere.
 func (n *Node) untilMoved(ctx context.Context, revision uint64, id string, done func(*metaState) bool) error {
 	var stuck error
 	err := n.untilState(ctx, revision, func(s *metaState) bool {
@@ -174,6 +198,7 @@ func (n *Node) untilMoved(ctx context.Context, revision uint64, id string, done 
 		p := n.plan(s)
 		for _, sh := range p.shards {
 			p.relieve(sh)
+			stuck = cmp.Or(stuck, n.stalledSuccessor(sh, id))
 			i := slices.IndexFunc(sh.Replicas, func(to string) bool { return p.down(to) && !p.votes(sh, to) })
 			if i >= 0 && p.nodes[id].alive && p.votes(sh, id) && !slices.Contains(sh.Replicas, id) && len(p.voters[sh.Group]) <= len(sh.Replicas) {
 				stuck = fmt.Errorf("node %s should take shard %d, and is down: start it again, or remove it", sh.Replicas[i], sh.Group)
@@ -182,6 +207,22 @@ func (n *Node) untilMoved(ctx context.Context, revision uint64, id string, done 
 		return stuck != nil
 	})
 	return cmp.Or(err, stuck)
+}
+
+// stalledSuccessor returns an error if a shard that moves away from a live node waits for a learner
+// whose disk stalls.
+func (n *Node) stalledSuccessor(sh *Placement, from string) error {
+	servers := n.serversOf(sh.Group)
+	voters := votersOf(servers)
+	if !n.alive(from) || !slices.Contains(voters, from) || slices.Contains(sh.Replicas, from) {
+		return nil
+	}
+	for id, f := range n.assess(sh.Group, servers) {
+		if f.Grade == facts.Stalled && !slices.Contains(voters, id) {
+			return unfitError(id, sh.Group, f)
+		}
+	}
+	return nil
 }
 
 // drained tells whether a node leads nothing, and has nothing but what nobody else can have.

@@ -32,8 +32,9 @@ func (n *Node) ledBy(id string) (groups []uint16) {
 	return groups
 }
 
-// handovers returns which leaderships should move, and why nobody can say at the moment.
-func (v *View) handovers() ([]handover, error) {
+// handovers returns which leaderships should move to the nodes that suit, or why nobody can say at
+// the moment.
+func (v *View) handovers(suits func(*NodeView) bool) ([]handover, error) {
 	leaders, voters := map[uint16]string{}, map[uint16][]string{}
 	for _, sh := range v.Shards {
 		if sh.Leader == "" {
@@ -42,7 +43,7 @@ func (v *View) handovers() ([]handover, error) {
 		leaders[sh.Group] = sh.Leader
 		for _, r := range sh.Replicas {
 			if m := v.Find(r.Node); r.Votes && r.Placed && m != nil && m.State == StateMember && m.Health == facts.Online &&
-				v.yields(sh.Group, r.Node) == nil {
+				v.yields(sh.Group, r.Node) == nil && suits(m) {
 				voters[sh.Group] = append(voters[sh.Group], r.Node)
 			}
 		}
@@ -56,7 +57,11 @@ func (n *Node) balance(state *metaState) {
 		n.uneven = time.Time{}
 		return
 	}
-	moves, err := n.View().handovers()
+	v := n.View()
+	moves, err := v.handovers(func(m *NodeView) bool {
+		// The shards of a node share its disk and network. Transfer waits for a short lag to end.
+		return v.worst(m.ID).Grade <= facts.Behind && !m.Probation && !n.watch.full(m.ID)
+	})
 	switch {
 	case err != nil || len(moves) == 0:
 		n.uneven = time.Time{}
@@ -102,13 +107,17 @@ func (n *Node) handOver(id uint16, extra map[string]int, all *sync.WaitGroup) {
 	}
 	sit := n.reconcilers[id].situation(n.host.committed.Load(), n.serversOf(id))
 	sit.leads = func(id string) int { return len(n.ledBy(id)) + extra[id] }
-	st := sit.handOver()
-	if st.kind != stepTransfer {
+	heirs := sit.heirs()
+	if len(heirs) == 0 {
 		return
 	}
-	extra[st.node]++
+	extra[heirs[0]]++
 	all.Go(func() {
-		if err := g.Transfer(raft.ServerID(st.node), raft.ServerAddress(st.node)); err != nil && !errors.Is(err, raft.ErrNotLeader) {
+		for _, heir := range heirs[:min(len(heirs), 2)] { // the first one may have failed just now
+			err := n.transferTo(g, heir)
+			if err == nil || errors.Is(err, raft.ErrNotLeader) {
+				return
+			}
 			n.logger.Warn("the leadership was not handed over", "group", id, "error", err)
 		}
 	})

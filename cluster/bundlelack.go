@@ -118,7 +118,8 @@ func (s *bundledShard) ensureBundle(name bundles.Name) bool {
 func (s *bundledShard) yield() {
 	r := s.group.Raft()
 	for _, sv := range r.GetConfiguration().Configuration().Servers {
-		if sv.Suffrage != raft.Voter || s.reportedBy(string(sv.ID)).Applied == 0 {
+		synced, _ := s.transport.Copied(sv.ID, r.CurrentTerm())
+		if sv.Suffrage != raft.Voter || synced < r.CommitIndex() || s.reportedBy(string(sv.ID)).Applied == 0 {
 			continue
 		}
 		s.transport.Handover()

@@ -185,7 +185,7 @@ func (n *Node) absence(id uint16, told *absence) (a absence, voters []string, sa
 	if n.net.PeerDown(a.Leader) && t.Idle() {
 		a.LastTerm, a.LastIndex = peer.LastEntry(g.Raft())
 		a.Gone, a.eligible = true, a.Term == term && g.Lack() == nil // whether it stands already or not, so that no other does beside it
-		a.Ready = a.eligible && n.View().yields(id, n.identity.NodeID) == nil
+		a.Ready = a.eligible && n.View().yields(id, n.identity.NodeID) == nil && !n.monitor.vitals().Probation
 	}
 	a.at = time.Now()
 	return a, voters, g.Follows(leader, term)

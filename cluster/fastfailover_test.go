@@ -135,7 +135,7 @@ func TestAShortStall(t *testing.T) {
 		<-time.After(time.Second)
 		for range 10 {
 			k.net.Partition([]string{lead.name}, []string{followers[1].name})
-			<-time.After(350 * time.Millisecond)
+			<-time.After(330 * time.Millisecond) // the last heartbeat may be 163 ms old
 			k.net.HealAll()
 			<-time.After(500 * time.Millisecond)
 			if k.leader() != lead || k.term() != term {

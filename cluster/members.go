@@ -3,6 +3,8 @@ package cluster
 import (
 	"cmp"
 	"slices"
+
+	"github.com/streamd/streamd/cluster/facts"
 )
 
 // server is a replica as Raft's configuration of a group has it.
@@ -41,17 +43,17 @@ type step struct {
 
 // situation is what the next change of a group is decided on.
 type situation struct {
-	self     string // it leads
-	servers  []server
-	want     want
-	yield    bool                 // this node should lead nothing
-	alive    func(id string) bool // it was heard lately
-	caughtUp func(id string) bool // it is alive and has about all that is committed
-	leader   func(id string) bool // it may lead: it is alive and should not yield itself
-	leads    func(id string) int  // how many groups it leads, nil: one is as good as another
-	turn     int                  // among nodes that lead as many as each other, it is this one's
-	leaves   func(id string) bool // it is being removed from the cluster
-	zones    zones
+	self    string // it leads
+	servers []server
+	want    want
+	yield   bool                 // this node should lead nothing
+	alive   func(id string) bool // it was heard lately
+	fitness func(id string) facts.Fitness
+	leader  func(id string) bool // it may lead: it is alive and should not yield itself
+	leads   func(id string) int  // how many groups it leads, nil: one is as good as another
+	turn    int                  // among nodes that lead as many as each other, it is this one's
+	leaves  func(id string) bool // it is being removed from the cluster
+	zones   zones
 }
 
 // next returns the change that brings a group nearer to what it should be. One that would leave fewer live voters than a majority is
@@ -66,7 +68,7 @@ func (s *situation) next() step {
 		}
 	}
 	for _, id := range s.want.voters {
-		if !s.votes(id) && s.caughtUp(id) {
+		if !s.votes(id) && s.mayVote(id) {
 			return step{stepPromote, id}
 		}
 	}
@@ -76,12 +78,15 @@ func (s *situation) next() step {
 		}
 	}
 	for _, id := range s.replaced(s.votersNow()) {
-		if id != s.self && s.can(id) {
+		if id != s.self && s.dispensable(id) {
 			return s.dismiss(id)
 		}
 	}
-	if s.yield || !slices.Contains(s.want.voters, s.self) {
-		return s.handOver()
+	switch own := s.fitness(s.self).Grade; {
+	case s.yield || !slices.Contains(s.want.voters, s.self):
+		return s.handOver(facts.Blocked) // a slow leader is better than one that cannot stay
+	case own == facts.Distant || own == facts.SlowDisk: // the watchdog handles worse grades
+		return s.handOver(facts.Behind)
 	}
 	return step{}
 }
@@ -105,7 +110,7 @@ func (s *situation) replaced(voters []string) []string {
 func (s *situation) bury() step {
 	filled := s.votersNow()
 	for _, id := range s.want.voters {
-		if s.has(id) && !s.votes(id) && s.caughtUp(id) {
+		if !s.votes(id) && s.filled(id) {
 			filled = append(filled, id)
 		}
 	}
@@ -125,28 +130,51 @@ func (s *situation) dismiss(id string) step {
 	return step{stepRemove, id}
 }
 
-// handOver picks the voter that should lead instead of this node.
-func (s *situation) handOver() step {
-	if ids := s.heirs(); len(ids) > 0 {
+// filled reports whether a replica has a state and keeps up, even if slowly.
+func (s *situation) filled(id string) bool { return s.has(id) && s.fitness(id).Grade < facts.Empty }
+
+// commits reports whether a majority of the given voters has caught up.
+func (s *situation) commits(voters []string) bool {
+	return enoughWithout(voters, "", func(id string) bool { return id == s.self || s.fitness(id).CaughtUp })
+}
+
+// mayVote reports whether a learner can become a voter without a pause of the group.
+func (s *situation) mayVote(id string) bool {
+	return s.filled(id) && (s.fitness(id).CaughtUp || s.commits(append(s.votersNow(), id)))
+}
+
+// dispensable reports whether a voter can go without a pause of the group.
+func (s *situation) dispensable(id string) bool {
+	return s.can(id) && (!s.fitness(id).CaughtUp || s.commits(without(s.votersNow(), id)))
+}
+
+// handOver picks the voter that should lead instead of this node, unless its grade is above worst.
+func (s *situation) handOver(worst facts.Grade) step {
+	if ids := s.heirs(); len(ids) > 0 && s.fitness(ids[0]).Grade <= worst {
 		return step{stepTransfer, ids[0]}
 	}
 	return step{}
 }
 
-// heirs are the voters that could lead instead of this node, the most suitable one first.
+// heirs are the voters that could lead instead of this node, the fittest one first.
 func (s *situation) heirs() (ids []string) {
 	for _, id := range s.want.voters {
-		if id != s.self && s.votes(id) && s.leader(id) && s.caughtUp(id) {
+		if id != s.self && s.votes(id) && s.leader(id) && s.filled(id) {
 			ids = append(ids, id)
 		}
 	}
-	if s.leads == nil || len(ids) == 0 {
-		return ids
+	if s.leads != nil && len(ids) > 0 {
+		ids = rotated(ids, s.turn)
+		slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.leads(a), s.leads(b)) })
 	}
-	turn := s.turn % len(ids)
-	ids = append(ids[turn:len(ids):len(ids)], ids[:turn]...)
-	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.leads(a), s.leads(b)) })
+	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.fitness(a).Grade, s.fitness(b).Grade) })
 	return ids
+}
+
+// rotated returns a list that begins with another element for each turn. ids must not be empty.
+func rotated(ids []string, turn int) []string {
+	turn %= len(ids)
+	return slices.Concat(ids[turn:], ids[:turn])
 }
 
 func (s *situation) has(id string) bool {

@@ -217,6 +217,7 @@ type Node struct {
 	book        addressBook
 	placed      placed // as this node knew when it started; openGroups'
 	watch       watch
+	monitor     monitor
 	failover    fastFailover
 	broadcasts  broadcasts
 	exchange    chan struct{} // kicked when others should hear of this node at once
@@ -268,6 +269,7 @@ func OpenNode(ctx context.Context, o NodeOptions) (*Node, error) {
 	})
 	n.host = newMetaHost(n.options.Level, n.learned)
 	n.watch.init()
+	n.monitor.node = n
 	n.failover.init()
 	n.splits.init(n)
 	n.broadcasts.init()
@@ -335,7 +337,7 @@ func (n *Node) Start() {
 	n.started.Store(true)
 	n.running.Go(n.exchangeAll)
 	n.running.Go(n.watchLeaders)
-	n.running.Go(n.watchDisk)
+	n.running.Go(n.monitor.run)
 	n.running.Go(n.arrive)
 	n.running.Go(n.catchUpWithMeta)
 	for id := range n.ids() {
@@ -365,7 +367,7 @@ func (n *Node) openNet() (err error) {
 		NodeID: n.identity.NodeID, ClusterID: n.identity.ClusterID, Listener: o.Listener, Dial: o.Dial, TLS: o.TLS, Vouch: n.vouch,
 		Resolve: n.resolve, Refuse: n.refuse, PeerDown: func(string) { kick(n.failover.kick) }, HealthCall: callStatus, Logger: o.Logger,
 		// Raft sends a heartbeat a tenth to a fifth of this timeout after the last was answered. So those of all groups find each other.
-		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 8},
+		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 8, HandoverTimeout: o.Timing.Election},
 		OpenFile: n.openFile,
 	})
 	if err != nil {

@@ -16,8 +16,11 @@ func (n *Node) plan(s *metaState) *planner {
 	for _, p := range s.Shards {
 		seen.voters[p.Group] = votersOf(n.serversOf(p.Group))
 	}
+	fit := n.assess(metaGroup, n.serversOf(metaGroup)) // every member has a replica of it
 	for _, m := range s.members() {
-		seen.nodes[m.ID] = n.observe(m.ID)
+		node := n.observe(m.ID)
+		node.impaired = fit[m.ID].Grade.Impaired()
+		seen.nodes[m.ID] = node
 	}
 	return newPlanner(s, seen)
 }

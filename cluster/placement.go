@@ -44,6 +44,7 @@ type observedNode struct {
 	upFor, downFor time.Duration
 	full           bool // its disk takes no more
 	room           facts.Room
+	impaired       bool // its disk or network is slow
 }
 
 func (o *observed) down(id string) bool { return o.nodes[id].downFor > 0 }
@@ -219,7 +220,8 @@ func (p *planner) candidates(sh *Placement, from string) []string {
 	rest := without(sh.Replicas, from)
 	slices.SortStableFunc(ids, func(a, b string) int {
 		return cmp.Or(p.zones.count(rest, a)-p.zones.count(rest, b),
-			trueFirst(p.votes(sh, a), p.votes(sh, b)), trueFirst(p.fits(sh, a), p.fits(sh, b)), p.load[a]-p.load[b])
+			trueFirst(p.votes(sh, a), p.votes(sh, b)), trueFirst(p.fits(sh, a), p.fits(sh, b)),
+			trueFirst(!p.nodes[a].impaired, !p.nodes[b].impaired), p.load[a]-p.load[b])
 	})
 	return ids
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/cluster/facts"
 )
 
 func TestPlacement(t *testing.T) {
@@ -117,9 +119,20 @@ func newMembership(self, servers, replicas, voters string) *membership {
 	}
 	m.want = want{strings.Fields(replicas), strings.Fields(voters)}
 	m.alive = func(id string) bool { return !m.dead[id] }
-	m.caughtUp, m.leader = m.alive, m.alive
+	m.fitness = fitIf(m.alive)
+	m.leader = m.alive
 	m.leaves = func(id string) bool { return id == "f" }
 	return m
+}
+
+// fitIf grades the replicas that have not caught up as lagging.
+func fitIf(caughtUp func(id string) bool) func(string) facts.Fitness {
+	return func(id string) facts.Fitness {
+		if caughtUp(id) {
+			return facts.Fitness{CaughtUp: true}
+		}
+		return facts.Fitness{Grade: facts.Lagging}
+	}
 }
 
 // take takes a step; false if there is none.

@@ -10,7 +10,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 )
 
-// rebalanceAttempts bounds the rounds in which replicas move, and those in which leaderships do.
+// rebalanceAttempts bounds the rounds in which replicas move.
 const rebalanceAttempts = 20
 
 // Rebalance replaces the replicas of nodes that are down, and spreads replicas and leaderships
@@ -151,15 +151,32 @@ func (p *planner) unbalanced() error {
 	return nil
 }
 
-func (n *Node) spreadLeaders(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
-		moves, err := n.View().handovers()
-		for _, h := range moves {
-			if err == nil {
-				err = n.Transfer(ctx, h.group, h.to)
-			}
+// spreadOnce spreads the leaderships over the fit nodes. It fails if an unfit node lacks its share,
+// unless that node is merely far away.
+func (n *Node) spreadOnce(ctx context.Context) error {
+	v := n.View()
+	moves, err := v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade != facts.Distant })
+	var unfit error
+	for _, h := range moves {
+		if f := v.worst(h.to); f.Grade > facts.Behind {
+			unfit = unfitError(h.to, h.group, f)
 		}
-		if err == nil || attempt == rebalanceAttempts {
+	}
+	if unfit != nil {
+		moves, err = v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade <= facts.Behind })
+	}
+	for _, h := range moves {
+		if err == nil {
+			err = n.Transfer(ctx, h.group, h.to)
+		}
+	}
+	return cmp.Or(err, unfit)
+}
+
+func (n *Node) spreadLeaders(ctx context.Context) error {
+	for began := time.Now(); ; {
+		err := n.spreadOnce(ctx)
+		if err == nil || time.Since(began) >= 2*fitWithin {
 			return err
 		}
 		select { // another node may be spreading them, or an election be under way

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/group"
 )
 
@@ -28,8 +29,6 @@ const (
 	changeWithin = 5 * time.Second
 	// proposeWithin bounds the wait for an operation of the meta group.
 	proposeWithin = 5 * time.Second
-	// learnerGap is how many entries a learner may be behind what was applied here when it was asked.
-	learnerGap = 1024
 	// transferPause is the time between two attempts to hand a leadership over.
 	transferPause = time.Second
 )
@@ -75,14 +74,7 @@ func (s *memberReconciler) reconcile() bool {
 		return false
 	}
 	configured := g.MembersEntry() // before the members: with an older one no change is made
-	f := g.Raft().GetConfiguration()
-	if f.Error() != nil {
-		return false
-	}
-	var servers []server
-	for _, sv := range f.Configuration().Servers {
-		servers = append(servers, server{string(sv.ID), sv.Suffrage == raft.Voter})
-	}
+	servers := configuredServers(g.Raft())
 	if old := s.servers.Swap(&servers); old == nil || !slices.Equal(*old, servers) {
 		n.learned()
 	}
@@ -107,6 +99,14 @@ func (s *memberReconciler) reconcile() bool {
 	}
 	s.report(err)
 	return err == nil && st.kind != stepTransfer
+}
+
+// configuredServers returns the members of a group, as this node's Raft has them.
+func configuredServers(r *raft.Raft) (servers []server) {
+	for _, sv := range r.GetConfiguration().Configuration().Servers {
+		servers = append(servers, server{string(sv.ID), sv.Suffrage == raft.Voter})
+	}
+	return servers
 }
 
 // keepState frees the state of a shard that another node leads, unless that leader counts this node among the members.
@@ -137,14 +137,14 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		m := state.find(id)
 		return m != nil && m.State == StateMember
 	}
-	view := n.View()
+	view, fit := n.View(), n.assess(s.group, servers)
 	mayLead := func(id string) bool { return member(id) && view.yields(s.group, id) == nil }
 	sit := &situation{
 		self: n.identity.NodeID, servers: servers, alive: n.alive,
-		yield:    !mayLead(n.identity.NodeID) || n.diskReady() != nil,
-		leader:   func(id string) bool { return mayLead(id) && !n.watch.full(id) },
-		caughtUp: func(id string) bool { return n.watch.caughtUp(id, s.group) },
-		leads:    func(id string) int { return len(n.ledBy(id)) }, turn: int(s.group),
+		yield:   !mayLead(n.identity.NodeID) || n.diskReady() != nil,
+		leader:  func(id string) bool { return mayLead(id) && !n.watch.full(id) },
+		fitness: func(id string) facts.Fitness { return fit[id] },
+		leads:   func(id string) int { return len(n.ledBy(id)) }, turn: int(s.group),
 	}
 	sit.zones = state.zones()
 	sit.leaves = func(id string) bool {
@@ -176,7 +176,7 @@ func (s *memberReconciler) do(g *group.Group, st step, configuration uint64) err
 	case stepRemove:
 		f = g.Raft().RemoveServer(id, configuration, changeWithin)
 	case stepTransfer:
-		err := g.Transfer(id, at)
+		err := s.node.transferTo(g, st.node)
 		if err != nil {
 			s.pause(transferPause)
 		}

@@ -286,8 +286,8 @@ func (n *Node) mayLeave(s *metaState, m Member) error {
 	if others := s.taking(); len(others) == 0 || len(others) == 1 && others[0] == m.ID {
 		return fmt.Errorf("node %s is the last that could have anything: have another join first", m.ID)
 	}
-	if m.State != StateLeaving {
-		return nil
+	if err := n.View().reliesOn(m); err != nil || m.State != StateLeaving {
+		return err
 	}
 	for id := range n.ids() {
 		leader, _ := n.leaderOf(uint16(id))
@@ -306,6 +306,32 @@ func (n *Node) mayLeave(s *metaState, m Member) error {
 		}
 		return fmt.Errorf("without node %s too few of the voters of %s would be alive: start %s again, or remove that first",
 			m.ID, groupName(uint16(id)), strings.Join(dead, ", "))
+	}
+	return nil
+}
+
+// reliesOn returns an error if a shard needs a node that should drain or leave, because its other
+// live voters are unfit. No shard needs a node that is unfit itself.
+func (v *View) reliesOn(m Member) error {
+	for _, sh := range v.Shards {
+		fit := map[string]facts.Fitness{}
+		for _, r := range sh.Replicas {
+			fit[r.Node] = r.Fitness
+		}
+		// A cluster may move to a distant place, and an empty replica soon has a state or lags.
+		sound := func(id string) bool { return fit[id].Grade <= facts.Distant || fit[id].Grade == facts.Empty }
+		voters := votersOf(sh.servers())
+		others := without(voters, m.ID)
+		unfit := slices.IndexFunc(others, func(id string) bool { return !sound(id) && fit[id].Grade != facts.Silent })
+		if unfit < 0 || len(others) == len(voters) || !sound(m.ID) {
+			continue
+		}
+		noHeir := sh.Leader == m.ID && !slices.ContainsFunc(others, sound)
+		shrinks := m.State == StateLeaving && len(v.Nodes) <= len(voters)
+		if noHeir || shrinks && !enoughWithout(voters, m.ID, sound) {
+			id := others[unfit]
+			return fmt.Errorf("shard %d needs node %s, because node %s %v", sh.Group, m.ID, id, fit[id])
+		}
 	}
 	return nil
 }

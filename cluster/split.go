@@ -136,12 +136,14 @@ func (n *Node) maySplit(ctx context.Context, s *metaState, parent uint16, force 
 	}
 	var late []string
 	led := false
+	fit := n.assess(parent, state.Servers)
 	for _, id := range replicas {
 		answer := n.askSplit(ctx, id, splitQuestion{parent, force})
 		if answer.Refused != "" {
 			return refuse(errors.New(answer.Refused))
 		}
-		if led = led || answer.Leads; answer.Applied == 0 || answer.Applied+learnerGap < state.Applied {
+		led = led || answer.Leads
+		if answer.Applied == 0 || answer.Applied < state.Applied && !fit[id].Grade.Counts() {
 			late = append(late, s.nameOf(id))
 		}
 	}

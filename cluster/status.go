@@ -133,13 +133,22 @@ func (n *Node) others(state *metaState) []string {
 	return ids
 }
 
+// statusFor is the status that this node tells a peer.
+func (n *Node) statusFor(id string) nodeStatus {
+	s := n.status()
+	s.NoRoom = s.NoRoom || n.options.Level >= fitnessLevel && n.View().wardsOff(id)
+	return s
+}
+
 // status is what this node tells of itself.
 func (n *Node) status() nodeStatus {
-	s := nodeStatus{Node: n.identity.NodeID, Peer: n.options.Advertise, Full: n.diskStalls() || n.diskReady() != nil, Life: n.broadcasts.life, Others: n.watch.others(), Level: n.options.Level}
+	s := nodeStatus{Node: n.identity.NodeID, Peer: n.options.Advertise, Life: n.broadcasts.life, Others: n.watch.others(), Level: n.options.Level}
 	s.SentinelPort, s.SplitWaits = n.options.SentinelPort, *n.splits.waiting.Load()
 	if b := n.options.Bundles; b != nil {
 		s.NoRoom, s.Damaged = b.Full(), b.Store.Stats().Damaged > 0
 	}
+	s.Vitals = n.monitor.vitals()
+	s.Full = s.Vitals.DiskWait >= stalledAfter || n.diskReady() != nil
 	s.Users = n.ownUsers()
 	s.Room = *n.room.Load()
 	for id := range n.ids() {
@@ -184,11 +193,7 @@ func (n *Node) exchangeWith(id string, urgent bool) {
 func (n *Node) exchangeOnce(id string) {
 	ctx, cancel := context.WithTimeout(n.ctx, exchangeWithin)
 	defer cancel()
-	mine := n.status()
-	applied := map[uint16]uint64{}
-	for i := range mine.Groups {
-		applied[mine.Groups[i].Group] = mine.Groups[i].Applied
-	}
+	mine := n.statusFor(id)
 	began := time.Now()
 	theirs, err := ask[nodeStatus](ctx, n, id, callStatus, mine)
 	if err != nil || theirs.Node != id {
@@ -210,7 +215,7 @@ func (n *Node) exchangeOnce(id string) {
 	if !n.options.Clock.Checked() {
 		n.compareClocks() // a new leader may be waiting
 	}
-	if n.watch.hear(theirs, applied) {
+	if n.watch.hear(theirs, true) {
 		n.learnedOf()
 	}
 }
@@ -231,11 +236,11 @@ func (n *Node) takeStatus(ctx context.Context, from string, payload []byte) ([]b
 	if err := peer.CallerIsMember(ctx); err != nil {
 		return nil, err
 	}
-	mine := n.status()
+	mine := n.statusFor(from)
 	mine.Clock, mine.Report = n.options.Clock.Reading(), n.report.Load()
 	if _, known := n.book.find(from); known || state.find(from) != nil {
 		n.book.hear(from, theirs.Peer)
-		if n.watch.hear(theirs, nil) {
+		if n.watch.hear(theirs, false) {
 			n.learnedOf()
 		}
 		mine.Twin = n.watch.twins(from)

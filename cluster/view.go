@@ -65,6 +65,7 @@ type ReplicaView struct {
 	Last    uint64 // newest entry that it has
 	Synced  uint64 // to the leader alone: newest entry of those applied here that it has said is on its disk
 	Placed  bool   // it should have the shard; else it is being moved away
+	Fitness facts.Fitness
 }
 
 // View returns what this node knows of its cluster now.
@@ -109,6 +110,7 @@ func (n *Node) look() *View {
 		links, again = n.net.Links()
 		v.Messages, v.MessagesSent, v.MessagesReceived = n.net.Messages()
 	}
+	own := n.monitor.vitals()
 	n.watch.mu.Lock()
 	for _, m := range members {
 		nv := NodeView{m, facts.Contact{
@@ -118,6 +120,8 @@ func (n *Node) look() *View {
 			nv.Asked, nv.Heard, nv.RTT = p.askedAt, p.heardAt, p.rtt
 			nv.SentinelPort, nv.NoRoom = p.status.SentinelPort, p.status.NoRoom
 			nv.Users, nv.Report = p.status.Users, p.report
+			nv.SyncTime = p.status.Vitals.Sync.Median
+			nv.Probation = p.status.Vitals.Probation
 			if len(p.status.Groups) > 0 {
 				nv.LogBytes = p.status.Groups[0].LogBytes
 			}
@@ -131,6 +135,8 @@ func (n *Node) look() *View {
 		if m.ID == n.identity.NodeID && n.groups[metaGroup].Load() != nil { // the log is open
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
 			nv.Users = n.ownUsers()
+			nv.SyncTime = own.Sync.Median
+			nv.Probation = own.Probation
 		}
 		n.addClockToView(&nv)
 		v.Nodes = append(v.Nodes, nv)
@@ -180,11 +186,13 @@ func (n *Node) lookAt(p Placement, members []Member) ShardView {
 	}
 	own := n.groupState(p.Group)
 	n.lookAtCopies(&sh, own.Applied)
+	fit := n.assess(p.Group, sh.servers())
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
 	voters, heard := 0, 0
 	for i := range sh.Replicas {
 		r := &sh.Replicas[i]
+		r.Fitness = fit[r.Node]
 		if r.Votes {
 			voters++
 			// What is led here is committed with those that this node hears itself.
@@ -203,6 +211,14 @@ func (n *Node) lookAt(p Placement, members []Member) ShardView {
 	}
 	sh.Quorum = voters == 0 || heard > voters/2
 	return sh
+}
+
+func (s *ShardView) servers() []server {
+	list := make([]server, len(s.Replicas))
+	for i, r := range s.Replicas {
+		list[i] = server{r.Node, r.Votes}
+	}
+	return list
 }
 
 // lookAtCopies notes what the others have of a group that this node leads.
@@ -229,7 +245,8 @@ func (v *View) same(o *View) bool {
 func (s *ShardView) same(o *ShardView) bool {
 	return s.Group == o.Group && s.Leader == o.Leader && s.Quorum == o.Quorum && s.Term == o.Term && slices.Equal(s.Slots, o.Slots) &&
 		slices.EqualFunc(s.Replicas, o.Replicas, func(a, b ReplicaView) bool {
-			return a.Node == b.Node && a.Votes == b.Votes && a.Placed == b.Placed
+			return a.Node == b.Node && a.Votes == b.Votes && a.Placed == b.Placed &&
+				a.Fitness.Grade.Counts() == b.Fitness.Grade.Counts()
 		})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/internal/clusterclock"
 )
 
@@ -37,6 +38,7 @@ type nodeStatus struct {
 
 	SplitWaits string `json:"splitWaits,omitempty"` // what its next step in a split waits for
 
+	Vitals vitals               `json:"vitals,omitzero"`
 	Room   facts.Room           `json:"room,omitzero"`
 	Clock  clusterclock.Reading `json:"clock,omitzero"`   // in an answer, whose delay the asker knows
 	Report *facts.Report        `json:"report,omitempty"` // in an answer
@@ -77,6 +79,8 @@ type watch struct {
 	peers    map[string]*peerWatch
 	changed  chan struct{}     // closed and replaced when the picture may be another
 	drained  map[string]uint64 // of nodes that this one, as leader, was asked to drain: the process that ran then
+
+	timelines [1 + store.MaxShards]timeline // by group
 }
 
 // peerWatch is what is heard of one node.
@@ -84,12 +88,11 @@ type peerWatch struct {
 	status     nodeStatus
 	report     facts.Report // of its last answer
 	heardAt    time.Time
-	upSince    time.Time         // when it was first heard, or heard again after it was down
-	askedAt    time.Time         // of the question under way, zero: none
-	rtt        time.Duration     // of the last question that was answered
-	answeredAt time.Time         // it was
-	again      bool              // ask once more when that is answered
-	applied    map[uint16]uint64 // here, when the question was sent that status answers
+	upSince    time.Time     // when it was first heard, or heard again after it was down
+	askedAt    time.Time     // of the question under way, zero: none
+	rtt        time.Duration // of the last question that was answered
+	answeredAt time.Time     // it was
+	again      bool          // ask once more when that is answered
 
 	life, former uint64 // of the process that was heard last, and of the one before
 	returns      int    // how often they have taken turns
@@ -141,8 +144,8 @@ func (w *watch) peer(id string) *peerWatch {
 	return p
 }
 
-// hear notes what a node says. applied is nil when it asked itself. It reports whether who leads what may have changed.
-func (w *watch) hear(s nodeStatus, applied map[uint16]uint64) (news bool) {
+// hear notes what a node says. answer is false when it asked itself. It reports whether who leads what may have changed.
+func (w *watch) hear(s nodeStatus, answer bool) (news bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := w.peer(s.Node)
@@ -162,8 +165,8 @@ func (w *watch) hear(s nodeStatus, applied map[uint16]uint64) (news bool) {
 		}
 		p.life, p.former = s.Life, p.life
 	}
-	if applied != nil {
-		p.applied, p.report = applied, *cmp.Or(s.Report, &facts.Report{})
+	if answer {
+		p.report = *cmp.Or(s.Report, &facts.Report{})
 	}
 	return news
 }
@@ -213,16 +216,32 @@ func (w *watch) said(id string) nodeStatus {
 	return nodeStatus{}
 }
 
-// caughtUp tells whether a node has about all of a group that this one, its leader, had applied when it asked.
-func (w *watch) caughtUp(id string, group uint16) bool {
+// answers reports whether a node has answered one of the last two questions.
+func (p *peerWatch) answers() bool { return time.Since(p.answeredAt) < askAnyhow+exchangeWithin }
+
+// answering counts the given nodes that answer this one.
+func (w *watch) answering(ids []string) (count int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := w.peers[id]
-	if p == nil || time.Since(p.heardAt) >= suspectAfter || p.applied == nil {
-		return false
+	for _, id := range ids {
+		if p := w.peers[id]; p != nil && p.answers() {
+			count++
+		}
 	}
-	g := p.status.of(group)
-	return g != nil && g.Applied > 0 && g.Applied+learnerGap >= p.applied[group]
+	return count
+}
+
+// roundTrips returns the round trips to the nodes that answer, the shortest first.
+func (w *watch) roundTrips() (trips []time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.peers {
+		if p.answers() {
+			trips = append(trips, p.rtt)
+		}
+	}
+	slices.Sort(trips)
+	return trips
 }
 
 // leader returns who of the nodes heard lately says that it leads a group, in the highest term, and what it says.

@@ -37,7 +37,7 @@ func TestYields(t *testing.T) {
 		if got := v.yields(1, "a"); got != want {
 			t.Errorf("%s: got %v, want %v", nodes, got, want)
 		}
-		moves, _ := v.handovers()
+		moves, _ := v.handovers(func(*NodeView) bool { return true })
 		for _, h := range moves {
 			if h.to == "a" && want != nil {
 				t.Errorf("%s: the first node is given shard %d", nodes, h.group)

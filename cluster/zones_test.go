@@ -115,7 +115,8 @@ func (m *zoneModel) run(strict bool, decide func(*planner) []Placement) {
 func (m *zoneModel) carryOut(from, to []string) {
 	g := newMembership(from[m.rnd.IntN(len(from))], strings.Join(from, " "), strings.Join(to, " "), strings.Join(to, " "))
 	filled := slices.Clone(from)
-	g.zones, g.caughtUp = m.s.zones(), func(id string) bool { return slices.Contains(filled, id) }
+	g.zones = m.s.zones()
+	g.fitness = fitIf(func(id string) bool { return slices.Contains(filled, id) })
 	for _, i := range m.rnd.Perm(len(to)) {
 		filled = append(filled, to[i])
 		for more := true; more; {

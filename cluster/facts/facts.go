@@ -50,6 +50,9 @@ type Contact struct {
 
 	NoRoom bool // the node has bundles, and its disk has reached the reserve
 
+	SyncTime  time.Duration // median of the recent syncs of the node's log; 0: unknown
+	Probation bool          // the node was impaired lately, so balancing gives it no leadership
+
 	ClockOffsetMS int64 // how far the peer's clock is ahead of the time that this node uses
 	WrongClock    bool  // the peer uses the majority's time, because its own clock differs
 

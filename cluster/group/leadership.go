@@ -30,6 +30,7 @@ const (
 	started                  // the entry that begins the term is applied, and all before it
 	leave                    // nothing more shall be carried out: the leadership is about to be handed over
 	stay                     // that failed
+	deposed                  // another node leads in term, and Raft cannot say so
 )
 
 // inbox holds events until manageLeadership takes them. Nobody who leaves an event waits: manageLeadership may be waiting for them.
@@ -130,6 +131,11 @@ func (l *leadership) take(e event) {
 		l.begin()
 	case lost:
 		l.end()
+	case deposed:
+		if term := l.g.term.Load(); term != 0 && term < e.term {
+			l.end()
+			l.g.proposals.doubt(l.g.proposals.last())
+		}
 	case failed:
 		l.end()
 		l.again.Reset(startRetryDelay)
