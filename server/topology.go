@@ -34,7 +34,9 @@ func topology(v *cluster.View) session.Topology {
 		}
 		for _, r := range sh.Replicas {
 			if at, ok := place[r.Node]; ok {
-				c.Replicas = append(c.Replicas, session.Replica{Node: at, Offset: int64(max(r.Applied, r.Synced)), Loading: !r.Votes})
+				c.Replicas = append(c.Replicas, session.Replica{
+					Node: at, Offset: int64(max(r.Applied, r.Synced)), Loading: !r.Votes, Fitness: r.Fitness,
+				})
 			}
 		}
 		return c

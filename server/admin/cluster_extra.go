@@ -85,6 +85,8 @@ type ClusterStatusReplica struct {
 	Node   string `json:"node"`
 	Offset int64  `json:"offset"`
 	Votes  bool   `json:"votes"`
+	// Fitness is the replica's grade, such as "fit" or "lagging". Up to release 0.5.0 it is empty.
+	Fitness string `json:"fitness,omitempty"`
 }
 
 // stateMember is the state of a node that is not about to leave.
@@ -257,7 +259,9 @@ func shardStatus(t *session.Topology, sh *session.ClusterShard) ClusterStatusSha
 		status.Leader = t.Nodes[sh.Leader].ID
 	}
 	for _, r := range sh.Replicas {
-		status.Replicas = append(status.Replicas, ClusterStatusReplica{Node: t.Nodes[r.Node].ID, Offset: r.Offset, Votes: !r.Loading})
+		status.Replicas = append(status.Replicas, ClusterStatusReplica{
+			Node: t.Nodes[r.Node].ID, Offset: r.Offset, Votes: !r.Loading, Fitness: r.Fitness.Grade.String(),
+		})
 	}
 	return status
 }

@@ -134,8 +134,8 @@ func TestClusterStatus(t *testing.T) {
 		node(idB, `"name":"b","ip":"10.0.0.2","hostname":"b.example","port":7002,"peer_port":17002,"state":"draining","health":"online","silent_ms":1000,"log_bytes":4096,"link":{"connected":1,"connections":2,"name":"b","node":"`+idB+`","queued_bytes":7,"reconnects":3,"rtt_usec":250,"silent_ms":1000}`) + `,` +
 		node(idC, `"ip":"10.0.0.3","port":7003,"peer_port":17003,"state":"member","health":"failed","silent_ms":1699999999956,"log_bytes":0,"link":{"connected":0,"connections":0,"name":"","node":"`+idC+`","queued_bytes":0,"reconnects":0,"rtt_usec":0,"silent_ms":1699999999956}`) +
 		`],"shards":[` +
-		node(id0, `"number":1,"slots":"0-8191","leader":"`+idA+`","term":7,"replicas":[{"node":"`+idA+`","offset":100,"votes":true},{"node":"`+idB+`","offset":99,"votes":true},{"node":"`+idC+`","offset":20,"votes":true}]`) + `,` +
-		node(id1, `"number":2,"slots":"8192 8193-16383","leader":"`+idB+`","term":9,"replicas":[{"node":"`+idB+`","offset":50,"votes":true},{"node":"`+idA+`","offset":50,"votes":true},{"node":"`+idC+`","offset":0,"votes":false}]`) +
+		node(id0, `"number":1,"slots":"0-8191","leader":"`+idA+`","term":7,"replicas":[{"node":"`+idA+`","offset":100,"votes":true,"fitness":"fit"},{"node":"`+idB+`","offset":99,"votes":true,"fitness":"fit"},{"node":"`+idC+`","offset":20,"votes":true,"fitness":"fit"}]`) + `,` +
+		node(id1, `"number":2,"slots":"8192 8193-16383","leader":"`+idB+`","term":9,"replicas":[{"node":"`+idB+`","offset":50,"votes":true,"fitness":"fit"},{"node":"`+idA+`","offset":50,"votes":true,"fitness":"fit"},{"node":"`+idC+`","offset":0,"votes":false,"fitness":"fit"}]`) +
 		`],"slot_rules":true,"survives":{"nodes":0,"zone":false},"findings":[{"check":"nodes","problem":"node 10.0.0.3:7003 does not answer",`
 	if got := reply(r, "a", "CLUSTER", "STATUS"); !strings.HasPrefix(got, strings.TrimSuffix(strconv.Quote(want), `"`)) {
 		t.Errorf("got  %s\nwant %s", got, strconv.Quote(want))

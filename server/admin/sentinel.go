@@ -205,7 +205,8 @@ func (v *sentinelView) successor() (best *session.ClusterNode) {
 	bestOffset := int64(-1)
 	for _, r := range v.replicas() {
 		n := &v.t.Nodes[r.Node]
-		if !r.Loading && n.Health == facts.Online && (n.State == "" || n.State == "member") && r.Offset > bestOffset {
+		fit := !r.Loading && !r.Fitness.Grade.Impaired()
+		if fit && n.Health == facts.Online && (n.State == "" || n.State == "member") && r.Offset > bestOffset {
 			best, bestOffset = n, r.Offset
 		}
 	}

@@ -90,6 +90,17 @@ func ofFollowers(name string, unit float64) func(clusterView, *values) {
 	}
 }
 
+// readFitness reports the grades of the replicas of the shards that this node leads.
+func readFitness(v clusterView, out *values) {
+	for at := range v.t.Shards {
+		if sh := &v.t.Shards[at]; sh.Leader == v.t.Self {
+			for _, r := range sh.Replicas {
+				out.set(1, strconv.Itoa(at), v.nodeName(r.Node), r.Fitness.Grade.String())
+			}
+		}
+	}
+}
+
 // clusterMetrics are the metrics of a node of a cluster.
 func clusterMetrics() []metric[clusterView] {
 	ofShard, ofNode := []string{"shard"}, []string{"node"}
@@ -131,5 +142,6 @@ func clusterMetrics() []metric[clusterView] {
 
 		{"streamd_replica_lag_entries", gauge, "Log entries that another copy is behind, as the shard's leader sees it.", []string{"shard", "node"}, ofFollowers("lag", 1)},
 		{"streamd_replica_lag_seconds", gauge, "Since when the leader has had the first of these entries.", []string{"shard", "node"}, ofFollowers("lag_ms", 0.001)},
+		{"streamd_replica_fitness", gauge, "1 for the grade of each replica, as the shard's leader sees it.", []string{"shard", "node", "grade"}, readFitness},
 	}
 }

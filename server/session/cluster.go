@@ -102,6 +102,7 @@ type Replica struct {
 	Node    int   // place in Nodes
 	Offset  int64 // index of the last log entry it is known to have
 	Loading bool  // it does not vote yet
+	Fitness facts.Fitness
 }
 
 // ClusterID makes the name that clients know of an identity of another form: 40 hexadecimal digits, always the same.

@@ -25,6 +25,7 @@ type report func(problem, advice string)
 var checks = []check{
 	{name: "quorum", cluster: checkQuorum},
 	{name: "nodes", cluster: checkNodes},
+	{name: "fitness", cluster: checkFitness},
 	{name: "replicas", cluster: checkReplicas},
 	{name: "zones", cluster: checkZones},
 	{name: "clocks", cluster: checkClocks},

@@ -26,14 +26,15 @@ func Survives(t *session.Topology) (nodes int, zone bool) {
 	return max(nodes, 0), nodes > 0 && len(without) == 0 && !slices.ContainsFunc(zones, fatal)
 }
 
-// votes counts the voters of a group, and those of them that answer and are not in lostZone.
+// votes counts the voters of a group, and those of them that keep up and are not in lostZone.
 func (c cluster) votes(g *session.ClusterShard, lostZone string) (all, live int) {
 	for _, r := range g.Replicas {
 		if r.Loading {
 			continue
 		}
 		all++
-		if n := &c.Nodes[r.Node]; n.Health == facts.Online && (lostZone == "" || n.Zone != lostZone) {
+		n := &c.Nodes[r.Node]
+		if n.Health == facts.Online && r.Fitness.Grade.Counts() && (lostZone == "" || n.Zone != lostZone) {
 			live++
 		}
 	}
@@ -100,6 +101,8 @@ func checkReplicas(c cluster, found report) {
 		advice = "add a node with `streamd cluster add HOST:PORT`"
 	} else if online < c.Replicas {
 		advice = "start the missing nodes, or add one with `streamd cluster add HOST:PORT` and " + advice
+	} else if c.groups(unfitVoter) != "" {
+		advice = unfitAdvice
 	}
 	short := c.groups(func(g *session.ClusterShard) bool {
 		_, live := c.votes(g, "")
@@ -136,6 +139,8 @@ func checkZones(c cluster, found report) {
 		advice = "start the missing nodes, and " + advice
 	case c.Replicas == 4 && len(live) == 3:
 		advice = "start a node in a fourth zone, because a shard has 4 replicas, and " + advice
+	case c.groups(unfitVoter) != "":
+		advice = unfitAdvice
 	}
 	for _, zone := range zones {
 		if stopped := c.stoppedBy(zone); stopped != "" {
