@@ -231,7 +231,8 @@ func (w *watch) answering(ids []string) (count int) {
 	return count
 }
 
-// roundTrips returns the round trips to the nodes that answer, the shortest first.
+// roundTrips returns the round trips to the nodes that answer, the shortest first. It returns none
+// unless most nodes answer, because the missing ones may be the near ones.
 func (w *watch) roundTrips() (trips []time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -239,6 +240,9 @@ func (w *watch) roundTrips() (trips []time.Duration) {
 		if p.answers() {
 			trips = append(trips, p.rtt)
 		}
+	}
+	if 2*len(trips) <= len(w.peers) {
+		return nil
 	}
 	slices.Sort(trips)
 	return trips

@@ -163,6 +163,11 @@ func TestSlowFollower(t *testing.T) {
 		greyCase(t, fmt.Sprint("keeps up at ", roundTrip), 1, func(g *greyCluster, a, c *node) {
 			g.delay(c, roundTrip)
 			g.expect(0, "restart", func() { g.restartAfterBurst(g.others(a)[1]) })
+			g.expect(0, "transfer", func() {
+				if err := g.transfer(c); (err != nil) != (roundTrip > 100*time.Millisecond) {
+					g.t.Errorf("the transfer: %v", err)
+				}
+			})
 		})
 	}
 	for i := range 2 {
