@@ -21,7 +21,7 @@ func TestGreyFailures(t *testing.T) {
 	if race.AsideInCI(t) {
 		return
 	}
-	someSeeds(t, 2, func(t *testing.T, seed uint64) {
+	someSeeds(t, suite.Scale(1, 2, 20), func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		withLoad(t, seed, 1+rnd.IntN(4), func(g *greyCluster) {
 			for range 2 {
