@@ -28,7 +28,7 @@ func (u segmentUse) zerosPay(replicated bool) bool {
 		return false
 	}
 	fast := u.bytes > firstSegmentBytes && float64(u.bytes) > fillRate*u.took.Seconds()
-	quickDisk := u.quick > u.syncs/4 // the others may have waited for a processor
+	quickDisk := u.quick > u.syncs/10 // the others may have waited for a processor
 	return !replicated || !fast || !quickDisk
 }
 

@@ -50,6 +50,7 @@ func (r *runner) putDeployed(p Program, roundTrip time.Duration, spec Spec, time
 		return Result{}, err
 	}
 	defer f.stop()
+	r.settle() // the kernel also frees the memory and files of the cluster before
 	if !r.Quick {
 		spec.Measure *= times
 	}

@@ -11,14 +11,14 @@ import (
 const (
 	throttlePiece = 512 << 10
 	// throttleRate is the speed in bytes a second below which a snapshot is not throttled.
-	throttleRate = 64 << 20
+	throttleRate = 32 << 20
 	// throttleLead is how many bytes a snapshot must write for each byte that the log grows.
-	throttleLead = 8
+	throttleLead = 4
 	// A snapshot makes no more pauses after maxPauseTime, because a backup or a split may wait for
 	// it. Nor does it once the log has grown by maxPauseGrowth: it retains what clients delete
-	// meanwhile, and twice that amount turns back pressure on.
+	// meanwhile, and 64 MiB of that turn back pressure on.
 	maxPauseTime   = 10 * time.Second
-	maxPauseGrowth = 32 << 20
+	maxPauseGrowth = 56 << 20
 )
 
 // snapshotProgress is the state of a snapshot that is being written.

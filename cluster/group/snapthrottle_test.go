@@ -48,7 +48,7 @@ func TestSnapshotThrottle(t *testing.T) {
 		{"an idle log", modelDisk{}, 128, false, 0, 0, 0, 140 * ms},
 		{"a steady log", modelDisk{logRate: 1 << 20}, 128, false, pieces, pieces, schedule - ms, schedule + ms},
 		{"a closing node", modelDisk{logRate: 1 << 20}, 128, true, pieces, pieces, 0, 140 * ms},
-		{"a flood", modelDisk{logRate: 200 << 20, syncTime: ms}, 128, false, 1, pieces / 4, 0, 200 * ms},
+		{"a flood", modelDisk{logRate: 400 << 20, syncTime: ms}, 128, false, 1, pieces / 4, 0, 200 * ms},
 		{"slow syncs", modelDisk{logRate: 1 << 20, syncTime: 30 * ms}, 128, false, 1, pieces, 0, schedule * 3 / 2},
 		{"a huge state", modelDisk{logRate: 1 << 20}, 4096, false, 32 * pieces, 32 * pieces, 0, maxPauseTime + 5000*ms},
 	} {
