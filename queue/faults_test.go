@@ -151,3 +151,33 @@ func TestFilteredBacklog(t *testing.T) {
 	r.do("XGROUP", "CREATE", "s", "g", 0, "FILTER", ".name == 20000")
 	r.want("messages", r.rest(), "[200001]")
 }
+
+// refusingHook answers the first two commands with this beginning as a server without memory does.
+type refusingHook struct {
+	command  string
+	refusals atomic.Int64
+}
+
+func (*refusingHook) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (*refusingHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+
+func (h *refusingHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if strings.HasPrefix(cmds[0].String(), h.command) && h.refusals.Add(1) <= 2 {
+			cmds = []redis.Cmder{redis.NewCmd(ctx, "EVAL", "return redis.error_reply('OOM no memory')", 0)}
+		}
+		return next(ctx, cmds)
+	}
+}
+
+func TestWorkerWaitsForMemory(t *testing.T) {
+	for _, command := range []string{"xgroup create", "xreadgroup"} {
+		t.Run(command, func(t *testing.T) {
+			r := newRig(t, redis.Options{})
+			r.client.AddHook(&refusingHook{command: command})
+			r.q = queue.New(struct{ redis.UniversalClient }{r.client}, "s") // so the worker uses the hook
+			r.add("a")
+			r.want("messages, warnings", []any{r.rest(), r.logged("OOM no memory")}, "[[a1] 1]")
+		})
+	}
+}
