@@ -1,0 +1,143 @@
+"""Sends commands to the leader of their stream, through restarts, failovers and splits."""
+
+import itertools
+import random
+import ssl
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+import redis
+
+from ._server import Address, Server
+from ._values import Command
+
+SILENCE = 5.0  # seconds without a byte, after which a connection counts as dead
+
+_RETRYABLE = {"LOADING", "TRYAGAIN", "CLUSTERDOWN", "INDOUBT", "UNBLOCKED", "READONLY", "BUSY", "MISCONF"}
+_OTHER_CODES = {"MOVED", "CROSSSLOT", "OOM", "NOGROUP", "BUSYGROUP", "WRONGTYPE", "WRONGPASS", "DENIED", "DAMAGED"}
+# redis-py removes the code from the errors for which it has a class. That depends on its version.
+_CLASS_CODES = {
+    "AuthenticationError": "WRONGPASS",
+    "ClusterCrossSlotError": "CROSSSLOT",
+    "ClusterDownError": "CLUSTERDOWN",
+    "MovedError": "MOVED",
+    "NoPermissionError": "NOPERM",
+    "OutOfMemoryError": "OOM",
+    "ReadOnlyError": "READONLY",
+    "TryAgainError": "TRYAGAIN",
+}
+_CHUNK_BYTES = 1 << 16  # a socket's timeout applies to each write as a whole
+
+
+def code(reply: object) -> str:
+    """Returns the first word of an error reply, and "" for anything else."""
+    known = _CLASS_CODES.get(type(reply).__name__, "")
+    if known or not isinstance(reply, redis.ResponseError):
+        return known
+    word = str(reply).partition(" ")[0]
+    return word if word in _RETRYABLE or word in _OTHER_CODES else "ERR"
+
+
+def lacks_room(name: str, reply: object) -> bool:
+    """Reports whether the server has no room for a result. Other outcomes must not wait for it."""
+    return name == "XACKADD" and code(reply) in ("OOM", "MISCONF")
+
+
+def _stream_of(command: Command) -> str:
+    if command[0] == "XREADGROUP":
+        return str(command[command.index("STREAMS", 4) + 1])
+    return str(command[{"EVAL": 3, "XGROUP": 2, "XINFO": 2, "XPOLICY": 2, "XSCHEDULE": 2}.get(command[0], 1)])
+
+
+class Link:
+    """A connection to each leader that one thread uses."""
+
+    def __init__(self, server: Server) -> None:
+        self.server = server
+        self.address: Address = server.dialer.address  # of the last request
+        self._connections: dict[Address, Any] = {}
+
+    def send(self, commands: list[Command], timeout: float = SILENCE) -> list[Any]:
+        """Tries a pipeline once, and returns a reply or a RedisError for each command."""
+        replies: list[Any] = []
+        try:
+            connection = self._connection(_stream_of(commands[0]), timeout)
+            data = memoryview(b"".join(connection.pack_commands(commands)))
+            connection.send_packed_command([data[i : i + _CHUNK_BYTES] for i in range(0, len(data), _CHUNK_BYTES)])
+            if timeout < connection.socket_timeout and not connection.can_read(timeout):
+                raise redis.TimeoutError(f"no reply within {timeout} seconds")
+            for _ in commands:
+                try:
+                    replies.append(connection.read_response())
+                except redis.ResponseError as error:
+                    replies.append(error)
+        except BaseException as error:
+            self.close()  # the next request must not read these replies, also after Ctrl-C
+            if not isinstance(error, redis.RedisError):
+                raise
+            replies += [error] * (len(commands) - len(replies))
+        if any(map(self.retryable, replies)):
+            self.close()
+            self.server.forget_leaders()
+        return replies
+
+    def _connection(self, stream: str, timeout: float) -> Any:
+        self.address = self.server.leader(stream, timeout)
+        if self.address not in self._connections:
+            self._connections[self.address] = self.server.dialer.dial(self.address, timeout)
+        return self._connections[self.address]
+
+    def retryable(self, reply: object) -> bool:
+        """Reports whether a reply is an error that a restart, failover or split may end."""
+        if not isinstance(reply, redis.RedisError):
+            return False
+        if word := code(reply):
+            moved = word == "MOVED" and self.server.fails_over
+            return moved or word in _RETRYABLE or str(reply).startswith(("this was not done", "max number of clients"))
+        cause = reply.__context__
+        if isinstance(cause, ssl.SSLError):
+            return not isinstance(cause, ssl.SSLCertVerificationError) and "ALERT" not in str(cause)
+        return isinstance(reply, redis.ConnectionError | redis.TimeoutError)
+
+    def close(self) -> None:
+        while self._connections:
+            self._connections.popitem()[1].disconnect()
+
+
+@dataclass
+class Retrier:
+    """Repeats commands until they are answered. Each must be safe to run twice."""
+
+    link: Link
+    give_up: Callable[[], bool]
+    observe: Callable[[Exception | None, int], None] | None = None  # gets each try's error and number
+    waits_for_memory: bool = False
+
+    def pipeline(self, commands: list[Command]) -> list[Any]:
+        """Returns a reply or the last error for each command."""
+        replies: dict[int, Any] = {}
+        rest = list(range(len(commands)))
+        for failures in itertools.count():
+            replies.update(zip(rest, self.link.send([commands[i] for i in rest]), strict=True))
+            rest = [i for i in rest if self.retryable(replies[i]) and not lacks_room(commands[i][0], replies[i])]
+            if self.observe and (rest or failures):
+                self.observe(replies[rest[0]] if rest else None, failures)
+            if not rest:
+                break
+            pause = 0.5 if failures > 25 else 0.01 * 2 ** min(failures, 4)
+            time.sleep(pause * random.uniform(1, 2))
+            if self.give_up():
+                break
+        return list(replies.values())
+
+    def retryable(self, reply: object) -> bool:
+        return self.link.retryable(reply) or (self.waits_for_memory and code(reply) == "OOM")
+
+    def call(self, *command: Any) -> Any:
+        """Returns the reply, or raises the error."""
+        (reply,) = self.pipeline([list(command)])
+        if isinstance(reply, Exception):
+            raise reply
+        return reply

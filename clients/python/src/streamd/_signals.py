@@ -1,0 +1,76 @@
+"""Stops workers on SIGINT and SIGTERM. The program's own signal handlers still run."""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+from ._worker import Worker
+
+_SIGNALS = signal.SIGINT, signal.SIGTERM
+_workers: list[Worker] = []
+_previous: dict[int, Any] = {}  # the handlers that _on_signal has replaced
+_received: set[int] = set()
+_forking = threading.local()
+
+
+@contextmanager
+def stop_on_signals(start: Callable[[], Worker]) -> Iterator[Worker]:
+    if threading.current_thread() is not threading.main_thread():  # only that one may set handlers
+        yield start()
+        return
+    _received.clear()
+    if not _workers:
+        for number in _SIGNALS:
+            _previous[number] = signal.signal(number, _on_signal)
+    worker = None
+    try:
+        worker = start()
+        _workers.append(worker)
+        if _received:  # during the start
+            worker.stop()
+        yield worker
+    finally:
+        if worker in _workers:
+            _workers.remove(worker)
+        if not _workers:
+            _restore()
+
+
+def _on_signal(number: int, frame: FrameType | None) -> None:
+    _received.add(number)
+    for worker in _workers:
+        worker.stop()
+    previous = _previous.get(number)
+    if callable(previous) and previous is not signal.default_int_handler:
+        previous(number, frame)
+
+
+def _restore() -> None:
+    while _previous:
+        number, handler = _previous.popitem()
+        if signal.getsignal(number) is _on_signal:
+            signal.signal(number, handler or signal.SIG_DFL)
+
+
+# multiprocessing ends its children with SIGTERM, so they must not inherit _on_signal. The signals
+# are blocked during a fork, because one may arrive before the child has restored the handlers.
+def _block() -> None:
+    _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
+
+
+def _unblock() -> None:
+    signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+
+
+def _reset_child() -> None:
+    _workers.clear()
+    _restore()
+    _unblock()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset_child)

@@ -1,0 +1,192 @@
+"""The state that the threads of a worker share."""
+
+import os
+import secrets
+import socket
+import threading
+import time
+import traceback
+from collections import Counter
+from collections.abc import Callable
+from logging import ERROR, INFO, WARNING
+from queue import SimpleQueue
+from typing import Any, Literal, NamedTuple
+
+from ._group import Group
+from ._link import code
+from ._message import Later, Message, Permanent
+from ._options import Settings
+from ._values import pairs
+
+TICK = 0.05  # seconds between looks at deadlines and at `stopping`
+_MAX_ERROR = 4096  # the server keeps no more
+
+_ADVICE = {
+    "NOGROUP": "the group or its stream was deleted",
+    "MOVED": "the server is a node of a cluster, so use a cluster client",
+    "CROSSSLOT": "the streams of a worker and of its results need the same hash tag, such as {mail}",
+}
+
+
+class WorkerError(Exception):
+    """A worker has stopped because waiting cannot help, for example with a wrong password."""
+
+
+class Outcome(NamedTuple):
+    verb: Literal["ACK", "SILENT", "FAIL", "FATAL"]  # a mode of XDELIVERY
+    delay_ms: int = 0
+    error: str = ""
+
+
+DONE = Outcome("ACK")
+GIVE_BACK = Outcome("SILENT")
+
+
+class Delivery:
+    """A message that the worker has read and not yet settled. Times are time.monotonic()."""
+
+    def __init__(self, group: Group, entry: list[Any], asked_at: float) -> None:
+        self.group = group
+        self.id, words, self.attempt, self.receipt = entry
+        self.message = Message(group.stream, self.id, pairs(words), self.attempt)
+        self.started_at = time.monotonic()
+        self.confirmed_at = asked_at  # when the read, or the last confirmed heartbeat, was sent
+        self.timed_out_at: float | None = None
+        self.refused_at: float | None = None  # when its result first found no room
+        self.lost = False
+        self.cancelled_by: Literal["timeout", "loss", "stop"] | None = None
+        self.on_cancel: Callable[[], None] | None = None
+        self.outcome: Outcome | None = None
+
+    def log(self, level: int, event: str, **details: Any) -> None:
+        self.group.log(level, event, id=self.id, attempt=self.attempt, **details)
+
+    def cancel(self, cause: Literal["timeout", "loss", "stop"]) -> None:
+        if self.cancelled_by is None:
+            self.cancelled_by = cause
+            self.message.cancelled.set()
+            if self.on_cancel:
+                self.on_cancel()
+
+    def outcome_of(self, error: BaseException) -> Outcome:
+        """Interprets an exception, and logs a failure."""
+        if self.cancelled_by in ("loss", "stop"):
+            return GIVE_BACK
+        if isinstance(error, Later):
+            return Outcome("SILENT", error.delay_ms)
+        try:
+            summary = f"{type(error).__name__}: {error}"[:_MAX_ERROR]
+        except Exception:
+            summary = type(error).__name__
+        self.log(WARNING, "message failed", error=summary, exc_info=None if isinstance(error, Permanent) else error)
+        # The server counts dead letters by the first line.
+        text = summary + "\n" + "".join(traceback.format_tb(error.__traceback__, -20))
+        text = text[:_MAX_ERROR].encode(errors="backslashreplace").decode()
+        if isinstance(error, Permanent):
+            return Outcome("FATAL", error=text)
+        return Outcome("FAIL", self.group.retry_delay_ms(self.attempt), text)
+
+
+class State:
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.groups = {stream: Group(stream, settings) for stream in settings.streams}
+        self.log = self.groups[settings.streams[0]].log
+        self.consumer = f"{socket.gethostname()}-{os.getpid()}-{secrets.token_hex(3)}"
+        self.stopping = False  # no Event, because a signal handler must take no lock
+        self.joined = False
+        self.ended = threading.Event()
+        self.error: WorkerError | None = None
+        self.finished: SimpleQueue[Delivery] = SimpleQueue()
+        self.stuck: set[Delivery] = set()  # abandoned, and their handlers still run
+        self._changed = threading.Condition()  # guards the fields below, `stuck` and first outcomes
+        self._unsettled: set[Delivery] = set()
+        self._counts: Counter[Group] = Counter()  # of _unsettled
+        self._in_slots: set[Delivery] = set()  # _unsettled, but for results that wait for room
+        self._offline = False
+        self._failed_at = 0.0
+
+    def fail(self, error: BaseException) -> None:
+        """Stops the worker. The first error counts."""
+        self.stopping = True
+        if self.error:
+            return
+        advice = _ADVICE.get(code(error))
+        if code(error) == "ERR" and str(error).lower().startswith(("unknown", "syntax")):
+            advice = "workers need streamd, newer than 0.4.0 on all nodes"
+        text = f"{advice}: {error}" if advice else str(error)
+        self.error = WorkerError(f"stream {self.settings.streams[0]}, group {self.settings.group}: {text}")
+        self.error.__cause__ = error
+        self.log(ERROR, "worker stops", error=text)
+
+    def observe(self, error: Exception | None, failures: int) -> None:
+        """Logs the beginning and the end of an outage."""
+        with self._changed:
+            if error:
+                self._failed_at = time.monotonic()
+            if not failures or self._offline == bool(error):
+                return
+            self._offline = bool(error)
+        if error:
+            self.log(WARNING, "waiting for the server", error=error)
+        else:
+            self.log(INFO, "the server answers again")
+
+    def await_room(self) -> tuple[list[str], int]:
+        """Returns the streams to read and a number of messages, or no streams at a stop."""
+        slots = self.settings.concurrency
+        with self._changed:
+            while not self.stopping:
+                counts = {name: self._counts[g] for name, g in self.groups.items() if self._counts[g] < slots}
+                if counts and len(self._in_slots) < slots:
+                    return list(counts), slots - max(len(self._in_slots), *counts.values())
+                self._changed.wait(TICK)
+        return [], 0
+
+    def admit(self, batch: list[Delivery]) -> None:
+        with self._changed:
+            self._unsettled.update(batch)
+            self._in_slots.update(batch)
+            self._counts.update(delivery.group for delivery in batch)
+
+    def unsettled(self) -> list[Delivery]:
+        with self._changed:
+            return list(self._unsettled)
+
+    def finish(self, delivery: Delivery, outcome: Outcome, *, abandon: bool = False) -> bool:
+        """Passes a delivery to the settler, and reports whether this is its first outcome."""
+        with self._changed:
+            if delivery.outcome:
+                if not abandon:
+                    self.stuck.discard(delivery)
+                return False
+            delivery.outcome = outcome
+            if abandon:
+                self.stuck.add(delivery)
+        self.finished.put(delivery)
+        return True
+
+    def release(self, settled: list[Delivery], waiting: list[Delivery]) -> None:
+        """Frees slots. Deliveries whose results are waiting keep their heartbeats."""
+        with self._changed:
+            self._in_slots.difference_update(settled, waiting)
+            self._unsettled.difference_update(settled)
+            self._counts.subtract(delivery.group for delivery in settled)
+            self._changed.notify()
+
+    def lose(self, delivery: Delivery) -> None:
+        """Logs once that another worker may have the message, and cancels its handler."""
+        with self._changed:
+            if delivery.lost:
+                return
+            delivery.lost = True
+        if delivery.timed_out_at:
+            cause = "the handler exceeded its timeout"
+        elif self._failed_at > delivery.confirmed_at:
+            cause = "the server was unreachable"
+        elif time.monotonic() - delivery.confirmed_at >= delivery.group.lease:
+            cause = "the process was paused or blocked, perhaps by a call that keeps the GIL"
+        else:
+            cause = "another client took or ended it"
+        delivery.log(WARNING, "delivery lost", cause=cause)
+        delivery.cancel("loss")

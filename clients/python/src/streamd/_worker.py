@@ -1,0 +1,192 @@
+"""A worker has four threads besides its handlers.
+
+Three have a connection each: they read, send heartbeats, and settle deliveries. The fourth watches
+the deadlines and leads the stop, so neither depends on the network.
+"""
+
+import asyncio
+import math
+import threading
+import time
+from collections.abc import Callable, Generator
+from concurrent import futures
+from contextlib import closing
+from logging import ERROR, INFO
+from typing import Any
+
+from redis import RedisError
+
+from ._handlers import Handlers
+from ._heartbeat import send_heartbeats
+from ._link import Link, Retrier
+from ._message import Handler
+from ._options import Settings
+from ._server import Server
+from ._settler import Settler
+from ._state import GIVE_BACK, TICK, Delivery, Outcome, State
+
+_GRACE = 4  # seconds for a cancelled handler to return, and again for the last replies
+_READ_BYTES = 256 << 10  # a message gets no heartbeat before the whole reply has arrived
+
+
+class Worker:
+    """The handle of a running worker, from `start`. A coroutine awaits it in place of `wait`."""
+
+    def __init__(
+        self, server: Server, settings: Settings, handler: Handler, loop: asyncio.AbstractEventLoop | None = None
+    ) -> None:
+        self._server = server
+        self._settings = settings
+        self._state = State(settings)
+        self._handlers = Handlers(self._state, handler, loop)
+        self._emptied = False
+        self._end: futures.Future[None] = futures.Future()
+        self._end.set_running_or_notify_cancel()  # so a cancelled `await` cannot cancel it
+        self._reader = self._spawn("read", self._join_and_read)
+        self._spawn("heartbeat", lambda link: send_heartbeats(self._state, link))
+        self._spawn("settle", lambda link: Settler(self._state, link).run())
+        threading.Thread(target=self._run, name="streamd-watch", daemon=True).start()
+
+    def stop(self) -> None:
+        """Begins a clean stop, and returns at once. Any thread or signal handler may call it."""
+        self._state.stopping = True
+
+    def wait(self, timeout: float | None = None) -> None:
+        """Waits for the worker's end. Raises WorkerError if it failed, or TimeoutError."""
+        while timeout is None and not self._end.done():
+            futures.wait([self._end], 0.25)  # a signal that another thread receives ends no wait
+        self._end.result(timeout)
+
+    def __await__(self) -> Generator[Any, None, None]:
+        end = asyncio.wrap_future(self._end)
+        try:
+            while not end.done():
+                yield from asyncio.wait([end], timeout=0.25).__await__()  # for signals, as in wait
+            end.result()
+        finally:
+            end.cancel()
+
+    def _spawn(self, name: str, job: Callable[[Link], None]) -> threading.Thread:
+        def run() -> None:
+            try:
+                with closing(Link(self._server)) as link:
+                    job(link)
+            except Exception as error:
+                self._state.fail(error)
+
+        thread = threading.Thread(target=run, name=f"streamd-{name}", daemon=True)
+        thread.start()
+        return thread
+
+    def _join_and_read(self, link: Link) -> None:
+        state = self._state
+        server = Retrier(link, lambda: state.stopping, state.observe, waits_for_memory=True)
+        try:
+            for group in state.groups.values():
+                group.join(server)
+            state.joined = True
+            host, port = link.address
+            state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
+            while not state.stopping:
+                self._read(server)
+        except RedisError as error:
+            if not server.retryable(error):  # else a stop has ended the retries
+                raise
+
+    def _read(self, server: Retrier) -> None:
+        state = self._state
+        streams, count = state.await_room()
+        if not streams:
+            return
+        for group in state.groups.values():
+            group.maintain(server)
+        # A stop waits for the blocked read, because a closed connection could lose deliveries.
+        block_ms = 50 if self._settings.until_empty or len(streams) < len(state.groups) else 500
+        head = "XREADGROUP", "GROUP", self._settings.group, state.consumer, "MAXCOUNT", count, "MAXSIZE", _READ_BYTES
+        asked_at = time.monotonic()
+        reply = server.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
+        batch = [Delivery(state.groups[name], entry, asked_at) for name, entries in reply or [] for entry in entries]
+        state.admit(batch)
+        if state.stopping:
+            for delivery in batch:
+                state.finish(delivery, GIVE_BACK)
+        elif batch:
+            self._handlers.start(batch)
+        elif self._settings.until_empty and all(group.is_empty(server) for group in state.groups.values()):
+            self._emptied = True
+            self.stop()
+
+    def _run(self) -> None:
+        state = self._state
+        try:
+            self._watch(lambda: state.stopping, math.inf)
+            self._drain()
+            if self._settings.until_empty and not self._emptied:
+                raise InterruptedError("stopped before the group was empty")
+            if state.joined and not state.error:
+                self._leave()
+        except Exception as error:
+            state.fail(error)
+        state.ended.set()
+        self._handlers.close()
+        if state.error:
+            self._end.set_exception(state.error)
+        else:
+            self._end.set_result(None)
+
+    def _watch(self, done: Callable[[], bool], seconds: float) -> bool:
+        """Enforces deadlines for some time, and reports whether `done` ended that early."""
+        end = time.monotonic() + seconds
+        while not done():
+            now = time.monotonic()
+            if now >= end:
+                return False
+            for delivery in self._state.unsettled():
+                if not delivery.outcome:
+                    self._check_deadlines(delivery, now)
+            time.sleep(TICK)
+        return True
+
+    def _check_deadlines(self, delivery: Delivery, now: float) -> None:
+        lease_end = max(delivery.confirmed_at, delivery.started_at) + delivery.group.lease
+        if delivery.timed_out_at:
+            if now >= delivery.timed_out_at + _GRACE:
+                self._abandon(delivery)
+        elif now >= delivery.started_at + self._settings.timeout:
+            delivery.timed_out_at = now
+            delivery.cancel("timeout")
+        elif self._settings.cancel_when_cut_off and now >= lease_end:
+            self._state.lose(delivery)
+
+    def _abandon(self, delivery: Delivery) -> None:
+        state = self._state
+        outcome = Outcome("FAIL", delivery.group.retry_delay_ms(delivery.attempt), "the handler ignores its timeout")
+        if state.finish(delivery, outcome, abandon=True):
+            delivery.log(ERROR, "handler is stuck")
+        if len(state.stuck) > self._settings.max_stuck:
+            state.fail(TimeoutError(f"too many stuck handlers: {len(state.stuck)} ignore their timeout"))
+
+    def _drain(self) -> None:
+        """Finishes or gives back the unsettled deliveries."""
+        state = self._state
+
+        def idle() -> bool:
+            return not self._reader.is_alive() and not state.unsettled()
+
+        if self._watch(idle, self._settings.stop_timeout):
+            return
+        for delivery in state.unsettled():
+            delivery.cancel("stop")
+        if self._watch(idle, _GRACE):
+            return
+        for delivery in state.unsettled():
+            if state.finish(delivery, GIVE_BACK, abandon=True):
+                state.fail(TimeoutError(f"the handler of message {delivery.id} was cancelled, and still runs"))
+        if not self._watch(lambda: not state.unsettled(), _GRACE):
+            raise TimeoutError("the server did not confirm the last messages, and may deliver them again")
+
+    def _leave(self) -> None:
+        """Lets the next consumer of SINGLE take over at once. A failure loses nothing."""
+        groups = self._state.groups.values()
+        with closing(Link(self._server)) as link:
+            link.send([["XGROUP", "DELCONSUMER", *group.where, self._state.consumer] for group in groups], 1)
