@@ -2,6 +2,8 @@ module github.com/streamd/streamd
 
 go 1.26.0
 
+ignore node_modules // a dependency of eslint has a file in Go
+
 require (
 	filippo.io/age v1.4.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

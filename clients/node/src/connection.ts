@@ -1,0 +1,96 @@
+import { Redis, type RedisOptions } from "ioredis";
+import type { Command } from "./values";
+
+const WATCH_MS = 100;
+const SLOWEST_UPLOAD = 250; // bytes per millisecond; a socket does not report how far a write is
+
+/** The library itself retries, and ends requests. */
+const OWN_OPTIONS = {
+  lazyConnect: true,
+  retryStrategy: null,
+  sentinelRetryStrategy: () => null,
+  sentinelCommandTimeout: 2000,
+  reconnectOnError: null,
+  failoverDetector: false,
+  commandTimeout: undefined,
+  socketTimeout: undefined,
+  blockingTimeout: undefined,
+  disconnectTimeout: 0,
+  enableReadyCheck: false,
+  enableAutoPipelining: false,
+  stringNumbers: false,
+  readOnly: false,
+  role: "master",
+  protocol: 2,
+  replyMapping: "legacy",
+} as const;
+
+/** A connection that ends with its first failure. While it is idle, it lets the process exit. */
+export class Connection {
+  failure?: Error;
+  readonly #redis: Redis;
+  readonly #ready: Promise<void>;
+  readonly #requests = new Set<(error: Error) => void>(); // each function fails a running request
+  #watchdog?: NodeJS.Timeout;
+
+  constructor(options: RedisOptions) {
+    this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
+    this.#redis.on("error", (error) => this.close(error)).on("end", () => this.close());
+    this.#ready = this.#redis.connect().then(
+      () => void this.#redis.stream.unref(),
+      (error: Error) => this.close(error),
+    );
+  }
+
+  get address(): string {
+    return this.#redis.options.path ?? `${this.#redis.stream?.remoteAddress}:${this.#redis.stream?.remotePort}`;
+  }
+
+  /** Sends a pipeline, and returns a reply or an Error for each command. Texts are Buffers. */
+  send(commands: Command[], timeout: number): Promise<unknown[]> {
+    return new Promise((resolve) => {
+      const finish = (replies: unknown[]) => {
+        this.#requests.delete(fail);
+        if (!this.#requests.size) clearInterval(this.#watchdog);
+        resolve(replies);
+      };
+      const fail = (error: Error) => finish(commands.map(() => error));
+      if (!this.#requests.size) this.#watch(timeout);
+      this.#requests.add(fail);
+      this.#ready.then(() => this.#write(commands)).then(finish, fail);
+    });
+  }
+
+  close(cause = new Error("the connection was closed")): void {
+    if (this.failure) return;
+    this.failure = cause;
+    this.#redis.disconnect();
+    for (const fail of this.#requests) fail(cause);
+  }
+
+  #write(commands: Command[]): Promise<unknown[]> {
+    if (this.failure) throw this.failure;
+    this.#redis.stream.cork();
+    const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));
+    this.#redis.stream.uncork();
+    return Promise.all(replies);
+  }
+
+  /**
+   * Closes the connection after a silence. It counts ticks, and ignores the clock: after a handler
+   * has blocked the event loop, timers fire before the replies that wait in the socket are read.
+   */
+  #watch(timeout: number): void {
+    const counters = () => ({ read: this.#redis.stream?.bytesRead ?? 0, sent: this.#redis.stream?.bytesWritten ?? 0 });
+    const start = counters();
+    let last = start;
+    let left = timeout;
+    this.#watchdog = setInterval(() => {
+      const now = counters();
+      if (now.read > last.read || last === start) left = timeout + (now.sent - last.sent) / SLOWEST_UPLOAD;
+      last = now;
+      left -= WATCH_MS;
+      if (left < 0) this.close(new Error(`no reply within ${timeout} ms`));
+    }, WATCH_MS);
+  }
+}

@@ -1,0 +1,107 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { types } from "node:util";
+import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
+import type { Group } from "./group";
+import type { Heartbeats } from "./heartbeat";
+import { type Link, Retrier } from "./link";
+import type { Handler } from "./message";
+import type { Settler } from "./settler";
+import { type State, TICK } from "./state";
+
+const READ_BYTES = 256 << 10; // a message gets no heartbeat before the whole reply has arrived
+const GENERATOR = "the handler is a generator, so its code would never run: remove its * and yield";
+
+/** Joins the groups, fills free slots with messages, and runs their handlers. */
+export class Reader {
+  active = true;
+  emptied = false;
+  readonly #server: Retrier;
+
+  constructor(
+    private readonly state: State,
+    link: Link,
+    private readonly handler: Handler,
+    private readonly settler: Settler,
+    private readonly heartbeats: Heartbeats,
+  ) {
+    if (typeof handler !== "function") throw new TypeError(`the handler must be a function, not ${typeof handler}`);
+    if (types.isGeneratorFunction(handler)) throw new TypeError(GENERATOR);
+    this.#server = new Retrier(link, { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true });
+  }
+
+  async run(): Promise<void> {
+    const { state } = this;
+    try {
+      for (const group of state.groups) await group.join(this.#server);
+      state.joined = true;
+      state.groups[0].log("info", "worker started", { server: this.#server.link.last!.address });
+      this.heartbeats.run().catch(state.fail);
+      while (!state.stopping) await this.#fill();
+    } catch (error) {
+      if (!state.stopping || !this.#server.retryable(error)) state.fail(error as Error);
+    } finally {
+      this.active = false;
+    }
+  }
+
+  async #fill(): Promise<void> {
+    const { state } = this;
+    const [groups, count] = await state.awaitRoom();
+    if (!count) return;
+    for (const group of state.groups) await group.maintain(this.#server);
+    const batch = await this.#read(groups, count);
+    for (const delivery of batch) state.admit(delivery);
+    await this.#start(batch);
+    if (batch.length || !state.settings.untilEmpty) return;
+    this.emptied = (await Promise.all(state.groups.map((group) => group.isEmpty(this.#server)))).every(Boolean);
+    if (this.emptied) state.stop();
+  }
+
+  async #read(groups: Group[], count: number): Promise<Delivery[]> {
+    const { settings, consumer } = this.state;
+    const streams = groups.map((group) => group.stream);
+    // A stop waits for the blocked read, because a closed connection could lose deliveries.
+    const block = settings.untilEmpty || streams.length < settings.streams.length ? 50 : 500;
+    const askedAt = performance.now();
+    const reply = await this.#server.call(
+      "XREADGROUP", "GROUP", settings.group, consumer, "MAXCOUNT", count, "MAXSIZE", READ_BYTES, "BLOCK", block,
+      "WITHRECEIPTS", "STREAMS", ...streams, ...streams.map(() => ">"),
+    );
+    return ((reply ?? []) as [Buffer, Entry[]][]).flatMap(([stream, entries]) => {
+      const group = groups[streams.indexOf(stream.toString())];
+      return entries.map((entry) => new Delivery(group, entry, askedAt));
+    });
+  }
+
+  /** Sends heartbeats between synchronous handlers, whose times would else add up beyond VISIBILITY. */
+  async #start(batch: Delivery[]): Promise<void> {
+    let pauseAt = performance.now() + TICK;
+    for (const delivery of batch) {
+      if (performance.now() > pauseAt) {
+        await nextTurn();
+        await this.heartbeats.catchUp();
+        pauseAt = performance.now() + TICK;
+      }
+      if (delivery.outcome) continue;
+      if (this.state.stopping || delivery.lost) this.settler.finish(delivery, GIVE_BACK);
+      else this.#handle(delivery).catch(this.state.fail);
+    }
+  }
+
+  async #handle(delivery: Delivery): Promise<void> {
+    const { handler } = this;
+    let outcome = DONE;
+    delivery.startedAt = performance.now();
+    try {
+      const value = await handler(delivery.message);
+      if (types.isGeneratorObject(value)) {
+        this.state.fail(new TypeError(GENERATOR));
+        outcome = GIVE_BACK;
+      }
+    } catch (error) {
+      outcome = delivery.outcome ?? delivery.outcomeOf(error);
+    }
+    if (delivery.outcome) this.state.stuck.delete(delivery);
+    else this.settler.finish(delivery, outcome);
+  }
+}

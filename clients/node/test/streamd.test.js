@@ -1,0 +1,174 @@
+// TestLibraries in tests/integration starts the servers, and runs this file.
+const { deepEqual, equal, match, ok, rejects, throws } = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
+const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
+
+// Both modules come from NODE_PATH, and not from this package's folder.
+const load = require("node:module").createRequire("/");
+const { Redis } = /** @type {typeof import("ioredis")} */ (load("ioredis"));
+const { jsonFields, Later, Message, Queue } = /** @type {typeof import("streamd")} */ (load("streamd"));
+
+const { env } = process;
+const nothing = () => {};
+const logger = { info: nothing, warn: nothing, error: nothing };
+const lazy = (address, options) => new Redis(address, { lazyConnect: true, ...options });
+const drain = (queue, handler, options) => queue.work("g", handler, { untilEmpty: true, logger, ...options });
+
+/**
+ * Gives a test its own stream. `ask` sends a command whose first argument is that stream.
+ * @param {(queue: import("streamd").Queue, ask: (...words) => Promise<any>, client) => Promise<void>} body
+ */
+function scene(name, body) {
+  test(name, { timeout: 60_000 }, async () => {
+    const client = new Redis(String(env.TEST_SOCKET));
+    const ask = (command, ...args) => client.call(command.split(" ")[0], ...command.split(" ").slice(1), name, ...args);
+    await body(new Queue(client, name), ask, client).finally(() => client.disconnect());
+  });
+}
+
+async function attempts(queue) {
+  const seen = [];
+  await drain(queue, (m) => seen.push(m.attempt));
+  return seen;
+}
+
+scene("options", async (queue, ask) => {
+  await drain(queue, nothing);
+  equal(await queue.add({ n: 1 }, { unique: "a" }), await queue.add({ n: 2 }, { unique: "a" }));
+  equal(await queue.add({ n: 3 }, { idempotencyKey: "k" }), await queue.add({ n: 4 }, { idempotencyKey: "k" }));
+  const debounce = { name: "b", wait: 3600e3 };
+  await queue.add({ n: 5 }, { debounce });
+  const last = await queue.add({ n: 6 }, { debounce });
+  deepEqual((await ask("XDELAYED")).map(([id]) => id), [last]);
+  const trace = await ask("XTRACE", await queue.add({ n: 7 }, { ttl: 3_600_000.5 }));
+  const times = Object.fromEntries(trace.map(([time, event]) => [event, time]));
+  equal(times.expires - times.added, 3_600_001);
+  deepEqual((await ask("XRANGE", "-", "+")).map(([, words]) => words[1]), ["1", "3", "7"]);
+});
+
+scene("lost replies", async ({ stream }, ask, client) => {
+  const queue = new Queue(lazy(`redis://${env.TEST_DOUBTFUL}`), stream);
+  const messages = Array.from({ length: 250 }, (_, n) => ({ n }));
+  const ids = (await Promise.all([queue.addMany(messages), ...messages.map((m) => queue.add(m))])).flat();
+  deepEqual(new Map(await ask("XRANGE", "-", "+")), new Map(ids.map((id, n) => [id, ["n", String(n % 250)]])));
+  await ask("XGROUP CREATE", "g", 0, "VISIBILITY", "1s", "BACKOFF", 0);
+  await drain(queue, (m) => m.setResult("results", m.fields), { concurrency: 20 });
+  equal(await client.xlen("results"), 500);
+});
+
+scene("addMany to a full stream", async (queue, ask) => {
+  await queue.add({ n: 0 });
+  await ask("XCFGSET", "MAXLEN", 3, "OVERFLOW", "REJECT");
+  const error = await queue.addMany(Array(150).fill({ n: 1 })).catch((thrown) => thrown);
+  match(error.message, /2 of 150 .* is full/);
+  deepEqual(error.ids.map(Boolean), [true, true, ...Array(148).fill(false)]);
+});
+
+scene("cancel", async (queue) => {
+  equal(await queue.cancel("1-1"), false);
+  equal(await queue.cancel(await queue.add({ n: 1 }, { delay: 3600e3 })), true);
+  const [first, second] = await queue.addMany([{ n: 2 }, { n: 3 }]);
+  const seen = [];
+  await drain(queue, async () => seen.push(await queue.cancel(first), await queue.cancel(second)));
+  deepEqual([...seen, await queue.cancel(first)], [false, true, false]);
+});
+
+scene("schedules", async (queue, ask) => {
+  equal(await queue.unschedule("a"), false);
+  const daily = await queue.schedule("a", { n: 1 }, { cron: "0 9 * * *", tz: "Asia/Tokyo", noOverlap: true });
+  equal(daily.getUTCHours(), 0);
+  match(String(await ask("XSCHEDULE GET", "a")), /OVERLAP,no/);
+  equal((await queue.schedule("a", { n: 1 }, { every: 3600e3 })).getTime() % 3600e3, 0);
+  deepEqual([await queue.unschedule("a"), await queue.unschedule("a")], [true, false]);
+});
+
+scene("bad input", async (/** @type {any} */ queue, ask) => {
+  await rejects(queue.add(["a", 1]), /at least one field/);
+  await rejects(queue.addMany([{ a: 1 }, { a: undefined }]), /not undefined: use addJSON/);
+  await rejects(queue.addMany([{ a: 1 }], { unique: "a" }), /no option unique/);
+  await rejects(queue.add({ a: 1 }, { delay: "1m" }), /delay takes milliseconds/);
+  await rejects(queue.add({ a: 1 }, { ttl: -1 }), /ttl must be 0 or more/);
+  await rejects(queue.add({ a: 1 }, { unique: "" }), /unique takes a string/);
+  await rejects(queue.add({ a: 1 }, { debounce: { name: "a", wait: 1 }, delay: 1 }), /neither unique nor delay/);
+  for (const value of [undefined, [NaN], { a: new Map() }]) await rejects(queue.addJSON(value), /cannot express/);
+  await rejects(queue.schedule("a", { a: 1 }, { every: 1, tz: "UTC" }), /either every/);
+  await rejects(queue.work("g", nothing, { slots: 1 }), /no option slots/);
+  await rejects(queue.work("g", nothing, { concurrency: "8" }), /concurrency takes/);
+  await rejects(queue.work("g", nothing, { keep: "1d" }), /keep takes/);
+  await rejects(queue.work("g", nothing, { backoff: 5 }), /backoff takes a list/);
+  await rejects(queue.work("g", nothing, { lowerPriority: [queue.stream] }), /a list of other streams/);
+  throws(() => new Queue(queue.stream, "s"), /a client of ioredis/);
+  throws(() => new Queue(lazy(env.TEST_SOCKET, { keyPrefix: "a:" }), "s"), /keyPrefix/);
+  equal(await ask("EXISTS"), 0);
+});
+
+scene("TLS and database", async ({ stream }, ask, client) => {
+  const url = `rediss://localhost:${env.TEST_TLS_PORT}/3`;
+  await new Queue(lazy(url, { tls: { ca: readFileSync(String(env.TEST_CA)) } }), stream).add({ n: 1 });
+  await rejects(drain(new Queue(lazy(url), stream), nothing), /certificate/);
+  await rejects(new Queue(lazy(env.TEST_SOCKET, { db: 99 }), stream).add({ n: 1 }), /out of range/);
+  equal(await ask("XLEN"), 0);
+  await client.select(3);
+  equal(await ask("XLEN"), 1);
+});
+
+test("payloads", () => {
+  const message = (...words) => new Message("s", "1-0", words);
+  equal(message("data", "[1,2]").json(String), "1,2");
+  throws(() => message("a", "1").json(), /^Permanent: the field data is missing/);
+  throws(() => message("data", "{").json(), /^Permanent: the field data is not the expected JSON/);
+  throws(() => message("data", "0").json((value) => ok(value, "too small")), /^Permanent: .*too small/);
+});
+
+scene("results and odd failures", async (queue, _, client) => {
+  const handlers = [
+    (m) => m.setResult("lists", jsonFields({ a: [1, { b: 2 }] })),
+    (m) => m.setResult("lists", { a: [1, 2, 3] }),
+    (m) => m.setResult("lists", { a: { b: 2 } }),
+    () => Promise.reject(undefined),
+    () => Promise.reject(new Later(1e15)),
+    (m) => sleep(3600e3, null, { signal: m.signal }),
+  ];
+  await queue.addMany(handlers.map((_, n) => ({ n })));
+  await drain(queue, (m) => handlers[m.fields.n](m), { attempts: 1, timeout: 50 });
+  deepEqual((await client.xrange("lists", "-", "+")).map(([, words]) => words), [["data", '{"a":[1,{"b":2}]}']]);
+  const letters = await client.xrange(`{${queue.stream}}:dead`, "-", "+");
+  const errors = letters.map(([, words]) => words.at(-1).split("\n")[0]);
+  match(errors.join("|"), /not \[Array\].*\|.*not \[Object\].*\|undefined\|.*DELAY.*\|the handler exceeded its timeout/);
+});
+
+scene("errors that stop a worker", async (queue, ask, client) => {
+  async function* generator() {
+    yield;
+  }
+  await queue.add({ n: 1 });
+  await rejects(drain(queue, generator), /generator/);
+  await rejects(drain(queue, () => generator()), /generator/);
+  await client.set("text", 1);
+  await rejects(drain(queue, (m) => m.setResult("text", m.fields)), /WRONGTYPE/);
+  deepEqual(await attempts(queue), [1]);
+  await queue.add({ n: 2 });
+  await rejects(drain(queue, () => ask("DEL")), /deleted/);
+  await ask("XGROUP CREATE", "g", 0, "MKSTREAM", "VISIBILITY", 0);
+  await rejects(drain(queue, nothing), /VISIBILITY 0/);
+  await rejects(drain(new Queue(lazy(env.TEST_REDIS), "s"), nothing), /need streamd/);
+  await rejects(drain(new Queue(lazy(env.TEST_SOCKET, { username: "a", password: "b" }), "s"), nothing), /WRONGPASS/);
+  equal(process.listenerCount("SIGTERM"), 0);
+});
+
+scene("batches", async (queue, _, client) => {
+  await queue.addMany(Array(2000).fill({ n: 1 }));
+  await client.config("RESETSTAT");
+  await drain(queue, nothing, { concurrency: 50 });
+  ok(Number(/xdelivery:calls=(\d+)/.exec(await client.info("commandstats"))?.[1]) < 1000);
+});
+
+scene("stop", async (queue) => {
+  await queue.add({ n: 1 });
+  const handle = (m) => Promise.race([worker.stop(), sleep(3600e3, null, { signal: m.signal })]);
+  const worker = queue.start("g", handle, { stopTimeout: 0, logger });
+  await worker.done;
+  deepEqual(await attempts(queue), [1]);
+  await new Queue(lazy(`${env.TEST_SOCKET}-none`), "s").start("g", nothing, { logger }).stop();
+});
