@@ -1,4 +1,4 @@
-.PHONY: run build dist test suites check fuzz torture bench bench-suite bench-cluster scale microbench profile pictures docs
+.PHONY: run build dist clients test suites check fuzz torture bench bench-suite bench-cluster scale microbench profile pictures docs
 
 # The servers to compare with: make bench REDIS=path/redis-server,path/valkey-server NATS=path/nats-server
 # Without them, the installed ones. ONLY is a pattern for the names of the rows to renew.
@@ -13,6 +13,9 @@ build: ## bin/streamd
 
 dist: ## bin/dist: programs, packages and checksums for amd64 and arm64
 	packaging/dist
+
+clients: ## bin/clients: the wheel for Python and the tarball for Node; needs pip and npm
+	packaging/clients
 
 test: ## the full run, with the race detector on what has goroutines: a quarter of an hour
 	tests/full
