@@ -1,17 +1,14 @@
-// Appends orders to the stream, and one more that workers get in 30 seconds.
-const { randomUUID } = require("node:crypto");
-const { Link } = require("./server");
+// Adds orders, and one more that workers get in 30 seconds.
+const { Queue } = require("streamd");
+const { connect } = require("./settings");
 
 async function main() {
-  const count = Number(process.argv[2] || 10), producer = randomUUID(), link = new Link();
+  const orders = new Queue(connect(), "orders");
+  const count = Number(process.argv[2] || 10);
   for (let n = 0; n <= count; n++) {
-    const later = n === count ? ["DELAY", "30s"] : [];
-    const fields = ["order", n, "amount", 100 + n, "region", ["eu", "us", "asia"][n % 3]];
-    // With IDMP it is added once, however often it is sent.
-    const entry = await link.call(["XADD", "orders", "IDMP", producer, n, ...later, "*", ...fields]);
-    console.log(`added ${entry}`);
+    const order = { order: n, amount: 100 + n, region: ["eu", "us", "asia"][n % 3] };
+    console.log("added", await orders.add(order, { delay: n === count ? 30_000 : 0 }));
   }
-  link.close();
 }
 
 main();

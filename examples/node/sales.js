@@ -1,14 +1,15 @@
 // Shows the orders of each minute by region. It only reads a stream: the server does the sums.
-const { Link, pairs } = require("./server");
+const { connect } = require("./settings");
 
 async function main() {
-  const link = new Link();
+  const client = connect();
   for (let last = "0"; ; ) {
-    const reply = await link.call(["XREAD", "BLOCK", 2000, "STREAMS", "{orders}:per-minute", last]);
-    for (const [entry, fields] of reply?.[0][1] ?? []) {
-      const { from, region, count, sum } = pairs(fields);
-      console.log(new Date(Number(from)).toTimeString().slice(0, 5), region, count, "orders for", sum);
-      last = entry;
+    const reply = await client.xread("BLOCK", 2000, "STREAMS", "{orders}:per-minute", last);
+    for (const [id, words] of reply?.[0][1] ?? []) {
+      const field = (name) => words.find((_, i) => i % 2 && words[i - 1] === name);
+      const minute = new Date(Number(field("from"))).toTimeString().slice(0, 5);
+      console.log(minute, field("region"), field("count"), "orders for", field("sum"));
+      last = id;
     }
   }
 }

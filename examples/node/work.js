@@ -1,5 +1,6 @@
 // Bills orders as one worker of the group "billing".
-const { work, Permanent } = require("./worker");
+const { Permanent, Queue } = require("streamd");
+const { connect, keep } = require("./settings");
 
 function cents({ fields: { amount } }) {
   if (/^\d{1,9}(\.\d\d?)?$/.test(amount) && amount > 0) return Math.round(amount * 100);
@@ -10,6 +11,6 @@ async function bill(order) {
   console.log(`billed order ${order.fields.order} for ${cents(order)} cents`);
 }
 
-if (require.main === module) work("orders", "billing", bill, { concurrency: 4 });
+if (require.main === module) new Queue(connect(), "orders").work("billing", bill, { concurrency: 4, keep });
 
 module.exports = { cents };

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Shows the orders of each minute by region. It only reads a stream: the server does the sums."""
+
 import time
 from contextlib import suppress
 
-from server import Link, entries, pairs
+from settings import connect
 
-link, last = Link(), "0"
+client = connect()
+last = "0"
 with suppress(KeyboardInterrupt):
     while True:
-        for last, fields in entries(link.call("XREAD", "BLOCK", 2000, "STREAMS", "{orders}:per-minute", last)):
-            r = pairs(fields)
-            minute = time.strftime("%H:%M", time.localtime(int(r["from"]) / 1000))
-            print(minute, r["region"], r["count"], "orders for", r["sum"], flush=True)
+        for _, entries in client.xread({"{orders}:per-minute": last}, block=2000):
+            last = entries[-1][0]
+            for _, total in entries:
+                minute = time.strftime("%H:%M", time.localtime(int(total["from"]) / 1000))
+                print(minute, total["region"], total["count"], "orders for", total["sum"], flush=True)

@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
 """Adds the steps of 20 parcels. All steps of a parcel go to one partition, and so stay in order."""
+
 import sys
-import uuid
 import zlib
 
-from server import Link
+from settings import connect, partitions
+from streamd import Queue
 
-producer = uuid.uuid4().hex
-# All programs must ask for the same number. Each partition may have another leader.
-partitions = [(key, Link()) for key in Link().call("XPARTITIONS", "parcels", 8)]
+client = connect()
+queues = [Queue(client, stream) for stream in partitions(client)]
 for n in range(int(sys.argv[1]) if len(sys.argv) > 1 else 100):
     parcel = f"parcel-{n % 20}"
-    key, link = partitions[zlib.crc32(parcel.encode()) % len(partitions)]
-    link.call("XADD", key, "IDMP", producer, n, "*", "parcel", parcel, "step", n // 20)
-    print("added", parcel, "to", key, flush=True)
+    queue = queues[zlib.crc32(parcel.encode()) % len(queues)]
+    queue.add({"parcel": parcel, "step": n // 20})
+    print("added", parcel, "to", queue.stream, flush=True)

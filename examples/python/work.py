@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Bills orders as one worker of the group "billing"."""
+
 import re
 from decimal import Decimal
 
-from worker import Message, Permanent, work
+from settings import KEEP, connect
+from streamd import Message, Permanent, Queue
 
 
 def cents(order: Message) -> int:
@@ -18,4 +20,4 @@ def bill(order: Message) -> None:
 
 
 if __name__ == "__main__":
-    work("orders", "billing", bill, concurrency=4)
+    Queue(connect(), "orders").work("billing", bill, concurrency=4, keep=KEEP)

@@ -39,7 +39,7 @@ func bothProtocols(t *testing.T, f func(t *testing.T, c *redis.Client), args ...
 }
 
 // must unwraps what a client returned; an error ends the test.
-func must[T any](t *testing.T) func(T, error) T {
+func must[T any](t testing.TB) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
 		if err != nil {

@@ -40,12 +40,12 @@ func TestExamples(t *testing.T) {
 	done := 0
 	for _, language := range []struct {
 		name  string
-		there func(t *testing.T)
+		there func(t testing.TB)
 		words func(name string) []string // the command that runs an example
 	}{
-		{"go", func(*testing.T) {}, func(name string) []string { return []string{program, name} }},
-		{"python", needPythonRedis, func(name string) []string { return []string{debianPython, "../../examples/python/" + name + ".py"} }},
-		{"node", func(t *testing.T) { needNodeClients(t) }, func(name string) []string { return []string{"node", "../../examples/node/" + name + ".js"} }},
+		{"go", func(testing.TB) {}, func(name string) []string { return []string{program, name} }},
+		{"python", needPythonLibrary, func(name string) []string { return []string{debianPython, "../../examples/python/" + name + ".py"} }},
+		{"node", needNodeLibrary, func(name string) []string { return []string{"node", "../../examples/node/" + name + ".js"} }},
 	} {
 		t.Run(language.name, func(t *testing.T) {
 			language.there(t)
@@ -68,11 +68,8 @@ type exampleFlow struct {
 func (f *exampleFlow) start(addrs string, words ...string) (*suite.Process, *suite.Log) {
 	f.t.Helper()
 	cmd := command(f.t, words[0], words[1:]...)
-	modules, err := filepath.Abs("node/node_modules")
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+addrs, "EXAMPLE_PASSWORD="+examplePassword, "NODE_PATH="+modules, "PYTHONDONTWRITEBYTECODE=1")
+	cmd.Env = append(cmd.Env, libraryEnv(newNodeModules)...)
+	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+addrs, "EXAMPLE_PASSWORD="+examplePassword)
 	p := suite.Start(f.t, cmd)
 	return p, p.Log
 }

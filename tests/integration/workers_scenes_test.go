@@ -16,19 +16,58 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-var workerKinds = []string{"go", "work", "python", "node"}
+var (
+	workerKinds  = []string{"go", "work", "python", "asyncio", "node"}
+	libraryKinds = []string{"go", "python", "asyncio", "node"}
+)
+
+// workerScenes has lanes that run side by side. Each plays its scenes in turn.
+var workerScenes = [][]struct {
+	name  string
+	play  func(*workerScene)
+	kinds []string
+}{
+	{
+		{"long jobs", (*workerScene).longJobs, workerKinds},
+		{"cut off", (*workerScene).cutOff, workerKinds},
+	},
+	{
+		{"poison", (*workerScene).poison, workerKinds},
+		{"SIGTERM", (*workerScene).sigterm, workerKinds},
+		{"kill -9", (*workerScene).killed, workerKinds},
+		{"SIGSTOP", (*workerScene).paused, workerKinds},
+		{"wrong password", (*workerScene).wrongPassword, workerKinds},
+		{"options", (*workerScene).options, workerKinds},
+		{"priorities", (*workerScene).priorities, workerKinds},
+		{"full server", (*workerScene).fullServer, workerKinds},
+	},
+	{
+		{"stuck", (*workerScene).stuck, libraryKinds},
+		{"result waits", (*workerScene).resultWaits, libraryKinds},
+		{"result goes back", (*workerScene).resultGoesBack, libraryKinds},
+	},
+	{
+		{"silent drop", (*workerScene).silentDrop, workerKinds},
+		{"slow link", (*workerScene).slowLink, libraryKinds}, // a shell reads its input byte by byte
+	},
+	{
+		{"blocked", (*workerScene).blocked, []string{"python", "asyncio", "node"}},
+		{"blocked too long", (*workerScene).blockedTooLong, []string{"python", "node"}},
+		{"busy", (*workerScene).busy, []string{"node"}},
+	},
+}
 
 // sceneVisibility leaves a heartbeat three seconds to be late. Scenes that need no heartbeats have
 // a VISIBILITY of an hour, and shorten it only while no worker runs.
 const sceneVisibility = 4 * time.Second
 
-// TestWorkerScenes drives package queue, `streamd work` and the modules of the examples through the
+// TestWorkerScenes drives package queue, `streamd work` and the libraries in clients/ through the
 // same scenes, as the worker of docs/security.md.
 func TestWorkerScenes(t *testing.T) {
 	suite.Long(t, "jobs outlast VISIBILITY")
 	t.Parallel()
-	needPythonRedis(t)
-	needNodeClients(t)
+	needPythonLibrary(t)
+	needNodeLibrary(t)
 	page := must[[]byte](t)(os.ReadFile("../../docs/security.md"))
 	conf := filepath.Join(t.TempDir(), "users.conf")
 	if err := os.WriteFile(conf, regexp.MustCompile(`user worker on .*\n`).Find(page), 0o600); err != nil {
@@ -37,19 +76,21 @@ func TestWorkerScenes(t *testing.T) {
 	p := startTCP(t, plainBinary, "--include", conf, "--appendonly", "no")
 	var lanes sync.WaitGroup // they mostly wait, so they need no turn of t.Parallel
 	for _, kind := range workerKinds {
-		play := func(name string, f func(*workerScene)) {
-			t.Run(kind+"/"+name, func(t *testing.T) { f(newWorkerScene(t, kind, func() *process { return p }, p.addr)) })
+		for _, lane := range workerScenes {
+			lanes.Go(func() {
+				for _, scene := range lane {
+					if slices.Contains(scene.kinds, kind) {
+						t.Run(kind+"/"+scene.name, func(t *testing.T) {
+							scene.play(newWorkerScene(t, kind, func() *process { return p }, p.addr))
+						})
+					}
+				}
+			})
 		}
-		lanes.Go(func() { play("long jobs", (*workerScene).longJobs) })
-		lanes.Go(func() {
-			play("poison", (*workerScene).poison)
-			play("SIGTERM", (*workerScene).sigterm)
-			play("kill -9", (*workerScene).killed)
-			play("SIGSTOP", (*workerScene).paused)
-			play("wrong password", (*workerScene).wrongPassword)
-		})
 	}
+	lanes.Go(func() { t.Run("payloads", func(t *testing.T) { payloadsCrossLanguages(t, p) }) })
 	t.Run("failover", func(t *testing.T) { workersFailOver(t, startTrio(t, plainBinary, "--include", conf)) })
+	t.Run("no leader", func(t *testing.T) { workersWithoutLeader(t, startSentinelTrio(t, plainBinary, "--include", conf)) })
 	lanes.Wait()
 }
 
@@ -77,15 +118,13 @@ func (s *workerScene) poison() {
 // which a terminal sends to the whole process group.
 func (s *workerScene) sigterm() {
 	s.add("a")
-	s.stopSeconds = "0"
-	w := s.start()
+	w := s.start("STOP=0")
 	s.await("start a")
 	_ = w.Process.Signal(syscall.SIGTERM)
 	s.exits(w, 0)
 	s.await("cancelled a")
 
-	s.stopSeconds = "3600"
-	w = s.start()
+	w = s.start("STOP=3600")
 	until(s.t, "the message that was given back", func() bool { return s.starts() == "a 1, a 1" })
 	_ = syscall.Kill(-w.Process.Pid, syscall.SIGINT)
 	<-time.After(time.Second) // the rest of the job
@@ -116,7 +155,7 @@ func (s *workerScene) paused() {
 	next := s.start()
 	s.await("start a 2", "start b 2")
 	_ = w.Process.Signal(syscall.SIGCONT)
-	s.await("cancelled a", "cancelled b")
+	s.await("cancelled a", "cancelled b", "delivery lost")
 	_ = w.Process.Signal(syscall.SIGTERM)
 	s.exits(w, 0)
 	s.awaitPending(2)
@@ -142,15 +181,24 @@ func workersFailOver(t *testing.T, c *trio) {
 	for s := range workers {
 		s.await("start a")
 	}
+	c.killLeader()
+	finishAfterFailover(workers)
+}
+
+// killLeader kills the leader for good.
+func (c *trio) killLeader() {
 	leader := c.leader()
 	leader.kill()
 	c.nodes = slices.DeleteFunc(c.nodes, func(p *process) bool { return p == leader })
+}
+
+func finishAfterFailover(workers map[*workerScene]*suite.Process) {
 	for s := range workers {
 		s.open("a", "b")
 	}
 	for s := range workers {
 		_ = s.c.conn.Close()
-		s.c = c.leader().client()
+		s.c = s.leader().client()
 		s.add("b")
 	}
 	for s, w := range workers {
@@ -164,7 +212,8 @@ type workerScene struct {
 	t                          *testing.T
 	c                          *client
 	kind, addrs, stream, gates string
-	password, stopSeconds      string
+	user, password             string
+	lower                      []string // streams of lower priority
 	leader                     func() *process
 	added                      int
 	out                        suite.Log // of all workers
@@ -172,7 +221,7 @@ type workerScene struct {
 
 func newWorkerScene(t *testing.T, kind string, leader func() *process, addrs string) *workerScene {
 	s := &workerScene{t: t, c: newClient(t, leader().dial()), leader: leader, kind: kind, addrs: addrs, stream: "orders:" + kind + ":" + filepath.Base(t.Name()),
-		gates: t.TempDir(), password: "workers-password", stopSeconds: "60"}
+		gates: t.TempDir(), user: "worker", password: "workers-password"}
 	s.set("1h")
 	t.Cleanup(func() {
 		if _ = s.c.conn.Close(); t.Failed() {
@@ -203,22 +252,63 @@ func (s *workerScene) set(visibility string) {
 // timeOut lets VISIBILITY end for the n messages of a worker that does not run.
 func (s *workerScene) timeOut(n int64) {
 	s.set("100ms")
-	until(s.t, "the timeouts", func() bool { return infoNumber(s.do("XGROUP", "CFGGET", s.stream, "g"), "timeouts") == n })
+	s.awaitTimeouts(n)
 	s.set("1h")
 }
 
-func (s *workerScene) start() *suite.Process {
+func (s *workerScene) awaitTimeouts(n int64) {
+	s.t.Helper()
+	until(s.t, "the timeouts", func() bool { return infoNumber(s.do("XGROUP", "CFGGET", s.stream, "g"), "timeouts") == n })
+}
+
+// allowAll makes the workers log in as a user with all permissions.
+func (s *workerScene) allowAll() {
+	s.user = "owner"
+	s.c.want("+OK", "ACL", "SETUSER", s.user, "on", ">"+s.password, "~*", "+@all")
+}
+
+// start starts a worker. An option such as "SLOTS=1" becomes the variable SCENE_SLOTS, or a flag.
+func (s *workerScene) start(options ...string) *suite.Process {
+	options = append([]string{"SLOTS=2", "STOP=60"}, options...)
+	switch s.kind {
+	case "go":
+		return s.launch(options, os.Args[0], "scene-worker")
+	case "python":
+		return s.launch(options, debianPython, "python/scenes.py", s.kind)
+	case "asyncio":
+		return s.launch(options, newPython, "python/scenes.py", s.kind)
+	case "node":
+		return s.launch(options, "node", "node/scenes.js", s.kind)
+	}
 	first, _, _ := strings.Cut(s.addrs, ",")
-	words := map[string][]string{
-		"go":     {os.Args[0], "scene-worker"},
-		"python": {debianPython, "-B", "python/scenes.py"},
-		"node":   {"node", "node/scenes.js"},
-		"work": {binary, "work", s.stream, "g", "--addr", "redis://worker:" + s.password + "@" + first, "--concurrency", "2",
-			"--stop-timeout", s.stopSeconds + "s", "--later", "1h", "--", "sh", "-c", sceneScript},
-	}[s.kind]
-	cmd := command(s.t, words[0], words[1:]...)
-	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+s.addrs, "EXAMPLE_USER=worker", "EXAMPLE_PASSWORD="+s.password, "GORACE=atexit_sleep_ms=0",
-		"SCENE_STREAM="+s.stream, "SCENE_GATES="+s.gates, "SCENE_STOP="+s.stopSeconds, "NODE_PATH=node/node_modules")
+	args := []string{"work", s.stream, "g", "--addr", "redis://" + s.user + ":" + s.password + "@" + first, "--later", "1h"}
+	for _, stream := range s.lower {
+		args = append(args, "--lower-priority", stream)
+	}
+	for _, option := range options {
+		name, value, _ := strings.Cut(option, "=")
+		seconds := strings.ReplaceAll(value, ",", "s,") + "s"
+		args = append(args, map[string]string{
+			"SLOTS":    "--concurrency=" + value,
+			"ATTEMPTS": "--attempts=" + value,
+			"STOP":     "--stop-timeout=" + seconds,
+			"KEEP":     "--keep=" + seconds,
+			"BACKOFF":  "--backoff=" + seconds,
+			"LEASE":    "--cancel-when-cut-off",
+		}[name])
+	}
+	return s.launch(nil, binary, append(args, "--", "sh", "-c", sceneScript)...)
+}
+
+func (s *workerScene) launch(options []string, program string, args ...string) *suite.Process {
+	cmd := command(s.t, program, args...)
+	cmd.Env = append(cmd.Env, libraryEnv(oldNodeModules)...)
+	cmd.Env = append(cmd.Env, "EXAMPLE_ADDR="+s.addrs, "EXAMPLE_USER="+s.user, "EXAMPLE_PASSWORD="+s.password,
+		"SCENE_STREAM="+strings.Join(append([]string{s.stream}, s.lower...), ","), "SCENE_GATES="+s.gates,
+		"GORACE=atexit_sleep_ms=0")
+	for _, option := range options {
+		cmd.Env = append(cmd.Env, "SCENE_"+option)
+	}
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setpgid = &s.out, &s.out, true
 	return suite.Start(s.t, cmd)
 }

@@ -1,4 +1,4 @@
-"""As many jobs of Celery as fast as they go: jobsbench.py HOST:PORT add COUNT, and work COUNT. Says "adding" before the first and "done" after
+"""As many jobs of Celery as fast as they go: jobsbench.py HOST:PORT add COUNT, and work COUNT [FLAG…]. Says "adding" before the first and "done" after
 the last, and a worker "ready" when it waits for jobs."""
 import itertools
 import sys
@@ -31,4 +31,4 @@ if ROLE == "add":
         for job in range(COUNT):
             task.apply_async((job,), connection=connection)
 else:
-    app.worker_main(["worker", "--pool=threads", "--concurrency=10", "--loglevel=warning"])
+    app.worker_main(["worker", "--pool=threads", "--concurrency=10", "--loglevel=warning", *sys.argv[4:]])

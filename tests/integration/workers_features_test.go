@@ -1,0 +1,83 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/streamd/streamd/queue"
+)
+
+// These scenes of TestWorkerScenes use the options of the workers.
+
+// priorities shares one slot and a few connections among 30 queues.
+func (s *workerScene) priorities() {
+	link := s.behindLink(0)
+	for i := range 29 {
+		s.lower = append(s.lower, fmt.Sprint(s.stream, ":", i))
+	}
+	s.do("XADD", s.lower[28], "*", "name", "d", "data", sceneBytes)
+	s.do("XADD", s.lower[3], "*", "name", "b", "data", sceneBytes)
+	s.add("a")
+	s.open("a", "c", "d")
+	w := s.start("SLOTS=1")
+	s.await("start b")
+	s.add("c")
+	s.open("b")
+	s.await("start d")
+	if n := link.open.Load(); n > 4 {
+		s.t.Errorf("the worker has %d connections", n)
+	}
+	s.finish(w, "")
+	order := strings.Join(sceneStart.FindAllString(s.out.String(), -1), "")
+	equal(s.t, "order", order, "start a 1\nstart b 1\nstart c 1\nstart d 1\n")
+}
+
+// options lets a worker warn of a stream and a group, and the next one mend both.
+func (s *workerScene) options() {
+	s.allowAll()
+	s.do("XPOLICY", "DEL", s.stream)
+	s.do("XGROUP", "CREATE", s.stream, "g", "0", "MKSTREAM", "VISIBILITY", "1h", "MAXDELIVER", "10")
+	s.open("a", "b")
+	s.add("a")
+	s.finish(s.start(), "a 1")
+	s.await("KEEP 1d", "g RETRY yes", s.addrs)
+	s.c.want(":1", "XLEN", s.stream)
+
+	s.do("XGROUP", "CFGSET", s.stream, "g", "VISIBILITY", "default")
+	s.add("b")
+	s.finish(s.start("KEEP=0", "ATTEMPTS=4", "BACKOFF=2,60"), "a 1, b 1")
+	group := s.do("XGROUP", "CFGGET", s.stream, "g")
+	equal(s.t, "MAXDELIVER", string(infoValue(group, "MAXDELIVER").Text), "4")
+	equal(s.t, "BACKOFF", string(infoValue(group, "BACKOFF").Text), "2s,1m")
+	for _, line := range []string{"finished messages are never deleted", "attempts end within seconds", "switched RETRY on"} {
+		equal(s.t, line, strings.Count(s.out.String(), line), 1)
+	}
+}
+
+// payloadsCrossLanguages lets each library read the JSON of all, which must have the same bytes.
+func payloadsCrossLanguages(t *testing.T, p *process) {
+	s := newWorkerScene(t, "go", func() *process { return p }, p.addr)
+	s.allowAll()
+	client := redis.NewClient(&redis.Options{Addr: p.addr})
+	defer func() { _ = client.Close() }()
+	must[string](t)(queue.New(client, s.stream).AddJSON(t.Context(), struct {
+		Text  string   `json:"text"`
+		Cents int      `json:"cents"`
+		Tags  []string `json:"tags"`
+	}{`<ü😀"`, 1990, []string{"from", "go"}}))
+	s.exits(s.launch(nil, debianPython, "python/scenes.py", "produce"), 0)
+	s.exits(s.launch(nil, "node", "node/scenes.js", "produce"), 0)
+	for _, s.kind = range libraryKinds {
+		s.do("XGROUP", "DESTROY", s.stream, "g")
+		s.finish(s.start(), "")
+	}
+	entries := s.do("XRANGE", s.stream, "-", "+").Elems
+	for i, from := range []string{"go", "python", "node"} {
+		data := string(infoValue(entries[i].Elems[1], "data").Text)
+		equal(t, "data", data, `{"text":"<ü😀\"","cents":1990,"tags":["from","`+from+`"]}`)
+		equal(t, "readers of "+from, strings.Count(s.out.String(), `payload <ü😀" 1990 from+`+from), len(libraryKinds))
+	}
+}
