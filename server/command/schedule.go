@@ -30,7 +30,7 @@ func scheduleRows() []Spec {
 			Tips: []string{"nondeterministic_output"},
 			Args: "key name", Summary: "Adds the entry of a schedule now.", Complexity: "O(log N) for N schedules",
 			Parse: parseNamed(machine.XScheduleRun)},
-		{Name: "xschedule|reset", Arity: 3, Flags: Write, Traits: Remedy, Keys: keyAt(2, KeyRW|KeyUpdate), Since: unreleasedSince,
+		{Name: "xschedule|reset", Arity: 3, Flags: Write, Traits: Remedy, Keys: keyAt(2, KeyRW|KeyUpdate), Since: sinceWorkers,
 			Args: "key", Summary: "Gets the schedules of a stream going again after a clock was ahead.", Complexity: "O(N log N) for N schedules",
 			Parse: parseListOf(machine.XScheduleReset)},
 		{Name: "xschedule|get", Arity: 4, Flags: ReadOnly, Traits: Remedy, Keys: keyAt(2, KeyRO|KeyAccess),

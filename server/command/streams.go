@@ -136,7 +136,7 @@ func groupRows() []Spec {
 			Args:    "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE] [DELAY duration] [ERROR text]",
 			Summary: "Gives pending entries back, for any consumer to take.", Complexity: perID,
 			Parse: parseXNack},
-		{Name: "xdelivery", Arity: -8, Flags: Write | Fast, Frees: true, AtReserve: ReserveAcks, Since: unreleasedSince, Keys: keyAt(1, KeyRW|KeyUpdate),
+		{Name: "xdelivery", Arity: -8, Flags: Write | Fast, Frees: true, AtReserve: ReserveAcks, Since: sinceWorkers, Keys: keyAt(1, KeyRW|KeyUpdate),
 			Args:    "key group <ACK | EXTEND | SILENT | FAIL | FATAL> IDS numids id receipt [id receipt ...] [DELAY duration] [ERROR text]",
 			Summary: "Acknowledges, extends or gives back deliveries, if their receipts are still valid.", Complexity: perID,
 			Parse: parseXDelivery},

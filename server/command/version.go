@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Version is the newest release of streamd, of which this is the program or a later one.
-const Version = "0.4.0"
+// Version is the release that this program is, or will become. It rises right after a release.
+const Version = "0.6.0"
 
 // sinceFlow is the release that brought order, expiry, schedules, totals and the console.
 const sinceFlow = "0.3.0"
@@ -15,8 +15,8 @@ const sinceFlow = "0.3.0"
 // sinceDisk is the release that brought streams on disk, backups and splits.
 const sinceDisk = "0.4.0"
 
-// unreleasedSince is the release that will have what none has yet: the Since of new commands.
-const unreleasedSince = "0.5.0"
+// sinceWorkers is the release that brought receipts and the ready-made workers.
+const sinceWorkers = "0.5.0"
 
 // commitDigits is how many digits of a commit are told.
 const commitDigits = 8

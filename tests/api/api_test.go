@@ -15,7 +15,7 @@ import (
 const (
 	module  = "github.com/streamd/streamd/"
 	root    = "../.."
-	release = "07099dc" // 0.4.0
+	release = "7260954" // 0.5.0
 )
 
 var (
@@ -31,7 +31,6 @@ func TestCompatibleWithRelease(t *testing.T) {
 	run(t, root, "git", "archive", "--output", archive, release)
 	run(t, dir, "tar", "-xf", archive)
 	kept := importable(t, dir)
-	repeatMoves(t, dir)
 	for _, change := range breaks(load(t, dir, kept), load(t, root, kept), kept) {
 		if !describesRelease.MatchString(change) {
 			t.Errorf("%s; programs written for %s need it as it was", change, release)

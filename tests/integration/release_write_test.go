@@ -289,6 +289,7 @@ var opNames = []string{
 	"SADDEX", "SPEXPIREAT", "members-expired", "GEOSEARCHSTORE", "ZMOVE", "ZMOVEMEMBER",
 	"SETBIT", "BITFIELD", "BITOP", "PFADD", "PFMERGE", "BLESS SET",
 	"FUNCTION", "XCORRECT", "XIMPORT NOTE", "bundle", "rewrite",
+	"XDELIVERY",
 }
 
 // TestWriteReleaseData makes the data of a release, which TestReleaseData will always have to open.
@@ -326,6 +327,8 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 		c.playBinary("")
 		c.playTimes("")
 		c.playOnDisk("", p)
+		c.play(workerOps, "")
+		c.playReceipts("")
 	}
 	playAll()
 	if snapshot {
@@ -394,8 +397,11 @@ func writeCluster(t *testing.T, to string) (digests string) {
 	}
 	c.replicated(1)
 	client := c.nodes[0].client()
-	until(t, "the cluster has the feature level of its nodes", func() bool { return client.do("XIMPORT", "FORGET", "none").Err() == nil })
+	until(t, "the cluster has the feature level of its nodes", func() bool {
+		return c.nodes[0].clusterStatus(t).Level == lastRelease.Level
+	})
 	client.play(policyOps, "")
+	client.play("ACL SETUSER worker on nopass ~jobs* +@stream", "") // backups have users
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.play(keyOps, tag)
 		client.play(brokerOps, tag)
@@ -403,6 +409,8 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		client.play(correctedOps, tag)
 		client.playBinary(tag)
 		client.playTimes(tag)
+		client.play(workerOps, tag)
+		client.playReceipts(tag)
 	}
 	uploaded(t, target)
 	runRelease(t, "cluster", "slot-rules", "on", "--addr", c.nodes[0].addr)
@@ -428,6 +436,8 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		client.play(brokerOps, tag+"later")
 		client.play(flowOps, tag+"later")
 		client.play(correctedOps, tag+"later")
+		client.play(workerOps, tag+"later")
+		client.playReceipts(tag + "later")
 	}
 	c.sameAll()
 	digests += c.nodes[0].digestLine("cluster") + packHistory(t, c.nodes[0], target, filepath.Join(to, "cluster"))

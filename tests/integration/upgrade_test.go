@@ -34,7 +34,14 @@ var lastRelease = suite.Releases[len(suite.Releases)-1]
 var shardTags = []string{"{a}", "{b}", "{c}"}
 
 // opsOfLevel has the commands that each feature level has brought.
-var opsOfLevel = map[int]string{1: keyOps, 2: strings.TrimSpace(brokerOps) + policyOps, 3: flowOps, 4: diskOps}
+var opsOfLevel = map[int]string{
+	1: keyOps,
+	2: strings.TrimSpace(brokerOps) + policyOps,
+	3: flowOps,
+	4: diskOps,
+	5: workerOps,
+	6: keepOps,
+}
 
 // lastingOps start, for each feature level, what leaders keep working on by themselves.
 var lastingOps = map[int]string{
@@ -58,6 +65,11 @@ XCFGSET ticks{t} TTL 300ms TRACE 1s
 XSCHEDULE SET ticks{t} often EVERY 1s * n 1
 XTOTAL SET ticks{t} sums WINDOW 1s SUM n
 SADDEX leaving{t} PX 3000 MEMBERS 2 a b`,
+	5: `
+XGROUP CREATE tokens{t} g 0 MKSTREAM RETRY yes
+XCFGSET tokens{t} IDMP-DURATION 3
+XADD tokens{t} IDMP p k * f v
+XREADGROUP GROUP g a WITHRECEIPTS STREAMS tokens{t} >`,
 }
 
 // TestEveryReleaseIsUpgraded: a release whose data is kept is also among those that are upgraded.
@@ -185,6 +197,9 @@ func (u *upgrade) playLevels(most int) {
 		}
 		if most >= 3 {
 			client.playTimes(tag)
+		}
+		if most >= 5 {
+			client.playReceipts(tag)
 		}
 		for line := range strings.Lines(strings.ReplaceAll(mayFail, "{t}", tag)) {
 			if words := strings.Fields(line); len(words) > 0 {

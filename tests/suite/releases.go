@@ -16,6 +16,7 @@ type Release struct {
 // Releases lists all releases, the oldest first.
 var Releases = []Release{
 	{"0.1.0", "cc0ad0a", 1}, {"0.2.0", "bdf01ab", 2}, {"0.3.0", "ce1a7dc", 3}, {"0.4.0", "07099dc", 4},
+	{"0.5.0", "7260954", 5},
 }
 
 // Missing returns an error if the repository's history lacks the release.
