@@ -50,7 +50,7 @@ func (w *jsonWriter) value(v lua.Value, depth int) {
 	default:
 		w.refuse(v, "type not supported")
 	}
-	if len(w.b) > longestBytes {
+	if len(w.b) > w.L.MaxString {
 		w.L.Fail(lua.TooLarge)
 	}
 }
@@ -156,7 +156,7 @@ func (w *jsonWriter) text(s string) {
 				b = append(b, c)
 			}
 		}
-		if i%piece == 0 && len(b) > longestBytes { // b can become six times as long as s
+		if i%piece == 0 && len(b) > w.L.MaxString { // b can become six times as long as s
 			w.L.Fail(lua.TooLarge)
 		}
 	}

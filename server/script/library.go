@@ -106,7 +106,8 @@ func (v *environment) load(code string, run *Run) (*registry, error) {
 	// Functions keep the table of globals that they were made with, so its contents are swapped.
 	all := *v.globals
 	*v.globals, v.run, v.registry = *v.loadGlobals, run, r
-	v.dog.start(run.Limit)
+	run.MaxBytes, run.MaxHeapBytes = loadRoom()
+	v.startWatch(run)
 	failed := v.carryOut(program.Function(v.globals), nil)
 	ended := v.dog.stop()
 	L.Reset()

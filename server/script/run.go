@@ -27,6 +27,9 @@ type Run struct {
 	Failed func(resp.Error)
 	// Limit ends the script when it has computed for so long; 0: it may do so for ever.
 	Limit time.Duration
+	// MaxBytes bounds each string and the reply. MaxHeapBytes ends the script when the process has
+	// more live bytes. With 0, only the fixed limits hold.
+	MaxBytes, MaxHeapBytes int64
 
 	stop  error // see Stop
 	panic *crash
@@ -59,14 +62,14 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	}
 	L.Fill(keys, r.Keys)
 	L.Fill(args, r.Args)
-	v.dog.start(r.Limit)
+	v.startWatch(r)
 	err := v.carryOut(s.main, params)
 	if r.panic != nil {
 		panic(fmt.Sprintf("in a script: %v\n%s", r.panic.reason, r.panic.stack))
 	}
 	from := w.Len()
 	if err == nil {
-		writeReply(L.Interrupt, w, L.Get(1), r.Replies.RESP3, longestBytes, r.Failed)
+		writeReply(L.Interrupt, w, L.Get(1), r.Replies.RESP3, L.MaxString, r.Failed)
 	}
 	reason := v.dog.stop()
 	if err != nil || reason != nil {
@@ -89,6 +92,16 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 		v.room, v.arguments = nil, nil
 	}
 	return reason != nil
+}
+
+// startWatch puts the limits of r in force.
+func (v *environment) startWatch(r *Run) {
+	v.state.MaxString = longestBytes
+	if r.MaxBytes > 0 {
+		v.state.MaxString = int(min(r.MaxBytes, int64(longestBytes)))
+	}
+	v.dog.maxHeap.Store(uint64(r.MaxHeapBytes))
+	v.dog.start(r.Limit)
 }
 
 func (r *Run) fail(err resp.Error) {

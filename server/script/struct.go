@@ -112,7 +112,7 @@ func structPack(L *lua.State) int {
 			if len(text) < size {
 				L.ArgError(arg, "string too short")
 			}
-			if len(b)+size > longestBytes {
+			if len(b)+size > L.MaxString {
 				L.Fail(lua.TooLarge)
 			}
 			if b = append(b, text[:size]...); option == 's' {

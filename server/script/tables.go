@@ -41,7 +41,7 @@ func concat(L *lua.State) int {
 		if !ok {
 			L.Fail("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
 		}
-		if len(b)+len(text)+len(separator) > longestBytes {
+		if len(b)+len(text)+len(separator) > L.MaxString {
 			L.Fail(lua.TooLarge)
 		}
 		if b = append(b, text...); i < to {

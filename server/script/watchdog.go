@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/streamd/streamd/resp"
 )
 
 const (
@@ -28,7 +31,8 @@ const (
 // The timer is not stopped after each script, which would take longer than a short script does. It
 // goes on while scripts come, and looks only at one that was running at its last tick.
 type watchdog struct {
-	ask atomic.Bool // the goroutine that runs the script is to call check
+	ask     atomic.Bool   // the goroutine that runs the script is to call check
+	maxHeap atomic.Uint64 // see Run.MaxHeapBytes
 
 	most  uint64                       // maxGrowth, but in tests
 	clock func() time.Time             // likewise time.Now
@@ -72,6 +76,10 @@ func (d *watchdog) check() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.reason == nil {
+		d.ask.Store(false)
+		d.checkHeap()
+	}
+	if d.reason == nil && d.limit > 0 && d.passed >= d.next {
 		d.measure()
 	}
 	return d.reason
@@ -132,9 +140,7 @@ func (d *watchdog) tick() {
 
 // look measures a script that takes its time.
 func (d *watchdog) look() {
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(heap)
-	size := heap[0].Value.Uint64()
+	size := heapBytes()
 	now := d.clock()
 	if d.looked.IsZero() {
 		d.base = size
@@ -146,14 +152,50 @@ func (d *watchdog) look() {
 		d.endLocked(errors.New("Script killed: it took more than 1 GiB of memory"))
 		return
 	}
-	if d.limit > 0 && d.passed >= d.next {
+	if d.limit > 0 && d.passed >= d.next || d.exceedsHeap(size) {
 		d.ask.Store(true)
+	}
+}
+
+// heapBytes returns the size of the heap, garbage included.
+func heapBytes() uint64 {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	return heap[0].Value.Uint64()
+}
+
+// minLoadBytes is what the code of a library may take however full the process is.
+const minLoadBytes = 16 << 20
+
+// loadRoom returns Run.MaxBytes and MaxHeapBytes for the code of a library. That code runs outside
+// of the executor, so the garbage collector's limit stands in for that of the process.
+func loadRoom() (bytes, maxHeapBytes int64) {
+	heap := int64(heapBytes())
+	bytes = max((debug.SetMemoryLimit(-1)-heap)/3, minLoadBytes)
+	return bytes, heap + bytes
+}
+
+func (d *watchdog) exceedsHeap(size uint64) bool {
+	limit := d.maxHeap.Load()
+	return limit > 0 && size > limit
+}
+
+// errNoMemory ends a script that has reached Run.MaxHeapBytes.
+const errNoMemory resp.Error = "ERR Script killed: it took more than a third of the memory that the process had left"
+
+// checkHeap ends the script if the heap is too large even without its garbage.
+func (d *watchdog) checkHeap() {
+	if !d.exceedsHeap(heapBytes()) {
+		return
+	}
+	runtime.GC()
+	if d.exceedsHeap(heapBytes()) {
+		d.endLocked(errNoMemory)
 	}
 }
 
 // measure binds the goroutine that runs the script to its thread, and later ends the script if it has computed for as long as it may.
 func (d *watchdog) measure() {
-	d.ask.Store(false)
 	if !d.bound {
 		runtime.LockOSThread()
 		d.bound, d.from, d.next = true, d.passed, d.passed+d.limit
