@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/redrive"
 )
 
@@ -22,7 +23,8 @@ func redriveCommand() *cobra.Command {
 		Use:   "redrive STREAM [GROUP]",
 		Short: "Send dead letters back to their groups",
 		Long: `redrive sends the dead letters of a stream back, each to the group in which it failed. Their attempts
-count from 1 again. STREAM may also be a dead-letter stream. The exit code is 1 if a letter stays.`,
+count from 1 again. That includes letters that wait in their group for memory or a usable DLQ.
+STREAM may also be a dead-letter stream. The exit code is 1 if a letter stays.`,
 		Example: `  streamd redrive orders
   streamd redrive orders billing --text 'bank does not answer' --dry-run`,
 		Args:              usage(cobra.RangeArgs(1, 2)),
@@ -65,6 +67,9 @@ func (f *redriveFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	verb, sent := "would send", 0
+	if found[0].Key != args[0] { // otherwise STREAM is a dead-letter stream
+		sent, err = f.sendWaiting(cmd, client, args[0], group, len(options) > 0)
+	}
 	for _, letters := range found {
 		n, failure := len(letters.IDs), error(nil)
 		if !f.dryRun {
@@ -79,6 +84,33 @@ func (f *redriveFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	_, printErr := fmt.Fprintln(cmd.OutOrStdout(), verb, "back", deadLetters(sent))
 	return errors.Join(err, printErr)
+}
+
+// sendWaiting sends back the letters that wait in their groups. They come first, because they would
+// move into the room that the others leave. selects says that the user wants only some letters.
+func (f *redriveFlags) sendWaiting(
+	cmd *cobra.Command, client *connect.Client, stream, group string, selects bool,
+) (sent int, err error) {
+	const advice = "run this again when the DLQ has taken them (streamd status says what it needs)"
+	groups, err := redrive.FindWaiting(client, stream, group)
+	for _, waiting := range groups {
+		n, failure := 0, error(nil)
+		switch {
+		case selects:
+			cmd.PrintErrf("did not search %s waiting in group %s: %s\n", deadLetters(waiting.Count), waiting.Group, advice)
+			continue
+		case f.dryRun:
+			n = waiting.Count
+		case waiting.Retryable:
+			n, failure = waiting.Send(client)
+		}
+		if failure == nil && n < waiting.Count {
+			failure = fmt.Errorf("%s of group %s stayed: %s", deadLetters(waiting.Count-n), waiting.Group, advice)
+		}
+		sent += n
+		err = errors.Join(err, failure)
+	}
+	return sent, err
 }
 
 func deadLetters(n int) string { return cli.Count(int64(n), "dead letter", "dead letters") }
