@@ -30,8 +30,17 @@ func (d *Dealer) corrects5() bool { return d.Level != nil && d.Level.Corrects5()
 // hasEnough reports whether the index has reached the limit at which lookAhead stops. It stores the
 // result in d.bounded.
 func (d *Dealer) hasEnough() bool {
-	d.bounded = d.s.Bundled() && d.f.Enough(d.s.DataBytes()) && d.corrects5()
+	d.bounded = d.f.Enough(d.s.DataBytes()) && (d.s.Bundled() && d.corrects5() || d.lacksRoom())
 	return d.bounded
+}
+
+// lacksRoom reports whether the op was told that memory is full. The limit of streams with bundles
+// then holds for all streams.
+func (d *Dealer) lacksRoom() bool {
+	op, ok := d.Level.(interface {
+		TakeRoom(bytes, leaveBytes int64) bool
+	})
+	return ok && !op.TakeRoom(0, 1)
 }
 
 // isFull reports whether the index has reached the limit at which even a reader that has found no

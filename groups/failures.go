@@ -38,6 +38,14 @@ func (g *Group) NumErrors() int {
 	return btrees.Of(g.ext.failures.byID).Len()
 }
 
+// ErrorBytes estimates the memory of the errors of all pending entries.
+func (g *Group) ErrorBytes() int64 {
+	if !g.hasErrors() {
+		return 0
+	}
+	return g.ext.failures.sizeBytes
+}
+
 // LastError returns the error of the pending entry id, "" if it has none.
 func (g *Group) LastError(id stream.ID) string {
 	if !g.hasErrors() {

@@ -12,7 +12,8 @@ type Marks struct {
 	HeldTo stream.ID
 	// Review is the id from which retention must check the entries again, for example after a group
 	// was destroyed. Entries from Review on may no longer be needed by any group. 0-0: no check is
-	// needed.
+	// needed. With KEEP, the check waits until the entries are old enough, and 0-0 stands for the
+	// first entry.
 	Review stream.ID
 }
 

@@ -188,7 +188,7 @@ func (r *payload) bytes() []byte { return r.take(r.num()) }
 
 func (r *payload) done() bool { return !r.bad && r.p == len(r.buf) }
 
-// stream reads the header's version and leaves the rest to the reader of versions 2 to 5.
+// stream reads the header's version and leaves the rest to the reader of versions 2 to 6.
 func (d *decoder) stream() (*Stream, error) {
 	h, err := d.section()
 	if err != nil {
@@ -234,9 +234,12 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 		return nil, damaged("header")
 	}
 	for ; producers > 0; producers-- {
-		if err := d.producer(&s.idmp); err != nil {
+		if err := d.producer(&s.idmp, version); err != nil {
 			return nil, err
 		}
+	}
+	if version == 6 && !s.idmp.Dated() {
+		return nil, damaged("no iid has a time")
 	}
 	if err := d.nodes(&s.nodes, nodes, s.epoch); err != nil {
 		return nil, err
@@ -260,7 +263,7 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 			return nil, err
 		}
 	}
-	if s.Bundled() != (version == 5) || s.Bundled() && !d.bundled {
+	if version < 6 && s.Bundled() != (version == 5) || s.Bundled() && !d.bundled {
 		return nil, damaged("bundles are not expected here")
 	}
 	if s.oldest() != nil || s.Bundled() {
@@ -275,7 +278,7 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 	return s, nil
 }
 
-func (d *decoder) producer(x *Idempotency) error {
+func (d *decoder) producer(x *Idempotency, version uint64) error {
 	r, err := d.section()
 	if err != nil {
 		return err
@@ -293,13 +296,17 @@ func (d *decoder) producer(x *Idempotency) error {
 	added := x.added
 	for ; n > 0; n-- {
 		iid, id := r.bytes(), r.id()
+		record := Recorded{IID: string(iid), ID: id}
+		if version >= 6 {
+			record.AtMS = r.num()
+		}
 		if r.bad {
 			return damaged("producer")
 		}
 		if _, known := x.Lookup(pid, iid); known {
 			return damaged("iid is there twice")
 		}
-		x.Record(pid, iid, id)
+		x.Put(pid, record)
 	}
 	x.added = added
 	if !r.done() {

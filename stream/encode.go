@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -16,23 +17,25 @@ import (
 //
 // with these payloads, in which numbers are varints, ids two of them, and bytes come after their length:
 //
-//	header     version 2 to 5, length, last id, max deleted id, entries added, idmp seconds, idmp maxsize, iids added,
+//	header     version 2 to 6, length, last id, max deleted id, entries added, idmp seconds, idmp maxsize, iids added,
 //	           iids duplicates, number of producers, of nodes, of blocks, 1 if the last block is the tail; from version 3:
 //	           options (policy.Values), counters, how many ids were promised, number of delayed entries
-//	producer   pid, number of iids, (iid, id) …        one section each, ascending by pid
+//	producer   pid, number of iids, (iid, id) …        one section each, ascending by pid; in version 6
+//	           each id is followed by Recorded.AtMS
 //	nodes      (first id, last id, live, total, bytes, master fields) …        up to 1024 in a section, ascending; the
 //	           master fields are empty if they are those of the node before
 //	block      base id, limit, start, then the buffer as it is        one section each, ascending
 //	delayed    (ms above that of the entry before, seq above 2^40, texts as in a delayPage) …        64 KiB or more in a
 //	           section but the last, ascending
-//	fields     from version 4: see fieldcodec.go. Version 5 has bundles among them, and folded nodes
+//	fields     from version 4: see fieldcodec.go. Version 5 has bundles among them, and folded nodes.
+//	           Version 6 may have them
 //
 // A stream is written in the lowest version that has a place for all of it, so that earlier
 // releases can read it.
 //
 // All is a function of the calls made on the stream, so equal histories give equal bytes.
 const (
-	codecVersion = 5
+	codecVersion = 6
 	sectionHead  = 8
 	sectionNodes = 1024
 )
@@ -72,6 +75,9 @@ func (e *encoder) stream(s *Stream) {
 	}
 	if s.ext.hasFields() {
 		e.fields(s)
+	} else if s.idmp.Dated() {
+		e.item(tagEnd)
+		e.endField()
 	}
 }
 
@@ -148,6 +154,9 @@ func putHeadOf(section, rest []byte) {
 	binary.LittleEndian.PutUint32(section[4:], crc32.Update(crc32.Checksum(payload, castagnoli), castagnoli, rest))
 }
 
+// noExtension is encoded for a stream whose version has an extension, but which has none.
+var noExtension extension
+
 func (e *encoder) header(s *Stream) {
 	blocks := 0
 	if s.tree != nil {
@@ -158,11 +167,14 @@ func (e *encoder) header(s *Stream) {
 		tail = 1
 	}
 	version := uint64(2)
-	if s.Bundled() {
+	switch {
+	case s.idmp.Dated():
+		version = 6
+	case s.Bundled():
 		version = 5
-	} else if s.ext.hasFields() {
+	case s.ext.hasFields():
 		version = 4
-	} else if s.ext.used() {
+	case s.ext.used():
 		version = 3
 	}
 	e.num(version)
@@ -179,7 +191,7 @@ func (e *encoder) header(s *Stream) {
 	e.num(uint64(blocks + tail))
 	e.num(uint64(tail))
 	if version >= 3 {
-		e.extension(s.ext)
+		e.extension(cmp.Or(s.ext, &noExtension))
 	}
 	e.flush(nil)
 }
@@ -191,6 +203,9 @@ func (e *encoder) producers(x *Idempotency) {
 		for _, r := range iids {
 			e.text(r.IID)
 			e.id(r.ID)
+			if x.Dated() {
+				e.num(r.AtMS)
+			}
 		}
 		e.flush(nil)
 	})

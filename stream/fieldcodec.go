@@ -154,7 +154,7 @@ func (d *decoder) fields(s *Stream) error {
 		case tag > lastTag:
 			return fmt.Errorf("%w: a stream with field %d", ErrNewer, tag)
 		case tag == tagEnd && r.done():
-			return s.ext.checkFields()
+			return s.ext.checkFields(s.idmp.Dated())
 		case tag < last:
 			r.bad = true
 		case tag == tagCounters:
@@ -184,8 +184,8 @@ func (d *decoder) fields(s *Stream) error {
 	}
 }
 
-func (x *extension) checkFields() error {
-	if t := x.terms; !x.hasFields() || t != nil && t.names.n != t.named.n+t.delayedNames.n {
+func (x *extension) checkFields(mayBeEmpty bool) error {
+	if t := x.terms; !x.hasFields() && !mayBeEmpty || t != nil && t.names.n != t.named.n+t.delayedNames.n {
 		return damaged("tagged fields")
 	}
 	return nil

@@ -180,6 +180,24 @@ func (h *History) ForgetUpTo(ms int64) (changed bool) {
 	return changed
 }
 
+// SpareBytes returns how much Shed can free. h may be nil.
+func (h *History) SpareBytes() int64 {
+	if h == nil {
+		return 0
+	}
+	return int64(len(h.sealed)) * chunkRoom
+}
+
+// Shed removes the oldest chunks until it has freed bytes, but never the newest chunk. It reports
+// whether it has removed any. h may be nil.
+func (h *History) Shed(bytes int64) (changed bool) {
+	for ; bytes > 0 && h.SpareBytes() > 0; bytes -= chunkRoom {
+		h.dropOldest()
+		changed = true
+	}
+	return changed
+}
+
 // HistorySearch finds the records of one entry, in the history as it was when the search began.
 type HistorySearch struct {
 	id     ID

@@ -2,7 +2,9 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"sort"
 
@@ -25,13 +27,14 @@ const (
 )
 
 // Idempotency remembers which iid of which producer made which entry. An iid is forgotten when its producer holds too many,
-// oldest insertion first, or when it expires, which is counted from the ms part of the entry's id.
+// oldest insertion first, or when it expires, which is counted from Recorded.SinceMS.
 type Idempotency struct {
 	seconds    int64 // idmp-duration
 	maxSize    int64 // idmp-maxsize
 	added      int64 // iids-added
 	duplicates int64 // iids-duplicates
 	iids       int64
+	dated      int64 // iids that have a time of their own
 	memory     int64
 	epoch      uint64
 
@@ -47,15 +50,20 @@ type producer struct {
 	head   int            //
 	base   int            // insertion number of recs[0]
 	at     map[string]int // iid to insertion number
-	oldest uint64         // smallest ms of the ids
-	sorted bool           // ids were inserted in ascending order, as XADD does
+	oldest uint64         // smallest SinceMS
+	sorted bool           // iids were inserted in the order of their times, as XADD does
 }
 
 // Recorded is an iid and the entry that it made.
 type Recorded struct {
 	IID string
 	ID  ID
+	// AtMS is the time of the XADD, if the entry is delayed or was there before; otherwise 0.
+	AtMS uint64
 }
+
+// SinceMS returns the time from which idmp-duration counts.
+func (r Recorded) SinceMS() uint64 { return cmp.Or(r.AtMS, r.ID.MS) }
 
 // pidItem is a producer beside its key, so that a search needs no producer.
 type pidItem struct {
@@ -92,6 +100,7 @@ func (x *Idempotency) SetConfig(seconds, maxSize int64) {
 	}
 	x.seconds, x.maxSize = seconds, maxSize
 	x.byPID, x.byAge, x.iids, x.memory = nil, nil, 0, 0
+	x.dated = 0
 }
 
 // Added is the lifetime number of iids recorded.
@@ -155,19 +164,28 @@ func (x *Idempotency) Tracked(nowMS int64) (producers int, iids int64) {
 
 // Lookup returns the id recorded for an iid. Call Expire first: what should have expired may still be found.
 func (x *Idempotency) Lookup(pid, iid []byte) (ID, bool) {
+	r, ok := x.Find(pid, iid)
+	return r.ID, ok
+}
+
+// Find is like Lookup, but returns the whole record.
+func (x *Idempotency) Find(pid, iid []byte) (Recorded, bool) {
 	p := x.producer(pid)
 	if p == nil {
-		return ID{}, false
+		return Recorded{}, false
 	}
 	n, ok := p.at[string(iid)]
 	if !ok {
-		return ID{}, false
+		return Recorded{}, false
 	}
-	return p.recs[n-p.base].ID, true
+	return p.recs[n-p.base], true
 }
 
 // Record remembers an iid that Lookup does not find, and forgets the producer's oldest if it holds too many.
-func (x *Idempotency) Record(pid, iid []byte, id ID) {
+func (x *Idempotency) Record(pid, iid []byte, id ID) { x.Put(pid, Recorded{IID: string(iid), ID: id}) }
+
+// Put is like Record, but takes a whole record.
+func (x *Idempotency) Put(pid []byte, r Recorded) {
 	if x.byPID == nil {
 		x.byPID = btrees.New(byPID)
 		x.byAge = btrees.New(byAge)
@@ -175,21 +193,23 @@ func (x *Idempotency) Record(pid, iid []byte, id ID) {
 	p := x.producer(pid)
 	fresh := p == nil
 	if fresh {
-		p = &producer{pid: bytes.Clone(pid), epoch: x.epoch, at: map[string]int{}, oldest: id.MS, sorted: true}
+		p = &producer{pid: bytes.Clone(pid), epoch: x.epoch, at: map[string]int{}, oldest: r.SinceMS(), sorted: true}
 		x.memory += producerBytes + int64(len(pid))
 		btrees.Of(x.byPID).Set(pidItem{p.pid, p})
 	} else {
 		p = x.own(p)
 	}
 	before := p.oldest
-	key := string(iid)
-	p.sorted = p.sorted && (fresh || !id.Less(p.recs[len(p.recs)-1].ID))
-	p.at[key] = p.base + len(p.recs)
-	p.recs = append(p.recs, Recorded{key, id})
+	p.sorted = p.sorted && (fresh || r.SinceMS() >= p.recs[len(p.recs)-1].SinceMS())
+	p.at[r.IID] = p.base + len(p.recs)
+	p.recs = append(p.recs, r)
 	x.added++
 	x.iids++
-	x.memory += iidBytes + int64(len(iid))
-	oldest := min(p.oldest, id.MS)
+	if r.AtMS != 0 {
+		x.dated++
+	}
+	x.memory += iidBytes + int64(len(r.IID))
+	oldest := min(p.oldest, r.SinceMS())
 	for int64(len(p.recs)-p.head) > x.maxSize {
 		x.forgetHead(p)
 		oldest = p.oldestMS()
@@ -201,18 +221,33 @@ func (x *Idempotency) Record(pid, iid []byte, id ID) {
 	}
 }
 
-// Expire forgets the iids whose entry's ms part is at most nowMS less the duration.
+// Expire forgets the iids whose SinceMS is at most nowMS less the duration.
 func (x *Idempotency) Expire(nowMS int64) {
 	if x.byAge != nil {
-		x.expireUpTo(nowMS - x.seconds*1000)
+		x.ExpireSome(nowMS, math.MaxInt64)
 	}
 }
 
-func (x *Idempotency) expireUpTo(cutoff int64) {
-	if cutoff < 0 {
+// NextExpiry returns the first time at which Expire forgets an iid, math.MaxInt64 if there is none.
+func (x *Idempotency) NextExpiry() int64 {
+	if x.iids == 0 {
+		return math.MaxInt64
+	}
+	p, _ := btrees.Of(x.byAge).Min()
+	durationMS := x.seconds * 1000
+	return int64(min(p.oldest, uint64(math.MaxInt64-durationMS))) + durationMS
+}
+
+// Dated reports whether an iid has an AtMS, which releases before 0.6.0 cannot read.
+func (x *Idempotency) Dated() bool { return x.dated > 0 }
+
+// ExpireSome is like Expire, but stops after the producer with which it has forgotten limit iids.
+func (x *Idempotency) ExpireSome(nowMS, limit int64) {
+	cutoff := nowMS - x.seconds*1000
+	if cutoff < 0 || x.byAge == nil {
 		return
 	}
-	for {
+	for before := x.iids; before-x.iids < limit; {
 		p, ok := btrees.Of(x.byAge).Min()
 		if !ok || p.oldest > uint64(cutoff) {
 			return
@@ -233,15 +268,15 @@ func (x *Idempotency) expireUpTo(cutoff int64) {
 // expire forgets the iids of one producer up to cutoff.
 func (x *Idempotency) expire(p *producer, cutoff uint64) {
 	if p.sorted {
-		for p.head < len(p.recs) && p.recs[p.head].ID.MS <= cutoff {
+		for p.head < len(p.recs) && p.recs[p.head].SinceMS() <= cutoff {
 			x.forgetHead(p)
 		}
 		return
 	}
 	kept := p.recs[:0]
 	for _, r := range p.recs[p.head:] {
-		if r.ID.MS <= cutoff {
-			x.forget(p, r.IID)
+		if r.SinceMS() <= cutoff {
+			x.forget(p, r)
 		} else {
 			kept = append(kept, r)
 		}
@@ -257,11 +292,11 @@ func (x *Idempotency) expire(p *producer, cutoff uint64) {
 func (p *producer) expired(cutoff uint64) int {
 	held := p.recs[p.head:]
 	if p.sorted {
-		return sort.Search(len(held), func(i int) bool { return held[i].ID.MS > cutoff })
+		return sort.Search(len(held), func(i int) bool { return held[i].SinceMS() > cutoff })
 	}
 	n := 0
 	for _, r := range held {
-		if r.ID.MS <= cutoff {
+		if r.SinceMS() <= cutoff {
 			n++
 		}
 	}
@@ -269,7 +304,7 @@ func (p *producer) expired(cutoff uint64) int {
 }
 
 func (x *Idempotency) forgetHead(p *producer) {
-	x.forget(p, p.recs[p.head].IID)
+	x.forget(p, p.recs[p.head])
 	p.recs[p.head] = Recorded{}
 	p.head++
 	if p.head > len(p.recs)/2 && p.head > 16 {
@@ -281,18 +316,21 @@ func (x *Idempotency) forgetHead(p *producer) {
 	}
 }
 
-func (x *Idempotency) forget(p *producer, iid string) {
-	delete(p.at, iid)
+func (x *Idempotency) forget(p *producer, r Recorded) {
+	delete(p.at, r.IID)
+	if r.AtMS != 0 {
+		x.dated--
+	}
 	x.iids--
-	x.memory -= iidBytes + int64(len(iid))
+	x.memory -= iidBytes + int64(len(r.IID))
 }
 
-// oldestMS looks up the smallest ms of the producer's ids.
+// oldestMS looks up the smallest SinceMS of the producer's iids.
 func (p *producer) oldestMS() uint64 {
-	oldest := p.recs[p.head].ID.MS
+	oldest := p.recs[p.head].SinceMS()
 	if !p.sorted {
 		for _, r := range p.recs[p.head:] {
-			oldest = min(oldest, r.ID.MS)
+			oldest = min(oldest, r.SinceMS())
 		}
 	}
 	return oldest

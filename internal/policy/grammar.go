@@ -35,7 +35,7 @@ func (v Value) Canonical() string {
 // TakesTime reports whether the values of o are durations or rates.
 func (o Option) TakesTime() bool {
 	k := table[o].kind
-	return k == duration || k == durations || k == rate
+	return k == duration || k == lifetime || k == durations || k == rate
 }
 
 // Differs returns how far the grammars disagree about a value of o.

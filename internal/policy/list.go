@@ -166,14 +166,14 @@ func remembered[R any](known map[string]*R, id []byte, resolve func() *R) *R {
 
 // Explain returns all options of scope s with the values in force, in the order of the table. The
 // values are those of the stream at key or, if s is OfGroups, those of the named group. own has the
-// options set on that stream or group itself. RETRY is left out unless it is set, so that replies
-// about other groups stay as in 0.4.0.
+// options set on that stream or group itself. Options that came after 0.4.0 are left out unless
+// they are set, so that replies about other streams and groups stay as they were.
 func (l List) Explain(s Scope, key, group string, own Values) []Setting {
 	chosen, _ := l.applying(s, key, group)
 	r := resolver{own, chosen}
 	var all []Setting
 	for _, o := range Options(s) {
-		if setting := r.resolve(o); o != Retry || setting.set || setting.from != nil {
+		if setting := r.resolve(o); table[o].Since < 5 || setting.set || setting.from != nil {
 			all = append(all, setting)
 		}
 	}

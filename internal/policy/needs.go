@@ -76,7 +76,9 @@ func hasValue(settings []Setting, v requirement) bool {
 func (n *Need) String() string {
 	var names []string
 	for _, v := range n.oneOf {
-		names = append(names, strings.TrimSpace(v.Option.String()+" "+v.Text))
+		if v.Option != Keep { // released replies have this text without KEEP
+			names = append(names, strings.TrimSpace(v.Option.String()+" "+v.Text))
+		}
 	}
 	return orList(names)
 }

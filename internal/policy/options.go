@@ -27,6 +27,7 @@ const (
 	UniqueMode
 	UniqueWithin
 	Trace
+	Keep
 
 	Visibility
 	Backoff
@@ -90,7 +91,7 @@ var table = [numOptions]Row{
 		Needs: []Need{{[]requirement{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, "it holds for what commands trim"}}},
 	DeleteAcked: {Name: "DELETEACKED", kind: choice, words: yesNo, Default: "no", What: "delete an entry when a group received it and none has it unread or pending: the stream is a queue"},
 	GroupIdle: {Name: "GROUPIDLE", kind: duration, Default: "0", What: "groups without a request for so long hold nothing back; 0: they always do",
-		Needs: []Need{{[]requirement{{DeleteAcked, yes}, {TrimMode, acked}}, "only commands with ACKED wait for groups"}}},
+		Needs: []Need{{[]requirement{{DeleteAcked, yes}, {TrimMode, acked}, {Keep, ""}}, "only commands with ACKED wait for groups"}}},
 	Overflow: {Name: "OVERFLOW", kind: choice, words: []string{"TRIM", reject}, Default: "TRIM", What: "when the stream is full, remove old entries or refuse the XADD",
 		Needs: []Need{{[]requirement{{MaxLen, ""}, {MaxBytes, ""}}, "the stream is never full, and no XADD refused"}}},
 	DelayField: {Name: "DELAYFIELD", kind: path, What: "entries with this field, or path into JSON, are delayed by its value; empty: none"},
@@ -103,6 +104,10 @@ var table = [numOptions]Row{
 	UniqueWithin: {Name: "UNIQUEWITHIN", kind: duration, Default: "1h", Since: 3, What: "entries of a name replace each other for so long, then the waiting one stays; 0: no limit",
 		Needs: []Need{{[]requirement{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}}},
 	Trace: {Name: "TRACE", kind: duration, Default: "0", Since: 3, What: "how long XTRACE remembers what happened to each entry, in at most 64mb; 0: off"},
+	Keep: {Name: "KEEP", kind: lifetime, Default: forever, Since: 6,
+		What: "how long a finished entry stays at most, by the time in its id; it goes sooner if room is short. " +
+			"Replies show KEEP only where it is set",
+		Needs: []Need{{[]requirement{{DeleteAcked, "no"}}, "finished entries are deleted at once"}}},
 
 	Visibility: {Name: "VISIBILITY", kind: duration, Default: "0", What: "how long a consumer may hold an entry before that counts as a failure; 0: for ever"},
 	Backoff: {Name: "BACKOFF", kind: durations, Default: "1s", What: "wait before the 1st, 2nd, … retry; the last repeats",
@@ -152,6 +157,7 @@ const (
 	acked   = "ACKED"
 	replace = "REPLACE"
 	toDLQ   = "DLQ"
+	forever = "forever"
 )
 
 var yesNo = []string{yes, "no"}
@@ -216,6 +222,7 @@ func (o Option) Parse(given []byte) (string, error) {
 	if text, ok := r.kind.parse(r, string(given)); ok {
 		return text, nil
 	}
+	hint := ""
 	switch {
 	case r.kind == expression:
 		_, err := ParseFilter(given)
@@ -223,10 +230,12 @@ func (o Option) Parse(given []byte) (string, error) {
 	case r.kind == duration:
 		_, err := ParseDuration(r.Name, given)
 		return "", err
+	case r.kind == lifetime:
+		hint = durationHint(string(given))
 	case r.kind == path && len(given) <= maxText:
 		return "", CheckPath(r.Name, given)
 	}
-	return "", resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': it takes %s", r.Name, given, r.Takes()))
+	return "", resp.Error(fmt.Sprintf("ERR %s cannot be '%.128s': it takes %s%s", r.Name, given, r.Takes(), hint))
 }
 
 // Value returns the placeholder for a value in the grammar of a command.

@@ -38,6 +38,11 @@ type StreamRules struct {
 	// WithinMS is UNIQUEWITHIN. It is 0 for the default, and negative for no limit.
 	WithinMS int64
 	TraceMS  int64
+	// HasKeep reports whether KEEP is a duration. KEEP 0 sets DeleteAcked, which leaves KeepMS at 0.
+	HasKeep bool
+	KeepMS  int64
+	// KeepsForever reports whether KEEP is set to forever, so that finished entries are wanted.
+	KeepsForever bool
 
 	DelayPath, TTLPath, UniquePath field.Path // DelayField, TTLField and UniqueField, parsed
 }
@@ -52,9 +57,12 @@ func (r *StreamRules) Equal(other *StreamRules) bool {
 // DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
 const DefaultWithinMS = 60 * 60 * 1000
 
+// DeletesFinished reports whether DELETEACKED or KEEP deletes the entries that groups have finished.
+func (r *StreamRules) DeletesFinished() bool { return r.DeleteAcked || r.KeepMS > 0 }
+
 // HeedsGroups reports whether acknowledgements of groups affect which entries are removed.
 func (r *StreamRules) HeedsGroups() bool {
-	return r.DeleteAcked || r.TrimMode == Acked && (r.MaxLen > 0 || r.MaxBytes > 0 || r.MaxAgeMS > 0)
+	return r.DeletesFinished() || r.TrimMode == Acked && (r.MaxLen > 0 || r.MaxBytes > 0 || r.MaxAgeMS > 0)
 }
 
 // GroupRules are the options in force for a group, in parsed form. Zero means off or no limit.
@@ -144,7 +152,7 @@ func (r resolver) resolve(o Option) Setting {
 func (r resolver) number(o Option) int64 {
 	text := r.resolve(o).Text
 	switch table[o].kind {
-	case duration:
+	case duration, lifetime:
 		n, _ := parseDuration(text)
 		return n
 	case size:
@@ -176,6 +184,13 @@ func (r resolver) streamRules() *StreamRules {
 	rules.DelayField, rules.TTLField, rules.UniqueField = rules.DelayPath.Text, rules.TTLPath.Text, rules.UniquePath.Text
 	if ms := r.number(UniqueWithin); ms != DefaultWithinMS {
 		rules.WithinMS = cmp.Or(ms, -1)
+	}
+	keep := r.resolve(Keep)
+	rules.HasKeep = keep.Text != forever
+	rules.KeepsForever = !rules.HasKeep && (keep.set || keep.from != nil)
+	if rules.HasKeep && !rules.DeleteAcked {
+		rules.KeepMS = r.number(Keep)
+		rules.DeleteAcked = rules.KeepMS == 0
 	}
 	if rules == (StreamRules{}) {
 		return nil

@@ -76,6 +76,14 @@ func (v Values) Without(o Option) Values {
 // Equal reports whether v and other have the same options with the same values.
 func (v Values) Equal(other Values) bool { return slices.Equal(v.list, other.list) }
 
+// Level returns the lowest feature level that knows all options of v, or 0 for those of 0.2.0.
+func (v Values) Level() (level int) {
+	for _, x := range v.list {
+		level = max(level, table[x.Option].Since)
+	}
+	return level
+}
+
 // SizeBytes estimates the memory of v.
 func (v Values) SizeBytes() int64 {
 	n := int64(0)

@@ -20,7 +20,7 @@ func retryRows() []Spec {
 			Args:    "key group [KEY name | COUNT count]",
 			Summary: "Lists the keys of a group's entries, and what each key waits for.", Complexity: "O(N) for N keys and pending entries",
 			Parse: parseXGroupKeys},
-		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: sinceBroker,
+		{Name: "xredrive", Arity: -2, Flags: Write | DenyOOM | MovableKeys, MayDrain: true, Since: sinceBroker,
 			Keys:       append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{Keyword: "TO", StartFrom: 2, Step: 1, Flags: KeyRW | KeyInsert, Span: redriveTo}),
 			Args:       "key [TO destination] [STREAM stream] [GROUP group] [REASON reason] [ERROR line] [BYCAUSE] [TEXT text] [NOCASE] [WITHERRORS] [FILTER expression] [COUNT count | IDS numids id [id ...]]",
 			Summary:    "Gives dead letters back to their groups, or adds them to another stream.",

@@ -142,6 +142,9 @@ type Spec struct {
 	Traits    Traits    // what the gate has to know besides
 	Frees     bool      // it deletes: that is let through while the disk is full, as long as the log can take it
 	AtReserve AtReserve // what becomes of a command with DenyOOM at stream-disk-reserve
+	// MayDrain reports whether workers need the command to drain a full server. Its op then decides
+	// whether it runs despite DenyOOM.
+	MayDrain bool
 	// Step is carried out by the executor.
 	Step      Step
 	Container bool // has subcommands

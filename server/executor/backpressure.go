@@ -20,6 +20,7 @@ type backPressure struct {
 	tasks      *tasks
 	spill      *spill.Spiller
 	memory     *memwatch.Watch
+	shedding   *shedding
 	sooner     func()       // see Options.Sooner
 	background func(func()) // see Options.Background
 }
@@ -52,9 +53,13 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	return true
 }
 
-// awaitsMemory parks a command that lacks memory, unless no more entries can move to disk.
+// awaitsMemory parks a command that lacks memory, unless nothing more can move to disk or be shed.
 func (b *backPressure) awaitsMemory(c *call) bool {
-	if !b.spill.Active() || b.host.Stopping() || !b.spill.MakeRoom() {
+	if b.host.Stopping() {
+		return false
+	}
+	moves := b.spill.Active() && b.spill.MakeRoom()
+	if !moves && !b.shedding.makeRoom() {
 		return false
 	}
 	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)

@@ -8,6 +8,7 @@ type delays uint8
 
 const (
 	delayFollower delays = 1 << iota // entries that this follower has yet to apply
+	delayShed                        // spare data that has to make room
 	delaySpill                       // bundles that are not written yet
 	delayTimed                       // timed work on the command's keys
 	delayDisk                        // blocks that are being loaded
@@ -22,6 +23,9 @@ const (
 func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if ex.replicated && !c.shard.Leads() {
 		active |= delayFollower
+	}
+	if ex.shedding.active {
+		active |= delayShed
 	}
 	if ex.spill.Active() {
 		active |= delaySpill
@@ -51,6 +55,8 @@ func (ex *Executor) delayed(c *call, cost int, active delays) (waits bool) {
 		switch first {
 		case delayFollower:
 			waits = (c.placed || !ex.several()) && ex.reads.mustWait(c)
+		case delayShed:
+			ex.shedding.beforeCommand(cost)
 		case delaySpill:
 			waits = ex.pressure.awaitsSpill(c, cost)
 		case delayTimed:

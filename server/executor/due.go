@@ -121,6 +121,9 @@ func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
 // reports whether more are due.
 func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
 	tw.meter.Spend(1)
+	if tw.memory.Critical() && tw.pauseExpiry(sh, db, key) {
+		return false
+	}
 	sh.Machine.BeginWork(machine.WorkStream, db, key)
 	defer sh.Machine.EndWork()
 	waiting, outOfMemory := tw.dueArgs(sh, db, key)
@@ -128,6 +131,18 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 		return tw.disk.runDue(sh, db, key, waiting, outOfMemory, steps)
 	}
 	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
+}
+
+// pauseExpiry puts off the timed work of a stream whose expired entries would take more memory as
+// waiting dead letters. It reports whether it did.
+func (tw *timedWork) pauseExpiry(sh *shard.Shard, db int, key []byte) bool {
+	o := sh.Machine.StreamAt(db, key)
+	if o == nil || !streams.ExpiryPilesUp(o, tw.clock.nowMS) {
+		return false
+	}
+	sh.LackedRoomMS = tw.clock.nowMS
+	rescheduleKey(sh, db, key, tw.clock.nowMS+duePause.Milliseconds())
+	return true
 }
 
 // dueArgs returns the arguments of Shard.StreamDue that only this node knows.

@@ -123,6 +123,7 @@ type Executor struct {
 	departures  migrate.Departures
 	disk        diskReads
 	pressure    backPressure
+	shedding    shedding
 	timed       timedWork
 	expiry      expiry
 	sieves      sieves
@@ -208,10 +209,12 @@ func New(o Options) *Executor {
 func (ex *Executor) newShard(at int, m *machine.Machine) *shard.Shard {
 	o := &ex.options
 	m.Meter = &ex.meter
-	return shard.New(shard.Options{
+	sh := shard.New(shard.Options{
 		At: at, Machine: m, Settings: ex.node.Settings, Logger: ex.logger, Lock: &ex.mu, Log: o.Log, Journal: o.Journal, Replicated: o.Replicated,
 		Bundles: o.Bundles, Saved: o.SavedBundles, BeforeDrop: o.BeforeDrop,
 	})
+	sh.Room = func(m *machine.Machine, db int) int64 { return ex.memory.Room(m, db) }
+	return sh
 }
 
 func (ex *Executor) setShards(list []*shard.Shard) {

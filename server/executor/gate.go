@@ -91,7 +91,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case err == errAwaitsLevel:
 		ex.tasks.waitForTick(c)
 		return Again
-	case lacksMemory(err) && ex.pressure.awaitsMemory(c):
+	case lacksMemory(err) && !ex.loading && ex.pressure.awaitsMemory(c):
 		return Again
 	case ex.leaderWait.park(c, ex.several() && !c.placed, err):
 		return Again
@@ -151,7 +151,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		if err := ex.pressure.roomToAdd(c, spec); err != nil {
+		if err := ex.pressure.roomToAdd(c, spec); err != nil && (!lacksMemory(err) || !ex.pressure.drains(c)) {
 			return err
 		}
 	}

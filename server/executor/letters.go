@@ -12,19 +12,47 @@ func permitCorrect(ex *Executor, c *call) error {
 }
 
 func boundFailure(ex *Executor, c *call) error {
-	ex.shortenFailure(c.shard.Machine, &c.op)
+	ex.pressure.shortenFailure(c.shard.Machine, &c.op)
 	return nil
 }
 
 func boundFailureOfPiece(ex *Executor, p *piecewise, op *machine.Op) error {
-	ex.shortenFailure(p.shard.Machine, op)
+	ex.pressure.shortenFailure(p.shard.Machine, op)
 	return nil
 }
 
-// shortenFailure cuts the ERROR of an XNACK to its first line if memory is full. Workers must go on
-// then, and a backlog of small messages could grow a hundredfold by their stack traces.
-func (ex *Executor) shortenFailure(m *machine.Machine, op *machine.Op) {
-	if op.Flags&machine.NackError != 0 && ex.memory.Refuses(m, op.DB) != nil {
+// The errors of a group stay whole within 1/wholeShare of memwatch's ErrorRoom, and keep their
+// first lines within twice as much. minErrorBytes comes on top.
+const (
+	wholeShare    = 8
+	minErrorBytes = 128 << 10
+)
+
+// shortenFailure keeps the errors of a group within their budget: it cuts the ERROR of op to its
+// first line, or removes it. A backlog of small messages could otherwise grow a hundredfold by
+// their stack traces.
+func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
+	if op.Flags&machine.NackError == 0 {
+		return
+	}
+	if b.memory.Refuses(m, op.DB) != nil {
 		op.SetFailure(streams.ErrorLine(op.Failure()))
 	}
+	room, limited := b.memory.ErrorRoom()
+	_, g := streams.GroupAt(m, op.DB, op.Key, op.Group)
+	if !limited || g == nil {
+		return
+	}
+	budget := room / wholeShare
+	if !b.memory.Critical() {
+		budget += minErrorBytes
+	}
+	if streams.ErrorFits(g, op, budget) {
+		return
+	}
+	op.SetFailure(streams.ErrorLine(op.Failure()))
+	if !streams.ErrorFits(g, op, 2*budget) {
+		op.SetFailure(nil)
+	}
+	m.Observer.Trouble(op.Key, "the errors of its pending entries take too much memory, so new ones are cut or left out")
 }

@@ -18,6 +18,8 @@ type opStep struct {
 	// beforePiece repeats the checks for each piece, because a condition that was true when the
 	// command arrived may have changed.
 	beforePiece func(ex *Executor, p *piecewise, op *machine.Op) error
+	// drains reports whether the op runs although memory is full. It belongs to Spec.MayDrain.
+	drains func(b *backPressure, m *machine.Machine, op *machine.Op) bool
 	// target returns the key in another database that the op writes to.
 	target func(op *machine.Op) (db int64, key []byte)
 	// movesTo returns the key to which the op moves elements. If that key has expired, it has to go
@@ -50,7 +52,7 @@ type opStep struct {
 // opSteps has an entry for each kind of op that needs extra steps.
 var opSteps = [machine.NumKinds]opStep{
 	machine.XAdd:        {before: boundDelay},
-	machine.XAckAdd:     {before: boundDelay},
+	machine.XAckAdd:     {before: boundDelay, drains: ackAddDrains},
 	machine.XDelay:      {before: boundDelay},
 	machine.XPolicySet:  {before: beforePolicySet},
 	machine.XPolicyDel:  {before: permitFormerPolicy},
@@ -60,10 +62,12 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.ListMove:    {movesTo: (*machine.Op).Destination},
 	machine.ZMove:       {movesTo: (*machine.Op).Destination},
 	machine.XRead:       {condition: readCondition, after: readAfter},
-	machine.XReadGroup:  {condition: groupCondition, partialReply: true},
+	machine.XReadGroup:  {before: boundDelivery, condition: groupCondition, partialReply: true},
+	machine.XClaim:      {before: boundDelivery},
+	machine.XAutoClaim:  {before: boundDelivery},
 	machine.XRange:      {reverse: func(op *machine.Op) bool { return op.Flags&machine.RangeReverse != 0 }},
 	machine.XSearch:     {reverse: func(*machine.Op) bool { return true }},
-	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece},
+	machine.XRedrive:    {before: permitRedrive, beforePiece: permitRedrivePiece, drains: redriveDrains},
 	machine.XCorrect:    {before: permitCorrect},
 	machine.XNack:       {before: boundFailure, beforePiece: boundFailureOfPiece},
 	machine.XDelivery:   {before: boundFailure, beforePiece: boundFailureOfPiece},
@@ -86,6 +90,8 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.FunctionList: {noKey: true},
 	machine.FunctionDump: {noKey: true},
 
+	machine.XGroupCreate:  {drains: startsWorker},
+	machine.XGroupAddCons: {drains: startsWorker},
 	machine.StreamRewrite: {wholeBundles: true},
 }
 

@@ -59,6 +59,9 @@ func (ex *Executor) makeParts() {
 		host: h, clock: clock, meter: &ex.meter, memory: ex.memory,
 		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
 	}
+	ex.shedding = shedding{
+		timed: &ex.timed, memory: ex.memory, spill: ex.spill, cursors: map[*shard.Shard]*machine.SpareCursor{},
+	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
 	ex.slots = slotRules{host: h, node: node, clock: clock, logger: o.Logger, meter: &ex.meter, parked: &ex.parked, replicated: o.Replicated}
 	ex.splits = splits{
@@ -75,7 +78,7 @@ func (ex *Executor) makeDiskParts() {
 		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner,
 	})
 	ex.pressure = backPressure{
-		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory,
+		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, shedding: &ex.shedding,
 		sooner: o.Sooner, background: o.Background,
 	}
 	ex.disk = diskReads{

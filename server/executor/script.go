@@ -108,6 +108,7 @@ func (ex *Executor) eval(c *call) {
 	s.Deny, s.Scripted = true, true
 	r.begin()
 	r.run.Keys, r.run.Args, r.run.Limit = args[3:3+keys], args[3+keys:], ex.node.Settings.ScriptLimit()
+	r.run.MaxBytes, r.run.MaxHeapBytes = ex.memory.ScriptRoom()
 	if ex.replicated {
 		r.slots.begin(sc.Name(), r.run.Keys)
 	}

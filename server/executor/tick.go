@@ -41,7 +41,7 @@ func (ex *Executor) NextTick() (now time.Time, wait time.Duration) {
 	if len(ex.parked.syncs) > 0 && !ex.replicated { // in a cluster, MoreSettled is called instead
 		wait = min(wait, time.Millisecond)
 	}
-	if len(ex.sieves.behind) > 0 {
+	if len(ex.sieves.behind) > 0 || ex.shedding.behind {
 		wait = 0
 	}
 	if len(ex.tasks.waiting) > 0 {
@@ -94,6 +94,7 @@ func (ex *Executor) Tick() {
 		ex.ticks.in = ex.tickAfter()
 		ex.ticks.next = now.Add(ex.ticks.in)
 	}
+	ex.shedding.tick()
 	if ex.spill.Active() && !ex.stopping {
 		ex.spill.Tick()
 	}
@@ -149,6 +150,7 @@ func (ex *Executor) periodic(second bool) {
 	ex.takeRates()
 	ex.watchMemory()
 	ex.spill.Review()
+	ex.shedding.review()
 	ex.expiry.expireSome()
 	if second {
 		ex.closeIdle()

@@ -25,6 +25,7 @@ const (
 	hasScores
 	hasName
 	hasNumbers
+	hasRoom
 )
 
 // Limits of a decoded op: more is damage. They are wider than those of any request, and what an op says it holds must be there
@@ -49,7 +50,7 @@ func newer(format string, args ...any) error {
 // AppendOp appends op's encoding to dst. It allocates nothing but dst's growth.
 //
 //	kind u8 | version u8 | db | AtMS zigzag | presence | [flags] [key] [group] [consumer] [args] [ids] [N0] … [N3] [scores]
-//	[name] [numbers]
+//	[name] [numbers] [room]
 //
 // All numbers are varints as in encoding/binary; byte strings and lists have their length in front (docs/internals/format/ops.md).
 func AppendOp(dst []byte, op *Op) []byte { return appendOp(dst, op, math.MaxInt, nil) }
@@ -127,6 +128,9 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 			dst = binary.AppendVarint(dst, n)
 		}
 	}
+	if present&hasRoom != 0 {
+		dst = binary.AppendVarint(dst, op.RoomBytes)
+	}
 	return dst
 }
 
@@ -152,6 +156,8 @@ func laterVersion(op *Op, present uint64) byte {
 		version = 3
 	case used&^r.fourth == 0:
 		version = 4
+	case used&^r.fifth == 0:
+		version = 5
 	}
 	if r.level != nil {
 		version = max(version, r.level(op))
@@ -160,7 +166,7 @@ func laterVersion(op *Op, present uint64) byte {
 }
 
 // newestVersion is the highest that an op can have.
-const newestVersion = 5
+const newestVersion = 6
 
 // Encodable reports whether op has only fields that the log has for its kind. A command may bring
 // others, which Apply resolves and removes.
@@ -203,6 +209,9 @@ func (op *Logged) present() uint64 {
 	if len(op.Numbers) > 0 {
 		present |= hasNumbers
 	}
+	if op.RoomBytes > 0 {
+		present |= hasRoom
+	}
 	return present
 }
 
@@ -235,7 +244,7 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 	}
 	if present&hasFlags != 0 {
 		flags := r.uvarint()
-		if unknown := flags &^ uint64(rule.flags|Corrected|Corrected5); unknown != 0 {
+		if unknown := flags &^ uint64(rule.flags|corrections); unknown != 0 {
 			return nil, newer("%s has flag %#x, which this streamd does not know", op.Kind, unknown)
 		}
 		op.Flags = Flags(flags)
@@ -278,6 +287,9 @@ func DecodeOp(src []byte, op *Op) (rest []byte, err error) {
 			op.Numbers = append(op.Numbers, r.varint())
 		}
 	}
+	if present&hasRoom != 0 {
+		op.RoomBytes = r.varint()
+	}
 	if r.bad || present != op.present() {
 		return nil, ErrBadOp
 	}
@@ -305,7 +317,7 @@ func unknownOp(k Kind, version byte) error {
 }
 
 // fieldNames are the fields in the order of their bits.
-var fieldNames = [...]string{"flags", "key", "group", "consumer", "args", "ids", "n0", "n1", "n2", "n3", "scores", "name", "numbers"}
+var fieldNames = [...]string{"flags", "key", "group", "consumer", "args", "ids", "n0", "n1", "n2", "n3", "scores", "name", "numbers", "room"}
 
 // unknownField names the first field in the bitmap, none of which the kind has.
 func unknownField(k Kind, present uint64) error {

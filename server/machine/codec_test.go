@@ -109,7 +109,7 @@ func TestDecodeOpNames(t *testing.T) {
 		"13 01 00 00 00":                    "operation kind 19 is none that this streamd knows",
 		"2f 02 00 00 00":                    "FLUSHALL of version 2, which this streamd does not know",
 		"2f 03 00 00 00":                    "FLUSHALL of version 3, which this streamd does not know",
-		"2f 01 00 00 8040":                  "FLUSHALL has field 13, which this streamd does not know",
+		"2f 01 00 00 808001":                "FLUSHALL has field 14, which this streamd does not know",
 		"2f 01 00 00 02 0161":               "FLUSHALL has key, which this streamd does not know",
 		"2f 01 00 00 01 8080808010":         "FLUSHALL has flag 0x100000000, which this streamd does not know",
 		"01 01 00 00 33 8280808008 0173 02": "XADD has flag 0x80000000, which this streamd does not know",

@@ -47,16 +47,16 @@ func TestDelayWithOtherOptions(t *testing.T) {
 		{`XADD s MAXLEN 0 ACKED DELAY 1s * n 4`, ``},
 		{`SLEEP 1000`, ``},
 		{`XLEN s`, `:2`},
-		// idempotent producers are remembered until the entry is due, and then for 100 s
+		// idempotent producers are remembered for 100 s from the XADD, however long the delay
 		{`XADD s IDMP p i DELAY 1000s * n 5`, `"2003000-1099511627779"`},
-		{`SLEEP 999000`, ``},
+		{`SLEEP 99000`, ``},
 		{`XADD s IDMP p i DELAY 5s * n 6`, `"2003000-1099511627779"`},
-		{`SLEEP 100999`, ``},
+		{`SLEEP 999`, ``},
 		{`XADD s IDMP p i * n 7`, `"2003000-1099511627779"`},
 		{`SLEEP 1`, ``},
-		{`XADD s IDMP p i * n 8`, `"2103000-0"`},
-		{`XADD s IDMPAUTO p DELAY 5s * n 9`, `"2108000-1099511627780"`},
-		{`XADD s IDMPAUTO p * n 9`, `"2108000-1099511627780"`},
+		{`XADD s IDMP p i * n 8`, `"1103000-0"`},
+		{`XADD s IDMPAUTO p DELAY 5s * n 9`, `"1108000-1099511627780"`},
+		{`XADD s IDMPAUTO p * n 9`, `"1108000-1099511627780"`},
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 type dueQueue struct {
 	fields  dueTree          // hashes and sets, each at the earliest deadline of its elements
 	streams dueTree          // streams with timed work, each at its due time or earlier
+	spare   dueTree          // streams that may have spare data (spare.go), all at time 0
 	stuck   map[string]int64 // number of stuck entries per stream; nil if there were never any
 
 	schedules int64           // number of schedules in all streams
@@ -278,7 +279,8 @@ func (m *Machine) Schedule(o *Object) {
 
 // timed reports whether the stream o can have scheduled work.
 func (o *Object) timed() bool {
-	return o.Rules != nil || o.Groups.Ruled() || o.Stream.Timed() || o.schedules > 0 || o.Groups.LeftoversDue()
+	return o.Rules != nil || o.Groups.Ruled() || o.Stream.Timed() || o.schedules > 0 || o.Groups.LeftoversDue() ||
+		o.Stream.Idmp().Iids() > 0
 }
 
 // NextDue returns when o next has work due, or an earlier time. It assumes that the work due at
@@ -290,6 +292,7 @@ func (o *Object) NextDue(nowMS int64) int64 {
 		return Never
 	}
 	o.countSchedules(o.Stream.NumSchedules())
+	o.listSpare()
 	next := streams().Due(o, nowMS)
 	o.countStuck(o.Groups.NumStuck())
 	return next
@@ -365,6 +368,7 @@ func (m *Machine) unschedule(o *Object) {
 		m.Reschedule(o, Never)
 		o.countStuck(0)
 		o.countSchedules(0)
+		o.UnlistSpare()
 	}
 	o.listElements(0)
 }

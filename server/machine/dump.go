@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 )
@@ -116,10 +117,30 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 
 // restoreNeeds is the OpSpec.Needs of RESTORE. Release 0.1.0 has only strings and streams.
 func restoreNeeds(op *Op) int {
+	if len(op.Args) > 0 && op.Flags&WholeStream != 0 {
+		return wholeNeeds(op.Args[0])
+	}
 	if len(op.Args) > 0 && rdb.IsCollection(op.Args[0]) {
 		return 2
 	}
 	return 1
+}
+
+// wholeNeeds returns the feature level that a node needs to read a payload of rdb.EncodeWhole.
+func wholeNeeds(payload []byte) int {
+	v, err := rdb.DecodeWhole(payload)
+	if err != nil {
+		return 1 // Apply refuses it
+	}
+	level := v.Stream.Options().Level()
+	if v.Stream.Idmp().Dated() {
+		level = max(level, 6)
+	}
+	v.Groups.Ascend(func(g *groups.Group) bool {
+		level = max(level, g.Options().Level())
+		return true
+	})
+	return level
 }
 
 // applyRestore is RESTORE. The payload is in the log as it came, so what it means never changes.

@@ -18,6 +18,12 @@ const Corrected Flags = 1 << 30
 // Corrected5 is Corrected for feature level 5. Op.Corrects5 sets it.
 const Corrected5 Flags = 1 << 21
 
+// Corrected6 is Corrected for feature level 6. Op.UseLevel6 sets it.
+const Corrected6 Flags = 1 << 20
+
+// corrections has the flags that an op of any kind may have.
+const corrections = Corrected | Corrected5 | Corrected6
+
 // RefDelete and RefAcked are DELREF and ACKED in XADD, XTRIM, XDELEX and XACKDEL. At most one is
 // set; without them the op does what KEEPREF does.
 const (

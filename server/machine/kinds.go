@@ -10,7 +10,7 @@ import (
 // codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about
 // the kind from it.
 //
-// A new option of a command is an entry in Fields5 or Flags5 of its row. A new kind has Since: 5.
+// A new option of a command is an entry in Fields6 or Flags6 of its row. A new kind has Since: 6.
 //
 // The other fields and flags are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each
@@ -21,6 +21,7 @@ import (
 // - version 3: it uses a field of Fields3 or a flag of Flags3, or its Level is 3
 // - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
 // - version 5: the same for Fields5 and Flags5, or it has the flag Corrected5
+// - version 6: the same for Fields6 and Flags6, or it has the flag Corrected6
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -40,9 +41,9 @@ type OpSpec struct {
 	Seed   func(op *Op, random int64)
 	Sequel Sequel // nil: the op is complete by itself
 
-	Fields, Fields2, Fields3, Fields4, Fields5 OpFields
-	Flags, Flags2, Flags3, Flags4, Flags5      []OpFlag
-	Since                                      int // feature level that added the kind, if 3 or later
+	Fields, Fields2, Fields3, Fields4, Fields5, Fields6 OpFields
+	Flags, Flags2, Flags3, Flags4, Flags5, Flags6       []OpFlag
+	Since                                               int // feature level that added the kind, if 3 or later
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
@@ -56,11 +57,11 @@ type OpSpec struct {
 
 // OpFields says what each field of an op contains. An empty text means that the kind does not use
 // the field.
-type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores, Name, Numbers string }
+type OpFields struct{ Key, Group, Consumer, Args, IDs, N0, N1, N2, N3, Scores, Name, Numbers, Room string }
 
 // list returns the texts in the order in which an encoded op has the fields.
-func (f *OpFields) list() [12]string {
-	return [...]string{f.Key, f.Group, f.Consumer, f.Args, f.IDs, f.N0, f.N1, f.N2, f.N3, f.Scores, f.Name, f.Numbers}
+func (f *OpFields) list() [13]string {
+	return [...]string{f.Key, f.Group, f.Consumer, f.Args, f.IDs, f.N0, f.N1, f.N2, f.N3, f.Scores, f.Name, f.Numbers, f.Room}
 }
 
 func (f *OpFields) numbers() [4]string { return [...]string{f.N0, f.N1, f.N2, f.N3} }
@@ -218,6 +219,7 @@ type opRule struct {
 	second uint64
 	third  uint64 // the same mask for the versions up to 3
 	fourth uint64 // the same mask for the versions up to 4
+	fifth  uint64 // the same mask for the versions up to 5
 	fits   func(*Op) bool
 	needs  func(*Op) int
 	level  func(*Op) int                            // nil: 1 or 2
@@ -247,6 +249,12 @@ func (k *OpSpec) rule(number Kind) opRule {
 	if k.Since < 5 {
 		r.fourth = uint64(flags|flags2|flags3|flags4|Corrected)<<16 | uint64(fields|fields2|fields3|fields4|hasFlags) | anyOp
 	}
+	if k.Since < 6 {
+		r.fifth = uint64(r.flags|Corrected|Corrected5)<<16 | uint64(r.fields|hasFlags) | anyOp
+	}
+	fields6, flags6 := allowed(&k.Fields6, k.Flags6)
+	r.fields |= fields6
+	r.flags |= flags6
 	return r
 }
 
@@ -277,7 +285,7 @@ func (k Kind) String() string {
 // ranges. DecodeOp checks this to find damage that the log's checksums missed. Apply checks it so
 // that no op gets into the log that could not be read back.
 func (r *opRule) wellFormed(op *Op) bool {
-	return op.Flags&^(r.flags|Corrected|Corrected5) == 0 && (r.fits == nil || r.fits(op))
+	return op.Flags&^(r.flags|corrections) == 0 && (r.fits == nil || r.fits(op))
 }
 
 // OneArg reports whether op has exactly one argument. Many kinds use it as OpSpec.Fits.

@@ -201,6 +201,13 @@ var goldenCommands = []goldenCommand{
 	{"RESTORE k 0 payload ABSTTL REPLACE", "33040080a0abfef962138480808002016b01077061796c6f6164"},
 	{"follow   0 0 1 1 the same source as before", "78040080a0abfef9628106010202"},
 	{"follow   100 0 0 the same source as before", "78030080a0abfef9624101c801"},
+	// These ops had a room of one byte.
+	{"XNACK s g FATAL IDS 1 1-1", "08060080a0abfef962e74180801001730167010101040102"},
+	{"XREADGROUP GROUP g c STREAMS a >", "09060080a0abfef962bd448080100167016301016101ffffffffffffffffff01ffffffffffffffffff010102"},
+	{"XCLAIM s g c 0 1-1", "0a060080a0abfef962af418080100173016701630101010102"},
+	{"XAUTOCLAIM s g c 9 1-1 COUNT 8", "0b060080a0abfef962ef41808010017301670163010101121002"},
+	{"XDELIVERY s g FAIL IDS 1 1-1 7:9 DELAY 5ms ERROR why", "83060080a0abfef962ef63808038017301670377687901010102010a020e1202"},
+	{"due s 1000 SHED-FINISHED 2 SHED-HISTORY 3", "39060080a0abfef962c3468080400173d00f040602"},
 }
 
 type goldenCommand struct{ command, encoded string }
@@ -228,7 +235,7 @@ func TestGoldenCommands(t *testing.T) {
 			t.Errorf("%s: encoded as %x, want %x", g.command, got, src)
 		}
 		c := covered[op.Kind]
-		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&^Corrected}
+		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&^corrections}
 	}
 	covered[XAckAdd] = seen{covered[XAdd].fields, covered[XAdd].flags | covered[XAckAdd].flags} // it has the row of XADD
 	for i := range opKinds {
@@ -242,11 +249,11 @@ func TestGoldenCommands(t *testing.T) {
 	}
 }
 
-// TestAddedOption adds an option to a kind. Ops with the option get version 5, which earlier
+// TestAddedOption adds an option to a kind. Ops with the option get version 6, which earlier
 // releases refuse; ops without it do not.
 func TestAddedOption(t *testing.T) {
 	row := opKinds[XTrim]
-	row.Fields5.N3, row.Flags5 = "another", append(slices.Clip(row.Flags5), OpFlag{1 << 29, "ANOTHER"})
+	row.Fields6.N3, row.Flags6 = "another", append(slices.Clip(row.Flags6), OpFlag{1 << 29, "ANOTHER"})
 	before := opRules[XTrim]
 	op := Op{Logged: Logged{Kind: XTrim, Flags: TrimMaxLen, Key: []byte("s"), IDs: []stream.ID{{}}}}
 	plain := AppendOp(nil, &op)
@@ -258,7 +265,7 @@ func TestAddedOption(t *testing.T) {
 	op.Flags, op.N[3] = op.Flags|1<<29, 5
 	later := AppendOp(nil, &op)
 	var back Op
-	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 5 {
+	if _, err := DecodeOp(later, &back); err != nil || back.N[3] != 5 || later[1] != 6 {
 		t.Errorf("%x: %v, %+v", later, err, back)
 	}
 	opRules[XTrim] = before
@@ -270,7 +277,7 @@ func TestAddedOption(t *testing.T) {
 // TestLaterKind: each op of a kind that came after the first release has a later version, even one
 // without fields. Programs of the second release must refuse the kinds that came after it.
 func TestLaterKind(t *testing.T) {
-	for _, since := range []int{2, 3, 4, 5} {
+	for _, since := range []int{2, 3, 4, 5, 6} {
 		row := OpSpec{Name: "LATER", Apply: (*Machine).applyFlushAll, Since: since}
 		later := Op{Logged: Logged{Kind: firstQuery - 1}}
 		defer func() { opRules[later.Kind] = opRule{} }()
@@ -354,7 +361,7 @@ func kindsTable() string {
 			version int
 			fields  OpFields
 			flags   []OpFlag
-		}{{1, k.Fields, k.Flags}, {2, k.Fields2, k.Flags2}, {3, k.Fields3, k.Flags3}, {4, k.Fields4, k.Flags4}, {5, k.Fields5, k.Flags5}} {
+		}{{1, k.Fields, k.Flags}, {2, k.Fields2, k.Flags2}, {3, k.Fields3, k.Flags3}, {4, k.Fields4, k.Flags4}, {5, k.Fields5, k.Flags5}, {6, k.Fields6, k.Flags6}} {
 			later := ""
 			if part.version > since {
 				later = fmt.Sprintf(" (v%d)", part.version)

@@ -96,6 +96,9 @@ const NewDelayMS NumberIndex = 0
 const (
 	DueLimit    NumberIndex = 0 // about how many entries the op handles at most
 	DueRejected NumberIndex = 1 // XADDs that were refused since they were last counted
+
+	DueShedFinished NumberIndex = 2 // bytes of finished entries to delete before KEEP is over
+	DueShedHistory  NumberIndex = 3 // bytes of the history to forget before TRACE is over
 )
 
 // BundleMostBytes bounds the bundle that StreamBundle makes, unless one block is larger.

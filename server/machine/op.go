@@ -39,6 +39,9 @@ type Logged struct {
 	Scores  []float64 // sorted sets
 	Name    []byte    // name of an entry, a schedule, a total or a library
 	Numbers []int64   // further numbers: a list, or indexed by ExtraIndex constants
+
+	// RoomBytes bounds the data that the op adds by itself (op_room.go); 0: no bound.
+	RoomBytes int64
 }
 
 // Context is what parsing and the node tell Apply or Query beyond the logged fields. The log has
@@ -112,6 +115,9 @@ type Outcome struct {
 
 	// Kept says that the keyspace has taken over the bytes of an Owned value.
 	Kept bool
+
+	lackedRoom bool  // TakeRoom has refused
+	takenBytes int64 // the part of RoomBytes that TakeRoom has granted
 }
 
 // Reset empties op for reuse, keeping its slices' room.
@@ -127,6 +133,7 @@ func (op *Op) Reset() {
 	op.NoCase, op.ByCause, op.WithErrors = false, false, false
 
 	op.Found, op.Minutes, op.Mended, op.Kept = nil, nil, "", false
+	op.GiveRoom(0)
 }
 
 // CopyTo makes `to` a copy of op that outlives the read buffer, for a command that waits. It reuses

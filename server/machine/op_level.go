@@ -38,3 +38,7 @@ func (op *Op) MayCorrect() bool { return op.Known >= 4 || op.Flags&Corrected != 
 
 // Corrects5 is Corrects for feature level 5.
 func (op *Op) Corrects5() bool { return op.Improved(Corrected5, 5) }
+
+// UseLevel6 marks op as having the effects of feature level 6, if all nodes know that level. It
+// reports whether op has the mark.
+func (op *Op) UseLevel6() bool { return op.Improved(Corrected6, 6) }

@@ -85,6 +85,7 @@ func (op *Op) dropOthers() {
 // optionOp sets options of a stream, a group, or all whose names match, or has a stream do what they ask for.
 func (g *randomOps) optionOp(op *Op) {
 	pairs := [][]string{
+		{"KEEP", "30ms"}, {"KEEP", "forever"},
 		{"MAXLEN", "20"}, {"MAXLEN", "default"}, {"MAXAGE", "50ms"}, {"MAXBYTES", "1kb"}, {"TRIMMODE", "ACKED"}, {"DELETEACKED", "yes"}, {"DELETEACKED", "default"},
 		{"GROUPIDLE", "20ms"}, {"OVERFLOW", "REJECT"}, {"OVERFLOW", "default"}, {"TTL", "40ms"}, {"UNIQUEFIELD", "field"},
 		{"TRACE", "100ms"}, {"TRACE", "default"},

@@ -29,7 +29,7 @@ func (r *smallReader) stream(body *chunkReader) (ok bool) {
 	if r.encode, ok = body.peek(r.encode, maxPackedBytes); ok {
 		r.text, ok = r.loader.Load(r.encode)
 	}
-	return ok
+	return ok && r.loader.Stream().Idmp().Iids() == 0 // tokens need a place in the due queue
 }
 
 // groups adds the encoded groups of the stream. ok is false if they are too large or have options.

@@ -82,7 +82,7 @@ func (m *Machine) splitInto(child *Machine, give slots.Set) *Split {
 	from, to := &m.dbs[0].due, &child.dbs[0].due
 	s.phases = []func() bool{
 		s.finishImage, s.shareRollout, s.begin, s.moveKeys,
-		s.moveDue(&from.fields, &to.fields), s.moveDue(&from.streams, &to.streams),
+		s.moveDue(&from.fields, &to.fields), s.moveDue(&from.streams, &to.streams), s.moveDue(&from.spare, &to.spare),
 		s.moveRecent, s.end,
 	}
 	m.splitting = true

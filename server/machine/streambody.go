@@ -31,6 +31,8 @@ type StreamBody struct {
 	Surveyed, NamesNoField bool
 	// summed reports whether a valid summary may include the stream (summaries.go).
 	summed bool
+	// spare reports whether the stream is known to be in dueQueue.spare.
+	spare bool
 	// DueSteps is the work for each entry of the last StreamDue; 0: unknown. Backlog is nil if that
 	// op has left nothing undone. Both are not part of the state.
 	DueSteps uint16

@@ -90,7 +90,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 		w.Bytes(op.Consumer)
 	}
 	for i, n := range op.N {
-		if has&(hasN0<<i) != 0 && (n != 0 || row.Fields4.numbers()[i]+row.Fields5.numbers()[i] == "") {
+		if has&(hasN0<<i) != 0 && (n != 0 || row.Fields4.numbers()[i]+row.Fields5.numbers()[i]+row.Fields6.numbers()[i] == "") {
 			w.Int(n)
 		}
 	}
@@ -101,6 +101,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 	w.Flags(op, row.Flags3)
 	w.Flags(op, row.Flags4)
 	w.Flags(op, row.Flags5)
+	w.Flags(op, row.Flags6)
 }
 
 func wordsRename(op *Op, w *Words) {

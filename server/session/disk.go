@@ -24,6 +24,8 @@ type DiskStatus struct {
 	PendingBytes int64 // of the bundles that are not written yet
 	// RefusedMS is when a write to a stream was last refused for lack of memory; 0: never.
 	RefusedMS int64
+	// LackedRoomMS is the latest shard.Shard.LackedRoomMS.
+	LackedRoomMS int64
 }
 
 // Disk is the part of a server that keeps bundles. It is called under the node's lock.

@@ -10,6 +10,14 @@ import (
 // less.
 const DueBudget = 500
 
+// Shedding asks a stream to delete spare data before its time.
+type Shedding struct {
+	DB            int
+	Key           string
+	FinishedBytes int64 // of the entries that KEEP has left
+	HistoryBytes  int64 // of the history of TRACE
+}
+
 // StreamDue makes the changes that are due in the stream at key, for at most DueBudget entries.
 // waiting has the group and consumer of each client that blocks in a read of the stream. StreamDue
 // reports whether more changes are due.
@@ -31,7 +39,15 @@ func (s *Shard) StreamDueWithin(db int, key []byte, waiting [][]byte, outOfMemor
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.Args = machine.StreamDue, db, key, append(op.Args, waiting...)
 	op.N[machine.DueLimit], op.N[machine.DueRejected], op.OutOfMemory = limit, s.Machine.Rejected(db, key), outOfMemory
+	sheds := s.Shed != nil && s.Shed.DB == db && s.Shed.Key == string(key)
+	if sheds {
+		op.N[machine.DueShedFinished] = s.Shed.FinishedBytes
+		op.N[machine.DueShedHistory] = s.Shed.HistoryBytes
+	}
 	s.Propose(op, nil, nowMS)
+	if sheds { // an op that lacks a block does not get here, and sheds at its next attempt
+		s.Shed = nil
+	}
 	due, ok := s.Machine.StreamDueMS(db, key)
 	return ok && due <= nowMS
 }

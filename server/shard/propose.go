@@ -53,7 +53,12 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	if seed := op.Kind.Seed(); seed != nil {
 		seed(op, s.Machine.Random())
 	}
-	res := s.Machine.Apply(op, w)
+	var res machine.Result
+	if op.Kind.TakesRoom() {
+		res = s.applyWithinRoom(op, w)
+	} else {
+		res = s.Machine.Apply(op, w)
+	}
 	s.saw = true
 	if res&machine.Changed == 0 {
 		return res
@@ -72,6 +77,18 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 	}
 	if alone {
 		_ = s.Commit()
+	}
+	return res
+}
+
+// applyWithinRoom applies an op that adds data by itself, and bounds that data by the free memory.
+func (s *Shard) applyWithinRoom(op *machine.Op, w *resp.Writer) machine.Result {
+	if s.Room != nil && s.Level >= machine.RoomLevel {
+		op.GiveRoom(s.Room(s.Machine, op.DB))
+	}
+	res := s.Machine.Apply(op, w)
+	if op.SettleRoom() {
+		s.LackedRoomMS = op.AtMS
 	}
 	return res
 }

@@ -48,6 +48,13 @@ type Shard struct {
 	Held bool
 	// Split is how far a split that this node leads has come.
 	Split SplitStage
+	// Room returns Op.RoomBytes for an op in a database. If it is nil, ops have no bound.
+	Room func(m *machine.Machine, db int) int64
+	// LackedRoomMS is the time of the last op whose room was too small; 0: there was none. It is
+	// renewed each second while dead letters wait for memory.
+	LackedRoomMS int64
+	// Shed is the spare data that the next timed work of its stream deletes; nil: none.
+	Shed *Shedding
 
 	settings *settings.Settings
 	logger   *slog.Logger

@@ -70,6 +70,8 @@ func (a *account) auditEntries(at dbKey, b *book) {
 			fail("a message appears that no reply has promised", "%v in %v", it, at)
 		case it.now != nil && a.finished(b, it) && a.always(b.was.config, b.is.config, "DELETEACKED", "yes"):
 			fail("a finished message stays in its queue", "%v in %v", it, at)
+		case it.now != nil && a.finished(b, it) && a.outlivesKeep(b, it):
+			fail("a finished message outlives KEEP", "%v in %v", it, at)
 		case it.now != nil, it.expired, b.removes(it, true):
 		default:
 			claims = append(claims, claim{it, a.removers(b, it)})

@@ -25,7 +25,7 @@ func (a *account) removers(b *book, it *item) []string {
 	default:
 		rules = append(rules, "trimmed")
 	}
-	if a.inForce(b, "DELETEACKED") {
+	if a.inForce(b, "DELETEACKED") || a.inForce(b, "KEEP") {
 		rules = append(rules, "deleted-acked", "filtered")
 	}
 	if a.mayExpire(b, it) {
@@ -85,7 +85,7 @@ func (a *account) dismissed(b *book, g *groupBook, it *item, was debt) bool {
 		return true
 	case slices.Contains(g.departed, was.consumer), len(g.departed) > 0 && a.writes > 1:
 		// As in Redis, the pending entries of a consumer go with it, unless the stream is a queue.
-		queue := b.was.config.has("DELETEACKED") || b.was.config.option("TRIMMODE") == "ACKED"
+		queue := b.was.config.has("DELETEACKED") || b.was.config.has("KEEP") || b.was.config.option("TRIMMODE") == "ACKED"
 		return a.reconfigs > 0 || !g.was.config.has("VISIBILITY") && (!queue || a.uncorrected())
 	}
 	return false
@@ -106,6 +106,14 @@ func (a *account) overLimit(b *book, it *item) bool {
 		full := c.has("MAXBYTES") || c.has("MAXLEN") && b.longest() > c.counter("MAXLEN")
 		return full && c.option("OVERFLOW") == "TRIM" || it.older(c.option("MAXAGE"), nowMS)
 	})
+}
+
+// outlivesKeep reports whether KEEP was over for a message during the whole step.
+func (a *account) outlivesKeep(b *book, it *item) bool {
+	const firstTimeMS = 1e12 // lower ids are counters
+	keep := b.is.config.option("KEEP")
+	old := b.is.last.MS >= firstTimeMS && it.older(keep, a.nowMS)
+	return a.always(b.was.config, b.is.config, "KEEP", keep) && (keep == "0" || old)
 }
 
 // lacksID reports whether the stream may have had no id left for a delayed message.

@@ -59,6 +59,9 @@ func (c config) counter(name string) int64 { return number(member(resp.Value(c),
 // has reports whether an option is switched on.
 func (c config) has(name string) bool {
 	value := c.option(name)
+	if name == "KEEP" {
+		return value != "" && value != "forever"
+	}
 	return value != "" && value != "0" && value != "no"
 }
 

@@ -21,10 +21,12 @@ const inputShare = 90
 // processMemory tracks the memory of the whole process: keys and values, and all requests and
 // replies.
 type processMemory struct {
+	limit    int64 // bytes that the process may use; 0: unknown
 	live     int64 // live bytes after the last run of the garbage collector
 	used     int64 // bytes of keys and values at the last run of the garbage collector
 	maxBytes int64 // bytes that keys and values may use; 0: the process has no known limit
 	full     bool  // keys and values use more than maxBytes, and the log has said so
+	nearFull bool  // they used more than half of maxBytes at the last tick
 
 	// room is how many bytes the buffers of large requests may use, 0 without a known limit. input
 	// is how many they use now. Loops access both without the lock.
@@ -65,6 +67,8 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	} else {
 		p.room.Store(0)
 	}
+	p.limit = limit
+	p.nearFull = limit > 0 && used > p.maxBytes/2
 	full := p.maxBytes > 0 && used > p.maxBytes
 	if full == p.full {
 		return

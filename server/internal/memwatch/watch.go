@@ -61,6 +61,13 @@ type memorySum struct {
 
 const sumEvery = 32
 
+// farBelow counts a use of the sum. It reports whether the sum is still valid for a database with
+// `own` bytes, and far below a limit.
+func (s *memorySum) farBelow(m *machine.Machine, db int, own, limit int64) bool {
+	s.left--
+	return s.left > 0 && s.state == m && s.db == db && s.others+own < limit/2
+}
+
 // Used returns the bytes in use, for maxmemory and INFO. It adds the estimates of the
 // machines, so that deleted data counts as free at once, as in Redis. Buffers of connections do not
 // count; they have limits of their own.
@@ -83,7 +90,7 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 		return nil
 	}
 	own, last := m.BytesOf(db), &w.heap.last
-	if last.left--; limit == 0 && last.left > 0 && last.state == m && last.db == db && last.others+own < process/2 {
+	if limit == 0 && last.farBelow(m, db, own, process) {
 		return nil
 	}
 	used := w.Used()

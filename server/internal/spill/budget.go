@@ -132,12 +132,15 @@ func (s *Spiller) writerHasRoom(rewrite bool) bool {
 	return false
 }
 
+// Spills reports whether old entries move to disk.
+func (s *Spiller) Spills() bool { return s.budget.setting > 0 && s.store.WriteError() == nil }
+
 // MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
 // It reports whether the command should try again after Poll; otherwise no more entries can move to
 // disk.
 func (s *Spiller) MakeRoom() bool {
 	b, memory := &s.budget, s.options.Memory
-	if b.setting == 0 || s.store.WriteError() != nil {
+	if !s.Spills() {
 		return false
 	}
 	s.divideMemory(s.scan.wanted)

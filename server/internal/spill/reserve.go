@@ -29,6 +29,8 @@ type reserve struct {
 	reached   bool  // on this node, or on nodes that a shard needs for its majority
 	dataBytes int64 // size of the state and the bundles when the reserve was reached
 	spent     bool
+
+	near bool // less than twice the reserve is free
 }
 
 // Full reports whether this node has bundles, and less free disk space than its reserve. Any
@@ -71,6 +73,14 @@ func (s *Spiller) reserveBytes(free int64) (wanted, auto int64) {
 
 func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.PeersLackRoom(sh) }
 
+// WantedBytes returns how many bytes of bundles should go, so that the reserve refuses no write.
+func (s *Spiller) WantedBytes() int64 {
+	if !s.reserve.near && !s.reserve.reached {
+		return 0
+	}
+	return max(s.Reserve(), s.store.Stats().FileBytes/16)
+}
+
 // ReserveSpent reports whether the results of workers get ErrReserve too.
 func (s *Spiller) ReserveSpent() bool { return s.reserve.spent }
 
@@ -84,6 +94,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 		s.reserve.bytes.Store(0)
 	}
 	full := hasBundles && known && free < wanted
+	s.reserve.near = hasBundles && known && free/2 < wanted
 	s.reserve.scarce.Store(full && free < wanted/2)
 	switch was := s.reserve.full.Swap(full); {
 	case full && !was:

@@ -221,8 +221,15 @@ func (s *Spiller) Status() session.DiskStatus {
 		FreeBytes: free, ReserveBytes: reserve, Full: s.Full(),
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
-		RefusedMS: s.budget.refusedMS,
+		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),
 	}
+}
+
+func (s *Spiller) lackedRoomMS() (ms int64) {
+	for _, sh := range s.host.Shards() {
+		ms = max(ms, sh.LackedRoomMS)
+	}
+	return ms
 }
 
 // DelayReads makes each read of a bundle take longer.

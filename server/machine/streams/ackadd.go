@@ -117,7 +117,12 @@ func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream
 // goesWithAck reports whether the entry id is removed from o when g acknowledges it.
 func goesWithAck(o *machine.Object, g *groups.Group, id stream.ID) bool {
 	return o.Stream.IsExpired(id) && !o.Groups.PendingBesides(g, id) ||
-		o.Rules.DeleteAcked && !g.Unread(id) && !o.Groups.NeedsBesides(g, id, disregards(o))
+		goesWhenFinished(o, id) && finishes(o, g, id)
+}
+
+// finishes reports whether no group needs the entry id once g has acknowledged it.
+func finishes(o *machine.Object, g *groups.Group, id stream.ID) bool {
+	return !g.Unread(id) && !o.Groups.NeedsBesides(g, id, disregards(o))
 }
 
 // leased reports whether the entry id was last delivered to a consumer, and that delivery has not

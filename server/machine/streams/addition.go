@@ -118,7 +118,7 @@ func withinMS(op *machine.Op, rules *policy.StreamRules) int64 {
 
 // keep answers an XADD whose entry is not added, because one of the same name waits.
 func (a *addition) keep(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, w *resp.Writer) machine.Result {
-	beginAdd(m, o, op, iid, a.waiting.ID)
+	beginAdd(m, o, op, iid, a.waiting.ID, false)
 	a.prolong(op, o)
 	o.Stream.Counters().Deduplicated++
 	m.Event(op.DB, 't', "xdeduplicated", op.Key)

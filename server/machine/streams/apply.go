@@ -64,7 +64,7 @@ func applyXAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		return machine.Refuse(w, err)
 	}
 	if o == nil || extended || iid != nil {
-		o = beginAdd(m, o, op, iid, id)
+		o = beginAdd(m, o, op, iid, id, true)
 	} else if !m.WillAppend(o, id, op.Args) {
 		m.WillChange(o)
 		o.Stream.Idmp().Expire(op.ClockMS())
@@ -94,8 +94,9 @@ func countsFrom(op *machine.Op) int64 {
 }
 
 // beginAdd prepares o for adding the entry id, once the XADD can no longer fail. It records the
-// idempotent id, if there is one. It creates the stream if o is nil.
-func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, id stream.ID) *machine.Object {
+// idempotent id, if there is one. It creates the stream if o is nil. appends is false if the entry
+// is delayed, or is there already.
+func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte, id stream.ID, appends bool) *machine.Object {
 	if o == nil {
 		o = m.CreateStream(op.DB, op.Key)
 	} else {
@@ -103,7 +104,7 @@ func beginAdd(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 	}
 	o.Stream.Idmp().Expire(op.ClockMS())
 	if iid != nil {
-		o.Stream.Idmp().Record(op.Producer(), iid, id)
+		o.Stream.Idmp().Put(op.Producer(), tokenOf(op, iid, id, appends))
 	}
 	return o
 }
@@ -163,23 +164,22 @@ func repeated(m *machine.Machine, o *machine.Object, op *machine.Op, iid []byte,
 		return false
 	}
 	idmp := o.Stream.Idmp()
-	id, known := idmp.Lookup(op.Producer(), iid)
+	token, known := idmp.Find(op.Producer(), iid)
 	duration, _ := idmp.Config()
-	if !known || expired(id, op.ClockMS()-duration*1000) {
+	if !known || expired(token, op.ClockMS()-duration*1000) {
 		return false
 	}
 	m.WillChange(o)
 	idmp = o.Stream.Idmp()
 	idmp.Expire(op.ClockMS())
 	idmp.CountDuplicate()
-	answerID(m, w, id)
+	answerID(m, w, token.ID)
 	return true
 }
 
-// expired reports whether the idempotent id recorded with an entry id is no longer valid at
-// cutoffMS.
-func expired(id stream.ID, cutoffMS int64) bool {
-	return cutoffMS >= 0 && id.MS <= uint64(cutoffMS)
+// expired reports whether an idempotent id is no longer valid at cutoffMS.
+func expired(token stream.Recorded, cutoffMS int64) bool {
+	return cutoffMS >= 0 && token.SinceMS() <= uint64(cutoffMS)
 }
 
 // nextID returns the id of the entry that op appends to s.
@@ -478,7 +478,7 @@ const (
 )
 
 // applyXIdmpRecord restores one idempotent id. An expired id still counts as known until the next
-// XADD removes it.
+// XADD or StreamDue removes it.
 func applyXIdmpRecord(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {
 	o, err := existingStream(m, op)
 	if err == nil && !o.Stream.Has(op.IDs[0]) {

@@ -193,7 +193,7 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 // A deleted consumer's entries then stay pending, where Redis would forget them.
 func (l *lifeOf) isQueue() bool {
 	r := l.o.Rules
-	return l.rules != nil && l.rules.DeadLetters != "" || r != nil && (r.DeleteAcked || r.TrimMode == policy.Acked)
+	return l.rules != nil && l.rules.DeadLetters != "" || r != nil && (r.DeletesFinished() || r.TrimMode == policy.Acked)
 }
 
 func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result {

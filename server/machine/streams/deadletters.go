@@ -73,6 +73,10 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	if failure := l.g.LastError(p.ID); failure != "" {
 		fields = append(fields, []byte(deadError), []byte(failure))
 	}
+	if !takeRoom(l.op, to, fields) {
+		l.trouble("memory is short. Redrive or delete letters of '" + string(key) + "', or give the server more memory")
+		return false
+	}
 	if !addNow(l.m, l.op, key, to, fields, stream.Terms{}) {
 		l.lone = !storable(fields)
 		l.trouble("'" + string(key) + "' has no room for entries")

@@ -56,7 +56,7 @@ func (a *addition) delay(m *machine.Machine, o *machine.Object, op *machine.Op, 
 	if err != nil {
 		return machine.Refuse(w, err)
 	}
-	o = beginAdd(m, o, op, iid, id)
+	o = beginAdd(m, o, op, iid, id, false)
 	scratchOf(m).noteBuf = appendTrim(scratchOf(m).noteBuf[:0], op)
 	o.Stream.Delay(id, op.Args, scratchOf(m).noteBuf)
 	o.Stream.SetDelayedTerms(id, a.terms)

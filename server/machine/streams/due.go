@@ -64,8 +64,10 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		n += failed
 	})
 	n += retain(m, op, o, limit-n)
+	n += expireTokens(op, o, limit-n)
 	changed = o.Stream.SweepNames(limit-n) > 0 || changed
 	changed = forgetHistory(o, op.AtMS) || changed
+	changed = o.Stream.History().Shed(op.N[machine.DueShedHistory]) || changed
 	if ready {
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
@@ -131,6 +133,7 @@ func (l *lifeOf) removeStale() (changed bool) {
 // has been done.
 func due(o *machine.Object, nowMS int64) int64 {
 	next := min(retentionDue(o, nowMS), o.Groups.Due(nowMS), expiryDueSoon(o, nowMS), totalsDue(o), historyDue(o))
+	next = min(next, tokensDue(o, nowMS))
 	if o.Expiring || o.Groups.LeftoversDue() {
 		return min(next, nowMS)
 	}

@@ -99,7 +99,7 @@ func joinProducers(to, from *stream.Idempotency) {
 	from.Each(func(pid []byte, iids []stream.Recorded) {
 		for _, r := range iids {
 			if _, known := to.Lookup(pid, []byte(r.IID)); !known {
-				to.Record(pid, []byte(r.IID), r.ID)
+				to.Put(pid, r)
 			}
 		}
 	})

@@ -59,7 +59,7 @@ func mergeProducers(m *machine.Machine, own, older *stream.Idempotency) {
 			for _, r := range iids {
 				_, known := all.Lookup(pid, []byte(r.IID))
 				if id, again := own.Lookup(pid, []byte(r.IID)); !known && (!again || id == r.ID) {
-					all.Record(pid, []byte(r.IID), r.ID)
+					all.Put(pid, r)
 				}
 			}
 		})

@@ -15,7 +15,7 @@ import (
 // must not delete entries before anybody can read the warning.
 
 // ageLimits are the options whose durations delete entries.
-var ageLimits = []policy.Option{policy.MaxAge, policy.TTL, policy.GroupIdle}
+var ageLimits = []policy.Option{policy.MaxAge, policy.TTL, policy.GroupIdle, policy.Keep}
 
 // DoubtfulLimits returns the values of op.Minutes that may delete entries. It omits the values that
 // the policy of op already has.
@@ -85,6 +85,10 @@ func deletesAtOnce(o *machine.Object, option policy.Option, before, after *polic
 	case option == policy.MaxAge && shorter(before.MaxAgeMS, after.MaxAgeMS) && o.Stream.LastID().MS >= firstTimeMS:
 		return anyUpTo(o.Stream, stream.MinID, nowMS-after.MaxAgeMS, func(id stream.ID) bool {
 			return after.TrimMode != policy.Acked || !o.Groups.Needs(id, false)
+		})
+	case option == policy.Keep && shorter(before.KeepMS, after.KeepMS) && o.Stream.LastID().MS >= firstTimeMS:
+		return anyUpTo(o.Stream, stream.MinID, nowMS-after.KeepMS, func(id stream.ID) bool {
+			return received(o, id) && !needed(o, id)
 		})
 	case option == policy.TTL && shorter(before.TTLMS, after.TTLMS):
 		return anyUpTo(o.Stream, agedFrom(o.Stream), nowMS-after.TTLMS, func(id stream.ID) bool {

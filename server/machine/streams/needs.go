@@ -1,6 +1,8 @@
 package streams
 
 import (
+	"slices"
+
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
@@ -32,7 +34,8 @@ func needsOf(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
 		}
 		fallthrough
 	case machine.XAck:
-		if bundled && (o.Stream.AnyExpired() || o.Rules != nil && o.Rules.DeleteAcked) {
+		goes := func(id stream.ID) bool { return goesWhenFinished(o, id) }
+		if bundled && (o.Stream.AnyExpired() || slices.ContainsFunc(op.IDs, goes)) {
 			return deleteNeeds(o.Stream, op.IDs)
 		}
 	case machine.XAckDel, machine.XDel, machine.XDelEx:

@@ -25,6 +25,9 @@ var (
 	strictFlag = []machine.OpFlag{{machine.Strict, "never more than MAXDELIVER"}}
 )
 
+// roomField is the field of the kinds that add data by themselves.
+var roomField = machine.OpFields{Room: "room"}
+
 // behindClock describes StampAheadMS of XADD and XIDMPRECORD.
 const behindClock = "by how many ms `at` is ahead of the clock: durations are counted from that"
 
@@ -92,7 +95,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Key: "key", Group: "group", IDs: "ids", N0: "0 SILENT, 1 FAIL, 2 FATAL", N1: "RETRYCOUNT (-1 not given)"},
 		Flags:  []machine.OpFlag{{machine.NackForce, "FORCE"}}, Fields2: machine.OpFields{N2: "DELAY in ms"}, Flags2: []machine.OpFlag{{machine.NackDelay, "DELAY"}}, Flags3: strictFlag,
 		Fields4: machine.OpFields{Consumer: "ERROR"}, Flags4: []machine.OpFlag{{machine.NackError, "ERROR"}},
-		Long: machine.LongSpec{Pieces: countedIDs},
+		Fields6: roomField,
+		Long:    machine.LongSpec{Pieces: countedIDs},
 	},
 	machine.XDelivery: deliveryRow,
 	machine.XReadGroup: {
@@ -103,7 +107,8 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Group: "group", Consumer: "consumer", Args: "keys", IDs: "one for each key, 2^64-1 twice for `>`",
 			N0: "COUNT", N1: "MAXCOUNT", N2: "MAXSIZE", N3: "CLAIM (-1 not given)"},
 		Flags: []machine.OpFlag{{machine.ReadNoAck, "NOACK"}}, Flags3: strictFlag,
-		Flags5: []machine.OpFlag{{machine.ReadReceipts, "WITHRECEIPTS"}},
+		Flags5:  []machine.OpFlag{{machine.ReadReceipts, "WITHRECEIPTS"}},
+		Fields6: roomField,
 		Long: machine.LongSpec{
 			Bound: boundRead, BoundWoken: boundWokenRead,
 			Pieces: &machine.PieceSpec{Many: manyDelivered, Next: nextDelivery, Took: tookDelivery, Answer: answerDelivery},
@@ -115,14 +120,16 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer", IDs: "ids, then LASTID",
 			N0: "min-idle-time", N1: "RETRYCOUNT (-1 not given)", N2: "IDLE or TIME"},
 		Flags: []machine.OpFlag{{machine.ClaimForce, "FORCE"}, {machine.ClaimJustID, "JUSTID"}, {machine.ClaimLastID, "LASTID"}, {machine.ClaimIdle, "IDLE"}, {machine.ClaimTime, "TIME"}}, Flags3: strictFlag,
-		Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: machine.AnswerList}},
+		Fields6: roomField,
+		Long:    machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: machine.AnswerList}},
 	},
 	machine.XAutoClaim: {
 		Name: "XAUTOCLAIM", Apply: applyXAutoClaim, Words: wordsXAutoClaim, Traits: machine.Delivers,
 		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.AutoClaimCount] >= 1 },
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer", IDs: "start", N0: "min-idle-time", N1: "COUNT"},
 		Flags:  []machine.OpFlag{{machine.ClaimJustID, "JUSTID"}}, Flags3: strictFlag,
-		Long: machine.LongSpec{Bound: boundAutoClaim},
+		Fields6: roomField,
+		Long:    machine.LongSpec{Bound: boundAutoClaim},
 	},
 	machine.XGroupCreate: {
 		Name: "XGROUP CREATE", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXGroupCreate, Words: wordsGroupID,
@@ -205,6 +212,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "key", Args: "group, consumer, … that are waiting for entries: they count as seen",
 			N0: "how many entries at most", N1: "XADDs that were refused since they were counted last"},
 		Fields3: machine.OpFields{Numbers: plans}, Flags3: strictFlag,
+		Fields6: machine.OpFields{N2: "bytes of finished entries to shed", N3: "bytes of history to shed", Room: "room"},
 	},
 	machine.XScheduleSet: {
 		Name: "XSCHEDULE SET", Since: 3, Apply: applyXScheduleSet, Fits: fitsSchedule, Words: wordsXScheduleSet,

@@ -24,6 +24,7 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
 	infoInt(w, "delayed", n.Delayed)
 	infoInt(w, "lost", n.Lost)
+	later, newest := splitSettings(later, 5)
 	infoValues(w, later)
 	infoInt(w, "expired", n.Expired)
 	infoInt(w, "replaced", n.Replaced)
@@ -35,6 +36,7 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoInt(w, "trace-bytes", o.Stream.History().DataBytes())
 	infoInt(w, "bytes-memory", o.Stream.DataBytes()-o.Stream.DiskBytes())
 	infoInt(w, "bytes-disk", o.Stream.DiskBytes())
+	infoValues(w, newest)
 	infoMissing(w, lacks)
 	infoWithout(w, without)
 	infoWarnings(w, warnings)
@@ -86,11 +88,18 @@ func infoMissing(w *resp.Writer, lacks []policy.Lack) {
 // pairs of that release keep their positions.
 func infoSettings(w *resp.Writer, settings []policy.Setting, more int) (later []policy.Setting) {
 	w.Map(len(settings) + more)
-	if first := slices.IndexFunc(settings, func(s policy.Setting) bool { return s.Option.Row().Since > 2 }); first >= 0 {
-		settings, later = settings[:first], settings[first:]
-	}
+	settings, later = splitSettings(settings, 2)
 	infoValues(w, settings)
 	return later
+}
+
+// splitSettings separates the options that a feature level has from those that came later.
+func splitSettings(settings []policy.Setting, level int) (known, later []policy.Setting) {
+	first := slices.IndexFunc(settings, func(s policy.Setting) bool { return s.Option.Row().Since > level })
+	if first < 0 {
+		return settings, nil
+	}
+	return settings[:first], settings[first:]
 }
 
 func infoValues(w *resp.Writer, settings []policy.Setting) {

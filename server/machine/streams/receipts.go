@@ -39,8 +39,9 @@ var deliveryRow = machine.OpSpec{
 	Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "ERROR", IDs: "ids",
 		N0: "0 SILENT, 1 FAIL, 2 FATAL, 3 ACK, 4 EXTEND", N1: "-1", N2: "DELAY in ms",
 		Numbers: "for each id, the two numbers of its receipt (zeros if it was stale)"},
-	Flags: append([]machine.OpFlag{{machine.NackDelay, "DELAY"}, {machine.NackError, "ERROR"}}, strictFlag...),
-	Long:  machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextReceipts, Took: machine.TookList, Answer: answerEach(0)}},
+	Flags:   append([]machine.OpFlag{{machine.NackDelay, "DELAY"}, {machine.NackError, "ERROR"}}, strictFlag...),
+	Fields6: roomField,
+	Long:    machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextReceipts, Took: machine.TookList, Answer: answerEach(0)}},
 }
 
 // DeliveryModes has the word for each value of machine.NackMode.

@@ -29,6 +29,14 @@ func disregards(o *machine.Object) bool { return o.Rules != nil && o.Rules.Group
 // MaxID if there are no groups.
 func readTo(o *machine.Object) stream.ID { return o.Groups.ReadTo(disregards(o)) }
 
+// finishedTo returns an id above which no entry is finished.
+func finishedTo(o *machine.Object) stream.ID {
+	if o.Groups.Flows() {
+		return maxID(readTo(o), o.Groups.HighestRead())
+	}
+	return readTo(o)
+}
+
 // received reports whether some group has read the entry id, or passed over it.
 func received(o *machine.Object, id stream.ID) bool { return o.Groups.Received(id) }
 
@@ -85,7 +93,7 @@ func release(m *machine.Machine, o *machine.Object, id stream.ID) (removed bool)
 	if r == nil || !r.HeedsGroups() || needed(o, id) {
 		return false
 	}
-	if !r.DeleteAcked {
+	if !goesWhenFinished(o, id) {
 		// retain looks at the entry again, and removes it if the stream is over its limits.
 		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, id)
 		return false
@@ -128,11 +136,7 @@ func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
 	if marks.Review.IsZero() || limit <= 0 {
 		return 0
 	}
-	end := readTo(o)
-	if o.Groups.Flows() {
-		end = maxID(end, o.Groups.HighestRead())
-	}
-	n, at := eachUnneeded(o, marks.Review, end, limit, func(id stream.ID) bool {
+	n, at := eachUnneeded(o, marks.Review, finishedTo(o), limit, func(id stream.ID) bool {
 		if received(o, id) {
 			removeUnneeded(m, o, id, stream.Deleted)
 			o.Stream.Counters().DeletedAcked++
@@ -152,7 +156,7 @@ func groupBegins(m *machine.Machine, o *machine.Object, g *groups.Group) {
 	if o.Stream.FreeNamesUpTo(g.LastID()); o.Rules == nil {
 		return
 	}
-	if o.Rules.DeleteAcked {
+	if o.Rules.DeletesFinished() {
 		g.SetBegan(g.LastID())
 	}
 	if o.Rules.GroupIdleMS > 0 {
@@ -187,6 +191,9 @@ func newRules(m *machine.Machine, o *machine.Object, before *policy.StreamRules)
 		return
 	}
 	letGo(o)
+	if r != nil && r.HasKeep {
+		heedStarts(o)
+	}
 	m.Reschedule(o, machine.Never) // settle computes the due time again
 	idle := r != nil && r.GroupIdleMS > 0
 	if !idle && (before == nil || before.GroupIdleMS == 0) {

@@ -12,8 +12,8 @@ import (
 
 // The rules of a stream remove entries. MAXLEN, MAXBYTES and MAXAGE remove the oldest entries when
 // there are too many, when they are too large together, or when they are too old. DELETEACKED
-// removes the entries that no group needs any more (release.go). XADD and XACK do their part at
-// once, and StreamDue does the rest.
+// removes the entries that no group needs any more (release.go), and KEEP does so later (keep.go).
+// XADD and XACK do their part at once, and StreamDue does the rest.
 
 // retain applies the retention rules of o at op's time. It examines at most limit entries and
 // returns how many it examined, 0 if nothing has changed.
@@ -23,7 +23,11 @@ func retain(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) 
 	}
 	length, key := o.Stream.Len(), []byte(o.Key())
 	n = disregard(m, o, op.AtMS)
-	n += review(m, o, limit-n)
+	if o.Rules.KeepMS > 0 {
+		n += deleteFinished(m, op, o, limit-n)
+	} else {
+		n += review(m, o, limit-n)
+	}
 	if o.Stream.Len() < length {
 		m.Event(op.DB, 't', "xdel", key)
 	}
@@ -209,7 +213,7 @@ func retentionDue(o *machine.Object, nowMS int64) int64 {
 	}
 	oldest, next := oldestRemovable(o), int64(machine.Never)
 	switch {
-	case !marks.Review.IsZero(), oldest != stream.MaxID && full(o):
+	case !marks.Review.IsZero() && r.KeepMS == 0, crowded(o), oldest != stream.MaxID && full(o):
 		return nowMS
 	case r.MaxAgeMS > 0 && s.Len() > 0 && s.LastID().MS >= firstTimeMS && oldest.MS < uint64(machine.Never-r.MaxAgeMS):
 		next = int64(oldest.MS) + r.MaxAgeMS
@@ -217,7 +221,7 @@ func retentionDue(o *machine.Object, nowMS int64) int64 {
 	if o.Rejected > 0 {
 		next = min(next, nowMS+countEveryMS)
 	}
-	return min(next, idleDue(o, nowMS))
+	return min(next, idleDue(o, nowMS), keepDue(o))
 }
 
 // countEveryMS is how often refused XADDs are added to the stream's counter. The XADD itself cannot

@@ -153,7 +153,11 @@ func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, 
 		stopped := n < limit && t.Due() <= nowMS && t.To != o.Key() && op.MayCorrect() && ways.from(t.To) && op.Corrects()
 		n += t.Close(nowMS, limit-n, func(fields [][]byte) {
 			key, why := []byte(t.To), inCycle
-			if !stopped {
+			switch {
+			case stopped:
+			case t.EveryMS < t.WindowMS && !takeRoom(op, nil, fields):
+				why = "memory is short" // other windows free as much as their results take
+			default:
 				if to, ok := target(m, op, o, key); ok && addNow(m, op, key, to, fields, stream.Terms{}) {
 					return
 				}

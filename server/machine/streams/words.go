@@ -188,6 +188,8 @@ func wordsStreamDue(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
 	w.Int(op.N[machine.DueLimit])
 	w.Option("REJECTED", op.N[machine.DueRejected], 0)
+	w.Option("SHED-FINISHED", op.N[machine.DueShedFinished], 0)
+	w.Option("SHED-HISTORY", op.N[machine.DueShedHistory], 0)
 	w.Bytes(op.Args...)
 }
 

@@ -104,7 +104,7 @@ func (x *loss) findTrimmed(key string, k *machine.KeyImage, to destination, nowM
 		}
 		tooMany := !r.Reject && r.MaxLen > 0 && length > r.MaxLen
 		tooLarge := !r.Reject && r.MaxBytes > 0 && size > r.MaxBytes && length > 1
-		if !tooMany && !tooLarge && !older(r.MaxAgeMS) && !older(r.TTLMS) {
+		if !tooMany && !tooLarge && !older(r.MaxAgeMS) && !older(r.TTLMS) && !older(r.KeepMS) {
 			return
 		}
 		removed := false
@@ -118,6 +118,7 @@ func (x *loss) findTrimmed(key string, k *machine.KeyImage, to destination, nowM
 			by(policy.MaxAge, older(r.MaxAgeMS))
 			by(policy.MaxBytes, tooLarge)
 		}
+		by(policy.Keep, older(r.KeepMS) && k.Groups.Received(id) && !k.Groups.Needs(id, r.GroupIdleMS > 0))
 		deadlineMS, own := s.Deadline(id)
 		ttlMS := r.TTLMS
 		if _, set := to.options.Get(policy.TTL); !set && ttlMS > 0 && c.HasField(stream.LetterField) {

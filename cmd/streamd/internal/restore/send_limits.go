@@ -41,7 +41,7 @@ func (s *Sender) assess(keys []*Key, l *limits) error {
 
 // withLimit adds an option to v if that option decides which entries a stream keeps.
 func withLimit(v policy.Values, name, text []byte) policy.Values {
-	if o, known := policy.Find(name); known && (o <= policy.Overflow || o == policy.TTL) {
+	if o, known := policy.Find(name); known && (o <= policy.Overflow || o == policy.TTL || o == policy.Keep) {
 		return v.With(o, string(text))
 	}
 	return v
