@@ -90,7 +90,7 @@ func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {
 			}
 		}
 	}
-	fillQueues(&leaderClient{leader().client(), leader}, length)
+	fillQueues(&leaderClient{client: leader().client(), leader: leader}, length)
 	checkMemory("fill")
 	for _, p := range nodes {
 		p.kill()
@@ -98,7 +98,7 @@ func fillKillAndDrain(t *testing.T, nodes []*process, leader func() *process) {
 	for _, p := range nodes {
 		p.start()
 	}
-	c, workers := &leaderClient{leader().client(), leader}, make([]*queueWorker, backlogQueues)
+	c, workers := &leaderClient{client: leader().client(), leader: leader}, make([]*queueWorker, backlogQueues)
 	for q := range workers {
 		workers[q] = &queueWorker{queue: backlogQueue(q)}
 	}
@@ -149,6 +149,8 @@ func fillQueues(c *leaderClient, length int) {
 type leaderClient struct {
 	*client
 	leader func() *process
+	// mayLackMemory makes OOM an ordinary reply.
+	mayLackMemory bool
 }
 
 // runTogether sends commands in one write, and returns their replies. It repeats those that an
@@ -163,6 +165,9 @@ func (c *leaderClient) runTogether(commands [][]string) []resp.Value {
 			continue
 		}
 		code, _, _ := strings.Cut(string(replies[i].Text), " ")
+		if code == "OOM" && c.mayLackMemory {
+			continue
+		}
 		if code != "TRYAGAIN" && code != "CLUSTERDOWN" && code != "MOVED" {
 			c.t.Fatalf("%q: %s", words[:3], replies[i])
 		}
