@@ -2,6 +2,7 @@ package integration
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	spec "github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -101,6 +103,8 @@ func TestLibrariesAgree(t *testing.T) {
 	for file, text := range map[string]string{
 		"python/src/streamd/_cancel.py": script,
 		"node/src/cancel.ts":            script,
+		"python/pyproject.toml":         fmt.Sprintf("version = %q", spec.Version),
+		"node/package.json":             fmt.Sprintf(`"version": %q`, spec.Version),
 	} {
 		if !strings.Contains(readText(t, "../../clients/"+file), text) {
 			t.Errorf("clients/%s lacks %s", file, text)

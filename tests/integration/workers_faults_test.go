@@ -70,7 +70,6 @@ func (s *workerScene) fullServer() {
 	p := startTCP(s.t, plainBinary, "--appendonly", "no")
 	s = newWorkerScene(s.t, s.kind, func() *process { return p }, p.addr)
 	s.allowAll()
-	s.do("XGROUP", "CREATE", s.stream, "g", "0", "MKSTREAM")
 	s.open("a")
 	for _, runs := range []string{"a 1", "a 1, a 1"} {
 		s.c.want("+OK", "CONFIG", "SET", "maxmemory", "0")

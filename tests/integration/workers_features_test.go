@@ -49,6 +49,7 @@ func (s *workerScene) options() {
 	s.do("XGROUP", "CFGSET", s.stream, "g", "VISIBILITY", "default")
 	s.add("b")
 	s.finish(s.start("KEEP=0", "ATTEMPTS=4", "BACKOFF=2,60"), "a 1, b 1")
+	s.c.want(":0", "XLEN", s.stream)
 	group := s.do("XGROUP", "CFGGET", s.stream, "g")
 	equal(s.t, "MAXDELIVER", string(infoValue(group, "MAXDELIVER").Text), "4")
 	equal(s.t, "BACKOFF", string(infoValue(group, "BACKOFF").Text), "2s,1m")

@@ -157,6 +157,13 @@ scene("errors that stop a worker", async (queue, ask, client) => {
   equal(process.listenerCount("SIGTERM"), 0);
 });
 
+scene("keep", async (queue, ask) => {
+  await drain(queue, nothing, { keep: 86_400_000 });
+  match(String(await ask("XCFGGET")), /KEEP,1d/);
+  await drain(queue, nothing, { keep: "forever" });
+  match(String(await ask("XCFGGET")), /KEEP,forever/);
+});
+
 scene("batches", async (queue, _, client) => {
   await queue.addMany(Array(2000).fill({ n: 1 }));
   await client.config("RESETSTAT");

@@ -219,6 +219,11 @@ class Working(Case):
         self.queue = Queue(redis.Redis(unix_socket_path=os.environ["TEST_REDIS"]), "s")
         self.assertRaisesRegex(WorkerError, "need streamd", self.drain, print)
 
+    def test_keep(self) -> None:
+        for keep, shown in (timedelta(days=1), "1d"), ("forever", "forever"):
+            self.drain(print, keep=keep)
+            self.assertIn(f"KEEP {shown}", " ".join(map(str, self.ask("XCFGGET"))))
+
     def test_batches(self) -> None:
         async def handle(m: Message) -> None:
             pass
