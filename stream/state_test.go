@@ -30,6 +30,8 @@ var idmpState = map[string]func(*Stream){
 	"duplicates": func(s *Stream) { s.idmp.duplicates++ },
 	"byPID":      func(s *Stream) { s.idmp.Record([]byte("another"), []byte("i"), s.lastID) },
 
+	"dated": func(s *Stream) { s.idmp.Put([]byte("another"), Recorded{IID: "i", ID: s.lastID, AtMS: 7}) },
+
 	"iids": nil, "memory": nil, "epoch": nil, "byAge": nil,
 }
 
