@@ -112,17 +112,24 @@ func TestApplyRefusesBeforeItChanges(t *testing.T) {
 
 func TestApplyCountsLosses(t *testing.T) {
 	for file, want := range map[string]string{
-		"streams: {q: {maxage: 30h}}":                                       "70",
-		"streams: {q: {maxage: 1m}}":                                        "100",
-		"streams: {q: {maxlen: 10, maxage: 30h}}":                           "90",
-		"streams: {q: {maxlen: 10, trimmode: acked}}":                       "up to 20",
-		"streams: {q: {maxbytes: 1}}":                                       "about 99",
-		"streams: {q: {deleteacked: yes}}":                                  "up to 20",
-		"policies: {p: {match: '*', ttl: 90h}}":                             "up to 10",
-		"streams: {q: {maxlen: 10, overflow: reject}}":                      "0",
-		"streams: {q: {maxage: 7d}}":                                        "0",
-		"streams: {q: {deleteacked: yes, groups: {new: }}}":                 "0",
-		"{policies: {p: {match: q, maxlen: 1}}, streams: {q: {maxlen: 0}}}": "0",
+		"streams: {q: {maxage: 30h}}":                                         "70",
+		"streams: {q: {maxage: 1m}}":                                          "100",
+		"streams: {q: {maxlen: 10, maxage: 30h}}":                             "90",
+		"streams: {q: {maxlen: 10, trimmode: acked}}":                         "up to 20",
+		"streams: {q: {maxbytes: 1}}":                                         "about 99",
+		"streams: {q: {deleteacked: yes}}":                                    "up to 20",
+		"policies: {p: {match: '*', ttl: 90h}}":                               "up to 10",
+		"streams: {q: {maxlen: 10, overflow: reject}}":                        "0",
+		"streams: {q: {keep: 0}}":                                             "up to 20",
+		"streams: {q: {keep: 1d}}":                                            "up to 20",
+		"policies: {p: {match: q, keep: 90h}}":                                "up to 10",
+		"streams: {q: {keep: 7d}}":                                            "0",
+		"streams: {q: {keep: forever}}":                                       "0",
+		"{policies: {p: {match: q, keep: 0}}, streams: {q: {keep: forever}}}": "0",
+		"{policies: {p: {match: q, keep: 1h}}, streams: {q: {keep: 7d}}}":     "0",
+		"streams: {q: {maxage: 7d}}":                                          "0",
+		"streams: {q: {deleteacked: yes, groups: {new: }}}":                   "0",
+		"{policies: {p: {match: q, maxlen: 1}}, streams: {q: {maxlen: 0}}}":   "0",
 	} {
 		s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM")
 		s.fill("q")

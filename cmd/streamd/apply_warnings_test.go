@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
@@ -81,4 +82,27 @@ func TestPruneNotesLostRetry(t *testing.T) {
 	s.apply(file, exitDiffers, note, "--prune", "--dry-run")
 	s.apply(file+"\npolicies: {p: {match: q, retry: yes}}", 0, "(not set)\nmade 2 changes", "--prune")
 	s.apply(file, 0, note, "--prune", "--strict")
+}
+
+func TestApplyKeep(t *testing.T) {
+	for _, value := range []string{"1d", "0", "forever"} {
+		s := newDefinedServer(t, "XADD q * f v")
+		s.apply("{policies: {p: {match: x, keep: "+value+"}}, streams: {q: {keep: "+value+"}}}", 0, "made 2", "--strict")
+		if file := s.definitions(); strings.Count(file, "keep: "+value+"\n") != 2 {
+			t.Errorf("%s comes back as\n%s", value, file)
+		}
+		s.apply(s.definitions(), 0, "nothing to change", "--prune")
+		note := "stream q: KEEP is taken away"
+		if value == "forever" {
+			note = "(not set)\nmade 2"
+		}
+		s.apply("streams:", 0, note, "--prune", "--strict")
+	}
+	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM", "XPOLICY SET p MATCH q KEEP 0")
+	s.apply("streams: {q: {keep: 5}}", exitUsage, "line 1: KEEP cannot be '5'")
+	s.fill("q")
+	s.apply("streams: {q: {groups: {g: {filter: .f == 1}}}}", 0, "made 2", "--prune")
+	if left := s.send("XLEN q"); left != "100" {
+		t.Errorf("the old KEEP has left %s of the entries that the new filter finishes", left)
+	}
 }

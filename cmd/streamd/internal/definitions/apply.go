@@ -167,7 +167,7 @@ func (p *Plan) appendSetting(steps []step, d *definition, from, to options) []st
 
 var (
 	deleting = []policy.Option{policy.MaxLen, policy.MaxAge, policy.MaxBytes, policy.TrimMode,
-		policy.DeleteAcked, policy.GroupIdle, policy.Overflow, policy.TTL}
+		policy.DeleteAcked, policy.GroupIdle, policy.Overflow, policy.TTL, policy.Keep}
 	diverting = []policy.Option{policy.Filter, policy.Visibility, policy.MaxDeliver, policy.Expired,
 		policy.KeyField, policy.KeyOrder, policy.Paused}
 )
@@ -208,8 +208,11 @@ func (p *Plan) pinStream(own options, was, d *definition, stages []policy.List) 
 	if slices.ContainsFunc(stages, harms) {
 		values := inForce(p.stages[0], was, policy.OfStreams)
 		values["ttl"] = cmp.Or(own["ttl"], "0") // as an option of its own, it would reach dead letters too
+		keeps := func(l policy.List) bool { return retention(l, was).HasKeep }
 		for _, o := range deleting {
-			own[nameOf(o)] = values[nameOf(o)]
+			if o != policy.Keep || slices.ContainsFunc(stages, keeps) { // an older server refuses KEEP
+				own[nameOf(o)] = cmp.Or(values[nameOf(o)], o.Row().Default)
+			}
 		}
 	}
 }
@@ -229,9 +232,10 @@ func (p *Plan) loosen(own options, was, d *definition) {
 		policy.GroupIdle:   lower(final.GroupIdleMS, old.GroupIdleMS),
 		policy.Overflow:    final.Reject && !old.Reject,
 		policy.DeleteAcked: old.DeleteAcked && !final.DeleteAcked,
+		policy.Keep:        old.HasKeep && keptMS(old) < keptMS(final),
 	} {
 		if looser {
-			own[nameOf(o)] = values[nameOf(o)]
+			own[nameOf(o)] = cmp.Or(values[nameOf(o)], o.Row().Default)
 		}
 	}
 }

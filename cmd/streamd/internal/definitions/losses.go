@@ -3,6 +3,7 @@ package definitions
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,11 +39,19 @@ func retention(policies policy.List, d *definition) policy.StreamRules {
 // lower reports whether a limit is lowered. 0 is no limit.
 func lower(was, is int64) bool { return is > 0 && (was == 0 || is < was) }
 
+// keptMS returns how long DELETEACKED and KEEP let a finished entry stay.
+func keptMS(r policy.StreamRules) int64 {
+	if r.DeletesFinished() {
+		return r.KeepMS
+	}
+	return math.MaxInt64
+}
+
 // stricter reports whether the rules `is` may delete an entry that `was` keeps.
 func stricter(was, is policy.StreamRules) bool {
 	trims := is.MaxLen > 0 || is.MaxBytes > 0 || is.MaxAgeMS > 0
 	return lower(was.MaxLen, is.MaxLen) || lower(was.MaxBytes, is.MaxBytes) || lower(was.MaxAgeMS, is.MaxAgeMS) ||
-		lower(was.TTLMS, is.TTLMS) || is.DeleteAcked && !was.DeleteAcked ||
+		lower(was.TTLMS, is.TTLMS) || keptMS(is) < keptMS(was) ||
 		trims && was.TrimMode == policy.Acked && is.TrimMode != policy.Acked ||
 		is.HeedsGroups() && lower(was.GroupIdleMS, is.GroupIdleMS)
 }
@@ -101,9 +110,11 @@ func (p *Plan) needsAllPolicies(d *definition, groups []*definition) bool {
 	unlisted := slices.ContainsFunc(d.sources, func(name string) bool { return p.have.all[id{kind: aPolicy, name: name}] == nil })
 	next := p.next.all[d.id]
 	was := p.stages[0].Explain(policy.OfStreams, d.key, "", d.options.values())
-	for i, is := range p.stages[len(p.policies)].Explain(policy.OfStreams, d.key, "", next.options.values()) {
-		_, own := next.options[nameOf(is.Option)]
-		if is != was[i] && slices.Contains(deleting, is.Option) && (unlisted || !own) {
+	is := p.stages[len(p.policies)].Explain(policy.OfStreams, d.key, "", next.options.values())
+	for _, s := range slices.Concat(was, is) { // an option that is not set may be in only one of them
+		_, own := next.options[nameOf(s.Option)]
+		changes := !slices.Contains(was, s) || !slices.Contains(is, s)
+		if changes && slices.Contains(deleting, s.Option) && (unlisted || !own) {
 			return true
 		}
 	}
@@ -181,12 +192,33 @@ func (p *Plan) count(l *loss, groups []*definition, until time.Time) error {
 			return err
 		}
 	}
-	if r.DeleteAcked && received && (!l.was.DeleteAcked || lower(l.was.GroupIdleMS, r.GroupIdleMS) || p.anyNewFilter(groups...)) {
-		l.noteAcked(policy.DeleteAcked, finished)
+	sooner := keptMS(l.is) < keptMS(l.was) || lower(l.was.GroupIdleMS, r.GroupIdleMS) || p.anyNewFilter(groups...)
+	if r.DeletesFinished() && received && sooner {
+		if err := p.countFinished(l, finished, until); err != nil {
+			return err
+		}
 	}
 	if lower(l.was.TTLMS, r.TTLMS) {
 		n, bound, err := s.countRange(d, firstTimeMS, s.nowMS-r.TTLMS, until)
 		l.note(policy.TTL, n, cmp.Or(bound, "up to ")) // entries may have a TTL of their own
+		return err
+	}
+	return nil
+}
+
+// countFinished records how many of the finished entries DELETEACKED or KEEP deletes.
+func (p *Plan) countFinished(l *loss, finished int64, until time.Time) error {
+	switch d := l.stream; {
+	case p.final(p.next.all[d.id])[nameOf(policy.DeleteAcked)] == "yes":
+		l.noteAcked(policy.DeleteAcked, finished)
+	case l.is.KeepMS == 0:
+		l.noteAcked(policy.Keep, finished)
+	case finished > 0 && timeOf(d.backlog.lastID) >= firstTimeMS:
+		old, bound, err := p.server.countRange(d, 0, p.server.nowMS-l.is.KeepMS, until)
+		if bound == atLeast {
+			old = finished
+		}
+		l.noteAcked(policy.Keep, min(old, finished))
 		return err
 	}
 	return nil

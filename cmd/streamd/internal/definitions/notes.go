@@ -43,6 +43,8 @@ func (p *Plan) findNotes() {
 			if inFile && d.options[nameOf(policy.MaxDeliver)]+d.options[nameOf(policy.Visibility)] != "" {
 				notes.add(d, shortAttempts(policies, d.options["match"], d.options["group"], d.options.values()))
 			}
+		case aStream:
+			notes.add(d, p.lostKeep(d))
 		case aGroup:
 			var before options
 			if was := p.have.all[d.id]; was != nil {
@@ -78,6 +80,18 @@ func shortAttempts(policies policy.List, key, group string, own policy.Values) s
 	}
 	return fmt.Sprintf("a failing message can spend its %d attempts in %s, because BACKOFF is not set; "+
 		"add 'retry: yes' or a backoff", r.MaxDeliver, policy.FormatDuration(waitMS))
+}
+
+// lostKeep returns a note if a stream loses KEEP without the file saying so.
+func (p *Plan) lostKeep(d *definition) string {
+	was := p.have.all[d.id]
+	if was == nil || !retention(p.stages[0], was).HasKeep {
+		return ""
+	}
+	if after := p.final(d); after[nameOf(policy.Keep)] != "" || after[nameOf(policy.DeleteAcked)] == "yes" {
+		return ""
+	}
+	return "KEEP is taken away, so finished entries stay; add 'keep' to let them go"
 }
 
 // lostRetry returns a note if a group loses RETRY without the file saying so.

@@ -22,7 +22,7 @@ type Plan struct {
 	Ended []string
 	// Warnings has what XPOLICY EXPLAIN would warn of after the changes.
 	Warnings []string
-	// Notes points out retries that may be shorter than intended. Unlike warnings, they stop nothing.
+	// Notes points out options whose absence may be an oversight. Unlike warnings, they stop nothing.
 	Notes []string
 	// Skips names the groups whose new filter matches none of their waiting messages.
 	Skips []string
