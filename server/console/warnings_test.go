@@ -78,3 +78,16 @@ func TestGroupPageAgreesWithTheList(t *testing.T) {
 	r.wantIn(r.page("queues"), `"Held"><data value="1"`)
 	r.wantIn(r.page("group?key=s&group=g"), `Held</dt><dd><data value="1"`, `Retry</dt><dd><data value="2"`, `<progress value="2" max="2"`)
 }
+
+func TestFinishedMessagesAndKeep(t *testing.T) {
+	r := newRig(t)
+	r.do("XGROUP CREATE s g 0 MKSTREAM", "XADD s * f "+strings.Repeat("v", 5000), "XREADGROUP GROUP g w NOACK STREAMS s >")
+	r.wantIn(r.page("queues"), `"Finished">`+size(5010))
+	r.wantIn(r.page("group?key=s&group=g"), `value="no" aria-label="RETRY"`)
+	r.wantIn(r.page("queue?key=s"), `value="forever" aria-label="KEEP"`)
+	for _, value := range []string{"1d", "forever", "0"} {
+		r.request("POST do?do=option&key=s", "sure=yes&option=KEEP&value="+value)
+		r.wantIn(r.page("queue?key=s"), `value="`+value+`" aria-label="KEEP"`)
+	}
+	r.wantIn(r.page("queues"), `"Finished"></td>`)
+}
