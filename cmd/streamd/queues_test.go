@@ -61,7 +61,8 @@ func TestQueues(t *testing.T) {
 func TestQueuesShowTroublesAndFinished(t *testing.T) {
 	s := newDefinedServer(t, "XADD old 1500000000000-0 f v", "XGROUP CREATE old g 0",
 		"XGROUP CREATE slip g 0 MKSTREAM PAUSED yes MAXDELIVER 3",
-		"XADD worked * f "+strings.Repeat("v", 2<<20), "XGROUP CREATE worked g $")
+		"XADD worked * f "+strings.Repeat("v", 2<<20), "XGROUP CREATE worked g 0",
+		"XREADGROUP GROUP g c NOACK STREAMS worked >")
 	_, table, _ := streamd("queues", "--addr", s.Addr)
 	if !strings.Contains(oneBlank(table), " - no-consumers\nslip g 0 0 0 0 0 - - paused,no-retries\n") {
 		t.Error(table)

@@ -142,6 +142,7 @@ func TestManyDueRetriesCostLittle(t *testing.T) {
 func TestFinishedAgreesWithDeleteAcked(t *testing.T) {
 	const read = "XGROUP CREATE s g 0 RETRY yes; XREADGROUP GROUP g c COUNT 6 STREAMS s >; XACK s g 2 3 5"
 	for commands, want := range map[string]int64{
+		"XGROUP CREATE s g 4 RETRY yes; XREADGROUP GROUP g c NOACK STREAMS s >": 6,
 		"XLEN s":              0,
 		"XGROUP CREATE s g 0": 0,
 		read:                  3,
@@ -178,7 +179,9 @@ func TestSampleOfFinishedEntries(t *testing.T) {
 		var want int64
 		for i, s := range shape {
 			for k := range s.streams {
-				x.do("XADD %s 1 f %s; XADD %[1]s 2 f %[2]s; XGROUP CREATE %[1]s g 1", fmt.Sprint(i, ":", k), strings.Repeat("v", s.valueBytes))
+				key := fmt.Sprint(i, ":", k)
+				x.do("XADD %s 1 f %s; XADD %[1]s 2 f %[2]s", key, strings.Repeat("v", s.valueBytes))
+				x.do("XGROUP CREATE %s g 0; XREADGROUP GROUP g c COUNT 1 NOACK STREAMS %[1]s >", key)
 				want += int64(s.valueBytes)
 			}
 		}
@@ -186,7 +189,7 @@ func TestSampleOfFinishedEntries(t *testing.T) {
 		before := x.m.Spent()
 		f.Sample(x.m, 128, x.nowMS)
 		steps := x.m.Spent() - before
-		if f.Bytes < want/2 || f.Bytes > want*7/4 || f.UnlimitedBytes != f.Bytes || steps > 2000 {
+		if f.Bytes < want*9/10 || f.Bytes > want*11/10 || f.UnlimitedBytes != f.Bytes || steps > 2000 {
 			t.Errorf("%s: %+v in %d steps, want about %d bytes", name, f, steps, want)
 		}
 	}

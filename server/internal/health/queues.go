@@ -8,9 +8,11 @@ import (
 
 const (
 	// sampledStreams is about how many streams a node measures to estimate its finished entries.
-	sampledStreams = 128
+	sampledStreams = 256
 	// leastSample is the same for each of many shards.
 	leastSample = 8
+	// lackShownMS is how long a lack of room counts. Waiting letters renew it every second.
+	lackShownMS = 10_000
 )
 
 // finishedMemory estimates the finished entries of the node from the shards that it leads.
@@ -56,12 +58,12 @@ func checkDeadLetters(s *server, found report) {
 	}
 	switch {
 	case waiting == 0:
-	case s.nearlyFull():
-		found(fmt.Sprintf("dead letters wait in their groups, because the memory is full: %d", waiting),
-			"they move when there is room: add memory, let workers drain the queues, or empty a dead-letter stream "+
-				"with `XREDRIVE dlq`, `XTRIM dlq MAXLEN 0` or `DEL dlq`. `streamd queues` names the groups, and "+
-				"`XGROUP DUE key group` the ids. `XACKDEL key group IDS 1 id` deletes one, and a higher "+
-				"`XGROUP CFGSET key group MAXDELIVER n` retries all but FATAL failures")
+	case s.now.UnixMilli()-s.disk.LackedRoomMS < lackShownMS:
+		found(fmt.Sprintf("dead letters wait in their groups, because memory is short: %d", waiting),
+			"`streamd queues` names the groups. Retry the letters with `streamd redrive key`, or those that were not "+
+				"FATAL with a higher `XGROUP CFGSET key group MAXDELIVER n`. Or make room: add memory, let workers drain "+
+				"queues that have KEEP, or send `XREDRIVE dlq`, `XTRIM dlq MAXLEN 0` or `DEL dlq`. Or delete the ids "+
+				"in `XGROUP DUE key group` that show -1, with `XACKDEL key group IDS 1 id` or `XDEL key id`")
 	default:
 		found(fmt.Sprintf("dead letters wait in their groups, because their DLQ cannot take them: %d", waiting),
 			"`streamd queues` names the groups, and the server's log the cause. Remove it, "+

@@ -1,8 +1,6 @@
 package streams
 
 import (
-	"math"
-
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
@@ -32,7 +30,7 @@ func countFinished(m *machine.Machine, o *machine.Object, maxGroups int) int64 {
 			unfinished = max(unfinished, b.Unread+b.Pending)
 		}
 		unreceived = min(unreceived, b.Unread)
-		began = minID(began, g.Began())
+		began = minID(began, maxID(g.Began(), g.Start()))
 		maxGroups--
 		return maxGroups > 0
 	})
@@ -81,11 +79,14 @@ func (f *FinishedMemory) Sample(m *machine.Machine, count int, nowMS int64) {
 }
 
 func (f *FinishedMemory) add(m *machine.Machine, o *machine.Object, weight float64) {
-	s, r := o.Stream, o.Rules
+	if o.Rules != nil && o.Rules.DeletesFinished() {
+		return
+	}
+	s := o.Stream
 	resident := countFinished(m, o, sampledGroups) - s.DiskLen() // the oldest entries are on disk
 	size := int64(weight * float64(bytesOfSome(resident, s.Len()-s.DiskLen(), s.ResidentBytes())))
 	f.Bytes += size
-	if r == nil || r.MaxLen == 0 && r.MaxAgeMS == 0 && r.MaxBytes == 0 && r.TTLMS == 0 {
+	if r := o.Rules; r == nil || !r.KeepsForever && max(r.MaxLen, r.MaxAgeMS, r.MaxBytes, r.TTLMS) == 0 {
 		f.UnlimitedBytes += size
 	}
 }
@@ -122,8 +123,8 @@ func sampleKeys(m *machine.Machine, count int) (list []sampledStream) {
 			continue
 		}
 		var keys []string
-		end := m.WalkStreams(db, 0, part, func(key string) { keys = append(keys, key) })
-		weight := math.MaxUint64 / float64(end-1) // end is 0 after the last key
+		m.WalkStreams(db, 0, part, func(key string) { keys = append(keys, key) })
+		weight := max(float64(m.Len(db))/float64(part), 1)
 		for _, key := range keys {
 			list = append(list, sampledStream{streamName{db, key}, weight})
 		}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// awaitStatus waits until the output of `status` has a text, or lacks it.
+func (s definedServer) awaitStatus(text string, has bool) {
+	s.t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); ; <-time.After(20 * time.Millisecond) {
+		_, out, stderr := streamd("status", "--addr", s.Addr)
+		if out != "" && strings.Contains(out, text) == has {
+			return
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatalf("%q is there: %v\n%s%s", text, !has, out, stderr)
+		}
+	}
+}
+
+// addLarge adds n entries of 64 KiB.
+func (s definedServer) addLarge(key string, n int) {
+	for range n {
+		s.send("XADD " + key + " 1-* f " + strings.Repeat("v", 64<<10))
+	}
+}
+
+func TestStatusNamesFinishedEntries(t *testing.T) {
+	const finding = "finished entries take about 6 MiB"
+	s := newDefinedServer(t, "CONFIG SET maxmemory 12mb", "XGROUP CREATE q g 0 MKSTREAM")
+	s.addLarge("q", 100)
+	s.awaitStatus(finding, false)
+	s.send("XREADGROUP GROUP g c NOACK STREAMS q >")
+	for _, retention := range []string{"KEEP forever", "KEEP 1d", "MAXLEN 1000"} {
+		s.awaitStatus(finding, true)
+		s.send("XPOLICY SET p MATCH q " + retention)
+		s.awaitStatus(finding, false)
+		s.send("XPOLICY DEL p")
+	}
+	s.send("XCFGSET q MAXLEN 1000", "CONFIG SET maxmemory 6mb")
+	s.awaitStatus(finding, true)
+	s.apply("streams: {q: {keep: 1d}}", 0, "made 1 change")
+	s.awaitStatus("memory limit", false)
+}
+
+// TestAdviceFreesWaitingLetters tries each cure that `status` names.
+func TestAdviceFreesWaitingLetters(t *testing.T) {
+	const finding = "dead letters wait in their groups"
+	for advice, commands := range map[string][]string{
+		"add memory":      {"CONFIG SET maxmemory 100mb"},
+		"drain":           {"XREADGROUP GROUP g c NOACK STREAMS other >"},
+		"XTRIM":           {"XTRIM {q}:dead MAXLEN 0"},
+		"`DEL":            {"DEL {q}:dead"},
+		"XREDRIVE":        {"XREDRIVE {q}:dead"},
+		"MAXDELIVER":      {"XGROUP CFGSET q g MAXDELIVER 5"},
+		"XACKDEL":         {"XGROUP DUE q g", "XACKDEL q g IDS 1 1-40"},
+		"XDEL":            {"XDEL q 1-40"},
+		"streamd redrive": nil,
+	} {
+		t.Run(strings.Trim(advice, "`"), func(t *testing.T) {
+			t.Parallel()
+			s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM VISIBILITY 1h MAXDELIVER 1",
+				"XGROUP CREATE other g 0 MKSTREAM", "XCFGSET other KEEP 0")
+			s.addLarge("other", 60)
+			s.addLarge("q", 41)
+			s.send("XREADGROUP GROUP g c STREAMS q >")
+			for i := range 40 {
+				s.send(fmt.Sprint("XNACK q g FAIL IDS 1 1-", i))
+			}
+			info, err := s.Info("memory")
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.send(fmt.Sprint("CONFIG SET maxmemory ", info.Int("used_memory")-1000), "XNACK q g FAIL IDS 1 1-40")
+			s.awaitStatus(finding+", because memory is short: 1", true)
+			s.awaitStatus(advice, true)
+			s.send(commands...)
+			if commands == nil {
+				streamd("redrive", "q", "--addr", s.Addr)
+			}
+			s.awaitStatus(finding, false)
+		})
+	}
+	s := newDefinedServer(t, "XADD q 1 f v", "XGROUP CREATE q g 0 RETRY yes", "SET {q}:dead text",
+		"XREADGROUP GROUP g c STREAMS q >", "XNACK q g FATAL IDS 1 1")
+	s.awaitStatus(finding+", because their DLQ cannot take them: 1", true)
+	s.send("XGROUP CFGSET q g DLQ other")
+	s.awaitStatus(finding, false)
+}
