@@ -94,7 +94,7 @@ func (d *discards) next() (f discarded, ok bool) {
 
 // free shortens the file step by step. Closing it frees the rest, also after an error.
 func (f discarded) free() {
-	defer f.file.Close()
+	defer func() { _ = f.file.Close() }()
 	for size := (f.size - 1) / discardStep * discardStep; size > 0; size -= discardStep {
 		began := time.Now()
 		if f.file.Truncate(size) != nil {

@@ -39,7 +39,7 @@ func TestDiscard(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer f.Close()
+			defer func() { _ = f.Close() }()
 			synctest.Test(t, func(*testing.T) { err = Discard(OS(), path) }) // waits for the goroutine
 			if _, gone := os.Stat(path); err != nil || !errors.Is(gone, fs.ErrNotExist) {
 				t.Errorf("the name stays: %v, %v", err, gone)

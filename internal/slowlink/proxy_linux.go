@@ -35,14 +35,14 @@ func Start(l net.Listener, connect func(ctx context.Context, client net.Addr) (R
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Proxy{listener: l, cancel: cancel}
 	p.running.Go(func() {
-		defer l.Close()
+		defer func() { _ = l.Close() }()
 		for {
 			client, err := l.Accept()
 			if err != nil {
 				return
 			}
 			p.running.Go(func() {
-				defer client.Close()
+				defer func() { _ = client.Close() }()
 				if route, err := connect(ctx, client.RemoteAddr()); err == nil {
 					route.forward(ctx, client)
 				}
