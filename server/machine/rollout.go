@@ -62,12 +62,30 @@ func (m *Machine) rollOutAll() {
 	}
 }
 
+// saveWalks makes a rollback set the walks back, because it restores streams that have not caught up.
+func (m *Machine) saveWalks() {
+	reached, dbs := m.rollout.reached, slices.Clone(m.dbs)
+	walks := make([]rolloutWalk, len(dbs))
+	for i, d := range dbs {
+		walks[i] = d.walk
+	}
+	m.OnRollback(func() {
+		m.rollout.reached = reached
+		for i, d := range dbs {
+			d.walk = walks[i]
+		}
+	})
+}
+
 // RollingOut reports whether some streams may have yet to catch up.
 func (m *Machine) RollingOut() bool { return m.rollout.reached != m.rollout.last }
 
 // RollOut applies the outstanding changes to about count streams, and reports whether more streams
 // may need them. It is called between ops.
 func (m *Machine) RollOut(count int) (more bool) {
+	if m.saved.on && m.RollingOut() {
+		m.saveWalks()
+	}
 	r := &m.rollout
 	for ; count > 0 && m.RollingOut(); count-- {
 		if r.db >= len(m.dbs) {
