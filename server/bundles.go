@@ -30,13 +30,17 @@ func (s *Server) makeBundles(fsys aof.FS, parts *executor.Options) {
 		fsys = aof.OS()
 	}
 	compression, _ := bundles.ParseCompression(s.settings.StreamCompression()) // the settings have checked it
-	s.bundles = bundles.New(fsys, dir, bundles.Options{Compression: compression, CacheBytes: replayCacheBytes, Log: s.logger})
+	cacheBytes := int64(replayCacheBytes)
+	if parts.MemoryLimit != nil && parts.MemoryLimit() > 0 {
+		cacheBytes = min(cacheBytes, parts.MemoryLimit()/replayCacheShare)
+	}
+	s.bundles = bundles.New(fsys, dir, bundles.Options{Compression: compression, CacheBytes: cacheBytes, Log: s.logger})
 	parts.Bundles = s.bundles
 }
 
 // replayCacheBytes is the size of the cache until the executor sets it. The smallest stream-memory
-// allows this much.
-const replayCacheBytes = 16 << 20
+// allows this much. A small process may be full of other data, and gives it 1/replayCacheShare.
+const replayCacheBytes, replayCacheShare = 16 << 20, 64
 
 // nodeSaveTimeout bounds the last snapshot of a node, which may wait for a majority that is gone.
 const nodeSaveTimeout = 10 * time.Second

@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/spill"
+	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 )
 
@@ -139,13 +140,24 @@ const snapshotPoll = 2 * time.Millisecond
 // whether it did. cost is the size of the arguments.
 func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 	adds := c.spec.Flags&command.DenyOOM != 0 || c.spec.Step == command.StepEval && c.spec.Flags&command.ReadOnly == 0
-	if !adds || c.s.InProcess || c.s.Task != 0 || b.memory.MayAdd(c.s.ID, cost, b.clock.uptime) {
+	if c.s.InProcess || c.s.Task != 0 {
+		return false
+	}
+	fills := alters(c.s, c.spec) && b.memory.SnapshotFills(b.clock.uptime)
+	if !fills && (!adds || !b.memory.Brakes() || b.memory.MayAdd(c.s.ID, cost, b.clock.uptime)) {
 		return false
 	}
 	if b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
 		b.sooner()
 	}
 	return true
+}
+
+// delaysPiece reports whether the next piece of a long command has to wait for a snapshot, or for
+// entries to move to disk.
+func (b *backPressure) delaysPiece(spec *command.Spec) bool {
+	return spec.Flags&command.Write != 0 && b.memory.SnapshotFills(b.clock.uptime) ||
+		spec.MayDrain && b.spill.Active() && !b.admitEntries(streams.RedrivePieceBytes)
 }
 
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait

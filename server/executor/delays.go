@@ -39,7 +39,7 @@ func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if len(ex.sieves.behind) > 0 {
 		active |= delaySieve
 	}
-	if ex.memory.Brakes() {
+	if ex.memory.Brakes() || ex.memory.NearFull() {
 		active |= delaySnapshot
 	}
 	if cost >= stagedCommand {

@@ -121,6 +121,7 @@ func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
 // reports whether more are due.
 func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
 	tw.meter.Spend(1)
+	tw.memory.SnapshotFills(tw.clock.uptime) // the room of the op must allow for a snapshot
 	if tw.memory.Critical() && tw.pauseExpiry(sh, db, key) {
 		return false
 	}

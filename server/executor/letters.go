@@ -22,10 +22,11 @@ func boundFailureOfPiece(ex *Executor, p *piecewise, op *machine.Op) error {
 }
 
 // The errors of a group stay whole within 1/wholeShare of memwatch's ErrorRoom, and keep their
-// first lines within twice as much. minErrorBytes comes on top.
+// first lines within twice as much. minWholeBytes and minLineBytes come on top.
 const (
 	wholeShare    = 8
-	minErrorBytes = 128 << 10
+	minWholeBytes = 16 << 10
+	minLineBytes  = 128 << 10
 )
 
 // shortenFailure keeps the errors of a group within their budget: it cuts the ERROR of op to its
@@ -43,15 +44,17 @@ func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
 	if !limited || g == nil {
 		return
 	}
-	budget := room / wholeShare
+	wholeBytes := room / wholeShare
+	lineBytes := 2 * wholeBytes
 	if !b.memory.Critical() {
-		budget += minErrorBytes
+		wholeBytes += minWholeBytes
+		lineBytes += minLineBytes
 	}
-	if streams.ErrorFits(g, op, budget) {
+	if streams.ErrorFits(g, op, wholeBytes) {
 		return
 	}
 	op.SetFailure(streams.ErrorLine(op.Failure()))
-	if !streams.ErrorFits(g, op, 2*budget) {
+	if !streams.ErrorFits(g, op, lineBytes) {
 		op.SetFailure(nil)
 	}
 	m.Observer.Trouble(op.Key, "the errors of its pending entries take too much memory, so new ones are cut or left out")

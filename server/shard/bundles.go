@@ -39,14 +39,15 @@ func (s *Shard) KnowsBundles() bool {
 	return s.building == 0 && (s.joining == nil || s.joining.joined.Load() != nil)
 }
 
-// maxUnwritten bounds the bytes of bundles that a replay may create before they are written.
-const maxUnwritten = 32 << 20
+// A replay may create as many bytes of unwritten bundles as the cache has, within these bounds.
+const minUnwritten, maxUnwritten = 2 << 20, 32 << 20
 
 // AwaitWriter blocks while too many bundles wait to be written. It does not wait for a disk that
 // fails, because only later ops can free space. store may be nil.
 func AwaitWriter(store *bundles.Store) {
-	if store != nil && store.PendingBytes() > maxUnwritten && store.WriteError() == nil {
-		_ = store.WaitBelow(context.Background(), maxUnwritten) // the store logs an error, and tries again
+	if store != nil && store.PendingBytes() > minUnwritten && store.WriteError() == nil {
+		limit := min(max(store.CacheBytes(), minUnwritten), maxUnwritten)
+		_ = store.WaitBelow(context.Background(), limit) // the store logs an error, and tries again
 	}
 }
 
@@ -54,6 +55,7 @@ func AwaitWriter(store *bundles.Store) {
 // it returns a journal.LackError, because the leader continues and the unwritten bundles would fill
 // the memory.
 func (s *Shard) PaceReplica() error {
+	AwaitWriter(s.bundles)
 	if s.bundles == nil || s.bundles.PendingBytes() <= maxUnwritten {
 		return nil
 	}

@@ -31,6 +31,8 @@ type backPressure struct {
 	besides int64 // live bytes other than keys and values, measured between snapshots
 	peak    int64 // peak bytes of keys and values since the snapshot began
 
+	measuredAt time.Duration // uptime at which SnapshotFills last read the heap
+
 	wasOn   atomic.Bool // back pressure was on since the last call of TakeBraked
 	on      bool
 	share   int64           // see writeRatio
@@ -46,6 +48,7 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	b := &w.backPressure
 	written, writing := w.host.SnapshotProgress()
 	measured := live != b.live && writing == b.writing
+	ended := b.writing && !writing
 	b.live, b.writing, b.peak = live, writing, max(b.peak, used)
 	switch {
 	case !writing:
@@ -64,11 +67,35 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 			b.share *= 2
 		}
 	}
-	return b.on && written-b.checked > max(minKept, b.peak/heapChecks)
+	return ended && w.process.full || b.on && written-b.checked > max(minKept, b.peak/heapChecks)
 }
 
 // Brakes reports whether back pressure is on, so that commands that add data have to ask MayAdd.
 func (w *Watch) Brakes() bool { return w.backPressure.on }
+
+// NearFull reports whether writes have to ask SnapshotFills.
+func (w *Watch) NearFull() bool { return w.process.nearFull }
+
+// SnapshotFills reports whether a snapshot retains the last memory of the process. All writes must
+// wait then, because even a deletion copies what the snapshot shares. age is the server's uptime.
+func (w *Watch) SnapshotFills(age time.Duration) bool {
+	p, b := &w.process, &w.backPressure
+	if !p.nearFull {
+		return false
+	}
+	if _, writing := w.host.SnapshotProgress(); !writing {
+		return false
+	}
+	if age-b.measuredAt >= time.Millisecond { // a tick would come too late
+		b.measuredAt = age
+		w.watchProcess(w.Used(), readHeap())
+	}
+	fills := w.Critical() && p.live-p.used-b.besides > p.limit/100
+	if fills {
+		b.wasOn.Store(true)
+	}
+	return fills
+}
 
 // TakeBraked reports whether back pressure was on since the last call. Any goroutine may call it.
 func (w *Watch) TakeBraked() bool { return w.backPressure.wasOn.Swap(false) }

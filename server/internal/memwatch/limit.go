@@ -14,6 +14,13 @@ const ErrProcessFull resp.Error = "OOM command not allowed when the process take
 // sockets.
 const fullShare = 80
 
+// minHeadroom is the least size of that rest, unless it would be more than half of the limit. The
+// runtime and a start need about as much in a small process as in a large one.
+const minHeadroom = 48 << 20
+
+// fullBytes returns the live bytes from which a process with a limit refuses commands.
+func fullBytes(limit int64) int64 { return min(limit/100*fullShare, max(limit-minHeadroom, limit/2)) }
+
 // inputShare is the percentage of the process's memory limit up to which large requests are
 // accepted. Above it, they are refused before they have arrived completely.
 const inputShare = 90
@@ -62,7 +69,7 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 		p.live, p.used, p.held = h.live, used, p.input.Load()
 	}
 	if p.maxBytes = 0; limit > 0 {
-		p.maxBytes = max(limit/100*fullShare-max(p.live-p.used, 0), 1)
+		p.maxBytes = max(fullBytes(limit)-max(p.live-p.used, 0), 1)
 		p.room.Store(max(limit/100*inputShare-max(p.live-p.held, 0)-max(used-p.used, 0), 1))
 	} else {
 		p.room.Store(0)

@@ -15,8 +15,8 @@ const (
 	// marginShare is the part of Most by which ops may exceed it. Producers can keep a server at
 	// Most for long, and one letter that waits stops its key under KEYORDER.
 	marginShare = 32
-	// criticalShare is the percentage of the process's limit from which the system may kill it.
-	criticalShare = fullShare + 4
+	// criticalShare is the percentage of its limit by which a full process may still grow.
+	criticalShare = 4
 	// minScriptBytes is what a script may take however full the process is.
 	minScriptBytes = 4 << 20
 )
@@ -56,7 +56,7 @@ func (w *Watch) Room(m *machine.Machine, db int) int64 {
 // maxmemory does not count, because Redis serves workers above it.
 func (w *Watch) Critical() bool {
 	p := &w.process
-	return p.nearFull && w.Used() > p.maxBytes+p.limit/100*(criticalShare-fullShare)
+	return p.nearFull && w.Used() > p.maxBytes+p.limit/100*criticalShare
 }
 
 // ScriptRoom returns how many bytes a script may take, and the size of the heap with them. Both are

@@ -138,7 +138,20 @@ func orderKey(o *machine.Object, group []byte, c *stream.Cursor) flow.Key {
 
 func manyDead(m *machine.Machine, op *machine.Op, limit int64) bool {
 	o := m.StreamAt(op.DB, op.Key)
-	return o != nil && (manyIDs(m, op, limit) || len(op.IDs) == 0 && o.Stream.Len() > limit)
+	if o == nil {
+		return false
+	}
+	limit = lettersInPiece(o, limit)
+	return manyIDs(m, op, limit) || len(op.IDs) == 0 && o.Stream.Len() > limit
+}
+
+// RedrivePieceBytes is about how much one piece of an XREDRIVE moves at most.
+const RedrivePieceBytes = 2 << 20
+
+// lettersInPiece returns how many letters of o a piece takes, at most limit.
+func lettersInPiece(o *machine.Object, limit int64) int64 {
+	average := o.Stream.DataBytes()/max(o.Stream.Len(), 1) + 1
+	return min(limit, RedrivePieceBytes/average+1)
 }
 
 // nextDead prepares the next piece of an XREDRIVE. While letters are still being chosen, it chooses
@@ -155,7 +168,7 @@ func nextDead(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 			chosen.Set(place)
 		}
 	} else {
-		for range min(int64(chosen.Len()), p.Size) {
+		for range min(int64(chosen.Len()), lettersInPiece(o, p.Size)) {
 			first, _ := chosen.PopMin()
 			ids = append(ids, first.id)
 		}
