@@ -54,13 +54,13 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	return true
 }
 
-// awaitsMemory parks a command that lacks memory, unless nothing more can move to disk or be shed.
+// awaitsMemory parks a command that lacks memory, unless waiting frees none.
 func (b *backPressure) awaitsMemory(c *call) bool {
 	if b.host.Stopping() {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
-	if !moves && !b.shedding.makeRoom() {
+	if !moves && !b.memory.SnapshotFills(b.clock.uptime) && !b.shedding.makeRoom() {
 		return false
 	}
 	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)

@@ -100,6 +100,15 @@ func TestLettersGoBackAtTheLimit(t *testing.T) {
 		XGROUP CFGGET s g => …"dead-letters-waiting", :0…`)
 }
 
+func TestExpiredLettersLeaveAFullServer(t *testing.T) {
+	newRig(t).play("G RETRY yes EXPIRED DLQ\n" + strings.Repeat("XADD s TTL 1s * v 1\n", 150) + `CONFIG SET maxmemory 1
+		tick 1000
+		tick 1000
+		BACK => :100
+		tick 1000
+		BACK => :50`)
+}
+
 func TestErrorsHaveABudget(t *testing.T) {
 	r := newRig(t, "maxmemory", "4mb")
 	r.playLines("G VISIBILITY 1m BACKOFF 30m\n" + strings.Repeat("XADD s * v 1\n", 5000))

@@ -121,8 +121,7 @@ func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
 // reports whether more are due.
 func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (more bool) {
 	tw.meter.Spend(1)
-	tw.memory.SnapshotFills(tw.clock.uptime) // the room of the op must allow for a snapshot
-	if tw.memory.Critical() && tw.pauseExpiry(sh, db, key) {
+	if tw.awaitsMemory(sh, db, key) {
 		return false
 	}
 	sh.Machine.BeginWork(machine.WorkStream, db, key)
@@ -134,15 +133,19 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
 }
 
-// pauseExpiry puts off the timed work of a stream whose expired entries would take more memory as
-// waiting dead letters. It reports whether it did.
-func (tw *timedWork) pauseExpiry(sh *shard.Shard, db int, key []byte) bool {
+// awaitsMemory puts off the timed work of a stream if its dead letters would take the last memory
+// of the process. It reports whether it did.
+func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
+	fills := tw.memory.SnapshotFills(tw.clock.uptime)
+	if !tw.memory.Critical() {
+		return false
+	}
 	o := sh.Machine.StreamAt(db, key)
-	if o == nil || !streams.ExpiryPilesUp(o, tw.clock.nowMS) {
+	if o == nil || !o.Groups.Ruled() || !fills && !streams.ExpiryPilesUp(o, tw.clock.nowMS) {
 		return false
 	}
 	sh.LackedRoomMS = tw.clock.nowMS
-	rescheduleKey(sh, db, key, tw.clock.nowMS+duePause.Milliseconds())
+	sh.Machine.Reschedule(o, tw.clock.nowMS+tickEvery.Milliseconds())
 	return true
 }
 

@@ -63,6 +63,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 		l.trouble("'" + p.ID.String() + "' has expired in '" + string(key) + "' before, and would go round for ever")
 		return false
 	}
+	messageBytes := fieldBytes(fields)
 	owner := []byte(nil)
 	if p.Owner != nil {
 		owner = p.Owner.Name()
@@ -73,7 +74,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	if failure := l.g.LastError(p.ID); failure != "" {
 		fields = append(fields, []byte(deadError), []byte(failure))
 	}
-	if !takeRoom(l.op, to, fields) {
+	if !l.takeLetterRoom(p.ID, to, messageBytes, fieldBytes(fields)) {
 		l.trouble("memory is short. Redrive or delete letters of '" + string(key) + "', or give the server more memory")
 		return false
 	}

@@ -3,22 +3,36 @@ package streams
 import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
 )
 
-// This file tells how much memory the ops of workers and timers take. Only takeRoom is part of
-// Apply. The leader asks the other functions before it proposes an op, and they read no bundles.
+// This file tells how much memory the ops of workers and timers take. The leader asks the exported
+// functions before it proposes an op, and they read no bundles.
 
 // leftShare is the part of its own size that a dead-letter stream leaves free. So a flood of letters
 // ends while producers, pending entries and the letters of other queues still have room.
 const leftShare = 4
 
-// takeRoom reports whether op may add an entry to the stream `to`, which may be nil.
-func takeRoom(op *machine.Op, to *machine.Object, fields [][]byte) bool {
-	leaveBytes := int64(0)
+// A letter that replaces its message needs no room if it is at most 1/slightShare larger, or is among
+// the first fewLetters of its stream. Otherwise a full server could never pass waiting letters on.
+const (
+	slightShare = 32
+	fewLetters  = 100
+)
+
+// takeLetterRoom reports whether the op may add the letter of the entry id to the stream `to`, which
+// may be nil.
+func (l *lifeOf) takeLetterRoom(id stream.ID, to *machine.Object, messageBytes, letterBytes int64) bool {
+	var letters, leaveBytes int64
 	if to != nil {
+		letters = to.Stream.Len()
 		leaveBytes = to.Stream.ResidentBytes() / leftShare
 	}
-	return op.TakeRoom(fieldBytes(fields), leaveBytes)
+	if l.op.TakeRoom(letterBytes, leaveBytes) {
+		return true
+	}
+	cheap := letters < fewLetters || letterBytes-messageBytes <= messageBytes/slightShare
+	return cheap && l.o.Stream.LastBundledID().Less(id) && goesWithAck(l.o, l.g, id)
 }
 
 func fieldBytes(fields [][]byte) (n int64) {

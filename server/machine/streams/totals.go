@@ -155,7 +155,7 @@ func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, 
 			key, why := []byte(t.To), inCycle
 			switch {
 			case stopped:
-			case t.EveryMS < t.WindowMS && !takeRoom(op, nil, fields):
+			case t.EveryMS < t.WindowMS && !op.TakeRoom(fieldBytes(fields), 0):
 				why = "memory is short" // other windows free as much as their results take
 			default:
 				if to, ok := target(m, op, o, key); ok && addNow(m, op, key, to, fields, stream.Terms{}) {
