@@ -139,7 +139,7 @@ func (m *retryModel) queue() string {
 			held++
 		}
 	}
-	return fmt.Sprintf(`*1[*24["key", "s", "group", "g", "unread", :%d, "held", :%d, "retry", :%d, "delayed", :0, "dead-letters", :%d, `,
+	return fmt.Sprintf(`*1[*28["key", "s", "group", "g", "unread", :%d, "held", :%d, "retry", :%d, "delayed", :0, "dead-letters", :%d, `,
 		m.added-m.next+1, held, len(m.entries)-held, len(m.dead))
 }
 
