@@ -112,6 +112,7 @@ func (v *environment) load(code string, run *Run) (*registry, error) {
 	ended := v.dog.stop()
 	L.Reset()
 	*v.globals, v.run, v.registry = all, nil, nil
+	freeAfter(ended)
 	if errors.As(ended, new(timeoutError)) {
 		ended = errors.New("FUNCTION LOAD timeout")
 	}

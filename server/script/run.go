@@ -91,6 +91,7 @@ func (e *Engine) Run(s *Script, r *Run, w *resp.Writer) (ended bool) {
 	if cap(v.room) > keptRoom {
 		v.room, v.arguments = nil, nil
 	}
+	freeAfter(reason)
 	return reason != nil
 }
 

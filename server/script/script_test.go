@@ -230,6 +230,25 @@ func TestScriptLimits(t *testing.T) {
 	}
 }
 
+func TestMemoryFollowsTheProcess(t *testing.T) {
+	e := New()
+	for text, want := range map[string]string{
+		"local t = {} for i = 1, 1e9 do t[i] = {} end":                  string(errNoMemory),
+		"return ('x'):rep(5e6)":                                         lua.TooLarge,
+		"for i = 1, 200 do local garbage = ('x'):rep(1e6) end return 7": ":7",
+	} {
+		s, err := e.Load([]byte(text), false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var w resp.Writer
+		e.Run(s, &Run{Replies: &resp.Writer{}, MaxBytes: 4 << 20, MaxHeapBytes: int64(heapBytes()) + 32<<20}, &w)
+		if !strings.Contains(string(w.Buf), want) {
+			t.Errorf("%s: %.100s", text, w.Buf)
+		}
+	}
+}
+
 // A table that contains itself twice has no end that a depth alone could set.
 func TestReplyHasABound(t *testing.T) {
 	L, endless := lua.New(), &lua.Table{}

@@ -170,8 +170,10 @@ const minLoadBytes = 16 << 20
 // loadRoom returns Run.MaxBytes and MaxHeapBytes for the code of a library. That code runs outside
 // of the executor, so the garbage collector's limit stands in for that of the process.
 func loadRoom() (bytes, maxHeapBytes int64) {
-	heap := int64(heapBytes())
-	bytes = max((debug.SetMemoryLimit(-1)-heap)/3, minLoadBytes)
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	heap := int64(live[0].Value.Uint64())
+	bytes = max((debug.SetMemoryLimit(-1)-heap)/4, minLoadBytes)
 	return bytes, heap + bytes
 }
 
@@ -181,7 +183,15 @@ func (d *watchdog) exceedsHeap(size uint64) bool {
 }
 
 // errNoMemory ends a script that has reached Run.MaxHeapBytes.
-const errNoMemory resp.Error = "ERR Script killed: it took more than a third of the memory that the process had left"
+const errNoMemory resp.Error = "ERR Script killed: it took more than a quarter of the memory that the process had left"
+
+// freeAfter frees the memory of a script that was ended for its size. Until the next collection,
+// the server would count it as live, and refuse writes.
+func freeAfter(reason error) {
+	if errors.Is(reason, errNoMemory) {
+		debug.FreeOSMemory()
+	}
+}
 
 // checkHeap ends the script if the heap is too large even without its garbage.
 func (d *watchdog) checkHeap() {

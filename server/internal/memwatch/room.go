@@ -60,7 +60,7 @@ func (w *Watch) Critical() bool {
 }
 
 // ScriptRoom returns how many bytes a script may take, and the size of the heap with them. Both are
-// 0 if the process has no known limit. A script gets a third of the free memory, because a table
+// 0 if the process has no known limit. A script gets a quarter of the free memory, because a table
 // needs three times its size while it grows.
 func (w *Watch) ScriptRoom() (bytes, heapBytes int64) {
 	p := &w.process
@@ -68,6 +68,6 @@ func (w *Watch) ScriptRoom() (bytes, heapBytes int64) {
 		return 0, 0
 	}
 	free := p.room.Load() - p.input.Load()
-	bytes = max(free/3, minScriptBytes)
+	bytes = max(free/4, minScriptBytes)
 	return bytes, p.limit/100*inputShare - free + bytes
 }
