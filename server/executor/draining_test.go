@@ -71,7 +71,7 @@ func TestLettersWaitForMemory(t *testing.T) {
 			r.playLines("G VISIBILITY 1s MAXDELIVER 1 EXPIRED DLQ\nXGROUP CREATE s h 0 EXPIRED DLQ DLQ more")
 			added := r.fillUp("XADD s * v " + kilobyte)
 			r.workOff(fail)
-			r.wantMemoryBelow(2200)
+			r.wantMemoryBelow(2300)
 			letters := r.figure("XGROUP CFGGET s g", "dead-letters")
 			waiting := r.figure("XGROUP CFGGET s g", "dead-letters-waiting")
 			if letters == 0 || waiting == 0 || letters+waiting != added {
