@@ -15,14 +15,18 @@ type WorkOption func(*workOptions)
 
 // workOptions has nil for options that are not given.
 type workOptions struct {
-	streams                             []string // the most urgent first
+	*workLists                          // a pointer, because the released type is comparable
 	concurrency                         int
 	timeout, stopTimeout, resultTimeout time.Duration
 	untilEmpty, cancelWhenCutOff        bool
 	keep                                *time.Duration
 	attempts, maxStuck                  *int
-	backoff                             []time.Duration
 	log                                 *slog.Logger
+}
+
+type workLists struct {
+	streams []string // the most urgent first
+	backoff []time.Duration
 }
 
 // Concurrency lets n handlers run at once. The default is 1. A worker never has more than n
@@ -96,7 +100,7 @@ const (
 
 func newWorkOptions(stream string, options []WorkOption) workOptions {
 	o := workOptions{
-		streams:       []string{stream},
+		workLists:     &workLists{streams: []string{stream}},
 		concurrency:   1,
 		stopTimeout:   5 * time.Second,
 		resultTimeout: 30 * time.Second,

@@ -145,7 +145,7 @@ func (t *Transport) tellCommitted(id raft.ServerID) {
 		}
 		if args != nil {
 			args.RPCHeader = t.header()
-			args.Leader = t.self
+			args.Leader = t.self //nolint:staticcheck // followers of all releases check this field
 			if err := t.ask(id, "", classControl, RPCAppendEntries, args, &raft.AppendEntriesResponse{}); err != nil {
 				t.notices.over(id)
 				return

@@ -8,10 +8,11 @@ import (
 )
 
 // Option is an option of streams or groups: its index in the table. Logs and snapshots store the
-// option's name, so the order of the table may change.
+// option's name.
 type Option uint8
 
 // The options of streams come first. The options of groups follow, beginning with VISIBILITY.
+// Other programs can see these numbers, so a new option of either scope comes last.
 const (
 	MaxLen Option = iota
 	MaxAge
@@ -27,7 +28,6 @@ const (
 	UniqueMode
 	UniqueWithin
 	Trace
-	Keep
 
 	Visibility
 	Backoff
@@ -46,6 +46,8 @@ const (
 	Expired
 	Filter
 	Retry
+
+	Keep
 	numOptions = iota
 )
 
@@ -167,7 +169,7 @@ const ownDeadLetters = "{*}:dead"
 
 // Scope returns the scope of o.
 func (o Option) Scope() Scope {
-	if o < Visibility {
+	if o < Visibility || o == Keep {
 		return OfStreams
 	}
 	return OfGroups

@@ -37,16 +37,9 @@ func (v Values) value(o Option) (x Value, ok bool) {
 	return x, false
 }
 
-// has reports whether there are options of a scope. Those of streams come first.
+// has reports whether there are options of a scope.
 func (v Values) has(s Scope) bool {
-	if len(v.list) == 0 {
-		return false
-	}
-	at := 0
-	if s == OfGroups {
-		at = len(v.list) - 1
-	}
-	return v.list[at].Option.Scope() == s
+	return slices.ContainsFunc(v.list, func(x Value) bool { return x.Option.Scope() == s })
 }
 
 // With returns a copy of v in which o has this value. The value must come from Parse.
