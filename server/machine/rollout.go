@@ -62,7 +62,8 @@ func (m *Machine) rollOutAll() {
 	}
 }
 
-// saveWalks makes a rollback set the walks back, because it restores streams that have not caught up.
+// saveWalks makes a rollback set the walks back, because it restores streams that have not caught
+// up.
 func (m *Machine) saveWalks() {
 	reached, dbs := m.rollout.reached, slices.Clone(m.dbs)
 	walks := make([]rolloutWalk, len(dbs))

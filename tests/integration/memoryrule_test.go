@@ -11,8 +11,8 @@ import (
 )
 
 // The rule of the memory limit: nothing that a worker or a timer does gets the server killed. A
-// server restarts in the memory that it ran in. Workers can always drain it, and then it takes writes
-// again. -release-program tries the rule on another program.
+// server restarts in the memory that it ran in. Workers can always drain it, and then it takes
+// writes again. -release-program tries the rule on another program.
 
 // memoryLimit describes the servers of a run.
 type memoryLimit struct {
@@ -49,7 +49,7 @@ func (l memoryLimit) start(t *testing.T, flags ...string) ([]*process, *leaderCl
 func TestMemoryRule(t *testing.T) {
 	suite.Long(t, "the tests of the executor have each case")
 	t.Parallel()
-	memoryLimit{bytes: 6 << 20}.trySeeds(t, suite.Scale(0, 6, 60))
+	memoryLimit{bytes: 6 << 20}.trySeeds(t, suite.Scale(0, 5, 60))
 }
 
 func TestMemoryRuleInCgroup(t *testing.T) {
@@ -63,8 +63,12 @@ func TestMemoryRuleInCgroup(t *testing.T) {
 }
 
 func (l memoryLimit) trySeeds(t *testing.T, count int) {
+	seeds := []uint64{1675, 2536, 15295} // nothing but letters, errors and tokens; each fails 0.5.0
 	first := suite.Seed(t)
-	for seed := first; seed < first+uint64(count); seed++ {
+	for i := range uint64(count) {
+		seeds = append(seeds, first+i)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { l.try(t, drawMemoryLoad(seed)) })
 	}
 }
@@ -80,7 +84,11 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	m := &memoryRun{memoryLoad: load, leaderClient: c, limitBytes: l.bytes}
 	m.fill()
 	l.check(t, nodes, "the producers")
+	roomy := c.number("memory", "used_memory") < l.bytes/4 && m.Queues*m.Groups == 1 && !m.Schedule && !m.Total
 	m.deployBadly()
+	if roomy && m.Outcome == "FAIL" { // the errors of one group must not stop other streams
+		m.mustRun("XADD other * f v")
+	}
 	l.check(t, nodes, "the bad deployment")
 	for _, p := range nodes {
 		p.kill()
@@ -115,7 +123,7 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	l.check(t, nodes, "the good deployment")
 }
 
-// check fails if a server is gone, or far above maxmemory. As in Redis, pending entries may exceed it.
+// check fails if a server is gone, or far above maxmemory. Pending entries may exceed that.
 func (l memoryLimit) check(t *testing.T, nodes []*process, after string) {
 	for _, p := range nodes {
 		used := p.client().number("memory", "used_memory")

@@ -34,7 +34,8 @@ func (w *Watch) Crowded() bool {
 // Tight reports whether writes are about to be refused, or are refused already.
 func (w *Watch) Tight() bool { return w.Most() > 0 && w.Used() > w.Most()/16*15 }
 
-// ErrorRoom returns the free bytes that the errors of workers may share. ok is false without a limit.
+// ErrorRoom returns the free bytes that the errors of workers may share. ok is false without a
+// limit.
 func (w *Watch) ErrorRoom() (bytes int64, ok bool) {
 	return max(w.Most()/8*7-w.Used(), 0), w.Most() > 0
 }

@@ -13,8 +13,8 @@ import (
 // ends while producers, pending entries and the letters of other queues still have room.
 const leftShare = 4
 
-// A letter that replaces its message needs no room if it is at most 1/slightShare larger, or is among
-// the first fewLetters of its stream. Otherwise a full server could never pass waiting letters on.
+// A letter that replaces its message needs no room if it is at most 1/slightShare larger, or is
+// among the first fewLetters of its stream. Otherwise a full server could never pass letters on.
 const (
 	slightShare = 32
 	fewLetters  = 100

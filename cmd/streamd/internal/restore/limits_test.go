@@ -40,3 +40,25 @@ func TestLimitsOfAState(t *testing.T) {
 	must(t, m.Restore(&snapshot))
 	wantMatch(t, "^<nil>$", assess(Options{Strict: true}, Tally{4, 12, 0, 0}))
 }
+
+func TestLimitsKnowKeep(t *testing.T) {
+	const thenMS = 1_600_000_000_000
+	m, key := machine.New(1), []byte("jobs")
+	apply := func(op machine.Logged) {
+		op.Key, op.AtMS = key, thenMS
+		m.Apply(&machine.Op{Logged: op}, nil)
+	}
+	for range 3 {
+		apply(machine.Logged{Kind: machine.XAdd, Flags: machine.AddAutoID, Args: [][]byte{key, key}})
+	}
+	apply(machine.Logged{Kind: machine.XGroupCreate, Group: key, IDs: []stream.ID{{MS: thenMS, Seq: 1}}})
+	m.Edit(0, key, false, func(s *stream.Stream) { s.SetOptions(s.Options().With(policy.Keep, "1d")) })
+	for _, step := range []struct {
+		keepAll bool
+		want    string
+	}{{false, "2 of 3 entries, by KEEP 1d"}, {true, `XCFGSET "jobs" KEEP 1d`}, {false, "^$"}} {
+		l := newLimits(Options{KeepAll: step.keepAll})
+		l.assessState(m)
+		wantMatch(t, step.want, strings.Join(l.lines, "\n"))
+	}
+}
