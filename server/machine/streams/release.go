@@ -136,6 +136,10 @@ func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
 	if marks.Review.IsZero() || limit <= 0 {
 		return 0
 	}
+	if !o.Rules.DeleteAcked { // the mark is that of a KEEP which a restore has switched off
+		marks.Review = stream.ID{}
+		return 1
+	}
 	n, at := eachUnneeded(o, marks.Review, finishedTo(o), limit, func(id stream.ID) bool {
 		if received(o, id) {
 			removeUnneeded(m, o, id, stream.Deleted)

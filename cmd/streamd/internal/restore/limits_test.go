@@ -53,6 +53,7 @@ func TestLimitsKnowKeep(t *testing.T) {
 	}
 	apply(machine.Logged{Kind: machine.XGroupCreate, Group: key, IDs: []stream.ID{{MS: thenMS, Seq: 1}}})
 	m.Edit(0, key, false, func(s *stream.Stream) { s.SetOptions(s.Options().With(policy.Keep, "1d")) })
+	m.StreamAt(0, key).Groups.Marks.Review = stream.ID{MS: thenMS} // KEEP had come this far
 	for _, step := range []struct {
 		keepAll bool
 		want    string
@@ -60,5 +61,13 @@ func TestLimitsKnowKeep(t *testing.T) {
 		l := newLimits(Options{KeepAll: step.keepAll})
 		l.assessState(m)
 		wantMatch(t, step.want, strings.Join(l.lines, "\n"))
+	}
+	var snapshot bytes.Buffer
+	must(t, Encode(t.Context(), m.Freeze(), &snapshot))
+	m = machine.New(1)
+	must(t, m.Restore(&snapshot))
+	apply(machine.Logged{Kind: machine.StreamDue, N: [4]int64{machine.DueLimit: 100}})
+	if n := m.StreamAt(0, key).Stream.Len(); n != 3 {
+		t.Errorf("%d of 3 entries are left after --keep-all", n)
 	}
 }
