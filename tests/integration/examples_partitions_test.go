@@ -52,10 +52,10 @@ func TestQueuesSumsUpPartitions(t *testing.T) {
 		c.do("XADD", key, "1-*", "n", "1")
 	}
 	for flags, want := range map[string]string{
-		"":                         "OLDEST orders:* (4 partitions) g 4 0 0 0 0 - mail g 2 0 0 0 0 -",
-		"--count 1":                "OLDEST orders:* (4 partitions) g 4 0 0 0 0 -",
-		"--count 1 --match m*":     "OLDEST mail g 2 0 0 0 0 -",
-		"--count 2 --partitions":   "OLDEST mail g 2 0 0 0 0 - orders:0:{48576} g 1 0 0 0 0 -",
+		"":                         "TROUBLE orders:* (4 partitions) g 4 0 0 0 0 - - - mail g 2 0 0 0 0 - - -",
+		"--count 1":                "TROUBLE orders:* (4 partitions) g 4 0 0 0 0 - - -",
+		"--count 1 --match m*":     "TROUBLE mail g 2 0 0 0 0 - - -",
+		"--count 2 --partitions":   "TROUBLE mail g 2 0 0 0 0 - - - orders:0:{48576} g 1 0 0 0 0 - - -",
 		"--json --match *s:[01]:*": `"partitions": 2 } ]`,
 	} {
 		_, out := runStreamd(t, append([]string{"queues", "--addr", p.addr}, strings.Fields(flags)...)...)
