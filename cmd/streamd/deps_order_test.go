@@ -139,5 +139,5 @@ server/executor < tests/executortest
 server, tests/suite < tests/inprocess
 server/executor, aof/crashfs < tests/combinations, server/internal/coldreadtest
 tests/executortest, cluster, cluster/nettest, aof/crashfs, tests/history < tests/simulation
-cmd/streamd, aof/crashfs, tests/history < tests/integration
+cmd/streamd, aof/crashfs, tests/history, tests/inprocess, tests/race < tests/integration
 `

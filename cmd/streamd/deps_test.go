@@ -18,7 +18,6 @@ var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
 	"github.com/tidwall/btree":          {"internal/btrees"},
 	"github.com/redis/go-redis":         {"queue", "cmd/streamd/internal/work", "tests/integration"},
-	"github.com/redis/rueidis":          {"tests/integration"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"cmd/streamd/internal/definitions", "tests/packaging"},
@@ -64,7 +63,7 @@ func TestImports(t *testing.T) {
 		}
 		rel, _ := filepath.Rel(root, path)
 		if d.IsDir() {
-			if name := d.Name(); name == "node_modules" || name == "examples" || strings.HasPrefix(name, ".") && rel != "." {
+			if name := d.Name(); name == "node_modules" || name == "examples" || name == "testdata" || strings.HasPrefix(name, ".") && rel != "." {
 				return filepath.SkipDir
 			}
 			if _, err := os.Stat(filepath.Join(path, "go.mod")); err == nil && rel != "." {
@@ -90,6 +89,9 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 		return
 	}
 	pkg := filepath.ToSlash(filepath.Dir(rel))
+	if strings.HasPrefix(pkg, "tests/integration/") {
+		pkg = "tests/integration" // its packages share one place in the order
+	}
 	test := strings.HasSuffix(rel, "_test.go")
 	if allowed[pkg] == nil || layerOf(pkg) < 0 {
 		t.Errorf("%s: package %s has no place in the order", rel, pkg)
@@ -98,6 +100,7 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 	for _, imp := range f.Imports {
 		name := strings.Trim(imp.Path.Value, `"`)
 		if own, ok := strings.CutPrefix(name, module); ok {
+			own = strings.TrimSuffix(own, "/internal/kit")
 			if !test && layerOf(own) > layerOf(pkg) {
 				t.Errorf("%s imports %s from a folder above its own", rel, own)
 			}
