@@ -21,5 +21,5 @@ EXPOSE 6379
 # Inside a container the loopback interface is the container's own: listen on all, and set a password or a network policy. As variables, these are
 # known to `streamd ping` too.
 ENV STREAMD_BIND="* -::*" STREAMD_DIR=/data
-HEALTHCHECK --interval=10s --timeout=6s --start-period=5m --start-interval=1s CMD ["/streamd", "ping"]
+HEALTHCHECK --interval=10s --timeout=6s --start-period=5m CMD ["/streamd", "ping"]
 ENTRYPOINT ["/streamd"]
