@@ -1,0 +1,102 @@
+//go:build linux
+
+package packaging
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/streamd/streamd/tests/packaging/internal/box"
+	"github.com/streamd/streamd/tests/suite"
+)
+
+var lastRelease = suite.Releases[len(suite.Releases)-1]
+
+// The names of our images in a box.
+var (
+	todaysImage      = "docker.io/library/streamd:latest"
+	lastReleaseImage = "docker.io/library/streamd:" + lastRelease.Version
+)
+
+var lastReleaseProgram = sync.OnceValues(func() (string, error) {
+	dir, err := scratch()
+	if err != nil {
+		return "", err
+	}
+	return lastRelease.Build(dir)
+})
+
+// startBox boots a box that has the repository at /src, and the named programs of this machine.
+func startBox(t *testing.T, programs ...string) *box.Box {
+	t.Helper()
+	suite.VeryLong(t, "it installs and boots Debian")
+	needs(t, append([]string{"debootstrap", "unshare", "nsenter"}, programs...)...)
+	return box.Start(t, box.Options{Shares: map[string]string{"/src": "../.."}, Programs: programs})
+}
+
+// built returns the path of a file that is built once for all tests.
+func built(t *testing.T, build func() (string, error)) string {
+	t.Helper()
+	path, err := build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// todaysFile returns the text of a file of the repository.
+func todaysFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../" + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// releasedFile returns the text that a file had in a release.
+func releasedFile(t *testing.T, r suite.Release, path string) string {
+	t.Helper()
+	text, err := exec.Command("git", "show", r.Commit+":"+path).Output()
+	if err != nil {
+		t.Fatalf("%s of release %s: %v", path, r.Version, err)
+	}
+	return string(text)
+}
+
+func buildTodaysImage(t *testing.T, b *box.Box) {
+	t.Helper()
+	b.BuildImage(t, todaysImage, todaysFile(t, "Dockerfile"), built(t, todaysProgram))
+}
+
+func buildLastReleaseImage(t *testing.T, b *box.Box) {
+	t.Helper()
+	// Debian 12's podman does not know this flag.
+	dockerfile := strings.Replace(releasedFile(t, lastRelease, "Dockerfile"), " --start-interval=1s", "", 1)
+	b.BuildImage(t, lastReleaseImage, dockerfile, built(t, lastReleaseProgram))
+}
+
+func TestBoxesAreSeparate(t *testing.T) {
+	t.Parallel()
+	one := startBox(t)
+	other := startBox(t)
+	one.Run(t, "touch /etc/one; systemctl enable --now redis-server")
+	other.Run(t, "test ! -e /etc/one; systemctl start redis-server")
+	w := one.StartWriter(t, box.Target{Addresses: []string{"127.0.0.1:6379"}})
+	one.Reboot(t)
+	w.Check(t)
+	for script, want := range map[string]string{
+		"redis-cli dbsize": "0",
+		"ip route show default; ip -6 route show default":    "",
+		"ip -json link show up | jq -j '.[].ifname + \" \"'": "lo node",
+		"cat /etc/resolv.conf":                               "nameserver " + box.Address,
+		"xargs </proc/self/uid_map":                          "0 1000000 65536",
+	} {
+		if got := other.Run(t, script); got != want {
+			t.Errorf("%s: %q, want %q", script, got, want)
+		}
+	}
+}
