@@ -133,7 +133,8 @@ server/backup/objects, tests/suite < tests/s3test
 cluster/group < cluster/grouptest
 NONE < cluster/nettest
 resp < tests/history
-server < tests/packaging
+resp < tests/packaging/internal/box
+server, tests/packaging/internal/box < tests/packaging
 tests/history < tests/torture
 server/executor < tests/executortest
 server, tests/suite < tests/inprocess
