@@ -22,6 +22,31 @@
 // and which node should have which shard, and spreads leaderships (balance.go). Only the leader of a group changes the group's members. What a node says
 // of its own state is used for questions of time alone: who seems alive, who has nearly caught up, where a client may look.
 //
+// # Members and placement
+//
+// The meta group is a Raft group without keys. It replicates who is in the cluster, and which nodes
+// should have which shard. The leader of each shard then brings its own group in line, one member
+// at a time: it adds a learner, makes it a voter when it has caught up, and removes the old member.
+//
+// Placement is a pure function of the meta group's state, and of which nodes are down, vote and
+// have room (placement.go, zones.go). Each move that it plans replaces one replica.
+//
+// # Policies and functions
+//
+// Policies and libraries of functions apply to all shards. With several shards the meta group keeps
+// them, and each leader copies them into the log of its shard. They carry a revision number, so
+// that a leader with outdated knowledge cannot bring old ones back.
+//
+// # Bundles
+//
+// Each replica writes its own bundles, the files with old entries, as it applies the log. A
+// snapshot contains only their names. So a follower that needs a snapshot first fetches the bundles
+// that it lacks, outside Raft (bundles.go). The node pins the files that each group's newest
+// snapshot names.
+//
+// A replica that cannot read a bundle drops its state, but goes on storing the log. So it still
+// counts for the majority while it is being repaired (group/lack.go).
+//
 // # Goroutines
 //
 // For as long as the node runs: Net.Serve, Node.exchangeAll, Node.watchLeaders, monitor.run,

@@ -36,4 +36,11 @@
 // current epoch, and a group or segment belongs to the set alone if it was made in that epoch. Therefore a *Group or
 // *Consumer obtained from a Set is valid only until the next Freeze or Clone of that Set; get it again by name afterwards.
 // A frozen image may be read by another goroutine while the live set goes on.
+//
+// # Many groups with filters
+//
+// A stream may have thousands of groups, each with a filter for one tenant. A router (router.go)
+// indexes the filters by the field values that they demand, so a new entry visits only the groups
+// that it may match. The blocked readers of the other groups need not be tried. Those groups skip
+// all such entries together, when they are next accessed (passes.go).
 package groups

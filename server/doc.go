@@ -4,6 +4,6 @@
 // Programs and tests can start a server inside themselves with this package and server/settings
 // (docs/embedding.md). All other packages are the inside and may change with any version.
 //
-// docs/internals/architecture.md lists the goroutines of a running server, and the packages with what each may
-// import.
+// docs/internals/architecture.md has the map of packages, and docs/internals/goroutines.md lists
+// the goroutines of a running server.
 package server

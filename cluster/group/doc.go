@@ -19,6 +19,47 @@
 //	split.go        dividing the shard; birth.go gives the new shard its first state
 //	waitcopies.go   counting replicas for WAIT; figures.go and status.go serve monitoring
 //
+// # Proposals
+//
+// The shard appends one frame for the changes of a round, and gets a sequence number for it
+// (proposals.append). A goroutine joins all waiting frames, up to 512 KiB, into one Raft entry. One
+// entry is in flight at a time, or two if they are large, so the frames of a busy leader form
+// batches. Each sequence number gets one of three outcomes:
+//
+//   - Done: the entry is committed.
+//   - Refused: the frame is not in the log, and never will be. Clients get TRYAGAIN.
+//   - In doubt: the outcome is still unknown 5 s after the leadership was lost. Clients get
+//     INDOUBT.
+//
+// No reply, message or invalidation leaves the node before the outcome of the changes that it saw
+// is known. If a change is lost, everything after it is refused too. That includes reads, because
+// they may have seen the change.
+//
+// # Reads
+//
+// A leader may have been replaced without knowing it, and would then answer reads from an old
+// state. So a read waits for a proof that the node still leads. If its round has changed something,
+// the commit of that entry is the proof. Otherwise proveLeadership asks the voters, and needs a
+// majority that knows of no later term. One proof serves all reads that came before it began, and
+// it relies on no clock.
+//
+// # The chain of entries
+//
+// When a leader loses its leadership and wins it back at once, Raft can lose one entry and accept
+// the next. But the leader has carried out the second on top of the first, so the second must not
+// be applied alone. Therefore each entry names its proposer, the sequence number before it and its
+// own last one (docs/internals/format/cluster.md). If the predecessor is missing in the log, the
+// entry is void: all nodes skip it.
+//
+// A leader begins its term with an entry that is always valid. It carries out commands only once
+// that entry is applied, because its state then has all that earlier leaders have committed.
+//
+// # The end of a leadership
+//
+// A former leader that rebuilds its state answers no reads meanwhile. A planned handover avoids the
+// rebuild: it first waits until all changes have an outcome, so nothing is lost or in doubt. A node
+// that stops goes on redirecting its clients for 0.3 s (server/member.go).
+//
 // # Goroutines
 //
 // Besides Raft's own goroutines, each group runs watchRaft, manageLeadership, proveLeadership and

@@ -11,4 +11,10 @@
 //
 // Time alone changes nothing in the copied data: the source decides when a key has expired, and
 // then sends a DEL. Until then the source's commands may still use the key.
+//
+// The op that moves the position is in the same frame as the changes before it. So after a restart
+// or a failover, the server asks the source for exactly the missing commands. It reports a position
+// only once that frame is durable, or in a cluster committed.
+//
+// While the state names a source, the gate refuses the writes of clients, and no timed work runs.
 package follow

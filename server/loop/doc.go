@@ -13,8 +13,8 @@
 // the lock; meanwhile its connection executes nothing.
 //
 // With cluster-forward, a connection's commands for keys of another node go there: conn ── forwarder ── upstreamConn ══▶ node. A forwarder
-// keeps the order of one client's replies; an upstreamConn is a connection to a node, which forwarders take in turn. docs/internals/architecture.md
-// tells more.
+// keeps the order of one client's replies; an upstreamConn is a connection to a node, which forwarders take in turn. The section on
+// forwarding tells more.
 //
 // Each connection belongs to one loop. Its input, output and place in the poller are touched only by that loop's goroutine; its
 // Session, and Session.W into which anybody may push, are guarded by the executor's lock. Other goroutines reach a loop through
@@ -25,4 +25,57 @@
 //
 // Goroutines: one for each loop (Loop.run), and one for each handshake. On systems without epoll one more for each socket, which only
 // waits for it (poller_portable.go).
+//
+// # Long replies
+//
+// Building a reply of a million entries at once would take much memory, and keep the lock for long.
+// So package machine writes only the first 48 KiB, and leaves a gap for the rest. The gap refers to
+// an image of the data, so the reply shows the state at the time of its command.
+//
+// The loop fills a gap 48 KiB at a time, and only when all output before it has been sent. So a
+// slow client takes the memory of one piece. A round makes at most 256 KiB of pieces for all
+// clients together.
+//
+// Meanwhile the connection goes on reading requests, because many clients write a whole pipeline
+// before they read. These requests wait for the end of the reply, unless 16 MiB of them pile up.
+// The loop disconnects the client once both its output and its input reach
+// client-query-buffer-limit.
+//
+// # Shared output
+//
+// A published message, an invalidation or a line of MONITOR may go to thousands of clients. It is
+// in memory once for each protocol version (session/feed.go), and the connections refer to it. A
+// receiver gets a copy only if the message must wait behind other output. A round sends the replies
+// first, and then up to 2 MiB of shared output. The publisher continues when its messages have been
+// sent.
+//
+// # Large requests
+//
+// A goroutine enlarges input buffers of 1 MiB or more, so that the loop does not have to copy them
+// (growth.go). A buffer grows at most eightfold at a time. So a client that only announces a huge
+// argument cannot make the server allocate the memory for it.
+//
+// # Forwarding
+//
+// A forwarder sends a client's request to the node that MOVED would name. Replies must keep their
+// order, so a local command waits for earlier replies from other nodes. The forwarder shares its
+// output and its back pressure with the client's connection, which is why both are in this package.
+//
+// An upstream connection serves one client until that client has its last reply and watches no
+// keys. Then the next client may take it. The loop stops reading from it while 256 KiB of replies
+// wait for the client. It reads on if 16 MiB of the client's requests wait too, because such a
+// client may not read before it has written everything.
+//
+// The node logs in with the cluster's secret, and names the client's user (session/peerlogin.go),
+// so the leader checks that user's permissions. The connection has the library name
+// streamd-forward, which tells the leader not to forward its commands again.
+//
+// If the leader has refused a command or never received it, the command passes the gate again, for
+// up to cluster-hold-timeout (1.5 s by default). So does a read whose connection broke. There are
+// two exceptions. If a later command of the client was done or is in doubt, a retry would change
+// their order, so the client gets an error (docs/reference/errors.md). If the client already has
+// half of the reply, it is disconnected.
+//
+// A former leader may fall silent without closing the connection. The loop then closes it after
+// 6 s, or after 1.5 s for a blocked client.
 package loop
