@@ -48,7 +48,6 @@ var spellings = strings.NewReplacer(
 func optionsTable(s Scope) string {
 	var b strings.Builder
 	b.WriteString("| option | default | takes | meaning |\n|---|---|---|---|\n")
-	saidFor := map[string]string{} // the first option with each effect of a missing option
 	for _, o := range Options(s) {
 		r := o.Row()
 		shown := "`" + r.Default + "`"
@@ -57,13 +56,7 @@ func optionsTable(s Scope) string {
 		}
 		what := r.What
 		for _, need := range r.Needs {
-			effect := need.Alone
-			if first, said := saidFor[effect]; said {
-				effect = "as for " + first
-			} else {
-				saidFor[effect] = r.Name
-			}
-			what += ". Without " + need.String() + ": " + effect
+			what += ". Without " + need.String() + ": " + need.Alone
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, spellings.Replace(r.Takes()), what)
 	}
