@@ -89,7 +89,7 @@ func commandPage() string {
 	m.section("FILES")
 	m.item("/etc/streamd/streamd.conf", "Configuration of the service.")
 	m.item("/var/lib/streamd", "Its data.")
-	m.section("SEE ALSO", "streamd.conf(5), redis-cli(1), https://github.com/streamd/streamd")
+	m.section("SEE ALSO", "streamd.conf(5), redis-cli(1)")
 	return m.String()
 }
 
