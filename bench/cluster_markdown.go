@@ -16,14 +16,14 @@ func (r ClusterReport) Markdown() string {
 	p.say("Three nodes of %s; %s with two replicas, and a `WAIT 1 0` after each batch of writes; %s alone. All with `%s`.",
 		r.Own.Name, r.Other.Name, r.Own.Name, Always.Settings())
 	r.loads(&p)
-	p.table("#### At rest", "cluster", "CPU of each node, % of a core|bar|")
+	p.table("#### At rest", "cluster", "CPU of each node, % of a core|target|")
 	for _, i := range r.Idle {
 		if i.Failed == "" {
 			p.row(i.Name, strings.Join(figures(i.Nodes...), ", "), "< "+figure(i.Limit), mark(i.met()))
 		}
 	}
 	p.table("#### Death of a leader\n\nSeconds from `kill -9` of the leader, which is being written to, to the next write that is answered.",
-		"what", "kills|median|p95|longest|bar: 95 % within|")
+		"what", "kills|median|p95|longest|target: 95 % within|")
 	for _, f := range r.Failovers {
 		if f.Failed == "" {
 			p.row(f.Name, strconv.Itoa(len(f.Times)), figure(f.quantile(50)), figure(f.quantile(95)), figure(f.quantile(100)),
@@ -38,7 +38,7 @@ func (r ClusterReport) loads(p *page) {
 	loads := slices.DeleteFunc(slices.Clone(r.Loads), func(l ClusterReported) bool { return l.Failed != "" })
 	p.table("#### Throughput, and CPU of the leader\n\nOperations a second, and microseconds of CPU of the leader or the master for each. "+
 		"A ratio above 1 means that ours is better. Share: of what our program does alone.",
-		"load", "3 nodes|master + 2, WAIT", judgedHeads, "CPU leader|master", judgedHeads, "alone|share (min…max)|bar|")
+		"load", "3 nodes|master + 2, WAIT", judgedHeads, "CPU leader|master", judgedHeads, "alone|share (min…max)|target|")
 	for _, l := range loads {
 		if t, c, a := l.Other[0], l.Other[1], l.Alone[0]; l.Row.Spec.Load != "e2e" {
 			p.row(l.Row.Name, figure(t.Ours), figure(t.Other), t.cells(), figure(c.Ours), figure(c.Other), c.cells(),

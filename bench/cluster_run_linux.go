@@ -98,7 +98,7 @@ func (r *runner) rest(row *IdleReported, d time.Duration) (err error) {
 	r.tell(phaseMeasure)
 	r.settle()
 	if row.Nodes, err = r.kept[0].idleCPU(r.ctx, d); err == nil {
-		r.print("nodes take %.2f %% of a core, bar < %v %%", row.Nodes, row.Limit)
+		r.print("nodes take %.2f %% of a core, target < %v %%", row.Nodes, row.Limit)
 	}
 	return err
 }

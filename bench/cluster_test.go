@@ -41,7 +41,7 @@ func TestClusterMarkdown(t *testing.T) {
 	text := report.Markdown()
 	for _, want := range []string{
 		"2026-01-02 in 15 min: 5 rounds, 2s for each run and server. Example CPU, 2 cores,",
-		"**13 of 16 rows meet their bars.** Missed: many; killed.",
+		"**13 of 16 rows meet their targets.** Missed: many; killed.",
 		"Three nodes of streamd 0.1.0; redis 7.0.15 with two replicas, and a `WAIT 1 0` after each batch of writes; streamd 0.1.0 alone.",
 		"| XADD 100 B, c=50 P=16 | 900 | 300 | 3.00 (3.00…3.00) | ≥ 2.00× | 2.00 | 3.00 | 1.50 (1.50…1.50) | ≥ 1.00× | 1,500 | 0.60 (0.60…0.60) | ≥ 0.33× | ✓ |",
 		"| XADD 100 B, c=1 P=1 | 900 | 300 | 3.00 (3.00…3.00) | ≥ 0.90× | 2.00 | 3.00 | 1.50 (1.50…1.50) | – | 1,500 | 0.60 (0.60…0.60) | – | ✓ |",

@@ -80,16 +80,17 @@ func commandLoads() []Load {
 	return []Load{
 		{
 			Name: "commands", make: newCommands,
-			Summary: "what queue libraries do with one type: " + strings.Join(names, ", "),
-			Details: `In turns, on each connection: list LPUSH and RPOP; blmove BLMOVE there and back; hash HSET, HGET and HINCRBY; set SADD and SPOP; zset ZADD,
-ZRANGEBYSCORE and ZPOPMIN. An op is a command. Latency is that of a pipeline.`,
+			Summary: "run the commands that queue libraries use on one data type: " + strings.Join(names, ", "),
+			Details: `Each connection cycles through the commands of its kind: LPUSH and RPOP (list), BLMOVE there and
+back (blmove), HSET, HGET and HINCRBY (hash), SADD and SPOP (set), ZADD, ZRANGEBYSCORE and ZPOPMIN
+(zset). An op is a command. Latency is that of a pipeline.`,
 			Kinds:   names,
 			Uses:    []string{"conns", "pipeline", "shape", "kind"},
 			Default: defaults(func(s *Spec) { s.Conns, s.Pipeline, s.Kind, s.Shape.Bytes = 50, 16, "list", 32 }),
 		},
 		{
 			Name: "elements", make: newElements,
-			Summary: "fill a list, hash, set or zset and tell the memory that each element takes",
+			Summary: "fill a list, hash, set or zset and measure the memory per element",
 			Details: `Memory is the growth of the server's resident set once it has come to rest. Start the server anew for each run.`,
 			Entries: "elements",
 			Kinds:   []string{"list", "hash", "set", "zset"},
@@ -109,7 +110,7 @@ type commands struct {
 func newCommands(j *job) (work, error) {
 	i := slices.IndexFunc(commandKinds, func(k commandKind) bool { return k.name == j.spec.Kind })
 	if i < 0 {
-		return nil, fmt.Errorf("kind %q: there are list, blmove, hash, set and zset", j.spec.Kind)
+		return nil, fmt.Errorf("unknown kind %q: use list, blmove, hash, set or zset", j.spec.Kind)
 	}
 	return &commands{job: *j, kind: commandKinds[i]}, nil
 }
@@ -134,7 +135,7 @@ func (c *commands) verify(*Result) error {
 	}
 	n, err := c.admin.number(c.kind.size, key(0))
 	if want := int64(c.kind.filled) + c.changed; err == nil && n != want {
-		err = fmt.Errorf("%s is %d, and by the replies it should be %d", c.kind.size, n, want)
+		err = fmt.Errorf("%s is %d, but the replies add up to %d", c.kind.size, n, want)
 	}
 	return err
 }
@@ -251,7 +252,7 @@ func newElements(j *job) (work, error) {
 		return nil, errors.New("the server's process is not known: only servers on this machine can have their memory measured (see --pid)")
 	}
 	if insertCommand(j.spec.Kind) == "" {
-		return nil, fmt.Errorf("kind %q: there are list, hash, set and zset", j.spec.Kind)
+		return nil, fmt.Errorf("unknown kind %q: use list, hash, set or zset", j.spec.Kind)
 	}
 	j.meter.measure, j.meter.warm = 0, 0
 	return &elements{job: *j, maker: &maker{j.spec.Shape, rand.New(rand.NewPCG(7, 8))}}, nil

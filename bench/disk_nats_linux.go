@@ -154,5 +154,5 @@ func (c *natsOrders) drained() error {
 			return err
 		}
 	}
-	return fmt.Errorf("NATS has orders left: %s", c.payload)
+	return fmt.Errorf("NATS still has undelivered or unacknowledged messages: %s", c.payload)
 }

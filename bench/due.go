@@ -14,7 +14,7 @@ import (
 func dueLoads() []Load {
 	return []Load{{
 		Name: "due", make: newDue,
-		Summary: "have many entries fall due at one instant, and time what others wait meanwhile",
+		Summary: "make many entries due at once, and measure the latency of another client",
 		Details: `The entries are in one stream. From that instant on, until all are served, a connection appends to another stream at a fixed rate.
 Latency is that of these XADDs, and an op is one of them.`,
 		Entries: "entries that fall due",
@@ -69,10 +69,10 @@ type due struct {
 func newDue(j *job) (work, error) {
 	i := slices.IndexFunc(dueKinds, func(k dueKind) bool { return k.name == j.spec.Kind })
 	if i < 0 {
-		return nil, fmt.Errorf("kind: there is no %q; there are %s", j.spec.Kind, strings.Join(dueNames(), ", "))
+		return nil, fmt.Errorf("unknown kind %q: use one of %s", j.spec.Kind, strings.Join(dueNames(), ", "))
 	}
 	if j.spec.Rate < 1 {
-		return nil, errors.New("rate: less than 1 a second tells nothing")
+		return nil, errors.New("rate: must be at least 1 per second")
 	}
 	return &due{job: *j, kind: dueKinds[i], served: make(chan error, 1)}, nil
 }

@@ -61,7 +61,7 @@ func streamLeaders(servers []*Server, balanced bool) (leaders []int, err error) 
 			}
 		}
 		if balanced && slices.Max(led)-slices.Min(led) > 1 {
-			return fmt.Errorf("the nodes lead %v shards", led)
+			return fmt.Errorf("the leaders are not balanced: the nodes lead %v shards", led)
 		}
 		for slot := int64(0); len(leaders) < forwardStreams && err == nil; {
 			slot, err = a.number("CLUSTER", "KEYSLOT", key(len(leaders)))

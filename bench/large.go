@@ -17,7 +17,7 @@ type LargeRow struct {
 
 // largeTable writes a table of the waiting times.
 func (r ScaleReport) largeTable(p *page) {
-	p.table("", "**one client does**|server", "others wait, ms|bar|took, s|CPU, s|memory before, MiB|at most")
+	p.table("", "**one client does**|server", "others wait, ms|target|took, s|CPU, s|memory before, MiB|at most")
 	for _, row := range r.Large {
 		bar, took := "", figure(row.Took.Seconds())
 		if row.Most > 0 && row.Server == r.Program.Name {

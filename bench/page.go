@@ -51,12 +51,12 @@ func (p *page) heading(m Measured, rows outcomes) {
 	p.say("Measured on %s in %s: %d rounds, %s for each run and server. %s.", m.Began.Format(time.DateOnly),
 		span(m.Took), m.Rounds, m.Measure, m.Machine.text())
 	if m.Only != "" {
-		p.say("**A part only: the rows that match `%s`.**", m.Only)
+		p.say("**Partial run: only the rows that match `%s`.**", m.Only)
 	}
 	if m.Quick {
 		p.say(quickWarning)
 	}
-	text := fmt.Sprintf("**%d of %d rows meet their bars.**", rows.met, rows.met+len(rows.missed)+len(rows.failed))
+	text := fmt.Sprintf("**%d of %d rows meet their targets.**", rows.met, rows.met+len(rows.missed)+len(rows.failed))
 	if len(rows.missed) > 0 {
 		text += " Missed: " + strings.Join(rows.missed, "; ") + "."
 	}
@@ -87,7 +87,7 @@ func (o *outcomes) add(name, failed string, met bool) {
 }
 
 // judgedHeads names the columns of Judged.cells.
-const judgedHeads = "ratio (min…max)|bar"
+const judgedHeads = "ratio (min…max)|target"
 
 func (j Judged) cells() string { return j.Ratio.text() + " | " + j.Text() }
 

@@ -139,7 +139,7 @@ func natsLeader(addr string, consumer bool) (int, error) {
 	at, err := leaderOf("CONSUMER.INFO.orders.g", "CONSUMER.CREATE.orders.g", natsConsumer)
 	if err == nil && at != leader {
 		err = cmp.Or(c.call("CONSUMER.LEADER.STEPDOWN.orders.g", fmt.Sprintf(`{"placement":{"preferred":"%d"}}`, leader)),
-			errors.New("the consumer has another leader than its stream"))
+			errors.New("the NATS consumer and its stream have different leaders"))
 	}
 	return leader, err
 }

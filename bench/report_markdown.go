@@ -60,7 +60,7 @@ func (r Report) Markdown() string {
 	}
 	p.table("### Throughput and CPU\n\nOperations a second, and microseconds of server CPU for each. A ratio above 1 means that ours is better. "+
 		"× floor: our CPU as a multiple of that of a server which only moves the same bytes.",
-		"load|log", "ours|best other", judgedHeads, "CPU ours|best other|ratio (min…max)|× floor|bar|")
+		"load|log", "ours|best other", judgedHeads, "CPU ours|best other|ratio (min…max)|× floor|target|")
 	for _, row := range r.Rows {
 		if !row.throughput() {
 			continue

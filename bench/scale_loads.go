@@ -59,7 +59,7 @@ func (l *ScaleLoad) add(program int, name, unit string, value float64, bar Scale
 // markdown returns a table of the medians.
 func (l *ScaleLoad) markdown() string {
 	var p page
-	p.table("", "**"+l.Name+"**: "+l.About+"|", strings.Join(l.Programs, "|"), "bar")
+	p.table("", "**"+l.Name+"**: "+l.About+"|", strings.Join(l.Programs, "|"), "target")
 	for _, f := range l.Figures {
 		cells, verdict := []string{f.Name, f.Unit}, ""
 		for program, rounds := range f.Rounds {

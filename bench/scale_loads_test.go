@@ -10,7 +10,7 @@ func TestScaleLoadShowsMedians(t *testing.T) {
 		l.add(0, "speed", "×", value/100, ScaleBar{Least: 0.6})
 		l.add(0, "CPU", "ms", value, ScaleBar{})
 	}
-	const want = `| **load**: about | | new | old | bar |
+	const want = `| **load**: about | | new | old | target |
 |---|---|--:|--:|--:|
 | wait | ms | 15.0 | 150 | ≤ 20.0 ✓ |
 | speed | × | 0.15 | – | ≥ 0.60 ✗ |

@@ -120,7 +120,7 @@ func allMet(judged ...[]Judged) bool {
 
 // header and line are the table that is printed while the suite runs.
 func header() string {
-	return fmt.Sprintf("%-62s %-26s %11s %11s  %-18s %7s %-15s", "load", "figure", "ours", "best other", "ratio (min…max)", "× floor", "bar")
+	return fmt.Sprintf("%-62s %-26s %11s %11s  %-18s %7s %-15s", "load", "figure", "ours", "best other", "ratio (min…max)", "× floor", "target")
 }
 
 func (j Judged) line() string {

@@ -19,10 +19,11 @@ func suiteCommand() *cobra.Command {
 		Short: "Run all loads on this binary and on other servers, and compare the results",
 		Long: `suite starts this binary and each server given with --redis, with the same durability and separate
 data directories. It runs every load on all of them, in rounds. Each ratio compares this binary with
-the best other server of the same round. The median ratio must reach a target, called a bar. At the
+the best other server of the same round. The median ratio must reach the row's target. At the
 end all servers are stopped and their data is removed. The rows with slowed syncs need strace.
 
-The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
+The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a
+target was missed.`,
 		Example: `  streamd bench suite
   streamd bench suite --only 'XADD.*P=16' --rounds 3
   streamd bench suite --redis redis-server,valkey-server --out suite.md`,
@@ -44,7 +45,8 @@ CPU and context switches of one server and of three nodes. The row "service" run
 on a cluster that makes snapshots, and compares latency, bytes written and a start after kill -9.
 A ratio below 1 means that this binary takes less. Build both programs in the same way.
 
-The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
+The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a
+target was missed.`,
 		Example: `  streamd bench writes --vs old/streamd --only 'three nodes'`,
 	}, "vs rounds warm time only quick strict dir json", func(ctx context.Context) error {
 		if len(f.versus) == 0 {
@@ -75,7 +77,8 @@ when a majority has synced. To match that, WAIT 1 0 follows each batch of writes
 It also measures the CPU of idle clusters, and how long writes fail after a leader is killed. At the
 end all servers are stopped and their data is removed.
 
-The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a bar was missed.`,
+The exit code is 1 if a reply was wrong or a server failed, and with --strict also if a
+target was missed.`,
 		Example: `  streamd bench cluster
   streamd bench cluster --only 'XADD.*P=16' --rounds 3
   streamd bench cluster --only killed --kills 100`,

@@ -53,7 +53,7 @@ func (f *benchSet) command(cmd *cobra.Command, flags string, run func(context.Co
 	all.Float64Var(&f.size, "size", 1, "multiply the size of each load by this `FACTOR`")
 	all.StringVar(&f.only, "only", "", "run only the loads that match this `REGEXP`")
 	all.BoolVar(&p.Quick, "quick", false, "tiny loads: shows that everything works, not how fast it is")
-	all.BoolVar(&f.strict, "strict", false, "fail if a bar is missed")
+	all.BoolVar(&f.strict, "strict", false, "fail if a performance target is missed")
 	all.StringVar(&p.Dir, "dir", "", "where the servers keep their data (default: the directory for temporary files)")
 	all.StringVar(&f.out, "out", "", "write the tables into this Markdown `FILE`, and keep its other text")
 	all.StringVar(&f.readme, "readme", "", "write a short table into this Markdown `FILE`")
@@ -162,11 +162,12 @@ func (f *benchSet) rewrite(path, part, text string) error {
 // verdict prints how many rows meet their targets. It returns an error if a row has failed, or with
 // --strict if a row has missed its target.
 func (f *benchSet) verdict(rows int, missed, failed []string, took time.Duration) error {
-	f.print(fmt.Sprintf("\n%d of %d rows meet their bars, in %v.\n", rows-len(missed)-len(failed), rows, took.Round(time.Second)))
+	f.print(fmt.Sprintf("\n%d of %d rows meet their targets, in %v.\n",
+		rows-len(missed)-len(failed), rows, took.Round(time.Second)))
 	if len(missed) > 0 {
 		f.print("Missed:\n  " + strings.Join(missed, "\n  ") + "\n")
 		if f.strict && len(failed) == 0 {
-			return errors.New("bars were missed")
+			return errors.New("performance targets were missed")
 		}
 	}
 	return failedRows(failed)

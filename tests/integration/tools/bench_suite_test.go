@@ -43,7 +43,7 @@ func TestBenchSuite(t *testing.T) {
 	}
 	out := benchTool(t, "suite", "--quick", "--redis", redis, "--only", `^XADD 100 B, c=50 P=16, everysec|from a rewritten log`,
 		"--out", doc, "--readme", readme, "--json", results)
-	if !strings.Contains(out, "of 2 rows meet their bars") {
+	if !strings.Contains(out, "of 2 rows meet their targets") {
 		t.Errorf("printed\n%s", out)
 	}
 	text := kit.ReadText(t, doc)
@@ -120,7 +120,7 @@ func TestBenchCluster(t *testing.T) {
 	files := t.TempDir()
 	doc, results := filepath.Join(files, "doc.md"), filepath.Join(files, "results.json")
 	out := benchTool(t, "cluster", "--quick", "--redis", redis, "--only", "c=50 P=16|1 a turn|blocked|1 group|default", "--out", doc, "--json", results)
-	if !strings.Contains(out, "of 5 rows meet their bars") {
+	if !strings.Contains(out, "of 5 rows meet their targets") {
 		t.Errorf("printed\n%s", out)
 	}
 	text := kit.ReadText(t, doc)
