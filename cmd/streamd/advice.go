@@ -80,22 +80,25 @@ func advice(err error) string {
 		return "`streamd check DIR --repair --from BACKUP` replaces the bundle. Without a backup, " +
 			"`streamd check DIR` shows what a repair would drop."
 	case errors.Is(err, check.ErrNodeDamage), errors.As(err, new(*aof.DamageError)) && errors.As(err, new(*server.NodeError)):
-		return "`streamd check DIR` examines all of the directory and changes nothing. If `streamd cluster status` at another node shows a leader for every " +
-			"shard, the others have the data: `streamd cluster remove` this node there, and have it join again with a new --dir. " +
-			"If not, this may be the only copy: keep it, `streamd cluster salvage DIR` shows what can be read of it."
+		return "`streamd check DIR` examines the whole directory and changes nothing. " +
+			"If `streamd cluster status` at another node shows a leader for every shard, the others have the data: " +
+			"remove this node there with `streamd cluster remove`, and let it join again with a new --dir. If not, " +
+			"this may be the only copy, so keep it. `streamd cluster salvage DIR` shows what is still readable."
 	case errors.As(err, &damage) && damage.Backup != "":
 		return "If " + damage.Backup + " is a backup, `streamd restore DIR/" + damage.Backup + " NEW-DIR` makes a data directory of it. " +
 			"If not, `streamd check DIR` shows what a repair would keep, and `streamd check DIR --repair` does it."
 	case errors.As(err, new(*aof.DamageError)):
-		return "`streamd check DIR` shows what a repair would drop, `streamd check DIR --repair` does it and keeps what it drops."
+		return "`streamd check DIR` shows what a repair would drop. " +
+			"`streamd check DIR --repair` repairs the directory, and keeps a copy of the dropped data."
 	case errors.Is(err, syscall.EADDRINUSE):
-		return "Another process listens there, `" + showListeners + "` shows which: stop it, or give this one another --port or address."
+		return "Another process listens there (`" + showListeners + "` shows which). Stop it, " +
+			"or give this server another --port or address."
 	case errors.As(err, new(connect.OtherServerError)):
 		return "`" + showListeners + "` shows what listens there. Give the address of a streamd, or stop the other server and start one."
 	case connect.Code(err) == "CLUSTERDOWN":
 		return "`streamd cluster status` says why."
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "Start a server there, with `streamd` for one, or give the address of one that runs."
+		return "Start a server there, for example with `streamd`, or give the address of a running one."
 	case errors.Is(err, exec.ErrNotFound):
 		return "Install it, or name another program."
 	}

@@ -15,7 +15,7 @@ import (
 func announce(st *settings.Settings, logger *slog.Logger) (end func()) {
 	if socket := os.Getenv("NOTIFY_SOCKET"); socket != "" && st.Notifies() {
 		if err := notify(socket, "READY=1"); err != nil {
-			logger.Warn("systemd could not be told that the server is ready", "err", err)
+			logger.Warn("cannot notify systemd that the server is ready", "err", err)
 		}
 	}
 	path := st.PidFile()

@@ -175,7 +175,7 @@ func (l *commandLine) words(name string, row *settings.Row) error {
 	case len(l.rest) == 0:
 		return fmt.Errorf("flag needs an argument: --%s%s", name, choices(row))
 	case follows:
-		return fmt.Errorf("flag needs an argument: --%s%s; behind it stands %s", name, choices(row), next)
+		return fmt.Errorf("flag needs an argument: --%s%s; it is followed by %s", name, choices(row), next)
 	}
 	many := row != nil && row.Many() || row == nil && name != "include" && l.root.Flags().Lookup(name) == nil
 	count := 1

@@ -110,7 +110,7 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 	for _, tt := range []struct{ line, want string }{
 		{"--prot 1", "unknown flag: --prot: did you mean --port?"},
 		{"--nosuch", "unknown flag: --nosuch"},
-		{"--cluster-enabled --port 1", "flag needs an argument: --cluster-enabled (yes or no); behind it stands --port"},
+		{"--cluster-enabled --port 1", "flag needs an argument: --cluster-enabled (yes or no); it is followed by --port"},
 		{"--appendfsync", "flag needs an argument: --appendfsync (one of everysec, always, no)"},
 		{"--port", "flag needs an argument: --port"},
 		{"serve", "\"serve\" is neither a command nor a configuration file: `streamd [FILE.conf]` starts a server, `streamd --help` lists the commands"},

@@ -67,7 +67,7 @@ func readSplitRequest(s *clusterctl.Splitter, cmd *cobra.Command, args []string,
 }
 
 func slotRulesCommand() *cobra.Command {
-	cmd := asking("slot-rules [on|off]", "Make one shard refuse all that several would, as a trial before a split",
+	cmd := asking("slot-rules [on|off]", "Enforce the rules of several shards on one shard, as a trial before a split",
 		cobra.MaximumNArgs(1), (*clusterctl.Admin).SlotRules)
 	cmd.ValidArgs = []string{"on", "off"}
 	cmd.Long = `With the slot rules on, the keys of a command, transaction or script must share a slot, and there is

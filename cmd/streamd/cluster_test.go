@@ -153,8 +153,8 @@ func TestClusterTables(t *testing.T) {
 			"seen from a\n" +
 			"slots 0-8191 led by a, followed by b (10 behind for 5.1 s), b1cccccc (catching up)\n" +
 			"slots 8192-16383 no leader, copies on b1cccccc\n" +
-			" why: it needs 1 of 1 copies; away, as seen from a: b1cccccc\n" +
-			" what to do: start them again, or mend the network between them. Only if their disks are lost for good: `streamd cluster salvage --help`\n",
+			" why: it needs 1 of 1 replicas; unreachable from a: b1cccccc\n" +
+			" what to do: start them again, or fix the network between them. Only if their disks are lost for good: `streamd cluster salvage --help`\n",
 		"nodes": "NAME ID CLIENTS PEERS STATE HEALTH LEADS REPLICAS LOG\n" +
 			"a aaaaaaaa 127.0.0.1:" + at(a) + " 17001 member online 1 1 -\n" +
 			"- b1cccccc 10.0.0.3:7003 17003 member failed, 9.5 s 0 2 -\n" +
@@ -209,7 +209,7 @@ func TestClusterChangesOnTheCommandLine(t *testing.T) {
 		{"rebalance", 0, "spread evenly", "CLUSTER REBALANCE", ""},
 		{"snapshot", 0, "node a has written", "CLUSTER SNAPSHOT", ""},
 		{"snapshot b", 0, "node b has written", "", "CLUSTER SNAPSHOT"},
-		{"snapshot a b", 2, "\"b\" is one word too many: `streamd cluster snapshot [NODE]`", "", ""},
+		{"snapshot a b", 2, "unexpected argument \"b\": the usage is `streamd cluster snapshot [NODE]`", "", ""},
 		{"nosuch", 2, `there is no command "nosuch"`, "", ""},
 	} {
 		args := append([]string{"cluster"}, strings.Fields(tt.line)...)
@@ -260,7 +260,7 @@ func TestDemoRefusesPortsInUse(t *testing.T) {
 	n := newFakeNode(t)
 	dir := filepath.Join(t.TempDir(), "demo")
 	code, stdout, stderr := streamd("cluster", "demo", "--dir", dir, "--port", strconv.Itoa(n.port(t)))
-	if code == 0 || n.port(t) < 55000 && !strings.Contains(stderr, "give this one another --port") {
+	if code == 0 || n.port(t) < 55000 && !strings.Contains(stderr, "give this server another --port") {
 		t.Errorf("code %d, printed %q, %q", code, stdout, stderr)
 	}
 	if _, err := os.Stat(dir); err == nil {

@@ -20,7 +20,7 @@ func confirm(cmd *cobra.Command, question string) error {
 		return nil
 	} else if err != nil {
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr()) // ends the line of the question
-		return errors.New("nobody answered, so nothing was changed: --yes goes on without asking")
+		return errors.New("no answer to the question, so nothing was changed: add --yes to skip it")
 	}
 	return errors.New("nothing was changed")
 }

@@ -121,7 +121,7 @@ func TestSlipsWithAddresses(t *testing.T) {
 		{"import orders.csv", 1, "did you mean `streamd add orders orders.csv`?"},
 		{"import " + url + "/2", 2, "choose with --db"},
 		{"status " + url, 2, "give --addr"},
-		{"definitions " + url, 2, "one word too many"},
+		{"definitions " + url, 2, "unexpected argument"},
 		{"cluster add " + url, 2, "is not an address"},
 		{"cluster add redis://s3cret@127.0.0.1", 2, "is not an address"},
 		{"backup " + url, 2, "s3://"},

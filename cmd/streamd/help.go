@@ -56,9 +56,9 @@ func addHelp(root *cobra.Command) {
 func shortHelp(root *cobra.Command) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(&b, format+"\n", args...) }
-	line("streamd serves Redis Streams on a log that survives.\n")
+	line("streamd serves Redis Streams from a durable log.\n")
 	line("  streamd                    serve 127.0.0.1:6379, data in ./data")
-	line("  streamd FILE.conf          serve as a file says; a redis.conf will do")
+	line("  streamd FILE.conf          serve with a configuration file, or a redis.conf")
 	for _, task := range tasks {
 		line("\n%s:", task.title)
 		for name := range strings.FieldsSeq(task.commands) {

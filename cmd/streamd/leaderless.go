@@ -34,10 +34,11 @@ func (t *clusterTable) whyNoLeader(sh *admin.ClusterStatusShard) (why, advice st
 	if len(here) >= need {
 		return "an election is under way", "if it lasts, look at the logs of " + strings.Join(here, " and ") + " and at the load of their machines"
 	}
-	why = fmt.Sprintf("it needs %d of %d copies; away, as seen from %s: %s", need, voters, t.name(t.s.Self), strings.Join(away, ", "))
-	advice = "start them again, or mend the network between them"
+	why = fmt.Sprintf("it needs %d of %d replicas; unreachable from %s: %s",
+		need, voters, t.name(t.s.Self), strings.Join(away, ", "))
+	advice = "start them again, or fix the network between them"
 	if more := need - len(here); more < len(away) {
-		advice = fmt.Sprintf("start %d of them again, or mend the network between them", more)
+		advice = fmt.Sprintf("start %d of them again, or fix the network between them", more)
 	}
 	if len(here) == 1 && here[0] == t.name(t.s.Self) && len(t.s.Nodes) > 1 {
 		advice += "; if they run, ask one of them with --addr: this node may be the one that is cut off"

@@ -21,7 +21,7 @@ func pingCommand() *cobra.Command {
 	var alive bool
 	cmd := &cobra.Command{
 		Use:   "ping [FILE.conf]",
-		Short: "Check whether a server is ready, for probes and people",
+		Short: "Check whether a server is ready; usable as a health probe",
 		Long: `ping checks whether a server is ready: its data is loaded, it accepts writes, and in a cluster it
 has caught up and reaches a majority. Without --addr, it asks the server that FILE.conf and the
 environment describe. So inside the server's container "streamd ping" is enough.

@@ -45,7 +45,7 @@ environment describe. The streams that XPARTITIONS names are summed up in one ro
 	cmd.Flags().BoolVar(&byFinished, "finished", false, "sort by the size of finished messages instead of the backlog")
 	return probing(cmd, time.Minute, func(c *connect.Conn) error { // there may be very many queues
 		if count < 0 {
-			return cli.Usagef("--count cannot be %d: it takes a number from 0 on", count)
+			return cli.Usagef("--count cannot be %d: it must not be negative", count)
 		}
 		ask := queues.Summed
 		if each {

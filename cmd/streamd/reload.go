@@ -67,20 +67,20 @@ func (r *reloader) reload() {
 	}
 	st, err := r.read()
 	if err != nil {
-		r.logger.Error("the configuration is not taken over", "err", err)
+		r.logger.Error("cannot reload the configuration; the current settings stay in effect", "err", err)
 		return
 	}
 	next := configuredBy(st)
 	now, later := r.last.changesTo(next, st.Rows())
 	if len(now) > 0 {
 		if err := srv.Configure(now); err != nil {
-			r.logger.Error("the configuration is not taken over", "err", err)
+			r.logger.Error("cannot reload the configuration; the current settings stay in effect", "err", err)
 			return
 		}
-		r.logger.Info("settings were taken over from the configuration", "settings", names(now))
+		r.logger.Info("reloaded settings from the configuration", "settings", names(now))
 	}
 	if len(later) > 0 {
-		r.logger.Warn("settings of the configuration wait for the next start", "settings", strings.Join(later, " "))
+		r.logger.Warn("some changed settings take effect only after a restart", "settings", strings.Join(later, " "))
 	}
 	r.last = next
 }

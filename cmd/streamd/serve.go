@@ -123,10 +123,11 @@ func stopOn(signals <-chan os.Signal, stop func(), opened <-chan *server.Server,
 		err := srv.Shutdown(st.SaveAtSignal(interrupt))
 		switch {
 		case err != nil && logged:
-			logger.Error("the last snapshot could not be written; the log has everything", "err", err)
+			logger.Error("cannot write the snapshot at shutdown; the log still has all writes", "err", err)
 			srv.Stop()
 		case err != nil:
-			logger.Error("the last snapshot could not be written, and there is no log: the server goes on, or data would be lost. SHUTDOWN NOSAVE or SIGINT stops it all the same", "err", err)
+			logger.Error("cannot write the snapshot at shutdown, and there is no log, "+
+				"so the server keeps running to avoid data loss. SHUTDOWN NOSAVE or SIGINT stops it anyway", "err", err)
 		}
 	}
 }

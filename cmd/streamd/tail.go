@@ -22,9 +22,9 @@ and says so if entries were deleted before it could read them.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch given := cmd.Flags().Changed; {
 			case f.read.Last < 0:
-				return cli.Usagef("-n takes a number from 0 on")
+				return cli.Usagef("-n must not be negative")
 			case f.read.Follow && given("until"):
-				return cli.Usagef("-f never ends, so --until does not go with it")
+				return cli.Usagef("-f never ends, so it cannot be used with --until")
 			case f.read.Follow && f.output.Format == "csv":
 				return cli.Usagef("the columns of CSV are known only at the end: with -f, take jsonl or text")
 			case given("since") && !given("lines"):

@@ -37,7 +37,7 @@ func explain(cmd *cobra.Command, args []string, err error) error {
 	case len(args) < len(words) && !strings.HasPrefix(words[len(args)], "["):
 		return fmt.Errorf("%s is missing: `%s`", strings.TrimSuffix(words[len(args)], "..."), whole)
 	case len(args) > len(words) && !many:
-		return fmt.Errorf("%q is one word too many: `%s`", args[len(words)], whole)
+		return fmt.Errorf("unexpected argument %q: the usage is `%s`", args[len(words)], whole)
 	}
 	return err
 }
@@ -85,7 +85,7 @@ func noSuch(cmd *cobra.Command, what, word string) error {
 	for _, c := range cmd.Commands() {
 		names = append(names, c.Name())
 	}
-	hint := fmt.Sprintf("`%s` lists what there is", cmd.CommandPath())
+	hint := fmt.Sprintf("`%s` lists the choices", cmd.CommandPath())
 	if near := settings.Nearest(word, names); near != "" {
 		hint = fmt.Sprintf("did you mean `%s %s`?", cmd.CommandPath(), near)
 	}

@@ -72,7 +72,7 @@ func openServer(t *testing.T, file, policy, digest string) {
 		t.Errorf("check: code %d, %s", code, out)
 	}
 	logs := kit.Segments(t, data)
-	if _, out := kit.RunStreamd(t, "inspect", logs[len(logs)-1]); !strings.Contains(out, ": 1 places are not what was written") { // the incomplete last frame
+	if _, out := kit.RunStreamd(t, "inspect", logs[len(logs)-1]); !strings.Contains(out, ": damaged places in the file: 1\n") { // the incomplete last frame
 		t.Errorf("inspect: %s", out)
 	}
 	p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", data, "--enable-debug-command", "yes", "--appendfsync", policy}

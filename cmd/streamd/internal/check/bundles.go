@@ -254,7 +254,7 @@ func (c *bundleCheck) print(w *cli.Printer) (lost bool) {
 	for _, bad := range c.bad {
 		switch {
 		case !c.named[bad.Name]:
-			w.Linef("no loss: %v; a start writes it again from the log, if it is needed", bad)
+			w.Linef("no loss: %v; the next start rebuilds it from the log if needed", bad)
 		case c.entries != nil && c.entries[bad.Part] == "":
 			w.Linef("no loss: %v; its entries were deleted", bad)
 		default:

@@ -95,7 +95,7 @@ func (c *census) text(keeps, loses string) string {
 	}
 	all := measure(c.state)
 	lost := stateCounts{max(0, all.entries-c.kept.entries), max(0, all.keys-c.kept.keys)}
-	return fmt.Sprintf("%s %v, and %s %s and %s behind the damage, in %s", keeps, c.kept, loses,
+	return fmt.Sprintf("%s %v, and %s %s and %s after the damage, in %s", keeps, c.kept, loses,
 		cli.Count(lost.entries, "entry", "entries"), cli.Count(lost.keys, "key", "keys"), cli.Count(c.frames, "frame", "frames"))
 }
 

@@ -128,8 +128,9 @@ func printFindings(w *cli.Printer, dir string, r *aof.CheckReport, c *census, fi
 		w.Linef("next: `streamd --dir %s`", cli.Quote(dir))
 	default:
 		w.Linef("%s", c.text("a repair keeps", "loses"))
-		w.Linef("next: if you have a better copy of the damaged file, put it there. Else `streamd check --repair %s`; "+
-			"it keeps the files as they are beside the new ones, and says how to undo it and how to have back what is intact in them", cli.Quote(dir))
+		w.Linef("next: if you have an intact copy of the damaged file, put it in its place. "+
+			"Otherwise run `streamd check --repair %s`. It keeps the original files, "+
+			"and prints how to undo the repair and how to recover their intact data", cli.Quote(dir))
 	}
 	return lost
 }
@@ -159,13 +160,13 @@ func printAside(w *cli.Printer, dir string, r *aof.CheckReport) {
 	undo := "cd " + cli.Quote(dir)
 	for _, a := range r.Aside {
 		if strings.HasSuffix(a.From, ".dropped") {
-			w.Linef("as it was: %s; `streamd inspect` shows what is in it", filepath.Join(dir, a.From))
+			w.Linef("original file: %s; `streamd inspect` shows what is in it", filepath.Join(dir, a.From))
 		}
 		undo += " && mv -f " + a.From + " " + a.To
 	}
 	if slices.ContainsFunc(r.Drops, func(d aof.Drop) bool { return d.Frames > 0 }) {
-		w.Linef("to have a running server carry out again what was intact behind the damage, as far as that makes sense without what is missing\n" +
-			"(before clients write, or entries get new ids):")
+		w.Linef("to replay the intact commands after the damage on a running server, " +
+			"though some may depend on lost ones\n(do this before clients write, or entries get new ids):")
 	}
 	for _, d := range r.Drops {
 		if d.Frames > 0 {
@@ -179,11 +180,11 @@ func printAside(w *cli.Printer, dir string, r *aof.CheckReport) {
 func printLog(w *cli.Printer, dir string, r *aof.CheckReport, what string) {
 	w.Linef("log: %d segments, %d %s, %d bytes, last index %d", r.Segments, r.Frames, what, r.Bytes, r.LastIndex)
 	if r.Cut != nil {
-		w.Linef("unfinished end: %s from offset %d on, %d bytes; a start removes it, nothing of it was ever synced",
+		w.Linef("unfinished end: %s from offset %d on, %d bytes; it was never synced, and the next start removes it",
 			r.Cut.File, r.Cut.Offset, r.Cut.Bytes)
 	}
 	for _, s := range r.Short {
-		w.Linef("short: %v; nothing was written to the rest, which a start adds again", s)
+		w.Linef("short: %v; the missing part held no data, and the next start extends the file", s)
 	}
 	printEach(w, "not ours", r.Ignored)
 	holds, err := holdfile.Open(aof.OS(), dir)

@@ -129,7 +129,7 @@ func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 			}
 		}
 	}
-	err := fmt.Errorf("no stream can give up the entries: %w", damage)
+	err := fmt.Errorf("cannot drop the damaged entries from any stream: %w", damage)
 	for _, op := range drops {
 		before := r.state.StreamAt(op.DB, op.Key).Stream.Len()
 		if r.state.Apply(&machine.Op{Logged: op}, nil)&machine.Changed == 0 {

@@ -60,7 +60,7 @@ func (c *commandWriter) writeAddition(op *machine.Op) {
 		op.Flags, op.N[machine.AddDueMS] = op.Flags&^delaying|machine.AddAt, dueMS
 	case delayed:
 		op.Flags, op.N[machine.AddDueMS] = op.Flags&^delaying|machine.AddDelay, overdueMS
-		c.note(op, "delayed entries that are due by now come in 10 seconds, under new ids")
+		c.note(op, "delayed entries that are due by now are added in 10 seconds, with new ids")
 	case len(op.Name) > 0:
 		c.note(op, "entries with UNIQUE get new ids, and so do all after them")
 	case op.Kind == machine.XAckAdd && op.Flags&idempotent != 0:
@@ -81,7 +81,8 @@ func (c *commandWriter) writeWithOldID(op *machine.Op) {
 	}
 	id := strconv.FormatInt(op.AtMS, 10) + "-*"
 	if op.AtMS == c.gapMS {
-		c.note(op, "if the damage took entries "+id+", the later ones of that millisecond move up into their ids: check these by hand")
+		c.note(op, "if entries "+id+" were lost in the damage, later entries of that millisecond get their ids: "+
+			"check these by hand")
 	}
 	fields, token := addedFields(op), op.IdempotentID()
 	if op.Flags&machine.AddIdmpAuto != 0 {

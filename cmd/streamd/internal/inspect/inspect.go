@@ -79,7 +79,7 @@ func showLog(w *cli.Printer, path string) error {
 		return w.Err
 	})
 	if err == nil && bad > 0 {
-		return fmt.Errorf("%d places are not what was written", bad)
+		return fmt.Errorf("damaged places in the file: %d", bad)
 	}
 	return cmp.Or(err, newer)
 }

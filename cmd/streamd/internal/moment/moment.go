@@ -22,7 +22,7 @@ var (
 	shortHour = regexp.MustCompile(`(^|[ t])(\d:)`)
 	toRFC3339 = strings.NewReplacer(" utc", "z", " z", "z", " +", "+", " -", "-", ",", ".")
 
-	errMoment = errors.New("that is no time: it takes an age such as 2h or 7d, a day such as 2026-12-01, " +
+	errMoment = errors.New("that is not a time: give an age such as 2h or 7d, a day such as 2026-12-01, " +
 		"a time such as '2026-12-01 09:30' or 09:30, or an id such as 1798400000000-0")
 )
 
@@ -115,7 +115,8 @@ func checkUnique(wall time.Time, zone *time.Location) error {
 	if found == nil {
 		return fmt.Errorf("the local clock skipped %s: add a zone, such as Z or +01:00", wall.Format(time.DateTime))
 	} else if found[0] != found[len(found)-1] {
-		return fmt.Errorf("the local clock showed that time twice: give %s or %s", found[0], found[1])
+		return fmt.Errorf("that local time occurred twice, because the clocks changed: give %s or %s",
+			found[0], found[1])
 	}
 	return nil
 }
