@@ -104,7 +104,7 @@ func (m *logFixes) snapshotHeader(p *replay, snap snapshotFile, damage error) (*
 	if err := r.useHeader(header); err != nil {
 		return give(damage)
 	}
-	m.add(fix{file: snap.name, what: "one byte of the snapshot's header was wrong: its state is whole", snapshot: header})
+	m.add(fix{file: snap.name, what: "one byte of the snapshot's header was wrong; its data is intact", snapshot: header})
 	return r, nil
 }
 
@@ -128,7 +128,7 @@ func (m *logFixes) segmentHeader(p *replay, i int, damage error) (*segmentReader
 	r.made = r.size
 	header := make([]byte, segmentHeaderSize)
 	putSegmentHeader(header, saltOf(r.seed), r.size)
-	m.add(fix{file: r.name, what: "the header of the segment is written again: its frames are whole", bytes: header})
+	m.add(fix{file: r.name, what: "the segment's header is rewritten; its frames are intact", bytes: header})
 	return r, nil
 }
 
@@ -242,7 +242,7 @@ func (m *logFixes) frame(p *replay, r *segmentReader, off int64) (mended bool, e
 		b := make([]byte, HeaderSize)
 		mark.put(b, r.seed)
 		r.mend(off, b)
-		m.add(fix{file: r.name, offset: off, what: "a mark is written again, which holds no data", bytes: b})
+		m.add(fix{file: r.name, offset: off, what: "a mark frame is rewritten; it holds no data", bytes: b})
 	}
 	return true, nil
 }

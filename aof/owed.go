@@ -31,7 +31,7 @@ func (l *Log) owe(frame []byte, err error) error {
 	if len(l.owed.frames) == 0 {
 		l.owed.why = err
 		l.trouble.Store(true)
-		l.opts.Logger.Error("the log has no room; what was appended is written as soon as there is some", "err", err)
+		l.opts.Logger.Error("no disk space for the log; pending writes wait in memory until space is freed", "err", err)
 	}
 	l.owed.frames = append(l.owed.frames, frame...)
 	return l.owed.why
@@ -48,7 +48,7 @@ func (l *Log) writeOwed() error {
 	l.owed = owed{}
 	l.written.Store(l.taken.Load())
 	l.noteTrouble()
-	l.opts.Logger.Info("the log has room again, and everything that was appended")
+	l.opts.Logger.Info("the log has disk space again; all pending writes were written")
 	return nil
 }
 

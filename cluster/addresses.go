@@ -30,7 +30,7 @@ func (n *Node) correctRecord(state *metaState) {
 		ctx, cancel := context.WithTimeout(n.ctx, requestWithin)
 		defer cancel()
 		if _, err := n.request(ctx, petition{Do: doUpdate, Node: n.record()}); err != nil {
-			n.logger.Info("the cluster has not heard where clients find this node", "error", err)
+			n.logger.Info("cannot update this node's client address and zone in the cluster; retrying", "error", err)
 		}
 	})
 }

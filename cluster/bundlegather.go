@@ -211,7 +211,7 @@ func (s *bundledShard) loadIncoming() {
 		names, err = splitNames(list)
 	}
 	if err != nil {
-		n.logger.Warn("an interrupted transfer of bundles may have to begin anew", "group", s.id, "error", err)
+		n.logger.Warn("an interrupted transfer of bundles may have to start over", "group", s.id, "error", err)
 		store.Incoming.Remove(n.options.FS, n.options.Dir, s.id)
 	} else if index > 0 {
 		s.replacePin(&s.incoming, index, names)

@@ -34,7 +34,7 @@ func (s *bundledShard) tendDamage() {
 	if unhealed > s.unhealed {
 		s.chore(&s.saving, func() {
 			if err := s.group.Snapshot(); err != nil {
-				n.logger.Info("no snapshot was written after the damage", "group", s.id, "error", err)
+				n.logger.Info("cannot write a snapshot after a bundle was damaged", "group", s.id, "error", err)
 			}
 		})
 	}
@@ -65,7 +65,8 @@ func (s *bundledShard) tendLack() {
 			n.running.Go(func() {
 				defer s.endTransfer(t)
 				if err := s.rescue(t, raft.ServerID(sv.ID), needs); err != nil {
-					n.logger.Debug("no snapshot for a node that lacks a bundle yet", "group", s.id, "node", sv.ID, "error", err)
+					n.logger.Debug("cannot yet send a snapshot to a node that lacks a bundle",
+						"group", s.id, "node", sv.ID, "error", err)
 				}
 				n.pause(lackPause)
 			})

@@ -99,7 +99,7 @@ func (n *Node) admitUsers(ctx context.Context, joining facts.NodeUsers) error {
 	}
 	if len(state.members()) == 1 && lacksUsers(joining, n.ownUsers()) {
 		if lines := n.options.Configured.FileUsers(); lines != nil {
-			n.logger.Warn("a joining node has no users, so those of the aclfile become the cluster's: " +
+			n.logger.Warn("a joining node has no users, so this node's aclfile now defines the cluster's users: " +
 				"change them with ACL SETUSER from now on")
 			return n.setFirstUsers(ctx, lines)
 		}
@@ -155,7 +155,7 @@ func (n *Node) installFirstUsers() {
 			_ = store.RemoveFirstUsers(n.options.FS, n.options.Dir) // the next start tries again
 			return
 		}
-		n.logger.Warn("the cluster does not have the users of its backup yet", "error", err)
+		n.logger.Warn("cannot apply the users from the backup to the cluster; retrying", "error", err)
 		select {
 		case <-time.After(askEvery):
 		case <-n.ctx.Done():

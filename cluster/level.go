@@ -99,10 +99,11 @@ func (n *Node) raiseLevel(state *metaState) {
 				return &metaOp{Kind: metaRaise}, nil
 			})
 			if err != nil {
-				n.logger.Info("the cluster's feature level is not raised yet", "error", err)
+				n.logger.Info("cannot raise the cluster's feature level yet", "error", err)
 				return
 			}
 		}
-		n.logger.Info("the cluster has a feature level that all its members know", "level", n.host.committed.Load().Level)
+		n.logger.Info("the cluster's feature level is now the highest that all members support",
+			"level", n.host.committed.Load().Level)
 	})
 }

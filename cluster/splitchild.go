@@ -126,7 +126,7 @@ func (s *bundledShard) saveAfterSplit() {
 	}
 	if time.Since(s.complained) > time.Minute && n.ctx.Err() == nil {
 		s.complained = time.Now()
-		n.logger.Info("no snapshot was written after the split yet", "group", s.id, "error", err)
+		n.logger.Info("cannot write a snapshot after the split; retrying", "group", s.id, "error", err)
 	}
 	n.pause(lackPause)
 }

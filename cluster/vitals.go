@@ -175,6 +175,6 @@ func (m *monitor) probeNet() {
 	}
 	if missing == 0 {
 		m.setBlocked(false)
-		n.logger.Info("large messages pass again: this node may lead")
+		n.logger.Info("large messages reach the other nodes again, so this node may lead again")
 	}
 }

@@ -123,7 +123,7 @@ func (s *Store) Expect(names iter.Seq[Name]) {
 		s.mu.Unlock()
 	}
 	if missing > 0 {
-		s.options.Log.Error("files of bundles are missing: "+damageAdvice,
+		s.options.Log.Error("bundle files are missing: "+damageAdvice,
 			"files", missing, "example", s.Path(example))
 	}
 }

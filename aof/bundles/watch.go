@@ -111,7 +111,7 @@ func (s *Store) keepRepairing() {
 
 func (s *Store) saveNotes() {
 	if err := s.NoteDamage(); err != nil {
-		s.options.Log.Warn("cannot note which bundles were checked", "error", err)
+		s.options.Log.Warn("cannot save the progress of the weekly bundle check", "error", err)
 	}
 }
 
@@ -149,7 +149,7 @@ func (s *Store) loadNotes() (checkedSlice int64, damaged []Name) {
 	body, err := aof.LoadFile(s.fs, s.folder, notesName, notesMagic, 8+maxNoted*nameBytes)
 	if err != nil || len(body)%nameBytes != 8 {
 		if !errors.Is(err, fs.ErrNotExist) {
-			s.options.Log.Warn("the notes about bundles are unreadable: the weekly check begins anew",
+			s.options.Log.Warn("cannot read the progress of the weekly bundle check; the check starts over",
 				"error", err)
 		}
 		return 0, nil

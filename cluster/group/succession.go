@@ -80,5 +80,6 @@ func (g *Group) logLeaderChange(more time.Duration) {
 		g.logger.Log(context.Background(), level, "the shard has a leader", "leader", leader)
 		return
 	}
-	g.logger.Log(context.Background(), level, "the shard has another leader", "before", before, "leader", leader, "took", took.Round(time.Millisecond))
+	g.logger.Log(context.Background(), level, "the shard has a new leader",
+		"before", before, "leader", leader, "took", took.Round(time.Millisecond))
 }

@@ -51,7 +51,7 @@ func DescribeRecord(h *aof.Header, payload []byte) (Record, error) {
 	}
 	d.Text += fmt.Sprintf(", proposer %016x, ", e.Proposer)
 	if e.Kind == EntryStart {
-		d.Text += "begins a term of office"
+		d.Text += "begins a leader's term"
 		return d, nil
 	}
 	if e.Kind == EntrySplit {
