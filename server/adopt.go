@@ -27,7 +27,7 @@ func mustAdopt(fsys aof.FS, st *settings.Settings) (bool, error) {
 		return false, nil
 	case store.IsNodeDir(fsys, dir):
 		return false, fmt.Errorf("%s has the files of both a single server (*.log, *.snap) and a cluster node "+
-			"(node, log/, group-*/): move those away that do not belong there", dir)
+			"(node, log/, group-*/): move away the files that do not belong there", dir)
 	case st.ClusterAdopt() && !joins && st.ClusterShards() <= 1:
 		return true, nil
 	case hasNoData(fsys, st):
@@ -82,7 +82,7 @@ func (s *Server) adopt(ctx context.Context, fsys aof.FS, parts executor.Options)
 		return fmt.Errorf("adopt %s: %w", dir, err)
 	}
 	debug.FreeOSMemory() // so that the state is never in memory twice
-	s.logger.Info("a new cluster begins with this node and the server's data", "cluster", identity.ClusterID)
+	s.logger.Info("created a new cluster from this node and the single server's data", "cluster", identity.ClusterID)
 	return nil
 }
 

@@ -60,7 +60,8 @@ func (s *Server) fitClients() error {
 		return nil
 	}
 	if room < 2 {
-		return fmt.Errorf("the limit of open files, %d, is too low for a server: it needs %d and one for each client (ulimit -n, LimitNOFILE of a unit)",
+		return fmt.Errorf("the open file limit of %d is too low: the server needs %d, plus one for each client. "+
+			"Raise it with ulimit -n, or LimitNOFILE in the systemd unit",
 			limit, own)
 	}
 	far = min(far, room/2)
@@ -71,7 +72,8 @@ func (s *Server) fitClients() error {
 	if _, _, err := st.Set(pairs); err != nil {
 		return err
 	}
-	s.logger.Warn("maxclients is lower than asked for, because of the limit of open files: raise that (ulimit -n, LimitNOFILE of a unit)",
+	s.logger.Warn("maxclients was lowered to fit the open file limit: raise the limit with ulimit -n, "+
+		"or LimitNOFILE in the systemd unit",
 		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", wanted+forwards(st)+own)
 	return nil
 }

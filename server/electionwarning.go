@@ -51,7 +51,8 @@ func (e *elections) observe(shards []cluster.ShardView, now time.Time) (restless
 // warn logs the shards with many recent terms, with advice for the operator.
 func (e *elections) warn(logger *slog.Logger, shards []cluster.ShardView, now time.Time) {
 	for _, id := range e.observe(shards, now) {
-		logger.Warn("the leader of a shard is replaced again and again: its machine or the network is slower than cluster-timing allows for; cluster-timing slow on all nodes waits longer",
+		logger.Warn("the leader of a shard keeps changing, because its machine or the network is too slow for "+
+			"cluster-timing; set cluster-timing slow on all nodes for longer timeouts",
 			"shard", id, "elections", manyElections, "within", electionsWithin)
 	}
 }

@@ -94,7 +94,8 @@ func (s *Server) copySource(files *sourceFiles) error {
 		names[i] = filepath.Base(names[i])
 	}
 	if files.again {
-		s.logger.Warn("the last start did not finish loading the files of a Redis: they are loaded anew", "dir", dir, "files", names)
+		s.logger.Warn("the last start did not finish loading the files of a Redis; loading them again",
+			"dir", dir, "files", names)
 	} else {
 		s.logger.Info("loading the files of a Redis, which stay as they are", "dir", dir, "files", names)
 	}

@@ -21,7 +21,7 @@ func (s *Server) openHolds(fsys aof.FS) (*holdfile.File, error) {
 		return nil, err
 	}
 	if _, unlisted := fsys.ReadDir(s.settings.Dir()); err != nil && unlisted == nil { // else the start fails, and says why
-		s.logger.Error("the file of the keys on hold cannot be read; no key is on hold", "err", err)
+		s.logger.Error("cannot read the file that lists the keys on hold; no key is on hold", "err", err)
 	}
 	for _, h := range holds.Keys() {
 		s.logger.Error("the timed work of a key is on hold after a panic; delete the key, or try the work again with XHOLD LIFT",

@@ -190,7 +190,7 @@ func TestFilesThatChange(t *testing.T) {
 	if _, err, _ := meet(s.Server(), k.client("alice")); err != nil {
 		t.Errorf("a broken file: %v", err)
 	}
-	if !strings.Contains(k.log.String(), "cannot be read again") {
+	if !strings.Contains(k.log.String(), "cannot reload the TLS certificates") {
 		t.Errorf("the log says %q", k.log.String())
 	}
 	// After a change of the authority, a client with a certificate of the former one is refused,

@@ -147,7 +147,7 @@ func (s *Store) reloadIfChanged() error {
 	}
 	s.content = c
 	s.expiry.Store(c.expires.Unix())
-	s.logger.Info("certificates for clients were read again", "expires", c.expires.UTC().Format(time.DateOnly))
+	s.logger.Info("reloaded the TLS certificates for clients", "expires", c.expires.UTC().Format(time.DateOnly))
 	return nil
 }
 
@@ -185,7 +185,7 @@ func (s *Store) complain(now time.Time) {
 		s.broken = ""
 	case err.Error() != s.broken:
 		s.broken = err.Error()
-		s.logger.Error("the certificates for clients cannot be read again, the former ones are used", "err", err)
+		s.logger.Error("cannot reload the TLS certificates for clients; the previous ones stay in use", "err", err)
 	}
 	left := s.content.expires.Sub(now)
 	if left > expiryWarning || now.Sub(s.warnedAt) < warnEvery {

@@ -80,7 +80,7 @@ func (d *diskReads) stalled(store *bundles.Store, abort func(any, []byte), err e
 	if err != nil {
 		d.logger.Error("a bundle cannot be read in the middle of a change; the server exits", "err", err)
 		if err := store.NoteDamage(); err != nil {
-			d.logger.Error("the damage cannot be noted for the next start", "err", err)
+			d.logger.Error("cannot record the damaged bundle for the next start", "err", err)
 		}
 		if abort != nil {
 			abort(&coldread.Failure{Err: err}, nil)

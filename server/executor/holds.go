@@ -26,7 +26,7 @@ func (k *keyHolds) review(shards []*shard.Shard) {
 		}
 		sh.Machine.ReviewHolds(sh.Leads())
 		if err := k.store(sh, sh.Machine.Holds()); err != nil && k.warnings.mayLogTrouble() {
-			k.node.Logger.Error("a change of the keys on hold is not stored yet", "err", err)
+			k.node.Logger.Error("cannot save the list of keys on hold yet", "err", err)
 		}
 	}
 }

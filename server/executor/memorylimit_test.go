@@ -25,7 +25,7 @@ func TestProcessMemory(t *testing.T) {
 	r.memory = 1 << 40
 	r.tick(1100)
 	r.talk("a: SET k w\na< +OK")
-	if !strings.Contains(r.logged.take(), "carried out again") {
+	if !strings.Contains(r.logged.take(), "memory is available again") {
 		t.Error("the log does not tell that it is over")
 	}
 }

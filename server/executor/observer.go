@@ -58,7 +58,8 @@ func (o *observer) HearsFields() bool { return o.ex.node.NotifiesFields() }
 // Trouble implements machine.Observer.
 func (o *observer) Trouble(key []byte, what string) {
 	if o.ex.warnings.mayLogTrouble() {
-		o.ex.logger.Warn("options of a stream cannot be followed", "key", o.ex.node.Settings.ForLog(string(key)), "reason", what)
+		o.ex.logger.Warn("cannot apply an option of a stream",
+			"key", o.ex.node.Settings.ForLog(string(key)), "reason", what)
 	}
 }
 

@@ -119,7 +119,8 @@ func beforeRestore(ex *Executor, c *call) error {
 		return err
 	}
 	if op.Mended != "" {
-		ex.logger.Warn("a restored value was mended", "key", ex.node.Settings.ForLog(string(op.Key)), "has", op.Mended)
+		ex.logger.Warn("a restored value was inconsistent and has been repaired",
+			"key", ex.node.Settings.ForLog(string(op.Key)), "has", op.Mended)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (o *Options) Guard(shard int, m *machine.Machine) {
 			if err != nil {
 				about.Error("the timed work of a key has panicked, and the key cannot be put on hold", "err", err)
 			} else {
-				about.Error("the timed work of a key has panicked; the next start holds it back")
+				about.Error("the timed work of a key has panicked; the next start puts the key on hold")
 			}
 		}
 		o.Abort(reason, debug.Stack())

@@ -20,11 +20,12 @@ func (sr *slotRules) logStrays(sh *shard.Shard) {
 	}
 	list, count := t.Strays(sh.At, sh.Machine, loggedStrays)
 	for _, s := range list {
-		sr.logger.Warn("a key lies in a wrong shard, where no command finds it: CLUSTER RECOVER key newkey gets it back",
+		sr.logger.Warn("a key is in the wrong shard, where commands cannot find it: "+
+			"recover it with CLUSTER RECOVER key newkey",
 			"key", st.ForLog(s.Key), "newkey", st.ForLog(s.NewKey), "shard", sh.At+1)
 	}
 	if count > loggedStrays {
-		sr.logger.Warn("more keys lie in a wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At+1)
+		sr.logger.Warn("more keys are in the wrong shard: CLUSTER STRAYS lists them", "keys", count, "shard", sh.At+1)
 	}
 }
 

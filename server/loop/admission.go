@@ -38,7 +38,8 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	case loopback || ln.hasPriority(c):
 		return ""
 	case count >= st.MaxClients()-st.ReservedClients():
-		ln.tell(&ln.toldFull, "maxclients is reached, but for what maxclients-reserved keeps: connections are refused", c.remote)
+		ln.tell(&ln.toldFull, "only the connections of maxclients-reserved are left: other connections are refused",
+			c.remote)
 		return resp.ErrMaxClients
 	case limit > 0 && n.Clients.CountFrom(from) >= limit:
 		n.Stats.AddressRejected++

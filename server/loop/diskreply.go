@@ -76,6 +76,6 @@ func (all *replyLoads) close() {
 func (c *conn) cutOff(err error) {
 	c.l.lock()
 	defer c.l.unlock()
-	c.reason = "its reply cannot go on: " + err.Error()
+	c.reason = "its reply cannot be completed: " + err.Error()
 	c.shut()
 }

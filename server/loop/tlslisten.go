@@ -92,7 +92,7 @@ func (ln *Listener) resumeTLS() {
 }
 
 const (
-	errPlainClient = "a client without TLS on the port for TLS"
+	errPlainClient = "the client connected to the TLS port without TLS"
 	// plainAnswer is the reply to a client without TLS. A browser does not show it.
 	plainAnswer = "-ERR this port is for clients with TLS: use the other port, or connect with TLS (redis-cli --tls)\r\n"
 	// maxTold is how many failed handshakes are logged in a minute.
@@ -117,7 +117,7 @@ func (ln *Listener) tellHandshake(remote string, err error) {
 	}
 	reason := strings.TrimPrefix(err.Error(), "tls: ")
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		reason = "it took too long"
+		reason = "the handshake timed out"
 	}
 	if ln.tls.told == maxTold {
 		reason += "; further ones are not logged for a minute"

@@ -126,7 +126,7 @@ func TestDeadLetterStreamOfAnotherType(t *testing.T) {
 			{`XREADGROUP GROUP g c STREAMS s >`, ``},
 			{`XCLAIM s g d 0 1-0`, want},
 		})
-		if !slices.Contains(d.heard, "trouble s: dead letters stay in the group: 'failed' is no stream that can take them") {
+		if !slices.Contains(d.heard, "trouble s: dead letters stay in the group: 'failed' is not a stream that can take them") {
 			t.Errorf("heard %q", d.heard)
 		}
 	}
@@ -218,7 +218,7 @@ func TestRedriveCountsWhatGoes(t *testing.T) {
 		{`XREDRIVE dead`, `:0`},
 	})
 	if !slices.ContainsFunc(d.heard, func(s string) bool {
-		return strings.HasSuffix(s, "'gone' is no stream with a group 'g' that can take it")
+		return strings.HasSuffix(s, "'gone' is not a stream with a group 'g' that can take it")
 	}) {
 		t.Errorf("heard %q", d.heard)
 	}

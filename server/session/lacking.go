@@ -13,7 +13,8 @@ func (n *Node) LogLacking(op *machine.Op, l policy.Lack) {
 
 // LogWarning logs a warning about a setting of op. It may be called from any goroutine.
 func (n *Node) LogWarning(op *machine.Op, x policy.Warning) {
-	n.Logger.Warn("a setting may not do what is meant", append(n.logAttrsOf(op), "reason", n.Settings.ForLog(x.Text))...)
+	n.Logger.Warn("an option may not work as intended",
+		append(n.logAttrsOf(op), "reason", n.Settings.ForLog(x.Text))...)
 }
 
 // logAttrsOf returns the attributes that name the policy, stream or group of op in the log.

@@ -95,7 +95,7 @@ func (n *Node) ChangeUsers(by *Session, changes UserSet) error {
 		case concerned && u == nil:
 			n.expel(s, by, "its user was deleted")
 		case !mayListen(s, changes):
-			n.expel(s, by, "the user of a subscription may not listen to it any more")
+			n.expel(s, by, "its user has lost access to a subscribed channel")
 		case concerned:
 			s.Rights = rights[s.User]
 			s.Authenticated = s.loggedIn || open
@@ -178,7 +178,8 @@ func (n *Node) TakeUsers(list facts.Users) {
 		return
 	}
 	if st := n.Settings; n.users.revision == 0 && (len(st.UserLines()) > 0 || st.ACLFile() != "" || st.RequirePass() != "") {
-		n.Logger.Warn("the cluster has users of its own: what this node's configuration says about users (user, aclfile, requirepass) does not count for its clients")
+		n.Logger.Warn("the cluster has users of its own, so this node's settings user, " +
+			"aclfile and requirepass do not apply to its clients")
 	}
 	all, unread := ReadUsers(n.users.commands, list.Lines)
 	for name, err := range unread {
@@ -187,7 +188,7 @@ func (n *Node) TakeUsers(list facts.Users) {
 	n.users.revision = list.Revision
 	n.publishOwnUsers()
 	if err := n.ReplaceUsers(nil, all); err != nil {
-		n.Logger.Error("the users of the cluster cannot be taken over", "err", err)
+		n.Logger.Error("cannot apply the cluster's users on this node", "err", err)
 	}
 }
 

@@ -61,7 +61,8 @@ func (n *Node) LoginDelay(s *Session, name []byte) int64 {
 		if len(name) > maxLoggedBytes {
 			name = name[:maxLoggedBytes]
 		}
-		n.Logger.Warn("many logins failed: further answers to logins from there are delayed", "addr", s.Conn.RemoteAddr(), "user", n.Settings.ForLog(string(name)))
+		n.Logger.Warn("many logins failed: replies to further logins from this address are delayed",
+			"addr", s.Conn.RemoteAddr(), "user", n.Settings.ForLog(string(name)))
 	}
 	g.late++
 	return min(int64(g.late)*delayStepMS, maxLoginDelayMS)

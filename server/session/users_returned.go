@@ -9,7 +9,7 @@ func (n *Node) Returned(take func()) {
 	for _, s := range n.Clients.All() {
 		was, now := before[s.User], n.User(s.User)
 		if s.loggedIn && !s.InProcess && was != nil && now != nil && was.String() != now.String() {
-			n.Kill(s, "its user has changed while this node did not run")
+			n.Kill(s, "its user was changed while this node was down")
 		}
 	}
 }

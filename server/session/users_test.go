@@ -111,7 +111,7 @@ func TestSessionsFollowTheirUsers(t *testing.T) {
 		t.Error("bob may still hear what he listens to, and `off` is about logins")
 	}
 	change(t, n, other, "bob", "resetchannels", "&news", "&ab")
-	want(t, "a pattern has to be allowed as it is", closed(bob), "the user of a subscription may not listen to it any more")
+	want(t, "a pattern has to be allowed as it is", closed(bob), "its user has lost access to a subscribed channel")
 	if !bob.Closed {
 		t.Error("bob is still there")
 	}
@@ -184,7 +184,7 @@ func TestClusterUsers(t *testing.T) {
 	if u := n.User("new"); u.Enabled() || u.NoPass() {
 		t.Error("a user whose rules are not understood must not log in")
 	}
-	if text := log.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, "does not count") || !strings.Contains(text, "user=new") {
+	if text := log.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, "do not apply to its clients") || !strings.Contains(text, "user=new") {
 		t.Errorf("log:\n%s", text)
 	}
 	for name, err := range map[string]error{"ACL SAVE": n.SaveUsers(), "ACL LOAD": n.ReloadUsers(nil), "requirepass": n.PasswordChanged()} {

@@ -132,7 +132,7 @@ func (v *Saver) start(rewrite bool) error {
 			// This is a server without a cluster. In a cluster the snapshots begin later.
 			v.lastErr = err
 			sh.Saved(err)
-			v.options.Logger.Error("the snapshot could not be begun", "err", err)
+			v.options.Logger.Error("cannot start a snapshot", "err", err)
 			return err
 		}
 	}
@@ -210,7 +210,8 @@ func (v *Saver) end(err error, changes int64) {
 		v.options.Logger.Info("snapshot written", "index", v.options.Log.Snapshot().Index, "bytes", v.options.Log.Snapshot().Size, "seconds", now.Sub(v.started).Seconds())
 	}
 	if !v.rewrite && v.hasBundles() {
-		v.options.Logger.Warn("the snapshot alone is no backup, because old entries are in bundles: use streamd backup")
+		v.options.Logger.Warn("the snapshot alone is not a backup, because old entries are in bundles: " +
+			"use streamd backup")
 	}
 }
 
@@ -234,7 +235,7 @@ func (v *Saver) Save() error {
 	}
 	snapshot, err := v.host.Shards()[0].BeginSnapshot()
 	if err != nil {
-		v.options.Logger.Error("the snapshot could not be begun", "err", err)
+		v.options.Logger.Error("cannot start a snapshot", "err", err)
 		return err
 	}
 	v.started, v.rewrite = v.options.Clock(), false
@@ -263,7 +264,7 @@ func (v *Saver) Reload(sh *shard.Shard, save bool) (err error) {
 		err = sh.Reload(from)
 	}
 	if err != nil {
-		v.options.Logger.Error("the state could not be read back", "err", err)
+		v.options.Logger.Error("cannot reload the data for DEBUG RELOAD", "err", err)
 	}
 	return err
 }

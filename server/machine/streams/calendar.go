@@ -36,7 +36,7 @@ func calendarOf(m *machine.Machine, key []byte, t stream.Timing) calendar {
 	if c.rule, err = cron.ParseAs(t.Cron, t.Revised); err != nil {
 		trouble(m, key, "a schedule ends, because this streamd cannot read its rule: "+err.Error())
 	} else if c.zone, known = cron.LoadZone(t.Zone); !known {
-		trouble(m, key, "a schedule goes by UTC, because this streamd does not know the time zone "+t.Zone)
+		trouble(m, key, "a schedule uses UTC, because this streamd does not know the time zone "+t.Zone)
 		c.zone, _ = cron.LoadZone("")
 	}
 	return c

@@ -60,7 +60,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	}
 	if reason == reasonExpired && circles(fields, key) && l.op.Corrects() {
 		l.lone = true
-		l.trouble("'" + p.ID.String() + "' has expired in '" + string(key) + "' before, and would go round for ever")
+		l.trouble("'" + p.ID.String() + "' has expired in '" + string(key) + "' before, and would loop for ever")
 		return false
 	}
 	messageBytes := fieldBytes(fields)
@@ -98,7 +98,7 @@ func (l *lifeOf) letterStream() (key []byte, to *machine.Object, ok bool) {
 		return key, nil, false
 	}
 	if to, ok = target(l.m, l.op, l.o, key); !ok {
-		l.trouble("'" + string(key) + "' is no stream that can take them")
+		l.trouble("'" + string(key) + "' is not a stream that can take them")
 		return key, nil, false
 	}
 	return key, to, true

@@ -53,7 +53,8 @@ func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from s
 			chosen.ids = append(chosen.ids, c.ID())
 		case letter.stream != nil && op.Flags&machine.RedriveTo == 0 && !chosen.stays:
 			chosen.stays = true
-			trouble(m, op.Key, fmt.Sprintf("dead letters stay, the first is %v: '%s' is no stream with a group '%s' that can take it", c.ID(), letter.stream, letter.group))
+			trouble(m, op.Key, fmt.Sprintf("some dead letters were not redriven, starting with %v: "+
+				"'%s' is not a stream with a group '%s' that can take it", c.ID(), letter.stream, letter.group))
 		}
 		look -= arithmeticSteps(m, op) / stepsPerItem
 		chosen.next, _ = c.ID().Next()

@@ -161,7 +161,7 @@ func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, 
 				if to, ok := target(m, op, o, key); ok && addNow(m, op, key, to, fields, stream.Terms{}) {
 					return
 				}
-				why = "'" + t.To + "' is no stream that can take them"
+				why = "'" + t.To + "' is not a stream that can take them"
 			}
 			o.Stream.Counters().LostResults++
 			m.Event(op.DB, 't', "xtotal-lost", op.Key)

@@ -60,8 +60,8 @@ func TestMoreClientsThanDescriptors(t *testing.T) {
 		if want := "The operating system is not able to handle the specified number of clients, try with "; !strings.Contains(string(v.Text), want) {
 			t.Errorf("%s: %s", policy, v)
 		}
-		p.InLog("maxclients is lower than asked for")
-		if log := p.Log.String(); strings.Count(log, "maxclients is lower than asked for") != 1 {
+		p.InLog("maxclients was lowered")
+		if log := p.Log.String(); strings.Count(log, "maxclients was lowered") != 1 {
 			t.Errorf("%s: the log does not tell once that maxclients was lowered:\n%s", policy, log)
 		}
 		p.Kill()
