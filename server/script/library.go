@@ -98,8 +98,7 @@ func newLibraryEnvironment() *environment {
 // load runs the code of a library. It uses only Limit and Log of run.
 func (v *environment) load(code string, run *Run) (*registry, error) {
 	L, r := v.state, &registry{callbacks: map[string]*lua.Function{}}
-	_, body, _ := strings.Cut(code, "\n")
-	program, err := L.Compile("\n"+body, libraryName, false) // lines keep their numbers
+	program, err := programs.compile(L, code)
 	if err != nil {
 		return nil, resp.Error("ERR Error compiling function: " + err.Error()).Safe()
 	}

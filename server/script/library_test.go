@@ -7,6 +7,7 @@ import (
 
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/script/lua"
 )
 
 func TestValkeyNames(t *testing.T) {
@@ -56,6 +57,40 @@ func TestLibraryVariables(t *testing.T) {
 	call("d", 0, "+d1")
 	if len(e.libraries) != 1 {
 		t.Errorf("%d libraries are kept", len(e.libraries))
+	}
+}
+
+// TestLibraryIsCompiledOnce counts allocations, of which the compiler needs many for each line.
+func TestLibraryIsCompiledOnce(t *testing.T) {
+	const lines = 1000
+	code := []byte("#!lua name=jobs\nredis.register_function('f', function(keys)\n" +
+		strings.Repeat("redis.call('GET', keys[1])\n", lines) + "end)")
+	e := New()
+	allocations := testing.AllocsPerRun(5, func() {
+		l, err := ReadLibrary(code)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all, _ := library.NewSet(l)
+		if _, err := e.Function(all, []byte("f"), nil); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocations > lines {
+		t.Errorf("loading the same code again takes %.0f allocations", allocations)
+	}
+}
+
+func TestProgramCacheKeepsWhatIsUsed(t *testing.T) {
+	for _, size := range []int{1, maxLibrary / 4} {
+		var c programCache
+		c.add("used", lua.Program{})
+		for i := range 2 * maxCachedPrograms {
+			c.add(strings.Repeat(" ", size+i), lua.Program{})
+			if _, found := c.find("used"); !found || len(c.all) > min(maxCachedPrograms, maxCachedCodeBytes/size) {
+				t.Fatalf("%d programs of %d bytes are kept; the used one: %t", len(c.all), size, found)
+			}
+		}
 	}
 }
 

@@ -47,7 +47,8 @@ func (c *compiler) fail(line int, problem string) {
 type Program struct{ code *code }
 
 // Compile compiles a text that errors shall call name. If once is true, each run calls the program
-// one time, with State.Globals as its environment.
+// one time, with State.Globals as its environment. Otherwise the program refers to nothing in L,
+// and several States may run it at the same time.
 func (L *State) Compile(text, name string, once bool) (p Program, err error) {
 	defer func() {
 		reason := recover()
