@@ -54,6 +54,19 @@ func plainSetting(args [][]byte, at int) bool {
 // changesUsers is the audit of the commands that change users or their rules.
 var changesUsers = &command.Audit{Changes: func([][]byte) bool { return true }, Plain: plainRule}
 
+// The audits of the commands that erase traces, and of those that decide which nodes get the data.
+var (
+	auditPurge  = &command.Audit{Changes: func([][]byte) bool { return true }}
+	auditACLLog = &command.Audit{
+		Changes: func(args [][]byte) bool { return len(args) > 2 && resp.Is(args[2], "RESET") },
+		NoNames: true,
+	}
+	auditMembers = &command.Audit{
+		Changes: func([][]byte) bool { return true },
+		Plain:   func([][]byte, int) bool { return true },
+	}
+)
+
 // The audits of the commands that give out all data. A backup is logged when it begins, and not for
 // each piece. All other subcommands of XBACKUP change the target.
 var (

@@ -11,7 +11,7 @@ func purgeRows() []command.Spec {
 	return []command.Spec{{
 		Name: "xpurge", Arity: 1, Flags: command.Admin | command.NoScript | command.NoMulti | command.NoAsyncLoading,
 		Since: "0.5.0", Summary: "Removes the bytes of deleted data from the files of all nodes.",
-		Complexity: "O(N) for N bytes in memory and in bundles with deleted entries", Local: xpurge,
+		Complexity: "O(N) for N bytes in memory and in bundles with deleted entries", Audit: auditPurge, Local: xpurge,
 	}}
 }
 

@@ -75,7 +75,8 @@ func (s *Spec) connected() bool {
 // Audit says how the server's log shows a command that affects security, or that attackers use to
 // take over Redis servers. Refusals are always logged.
 type Audit struct {
-	// Changes reports whether the command changed the protection of the server; nil: it never does.
+	// Changes reports whether the command changed the protection of the server, or erased data or
+	// traces; nil: it never does.
 	Changes func(args [][]byte) bool
 	// Exports reports whether the command gives out all data; nil: it never does.
 	Exports func(args [][]byte) bool

@@ -11,7 +11,8 @@ func xdamagedRows() []Spec {
 			Complexity: "O(N) for N bundles", Parse: xdamagedParser(machine.XDamagedList)},
 		{Name: "xdamaged|drop", Arity: 3, Flags: Write, Traits: Remedy, Cats: CatAdmin | CatDangerous, Keys: keyAt(2, KeyRW|KeyDelete),
 			Args: "key", Summary: "Deletes the entries of XDAMAGED LIST, and counts them as lost.",
-			Complexity: "O(N) for N bundles", Parse: xdamagedParser(machine.XDamagedDrop)},
+			Complexity: "O(N) for N bundles", Parse: xdamagedParser(machine.XDamagedDrop),
+			Audit: &Audit{Changes: func([][]byte) bool { return true }}},
 		HelpRow("xdamaged", "stream", "", CatStream),
 	}
 	for i := range rows {

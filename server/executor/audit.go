@@ -24,7 +24,7 @@ const (
 )
 
 // audit writes log lines about security, at a limited rate. They report changes of settings that
-// protect the server, exports of all data, and refused attempts.
+// protect the server, erasures, exports of all data, and refused attempts.
 type audit struct {
 	node  *session.Node
 	table *command.Table

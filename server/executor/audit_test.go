@@ -2,11 +2,14 @@ package executor_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/streamd/streamd/server/session"
 )
 
 // logged keeps the text that an Executor has written to its log.
@@ -58,6 +61,32 @@ func TestChangesOfProtectionAreLogged(t *testing.T) {
 		}
 		if c.logged != "" && !strings.Contains(got, "user=default addr=127.0.0.1:5000 client=1 name=deploy") {
 			t.Errorf("%.100s: not who: %s", c.command, got)
+		}
+	}
+}
+
+func TestErasuresAreLogged(t *testing.T) {
+	r := newRig(t)
+	r.ex.Look(func(n *session.Node) { n.Purge = func(context.Context) error { return nil } })
+	r.say("a", "XADD s 1 a b\r\nSET text x\r\nACL SETUSER bob on nopass")
+	r.say("b", "AUTH bob x")
+	r.logged.take()
+	for _, c := range []struct{ client, command, kind string }{
+		{"a", "ACL LOG", ""},
+		{"a", "ACL LOG RESET", "changed"},
+		{"a", "XDAMAGED LIST s", ""},
+		{"a", "XDAMAGED DROP s", "changed"},
+		{"a", "XDAMAGED DROP text", "refused"},
+		{"b", "XDAMAGED DROP s", "refused"},
+		{"b", "CLUSTER MEET 127.0.0.1 7001", "refused"},
+		{"b", "CLUSTER FORGET abc", "refused"},
+		{"b", "XPURGE", "refused"},
+		{"a", "XPURGE", "changed"},
+	} {
+		r.say(c.client, c.command)
+		got := strings.ReplaceAll(r.logged.take(), `"`, "")
+		if c.kind == "" && got != "" || c.kind != "" && !strings.Contains(got, c.kind+" command="+c.command+" user=") {
+			t.Errorf("%s: %q, want %q", c.command, got, c.kind)
 		}
 	}
 }

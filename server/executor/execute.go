@@ -135,6 +135,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 		}
 	}
 	op.DB = s.DB
+	failures := s.W.Failed
 	var out opOutcome
 	if !ex.disk.hasBundles(sh) || !op.Kind.ReadsEntries() || s.Scripted || !ex.disk.anyBundles() {
 		ex.applyOp(c, &out)
@@ -148,6 +149,8 @@ func (ex *Executor) runOp(c *call) Outcome {
 		return ex.answerAside(c, out.aside)
 	case op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0:
 		ex.warnings.logLacking(sh, op)
+	case c.spec.Audit != nil:
+		ex.audit.record(c, s.W.Failed != failures)
 	}
 	if out.res&machine.Empty == 0 {
 		return Done
