@@ -37,6 +37,7 @@ func backupCommand() *cobra.Command {
 			default:
 				return cli.Usagef("--backup-users must be auto, yes or no")
 			}
+			remarkIfEmptied(cmd, store)
 			if err := run.ToStore(store); err != nil {
 				return backupError{err}
 			}
@@ -57,6 +58,17 @@ The exit code is 0 only if the backup is complete. After an interruption, run th
 	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: include users and settings (default: yes if the backup is encrypted)")
 	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupForgetCommand())
 	return cmd
+}
+
+// remarkIfEmptied speaks only before the first new backup, so that a nightly job does not repeat it.
+func remarkIfEmptied(cmd *cobra.Command, store objects.Store) {
+	hint := backup.EmptiedHint(cmd.Context(), store)
+	if hint == "" {
+		return
+	}
+	if marked, _ := backup.Marked(cmd.Context(), store); !marked { // the backup reports an error
+		remark(cmd, hint)
+	}
 }
 
 func clusterBackupCommand() *cobra.Command {

@@ -109,7 +109,12 @@ func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker
 	}
 	defer target.Close()
 	began := time.Now() // the time that verify takes does not count as age
-	c, problems, err := restore.Examine(ctx, target, number, f.Report, examine)
+	var c *restore.Catalog
+	var problems int
+	err = restore.WithVersions(ctx, target, f.Report, func() (err error) {
+		c, problems, err = restore.Examine(ctx, target, number, f.Report, examine)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,9 @@ func keyed(s objects.Store) *keyedStore {
 	return &keyedStore{Store: s}
 }
 
+// Unwrap lets package objects find the bucket.
+func (k *keyedStore) Unwrap() objects.Store { return k.Store }
+
 func (k *keyedStore) decrypts() bool { return len(k.identities.keys) > 0 }
 
 // decrypt returns the data of an object. An error is an error of the reader `from`, an

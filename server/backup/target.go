@@ -97,6 +97,9 @@ func Mark(ctx context.Context, store objects.Store) error {
 	if marked, err := markedForWriter(ctx, store); marked || err != nil {
 		return err
 	}
+	if err := objects.CheckNew(store); err != nil {
+		return err
+	}
 	for info, err := range store.List(ctx, "") {
 		if err != nil {
 			return err

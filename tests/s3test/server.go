@@ -1,5 +1,5 @@
 // Package s3test starts a real S3 server on loopback for a test: SeaweedFS or MinIO, behind a proxy
-// that can fail.
+// that can fail. A mock serves the quick run, and stands in for directory buckets.
 package s3test
 
 import (
@@ -49,8 +49,7 @@ func start(t testing.TB, program string, prepare command) *Server {
 	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "" {
 		t.Skip(program + " is not in PATH")
 	}
-	s := &Server{CredentialsFile: filepath.Join(t.TempDir(), "credentials")}
-	write(t, s.CredentialsFile, "[default]\naws_access_key_id = "+AccessKey+"\naws_secret_access_key = "+SecretKey+"\n")
+	s := &Server{CredentialsFile: writeCredentials(t)}
 	for tries := 1; ; tries++ { // another process may take a port first
 		addr, err := launch(t, prepare)
 		if err == nil {
@@ -74,6 +73,12 @@ func (s *Server) Options() objects.Options {
 // Flags returns the flags for a server, and for the commands that take a target.
 func (s *Server) Flags() []string {
 	return []string{"--backup-endpoint", s.Endpoint, "--backup-credentials-file", s.CredentialsFile}
+}
+
+func writeCredentials(t testing.TB) string {
+	path := filepath.Join(t.TempDir(), "credentials")
+	write(t, path, "[default]\naws_access_key_id = "+AccessKey+"\naws_secret_access_key = "+SecretKey+"\n")
+	return path
 }
 
 func write(t testing.TB, path, text string) {

@@ -82,6 +82,9 @@ func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 }
 
 func (b *bucket) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Info, error] {
+	if b.unordered() {
+		return b.listUnordered(ctx, prefix, after)
+	}
 	return func(yield func(Info, error) bool) {
 		o := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, FetchOwner: new(bool)}
 		if after != "" {
@@ -97,9 +100,8 @@ func (b *bucket) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[
 						return nil // each page has its own time for retries
 					}
 					o.StartAfter = object.Key
-					info := Info{strings.TrimPrefix(object.Key, b.prefix), object.Size, object.LastModified}
-					// Web consoles make an empty object for each folder.
-					if ended = !strings.HasSuffix(object.Key, "/") && !yield(info, nil); ended {
+					ended = !isFolder(object.Key) && !yield(b.infoOf(&object), nil)
+					if ended {
 						return nil
 					}
 				}
@@ -112,6 +114,13 @@ func (b *bucket) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[
 		}
 	}
 }
+
+func (b *bucket) infoOf(object *minio.ObjectInfo) Info {
+	return Info{strings.TrimPrefix(object.Key, b.prefix), object.Size, object.LastModified}
+}
+
+// isFolder reports whether a key names a folder. Web consoles make an empty object for each.
+func isFolder(key string) bool { return strings.HasSuffix(key, "/") }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {

@@ -41,6 +41,20 @@ func refusing(matches func(*http.Request) bool, status int, code string) s3test.
 
 const large = objects.PartBytes + 1
 
+func TestDirectoryBucket(t *testing.T) {
+	server := s3test.StartMock(t)
+	s := open(t, "s3://"+s3test.DirectoryBucket+"/p", server.Options())
+	testContract(t, s, 1000)
+	var names []string
+	for i := range 20 {
+		names = append(names, fmt.Sprintf("many/%02d", i))
+		ok(t, s.Put(t.Context(), names[i], nil))
+	}
+	server.SetFault(s3test.EveryThird())
+	wantList(t, s, "ma", names...)
+	wantList(t, s, "many/1", names[10:]...)
+}
+
 func TestBucket(t *testing.T) {
 	server := s3test.Start(t)
 	testBucket(t, server)

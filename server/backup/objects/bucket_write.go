@@ -83,7 +83,8 @@ func (u *upload) failure(err error) error {
 		return nil
 	}
 	advice := ""
-	if o := u.bucket.options; errorResponse(err).Code == minio.AccessDenied && o.SSE == "" {
+	o := u.bucket.options
+	if a := errorResponse(err); a.Code == minio.AccessDenied && o.SSE == "" && !refusesKMS(a) {
 		advice = "; if the bucket demands server-side encryption, set " + o.Prefix + "sse"
 	}
 	err = u.bucket.explain(err, "s3:PutObject, s3:GetObject and s3:ListBucket")

@@ -78,11 +78,19 @@ func (b *bucket) explainAnswer(a minio.ErrorResponse, permissions string) string
 		return fmt.Sprintf("%s wants the bucket in the name of the host: set %shost-style", o.Endpoint, o.Prefix)
 	case a.Code == "InvalidObjectState":
 		return "it was moved to an archive class: restore it in the storage first"
+	case refusesKMS(a):
+		return fmt.Sprintf("%s denies access: the key from %s needs kms:Decrypt on the KMS key, "+
+			"and kms:GenerateDataKey to write (%s)", o.Endpoint, keys, b.quote(a.Message))
 	case a.Code == minio.AccessDenied:
 		return fmt.Sprintf("%s denies access: the key from %s needs %s on the bucket %s (%s)",
 			o.Endpoint, keys, permissions, b.name, b.quote(a.Message))
 	}
 	return fmt.Sprintf("%s answered %s", o.Endpoint, b.quote(a.Code+": "+a.Message))
+}
+
+func refusesKMS(a minio.ErrorResponse) bool {
+	return a.Code == minio.AccessDenied &&
+		(strings.Contains(a.Message, "kms:Decrypt") || strings.Contains(a.Message, "kms:GenerateDataKey"))
 }
 
 // quote makes one short line of a server's text, which may repeat the headers of the request.

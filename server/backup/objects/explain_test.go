@@ -71,6 +71,13 @@ func TestRefusalsAreExplained(t *testing.T) {
 	}
 }
 
+func TestRefusalOfKMS(t *testing.T) {
+	wantText(t, askOnce(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+		_, _ = io.WriteString(w, "<Error><Code>AccessDenied</Code><Message>no kms:Decrypt</Message></Error>")
+	}), time.Minute), "needs kms:Decrypt")
+}
+
 func TestWrongEndpoints(t *testing.T) {
 	web := serve(t, http.NotFound)
 	wantText(t, askOnce(t, web, time.Minute), "is no S3 endpoint")

@@ -58,6 +58,14 @@ type Info struct {
 // Path returns the name of an object for display.
 func Path(s Store, name string) string { return strings.TrimSuffix(s.String(), "/") + "/" + name }
 
+// innermost returns the store inside all wrappers that have a method Unwrap.
+func innermost(s Store) Store {
+	if wrapper, ok := s.(interface{ Unwrap() Store }); ok {
+		return innermost(wrapper.Unwrap())
+	}
+	return s
+}
+
 // missingError is the path of an object that does not exist.
 type missingError string
 

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/minio/minio-go/v7"
 )
 
 // atQuery follows s3://bucket/prefix to name an earlier time.
@@ -48,39 +45,43 @@ func openPast(target, at string, o Options) (Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.unordered() {
+		return nil, fmt.Errorf("%s is a directory bucket, which keeps no versions: leave out %s", b.name, atQuery)
+	}
 	return &pastBucket{bucket: b, at: t}, nil
+}
+
+// ListVersions makes a store with ?at= list its versions now, and not at its first use. progress
+// gets the number of versions since its last call. Other stores do nothing.
+func ListVersions(ctx context.Context, s Store, progress func(versions int64)) error {
+	if p, ok := innermost(s).(*pastBucket); ok {
+		return p.listOnce(ctx, progress)
+	}
+	return nil
+}
+
+func (p *pastBucket) listOnce(ctx context.Context, progress func(versions int64)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.listed {
+		return nil
+	}
+	versions, err := p.bucket.versionsAt(ctx, p.at, progress)
+	if err != nil {
+		return fmt.Errorf("list %s: %w", p, p.bucket.explain(err, "s3:ListBucketVersions"))
+	}
+	p.versions = versions
+	p.listed = true
+	return nil
 }
 
 // from returns the objects from a name on.
 func (p *pastBucket) from(ctx context.Context, name string) ([]version, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.listed {
-		if err := p.bucket.retry(ctx, func() error { return p.listVersions(ctx) }); err != nil {
-			return nil, fmt.Errorf("list %s: %w", p, p.bucket.explain(err, "s3:ListBucketVersions"))
-		}
-		p.listed = true
+	if err := p.listOnce(ctx, func(int64) {}); err != nil {
+		return nil, err
 	}
 	at, _ := slices.BinarySearchFunc(p.versions, name, func(v version, name string) int { return strings.Compare(v.Name, name) })
 	return p.versions[at:], nil
-}
-
-func (p *pastBucket) listVersions(ctx context.Context) error {
-	b, newest := p.bucket, map[string]version{}
-	options := minio.ListObjectsOptions{Prefix: b.prefix, Recursive: true, WithVersions: true}
-	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if o.Err != nil {
-			return o.Err
-		}
-		// Of two versions with the same time, the newer one comes first.
-		name := strings.TrimPrefix(o.Key, b.prefix)
-		if !o.LastModified.After(p.at) && o.LastModified.After(newest[name].Modified) && !strings.HasSuffix(o.Key, "/") {
-			newest[name] = version{Info{name, o.Size, o.LastModified}, o.VersionID, o.IsDeleteMarker}
-		}
-	}
-	maps.DeleteFunc(newest, func(_ string, v version) bool { return v.deleted })
-	p.versions = slices.SortedFunc(maps.Values(newest), func(a, b version) int { return strings.Compare(a.Name, b.Name) })
-	return ctx.Err() // the library ends a cancelled list as if it were complete
 }
 
 func (p *pastBucket) Open(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {

@@ -84,6 +84,9 @@ func (u *Uploader) checkOwner(ctx context.Context) (err error) {
 	case led == 0:
 		return errLater
 	}
+	if hint := backup.EmptiedHint(ctx, u.Target); hint != "" {
+		u.Logger.Warn("a new history begins in an emptied backup-target", "hint", hint)
+	}
 	return u.claim(ctx, 1, false)
 }
 

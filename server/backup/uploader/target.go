@@ -19,6 +19,9 @@ type target struct {
 	bytes *atomic.Int64
 }
 
+// Unwrap lets package objects find the bucket.
+func (s target) Unwrap() objects.Store { return s.Store }
+
 func (s target) Put(ctx context.Context, name string, data []byte) error {
 	for try, began := 1, time.Now(); ; try++ {
 		err := s.Store.Put(ctx, name, data)

@@ -98,7 +98,10 @@ func With(ctx context.Context, path string, access *storage.Access, r Request, r
 		var target objects.Store
 		if target, _, err = access.Open(path); err == nil {
 			defer target.Close()
-			from, err = Open(ctx, target, r, report)
+			err = WithVersions(ctx, target, report, func() (err error) {
+				from, err = Open(ctx, target, r, report)
+				return err
+			})
 		}
 	case info.IsDir():
 		from, err = openDirectory(path)
