@@ -107,6 +107,7 @@ func (f *addFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.check(cmd, args); err != nil {
 		return cli.Usage(err)
 	}
+	f.options.File.MemoryBytes = limitHeap()
 	if len(args) == 1 {
 		args = append(args, "-")
 	}

@@ -82,11 +82,12 @@ func readDefinitions(cmd *cobra.Command, path string) (string, error) {
 }
 
 func (f *applyFlags) run(cmd *cobra.Command, path string) error {
+	memoryBytes := limitHeap()
 	text, err := readDefinitions(cmd, path)
 	if err != nil {
 		return cli.Usage(err)
 	}
-	file, err := definitions.Parse(text)
+	file, err := definitions.Parse(text, memoryBytes)
 	if err != nil {
 		return err
 	}

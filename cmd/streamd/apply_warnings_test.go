@@ -64,7 +64,7 @@ func TestApplyNotesShortAttempts(t *testing.T) {
 		"policies: {p: {match: q, visibility: 30s, maxdeliver: 1000}}",
 		"{policies: {p: {match: '*', retry: yes}}, streams: {q: {groups: {g: {" + short + "}}}}}",
 	} {
-		file, err := definitions.Parse(text)
+		file, err := definitions.Parse(text, 1<<30)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -57,6 +57,15 @@ func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 	}
 }
 
+// limitHeap is fitMemory for a tool. It looks once, and returns how much the heap may use.
+func limitHeap() int64 {
+	limit := heapLimit(readMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem))
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(limit)
+	}
+	return limit
+}
+
 // heapLimit returns how much Go's heap may use if the process may use limit.
 func heapLimit(limit int64) int64 {
 	if limit == 0 {

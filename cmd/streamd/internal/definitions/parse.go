@@ -62,7 +62,8 @@ func (all Mistakes) err() error {
 type parser struct {
 	set      Set
 	mistakes Mistakes
-	left     int // names and values that may still be read
+	left     int   // names and values that may still be read
+	room     int64 // definitions that may still be added
 	lines    []string
 	tagged   map[[2]int]bool // lines and columns at which a lone ! stands before a text
 }
@@ -89,9 +90,13 @@ func (p *parser) index(text string) {
 	}
 }
 
-// Parse reads a file. Its error is of type Mistakes.
-func Parse(text string) (Set, error) {
-	p := parser{set: newSet(), left: len(text) + maxRepeated}
+// Parse reads a file, unless applying it would take more than memoryBytes. Its error is of type
+// Mistakes.
+func Parse(text string, memoryBytes int64) (Set, error) {
+	p := parser{set: newSet(), left: len(text) + maxRepeated, room: memoryBytes / bytesPerDefinition}
+	if treeBytes(text) > memoryBytes {
+		return p.set, tooLarge(memoryBytes)
+	}
 	documents, err := decode(text)
 	if err != nil {
 		return p.set, Mistakes{syntaxMistake(text, err)}
@@ -111,6 +116,9 @@ func Parse(text string) (Set, error) {
 				}
 			}
 		}
+	}
+	if p.room < 0 {
+		return p.set, tooLarge(memoryBytes)
 	}
 	if empty && p.mistakes == nil {
 		p.mistakes.add(1, "the file has neither policies nor streams: `streamd definitions` writes one")
@@ -273,6 +281,10 @@ func (p *parser) section(m member, a id) {
 		}
 		if first := p.set.all[a]; first != nil {
 			p.mistakes.add(one.line, fmt.Sprintf("%s stands in line %d already", a, first.line))
+		}
+		p.room--
+		if p.room < 0 {
+			return
 		}
 		p.definition(p.set.add(a), one)
 	}

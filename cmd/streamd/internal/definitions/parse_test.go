@@ -3,6 +3,7 @@ package definitions
 import (
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -47,7 +48,7 @@ func TestMistakesNameTheirLine(t *testing.T) {
 		stream + "    schedules:\n      s:\n        fields: {a: b}\n        cron: 61 * * * *\n": "line 6: CRON cannot be",
 		stream + "    totals:\n      t:\n        window: 1m\n        every: 7s\n":               "line 6: WINDOW must be a multiple",
 	} {
-		if _, err := Parse(text); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := Parse(text, math.MaxInt64); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
@@ -63,7 +64,7 @@ streams:
       no: {<<: *usual, maxdeliver: 4, backoff: [1s, 60s]}
     schedules:
       s: {every: 1h, missed: yes, until: 2100-01-01T01:00:00+01:00, fields: {n: 1.50, b: true}}
-`)
+`, math.MaxInt64)
 	const want = `streams:
   007:
     deleteacked: yes
@@ -102,8 +103,31 @@ func TestAnyTextSurvivesTheFile(t *testing.T) {
 		set.add(id{aGroup, 0, key, text()})
 		d := set.add(id{aSchedule, 0, key, fmt.Sprintf("s%.100s", text())})
 		d.options["every"], d.fields = "1h", []string{text(), text(), text(), text()}
-		if back, err := Parse(set.YAML()); err != nil || !maps.EqualFunc(back.all, set.all, same) {
+		if back, err := Parse(set.YAML(), math.MaxInt64); err != nil || !maps.EqualFunc(back.all, set.all, same) {
 			t.Fatalf("%s is read as %s%v", set.YAML(), back.YAML(), err)
+		}
+	}
+}
+
+func TestFileMustFitIntoMemory(t *testing.T) {
+	numbered := func(format string, n int) string {
+		var text strings.Builder
+		for i := range n {
+			_, _ = fmt.Fprintf(&text, format, i)
+		}
+		return text.String()
+	}
+	for name, text := range map[string]string{
+		"streams": "streams:\n" + numbered("  s%d:\n", 500),
+		"aliases": "x-g: &g\n  groups:\n" + numbered("    g%d:\n", 20) + "streams:\n" + numbered("  s%d: *g\n", 20),
+		"list":    "streams: {}\nx-a:\n" + numbered("- %d\n", 10_000),
+		"JSON":    `{"streams":{},"x-a":[` + numbered("%d,", 10_000) + "0]}",
+	} {
+		if _, err := Parse(text, 1<<20); err == nil || !strings.Contains(err.Error(), "1 MiB of memory") {
+			t.Errorf("%s in 1 MiB: %v", name, err)
+		}
+		if _, err := Parse(text, 8<<20); err != nil {
+			t.Errorf("%s in 8 MiB: %v", name, err)
 		}
 	}
 }

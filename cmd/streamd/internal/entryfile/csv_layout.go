@@ -103,6 +103,9 @@ func layoutOf(s source, separator byte, fixed bool, o *Options) layout {
 			break
 		}
 	}
+	if o.HeaderLine > 0 && o.Columns == nil && !l.found {
+		l.misfits = l.splitValues()
+	}
 	return l
 }
 
@@ -112,7 +115,7 @@ func (l *layout) rank() []int {
 	case len(l.rows) == 0:
 		return []int{3}
 	case !l.found:
-		return []int{2, -len(l.rows[0].cells)}
+		return []int{2, -len(l.rows[0].cells), l.misfits}
 	case l.rows[l.header].value >= 0:
 		return []int{1, int(l.rows[l.header].line), l.misfits}
 	}

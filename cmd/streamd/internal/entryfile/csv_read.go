@@ -25,6 +25,9 @@ type csvReader struct {
 	shortRows     bool // a row may lack its last cells
 	trustQuotes   bool // checkQuotes is turned off
 	header, cells Entry
+
+	quotedHeader   bool // the header shows that the file uses quoting
+	quotesRemarked bool // checkQuotes has made its remark
 }
 
 // beginCSV finds the separator and the header. declared is set if the user has called the file CSV.
@@ -56,6 +59,9 @@ func (r *Reader) beginCSV(declared bool) error {
 		} else if err != nil {
 			return err
 		}
+		if err := r.checkSingleColumn(&l); err != nil {
+			return err
+		}
 	}
 	c := &csvReader{Reader: r, dialect: dialectOf(l.separator, o), shortRows: l.shortRows, trustQuotes: o.Quoting != ""}
 	if l.remark != "" {
@@ -84,6 +90,7 @@ func (r *csvReader) readHeader(l *layout) error {
 		if err := r.checkText(&r.header); err != nil {
 			return err
 		}
+		r.quotedHeader = r.last.quoted
 		row := describe(&r.header)
 		data, r.padded = l.rows[l.header+1:], row.spaced || len(row.cells) > 1 && !r.last.tight
 		if names == nil {
@@ -193,31 +200,4 @@ func (r *csvReader) repeatsHeader(cells *Entry) bool {
 		same = bytes.Equal(cells.Word(i), r.header.Word(i)) || r.padded && bytes.Equal(cells.Word(i), bytes.Trim(r.header.Word(i), " "))
 	}
 	return same
-}
-
-// checkQuotes looks at a row of several lines. If each line would be a row by itself, the quotes
-// may be text, as in 27". Commas and semicolons are common within cells, so they get only a remark.
-func (r *csvReader) checkQuotes(cells *Entry) error {
-	var text []byte
-	for i := range cells.Words() {
-		text = append(append(text, r.separator), cells.Word(i)...)
-	}
-	lines := 0
-	for line := range bytes.FieldsFuncSeq(text[1:], func(c rune) bool { return c == '\r' || c == '\n' }) {
-		n := 1 + bytes.Count(line, []byte{r.separator})
-		if lines++; n < 2 || n > len(r.columns) || n < len(r.columns)-r.spare && !r.shortRows {
-			return nil
-		}
-	}
-	if lines < 2 {
-		return nil
-	}
-	err := badLine(cells.Line, "quotes join %d lines into one row, but each looks like a row of its own: "+
-		"%s, --quoting on confirms the one row", lines, quotingAdvice)
-	if r.separator == '\t' || r.separator == '|' {
-		return err
-	}
-	r.trustQuotes = true
-	r.remark("%v", err)
-	return nil
 }

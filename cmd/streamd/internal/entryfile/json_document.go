@@ -14,18 +14,25 @@ import (
 // maxDocumentBytes bounds an array or object within an entry.
 const maxDocumentBytes = 64 << 20
 
-const someList = ".PATH.TO.LIST"
+// Programs for jq that yield the records of a document.
+const (
+	someList = ".PATH.TO.LIST[]"
+	byKey    = "to_entries[] | {key} + .value" // for {"id1":{…},"id2":{…}}
+)
 
-// listPath returns jq's path to the list in a member.
+// minRecords is the number of objects from which the members of an object count as records.
+const minRecords = 10
+
+// listPath returns jq's path to the elements of the list in a member.
 func listPath(name, value []byte) string {
 	if value[0] != '[' {
 		return someList
 	}
-	return "." + strconv.Quote(string(name))
+	return "." + strconv.Quote(string(name)) + "[]"
 }
 
 func unwrapAdvice(path string) string {
-	return fmt.Sprintf("for an entry of each element, pipe it through `jq -c %s`", cli.Quote(path+"[]"))
+	return fmt.Sprintf("for an entry of each element, pipe it through `jq -c %s`", cli.Quote(path))
 }
 
 func hugeDocument(line int64, path string) error {
@@ -42,11 +49,26 @@ func (r *jsonReader) boundedValue(e *Entry) error {
 		err = hugeDocument(e.Line, listPath(e.Word(e.Words()-1), e.Data[from:]))
 	}
 	r.limit = limit
-	return err
+	if err != nil || e.Data[from] != '{' {
+		return err
+	}
+	r.objects++
+	if e.size() > maxDocumentBytes && r.hasRecordsByKey(e) {
+		return hugeDocument(e.Line, byKey)
+	}
+	return nil
+}
+
+// hasRecordsByKey reports whether e has many members, all of which are objects.
+func (r *jsonReader) hasRecordsByKey(e *Entry) bool {
+	return r.objects >= minRecords && 2*r.objects >= e.Words()
 }
 
 // wrappedList returns the path to a list of records that makes up most of e, or "".
-func wrappedList(e *Entry) string {
+func (r *jsonReader) wrappedList(e *Entry) string {
+	if r.hasRecordsByKey(e) {
+		return byKey
+	}
 	for i := 1; i < e.Words(); i += 2 {
 		v := e.Word(i)
 		if 2*len(v) > len(e.Data) && (v[0] == '[' || v[0] == '{') && bytes.Contains(v, []byte("[{")) {

@@ -13,6 +13,7 @@ type jsonReader struct {
 	inArray bool
 	begun   bool   // an entry was read
 	list    string // wrappedList of the only entry so far
+	objects int    // members of the last entry that are objects
 	inner   Entry  // the fields of an exported entry
 }
 
@@ -41,13 +42,13 @@ func (r *jsonReader) read(e *Entry) error {
 		return badLine(r.line, "%s is no JSON object; --field NAME stores each line whole", excerpt(string(r.restOfLine())))
 	default:
 		nested, err = r.members(e)
-		r.limit = r.options.MaxBytes
+		r.limit = r.options.fitting(int64(r.options.MaxBytes))
 	}
 	if err != nil {
 		return blame(e.Line, err)
 	}
 	if r.list = ""; !r.begun && !r.inArray && !nested && r.options.Field == "" && r.options.Format != "objects" {
-		r.list = wrappedList(e)
+		r.list = r.wrappedList(e)
 	}
 	r.begun = true
 	if err := r.checkText(e); err != nil || !nested || r.options.Format == "objects" {
@@ -88,6 +89,7 @@ func (r *jsonReader) seek() (err error) {
 // members reads an object. nested reports whether its member "fields" is an object or an array.
 func (r *jsonReader) members(e *Entry) (nested bool, err error) {
 	s := &r.source
+	r.objects = 0
 	for more := s.enter('}'); more; more, err = s.more('}') {
 		if err := s.name(e, false); err != nil {
 			return false, err
@@ -95,7 +97,8 @@ func (r *jsonReader) members(e *Entry) (nested bool, err error) {
 		e.EndWord()
 		c := s.token()
 		if (c == '{' || c == '[') && string(e.Word(e.Words()-1)) == "fields" {
-			nested, s.limit = true, int(min(exportFactor*int64(r.options.MaxBytes), 1<<31-1))
+			nested = true
+			s.limit = r.options.fitting(exportFactor * int64(r.options.MaxBytes))
 		}
 		switch {
 		case c == '"':

@@ -11,12 +11,7 @@ import (
 
 func TestOrdinaryFiles(t *testing.T) {
 	const inches = "n\titem\n1\t\"Big\n2\tMug\n3\tTV 27\"\n4\tCap\n"
-	for _, c := range []struct {
-		text string
-		o    Options
-		want string // the entries
-		says string // in the remarks or the error; "": there is neither
-	}{
+	checkFiles(t, []fileCase{
 		{inches, Options{}, "", "line 2: quotes join 3 lines"},
 		{strings.NewReplacer("\n", "\r\n", "\t", "|").Replace(inches), Options{}, "", "quotes join 3 lines"},
 		{inches, Options{Quoting: "off"}, `n=1 item="Big |n=2 item=Mug |n=3 item=TV 27" |n=4 item=Cap |`, ""},
@@ -57,7 +52,19 @@ func TestOrdinaryFiles(t *testing.T) {
 		{`{"n":2,"data":[{"a":1},{"a":2}]}`, Options{}, `n=2 data=[{"a":1},{"a":2}] |`, `jq -c '."data"[]'`},
 		{`{"d":[{"a":1},{"a":2}]} {"d":1}`, Options{}, `d=[{"a":1},{"a":2}] |d=1 |`, ""},
 		{`{"d":[{"a":1},{"a":2}]}`, Options{Format: "objects"}, `d=[{"a":1},{"a":2}] |`, ""},
-	} {
+	})
+}
+
+type fileCase struct {
+	text string
+	o    Options
+	want string // the entries
+	says string // in the remarks or the error; "": there is neither
+}
+
+func checkFiles(t *testing.T, cases []fileCase) {
+	t.Helper()
+	for _, c := range cases {
 		c.o.MaxBytes = 1 << 20
 		r, err := NewReader(strings.NewReader(c.text), "", c.o)
 		got := ""

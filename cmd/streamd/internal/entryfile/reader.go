@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,6 +28,19 @@ type Options struct {
 	Quoting      string   // "on", "off", or "": on, unless quotes seem to swallow rows
 	ShortRows    bool     // a row may lack its last cells
 	MaxBytes     int      // maximum size of an entry
+	MemoryBytes  int64    // memory that the process may use; 0: any
+}
+
+// entryCopies is how many times its size an entry may take: it grows while it is read, and stays
+// in the buffers of several batches.
+const entryCopies = 8
+
+// fitting returns a limit for the size of an entry, or less if the memory demands it.
+func (o *Options) fitting(limit int64) int {
+	if o.MemoryBytes > 0 {
+		limit = min(limit, o.MemoryBytes/entryCopies)
+	}
+	return int(min(limit, math.MaxInt32))
 }
 
 func (o *Options) saysCSV() bool {
@@ -70,7 +84,7 @@ type Reader struct {
 
 // NewReader reads the beginning of a file to find out its form. The name may be empty.
 func NewReader(in io.Reader, name string, o Options) (*Reader, error) {
-	r := &Reader{source: newSource(in, o.MaxBytes), options: o}
+	r := &Reader{source: newSource(in, o.fitting(int64(o.MaxBytes))), options: o}
 	err := r.decode()
 	if err == nil {
 		err = r.choose(strings.ToLower(filepath.Ext(name)))
@@ -130,6 +144,9 @@ func (r *Reader) Read(e *Entry) error {
 	switch {
 	case r.err != nil && r.err != io.EOF: // the entry may be cut off
 		return r.err
+	case e.size() > r.options.fitting(math.MaxInt32) && r.limit < r.options.MaxBytes:
+		return badLine(e.Line, "the entry has over %d bytes, too many for the %d MiB of memory that this process "+
+			"may use: divide the entry, or give the process more", r.limit, r.options.MemoryBytes>>20)
 	case e.size() > r.limit && r.limit < r.options.MaxBytes && r.options.Field != "":
 		return hugeDocument(e.Line, someList)
 	case e.size() > r.limit:
