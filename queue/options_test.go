@@ -3,6 +3,7 @@ package queue_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,5 +73,27 @@ func TestLogAtTheStart(t *testing.T) {
 			r.workOff(succeed)
 			r.want(c.text+" in "+r.log.String(), r.logged(c.text), c.want)
 		})
+	}
+}
+
+func TestPasswordInAddress(t *testing.T) {
+	for _, addr := range []string{"127.0.0.1:0,password=hush", "redis://ann:hush@127.0.0.1:0"} {
+		for _, client := range []redis.UniversalClient{
+			redis.NewClient(&redis.Options{Addr: addr}),
+			redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}}),
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			q := queue.New(client, "s")
+			_, one := q.Add(ctx, queue.Fields{"a": "b"})
+			_, many := q.AddMany(ctx, []queue.Fields{{"a": "b"}})
+			_, cancelled := q.Cancel(ctx, "1-1")
+			for _, err := range []error{one, many, cancelled, q.Work(ctx, "g", succeed)} {
+				if text := fmt.Sprint(err); strings.Contains(text, "hush") || !strings.Contains(text, "has a password") {
+					t.Errorf("%s, %T: %v", addr, client, err)
+				}
+			}
+			cancel()
+			_ = client.Close() // it never connected
+		}
 	}
 }

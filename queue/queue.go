@@ -11,11 +11,12 @@ import (
 type Queue struct {
 	client redis.UniversalClient
 	stream string
+	err    error // why the client cannot be used
 }
 
 // New returns the queue in a stream. The first Add or Work creates the stream.
 func New(client redis.UniversalClient, stream string) *Queue {
-	return &Queue{client, stream}
+	return &Queue{client, stream, checkAddresses(client)}
 }
 
 // Fields is the content of a message. Names and values may contain any bytes.

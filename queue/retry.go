@@ -62,6 +62,9 @@ const retryTimeout = 30 * time.Second
 // retry repeats the request of a producer until it succeeds or its error is not retryable, for
 // retryTimeout at most.
 func (q *Queue) retry(ctx context.Context, request func(context.Context) error) error {
+	if q.err != nil {
+		return q.err
+	}
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	var last error // the last failure that the end of ctx did not cause

@@ -48,6 +48,9 @@ type worker struct {
 //
 // Work opens three connections with the options of the client, outside its pool and its hooks.
 func (q *Queue) Work(ctx context.Context, group string, handler Handler, options ...WorkOption) error {
+	if q.err != nil {
+		return q.err
+	}
 	o := newWorkOptions(q.stream, options)
 	if err := o.check(handler); err != nil {
 		return err

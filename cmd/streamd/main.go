@@ -10,12 +10,12 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -38,20 +38,20 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return 0
 	}
 	text := strings.TrimSuffix(err.Error()+"\n"+advice(err), "\n")
-	_, _ = fmt.Fprintln(printable{stderr}, "streamd:", hideLogins(text, args)) // there is nobody else to tell
+	text = connect.HidePasswords(text, inputsOf(args))
+	_, _ = fmt.Fprintln(printable{stderr}, "streamd:", text) // there is nobody else to tell
 	return exitCode(err)
 }
 
-// hideLogins removes the logins of URLs from a message, which may quote a misplaced argument.
-func hideLogins(text string, args []string) string {
-	for _, arg := range args {
-		_, rest, _ := strings.Cut(arg, "://")
-		if login := rest[:strings.LastIndexByte(rest, '@')+1]; login != "" {
-			escaped := strings.Trim(strconv.Quote(login), `"`)
-			text = strings.NewReplacer("/"+login, "/xxxxx@", "/"+escaped, "/xxxxx@").Replace(text)
+// inputsOf returns the arguments and the variables of streamd, which a message may quote.
+func inputsOf(args []string) []string {
+	inputs := slices.Clone(args)
+	for _, variable := range os.Environ() {
+		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, settings.EnvPrefix) {
+			inputs = append(inputs, value)
 		}
 	}
-	return text
+	return inputs
 }
 
 func rootCommand() *cobra.Command {

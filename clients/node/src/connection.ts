@@ -63,6 +63,7 @@ export class Connection {
 
   close(cause = new Error("the connection was closed")): void {
     if (this.failure) return;
+    Reflect.deleteProperty(cause, "command"); // ioredis attaches a refused AUTH, with its password
     this.failure = cause;
     this.#redis.disconnect();
     for (const fail of this.#requests) fail(cause);

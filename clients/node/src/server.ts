@@ -24,11 +24,21 @@ export function serverOf(client: Client): Server {
   return client.isCluster ? new ClusterServer(client as Cluster) : new SingleServer((client as Redis).options);
 }
 
+const PASSWORD_IN_ADDRESS = /[,;?&\s](password|passwd|pass|pwd)\s*=|^[\w-]*:.*@/i;
+
+/** Refuses a connection string in place of an address, which Node would repeat in every error. */
+function checkAddress({ host, port, path }: Address & { path?: string }): void {
+  if ([host, port, path].some((part) => PASSWORD_IN_ADDRESS.test(String(part)))) {
+    throw new TypeError("the address of the client has a password in it: use the option password, or a redis:// URL");
+  }
+}
+
 /** A server, or the master that ioredis finds through Sentinel. */
 class SingleServer implements Server {
   readonly failsOver: boolean;
 
   constructor(private readonly options: RedisOptions) {
+    [options, ...(options.sentinels ?? [])].forEach(checkAddress);
     this.failsOver = Boolean(options.sentinels);
   }
 
@@ -57,6 +67,7 @@ class ClusterServer implements Server {
     const addressOf = ({ options: { host, port } }: Redis) => ({ host, port });
     // A client that never connects reads all spellings of a node: a port, a URL or an object.
     this.#seeds = (client["startupNodes"] as string[]).map((node) => addressOf(new Redis(node, { lazyConnect: true })));
+    this.#seeds.forEach(checkAddress);
     this.#learned = client.nodes().map(addressOf);
   }
 

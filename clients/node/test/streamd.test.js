@@ -3,6 +3,7 @@ const { deepEqual, equal, match, ok, rejects, throws } = require("node:assert/st
 const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { inspect } = require("node:util");
 
 // Both modules come from NODE_PATH, and not from this package's folder.
 const load = require("node:module").createRequire("/");
@@ -178,4 +179,25 @@ scene("stop", async (queue) => {
   await worker.done;
   deepEqual(await attempts(queue), [1]);
   await new Queue(lazy(`${env.TEST_SOCKET}-none`), "s").start("g", nothing, { logger }).stop();
+});
+
+const keepsSecret = (want) => (error) => want.test(error.message) && !inspect(error, { depth: 9 }).includes("hush");
+
+test("a password in the address", () => {
+  for (const host of ["127.0.0.1:0,password=hush", "redis://ann:hush@127.0.0.1"]) {
+    const nodes = [{ host, port: 0 }];
+    for (const client of [
+      lazy({ host }),
+      lazy({ sentinels: nodes, name: "main" }),
+      new Redis.Cluster(nodes, { lazyConnect: true }),
+    ]) {
+      throws(() => new Queue(client, "s"), keepsSecret(/has a password/));
+    }
+  }
+});
+
+test("a refused password", async () => {
+  const queue = new Queue(lazy(String(env.TEST_SOCKET), { username: "nobody", password: "hush" }), "s");
+  await rejects(queue.add({ n: 1 }), keepsSecret(/WRONGPASS/));
+  await rejects(drain(queue, nothing), keepsSecret(/WRONGPASS/));
 });

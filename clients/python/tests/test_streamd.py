@@ -49,6 +49,17 @@ class Case(unittest.TestCase):
 
 
 class Producing(Case):
+    def test_password_in_address(self) -> None:
+        addresses: list[dict[str, Any]] = [
+            {"host": "127.0.0.1:0,password=hush"},
+            {"host": "redis://ann:hush@127.0.0.1"},
+            {"host": "127.0.0.1", "port": "0,password=hush"},
+        ]
+        for address in addresses:
+            with self.assertRaisesRegex(ValueError, "has a password") as raised:
+                Queue(redis.Redis(**address), "s")
+            self.assertNotIn("hush", str(raised.exception))
+
     def test_options(self) -> None:
         self.drain(print)
         add = self.queue.add

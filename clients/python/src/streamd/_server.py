@@ -5,6 +5,7 @@ loop that a handler blocks, or all be in use when a heartbeat is due.
 """
 
 import itertools
+import re
 from typing import Any
 
 import redis
@@ -15,6 +16,7 @@ Client = redis.Redis | redis.RedisCluster | redis.asyncio.Redis | redis.asyncio.
 Address = tuple[str, int]  # a host and a port, or a path and 0
 
 _COPIED = ("db", "username", "password", "credential_provider", "client_name")
+_PASSWORD_IN_ADDRESS = re.compile(r"[,;?&\s](password|passwd|pass|pwd)\s*=|^[\w-]*:.*@", re.IGNORECASE)
 
 
 class _Dialer:
@@ -22,6 +24,9 @@ class _Dialer:
 
     def __init__(self, pool: Any) -> None:
         given = pool.connection_kwargs
+        if any(_PASSWORD_IN_ADDRESS.search(str(given.get(part))) for part in ("host", "port", "path")):
+            # redis-py would repeat it in every error
+            raise ValueError("the address of the client has a password in it: give it as password=, or use from_url")
         self.address: Address = given.get("host", "localhost"), int(given.get("port", 6379))
         self._options = {name: given[name] for name in _COPIED if name in given}
         self._options.update(decode_responses=True, encoding_errors="surrogateescape")

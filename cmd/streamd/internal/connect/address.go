@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -25,6 +26,8 @@ type Address struct {
 // or unix. Its errors never show a password.
 func ParseAddress(text string) (Address, error) {
 	switch {
+	case PasswordAt(withoutLogin(text)) >= 0:
+		return Address{}, errConnectionString
 	case strings.Contains(text, "://"):
 		return parseURL(text)
 	case strings.HasPrefix(text, "/"), strings.HasPrefix(text, "."):
@@ -41,9 +44,27 @@ func ParseAddress(text string) (Address, error) {
 	}
 	a, err := parseURL("redis://" + text)
 	if err != nil || strings.Trim(text, "0123456789") == "" {
-		return Address{}, fmt.Errorf("%q is not an address: give HOST:PORT or a redis:// URL", text)
+		return Address{}, fmt.Errorf("%q is not an address: give HOST:PORT or a redis:// URL", harmlessPart(text))
 	}
 	return a, nil
+}
+
+var errConnectionString = errors.New("the address has a password as an option: " +
+	"write redis://:PASSWORD@HOST:PORT, or rediss:// for TLS")
+
+// urlLogin matches a URL up to its host. A password may look like an option, but a user may not.
+var urlLogin = regexp.MustCompile(`^\w+://[^,;?:]*:[^/?]*@`)
+
+func withoutLogin(text string) string { return urlLogin.ReplaceAllString(text, "") }
+
+var hostAndPort = regexp.MustCompile(`^[\w.-]*(:\d+\b|:\w{0,4}$)?`)
+
+// harmlessPart cuts a wrong address after its port, because the rest may be a password.
+func harmlessPart(text string) string {
+	if part := hostAndPort.FindString(text); part != text {
+		return part + "…"
+	}
+	return text
 }
 
 var errURL = errors.New("the URL is not like redis://USER:PASSWORD@HOST:PORT/DB " +
@@ -55,6 +76,9 @@ func parseURL(text string) (Address, error) {
 		return Address{}, errURL
 	}
 	host := net.JoinHostPort(cmp.Or(u.Hostname(), "127.0.0.1"), cmp.Or(u.Port(), defaultPort))
+	if strings.ContainsAny(host, ",;=") {
+		return Address{}, errURL // a lookup would send the options to the name server
+	}
 	a, db := Address{Network: "tcp", Addr: host}, strings.Trim(u.Path, "/")
 	switch u.Scheme {
 	case "redis", "valkey":

@@ -21,6 +21,8 @@ func WithoutPasswords(environment []string) []string {
 				u.User = nil
 				kept = append(kept, name+"="+u.String())
 			}
+		case name == connect.URLVariable && connect.PasswordAt(value) >= 0:
+			kept = append(kept, name+"="+connect.HidePasswords(value, []string{value}))
 		case name == "REDISCLI_AUTH":
 		case isSetting && settings.IsSecret(strings.ToLower(strings.ReplaceAll(setting, "_", "-"))):
 		default:

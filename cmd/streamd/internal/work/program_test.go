@@ -116,6 +116,9 @@ func TestSignalToAllProcesses(t *testing.T) {
 }
 
 func TestWithoutPasswords(t *testing.T) {
+	if got := WithoutPasswords([]string{"STREAMD_URL=h:1,password=hush"}); strings.Contains(got[0], "hush") {
+		t.Error(got)
+	}
 	got := WithoutPasswords(strings.Fields(`REDISCLI_AUTH=x STREAMD_REQUIREPASS=x STREAMD_MASTERAUTH=x USER=ann
 STREAMD_PORT=1 STREAMD_URL=rediss://ann:x@host:1/2 STREAMD_URL=redis://x@host STREAMD_URL=ann:x@host`))
 	if strings.Join(got, " ") != "USER=ann STREAMD_PORT=1 STREAMD_URL=rediss://host:1/2 STREAMD_URL=redis://host" {
