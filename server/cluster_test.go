@@ -47,6 +47,31 @@ func TestAddressForPeers(t *testing.T) {
 	}
 }
 
+func TestNetworkForPeers(t *testing.T) {
+	const (
+		insecure = "cluster-insecure-peers yes\n"
+		secure   = "cluster-tls-cert-file a\ncluster-tls-key-file b\ncluster-tls-ca-file c\n"
+	)
+	for text, want := range map[string]string{
+		insecure + "bind * -::*\ncluster-announce-ip fd00::1": "tcp",
+		insecure + "bind * -::*":                              "tcp4",
+		secure + "bind * -::*":                                "tcp",
+		secure + "bind :: 0.0.0.0":                            "tcp",
+		secure + "bind * -::*\ncluster-bind 0.0.0.0":          "tcp4",
+		secure + "bind * -::1":                                "tcp4",
+		secure + "bind ::":                                    "tcp6",
+	} {
+		file := strings.NewReader("cluster-enabled yes\ncluster-announce-ip 10.0.0.1\n" + text)
+		st, _, err := settings.Read(settings.Sources{Stdin: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := peerNetwork(st); got != want {
+			t.Errorf("%q: %s, want %s", text, got, want)
+		}
+	}
+}
+
 // TestNodeIsNoSingleServer: a node that is started without --cluster says what is missing, and takes nothing for foreign.
 func TestNodeIsNoSingleServer(t *testing.T) {
 	dir := t.TempDir()

@@ -25,7 +25,6 @@ import (
 	"github.com/streamd/streamd/server/loop"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
 )
 
 // member is what a server has besides in a cluster: its node, and the goroutine that tells the executor what that knows.
@@ -101,7 +100,7 @@ func (m *member) listen() error {
 		return fmt.Errorf("cluster-port %d, which follows from port, is not possible: set cluster-port", port)
 	}
 	config := net.ListenConfig{Control: impatient} // what it accepts inherits it
-	l, err := config.Listen(context.Background(), settings.Network(bindHost(st.ClusterBind())), net.JoinHostPort(bindHost(st.ClusterBind()), strconv.Itoa(port)))
+	l, err := config.Listen(context.Background(), peerNetwork(st), net.JoinHostPort(bindHost(st.ClusterBind()), strconv.Itoa(port)))
 	if err != nil {
 		return fmt.Errorf("listen for other nodes (cluster-bind, cluster-port): %w", err)
 	}

@@ -52,6 +52,31 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 	return o, nil
 }
 
+// peerNetwork returns the network of the port for other nodes. If bind has all addresses of IPv4 and
+// of IPv6, that port has both too. Without certificates only a firewall protects it, which may not
+// cover IPv6. So such a node opens IPv6 only if it announces an address of that kind.
+func peerNetwork(st *settings.Settings) string {
+	own, _ := st.Get("cluster-bind")
+	both := own == "" && binds(st, "0.0.0.0") && binds(st, "::")
+	if both && (!st.ClusterInsecurePeers() || announcesIPv6(st)) {
+		return "tcp"
+	}
+	return settings.Network(bindHost(st.ClusterBind()))
+}
+
+func announcesIPv6(st *settings.Settings) bool {
+	address := st.AnnounceIP()
+	if address == "" {
+		address = ownAddress(st)
+	}
+	return settings.Network(address) == "tcp6"
+}
+
+// binds reports whether the setting bind names a host.
+func binds(st *settings.Settings, host string) bool {
+	return slices.ContainsFunc(st.Bind(), func(word string) bool { return bindHost(word) == host })
+}
+
 // ownAddress returns the address at which other machines can probably reach this one: the one that
 // it listens on, or the source address of its connections to the internet.
 func ownAddress(st *settings.Settings) string {
