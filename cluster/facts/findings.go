@@ -20,4 +20,5 @@ func (f Finding) String() string {
 type Report struct {
 	Findings []Finding         `json:"findings,omitempty"` // about the node itself
 	Settings map[string]string `json:"settings,omitempty"` // settings that all nodes should share
+	Machine  string            `json:"machine,omitempty"`  // its cluster-machine
 }

@@ -93,6 +93,10 @@ func passwordRules(password string) []string {
 // PasswordChanged gives the default user the current password of requirepass.
 func (n *Node) PasswordChanged() error {
 	if n.ClusterHasUsers() {
+		u := n.users.all[DefaultUser]
+		if len(u.Passwords()) == 1 && u.Accepts([]byte(n.Settings.RequirePass())) {
+			return nil // the setting follows a change by ACL SETUSER
+		}
 		return errors.New(errClusterUsers)
 	}
 	u, err := n.users.all[DefaultUser].With(n.Settings.AllChannels(), passwordRules(n.Settings.RequirePass())...)

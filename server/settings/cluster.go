@@ -21,7 +21,7 @@ func clusterRows() []Row {
 	return []Row{
 		{Name: "cluster-enabled", Kind: Bool, Default: "no", When: AtStart, Doc: "Be a node of a cluster.", word: func(s *Settings) *atomic.Int64 { return &s.clusterEnabled }},
 		{Name: "cluster-port", Kind: Int, Default: "0", Max: 65535, When: AtStart, Doc: "Port for the other nodes; 0: `port` + 10000.", word: func(s *Settings) *atomic.Int64 { return &s.clusterPort }},
-		{Name: "cluster-bind", Kind: Host, When: AtStart, Doc: "Address to listen on for the other nodes; empty: the first of `bind`."},
+		{Name: "cluster-bind", Kind: Host, When: AtStart, Doc: "Address to listen on for the other nodes; empty: the first of `bind`. With `bind * ::*` that includes IPv6, if the node has certificates or announces an IPv6 address."},
 		{Name: "cluster-name", Kind: Label, When: AtStart, Doc: "Name of this node, which its certificate must agree with. With `cluster-peers` it says which of them this is. Empty: the one in the certificate; without certificates the one of `cluster-peers` that this machine is called."},
 		{Name: "cluster-bootstrap", Kind: Bool, Default: "no", When: Once, Doc: "With an empty data directory: begin a new cluster, of this node alone at first. Give it to one node, once: at a start that finds the data lost it would begin a second cluster."},
 		{Name: "cluster-adopt", Kind: Bool, Default: "no", When: AtStart, Doc: "With the data directory of a single server: make it the first node of a new cluster with one shard, in place. With any other directory it has no effect."},
@@ -30,6 +30,9 @@ func clusterRows() []Row {
 		{Name: "cluster-replicas", Kind: Int, Default: "3", Min: 1, Max: 15, When: AtStart, Doc: "Copies of each shard in a new cluster; a majority of them must be up. Later it has no effect."},
 		{Name: "cluster-shards", Kind: Int, Default: "1", Min: 1, Max: 64, When: AtStart, Doc: "Shards of a new cluster, each with a leader of its own and as many slots. Only the node that begins the cluster looks at it, the one with `cluster-bootstrap` or the first of `cluster-peers` by name. `streamd cluster split` adds shards later."},
 		{Name: "cluster-zone", Kind: Zone, When: AtStart, Doc: "Zone of this node, such as its availability zone or rack. The replicas of each shard are spread over the zones. Give one to all nodes, or to none."},
+		{Name: "cluster-machine", Kind: Host, When: AtStart,
+			Doc: "Machine that this node runs on, if nodes may share one, as containers do. " +
+				"`streamd status` reports a machine whose loss would cost a majority. It moves no replicas."},
 		{Name: "cluster-repair-after", Kind: Duration, Default: "0", Max: maxLong, Doc: "How long a node may be down before other nodes get its replicas; 0: until `streamd cluster rebalance`. The same on all nodes.", word: func(s *Settings) *atomic.Int64 { return &s.repairAfter }},
 		{Name: "cluster-timing", Kind: Choice, Default: "default", Values: []string{"default", "fast", "slow"}, When: AtStart, Doc: "How soon the others replace a leader that is silent: `fast` is for nodes in one place with quick disks, `slow` for machines so busy that a leader is often late. The same on all nodes."},
 		{Name: "cluster-hold-timeout", Kind: Int, Default: "1500", Max: 60000, Doc: "Milliseconds for which commands wait from when nobody leads their shard, before they and all that follow are answered CLUSTERDOWN: an election or a handover is over by then. 0: not at all.", word: func(s *Settings) *atomic.Int64 { return &s.holdTimeout }},
@@ -78,6 +81,9 @@ func (s *Settings) ClusterName() string { return s.text("cluster-name") }
 
 // ClusterZone returns the zone of this node, "" for none.
 func (s *Settings) ClusterZone() string { return s.text("cluster-zone") }
+
+// ClusterMachine returns the machine of this node, "" if it is unknown.
+func (s *Settings) ClusterMachine() string { return s.text("cluster-machine") }
 
 // ClusterBootstrap tells whether this node begins a new cluster.
 func (s *Settings) ClusterBootstrap() bool { return s.text("cluster-bootstrap") == "yes" }

@@ -125,6 +125,7 @@ func (s *Settings) checkAlone() error {
 	for _, name := range []string{
 		"cluster-bootstrap", "cluster-join", "cluster-peers", "cluster-bind", "cluster-name", "cluster-replicas", "cluster-shards", "cluster-timing",
 		"cluster-tls-cert-file", "cluster-tls-key-file", "cluster-tls-ca-file", "cluster-insecure-peers", "cluster-adopt", "cluster-zone",
+		"cluster-machine",
 	} {
 		if i := s.index[name]; s.values[i] != s.rows[i].Default {
 			return fmt.Errorf("%s is for nodes of a cluster: set cluster-enabled yes as well (--cluster)", name)

@@ -28,6 +28,7 @@ var checks = []check{
 	{name: "fitness", cluster: checkFitness},
 	{name: "replicas", cluster: checkReplicas},
 	{name: "zones", cluster: checkZones},
+	{name: "machines", cluster: checkMachines},
 	{name: "clocks", cluster: checkClocks},
 	{name: "users", cluster: checkUsers},
 	{name: "settings", cluster: checkSettings},
@@ -40,6 +41,7 @@ var checks = []check{
 	{name: "data", server: checkData},
 	{name: "backup", server: checkBackup},
 	{name: "certificates", server: checkCertificates},
+	{name: "password", server: checkPassword},
 	{name: "schedules", server: checkSchedules},
 }
 
@@ -59,7 +61,8 @@ func (c check) into(list *[]facts.Finding) report {
 
 // Report checks one server, without the other nodes.
 func Report(n *session.Node) facts.Report {
-	s, r := newServer(n), facts.Report{Settings: sharedValues(n.Settings)}
+	s := newServer(n)
+	r := facts.Report{Settings: sharedValues(n.Settings), Machine: n.Settings.ClusterMachine()}
 	for _, c := range checks {
 		if c.server != nil {
 			c.server(s, c.into(&r.Findings))

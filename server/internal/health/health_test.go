@@ -56,6 +56,13 @@ func on(nodes ...int) (list []session.Replica) {
 	return list
 }
 
+// share puts nodes on the machine m.
+func (r *rig) share(nodes ...int) {
+	for _, n := range nodes {
+		r.Nodes[n].Report.Machine = "m"
+	}
+}
+
 func nodeWith(t *testing.T, change func(*rig)) *session.Node {
 	t.Helper()
 	r := &rig{used: 90, env: session.Environment{DiskSizeBytes: 1 << 40, PeerCertExpiry: now.AddDate(0, 0, 22)}}
@@ -93,6 +100,9 @@ func TestFindings(t *testing.T) {
 		{"zones", "zone x would stop shard 1", func(r *rig) { r.Shards[0].Replicas = on(0, 1, 3) }},
 		{"zones", "zone y would stop the meta", func(r *rig) { r.Meta.Replicas = on(0, 1, 4) }},
 		{"zones", "but not b", func(r *rig) { r.Nodes[1].Zone = "" }},
+		{"machines", "machine m (b, c) would stop shard 1", func(r *rig) { r.share(1, 2) }},
+		{"machines", "(b, d, e) would stop the meta group", func(r *rig) { r.share(1, 3, 4) }},
+		{"", "", func(r *rig) { r.share(1, 3, 5) }},
 		{"clocks", "b is 2m0s behind", func(r *rig) { r.Nodes[1].WrongClock, r.Nodes[1].ClockOffsetMS = true, -120_000 }},
 		{"clocks", "b is 1m20s ahead of that of c", func(r *rig) { r.Nodes[1].ClockOffsetMS, r.Nodes[2].ClockOffsetMS = 40_000, -40_000 }},
 		{"users", "f against b; b needs no login", func(r *rig) { r.Nodes[1].Users = facts.NodeUsers{Digest: "other", Open: true} }},

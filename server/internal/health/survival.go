@@ -148,3 +148,30 @@ func checkZones(c cluster, found report) {
 		}
 	}
 }
+
+func checkMachines(c cluster, found report) {
+	if c.Replicas < 3 {
+		return // the cluster was not meant to survive a loss
+	}
+	machines, nodes := c.partition(func(n *session.ClusterNode) string { return c.reportOf(n).Machine })
+	for i, machine := range machines {
+		stopped := c.groups(func(g *session.ClusterShard) bool { return c.dependsOn(g, machine) })
+		if stopped != "" {
+			found("the loss of machine "+machine+" ("+nodes[i]+") would stop "+stopped,
+				"move nodes to other machines one by one, and wait for `streamd ping` after each")
+		}
+	}
+}
+
+// dependsOn reports whether a machine has several voters of a group, and the rest is no majority.
+// It ignores the health of the rest, which checkReplicas reports.
+func (c cluster) dependsOn(g *session.ClusterShard, machine string) bool {
+	there := 0
+	for _, r := range g.Replicas {
+		if !r.Loading && c.reportOf(&c.Nodes[r.Node]).Machine == machine {
+			there++
+		}
+	}
+	all, _ := c.votes(g, "")
+	return there > 1 && all-there <= all/2
+}
