@@ -9,3 +9,5 @@ scrape_configs:
     # basic_auth: {username: monitor, password: secret}
     static_configs:
       - targets: [127.0.0.1:9121]
+        # With several clusters, give each its own list of targets and its own name.
+        # labels: {streamd_cluster: orders}

@@ -123,19 +123,23 @@ func backupWith(status session.BackupStatus) alarm {
 	return alarm{with(session.BackupStatus{BehindMS: 10_000}), with(status)}
 }
 
-// TestAlarms causes each alarm. The alarm for a server that does not answer depends on a metric of
-// Prometheus itself.
+// TestAlarms causes each alarm. Those for servers that do not answer need Prometheus itself: see
+// tests/packaging.
 func TestAlarms(t *testing.T) {
 	text, err := os.ReadFile("../../packaging/monitoring/alerts.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
+	const fold = "\n          "
+	plain := strings.NewReplacer(">-"+fold, "", fold, " ", `{job!=""}`, "", `job!="",`, "").Replace(string(text))
 	known := alarms()
-	for _, m := range regexp.MustCompile(`alert: (\w+)\n +expr: (.+)\n`).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile(`alert: (\w+)\n +expr: (.+)\n`).FindAllStringSubmatch(plain, -1) {
 		name, expr := m[1], m[2]
+		// An alert about groups may have a second part for the totals. Each must work alone.
+		parts := strings.Split(expr, " or on (job, instance) ")
 		a, ok := known[name]
 		if delete(known, name); !ok {
-			if name != "StreamdDown" {
+			if name != "StreamdDown" && name != "StreamdAbsent" {
 				t.Errorf("nothing here causes %s", name)
 			}
 			continue
@@ -144,12 +148,12 @@ func TestAlarms(t *testing.T) {
 			r := newRig(t)
 			a.before(r)
 			r.figures()
-			if r.raised(expr) {
+			if slices.ContainsFunc(parts, r.raised) {
 				t.Errorf("%s is raised without cause", expr)
 			}
 			a.cause(r)
 			r.figures()
-			if !r.raised(expr) {
+			if slices.ContainsFunc(parts, func(part string) bool { return !r.raised(part) }) {
 				t.Errorf("%s is silent:\n%s", expr, r.scrapes[len(r.scrapes)-1])
 			}
 		})
@@ -269,7 +273,7 @@ func (r *rig) raised(expr string) bool {
 
 // values returns the values of an expression without a comparison.
 func (r *rig) values(expr string) []float64 {
-	if m := regexp.MustCompile(`^(?:max|sum) by \([a-z, ]+\) \((.+)\)$`).FindStringSubmatch(expr); m != nil {
+	if m := regexp.MustCompile(`^(?:max|sum) by \([a-z_, ]+\) \((.+)\)$`).FindStringSubmatch(expr); m != nil {
 		return r.values(m[1]) // each has one series only
 	}
 	if left, right, ok := strings.Cut(expr, " / "); ok {
