@@ -45,7 +45,7 @@ func secretParts(args []string) (parts []secretPart) {
 }
 
 func isSecretFlag(name string) bool {
-	return strings.HasSuffix(name, "password") || settings.IsSecret(name)
+	return strings.HasSuffix(name, "password") && name != "hide-password" || settings.IsSecret(name)
 }
 
 // Only init is sure to run on the process's first thread. An exec from another thread would lose

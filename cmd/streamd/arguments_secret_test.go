@@ -23,6 +23,7 @@ func TestSecretParts(t *testing.T) {
 		"--user ann --port 1":               "--user *** --port 1",
 		"cluster status --password secret":  "cluster status --password ******",
 		"bench xadd --password=secret":      "bench xadd --password=******",
+		"work --hide-password orders":       "work --hide-password orders",
 		"redis-server --requirepass secret": "redis-server --requirepass ******",
 	} {
 		args := strings.Fields(line)
