@@ -43,19 +43,20 @@ services:
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: a}
     ports: ["7001:6379", "127.0.0.1:9001:9121"]
-    volumes: ["a:/data"]
+    # Compose would read "a:/data" as a path on a Windows drive.
+    volumes: [{type: volume, source: a, target: /data}]
   b:
     <<: *server
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: b}
     ports: ["7002:6379", "127.0.0.1:9002:9121"]
-    volumes: ["b:/data"]
+    volumes: [{type: volume, source: b, target: /data}]
   c:
     <<: *server
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: c}
     ports: ["7003:6379", "127.0.0.1:9003:9121"]
-    volumes: ["c:/data"]
+    volumes: [{type: volume, source: c, target: /data}]
 
 volumes:
   data:

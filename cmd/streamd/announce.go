@@ -13,7 +13,7 @@ import (
 // writes the process id to the pidfile. The returned function removes the pidfile. The server keeps
 // running even if these steps fail.
 func announce(st *settings.Settings, logger *slog.Logger) (end func()) {
-	if socket := os.Getenv("NOTIFY_SOCKET"); socket != "" && st.Notifies() {
+	if socket := notifySocket(st); socket != "" {
 		if err := notify(socket, "READY=1"); err != nil {
 			logger.Warn("cannot notify systemd that the server is ready", "err", err)
 		}

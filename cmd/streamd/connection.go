@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"os"
 	"strings"
 	"time"
 
@@ -105,7 +106,13 @@ func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) 
 		if err != nil {
 			return err
 		}
-		return c.once(cmd.Context(), at, run)
+		err = c.once(cmd.Context(), at, run)
+		configured := file != "" || at.Password == os.Getenv("STREAMD_REQUIREPASS")
+		if connect.HasCode(err, "WRONGPASS") && configured && at.User == "" {
+			return advisedError{err, "Saved users override requirepass. If you have changed it, put the earlier " +
+				"password into REDISCLI_AUTH: then `streamd status` says what to do."}
+		}
+		return err
 	}
 	return cmd
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 
 	"github.com/streamd/streamd/server/settings"
 )
@@ -30,10 +31,16 @@ func openLogger(st *settings.Settings, stderr io.Writer) (logger *slog.Logger, r
 	out, reopen, end := stderr, func() {}, func() {}
 	if path := st.LogFile(); path != "" {
 		file, err := openLogFile(path)
-		if err != nil {
+		switch {
+		case err == nil:
+			out, reopen, end = file, file.reopen, file.close
+		case notifySocket(st) != "" && os.Getenv("JOURNAL_STREAM") != "":
+			// A redis.conf names a file of the user redis.
+			_, _ = fmt.Fprintf(stderr, "streamd: logfile: %v. The log goes to the journal until the next start: "+
+				"remove logfile, or name a file that the service may write\n", err)
+		default:
 			return nil, nil, nil, fmt.Errorf("open log file: %w", err)
 		}
-		out, reopen, end = file, file.reopen, file.close
 	}
 	queue := &logQueue{out: out}
 	options := &slog.HandlerOptions{Level: level{st}}

@@ -83,6 +83,7 @@ understood: streamd redis-server /etc/redis/redis.conf --save 60 1`,
 	flags.String("cpuprofile", "", "write a CPU profile to this file until the server stops (go tool pprof reads it)")
 	addHelp(root)
 	addCompletions(root)
+	root.AddCommand(reloadCommand())
 	root.AddCommand(applyCommand(), definitionsCommand())
 	root.AddCommand(addCommand(), exportCommand(), tailCommand(), workCommand(), redriveCommand())
 	root.AddCommand(backupCommand(), benchCommand(), checkCommand(), clusterCommand(), importCommand(),

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/streamd/streamd/server"
@@ -18,10 +19,13 @@ import (
 // that only CONFIG SET has changed, because log rotation sends the same signal (SIGHUP) every
 // night.
 type reloader struct {
-	read   func() (*settings.Settings, error)
-	last   configured
-	logger *slog.Logger
-	server atomic.Pointer[server.Server] // nil while the server loads
+	read      func() (*settings.Settings, error)
+	reopenLog func()
+	logger    *slog.Logger
+	server    atomic.Pointer[server.Server] // nil while the server loads
+
+	mu   sync.Mutex // guards last, because a signal and systemd may ask at once
+	last configured
 }
 
 // configured has the contents of a configuration.
@@ -59,23 +63,33 @@ func (c configured) changesTo(next configured, rows []settings.Row) (now []setti
 	return now, later
 }
 
-// reload reads the configuration again. If it has any error, nothing changes.
-func (r *reloader) reload() {
+// reload opens the log file and reads the configuration again. If that has any error, no setting
+// changes.
+func (r *reloader) reload() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reopenLog()
 	srv := r.server.Load()
 	if srv == nil {
-		return
+		return errors.New("the server is still loading")
 	}
-	st, err := r.read()
+	err := r.apply(srv)
 	if err != nil {
 		r.logger.Error("cannot reload the configuration; the current settings stay in effect", "err", err)
-		return
+	}
+	return err
+}
+
+func (r *reloader) apply(srv *server.Server) error {
+	st, err := r.read()
+	if err != nil {
+		return err
 	}
 	next := configuredBy(st)
 	now, later := r.last.changesTo(next, st.Rows())
 	if len(now) > 0 {
 		if err := srv.Configure(now); err != nil {
-			r.logger.Error("cannot reload the configuration; the current settings stay in effect", "err", err)
-			return
+			return err
 		}
 		r.logger.Info("reloaded settings from the configuration", "settings", names(now))
 	}
@@ -83,6 +97,7 @@ func (r *reloader) reload() {
 		r.logger.Warn("some changed settings take effect only after a restart", "settings", strings.Join(later, " "))
 	}
 	r.last = next
+	return nil
 }
 
 func names(pairs []settings.Pair) string {

@@ -28,17 +28,15 @@ func serve(cmd *cobra.Command, args []string) error {
 		return cli.Usage(err)
 	}
 	defer closeLog()
-	again := &reloader{last: configuredBy(st), logger: logger, read: func() (*settings.Settings, error) {
+	again := &reloader{last: configuredBy(st), logger: logger, reopenLog: reopenLog}
+	again.read = func() (*settings.Settings, error) {
 		if err := checkReadable(args); err != nil {
 			return nil, err
 		}
 		st, _, err := load(cmd, args)
 		return st, err
-	}}
-	defer surviveHangup(func() {
-		reopenLog()
-		again.reload()
-	})()
+	}
+	defer surviveHangup(func() { _ = again.reload() })() // reload logs its error
 	path, _ := cmd.Flags().GetString("cpuprofile")
 	stopProfile, err := profile(path)
 	if err != nil {
@@ -61,9 +59,10 @@ func serve(cmd *cobra.Command, args []string) error {
 	srv, err := server.OpenContext(opening, st, logger, options)
 	if err == nil {
 		banner(cmd.OutOrStdout(), st, srv.Addrs(), srv.ConsoleAddr())
+		again.server.Store(srv)
+		defer acceptReloads(st, logger, again.reload)()
 		defer announce(st, logger)()
 		opened <- srv
-		again.server.Store(srv)
 		err = srv.Serve()
 	}
 	signal.Stop(signals)
@@ -75,7 +74,8 @@ func serve(cmd *cobra.Command, args []string) error {
 	if errors.As(err, new(*cluster.RemovedError)) {
 		err = errors.Join(err, store.MarkRemoved(st.Dir()))
 	}
-	return explainOwner(err, st.Dir())
+	reportTakenPort(st, err)
+	return explainSandbox(explainOwner(err, st.Dir()), st)
 }
 
 // surviveHangup keeps the server running when its terminal is closed, or when the program that

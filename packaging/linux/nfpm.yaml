@@ -8,7 +8,6 @@ section: database
 priority: optional
 maintainer: streamd <streamd@users.noreply.github.com>
 vendor: streamd
-homepage: https://github.com/streamd/streamd
 license: Apache-2.0
 description: |
   Redis Streams server that does not lose messages
