@@ -88,15 +88,41 @@ func TestBoxesAreSeparate(t *testing.T) {
 	w := one.StartWriter(t, box.Target{Addresses: []string{"127.0.0.1:6379"}})
 	one.Reboot(t)
 	w.Check(t)
-	for script, want := range map[string]string{
-		"redis-cli dbsize": "0",
-		"ip route show default; ip -6 route show default":    "",
-		"ip -json link show up | jq -j '.[].ifname + \" \"'": "lo node",
-		"cat /etc/resolv.conf":                               "nameserver " + box.Address,
-		"xargs </proc/self/uid_map":                          "0 1000000 65536",
-	} {
-		if got := other.Run(t, script); got != want {
-			t.Errorf("%s: %q, want %q", script, got, want)
+	prints(t, other, "redis-cli dbsize", "0")
+	prints(t, other, "ip route show default; ip -6 route show default", "")
+	prints(t, other, "ip -json link show up | jq -r '.[].ifname // empty'", "lo\nnode")
+	prints(t, other, "cat /etc/resolv.conf", "nameserver "+box.Address)
+	prints(t, other, "xargs </proc/self/uid_map", "0 1000000 65536")
+}
+
+// prints checks the whole output of a script that must succeed.
+func prints(t *testing.T, b *box.Box, script, want string) {
+	t.Helper()
+	if got := b.Run(t, script); got != want {
+		t.Errorf("%s: %q, want %q", script, got, want)
+	}
+}
+
+// mentions checks parts of the output of a script that must succeed.
+func mentions(t *testing.T, b *box.Box, script string, parts ...string) {
+	t.Helper()
+	out := b.Run(t, script)
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			t.Errorf("the output of %s lacks %q:\n%s", script, part, out)
 		}
 	}
+}
+
+// firstBlock returns the first indented block under a heading of the manual.
+func firstBlock(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, section, _ := strings.Cut(todaysFile(t, "docs/"+page), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	_, block, found := strings.Cut(section, "\n    ")
+	if !found {
+		t.Fatalf("%s has no block under %q", page, heading)
+	}
+	block, _, _ = strings.Cut(block, "\n\n")
+	return strings.ReplaceAll(block, "\n    ", "\n")
 }

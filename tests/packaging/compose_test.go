@@ -3,129 +3,160 @@
 package packaging
 
 import (
-	"fmt"
-	"maps"
+	"encoding/json"
 	"os"
-	"regexp"
-	"slices"
+	"os/exec"
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/streamd/streamd/tests/packaging/internal/box"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const password = "a long one"
 
-// service describes a container in a compose file.
-type service struct {
-	Profiles    []string
-	Environment map[string]string
-	Ports       []string
-	Volumes     []string
-}
-
-var variable = regexp.MustCompile(`\$\{(\w+)(?::[-?]([^}]*))?\}`)
-
-// readCompose returns the services of a profile, as `docker compose` sees them if the password is
-// set.
-func readCompose(t *testing.T, profile string) map[string]service {
-	t.Helper()
-	text, err := os.ReadFile("../../packaging/compose.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	filled := variable.ReplaceAllStringFunc(string(text), func(word string) string {
-		if m := variable.FindStringSubmatch(word); m[1] != "STREAMD_REQUIREPASS" {
-			return m[2]
+// TestComposeConfig asks Compose how it understands our file.
+func TestComposeConfig(t *testing.T) {
+	needsParser(t, "docker-compose")
+	for profile, volumes := range map[string]map[string]string{
+		"single":  {"streamd": "data"},
+		"cluster": {"a": "a", "b": "b", "c": "c"},
+	} {
+		cmd := exec.Command("docker-compose", "--profile", profile, "config", "--format", "json")
+		cmd.Dir = "../../packaging"
+		cmd.Env = append(os.Environ(), "STREAMD_REQUIREPASS=secret")
+		out, err := cmd.CombinedOutput()
+		type mount struct{ Type, Source, Target string }
+		var file struct {
+			Services map[string]struct{ Volumes []mount }
 		}
-		return password
-	})
-	var file struct{ Services map[string]service }
-	if err := yaml.Unmarshal([]byte(filled), &file); err != nil {
-		t.Fatal(err)
-	}
-	maps.DeleteFunc(file.Services, func(_ string, s service) bool { return !slices.Contains(s.Profiles, profile) })
-	return file.Services
-}
-
-func TestComposeSingle(t *testing.T) {
-	needs(t, "ip", "git")
-	t.Parallel()
-	services, n := readCompose(t, "single"), newNetwork(t)
-	if len(services) != 1 {
-		t.Fatalf("%d services", len(services))
-	}
-	c := n.add("streamd", services["streamd"].Environment)
-	c.start(today(t))
-	until(t, "healthy", c.healthy)
-	p := produce(password, func() []string { return []string{c.address("6379")} })
-	until(t, "some entries", func() bool {
-		_, body := c.probe("/readyz", "9121")
-		return body == "ready\n"
-	})
-	c.stop()
-	if c.healthy() {
-		t.Error("it is healthy after its end")
-	}
-	c.start(today(t))
-	until(t, "healthy again", c.healthy)
-	until(t, "a hundred entries", func() bool {
-		v, err := (&client{servers: p.servers, password: password}).do("XLEN", "orders")
-		n, _ := v.Int()
-		return err == nil && n > 200
-	})
-	p.check(t)
-	if status, body := c.probe("/metrics", "9121"); status != 401 {
-		t.Errorf("/metrics without a password: %d %s", status, body)
-	}
-}
-
-// TestComposeUpgrade upgrades the three nodes of the compose file from 0.1.0 to today's image. Each
-// node is upgraded when the one before is ready. Clients without cluster support work all the time.
-func TestComposeUpgrade(t *testing.T) {
-	needs(t, "ip", "git")
-	t.Parallel()
-	services, n := readCompose(t, "cluster"), newNetwork(t)
-	n.open = true
-	var nodes []*container
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		c := n.add(name, services[name].Environment)
-		c.call(name)
-		nodes = append(nodes, c)
-	}
-	if len(nodes) != 3 {
-		t.Fatalf("%d nodes", len(nodes))
-	}
-	old := release(t)
-	for _, c := range nodes {
-		c.start(old)
-	}
-	servers := func() (list []string) {
-		for _, c := range nodes {
-			list = append(list, c.address("6379"))
+		if err == nil {
+			err = json.Unmarshal(out, &file)
 		}
-		return list
-	}
-	first := &client{servers: servers, password: password}
-	until(t, "the nodes of 0.1.0 are a cluster", func() bool {
-		v, err := first.do("CLUSTER", "INFO")
-		return err == nil && strings.Contains(string(v.Text), "cluster_state:ok")
-	})
-	first.close()
-	p := produce(password, servers)
-	next := today(t)
-	for i, c := range nodes {
-		c.stop()
-		c.start(next)
-		until(t, fmt.Sprintf("node %s is ready", c.name), func() bool {
-			status, _ := c.probe("/readyz", "9121")
-			return status == 200
-		})
-		for _, other := range nodes[:i+1] {
-			if !other.healthy() {
-				t.Errorf("%s is not healthy after %s was upgraded", other.name, c.name)
+		if err != nil || len(file.Services) != len(volumes) {
+			t.Fatalf("%s: %v\n%s", profile, err, out)
+		}
+		for name, service := range file.Services {
+			if len(service.Volumes) != 1 || service.Volumes[0] != (mount{"volume", volumes[name], "/data"}) {
+				t.Errorf("%s mounts %+v", name, service.Volumes)
 			}
 		}
 	}
-	p.check(t)
+}
+
+// needsParser is needs for a test that only lets a program read our files.
+func needsParser(t *testing.T, program string) {
+	t.Helper()
+	suite.Long(t, "it needs "+program)
+	if _, err := exec.LookPath(program); err != nil {
+		missing(t, program+" is not installed")
+	}
+}
+
+// dockerProfile lets podman stand in for Docker's engine.
+const dockerProfile = `
+export DOCKER_HOST=unix:///run/podman/podman.sock BUILDAH_FORMAT=docker BUILDAH_ISOLATION=chroot
+export COMPOSE_PROGRESS=quiet STREAMD_REQUIREPASS=secret REDISCLI_AUTH=secret
+docker() {
+	if [ $1 = compose ]; then docker-compose "${@:2}"; else podman --log-level=error "$@"; fi
+}
+cluster() { docker compose --project-directory packaging --profile cluster "$@"; }
+cd /srv/clone
+`
+
+var composeNodes = box.Target{
+	Addresses: []string{"127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"},
+	Password:  "secret",
+}
+
+// startCompose boots a box whose scripts begin in a folder with packaging/compose.yaml.
+func startCompose(t *testing.T) *box.Box {
+	t.Helper()
+	b := startBox(t, "docker-compose")
+	// A box cannot raise the limits of the machine.
+	b.Run(t, `mkdir -p /srv/clone/packaging; systemctl start podman.socket
+		sed 's/nofile: .*/nofile: 4096\n    nproc: 4096/' /src/packaging/compose.yaml >/srv/clone/packaging/compose.yaml`)
+	b.WriteFile(t, box.Profile, dockerProfile)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(b.Try(t, "docker ps -a; docker logs --names --tail 15 $(docker ps -aq)"))
+		}
+	})
+	return b
+}
+
+// overrideNodes adds YAML to each node of the command `cluster`, and to the end of the file.
+func overrideNodes(t *testing.T, b *box.Box, node, end string) {
+	t.Helper()
+	text := "services:\n  a: " + node + "\n  b: " + node + "\n  c: " + node + "\n" + end
+	b.WriteFile(t, "packaging/compose.override.yaml", text)
+}
+
+func TestComposeSingle(t *testing.T) {
+	t.Parallel()
+	b := startCompose(t)
+	b.PrepareBuild(t, "/srv/clone", todaysFile(t, "Dockerfile"), built(t, todaysProgram))
+	start, ping, _ := strings.Cut(firstBlock(t, "install.md", "Containers"), "redis-cli")
+	b.Run(t, start)
+	b.Until(t, "redis-cli"+ping+" | grep PONG")
+	b.Run(t, "docker healthcheck run $(docker ps -q); docker rm -af")
+
+	const single = "docker compose -f packaging/compose.yaml --profile single "
+	b.Run(t, single+"up -d --wait")
+	w := b.StartWriter(t, box.Target{Addresses: localServer.Addresses, Password: "secret"})
+	b.Run(t, single+"down; "+single+"up -d --wait")
+	prints(t, b, "curl -s 127.0.0.1:9121/readyz", "ready")
+	prints(t, b, "curl -s -o /dev/null -w '%{http_code}' 127.0.0.1:9121/metrics", "401")
+	w.Check(t)
+}
+
+func TestComposeCluster(t *testing.T) {
+	t.Parallel()
+	b := startCompose(t)
+	buildTodaysImage(t, b)
+	b.Run(t, firstBlock(t, "install.md", "Compose"))
+	w := b.StartWriter(t, composeNodes)
+	b.Run(t, "cluster kill a")
+	w.Await(t)
+	b.Run(t, "cluster up -d --wait; cluster down; cluster up -d --wait")
+	prints(t, b, "redis-cli -p 7002 xlen orders", "1")
+	w.Check(t)
+}
+
+// TestComposeUpgrade upgrades the nodes one by one, from the first release and from the last.
+func TestComposeUpgrade(t *testing.T) {
+	t.Parallel()
+	b := startCompose(t)
+	const firstImage = "docker.io/library/streamd:first"
+	b.BuildImage(t, firstImage, releasedFile(t, firstRelease, "Dockerfile"), built(t, releaseProgram))
+	buildLastReleaseImage(t, b)
+	buildTodaysImage(t, b)
+	for _, old := range []string{firstImage, lastReleaseImage} {
+		b.Run(t, "cluster down --volumes; STREAMD_IMAGE=$1 cluster up -d --wait", old)
+		w := b.StartWriter(t, composeNodes)
+		b.Until(t, `redis-cli -p 7001 --json cluster slots | jq -e '.[0][2:] | length == 3'`)
+		for _, node := range []string{"a", "b", "c"} {
+			b.Run(t, "cluster up -d --wait $1", node)
+			w.Await(t)
+		}
+		prints(t, b, "docker ps --format '{{.Image}}' | uniq", todaysImage)
+		w.Check(t)
+	}
+}
+
+func TestComposeOnlyIPv6(t *testing.T) {
+	t.Parallel()
+	b := startCompose(t)
+	buildTodaysImage(t, b)
+	overrideNodes(t, b, "{ports: !reset []}", "networks: {default: {external: true, name: six}}")
+	b.Run(t, "docker network create --subnet fd77::/64 six; cluster up -d --wait")
+	const inspect = "docker inspect $(docker ps -q) | jq -r '.[].NetworkSettings.Networks[] | "
+	prints(t, b, inspect+".IPAddress'", "")
+	addresses := strings.Fields(b.Run(t, inspect+`"[\(.GlobalIPv6Address)]:6379"'`))
+	w := b.StartWriter(t, box.Target{Addresses: addresses, Password: "secret"})
+	b.Until(t, "docker exec streamd-b-1 /streamd status --check")
+	b.Run(t, "cluster kill a")
+	w.Await(t)
+	b.Run(t, "cluster up -d --wait a")
+	w.Check(t)
 }

@@ -4,76 +4,72 @@ package packaging
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
-	"syscall"
+	"sync"
 	"testing"
 
-	"github.com/streamd/streamd/tests/suite"
+	"github.com/streamd/streamd/tests/packaging/internal/box"
 )
 
-// unit has the directives of the package's systemd unit.
-type unit map[string][]string
-
-func readUnit(t *testing.T, path string) unit {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	u := unit{}
-	for line := range strings.Lines(string(text)) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && line[0] != '#' {
-			u[name] = append(u[name], value)
+// These build the files of a release, and return their folder.
+var (
+	todaysDist      = sync.OnceValues(func() (string, error) { return makeDist("../..", "deb", "tar") })
+	lastReleaseDist = sync.OnceValues(func() (string, error) {
+		dir, err := scratch()
+		if err != nil {
+			return "", err
 		}
-	}
-	return u
-}
-
-// one returns the value of a directive that must occur exactly once.
-func (u unit) one(t *testing.T, name string) string {
-	t.Helper()
-	if len(u[name]) != 1 {
-		t.Fatalf("%s: %q", name, u[name])
-	}
-	return u[name][0]
-}
-
-// installed is the installed package, whose service runs as its unit would run it.
-type installed struct {
-	t   *testing.T
-	cmd *suite.Process
-}
-
-// start runs the unit's command as the unit's user. It has its own network, because the ports of
-// this machine may be in use.
-func (s *installed) start() {
-	s.t.Helper()
-	u := readUnit(s.t, "/usr/lib/systemd/system/streamd.service")
-	line := append([]string{"netns", "exec", space, "setpriv", "--reuid=" + u.one(s.t, "User"), "--regid=" + u.one(s.t, "User"), "--init-groups", "--no-new-privs"},
-		strings.Fields(u.one(s.t, "ExecStart"))...)
-	cmd := exec.Command("ip", line...)
-	cmd.Dir = "/"
-	s.cmd = suite.Start(s.t, cmd)
-	s.cmd.Until("the service is ready", func() bool {
-		return exec.Command("ip", "netns", "exec", space, "streamd", "ping", "/etc/streamd/streamd.conf").Run() == nil
+		clone := filepath.Join(dir, "clone")
+		const script = `git clone -q --shared --no-checkout ../.. "$0" && git -C "$0" checkout -q "$1"`
+		if out, err := exec.Command("sh", "-c", script, clone, lastRelease.Commit).CombinedOutput(); err != nil {
+			return "", fmt.Errorf("check out the last release: %w\n%s", err, out)
+		}
+		return makeDist(clone, "deb")
 	})
+)
+
+func makeDist(checkout string, formats ...string) (string, error) {
+	if out, err := exec.Command(checkout+"/packaging/dist", append(formats, runtime.GOARCH)...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("packaging/dist: %w\n%s", err, out)
+	}
+	return checkout + "/bin/dist", nil
 }
 
-func (s *installed) stop() {
-	s.t.Helper()
-	s.cmd.Stop(syscall.SIGTERM)
+func debOf(t *testing.T, dist func() (string, error)) string {
+	t.Helper()
+	files, err := filepath.Glob(built(t, dist) + "/*.deb")
+	if err != nil || len(files) != 1 {
+		t.Fatalf("%q, %v", files, err)
+	}
+	return files[0]
 }
 
-// cli runs redis-cli in the service's network.
-func (s *installed) cli(words ...string) string {
-	s.t.Helper()
-	return must(s.t, "ip", append([]string{"netns", "exec", space, "redis-cli"}, words...)...)
+// startDebian boots a box that has today's files of a release in /src/bin/dist.
+func startDebian(t *testing.T) *box.Box {
+	t.Helper()
+	b := startBox(t)
+	built(t, todaysDist)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(b.Try(t, "journalctl -n 40 -u 'streamd*'"))
+		}
+	})
+	return b
 }
+
+// Scripts for a box of startDebian.
+const (
+	installDeb = "dpkg --force-confold -i /src/bin/dist/*.deb"
+	// unitState prints, for example, "running enabled". A unit that is retried is not "stopped".
+	unitState = `for name in SubState UnitFileState; do systemctl show -P $name streamd; done |
+		sed -E 's/^(dead|failed)$/stopped/' | xargs`
+)
+
+var localServer = box.Target{Addresses: []string{"127.0.0.1:6379"}}
 
 func must(t *testing.T, name string, words ...string) string {
 	t.Helper()
@@ -102,95 +98,98 @@ func documentsAreThere(t *testing.T, file string) {
 	}
 }
 
-var space = fmt.Sprintf("sdp%d", os.Getpid())
-
-// TestDebianPackage builds the package and installs it over the data of a 0.1.0 server. It runs the
-// service as the unit would, installs the package again, and removes it.
+// TestDebianPackage follows the manual, and then reboots, kills, reinstalls and purges.
 func TestDebianPackage(t *testing.T) {
-	suite.VeryLong(t, "it builds the packager, and installs a package on this machine")
-	needs(t, "ip", "git", "dpkg", "setpriv", "redis-cli")
-	if out, err := exec.Command("dpkg", "-s", "streamd").Output(); err == nil && strings.Contains(string(out), "Status: install ok installed") {
-		missing(t, "streamd is installed on this machine already, and this test would remove it")
-	}
-	if entries, _ := os.ReadDir("/var/lib/streamd"); len(entries) > 0 {
-		missing(t, "there is data in /var/lib/streamd")
-	}
-	must(t, "../../packaging/dist", runtime.GOARCH, "deb")
-	packages, err := filepath.Glob("../../bin/dist/streamd_*.deb")
-	if err != nil || len(packages) != 1 {
-		t.Fatalf("%q, %v", packages, err)
-	}
-	file, err := filepath.Abs(packages[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	must(t, "ip", "netns", "add", space)
-	t.Cleanup(func() { _ = exec.Command("ip", "netns", "del", space).Run() })
-	must(t, "ip", "-n", space, "link", "set", "lo", "up")
-	t.Cleanup(func() {
-		_ = exec.Command("dpkg", "--purge", "streamd").Run()
-		_ = os.RemoveAll("/var/lib/streamd")
-	})
+	t.Parallel()
+	b := startDebian(t)
+	documentsAreThere(t, debOf(t, todaysDist))
+	mentions(t, b, "cd /src/bin/dist\n"+firstBlock(t, "install.md", "Packages"), "PONG")
+	prints(t, b, unitState, "running enabled")
+	prints(t, b, `stat -c %a /etc/streamd{,/streamd.conf} /var/lib/streamd /usr/bin/streamd \
+		/usr/share/{man/man1/streamd.1.gz,bash-completion/completions/streamd,streamd/monitoring/alerts.yml} | xargs`,
+		"750 640 700 755 644 644 644")
+	// Go records no commit in a further work tree, whose .git is a file.
+	b.Run(t, `[ -f /src/.git ] || streamd --version | grep -E '^streamd [0-9.]+ \(commit [0-9a-f]{8}\+?, go'`)
 
-	must(t, "dpkg", "-i", file)
-	release := must(t, "dpkg-query", "-W", "-f", "${Version}", "streamd")
-	if version := must(t, "streamd", "--version"); !regexp.MustCompile(`^streamd \d+\.\d+\.\d+ \(commit [0-9a-f]{8}\+?, go`).MatchString(version) || strings.Contains(version, "00000000") {
-		t.Errorf("package %s has %s", release, version)
-	}
-	for path, mode := range map[string]os.FileMode{
-		"/etc/streamd": 0o750, "/etc/streamd/streamd.conf": 0o640, "/var/lib/streamd": 0o700, "/usr/bin/streamd": 0o755,
-		"/usr/share/man/man1/streamd.1.gz": 0o644, "/usr/share/bash-completion/completions/streamd": 0o644, "/usr/share/streamd/monitoring/alerts.yml": 0o644,
+	w := b.StartWriter(t, localServer)
+	prints(t, b, "redis-cli config set maxclients 77; redis-cli config rewrite", "OK\nOK")
+	b.Reboot(t)
+	w.Await(t)
+	for _, script := range []string{
+		"systemctl kill --kill-who=main -s KILL streamd",
+		installDeb,
+		"dpkg --remove streamd; test ! -e /usr/bin/streamd; redis-cli ping && exit 1; " + installDeb,
 	} {
-		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != mode {
-			t.Errorf("%s: %v, %v", path, info, err)
-		}
+		b.Run(t, script)
+		w.Await(t)
+		prints(t, b, "redis-cli config get maxclients", "maxclients\n77")
 	}
+	mentions(t, b, "dpkg --purge streamd; test ! -e /etc/streamd", "still in /var/lib/streamd")
+	b.Run(t, installDeb)
 
-	documentsAreThere(t, file)
+	b.Run(t, "echo http-port 9121 >>/etc/streamd/streamd.conf; systemctl restart streamd")
+	b.Run(t, firstBlock(t, "monitoring.md", "Alerts"))
+	awaitSeries(t, b, "streamd_ready == 1")
+	w.Check(t)
 
-	// Write data with a server of 0.1.0.
-	old, err := releaseProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
-	before := suite.Start(t, exec.Command("ip", "netns", "exec", space, "setpriv", "--reuid=streamd", "--regid=streamd", "--init-groups", old, "--dir", "/var/lib/streamd"))
-	s := &installed{t: t}
-	until(t, "0.1.0 answers", func() bool {
-		return exec.Command("ip", "netns", "exec", space, "redis-cli", "ping").Run() == nil
-	})
-	s.cli("XADD", "orders", "1-1", "n", "1")
-	s.cli("XGROUP", "CREATE", "orders", "billing", "0")
-	before.Stop(syscall.SIGTERM)
+	b.Run(t, "systemctl disable --now streamd; "+installDeb)
+	prints(t, b, unitState, "stopped disabled")
+}
 
-	s.start()
-	s.cli("XADD", "orders", "2-1", "n", "2")
-	if got := s.cli("XREADGROUP", "GROUP", "billing", "ann", "STREAMS", "orders", ">"); !strings.Contains(got, "1-1") || !strings.Contains(got, "2-1") {
-		t.Errorf("a group of 0.1.0 reads %s", got)
-	}
-	s.cli("CONFIG", "SET", "maxclients", "77")
-	s.cli("CONFIG", "REWRITE")
-	s.stop()
-	must(t, "dpkg", "-i", file)
-	s.start()
-	if got := s.cli("CONFIG", "GET", "maxclients"); !strings.HasSuffix(got, "77") {
-		t.Errorf("an upgrade has lost the configuration: maxclients is %s", got)
-	}
-	if got := s.cli("XPENDING", "orders", "billing"); !strings.HasPrefix(got, "2") {
-		t.Errorf("an upgrade has lost data: %s", got)
-	}
-	s.stop()
+func TestDebianUpgrade(t *testing.T) {
+	t.Parallel()
+	b := startDebian(t)
+	b.CopyFile(t, "/old.deb", debOf(t, lastReleaseDist))
 
-	must(t, "dpkg", "--remove", "streamd")
-	if _, err := os.Stat("/usr/bin/streamd"); err == nil {
-		t.Error("the program is still there")
+	// The old package waits for the port of a Redis. The upgrade ends that.
+	b.Run(t, "systemctl start redis-server; dpkg -i /old.deb")
+	mentions(t, b, installDeb, "stopped and disabled")
+	prints(t, b, unitState, "stopped disabled")
+
+	b.Run(t, "dpkg --purge streamd; systemctl stop redis-server; dpkg -i /old.deb")
+	w := b.StartWriter(t, localServer)
+	b.Run(t, "redis-cli config set maxclients 77; redis-cli config rewrite")
+	b.Run(t, "redis-cli xgroup create $1 g 0; redis-cli xreadgroup group g c count 2 streams $1 '>'", w.Stream)
+	b.Run(t, installDeb)
+	b.Run(t, "cmp /proc/$(systemctl show -P MainPID streamd)/exe /usr/bin/streamd; systemctl reload streamd")
+	prints(t, b, "redis-cli config get maxclients", "maxclients\n77")
+	prints(t, b, "redis-cli xpending "+w.Stream+" g | sed -n 1p", "2")
+
+	// A server that was in use keeps trying after another failure.
+	mentions(t, b, "echo maxclientz 1 >>/etc/streamd/streamd.conf; "+installDeb, "does not start", "maxclientz")
+	b.Run(t, "sed -i /maxclientz/d /etc/streamd/streamd.conf")
+	w.Await(t)
+	b.Reboot(t)
+	w.Check(t)
+}
+
+// TestDebianBesideRedis: streamd never takes the port of a Redis, whose client would lose writes.
+func TestDebianBesideRedis(t *testing.T) {
+	t.Parallel()
+	b := startDebian(t)
+	b.Run(t, "systemctl enable --now redis-server")
+	w := b.StartWriter(t, localServer)
+	const start = "systemctl start streamd && systemctl enable streamd"
+	mentions(t, b, installDeb, "address already in use", "stopped and disabled", start)
+	for _, script := range []string{
+		"systemctl restart redis-server",
+		installDeb,
+		"dpkg --remove streamd; " + installDeb,
+		"! { " + start + "; }",
+	} {
+		b.Run(t, script)
+		w.Await(t)
+		b.Until(t, `[ -z "$(systemctl list-jobs --no-legend streamd.service)" ]`)
+		prints(t, b, unitState, "stopped disabled")
 	}
-	if out := must(t, "dpkg", "--purge", "streamd"); !strings.Contains(out, "still in /var/lib/streamd") {
-		t.Errorf("purge says %q", out)
-	}
-	if _, err := os.Stat("/etc/streamd"); err == nil {
-		t.Error("the configuration is still there")
-	}
-	if entries, _ := os.ReadDir("/var/lib/streamd"); len(entries) == 0 {
-		t.Error("the data is gone")
-	}
+	b.Reboot(t)
+	prints(t, b, unitState, "stopped disabled")
+
+	// Debian's redis.conf names a log file and a folder of the user redis.
+	b.Run(t, "sed 's/^port .*/port 6380/' /etc/redis/redis.conf >/etc/streamd/streamd.conf; ! systemctl start streamd")
+	mentions(t, b, "journalctl --sync; journalctl -t streamd", "goes to the journal", "Set `dir /var/lib/streamd`")
+	b.Run(t, "systemctl stop streamd; sed -i 's,^dir .*,dir /var/lib/streamd,' /etc/streamd/streamd.conf; "+start)
+	prints(t, b, "streamd ping --addr 127.0.0.1:6380", "PONG")
+	prints(t, b, unitState, "running enabled")
+	w.Check(t)
 }
