@@ -14,7 +14,7 @@ func TestExpiryDuringVerifyIsNoDamage(t *testing.T) {
 		s := newStory(t, 1, 1)
 		s.begin()
 		s.kill()
-		s.deployment = deploy(t, s.target, "restored", s.origin, s.logs)
+		s.deployment = deploy(t, s.site, "restored", s.origin, s.logs)
 		s.begin()
 		s.kill()
 		history := func() *backup.History {

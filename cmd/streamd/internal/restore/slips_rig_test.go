@@ -9,6 +9,8 @@ import (
 	"iter"
 	"log/slog"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
@@ -41,41 +44,108 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// write is a SET of a new key.
+// write is a frame of a log.
 type write struct {
-	key string
+	key string // the key that it adds for good, or ""
 	ms  int64
 	ops []byte
 }
 
 // deployment is a server, or a cluster with a node for each shard. Its uploaders are real.
 type deployment struct {
-	t       *testing.T
-	target  objects.Store
-	origin  backup.Origin
-	cluster string
-	nodes   []*node
+	site
+	t     *testing.T
+	nodes []*node
+	files *bundles.Store
 
-	mu   sync.Mutex // guards logs
-	logs [][]write  // by shard; the index of a write is its position plus 1
+	mu sync.Mutex // guards image.logs
+	image
 }
 
-func deploy(t *testing.T, target objects.Store, name string, origin backup.Origin, logs [][]write) *deployment {
-	d := &deployment{t: t, target: target, origin: origin, logs: logs}
-	if len(logs) > 1 {
-		d.cluster = name
+// site is a target with its keys, which are zero if it is plain.
+type site struct {
+	target     objects.Store
+	recipients *backup.Recipients
+	identities backup.Identities
+}
+
+// This pair of keys protects nothing but the data of these tests.
+const (
+	rigIdentity  = "AGE-SECRET-KEY-1CLX8SFZR0S2TRZKQK2DR8A3R4EDUE2ED09N80PF3737QEA20RA6Q0L7T00"
+	rigRecipient = "age1yhsmn9m00v6xvv4cfpctqexplyzqk06sdhpv7gy7cuszjkqqxsuqslhmlt"
+)
+
+func (s *site) encrypt(t *testing.T) {
+	var err error
+	file := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(file, []byte(rigIdentity), 0o600))
+	s.identities, err = backup.ReadIdentities(file)
+	must(t, err)
+	s.recipients, err = backup.ParseRecipients(rigRecipient)
+	must(t, err)
+}
+
+func (s *site) forReading() objects.Store { return backup.WithIdentities(s.target, s.identities) }
+
+// image has the disks of a deployment.
+type image struct {
+	origin  backup.Origin
+	cluster string
+	logs    [][]write // by shard; the index of a write is its position plus 1
+	disks   []*crashfs.FS
+}
+
+// clone takes a snapshot of all disks.
+func (i image) clone() image {
+	i.logs = slices.Clone(i.logs)
+	i.disks = slices.Clone(i.disks)
+	for at := range i.logs {
+		i.logs[at] = slices.Clone(i.logs[at])
+		i.disks[at] = i.disks[at].Fork()
 	}
-	for at := range logs {
-		n, disk := &node{deployment: d, at: at, access: access{Store: target}}, crashfs.New()
+	return i
+}
+
+func deploy(t *testing.T, to site, name string, origin backup.Origin, logs [][]write) *deployment {
+	i := image{origin: origin, logs: logs}
+	if len(logs) > 1 {
+		i.cluster = name
+	}
+	for range logs {
+		disk := crashfs.New()
+		must(t, disk.MkdirAll("/data"))
 		must(t, backup.SaveOrigin(disk, "/data", origin))
+		i.disks = append(i.disks, disk)
+	}
+	return boot(t, to, i)
+}
+
+// boot returns a deployment that does not upload yet.
+func boot(t *testing.T, to site, from image) *deployment {
+	files, err := bundles.Open(from.disks[0], "/data", bundles.Options{Offline: true})
+	must(t, err)
+	t.Cleanup(files.Close)
+	d := &deployment{t: t, site: to, image: from, files: files}
+	for at, disk := range d.disks {
+		n := &node{deployment: d, at: at, access: access{Store: d.target}}
 		n.uploader = uploader.Open(uploader.Options{
 			Host: n, Target: &n.access, FS: disk, Dir: "/data", Interval: rigInterval, Keep: rigKeep,
 			Origin: &uploader.OriginFile{FS: disk, Dir: "/data"}, Clock: time.Now, Logger: slog.New(slog.DiscardHandler),
+			Recipients: d.recipients, Bundles: files,
 		})
 		d.nodes = append(d.nodes, n)
 	}
 	t.Cleanup(d.kill)
 	return d
+}
+
+// start begins the uploads without a takeover.
+func (d *deployment) start() {
+	for _, n := range d.nodes {
+		n.uploader.Start()
+		synctest.Wait()
+	}
+	pass(2 * rigInterval)
 }
 
 // upload takes the target over, and waits for the first snapshots.
@@ -104,45 +174,81 @@ func (d *deployment) kill() {
 	d.stop()
 }
 
-// write adds a key to each shard.
-func (d *deployment) write() {
+// newKeys returns an unused key for each shard.
+func (d *deployment) newKeys() (keys []string) {
+	for n := 0; len(keys) < len(d.logs); n++ {
+		key := fmt.Sprintf("%d:%d", time.Now().UnixMilli(), n)
+		if evenSlots(len(keys), len(d.logs)).Has(machine.Slot([]byte(key))) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// apply logs a frame with the ops in each shard, for its key. lasting is true if the keys stay.
+func (d *deployment) apply(keys []string, lasting bool, ops ...machine.Logged) {
 	pass(3 * time.Millisecond)
 	d.mu.Lock()
-	for at := range d.logs {
-		var op machine.Op
-		op.Kind, op.AtMS, op.Args = machine.Set, time.Now().UnixMilli(), [][]byte{{'v'}}
-		for n := 0; n == 0 || !evenSlots(at, len(d.logs)).Has(machine.Slot(op.Key)); n++ {
-			op.Key = fmt.Appendf(nil, "%d:%d", op.AtMS, n)
+	for at, key := range keys {
+		w := write{ms: time.Now().UnixMilli()}
+		if lasting {
+			w.key = key
 		}
-		d.logs[at] = append(d.logs[at], write{string(op.Key), op.AtMS, machine.AppendOp(nil, &op)})
+		for _, op := range ops {
+			op.AtMS = w.ms
+			if op.Kind == machine.Del {
+				op.Args = [][]byte{[]byte(key)}
+			} else {
+				op.Key = []byte(key)
+			}
+			w.ops = machine.AppendOp(w.ops, &machine.Op{Logged: op})
+		}
+		d.logs[at] = append(d.logs[at], w)
 	}
 	d.mu.Unlock()
 	pass(3 * time.Millisecond)
 }
 
+// write adds a key to each shard.
+func (d *deployment) write() {
+	d.apply(d.newKeys(), true, machine.Logged{Kind: machine.Set, Args: [][]byte{{'v'}}})
+}
+
 // backUp does what streamd backup does, with a clock that is off by skew.
 func (d *deployment) backUp(skew time.Duration) (number int) {
-	w, err := backup.Create(d.t.Context(), d.target, time.Now().Add(skew))
+	w, err := backup.Create(d.t.Context(), backup.WithRecipients(d.target, d.recipients), time.Now().Add(skew))
 	must(d.t, err)
 	defer w.Close()
 	w.Source, w.Cluster, w.Origin = "rig", d.cluster, d.origin
 	for at := range d.logs {
 		l, own := shardLog{deployment: d, at: at}, evenSlots(at, len(d.logs))[0]
 		sh := cluster.BackupShard{Group: uint16(at + 1), Index: l.Last(), Slots: []facts.SlotRange{{From: own.First, To: own.Last}}}
-		must(d.t, w.AddShard(sh, nil, func(to io.Writer) error { return encodeWrites(d.t.Context(), l.writes(), to) }))
+		state, names, err := d.encode(l.writes())
+		must(d.t, err)
+		must(d.t, w.AddShard(sh, names, func(to io.Writer) error {
+			_, err := to.Write(state)
+			return err
+		}))
+		for _, name := range slices.DeleteFunc(names, w.Had) {
+			must(d.t, w.CopyBundle(name, d.files))
+		}
 	}
 	must(d.t, w.Commit(io.Discard))
 	return w.Number
 }
 
-func encodeWrites(ctx context.Context, writes []write, to io.Writer) error {
+// encode returns the state after some writes, and its bundles.
+func (d *deployment) encode(writes []write) ([]byte, []bundles.Name, error) {
 	m := machine.New(1)
+	m.UseBundles(d.files.Source())
 	for _, w := range writes {
 		if err := m.Replay(w.ops); err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
-	return Encode(ctx, m.Freeze(), to)
+	var state bytes.Buffer
+	err := errors.Join(d.files.Flush(d.t.Context()), Encode(d.t.Context(), m.Freeze(), &state))
+	return state.Bytes(), m.BundleNames(), err
 }
 
 // access is the target as one node sees it.
@@ -212,24 +318,34 @@ func (l shardLog) Last() uint64                     { return uint64(len(l.writes
 func (l shardLog) Committed() (uint64, error)       { return l.Last(), nil }
 func (l shardLog) Start() (journal.Position, error) { return journal.Position{}, nil }
 
-func (l shardLog) Answered(context.Context) (journal.Position, error) {
-	return journal.Position{Index: l.Last()}, nil
+// endOf returns the position after some writes. The time of the last one tells logs apart.
+func endOf(writes []write) journal.Position {
+	if len(writes) == 0 {
+		return journal.Position{}
+	}
+	return journal.Position{Index: uint64(len(writes)), Link: [2]uint64{0, uint64(writes[len(writes)-1].ms)}}
 }
 
+func (l shardLog) Answered(context.Context) (journal.Position, error) { return endOf(l.writes()), nil }
+
 func (l shardLog) Read(after journal.Position, upTo uint64, visit func(journal.Change) bool) error {
-	for _, w := range l.writes()[after.Index:upTo] {
-		if after.Index++; !visit(journal.Change{At: after, Ops: w.ops}) {
+	writes := l.writes()
+	for at := after.Index; at < upTo; at++ {
+		if endOf(writes[:after.Index]) != after {
+			return journal.ErrDiverged
+		}
+		if !visit(journal.Change{At: endOf(writes[:at+1]), Ops: writes[at].ops}) {
 			break
 		}
 	}
 	return nil
 }
 
-func (l shardLog) Snapshot(ctx context.Context) (uploader.Snapshot, error) {
-	var state bytes.Buffer
+func (l shardLog) Snapshot(context.Context) (uploader.Snapshot, error) {
 	writes := l.writes()
+	state, names, err := l.encode(writes)
 	return uploader.Snapshot{
-		Index: uint64(len(writes)), Slots: evenSlots(l.at, len(l.logs)), Close: func() {},
-		State: func() (io.Reader, error) { return bytes.NewReader(state.Bytes()), nil },
-	}, encodeWrites(ctx, writes, &state)
+		Index: uint64(len(writes)), Slots: evenSlots(l.at, len(l.logs)), Bundles: names, Close: func() {},
+		State: func() (io.Reader, error) { return bytes.NewReader(state), nil },
+	}, err
 }

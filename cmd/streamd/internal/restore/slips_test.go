@@ -30,12 +30,17 @@ type story struct {
 	authors     []*deployment      // of the real data, in order
 	witnesses   map[string][]write // by the name of an object
 	earlier     map[string][]byte  // the target at an earlier time
+	safe        []write            // the writes that a healthy backup has uploaded
+	told        string             // the slips so far
 }
 
 func newStory(t *testing.T, seed uint64, shards int) *story {
 	s := &story{random: rand.New(rand.NewPCG(seed, 53)), scratch: t.TempDir(), witnesses: map[string][]write{}}
-	target := objects.Dir(crashfs.New(), "/target")
-	s.deployment = deploy(t, target, "real", backup.Origin{Lineage: "real"}, make([][]write, shards))
+	to := site{target: objects.Dir(crashfs.New(), "/target")}
+	if seed%8 >= 6 {
+		to.encrypt(t)
+	}
+	s.deployment = deploy(t, to, "real", backup.Origin{Lineage: "real"}, make([][]write, shards))
 	s.authors = []*deployment{s.deployment}
 	return s
 }
@@ -95,6 +100,11 @@ func (s *story) work() {
 	for range 1 + s.random.IntN(2) {
 		s.write()
 		s.witness(func() { pass(rigInterval + time.Duration(s.random.IntN(900))*time.Millisecond) })
+		if s.healthy() {
+			for _, log := range s.logs {
+				s.safe = append(s.safe, log[len(log)-1])
+			}
+		}
 	}
 }
 
@@ -106,7 +116,7 @@ func (s *story) singleBackup() {
 func (s *story) replacement() *deployment {
 	s.kill()
 	pass(time.Minute)
-	return deploy(s.t, s.target, "empty", backup.Origin{Lineage: "empty"}, make([][]write, len(s.logs)))
+	return deploy(s.t, s.site, "empty", backup.Origin{Lineage: "empty"}, make([][]write, len(s.logs)))
 }
 
 // goBack replaces the deployment with one that was restored from an earlier moment.
@@ -118,7 +128,7 @@ func (s *story) goBack() {
 		logs[at] = slices.Clone(logs[at][:n])
 	}
 	origin := backup.Origin{Lineage: "real", RestoredMS: logs[0][n-1].ms + 1 + int64(len(s.authors))}
-	s.deployment = deploy(s.t, s.target, fmt.Sprint("restored", len(s.authors)), origin, logs)
+	s.deployment = deploy(s.t, s.site, fmt.Sprint("restored", len(s.authors)), origin, logs)
 	s.authors = append(s.authors, s.deployment)
 	s.upload()
 	s.work()
@@ -168,9 +178,12 @@ var (
 	whileRunning = []slip{
 		lagging, {"work", (*story).work}, {"a single backup", (*story).singleBackup},
 		{"a takeover by a restored server", (*story).goBack},
+		{"an old disk image", (*story).startOldImage}, {"a drill, and a takeover back", (*story).drillAndReturn},
+		{"a power cut", (*story).cutPower}, {"backup-keep passes", (*story).age},
+		{"changed bytes in a bundle", (*story).spoilBundle}, {"a deletion in a gap", (*story).deleteInGap},
 	}
 	endings = []slip{
-		quickStop, emptyBackup, emptyTakeover,
+		quickStop, emptyBackup, emptyTakeover, {"a drill that goes on", (*story).drillAndDie},
 		{"a kill", func(s *story) { s.kill() }}, {"a stop", func(s *story) { s.witness(s.stop) }},
 	}
 	afterwards = []slip{
@@ -190,6 +203,8 @@ type outcome struct {
 	keys  map[string]bool
 }
 
+func (o outcome) lacks(w write) bool { return w.key != "" && !o.keys[w.key] }
+
 func (s *story) newBuilder(from *Source, report Report) *builder {
 	shelf, err := openScratch(s.t.Context(), s.scratch, from.origin)
 	must(s.t, err)
@@ -199,12 +214,13 @@ func (s *story) newBuilder(from *Source, report Report) *builder {
 
 func (s *story) restore(r Request) (o outcome) {
 	report := Report{Note: func(text string) { o.notes += text + "\n" }}
-	from, err := Open(s.t.Context(), s.target, r, report)
+	from, err := Open(s.t.Context(), s.forReading(), r, report)
 	if err != nil {
 		return outcome{err: err}
 	}
 	b := s.newBuilder(from, report)
-	if o.err = from.run(b, func() error { return b.divide(1) }); o.err == nil {
+	o.err = from.run(b, func() error { return errors.Join(b.divide(1), b.complete(report)) })
+	if o.err == nil {
 		from.noteFaults(report)
 		o.about, o.keys = from.String(), map[string]bool{}
 		b.shards[0].EachKey(0, func(key string, _ machine.ValueType) { o.keys[strings.Clone(key)] = true })
@@ -226,15 +242,14 @@ func (s *story) momentsIn(text string) (all []int64) {
 // moment, and the notes name all newer data of which the target has a trace.
 func (s *story) violation(o outcome) string {
 	printedMS := slices.Min(s.momentsIn(o.about))
-	lacks := func(w write) bool { return !o.keys[w.key] }
 	if !slices.ContainsFunc(s.authors, func(d *deployment) bool {
-		return !slices.ContainsFunc(slices.Concat(d.logs...), func(w write) bool { return w.ms < printedMS && lacks(w) })
+		return !slices.ContainsFunc(slices.Concat(d.logs...), func(w write) bool { return w.ms < printedMS && o.lacks(w) })
 	}) {
 		return "writes before the printed moment are missing"
 	}
 	mentionedMS := slices.Max(append(s.momentsIn(o.notes), 0))
 	for _, name := range s.names("/") {
-		unmentioned := func(w write) bool { return lacks(w) && w.ms > mentionedMS }
+		unmentioned := func(w write) bool { return o.lacks(w) && w.ms > mentionedMS }
 		if slices.ContainsFunc(s.witnesses[name], unmentioned) && !strings.Contains(o.notes, name) {
 			return name + " shows newer data, which was not mentioned"
 		}
@@ -247,19 +262,19 @@ func (s *story) violation(o outcome) string {
 
 // check restores a state. If that is refused, it follows each offer of the real data. An offer may
 // be refused once more, because only a restore reads all objects.
-func (s *story) check(name string, r Request, refusals int) {
+func (s *story) check(r Request, refusals int) {
 	o := s.restore(r)
 	switch unsure, ok := errors.AsType[*UnsureError](o.err); {
 	case ok && refusals < 2:
 		for _, offer := range unsure.Offers {
 			if !strings.HasPrefix(offer.About, "history empty") && !offer.AllowDamage {
-				s.check(name, offer.Request, refusals+1)
+				s.check(offer.Request, refusals+1)
 			}
 		}
 	case o.err != nil:
-		s.t.Errorf("%s%+v: %v", name, r, o.err)
+		s.t.Errorf("%s%+v: %v", s.told, r, o.err)
 	case s.violation(o) != "":
-		s.t.Errorf("%s%+v: %s\n%s\n%s", name, r, s.violation(o), o.about, o.notes)
+		s.t.Errorf("%s%+v: %s\n%s\n%s", s.told, r, s.violation(o), o.about, o.notes)
 	}
 }
 
@@ -279,19 +294,21 @@ func drawSlips(t *testing.T, first, end uint64) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStory(t, seed, 1+2*int(seed%2))
 				s.begin()
-				told := s.draw(whileRunning, s.random.IntN(3)) + s.draw(endings, 1) + s.draw(afterwards, s.random.IntN(3))
+				s.draw(whileRunning, s.random.IntN(4))
+				s.draw(endings, 1)
+				s.checkNothingIsLost()
+				s.draw(afterwards, s.random.IntN(3))
 				pass(time.Hour)
-				s.check(told, Request{}, 0)
+				s.check(Request{}, 0)
 			})
 		})
 	}
 }
 
-func (s *story) draw(from []slip, count int) (told string) {
+func (s *story) draw(from []slip, count int) {
 	for range count {
 		slip := from[s.random.IntN(len(from))]
-		told += slip.name + "; "
+		s.told += slip.name + "; "
 		slip.do(s)
 	}
-	return told
 }
