@@ -26,4 +26,6 @@ func infoBackup(r *infoReport) {
 	r.number("backup_spool_bytes", b.SpoolBytes)
 	r.number("backup_errors", b.Errors)
 	r.number("backup_gaps", b.Gaps)
+	r.flag("backup_encrypted", r.node.Settings.Backup().Recipients != "")
+	r.text("backup_abandoned", b.Abandoned)
 }

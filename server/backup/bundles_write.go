@@ -22,13 +22,26 @@ type bundleWriter struct {
 
 // UploadBundles copies the bundles that a target lacks, or has with a wrong length.
 func UploadBundles(ctx context.Context, store objects.Store, names []bundles.Name, from *bundles.Store) error {
+	return uploadBundles(ctx, store, names, from, false)
+}
+
+// RepairBundles is UploadBundles, but reads the copies in the target, and so finds changed bytes too.
+func RepairBundles(ctx context.Context, store objects.Store, names []bundles.Name, from *bundles.Store) error {
+	return uploadBundles(ctx, store, names, from, true)
+}
+
+func uploadBundles(ctx context.Context, store objects.Store, names []bundles.Name, from *bundles.Store, read bool) error {
 	stored, err := StoredBundles(ctx, store)
 	if err != nil {
 		return err
 	}
 	w := bundleWriter{ctx, keyed(store), stored}
 	return Each(names, func(_ int, name bundles.Name) error {
-		if needed, err := w.NeedsByLength(name, from.FileBytes(name)); err != nil || !needed {
+		needed, err := w.NeedsByLength(name, from.FileBytes(name))
+		if read && err == nil && !needed {
+			needed, err = w.Needs(name)
+		}
+		if err != nil || !needed {
 			return err
 		}
 		f, err := from.OpenHealed(ctx, name)

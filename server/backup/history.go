@@ -21,7 +21,8 @@ type History struct {
 	store   objects.Store
 	eras    []era // the oldest first
 	lines   map[Line]*shardHistory
-	owners  map[int]Owner // by era; zero if the record is damaged
+	owners  map[int]Owner  // by era; zero if the record is damaged
+	pins    map[int]Branch // by era
 	objects []objects.Info
 	faults  []*ObjectError
 }
@@ -61,7 +62,7 @@ func newStretch(info objects.Info, kind string, n []uint64) *stretch {
 
 // ReadHistory lists a history. Its owner may go on writing meanwhile.
 func ReadHistory(ctx context.Context, s objects.Store) (*History, error) {
-	h := &History{store: s, lines: map[Line]*shardHistory{}, owners: map[int]Owner{}}
+	h := &History{store: s, lines: map[Line]*shardHistory{}, owners: map[int]Owner{}, pins: map[int]Branch{}}
 	if err := h.readHeads(ctx); err != nil { // heads first, so that the listing has all that they name
 		return nil, err
 	}
@@ -122,6 +123,8 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 		return err
 	case changesKind, gapKind, idleKind:
 		h.line(l).stretches = append(h.line(l).stretches, newStretch(info, kind, n))
+	case branchKind:
+		h.pins[l.Era] = Branch{uint32(n[0]), int64(n[1])}
 	case stateKind:
 		listed[info.Name] = true
 		h.line(l).sawState(n[0], int64(n[1]))

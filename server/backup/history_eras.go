@@ -11,6 +11,30 @@ type Era struct {
 	Number int
 	FromMS int64   // the time of its oldest base or head
 	Shards []Reach // by group
+
+	token    string // Owner.Token
+	diverged bool   // Owner.Diverged
+	pin      Branch // zero if the era has no pin
+}
+
+// SinceMS returns FromMS, or the beginning of the era's branch if that is recorded.
+func (e *Era) SinceMS() int64 { return cmp.Or(e.pin.sinceMS, e.FromMS) }
+
+// UntilMS returns the time of the last upload of any shard.
+func (e *Era) UntilMS() int64 {
+	ms := e.FromMS
+	for _, sh := range e.Shards {
+		ms = max(ms, sh.UntilMS, sh.ChangedMS)
+	}
+	return ms
+}
+
+// Shard returns the reach of a shard, which is zero if the era lacks it.
+func (e *Era) Shard(group uint16) Reach {
+	if at := slices.IndexFunc(e.Shards, func(sh Reach) bool { return sh.Group == group }); at >= 0 {
+		return e.Shards[at]
+	}
+	return Reach{}
 }
 
 // Reach says how much of a shard's log a target has, whether or not it can be restored.
@@ -23,13 +47,21 @@ type Reach struct {
 	FirstIndex, LastIndex uint64
 	// LostHead is set if the head is missing or damaged. The log may then reach further.
 	LostHead *ObjectError
+
+	based bool // the shard has a base
 }
 
 // Eras describes the eras, the oldest first. It leaves out the remains of those that have expired.
 func (h *History) Eras() (list []Era) {
 	for at, e := range h.eras {
 		owner, known := h.owners[e[0].Era]
-		d := Era{Number: e[0].Era, Author: Author{Origin: owner.Origin, Owner: owner.ID}}
+		d := Era{
+			Number: e[0].Era, Author: Author{Origin: owner.Origin, Owner: owner.ID},
+			token: owner.Token, diverged: owner.Diverged, pin: h.pins[e[0].Era],
+		}
+		if e[0].Group > 0 {
+			d.Cluster = owner.ID
+		}
 		for _, sh := range e {
 			fromMS := sh.head.UntilMS
 			for _, b := range slices.Backward(sh.bases) {
@@ -55,7 +87,7 @@ func (h *History) Eras() (list []Era) {
 }
 
 func (sh *shardHistory) reach() Reach {
-	r := Reach{Group: sh.Group, UntilMS: sh.head.UntilMS, LostHead: sh.headFault}
+	r := Reach{Group: sh.Group, UntilMS: sh.head.UntilMS, LostHead: sh.headFault, based: len(sh.bases) > 0}
 	if n := len(sh.stretches); n > 0 {
 		last := sh.stretches[n-1]
 		if r.LastIndex, r.ChangedMS = last.to.index, last.to.untilMS; last.gap {

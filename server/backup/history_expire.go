@@ -32,7 +32,7 @@ func (h *History) Broken(number int) *ObjectError {
 }
 
 // Expire deletes the objects that no moment within the retention period `keep` needs, and then the
-// bundles that no backup needs. The newest moment of each lineage stays. The caller must own the
+// bundles that no backup needs. The newest moment of each branch stays. The caller must own the
 // era with this number.
 func (h *History) Expire(ctx context.Context, number int, now time.Time, keep time.Duration) error {
 	e := h.newest(number)
@@ -42,6 +42,9 @@ func (h *History) Expire(ctx context.Context, number int, now time.Time, keep ti
 	spans := h.spans(e)
 	if len(spans) == 0 {
 		return nil // the earlier eras are all that there is
+	}
+	if _, err := h.PinBranches(ctx, number); err != nil {
+		return err
 	}
 	// If the store has a clock of its own, both have to agree.
 	last := slices.MaxFunc(h.objects, func(a, b objects.Info) int { return a.Modified.Compare(b.Modified) })
@@ -78,14 +81,15 @@ func (h *History) Outdated(ctx context.Context) bool {
 }
 
 // lastStates returns the eras that outlast backup-keep, each with its last restorable moment or 0.
-// For every lineage except the owner's, these are the last era with such a moment and all later
+// For every branch except the owner's, these are the last era with such a moment and all later
 // eras.
 func (h *History) lastStates(newest int) map[int]int64 {
-	lineages, last := h.Lineages(), map[int]int64{}
-	done := map[string]bool{lineages[newest]: true}
+	branches := h.branches()
+	last := map[int]int64{}
+	done := map[Branch]bool{branches[newest]: true}
 	for _, e := range slices.Backward(h.eras) {
 		number := e[0].Era
-		if name, ok := lineages[number]; ok && !done[name] {
+		if name, ok := branches[number]; ok && !done[name] {
 			last[number] = 0
 			if spans := h.spans(e); len(spans) > 0 {
 				last[number], done[name] = spans[len(spans)-1].UntilMS, true

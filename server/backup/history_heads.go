@@ -18,6 +18,11 @@ type Owner struct {
 
 	Encrypted bool `json:"encrypted,omitempty"`
 	Origin
+
+	// Diverged reports whether the owner has the same logs as the last one, but lacks their end.
+	Diverged bool `json:"diverged,omitempty"`
+	// Recheck reports whether the first base of each shard must verify the bundles in the target.
+	Recheck bool `json:"recheck,omitempty"`
 }
 
 // version returns a version that keeps nodes of release 0.4.0 from adding plain data to an

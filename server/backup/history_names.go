@@ -20,6 +20,7 @@ const (
 	stateKind   = "state"
 	splitKind   = "split"
 	configKind  = "config"
+	branchKind  = "branch"
 )
 
 // Line names the history of one shard in one era. An era ends when the target gets another owner,
@@ -74,7 +75,7 @@ func (l Line) splitName(index uint64) string {
 // numbersInName has, for each kind of object, how many numbers its name and its folders contain.
 var numbersInName = map[string]int{
 	ownerKind: 1, headKind: 3, changesKind: 6, gapKind: 6, idleKind: 6,
-	baseKind: 4, stateKind: 4, splitKind: 3, configKind: 4,
+	baseKind: 4, stateKind: 4, splitKind: 3, configKind: 4, branchKind: 4,
 }
 
 // parseName returns the kind and the line of an object, and the other numbers in its name. kind is

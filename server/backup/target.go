@@ -58,6 +58,11 @@ func Marked(ctx context.Context, store objects.Store) (bool, error) {
 	if marked, err := exists(ctx, store, aof.BackupMark); marked || err != nil {
 		return marked, err
 	}
+	return IsEncrypted(ctx, store)
+}
+
+// IsEncrypted reports whether a target has the mark of an encrypted one.
+func IsEncrypted(ctx context.Context, store objects.Store) (bool, error) {
 	return exists(ctx, store, aof.EncryptedBackupMark)
 }
 

@@ -30,6 +30,10 @@ type BackupStatus struct {
 	UploadedBytes int64
 	SpoolBytes    int64 // of the changes that wait outside of the log
 	Errors, Gaps  int64
+
+	// Abandoned has the ids of the histories in the target that the server has gone back from,
+	// separated by commas. Only the leader of the first shard knows them.
+	Abandoned string
 }
 
 // BackupStatus returns the figures of the continuous backup.

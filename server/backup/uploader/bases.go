@@ -76,7 +76,8 @@ func (u *Uploader) startBases(logs []Log, errs []error) {
 	for at, log := range logs {
 		sh, head, base := u.shard(log.Group())
 		if head.Rebase(base); errs[at] == nil && head.Serial > 0 && log.Leads() && needsBase(head, u.nowMS(), u.Keep) {
-			due = append(due, func() error { return u.uploadBase(u.ctx, log, sh, head.Line) })
+			recheck := u.owner.Recheck && head.BaseMS == 0
+			due = append(due, func() error { return u.uploadBase(u.ctx, log, sh, head.Line, recheck) })
 		}
 	}
 	if len(due) == 0 {
@@ -95,7 +96,7 @@ func (u *Uploader) startBases(logs []Log, errs []error) {
 	})
 }
 
-func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line backup.Line) error {
+func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line backup.Line, recheck bool) error {
 	if !log.Leads() || ctx.Err() != nil {
 		return nil
 	}
@@ -111,7 +112,7 @@ func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line back
 		return err
 	}
 	for try := 1; ; try++ {
-		if err = u.putBase(ctx, base, s); err == nil {
+		if err = u.putBase(ctx, base, s, recheck); err == nil {
 			break
 		}
 		if try == baseTries || !pause(ctx, u.Interval/ticksInInterval) {
@@ -126,14 +127,14 @@ func (u *Uploader) uploadBase(ctx context.Context, log Log, sh *shard, line back
 	return nil
 }
 
-func (u *Uploader) putBase(ctx context.Context, base *backup.Base, s Snapshot) error {
+func (u *Uploader) putBase(ctx context.Context, base *backup.Base, s Snapshot, recheck bool) error {
 	if len(s.Bundles) > 0 {
 		release, err := backup.HoldBundles(ctx, u.Target)
 		if err != nil {
 			return err
 		}
 		defer release()
-		if err := u.putBundles(ctx, s.Bundles); err != nil {
+		if err := u.putBundles(ctx, s.Bundles, recheck); err != nil {
 			return err
 		}
 	}
@@ -144,9 +145,13 @@ func (u *Uploader) putBase(ctx context.Context, base *backup.Base, s Snapshot) e
 	return base.Put(ctx, u.Target, state)
 }
 
-// putBundles uploads the bundles that the target lacks.
-func (u *Uploader) putBundles(ctx context.Context, names []bundles.Name) error {
-	err := backup.UploadBundles(ctx, u.Target, names, u.Bundles)
+// putBundles uploads the bundles that the target lacks. With recheck it reads the others too.
+func (u *Uploader) putBundles(ctx context.Context, names []bundles.Name, recheck bool) error {
+	upload := backup.UploadBundles
+	if recheck {
+		upload = backup.RepairBundles
+	}
+	err := upload(ctx, u.Target, names, u.Bundles)
 	if errors.As(err, new(*bundles.DamageError)) {
 		return fmt.Errorf("%w. Replace the file, or give up its entries with XDAMAGED DROP", err)
 	}

@@ -153,6 +153,9 @@ func (up *upload) fromLog(ctx context.Context, end journal.Position, untilMS int
 	if c := up.spool.next(head.Group, head.At); c != nil { // a snapshot has just put it there
 		return false, head.Append(ctx, up.Target, c, c.LastMS)
 	}
+	if up.lostUploads(ctx) {
+		return false, up.diverged()
+	}
 	return true, up.skip(ctx, end, err)
 }
 
@@ -197,5 +200,5 @@ func (up *upload) diverged() error {
 	case up.Host.Cluster() != "":
 		return errRival
 	}
-	return brokenError("the log was truncated or repaired")
+	return brokenError("the log lacks uploaded changes: it is an old copy, or was truncated or repaired")
 }

@@ -101,7 +101,7 @@ func (u *Uploader) recoverFromLoss(ctx context.Context, owner backup.Owner, loss
 }
 
 // Repair checks all shards now, and returns a description of the result. It schedules new snapshots
-// after a loss, or in any case with force.
+// after a loss, or in any case with force, which also replaces the damaged bundles in the target.
 func (u *Uploader) Repair(ctx context.Context, force bool) (string, error) {
 	owner, err := u.currentOwner(ctx)
 	if err != nil {

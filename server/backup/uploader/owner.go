@@ -87,7 +87,7 @@ func (u *Uploader) checkOwner(ctx context.Context) (err error) {
 	if hint := backup.EmptiedHint(ctx, u.Target); hint != "" {
 		u.Logger.Warn("a new history begins in an emptied backup-target", "hint", hint)
 	}
-	return u.claim(ctx, 1, false)
+	return u.claim(ctx, backup.Owner{Era: 1}, false)
 }
 
 // currentOwner is checkOwner for callers outside of a round.
@@ -157,12 +157,17 @@ func (u *Uploader) continueInNewEra(ctx context.Context, last backup.Owner, reas
 		return err
 	}
 	u.Logger.Info("the backup goes on with a new snapshot; earlier moments stay", "reason", reason)
-	return u.claim(ctx, last.Era+1, false)
+	return u.claim(ctx, backup.Owner{Era: last.Era + 1}, false)
 }
 
 // beginNewEra ends an era that cannot be continued.
 func (u *Uploader) beginNewEra(ctx context.Context, reason error) error {
-	if err := u.claim(ctx, u.owner.Era+1, false); err != nil {
+	next := backup.Owner{
+		Era:      u.owner.Era + 1,
+		Diverged: u.lostUploads(ctx),
+		Recheck:  errors.Is(reason, lossError{errForced}) || u.owner.Recheck && !u.whole(u.Host.Logs()),
+	}
+	if err := u.claim(ctx, next, false); err != nil {
 		return err
 	}
 	u.figures.gaps.Add(1)
@@ -171,8 +176,9 @@ func (u *Uploader) beginNewEra(ctx context.Context, reason error) error {
 	return nil
 }
 
-// claim begins an era. With fresh, a single server takes a new id, which no clone of it has.
-func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
+// claim completes an owner record, and begins its era. With fresh, a single server takes a new id,
+// which no clone of it has.
+func (u *Uploader) claim(ctx context.Context, owner backup.Owner, fresh bool) error {
 	origin, err := u.Origin.Get(u.Host.Cluster())
 	if err != nil {
 		return err
@@ -182,7 +188,10 @@ func (u *Uploader) claim(ctx context.Context, era int, fresh bool) error {
 			return err
 		}
 	}
-	owner := backup.Owner{Era: era, ID: u.id(), Token: rand.Text(), Shards: len(u.Host.Logs()), Origin: origin}
+	owner.ID = u.id()
+	owner.Token = rand.Text()
+	owner.Shards = len(u.Host.Logs())
+	owner.Origin = origin
 	owner.Encrypted = backup.Encrypts(u.Target)
 	if err := owner.Claim(ctx, u.Target); errors.Is(err, objects.ErrExists) {
 		return errLater
@@ -232,13 +241,24 @@ func (u *Uploader) TakeOver(ctx context.Context) error {
 	defer end()
 	err = u.checkOwner(ctx)
 	if refused(err) || errors.Is(err, errVanished) || errors.As(err, new(*backup.ObjectError)) {
-		if err = u.claim(ctx, u.newest.Era+1, true); err == nil {
-			u.Logger.Warn("this server has taken over the history", "target", u.Target.String())
-		}
+		err = u.replaceOwner(ctx)
 	}
 	u.report(err)
 	u.wake()
 	return forClient(err)
+}
+
+// replaceOwner begins the era of a takeover.
+func (u *Uploader) replaceOwner(ctx context.Context) error {
+	stale, err := u.staleCopy(ctx, u.newest)
+	if err != nil {
+		return err
+	}
+	if err := u.claim(ctx, backup.Owner{Era: u.newest.Era + 1, Diverged: stale}, true); err != nil {
+		return err
+	}
+	u.Logger.Warn("this server has taken over the history", "target", u.Target.String())
+	return nil
 }
 
 // forClient converts an error to the reply of a command.

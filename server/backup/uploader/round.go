@@ -80,6 +80,9 @@ func (u *Uploader) round(ctx context.Context, p pass) error {
 		u.startCheck(logs)
 		u.startExpiry(logs)
 	}
+	if p.stopMS == 0 {
+		u.startBranchWatch(logs)
+	}
 	return cmp.Or(cmp.Or(slices.DeleteFunc(errs, passing)...), all)
 }
 

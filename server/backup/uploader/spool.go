@@ -119,9 +119,14 @@ func (s *spool) furthest(match func(spooled) bool) *backup.Changes {
 	return c
 }
 
+// covering returns the changes that have the index after a position, or nil.
+func (s *spool) covering(group uint16, at journal.Position) *backup.Changes {
+	return s.furthest(func(f spooled) bool { return f.group == group && f.after <= at.Index && at.Index < f.last })
+}
+
 // next returns the changes that continue a position, or nil.
 func (s *spool) next(group uint16, at journal.Position) *backup.Changes {
-	c := s.furthest(func(f spooled) bool { return f.group == group && f.after <= at.Index && at.Index < f.last })
+	c := s.covering(group, at)
 	if c == nil || !c.Continues(at) {
 		return nil
 	}

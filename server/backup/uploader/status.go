@@ -33,6 +33,7 @@ type figures struct {
 	newestMS, baseMS            atomic.Int64
 	uploadedBytes, errors, gaps atomic.Int64
 	spoolFails                  atomic.Bool
+	watchesBranches             atomic.Bool // this node leads the first shard, and is not refused
 
 	mu         sync.Mutex // guards what follows
 	errs       [repairWork + 1]error
@@ -50,7 +51,9 @@ func (u *Uploader) report(err error) {
 	if !passing(err) {
 		u.setError(roundWork, err)
 	}
-	if led, _ := u.led(); led == 0 {
+	led, _ := u.led()
+	u.figures.watchesBranches.Store(led&1 != 0 && !refused(err))
+	if led == 0 {
 		u.setError(baseWork, nil)
 	}
 }
@@ -104,10 +107,14 @@ func (u *Uploader) Status() session.BackupStatus {
 	if err == nil && newest > 0 && behindMS > (3*u.Interval+time.Minute).Milliseconds() {
 		err = errBehind
 	}
+	var abandoned string
+	if f.watchesBranches.Load() {
+		abandoned, _ = u.branches.ids.Load().(string)
+	}
 	return session.BackupStatus{
 		Enabled: true, Refused: refused(err), Err: err,
 		NewestMS: newest, BehindMS: behindMS, SnapshotMS: f.baseMS.Load(),
 		UploadedBytes: f.uploadedBytes.Load(), SpoolBytes: u.spool.bytes.Load(),
-		Errors: f.errors.Load(), Gaps: f.gaps.Load(),
+		Errors: f.errors.Load(), Gaps: f.gaps.Load(), Abandoned: abandoned,
 	}
 }

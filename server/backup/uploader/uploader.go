@@ -65,6 +65,7 @@ type Uploader struct {
 	checking task
 	basing   task
 	expiring task
+	branches branchWatch
 
 	mu     sync.Mutex // guards shards, and their heads and bases
 	shards map[uint16]*shard

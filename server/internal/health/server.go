@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/streamd/streamd/cluster/peer"
@@ -107,7 +108,13 @@ func checkData(s *server, found report) {
 }
 
 func checkBackup(s *server, found report) {
-	switch b := s.BackupStatus(); {
+	b := s.BackupStatus()
+	for id := range strings.FieldsFuncSeq(b.Abandoned, func(r rune) bool { return r == ',' }) {
+		found("the data went back to an earlier state: history "+id+" in backup-target has changes that it lacks",
+			"`streamd restore TARGET DIR --history "+id+"` gets them; if they are not needed, "+
+				"`streamd backup forget TARGET --history "+id+" --yes` deletes that history")
+	}
+	switch {
 	case b.Err != nil:
 		found("the continuous backup fails: "+b.Err.Error(),
 			"remove that cause; `streamd backup list TARGET` shows what can be restored meanwhile")

@@ -63,7 +63,7 @@ func (p *plan) config(ctx context.Context, chosen bool) (backup.Config, error) {
 	if single != nil || era == nil {
 		era = p.lineage.last(func(r *record) bool { return r.isEra() && r.FromMS <= p.newestMS() })
 	}
-	if single != nil && (single.HasConfig || era == nil || era.untilMS() < p.ms-uploadTime.Milliseconds()) {
+	if single != nil && (single.HasConfig || era == nil || era.UntilMS() < p.ms-uploadTime.Milliseconds()) {
 		return single.Config(ctx)
 	}
 	if single != nil { // the continuous backup ran at that time

@@ -49,7 +49,7 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		// Some shards of a running cluster are always ahead. It is enough that the others catch up
 		// with them.
 		newestMS := l.history.NewestMS()
-		awaitedMS = cmp.Or(awaitedMS, l.last((*record).isEra).untilMS())
+		awaitedMS = cmp.Or(awaitedMS, l.last((*record).isEra).UntilMS())
 		if newestMS >= awaitedMS && told && len(c.Faults()) == 0 {
 			s.request.UntilMS = cmp.Or(r.UntilMS, newestMS)
 		}

@@ -10,9 +10,11 @@ import (
 )
 
 // lineage has the backups of a server or cluster, and of those that were restored from it. Commands
-// and messages call it a history.
+// and messages call it a history. If a server went back, each backup.Branch is a lineage here.
 type lineage struct {
-	id      string          // "" if no backup records it
+	id      string // root, or branch if the root has several
+	root    string // the id of all related backups; "" if none records it
+	branch  string
 	records []*record       // in the order in which they began
 	history *backup.History // a view of its eras; nil if it has none
 }
@@ -46,25 +48,51 @@ func lineagesOf(h *backup.History, singles []*backup.Single) (all []*lineage) {
 	singles = slices.DeleteFunc(slices.Clone(singles), func(s *backup.Single) bool { return s.Shards == nil })
 	records, authors := make([]*record, len(eras)+len(singles)), make([]backup.Author, len(eras)+len(singles))
 	for at := range records {
-		if len(singles) == 0 || len(eras) > 0 && eras[0].FromMS <= singles[0].AtMS {
+		if len(singles) == 0 || len(eras) > 0 && eras[0].SinceMS() <= singles[0].AtMS {
 			records[at], eras = &record{Era: eras[0]}, eras[1:]
 		} else {
 			records[at], singles = singleRecord(singles[0]), singles[1:]
 		}
 		authors[at] = records[at].Author
 	}
-	byID, erasByID := map[string]*lineage{}, map[string][]backup.Era{}
-	for at, id := range backup.Lineages(authors) {
-		if byID[id] == nil {
-			byID[id] = &lineage{id: id}
-			all = append(all, byID[id])
-		}
-		if byID[id].records = append(byID[id].records, records[at]); records[at].single == nil {
-			erasByID[id] = append(erasByID[id], records[at].Era)
-		}
+	ids := backup.Lineages(authors)
+	for id, related := range groupBy(records, ids) {
+		all = append(all, branchesOf(h, id, related)...)
 	}
-	for id, eras := range erasByID {
-		byID[id].history = h.Only(eras...)
+	slices.SortFunc(all, func(a, b *lineage) int {
+		return slices.Index(records, a.records[0]) - slices.Index(records, b.records[0])
+	})
+	return all
+}
+
+// groupBy returns the records for each key. Each record has the key with its index.
+func groupBy[K comparable](records []*record, keys []K) map[K][]*record {
+	groups := map[K][]*record{}
+	for at, key := range keys {
+		groups[key] = append(groups[key], records[at])
+	}
+	return groups
+}
+
+func erasOf(records []*record) (eras []backup.Era) {
+	for _, r := range records {
+		eras = append(eras, r.Era)
+	}
+	return eras
+}
+
+// branchesOf divides related backups wherever a server went back to an earlier state.
+func branchesOf(h *backup.History, id string, related []*record) (all []*lineage) {
+	branches := groupBy(related, backup.Branches(erasOf(related)))
+	for branch, records := range branches {
+		l := &lineage{id: id, root: id, branch: branch.String(), records: records}
+		if len(branches) > 1 {
+			l.id = l.branch
+		}
+		if l.last((*record).isEra) != nil {
+			l.history = h.Only(erasOf(records)...)
+		}
+		all = append(all, l)
 	}
 	return all
 }
@@ -82,7 +110,8 @@ func (l *lineage) last(matches func(*record) bool) *record {
 // hasID reports whether the id of the lineage, or of a cluster in it, begins with prefix.
 func (l *lineage) hasID(prefix string) bool {
 	begins := func(id string) bool { return strings.EqualFold(id[:min(len(id), len(prefix))], prefix) }
-	return begins(l.id) || l.last(func(r *record) bool { return begins(r.Cluster) || begins(r.Lineage) }) != nil
+	return begins(l.root) || begins(l.branch) ||
+		l.last(func(r *record) bool { return begins(r.Cluster) || begins(r.Lineage) }) != nil
 }
 
 func (l *lineage) shortID() string { return l.id[:min(len(l.id), 8)] }
@@ -90,7 +119,7 @@ func (l *lineage) shortID() string { return l.id[:min(len(l.id), 8)] }
 func (l *lineage) String() string {
 	var untilMS int64
 	for _, r := range l.records {
-		untilMS = max(untilMS, r.untilMS())
+		untilMS = max(untilMS, r.UntilMS())
 	}
 	return fmt.Sprintf("history %s of %s, from %s to %s", l.shortID(),
 		showCluster(l.records[len(l.records)-1].Cluster), ShowMoment(l.records[0].FromMS), ShowMoment(untilMS))
@@ -119,31 +148,14 @@ func (r *record) String() string {
 	return fmt.Sprintf("backup %d", r.single.Number)
 }
 
-// untilMS returns the time of the last upload of any shard.
-func (r *record) untilMS() int64 {
-	ms := r.FromMS
-	for _, sh := range r.Shards {
-		ms = max(ms, sh.UntilMS, sh.ChangedMS)
-	}
-	return ms
-}
-
 // changedMS returns an upper bound for the time of the last change.
 func (r *record) changedMS() int64 {
 	return slices.MaxFunc(r.Shards, func(a, b backup.Reach) int { return cmp.Compare(a.ChangedMS, b.ChangedMS) }).ChangedMS
 }
 
-// shard returns the zero value if r lacks the shard.
-func (r *record) shard(group uint16) backup.Reach {
-	if at := slices.IndexFunc(r.Shards, func(sh backup.Reach) bool { return sh.Group == group }); at >= 0 {
-		return r.Shards[at]
-	}
-	return backup.Reach{}
-}
-
 // exceeds reports whether some log reaches further in r than in other.
 func (r *record) exceeds(other *record) bool {
-	return slices.ContainsFunc(r.Shards, func(sh backup.Reach) bool { return sh.LastIndex > other.shard(sh.Group).LastIndex })
+	return slices.ContainsFunc(r.Shards, func(sh backup.Reach) bool { return sh.LastIndex > other.Shard(sh.Group).LastIndex })
 }
 
 // sameAuthor reports whether two records may have the same author, as far as is known.
@@ -152,54 +164,20 @@ func (r *record) sameAuthor(other *record) bool {
 	return r.Cluster == other.Cluster && (r.Cluster != "" || r.Origin == other.Origin || untold)
 }
 
-// maxSkewMS is how far the clock of streamd backup may differ from the server's, plus the time
-// until its snapshots are taken.
-const maxSkewMS = 5 * 60 * 1000
-
 // sameLogs reports whether a single backup was taken during an era, so that their indexes are
 // comparable.
 func (l *lineage) sameLogs(single, era *record) bool {
 	if single.isEra() || !era.isEra() || !single.sameAuthor(era) {
 		return false
 	}
-	fromMS, untilMS := era.FromMS, era.untilMS()+maxSkewMS
+	fromMS, untilMS := era.FromMS, era.UntilMS()+backup.MaxSkewMS
 	switch {
 	case single.Lineage == "" && single.Cluster == "": // 0.4.0 rounded its time down to a second
-		fromMS, untilMS = fromMS-999, era.untilMS()
+		fromMS, untilMS = fromMS-999, era.UntilMS()
 	case l.last(func(r *record) bool { return r.isEra() && r.Number < era.Number }) == nil:
-		fromMS -= maxSkewMS
+		fromMS -= backup.MaxSkewMS
 	}
 	return fromMS <= single.FromMS && single.FromMS <= untilMS
-}
-
-// abandoned describes the changes before the record `to` that are not part of its state, because a
-// server continued from an earlier state.
-func (l *lineage) abandoned(to *record) (notes []string) {
-	before := slices.DeleteFunc(slices.Clone(l.records), func(r *record) bool {
-		return r == to || r.FromMS > to.untilMS()
-	})
-	slices.SortStableFunc(before, func(a, b *record) int { return cmp.Compare(a.untilMS(), b.untilMS()) })
-	for at, next := range append(slices.Clone(before), to)[1:] {
-		r, why := before[at], "went on from an earlier state"
-		wentBack := func(sh backup.Reach) bool { return sh.UntilMS > 0 && sh.FirstIndex < r.shard(sh.Group).LastIndex }
-		switch {
-		case r.Lineage == "" && next.Lineage == "":
-			continue
-		case r.sameAuthor(next):
-			if r.untilMS() >= next.FromMS || l.sameLogs(r, next) || !slices.ContainsFunc(next.Shards, wentBack) {
-				continue
-			}
-		case r.Origin == next.Origin || r.changedMS() <= next.RestoredMS || next.RestoredMS == 0 && r.RestoredMS == 0:
-			continue
-		case next.RestoredMS > r.RestoredMS || r.untilMS() < next.FromMS && next.RestoredMS > 0:
-			why = "was restored to " + ShowMoment(next.RestoredMS)
-		default:
-			why = "is not the one that wrote them"
-		}
-		notes = append(notes, fmt.Sprintf("passed over: %v has changes up to %s, but the later server %s",
-			r, ShowMoment(r.changedMS()), why))
-	}
-	return notes
 }
 
 // guessed reports whether a backup of release 0.4.0 may be unrelated to the others.

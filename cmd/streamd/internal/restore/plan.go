@@ -33,9 +33,6 @@ type plan struct {
 	notes    []string
 }
 
-// roundMS is how far apart the shards of one round of uploads may end.
-const roundMS = 1000
-
 // plan decides which objects a restore reads. It fails with an *UnsureError rather than skip data
 // that the request asks for.
 func (c *Catalog) plan(r Request) (*plan, error) {
@@ -105,6 +102,10 @@ func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
 		return found[0], nil
 	}
 	text := "has unrelated histories, as after a start with an empty data directory"
+	if !slices.ContainsFunc(found, func(l *lineage) bool { return l.root != found[0].root }) {
+		text = "has diverging histories: a server went back to an earlier state, as after a restore or " +
+			"a start from an old disk"
+	}
 	if found == nil {
 		found, text = c.lineages, fmt.Sprintf("has no history %q, only", r.History)
 	}
@@ -173,7 +174,7 @@ func (l *lineage) planNewest(limitMS int64) *plan {
 	if moment == nil || single == nil {
 		return cmp.Or(moment, single)
 	}
-	if s, era := single.record, moment.record; l.sameLogs(s, era) && moment.ms <= single.ms+maxSkewMS {
+	if s, era := single.record, moment.record; l.sameLogs(s, era) && moment.ms <= single.ms+backup.MaxSkewMS {
 		complete := era.changedMS() <= moment.ms
 		switch {
 		case !era.exceeds(s) && (s.exceeds(era) || !complete):

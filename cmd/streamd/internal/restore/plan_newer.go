@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -30,7 +29,7 @@ func (c *Catalog) newerThan(p *plan, r Request) (traces []string, serious bool) 
 		}
 		slackMS := int64(0)
 		if moment != nil && era == moment.record && len(era.Shards) > 1 && moment.ms == l.history.NewestMS() {
-			slackMS = roundMS
+			slackMS = backup.RoundMS
 		}
 		var ahead []uint16
 		for _, sh := range era.Shards {
@@ -79,17 +78,20 @@ func (p *plan) lacks(era *record, sh backup.Reach) bool {
 			return sh.ChangedMS > part.UntilMS()
 		}
 	}
-	if p.record != nil && p.lineage.sameLogs(p.record, era) && sh.ChangedMS <= p.ms+maxSkewMS {
-		return sh.LastIndex > p.record.shard(sh.Group).LastIndex
+	if p.record != nil && p.lineage.sameLogs(p.record, era) && sh.ChangedMS <= p.ms+backup.MaxSkewMS {
+		return sh.LastIndex > p.record.Shard(sh.Group).LastIndex
 	}
 	return sh.ChangedMS > p.ms
 }
 
 // caveats returns the warnings that an operator should see about a plan.
-func (c *Catalog) caveats(p *plan) []string {
-	notes := p.lineage.abandoned(cmp.Or(p.record, p.lineage.last((*record).isEra)))
+func (c *Catalog) caveats(p *plan) (notes []string) {
 	for _, l := range c.lineages {
-		if l != p.lineage {
+		switch {
+		case l == p.lineage:
+		case l.root == p.lineage.root:
+			notes = append(notes, fmt.Sprintf("passed over: the diverging %v", l))
+		default:
 			notes = append(notes, fmt.Sprintf("passed over: the unrelated %v", l))
 		}
 	}

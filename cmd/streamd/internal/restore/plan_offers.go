@@ -3,6 +3,8 @@ package restore
 import (
 	"fmt"
 	"strings"
+
+	"github.com/streamd/streamd/server/backup"
 )
 
 // UnsureError refuses a request that cannot be met, or is ambiguous.
@@ -42,7 +44,7 @@ func (l *lineage) lagging(beforeMS int64) (texts []string) {
 	}
 	for _, sh := range era.Shards {
 		switch {
-		case sh.LostHead != nil || sh.UntilMS >= min(era.untilMS()-roundMS, beforeMS):
+		case sh.LostHead != nil || sh.UntilMS >= min(era.UntilMS()-backup.RoundMS, beforeMS):
 		case sh.UntilMS == 0:
 			texts = append(texts, showShard(sh.Group)+" lags: it has no upload")
 		default:

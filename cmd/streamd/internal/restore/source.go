@@ -62,7 +62,7 @@ func (s *Source) newOrigin() backup.Origin {
 		return s.ancestry
 	}
 	from := cmp.Or(s.plan.record, s.plan.lineage.last((*record).isEra))
-	return backup.Origin{Lineage: cmp.Or(from.Lineage, from.Cluster, from.Owner, s.plan.lineage.id), RestoredMS: s.plan.newestMS()}
+	return backup.Origin{Lineage: cmp.Or(from.Lineage, from.Cluster, from.Owner, s.plan.lineage.root), RestoredMS: s.plan.newestMS()}
 }
 
 // Close closes the files that the Source has opened.
