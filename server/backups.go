@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/exports"
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )
@@ -66,7 +67,7 @@ func (b *backups) Begin(ctx context.Context, shard string) ([]byte, error) {
 		return nil, err
 	}
 	e.ID, e.Lineage, e.RestoredMS = id, origin.Lineage, origin.RestoredMS
-	return json.Marshal(e)
+	return json.Marshal(backup.Export{Export: e, Encrypts: b.server.continuous.options.Recipients != nil})
 }
 
 // snapshotOpener writes a snapshot and opens its file.

@@ -21,6 +21,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -61,6 +62,12 @@ func advice(err error) string {
 	switch {
 	case errors.As(err, &advised):
 		return advised.advice
+	case errors.As(err, &single) && single.Joins && hasRestoredUsers(single.Dir):
+		dir := strings.TrimRight(single.Dir, "/")
+		return fmt.Sprintf("It was restored without --cluster. To make it the first node of a new cluster, with its users, "+
+			"run `mv %[1]s %[2]s` and `streamd restore %[2]s %[1]s --cluster`, and start it again. "+
+			"To join a cluster that has the data already, run only the first command.",
+			cli.Quote(dir), cli.Quote(dir+".single"))
 	case errors.As(err, &single) && single.Joins:
 		dir := strings.TrimRight(single.Dir, "/")
 		return fmt.Sprintf("A joining node cannot bring data. Run `mv %[1]s %[2]s`, and start it again. "+
@@ -103,6 +110,11 @@ func advice(err error) string {
 		return "Install it, or name another program."
 	}
 	return ""
+}
+
+func hasRestoredUsers(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, settings.RestoredUsers))
+	return err == nil
 }
 
 // advisedError is an error that includes its own advice.

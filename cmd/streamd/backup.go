@@ -31,6 +31,7 @@ func backupCommand() *cobra.Command {
 				quick = objects.IsURL(args[0])
 			}
 			run := fetch.Backup{Conn: a.Conn, Quick: quick, Out: a.Out, Line: progress.New(cmd.ErrOrStderr(), cmd.ErrOrStderr())}
+			run.Warn = access.Warn
 			switch users = cmp.Or(users, os.Getenv("STREAMD_BACKUP_USERS"), "auto"); users {
 			case "auto", "yes", "no":
 				run.Users = users == "yes" || users == "auto" && backup.Encrypts(store)

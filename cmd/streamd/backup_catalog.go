@@ -82,7 +82,7 @@ func (f *catalogRun) catalogCommand(examine targetChecker) *cobra.Command {
 		})
 	}}
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
-	cmd.Flags().StringVar(&f.request.History, "history", "", "if there are unrelated histories, apply --max-age to the one with this `ID`")
+	cmd.Flags().StringVar(&f.request.History, "history", "", "if there are several histories, apply --max-age to the one with this `ID`")
 	cmd.Flags().Func("max-age", "fail if the newest complete state is older than this `DURATION`, like 10m or 2d", f.setMaxAge)
 	return cmd
 }

@@ -15,8 +15,8 @@ func backupForgetCommand() *cobra.Command {
 	var confirmed bool
 	cmd := &cobra.Command{
 		Use:   "forget TARGET --history ID",
-		Short: "Delete the backups of an unrelated server from a target",
-		Long: `forget deletes one of several unrelated histories in a target, with its single backups.
+		Short: "Delete an unrelated or abandoned history from a target",
+		Long: `forget deletes one of several histories in a target, with its single backups.
 streamd backup list shows their ids. Without --yes it only says what it would delete.`,
 		Args: usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

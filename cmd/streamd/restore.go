@@ -27,7 +27,7 @@ cluster, which others join. DIR must be empty or not exist. After a break, run t
 With --match and --to instead of DIR, it brings keys into a running server or cluster. If one of
 them exists there, it changes nothing without --merge, --replace or --skip-existing.
 
-If a target has unrelated histories, or newer data that cannot be restored in full, restore fails
+If a target has several histories, or newer data that cannot be restored in full, restore fails
 and prints a command for each choice.
 
 restore verifies all that it reads, and changes none of it. BACKUP is one of these:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -16,10 +17,17 @@ import (
 func (r *restoreRun) offerCommands(cmd *cobra.Command, args []string, offers []restore.Offer) string {
 	var text strings.Builder
 	for _, o := range offers {
-		if r.choice.Deleted && (o.Number != 0 || o.EachShard) || len(args) == 1 && o.AllowDamage {
+		choice := cmp.Or(o.Choice, &r.choice)
+		if choice.Deleted && (o.Number != 0 || o.EachShard) || len(args) == 1 && o.AllowDamage {
 			continue
 		}
 		words := append(append([]string{"streamd", "restore"}, args...), keptFlags(cmd)...)
+		for _, pattern := range choice.Patterns {
+			words = append(words, "--match", pattern)
+		}
+		if choice.Deleted {
+			words = append(words, "--deleted")
+		}
 		if o.Number != 0 {
 			words[2] = manifestPath(args[0], o.Number)
 		}
@@ -55,7 +63,7 @@ func manifestPath(target string, number int) string {
 	return fmt.Sprintf("%s/manifests/%08d.json%s", strings.TrimSuffix(target, "/"), number, query)
 }
 
-// keptFlags returns the given flags that do not choose a state. It hides passwords.
+// keptFlags returns the given flags that do not choose a state or keys. It hides passwords.
 func keptFlags(cmd *cobra.Command) (words []string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}
@@ -63,7 +71,7 @@ func keptFlags(cmd *cobra.Command) (words []string) {
 			values = list.GetSlice()
 		}
 		switch f.Name {
-		case "until", "history", "each-shard", "allow-damage":
+		case "until", "history", "each-shard", "allow-damage", "match", "deleted":
 			return
 		case "password":
 			values[0] = "xxxxx"

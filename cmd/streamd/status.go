@@ -36,6 +36,19 @@ type serverStatus struct {
 	Source            *importer.Following  `json:"source,omitempty"` // the Redis that is followed
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
 	Findings          []facts.Finding      `json:"findings,omitzero"` // nil: the server has no checks
+	Backup            *backupStatus        `json:"backup,omitempty"`  // nil: there is no continuous backup
+}
+
+type backupStatus struct {
+	State     string `json:"state"`
+	Encrypted bool   `json:"encrypted"`
+}
+
+func (b *backupStatus) String() string {
+	if b.Encrypted {
+		return b.State + ", encrypted"
+	}
+	return b.State + ", not encrypted"
 }
 
 func statusCommand() *cobra.Command {
@@ -77,7 +90,7 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 			s.Reason = err.Error()
 		}
 	}()
-	info, err := c.Info("default", "health", "queues", "checks")
+	info, err := c.Info("default", "health", "queues", "checks", "backup")
 	if err != nil {
 		return s, err
 	}
@@ -87,6 +100,9 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 	s.DeadLetters, s.Findings = info.Int("dead_letters"), admin.FindingsIn(info)
 	if err := connect.NotStreamd(c.Addr, info); err != nil {
 		return s, err
+	}
+	if encrypted, ok := info["backup_encrypted"]; ok && info["backup_state"] != "off" {
+		s.Backup = &backupStatus{State: info["backup_state"], Encrypted: encrypted == "1"}
 	}
 	_, sharded := info["cluster_shard0"]
 	if f := importer.FollowingIn(info, sharded); f.Addr != "" && info["cluster_waiting_for"] == "" {
@@ -117,6 +133,9 @@ func (s *serverStatus) write(w io.Writer) error {
 	}
 	t.Row("memory", memory)
 	t.Row("log", cli.Mebibytes(s.LogBytes))
+	if s.Backup != nil {
+		t.Row("backup", s.Backup.String())
+	}
 	if s.Source != nil {
 		t.Row("source", s.Source.String())
 	}

@@ -23,6 +23,7 @@ func (f *storageFlags) define(cmd *cobra.Command) {
 
 // defineRecipients adds the flags of the commands that call Create.
 func (f *storageFlags) defineRecipients(cmd *cobra.Command) {
+	f.Warn = func(text string) { cmd.PrintErrln("warning:", text) }
 	cmd.Flags().StringArrayVar(&f.Recipients, "backup-recipient", nil, "encrypt to this age public `KEY`; may be repeated")
 }
 

@@ -47,6 +47,13 @@ func (m Manifest) encode() ([]byte, error) {
 	return json.MarshalIndent(m, "", "  ")
 }
 
+// Export is the reply to XBACKUP BEGIN.
+type Export struct {
+	cluster.Export
+	// Encrypts reports whether the server has a backup-recipient.
+	Encrypts bool `json:"encrypts,omitempty"`
+}
+
 // Shard is the state of one shard in a backup. The state itself names its bundles.
 type Shard struct {
 	cluster.BackupShard

@@ -80,8 +80,9 @@ func (r *Reader) readBack(ctx context.Context, at int, progress io.Writer) error
 	})
 }
 
+// checkSum compares a hash with that in the manifest. The result of OpenOrphan has none.
 func (r *Reader) checkSum(at int, name string, sum hash.Hash) error {
-	if hex.EncodeToString(sum.Sum(nil)) != r.Shards[at].SHA256 {
+	if r.Version > 0 && hex.EncodeToString(sum.Sum(nil)) != r.Shards[at].SHA256 {
 		return fmt.Errorf("%s is not the snapshot that the manifest names", objects.Path(r.Store, name))
 	}
 	return nil

@@ -88,3 +88,23 @@ func snapshotMS(ctx context.Context, store objects.Store, number int) int64 {
 
 // OfHistory reports whether the object belongs to the continuous backup.
 func (e *ObjectError) OfHistory() bool { return strings.HasPrefix(e.Name, historyFolder) }
+
+// OpenOrphan describes a backup whose manifest is lost from its snapshots. The result has the Version
+// 0, and its shards have their stored sizes, but no slots. A shard without a snapshot goes unnoticed.
+func OpenOrphan(ctx context.Context, store objects.Store, number int) (*Single, error) {
+	s := &Single{AtMS: snapshotMS(ctx, store, number)}
+	s.Number = number
+	s.Store = store
+	for info, err := range store.List(ctx, fmt.Sprintf("%s%08d-", snapshotFolder, number)) {
+		if err != nil {
+			return nil, err
+		}
+		var sh Shard
+		if _, err := fmt.Sscanf(info.Name, snapshotFolder+"%d-%d.snap", new(int), &sh.Group); err == nil {
+			sh.Bytes = info.Bytes
+			s.Shards = append(s.Shards, sh)
+		}
+		s.HasConfig = s.HasConfig || strings.HasSuffix(info.Name, "."+configKind)
+	}
+	return s, nil
+}

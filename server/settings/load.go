@@ -146,6 +146,9 @@ func (l *loader) environ(variables []string) {
 			l.warnings = append(l.warnings, name+" is empty and is ignored")
 			continue
 		}
+		if strings.TrimSpace(value) == "" && setting == "backup-recipient" {
+			l.warnings = append(l.warnings, name+" is empty, so backups are not encrypted unless a flag gives a key")
+		}
 		where := "environment variable " + name
 		l.saves = l.saves && setting != "save"
 		if err := l.give(where, setting, value, true); err != nil {

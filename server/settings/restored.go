@@ -39,6 +39,8 @@ func (s *Settings) BackedUp() map[string]string {
 // portable reports whether a setting suits any machine. Addresses, paths and certificates do not.
 func (r *Row) portable(cluster bool) bool {
 	switch group, _, _ := strings.Cut(r.Name, "-"); {
+	case slices.Contains([]string{"backup-recipient", "backup-keep", "backup-interval", "backup-users"}, r.Name):
+		return true
 	case slices.Contains([]string{"tls", "import", "sentinel", "protected", "priority"}, group):
 		return false
 	case r.Kind == String || r.Kind == Master || strings.HasPrefix(r.Name, "cluster-announce-"):
@@ -70,6 +72,13 @@ func FormatRestored(values map[string]string, cluster bool) (text string, commen
 		}
 	}
 	return text + "\n# Not applied, because they may not suit this machine:\n" + comments, commented
+}
+
+// ReadRestored returns the values in the file RestoredSettings of a data directory.
+func ReadRestored(dir string) (map[string]string, error) {
+	l := newLoader()
+	l.restoredSettings(dir)
+	return l.s.BackedUp(), l.err()
 }
 
 // restoredSettings reads the file RestoredSettings in dir, for the settings that are still unset.

@@ -68,3 +68,10 @@ func TestRecipientsAddUpWithinOneSource(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyRecipientVariableWarns(t *testing.T) {
+	_, warnings, err := Load("", []string{"STREAMD_BACKUP_RECIPIENT="}, nil)
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "not encrypted") {
+		t.Errorf("%q, %v", warnings, err)
+	}
+}

@@ -169,3 +169,35 @@ func TestRestoredServerLetsItsPastExpire(t *testing.T) {
 		next.check(1)
 	})
 }
+
+func TestAbandonedStateStays(t *testing.T) {
+	for name, meanwhile := range map[string]func(*rig){
+		"shorter log": func(*rig) {},
+		"other log":   func(r *rig) { r.write() },
+		"other spool": func(r *rig) {
+			r.write()
+			r.write()
+			r.save()
+		},
+		"old clock": func(r *rig) { r.nowMS.Add(-10 * maxSetBackMS) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, func(r *rig) {
+				image := r.fs.Fork()
+				last := r.write()
+				r.catchUp()
+				r.boot(image)
+				meanwhile(r)
+				r.nowMS.Add(1000)
+				r.catchUp()
+				r.age()
+				r.must(r.u.beginNewEra(r.t.Context(), errAway))
+				r.age()
+				r.must(r.restore(r.history(), last))
+				if eras := r.history().Eras(); len(eras) != 2 || len(r.u.Status().Abandoned) != 8 {
+					r.t.Errorf("eras %+v, status %+v", eras, r.u.Status())
+				}
+			})
+		})
+	}
+}

@@ -154,14 +154,43 @@ func awaitBackup(p *kit.Process) {
 	kit.Until(p.T, "the backup has caught up", func() bool { return int64(c.Number("backup", "backup_newest_ms")) > now })
 }
 
-func TestDisasterRecoveryPage(t *testing.T) {
-	t.Parallel()
+// preparedDrill starts the cluster of the page.
+func preparedDrill(t *testing.T) *drill {
 	d := newDrill(t)
 	d.replaceMachines()
 	d.follow("## Prepare", "every day")
 	d.follow("### 1.", "### 2.")
 	d.follow("### 3.", "### 4.")
 	d.Whole()
+	return d
+}
+
+func TestDisasterRecoveryWithoutClusterFlag(t *testing.T) {
+	suite.Long(t, "starts two clusters")
+	t.Parallel()
+	d := preparedDrill(t)
+	leader := d.Leader()
+	leader.Client().RunLines("ACL SETUSER worker on >hers ~s +@stream", "XADD s 1 f v")
+	users := leader.Client().Do("ACL", "LIST").String()
+	awaitBackup(leader)
+
+	d.replaceMachines()
+	d.page = strings.Replace(d.page, "--cluster --with-users", "--with-users", 1)
+	d.follow("## Recover", "### 3.")
+	conf := d.on("a", d.read(filepath.Join(d.machines, "a/etc/streamd/streamd.conf")))
+	d.write("a", "first.conf", fmt.Sprintf("%sport %d\nhttp-port 0\nbackup-endpoint %s\n", conf, d.port, d.s3.Endpoint))
+	advice := kit.WantRun(t, 1, "`(mv [^`]*)`[^`]*`(streamd [^`]*)`", filepath.Join(d.machines, "a/first.conf"))
+	d.run("a", strings.ReplaceAll(strings.Join(advice[1:], "\n"), filepath.Join(d.machines, "a"), ""))
+	d.follow("### 3.", "## Salvage")
+	for _, p := range d.Nodes {
+		p.Eventually(users, "ACL", "LIST")
+	}
+	d.Leader().Eventually(":1", "XLEN", "s")
+}
+
+func TestDisasterRecoveryPage(t *testing.T) {
+	t.Parallel()
+	d := preparedDrill(t)
 	leader := d.Leader()
 	leader.Client().RunLines("ACL SETUSER worker on >hers ~s +@stream")
 	addLastingBundles(leader)

@@ -30,6 +30,7 @@ type Backup struct {
 	Users bool // also back up users and settings
 	Out   io.Writer
 	Line  *progress.Line
+	Warn  func(text string) // needed by ToStore
 
 	target *backup.Writer
 	parts  []*backupPart
@@ -58,6 +59,10 @@ func (r *Backup) ToStore(store objects.Store) (err error) {
 	defer r.close()
 	if err := r.begin(); err != nil {
 		return err
+	}
+	if r.parts[0].from.export.Encrypts && !backup.Encrypts(store) {
+		r.Warn("the server has a backup-recipient, but this backup is not encrypted: " +
+			"give --backup-recipient and a new target")
 	}
 	r.target.Source, r.target.Cluster = r.Addr, r.parts[0].from.export.Cluster
 	for _, p := range r.parts {

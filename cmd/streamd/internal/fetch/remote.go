@@ -18,6 +18,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/internal/workers"
+	"github.com/streamd/streamd/server/backup"
 )
 
 // remote is a snapshot that a node keeps open for this program. It is a read-only aof.File, and is
@@ -26,7 +27,7 @@ type remote struct {
 	mu      sync.Mutex // guards node, which keepAlive uses too
 	node    *connect.Conn
 	command []string // XBACKUP, or CLUSTER BACKUP
-	export  cluster.Export
+	export  backup.Export
 	window  []byte // the bytes that were read last; they begin at offset `at`
 	at      int64
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 )
@@ -33,7 +32,8 @@ func TestBackupKeepsWhatWaits(t *testing.T) {
 		}
 	}()
 	at := connect.Endpoint{Transport: func(context.Context, string, string) (net.Conn, error) { return here, nil }}
-	r := &remote{node: at.Conn(t.Context(), "node"), command: []string{"CLUSTER", "BACKUP"}, export: cluster.Export{ID: "x"}, closed: make(chan struct{})}
+	r := &remote{node: at.Conn(t.Context(), "node"), command: []string{"CLUSTER", "BACKUP"}, closed: make(chan struct{})}
+	r.export.ID = "x"
 	ticks := make(chan time.Time)
 	r.keeping.Go(func() { r.keepAlive(ticks) })
 	for range 3 { // the third is taken when the second was answered

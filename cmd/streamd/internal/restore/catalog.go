@@ -20,6 +20,8 @@ type Catalog struct {
 	singles    []*backup.Single // by number
 	lineages   []*lineage       // the oldest first
 	unfinished []int            // single backups without a manifest
+	orphans    []*backup.Single // the newest first
+	encrypted  bool             // set by Examine
 	findings   []error          // problems that Verify has found, and that concern no single object
 }
 
@@ -48,7 +50,7 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 		return nil, err
 	}
 	c.lineages = lineagesOf(c.history, c.singles)
-	return c, nil
+	return c, c.findOrphans(ctx)
 }
 
 // single returns the single backup with a number, or nil.
@@ -70,6 +72,9 @@ func Examine(ctx context.Context, target objects.Store, number int, r Report,
 	for listings := 1; ; listings++ {
 		if c, err = readCatalog(ctx, target, number); err == nil {
 			err = c.findMissingBundles(ctx)
+		}
+		if err == nil {
+			c.encrypted, err = backup.IsEncrypted(ctx, target)
 		}
 		if err != nil {
 			return nil, 0, err

@@ -28,7 +28,7 @@ type config struct {
 	dir Directory
 }
 
-// readConfig reads the users and settings of the planned state. It fails only if d asks for them.
+// readConfig reads the users and settings of the planned state. It fails only if they are wanted.
 func (s *Source) readConfig(ctx context.Context, d Directory) (c config, err error) {
 	if c.dir = d; s.catalog != nil {
 		p, _ := s.catalog.plan(s.request)
@@ -36,6 +36,15 @@ func (s *Source) readConfig(ctx context.Context, d Directory) (c config, err err
 			return c, nil // the run reports the error
 		}
 		c.Config, err = p.config(ctx, s.chosen)
+	} else if s.config != nil {
+		c.Config, err = s.config(ctx)
+	}
+	if s.files != nil { // a server in that data directory would use them without being asked
+		if err != nil {
+			return c, err
+		}
+		c.dir.Users = c.Users != nil
+		c.dir.Settings = c.Settings != nil
 	}
 	const lacks = "this backup has no %s, which need backup-recipient or backup-users yes: leave out --with-%[1]s"
 	switch {
@@ -103,6 +112,8 @@ func (c config) write(staging string, r Report) error {
 	return aof.ReplaceFile(aof.OS(), staging, settings.RestoredSettings, []byte(text))
 }
 
+func isDefault(user string) bool { return strings.HasPrefix(user, "default ") }
+
 func (c config) writeUsers(staging string, r Report) error {
 	lines := slices.DeleteFunc(slices.Clone(c.Users), openDefault.MatchString)
 	switch {
@@ -111,7 +122,7 @@ func (c config) writeUsers(staging string, r Report) error {
 	case !c.dir.Users:
 	case len(lines) == 0:
 		r.note("users: the server had none, and no password")
-	case c.dir.Cluster:
+	case c.dir.Cluster && slices.ContainsFunc(c.Users, isDefault): // or else requirepass has to supply it
 		r.note("users: %d, for all nodes of the new cluster", len(c.Users))
 		return store.SaveFirstUsers(aof.OS(), staging, c.Users)
 	default:

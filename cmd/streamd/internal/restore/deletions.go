@@ -100,23 +100,23 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 	if err != nil {
 		return nil, err
 	}
+	wanted := *b.choice
 	if l.history != nil {
 		if endMS := l.history.NewestMS(); 0 < endMS && endMS < s.request.UntilMS {
-			return nil, s.catalog.refuse(l, s.request,
-				fmt.Errorf("the backup ends at %s, so it may lack the last deletion", ShowMoment(endMS)))
+			reason := fmt.Errorf("the backup ends at %s, so it may lack the last deletion", ShowMoment(endMS))
+			return nil, s.offerStreams(b, wanted, wanted.Patterns, s.catalog.refuse(l, s.request, reason))
 		}
 	}
-	wanted := *b.choice
 	d := &deletions{Choice: wanted, bundleCache: b.bundleCache, found: map[keyName]*deletion{}, searched: map[*backup.Base]bool{}}
 	b.deletions, b.choice = d, &d.Choice
 	for search := s; len(d.Patterns) > 0; {
 		if err := search.run(b, func() error { return b.checkBundlesOf(d.keys()) }); err != nil {
 			unsure, ok := errors.AsType[*UnsureError](err)
 			if !ok || search == s {
-				return nil, err
+				return nil, s.offerStreams(b, wanted, wanted.Patterns, err)
 			}
 			if err := d.stopAtGap(b.Report, l.history, search.request.UntilMS, unsure); err != nil {
-				return nil, err
+				return nil, s.offerStreams(b, wanted, d.openAt(search.request.UntilMS), err)
 			}
 			break
 		}
@@ -145,6 +145,13 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 	return d.keys(), nil
 }
 
+// openAt returns the patterns without a deletion after a time.
+func (d *deletions) openAt(ms int64) []string {
+	return slices.DeleteFunc(slices.Clone(d.Patterns), func(pattern string) bool {
+		return d.sinceMS(d.only(pattern))+deletionWindowMS > ms
+	})
+}
+
 // stopAtGap ends the search at a moment that cannot be restored. It fails if the last deletion for
 // a pattern may lie in that gap.
 func (d *deletions) stopAtGap(r Report, h *backup.History, endMS int64, cause *UnsureError) error {
@@ -152,12 +159,9 @@ func (d *deletions) stopAtGap(r Report, h *backup.History, endMS int64, cause *U
 	if fromMS, ok := h.WholeBefore(endMS); ok {
 		gap = fmt.Sprintf("from %s to %s", ShowMoment(fromMS), ShowMoment(endMS))
 	}
-	for _, pattern := range d.Patterns {
-		if d.sinceMS(d.only(pattern))+deletionWindowMS > endMS {
-			continue
-		}
-		reason := fmt.Errorf("nothing was changed: the last deletion of '%s' may lie in the gap of the backup %s. "+
-			"Search for an older deletion, or leave out --deleted to get the stream as it was before the gap", pattern, gap)
+	if open := d.openAt(endMS); len(open) > 0 {
+		reason := fmt.Errorf("nothing was changed: the last deletion of '%s' may lie in the gap of the backup %s",
+			strings.Join(open, "' and '"), gap)
 		if errors.As(cause, new(*backup.ObjectError)) {
 			reason = errors.Join(reason, cause.Reason)
 		}

@@ -36,6 +36,9 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		if err != nil {
 			return nil, err
 		}
+		if orphan := c.orphan(r.Number); orphan != nil && r.Number != 0 && r.AllowDamage {
+			return orphanSource(orphan), orphan.CheckIdentity(ctx)
+		}
 		if s.catalog = c; r.AllowDamage && !r.EachShard && c.history != nil {
 			c.history.GuessHeads()
 		}

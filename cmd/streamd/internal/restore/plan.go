@@ -45,6 +45,11 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 		return nil, c.refuse(p.lineage, r,
 			fmt.Errorf("%s has traces of newer data than it can restore in full:%s", c.target, listed(newer)))
 	}
+	if r.Number == 0 && r.UntilMS == 0 && r.History == "" {
+		if err := c.checkOrphans(p, r); err != nil {
+			return nil, err
+		}
+	}
 	if p.single() == nil {
 		p.notes = append(p.notes, p.lineage.lagging(r.limitMS())...)
 	}
@@ -63,7 +68,7 @@ func (c *Catalog) choose(r Request) (p *plan, err error) {
 				return p, nil
 			}
 		}
-		return nil, c.single(r.Number).Fault
+		return nil, c.offerOrphan(r.Number, c.single(r.Number).Fault)
 	}
 	l, err := c.chooseLineage(r)
 	switch {
@@ -89,7 +94,8 @@ func (c *Catalog) choose(r Request) (p *plan, err error) {
 // chooseLineage returns the only lineage that a request can mean.
 func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
 	if len(c.lineages) == 0 {
-		return nil, errors.Join(append(c.Faults(), fmt.Errorf("%s has no complete backup", c.target))...)
+		faults := append(c.Faults(), fmt.Errorf("%s has no complete backup", c.target))
+		return nil, c.offerOrphan(0, errors.Join(faults...))
 	}
 	var found []*lineage
 	for at, l := range c.lineages {
@@ -117,12 +123,12 @@ func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
 		}
 		offers, about := []Offer(nil), "history "+r.History
 		if p, err := c.only(l).plan(r); err == nil {
-			offers = []Offer{{r, fmt.Sprintf("its state at %s, from %d bytes", ShowMoment(p.ms), p.bytes())}}
+			offers = []Offer{{Request: r, About: p.String()}}
 		} else {
 			offers, about = l.offers(r), about+", which is incomplete"
 		}
 		for _, o := range offers {
-			unsure.Offers = append(unsure.Offers, Offer{o.Request, about + ": " + o.About})
+			unsure.Offers = append(unsure.Offers, Offer{Request: o.Request, About: about + ": " + o.About})
 		}
 	}
 	unsure.Reason = fmt.Errorf("%s %s:%s", c.target, text, listed(names))
@@ -200,12 +206,21 @@ func (p *plan) single() *backup.Single {
 // bytes returns the size of the snapshots and changes of a plan.
 func (p *plan) bytes() (n int64) {
 	if s := p.single(); s != nil {
-		for _, sh := range s.Shards {
-			n += sh.Bytes
-		}
+		n = singleBytes(s)
 	}
 	for _, t := range slices.Concat(p.tracks, p.partTracks()) {
 		n += t.Base.Bytes + t.Bytes()
 	}
 	return n
+}
+
+func singleBytes(s *backup.Single) (n int64) {
+	for _, sh := range s.Shards {
+		n += sh.Bytes
+	}
+	return n
+}
+
+func (p *plan) String() string {
+	return fmt.Sprintf("its state at %s, from %d bytes", ShowMoment(p.ms), p.bytes())
 }

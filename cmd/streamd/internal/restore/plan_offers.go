@@ -16,7 +16,8 @@ type UnsureError struct {
 // Offer is an alternative request that can be met.
 type Offer struct {
 	Request
-	About string
+	About  string
+	Choice *Choice // replaces the keys that were asked for, unless it is nil
 }
 
 func (e *UnsureError) Error() string { return e.Reason.Error() }
@@ -60,18 +61,18 @@ func (l *lineage) offers(r Request) (list []Offer) {
 	each := Request{History: r.History, UntilMS: r.UntilMS, EachShard: true, AllowDamage: true}
 	if p, err := l.planEachShard(each); err == nil && p.parts != nil && (p.record != nil || moment == nil || p.newestMS() > moment.ms) {
 		each.AllowDamage = r.AllowDamage || p.lostSlots() != nil
-		list = append(list, Offer{each, "each shard's newest state: " + strings.Join(p.notes, "; ")})
+		list = append(list, Offer{Request: each, About: "each shard's newest state: " + strings.Join(p.notes, "; ")})
 	}
 	if single != nil && l.planNewest(r.limitMS()).record == single.record {
 		list = append(list, Offer{
-			Request{Number: single.single().Number, AllowDamage: r.AllowDamage},
-			fmt.Sprintf("%v, of %s", single.record, ShowMoment(single.ms)),
+			Request: Request{Number: single.single().Number, AllowDamage: r.AllowDamage},
+			About:   fmt.Sprintf("%v, of %s", single.record, ShowMoment(single.ms)),
 		})
 	}
 	if moment != nil {
 		list = append(list, Offer{
-			Request{History: r.History, UntilMS: moment.ms, AllowDamage: r.AllowDamage},
-			"the last whole moment of the continuous backup",
+			Request: Request{History: r.History, UntilMS: moment.ms, AllowDamage: r.AllowDamage},
+			About:   "the last whole moment of the continuous backup",
 		})
 	}
 	return list

@@ -150,6 +150,39 @@ func (s *story) cutPower() {
 	}
 }
 
+// recoverAll replaces a lost deployment by one with its newest state, which must add no choice.
+func (s *story) recoverAll() {
+	s.resume()
+	choices := len(s.choices(Request{}))
+	origin := backup.Origin{Lineage: "real", RestoredMS: s.momentsIn(s.restore(s.present()).about)[0]}
+	s.kill()
+	pass(time.Minute)
+	s.deployment = deploy(s.t, s.site, fmt.Sprint("recovered", len(s.authors)), origin, s.clone().logs)
+	s.authors = append(s.authors, s.deployment)
+	s.start()
+	s.resume()
+	if len(s.choices(Request{})) != choices {
+		s.failf("a complete recovery counts as going back")
+	}
+}
+
+// followFindings restores and then forgets each abandoned history. A plain restore must then work.
+func (s *story) followFindings() {
+	s.resume()
+	for id := range strings.FieldsSeq(strings.ReplaceAll(s.nodes[0].uploader.Status().Abandoned, ",", " ")) {
+		for _, o := range s.choices(Request{History: id}) {
+			must(s.t, o.err)
+			s.safe = slices.DeleteFunc(s.safe, func(w write) bool { return !o.lacks(w) })
+		}
+		_, err := Forget(s.t.Context(), s.target, id, false)
+		must(s.t, err)
+	}
+	s.resume()
+	if left := s.nodes[0].uploader.Status().Abandoned; left != "" || s.present() != (Request{}) {
+		s.failf("the findings %q or a choice remain: %v", left, s.restore(Request{}).err)
+	}
+}
+
 // drill restores the present beside the running deployment. The copy later takes the target over.
 func (s *story) drill() *deployment {
 	s.resume()
@@ -247,10 +280,7 @@ func (s *story) deleteInGap() {
 	}
 	var got []int
 	for _, offer := range unsure.Offers {
-		if offer.Number != 0 || offer.EachShard { // the command line does not print these
-			continue
-		}
-		n, err := s.entries(offer.Request, choice)
+		n, err := s.entries(offer.Request, *offer.Choice)
 		must(s.t, err)
 		got = append(got, n)
 	}
@@ -265,8 +295,8 @@ func (s *story) entries(r Request, c Choice) (n int, err error) {
 	must(s.t, err)
 	b := s.newBuilder(from, Report{})
 	b.choice = &c
-	keys, err := from.deleted(b)
-	for _, k := range keys {
+	err = from.findKeys(b)
+	for _, k := range b.keys {
 		n += int(k.image().Stream.Len())
 	}
 	return n, err

@@ -181,6 +181,7 @@ var (
 		{"an old disk image", (*story).startOldImage}, {"a drill, and a takeover back", (*story).drillAndReturn},
 		{"a power cut", (*story).cutPower}, {"backup-keep passes", (*story).age},
 		{"changed bytes in a bundle", (*story).spoilBundle}, {"a deletion in a gap", (*story).deleteInGap},
+		{"a recovery", (*story).recoverAll}, {"the advice of the findings", (*story).followFindings},
 	}
 	endings = []slip{
 		quickStop, emptyBackup, emptyTakeover, {"a drill that goes on", (*story).drillAndDie},
@@ -284,7 +285,7 @@ func TestSlips(t *testing.T) {
 }
 
 func TestManySlips(t *testing.T) {
-	suite.VeryLong(t, "takes a minute")
+	suite.VeryLong(t, "takes three minutes")
 	drawSlips(t, 50, 1000)
 }
 

@@ -13,9 +13,7 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
-	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 	"github.com/streamd/streamd/internal/slots"
 	"github.com/streamd/streamd/server/backup"
@@ -30,6 +28,8 @@ type Source struct {
 	build    func(*builder) error // nil for a target
 	file     *aof.SnapshotReader
 	ancestry backup.Origin // origin for a server that is restored from a file or directory
+	// config returns the users and settings of a Source without a catalog. It may be nil.
+	config func(context.Context) (backup.Config, error)
 
 	catalog *Catalog // set only for a target
 	request Request
@@ -115,41 +115,6 @@ func With(ctx context.Context, path string, access *storage.Access, r Request, r
 	}
 	defer from.Close()
 	return use(from)
-}
-
-// openDirectory opens the data directory of a single server that does not run.
-func openDirectory(path string) (*Source, error) {
-	if store.IsNodeDir(aof.OS(), path) {
-		return nil, fmt.Errorf("%s is the directory of a node of a cluster: streamd cluster backup makes a backup of a cluster that runs, "+
-			"streamd cluster salvage of what stopped nodes still have", path)
-	}
-	ancestry, err := backup.LoadOrigin(aof.OS(), path)
-	if err != nil {
-		return nil, err
-	}
-	ancestry.RestoredMS = time.Now().UnixMilli()
-	files, err := backup.OpenBundles(aof.OS(), path)
-	if err != nil {
-		return nil, err
-	}
-	return &Source{origin: origin{files: files}, about: path, ancestry: ancestry, build: func(b *builder) error {
-		m := b.newState()
-		step := b.Progress.Start("replayed", progress.Bytes, 0)
-		defer step.Stop()
-		report, err := aof.Read(path, aof.OS(),
-			func(r io.Reader, _ uint64) error { return m.Restore(io.TeeReader(r, step)) },
-			func(ops []byte, _ uint64) error {
-				step.Add(int64(len(ops)))
-				return b.frame(m, ops)
-			})
-		if err == nil && report.Fresh && report.Snapshot.Name == "" {
-			err = fmt.Errorf("%s holds no data of a server", path)
-		}
-		if err == nil {
-			b.done(m, slots.All())
-		}
-		return err
-	}}, nil
 }
 
 // openFile opens a snapshot, or a file of `streamd cluster backup`.

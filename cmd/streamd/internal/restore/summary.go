@@ -18,7 +18,8 @@ type Summary struct {
 	Warnings  []string         `json:"warnings"`
 	// NewestMS is the time of the newest state that has all shards. It is 0 if there is none, or if
 	// no history was chosen among several.
-	NewestMS int64 `json:"newest_ms"`
+	NewestMS  int64 `json:"newest_ms"`
+	Encrypted bool  `json:"encrypted"`
 }
 
 type historySummary struct {
@@ -41,7 +42,7 @@ type shardSummary struct {
 
 // Summary describes the catalog, with the warnings of a restore of a history, which may be "".
 func (c *Catalog) Summary(history string, now time.Time) Summary {
-	s := Summary{Histories: []historySummary{}, Faults: []string{}, Warnings: []string{}}
+	s := Summary{Histories: []historySummary{}, Faults: []string{}, Warnings: []string{}, Encrypted: c.encrypted}
 	for _, l := range c.lineages {
 		s.Histories = append(s.Histories, l.summary())
 	}
@@ -57,7 +58,7 @@ func (c *Catalog) Summary(history string, now time.Time) Summary {
 	// A listing in the middle of a round shows some shards ahead of the others.
 	if p, err := c.plan(r); err == nil {
 		s.Warnings = append(append(s.Warnings, p.lineage.lagging(now.Add(-uploadTime).UnixMilli())...), c.caveats(p)...)
-	} else if len(s.Faults) > 0 || now.Sub(time.UnixMilli(s.NewestMS)) > uploadTime {
+	} else if len(s.Faults)+len(c.orphans) > 0 || now.Sub(time.UnixMilli(s.NewestMS)) > uploadTime {
 		s.Warnings = append(s.Warnings, "a plain restore fails: "+err.Error())
 	}
 	return s
@@ -109,6 +110,11 @@ func (s Summary) Print(w io.Writer, now time.Time) error {
 		if endMS == 0 && len(h.Shards) > 0 {
 			text += new(backup.GapError).Error() + "\n"
 		}
+	}
+	if s.Encrypted {
+		text += "the backups are encrypted\n"
+	} else {
+		text += "the backups are not encrypted\n"
 	}
 	for _, warning := range s.Warnings {
 		text += warning + "\n"

@@ -18,12 +18,7 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 	}
 	defer shelf.close()
 	b := &builder{Options: o, bundleCache: shelf, choice: &c}
-	if c.Deleted {
-		b.keys, err = s.deleted(b)
-	} else if err = s.run(b, func() error { return b.checkBundlesOf(b.keys) }); err == nil {
-		o.note("read the state of %v", s)
-	}
-	if err != nil {
+	if err := s.findKeys(b); err != nil {
 		return err
 	}
 	s.noteFaults(o.Report)
@@ -38,6 +33,19 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 	err = to.sendAll(b.keys, limits)
 	s.Tally = limits.Tally
 	return err
+}
+
+// findKeys fills b.keys with those of b.choice.
+func (s *Source) findKeys(b *builder) (err error) {
+	if b.choice.Deleted {
+		b.keys, err = s.deleted(b)
+		return err
+	}
+	if err := s.run(b, func() error { return b.checkBundlesOf(b.keys) }); err != nil {
+		return err
+	}
+	b.note("read the state of %v", s)
+	return nil
 }
 
 func bundlesOf(s *stream.Stream) (names []bundles.Name) {

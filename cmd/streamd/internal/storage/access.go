@@ -15,8 +15,9 @@ import (
 // Access says how to reach a bucket, and which age keys encrypt or decrypt the backup.
 type Access struct {
 	objects.Options
-	Recipients []string // public keys
-	Identities []string // files with private keys
+	Recipients []string          // public keys
+	Identities []string          // files with private keys
+	Warn       func(text string) // needed by Create
 }
 
 // Create returns the store of a target that gets a backup.
@@ -31,6 +32,9 @@ func (a *Access) Create(path string) (objects.Store, error) {
 	}
 	if err != nil {
 		return nil, cli.Usagef("--backup-recipient: %w", err)
+	}
+	if _, set := os.LookupEnv("STREAMD_BACKUP_RECIPIENT"); set && recipients == nil {
+		a.Warn("STREAMD_BACKUP_RECIPIENT is empty, so this backup is not encrypted")
 	}
 	store, _, err := a.connect(path)
 	if err != nil {
