@@ -284,3 +284,42 @@ func TestPlainBackupsAreNotSilent(t *testing.T) {
 	p.Eventually("90d", "CONFIG", "GET", "backup-keep")
 	kit.WantRun(t, 0, "are encrypted", "backup", "list", target)
 }
+
+func TestOldDiskImagesOfThreeNodes(t *testing.T) {
+	suite.VeryLong(t, "TestSlips has three nodes in fake time")
+	target, uploading := kit.Continuous(t)
+	c := kit.StartTrio(t, kit.Binary, uploading...)
+	whileStopped := func(script string) {
+		awaitBackup(c.Leader())
+		for _, p := range c.Nodes {
+			p.Kill()
+			kit.RunTool(t, "", "sh", "-ec", script, p.GivenDir())
+		}
+		c.KillAll()
+		c.Whole()
+	}
+	addEntries(c.Leader(), 10)
+	whileStopped(`cp -a "$0" "$0.image"`)
+	c.LeadElsewhere(c.Leader())
+	addEntries(c.Leader(), 690)
+	whileStopped(`mv "$0" "$0.lost"; mv "$0.image" "$0"`)
+	resumeBackup(c.Leader())
+	c.LeadElsewhere(c.Leader())
+	v := &venue{t: t, target: target}
+	v.followFinding(c.Follower())
+}
+
+// Without a password for the user default, restored.acl has only the other users.
+func TestNamedUsersOfRestoredDirectoryReachTheCluster(t *testing.T) {
+	suite.Long(t, "starts a cluster")
+	t.Parallel()
+	p := kit.StartTCP(t, kit.Binary)
+	p.Client().RunLines("ACL SETUSER worker on >hers ~s +@stream")
+	target := suite.ShortDir(t)
+	single := suite.ShortDir(t)
+	kit.WantRun(t, 0, "complete", "backup", target, "--addr", p.Addr, "--backup-users", "yes")
+	kit.WantRun(t, 0, "users: 1", "restore", target, single, "--with-users")
+	first := kit.StartRestored(t, single, "--cluster")
+	second, _ := kit.StartMember(t, "--cluster-join", "127.0.0.1:"+first.Args[len(first.Args)-1])
+	second.Eventually("worker", "ACL", "USERS")
+}
