@@ -127,14 +127,6 @@ func changeCommands() []*cobra.Command {
 	return []*cobra.Command{add, remove, drain, rebalance, transfer, snapshot, splitCommand(), slotRulesCommand()}
 }
 
-func resizeCommand() *cobra.Command {
-	var removeOnly bool
-	cmd := asking("resize NAME...", "Wait until these nodes are members, remove all others, and rebalance", cobra.MinimumNArgs(1),
-		func(a *clusterctl.Admin, names []string) error { return a.Resize(names, removeOnly) })
-	cmd.Flags().BoolVar(&removeOnly, "remove-only", false, "only remove the other nodes, before an orchestrator stops them")
-	return cmd
-}
-
 func demoCommand() *cobra.Command {
 	d := &demo.Cluster{}
 	cmd := &cobra.Command{

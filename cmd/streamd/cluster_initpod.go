@@ -2,12 +2,11 @@ package main
 
 import (
 	"fmt"
-	"strings"
+	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/streamd/streamd/aof"
-	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/cmd/streamd/internal/pod"
 )
 
 func initPodCommand() *cobra.Command {
@@ -15,24 +14,20 @@ func initPodCommand() *cobra.Command {
 		Use:   "init-pod POD DIR [-- BACKUP [FLAGS OF RESTORE]]",
 		Short: "Prepare the volume of a pod, as the init container of a StatefulSet",
 		Long: `init-pod empties DIR if the cluster has removed its node, so that the pod joins as a new node.
-With BACKUP, it restores into the new volume of the pod with the number 0. It leaves any other
-directory as it is.`,
+With BACKUP, it restores into the new volume of the pod with the number 0, unless one of
+STREAMD_CLUSTER_PEERS has a cluster already. It leaves any other directory as it is.`,
 		Example: "  streamd cluster init-pod streamd-0 /data -- s3://backups/orders --until 14:02",
 		Args:    usage(cobra.MinimumNArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			pod, dir, source := args[0], args[1], args[2:]
-			if removed, err := store.ClearRemoved(dir); err != nil {
-				return err
-			} else if removed {
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s held a removed node, and is empty now\n", dir)
-				return err
+			volume := pod.Volume{Pod: args[0], Dir: args[1], Environ: os.Environ()}
+			volume.Note = func(text string) { _, _ = fmt.Fprintln(printable{cmd.OutOrStdout()}, text) }
+			if source := args[2:]; len(source) > 0 {
+				volume.Restore = func() error {
+					cmd.Root().SetArgs(append([]string{"restore", source[0], volume.Dir, "--cluster"}, source[1:]...))
+					return cmd.Root().Execute()
+				}
 			}
-			hasData := aof.Vacant(aof.OS(), dir) != nil && aof.CheckRestored(aof.OS(), dir) == nil
-			if len(source) == 0 || !strings.HasSuffix(pod, "-0") || hasData {
-				return nil
-			}
-			cmd.Root().SetArgs(append([]string{"restore", source[0], dir, "--cluster"}, source[1:]...))
-			return cmd.Root().Execute()
+			return volume.Prepare(cmd.Context())
 		},
 	}
 }

@@ -103,6 +103,8 @@ internal/slowlink < bench, tests/torture
 resp < bench, cmd/streamd/internal/connect
 server/machine, server/settings, cmd/streamd/internal/cli < cmd/streamd/internal/connect
 server/admin, cluster, cmd/streamd/internal/connect < cmd/streamd/internal/clusterctl
+cluster, server/settings, cmd/streamd/internal/cli < cmd/streamd/internal/pod
+cmd/streamd/internal/pod < cmd/streamd
 cmd/streamd/internal/clusterctl < cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queues
 internal/workers, cmd/streamd/internal/storage < cmd/streamd/internal/fetch
 cmd/streamd/internal/demo, cmd/streamd/internal/fetch, cmd/streamd/internal/queues < cmd/streamd
