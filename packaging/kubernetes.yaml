@@ -6,8 +6,9 @@
 #   kubectl create secret generic streamd-certs --from-file=certs
 #   kubectl apply -f packaging/kubernetes.yaml
 #
-# Clients connect to the service streamd, port 6379. A new image is rolled out one node after the other, each when the last is ready.
-# To change the number of nodes, see docs/kubernetes.md.
+# Clients connect to the service streamd, port 6379. Apply a change only while all pods are ready:
+# Kubernetes restarts the last pod even if the first one is down. docs/kubernetes.md has the command,
+# and shows how to change the number of nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -86,6 +87,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: STREAMD_CLUSTER_MACHINE
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: STREAMD_REQUIREPASS
               valueFrom: {secretKeyRef: {name: streamd, key: password}}
             - {name: STREAMD_HTTP_PORT, value: "9121"}

@@ -2,6 +2,8 @@
 image: streamd
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
+# The name of the pods and the Service, if not that of the release. It cannot change later.
+fullnameOverride: ""
 
 # Nodes, at least 3. Change the number with `helm upgrade`, which moves the data.
 replicas: 3
@@ -13,6 +15,14 @@ replicasPerShard: 3
 zones: auto
 # The cluster replaces the replicas of a node that has been down for this long; "0" never.
 repairAfter: 10m
+
+# The chart refuses an upgrade that would stop a healthy pod while another one is broken. Its error
+# has a revision number for one of these values, which therefore count for one upgrade only.
+rollout:
+  # Restart no pod. A pod gets the new values when you delete it.
+  hold: 0
+  # Restart the pods, even if that takes the majority.
+  force: 0
 
 # A Secret with the key "password".
 passwordSecret: streamd
@@ -72,5 +82,9 @@ settings: {}
 
 serviceAccountName: ""
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+# The jobs take only its nodeAffinity.
+affinity: {}
 nodeSelector: {}
 tolerations: []

@@ -1,5 +1,14 @@
+{{/*
+`helm upgrade --reuse-values` also reuses the defaults of the old chart. So the templates must work
+without any value that is newer than the chart's first version.
+*/}}
+
+{{- define "streamd.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
 {{- define "streamd.labels" -}}
-{app.kubernetes.io/name: streamd, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+{app.kubernetes.io/name: streamd, app.kubernetes.io/instance: {{ include "streamd.name" . | quote }}}
 {{- end }}
 
 {{/* The part of a pod's spec that nodes and jobs share. */}}
@@ -9,6 +18,9 @@ automountServiceAccountToken: false
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 securityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -34,7 +46,7 @@ securityContext:
 
 {{/* The settings that follow from the values. None depends on replicas: scaling restarts no pod. */}}
 {{- define "streamd.settings" -}}
-{{- $name := .Release.Name }}
+{{- $name := include "streamd.name" . }}
 http-port: 9121
 metrics-without-login: {{ .Values.monitoring.withoutLogin }}
 stream-memory: {{ quote .Values.streamMemory }}
@@ -46,6 +58,7 @@ cluster-shards: {{ .Values.shards }}
 cluster-replicas: {{ .Values.replicasPerShard }}
 cluster-repair-after: {{ quote .Values.repairAfter }}
 cluster-announce-ip: $(POD_IP)
+cluster-machine: $(POD_MACHINE)
 cluster-forward: true
 cluster-tls-ca-file: /certs/ca.crt
 cluster-tls-cert-file: /certs/$(POD_NAME).crt
@@ -84,6 +97,7 @@ resources:
 env:
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+  - {name: POD_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
   - {name: POD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
   - {name: STREAMD_REQUIREPASS, valueFrom: {{ include "streamd.password" . }}}
   - {name: REDISCLI_AUTH, valueFrom: {{ include "streamd.password" . }}}
@@ -99,6 +113,7 @@ env:
 volumeMounts:
   - {name: data, mountPath: /data}
   - {name: tmp, mountPath: /tmp}
+  - {name: certs, mountPath: /certs, readOnly: true}
   {{- if .Values.s3.credentialsSecret }}
   - {name: s3, mountPath: /s3, readOnly: true}
   {{- end }}

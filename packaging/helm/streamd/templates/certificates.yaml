@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "streamd.name" . }}
 {{- if .Values.nodeCertificates.certManager }}
 # The nodes get an authority of their own: a shared issuer would let others make a node's certificate.
 apiVersion: cert-manager.io/v1

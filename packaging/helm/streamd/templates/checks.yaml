@@ -15,12 +15,22 @@
 {{- if and (or .Values.restore.identitySecret .Values.restore.flags) (not .Values.restore.from) }}
 {{- fail "a restore needs restore.from" }}
 {{- end }}
+{{- range $label, $_ := include "streamd.labels" . | fromYaml }}
+{{- if hasKey ($.Values.podLabels | default dict) $label }}
+{{- fail (printf "podLabels cannot set %s, by which the chart finds its pods" $label) }}
+{{- end }}
+{{- end }}
+{{- if .Release.IsUpgrade }}
+{{- $upgrade := dict "chart" . "name" (include "streamd.name" .) "live" (include "streamd.live" . | fromJson) }}
+{{- $_ := set $upgrade "kubectl" (print "kubectl -n " .Release.Namespace) }}
+{{- range list "Storage" "Removal" "Rollout" "Hold" }}{{ include (print "streamd.check" .) $upgrade }}{{ end }}
+{{- end }}
 {{- $certificates := .Values.nodeCertificates }}
 {{- if not $certificates.certManager }}
 {{- with lookup "v1" "Secret" .Release.Namespace $certificates.secret }}
 {{- $files := .data }}
 {{- range until $replicas }}
-{{- $pod := printf "%s-%d" $.Release.Name . }}
+{{- $pod := printf "%s-%d" (include "streamd.name" $) . }}
 {{- if not (hasKey $files (print $pod ".crt")) }}
 {{- fail (printf "the Secret %s lacks %s.crt: make it with `streamd cluster certs %s`" $certificates.secret $pod $pod) }}
 {{- end }}

@@ -1,8 +1,9 @@
 {{- if .Values.monitoring.prometheusOperator }}
+{{- $name := include "streamd.name" . }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
   # The alerts look for the job "streamd".
@@ -11,12 +12,16 @@ spec:
     matchLabels: {{ include "streamd.labels" . }}
   podMetricsEndpoints:
     - port: http
+      relabelings:
+        - {action: replace, targetLabel: streamd_cluster, replacement: {{ quote $name }}}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
-  {{- .Files.Get "alerts.yml" | nindent 2 }}
+  # The rules see only this release, so that another one neither hides nor repeats an alert.
+  {{- $release := printf "{namespace=%q,streamd_cluster=%q,job" .Release.Namespace $name }}
+  {{- .Files.Get "alerts.yml" | replace "{job" $release | nindent 2 }}
 {{- end }}

@@ -1,15 +1,26 @@
 {{- /*
 The job "remove" takes nodes out of the cluster before their pods stop. The job "rebalance" gives
 new nodes their share. An upgrade that keeps the number of nodes runs neither, so that it also works
-on a cluster that is down. A rollback is not rendered again, and always runs both.
+on a cluster that is down.
+
+A rollback is not rendered again, and always runs both. They compare their own revision with the one
+in a ConfigMap, and leave the cluster alone if the number of nodes is the same.
 */}}
-{{- $name := .Release.Name }}
+{{- $name := include "streamd.name" . }}
 {{- $replicas := int .Values.replicas }}
-{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 3 | int }}
-{{- $hooks := dict
-  "remove" (ternary "pre-upgrade,pre-rollback" "pre-rollback" (lt $replicas $before))
-  "rebalance" (ternary "post-install,post-upgrade,post-rollback" "post-rollback" (ne $replicas $before)) }}
-{{- range $job, $events := $hooks }}
+{{- $live := include "streamd.live" . | fromJson }}
+{{- $revision := include "streamd.revision" . }}
+{{- $hooks := list
+  (dict "job" "remove" "events" "pre-rollback" "record" "revision")
+  (dict "job" "rebalance" "events" "post-rollback" "record" "finished-revision") }}
+{{- if lt $replicas (int $live.replicas) }}
+{{- $hooks = append $hooks (dict "job" "remove" "events" "pre-upgrade") }}
+{{- end }}
+{{- if or (ne $replicas (int $live.replicas)) (ne $replicas (int $live.releasedReplicas)) }}
+{{- $hooks = append $hooks (dict "job" "rebalance" "events" "post-install,post-upgrade") }}
+{{- end }}
+{{- range $hook := $hooks }}
+{{- $job := $hook.job }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -17,13 +28,21 @@ metadata:
   name: {{ $name }}-{{ $job }}
   labels: {{ include "streamd.labels" $ }}
   annotations:
-    helm.sh/hook: {{ $events }}
+    helm.sh/hook: {{ $hook.events }}
+    helm.sh/hook-output-log-policy: hook-failed
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 10
+  # Exit code 2 is a refusal, which a retry does not change.
+  podFailurePolicy:
+    rules:
+      - {action: FailJob, onExitCodes: {operator: In, values: [2]}}
   template:
     spec:
       {{- include "streamd.pod" $ | nindent 6 }}
+      {{- with ($.Values.affinity).nodeAffinity }}
+      affinity: {nodeAffinity: {{ toJson . }}}
+      {{- end }}
       restartPolicy: Never
       containers:
         - name: {{ $job }}
@@ -33,6 +52,11 @@ spec:
             limits: {memory: 128Mi}
           env:
             - {name: REDISCLI_AUTH, valueFrom: {{ include "streamd.password" $ }}}
+            {{- with $hook.record }}
+            - {name: HELM_ROLLBACK_TO, value: {{ quote $revision }}}
+            - name: HELM_ROLLBACK_FROM
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-{{ . }}, key: revision, optional: true}}
+            {{- end }}
           args:
             - cluster
             - resize

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "streamd.name" . }}
   labels: {{ include "streamd.labels" . }}
 spec:
   selector: {{ include "streamd.labels" . }}
@@ -12,7 +12,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ include "streamd.name" . }}-nodes
   labels: {{ include "streamd.labels" . }}
 spec:
   clusterIP: None
