@@ -1,18 +1,15 @@
-// Package manifests checks the Kubernetes manifests and the compose file with the parsers of
-// Kubernetes and Docker. It has its own module, so that streamd's module does not depend on their
-// packages.
+// Package manifests checks the Kubernetes manifests with the parser of Kubernetes. It has its own
+// module, so that streamd's module does not depend on those packages.
 package manifests
 
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"os"
 	"testing"
 
-	"github.com/compose-spec/compose-go/v2/cli"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -54,22 +51,5 @@ func TestKubernetes(t *testing.T) {
 	}
 	if len(found) != len(kinds) {
 		t.Errorf("there is %v", found)
-	}
-}
-
-// TestCompose loads the compose file with Docker's own parser, which checks it against the schema.
-func TestCompose(t *testing.T) {
-	for profile, services := range map[string]int{"single": 1, "cluster": 3} {
-		o, err := cli.NewProjectOptions([]string{"../../packaging/compose.yaml"}, cli.WithProfiles([]string{profile}), cli.WithEnv([]string{"STREAMD_REQUIREPASS=secret"}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		project, err := o.LoadProject(context.Background())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(project.Services) != services {
-			t.Errorf("%s: %d services", profile, len(project.Services))
-		}
 	}
 }

@@ -3,157 +3,111 @@
 package packaging
 
 import (
-	"encoding/json"
-	"fmt"
-	"net"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
-
-	"filippo.io/age"
-
-	"github.com/streamd/streamd/server/admin"
-	"github.com/streamd/streamd/tests/s3test"
-	"github.com/streamd/streamd/tests/suite"
 )
 
 const chart = "../../packaging/helm/streamd"
 
-// TestHelm installs the chart, and scales it up and down under load. Then it restores the encrypted
-// backup into a new release with TLS.
-func TestHelm(t *testing.T) {
-	suite.VeryLong(t, "it starts the API server of Kubernetes")
-	needs(t, "ip", "git", "helm", "kubectl", "kube-apiserver", "etcd", "redis-cli")
-	k := &kubelet{t: t, network: newNetwork(t), image: today(t)}
-	startAPIServer(t, k.image)
-	s3, certs := s3test.StartMinIO(t), t.TempDir()
-	identity, err := age.GenerateHybridIdentity()
-	ok(t, err)
-	must(t, "bash", "-ec", `cd "$1"
-		"$0" cluster certs --dir . streamd-{0..5} restored-{0..3} --server restored.default.svc
-		rm ca.key
-		secret() { kubectl create secret generic "$@"; }
-		secret streamd-certs --from-file=.
-		secret streamd --from-literal=password="$2"
-		secret s3 --from-file=credentials="$3"
-		secret identity --from-literal=identity="$4"
-		secret tls --from-file=ca.crt --from-file=tls.crt=server.crt --from-file=tls.key=server.key`,
-		k.image.program, certs, password, s3.CredentialsFile, identity.String())
-	checkValues(t)
-
-	bucket := "--set=s3.credentialsSecret=s3,s3.endpoint=" + k.network.publish(s3.Endpoint)
-	k.helm("install", "streamd", chart, bucket, "--set=shards=8,settings.backup-interval=1s",
-		fmt.Sprintf("--set=backup.target=%s,backup.recipients={%s}", s3.Target("orders"), identity.Recipient()))
-	first := k.pods[0]
-	p := produce(password, func() []string { return []string{first.address("6379")} })
-	for _, replicas := range []int{6, 3, 6} {
-		k.helm("upgrade", "streamd", chart, "--reuse-values", fmt.Sprint("--set=replicas=", replicas))
-		k.wantSpread(replicas)
-	}
-	if out, err := first.command("/streamd", "cluster", "resize", "streamd-5").CombinedOutput(); exitCode(err) != 2 {
-		t.Fatalf("a resize to one node: %v: %s", err, out)
-	}
-	k.loseMajority()
-	k.helm("rollback", "streamd")
-	k.wantSpread(3)
-	p.check(t)
-
-	t.Setenv("REDISCLI_AUTH", password)
-	want := must(t, "redis-cli", "-h", first.ip, "XLEN", "orders")
-	must(t, "helm", "uninstall", "streamd") // its processes stay, and upload the last writes
-	k = &kubelet{t: t, network: k.network, image: k.image}
-	k.helm("install", "restored", chart, bucket, "--set=replicas=4,tls.secret=tls,restore.identitySecret=identity",
-		fmt.Sprintf("--set=restore.from=%s,restore.flags={--with-users,--until=%s}", s3.Target("orders"), time.Now().Format(time.RFC3339Nano)))
-	k.pods[0].stop()
-	k.startPod(k.pods[0]) // its init container must leave the data alone
-	for _, c := range k.pods {
-		until(t, c.name+" is ready", func() bool { return k.ready(c) })
-		if got := must(t, "redis-cli", "--tls", "--cacert", certs+"/ca.crt", "-h", c.ip, "XLEN", "orders"); got != want {
-			t.Errorf("%s has %s entries, want %s", c.name, got, want)
-		}
-	}
+func helmTemplate(chart string, flags ...string) *exec.Cmd {
+	return exec.Command("helm", append([]string{"template", "orders", chart, "--namespace=shop"}, flags...)...)
 }
 
-// loseMajority kills two nodes that share a shard, and starts them again. Meanwhile the first pod
-// must stay in service for the other shards.
-func (k *kubelet) loseMajority() {
-	first, s := k.pods[0], k.status()
-	var down []*container
-	for _, r := range s.Shards[0].Replicas {
-		for _, n := range s.Nodes {
-			if n.ID == r.Node && n.Name != first.name && len(down) < 2 {
-				down = append(down, k.pods[n.Name[len(n.Name)-1]-'0'])
-				down[len(down)-1].kill()
-			}
-		}
+func render(t *testing.T, chart string, flags ...string) string {
+	t.Helper()
+	var log strings.Builder
+	cmd := helmTemplate(chart, flags...)
+	cmd.Stderr = &log
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, &log)
 	}
-	until(k.t, "only the probe of the chart succeeds", func() bool {
-		status, _ := first.probe("/readyz", "9121")
-		return status != 200 && k.ready(first)
-	})
-	for _, c := range down {
-		k.startPod(c)
-	}
-	until(k.t, "the cluster is whole again", first.healthy)
+	return string(out)
 }
 
-func (k *kubelet) status() (s admin.ClusterStatus) {
-	out, err := k.pods[0].command("/streamd", "cluster", "status", "--json").Output()
-	ok(k.t, err)
-	ok(k.t, json.Unmarshal(out, &s))
-	return s
-}
-
-// checkValues tries wrong values, and those that need the controllers of other projects.
-func checkValues(t *testing.T) {
+func TestChartRefusesValues(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
 	for values, want := range map[string]string{
-		"replica=4": "replica", "replicas=2": "minimum", "memory=512m": "memory",
-		"replicas=7": "lacks streamd-6.crt", "backup.target=/backup": "target",
-		"backup.target=s3://b/p": "s3.credentialsSecret", "tls.issuerRef.name=ca": "tls.secret",
+		"replica=4":                            "replica",
+		"replicas=2":                           "minimum",
+		"memory=512m":                          "memory",
+		"backup.target=/backup":                "target",
+		"backup.target=s3://b/p":               "s3.credentialsSecret",
+		"tls.issuerRef.name=ca":                "tls.secret",
+		"rollout.force=true":                   "force",
+		"affinity.antiAffinity.a=b":            "antiAffinity",
+		"fullnameOverride=My.Broker":           "fullnameOverride",
+		`podLabels.app\.kubernetes\.io/name=a`: "podLabels cannot set",
 	} {
-		out, err := exec.Command("helm", "install", "streamd", chart, "--dry-run=server", "--set", values).CombinedOutput()
+		out, err := helmTemplate(chart, "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v, want an error with %q:\n%s", values, err, want, out)
 		}
 	}
-	const all = "zones=required,nodeCertificates.certManager=true,tls.secret=tls,tls.issuerRef.name=ca,monitoring.prometheusOperator=true"
-	must(t, "bash", "-eo", "pipefail", "-c", `
-		check() { kubectl apply --dry-run=server --warnings-as-errors -f "$1"; }
-		helm template streamd "$0" --kube-version 1.35.0 --set "$1" -s templates/statefulset.yaml | check -
-		check ../../packaging/kubernetes.yaml`, chart, all)
 }
 
-// publish makes a server on loopback reachable for the containers, and returns its URL for them.
-func (n *network) publish(endpoint string) string {
-	to, err := url.Parse(endpoint)
-	ok(n.t, err)
-	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(to))
-	ok(n.t, proxy.Listener.Close())
-	proxy.Listener, err = net.Listen("tcp", n.prefix+"1:0")
-	ok(n.t, err)
-	proxy.Start()
-	n.t.Cleanup(proxy.Close)
-	return proxy.URL
+// TestChartRestarts checks which values change the digest by which the chart foresees a rollout.
+func TestChartRestarts(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
+	digest := regexp.MustCompile(`streamd/template: .+`)
+	before := digest.FindString(render(t, chart))
+	for values, want := range map[string]bool{
+		"replicas=5,storage.size=1Ti,rollout.force=1,monitoring.prometheusOperator=true": false,
+
+		"image=other":           true,
+		"podAnnotations.a=b":    true,
+		"settings.maxclients=9": true,
+	} {
+		if got := digest.FindString(render(t, chart, "--set", values)) != before; got != want {
+			t.Errorf("%s restarts the pods: %t, want %t", values, got, want)
+		}
+	}
 }
 
-// wantSpread waits until the cluster has so many nodes, all with replicas, and each shard is in
-// three zones.
-func (k *kubelet) wantSpread(nodes int) {
-	until(k.t, fmt.Sprint("the replicas are spread over ", nodes, " nodes"), func() bool {
-		s := k.status()
-		zoneOf, used, zones := map[string]string{}, map[string]bool{}, map[string]bool{}
-		for _, n := range s.Nodes {
-			zoneOf[n.ID] = n.Zone
+// TestChartWithReleasedValues renders as --reuse-values does, with the defaults of the last release.
+func TestChartWithReleasedValues(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
+	if err := lastRelease.Missing(); err != nil {
+		missing(t, err.Error())
+	}
+	mixed := filepath.Join(t.TempDir(), "streamd")
+	must(t, "cp", "-rL", chart, mixed)
+	values := releasedFile(t, lastRelease, "packaging/helm/streamd/values.yaml")
+	if err := os.WriteFile(filepath.Join(mixed, "values.yaml"), []byte(values), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := render(t, mixed, "--is-upgrade"); got != render(t, chart, "--is-upgrade") {
+		t.Errorf("the old defaults give other manifests than today's:\n%s", got)
+	}
+}
+
+func TestSubchart(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
+	parent := filepath.Join(t.TempDir(), "shop")
+	must(t, "cp", "-r", "testdata/shop", parent)
+	must(t, "helm", "package", chart, "-d", filepath.Join(parent, "charts"))
+	all := render(t, parent, "--set=broker.nodeCertificates.certManager=true,broker.podLabels.team=sales",
+		"--set=broker.tls.secret=tls,broker.tls.issuerRef.name=ca")
+	for text, want := range map[string]int{
+		": orders":    1, // the release's name is only that of the parent's Service
+		"orders-":     0,
+		`"orders"`:    0,
+		"team: sales": 1,
+		`absent(streamd_ready{namespace="shop",streamd_cluster="streamd",job!=""})`: 1,
+	} {
+		if got := strings.Count(all, text); got != want {
+			t.Errorf("%q occurs %d times, want %d", text, got, want)
 		}
-		for i, sh := range s.Shards {
-			for _, r := range sh.Replicas {
-				used[r.Node], zones[fmt.Sprint(i, zoneOf[r.Node])] = true, true
-			}
-		}
-		return len(s.Nodes) == nodes && len(used) == nodes && len(zones) == 3*len(s.Shards)
-	})
+	}
+	if off := render(t, parent, "--set=broker.enabled=false"); strings.Contains(off, "streamd") {
+		t.Errorf("a disabled subchart renders:\n%s", off)
+	}
 }

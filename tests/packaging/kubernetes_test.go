@@ -3,204 +3,125 @@
 package packaging
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
-	"io"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"strings"
+	"sync"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/streamd/streamd/tests/packaging/internal/box"
 )
 
-// workload has the parts of a StatefulSet or a Job that these tests need. tests/manifests checks
-// the whole of packaging/kubernetes.yaml.
-type workload struct {
-	Kind     string
-	Metadata struct{ Name string }
-	Status   struct{ Succeeded int }
-	Spec     struct {
-		ServiceName string `yaml:"serviceName"`
-		Replicas    int
-		Template    struct {
-			Metadata struct{ Annotations map[string]string }
-			Spec     podSpec
-		}
+// concurrentScenes does not follow -parallel, because a scene mostly waits.
+const concurrentScenes = 4
+
+// startKubernetes boots a box with Kubernetes and our images. See testdata/start-kubernetes.sh.
+func startKubernetes(t *testing.T, family, featureGates string) *box.Box {
+	b := startBox(t, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
+		"kube-proxy", "kubectl", "helm", "coredns", "minio")
+	if b.Reused {
+		return b
 	}
+	buildTodaysImage(t, b)
+	buildLastReleaseImage(t, b)
+	b.CopyFile(t, "/usr/local/bin/streamd", built(t, todaysProgram))
+	b.Run(t, "chmod +x /usr/local/bin/streamd")
+	b.Run(t, ". /src/tests/packaging/testdata/start-kubernetes.sh", family, featureGates)
+	for _, image := range []string{box.PauseImage, todaysImage, lastReleaseImage} {
+		b.Run(t, "podman save -q $1 | ctr -n k8s.io images import -", image)
+	}
+	return b
 }
 
-type podSpec struct {
-	InitContainers []podContainer `yaml:"initContainers"`
-	Containers     []podContainer
-	Volumes        []struct {
-		Name   string
-		Secret struct {
-			SecretName string `yaml:"secretName"`
-		}
-	}
-}
-
-type podContainer struct {
-	Args         []string
-	VolumeMounts []struct {
-		Name      string
-		MountPath string `yaml:"mountPath"`
-	} `yaml:"volumeMounts"`
-	Env []struct {
-		Name, Value string
-		ValueFrom   struct {
-			FieldRef struct {
-				FieldPath string `yaml:"fieldPath"`
-			} `yaml:"fieldRef"`
-			SecretKeyRef struct{ Name, Key string } `yaml:"secretKeyRef"`
-		} `yaml:"valueFrom"`
-	}
-	Ports []struct {
-		Name          string
-		ContainerPort int `yaml:"containerPort"`
-	}
-	ReadinessProbe probe `yaml:"readinessProbe"`
-	LivenessProbe  probe `yaml:"livenessProbe"`
-}
-
-type probe struct {
-	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
-}
-
-func readStatefulSet(t *testing.T) *workload {
-	t.Helper()
-	text, err := os.ReadFile("../../packaging/kubernetes.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		s := &workload{}
-		if err := d.Decode(s); errors.Is(err, io.EOF) {
-			t.Fatal("there is no StatefulSet")
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		if s.Kind == "StatefulSet" {
-			return s
-		}
-	}
-}
-
-var reference = regexp.MustCompile(`\$\((\w+)\)`)
-
-func expand(text string, env map[string]string) string {
-	return reference.ReplaceAllStringFunc(text, func(word string) string { return env[word[2:len(word)-1]] })
-}
-
-// environment returns the environment that a kubelet gives a pod.
-func (c *podContainer) environment(t *testing.T, pod, ip string) map[string]string {
-	t.Helper()
-	env := map[string]string{}
-	for _, e := range c.Env {
-		value := expand(e.Value, env)
-		switch from := e.ValueFrom; {
-		case from.FieldRef.FieldPath == "metadata.name":
-			value = pod
-		case from.FieldRef.FieldPath == "status.podIP":
-			value = ip
-		case from.FieldRef.FieldPath == "metadata.labels['topology.kubernetes.io/zone']":
-			value = fmt.Sprint("zone-", pod[len(pod)-1]%3)
-		case from.SecretKeyRef.Name == "streamd" && from.SecretKeyRef.Key == "password":
-			value = password
-		case from.FieldRef.FieldPath+from.SecretKeyRef.Name != "":
-			t.Fatalf("%s comes from %+v", e.Name, from)
-		}
-		env[e.Name] = value
-	}
-	return env
-}
-
-func (c *podContainer) port(t *testing.T, name string) string {
-	t.Helper()
-	for _, p := range c.Ports {
-		if p.Name == name {
-			return fmt.Sprint(p.ContainerPort)
-		}
-	}
-	t.Fatalf("there is no port %s", name)
-	return ""
-}
-
-// TestKubernetes starts the pods of the manifests. It replaces them one after the other, as a
-// rollout does, and each gets a new address. Then all pods end at once, and start again with new
-// addresses.
+// TestKubernetes runs the chart and the commands of docs/kubernetes.md under a real kubelet, while a
+// client writes. -run 'TestKubernetes$/NAME' runs one scene.
 func TestKubernetes(t *testing.T) {
-	needs(t, "ip", "git")
 	t.Parallel()
-	set, n, im := readStatefulSet(t), newNetwork(t), today(t)
-	spec := set.Spec.Template.Spec.Containers[0]
-	var pods []*container
-	names := []string{"cluster", "certs", "--dir", filepath.Join(t.TempDir(), "certs")}
-	certs := names[len(names)-1]
-	for i := range set.Spec.Replicas {
-		pods = append(pods, n.add(fmt.Sprintf("streamd-%d", i), nil))
-		names = append(names, pods[i].name)
+	b := startKubernetes(t, "IPv4", "MaxUnavailableStatefulSet=false")
+	var running sync.WaitGroup
+	slots := make(chan struct{}, concurrentScenes)
+	for _, scene := range []struct {
+		name string
+		play func(*kubeScene)
+	}{
+		{"last-release", upgradeLastRelease},
+		{"broken-pod", upgradeBesideBrokenPod},
+		{"rollback", rollBackImageAndTLS},
+		{"scale", scaleWithHelm},
+		{"restore", restoreRelease},
+		{"kubectl-scale", scaleWithKubectl},
+		{"password", rotatePassword},
+		{"monitoring", monitorTwoReleases},
+		{"manifests", applyManifests},
+		{"storage", enlargeVolumes},
+		{"subchart", installSubchart},
+	} {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(scene.name, func(t *testing.T) { scene.play(newKubeScene(t, b, scene.name)) })
+		})
 	}
-	if out, err := exec.Command(im.program, names...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	run := func(c *container) {
-		c.call(c.name + "." + set.Spec.ServiceName)
-		c.env = spec.environment(t, c.name, c.ip)
-		c.start(im)
-	}
-	for _, c := range pods {
-		if out, err := exec.Command("bash", "-c", fmt.Sprintf("cp %s/* %s/certs && rm %s/certs/ca.key && chown -R %s %s/certs", certs, c.root, c.root, user, c.root)).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		run(c)
-	}
-	answers := func(c *container, p probe) bool {
-		status, _ := c.probe(p.HTTPGet.Path, spec.port(t, p.HTTPGet.Port))
-		return status == 200
-	}
-	ready := func(c *container) func() bool {
-		return func() bool { return answers(c, spec.ReadinessProbe) }
-	}
-	for _, c := range pods {
-		until(t, c.name+" is ready", ready(c))
-		if !answers(c, spec.LivenessProbe) {
-			t.Errorf("%s is not alive", c.name)
-		}
-		// A Prometheus that uses the annotations has no login.
-		if status, body := c.probe("/metrics", set.Spec.Template.Metadata.Annotations["prometheus.io/port"]); status != 200 || !strings.Contains(body, "\nstreamd_ready 1\n") {
-			t.Errorf("%s shows scrapers %d %s", c.name, status, body)
-		}
-	}
-	p := produce(password, func() (list []string) {
-		for _, c := range pods {
-			list = append(list, c.address(spec.port(t, "redis")))
-		}
-		return list
-	})
-	for i := len(pods) - 1; i >= 0; i-- { // a StatefulSet begins with the last pod
-		c := pods[i]
-		log := c.stop()
-		if !strings.Contains(log, "stopped") {
-			t.Errorf("%s has not stopped cleanly:\n%s", c.name, log)
-		}
-		c.connect()
-		run(c)
-		until(t, c.name+" is ready again", ready(c))
-	}
-	for _, c := range pods {
-		c.stop()
-		c.connect()
-	}
-	for _, c := range pods {
-		run(c)
-	}
-	for _, c := range pods {
-		until(t, c.name+" is ready after all were away", ready(c))
-	}
-	p.check(t)
+	running.Wait()
+}
+
+// TestKubernetesIPv6 needs a Kubernetes of its own, which therefore also tries the feature gate that
+// the manual names.
+func TestKubernetesIPv6(t *testing.T) {
+	t.Parallel()
+	s := newKubeScene(t, startKubernetes(t, "IPv6", "MaxUnavailableStatefulSet=true"), "ipv6")
+	w := s.install("--set shards=4")
+	s.mentions("kubectl get pod streamd-0 -o jsonpath={.status.podIPs}", `[{"ip":"fd78::`)
+	s.run("upgrade --set replicas=4")
+	s.awaitNodes(4)
+	s.run("helm rollback streamd")
+	s.awaitNodes(3)
+	s.run("kubectl delete pod streamd-1")
+	s.awaitNodes(3)
+
+	s.run("break_first_pod")
+	s.awaitUnready("streamd-0")
+	checkPods := s.keepPods("streamd-{1,2}")
+	s.run("kubectl rollout restart statefulset/streamd")
+	checkPods()
+	repairFirstPod(s)
+	w.Check(s)
+}
+
+// applyManifests follows the first lines of kubernetes.yaml, and rolls out a new image. Then all
+// pods start again at once, with new addresses.
+func applyManifests(s *kubeScene) {
+	s.run(`sed -i "s/cpu: 500m, memory: 1Gi/cpu: 10m/; s,^\( *\)image: streamd,\1image: $1\n\1imagePullPolicy: Never," \
+			packaging/kubernetes.yaml
+		eval "$(sed -n 's/^#   //p' packaging/kubernetes.yaml)"`, lastReleaseImage)
+	s.awaitNodes(3)
+	w := s.box.StartWriter(s, s.service("streamd"))
+	s.run(`sed -i "s,$1,$2," packaging/kubernetes.yaml`, lastReleaseImage, todaysImage)
+	s.run(s.manual("kubectl apply"))
+	s.awaitNodes(3)
+	s.run("kubectl delete pods --all")
+	s.awaitNodes(3)
+	s.until(`address=$(kubectl get pod streamd-0 -o jsonpath='{.status.podIP}:{.metadata.annotations.prometheus\.io/port}')
+		curl -sS "$address/metrics" | grep -F 'streamd_findings{check="machines"} 1'`)
+
+	s.run("break_first_pod")
+	s.awaitUnready("streamd-0")
+	s.refuses(s.manual("kubectl apply"), "timed out")
+	w.Check(s)
+}
+
+// installSubchart installs the chart under a parent whose own Service has the release's name.
+func installSubchart(s *kubeScene) {
+	s.run(`helm() { :; }` + "\n" + s.manual("helm install")) // only the Secrets
+	s.run(`cp -r /src/tests/packaging/testdata/shop .
+		helm package packaging/helm/streamd -d shop/charts
+		command helm install shop ./shop`)
+	s.awaitNodes(4)
+	w := s.box.StartWriter(s, s.service("streamd"))
+	s.mentions("kubectl get pod streamd-0 -o jsonpath='{.spec.priority} {.metadata.labels.team} {.spec.affinity..key}'",
+		"1000 orders kubernetes.io/os")
+	s.mentions("in_pod 0 cluster nodes", "zone-a")
+	w.Check(s)
+	// These values need cert-manager and three zones, so only the API server sees them.
+	s.run(`helm template other packaging/helm/streamd --kube-version 1.35.0 -s templates/statefulset.yaml \
+		--set zones=required,nodeCertificates.certManager=true | kubectl apply --dry-run=server --warnings-as-errors -f -`)
+	s.run("helm uninstall shop")
+	s.mentions("kubectl get configmaps,jobs,statefulsets -l app.kubernetes.io/name=streamd", "No resources found")
 }
