@@ -157,12 +157,31 @@ func TestBundlesWithoutLog(t *testing.T) {
 	}
 }
 
+func TestOpenStreamShowsOneMoment(t *testing.T) {
+	d := onDisk(t, crashfs.New(), tiny)
+	d.fill("s", 1, 100)
+	d.do("XIMPORT OPEN s", "DEL s", "XADD s 1 f v", "SAVE")
+	d.pass(25)
+	d.refuses("XIMPORT READ other", "not open")
+	var entries, parts int
+	for part := d.do("XIMPORT READ s"); part != ""; part = d.do("XIMPORT READ s") {
+		entries += strings.Count(part, entryText)
+		parts++
+	}
+	if entries != 100 || parts < 2 {
+		t.Errorf("%d entries in %d parts", entries, parts)
+	}
+	d.refuses("XIMPORT READ s", "not open")
+	d.do("XIMPORT OPEN s", "RESET")
+	d.refuses("XIMPORT READ s", "not open")
+	d.do("DEL s")
+	d.until("all files are gone", func() bool { return len(d.files()) == 0 })
+}
+
 func TestDumpNeedsMemory(t *testing.T) {
 	d := onDisk(t, crashfs.New(), tiny)
 	d.fill("s", 1, 3)
-	d.do("DUMP s", "CONFIG SET maxmemory 40kb")
-	d.refuses("DUMP s", "larger than 'maxmemory'")
-	d.do("CONFIG SET maxmemory 0")
+	d.do("DUMP s", "CONFIG SET maxmemory 40kb", "DUMP s", "CONFIG SET maxmemory 0")
 	d.memory.Store(1)
 	d.until("DUMP is refused", func() bool { _, err := d.try("DUMP s"); return err != nil })
 	d.refuses("XIMPORT DUMP s", "OOM a DUMP of this stream needs 1 MiB")

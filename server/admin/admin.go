@@ -17,7 +17,7 @@ func adminRows() []command.Spec {
 	var rows []command.Spec
 	for _, family := range [][]command.Spec{
 		serverRows(), configRows(), slowlogRows(), latencyRows(), memoryRows(), aclRows(), debugRows(), holdRows(),
-		handbackRows(), backupRows(), purgeRows(), syncRows(),
+		handbackRows(), backupRows(), purgeRows(), syncRows(), ximportRows(),
 	} {
 		rows = append(rows, family...)
 	}

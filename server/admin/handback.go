@@ -109,14 +109,7 @@ func handbackLosses(c *command.Ctx) {
 
 func handbackDump(c *command.Ctx) {
 	withStream(c, func(m *machine.Machine, o *machine.Object) {
-		dump := streams.DumpArrived(m, o)
-		c.Later = func(context.Context) func(*resp.Writer) {
-			payload, err := dump()
-			if err != nil {
-				return func(w *resp.Writer) { w.Error(err) }
-			}
-			return func(w *resp.Writer) { w.BulkLater(payload) }
-		}
+		c.Later = payloadLater(string(c.Args[2]), streams.DumpArrived(m, o))
 	})
 }
 

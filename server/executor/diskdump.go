@@ -10,10 +10,8 @@ import (
 // dumpCopies is how many copies of a stream's bundled entries a DUMP may have in memory at once.
 const dumpCopies = 3
 
-const errDumpExceedsMemory resp.Error = "OOM a DUMP of this stream is larger than 'maxmemory': use MIGRATE or streamd backup"
-
-// roomForDump refuses the DUMP of a bundled stream that is too large for a reply, for maxmemory, or
-// for the memory of the container or machine. It reads no bundle.
+// roomForDump refuses the DUMP of a bundled stream that is too large for a reply, or for the memory
+// of the container or machine. It reads no bundle.
 func roomForDump(ex *Executor, c *call) error {
 	if !ex.disk.hasBundles(c.shard) {
 		return nil
@@ -23,11 +21,8 @@ func roomForDump(ex *Executor, c *call) error {
 		return nil
 	}
 	size := dumpCopies * o.Stream.DiskBytes()
-	if _, likely := o.Stream.ListpackBytes(); likely > machine.MaxStringBytes {
+	if o.Stream.DataBytes() > machine.MaxStringBytes {
 		return resp.ErrStringTooLong
-	}
-	if limit := ex.node.Settings.MaxMemory(); limit > 0 && o.Stream.DiskBytes() > limit {
-		return errDumpExceedsMemory
 	}
 	if !ex.memory.HasRoom(int(size)) {
 		return resp.Error(fmt.Sprintf("OOM a DUMP of this stream needs %d MiB, more than the process has left: use MIGRATE or streamd backup", size>>20+1))

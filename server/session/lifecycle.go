@@ -52,6 +52,7 @@ func (n *Node) release(s *Session) {
 	s.Multi, s.MultiDirty = false, false
 	s.Queue, s.QueueRoom, s.QueueBytes, s.QueueFlags = nil, nil, 0, 0
 	s.Fieldsets.DiscardAll()
+	s.OpenStream = nil
 }
 
 // Kill ends another session's connection at once, as CLIENT KILL does. It is forgotten right here: what the rest of the round

@@ -86,6 +86,7 @@ type Session struct {
 	DB                    int       // the executor restores it after a script
 	Fieldsets             Fieldsets // of HIMPORT; each script gets its own
 	Sync                  SyncOptions
+	OpenStream            *OpenStream // nil: none
 	NoEvict               bool
 	NoTouch               bool
 	ReadOnly              bool
