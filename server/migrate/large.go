@@ -75,6 +75,13 @@ func (o *Order) moveLarge(ctx context.Context, source Source, to *target, value 
 	taken := false
 	err = bundles.Catch(func() (err error) {
 		taken, err = to.build(name, value.Payloads(), o.Timeout)
+		if v, _ := value.(largeValue); v.stream != nil && !taken && err == nil {
+			taken, err = to.buildStream(name, v, o.Timeout)
+			if !taken && !broken(err) {
+				p.denial = err
+				return nil
+			}
+		}
 		return err
 	})
 	var damage *bundles.DamageError
@@ -123,19 +130,24 @@ func (t *target) build(name string, parts iter.Seq[[]byte], timeout time.Duratio
 	for part := range parts {
 		switch err := value.Add(part); {
 		case err == nil:
-		case err == errReading || err == errWriting:
-			return false, err
-		case err == upload.ErrLost:
-			_ = value.Discard()
-			return true, errLost
-		case !value.Begun():
-			return false, nil
+		case value.Begun(), broken(err), err == upload.ErrLost:
+			return true, t.discardAfter(err, name)
 		default:
-			_ = value.Discard() // it expires otherwise
-			return true, err
+			return false, nil
 		}
 	}
 	return value.Begun(), nil
+}
+
+// discardAfter deletes an incomplete value if its upload has failed, and returns the reply for err.
+func (t *target) discardAfter(err error, name string) error {
+	if err != nil && !broken(err) {
+		_ = t.delete(name) // it expires otherwise
+	}
+	if err == upload.ErrLost {
+		return errLost
+	}
+	return err
 }
 
 func (t *target) do(words ...string) (resp.Value, error) {

@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/stream"
 )
 
 // Host is a client of this server with all permissions, in the database and shard of the keys that
@@ -33,19 +35,45 @@ func (s local) Do(ctx context.Context, args ...string) (resp.Value, error) {
 
 // Large implements Source.
 func (s local) Large(key string) Large {
-	var parts *machine.Parts
-	s.host.Locked(func(m *machine.Machine) { parts = m.PartsOf(s.db, []byte(key)) })
-	if parts == nil {
+	v := largeValue{from: s, key: key}
+	s.host.Locked(func(m *machine.Machine) {
+		v.parts = m.PartsOf(s.db, []byte(key))
+		if v.parts != nil {
+			v.stream = imageOfStream(m, s.db, key)
+		}
+	})
+	if v.parts == nil {
 		return nil
 	}
-	return largeValue{s, key, parts}
+	return v
+}
+
+// streamImage is a large stream in the form that buildStream needs.
+type streamImage struct {
+	entries *stream.Stream
+	rest    *stream.Stream // everything but the entries
+	groups  *groups.Set
+	usual   bool // the stream has the server's settings for idempotent producers
+}
+
+// imageOfStream returns nil if the key is no stream.
+func imageOfStream(m *machine.Machine, db int, key string) *streamImage {
+	o := m.StreamAt(db, []byte(key))
+	if o == nil {
+		return nil
+	}
+	entries := o.Stream.Freeze()
+	seconds, maxSize := entries.Idmp().Config()
+	usual := seconds == m.Params().IdmpDuration && maxSize == m.Params().IdmpMaxsize
+	return &streamImage{entries, entries.WithoutEntries(), o.Groups.Freeze(), usual}
 }
 
 // largeValue is a value that a MIGRATE sends in parts.
 type largeValue struct {
-	from  local
-	key   string
-	parts *machine.Parts
+	from   local
+	key    string
+	parts  *machine.Parts
+	stream *streamImage // nil for other types
 }
 
 func (v largeValue) Payloads() iter.Seq[[]byte] { return v.parts.Payloads }

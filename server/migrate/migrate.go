@@ -57,6 +57,7 @@ type payload struct {
 	deadline       string // as returned by PEXPIRETIME
 	tries          int    // number of earlier copies, which are outdated
 	whole          bool   // send in one piece: the other server does not accept parts
+	denial         error  // its reply, if a missing permission is the cause of whole
 }
 
 // Run carries out the order. found reports whether any of the keys existed. If err is not nil, some
@@ -123,6 +124,9 @@ func (o *Order) nextBatch(ctx context.Context, source Source, left []payload) (b
 			break
 		}
 		dump, err := ask(ctx, source, "DUMP", p.key)
+		if refusal, ok := errors.AsType[resp.Error](err); ok && p.denial != nil {
+			return nil, nil, refusal + resp.Error("; a copy in parts was denied: "+p.denial.Error())
+		}
 		if err != nil {
 			return nil, nil, err
 		}

@@ -1,11 +1,13 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strconv"
 	"time"
 
+	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -16,11 +18,19 @@ const (
 	errReading    resp.Error = "IOERR error or timeout reading to target instance"
 )
 
+// refusalPrefix precedes an error reply of the other server.
+const refusalPrefix resp.Error = "ERR Target instance replied with error: "
+
+// broken reports whether the connection has failed.
+func broken(err error) bool { return err == errReading || err == errWriting }
+
 // target is the connection to the server that gets the keys.
 type target struct {
 	conn   net.Conn
 	client *resp.Client
 	stop   func() bool // cancels the callback that closes conn when the context ends
+
+	release rdb.Release // cached result of askRelease
 }
 
 // deadlineConn limits the time of each read and write of a connection.
@@ -75,8 +85,10 @@ func (t *target) run(commands ...[]string) (err error) {
 		return err
 	}
 	for range commands {
-		if refused := t.reply(); err == nil {
-			err = refused
+		refused := t.reply()
+		err = cmp.Or(err, refused)
+		if broken(refused) {
+			break
 		}
 	}
 	return err
@@ -103,7 +115,7 @@ func (t *target) answer() (v resp.Value, err error) {
 		return v, errReading
 	}
 	if refused := v.Err(); refused != nil {
-		return v, resp.Error("ERR Target instance replied with error: " + refused.Error())
+		return v, refusalPrefix + resp.Error(refused.Error())
 	}
 	return v, nil
 }
@@ -112,26 +124,38 @@ func (t *target) answer() (v resp.Value, err error) {
 func (t *target) restore(batch []payload, replace bool) (taken []payload, err error) {
 	commands := make([][]string, len(batch))
 	for i, p := range batch {
-		commands[i] = []string{"RESTORE", p.key, p.ttl, p.dump}
-		if replace || p.tries > 0 {
-			commands[i] = append(commands[i], "REPLACE")
-		}
+		commands[i] = p.restore(replace)
 	}
 	if err := t.send(commands...); err != nil {
 		return nil, err
 	}
-	for _, p := range batch {
+	var replies []error
+	connected := true
+	for connected && len(replies) < len(batch) {
 		refused := t.reply()
+		replies = append(replies, refused)
+		connected = !broken(refused)
+	}
+	for i, refused := range replies {
+		if connected && refused == errVersion {
+			refused = t.restoreOlder(batch[i], replace)
+			connected = !broken(refused)
+		}
 		if refused == nil {
-			taken = append(taken, p)
-		} else if err == nil {
-			err = refused
+			taken = append(taken, batch[i])
 		}
-		if refused == errReading {
-			break
-		}
+		err = cmp.Or(err, refused)
 	}
 	return taken, err
+}
+
+// restore returns the command that stores p.
+func (p *payload) restore(replace bool) []string {
+	words := []string{"RESTORE", p.key, p.ttl, p.dump}
+	if replace || p.tries > 0 {
+		words = append(words, "REPLACE")
+	}
+	return words
 }
 
 func (t *target) delete(key string) error { return t.run([]string{"DEL", key}) }

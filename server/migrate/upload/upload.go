@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/streamd/streamd/rdb"
@@ -34,16 +35,51 @@ type Value struct {
 	// expired.
 	MayEmpty bool
 
-	renewed time.Time // zero before the first part
+	renewed    time.Time // zero before the first part
+	fixed      bool      // see FixDeadline
+	deadlineMS int64
 }
 
-func (v *Value) ttlMS() string { return fmt.Sprint(cmp.Or(v.TTL, defaultTTL).Milliseconds()) }
+func milliseconds(ttl time.Duration) string {
+	return fmt.Sprint(cmp.Or(ttl, defaultTTL).Milliseconds())
+}
+
+func (v *Value) ttlMS() string { return milliseconds(v.TTL) }
+
+// Denied reports whether a server lacks a command, or does not allow it to this user.
+func Denied(err error) bool {
+	reply, _ := errors.AsType[resp.Error](err)
+	return reply.Code() == "NOPERM" || strings.HasPrefix(string(reply), "ERR unknown command")
+}
+
+// FixDeadline gives the temporary key the value's own deadline (0: none) instead of TTL, for a user
+// who may not change deadlines. Call it before the first part.
+func (v *Value) FixDeadline(deadlineMS int64) {
+	v.fixed = true
+	v.deadlineMS = deadlineMS
+}
+
+// addFixed is Add after FixDeadline.
+func (v *Value) addFixed(part []byte) error {
+	words := []string{"RESTORE", v.Name, fmt.Sprint(v.deadlineMS), string(part), "ABSTTL", "JOIN"}
+	if rdb.IsWhole(part) {
+		words = append([]string{"XIMPORT"}, words[:4]...)
+	} else if !v.Begun() {
+		words[5] = "REPLACE"
+	}
+	v.renewed = time.Now()
+	_, err := v.Do(words...)
+	return err
+}
 
 // Begun reports whether the server has taken a part.
 func (v *Value) Begun() bool { return !v.renewed.IsZero() }
 
 // Add sends the next part.
 func (v *Value) Add(part []byte) error {
+	if v.fixed {
+		return v.addFixed(part)
+	}
 	// If the key has vanished, a later part recreates it without a deadline. PEXPIRE with XX
 	// detects that.
 	words, condition := []string{"RESTORE", v.Name, "0", string(part), "JOIN"}, []string{"XX"}
@@ -86,16 +122,20 @@ func (v *Value) Rename(key string, deadlineMS int64, replace bool) error {
 	if replace {
 		rename = "RENAME"
 	}
-	set, err := v.Do(deadline...)
-	if err != nil {
-		return err
+	expires := deadlineMS != 0
+	if !v.fixed {
+		set, err := v.Do(deadline...)
+		if err != nil {
+			return err
+		}
+		expires = expires && string(set.Text) == "1"
 	}
 	switch reply, err := v.Do(rename, v.Name, key); {
 	case string(reply.Text) == "0":
 		return errExists
 	case !errors.Is(err, resp.ErrNoSuchKey):
 		return err
-	case deadlineMS != 0 && string(set.Text) == "1", v.mayBeGone(): // the value itself has expired
+	case expires, v.mayBeGone(): // the value itself has expired
 		return nil
 	}
 	return ErrLost
@@ -104,15 +144,32 @@ func (v *Value) Rename(key string, deadlineMS int64, replace bool) error {
 // Place is Rename for a stream, with the options of XIMPORT PLACE. rest has everything except the
 // entries, and is sent in a second temporary key.
 func (v *Value) Place(key string, deadlineMS int64, restName string, rest []byte, options ...string) error {
-	_, err := v.Do("SET", restName, "", "PX", v.ttlMS())
-	for at := 0; at < len(rest) && err == nil; at += pieceBytes {
-		_, err = v.Do("SETRANGE", restName, fmt.Sprint(at), string(rest[at:min(at+pieceBytes, len(rest))]))
-	}
+	err := v.sendText(restName, rest)
 	if err == nil {
 		_, err = v.Do(append([]string{"XIMPORT", "PLACE", key, v.Name, restName, fmt.Sprint(deadlineMS)}, options...)...)
 	}
 	if refusal, _ := errors.AsType[resp.Error](err); slices.Contains([]string{"ERR", "WRONGTYPE", "BUSYKEY", "OOM", "NOPERM"}, refusal.Code()) {
 		_, _ = v.Do("DEL", restName) // it expires otherwise
+	}
+	if v.deadlineMS != 0 && errors.Is(err, resp.ErrNoSuchKey) { // the value itself has expired
+		return nil
+	}
+	return err
+}
+
+// sendText makes a temporary string. It prefers SETRANGE, which is safe to repeat. A user who was
+// made for release 0.4.0 may have only SETEX and APPEND.
+func (v *Value) sendText(name string, text []byte) error {
+	_, err := v.Do("SET", name, "", "PX", v.ttlMS())
+	if Denied(err) {
+		_, err = v.Do("SETEX", name, fmt.Sprint(int64(cmp.Or(v.TTL, defaultTTL).Seconds())), "")
+	}
+	for at := 0; at < len(text) && err == nil; at += pieceBytes {
+		piece := string(text[at:min(at+pieceBytes, len(text))])
+		_, err = v.Do("SETRANGE", name, fmt.Sprint(at), piece)
+		if Denied(err) {
+			_, err = v.Do("APPEND", name, piece)
+		}
 	}
 	return err
 }
