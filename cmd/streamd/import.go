@@ -147,6 +147,9 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) (err error) {
 // refuseEntries returns an error that suggests `streamd add`, if the source has the extension of a
 // CSV or JSON file and is no data file of Redis.
 func refuseEntries(path string) error {
+	if _, err := os.Stat(path); err != nil && strings.ContainsAny(path, "=@") {
+		return nil // it is an address, and may contain a password
+	}
 	ending := filepath.Ext(path)
 	if !slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson"}, strings.ToLower(ending)) {
 		return nil

@@ -196,7 +196,8 @@ func (c *checker) databases() error {
 	for _, db := range c.Databases {
 		names = append(names, strconv.FormatInt(db, 10))
 	}
-	c.add("databases", some(names), "nothing, if they move to a single streamd: a cluster has only database 0", false)
+	const advice = "nothing, for a single server or one shard: a cluster with several shards has only database 0"
+	c.add("databases", some(names), advice, false)
 	return nil
 }
 

@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/resp"
@@ -21,5 +23,12 @@ func TestCheckOfPrimaries(t *testing.T) {
 	r, err := Check(cluster)
 	if err != nil || r.Keys != 6 || r.Looked != 2 || r.Blocked() > 0 {
 		t.Errorf("%v: %+v", err, r)
+	}
+}
+
+func TestCheckOfDatabases(t *testing.T) {
+	c := checker{Report: &Report{Databases: []int64{0, 3}}}
+	if err := c.databases(); err != nil || !strings.Contains(fmt.Sprint(c.Findings), "several shards has only database 0") {
+		t.Errorf("%v: %v", err, c.Findings)
 	}
 }
