@@ -58,8 +58,7 @@ func TestBackSaves(t *testing.T) {
 	if err := os.Mkdir(dump, 0o700); err != nil { // makes each save fail
 		t.Fatal(err)
 	}
-	for _, permission := range []string{"-bgsave", "+bgsave"} {
-		runScript(r, "ACL SETUSER default "+permission)
+	for range 2 {
 		importSays(t, 1, back, "BGSAVE", "has not taken over")
 		r.Want(fencedReply, "SET", "k", "v")
 		runScript(c, "APPEND job v")

@@ -34,8 +34,8 @@ type dbKey struct {
 }
 
 const (
-	// Writes are paused once a round of changed keys takes less than shortRound, or is not shorter
-	// than the round before.
+	// Writes are paused once a round of changed keys takes less than shortRound, or is not a
+	// quarter shorter than the round before.
 	shortRound = 100 * time.Millisecond
 	// maxRounds bounds the rounds before the pause of writes, and those during it.
 	maxRounds = 20
@@ -120,7 +120,7 @@ func (b *Back) Copy(ctx context.Context) error {
 			return err
 		}
 		took := time.Since(began)
-		if took < shortRound || took >= before {
+		if took < shortRound || took >= before/4*3 {
 			break
 		}
 		before = took
@@ -161,10 +161,14 @@ func (b *Back) endRound() error {
 	if err := b.copyOthers(); err != nil {
 		return err
 	}
-	if err := b.redis.checkUndisturbed(b.choice != Selection{} || b.earlier.begun()); err != nil {
+	if err := b.checkUndisturbed(); err != nil {
 		return err
 	}
 	return b.tolerance.Judge(b.Skips())
+}
+
+func (b *Back) checkUndisturbed() error {
+	return b.redis.checkUndisturbed(b.choice != Selection{} || b.earlier.begun())
 }
 
 // Finish makes the streamd refuse writes, and the Redis accept them. held is how long writes have

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,6 +89,11 @@ func (b *Back) copyBatch(db, other int, keys [][]byte) error {
 			writes = append(writes, redisCommand{"UNLINK", string(key)})
 		case noDatabase != "":
 			losses = []string{fmt.Sprintf("the whole key: %s has no database %d", b.redis.name(), other)}
+		case b.dry:
+		case copied.large != nil:
+			if err := b.redis.sendLarge(other, key, copied, b.source.poll); err != nil {
+				return fmt.Errorf("copy %s: %w", resp.Quote(key), err)
+			}
 		default:
 			writes = append(writes, redisCommand{"RESTORE", string(key), strconv.FormatInt(copied.deadlineMS, 10), string(copied.payload), "REPLACE", "ABSTTL"})
 		}
@@ -101,6 +107,9 @@ func (b *Back) copyBatch(db, other int, keys [][]byte) error {
 
 // convert returns the image of a key in the form that the Redis takes, and names what it lacks.
 func (b *Back) convert(db int, key []byte, i image) (_ image, losses []string, err error) {
+	if i.large != nil {
+		return b.convertLarge(db, key, i)
+	}
 	if connect.HasDelayed.In(i.refused) {
 		without, err := b.from.dump(db, [][]byte{key}, "HANDBACK", "DUMP")
 		if err != nil {
@@ -121,6 +130,42 @@ func (b *Back) convert(db int, key []byte, i image) (_ image, losses []string, e
 		return image{}, []string{fmt.Sprintf("the whole key: it has more than the %d bytes that one RESTORE takes", b.redis.longest)}, nil
 	}
 	return i, losses, nil
+}
+
+// convertLarge is convert for a large stream. It returns one payload if the Redis denies the
+// commands for parts.
+func (b *Back) convertLarge(db int, key []byte, i image) (image, []string, error) {
+	denial := b.probeParts(key)
+	if denial == nil {
+		rest, losses, err := b.convert(db, key, image{payload: i.payload})
+		if rest.payload == nil {
+			return rest, losses, err
+		}
+		return i, losses, err
+	}
+	if !isDenied(denial) {
+		return i, nil, denial
+	}
+	i, err := i.joined(b.source.poll)
+	if err != nil && !errors.Is(err, resp.ErrStringTooLong) {
+		return i, nil, fmt.Errorf("read %s: %w", resp.Quote(key), err)
+	}
+	i.refused = err
+	i, losses, err := b.convert(db, key, i)
+	if i.payload == nil {
+		losses = append(losses, denial.Error())
+	}
+	return i, losses, err
+}
+
+// probeParts is redisWriter.probeParts, whose commands must not count as writes of other clients.
+func (b *Back) probeParts(key []byte) (err error) {
+	if err := b.checkUndisturbed(); err != nil {
+		return err
+	}
+	denial := b.redis.probeParts(key)
+	b.redis.before, err = b.redis.counters()
+	return cmp.Or(err, denial)
 }
 
 // deleteExtra deletes those keys of the Redis's database db that the streamd lacks. It keeps keys

@@ -14,6 +14,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/migrate/upload"
 )
 
 // redisWriter writes to a Redis or Valkey, while its fence keeps all other clients from writing. It
@@ -25,12 +26,12 @@ type redisWriter struct {
 	fenced  bool
 	scripts bool // the user may run EVAL
 
-	foreign []string         // names of the write commands that this program never sends
-	before  map[string]int64 // the result of counters at the start
+	foreign []string         // names of the write commands whose calls are counted
+	before  map[string]int64 // the result of counters at the start, plus this program's own calls
 }
 
 // redisCommand has the words of a command. A key is its second word.
-type redisCommand []string
+type redisCommand = []string
 
 // writeTime is how long a server may take for a batch of writes.
 const writeTime = 2 * time.Minute
@@ -61,13 +62,12 @@ func (w *redisWriter) examine(n *connect.Conn) error {
 	if err != nil {
 		return err
 	}
-	r, version := rdb.Release{Valkey: info["valkey_version"] != ""}, cmp.Or(info["valkey_version"], info["redis_version"])
-	_, _ = fmt.Sscanf(version, "%d.%d", &r.Major, &r.Minor) // 0 is refused below
+	r := upload.ReleaseOf(info)
 	switch {
 	case info["streamd_version"] != "":
 		return fmt.Errorf("%s is a streamd: write `streamd import STREAMD --to REDIS --back`", n.Addr)
 	case r.Major < 5:
-		return fmt.Errorf("%s has version %q, and --back needs Redis 5.0 or later", n.Addr, version)
+		return fmt.Errorf("%s has version %q, and --back needs Redis 5.0 or later", n.Addr, info["redis_version"])
 	case info["role"] == "slave":
 		return fmt.Errorf("%s is a replica: give its master %s:%s as --to", n.Addr, info["master_host"], info["master_port"])
 	case w.release.Major == 0 || cmp.Or(r.Major-w.release.Major, r.Minor-w.release.Minor) < 0:
@@ -140,6 +140,13 @@ func (w *redisWriter) write(n *connect.Conn, commands []redisCommand, scripted b
 	if len(commands) == 0 {
 		return nil
 	}
+	for _, c := range commands {
+		name := strings.ToLower(c[0])
+		if _, counted := w.before[name]; counted {
+			w.before[name]++
+		}
+		scripted = scripted && len(c) <= maxScriptWords
+	}
 	if w.fenced {
 		commands = throughFence(commands, scripted)
 	}
@@ -170,6 +177,9 @@ func (w *redisWriter) write(n *connect.Conn, commands []redisCommand, scripted b
 	}
 	return failed
 }
+
+// maxScriptWords is a little less than the number of values that Lua can unpack.
+const maxScriptWords = 7900
 
 // asScript runs the command whose words follow it.
 var asScript = redisCommand{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}

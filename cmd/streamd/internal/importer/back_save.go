@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/server/migrate/upload"
 )
 
 // savePoll is the time between two checks of a running save.
@@ -23,8 +24,8 @@ func (b *Back) save() error {
 		case err == nil:
 		case !refused(err) && !errors.Is(err, errSaveFailed):
 			return err
-		case b.tolerance.Accept, refused(err) && !b.redis.fenced: // managed services refuse BGSAVE
-			b.note(fmt.Sprintf("warning: a crash of %s before its next snapshot loses the copy (%v)", n.Addr, err))
+		case b.tolerance.Accept, upload.Denied(err), refused(err) && !b.redis.fenced: // managed services refuse BGSAVE
+			b.note(fmt.Sprintf("warning: %s has not saved the copy, so a crash loses it: send BGSAVE there (%v)", n.Addr, err))
 		default:
 			return fmt.Errorf("%w; a crash would lose the copy: remove the cause, or add --accept-skipped", err)
 		}

@@ -123,6 +123,9 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 			lost = append(lost, q[0])
 		}
 	}
+	if lost == nil && i.large != nil && i.large.rest.NextDeadline() != stream.Forever {
+		lost = []string{"deadlines of entries"}
+	}
 	if lost == nil {
 		if own, err := hasDeadlines(v.from.Of(key), string(key), value.Stream); err != nil || !own {
 			return "", err

@@ -44,6 +44,13 @@ func differenceAfter(from, to image, exact bool, align func(from, to *groups.Set
 	if apart > driftMS || apart > 0 && exact || (from.deadlineMS == 0) != (to.deadlineMS == 0) {
 		return otherDeadline
 	}
+	form := from.payload[0]
+	if from.large != nil && to.large != nil {
+		if reason := cmp.Or(lengthDifference(from.large.length, to.large.length), from.large.differs); reason != "" {
+			return reason
+		}
+		form = from.large.form
+	}
 	if bytes.Equal(from.payload[:len(from.payload)-sealBytes], to.payload[:len(to.payload)-sealBytes]) {
 		return ""
 	}
@@ -58,7 +65,10 @@ func differenceAfter(from, to image, exact bool, align func(from, to *groups.Set
 	if align != nil && a.Type == rdb.Stream && b.Type == rdb.Stream {
 		align(a.Groups, b.Groups)
 	}
-	return valueDifference(&a, &b, from.payload[0] > typeStream70)
+	if from.large != nil && to.large != nil {
+		a.Counted = min(form, to.large.form) >= typeStream70
+	}
+	return valueDifference(&a, &b, form > typeStream70)
 }
 
 // typeStream70 is the type byte of a stream in the payloads of Redis 7.0. That release does not
@@ -151,10 +161,17 @@ func hashFields(v *rdb.Value) []hashField {
 	return all
 }
 
+func lengthDifference(from, to int64) string {
+	if from == to {
+		return ""
+	}
+	return fmt.Sprintf("%d entries instead of %d", to, from)
+}
+
 func streamDifference(a, b *rdb.Value, reads bool) string {
 	from, to := a.Stream, b.Stream
-	if from.Len() != to.Len() {
-		return fmt.Sprintf("%d entries instead of %d", to.Len(), from.Len())
+	if reason := lengthDifference(from.Len(), to.Len()); reason != "" {
+		return reason
 	}
 	one, other := from.Scan(stream.MinID, stream.MaxID), to.Scan(stream.MinID, stream.MaxID)
 	for entry, copied := []byte(nil), []byte(nil); one.Next() && other.Next(); {
@@ -170,7 +187,7 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 	if reason := producersDifference(from.Idmp(), to.Idmp(), time.Now().UnixMilli()); reason != "" {
 		return reason
 	}
-	return cmp.Or(groupsDifference(a.Groups, b.Groups, reads), brokerDifference(a, b))
+	return cmp.Or(groupsDifference(a.Groups, b.Groups, reads && counted), brokerDifference(a, b))
 }
 
 // producersDifference compares the idempotent producers and their ids. It ignores expired ids,

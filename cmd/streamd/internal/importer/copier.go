@@ -237,7 +237,13 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 		if err != nil {
 			return err
 		}
-		c.large, c.largeDB = &upload.Value{Do: to.Do, Name: temporary(p.Key), MayEmpty: rdb.IsCollection(p.Payload)}, db
+		c.large = &upload.Value{Do: to.Do, Name: temporary(p.Key), MayEmpty: rdb.IsCollection(p.Payload)}
+		c.largeDB = db
+		if err := probe(to, deadlineProbes(c.large.Name)...); isDenied(err) {
+			c.large.FixDeadline(p.DeadlineMS)
+		} else if err != nil {
+			return err
+		}
 	}
 	if c.large == nil {
 		return nil

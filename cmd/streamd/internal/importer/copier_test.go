@@ -28,7 +28,7 @@ func TestBrokenValue(t *testing.T) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if first := "RESTORE " + temporary([]byte("k")) + " 900000  REPLACE"; s.done[0] != first {
+	if first := "RESTORE " + temporary([]byte("k")) + " 900000  REPLACE"; s.done[len(deadlineProbes(""))] != first {
 		t.Errorf("the temporary key does not expire: %q", s.done)
 	}
 	want := "DEL " + temporary([]byte("k"))

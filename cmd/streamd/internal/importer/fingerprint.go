@@ -35,7 +35,7 @@ func (r *record) noteCopy(key uint64, i image) {
 		r.note(key, 0)
 		return
 	}
-	sum := r.fingerprint(&v, i.deadlineMS)
+	sum := r.fingerprint(&v, i)
 	r.note(key, sum)
 	for _, e := range expiries(&v) {
 		sum -= e.sum
@@ -49,7 +49,7 @@ func (r *record) unchanged(key uint64, i image) bool {
 	if err != nil {
 		return false
 	}
-	sum, nextMS, nowMS := r.fingerprint(&v, i.deadlineMS), int64(0), time.Now().UnixMilli()
+	sum, nextMS, nowMS := r.fingerprint(&v, i), int64(0), time.Now().UnixMilli()
 	if r.keys[key].is(sum) {
 		return true
 	}
@@ -88,8 +88,10 @@ func expiries(v *rdb.Value) (all []expiry) {
 	return all
 }
 
-// fingerprint returns a hash of a value and its deadline that does not depend on the encoding.
-func (r *record) fingerprint(v *rdb.Value, deadlineMS int64) uint64 {
+// fingerprint returns a hash of a value and its deadline that does not depend on the encoding. v is
+// the payload of an image. The entries of a large stream must have been read.
+func (r *record) fingerprint(v *rdb.Value, of image) uint64 {
+	deadlineMS := of.deadlineMS
 	if !r.to.clocks { // the deadline varies a little
 		deadlineMS = min(deadlineMS, 1)
 	}
@@ -103,7 +105,7 @@ func (r *record) fingerprint(v *rdb.Value, deadlineMS int64) uint64 {
 		}
 		return sum
 	case rdb.Stream:
-		return sum + streamHash(v)
+		return sum + streamHash(v, of.large)
 	}
 	for i := range len(v.Texts) / textsPerElement(v) {
 		sum += elementHash(v, i) // whatever their order
@@ -133,12 +135,11 @@ func elementHash(v *rdb.Value, i int) (h uint64) {
 	return h
 }
 
-func streamHash(v *rdb.Value) uint64 {
-	var h textHash
-	h.add("%s", v.Stream.LastID())
-	for entries := v.Stream.Scan(stream.MinID, stream.MaxID); entries.Next(); {
-		h.buf = entries.AppendEntry(h.buf[:0])
-		h.sum = xxh3.HashSeed(h.buf, h.sum)
+func streamHash(v *rdb.Value, large *largeStream) uint64 {
+	h := beginHash(v.Stream)
+	h.addEntries(v.Stream)
+	if large != nil {
+		h = large.hash
 	}
 	v.Groups.Ascend(func(g *groups.Group) bool {
 		h.add("%q %s", g.Name(), g.LastID())

@@ -19,6 +19,8 @@ type Place struct {
 	whole   bool           // images are read with XIMPORT DUMP
 	lacking map[int]string // cached results of lacks, by database
 
+	server connect.Fields // cached section of INFO; see isStreamd
+
 	bundles   bool // cached result of hasBundles
 	askedDisk time.Time
 }
@@ -36,6 +38,14 @@ func Open(first *connect.Conn) (*Place, error) {
 		p.clocks = p.clocks && (err == nil || connect.Retryable(err))
 	}
 	return p, nil
+}
+
+// isStreamd reports whether p says that it is a streamd.
+func (p *Place) isStreamd() bool {
+	if p.server == nil {
+		p.server, _ = p.Nodes[0].Info("server") // the next command finds a broken connection
+	}
+	return p.server["streamd_version"] != ""
 }
 
 // oneDatabase reports whether p has only database 0. This is true for every cluster except a
@@ -89,6 +99,8 @@ type image struct {
 	payload    []byte // nil: there is no such key
 	refused    error  // the error reply, if the server sent no payload
 	deadlineMS int64  // 0: none
+	// large has the entries of a large stream, and payload then has the rest. It is nil otherwise.
+	large *largeStream
 }
 
 // imageOf makes an image of the replies to DUMP, and to PEXPIRETIME or PTTL.
@@ -162,10 +174,16 @@ func (p *Place) hasBundles() bool {
 	return p.bundles
 }
 
-// images returns the images of keys, in their order.
+// images returns the images of keys, in their order. Only a single key can be read in parts, and
+// fitting leaves a large key single.
 func (p *Place) images(db int, keys [][]byte) ([]image, error) {
 	if reason, err := p.lacks(db); reason != "" || err != nil {
 		return make([]image, len(keys)), err
+	}
+	if len(keys) == 1 {
+		if i, err := p.openLarge(db, keys[0]); i.large != nil || err != nil {
+			return []image{i}, err
+		}
 	}
 	if p.whole {
 		return p.dump(db, keys, "XIMPORT", "DUMP")
@@ -175,15 +193,18 @@ func (p *Place) images(db int, keys [][]byte) ([]image, error) {
 
 // dump is images with a given command.
 func (p *Place) dump(db int, keys [][]byte, command ...string) (all []image, err error) {
-	deadline := "PTTL"
-	if p.clocks {
-		deadline = "PEXPIRETIME"
-	}
-	replies, err := p.Each(db, keys, command, []string{deadline})
+	replies, err := p.Each(db, keys, command, []string{p.deadlineCommand()})
 	for pair := range slices.Chunk(replies, 2) {
 		all = append(all, p.imageOf(pair[0], pair[1]))
 	}
 	return all, err
+}
+
+func (p *Place) deadlineCommand() string {
+	if p.clocks {
+		return "PEXPIRETIME"
+	}
+	return "PTTL"
 }
 
 // have reports for each key whether it exists.

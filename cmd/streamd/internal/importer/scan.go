@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/streamd/streamd/rdb"
-	"github.com/streamd/streamd/server/origin"
 )
 
 // Scanner copies keys with SCAN and DUMP, from a source that forbids replication. Each pass
@@ -99,11 +97,7 @@ func (s *Scanner) Pass(ctx context.Context) (Pass, error) {
 
 // copy compares the given keys with their copies, and copies the keys that differ.
 func (s *Scanner) copy(db, other int, keys [][]byte) error {
-	images, err := s.from.images(db, keys)
-	if err != nil {
-		return err
-	}
-	copies, err := s.to.images(other, keys)
+	images, copies, err := s.images(db, other, keys)
 	if err != nil {
 		return err
 	}
@@ -119,12 +113,33 @@ func (s *Scanner) copy(db, other int, keys [][]byte) error {
 		if !s.needsCopy(db, other, key, images[i], copies[i]) {
 			continue
 		}
-		part := &rdb.Part{DB: db, Key: key, Payload: images[i].payload, DeadlineMS: images[i].deadlineMS}
-		if err := s.copier.Take(&origin.Item{Part: part}); err != nil {
+		if err := s.send(db, key, images[i]); err != nil {
 			return fmt.Errorf("copy a key: %w", err)
 		}
 	}
 	return s.copier.drain()
+}
+
+// send copies a key.
+func (s *Scanner) send(db int, key []byte, i image) error {
+	if i.large != nil && i.large.begun { // the comparison has used up the entries
+		again, err := s.from.images(db, [][]byte{key})
+		if err != nil {
+			return err
+		}
+		i = again[0]
+		if i.payload == nil || i.refused != nil {
+			s.copier.keys.Add(1) // the key has just changed, so another pass must follow
+			return nil
+		}
+	}
+	if len(i.payload) > imageBytes {
+		i = i.split()
+	}
+	if i.large != nil {
+		return s.copier.takeLarge(db, key, i)
+	}
+	return s.copier.takeImage(db, key, i)
 }
 
 // needsCopy reports whether a key has to be sent. It counts a key as left out if sending it would
@@ -133,10 +148,10 @@ func (s *Scanner) needsCopy(db, other int, key []byte, from, to image) bool {
 	if from.refused != nil {
 		s.leave(Left{DB: db, Key: key, Reason: from.refused.Error()})
 	}
-	if from.payload == nil {
+	if from.payload == nil || from.refused != nil {
 		return false
 	}
-	id, hash := keyHash(db, 0, key), maphash.Bytes(s.seed, from.payload)
+	id, hash := keyHash(db, 0, key), from.hash(s.seed)
 	if s.exact() {
 		hash += uint64(from.deadlineMS)
 	}

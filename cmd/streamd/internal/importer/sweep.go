@@ -79,6 +79,9 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 		}
 		var same, changed [][]byte
 		for i, key := range batch {
+			if err := images[i].large.hashAll(); err != nil && !damaged(err) {
+				return err
+			}
 			if r.unchanged(keyHash(from, db, key), images[i]) {
 				same = append(same, key)
 			} else if images[i].payload != nil || images[i].refused != nil {
@@ -177,8 +180,15 @@ func (r *record) noteAssembled(db int, last *rdb.Part, temporary []byte) error {
 			if err != nil {
 				return err
 			}
-			value = image{payload: images[0].payload, deadlineMS: last.DeadlineMS}
+			value = images[0]
+			value.deadlineMS = last.DeadlineMS
 		}
+	}
+	if value.large != nil && value.large.sizeBytes > maxWordBytes { // MEMORY USAGE leaves out bundles
+		value = image{}
+	}
+	if err := value.large.hashAll(); err != nil {
+		return err
 	}
 	r.noteCopy(keyHash(last.DB, db, last.Key), value)
 	return r.flush()

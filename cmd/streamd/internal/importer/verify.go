@@ -167,11 +167,7 @@ func (v *Verifier) inBatches(visit func(db, other int, keys [][]byte) error) fun
 
 // compare compares keys of the source with their copies.
 func (v *Verifier) compare(db, other int, keys [][]byte) error {
-	images, err := v.from.images(db, keys)
-	if err != nil {
-		return err
-	}
-	copies, err := v.to.images(other, keys)
+	images, copies, err := v.images(db, other, keys)
 	if err != nil {
 		return err
 	}
@@ -224,11 +220,7 @@ func (v *Verifier) recheck(last bool) (sure []Difference, err error) {
 			return nil, err
 		}
 		keys = keys[:n]
-		images, err := v.from.images(db, keys)
-		if err != nil {
-			return nil, err
-		}
-		copies, err := v.to.images(to, keys)
+		images, copies, err := v.images(db, to, keys)
 		if err != nil {
 			return nil, err
 		}
@@ -257,6 +249,16 @@ func (v *Verifier) hash(from, to image) uint64 {
 		unit = driftMS
 	}
 	return maphash.Comparable(v.seed, [4]uint64{
-		maphash.Bytes(v.seed, from.payload), maphash.Bytes(v.seed, to.payload), uint64(from.deadlineMS / unit), uint64(to.deadlineMS / unit),
+		from.hash(v.seed), to.hash(v.seed), uint64(from.deadlineMS / unit), uint64(to.deadlineMS / unit),
 	})
+}
+
+// hash returns a number that changes with the value. Any change to the entries of a large stream
+// also changes its length or its counters.
+func (i image) hash(seed maphash.Seed) uint64 {
+	sum := maphash.Bytes(seed, i.payload)
+	if i.large != nil {
+		sum += uint64(i.large.length)
+	}
+	return sum
 }
