@@ -16,12 +16,16 @@ import (
 func TestTutorial(t *testing.T) {
 	suite.Long(t, "waits for elections")
 	t.Parallel()
+	eachEdition(t, "docs/tutorial.md", followTutorial)
+}
+
+func followTutorial(t *testing.T, page string) {
 	port := kit.FreePorts(t)
 	local := []string{"--insecure-peers", "--insecure-peers " + strings.Join(kit.PatientNodes(), " ")}
 	for i := range 3 {
 		local = append(local, fmt.Sprint(17001+i), fmt.Sprint(port+kit.PeerOffset+i), fmt.Sprint(7001+i), fmt.Sprint(port+i))
 	}
-	page := strings.NewReplacer(local...).Replace(kit.ReadText(t, "../../../docs/tutorial.md"))
+	page = strings.NewReplacer(local...).Replace(page)
 	out := paste(t, suite.ShortDir(t), fenced(t, page, "sh"))
 	for line := range strings.Lines(fenced(t, page, "text") + `"dlq-error":"the address has no @"`) {
 		if !strings.Contains(out, line) {
@@ -33,8 +37,12 @@ func TestTutorial(t *testing.T) {
 func TestProductionChecklist(t *testing.T) {
 	suite.Long(t, "waits for uploads")
 	t.Parallel()
+	eachEdition(t, "docs/production.md", followChecklist)
+}
+
+func followChecklist(t *testing.T, page string) {
 	dir := suite.ShortDir(t)
-	page := strings.ReplaceAll(kit.ReadText(t, "../../../docs/production.md"), " /", " "+dir+"/")
+	page = strings.ReplaceAll(page, " /", " "+dir+"/")
 	if err := os.WriteFile(filepath.Join(dir, "streamd.conf"), []byte(fenced(t, page, "conf")), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -45,6 +53,24 @@ until streamd ping streamd.conf; do sleep 1; done
 	out := paste(t, dir, start+fenced(t, page, "sh")+"kill $!; wait", fmt.Sprint("STREAMD_PORT=", kit.FreePorts(t)))
 	if !regexp.MustCompile(`1 key\b.*1 entry`).MatchString(out) {
 		t.Error("the restore lacks the message")
+	}
+}
+
+// eachEdition follows today's page, and that of each release whose commands differ.
+func eachEdition(t *testing.T, path string, follow func(t *testing.T, page string)) {
+	blocks := regexp.MustCompile("(?s)```(sh|conf)\n.*?```")
+	seen := map[string]bool{"": true}
+	once := func(name, page string) {
+		code := strings.Join(blocks.FindAllString(page, -1), "")
+		if !seen[code] || name == "today" {
+			seen[code] = true
+			t.Run(name, func(t *testing.T) { follow(t, page) })
+		}
+	}
+	once("today", kit.ReadText(t, "../../../"+path))
+	for _, r := range suite.Releases {
+		page, _ := kit.Command(t, "git", "show", r.Commit+":"+path).Output() // early releases lack the page
+		once(r.Version, string(page))
 	}
 }
 
