@@ -46,7 +46,7 @@ func (r *record) noteCopy(key uint64, i image) {
 // unchanged reports whether only expiry has changed a copy.
 func (r *record) unchanged(key uint64, i image) bool {
 	v, err := decode(i.payload)
-	if err != nil {
+	if err != nil || i.refused != nil {
 		return false
 	}
 	sum, nextMS, nowMS := r.fingerprint(&v, i), int64(0), time.Now().UnixMilli()
