@@ -52,10 +52,18 @@ func ParseAddress(text string) (Address, error) {
 var errConnectionString = errors.New("the address has a password as an option: " +
 	"write redis://:PASSWORD@HOST:PORT, or rediss:// for TLS")
 
-// urlLogin matches a URL up to its host. A password may look like an option, but a user may not.
-var urlLogin = regexp.MustCompile(`^\w+://[^,;?:]*:[^/?]*@`)
+var (
+	urlLogin         = regexp.MustCompile(`^\w+://[^,;?:]*:[^/?]*@`)
+	optionsAfterPort = regexp.MustCompile(`^\w+://[^:]+:\d+[,;]`)
+)
 
-func withoutLogin(text string) string { return urlLogin.ReplaceAllString(text, "") }
+// withoutLogin removes the login of a URL, whose password may look like an option.
+func withoutLogin(text string) string {
+	if optionsAfterPort.MatchString(text) {
+		return text
+	}
+	return urlLogin.ReplaceAllString(text, "")
+}
 
 var hostAndPort = regexp.MustCompile(`^[\w.-]*(:\d+\b|:\w{0,4}$)?`)
 

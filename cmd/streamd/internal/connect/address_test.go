@@ -26,7 +26,7 @@ func TestParseAddress(t *testing.T) {
 		"redis://a:secret/@h", "redis://a:1?secret@h", "redis://a:1#secret@h",
 		"h:1,password=secret", "h,password=secret", "h,Password=secret:1", "password=secret,h:1", "h,token=secret",
 		"redis://h,password=secret", "redis://h,password=a@secret", "/run/s,password=secret", "h:1:secret", "h:1 secret",
-		"ann:secret"} {
+		"ann:secret", "redis://h:1,password=a@secret"} {
 		if _, err := ParseAddress(text); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", text, err)
 		}
