@@ -31,9 +31,9 @@ type Options struct {
 	MemoryBytes  int64    // memory that the process may use; 0: any
 }
 
-// entryCopies is how many times its size an entry may take: it grows while it is read, and stays
-// in the buffers of several batches.
-const entryCopies = 8
+// entryCopies is how many times its size an entry may take: it lies in three buffers on its way to
+// the server, which are copied when they grow.
+const entryCopies = 5
 
 // fitting returns a limit for the size of an entry, or less if the memory demands it.
 func (o *Options) fitting(limit int64) int {

@@ -127,6 +127,9 @@ func (s *source) copyUntil(e *Entry, stops *byteSet) int {
 				return int(c)
 			}
 		}
+		if need := len(e.Data) + len(rest); need > cap(e.Data) { // append's small steps would leave far more garbage
+			e.Data = append(make([]byte, 0, need+min(need, s.limit-len(e.Data))), e.Data...)
+		}
 		e.Data, s.at = append(e.Data, rest...), len(s.buf)
 		if !s.fill() {
 			break

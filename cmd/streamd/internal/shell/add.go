@@ -51,6 +51,10 @@ func (s *Stream) Add(ctx context.Context, o AddOptions) (added int64, err error)
 			for ; b != nil && err == nil; b, w.ahead = w.ahead, nil {
 				err = w.write(b)
 				step.Done.Store(w.added)
+				if err == nil && b.written != nil {
+					w.request = nil
+					close(b.written)
+				}
 			}
 		case <-ctx.Done():
 			err = ErrInterrupted
@@ -134,6 +138,11 @@ func (o *AddOptions) produce(ctx context.Context, note func(string), to chan<- *
 		}
 	}
 	p.visit = func(e *entryfile.Entry) {
+		if o.isHuge(e) {
+			flush()
+			sendHuge(ctx, in.name, e, to)
+			return
+		}
 		if !b.hasRoom(e) {
 			flush()
 		}

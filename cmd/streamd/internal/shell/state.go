@@ -23,7 +23,7 @@ type state map[string]string
 
 // ask sends a command that ends with the key, once.
 func (s *Stream) ask(words ...string) (state, error) {
-	v, err := s.Client.Once(append(words, s.Key)...)
+	pairs, err := s.Client.Scalars(append(words, s.Key)...)
 	switch {
 	case errors.Is(err, resp.ErrNoSuchKey):
 		return nil, nil
@@ -32,7 +32,7 @@ func (s *Stream) ask(words ...string) (state, error) {
 	case err != nil:
 		return nil, err
 	}
-	return state(connect.Pairs(v)), nil
+	return pairs, nil
 }
 
 func (s *Stream) info() (state, error) { return s.ask("XINFO", "STREAM") }
