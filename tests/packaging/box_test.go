@@ -79,22 +79,6 @@ func buildLastReleaseImage(t *testing.T, b *box.Box) {
 	b.BuildImage(t, lastReleaseImage, dockerfile, built(t, lastReleaseProgram))
 }
 
-func TestBoxesAreSeparate(t *testing.T) {
-	t.Parallel()
-	one := startBox(t)
-	other := startBox(t)
-	one.Run(t, "touch /etc/one; systemctl enable --now redis-server")
-	other.Run(t, "test ! -e /etc/one; systemctl start redis-server")
-	w := one.StartWriter(t, box.Target{Addresses: []string{"127.0.0.1:6379"}})
-	one.Reboot(t)
-	w.Check(t)
-	prints(t, other, "redis-cli dbsize", "0")
-	prints(t, other, "ip route show default; ip -6 route show default", "")
-	prints(t, other, "ip -json link show up | jq -r '.[].ifname // empty'", "lo\nnode")
-	prints(t, other, "cat /etc/resolv.conf", "nameserver "+box.Address)
-	prints(t, other, "xargs </proc/self/uid_map", "0 1000000 65536")
-}
-
 // prints checks the whole output of a script that must succeed.
 func prints(t *testing.T, b *box.Box, script, want string) {
 	t.Helper()
@@ -125,4 +109,41 @@ func firstBlock(t *testing.T, page, heading string) string {
 	}
 	block, _, _ = strings.Cut(block, "\n\n")
 	return strings.ReplaceAll(block, "\n    ", "\n")
+}
+
+func TestBoxesAreSeparate(t *testing.T) {
+	t.Parallel()
+	one := startBox(t)
+	other := startBox(t)
+	one.Run(t, "touch /etc/one; systemctl enable --now redis-server")
+	other.Run(t, "test ! -e /etc/one; systemctl start redis-server")
+	w := one.StartWriter(t, localServer)
+	one.Reboot(t)
+	w.Check(t)
+	prints(t, other, "redis-cli dbsize", "0")
+	prints(t, other, "ip route show default; ip -6 route show default", "")
+	prints(t, other, "ip -json link show up | jq -r '.[].ifname // empty'", "lo\nnode")
+	prints(t, other, "cat /etc/resolv.conf", "nameserver "+box.Address)
+	prints(t, other, "xargs </proc/self/uid_map", "0 1000000 65536")
+}
+
+// failureSpy notes a failure instead of reporting it.
+type failureSpy struct {
+	testing.TB
+	failed bool
+}
+
+func (s *failureSpy) Errorf(string, ...any) { s.failed = true }
+
+func TestWriterFindsALoss(t *testing.T) {
+	t.Parallel()
+	b := startBox(t)
+	b.Run(t, "systemctl start redis-server")
+	w := b.StartWriter(t, localServer)
+	b.Run(t, "redis-cli xdel $1 $(redis-cli xrange $1 - + count 1 | sed -n 1p)", w.Stream)
+	spy := &failureSpy{TB: t}
+	w.Check(spy)
+	if !spy.failed {
+		t.Error("the writer has missed a deleted entry")
+	}
 }

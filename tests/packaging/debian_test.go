@@ -134,6 +134,8 @@ func TestDebianPackage(t *testing.T) {
 
 	b.Run(t, "systemctl disable --now streamd; "+installDeb)
 	prints(t, b, unitState, "stopped disabled")
+	b.Run(t, "dpkg --purge streamd; systemctl mask streamd; "+installDeb)
+	prints(t, b, unitState, "stopped masked")
 }
 
 func TestDebianUpgrade(t *testing.T) {
@@ -182,6 +184,9 @@ func TestDebianBesideRedis(t *testing.T) {
 		b.Until(t, `[ -z "$(systemctl list-jobs --no-legend streamd.service)" ]`)
 		prints(t, b, unitState, "stopped disabled")
 	}
+	// An upgrade also disables a unit that has stopped itself.
+	b.Run(t, "systemctl enable streamd; ! systemctl start streamd")
+	mentions(t, b, installDeb, "stopped and disabled")
 	b.Reboot(t)
 	prints(t, b, unitState, "stopped disabled")
 
@@ -189,6 +194,7 @@ func TestDebianBesideRedis(t *testing.T) {
 	b.Run(t, "sed 's/^port .*/port 6380/' /etc/redis/redis.conf >/etc/streamd/streamd.conf; ! systemctl start streamd")
 	mentions(t, b, "journalctl --sync; journalctl -t streamd", "goes to the journal", "Set `dir /var/lib/streamd`")
 	b.Run(t, "systemctl stop streamd; sed -i 's,^dir .*,dir /var/lib/streamd,' /etc/streamd/streamd.conf; "+start)
+	b.Run(t, installDeb)
 	prints(t, b, "streamd ping --addr 127.0.0.1:6380", "PONG")
 	prints(t, b, unitState, "running enabled")
 	w.Check(t)

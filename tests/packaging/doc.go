@@ -1,5 +1,7 @@
-// Package packaging tests the files in the folder packaging as users run them, but without
-// container engines. It starts containers with the settings of the compose file and the Kubernetes
-// manifests, in their own network namespaces and directories. It installs the Debian package on
-// this machine. The tests need Linux, root, and the tools that .ci/run installs.
+// Package packaging tests the files in the folder packaging as users run them.
+//
+// The full run lets the real parsers read them: docker-compose, helm and promtool. The suites run
+// them under the real systemd, podman, Compose, Kubernetes and Prometheus, while a client writes.
+// That happens in namespaces without a route out (see internal/box), and needs Linux, root and
+// debootstrap.
 package packaging
