@@ -36,7 +36,7 @@ type branchEnd struct {
 func Branches(backups []Era) []Branch {
 	ends := make([]*branchEnd, len(backups))
 	for at := range backups {
-		ends[at] = cmp.Or(backups[at].findBranch(backups[:at], ends[:at]), new(branchEnd))
+		ends[at] = cmp.Or(backups[at].findBranch(backups[:at], backups[at+1:], ends[:at]), new(branchEnd))
 		ends[at].add(&backups[at])
 	}
 	all := make([]Branch, len(ends))
@@ -61,7 +61,7 @@ func (b *branchEnd) add(e *Era) {
 }
 
 // findBranch returns the branch that e continues, or nil. ends has the branch of each earlier backup.
-func (e *Era) findBranch(earlier []Era, ends []*branchEnd) *branchEnd {
+func (e *Era) findBranch(earlier, later []Era, ends []*branchEnd) *branchEnd {
 	if len(earlier) == 0 {
 		return nil
 	}
@@ -74,12 +74,20 @@ func (e *Era) findBranch(earlier []Era, ends []*branchEnd) *branchEnd {
 	if b.era != nil && (e.pinned() || e.diverged) || e.lacks(b.era) || e.lacks(b.single) {
 		return nil
 	}
+	wroteSingle := func(other Era) bool { return other.Number > 0 && other.sameWriter(b.single) }
+	if e.pinned() && !wroteSingle(*e) && slices.ContainsFunc(later, wroteSingle) {
+		return nil // single backups stay with their writer, which took the target back
+	}
 	return b
 }
 
 // parent returns the index of the backup that the data of e most likely comes from.
 func (e *Era) parent(earlier []Era) int {
 	for _, matches := range []func(*Era) bool{
+		func(p *Era) bool { return e.Number == 0 && e.sameWriter(p) && e.FromMS <= p.UntilMS() },
+		func(p *Era) bool { // the era in which a single backup was taken has expired
+			return e.Number == 0 && p.pinned() && e.FromMS < p.FromMS && !p.lacks(e)
+		},
 		e.sameWriter,
 		func(p *Era) bool { return p.Origin == e.Origin },
 		func(p *Era) bool { return p.SinceMS() <= e.RestoredMS && e.RestoredMS <= p.UntilMS() },

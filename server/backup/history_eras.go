@@ -79,6 +79,9 @@ func (h *History) Eras() (list []Era) {
 			}
 		}
 		slices.SortFunc(d.Shards, func(a, b Reach) int { return cmp.Compare(a.Group, b.Group) })
+		if !known && len(h.eras) == 1 { // without a name, it would pass for a relative of any later backup
+			d.Owner = "unknown"
+		}
 		if known || at == len(h.eras)-1 {
 			list = append(list, d)
 		}
@@ -102,10 +105,12 @@ func (sh *shardHistory) reach() Reach {
 	if sh.lastState.index > r.LastIndex {
 		r.LastIndex, r.ChangedMS = sh.lastState.index, max(r.ChangedMS, sh.lastState.untilMS)
 	}
-	if r.FirstIndex = r.LastIndex; len(sh.bases) > 0 {
-		if r.FirstIndex = sh.bases[0].Index; sh.head.Serial == 0 && r.LostHead == nil {
-			r.LostHead = sh.missingHead()
-		}
+	r.FirstIndex = r.LastIndex
+	if r.based {
+		r.FirstIndex = sh.bases[0].Index
+	}
+	if (r.based || sh.lastState.index > 0) && sh.head.Serial == 0 && r.LostHead == nil {
+		r.LostHead = sh.missingHead()
 	}
 	return r
 }
