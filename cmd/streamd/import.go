@@ -103,7 +103,7 @@ Exit codes: 0 done, no differences, or no obstacles; 1 failed; 2 the command lin
 	flags.BoolVar(&f.Follow, "follow", false, "make the server at --to replicate the source; with --scan: keep copying the changed keys")
 	flags.BoolVar(&f.Verify, "verify", false, "compare every key with its copy")
 	flags.BoolVar(&f.Scan, "scan", false, "read with SCAN and DUMP")
-	flags.StringVar(&f.PSYNC, "psync-command", "", "`NAME` that the source has for PSYNC")
+	flags.StringVar(&f.PSYNC, "psync-command", "", "`NAME` of the PSYNC command, if the source has renamed it")
 	flags.BoolVar(&f.Tolerance.Accept, "accept-skipped", false, "succeed even if items were left out")
 	flags.BoolVar(&f.Tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
 	flags.BoolVar(&f.Users, "users", false, "copy the users that the target lacks, and no keys")
@@ -173,15 +173,16 @@ func (f *importFlags) complete(args []string) error {
 	case f.Tolerance.Accept && f.Tolerance.Strict:
 		return errors.New("--accept-skipped allows gaps, and --strict allows none: give one of them")
 	case f.Back && (f.target == "" || len(args) == 0 || f.Follow || f.Scan || f.Verify || f.Users):
-		return errors.New("--back is a step of its own: `streamd import STREAMD --to REDIS --back`")
+		return errors.New("--back needs SOURCE and --to, and no other step: " +
+			"run `streamd import STREAMD --to REDIS --back`")
 	case f.Users && (f.check != "" || f.old != "" || f.Follow || f.Scan || f.Verify):
-		return errors.New("--users is a step of its own: `streamd import SOURCE --to NEW --users`")
+		return errors.New("--users cannot be combined with other steps: run `streamd import SOURCE --to NEW --users`")
 	case f.Verify && (f.Follow || f.Scan):
 		return errors.New("--verify copies nothing: leave out --follow and --scan")
 	case f.Follow && !f.Scan && (f.Choice.Match != "" || f.databases != ""):
 		return errors.New("--follow copies all keys: leave out --match and --db, or add --scan")
 	case f.Follow && !f.Scan && f.PSYNC != "":
-		return errors.New("--follow is the work of the target, which knows only PSYNC: leave out --psync-command, or add --scan")
+		return errors.New("with --follow the target always sends PSYNC: leave out --psync-command, or add --scan")
 	}
 	if len(args) > 0 {
 		if info, err := os.Stat(args[0]); err == nil && info.Mode()&os.ModeSocket == 0 {

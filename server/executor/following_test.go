@@ -114,7 +114,7 @@ func TestFollowInTurn(t *testing.T) {
 	r.client("a").send([]byte(all)) // under one lock: all have come before the work of the first begins
 	r.until("GET n", `"1"`)
 	r.until("EXISTS m", ":0")
-	if log := r.logged.take(); strings.Count(log, "all keys of the source are here") != 1 {
+	if log := r.logged.take(); strings.Count(log, "finished loading the snapshot of the source") != 1 {
 		t.Error("not one snapshot:\n", log)
 	}
 }

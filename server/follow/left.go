@@ -55,7 +55,7 @@ func (l *Left) note(what string, about ...any) {
 	case l.Count < maxLogged:
 		l.Logger.Warn(what, about...)
 	case l.Count == maxLogged:
-		l.Logger.Warn("more is left out of what the source sends: INFO replication counts it")
+		l.Logger.Warn("more items from the source are left out, but not logged: INFO replication counts them")
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/streamd/streamd/server/origin"
 )
 
-const skippedAdvice = "BGREWRITEAOF on the Redis turns commands into keys, the setting databases adds databases, " +
-	"and --import-accept-skipped yes loads all the rest"
+const skippedAdvice = "Run BGREWRITEAOF on the Redis to turn commands into keys, " +
+	"raise the setting databases if one is missing, or load the rest with --import-accept-skipped yes"
 
 // LoadsFiles reports whether the state of m is incomplete because LoadFiles has not finished.
 func LoadsFiles(m *machine.Machine) bool {

@@ -150,7 +150,8 @@ func (k *sink) Begin(full bool) error {
 	return k.runAlone(false, func() {
 		all, sh := k.all, k.apply.Shard
 		if k.link.trouble = ""; !full {
-			all.logger.Info("the source is followed from where it was left", "source", sh.Machine.Source().Addr)
+			all.logger.Info("resumed replication from the source at the saved offset",
+				"source", sh.Machine.Source().Addr)
 			return
 		}
 		source := sh.Machine.Source()
@@ -180,7 +181,8 @@ func (k *sink) Loaded(at origin.Position, libraries [][]byte) error {
 		k.apply.Source(position(sh.Machine.Source(), at), all.host.NowMS())
 		k.note(at)
 		k.link.mute(false)
-		all.logger.Info("all keys of the source are here", "source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
+		all.logger.Info("finished loading the snapshot of the source",
+			"source", sh.Machine.Source().Addr, "keys", keysOf(sh.Machine), "left_out", k.apply.Left.Count)
 	})
 }
 
@@ -359,7 +361,7 @@ func (k *sink) room(grows bool) error {
 func (k *sink) logBlocked(err error) {
 	if now := time.Now(); now.Sub(k.complained) >= time.Minute && err != resp.ErrClusterDown {
 		k.complained = now
-		k.all.logger.Error("what the source sends has to wait", "reason", err)
+		k.all.logger.Error("cannot apply data from the source; replication is paused", "reason", err)
 	}
 }
 

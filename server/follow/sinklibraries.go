@@ -24,7 +24,7 @@ func (k *sink) loadLibraries(codes [][]byte) error {
 		}
 		for _, l := range all.node.Libraries().All() {
 			if needed = true; change.Add.Get(l.Name) == nil {
-				all.logger.Warn("a library that the source does not have is deleted", "library", l.Name)
+				all.logger.Warn("deleting a function library that the source does not have", "library", l.Name)
 			}
 		}
 		if needed && !several {

@@ -61,7 +61,7 @@ func (all *Sources) ResumeLink(sh *shard.Shard) {
 	l := all.newLink(sh, link.Progress)
 	l.stop = cancel
 	if source.Partial {
-		all.logger.Warn("the snapshot of the source was not complete: it is loaded anew", "source", source.Addr)
+		all.logger.Warn("the snapshot of the source was incomplete; loading it again", "source", source.Addr)
 		l.mute(true)
 	}
 	l.start(func() { l.run(ctx, link) })
@@ -216,6 +216,6 @@ func (l *sourceLink) linkLost(err error) {
 	}
 	if l.trouble != err.Error() {
 		l.trouble = err.Error()
-		all.logger.Warn("the source cannot be followed at the moment", "reason", l.trouble)
+		all.logger.Warn("cannot replicate from the source at the moment", "reason", l.trouble)
 	}
 }

@@ -205,7 +205,8 @@ func (all *Sources) Resume() {
 	case wanted == "" && source.Typed:
 		all.node.Settings.SetSource(source.Addr)
 	case wanted == "":
-		all.logger.Info("replicaof is not set any more: this server takes over", "source", source.Addr, "keys", keys)
+		all.logger.Info("replicaof is no longer set: this server stops following its source and takes over",
+			"source", source.Addr, "keys", keys)
 		all.takeOver(sh)
 	case source.Addr == "" && keys > 0:
 		all.logger.Error("replicaof is set, but this server has keys of its own. It does not follow, and accepts writes", "replicaof", wanted, "keys", keys)
@@ -226,7 +227,8 @@ func (all *Sources) takeOver(sh *shard.Shard) {
 	sh.KeepTogether(true)
 	defer sh.KeepTogether(false)
 	if source.Partial {
-		all.logger.Error("the snapshot of the source was not complete: the keys that had come are deleted", "source", source.Addr)
+		all.logger.Error("the snapshot of the source was incomplete; deleting the keys received so far",
+			"source", source.Addr)
 		apply.Clear(all.host.NowMS())
 	}
 	apply.Source(machine.Source{}, all.host.NowMS())

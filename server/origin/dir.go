@@ -70,7 +70,7 @@ func Open(path string, o FileOptions) (*Files, error) {
 		case err != nil:
 			return nil, err
 		case !info.Mode().IsRegular():
-			return nil, fmt.Errorf("%s is no file", name)
+			return nil, fmt.Errorf("%s is not a regular file", name)
 		}
 		f.total += info.Size()
 	}
@@ -128,7 +128,7 @@ func readManifest(path string) (names []string, err error) {
 		switch {
 		case err != nil:
 		case file.kind == "b" && base != "":
-			err = errors.New("a second base")
+			err = errors.New("it names a second base file")
 		case file.kind == "b":
 			base = file.name
 		case file.kind == "i" && file.seq <= last:
@@ -161,7 +161,7 @@ func parseManifestLine(line string) (f manifestFile, err error) {
 	var p resp.Parser // names with spaces are quoted as in inline commands
 	words, _, err := p.Parse([]byte(line+"\n"), &resp.Limits{})
 	if err != nil || len(words)%2 != 0 {
-		return f, errors.New("it is no list of words and values")
+		return f, errors.New("it is not a list of names and values")
 	}
 	for i := 0; i < len(words); i += 2 {
 		value := string(words[i+1])
@@ -175,7 +175,7 @@ func parseManifestLine(line string) (f manifestFile, err error) {
 		}
 	}
 	if f.name == "" || f.name != filepath.Base(f.name) || f.name == ".." || f.seq <= 0 {
-		return f, errors.New("it has no name of a file, or no number above 0")
+		return f, errors.New("it lacks a valid file name, or a seq above 0")
 	}
 	return f, nil
 }

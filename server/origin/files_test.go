@@ -95,11 +95,11 @@ func TestOpen(t *testing.T) {
 		{"packed/dump", FileOptions{}, "DIR/packed/dump: the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it"},
 		{"empty", FileOptions{}, "DIR/empty/dump.rdb: read the beginning of the RDB file: unexpected EOF"},
 		{"lost", FileOptions{}, "DIR/lost/appendonlydir/appendonly.aof.manifest names x, which is missing"},
-		{"outside", FileOptions{}, "DIR/outside/appendonlydir/appendonly.aof.manifest, line 1: it has no name of a file, or no number above 0"},
-		{"twice", FileOptions{}, "DIR/twice/appendonly.aof.manifest, line 2: a second base"},
+		{"outside", FileOptions{}, "DIR/outside/appendonlydir/appendonly.aof.manifest, line 1: it lacks a valid file name, or a seq above 0"},
+		{"twice", FileOptions{}, "DIR/twice/appendonly.aof.manifest, line 2: it names a second base file"},
 		{"disorder", FileOptions{}, "DIR/disorder/appendonly.aof.manifest, line 2: the increments are not in order"},
 		{"unknown", FileOptions{}, `DIR/unknown/appendonly.aof.manifest, line 1: the type "z" is not known`},
-		{"odd", FileOptions{}, "DIR/odd/appendonly.aof.manifest, line 1: it is no list of words and values"},
+		{"odd", FileOptions{}, "DIR/odd/appendonly.aof.manifest, line 1: it is not a list of names and values"},
 		{"void", FileOptions{}, "DIR/void/appendonly.aof.manifest names no files"},
 	} {
 		got, f, err := load(filepath.Join(dir, test.path), test.o)

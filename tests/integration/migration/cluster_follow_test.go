@@ -21,7 +21,7 @@ func followBy(t *testing.T, source, node *kit.Process, more ...string) {
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Wait(); err != nil || !strings.Contains(cmd.Log.String(), "goes on following") {
+	if err := cmd.Wait(); err != nil || !strings.Contains(cmd.Log.String(), "keeps following") {
 		t.Fatalf("%v\n%s", err, cmd.Log)
 	}
 }

@@ -271,7 +271,7 @@ func TestFollow(t *testing.T) {
 		play()
 		kit.CaughtUp(t, from, to)
 		sameKeys(t, from, to)
-		if strings.Count(follower.Log.String(), "all keys of the source are here") > 0 {
+		if strings.Count(follower.Log.String(), "finished loading the snapshot of the source") > 0 {
 			t.Error("the follower took a new snapshot after its restart:\n", follower.Log)
 		}
 		to.Want("+OK", "REPLICAOF", "NO", "ONE")

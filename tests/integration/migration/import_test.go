@@ -129,8 +129,8 @@ func TestImport(t *testing.T) {
 		c.Do("SET", "list", "text")
 		out := importing(t, 4, old, to, "--verify")
 		for _, want := range []string{
-			`"text1" in database 0: missing`, `"text2" in database 0: another value`, `"new" in database 0: extra`, `"lock" in database 0: another deadline`,
-			`"orders" in database 0: group workers has 8 pending entries instead of 9`, `"list" in database 0: another type`, "6 of 309 keys differ",
+			`"text1" in database 0: missing`, `"text2" in database 0: a different value`, `"new" in database 0: extra`, `"lock" in database 0: a different expiry time`,
+			`"orders" in database 0: group workers has 8 pending entries instead of 9`, `"list" in database 0: a different type`, "6 of 309 keys differ",
 		} {
 			if !strings.Contains(out, want) {
 				t.Errorf("%s: no %s in\n%s", way, want, out)
@@ -233,7 +233,7 @@ func TestImportSwitch(t *testing.T) {
 			t.Fatalf("exit code %d\n%s", got, out)
 		}
 	}
-	switching(1, "follows nobody")
+	switching(1, "does not follow a source")
 	third := redisWithPort(t)
 	otherHost, otherPort, _ := net.SplitHostPort(third.Addr)
 	c.Want("+OK", "REPLICAOF", otherHost, otherPort)

@@ -140,7 +140,7 @@ func TestLargeStreamFromRedis(t *testing.T) {
 		importing(t, 0, old, next, "--scan")
 		wantLarge(c, describeLarge(r))
 		runScript(r, "XCLAIM large workers ann 0 1200 TIME 12346 RETRYCOUNT 7")
-		wantParts(t, importing(t, 4, old, next, "--verify"), "another pending entry 1200-0")
+		wantParts(t, importing(t, 4, old, next, "--verify"), "a different pending entry 1200-0")
 		runScript(r, "ACL SETUSER default +dump -xrange")
 		importing(t, 0, old, next, "--scan")
 		wantLarge(c, describeLarge(r))
@@ -163,7 +163,7 @@ func TestLargeStreamToStreamd(t *testing.T) {
 
 	runScript(source, "XDEL large 9000")
 	runScript(c, "XDEL large 9001")
-	wantParts(t, importing(t, 4, from, to, "--verify"), "another entry 9001-0")
+	wantParts(t, importing(t, 4, from, to, "--verify"), "a different entry 9001-0")
 	importing(t, 0, from, to, "--scan")
 	runScript(source, "DEL large")
 	importing(t, 0, from, to, "--scan")

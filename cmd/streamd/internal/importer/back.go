@@ -64,7 +64,8 @@ func (b *Back) readEarlier() (err error) {
 		return err
 	}
 	if b.earlier.begun() && b.earlier.addr != b.redis.name() {
-		return fmt.Errorf("%s has gone back to %s already, so its keys are out of date", b.from.Nodes[0].Addr, b.earlier.addr)
+		return fmt.Errorf("%s was already migrated back to %s, so its keys are out of date",
+			b.from.Nodes[0].Addr, b.earlier.addr)
 	}
 	b.earlier.addr = b.redis.name()
 	if !b.Copied() && len(b.earlier.with(b.choice)) > maxTakeoverBytes {
@@ -181,9 +182,10 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 				return 0, fmt.Errorf("%w; run the same command again", err)
 			}
 			if failed := b.source.undo(); failed != nil {
-				return 0, fmt.Errorf("%w; %s may refuse writes now (%w): run the same command again, or stay with REPLICAOF NO ONE at each leader", err, from, failed)
+				return 0, fmt.Errorf("%w; %s may refuse writes now (%w): run the same command again, "+
+					"or send REPLICAOF NO ONE to each leader to stay with streamd", err, from, failed)
 			}
-			return 0, fmt.Errorf("%w; %s goes on as before", err, from)
+			return 0, fmt.Errorf("%w; %s keeps serving as before", err, from)
 		}
 	}
 	notes, err := LiftFence(b.to)
@@ -214,5 +216,5 @@ func (b *Back) commit(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.New("keys keep changing although writes are held: stop the workers, and run the same command again")
+	return errors.New("keys keep changing although writes are paused: stop the workers, and run the same command again")
 }

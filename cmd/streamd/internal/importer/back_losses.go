@@ -106,7 +106,7 @@ func (b *Back) copyLibraries() ([]Left, error) {
 		case release.Major < 7:
 			left = append(left, leftLibrary(name, "functions need Redis 7.0"))
 		case !release.Valkey && valkeyName.MatchString(all[name]):
-			left = append(left, leftLibrary(name, "Redis has no object server: write redis instead"))
+			left = append(left, leftLibrary(name, "Redis has no Lua object named 'server': use 'redis' in the code"))
 		default:
 			continue
 		}

@@ -71,7 +71,8 @@ func (t takeover) remaining(from, to int, keys [][]byte) (rest [][]byte, err err
 		for _, s := range t.parts {
 			_, sameSource := s.target(from)
 			if _, sameTarget := s.source(to); s.matches(key) && (sameSource != sameTarget || !s.One && from != to) {
-				return nil, fmt.Errorf("an earlier --back has covered %s, from or into another database: choose another --db or --match", resp.Quote(key))
+				return nil, fmt.Errorf("an earlier --back covered the key %s with another source or target "+
+					"database: choose another --db or --match", resp.Quote(key))
 			}
 		}
 		if !t.owns(to, key) {

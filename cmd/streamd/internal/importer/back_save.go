@@ -12,7 +12,7 @@ import (
 // savePoll is the time between two checks of a running save.
 const savePoll = 10 * time.Millisecond
 
-var errSaveFailed = errors.New("BGSAVE failed, and its log says why")
+var errSaveFailed = errors.New("BGSAVE failed: see the log of Redis")
 
 // save makes each primary without AOF write a snapshot. Otherwise a crash would bring it back
 // writable, with the keys from before the copy. It runs before the commit, because a repeated run

@@ -41,7 +41,8 @@ func (h *handback) start() error {
 	for _, n := range h.Nodes {
 		v, err := n.Ask("HANDBACK", "START")
 		if connect.UnknownCommand.In(err) {
-			return fmt.Errorf("%s lacks HANDBACK: --back leads from a streamd 0.4.0 or later to the Redis at --to", n.Addr)
+			return fmt.Errorf("%s lacks HANDBACK: the SOURCE of --back must be streamd 0.4.0 or later, "+
+				"and --to names the Redis", n.Addr)
 		}
 		if err != nil {
 			return err

@@ -158,7 +158,7 @@ func (c *checker) modules() error {
 	for _, module := range v.Elems {
 		names = append(names, connect.Pairs(module)["name"])
 	}
-	c.add("modules", some(names), "nothing: what is used of them stands under commands and types", false)
+	c.add("modules", some(names), "nothing: any use of them is listed under commands and types", false)
 	return nil
 }
 

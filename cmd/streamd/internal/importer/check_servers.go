@@ -14,7 +14,8 @@ func (c *checker) neighbours() error {
 		return nil
 	}
 	if c.info["role"] == "slave" {
-		c.add("replicas", "this server follows "+c.info["master_host"]+":"+c.info["master_port"], "check and switch that one: the clients write there", false)
+		c.add("replicas", "this server follows "+c.info["master_host"]+":"+c.info["master_port"],
+			"check and switch its master instead, because clients write there", false)
 	}
 	if addrs := replicasIn(c.info); len(addrs) > 0 {
 		c.add("replicas", some(addrs), "--switch makes them refuse writes too: they must accept the same login", false)
@@ -25,7 +26,8 @@ func (c *checker) neighbours() error {
 		return nil
 	}
 	if found.count > 0 {
-		c.add("Sentinels", found.String(), "they never name streamd as master: give their clients its sentinel-port at the switch", false)
+		c.add("Sentinels", found.String(), "they never name streamd as master: at the switch, "+
+			"point their clients to streamd's sentinel-port", false)
 	}
 	return err
 }
@@ -36,13 +38,15 @@ func (c *checker) switching() error {
 		return nil
 	}
 	if !pausesWrites(c.info) {
-		c.add("switch", "Redis before 6.2 cannot hold back writes", "nothing: --switch makes it refuse them a moment earlier", false)
+		c.add("switch", "Redis before 6.2 cannot pause writes",
+			"nothing: --switch makes it refuse them a moment earlier", false)
 	}
 	switch {
 	case !hasUsers(c.info) && runsScripts(c.server):
 		c.add("switch", "clients run scripts", scriptsWrite, false)
 	case hasUsers(c.info) && scriptsPassFence(c.info):
-		c.add("switch", "scripts ignore "+fenceSetting+" in this version", "--switch takes EVAL from its users: its login needs ACL SETUSER", false)
+		c.add("switch", "scripts ignore "+fenceSetting+" in this version",
+			"--switch revokes EVAL from the server's users, so log in as a user who may run ACL SETUSER", false)
 	}
 	return nil
 }

@@ -60,7 +60,8 @@ func (c *checker) commands() error {
 		c.add("commands", some(ofClients), "streamd does not have them: change the programs that send them", true)
 	}
 	if ofOperators != nil {
-		c.add("commands", some(ofOperators), "nothing, unless scripts or tools of yours send them: they run the old server", false)
+		c.add("commands", some(ofOperators), "nothing, unless scripts or tools of yours send them: "+
+			"they only administer the old server", false)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ const driftMS = 2000
 // means that both servers report absolute deadlines, not only times to live.
 func difference(from, to image, exact bool) string { return differenceAfter(from, to, exact, nil) }
 
-const otherDeadline = "another deadline"
+const otherDeadline = "a different expiry time"
 
 // differenceAfter is like difference, but first lets align change the groups of two streams, unless
 // align is nil.
@@ -81,7 +81,7 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 	same := false
 	switch {
 	case a.Type != b.Type:
-		return "another type"
+		return "a different type"
 	case a.Type == rdb.Stream:
 		return streamDifference(a, b, reads)
 	case a.Type == rdb.String:
@@ -101,7 +101,7 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 		})
 	}
 	if !same {
-		return "another value"
+		return "a different value"
 	}
 	return ""
 }
@@ -177,12 +177,12 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 	for entry, copied := []byte(nil), []byte(nil); one.Next() && other.Next(); {
 		entry, copied = one.AppendEntry(entry[:0]), other.AppendEntry(copied[:0])
 		if !bytes.Equal(entry, copied) {
-			return "another entry " + one.ID().String()
+			return "a different entry " + one.ID().String()
 		}
 	}
 	counted := a.Counted && b.Counted // Redis has these counters since 7.0
 	if from.LastID() != to.LastID() || counted && (from.MaxDeletedID() != to.MaxDeletedID() || from.EntriesAdded() != to.EntriesAdded()) {
-		return "another last id, or count of entries"
+		return "a different last id or count of entries"
 	}
 	if reason := producersDifference(from.Idmp(), to.Idmp(), time.Now().UnixMilli()); reason != "" {
 		return reason
@@ -195,12 +195,12 @@ func streamDifference(a, b *rdb.Value, reads bool) string {
 func producersDifference(from, to *stream.Idempotency, nowMS int64) string {
 	seconds, maxSize := from.Config()
 	if s, m := to.Config(); s != seconds || m != maxSize {
-		return "another IDMP-DURATION or IDMP-MAXSIZE"
+		return "a different IDMP-DURATION or IDMP-MAXSIZE"
 	}
 	from.Expire(nowMS)
 	to.Expire(nowMS)
 	if !maps.Equal(recorded(from), recorded(to)) {
-		return "other ids of idempotent producers"
+		return "different ids of idempotent producers"
 	}
 	return ""
 }
@@ -253,7 +253,7 @@ func groupDifference(from, to *groups.Group, reads bool) string {
 	for one.Next() && other.Next() {
 		a, b := one.Pending(), other.Pending()
 		if a.ID != b.ID || a.SinceMS != b.SinceMS || a.Count != b.Count || a.Retry != b.Retry || !bytes.Equal(owner(a), owner(b)) {
-			return fmt.Sprintf("group %s has another pending entry %s", from.Name(), a.ID)
+			return fmt.Sprintf("group %s has a different pending entry %s", from.Name(), a.ID)
 		}
 	}
 	if from.NumConsumers() != to.NumConsumers() {

@@ -64,7 +64,7 @@ func (c *Copier) Keys() int64 { return c.keys.Load() }
 // Begin implements origin.Sink.
 func (c *Copier) Begin(full bool) error {
 	if !full {
-		return errors.New("the source goes on with a copy that was never begun")
+		return errors.New("the source offered a partial resync, but a full snapshot is needed")
 	}
 	c.watchPolicies()
 	return nil
@@ -140,7 +140,7 @@ func (c *Copier) Take(item *origin.Item) error {
 	}
 	p := item.Part
 	if p == nil {
-		return errors.New("a command came within the snapshot")
+		return errors.New("the source sent a command in the middle of its snapshot")
 	}
 	db, chosen := c.choice.target(p.DB)
 	if !chosen || !c.choice.matches(p.Key) {
@@ -157,7 +157,8 @@ func (c *Copier) Take(item *origin.Item) error {
 		return nil
 	}
 	if len(p.Payload) > maxWordBytes {
-		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("a server takes no %d bytes at once", len(p.Payload)), false})
+		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("its %d bytes exceed the limit for one argument",
+			len(p.Payload)), false})
 		return nil
 	}
 	if c.streams != nil && !p.Joins && !rdb.IsString(p.Payload) && !rdb.IsCollection(p.Payload) {
@@ -263,7 +264,7 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w; this was within the large value %s: import once more", err, resp.Quote(p.Key))
+		return fmt.Errorf("%w while copying the large value %s: run the import again", err, resp.Quote(p.Key))
 	}
 	return nil
 }

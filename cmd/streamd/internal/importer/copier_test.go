@@ -20,7 +20,7 @@ func TestBrokenValue(t *testing.T) {
 	s.replies = map[string]string{"RESTORE": ""} // the connection ends
 	s.mu.Unlock()
 	err := c.Take(&origin.Item{Part: &rdb.Part{Key: []byte("k"), Joins: true, More: true}})
-	if err == nil || !strings.Contains(err.Error(), `large value "k": import once more`) {
+	if err == nil || !strings.Contains(err.Error(), `large value "k": run the import again`) {
 		t.Error(err)
 	}
 	for range 2 {

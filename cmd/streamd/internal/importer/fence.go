@@ -77,7 +77,8 @@ func (f *fence) raise() error {
 func (f *fence) undo() error {
 	for ; f.taken > 0; f.taken-- {
 		if _, err := f.at.askUntilAnswered(retryPause, f.steps[f.taken-1].undo...); err != nil {
-			return fmt.Errorf("%s may refuse writes now (%w). So that it accepts them, type there: %s", f.addr(), err, f.undoByHand())
+			return fmt.Errorf("%s may refuse writes now (%w). To make it accept them again, run there: %s",
+				f.addr(), err, f.undoByHand())
 		}
 	}
 	return nil
@@ -153,7 +154,8 @@ func LiftFence(old *Place) (notes []string, err error) {
 		} else if err != nil {
 			replicas.missed = append(replicas.missed, missedReplica{f.addr(), err})
 		} else if err := f.save(); err != nil && !errors.Is(err, errNoConfig) {
-			notes = append(notes, fmt.Sprintf("take %s out of the configuration of %s, if it stands there (%v)", fenceSetting, f.addr(), err))
+			notes = append(notes, fmt.Sprintf("remove %s from the configuration of %s, if it is set there (%v)",
+				fenceSetting, f.addr(), err))
 		}
 	}
 	for _, m := range replicas.missed {

@@ -121,7 +121,7 @@ func (p *Place) Following() (Following, error) {
 	}
 	if err == nil && f.Addr != "" && len(f.shards) < p.Shards {
 		f.Up, f.Remote, f.offset = false, false, 0
-		f.Trouble = fmt.Sprintf("%d of %d shards have a leader that follows", len(f.shards), p.Shards)
+		f.Trouble = fmt.Sprintf("only %d of %d shards have a leader that follows the source", len(f.shards), p.Shards)
 	}
 	return f, err
 }
@@ -184,7 +184,8 @@ func Follow(to *Place, source Source) error {
 		}
 		if keys > 0 {
 			if info, _ := askInfo(to.Nodes[0], "replication"); info["handed_back_to"] != "" {
-				return fmt.Errorf("%s still has %d keys from before --back, with all that was left out: to delete them, send REPLICAOF NO ONE and FLUSHALL to %s",
+				return fmt.Errorf("%s still has %d keys from before --back, "+
+					"including the data that --back left out: to delete them, send REPLICAOF NO ONE and FLUSHALL to %s",
 					to.Nodes[0].Addr, keys, strings.Join(to.Addrs(), ", "))
 			}
 			return fmt.Errorf("%s has %d keys, which would be lost: FLUSHALL it first, or import without --follow", to.Nodes[0].Addr, keys)
@@ -197,7 +198,7 @@ func Follow(to *Place, source Source) error {
 	}
 	for _, n := range to.Nodes {
 		if _, err := n.Do("REPLICAOF", source.Host, source.Port); err != nil {
-			return fmt.Errorf("%w; the same command tries again", err)
+			return fmt.Errorf("%w; run the same command to try again", err)
 		}
 	}
 	return nil

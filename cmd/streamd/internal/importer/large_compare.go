@@ -42,14 +42,14 @@ func damaged(err error) bool { return connect.Code(err) == "DAMAGED" }
 func entriesDifference(from, to *entryReader, withDeadlines bool) string {
 	for from.next() {
 		if !to.next() || !bytes.Equal(from.entry, to.entry) {
-			return "another entry " + from.cursor.ID().String()
+			return "a different entry " + from.cursor.ID().String()
 		}
 		if withDeadlines && from.deadlineMS() != to.deadlineMS() {
-			return "other deadlines of entries"
+			return "different expiry times of entries"
 		}
 	}
 	if to.next() {
-		return "another entry " + to.cursor.ID().String()
+		return "a different entry " + to.cursor.ID().String()
 	}
 	return ""
 }

@@ -128,7 +128,7 @@ func (x *Run) copySnapshot(ctx context.Context, from, to *Place) error {
 func (x *Run) endCopy(ctx context.Context, copier *Copier, began time.Time, err error) error {
 	copier.Close()
 	if ctx.Err() != nil {
-		return fmt.Errorf("interrupted after %d keys: the same command begins anew", copier.Keys())
+		return fmt.Errorf("interrupted after %d keys: run the same command to start over", copier.Keys())
 	}
 	if err != nil {
 		return err

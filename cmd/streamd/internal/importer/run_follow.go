@@ -26,14 +26,14 @@ func (x *Run) followSource(ctx context.Context, to *Place) error {
 		f, err := to.Following()
 		switch {
 		case ctx.Err() != nil:
-			x.say("%s goes on following %s: the same command shows again how far it is", x.Target.Addr, x.Source.Addr)
+			x.say("%s keeps following %s: run the same command to see its progress", x.Target.Addr, x.Source.Addr)
 			return nil
 		case err != nil && to.Sharded(): // the cluster elects another leader
 			f.Trouble = err.Error()
 		case err != nil:
-			return fmt.Errorf("%w; the same command shows again how far it is", err)
+			return fmt.Errorf("%w; run the same command to see the progress", err)
 		case f.Addr == "":
-			x.say("%s follows nobody any more, and accepts writes", x.Target.Addr)
+			x.say("%s no longer follows a source, and accepts writes", x.Target.Addr)
 			return nil
 		}
 		x.Line.Show(f.String())
@@ -98,12 +98,12 @@ func (f *Following) String() string {
 	case f.Loading:
 		text = "loading, " + cli.Mebibytes(f.Loaded) + " so far"
 	case f.Remote:
-		text = "the leaders follow " + f.Addr + ", and know how far they are"
+		text = "the leaders follow " + f.Addr + "; ask them for their progress"
 	case f.Trouble != "":
 		text = "no connection: " + f.Trouble
 	}
 	if f.Left > 0 {
-		text += fmt.Sprintf("; left out %d, which the log of the server names", f.Left)
+		text += fmt.Sprintf("; left out %d (see the target's log)", f.Left)
 	}
 	return text
 }

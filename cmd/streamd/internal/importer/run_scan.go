@@ -99,7 +99,7 @@ func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
 		next, err := s.Pass(ctx)
 		stop()
 		if ctx.Err() != nil {
-			const text = "interrupted: the same command copies what is missing"
+			const text = "interrupted: run the same command to copy the rest"
 			if !x.Follow {
 				return errors.New(text)
 			}

@@ -44,7 +44,8 @@ func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, 
 			case r.stored:
 				s.Own.Add(Left{DB: db, Key: key})
 			default:
-				s.Left = append(s.Left, Left{DB: db, Key: key, Reason: "only the target has it, and does not offer XIMPORT to tell whether it is an old copy"})
+				s.Left = append(s.Left, Left{DB: db, Key: key, Reason: "only the target has it, " +
+					"and without XIMPORT there it cannot be identified as an old copy"})
 			}
 		}
 		for _, stale := range bySlot {

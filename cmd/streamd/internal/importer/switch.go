@@ -151,7 +151,8 @@ func (s *switchover) takeOver(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; %s refuses writes, and nobody knows whether %s accepts them. If it does not, type REPLICAOF NO ONE there, or at the old one and its replicas: %s",
+	return fmt.Errorf("%w; %s refuses writes, and it is unknown whether %s accepts them. If it does not, "+
+		"either run REPLICAOF NO ONE there, or undo the switch on the old server and its replicas with: %s",
 		err, s.old.Nodes[0].Addr, s.next.Nodes[0].Addr, s.master.undoByHand())
 }
 
@@ -192,7 +193,7 @@ func (s *switchover) awaitReleased() error {
 			return err
 		}
 	}
-	return errors.New("a shard still follows")
+	return errors.New("a shard still follows the old server")
 }
 
 // restore makes the old server and its replicas accept writes again after an error.
@@ -204,7 +205,7 @@ func (s *switchover) restore(cause error) error {
 	if failed != nil {
 		return fmt.Errorf("%w; %w", cause, failed)
 	}
-	return fmt.Errorf("%w; %s goes on as before", cause, s.old.Nodes[0].Addr)
+	return fmt.Errorf("%w; %s keeps serving as before", cause, s.old.Nodes[0].Addr)
 }
 
 // awaitLast waits until the new server has stored all writes of the old server. It returns an error
@@ -216,7 +217,7 @@ func (s *switchover) awaitLast(ctx context.Context) error {
 	}
 	want, err := strconv.ParseInt(state["master_repl_offset"], 10, 64)
 	if err != nil {
-		return errors.New("the old server does not tell how much it has written")
+		return errors.New("the old server does not report master_repl_offset in INFO")
 	}
 	ctx, done := context.WithTimeout(ctx, switchTime)
 	defer done()

@@ -49,7 +49,7 @@ func (s *switchover) forgetSource() {
 	}
 	to := s.next.Nodes[0]
 	if s.configured {
-		s.note("%s had replicaof in its settings: make sure that its next start is without it", to.Addr)
+		s.note("%s had replicaof in its settings: remove it before the next start", to.Addr)
 	}
 	rewritten := slices.Contains(s.users.save, "REWRITE")
 	if !rewritten && !s.configured || configFile(to) == "" || sharesConfig(s.old.Nodes[0], to) {

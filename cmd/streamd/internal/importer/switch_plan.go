@@ -10,7 +10,8 @@ func (s *switchover) plan() (err error) {
 	}
 	from := s.old.Nodes[0]
 	if s.master, err = newFence(s.old); err != nil {
-		return fmt.Errorf("%s does not let its settings be changed, so that it could refuse writes: %w. Give a login that may run CONFIG, or stop all writers, run --verify, and type REPLICAOF NO ONE at %s",
+		return fmt.Errorf("cannot change the settings of %s to make it refuse writes: %w. "+
+			"Give a login that may run CONFIG, or stop all writers, run --verify, and type REPLICAOF NO ONE at %s",
 			from.Addr, err, s.next.Nodes[0].Addr)
 	}
 	if s.users, err = planUsers(s.old, s.next, s.Login); err != nil {
@@ -44,13 +45,15 @@ func (s *switchover) checkLink() error {
 	case err != nil:
 		return err
 	case next.Addr == "":
-		return fmt.Errorf("%s follows nobody: `streamd import %s --to %s --follow` changes that", to, from, to)
+		return fmt.Errorf("%s does not follow a source: run `streamd import %s --to %s --follow` first", to, from, to)
 	case !next.Up:
-		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: `streamd import %s --to %s --follow` shows how far it is", to, from, to)
+		return fmt.Errorf("%s has no connection to the server that it follows, or is still loading: "+
+			"`streamd import %s --to %s --follow` shows its progress", to, from, to)
 	case source["role"] != "master":
-		return fmt.Errorf("%s follows %s:%s itself: switch from that one", from, source["master_host"], source["master_port"])
+		return fmt.Errorf("%s is itself a replica of %s:%s: switch from that master",
+			from, source["master_host"], source["master_port"])
 	case source["master_replid"] != next.id:
-		return fmt.Errorf("%s does not follow %s, but %s", to, from, next.Addr)
+		return fmt.Errorf("%s does not follow %s: it follows %s", to, from, next.Addr)
 	}
 	s.Skips = next.Skips()
 	return s.Tolerance.Judge(s.Skips)

@@ -152,13 +152,14 @@ func (c *userCopy) planUser(u user, has map[string]*acl.User) {
 	case exists && (u.rules == nil || own == nil):
 		say(&c.notes, "%s keeps its own rules, which were not compared", to)
 	case u.rules == nil:
-		say(&c.gaps, "%s. Make the user on %s with other rules", u.wrong, to)
+		say(&c.gaps, "%s. Create the user on %s with other rules", u.wrong, to)
 	case !exists && isOpen(u.rules) && !isOpen(has[acl.DefaultUser]):
-		say(&c.gaps, "it needs no password, and would open %s to everybody. Make the user there yourself", to)
+		say(&c.gaps, "it needs no password, and would open %s to everybody. Create the user there yourself", to)
 	case !exists:
 		c.missing, has[u.name] = append(c.missing, u), u.rules
 	case u.name == acl.DefaultUser && isOpen(own) && u.rules.CanLogIn() && !u.rules.NoPass():
-		say(&c.gaps, "%s has no password, and answers an error to clients that send theirs. Set requirepass there, and give --to-password", to)
+		say(&c.gaps, "%s has no password, so clients that send one get an error. Set requirepass there, "+
+			"and give --to-password", to)
 	case u.name == acl.DefaultUser && isOpen(own) && !u.rules.CanLogIn():
 		say(&c.notes, "%s serves clients without a login, unlike the old server", to)
 	case u.name == acl.DefaultUser && !own.AdmitsAllOf(u.rules):
@@ -167,7 +168,7 @@ func (c *userCopy) planUser(u user, has map[string]*acl.User) {
 		say(&c.gaps, "on %s it is off or has another password, and is never replaced. Change or delete it there", to)
 	case u.rules.CanLogIn():
 		if denied := c.denied(u.rules, own); len(denied) > 0 && u.name == acl.DefaultUser {
-			say(&c.notes, "%s keeps its own rules, which allow less of %s", to, some(denied))
+			say(&c.notes, "%s keeps its own rules, which are stricter about %s", to, some(denied))
 		} else if len(denied) > 0 {
 			say(&c.gaps, "on %s it has fewer commands, keys or channels (%s), and is never replaced. Change or delete it there", to, some(denied))
 		}
@@ -217,7 +218,7 @@ func (c *userCopy) planSave() error {
 	case configFile(to) != "" && !sharesConfig(c.old.Nodes[0], to):
 		c.save = []string{"CONFIG", "REWRITE"}
 	default:
-		c.gaps = append(c.gaps, c.forgets("it has no file for them"))
+		c.gaps = append(c.gaps, c.forgets("it has no file to save them in"))
 	}
 	return nil
 }

@@ -54,9 +54,9 @@ func TestStreamDifference(t *testing.T) {
 	}{
 		{"nothing", func(*rdb.Value) {}, ""},
 		{"a consumer", func(v *rdb.Value) { v.Groups.Get([]byte("g")).AddConsumer([]byte("ann"), 1) }, "group g lacks the consumer bob"},
-		{"an id", func(v *rdb.Value) { v.Stream.Idmp().Record([]byte("p"), []byte("i"), soon()) }, "other ids of idempotent producers"},
+		{"an id", func(v *rdb.Value) { v.Stream.Idmp().Record([]byte("p"), []byte("i"), soon()) }, "different ids of idempotent producers"},
 		{"an old id", func(v *rdb.Value) { v.Stream.Idmp().Record([]byte("p"), []byte("i"), stream.ID{MS: 1}) }, ""},
-		{"the configuration", func(v *rdb.Value) { v.Stream.Idmp().SetConfig(7, 7) }, "another IDMP-DURATION or IDMP-MAXSIZE"},
+		{"the configuration", func(v *rdb.Value) { v.Stream.Idmp().SetConfig(7, 7) }, "a different IDMP-DURATION or IDMP-MAXSIZE"},
 	} {
 		var values [2]rdb.Value
 		for i := range values {
