@@ -136,11 +136,11 @@ func clusterMetrics() []metric[clusterView] {
 		{"streamd_shard_elections_won_total", counter, "Elections that this node has won.", ofShard, figureOf(changesOf, "elections_won")},
 		{"streamd_shard_failovers_total", counter, "Elections that this node has won without a handover.", ofShard, figureOf(changesOf, "failovers")},
 		{"streamd_shard_leaderships_lost_total", counter, "Leaderships that this node has lost or handed over.", ofShard, figureOf(changesOf, "leaderships_lost")},
-		{"streamd_shard_queued_bytes", gauge, "Writes that this node, which leads, has not proposed yet.", ofShard, figureOf(writesOf, "queued_bytes")},
+		{"streamd_shard_queued_bytes", gauge, "Writes that this leader has not proposed yet.", ofShard, figureOf(writesOf, "queued_bytes")},
 		{"streamd_shard_refused_total", counter, "Rounds of writes that were answered TRYAGAIN because the leadership was lost.", ofShard, figureOf(writesOf, "refused")},
 		{"streamd_shard_in_doubt_total", counter, "Rounds of writes that were answered INDOUBT because the leadership was lost.", ofShard, figureOf(writesOf, "in_doubt")},
 
-		{"streamd_replica_lag_entries", gauge, "Log entries that another copy is behind, as the shard's leader sees it.", []string{"shard", "node"}, ofFollowers("lag", 1)},
+		{"streamd_replica_lag_entries", gauge, "Log entries by which another replica lags, as the shard's leader sees it.", []string{"shard", "node"}, ofFollowers("lag", 1)},
 		{"streamd_replica_lag_seconds", gauge, "Since when the leader has had the first of these entries.", []string{"shard", "node"}, ofFollowers("lag_ms", 0.001)},
 		{"streamd_replica_fitness", gauge, "1 for the grade of each replica, as the shard's leader sees it.", []string{"shard", "node", "grade"}, readFitness},
 	}

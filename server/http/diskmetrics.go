@@ -11,7 +11,7 @@ func diskMetrics() []metric[session.DiskStatus] {
 	return []metric[status]{
 		{"streamd_disk_bundles", gauge, "Files with old entries of streams.", nil,
 			of(func(d status) int64 { return d.Bundles })},
-		{"streamd_disk_file_bytes", gauge, "Size of these files.", nil,
+		{"streamd_disk_file_bytes", gauge, "Size of the files with old entries of streams.", nil,
 			of(func(d status) int64 { return d.FileBytes })},
 		{"streamd_disk_reclaimable_bytes", gauge, "Size of the files that no stream uses, and that wait to be deleted.", nil,
 			of(func(d status) int64 { return d.ReclaimableBytes })},

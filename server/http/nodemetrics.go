@@ -68,7 +68,7 @@ func ofSource(value func(*session.Following) float64) func(*view, *values) {
 // nodeMetrics are the metrics that every server has.
 func nodeMetrics() []metric[*view] {
 	return []metric[*view]{
-		{"streamd_build_info", gauge, "Always 1: what runs here is in the labels.", []string{"version", "commit", "go"}, func(_ *view, out *values) {
+		{"streamd_build_info", gauge, "Always 1: the labels describe the running program.", []string{"version", "commit", "go"}, func(_ *view, out *values) {
 			commit, _ := command.Revision()
 			out.set(1, command.Version, commit, runtime.Version())
 		}},
@@ -128,7 +128,7 @@ func nodeMetrics() []metric[*view] {
 		}},
 		{"streamd_command_duration_seconds", histogram, "Time that carrying out a command takes, without waiting for the disk, other nodes or new entries. Needs latency-tracking.", []string{"command"}, readDurations},
 		{"streamd_slow_commands_total", counter, "Commands that took longer than slowlog-log-slower-than.", nil, one(func(v *view) int64 { return v.Stats.SlowCount })},
-		{"streamd_error_replies_total", counter, "Errors that clients were answered, by the word they begin with.", []string{"code"}, func(v *view, out *values) {
+		{"streamd_error_replies_total", counter, "Error replies, by their first word.", []string{"code"}, func(v *view, out *values) {
 			for _, e := range v.Stats.Errors() {
 				out.set(float64(e.Count), labelText(e.Code))
 			}
@@ -141,17 +141,17 @@ func nodeMetrics() []metric[*view] {
 				out.set(float64(v.syncs.Count))
 			}
 		}},
-		{"streamd_log_sync_seconds_total", counter, "Time that these syncs took.", nil, func(v *view, out *values) {
+		{"streamd_log_sync_seconds_total", counter, "Total time spent in syncs of the log.", nil, func(v *view, out *values) {
 			if v.syncs != nil {
 				out.set(v.syncs.Total.Seconds())
 			}
 		}},
-		{"streamd_log_sync_p99_seconds", gauge, "What 99 of 100 syncs took at most, of the last one to two minutes.", nil, func(v *view, out *values) {
+		{"streamd_log_sync_p99_seconds", gauge, "99th percentile of the log's sync time, over the last one to two minutes.", nil, func(v *view, out *values) {
 			if v.syncs != nil {
 				out.set(v.syncs.P99.Seconds())
 			}
 		}},
-		{"streamd_log_sync_max_seconds", gauge, "What the longest of these syncs took.", nil, func(v *view, out *values) {
+		{"streamd_log_sync_max_seconds", gauge, "Longest sync of the log in the last one to two minutes.", nil, func(v *view, out *values) {
 			if v.syncs != nil {
 				out.set(v.syncs.Max.Seconds())
 			}
@@ -161,7 +161,7 @@ func nodeMetrics() []metric[*view] {
 				out.set(float64(v.free))
 			}
 		}},
-		{"streamd_disk_size_bytes", gauge, "Size of that disk.", nil, func(v *view, out *values) {
+		{"streamd_disk_size_bytes", gauge, "Size of the disk of the data directory.", nil, func(v *view, out *values) {
 			if v.size > 0 {
 				out.set(float64(v.size))
 			}

@@ -84,7 +84,7 @@ func Listen(addresses []string, o Options) (*Server, error) {
 func (s *Server) serve(l net.Listener) {
 	err := s.http.Serve(&listener{Listener: l, server: s})
 	if !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-		s.options.Logger.Error("monitoring over HTTP has ended", "address", l.Addr().String(), "err", err)
+		s.options.Logger.Error("the HTTP server for the console and metrics has stopped", "address", l.Addr().String(), "err", err)
 	}
 }
 

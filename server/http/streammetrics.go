@@ -143,12 +143,12 @@ func streamMetrics() []metric[*streamSummary] {
 	ofStream, ofGroup := []string{"db", "stream"}, []string{"db", "stream", "group"}
 	return []metric[*streamSummary]{
 		{"streamd_streams", gauge, "Streams that this node leads.", nil, total(func(all *streamSummary) int64 { return all.Streams })},
-		{"streamd_streams_omitted", gauge, "Those without metrics of their own: their groups are less behind than others (metrics-streams).", nil, total(func(all *streamSummary) int64 { return all.Streams - int64(len(all.shown)) })},
+		{"streamd_streams_omitted", gauge, "Streams without metrics of their own, because other streams lag more (metrics-streams).", nil, total(func(all *streamSummary) int64 { return all.Streams - int64(len(all.shown)) })},
 		{"streamd_streams_entries", gauge, "Entries of all streams.", nil, total(func(all *streamSummary) int64 { return all.Entries })},
 		{"streamd_streams_delayed_entries", gauge, "Entries of all streams that were added with a delay and are not due.", nil, total(func(all *streamSummary) int64 { return all.Delayed })},
 		{"streamd_streams_groups", gauge, "Groups of all streams.", nil, total(func(all *streamSummary) int64 { return all.Groups })},
 		{"streamd_streams_pending_entries", gauge, "Entries that were delivered and not acknowledged, in all groups.", nil, total(func(all *streamSummary) int64 { return all.Pending })},
-		{"streamd_streams_lag_max_entries", gauge, "Entries that the group which is behind most has not delivered.", nil, total(func(all *streamSummary) int64 { return all.Lag })},
+		{"streamd_streams_lag_max_entries", gauge, "Undelivered entries of the group with the largest lag.", nil, total(func(all *streamSummary) int64 { return all.Lag })},
 		{"streamd_streams_ready_entries", gauge, "Entries that wait for a worker, in all groups.",
 			nil, total(func(all *streamSummary) int64 { return all.Ready })},
 		{"streamd_streams_stalled_groups", gauge,
@@ -191,8 +191,8 @@ func streamMetrics() []metric[*streamSummary] {
 			[]string{"db", "stream", "group", "trouble"}, readTroubles},
 		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},
 		{"streamd_group_pending_entries", gauge, "Entries that a group has delivered and that were not acknowledged.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Pending), true })},
-		{"streamd_group_retrying_entries", gauge, "Those of them that wait to be delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Retries - g.Stuck), true })},
-		{"streamd_group_dead_letters_waiting", gauge, "Those of them that failed for good and have no place as dead letters.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Stuck), true })},
+		{"streamd_group_retrying_entries", gauge, "Pending entries that wait to be delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Retries - g.Stuck), true })},
+		{"streamd_group_dead_letters_waiting", gauge, "Pending entries that failed for good and cannot be moved to a dead-letter stream yet.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Stuck), true })},
 		{"streamd_group_oldest_delivery_timestamp_seconds", gauge, "When a consumer was given the entry that it has held the longest. None if nobody has any.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
 			return float64(g.OldestMS) / 1000, g.OldestMS > 0
 		})},

@@ -62,7 +62,8 @@ func (l *loader) checkComment(name, comment string) error {
 	if !known || l.s.rows[i].Kind != String || len(comment) < 2 || strings.ContainsRune(" \t#", rune(comment[1])) {
 		return nil
 	}
-	return fmt.Errorf("%s: a # that begins a word may belong to the value or begin a comment: put the value in quotes, or a blank behind the #", name)
+	return fmt.Errorf("%s: a # that begins a word may belong to the value or begin a comment: "+
+		"put the value in quotes, or a space after the #", name)
 }
 
 // directive carries out a directive, given by its words.

@@ -112,12 +112,12 @@ func (l *loader) restoredUsers() {
 	switch own, err := os.Stat(s.ACLFile()); {
 	case err == nil && os.SameFile(own, restored):
 	case s.ACLFile() != "" || len(s.users) > 0:
-		l.problem(path, errors.New("it has the restored users, but the configuration has users too: "+
+		l.problem(path, errors.New("this file has the restored users, but the configuration has users too: "+
 			"remove its aclfile and user lines, or else move this file away"))
 	default:
 		s.store(s.index["aclfile"], RestoredUsers)
 		if s.RequirePass() != "" {
-			l.warnings = append(l.warnings, "requirepass counts only if "+path+" has no user default")
+			l.warnings = append(l.warnings, "requirepass applies only if "+path+" does not define the user default")
 		}
 	}
 }
