@@ -67,7 +67,8 @@ func (c *continuousBackup) start(node *cluster.Node) {
 	s, o := c.server, c.options
 	if o.Target == nil {
 		if err := uploader.Off(o.FS, o.Dir, s.settings.AppendOnly()); err != nil {
-			s.logger.Error("a later continuous backup of this directory needs a new backup-target", "err", err)
+			s.logger.Error("cannot record that the server runs without a log; "+
+				"a later continuous backup of this directory needs a new backup-target", "err", err)
 		}
 		return
 	}

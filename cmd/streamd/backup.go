@@ -54,7 +54,7 @@ The exit code is 0 only if the backup is complete. After an interruption, run th
 	cmd.Example = `  streamd backup /backup/orders --addr 10.0.0.1:6379
   streamd backup s3://backups/orders --backup-endpoint https://storage.example.com
   streamd restore /backup/orders /var/lib/streamd-restored`
-	cmd.Annotations = map[string]string{ifInterrupted: "the next backup goes on with the bundles that have arrived"}
+	cmd.Annotations = map[string]string{ifInterrupted: "the next backup reuses the bundles that were already copied"}
 	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
 	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: include users and settings (default: yes if the backup is encrypted)")
 	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupForgetCommand())

@@ -23,7 +23,7 @@ func TestFilesOfOthers(t *testing.T) {
 		{"appendonly.aof.manifest", "file appendonly.aof.1.base.rdb seq 1 type b\n", "the list of Redis's AOF files"},
 		{"backup.snap.gz", "\x1f\x8b\x08\x00", "gunzip -k "},
 		{"backup.tar", "data/" + strings.Repeat("\x00", 252) + "ustar\x0000", "tar -xf "},
-		{"notes.txt", "hello", "no file of streamd"},
+		{"notes.txt", "hello", "not a streamd file"},
 		{"empty", "", "is empty"},
 	} {
 		path := filepath.Join(dir, f.name)

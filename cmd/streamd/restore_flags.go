@@ -15,7 +15,7 @@ import (
 
 const usualDatabases = 16
 
-const allowDamageUsage = "go on if a bundle is damaged or missing; XDAMAGED then lists its entries"
+const allowDamageUsage = "continue if a bundle is damaged or missing; XDAMAGED then lists its entries"
 
 // backupReading holds the flags of the commands that read backups.
 type backupReading struct {
@@ -80,7 +80,7 @@ func (r *restoreRun) check(cmd *cobra.Command, args []string) (err error) {
 		r.request.UntilMS = max(untilMS, 1)
 	}
 	if r.choice.Deleted && r.request.EachShard {
-		return errors.New("give --deleted or --each-shard")
+		return errors.New("give either --deleted or --each-shard, not both")
 	}
 	if given("to") {
 		return r.checkTo(cmd, args)
@@ -103,7 +103,7 @@ func (r *restoreRun) checkTo(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	for _, name := range []string{"cluster", "shards", "with-users", "with-settings", "allow-damage"} {
 		if given(name) {
-			return fmt.Errorf("--%s is for a directory, and does not go with --to", name)
+			return fmt.Errorf("--%s is for a directory, and cannot be used with --to", name)
 		}
 	}
 	switch at, err := connect.ParseAddress(r.to.addr); {
@@ -116,7 +116,7 @@ func (r *restoreRun) checkTo(cmd *cobra.Command, args []string) error {
 	case !given("match"):
 		return errors.New("--to needs --match PATTERN; '*' takes all keys")
 	case r.sender.Replace && r.sender.SkipExisting:
-		return errors.New("give --replace or --skip-existing")
+		return errors.New("give either --replace or --skip-existing, not both")
 	case len(args) > 1:
 		return fmt.Errorf("--to takes the place of a directory: leave out %q", args[1])
 	case !given("db"):

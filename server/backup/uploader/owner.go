@@ -156,7 +156,7 @@ func (u *Uploader) continueInNewEra(ctx context.Context, last backup.Owner, reas
 	if err := u.Origin.inherit(last); err != nil {
 		return err
 	}
-	u.Logger.Info("the backup goes on with a new snapshot; earlier moments stay", "reason", reason)
+	u.Logger.Info("the backup continues from a new snapshot; earlier restore points are kept", "reason", reason)
 	return u.claim(ctx, backup.Owner{Era: last.Era + 1}, false)
 }
 
@@ -171,7 +171,7 @@ func (u *Uploader) beginNewEra(ctx context.Context, reason error) error {
 		return err
 	}
 	u.figures.gaps.Add(1)
-	u.Logger.Warn("the backup goes on with a new snapshot; earlier moments stay", "reason", reason)
+	u.Logger.Warn("the backup continues from a new snapshot; earlier restore points are kept", "reason", reason)
 	u.wake()
 	return nil
 }
@@ -257,7 +257,7 @@ func (u *Uploader) replaceOwner(ctx context.Context) error {
 	if err := u.claim(ctx, backup.Owner{Era: u.newest.Era + 1, Diverged: stale}, true); err != nil {
 		return err
 	}
-	u.Logger.Warn("this server has taken over the history", "target", u.Target.String())
+	u.Logger.Warn("this server now owns the history in backup-target", "target", u.Target.String())
 	return nil
 }
 

@@ -158,7 +158,7 @@ func (u *Uploader) Spool(at int, locked bool) {
 		}
 	}
 	if failed := err != nil && !passing(err); u.figures.spoolFails.Swap(failed) != failed && failed {
-		u.Logger.Warn("changes leave the log before they are uploaded, so the backup may get a gap", "err", err)
+		u.Logger.Warn("cannot keep changes on disk until they are uploaded, so the backup may get a gap", "err", err)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestHistoryOfEmptyReplacementIsForgotten(t *testing.T) {
 	u.change(lost)
 	u.await(lost)
 	lost.Kill()
-	forget(1, "no whole backup besides", 1, "--yes")
+	forget(1, "no complete backup besides", 1, "--yes")
 	restored := kit.StartRestored(t, u.dir)
 
 	empty := kit.StartTCP(t, kit.Binary, u.settings()...)
@@ -37,7 +37,7 @@ func TestHistoryOfEmptyReplacementIsForgotten(t *testing.T) {
 	empty.Client().Want("+OK", "XBACKUP", "TAKEOVER")
 	u.await(empty)
 	empty.Kill()
-	forget(1, "the target's owner", 2, "--yes")
+	forget(1, "the server that owns the target", 2, "--yes")
 
 	restored.Restart(u.settings()...)
 	restored.Eventually("OK", "XBACKUP", "TAKEOVER")

@@ -29,7 +29,7 @@ func TestClusterBackup(t *testing.T) {
 	want := leader.Digest()
 
 	file := filepath.Join(suite.ShortDir(t), "all.backup")
-	if code, out := kit.RunStreamd(t, "cluster", "backup", file, "--addr", c.Nodes[1].Addr); code != 0 || !strings.Contains(out, "read back and whole") {
+	if code, out := kit.RunStreamd(t, "cluster", "backup", file, "--addr", c.Nodes[1].Addr); code != 0 || !strings.Contains(out, "read back and verified") {
 		t.Fatalf("backup: code %d, %s", code, out)
 	}
 	if code, out := kit.RunStreamd(t, "cluster", "backup", file, "--addr", c.Nodes[1].Addr); code != 1 || !strings.Contains(out, "exists already, and is not replaced") {
@@ -120,7 +120,7 @@ func TestSalvageOfSeveralShards(t *testing.T) {
 		t.Fatalf("salvage: code %d, %s", code, out)
 	}
 	file := filepath.Join(suite.ShortDir(t), "last.backup")
-	if code, out := kit.RunStreamd(t, "cluster", "salvage", dirs[0], "--to", file, "--accept", accept[1]); code != 1 || !strings.Contains(out, "and --accept wants") {
+	if code, out := kit.RunStreamd(t, "cluster", "salvage", dirs[0], "--to", file, "--accept", accept[1]); code != 1 || !strings.Contains(out, "but --accept requires") {
 		t.Errorf("salvaged the copies that stayed behind: code %d, %s", code, out)
 	}
 	if code, out := kit.RunStreamd(t, append([]string{"cluster", "salvage", "--to", file, "--accept", accept[1]}, dirs...)...); code != 0 {
@@ -163,8 +163,8 @@ func salvage(t *testing.T, c *kit.Trio) {
 		code   int
 		text   string
 	}{
-		{nil, 2, "--accept says which entry the copy of shard 1 must reach to"},
-		{[]string{"--accept", "1=" + at[2] + "0"}, 1, "and --accept wants"},
+		{nil, 2, "--accept lacks the log entry that the copy of shard 1 must reach"},
+		{[]string{"--accept", "1=" + at[2] + "0"}, 1, "but --accept requires"},
 		{[]string{"--accept", "1=all"}, 2, "is not SHARD=ENTRY"},
 		{[]string{"--accept", "1=1,2=1"}, 2, "the cluster has no shard 2"},
 	} {
@@ -198,7 +198,7 @@ func salvage(t *testing.T, c *kit.Trio) {
 	if code != 1 || !strings.Contains(out, "damage: group-1: vote is damaged") || !strings.Contains(out, "`streamd cluster remove`") || strings.Contains(out, "--repair") {
 		t.Errorf("check of a damaged node: code %d, %s", code, out)
 	}
-	if code, out := kit.RunStreamd(t, "check", "--repair", dir); code != 2 || !strings.Contains(out, "a node's directory is not repaired") {
+	if code, out := kit.RunStreamd(t, "check", "--repair", dir); code != 2 || !strings.Contains(out, "cannot repair this node's directory") {
 		t.Errorf("repair of a node: code %d, %s", code, out)
 	}
 }

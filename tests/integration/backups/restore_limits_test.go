@@ -49,7 +49,7 @@ func TestRestoreCountsWhatLimitsRemove(t *testing.T) {
 
 	c.RunLines("ACL SETUSER narrow on >pw ~* +@all -xpolicy")
 	args := []string{"restore", target, "--to", p.Addr, "--match", "q", "--merge", "--user", "narrow", "--password", "pw"}
-	kit.WantRun(t, 0, "limits are not counted", args...)
+	kit.WantRun(t, 0, "cannot check whether the server's policies", args...)
 	kit.WantRun(t, 1, "NOPERM", append(args, "--strict")...)
 	kit.WantRun(t, 1, "no history.*--password xxxxx", append(args, "--history", "typo")...)
 }

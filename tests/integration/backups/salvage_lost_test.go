@@ -60,9 +60,9 @@ func TestSalvageOfLostShard(t *testing.T) {
 		return to
 	}
 	salvage(1, "give up its keys with --accept "+lost+"=empty", "0")
-	salvage(2, "go together", "backup")
-	salvage(2, "go together", "empty", "--from", single)
-	salvage(1, "is no backup of this cluster", "backup", "--from", foreign)
+	salvage(2, "must be given together", "backup")
+	salvage(2, "must be given together", "empty", "--from", single)
+	salvage(1, "is not a backup of this cluster", "backup", "--from", foreign)
 	if info, err := os.Stat(salvage(0, "users are left out", "empty", "--backup-users", "no")); err != nil || info.IsDir() {
 		t.Errorf("without users and bundles the backup is no file: %v", err)
 	}

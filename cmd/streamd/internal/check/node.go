@@ -60,14 +60,14 @@ func checkNode(w *cli.Printer, dir string, flags Options) error {
 	printEach(w, "damage", r.Damage)
 	switch {
 	case len(r.Damage) == 0 && lost:
-		files.advise(w, "Or start the node: it fetches them from the other nodes when it finds them bad")
+		files.advise(w, "Or start the node: when it detects a bad bundle, it fetches a copy from another node")
 		return errBundleDamage
 	case len(r.Damage) == 0:
 	case flags.Repair:
-		return cli.Usagef("a node's directory is not repaired: what it would drop others count on")
+		return cli.Usagef("cannot repair this node's directory: the repair would drop data that other nodes rely on")
 	case r.Log.Unrepairable == "" && len(r.Log.Mends) > 0:
 		printEach(w, "a repair mends", r.Log.Mends)
-		w.Linef("next: `streamd check --repair %s` loses nothing of the log", cli.Quote(dir))
+		w.Linef("next: `streamd check --repair %s` repairs the log without losing data", cli.Quote(dir))
 		fallthrough
 	default:
 		return ErrNodeDamage

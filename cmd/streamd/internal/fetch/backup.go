@@ -152,7 +152,7 @@ func (r *Backup) beginShards(shown *progress.Step, command ...string) ([]*backup
 
 // beginShard asks the voters of a shard in turn: followers first, whose disks have less to do.
 func (r *Backup) beginShard(s *admin.ClusterStatus, sh *admin.ClusterStatusShard, command ...string) (p *backupPart, err error) {
-	err = errors.New("no node with a copy of it is online")
+	err = errors.New("no replica of the shard is online")
 	for _, leader := range []bool{false, true} {
 		for _, replica := range sh.Replicas {
 			i := slices.IndexFunc(s.Nodes, func(n admin.ClusterStatusNode) bool { return n.ID == replica.Node && n.Health == "online" })

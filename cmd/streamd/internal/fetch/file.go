@@ -55,7 +55,7 @@ func (r *Backup) copyShards(to io.Writer) error {
 	for _, part := range parts {
 		n, err := io.Copy(io.MultiWriter(to, shown), part)
 		if err == nil && n != part.shard.Bytes {
-			err = fmt.Errorf("%d bytes came of a state of %d", n, part.shard.Bytes)
+			err = fmt.Errorf("received %d bytes of a snapshot of %d bytes", n, part.shard.Bytes)
 		}
 		if err != nil {
 			return fmt.Errorf("shard %d: %w", part.shard.Group, err)

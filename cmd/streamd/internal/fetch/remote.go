@@ -50,7 +50,7 @@ func beginPart(node *connect.Conn, command []string, shard ...string) (*backupPa
 	v, err := r.node.Do(append(r.words("BEGIN"), shard...)...)
 	if err == nil {
 		if err = json.Unmarshal(v.Text, &r.export); err != nil {
-			err = fmt.Errorf("%s answered %s in a way that is not understood: %w", r.node.Addr, strings.Join(command, " "), err)
+			err = fmt.Errorf("cannot parse the reply of %s to %s: %w", r.node.Addr, strings.Join(command, " "), err)
 		}
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func (r *remote) Close() error {
 	return err
 }
 
-var errReadOnly = errors.New("a backup is only read")
+var errReadOnly = errors.New("a backup is read-only")
 
 // WriteAt, Sync and Allocate implement aof.File.
 func (r *remote) WriteAt([]byte, int64) (int, error) { return 0, errReadOnly }

@@ -84,10 +84,10 @@ func Examine(ctx context.Context, target objects.Store, number int, r Report,
 			return c, problems, err
 		}
 		if listings == maxListings {
-			r.note("backups expire faster than they can be read, so a missing object need not be damage")
+			r.note("backups expire faster than they can be read, so a missing object may just have expired")
 			return c, problems, err
 		}
-		r.note("old backups have expired meanwhile: beginning again")
+		r.note("old backups have expired meanwhile: starting over")
 	}
 }
 

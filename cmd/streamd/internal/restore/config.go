@@ -104,7 +104,7 @@ func (c config) write(staging string, r Report) error {
 	r.note("settings: %d in %s, which the server reads by itself", len(c.Settings)-len(commented),
 		filepath.Join(c.dir.Path, settings.RestoredSettings))
 	if commented != nil {
-		r.note("settings of the old machine are only comments there: %s", strings.Join(commented, ", "))
+		r.note("settings specific to the old machine are commented out in that file: %s", strings.Join(commented, ", "))
 	}
 	if c.dir.Cluster {
 		r.note("each node has its own settings: copy that file into the empty directories of the others")

@@ -136,7 +136,8 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 			strings.Join(lacking, "' or '"), ShowMoment(s.request.UntilMS))
 	}
 	if older := d.dropOlder(wanted); older > 0 {
-		b.note("left out %d that had been deleted over an hour earlier: name them, or give --until", older)
+		b.note("left out %d of the matching streams, deleted over an hour before the last one: name them, "+
+			"or give --until", older)
 	}
 	newestFirst := func(x, y *deletion) int { return cmp.Or(cmp.Compare(y.atMS, x.atMS), cmp.Compare(x.name, y.name)) }
 	for _, x := range slices.SortedFunc(maps.Values(d.found), newestFirst) {

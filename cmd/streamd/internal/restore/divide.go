@@ -53,7 +53,8 @@ func refuseObstacles(states []*machine.Machine, n int) error {
 	var more int64
 	for _, m := range states {
 		if m.Follows() {
-			lines = append(lines, "the server followed a Redis: switch first")
+			lines = append(lines, "the server was still following a Redis: "+
+				"complete the migration with `streamd import --switch` first")
 		}
 		found := obstacles.All(m, nil)
 		for _, o := range found.First {
@@ -67,7 +68,7 @@ func refuseObstacles(states []*machine.Machine, n int) error {
 	if slices.Sort(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
-	return fmt.Errorf("the keys cannot be divided among %d shards:\n  %s\n"+
-		"Restore without --cluster, mend that on the server, stop it, and restore its directory",
+	return fmt.Errorf("the keys cannot be divided among %d shards:\n  %s\nRestore without --cluster, "+
+		"fix that on the server, stop it, and restore its directory",
 		n, strings.Join(slices.Compact(lines), "\n  "))
 }

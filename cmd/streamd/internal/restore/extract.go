@@ -79,7 +79,7 @@ func (s *Source) chooseHistory(ids []string) error {
 	if others == nil {
 		return nil // the run reports why nothing is usable
 	}
-	return fmt.Errorf("%v is no backup of this cluster. To use it anyway, give --history with one of these:%s",
+	return fmt.Errorf("%v is not a backup of this cluster. To use it anyway, give --history with one of these:%s",
 		s, listed(others))
 }
 

@@ -55,13 +55,13 @@ func (c *Catalog) checkDispensable(l *lineage) error {
 		}
 	}
 	if othersMS == 0 {
-		return fmt.Errorf("%s has no whole backup besides %v", c.target, l)
+		return fmt.Errorf("%s has no complete backup besides %v", c.target, l)
 	}
 	last := l.last((*record).isEra)
 	if last != nil && othersMS < last.UntilMS()+retiredAfterMS &&
 		!slices.ContainsFunc(c.history.Eras(), func(e backup.Era) bool { return e.Number > last.Number }) {
-		return fmt.Errorf("history %s is that of the target's owner: first send XBACKUP TAKEOVER "+
-			"to the server that replaces it", l.shortID())
+		return fmt.Errorf("history %s belongs to the server that owns the target: "+
+			"first send XBACKUP TAKEOVER to the server that replaces it", l.shortID())
 	}
 	return nil
 }

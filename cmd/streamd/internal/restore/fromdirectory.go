@@ -25,8 +25,9 @@ const maxInterval = time.Hour
 // openDirectory opens the data directory of a single server that does not run.
 func openDirectory(path string) (*Source, error) {
 	if store.IsNodeDir(aof.OS(), path) {
-		return nil, fmt.Errorf("%s is the directory of a node of a cluster: streamd cluster backup makes a backup of a cluster that runs, "+
-			"streamd cluster salvage of what stopped nodes still have", path)
+		return nil, fmt.Errorf("%s is the directory of a cluster node: "+
+			"use `streamd cluster backup` on a running cluster, "+
+			"or `streamd cluster salvage` on the directories of stopped nodes", path)
 	}
 	ancestry, err := backup.LoadOrigin(aof.OS(), path)
 	if err != nil {

@@ -29,7 +29,7 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		c, err := readCatalog(ctx, target, 0)
 		if r.Number != 0 && (err != nil || c.single(r.Number) == nil) {
 			if err != nil {
-				report.note("warning: newer backups are unknown: %v", err)
+				report.note("warning: cannot check for newer backups: %v", err)
 			}
 			c, err = readCatalog(ctx, target, r.Number)
 		}
@@ -145,7 +145,7 @@ func (s *Source) noteFaults(r Report) {
 		r.note("%s", text)
 	}
 	for _, fault := range s.catalog.Faults() {
-		r.note("damage that this restore can do without: %v", fault)
+		r.note("damage that does not affect this restore: %v", fault)
 	}
 }
 

@@ -72,7 +72,7 @@ func (l *lineage) offers(r Request) (list []Offer) {
 	if moment != nil {
 		list = append(list, Offer{
 			Request: Request{History: r.History, UntilMS: moment.ms, AllowDamage: r.AllowDamage},
-			About:   "the last whole moment of the continuous backup",
+			About:   "the last complete state of the continuous backup",
 		})
 	}
 	return list

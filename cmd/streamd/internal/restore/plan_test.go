@@ -78,17 +78,17 @@ func TestPlans(t *testing.T) {
 			s.remove(s.lastChanges())
 			s.singleBackup()
 			pass(rigInterval)
-		}, "", "can do without", 0},
+		}, "", "does not affect this restore", 0},
 		{"cut changes, then a backup", 1, func(s *story) {
 			s.cut(s.lastChanges())
 			s.singleBackup()
 			pass(rigInterval)
-		}, "", "can do without", 0},
+		}, "", "does not affect this restore", 0},
 		{"a damaged old manifest", 1, func(s *story) {
 			s.singleBackup()
 			s.step()
 			s.cut("manifests/00000001.json")
-		}, "", "can do without: backup 1", 0},
+		}, "", "does not affect this restore: backup 1", 0},
 		{"a damaged new manifest", 1, func(s *story) {
 			s.singleBackup()
 			s.cut("manifests/00000001.json")

@@ -41,7 +41,7 @@ type Sender struct {
 func (s *Sender) Connect(client *connect.Client) (err error) {
 	s.client = client
 	if _, err = client.Do("XIMPORT", "HELP"); connect.UnknownCommand.In(err) {
-		return fmt.Errorf("%s is no streamd of release 0.4.0 or later: restore into a directory instead", s.client.Addr())
+		return fmt.Errorf("%s is not streamd 0.4.0 or later: restore into a directory instead", s.client.Addr())
 	}
 	return err
 }
@@ -118,9 +118,9 @@ func (s *Sender) refuseTaken(keys []*Key) error {
 	if taken == nil {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed, because the server has these keys:%s\nRun the command again with%s"+
-		"\n  --replace        the keys become as in the backup, and lose all that is newer"+
-		"\n  --skip-existing  they stay as they are", listed(taken), merge)
+	return fmt.Errorf("nothing was changed, because the server has these keys:%s\nRun the command again with%s\n"+
+		"  --replace        the backup overwrites the keys, and their newer data is lost\n"+
+		"  --skip-existing  they stay as they are", listed(taken), merge)
 }
 
 func (k keyName) String() string {

@@ -14,7 +14,7 @@ func (s *Sender) assess(keys []*Key, l *limits) error {
 	policies, err := s.readPolicies()
 	denied := connect.Code(err) == "NOPERM" && !l.strict && !l.keepAll
 	if denied {
-		s.note("warning: the server's limits are not counted: %v", err)
+		s.note("warning: cannot check whether the server's policies would remove restored data: %v", err)
 	} else if err != nil {
 		return fmt.Errorf("read the server's policies: %w", err)
 	}

@@ -30,11 +30,12 @@ func (s *Sender) merge(p outgoingKey) error {
 			moved = older.VacateLastMS()
 		}
 		if moved == nil {
-			return keyError{fmt.Errorf("a merge would lose the new entry %v, because the old ids reach to %v. "+
+			return keyError{fmt.Errorf("a merge would lose the new entry %v, because the old ids go up to %v. "+
 				"RENAME the stream on the server, then restore", other, end)}
 		}
 		first := stream.ID{MS: end.MS}
-		s.note("%v has given out ids again, so the old entries from %v on get ids from %v on", p.keyName, first, moved(first))
+		s.note("%v has reused ids, so the old entries from %v on get new ids, starting at %v",
+			p.keyName, first, moved(first))
 	}
 	if err := s.turnOffLimits(p.Key); err != nil {
 		return err

@@ -92,8 +92,8 @@ func With(ctx context.Context, path string, access *storage.Access, r Request, r
 	switch isTarget := storage.IsTarget(path); {
 	case !isTarget && err != nil:
 	case (r.UntilMS != 0 || r.EachShard || r.History != "") && (!isTarget || r.Number != 0):
-		return cli.Usagef("this backup has one state: --until and --deleted need the backup-target of a server, " +
-			"as do --history and --each-shard")
+		return cli.Usagef("this backup has only one state: --until, --deleted, " +
+			"--history and --each-shard need the backup-target of a server")
 	case isTarget:
 		var target objects.Store
 		if target, _, err = access.Open(path); err == nil {
@@ -138,7 +138,7 @@ func openFile(path string) (*Source, error) {
 		}
 		n, err := io.Copy(io.Discard, s.file) // the end has the digest
 		if err == nil && n > 0 {
-			err = fmt.Errorf("%d bytes behind the last state", n)
+			err = fmt.Errorf("the backup has %d unexpected bytes after its last shard", n)
 		}
 		return err
 	}

@@ -106,7 +106,8 @@ func (b *builder) stopFollowing() error {
 		}
 		was := sh.Source()
 		if was.Partial {
-			return fmt.Errorf("at that moment the server had only a part of the keys of %s: choose another one", was.Addr)
+			return fmt.Errorf("at that moment the server had copied only some keys from %s: choose another moment",
+				was.Addr)
 		}
 		var op machine.Op
 		machine.SourceOp(&op, &was, &machine.Source{})

@@ -124,8 +124,8 @@ func checkAccepted(s *cluster.Salvage, accept map[string]string, from string) er
 		case accept[name] == "" && len(sh.Copies) == 0:
 			return cli.Usage(noCopyError(name))
 		case accept[name] == "":
-			return cli.Usagef("--accept says which entry the copy of shard %s must reach to: run without --to on the directories of all "+
-				"nodes that are left, to see which are the newest", name)
+			return cli.Usagef("--accept lacks the log entry that the copy of shard %s must reach: "+
+				"to see the newest entries, run without --to on the directories of all remaining nodes", name)
 		}
 		least, err := strconv.ParseUint(accept[name], 10, 64)
 		if err != nil {
@@ -135,7 +135,7 @@ func checkAccepted(s *cluster.Salvage, accept map[string]string, from string) er
 			return noCopyError(name)
 		}
 		if at := sh.Copies[0].Index; at < least {
-			return fmt.Errorf("the newest copy of shard %s reaches to entry %d, and --accept wants %d", name, at, least)
+			return fmt.Errorf("the newest copy of shard %s ends at entry %d, but --accept requires %d", name, at, least)
 		}
 	}
 	for name := range accept {
@@ -144,7 +144,7 @@ func checkAccepted(s *cluster.Salvage, accept map[string]string, from string) er
 		}
 	}
 	if needsBackup != (from != "") {
-		return cli.Usagef("--accept SHARD=backup and --from BACKUP go together")
+		return cli.Usagef("--accept SHARD=backup and --from BACKUP must be given together")
 	}
 	return nil
 }

@@ -52,6 +52,7 @@ func Seal(w io.Writer, file *aof.SnapshotFile, path string) error {
 	if err := r.Verify(); err != nil {
 		return fmt.Errorf("%s is not what was written: %w", path, err)
 	}
-	_, _ = fmt.Fprintf(w, "%s: %d bytes, read back and whole; `streamd restore %s DIR` makes a data directory of it\n", path, info.Size, path)
+	_, _ = fmt.Fprintf(w, "%s: %d bytes, read back and verified; "+
+		"`streamd restore %s DIR` makes a data directory of it\n", path, info.Size, path)
 	return nil
 }

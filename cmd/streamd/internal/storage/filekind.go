@@ -25,7 +25,7 @@ type Kind struct {
 }
 
 const (
-	fromDump = "`streamd import FILE --to HOST:PORT` loads it into a server that runs (docs/migration.md)"
+	fromDump = "`streamd import FILE --to HOST:PORT` loads it into a running server (docs/migration.md)"
 	fromLog  = "an empty streamd loads it when it starts in the directory of that Redis, with `appendonly yes` (docs/migration.md)"
 )
 
@@ -44,8 +44,8 @@ var fileKinds = []Kind{
 	{"streamd-history ", 0, "one object of an encrypted or continuous backup", "give `streamd restore` or `streamd backup verify` the whole target"},
 	{"REDIS", 0, "an RDB file of Redis", fromDump},
 	{"VALKEY", 0, "an RDB file of Valkey", fromDump},
-	{"\r\n$", 2, "a log of commands (AOF), as Redis writes it", "if it is the only one, `redis-cli --pipe < FILE` sends them to a server that runs; " +
-		"otherwise " + fromLog},
+	{"\r\n$", 2, "a log of commands (AOF), as Redis writes it", "if it is the only one, " +
+		"`redis-cli --pipe < FILE` sends them to a running server; otherwise " + fromLog},
 	{"#TS:", 0, "a log of commands (AOF), as Redis writes it", fromLog},
 	{"file ", 0, "the list of Redis's AOF files", fromLog},
 	{"\x1f\x8b", 0, "compressed with gzip", "`gunzip -k FILE` unpacks it"},
@@ -102,7 +102,7 @@ func WantKind(path string, wanted ...Kind) error {
 	case k.what == "" && (strings.Contains(path, ".snap") || strings.Contains(path, ".log") || strings.HasSuffix(path, ".bundle")):
 		return nil
 	case k.what == "":
-		k.what = "no file of streamd"
+		k.what = "not a streamd file"
 	}
 	return fmt.Errorf("%s is %s", path, k.what)
 }
