@@ -230,7 +230,7 @@ func TestCertificateMustNameTheNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newCredentials(cert, key, ca.CertPEM()); err == nil || !strings.Contains(err.Error(), "is no node's") {
+	if _, err := newCredentials(cert, key, ca.CertPEM()); err == nil || !strings.Contains(err.Error(), "is not a node certificate") {
 		t.Errorf("a client's certificate: %v", err)
 	}
 	if _, err := NewNet(Options{NodeID: "a", ClusterID: "test", TLS: issueTLS(t, ca, "test", "a"), Listener: closedListener{},

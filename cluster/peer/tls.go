@@ -34,7 +34,8 @@ func certificateName(c *x509.Certificate) (peerName, error) {
 		}
 	}
 	if len(found) != 1 || !ValidName(found[0].cluster) || !ValidName(found[0].node) {
-		return peerName{}, fmt.Errorf("certificate of %q is no node's: it must have one URI %s://<cluster>/<node>",
+		return peerName{}, fmt.Errorf("certificate of %q is not a node certificate: "+
+			"it must have one URI %s://<cluster>/<node>",
 			printable([]byte(c.Subject.CommonName)), certificateScheme)
 	}
 	return found[0], nil
