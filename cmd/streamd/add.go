@@ -53,7 +53,7 @@ Otherwise the message says how to resume.`,
 	flags.BoolVar(&f.options.KeepIDs, "keep-ids", false, "give the entries of an export their old ids")
 	flags.Func("delay", "deliver each entry this `DURATION` after it is added, such as 10m or 2d", f.setDelay)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the entries instead of adding them; needs no server")
-	flags.Int64Var(&f.options.Skip, "skip", 0, "leave out the first `N` entries, to go on after a stop")
+	flags.Int64Var(&f.options.Skip, "skip", 0, "skip the first `N` entries, to resume an interrupted run")
 	flags.StringVar(&file.Format, "format", "", "`FORMAT`: jsonl, json, csv, or objects for JSON that only looks like an export")
 	flags.StringVar(&file.Encoding, "encoding", "", "`NAME` such as windows-1252 (default: UTF-8 or UTF-16)")
 	flags.StringVar(&f.separator, "separator", "", "CSV: the `CHARACTER` between cells, or tab")
@@ -61,7 +61,8 @@ Otherwise the message says how to resume.`,
 	flags.StringSliceVar(&file.Columns, "columns", nil, "CSV: the `NAMES` of the columns, if there is no header")
 	flags.StringSliceVar(&file.DecimalComma, "decimal-comma", nil, "CSV: store 1.234,50 in these `COLUMNS` as 1234.50")
 	flags.StringSliceVar(&file.DecimalPoint, "decimal-point", nil, "CSV: store 1,234.50 in these `COLUMNS` as 1234.50")
-	flags.StringVar(&file.Quoting, "quoting", "", "CSV: `MODE` off takes double quotes as text, on always as quoting")
+	flags.StringVar(&file.Quoting, "quoting", "", "CSV: quoting `MODE`: off reads double quotes as text, "+
+		"on always reads them as quoting")
 	flags.BoolVar(&file.ShortRows, "short-rows", false, "CSV: a row may lack its last cells")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "show neither progress nor the result")
 	f.define(cmd)
@@ -74,7 +75,7 @@ Otherwise the message says how to resume.`,
 func (f *addFlags) setDelay(text string) error {
 	ms, err := policy.ParseDuration("", []byte(text))
 	if err != nil {
-		return errors.New("it takes a duration with its unit, such as 30s, 10m or 2d")
+		return errors.New("give a duration with a unit, such as 30s, 10m or 2d")
 	} else if policy.LooksLikeMonths(text) {
 		return errors.New(policy.Minutes{Given: text}.Advice())
 	}
@@ -92,11 +93,11 @@ func (f *addFlags) check(cmd *cobra.Command, args []string) (err error) {
 	case args[0] == "":
 		return errors.New("the name of the stream is empty")
 	case f.options.Skip < 0:
-		return errors.New("--skip takes a number from 0 on")
+		return errors.New("--skip must not be negative")
 	case cmd.Flags().Changed("field") && f.options.File.Field == "":
 		return errors.New("--field needs a name")
 	case f.options.KeepIDs && f.options.Delay != "":
-		return errors.New("a delayed entry gets the id of its due time, so --keep-ids does not go with --delay")
+		return errors.New("a delayed entry gets the id of its due time, so --keep-ids cannot be used with --delay")
 	case f.options.KeepIDs && f.options.File.Field != "":
 		return errors.New("--field stores whole lines, so there are no ids for --keep-ids")
 	}

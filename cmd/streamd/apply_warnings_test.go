@@ -77,7 +77,7 @@ func TestApplyNotesShortAttempts(t *testing.T) {
 func TestPruneNotesLostRetry(t *testing.T) {
 	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM RETRY yes")
 	const file = "streams: {q: {groups: {g: }}}"
-	const note = "group g of q: RETRY is taken away (visibility 30s -> 0;"
+	const note = "group g of q: RETRY is removed (visibility 30s -> 0;"
 	s.apply(file, 0, "on group g of q\nnothing to change")
 	s.apply(file, exitDiffers, note, "--prune", "--dry-run")
 	s.apply(file+"\npolicies: {p: {match: q, retry: yes}}", 0, "(not set)\nmade 2 changes", "--prune")
@@ -92,7 +92,7 @@ func TestApplyKeep(t *testing.T) {
 			t.Errorf("%s comes back as\n%s", value, file)
 		}
 		s.apply(s.definitions(), 0, "nothing to change", "--prune")
-		note := "stream q: KEEP is taken away"
+		note := "stream q: KEEP is removed"
 		if value == "forever" {
 			note = "(not set)\nmade 2"
 		}

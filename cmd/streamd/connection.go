@@ -39,8 +39,8 @@ type connection struct {
 	note         func(text string) // prints a note for the user; nil: use remark
 }
 
-const addrUsage = "the server or any node: `HOST:PORT`, a socket, or " +
-	"redis[s]://USER:PASSWORD@HOST:PORT/DB (default: as STREAMD_PORT or STREAMD_URL say, else 127.0.0.1:6379)"
+const addrUsage = "the server or any node: `HOST:PORT`, a socket, " +
+	"or redis[s]://USER:PASSWORD@HOST:PORT/DB (default: from STREAMD_PORT or STREAMD_URL, else 127.0.0.1:6379)"
 
 // define adds the flags of a command that works in one database and retries.
 func (c *connection) define(cmd *cobra.Command) {
@@ -100,7 +100,7 @@ func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		file := strings.Join(args, "")
 		if c.addr != "" && file != "" || strings.Contains(file, "://") {
-			return cli.Usagef("give --addr or a configuration file")
+			return cli.Usagef("give --addr or a configuration file, not both; a URL belongs after --addr")
 		}
 		at, err := c.Endpoint(c.addr, file)
 		if err != nil {

@@ -48,7 +48,7 @@ has a column for each field, and an apostrophe before each value that would be t
 		RunE: func(cmd *cobra.Command, args []string) error {
 			extension := strings.ToLower(filepath.Ext(f.output.Path))
 			if extension == ".xlsx" || extension == ".xls" || extension == ".gz" || extension == ".zip" {
-				return cli.Usagef("export writes no %s files: name a .csv or .jsonl file", extension)
+				return cli.Usagef("export cannot write %s files: name a .csv or .jsonl file", extension)
 			}
 			if extension == ".tsv" {
 				f.separator = cmp.Or(f.separator, "tab")

@@ -152,7 +152,7 @@ func TestShellRefusals(t *testing.T) {
 
 	c.Do("XPOLICY", "SET", "p", "MATCH", "later", "DELAYFIELD", "in")
 	startShell(t, p.Sock, "add", "later", shellFile(t, `{"a":1}`+"\n"+`{"in":"soon"}`+"\n"+countingExport(3000))).
-		ends(1, "refused: 2. To go on, give the same input and --skip 1000.")
+		ends(1, "refused: 2. To resume, give the same input and --skip 1000.")
 	if n, _ := c.Do("XLEN", "later").Int(); n != 999 {
 		t.Errorf("%d entries were added", n)
 	}

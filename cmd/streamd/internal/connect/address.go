@@ -33,7 +33,7 @@ func ParseAddress(text string) (Address, error) {
 	case strings.HasPrefix(text, "/"), strings.HasPrefix(text, "."):
 		return Address{Network: "unix", Addr: text}, nil
 	case strings.Contains(text, "@"):
-		return Address{}, errors.New("an address with a login begins with redis:// or rediss://")
+		return Address{}, errors.New("an address with a login must begin with redis:// or rediss://")
 	}
 	if _, port, _ := net.SplitHostPort(text); port != "" {
 		if _, err := net.LookupPort("tcp", port); err == nil {
@@ -75,8 +75,8 @@ func harmlessPart(text string) string {
 	return text
 }
 
-var errURL = errors.New("the URL is not like redis://USER:PASSWORD@HOST:PORT/DB " +
-	"(in a password, write / ? # % as %2F %3F %23 %25)")
+var errURL = errors.New("the URL must have the form redis://USER:PASSWORD@HOST:PORT/DB (in a password, " +
+	"write / ? # % as %2F %3F %23 %25)")
 
 func parseURL(text string) (Address, error) {
 	u, err := url.Parse(text)
@@ -95,7 +95,7 @@ func parseURL(text string) (Address, error) {
 	case "unix":
 		a.Network, a.Addr, db = "unix", u.Path, ""
 	default:
-		return Address{}, fmt.Errorf("a URL begins with redis://, rediss:// or unix://, not with %s://", u.Scheme)
+		return Address{}, fmt.Errorf("a URL must begin with redis://, rediss:// or unix://, not with %s://", u.Scheme)
 	}
 	if password, both := u.User.Password(); both {
 		a.User, a.Password = u.User.Username(), password
@@ -104,7 +104,8 @@ func parseURL(text string) (Address, error) {
 	}
 	for name, values := range u.Query() {
 		if name != "db" {
-			return Address{}, fmt.Errorf("the URL has the option %q: only db is known, the others are flags", name)
+			return Address{}, fmt.Errorf("the URL option %q is not supported: a URL takes only db, "+
+				"so use flags for the rest", name)
 		}
 		db = values[0]
 	}

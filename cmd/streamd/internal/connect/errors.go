@@ -96,7 +96,7 @@ func (c *Conn) lost(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(c.ctx.Err(), context.DeadlineExceeded):
-		return lostError{fmt.Errorf("%s has not answered in time: --timeout says how long to wait", c.Addr)}
+		return lostError{fmt.Errorf("%s has not answered in time: raise --timeout to wait longer", c.Addr)}
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return lostError{fmt.Errorf("%s does not answer", c.Addr)}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -147,5 +147,5 @@ func NotStreamd(addr string, info Fields) error {
 	default:
 		name = "a Redis " + info["redis_version"]
 	}
-	return OtherServerError{fmt.Errorf("%s is %s, no streamd", addr, resp.Printable(name, ""))}
+	return OtherServerError{fmt.Errorf("%s is %s, not streamd", addr, resp.Printable(name, ""))}
 }

@@ -84,7 +84,7 @@ func ownTLS(st *settings.Settings) (*tls.Config, error) {
 		if bytes.Equal(state.PeerCertificates[0].Raw, store.Server().Certificates[0].Certificate[0]) {
 			return nil
 		}
-		return errors.New("the server shows another certificate than that of tls-cert-file")
+		return errors.New("the server's certificate differs from the one in tls-cert-file")
 	}
 	return config, nil
 }

@@ -61,7 +61,8 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 func (l Login) tlsConfig() (*tls.Config, error) {
 	if !l.TLS {
 		if l.CACert != "" || l.Cert != "" || l.Key != "" || l.SNI != "" || l.Insecure {
-			return nil, fmt.Errorf("--%scacert, --%[1]scert, --%[1]skey, --%[1]ssni and --%[1]sinsecure go with --%[1]stls", l.FlagPrefix)
+			return nil, fmt.Errorf("--%scacert, --%[1]scert, --%[1]skey, "+
+				"--%[1]ssni and --%[1]sinsecure need --%[1]stls", l.FlagPrefix)
 		}
 		return nil, nil
 	}
@@ -72,7 +73,7 @@ func (l Login) tlsConfig() (*tls.Config, error) {
 	c := &tls.Config{ServerName: l.SNI, InsecureSkipVerify: l.Insecure}
 	if l.CACert != "" {
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(authority) {
-			return nil, fmt.Errorf("%s: there is no certificate in it", l.CACert)
+			return nil, fmt.Errorf("%s contains no PEM certificate", l.CACert)
 		}
 	}
 	if l.Cert == "" && l.Key == "" {

@@ -14,7 +14,7 @@ func (c *Client) Retry(attempt func() error) error {
 		err := attempt()
 		switch {
 		case err == nil && noted:
-			c.options.Note("going on with " + c.Addr())
+			c.options.Note("continuing with " + c.Addr())
 			return nil
 		case err == nil || !Retryable(err):
 			return err

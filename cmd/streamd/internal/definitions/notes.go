@@ -91,7 +91,7 @@ func (p *Plan) lostKeep(d *definition) string {
 	if after := p.final(d); after[nameOf(policy.Keep)] != "" || after[nameOf(policy.DeleteAcked)] == "yes" {
 		return ""
 	}
-	return "KEEP is taken away, so finished entries stay; add 'keep' to let them go"
+	return "KEEP is removed, so finished entries stay; add 'keep' to have them deleted"
 }
 
 // lostRetry returns a note if a group loses RETRY without the file saying so.
@@ -109,5 +109,5 @@ func lostRetry(before, after options) string {
 	if effects == nil {
 		return ""
 	}
-	return "RETRY is taken away (" + strings.Join(effects, "; ") + "); add 'retry: yes' to keep it"
+	return "RETRY is removed (" + strings.Join(effects, "; ") + "); add 'retry: yes' to keep it"
 }

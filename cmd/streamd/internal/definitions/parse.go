@@ -197,7 +197,7 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 // content returns the parts of n, unless too much was read.
 func (p *parser) content(n *yaml.Node) []*yaml.Node {
 	if p.left -= len(n.Content); p.left < 0 {
-		p.mistakes.add(1, "the aliases of the file repeat too much")
+		p.mistakes.add(1, "the file's YAML aliases expand to too much data")
 		return nil
 	}
 	return n.Content
@@ -220,7 +220,7 @@ func (p *parser) members(n *yaml.Node, what string, depth int) (list []member) {
 		case pair[0].Tag == "!!merge":
 			merged = append(merged, p.members(m.value, "<<", depth+1)...)
 		case twice:
-			p.mistakes.add(m.line, fmt.Sprintf("%s stands in line %d already", quoted(m.name), first))
+			p.mistakes.add(m.line, fmt.Sprintf("%s is already defined in line %d", quoted(m.name), first))
 		default:
 			seen[m.name], list = m.line, append(list, m)
 		}
@@ -237,7 +237,7 @@ func (p *parser) members(n *yaml.Node, what string, depth int) (list []member) {
 func (p *parser) text(n *yaml.Node, what string) string {
 	switch n = resolved(n); {
 	case n.Kind != yaml.ScalarNode || !slices.Contains(textTags, n.Tag) || p.tagged[[2]int{n.Line, n.Column}]:
-		p.mistakes.add(n.Line, what+" must be one text. It needs quotes if it begins with { [ or !")
+		p.mistakes.add(n.Line, what+" must be a single string. It needs quotes if it begins with { [ or !")
 	case isNull(n) && n.Value == "":
 		p.mistakes.add(n.Line, what+" needs a value; an empty text is ''")
 	case n.Tag == "!!binary":
@@ -280,7 +280,7 @@ func (p *parser) section(m member, a id) {
 			a.name = one.name
 		}
 		if first := p.set.all[a]; first != nil {
-			p.mistakes.add(one.line, fmt.Sprintf("%s stands in line %d already", a, first.line))
+			p.mistakes.add(one.line, fmt.Sprintf("%s is already defined in line %d", a, first.line))
 		}
 		p.room--
 		if p.room < 0 {
@@ -298,7 +298,7 @@ func (p *parser) definition(d *definition, from member) {
 		name, before := strings.ToLower(m.name), len(p.mistakes)
 		switch {
 		case lines[name] != 0:
-			p.mistakes.add(m.line, fmt.Sprintf("%s stands in line %d already", name, lines[name]))
+			p.mistakes.add(m.line, fmt.Sprintf("%s is already defined in line %d", name, lines[name]))
 		case slices.Contains(k.others, name):
 			p.other(d, name, m)
 		case !slices.Contains(k.options, name):
@@ -327,13 +327,13 @@ func (p *parser) option(name string, n *yaml.Node) string {
 		text = strings.TrimRight(text, "\n")
 	}
 	if n.Style == 0 && strings.IndexAny(text, "‘“„") == 0 {
-		p.mistakes.add(n.Line, name+" stands in typographic quotes: type plain ones")
+		p.mistakes.add(n.Line, name+" has typographic quotes: use plain ones")
 	}
 	if isNull(n) && text != "" {
 		p.mistakes.add(n.Line, fmt.Sprintf("%s cannot be %s: leave it out, or write '%[2]s' for this text", name, text))
 	}
 	if n.Style == 0 && name != "filter" && strings.Contains(text, " ") && !strings.Contains(p.lines[min(n.Line, len(p.lines))-1], text) {
-		p.mistakes.add(n.Line, name+" goes on in the next line: check the indentation and the colon there")
+		p.mistakes.add(n.Line, name+" continues on the next line: check the indentation and the colon there")
 	}
 	if slices.Contains(switches, name) {
 		switch strings.ToLower(text) {

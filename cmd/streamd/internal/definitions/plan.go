@@ -244,7 +244,7 @@ func (p *Plan) Difference() string {
 		case c.from == nil:
 			fmt.Fprintf(&b, "+ %s\n", c.id)
 		case c.kind == aTotal:
-			fmt.Fprintf(&b, "~ %s, whose open windows begin anew\n", c.id)
+			fmt.Fprintf(&b, "~ %s, whose open windows start over\n", c.id)
 		default:
 			fmt.Fprintf(&b, "~ %s\n", c.id)
 		}

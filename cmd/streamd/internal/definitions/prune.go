@@ -68,7 +68,7 @@ func (s *Server) readQueues(into map[id]reply) error {
 	})
 }
 
-var errGotMessages = errors.New("its stream has got messages meanwhile, so it stays")
+var errGotMessages = errors.New("its stream has received messages meanwhile, so it was not removed")
 
 // removeGroup destroys a group if it has no unread or pending entry at that very moment.
 func (s *Server) removeGroup(x step) error {

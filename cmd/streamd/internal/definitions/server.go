@@ -36,7 +36,7 @@ func Meet(client *connect.Client) (*Server, error) {
 	info := connect.ParseInfo(v)
 	s.OtherDatabases = slices.DeleteFunc(info.Databases(), func(db int) bool { return db == s.db })
 	if info["streamd_version"] == "" {
-		return nil, fmt.Errorf("%s is no streamd, so it has no policies and options", client.Addr())
+		return nil, fmt.Errorf("%s is not a streamd server, so it has no policies or options", client.Addr())
 	}
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
 		s.nowMS = micros / 1000

@@ -166,7 +166,8 @@ func (r *csvReader) read(e *Entry) error {
 			continue
 		case len(value) > 0 && c.notation != nil:
 			if !c.notation.Match(value) {
-				return badLine(e.Line, "%s in the column %q is no number like %s", excerpt(string(value)), c.name, c.notation.example)
+				return badLine(e.Line, "%s in the column %q is not a number like %s",
+					excerpt(string(value)), c.name, c.notation.example)
 			}
 			value = c.notation.plain(value)
 		case r.exported:

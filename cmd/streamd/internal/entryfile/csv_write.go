@@ -52,7 +52,7 @@ func OpenTable(dir string, separator byte) (*Table, error) {
 
 func spoolError(err error) error {
 	if err != nil {
-		err = fmt.Errorf("the rows wait in a temporary file, beside --output or in $TMPDIR: %w", err)
+		err = fmt.Errorf("cannot buffer the rows in a temporary file, beside --output or in $TMPDIR: %w", err)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func listPath(name, value []byte) string {
 }
 
 func unwrapAdvice(path string) string {
-	return fmt.Sprintf("for an entry of each element, pipe it through `jq -c %s`", cli.Quote(path))
+	return fmt.Sprintf("to get one entry per element, pipe it through `jq -c %s`", cli.Quote(path))
 }
 
 func hugeDocument(line int64, path string) error {

@@ -39,7 +39,8 @@ func (r *jsonReader) read(e *Entry) error {
 	case first == end || first == ']':
 		return r.unexpected("an object")
 	case first != '{':
-		return badLine(r.line, "%s is no JSON object; --field NAME stores each line whole", excerpt(string(r.restOfLine())))
+		return badLine(r.line, "%s is not a JSON object; --field NAME stores each line whole",
+			excerpt(string(r.restOfLine())))
 	default:
 		nested, err = r.members(e)
 		r.limit = r.options.fitting(int64(r.options.MaxBytes))
@@ -150,7 +151,7 @@ func (s *source) exportedField(e *Entry, paired bool) error {
 	}
 	for _, sign := range []string{"[", ",", "]"} {
 		if !s.take(sign) {
-			return badLine(s.line, `this looks like an export, but "fields" is no list of [name, value]; `+
+			return badLine(s.line, `this looks like an export, but "fields" is not a list of [name, value]; `+
 				"--format objects takes it as it is")
 		}
 		if sign != "]" {
@@ -173,7 +174,7 @@ func (s *source) exportedWord(e *Entry) (err error) {
 			e.Data, err = base64.StdEncoding.AppendDecode(e.Data[:from], bytes.Clone(e.Data[from:]))
 		}
 		if err != nil || !s.take("}") {
-			err = badLine(s.line, `a binary value is not like {"base64":"/w=="}`)
+			err = badLine(s.line, `a binary value must have the form {"base64":"/w=="}`)
 		}
 	default:
 		err = s.value(e, 1)

@@ -177,7 +177,7 @@ func (s *source) literal(e *Entry) error {
 	case isNumber(word), string(word) == "true", string(word) == "false", string(word) == "null":
 		return nil
 	default:
-		return badLine(s.line, "%s is no value in JSON: text needs double quotes", excerpt(string(word)))
+		return badLine(s.line, "%s is not a JSON value: text needs double quotes", excerpt(string(word)))
 	}
 }
 

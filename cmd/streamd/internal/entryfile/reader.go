@@ -60,9 +60,9 @@ func (o *Options) Check() (err error) {
 	case o.HeaderLine < 0:
 		return errors.New("--header-line counts from 1")
 	case o.saysCSV() && o.Field != "":
-		return errors.New("--field stores whole lines, so the flags for CSV do not go with it")
+		return errors.New("--field stores whole lines, so it cannot be used with the CSV flags")
 	case o.saysCSV() && o.Format != "" && o.Format != "csv":
-		return fmt.Errorf("the flags for CSV do not go with --format %s", o.Format)
+		return fmt.Errorf("the CSV flags cannot be used with --format %s", o.Format)
 	case o.Encoding != "":
 		_, err = namedEncoding(o.Encoding)
 	}
@@ -150,7 +150,7 @@ func (r *Reader) Read(e *Entry) error {
 	case e.size() > r.limit && r.limit < r.options.MaxBytes && r.options.Field != "":
 		return hugeDocument(e.Line, someList)
 	case e.size() > r.limit:
-		return badLine(e.Line, "the entry is larger than %d bytes, which is the most that the server takes", r.limit)
+		return badLine(e.Line, "the entry is larger than the server's limit of %d bytes", r.limit)
 	case err == nil && e.Words() == 0:
 		return badLine(e.Line, "there is no value, and an entry needs at least one field")
 	}

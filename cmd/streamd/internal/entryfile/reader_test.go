@@ -73,7 +73,7 @@ func TestOptionsAndMistakes(t *testing.T) {
 		{"{\"a\":1}\r\n{\"a\":2\r\n{\"a\":3}", Options{}, "line 2: the object that begins here"},
 		{"[{\"a\":1}", Options{}, "line 1: the input ends"},
 		{"\n{}", Options{}, "line 2: there is no value"},
-		{`{"a":01}`, Options{}, `line 1: "01" is no value`},
+		{`{"a":01}`, Options{}, `line 1: "01" is not a JSON value`},
 		{`{"a":"\ud83d"}`, Options{}, `line 1: \ud83d is only half`},
 		{`{"a":` + strings.Repeat("[", 20000), Options{}, "line 1: the JSON is nested"},
 		{`{"a":"` + strings.Repeat("x", 200) + `"}`, Options{MaxBytes: 100}, "line 1: the entry is larger"},

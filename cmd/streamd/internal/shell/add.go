@@ -207,12 +207,13 @@ func (w *writer) withProgress(err error) error {
 		if w.options.Delay != "" {
 			look += " and XDELAYED"
 		}
-		text += fmt.Sprintf(" Lines %d to %d may have been added: look with %s.\nTo go on, give the same input "+
-			"and --skip %d if they were, or --skip %d if not.", w.doubted[0].line, w.doubted[n-1].line, look, done+int64(n), done)
+		text += fmt.Sprintf(" Lines %d to %d may have been added: check with %s.\nTo resume, "+
+			"give the same input and --skip %d if they were, or --skip %d if not.",
+			w.doubted[0].line, w.doubted[n-1].line, look, done+int64(n), done)
 	case w.added == 0:
 		text = "Nothing was added."
 	default:
-		text += fmt.Sprintf(" To go on, give the same input and --skip %d.", done)
+		text += fmt.Sprintf(" To resume, give the same input and --skip %d.", done)
 	}
 	return fmt.Errorf("%w\n%s", err, text)
 }
