@@ -14,7 +14,7 @@ import (
 // restoreRelease installs from an encrypted backup, first on the old volumes, then on new ones with
 // TLS. The restored release then loses the volume of its first pod.
 func restoreRelease(s *kubeScene) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		s.Fatal(err)
 	}
