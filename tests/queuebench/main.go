@@ -68,7 +68,7 @@ func main() {
 			fmt.Printf("; queue reaches %.2f times this", ratio)
 		}
 		if x.bar > 0 {
-			fmt.Printf(", the bar is %v", x.bar)
+			fmt.Printf(", the target is %v", x.bar)
 			missed = missed || ratio < x.bar
 		}
 		fmt.Println()

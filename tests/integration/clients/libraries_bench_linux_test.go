@@ -54,7 +54,7 @@ func BenchmarkLibraries(b *testing.B) {
 			b.Logf("%.0f jobs/s against %.0f: %.1f (%.1f…%.1f) times as many",
 				all.Medians[0].OpsPerSec, all.Medians[1].OpsPerSec, ratio.Median, ratio.Low, ratio.High)
 			if ratio.Median < c.bar {
-				b.Errorf("the bar is %v", c.bar)
+				b.Errorf("the target is %v", c.bar)
 			}
 		})
 	}
