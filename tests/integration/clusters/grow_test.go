@@ -64,7 +64,7 @@ func TestGrowth(t *testing.T) {
 
 	other.Operate("split 1", 1, "nothing was changed")
 	other.Operate("split 1 --yes", 0, "shard 2 serves the slots 8192-16383")
-	other.Operate("split 1 --slots 8192-16383", 0, "are shard 2 already")
+	other.Operate("split 1 --slots 8192-16383", 0, "already form shard 2")
 	other.Operate("split --shards 8 --yes", 0, "shard 8 serves")
 	other.Operate("slot-rules off", 1, "")
 	after("the splits")

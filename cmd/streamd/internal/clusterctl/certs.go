@@ -61,7 +61,8 @@ func (c *Certs) check(dir, name string) error {
 			return cli.Usagef("%q cannot be the name of a node or client: letters, digits, - and _ only, at most 64", one)
 		}
 		if slices.Contains(taken, one) || slices.Contains(names[:i], one) {
-			return cli.Usagef("%q cannot be the name of a node or client here: its files would be those of another certificate", one)
+			return cli.Usagef("%q cannot be the name of a node or client here: "+
+				"another certificate uses the same file names", one)
 		}
 	}
 	for _, one := range append(names, taken[1:]...) {

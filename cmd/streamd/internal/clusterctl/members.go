@@ -63,7 +63,7 @@ func (a *Admin) Remove(word string) error {
 	if err != nil {
 		return err
 	}
-	a.say("removing node %s, %s; to repeat this, give that id", Label(n), n.ID)
+	a.say("removing node %s, %s; use this id if you repeat the command", Label(n), n.ID)
 	if n.ID == s.Self {
 		if err := a.turnToOther(s); err != nil {
 			return fmt.Errorf("node %s cannot remove itself, and no other can be reached: %w", Label(n), err)
@@ -197,7 +197,7 @@ func compareMembers(s *admin.ClusterStatus, names []string) (missing, surplus []
 // turnToOther connects to another node. It prefers those that are online, but a node that has just
 // started knows of none.
 func (a *Admin) turnToOther(s *admin.ClusterStatus) error {
-	err := errors.New("it knows of none")
+	err := errors.New("it knows no other node")
 	for _, online := range []bool{true, false} {
 		for i := range s.Nodes {
 			if n := &s.Nodes[i]; n.ID != s.Self && (n.Health == "online") == online {

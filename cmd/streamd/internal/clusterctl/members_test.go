@@ -23,11 +23,11 @@ func TestAmbiguousNodes(t *testing.T) {
 		t.Errorf("found %v, %v", n, err)
 	}
 	s.Nodes[1].Name = "b" // the one that takes its place
-	if _, err := findNode(s, "b"); err == nil || !strings.Contains(err.Error(), "could be several nodes") || !strings.Contains(err.Error(), "b (b1cccccc)") {
+	if _, err := findNode(s, "b"); err == nil || !strings.Contains(err.Error(), "matches several nodes") || !strings.Contains(err.Error(), "b (b1cccccc)") {
 		t.Errorf("two nodes of a name: %v", err)
 	}
 	s.Nodes[0].Name, s.Nodes[1].Name = "", ""
-	for word, want := range map[string]string{"b": "could be several nodes", "": "could be several nodes", "x": "there is no node"} {
+	for word, want := range map[string]string{"b": "matches several nodes", "": "matches several nodes", "x": "there is no node"} {
 		if _, err := findNode(s, word); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", word, err)
 		}

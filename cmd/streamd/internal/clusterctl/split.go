@@ -111,11 +111,12 @@ func (s *Splitter) splitAll(steps []splitStep) error {
 		case err == nil:
 			s.say("shard %d serves the slots %s", shard, step.slots())
 		case connect.ReplicaBehind.In(err) && !s.Force, connect.CrossSlotScripts.In(err):
-			return fmt.Errorf("%w; --force goes on all the same", err)
+			return fmt.Errorf("%w; add --force to split anyway", err)
 		case connect.SplitRefused.In(err), connect.Code(err) == "NOPERM":
 			return err
 		default:
-			return fmt.Errorf("%w. The split may go on; `streamd cluster split --slots %s` is safe to repeat", err, step.slots())
+			return fmt.Errorf("%w. The split may still be running; "+
+				"`streamd cluster split --slots %s` is safe to repeat", err, step.slots())
 		}
 	}
 	s.say("`streamd cluster rebalance` spreads the shards over the nodes")

@@ -30,7 +30,7 @@ func shardMapOf(s *admin.ClusterStatus) (shardMap, error) {
 	for i := range m {
 		var err error
 		if m[i], err = slots.Parse(strings.ReplaceAll(s.Shards[i].Slots, " ", ",")); err != nil || len(m[i]) == 0 {
-			return nil, fmt.Errorf("the slots %q of shard %d are not understood", s.Shards[i].Slots, i+1)
+			return nil, fmt.Errorf("cannot parse the slots %q of shard %d", s.Shards[i].Slots, i+1)
 		}
 	}
 	return m, nil
@@ -94,7 +94,7 @@ func (m shardMap) planSlots(w SplitRequest) (steps []splitStep, done string, err
 	case step.from == 0:
 		return nil, "", fmt.Errorf("cannot split: the slots are in several shards; `streamd cluster shards` shows where %s are", step.slots())
 	case slices.Equal(m[step.from-1], w.Slots):
-		return nil, fmt.Sprintf("the slots %s are shard %d already", step.slots(), step.from), nil
+		return nil, fmt.Sprintf("the slots %s already form shard %d", step.slots(), step.from), nil
 	case w.Shard != 0 && w.Shard != step.from:
 		return nil, "", cli.Usagef("the slots %s are in shard %d, not in shard %d", step.slots(), step.from, w.Shard)
 	}

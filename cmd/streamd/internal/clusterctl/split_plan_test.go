@@ -24,7 +24,7 @@ func TestSplitPlans(t *testing.T) {
 		{"0-1 3-4 6-7|2|5|8-16383", SplitRequest{Shard: 1}, "1>5 6-7;"},
 		{uneven, SplitRequest{Shard: 1}, "1>3 8192-16383;"},
 		{uneven, SplitRequest{Shard: 2}, "shard 2 has only slot 5000"},
-		{uneven, SplitRequest{Shard: 1, Slots: only(5000, 5000)}, "the slots 5000-5000 are shard 2 already"},
+		{uneven, SplitRequest{Shard: 1, Slots: only(5000, 5000)}, "the slots 5000-5000 already form shard 2"},
 		{uneven, SplitRequest{Shard: 2, Slots: only(1, 2)}, "the slots 1-2 are in shard 1"},
 		{uneven, SplitRequest{Slots: only(4000, 6000)}, "cannot split: the slots are in several shards"},
 		{uneven, SplitRequest{Shards: 2}, "the cluster has 2 shards already"},

@@ -27,7 +27,7 @@ func Status(c *connect.Conn) (*admin.ClusterStatus, error) {
 	}
 	s := &admin.ClusterStatus{}
 	if err := json.Unmarshal(v.Text, s); err != nil {
-		return nil, fmt.Errorf("%s answered CLUSTER STATUS in a way that is not understood: %w", c.Addr, err)
+		return nil, fmt.Errorf("cannot parse the reply of %s to CLUSTER STATUS: %w", c.Addr, err)
 	}
 	return s, nil
 }
@@ -82,13 +82,13 @@ func findNode(s *admin.ClusterStatus, word string) (*admin.ClusterStatusNode, er
 	case len(found) == 1 && word != "":
 		return found[0], nil
 	case len(found) == 0:
-		return nil, cli.Usagef("there is no node %q; there are %s", word, strings.Join(names, ", "))
+		return nil, cli.Usagef("there is no node %q; the nodes are %s", word, strings.Join(names, ", "))
 	}
 	names = nil
 	for _, n := range found {
 		names = append(names, fmt.Sprintf("%s (%s)", Label(n), ShortID(n.ID)))
 	}
-	return nil, cli.Usagef("%q could be several nodes: %s; give an id", word, strings.Join(names, ", "))
+	return nil, cli.Usagef("%q matches several nodes: %s; give an id", word, strings.Join(names, ", "))
 }
 
 // findShard returns the shard that a user means by its number, or by the beginning of its id.
@@ -110,9 +110,9 @@ func (a *Admin) findShard(word string) (number int, id string, err error) {
 	case 1:
 		return found[0] + 1, s.Shards[found[0]].ID, nil
 	case 0:
-		return 0, "", cli.Usagef("there is no shard %q; there are 1 to %d", word, len(s.Shards))
+		return 0, "", cli.Usagef("there is no shard %q; the shards are 1 to %d", word, len(s.Shards))
 	}
-	return 0, "", cli.Usagef("%q could be several shards; give a number from 1 to %d", word, len(s.Shards))
+	return 0, "", cli.Usagef("%q matches several shards; give a number from 1 to %d", word, len(s.Shards))
 }
 
 // ClientAddress returns the address that a node announces to clients.

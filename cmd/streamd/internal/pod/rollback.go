@@ -74,8 +74,8 @@ func (r *Rollback) Check(ctx context.Context) error {
 	}
 	probes.Wait()
 	if err := r.check(ready); err != nil {
-		return cli.Usagef("nothing was rolled back: %v. First run `kubectl -n %s delete secret "+
-			"-l owner=helm,name=%s,status=pending-rollback`, or Helm takes this rollback to be in progress",
+		return cli.Usagef("nothing was rolled back: %v. First run `kubectl -n %s delete secret -l "+
+			"owner=helm,name=%s,status=pending-rollback`, or Helm treats this rollback as still in progress",
 			err, r.from.Namespace, r.from.Release)
 	}
 	return ctx.Err()
@@ -92,7 +92,7 @@ func (r *Rollback) check(ready []bool) error {
 	case r.to.Replicas < r.from.Replicas && r.from.ChangedByKubectl:
 		return errors.New("kubectl has changed the StatefulSet, so Helm may fail after it has removed nodes. " + advice)
 	case r.to.StorageBytes != r.from.StorageBytes:
-		return errors.New("that revision has another storage.size, which Kubernetes refuses. " + advice)
+		return errors.New("that revision has a different storage.size, which Kubernetes refuses. " + advice)
 	}
 	// A StatefulSet replaces its pods from the last to the first, and ignores the state of the
 	// pods that it has not reached yet.
