@@ -11,7 +11,6 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -135,9 +134,6 @@ func verify(t *testing.T, fs *crashfs.FS, h *history, min int) {
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	fs := crashfs.New()
 	var whole history
 	script(fs, &whole)
@@ -199,9 +195,6 @@ func TestCrashAtEveryOperationOfRecovery(t *testing.T) {
 // One error, at any operation, of any kind: what was acked is on disk, and after a failed write or sync of the log nothing is
 // acked any more.
 func TestErrorAtEveryOperation(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	fs := crashfs.New()
 	script(fs, &history{})
 	total := fs.Ops()
@@ -280,9 +273,6 @@ func TestFailureIsFinal(t *testing.T) {
 
 // Many lives, each ended by a power cut that keeps any part of what was not synced, under every way of syncing.
 func TestRandomPowerCuts(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	lives, cuts := 0, 0
 	for seed := range suite.Pick[uint64](20, 150) {
 		r := rand.New(rand.NewPCG(seed, 4))

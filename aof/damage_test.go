@@ -10,7 +10,6 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -61,9 +60,6 @@ func isDamage(err error) bool {
 // Every bit of a log, flipped: it is refused, or what comes back is all of it but possibly the very last frame; and all of it
 // after an orderly shutdown.
 func TestEveryBitFlipOfALog(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const n = 60
 	for _, closed := range []bool{false, true} {
 		file, _ := segmentOf8K(t, n, closed)
@@ -117,9 +113,6 @@ func TestTornLastFrame(t *testing.T) {
 // No crash makes a segment shorter: it had its size before it had its name. So a short one is
 // refused, unless zeros show that nothing followed.
 func TestTruncatedSegment(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	const n = 40
 	file, starts := segmentOf8K(t, n, false)
 	for size := range len(file) {
@@ -137,9 +130,6 @@ func TestTruncatedSegment(t *testing.T) {
 }
 
 func TestEveryBitFlipAndTruncationOfASnapshot(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	fs := crashfs.New()
 	l, _, _ := mustOpen(t, fs)
 	appendOps(t, l, 1, 90)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // damaged is a data directory with one damaged file.
@@ -107,9 +106,6 @@ func damages(t *testing.T) (list []damaged) {
 // ops or is refused. A repair keeps at least every op before the first damaged one, and can be
 // undone.
 func TestDamages(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	starts, repairs, beyond := 0, 0, 0
 	for _, d := range damages(t) {
 		snapshot := strings.HasSuffix(d.file, ".snap")
@@ -180,9 +176,6 @@ func TestDamages(t *testing.T) {
 
 // TestOneWrongByte: a repair restores any single wrong byte in the frames of a log.
 func TestOneWrongByte(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	file, starts := segmentOf8K(t, 20, false)
 	for at := starts[0]; at < starts[19]; at += 5 { // the last frame may not be synced
 		b := bytes.Clone(file)

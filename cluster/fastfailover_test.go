@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -36,9 +35,6 @@ func (k *nodeKit) steady(lead *kitNode, d time.Duration) {
 // then nobody is sent to the dead. It is a member like before when it comes back.
 func TestDeathOfALeader(t *testing.T) {
 	suite.Long(t, "it simulates many elections")
-	if race.AsideInCI(t) {
-		return
-	}
 	for name, nodes := range map[string][]string{"three": {"a", "b", "c"}, "five": {"a", "b", "c", "d", "e"}} {
 		t.Run(name, func(t *testing.T) {
 			in(t, func(k *nodeKit) {
@@ -148,9 +144,6 @@ func TestAShortStall(t *testing.T) {
 // TestOneNodeIsToldLies: what looks like the death of the leader to one follower, or looked so to all for a moment, disturbs nobody.
 func TestOneNodeIsToldLies(t *testing.T) {
 	suite.Long(t, "it simulates many elections")
-	if race.AsideInCI(t) {
-		return
-	}
 	in(t, func(k *nodeKit) {
 		k.start("a", "b", "c")
 		l := k.load(4)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/cluster/group"
 	"github.com/streamd/streamd/cluster/peer"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -103,9 +102,6 @@ func TestCopiesOfAnotherTerm(t *testing.T) {
 // counts. A node whose process has died may have it.
 func TestCopiesNeverTooMany(t *testing.T) {
 	suite.Long(t, "it simulates many elections")
-	if race.AsideInCI(t) {
-		return
-	}
 	in(t, func(k *nodeKit) {
 		names := []string{"a", "b", "c"}
 		k.start(names...)

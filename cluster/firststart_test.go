@@ -16,7 +16,6 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -101,9 +100,6 @@ func some(list []crash) (few []crash) {
 }
 
 func TestCrashInFirstStart(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	alone := map[string]func(*cluster.NodeOptions){"a": bootstrap}
 	t.Run("bootstrap", func(t *testing.T) {
 		nettest.Bubble(t, func(t *testing.T) {

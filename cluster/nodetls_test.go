@@ -19,7 +19,6 @@ import (
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -124,9 +123,6 @@ func TestCertifiedPeers(t *testing.T) {
 // TestCertifiedWiped: a node that lost its data is taken under its name once the one that it was has been removed, not before. It need
 // not be started again for that.
 func TestCertifiedWiped(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	inTLS(t, func(k *tlsKit) {
 		k.begin("a", "b", "c")
 		k.voters("a", "b", "c")

@@ -6,15 +6,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestBackAfterAWhile: a follower that was away for long counts as soon as it is back: another may be lost then.
 func TestBackAfterAWhile(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	in(t, func(k *nodeKit) {
 		k.start("a", "b", "c")
 		l := k.load(1)

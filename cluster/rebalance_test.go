@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -108,9 +107,6 @@ func TestRemovalNamesADeadSuccessor(t *testing.T) {
 
 func TestZonesComeByARollingRestart(t *testing.T) {
 	suite.Long(t, "it restarts six nodes twice")
-	if race.AsideInCI(t) {
-		return
-	}
 	withNodes(t, "x1 x2 y1 y2 z1 z2", 2, noZone, func(k *shardKit) {
 		for _, n := range k.live() {
 			if n.name == "z2" {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -120,9 +119,6 @@ func TestUsersOfANodeThatWasAway(t *testing.T) {
 // and no change is made twice.
 func TestUsersWhileLeadersDie(t *testing.T) {
 	suite.Long(t, "it simulates many elections")
-	if race.AsideInCI(t) {
-		return
-	}
 	in(t, func(k *nodeKit) {
 		k.start("a", "b", "c")
 		k.wait("the feature level of users", func() bool { return k.get("b").node.View().Level >= 2 })

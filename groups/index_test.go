@@ -8,7 +8,6 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // withIndex makes sets with more than few groups use an index.
@@ -28,9 +27,6 @@ func withSteps(t testing.TB, slow int) {
 // TestIndex compares the results of the index with those of a check of all groups, after random
 // changes.
 func TestIndex(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	withIndex(t, 1)
 	t.Run("made at once", func(t *testing.T) { testIndex(t, func(*model) {}) })
 	t.Run("made in steps", func(t *testing.T) {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 var update = flag.Bool("update", false, "write testdata/files/keys.txt")
@@ -262,9 +261,6 @@ var stream50 = strings.Replace("0f"+session70[2:], "0203000101030003010167010181
 
 // TestStreamsInParts: streams of all releases.
 func TestStreamsInParts(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	v := newestForm()
 	other := v.Groups.Create([]byte("c"), stream.ID{MS: 1040}, 17)
 	for i := range 20 {

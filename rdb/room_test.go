@@ -6,15 +6,11 @@ import (
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestStreamsAreWrittenWhereTheyStay: the payload of a stream is not copied while it grows, and
 // takes little more memory than it needs.
 func TestStreamsAreWrittenWhereTheyStay(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for name, test := range map[string]struct{ fields, pending, keptOf int }{
 		"short entries":   {1, 0, 1},
 		"long entries":    {20, 0, 1},

@@ -14,16 +14,12 @@ import (
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestAdoptionSurvivesFaults interrupts an adoption at each operation on the disk. The directory is
 // then the server's or the node's, with all data, and another start completes the adoption.
 func TestAdoptionSurvivesFaults(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "dir", Value: "/data"}, {Name: "cluster-enabled", Value: "yes"},
 		{Name: "cluster-insecure-peers", Value: "yes"}, {Name: "cluster-adopt", Value: "yes"}})
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -70,9 +69,6 @@ func recovers(t *testing.T, after string, fs *crashfs.FS, states []string) {
 }
 
 func TestBundleCrashes(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	states, r := lifeStates(t), rand.New(rand.NewPCG(1, 1))
 	for _, policy := range suite.Pick([]string{"always"}, []string{"always", "no"}) {
 		var mu sync.Mutex // guards r and checks
@@ -112,9 +108,6 @@ func TestBundleCrashes(t *testing.T) {
 }
 
 func TestBundleErrors(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	states, r := lifeStates(t), rand.New(rand.NewPCG(1, 2))
 	for n, more := 1, true; more; n += suite.Pick(17, 1) {
 		var answered atomic.Int64
@@ -288,9 +281,6 @@ func TestWriterFails(t *testing.T) {
 }
 
 func TestLostBundle(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	d := onDisk(t, crashfs.New(), tiny)
 	d.do("MULTI", "XADD s 1 f a", "XADD s 2 f b", "XADD s 3 f c", "EXEC", "XLEN s")
 	path, logged := d.files()[0], d.fs.Fork()

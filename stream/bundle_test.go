@@ -9,7 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -43,9 +42,6 @@ func (s *shelf) Block(d *Directory, n int) *Block {
 }
 
 func TestBundlesModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
 	for range suite.Pick(3, 12) {
 		run := r.Uint64()

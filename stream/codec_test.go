@@ -12,7 +12,6 @@ import (
 	"testing/iotest"
 
 	"github.com/streamd/streamd/internal/policy"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -112,9 +111,6 @@ func resum(src []byte) []byte {
 
 // Damage that checksums do not show: whatever is accepted must be a sound stream that can be used.
 func TestDecodeSurvivesForgery(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := rand.New(rand.NewPCG(4, 4))
 	whole := varied(t, 5).Encode(nil)
 	accepted := 0

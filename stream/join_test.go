@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -14,9 +13,6 @@ import (
 // included.
 func TestJoin(t *testing.T) {
 	suite.Long(t, "it joins many large streams")
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		whole, parts := New(), New()

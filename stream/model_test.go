@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/internal/policy"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -279,9 +278,6 @@ type follower struct {
 }
 
 func TestModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
 	for range suite.Scale(2, 6, 16) {
 		run := r.Uint64()

@@ -4,15 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestPackedEntries: appending packed entries gives the same stream as appending their fields.
 func TestPackedEntries(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	whole, packed := New(), New()
 	id := ID{MS: 5}
 	for i := range 3000 {

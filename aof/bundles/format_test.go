@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 func faultsOf(file []byte, name Name, how depth) []fault {
@@ -38,9 +37,6 @@ func TestGoldenFiles(t *testing.T) {
 }
 
 func TestEveryFlipAndCutIsFound(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	b, name := small(t)
 	for c := range Uncompressed + 1 {
 		file := fileOf(b, c)

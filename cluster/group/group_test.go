@@ -16,7 +16,6 @@ import (
 	"github.com/streamd/streamd/cluster/grouptest"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -278,7 +277,7 @@ func TestGroupSnapshots(t *testing.T) {
 // refused in none.
 func TestGroupUnderFaults(t *testing.T) {
 	suite.Long(t, "it simulates many faults")
-	for seed := range race.Rounds(t, suite.Scale[uint64](2, 2, 4)) {
+	for seed := range suite.Scale[uint64](2, 2, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) { faults(t, seed) })
 		})

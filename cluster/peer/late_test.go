@@ -11,7 +11,6 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -28,7 +27,7 @@ type lateKit struct {
 }
 
 func everyPhase(t *testing.T, test func(t *testing.T, k *lateKit)) {
-	for i := range race.Rounds(t, suite.Pick(1, (retrySeconds+2)/3)) {
+	for i := range suite.Pick(1, (retrySeconds+2)/3) {
 		phase := 3 * i
 		t.Run(fmt.Sprint(phase), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) {

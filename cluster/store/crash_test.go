@@ -15,7 +15,6 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -368,9 +367,6 @@ func verify(t *testing.T, fs *crashfs.FS, d *disk) {
 
 func TestCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
-	if race.Aside(t) {
-		return
-	}
 	fs, d := crashfs.New(), newDisk()
 	script(fs, d)
 	total := fs.Ops()
@@ -402,9 +398,6 @@ func TestCrashAtEveryOperation(t *testing.T) {
 // One error, at any operation: fatal is called, nothing of that store succeeds any more, and what was acked is on disk.
 func TestErrorAtEveryOperation(t *testing.T) {
 	t.Parallel()
-	if race.Aside(t) {
-		return
-	}
 	fs := crashfs.New()
 	script(fs, newDisk())
 	total := fs.Ops()

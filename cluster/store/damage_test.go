@@ -14,7 +14,6 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -58,9 +57,6 @@ func flips(b []byte, f func(bit int)) {
 // after an orderly end, and once it is marked.
 func TestEveryBitFlipOfALog(t *testing.T) {
 	t.Parallel()
-	if race.Aside(t) {
-		return
-	}
 	const n = 20
 	for _, closed := range []bool{false, true} {
 		fs := crashfs.New()
@@ -340,9 +336,6 @@ func TestKindsOfLogs(t *testing.T) {
 
 // Damage to one copy is repaired from the other; where both are damaged, or there are not two, the directory is refused.
 func TestEveryBitFlipOfAVote(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	fs := crashfs.New()
 	s, err := OpenStable(fs, testDir, noFatal(t))
 	if err != nil {

@@ -4,14 +4,10 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestFullIndex: a full index has about the memory that its bound assumes.
 func TestFullIndex(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	s := newState(turns)
 	for i := uint64(0); !s.IndexFull(); i++ {
 		s.Add(stream.ID{MS: 1 + i/100, Seq: i % 100}, Key(2+i/2))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 func allHeld(stream.ID, *policy.Flow) (Status, bool) { return Status{}, true }
@@ -31,9 +30,6 @@ func encoded(s *State) []byte {
 // TestUnreadEntries: the list has the right entries, whatever their ids and wherever entries are
 // removed. Copies do not affect each other.
 func TestUnreadEntries(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	defer func(usual uint64) { farNext = usual }(farNext)
 	farNext = 300
 	for seed := range uint64(20) {
@@ -122,9 +118,6 @@ func liveBytes() int64 {
 // TestMemory: an unread entry takes at most 24 bytes, and a key 100. SizeBytes tells about the
 // truth.
 func TestMemory(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const n = 200_000
 	deliver := func(s *State, count int) {
 		for range count {

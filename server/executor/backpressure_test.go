@@ -7,16 +7,12 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestProducersWaitForSnapshot: a producer replaces a backlog while its snapshot stands still.
 func TestProducersWaitForSnapshot(t *testing.T) {
 	suite.Long(t, "it replaces 80 MB")
-	if race.AsideInCI(t) {
-		return
-	}
 	r := newRig(t, "appendonly", "no")
 	stalled := make(chan struct{})
 	goOn := sync.OnceFunc(func() { close(stalled) })

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/internal/budget"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // mostTickSteps bounds a tick together with the commands that waited for it.
@@ -54,9 +53,6 @@ func (r *rig) boundedTick(ms int64) {
 // TestOverloadedSchedules: a stream with more runs than the server can make stays within a minute,
 // does its other timed work, and answers commands.
 func TestOverloadedSchedules(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	r := newRig(t)
 	r.awaitReply("XGROUP CREATE s g 0 MKSTREAM VISIBILITY 5s", 0)
 	r.awaitReply("XTOTAL SET s t WINDOW 1s TO counts", 0)
@@ -115,9 +111,6 @@ func TestDelayedEntriesKeepTheirIDs(t *testing.T) {
 // TestManyStreamsExpireInTurns: the work of a tick depends neither on the number of streams that
 // are due, nor on the clients that wait for them.
 func TestManyStreamsExpireInTurns(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	const streams, entries = 40, 1000
 	r := newRig(t)
 	for range entries {

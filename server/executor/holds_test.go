@@ -15,7 +15,6 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/tests/executortest"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // buggy is a rig that can be restarted, with a bug in the middle of all changes of one key.
@@ -111,9 +110,6 @@ const (
 )
 
 func TestPanicInTimedWorkHoldsTheKey(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	for _, tt := range []struct{ work, setup, read, held, lifted string }{
 		{"stream", delayedEntry, "XLEN k", ":0", ":1"},
 		{"expiry", "SET k v PX 100", "GET k", `"v"`, "-1"},

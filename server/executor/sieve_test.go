@@ -8,7 +8,6 @@ import (
 
 	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/server/internal/budget"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // stepsOf returns the steps of work that do takes.
@@ -20,9 +19,6 @@ func (r *rig) stepsOf(do func()) int {
 
 // TestStepsOfAnAdd: the work of an XADD is counted, and filters with other tags add little to it.
 func TestStepsOfAnAdd(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	large := `data '{"t":"t7","pad":"` + strings.Repeat("x", 50_000) + `"}'`
 	const once = 50_000 / field.StepBytes
 	const create, read = "XGROUP CREATE s g# $ MKSTREAM ", "XREAD BLOCK 0 FILTER "

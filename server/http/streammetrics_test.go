@@ -11,7 +11,6 @@ import (
 
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // onMachine calls do under the executor's lock.
@@ -30,9 +29,6 @@ func (r *rig) steps(do func()) (n int64) {
 // TestStreamsAtRestCostLittle: the first look at all streams unpacks next to none of them, and the
 // next one passes over most of them.
 func TestStreamsAtRestCostLittle(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const streams = 60_000
 	r := newRig(t, "metrics-streams", "2")
 	commands := []string{"ACL SETUSER some on >secret +@all ~*7"}

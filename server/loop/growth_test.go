@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -170,9 +169,6 @@ func TestTooLargeForTheProcess(t *testing.T) {
 // value now, does not count against the next one, even before garbage is collected.
 func TestLargeRequestsCountOnce(t *testing.T) {
 	suite.Long(t, "it sends much data")
-	if race.Aside(t) {
-		return
-	}
 	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
 	r := newRig(t, 1)
 	x, c := r.client(), r.client()

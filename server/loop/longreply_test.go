@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -75,9 +74,6 @@ func (c *client) slowly(want string, disturb func()) {
 // command, while others append, trim, delete and flush.
 func TestLongReplies(t *testing.T) {
 	suite.Long(t, "it sends much data")
-	if race.AsideInCI(t) {
-		return
-	}
 	for _, proto := range []string{"2", "3"} {
 		r := newRig(t, 2)
 		x, c := r.client(), r.client()

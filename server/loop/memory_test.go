@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -86,9 +85,6 @@ func TestWaitingCommandIsCounted(t *testing.T) {
 // TestLongRepliesUseBuffersAgain: replies that are sent in pieces reuse their buffers.
 func TestLongRepliesUseBuffersAgain(t *testing.T) {
 	suite.Long(t, "it sends much data")
-	if race.AsideInCI(t) {
-		return
-	}
 	r := newRig(t, 1)
 	c := r.client()
 	c.fillLong("s")

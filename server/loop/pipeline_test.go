@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 )
 
 const (
@@ -56,9 +55,6 @@ func writeThenRead(t *testing.T, conn net.Conn, end func()) {
 // TestPipelineWrittenBeforeRead: a client may write much before it reads, over each kind of
 // connection.
 func TestPipelineWrittenBeforeRead(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	r := newRig(t, 1, append(secured(t), "client-query-buffer-limit", pipelineLimit)...)
 	x := r.client()
 	for i := range 5 {
@@ -134,9 +130,6 @@ func TestRepliesNobodyTakesAreLimited(t *testing.T) {
 // TestRepliesWaitToBeMade: replies that a client does not read are made only as far as needed for
 // it to go on writing. A client that only writes is not held up.
 func TestRepliesWaitToBeMade(t *testing.T) {
-	if race.AsideInCI(t) {
-		return
-	}
 	r := newRig(t, 1)
 	x, reads, writes := r.client(), r.client(), r.client()
 	x.want("+OK", "SET", "k", strings.Repeat("v", 1000))

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -180,9 +179,6 @@ func (x *storeRig) removal(op *Op) *Op {
 // must store the same as one without a draft.
 func TestDraftsAreWhatTheWholeStores(t *testing.T) {
 	suite.Long(t, "it compares many large commands")
-	if race.Aside(t) {
-		return
-	}
 	made, caughtUp, foreseen := map[Kind]int{}, 0, 0
 	for seed := range uint64(2) {
 		x := newStoreRig(t, seed)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -35,9 +34,6 @@ func severalKeys(n int) *Machine {
 
 // TestRestoreOfManyKeys reads so many keys that each database gets a filler.
 func TestRestoreOfManyKeys(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const keys = 20_000
 	m := severalKeys(keys)
 	data := snapshot(t, m)
@@ -104,9 +100,6 @@ func bytesOf(f func()) uint64 {
 // afterwards. Garbage of the start would stay in the process for a while.
 func TestRestoreTakesLittleMore(t *testing.T) {
 	suite.Long(t, "it builds large values")
-	if race.Aside(t) {
-		return
-	}
 	const keys = 100_000
 	for _, test := range []struct {
 		name string
@@ -150,9 +143,6 @@ func TestRestoreTakesLittleMore(t *testing.T) {
 
 // TestImageTakesLittle: an image of small keys leaves next to no garbage, whatever their number.
 func TestImageTakesLittle(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for _, test := range []struct {
 		name string
 		op   Op

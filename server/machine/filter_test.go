@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -116,9 +115,6 @@ func (x *filterRun) compare() {
 
 // TestFilterModel: groups with filters, XACKADD and the history behave as in a naive model.
 func TestFilterModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(4, 20, 60)) {
 		x := filterRun{dialogue: newRealDialogue(t), r: rand.New(rand.NewPCG(seed, 4))}
 		indexGroups(t, seed%4 < 2)
@@ -167,9 +163,6 @@ func (d *dialogue) divided(line string, between func()) (reply string, pieces in
 // that has found nothing also examines what was added meanwhile. A group does not answer null
 // while its filter has entries to examine.
 func TestLongSearches(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for _, c := range []struct{ line, between, want string }{
 		{`XRANGE s - + FILTER .k%9000==1`, `XTRIM s MAXLEN 0`, `*2[…"1"]], …"9001"]]]`},
 		{`XREVRANGE s + - COUNT 1 FILTER .k<2`, `DEL s`, `*1[…"1"]]]`},

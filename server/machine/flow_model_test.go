@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -446,9 +445,6 @@ func (f *flowRun) compare() {
 // TestFlowModel: a group delivers the same entries as the naive model, and a reader that waits is
 // woken when an entry may go.
 func TestFlowModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(25, 100, 300)) {
 		indexGroups(t, seed%4 == 0)
 		d := newDialogue(t)

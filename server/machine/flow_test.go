@@ -10,7 +10,6 @@ import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -186,9 +185,6 @@ func randomFlowLine(r *rand.Rand, ids []string) string {
 // TestFlowAnyCommand: whatever commands come, a group with a flow behaves the same after a restore
 // and after a rollback, its lag is exact, and it delivers all unread entries when the options go.
 func TestFlowAnyCommand(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(3, 12, 40)) {
 		r, ids := rand.New(rand.NewPCG(seed, 29)), []string{"1-0"}
 		d, twin := newDialogue(t), newDialogue(t)

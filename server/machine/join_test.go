@@ -11,7 +11,6 @@ import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -104,9 +103,6 @@ func randomTexts(r *rand.Rand, n int) [][]byte {
 
 // TestJoinedParts: a value that comes in parts is the same as if it had come at once.
 func TestJoinedParts(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for name, parts := range joinedTypes {
 		for seed := range uint64(60) {
 			r := rand.New(rand.NewPCG(seed, 1))
@@ -154,9 +150,6 @@ func TestJoinedParts(t *testing.T) {
 // TestPartsOfLarge: the parts of a large value make it again.
 func TestPartsOfLarge(t *testing.T) {
 	suite.Long(t, "it builds large values")
-	if race.Aside(t) {
-		return
-	}
 	for name, parts := range joinedTypes {
 		r := rand.New(rand.NewPCG(1, 5))
 		n := 60_000

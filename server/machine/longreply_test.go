@@ -6,7 +6,6 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // From these lengths on, package streams writes a list from an image.
@@ -78,9 +77,6 @@ func (x *world) disturb() {
 
 // TestRest asks everything that may be put off, whole and in pieces, and changes what was asked about in between.
 func TestRest(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	all := []stream.ID{stream.MinID, stream.MaxID}
 	some := []stream.ID{{MS: 20}, {MS: 250, Seq: 5}}
 	group := func(kind Kind, consumer string) Op { return on(kind, "a").inGroup("g", consumer) }

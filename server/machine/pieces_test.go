@@ -9,7 +9,6 @@ import (
 	"github.com/streamd/streamd/internal/filter"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -122,9 +121,6 @@ func (g *randomOps) manyOf() Op {
 // the other piece by piece.
 func TestPiecesDoWhatTheWholeDoes(t *testing.T) {
 	suite.Long(t, "it compares many large commands")
-	if race.Aside(t) {
-		return
-	}
 	divided := map[Kind]int{}
 	for seed := range uint64(12) {
 		g, whole, parted := newRandomOps(seed), New(2), New(2)
@@ -173,9 +169,6 @@ func TestPiecesDoWhatTheWholeDoes(t *testing.T) {
 // TestPopsInPieces takes members out of a set in pieces. Each member must come once, and as many as
 // were asked for.
 func TestPopsInPieces(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	m := New(1)
 	add := &Op{Logged: Logged{Kind: SAdd, Key: []byte("s"), AtMS: 1}}
 	for i := range 600 {

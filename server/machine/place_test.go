@@ -10,7 +10,6 @@ import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -35,9 +34,6 @@ func (d *dialogue) sendParts(old *KeyImage, readTo stream.ID) *Op {
 // After a merge, each group needs all that it needed on either side, and no newer entry besides.
 // A replica that has come from a snapshot goes the same way.
 func TestMergeLosesNoMessage(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for n := range uint64(suite.Pick(20, 100)) {
 		seed := 490 + n // 493 merges right after a trim
 		r, d, twin, when := rand.New(rand.NewPCG(seed, 0)), newDialogue(t), newDialogue(t), fmt.Sprint("seed ", seed)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -115,9 +114,6 @@ func checkRanking(t *testing.T, m *Machine, db int, nowMS int64, pattern string,
 // TestRankingAfterAnyOp: summaries follow ops on keys and databases, during a walk and in a
 // savepoint too.
 func TestRankingAfterAnyOp(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Pick(2, 10)) {
 		x, gen := newWorld(t), newRandomOps(seed)
 		change := func() { x.do(gen.next()) }
@@ -153,9 +149,6 @@ func randomQueueLine(r *rand.Rand, id string) string {
 // TestRankingAsTimePasses: queues at rest become late, expire, get policies, are put on hold, and
 // come back from snapshots.
 func TestRankingAsTimePasses(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Pick(1, 5)) {
 		r, d := rand.New(rand.NewPCG(seed, 7)), newDialogue(t)
 		d.nowMS = 1_700_000_000_000

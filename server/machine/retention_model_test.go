@@ -11,7 +11,6 @@ import (
 
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -111,9 +110,6 @@ type keeping struct {
 }
 
 func TestRetentionModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Pick(100, 1000)) {
 		indexGroups(t, seed%2 == 1)
 		x := &keeping{newWorld(t), &keptModel{groups: map[string]*keptGroup{}}, rand.New(rand.NewPCG(seed, 1))}

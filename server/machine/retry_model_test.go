@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // retryModel is a simple model of a group with VISIBILITY, written after the documentation: a list
@@ -224,9 +222,6 @@ func (m *retryModel) idle(e *retryEntry) int64 {
 // TestRetryModel compares a group with the model, command by command. At the end, the log and a
 // snapshot must lead to the same state.
 func TestRetryModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			indexGroups(t, seed%2 == 1)

@@ -4,16 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestRollOut compares two machines: in one, streams catch up with new policies over time, in the
 // other at once. Replies, images made meanwhile, and what falls due must be the same.
 func TestRollOut(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(8) {
 		slow, prompt := newWorld(t), newWorld(t)
 		gen := newRandomOps(seed)

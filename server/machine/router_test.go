@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/internal/budget"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -38,9 +37,6 @@ func routedLine(r *rand.Rand, ids []string) string {
 
 // TestRouterChangesNoResult: a machine with the index of groups does what one without it does.
 func TestRouterChangesNoResult(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(10, 40, 150)) {
 		r, ids := rand.New(rand.NewPCG(seed, 45)), []string{"1-0"}
 		both := [2]*dialogue{newRealDialogue(t), newRealDialogue(t)}

@@ -6,8 +6,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // dueItems returns all items of the due queues as texts.
@@ -32,9 +30,6 @@ func restingSize(m *Machine) (n int64) {
 // must be no difference: not in the state, nor in what later ops do and answer, nor in an image
 // that is being walked.
 func TestRollback(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(12) {
 		x, plain := newWorld(t), newWorld(t)
 		x.m, plain.m = NewSeeded(4, seed), NewSeeded(4, seed)

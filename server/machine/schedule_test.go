@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // runsOf returns the times of the entries of a stream.
@@ -70,9 +69,6 @@ func naiveRuns(zone *time.Location, fromMS, toMS int64) (runs [][]int64) {
 
 // TestYearOfSchedules: a leap year in four time zones has the runs of a naive calendar.
 func TestYearOfSchedules(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const yearMS = 366 * 24 * 3600 * 1000
 	for _, name := range []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kathmandu"} {
 		zone, err := time.LoadLocation(name)
@@ -143,9 +139,6 @@ func TestReplicasTakeTimesFromTheLog(t *testing.T) {
 
 // TestScheduleLimit: the limit counts the schedules of all streams, and follows their keys.
 func TestScheduleLimit(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	d := newRealDialogue(t)
 	for i := range 10_000 {
 		d.do(fmt.Sprintf("XSCHEDULE SET s%d n%d EVERY 1h * f v", i%5000, i))

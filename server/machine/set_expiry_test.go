@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/rdb"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // setOp makes an op on sets, many of them about deadlines.
@@ -219,9 +218,6 @@ func (k setModel) check(x *world, key, other string) {
 // TestMembersAgainstModel makes random changes of sets with deadlines, some of which a savepoint
 // takes back. Queries must never see a member that has expired, whether it was removed or not.
 func TestMembersAgainstModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed, entries := range []string{"128", "6", "0"} {
 		x, k, g := newWorld(t), setModel{}, newRandomOps(uint64(seed))
 		x.do(Op{Logged: Logged{Kind: SetParams, N: x.m.params.list(), Args: list("set-max-listpack-entries", entries)}})

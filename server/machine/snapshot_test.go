@@ -10,7 +10,6 @@ import (
 	"testing/iotest"
 
 	"github.com/streamd/streamd/internal/btrees"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // snapshot returns the machine's image, encoded.
@@ -278,9 +277,6 @@ func TestDigest(t *testing.T) {
 
 // Damage anywhere is refused, and leaves the machine as it was.
 func TestRestoreRefusesDamage(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	x := newWorld(t)
 	gen := newRandomOps(5)
 	for range 300 {

@@ -7,14 +7,10 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestLongSortsAnswerAsWholeOnes sorts lists and sets without the lock while other ops change them.
 func TestLongSortsAnswerAsWholeOnes(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	x := newStoreRig(t, 1)
 	long := &Op{Logged: Logged{Kind: ListPush, Key: []byte("l0"), AtMS: 1}}
 	for i := range 5000 {
@@ -93,9 +89,6 @@ func TestLongSortsAnswerAsWholeOnes(t *testing.T) {
 // TestLongPayloadsAreReadAside restores values whose payloads are read without the lock. It also
 // tries damaged payloads.
 func TestLongPayloadsAreReadAside(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	x := newStoreRig(t, 1)
 	for _, key := range []string{"z0", "z1"} {
 		var dump resp.Writer

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/internal/slots"
-	"github.com/streamd/streamd/tests/race"
 )
 
 func init() { splitStepKeys = 3 }
@@ -54,9 +53,6 @@ func countsOf(machines ...*Machine) string {
 // TestSplitLosesNothing splits amid an image and rollouts. Both parts must then behave like
 // replicas that got them as snapshots.
 func TestSplitLosesNothing(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(40) {
 		x, whole, gen := newWorld(t), newWorld(t), newRandomOps(seed)
 		x.m.IndexSlots()
@@ -97,9 +93,6 @@ func TestSplitLosesNothing(t *testing.T) {
 
 // A split waits neither for a rollout nor for a large image.
 func TestSplitLeavesLongWalks(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	x, whole := newWorld(t), newWorld(t)
 	for _, w := range []*world{x, whole} {
 		w.m.IndexSlots()

@@ -5,15 +5,11 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/groups"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // TestStreamStats compares the histograms with a count, while random ops change the streams: during
 // the walk, after it, and in savepoints. In half of the runs, two groups are many.
 func TestStreamStats(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	before := groups.FewGroups
 	t.Cleanup(func() { groups.FewGroups = before })
 	for seed := range uint64(6) {

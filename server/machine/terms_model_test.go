@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -171,9 +170,6 @@ func (x *termsRun) compare() {
 
 // TestTermsModel: entries expire, and names keep and replace entries, as in a naive model.
 func TestTermsModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(6, 20, 60)) {
 		x := termsRun{dialogue: newDialogue(t), r: rand.New(rand.NewPCG(seed, 2)), ttlMS: int64(seed % 3 * 7)}
 		x.nowMS = realTimeMS

@@ -9,7 +9,6 @@ import (
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/stream"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -145,9 +144,6 @@ func TestDelayKeepsTTL(t *testing.T) {
 // TestTermsAnyCommand: whatever commands come, a replica has the same state, no reader gets an
 // expired entry, and an expired entry stays only while it is pending.
 func TestTermsAnyCommand(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Scale(4, 12, 40)) {
 		r, ids := rand.New(rand.NewPCG(seed, 30)), []string{"1-0"}
 		d, twin := newRealDialogue(t), newRealDialogue(t)

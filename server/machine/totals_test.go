@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/internal/totals"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -66,9 +65,6 @@ func (d *dialogue) totalResults() (results []string) {
 // TestTotalsModel: the results are those of a naive model, through restarts and outages. Deleting
 // entries takes nothing back.
 func TestTotalsModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for seed := range uint64(suite.Pick(20, 60)) {
 		d, r := newRealDialogue(t), rand.New(rand.NewPCG(seed, 3))
 		d.nowMS += r.Int64N(100)
@@ -123,9 +119,6 @@ func TestTotalTimes(t *testing.T) {
 
 // TestTotalOfManyValues: further values count under `other`, and a window ends in several ops.
 func TestTotalOfManyValues(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	d := newRealDialogue(t)
 	d.do(`XTOTAL SET s n WINDOW 1s EVERY 1s BY k TO out`)
 	d.addKeyed(totals.MaxValues+5, func(i int) string { return fmt.Sprint("z", i) })

@@ -12,7 +12,6 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -150,9 +149,6 @@ func exploreBothWays(seed uint64) string {
 
 // TestBothWays checks that stream-memory changes no reply.
 func TestBothWays(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	count := *runs
 	if count == 0 && *duration == 0 {
@@ -171,9 +167,6 @@ func TestBothWays(t *testing.T) {
 
 // TestBothWaysWithMaxBytes: the limit cuts at the same entries, also after the head was trimmed.
 func TestBothWaysWithMaxBytes(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for _, overflow := range []string{"TRIM", "REJECT"} {
 		inBubble(t, func(t *testing.T) {
 			defer closeDisks()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -81,9 +80,6 @@ func behind(steps []step) (changed []step) {
 
 // TestCombinations goes on after a finding, and reports each kind once.
 func TestCombinations(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is tiny, and most of it garbage
 	count := *runs
 	if count == 0 && *duration == 0 {

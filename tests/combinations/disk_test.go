@@ -12,7 +12,6 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -80,9 +79,6 @@ func inBubble(t *testing.T, test func(*testing.T)) {
 // TestCombinationsOnDisk makes and rewrites bundles before each command, and caches none of them.
 // The replica keeps them in memory, so it never aborts an op.
 func TestCombinationsOnDisk(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	count, reported := *runs, map[string]bool{}
 	if count == 0 && *duration == 0 {

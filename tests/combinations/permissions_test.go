@@ -12,7 +12,6 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -59,9 +58,6 @@ func isServerWide(spec *command.Spec) bool {
 // TestRestrictedUser runs the generator as a user with key patterns. No foreign key, note or policy
 // may change, or show in a reply.
 func TestRestrictedUser(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	specs := slices.DeleteFunc(slices.Clone(table.Specs()), func(s *command.Spec) bool { return s.Container || isServerWide(s) })
 	reported := map[string]bool{}
 	for seed := *firstSeed; seed < *firstSeed+max(*runs, suite.Pick[uint64](4, 30)); seed++ {

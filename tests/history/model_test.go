@@ -3,8 +3,6 @@ package history
 import (
 	"testing"
 	"time"
-
-	"github.com/streamd/streamd/tests/race"
 )
 
 // calmScene is short and leaves little in doubt, as searching takes long.
@@ -57,9 +55,6 @@ func TestModelsCorrect(t *testing.T) {
 
 // TestModelsPlanted: each model finds the lies of its kind by itself.
 func TestModelsPlanted(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	var truths []*Run
 	for seed := range uint64(3) {
 		run := play(t, calmScene(2+seed))

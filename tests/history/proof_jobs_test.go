@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -159,9 +158,6 @@ func hashPlants() []plant {
 // reported by the right checker.
 func TestJobsPlanted(t *testing.T) {
 	suite.Long(t, "it judges a run for each planted fault")
-	if race.Aside(t) {
-		return
-	}
 	truths := []*Run{play(t, jobScene(3)), play(t, jobScene(4))}
 	for _, p := range slices.Concat(elementPlants(), hashPlants()) {
 		p.found(t, truths, p.checker, func(r *Run) *Verdict { return Judge(r, jobLimits()) })

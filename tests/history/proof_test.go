@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -23,7 +22,7 @@ func testLimits() Limits {
 
 // TestCorrect: a correct server passes every checker, whatever the seed.
 func TestCorrect(t *testing.T) {
-	for seed := range race.Rounds(t, suite.Pick[uint64](2, 6)) {
+	for seed := range suite.Pick[uint64](2, 6) {
 		run := play(t, defaultScene(seed))
 		v := Judge(run, testLimits())
 		t.Log(v, v.Judged)
@@ -35,9 +34,6 @@ func TestCorrect(t *testing.T) {
 
 // TestSavedRun: a run that is saved and loaded is the same run.
 func TestSavedRun(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	sc := defaultScene(1)
 	sc.plan.Jobs = 2
 	run := play(t, sc)
@@ -431,9 +427,6 @@ func (p *plant) found(t *testing.T, truths []*Run, checker string, judge func(*R
 // TestPlanted: every lie is reported by the checker that is there for it.
 func TestPlanted(t *testing.T) {
 	suite.Long(t, "it judges a run for each planted fault")
-	if race.Aside(t) {
-		return
-	}
 	var truths []*Run
 	for seed := range uint64(3) {
 		sc := defaultScene(3 + seed)
@@ -448,9 +441,6 @@ func TestPlanted(t *testing.T) {
 // TestBuggyServer: a server that lies by itself is caught too.
 func TestBuggyServer(t *testing.T) {
 	suite.Long(t, "it judges a run for each planted fault")
-	if race.Aside(t) {
-		return
-	}
 	for bug, checker := range map[string]string{"delivered twice": "G2", "acknowledgements lost": "G3", "tokens forgotten": "I1"} {
 		sc := defaultScene(7)
 		sc.bug = bug
@@ -516,9 +506,6 @@ func BenchmarkJudge(b *testing.B) {
 
 // TestManyOperations: a history of that length is true to the checkers as a short one is.
 func TestManyOperations(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	n := suite.Pick(20_000, 100_000)
 	v := Judge(manyOperations(n), testLimits())
 	if t.Log(v); len(v.Broken) > 0 || v.Ops < n {

@@ -11,16 +11,12 @@ import (
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/nettest"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestGreyFailures draws what ails one node, and planned actions beside it.
 func TestGreyFailures(t *testing.T) {
 	suite.Long(t, "it simulates many minutes")
-	if race.AsideInCI(t) {
-		return
-	}
 	someSeeds(t, suite.Scale(1, 2, 20), func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		withLoad(t, seed, 1+rnd.IntN(4), func(g *greyCluster) {
@@ -131,9 +127,6 @@ func (g *greyCluster) elects(want int64, action func()) {
 
 func TestSlowFollower(t *testing.T) {
 	suite.Long(t, "it simulates many minutes")
-	if race.AsideInCI(t) {
-		return
-	}
 	greyCase(t, "balancing waits", 3, func(g *greyCluster, _, c *node) {
 		g.expect(0, "catch-up", func() {
 			g.fallBehind(c, 2*time.Minute, false)
@@ -184,9 +177,6 @@ func TestSlowFollower(t *testing.T) {
 
 func TestSlowLeader(t *testing.T) {
 	suite.Long(t, "it simulates many minutes")
-	if race.AsideInCI(t) {
-		return
-	}
 	yields := func(g *greyCluster, usual, within time.Duration) {
 		g.elects(1, func() {
 			g.expectBeyond(usual, faultPause, "fault", func() {

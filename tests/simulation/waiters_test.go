@@ -7,7 +7,6 @@ import (
 
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/tests/history"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -18,9 +17,6 @@ const inLine = 2 * time.Second
 // element is lost only together with a lost reply. All faults occur except clocks that jump.
 func TestWaiters(t *testing.T) {
 	suite.Long(t, "TestSimulation has the same faults")
-	if race.Aside(t) { // TestSimulation has waiting clients as well
-		return
-	}
 	eachSeed(t, func(t *testing.T, seed uint64) { simulate(t, seed, waiting(seed)) })
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -39,9 +38,6 @@ var oneRound = cost{4, tenants + directories + 2, (tenants + 2) * blockBytes}
 
 func TestKeysLoadTheirBlocksTogether(t *testing.T) {
 	suite.Long(t, "it works through several backlogs")
-	if race.Aside(t) {
-		return
-	}
 	for _, c := range []struct {
 		option string
 		count  int
@@ -78,9 +74,6 @@ func TestKeysLoadTheirBlocksTogether(t *testing.T) {
 }
 
 func TestPendingEntriesLoadTheirBlocksTogether(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := withTenants(t, "")
 	r.holdEvery(jobs)
 	all := fmt.Sprintf("*%d\r\n", tenants)
@@ -114,9 +107,6 @@ func TestStreamsLoadTheirBlocksTogether(t *testing.T) {
 }
 
 func TestIdleAutoClaimReadsNothing(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := withTenants(t, "")
 	r.holdEvery(jobs)
 	poll := func(deleted string) func() {
@@ -135,9 +125,6 @@ func TestIdleAutoClaimReadsNothing(t *testing.T) {
 }
 
 func TestTrimAckedReadsOnlyDividedBlocks(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	for _, limit := range []string{"MAXLEN 0", "MINID 2"} {
 		r := withTenants(t, "")
 		held := r.holdEvery(1500)
@@ -184,9 +171,6 @@ func TestRunKeepsItsParts(t *testing.T) {
 
 // A start replays the turns without attempts.
 func TestReplayOfTurnsKeepsExcerpts(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	r := withTenants(t, "KEYFIELD k KEYTURNS yes")
 	r.m.UseBundles(shard.ReplaySource(r.store))
 	r.within(cost{20, 2 * tenants, 2 * tenants * blockBytes}, func() {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -50,9 +49,6 @@ func (r *rig) drain(keyOf func(int) int) (count int) {
 
 func TestIndexesAreBounded(t *testing.T) {
 	suite.Long(t, "it works through several backlogs")
-	if race.Aside(t) {
-		return
-	}
 	for _, c := range []struct {
 		options       string
 		keys, entries int
@@ -92,9 +88,6 @@ func TestIndexesAreBounded(t *testing.T) {
 }
 
 func TestStuckKeyStopsNoOther(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	const n = 60_000
 	r := newRig(t)
 	r.fill(n, func(i int) string { return fmt.Sprint("k ", (i+1)/n) })
@@ -127,9 +120,6 @@ func TestBoundsWaitForTheirLevel(t *testing.T) {
 // is rolled back, so no cache may show in the state.
 func TestReplicasAgreeAtTheBounds(t *testing.T) {
 	suite.Long(t, "it works through several backlogs")
-	if race.Aside(t) {
-		return
-	}
 	options := []string{"", "KEYFIELD k KEYORDER yes", "KEYFIELD k KEYTURNS yes", "KEYFIELD n KEYORDER yes VISIBILITY 1s"}
 	for seed := range uint64(2) {
 		r, random, added := newRig(t), rand.New(rand.NewPCG(seed, 2)), 1

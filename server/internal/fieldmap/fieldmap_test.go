@@ -12,7 +12,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/streamd/streamd/internal/btrees"
-	"github.com/streamd/streamd/tests/race"
 )
 
 // model is a simple hash, made of a slice.
@@ -147,9 +146,6 @@ func encode(t testing.TB, h *T) []byte {
 // TestAgainstModel makes random changes and compares with a model. Images must stay as they were,
 // and copies must change independently.
 func TestAgainstModel(t *testing.T) {
-	if race.Aside(t) {
-		return
-	}
 	defer func(usual int64) { roomyBytes = usual }(roomyBytes)
 	for seed := range uint64(12) {
 		roomyBytes = int64(seed%2) << 20
