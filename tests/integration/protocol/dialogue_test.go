@@ -30,7 +30,7 @@ import (
 //
 // A transaction needs no @norestart: the player makes no restart between WATCH or MULTI and its end.
 type dialogue struct {
-	name        string
+	name, path  string
 	since       string // "" any
 	streamdOnly bool
 	alone       bool
@@ -76,7 +76,7 @@ func readDialogue(path string) (dialogue, error) {
 		return dialogue{}, err
 	}
 	defer f.Close()
-	d := dialogue{name: strings.TrimSuffix(filepath.Base(path), ".txt")}
+	d := dialogue{name: strings.TrimSuffix(filepath.Base(path), ".txt"), path: path}
 	p := dialogueParser{d: &d, restart: true}
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, 1<<20)

@@ -28,6 +28,7 @@ type stage struct {
 	version string                // of a real Redis; "" streamd
 	cluster bool                  // of several nodes
 	forward bool                  // at a node that forwards
+	update  bool                  // replies that differ are written to the transcripts of our own commands
 }
 
 // TestTranscriptMemory plays every transcript on a server inside the test's process that keeps no log, with one event loop and
@@ -62,7 +63,7 @@ func serveHere(t *testing.T, loops int, lines ...string) *kit.Process {
 func TestTranscriptSocket(t *testing.T) {
 	t.Parallel()
 	p := kit.StartStreamd(t, kit.Binary)
-	playAll(t, stage{dial: p.Client})
+	playAll(t, stage{dial: p.Client, update: *update})
 }
 
 // TestTranscriptRestart plays every transcript with a kill -9 and a restart before any step that allows it.
@@ -191,7 +192,6 @@ func play(t *testing.T, st stage, d dialogue) {
 	p := player{t: t, st: st, d: d, captured: map[string]string{}, clients: map[int]*kit.Client{}, resp3: map[int]bool{},
 		unheard: map[int]bool{}, inTransaction: map[int]string{}}
 	defer p.closeAll()
-	p.client(1).Do("CONFIG", "SET", "maxmemory", "0") // which a dialogue that failed may have left
 	p.client(1).Do("FLUSHALL")
 	if st.forward {
 		p.hearAll()
@@ -212,8 +212,10 @@ func play(t *testing.T, st stage, d dialogue) {
 			}
 			p.changed = false
 		}
-		if err := p.step(s); err != nil {
-			t.Fatalf("%s.txt:%d: %s: %v", d.name, s.line, strings.Join(s.words, " "), err)
+		// A dialogue goes on after its first failure, because its last steps remove its policies,
+		// users and settings.
+		if err := p.step(s); err != nil && !t.Failed() {
+			t.Errorf("%s.txt:%d: %s: %v", d.name, s.line, strings.Join(s.words, " "), err)
 		}
 		if st.forward && changesUsers.MatchString(strings.Join(s.words, " ")) {
 			p.awaitUsers()
@@ -358,7 +360,12 @@ func (p *player) step(s *step) error {
 	if len(s.words) > 0 && s.words[0] == "TTL" && tookSeconds(want, got) {
 		return nil
 	}
-	return resp.Compare(want, got, p.resp3[s.client], p.captured)
+	compare := func(want, got resp.Value) error { return resp.Compare(want, got, p.resp3[s.client], p.captured) }
+	err = compare(want, got)
+	if err != nil && p.st.update && p.d.streamdOnly {
+		return rewriteReply(p.d.path, s, updatedReply(want, got, compare).String())
+	}
+	return err
 }
 
 // noteTransaction notes whether a client is within a transaction after a command.
