@@ -2,13 +2,15 @@ package simulation
 
 import (
 	"flag"
+	"fmt"
+	"os"
+	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -17,20 +19,18 @@ var pairsFlag = flag.Int("pairs", 2, "pairs of seeds that TestHours simulates fo
 // faultsOfSeed is the least average number of faults in the ten minutes of a seed.
 const faultsOfSeed = 115
 
-// TestHours simulates long stretches of a cluster's life. The race detector would make that ten
-// times as slow, so it is built without; TestSimulation runs some seeds with the detector.
+// TestHours simulates long stretches of a cluster's life, in two processes.
 func TestHours(t *testing.T) {
 	suite.VeryLong(t, "simulated hours take minutes")
 	hourSeeds := 2 * *pairsFlag
 	minFaults := faultsOfSeed * hourSeeds
-	binary := race.Binary(t)
 	var wait sync.WaitGroup
 	var mu sync.Mutex
 	passed, faults := 0, 0
 	line := regexp.MustCompile(`seed \d+: (\d+) ops, .* (\d+) faults, `)
 	for half := range 2 {
 		wait.Go(func() {
-			out := withoutRace(t, binary, "TestSimulation", uint64(1+half*hourSeeds/2), hourSeeds/2, "-simulate=10m", "-pause=200ms")
+			out := simulateInProcess(t, 1+half*hourSeeds/2, hourSeeds/2)
 			mu.Lock()
 			defer mu.Unlock()
 			for _, m := range line.FindAllStringSubmatch(out, -1) {
@@ -45,6 +45,17 @@ func TestHours(t *testing.T) {
 		t.Errorf("%d seeds and %d faults, want %d and %d", passed, faults, hourSeeds, minFaults)
 	}
 	t.Logf("%d seeds, %d faults", passed, faults)
+}
+
+// simulateInProcess runs long seeds of TestSimulation in a new process, and returns its output.
+func simulateInProcess(t *testing.T, from, runs int) string {
+	t.Helper()
+	out, err := exec.Command(os.Args[0], "-test.run=^TestSimulation$", "-test.v", "-simulate=10m", "-pause=200ms",
+		fmt.Sprint("-from=", from), fmt.Sprint("-runs=", runs), "-save="+*saveFlag).CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, tail(string(out)))
+	}
+	return string(out)
 }
 
 // tail leaves out the lines that tell of passed seeds.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -15,7 +14,6 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/nettest"
 	"github.com/streamd/streamd/tests/history"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -31,8 +29,7 @@ var (
 // tiny reports whether a seed runs with tiny bundles.
 func tiny(seed uint64) bool { return seed%3 == 0 || *tinyFlag }
 
-// eachSeed runs a simulation with each of the seeds. The race detector, which looks for the order of what goroutines do and not for a moment
-// of bad luck, sees the first one; the others run without it, in a tenth of the time.
+// eachSeed runs a simulation with each of the seeds.
 func eachSeed(t *testing.T, simulation func(*testing.T, uint64)) {
 	someSeeds(t, suite.Pick(1, 3), func(t *testing.T, seed uint64) {
 		if seed == *fromFlag+1 && *runsFlag == 0 {
@@ -47,28 +44,12 @@ func someSeeds(t *testing.T, n int, simulation func(*testing.T, uint64)) {
 	if *runsFlag > 0 {
 		n = *runsFlag
 	}
-	if race.Enabled && n > 1 {
-		t.Log(withoutRace(t, race.Binary(t), t.Name(), *fromFlag+1, n-1))
-		n = 1
-	}
 	for i := range n {
 		seed := *fromFlag + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) { simulation(t, seed) })
 		})
 	}
-}
-
-// withoutRace runs a test of these with so many seeds in a process of its own, which is race.Binary, and returns what it says.
-func withoutRace(t *testing.T, binary, test string, from uint64, runs int, flags ...string) string {
-	t.Helper()
-	args := append([]string{"-test.run=^" + test + "$", "-test.v", fmt.Sprint("-from=", from), fmt.Sprint("-runs=", runs), "-save=" + *saveFlag,
-		fmt.Sprint("-simulate=", *timeFlag), fmt.Sprint("-pause=", *pauseFlag)}, flags...)
-	out, err := exec.Command(binary, args...).CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s", err, tail(string(out)))
-	}
-	return string(out)
 }
 
 // TestSimulation: under all faults, clients see what is promised.
