@@ -25,12 +25,12 @@ func (g *Group) AtBound(s *stream.Stream) (reached, full bool) {
 // where that makes a difference.
 type Level5 interface{ Corrects5() bool }
 
-func (d *Dealer) corrects5() bool { return d.Level != nil && d.Level.Corrects5() }
+func (d *Dealer) useLevel5() bool { return d.Level != nil && d.Level.Corrects5() }
 
 // hasEnough reports whether the index has reached the limit at which lookAhead stops. It stores the
 // result in d.bounded.
 func (d *Dealer) hasEnough() bool {
-	d.bounded = d.f.Enough(d.s.DataBytes()) && (d.s.Bundled() && d.corrects5() || d.lacksRoom())
+	d.bounded = d.f.Enough(d.s.DataBytes()) && (d.s.Bundled() && d.useLevel5() || d.lacksRoom())
 	return d.bounded
 }
 

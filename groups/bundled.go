@@ -43,7 +43,7 @@ func (g *Group) lagsOnDisk(s *stream.Stream) bool {
 }
 
 // settlesOnDisk reports whether Sift calls settle even if lagsOnDisk is true.
-func (d *Dealer) settlesOnDisk() bool { return (d.swept || d.g.mayHaveLost(d.s)) && d.corrects5() }
+func (d *Dealer) settlesOnDisk() bool { return (d.swept || d.g.mayHaveLost(d.s)) && d.useLevel5() }
 
 // mayHaveLost reports whether the oldest unread entry may have been removed by something other than
 // a trim.

@@ -12,10 +12,10 @@ type Flags uint32
 const Relative Flags = 1 << 31
 
 // Corrected marks an op whose effect differs from the one that it has below feature level 4. An op
-// of any kind may have it, and no OpSpec lists it. Op.Corrects sets it.
+// of any kind may have it, and no OpSpec lists it. Op.UseLevel4 sets it.
 const Corrected Flags = 1 << 30
 
-// Corrected5 is Corrected for feature level 5. Op.Corrects5 sets it.
+// Corrected5 is Corrected for feature level 5. Op.UseLevel5 sets it.
 const Corrected5 Flags = 1 << 21
 
 // Corrected6 is Corrected for feature level 6. Op.UseLevel6 sets it.

@@ -127,7 +127,7 @@ func (m *Machine) applyCopy(op *Op, w *resp.Writer) Result {
 		copied.Stream.DeleteSchedules() // or each run would take place twice
 		copied.Stream.DeleteTotals()    // or both would add results to the same stream
 		// GROUPIDLE may not apply to the copy, and leaves a time behind that no snapshot has.
-		if o.Rules != nil && o.Rules.GroupIdleMS > 0 && op.Corrects() {
+		if o.Rules != nil && o.Rules.GroupIdleMS > 0 && op.UseLevel4() {
 			copied.Groups.IgnoreRequests()
 		}
 	}

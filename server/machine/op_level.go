@@ -29,16 +29,22 @@ func (op *Op) Improved(flag Flags, level int) bool {
 	return op.Flags&flag != 0
 }
 
-// Corrects reports whether op has the corrected effect of feature level 4, and marks op if so.
-// Apply asks only where the effects differ, so that release 0.3.0 can read all other ops.
-func (op *Op) Corrects() bool { return op.Improved(Corrected, 4) }
+// UseLevel4 marks op as having the effects of feature level 4, if all nodes know that level. It
+// reports whether op has the mark. Apply calls it only where the effects differ, so that release
+// 0.3.0 can read all other ops.
+func (op *Op) UseLevel4() bool { return op.Improved(Corrected, 4) }
 
-// MayCorrect reports what Corrects would, but does not mark op.
+// MayCorrect reports what UseLevel4 would, but does not mark op.
 func (op *Op) MayCorrect() bool { return op.Known >= 4 || op.Flags&Corrected != 0 }
 
-// Corrects5 is Corrects for feature level 5.
-func (op *Op) Corrects5() bool { return op.Improved(Corrected5, 5) }
+// UseLevel5 is UseLevel4 for feature level 5.
+func (op *Op) UseLevel5() bool { return op.Improved(Corrected5, 5) }
 
-// UseLevel6 marks op as having the effects of feature level 6, if all nodes know that level. It
-// reports whether op has the mark.
+// UseLevel6 is UseLevel4 for feature level 6.
 func (op *Op) UseLevel6() bool { return op.Improved(Corrected6, 6) }
+
+// Corrects is the released name of UseLevel4, by which package groups calls it.
+func (op *Op) Corrects() bool { return op.UseLevel4() }
+
+// Corrects5 is the released name of UseLevel5, by which package groups calls it.
+func (op *Op) Corrects5() bool { return op.UseLevel5() }

@@ -83,7 +83,7 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		l.acknowledge(id)
 		at.Kind, at.AtMS = machine.XAdd, op.AtMS
 	}
-	first := string(key) == string(op.Key) && fitsAfterAck(at, o, g, id) && at.Corrects()
+	first := string(key) == string(op.Key) && fitsAfterAck(at, o, g, id) && at.UseLevel4()
 	if at.HasRoom = first; first {
 		acknowledge()
 	}

@@ -140,7 +140,7 @@ func (a *addition) prolong(op *machine.Op, o *machine.Object) {
 	}
 	has, _ := deadline(id)
 	wants := cmp.Or(a.terms.DeadlineMS, byStream(max(a.dueMS, op.ClockMS())))
-	if wants > cmp.Or(has, byStream(timeOf(id))) && op.Corrects() {
+	if wants > cmp.Or(has, byStream(timeOf(id))) && op.UseLevel4() {
 		set(id, stream.Terms{DeadlineMS: wants})
 	}
 }

@@ -257,7 +257,7 @@ func trimStream(m *machine.Machine, at *machine.Op, o *machine.Object, op *machi
 	}
 	m.WillChange(o)
 	if acked := t.Keep != nil; o.Stream.Bundled() && (acked || t.Removed != nil) {
-		t.ByBlock, t.NextPending = t.Limit == 0 && at.Corrects5(), o.Groups.NextPending
+		t.ByBlock, t.NextPending = t.Limit == 0 && at.UseLevel5(), o.Groups.NextPending
 		t.Unasked = func(first, last stream.ID) bool { return releaseBundle(m, o, first, last, acked) }
 	}
 	return trimEntries(m, o, t)
@@ -412,7 +412,7 @@ func applyXSetID(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	back := last.Less(s.LastID())
 	if o.Stream.SetID(last, deleted, added); back {
 		o.Groups.Update(func(g *groups.Group) {
-			if g.PassesAbove(last) && op.Corrects() { // a new entry may get the id of a redriven one
+			if g.PassesAbove(last) && op.UseLevel4() { // a new entry may get the id of a redriven one
 				g.PassNoneAbove(last)
 			}
 		})

@@ -171,7 +171,7 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 		released = g.ReleaseOwned(c, g.FirstDue(op.AtMS), func() bool { return false })
 	} else if l.retries() {
 		released = g.ReleaseOwned(c, op.AtMS, func() bool { return op.Improved(machine.Strict, 3) })
-	} else if c.Pending() > 0 && l.isQueue() && op.Corrects() {
+	} else if c.Pending() > 0 && l.isQueue() && op.UseLevel4() {
 		released = g.ReleaseOwned(c, groups.ReturnedMS, func() bool { return false })
 	}
 	if released > 0 {
@@ -347,7 +347,7 @@ func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	case l.expired(&p):
 	case !l.retries():
 		l.g.Nack(p.ID, p.Count)
-	case mode == machine.NackSilent && op.N[machine.NackDelayMS] > 0 && op.Corrects5():
+	case mode == machine.NackSilent && op.N[machine.NackDelayMS] > 0 && op.UseLevel5():
 		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS+op.N[machine.NackDelayMS], p.Count)
 	case mode == machine.NackSilent:
 		l.g.PutRetry(p.ID, p.Owner, l.op.AtMS, p.Count)

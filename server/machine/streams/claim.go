@@ -237,7 +237,7 @@ func eachClaimable(op *machine.Op, g *groups.Group, visit func(p groups.Pending,
 // XSETID or a payload may have falsified them: XAUTOCLAIM then finds out when the entry is idle.
 func neverDeleted(op *machine.Op, o *machine.Object, id stream.ID) bool {
 	s := o.Stream
-	return amongBundles(s, id) && s.MaxDeletedID().Less(id) && !disregards(o) && op.Corrects5()
+	return amongBundles(s, id) && s.MaxDeletedID().Less(id) && !disregards(o) && op.UseLevel5()
 }
 
 // isVerified reports whether an earlier XAUTOCLAIM has found a pending entry in its bundle.

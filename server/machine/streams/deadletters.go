@@ -58,7 +58,7 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	if !ok {
 		return false
 	}
-	if reason == reasonExpired && circles(fields, key) && l.op.Corrects() {
+	if reason == reasonExpired && circles(fields, key) && l.op.UseLevel4() {
 		l.lone = true
 		l.trouble("'" + p.ID.String() + "' has expired in '" + string(key) + "' before, and would loop for ever")
 		return false

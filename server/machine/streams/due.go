@@ -19,7 +19,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		w.Int(0)
 		return 0
 	}
-	if ms := o.DeadlineMS(); op.Known > 0 && ms != 0 && ms <= op.AtMS && !op.Corrects() {
+	if ms := o.DeadlineMS(); op.Known > 0 && ms != 0 && ms <= op.AtMS && !op.UseLevel4() {
 		// The key is about to be removed. Nodes below feature level 4 can crash in timed work on
 		// it.
 		m.Reschedule(o, op.AtMS+1)
@@ -36,12 +36,12 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		n += promoted + expire(m, op, op.Key, o, limit) // after an outage, they may have expired
 	}
 	charged, arrivedMS, starved := n, op.AtMS, false // expire and promote call Spend themselves
-	if ms, ok := starves(op, o); ok && op.Corrects() {
+	if ms, ok := starves(op, o); ok && op.UseLevel4() {
 		arrivedMS, starved, limit = ms, true, n+limit
 	}
 	// Windows close only after all delayed entries have arrived, because those may count in them.
 	n += closeWindows(m, op, o, arrivedMS, limit-n)
-	if n >= limit && (o.Rules != nil || o.Groups.Ruled()) && totalsDue(o) <= op.AtMS-OverloadMS && op.Corrects() {
+	if n >= limit && (o.Rules != nil || o.Groups.Ruled()) && totalsDue(o) <= op.AtMS-OverloadMS && op.UseLevel4() {
 		starved, limit = true, n+op.N[machine.DueLimit]
 	}
 	ready, steps := o.Expiring, groups.FlowSteps

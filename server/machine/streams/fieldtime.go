@@ -35,7 +35,7 @@ func readFieldTime(op *machine.Op, name string, value []byte) (t fieldTime, err 
 	default:
 		err = refusal(TimeForm)
 	}
-	if err == nil && !op.Corrects() {
+	if err == nil && !op.UseLevel4() {
 		err = refusal("this spelling needs feature level 4 on all nodes. Until they are upgraded, send a duration such as 90s")
 	}
 	return t, err

@@ -34,7 +34,7 @@ func ttlOf(m *machine.Machine, o *machine.Object, id stream.ID) (ms int64, spare
 // policy for the dead-letter stream has a TTL too, the entry gets that deadline.
 func spare(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) bool {
 	ms, spared := ttlOf(m, o, id)
-	if !spared || ms > 0 && timeOf(id)+ms <= op.AtMS || !op.Corrects() {
+	if !spared || ms > 0 && timeOf(id)+ms <= op.AtMS || !op.UseLevel4() {
 		return false
 	}
 	if ms > 0 {
@@ -67,7 +67,7 @@ func reviewSpared(o *machine.Object) {
 func lostLetters(op *machine.Op, o *machine.Object, from stream.ID, n int64) (lost int64) {
 	var c stream.Cursor
 	for c.Start(o.Stream, from, stream.MaxID); n > 0 && c.Next(); n-- {
-		if _, ok := letterAt(&c); ok && !o.Groups.Needs(c.ID(), false) && !received(o, c.ID()) && op.Corrects() {
+		if _, ok := letterAt(&c); ok && !o.Groups.Needs(c.ID(), false) && !received(o, c.ID()) && op.UseLevel4() {
 			lost++
 		}
 	}

@@ -78,12 +78,12 @@ func changeOptions(op *machine.Op, old policy.Values) policy.Values {
 	}
 	for _, x := range op.Minutes {
 		for i := 0; i < len(pairs); i += 2 {
-			if string(pairs[i]) == x.Option && op.Corrects() {
+			if string(pairs[i]) == x.Option && op.UseLevel4() {
 				pairs[i+1] = []byte(x.Given) // in op, so that it is logged
 			}
 		}
 	}
-	if revised, differs := policy.Revise(pairs); differs && op.Corrects() {
+	if revised, differs := policy.Revise(pairs); differs && op.UseLevel4() {
 		pairs = revised
 	}
 	options, err := old.Changed(pairs, scope)

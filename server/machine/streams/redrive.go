@@ -74,7 +74,7 @@ func applyXRedrive(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 // letters that needed a new entry to stay in order.
 func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 	ids, decides := redriveIDs(m, op, o), op.Known > 0
-	if op.Corrects() {
+	if op.UseLevel4() {
 		ids = inOriginalOrder(o, ids)
 	}
 	if decides {
@@ -117,7 +117,7 @@ func removeLetter(m *machine.Machine, o *machine.Object, id stream.ID, letter de
 // planMove decides whether the movable dead letter under c keeps its id. at is the number of
 // letters that op has moved so far.
 func planMove(m *machine.Machine, op *machine.Op, letter deadLetter, c *stream.Cursor, at int64) {
-	if op.Flags&machine.RedriveTo != 0 || !op.Corrects() {
+	if op.Flags&machine.RedriveTo != 0 || !op.UseLevel4() {
 		return
 	}
 	if line := lineOf(m, op, letter, c); line.renewed {
@@ -181,7 +181,7 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 		return stream.ID{}
 	}
 	m.WillChange(o)
-	if op.Corrects() {
+	if op.UseLevel4() {
 		asked(m, o, o.Groups.Get(letter.group)) // an idle group would not keep the entry
 		anew = anew || !hasOriginal(o, letter)
 	}
@@ -207,10 +207,10 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 func reappend(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
 	id := appendLetter(m, op, o, letter)
 	setTerms(o, id, lasting(o.Rules), op.AtMS)
-	if m.Event(op.DB, 't', "xadd", letter.stream); !op.Corrects() {
+	if m.Event(op.DB, 't', "xadd", letter.stream); !op.UseLevel4() {
 		trimAdded(m, op, letter.stream, o, nil)
 	}
-	if passOver(m, o, id); id != letter.id || !op.Corrects() {
+	if passOver(m, o, id); id != letter.id || !op.UseLevel4() {
 		noteRedriven(m, o, id, letter)
 	}
 	return id

@@ -14,7 +14,7 @@ import (
 // whose groups have options need the flag. Counter ids need none: they are below firstTimeMS.
 func noteProducer(op *machine.Op, o *machine.Object, id stream.ID) {
 	explicit := op.Flags&machine.AddAutoID == 0 && timeOf(id) != 0
-	if explicit != o.Stream.ExplicitIDs() && op.Corrects() {
+	if explicit != o.Stream.ExplicitIDs() && op.UseLevel4() {
 		o.Stream.SetExplicitIDs(explicit)
 	}
 }
@@ -23,7 +23,7 @@ func noteProducer(op *machine.Op, o *machine.Object, id stream.ID) {
 // from the clock. last is the highest id that the producer is known to have reached.
 func producerOwnsIDs(op *machine.Op, o *machine.Object, last stream.ID) bool {
 	isCounter := !last.IsZero() && last.MS < firstTimeMS
-	return (isCounter || o.Stream.ExplicitIDs() && hasHalfMaxAgeLeft(op, o, last)) && op.Corrects()
+	return (isCounter || o.Stream.ExplicitIDs() && hasHalfMaxAgeLeft(op, o, last)) && op.UseLevel4()
 }
 
 // hasHalfMaxAgeLeft reports whether an entry with this id would be at most half of MAXAGE old.

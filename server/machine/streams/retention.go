@@ -58,7 +58,7 @@ func retainAdded(m *machine.Machine, op *machine.Op, key []byte, o *machine.Obje
 	}
 	n := keepWithin(m, op, o, limit)
 	if m.Spend(int(n / scannedPerStep)); n >= limit {
-		op.Corrects()
+		op.UseLevel4()
 	}
 	if o.Stream.Len() < length {
 		m.Event(op.DB, 't', "xtrim", key)

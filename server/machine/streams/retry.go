@@ -54,7 +54,7 @@ func (l *lifeOf) atOnceMS() int64 {
 // requeue makes an entry without a consumer due at once. Below feature level 4, the entry waits for
 // a claim if the group has no VISIBILITY.
 func (l *lifeOf) requeue(id stream.ID, count int64) {
-	if l.retries() || l.op.Corrects() {
+	if l.retries() || l.op.UseLevel4() {
 		l.g.PutRetry(id, nil, l.atOnceMS(), count)
 	} else {
 		l.g.Nack(id, count)

@@ -130,7 +130,7 @@ func timingOf(op *machine.Op) stream.Timing {
 		Cron: string(op.Cron()), Zone: string(op.TimeZone()),
 		EveryMS: op.N[machine.ScheduleEveryMS], UntilMS: op.N[machine.ScheduleUntilMS],
 		NoMissed: op.Flags&machine.ScheduleNoMissed != 0, NoOverlap: op.Flags&machine.ScheduleNoOverlap != 0,
-		Revised: len(op.Cron()) > 0 && cron.Differs(string(op.Cron())) && op.Corrects(),
+		Revised: len(op.Cron()) > 0 && cron.Differs(string(op.Cron())) && op.UseLevel4(),
 	}
 }
 

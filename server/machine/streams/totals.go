@@ -27,7 +27,7 @@ func specOf(op *machine.Op) totals.Spec {
 		WindowMS: op.N[machine.TotalWindowMS], EveryMS: op.N[machine.TotalEveryMS], To: string(op.Destination()),
 		By: text(0), Sum: text(1), Min: text(2), Max: text(3), Filter: text(4),
 	}
-	if spec.Differs() != field.Same && op.Corrects() {
+	if spec.Differs() != field.Same && op.UseLevel4() {
 		spec.Grammar = field.Revised
 	}
 	return spec
@@ -150,7 +150,7 @@ func totalsDue(o *machine.Object) int64 {
 func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, limit int64) (n int64) {
 	ways := reachability{m: m, db: op.DB, to: o.Key(), nowMS: op.AtMS}
 	for _, t := range o.Stream.Totals() {
-		stopped := n < limit && t.Due() <= nowMS && t.To != o.Key() && op.MayCorrect() && ways.from(t.To) && op.Corrects()
+		stopped := n < limit && t.Due() <= nowMS && t.To != o.Key() && op.MayCorrect() && ways.from(t.To) && op.UseLevel4()
 		n += t.Close(nowMS, limit-n, func(fields [][]byte) {
 			key, why := []byte(t.To), inCycle
 			switch {
