@@ -60,7 +60,8 @@ func correct(b []byte, valid func([]byte) bool) (found []byte) {
 	try := bytes.Clone(b)
 	for i := range try {
 		for range 255 {
-			if try[i]++; !valid(try) {
+			try[i]++
+			if !valid(try) {
 				continue
 			}
 			if found != nil {

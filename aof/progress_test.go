@@ -33,7 +33,8 @@ func TestProgress(t *testing.T) {
 		return s.ops, err
 	}
 	got, err := open(func(read, all int64) error {
-		if calls++; read < last || read > all || whole > 0 && all != whole {
+		calls++
+		if read < last || read > all || whole > 0 && all != whole {
 			t.Errorf("%d of %d after %d of %d", read, all, last, whole)
 		}
 		last, whole = read, all
@@ -46,7 +47,8 @@ func TestProgress(t *testing.T) {
 	for at := range calls {
 		before, n := fs.Ops(), 0
 		if _, err := open(func(int64, int64) error {
-			if n++; n > at {
+			n++
+			if n > at {
 				return enough
 			}
 			return nil

@@ -27,7 +27,8 @@ func (l *Log) Erase(upTo uint64) (err error) {
 	defer l.syncMu.Unlock()
 	l.mu.Lock()
 	recycled, snapshot := l.spare.recycled, l.snapBase.Index
-	if l.spare.recycled = nil; l.spare.state == sparePreparing && l.spare.stale > 0 && l.spare.stale <= upTo {
+	l.spare.recycled = nil
+	if l.spare.state == sparePreparing && l.spare.stale > 0 && l.spare.stale <= upTo {
 		l.spare.awaited.Store(true)
 		err = errNoSpare
 	}

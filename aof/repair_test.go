@@ -62,7 +62,8 @@ func damages(t *testing.T) (list []damaged) {
 	frames := framesOf(t, whole)
 	add := func(what, path string, from, wrong int64, b []byte) {
 		d := damaged{name: fmt.Sprintf("%s %s at %d", filepath.Base(path), what, from), files: maps.Clone(whole), file: path, from: from, wrong: wrong, intact: 120}
-		if d.files[path] = b; b == nil {
+		d.files[path] = b
+		if b == nil {
 			delete(d.files, path)
 		}
 		for _, f := range frames {

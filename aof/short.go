@@ -50,7 +50,8 @@ func (s Short) lengthen(fs FS, dir string) error {
 	if err = f.Allocate(s.Made); err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return fmt.Errorf("lengthen %s from %d to %d bytes: %w", s.File, s.Size, s.Made, err)
 	}
 	return nil

@@ -15,7 +15,8 @@ type waiters struct {
 func (w *waiters) enter() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.count++; w.count == 1 {
+	w.count++
+	if w.count == 1 {
 		w.since = time.Now()
 	}
 }
@@ -23,7 +24,8 @@ func (w *waiters) enter() {
 func (w *waiters) leave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.count--; w.count > 0 {
+	w.count--
+	if w.count > 0 {
 		w.since = time.Now()
 	}
 }

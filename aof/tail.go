@@ -104,13 +104,15 @@ func (t *Tail) readSegment(p *tailCursor, end int64, after journal.Position, vis
 		case reason != "" || h.Type == 0 || h.Type == FrameOps && h.Index != p.at.Index+1:
 			return &DamageError{File: r.name, LastGood: p.at.Index, Reason: fmt.Sprintf("frame %d cannot be read", p.at.Index+1)}
 		}
-		if p.offset += HeaderSize + int64(h.Length); h.Type != FrameOps {
+		p.offset += HeaderSize + int64(h.Length)
+		if h.Type != FrameOps {
 			continue
 		}
 		if h.Index == after.Index+1 && position(after.Index, h.Prev) != after {
 			return journal.ErrDiverged
 		}
-		if p.at = position(h.Index, h.CRC); h.Index > after.Index && !visit(journal.Change{At: p.at, Ops: ops}) {
+		p.at = position(h.Index, h.CRC)
+		if h.Index > after.Index && !visit(journal.Change{At: p.at, Ops: ops}) {
 			break
 		}
 	}

@@ -33,7 +33,8 @@ type writeBehind struct {
 // noteGrowth counts an appended frame, and advises the kernel if that is due. The caller holds mu.
 func (l *Log) noteGrowth(bytes int) {
 	w := &l.behind
-	if w.bytes += bytes; w.bytes < behindBytes {
+	w.bytes += bytes
+	if w.bytes < behindBytes {
 		return
 	}
 	now := l.opts.Now()

@@ -189,7 +189,8 @@ func (r *diskRun) space() error {
 		return err
 	}
 	own, err := diskMiB(r.server.Dir)
-	if r.note("all files", "MiB", own, ScaleBar{}); err != nil || r.options.NATS == "" {
+	r.note("all files", "MiB", own, ScaleBar{})
+	if err != nil || r.options.NATS == "" {
 		return err
 	}
 	return r.inNewDir(func(dir string) error {
@@ -209,7 +210,8 @@ func (r *diskRun) manyStreams() error {
 		}
 		return err
 	})
-	if r.tell("rest"); err != nil || !pause(r.ctx, 30*r.after()) {
+	r.tell("rest")
+	if err != nil || !pause(r.ctx, 30*r.after()) {
 		return err
 	}
 	resident, err := usage(r.server.PID).rss()

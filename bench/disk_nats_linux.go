@@ -75,7 +75,8 @@ func (c *natsOrders) exchange(n int, each func() error) error {
 func (c *natsOrders) next() error {
 	for {
 		line, err := c.r.ReadSlice('\n')
-		switch line = bytes.TrimSpace(line); {
+		line = bytes.TrimSpace(line)
+		switch {
 		case err != nil:
 			return err
 		case string(line) == "PING":

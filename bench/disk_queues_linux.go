@@ -54,8 +54,11 @@ func (l queueLoad) run(on *diskRun) error {
 	r.do("CONFIG SET " + l.settings)
 	if l.then == nil {
 		r.part("fill", partCost{peakBytes: 512 << 20}, r.fill)
-	} else if r.fill(); r.err == nil {
-		l.then(r)
+	} else {
+		r.fill()
+		if r.err == nil {
+			l.then(r)
+		}
 	}
 	return r.err
 }
@@ -96,7 +99,8 @@ func (r *queueRun) info(section, name string) (n float64) {
 
 // part measures a part of the load as timed does, and also notes the reads of bundles.
 func (r *queueRun) part(name string, bars partCost, do func()) (cost partCost) {
-	if before := r.info("disk", "disk_reads"); r.err == nil {
+	before := r.info("disk", "disk_reads")
+	if r.err == nil {
 		cost, r.err = r.timed(name, bars, func() error { do(); return r.err })
 		r.note(name+": disk_reads", "reads", r.info("disk", "disk_reads")-before, ScaleBar{})
 	}
@@ -133,7 +137,8 @@ func (r *queueRun) drain(n int) (slowest time.Duration) {
 	for progress := time.Now(); n > 0 && r.err == nil; {
 		began := time.Now()
 		ids := r.read()
-		if slowest = max(slowest, time.Since(began)); ids != nil {
+		slowest = max(slowest, time.Since(began))
+		if ids != nil {
 			r.do("XACK q0 g " + strings.Join(ids, " "))
 			n, progress = n-len(ids), began
 		} else if !pause(r.ctx, wholeEvery) || time.Since(progress) > adminTimeout {
@@ -208,7 +213,8 @@ func (r *queueRun) workAtReserve() {
 func (r *queueRun) startDamaged() {
 	r.do("XGROUP CREATE q0 g 0")
 	r.drain(r.load.orders / 2)
-	if r.do("XADD other * f v"); r.err != nil {
+	r.do("XADD other * f v")
+	if r.err != nil {
 		return
 	}
 	l, began := r.server.Launch, time.Now()

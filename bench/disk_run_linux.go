@@ -102,7 +102,8 @@ func (r *diskRun) p99Beside(do func() error) (float64, error) {
 func infoOf(s *Server, section, name string) (n float64, err error) {
 	err = asked(s, func(a *admin) error {
 		fields, err := a.info(section)
-		if n = infoNumber(fields, name); err == nil && fields[name] == "" {
+		n = infoNumber(fields, name)
+		if err == nil && fields[name] == "" {
 			err = fmt.Errorf("INFO %s has no %s", section, name)
 		}
 		return err

@@ -57,7 +57,8 @@ func (f *filtering) hear(now int64, b []byte) (used int, answered bool, err erro
 	if f.seen, err = agree(b, f.reply, f.seen); err != nil {
 		return 0, false, fmt.Errorf("XRANGE with FILTER: %w", err)
 	}
-	if answered = f.seen == len(f.reply); answered {
+	answered = f.seen == len(f.reply)
+	if answered {
 		f.meter.ops += f.spec.Entries
 		f.meter.record(now - f.sent)
 	}

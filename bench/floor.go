@@ -76,7 +76,8 @@ func (c *floorConn) hear(now int64, b []byte) (used int, answered bool, err erro
 	if len(b) > c.left {
 		return 0, false, unexpected(b, "fewer bytes")
 	}
-	if c.left -= len(b); c.left > 0 {
+	c.left -= len(b)
+	if c.left > 0 {
 		return len(b), false, nil
 	}
 	c.meter.ops += c.ops

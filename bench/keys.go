@@ -182,7 +182,8 @@ func (c *keysConn) hear(now int64, b []byte) (used int, answered bool, err error
 	case stepAdd:
 		var n int
 		used, n, err = c.added.hear(b, c.adds-c.seen)
-		if c.seen += n; c.seen == c.adds {
+		c.seen += n
+		if c.seen == c.adds {
 			c.step, answered = stepRead, true
 		}
 	case stepRead:
@@ -193,7 +194,9 @@ func (c *keysConn) hear(now int64, b []byte) (used int, answered bool, err error
 	case stepAck:
 		at := c.seen
 		c.seen, err = agree(b, c.want, at)
-		if used, answered = c.seen-at, c.seen == len(c.want); answered {
+		used = c.seen - at
+		answered = c.seen == len(c.want)
+		if answered {
 			c.step, k.meter.ops = stepAdd, k.meter.ops+int64(c.adds)
 			if k.spec.Rate == 0 {
 				k.meter.record(now - c.begun)

@@ -33,7 +33,8 @@ func (dial orderBroker) closedLoop(ctx context.Context, spec Spec, jobs bool) (R
 		connected.Add(1)
 		running.Go(func() {
 			c, err := dial()
-			if connected.Done(); err == nil {
+			connected.Done()
+			if err == nil {
 				defer c.close()
 			}
 			for ; err == nil && ctx.Err() == nil; done.Add(int64(len(batch))) {

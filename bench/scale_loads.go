@@ -68,7 +68,8 @@ func (l *ScaleLoad) markdown() string {
 				continue
 			}
 			value := median(slices.Clone(rounds))
-			if cells = append(cells, figure(value)); program == 0 {
+			cells = append(cells, figure(value))
+			if program == 0 {
 				verdict = f.Bar.judge(value)
 			}
 		}

@@ -47,7 +47,8 @@ func (o ScaleOptions) costs(on *runner, loads []costLoad, tables *[]ScaleLoad) e
 		_, err := on.rounds(len(programs), func(at int) (Result, error) {
 			if failed[at] == nil {
 				r := &costRun{table: &table, program: at, size: cmp.Or(o.Size, 1)}
-				if failed[at] = r.run(on, load, programs[at]); failed[at] != nil {
+				failed[at] = r.run(on, load, programs[at])
+				if failed[at] != nil {
 					table.Failures = append(table.Failures, fmt.Sprintf("%s: %v", programs[at].Name, failed[at]))
 				}
 			}

@@ -163,7 +163,9 @@ func replaceNames(r *costRun) error {
 // XADDs.
 func compareReplacing(r *costRun) error {
 	spec := appending(50, 16)
-	if spec.Warm, spec.Measure = 200*time.Millisecond, time.Second; r.quick {
+	spec.Warm = 200 * time.Millisecond
+	spec.Measure = time.Second
+	if r.quick {
 		spec.Warm, spec.Measure = time.Millisecond, 100*time.Millisecond
 	}
 	replacing := spec

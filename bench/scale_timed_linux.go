@@ -137,7 +137,8 @@ func (r *costRun) addBesideGroups(key string, groups int, option string) (each t
 		for ; n < most && time.Since(began) < time.Second/4 && err == nil; n += batch {
 			err = r.fill(batch, '$', func(int) []string { return add })
 		}
-		if time.Sleep(2 * time.Millisecond); err == nil {
+		time.Sleep(2 * time.Millisecond)
+		if err == nil {
 			err = r.one("XLEN", key) // waits for the last entries to expire
 		}
 		each = time.Since(began) / time.Duration(max(n, 1))

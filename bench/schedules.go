@@ -88,7 +88,8 @@ func (s *schedules) hear(_ int64, b []byte) (used int, answered bool, err error)
 		}
 		id, _ := parseID(lines[runIDLine])
 		n, _ := resp.ParseInt(lines[runNumberLine])
-		if n -= seqBase; n < 0 || n >= s.spec.Entries || int64(id.ms) != s.nextMS[n] {
+		n -= seqBase
+		if n < 0 || n >= s.spec.Entries || int64(id.ms) != s.nextMS[n] {
 			return 0, false, fmt.Errorf("run %v of schedule %d is not the next one", id, n)
 		}
 		s.meter.record(int64(now.Sub(time.UnixMilli(s.nextMS[n]))))

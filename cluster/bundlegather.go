@@ -73,7 +73,8 @@ func (n *Node) takeGather(ctx context.Context, from string, payload []byte) ([]b
 	var answer gatherProgress
 	select {
 	case <-g.done:
-		if answer.Done = g.err == nil; !answer.Done {
+		answer.Done = g.err == nil
+		if !answer.Done {
 			answer.Failed = g.err.Error()
 		}
 	case <-time.After(gatherPoll):

@@ -171,7 +171,8 @@ func (s *bundledShard) pass(t *catchUp, id raft.ServerID, term, index uint64, na
 	var warn bool
 	s.change(func() {
 		t.keep = 0
-		if warn = time.Since(t.warned) > time.Minute; warn {
+		warn = time.Since(t.warned) > time.Minute
+		if warn {
 			t.warned = time.Now()
 		}
 	})

@@ -44,7 +44,8 @@ func (e *LevelError) Error() string {
 
 // understood returns an error if a program of the given level cannot read what the cluster writes.
 func (s *metaState) understood(node string, level int) error {
-	if level = max(level, firstLevel); s.Level > level {
+	level = max(level, firstLevel)
+	if s.Level > level {
 		return &LevelError{Node: node, Cluster: s.Level, Program: level}
 	}
 	return nil

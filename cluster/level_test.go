@@ -81,7 +81,8 @@ func TestLevelRises(t *testing.T) {
 		err = b.open(context.Background(), ofLevel(1, nil))
 		k.wait("an old program to end", func() bool { return err != nil || b.failure() != nil })
 		var refused *cluster.LevelError
-		if err = errors.Join(err, b.failure()); !errors.As(err, &refused) || refused.Program != 1 || refused.Cluster < 2 {
+		err = errors.Join(err, b.failure())
+		if !errors.As(err, &refused) || refused.Program != 1 || refused.Cluster < 2 {
 			t.Errorf("a member with an old program ends with %v", err)
 		}
 		if b.node != nil { // b ends when it hears of the level, or before it opens its groups

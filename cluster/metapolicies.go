@@ -129,7 +129,8 @@ func (l *metaPolicies) UnmarshalJSON(b []byte) error {
 		}
 		all = all.With(p)
 	}
-	if all.Revision = in.Revision; all.Revision == 0 || all.Len() != len(in.List) {
+	all.Revision = in.Revision
+	if all.Revision == 0 || all.Len() != len(in.List) {
 		return errors.New("policies without a revision, or two of a name")
 	}
 	l.List = all

@@ -146,7 +146,8 @@ func (s *metaState) divide(o *metaOp) (changed bool) {
 // endSplit carries out metaEndSplit.
 func (s *metaState) endSplit(child uint16) (changed bool) {
 	sp := s.splitting()
-	if changed = sp != nil && sp.To == child && sp.Phase == facts.SplitSaving; changed {
+	changed = sp != nil && sp.To == child && sp.Phase == facts.SplitSaving
+	if changed {
 		sp.Phase = ""
 	}
 	return changed

@@ -23,7 +23,8 @@ func withNodes(t *testing.T, names string, shards int, how func(*cluster.NodeOpt
 		k, list := newShardKit(nodes, shards), strings.Fields(names)
 		for i, name := range list {
 			k.open(name, func(o *cluster.NodeOptions) {
-				if o.Bootstrap = i == 0; i > 0 {
+				o.Bootstrap = i == 0
+				if i > 0 {
 					o.Join = []string{k.get(list[0]).address()}
 				}
 				how(o)
@@ -147,7 +148,8 @@ func TestRepairKeepsTheZones(t *testing.T) {
 		<-time.After(after)
 		k.failsWith(k.rebalance(), "add a node with room in zone y")
 		k.open("y2", repairing)
-		if <-time.After(after / 2); !maps.Equal(k.votes(), before) {
+		<-time.After(after / 2)
+		if !maps.Equal(k.votes(), before) {
 			t.Fatalf("replicas have moved from %v to %v", before, k.votes())
 		}
 		k.wait("the repair", func() bool { return k.votes()["y2"] == 1 && k.votes()["y1"] == 0 })

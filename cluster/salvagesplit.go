@@ -84,7 +84,8 @@ func (s *Salvage) build(group uint16, c *SalvagedCopy, child int, into journal.S
 		return nil
 	}
 	for _, sp := range s.meta.Splits {
-		if e := sp.entry(); sp.From == group && sp.pendingFor(state.Slots()) {
+		e := sp.entry()
+		if sp.From == group && sp.pendingFor(state.Slots()) {
 			if err := state.Split(e, e.Child == child); err != nil || e.Child == child {
 				return err
 			}

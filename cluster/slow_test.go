@@ -14,7 +14,8 @@ func (k *nodeKit) startTimed(timing group.Timing) (names []string) {
 	names = []string{"a", "b", "c"}
 	for i, n := range names {
 		k.must(k.get(n).open(context.Background(), func(o *cluster.NodeOptions) {
-			if o.Timing = timing; i == 0 {
+			o.Timing = timing
+			if i == 0 {
 				o.Bootstrap = true
 			} else {
 				o.Join = []string{"a:7000"}

@@ -162,9 +162,11 @@ func (d *splitDriver) awaitLead(child *group.Group) bool {
 // committed the split.
 func (d *splitDriver) divide(state *metaState, sp *metaSplit) (waits string) {
 	n, r := d.node, petition{Do: doDivide, Child: sp.To}
-	if child := n.group(sp.To); state.awaitsDefinitions() {
+	child := n.group(sp.To)
+	if state.awaitsDefinitions() {
 		term := child.LeadingTerm()
-		if r.Policies, r.Libraries = n.definitions(int(sp.To) - shardGroup); term == 0 || term != child.LeadingTerm() {
+		r.Policies, r.Libraries = n.definitions(int(sp.To) - shardGroup)
+		if term == 0 || term != child.LeadingTerm() {
 			return "" // the state may have been dropped meanwhile
 		}
 	}

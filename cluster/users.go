@@ -92,7 +92,8 @@ func (n *Node) changeUsers(ctx context.Context, to metaUsers) (stale bool, err e
 		if s.Revision == 0 {
 			return nil, errNotBegun
 		}
-		if stale = s.Users.Revision != to.Revision; stale {
+		stale = s.Users.Revision != to.Revision
+		if stale {
 			return nil, nil
 		}
 		o := &metaOp{Kind: metaSetUsers, Users: to}

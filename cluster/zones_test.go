@@ -17,7 +17,8 @@ import (
 func settled(s *metaState, alive func(string) bool) observed {
 	seen := observed{nodes: map[string]observedNode{}, voters: map[uint16][]string{}}
 	for _, m := range s.members() {
-		if seen.nodes[m.ID] = (observedNode{downFor: time.Hour}); alive(m.ID) {
+		seen.nodes[m.ID] = (observedNode{downFor: time.Hour})
+		if alive(m.ID) {
 			seen.nodes[m.ID] = observedNode{alive: true, upFor: time.Hour}
 		}
 	}
@@ -135,7 +136,8 @@ func (m *zoneModel) change(zoneNames string) {
 	if what == "join" || len(ids) == 1 {
 		what, id = "join", fmt.Sprintf("%c%d", zoneNames[m.rnd.IntN(len(zoneNames))], len(m.s.Nodes))
 	}
-	switch m.story = append(m.story, what+" "+id); what {
+	m.story = append(m.story, what+" "+id)
+	switch what {
 	case "join":
 		m.s.Nodes = append(m.s.Nodes, zoned(id))
 	case "split":
@@ -171,7 +173,8 @@ func (m *zoneModel) change(zoneNames string) {
 func (m *zoneModel) check() {
 	sizes, places := map[string]int{}, 0
 	for _, node := range m.s.members() {
-		if sizes[node.Zone]++; sizes[node.Zone] <= m.s.Replicas/2 {
+		sizes[node.Zone]++
+		if sizes[node.Zone] <= m.s.Replicas/2 {
 			places++
 		}
 	}

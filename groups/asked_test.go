@@ -34,7 +34,8 @@ func TestHeedRequestsTouchesNoGroup(t *testing.T) {
 			return true
 		})
 		each.Update(func(g *Group) {
-			if g.SetAskedMS(20); g.NumConsumers() > 0 {
+			g.SetAskedMS(20)
+			if g.NumConsumers() > 0 {
 				g.SetAskedMS(0)
 				g.SetAskedMS(g.askedMS())
 			}

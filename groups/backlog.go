@@ -36,7 +36,8 @@ func (g *Group) RoughBacklog(s *stream.Stream) (b Backlog) {
 		looked, b.Unread = f.Looked(), f.CountAbove(readTo)
 		oldest, _ = f.Oldest()
 	}
-	if b.Unread += maxAbove(s, looked); b.Unread > 0 {
+	b.Unread += maxAbove(s, looked)
+	if b.Unread > 0 {
 		b.Lag, b.Oldest = b.Unread, higher(higher(oldest, g.last), s.FirstID())
 	}
 	return g.completed(b)
@@ -71,7 +72,8 @@ func (g *Group) completed(b Backlog) Backlog {
 	b.NoRetries = backoff || g.NumNacked() > 0
 	if r := g.Rules(); r != nil {
 		b.NoRetries = r.VisibilityMS == 0 && (b.NoRetries || r.MaxDeliver > 0)
-		if b.Paused = r.Paused; r.DeadLetters != "" {
+		b.Paused = r.Paused
+		if r.DeadLetters != "" {
 			b.DeadLetters = g.Counted().DeadLetters
 		}
 	}
@@ -79,7 +81,8 @@ func (g *Group) completed(b Backlog) Backlog {
 }
 
 func (b *Backlog) setPending(n int64, first stream.ID) {
-	if b.Pending = n; n > 0 && (b.Oldest == stream.ID{} || first.Less(b.Oldest)) {
+	b.Pending = n
+	if n > 0 && (b.Oldest == stream.ID{} || first.Less(b.Oldest)) {
 		b.Oldest = first
 	}
 }

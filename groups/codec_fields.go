@@ -53,7 +53,8 @@ func (e *encoder) counter(tag uint64, n int64) {
 }
 
 func (d *decoder) counter(n *int64) {
-	if *n = d.int(); *n == 0 {
+	*n = d.int()
+	if *n == 0 {
 		d.fail("empty field")
 	}
 }
@@ -100,7 +101,8 @@ func (d *decoder) bool() bool {
 }
 
 func (e *encoder) flow(f *groupFlow) {
-	if e.bool(f.active != nil); f.active != nil {
+	e.bool(f.active != nil)
+	if f.active != nil {
 		e.name(f.active)
 		e.bool(f.lapsed)
 	}
@@ -121,7 +123,8 @@ func (d *decoder) flow(g *Group) {
 		}
 		f.active, f.lapsed = c.name, d.bool()
 	}
-	if f.lookAtMS, f.sweeping = d.int(), d.bool(); d.err != nil {
+	f.lookAtMS, f.sweeping = d.int(), d.bool()
+	if d.err != nil {
 		return
 	}
 	var err error

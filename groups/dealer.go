@@ -89,7 +89,8 @@ func (d *Dealer) Begin(g *Group, s *stream.Stream, c *Consumer, nowMS int64) {
 	if !d.prepare() {
 		return
 	}
-	if d.to = c; f.lookAtMS != 0 && !f.lazy() && d.filter == nil {
+	d.to = c
+	if f.lookAtMS != 0 && !f.lazy() && d.filter == nil {
 		d.spent -= max(d.steps-fewSteps, 0)
 		d.steps = min(d.steps, fewSteps)
 	}
@@ -105,7 +106,8 @@ func (d *Dealer) begin(g *Group, s *stream.Stream, nowMS int64, steps int) {
 	d.changed, d.scanning, d.keys.Path = false, false, field.Path{Text: d.f.Rules().KeyField}
 	d.swept, d.bounded = false, false
 	d.Expect(0)
-	if d.filter = nil; g.Rules() != nil {
+	d.filter = nil
+	if g.Rules() != nil {
 		d.filter = g.Rules().Filter
 		if parsed := g.Rules().KeyPath; parsed.Text == d.keys.Path.Text {
 			d.keys.Path = parsed
@@ -158,7 +160,8 @@ func (d *Dealer) track() {
 // trackOne tells the flow the key of a pending entry. It gives up a retry whose data is gone.
 func (d *Dealer) trackOne(id stream.ID) {
 	status, _ := d.g.Status(id, d.f.Rules())
-	if d.steps--; d.seek(id) {
+	d.steps--
+	if d.seek(id) {
 		key, steps := d.keyOf(&d.found)
 		d.f.Track(id, key, status)
 		d.steps -= steps
@@ -246,7 +249,9 @@ func (d *Dealer) lookAhead() {
 	for d.steps > 0 && d.advance() {
 		key, steps := d.keyOf(&d.ahead)
 		d.f.Add(d.ahead.ID(), key)
-		if d.steps, d.changed = d.steps-steps, true; d.hasEnough() {
+		d.steps = d.steps - steps
+		d.changed = true
+		if d.hasEnough() {
 			return
 		}
 	}
@@ -301,7 +306,8 @@ func (d *Dealer) choose() bool {
 	for f := d.f; ; {
 		var ok bool
 		if d.choice, ok = f.Next(); ok {
-			if d.entry = &d.found; d.seek(d.choice.ID) {
+			d.entry = &d.found
+			if d.seek(d.choice.ID) {
 				return true
 			}
 			f.Gone(d.choice.ID)
@@ -348,7 +354,8 @@ func (d *Dealer) Retry() (p Pending, ok bool) {
 func (d *Dealer) Deliver(count int64, held bool) {
 	d.g.mustOwn()
 	d.f.Deliver(d.choice, d.nowMS, held)
-	if d.changed = true; held {
+	d.changed = true
+	if held {
 		e := d.g.deliver(d.choice.ID, d.to, d.nowMS, count)
 		d.g.put(&e)
 	}
@@ -358,7 +365,8 @@ func (d *Dealer) Deliver(count int64, held bool) {
 func (d *Dealer) End() (changed bool) {
 	d.scheduleLook()
 	d.searching = d.filter != nil && d.to != nil && d.steps <= 0 && d.f.HasRoom() && d.f.unseen(d.s)
-	if changed = d.changed; d.sifting && d.g.lagsOnDisk(d.s) && !d.settlesOnDisk() {
+	changed = d.changed
+	if d.sifting && d.g.lagsOnDisk(d.s) && !d.settlesOnDisk() {
 		d.g.flowChanged(d.f)
 	} else if d.g.settle(d.s) {
 		changed = true

@@ -110,7 +110,8 @@ func (x *Set) EachDueWhile(nowMS int64, more func() bool, visit func(*Group)) {
 			}
 		}
 		g := x.named(name)
-		if g = x.owned(g); g.Rules() != nil { // the index may still have the time of former rules
+		g = x.owned(g)
+		if g.Rules() != nil { // the index may still have the time of former rules
 			visit(g)
 		}
 		if x.index != nil {
@@ -147,7 +148,8 @@ func (x *Set) Disregard(idleMS, nowMS int64) (n int64) {
 			g := x.named(first.name)
 			next := nowMS + idleMS // an idle group may be asked at once
 			if g.mayGoIdle() {
-				if next = x.AskedMS(g) + idleMS; next <= nowMS {
+				next = x.AskedMS(g) + idleMS
+				if next <= nowMS {
 					idle, next = append(idle, first.name), nowMS+idleMS
 				}
 			}
@@ -230,7 +232,8 @@ func (x *Set) NeedsBesides(besides *Group, id stream.ID, unlessIdle bool) (needs
 	}
 	ix.leaveHead(x, id)
 	unread := func(g *Group) bool { return g.last.Less(id) && ask(g) }
-	if ix.eachRead(x, false, unread); !needs && !unlessIdle {
+	ix.eachRead(x, false, unread)
+	if !needs && !unlessIdle {
 		ix.eachRead(x, true, unread)
 	}
 	if needs || !ix.isPending(x, id) {

@@ -18,7 +18,8 @@ func (g *Group) Dues() DueCursor {
 
 // Next moves to the next entry, and reports whether there is one.
 func (c *DueCursor) Next() bool {
-	if c.at++; c.at < len(c.w.batch) {
+	c.at++
+	if c.at < len(c.w.batch) {
 		return true
 	}
 	if n := len(c.w.batch); n > 0 {

@@ -59,7 +59,8 @@ func (g *Group) LastError(id stream.ID) string {
 // empty text removes the error. If id is not pending, the caller must make it pending or remove the
 // error again.
 func (g *Group) SetError(id stream.ID, text string) {
-	if g.mustOwn(); g.hasErrors() {
+	g.mustOwn()
+	if g.hasErrors() {
 		g.forgetError(id)
 	}
 	if text == "" {
@@ -82,7 +83,8 @@ func (g *Group) forgetError(id stream.ID) {
 		return
 	}
 	g.charge(-f.sizeBytes())
-	if all.sizeBytes -= f.sizeBytes(); all.sizeBytes == 0 {
+	all.sizeBytes -= f.sizeBytes()
+	if all.sizeBytes == 0 {
 		g.ext.failures = nil
 	}
 }
@@ -91,7 +93,8 @@ func (e *encoder) failures(all *failures) {
 	e.uint(uint64(btrees.Of(all.byID).Len()))
 	before := ""
 	btrees.Of(all.byID).Scan(func(f failure) bool {
-		if e.id(f.id); f.text == before {
+		e.id(f.id)
+		if f.text == before {
 			e.uint(0)
 		} else {
 			e.name([]byte(f.text))
@@ -114,7 +117,8 @@ func (d *decoder) failures(g *Group) {
 			d.fail("bad error of a pending entry")
 			return
 		}
-		if last.id = id; len(text) > 0 {
+		last.id = id
+		if len(text) > 0 {
 			last.text = string(text)
 		}
 		g.SetError(id, last.text)

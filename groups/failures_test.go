@@ -58,7 +58,8 @@ func TestErrors(t *testing.T) {
 	for ms := range uint64(ids + 1) {
 		x.Drop(stream.ID{MS: ms})
 	}
-	if same(x, nil); !bytes.Equal(x.Encode(nil), plain) {
+	same(x, nil)
+	if !bytes.Equal(x.Encode(nil), plain) {
 		t.Error("the errors have left something in the encoding")
 	}
 }

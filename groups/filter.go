@@ -27,7 +27,8 @@ func (x *Set) noteFilter(g *Group, filters bool) {
 	case filters:
 		btrees.Of(x.filtering).Set(text(g.name))
 	case x.filtering != nil:
-		if btrees.Of(x.filtering).Delete(text(g.name)); btrees.Of(x.filtering).Len() == 0 {
+		btrees.Of(x.filtering).Delete(text(g.name))
+		if btrees.Of(x.filtering).Len() == 0 {
 			x.filtering = nil
 		}
 	}
@@ -62,7 +63,8 @@ func (d *Dealer) Sift(g *Group, s *stream.Stream, nowMS int64) {
 		g.LookSoon(s, nowMS) // a lazy flow may have lost its bundles
 		return
 	}
-	if d.begin(g, s, nowMS, fewSteps); d.prepare() {
+	d.begin(g, s, nowMS, fewSteps)
+	if d.prepare() {
 		d.lookAhead()
 	}
 	d.sifting = true
@@ -101,7 +103,8 @@ func (d *Dealer) siftOne(g *Group, s *stream.Stream, nowMS int64, sifted Sifted)
 // own returns an existing group for writing, like Set.Get, and counts the steps that this takes.
 func (d *Dealer) own(x *Set, name string) *Group {
 	g, _ := btrees.MapOf(&x.groups).Get(name)
-	if d.spent++; g.epoch != x.epoch {
+	d.spent++
+	if g.epoch != x.epoch {
 		d.spent += copySteps
 	}
 	return x.present(x.owned(g))
@@ -132,7 +135,8 @@ func (d *Dealer) wants(c *stream.Cursor) bool {
 	if steps := d.matcher.Arithmetic(); steps > 0 && d.Op != nil && d.Op.Corrects() {
 		d.steps -= steps
 	}
-	if d.steps -= d.filter.Steps(c.PackedBytes()); matches {
+	d.steps -= d.filter.Steps(c.PackedBytes())
+	if matches {
 		return true
 	}
 	d.f.Pass(c.ID())

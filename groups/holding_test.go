@@ -30,7 +30,8 @@ func TestIdle(t *testing.T) {
 	if g.Idle() {
 		t.Error("idle although it was said that somebody asked")
 	}
-	if g.SetIdle(0); g.Idle() {
+	g.SetIdle(0)
+	if g.Idle() {
 		t.Error("idle although that was taken back")
 	}
 }

@@ -289,7 +289,8 @@ func (ix *index) update(p *indexEntry, g *Group, exact bool) {
 	ix.router.wake(p)
 	ix.moveInRead(p, g.Idle(), g.last)
 	if watched := g.watched() && (!exact || !g.restsUntil(due)); watched != p.watched {
-		if p.watched = watched; watched {
+		p.watched = watched
+		if watched {
 			ix.watch[p.name] = true
 		} else {
 			delete(ix.watch, p.name)
@@ -297,7 +298,8 @@ func (ix *index) update(p *indexEntry, g *Group, exact bool) {
 	}
 	if due < p.dueMS || exact && due != p.dueMS {
 		btrees.Of(ix.due).Delete(timeItem{p.dueMS, p.name})
-		if p.dueMS = due; due != noTime {
+		p.dueMS = due
+		if due != noTime {
 			btrees.Of(ix.due).Set(timeItem{due, p.name})
 		}
 	}
@@ -355,7 +357,8 @@ const (
 // count adds n to the number of counted groups that have id pending. n is 1 when the entry becomes
 // pending in a group, and -1 when it stops being pending.
 func (ix *index) count(id stream.ID, n int32) {
-	if n += ix.pending[id]; n == 0 {
+	n += ix.pending[id]
+	if n == 0 {
 		delete(ix.pending, id)
 	} else {
 		ix.pending[id] = n

@@ -15,7 +15,8 @@ func (g *Group) AddPending(from *Group) {
 func (g *Group) addPending(from *Group, moved func(stream.ID) stream.ID) {
 	owners := make([]*Consumer, len(from.table))
 	from.Ascend(func(c *Consumer) bool {
-		if owners[c.number] = g.Consumer(c.name); owners[c.number] == nil {
+		owners[c.number] = g.Consumer(c.name)
+		if owners[c.number] == nil {
 			owners[c.number] = g.AddConsumer(c.name, c.SeenMS)
 			owners[c.number].ActiveMS = c.ActiveMS
 		}
@@ -26,7 +27,8 @@ func (g *Group) addPending(from *Group, moved func(stream.ID) stream.ID) {
 		if text := from.LastError(p.ID); text != "" && !g.holds(moved(p.ID)) {
 			g.SetError(moved(p.ID), text)
 		}
-		if p.ID = moved(p.ID); p.Owner != nil {
+		p.ID = moved(p.ID)
+		if p.Owner != nil {
 			p.Owner = owners[p.Owner.number]
 		}
 		switch {
@@ -41,7 +43,8 @@ func (g *Group) addPending(from *Group, moved func(stream.ID) stream.ID) {
 	}
 	from.ByIdle(math.MinInt64, func(p Pending) bool {
 		nacked := p.Owner == nil && !p.Retry
-		if p.ID = moved(p.ID); nacked && !g.holds(p.ID) {
+		p.ID = moved(p.ID)
+		if nacked && !g.holds(p.ID) {
 			g.Nack(p.ID, p.Count)
 		}
 		return nacked

@@ -42,7 +42,8 @@ func (x *Set) catchUp(g *Group) *Group {
 func (g *Group) passTo(to passes) {
 	x := g.ext
 	x.counters.Filtered += to.n - x.passes
-	if x.passes = to.n; !x.flow.PassTo(to.last) {
+	x.passes = to.n
+	if !x.flow.PassTo(to.last) {
 		g.last, g.entriesRead = to.last, -1
 	}
 }

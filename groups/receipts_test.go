@@ -12,7 +12,8 @@ func TestReceiptsInAnImage(t *testing.T) {
 	g.Put(id, g.AddConsumer(name, 7), 7, 1)
 	g.SetReceipt(id, want)
 	image := x.Freeze()
-	if x.Get(name).Ack(id); x.Get(name).Receipt(id) != (Receipt{}) || x.Encode(nil)[0] != 1 {
+	x.Get(name).Ack(id)
+	if x.Get(name).Receipt(id) != (Receipt{}) || x.Encode(nil)[0] != 1 {
 		t.Error("a receipt outlasts its delivery")
 	}
 	encoded := image.Encode(nil)

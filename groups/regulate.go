@@ -102,7 +102,8 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 		g.extend().flow = f
 		g.home.flows++
 	}
-	if f.SetRules(want); want.SingleMS == 0 {
+	f.SetRules(want)
+	if want.SingleMS == 0 {
 		f.active, f.lapsed = nil, false
 	}
 	g.restarted(f)
@@ -118,7 +119,8 @@ func (g *Group) Regulate(s *stream.Stream, nowMS int64) {
 
 // restarted is called when f may have forgotten the keys of the pending entries.
 func (g *Group) restarted(f *groupFlow) {
-	if f.settled = (span{}); f.lazy() {
+	f.settled = (span{})
+	if f.lazy() {
 		f.lookAtMS = 0
 	}
 	if g.pending == 0 {
@@ -154,7 +156,8 @@ func higher(a, b stream.ID) stream.ID {
 // SkipTo moves LastID forward to id. Entries above id that the group has read stay read.
 func (g *Group) SkipTo(id stream.ID) {
 	f := g.flowing()
-	if g.moveLast(id); f != nil {
+	g.moveLast(id)
+	if f != nil {
 		f.LookFrom(higher(f.Looked(), id))
 	}
 }
@@ -183,7 +186,8 @@ func (g *Group) settle(s *stream.Stream) (changed bool) {
 		g.moveLast(last)
 		g.entriesRead = -1 // Read computes it when it is needed
 	}
-	if g.flowChanged(f); f.Rules().On() || g.last.Less(f.Highest()) {
+	g.flowChanged(f)
+	if f.Rules().On() || g.last.Less(f.Highest()) {
 		return changed
 	}
 	if g.entriesRead == -1 {
@@ -225,7 +229,8 @@ func (g *Group) NumUnread(s *stream.Stream) (n int64) {
 		readTo, _ := g.SweepTo(s)
 		looked, n = f.Looked(), f.CountAbove(readTo)
 	}
-	if n += countAbove(s, looked) - s.NumExpiredAbove(looked); !g.PassesAny() {
+	n += countAbove(s, looked) - s.NumExpiredAbove(looked)
+	if !g.PassesAny() {
 		return n
 	}
 	for _, id := range g.ext.passed {
@@ -271,7 +276,8 @@ func (g *Group) Read(s *stream.Stream) int64 {
 // Gone tells the flows of the groups that the entry id was removed from the middle of the stream.
 // They notice by themselves that the oldest entries were trimmed.
 func (x *Set) Gone(id stream.ID) {
-	if x.tellFlows(id, (*Group).Needs); x.verifies && x.Pending(id) {
+	x.tellFlows(id, (*Group).Needs)
+	if x.verifies && x.Pending(id) {
 		x.Unverify(id)
 	}
 }

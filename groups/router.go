@@ -144,7 +144,8 @@ func (ix *index) rest(r *route, g *Group, s *stream.Stream, nowMS int64, settled
 	ix.settle()
 	f := g.flowing()
 	oldest, unread := f.Oldest()
-	switch r.g = nil; {
+	r.g = nil
+	switch {
 	case f.lookAtMS != 0 || f.sweeping || !f.Tracks() || f.NumUnlinked() > 0 || !f.Rules().On():
 	case unread && (!settled || f.Highest().Less(oldest)): // Group.settle may yet move LastID
 	case g.PassesAny() || f.Looked().Less(g.last) || f.NeedsSweep(g.SweepTo(s)) || f.NeedsWake(nowMS):
@@ -157,7 +158,8 @@ func (ix *index) rest(r *route, g *Group, s *stream.Stream, nowMS int64, settled
 
 // pass makes a group at rest skip the new entry at once.
 func (ix *index) pass(r *route, g *Group, to passes) {
-	if g.passTo(to); !r.unread && !r.atHead {
+	g.passTo(to)
+	if !r.unread && !r.atHead {
 		ix.moveInRead(r.place, r.place.idle, stream.MaxID)
 		ix.outdate(r.place)
 		r.atHead = true
@@ -213,16 +215,20 @@ func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted 
 	told, toldHead := false, false // whether sifted was called for a group at rest, and for one at the head
 	for _, r := range v.routes {
 		unwanted := !r.matches && !expired
-		if r.matches = false; unwanted && (r.unread && told || r.atHead && toldHead) && a.rests(r) {
+		r.matches = false
+		if unwanted && (r.unread && told || r.atHead && toldHead) && a.rests(r) {
 			continue
 		}
 		g := r.g
 		if g != nil && g.epoch == x.epoch {
 			x.present(g)
-		} else if g = d.own(x, r.name); r.g != nil {
-			r.g = g
-		} else if unwanted {
-			ix.rest(r, g, s, nowMS, false)
+		} else {
+			g = d.own(x, r.name)
+			if r.g != nil {
+				r.g = g
+			} else if unwanted {
+				ix.rest(r, g, s, nowMS, false)
+			}
 		}
 		f, last := g.ext.flow, g.last
 		if looked := f.Looked(); unwanted && a.rests(r) && a.follows(looked) {
@@ -234,7 +240,8 @@ func (d *Dealer) route(x *Set, ix *index, s *stream.Stream, nowMS int64, sifted 
 			continue
 		}
 		g.ext.passes = to.n
-		if d.siftOne(g, s, nowMS, sifted); unwanted && f.Looked() == id {
+		d.siftOne(g, s, nowMS, sifted)
+		if unwanted && f.Looked() == id {
 			ix.rest(r, g, s, nowMS, true)
 		}
 	}

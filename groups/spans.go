@@ -137,7 +137,8 @@ func (ix *index) outdate(p *indexEntry) {
 
 // ranges returns the current ranges of a concern. The index must be complete.
 func (ix *index) ranges(x *Set, c concern) *btrees.Tree[spanItem] {
-	if ix.settle(); ix.spans[c] == nil {
+	ix.settle()
+	if ix.spans[c] == nil {
 		ix.sort(x, c)
 	}
 	s := ix.spans[c]
@@ -148,10 +149,12 @@ func (ix *index) ranges(x *Set, c concern) *btrees.Tree[spanItem] {
 			is, has = p.spanOf(c, x.named(p.name))
 		}
 		was, had := s.filed[p]
-		if ix.steps++; had == has && (!has || was == is) {
+		ix.steps++
+		if had == has && (!has || was == is) {
 			continue
 		}
-		if ix.steps += fileSteps; had {
+		ix.steps += fileSteps
+		if had {
 			btrees.Of(s.tree).Delete(spanItem{was, p.name})
 			delete(s.filed, p)
 		}

@@ -80,7 +80,8 @@ func (x *Set) Expire(id stream.ID, change func(*Group)) {
 func (x *Set) LoseIdle(id stream.ID) (needed bool) {
 	tallied := x.Referenced(id) && x.miss(lostTally, id, func(g *Group) {
 		// A group that has the entry pending counts it later, when it finds that the entry is gone.
-		if needed = true; g.last.Less(id) && !g.ReadAhead(id) {
+		needed = true
+		if g.last.Less(id) && !g.ReadAhead(id) {
 			g.Counters().Lost++
 		}
 	})
@@ -114,7 +115,8 @@ func (x *Set) miss(t tally, id stream.ID, change func(*Group)) (tallied bool) {
 			return at.to.Less(id)
 		})
 	}
-	if x.find(aheadOf+concern(t), id, needs); x.flows > 0 {
+	x.find(aheadOf+concern(t), id, needs)
+	if x.flows > 0 {
 		x.find(listedIn, id, needs)
 	}
 	if x.Pending(id) {
@@ -123,7 +125,8 @@ func (x *Set) miss(t tally, id stream.ID, change func(*Group)) (tallied bool) {
 	joining := minJoining + len(x.found)/movedShare
 	x.updateFound(func(g *Group) {
 		// The group's own counter tells the codec that the group has something to write.
-		if change(g); joining > 0 && g.ext != nil && *t.counter(&g.ext.counters) > 0 &&
+		change(g)
+		if joining > 0 && g.ext != nil && *t.counter(&g.ext.counters) > 0 &&
 			!t.has(g) && g.seenTo().Less(id) && t.suits(g) {
 			g.mustOwn()
 			g.ext.tallyFrom[t], joining = x.tallied[t]+1, joining-1

@@ -57,7 +57,8 @@ func playMisses(t *testing.T, seed uint64) (results []string) {
 		case 5, 6:
 			g.SetIdle(now + 1)
 		case 7:
-			if g.See(c, now); g.Flow() != nil {
+			g.See(c, now)
+			if g.Flow() != nil {
 				var d Dealer
 				for d.Begin(g, s, c, now); d.Next(); {
 					d.Deliver(1, true)
@@ -68,7 +69,8 @@ func playMisses(t *testing.T, seed uint64) (results []string) {
 			if !bytes.Equal(image.Encode(nil), encoded) {
 				t.Fatal("an image has changed")
 			}
-			if image, encoded = x.Freeze(), x.Encode(nil); rng.IntN(4) == 0 {
+			image, encoded = x.Freeze(), x.Encode(nil)
+			if rng.IntN(4) == 0 {
 				x = x.Clone()
 			}
 			note(string(encoded))
@@ -81,7 +83,8 @@ func playMisses(t *testing.T, seed uint64) (results []string) {
 			note(x.LoseIdle(id))
 		default:
 			x.Expire(id, func(g *Group) {
-				if g.Counters().Expired++; g.Ack(id) || g.buriesExpired() {
+				g.Counters().Expired++
+				if g.Ack(id) || g.buriesExpired() {
 					note(string(g.name))
 				}
 			})

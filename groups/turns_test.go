@@ -58,7 +58,8 @@ func (q *turnQueue) work() (steps int) {
 	for held = held[:0]; len(held) < turnBatch && q.d.Next(); q.d.Deliver(1, true) {
 		held, q.reply = append(held, q.d.Entry().ID()), q.d.Entry().AppendEntry(q.reply[:0])
 	}
-	if q.d.End(); len(held) < turnBatch {
+	q.d.End()
+	if len(held) < turnBatch {
 		q.t.Fatalf("the read got %d entries", len(held))
 	}
 	q.held[q.worker] = held

@@ -108,7 +108,8 @@ func TestDefaultsYieldToPolicies(t *testing.T) {
 	for _, exists := range []bool{false, true} {
 		t.Run(fmt.Sprint("group exists: ", exists), func(t *testing.T) {
 			r := newRig(t, redis.Options{})
-			if r.add("a"); exists {
+			r.add("a")
+			if exists {
 				r.do("XGROUP", "CREATE", "s", "g", 0)
 			}
 			r.want("messages", r.rest(), "[a1]")
@@ -133,7 +134,8 @@ func TestRetriesHaveJitter(t *testing.T) {
 	hours := map[int64]bool{}
 	for _, row := range r.do("XGROUP", "DUE", "s", "g").([]any) {
 		h := row.([]any)[3].(int64) / time.Hour.Milliseconds()
-		if hours[h] = true; h < 95 || h > 120 {
+		hours[h] = true
+		if h < 95 || h > 120 {
 			t.Errorf("a retry is due in %d hours: %v", h, row)
 		}
 	}
@@ -233,14 +235,18 @@ func TestErrorsThatStopAWorker(t *testing.T) {
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			r := newRig(t, redis.Options{Username: "w", Password: "secret"}, "user w on >secret ~* +@all "+c.user)
-			if r.add("a"); c.before != nil {
+			r.add("a")
+			if c.before != nil {
 				r.do(c.before...)
 			}
 			err := r.q.Work(r.ctx, "g", func(_ context.Context, m *queue.Message) error {
 				if c.during != nil {
 					r.do(c.during...)
-				} else if m.SetResult("results", m.Fields); !strings.Contains(c.want, "result") {
-					t.Error("a handler runs although the worker cannot work")
+				} else {
+					m.SetResult("results", m.Fields)
+					if !strings.Contains(c.want, "result") {
+						t.Error("a handler runs although the worker cannot work")
+					}
 				}
 				return nil
 			}, queue.Concurrency(2))

@@ -99,7 +99,8 @@ func (w *worker) run(ctx context.Context) error {
 	err := w.drain()
 	stopBackground()
 	background.Wait()
-	if err = errors.Join(context.Cause(failed), err); err == nil {
+	err = errors.Join(context.Cause(failed), err)
+	if err == nil {
 		// This lets the next consumer of SINGLE take over at once. A failure loses nothing.
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()

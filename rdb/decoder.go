@@ -70,7 +70,8 @@ func distinct(texts [][]byte, step int) bool {
 	}
 	seen := make(map[string]struct{}, len(texts)/step)
 	for i := 0; i < len(texts); i += step {
-		if seen[string(texts[i])] = struct{}{}; len(seen) != i/step+1 {
+		seen[string(texts[i])] = struct{}{}
+		if len(seen) != i/step+1 {
 			return false
 		}
 	}

@@ -132,7 +132,8 @@ func (f *File) Next() (*Part, error) {
 }
 
 func (f *File) nextPart() {
-	if f.part.More = f.next(); !f.part.More {
+	f.part.More = f.next()
+	if !f.part.More {
 		f.next = nil
 	}
 }
@@ -161,7 +162,8 @@ func (f *File) value(kind byte) {
 		f.wholeStream(kind, fields)
 	default:
 		in.keep(f.largest, kind)
-		if in.passFields(fields); !errors.Is(in.err, errLarge) {
+		in.passFields(fields)
+		if !errors.Is(in.err, errLarge) {
 			f.payload(in.kept())
 			return
 		}

@@ -144,7 +144,8 @@ func show(v Value) string {
 		case v.Type == Hash && i%2 == 1:
 			continue
 		case v.Type == Hash:
-			if item += "=" + string(v.Texts[i+1]); v.DeadlinesMS != nil && v.DeadlinesMS[i/2] != 0 {
+			item += "=" + string(v.Texts[i+1])
+			if v.DeadlinesMS != nil && v.DeadlinesMS[i/2] != 0 {
 				item += fmt.Sprint("@", v.DeadlinesMS[i/2])
 			}
 		case v.Type == Set && v.DeadlinesMS != nil && v.DeadlinesMS[i] != 0:
@@ -209,7 +210,8 @@ func TestParts(t *testing.T) {
 						t.Fatal(err)
 					}
 					lines, parts := keysOf(t, f)
-					if most = max(most, parts); !slices.Equal(lines, want) {
+					most = max(most, parts)
+					if !slices.Equal(lines, want) {
 						t.Fatalf("%s, buffer %d, values from %d in parts of %d:\n%s\nwant\n%s", name, size, largest, portion, strings.Join(lines, "\n"), strings.Join(want, "\n"))
 					}
 				}

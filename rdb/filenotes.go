@@ -92,7 +92,8 @@ func (v *Value) elements() int {
 
 // withDeadlines returns the payload of a hash or set with other deadlines, or with nil without any.
 func (v *Value) withDeadlines(deadlinesMS []int64) []byte {
-	if v.DeadlinesMS = deadlinesMS; v.Type == Hash {
+	v.DeadlinesMS = deadlinesMS
+	if v.Type == Hash {
 		return v.appendHash()
 	}
 	return AppendTimedSet(nil, len(v.Texts), v.soonestMS(), func(yield func([]byte, int64) bool) {
@@ -126,7 +127,8 @@ func (f *File) wholeStream(kind byte, fields []field) {
 	}
 	if len(rest) <= f.portion {
 		in.keep(f.largest, kind)
-		if in.passFields(fields); !errors.Is(in.err, errLarge) {
+		in.passFields(fields)
+		if !errors.Is(in.err, errLarge) {
 			f.smallWhole(&whole)
 			return
 		}

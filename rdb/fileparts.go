@@ -102,7 +102,8 @@ func (f *File) compressedParts() func() (more bool) {
 			in.at += len(have) - len(rest)
 		}
 		n := uint64(len(text) - from)
-		if size -= n; packed == 0 && size != 0 {
+		size -= n
+		if packed == 0 && size != 0 {
 			in.fail()
 		}
 		f.payload(append(appendLength([]byte{typeString}, n), text[from:]...))

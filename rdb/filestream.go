@@ -84,7 +84,8 @@ func (x *largeStream) next() (more bool) {
 		x.file.in.keep(noLimit)
 		x.file.in.passFields(producerFields)
 		r := reader{b: x.file.in.kept()}
-		if r.producers(s.Idmp()); r.bad {
+		r.producers(s.Idmp())
+		if r.bad {
 			x.file.in.fail()
 		}
 	}
@@ -259,7 +260,8 @@ func (x *largeStream) readConsumer() {
 	c := &consumerInFile{nobody: x.kind >= typeStream88 && x.consumers == 0}
 	if !c.nobody {
 		c.name, c.seenMS = in.text(nil), in.ms()
-		if c.activeMS = c.seenMS; x.kind >= typeStream72 {
+		c.activeMS = c.seenMS
+		if x.kind >= typeStream72 {
 			c.activeMS = in.ms()
 		}
 	}

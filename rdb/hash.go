@@ -37,7 +37,8 @@ func AppendHash(dst []byte, n int, soonestMS int64, next func() (field, value []
 		if soonestMS != 0 {
 			dst = appendDeadline(dst, ms, soonestMS)
 		}
-		if dst = appendText(appendText(dst, field), value); tooLong(dst, from) {
+		dst = appendText(appendText(dst, field), value)
+		if tooLong(dst, from) {
 			return dst
 		}
 	}

@@ -60,7 +60,8 @@ func (in *input) fill(n int) bool {
 	in.summed = max(in.summed-in.at, 0)
 	in.at, in.end = 0, copy(in.buf, rest)
 	if in.from >= 0 {
-		if in.from = 0; in.valueBytes() > in.limit {
+		in.from = 0
+		if in.valueBytes() > in.limit {
 			in.err = errLarge
 			return false
 		}
@@ -237,7 +238,8 @@ func (in *input) passText() {
 	case squeezed:
 		packed, size := in.compressedSizes()
 		in.pass(packed)
-		if in.unpacked += int(size) - int(packed); in.from >= 0 && in.err == nil && in.valueBytes() > in.limit {
+		in.unpacked += int(size) - int(packed)
+		if in.from >= 0 && in.err == nil && in.valueBytes() > in.limit {
 			in.err = errLarge
 		}
 	default:

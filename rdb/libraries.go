@@ -45,7 +45,8 @@ func DecodeLibraries(payload []byte) (codes [][]byte, err error) {
 		default:
 			return nil, ErrNoLibrary
 		}
-		if codes = append(codes, r.text()); r.bad {
+		codes = append(codes, r.text())
+		if r.bad {
 			return nil, ErrFormat
 		}
 	}

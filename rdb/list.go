@@ -20,7 +20,8 @@ func AppendList(dst []byte, n int, next func() []byte) []byte {
 	from := len(dst)
 	dst = appendLength(append(dst, typeList), uint64(n))
 	for range n {
-		if dst = appendText(dst, next()); tooLong(dst, from) {
+		dst = appendText(dst, next())
+		if tooLong(dst, from) {
 			return dst
 		}
 	}

@@ -60,7 +60,8 @@ func (v *Value) soonestMS() (soonest int64) {
 func (v *Value) appendHash() []byte {
 	i, soonest := -1, v.soonestMS()
 	return AppendHash(nil, len(v.Texts)/2, soonest, func() (field, value []byte, deadlineMS int64) {
-		if i++; soonest != 0 {
+		i++
+		if soonest != 0 {
 			deadlineMS = v.DeadlinesMS[i]
 		}
 		return v.Texts[2*i], v.Texts[2*i+1], deadlineMS

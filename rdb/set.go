@@ -24,7 +24,8 @@ func AppendSet(dst []byte, n int, members iter.Seq[[]byte]) []byte {
 	from := len(dst)
 	dst = appendLength(append(dst, typeSet), uint64(n))
 	for text := range members {
-		if dst = appendText(dst, text); tooLong(dst, from) {
+		dst = appendText(dst, text)
+		if tooLong(dst, from) {
 			return dst
 		}
 	}
@@ -68,7 +69,8 @@ func (r *reader) integers() (all [][]byte) {
 		return nil
 	}
 	size, n := int(binary.LittleEndian.Uint32(b)), int(binary.LittleEndian.Uint32(b[4:]))
-	if b = b[intsHead:]; size != 2 && size != 4 && size != 8 || len(b) != n*size {
+	b = b[intsHead:]
+	if size != 2 && size != 4 && size != 8 || len(b) != n*size {
 		r.fail()
 		return nil
 	}

@@ -30,7 +30,8 @@ func AppendTimedSet(dst []byte, n int, soonestMS int64, members iter.Seq2[[]byte
 		if soonestMS != 0 {
 			dst = appendDeadline(dst, ms, soonestMS)
 		}
-		if dst = appendText(dst, text); tooLong(dst, from) {
+		dst = appendText(dst, text)
+		if tooLong(dst, from) {
 			return dst
 		}
 	}

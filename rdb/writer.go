@@ -51,7 +51,8 @@ func (w *Writer) flush() {
 // put replaces w.buf by its argument, which is w.buf with something appended. It reports whether
 // the Writer can go on.
 func (w *Writer) put(buf []byte) bool {
-	if w.buf = buf; len(buf) >= flushBytes {
+	w.buf = buf
+	if len(buf) >= flushBytes {
 		w.flush()
 	}
 	return w.err == nil
@@ -131,7 +132,8 @@ func (w *Writer) Collection(k Key, n int, timed bool, parts iter.Seq[[]byte]) {
 		}
 		r := reader{b: part[1 : len(part)-tailBytes]}
 		r.length()
-		if w.raw(r.b); w.err != nil {
+		w.raw(r.b)
+		if w.err != nil {
 			return
 		}
 	}

@@ -122,7 +122,8 @@ func generate(digits []byte, value, upper scaled, room uint64, zeros int) ([]byt
 		if digit := rest >> shift; digit > 0 || len(digits) > first {
 			digits = append(digits, '0'+byte(digit))
 		}
-		if rest &= one - 1; rest < room {
+		rest &= one - 1
+		if rest < room {
 			approach(digits, room, rest, one, above*scale)
 			return digits, zeros
 		}

@@ -77,7 +77,8 @@ func ParseDouble(text []byte) (f float64, ok bool) {
 	}
 	if len(digits) > 0 && len(digits) <= exact && digits[0] != '0' {
 		if n, isInt := ParseUint(digits); isInt { // the quick way: nearly all are short integers
-			if f = float64(n); len(digits) < len(text) {
+			f = float64(n)
+			if len(digits) < len(text) {
 				f = -f
 			}
 			return f, true

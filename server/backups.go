@@ -44,7 +44,8 @@ func (b *backups) Begin(ctx context.Context, shard string) ([]byte, error) {
 		if err != nil {
 			return s, err
 		}
-		if e.Bytes, s.Bytes = r.Info().Size, r.Info().Size; shard != "" {
+		e.Bytes, s.Bytes = r.Info().Size, r.Info().Size
+		if shard != "" {
 			_, err = cluster.ReadShardSnapshot(r)
 		}
 		if err == nil {

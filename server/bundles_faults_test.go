@@ -45,7 +45,8 @@ func (d *diskServer) live(answered *atomic.Int64) {
 		if _, err := d.try(command); err != nil && command != "SAVE" {
 			return
 		}
-		if answered.Add(1); command == "PING" {
+		answered.Add(1)
+		if command == "PING" {
 			d.ahead.Add(int64(10 * time.Second))
 			d.pass(2)
 		}
@@ -89,14 +90,16 @@ func TestBundleCrashes(t *testing.T) {
 			killed, cut := fs.Fork(), fs.Branch(r)
 			possible := states[:answered.Load()+2]
 			checks = append(checks, func() {
-				if recovers(t, "a kill at "+op.String(), killed, possible[first:]); policy == "no" {
+				recovers(t, "a kill at "+op.String(), killed, possible[first:])
+				if policy == "no" {
 					first = 0
 				}
 				recovers(t, "a power cut at "+op.String(), cut, possible[first:])
 			})
 			return nil
 		})
-		if d.live(&answered); int(answered.Load()) != len(bundleLife) {
+		d.live(&answered)
+		if int(answered.Load()) != len(bundleLife) {
 			t.Fatalf("%s fails", bundleLife[answered.Load()])
 		}
 		d.until("files are deleted", func() bool { return removed.Load() > 0 })
@@ -164,7 +167,8 @@ func TestDefaultReserveFitsVolume(t *testing.T) {
 	d := onDisk(t, crashfs.New(), tiny)
 	d.fs.SetSpace(1 << 30)
 	d.fill("s", 1, 3)
-	if d.pass(2); !d.takesWrites() || d.info("disk_reserve_bytes") > 128<<20 {
+	d.pass(2)
+	if !d.takesWrites() || d.info("disk_reserve_bytes") > 128<<20 {
 		t.Error(d.do("INFO disk"))
 	}
 }
@@ -209,7 +213,8 @@ func TestStartAfterStopNeedsNoBundle(t *testing.T) {
 		for _, path := range d.files() {
 			d.fs.WriteFile(path, nil)
 		}
-		if d = onDisk(t, d.fs); d.do("XRANGE other - +") != "1-0 f v" || d.number("XPENDING s g", "") != 2 {
+		d = onDisk(t, d.fs)
+		if d.do("XRANGE other - +") != "1-0 f v" || d.number("XPENDING s g", "") != 2 {
 			t.Error("changes are lost")
 		}
 	}
@@ -251,7 +256,8 @@ func TestAdditionsWait(t *testing.T) {
 		done <- err
 	}()
 	d.until("the memory is used up", func() bool { return d.info("used_memory") > d.info("stream_memory")+1<<20 })
-	if d.pass(100); len(done) > 0 || !d.takesWrites() {
+	d.pass(100)
+	if len(done) > 0 || !d.takesWrites() {
 		t.Fatalf("the producer does not wait alone: %s", d.do("INFO disk"))
 	}
 	release()
@@ -290,7 +296,8 @@ func TestLostBundle(t *testing.T) {
 	for at := -1; at < len(saved.ReadFile(path)); at += suite.Pick(40, 3) {
 		spoil := func(fs *crashfs.FS) *crashfs.FS {
 			fs = fs.Fork()
-			if b := fs.ReadFile(path); at >= 0 {
+			b := fs.ReadFile(path)
+			if at >= 0 {
 				b[at] ^= 1 << (at % 8)
 				fs.WriteFile(path, b)
 			} else if err := fs.Remove(path); err != nil {

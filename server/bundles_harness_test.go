@@ -42,7 +42,8 @@ func tryDisk(t *testing.T, fs *crashfs.FS, more ...string) (*diskServer, error) 
 	d.Client = d.dial()
 	d.server.Run()
 	t.Cleanup(func() {
-		if d.stop(); strings.Contains(d.logged(), "an unforeseen read") {
+		d.stop()
+		if strings.Contains(d.logged(), "an unforeseen read") {
 			t.Error(d.logged())
 		}
 	})

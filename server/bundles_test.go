@@ -24,7 +24,8 @@ func TestDiskSettings(t *testing.T) {
 	d.refuses("CONFIG SET stream-memory 1mb", "at least 64mb")
 	d.refuses("CONFIG SET stream-disk-reserve much", "a memory value or 'auto'")
 	d.refuses("CONFIG SET stream-compression gzip", "s2, zstd, no")
-	if d.do("CONFIG SET stream-memory AUTO maxmemory 600mb"); d.info("stream_memory") != 200<<20 {
+	d.do("CONFIG SET stream-memory AUTO maxmemory 600mb")
+	if d.info("stream_memory") != 200<<20 {
 		t.Errorf("auto is %d", d.info("stream_memory"))
 	}
 	onDisk(t, crashfs.New(), "appendonly no").refuses("CONFIG SET stream-memory auto", "ERR stream-memory needs appendonly yes")
@@ -52,7 +53,8 @@ func TestBacklog(t *testing.T) {
 	d = onDisk(t, d.fs.Killed())
 	files := len(d.files())
 	d.do("SELECT 1", "FLUSHDB", "SELECT 0", "SAVE")
-	if d.pass(25); len(d.files()) != files || d.do("XRANGE copy - + COUNT 1") != "1-0 f "+entryText {
+	d.pass(25)
+	if len(d.files()) != files || d.do("XRANGE copy - + COUNT 1") != "1-0 f "+entryText {
 		t.Fatal("the copy has lost files")
 	}
 	d.do("XTRIM copy MAXLEN 600")
@@ -63,7 +65,8 @@ func TestBacklog(t *testing.T) {
 		return d.info("aof_rewrite_scheduled") == 0 && d.info("aof_rewrite_in_progress") == 0
 	})
 	saves := d.info("aof_rewrites")
-	if d.pass(25); d.info("aof_rewrites") != saves {
+	d.pass(25)
+	if d.info("aof_rewrites") != saves {
 		t.Error("snapshots go on without a reason")
 	}
 }

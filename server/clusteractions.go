@@ -48,7 +48,8 @@ func (a actions) findShard(id string) (uint16, error) {
 // outcome publishes the cluster's view after a change, so that the next command sees the change. It
 // rewrites err to name nodes as `streamd cluster` does.
 func (a actions) outcome(err error) error {
-	if a.publish(); err == nil {
+	a.publish()
+	if err == nil {
 		return nil
 	}
 	return &namedError{err, a.node.View().Nodes}

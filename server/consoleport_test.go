@@ -30,7 +30,8 @@ func TestConsolePort(t *testing.T) {
 			{Name: "dir", Value: t.TempDir()}, {Name: "port", Value: strconv.Itoa(port)}, {Name: "bind", Value: "-" + tt.bind},
 			{Name: "unixsocket", Value: t.TempDir() + "/s"},
 		})
-		if _ = clients.Close(); !tt.taken {
+		_ = clients.Close()
+		if !tt.taken {
 			_ = console.Close()
 		}
 		if err != nil {

@@ -166,7 +166,8 @@ func lacks(host string) bool {
 
 // bindHost translates a word of bind into the host to listen on.
 func bindHost(host string) string {
-	switch host = strings.TrimPrefix(host, "-"); host {
+	host = strings.TrimPrefix(host, "-")
+	switch host {
 	case "*":
 		return "0.0.0.0"
 	case "::*":

@@ -29,7 +29,8 @@ func (f *firstLevel) await(t *session.Topology, now time.Time) {
 	if f.since.IsZero() {
 		f.since = now
 	}
-	if f.over = !t.MayRise() || now.Sub(f.since) >= levelWithin; !f.over {
+	f.over = !t.MayRise() || now.Sub(f.since) >= levelWithin
+	if !f.over {
 		t.Healthy, t.Waiting = false, waitsForLevel
 	}
 }

@@ -27,7 +27,8 @@ func TestStartWaitsForTheLevel(t *testing.T) {
 			top := session.Topology{Healthy: true, Level: s.cluster, Nodes: []session.ClusterNode{
 				{Contact: facts.Contact{Level: newest}}, {Contact: facts.Contact{Level: s.other}},
 			}}
-			if f.await(&top, time.Unix(1, 0).Add(s.after)); top.Healthy != s.serves || (top.Waiting == "") != s.serves {
+			f.await(&top, time.Unix(1, 0).Add(s.after))
+			if top.Healthy != s.serves || (top.Waiting == "") != s.serves {
 				t.Errorf("%s, step %d: healthy %v, waits for %q", name, i, top.Healthy, top.Waiting)
 			}
 		}

@@ -21,10 +21,12 @@ func measureRoom(n *session.Node) facts.Room {
 	var bundled []int
 	for at, m := range n.Machines {
 		size := facts.Size{Memory: m.SizeBytes()}
-		if _, movable := m.EntryBytes(); spills {
+		_, movable := m.EntryBytes()
+		if spills {
 			size.Memory -= movable
 		}
-		if room.Shards = append(room.Shards, size); m.HasBundles() {
+		room.Shards = append(room.Shards, size)
+		if m.HasBundles() {
 			bundled = append(bundled, at)
 		}
 	}

@@ -13,7 +13,8 @@ import (
 func (d *diskServer) secrets(folder string) (found []string) {
 	entries, _ := d.fs.ReadDir(folder)
 	for _, e := range entries {
-		if path := folder + "/" + e.Name; e.Dir {
+		path := folder + "/" + e.Name
+		if e.Dir {
 			found = append(found, d.secrets(path)...)
 		} else {
 			for _, rest := range bytes.Split(d.fs.ReadFile(path), []byte("SECRET"))[1:] {
@@ -58,7 +59,8 @@ func TestPurge(t *testing.T) {
 		if d.secrets("/data") == nil {
 			t.Fatalf("%s: the test cannot see the secrets", setting)
 		}
-		if d.do("XPURGE"); d.secrets("/data") != nil {
+		d.do("XPURGE")
+		if d.secrets("/data") != nil {
 			t.Errorf("%s: %q", setting, d.secrets("/data"))
 		}
 		again := onDisk(t, d.fs.Fork())

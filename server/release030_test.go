@@ -39,7 +39,8 @@ func TestProgramOfRelease030(t *testing.T) {
 		SourceTLS() bool
 		StreamStats() bool
 	} = settings.New()
-	if st.SetSource("localhost 6379"); st.Source() != "localhost 6379" {
+	st.SetSource("localhost 6379")
+	if st.Source() != "localhost 6379" {
 		t.Errorf("the source is %q", st.Source())
 	}
 	_ = settings.SourceFiles{AppendOnly: true, DBFilename: "a", AppendFilename: "b", AppendDirname: "c"}

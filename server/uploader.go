@@ -72,7 +72,9 @@ func (c *continuousBackup) start(node *cluster.Node) {
 		}
 		return
 	}
-	if c.node, o.Bundles = node, s.bundles; node == nil {
+	c.node = node
+	o.Bundles = s.bundles
+	if node == nil {
 		c.tail = aof.NewTail(s.log)
 	}
 	s.executor.Look(func(n *session.Node) { c.ownUsers = n.UserLines })

@@ -47,7 +47,8 @@ func TestBundlesModel(t *testing.T) {
 		run := r.Uint64()
 		disturbed, err := bundlesRun(run, true)
 		calm, calmErr := bundlesRun(run, false)
-		if err = errors.Join(err, calmErr); err != nil {
+		err = errors.Join(err, calmErr)
+		if err != nil {
 			t.Fatalf("run %d: %.600v", run, err)
 		}
 		if !bytes.Equal(disturbed, calm) {
@@ -96,7 +97,8 @@ func bundleOp(r *rand.Rand, f *follower, src *shelf) error {
 	switch pick := r.IntN(40); {
 	case pick < 4:
 		data := s.DataBytes()
-		if s.MakeBundle(src, r.Int64N(20000), r.IntN(2) == 0); s.DataBytes() != data {
+		s.MakeBundle(src, r.Int64N(20000), r.IntN(2) == 0)
+		if s.DataBytes() != data {
 			return fmt.Errorf("a bundle changed DataBytes from %d to %d", data, s.DataBytes())
 		}
 	case pick == 4 && len(bundles) > 0:
@@ -162,7 +164,8 @@ func TestBundlesAreReadOnlyAtTheEdge(t *testing.T) {
 		t.Fatalf("%d bundles take %d bytes", n, s.SizeBytes())
 	}
 	down := slices.Collect(s.BundlesDown(MaxID))
-	if slices.Reverse(down); !slices.Equal(down, slices.Collect(s.Bundles(MinID))) {
+	slices.Reverse(down)
+	if !slices.Equal(down, slices.Collect(s.Bundles(MinID))) {
 		t.Fatal("BundlesDown differs from Bundles")
 	}
 	b, before, _ := s.BundleAt(75000)

@@ -76,7 +76,8 @@ func (r *payload) blockState() *blockState {
 func (s *Stream) checkFolded() (err error) {
 	var live, folded int64
 	s.nodes.each(func(n *node) bool {
-		if live += int64(n.live); n.folded() {
+		live += int64(n.live)
+		if n.folded() {
 			folded++
 			if b := s.disk().ceiling(n.first); b == nil || b.nodes == 0 || b.live < n.live {
 				err = fmt.Errorf("node %v is in no bundle", n.first)

@@ -170,7 +170,8 @@ func (l *bundleList) remove(b *bundleState, epoch uint64) {
 	c := l.own(chunk, epoch)
 	c.live -= int64(c.bundles[at].live)
 	l.add(c.bundles[at], -1)
-	if c.bundles = slices.Delete(c.bundles, at, at+1); len(c.bundles) == 0 {
+	c.bundles = slices.Delete(c.bundles, at, at+1)
+	if len(c.bundles) == 0 {
 		l.chunks = slices.Delete(l.chunks, chunk, chunk+1)
 	}
 }

@@ -53,7 +53,8 @@ func (c *Cursor) enterFrom(id ID) {
 	b := l.ceiling(id)
 	if b == nil {
 		c.leave()
-		if c.b = c.s.oldest(); c.b != nil {
+		c.b = c.s.oldest()
+		if c.b != nil {
 			c.next, c.id = c.b.begin()
 		}
 		return

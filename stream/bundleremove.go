@@ -26,18 +26,21 @@ func (s *Stream) removeBundled(id ID) bool {
 // shorten updates the length and the first and last ids, after n entries up to the id `last` have
 // left the bundles.
 func (s *Stream) shorten(n int64, last ID) {
-	if s.length -= n; s.length == 0 {
+	s.length -= n
+	if s.length == 0 {
 		s.first, s.lastLive = ID{}, ID{}
 		return
 	}
-	if s.first = s.firstLive(); last == s.lastLive {
+	s.first = s.firstLive()
+	if last == s.lastLive {
 		s.lastLive = s.LastBundledID()
 	}
 }
 
 // dropBundle removes a bundle from the stream. The caller updates the nodes and the length.
 func (s *Stream) dropBundle(b *bundleState) {
-	if s.disk().remove(b, s.epoch); s.disk().count == 0 {
+	s.disk().remove(b, s.epoch)
+	if s.disk().count == 0 {
 		s.ext.disk = nil
 	}
 }
@@ -87,7 +90,8 @@ func (s *Stream) TrimLen(t Trim) (count int64) {
 		if !t.ByMinID && left <= t.MaxLen || t.Limit > 0 && count+int64(n.live) > t.Limit {
 			return false
 		}
-		if edge = !t.takesWhole(n, left); !edge {
+		edge = !t.takesWhole(n, left)
+		if !edge {
 			count += int64(n.live)
 		}
 		return !edge
@@ -115,7 +119,8 @@ func (s *Stream) TrimLen(t Trim) (count int64) {
 // trimBundled is trimUnasked in one step, so that it cuts into one block at most.
 func (s *Stream) trimBundled(t Trim) int64 {
 	count := s.TrimLen(t)
-	if s.dropOldest(count); s.nodes.takeAt(0, count, s.epoch) {
+	s.dropOldest(count)
+	if s.nodes.takeAt(0, count, s.epoch) {
 		s.masterForm = -1
 	}
 	return count
@@ -170,7 +175,8 @@ func (s *Stream) DropBundled(first, last ID) int64 {
 // dropped updates the stream after the entries of x, which began at the given position, were
 // deleted from the bundles.
 func (s *Stream) dropped(x extent, position int64) {
-	if s.trimmed(x, position); s.maxDeleted.Less(x.last) {
+	s.trimmed(x, position)
+	if s.maxDeleted.Less(x.last) {
 		s.maxDeleted = x.last
 	}
 }

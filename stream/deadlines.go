@@ -169,7 +169,8 @@ func (s *Stream) TakeReview(dst []ID, limit int) []ID {
 	x, from := s.ext.terms, s.ext.terms.review
 	x.review = ID{}
 	x.expired.each(from, func(id ID, _ []byte) bool {
-		if limit--; limit < 0 {
+		limit--
+		if limit < 0 {
 			x.review = id
 			return false
 		}

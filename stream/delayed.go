@@ -339,7 +339,8 @@ func (q *delayQueue) remove(x delayItem, at delayPos) {
 	if at.id != q.first {
 		return
 	}
-	if q.first = (ID{}); q.n > 0 {
+	q.first = (ID{})
+	if q.n > 0 {
 		p = q.front().page
 		q.first = p.at(p.buf, int(p.start)).id
 	}

@@ -228,7 +228,8 @@ func (d *Directory) ParseBlock(n int, raw []byte) (*Block, error) {
 	x.ids, x.offsets = make([]ID, 0, b.live), make([]uint32, 0, b.live)
 	for off, id := b.begin(); off < len(raw); {
 		flags, body, end := b.head(off)
-		if id, _ = b.idAt(flags, body, id); flags&flagDeleted == 0 {
+		id, _ = b.idAt(flags, body, id)
+		if flags&flagDeleted == 0 {
 			x.ids, x.offsets = append(x.ids, id), append(x.offsets, uint32(off))
 		}
 		off = end

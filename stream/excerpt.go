@@ -21,7 +21,8 @@ func (x *Block) Excerpt(ids []ID, maxBytes int) *Block {
 	for _, id := range ids {
 		left := max(maxBytes-int(e.SizeBytes())/len(ids), 1)
 		for i := x.search(id); i < count && left > 0; i++ {
-			if left -= int(e.sizes[i]); e.offsets[i] == absent {
+			left -= int(e.sizes[i])
+			if e.offsets[i] == absent {
 				e.offsets[i] = x.offsets[i]
 				front, size = max(front, b.sharedFormEnd(int(x.offsets[i]))), size+int(e.sizes[i])
 			}

@@ -84,7 +84,8 @@ func (d *decoder) delayed(q *delayQueue, n uint64) error {
 		for n > 0 && r.p < len(r.buf) {
 			id := ID{last.MS + r.num(), PromisedSeq + r.count(q.promised-1)}
 			var note []byte
-			if texts, note = r.delayed(texts[:0]); r.bad || id.MS > math.MaxInt64 || !last.Less(id) {
+			texts, note = r.delayed(texts[:0])
+			if r.bad || id.MS > math.MaxInt64 || !last.Less(id) {
 				return damaged("delayed entry")
 			}
 			q.add(id, texts, note)

@@ -56,10 +56,12 @@ func (c *Cursor) HasField(name string) bool {
 // hasField reports whether any entry of the block, deleted or not, has a field with this name.
 func (b *block) hasField(name string) bool {
 	for c := (Cursor{b: b}); c.end < len(b.buf); {
-		if c.flags, c.body, c.end = b.head(c.end); c.flags&flagForm == 0 {
+		c.flags, c.body, c.end = b.head(c.end)
+		if c.flags&flagForm == 0 {
 			continue
 		}
-		if _, c.body = b.idAt(c.flags, c.body, ID{}); c.HasField(name) {
+		_, c.body = b.idAt(c.flags, c.body, ID{})
+		if c.HasField(name) {
 			return true
 		}
 	}

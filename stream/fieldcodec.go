@@ -55,19 +55,22 @@ func (e *encoder) fields(s *Stream) {
 			e.num(uint64(*n))
 		}
 	}
-	if e.endField(); x.terms.hasMarks() {
+	e.endField()
+	if x.terms.hasMarks() {
 		e.item(tagMarks)
 		for _, id := range x.terms.marks() {
 			e.id(*id)
 		}
 	}
 	e.endField()
-	if e.schedules(s, tagSchedules); x.terms != nil {
+	e.schedules(s, tagSchedules)
+	if x.terms != nil {
 		for i, t := range x.terms.tables() {
 			e.table(uint64(tagTables+i), t)
 		}
 	}
-	if e.totals(x.totals, tagTotals); x.history != nil {
+	e.totals(x.totals, tagTotals)
+	if x.history != nil {
 		e.history(x.history)
 	}
 	if x.explicitIDs {
@@ -178,7 +181,8 @@ func (d *decoder) fields(s *Stream) error {
 		case tag >= tagTables:
 			before = r.table(s.ownTerms().tables()[tag-tagTables], before)
 		}
-		if last = tag; !r.done() {
+		last = tag
+		if !r.done() {
 			return damaged("field %d", tag)
 		}
 	}
@@ -200,7 +204,8 @@ func (r *payload) schedules(s *Stream, revised bool) {
 		x.Next, x.LastMS, x.LastID, x.Missed = r.id(), int64(r.count(math.MaxInt64)), r.id(), int64(r.count(math.MaxInt64))
 		_, sameName := s.Schedule(x.Name)
 		_, sameRun := s.ScheduleOf(x.Next)
-		if r.bad = r.bad || sameName || sameRun || (x.Cron == "") == (x.EveryMS == 0) || !s.IsDelayed(x.Next); !r.bad {
+		r.bad = r.bad || sameName || sameRun || (x.Cron == "") == (x.EveryMS == 0) || !s.IsDelayed(x.Next)
+		if !r.bad {
 			s.PutSchedule(&x)
 		}
 	}
@@ -212,10 +217,12 @@ func (r *payload) table(t *table, before ID) ID {
 		id := r.id()
 		id.MS += before.MS
 		value := r.take(uint64(t.width))
-		if r.bad = r.bad || !before.Less(id); r.bad {
+		r.bad = r.bad || !before.Less(id)
+		if r.bad {
 			break
 		}
-		if before = id; t.soonest != nil {
+		before = id
+		if t.soonest != nil {
 			t.setDeadline(id, timeIn(value))
 		} else {
 			to, _ := t.put(id)

@@ -41,9 +41,11 @@ func TestReplacedEntriesFreeTheirMemory(t *testing.T) {
 			if tt.random {
 				n = random.Uint64N(1000)
 			}
-			if name := (Name{n * 0x9e3779b97f4a7c15, 1}); i%200 != 0 {
+			name := (Name{n * 0x9e3779b97f4a7c15, 1})
+			if i%200 != 0 {
 				old, replaces := s.Holder(name)
-				if s.SetTerms(id, Terms{Name: name}); replaces && !s.Delete(old.ID) {
+				s.SetTerms(id, Terms{Name: name})
+				if replaces && !s.Delete(old.ID) {
 					t.Fatalf("%+v: entry %v is gone", tt, old.ID)
 				}
 			}
@@ -90,7 +92,8 @@ func TestDrainToFreesTheOpenBlock(t *testing.T) {
 	if err := image.DrainTo(io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	if runtime.GC(); buffer.Value() != nil {
+	runtime.GC()
+	if buffer.Value() != nil {
 		t.Error("the drained image keeps its entries")
 	}
 	runtime.KeepAlive(image)

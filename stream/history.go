@@ -123,7 +123,8 @@ func (h *History) Append(r *Record) {
 // seal moves the tail to the sealed chunks.
 func (h *History) seal() {
 	h.own()
-	if h.sealed = append(h.sealed, h.tail); len(h.sealed) >= MostHistoryBytes/chunkRoom {
+	h.sealed = append(h.sealed, h.tail)
+	if len(h.sealed) >= MostHistoryBytes/chunkRoom {
 		h.dropOldest()
 	}
 	h.tail, h.pen = chunk{}, recordWriter{}
@@ -160,7 +161,8 @@ func (h *History) oldest() *chunk {
 func (h *History) dropOldest() {
 	h.own()
 	h.sinceMS = max(h.sinceMS, h.oldest().lastMS+1)
-	if *h.oldest() = (chunk{}); len(h.sealed) > 0 {
+	*h.oldest() = (chunk{})
+	if len(h.sealed) > 0 {
 		h.sealed = h.sealed[1:]
 	} else {
 		h.pen = recordWriter{}

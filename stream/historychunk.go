@@ -61,13 +61,15 @@ func hasNames(buf []byte, at int, group, consumer []byte) bool {
 // write appends a record to a chunk.
 func (p *recordWriter) write(buf []byte, r *Record) []byte {
 	head, flags := len(buf), byte(r.Event)
-	if buf = append(buf, 0); r.MS != p.ms {
+	buf = append(buf, 0)
+	if r.MS != p.ms {
 		buf, flags, p.ms = binary.AppendVarint(buf, r.MS-p.ms), flags|newTime, r.MS
 	}
 	if r.ID != (ID{p.id.MS, p.id.Seq + 1}) {
 		buf, flags = p.writeID(buf, r.ID), flags|newID
 	}
-	if p.id = r.ID; r.Event == TrimmedRange {
+	p.id = r.ID
+	if r.Event == TrimmedRange {
 		buf = p.writeID(buf, r.LastID)
 	}
 	if r.Event > Replaced {
@@ -89,7 +91,8 @@ func (p *recordWriter) writeID(buf []byte, id ID) []byte {
 
 func (p *recordWriter) writeNames(buf, group, consumer []byte) []byte {
 	slot := p.slot(group, consumer)
-	if p.namesAt = int(*slot); p.namesAt != 0 && hasNames(buf, p.namesAt, group, consumer) {
+	p.namesAt = int(*slot)
+	if p.namesAt != 0 && hasNames(buf, p.namesAt, group, consumer) {
 		return binary.AppendUvarint(buf, uint64(p.namesAt))
 	}
 	buf = append(buf, 0)
@@ -112,7 +115,8 @@ func (in *recordReader) next(r *Record) bool {
 		return false
 	}
 	flags, p := in.buf[in.p], &in.pen
-	if in.p++; flags&newTime != 0 {
+	in.p++
+	if flags&newTime != 0 {
 		p.ms += unzigzag(in.num())
 	}
 	if flags&newID != 0 {
@@ -144,7 +148,8 @@ func (in *recordReader) readID() ID {
 
 func (in *recordReader) readNames() {
 	p := &in.pen
-	if p.namesAt = int(in.count(uint64(in.p))); p.namesAt != 0 {
+	p.namesAt = int(in.count(uint64(in.p)))
+	if p.namesAt != 0 {
 		earlier := payload{buf: in.buf[:in.p], p: p.namesAt}
 		earlier.bytes()
 		earlier.bytes()

@@ -15,7 +15,8 @@ func (s *Stream) Join(other *Stream) bool {
 	if other.lastID.Less(s.lastLive) || other.length > 0 && !s.lastLive.Less(other.first) {
 		return false
 	}
-	if other = other.Unbundled(); other.packed >= minShared && s.endsBefore(other) {
+	other = other.Unbundled()
+	if other.packed >= minShared && s.endsBefore(other) {
 		s.share(other)
 	} else {
 		s.lastID = s.lastLive // allow ids above the last entry again, even if they were given out
@@ -108,7 +109,8 @@ func (s *Stream) Parts(sizeBytes int64) iter.Seq[*Stream] {
 	return func(yield func(*Stream) bool) {
 		part, more := New(), true
 		s.eachNode(MinID, func(n *node) bool {
-			if part.take(s, n); part.packed >= sizeBytes {
+			part.take(s, n)
+			if part.packed >= sizeBytes {
 				part.SetID(s.lastID, s.maxDeleted, s.added)
 				more = yield(part)
 				part = New()

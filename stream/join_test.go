@@ -58,7 +58,8 @@ func TestJoin(t *testing.T) {
 			if part.Len() > 0 && parts.Join(part) {
 				t.Fatalf("%d: the same entries twice", seed)
 			}
-			if last := parts.LastEntryID(); part.Len() > 1 && r.IntN(2) == 0 {
+			last := parts.LastEntryID()
+			if part.Len() > 1 && r.IntN(2) == 0 {
 				for _, id := range []ID{part.FirstID(), last} {
 					parts.Delete(id)
 					whole.Delete(id)

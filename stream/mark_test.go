@@ -33,7 +33,8 @@ func TestUnappend(t *testing.T) {
 		var other *Stream
 		var want []byte
 		if r.IntN(4) == 0 {
-			if other, want = s.Clone(), s.Encode(nil); r.IntN(2) == 0 {
+			other, want = s.Clone(), s.Encode(nil)
+			if r.IntN(2) == 0 {
 				s, other = other, s
 			}
 		}

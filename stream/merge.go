@@ -117,7 +117,8 @@ func (s *Stream) mergeDelayed(older *Stream) {
 			e.Terms.Name = Name{}
 		}
 		s.Delay(e.ID, e.Fields, e.Note)
-		if s.SetDelayedTerms(e.ID, e.Terms); isRun {
+		s.SetDelayedTerms(e.ID, e.Terms)
+		if isRun {
 			x.number, x.Next = 0, e.ID
 			s.PutSchedule(&x)
 		}
@@ -190,7 +191,8 @@ func (s *Stream) VacateLastMS() (moved func(ID) ID) {
 			t.DeadlineMS, _ = was.Deadline(c.ID())
 			t.Name, t.SinceMS = x.free(c.ID(), false)
 		}
-		if s.SetTerms(s.lastID, t); was.IsExpired(c.ID()) {
+		s.SetTerms(s.lastID, t)
+		if was.IsExpired(c.ID()) {
 			s.KeepExpired(s.lastID)
 		}
 	}

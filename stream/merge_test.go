@@ -38,7 +38,8 @@ func entryTexts(s *Stream, from ID) (list []string) {
 func TestMergeOfEntries(t *testing.T) {
 	for seed := range uint64(100) {
 		r, src, older, s := rand.New(rand.NewPCG(seed, 0)), newShelf(), New(), New()
-		if churn(t, r, older, src, 0); seed%2 == 0 {
+		churn(t, r, older, src, 0)
+		if seed%2 == 0 {
 			s = older.Clone() // it was not deleted, so the two overlap
 		}
 		churn(t, r, s, src, older.LastID().MS)
@@ -55,7 +56,8 @@ func TestMergeOfEntries(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		arrived.TakeEntries(older)
-		if s.Merge(arrived); !slices.Equal(entryTexts(s, MinID), want) {
+		s.Merge(arrived)
+		if !slices.Equal(entryTexts(s, MinID), want) {
 			t.Fatalf("seed %d: other entries than those of both", seed)
 		}
 		again, err := DecodeBundled(bytes.NewReader(s.Encode(nil)), nil, src)

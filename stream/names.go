@@ -34,7 +34,8 @@ func putHolder(value []byte, h Holder) {
 	binary.LittleEndian.PutUint64(value, h.ID.MS)
 	binary.LittleEndian.PutUint64(value[8:], h.ID.Seq)
 	putTime(value[16:], h.SinceMS)
-	if value[holderBytes-1] = 0; h.Delayed {
+	value[holderBytes-1] = 0
+	if h.Delayed {
 		value[holderBytes-1] = 1
 	}
 }

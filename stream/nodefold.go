@@ -71,7 +71,8 @@ func (l *nodeList) tally(from, to int, sign int64) {
 	var shared *master
 	for _, c := range l.chunks[max(from-1, 0):min(to+1, len(l.chunks))] {
 		for _, n := range c.recs[c.head:] {
-			if l.count += sign; n.master != shared {
+			l.count += sign
+			if n.master != shared {
 				shared = n.master
 				l.names += sign * shared.memory()
 			}
@@ -117,10 +118,12 @@ func (s *Stream) eachInner(all *node, from ID, visit func(*node) bool) bool {
 	})
 	var n node
 	for _, listed := range d.nodes[at:] {
-		if n = listed.node; all.last.Less(n.last) {
+		n = listed.node
+		if all.last.Less(n.last) {
 			n.last = all.last // see push
 		}
-		if n.live = b.liveIn(d, listed.ordinal, listed.ordinal+n.live); n.live > 0 && !visit(&n) {
+		n.live = b.liveIn(d, listed.ordinal, listed.ordinal+n.live)
+		if n.live > 0 && !visit(&n) {
 			return false
 		}
 	}

@@ -30,7 +30,8 @@ func (k *Seeker) Find(s *Stream, ids []ID) {
 	k.n = len(ids)
 	all := k.found[:k.n]
 	for i, id := range ids {
-		if all[i].id = id; s.first.Less(id) {
+		all[i].id = id
+		if s.first.Less(id) {
 			all[i].b = s.floor(id)
 		}
 	}
@@ -116,7 +117,8 @@ func (k *Seeker) loadRuns(all []idSearch) {
 
 // walk goes from the start of the run to the entry.
 func (x *idSearch) walk() {
-	if x.off, x.before = x.b.seekFrom(x.off, x.id); x.off < int(x.b.start) {
+	x.off, x.before = x.b.seekFrom(x.off, x.id)
+	if x.off < int(x.b.start) {
 		x.b = nil
 	}
 }
@@ -129,7 +131,8 @@ func (k *Seeker) Start(c *Cursor, s *Stream, id ID) {
 	*c = Cursor{}
 	for i := k.next; i < k.n; i++ {
 		if x := &k.found[i]; x.id == id {
-			if k.next = i + 1; x.b != nil {
+			k.next = i + 1
+			if x.b != nil {
 				c.s, c.bound, c.b, c.next, c.id = s, id, x.b, x.off, x.before
 				return
 			}

@@ -16,7 +16,8 @@ func TestSeeker(t *testing.T) {
 		if err := s.Append(ID{1 + n/20, n % 20}, [][]byte{[]byte("f"), make([]byte, rng.IntN(200))}, Limits{}); err != nil {
 			t.Fatal(err)
 		}
-		if s.Delete(pick()); n%7 == 0 {
+		s.Delete(pick())
+		if n%7 == 0 {
 			s.TrimEntry(s.FirstID())
 		}
 		ids := make([]ID, rng.IntN(SeekerIDs+1))

@@ -82,10 +82,13 @@ func (l *SmallLoader) Load(src []byte) (text []byte, ok bool) {
 		}
 		x := section{sum: binary.LittleEndian.Uint32(src[4:])}
 		size := uint64(binary.LittleEndian.Uint32(src))
-		if src = src[sectionHead:]; size == 0 || size > maxSmallRoom || size > uint64(len(src)) {
+		src = src[sectionHead:]
+		if size == 0 || size > maxSmallRoom || size > uint64(len(src)) {
 			return nil, false
 		}
-		if x.body, src = src[:size], src[size:]; crc32.Checksum(x.body, castagnoli) != x.sum {
+		x.body = src[:size]
+		src = src[size:]
+		if crc32.Checksum(x.body, castagnoli) != x.sum {
 			return nil, false
 		}
 		l.text = append(binary.LittleEndian.AppendUint16(l.text, uint16(size)), x.body...)
@@ -109,7 +112,8 @@ func EncodeSmall(dst, src []byte) (encoded, rest []byte) {
 	for {
 		size := int(binary.LittleEndian.Uint16(src))
 		payload := src[smallHead : smallHead+size]
-		if src = src[smallHead+size:]; size == 0 {
+		src = src[smallHead+size:]
+		if size == 0 {
 			return dst, src
 		}
 		from := len(dst)

@@ -104,12 +104,16 @@ func (t *table) pageFor(id ID) *tablePage {
 // locate returns the page for an id, and the result of its search. Changes often follow each other
 // at one position, so it caches that position. The table must have a tail.
 func (t *table) locate(id ID) (p *tablePage, i int, found bool) {
-	if p = t.recent; p == nil || id.Less(t.recentFrom) || p.to.Less(id) {
+	p = t.recent
+	if p == nil || id.Less(t.recentFrom) || p.to.Less(id) {
 		if p = t.pageFor(id); p != t.tail {
 			t.recent, t.recentFrom = p, id
 		}
-	} else if i = t.recentAt; p.start <= i && i < len(p.ids) && p.ids[i] == id {
-		return p, i, true
+	} else {
+		i = t.recentAt
+		if p.start <= i && i < len(p.ids) && p.ids[i] == id {
+			return p, i, true
+		}
 	}
 	t.recentAt, found = p.search(id)
 	return p, t.recentAt, found
@@ -215,7 +219,8 @@ func (t *table) put(id ID) (value []byte, p *tablePage) {
 		t.beginTail(0)
 	}
 	p, i, found := t.locate(id)
-	if p = t.own(p); found {
+	p = t.own(p)
+	if found {
 		return t.value(p, i), p
 	}
 	if len(p.ids) == cap(p.ids) || len(p.ids) >= t.pageItems {
@@ -295,7 +300,8 @@ func (t *table) remove(id ID, was []byte) bool {
 	}
 	copy(was, t.value(p, i))
 	p = t.own(p)
-	if t.n--; i-p.start < p.len()/2 {
+	t.n--
+	if i-p.start < p.len()/2 {
 		copy(p.ids[p.start+1:], p.ids[p.start:i])
 		copy(p.values[(p.start+1)*t.width:], p.values[p.start*t.width:i*t.width])
 		p.start++

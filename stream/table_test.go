@@ -80,7 +80,8 @@ func TestTable(t *testing.T) {
 		m.table().pageItems = 32
 		image := tableModel{m.s.Freeze(), nil}
 		for step := range 4000 {
-			if m.step(t, r, step); step%200 == 0 {
+			m.step(t, r, step)
+			if step%200 == 0 {
 				m.compare(t)
 				image.compare(t)
 				image = tableModel{m.s.Freeze(), maps.Clone(m.want)}

@@ -75,7 +75,8 @@ func (w *blockTrim) bundle(s *Stream, b *bundleState) bool {
 		if !w.covers(s, x) {
 			break
 		}
-		switch w.pass(x); {
+		w.pass(x)
+		switch {
 		case w.Unasked(x.first, x.last):
 			w.remove(s, d, n, nil, 0, int(d.blocks[n].live), x)
 		case w.keepsAll(x):
@@ -123,7 +124,8 @@ func (w *blockTrim) divide(s *Stream, d *Directory, n int, state *blockState) {
 			w.keep(s, 1)
 			from, gone = i+1, extent{}
 		default:
-			if gone.extend(extent{first: id, last: id, live: 1}); w.Removed != nil {
+			gone.extend(extent{first: id, last: id, live: 1})
+			if w.Removed != nil {
 				w.Removed(id)
 			}
 		}
@@ -181,7 +183,8 @@ func (s *Stream) wantDivided(t *Trim) {
 			}
 			n := b.blockFrom(d, id)
 			x := b.extentOf(d, n)
-			if id, _ = x.last.Next(); !byBlock || !t.keepsAll(x) {
+			id, _ = x.last.Next()
+			if !byBlock || !t.keepsAll(x) {
 				blocks = append(blocks, WantedBlock{Directory: d, N: n})
 			}
 		}

@@ -116,7 +116,8 @@ func (s *Store) pin(it *item) {
 }
 
 func (s *Store) unpin(it *item) {
-	if it.pins--; it.pins > 0 || it.err != nil {
+	it.pins--
+	if it.pins > 0 || it.err != nil {
 		return
 	}
 	it.newer, it.older = &s.recent, s.recent.older

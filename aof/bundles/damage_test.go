@@ -54,7 +54,8 @@ func TestSweptWhileBeingMended(t *testing.T) {
 		s.SetReadDelay(slowRead)
 		time.Sleep(repairEvery + slowRead/2)
 		_, err := s.Sweep(s.Mark(), unused)
-		if time.Sleep(time.Second); err != nil || s.Damaged() != nil {
+		time.Sleep(time.Second)
+		if err != nil || s.Damaged() != nil {
 			t.Fatal(err, s.Damaged())
 		}
 	})
@@ -81,7 +82,8 @@ func TestHealer(t *testing.T) {
 				t.Fatal("waited", time.Since(began))
 			}
 			time.Sleep(takes)
-			if noError(t, readAll(t, s, b)); s.Stats().Healed != 1 || s.Stats().Damaged != 0 {
+			noError(t, readAll(t, s, b))
+			if s.Stats().Healed != 1 || s.Stats().Damaged != 0 {
 				t.Fatalf("%+v", s.Stats())
 			}
 		})
@@ -99,7 +101,8 @@ func TestOperatorPutsAFileBack(t *testing.T) {
 		}
 		noError(t, disk.MkdirAll(s.folder))
 		disk.WriteFile(s.Path(name), fileOf(b, S2))
-		if time.Sleep(2 * repairEvery); !s.Has(name) {
+		time.Sleep(2 * repairEvery)
+		if !s.Has(name) {
 			t.Fatal(s.Damaged())
 		}
 		_, err := s.Directory(t.Context(), name)
@@ -120,7 +123,8 @@ func TestOneFailedReadIsNoDamage(t *testing.T) {
 			}
 			return nil
 		})
-		if noError(t, readAll(t, s, b)); s.Damaged() != nil {
+		noError(t, readAll(t, s, b))
+		if s.Damaged() != nil {
 			t.Fatal(s.Damaged())
 		}
 	}

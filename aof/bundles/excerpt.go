@@ -80,7 +80,8 @@ func (s *Store) LoadExcerpts(ctx context.Context, parts []Part, cut func(Part, *
 func (s *Store) replace(whole *item, excerpt *stream.Block) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unpin(whole); excerpt == whole.block {
+	s.unpin(whole)
+	if excerpt == whole.block {
 		return
 	}
 	it := &item{Part: whole.excerpt(), block: excerpt, pins: 1}

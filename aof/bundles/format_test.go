@@ -87,7 +87,8 @@ func TestJSONShrinks(t *testing.T) {
 	_, made := bundled(t, 2000, 4<<20)
 	size := 2000 * len(order(rand.New(rand.NewPCG(1, 2))))
 	fast, dense := len(fileOf(made[0], S2)), len(fileOf(made[0], Zstd))
-	if t.Logf("%d bytes: s2 %d, zstd %d", size, fast, dense); fast > size*6/10 || dense >= fast {
+	t.Logf("%d bytes: s2 %d, zstd %d", size, fast, dense)
+	if fast > size*6/10 || dense >= fast {
 		t.Fail()
 	}
 }
@@ -100,7 +101,8 @@ func FuzzFile(f *testing.F) {
 	}
 	crcAt := headerBytes + rowBytes*len(b.Blocks) + len(b.Encoded)
 	f.Fuzz(func(t *testing.T, file []byte) {
-		if faultsOf(file, name, hashes); len(file) < crcAt+crcBytes {
+		faultsOf(file, name, hashes)
+		if len(file) < crcAt+crcBytes {
 			return
 		}
 		file = bytes.Clone(file)

@@ -51,7 +51,8 @@ func small(t testing.TB) (*stream.Bundle, Name) {
 		value := bytes.Repeat([]byte{byte('a' + i%26)}, 50)
 		noError(t, st.Append(stream.ID{MS: uint64(i + 1)}, [][]byte{[]byte("f"), value}, stream.Limits{}))
 	}
-	if st.MakeBundle(c, 1<<20, true); len(c.made[0].Blocks) < 3 {
+	st.MakeBundle(c, 1<<20, true)
+	if len(c.made[0].Blocks) < 3 {
 		t.Fatalf("only %d blocks", len(c.made[0].Blocks))
 	}
 	return c.made[0], c.made[0].Directory.Name()

@@ -89,7 +89,8 @@ func (s *Store) collect(ctx context.Context, it *item) error {
 	err := s.await(ctx, it.loaded)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err = cmp.Or(err, it.err); err != nil {
+	err = cmp.Or(err, it.err)
+	if err != nil {
 		s.unpin(it)
 	}
 	return err
@@ -110,7 +111,8 @@ func (s *Store) request(parts []Part) []*item {
 	items := make([]*item, len(parts))
 	var fresh []*item
 	for i, part := range parts {
-		if items[i] = s.pinCached(part); items[i] != nil {
+		items[i] = s.pinCached(part)
+		if items[i] != nil {
 			continue
 		}
 		it := s.items[part]
@@ -140,7 +142,8 @@ func (s *Store) newLoad(part Part) *item {
 
 // finish ends the load of an item. The caller holds mu.
 func (s *Store) finish(it *item, err error) {
-	if it.err = err; err != nil {
+	it.err = err
+	if err != nil {
 		s.unlist(it)
 	} else {
 		s.stats.Reads++
@@ -228,7 +231,8 @@ func (s *Store) readItems(r read) error {
 		if h, err = file.head(first.Name); err != nil {
 			return err
 		}
-		if s.headArrived(r, h); first.Block == Head {
+		s.headArrived(r, h)
+		if first.Block == Head {
 			return nil
 		}
 	}

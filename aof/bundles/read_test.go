@@ -27,10 +27,12 @@ func TestCacheIsBoundedAndKeepsPins(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { p.Release(); p.Block(name, 1) }); n > 0 {
 		t.Fatal("allocations of a hit:", n)
 	}
-	if s.SetForget(true); s.CachedBlock(name, 1) == nil || s.Stats().CachedBytes != p.Bytes() {
+	s.SetForget(true)
+	if s.CachedBlock(name, 1) == nil || s.Stats().CachedBytes != p.Bytes() {
 		t.Fatalf("%+v", s.Stats())
 	}
-	if p.Release(); len(s.items) != 0 || s.Stats().CachedBytes != 0 {
+	p.Release()
+	if len(s.items) != 0 || s.Stats().CachedBytes != 0 {
 		t.Fatalf("%+v", s.Stats())
 	}
 }
@@ -53,7 +55,8 @@ func TestReadersShareOneLoad(t *testing.T) {
 				}
 			})
 		}
-		if readers.Wait(); s.Stats().Reads != 1 || s.Stats().CachedBytes != 0 {
+		readers.Wait()
+		if s.Stats().Reads != 1 || s.Stats().CachedBytes != 0 {
 			t.Fatalf("%+v", s.Stats())
 		}
 		s.Close()
@@ -105,7 +108,8 @@ func TestNoReadAheadAfterAJump(t *testing.T) {
 		c := st.Scan(id, id)
 		c.Next()
 		s.ReadAhead(st, id, false)
-		if synctest.Wait(); s.Stats().Reads != 2 {
+		synctest.Wait()
+		if s.Stats().Reads != 2 {
 			t.Fatalf("%+v", s.Stats())
 		}
 	})

@@ -95,7 +95,8 @@ func (s *Store) readAhead(st *stream.Stream, w walk, reach int64) {
 	var missing []Part
 	left, parts, urgent := reach, 0, false
 	for b := range w.bundles(st) {
-		if parts++; left <= 0 || parts > maxAheadParts || s.pending[b.Name] != nil ||
+		parts++
+		if left <= 0 || parts > maxAheadParts || s.pending[b.Name] != nil ||
 			s.damaged[b.Name] != nil {
 			break
 		}
@@ -108,7 +109,8 @@ func (s *Store) readAhead(st *stream.Stream, w walk, reach int64) {
 		for block := range w.blocks(b, d) {
 			near := left > reach/4
 			left -= int64(d.BlockBytes(block.N))
-			if parts++; left < 0 || parts > maxAheadParts {
+			parts++
+			if left < 0 || parts > maxAheadParts {
 				break
 			}
 			if part := (Part{b.Name, block.N}); s.items[part] == nil {
@@ -134,7 +136,8 @@ func (s *Store) readBundleAhead(b stream.BundleInfo, down bool, size, reach int6
 			if down {
 				part.Block = d.Len() - 1 - i
 			}
-			if size -= int64(d.BlockBytes(part.Block)); size >= 0 && s.items[part] == nil {
+			size -= int64(d.BlockBytes(part.Block))
+			if size >= 0 && s.items[part] == nil {
 				missing = append(missing, part)
 			}
 		}

@@ -35,7 +35,8 @@ func (s *Store) addFilePins(names []Name, n int) {
 	for some := range slices.Chunk(names, namesPerLock) {
 		s.mu.Lock()
 		for _, name := range some {
-			if s.filePins[name] += n; s.filePins[name] == 0 {
+			s.filePins[name] += n
+			if s.filePins[name] == 0 {
 				delete(s.filePins, name)
 				// The caller may have given the name to a state that a running sweep has not seen.
 				s.want(name)

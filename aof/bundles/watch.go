@@ -103,7 +103,8 @@ func (s *Store) keepRepairing() {
 				return
 			}
 		}
-		if again = nil; len(damaged) > 0 {
+		again = nil
+		if len(damaged) > 0 {
 			again = time.After(max(repairEvery, time.Since(began)))
 		}
 	}

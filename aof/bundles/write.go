@@ -243,7 +243,8 @@ func (s *Store) dropPending(p *pendingBundle) {
 	delete(s.pending, p.name)
 	s.pendingBytes.Add(-p.bytes)
 	if p.failed {
-		if s.failing--; s.failing == 0 {
+		s.failing--
+		if s.failing == 0 {
 			s.writeErr = nil
 		}
 	}
@@ -266,7 +267,8 @@ func (s *Store) create(name Name, fill func(aof.File) (int64, error)) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if closeErr := f.Close(); err == nil {
+	closeErr := f.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err == nil {

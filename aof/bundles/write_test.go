@@ -21,7 +21,8 @@ func TestUnusedStoreTouchesNothing(t *testing.T) {
 	s := open(t, disk, Options{})
 	_, err := s.Sweep(s.Mark(), unused)
 	noError(t, errors.Join(err, s.NoteDamage()))
-	if s.running.Wait(); disk.Ops() != before {
+	s.running.Wait()
+	if disk.Ops() != before {
 		t.Fatal("it changed the disk")
 	}
 }
@@ -71,7 +72,8 @@ func TestFaultAtEveryOperation(t *testing.T) {
 				if kind < 2 && (len(durable) != len(made)-1 || s.Stats().Bundles != int64(len(durable))) {
 					t.Fatalf("error at %d: %d durable, %+v", n, len(durable), s.Stats())
 				}
-				if s.Close(); kind == 2 { // a replay trusts the files that a killed process left
+				s.Close()
+				if kind == 2 { // a replay trusts the files that a killed process left
 					disk, durable = disk.Killed(), made
 					open(t, disk, Options{}, made...).Close()
 				}
@@ -133,7 +135,8 @@ func TestSweepFreesPendingBundles(t *testing.T) {
 		s.Keep(b)
 		synctest.Wait()
 		_, err := s.Sweep(s.Mark(), unused)
-		if noError(t, errors.Join(err, s.WriteError())); s.PendingBytes() != 0 {
+		noError(t, errors.Join(err, s.WriteError()))
+		if s.PendingBytes() != 0 {
 			t.Fatal("it is still pending")
 		}
 	})
@@ -143,12 +146,14 @@ func TestReplayRewritesOnlyBadFiles(t *testing.T) {
 	b, name := small(t)
 	disk := newDisk(t)
 	path := open(t, disk, Options{}, b).Path(name)
-	if open(t, disk, Options{Compression: Zstd}, b); !bytes.Equal(disk.ReadFile(path), fileOf(b, S2)) {
+	open(t, disk, Options{Compression: Zstd}, b)
+	if !bytes.Equal(disk.ReadFile(path), fileOf(b, S2)) {
 		t.Fatal("a good file was rewritten")
 	}
 	spoil(disk, path)
 	before := disk.Ops()
-	if noError(t, readAll(t, open(t, disk, Options{ReadOnly: true}, b), b)); disk.Ops() != before {
+	noError(t, readAll(t, open(t, disk, Options{ReadOnly: true}, b), b))
+	if disk.Ops() != before {
 		t.Fatal("a read-only store wrote")
 	}
 	noError(t, open(t, disk, Options{}, b).Check(name))

@@ -67,7 +67,8 @@ func (t *Table) Begin(maxBackups, shards int, open func() (Snapshot, error)) (st
 	id := rand.Text()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.begun--; err != nil {
+	t.begun--
+	if err != nil {
 		return "", err
 	}
 	if t.closed {
@@ -127,7 +128,8 @@ func (t *Table) use(id string, offset, count int64) (*export, error) {
 func (t *Table) leave(e *export) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if e.users--; e.users == 0 {
+	e.users--
+	if e.users == 0 {
 		e.close()
 	}
 }
@@ -196,7 +198,8 @@ func (t *Table) end(id string) {
 	if e := t.open[id]; e != nil {
 		delete(t.open, id)
 		e.idle.Stop()
-		if e.users--; e.users == 0 {
+		e.users--
+		if e.users == 0 {
 			e.close()
 		}
 	}

@@ -14,7 +14,8 @@ import (
 func TestExportKeepsItsBundlesWhileItIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		noError := func(err error) {
-			if t.Helper(); err != nil {
+			t.Helper()
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -55,7 +56,8 @@ func TestExportKeepsItsBundlesWhileItIsRead(t *testing.T) {
 			t.Errorf("read %q", got)
 		}
 		time.Sleep(2 * Idle)
-		if sweep(); store.Has(names[0]) {
+		sweep()
+		if store.Has(names[0]) {
 			t.Error("an idle export still holds its bundle")
 		}
 	})

@@ -43,7 +43,8 @@ func (g *Group) inherit(part journal.Part) {
 	}
 	g.applied.part = part
 	err := g.rebuild()
-	if g.applied.part = nil; err != nil {
+	g.applied.part = nil
+	if err != nil {
 		g.fatal(err)
 	}
 }

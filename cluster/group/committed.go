@@ -63,7 +63,8 @@ func (g *Group) ReadCommitted(after journal.Position, upTo uint64, visit func(jo
 				return err
 			}
 		}
-		if c.At = position(index, chain); !visit(c) {
+		c.At = position(index, chain)
+		if !visit(c) {
 			break
 		}
 	}

@@ -117,7 +117,8 @@ func (g *Group) Measure() {
 		l.mu.Lock()
 		at, known := l.late[s.ID]
 		l.mu.Unlock()
-		if at.seen = now; !known || at.next != synced+1 {
+		at.seen = now
+		if !known || at.next != synced+1 {
 			at.next = synced + 1
 			at.appended = g.appendedAt(synced, now)
 		}

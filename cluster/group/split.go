@@ -36,7 +36,8 @@ type Family interface {
 
 // LeadingTerm returns the term in which this node serves as the leader, or 0.
 func (g *Group) LeadingTerm() uint64 {
-	if term := g.term.Load(); g.leading.Load() {
+	term := g.term.Load()
+	if g.leading.Load() {
 		return term
 	}
 	return 0

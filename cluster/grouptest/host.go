@@ -42,7 +42,8 @@ func (h *Host) Commit(ops []byte) error {
 func (h *Host) Lead(on bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.leads = on; on {
+	h.leads = on
+	if on {
 		h.beganWith = slices.Clone(h.words)
 	}
 }

@@ -55,7 +55,8 @@ func (c *FileConn) Fetch(name []byte, take func(io.Reader) error) error {
 	if err := c.out.send(wireHead{kind: rpcFile}, &bytesMessage{name}); err != nil {
 		return err
 	}
-	if c.end = c.next(); c.end != nil && c.end != io.EOF {
+	c.end = c.next()
+	if c.end != nil && c.end != io.EOF {
 		return c.end
 	}
 	err := take(fileReader{c})

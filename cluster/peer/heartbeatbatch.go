@@ -19,7 +19,8 @@ type heartbeatBatch struct {
 func (b *heartbeatBatch) add(c *outConn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.conns = append(b.conns, c); len(b.conns) > 1 {
+	b.conns = append(b.conns, c)
+	if len(b.conns) > 1 {
 		return
 	}
 	if b.timer == nil {

@@ -79,7 +79,8 @@ func TestSparePauses(t *testing.T) {
 		var p sparePauses
 		expect := func(when string, want time.Duration) {
 			began := time.Now()
-			if p.pause("a", began); time.Since(began) != want {
+			p.pause("a", began)
+			if time.Since(began) != want {
 				t.Errorf("%s: a pause of %v, want %v", when, time.Since(began), want)
 			}
 		}

@@ -22,7 +22,8 @@ func (g *GroupLog) Hollow(index uint64) error {
 		return nil // the shard is coming back
 	}
 	err = g.Entries(meta.Index+1, index, func(l *raft.Log) error {
-		if meta.Term = l.Term; l.Type == raft.LogConfiguration {
+		meta.Term = l.Term
+		if l.Type == raft.LogConfiguration {
 			meta.Configuration, meta.ConfigurationIndex = raft.DecodeConfiguration(l.Data), l.Index
 		}
 		return nil

@@ -31,7 +31,8 @@ func (g *GroupLog) Reach(after, upTo uint64, bytes int64) (index uint64, ok bool
 
 func (g *GroupLog) reach(after, upTo uint64, bytes int64) uint64 {
 	for index := max(after+1, g.first); index < min(upTo, g.first+uint64(len(g.places))); index++ {
-		if bytes -= g.places[index-g.first].Size; bytes < 0 {
+		bytes -= g.places[index-g.first].Size
+		if bytes < 0 {
 			return index
 		}
 	}

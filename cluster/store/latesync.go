@@ -63,7 +63,8 @@ func (g *GroupLog) Sync(index uint64) error {
 	g.late.mu.Lock()
 	position := uint64(0)
 	for _, w := range g.late.writes {
-		if position = w.position; w.last >= index {
+		position = w.position
+		if w.last >= index {
 			break
 		}
 	}

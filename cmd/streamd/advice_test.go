@@ -39,7 +39,8 @@ func TestDataOfNewerStreamd(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = log.Append([]byte{39, 1, 0, 2, 0})
-	if err = errors.Join(err, log.Close()); err != nil {
+	err = errors.Join(err, log.Close())
+	if err != nil {
 		t.Fatal(err)
 	}
 	segments, err := filepath.Glob(filepath.Join(data, "*.log"))

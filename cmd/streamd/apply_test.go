@@ -87,11 +87,13 @@ func TestApplyTheFileOfTheManual(t *testing.T) {
 		t.Error("a second run has changed the server")
 	}
 	other := newDefinedServer(t)
-	if other.apply(s.definitions(), 0, "made 8 changes"); other.definitions() != s.definitions() {
+	other.apply(s.definitions(), 0, "made 8 changes")
+	if other.definitions() != s.definitions() {
 		t.Errorf("the copy has\n%s", other.definitions())
 	}
 	s.apply(file, 0, "+ stream orders in database 2", "--db", "2")
-	if other.apply("streams:", 0, "- total per-minute of orders", "--prune"); other.definitions() != "policies:\nstreams:\n" {
+	other.apply("streams:", 0, "- total per-minute of orders", "--prune")
+	if other.definitions() != "policies:\nstreams:\n" {
 		t.Errorf("pruned to\n%s", other.definitions())
 	}
 }

@@ -26,7 +26,8 @@ func TestApplyWarns(t *testing.T) {
 	} {
 		digest := s.send("DEBUG DIGEST")
 		s.apply(file, exitDiffers, want, "--dry-run")
-		if s.apply(file, exitFailure, "allows no warnings", "--strict", "--yes"); s.send("DEBUG DIGEST") != digest {
+		s.apply(file, exitFailure, "allows no warnings", "--strict", "--yes")
+		if s.send("DEBUG DIGEST") != digest {
 			t.Errorf("%s has changed the server", file)
 		}
 	}

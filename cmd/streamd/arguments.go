@@ -165,7 +165,8 @@ func (l *commandLine) words(name string, row *settings.Row) error {
 	}
 	other, _, _ := strings.Cut(strings.TrimPrefix(next, "--"), "=")
 	_, _, follows := l.lookup(other)
-	switch follows = follows && strings.HasPrefix(next, "--"); {
+	follows = follows && strings.HasPrefix(next, "--")
+	switch {
 	case name == "sentinel":
 		l.add(name, "")
 		return nil

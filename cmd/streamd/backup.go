@@ -32,7 +32,8 @@ func backupCommand() *cobra.Command {
 			}
 			run := fetch.Backup{Conn: a.Conn, Quick: quick, Out: a.Out, Line: progress.New(cmd.ErrOrStderr(), cmd.ErrOrStderr())}
 			run.Warn = access.Warn
-			switch users = cmp.Or(users, os.Getenv("STREAMD_BACKUP_USERS"), "auto"); users {
+			users = cmp.Or(users, os.Getenv("STREAMD_BACKUP_USERS"), "auto")
+			switch users {
 			case "auto", "yes", "no":
 				run.Users = users == "yes" || users == "auto" && backup.Encrypts(store)
 			default:

@@ -89,7 +89,8 @@ func (f *catalogRun) catalogCommand(examine targetChecker) *cobra.Command {
 
 func (f *catalogRun) setMaxAge(text string) error {
 	ms, err := policy.ParseDuration("", []byte(text))
-	if f.maxAge = time.Duration(ms) * time.Millisecond; err != nil {
+	f.maxAge = time.Duration(ms) * time.Millisecond
+	if err != nil {
 		f.maxAge, err = time.ParseDuration(text)
 	}
 	if err != nil || f.maxAge <= 0 {

@@ -30,7 +30,8 @@ func TestCollectorFollowsTheHeap(t *testing.T) {
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	for range 1000 {
 		runtime.GC()
-		if metrics.Read(s); s[0].Value.Uint64() <= 25 {
+		metrics.Read(s)
+		if s[0].Value.Uint64() <= 25 {
 			return
 		}
 		runtime.KeepAlive(blocks)

@@ -117,7 +117,8 @@ func (f *readFlags) checkRange(given func(flag string) bool, now time.Time) (err
 			return fmt.Errorf("--since cannot be %q: %w", f.since, err)
 		}
 	}
-	if latest = now.AddDate(0, 0, 2); since.Yesterday {
+	latest = now.AddDate(0, 0, 2)
+	if since.Yesterday {
 		latest = time.UnixMilli(int64(since.First.MS)-1).AddDate(0, 0, 1)
 	}
 	if given("until") {
@@ -125,7 +126,9 @@ func (f *readFlags) checkRange(given func(flag string) bool, now time.Time) (err
 			return fmt.Errorf("--until cannot be %q: %w", f.until, err)
 		}
 	}
-	if f.read.From, f.read.To = since.First, until.Last; f.read.To.Less(f.read.From) {
+	f.read.From = since.First
+	f.read.To = until.Last
+	if f.read.To.Less(f.read.From) {
 		return fmt.Errorf("--since %s is later than --until %s", f.since, f.until)
 	}
 	return nil

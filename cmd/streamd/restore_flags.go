@@ -76,7 +76,8 @@ func (r *restoreRun) check(cmd *cobra.Command, args []string) (err error) {
 			return fmt.Errorf("--until cannot be %q: %w", r.until, err)
 		}
 	}
-	if r.request.AllowDamage = r.dir.AllowDamage; given("until") || r.choice.Deleted {
+	r.request.AllowDamage = r.dir.AllowDamage
+	if given("until") || r.choice.Deleted {
 		r.request.UntilMS = max(untilMS, 1)
 	}
 	if r.choice.Deleted && r.request.EachShard {

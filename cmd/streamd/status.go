@@ -86,7 +86,8 @@ failing backup. Each finding says what to do.`,
 func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 	s = &serverStatus{Address: c.Addr}
 	defer func() {
-		if s.Ready = err == nil; err != nil {
+		s.Ready = err == nil
+		if err != nil {
 			s.Reason = err.Error()
 		}
 	}()

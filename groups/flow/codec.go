@@ -54,7 +54,8 @@ func (s *State) Encode(buf []byte, w io.Writer) ([]byte, error) {
 	e.list(s.unread.n)
 	linked := s.unread.n - s.unlinked
 	s.unread.each(func(id stream.ID, n keyNumber) {
-		if linked--; linked < 0 {
+		linked--
+		if linked < 0 {
 			n = 0
 		}
 		e.id(id)
@@ -219,7 +220,8 @@ func (d *decoder) ids(visit func(stream.ID)) {
 		if id.MS == 0 {
 			id.Seq += before.Seq
 		}
-		if id.MS += before.MS; !d.check(i == 0 || before.Less(id), "order of ids") {
+		id.MS += before.MS
+		if !d.check(i == 0 || before.Less(id), "order of ids") {
 			return
 		}
 		visit(id)

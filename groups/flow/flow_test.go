@@ -165,7 +165,8 @@ func TestKeyTable(t *testing.T) {
 		if got := table.find(Key(key)); got != want[Key(key)] {
 			t.Fatalf("key %d has number %d, want %d", key, got, want[Key(key)])
 		}
-		if table.remove(want[Key(key)]); table.find(Key(key)) != 0 || image.find(Key(key)) != want[Key(key)] {
+		table.remove(want[Key(key)])
+		if table.find(Key(key)) != 0 || image.find(Key(key)) != want[Key(key)] {
 			t.Fatalf("key %d was not removed from the copy alone", key)
 		}
 	}
@@ -201,7 +202,8 @@ func TestWindow(t *testing.T) {
 func TestClockSetBack(t *testing.T) {
 	s := newState(policy.Flow{Rate: policy.Limit{N: 1, PerMS: 50}})
 	s.Count(stream.ID{}, 1_000_000)
-	if s.Wake(1000, 1); s.HasRoom() || s.Due() != 1050 || s.RateWaitMS(NoKey, 1010) != 40 {
+	s.Wake(1000, 1)
+	if s.HasRoom() || s.Due() != 1050 || s.RateWaitMS(NoKey, 1010) != 40 {
 		t.Errorf("room %v, due at %d", s.HasRoom(), s.Due())
 	}
 }

@@ -146,7 +146,8 @@ func (t *keyTable) grow() {
 	if t.size%pageBuckets == 0 {
 		t.buckets = append(t.buckets, &bucketPage{epoch: t.epoch})
 	}
-	if t.size++; t.size > 1 {
+	t.size++
+	if t.size > 1 {
 		added := t.size - 1
 		t.file(t.takeBucket(added &^ (1 << (bits.Len64(added) - 1))))
 	}
@@ -155,7 +156,8 @@ func (t *keyTable) grow() {
 // shrink undoes grow.
 func (t *keyTable) shrink() {
 	chain := t.takeBucket(t.size - 1)
-	if t.size--; t.size%pageBuckets == 0 {
+	t.size--
+	if t.size%pageBuckets == 0 {
 		t.buckets = slices.Delete(t.buckets, len(t.buckets)-1, len(t.buckets))
 	}
 	t.file(chain)
@@ -163,7 +165,8 @@ func (t *keyTable) shrink() {
 
 // add makes a record for a key that has none.
 func (t *keyTable) add(key Key) (keyNumber, *record) {
-	if t.n++; t.size < 2*uint64(t.n) {
+	t.n++
+	if t.size < 2*uint64(t.n) {
 		t.grow()
 		t.grow()
 	}
@@ -175,7 +178,8 @@ func (t *keyTable) add(key Key) (keyNumber, *record) {
 	}
 	p := t.ownPage(number)
 	i := bits.TrailingZeros32(^p.used)
-	if p.used |= 1 << i; p.used == 1<<pageKeys-1 {
+	p.used |= 1 << i
+	if p.used == 1<<pageKeys-1 {
 		btrees.MapOf(&t.roomy).Delete(number)
 	}
 	n := number*pageKeys + keyNumber(i)
@@ -200,7 +204,8 @@ func (t *keyTable) remove(n keyNumber) {
 	if p.used == 1<<pageKeys-1 {
 		btrees.MapOf(&t.roomy).Set(number, struct{}{})
 	}
-	if p.used &^= 1 << (n % pageKeys); p.used == 0 && number > keptPages {
+	p.used &^= 1 << (n % pageKeys)
+	if p.used == 0 && number > keptPages {
 		t.pages[number] = nil
 		t.used--
 	}

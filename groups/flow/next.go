@@ -141,7 +141,8 @@ func (s *State) NextTurns(room []stream.ID) []stream.ID {
 		if n == len(room) {
 			return false
 		}
-		if heads[n] = s.keys.get(keyNumber(rank % (1 << numberBits))).head; heads[n] == 0 {
+		heads[n] = s.keys.get(keyNumber(rank % (1 << numberBits))).head
+		if heads[n] == 0 {
 			return false // the key has only a retry
 		}
 		n++
@@ -177,7 +178,8 @@ func (s *State) Admit(id stream.ID, key Key) (c Choice, ok bool) {
 
 // Skip marks an unread entry as read without delivering it.
 func (s *State) Skip(c Choice) {
-	if s.markRead(c.ID); c.at != 0 {
+	s.markRead(c.ID)
+	if c.at != 0 {
 		s.removeUnread(c.at)
 	}
 }
@@ -230,7 +232,8 @@ func (s *State) Deliver(c Choice, nowMS int64, held bool) {
 		old, replaced = btrees.Of(s.pending).SetHint(t, s.hint(&s.delivered))
 		s.enter(t, k)
 	}
-	if s.refile(n, k, was); replaced {
+	s.refile(n, k, was)
+	if replaced {
 		s.withdraw(old)
 	}
 }

@@ -160,7 +160,8 @@ func (s *State) Forget(id stream.ID) {
 // returns it, so that the group can give it up.
 func (s *State) lose(id stream.ID) {
 	if t, known := btrees.Of(s.pending).Delete(tracked{id: id}); known {
-		if s.withdraw(t); t.stage == Asleep || t.stage == due {
+		s.withdraw(t)
+		if t.stage == Asleep || t.stage == due {
 			s.doubt(id)
 		}
 	}
@@ -178,7 +179,9 @@ func (s *State) TrackFrom() (id stream.ID, ok bool) { return s.trackFrom, s.trac
 
 // SetTrackFrom sets the results of TrackFrom.
 func (s *State) SetTrackFrom(id stream.ID, ok bool) {
-	if s.trackFrom, s.tracking = id, ok; !ok {
+	s.trackFrom = id
+	s.tracking = ok
+	if !ok {
 		s.trackFrom = stream.ID{}
 	}
 }

@@ -61,7 +61,8 @@ func (l *slotList) read(at uint, width uint8) uint64 {
 
 func (l *slotList) write(at uint, width uint8, v uint64) {
 	v ^= l.read(at, width)
-	if l.words[at/64] ^= v << (at % 64); at%64+uint(width) > 64 {
+	l.words[at/64] ^= v << (at % 64)
+	if at%64+uint(width) > 64 {
 		l.words[at/64+1] ^= v >> (64 - at%64)
 	}
 }

@@ -142,7 +142,8 @@ func (s *State) LookFrom(id stream.ID) {
 	if id.Less(s.looked) {
 		s.unread.forgetDone()
 	}
-	if s.looked = id; id.Less(s.highest) {
+	s.looked = id
+	if id.Less(s.highest) {
 		s.highest = id
 	}
 }

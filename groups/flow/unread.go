@@ -237,7 +237,8 @@ func (u *unread) push(id stream.ID, key keyNumber) (at uint64) {
 // link makes the entry at `to` follow the entry at `from`.
 func (u *unread) link(from, to uint64) {
 	p, i := u.ownSlot(from)
-	if u.setLink(p, i, uint32(min(to-from, farNext)), p.slots.key(i)); to-from >= farNext {
+	u.setLink(p, i, uint32(min(to-from, farNext)), p.slots.key(i))
+	if to-from >= farNext {
 		btrees.MapOf(&u.far).Set(from, to)
 	}
 }

@@ -25,7 +25,8 @@ func (s *State) Upcoming(n int) (ids []stream.ID, keys int) {
 		ids = s.appendChain(ids, k, depth)
 		return len(ids) < n
 	})
-	if ids = s.AppendUnlinked(ids, n); s.rules.Turns {
+	ids = s.AppendUnlinked(ids, n)
+	if s.rules.Turns {
 		return ids, s.keys.n
 	}
 	return ids, min(s.keys.n, int(s.held)+n)

@@ -88,7 +88,8 @@ func (w *window) stale(nowMS, perMS int64) (t tally, ok bool) {
 
 // refresh removes a stale tally. If the tally has not ended, its deliveries count as made at nowMS.
 func (w *window) refresh(t tally, nowMS, perMS int64) {
-	if w.remove(t); t.endMS > nowMS {
+	w.remove(t)
+	if t.endMS > nowMS {
 		w.add(tally{endOf(nowMS, perMS), t.key, t.n})
 	}
 }

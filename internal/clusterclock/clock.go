@@ -67,7 +67,8 @@ func (c *Clock) elapsedMS(now time.Time) int64 { return now.Sub(c.made).Millisec
 
 // own returns this node's wall clock and its origin.
 func (c *Clock) own(now time.Time) (wall time.Time, origin int64) {
-	if wall = now; c.wall != nil {
+	wall = now
+	if c.wall != nil {
 		wall = c.wall()
 	}
 	return wall, wall.UnixMilli() - c.elapsedMS(now)
@@ -168,7 +169,8 @@ func (c *Clock) Compare(others []string) (changed bool) {
 		unanimous := within(origins[0], origins[len(origins)-1], ToleranceMS)
 		next.checked = len(c.peers) == len(others) || unanimous && len(c.peers)+1 >= quorum
 	}
-	if next.outvoted = !within(own, next.origin, ToleranceMS); !next.outvoted {
+	next.outvoted = !within(own, next.origin, ToleranceMS)
+	if !next.outvoted {
 		next.origin = own
 	} else if within(old.origin, next.origin, jitterMS) {
 		next.origin = old.origin

@@ -143,7 +143,8 @@ func (n Number) Compare(other Number) int {
 
 // Neg returns -n.
 func (n Number) Neg() Number {
-	if n.small = -n.small; n.large != nil {
+	n.small = -n.small
+	if n.large != nil {
 		n.large = new(big.Int).Neg(n.large)
 	}
 	return n
@@ -203,7 +204,8 @@ func (n Number) Quo(other Number) (quotient Number, ok bool) {
 	} else {
 		quotient = smallQuo(n.small, other.small)
 	}
-	if quotient.scale += n.scale - other.scale; quotient.scale < 0 {
+	quotient.scale += n.scale - other.scale
+	if quotient.scale < 0 {
 		quotient = quotient.whole()
 	}
 	return quotient, quotient.scale <= maxScale && (quotient.large == nil || quotient.large.BitLen() <= maxBits)
@@ -229,7 +231,8 @@ func smallQuo(a, b int64) (n Number) {
 	if rest >= divisor-rest {
 		q++
 	}
-	if n.small = int64(q); (a < 0) != (b < 0) {
+	n.small = int64(q)
+	if (a < 0) != (b < 0) {
 		n.small = -n.small
 	}
 	return n
@@ -269,7 +272,8 @@ func (n Number) Pow(power Number) (result Number, ok bool) {
 		if left%2 == 1 {
 			result, ok = result.Mul(n)
 		}
-		if left /= 2; left > 0 && ok {
+		left /= 2
+		if left > 0 && ok {
 			n, ok = n.Mul(n)
 		}
 	}

@@ -61,7 +61,8 @@ func parse(text []byte) (n Number, ok bool) {
 		units, _ := new(big.Int).SetString(string(bytes.Replace(text[:end], []byte("."), nil, 1)), 10)
 		n = fromBig(units, n.scale)
 	}
-	if n.scale -= exponent; n.scale < 0 {
+	n.scale -= exponent
+	if n.scale < 0 {
 		n = n.whole()
 	}
 	if negative {
@@ -83,7 +84,8 @@ func parseExponent(text []byte) (exponent int, ok bool) {
 		digits = digits[1:]
 	}
 	for _, c := range digits {
-		if exponent = 10*exponent + int(c-'0'); c-'0' > 9 || exponent > maxExponent {
+		exponent = 10*exponent + int(c-'0')
+		if c-'0' > 9 || exponent > maxExponent {
 			return 0, false
 		}
 	}

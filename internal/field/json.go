@@ -97,7 +97,8 @@ func skipSpace(text []byte) []byte {
 
 // after reports whether text begins with mark, apart from white space, and returns the rest.
 func after(text []byte, mark byte) (rest []byte, ok bool) {
-	if text = skipSpace(text); len(text) > 0 && text[0] == mark {
+	text = skipSpace(text)
+	if len(text) > 0 && text[0] == mark {
 		return text[1:], true
 	}
 	return text, false
@@ -110,7 +111,8 @@ func next(text []byte) (value, rest []byte) {
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '"':
-			if i = closingQuote(text, i); i < 0 {
+			i = closingQuote(text, i)
+			if i < 0 {
 				return nil, nil
 			}
 			if depth == 0 {
@@ -121,7 +123,8 @@ func next(text []byte) (value, rest []byte) {
 		case depth == 0 && (c == ',' || c == '}' || c == ']' || isSpace(c)):
 			return text[:i], text[i:]
 		case c == '}' || c == ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return text[:i+1], text[i+1:]
 			}
 		}

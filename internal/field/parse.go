@@ -22,7 +22,8 @@ type SyntaxError struct {
 // Parse reads the path of an option in the Revised grammar.
 func Parse(text string) (Path, Difference, error) {
 	s := pathScanner{text: text}
-	switch s.scan(); {
+	s.scan()
+	switch {
 	case s.err != nil && strings.Contains(text, "."):
 		return Path{}, Other, errors.New(s.err.Why)
 	case s.err != nil || s.difference == Same: // a field may be named tags[]
@@ -53,7 +54,8 @@ func Differs(text string) Difference {
 // Scan reads the path at an offset of a filter in the Revised grammar, and returns where it ends.
 func Scan(filter string, at int) (p Path, d Difference, end int, err *SyntaxError) {
 	s := pathScanner{text: filter, at: at, inFilter: true}
-	if s.scan(); s.err != nil {
+	s.scan()
+	if s.err != nil {
 		return p, Other, at, s.err
 	}
 	if s.difference == Same {
@@ -126,7 +128,8 @@ func (s *pathScanner) name() {
 		for s.at < len(s.text) && s.inBareName() {
 			s.at++
 		}
-		if name = s.text[from:s.at]; name == "" {
+		name = s.text[from:s.at]
+		if name == "" {
 			s.err = &SyntaxError{max(from-1, 0), `a dot goes before a name: .amount or ."unit price"`}
 		}
 		if name == "*" {
@@ -160,7 +163,8 @@ func (s *pathScanner) atBracket() bool {
 
 func (s *pathScanner) bracket() (name string) {
 	from, valid := s.at, true
-	if s.at++; isQuote(s.peek(0)) {
+	s.at++
+	if isQuote(s.peek(0)) {
 		name, s.at, s.err = Quoted(s.text, s.at)
 	} else {
 		name, _, _ = strings.Cut(s.text[s.at:], "]")

@@ -30,7 +30,8 @@ type start struct {
 func newRoute(whole string, names []string) *route {
 	names = append(strings.Split(names[0], "."), names[1:]...)
 	r := &route{name: strings.Join(names, ".")}
-	if r.key = r.name; strings.Count(r.name, ".") >= len(names) || strings.Contains(r.name, `"`) {
+	r.key = r.name
+	if strings.Count(r.name, ".") >= len(names) || strings.Contains(r.name, `"`) {
 		r.key = fmt.Sprintf("%q", names)
 	}
 	if whole != r.name {
@@ -118,7 +119,8 @@ func (p Path) In(fields [][]byte) (value []byte, ok bool) {
 // follow is inJSON for the Revised grammar.
 func follow(value []byte, names []string) (_ []byte, ok bool) {
 	for _, name := range names {
-		if value = Unwrap(value); len(value) > 0 && value[0] == '[' {
+		value = Unwrap(value)
+		if len(value) > 0 && value[0] == '[' {
 			value, ok = element(value, name)
 		} else {
 			value, ok = member(value, name)

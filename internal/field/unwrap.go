@@ -14,7 +14,8 @@ const maxWraps = 8
 // reads it from a file.
 func Unwrap(text []byte) []byte {
 	for range maxWraps {
-		switch text = skipSpace(text); {
+		text = skipSpace(text)
+		switch {
 		case len(text) == 0 || text[0] == '{' || text[0] == '[':
 			return text
 		case text[0] == '"':

@@ -88,7 +88,8 @@ func (x *Index[T]) bucketFor(t tag, g field.Grammar) *bucket[T] {
 		x.paths[name] = &tagged[T]{path: t.path, buckets: map[string]*bucket[T]{}}
 	}
 	p := x.paths[name]
-	if p.numbers = p.numbers || t.number; p.buckets[t.value] == nil {
+	p.numbers = p.numbers || t.number
+	if p.buckets[t.value] == nil {
 		p.buckets[t.value] = &bucket[T]{path: name, value: t.value}
 	}
 	return p.buckets[t.value]
@@ -101,11 +102,13 @@ func (x *Index[T]) Remove(it *Item[T]) {
 		last := len(b.links) - 1
 		b.links[last].at = at
 		b.links[at], b.links[last] = b.links[last], nil
-		if b.links = b.links[:last]; last > 0 || b == &x.untagged {
+		b.links = b.links[:last]
+		if last > 0 || b == &x.untagged {
 			continue
 		}
 		p := x.paths[b.path]
-		if delete(p.buckets, b.value); len(p.buckets) == 0 {
+		delete(p.buckets, b.value)
+		if len(p.buckets) == 0 {
 			delete(x.paths, b.path)
 		}
 	}
@@ -139,7 +142,8 @@ func (x *Index[T]) evaluate(owners []T, b *bucket[T], m *Matcher, e field.Entry)
 	}
 	for _, l := range b.links {
 		if it := l.item; it.round != x.round {
-			if it.round = x.round; m.Match(it.filter, e) {
+			it.round = x.round
+			if m.Match(it.filter, e) {
 				owners = append(owners, it.owner)
 			}
 		}

@@ -42,7 +42,8 @@ func TestIndexAgreesWithMatch(t *testing.T) {
 		}
 		shared.Memo.Reset()
 		got := x.Match(nil, &shared, &e)
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Fatalf("%q: got %v, want %v", e, got, want)
 		}
 	}

@@ -76,7 +76,8 @@ type operand struct {
 
 // read evaluates n into v. It returns false if a field is missing or a calculation fails.
 func (m *Matcher) read(v *operand, n *node, room *field.Room) (ok bool) {
-	switch v.kind = n.kind; {
+	v.kind = n.kind
+	switch {
 	case n.kind == fieldValue:
 		v.text, ok = m.value(n.path, room)
 	case n.kind.isNumber():
@@ -154,7 +155,8 @@ func (m *Matcher) contains(whole, part *node) (found, ok bool) {
 	if !m.read(&all, whole, &m.right) {
 		return false, false
 	}
-	if m.work += len(all.text); whole.kind == fieldValue {
+	m.work += len(all.text)
+	if whole.kind == fieldValue {
 		array := all.text
 		if m.grammar == field.Revised {
 			array = field.Unwrap(array)
@@ -203,11 +205,13 @@ func (m *Matcher) calculate(n *node, room *field.Room) (result decimal.Number, o
 		return decimal.Parse(text)
 	}
 	a, ok := m.calculate(n.left, room)
-	if m.count(a); !ok || n.kind == negate {
+	m.count(a)
+	if !ok || n.kind == negate {
 		return a.Neg(), ok
 	}
 	b, ok := m.calculate(n.right, room)
-	if m.count(b); !ok {
+	m.count(b)
+	if !ok {
 		return result, false
 	}
 	switch n.kind {

@@ -77,7 +77,8 @@ func (p *parser) node(k kind, at int, left, right *node) *node {
 
 // nested calls parse, one level deeper.
 func (p *parser) nested(parse func() *node) *node {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.fail(p.at, fmt.Sprintf("it nests more than %d levels deep", maxDepth))
 	}
 	n := parse()
@@ -118,7 +119,8 @@ func (p *parser) and() *node {
 }
 
 func (p *parser) negation() *node {
-	if at := p.at; p.take("not", "!") {
+	at := p.at
+	if p.take("not", "!") {
 		return p.node(not, at, p.condition(p.nested(p.negation)), nil)
 	}
 	return p.comparison()
@@ -216,7 +218,8 @@ func (p *parser) chain(level []operator, operand func() *node) *node {
 }
 
 func (p *parser) signed() *node {
-	if at := p.at; p.take("-") {
+	at := p.at
+	if p.take("-") {
 		n := p.numeric(p.nested(p.signed))
 		if n.kind != numberValue {
 			return p.node(negate, at, n, nil)

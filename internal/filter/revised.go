@@ -31,7 +31,8 @@ func (p *parser) path() field.Path {
 		return field.Path{Text: p.name()}
 	}
 	path, d, end, err := field.Scan(p.text, p.at)
-	if p.differs(d); err != nil {
+	p.differs(d)
+	if err != nil {
 		p.fail(err.At, err.Why)
 	} else {
 		p.skip(end - p.at)
@@ -43,7 +44,8 @@ func (p *parser) path() field.Path {
 // they have a field or a list in them.
 func (p *parser) collection() *node {
 	inner := strings.TrimLeft(p.text[p.at:], "( \t\r\n")
-	if at := p.at; inner != "" && !strings.Contains(".$[", inner[:1]) && p.take("(") {
+	at := p.at
+	if inner != "" && !strings.Contains(".$[", inner[:1]) && p.take("(") {
 		n := p.node(listValue, at, nil, nil)
 		n.list = p.list(")")
 		p.differs(field.Other)

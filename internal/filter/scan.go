@@ -69,7 +69,8 @@ func (s *scanner) take(options ...string) bool {
 // quoted appends the text between the quotes that are next. It leaves the spaces after them.
 func (s *scanner) quoted(dst []byte) []byte {
 	text, end, err := field.Quoted(s.text, s.at)
-	if s.at = end; err != nil {
+	s.at = end
+	if err != nil {
 		s.fail(err.At, err.Why)
 	}
 	return append(dst, text...)
@@ -82,7 +83,8 @@ func (s *scanner) name() string {
 		if s.at > start {
 			name = append(name, '.')
 		}
-		switch s.at++; {
+		s.at++
+		switch {
 		case isQuote(s.peek(0)):
 			name = s.quoted(name)
 		case !inName(s.peek(0)):

@@ -35,7 +35,8 @@ func unixMS(text []byte) (ms int64, ok bool) {
 			if !isDigit(c) {
 				return 0, false
 			}
-			if digits++; digits <= milliDigits {
+			digits++
+			if digits <= milliDigits {
 				ms = 10*ms + int64(c-'0')
 			}
 		}

@@ -35,7 +35,8 @@ func (s Set) Append(b []byte) []byte {
 	for _, l := range s.all {
 		b = binary.AppendUvarint(appendText(appendText(b, l.Name), l.Code), uint64(len(l.Functions)))
 		for _, f := range l.Functions {
-			if b = appendText(b, f.Name); f.Described {
+			b = appendText(b, f.Name)
+			if f.Described {
 				b = appendText(append(b, byte(f.Flags)|described), f.Description)
 			} else {
 				b = append(b, byte(f.Flags))
@@ -83,7 +84,8 @@ func (r *reader) number() uint64 {
 
 func (r *reader) text() (text string) {
 	n := r.number()
-	if r.bad = r.bad || n > uint64(len(r.b)); !r.bad {
+	r.bad = r.bad || n > uint64(len(r.b))
+	if !r.bad {
 		text, r.b = string(r.b[:n]), r.b[n:]
 	}
 	return text
@@ -98,7 +100,8 @@ func (r *reader) name() string {
 func (r *reader) function() Function {
 	name, flags := r.name(), r.number()
 	f := Function{Name: name, Flags: Flags(flags &^ described), Described: flags&described != 0}
-	if r.bad = r.bad || flags&^described >= 1<<len(FlagNames); f.Described {
+	r.bad = r.bad || flags&^described >= 1<<len(FlagNames)
+	if f.Described {
 		f.Description = r.text()
 	}
 	return f

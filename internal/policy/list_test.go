@@ -87,7 +87,8 @@ func TestRules(t *testing.T) {
 	if r := l.GroupRules("t", "g", values(t, "DLQ", "{*}:dead")); r == nil {
 		t.Error("a group whose DLQ is set has no dead letters")
 	}
-	if l = l.Without("s"); l.StreamRules("s1", Values{}) != nil || l.Len() != 1 {
+	l = l.Without("s")
+	if l.StreamRules("s1", Values{}) != nil || l.Len() != 1 {
 		t.Error("a policy that was deleted has rules")
 	}
 }

@@ -87,7 +87,8 @@ func sumOfParts(s string) (sum *big.Rat, hint string) {
 	s = lower(s)
 	if period, iso := strings.CutPrefix(s, "p"); iso {
 		date, clock, _ := strings.Cut(period, "t")
-		if s = date + clock; strings.Contains(date, "m") {
+		s = date + clock
+		if strings.Contains(date, "m") {
 			return nil, noMonths
 		}
 		if date != "" && !strings.ContainsAny(date[len(date)-1:], "ywd") {

@@ -30,7 +30,8 @@ func Parse(text []byte) (t Time, ok bool) {
 // none. It also takes what ISO 8601 and SQL print: a blank for the T, no seconds, +0100 and +01.
 func Scan(text []byte) (t Time, size int) {
 	r := reader{text: text}
-	if t.Day = r.date(); r.bad {
+	t.Day = r.date()
+	if r.bad {
 		return Time{}, 0
 	}
 	t.MS, size = t.Day*DayMS, r.at
@@ -79,7 +80,8 @@ func (r *reader) date() (day int64) {
 	year := r.number(4, 1, 9999)
 	r.check(r.take("-"))
 	month := r.number(2, 1, 12)
-	if r.check(r.take("-")); r.bad {
+	r.check(r.take("-"))
+	if r.bad {
 		return 0
 	}
 	lengths := [...]int64{31, 28 + daysBefore(year+1) - daysBefore(year) - 365, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
@@ -99,10 +101,12 @@ func (r *reader) clock() (ms int64) {
 	r.check(r.take("Tt "))
 	ms = r.number(2, 0, 23) * hourMS
 	r.check(r.take(":"))
-	if ms += r.number(2, 0, 59) * minuteMS; !r.take(":") {
+	ms += r.number(2, 0, 59) * minuteMS
+	if !r.take(":") {
 		return ms
 	}
-	if ms += r.number(2, 0, 60) * 1000; r.take(".") { // 60 is a leap second
+	ms += r.number(2, 0, 60) * 1000
+	if r.take(".") { // 60 is a leap second
 		r.check(r.atDigit())
 		for worth := int64(100); r.atDigit(); worth /= 10 {
 			ms += r.number(1, 0, 9) * worth
@@ -117,7 +121,8 @@ func (r *reader) zone() (aheadMS int64) {
 	}
 	behind := r.take("-")
 	r.check(behind || r.take("+"))
-	if aheadMS = r.number(2, 0, 23) * hourMS; r.take(":") || r.atDigit() {
+	aheadMS = r.number(2, 0, 23) * hourMS
+	if r.take(":") || r.atDigit() {
 		aheadMS += r.number(2, 0, 59) * minuteMS
 	}
 	if behind {

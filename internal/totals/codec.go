@@ -68,7 +68,8 @@ func (t *Total) Encode(write func(item []byte)) {
 func (c *cell) append(dst []byte) []byte {
 	dst = appendNumbers(dst, c.endMS, c.count, c.skipped)
 	for _, f := range c.figures() {
-		if dst = appendNumbers(dst, f.n); f.n > 0 {
+		dst = appendNumbers(dst, f.n)
+		if f.n > 0 {
 			dst = appendText(dst, f.value.String())
 		}
 	}
@@ -89,7 +90,8 @@ func (r *reader) check(ok bool) {
 
 func (r *reader) upTo(limit int64) int64 {
 	n, size := binary.Uvarint(r.rest)
-	if r.check(size > 0 && n <= uint64(max(limit, 0))); r.bad {
+	r.check(size > 0 && n <= uint64(max(limit, 0)))
+	if r.bad {
 		return 0
 	}
 	r.rest = r.rest[size:]
@@ -98,7 +100,8 @@ func (r *reader) upTo(limit int64) int64 {
 
 func (r *reader) text() (text string) {
 	n := r.upTo(math.MaxInt64)
-	if r.check(n <= int64(len(r.rest))); !r.bad {
+	r.check(n <= int64(len(r.rest)))
+	if !r.bad {
 		text, r.rest = string(r.rest[:n]), r.rest[n:]
 	}
 	return text
@@ -127,7 +130,8 @@ func (r *reader) head(kind int64) *Total {
 		*text = r.text()
 	}
 	nextRow := r.text()
-	if spec.WindowMS, spec.EveryMS = r.upTo(MaxMS), r.upTo(MaxMS); !spec.Valid() {
+	spec.WindowMS, spec.EveryMS = r.upTo(MaxMS), r.upTo(MaxMS)
+	if !spec.Valid() {
 		return nil
 	}
 	t, err := New(name, spec, r.upTo(MaxMS))
@@ -144,7 +148,8 @@ func (r *reader) row(t *Total) {
 		c := cell{endMS: r.upTo(2 * MaxMS), count: r.upTo(math.MaxInt64), skipped: r.upTo(math.MaxInt64)}
 		r.check(c.endMS > lastMS && c.count > 0)
 		for _, f := range c.figures() {
-			if f.n = r.upTo(c.count); f.n > 0 {
+			f.n = r.upTo(c.count)
+			if f.n > 0 {
 				value, ok := decimal.ParseStored([]byte(r.text()))
 				r.check(ok)
 				f.value = value

@@ -27,7 +27,8 @@ func (t *Total) Close(nowMS, limit int64, emit func(fields [][]byte)) (steps int
 			t.closedMS, t.closing, t.firstMS = t.Due(), true, Never
 		}
 		by, r := t.rowFrom(t.nextRow)
-		if steps++; r == nil {
+		steps++
+		if r == nil {
 			t.closing, t.nextRow = false, ""
 			continue
 		}
@@ -73,7 +74,8 @@ func (t *Total) dropUpTo(by string, r *row, endMS int64) {
 		t.memory -= rowBytes + int64(len(by))
 		return
 	}
-	if t.firstMS = min(t.firstMS, r.cells[n].endMS); n > 0 {
+	t.firstMS = min(t.firstMS, r.cells[n].endMS)
+	if n > 0 {
 		r = t.own(by, r)
 		r.cells = r.cells[n:]
 	}

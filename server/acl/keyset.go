@@ -82,7 +82,8 @@ func (c *cover) covered(at int, places []int32) bool {
 	c.seen[state] = true
 	element, next := c.wanted[at], at+1
 	if isStar(element) {
-		if next = at; !c.covered(at+1, places) {
+		next = at
+		if !c.covered(at+1, places) {
 			return false
 		}
 	}

@@ -61,7 +61,8 @@ func (b storedBundle) read(ctx context.Context, offset int64, use func(io.Reader
 	if err == nil {
 		defer func() { _ = r.Close() }() // it was only read
 		from := &stickyReader{from: r}
-		if err = use(from); from.err == nil {
+		err = use(from)
+		if from.err == nil {
 			return err
 		}
 		err = from.err

@@ -21,7 +21,8 @@ func Each(names []bundles.Name, do func(worker int, name bundles.Name) error) er
 	for w := range errs {
 		workers.Go(func() {
 			for at := next.Add(1) - 1; at < end; at = next.Add(1) - 1 {
-				if errs[w] = do(w, names[at]); errs[w] != nil {
+				errs[w] = do(w, names[at])
+				if errs[w] != nil {
 					next.Store(end)
 				}
 			}

@@ -202,7 +202,8 @@ func (h *History) chain(sh *shardHistory) {
 		if s == nil {
 			s = h.hole(sh, all, at)
 		}
-		if at = s.from; at.index < s.to.index { // skip an idle stretch: the next one implies it
+		at = s.from
+		if at.index < s.to.index { // skip an idle stretch: the next one implies it
 			sh.stretches = append(sh.stretches, s)
 		}
 	}

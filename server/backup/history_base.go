@@ -111,7 +111,8 @@ func (b *Base) read(ctx context.Context, use func(io.Reader) error) error {
 	}
 	defer func() { _ = r.Close() }() // it was only read
 	in := &stickyReader{from: r}
-	if err = use(in); in.err != nil {
+	err = use(in)
+	if in.err != nil {
 		return in.err
 	}
 	return damaged(b.Name, err)

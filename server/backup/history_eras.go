@@ -93,7 +93,9 @@ func (sh *shardHistory) reach() Reach {
 	r := Reach{Group: sh.Group, UntilMS: sh.head.UntilMS, LostHead: sh.headFault, based: len(sh.bases) > 0}
 	if n := len(sh.stretches); n > 0 {
 		last := sh.stretches[n-1]
-		if r.LastIndex, r.ChangedMS = last.to.index, last.to.untilMS; last.gap {
+		r.LastIndex = last.to.index
+		r.ChangedMS = last.to.untilMS
+		if last.gap {
 			r.ChangedMS = sh.head.UntilMS // a gap does not record its end time
 			for _, b := range slices.Backward(sh.bases) {
 				if b.Index >= r.LastIndex {

@@ -188,7 +188,8 @@ func (h *History) readHead(ctx context.Context, sh *shardHistory, serial uint64)
 	if errors.Is(err, fs.ErrNotExist) {
 		head, err = FindHead(ctx, h.store, sh.Line, serial, 0)
 	}
-	if sh.headFault, _ = errors.AsType[*ObjectError](err); err == nil {
+	sh.headFault, _ = errors.AsType[*ObjectError](err)
+	if err == nil {
 		sh.head = head
 	}
 	return h.note(err)

@@ -83,7 +83,8 @@ func (v *Inventory) Measure(ctx context.Context, head Head) (Footprint, error) {
 		return head.Footprint, err
 	}
 	bundleBytes, err := v.measureBundles(ctx, base)
-	if f.Bytes += bundleBytes; err == nil && f.Bytes < head.Footprint.Bytes {
+	f.Bytes += bundleBytes
+	if err == nil && f.Bytes < head.Footprint.Bytes {
 		err = &ObjectError{head.folder(), fmt.Errorf("its snapshot, bundles and changes lack %d bytes",
 			head.Footprint.Bytes-f.Bytes)}
 	}

@@ -40,7 +40,8 @@ func (h *History) Furthest(limitMS int64) (tracks []*Track) {
 				return slices.Contains(parent.shard.splits, birth) &&
 					parent.after < birth.Index && birth.Index <= parent.needed
 			}
-			switch t.Base, _ = sh.baseFor(limitMS, math.MaxUint64); {
+			t.Base, _ = sh.baseFor(limitMS, math.MaxUint64)
+			switch {
 			case t.Base != nil:
 				t.Slots, t.after = t.Base.Slots, t.Base.Index
 			case slices.ContainsFunc(tracks, passesBirth):
@@ -52,7 +53,8 @@ func (h *History) Furthest(limitMS int64) (tracks []*Track) {
 			if ok, _ := t.resolve(); !ok {
 				continue
 			}
-			if tracks = append(tracks, t); t.Base == nil {
+			tracks = append(tracks, t)
+			if t.Base == nil {
 				children[sh.Group] = t
 			}
 		}

@@ -118,7 +118,8 @@ func (h *Head) noteWhole() {
 // putCounted is putOnce for an object of the footprint.
 func (h *Head) putCounted(ctx context.Context, s objects.Store, name string, data []byte) error {
 	err := s.Put(ctx, name, data)
-	if h.Footprint.add(int64(len(data)), err == nil); errors.Is(err, objects.ErrExists) {
+	h.Footprint.add(int64(len(data)), err == nil)
+	if errors.Is(err, objects.ErrExists) {
 		return nil
 	}
 	return err
@@ -215,7 +216,8 @@ func ReadPresent(ctx context.Context, s objects.Store) (Present, error) {
 			return p, err
 		}
 		kind, line, numbers := parseName(info.Name)
-		if p.Era = max(p.Era, line.Era); kind == headKind {
+		p.Era = max(p.Era, line.Era)
+		if kind == headKind {
 			p.Serials[line] = max(p.Serials[line], numbers[0])
 		}
 	}

@@ -46,7 +46,8 @@ func (h *History) findLostHeads(ctx context.Context, listed map[string]bool) err
 			continue
 		}
 		err := findHead(ctx, h.store, sh.Line)
-		if sh.headFault, _ = errors.AsType[*ObjectError](err); h.note(err) != nil {
+		sh.headFault, _ = errors.AsType[*ObjectError](err)
+		if h.note(err) != nil {
 			return err
 		}
 	}

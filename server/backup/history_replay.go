@@ -90,7 +90,8 @@ func (t *Track) replay(s *stretch, c *Changes, v Visitor) (ended bool, err error
 		}
 		return !ended && err == nil
 	})
-	if err = cmp.Or(err, damaged(s.name, malformed)); ended || err != nil || c.Split == nil {
+	err = cmp.Or(err, damaged(s.name, malformed))
+	if ended || err != nil || c.Split == nil {
 		return ended, err
 	}
 	switch sp := c.Split; {
@@ -142,7 +143,8 @@ func (h *History) fetchOne(ctx context.Context, s *stretch) fetched {
 	if err == nil {
 		data, err = decryptData(h.store, s.name, data)
 	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	err = cmp.Or(err, ctx.Err())
+	if err != nil {
 		return fetched{err: err}
 	}
 	c, err := ParseChanges(data)

@@ -97,7 +97,8 @@ func TestSweepsAndWritersExcludeEachOther(t *testing.T) {
 		check(err)
 		began := time.Now()
 		release, err := HoldBundles(ctx, s)
-		if check(err); time.Since(began) < sweepLimit {
+		check(err)
+		if time.Since(began) < sweepLimit {
 			t.Error("the writer has not waited for the sweep")
 		}
 		<-time.After(2*writeValid + time.Minute)

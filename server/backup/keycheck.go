@@ -21,7 +21,8 @@ func (r *Reader) CheckIdentity(ctx context.Context) error {
 func (p *Plan) CheckIdentity(ctx context.Context) error {
 	var names []string
 	for _, t := range p.Tracks {
-		if names = append(names, t.Base.Name); len(t.stretches) > 0 {
+		names = append(names, t.Base.Name)
+		if len(t.stretches) > 0 {
 			names = append(names, t.stretches[len(t.stretches)-1].name)
 		}
 	}
@@ -38,7 +39,8 @@ func UnlockBundles(ctx context.Context, s objects.Store) (refusal error) {
 		}
 		if folder := path.Dir(info.Name); !tried[folder] {
 			err = k.probe(ctx, info.Name)
-			if tried[folder] = err == nil || LacksIdentity(err); tried[folder] {
+			tried[folder] = err == nil || LacksIdentity(err)
+			if tried[folder] {
 				refusal = cmp.Or(refusal, err)
 			}
 		}

@@ -157,7 +157,8 @@ func TestCutBundleIsSentAgain(t *testing.T) {
 		sure(0, o.backUpTo(writer))
 		w, size := bundleWriter{ctx, keyed(writer), sure(StoredBundles(ctx, s))}, sure(o.files.OpenFile(name)).Size()
 		for fileBytes, reads := range map[int64]int64{size: 0, size + 1: 1, 0: 1} {
-			if s.reads.Store(0); sure(w.NeedsByLength(name, fileBytes)) || s.reads.Load() != reads {
+			s.reads.Store(0)
+			if sure(w.NeedsByLength(name, fileBytes)) || s.reads.Load() != reads {
 				t.Errorf("a good copy, for a file of %d bytes: needed, or %d reads", fileBytes, s.reads.Load())
 			}
 		}

@@ -55,7 +55,8 @@ func (r *Reader) State(ctx context.Context, at int, to io.Writer) (names []bundl
 			return damaged(name, err)
 		}
 		in := &stickyReader{from: plain}
-		if plain = in; !k.decrypts() {
+		plain = in
+		if !k.decrypts() {
 			plain, err = r.unseal(ctx, name, in)
 		}
 		if err == nil {
@@ -96,7 +97,8 @@ func (r *Reader) BundleObjects(ctx context.Context) (all []string, err error) {
 			list, err := readBundleList(stored, func(file io.Reader) (io.Reader, error) {
 				return r.unseal(ctx, name, file)
 			})
-			if all = append(all, list.objects()...); errors.Is(err, errChecksum) {
+			all = append(all, list.objects()...)
+			if errors.Is(err, errChecksum) {
 				return damaged(name, err)
 			}
 			return err

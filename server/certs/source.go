@@ -33,7 +33,8 @@ func ToSource(o Options, s Source) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(text) {
 			return nil, errors.New("import-cacert: there is no certificate in it")
 		}
 		return c, nil
@@ -42,7 +43,8 @@ func ToSource(o Options, s Source) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.InsecureSkipVerify = s.Insecure; pool != nil {
+	c.InsecureSkipVerify = s.Insecure
+	if pool != nil {
 		// As in Redis, the certificate need not name the address.
 		c.RootCAs, c.InsecureSkipVerify = pool, true
 		c.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, pool) }

@@ -135,7 +135,8 @@ func elementTime(text []byte, op *machine.Op, name string, unitMS int64, relativ
 func (e *elements) expireParser(name string, unitMS int64, relative bool) parser {
 	return func(args [][]byte, op *machine.Op) (int64, error) {
 		op.Kind, op.Key = e.expire, args[1]
-		if op.Err = elementTime(args[2], op, name, unitMS, relative); op.Err == nil {
+		op.Err = elementTime(args[2], op, name, unitMS, relative)
+		if op.Err == nil {
 			op.Err = e.expireOptions(ReadArgs(args, 3), op)
 		}
 		return notBlocking, nil

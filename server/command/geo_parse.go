@@ -68,7 +68,8 @@ func parseGeoDist(args [][]byte, op *machine.Op) (int64, error) {
 		return notBlocking, resp.ErrSyntax
 	}
 	if len(args) == 5 {
-		if op.Scores[0] = geo.Unit(string(args[4])); op.Scores[0] == 0 {
+		op.Scores[0] = geo.Unit(string(args[4]))
+		if op.Scores[0] == 0 {
 			return notBlocking, errUnit
 		}
 	}
@@ -102,7 +103,8 @@ func (f searchForm) parse(args [][]byte, op *machine.Op) (int64, error) {
 		op.SetDestination(args[1])
 	}
 	r := areaReader{searchForm: f, op: op}
-	if op.Err = r.read(args); op.Err == nil {
+	op.Err = r.read(args)
+	if op.Err == nil {
 		op.Scores = append(append(op.Scores, r.unit, r.place.Longitude, r.place.Latitude), r.size...)
 	}
 	return notBlocking, nil
@@ -228,7 +230,8 @@ func (r *areaReader) box(width, height, unit []byte) error {
 }
 
 func (r *areaReader) setUnit(name []byte) error {
-	if r.unit = geo.Unit(string(name)); r.unit == 0 {
+	r.unit = geo.Unit(string(name))
+	if r.unit == 0 {
 		return errUnit
 	}
 	return nil

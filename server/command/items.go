@@ -46,7 +46,8 @@ func randomParser(kind machine.Kind, counted machine.Flags, word string, more ma
 		case err != nil:
 			return notBlocking, err
 		case c.Keyword(word, 0):
-			if op.Flags = more; n < -math.MaxInt64/2 || n > math.MaxInt64/2 {
+			op.Flags = more
+			if n < -math.MaxInt64/2 || n > math.MaxInt64/2 {
 				err = resp.ErrOutOfRange
 			}
 		}
@@ -73,7 +74,8 @@ func itemsScanParser(kind machine.Kind, noValues machine.Flags) parser {
 		for c := ReadArgs(args, 3); c.More() && op.Err == nil; {
 			switch {
 			case c.Keyword("COUNT", 1):
-				if op.N[machine.ScanCount], op.Err = c.Integer(); op.Err == nil && op.N[machine.ScanCount] < 1 {
+				op.N[machine.ScanCount], op.Err = c.Integer()
+				if op.Err == nil && op.N[machine.ScanCount] < 1 {
 					op.Err = resp.ErrSyntax
 				}
 			case c.Keyword("MATCH", 1):

@@ -50,7 +50,8 @@ func optionRows() []Spec {
 		HelpRow("xpolicy", "stream", "", CatStream),
 	}
 	for i := range rows {
-		if rows[i].Since = sinceBroker; rows[i].Complexity == "" {
+		rows[i].Since = sinceBroker
+		if rows[i].Complexity == "" {
 			rows[i].Complexity = "O(1)"
 		}
 	}
@@ -90,7 +91,8 @@ func (c *ArgReader) option(op *machine.Op, scope policy.Scope, from int) (found 
 		if text, err = o.Parse(given); err != nil {
 			return true, err
 		}
-		if noteGrammar(op, o.Differs(text)); o.TakesTime() {
+		noteGrammar(op, o.Differs(text))
+		if o.TakesTime() {
 			noteMinutes(op, o.String(), given)
 		}
 	}

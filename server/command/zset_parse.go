@@ -257,7 +257,8 @@ func parseBZMPop(args [][]byte, op *machine.Op) (int64, error) {
 func readPops(args [][]byte, at int, op *machine.Op) error {
 	op.Kind, op.Flags, op.N[machine.PopCount] = machine.ZPop, machine.PopKeyed, 1
 	n, ok := resp.ParseInt(args[at])
-	switch at++; {
+	at++
+	switch {
 	case !ok || n < 1:
 		return errPopKeys
 	case n >= int64(len(args)-at):

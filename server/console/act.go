@@ -125,7 +125,8 @@ func (v *visit) report(n notice) answer {
 		return v.showFormAgain(&n)
 	}
 	next := v.back()
-	if n.user = v.User; !n.Failed && v.has("then") {
+	n.user = v.User
+	if !n.Failed && v.has("then") {
 		next = v.param("then")
 	}
 	return answer{location: v.ownPage(next, "done", v.console.notices.put(n, v.began))}

@@ -159,7 +159,8 @@ func TestStrangersChangeNothing(t *testing.T) {
 	r.request("POST login", "user=reader&password=pw")
 	r.wantIn(r.page(r.request("POST "+action, "").Header().Get("Location")), "NOPERM")
 	r.wantIn(r.page("queues?db=1"), "NOPERM")
-	if r.cookie = nil; textOf(r.do("EXISTS s")) != "1" {
+	r.cookie = nil
+	if textOf(r.do("EXISTS s")) != "1" {
 		t.Fatal("the stream is gone")
 	}
 	next := r.request("POST "+action, "back=//other.example/").Header().Get("Location")

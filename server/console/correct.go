@@ -103,7 +103,8 @@ func changesOf(old, fields []messageField) (changed []messageField, ok bool) {
 		if seen[f.Name] || i < len(old) && f.Name != old[i].Name {
 			return nil, false
 		}
-		if seen[f.Name] = true; i >= len(old) || f != old[i] {
+		seen[f.Name] = true
+		if i >= len(old) || f != old[i] {
 			changed = append(changed, f)
 		}
 	}

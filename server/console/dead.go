@@ -69,7 +69,8 @@ func deadPage(v *visit) any {
 	if !v.has("key") {
 		keys, p.Cut = v.deadStreams()
 	}
-	if p.One = len(keys) == 1; p.One {
+	p.One = len(keys) == 1
+	if p.One {
 		p.Key = keys[0]
 	}
 	for _, key := range keys {
@@ -81,7 +82,8 @@ func deadPage(v *visit) any {
 			from = v.start()
 		}
 		f := v.follow(key, from, options, len(keys), v.share(tallyTime, len(keys)))
-		if p.Letters = append(p.Letters, f.Messages...); p.One {
+		p.Letters = append(p.Letters, f.Messages...)
+		if p.One {
 			p.Progress = v.progressOf(f, intOf(v.askIfAllowed(key, "XLEN", key)), p.Narrowed)
 		}
 	}
@@ -167,7 +169,8 @@ type deadSummary struct {
 
 // tally counts the dead letters that match by their origin, and by up to `shown` errors of each.
 func (v *visit) tally(key string, options []string, shown int, deadline time.Time) (t deadSummary) {
-	if options = append(slices.Clone(options), "TALLY"); shown > 0 {
+	options = append(slices.Clone(options), "TALLY")
+	if shown > 0 {
 		options = append(options, "WITHERRORS")
 	}
 	counts := map[letter]map[string]int64{}

@@ -51,8 +51,11 @@ func rowsOf(fields []messageField) (rows []editorRow) {
 		r := editorRow{Name: f.Name, Was: strconv.Itoa(i)}
 		if len(f.Value) > min(valueBytes, room) {
 			r.Name, r.Shown = escape(f.Name), shownNot
-		} else if r.Value = withLF(f.Value); !allText(r.Name, "") || !allText(r.Value, "\n\t") {
-			r.Name, r.Value, r.Shown = escape(f.Name), escape(f.Value), shownEscaped
+		} else {
+			r.Value = withLF(f.Value)
+			if !allText(r.Name, "") || !allText(r.Value, "\n\t") {
+				r.Name, r.Value, r.Shown = escape(f.Name), escape(f.Value), shownEscaped
+			}
 		}
 		rows, room = append(rows, r), room-len(r.Value)
 	}
@@ -98,7 +101,8 @@ func editedFields(f form, old []messageField) (fields []messageField, err error)
 			return nil, fmt.Errorf("the value “%s” needs the name of a field, such as data", cut(r.Value, nameBytes))
 		}
 	}
-	if fields = append(fields, old[len(before):]...); len(fields) == 0 {
+	fields = append(fields, old[len(before):]...)
+	if len(fields) == 0 {
 		return nil, errors.New("a message needs at least one field")
 	}
 	return fields, nil

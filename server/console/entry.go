@@ -97,7 +97,8 @@ func entryPage(v *visit) any {
 			break
 		}
 		shown := shownField{Name: f.Name, Value: cut(f.Value, valueBytes), Number: strconv.Itoa(i), Bytes: int64(len(f.Value))}
-		if shown.Cut = len(shown.Value) < len(f.Value); !shown.Cut {
+		shown.Cut = len(shown.Value) < len(f.Value)
+		if !shown.Cut {
 			shown.JSON = indented(f.Value)
 		}
 		p.Fields, room = append(p.Fields, shown), room-len(shown.Value)-len(shown.JSON)
@@ -130,7 +131,8 @@ func (p *entryView) readErrors(v *visit) {
 		if p.History[i-1].Name != "moved-to" && v.may("XGROUP", "CFGGET", p.Key, e.Group) {
 			w.Pending, w.Limited = true, intOf(named(v.ask(p.Key, "XGROUP", "CFGGET", p.Key, e.Group), "MAXDELIVER")) > 0
 		}
-		if p.Errors = append(p.Errors, w); len(p.Errors) == pageRows {
+		p.Errors = append(p.Errors, w)
+		if len(p.Errors) == pageRows {
 			return
 		}
 	}
@@ -151,7 +153,8 @@ func indented(value string) string {
 		if c := value[i]; c == '}' || c == ']' {
 			depth = max(depth-1, 0)
 		} else if c == '{' || c == '[' {
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return ""
 			}
 		}

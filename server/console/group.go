@@ -104,7 +104,8 @@ func (p *groupView) readPending(v *visit) {
 		}
 		p.Held = append(p.Held, pending{textOf(at(row, 0)), textOf(at(row, 1)), intOf(at(row, 2)), intOf(at(row, 3)), ""})
 	}
-	if words = []string{"XGROUP", "DUE", p.Key, p.Group, "COUNT", strconv.Itoa(pageRows)}; v.upgraded() {
+	words = []string{"XGROUP", "DUE", p.Key, p.Group, "COUNT", strconv.Itoa(pageRows)}
+	if v.upgraded() {
 		words = append(words, "WITHERRORS")
 	}
 	for _, row := range v.askIfAllowed(p.Key, words...).Elems {

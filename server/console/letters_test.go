@@ -61,7 +61,8 @@ func TestBehindProxy(t *testing.T) {
 		{"Origin", "https://example.com"}: true, {"X-Forwarded-Proto", "https, http"}: true, {"Forwarded", `for=a;proto="https"`}: true,
 		{"Origin", "http://example.com"}: false, {"X-Forwarded-Proto", "http"}: false,
 	} {
-		if r.request("POST login", "user=ann&password=pw", header[:]...); r.cookie.Secure != secure {
+		r.request("POST login", "user=ann&password=pw", header[:]...)
+		if r.cookie.Secure != secure {
 			t.Errorf("%s: the cookie is %v", header, r.cookie)
 		}
 	}
@@ -81,7 +82,8 @@ func TestRefreshReusesLongWalks(t *testing.T) {
 	r.do("XADD s * name MÜLLER-new", "XDEL s 1-0", "CONFIG RESETSTAT")
 	r.wantIn(refresh(), "Müller-old", "MÜLLER-new")
 	r.wantIn(textOf(r.do("INFO commandstats")), "cmdstat_xsearch:calls=2,")
-	if r.now = r.now.Add(maxReuse); strings.Contains(refresh(), "Müller-old") {
+	r.now = r.now.Add(maxReuse)
+	if strings.Contains(refresh(), "Müller-old") {
 		t.Error("a deleted message stays on the page")
 	}
 	r.wantIn(r.page("queues"), `no group, <data value="20001">20,001</data> messages`)

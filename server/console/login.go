@@ -23,7 +23,8 @@ const refreshHeader = "X-Refresh"
 func (v *visit) passwordsOf(name string) (hashes string, ok bool) {
 	v.entry.Executor.Look(func(n *session.Node) {
 		if u := n.User(name); u != nil && u.Enabled() {
-			if ok = true; !u.NoPass() {
+			ok = true
+			if !u.NoPass() {
 				hashes = "#" + strings.Join(u.Passwords(), "#")
 			}
 		}
@@ -67,8 +68,10 @@ func (v *visit) enter(build func(*visit) answer) answer {
 	if why := v.foreign(user); why != "" {
 		return v.loginForm(why)
 	}
-	if v.User = user; v.DB != "0" {
-		if v.here("SELECT", v.DB); len(v.Problems) > 0 {
+	v.User = user
+	if v.DB != "0" {
+		v.here("SELECT", v.DB)
+		if len(v.Problems) > 0 {
 			return (&frame{visit: v, Name: "refused"}).render()
 		}
 	}

@@ -72,7 +72,8 @@ func (v *visit) retry(try func(*session.Topology) error) {
 		t := v.topology()
 		err := try(t)
 		again := errors.Is(err, errNoLeader) || errors.Is(err, errUnreached) || slices.Contains([]string{"MOVED", "CLUSTERDOWN", "TRYAGAIN"}, code(err))
-		if v.waited = v.waited || again; t == nil || !again || v.console.now().Sub(v.began) > electionTime {
+		v.waited = v.waited || again
+		if t == nil || !again || v.console.now().Sub(v.began) > electionTime {
 			return
 		}
 		select {
@@ -93,13 +94,15 @@ func (v *visit) askLeaders(words ...string) (rows []resp.Value) {
 		var asking sync.WaitGroup
 		for i, node := range leaders {
 			var do func([]string) (resp.Value, error)
-			if do, errs[i] = v.reach(t, node); errs[i] == nil {
+			do, errs[i] = v.reach(t, node)
+			if errs[i] == nil {
 				asking.Go(func() { replies[i], errs[i] = do(words) })
 			}
 		}
 		asking.Wait()
 		for i, reply := range replies {
-			if errs[i] = cmp.Or(errs[i], reply.Err()); errs[i] == nil {
+			errs[i] = cmp.Or(errs[i], reply.Err())
+			if errs[i] == nil {
 				rows = append(rows, reply.Elems...)
 			}
 		}

@@ -89,8 +89,11 @@ func (v *visit) addRates(rows []*queue) {
 		}
 		if q.Sum == nil {
 			q.Rates = v.ratesOf(q.Key, group...)
-		} else if left -= len(q.Sum.Keys); left >= 0 {
-			q.Rates = v.summedRates(q.Sum.Keys, group)
+		} else {
+			left -= len(q.Sum.Keys)
+			if left >= 0 {
+				q.Rates = v.summedRates(q.Sum.Keys, group)
+			}
 		}
 	}
 }

@@ -112,7 +112,8 @@ func queuesPage(v *visit) any {
 	p.Queues, p.Paging = pageOf(v, "page", list)
 	p.Cut = p.Paging.Last == command.MostQueues || cut && p.Paging.Behind == ""
 	for _, q := range list[:p.Paging.Last] {
-		if p.More = q.severity() > 0; p.More {
+		p.More = q.severity() > 0
+		if p.More {
 			p.Troubled++
 		}
 	}

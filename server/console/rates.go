@@ -74,7 +74,8 @@ func perSecond(counts resp.Value, stepMS, runningMS int64) (list []float64) {
 	for i, count := range counts.Elems {
 		n, ms := intOf(count), stepMS
 		if i == len(counts.Elems)-1 {
-			if ms = runningMS; i > 0 {
+			ms = runningMS
+			if i > 0 {
 				n, ms = n+intOf(counts.Elems[i-1]), ms+stepMS
 			}
 		}

@@ -130,7 +130,8 @@ func (v *visit) follow(key, from string, options []string, n int, deadline time.
 			newest.Messages = append(newest.Messages, m)
 		}
 	}
-	if f.Messages = newest.Messages; len(f.Messages) > count {
+	f.Messages = newest.Messages
+	if len(f.Messages) > count {
 		f.Messages, f.Next = f.Messages[:count], f.Messages[count].ID
 	}
 	return f

@@ -91,7 +91,8 @@ func serverPage(v *visit) any {
 		if node = t.Find(v.param("node")); node < 0 {
 			node = t.Self
 		}
-		if p.Node = t.Nodes[node].ID; v.may("CLUSTER", "STATUS") {
+		p.Node = t.Nodes[node].ID
+		if v.may("CLUSTER", "STATUS") {
 			p.readCluster(v)
 		}
 	}
@@ -101,7 +102,8 @@ func serverPage(v *visit) any {
 		}
 		return v.noting(v.sendTo(t, node, words))
 	}
-	if p.Info = readInfo(ask("INFO", "server", "clients", "memory", "persistence", "stats", "health", "disk", "backup")); len(p.Info) > 0 && (t == nil || node == t.Self) {
+	p.Info = readInfo(ask("INFO", "server", "clients", "memory", "persistence", "stats", "health", "disk", "backup"))
+	if len(p.Info) > 0 && (t == nil || node == t.Self) {
 		p.DiskFree, p.DiskSize, _ = v.console.options.Disk() // 0 if the system does not tell
 	}
 	v.noteFindings()

@@ -68,7 +68,8 @@ func unescape(s string) string {
 	var b strings.Builder
 	for {
 		before, rest, found := strings.Cut(s, `\`)
-		if b.WriteString(before); !found {
+		b.WriteString(before)
+		if !found {
 			return b.String()
 		}
 		if len(rest) >= 3 && rest[0] == 'x' {

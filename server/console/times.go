@@ -37,7 +37,9 @@ func (v *visit) timesOf(key, group string, pending int64) *times {
 		if i < len(bounds) {
 			b.Label = "up to " + boundText(intOf(bounds[i]))
 		}
-		if t.Waiting, t.Working = t.Waiting+b.Waiting, t.Working+b.Working; t.Waiting+t.Working > 0 {
+		t.Waiting = t.Waiting + b.Waiting
+		t.Working = t.Working + b.Working
+		if t.Waiting+t.Working > 0 {
 			all = append(all, b)
 		}
 		if b.Waiting+b.Working > 0 {

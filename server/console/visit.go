@@ -95,7 +95,8 @@ func (v *visit) Here(pairs ...string) string {
 	query.Del("done")
 	query.Del("login")
 	for pair := range slices.Chunk(pairs, 2) {
-		if query.Set(pair[0], escape(pair[1])); pair[1] == "" {
+		query.Set(pair[0], escape(pair[1]))
+		if pair[1] == "" {
 			query.Del(pair[0])
 		}
 	}
@@ -153,7 +154,8 @@ func (v *visit) askIfAllowed(key string, words ...string) resp.Value {
 }
 
 func (v *visit) noting(reply resp.Value, err error) resp.Value {
-	if err = cmp.Or(err, reply.Err()); err != nil {
+	err = cmp.Or(err, reply.Err())
+	if err != nil {
 		v.problem(err)
 		return resp.Value{}
 	}

@@ -113,7 +113,8 @@ func (b *backPressure) admitEntries(bytes int) bool {
 // spillCopied creates the bundles that are due after a round has applied data from a source.
 func (b *backPressure) spillCopied() {
 	next := b.spill.Next()
-	if b.spill.Step(); b.spill.Next() < next {
+	b.spill.Step()
+	if b.spill.Next() < next {
 		b.sooner()
 	}
 }

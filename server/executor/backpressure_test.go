@@ -28,7 +28,8 @@ func TestProducersWaitForSnapshot(t *testing.T) {
 		runtime.GC()
 		r.tick(100)
 		for range n {
-			if a.send(request); a.heard() == "" {
+			a.send(request)
+			if a.heard() == "" {
 				return false
 			}
 		}

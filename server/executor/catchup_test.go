@@ -32,7 +32,8 @@ func (r *rig) awaitReply(text string, tickMS int64) (reply string, ticks int) {
 	r.t.Helper()
 	r.say("a", text)
 	for ; r.client("a").parked; ticks++ {
-		if r.tick(tickMS); ticks > 1000 {
+		r.tick(tickMS)
+		if ticks > 1000 {
 			r.t.Fatalf("%s is not answered", text)
 		}
 	}

@@ -118,7 +118,8 @@ func (c *clientConn) round(request [][]byte) (r answer, done bool, err error) {
 	ex.EndBatch()
 	index, doubt := ex.EndRound(&c.seen)
 	ex.keepMessages(index)
-	if done = c.s.W.Len() > 0; done {
+	done = c.s.W.Len() > 0
+	if done {
 		r = c.take(index, doubt)
 	} else if c.s.CloseAfter {
 		c.end()

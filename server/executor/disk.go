@@ -95,7 +95,9 @@ func (d *diskReads) stalled(store *bundles.Store, abort func(any, []byte), err e
 
 // newJob returns an empty Job.
 func (d *diskReads) newJob() (j *coldread.Job) {
-	if j, d.spare = d.spare, nil; j == nil {
+	j = d.spare
+	d.spare = nil
+	if j == nil {
 		j = d.reader.NewJob()
 	}
 	return j
@@ -103,7 +105,8 @@ func (d *diskReads) newJob() (j *coldread.Job) {
 
 // endJob ends the Job of a command. gaps is the number of gaps that s had before its reply.
 func (d *diskReads) endJob(j *coldread.Job, s *session.Session, gaps int) {
-	if j.End(s.W.Gaps[gaps:]); !j.HasImages() {
+	j.End(s.W.Gaps[gaps:])
+	if !j.HasImages() {
 		j.Down, j.Stalls, d.spare = false, false, j
 	}
 }
@@ -170,7 +173,8 @@ func (d *diskReads) attempt(j *coldread.Job, sh *shard.Shard, s *session.Session
 func (d *diskReads) attemptOp(j *coldread.Job, sh *shard.Shard, s *session.Session, op *machine.Op, work func()) error {
 	known := false
 	d.reader.Run(j, sh.Machine, func() {
-		if known = sh.Machine.NeedsOf(op, d.clock.nowMS) != machine.NeedsUnknown; known {
+		known = sh.Machine.NeedsOf(op, d.clock.nowMS) != machine.NeedsUnknown
+		if known {
 			work()
 		}
 	})

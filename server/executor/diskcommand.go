@@ -20,7 +20,8 @@ func (d *diskReads) runOp(c *call, out *opOutcome, apply func()) (waits bool) {
 	j.Down, out.small = readsInReverse(op), j.Full()
 	gaps := len(s.W.Gaps)
 	err := d.attemptOp(j, sh, s, op, func() {
-		if apply(); op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0 {
+		apply()
+		if op.Kind.Has(machine.SetsOptions) && out.res&machine.Changed != 0 {
 			// NewWarnings starts the field counts, which reads entries, so it runs inside the
 			// attempt.
 			streams.NewWarnings(sh.Machine, op)
@@ -81,7 +82,8 @@ func (d *diskReads) runPiece(p *piecewise, apply func(*piecewise) bool) (more bo
 		}
 		return more
 	}
-	if p.shard.Machine.Aborted(); err == coldread.ErrNotLoaded {
+	p.shard.Machine.Aborted()
+	if err == coldread.ErrNotLoaded {
 		d.requestIDs(j, p.shard, &p.Piece)
 	} else if p.N == 0 || !opSteps[p.Whole().Kind].partialReply {
 		p.damage = coldread.Reply(err, p.shard.Machine, p.Whole().DB, p.Whole().Key)

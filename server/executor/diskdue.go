@@ -48,7 +48,8 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	op := &d.dueOp
 	op.Kind, op.DB, op.Key = machine.StreamDue, db, key
 	err := d.attemptOp(j, sh, nil, op, func() { more = sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, d.clock.nowMS) })
-	if op.Key = nil; err == nil {
+	op.Key = nil
+	if err == nil {
 		j.Forget()
 		delete(d.due, dueStream{sh, db, string(key)})
 		return more

@@ -78,7 +78,8 @@ func (d *diskReads) tryAndUndo(j *coldread.Job, r *dryRun, op *machine.Op) error
 	sh.Machine.Observer, sh.Machine.NoTouch = nil, true
 	err := d.reader.Try(j, sh.Machine, func() {
 		d.eachOp(r, op, func() bool {
-			if j.Down = readsInReverse(op); op.Kind.Writes() {
+			j.Down = readsInReverse(op)
+			if op.Kind.Writes() {
 				sh.Propose(op, nil, d.clock.nowMS)
 			} else {
 				sh.Query(op, &w, d.clock.nowMS)
@@ -86,7 +87,8 @@ func (d *diskReads) tryAndUndo(j *coldread.Job, r *dryRun, op *machine.Op) error
 			return true
 		})
 	})
-	if d.endAttempt(&u, true); err == coldread.ErrNotLoaded {
+	d.endAttempt(&u, true)
+	if err == coldread.ErrNotLoaded {
 		d.requestIDs(j, sh, op)
 	}
 	return err

@@ -49,7 +49,8 @@ func (d *diskReads) retry(w *waiter, host waiterHost) (served bool) {
 		host.finish(w, func(to *resp.Writer) { to.Error(coldread.Reply(err, sh.Machine, w.op.DB, nil)) })
 		return true
 	}
-	if d.endJob(j, s, gaps); served {
+	d.endJob(j, s, gaps)
+	if served {
 		host.served(w, length, failed)
 	}
 	return served

@@ -77,10 +77,12 @@ func (tw *timedWork) tick() {
 	}
 	turn := tw.meter.Begin()
 	for range tw.host.Shards() {
-		if tw.dueShard++; tw.dueShard >= len(tw.host.Shards()) {
+		tw.dueShard++
+		if tw.dueShard >= len(tw.host.Shards()) {
 			tw.dueShard = 0
 		}
-		if tw.streamsDue(tw.host.Shards()[tw.dueShard], turn); turn.Over() {
+		tw.streamsDue(tw.host.Shards()[tw.dueShard], turn)
+		if turn.Over() {
 			break
 		}
 	}

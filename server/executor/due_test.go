@@ -21,7 +21,8 @@ func TestRetryWakesReaders(t *testing.T) {
 	`)
 	var waited time.Duration
 	for r.client("b").s.Blocks() {
-		if waited += r.sleep(); waited > 4*time.Second {
+		waited += r.sleep()
+		if waited > 4*time.Second {
 			t.Fatal("nobody woke the reader")
 		}
 	}

@@ -9,7 +9,8 @@ import (
 func (r *rig) untilServed(name string) (waited time.Duration) {
 	r.t.Helper()
 	for r.client(name).s.Blocks() {
-		if waited += max(r.sleep(), time.Millisecond); waited > time.Minute {
+		waited += max(r.sleep(), time.Millisecond)
+		if waited > time.Minute {
 			r.t.Fatal("nobody woke the reader")
 		}
 	}

@@ -142,7 +142,8 @@ func TestFollowBlessed(t *testing.T) {
 		b: BLESS GET l
 		b: BLESS GET n
 		b< *1["NO-EVICT"] *1["NO-EVICT"] *0[]`)
-	if r.say("b", "INFO stats"); !strings.Contains(r.client("b").heard(), `blessed_keys:2\r`) {
+	r.say("b", "INFO stats")
+	if !strings.Contains(r.client("b").heard(), `blessed_keys:2\r`) {
 		t.Error("INFO does not count two keys")
 	}
 }

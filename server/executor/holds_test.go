@@ -57,7 +57,8 @@ func (b *buggy) start() {
 		Node: b.node, Logger: slog.New(slog.DiscardHandler), Clock: b.time,
 		Replicated: b.log == nil, Holds: holds, Abort: func(any, []byte) { b.aborted = true },
 	}
-	if o.Guard(0, m); !o.Replicated {
+	o.Guard(0, m)
+	if !o.Replicated {
 		o.Log, o.Journal = b.log, b.journal
 		err := b.log.Replay(func(in io.Reader, _ uint64) error { return m.Restore(in) },
 			func(ops []byte, _ uint64) error { return m.Replay(ops) })
@@ -175,7 +176,8 @@ func TestHoldFollowsItsKey(t *testing.T) {
 				b.wants("XQUEUES", `"trouble", "on-hold"`)
 				b.bad = ""
 				b.do(commands)
-				if b.wants("XHOLD LIST", want); stored {
+				b.wants("XHOLD LIST", want)
+				if stored {
 					b.tick(100)
 				}
 				b.start()
@@ -245,7 +247,8 @@ func TestHoldOnReplica(t *testing.T) {
 
 		r, _ := newReplica(t)
 		b := &buggy{rig: r}
-		if b.fs = crashfs.New(); b.fs.MkdirAll("/data") != nil {
+		b.fs = crashfs.New()
+		if b.fs.MkdirAll("/data") != nil {
 			t.Fatal("no directory")
 		}
 		follow := func(leads bool) {
@@ -271,7 +274,8 @@ func TestHoldOnReplica(t *testing.T) {
 		leader.tick(2000)
 		(&buggy{rig: leader}).do("XADD k * f v")
 		b.start()
-		if follow(false); b.node.Machine.Digest() != leader.node.Machine.Digest() {
+		follow(false)
+		if b.node.Machine.Digest() != leader.node.Machine.Digest() {
 			t.Errorf("%s: the replicas differ", setup)
 		}
 	}

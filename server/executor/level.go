@@ -29,7 +29,8 @@ type levelWait struct {
 // leadership has to wait for the level.
 func (ex *Executor) postpones(sh *shard.Shard, leads bool) bool {
 	waits := leads && ex.node.Topology.Load().MostLogged() == 0
-	if ex.level.elected &^= sh.Bit(); waits {
+	ex.level.elected &^= sh.Bit()
+	if waits {
 		ex.level.elected |= sh.Bit()
 	}
 	return waits

@@ -147,7 +147,8 @@ func (ex *Executor) applyPiece(p *piecewise) (more bool) {
 		res = machine.Refused
 	} else if op.Kind.Writes() {
 		if res = ex.propose(sh, op, &out); res&machine.Changed != 0 && ex.replicated {
-			if p.last = sh.Index(); p.since == 0 {
+			p.last = sh.Index()
+			if p.since == 0 {
 				p.since = p.last
 			}
 		}
@@ -276,10 +277,12 @@ func (ex *Executor) endPieces(p *piecewise, err error) {
 	}
 	ex.EndBatch()
 	answers := s.Answers
-	if ex.answerTask(p.task, length, failed); p.since > 0 && s.Answers > answers {
+	ex.answerTask(p.task, length, failed)
+	if p.since > 0 && s.Answers > answers {
 		s.NoteSince(p.task.seen, p.since)
 	}
-	if ex.timing.charge(p.took); ex.timing.slow(p.spec, p.took) {
+	ex.timing.charge(p.took)
+	if ex.timing.slow(p.spec, p.took) {
 		ex.node.Slowlog.Add(ex.node, p.entry, p.took, ex.nowMS)
 	}
 }

@@ -222,7 +222,8 @@ func TestPiecesOfADeposedLeader(t *testing.T) {
 	longBacklog(r, 10_000)
 	a := r.client("a")
 	a.request(append([]string{"XDEL", "s"}, ids(10_000)...)...)
-	if a.parked = a.parked && a.heard() == ""; !a.parked {
+	a.parked = a.parked && a.heard() == ""
+	if !a.parked {
 		t.Fatal("it was not divided")
 	}
 	r.ex.Replica(0).Lead(false)
@@ -305,7 +306,8 @@ func TestFateOfPieces(t *testing.T) {
 	a, before := r.client("a"), g.written
 	a.request(append([]string{"XDEL", "s"}, ids(10_000)...)...)
 	index := r.round()
-	if r.tick(0); !a.parked {
+	r.tick(0)
+	if !a.parked {
 		t.Fatal("the rest was carried out before the replicas had the first piece")
 	}
 	for a.parked {

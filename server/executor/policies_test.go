@@ -42,7 +42,8 @@ func TestShardsTakePolicies(t *testing.T) {
 		{"what another leader was late to hear", func() { r.topology(withPolicies(t3, 2)) }, [thirds]uint64{3, 0, 3}},
 		{"a shard that this node begins to lead", func() { r.topology(t3); r.ex.Replica(1).Lead(true) }, [thirds]uint64{3, 3, 3}},
 	} {
-		if step.do(); r.revisions() != step.want {
+		step.do()
+		if r.revisions() != step.want {
 			t.Errorf("%s: revisions %v, want %v", step.name, r.revisions(), step.want)
 		}
 	}

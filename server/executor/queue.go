@@ -40,7 +40,8 @@ func (q *queue) find(what waitCondition) *line {
 
 func (q *queue) add(l *line) {
 	l.queue, l.pos = q, len(q.lines)
-	switch q.lines = append(q.lines, l); {
+	q.lines = append(q.lines, l)
+	switch {
 	case q.byCondition != nil:
 		q.byCondition[l.condition] = l
 	case len(q.lines) > fewLines:
@@ -55,7 +56,8 @@ func (q *queue) remove(l *line) {
 	last := len(q.lines) - 1
 	q.lines[last].pos = l.pos
 	q.lines[l.pos], q.lines[last] = q.lines[last], nil
-	if q.lines = q.lines[:last]; last == 0 {
+	q.lines = q.lines[:last]
+	if last == 0 {
 		q.byCondition = nil
 	} else if q.byCondition != nil {
 		delete(q.byCondition, l.condition)
@@ -107,7 +109,8 @@ func (l *line) name(p *lineItem) {
 func (l *line) unname(p *lineItem) {
 	consumer := string(p.w.op.Consumer)
 	own := l.named[consumer]
-	if at := slices.Index(own, p); len(own) > 1 {
+	at := slices.Index(own, p)
+	if len(own) > 1 {
 		l.named[consumer] = slices.Delete(own, at, at+1)
 	} else {
 		delete(l.named, consumer)
@@ -145,7 +148,8 @@ func (l *line) Swap(i, j int) {
 func (l *line) Push(x any) {
 	p := x.(*lineItem)
 	p.pos = len(l.items)
-	if l.items = append(l.items, p); l.named != nil {
+	l.items = append(l.items, p)
+	if l.named != nil {
 		l.name(p)
 	}
 }
@@ -155,7 +159,8 @@ func (l *line) Pop() any {
 	last := len(l.items) - 1
 	p := l.items[last]
 	l.items[last] = nil
-	if l.items = l.items[:last]; last == 0 {
+	l.items = l.items[:last]
+	if last == 0 {
 		l.named, l.sieve = nil, nil
 	} else if l.named != nil {
 		l.unname(p)

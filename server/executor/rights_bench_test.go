@@ -37,7 +37,8 @@ func BenchmarkLimitedUser(b *testing.B) {
 					r.say("setup", "XGROUP CREATE jobs:s g 0")
 					r.client("setup").s.W.Buf = nil
 				}
-				if c.s.Rights = nil; turn%2 == 1 {
+				c.s.Rights = nil
+				if turn%2 == 1 {
 					c.s.Rights = limits
 				}
 				c.in, c.s.W.Buf = in, c.s.W.Buf[:0]

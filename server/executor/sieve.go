@@ -113,7 +113,8 @@ func (x *sieves) serve(l *line, turn budget.Turn) {
 	single := entries == 1 && !more && !wasBehind
 	for first := true; len(v.hits) > 0 && (first || single || !turn.Over()); first = false {
 		h := v.hits[0]
-		if v.hits = v.hits[1:]; h.item.turn != h.turn {
+		v.hits = v.hits[1:]
+		if h.item.turn != h.turn {
 			continue
 		}
 		if !x.host.Retry(h.item.w) {
@@ -169,7 +170,8 @@ func (x *sieves) siftOnDisk(l *line, s *stream.Stream, turn budget.Turn) (more b
 		return false
 	}
 	j, before := v.load.job, v.sifted
-	if v.load.job = nil; j == nil {
+	v.load.job = nil
+	if j == nil {
 		j = x.disk.newJob()
 	}
 	switch err := x.disk.reader.Try(j, l.queue.shard.Machine, func() { _, more = x.sift(l, s, turn) }); {
@@ -221,7 +223,8 @@ func (x *sieves) tick() {
 	}
 	for turn := x.meter.Begin(); len(x.behind) > 0 && !turn.Over(); x.meter.Spend(1) {
 		l := x.behind[0]
-		if x.behind = slices.Delete(x.behind, 0, 1); l.sieve != nil {
+		x.behind = slices.Delete(x.behind, 0, 1)
+		if l.sieve != nil {
 			x.serve(l, turn)
 		}
 	}

@@ -59,7 +59,8 @@ func TestStepsOfAnAdd(t *testing.T) {
 func (r *rig) tickUntilHeard(name string) (reply string, ticks int) {
 	r.t.Helper()
 	for reply = r.client(name).heard(); reply == ""; reply = r.client(name).heard() {
-		if ticks++; ticks > 1000 {
+		ticks++
+		if ticks > 1000 {
 			r.t.Fatalf("%s hears nothing", name)
 		}
 		if steps := r.stepsOf(func() { r.tick(0) }); steps > 3*budget.TurnSteps {

@@ -85,7 +85,8 @@ func (sr *slotRules) guardsNames(m *machine.Machine) bool {
 // newObstacle returns an error if the stream o would be an obstacle after a RENAME or COPY.
 func newObstacle(o *machine.Object, op *machine.Op) error {
 	var found obstacles.List
-	if found.AddGroups(o, string(op.Destination())); op.Kind == machine.Rename {
+	found.AddGroups(o, string(op.Destination()))
+	if op.Kind == machine.Rename {
 		found.AddTotals(o, string(op.Destination()))
 	}
 	if found.Count == 0 {

@@ -72,7 +72,8 @@ func TestSlotRulesRefuseAsSeveralShards(t *testing.T) {
 		if got := replies(one); got != want {
 			t.Errorf("%s: %s, with several shards %s", commands, got, want)
 		}
-		if one.slotRules("OFF", "+OK"); replies(one) == want {
+		one.slotRules("OFF", "+OK")
+		if replies(one) == want {
 			t.Errorf("%s: still %s without the rules", commands, want)
 		}
 	}
@@ -117,7 +118,8 @@ func TestNoObstacleEscapesTheSearch(t *testing.T) {
 		for ; reply == ""; runtime.Gosched() {
 			r.say("renamer", fmt.Sprintf("RENAME bad%d bad%d", name, 1-name))
 			r.locked(func() {
-				if reply = asker.heard(); c.heard() == "+OK" {
+				reply = asker.heard()
+				if c.heard() == "+OK" {
 					name = 1 - name
 				}
 			})

@@ -105,7 +105,8 @@ func (sr *slotRules) SetSlotRules(ctx context.Context, on bool) error {
 	searches := false
 	err := v.turn(func() error {
 		err := v.maySetRules(on)
-		if searches = err == nil && on && !m.SlotRules(); searches {
+		searches = err == nil && on && !m.SlotRules()
+		if searches {
 			sr.searches++
 		}
 		return err
@@ -139,7 +140,8 @@ func (sr *slotRules) SetSlotRules(ctx context.Context, on bool) error {
 func (v shardScan) searchStreams(ctx context.Context) error {
 	var found obstacles.List
 	err := v.walk(ctx, func(cursor uint64) uint64 {
-		if next := found.AddStreams(v.shard.Machine, cursor); found.Count == 0 {
+		next := found.AddStreams(v.shard.Machine, cursor)
+		if found.Count == 0 {
 			return next
 		}
 		return 0

@@ -139,7 +139,8 @@ func (sp splitter) Pause(ctx context.Context, how journal.Split) (resume func(),
 	sp.host.Batch(func() {
 		sp.host.AddShards(how.Child + 1)
 		child = sp.host.Shards()[how.Child]
-		if begun, err = sp.longTasks(sh), sp.checkState(sh); sh.Split == shard.Paused {
+		begun, err = sp.longTasks(sh), sp.checkState(sh)
+		if sh.Split == shard.Paused {
 			err = errPauseTwice
 		}
 	})
@@ -151,10 +152,12 @@ func (sp splitter) Pause(ctx context.Context, how journal.Split) (resume func(),
 		if slices.ContainsFunc(begun, func(t *task) bool { return !t.ended }) {
 			return false
 		}
-		if sh.Split = shard.Draining; len(sp.longTasks(sh)) > 0 {
+		sh.Split = shard.Draining
+		if len(sp.longTasks(sh)) > 0 {
 			return false
 		}
-		if sh.Pause(sp.clock.nowMS); !child.Leads() {
+		sh.Pause(sp.clock.nowMS)
+		if !child.Leads() {
 			child.Pause(sp.clock.nowMS)
 		}
 		return true
@@ -169,7 +172,8 @@ func (sp splitter) Pause(ctx context.Context, how journal.Split) (resume func(),
 // poll calls done under the lock until it returns true or ctx ends. It returns the last result.
 func (sp *splits) poll(ctx context.Context, done func() bool) (ok bool) {
 	for {
-		if sp.host.Batch(func() { ok = done() }); ok {
+		sp.host.Batch(func() { ok = done() })
+		if ok {
 			return true
 		}
 		select {
@@ -203,7 +207,8 @@ func (sp *splits) endPause(shards ...*shard.Shard) {
 		case shard.Draining:
 			sh.Split = shard.NoSplit
 		case shard.Paused:
-			if sh.Unpause(sp.clock.nowMS); !sh.Leads() {
+			sh.Unpause(sp.clock.nowMS)
+			if !sh.Leads() {
 				sp.host.Orphan(sh)
 			}
 			sp.parked.reopen(sh)

@@ -172,7 +172,8 @@ func TestSplitProlongsVisibilityByThePause(t *testing.T) {
 			w: XREADGROUP GROUP g two BLOCK 0 STREAMS @ >
 			tick 600`, "@", tt.key))
 		r.pause()
-		if r.tick(2000); tt.fails {
+		r.tick(2000)
+		if tt.fails {
 			r.resume()
 		} else {
 			r.end(self)
@@ -255,7 +256,8 @@ func TestFollowerReadsThroughASplit(t *testing.T) {
 			r.must(r.parent.Commit(frame))
 		}
 		r.talk("a: READONLY\na< +OK")
-		if r.addChild(); topologyFirst {
+		r.addChild()
+		if topologyFirst {
 			r.topology(cluster(t, second, second))
 		}
 		done, asked := make(chan struct{}), 0

@@ -17,7 +17,8 @@ func TestFollowerStaysReadyThroughASplit(t *testing.T) {
 		r := newSplitRig(t, second)
 		nowMS := r.now.UnixMilli()
 		r.node.SetFresh(0, nowMS-300)
-		if r.addChild(); stateFirst {
+		r.addChild()
+		if stateFirst {
 			r.divide()
 			r.node.SetFresh(0, nowMS) // says nothing of the child
 		}
@@ -84,7 +85,8 @@ func TestRewriteIsRepeatedAfterASplit(t *testing.T) {
 		}
 		return st.LastSaveErr
 	}
-	if r.say("c", "BGREWRITEAOF"); outcome() == nil {
+	r.say("c", "BGREWRITEAOF")
+	if outcome() == nil {
 		t.Fatal("the first snapshot was written")
 	}
 	r.tick(6000)

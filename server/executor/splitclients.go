@@ -95,7 +95,8 @@ func (sp *splits) setTopology(t, before *session.Topology) {
 		if moved&sh.Bit() == 0 {
 			continue
 		}
-		if sp.parked.reopen(sh); !sh.Leads() {
+		sp.parked.reopen(sh)
+		if !sh.Leads() {
 			sp.host.Orphan(sh)
 			sp.ticks.stir()
 		}

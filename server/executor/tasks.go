@@ -108,11 +108,13 @@ func (ts *tasks) unpark(t *task, states session.TaskState) {
 	if states&session.TaskRuns != 0 {
 		s.ParkedBytes = 0
 	}
-	if s.Task &^= states; s.Task != 0 {
+	s.Task &^= states
+	if s.Task != 0 {
 		return
 	}
 	delete(ts.bySession, s)
-	if t.ended = true; t.cancel != nil {
+	t.ended = true
+	if t.cancel != nil {
 		t.cancel()
 	}
 }
@@ -170,7 +172,8 @@ func (ts *tasks) prepare(c *call, work func() prepared) {
 // waitUntil parks a command until the next resumeAll, which runs at the uptime `until` at the
 // latest. It reports whether that is the earliest deadline.
 func (ts *tasks) waitUntil(c *call, until time.Duration) (earliest bool) {
-	if earliest = len(ts.waiting) == 0 || until < ts.until; earliest {
+	earliest = len(ts.waiting) == 0 || until < ts.until
+	if earliest {
 		ts.until = until
 	}
 	ts.park(c.s, c.spec, session.TaskWaits)

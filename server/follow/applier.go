@@ -75,7 +75,8 @@ func (a *Applier) Ahead(p *rdb.Part, r *machine.Restorer) machine.Draft {
 // Command carries out a command in a database.
 func (a *Applier) Command(db int, args [][]byte, nowMS int64) {
 	spec, err := a.Table.Find(args)
-	if a.keys = a.keys[:0]; err == nil && a.ShardOf != nil {
+	a.keys = a.keys[:0]
+	if err == nil && a.ShardOf != nil {
 		a.keys, err = spec.KeysOf(args, a.keys)
 	}
 	if err == nil && (len(a.keys) == 0 || slices.ContainsFunc(a.keys, a.has)) {
@@ -181,7 +182,8 @@ func (a *Applier) before(nowMS int64) int64 {
 func (a *Applier) Source(s machine.Source, nowMS int64) {
 	before := a.Shard.Machine.Source()
 	if s.Addr != "" {
-		if s.Left = a.Left.Count; a.Shard.Level >= 4 {
+		s.Left = a.Left.Count
+		if a.Shard.Level >= 4 {
 			s.Unusable = a.Left.Unusable
 		}
 	}

@@ -18,7 +18,8 @@ func keyOp(op *machine.Op, p *rdb.Part) {
 		return
 	}
 	op.Kind, op.Args, op.N[machine.RestoreIdleS] = machine.Restore, append(op.Args, p.Payload), max(p.IdleS, 0)
-	if op.Flags = machine.RestoreReplace; p.Joins {
+	op.Flags = machine.RestoreReplace
+	if p.Joins {
 		op.Flags = machine.RestoreJoin
 	} else if rdb.IsWhole(p.Payload) {
 		op.Flags |= machine.WholeStream

@@ -51,7 +51,8 @@ func (l *Left) Library(name string, reason error) {
 }
 
 func (l *Left) note(what string, about ...any) {
-	switch l.Count++; {
+	l.Count++
+	switch {
 	case l.Count < maxLogged:
 		l.Logger.Warn(what, about...)
 	case l.Count == maxLogged:

@@ -149,7 +149,8 @@ func (k *sink) Begin(full bool) error {
 	}
 	return k.runAlone(false, func() {
 		all, sh := k.all, k.apply.Shard
-		if k.link.trouble = ""; !full {
+		k.link.trouble = ""
+		if !full {
 			all.logger.Info("resumed replication from the source at the saved offset",
 				"source", sh.Machine.Source().Addr)
 			return
@@ -316,7 +317,8 @@ func (k *sink) keys(items []copiedItem, at int) int {
 			k.prefetch(items[at:min(at+machine.MostPrefetched, len(items))])
 		}
 		k.apply.Key(&t.part, &t.draft, k.all.host.NowMS())
-		if at++; large || n%sinkLook == 0 && k.all.host.RoundTime() >= sinkTurn || k.apply.Shard.FrameFull() {
+		at++
+		if large || n%sinkLook == 0 && k.all.host.RoundTime() >= sinkTurn || k.apply.Shard.FrameFull() {
 			break
 		}
 	}
@@ -395,7 +397,8 @@ func (k *sink) runAlone(grows bool, f func()) error {
 		}
 	}
 	defer all.host.Unlock()
-	if fate := all.host.Round(&k.seen, f); all.replicated {
+	fate := all.host.Round(&k.seen, f)
+	if all.replicated {
 		k.rounds = append(k.rounds, fate)
 	}
 	return nil

@@ -60,7 +60,8 @@ func (b *batch) reset() {
 	clear(b.args)
 	clear(b.items)
 	b.args, b.items, b.open = b.args[:0], b.items[:0], false
-	if b.buf = b.buf[:0]; cap(b.buf) > 8*sinkBytes {
+	b.buf = b.buf[:0]
+	if cap(b.buf) > 8*sinkBytes {
 		b.buf = nil
 	}
 }

@@ -23,7 +23,8 @@ func (k *sink) loadLibraries(codes [][]byte) error {
 			k.apply.Left.Library(r.Name, r.Reason)
 		}
 		for _, l := range all.node.Libraries().All() {
-			if needed = true; change.Add.Get(l.Name) == nil {
+			needed = true
+			if change.Add.Get(l.Name) == nil {
 				all.logger.Warn("deleting a function library that the source does not have", "library", l.Name)
 			}
 		}

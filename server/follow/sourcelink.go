@@ -133,7 +133,8 @@ func (all *Sources) applier(sh *shard.Shard) Applier {
 			all.node.PubSub.Publish(channel, message)
 		},
 	}
-	if t := all.node.Topology.Load(); all.several() {
+	t := all.node.Topology.Load()
+	if all.several() {
 		a.ShardOf = func(key []byte) int { return t.ShardOf(machine.Slot(key)) }
 	}
 	return a
@@ -146,7 +147,8 @@ func (l *sourceLink) run(ctx context.Context, link *origin.Link) {
 		stored, snapshots := sink.Stored(), link.Progress().Snapshots
 		from, encrypt := l.prepareLink(link)
 		var err error
-		if link.TLS = nil; encrypt != nil {
+		link.TLS = nil
+		if encrypt != nil {
 			link.TLS, err = encrypt()
 		}
 		if err == nil {

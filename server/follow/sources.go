@@ -113,7 +113,8 @@ func (all *Sources) Follow(addr string) (outcome <-chan error, err error) {
 	}
 	before := map[*shard.Shard]*sourceLink{}
 	for _, sh := range led {
-		if before[sh] = all.links[sh]; addr != "" {
+		before[sh] = all.links[sh]
+		if addr != "" {
 			all.NameSource(sh, addr, true)
 		}
 	}
@@ -166,7 +167,8 @@ func (all *Sources) changeSource(before map[*shard.Shard]*sourceLink, addr strin
 		link.end()
 	}
 	all.host.Lock()
-	if all.workers.Vacate(); all.turn != turn {
+	all.workers.Vacate()
+	if all.turn != turn {
 		all.host.Unlock()
 		return errOvertaken
 	}
@@ -176,7 +178,8 @@ func (all *Sources) changeSource(before map[*shard.Shard]*sourceLink, addr strin
 			link, asked := before[sh]
 			if asked && sh.Leads() && all.links[sh] == link {
 				all.DropLink(sh)
-				if sh.Show(); addr == "" {
+				sh.Show()
+				if addr == "" {
 					all.takeOver(sh)
 				}
 			} else if asked { // another node has led meanwhile, so some received data may be lost

@@ -17,7 +17,8 @@ func TestFile(t *testing.T) {
 	path := filepath.Join(dir, aof.HoldsName)
 	holds := []machine.Hold{{DB: 1, Key: "k\xff", Work: machine.WorkExpiry, Cause: "bug", SinceMS: 5, Ops: 6, LastMS: 4}}
 	f, err := holdfile.Open(aof.OS(), dir)
-	if err = errors.Join(err, f.Add(2, holds), f.Add(2, holds)); err != nil {
+	err = errors.Join(err, f.Add(2, holds), f.Add(2, holds))
+	if err != nil {
 		t.Fatal(err)
 	}
 	const golden = `[{"shard":2,"db":1,"key":"a/8=","work":"expiry","cause":"bug","since_ms":5,"ops":6,"last_ms":4}]`

@@ -138,7 +138,8 @@ func TestAlarms(t *testing.T) {
 		// An alert about groups may have a second part for the totals. Each must work alone.
 		parts := strings.Split(expr, " or on (job, instance) ")
 		a, ok := known[name]
-		if delete(known, name); !ok {
+		delete(known, name)
+		if !ok {
 			if name != "StreamdDown" && name != "StreamdAbsent" {
 				t.Errorf("nothing here causes %s", name)
 			}

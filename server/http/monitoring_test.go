@@ -36,7 +36,8 @@ func TestMonitoringKnowsMetrics(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, name := range word.FindAllString(string(text), -1) {
-				if name = strings.TrimSuffix(name, "_"); !slices.Contains(known, name) && name != "streamd_version" { // a field of INFO
+				name = strings.TrimSuffix(name, "_")
+				if !slices.Contains(known, name) && name != "streamd_version" { // a field of INFO
 					t.Errorf("%s: there is no metric %s", file, name)
 				}
 			}

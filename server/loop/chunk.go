@@ -203,7 +203,8 @@ func (c *conn) next() {
 	if len(c.later) > 0 {
 		c.queueLater--
 	}
-	if c.queue = c.queue[1:]; len(c.queue) == 0 {
+	c.queue = c.queue[1:]
+	if len(c.queue) == 0 {
 		c.queue = nil
 	}
 }

@@ -128,7 +128,8 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 		}
 		least := uint64(math.MaxUint64)
 		for range 3 { // others may allocate memory too
-			if before := r.startCounting(); !strings.HasPrefix(tt.ask, "LPOP") {
+			before := r.startCounting()
+			if !strings.HasPrefix(tt.ask, "LPOP") {
 				ask(func() {})
 				least = min(least, allocated()-before)
 			}

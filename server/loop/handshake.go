@@ -75,7 +75,8 @@ func (hs *handshakes) start(fd int, client bool, config func() *tls.Config, turn
 
 func (h *handshake) run(client bool, config func() *tls.Config, turns turns) {
 	defer h.all.running.Done()
-	if h.err = h.shake(client, config, turns); h.err == nil {
+	h.err = h.shake(client, config, turns)
+	if h.err == nil {
 		h.fd, h.err = detach(h.socket)
 	}
 	_ = h.socket.Close() // the loop has its own descriptor
@@ -109,7 +110,8 @@ func detach(socket net.Conn) (fd int, err error) {
 	}
 	var failed error
 	err = raw.Control(func(own uintptr) { fd, failed = unix.FcntlInt(own, unix.F_DUPFD_CLOEXEC, 0) })
-	if err = errors.Join(err, failed); err != nil {
+	err = errors.Join(err, failed)
+	if err != nil {
 		return -1, err
 	}
 	acknowledge(fd) // the last message of a handshake needs no answer

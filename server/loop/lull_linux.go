@@ -46,11 +46,13 @@ func (s *sleeper) rest(timeout int) (n int, err error) {
 		n, err = s.lull.wait(s)
 	}
 	l := &s.lull
-	if l.left -= n; l.left > 0 {
+	l.left -= n
+	if l.left > 0 {
 		return n, err
 	}
 	// If no processor is idle, Go takes the loop's processor even during short sleeps.
-	if l.left = lullEvents; spareProcessor() {
+	l.left = lullEvents
+	if spareProcessor() {
 		l.end()
 	}
 	return n, err

@@ -27,7 +27,8 @@ func TestLull(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if p.paused(); p.sleeper.lull.file == nil {
+		p.paused()
+		if p.sleeper.lull.file == nil {
 			t.Fatal("no lull after a pause")
 		}
 		r.quiet()

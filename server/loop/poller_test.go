@@ -209,7 +209,8 @@ func TestPollerCloses(t *testing.T) {
 			}
 			_ = unix.Close(r.theirs)
 			number := r.ours
-			if r.ours, r.theirs = socketPair(t); r.ours != number {
+			r.ours, r.theirs = socketPair(t)
+			if r.ours != number {
 				t.Errorf("descriptor %d is still in use", number)
 			}
 			if err := r.p.add(r.ours, readable); err != nil {

@@ -239,7 +239,8 @@ func (w *tlsWire) Read(p []byte) (int, error) {
 		return n, err
 	}
 	copy(w.head[w.got:], p[:n])
-	if w.got += n; w.got == recordHeader {
+	w.got += n
+	if w.got == recordHeader {
 		w.left = int(w.head[3])<<8 | int(w.head[4])
 	}
 	return n, err

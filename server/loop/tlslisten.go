@@ -111,7 +111,8 @@ func (ln *Listener) tellHandshake(remote string, err error) {
 		ln.tls.toldSince, ln.tls.told = now, 0
 	}
 	if level == slog.LevelInfo {
-		if ln.tls.told++; ln.tls.told > maxTold {
+		ln.tls.told++
+		if ln.tls.told > maxTold {
 			return
 		}
 	}

@@ -13,7 +13,8 @@ func (x *upstreamConn) prepare(s *session.Session) {
 	// x.user may lack the right to SELECT, so this node logs in again as itself.
 	if fresh || x.resp3 != s.W.RESP3 || x.db != s.DB && x.user != "" {
 		words := []string{"HELLO", "2"}
-		if x.resp3 = s.W.RESP3; x.resp3 {
+		x.resp3 = s.W.RESP3
+		if x.resp3 {
 			words[1] = "3"
 		}
 		if name, password := x.login(); password != "" {

@@ -50,7 +50,8 @@ func (mode ReadMode) Read(s *stream.Stream, read func()) (done bool) {
 	}
 	before := r.SetMode(mode)
 	defer func() {
-		if r.SetMode(before); !done {
+		r.SetMode(before)
+		if !done {
 			_ = CauseOfAbort(recover())
 		}
 	}()

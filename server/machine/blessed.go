@@ -62,7 +62,8 @@ func (d *database) unbless(hash uint64, key string) bool {
 	if !had {
 		return false
 	}
-	if d.bytes -= name.sizeBytes(); btrees.Of(d.blessed).Len() == 0 {
+	d.bytes -= name.sizeBytes()
+	if btrees.Of(d.blessed).Len() == 0 {
 		d.blessed = nil
 	}
 	return true

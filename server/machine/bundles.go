@@ -79,7 +79,8 @@ func (m *Machine) BundleNames() (names []stream.BundleName) {
 
 // tookStreams is called when the machine has taken the databases of next.
 func (m *Machine) tookStreams(next *Machine) {
-	if m.disk.used = next.disk.used; m.disk.source == nil {
+	m.disk.used = next.disk.used
+	if m.disk.source == nil {
 		m.disk.source = next.disk.source
 	}
 	m.disk.moves++

@@ -39,7 +39,8 @@ func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
 	}
 	m.willMoveEntries(o)
 	first := !o.Stream.Bundled()
-	if o.Stream.MakeBundle(m.BundleSource(), maxBytes, tail); first {
+	o.Stream.MakeBundle(m.BundleSource(), maxBytes, tail)
+	if first {
 		o.Groups.Bound(o.Stream, op)
 	}
 	m.traceBundle(o, o.Stream.LastBundledID())
@@ -49,7 +50,8 @@ func (m *Machine) applyStreamBundle(op *Op, _ *resp.Writer) Result {
 func (m *Machine) applyStreamRewrite(op *Op, _ *resp.Writer) Result {
 	o := m.StreamAt(op.DB, op.Key)
 	if o != nil && op.Flags&RewriteBlock != 0 {
-		if m.willMoveEntries(o); !o.Stream.RewriteBlock(op.IDs[0]) {
+		m.willMoveEntries(o)
+		if !o.Stream.RewriteBlock(op.IDs[0]) {
 			return 0
 		}
 		return Changed | Quiet

@@ -37,7 +37,8 @@ func (in *snapshotReader) bundleNames() error {
 	}
 	want := in.hashed.sum64()
 	var sum [8]byte
-	if in.full(sum[:]); in.err != nil {
+	in.full(sum[:])
+	if in.err != nil {
 		return in.failed()
 	}
 	if binary.LittleEndian.Uint64(sum[:]) != want {

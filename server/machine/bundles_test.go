@@ -50,8 +50,11 @@ func TestBundlesInSnapshots(t *testing.T) {
 		op := g.nextWithBundles()
 		if m.Apply(&op, nil)&Changed == 0 || g.r.IntN(8) == 0 {
 			m.Rollback()
-		} else if m.Release(); replayed.Replay(AppendOp(nil, &op)) != nil {
-			t.Fatalf("%s is not replayed", op.Command())
+		} else {
+			m.Release()
+			if replayed.Replay(AppendOp(nil, &op)) != nil {
+				t.Fatalf("%s is not replayed", op.Command())
+			}
 		}
 		checkLarge(t, m)
 	}

@@ -29,11 +29,13 @@ func (m *Machine) WalkBundles() *BundleWalk {
 func (w *BundleWalk) Step(count int, visit func(*Object, stream.BundleInfo)) (done bool) {
 	for ; len(w.streams) > 0; w.streams, w.from = w.streams[1:], (stream.ID{}) {
 		o := w.streams[0]
-		if count--; o.StreamBody == nil {
+		count--
+		if o.StreamBody == nil {
 			continue
 		}
 		for b := range o.Stream.Bundles(w.from) {
-			if count--; count < 0 {
+			count--
+			if count < 0 {
 				w.from = b.First
 				return false
 			}

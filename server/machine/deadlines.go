@@ -47,7 +47,8 @@ func (t *table) list(b *bucket, hash uint64, ms int64) {
 	if b.dueMS != 0 {
 		btrees.Of(t.due.buckets).Delete(dueBucket{b.dueMS, b.low(hash)})
 	}
-	if b.dueMS = ms; ms != 0 {
+	b.dueMS = ms
+	if ms != 0 {
 		t.due.set(dueBucket{ms, b.low(hash)})
 	}
 }

@@ -103,11 +103,13 @@ func (d *Draft) catchUp(m *Machine, op *Op) (work func(stopped *atomic.Bool)) {
 				return
 			}
 		}
-		if d.givenUp = d.begun == maxBegun; d.givenUp {
+		d.givenUp = d.begun == maxBegun
+		if d.givenUp {
 			return
 		}
 		d.begun++
-		if result := image.Compute(stopped); !stopped.Load() {
+		result := image.Compute(stopped)
+		if !stopped.Load() {
 			d.plan, d.result = image, result
 		}
 	}

@@ -132,7 +132,8 @@ func (x *storeRig) store() *Op {
 			return x.search(op)
 		}
 		op.N = [4]int64{int64(x.r.IntN(300)), int64(-x.r.IntN(300)), 0, -1}
-		if op.Flags = []Flags{0, RangeReverse}[x.r.IntN(2)]; x.r.IntN(2) == 0 {
+		op.Flags = []Flags{0, RangeReverse}[x.r.IntN(2)]
+		if x.r.IntN(2) == 0 {
 			op.Flags, op.Scores = op.Flags|RangeByScore, []float64{float64(x.r.IntN(3)), math.Inf(1)}
 			op.N = [4]int64{0, 0, int64(x.r.IntN(2) * 100), int64(x.r.IntN(2)*5001 - 1)}
 		}
@@ -169,7 +170,8 @@ func (x *storeRig) search(op *Op) *Op {
 func (x *storeRig) removal(op *Op) *Op {
 	x.do(&Op{Logged: Logged{Kind: Copy, Key: op.Key, Group: op.Group, N: [4]int64{-1}, Flags: CopyReplace, AtMS: 1}})
 	op.Kind, op.Key, op.Group, op.N[2], op.N[3] = ZRemRangeByRank, op.Group, nil, 0, 0
-	if op.Flags &^= RangeReverse; op.Flags != 0 {
+	op.Flags &^= RangeReverse
+	if op.Flags != 0 {
 		op.Kind = ZRemRangeByScore
 	}
 	return op
@@ -197,7 +199,8 @@ func TestDraftsAreWhatTheWholeStores(t *testing.T) {
 				for work := p.Aside(x.drafted, 1); work != nil; work = p.Aside(x.drafted, 1) {
 					x.change()
 					work(&stopped)
-					if works++; works < 3 {
+					works++
+					if works < 3 {
 						x.change()
 					}
 				}

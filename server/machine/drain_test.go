@@ -15,7 +15,8 @@ type heapAtByte struct {
 }
 
 func (h *heapAtByte) Write(p []byte) (int, error) {
-	if h.left -= len(p); h.left <= 0 && h.live == 0 {
+	h.left -= len(p)
+	if h.left <= 0 && h.live == 0 {
 		var stats runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&stats)

@@ -138,7 +138,8 @@ func (o *Object) listElements(ms int64) {
 	if o.listedMS != 0 {
 		o.home.due.fields.Delete(due{o.listedMS, o.key})
 	}
-	if o.listedMS = ms; ms != 0 {
+	o.listedMS = ms
+	if ms != 0 {
 		o.home.due.fields.Set(due{ms, o.key})
 	}
 }

@@ -23,7 +23,8 @@ func severalKeys(n int) *Machine {
 		case 2:
 			op.DB = 1
 		}
-		if m.Apply(&op, nil); i%5 == 0 {
+		m.Apply(&op, nil)
+		if i%5 == 0 {
 			expire := on(ExpireAt, string(op.Key)).with(0, int64(1_000_000+i))
 			expire.DB = op.DB
 			m.Apply(&expire, nil)
@@ -116,7 +117,9 @@ func TestRestoreTakesLittleMore(t *testing.T) {
 		m := New(1)
 		for i := range keys {
 			for _, op := range test.make {
-				if op.Key, op.AtMS = fmt.Append(nil, "key:", i), 1_700_000_000_000; op.Kind == XReadGroup {
+				op.Key = fmt.Append(nil, "key:", i)
+				op.AtMS = 1_700_000_000_000
+				if op.Kind == XReadGroup {
 					op.Key, op.Args = nil, [][]byte{op.Key}
 				}
 				if m.Apply(&op, nil)&Changed == 0 {

@@ -125,7 +125,8 @@ func TestFilterModel(t *testing.T) {
 			x.step()
 			x.catchUp()
 			x.settle()
-			if x.compare(); step%25 == 0 {
+			x.compare()
+			if step%25 == 0 {
 				x.sleep(1)
 				x.restore()
 			}
@@ -141,12 +142,15 @@ func (d *dialogue) divided(line string, between func()) (reply string, pieces in
 		d.t.Fatalf("%s is not divided", line)
 	}
 	for op := p.Next(d.m, d.nowMS); op != nil; op = p.Next(d.m, d.nowMS) {
-		if d.w, op.AtMS = (resp.Writer{}), d.nowMS; op.Kind.Writes() {
+		d.w = (resp.Writer{})
+		op.AtMS = d.nowMS
+		if op.Kind.Writes() {
 			d.apply(op)
 		} else {
 			d.res = d.m.Query(op, &d.w, d.nowMS)
 		}
-		if p.Took(d.m, &d.w, d.res); !p.Over() {
+		p.Took(d.m, &d.w, d.res)
+		if !p.Over() {
 			between()
 		}
 		pieces++

@@ -180,7 +180,8 @@ func (x *flowModel) handOver(counted int) {
 func (x *flowModel) spent(e *flowEntry) bool { return x.visibilityMS > 0 && e.count >= modelMaxDeliver }
 
 func (x *flowModel) read(consumer string, count int, noAck bool) (ids []string) {
-	if x.see(consumer); x.paused || !x.serves(consumer) {
+	x.see(consumer)
+	if x.paused || !x.serves(consumer) {
 		return nil
 	}
 	if x.singleMS > 0 && x.active != consumer {
@@ -358,7 +359,9 @@ func (f *flowRun) deleteConsumer(consumer string) {
 		x.active = ""
 	}
 	for _, e := range x.where(func(e *flowEntry) bool { return e.pending && e.owner == consumer }, "") {
-		if e.owner, e.pending = "", x.visibilityMS > 0; !e.retry {
+		e.owner = ""
+		e.pending = x.visibilityMS > 0
+		if !e.retry {
 			e.retry, e.atMS, e.count = true, x.nowMS, e.count-1
 		}
 	}

@@ -39,7 +39,8 @@ func TestFlowOverBacklog(t *testing.T) {
 	})
 	for looked := uint64(0); looked < backlog; {
 		before := looked
-		if looked = d.group().Flow().Looked().Seq; looked == before || looked > before+groups.FlowSteps {
+		looked = d.group().Flow().Looked().Seq
+		if looked == before || looked > before+groups.FlowSteps {
 			t.Fatalf("a step went from entry %d to %d", before, looked)
 		}
 		d.restore()
@@ -150,7 +151,8 @@ func TestFlowAllocations(t *testing.T) {
 	m.Apply(read, nil) // stays pending, so that the trees keep their roots
 	n := testing.AllocsPerRun(500, func() {
 		ack.IDs[0].Seq++
-		if m.Apply(read, nil); m.Apply(ack, nil)&Changed == 0 {
+		m.Apply(read, nil)
+		if m.Apply(ack, nil)&Changed == 0 {
 			t.Fatal("nothing was delivered")
 		}
 	})
@@ -226,7 +228,9 @@ func (d *dialogue) follow(leader *dialogue, when string) {
 			d.t.Fatal(err)
 		}
 	}
-	if d.log, d.nowMS = slices.Clip(leader.log), leader.nowMS; d.m.Digest() != leader.m.Digest() {
+	d.log = slices.Clip(leader.log)
+	d.nowMS = leader.nowMS
+	if d.m.Digest() != leader.m.Digest() {
 		d.t.Fatalf("%s: the replica differs", when)
 	}
 }

@@ -29,7 +29,8 @@ func (m *Machine) applyImportNote(op *Op, w *resp.Writer) Result {
 		for to < len(all) && strings.HasPrefix(all[to].name, name) {
 			to++
 		}
-		if w.Int(int64(to - from)); to == from {
+		w.Int(int64(to - from))
+		if to == from {
 			return 0
 		}
 		m.imports.notes = slices.Concat(all[:from], all[to:])
@@ -38,7 +39,8 @@ func (m *Machine) applyImportNote(op *Op, w *resp.Writer) Result {
 	if found {
 		to++
 	}
-	if note := (importNote{name, string(op.Args[0])}); from == len(all) {
+	note := (importNote{name, string(op.Args[0])})
+	if from == len(all) {
 		m.imports.notes = append(m.imports.notes, note)
 	} else {
 		m.imports.notes = slices.Concat(all[:from], importNotes{note}, all[to:])

@@ -72,7 +72,8 @@ var joinedTypes = map[string]partsOf{
 					c = group.AddConsumer(name, 0)
 				}
 				c.SeenMS, c.ActiveMS = 500_000, int64(i%3)
-				if group.Put(stream.ID{MS: uint64(i + 1)}, c, int64(1000+i*7%100), int64(i%4)); i%5 == 0 {
+				group.Put(stream.ID{MS: uint64(i + 1)}, c, int64(1000+i*7%100), int64(i%4))
+				if i%5 == 0 {
 					group.Nack(stream.ID{MS: uint64(i + 1)}, int64(i))
 				}
 			}
@@ -94,7 +95,8 @@ var joinedTypes = map[string]partsOf{
 func randomTexts(r *rand.Rand, n int) [][]byte {
 	texts, longest := make([][]byte, n), 1+r.IntN(100)
 	for i := range texts {
-		if texts[i] = fmt.Append(nil, i); longest > 20 {
+		texts[i] = fmt.Append(nil, i)
+		if longest > 20 {
 			texts[i] = append(bytes.Repeat([]byte("x"), r.IntN(longest)), texts[i]...)
 		}
 	}
@@ -119,12 +121,14 @@ func TestJoinedParts(t *testing.T) {
 					undone := op
 					undone.AtMS = x.nowMS
 					x.m.Apply(&undone, nil)
-					if x.m.Rollback(); x.m.Digest() != before {
+					x.m.Rollback()
+					if x.m.Digest() != before {
 						t.Fatalf("%s, %d: not taken back", name, seed)
 					}
 				}
 				image := x.m.Freeze()
-				if x.want(op, "+OK"); from > 0 {
+				x.want(op, "+OK")
+				if from > 0 {
 					x.wantHeard("0:k "+map[bool]string{true: "changed dirty ready", false: "changed dirty"}[name != "string" && name != "set" && name != "hash"], "0:k g restore")
 				}
 				image.Abandon()
@@ -161,7 +165,8 @@ func TestPartsOfLarge(t *testing.T) {
 		f, count := x.m.Find(0, []byte("k")).freeze(0), 0
 		for payload := range valueTypes[f.kind].parts(&f, &x.m.params) {
 			x.want(on(Restore, "l", string(payload)).with(RestoreJoin), "+OK")
-			if count++; len(payload) > 3*PartBytes/2 {
+			count++
+			if len(payload) > 3*PartBytes/2 {
 				t.Errorf("%s: a part of %d bytes", name, len(payload))
 			}
 		}
@@ -189,7 +194,8 @@ func (d *dialogue) joinEntry(last uint64) {
 	g.Put(id, c, 4000, 1)
 	op := on(Restore, "s", string(rdb.AppendStream(nil, s, x, true))).with(RestoreJoin)
 	op.AtMS = d.nowMS
-	if d.apply(&op); d.res&Changed == 0 {
+	d.apply(&op)
+	if d.res&Changed == 0 {
 		d.t.Fatalf("not joined: %q", d.w.Buf)
 	}
 }

@@ -35,7 +35,8 @@ func (m *Machine) ImageOf(db int, key []byte) *KeyImage {
 // removes the key's deadline, and edit is called if the key is a stream.
 func (m *Machine) Edit(db int, key []byte, persist bool, edit func(*stream.Stream)) {
 	o := m.Find(db, key)
-	if m.WillChange(o); persist {
+	m.WillChange(o)
+	if persist {
 		m.SetDeadline(o, 0)
 	}
 	if o.kind == TypeStream {

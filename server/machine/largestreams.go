@@ -79,7 +79,8 @@ func (m *Machine) indexLarge(o *Object) {
 	if added := s.EntriesAdded(); added != l.added {
 		l.added, l.AddedMS = added, m.atMS
 	}
-	if l.bundled = s.Bundled(); l.bundled {
+	l.bundled = s.Bundled()
+	if l.bundled {
 		m.disk.used = true
 	}
 }

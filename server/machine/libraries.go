@@ -48,7 +48,9 @@ func LibraryChange(op *Op) (c library.Change, err error) {
 	if op.N[FunctionMode] < 0 || op.N[FunctionMode] > int64(library.LastMode) || len(op.Args) > 1 {
 		return c, library.ErrDamaged
 	}
-	if c.Mode, c.Name = library.Mode(op.N[FunctionMode]), string(op.Name); len(op.Args) == 1 {
+	c.Mode = library.Mode(op.N[FunctionMode])
+	c.Name = string(op.Name)
+	if len(op.Args) == 1 {
 		c.Add, err = library.Read(op.Args[0])
 	}
 	return c, err
@@ -70,14 +72,16 @@ func (m *Machine) applyFunction(op *Op, w *resp.Writer) Result {
 	}
 	next, err := m.libraries.Apply(c)
 	if err == nil && op.Known > 0 && !op.AddsNoLibrary() && c.Add.Revision == 0 {
-		if err = library.CheckSize(next.SizeBytes(), library.MaxBytes); op.Known < library.Level {
+		err = library.CheckSize(next.SizeBytes(), library.MaxBytes)
+		if op.Known < library.Level {
 			err = errLibraryLevel
 		}
 	}
 	if err != nil {
 		return Refuse(w, err)
 	}
-	if AnswerLibraryChange(w, c); op.AddsNoLibrary() && m.libraries.Reflects(c) {
+	AnswerLibraryChange(w, c)
+	if op.AddsNoLibrary() && m.libraries.Reflects(c) {
 		return 0
 	}
 	m.libraries = next
@@ -102,7 +106,8 @@ func wordsFunction(op *Op, w *Words) {
 	case c.Mode == library.Flush && len(c.Add.All()) == 0:
 		w.Add("FLUSH")
 	case c.Name != "" && len(c.Add.All()) == 1:
-		if w.Add("LOAD"); c.Mode != library.Append {
+		w.Add("LOAD")
+		if c.Mode != library.Append {
 			w.Add("REPLACE")
 		}
 		w.Add(c.Add.All()[0].Code)

@@ -62,7 +62,8 @@ func showFunction(w *resp.Writer, f *library.Function) {
 	w.Map(3)
 	w.BulkString("name")
 	w.BulkString(f.Name)
-	if w.BulkString("description"); f.Described {
+	w.BulkString("description")
+	if f.Described {
 		w.BulkString(f.Description)
 	} else {
 		w.Null()

@@ -27,7 +27,8 @@ func (op *Op) DeadlineMS() int64 {
 func (op *Op) Stamp(stampMS, nowMS int64, level int) {
 	op.AtMS, op.Known = stampMS, level
 	if op.Kind.Has(MakesIDs) {
-		if op.N[StampAheadMS] = 0; level >= 3 {
+		op.N[StampAheadMS] = 0
+		if level >= 3 {
 			op.N[StampAheadMS] = stampMS - nowMS
 		}
 	}

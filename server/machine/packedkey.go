@@ -218,7 +218,8 @@ func (m *Machine) addPacked(db int, key []byte) bool {
 		b = d.slots.table(o.key).grow(hash)
 		b.packed = add(b.packed, p)
 	}
-	if d.bytes += o.sizeBytes(); o.deadlineMS != 0 {
+	d.bytes += o.sizeBytes()
+	if o.deadlineMS != 0 {
 		d.keys.expires(hash, o.deadlineMS)
 	}
 	*o = Object{}
@@ -239,7 +240,8 @@ func findPacked[K string | []byte](b *bucket, hash uint64, key K) *packedKey {
 // unpack turns a packed key of bucket b into an object, for an op.
 func (m *Machine) unpack(d *database, b *bucket, p *packedKey) *Object {
 	o, hash := p.unpack(), p.hash()
-	if o.home = d; o.kind == TypeStream {
+	o.home = d
+	if o.kind == TypeStream {
 		m.governUnpacked(o, hash)
 		o.summed = d.summaries != nil
 		d.bytes += o.sizeBytes() - p.sizeBytes()
@@ -292,11 +294,13 @@ func (m *Machine) packExcess() {
 		m.packOldest(&m.recent, maxRecent)
 	}
 	if len(m.recentStreams) > maxRecentStreams && !m.saved.on { // packing would invalidate marks
-		if m.packPause--; m.packPause > 0 && len(m.recentStreams) <= maxUsedStreams {
+		m.packPause--
+		if m.packPause > 0 && len(m.recentStreams) <= maxUsedStreams {
 			return
 		}
 		before := len(m.recentStreams)
-		if m.packStreams(packedAtOnce); len(m.recentStreams) == before {
+		m.packStreams(packedAtOnce)
+		if len(m.recentStreams) == before {
 			m.packPause = packPauseOps
 		}
 	}

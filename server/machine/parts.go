@@ -61,7 +61,8 @@ func InParts[E any](elements iter.Seq[E], size func(E) int, payload func([]E) []
 		n := 0
 		for e := range elements {
 			part = append(part, e)
-			if n += size(e) + perElement; n >= PartBytes {
+			n += size(e) + perElement
+			if n >= PartBytes {
 				if !yield(payload(part)) {
 					return
 				}

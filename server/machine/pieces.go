@@ -183,8 +183,11 @@ func (p *Pieces) Over() bool { return p.Ended }
 func (p *Pieces) Took(m *Machine, w *resp.Writer, res Result) {
 	if res&Refused == 0 {
 		p.rule.Took(p, m, w, res)
-	} else if p.Ended = true; !p.begun {
-		p.refusal = w.LastError
+	} else {
+		p.Ended = true
+		if !p.begun {
+			p.refusal = w.LastError
+		}
 	}
 	p.begun = true
 }

@@ -17,7 +17,8 @@ import (
 func inPieces(m *Machine, op Op, size int64, resp3 bool) (reply string, pieces int) {
 	w, nowMS := resp.Writer{RESP3: resp3}, op.AtMS
 	run := func(op *Op, w *resp.Writer) Result {
-		if op.AtMS = nowMS; op.Kind.Writes() {
+		op.AtMS = nowMS
+		if op.Kind.Writes() {
 			return m.Apply(op, w)
 		}
 		return m.Query(op, w, nowMS)
@@ -30,7 +31,8 @@ func inPieces(m *Machine, op Op, size int64, resp3 bool) (reply string, pieces i
 	for next := p.Next(m, nowMS); next != nil; next = p.Next(m, nowMS) {
 		one := resp.Writer{RESP3: resp3, Piece: 1}
 		p.Took(m, &one, run(next, &one))
-		if pieces++; pieces == 1 {
+		pieces++
+		if pieces == 1 {
 			p.Keep()
 		}
 	}
@@ -178,7 +180,8 @@ func TestPopsInPieces(t *testing.T) {
 	got, pieces := inPieces(m, Op{Logged: Logged{Kind: SPop, Key: []byte("s"), N: [4]int64{500, 7}, Flags: SetCounted, AtMS: 1}}, 396, true)
 	members := strings.Split(strings.TrimPrefix(got, "~500\r\n"), "$3\r\n")[1:]
 	slices.Sort(members)
-	if members = slices.Compact(members); pieces != 6 || len(members) != 500 || m.weightAt(0, []byte("s")) != 100 {
+	members = slices.Compact(members)
+	if pieces != 6 || len(members) != 500 || m.weightAt(0, []byte("s")) != 100 {
 		t.Errorf("%d pieces have %d members, and %d are left", pieces, len(members), m.weightAt(0, []byte("s")))
 	}
 	for _, flags := range []Flags{0, PopMax} {

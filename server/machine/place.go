@@ -25,7 +25,8 @@ func wordsPlace(op *Op, w *Words) {
 	w.Bytes(op.Key)
 	w.Bytes(op.Args...)
 	w.Int(op.N[DeadlineMS])
-	if w.Flag(op, RestoreReplace, "REPLACE"); len(op.IDs) > 0 {
+	w.Flag(op, RestoreReplace, "REPLACE")
+	if len(op.IDs) > 0 {
 		w.Add("MERGE")
 		w.IDs(op.IDs...)
 	}

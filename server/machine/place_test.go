@@ -17,7 +17,8 @@ import (
 func (d *dialogue) sendParts(old *KeyImage, readTo stream.ID) *Op {
 	plain := groups.New()
 	old.Groups.Ascend(func(g *groups.Group) bool {
-		if g = plain.AddPlain(g, old.Stream, readTo, func(id stream.ID) stream.ID { return id }); readTo == old.Stream.LastID() {
+		g = plain.AddPlain(g, old.Stream, readTo, func(id stream.ID) stream.ID { return id })
+		if readTo == old.Stream.LastID() {
 			g.SetEntriesRead(old.Stream.EntriesAdded())
 		}
 		return true
@@ -66,7 +67,8 @@ func TestMergeLosesNoMessage(t *testing.T) {
 		d.m.Apply(merge, nil)
 		d.m.Rollback()
 		twin.follow(d, when+", undone")
-		if d.apply(merge); d.res&Changed == 0 {
+		d.apply(merge)
+		if d.res&Changed == 0 {
 			t.Fatalf("%s: %s", when, d.w.Buf)
 		}
 		merged := d.m.StreamAt(0, []byte("s"))

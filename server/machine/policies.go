@@ -45,7 +45,8 @@ func (m *Machine) PoliciesInForce() policy.List { return m.policies }
 // with files stay in force, because the streams in the files depend on them.
 func (m *Machine) HoldPolicies(op *Op) {
 	copying := (m.source.Partial || m.source.ID != "") && !strings.HasPrefix(m.source.Addr, FromFiles)
-	if all := m.policies; copying && !m.imports.suspending && op.UseLevel4() {
+	all := m.policies
+	if copying && !m.imports.suspending && op.UseLevel4() {
 		m.SetPolicies(policy.List{}, all.All()...)
 		m.imports.suspending, m.imports.suspended = true, all
 	}

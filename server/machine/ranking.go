@@ -55,7 +55,8 @@ func (r *Ranking) Step(m *Machine, db int, q Question, ranker Ranker, cursor uin
 	r.resume(m, m.dbs[db], q, cursor)
 	for end := m.Spent() + int64(steps); ; {
 		m.Spend(1)
-		if cursor = r.advance(m, db, ranker, cursor); cursor == 0 || m.Spent() >= end {
+		cursor = r.advance(m, db, ranker, cursor)
+		if cursor == 0 || m.Spent() >= end {
 			r.stepping = false
 			return cursor
 		}
@@ -68,7 +69,8 @@ func (r *Ranking) resume(m *Machine, d *database, q Question, cursor uint64) {
 		r.Repeats, r.keepAt, r.objects, r.packed = true, nil, nil, nil
 	}
 	r.stepping = true
-	if q.reader = m.Reader; q.Governed {
+	q.reader = m.Reader
+	if q.Governed {
 		q.rollout = m.rollout.last
 	}
 	switch {
@@ -90,7 +92,8 @@ func (r *Ranking) advance(m *Machine, db int, ranker Ranker, cursor uint64) uint
 	if r.answer != nil {
 		all := r.home.summaries
 		within, i := last>>all.bits, cursor>>(64-all.bits)
-		if last = cursor | within; cursor&within == 0 {
+		last = cursor | within
+		if cursor&within == 0 {
 			s := &r.answer.ranges[i]
 			if s.version == all.versions[i] && m.readMS < s.untilMS && (!s.ranked || !ranker.Wants(&s.best)) {
 				r.Totals.Add(&s.Totals)
@@ -108,7 +111,8 @@ func (r *Ranking) advance(m *Machine, db int, ranker Ranker, cursor uint64) uint
 	}
 	r.rateGathered(m, db, ranker)
 	if to == last {
-		if r.Totals.Add(&r.open.Totals); r.keepAt != nil {
+		r.Totals.Add(&r.open.Totals)
+		if r.keepAt != nil {
 			*r.keepAt = r.open
 		}
 		r.open, r.keepAt = Summary{}, nil
@@ -163,7 +167,8 @@ func (r *Ranking) gatherObjects(m *Machine, b *bucket, from, to uint64) {
 		if e.hash < from || e.hash > to || o.kind != TypeStream || !r.covers(m, o.key) {
 			continue
 		}
-		if o.summed = true; r.question.OnlyDelayed && o.Stream.NumDelayed() == 0 {
+		o.summed = true
+		if r.question.OnlyDelayed && o.Stream.NumDelayed() == 0 {
 			continue
 		}
 		if r.lasts(m, o.key, o.deadlineMS) || m.live(o) {
@@ -196,7 +201,8 @@ func (r *Ranking) rateSketches(m *Machine, b *bucket, ranker Ranker, from, to ui
 func (m *Machine) lacksPolicy(seen uint32, key string) bool {
 	for i := range m.rollout.changes {
 		if c := &m.rollout.changes[i]; after(c.number, seen) && len(c.changed) > 0 {
-			if m.Spend(1); applyTo(c.changed, key) {
+			m.Spend(1)
+			if applyTo(c.changed, key) {
 				return true
 			}
 		}
@@ -217,13 +223,15 @@ func (r *Ranking) rateGathered(m *Machine, db int, ranker Ranker) {
 	}
 	for i := range r.packed {
 		var o *Object
-		if p := &r.packed[i]; r.question.Governed {
+		p := &r.packed[i]
+		if r.question.Governed {
 			r.name = append(r.name[:0], p.key()...)
 			o = m.Find(db, r.name)
 		} else {
 			o = p.unpack()
 		}
-		if m.Spend(unpackSteps * (1 + o.Groups.Len())); m.live(o) {
+		m.Spend(unpackSteps * (1 + o.Groups.Len()))
+		if m.live(o) {
 			ranker.Rate(o, &r.open)
 		}
 	}

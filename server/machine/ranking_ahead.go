@@ -26,7 +26,8 @@ func (a *lookahead) fetch(t *table, q *Question, cursor, last uint64) {
 		if b := s.slots[s.slot(cursor)]; len(a.buckets) == 0 || a.buckets[len(a.buckets)-1] != b {
 			a.buckets = append(a.buckets, b)
 		}
-		if cursor = (cursor | (1<<(64-s.depth-s.bits) - 1)) + 1; cursor-1 >= last {
+		cursor = (cursor | (1<<(64-s.depth-s.bits) - 1)) + 1
+		if cursor-1 >= last {
 			break
 		}
 	}

@@ -41,7 +41,8 @@ func addUp(m *Machine, db int, nowMS int64, between func()) StreamTotals {
 	var r Ranking
 	for cursor := uint64(0); ; between() {
 		m.AsOf(nowMS)
-		if cursor = r.Step(m, db, Question{Pattern: "*"}, adder{}, cursor, 1); cursor == 0 {
+		cursor = r.Step(m, db, Question{Pattern: "*"}, adder{}, cursor, 1)
+		if cursor == 0 {
 			return r.Totals
 		}
 	}
@@ -83,7 +84,8 @@ func checkRanking(t *testing.T, m *Machine, db int, nowMS int64, pattern string,
 	var counted Summary
 	totals, queues := addUp(m, db, nowMS, func() {}), 0
 	m.dbs[db].keys.each(func(o *Object) {
-		if o.home = m.dbs[db]; o.kind == TypeStream && m.live(o) {
+		o.home = m.dbs[db]
+		if o.kind == TypeStream && m.live(o) {
 			adder{}.Rate(o, &counted)
 			if resp.Match([]byte(pattern), []byte(o.key)) {
 				queues += max(o.Groups.Len(), 1)
@@ -156,7 +158,8 @@ func TestRankingAsTimePasses(t *testing.T) {
 			for range r.IntN(20) {
 				d.do(randomQueueLine(r, fmt.Sprint(d.nowMS, "-99")))
 			}
-			if key := fmt.Sprint("q", r.IntN(70)); step%10 == 0 {
+			key := fmt.Sprint("q", r.IntN(70))
+			if step%10 == 0 {
 				op := on(ExpireAt, key).with(0, d.nowMS+30_000)
 				op.AtMS = d.nowMS
 				d.apply(&op)
@@ -168,7 +171,8 @@ func TestRankingAsTimePasses(t *testing.T) {
 			d.m.SetHolds(nil)
 			checkRanking(t, d.m, 0, d.nowMS+oneOf[int64](r, 10_000, 300_000), pattern, count)
 			d.sleep(oneOf[int64](r, 0, 1, 900, 4000, 20_000))
-			if d.m.RollOut(r.IntN(200)); step%10 == 9 {
+			d.m.RollOut(r.IntN(200))
+			if step%10 == 9 {
 				d.do("XPOLICY DEL p") // without policies, a snapshot's streams stay packed
 				m := New(1)
 				if err := m.Restore(bytes.NewReader(snapshot(t, d.m))); err != nil {
@@ -194,7 +198,8 @@ func TestRepeatedPieceListsQueuesOnce(t *testing.T) {
 	}
 	op, asked := on(XQueues, "", "*").with(0, 0, 100), 0
 	x.m.MayRead = func([]byte) bool {
-		if asked++; asked == 30 {
+		asked++
+		if asked == 30 {
 			panic("cut off")
 		}
 		return true

@@ -47,7 +47,8 @@ func (x *Export) WriteKeys(w *rdb.Writer, small io.Reader) error {
 		in.hashed.reset()
 		kind, db := ValueType(in.byte()), int(in.uvarint())
 		in.object = Object{kind: kind, key: string(in.bytes())}
-		if in.object.deadlineMS = in.varint(); in.err == nil && (kind == 0 || kind > lastType) {
+		in.object.deadlineMS = in.varint()
+		if in.err == nil && (kind == 0 || kind > lastType) {
 			return badSnapshot("a key has type %d", kind)
 		}
 		if in.err == nil {

@@ -12,7 +12,8 @@ func TestExportYieldsToSnapshot(t *testing.T) {
 	if snapshot == nil || !export.Spoilt() {
 		t.Fatal("an export has held up a snapshot")
 	}
-	if export.Abandon(); m.Export() != nil || snapshot.Spoilt() {
+	export.Abandon()
+	if m.Export() != nil || snapshot.Spoilt() {
 		t.Error("an export has displaced a snapshot")
 	}
 }

@@ -120,7 +120,8 @@ func TestRetentionModel(t *testing.T) {
 			x.due()
 			x.k.settle()
 			got, count := x.ids(), x.m.Find(0, []byte("s")).Stream.Counted()
-			if count.Rejected = 0; count != x.k.count {
+			count.Rejected = 0
+			if count != x.k.count {
 				t.Fatalf("seed %d, step %d, %s, rules %+v: counted %+v, want %+v", seed, step, what, x.k.rules, count, x.k.count)
 			}
 			if !slices.Equal(got, x.k.entries) {
@@ -317,7 +318,8 @@ func (x *keeping) configure() string {
 			if x.k.rules.GroupIdleMS == 0 {
 				continue
 			}
-			if g.asked = g.askedMS(); g.asked == 0 {
+			g.asked = g.askedMS()
+			if g.asked == 0 {
 				g.asked = x.nowMS
 			}
 		}

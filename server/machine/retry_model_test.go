@@ -162,30 +162,35 @@ func (m *retryModel) step(r *rand.Rand) (command, want string) {
 	case 2, 3, 4:
 		count := 1 + r.IntN(3)
 		ids := m.read(who, count)
-		if want = "*-1"; len(ids) > 0 {
+		want = "*-1"
+		if len(ids) > 0 {
 			want = fmt.Sprintf(`*1[*2["s", %s]]`, entriesOf(ids))
 		}
 		return fmt.Sprintf("XREADGROUP GROUP g %s COUNT %d STREAMS s >", who, count), want
 	case 5, 6:
-		if want = ":0"; e != nil {
+		want = ":0"
+		if e != nil {
 			m.drop(e)
 			want = ":1"
 		}
 		return fmt.Sprintf("XACK s g %d-0", n), want
 	case 7:
-		if want = ":0"; e != nil {
+		want = ":0"
+		if e != nil {
 			want = ":1"
 			m.fail(e, m.nowMS)
 		}
 		return fmt.Sprintf("XNACK s g FAIL IDS 1 %d-0", n), want
 	case 8:
-		if want = ":0"; e != nil {
+		want = ":0"
+		if e != nil {
 			want = ":1"
 			e.count, e.dueMS = max(e.count-1, 0), m.nowMS
 		}
 		return fmt.Sprintf("XNACK s g SILENT IDS 1 %d-0", n), want
 	case 9:
-		if want = "*0[]"; e != nil && e.owner == who {
+		want = "*0[]"
+		if e != nil && e.owner == who {
 			e.sinceMS, e.dueMS = m.nowMS, 0
 			want = fmt.Sprintf("*1[%q]", e.id())
 		}
@@ -204,7 +209,8 @@ func (m *retryModel) step(r *rand.Rand) (command, want string) {
 		if e.owner != who {
 			continue
 		}
-		if e.owner = ""; e.dueMS == 0 { // otherwise the delivery has failed already
+		e.owner = ""
+		if e.dueMS == 0 { // otherwise the delivery has failed already
 			e.count, e.dueMS = max(e.count-1, 0), m.nowMS
 		}
 		held++

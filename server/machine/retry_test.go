@@ -208,7 +208,8 @@ func TestRedriveCountsWhatGoes(t *testing.T) {
 		d.apply(op)
 		pieces.Took(d.m, &d.w, d.res)
 	}
-	if pieces.Answer(&w); string(w.Buf) != ":1\r\n" {
+	pieces.Answer(&w)
+	if string(w.Buf) != ":1\r\n" {
 		t.Errorf("in pieces, COUNT 1 answers %q", w.Buf)
 	}
 	d.run([][2]string{

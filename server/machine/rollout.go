@@ -104,7 +104,8 @@ func (m *Machine) RollOut(count int) (more bool) {
 		}
 		b := d.keys.bucket(d.walk.cursor)
 		count -= m.catchUpIn(d, b)
-		if d.walk.cursor = b.after(d.walk.cursor); d.walk.cursor == 0 {
+		d.walk.cursor = b.after(d.walk.cursor)
+		if d.walk.cursor == 0 {
 			d.walk.reached = d.walk.to
 			r.db++
 		}

@@ -20,7 +20,8 @@ func TestRollOut(t *testing.T) {
 				op.dropOthers()
 			}
 			got, want := slow.do(op), prompt.do(op)
-			if prompt.m.rollOutAll(); got != want {
+			prompt.m.rollOutAll()
+			if got != want {
 				t.Fatalf("seed %d: %v answers %s, want %s", seed, op.Kind, got, want)
 			}
 			slow.m.RollOut(gen.r.IntN(2))
@@ -84,7 +85,8 @@ func TestPoliciesLookAtNoStream(t *testing.T) {
 	}
 	for more := true; more; {
 		before := behind()
-		if more = x.m.RollOut(10); before-behind() > 10+bucketRoom {
+		more = x.m.RollOut(10)
+		if before-behind() > 10+bucketRoom {
 			t.Fatalf("%d streams in one go", before-behind())
 		}
 	}

@@ -45,7 +45,8 @@ func TestRouterChangesNoResult(t *testing.T) {
 			var got [2]string
 			for i, d := range both {
 				indexGroups(t, i == 1)
-				if d.nowMS += ms; step%3 > 0 {
+				d.nowMS += ms
+				if step%3 > 0 {
 					d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS, N: [4]int64{100}}})
 				}
 				if step%7 == 0 {
@@ -72,7 +73,8 @@ func TestRouterChangesNoResult(t *testing.T) {
 func tryAdd(d *dialogue, undo bool) {
 	log := d.log
 	d.m.Savepoint()
-	if d.do("XADD s * t 0"); undo {
+	d.do("XADD s * t 0")
+	if undo {
 		d.m.Rollback()
 		d.log = log
 	} else {

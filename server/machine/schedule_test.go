@@ -114,7 +114,8 @@ func TestMissedRunsModel(t *testing.T) {
 					missed++
 				}
 			}
-			if d.catchUp(); next <= until && len(want) > 0 && want[len(want)-1] == next-every {
+			d.catchUp()
+			if next <= until && len(want) > 0 && want[len(want)-1] == next-every {
 				d.do(set + oneOf(r, "v", "w"))
 			}
 		}

@@ -15,7 +15,8 @@ import (
 // setOp makes an op on sets, many of them about deadlines.
 func (g *randomOps) setOp(op *Op) {
 	key := func() []byte { return fmt.Appendf(nil, "k%d", 20+g.r.IntN(3)) } // no other ops use them
-	if op.Key = key(); g.r.IntN(30) == 0 {
+	op.Key = key()
+	if g.r.IntN(30) == 0 {
 		op.Key = g.key()
 	}
 	for range 1 + g.r.IntN(4) {
@@ -250,7 +251,8 @@ func TestTimedSetsInParts(t *testing.T) {
 	}
 	f, n := x.m.Find(0, []byte("s")).freeze(0), 0
 	for payload := range valueTypes[TypeSet].parts(&f, &x.m.params) {
-		if n++; !rdb.IsTimedSet(payload) {
+		n++
+		if !rdb.IsTimedSet(payload) {
 			t.Fatalf("part %d has type %d", n, payload[0])
 		}
 		x.want(on(Restore, "joined", string(payload)).with(RestoreJoin|RestoreTimed), "+OK")

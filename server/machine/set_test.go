@@ -32,7 +32,8 @@ func TestRandomSets(t *testing.T) {
 			op.Args = members()
 		}
 		d.w.Buf = d.w.Buf[:0]
-		if d.apply(&op); d.res&Refused != 0 {
+		d.apply(&op)
+		if d.res&Refused != 0 {
 			t.Fatalf("%s: %s", op.Kind, d.w.Buf)
 		}
 	}

@@ -84,7 +84,8 @@ func (p *packedKey) setSketch(s Sketch) {
 // sketch reads the sketch of p into s, and reports whether p has one.
 func (p *packedKey) sketch(s *Sketch) bool {
 	s.Entries, s.Groups, s.Lag, s.Pending = p.get(entriesField), p.get(groupsField)-1, p.get(lagField), p.get(pendingField)
-	if s.Left = p.get(leftField); s.Left == leftField.limit() {
+	s.Left = p.get(leftField)
+	if s.Left == leftField.limit() {
 		s.Left = math.MaxInt64
 	}
 	s.Trouble, s.Later, s.LaterMS = p.get(troubleField), p.get(laterField), 0

@@ -24,7 +24,9 @@ func (m *Machine) SlotRules() bool { return m.slots.rules }
 
 // SlotRulesOp makes op turn the slot rules on or off.
 func SlotRulesOp(op *Op, on bool) {
-	if op.Kind, op.Flags = SetSlotRules, 0; on {
+	op.Kind = SetSlotRules
+	op.Flags = 0
+	if on {
 		op.Flags = SlotRulesOn
 	}
 }
@@ -34,7 +36,8 @@ func (m *Machine) applySlotRules(op *Op, w *resp.Writer) Result {
 	if !on && m.slots.own != nil {
 		return Refuse(w, resp.Error("ERR slot rules cannot be turned off after a split"))
 	}
-	if w.OK(); on == m.slots.rules {
+	w.OK()
+	if on == m.slots.rules {
 		return 0
 	}
 	m.slots.rules = on

@@ -63,7 +63,8 @@ func (m *Machine) RestingBytes(o *Object) int64 {
 			n += 8
 		}
 		m.packBuf = o.appendPacked(m.packBuf[:0])
-		if n += len(m.packBuf); n <= maxPackedBytes {
+		n += len(m.packBuf)
+		if n <= maxPackedBytes {
 			return packedOverhead + int64(allocated(n))
 		}
 	}
@@ -140,7 +141,8 @@ func (m *Machine) catchUpIn(d *database, b *bucket) (n int) {
 	for _, e := range b.entries {
 		if o := e.o; o.kind == TypeStream && !m.passesBy(o) {
 			n++
-			if m.catchUpTo(o, d.walk.to); !o.recent && o.mayPack() {
+			m.catchUpTo(o, d.walk.to)
+			if !o.recent && o.mayPack() {
 				m.noteRecent(o)
 			}
 		}

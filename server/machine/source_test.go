@@ -32,7 +32,8 @@ func TestSource(t *testing.T) {
 	short := len(log)
 	s.Offset, s.DB = s.Offset+100, 0
 	do(s)
-	if short = len(log) - short; short > 20 {
+	short = len(log) - short
+	if short > 20 {
 		t.Errorf("a new offset alone takes %d bytes of the log", short)
 	}
 	s.Partial = false
@@ -111,7 +112,8 @@ func TestImportState(t *testing.T) {
 	op := &Op{}
 	SourceOp(op, &Source{}, &Source{Addr: "a", ID: "i", Left: 2, Unusable: 1})
 	m.Apply(op, nil)
-	if m.HoldPolicies(op); m.imports.suspending {
+	m.HoldPolicies(op)
+	if m.imports.suspending {
 		t.Error("an op of an earlier release holds the policies")
 	}
 	m.HoldPolicies(&Op{Logged: Logged{Flags: Corrected}})

@@ -109,7 +109,8 @@ func (s *Split) finishImage() bool {
 	if img == nil || img.Step(count) {
 		return true
 	}
-	if s.imaged += count; s.imaged >= maxImagedInSplit {
+	s.imaged += count
+	if s.imaged >= maxImagedInSplit {
 		img.spoilt = true
 		img.Abandon()
 	}
@@ -153,7 +154,8 @@ func (s *Split) moveKeys() bool {
 		next := b.after(s.cursor)
 		for t.merge(t.segment(s.cursor), s.cursor) { // a merged bucket may be looked at again
 		}
-		if s.cursor = next; next == 0 {
+		s.cursor = next
+		if next == 0 {
 			return true
 		}
 	}
@@ -172,7 +174,8 @@ func (s *Split) moveObject(e entry) bool {
 	b := s.placeFor(e.hash, o.key, o.deadlineMS, o.counted)
 	b.entries = add(b.entries, e)
 	from, to := o.home, s.child.dbs[0]
-	if o.home = to; o.kind == TypeStream {
+	o.home = to
+	if o.kind == TypeStream {
 		o.seen += s.child.rollout.last - s.parent.rollout.last
 		from.due.recount(o.key, int64(o.schedules), 0)
 		to.due.recount(o.key, 0, int64(o.schedules))
@@ -228,7 +231,8 @@ func (s *Split) moveDue(from, to *dueTree) func() bool {
 		}
 		left := splitStepKeys
 		btrees.Of(from.items).Ascend(next, func(x due) bool {
-			switch left--; {
+			left--
+			switch {
 			case left < 0:
 				next = x
 			case s.moves(x.key):
@@ -301,7 +305,8 @@ func (s *Split) moveLarge() {
 		}
 		from.large.remove(l.Object)
 		s.child.atMS = l.AddedMS
-		if s.child.indexLarge(l.Object); l.bundled {
+		s.child.indexLarge(l.Object)
+		if l.bundled {
 			l.Stream.SetSource(s.child.disk.source)
 		}
 	}

@@ -102,7 +102,8 @@ func TestSplitLeavesLongWalks(t *testing.T) {
 		}
 	}
 	img := x.m.Freeze()
-	if split(x.m, slots.Range{}); !img.Spoilt() {
+	split(x.m, slots.Range{})
+	if !img.Spoilt() {
 		t.Error("the split has waited for the image")
 	}
 	split(whole.m, slots.Range{})
@@ -134,7 +135,8 @@ func compareWithReplica(t *testing.T, m *Machine, gen *randomOps) {
 	}
 	expired := int64(0)
 	m.Expired(Never, 1<<20, func(db int, _ []byte) { expired += int64(1 - min(db, 1)) })
-	if checkSize(t, m); m.Digest() != replica.m.Digest() || expired != m.Volatile(0) {
+	checkSize(t, m)
+	if m.Digest() != replica.m.Digest() || expired != m.Volatile(0) {
 		t.Fatalf("the replica differs, or only %d of %d keys would expire", expired, m.Volatile(0))
 	}
 }
@@ -170,7 +172,8 @@ func TestSlotRulesEndOnlyBeforeASplit(t *testing.T) {
 	var op Op
 	for _, on := range []bool{true, false} {
 		SlotRulesOp(&op, on)
-		if x.want(op, "+OK"); reread(t, x.m.Freeze()).SlotRules() != on {
+		x.want(op, "+OK")
+		if reread(t, x.m.Freeze()).SlotRules() != on {
 			t.Errorf("the snapshot does not have the rules %v", on)
 		}
 	}

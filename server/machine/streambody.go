@@ -155,7 +155,8 @@ func (m *Machine) Rejected(db int, key []byte) int64 {
 // SCAN does. The streams may have expired. visit must not change the keyspace.
 func (m *Machine) WalkStreams(db int, from uint64, count int, visit func(key string)) (next uint64) {
 	return m.dbs[db].keys.visit(from, count, func(at *bucket, i int) {
-		if m.Spend(1); i < len(at.entries) {
+		m.Spend(1)
+		if i < len(at.entries) {
 			if o := at.entries[i].o; o.kind == TypeStream {
 				visit(o.key)
 			}

@@ -64,7 +64,8 @@ func (c *streamCensus) leave(o *Object) {
 		c.stats.count(o.Groups, -1)
 		return
 	}
-	if delete(c.crowded, o); added != nil {
+	delete(c.crowded, o)
+	if added != nil {
 		c.stats.join(added, -1)
 	}
 }

@@ -52,7 +52,8 @@ func (x *termsRun) want(line string, entries []*termEntry) {
 		want = append(want, e.id)
 	}
 	got := idsIn(x.do(line))
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		x.t.Fatalf("%s: %s answers %v, want %v", x.when, line, got, want)
 	}
 }
@@ -101,7 +102,8 @@ func (x *termsRun) add() {
 		if !replace {
 			x.t.Fatalf("%s: %s answers %s, want %s", x.when, line, e.id, old.id)
 		}
-		if old.name = ""; x.nowMS < old.sinceMS+6 {
+		old.name = ""
+		if x.nowMS < old.sinceMS+6 {
 			old.present, old.delayed, e.sinceMS = false, false, old.sinceMS
 		}
 	}
@@ -183,7 +185,8 @@ func TestTermsModel(t *testing.T) {
 			x.step()
 			x.catchUp()
 			x.settle()
-			if x.compare(); step%25 == 0 {
+			x.compare()
+			if step%25 == 0 {
 				x.restore()
 			}
 		}

@@ -61,7 +61,8 @@ func TestExpiryEvents(t *testing.T) {
 	d := newRealDialogue(t)
 	d.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM EXPIRED DLQ`}, {`XADD s UNIQUE a * f v`}, {`XSCHEDULE SET s tick EVERY 1s OVERLAP no * f v`}})
 	for _, c := range [][2]string{{`XADD s UNIQUE a * f v`, "xdeduplicated"}, {`XADD s TTL 5ms UNIQUE a REPLACE * f v`, "xreplaced"}} {
-		if d.do(c[0]); !slices.Contains(d.heard, "t:"+c[1]+" s") {
+		d.do(c[0])
+		if !slices.Contains(d.heard, "t:"+c[1]+" s") {
 			t.Errorf("%s: heard %q", c[0], d.heard)
 		}
 	}
@@ -160,7 +161,8 @@ func TestTermsAnyCommand(t *testing.T) {
 			ids = append(append(ids[max(len(ids)-20, 0):], got...), idsIn(d.do(`XDELAYED s COUNT 1`)+d.do(`XREVRANGE s + - COUNT 1`))...)
 			indexGroups(t, seed%4 < 2)
 			twin.follow(d, when)
-			if twin.tryOut(randomTermsLine(r, ids)); step%5 == 0 {
+			twin.tryOut(randomTermsLine(r, ids))
+			if step%5 == 0 {
 				twin.restore()
 			}
 			if n := twin.m.NumSchedules(); n != d.m.StreamAt(0, []byte("s")).Stream.NumSchedules() {

@@ -78,7 +78,8 @@ func TestTotalsModel(t *testing.T) {
 				delayMS, kind := oneOf[int64](r, 0, 0, 0, 7, 40), oneOf(r, "paid", "paid", "test")
 				by, amount := oneOf(r, "eu", "us", "ap", ""), oneOf(r, "0.1", "0.20", "-7", "1e3", "9223372036854775807", "many")
 				d.do(fmt.Sprintf("XADD s DELAY %dms * type %s amount %s%s", delayMS, kind, amount, map[bool]string{true: " region " + by}[by != ""]))
-				if value, _ := new(big.Rat).SetString(amount); kind != "test" {
+				value, _ := new(big.Rat).SetString(amount)
+				if kind != "test" {
 					entries = append(entries, counted{d.nowMS + delayMS, by, value})
 				}
 			case n < 17:

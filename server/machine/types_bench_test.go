@@ -59,7 +59,8 @@ func BenchmarkTypes(b *testing.B) {
 			b.ReportAllocs()
 			for i, at := 0, 0; b.Loop(); i++ {
 				op := &bm.ops[at]
-				if at++; at == len(bm.ops) {
+				at++
+				if at == len(bm.ops) {
 					at = 0
 				}
 				w.Buf, frame = w.Buf[:0], frame[:0]

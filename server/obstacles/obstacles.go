@@ -41,7 +41,8 @@ func All(m *machine.Machine, own slots.Set) (l List) {
 
 // Add adds an obstacle.
 func (l *List) Add(reason, remedy string) {
-	if l.Count++; len(l.First) < maxListed {
+	l.Count++
+	if len(l.First) < maxListed {
 		l.First = append(l.First, Obstacle{reason, remedy})
 	}
 }

@@ -112,7 +112,9 @@ func (l *logReader) command(args [][]byte) error {
 		l.transaction = true
 	case "EXEC":
 		ended := l.open
-		if l.transaction, l.open = false, false; ended {
+		l.transaction = false
+		l.open = false
+		if ended {
 			return l.sink.Take(&Item{})
 		}
 	}

@@ -171,7 +171,8 @@ func TestSinkFails(t *testing.T) {
 		}
 		sink, calls := newCollector(), 0
 		sink.take = func(*Item) error {
-			if calls++; calls > n {
+			calls++
+			if calls > n {
 				return full
 			}
 			return nil

@@ -30,7 +30,8 @@ func TestFilesOfServers(t *testing.T) {
 					if err := f.Load(sink); err != nil || f.LeftOut() != "" {
 						t.Fatalf("%v, left out %q", err, f.LeftOut())
 					}
-					if slices.Sort(sink.keys); !appendOnly {
+					slices.Sort(sink.keys)
+					if !appendOnly {
 						keys = sink.keys
 						if len(f.Names()) != 1 || filepath.Base(f.Names()[0]) != "dump.rdb" || !slices.Equal(keys, []string{"0 a", "9 l", "9 s"}) || len(sink.done) > 0 {
 							t.Errorf("%q: keys %q, commands %q", f.Names(), keys, sink.done)

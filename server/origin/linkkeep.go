@@ -19,7 +19,8 @@ type keptFile struct {
 
 // Write implements io.Writer.
 func (f *keptFile) Write(b []byte) (n int, err error) {
-	switch f.size += int64(len(b)); {
+	f.size += int64(len(b))
+	switch {
 	case f.err != nil:
 		return 0, f.err
 	case f.size > f.allowed && f.room != nil && !f.room(spoolSegment):

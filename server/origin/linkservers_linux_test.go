@@ -100,7 +100,8 @@ func TestFollow(t *testing.T) {
 		run(t, client, "SET a 1", "SET b 1", "SELECT 9", "SET b 1")
 		sink, l := newCollector(), &Link{Addr: addr}
 		follow(t, l, sink, func() bool { return sink.loaded })
-		if slices.Sort(sink.keys); !slices.Equal(sink.keys, []string{"0 a", "0 b", "9 b"}) {
+		slices.Sort(sink.keys)
+		if !slices.Equal(sink.keys, []string{"0 a", "0 b", "9 b"}) {
 			t.Errorf("keys %q", sink.keys)
 		}
 		run(t, client, "SET b 2", "MULTI", "SET c 3", "INCR c", "EXEC")

@@ -120,9 +120,12 @@ func (m *eofMarkReader) Read(b []byte) (int, error) {
 		rest := m.in.buf[m.in.at:]
 		if i := bytes.Index(rest, m.mark); i >= 0 {
 			m.clean, m.ended = i, true
-		} else if m.clean = max(len(rest)-len(m.mark)+1, 0); m.clean == 0 {
-			if err := m.in.more(1); err != nil {
-				return 0, err
+		} else {
+			m.clean = max(len(rest)-len(m.mark)+1, 0)
+			if m.clean == 0 {
+				if err := m.in.more(1); err != nil {
+					return 0, err
+				}
 			}
 		}
 	}

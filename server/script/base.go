@@ -142,7 +142,8 @@ func setMetatable(L *lua.State) int {
 	if L.Top() < 2 || meta.Kind() != lua.NilKind && meta.Kind() != lua.TableKind {
 		L.ArgError(2, "nil or table expected")
 	}
-	if changeable(L); t.Meta != nil && !t.Meta.Field("__metatable").IsNil() {
+	changeable(L)
+	if t.Meta != nil && !t.Meta.Field("__metatable").IsNil() {
 		L.Fail("cannot change a protected metatable")
 	}
 	t.Meta = meta.AsTable()
@@ -201,7 +202,8 @@ func ipairs(L *lua.State) int {
 func pcall(L *lua.State) int {
 	f := L.CheckAny(1)
 	err := L.Try(1, func() { L.Call(f, L.Top()-1) })
-	switch L.Replace(1, lua.Bool(err == nil)); {
+	L.Replace(1, lua.Bool(err == nil))
+	switch {
 	case err == nil:
 	case isError(err.Value):
 		L.Push(err.Value.AsTable().Field("err"))
@@ -217,7 +219,8 @@ func xpcall(L *lua.State) int {
 	f, handler := L.Get(1), L.CheckAny(2)
 	L.SetTop(1)
 	err := L.Try(1, func() { L.Call(f, 0) })
-	if L.Replace(1, lua.Bool(err == nil)); err != nil && L.Try(1, func() { L.Push(L.Apply(handler, err.Value)) }) != nil {
+	L.Replace(1, lua.Bool(err == nil))
+	if err != nil && L.Try(1, func() { L.Push(L.Apply(handler, err.Value)) }) != nil {
 		L.Push(lua.String("error in error handling"))
 	}
 	return L.Top()
@@ -317,7 +320,8 @@ func chunkName(name string) string {
 	case strings.HasPrefix(name, "="):
 		return name[1:min(len(name), 1+maxName)]
 	case strings.HasPrefix(name, "@"):
-		if name = name[1:]; len(name) > 52 {
+		name = name[1:]
+		if len(name) > 52 {
 			name = "..." + name[len(name)-52:]
 		}
 		return name
@@ -326,7 +330,8 @@ func chunkName(name string) string {
 	if end := strings.IndexAny(name, "\r\n"); end >= 0 {
 		line = name[:end]
 	}
-	if line = line[:min(len(line), maxOfLine)]; len(line) < len(name) {
+	line = line[:min(len(line), maxOfLine)]
+	if len(line) < len(name) {
 		line += "..."
 	}
 	return `[string "` + line + `"]`

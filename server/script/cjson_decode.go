@@ -68,7 +68,8 @@ func (r *jsonReader) byteAt(i int) byte {
 
 // next reads a token. For an invalid token, the field kind holds the description of the error.
 func (r *jsonReader) next() jsonToken {
-	if r.steps++; r.steps%stepsPerLook == 0 {
+	r.steps++
+	if r.steps%stepsPerLook == 0 {
 		r.L.Poll()
 	}
 	for strings.IndexByte(" \t\n\r", r.byteAt(r.at)) >= 0 {

@@ -39,7 +39,8 @@ func (w *jsonWriter) value(v lua.Value, depth int) {
 	case lua.NilKind, lua.UserKind:
 		w.b = append(w.b, "null"...)
 	case lua.TableKind:
-		if w.L.Poll(); depth > min(w.encodeDepth, deepestJSON) {
+		w.L.Poll()
+		if depth > min(w.encodeDepth, deepestJSON) {
 			w.L.Fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		if n := w.listLength(t); n > 0 || n == 0 && isMarkedList(t) {
@@ -61,13 +62,15 @@ func (w *jsonWriter) listLength(t *lua.Table) int {
 	highest, n, list := 0, 0, true
 	for key := range t.All {
 		f, _ := key.AsNumber()
-		if list = f >= 1 && f == math.Trunc(f); !list {
+		list = f >= 1 && f == math.Trunc(f)
+		if !list {
 			break
 		}
 		highest, n = max(highest, int(f)), n+1
 	}
 	if list && w.sparseRatio > 0 && highest > w.sparseSafe && highest > n*w.sparseRatio {
-		if list = false; !w.convertSparse {
+		list = false
+		if !w.convertSparse {
 			w.refuse(t.Value(), "excessively sparse array")
 		}
 	}

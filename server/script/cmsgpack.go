@@ -136,7 +136,8 @@ func (w *msgpackWriter) table(t *lua.Table, depth int) {
 	for key := range t.All {
 		n++
 		i, _ := key.AsNumber()
-		if list = list && i > 0 && i == float64(int32(i)); list {
+		list = list && i > 0 && i == float64(int32(i))
+		if list {
 			highest = max(highest, int(i))
 		}
 	}
@@ -177,7 +178,8 @@ func msgpackUnpack(L *lua.State, limit, offset int) int {
 	if all {
 		return n
 	}
-	if L.Replace(1, lua.Number(len(text)-len(r.b))); len(r.b) == 0 {
+	L.Replace(1, lua.Number(len(text)-len(r.b)))
+	if len(r.b) == 0 {
 		L.Replace(1, lua.Number(-1))
 	}
 	return n + 1
@@ -209,7 +211,8 @@ func (r *msgpackReader) number(size int) (n uint64) {
 }
 
 func (r *msgpackReader) value(depth int) lua.Value {
-	if r.steps++; r.steps%stepsPerLook == 0 {
+	r.steps++
+	if r.steps%stepsPerLook == 0 {
 		r.L.Poll()
 	}
 	if depth > deepestUnpacked {

@@ -69,7 +69,8 @@ func (c conversion) appendWhole(b []byte, f float64) []byte {
 	case 'o':
 		base = 8
 	case 'x', 'X':
-		if base = 16; c.has('#') && n != 0 {
+		base = 16
+		if c.has('#') && n != 0 {
 			prefix = "0x"
 		}
 	}

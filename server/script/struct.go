@@ -36,7 +36,8 @@ func (f *structFormat) number(otherwise int) int {
 	}
 	n := 0
 	for _, digit := range f.rest[:end] {
-		if n = n*10 + int(digit-'0'); n > math.MaxInt32 {
+		n = n*10 + int(digit-'0')
+		if n > math.MaxInt32 {
 			f.L.Fail("integral size overflow")
 		}
 	}
@@ -78,7 +79,8 @@ func (f *structFormat) control(option byte) {
 	case '>', '<':
 		f.big = option == '>'
 	case '!':
-		if f.maxAlign = f.number(8); f.maxAlign <= 0 || f.maxAlign&(f.maxAlign-1) != 0 {
+		f.maxAlign = f.number(8)
+		if f.maxAlign <= 0 || f.maxAlign&(f.maxAlign-1) != 0 {
 			f.L.Fail("alignment %d is not a power of 2", f.maxAlign)
 		}
 	default:
@@ -106,7 +108,8 @@ func structPack(L *lua.State) int {
 			b = append(b, 0)
 		case 'c', 's':
 			text := L.CheckString(arg)
-			if arg++; size == 0 {
+			arg++
+			if size == 0 {
 				size = len(text)
 			}
 			if len(text) < size {
@@ -115,7 +118,8 @@ func structPack(L *lua.State) int {
 			if len(b)+size > L.MaxString {
 				L.Fail(lua.TooLarge)
 			}
-			if b = append(b, text[:size]...); option == 's' {
+			b = append(b, text[:size]...)
+			if option == 's' {
 				b = append(b, 0)
 			}
 		default:

@@ -44,7 +44,8 @@ func concat(L *lua.State) int {
 		if len(b)+len(text)+len(separator) > L.MaxString {
 			L.Fail(lua.TooLarge)
 		}
-		if b = append(b, text...); i < to {
+		b = append(b, text...)
+		if i < to {
 			b = append(b, separator...)
 		}
 	}
@@ -122,7 +123,8 @@ func forEachIndex(L *lua.State) int {
 
 func callForPair(L *lua.State, f, key, value lua.Value) (done bool) {
 	result := L.Apply(f, key, value)
-	if done = !result.IsNil(); done {
+	done = !result.IsNil()
+	if done {
 		L.Push(result)
 	}
 	return done

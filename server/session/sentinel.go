@@ -96,7 +96,8 @@ func (n *Node) AnnounceMaster(t *Topology) {
 	n.Sentinel.switched = []byte(n.Settings.SentinelMasterName() + " " + from + " " + to)
 	n.Sentinel.Owed = 0
 	for _, s := range n.Clients.All() {
-		if s.owedSwitch = s.Sentinel && s.mayBeInLookup(); s.owedSwitch {
+		s.owedSwitch = s.Sentinel && s.mayBeInLookup()
+		if s.owedSwitch {
 			n.Sentinel.Owed++
 		}
 	}

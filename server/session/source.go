@@ -34,7 +34,8 @@ func (c *Clients) count(source netip.Addr, more int) {
 	if !source.IsValid() {
 		return
 	}
-	if c.sources[source] += more; c.sources[source] == 0 {
+	c.sources[source] += more
+	if c.sources[source] == 0 {
 		delete(c.sources, source)
 	}
 }

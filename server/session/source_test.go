@@ -43,7 +43,8 @@ func TestConnectionsAreCountedBySource(t *testing.T) {
 	if got := n.Clients.CountFrom(site); got != 1 {
 		t.Errorf("%d connections of the network, want 1", got)
 	}
-	if n.Drop(second); len(n.Clients.sources) != 0 {
+	n.Drop(second)
+	if len(n.Clients.sources) != 0 {
 		t.Errorf("remembered without connections: %v", n.Clients.sources)
 	}
 }

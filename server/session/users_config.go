@@ -205,7 +205,8 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 	}
 	seen, wrong, text := map[string]bool{}, 0, ""
 	for i, line := range strings.Split(file, "\n") {
-		if line = strings.Trim(line, " \t\r"); line == "" || line[0] == '#' {
+		line = strings.Trim(line, " \t\r")
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		name, u, err := readUser(commands, line, allChannels)
@@ -218,11 +219,13 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 		case err != nil:
 			problem = fmt.Sprintf("%s:%d: %s", path, i+1, withoutSecrets(err))
 		}
-		if seen[name] = true; problem == "" {
+		seen[name] = true
+		if problem == "" {
 			all[name] = u
 			continue
 		}
-		if wrong++; wrong <= maxWrongLines {
+		wrong++
+		if wrong <= maxWrongLines {
 			text += problem + ". "
 		}
 	}

@@ -180,7 +180,8 @@ var errQuotes = errors.New("unbalanced quotes")
 // splitLine returns the words of a line, and the comment after them. A line with only a comment has
 // no words.
 func splitLine(line string) (words []string, comment string, err error) {
-	if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+	line = strings.TrimSpace(line)
+	if line == "" || line[0] == '#' {
 		return nil, "", nil
 	}
 	if at := commentAt(line); at >= 0 && !userLine(line) {

@@ -30,7 +30,8 @@ func (c *ChangeSet) Add(db int, key []byte) {
 	if _, known := c.Keys[ChangedKey{db, string(key)}]; known || c.All {
 		return
 	}
-	if c.sizeBytes += changedKeyBytes + len(key); c.sizeBytes > maxChangedBytes {
+	c.sizeBytes += changedKeyBytes + len(key)
+	if c.sizeBytes > maxChangedBytes {
 		c.AddAll()
 		return
 	}

@@ -63,7 +63,8 @@ func load(t *testing.T, dir string, packages []string) tree {
 			t.Fatal(err)
 		}
 		path := p.ImportPath
-		if tr[path] = standard[path]; tr[path] == nil {
+		tr[path] = standard[path]
+		if tr[path] == nil {
 			tr[path] = tr.check(t, path, p.Dir, p.GoFiles)
 		}
 		if p.Standard {

@@ -11,7 +11,8 @@ func (a *account) audit(now view) {
 		a.book(at)
 	}
 	for at, b := range a.books {
-		if b.is = now[at]; b.is == nil {
+		b.is = now[at]
+		if b.is == nil {
 			b.is = &queue{}
 		}
 		if b.void {

@@ -64,7 +64,8 @@ func (x twins) same(kind string, memory, disk []string) {
 	for at < min(len(memory), len(disk)) && (memory[at] == disk[at] || free(at)) {
 		at++
 	}
-	if from := max(at-6, 0); at < max(len(memory), len(disk)) {
+	from := max(at-6, 0)
+	if at < max(len(memory), len(disk)) {
 		if x.reordered() {
 			kind = overtaken
 		}
@@ -176,7 +177,8 @@ func TestBothWaysWithMaxBytes(t *testing.T) {
 				x.do(send("XPOLICY", "SET", "p", "MATCH", "q", "MAXBYTES", "5000", "OVERFLOW", overflow))
 				for i := range int64(600) {
 					x.do(send("XADD", "q", itoa(1+i/3)+"-*", "field"+itoa(r.Int64N(3)), strings.Repeat("x", r.IntN(100))))
-					if x.do(send("XLEN", "q")); r.IntN(100) == 0 {
+					x.do(send("XLEN", "q"))
+					if r.IntN(100) == 0 {
 						x.do(send("XTRIM", "q", "MAXLEN", "50"))
 					}
 				}

@@ -97,11 +97,13 @@ func TestCombinations(t *testing.T) {
 			steps++
 			accepted.note(s, reply)
 		})
-		if watchdog.Stop(); f == nil {
+		watchdog.Stop()
+		if f == nil {
 			continue
 		}
 		signature := f.signature()
-		if seeds[signature] = append(seeds[signature], seed); len(seeds[signature]) == 1 {
+		seeds[signature] = append(seeds[signature], seed)
+		if len(seeds[signature]) == 1 {
 			report(t, seed, f)
 		}
 	}

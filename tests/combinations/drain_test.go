@@ -42,7 +42,8 @@ func (r *run) comeToRest() {
 	}
 	for range 20 {
 		before := added()
-		if r.do(step{kind: stall, n: 2000}); added() == before {
+		r.do(step{kind: stall, n: 2000})
+		if added() == before {
 			return
 		}
 		if r.view.size() > 50*maxMessages {

@@ -177,7 +177,8 @@ func (g *generator) command() []string {
 
 func parses(spec *command.Spec, args []string) (ok bool) {
 	found := catch(func() {
-		if op := new(machine.Op); spec.ArityOK(len(args)) {
+		op := new(machine.Op)
+		if spec.ArityOK(len(args)) {
 			_, err := spec.Parse(toBytes(args), op)
 			ok = err == nil && op.Err == nil
 		}
@@ -224,12 +225,15 @@ func (d *draft) wants(a argument) bool {
 		density = 0.6 // it ties two streams together
 	}
 	if o, ok := d.option(a); ok {
-		if topic, density = a.token, d.density; max(o.Row().Since, 2) > d.run.node.level {
+		topic = a.token
+		density = d.density
+		if max(o.Row().Since, 2) > d.run.node.level {
 			return d.chance(0.005)
 		}
 	}
 	if _, ok := d.odds[topic]; !ok {
-		if d.odds[topic] = 0; d.chance(density) {
+		d.odds[topic] = 0
+		if d.chance(density) {
 			d.odds[topic] = pick(d.generator, 0.2, 0.7)
 		}
 	}

@@ -148,7 +148,8 @@ func (n *node) round(work func()) {
 // readClock returns the time. A tick goes on with due work until its time is up, so endless work
 // would never return while this clock stands still.
 func (n *node) readClock() time.Time {
-	if n.readings++; n.readings > 20_000 {
+	n.readings++
+	if n.readings > 20_000 {
 		fail("the server never rests", "a round does not end")
 	}
 	return n.now()

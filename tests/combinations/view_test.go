@@ -131,7 +131,8 @@ func (c *client) look() view {
 		for db := range c.node.databases() {
 			c.readDatabase(v, db)
 		}
-		if c.node.tick(); c.node.written() == written {
+		c.node.tick()
+		if c.node.written() == written {
 			return v
 		}
 	}

@@ -170,7 +170,8 @@ func (j *judge) put(c *collection, i int, o *Op) {
 		e.put = c.served.doubt(o)
 		return
 	}
-	if e.seen(i, o); !strings.HasSuffix(o.Verb, "PUSH") && o.N != 1 {
+	e.seen(i, o)
+	if !strings.HasSuffix(o.Verb, "PUSH") && o.N != 1 {
 		j.fail("Q2", []int{i}, "%s: %s is new, and was there already", c.key, o.Value)
 	}
 }
@@ -315,7 +316,8 @@ func (j *judge) view(c *collection, v *view, there []*element) {
 			j.fail("Q2", []int{e.taker, v.op}, "%s: %s was given away, and is there again", c.key, x.Value)
 		}
 		for _, y := range v.shown[:n] {
-			if j.saw("Q4", 1); c.before(e, c.elements[y.Value]) {
+			j.saw("Q4", 1)
+			if c.before(e, c.elements[y.Value]) {
 				j.fail("Q4", []int{v.op, e.proof}, "%s: %s is shown behind %s", c.key, x.Value, y.Value)
 				break
 			}
@@ -326,7 +328,8 @@ func (j *judge) view(c *collection, v *view, there []*element) {
 		if e.out <= v.to || shown[e.Value] || v.missed != "" && v.missed != e.Value {
 			continue
 		}
-		switch j.saw("Q3", 1); {
+		j.saw("Q3", 1)
+		switch {
 		case !v.limited:
 			j.fail("Q3", []int{e.proof, v.op}, "%s: %s was put there, not taken, and is not there", c.key, e.Value)
 		case c.before(e, last):

@@ -45,7 +45,8 @@ func (j *judge) hashes() {
 		counters[name] = counters[name] || o.Verb == "HINCRBY"
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if f := fields[name]; counters[name] {
+		f := fields[name]
+		if counters[name] {
 			j.counter(f)
 		} else {
 			j.register(f)
@@ -179,7 +180,8 @@ func (j *judge) counter(f *field) {
 			f.had("0", i, o)
 		default:
 			n, err := strconv.ParseInt(o.Elements[0].Value, 10, 64)
-			if f.had(o.Elements[0].Value, i, o).n = n; err != nil {
+			f.had(o.Elements[0].Value, i, o).n = n
+			if err != nil {
 				j.fail("H2", []int{i}, "%s is %.80q", f.name, o.Elements[0].Value)
 			}
 		}

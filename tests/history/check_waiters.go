@@ -33,11 +33,13 @@ func (j *judge) waiters() {
 					at[key] = append(at[key], i)
 				}
 			}
-			if j.saw("Q6", 1); len(o.Elements) == 0 && o.Return-o.Invoke < j.atLeast(o) {
+			j.saw("Q6", 1)
+			if len(o.Elements) == 0 && o.Return-o.Invoke < j.atLeast(o) {
 				j.fail("Q6", []int{i}, "%s: nothing came, says the answer after %v", o.Key, time.Duration(o.Return-o.Invoke))
 			}
 		case o.Class == Refused:
-			if j.saw("Q6", 1); !sendsAway(o.Text) {
+			j.saw("Q6", 1)
+			if !sendsAway(o.Text) {
 				j.fail("Q6", []int{i}, "%s: this is no reason to send away who waits: %s", o.Key, o.Text)
 			}
 		}
@@ -72,7 +74,8 @@ func (j *judge) turns(key string, ops []int, sent map[string]int64) {
 			if len(first.Elements) > 0 {
 				until = sent[first.Elements[0].Value]
 			}
-			if j.saw("Q5", 1); until > o.Return {
+			j.saw("Q5", 1)
+			if until > o.Return {
 				j.fail("Q5", []int{n, i}, "%s: %s went to who asked later", key, o.Elements[0].Value)
 			}
 		}

@@ -163,7 +163,8 @@ func (l *Lanes) judgeHeld() error {
 		for _, h := range held {
 			ids, lanes = append(ids, h.id), append(lanes, h.lane)
 		}
-		if slices.Sort(lanes); len(held) > lanesMaxPending || len(slices.Compact(lanes)) < len(held) {
+		slices.Sort(lanes)
+		if len(held) > lanesMaxPending || len(slices.Compact(lanes)) < len(held) {
 			return fmt.Errorf("these jobs were held at one time: %s", strings.Join(ids, " "))
 		}
 	}

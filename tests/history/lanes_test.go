@@ -25,7 +25,8 @@ func TestLanesFindFaults(t *testing.T) {
 		for i := range c.jobs {
 			at := time.UnixMilli(int64(1000 + i*c.every))
 			d := &laneDelivery{given{at, at}, fmt.Sprint(i+1, "-0"), fmt.Sprint(i % c.lanes)}
-			if l.given = append(l.given, d); c.heldMS >= 0 {
+			l.given = append(l.given, d)
+			if c.heldMS >= 0 {
 				l.tried[d.id] = at.Add(time.Duration(c.heldMS) * time.Millisecond)
 			}
 			fields := resp.Value{Elems: []resp.Value{{Text: []byte("lane")}, {Text: []byte(d.lane)}}}

@@ -125,10 +125,12 @@ func (x *Pipeline) judgeInvoices(ctx context.Context, c Client, orders resp.Valu
 	}
 	for i, e := range entryValues(orders) {
 		want := map[string]int{"paid": 1}[e.value]
-		if all[e.id] = true; made[e.id] != want {
+		all[e.id] = true
+		if made[e.id] != want {
 			return fmt.Errorf("the %s order %s has %d invoices", e.value, e.id, made[e.id])
 		}
-		if x.invoices += want; i%20 != 0 {
+		x.invoices += want
+		if i%20 != 0 {
 			continue
 		}
 		rows, err := insist(ctx, c, "XTRACE", ordersKey, e.id)

@@ -25,7 +25,8 @@ func isJob(command string) bool {
 func elementsReply(elements []Element, scores bool) resp.Value {
 	v := array()
 	for _, e := range elements {
-		if v.Elems = append(v.Elems, bulk(e.Value)); scores {
+		v.Elems = append(v.Elems, bulk(e.Value))
+		if scores {
 			v.Elems = append(v.Elems, bulk(num(e.Score)))
 		}
 	}

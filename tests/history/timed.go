@@ -82,8 +82,10 @@ func (x *Timed) work(ctx context.Context, c Client, e queueEntry, finishes bool)
 	ttl, _ := strconv.ParseInt(e.value, 10, 64)
 	x.mu.Lock()
 	for _, row := range rows.Elems {
-		if atMS, _ := row.Elems[0].Int(); string(row.Elems[1].Text) == "delivered" {
-			if x.timed++; atMS >= timeInID(e.id)+ttl { // an id is never behind the clock
+		atMS, _ := row.Elems[0].Int()
+		if string(row.Elems[1].Text) == "delivered" {
+			x.timed++
+			if atMS >= timeInID(e.id)+ttl { // an id is never behind the clock
 				x.late = fmt.Errorf("entry %s with a TTL of %d ms was delivered at %d", e.id, ttl, atMS)
 			}
 		}
@@ -133,7 +135,8 @@ func (x *Timed) judgeRuns(list, entries resp.Value) error {
 		if ms%tickEveryMS != 0 || ms <= lastMS {
 			return fmt.Errorf("run %s follows the run at %d", e.id, lastMS)
 		}
-		if lastMS = ms; ms < nextMS {
+		lastMS = ms
+		if ms < nextMS {
 			ran++
 		}
 	}

@@ -57,7 +57,8 @@ func startPrometheus(t *testing.T, targets ...string) *prometheus {
 	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
 	running := suite.Start(t, cmd)
 	t.Cleanup(func() {
-		if running.Kill(); t.Failed() {
+		running.Kill()
+		if t.Failed() {
 			t.Log(running.Log)
 		}
 	})

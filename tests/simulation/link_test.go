@@ -56,7 +56,8 @@ func TestLinkBetweenLeaders(t *testing.T) {
 					t.Fatal(err)
 				}
 				v, err := conn.Do(context.Background(), "SET", key[ask.shard], "v")
-				if conn.Close(); err != nil || !strings.HasPrefix(string(v.Text), ask.want) {
+				conn.Close()
+				if err != nil || !strings.HasPrefix(string(v.Text), ask.want) {
 					t.Fatalf("%s was asked for shard %d and answered %s, %v", ask.at.name, ask.shard, v, err)
 				}
 			}

@@ -111,7 +111,8 @@ func TestSplitShowsNoErrorAndSendsNoData(t *testing.T) {
 		b.split(one, upperHalf, false, 2)
 		b.split(leader, facts.SlotRange{To: 8191}, false, 1)
 		b.split(leader, facts.SlotRange{From: 3300, To: 3300}, false, 3)
-		if load.end(); len(load.errors) > 0 {
+		load.end()
+		if len(load.errors) > 0 {
 			b.t.Errorf("clients saw %q", load.errors)
 		}
 		for _, sh := range leader.life().member.View().Shards {
@@ -255,7 +256,8 @@ func TestDeposedLeaderFreesItsState(t *testing.T) {
 		g := leader.life().group
 		time.AfterFunc(2*time.Second, func() { g.KeepState(false) })
 		b.refused("SET late 1", "INDOUBT")
-		if finishInstant(); g.Applied() != 0 {
+		finishInstant()
+		if g.Applied() != 0 {
 			b.t.Error("the state is still there")
 		}
 		b.net.HealAll()

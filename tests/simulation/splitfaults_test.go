@@ -41,7 +41,9 @@ type ambush struct {
 func (a *ambush) arm(at step, skip int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.at, a.skip = at, skip; len(a.hit) > 0 {
+	a.at = at
+	a.skip = skip
+	if len(a.hit) > 0 {
 		<-a.hit
 	}
 }
@@ -127,7 +129,8 @@ func (b *backlog) insistOnSplit(ctx context.Context, r facts.SlotRange, want uin
 		if p := b.nodes[i%len(b.nodes)].life(); p != nil {
 			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 			group, err := p.member.Split(attempt, r, true)
-			if cancel(); err == nil && group == want {
+			cancel()
+			if err == nil && group == want {
 				return
 			}
 			last = fmt.Sprintf("shard %d, %v, %+v", group, err, p.member.View().Split)
@@ -165,7 +168,8 @@ func (m *Nemesis) strike(ctx context.Context, a *ambush, at step, name string) {
 	}
 	m.c.t.Logf("%s: %s of %s", name, at, n.name)
 	heal := func() { m.up(n) }
-	switch m.Faults++; name {
+	m.Faults++
+	switch name {
 	case "kill":
 		n.down(nil)
 	case "power-cut":

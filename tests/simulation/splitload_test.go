@@ -96,7 +96,8 @@ func (l *splitLoad) step(k *client, rnd *rand.Rand, value string) {
 		}
 	case args[1] == list:
 		length, _ := v.Int()
-		if l.length[list] = max(l.length[list], length); length < least {
+		l.length[list] = max(l.length[list], length)
+		if length < least {
 			l.b.t.Errorf("%s %s answers %d after %d", args[0], list, length, least)
 		}
 	case len(v.Elems) > 0:

@@ -138,7 +138,8 @@ func TestMovedShardFreesItsBundlesAndReturns(t *testing.T) {
 			b.until("the files are gone", func() bool { return len(one.bundleFiles()) == 0 })
 			one.down(rand.New(rand.NewPCG(1, 1)))
 			b.up(one)
-			if b.add(2); !logReaches {
+			b.add(2)
+			if !logReaches {
 				b.dropLog()
 			}
 			<-time.After(3 * time.Second)

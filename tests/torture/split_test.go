@@ -78,7 +78,8 @@ func (s *session) awaitSplit() (err error) {
 func (c *client) insist(args ...string) (string, error) {
 	for end := time.Now().Add(2 * time.Minute); ; wait(50 * time.Millisecond) {
 		v, _, err := c.Do(c.s.ending, args...)
-		if err = errors.Join(err, v.Err()); err == nil {
+		err = errors.Join(err, v.Err())
+		if err == nil {
 			return text(v), nil
 		}
 		if time.Now().After(end) || c.s.ending.Err() != nil {

@@ -85,7 +85,8 @@ func (d *download) Read(p []byte) (n int, _ error) {
 			}
 		}
 		n, err = d.body.Read(p)
-		if d.offset += int64(n); err != nil {
+		d.offset += int64(n)
+		if err != nil {
 			d.hangUp()
 		}
 		if errors.Is(err, io.EOF) {

@@ -83,10 +83,11 @@ func (d *directory) Open(ctx context.Context, name string, offset int64) (io.Rea
 }
 
 func (d *directory) open(name string) (f aof.File, err error) {
-	if err = retryStale(func() (err error) {
+	err = retryStale(func() (err error) {
 		f, err = d.fs.Open(d.path(name), false)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, cmp.Or(d.gone(), err)
 	}
 	d.seen.Store(true)

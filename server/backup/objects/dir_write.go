@@ -76,11 +76,13 @@ func (w *fileWriter) failure(err error) error {
 }
 
 func (w *fileWriter) Write(p []byte) (int, error) {
-	if w.err = cmp.Or(w.err, w.ctx.Err()); w.err != nil || len(p) == 0 {
+	w.err = cmp.Or(w.err, w.ctx.Err())
+	if w.err != nil || len(p) == 0 {
 		return 0, w.err
 	}
 	n, err := w.file.WriteAt(p, w.written)
-	if w.written += int64(n); err == nil && w.written-w.synced >= syncEveryBytes {
+	w.written += int64(n)
+	if err == nil && w.written-w.synced >= syncEveryBytes {
 		w.synced, err = w.written, w.file.Sync()
 	}
 	if err != nil {

@@ -54,7 +54,8 @@ func (s *keySource) Retrieve() (credentials.Value, error) {
 	if err != nil && s.renewAt.IsZero() {
 		return credentials.Value{}, finalError(err.Error())
 	}
-	if keys.SignerType = credentials.SignatureV4; err == nil && keys != s.keys {
+	keys.SignerType = credentials.SignatureV4
+	if err == nil && keys != s.keys {
 		s.keys, s.earlier, s.from = keys, s.keys, from
 	}
 	s.renewAt = time.Now().Add(max(rereadAfter, time.Until(s.keys.Expiration)/2))
@@ -103,7 +104,8 @@ func findKeys(o Options) (keys credentials.Value, from string, err error) {
 	// The value of a mounted secret often ends in a newline.
 	get := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 	keys.AccessKeyID, keys.SecretAccessKey = get("AWS_ACCESS_KEY_ID"), get("AWS_SECRET_ACCESS_KEY")
-	switch keys.SessionToken = get("AWS_SESSION_TOKEN"); {
+	keys.SessionToken = get("AWS_SESSION_TOKEN")
+	switch {
 	case keys.AccessKeyID+keys.SecretAccessKey == "":
 		return profileKeys(o)
 	case keys.AccessKeyID == "" || keys.SecretAccessKey == "":
@@ -117,7 +119,8 @@ func profileKeys(o Options) (keys credentials.Value, from string, err error) {
 	from = fmt.Sprintf("the profile [%s] of %s", profileName(), file)
 	p, err := readProfile(o.CredentialsFile)
 	keys.AccessKeyID, keys.SecretAccessKey = p["aws_access_key_id"], p["aws_secret_access_key"]
-	switch keys.SessionToken = p["aws_session_token"]; {
+	keys.SessionToken = p["aws_session_token"]
+	switch {
 	case err != nil:
 	case p["role_arn"] != "":
 		err = fmt.Errorf("%s has role_arn, which streamd does not assume: use a profile with "+

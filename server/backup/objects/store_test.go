@@ -147,7 +147,8 @@ func TestDirectory(t *testing.T) {
 				}
 			})
 		}
-		if writers.Wait(); winners.Load() != 1 {
+		writers.Wait()
+		if winners.Load() != 1 {
 			t.Errorf("%s: %d writers succeeded", s, winners.Load())
 		}
 	}

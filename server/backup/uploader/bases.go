@@ -75,7 +75,8 @@ func (u *Uploader) startBases(logs []Log, errs []error) {
 	var due []func() error
 	for at, log := range logs {
 		sh, head, base := u.shard(log.Group())
-		if head.Rebase(base); errs[at] == nil && head.Serial > 0 && log.Leads() && needsBase(head, u.nowMS(), u.Keep) {
+		head.Rebase(base)
+		if errs[at] == nil && head.Serial > 0 && log.Leads() && needsBase(head, u.nowMS(), u.Keep) {
 			recheck := u.owner.Recheck && head.BaseMS == 0
 			due = append(due, func() error { return u.uploadBase(u.ctx, log, sh, head.Line, recheck) })
 		}

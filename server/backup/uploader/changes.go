@@ -82,7 +82,8 @@ func (up *upload) run(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
-		if up.setHead(up.sh, up.head); done {
+		up.setHead(up.sh, up.head)
+		if done {
 			return nil
 		}
 	}
@@ -139,7 +140,8 @@ func (u *Uploader) answered(ctx context.Context, log Log) (journal.Position, err
 func (up *upload) fromLog(ctx context.Context, end journal.Position, untilMS int64) (done bool, err error) {
 	head := &up.head
 	err = up.pack(up.log, head.At, end.Index, func(c *backup.Changes) error {
-		if done = c.Last == end; !done {
+		done = c.Last == end
+		if !done {
 			untilMS = c.LastMS
 		}
 		return head.Append(ctx, up.Target, c, untilMS)

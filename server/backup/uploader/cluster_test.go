@@ -54,7 +54,8 @@ func (m *meter) List(ctx context.Context, prefix string) iter.Seq2[objects.Info,
 }
 
 func (m *meter) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[objects.Info, error] {
-	if m.writes.Add(1); strings.HasPrefix(prefix, "history/now/") || strings.HasPrefix("history/now/", prefix) {
+	m.writes.Add(1)
+	if strings.HasPrefix(prefix, "history/now/") || strings.HasPrefix("history/now/", prefix) {
 		m.headListings.Add(1)
 	}
 	return m.Store.ListAfter(ctx, prefix, after)
@@ -178,7 +179,8 @@ func TestIdleClusterCost(t *testing.T) {
 		c.run(period)
 		writes, reads = c.target.writes.Load()-writes, c.target.reads.Load()-reads
 		dollars := (float64(writes)*perWrite + float64(reads)*perRead) * float64(month/period)
-		if t.Logf("%d writes and listings and %d reads in %v: $%.2f a month", writes, reads, period, dollars); dollars > bar {
+		t.Logf("%d writes and listings and %d reads in %v: $%.2f a month", writes, reads, period, dollars)
+		if dollars > bar {
 			t.Fail()
 		}
 		c.wantCurrent()
@@ -203,7 +205,8 @@ func TestRoundsAndFailoversListNoHeads(t *testing.T) {
 					c.t.Fatalf("seed %d: spans %v, faults %v", seed, h.Spans(), h.Faults())
 				}
 			}
-			if listings = c.target.headListings.Load() - listings; listings > 0 {
+			listings = c.target.headListings.Load() - listings
+			if listings > 0 {
 				c.t.Errorf("seed %d: %d listings", seed, listings)
 			}
 		})
@@ -237,7 +240,8 @@ func TestOlderNodesCanReadAllHeads(t *testing.T) {
 		}
 		before := newer()
 		c.level.Store(idleLevel)
-		if c.run(defaultInterval); before != 0 || newer() != 1 {
+		c.run(defaultInterval)
+		if before != 0 || newer() != 1 {
 			c.t.Errorf("%d heads have a newer version before the level rises, and %d after", before, newer())
 		}
 	})

@@ -30,7 +30,8 @@ func (c *configUpload) update(ctx context.Context, o *Options, head *backup.Head
 	if current && time.Since(c.checked) < rereadConfigEvery {
 		return nil
 	}
-	if c.checked = time.Now(); !current || !c.last.Intact(ctx, o.Target) {
+	c.checked = time.Now()
+	if !current || !c.last.Intact(ctx, o.Target) {
 		c.last, err = head.PutConfig(ctx, o.Target, now)
 	}
 	return err

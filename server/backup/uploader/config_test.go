@@ -57,7 +57,8 @@ func TestEachMomentHasItsUsers(t *testing.T) {
 		r.must(r.history().Expire(r.t.Context(), 1, r.u.Clock(), rigKeep))
 		h := r.history()
 		r.must(h.CheckConfigs(r.t.Context()))
-		if r.wantUsers(h.Spans()[0].FromMS, "bob"); len(r.configs()) != 1 || len(h.Faults()) > 0 {
+		r.wantUsers(h.Spans()[0].FromMS, "bob")
+		if len(r.configs()) != 1 || len(h.Faults()) > 0 {
 			r.t.Errorf("after expiry: %q, faults %v", r.configs(), h.Faults())
 		}
 

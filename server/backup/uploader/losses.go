@@ -61,7 +61,8 @@ func (u *Uploader) check(ctx context.Context, era int, logs []Log) error {
 	heads, errs := make([]backup.Head, len(logs)), make([]error, len(logs))
 	each(logs, func(at int, log Log) {
 		_, known, _ := u.shard(log.Group())
-		if errs[at] = errLater; known.Serial == 0 || known.Era == era {
+		errs[at] = errLater
+		if known.Serial == 0 || known.Era == era {
 			heads[at], errs[at] = backup.FindHead(ctx, u.Target, backup.Line{Era: era, Group: log.Group()}, known.Serial, 0)
 		}
 	})

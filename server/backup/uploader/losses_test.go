@@ -46,7 +46,8 @@ func TestLossesAreNoticed(t *testing.T) {
 					withRig(t, func(r *rig) {
 						r.write()
 						r.wantHealed()
-						if harm(r, r.fileOf(ext)); restarts {
+						harm(r, r.fileOf(ext))
+						if restarts {
 							r.boot(r.fs.Killed())
 						}
 						r.wantHealed()
@@ -76,12 +77,14 @@ func TestRolledBackTarget(t *testing.T) {
 	for variant := range 4 {
 		withRig(t, func(r *rig) {
 			earlier := r.disk.Fork()
-			if r.write(); variant&1 != 0 {
+			r.write()
+			if variant&1 != 0 {
 				r.must(r.u.beginNewEra(r.t.Context(), errAway))
 			}
 			r.catchUp()
 			r.save()
-			if r.Store = objects.Dir(earlier, "/target"); variant&2 != 0 {
+			r.Store = objects.Dir(earlier, "/target")
+			if variant&2 != 0 {
 				r.boot(r.fs.Killed())
 			}
 			r.wantHealed()
@@ -142,14 +145,16 @@ func TestEmptyReplacement(t *testing.T) {
 				r.digests[last] = r.state.Digest()
 				empty := startRig(r.t, r.world, disk(r))
 				for range 2 {
-					if empty.write(); empty.round() == nil || !strings.Contains(empty.u.Status().Err.Error(), "restore first") {
+					empty.write()
+					if empty.round() == nil || !strings.Contains(empty.u.Status().Err.Error(), "restore first") {
 						r.t.Fatal(empty.u.Status().Err)
 					}
 				}
 				r.must(empty.u.TakeOver(ctx))
 				empty.age()
 				h := r.history()
-				if r.must(r.restore(h, last)); h.Bases()[1].Era != 2 {
+				r.must(r.restore(h, last))
+				if h.Bases()[1].Era != 2 {
 					r.t.Errorf("more than the last state stays: %v", r.objects())
 				}
 			})

@@ -27,7 +27,8 @@ func (f *OriginFile) Get(cluster string) (backup.Origin, error) {
 	if err != nil || o.Lineage != "" {
 		return o, err
 	}
-	if o.Lineage = cluster; cluster != "" {
+	o.Lineage = cluster
+	if cluster != "" {
 		return o, nil
 	}
 	id := identity{fs: f.FS, dir: filepath.Join(f.Dir, folder)}

@@ -49,7 +49,8 @@ func (w *world) Put(ctx context.Context, name string, data []byte) error {
 	if w.failing() {
 		return errAway
 	}
-	if err := w.Store.Put(ctx, name, data); !w.failing() {
+	err := w.Store.Put(ctx, name, data)
+	if !w.failing() {
 		return err
 	}
 	return errAway
@@ -186,7 +187,8 @@ func (r *rig) round() error {
 func (r *rig) catchUp() {
 	r.t.Helper()
 	for tries, now := 0, r.nowMS.Add(1); r.u.Status().NewestMS != now; tries++ {
-		if err := r.round(); tries == 500 {
+		err := r.round()
+		if tries == 500 {
 			r.t.Fatalf("the backup does not catch up: %v", err)
 		}
 		<-time.After(time.Duration(tries) * time.Second)

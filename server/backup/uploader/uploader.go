@@ -164,7 +164,8 @@ func (u *Uploader) run() {
 			}
 			looked = due
 		}
-		if was = led; led != 0 && u.Interval > time.Minute {
+		was = led
+		if led != 0 && u.Interval > time.Minute {
 			u.checkBetweenRounds()
 		}
 	}

@@ -77,7 +77,8 @@ func TestIdleServerAddsNoObjects(t *testing.T) {
 			r.catchUp()
 			counts = append(counts, len(r.objects()))
 		}
-		if r.check(1); len(slices.Compact(counts)) != 1 {
+		r.check(1)
+		if len(slices.Compact(counts)) != 1 {
 			r.t.Errorf("numbers of objects: %v", counts)
 		}
 	})
@@ -144,7 +145,8 @@ func TestBreaksBeginWithASnapshot(t *testing.T) {
 				r.catchUp()
 				r.check(2)
 				h := r.history()
-				if r.must(r.restore(h, before.UntilMS)); h.NewestMS() != r.nowMS.Load() {
+				r.must(r.restore(h, before.UntilMS))
+				if h.NewestMS() != r.nowMS.Load() {
 					r.t.Errorf("the newest moment is %d, want %d", h.NewestMS(), r.nowMS.Load())
 				}
 			})
@@ -281,7 +283,8 @@ func TestBadObjectsAreNamed(t *testing.T) {
 			flipped := slices.Clone(good)
 			flipped[len(good)/2] ^= 1
 			for _, bad := range [][]byte{flipped, good[:len(good)-1], {}, nil} {
-				if r.disk.WriteFile(file, bad); bad == nil {
+				r.disk.WriteFile(file, bad)
+				if bad == nil {
 					r.must(r.disk.Remove(file))
 				}
 				h := r.history()

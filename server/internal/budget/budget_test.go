@@ -17,7 +17,8 @@ func TestTurnOfAConnection(t *testing.T) {
 		var m Meter
 		m.Spend(7)
 		turn := m.Begin()
-		if m.Spend(c.steps); turn.OverWith(c.bytes, c.connections) != c.over {
+		m.Spend(c.steps)
+		if turn.OverWith(c.bytes, c.connections) != c.over {
 			t.Errorf("%+v", c)
 		}
 	}

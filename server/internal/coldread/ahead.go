@@ -89,7 +89,8 @@ func (j *Job) noteBundles(s *stream.Stream, from *readPosition, sizeBytes int64)
 			continue
 		}
 		head := bundles.Part{Name: b.Name, Block: bundles.Head}
-		if sizeBytes -= b.StoredBytes; sizeBytes < 0 || j.reader.store.Damage(head) != nil {
+		sizeBytes -= b.StoredBytes
+		if sizeBytes < 0 || j.reader.store.Damage(head) != nil {
 			return
 		}
 		j.note(head, nil)

@@ -134,7 +134,8 @@ func (j *Job) loadExcerpts(ctx context.Context) {
 		c := j.cuts[part]
 		x := whole.Excerpt(c.ids, c.maxBytes)
 		delete(j.parts, part)
-		if j.sizeBytes -= c.sizeBytes; !j.Full() { // large entries make larger excerpts than expected
+		j.sizeBytes -= c.sizeBytes
+		if !j.Full() { // large entries make larger excerpts than expected
 			j.retainExcerpt(part, x)
 		}
 		return x

@@ -71,7 +71,8 @@ func (j *Job) Aside(work func()) error {
 // End ends the Job. The caller holds the lock. gaps are the gaps of the Job's reply; each gap that
 // may need the disk is wrapped in a *Rest.
 func (j *Job) End(gaps []resp.Gap) {
-	if j.Forget(); !j.imaged || len(gaps) == 0 {
+	j.Forget()
+	if !j.imaged || len(gaps) == 0 {
 		return
 	}
 	j.leaveLock()

@@ -78,7 +78,8 @@ func (j *Job) retain(part bundles.Part, h loadedPart) {
 	if _, noted := j.parts[part]; noted {
 		return
 	}
-	if j.parts[part] = h; h.block != nil {
+	j.parts[part] = h
+	if h.block != nil {
 		j.sizeBytes += h.block.SizeBytes()
 	}
 }
@@ -98,7 +99,8 @@ func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int6
 	}
 	j.run = min(max(2*j.run, int(inOrder/int64(d.BlockBytes(part.Block))), 1), longestRun)
 	for range j.run - 1 {
-		if part.Block += step; !inside(part.Block) || j.reader.store.Damage(part) != nil {
+		part.Block += step
+		if !inside(part.Block) || j.reader.store.Damage(part) != nil {
 			return
 		}
 		j.note(part, d)
@@ -108,7 +110,8 @@ func (j *Job) noteFollowing(part bundles.Part, d *stream.Directory, inOrder int6
 // Load waits for the parts that the last attempt has missed. The caller does not hold the lock. If
 // a part cannot be read, the next attempt that needs it ends with a *Failure.
 func (j *Job) Load(ctx context.Context) {
-	if j.loads++; j.cuts != nil {
+	j.loads++
+	if j.cuts != nil {
 		j.loadExcerpts(ctx)
 	}
 	j.loadMissing(ctx)
@@ -120,7 +123,8 @@ func (j *Job) Load(ctx context.Context) {
 			}
 		}
 	}
-	if j.whole = nil; len(j.missing) > 0 {
+	j.whole = nil
+	if len(j.missing) > 0 {
 		j.loadMissing(ctx)
 	}
 }

@@ -66,12 +66,14 @@ func (r *Reader) enter(s scope) (before scope) {
 func (r *Reader) Try(j *Job, m *machine.Machine, work func()) (err error) {
 	before, done := r.enter(scope{job: j, machine: m, tries: true, stalls: j.Stalls || !r.aside && j.Full() && len(j.missing) == 0}), false
 	defer func() {
-		if r.enter(before); !done {
+		r.enter(before)
+		if !done {
 			err = machine.CauseOfAbort(recover())
 		}
 	}()
 	work()
-	if done = true; len(j.missing) > 0 {
+	done = true
+	if len(j.missing) > 0 {
 		return ErrNotLoaded
 	}
 	return nil
@@ -81,7 +83,8 @@ func (r *Reader) Try(j *Job, m *machine.Machine, work func()) (err error) {
 func (r *Reader) Run(j *Job, m *machine.Machine, work func()) {
 	before := r.enter(scope{job: j, machine: m, runs: true})
 	work()
-	if r.enter(before); !r.runs {
+	r.enter(before)
+	if !r.runs {
 		r.pinned.reset()
 	}
 }
@@ -124,7 +127,8 @@ func (r *Reader) turnTo(d *stream.Directory, n int) bool {
 
 // Keep implements stream.Source.
 func (r *Reader) Keep(b *stream.Bundle) {
-	if r.store.Keep(b); r.runs {
+	r.store.Keep(b)
+	if r.runs {
 		r.pinned.made = append(r.pinned.made, b)
 	}
 }
@@ -209,7 +213,8 @@ func (r *Reader) wait(part bundles.Part, d *stream.Directory) loadedPart {
 		r.store.CountStall()
 	}
 	j := Job{reader: r, Down: r.job != nil && r.job.Down}
-	if j.note(part, d); d != nil && r.job != nil {
+	j.note(part, d)
+	if d != nil && r.job != nil {
 		j.noteFollowing(part, d, r.inOrder) // for the cache
 	}
 	j.Load(context.Background())

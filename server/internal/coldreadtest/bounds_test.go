@@ -14,7 +14,8 @@ import (
 func (r *rig) indexWithin(sizeBytes int64) {
 	r.t.Helper()
 	is := r.stream().Groups.Get([]byte("g")).Flow().SizeBytes()
-	if r.t.Logf("an index of %d bytes", is); is > sizeBytes {
+	r.t.Logf("an index of %d bytes", is)
+	if is > sizeBytes {
 		r.t.Errorf("want at most %d", sizeBytes)
 	}
 }
@@ -34,12 +35,14 @@ func (r *rig) drain(keyOf func(int) int) (count int) {
 		for _, id := range ids {
 			var i int
 			_, err := fmt.Sscanf(id, "1-%d", &i)
-			if r.must(err); i < next[keyOf(i)] {
+			r.must(err)
+			if i < next[keyOf(i)] {
 				r.t.Fatalf("%s comes after 1-%d", id, next[keyOf(i)]-1)
 			}
 			next[keyOf(i)] = i + 1
 		}
-		if count += len(ids); random.IntN(50) == 0 {
+		count += len(ids)
+		if random.IntN(50) == 0 {
 			r.restart()
 		}
 		r.ack(ids)

@@ -38,7 +38,8 @@ func TestFrameOfManyStreamsLoadsTogether(t *testing.T) {
 	for i := range streams {
 		key := fmt.Sprint("s", i)
 		for n := range 3 * bundles {
-			if r.do("XADD %s 1-* k %d of %d", key, n, i); n%3 == 2 {
+			r.do("XADD %s 1-* k %d of %d", key, n, i)
+			if n%3 == 2 {
 				r.spill(key)
 			}
 		}

@@ -110,7 +110,8 @@ func (r *rig) run(op *machine.Op) string {
 		var w resp.Writer
 		var res machine.Result
 		mayRead := r.m.HasBundles() && r.m.NeedsOf(op, r.nowMS) != machine.NeedsNothing
-		if r.attempts++; mayRead {
+		r.attempts++
+		if mayRead {
 			r.m.Savepoint()
 		}
 		err := r.reader.Try(j, r.m, func() {
@@ -125,7 +126,8 @@ func (r *rig) run(op *machine.Op) string {
 			r.m.Rollback()
 			continue
 		}
-		if r.m.Release(); err != nil || res&machine.Refused != 0 || op.Kind.Writes() && op.Level() > r.level {
+		r.m.Release()
+		if err != nil || res&machine.Refused != 0 || op.Kind.Writes() && op.Level() > r.level {
 			r.t.Fatalf("%v: %v, %s", op.Kind, err, w.Buf)
 		}
 		if res&machine.Changed != 0 {
@@ -210,7 +212,8 @@ func (r *rig) within(limit cost, work func()) {
 	r.disk.readBytes.Store(0)
 	work()
 	is := cost{r.attempts, r.store.Stats().Reads - reads, r.disk.readBytes.Load()}
-	if r.t.Logf("%+v of %+v", is, limit); is.attempts > limit.attempts || is.reads > limit.reads || is.bytes > limit.bytes {
+	r.t.Logf("%+v of %+v", is, limit)
+	if is.attempts > limit.attempts || is.reads > limit.reads || is.bytes > limit.bytes {
 		r.t.Error("the cost is above its limit")
 	}
 }

@@ -71,7 +71,8 @@ func (t *T) EncodeTo(w io.Writer) error {
 		return err
 	}
 	for c := t.Cursor(); c.Next(); {
-		if b = appendElement(b, &c.element, form&1 != 0); len(b) >= runBytes {
+		b = appendElement(b, &c.element, form&1 != 0)
+		if len(b) >= runBytes {
 			if err := flush(); err != nil {
 				return err
 			}
@@ -100,7 +101,8 @@ func DecodeFrom(r io.Reader) (*T, error) {
 	}
 	var run []byte
 	for uint64(t.n) < n {
-		if run = in.Append(run[:0], in.Uvarint()); in.Err != nil {
+		run = in.Append(run[:0], in.Uvarint())
+		if in.Err != nil {
 			return nil, in.Err
 		}
 		if !t.take(run, form&1 != 0, n) {

@@ -112,7 +112,8 @@ func (t *T) At(place int) (field, value []byte, found bool) {
 	var e element
 	if t.large != nil {
 		s, _ := btrees.Of(t.large.blocks).GetAt(place / maxElements)
-		if place %= maxElements; place >= len(s.b.index) {
+		place %= maxElements
+		if place >= len(s.b.index) {
 			return nil, nil, false
 		}
 		e = s.b.element(place)

@@ -126,7 +126,8 @@ func TestFindings(t *testing.T) {
 		list := Findings(nodeWith(t, c.change))
 		var names []string
 		for _, f := range list {
-			if names = append(names, f.Check); !strings.Contains(f.Advice, "`") {
+			names = append(names, f.Check)
+			if !strings.Contains(f.Advice, "`") {
 				t.Errorf("%s: the advice has nothing to type", f)
 			}
 		}

@@ -52,7 +52,10 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	b.live, b.writing, b.peak = live, writing, max(b.peak, used)
 	switch {
 	case !writing:
-		if b.on, b.added, b.peak = false, nil, used; measured {
+		b.on = false
+		b.added = nil
+		b.peak = used
+		if measured {
 			b.besides = max(live-used, 0)
 		}
 	case !measured:
@@ -63,7 +66,9 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 		b.on, b.paid, b.added = true, written, map[int64]int64{}
 	}
 	if measured {
-		if b.checked, b.share = written, writeRatio; live-b.besides-b.peak > minKept+b.peak/urgentShare {
+		b.checked = written
+		b.share = writeRatio
+		if live-b.besides-b.peak > minKept+b.peak/urgentShare {
 			b.share *= 2
 		}
 	}

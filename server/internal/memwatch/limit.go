@@ -68,7 +68,8 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	if h.live != p.live {
 		p.live, p.used, p.held = h.live, used, p.input.Load()
 	}
-	if p.maxBytes = 0; limit > 0 {
+	p.maxBytes = 0
+	if limit > 0 {
 		p.maxBytes = max(fullBytes(limit)-max(p.live-p.used, 0), 1)
 		p.room.Store(max(limit/100*inputShare-max(p.live-p.held, 0)-max(used-p.used, 0), 1))
 	} else {
@@ -80,7 +81,8 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	if full == p.full {
 		return
 	}
-	if p.full = full; full {
+	p.full = full
+	if full {
 		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.maxBytes, "limit", limit)
 	} else {
 		w.options.Logger.Info("memory is available again: commands that need more are accepted",

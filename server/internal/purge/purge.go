@@ -115,7 +115,8 @@ func (d *Directory) find(folder, suffix string) (map[string]int64, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			if path := filepath.Join(folders[0], e.Name); strings.HasSuffix(e.Name, suffix) {
+			path := filepath.Join(folders[0], e.Name)
+			if strings.HasSuffix(e.Name, suffix) {
 				found[path] = e.Size
 			} else if e.Dir && (e.Name == "log" || strings.HasPrefix(e.Name, "group-")) {
 				folders = append(folders, path)

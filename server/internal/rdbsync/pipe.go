@@ -88,7 +88,8 @@ func (p *pipe) TryAppend(w *resp.Writer, limit int) (more bool, _ error) {
 	}
 	n := min(limit, len(p.piece)-p.read)
 	w.Raw(p.piece[p.read:][:n])
-	if p.read += n; p.read == len(p.piece) {
+	p.read += n
+	if p.read == len(p.piece) {
 		select {
 		case p.spare <- p.piece:
 		default:

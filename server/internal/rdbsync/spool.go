@@ -26,7 +26,8 @@ type spool struct {
 func (s *spool) size() int64 { return s.filed + int64(len(s.waiting)) }
 
 func (s *spool) add(b []byte) (err error) {
-	if s.waiting = append(s.waiting, b...); len(s.waiting) < spoolMemoryBytes {
+	s.waiting = append(s.waiting, b...)
+	if len(s.waiting) < spoolMemoryBytes {
 		return nil
 	}
 	if s.file == nil {

@@ -159,7 +159,8 @@ func (s *Spiller) MakeRoom() bool {
 // what can be done about that.
 func (s *Spiller) Refused() {
 	b := &s.budget
-	if b.refusedMS = s.host.NowMS(); s.host.Age() < b.adviseAt || s.store == nil {
+	b.refusedMS = s.host.NowMS()
+	if s.host.Age() < b.adviseAt || s.store == nil {
 		return
 	}
 	b.adviseAt = s.host.Age() + time.Minute

@@ -51,7 +51,8 @@ func (s *Spiller) makeBundles() {
 	}
 	for made := int64(0); made < s.rules.bundleBytes/2 || s.rules.eager; {
 		sh := s.fullest()
-		if s.budget.backlogged = sh != nil; sh == nil || !s.writerHasRoom(false) {
+		s.budget.backlogged = sh != nil
+		if sh == nil || !s.writerHasRoom(false) {
 			return
 		}
 		n := s.bundleNext(sh)
@@ -96,7 +97,8 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 			p.chosen = nil
 		}
 		if len(p.chosen) == 0 && (!now.repeats(p.failed) || s.rules.eager) {
-			if p.chosen = s.rules.choose(sh.Machine, now.minBytes, s.host.NowMS()); p.chosen == nil {
+			p.chosen = s.rules.choose(sh.Machine, now.minBytes, s.host.NowMS())
+			if p.chosen == nil {
 				p.failed = now
 			}
 		}

@@ -95,7 +95,8 @@ func (r *rewrites) consider(sh *shard.Shard, o *machine.Object, b stream.BundleI
 		r.open = run{shard: sh, object: o, first: b.First}
 	}
 	r.open.last, r.open.wasteful = b.Last, r.open.wasteful || wasteful
-	if r.open.size.add(b); !joins {
+	r.open.size.add(b)
+	if !joins {
 		r.end()
 	}
 }
@@ -117,7 +118,8 @@ func (r *rewrites) staysSparse(b stream.BundleInfo) bool {
 // end closes the open run, and queues it if it is worth a rewrite.
 func (r *rewrites) end() {
 	open := r.open
-	if r.open = (run{}); !open.wasteful && open.size.count < r.rules.joinCount {
+	r.open = (run{})
+	if !open.wasteful && open.size.count < r.rules.joinCount {
 		return
 	}
 	if db, ok := open.shard.Machine.DatabaseOf(open.object); ok {

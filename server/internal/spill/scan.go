@@ -76,7 +76,8 @@ func (s *Spiller) stepScan() {
 	for at, w := range v.walks {
 		sh, leads := shards[at], shards[at].MayBundle()
 		if !w.Step(end-len(v.names), func(o *machine.Object, b stream.BundleInfo) {
-			if v.names = append(v.names, b.Name); leads {
+			v.names = append(v.names, b.Name)
+			if leads {
 				s.rewrites.consider(sh, o, b)
 			}
 		}) {
@@ -89,7 +90,8 @@ func (s *Spiller) stepScan() {
 		w.End()
 		whole = whole && shards[at].KnowsBundles()
 	}
-	if s.rewrites.finish(); whole {
+	s.rewrites.finish()
+	if whole {
 		s.startSweep(v.mark, v.names)
 	}
 	v.walks, v.names = nil, nil

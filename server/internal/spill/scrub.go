@@ -166,7 +166,8 @@ func (s *Spiller) scrubBundle(c *scrub, st *stream.Stream) bool {
 			continue
 		}
 		ops, more := m.Ops(), false
-		if p.from, op.IDs = b.First, append(op.IDs, b.First, b.Last); !s.host.Rewrite(c.shard, op) {
+		p.from, op.IDs = b.First, append(op.IDs, b.First, b.Last)
+		if !s.host.Rewrite(c.shard, op) {
 			return true
 		}
 		if m.Ops() == ops {

@@ -58,7 +58,8 @@ func TestBestRewritesComeFirst(t *testing.T) {
 		{key: "b", size: runSize{count: maxJoined}},
 		{key: "a", size: runSize{count: 1}, wasteful: true},
 	}}
-	if r.finish(); r.queue[0].key+r.queue[1].key+r.queue[2].key != "abc" {
+	r.finish()
+	if r.queue[0].key+r.queue[1].key+r.queue[2].key != "abc" {
 		t.Errorf("got %+v", r.queue)
 	}
 }

@@ -105,7 +105,8 @@ func (s *Spiller) Review() {
 		return
 	}
 	st, was := s.options.Settings, s.active
-	if s.rules = &usualRules; st.TinyBundles() {
+	s.rules = &usualRules
+	if st.TinyBundles() {
 		s.rules = &tinyRules
 	}
 	stats := s.store.Stats()
@@ -118,7 +119,8 @@ func (s *Spiller) Review() {
 	s.store.SetCompression(compression)
 	s.store.SetForget(s.rules.eager)
 	s.scan.wanted = some
-	if s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil; !s.active && !was {
+	s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil
+	if !s.active && !was {
 		return
 	}
 	s.divideMemory(some)
@@ -171,7 +173,8 @@ func (s *Spiller) step() {
 		s.stepRewrites()
 	}
 	s.makeBundles()
-	if s.stepScan(); s.scrub == nil {
+	s.stepScan()
+	if s.scrub == nil {
 		s.stepRewrites()
 	}
 	for s.rules.eager && s.scrub == nil && len(s.rewrites.queue) == 0 && s.scanIsDue() {

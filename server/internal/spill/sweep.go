@@ -56,7 +56,8 @@ func (s *Spiller) Sweep(ctx context.Context) (left map[bundles.Name]int64, err e
 	s.locked(func() { w.asked, before = true, v.number })
 	defer s.locked(func() { w.asked = false })
 	err = s.await(ctx, func() bool {
-		if left = w.left; w.scan <= before && v.walks == nil && !w.running {
+		left = w.left
+		if w.scan <= before && v.walks == nil && !w.running {
 			v.wanted, v.urgent = true, true
 		}
 		return w.scan > before
@@ -125,7 +126,8 @@ func (s *Spiller) reclaim(unused map[bundles.Name]int64) {
 	files := int64(0)
 	w.reclaimable = 0
 	for name, size := range unused {
-		if w.reclaimable += size; !w.tried[name] {
+		w.reclaimable += size
+		if !w.tried[name] {
 			files += size
 		}
 	}

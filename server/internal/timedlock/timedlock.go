@@ -36,7 +36,8 @@ func (m *Mutex) Lock() {
 	}
 	// Callers hold the lock in fixed patterns, so a counter would always choose the same caller.
 	m.random = m.random*1664525 + 1013904223
-	if m.timing = m.random>>(32-m.shift) == 0; m.timing {
+	m.timing = m.random>>(32-m.shift) == 0
+	if m.timing {
 		now := time.Now()
 		m.frequent, m.began = now.Sub(m.began) < sampleEvery, now
 	}

@@ -40,7 +40,8 @@ func TestRanges(t *testing.T) {
 		first, last := r.IntN(len(model)), r.IntN(len(model))
 		count, find := int64(0), [2]int64{-1, -1}
 		for i := first; i <= last; i++ {
-			if count += int64(model[i]); find[model[i]] < 0 {
+			count += int64(model[i])
+			if find[model[i]] < 0 {
 				find[model[i]] = int64(i)
 			}
 		}
@@ -56,7 +57,8 @@ func TestRanges(t *testing.T) {
 			t.Fatalf("%x: bit %d is %d", b, first, Get(b, int64(first)))
 		}
 		model[first] ^= 1
-		if Set(b, int64(first), model[first]); fmt.Sprint(bitsOf(b)) != fmt.Sprint(model) {
+		Set(b, int64(first), model[first])
+		if fmt.Sprint(bitsOf(b)) != fmt.Sprint(model) {
 			t.Fatalf("%x: other bits after bit %d was set to %d", b, first, model[first])
 		}
 	}

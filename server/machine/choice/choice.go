@@ -61,7 +61,8 @@ func permuted(i, n uint64, keys *[6]uint64) uint64 {
 		for _, key := range keys {
 			left, right = right, left^(right+key)*(key|1)>>(64-half)
 		}
-		if i = left<<half | right; i < n {
+		i = left<<half | right
+		if i < n {
 			return i
 		}
 	}

@@ -211,7 +211,8 @@ func applyIncrFloat(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	text := []byte("0")
 	if h != nil {
 		if value, _, found := h.Get(op.Args[0]); found {
-			if text = value; !isFloat(value) {
+			text = value
+			if !isFloat(value) {
 				return machine.Refuse(w, errFloat)
 			}
 		}

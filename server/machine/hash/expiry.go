@@ -74,7 +74,8 @@ func removeExpired(h *T, op *machine.Op, gone func([]byte)) {
 	}
 	var field []byte
 	for range limit {
-		if field = append(field[:0], h.Soonest()...); gone != nil {
+		field = append(field[:0], h.Soonest()...)
+		if gone != nil {
 			gone(field)
 		}
 		h.Delete(field)

@@ -223,7 +223,8 @@ func queryScan(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 		if pattern != nil && !resp.Match(pattern, c.Field()) {
 			return
 		}
-		if found = append(found, c.Field()); op.Flags&machine.HashNoValues == 0 {
+		found = append(found, c.Field())
+		if op.Flags&machine.HashNoValues == 0 {
 			found = append(found, c.Value())
 		}
 	})

@@ -160,7 +160,8 @@ func FuzzAdd(f *testing.F) {
 			}
 			return
 		}
-		if err = errors.Join(err, Check(after)); err != nil {
+		err = errors.Join(err, Check(after))
+		if err != nil {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(b, was) || changed != (valuesOf(after) != valuesOf(b)) {
@@ -212,11 +213,13 @@ func TestAddToIsAdding(t *testing.T) {
 			r.values[random.IntN(1+random.IntN(registers))] = uint8(1 + random.IntN(4))
 		}
 		for i, value := range r.values {
-			if at, _ := seek(one, i, start); value > 0 {
+			at, _ := seek(one, i, start)
+			if value > 0 {
 				one = raise(one, i, value, at)
 			}
 		}
-		if all = r.AddTo(all); !bytes.Equal(one, all) {
+		all = r.AddTo(all)
+		if !bytes.Equal(one, all) {
 			t.Fatalf("%d and %d bytes", len(one), len(all))
 		}
 	}

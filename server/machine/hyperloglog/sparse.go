@@ -58,7 +58,9 @@ func seek(b []byte, index int, from runStart) (found, last runStart) {
 		n, size := int(spans[b[from.at]]), 1
 		if n == 0 {
 			r := runAt(b, from.at)
-			if n, size = r.n, r.size; size == 0 {
+			n = r.n
+			size = r.size
+			if size == 0 {
 				return runStart{at: len(b)}, last
 			}
 		}
@@ -72,7 +74,8 @@ func seek(b []byte, index int, from runStart) (found, last runStart) {
 
 // appendRun appends a run of n registers. It appends nothing if n is 0.
 func appendRun(b []byte, value uint8, n int) []byte {
-	switch n--; {
+	n--
+	switch {
 	case n < 0:
 		return b
 	case value > 0:

@@ -80,7 +80,8 @@ func (l *List) read(in *packed.Reader, left uint64) error {
 		had := len(b)
 		more := int(min(left, uint64(missing(b)), uint64(max(had, nodeBytes))))
 		b = append(make([]byte, 0, had+more), b...)[:had+more]
-		if in.Full(b[had:]); in.Err != nil {
+		in.Full(b[had:])
+		if in.Err != nil {
 			return in.Err
 		}
 		left -= uint64(more)

@@ -69,7 +69,8 @@ func (c *Cursor) behind() bool {
 func (c *Cursor) before() bool {
 	at := position{part: c.at.part, node: c.at.node - 1}
 	if at.node < 0 {
-		if at.part--; at.part < 0 || c.b == nil {
+		at.part--
+		if at.part < 0 || c.b == nil {
 			return false
 		}
 		at.node = len(c.l.rest.parts[at.part].nodes) - 1

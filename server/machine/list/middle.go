@@ -68,7 +68,8 @@ func (l *List) Insert(limit Limit, pivot, text []byte, behind bool) bool {
 			at = position{part: at.part + 1}
 			continue
 		}
-		if at.i = nd.find(pivot); at.i >= 0 {
+		at.i = nd.find(pivot)
+		if at.i >= 0 {
 			break
 		}
 		if nd == &l.tail {

@@ -167,7 +167,8 @@ func (nd *node) remove(text []byte, limit int, last bool, epoch uint64) int {
 	for at, seen := to, 0; at < len(nd.b); {
 		e, next := packed.Next(nd.b, at)
 		if bytes.Equal(e, text) {
-			if seen++; seen > matches-removed && seen <= matches {
+			seen++
+			if seen > matches-removed && seen <= matches {
 				at = next
 				continue
 			}

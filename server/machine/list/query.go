@@ -138,7 +138,8 @@ func eachMatch(l *List, op *machine.Op, f func(index int) bool) {
 	c := l.Cursor(at, step < 0)
 	for range look {
 		if text, _ := c.Next(); bytes.Equal(text, op.Args[0]) {
-			if rank--; rank <= 0 && !f(at) {
+			rank--
+			if rank <= 0 && !f(at) {
 				return
 			}
 		}

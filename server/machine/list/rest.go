@@ -141,7 +141,8 @@ func (r *rest) popFront() []byte {
 // cutNode removes the first node. The totals must not include its elements any more.
 func (r *rest) cutNode() {
 	c := r.own(0)
-	if cut(&c.nodes, true); len(c.nodes) == 0 {
+	cut(&c.nodes, true)
+	if len(c.nodes) == 0 {
 		cut(&r.parts, true)
 	}
 }

@@ -76,7 +76,8 @@ func (in *Reader) Uvarint() uint64 {
 		if in.Err != nil {
 			return 0
 		}
-		if n |= uint64(b&0x7f) << shift; b < 0x80 {
+		n |= uint64(b&0x7f) << shift
+		if b < 0x80 {
 			return n
 		}
 	}

@@ -42,12 +42,14 @@ func TestReaderRefuses(t *testing.T) {
 		{"few", func(in *Reader) { in.Append(nil, 1<<60) }, ErrDamaged},
 	} {
 		in := NewReader(bytes.NewReader([]byte(c.b)))
-		if c.read(in); !errors.Is(in.Err, c.want) {
+		c.read(in)
+		if !errors.Is(in.Err, c.want) {
 			t.Errorf("%q: %v, want %v", c.b, in.Err, c.want)
 		}
 	}
 	in := NewReader(iotest.ErrReader(broken))
-	if in.Byte(); !errors.Is(in.Err, broken) {
+	in.Byte()
+	if !errors.Is(in.Err, broken) {
 		t.Errorf("error of what it reads from: %v", in.Err)
 	}
 }

@@ -66,7 +66,8 @@ func Inter(sets []*Set) *Set {
 		}
 		return true
 	})
-	if result.form = form; form == formMany {
+	result.form = form
+	if form == formMany {
 		result.tree = many.tree()
 	}
 	return result

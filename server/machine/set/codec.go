@@ -84,7 +84,8 @@ func DecodeFrom(r io.Reader) (*Set, error) {
 		return nil, packed.Damaged("it has no form")
 	}
 	for {
-		if d.section(); d.in.Err != nil {
+		d.section()
+		if d.in.Err != nil {
 			return nil, d.in.Err
 		}
 		if len(d.b) == 0 {
@@ -176,7 +177,8 @@ func (d *decoder) timeFew() {
 	at := len(d.few.small)
 	for _, ms := range slices.Backward(d.fewMS) {
 		var text []byte
-		if text, at = packed.Prev(d.few.small, at); ms != 0 {
+		text, at = packed.Prev(d.few.small, at)
+		if ms != 0 {
 			d.few.putDeadline(text, ms)
 		}
 	}
@@ -201,7 +203,8 @@ func (d *decoder) set() (*Set, error) {
 		s.setInts(intsOf(d.numbers))
 	case formFew:
 		d.few.form = formFew
-		if s = &d.few; s.hasDuplicate() {
+		s = &d.few
+		if s.hasDuplicate() {
 			return nil, packed.Damaged("a member comes twice")
 		}
 		s.small = bytes.Clone(s.small) // frees the unused capacity

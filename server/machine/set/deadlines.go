@@ -52,7 +52,8 @@ func (s *Set) SetDeadline(text []byte, ms int64, l *Limits) {
 	if s.Deadline(text) == ms {
 		return
 	}
-	if s.AllowDeadlines(l); s.form == formMany {
+	s.AllowDeadlines(l)
+	if s.form == formMany {
 		s.tree.touch(text)
 	}
 	if ms == 0 {
@@ -68,7 +69,8 @@ func (s *Set) SetDeadline(text []byte, ms int64, l *Limits) {
 // putDeadline notes the deadline of a member. It does not move the member.
 func (s *Set) putDeadline(text []byte, ms int64) {
 	if s.deadlines == nil {
-		if s.deadlines = fieldmap.New(); s.form == formMany {
+		s.deadlines = fieldmap.New()
+		if s.form == formMany {
 			s.deadlines.Enlarge()
 		}
 	}
@@ -78,7 +80,8 @@ func (s *Set) putDeadline(text []byte, ms int64) {
 
 // dropDeadline forgets the deadline of text, if it has one. It does not move the member.
 func (s *Set) dropDeadline(text []byte) {
-	if s.deadlines.Delete(text); s.form == formMany && s.deadlines.Len() == 0 {
+	s.deadlines.Delete(text)
+	if s.form == formMany && s.deadlines.Len() == 0 {
 		s.deadlines = nil
 	}
 }

@@ -87,7 +87,8 @@ func TestDeadlinesAgainstMap(t *testing.T) {
 			case n == 0 && s.Len() > 0:
 				expireBoth(t, s, want, r.Int64N(12), 1+r.IntN(20))
 			case n == 1:
-				if checkChanges(t, s, image); !maps.Equal(deadlinesOf(image), had) {
+				checkChanges(t, s, image)
+				if !maps.Equal(deadlinesOf(image), had) {
 					t.Fatalf("step %d: an image has changed", step)
 				}
 				image, had = s.Freeze(), maps.Clone(want)

@@ -15,7 +15,8 @@ type changed struct {
 }
 
 func (c *changed) add(text []byte) {
-	if c.n++; c.hears {
+	c.n++
+	if c.hears {
 		c.members = append(c.members, text)
 	}
 }
@@ -47,7 +48,8 @@ func applyAddEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		if !alters(op, s, text, lapsed) {
 			continue
 		}
-		if done.add(text); lapsed {
+		done.add(text)
+		if lapsed {
 			s.Remove(text)
 		} else {
 			s.Add(text, &l)

@@ -212,7 +212,8 @@ func (v *node) moveTo(to *node, i int) {
 		to.resize(len(to.texts) + more)
 	}
 	for j := i; j < v.n; j++ {
-		if text := v.text(j); v.end[j]&isLong != 0 {
+		text := v.text(j)
+		if v.end[j]&isLong != 0 {
 			to.putLong(to.n, v.low[j], text)
 		} else {
 			to.open(to.n, v.low[j], text, 0)

@@ -92,7 +92,8 @@ func wordsStore(op *machine.Op, w *machine.Words) {
 
 func wordsAddEx(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Key)
-	if w.Flags(op, addExFlags); op.Flags&machine.ElementsAt != 0 {
+	w.Flags(op, addExFlags)
+	if op.Flags&machine.ElementsAt != 0 {
 		w.Int(op.N[machine.DeadlineMS])
 	}
 	w.Counted("MEMBERS", op.Args, 1)

@@ -16,7 +16,8 @@ func (s *Set) RemoveRank(rank int, see func(text []byte)) {
 	}
 	c := s.From(rank)
 	from := c.at
-	if c.Next(); see != nil {
+	c.Next()
+	if see != nil {
 		see(c.Text())
 	}
 	s.write()

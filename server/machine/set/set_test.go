@@ -172,7 +172,8 @@ func TestForms(t *testing.T) {
 	}
 	s := New()
 	s.Add([]byte("1"), &l)
-	if s.Expect(5, &l); s.Encoding() != "hashtable" || s.Len() != 1 {
+	s.Expect(5, &l)
+	if s.Encoding() != "hashtable" || s.Len() != 1 {
 		t.Errorf("%d members in %s", s.Len(), s.Encoding())
 	}
 }
@@ -195,7 +196,8 @@ func TestEqualBytes(t *testing.T) {
 			t.Fatalf("a set of %d members in %s comes back with %d in %s", s.Len(), s.Encoding(), again.Len(), again.Encoding())
 		}
 		var twice bytes.Buffer
-		if _ = again.EncodeTo(&twice); !bytes.Equal(b.Bytes(), twice.Bytes()) {
+		_ = again.EncodeTo(&twice)
+		if !bytes.Equal(b.Bytes(), twice.Bytes()) {
 			t.Fatal("encoded again, it is other bytes")
 		}
 		return b.String()
@@ -248,7 +250,8 @@ func TestScan(t *testing.T) {
 		for c.Next() {
 			seen[string(c.Text())] = true
 		}
-		if cursor = next; cursor == 0 {
+		cursor = next
+		if cursor == 0 {
 			break
 		}
 		for range 20 {

@@ -104,7 +104,8 @@ func (t *tree) insert(v *node, h uint32, text []byte) (left, right *node) {
 		}
 		left = t.own(v)
 		if left.n == fan {
-			if right = t.split(left); at > left.n {
+			right = t.split(left)
+			if at > left.n {
 				t.put(right, at-left.n, h, text)
 				return left, right
 			}
@@ -125,8 +126,10 @@ func (t *tree) insert(v *node, h uint32, text []byte) (left, right *node) {
 	}
 	left.below[at], left.low[at] = kid.branch(), kid.low[0]
 	to := left
-	if at++; left.n == fan {
-		if right = t.split(left); at > left.n {
+	at++
+	if left.n == fan {
+		right = t.split(left)
+		if at > left.n {
 			to, at = right, at-left.n
 		}
 	}
@@ -161,7 +164,8 @@ func (t *tree) split(v *node) *node {
 	if roomy {
 		right.resize(len(v.texts))
 	}
-	if v.moveTo(right, fan/2); !roomy {
+	v.moveTo(right, fan/2)
+	if !roomy {
 		v.fit()
 	}
 	t.bytes += v.sizeBytes()

@@ -51,7 +51,8 @@ func receiptOf(op *machine.Op) groups.Receipt {
 func wordsXAckAdd(op *machine.Op, w *machine.Words) {
 	w.Bytes(op.Args[:ackArgs]...)
 	w.IDs(op.IDs[0])
-	if w.Bytes(op.Key); op.Flags&machine.AddReceipt != 0 {
+	w.Bytes(op.Key)
+	if op.Flags&machine.AddReceipt != 0 {
 		w.Bytes([]byte("RECEIPT"), receiptOf(op).Append(nil))
 	}
 	add := resultOf(op)
@@ -84,7 +85,8 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		at.Kind, at.AtMS = machine.XAdd, op.AtMS
 	}
 	first := string(key) == string(op.Key) && fitsAfterAck(at, o, g, id) && at.UseLevel4()
-	if at.HasRoom = first; first {
+	at.HasRoom = first
+	if first {
 		acknowledge()
 	}
 	res := applyXAdd(m, at, w)

@@ -30,7 +30,8 @@ func saveCensus(m *machine.Machine, db int, o *machine.Object, c *census) {
 	body, key := o.StreamBody, o.Key()
 	m.OnRollback(func() {
 		body.Surveyed = false
-		if all := scratchOf(m).censuses.streams; was == nil {
+		all := scratchOf(m).censuses.streams
+		if was == nil {
 			delete(all, streamName{db, key})
 		} else {
 			all[streamName{db, strings.Clone(key)}] = was

@@ -168,7 +168,8 @@ func queryXSearch(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	}
 	w.End(mark, found+counts.write(w, op.WithErrors))
 	infoInt(w, "examined", examined)
-	if w.BulkString("next"); more {
+	w.BulkString("next")
+	if more {
 		appendID(w, c.ID())
 	} else {
 		w.Null()
@@ -233,7 +234,8 @@ func appendCut(w *resp.Writer, id stream.ID, fields [][]byte, cutBytes int64, fu
 	w.Array(min(len(fields), maxCutTexts))
 	size := 0
 	for i, f := range fields {
-		if size += len(f); i < maxCutTexts/2 || len(fields)-i <= maxCutTexts/2 {
+		size += len(f)
+		if i < maxCutTexts/2 || len(fields)-i <= maxCutTexts/2 {
 			w.Bulk(f[:min(int64(len(f)), cutBytes)])
 		}
 	}

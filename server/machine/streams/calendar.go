@@ -68,7 +68,9 @@ func (c *calendar) follow(dueMS, nowMS int64) (next, missed int64) {
 		dueMS += missed * c.EveryMS
 	}
 	for next = c.after(dueMS); late(next); next = c.after(dueMS) {
-		if dueMS, missed = next, missed+1; missed == missedAtOnce {
+		dueMS = next
+		missed = missed + 1
+		if missed == missedAtOnce {
 			return dueMS, missed
 		}
 	}

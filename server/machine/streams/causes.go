@@ -21,7 +21,8 @@ func headline(text []byte) []byte {
 			return line
 		}
 		for _, next, _ := bytes.Cut(rest, []byte("\n")); len(next) > 0; _, next, _ = bytes.Cut(next, []byte("\n")) {
-			if rest = next; next[0] > ' ' {
+			rest = next
+			if next[0] > ' ' {
 				text = next // a chained exception may follow
 				break
 			}

@@ -45,7 +45,8 @@ func (n *fieldCount) add(memo *field.Memo, e field.Entry, room *field.Room) (has
 	if _, has = memo.Of(n.path, e, room); has {
 		return true
 	}
-	if n.lacking++; n.wider.Text != "" {
+	n.lacking++
+	if n.wider.Text != "" {
 		if _, found := memo.Of(n.wider, e, room); found {
 			n.hidden++
 		}
@@ -185,7 +186,8 @@ func censusOf(m *machine.Machine, db int, o *machine.Object) census {
 		return census{}
 	}
 	begun := census{added: o.Stream.EntriesAdded(), last: o.Stream.LastID(), usedMS: m.LastMS()}
-	if begun.follow(o, &b.room); !o.NamesNoField {
+	begun.follow(o, &b.room)
+	if !o.NamesNoField {
 		if b.streams == nil {
 			b.streams = map[streamName]*census{}
 		}
@@ -213,12 +215,14 @@ func countFields(m *machine.Machine, db int, o *machine.Object, fields [][]byte)
 	memo := memoOf(m, o)
 	for i := range c.counts {
 		n := &c.counts[i]
-		if n.inARow++; n.add(memo, &b.fields, &b.room) {
+		n.inARow++
+		if n.add(memo, &b.fields, &b.room) {
 			n.inARow = 0
 		}
 	}
 	m.Spend(memo.TakeSteps())
-	if b.fields = nil; !o.Surveyed {
+	b.fields = nil
+	if !o.Surveyed {
 		c.follow(o, &b.room)
 	}
 }

@@ -31,13 +31,15 @@ func (w *reachability) from(start string) bool {
 	}
 	var keys []string
 	reach := func(key string) {
-		if w.m.Spend(1); !w.seen[key] {
+		w.m.Spend(1)
+		if !w.seen[key] {
 			w.seen[key], keys = true, append(keys, key)
 		}
 	}
 	for reach(start); len(keys) > 0 && !w.seen[w.to]; keys = keys[1:] {
 		o := w.m.UnexpiredAt(w.db, []byte(keys[0]), w.nowMS)
-		if w.m.Spend(1); o == nil || o.Type() != machine.TypeStream {
+		w.m.Spend(1)
+		if o == nil || o.Type() != machine.TypeStream {
 			continue
 		}
 		for _, t := range o.Stream.Totals() {

@@ -84,7 +84,8 @@ func applyXDamagedDrop(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 			h.Append(&stream.Record{MS: m.AtMS(), Event: stream.TrimmedRange, ID: p.first, LastID: p.last})
 		}
 	}
-	if w.Int(lost); lost == 0 {
+	w.Int(lost)
+	if lost == 0 {
 		return 0
 	}
 	o.Stream.Counters().Lost += lost

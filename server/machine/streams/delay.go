@@ -242,7 +242,8 @@ func (r *delayedRest) Append(w *resp.Writer, limit int) (more bool) {
 			return false
 		}
 		r.left--
-		if appendCut(w, id, fields, r.cutBytes, 1); r.cutBytes > 0 {
+		appendCut(w, id, fields, r.cutBytes, 1)
+		if r.cutBytes > 0 {
 			x, _ := r.s.ScheduleOf(id)
 			w.BulkString(x.Name)
 		}

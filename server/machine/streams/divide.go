@@ -127,7 +127,8 @@ func nextTrim(p *machine.Pieces, m *machine.Machine, _ int64) bool {
 
 func tookTrim(p *machine.Pieces, _ *machine.Machine, w *resp.Writer, _ machine.Result) {
 	n, _ := w.HeadAt(0)
-	if p.N += n; n == 0 {
+	p.N += n
+	if n == 0 {
 		p.At = 1
 	}
 }

@@ -71,7 +71,8 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	if ready {
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
-	if m.Spend(int(n-charged) * dueEntrySteps); n > 0 {
+	m.Spend(int(n-charged) * dueEntrySteps)
+	if n > 0 {
 		o.DueSteps = uint16(min((m.Spent()-spent)/n+1, budget.TurnSteps))
 	}
 	m.Spend(dueOpSteps + visits*dueEntrySteps + len(op.Args)/2)

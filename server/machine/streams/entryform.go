@@ -42,7 +42,8 @@ func (f *entryForm) put(w *resp.Writer, c *stream.Cursor, idleMS, count int64) {
 	default:
 		w.Array(4)
 	}
-	if appendID(w, c.ID()); isLarge(w, c) {
+	appendID(w, c.ID())
+	if isLarge(w, c) {
 		appendLargeFields(w, c)
 	} else {
 		w.Buf = c.AppendFields(w.Buf)

@@ -58,8 +58,11 @@ func expire(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l
 		again, looked := s.Reviews(), 0
 		if again {
 			x.expiring, looked = s.TakeReview(x.expiring[:0], maxCount), 1
-		} else if x.expiring = s.TakeDue(x.expiring[:0], op.AtMS, maxCount); len(x.expiring) == 0 {
-			x.expiring, looked = takeAged(x.expiring, o, op.AtMS, maxCount)
+		} else {
+			x.expiring = s.TakeDue(x.expiring[:0], op.AtMS, maxCount)
+			if len(x.expiring) == 0 {
+				x.expiring, looked = takeAged(x.expiring, o, op.AtMS, maxCount)
+			}
 		}
 		for _, id := range x.expiring {
 			if again || !spare(m, op, o, id) {
@@ -122,7 +125,8 @@ func expireEntry(m *machine.Machine, op *machine.Op, key []byte, o *machine.Obje
 	kept := false
 	take := func(g *groups.Group) {
 		p, pending := g.Get(id)
-		if p.ID = id; pending && (isHeld(&p) || again && p.Stuck != 0) {
+		p.ID = id
+		if pending && (isHeld(&p) || again && p.Stuck != 0) {
 			kept = true
 		} else if l := lifeIn(m, op, key, o, g); !l.giveUp(&p) {
 			l.markStuck(&p, p.Stuck)
@@ -148,7 +152,8 @@ func isHeld(p *groups.Pending) bool { return p.Owner != nil && !p.Retry }
 // giveUp takes an expired entry from the group. It returns false if the entry should become a dead
 // letter, but no stream takes it.
 func (l *lifeOf) giveUp(p *groups.Pending) bool {
-	if l.lone = false; l.rules != nil && l.rules.BuriesExpired {
+	l.lone = false
+	if l.rules != nil && l.rules.BuriesExpired {
 		if find := (finder{s: l.o.Stream}); find.find(p.ID) && !l.addLetter(p, find.c.Fields(nil), reasonExpired) {
 			return false
 		}

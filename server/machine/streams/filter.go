@@ -21,7 +21,8 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 	x.unwanted, x.sifter.Level = x.unwanted[:0], at
 	traces, kept := o.Stream.History() != nil, false
 	x.sifter.SiftAll(o.Groups, o.Stream, memoOf(m, o), at.ClockMS(), func(g *groups.Group, last stream.ID, ids []stream.ID) {
-		if lastMoved(o, g, last); traces {
+		lastMoved(o, g, last)
+		if traces {
 			noteFiltered(m, o, g, ids)
 			m.Spend(len(ids))
 		}

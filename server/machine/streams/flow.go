@@ -35,7 +35,8 @@ func (d *delivery) dealt() (n int) {
 			break
 		}
 		n++
-		if deal.Deliver(oneMore(p.Count), held); d.life.traces() {
+		deal.Deliver(oneMore(p.Count), held)
+		if d.life.traces() {
 			d.note(deal.Entry().ID(), oneMore(p.Count))
 		}
 		d.issue(deal.Entry().ID())

@@ -35,7 +35,8 @@ func appendFolded(dst, text []byte, limit int) (folded, rest []byte) {
 			continue
 		}
 		r, n := firstRune(text[i:])
-		switch r = unicode.ToLower(unicode.ToUpper(r)); {
+		r = unicode.ToLower(unicode.ToUpper(r))
+		switch {
 		case n == 1: // a backslash, or invalid UTF-8
 			dst = append(dst, text[i])
 		case r == 'ß':

@@ -50,7 +50,8 @@ func (l *lifeOf) noteAck(id stream.ID) {
 // note records the count-th delivery of the entry id. NOACK acknowledges it at once.
 func (d *delivery) note(id stream.ID, count int64) {
 	p := groups.Pending{ID: id, Owner: d.to, Count: count}
-	if d.life.note(stream.Delivered, &p); d.op.Flags&machine.ReadNoAck != 0 {
+	d.life.note(stream.Delivered, &p)
+	if d.op.Flags&machine.ReadNoAck != 0 {
 		d.life.note(stream.Acked, &p)
 	}
 }
@@ -61,9 +62,11 @@ func trimEntries(m *machine.Machine, o *machine.Object, t stream.Trim) (n int64)
 	if h == nil {
 		return s.Trim(t)
 	}
-	if removed := t.Removed; t.Keep != nil { // entries may leave from anywhere
+	removed := t.Removed
+	if t.Keep != nil { // entries may leave from anywhere
 		t.Removed = func(id stream.ID) {
-			if note(m, o, stream.Trimmed, id); removed != nil {
+			note(m, o, stream.Trimmed, id)
+			if removed != nil {
 				removed(id)
 			}
 		}
@@ -155,7 +158,8 @@ func (s *eventSearch) look(limit int) {
 				return // the range has gaps
 			}
 			s.removed = s.removed || r.Event >= stream.Trimmed && r.Event <= stream.Replaced
-			if s.events = append(s.events, *r); len(s.events) == 2*maxEvents {
+			s.events = append(s.events, *r)
+			if len(s.events) == 2*maxEvents {
 				s.shorten()
 			}
 		})

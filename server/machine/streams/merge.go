@@ -34,7 +34,8 @@ func mergeStream(m *machine.Machine, o *machine.Object, v *rdb.Value, sameTo str
 		if from, ok := g.LastID().Next(); ok {
 			read -= o.Stream.Count(from, stream.MaxID)
 		}
-		if g.SetEntriesRead(read); g.Flow() != nil {
+		g.SetEntriesRead(read)
+		if g.Flow() != nil {
 			g.LookSoon(o.Stream, m.AtMS())
 		}
 		readTo = maxID(readTo, g.LastID())

@@ -63,7 +63,8 @@ func CheckLimits(m *machine.Machine, op *machine.Op, nowMS int64) (err error) {
 	for db := range m.Databases() {
 		for at, more := uint64(0), true; more && err == nil; more = at != 0 {
 			from, matches := at, false
-			if at = m.WalkStreams(db, from, 1, func(key string) { matches = matches || p.Applies(key) }); matches {
+			at = m.WalkStreams(db, from, 1, func(key string) { matches = matches || p.Applies(key) })
+			if matches {
 				m.ReadStreams(db, from, 1, func(o *machine.Object) { check(o, o.Stream.Options()) })
 			}
 		}

@@ -55,7 +55,8 @@ func needsOf(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
 // ifLoaded returns NeedsLoaded if look finds its blocks in memory and returns true.
 func ifLoaded(s *stream.Stream, look func() bool) machine.Needs {
 	sure := false
-	if machine.ReadIfLoaded.Read(s, func() { sure = look() }); sure {
+	machine.ReadIfLoaded.Read(s, func() { sure = look() })
+	if sure {
 		return machine.NeedsLoaded
 	}
 	return machine.NeedsUnknown
@@ -115,7 +116,8 @@ func prefetchLimits(op *machine.Op, o *machine.Object, nowMS int64) bool {
 	}
 	var c stream.Cursor
 	for c.Start(s, stream.MinID, s.LastBundledID()); c.Next() && (exceeds(r, length, size) || c.ID().Less(young)); {
-		if length, size = length-1, size-int64(c.PackedBytes()); s.Len()-length > maxTrimmedAhead {
+		length, size = length-1, size-int64(c.PackedBytes())
+		if s.Len()-length > maxTrimmedAhead {
 			return false
 		}
 	}

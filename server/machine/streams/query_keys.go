@@ -57,7 +57,8 @@ func newKeyCensus(s *stream.Stream, g *groups.Group, op *machine.Op, nowMS int64
 	if g.Rules() != nil {
 		c.rules = *g.Rules()
 	}
-	if c.keys.Path = c.rules.KeyPath; len(op.Args) > 0 {
+	c.keys.Path = c.rules.KeyPath
+	if len(op.Args) > 0 {
 		c.only = flow.KeyOf(op.Args[0])
 	}
 	return c
@@ -104,7 +105,8 @@ func (c *keyCensus) answer() func(*resp.Writer) {
 	return func(w *resp.Writer) {
 		w.Array(len(lines))
 		for _, l := range lines {
-			if w.Array(5); l.name == nil {
+			w.Array(5)
+			if l.name == nil {
 				w.Null()
 			} else {
 				w.Bulk(l.name)
@@ -180,7 +182,8 @@ func (c *keyCensus) countPending() {
 		case status.Stage == flow.Parked:
 			r.back++
 		default:
-			if r.back++; r.back == 1 {
+			r.back++
+			if r.back == 1 {
 				r.firstMS = status.DueMS
 			}
 			r.soonMS = min(r.soonMS, status.DueMS)

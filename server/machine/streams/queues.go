@@ -236,12 +236,14 @@ func (q *queueFigures) write(w *resp.Writer) {
 	infoInt(w, "oldest-ms", q.oldestMS)
 	w.BulkString("trouble")
 	w.BulkString(Troubles[q.trouble()])
-	if w.BulkString("paused"); q.group.Paused {
+	w.BulkString("paused")
+	if q.group.Paused {
 		w.BulkString("yes")
 	} else {
 		w.BulkString("no")
 	}
-	if w.BulkString("dlq"); q.rules != nil && q.rules.DeadLetters != "" && q.group.Counters.DeadLetters > 0 {
+	w.BulkString("dlq")
+	if q.rules != nil && q.rules.DeadLetters != "" && q.group.Counters.DeadLetters > 0 {
 		w.BulkString(q.rules.DeadLetterKey(q.key))
 	} else {
 		w.Null()

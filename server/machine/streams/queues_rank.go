@@ -121,7 +121,8 @@ func (r *queueRanker) Rate(o *machine.Object, into *machine.Summary) {
 // rateQueue rates a stream for its group g. g is nil if the stream has no groups.
 func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Backlog, into *machine.Summary) {
 	bound, untilMS := r.rank(o.Key(), workLeft(b), o.Stream.NumDelayed(), outlookOf(b))
-	if into.Note(&bound, untilMS); !r.Wants(&bound) && !r.m.OnHold(o) {
+	into.Note(&bound, untilMS)
+	if !r.Wants(&bound) && !r.m.OnHold(o) {
 		return
 	}
 	r.m.Spend(measureSteps)

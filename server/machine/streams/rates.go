@@ -53,7 +53,8 @@ func countersOf(m *machine.Machine, name queueName) (counters [len(rateNames)]in
 	if o == nil || o.Type() != machine.TypeStream {
 		return counters, false
 	}
-	if counters[0] = o.Stream.EntriesAdded(); !name.grouped {
+	counters[0] = o.Stream.EntriesAdded()
+	if !name.grouped {
 		return counters, true
 	}
 	g := o.Groups.Get([]byte(name.group))
@@ -104,12 +105,14 @@ func TakeRates(m *machine.Machine, nowMS int64) int {
 // findMore starts to record the rates of further queues while there is room.
 func (b *rateTable) findMore(m *machine.Machine) {
 	for range min(m.Databases(), rateWalkKeys) {
-		if b.db %= m.Databases(); m.Len(b.db) > 0 {
+		b.db %= m.Databases()
+		if m.Len(b.db) > 0 {
 			break
 		}
 		b.db, b.from = b.db+1, 0
 	}
-	if b.db %= m.Databases(); len(b.queues) >= maxRated || m.Len(b.db) == 0 {
+	b.db %= m.Databases()
+	if len(b.queues) >= maxRated || m.Len(b.db) == 0 {
 		return
 	}
 	var names []queueName

@@ -118,7 +118,8 @@ func applyXDelivery(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	if !changed {
 		return 0
 	}
-	if asked(m, o, g); mode == machine.DeliveryExtend {
+	asked(m, o, g)
+	if mode == machine.DeliveryExtend {
 		return machine.Changed | machine.Quiet
 	}
 	if mode != machine.DeliveryAck {

@@ -31,7 +31,8 @@ func (d *delivery) again() (n int) {
 			return false
 		}
 		n++
-		if d.note(p.ID, oneMore(p.Count)); d.op.Flags&machine.ReadNoAck != 0 {
+		d.note(p.ID, oneMore(p.Count))
+		if d.op.Flags&machine.ReadNoAck != 0 {
 			d.life.leave(p.ID)
 			find.used = false
 		} else {

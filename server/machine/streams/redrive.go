@@ -207,10 +207,12 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 func reappend(m *machine.Machine, op *machine.Op, o *machine.Object, letter deadLetter) stream.ID {
 	id := appendLetter(m, op, o, letter)
 	setTerms(o, id, lasting(o.Rules), op.AtMS)
-	if m.Event(op.DB, 't', "xadd", letter.stream); !op.UseLevel4() {
+	m.Event(op.DB, 't', "xadd", letter.stream)
+	if !op.UseLevel4() {
 		trimAdded(m, op, letter.stream, o, nil)
 	}
-	if passOver(m, o, id); id != letter.id || !op.UseLevel4() {
+	passOver(m, o, id)
+	if id != letter.id || !op.UseLevel4() {
 		noteRedriven(m, o, id, letter)
 	}
 	return id

@@ -15,7 +15,8 @@ import (
 // none.
 func nameLetters(op *machine.Op, ids []stream.ID) {
 	op.Args, op.Filter = nil, nil
-	if op.N[machine.RedriveCount], op.IDs = 0, append(op.IDs[:0], ids...); len(ids) == 0 {
+	op.N[machine.RedriveCount], op.IDs = 0, append(op.IDs[:0], ids...)
+	if len(ids) == 0 {
 		op.IDs = append(op.IDs, stream.MinID) // no entry has this id
 	}
 }
@@ -59,7 +60,8 @@ func chooseLetters(m *machine.Machine, op *machine.Op, o *machine.Object, from s
 		look -= arithmeticSteps(m, op) / stepsPerItem
 		chosen.next, _ = c.ID().Next()
 	}
-	if chosen.ended = true; from == stream.MinID {
+	chosen.ended = true
+	if from == stream.MinID {
 		chosen.err = lacksLetters(o, op, chosen.any)
 	}
 	return chosen

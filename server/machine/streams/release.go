@@ -157,7 +157,8 @@ func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
 // groupBegins is called for g, a new group of o. It records the group's start position and time, if
 // the retention rules need them.
 func groupBegins(m *machine.Machine, o *machine.Object, g *groups.Group) {
-	if o.Stream.FreeNamesUpTo(g.LastID()); o.Rules == nil {
+	o.Stream.FreeNamesUpTo(g.LastID())
+	if o.Rules == nil {
 		return
 	}
 	if o.Rules.DeletesFinished() {

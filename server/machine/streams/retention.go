@@ -57,7 +57,8 @@ func retainAdded(m *machine.Machine, op *machine.Op, key []byte, o *machine.Obje
 		limit = trimmedForEntry
 	}
 	n := keepWithin(m, op, o, limit)
-	if m.Spend(int(n / scannedPerStep)); n >= limit {
+	m.Spend(int(n / scannedPerStep))
+	if n >= limit {
 		op.UseLevel4()
 	}
 	if o.Stream.Len() < length {
@@ -97,7 +98,8 @@ func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int
 		// Stop at the end of this bundle: the next one may be dropped without being read.
 		maxCount := max(min(limit-n, b.Entries), 0)
 		trimmed := trimToLimits(m, op, o, young, maxCount)
-		if n += trimmed; trimmed < maxCount {
+		n += trimmed
+		if trimmed < maxCount {
 			return n
 		}
 	}
@@ -122,7 +124,8 @@ func trimToLimits(m *machine.Machine, op *machine.Op, o *machine.Object, young s
 		last, _ := young.Prev()
 		n = max(n, o.Stream.Count(stream.MinID, last))
 	}
-	if n = max(min(n, limit), 0); n > 0 {
+	n = max(min(n, limit), 0)
+	if n > 0 {
 		trimOldest(m, op, o, n)
 	}
 	for n < limit && full(o) { // MAXBYTES

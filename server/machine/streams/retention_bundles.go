@@ -37,7 +37,8 @@ func dropBundles(m *machine.Machine, o *machine.Object, young stream.ID, limit i
 // removed, which is the case unless one of its entries is pending.
 func releaseBundle(m *machine.Machine, o *machine.Object, first, last stream.ID, acked bool) bool {
 	use := o.Groups.UseOf(first, last)
-	if m.Spend(o.Groups.Len()); use.Pending {
+	m.Spend(o.Groups.Len())
+	if use.Pending {
 		return false
 	}
 	if acked && use.SomeUnread { // only idle groups have not read them

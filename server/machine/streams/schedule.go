@@ -46,12 +46,14 @@ func plannerFor(m *machine.Machine, op *machine.Op, o *machine.Object) planner {
 // op; replicas and replay use the recorded values.
 func (p *planner) decide(t stream.Timing, dueMS, nowMS int64) (next, missed int64) {
 	op := p.op
-	if p.read += 2; p.read <= len(op.Numbers) {
+	p.read += 2
+	if p.read <= len(op.Numbers) {
 		run := op.Numbers[p.read-2:]
 		return run[machine.RunAtMS], run[machine.RunMissed]
 	}
 	c := calendarOf(p.m, op.Key, t)
-	if next, missed = c.follow(dueMS, nowMS); op.OutOfMemory {
+	next, missed = c.follow(dueMS, nowMS)
+	if op.OutOfMemory {
 		missed = max(missed, 1)
 	}
 	op.Numbers = append(op.Numbers, next, missed)
@@ -94,7 +96,8 @@ func (p *planner) run(x *stream.Schedule, e *stream.DelayedEntry) (steps int64) 
 	}
 	p.plan(x, next, e.Fields)
 	steps = 2 + min(missed, missedAtOnce)/missedPerStep
-	if m.Spend(dueEntrySteps); x.EveryMS == 0 { // a cron expression counts its missed runs one by one
+	m.Spend(dueEntrySteps)
+	if x.EveryMS == 0 { // a cron expression counts its missed runs one by one
 		m.Spend(int(steps) * dueEntrySteps)
 	}
 	return steps
@@ -186,7 +189,8 @@ func applyXScheduleSet(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 		o.Stream.CancelDelayed(x.Next)
 	}
 	x.Name, x.Timing = string(op.Name), timing
-	if p.plan(&x, next, op.Args); next == 0 {
+	p.plan(&x, next, op.Args)
+	if next == 0 {
 		w.Null()
 	} else {
 		m.Event(op.DB, 't', "xschedule-set", op.Key)
@@ -264,7 +268,8 @@ func queryXScheduleList(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		w.BulkString(cmp.Or(x.Cron, policy.FormatDuration(x.EveryMS)))
 		w.BulkString(cmp.Or(x.Zone, "UTC"))
 		w.Int(int64(x.Next.MS))
-		if w.Int(x.LastMS); x.LastID.IsZero() {
+		w.Int(x.LastMS)
+		if x.LastID.IsZero() {
 			w.Null()
 		} else {
 			appendID(w, x.LastID)

@@ -41,7 +41,8 @@ var searchPieces = &machine.PieceSpec{Many: manySearched, Next: nextSearch, Took
 // begin restarts the search on the present state of the streams.
 func (x *search) begin(m *machine.Machine, op *machine.Op) {
 	*x = search{op: op, room: newAllowance(op)}
-	if x.room.nextKey(); op.Kind == machine.XRange {
+	x.room.nextKey()
+	if op.Kind == machine.XRange {
 		x.keys = []searched{rangeToSearch(m, op)}
 		return
 	}
@@ -219,7 +220,8 @@ func matches(m *machine.Machine, op *machine.Op) bool {
 	first, x := *op, search{} // shares the ids with op
 	first.N = [4]int64{machine.ReadMaxCount: 1}
 	x.begin(m, &first)
-	if x.look(m, math.MaxInt64); !x.room.any {
+	x.look(m, math.MaxInt64)
+	if !x.room.any {
 		x.passUnwanted()
 	}
 	return x.room.any

@@ -97,7 +97,8 @@ func (b *timingTable) find(db int, key, group []byte, room int) *Timings {
 		return t
 	}
 	t := b.groups[queueName{db, string(key), string(group), true}]
-	if b.last = t; t != nil || len(b.groups) >= room || len(key)+len(group) > maxTimedName {
+	b.last = t
+	if t != nil || len(b.groups) >= room || len(key)+len(group) > maxTimedName {
 		return t
 	}
 	if b.groups == nil {

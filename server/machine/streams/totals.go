@@ -190,7 +190,8 @@ func queryXTotalList(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 				pairs = append(pairs, TotalWords[i], value)
 			}
 		}
-		if pairs = append(pairs, "TO", t.To); ways.from(t.To) {
+		pairs = append(pairs, "TO", t.To)
+		if ways.from(t.To) {
 			pairs = append(pairs, "stopped", inCycle)
 		}
 		w.Map(len(pairs) / 2)

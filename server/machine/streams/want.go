@@ -86,7 +86,8 @@ func wantDeliveries(op *machine.Op, after stream.ID, o *machine.Object, n int) {
 		ids, keys := f.Upcoming(left)
 		w.ids, positions, seen = append(w.ids, ids...), max(keys, 1), f.Looked()
 	}
-	if s.Want(w.ids, positions); len(w.ids) < n && (from.flow || from.fresh) {
+	s.Want(w.ids, positions)
+	if len(w.ids) < n && (from.flow || from.fresh) {
 		wantAfter(s, seen)
 	}
 }

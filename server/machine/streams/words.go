@@ -37,7 +37,8 @@ func wordsEntry(op *machine.Op, w *machine.Words) {
 	if len(op.Name) > 0 {
 		w.Add("UNIQUE", string(op.Name))
 	}
-	if w.Flag(op, machine.AddReplace, "REPLACE"); op.Flags&machine.AddWithin != 0 {
+	w.Flag(op, machine.AddReplace, "REPLACE")
+	if op.Flags&machine.AddWithin != 0 {
 		w.Add("WITHIN", policy.FormatDuration(op.Numbers[machine.AddWithinMS]))
 	}
 	switch {
@@ -196,7 +197,8 @@ func wordsStreamDue(op *machine.Op, w *machine.Words) {
 func wordsNamed(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Name) }
 
 func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
-	if w.Bytes(op.Key, op.Name); op.N[machine.ScheduleEveryMS] > 0 {
+	w.Bytes(op.Key, op.Name)
+	if op.N[machine.ScheduleEveryMS] > 0 {
 		w.Add("EVERY", policy.FormatDuration(op.N[machine.ScheduleEveryMS]))
 	} else {
 		w.Add("CRON", string(op.Cron()))
@@ -204,7 +206,8 @@ func wordsXScheduleSet(op *machine.Op, w *machine.Words) {
 	if len(op.TimeZone()) > 0 {
 		w.Add("TZ", string(op.TimeZone()))
 	}
-	if w.Option("UNTIL", op.N[machine.ScheduleUntilMS], 0); op.Flags&machine.ScheduleNoMissed != 0 {
+	w.Option("UNTIL", op.N[machine.ScheduleUntilMS], 0)
+	if op.Flags&machine.ScheduleNoMissed != 0 {
 		w.Add("MISSED", "no")
 	}
 	if op.Flags&machine.ScheduleNoOverlap != 0 {

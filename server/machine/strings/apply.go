@@ -123,7 +123,8 @@ func applyGetEx(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	deadline := int64(0)
 	switch {
 	case op.Flags&machine.GetExExpire != 0:
-		if deadline = op.N[machine.DeadlineMS]; deadline <= op.AtMS {
+		deadline = op.N[machine.DeadlineMS]
+		if deadline <= op.AtMS {
 			m.Delete(op.DB, op.Key, o)
 			return machine.Changed
 		}

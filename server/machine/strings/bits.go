@@ -22,7 +22,8 @@ func applySetBit(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	}
 	at, bit := int(op.N[machine.BitOffset]>>3), int(op.N[machine.BitValue])
 	old := bitmap.Get(text, op.N[machine.BitOffset])
-	if w.Int(int64(old)); at < len(text) && old == bit {
+	w.Int(int64(old))
+	if at < len(text) && old == bit {
 		return markEdited(m, o)
 	}
 	var changed [1]byte
@@ -74,7 +75,8 @@ func applyFields(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 			w.Null()
 			continue
 		}
-		if w.Int(answer); value != old {
+		w.Int(answer)
+		if value != old {
 			putField(m, op, o, &f, value)
 		}
 		written = written || f.Writes && (grown || value != old)
@@ -93,7 +95,8 @@ func applyFields(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 func countFields(words [][]byte) (n int, end int64) {
 	fields := bitmap.ReadFields(words)
 	for f, more, _ := fields.Next(); more; f, more, _ = fields.Next() {
-		if n++; f.Writes {
+		n++
+		if f.Writes {
 			end = max(end, f.End())
 		}
 	}

@@ -69,7 +69,8 @@ func TestKeptTexts(t *testing.T) {
 		}
 		x.do(change)
 		var w resp.Writer
-		if compare()(&w); string(w.Buf) != fmt.Sprintf(":%d\r\n", len(long)) {
+		compare()(&w)
+		if string(w.Buf) != fmt.Sprintf(":%d\r\n", len(long)) {
 			t.Errorf("after %v: %q, want %d", change.Kind, w.Buf, len(long))
 		}
 	}
@@ -85,7 +86,8 @@ func TestLongBitOp(t *testing.T) {
 		t.Fatal("long strings are combined with the lock")
 	}
 	for work := p.Aside(x.m, x.nowMS); work != nil; work = p.Aside(x.m, x.nowMS) {
-		if rounds++; rounds == 1 {
+		rounds++
+		if rounds == 1 {
 			x.do(with(on(machine.SetBit, "b"), 0, 0, 1))
 		}
 		work(&stopped)
@@ -99,7 +101,8 @@ func TestLongBitOp(t *testing.T) {
 	}
 	p.Took(x.m, &one, x.m.Apply(next, &one))
 	var w resp.Writer
-	if p.Answer(&w); string(w.Buf) != fmt.Sprintf(":%d\r\n", 5<<20) {
+	p.Answer(&w)
+	if string(w.Buf) != fmt.Sprintf(":%d\r\n", 5<<20) {
 		t.Errorf("answers %q", w.Buf)
 	}
 	x.want(with(on(machine.GetRange, "to"), 0, 0, 1), "$2 \xb33")
@@ -174,7 +177,8 @@ func TestLongLCS(t *testing.T) {
 	}
 	x.do(on(machine.SetRange, "a", "c"))
 	var w resp.Writer
-	if answer()(&w); string(w.Buf) != "$1000\r\n"+strings.Repeat("b", 1000)+"\r\n" {
+	answer()(&w)
+	if string(w.Buf) != "$1000\r\n"+strings.Repeat("b", 1000)+"\r\n" {
 		t.Errorf("answers %.80q", w.Buf)
 	}
 }

@@ -47,7 +47,8 @@ func lcsTexts(m *machine.Machine, op *machine.Op) (texts [2][]byte, err error) {
 func longLCS(m *machine.Machine, op *machine.Op) func() (answer func(*resp.Writer)) {
 	var both [2]*machine.Object
 	for i, key := range op.Args {
-		if both[i] = m.Lookup(op.DB, key); both[i] == nil || both[i].Type() != machine.TypeString {
+		both[i] = m.Lookup(op.DB, key)
+		if both[i] == nil || both[i].Type() != machine.TypeString {
 			return nil
 		}
 	}

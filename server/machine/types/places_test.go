@@ -19,7 +19,8 @@ func TestSearchesFindTheNearest(t *testing.T) {
 	r, m := rand.New(rand.NewPCG(3, 4)), machine.New(1)
 	do := func(op machine.Op) string {
 		var w resp.Writer
-		if op.AtMS = 1; op.Kind.Writes() {
+		op.AtMS = 1
+		if op.Kind.Writes() {
 			m.Apply(&op, &w)
 		} else {
 			m.Query(&op, &w, 1)
@@ -56,7 +57,8 @@ func TestSearchesFindTheNearest(t *testing.T) {
 		if find := m.Aside(&op, 1); find != nil {
 			var w resp.Writer
 			find()(&w)
-			if aside++; string(w.Buf) != want {
+			aside++
+			if string(w.Buf) != want {
 				t.Fatalf("%+v found %.100q… aside, want %.100q…", op, w.Buf, want)
 			}
 		}
@@ -112,7 +114,8 @@ func TestLongSearchOfExpiredKey(t *testing.T) {
 		t.Error("a search of an expired key is carried out aside")
 	}
 	var w resp.Writer
-	if m.Query(&search, &w, 1000); string(w.Buf) != "*0\r\n" {
+	m.Query(&search, &w, 1000)
+	if string(w.Buf) != "*0\r\n" {
 		t.Errorf("an expired key has %.40q", w.Buf)
 	}
 }
@@ -126,7 +129,8 @@ func TestLongReplyOfSearch(t *testing.T) {
 	var want resp.Writer
 	m.Query(&search, &want, 1)
 	w := resp.Writer{Piece: 500}
-	if m.Query(&search, &w, 1); len(w.Gaps) != 1 {
+	m.Query(&search, &w, 1)
+	if len(w.Gaps) != 1 {
 		t.Fatalf("%d parts of the reply are written later", len(w.Gaps))
 	}
 	m.Apply(&machine.Op{Logged: machine.Logged{Kind: machine.ZRem, Key: add.Key, Args: add.Args[50:], AtMS: 2}}, nil)

@@ -26,7 +26,8 @@ func willChangeMember(m *machine.Machine, o *machine.Object, set *T, member []by
 	member, limits := bytes.Clone(member), limitsOf(m.Limits())
 	m.WillChangeWithUndo(o, func(o *machine.Object) {
 		set := o.Items.(*T)
-		if is := set.Find(member); was.Found {
+		is := set.Find(member)
+		if was.Found {
 			set.Set(is, member, was.Score, limits)
 		} else {
 			set.Delete(is, member)
@@ -92,7 +93,8 @@ func (a *adder) put(member []byte, score float64) bool {
 			return true
 		}
 		if flags&machine.ScoreIncr != 0 {
-			if score += is.Score; math.IsNaN(score) {
+			score += is.Score
+			if math.IsNaN(score) {
 				return false
 			}
 		}

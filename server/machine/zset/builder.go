@@ -35,7 +35,8 @@ func (b *Builder) Add(member []byte, score float64) {
 
 // Set returns the finished set. The builder must not be used any more.
 func (b *Builder) Set() *T {
-	if x := b.t.large; len(b.byScore) > 0 {
+	x := b.t.large
+	if len(b.byScore) > 0 {
 		x.byScore = x.texts.treeOf(append(b.byScore, x.byScore.all()...))
 		x.byHash = x.texts.treeOf(append(b.byHash, x.byHash.all()...))
 	}

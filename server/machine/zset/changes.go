@@ -42,7 +42,8 @@ func (t *T) Changes(image *T, limit int) (members [][]byte, ok bool) {
 		if a == b {
 			continue
 		}
-		if members = a.others(b, b.others(a, members)); len(members) > limit {
+		members = a.others(b, b.others(a, members))
+		if len(members) > limit {
 			return nil, false
 		}
 	}

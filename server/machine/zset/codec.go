@@ -34,7 +34,8 @@ func (t *T) EncodeTo(w io.Writer) error {
 	for c, left := t.From(0), t.n; c.Next(); {
 		run = binary.LittleEndian.AppendUint64(run, math.Float64bits(c.Score))
 		run = append(binary.AppendUvarint(run, uint64(len(c.Member))), c.Member...)
-		if left--; left > 0 && len(run) < runBytes {
+		left--
+		if left > 0 && len(run) < runBytes {
 			continue
 		}
 		head = binary.AppendUvarint(head, uint64(len(run)))

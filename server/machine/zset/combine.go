@@ -78,7 +78,8 @@ func sourcesOf(m *machine.Machine, op *machine.Op) (*combination, error) {
 	for i, key := range op.Args {
 		s := &c.sources[i]
 		s.place = i
-		if s.weight = 1; len(op.Scores) > 0 {
+		s.weight = 1
+		if len(op.Scores) > 0 {
 			s.weight = op.Scores[i]
 		}
 		o := m.Lookup(op.DB, key)

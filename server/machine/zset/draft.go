@@ -167,7 +167,8 @@ func (c *combination) scoreOf(member []byte) (score float64, has bool) {
 			if !found {
 				continue
 			}
-			if more = orZero(c.weighted(s, more)); has {
+			more = orZero(c.weighted(s, more))
+			if has {
 				more = c.join(score, more)
 			}
 			score, has = more, true
@@ -212,7 +213,8 @@ func planRange(m *machine.Machine, op *machine.Op) machine.Plan {
 		return nil
 	}
 	p := &rangePlan{set: t, others: op.Kind != machine.ZRangeStore, limits: limitsOf(m.Limits())}
-	if p.from, p.to = memberRange(op, t); p.to-p.from <= max(p.limits.Entries, machine.MostAtOnce) {
+	p.from, p.to = memberRange(op, t)
+	if p.to-p.from <= max(p.limits.Entries, machine.MostAtOnce) {
 		return nil
 	}
 	return p

@@ -129,7 +129,8 @@ func (s *search) hits(stopped *atomic.Bool) []hit {
 	var all []hit
 	order := s.order()
 	s.each(func(h hit) bool {
-		if all = append(all, h); order != nil && s.count > 0 && len(all) == 2*s.count+machine.PieceSize {
+		all = append(all, h)
+		if order != nil && s.count > 0 && len(all) == 2*s.count+machine.PieceSize {
 			slices.SortStableFunc(all, order)
 			all = all[:s.count] // the others cannot be in the reply
 		}

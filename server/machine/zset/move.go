@@ -191,7 +191,8 @@ var movedInPieces = &machine.PieceSpec{
 		return p.Piece.N[machine.MoveCount] > 0
 	},
 	Took: func(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res machine.Result) {
-		if p.Ended = res&machine.Changed == 0; !p.Ended {
+		p.Ended = res&machine.Changed == 0
+		if !p.Ended {
 			machine.TookList(p, m, w, res)
 		}
 	},

@@ -260,7 +260,8 @@ func answerCombined(m *machine.Machine, op *machine.Op, sources *combination) fu
 		if sources.kind == machine.ZInterCard {
 			n := int64(0)
 			for range sources.common() {
-				if n++; n == limit {
+				n++
+				if n == limit {
 					break
 				}
 			}

@@ -144,7 +144,8 @@ func (x *texts) remove(id uint32) {
 		class, _ := classOf(p.size)
 		p.next, x.room[class] = x.room[class], number+1
 	}
-	if p.live--; p.live == 0 {
+	p.live--
+	if p.live == 0 {
 		x.bytes -= int64(cap(p.b))
 		p.b, p.cut, p.free = nil, 0, 0
 		return

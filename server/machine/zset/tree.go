@@ -231,15 +231,18 @@ func (x *texts) deleteAt(n *node, key uint64, text []byte) *node {
 	n = n.own(x.epoch)
 	if n.children == nil {
 		i := x.search(n.items, key, text, false)
-		if n.items = slices.Delete(n.items, i, i+1); len(n.items) == 0 {
+		n.items = slices.Delete(n.items, i, i+1)
+		if len(n.items) == 0 {
 			return nil
 		}
 		return n
 	}
 	i := x.searchChildren(n.children, key, text, true)
 	k := &n.children[i]
-	if k.node = x.deleteAt(k.node, key, text); k.node == nil {
-		if n.children = slices.Delete(n.children, i, i+1); len(n.children) == 0 {
+	k.node = x.deleteAt(k.node, key, text)
+	if k.node == nil {
+		n.children = slices.Delete(n.children, i, i+1)
+		if len(n.children) == 0 {
 			return nil
 		}
 		return n
@@ -290,7 +293,8 @@ func (w *walker) next() bool {
 	w.left--
 	if len(w.items) == 0 {
 		items, i := w.root.leaf(w.at)
-		if w.items = items[i:]; w.back {
+		w.items = items[i:]
+		if w.back {
 			w.items = items[:i+1]
 		}
 	}

@@ -58,7 +58,8 @@ func check(t *testing.T, s *T, want model) {
 		t.Fatalf("a cursor gave %d of %d members", i, len(want))
 	}
 	for c := s.BackFrom(len(want) - 1); c.Next(); {
-		if i--; string(c.Member) != want[i].member {
+		i--
+		if string(c.Member) != want[i].member {
 			t.Fatalf("backwards, member %d is %.20q, want %.20q", i, c.Member, want[i].member)
 		}
 	}
@@ -195,14 +196,17 @@ func TestEncoding(t *testing.T) {
 		t.Error("129 members are few")
 	}
 	s = New()
-	if add(s, strings.Repeat("x", 64), 1); s.Encoding() != "listpack" {
+	add(s, strings.Repeat("x", 64), 1)
+	if s.Encoding() != "listpack" {
 		t.Error("64 bytes are many")
 	}
-	if add(s, strings.Repeat("x", 65), 1); s.Encoding() != "skiplist" {
+	add(s, strings.Repeat("x", 65), 1)
+	if s.Encoding() != "skiplist" {
 		t.Error("65 bytes are few")
 	}
 	s = New()
-	if s.Expect(129, 1, Limits{128, 64}); s.Encoding() != "skiplist" {
+	s.Expect(129, 1, Limits{128, 64})
+	if s.Encoding() != "skiplist" {
 		t.Error("129 expected members are few")
 	}
 }

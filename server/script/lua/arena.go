@@ -60,7 +60,8 @@ func (L *State) Copy(b []byte) Value {
 // NewTable returns a table with room for a list and for other pairs. It is valid until Reset.
 func (L *State) NewTable(list, pairs int) *Table {
 	t := &L.arena.tables.take(1)[0]
-	if t.room = roomFor(pairs); list > 0 {
+	t.room = roomFor(pairs)
+	if list > 0 {
 		t.list = L.arena.values.take(list)
 	}
 	return t

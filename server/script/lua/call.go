@@ -146,13 +146,15 @@ func (L *State) call(callee Value, at int, from *site) {
 }
 
 func (L *State) enter(weight int) {
-	if L.depth += weight; L.depth > maxDepth || L.Alert.Load() {
+	L.depth += weight
+	if L.depth > maxDepth || L.Alert.Load() {
 		L.refuse()
 	}
 }
 
 func (L *State) refuse() {
-	if L.Poll(); L.depth > maxDepth {
+	L.Poll()
+	if L.depth > maxDepth {
 		L.Fail("stack overflow")
 	}
 }
@@ -162,13 +164,16 @@ func (L *State) run(f *Function, at int) (results int) {
 	for depth := L.depth; ; f, L.depth = L.tail, depth {
 		c := f.code
 		L.enter(c.weight)
-		if L.base, L.fn = at, f; L.top < at+c.params {
+		L.base = at
+		L.fn = f
+		if L.top < at+c.params {
 			L.cut(at + c.params)
 		}
 		if c.vararg { // the further arguments stay below the frame
 			L.base = L.top
 		}
-		if L.top = L.base + c.slots; L.top >= len(L.stack) {
+		L.top = L.base + c.slots
+		if L.top >= len(L.stack) {
 			L.grow(L.top)
 		}
 		if c.vararg {
@@ -216,7 +221,8 @@ func init() {
 			L.Throw(String("invalid key to 'next'"))
 		}
 		key, value, _ := t.Step(at)
-		if L.Push(key); key.IsNil() {
+		L.Push(key)
+		if key.IsNil() {
 			return 1
 		}
 		L.Push(value)

@@ -6,7 +6,8 @@ package lua
 func (L *State) ArgError(n int, problem string) {
 	word, method := L.CalledAs()
 	if method {
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			L.Fail("calling '%s' on bad self (%s)", word, problem)
 		}
 	}

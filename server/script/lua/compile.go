@@ -107,7 +107,8 @@ const (
 func (c *compiler) nest(by int) {
 	f := c.function
 	f.nesting += by
-	if c.nesting += by; c.long && c.nesting > maxNesting {
+	c.nesting += by
+	if c.long && c.nesting > maxNesting {
 		c.fail(1, "chunk has too many syntax levels")
 	}
 	f.weight = max(f.weight, 1+f.nesting/nestingPerWeight)

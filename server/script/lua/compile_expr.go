@@ -117,7 +117,8 @@ func (c *compiler) expr(e ast.Expr) operand {
 }
 
 func (c *compiler) useDots(e *ast.Comma3Expr) {
-	if c.function.dots = true; !c.function.vararg {
+	c.function.dots = true
+	if !c.function.vararg {
 		c.fail(e.Line(), "cannot use '...' outside a vararg function near '...'")
 	}
 }
@@ -127,14 +128,20 @@ func (c *compiler) variable(e *ast.IdentExpr) (o operand) {
 	if v == nil {
 		return c.global(e)
 	}
-	if v.read = true; v.fixed {
+	v.read = true
+	if v.fixed {
 		o = constant(v.value)
-	} else if o = c.slotReader(v, e.Line()); v.inCell() {
-		holder := o
-		o = computed(func(L *State) Value { return *holder.get(L).cell() })
+	} else {
+		o = c.slotReader(v, e.Line())
+		if v.inCell() {
+			holder := o
+			o = computed(func(L *State) Value { return *holder.get(L).cell() })
+		}
 	}
-	if o.name = (name{"upvalue", v.name}); v.owner == c.function {
-		if o.name.origin = "local"; v.inCell() {
+	o.name = (name{"upvalue", v.name})
+	if v.owner == c.function {
+		o.name.origin = "local"
+		if v.inCell() {
 			o.late = v
 		}
 	}

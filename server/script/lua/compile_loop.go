@@ -107,7 +107,8 @@ func (c *compiler) iterating(s *ast.GenericForStmt) stmt {
 
 // once runs the body with one or two values.
 func (it *iteration) once(L *State, key, value Value) signal {
-	if L.stack[L.base+it.slot] = key; it.vars == 2 {
+	L.stack[L.base+it.slot] = key
+	if it.vars == 2 {
 		L.stack[L.base+it.slot+1] = value
 	}
 	L.poll(it.site)

@@ -72,7 +72,8 @@ func withLabels(all []stmt, targets map[signal]int) stmt {
 	return func(L *State) signal {
 		for i := 0; i < len(all); {
 			end := all[i](L)
-			if i++; end == next {
+			i++
+			if end == next {
 				continue
 			}
 			var here bool
@@ -108,7 +109,8 @@ func (c *compiler) statement(s ast.Stmt) []stmt {
 	case *ast.ReturnStmt:
 		one = c.result(s)
 	case *ast.BreakStmt:
-		if one = func(*State) signal { return broke }; c.function.loops == 0 {
+		one = func(*State) signal { return broke }
+		if c.function.loops == 0 {
 			c.fail(s.Line(), "no loop to break")
 		}
 	case *ast.GotoStmt:
@@ -320,9 +322,11 @@ func (c *compiler) assignment(s *ast.AssignStmt) stmt {
 	var places []member
 	push, steps, assigned := c.exactly(s.Rhs, len(targets)), make([]stmt, len(targets)), map[*variable]bool{}
 	for i, t := range slices.Backward(targets) {
-		if assigned[t.variable] = true; t.variable == nil {
+		assigned[t.variable] = true
+		if t.variable == nil {
 			for _, o := range []*operand{&t.key, &t.object} {
-				if places = append(places, o.member()); o.late == nil || assigned[o.late] {
+				places = append(places, o.member())
+				if o.late == nil || assigned[o.late] {
 					back := len(places) + i + 1 // offset below the values not yet assigned
 					*o = computed(func(L *State) Value { return L.stack[L.top-back] })
 				}

@@ -116,7 +116,8 @@ func ReadNumber(text string) (f float64, size int) {
 	}
 	n := digits()
 	if i < len(text) && text[i] == '.' {
-		if i++; digits()+n == 0 {
+		i++
+		if digits()+n == 0 {
 			return 0, 0
 		}
 	} else if n == 0 {
@@ -125,10 +126,12 @@ func ReadNumber(text string) (f float64, size int) {
 	number := text[from:i]
 	if i < len(text) && text[i]|0x20 == exponent {
 		end := i
-		if i++; i < len(text) && (text[i] == '-' || text[i] == '+') {
+		i++
+		if i < len(text) && (text[i] == '-' || text[i] == '+') {
 			i++
 		}
-		if base = "0123456789"; digits() == 0 {
+		base = "0123456789"
+		if digits() == 0 {
 			i = end
 		}
 		number = text[from:i]

@@ -63,7 +63,8 @@ func (r *respeller) respell() error {
 			spelled = r.gotoAlias()
 		}
 		r.out.WriteString(spelled)
-		if rest = after; !t.blank() {
+		rest = after
+		if !t.blank() {
 			last = t
 		}
 	}

@@ -126,7 +126,8 @@ func (c *compiler) closeBlock() {
 // waits.
 func (c *compiler) resolveGoto(j *jump) {
 	b := c.function.block
-	if j.to = b.labels[j.label]; j.to == next {
+	j.to = b.labels[j.label]
+	if j.to == next {
 		b.pending = append(b.pending, j)
 	}
 }
@@ -135,7 +136,8 @@ func (c *compiler) resolveGoto(j *jump) {
 // declarations only if the label is last in its block.
 func (c *compiler) label(word string, line int, last bool) signal {
 	b, to := c.function.block, firstLabel+signal(c.labels)
-	if c.labels++; b.labels == nil {
+	c.labels++
+	if b.labels == nil {
 		b.labels = map[string]signal{}
 	} else if b.labels[word] != next {
 		c.fail(line, "label '"+word+"' already defined")

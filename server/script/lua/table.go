@@ -114,7 +114,9 @@ func (t *Table) Len() int {
 	low, high := 0, len(t.list)
 	if high == 0 || !t.list[high-1].IsNil() {
 		for low, high = high, high+1; !t.At(high).IsNil(); {
-			if low, high = high, 2*high; high > math.MaxInt32 { // the keys were chosen to be slow
+			low = high
+			high = 2 * high
+			if high > math.MaxInt32 { // the keys were chosen to be slow
 				low, high = 0, 1
 				for ; !t.At(high).IsNil(); high++ {
 					low++
@@ -224,7 +226,8 @@ func (t *Table) enter(i int) {
 }
 
 func (t *Table) reindex() {
-	if t.index = nil; len(t.pairs) > fewPairs {
+	t.index = nil
+	if len(t.pairs) > fewPairs {
 		t.index = make([]int32, 2*t.room)
 		for i := range t.pairs {
 			t.enter(i)
@@ -296,7 +299,8 @@ func (t *Table) listSize(key Value) (size int) {
 	}
 	count(key)
 	for power, used, total := 0, 0, len(t.list)+len(t.pairs)+1; power < len(counts) && 1<<power/2 < total; power++ {
-		if used += counts[power]; counts[power] > 0 && used > 1<<power/2 {
+		used += counts[power]
+		if counts[power] > 0 && used > 1<<power/2 {
 			size = 1 << power
 		}
 	}

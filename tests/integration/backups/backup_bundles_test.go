@@ -81,7 +81,8 @@ func TestBackupOfBundles(t *testing.T) {
 	kit.WantRun(t, 0, "lacks manifests/00000003.json.*the state of backup 2", "restore", target, suite.ShortDir(t))
 	p.AddBundled(31, 40)
 	want := allOfS(p)
-	if p.Kill(); allOfS(kit.StartRestored(t, p.GivenDir())) != want {
+	p.Kill()
+	if allOfS(kit.StartRestored(t, p.GivenDir())) != want {
 		t.Error("the copy of the data directory differs")
 	}
 }

@@ -191,7 +191,8 @@ func TestEncryptedBackupAfterConflictInBucket(t *testing.T) {
 	})
 	target := s3.Target("orders")
 	backUp := append([]string{"backup", target, "--addr", p.Addr, "--backup-recipient", key}, s3.Flags()...)
-	if kit.WantRun(t, 0, "4 of 4 bundles", backUp...); completions.Load() != 2 {
+	kit.WantRun(t, 0, "4 of 4 bundles", backUp...)
+	if completions.Load() != 2 {
 		t.Errorf("%d attempts to complete the snapshot, want 2", completions.Load())
 	}
 	wantRestoredWithConfig(t, p.Client().Do("DEBUG", "DIGEST").String(), target, append(s3.Flags(), "--identity", file)...)
@@ -274,7 +275,8 @@ func TestRelease040LeavesEncryptedTargets(t *testing.T) {
 		if out, err := kit.Command(t, old, "backup", u.dir, "--addr", p.Addr).CombinedOutput(); err == nil {
 			t.Errorf("its backup succeeds: %s", out)
 		}
-		if p.Stop(); !maps.EqualFunc(before, contentsBelow(t, u.dir), bytes.Equal) {
+		p.Stop()
+		if !maps.EqualFunc(before, contentsBelow(t, u.dir), bytes.Equal) {
 			t.Error("it has changed the target")
 		}
 		if err := os.RemoveAll(u.dir + "/history"); err != nil {

@@ -36,7 +36,8 @@ func TestLostAndCutObjectsAreSentAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := p.Client()
-		if reply := c.Do("XBACKUP", "REPAIR"); c.Number("backup", "backup_gaps") != n+1 {
+		reply := c.Do("XBACKUP", "REPAIR")
+		if c.Number("backup", "backup_gaps") != n+1 {
 			t.Fatalf("%s: %s\n%s", loss.files, reply, p.Log)
 		}
 		u.await(p)

@@ -41,7 +41,8 @@ func (l *steadyLoad) step(random *rand.ChaCha8, measure bool) {
 			c.T.Fatal(err)
 		}
 	}
-	if l.slowest = max(l.slowest, time.Since(began)); measure {
+	l.slowest = max(l.slowest, time.Since(began))
+	if measure {
 		l.behindS = max(l.behindS, c.Number("backup", "backup_behind_seconds"))
 		l.spooled = max(l.spooled, c.Number("backup", "backup_spool_bytes"))
 		l.rssBytes = max(l.rssBytes, c.Number("memory", "used_memory_rss"))
@@ -73,7 +74,8 @@ func TestBackupThroughOutages(t *testing.T) {
 		for n := range 1200 {
 			<-steps.C
 			for _, l := range loads {
-				if l.step(random, n%10 == 0); n == 600 {
+				l.step(random, n%10 == 0)
+				if n == 600 {
 					l.digests[nextMS()] = string(l.client.Do("DEBUG", "DIGEST").Text)
 				}
 			}
@@ -86,7 +88,8 @@ func TestBackupThroughOutages(t *testing.T) {
 	}
 	lostMS := nextMS()
 	for _, p := range append(three.Nodes, single) {
-		if p.Kill(); strings.Contains(p.Log.String(), s3test.SecretKey) {
+		p.Kill()
+		if strings.Contains(p.Log.String(), s3test.SecretKey) {
 			t.Error("the log has the secret key")
 		}
 	}

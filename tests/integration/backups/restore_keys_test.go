@@ -168,7 +168,8 @@ func TestRestoreWithOtherShards(t *testing.T) {
 
 	want := view(c)
 	for _, how := range [][]string{{"--cluster", "--shards", "5"}, {"--cluster", "--shards", "2"}, nil} {
-		if p = kit.StartRestored(t, backedUp(p), how...); how != nil {
+		p = kit.StartRestored(t, backedUp(p), how...)
+		if how != nil {
 			p.Restart("--cluster-shards", "7")
 			kit.Until(t, "a warning", func() bool { return strings.Contains(p.Log.String(), "cluster-shards is ignored") })
 			p.Eventually(":6", "DBSIZE")
@@ -199,7 +200,8 @@ func TestRestoreKeysThroughFailover(t *testing.T) {
 		t.Fatal(err, command.Log)
 	}
 	c.Whole()
-	if c.Same(); richQueue(c.Leader().Client(), "q") != richQueue(from, "q") {
+	c.Same()
+	if richQueue(c.Leader().Client(), "q") != richQueue(from, "q") {
 		t.Error("the restored stream differs")
 	}
 }

@@ -105,7 +105,8 @@ func checkMoments(t *testing.T, target string, c redis.UniversalClient, faults .
 	toMS, r := kit.Uploaded(t, target), rand.New(rand.NewPCG(1, 2))
 	for i := range 100 {
 		ms := fromMS + r.Int64N(toMS-fromMS)
-		if writes := all[r.IntN(len(all))].writes; i%2 == 0 { // right at a write
+		writes := all[r.IntN(len(all))].writes
+		if i%2 == 0 { // right at a write
 			ms = min(max(writes[r.IntN(len(writes))].sentMS+r.Int64N(3), fromMS), toMS)
 		}
 		m := stateAt(t, target, ms)

@@ -162,7 +162,8 @@ func (c *leaderClient) runTogether(commands [][]string) []resp.Value {
 	var refused []int
 	var again [][]string
 	for i, words := range commands {
-		if replies[i] = c.Read(); replies[i].Err() == nil {
+		replies[i] = c.Read()
+		if replies[i].Err() == nil {
 			continue
 		}
 		code, _, _ := strings.Cut(string(replies[i].Text), " ")

@@ -196,7 +196,8 @@ func (c *crew) start(role string, numbers ...int) *suite.Process {
 	c.Cleanup(func() {
 		_ = syscall.Kill(-s.Process.Pid, syscall.SIGKILL)
 		err := s.Wait()
-		if text := out.rest.String(); c.Failed() {
+		text := out.rest.String()
+		if c.Failed() {
 			c.Logf("%s %v: %v\n%s", role, numbers, err, text[max(0, len(text)-4000):])
 		}
 	})

@@ -209,11 +209,13 @@ func (w *watched) medianPauses(writers map[string]*pulse, what string, fault fun
 		fault(func() {
 			for name, p := range writers {
 				pause, resumed := p.pause()
-				if pauses[name] = append(pauses[name], pause); resumed {
+				pauses[name] = append(pauses[name], pause)
+				if resumed {
 					continue
 				}
 				w.t.Logf("%s, %s: writes do not resume:\n%s", what, name, &p.errors)
-				if delete(writers, name); !w.control {
+				delete(writers, name)
+				if !w.control {
 					w.t.FailNow()
 				}
 			}

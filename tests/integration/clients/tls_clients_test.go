@@ -135,7 +135,8 @@ func runSecure(t *testing.T, words []string, half *sync.WaitGroup, goOn <-chan s
 	lines := bufio.NewScanner(out)
 	said := ""
 	for lines.Scan() {
-		if said += lines.Text() + "\n"; lines.Text() == "half" {
+		said += lines.Text() + "\n"
+		if lines.Text() == "half" {
 			once()
 			<-goOn
 			_, _ = io.WriteString(in, "\n") // if the program has ended, Wait below reports it

@@ -207,7 +207,8 @@ func TestSceneMove(t *testing.T) {
 			sentinel := &kit.Process{Addr: kit.FreeAddr(t)}
 			_, port, _ := net.SplitHostPort(sentinel.Addr)
 			m := newMove(t, old.start(t), kit.StartTCP(t, kit.Binary, "--sentinel-port", port, "--sentinel-master-name", "mymaster"))
-			if old.move(m, old.clients); old.clients == "sentinel" {
+			old.move(m, old.clients)
+			if old.clients == "sentinel" {
 				m.finish("sentinel", sentinel)
 			} else {
 				m.finish("plain", m.next)

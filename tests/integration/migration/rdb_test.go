@@ -140,7 +140,8 @@ func TestLargeRDBFile(t *testing.T) {
 	p.InLog("the client has left")
 	_ = slow[0].Conn.SetDeadline(time.Now().Add(kit.Patience))
 	data, err := io.ReadAll(slow[0].Conn)
-	if file = filepath.Join(suite.ShortDir(t), "dump.rdb"); err == nil {
+	file = filepath.Join(suite.ShortDir(t), "dump.rdb")
+	if err == nil {
 		err = os.WriteFile(file, data, 0o600) // with the mark, as from redis-cli --rdb -
 	}
 	if err != nil {

@@ -115,7 +115,8 @@ func (w *luaWriter) write(template string) string {
 			b.WriteRune(c)
 		}
 	}
-	if w.vars = append(w.vars, fresh...); block {
+	w.vars = append(w.vars, fresh...)
+	if block {
 		w.vars = w.vars[:outside]
 	}
 	return b.String()

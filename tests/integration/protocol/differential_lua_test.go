@@ -24,7 +24,8 @@ func TestDifferentialLua(t *testing.T) {
 		if a == b {
 			return
 		}
-		if differences++; differences <= 40 {
+		differences++
+		if differences <= 40 {
 			t.Errorf("%s\n streamd: %s\n redis:   %s", code, cut(a), cut(b))
 		}
 	}

@@ -359,7 +359,8 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 	}
 	pack(t, file, data)
 	_ = os.Remove(p.Sock)
-	if p.Start(); p.Digest() != digest {
+	p.Start()
+	if p.Digest() != digest {
 		t.Errorf("%s: %s was expected, and the program that wrote it reads %s", file, digest, p.Digest())
 	}
 	return digests + policy + " " + digest + "\n"

@@ -75,7 +75,8 @@ func TestLivezWhileDiskStalls(t *testing.T) {
 			if err != nil {
 				t.Fatalf("probe %d: %s", i, strings.ReplaceAll(err.Error(), garbage, ""))
 			}
-			if _ = reply.Body.Close(); reply.StatusCode != http.StatusOK {
+			_ = reply.Body.Close()
+			if reply.StatusCode != http.StatusOK {
 				t.Fatalf("probe %d: %s", i, reply.Status)
 			}
 		}

@@ -48,7 +48,8 @@ func cuttingProxy(t *testing.T, p *kit.Process, word string, cut func()) string 
 	})
 	t.Cleanup(func() {
 		_ = l.Close()
-		if all.Wait(); seen.Load() == 0 {
+		all.Wait()
+		if seen.Load() == 0 {
 			t.Errorf("%q has not passed", word)
 		}
 	})
@@ -83,7 +84,8 @@ func TestShellLosesAConnection(t *testing.T) {
 				t.Fatalf("delayed entry %d is %v", i+1, e)
 			}
 		}
-		if c.Want(":0", "XLEN", key); len(all) != 4000 {
+		c.Want(":0", "XLEN", key)
+		if len(all) != 4000 {
 			t.Errorf("%d entries are delayed", len(all))
 		}
 	}

@@ -75,7 +75,8 @@ func countsTo(t *testing.T, export string, n int) {
 	t.Helper()
 	i := 0
 	for line := range strings.Lines(export) {
-		if i++; !strings.Contains(line, fmt.Sprintf(`{"n":"%d"`, i)) {
+		i++
+		if !strings.Contains(line, fmt.Sprintf(`{"n":"%d"`, i)) {
 			t.Fatalf("entry %d is %s", i, line)
 		}
 	}

@@ -54,7 +54,8 @@ func init() {
 		o.MasterName = "mymaster"
 	}
 	err := queue.New(redis.NewUniversalClient(o), sceneStreams()[0]).Work(ctx, "g", sceneHandler, sceneOptions()...)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		log.Fatal(err)
 	}
 	os.Exit(0)

@@ -227,7 +227,8 @@ func newWorkerScene(t *testing.T, kind string, leader func() *kit.Process, addrs
 		gates: t.TempDir(), user: "worker", password: "workers-password"}
 	s.set("1h")
 	t.Cleanup(func() {
-		if _ = s.c.Conn.Close(); t.Failed() {
+		_ = s.c.Conn.Close()
+		if t.Failed() {
 			t.Logf("the workers of %s:\n%s", s.stream, &s.out)
 		}
 	})
@@ -324,7 +325,8 @@ func (s *workerScene) exits(w *suite.Process, code int) {
 	case <-time.After(kit.Patience):
 		s.t.Fatalf("not within %v: the end of the worker and its children", kit.Patience)
 	}
-	if err := w.Wait(); w.ProcessState.ExitCode() != code {
+	err := w.Wait()
+	if w.ProcessState.ExitCode() != code {
 		s.t.Fatalf("the worker ended with %v, want exit code %d", err, code)
 	}
 }

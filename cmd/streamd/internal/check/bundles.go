@@ -121,7 +121,8 @@ func checkServerBundles(dir string, flags Options) (*bundleCheck, error) {
 		}
 		defer start.files.Close()
 	}
-	if c.needed = start.failed; c.needed == nil {
+	c.needed = start.failed
+	if c.needed == nil {
 		c.locate(start.state)
 	}
 	return c, nil
@@ -185,7 +186,8 @@ func checkBundles(dir string, named []bundles.Name, flags Options, suspects ...b
 		}
 		return nil
 	})
-	if shown.Stop(); err == nil && flags.From != "" {
+	shown.Stop()
+	if err == nil && flags.From != "" {
 		err = c.replace(files)
 	}
 	c.stats, c.bad = files.Stats(), files.Damaged()

@@ -35,7 +35,8 @@ type census struct {
 func (c *census) visitor() *aof.Visitor {
 	return &aof.Visitor{
 		Begin: func() {
-			if *c = (census{state: machine.New(1), files: c.files, atKept: c.atKept}); c.files != nil {
+			*c = (census{state: machine.New(1), files: c.files, atKept: c.atKept})
+			if c.files != nil {
 				c.state.UseBundles(c.files.Source())
 			}
 		},
@@ -54,7 +55,8 @@ func (c *census) visitor() *aof.Visitor {
 			if c.failed != nil {
 				return // an op may be half done
 			}
-			if c.kept = measure(c.state); c.atKept != nil {
+			c.kept = measure(c.state)
+			if c.atKept != nil {
 				c.atKept(c.state)
 			}
 		},

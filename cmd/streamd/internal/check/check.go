@@ -36,7 +36,8 @@ func Run(out io.Writer, dir string, flags Options) error {
 		return cli.Usage(cmp.Or(storage.WantKind(dir), fmt.Errorf("%s is a file, and check takes a data directory", dir)))
 	}
 	if flags.From != "" {
-		if flags.Deep = true; !flags.Repair {
+		flags.Deep = true
+		if !flags.Repair {
 			return cli.Usagef("--from needs --repair")
 		}
 		if err := wantBundles(flags.From, &flags.Storage); err != nil {

@@ -83,13 +83,15 @@ func (r *replay) apply(op *machine.Op, encoded []byte) error {
 		refused := false
 		err := bundles.Catch(func() error {
 			before := m.Ops()
-			if refused = m.Replay(encoded) != nil; op.Kind == machine.XAckAdd && m.Ops() == before {
+			refused = m.Replay(encoded) != nil
+			if op.Kind == machine.XAckAdd && m.Ops() == before {
 				refused = !streams.AddResult(m, op) // the result outlives its lost job
 			}
 			return nil
 		})
 		if err == nil {
-			if m.Release(); refused {
+			m.Release()
+			if refused {
 				r.Refused++
 			}
 			return nil
@@ -135,7 +137,8 @@ func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 		if r.state.Apply(&machine.Op{Logged: op}, nil)&machine.Changed == 0 {
 			continue
 		}
-		if err = nil; r.lossOf(op.DB, op.Key) < 0 {
+		err = nil
+		if r.lossOf(op.DB, op.Key) < 0 {
 			r.Losses = append(r.Losses, loss{DB: op.DB, Key: string(op.Key)})
 		}
 		r.Losses[r.lossOf(op.DB, op.Key)].Entries += before - r.state.StreamAt(op.DB, op.Key).Stream.Len()

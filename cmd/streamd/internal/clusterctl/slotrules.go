@@ -107,7 +107,8 @@ func (a *Admin) listCrossSlotUse(status *admin.ClusterStatus, n *admin.ClusterSt
 	}
 	var c admin.SplitCheck
 	v, err := a.at(NodeAddr(a.Conn, status, n), "CLUSTER", "SPLITCHECK")
-	if err = cmp.Or(err, json.Unmarshal(v.Text, &c)); err != nil {
+	err = cmp.Or(err, json.Unmarshal(v.Text, &c))
+	if err != nil {
 		a.say("node %s was not asked about its clients: %v", Label(n), err)
 		return
 	}

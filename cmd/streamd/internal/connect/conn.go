@@ -104,7 +104,8 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	c.raw, c.in = raw, bufio.NewReaderSize(raw, 64<<10)
 	c.replies, c.forget = resp.NewReader(c.in), context.AfterFunc(c.ctx, func() { _ = raw.Close() })
 	defer c.Deadline(timeout)()
-	if c.failed = c.logIn(ping); c.failed != nil {
+	c.failed = c.logIn(ping)
+	if c.failed != nil {
 		c.Close()
 	} else if c.watched {
 		c.raw = &watchedConn{Conn: raw, alive: c.alive}

@@ -72,7 +72,8 @@ func (l Login) tlsConfig() (*tls.Config, error) {
 	}
 	c := &tls.Config{ServerName: l.SNI, InsecureSkipVerify: l.Insecure}
 	if l.CACert != "" {
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(authority) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(authority) {
 			return nil, fmt.Errorf("%s contains no PEM certificate", l.CACert)
 		}
 	}

@@ -44,7 +44,8 @@ func OpenPool(first *Conn) (Pool, error) {
 
 func (p *Pool) findPrimaries(first *Conn) error {
 	m, err := first.Slots()
-	if err = cmp.Or(err, m.Check()); err != nil {
+	err = cmp.Or(err, m.Check())
+	if err != nil {
 		return err
 	}
 	p.slots, p.slotsFrom = m, first.Addr

@@ -49,7 +49,8 @@ func (c *Client) turnAfter(err error) {
 		return
 	}
 	for range 2 { // another node, if there is one
-		if c.turn = (c.turn + 1) % len(c.nodes); c.nodes[c.turn] != c.Addr() {
+		c.turn = (c.turn + 1) % len(c.nodes)
+		if c.nodes[c.turn] != c.Addr() {
 			break
 		}
 	}

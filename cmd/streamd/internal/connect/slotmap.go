@@ -117,7 +117,8 @@ func (c *Conn) EachLeader(read func(*Conn) (SlotMap, error), visit func(*Conn) e
 			return err
 		}
 	}
-	if err = cmp.Or(err, before.Check()); err != nil {
+	err = cmp.Or(err, before.Check())
+	if err != nil {
 		return err
 	}
 	after, err := read(c)

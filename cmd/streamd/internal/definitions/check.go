@@ -62,7 +62,9 @@ func try(m *machine.Machine, words []string, nowMS int64) error {
 		return err
 	}
 	var w resp.Writer
-	if op.AtMS, op.Known = nowMS, machine.NewestLevel; m.Apply(op, &w)&machine.Refused != 0 {
+	op.AtMS = nowMS
+	op.Known = machine.NewestLevel
+	if m.Apply(op, &w)&machine.Refused != 0 {
 		return errors.New(strings.TrimSpace(string(w.Buf[1:])))
 	}
 	return nil

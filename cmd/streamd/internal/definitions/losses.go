@@ -188,7 +188,8 @@ func (p *Plan) count(l *loss, groups []*definition, until time.Time) error {
 	}
 	if r.MaxAgeMS > 0 && timeOf(d.backlog.lastID) >= firstTimeMS {
 		n, bound, err := s.countRange(d, 0, s.nowMS-r.MaxAgeMS, until)
-		if trim(policy.MaxAge, n, bound); err != nil {
+		trim(policy.MaxAge, n, bound)
+		if err != nil {
 			return err
 		}
 	}
@@ -236,7 +237,8 @@ func (p *Plan) finished(l *loss, groups []*definition) (n int64, received bool, 
 	var q queryBatch
 	for _, g := range groups {
 		was, filters := p.have.all[g.id], p.anyNewFilter(g)
-		switch received = received || filters; {
+		received = received || filters
+		switch {
 		case filters:
 		case was == nil && cmp.Or(g.start, "0") == "0":
 			held = all
@@ -284,7 +286,8 @@ func (s *Server) countRange(d *definition, fromMS, toMS int64, until time.Time) 
 	}
 	for from, page := strconv.FormatInt(fromMS, 10), 16; ; {
 		v, err := s.client.Do("XRANGE", d.key, from, strconv.FormatInt(toMS, 10), "COUNT", strconv.Itoa(page))
-		if n += int64(len(v.Elems)); err != nil || len(v.Elems) < page {
+		n += int64(len(v.Elems))
+		if err != nil || len(v.Elems) < page {
 			return n, "", err
 		} else if time.Now().After(until) {
 			return n, atLeast, nil

@@ -105,7 +105,8 @@ func Parse(text string, memoryBytes int64) (Set, error) {
 	empty := true
 	for _, document := range documents {
 		for _, m := range p.members(document, "the file", 0) {
-			switch empty = empty && strings.HasPrefix(m.name, "x-"); strings.ToLower(m.name) {
+			empty = empty && strings.HasPrefix(m.name, "x-")
+			switch strings.ToLower(m.name) {
 			case kinds[aPolicy].section:
 				p.section(m, id{kind: aPolicy})
 			case kinds[aStream].section:
@@ -196,7 +197,8 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 
 // content returns the parts of n, unless too much was read.
 func (p *parser) content(n *yaml.Node) []*yaml.Node {
-	if p.left -= len(n.Content); p.left < 0 {
+	p.left -= len(n.Content)
+	if p.left < 0 {
 		p.mistakes.add(1, "the file's YAML aliases expand to too much data")
 		return nil
 	}
@@ -205,7 +207,8 @@ func (p *parser) content(n *yaml.Node) []*yaml.Node {
 
 // members returns those of a mapping, with those that << merges into it.
 func (p *parser) members(n *yaml.Node, what string, depth int) (list []member) {
-	if n = resolved(n); n.Kind != yaml.MappingNode && !isNull(n) || depth > maxMerges {
+	n = resolved(n)
+	if n.Kind != yaml.MappingNode && !isNull(n) || depth > maxMerges {
 		p.mistakes.add(n.Line, what+" takes lines of the form 'name: value', without '-'")
 		return nil
 	}
@@ -235,7 +238,8 @@ func (p *parser) members(n *yaml.Node, what string, depth int) (list []member) {
 
 // text returns a value as it was typed, so 007 and no stay what they are.
 func (p *parser) text(n *yaml.Node, what string) string {
-	switch n = resolved(n); {
+	n = resolved(n)
+	switch {
 	case n.Kind != yaml.ScalarNode || !slices.Contains(textTags, n.Tag) || p.tagged[[2]int{n.Line, n.Column}]:
 		p.mistakes.add(n.Line, what+" must be a single string. It needs quotes if it begins with { [ or !")
 	case isNull(n) && n.Value == "":
@@ -308,7 +312,8 @@ func (p *parser) definition(d *definition, from member) {
 		default:
 			d.options[name] = p.option(name, m.value)
 		}
-		if lines[name] = m.line; len(p.mistakes) > before {
+		lines[name] = m.line
+		if len(p.mistakes) > before {
 			delete(d.options, name)
 			sound = d.kind.holdsData() // another definition would seem to lack the option
 		}

@@ -158,7 +158,8 @@ func (p *Plan) merge(file Set) {
 				p.next.add(d.id)
 			}
 		case want == nil:
-			if p.next.all[d.id] = d; d.kind == aPolicy || file.all[d.stream()] != nil {
+			p.next.all[d.id] = d
+			if d.kind == aPolicy || file.all[d.stream()] != nil {
 				p.Unlisted = append(p.Unlisted, d.String())
 			}
 		case d.kind.holdsData():
@@ -195,7 +196,8 @@ func (p *Plan) compare() {
 	slices.Reverse(removed)
 	p.policies, p.stages = append(p.changesOf(aPolicy, false), removed...), []policy.List{list}
 	for _, c := range p.policies {
-		if list = list.Without(c.name); c.to != nil {
+		list = list.Without(c.name)
+		if c.to != nil {
 			list = list.With(c.to.policy())
 		}
 		p.stages = append(p.stages, list)

@@ -41,7 +41,8 @@ func Meet(client *connect.Client) (*Server, error) {
 	if micros, err := strconv.ParseInt(info["server_time_usec"], 10, 64); err == nil {
 		s.nowMS = micros / 1000
 	}
-	if s.cluster = info["cluster_enabled"] == "1"; s.cluster {
+	s.cluster = info["cluster_enabled"] == "1"
+	if s.cluster {
 		// Without the right to ask, the later commands will tell.
 		var status struct {
 			SlotRules bool `json:"slot_rules"`

@@ -33,7 +33,8 @@ func quotedFields(fields []string) string {
 	names := map[string]bool{}
 	for pair := range slices.Chunk(fields, 2) {
 		name, value := quoted(pair[0]), quoted(pair[1])
-		if pairs, items = append(pairs, name+": "+value), append(items, name, value); len(name) <= maxKeyBytes {
+		pairs, items = append(pairs, name+": "+value), append(items, name, value)
+		if len(name) <= maxKeyBytes {
 			names[name] = true
 		}
 	}
@@ -49,7 +50,8 @@ func (s Set) YAML() string {
 	var b strings.Builder
 	line := func(depth int, name, value string) {
 		indent := strings.Repeat("  ", depth)
-		if name = quoted(name); len(name) > maxKeyBytes {
+		name = quoted(name)
+		if len(name) > maxKeyBytes {
 			name = "? " + name + "\n" + indent
 		}
 		b.WriteString(indent + name + strings.TrimSpace(": "+value) + "\n")

@@ -44,7 +44,8 @@ func describe(cells *Entry) sampleRow {
 	row := sampleRow{line: cells.Line, spaced: cells.Words() > 1}
 	for i := range cells.Words() {
 		cell := strings.TrimSpace(string(cells.Word(i)))
-		if row.cells = append(row.cells, cell); cell != "" {
+		row.cells = append(row.cells, cell)
+		if cell != "" {
 			row.filled, row.used = row.filled+1, i+1
 		}
 		row.spaced = row.spaced && (i == 0 || bytes.HasPrefix(cells.Word(i), []byte(" ")))

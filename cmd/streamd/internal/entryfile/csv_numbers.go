@@ -61,7 +61,8 @@ func (r *csvReader) remarkOnNumber(c *column, value []byte) {
 			readings = append(readings, fmt.Sprintf("%s %q stores %s", n.flag, c.name, n.plain(value)))
 		}
 	}
-	if c.remarked = readings != nil; c.remarked {
+	c.remarked = readings != nil
+	if c.remarked {
 		r.remark("%s in line %d stays as it is, so filters and totals see no number: %s",
 			value, r.cells.Line, strings.Join(readings, ", "))
 	}

@@ -71,7 +71,8 @@ func (s *source) cell(cells *Entry, d *dialect) (next int, err error) {
 		return s.quotedCell(cells, d)
 	}
 	from := len(cells.Data)
-	if next = s.copyUntil(cells, d.stops); d.padded {
+	next = s.copyUntil(cells, d.stops)
+	if d.padded {
 		cells.Data = append(cells.Data[:from], bytes.Trim(cells.Data[from:], " ")...)
 	}
 	cells.EndWord()
@@ -88,8 +89,11 @@ func (s *source) quotedCell(cells *Entry, d *dialect) (next int, err error) {
 		if c != '"' {
 			d.last.multiline = true
 			s.endLine()
-		} else if s.at++; !s.take(`"`) {
-			break
+		} else {
+			s.at++
+			if !s.take(`"`) {
+				break
+			}
 		}
 		cells.Data = append(cells.Data, byte(c))
 	}

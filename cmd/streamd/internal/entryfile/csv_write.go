@@ -69,7 +69,8 @@ func (t *Table) Add(e *Entry) error {
 			return fmt.Errorf("with entry %v, the table has too many columns for a spreadsheet: "+
 				"choose some with --fields, or take --format jsonl", e.ID)
 		}
-		if t.cells[at] = e.Word(i + 1); t.cells[at] == nil {
+		t.cells[at] = e.Word(i + 1)
+		if t.cells[at] == nil {
 			t.cells[at] = []byte{}
 		}
 	}

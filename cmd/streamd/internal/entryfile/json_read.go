@@ -48,7 +48,8 @@ func (r *jsonReader) read(e *Entry) error {
 	if err != nil {
 		return blame(e.Line, err)
 	}
-	if r.list = ""; !r.begun && !r.inArray && !nested && r.options.Field == "" && r.options.Format != "objects" {
+	r.list = ""
+	if !r.begun && !r.inArray && !nested && r.options.Field == "" && r.options.Format != "objects" {
 		r.list = r.wrappedList(e)
 	}
 	r.begun = true
@@ -112,7 +113,8 @@ func (r *jsonReader) members(e *Entry) (nested bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if e.EndWord(); c == 'n' { // filters take a missing field for null
+		e.EndWord()
+		if c == 'n' { // filters take a missing field for null
 			e.cut(e.Words() - 2)
 		}
 	}

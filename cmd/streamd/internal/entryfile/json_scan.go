@@ -49,7 +49,8 @@ func (s *source) unexpected(want string) error {
 
 // enter passes over an opening bracket, and reports whether an element follows.
 func (s *source) enter(closing int) bool {
-	if s.at++; s.token() != closing {
+	s.at++
+	if s.token() != closing {
 		return true
 	}
 	s.at++
@@ -83,13 +84,15 @@ func (s *source) name(e *Entry, asJSON bool) error {
 
 // text appends a string: as it is written if asJSON is set, else its characters.
 func (s *source) text(e *Entry, asJSON bool) error {
-	if s.at++; asJSON {
+	s.at++
+	if asJSON {
 		e.Data = append(e.Data, '"')
 	}
 	for {
 		switch c := s.copyUntil(e, stringStops); c {
 		case '"':
-			if s.at++; asJSON {
+			s.at++
+			if asJSON {
 				e.Data = append(e.Data, '"')
 			}
 			return nil
@@ -117,7 +120,9 @@ func (s *source) escape(e *Entry, asJSON bool) error {
 		e.Data, s.at = append(e.Data, s.rest()[:size]...), s.at+size
 		return nil
 	case utf16.IsSurrogate(r):
-		if r, size = utf16.DecodeRune(r, s.codeUnit(6)), 12; r == utf8.RuneError {
+		r = utf16.DecodeRune(r, s.codeUnit(6))
+		size = 12
+		if r == utf8.RuneError {
 			return badLine(s.line, "%.6s is only half of a character", s.rest())
 		}
 	}
@@ -198,7 +203,8 @@ func isNumber(b []byte) bool {
 		}
 		return i > from
 	}
-	if sign('-', '-'); !sign('0', '0') && !digits() || sign('.', '.') && !digits() {
+	sign('-', '-')
+	if !sign('0', '0') && !digits() || sign('.', '.') && !digits() {
 		return false
 	}
 	if sign('e', 'E') {

@@ -15,7 +15,8 @@ const binaryKey = `{"base64":`
 // the fields are a list like [["a","1"],["a","2"]], because other programs drop repeated members.
 // The line is safe on a terminal.
 func AppendJSON(b []byte, e *Entry) []byte {
-	if b = append(b, '{'); !e.ID.IsZero() {
+	b = append(b, '{')
+	if !e.ID.IsZero() {
 		b = append(e.ID.Append(append(b, `"id":"`...)), `",`...)
 	}
 	b = append(b, `"fields":`...)

@@ -193,7 +193,8 @@ func (r *Backup) fetchState(p *backupPart) error {
 		return err
 	}
 	names, state, err := backup.PeekBundles(p)
-	if p.bundles = names; err != nil {
+	p.bundles = names
+	if err != nil {
 		return err
 	}
 	return r.target.AddShard(p.shard, names, func(w io.Writer) error {

@@ -23,7 +23,8 @@ const (
 
 func parseTakeover(text string) (t takeover, err error) {
 	addr, rest, partial := strings.Cut(text, " only ")
-	if t.addr = addr; addr != "" && !partial {
+	t.addr = addr
+	if addr != "" && !partial {
 		t.parts = []Selection{{}}
 	}
 	for r := strings.NewReader(" " + rest); partial && r.Len() > 0; {

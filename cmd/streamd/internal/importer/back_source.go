@@ -102,7 +102,9 @@ func (h *handback) take() (keys map[int][][]byte, all bool, err error) {
 	if err := h.poll(); err != nil {
 		return nil, false, err
 	}
-	if all, h.all = h.all, false; !all {
+	all = h.all
+	h.all = false
+	if !all {
 		keys = map[int][][]byte{}
 		for k := range h.changed {
 			keys[k.db] = append(keys[k.db], []byte(k.key))

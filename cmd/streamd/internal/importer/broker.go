@@ -65,7 +65,8 @@ func brokerDifference(a, b *rdb.Value) string {
 	for _, part := range brokerParts {
 		var from, to textHash
 		part.hash(&from, a)
-		if part.hash(&to, b); from.sum != to.sum {
+		part.hash(&to, b)
+		if from.sum != to.sum {
 			return "other " + part.name
 		}
 	}

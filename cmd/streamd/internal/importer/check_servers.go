@@ -68,7 +68,8 @@ func (c *checker) users() error {
 			c.add("users", "default has a password", "set requirepass for streamd too", false)
 		}
 	}
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		c.add("users", some(names), "--switch and --users copy them: a single streamd needs a configuration file or an aclfile", false)
 	}
 	return nil

@@ -257,7 +257,8 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 			return c.bless(db, p)
 		}
 	}
-	if refusal, _ := errors.AsType[resp.Error](err); ofOneKey(err) {
+	refusal, _ := errors.AsType[resp.Error](err)
+	if ofOneKey(err) {
 		c.left(Left{p.DB, bytes.Clone(p.Key), string(refusal), machine.Unusable(string(refusal))})
 		if err = c.large.Discard(); err == nil {
 			c.large = nil

@@ -163,7 +163,9 @@ func (f *Following) add(other Following) {
 		}
 		f.unusable, f.names = unusable, names
 		slices.Sort(shards)
-		if f.shards, f.Left = slices.Compact(shards), left; differ {
+		f.shards = slices.Compact(shards)
+		f.Left = left
+		if differ {
 			f.Up, f.offset, f.Trouble = false, 0, "the shards follow different servers"
 		}
 	}

@@ -18,7 +18,8 @@ func (c *Copier) mirrorLibraries(all libraries, complete bool) (changed int64, e
 			if gone && noted.is(xxh3.HashString(code)) {
 				return true
 			}
-			if r.keep(id); gone {
+			r.keep(id)
+			if gone {
 				c.left(leftLibrary(name, "the source no longer has it, but its copy was changed on the target, and stays"))
 			}
 			return false

@@ -156,7 +156,8 @@ func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
 func countFitting(replies []resp.Value, size func(resp.Value) int64) int {
 	room := int64(imageBytes)
 	for i, v := range replies {
-		if room -= size(v); room < 0 {
+		room -= size(v)
+		if room < 0 {
 			return max(i, 1)
 		}
 	}

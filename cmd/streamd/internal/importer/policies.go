@@ -102,7 +102,8 @@ func (s *Scanner) copyPolicies() error {
 // does not tell.
 func (c *Copier) watchPolicies() {
 	all, err := c.to.policySet()
-	if c.streams = nil; len(all) > 0 || err != nil {
+	c.streams = nil
+	if len(all) > 0 || err != nil {
 		c.streams = map[int][][]byte{}
 	}
 }

@@ -59,7 +59,8 @@ func openRecord(from, to *Place) (*record, error) {
 	if connect.Unavailable(err) {
 		return r, nil
 	}
-	if r.stored = true; err == nil {
+	r.stored = true
+	if err == nil {
 		err = r.read()
 	}
 	if err != nil {

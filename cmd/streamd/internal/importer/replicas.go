@@ -56,7 +56,8 @@ func findReplicas(master *fence, except []string) *replicaSet {
 		if seen[addr] {
 			continue
 		}
-		if seen[addr] = true; slices.Contains(except, addr) {
+		seen[addr] = true
+		if slices.Contains(except, addr) {
 			r.omitted++
 			continue
 		}

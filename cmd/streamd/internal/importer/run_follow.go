@@ -60,7 +60,8 @@ func (x *Run) beginFollowing(ctx context.Context, to *Place) error {
 		if err != nil {
 			return err
 		}
-		if source.TLS = (&SourceTLS{Cert: string(cert), Key: string(key), Name: l.SNI, Insecure: l.Insecure}); !l.Insecure {
+		source.TLS = (&SourceTLS{Cert: string(cert), Key: string(key), Name: l.SNI, Insecure: l.Insecure})
+		if !l.Insecure {
 			source.TLS.Authority = string(authority)
 		}
 	}

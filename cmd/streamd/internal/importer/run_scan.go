@@ -34,7 +34,8 @@ func (x *Run) compare(ctx context.Context, from, to *Place) error {
 	var all, skipped Skips
 	for _, d := range different {
 		item := Left{DB: d.DB, Key: d.Key, Reason: d.Reason}
-		if all.Add(item); d.Skipped {
+		all.Add(item)
+		if d.Skipped {
 			skipped.Add(item)
 		}
 		if d.Key == nil {

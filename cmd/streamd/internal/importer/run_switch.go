@@ -62,7 +62,8 @@ func (x *Run) goBack(ctx context.Context, from, to *Place, keepOpen func() bool)
 	if err := step("looked at", back.Check); err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
-	if err = step("copied", back.Copy); !keepOpen() {
+	err = step("copied", back.Copy)
+	if !keepOpen() {
 		err = errInterrupted
 	}
 	if err != nil {

@@ -66,7 +66,8 @@ func (s *Scanner) leave(l Left) {
 		return
 	}
 	s.now.left[id] = l
-	if s.pass.Left.Add(l); s.before.left[id].Reason != l.Reason {
+	s.pass.Left.Add(l)
+	if s.before.left[id].Reason != l.Reason {
 		s.tell(l)
 	}
 }

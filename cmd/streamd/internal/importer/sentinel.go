@@ -27,7 +27,9 @@ type Master struct{ Name, Addr string }
 // the given password, or the login of its master, or none.
 func Masters(ctx context.Context, at connect.Endpoint, password string) ([]Master, error) {
 	sentinel := at
-	if sentinel.User, sentinel.Password = "", password; password != "" {
+	sentinel.User = ""
+	sentinel.Password = password
+	if password != "" {
 		all, err := askMasters(ctx, sentinel)
 		if refusal, ok := errors.AsType[resp.Error](err); ok {
 			err = fmt.Errorf("%s refuses --sentinel-password: %w", at.Addr, refusal)
@@ -108,7 +110,8 @@ func (p *Place) findSentinels(n *connect.Conn) (s sentinels, err error) {
 		return s, err
 	}
 	count, _ := v.Elems[1].Int()
-	if s.count = int(count); s.count == 0 {
+	s.count = int(count)
+	if s.count == 0 {
 		return s, nil
 	}
 	listener := p.Conn(n.Addr)

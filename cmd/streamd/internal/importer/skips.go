@@ -35,7 +35,8 @@ type Skips struct {
 
 // Add counts an item.
 func (s *Skips) Add(l Left) {
-	if s.Count++; l.Unusable {
+	s.Count++
+	if l.Unusable {
 		s.Unusable++
 	}
 	if len(s.Names) < maxNamed {

@@ -35,7 +35,8 @@ func (r *record) sweep(ctx context.Context, choice Selection, have func(db int, 
 		for i, key := range keys {
 			id := keyHash(from, db, key)
 			_, known := r.keys[id]
-			switch r.keep(id); {
+			r.keep(id)
+			switch {
 			case found[i]:
 			case known && r.to.Sharded():
 				bySlot[machine.Slot(key)] = append(bySlot[machine.Slot(key)], key)
@@ -120,7 +121,8 @@ func deleteWatched(n *connect.Conn, keys [][]byte) (bool, error) {
 	}
 	_, refusal := n.Do(withKeys("DEL", keys)...)
 	v, err := n.Do("EXEC")
-	if err = cmp.Or(refusal, err); err != nil {
+	err = cmp.Or(refusal, err)
+	if err != nil {
 		return false, fmt.Errorf("delete keys that the source no longer has: %w", err)
 	}
 	return !v.IsNull(), nil

@@ -133,7 +133,8 @@ func (v *Verifier) explain(d Difference, db int, from image) Difference {
 	if _, err := decode(from.payload); err != nil && from.payload != nil {
 		cause = strings.TrimPrefix(err.Error(), "rdb: ")
 	}
-	if d.Skipped = cause != "" || from.refused != nil; cause != "" && d.Reason == "missing" {
+	d.Skipped = cause != "" || from.refused != nil
+	if cause != "" && d.Reason == "missing" {
 		d.Reason += ": " + cause
 	}
 	return d

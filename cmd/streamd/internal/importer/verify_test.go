@@ -41,7 +41,8 @@ func TestRenewedDeadline(t *testing.T) {
 	if v.hash(from, to) != seen {
 		t.Error("the same images look different")
 	}
-	if from.deadlineMS++; v.hash(from, to) == seen {
+	from.deadlineMS++
+	if v.hash(from, to) == seen {
 		t.Error("another deadline looks the same")
 	}
 }

@@ -40,7 +40,8 @@ func Commands(w, notes io.Writer, path string, after uint64) error {
 		db: -1, producers: machine.New(1),
 	}
 	err := aof.ReadSegment(aof.OS(), path, func(r aof.Record) error {
-		if c.gap = c.gap || r.Bad != ""; r.Bad != "" || r.Header.Type != aof.FrameOps {
+		c.gap = c.gap || r.Bad != ""
+		if r.Bad != "" || r.Header.Type != aof.FrameOps {
 			return nil
 		}
 		var op machine.Op

@@ -64,7 +64,8 @@ func (l *Line) Show(text string) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if text = resp.Printable(text, ""); !l.live {
+	text = resp.Printable(text, "")
+	if !l.live {
 		_, _ = fmt.Fprintln(l.w, text)
 		return
 	}

@@ -34,7 +34,8 @@ func TestOutputDoesNotRunIntoTheLine(t *testing.T) {
 		out.Reset()
 		l.Show("half")
 		_, _ = fmt.Fprintln(l.Above(&out), "note")
-		if l.Clear(); out.String() != want {
+		l.Clear()
+		if out.String() != want {
 			t.Errorf("%q, want %q", &out, want)
 		}
 	}

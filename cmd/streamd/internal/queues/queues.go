@@ -84,7 +84,8 @@ func eachDatabase(c *connect.Conn, reset func(), visit func(*connect.Conn) error
 	visitAll := func(c *connect.Conn) error {
 		info, err := c.Info("keyspace")
 		for _, db := range slices.Compact(append([]int{0}, info.Databases()...)) {
-			if err = cmp.Or(err, c.Select(db)); err == nil {
+			err = cmp.Or(err, c.Select(db))
+			if err == nil {
 				err = visit(c)
 			}
 		}

@@ -67,7 +67,8 @@ func (b *builder) finish(m *machine.Machine, own slots.Set, t *backup.Track) err
 		return nil
 	}
 	delete(b.states, m)
-	if own = intersect(own, b.take(t)); own == nil {
+	own = intersect(own, b.take(t))
+	if own == nil {
 		return nil
 	}
 	kept := m.EmptyCopy()
@@ -162,7 +163,8 @@ func (b *builder) replayTracks(tracks ...*backup.Track) error {
 		}
 		step := b.Progress.Start("replayed", progress.Bytes, t.Bytes())
 		err = b.replay(m, t, step)
-		if step.Stop(); err != nil {
+		step.Stop()
+		if err != nil {
 			return err
 		}
 		if b.deletions != nil {

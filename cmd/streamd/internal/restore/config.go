@@ -30,7 +30,8 @@ type config struct {
 
 // readConfig reads the users and settings of the planned state. It fails only if they are wanted.
 func (s *Source) readConfig(ctx context.Context, d Directory) (c config, err error) {
-	if c.dir = d; s.catalog != nil {
+	c.dir = d
+	if s.catalog != nil {
 		p, _ := s.catalog.plan(s.request)
 		if p == nil {
 			return c, nil // the run reports the error

@@ -65,7 +65,8 @@ func refuseObstacles(states []*machine.Machine, n int) error {
 	if lines == nil {
 		return nil
 	}
-	if slices.Sort(lines); more > 0 {
+	slices.Sort(lines)
+	if more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	return fmt.Errorf("the keys cannot be divided among %d shards:\n  %s\nRestore without --cluster, "+

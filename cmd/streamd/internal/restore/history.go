@@ -39,7 +39,8 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 		if orphan := c.orphan(r.Number); orphan != nil && r.Number != 0 && r.AllowDamage {
 			return orphanSource(orphan), orphan.CheckIdentity(ctx)
 		}
-		if s.catalog = c; r.AllowDamage && !r.EachShard && c.history != nil {
+		s.catalog = c
+		if r.AllowDamage && !r.EachShard && c.history != nil {
 			c.history.GuessHeads()
 		}
 		if p, err := c.plan(r); err == nil {
@@ -116,7 +117,8 @@ func (s *Source) run(b *builder, finish func() error) (err error) {
 
 // build builds the states of a plan.
 func (p *plan) build(b *builder) error {
-	if b.take = nil; p.parts != nil {
+	b.take = nil
+	if p.parts != nil {
 		b.take = p.take
 	}
 	if err := b.replayTracks(slices.Concat(p.tracks, p.partTracks())...); err != nil {

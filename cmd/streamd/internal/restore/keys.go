@@ -76,7 +76,8 @@ func (k *Key) image() *machine.KeyImage {
 		image = k.in.ImageOf(k.db, []byte(k.name))
 	}
 	if k.kept != nil {
-		if k.kept.turnOff(image.Stream); k.kept.wholeKey {
+		k.kept.turnOff(image.Stream)
+		if k.kept.wholeKey {
 			image.DeadlineMS = 0
 		}
 	}
@@ -114,7 +115,8 @@ func (k *Key) outputs() (names []string) {
 func sortKeys(keys []*Key) {
 	streams := map[keyName]*Key{}
 	for _, k := range keys {
-		if k.slot = machine.Slot([]byte(k.name)); k.isStream {
+		k.slot = machine.Slot([]byte(k.name))
+		if k.isStream {
 			streams[k.keyName] = k
 		}
 	}

@@ -109,7 +109,8 @@ func (x *loss) findTrimmed(key string, k *machine.KeyImage, to destination, nowM
 		}
 		removed := false
 		by := func(o policy.Option, removes bool) {
-			if removed = removed || removes; removes && !slices.Contains(x.options, o) {
+			removed = removed || removes
+			if removes && !slices.Contains(x.options, o) {
 				x.options = append(x.options, o)
 			}
 		}
@@ -125,10 +126,12 @@ func (x *loss) findTrimmed(key string, k *machine.KeyImage, to destination, nowM
 			queue, _ := field.Get(c.Fields(nil), stream.LetterField)
 			ttlMS, _ = to.policies.LetterTTL(key, string(queue))
 		}
-		if by(policy.TTL, !own && id.MS >= firstClockMS && older(ttlMS) && !s.IsExpired(id)); !removed {
+		by(policy.TTL, !own && id.MS >= firstClockMS && older(ttlMS) && !s.IsExpired(id))
+		if !removed {
 			continue
 		}
-		if length, size = length-1, size-int64(c.PackedBytes()); !own || deadlineMS > nowMS {
+		length, size = length-1, size-int64(c.PackedBytes())
+		if !own || deadlineMS > nowMS {
 			x.entries++
 		}
 	}

@@ -27,7 +27,8 @@ func TestLimitsOfAState(t *testing.T) {
 	m.Edit(0, []byte("expired"), false, func(*stream.Stream) { m.SetDeadline(m.Find(0, []byte("expired")), thenMS+1) })
 	assess := func(o Options, want Tally) string {
 		l := newLimits(o)
-		if l.assessState(m); l.Tally != want {
+		l.assessState(m)
+		if l.Tally != want {
 			t.Errorf("got %+v, want %+v", l.Tally, want)
 		}
 		return fmt.Sprint(strings.Join(l.lines, "\n"), l.conclude(Report{}))

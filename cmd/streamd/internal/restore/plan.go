@@ -118,7 +118,8 @@ func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
 	unsure, names := new(UnsureError), []string(nil)
 	for _, l := range found {
 		names = append(names, l.String())
-		if r.History = l.shortID(); r.History == "" {
+		r.History = l.shortID()
+		if r.History == "" {
 			continue
 		}
 		offers, about := []Offer(nil), "history "+r.History

@@ -130,7 +130,8 @@ func TestLaterMomentNamesTheLaggingShard(t *testing.T) {
 		r, want := Request{UntilMS: time.Now().UnixMilli()}, len(slices.Concat(s.logs...))-2
 		s.step()
 		wantMatch(t, "shard 3 lags", fmt.Sprint(s.restore(r).err))
-		if r.EachShard = true; len(s.restore(r).keys) != want {
+		r.EachShard = true
+		if len(s.restore(r).keys) != want {
 			t.Errorf("got %+v, want %d keys", s.restore(r), want)
 		}
 	})

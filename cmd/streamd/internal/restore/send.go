@@ -111,7 +111,8 @@ func (s *Sender) refuseTaken(keys []*Key) error {
 		if !k.taken || s.Replace || s.SkipExisting || s.Merge && k.mergeable || expired(k.image()) {
 			continue
 		}
-		if taken = append(taken, k.String()); k.mergeable {
+		taken = append(taken, k.String())
+		if k.mergeable {
 			merge = "\n  --merge          streams get their old messages back, and keep the new ones"
 		}
 	}
@@ -168,7 +169,9 @@ func (s *Sender) send(keys []*Key) error {
 		case p.Bytes > maxAtOnce && p.Parts() != nil:
 			err = s.recordOutcome(p, s.sendLarge(p))
 		default:
-			if small, size = append(small, p), size+p.Bytes; size > maxAtOnce {
+			small = append(small, p)
+			size = size + p.Bytes
+			if size > maxAtOnce {
 				small, size, err = nil, 0, s.sendWhole(small)
 			}
 		}

@@ -26,7 +26,9 @@ func (s *Sender) merge(p outgoingKey) error {
 	}
 	older, end, moved := p.Stream, p.Stream.LastID(), func(id stream.ID) stream.ID { return id }
 	if !other.IsZero() {
-		if older, moved = older.Clone(), nil; other.MS == end.MS && end.MS >= firstClockMS {
+		older = older.Clone()
+		moved = nil
+		if other.MS == end.MS && end.MS >= firstClockMS {
 			moved = older.VacateLastMS()
 		}
 		if moved == nil {
@@ -120,16 +122,21 @@ func (s *Sender) plainGroups(p outgoingKey, moved func(stream.ID) stream.ID) (_ 
 	p.Groups.Ascend(func(g *groups.Group) bool {
 		unread := g.NumUnread(p.Stream)
 		skipped, exists, err := s.skipped(p.name, g, moved(end), room-unread)
-		if unread, failed = unread+int64(len(skipped)), err; exists && unread <= room {
+		unread = unread + int64(len(skipped))
+		failed = err
+		if exists && unread <= room {
 			room -= unread
 			copied := plain.AddPlain(g, p.Stream, end, moved)
 			for _, id := range skipped {
 				copied.PutRetry(id, nil, groups.ReturnedMS, 0)
 			}
 			copied.SetEntriesRead(p.Stream.EntriesAdded()) // signals that the group keeps its position
-		} else if plain.AddPlain(g, p.Stream, stream.MinID, moved); exists {
-			s.note("the group %q of %v has too many unread entries to keep its position: it goes back to them, "+
-				"and so gets the newer ones again", g.Name(), p.keyName)
+		} else {
+			plain.AddPlain(g, p.Stream, stream.MinID, moved)
+			if exists {
+				s.note("the group %q of %v has too many unread entries to keep its position: it goes back to them, "+
+					"and so gets the newer ones again", g.Name(), p.keyName)
+			}
 		}
 		return err == nil
 	})

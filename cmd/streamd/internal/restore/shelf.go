@@ -88,14 +88,16 @@ func openScratch(ctx context.Context, parent string, from origin) (*bundleCache,
 		return nil, fmt.Errorf("%w; --scratch names another directory", err)
 	}
 	s, err := openShelf(ctx, dir, from, bundles.Options{Offline: true})
-	if s.scratch = dir; err != nil {
+	s.scratch = dir
+	if err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
 	return s, nil
 }
 
 func (s *bundleCache) close() {
-	if s.Close(); s.scratch != "" {
+	s.Close()
+	if s.scratch != "" {
 		_ = os.RemoveAll(s.scratch) // leftovers only waste disk space
 	}
 }
@@ -130,7 +132,8 @@ func (s *bundleCache) sourceOf(name bundles.Name) stream.Source {
 
 func (s *bundleCache) fetch(name bundles.Name) error {
 	if s.scratch != "" {
-		if s.fetched = append(s.fetched, name); len(s.fetched) > 2*spareBundles {
+		s.fetched = append(s.fetched, name)
+		if len(s.fetched) > 2*spareBundles {
 			old := s.fetched[:spareBundles]
 			s.fetched = s.fetched[spareBundles:]
 			if err := s.keepOnly(func(n bundles.Name) bool { return s.made[n] || !slices.Contains(old, n) }); err != nil {

@@ -66,7 +66,8 @@ func (b *builder) checkBundlesOf(keys []*Key) error {
 	step := b.Progress.Start("verified", "bundles", int64(len(names)))
 	defer step.Stop()
 	err := backup.Each(names, func(_ int, name bundles.Name) error {
-		if step.Add(1); b.Has(name) {
+		step.Add(1)
+		if b.Has(name) {
 			return nil
 		}
 		return backup.CheckBundle(b.ctx, b.from.target, name)

@@ -92,7 +92,8 @@ func (v *verifier) checkBundles() error {
 		mu.Lock()
 		err, known := v.checked[name]
 		mu.Unlock()
-		if step.Add(1); !known {
+		step.Add(1)
+		if !known {
 			if err = backup.CheckBundle(v.ctx, v.from.target, name); err != nil && LostBundle(err) == nil {
 				return err
 			}
@@ -113,7 +114,8 @@ func (v *verifier) history(h *backup.History) error {
 	if err == nil {
 		err = h.CheckConfigs(v.ctx)
 	}
-	if step.Stop(); err != nil {
+	step.Stop()
+	if err != nil {
 		return err
 	}
 	digests := map[*backup.Base][20]byte{}

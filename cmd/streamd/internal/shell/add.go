@@ -150,7 +150,8 @@ func (o *AddOptions) produce(ctx context.Context, note func(string), to chan<- *
 	}
 	for _, in = range o.Inputs {
 		err := p.read(in)
-		if flush(); ctx.Err() != nil {
+		flush()
+		if ctx.Err() != nil {
 			return ErrInterrupted
 		} else if err != nil {
 			return err

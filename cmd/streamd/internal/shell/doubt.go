@@ -100,9 +100,11 @@ func (w *writer) recheckRefusals(items []item) error {
 		if !errors.Is(refusal, resp.ErrIDTooSmall) {
 			continue
 		}
-		if id := items[i].id; !ours {
+		id := items[i].id
+		if !ours {
 			now, err := w.info()
-			if ours = now.lastID() == id || slices.Contains(w.refusals[i:], nil); !ours && err == nil {
+			ours = now.lastID() == id || slices.Contains(w.refusals[i:], nil)
+			if !ours && err == nil {
 				ours, err = w.contains(id, id, items[i:i+1])
 			}
 			if !ours {
@@ -121,7 +123,8 @@ func (w *writer) contains(from, to stream.ID, items []item) (bool, error) {
 	var fields []byte
 	for ; n > 0 && err == nil; n-- {
 		err = w.readEntry(&e)
-		if fields = appendFields(fields[:0], &e); len(items) > 0 && bytes.Equal(fields, items[0].fields) {
+		fields = appendFields(fields[:0], &e)
+		if len(items) > 0 && bytes.Equal(fields, items[0].fields) {
 			items = items[1:]
 		}
 	}

@@ -41,7 +41,8 @@ func (f *follower) step() error {
 		if f.mark, err = f.info(); err != nil {
 			return err
 		}
-		if f.counted = time.Now(); f.mark.lastID().Less(f.at) {
+		f.counted = time.Now()
+		if f.mark.lastID().Less(f.at) {
 			f.Note(fmt.Sprintf("the stream %q was deleted or replaced; following the new one", f.Key))
 			f.at, f.passed = stream.ID{}, 0
 		}

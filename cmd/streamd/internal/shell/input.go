@@ -46,7 +46,8 @@ type pass struct {
 }
 
 func (p *pass) Read(b []byte) (int, error) {
-	if p.pause(); p.ctx.Err() != nil {
+	p.pause()
+	if p.ctx.Err() != nil {
 		return 0, ErrInterrupted
 	}
 	n, err := p.in.Read(b)
@@ -55,7 +56,8 @@ func (p *pass) Read(b []byte) (int, error) {
 }
 
 func (p *pass) read(in Input) error {
-	if p.in = in.pipe; in.file != nil {
+	p.in = in.pipe
+	if in.file != nil {
 		p.in = io.NewSectionReader(in.file, 0, in.file.Size())
 	}
 	r, err := entryfile.NewReader(p, in.name, p.options.File)
@@ -86,7 +88,8 @@ func (p *pass) take(e *entryfile.Entry) error {
 	case !p.lastID.Less(e.ID):
 		return &entryfile.LineError{Line: e.Line, Text: fmt.Sprintf("--keep-ids needs rising ids, but %v follows %v", e.ID, p.lastID)}
 	}
-	if p.lastID = e.ID; p.visit != nil && p.count > p.options.Skip {
+	p.lastID = e.ID
+	if p.visit != nil && p.count > p.options.Skip {
 		p.visit(e)
 	}
 	return nil

@@ -78,7 +78,8 @@ func (o *Output) create() (err error) {
 
 // Add implements Sink.
 func (o *Output) Add(e *entryfile.Entry) (err error) {
-	if o.Count++; o.options.Fields != nil {
+	o.Count++
+	if o.options.Fields != nil {
 		e = o.Fields.Of(e)
 	}
 	switch o.options.Format {

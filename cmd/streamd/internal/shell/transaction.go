@@ -49,7 +49,8 @@ func (w *writer) exchange(items []item, last bool) error {
 	if !w.staged {
 		request = w.encode(items, w.added)
 	}
-	if w.staged = false; len(items) > 1 {
+	w.staged = false
+	if len(items) > 1 {
 		request = resp.AppendRequest(request, "EXEC")
 	}
 	err := w.Client.Send(request)
@@ -74,7 +75,8 @@ func (w *writer) stage(first int64) error {
 	}
 	select {
 	case w.ahead = <-w.batches:
-		if w.staged = len(w.ahead.items) > 1; w.staged {
+		w.staged = len(w.ahead.items) > 1
+		if w.staged {
 			return w.Client.Send(w.encode(w.ahead.items, first))
 		}
 	default:

@@ -68,7 +68,8 @@ func (w *writer) write(b *batch) error {
 			return err
 		}
 		passed := w.record(b.input, sent)
-		if items = items[passed:]; passed > 0 {
+		items = items[passed:]
+		if passed > 0 {
 			moved = time.Now()
 		}
 		at := slices.IndexFunc(w.refusals, func(err error) bool { return err != nil })
@@ -174,7 +175,8 @@ func (w *writer) portion(items []item) int {
 		const idBytes = 32
 		room := limit - w.config.number("bytes-memory") - w.config.number("bytes-disk")
 		for i, it := range items[:n] {
-			if room -= int64(len(it.fields)) + idBytes; room < 0 {
+			room -= int64(len(it.fields)) + idBytes
+			if room < 0 {
 				return i + 1
 			}
 		}

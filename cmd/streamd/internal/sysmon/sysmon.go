@@ -54,7 +54,8 @@ func nap() {
 func (d *Damper) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.syncs++; d.syncs < burstSyncs {
+	d.syncs++
+	if d.syncs < burstSyncs {
 		return
 	}
 	now := time.Now()

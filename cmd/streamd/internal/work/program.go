@@ -174,7 +174,8 @@ func copyKeepingEnd(w io.Writer, r io.Reader) string {
 		if n, err = r.Read(buf[kept:]); n > 0 {
 			_, _ = w.Write(buf[kept : kept+n]) // a full log must not fail the message
 		}
-		if kept += n; kept > maxStderrBytes {
+		kept += n
+		if kept > maxStderrBytes {
 			kept, cut = copy(buf, buf[kept-maxStderrBytes:kept]), true
 		}
 	}

@@ -68,7 +68,8 @@ func work(redis asynq.RedisConnOpt, queue string, crashAfter int) error {
 			return err
 		}
 		fmt.Println("began", job)
-		if begun++; begun == crashAfter {
+		begun++
+		if begun == crashAfter {
 			return syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		}
 		if retried, _ := asynq.GetRetryCount(ctx); job%20 == 3 && retried == 0 {

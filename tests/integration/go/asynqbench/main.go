@@ -26,7 +26,8 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if redis := (asynq.RedisClientOpt{Addr: os.Args[1]}); os.Args[2] == "add" {
+	redis := (asynq.RedisClientOpt{Addr: os.Args[1]})
+	if os.Args[2] == "add" {
 		add(asynq.NewClient(redis), count)
 	} else if err := work(redis, count); err != nil {
 		log.Fatal(err)
