@@ -10,8 +10,8 @@ import (
 )
 
 // Deleting a large file can take hundreds of milliseconds. If the file system tells the disk about
-// the freed blocks (the mount option discard), all syncs wait as long. So the name of such a file is
-// removed at once, and a goroutine frees its blocks in steps.
+// the freed blocks (the mount option discard), all syncs wait as long. So the name of such a file
+// is removed at once, and a goroutine frees its blocks in steps.
 const (
 	discardStep = 2 << 20
 	// discardRest is how many times as long as a step took the disk is left to others.

@@ -61,7 +61,14 @@ func damages(t *testing.T) (list []damaged) {
 	whole, segments, snapshots := directoryOf3(t, 0)
 	frames := framesOf(t, whole)
 	add := func(what, path string, from, wrong int64, b []byte) {
-		d := damaged{name: fmt.Sprintf("%s %s at %d", filepath.Base(path), what, from), files: maps.Clone(whole), file: path, from: from, wrong: wrong, intact: 120}
+		d := damaged{
+			name:   fmt.Sprintf("%s %s at %d", filepath.Base(path), what, from),
+			files:  maps.Clone(whole),
+			file:   path,
+			from:   from,
+			wrong:  wrong,
+			intact: 120,
+		}
 		d.files[path] = b
 		if b == nil {
 			delete(d.files, path)

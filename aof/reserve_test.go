@@ -50,7 +50,8 @@ func (f copyingFile) WriteAt(b []byte, off int64) (int, error) {
 	return f.File.WriteAt(b, off)
 }
 
-// TestReserve: on a full disk that copies on write, the log refuses writes but has room for deletions.
+// TestReserve: on a full disk that copies on write, the log refuses writes but has room for
+// deletions.
 func TestReserve(t *testing.T) {
 	fs, now := &copyingFS{FS: crashfs.New()}, time.Unix(1_700_000_000, 0)
 	o := options(fs)

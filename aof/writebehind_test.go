@@ -34,7 +34,11 @@ func (evictingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil
 func TestOnlyFastLogLeavesTheCache(t *testing.T) {
 	for perMiB, want := range map[time.Duration]bool{time.Millisecond: true, 10 * time.Millisecond: false} {
 		var advice, clock atomic.Int64
-		l, _, err := Open(Options{Dir: t.TempDir(), FS: evictingFS{OS(), &advice}, Now: func() time.Time { return time.Unix(0, clock.Load()) }},
+		l, _, err := Open(Options{
+			Dir: t.TempDir(),
+			FS:  evictingFS{OS(), &advice},
+			Now: func() time.Time { return time.Unix(0, clock.Load()) },
+		},
 			func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })
 		if err != nil {
 			t.Fatal(err)

@@ -39,8 +39,13 @@ func dialNATS(addr string, awaitAcks bool) (*natsOrders, error) {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
-	c := &natsOrders{conn: conn, r: bufio.NewReaderSize(conn, 256<<10), inbox: "_INBOX." + port,
-		timeout: adminTimeout, awaitAcks: awaitAcks}
+	c := &natsOrders{
+		conn:      conn,
+		r:         bufio.NewReaderSize(conn, 256<<10),
+		inbox:     "_INBOX." + port,
+		timeout:   adminTimeout,
+		awaitAcks: awaitAcks,
+	}
 	c.out = fmt.Appendf(nil, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", c.inbox)
 	return c, nil
 }

@@ -17,8 +17,13 @@ import (
 func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err error) {
 	var loads []costLoad
 	add := func(name, about string, rounds int, run func(*diskRun) error) {
-		loads = append(loads, costLoad{name: name, about: about, rounds: rounds, flags: o.flags(),
-			run: func(r *costRun) error { return run(&diskRun{r, o}) }})
+		loads = append(loads, costLoad{
+			name:   name,
+			about:  about,
+			rounds: rounds,
+			flags:  o.flags(),
+			run:    func(r *costRun) error { return run(&diskRun{r, o}) },
+		})
 	}
 	add("speed", "fill and drain 1.5 GiB", o.rounds(), (*diskRun).speed)
 	add("large", "20 GiB in one stream", 1, (*diskRun).large)

@@ -12,16 +12,19 @@ import (
 // dueLoads returns the loads that measure timed changes, which a server makes without a command.
 // Only streamd supports these loads.
 func dueLoads() []Load {
-	return []Load{{
-		Name: "due", make: newDue,
-		Summary: "make many entries due at once, and measure the latency of another client",
-		Details: `The entries are in one stream. From that instant on, until all are served, a connection appends to another stream at a fixed rate.
+	return []Load{
+		{
+			Name:    "due",
+			make:    newDue,
+			Summary: "make many entries due at once, and measure the latency of another client",
+			Details: `The entries are in one stream. From that instant on, until all are served, a connection appends to another stream at a fixed rate.
 Latency is that of these XADDs, and an op is one of them.`,
-		Entries: "entries that fall due",
-		Kinds:   dueNames(),
-		Uses:    []string{"kind", "rate", "shape", "entries"},
-		Default: defaults(func(s *Spec) { s.Kind, s.Rate, s.Entries = "delay", 1000, 1_000_000 }),
-	}}
+			Entries: "entries that fall due",
+			Kinds:   dueNames(),
+			Uses:    []string{"kind", "rate", "shape", "entries"},
+			Default: defaults(func(s *Spec) { s.Kind, s.Rate, s.Entries = "delay", 1000, 1_000_000 }),
+		},
+	}
 }
 
 // dueKind is a way to make entries fall due at one instant.
@@ -149,7 +152,8 @@ func (d *due) addDelayed() (time.Time, error) {
 // when that timeout expires.
 func (d *due) addPending() (time.Time, error) {
 	m := newMaker(d.spec.Shape)
-	if err := d.admin.addMany(d.spec.Entries, func(dst []byte) []byte { return appendAdd(dst, d.spec, key(0), "*", m.append(nil)) }); err != nil {
+	if err := d.admin.addMany(d.spec.Entries,
+		func(dst []byte) []byte { return appendAdd(dst, d.spec, key(0), "*", m.append(nil)) }); err != nil {
 		return d.at, err
 	}
 	if err := (&fill{xadd: &xadd{job: d.job}}).deliver(key(0), groupName, d.spec.Entries); err != nil {

@@ -9,14 +9,18 @@ import (
 
 // filterLoads measure how fast the server examines entries.
 func filterLoads() []Load {
-	return []Load{{
-		Name: "filter", make: func(j *job) (work, error) { return &filtering{job: *j}, nil },
-		Summary: "search a stream with XRANGE … FILTER",
-		Details: "The filter compares the last field with a text, and only the newest entry matches. Each examined entry counts as an operation. Latency is that of a whole search.",
-		Entries: "entries of the stream",
-		Uses:    []string{"shape", "entries"},
-		Default: defaults(func(s *Spec) { s.Entries, s.Shape = 1_000_000, Shape{Fields: 5, Bytes: 20} }),
-	}}
+	return []Load{
+		{
+			Name:    "filter",
+			make:    func(j *job) (work, error) { return &filtering{job: *j}, nil },
+			Summary: "search a stream with XRANGE … FILTER",
+			Details: "The filter compares the last field with a text, and only the newest entry matches. " +
+				"Each examined entry counts as an operation. Latency is that of a whole search.",
+			Entries: "entries of the stream",
+			Uses:    []string{"shape", "entries"},
+			Default: defaults(func(s *Spec) { s.Entries, s.Shape = 1_000_000, Shape{Fields: 5, Bytes: 20} }),
+		},
+	}
 }
 
 // filtering is the load, and its only connection.
@@ -30,7 +34,8 @@ type filtering struct {
 
 func (f *filtering) prepare() error {
 	m := newMaker(f.spec.Shape)
-	if err := f.admin.addMany(f.spec.Entries-1, func(dst []byte) []byte { return appendAdd(dst, f.spec, key(0), "*", m.append(nil)) }); err != nil {
+	if err := f.admin.addMany(f.spec.Entries-1,
+		func(dst []byte) []byte { return appendAdd(dst, f.spec, key(0), "*", m.append(nil)) }); err != nil {
 		return err
 	}
 	name := "f" + strconv.Itoa(f.spec.Shape.Fields-1)

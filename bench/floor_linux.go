@@ -14,8 +14,11 @@ import (
 
 // flags returns the arguments of the process that runs Serve: see `streamd bench floor`.
 func (f Floor) flags() []string {
-	return []string{"bench", "floor", "--port", strconv.Itoa(f.Port), "--request", strconv.Itoa(f.Request), "--reply", strconv.Itoa(f.Reply), "--log", f.Log,
-		"--always=" + strconv.FormatBool(f.Always)}
+	return []string{
+		"bench", "floor", "--port", strconv.Itoa(f.Port), "--request", strconv.Itoa(f.Request),
+		"--reply", strconv.Itoa(f.Reply), "--log", f.Log,
+		"--always=" + strconv.FormatBool(f.Always),
+	}
 }
 
 // floorServer is a running minimal server. Only one thread uses it.
@@ -41,7 +44,14 @@ func (f Floor) Serve() error {
 		return err
 	}
 	defer func() { _ = socket.Close() }() // keeps the garbage collector from closing the socket
-	s := floorServer{Floor: f, listener: int(socket.Fd()), log: -1, have: map[int]int{}, in: make([]byte, readRoom), out: make([]byte, readRoom)}
+	s := floorServer{
+		Floor:    f,
+		listener: int(socket.Fd()),
+		log:      -1,
+		have:     map[int]int{},
+		in:       make([]byte, readRoom),
+		out:      make([]byte, readRoom),
+	}
 	if f.Log != "" {
 		file, err := os.OpenFile(f.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 		if err != nil {
@@ -153,13 +163,16 @@ func (s *floorServer) send(fd, bytes int) {
 
 // floor measures the floor of the row.
 func (r *runner) floor(row Row, x exchange) (result Result, err error) {
-	server, err := r.host.Start(r.ctx, Launch{Program: Program{Name: "floor", Path: r.Own.Path}, foreign: func(port int, dir string) []string {
-		f := Floor{Port: port, Request: x.Request, Reply: x.Reply, Always: row.Durability == Always}
-		if row.writes() {
-			f.Log = filepath.Join(dir, "log")
-		}
-		return f.flags()
-	}})
+	server, err := r.host.Start(r.ctx, Launch{
+		Program: Program{Name: "floor", Path: r.Own.Path},
+		foreign: func(port int, dir string) []string {
+			f := Floor{Port: port, Request: x.Request, Reply: x.Reply, Always: row.Durability == Always}
+			if row.writes() {
+				f.Log = filepath.Join(dir, "log")
+			}
+			return f.flags()
+		},
+	})
 	if err != nil {
 		return result, err
 	}
@@ -172,7 +185,12 @@ func (r *runner) floor(row Row, x exchange) (result Result, err error) {
 	m := newMeter(t, spec, nil)
 	scripts := make([]script, spec.Conns)
 	for i := range scripts {
-		scripts[i] = &floorConn{meter: m, batch: make([]byte, spec.Pipeline*x.Request), expect: spec.Pipeline * x.Reply, ops: int64(spec.Pipeline)}
+		scripts[i] = &floorConn{
+			meter:  m,
+			batch:  make([]byte, spec.Pipeline*x.Request),
+			expect: spec.Pipeline * x.Reply,
+			ops:    int64(spec.Pipeline),
+		}
 	}
 	e, err := newEngine(t, m, scripts, spec.Stall)
 	if err != nil {

@@ -39,28 +39,51 @@ func scenes() []scene {
 		{fill: fillStreams, tasks: []task{
 			{name: "BGSAVE of 3 million small streams", most: 20 * ms, do: save},
 		}},
-		{own: true, fill: fillStreams, tasks: []task{
-			{name: "XPOLICY SET for 3 million streams", most: 10 * ms, do: one("XPOLICY", "SET", "all", "MATCH", "large:*", "MAXLEN", "1000", "VISIBILITY", "30s")},
-			{name: "XPOLICY DEL for them", most: 10 * ms, do: one("XPOLICY", "DEL", "all")},
-		}},
+		{
+			own:  true,
+			fill: fillStreams,
+			tasks: []task{
+				{
+					name: "XPOLICY SET for 3 million streams",
+					most: 10 * ms,
+					do:   one("XPOLICY", "SET", "all", "MATCH", "large:*", "MAXLEN", "1000", "VISIBILITY", "30s"),
+				},
+				{name: "XPOLICY DEL for them", most: 10 * ms, do: one("XPOLICY", "DEL", "all")},
+			},
+		},
 		{fill: fillKeys, tasks: []task{
 			{name: "start with 10 million small keys", start: true},
 			{name: "BGREWRITEAOF of them", most: 20 * ms, do: rewriteLog},
 			{name: "start with a log that was rewritten", start: true},
 			{name: "FLUSHALL of them", most: 20 * ms, do: one("FLUSHALL")},
 		}},
-		{fill: fillSorted, tasks: []task{
-			{name: "ZUNIONSTORE of 5 million elements and as many", most: 20 * ms, do: one("ZUNIONSTORE", "large:union", "2", "large:0", "large:1")},
-			{name: "ZINTERSTORE of them", most: 20 * ms, do: one("ZINTERSTORE", "large:inter", "2", "large:0", "large:1")},
-			{name: "SORT of 5 million, LIMIT 0 10", most: 20 * ms, do: one("SORT", "large:0", "ALPHA", "LIMIT", "0", "10")},
-		}},
+		{
+			fill: fillSorted,
+			tasks: []task{
+				{
+					name: "ZUNIONSTORE of 5 million elements and as many",
+					most: 20 * ms,
+					do:   one("ZUNIONSTORE", "large:union", "2", "large:0", "large:1"),
+				},
+				{name: "ZINTERSTORE of them", most: 20 * ms, do: one("ZINTERSTORE", "large:inter", "2", "large:0", "large:1")},
+				{name: "SORT of 5 million, LIMIT 0 10", most: 20 * ms, do: one("SORT", "large:0", "ALPHA", "LIMIT", "0", "10")},
+			},
+		},
 		{fill: fillGroups, tasks: []task{
 			{name: "XINFO STREAM FULL of 100,000 groups", most: 20 * ms, do: readLarge("XINFO STREAM large FULL")},
 		}},
-		{own: true, fill: fillGroups, tasks: []task{
-			{name: "XCFGSET of a stream with 100,000 groups", most: 20 * ms, do: one("XCFGSET", "large", "GROUPIDLE", "3d", "DELETEACKED", "yes")},
-			{name: "XGROUP CFGSET of one of them, 1,000 times", most: 20 * ms, do: setGroups},
-		}},
+		{
+			own:  true,
+			fill: fillGroups,
+			tasks: []task{
+				{
+					name: "XCFGSET of a stream with 100,000 groups",
+					most: 20 * ms,
+					do:   one("XCFGSET", "large", "GROUPIDLE", "3d", "DELETEACKED", "yes"),
+				},
+				{name: "XGROUP CFGSET of one of them, 1,000 times", most: 20 * ms, do: setGroups},
+			},
+		},
 		{own: true, fill: fillPending, tasks: []task{
 			{name: "start with 5 million pending entries", start: true, most: 20 * ms},
 			{name: "all of them wait for a retry, XGROUP DUE", most: 20 * ms, do: retryAll},

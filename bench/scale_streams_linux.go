@@ -15,10 +15,20 @@ const restingStreams = 1_000_000
 // streamsLoads look at all queues of a server that has very many streams at rest.
 func streamsLoads() []costLoad {
 	return []costLoad{
-		{name: "cost-streams", about: "a million streams without groups", http: true,
-			setup: addRestingStreams, run: lookAtQueues},
-		{name: "cost-queues", about: "a million queues under a policy: drained, unread or pending", http: true,
-			setup: addRestingQueues, run: lookAtQueues},
+		{
+			name:  "cost-streams",
+			about: "a million streams without groups",
+			http:  true,
+			setup: addRestingStreams,
+			run:   lookAtQueues,
+		},
+		{
+			name:  "cost-queues",
+			about: "a million queues under a policy: drained, unread or pending",
+			http:  true,
+			setup: addRestingQueues,
+			run:   lookAtQueues,
+		},
 	}
 }
 

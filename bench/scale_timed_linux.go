@@ -87,7 +87,8 @@ func expireTogether(r *costRun) error {
 	const streams, fillEach = 100, 3 * time.Microsecond
 	n, name := r.many(1_000_000), func(i int) string { return "ttl:" + strconv.Itoa(i%streams) }
 	r.p.ask('+', -1, "XPOLICY", "SET", "ttl", "MATCH", "ttl:*", "TTLFIELD", "until")
-	if err := r.fill(streams, '+', func(i int) []string { return []string{"XGROUP", "CREATE", name(i), "g", "0", "MKSTREAM"} }); err != nil {
+	if err := r.fill(streams, '+',
+		func(i int) []string { return []string{"XGROUP", "CREATE", name(i), "g", "0", "MKSTREAM"} }); err != nil {
 		return err
 	}
 	end := time.Now().Add(100*time.Millisecond + time.Duration(n)*fillEach)

@@ -13,17 +13,20 @@ import (
 
 // scheduleLoads returns the load for schedules.
 func scheduleLoads() []Load {
-	return []Load{{
-		Name: "schedules", make: func(j *job) (work, error) { return &schedules{job: *j}, nil },
-		Summary: "run many schedules EVERY 1s, and measure how late their entries reach a reader",
-		Details: `The schedules are those of one stream. A connection waits in XREAD, and checks that no run is missing or there twice. An op is a
+	return []Load{
+		{
+			Name:    "schedules",
+			make:    func(j *job) (work, error) { return &schedules{job: *j}, nil },
+			Summary: "run many schedules EVERY 1s, and measure how late their entries reach a reader",
+			Details: `The schedules are those of one stream. A connection waits in XREAD, and checks that no run is missing or there twice. An op is a
 run. Latency counts from the time of a run, so the server must have the same clock.`,
-		Entries: "schedules",
-		Uses:    []string{"entries", "count"},
-		Default: defaults(func(s *Spec) {
-			s.Shape, s.Entries, s.Count, s.Warm, s.Measure = Shape{}, 10_000, 1000, time.Second, 5*time.Second
-		}),
-	}}
+			Entries: "schedules",
+			Uses:    []string{"entries", "count"},
+			Default: defaults(func(s *Spec) {
+				s.Shape, s.Entries, s.Count, s.Warm, s.Measure = Shape{}, 10_000, 1000, time.Second, 5*time.Second
+			}),
+		},
+	}
 }
 
 // schedules is the load "schedules", and its connection.

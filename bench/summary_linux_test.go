@@ -73,7 +73,13 @@ func TestUpdateKeepsOtherRows(t *testing.T) {
 	part := func(other string, guided bool, value float64, texts ...string) Part {
 		r := SummaryReport{Programs: []Program{{}, {Name: other}}, Guided: guided}
 		for _, text := range texts {
-			r.Lines = append(r.Lines, SummaryLine{Table: serverTable, Name: "n", Text: text, Unit: "ms", Columns: [][]float64{{value}, {400}}})
+			r.Lines = append(r.Lines, SummaryLine{
+				Table:   serverTable,
+				Name:    "n",
+				Text:    text,
+				Unit:    "ms",
+				Columns: [][]float64{{value}, {400}},
+			})
 		}
 		return r.table(serverTable, figureCells)
 	}

@@ -174,8 +174,9 @@ func (v *View) worst(id string) (worst facts.Fitness) {
 }
 
 // wardsOff reports whether this node should tell a peer that it has no room. A program before
-// fitnessLevel stops a shard by handing it to a lagging node, but hands none to a node without room.
-// The claim costs nothing while all other nodes are sound, because a majority with room remains.
+// fitnessLevel stops a shard by handing it to a lagging node, but hands none to a node without
+// room. The claim costs nothing while all other nodes are sound, because a majority with room
+// remains.
 func (v *View) wardsOff(peer string) bool {
 	if p := v.Find(peer); p == nil || p.Level >= fitnessLevel || v.worst(v.Self).Grade.Counts() {
 		return false

@@ -43,7 +43,13 @@ func TestMetaPolicies(t *testing.T) {
 		{"set another", metaOp{Kind: metaSetPolicy, Policy: groups}, "", 2, "groups jobs"},
 		{"set one without a name", metaOp{Kind: metaSetPolicy, Policy: metaPolicy{Match: "*"}}, "no name", 2, "groups jobs"},
 		{"an option of streams for groups", metaOp{Kind: metaSetPolicy, Policy: badScope}, "damaged", 2, "groups jobs"},
-		{"an option that came later", metaOp{Kind: metaSetPolicy, Policy: metaPolicy{Name: "p", Match: "*", Options: options("FUN", "5")}}, "FUN", 2, "groups jobs"},
+		{
+			"an option that came later",
+			metaOp{Kind: metaSetPolicy, Policy: metaPolicy{Name: "p", Match: "*", Options: options("FUN", "5")}},
+			"FUN",
+			2,
+			"groups jobs",
+		},
 		{"delete", metaOp{Kind: metaDeletePolicy, Policy: metaPolicy{Name: "groups"}}, "", 3, "jobs"},
 		{"delete what is gone", metaOp{Kind: metaDeletePolicy, Policy: metaPolicy{Name: "groups"}}, "", 3, "jobs"},
 		{"delete the last", metaOp{Kind: metaDeletePolicy, Policy: metaPolicy{Name: "jobs"}}, "", 4, ""},
@@ -85,7 +91,8 @@ func reread(t *testing.T, s *metaState) *metaState {
 	return again
 }
 
-// TestMetaPoliciesFormat: the examples of docs/internals/format/cluster.md are what the code writes.
+// TestMetaPoliciesFormat: the examples of docs/internals/format/cluster.md are what the code
+// writes.
 func TestMetaPoliciesFormat(t *testing.T) {
 	doc, err := os.ReadFile(filepath.Join("..", "docs", "internals", "format", "cluster.md"))
 	if err != nil {
@@ -94,8 +101,23 @@ func TestMetaPoliciesFormat(t *testing.T) {
 	var lines bytes.Buffer
 	s := metaOfShards(policiesLevel, 2)
 	for _, o := range []metaOp{
-		{Kind: metaSetPolicy, Policy: metaPolicy{Name: "jobs", Match: "jobs:*", Options: map[string]metaText{"VISIBILITY": "30s", "MAXAGE": "7d"}}},
-		{Kind: metaSetPolicy, Policy: metaPolicy{Name: "slow", Match: "\xff*", Group: "slow*", Options: map[string]metaText{"VISIBILITY": "1h"}}},
+		{
+			Kind: metaSetPolicy,
+			Policy: metaPolicy{
+				Name:    "jobs",
+				Match:   "jobs:*",
+				Options: map[string]metaText{"VISIBILITY": "30s", "MAXAGE": "7d"},
+			},
+		},
+		{
+			Kind: metaSetPolicy,
+			Policy: metaPolicy{
+				Name:    "slow",
+				Match:   "\xff*",
+				Group:   "slow*",
+				Options: map[string]metaText{"VISIBILITY": "1h"},
+			},
+		},
 		{Kind: metaDeletePolicy, Policy: metaPolicy{Name: "slow"}},
 	} {
 		b, err := o.encode()

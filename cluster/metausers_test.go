@@ -73,7 +73,8 @@ func TestMetaSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(&shown, "%v %+v %#v %s", o, o, o, key)
-	if text := shown.String(); strings.Contains(text, string(stored[1:20])) || strings.Contains(text, "kkkk") || strings.Contains(text, "107 107") {
+	text := shown.String()
+	if strings.Contains(text, string(stored[1:20])) || strings.Contains(text, "kkkk") || strings.Contains(text, "107 107") {
 		t.Errorf("the secret is shown: %s", text)
 	}
 	other := metaOp{Kind: metaSetSecret, Secret: bytes.Repeat([]byte("o"), secretBytes)}
@@ -119,7 +120,12 @@ func TestTooManyUsers(t *testing.T) {
 		{"many", "u on", maxUsers, ""},
 		{"too many", "u on", maxUsers + 1, "there would be 10001 users, and a cluster can have 10000"},
 		{"large", strings.Repeat("\x01", maxUserBytes/maxUsers), maxUsers, ""},
-		{"too large", strings.Repeat("x", maxUserBytes), 2, "the users would take 2097152 bytes, and those of a cluster can have 1048576 together"},
+		{
+			"too large",
+			strings.Repeat("x", maxUserBytes),
+			2,
+			"the users would take 2097152 bytes, and those of a cluster can have 1048576 together",
+		},
 	} {
 		u := facts.Users{Lines: slices.Repeat([]string{c.line}, c.lines)}
 		if err := checkUsers(&u); c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != c.want) {

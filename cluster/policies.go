@@ -75,7 +75,9 @@ func (n *Node) deletePolicy(ctx context.Context, name string, former *metaPolicy
 		return false, fmt.Errorf("there is no policy %.64q any more, but %w", name, err)
 	}
 	if !d.Found && d.Doubt {
-		return false, &DoubtError{fmt.Errorf("there is no policy %.64q any more, and whether this command has deleted it is not known", name)}
+		return false, &DoubtError{
+			fmt.Errorf("there is no policy %.64q any more, and whether this command has deleted it is not known", name),
+		}
 	}
 	return d.Found, nil
 }
@@ -151,7 +153,8 @@ func (n *Node) inAllShards(ctx context.Context, has func(*groupState) bool) erro
 				where = append(where, fmt.Sprintf("%d-%d", r.From, r.To))
 			}
 		}
-		return fmt.Errorf("the shards with these slots follow later, when they have a leader: %s. To wait for them, repeat the command", strings.Join(where, ", "))
+		return fmt.Errorf("the shards with these slots follow later, when they have a leader: "+
+			"%s. To wait for them, repeat the command", strings.Join(where, ", "))
 	}
 }
 

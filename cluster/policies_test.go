@@ -91,7 +91,8 @@ func TestPolicies(t *testing.T) {
 
 		k.slow.Store(1)
 		err := b.node.SetPolicy(within(time.Minute), policyOf("all", "\xff*", 7))
-		if err == nil || !strings.Contains(err.Error(), `policy "all" is set, but the shards with these slots follow later, when they have a leader: 5461-10921.`) {
+		if err == nil || !strings.Contains(err.Error(),
+			`policy "all" is set, but the shards with these slots follow later, when they have a leader: 5461-10921.`) {
 			t.Errorf("with a slow shard: %v", err)
 		}
 		k.slow.Store(-1)
@@ -130,7 +131,8 @@ func TestPoliciesAreRefused(t *testing.T) {
 			{"", "matches nothing"},
 			{strings.Repeat("x", 600<<10), "more than 524288 bytes"},
 		} {
-			if err := k.get("b").node.SetPolicy(within(time.Minute), policyOf("p", c.match, 1)); err == nil || !strings.Contains(err.Error(), c.want) {
+			err := k.get("b").node.SetPolicy(within(time.Minute), policyOf("p", c.match, 1))
+			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%.9q: %v, want %s", c.match, err, c.want)
 			}
 		}

@@ -144,7 +144,8 @@ func (p *planner) unbalanced() error {
 	for _, sh := range p.rebalance() {
 		for _, id := range sh.Replicas {
 			if !slices.Contains(p.state.shard(sh.Group).Replicas, id) {
-				return fmt.Errorf("node %s has not taken shard %d: check that it has room in memory and on disk, then repeat the command", id, sh.Group)
+				return fmt.Errorf("node %s has not taken shard %d: "+
+					"check that it has room in memory and on disk, then repeat the command", id, sh.Group)
 			}
 		}
 	}

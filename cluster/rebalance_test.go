@@ -119,7 +119,9 @@ func TestZonesComeByARollingRestart(t *testing.T) {
 		}
 		k.must(k.rebalance())
 		for _, n := range k.live() {
-			k.wait("one replica on each node", func() bool { return slices.Equal(slices.Collect(maps.Values(k.votes())), []int{1, 1, 1, 1, 1, 1}) })
+			k.wait("one replica on each node", func() bool {
+				return slices.Equal(slices.Collect(maps.Values(k.votes())), []int{1, 1, 1, 1, 1, 1})
+			})
 			k.must(n.node.Drain(within(time.Minute), n.id()))
 			n.stop()
 			k.open(n.name, inZone)

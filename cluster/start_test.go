@@ -29,7 +29,8 @@ func TestNothingMovesBeforeStart(t *testing.T) {
 			for _, g := range n.Groups() {
 				go func() { saved <- g.Snapshot() }() // Snapshot waits for Start
 				if g.LogBytes() == 0 || g.Copies(0) != 0 || g.Ready() == nil || g.Err() != nil || !g.Clean() {
-					t.Errorf("%d bytes, %d copies, ready: %v, failed: %v, clean: %v", g.LogBytes(), g.Copies(0), g.Ready(), g.Err(), g.Clean())
+					t.Errorf("%d bytes, %d copies, ready: %v, failed: %v, clean: %v",
+						g.LogBytes(), g.Copies(0), g.Ready(), g.Err(), g.Clean())
 				}
 			}
 			if f := n.Figures(1); f == nil || f.Leads || n.View() == nil {

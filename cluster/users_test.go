@@ -68,7 +68,8 @@ func TestUsers(t *testing.T) {
 		if err := a.node.ChangeUsers(within(time.Minute), func(facts.Users) ([]string, error) { return nil, refusal }); err != refusal {
 			t.Errorf("a change that is given up ends with %v", err)
 		}
-		if err := a.node.ChangeUsers(within(time.Minute), adding(strings.Repeat("x", 2<<20))); err == nil || !strings.Contains(err.Error(), "1048576") {
+		if err := a.node.ChangeUsers(within(time.Minute), adding(strings.Repeat("x", 2<<20))); err == nil ||
+			!strings.Contains(err.Error(), "1048576") {
 			t.Errorf("too large a user: %v", err)
 		}
 
@@ -205,7 +206,8 @@ func TestUsersNeedALevel(t *testing.T) {
 			k.voters("a", "b", "c")
 		}
 		k.wait("nodes that are up to date", k.haveUsers())
-		if err := a.node.ChangeUsers(within(time.Minute), adding("ann on")); err == nil || !strings.Contains(err.Error(), "feature level 1") {
+		err := a.node.ChangeUsers(within(time.Minute), adding("ann on"))
+		if err == nil || !strings.Contains(err.Error(), "feature level 1") {
 			t.Errorf("with an old program: %v", err)
 		}
 		if a.node.Secret() != nil {

@@ -82,8 +82,8 @@ func (d *watchdog) stuck(id uint16) bool {
 	return p.stuck > allowed || p.unanswered >= allowed
 }
 
-// heard returns the other voters that answer heartbeats, with the newest entry that each has synced.
-// They may be Silent through this node's own fault.
+// heard returns the other voters that answer heartbeats, with the newest entry that each has
+// synced. They may be Silent through this node's own fault.
 func (d *watchdog) heard(id uint16, term uint64, voters []string) map[string]uint64 {
 	t := d.node.net.Transport(id)
 	if t == nil {
@@ -106,8 +106,8 @@ func (d *watchdog) releaseClients(id uint16) {
 	}
 }
 
-// relieves reports whether a voter is free of the trouble for which a leader would resign. Otherwise
-// the leadership would go round.
+// relieves reports whether a voter is free of the trouble for which a leader would resign.
+// Otherwise the leadership would go round.
 func relieves(voter, own vitals, cause facts.Grade, inFlightBytes int64) bool {
 	disk := max(voter.DiskWait, voter.Sync.High)
 	if cause == facts.Stalled {

@@ -55,12 +55,14 @@ func TestRepairPlacement(t *testing.T) {
 		{"disk for one", time.Minute, up(facts.Size{Disk: 1500}), 1},
 	} {
 		s := metaOf([]string{"x1", "y1", "z1"}, zoned("x1"), zoned("y1"), zoned("z1"), zoned("y2"), zoned("x2"))
-		s.Shards = append(s.Shards, Placement{Group: 2, Replicas: s.Shards[0].Replicas}, Placement{Group: 3, Replicas: s.Shards[0].Replicas})
+		s.Shards = append(s.Shards, Placement{Group: 2, Replicas: s.Shards[0].Replicas},
+			Placement{Group: 3, Replicas: s.Shards[0].Replicas})
 		seen, size := settled(s, but("x1")), facts.Size{Memory: 100, Disk: 1000}
 		seen.nodes["x2"], seen.nodes["y1"] = test.x2, observedNode{alive: true, room: facts.Room{Shards: []facts.Size{size, size}}}
 		seen.voters[3] = nil // without a leader there is nothing to copy from
 		moves := newPlanner(s, seen).due(test.after)
-		if len(moves) != test.want || slices.ContainsFunc(moves, func(p Placement) bool { return strings.Join(p.Replicas, " ") != "y1 z1 x2" }) {
+		if len(moves) != test.want ||
+			slices.ContainsFunc(moves, func(p Placement) bool { return strings.Join(p.Replicas, " ") != "y1 z1 x2" }) {
 			t.Errorf("%s: %+v, want %d moves to x2", test.name, moves, test.want)
 		}
 	}

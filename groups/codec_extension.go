@@ -32,7 +32,8 @@ func (x *Set) version() byte {
 
 // hasState reports whether x has anything that replicas must know.
 func (x *extension) hasState() bool {
-	return x.options.Len() > 0 || x.askedMS != 0 || x.idleMS != 0 || !x.began.IsZero() || !x.start.IsZero() || x.counters != (Counters{}) || len(x.restarts) > 0 || len(x.passed) > 0 || x.retries > 0
+	return x.options.Len() > 0 || x.askedMS != 0 || x.idleMS != 0 || !x.began.IsZero() || !x.start.IsZero() ||
+		x.counters != (Counters{}) || len(x.restarts) > 0 || len(x.passed) > 0 || x.retries > 0
 }
 
 func (e *encoder) extension(x *extension, askedMS int64, n Counters) {

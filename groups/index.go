@@ -201,7 +201,14 @@ func newIndex(x *Set) *index {
 	ix.places = make(map[string]*indexEntry, n)
 	places, read, due := make([]indexEntry, 0, n), make([]readItem, 0, n), []timeItem(nil)
 	x.scan(func(name string, g *Group) bool {
-		places = append(places, indexEntry{name: name, last: g.last, idle: g.Idle(), watched: g.watched(), simple: g.simple(), dueMS: g.Due(0)})
+		places = append(places, indexEntry{
+			name:    name,
+			last:    g.last,
+			idle:    g.Idle(),
+			watched: g.watched(),
+			simple:  g.simple(),
+			dueMS:   g.Due(0),
+		})
 		p := &places[len(places)-1]
 		ix.places[name] = p
 		read = append(read, readItem{p.idle, p.last, name})

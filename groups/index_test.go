@@ -108,7 +108,9 @@ func (m *model) compareIndex() error {
 		if g.Due(m.now) < due {
 			wrong = fmt.Errorf("%q is due at %d, before %d", g.Name(), g.Due(m.now), due)
 		}
-		if since, held := g.HeldBound(); held && g.Rules() != nil && g.Rules().VisibilityMS > 0 && g.HeldSince(since)+g.Rules().VisibilityMS <= m.now || g.NumStuck() > 0 && g.Rules() != nil {
+		since, held := g.HeldBound()
+		if held && g.Rules() != nil && g.Rules().VisibilityMS > 0 &&
+			g.HeldSince(since)+g.Rules().VisibilityMS <= m.now || g.NumStuck() > 0 && g.Rules() != nil {
 			late[string(g.Name())] = true
 		}
 		if !g.Idle() && g.home.AskedMS(g)+idleMS < next {

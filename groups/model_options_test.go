@@ -102,7 +102,8 @@ func (x *modelExtension) compare(g *Group) error {
 		return fmt.Errorf("start at %v, want %v", g.Start(), x.start)
 	case g.Began() != x.began:
 		return fmt.Errorf("began at %v, want %v", g.Began(), x.began)
-	case g.PassesAny() != (len(x.passed) > 0) || slices.ContainsFunc(slices.Collect(maps.Keys(x.passed)), func(id stream.ID) bool { return !g.PassesOver(id) }):
+	case g.PassesAny() != (len(x.passed) > 0) ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(x.passed)), func(id stream.ID) bool { return !g.PassesOver(id) }):
 		return fmt.Errorf("passes over %v", x.passed)
 	}
 	return x.compareClock(g)

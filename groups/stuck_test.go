@@ -48,7 +48,14 @@ func TestStuck(t *testing.T) {
 	}
 	expect("longest first", false, 2000, 1500, 1000, 500)
 	expect("those that no place helps", true, 701)
-	if p, _ := g.Get(stream.ID{MS: 500}); p != (Pending{ID: stream.ID{MS: 500}, Owner: a, SinceMS: 3501, Count: 3, Retry: true, Stuck: StuckDead | StuckFatal}) {
+	if p, _ := g.Get(stream.ID{MS: 500}); p != (Pending{
+		ID:      stream.ID{MS: 500},
+		Owner:   a,
+		SinceMS: 3501,
+		Count:   3,
+		Retry:   true,
+		Stuck:   StuckDead | StuckFatal,
+	}) {
 		t.Errorf("%+v", p)
 	}
 	g.ByDue(1<<50, func(p Pending) bool {

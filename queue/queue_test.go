@@ -41,7 +41,11 @@ func TestAddAfterLostReplies(t *testing.T) {
 
 func TestOutcomes(t *testing.T) {
 	for name, o := range map[string]redis.Options{
-		"RESP2": {Protocol: 2}, "RESP3": {}, "wrapped": {}, "lost replies": losingReplies("xdelivery"), "lost results": losingReplies("xackadd"),
+		"RESP2":        {Protocol: 2},
+		"RESP3":        {},
+		"wrapped":      {},
+		"lost replies": losingReplies("xdelivery"),
+		"lost results": losingReplies("xackadd"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, o)

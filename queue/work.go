@@ -38,8 +38,8 @@ type worker struct {
 // share its messages. Heartbeats keep a message with its handler for as long as that runs.
 //
 // Work creates a missing group at the start of the stream. A new group, or one without VISIBILITY,
-// gets the option RETRY: ten attempts within about an hour, unless a policy says otherwise. Finished
-// messages stay in the stream, unless [Keep] or another retention deletes them.
+// gets the option RETRY: ten attempts within about an hour, unless a policy says otherwise.
+// Finished messages stay in the stream, unless [Keep] or another retention deletes them.
 //
 // When ctx ends, Work waits for the running handlers (see [StopTimeout]), gives unfinished messages
 // back, and returns nil. It waits for a server that is unavailable. It stops with an error if

@@ -82,7 +82,8 @@ func newFile(r io.Reader, size, largest, portion int) (*File, error) {
 	version, err := strconv.ParseUint(digits, 10, 16)
 	switch {
 	case strings.HasPrefix(head, "VCS"):
-		return nil, FormError("the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it")
+		return nil, FormError("the RDB file is compressed as a whole, which is not supported: " +
+			"switch the compression off at the server that writes it")
 	case err == nil && redis && version >= valkey:
 		return nil, FormError(fmt.Sprintf("the RDB file has version %d, which no known Redis writes", version))
 	case err != nil || version == 0 || redis == (version >= valkey):
@@ -150,7 +151,8 @@ func (f *File) value(kind byte) {
 		f.part.Skipped = moduleValue(in.length())
 		in.passModule()
 	case kind == typeModuleEarly:
-		f.err = FormError(fmt.Sprintf("key '%.100s' has a module's value in a form of release candidates of Redis 4.0, which cannot be passed over", f.key))
+		f.err = FormError(fmt.Sprintf("key '%.100s' has a module's value in a form "+
+			"of release candidates of Redis 4.0, which cannot be passed over", f.key))
 	case f.version < valkey && (kind == typeHashRefPack || kind == typeHashRef):
 		f.sharedNames(kind)
 	case fields == nil:

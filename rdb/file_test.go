@@ -176,7 +176,8 @@ func TestFiles(t *testing.T) {
 		}
 		lines, _ := keysOf(t, f)
 		if *update && name == "redis-8.0" {
-			if err := os.WriteFile(filepath.Join("testdata", "files", "keys.txt"), []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join("testdata", "files", "keys.txt"),
+				[]byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -186,7 +187,9 @@ func TestFiles(t *testing.T) {
 		if !slices.Equal(lines, want) {
 			t.Errorf("%s:\n%s\nwant\n%s", name, strings.Join(lines, "\n"), strings.Join(want, "\n"))
 		}
-		if notes := f.Notes(); notes["redis-ver"]+notes["valkey-ver"] == "" || len(f.Libraries()) != min(strings.Count(strings.Join(want, "\n"), "timed"), 1) {
+		notes := f.Notes()
+		if notes["redis-ver"]+notes["valkey-ver"] == "" ||
+			len(f.Libraries()) != min(strings.Count(strings.Join(want, "\n"), "timed"), 1) {
 			t.Errorf("%s: notes %q, %d libraries", name, notes, len(f.Libraries()))
 		}
 	}
@@ -212,7 +215,8 @@ func TestParts(t *testing.T) {
 					lines, parts := keysOf(t, f)
 					most = max(most, parts)
 					if !slices.Equal(lines, want) {
-						t.Fatalf("%s, buffer %d, values from %d in parts of %d:\n%s\nwant\n%s", name, size, largest, portion, strings.Join(lines, "\n"), strings.Join(want, "\n"))
+						t.Fatalf("%s, buffer %d, values from %d in parts of %d:\n%s\nwant\n%s",
+							name, size, largest, portion, strings.Join(lines, "\n"), strings.Join(want, "\n"))
 					}
 				}
 			}
@@ -269,8 +273,11 @@ func TestStreamsInParts(t *testing.T) {
 		other.Put(stream.ID{MS: uint64(2000 + i)}, other.AddConsumer(fmt.Append(nil, "consumer", i), 7000), 7000, 1)
 	}
 	for name, payload := range map[string][]byte{
-		"newest": AppendStream(nil, v.Stream, v.Groups, true), "7.0": unhex(t, session70), "7.4": unhex(t, session74), "7.0, compressed": unhex(t, squeezed7),
-		"5.0": unhex(t, stream50[:len(stream50)-16]+strings.Repeat("0", 16)),
+		"newest":          AppendStream(nil, v.Stream, v.Groups, true),
+		"7.0":             unhex(t, session70),
+		"7.4":             unhex(t, session74),
+		"7.0, compressed": unhex(t, squeezed7),
+		"5.0":             unhex(t, stream50[:len(stream50)-16]+strings.Repeat("0", 16)),
 	} {
 		whole := decode(t, payload)
 		whole.Stream.SetID(whole.Stream.LastID(), whole.Stream.MaxDeletedID(), whole.Stream.EntriesAdded())
@@ -303,12 +310,27 @@ func TestMarks(t *testing.T) {
 		{"key data, no eviction", "REDIS0017", "f3 01 6b6d6574 0205 00 f1" + text + "00 016c 0176", "0 k blessed: v\n0 l: v"},
 		{"shared names", "REDIS0015", "f2 05 02 0161 0162 20 016b 05 0178 0179", "0 k: a=x b=y"},
 		{"shared names in a listpack", "REDIS0015", "f2 05 02 0161 0162 1e 016b 0f 0f000000 0300 0501 817802 817902 ff", "0 k: a=x b=y"},
-		{"an array", "REDIS0014", "1c 016b 04 0109 00000161 0101 0000000000000000 0202 0000000000000000 0503 0162" + text, "0 k: an array\n0 k: v"},
-		{"a module's value", "REDIS0012", "07 016b 81 45e25238df912c03 0502c061 00" + text, "0 k: a value of the module type ReJSON-RL\n0 k: v"},
+		{
+			"an array",
+			"REDIS0014",
+			"1c 016b 04 0109 00000161 0101 0000000000000000 0202 0000000000000000 0503 0162" + text,
+			"0 k: an array\n0 k: v",
+		},
+		{
+			"a module's value",
+			"REDIS0012",
+			"07 016b 81 45e25238df912c03 0502c061 00" + text,
+			"0 k: a value of the module type ReJSON-RL\n0 k: v",
+		},
 		{"members that expire", "REDIS0017", "22 016b 0500000000000000 11 11000000 0400 816102 0501 816202 0001 ff" +
 			"23 016c 0500000000000000 03 00 0161 01 0162 03 0163" + text, "0 k: a@5 b\n0 k: v\n0 l: a b@5 c@7"},
 		{"a bitmap and a rate limiter", "REDIS0017", "21 016b 05 0161 24 016c 05", "0 k: a compressed bitmap\n0 l: a rate limiter"},
-		{"members that expire, in Valkey", "VALKEY082", "18 016b 02 0161 0500000000000000 0162 ffffffffffffffff" + text, "0 k: a@5 b\n0 k: v"},
+		{
+			"members that expire, in Valkey",
+			"VALKEY082",
+			"18 016b 02 0161 0500000000000000 0162 ffffffffffffffff" + text,
+			"0 k: a@5 b\n0 k: v",
+		},
 		{"paths", "VALKEY081", "17 016b 01 0161 01 0162 0163" + text, "0 k: a hash of paths\n0 k: v"},
 	} {
 		f, err := NewFile(bytes.NewReader(fileOf(t, test.head, test.body)))
@@ -332,13 +354,27 @@ func TestFilesRefused(t *testing.T) {
 		{nil, "read the beginning of the RDB file: unexpected EOF"},
 		{[]byte("*1\r\n$4\r\nPING\r\n"), `this is no RDB file: it begins with "*1\r\n$4\r\nP"`},
 		{fileOf(t, "REDIS0099"), "the RDB file has version 99, which no known Redis writes"},
-		{fileOf(t, "VCS000001"), "the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it"},
+		{
+			fileOf(t, "VCS000001"),
+			"the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it",
+		},
 		{damaged, "the RDB file is damaged: its checksum is wrong"},
 		{fileOf(t, "REDIS0018", text, "40 016b"), "key 'k' cannot be read or passed over: type 64 of RDB version 18 is not known here"},
 		{fileOf(t, "REDIS0018", text, "f0"), "RDB file, byte 15: type 240 of RDB version 18 is not known here"},
-		{fileOf(t, "REDIS0008", "06 016b"), "key 'k' has a module's value in a form of release candidates of Redis 4.0, which cannot be passed over"},
-		{fileOf(t, "VALKEY081", "f3"), "the server was taking over slots of its cluster when it wrote the snapshot, so some keys are missing: try again when it has them all"},
-		{fileOf(t, "VALKEY081", "f2"), "the snapshot has commands between its keys, which cannot be read: set forkless-policy to require-fork at the server that writes it"},
+		{
+			fileOf(t, "REDIS0008", "06 016b"),
+			"key 'k' has a module's value in a form of release candidates of Redis 4.0, which cannot be passed over",
+		},
+		{
+			fileOf(t, "VALKEY081", "f3"),
+			"the server was taking over slots of its cluster when it wrote the snapshot, so some keys are missing: " +
+				"try again when it has them all",
+		},
+		{
+			fileOf(t, "VALKEY081", "f2"),
+			"the snapshot has commands between its keys, which cannot be read: " +
+				"set forkless-policy to require-fork at the server that writes it",
+		},
 		{fileOf(t, "REDIS0012", "00 c4"), "RDB file, near byte 11: rdb: malformed value"},
 		{fileOf(t, "REDIS0012", "fe 80 80000000", text), "RDB file, near byte 15: rdb: malformed value"},
 		{fileOf(t, "REDIS0015", "20 016b 05 0178"), "RDB file, near byte 13: rdb: malformed value"},

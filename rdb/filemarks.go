@@ -104,9 +104,11 @@ func (f *File) rareMark(kind byte) {
 			in.passModule()
 		}
 	case !redis && kind == markCommandValkey:
-		f.err = FormError("the snapshot has commands between its keys, which cannot be read: set forkless-policy to require-fork at the server that writes it")
+		f.err = FormError("the snapshot has commands between its keys, which cannot be read: " +
+			"set forkless-policy to require-fork at the server that writes it")
 	case !redis && kind == markImportValkey:
-		f.err = errors.New("the server was taking over slots of its cluster when it wrote the snapshot, so some keys are missing: try again when it has them all")
+		f.err = errors.New("the server was taking over slots of its cluster when it wrote the snapshot, " +
+			"so some keys are missing: try again when it has them all")
 	default:
 		f.err = fmt.Errorf("RDB file, byte %d: %w", in.before+int64(in.at), UnknownError{kind, f.version})
 	}

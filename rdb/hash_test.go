@@ -94,7 +94,8 @@ func TestHashRoundTrip(t *testing.T) {
 		if soonest == 0 {
 			deadlines = nil
 		}
-		if v.Type != Hash || describeHash(v) != describeHash(Value{Texts: texts, DeadlinesMS: deadlines}) || !slices.Equal(v.DeadlinesMS, deadlines) {
+		if v.Type != Hash || describeHash(v) != describeHash(Value{Texts: texts, DeadlinesMS: deadlines}) ||
+			!slices.Equal(v.DeadlinesMS, deadlines) {
 			t.Errorf("%v became %v", deadlines, v.DeadlinesMS)
 		}
 	}

@@ -34,7 +34,8 @@ func TestLists(t *testing.T) {
 			t.Errorf("%q became %q", v.Texts, again.Texts)
 		}
 	}
-	for _, payload := range []string{"0100", "010261", "0a0100", "0e00", "12010303616263"} { // empty, cut off, no ziplist, no node, unknown node
+	// empty, cut off, no ziplist, no node, unknown node
+	for _, payload := range []string{"0100", "010261", "0a0100", "0e00", "12010303616263"} {
 		if _, err := Decode(seal(unhex(t, payload), 0, newest)); err == nil {
 			t.Errorf("%s is taken", payload)
 		}

@@ -93,7 +93,9 @@ func olderStream(v *Value, version uint16) (payload []byte, losses []string) {
 		kind = typeStream70
 	}
 	if n := adoptOwnerless(v.Groups); n > 0 {
-		losses = append(losses, fmt.Sprintf("pending entries without a consumer (%d) need Redis 8.8: they go to the consumer %q, for XAUTOCLAIM", n, adopter))
+		losses = append(losses,
+			fmt.Sprintf("pending entries without a consumer (%d) need Redis 8.8: they go to the consumer %q, for XAUTOCLAIM",
+				n, adopter))
 	}
 	payload = appendGroups(appendEntries([]byte{kind}, v.Stream, kind), v.Groups, kind)
 	if kind >= typeStream86 {

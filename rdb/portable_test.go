@@ -10,7 +10,8 @@ import (
 
 // TestPortable: the converted payload has a form that release 0.1.0 reads, and the same value.
 func TestPortable(t *testing.T) {
-	const entry = "0f" + "01" + "10" + "00000000000000010000000000000001" + "1d" + "1d0000000a0001010001010181610200010201000100018162020401ff"
+	const entry = "0f" + "01" + "10" + "00000000000000010000000000000001" +
+		"1d" + "1d0000000a0001010001010181610200010201000100018162020401ff"
 	hash := unhex(t, "16"+"02"+"0166"+"0176"+"00d8c32cbb030000"+"0167"+"0177"+"ffffffffffffffff")
 	names := payloadOf(t, "1f"+"01"+"02"+"0161"+"0162"+"0178"+"0179")
 	for _, test := range []struct {

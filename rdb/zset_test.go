@@ -21,7 +21,8 @@ func TestSortedSets(t *testing.T) {
 		}
 		return string(b)
 	}
-	ziplist := "\x20\x00\x00\x00\x1a\x00\x00\x00\x06\x00" + "\x00\x01a" + "\x03\x031.5" + "\x05\x01b" + "\x03\xf3" + "\x02\x01c" + "\x03\x03inf" + "\xff"
+	ziplist := "\x20\x00\x00\x00\x1a\x00\x00\x00\x06\x00" + "\x00\x01a" +
+		"\x03\x031.5" + "\x05\x01b" + "\x03\xf3" + "\x02\x01c" + "\x03\x03inf" + "\xff"
 	scores := map[string]float64{"a": 1.5, "b": 2, "c": math.Inf(1)}
 	members := slices.Sorted(maps.Keys(scores))
 	written := AppendSortedSet(nil, 3, func(yield func([]byte, float64) bool) {
@@ -48,8 +49,14 @@ func TestSortedSets(t *testing.T) {
 		}
 	}
 	for name, body := range map[string]string{
-		"empty": "\x03\x00", "no number": "\x03\x01\x01a\xfd", "twice": "\x03\x02\x01a\x011\x01a\x012", "text for a score": "\x03\x01\x01a\x01x",
-		"cut off": "\x05\x01\x01a\x00\x00", "NaN": "\x05\x01\x01a" + "\x00\x00\x00\x00\x00\x00\xf8\x7f", "no ziplist": "\x0c\x01x", "no listpack": "\x11\x01x",
+		"empty":            "\x03\x00",
+		"no number":        "\x03\x01\x01a\xfd",
+		"twice":            "\x03\x02\x01a\x011\x01a\x012",
+		"text for a score": "\x03\x01\x01a\x01x",
+		"cut off":          "\x05\x01\x01a\x00\x00",
+		"NaN":              "\x05\x01\x01a" + "\x00\x00\x00\x00\x00\x00\xf8\x7f",
+		"no ziplist":       "\x0c\x01x",
+		"no listpack":      "\x11\x01x",
 	} {
 		if v, err := Decode([]byte(unsummed(body))); !errors.Is(err, ErrFormat) {
 			t.Errorf("%s: %s, %v", name, fmt.Sprint(v.Texts), err)

@@ -19,7 +19,8 @@ import (
 // bundleLife makes, joins, rewrites and drops bundles, before and after snapshots. Time passes at
 // each PING, so that files are deleted.
 var bundleLife = []string{
-	"XADD s 1 f a", "XADD s 2 f b", "XADD s 3 f c", "XGROUP CREATE s g 0", "SAVE", "XADD s 4 f d", "XREADGROUP GROUP g c COUNT 2 STREAMS s >",
+	"XADD s 1 f a", "XADD s 2 f b", "XADD s 3 f c", "XGROUP CREATE s g 0",
+	"SAVE", "XADD s 4 f d", "XREADGROUP GROUP g c COUNT 2 STREAMS s >",
 	"COPY s t", "XDEL s 1 3", "PING", "XADD s 5 f e", "DEL t", "PING", "SAVE", "XTRIM s MAXLEN 1", "PING", "XADD s 6 f f",
 }
 

@@ -38,7 +38,8 @@ func TestBacklog(t *testing.T) {
 	d := onDisk(t, crashfs.New(), append(scarce, "stream-compression no")...)
 	d.fill("small", 1, 20)
 	d.fill("s", 1, 1600)
-	if d.number("XCFGGET s", "bytes-disk") < 16<<20 || d.number("MEMORY USAGE s", "") > 9<<20 || d.number("XCFGGET small", "bytes-disk") > 0 {
+	if d.number("XCFGGET s", "bytes-disk") < 16<<20 ||
+		d.number("MEMORY USAGE s", "") > 9<<20 || d.number("XCFGGET small", "bytes-disk") > 0 {
 		t.Fatalf("the wrong entries are in memory: %s", d.do("INFO disk"))
 	}
 	digest := d.do("CONFIG SET stream-memory 0", "COPY s copy DB 1", "SWAPDB 0 1", "DEBUG DIGEST")

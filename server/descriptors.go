@@ -83,7 +83,9 @@ func (s *Server) fitClients() error {
 func (s *Server) checkDescriptors() error {
 	limit, own, err := s.descriptors()
 	if maxClients := limit - own - forwards(s.settings); err == nil && s.settings.MaxClients() > maxClients {
-		return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", max(maxClients, 1)))
+		return resp.Error(
+			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d",
+				max(maxClients, 1)))
 	}
 	return nil
 }

@@ -24,7 +24,11 @@ func TestRestlessShards(t *testing.T) {
 		var got []uint16
 		for i := range c.terms {
 			at := start.Add(time.Duration(i) * c.every)
-			view := []cluster.ShardView{{Group: 1, Term: uint64(40 + i)}, {Group: 2, Term: 7}, {Group: 3, Term: uint64(1 + i), Handed: true}}
+			view := []cluster.ShardView{
+				{Group: 1, Term: uint64(40 + i)},
+				{Group: 2, Term: 7},
+				{Group: 3, Term: uint64(1 + i), Handed: true},
+			}
 			got = append(got, e.observe(view, at)...)
 			got = append(got, e.observe(view, at.Add(time.Second))...) // the same term counts once
 		}

@@ -22,10 +22,12 @@ const (
 // is often open to all users.
 func warnOfExposure(st *settings.Settings, needsPassword bool, logger *slog.Logger) {
 	if what := dataExposure(st.Dir()); what != "" {
-		logger.Warn("the data is not safe from other users of this machine: "+what, "dir", st.Dir(), "advice", "chmod -R go= DIR, unless other users cannot reach the directory")
+		logger.Warn("the data is not safe from other users of this machine: "+what, "dir", st.Dir(),
+			"advice", "chmod -R go= DIR, unless other users cannot reach the directory")
 	}
 	if info, err := os.Stat(st.UnixSocket()); err == nil && info.Mode()&othersWrite != 0 && !needsPassword {
-		logger.Warn("every user of this machine can connect to the unix socket, and there is no password", "unixsocket", st.UnixSocket(), "advice", "set unixsocketperm 770, or requirepass")
+		logger.Warn("every user of this machine can connect to the unix socket, and there is no password",
+			"unixsocket", st.UnixSocket(), "advice", "set unixsocketperm 770, or requirepass")
 	}
 }
 

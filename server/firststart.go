@@ -65,8 +65,13 @@ func (s *Server) findSource(m *machine.Machine, fresh bool) (*sourceFiles, error
 		return nil, nil
 	}
 	dir, o := s.settings.Dir(), s.settings.SourceFiles()
-	files, err := origin.Open(dir, origin.FileOptions{AppendOnly: o.AppendOnly, DBFilename: o.DBFilename, AppendFilename: o.AppendFilename, AppendDirname: o.AppendDirname,
-		CorruptTailBytes: s.settings.CorruptTailBytes()})
+	files, err := origin.Open(dir, origin.FileOptions{
+		AppendOnly:       o.AppendOnly,
+		DBFilename:       o.DBFilename,
+		AppendFilename:   o.AppendFilename,
+		AppendDirname:    o.AppendDirname,
+		CorruptTailBytes: s.settings.CorruptTailBytes(),
+	})
 	if err != nil && again {
 		return nil, fmt.Errorf("the last start did not finish loading the files of a Redis. Put them back, or empty %s: %w", dir, err)
 	}

@@ -29,7 +29,8 @@ func TestFailedFirstStart(t *testing.T) {
 	// The parameters of the state differ from the defaults, so that the log has something at once.
 	lines := []string{"dir " + dir, "stream-node-max-entries 7"}
 	for range 2 {
-		if s, err := inprocess.Open(t, server.Options{}, lines...); err == nil || !strings.Contains(err.Error(), "appendonly.aof.1.incr.aof") {
+		if s, err := inprocess.Open(t, server.Options{}, lines...); err == nil ||
+			!strings.Contains(err.Error(), "appendonly.aof.1.incr.aof") {
 			t.Fatalf("%v, %v", s, err)
 		}
 	}
@@ -52,7 +53,12 @@ func TestFirstStartFiles(t *testing.T) {
 		{name: "a lost manifest", beside: "appendonlydir/appendonly.aof.1.incr.aof", fails: "no data of a Redis"},
 		{name: "annotations", log: "#it's\r\n#\"" + strings.Repeat("x", 1<<19) + "\r\n" + set, keys: ":1"},
 		{name: "a zeroed end", log: set + zeros, setting: "aof-load-corrupt-tail-max-size 50", keys: ":1"},
-		{name: "a zeroed transaction", log: set + request("MULTI") + request("DEL k") + zeros, setting: "aof-load-corrupt-tail-max-size 100", keys: ":1"},
+		{
+			name:    "a zeroed transaction",
+			log:     set + request("MULTI") + request("DEL k") + zeros,
+			setting: "aof-load-corrupt-tail-max-size 100",
+			keys:    ":1",
+		},
 		{name: "a long zeroed end", log: set + zeros, setting: "aof-load-corrupt-tail-max-size 49", fails: "the 50 bytes"},
 		{name: "a script", log: set + request("EVAL redis.call('del','k') 0"), fails: "EVAL is not copied"},
 		{name: "a script, accepted", log: set + request("EVAL return 0"), setting: "import-accept-skipped yes", keys: ":1"},

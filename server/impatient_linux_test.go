@@ -34,7 +34,10 @@ func TestImpatient(t *testing.T) {
 			t.Fatal(err)
 		}
 		var ms int
-		if outside := raw.Control(func(fd uintptr) { ms, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) }); outside != nil || err != nil {
+		outside := raw.Control(func(fd uintptr) {
+			ms, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
+		})
+		if outside != nil || err != nil {
 			t.Fatal(outside, err)
 		}
 		if int64(ms) != peerPatience.Milliseconds() {

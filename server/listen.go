@@ -33,7 +33,8 @@ func (s *Server) listen(node *session.Node, loops int) error {
 		return err
 	}
 	bind := s.settings.Bind()
-	s.listener, err = loop.Listen(s.loops, addresses(bind, s.settings.Port()), s.settings.UnixSocket(), os.FileMode(s.settings.UnixSocketPerm()), s.logger)
+	s.listener, err = loop.Listen(s.loops, addresses(bind, s.settings.Port()),
+		s.settings.UnixSocket(), os.FileMode(s.settings.UnixSocketPerm()), s.logger)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,12 @@ func (s *Server) listenHTTP() (err error) {
 	if len(where) == 0 {
 		return nil
 	}
-	s.monitor, err = http.Listen(where, http.Options{Settings: s.settings, Certs: s.certs, Logger: s.logger, Source: http.Source{Executor: s.executor}})
+	s.monitor, err = http.Listen(where, http.Options{
+		Settings: s.settings,
+		Certs:    s.certs,
+		Logger:   s.logger,
+		Source:   http.Source{Executor: s.executor},
+	})
 	if err != nil && s.opensConsolePort() {
 		s.logger.Info("the console is off: set http-port to give it another port", "err", err)
 		return nil

@@ -129,7 +129,9 @@ func keys(m *machine.Machine) (n int64) {
 
 // load opens the log and replays it into m. fresh reports whether the directory had no log entries
 // and no snapshot. saved gets the bundles of the snapshot.
-func (s *Server) load(ctx context.Context, m *machine.Machine, o Options, done *progress, saved *shard.BundleHold) (log *aof.Log, fresh bool, err error) {
+func (s *Server) load(
+	ctx context.Context, m *machine.Machine, o Options, done *progress, saved *shard.BundleHold,
+) (log *aof.Log, fresh bool, err error) {
 	fs := o.FS
 	if fs == nil {
 		fs = aof.OS()
@@ -144,7 +146,12 @@ func (s *Server) load(ctx context.Context, m *machine.Machine, o Options, done *
 	listBundles := sync.OnceValue(s.bundles.Load) // once the directory is locked
 	left, _ := s.filesOfRedis()
 	log, report, err := aof.Open(aof.Options{
-		Dir: dir, Others: append(s.settings.FilesInDir(), left...), FS: fs, Now: o.Clock, Policy: fsyncPolicy(s.settings.AppendFsync()), Logger: s.logger,
+		Dir:     dir,
+		Others:  append(s.settings.FilesInDir(), left...),
+		FS:      fs,
+		Now:     o.Clock,
+		Policy:  fsyncPolicy(s.settings.AppendFsync()),
+		Logger:  s.logger,
 		Applied: p.wait,
 		Progress: func(read, all int64) error {
 			if read == 0 && all > 0 && done.all.Load() == 0 {

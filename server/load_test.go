@@ -66,8 +66,12 @@ type loading struct {
 func openSlowly(ctx context.Context, t *testing.T, fs *crashfs.FS) *loading {
 	t.Helper()
 	l := &loading{socket: filepath.Join(t.TempDir(), "s"), opened: make(chan error, 1)}
-	st, _, err := settings.Load("", nil, []settings.Pair{{Name: "port", Value: "0"}, {Name: "dir", Value: "/data"}, {Name: "unixsocket", Value: l.socket},
-		{Name: "enable-debug-command", Value: "yes"}})
+	st, _, err := settings.Load("", nil, []settings.Pair{
+		{Name: "port", Value: "0"},
+		{Name: "dir", Value: "/data"},
+		{Name: "unixsocket", Value: l.socket},
+		{Name: "enable-debug-command", Value: "yes"},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,13 +102,30 @@ func TestLoading(t *testing.T) {
 	l := openSlowly(context.Background(), t, written(t, [][]byte{payload(3, 100), payload(4, 100)}))
 	c, admin, listener, publisher := dial(t, l.socket), dial(t, l.socket), dial(t, l.socket), dial(t, l.socket)
 	for _, test := range []struct{ request, reply string }{
-		{"PING", refused}, {"XLEN s", refused}, {"SET k v", refused}, {"DBSIZE", refused}, {"FLUSHALL", refused}, {"EVAL 'return 1' 0", refused},
-		{"SAVE", refused}, {"BGSAVE", refused}, {"BGREWRITEAOF", refused}, {"WAIT 0 0", refused}, {"XREAD BLOCK 0 STREAMS s $", refused},
-		{"SELECT 0", "+OK"}, {"ECHO a", "$1"}, {"", "a"}, {"AUTH x y", "-WRONGPASS invalid username-password pair or user is disabled."},
-		{"CONFIG SET stream-node-max-entries 7", "+OK"}, {"CONFIG SET appendfsync no", "+OK"},
-		{"DEBUG RELOAD", refused}, {"DEBUG DIGEST", refused},
-		{"MULTI", "+OK"}, {"XLEN s", refused}, {"EXEC", "-EXECABORT Transaction discarded because of previous errors."},
-		{"WATCH s", "+OK"}, {"nosuch", "-ERR unknown command 'nosuch', with args beginning with: "},
+		{"PING", refused},
+		{"XLEN s", refused},
+		{"SET k v", refused},
+		{"DBSIZE", refused},
+		{"FLUSHALL", refused},
+		{"EVAL 'return 1' 0", refused},
+		{"SAVE", refused},
+		{"BGSAVE", refused},
+		{"BGREWRITEAOF", refused},
+		{"WAIT 0 0", refused},
+		{"XREAD BLOCK 0 STREAMS s $", refused},
+		{"SELECT 0", "+OK"},
+		{"ECHO a", "$1"},
+		{"", "a"},
+		{"AUTH x y", "-WRONGPASS invalid username-password pair or user is disabled."},
+		{"CONFIG SET stream-node-max-entries 7", "+OK"},
+		{"CONFIG SET appendfsync no", "+OK"},
+		{"DEBUG RELOAD", refused},
+		{"DEBUG DIGEST", refused},
+		{"MULTI", "+OK"},
+		{"XLEN s", refused},
+		{"EXEC", "-EXECABORT Transaction discarded because of previous errors."},
+		{"WATCH s", "+OK"},
+		{"nosuch", "-ERR unknown command 'nosuch', with args beginning with: "},
 	} {
 		if test.request != "" {
 			c.send(test.request)
@@ -120,7 +141,13 @@ func TestLoading(t *testing.T) {
 		}
 		info += line
 	}
-	for _, want := range []string{"\nloading:1\r\n", "\nloading_start_time:", "\nloading_total_bytes:10", "\nloading_loaded_bytes:", "\nloading_loaded_perc:"} {
+	for _, want := range []string{
+		"\nloading:1\r\n",
+		"\nloading_start_time:",
+		"\nloading_total_bytes:10",
+		"\nloading_loaded_bytes:",
+		"\nloading_loaded_perc:",
+	} {
 		if !strings.Contains(info, want) {
 			t.Errorf("INFO lacks %q:\n%s", want, info)
 		}

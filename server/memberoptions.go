@@ -17,10 +17,24 @@ import (
 // nodeOptions derives the options of the cluster node from the settings.
 func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOptions, error) {
 	o := cluster.NodeOptions{
-		Dir: st.Dir(), Name: st.ClusterName(), Logger: logger, Replicas: st.ClusterReplicas(), Timing: group.DefaultTiming(),
-		Bootstrap: st.ClusterBootstrap(), Join: st.ClusterJoin(), Peers: st.ClusterPeers(), Insecure: st.ClusterInsecurePeers(),
-		Client:       cluster.ClientAddress{IP: st.AnnounceIP(), Hostname: st.AnnounceHostname(), Port: st.AnnouncePort(), TLSPort: st.AnnounceTLSPort()},
-		SentinelPort: st.AnnounceSentinelPort(), Zone: st.ClusterZone(), RepairAfter: st.ClusterRepairAfter,
+		Dir:       st.Dir(),
+		Name:      st.ClusterName(),
+		Logger:    logger,
+		Replicas:  st.ClusterReplicas(),
+		Timing:    group.DefaultTiming(),
+		Bootstrap: st.ClusterBootstrap(),
+		Join:      st.ClusterJoin(),
+		Peers:     st.ClusterPeers(),
+		Insecure:  st.ClusterInsecurePeers(),
+		Client: cluster.ClientAddress{
+			IP:       st.AnnounceIP(),
+			Hostname: st.AnnounceHostname(),
+			Port:     st.AnnouncePort(),
+			TLSPort:  st.AnnounceTLSPort(),
+		},
+		SentinelPort: st.AnnounceSentinelPort(),
+		Zone:         st.ClusterZone(),
+		RepairAfter:  st.ClusterRepairAfter,
 	}
 	if st.JoinsPeers() {
 		o.Join, o.Peers = slices.Sorted(maps.Values(o.Peers)), nil
@@ -52,9 +66,9 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 	return o, nil
 }
 
-// peerNetwork returns the network of the port for other nodes. If bind has all addresses of IPv4 and
-// of IPv6, that port has both too. Without certificates only a firewall protects it, which may not
-// cover IPv6. So such a node opens IPv6 only if it announces an address of that kind.
+// peerNetwork returns the network of the port for other nodes. If bind has all addresses of IPv4
+// and of IPv6, that port has both too. Without certificates only a firewall protects it, which may
+// not cover IPv6. So such a node opens IPv6 only if it announces an address of that kind.
 func peerNetwork(st *settings.Settings) string {
 	own, _ := st.Get("cluster-bind")
 	both := own == "" && binds(st, "0.0.0.0") && binds(st, "::")

@@ -205,7 +205,9 @@ func (m *model) sameExtension(s *Stream, live []*modelEntry) error {
 			return fmt.Errorf("delayed from the middle: got %d of %d", from, n)
 		}
 	}
-	if first, ok := s.FirstDelayed(); !slices.Equal(got, want) || s.NumDelayed() != int64(len(want)) || ok != (len(want) > 0) || ok && first != m.delayed[0].id {
+	first, ok := s.FirstDelayed()
+	if !slices.Equal(got, want) || s.NumDelayed() != int64(len(want)) ||
+		ok != (len(want) > 0) || ok && first != m.delayed[0].id {
 		return fmt.Errorf("delayed: got %d from %v on, %q, want %q", s.NumDelayed(), first, got, want)
 	}
 	const least = 3 + 1 // flags, length and one value; id and form need no bytes

@@ -68,7 +68,12 @@ func (p *delayPage) at(buf []byte, from int) delayPos {
 	ms, q := uvarint(buf, from)
 	seq, q := uvarint(buf, q)
 	size, q := uvarint(buf, q)
-	return delayPos{id: ID{p.base + uint64(unzigzag(ms)), PromisedSeq + seq}, from: uint32(from), texts: uint32(q), end: uint32(q + int(size))}
+	return delayPos{
+		id:    ID{p.base + uint64(unzigzag(ms)), PromisedSeq + seq},
+		from:  uint32(from),
+		texts: uint32(q),
+		end:   uint32(q + int(size)),
+	}
 }
 
 // positions appends the positions of all entries, ordered by id.

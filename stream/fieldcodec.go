@@ -34,7 +34,8 @@ const (
 
 // hasFields reports whether the extension has a tagged field.
 func (x *extension) hasFields() bool {
-	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() || x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0 ||
+	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() ||
+		x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0 ||
 		len(x.totals) > 0 || x.history != nil || x.explicitIDs || x.disk != nil)
 }
 

@@ -31,7 +31,9 @@ const (
 func goldenStream(t *testing.T) *Stream {
 	s := New()
 	for i, n := range []string{"0", "100", "200"} {
-		if err := s.Append(ID{1000 + uint64(i), 0}, append(pair("field", "value"), pair("n", n)...), Limits{NodeMaxBytes: 4096, NodeMaxEntries: 2}); err != nil {
+		err := s.Append(ID{1000 + uint64(i), 0}, append(pair("field", "value"), pair("n", n)...),
+			Limits{NodeMaxBytes: 4096, NodeMaxEntries: 2})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

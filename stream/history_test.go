@@ -26,7 +26,11 @@ func TestHistoryModel(t *testing.T) {
 	var image *Stream
 	var imageBytes []byte
 	for i := range 20_000 {
-		x := Record{MS: int64(1000 + i/9 - r.IntN(2)), Event: Event(r.IntN(int(numEvents))), ID: ID{uint64(1 + i/100 - r.IntN(2)), uint64(i % 7)}}
+		x := Record{
+			MS:    int64(1000 + i/9 - r.IntN(2)),
+			Event: Event(r.IntN(int(numEvents))),
+			ID:    ID{uint64(1 + i/100 - r.IntN(2)), uint64(i % 7)},
+		}
 		if x.Event > Replaced {
 			x.Group, x.Consumer, x.Deliveries = []byte{byte('g' + r.IntN(2))}, bytes.Repeat([]byte("c"), r.IntN(50)), r.Int64N(3)
 		}
@@ -41,7 +45,8 @@ func TestHistoryModel(t *testing.T) {
 		restarted.History().Append(&x)
 		if i%1999 == 0 {
 			var err error
-			if restarted, _, err = Decode(restarted.Encode(nil)); err != nil || image != nil && !bytes.Equal(image.Encode(nil), imageBytes) {
+			restarted, _, err = Decode(restarted.Encode(nil))
+			if err != nil || image != nil && !bytes.Equal(image.Encode(nil), imageBytes) {
 				t.Fatalf("after %d records: %v, or an image has changed", i, err)
 			}
 			image, imageBytes = s.Freeze(), s.Encode(nil)

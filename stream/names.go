@@ -41,7 +41,11 @@ func putHolder(value []byte, h Holder) {
 }
 
 func holderIn(value []byte) Holder {
-	return Holder{ID{binary.LittleEndian.Uint64(value), binary.LittleEndian.Uint64(value[8:])}, timeIn(value[16:]), value[holderBytes-1] != 0}
+	return Holder{
+		ID{binary.LittleEndian.Uint64(value), binary.LittleEndian.Uint64(value[8:])},
+		timeIn(value[16:]),
+		value[holderBytes-1] != 0,
+	}
 }
 
 // byID returns the table that has the names of delayed entries, or of the others.

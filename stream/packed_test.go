@@ -12,7 +12,12 @@ func TestPackedEntries(t *testing.T) {
 	id := ID{MS: 5}
 	for i := range 3000 {
 		size := []int{1, 10, 500, 3000, 70_000}[i%5]
-		fields := [][]byte{[]byte("number"), fmt.Appendf(nil, "%d", i), fmt.Appendf(nil, "name %d", i%3), bytes.Repeat([]byte{'x'}, size*(1+i%7))}
+		fields := [][]byte{
+			[]byte("number"),
+			fmt.Appendf(nil, "%d", i),
+			fmt.Appendf(nil, "name %d", i%3),
+			bytes.Repeat([]byte{'x'}, size*(1+i%7)),
+		}
 		id = ID{MS: id.MS + uint64(i%2), Seq: id.Seq + 1}
 		ahead := Pack(fields)
 		switch i % 11 {

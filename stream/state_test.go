@@ -18,8 +18,19 @@ var streamState = map[string]func(*Stream){
 	"maxDeleted": func(s *Stream) { s.maxDeleted.MS++ },
 	"idmp":       func(s *Stream) { s.idmp.Record([]byte("another"), []byte("i"), s.lastID) },
 
-	"tree": nil, "spare": nil, "forms": nil, "nodes": nil, "masterForm": nil, "epoch": nil, "length": nil, "packed": nil, "dead": nil, "memory": nil,
-	"first": nil, "lastLive": nil, "ext": nil,
+	"tree":       nil,
+	"spare":      nil,
+	"forms":      nil,
+	"nodes":      nil,
+	"masterForm": nil,
+	"epoch":      nil,
+	"length":     nil,
+	"packed":     nil,
+	"dead":       nil,
+	"memory":     nil,
+	"first":      nil,
+	"lastLive":   nil,
+	"ext":        nil,
 }
 
 // idmpState does the same for the stream's Idempotency.

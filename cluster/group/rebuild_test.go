@@ -52,7 +52,13 @@ func TestStateBehindAnInstalledSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, word := range []string{"one", "two"} {
-		e := store.Entry{Kind: store.EntryFrames, Proposer: 5, Prev: uint64(2 + i), Last: uint64(3 + i), Ops: append(make([]byte, store.EntryHeader), word...)}
+		e := store.Entry{
+			Kind:     store.EntryFrames,
+			Proposer: 5,
+			Prev:     uint64(2 + i),
+			Last:     uint64(3 + i),
+			Ops:      append(make([]byte, store.EntryHeader), word...),
+		}
 		if err := log.StoreLog(&raft.Log{Index: uint64(11 + i), Term: 3, Type: raft.LogCommand, Data: e.Encode()}); err != nil {
 			t.Fatal(err)
 		}

@@ -6,8 +6,8 @@ import (
 )
 
 // A sync of the log waits for all data that the disk was given before it. So a snapshot that is
-// written at full speed, and synced in large pieces, delays every commit. While the log is in use, a
-// snapshot is synced in small pieces, and pauses between them.
+// written at full speed, and synced in large pieces, delays every commit. While the log is in use,
+// a snapshot is synced in small pieces, and pauses between them.
 const (
 	throttlePiece = 512 << 10
 	// throttleRate is the speed in bytes a second below which a snapshot is not throttled.

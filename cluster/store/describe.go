@@ -82,6 +82,7 @@ func DescribeSnapshot(r *aof.SnapshotReader) (text string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("of a group: term %d, members as of entry %d:%s; the state is that after entry %d", meta.Term, meta.ConfigurationIndex,
+	return fmt.Sprintf("of a group: term %d, members as of entry %d:%s; the state is that after entry %d",
+		meta.Term, meta.ConfigurationIndex,
 		describeServers(meta.Configuration), at.Index), nil
 }

@@ -7,7 +7,13 @@ import (
 )
 
 func TestEntryDecoding(t *testing.T) {
-	for _, b := range [][]byte{nil, bytes.Repeat([]byte{0}, 40), {1, 2}, append([]byte{1, 9}, make([]byte, 40)...), append([]byte{1, 1}, make([]byte, 40)...)} {
+	for _, b := range [][]byte{
+		nil,
+		bytes.Repeat([]byte{0}, 40),
+		{1, 2},
+		append([]byte{1, 9}, make([]byte, 40)...),
+		append([]byte{1, 1}, make([]byte, 40)...),
+	} {
 		if _, err := DecodeEntry(b); err == nil {
 			t.Errorf("% x was taken", b)
 		}

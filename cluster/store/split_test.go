@@ -33,7 +33,8 @@ func TestSplitEntry(t *testing.T) {
 	}
 }
 
-// childsLife begins group 2, gives it entries and hollows it, or does what a crash has left of that.
+// childsLife begins group 2, gives it entries and hollows it, or does what a crash has left of
+// that.
 func childsLife(fs aof.FS) error {
 	identity, err := LoadIdentity(fs, "/data")
 	if err != nil {

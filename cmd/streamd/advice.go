@@ -78,7 +78,8 @@ func advice(err error) string {
 		to := strings.TrimRight(single.Dir, "/") + "-cluster"
 		return fmt.Sprintf("To make that server the first node of a cluster, in place, stop it and add --cluster-adopt yes. "+
 			"To begin with a copy instead, run `streamd restore --cluster %s %s`, and start the node with --dir %s. "+
-			"Then %s stays as it is; without --cluster it is served as before.", cli.Quote(single.Dir), cli.Quote(to), cli.Quote(to), single.Dir)
+			"Then %s stays as it is; without --cluster it is served as before.",
+			cli.Quote(single.Dir), cli.Quote(to), cli.Quote(to), single.Dir)
 	case errors.Is(err, machine.ErrNewer), errors.Is(err, aof.ErrVersion), errors.Is(err, stream.ErrNewer):
 		return "Nothing is damaged: use the streamd that wrote it, or a later one."
 	case errors.As(err, new(backupError)):

@@ -23,7 +23,8 @@ func TestExitOfRemovedNode(t *testing.T) {
 	if readErr != nil {
 		t.Fatal(readErr)
 	}
-	if want := fmt.Sprintf("\nRestartPreventExitStatus=%d\n", code); code == exitCode(errors.New("any other")) || !strings.Contains(string(unit), want) {
+	want := fmt.Sprintf("\nRestartPreventExitStatus=%d\n", code)
+	if code == exitCode(errors.New("any other")) || !strings.Contains(string(unit), want) {
 		t.Errorf("exit code %d, which the unit does not know", code)
 	}
 }
@@ -49,7 +50,8 @@ func TestDataOfNewerStreamd(t *testing.T) {
 	}
 	for _, args := range [][]string{{"inspect", segments[0]}, {"--dir", data, "--port", "0"}} {
 		code, stdout, stderr := streamd(args...)
-		if code != 1 || !strings.Contains(stderr, "written by a newer streamd: operation kind 39") || !strings.Contains(stderr, "use the streamd that wrote it") {
+		if code != 1 || !strings.Contains(stderr, "written by a newer streamd: operation kind 39") ||
+			!strings.Contains(stderr, "use the streamd that wrote it") {
 			t.Errorf("%q: code %d, %s%s", args, code, stdout, stderr)
 		}
 	}

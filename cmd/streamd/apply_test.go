@@ -194,8 +194,8 @@ made 2 changes`, "--prune")
 	}
 }
 
-// TestNewFiltersDeleteNothingOnTheWay: a filter finishes entries at once, which the old rules of the
-// stream would delete.
+// TestNewFiltersDeleteNothingOnTheWay: a filter finishes entries at once, which the old rules of
+// the stream would delete.
 func TestNewFiltersDeleteNothingOnTheWay(t *testing.T) {
 	const acked = "XGROUP CREATE q a 0;XPOLICY SET p MATCH q MAXLEN 5 TRIMMODE ACKED"
 	for _, c := range [][2]string{

@@ -98,7 +98,8 @@ func arguments(root *cobra.Command, args []string) ([]string, error) {
 	for len(l.rest) > 0 {
 		word := l.rest[0]
 		switch {
-		case word == "--", word == "help", isCompletion(word), l.files == 0 && slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == word }):
+		case word == "--", word == "help", isCompletion(word), l.files == 0 &&
+			slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == word }):
 			return append(l.out, l.rest...), nil
 		case isProgram(word) && l.files == 0:
 			l.out, l.rest = append(l.out, "--"+programFlag), l.rest[1:]

@@ -32,7 +32,11 @@ func loaded(t *testing.T, stdin string, args ...string) (get func(name string) s
 
 func TestCommandLines(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{"redis.conf": "port 7000\nbind 127.0.0.1\ntimeout 7\n", "plain": "port 7001\n", "more.conf": "timeout 8\n"} {
+	for name, text := range map[string]string{
+		"redis.conf": "port 7000\nbind 127.0.0.1\ntimeout 7\n",
+		"plain":      "port 7001\n",
+		"more.conf":  "timeout 8\n",
+	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +84,10 @@ func TestCommandLines(t *testing.T) {
 		{"redis.conf -", "port 9 timeout 7"},
 		{"redis.conf --timeout 3 -", "port 9 timeout 3"},
 
-		{"--cluster --insecure-peers yes --join h:1 h:2 --join h:3 --replicas 5 plain", "cluster-enabled yes cluster-join h:1_h:2_h:3 cluster-replicas 5 port 7001"},
+		{
+			"--cluster --insecure-peers yes --join h:1 h:2 --join h:3 --replicas 5 plain",
+			"cluster-enabled yes cluster-join h:1_h:2_h:3 cluster-replicas 5 port 7001",
+		},
 		{"--cluster no --bootstrap=false", "cluster-enabled no"},
 	} {
 		get, err := loaded(t, "port 9\n", split(tt.line)...)
@@ -113,7 +120,11 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		{"--cluster-enabled --port 1", "flag needs an argument: --cluster-enabled (yes or no); it is followed by --port"},
 		{"--appendfsync", "flag needs an argument: --appendfsync (one of everysec, always, no)"},
 		{"--port", "flag needs an argument: --port"},
-		{"serve", "\"serve\" is neither a command nor a configuration file: `streamd [FILE.conf]` starts a server, `streamd --help` lists the commands"},
+		{
+			"serve",
+			"\"serve\" is neither a command nor a configuration file: " +
+				"`streamd [FILE.conf]` starts a server, `streamd --help` lists the commands",
+		},
 		{"clutser", "\"clutser\" is neither a command nor a configuration file: did you mean `streamd cluster`?"},
 		{"--port 1 2", "\"2\" is neither a command nor a configuration file: "},
 		{"none.conf", "read configuration: open none.conf: no such file or directory"},
@@ -133,7 +144,10 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 // TestArgumentsOfCommands: the arguments of subcommands, which have flags of their own, stay as
 // they are.
 func TestArgumentsOfCommands(t *testing.T) {
-	for _, line := range []string{"check --repair " + filepath.Join("a", "b"), "help cluster", "bench --prot 1", "cluster status --addr h:1", "--help", "-h", "--version"} {
+	for _, line := range []string{
+		"check --repair " + filepath.Join("a", "b"), "help cluster",
+		"bench --prot 1", "cluster status --addr h:1", "--help", "-h", "--version",
+	} {
 		args := strings.Fields(line)
 		if got, err := arguments(rootCommand(), args); err != nil || !slices.Equal(got, args) {
 			t.Errorf("%s: %q, %v", line, got, err)

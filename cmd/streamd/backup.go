@@ -62,7 +62,8 @@ The exit code is 0 only if the backup is complete. After an interruption, run th
 	return cmd
 }
 
-// remarkIfEmptied speaks only before the first new backup, so that a nightly job does not repeat it.
+// remarkIfEmptied speaks only before the first new backup, so that a nightly job does not repeat
+// it.
 func remarkIfEmptied(cmd *cobra.Command, store objects.Store) {
 	hint := backup.EmptiedHint(cmd.Context(), store)
 	if hint == "" {

@@ -23,11 +23,13 @@ func (l *login) define(cmd *cobra.Command) {
 	flags.StringVar(&l.User, l.FlagPrefix+"user", "", "user to log in as (default: default)")
 	flags.StringVar(&l.Password, l.FlagPrefix+"password", "", "password of the user (default $"+l.Variable()+")")
 	flags.BoolVar(&l.TLS, l.FlagPrefix+"tls", false, "connect with TLS")
-	flags.StringVar(&l.CACert, l.FlagPrefix+"cacert", "", "CA certificates to verify the server with, a PEM `FILE` (default: those of the system)")
+	flags.StringVar(&l.CACert, l.FlagPrefix+"cacert", "",
+		"CA certificates to verify the server with, a PEM `FILE` (default: those of the system)")
 	flags.StringVar(&l.Cert, l.FlagPrefix+"cert", "", "client certificate, a PEM `FILE`")
 	flags.StringVar(&l.Key, l.FlagPrefix+"key", "", "key of the client certificate, a PEM `FILE`")
 	flags.StringVar(&l.SNI, l.FlagPrefix+"sni", "", "`NAME` that the server's certificate must have (default: the host of the address)")
-	flags.BoolVar(&l.Insecure, l.FlagPrefix+"insecure", false, "do not verify the certificate of the server, so an attacker can read and change everything")
+	flags.BoolVar(&l.Insecure, l.FlagPrefix+"insecure", false,
+		"do not verify the certificate of the server, so an attacker can read and change everything")
 }
 
 // connection holds the flags of the commands that talk to a server or a cluster.

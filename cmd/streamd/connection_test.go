@@ -135,7 +135,9 @@ func TestSlipsWithAddresses(t *testing.T) {
 		{"ping --password s3cret", 1, "unknown command 'AUTH'"},
 	} {
 		code, stdout, stderr := streamd(strings.Fields(tt.line)...)
-		if all := stdout + stderr; code != tt.code || code != 0 && stdout != "" || !strings.Contains(all, tt.want) || strings.Contains(all, "s3cret") {
+		all := stdout + stderr
+		if code != tt.code || code != 0 && stdout != "" ||
+			!strings.Contains(all, tt.want) || strings.Contains(all, "s3cret") {
 			t.Errorf("%s: exit code %d\n%s", tt.line, code, all)
 		}
 	}

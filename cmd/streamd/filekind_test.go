@@ -30,9 +30,15 @@ func TestFilesOfOthers(t *testing.T) {
 		if err := os.WriteFile(path, []byte(f.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for _, args := range [][]string{{"inspect", path}, {"restore", path, filepath.Join(dir, "new")}, {"check", path}, {"check", "--repair", path}} {
+		for _, args := range [][]string{
+			{"inspect", path},
+			{"restore", path, filepath.Join(dir, "new")},
+			{"check", path},
+			{"check", "--repair", path},
+		} {
 			code, stdout, stderr := streamd(args...)
-			if code == 0 || !strings.Contains(stderr, f.want) || strings.Contains(stdout+stderr, "damage") || strings.Contains(stderr, "%!") || strings.Contains(stderr, "`streamd check DIR") {
+			if code == 0 || !strings.Contains(stderr, f.want) || strings.Contains(stdout+stderr, "damage") ||
+				strings.Contains(stderr, "%!") || strings.Contains(stderr, "`streamd check DIR") {
 				t.Errorf("streamd %q: code %d, %s%s", args, code, stdout, stderr)
 			}
 		}
@@ -42,7 +48,8 @@ func TestFilesOfOthers(t *testing.T) {
 // TestFileForAnotherCommand gives commands a file of streamd that belongs to another command.
 func TestFileForAnotherCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	if _, err := aof.Begin(dir, aof.OS(), func(w io.Writer) error { return restore.Encode(t.Context(), machine.New(1).Freeze(), w) }); err != nil {
+	if _, err := aof.Begin(dir, aof.OS(),
+		func(w io.Writer) error { return restore.Encode(t.Context(), machine.New(1).Freeze(), w) }); err != nil {
 		t.Fatal(err)
 	}
 	snapshot, segment := filepath.Join(dir, "00000000000000000001-0.snap"), filepath.Join(dir, "00000000000000000002.log")
@@ -63,7 +70,8 @@ func TestFileForAnotherCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"check", dir}, {"restore", dir, dir + "2"}} {
-		if code, stdout, stderr := streamd(args...); code != 1 || !strings.Contains(stdout+stderr, "`streamd restore "+snapshot+" NEW-DIR`") {
+		if code, stdout, stderr := streamd(args...); code != 1 ||
+			!strings.Contains(stdout+stderr, "`streamd restore "+snapshot+" NEW-DIR`") {
 			t.Errorf("streamd %q, of a snapshot alone: code %d, %s%s", args, code, stdout, stderr)
 		}
 	}

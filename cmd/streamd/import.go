@@ -107,7 +107,8 @@ Exit codes: 0 done, no differences, or no obstacles; 1 failed; 2 the command lin
 	flags.BoolVar(&f.Tolerance.Accept, "accept-skipped", false, "succeed even if items were left out")
 	flags.BoolVar(&f.Tolerance.Strict, "strict", false, "fail also if values of modules or damaged keys were left out")
 	flags.BoolVar(&f.Users, "users", false, "copy the users that the target lacks, and no keys")
-	flags.StringVar(&f.SentinelPassword, "sentinel-password", "", "password of the Sentinel that is given as the source (default: the login of its master, or none)")
+	flags.StringVar(&f.SentinelPassword, "sentinel-password", "",
+		"password of the Sentinel that is given as the source (default: the login of its master, or none)")
 	flags.BoolVar(&f.Back, "back", false, "make the Redis at --to take over from the streamd SOURCE")
 	f.from.define(cmd)
 	f.to.define(cmd)

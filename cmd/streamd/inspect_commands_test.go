@@ -80,7 +80,8 @@ func TestCommandsKeepIDs(t *testing.T) {
 
 	// A stream that has newer entries gets the old ones all the same.
 	_, used := serverAt(t, nowMS)
-	if replies := used("XADD s * n new\n" + commands + "XLEN s"); strings.Count(replies, "-NEWID") != 3 || !strings.HasSuffix(replies, ":4\n+OK\n") {
+	if replies := used("XADD s * n new\n" + commands + "XLEN s"); strings.Count(replies, "-NEWID") != 3 ||
+		!strings.HasSuffix(replies, ":4\n+OK\n") {
 		t.Error(replies)
 	}
 }

@@ -32,7 +32,8 @@ func (t *clusterTable) whyNoLeader(sh *admin.ClusterStatusShard) (why, advice st
 	}
 	need := voters/2 + 1
 	if len(here) >= need {
-		return "an election is under way", "if it lasts, look at the logs of " + strings.Join(here, " and ") + " and at the load of their machines"
+		return "an election is under way", "if it lasts, look at the logs of " +
+			strings.Join(here, " and ") + " and at the load of their machines"
 	}
 	why = fmt.Sprintf("it needs %d of %d replicas; unreachable from %s: %s",
 		need, voters, t.name(t.s.Self), strings.Join(away, ", "))

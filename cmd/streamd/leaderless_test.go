@@ -15,7 +15,12 @@ func TestWhyNoLeader(t *testing.T) {
 	}{
 		{"online online online", 0, "an election is under way", "the logs of a and b and c"},
 		{"online online failed", 0, "an election is under way", "the logs of a and b "},
-		{"online failed suspect", 0, "it needs 2 of 3 replicas; unreachable from a: b, c", "start 1 of them again, or fix the network between them; if they run, ask one of them with --addr"},
+		{
+			"online failed suspect",
+			0,
+			"it needs 2 of 3 replicas; unreachable from a: b, c",
+			"start 1 of them again, or fix the network between them; if they run, ask one of them with --addr",
+		},
 		{"online failed online", 1, "it needs 2 of 2 replicas; unreachable from a: b", "start them again"},
 		{"online online online", 3, "not known here", "ask another node"},
 	} {

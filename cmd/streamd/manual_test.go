@@ -97,7 +97,8 @@ func settingsPage() string {
 	m := &manual{}
 	m.line(`.TH STREAMD.CONF 5 "" "streamd" "File Formats"`)
 	m.section("NAME", "streamd.conf - configuration of streamd")
-	m.section("DESCRIPTION", "A line is a directive and its value. What begins with # is a comment, and values with blanks need quotes. Each directive is also a flag, "+
+	m.section("DESCRIPTION", "A line is a directive and its value. "+
+		"What begins with # is a comment, and values with blanks need quotes. Each directive is also a flag, "+
 		"--port 6380, and an environment variable, STREAMD_PORT=6380; flags win over the environment, and that wins over the file.",
 		"A redis.conf can be used as it is: directives that have no effect here are read and named in the log.")
 	m.section("DIRECTIVES")

@@ -120,7 +120,12 @@ func TestPingUnready(t *testing.T) {
 		{"+PONG", "ready:1\r\nnot_ready_because:\r\n", 0, "PONG"},
 		{"+PONG", "", 0, "PONG"}, // release 0.1.0
 		{"-MISCONF the disk is full", "", exitFailure, "MISCONF"},
-		{"-MISCONF the disk is full", "streamd_version:9\r\nready:0\r\nnot_ready_because:it refuses writes\r\n", exitUnready, "not ready: it refuses writes"},
+		{
+			"-MISCONF the disk is full",
+			"streamd_version:9\r\nready:0\r\nnot_ready_because:it refuses writes\r\n",
+			exitUnready,
+			"not ready: it refuses writes",
+		},
 		{"+PONG", "redis_version:7.2.4\r\n", exitFailure, "is a Redis 7.2.4, not streamd"},
 		{"+PONG", "redis_version:7.2.4\r\nserver_name:valkey\r\nvalkey_version:9.1.0\r\n", exitFailure, "is a Valkey 9.1.0, not streamd"},
 		{"+PONG", "redis_version:7.2.4\r\nredis_mode:sentinel\r\n", exitFailure, "is a Redis Sentinel 7.2.4"},

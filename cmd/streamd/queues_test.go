@@ -32,8 +32,14 @@ func TestQueues(t *testing.T) {
 	table("no queues\n")
 	a := connectTo(t, sock)
 	defer a.Close()
-	for _, line := range []string{"XGROUP CREATE jobs:idle g $ MKSTREAM", "XADD jobs:mail 1-0 a b", "XADD jobs:mail 2-0 a b", "XADD jobs:mail 3-0 a b",
-		"XGROUP CREATE jobs:mail work 0", "XREADGROUP GROUP work w1 COUNT 1 STREAMS jobs:mail >"} {
+	for _, line := range []string{
+		"XGROUP CREATE jobs:idle g $ MKSTREAM",
+		"XADD jobs:mail 1-0 a b",
+		"XADD jobs:mail 2-0 a b",
+		"XADD jobs:mail 3-0 a b",
+		"XGROUP CREATE jobs:mail work 0",
+		"XREADGROUP GROUP work w1 COUNT 1 STREAMS jobs:mail >",
+	} {
 		if _, err := a.Do(strings.Fields(line)...); err != nil {
 			t.Fatal(err)
 		}
@@ -47,10 +53,12 @@ func TestQueues(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	table("DB QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST FINISHED TROUBLE\n0 " + mail + "0 jobs:idle g 0 0 0 0 0 - - -\n3 log - 1 0 0 0 0 - - -\n")
+	table("DB QUEUE GROUP UNREAD HELD RETRY DELAYED DEAD OLDEST FINISHED TROUBLE\n0 " +
+		mail + "0 jobs:idle g 0 0 0 0 0 - - -\n3 log - 1 0 0 0 0 - - -\n")
 
 	var list []map[string]any
-	if _, stdout, _ := streamd("queues", "--json", "--match", "jobs:mail"); json.Unmarshal([]byte(stdout), &list) != nil || len(list) != 1 || list[0]["held"] != 1.0 {
+	if _, stdout, _ := streamd("queues", "--json", "--match",
+		"jobs:mail"); json.Unmarshal([]byte(stdout), &list) != nil || len(list) != 1 || list[0]["held"] != 1.0 {
 		t.Errorf("as JSON: %s", stdout)
 	}
 	if code, _, stderr := streamd("queues", "--count", "-1"); code != exitUsage {
@@ -81,7 +89,8 @@ func TestQueuesOfCluster(t *testing.T) {
 	a.answer("INFO keyspace cluster", "$"+strconv.Itoa(len(info))+"\r\n"+info+"\r\n")
 	a.answer("XQUEUES MATCH *", "*1\r\n*6\r\n$3\r\nkey\r\n$1\r\nq\r\n$6\r\nunread\r\n:5\r\n$5\r\nlater\r\n$1\r\nx\r\n")
 	code, stdout, stderr := streamd("queues", "--addr", a.addr)
-	if code != exitFailure || !strings.Contains(oneBlank(stdout), "\nq - 5 - - - - - - -\n") || !strings.Contains(stderr, "8192-16383 have no leader") {
+	if code != exitFailure || !strings.Contains(oneBlank(stdout), "\nq - 5 - - - - - - -\n") ||
+		!strings.Contains(stderr, "8192-16383 have no leader") {
 		t.Errorf("code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -45,7 +45,8 @@ type restoreRun struct {
 func (r *restoreRun) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&r.until, "until", "", "point-in-time recovery: the state just before this `MOMENT`: 10m, 14:02, 2027-03-01T14:02:00Z, a day or an id")
+	flags.StringVar(&r.until, "until", "",
+		"point-in-time recovery: the state just before this `MOMENT`: 10m, 14:02, 2027-03-01T14:02:00Z, a day or an id")
 	flags.StringVar(&r.request.History, "history", "", "if the target has several histories, use the one with this `ID`")
 	flags.BoolVar(&r.request.EachShard, "each-shard", false, "the newest state of each shard, even if their moments differ")
 	flags.BoolVar(&r.Strict, "strict", false, "fail if MAXLEN, MAXAGE, MAXBYTES or a TTL would remove restored data at once")

@@ -108,7 +108,8 @@ func TestRangeAfterMidnight(t *testing.T) {
 func TestExportOfPaths(t *testing.T) {
 	s := newDefinedServer(t, `XADD k 1-0 data {"customer":"Ann","items":[{"sku":7}]}`, "XADD k 2-0 data.customer Bo")
 	code, out, notes := streamd("export", "k", "--addr", s.Addr, "--format", "csv", "--fields", "data.customer,.data.items[0].sku,tpye")
-	if code != 0 || !strings.Contains(out, ",Ann,7,") || !strings.Contains(out, ",Bo,,") || !strings.Contains(notes, "no entry has tpye\n") {
+	if code != 0 || !strings.Contains(out, ",Ann,7,") || !strings.Contains(out, ",Bo,,") ||
+		!strings.Contains(notes, "no entry has tpye\n") {
 		t.Errorf("exit code %d: %s%s", code, out, notes)
 	}
 }

@@ -29,5 +29,6 @@ func (f *storageFlags) defineRecipients(cmd *cobra.Command) {
 
 // defineIdentities adds the flags of the commands that read the data of a backup.
 func (f *storageFlags) defineIdentities(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.Identities, "identity", nil, "decrypt with the private keys in this `FILE` from age-keygen; may be repeated")
+	cmd.Flags().StringArrayVar(&f.Identities, "identity", nil,
+		"decrypt with the private keys in this `FILE` from age-keygen; may be repeated")
 }

@@ -100,7 +100,8 @@ func TestUnsafePackages(t *testing.T) {
 			return
 		}
 		head, _, _ := strings.Cut(text, "\nfunc ")
-		if dir := filepath.ToSlash(filepath.Dir(path))[len("../../"):]; strings.Contains(head, "\"unsafe\"\n") && !slices.Contains(using, dir) {
+		dir := filepath.ToSlash(filepath.Dir(path))[len("../../"):]
+		if strings.Contains(head, "\"unsafe\"\n") && !slices.Contains(using, dir) {
 			using = append(using, dir)
 		}
 	})

@@ -39,8 +39,10 @@ func (s *State) Encode(buf []byte, w io.Writer) ([]byte, error) {
 		e.numbers(int64(len(text)))
 		e.buf = append(e.buf, text...)
 	}
-	e.numbers(bit(r.Order), bit(r.Turns), bit(r.Retries), r.KeyPending, r.MaxPending, r.Rate.N, r.Rate.PerMS, r.KeyRate.N, r.KeyRate.PerMS, r.SingleMS)
-	e.uints(s.looked.MS, s.looked.Seq, s.highest.MS, s.highest.Seq, uint64(bit(s.tracking)), s.trackFrom.MS, s.trackFrom.Seq, s.ticks, s.served)
+	e.numbers(bit(r.Order), bit(r.Turns), bit(r.Retries), r.KeyPending, r.MaxPending,
+		r.Rate.N, r.Rate.PerMS, r.KeyRate.N, r.KeyRate.PerMS, r.SingleMS)
+	e.uints(s.looked.MS, s.looked.Seq, s.highest.MS, s.highest.Seq,
+		uint64(bit(s.tracking)), s.trackFrom.MS, s.trackFrom.Seq, s.ticks, s.served)
 	e.window(&s.rate)
 	e.window(&s.keyRates)
 
@@ -209,7 +211,8 @@ func (d *decoder) rules(r *policy.Flow) {
 	for _, n := range [...]*int64{&r.KeyPending, &r.MaxPending, &r.Rate.N, &r.Rate.PerMS, &r.KeyRate.N, &r.KeyRate.PerMS, &r.SingleMS} {
 		*n = d.number()
 	}
-	d.check((r.Rate.N == 0) == (r.Rate.PerMS == 0) && (r.KeyRate.N == 0) == (r.KeyRate.PerMS == 0) && (!r.Turns || r.KeyField != ""), "rules")
+	d.check((r.Rate.N == 0) == (r.Rate.PerMS == 0) &&
+		(r.KeyRate.N == 0) == (r.KeyRate.PerMS == 0) && (!r.Turns || r.KeyField != ""), "rules")
 }
 
 // ids reads a list of ids. visit reads the rest of each item.

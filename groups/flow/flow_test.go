@@ -136,7 +136,14 @@ func TestMemory(t *testing.T) {
 		{"entry", turns, func(i uint64) uint64 { return i % 2 * (i % 100) }, 0, 5, n},
 		{"entry among delivered ones", turns, func(i uint64) uint64 { return i % 2 * (i % 100) }, n / 2, 10, n / 2},
 		{"key with its entry", turns, func(i uint64) uint64 { return i }, 0, 100 + 17, n},
-		{"key with a rate", policy.Flow{KeyField: "k", KeyRate: policy.Limit{N: 5, PerMS: 1000}}, func(i uint64) uint64 { return i }, n, 100, n},
+		{
+			"key with a rate",
+			policy.Flow{KeyField: "k", KeyRate: policy.Limit{N: 5, PerMS: 1000}},
+			func(i uint64) uint64 { return i },
+			n,
+			100,
+			n,
+		},
 	} {
 		before, s := liveBytes(), newState(c.rules)
 		for i := range uint64(n) {

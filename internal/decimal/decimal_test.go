@@ -27,7 +27,10 @@ func TestText(t *testing.T) {
 			t.Errorf("%s is read as %s, want %s", given, got, want)
 		}
 	}
-	for _, text := range []string{"", "-", ".", "e3", "1e", "1e+", "1e401", "1.2.3", " 1", "1 ", "1,5", "0x10", "NaN", "inf", "1_000", "--1", strings.Repeat("1", 101)} {
+	for _, text := range []string{
+		"", "-", ".", "e3", "1e", "1e+", "1e401", "1.2.3", " 1", "1 ", "1,5",
+		"0x10", "NaN", "inf", "1_000", "--1", strings.Repeat("1", 101),
+	} {
 		if n, ok := Parse([]byte(text)); ok {
 			t.Errorf("%q is read as %s", text, n)
 		}
@@ -59,7 +62,14 @@ func TestResults(t *testing.T) {
 func TestAgainstFractions(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	random := func() (Number, *big.Rat) {
-		digits := []string{"0", "1", "9223372036854775807", "9223372036854775808", fmt.Sprint(r.Uint64() >> r.IntN(64)), fmt.Sprint(r.Uint64(), r.Uint32())}[r.IntN(6)]
+		digits := []string{
+			"0",
+			"1",
+			"9223372036854775807",
+			"9223372036854775808",
+			fmt.Sprint(r.Uint64() >> r.IntN(64)),
+			fmt.Sprint(r.Uint64(), r.Uint32()),
+		}[r.IntN(6)]
 		text := fmt.Sprintf("%s%se%d", []string{"", "-"}[r.IntN(2)], strings.ReplaceAll(digits, " ", ""), (r.IntN(50)-25)*r.IntN(2))
 		want, _ := new(big.Rat).SetString(text)
 		return number(t, text), want
@@ -75,7 +85,8 @@ func TestAgainstFractions(t *testing.T) {
 		a, x := random()
 		b, y := random()
 		product, _ := a.Mul(b)
-		if a.Compare(b) != x.Cmp(y) || fraction(a.Add(b)).Cmp(new(big.Rat).Add(x, y)) != 0 || fraction(product).Cmp(new(big.Rat).Mul(x, y)) != 0 {
+		if a.Compare(b) != x.Cmp(y) || fraction(a.Add(b)).Cmp(new(big.Rat).Add(x, y)) != 0 ||
+			fraction(product).Cmp(new(big.Rat).Mul(x, y)) != 0 {
 			t.Fatalf("%s and %s: comparison %d, sum %s, product %s", a, b, a.Compare(b), a.Add(b), product)
 		}
 		if b.IsZero() {

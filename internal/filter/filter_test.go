@@ -9,7 +9,8 @@ import (
 )
 
 func order() *field.List {
-	l := field.List(bytes.Split([]byte(`type|new|type|paid|amount|120.50|region|eu|zip|01234|user|9007199254740993|unit price|7|größe|XL|dlq-reason|fatal|`+
+	l := field.List(bytes.Split([]byte(`type|new|type|paid|amount|120.50|region|eu|zip|01234|user|9007199254740993|unit `+
+		`price|7|größe|XL|dlq-reason|fatal|`+
 		`vip|True|test|0|note||tags|["gift", 7, "a b"]|data|{"order":{"total":99,"gone":null},"limit":100}`), []byte("|")))
 	return &l
 }
@@ -20,16 +21,21 @@ var holding = []string{
 	`.user == 9007199254740993`, `.user > 9007199254740992`, `.user % 10 == 3`, `.type != 5`, `.type < .zip or .type > .region`,
 	`."unit price" == 7`, `.größe == "XL"`, `.dlq-reason == "fatal"`, `.data.order.total < .data.limit`, `.data."limit" == 100`,
 	`.vip`, `.vip == true`, `false == .test`, `.type != true`, `not .test`, `!.note`, `not .missing`, `.missing == null`, `null != .note`,
-	`.data.order.gone == null`, `not .missing == 1`, `.missing == 1 or .vip`, `true`, `.test OR NOT (.test AND .vip)`, `.vip or .test and .test`,
+	`.data.order.gone == null`, `not .missing == 1`, `.missing == 1 or .vip`,
+	`true`, `.test OR NOT (.test AND .vip)`, `.vip or .test and .test`,
 	`"gift" in .tags`, `7.0 in .tags`, `"gif" not in .tags`, `"ai" in .type`, `.region in "us eu"`, `.type not in []`,
-	`0.1 + 0.2 == 0.3`, `.amount * 2 - 1 == 240`, `1 + 2 * 3 == 7`, `(1 + 2) * 3 == 9`, `10 - 2 - 3 == 5`, `2 ** 3 ** 2 == 512`, `-2 ** 2 == -4`,
+	`0.1 + 0.2 == 0.3`, `.amount * 2 - 1 == 240`, `1 + 2 * 3 == 7`,
+	`(1 + 2) * 3 == 9`, `10 - 2 - 3 == 5`, `2 ** 3 ** 2 == 512`, `-2 ** 2 == -4`,
 	`-.amount < -120`, `.amount / 4 == 30.125`, `.zip == .amount * 0 + .zip`, `.amount - 121.5 in [-1]`, `"a\"b\n" != 'a\'b'`,
 }
 
 var failing = []string{
-	`.type == "new"`, `.type == "PAID"`, `.zip == "1234"`, `.user == 9007199254740992`, `.type > 5`, `.type <= 5`, `.test`, `.note`, `false`,
-	`.missing == 1`, `.missing != 1`, `.missing != "a"`, `.missing in ["a"]`, `.missing not in ["a"]`, `"a" not in .missing`, `.type != .missing`,
-	`.missing != true`, `.note == null`, `.type + 1 != 0`, `1 / .test != 0`, `7 in .zip`, `"a" in .tags`, `.region in [1]`, `.type.x == "paid"`,
+	`.type == "new"`, `.type == "PAID"`, `.zip == "1234"`, `.user == 9007199254740992`,
+	`.type > 5`, `.type <= 5`, `.test`, `.note`, `false`,
+	`.missing == 1`, `.missing != 1`, `.missing != "a"`, `.missing in ["a"]`,
+	`.missing not in ["a"]`, `"a" not in .missing`, `.type != .missing`,
+	`.missing != true`, `.note == null`, `.type + 1 != 0`, `1 / .test != 0`,
+	`7 in .zip`, `"a" in .tags`, `.region in [1]`, `.type.x == "paid"`,
 }
 
 func TestMatch(t *testing.T) {

@@ -32,7 +32,8 @@ func TestIndexAgreesWithMatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		items[i] = x.Add(f, i)
-		object := pick("", " ", "\xef\xbb\xbf") + `{"a":0,"pad":"` + strings.Repeat("x", r.IntN(2000)) + `","a":` + value() + `,"\u0062":` + value() + `,"c":{"a":` + value() + "}}"
+		object := pick("", " ", "\xef\xbb\xbf") + `{"a":0,"pad":"` + strings.Repeat("x", r.IntN(2000)) +
+			`","a":` + value() + `,"\u0062":` + value() + `,"c":{"a":` + value() + "}}"
 		e := field.List{[]byte(pick("a", "d.a")), []byte(value()), []byte("b"), []byte(value()), []byte("d"), []byte(object)}
 		var want []int
 		for i, it := range items {

@@ -135,9 +135,12 @@ type operator struct {
 // The operators of each precedence level. An operator is listed before the shorter ones that are
 // its prefixes.
 var (
-	comparisons = []operator{{"==", equal}, {"!=", notEqual}, {"<=", lessOrEqual}, {">=", greaterOrEqual}, {"<", less}, {">", greater}, {"in", in}, {"not", notIn}}
-	sums        = []operator{{"+", add}, {"-", subtract}}
-	products    = []operator{{"*", multiply}, {"/", divide}, {"%", remainder}}
+	comparisons = []operator{
+		{"==", equal}, {"!=", notEqual}, {"<=", lessOrEqual}, {">=", greaterOrEqual},
+		{"<", less}, {">", greater}, {"in", in}, {"not", notIn},
+	}
+	sums     = []operator{{"+", add}, {"-", subtract}}
+	products = []operator{{"*", multiply}, {"/", divide}, {"%", remainder}}
 )
 
 // operator passes over the next operator if it is one of a level.

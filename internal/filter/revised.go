@@ -60,7 +60,8 @@ func (p *parser) collection() *node {
 
 // Texts that begin with a digit and would pass for calculations.
 var (
-	otherDate = regexp.MustCompile(`^((19|2[01])\d\d[-/]\d\d?[-/]\d\d?|\d\d?[-/]\d\d?[-/](19|2[01])\d\d|(19|2[01])\d\d-(0\d|1[0-2]))($|[^\d.])`)
+	otherDate = regexp.MustCompile(
+		`^((19|2[01])\d\d[-/]\d\d?[-/]\d\d?|\d\d?[-/]\d\d?[-/](19|2[01])\d\d|(19|2[01])\d\d-(0\d|1[0-2]))($|[^\d.])`)
 	otherCode = regexp.MustCompile(`^(\d{13}-\d{1,3}\b|\d+-0($|[^.])|0\d+[-/]\d|\d+/0\d)`)
 	tightSign = regexp.MustCompile(`^\d+(-\d+)+`)
 )

@@ -58,7 +58,8 @@ func inName(c byte) bool { return isLetter(c) || isDigit(c) || c == '-' || c >= 
 func (s *scanner) take(options ...string) bool {
 	for _, word := range options {
 		rest, after := s.text[s.at:], s.peek(len(word))
-		if len(rest) >= len(word) && strings.EqualFold(rest[:len(word)], word) && (!isLetter(word[0]) || !isLetter(after) && !isDigit(after)) {
+		if len(rest) >= len(word) && strings.EqualFold(rest[:len(word)], word) &&
+			(!isLetter(word[0]) || !isLetter(after) && !isDigit(after)) {
 			s.skip(len(word))
 			return true
 		}

@@ -114,5 +114,7 @@ func CheckSize(sizeBytes, maxBytes int) error {
 	if sizeBytes <= maxBytes {
 		return nil
 	}
-	return resp.Error(fmt.Sprintf("ERR the libraries would take more than %d MiB, which is the most: FUNCTION DELETE removes one", maxBytes>>20))
+	return resp.Error(
+		fmt.Sprintf("ERR the libraries would take more than %d MiB, which is the most: FUNCTION DELETE removes one",
+			maxBytes>>20))
 }

@@ -21,18 +21,27 @@ var (
 		n, unit, ok := number(given)
 		return strconv.FormatInt(n, 10), ok && unit == "" && n <= maxCount
 	}}
-	duration = &kind{"duration", "a duration such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0", func(_ *Row, given string) (string, bool) {
-		ms, ok := parseDuration(given)
-		return formatDuration(ms), ok
-	}}
+	duration = &kind{
+		"duration",
+		"a duration such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0",
+		func(_ *Row, given string) (string, bool) {
+			ms, ok := parseDuration(given)
+			return formatDuration(ms), ok
+		},
+	}
 	lifetime = &kind{"duration", duration.takes + ", or forever", func(r *Row, given string) (string, bool) {
 		if strings.EqualFold(given, forever) {
 			return forever, true
 		}
 		return duration.parse(r, given)
 	}}
-	durations = &kind{"durations", fmt.Sprintf("durations such as 500ms, 30s, 10m, 12h or 7d with commas between them: 1s,10s,1m (at most %d)", maxDurations), parseDurations}
-	size      = &kind{"size", "a size such as 65536, 64kb, 10mb or 1gb, at most 1048576gb", func(_ *Row, given string) (string, bool) {
+	durations = &kind{
+		"durations",
+		fmt.Sprintf("durations such as 500ms, 30s, 10m, 12h or 7d with commas between them: 1s,10s,1m (at most %d)",
+			maxDurations),
+		parseDurations,
+	}
+	size = &kind{"size", "a size such as 65536, 64kb, 10mb or 1gb, at most 1048576gb", func(_ *Row, given string) (string, bool) {
 		n, ok := parseSize(given)
 		return formatSize(n), ok
 	}}

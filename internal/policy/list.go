@@ -103,7 +103,8 @@ func (l List) Missing(other List) (list []Policy) {
 
 // Equal reports whether p and other are the same.
 func (p *Policy) Equal(other *Policy) bool {
-	return p.Name == other.Name && p.Match == other.Match && p.Group == other.Group && p.Whole == other.Whole && p.Values.Equal(other.Values)
+	return p.Name == other.Name && p.Match == other.Match && p.Group == other.Group &&
+		p.Whole == other.Whole && p.Values.Equal(other.Values)
 }
 
 // Applies reports whether p may affect the stream at key or its groups.

@@ -42,8 +42,13 @@ func TestExplain(t *testing.T) {
 		{"jobs:a", "", values(t, "MAXLEN", "0"), "MAXLEN 0 (set); MAXAGE 1d (policy 10-jobs)"},
 		{"mail", "", Values{}, "MAXLEN 1000 (policy 20-all)"},
 		{"jobs:a", "slow1", Values{}, "VISIBILITY 1h (policy 15-slow); DLQ {*}:slow (policy 15-slow)"},
-		{"jobs:a", "fast", values(t, "BACKOFF", "5s"),
-			"VISIBILITY 30s (policy 20-all); BACKOFF 5s (set); DLQ {*}:dead (default: the stream that policy 20-all names may be in another shard)"},
+		{
+			"jobs:a",
+			"fast",
+			values(t, "BACKOFF", "5s"),
+			"VISIBILITY 30s (policy 20-all); BACKOFF 5s (set); DLQ {*}:dead (default: " +
+				"the stream that policy 20-all names may be in another shard)",
+		},
 		{"jobs:a", "fast", values(t, "DLQ", "failed"), "VISIBILITY 30s (policy 20-all); DLQ failed (set)"},
 	} {
 		scope := OfStreams
@@ -57,9 +62,20 @@ func TestExplain(t *testing.T) {
 }
 
 func TestRules(t *testing.T) {
-	stream := Policy{Name: "s", Match: "s*", Values: values(t,
-		"MAXLEN", "5", "MAXAGE", "2s", "MAXBYTES", "1kb", "TRIMMODE", "ACKED", "DELETEACKED", "yes", "GROUPIDLE", "1m", "OVERFLOW", "REJECT", "DELAYFIELD", "in")}
-	group := Policy{Name: "g", Match: "s*", Group: "g*", Whole: true, Values: values(t, "VISIBILITY", "30s", "BACKOFF", "1s,1m", "MAXDELIVER", "3", "DLQ", "x", "CONSUMERTTL", "1h")}
+	stream := Policy{
+		Name:  "s",
+		Match: "s*",
+		Values: values(t,
+			"MAXLEN", "5", "MAXAGE", "2s", "MAXBYTES", "1kb", "TRIMMODE", "ACKED", "DELETEACKED",
+			"yes", "GROUPIDLE", "1m", "OVERFLOW", "REJECT", "DELAYFIELD", "in"),
+	}
+	group := Policy{
+		Name:   "g",
+		Match:  "s*",
+		Group:  "g*",
+		Whole:  true,
+		Values: values(t, "VISIBILITY", "30s", "BACKOFF", "1s,1m", "MAXDELIVER", "3", "DLQ", "x", "CONSUMERTTL", "1h"),
+	}
 	l := listOf(stream, group)
 	if got, want := l.StreamRules("s1", Values{}), (&StreamRules{
 		MaxLen: 5, MaxAgeMS: 2000, MaxBytes: 1024, TrimMode: Acked, DeleteAcked: true, GroupIdleMS: 60000, Reject: true,
@@ -72,13 +88,15 @@ func TestRules(t *testing.T) {
 	}); !reflect.DeepEqual(got, want) {
 		t.Errorf("rules of a group: %+v, want %+v", got, want)
 	}
-	if l.StreamRules("s1", Values{}) != l.StreamRules("s2", Values{}) || l.GroupRules("s1", "g1", Values{}) != l.GroupRules("s2", "g2", Values{}) {
+	if l.StreamRules("s1", Values{}) != l.StreamRules("s2", Values{}) ||
+		l.GroupRules("s1", "g1", Values{}) != l.GroupRules("s2", "g2", Values{}) {
 		t.Error("streams under the same policies have rules of their own")
 	}
 	if l.StreamRules("t", Values{}) != nil || l.GroupRules("s1", "other", Values{}) != nil || (List{}).StreamRules("s1", Values{}) != nil {
 		t.Error("rules where no policy applies")
 	}
-	if l.StreamRules("t", values(t, "MAXLEN", "0", "TRIMMODE", "KEEPREF")) != nil || l.GroupRules("t", "g", values(t, "BACKOFF", "5s")) != nil {
+	if l.StreamRules("t", values(t, "MAXLEN", "0", "TRIMMODE", "KEEPREF")) != nil ||
+		l.GroupRules("t", "g", values(t, "BACKOFF", "5s")) != nil {
 		t.Error("rules that change nothing")
 	}
 	if r := l.GroupRules("t", "g", values(t, "CONSUMERTTL", "5s")); r.DeadLetters != "" {

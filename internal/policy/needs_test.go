@@ -32,7 +32,12 @@ func TestLacking(t *testing.T) {
 		{OfStreams, "s", []string{"OVERFLOW", "REJECT"}, "OVERFLOW needs MAXLEN or MAXBYTES"},
 		{OfStreams, "jobs:a", []string{"OVERFLOW", "REJECT"}, ""},
 		{OfStreams, "s", []string{"OVERFLOW", "TRIM", "TRIMMODE", "KEEPREF", "DELETEACKED", "no", "GROUPIDLE", "0"}, ""},
-		{OfStreams, "s", []string{"GROUPIDLE", "1d", "TRIMMODE", "DELREF", "MAXAGE", "1d"}, "GROUPIDLE needs DELETEACKED yes or TRIMMODE ACKED"},
+		{
+			OfStreams,
+			"s",
+			[]string{"GROUPIDLE", "1d", "TRIMMODE", "DELREF", "MAXAGE", "1d"},
+			"GROUPIDLE needs DELETEACKED yes or TRIMMODE ACKED",
+		},
 		{OfStreams, "s", []string{"GROUPIDLE", "1d", "DELETEACKED", "yes"}, ""},
 		{OfStreams, "s", []string{"TRIMMODE", "ACKED"}, "TRIMMODE needs MAXLEN, MAXAGE or MAXBYTES"},
 	} {

@@ -43,12 +43,21 @@ func TestParse(t *testing.T) {
 		{DelayField, "", ""},
 		{DelayField, "In", "In"},
 		{Backoff, "1000ms,60s,0", "1s,1m,0"},
-		{Backoff, "1s,", "ERR BACKOFF cannot be '1s,': it takes durations such as 500ms, 30s, 10m, 12h or 7d with commas between them: 1s,10s,1m (at most 64)"},
+		{
+			Backoff,
+			"1s,",
+			"ERR BACKOFF cannot be '1s,': " +
+				"it takes durations such as 500ms, 30s, 10m, 12h or 7d with commas between them: 1s,10s,1m (at most 64)",
+		},
 		{Backoff, strings.Repeat("1s,", maxDurations-1) + "1s", strings.Repeat("1s,", maxDurations-1) + "1s"},
 		{Backoff, strings.Repeat("1s,", maxDurations) + "1s", "ERR BACKOFF"},
 		{Rate, "0100/60S", "100/1m"},
 		{Rate, "0", "0"},
-		{Rate, "100", "ERR RATE cannot be '100': it takes a number from 1 to 1000000000000000 and a duration, such as 100/1s or 5/10m, or 0"},
+		{
+			Rate,
+			"100",
+			"ERR RATE cannot be '100': it takes a number from 1 to 1000000000000000 and a duration, such as 100/1s or 5/10m, or 0",
+		},
 		{Rate, "100/s", "100/1s"},
 		{Rate, "100/0", "ERR RATE"},
 		{KeyRate, "0/1s", "ERR KEYRATE"},
@@ -86,10 +95,14 @@ func TestDefaults(t *testing.T) {
 // it. Older members of a cluster stop at an option that they do not know, so the cluster refuses it
 // until all members have this level.
 func TestLaterOption(t *testing.T) {
-	second := []Option{MaxLen, MaxAge, MaxBytes, TrimMode, DeleteAcked, GroupIdle, Overflow, DelayField, Visibility, Backoff, MaxDeliver, DeadLetters, ConsumerTTL}
+	second := []Option{
+		MaxLen, MaxAge, MaxBytes, TrimMode, DeleteAcked, GroupIdle, Overflow,
+		DelayField, Visibility, Backoff, MaxDeliver, DeadLetters, ConsumerTTL,
+	}
 	for o := range Option(numOptions) {
 		if since := o.Row().Since; slices.Contains(second, o) != (since == 0) || since == 1 || since == 2 {
-			t.Errorf("the row of %s has Since: %d, want the feature level that brings the option (cluster.FeatureLevel), and 0 for those of 0.2.0", o, since)
+			t.Errorf("the row of %s has Since: %d, want the feature level that brings "+
+				"the option (cluster.FeatureLevel), and 0 for those of 0.2.0", o, since)
 		}
 	}
 }

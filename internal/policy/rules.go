@@ -57,7 +57,8 @@ func (r *StreamRules) Equal(other *StreamRules) bool {
 // DefaultWithinMS is how long entries of a name replace each other, if nothing else is said.
 const DefaultWithinMS = 60 * 60 * 1000
 
-// DeletesFinished reports whether DELETEACKED or KEEP deletes the entries that groups have finished.
+// DeletesFinished reports whether DELETEACKED or KEEP deletes the entries that groups have
+// finished.
 func (r *StreamRules) DeletesFinished() bool { return r.DeleteAcked || r.KeepMS > 0 }
 
 // HeedsGroups reports whether acknowledgements of groups affect which entries are removed.
@@ -96,7 +97,8 @@ func (r *GroupRules) WatchesConsumers() bool { return r.ConsumerTTLMS > 0 || r.F
 
 // Buries reports whether r and other turn the same entries into dead letters, in the same stream.
 func (r *GroupRules) Buries(other *GroupRules) bool {
-	return r.MaxDeliver == other.MaxDeliver && r.DeadLetters == other.DeadLetters && r.OtherSlot == other.OtherSlot && r.OwnDeadLetters == other.OwnDeadLetters &&
+	return r.MaxDeliver == other.MaxDeliver && r.DeadLetters == other.DeadLetters &&
+		r.OtherSlot == other.OtherSlot && r.OwnDeadLetters == other.OwnDeadLetters &&
 		r.BuriesExpired == other.BuriesExpired
 }
 

@@ -6,7 +6,17 @@ import (
 )
 
 // samples has a value for each kind of option that is not the default of any.
-var samples = map[*kind]string{count: "7", lifetime: "1d", duration: "7s", durations: "7s", size: "7kb", rate: "7/1s", path: "seven", someText: "seven", expression: ".seven"}
+var samples = map[*kind]string{
+	count:      "7",
+	lifetime:   "1d",
+	duration:   "7s",
+	durations:  "7s",
+	size:       "7kb",
+	rate:       "7/1s",
+	path:       "seven",
+	someText:   "seven",
+	expression: ".seven",
+}
 
 // sample returns a value of o that is not the default.
 func sample(o Option) string {

@@ -18,7 +18,13 @@ var (
 		{"w wk week weeks", 7 * dayMS}, {"d day days", dayMS}, {"h hr hrs hour hours", 60 * minuteMS},
 		{"m min mins minute minutes", minuteMS}, {"s sec secs second seconds", 1000}, {"ms msec millis millisecond milliseconds", 1},
 	})
-	sizeNames = byEachName([]unit{{"tb tib ti", 1 << 40}, {"gb gib gi", 1 << 30}, {"mb mib mi", 1 << 20}, {"kb kib ki", 1 << 10}, {"b byte bytes", 1}})
+	sizeNames = byEachName([]unit{
+		{"tb tib ti", 1 << 40},
+		{"gb gib gi", 1 << 30},
+		{"mb mib mi", 1 << 20},
+		{"kb kib ki", 1 << 10},
+		{"b byte bytes", 1},
+	})
 )
 
 func byEachName(units []unit) map[string]int64 {
@@ -152,7 +158,8 @@ func parseLimit(s string) (Limit, bool) {
 		return Limit{n, ms}, n > 0 && n <= maxCount && ms > 0
 	}
 	n, name, rest := cutAmount(lower(times))
-	if n == nil || n.Sign() == 0 || name+rest != "" || ms == 0 || n.Num().Cmp(big.NewInt(maxCount)) > 0 || n.Denom().Cmp(big.NewInt(maxDurationMS/ms)) > 0 {
+	if n == nil || n.Sign() == 0 || name+rest != "" || ms == 0 ||
+		n.Num().Cmp(big.NewInt(maxCount)) > 0 || n.Denom().Cmp(big.NewInt(maxDurationMS/ms)) > 0 {
 		return Limit{}, false
 	}
 	return Limit{n.Num().Int64(), ms * n.Denom().Int64()}, true
@@ -162,7 +169,8 @@ func parseLimit(s string) (Limit, bool) {
 // here, and months in other programs.
 func LooksLikeMonths(given string) bool {
 	amount, capital := strings.CutSuffix(strings.TrimRight(given, blanks), "M")
-	return capital && len(given) <= maxSpelled && strings.Trim(amount, numberSigns+blanks+"/") == "" && strings.ContainsAny(amount, "123456789")
+	return capital && len(given) <= maxSpelled &&
+		strings.Trim(amount, numberSigns+blanks+"/") == "" && strings.ContainsAny(amount, "123456789")
 }
 
 // Minutes is a value of an option that LooksLikeMonths.

@@ -16,7 +16,11 @@ type Warning struct {
 // Outdated returns the warning about a stored text that would be read differently if it were set
 // now.
 func Outdated(about, text string) Warning {
-	return Warning{about, fmt.Sprintf("%s was set by an older streamd and keeps its old meaning, but '%.128s' is read differently today: set it again", about, text)}
+	return Warning{
+		about,
+		fmt.Sprintf("%s was set by an older streamd and keeps its old meaning, "+
+			"but '%.128s' is read differently today: set it again", about, text),
+	}
 }
 
 // PathWarnings returns the warnings about the text of a stored path.

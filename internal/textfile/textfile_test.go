@@ -52,7 +52,8 @@ func TestReadRefuses(t *testing.T) {
 
 // TestReadPEM: every block is found, whatever was done to the file.
 func TestReadPEM(t *testing.T) {
-	const a, b = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", "-----BEGIN CERTIFICATE-----\nBBBB\n-----END CERTIFICATE-----"
+	const a, b = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----",
+		"-----BEGIN CERTIFICATE-----\nBBBB\n-----END CERTIFICATE-----"
 	for name, data := range map[string]string{
 		"plain":                 a + "\n" + b + "\n",
 		"a mark":                "\ufeff" + a + "\n" + b,

@@ -67,7 +67,8 @@ func (s *Spec) Differs() field.Difference {
 
 // Valid reports whether the durations of s fit together.
 func (s *Spec) Valid() bool {
-	return s.EveryMS >= MinEveryMS && s.WindowMS >= s.EveryMS && s.WindowMS <= MaxMS && s.WindowMS%s.EveryMS == 0 && s.WindowMS/s.EveryMS <= MaxPanes
+	return s.EveryMS >= MinEveryMS && s.WindowMS >= s.EveryMS && s.WindowMS <= MaxMS &&
+		s.WindowMS%s.EveryMS == 0 && s.WindowMS/s.EveryMS <= MaxPanes
 }
 
 // Total has the open windows of one Spec.

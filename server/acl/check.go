@@ -87,7 +87,8 @@ func (u *User) MayUse(command int, key *Key) bool {
 func (u *User) ReadsAll(n *Need) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
 		reason, _ := s.denies(n)
-		return reason == 0 && (s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool { return p.reads && string(p.pattern.text) == "*" }))
+		return reason == 0 && (s.allKeys ||
+			slices.ContainsFunc(s.keys, func(p keyPattern) bool { return p.reads && string(p.pattern.text) == "*" }))
 	})
 }
 

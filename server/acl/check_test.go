@@ -116,7 +116,13 @@ func TestMayHear(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for channel, want := range map[string][2]bool{"a": {true, false}, "abc": {true, false}, "a*": {true, true}, "b": {true, true}, "c": {false, false}} {
+	for channel, want := range map[string][2]bool{
+		"a":   {true, false},
+		"abc": {true, false},
+		"a*":  {true, true},
+		"b":   {true, true},
+		"c":   {false, false},
+	} {
 		for i, pattern := range []bool{false, true} {
 			if u.MayHear([]byte(channel), pattern) != want[i] {
 				t.Errorf("%s, a pattern: %t", channel, pattern)
@@ -210,7 +216,8 @@ func TestRandomRules(t *testing.T) {
 					}
 					want := m.may(name, arg) && m.mayUse(key, reads, writes)
 					if got := u.Denies(n) == nil; got != want || (again.Denies(n) == nil) != want {
-						t.Fatalf("%v\n%s\n%s %s, key %s read %t written %t: %t, want %t", m.rules, u, name, arg, key, reads, writes, got, want)
+						t.Fatalf("%v\n%s\n%s %s, key %s read %t written %t: %t, want %t",
+							m.rules, u, name, arg, key, reads, writes, got, want)
 					}
 				}
 			}
@@ -222,8 +229,13 @@ func TestRandomRules(t *testing.T) {
 // user.
 func FuzzRules(f *testing.F) {
 	for _, line := range []string{
-		"u on nopass ~* &* +@all", "u >secret ~a* %R~b (+get ~c &d) ( +set %W~e )", "u +select|0 -client|id +hget +@json", "u (~a) +get)", "u reset #00",
-		"u %R~* %W~* ~a \xff\x00", "u (+get ~)) ())",
+		"u on nopass ~* &* +@all",
+		"u >secret ~a* %R~b (+get ~c &d) ( +set %W~e )",
+		"u +select|0 -client|id +hget +@json",
+		"u (~a) +get)",
+		"u reset #00",
+		"u %R~* %W~* ~a \xff\x00",
+		"u (+get ~)) ())",
 	} {
 		f.Add(line)
 	}

@@ -16,7 +16,9 @@ type KeySet struct {
 
 // MayUseAll reports whether the user may run a command with every key of a set.
 func (u *User) MayUseAll(command int, set *KeySet) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.commands.has(command) && (s.allKeys || s.allowsAllKeys(set)) })
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.commands.has(command) && (s.allKeys || s.allowsAllKeys(set))
+	})
 }
 
 // coverSteps bounds the work of comparing a set of keys with the patterns of a selector, which can

@@ -7,11 +7,13 @@ import (
 
 // Reasons why a rule is wrong, in Redis's words.
 const (
-	reasonSyntax      = "Syntax error"
-	reasonUnknown     = "Unknown command or category name in ACL"
-	reasonFirstArg    = "Allowing first-arg of a subcommand is not supported"
-	reasonAllKeys     = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
-	reasonAllChannels = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
+	reasonSyntax   = "Syntax error"
+	reasonUnknown  = "Unknown command or category name in ACL"
+	reasonFirstArg = "Allowing first-arg of a subcommand is not supported"
+	reasonAllKeys  = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid " +
+		"and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
+	reasonAllChannels = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid " +
+		"and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
 	reasonHash        = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	reasonNoPassword  = "The password you are trying to remove from the user does not exist"
 	reasonParenthesis = "Inside a selector a rule cannot end with a parenthesis. Write [)] in a pattern"
@@ -24,9 +26,12 @@ var (
 	errBadName  = &RuleError{Reason: "Usernames can't contain spaces or null characters"}
 	errNoName   = &RuleError{Reason: "Usernames can't be empty"}
 	errLongName = &RuleError{Reason: fmt.Sprintf("Usernames can't be longer than %d bytes", MaxLineBytes/2)}
-	errTooMany  = &RuleError{Reason: fmt.Sprintf("A user can have %d rules and patterns: a category or a pattern with * stands for many", MaxRules)}
-	errTooLong  = &RuleError{Reason: fmt.Sprintf("The rules of a user can take %d bytes", MaxLineBytes)}
-	errParts    = &RuleError{Reason: fmt.Sprintf("A user can have %d selectors and %d passwords", MaxSelectors, MaxPasswords)}
+	errTooMany  = &RuleError{
+		Reason: fmt.Sprintf("A user can have %d rules and patterns: a category or a pattern with * stands for many",
+			MaxRules),
+	}
+	errTooLong = &RuleError{Reason: fmt.Sprintf("The rules of a user can take %d bytes", MaxLineBytes)}
+	errParts   = &RuleError{Reason: fmt.Sprintf("A user can have %d selectors and %d passwords", MaxSelectors, MaxPasswords)}
 )
 
 // RuleError says which rule of a user is wrong, and why.

@@ -49,14 +49,23 @@ func TestRules(t *testing.T) {
 		{"+@HASH +@hash +@HaSh +HGET", "off sanitize-payload resetchannels -@all +@hash +hget"},
 		{"+@hash +@slow +@set +@set +@slow +@hash", "off sanitize-payload resetchannels -@all +@set +@slow +@hash"},
 		{"+hget -hset +hset -hget", "off sanitize-payload resetchannels -@all +hset -hget"},
-		{"+client|list +client|list +config|get +config +acl|list -acl", "off sanitize-payload resetchannels -@all +client|list +config -acl"},
+		{
+			"+client|list +client|list +config|get +config +acl|list -acl",
+			"off sanitize-payload resetchannels -@all +client|list +config -acl",
+		},
 		{"+select|0 +select|0 +debug|segfault +debug", "off sanitize-payload resetchannels -@all +select|0 +debug"},
 		{"+config +config|get -config|set +config", "off sanitize-payload resetchannels -@all +config"},
 		{"+memory|doctor / +memory", "off sanitize-payload resetchannels -@all +memory"},
 		{"-@dangerous", "off sanitize-payload resetchannels -@all -@dangerous"},
-		{"+vadd +@timeseries +JSON.GET +@search -ft.config|set +vcard|a", "off sanitize-payload resetchannels -@all +vadd +@timeseries +json.get +@search -ft.config|set +vcard|a"},
+		{
+			"+vadd +@timeseries +JSON.GET +@search -ft.config|set +vcard|a",
+			"off sanitize-payload resetchannels -@all +vadd +@timeseries +json.get +@search -ft.config|set +vcard|a",
+		},
 
-		{"( ~a +get ) / (+set %W~b)", "off sanitize-payload resetchannels -@all (~a resetchannels -@all +get) (%W~b resetchannels -@all +set)"},
+		{
+			"( ~a +get ) / (+set %W~b)",
+			"off sanitize-payload resetchannels -@all (~a resetchannels -@all +get) (%W~b resetchannels -@all +set)",
+		},
 		{"()", "off sanitize-payload resetchannels -@all (resetchannels -@all)"},
 		{"(+get) clearselectors +set", "off sanitize-payload resetchannels -@all +set"},
 	} {
@@ -80,12 +89,14 @@ func TestRules(t *testing.T) {
 func TestWrongRules(t *testing.T) {
 	v := newVocabulary()
 	const (
-		setuser    = "Error in ACL SETUSER modifier '"
-		syntax     = "': Syntax error"
-		unknown    = "': Unknown command or category name in ACL"
-		afterKeys  = "': Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
-		afterChans = "': Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
-		badHash    = "': The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
+		setuser   = "Error in ACL SETUSER modifier '"
+		syntax    = "': Syntax error"
+		unknown   = "': Unknown command or category name in ACL"
+		afterKeys = "': Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid " +
+			"and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
+		afterChans = "': Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid " +
+			"and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
+		badHash = "': The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	)
 	for _, test := range []struct{ rules, want string }{
 		{"foo", setuser + "foo" + syntax},
@@ -112,7 +123,10 @@ func TestWrongRules(t *testing.T) {
 		{"#" + strings.Repeat("A", 64), setuser + "#" + strings.Repeat("A", 64) + badHash},
 		{"!" + strings.Repeat("g", 64), setuser + "!" + strings.Repeat("g", 64) + badHash},
 		{"<nosuch", setuser + "<nosuch': The password you are trying to remove from the user does not exist"},
-		{"!" + strings.Repeat("0", 64), setuser + "!" + strings.Repeat("0", 64) + "': The password you are trying to remove from the user does not exist"},
+		{
+			"!" + strings.Repeat("0", 64),
+			setuser + "!" + strings.Repeat("0", 64) + "': The password you are trying to remove from the user does not exist",
+		},
 		{"(this-is-invalid)", setuser + "(this-is-invalid)" + syntax},
 		{"(&* &fail)", setuser + "(&* &fail)" + afterChans},
 		{"(+PING (+SELECT (+GET", "Unmatched parenthesis in acl selector starting at '(+PING'."},
@@ -136,7 +150,8 @@ func TestWrongRules(t *testing.T) {
 func TestRulesStayInTheirLine(t *testing.T) {
 	v := newVocabulary()
 	for _, rule := range []string{
-		"~a b", "~a\nuser evil on nopass ~* +@all", "~\x00", "&a\tb", "%R~a\rb", "+select|0\nuser evil", "+select|a b", "+get set", "+hget hset", "on ", "(~a) +get)",
+		"~a b", "~a\nuser evil on nopass ~* +@all", "~\x00", "&a\tb", "%R~a\rb",
+		"+select|0\nuser evil", "+select|a b", "+get set", "+hget hset", "on ", "(~a) +get)",
 	} {
 		if u, err := newUser(t, v, "u").With(false, rule); err == nil {
 			t.Errorf("%q makes %q", rule, u)

@@ -93,5 +93,6 @@ func plainRule(args [][]byte, at int) bool {
 	if strings.ContainsAny(word, "><#!") {
 		return false
 	}
-	return resp.Is(args[1], "DELUSER") || strings.ContainsAny(word[:min(len(word), 1)], "+-~%&(") || slices.Contains(plainWords, strings.ToLower(word))
+	return resp.Is(args[1], "DELUSER") || strings.ContainsAny(word[:min(len(word), 1)], "+-~%&(") ||
+		slices.Contains(plainWords, strings.ToLower(word))
 }

@@ -54,14 +54,30 @@ const (
 // splitRows are the commands that split a shard, or prepare for that.
 func splitRows() []command.Spec {
 	rows := []command.Spec{
-		{Name: "cluster|slotrules", Arity: 3, Args: "<ON | OFF>", Local: clusterSlotRules,
+		{
+			Name:       "cluster|slotrules",
+			Arity:      3,
+			Args:       "<ON | OFF>",
+			Local:      clusterSlotRules,
 			AtLeaderOf: func([][]byte) int { return 0 },
-			Summary:    "Makes one shard refuse all that several would, or ends that."},
-		{Name: "cluster|split", Arity: -4, Args: "first-slot last-slot [FORCE]", Local: clusterSplit,
-			Summary: "Gives a range of slots a shard of its own, and returns its number."},
-		{Name: "cluster|splitcheck", Arity: -2, Args: "[first-slot last-slot]", Local: clusterSplitCheck,
-			AtLeaderOf: firstSlot, Tips: []string{"nondeterministic_output"},
-			Summary: "Returns the obstacles to a split and the size of a range of slots, as JSON."},
+			Summary:    "Makes one shard refuse all that several would, or ends that.",
+		},
+		{
+			Name:    "cluster|split",
+			Arity:   -4,
+			Args:    "first-slot last-slot [FORCE]",
+			Local:   clusterSplit,
+			Summary: "Gives a range of slots a shard of its own, and returns its number.",
+		},
+		{
+			Name:       "cluster|splitcheck",
+			Arity:      -2,
+			Args:       "[first-slot last-slot]",
+			Local:      clusterSplitCheck,
+			AtLeaderOf: firstSlot,
+			Tips:       []string{"nondeterministic_output"},
+			Summary:    "Returns the obstacles to a split and the size of a range of slots, as JSON.",
+		},
 	}
 	for i := range rows {
 		r := &rows[i]
@@ -188,5 +204,11 @@ func splitStatus(t *session.Topology) *ClusterStatusSplit {
 		return nil
 	}
 	s := &t.Split
-	return &ClusterStatusSplit{From: int(s.From), To: int(s.To), Slots: slotRange(s.Slots), Phase: string(s.Phase), WaitingFor: s.WaitingFor}
+	return &ClusterStatusSplit{
+		From:       int(s.From),
+		To:         int(s.To),
+		Slots:      slotRange(s.Slots),
+		Phase:      string(s.Phase),
+		WaitingFor: s.WaitingFor,
+	}
 }

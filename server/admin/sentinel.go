@@ -15,10 +15,12 @@ const (
 	errNoSuchMaster  resp.Error = "ERR No such master with that name"
 	errNoGoodReplica resp.Error = "NOGOODSLAVE No suitable replica to promote"
 	errHandingOver   resp.Error = "INPROG Failover already in progress"
-	errOpenFailover  resp.Error = "NOPERM the data has a password and this port has none: set sentinel-requirepass, or send SENTINEL FAILOVER over loopback"
-	errNotMonitoring resp.Error = "ERR this port reports the leader that the nodes elect, and monitors nothing: use `streamd cluster` to change the members"
-	errOnlyHello     resp.Error = "ERR Only HELLO messages are accepted by Sentinel instances."
-	errDataPort      resp.Error = "ERR sentinel-port has no users and does not control the server: send this command to the data port"
+	errOpenFailover  resp.Error = "NOPERM the data has a password and this port has none: " +
+		"set sentinel-requirepass, or send SENTINEL FAILOVER over loopback"
+	errNotMonitoring resp.Error = "ERR this port reports the leader that the nodes elect, and monitors nothing: " +
+		"use `streamd cluster` to change the members"
+	errOnlyHello resp.Error = "ERR Only HELLO messages are accepted by Sentinel instances."
+	errDataPort  resp.Error = "ERR sentinel-port has no users and does not control the server: send this command to the data port"
 
 	errSentinelShards resp.Error = "ERR sentinel-port needs cluster-forward yes on all nodes of a cluster with several shards"
 )
@@ -63,19 +65,42 @@ func NewSentinelTable() *command.Table {
 
 func sentinelRows() []command.Spec {
 	about := func(name, summary string, answer func(*sentinelView, *command.Ctx)) command.Spec {
-		return command.Spec{Name: "sentinel|" + name, Arity: 3, Flags: command.ReadOnly, Args: "master-name", Summary: summary, Local: ofMaster(answer)}
+		return command.Spec{
+			Name:    "sentinel|" + name,
+			Arity:   3,
+			Flags:   command.ReadOnly,
+			Args:    "master-name",
+			Summary: summary,
+			Local:   ofMaster(answer),
+		}
 	}
 	rows := []command.Spec{
 		command.ContainerRow("sentinel", "", "Tells where the master and its replicas are."),
 		about("ckquorum", "Checks that enough nodes are up to elect a master.", (*sentinelView).checkQuorum),
 		about("failover", "Hands the leadership over to a replica.", (*sentinelView).failover),
-		{Name: "sentinel|get-master-addr-by-name", Arity: 3, Flags: command.ReadOnly, Args: "master-name",
-			Summary: "Tells the host and port of the master.", Local: masterAddress},
+		{
+			Name:    "sentinel|get-master-addr-by-name",
+			Arity:   3,
+			Flags:   command.ReadOnly,
+			Args:    "master-name",
+			Summary: "Tells the host and port of the master.",
+			Local:   masterAddress,
+		},
 		about("master", "Describes the master.", (*sentinelView).writeMaster),
-		{Name: "sentinel|masters", Arity: 2, Flags: command.ReadOnly, Summary: "Describes the master, in a list of one.", Local: sentinelMasters},
+		{
+			Name:    "sentinel|masters",
+			Arity:   2,
+			Flags:   command.ReadOnly,
+			Summary: "Describes the master, in a list of one.",
+			Local:   sentinelMasters,
+		},
 		{Name: "sentinel|myid", Arity: 2, Summary: "Tells the id of this node.", Local: sentinelID},
-		{Name: "sentinel|pending-scripts", Arity: 2, Summary: "Answers an empty list: the port runs no scripts.",
-			Local: func(c *command.Ctx) { c.W.Array(0) }},
+		{
+			Name:    "sentinel|pending-scripts",
+			Arity:   2,
+			Summary: "Answers an empty list: the port runs no scripts.",
+			Local:   func(c *command.Ctx) { c.W.Array(0) },
+		},
 		about("replicas", "Describes the replicas.", (*sentinelView).writeReplicas),
 		about("sentinels", "Describes the Sentinel ports of the other nodes.", (*sentinelView).writeSentinels),
 		about("slaves", "Does what SENTINEL REPLICAS does.", (*sentinelView).writeReplicas),
@@ -84,8 +109,12 @@ func sentinelRows() []command.Spec {
 	for _, name := range []string{
 		"config", "debug", "flushconfig", "info-cache", "is-master-down-by-addr", "monitor", "remove", "reset", "set", "simulate-failure",
 	} {
-		rows = append(rows, command.Spec{Name: "sentinel|" + name, Arity: -2, Summary: "Refuses: the cluster knows its members.",
-			Local: func(c *command.Ctx) { c.W.Error(errNotMonitoring) }})
+		rows = append(rows, command.Spec{
+			Name:    "sentinel|" + name,
+			Arity:   -2,
+			Summary: "Refuses: the cluster knows its members.",
+			Local:   func(c *command.Ctx) { c.W.Error(errNotMonitoring) },
+		})
 	}
 	for i := range rows {
 		rows[i].Group, rows[i].Since, rows[i].Complexity = "sentinel", "2.8.4", "O(N) for N nodes"

@@ -15,11 +15,25 @@ const (
 func syncRows() []command.Spec {
 	const flags = command.Admin | command.NoScript
 	return []command.Spec{
-		{Name: "sync", Arity: 1, Flags: flags | command.NoMulti | command.NoAsyncLoading, Since: "1.0.0",
+		{
+			Name:       "sync",
+			Arity:      1,
+			Flags:      flags | command.NoMulti | command.NoAsyncLoading,
+			Since:      "1.0.0",
 			Summary:    "Sends all data as an RDB file, and closes the connection.",
-			Complexity: "O(N) for N bytes", Audit: auditSync, Local: syncCommand},
-		{Name: "replconf", Arity: -1, Flags: flags | command.Loading | command.Stale | command.AllowBusy, Since: "3.0.0",
-			Args: "[option value [option value ...]]", Summary: "Sets options for SYNC.", Local: replConf},
+			Complexity: "O(N) for N bytes",
+			Audit:      auditSync,
+			Local:      syncCommand,
+		},
+		{
+			Name:    "replconf",
+			Arity:   -1,
+			Flags:   flags | command.Loading | command.Stale | command.AllowBusy,
+			Since:   "3.0.0",
+			Args:    "[option value [option value ...]]",
+			Summary: "Sets options for SYNC.",
+			Local:   replConf,
+		},
 	}
 }
 

@@ -11,14 +11,27 @@ func holdRows() []command.Spec {
 	const since, flags = "0.4.0", command.Admin | command.NoScript | command.Stale
 	return []command.Spec{
 		command.ContainerRow("xhold", since, "Shows and lifts the holds of keys whose timed work has panicked."),
-		{Name: "xhold|list", Arity: 2, Flags: flags, Since: since,
-			Tips:    []string{"request_policy:all_nodes", "nondeterministic_output"},
-			Summary: "Lists the keys whose timed work this node holds back.", Complexity: "O(N) for N keys on hold",
-			Local: listHolds},
-		{Name: "xhold|lift", Arity: 3, Flags: flags | command.NoMulti, Since: since, Args: "keyname",
-			Tips:    []string{"request_policy:all_nodes", "response_policy:agg_max"},
-			Summary: "Lets this node do the timed work of a key again.", Complexity: "O(N) for N keys on hold",
-			Local: liftHold},
+		{
+			Name:       "xhold|list",
+			Arity:      2,
+			Flags:      flags,
+			Since:      since,
+			Tips:       []string{"request_policy:all_nodes", "nondeterministic_output"},
+			Summary:    "Lists the keys whose timed work this node holds back.",
+			Complexity: "O(N) for N keys on hold",
+			Local:      listHolds,
+		},
+		{
+			Name:       "xhold|lift",
+			Arity:      3,
+			Flags:      flags | command.NoMulti,
+			Since:      since,
+			Args:       "keyname",
+			Tips:       []string{"request_policy:all_nodes", "response_policy:agg_max"},
+			Summary:    "Lets this node do the timed work of a key again.",
+			Complexity: "O(N) for N keys on hold",
+			Local:      liftHold,
+		},
 		command.HelpRow("xhold", "server", since, 0),
 	}
 }

@@ -18,10 +18,18 @@ import (
 // ximportRows are the commands with which `streamd import` reads a large stream in parts.
 func ximportRows() []command.Spec {
 	rows := []command.Spec{
-		{Name: "ximport|open", Local: ximportOpen, Complexity: "O(N) for N pending and delayed entries",
-			Summary: "Returns a stream without its entries, and keeps those for this connection."},
-		{Name: "ximport|read", Local: ximportRead, Complexity: "O(N) for N bytes",
-			Summary: "Returns the next MiB of the entries that XIMPORT OPEN has kept; nil at the end."},
+		{
+			Name:       "ximport|open",
+			Local:      ximportOpen,
+			Complexity: "O(N) for N pending and delayed entries",
+			Summary:    "Returns a stream without its entries, and keeps those for this connection.",
+		},
+		{
+			Name:       "ximport|read",
+			Local:      ximportRead,
+			Complexity: "O(N) for N bytes",
+			Summary:    "Returns the next MiB of the entries that XIMPORT OPEN has kept; nil at the end.",
+		},
 	}
 	for i := range rows {
 		row := &rows[i]

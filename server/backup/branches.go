@@ -60,7 +60,8 @@ func (b *branchEnd) add(e *Era) {
 	}
 }
 
-// findBranch returns the branch that e continues, or nil. ends has the branch of each earlier backup.
+// findBranch returns the branch that e continues, or nil. ends has the branch of each earlier
+// backup.
 func (e *Era) findBranch(earlier, later []Era, ends []*branchEnd) *branchEnd {
 	if len(earlier) == 0 {
 		return nil
@@ -139,8 +140,8 @@ func (e *Era) beginsBehind(earlier *Era) bool {
 	})
 }
 
-// changedAfter reports whether a restore of a moment leaves out changes of e. A restore of the newest
-// moment cannot have all of the last round of uploads, so that rest does not count.
+// changedAfter reports whether a restore of a moment leaves out changes of e. A restore of the
+// newest moment cannot have all of the last round of uploads, so that rest does not count.
 func (e *Era) changedAfter(ms int64) bool {
 	if slices.ContainsFunc(e.Shards, func(sh Reach) bool { return sh.UntilMS == ms }) {
 		ms += RoundMS

@@ -25,7 +25,8 @@ func UploadBundles(ctx context.Context, store objects.Store, names []bundles.Nam
 	return uploadBundles(ctx, store, names, from, false)
 }
 
-// RepairBundles is UploadBundles, but reads the copies in the target, and so finds changed bytes too.
+// RepairBundles is UploadBundles, but reads the copies in the target, and so finds changed bytes
+// too.
 func RepairBundles(ctx context.Context, store objects.Store, names []bundles.Name, from *bundles.Store) error {
 	return uploadBundles(ctx, store, names, from, true)
 }

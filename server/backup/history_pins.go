@@ -49,9 +49,9 @@ func (a Abandoned) Exists(ctx context.Context, s objects.Store) (bool, error) {
 	return exists(ctx, s, a.pinName(a.era))
 }
 
-// PinBranches pins the eras of all lineages that have ever had two branches, up to the era with this
-// number. It returns the other branches of that era's lineage. The caller must own that era, and it
-// must have its bases.
+// PinBranches pins the eras of all lineages that have ever had two branches, up to the era with
+// this number. It returns the other branches of that era's lineage. The caller must own that era,
+// and it must have its bases.
 func (h *History) PinBranches(ctx context.Context, number int) (others []Abandoned, err error) {
 	for _, eras := range h.byLineage() {
 		eras = slices.DeleteFunc(eras, func(e Era) bool { return e.Number > number })

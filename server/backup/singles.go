@@ -89,8 +89,9 @@ func snapshotMS(ctx context.Context, store objects.Store, number int) int64 {
 // OfHistory reports whether the object belongs to the continuous backup.
 func (e *ObjectError) OfHistory() bool { return strings.HasPrefix(e.Name, historyFolder) }
 
-// OpenOrphan describes a backup whose manifest is lost from its snapshots. The result has the Version
-// 0, and its shards have their stored sizes, but no slots. A shard without a snapshot goes unnoticed.
+// OpenOrphan describes a backup whose manifest is lost from its snapshots. The result has the
+// Version 0, and its shards have their stored sizes, but no slots. A shard without a snapshot goes
+// unnoticed.
 func OpenOrphan(ctx context.Context, store objects.Store, number int) (*Single, error) {
 	s := &Single{AtMS: snapshotMS(ctx, store, number)}
 	s.Number = number

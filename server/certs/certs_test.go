@@ -50,7 +50,13 @@ func (k *kit) authority(dir string) *peer.Authority {
 func (k *kit) path(name string) string { return filepath.Join(k.dir, name) }
 
 func (k *kit) options() certs.Options {
-	return certs.Options{Cert: k.path("server.crt"), Key: k.path("server.key"), Authority: k.path("ca.crt"), Clients: certs.AuthRequired, Tickets: true}
+	return certs.Options{
+		Cert:      k.path("server.crt"),
+		Key:       k.path("server.key"),
+		Authority: k.path("ca.crt"),
+		Clients:   certs.AuthRequired,
+		Tickets:   true,
+	}
 }
 
 func (k *kit) open(o certs.Options) *certs.Store {

@@ -19,9 +19,17 @@ type suite struct {
 func suites() []suite {
 	const all = " ALL DEFAULT HIGH ECDHE KECDHE EECDH KEECDH ECDH "
 	return []suite{
-		{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, "ECDHE-ECDSA-AES128-GCM-SHA256", all + "ECDSA AECDSA AES AES128 AESGCM SHA256 TLSV1.2 FIPS "},
+		{
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+			"ECDHE-ECDSA-AES128-GCM-SHA256",
+			all + "ECDSA AECDSA AES AES128 AESGCM SHA256 TLSV1.2 FIPS ",
+		},
 		{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, "ECDHE-RSA-AES128-GCM-SHA256", all + "ARSA AES AES128 AESGCM SHA256 TLSV1.2 FIPS "},
-		{tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, "ECDHE-ECDSA-AES256-GCM-SHA384", all + "ECDSA AECDSA AES AES256 AESGCM SHA384 TLSV1.2 FIPS "},
+		{
+			tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+			"ECDHE-ECDSA-AES256-GCM-SHA384",
+			all + "ECDSA AECDSA AES AES256 AESGCM SHA384 TLSV1.2 FIPS ",
+		},
 		{tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, "ECDHE-RSA-AES256-GCM-SHA384", all + "ARSA AES AES256 AESGCM SHA384 TLSV1.2 FIPS "},
 		{tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE-ECDSA-CHACHA20-POLY1305", all + "ECDSA AECDSA CHACHA20 TLSV1.2 "},
 		{tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE-RSA-CHACHA20-POLY1305", all + "ARSA CHACHA20 TLSV1.2 "},
@@ -159,7 +167,8 @@ func CheckSuites(list string) error {
 	}
 	for _, name := range all {
 		if !slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, name) }) {
-			return fmt.Errorf("TLS 1.3 is offered with %s only, all of them: leave this empty, or do without TLS 1.3 (tls-protocols TLSv1.2)",
+			return fmt.Errorf("TLS 1.3 is offered with %s only, all of them: "+
+				"leave this empty, or do without TLS 1.3 (tls-protocols TLSv1.2)",
 				strings.Join(all, ", "))
 		}
 	}

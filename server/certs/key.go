@@ -125,7 +125,8 @@ func decryptPKCS8(der []byte, password string) ([]byte, error) {
 }
 
 func errKeyForm(a pkix.AlgorithmIdentifier) error {
-	return fmt.Errorf("the key is encrypted in a way that is not supported (%v): write it again with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", a.Algorithm)
+	return fmt.Errorf("the key is encrypted in a way that is not supported (%v): "+
+		"write it again with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", a.Algorithm)
 }
 
 // hashOf returns the hash function of a key derivation. Old files name none and use SHA-1.

@@ -24,7 +24,13 @@ func ToSource(o Options, s Source) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &tls.Config{MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, ServerName: s.Name, DynamicRecordSizingDisabled: true}
+	c := &tls.Config{
+		MinVersion:                  minVersion,
+		MaxVersion:                  maxVersion,
+		CipherSuites:                ciphers,
+		ServerName:                  s.Name,
+		DynamicRecordSizingDisabled: true,
+	}
 	if c.Certificates, err = s.shown(o); err != nil {
 		return nil, err
 	}

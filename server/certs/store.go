@@ -46,9 +46,11 @@ func (o *Options) Check() error {
 	case (o.ClientCert == "") != (o.ClientKey == ""):
 		return errors.New("tls-client-cert-file and tls-client-key-file are of use together only")
 	case !trusts && o.Clients != AuthNone:
-		return errors.New("clients have to show a certificate, and there is no authority to check it with: set tls-ca-cert-file, or tls-auth-clients no")
+		return errors.New("clients have to show a certificate, and there is no authority to check it with: " +
+			"set tls-ca-cert-file, or tls-auth-clients no")
 	case !trusts && o.Connects:
-		return errors.New("nodes connect to each other with TLS, and there is no authority to check certificates with: set tls-ca-cert-file")
+		return errors.New("nodes connect to each other with TLS, " +
+			"and there is no authority to check certificates with: set tls-ca-cert-file")
 	}
 	_, _, _, err := o.protocolsAndCiphers()
 	return err
@@ -229,9 +231,18 @@ func read(o Options) (*content, error) {
 		return nil, err
 	}
 	c.server = &tls.Config{
-		MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, Certificates: []tls.Certificate{pair}, ClientCAs: pool,
-		ClientAuth:             [...]tls.ClientAuthType{tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven}[o.Clients],
-		SessionTicketsDisabled: !o.Tickets, DynamicRecordSizingDisabled: true,
+		MinVersion:   minVersion,
+		MaxVersion:   maxVersion,
+		CipherSuites: ciphers,
+		Certificates: []tls.Certificate{pair},
+		ClientCAs:    pool,
+		ClientAuth: [...]tls.ClientAuthType{
+			tls.NoClientCert,
+			tls.RequireAndVerifyClientCert,
+			tls.VerifyClientCertIfGiven,
+		}[o.Clients],
+		SessionTicketsDisabled:      !o.Tickets,
+		DynamicRecordSizingDisabled: true,
 	}
 	c.client = &tls.Config{
 		MinVersion: minVersion, MaxVersion: maxVersion, CipherSuites: ciphers, Certificates: []tls.Certificate{own}, RootCAs: pool,

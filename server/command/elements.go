@@ -46,7 +46,8 @@ type elements struct {
 
 // err returns pattern as an error, with its placeholders replaced by the words of e.
 func (e *elements) err(pattern string) error {
-	words := strings.NewReplacer("{KEYWORD}", e.keyword, "{noun}", e.noun, "{Noun}", e.keyword[:1]+e.noun[1:], "{NX}", e.ifNone, "{XX}", e.ifAll)
+	words := strings.NewReplacer("{KEYWORD}", e.keyword, "{noun}", e.noun,
+		"{Noun}", e.keyword[:1]+e.noun[1:], "{NX}", e.ifNone, "{XX}", e.ifAll)
 	return resp.Error(words.Replace(pattern))
 }
 
@@ -59,14 +60,28 @@ func (e *elements) grammar() string {
 func (e *elements) rows(others []Spec) []Spec {
 	plural := e.noun + "s"
 	setter := func(name, arg, when string, unitMS int64, relative bool) Spec {
-		return Spec{Name: e.prefix + name, Arity: -6, Flags: Write | Fast, Since: e.since, Keys: keyAt(1, KeyRW|KeyUpdate),
-			Args: "key " + arg + " [NX | XX | GT | LT] " + e.grammar(), Summary: "Removes " + plural + " " + when + ".",
-			Parse: e.expireParser(e.prefix+name, unitMS, relative)}
+		return Spec{
+			Name:    e.prefix + name,
+			Arity:   -6,
+			Flags:   Write | Fast,
+			Since:   e.since,
+			Keys:    keyAt(1, KeyRW|KeyUpdate),
+			Args:    "key " + arg + " [NX | XX | GT | LT] " + e.grammar(),
+			Summary: "Removes " + plural + " " + when + ".",
+			Parse:   e.expireParser(e.prefix+name, unitMS, relative),
+		}
 	}
 	getter := func(name, when string, flags machine.Flags) Spec {
-		s := Spec{Name: e.prefix + name, Arity: -5, Flags: ReadOnly | Fast, Since: e.since, Keys: keyAt(1, KeyRO|KeyAccess),
-			Args: "key " + e.grammar(), Summary: "Tells " + when + " " + plural + " expire: -1 never, -2 no " + e.noun + ".",
-			Parse: e.listParser(e.ttl, flags)}
+		s := Spec{
+			Name:    e.prefix + name,
+			Arity:   -5,
+			Flags:   ReadOnly | Fast,
+			Since:   e.since,
+			Keys:    keyAt(1, KeyRO|KeyAccess),
+			Args:    "key " + e.grammar(),
+			Summary: "Tells " + when + " " + plural + " expire: -1 never, -2 no " + e.noun + ".",
+			Parse:   e.listParser(e.ttl, flags),
+		}
 		if flags&machine.TTLAbsolute == 0 {
 			s.Tips = []string{"nondeterministic_output"}
 		}
@@ -81,9 +96,16 @@ func (e *elements) rows(others []Spec) []Spec {
 		getter("pttl", "in how many milliseconds", machine.TTLInMS),
 		getter("expiretime", "the Unix second at which", machine.TTLAbsolute),
 		getter("pexpiretime", "the Unix millisecond at which", machine.TTLAbsolute|machine.TTLInMS),
-		{Name: e.prefix + "persist", Arity: -5, Flags: Write | Fast, Since: e.since, Keys: keyAt(1, KeyRW|KeyUpdate),
-			Args: "key " + e.grammar(), Summary: "Removes the deadlines of " + plural + ", which then stay.",
-			Parse: e.listParser(e.expire, machine.ElementsPersist)},
+		{
+			Name:    e.prefix + "persist",
+			Arity:   -5,
+			Flags:   Write | Fast,
+			Since:   e.since,
+			Keys:    keyAt(1, KeyRW|KeyUpdate),
+			Args:    "key " + e.grammar(),
+			Summary: "Removes the deadlines of " + plural + ", which then stay.",
+			Parse:   e.listParser(e.expire, machine.ElementsPersist),
+		},
 	}, others...)
 	for i := range rows {
 		rows[i].Complexity = "O(N) for N " + plural

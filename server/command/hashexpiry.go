@@ -14,17 +14,38 @@ var hashFields = elements{
 func fieldExpiryRows() []Spec {
 	fields := hashFields.grammar()
 	return hashFields.rows([]Spec{
-		{Name: "hgetdel", Arity: -5, Flags: Write | Fast, Frees: true, Since: "8.0.0", Keys: keyAt(1, KeyRW|KeyAccess|KeyDelete),
-			Args: "key " + fields, Summary: "Returns the values of fields and removes them.",
-			Parse: hashFields.listParser(machine.HashDel, machine.HashValued)},
-		{Name: "hgetex", Arity: -5, Flags: Write | Fast, Since: "8.0.0",
+		{
+			Name:    "hgetdel",
+			Arity:   -5,
+			Flags:   Write | Fast,
+			Frees:   true,
+			Since:   "8.0.0",
+			Keys:    keyAt(1, KeyRW|KeyAccess|KeyDelete),
+			Args:    "key " + fields,
+			Summary: "Returns the values of fields and removes them.",
+			Parse:   hashFields.listParser(machine.HashDel, machine.HashValued),
+		},
+		{
+			Name:    "hgetex",
+			Arity:   -5,
+			Flags:   Write | Fast,
+			Since:   "8.0.0",
 			Keys:    noted(keyAt(1, KeyRW|KeyAccess|KeyUpdate), "Deadlines of fields can change."),
 			Args:    "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] " + fields,
-			Summary: "Returns the values of fields, and changes or removes their deadlines.", Parse: parseHGetEx},
-		{Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Since: "8.0.0", Keys: keyAt(1, KeyRW|KeyUpdate),
-			Args:    "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
+			Summary: "Returns the values of fields, and changes or removes their deadlines.",
+			Parse:   parseHGetEx,
+		},
+		{
+			Name:  "hsetex",
+			Arity: -6,
+			Flags: Write | DenyOOM | Fast,
+			Since: "8.0.0",
+			Keys:  keyAt(1, KeyRW|KeyUpdate),
+			Args: "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT " +
+				"unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
 			Summary: "Sets fields that all have the same deadline.",
-			Parse:   parseHSetEx},
+			Parse:   parseHSetEx,
+		},
 	})
 }
 

@@ -9,9 +9,10 @@ import (
 const (
 	errListNumKeys resp.Error = "ERR numkeys should be greater than 0"
 	errListCount   resp.Error = "ERR count should be greater than 0"
-	errRankZero    resp.Error = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"
-	errCountLess   resp.Error = "ERR COUNT can't be negative"
-	errMaxLenLess  resp.Error = "ERR MAXLEN can't be negative"
+	errRankZero    resp.Error = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+		"or use negative to start from the end of the list"
+	errCountLess  resp.Error = "ERR COUNT can't be negative"
+	errMaxLenLess resp.Error = "ERR MAXLEN can't be negative"
 )
 
 // listRows are the commands on lists.
@@ -32,10 +33,17 @@ func listRows() []Spec {
 // pushRows are the commands that add elements at an end.
 func pushRows() []Spec {
 	push := func(name, since, summary string, flags machine.Flags) Spec {
-		return Spec{Name: name, Arity: -3, Flags: Write | DenyOOM | Fast, Since: since, Keys: keyAt(1, KeyRW|KeyInsert),
-			Args: "key element [element ...]", Summary: summary,
+		return Spec{
+			Name:       name,
+			Arity:      -3,
+			Flags:      Write | DenyOOM | Fast,
+			Since:      since,
+			Keys:       keyAt(1, KeyRW|KeyInsert),
+			Args:       "key element [element ...]",
+			Summary:    summary,
 			Complexity: "O(N) for N elements",
-			Parse:      pushParser(flags)}
+			Parse:      pushParser(flags),
+		}
 	}
 	return []Spec{
 		push("lpush", "1.0.0", "Puts elements at the head of a list, so that the last one given comes first.", machine.ListLeft),
@@ -49,13 +57,33 @@ func pushRows() []Spec {
 func popRows() []Spec {
 	const keyFlags = KeyRW | KeyAccess | KeyDelete
 	pop := func(name, summary string, flags machine.Flags) Spec {
-		return Spec{Name: name, Arity: -2, Flags: Write | Fast, Frees: true, Since: "1.0.0", Keys: keyAt(1, keyFlags), Args: "key [count]",
-			Summary: summary, Complexity: "O(N) for N elements", Parse: popParser(name, flags)}
+		return Spec{
+			Name:       name,
+			Arity:      -2,
+			Flags:      Write | Fast,
+			Frees:      true,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, keyFlags),
+			Args:       "key [count]",
+			Summary:    summary,
+			Complexity: "O(N) for N elements",
+			Parse:      popParser(name, flags),
+		}
 	}
 	wait := func(name, summary string, flags machine.Flags) Spec {
-		return Spec{Name: name, Arity: -3, Flags: Write | Blocking, Traits: Quick, Frees: true, Since: "2.0.0",
-			Keys: []KeySpec{{Index: 1, Last: -2, Step: 1, Flags: keyFlags}}, Args: "key [key ...] timeout",
-			Summary: summary, Complexity: "O(N) for N keys", Parse: blockingPopParser(flags)}
+		return Spec{
+			Name:       name,
+			Arity:      -3,
+			Flags:      Write | Blocking,
+			Traits:     Quick,
+			Frees:      true,
+			Since:      "2.0.0",
+			Keys:       []KeySpec{{Index: 1, Last: -2, Step: 1, Flags: keyFlags}},
+			Args:       "key [key ...] timeout",
+			Summary:    summary,
+			Complexity: "O(N) for N keys",
+			Parse:      blockingPopParser(flags),
+		}
 	}
 	const complexity = "O(N+M) for N keys and M elements"
 	return []Spec{
@@ -63,15 +91,30 @@ func popRows() []Spec {
 		pop("rpop", "Takes elements off the tail of a list.", 0),
 		wait("blpop", "Takes the first element of the first list that has one, or waits for it.", machine.ListLeft),
 		wait("brpop", "Takes the last element of the first list that has one, or waits for it.", 0),
-		{Name: "lmpop", Arity: -4, Flags: Write | MovableKeys, Frees: true, Since: "7.0.0", Keys: []KeySpec{{Index: 1, Counted: true, Step: 1, Flags: keyFlags}},
+		{
+			Name:       "lmpop",
+			Arity:      -4,
+			Flags:      Write | MovableKeys,
+			Frees:      true,
+			Since:      "7.0.0",
+			Keys:       []KeySpec{{Index: 1, Counted: true, Step: 1, Flags: keyFlags}},
 			Args:       "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
 			Summary:    "Takes elements off the first list that has any.",
-			Complexity: complexity, Parse: parseLMPop},
-		{Name: "blmpop", Arity: -5, Flags: Write | Blocking | MovableKeys, Frees: true, Since: "7.0.0",
+			Complexity: complexity,
+			Parse:      parseLMPop,
+		},
+		{
+			Name:       "blmpop",
+			Arity:      -5,
+			Flags:      Write | Blocking | MovableKeys,
+			Frees:      true,
+			Since:      "7.0.0",
 			Keys:       []KeySpec{{Index: 2, Counted: true, Step: 1, Flags: keyFlags}},
 			Args:       "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
 			Summary:    "Does what LMPOP does, and waits while all lists are empty.",
-			Complexity: complexity, Parse: parseBLMPop},
+			Complexity: complexity,
+			Parse:      parseBLMPop,
+		},
 	}
 }
 
@@ -82,18 +125,59 @@ func moveRows() []Spec {
 	const many = " [<COUNT count | EXACTLY exactly> <OBO | BULK>]"
 	const linear = "O(N) for N elements"
 	rows := []Spec{
-		{Name: "lmove", Arity: 5, Since: "6.2.0", Args: ends, Parse: parseLMove,
-			Summary: "Moves an element from an end of one list to an end of another."},
-		{Name: "rpoplpush", Arity: 3, Since: "1.2.0", Args: "source destination", Parse: parseRPopLPush,
-			Summary: "Does what LMOVE with RIGHT LEFT does."},
-		{Name: "lmovem", Arity: -5, Since: "8.10.0", Args: ends + many, Complexity: linear, Parse: parseLMoveM,
-			Summary: "Moves several elements from an end of one list to an end of another."},
-		{Name: "blmove", Arity: 6, Flags: Blocking, Since: "6.2.0", Args: ends + " timeout", Parse: parseBLMove,
-			Summary: "Does what LMOVE does, and waits while the source is empty."},
-		{Name: "brpoplpush", Arity: 4, Flags: Blocking, Since: "2.2.0", Args: "source destination timeout", Parse: parseBRPopLPush,
-			Summary: "Does what RPOPLPUSH does, and waits while the source is empty."},
-		{Name: "blmovem", Arity: -6, Flags: Blocking, Since: "8.10.0", Args: ends + " timeout" + many, Complexity: linear, Parse: parseBLMoveM,
-			Summary: "Does what LMOVEM does, and waits while it would move nothing."},
+		{
+			Name:    "lmove",
+			Arity:   5,
+			Since:   "6.2.0",
+			Args:    ends,
+			Parse:   parseLMove,
+			Summary: "Moves an element from an end of one list to an end of another.",
+		},
+		{
+			Name:    "rpoplpush",
+			Arity:   3,
+			Since:   "1.2.0",
+			Args:    "source destination",
+			Parse:   parseRPopLPush,
+			Summary: "Does what LMOVE with RIGHT LEFT does.",
+		},
+		{
+			Name:       "lmovem",
+			Arity:      -5,
+			Since:      "8.10.0",
+			Args:       ends + many,
+			Complexity: linear,
+			Parse:      parseLMoveM,
+			Summary:    "Moves several elements from an end of one list to an end of another.",
+		},
+		{
+			Name:    "blmove",
+			Arity:   6,
+			Flags:   Blocking,
+			Since:   "6.2.0",
+			Args:    ends + " timeout",
+			Parse:   parseBLMove,
+			Summary: "Does what LMOVE does, and waits while the source is empty.",
+		},
+		{
+			Name:    "brpoplpush",
+			Arity:   4,
+			Flags:   Blocking,
+			Since:   "2.2.0",
+			Args:    "source destination timeout",
+			Parse:   parseBRPopLPush,
+			Summary: "Does what RPOPLPUSH does, and waits while the source is empty.",
+		},
+		{
+			Name:       "blmovem",
+			Arity:      -6,
+			Flags:      Blocking,
+			Since:      "8.10.0",
+			Args:       ends + " timeout" + many,
+			Complexity: linear,
+			Parse:      parseBLMoveM,
+			Summary:    "Does what LMOVEM does, and waits while it would move nothing.",
+		},
 	}
 	for i := range rows {
 		rows[i].Flags |= Write | DenyOOM
@@ -105,35 +189,95 @@ func moveRows() []Spec {
 // elementRows are the commands on elements anywhere in a list.
 func elementRows() []Spec {
 	return []Spec{
-		{Name: "llen", Arity: 2, Flags: ReadOnly | Fast, Since: "1.0.0", Keys: keyAt(1, KeyRO), Args: "key",
-			Summary: "Counts the elements of a list.", Parse: parseKey(machine.LLen)},
-		{Name: "lindex", Arity: 3, Flags: ReadOnly, Since: "1.0.0", Keys: keyAt(1, KeyRO|KeyAccess), Args: "key index",
+		{
+			Name:    "llen",
+			Arity:   2,
+			Flags:   ReadOnly | Fast,
+			Since:   "1.0.0",
+			Keys:    keyAt(1, KeyRO),
+			Args:    "key",
+			Summary: "Counts the elements of a list.",
+			Parse:   parseKey(machine.LLen),
+		},
+		{
+			Name:       "lindex",
+			Arity:      3,
+			Flags:      ReadOnly,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, KeyRO|KeyAccess),
+			Args:       "key index",
 			Summary:    "Returns the element at an index; -1 is the last.",
 			Complexity: "O(N) for N elements up to the nearer end",
-			Parse:      parseLIndex},
-		{Name: "lrange", Arity: 4, Flags: ReadOnly, Since: "1.0.0", Keys: keyAt(1, KeyRO|KeyAccess), Args: "key start stop",
+			Parse:      parseLIndex,
+		},
+		{
+			Name:       "lrange",
+			Arity:      4,
+			Flags:      ReadOnly,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, KeyRO|KeyAccess),
+			Args:       "key start stop",
 			Summary:    "Returns the elements from one index to another, that one included.",
 			Complexity: "O(S+N) for N elements, S from the nearer end",
-			Parse:      rangeParser(machine.LRange)},
-		{Name: "lpos", Arity: -3, Flags: ReadOnly, Since: "6.0.6", Keys: keyAt(1, KeyRO|KeyAccess),
+			Parse:      rangeParser(machine.LRange),
+		},
+		{
+			Name:       "lpos",
+			Arity:      -3,
+			Flags:      ReadOnly,
+			Since:      "6.0.6",
+			Keys:       keyAt(1, KeyRO|KeyAccess),
 			Args:       "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
 			Summary:    "Tells at which index an element stands, or all of them with COUNT 0.",
 			Complexity: "O(N) for N elements looked at",
-			Parse:      parseLPos},
-		{Name: "lset", Arity: 4, Flags: Write | DenyOOM, Since: "1.0.0", Keys: keyAt(1, KeyRW|KeyUpdate), Args: "key index element",
+			Parse:      parseLPos,
+		},
+		{
+			Name:       "lset",
+			Arity:      4,
+			Flags:      Write | DenyOOM,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, KeyRW|KeyUpdate),
+			Args:       "key index element",
 			Summary:    "Replaces the element at an index.",
 			Complexity: "O(N) for N elements up to the nearer end",
-			Parse:      parseLSet},
-		{Name: "linsert", Arity: 5, Flags: Write | DenyOOM, Since: "2.2.0", Keys: keyAt(1, KeyRW|KeyInsert),
-			Args: "key <BEFORE | AFTER> pivot element", Summary: "Puts an element next to the first one that equals the pivot.",
+			Parse:      parseLSet,
+		},
+		{
+			Name:       "linsert",
+			Arity:      5,
+			Flags:      Write | DenyOOM,
+			Since:      "2.2.0",
+			Keys:       keyAt(1, KeyRW|KeyInsert),
+			Args:       "key <BEFORE | AFTER> pivot element",
+			Summary:    "Puts an element next to the first one that equals the pivot.",
 			Complexity: "O(N) for N elements up to the pivot",
-			Parse:      parseLInsert},
-		{Name: "lrem", Arity: 4, Flags: Write, Frees: true, Since: "1.0.0", Keys: keyAt(1, KeyRW|KeyDelete), Args: "key count element",
+			Parse:      parseLInsert,
+		},
+		{
+			Name:       "lrem",
+			Arity:      4,
+			Flags:      Write,
+			Frees:      true,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, KeyRW|KeyDelete),
+			Args:       "key count element",
 			Summary:    "Removes elements that equal a value, from the tail on if the count is negative.",
-			Complexity: "O(N) for N elements in the list", Parse: parseLRem},
-		{Name: "ltrim", Arity: 4, Flags: Write, Frees: true, Since: "1.0.0", Keys: keyAt(1, KeyRW|KeyDelete), Args: "key start stop",
+			Complexity: "O(N) for N elements in the list",
+			Parse:      parseLRem,
+		},
+		{
+			Name:       "ltrim",
+			Arity:      4,
+			Flags:      Write,
+			Frees:      true,
+			Since:      "1.0.0",
+			Keys:       keyAt(1, KeyRW|KeyDelete),
+			Args:       "key start stop",
 			Summary:    "Keeps the elements from one index to another, and removes the rest.",
-			Complexity: "O(N) for N elements removed", Parse: rangeParser(machine.ListTrim)},
+			Complexity: "O(N) for N elements removed",
+			Parse:      rangeParser(machine.ListTrim),
+		},
 	}
 }
 

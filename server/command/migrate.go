@@ -16,7 +16,12 @@ const (
 
 func migrateRow() Spec {
 	does := KeyRW | KeyAccess | KeyDelete
-	return Spec{Name: "migrate", Arity: -6, Flags: Write | MovableKeys, Cats: CatDangerous, Since: "2.6.0",
+	return Spec{
+		Name:  "migrate",
+		Arity: -6,
+		Flags: Write | MovableKeys,
+		Cats:  CatDangerous,
+		Since: "2.6.0",
 		Keys: []KeySpec{
 			{Index: 3, Step: 1, Flags: does, Span: func(args [][]byte) (first, end int) {
 				if len(args[3]) == 0 && keysOption(args) > 0 {
@@ -31,12 +36,15 @@ func migrateRow() Spec {
 				return 0, 0
 			}},
 		},
-		Tips:       []string{"nondeterministic_output"},
-		Args:       `host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key ...]]`,
+		Tips: []string{"nondeterministic_output"},
+		Args: `host port <key | ""> destination-db timeout [COPY] [REPLACE] ` +
+			`[AUTH password | AUTH2 username password] [KEYS key [key ...]]`,
 		Summary:    "Copies keys to another server, then deletes them here; with COPY they stay.",
 		Complexity: "O(N) for N bytes",
-		Secrets:    migrateSecrets, Audit: &Audit{},
-		Step: StepMigrate}
+		Secrets:    migrateSecrets,
+		Audit:      &Audit{},
+		Step:       StepMigrate,
+	}
 }
 
 // keysOption returns the index of KEYS in a MIGRATE, 0 if it is missing.

@@ -26,27 +26,80 @@ const setOptions = "option value [option value ...]"
 // optionRows are the commands about the options of streams and groups. Redis does not have them.
 func optionRows() []Spec {
 	rows := []Spec{
-		{Name: "xcfgget", Arity: 2, Flags: ReadOnly | Fast, Traits: Remedy, Keys: keyAt(1, KeyRO),
-			Args: "key", Summary: "Shows the options in force for a stream, and its counters.",
-			Parse: parseKey(machine.XCfgGet)},
-		{Name: "xgroup|cfgset", Arity: -4, Flags: Write, Traits: Remedy, Keys: keyAt(2, KeyRW|KeyUpdate),
-			Args: "key group " + optionGrammar(policy.OfGroups), Summary: "Sets options of a group.",
-			Parse: parseXGroupCfgSet, OptionKeys: deadLetterKeys(parseXGroupCfgSet)},
-		{Name: "xgroup|cfgget", Arity: 4, Flags: ReadOnly, Traits: Remedy, Keys: keyAt(2, KeyRO),
-			Args: "key group", Summary: "Shows the options in force for a group, and its counters.",
-			Parse: parseXGroupCfgGet},
+		{
+			Name:    "xcfgget",
+			Arity:   2,
+			Flags:   ReadOnly | Fast,
+			Traits:  Remedy,
+			Keys:    keyAt(1, KeyRO),
+			Args:    "key",
+			Summary: "Shows the options in force for a stream, and its counters.",
+			Parse:   parseKey(machine.XCfgGet),
+		},
+		{
+			Name:       "xgroup|cfgset",
+			Arity:      -4,
+			Flags:      Write,
+			Traits:     Remedy,
+			Keys:       keyAt(2, KeyRW|KeyUpdate),
+			Args:       "key group " + optionGrammar(policy.OfGroups),
+			Summary:    "Sets options of a group.",
+			Parse:      parseXGroupCfgSet,
+			OptionKeys: deadLetterKeys(parseXGroupCfgSet),
+		},
+		{
+			Name:    "xgroup|cfgget",
+			Arity:   4,
+			Flags:   ReadOnly,
+			Traits:  Remedy,
+			Keys:    keyAt(2, KeyRO),
+			Args:    "key group",
+			Summary: "Shows the options in force for a group, and its counters.",
+			Parse:   parseXGroupCfgGet,
+		},
 		ContainerRow("xpolicy", "", "Manages policies: options for all streams and groups whose names match."),
-		{Name: "xpolicy|set", Arity: -4, Flags: Write, Cats: CatAdmin | CatDangerous,
+		{
+			Name:       "xpolicy|set",
+			Arity:      -4,
+			Flags:      Write,
+			Cats:       CatAdmin | CatDangerous,
 			Args:       "name MATCH key-pattern [GROUP group-pattern] " + setOptions,
 			Summary:    "Sets options for streams and groups whose names match, future ones too.",
-			Complexity: "O(N) for N keys", Parse: parseXPolicySet, KeySets: policyKeys, Cluster: setClusterPolicy},
-		{Name: "xpolicy|del", Arity: 3, Flags: Write, Cats: CatAdmin | CatDangerous,
-			Args: "name", Summary: "Deletes a policy.", Complexity: "O(N) for N keys", Parse: parseXPolicyDel, Cluster: deleteClusterPolicy},
-		{Name: "xpolicy|list", Arity: 2, Flags: ReadOnly, Summary: "Lists the policies whose keys the user may read.",
-			Complexity: "O(N) for N policies", Parse: parseNothing(machine.XPolicyList), Cluster: listClusterPolicies},
-		{Name: "xpolicy|explain", Arity: -3, Flags: ReadOnly, Keys: keyAt(2, KeyRO),
-			Args: "key [group]", Summary: "Shows which options hold for a stream or group, and where each comes from.",
-			Complexity: "O(N) for N policies", Parse: parseXPolicyExplain},
+			Complexity: "O(N) for N keys",
+			Parse:      parseXPolicySet,
+			KeySets:    policyKeys,
+			Cluster:    setClusterPolicy,
+		},
+		{
+			Name:       "xpolicy|del",
+			Arity:      3,
+			Flags:      Write,
+			Cats:       CatAdmin | CatDangerous,
+			Args:       "name",
+			Summary:    "Deletes a policy.",
+			Complexity: "O(N) for N keys",
+			Parse:      parseXPolicyDel,
+			Cluster:    deleteClusterPolicy,
+		},
+		{
+			Name:       "xpolicy|list",
+			Arity:      2,
+			Flags:      ReadOnly,
+			Summary:    "Lists the policies whose keys the user may read.",
+			Complexity: "O(N) for N policies",
+			Parse:      parseNothing(machine.XPolicyList),
+			Cluster:    listClusterPolicies,
+		},
+		{
+			Name:       "xpolicy|explain",
+			Arity:      -3,
+			Flags:      ReadOnly,
+			Keys:       keyAt(2, KeyRO),
+			Args:       "key [group]",
+			Summary:    "Shows which options hold for a stream or group, and where each comes from.",
+			Complexity: "O(N) for N policies",
+			Parse:      parseXPolicyExplain,
+		},
 		HelpRow("xpolicy", "stream", "", CatStream),
 	}
 	for i := range rows {
@@ -187,7 +240,9 @@ func checkDeadLetters(op *machine.Op) error {
 // stream.
 func slotOfDeadLetters(op *machine.Op) error {
 	if dlq := deadLettersOf(op); dlq != nil && machine.Slot(dlq) != machine.Slot(op.Key) {
-		return resp.Error(fmt.Sprintf("ERR DLQ cannot be '%s': that is in another slot than the stream. '{*}:dead' is in the same", Shown(dlq)))
+		return resp.Error(
+			fmt.Sprintf("ERR DLQ cannot be '%s': that is in another slot than the stream. '{*}:dead' is in the same",
+				Shown(dlq)))
 	}
 	return nil
 }
@@ -250,7 +305,8 @@ func parseXPolicySet(args [][]byte, op *machine.Op) (int64, error) {
 	}
 	for i := patterns; i < len(op.Args); i += 2 {
 		if o, _ := policy.Find(op.Args[i]); o.Scope() != policy.OfGroups {
-			return notBlocking, resp.Error("ERR " + o.String() + " is an option of streams, and a policy with GROUP is for groups: give it a policy of its own")
+			return notBlocking, resp.Error("ERR " + o.String() +
+				" is an option of streams, and a policy with GROUP is for groups: give it a policy of its own")
 		}
 	}
 	return notBlocking, nil
@@ -263,7 +319,8 @@ func (c *ArgReader) policyOption(op *machine.Op, scope policy.Scope, from int) e
 	if resp.Is(op.Key, "MATCH") && op.Args[0] == nil {
 		return errPolicyName
 	}
-	if _, known := policy.Find(word); !known && op.Args[0] == nil && len(op.Args) == from && c.explainBadOption(scope, "MATCH", "GROUP") == nil {
+	_, known := policy.Find(word)
+	if !known && op.Args[0] == nil && len(op.Args) == from && c.explainBadOption(scope, "MATCH", "GROUP") == nil {
 		return resp.Error(fmt.Sprintf("ERR MATCH is missing before '%s': XPOLICY SET name MATCH pattern option value", Shown(word)))
 	}
 	return c.mustOption(op, scope, from, "MATCH", "GROUP")

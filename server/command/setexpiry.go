@@ -11,9 +11,17 @@ var setMembers = elements{
 // memberExpiryRows are the commands on deadlines of members.
 func memberExpiryRows() []Spec {
 	return setMembers.rows([]Spec{
-		{Name: "saddex", Arity: -5, Flags: Write | DenyOOM | Fast, Since: setMembers.since, Keys: keyAt(1, KeyRW|KeyUpdate),
-			Args:    "key [MNX | MXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] " + setMembers.grammar(),
-			Summary: "Adds members that all have the same deadline.", Parse: parseSAddEx},
+		{
+			Name:  "saddex",
+			Arity: -5,
+			Flags: Write | DenyOOM | Fast,
+			Since: setMembers.since,
+			Keys:  keyAt(1, KeyRW|KeyUpdate),
+			Args: "key [MNX | MXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds " +
+				"| PXAT unix-time-milliseconds | KEEPTTL] " + setMembers.grammar(),
+			Summary: "Adds members that all have the same deadline.",
+			Parse:   parseSAddEx,
+		},
 	})
 }
 

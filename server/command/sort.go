@@ -16,16 +16,38 @@ const (
 func sortRows() []Spec {
 	const complexity = "O(N+M*log(M)) for N elements, M of them returned; O(N) unsorted"
 	const options = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]"
-	keys := append(keyAt(1, KeyRO|KeyAccess), KeySpec{Step: 1, Flags: KeyRO | KeyAccess, Find: func([][]byte) int { return 0 },
-		Notes: "BY and GET name keys by the elements that are sorted."})
+	keys := append(keyAt(1, KeyRO|KeyAccess), KeySpec{
+		Step:  1,
+		Flags: KeyRO | KeyAccess,
+		Find:  func([][]byte) int { return 0 },
+		Notes: "BY and GET name keys by the elements that are sorted.",
+	})
 	rows := []Spec{
-		{Name: "sort", Arity: -2, Flags: Write | DenyOOM | MovableKeys, Since: "1.0.0", Args: options + " [STORE destination]",
+		{
+			Name:    "sort",
+			Arity:   -2,
+			Flags:   Write | DenyOOM | MovableKeys,
+			Since:   "1.0.0",
+			Args:    options + " [STORE destination]",
 			Summary: "Sorts the elements of a list or set as numbers, or with ALPHA as text.",
-			Keys: append(keys[:2:2], KeySpec{Step: 1, Flags: KeyOW | KeyUpdate, Find: sortDestination,
-				Notes: "STORE can stand anywhere among the options."}),
-			Parse: parseSort},
-		{Name: "sort_ro", Arity: -2, Flags: ReadOnly | MovableKeys, Since: "7.0.0", Args: options,
-			Summary: "Does what SORT does, without STORE.", Keys: keys, Parse: parseSort},
+			Keys: append(keys[:2:2], KeySpec{
+				Step:  1,
+				Flags: KeyOW | KeyUpdate,
+				Find:  sortDestination,
+				Notes: "STORE can stand anywhere among the options.",
+			}),
+			Parse: parseSort,
+		},
+		{
+			Name:    "sort_ro",
+			Arity:   -2,
+			Flags:   ReadOnly | MovableKeys,
+			Since:   "7.0.0",
+			Args:    options,
+			Summary: "Does what SORT does, without STORE.",
+			Keys:    keys,
+			Parse:   parseSort,
+		},
 	}
 	for i := range rows {
 		rows[i].Group, rows[i].Complexity, rows[i].Cats = "generic", complexity, CatSet|CatSortedSet|CatList|CatDangerous

@@ -11,9 +11,17 @@ import (
 const maxPartitionNameBytes = 4096
 
 func partitionsRow() Spec {
-	return Spec{Name: "xpartitions", Arity: 3, Flags: Loading | Stale | Fast, Since: "0.4.0", Traits: AnyConnection | Independent,
-		Args: "name count", Summary: "Lists the keys of streams that spread one queue evenly over all shards.",
-		Complexity: "O(N) for N partitions", Local: xpartitions}
+	return Spec{
+		Name:       "xpartitions",
+		Arity:      3,
+		Flags:      Loading | Stale | Fast,
+		Since:      "0.4.0",
+		Traits:     AnyConnection | Independent,
+		Args:       "name count",
+		Summary:    "Lists the keys of streams that spread one queue evenly over all shards.",
+		Complexity: "O(N) for N partitions",
+		Local:      xpartitions,
+	}
 }
 
 func xpartitions(c *Ctx) {

@@ -26,7 +26,8 @@ const (
 // score parses a number that can be the score of a member.
 func score(text []byte) (float64, error) {
 	f, ok := resp.ParseDouble(text)
-	if !ok || math.IsInf(f, 0) && text[len(text)-1]|0x20 != 'f' && text[len(text)-1]|0x20 != 'y' { // "inf" is a score, but a number that is too large is not
+	// "inf" is a score, but a number that is too large is not
+	if !ok || math.IsInf(f, 0) && text[len(text)-1]|0x20 != 'f' && text[len(text)-1]|0x20 != 'y' {
 		return 0, resp.ErrNotFloat
 	}
 	return f, nil

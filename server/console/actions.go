@@ -69,7 +69,8 @@ func withTyped(first func(f form) []string) func(form) ([]string, error) {
 		if f["words"] == nil {
 			return append(first(f), "f", "v"), nil
 		}
-		words, err := resp.SplitWords([]byte(strings.Join(strings.FieldsFunc(f.typed("words"), func(r rune) bool { return r == '\r' || r == '\n' }), " ")))
+		words, err := resp.SplitWords([]byte(strings.Join(strings.FieldsFunc(f.typed("words"),
+			func(r rune) bool { return r == '\r' || r == '\n' }), " ")))
 		if err != nil {
 			return nil, errors.New(`a quote is not closed, or no blank follows it. Put JSON in single quotes: data '{"order":4711}'`)
 		}
@@ -89,7 +90,8 @@ func reports(format, noun string) func(form, resp.Value) string {
 // sentBack reports the result of XREDRIVE for a number of dead letters.
 func sentBack(wanted int64, reply resp.Value) string {
 	if n := intOf(reply); n < wanted {
-		return fmt.Sprintf("Sent back %s of %s. The others are gone, or their stream or group is, or the stream is full: open one to see why.", grouped(n), counted(wanted, "dead letter"))
+		return fmt.Sprintf("Sent back %s of %s. The others are gone, or their stream or group is, "+
+			"or the stream is full: open one to see why.", grouped(n), counted(wanted, "dead letter"))
 	}
 	return "Sent back " + counted(wanted, "dead letter") + "."
 }
@@ -123,9 +125,12 @@ var actions = map[string]*action{
 	},
 	"option": {
 		input: input{"value", "The value of the option"},
-		label: "Change", words: fixed(setOption), done: says("The option is changed."),
+		label: "Change",
+		words: fixed(setOption),
+		done:  says("The option is changed."),
 		warns: func(f form) string {
-			return "The new value of " + f.typed("option") + " holds at once, also for the messages that are there. Messages that it removes or skips do not come back."
+			return "The new value of " + f.typed("option") + " holds at once, also for the messages that are there. " +
+				"Messages that it removes or skips do not come back."
 		},
 	},
 	"trim": {
@@ -177,7 +182,9 @@ var actions = map[string]*action{
 		done:  reports("Gave up %s.", "message"),
 	},
 	"acknowledge": {
-		label: "Acknowledge", selects: true, words: fixed(func(f form) []string { return append([]string{"XACK", f.key(), f.group()}, f.ids()...) }),
+		label: "Acknowledge", selects: true, words: fixed(func(f form) []string {
+			return append([]string{"XACK", f.key(), f.group()}, f.ids()...)
+		}),
 		warns: func(f form) string {
 			return "The group " + f.name("group") + " will be done with " + f.many("message") + ": no worker gets them again."
 		},
@@ -185,21 +192,31 @@ var actions = map[string]*action{
 	},
 	"position": {
 		input: input{"to", "Read on after"},
-		label: "Move the position", words: fixed(func(f form) []string { return []string{"XGROUP", "SETID", f.key(), f.group(), f.typed("to")} }),
+		label: "Move the position",
+		words: fixed(func(f form) []string {
+			return []string{"XGROUP", "SETID", f.key(), f.group(), f.typed("to")}
+		}),
 		warns: func(f form) string {
-			return "The group " + f.name("group") + " will read on after " + f.typed("to") + ". It skips unread messages up to there, and gets later ones again."
+			return "The group " + f.name("group") + " will read on after " + f.typed("to") +
+				". It skips unread messages up to there, and gets later ones again."
 		},
 		done: says("The position is moved."),
 	},
 	"remove-consumer": {
-		label: "Remove", words: fixed(func(f form) []string { return []string{"XGROUP", "DELCONSUMER", f.key(), f.group(), f.get("consumer")} }),
+		label: "Remove",
+		words: fixed(func(f form) []string {
+			return []string{"XGROUP", "DELCONSUMER", f.key(), f.group(), f.get("consumer")}
+		}),
 		warns: func(f form) string {
-			return "This removes the consumer " + f.name("consumer") + ". Give its messages back first: the group may lose those that it holds."
+			return "This removes the consumer " + f.name("consumer") +
+				". Give its messages back first: the group may lose those that it holds."
 		},
 		done: reports("Removed the consumer, which held %s.", "message"),
 	},
 	"send-back": {
-		label: "Send back", selects: true, words: fixed(func(f form) []string { return append([]string{"XREDRIVE", f.key()}, f.idsBlock()...) }),
+		label: "Send back", selects: true, words: fixed(func(f form) []string {
+			return append([]string{"XREDRIVE", f.key()}, f.idsBlock()...)
+		}),
 		warns: func(f form) string {
 			return "This sends back " + f.many("dead letter") + ", each to the group that it came from."
 		},
@@ -222,7 +239,9 @@ var actions = map[string]*action{
 	},
 	"delay": {
 		input: input{"by", "New delay, such as 10m"},
-		label: "Change", selects: true, words: fixed(func(f form) []string { return []string{"XDELAY", f.key(), f.ids()[0], f.typed("by")} }),
+		label: "Change", selects: true, words: fixed(func(f form) []string {
+			return []string{"XDELAY", f.key(), f.ids()[0], f.typed("by")}
+		}),
 		done: delayed("The message has its new time."),
 	},
 	"cancel": {
@@ -250,7 +269,9 @@ var actions = map[string]*action{
 		done: reports("Cancelled %s.", "schedule"),
 	},
 	"lead": {
-		label: "Hand over", onNode: true, words: fixed(func(f form) []string { return []string{"CLUSTER", "TRANSFER", f.get("to"), f.get("shard")} }),
+		label: "Hand over", onNode: true, words: fixed(func(f form) []string {
+			return []string{"CLUSTER", "TRANSFER", f.get("to"), f.get("shard")}
+		}),
 		done: says("The leadership is handed over."),
 	},
 	"end-client": {

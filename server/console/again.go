@@ -46,7 +46,14 @@ func (v *visit) showFormAgain(n *notice) answer {
 	a := actions[v.param("do")]
 	p := retryView{Label: a.label, Key: v.param("key"), URL: address("do", v.parameters(subjects)), Back: v.back(), Input: a.input}
 	if a.edited != nil {
-		p.Editor = &editor{Label: p.Label, URL: p.URL, Back: p.Back, Rows: submittedRows(form(v.request.Form)), Escapes: v.has("escapes"), Warned: v.param("warned")}
+		p.Editor = &editor{
+			Label:   p.Label,
+			URL:     p.URL,
+			Back:    p.Back,
+			Rows:    submittedRows(form(v.request.Form)),
+			Escapes: v.has("escapes"),
+			Warned:  v.param("warned"),
+		}
 		if v.has("more") {
 			p.Editor.Rows = append(p.Editor.Rows, editorRow{})
 		}

@@ -82,7 +82,8 @@ var (
 	equality = regexp.MustCompile(`^(` + pathPattern + `) ?= ?([^=].*)$`)
 	// comparison matches a part of a filter without its dot: a prefix, a field, an operator, a
 	// value, and closing brackets.
-	comparison = regexp.MustCompile(`^((?:\(|!|(?i:not) )*)("[^"]*"|` + pathPattern + `(?: [\pL\w]+)*?) *([=!<>]=|[=<>]| (?:not )?in ) *(\([^()]*\)|[^=<> ].*?)(\)*)$`)
+	comparison = regexp.MustCompile(`^((?:\(|!|(?i:not) )*)("[^"]*"|` + pathPattern +
+		`(?: [\pL\w]+)*?) *([=!<>]=|[=<>]| (?:not )?in ) *(\([^()]*\)|[^=<> ].*?)(\)*)$`)
 	// joint matches the words between comparisons, and the quoted texts in which they do not count.
 	joint   = regexp.MustCompile(quotedPattern + `|( (?i:and|or) | ?(?:&&|\|\|) ?)`)
 	quoted  = regexp.MustCompile(`^(?:` + quotedPattern + `)$`)

@@ -39,10 +39,14 @@ func newRig(t *testing.T) *rig {
 		Node: executortest.Node(st), Log: log, Journal: journal,
 	})
 	r.entry = Entry{Executor: r.ex, LocalName: true}
-	c := New(Options{Settings: st, Disk: func() (int64, int64, bool) { return 1, 2, true }, Enter: func(_ *http.Request, use func(Entry)) error {
-		use(r.entry)
-		return nil
-	}})
+	c := New(Options{
+		Settings: st,
+		Disk:     func() (int64, int64, bool) { return 1, 2, true },
+		Enter: func(_ *http.Request, use func(Entry)) error {
+			use(r.entry)
+			return nil
+		},
+	})
 	c.now = func() time.Time {
 		r.now = r.now.Add(r.tick)
 		return r.now
@@ -177,7 +181,8 @@ func TestLookingChangesNothing(t *testing.T) {
 	r := newRig(t)
 	r.do("SELECT 3", `XGROUP CREATE "s\xff" g 0 MKSTREAM VISIBILITY 1h BACKOFF 1h KEYFIELD a KEYORDER yes`,
 		`XADD "s\xff" 1-0 a 1`, `XADD "s\xff" 2-0 a 2`, `XADD "s\xff" 3-0 a 3`, `XADD "s\xff" 4-0 a 3`, `XADD "s\xff" DELAY 1h * a 5`,
-		`XREADGROUP GROUP g c STREAMS "s\xff" >`, `XNACK "s\xff" g FATAL IDS 1 1-0 ERROR "e\xff"`, `XNACK "s\xff" g FAIL IDS 1 2-0 ERROR e`, `XSCHEDULE SET "s\xff" n CRON @yearly * a b`)
+		`XREADGROUP GROUP g c STREAMS "s\xff" >`, `XNACK "s\xff" g FATAL IDS 1 1-0 ERROR "e\xff"`,
+		`XNACK "s\xff" g FAIL IDS 1 2-0 ERROR e`, `XSCHEDULE SET "s\xff" n CRON @yearly * a b`)
 	before := textOf(r.do("DEBUG DIGEST"))
 	seen, reached := map[string]bool{"queues": true}, map[string]bool{}
 	for todo := []string{"queues"}; len(todo) > 0; todo = todo[1:] {
@@ -205,7 +210,12 @@ func TestListsHavePages(t *testing.T) {
 	}
 	r.do("XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >")
 	next := regexp.MustCompile(`href="([^"]*)">(?:Next|Older) →`)
-	for first, row := range map[string]string{"queues?q=q": `<th scope="row">`, "queue?key=s": `name="id"`, "group?key=s&group=g": `name="id"`, "later?key=s": `name="by"`} {
+	for first, row := range map[string]string{
+		"queues?q=q":          `<th scope="row">`,
+		"queue?key=s":         `name="id"`,
+		"group?key=s&group=g": `name="id"`,
+		"later?key=s":         `name="by"`,
+	} {
 		var counts []string
 		for link := []string{"", first}; link != nil; {
 			page := r.page(html.UnescapeString(link[1]))
@@ -225,7 +235,8 @@ func TestListsHavePages(t *testing.T) {
 func TestLongSearchSaysSo(t *testing.T) {
 	r := newRig(t)
 	for _, key := range []string{"a", "b"} {
-		r.do(`EVAL "for i = 1, 12000 do redis.call('XADD', '{` + key + `}:dead', '*', 'n', 'x' .. i .. 'y', 'dlq-stream', '` + key + `', 'dlq-group', 'g', ` +
+		r.do(`EVAL "for i = 1, 12000 do redis.call('XADD', '{` + key +
+			`}:dead', '*', 'n', 'x' .. i .. 'y', 'dlq-stream', '` + key + `', 'dlq-group', 'g', ` +
 			`'dlq-consumer', 'c', 'dlq-id', '1-0', 'dlq-deliveries', 1, 'dlq-reason', 'fatal', 'dlq-at', 1) end" 0`)
 	}
 	r.tick = time.Second

@@ -89,7 +89,8 @@ func warnOfBrokenJSON(f form, old, fields []messageField) error {
 		}
 		if err := json.Unmarshal([]byte(field.Value), new(json.RawMessage)); err != nil && !slices.Contains(old, field) {
 			f["warned"] = []string{digest}
-			return fmt.Errorf("nothing was sent: “%s” is no longer valid JSON (%w). Fix it, or press the button again to send it as it is", cut(field.Name, nameBytes), err)
+			return fmt.Errorf("nothing was sent: “%s” is no longer valid JSON (%w). "+
+				"Fix it, or press the button again to send it as it is", cut(field.Name, nameBytes), err)
 		}
 	}
 	return nil

@@ -73,7 +73,8 @@ func groupPage(v *visit) any {
 	p.Exists, p.groupFigures, p.Rates, p.Options = true, groups[i], v.ratesOf(key, name), v.optionsOf(key, name)
 	p.Times = v.timesOf(key, name, p.Pending)
 	counters := v.askIfAllowed(key, "XGROUP", "CFGGET", key, name)
-	p.Paused, p.Timeouts, p.Dead = textOf(named(counters, "PAUSED")) == "yes", intOf(named(counters, "timeouts")), intOf(named(counters, "dead-letters"))
+	p.Paused, p.Timeouts, p.Dead = textOf(named(counters, "PAUSED")) == "yes",
+		intOf(named(counters, "timeouts")), intOf(named(counters, "dead-letters"))
 	for _, row := range v.askIfAllowed(key, "XINFO", "CONSUMERS", key, name).Elems {
 		p.Members = append(p.Members, consumer{textOf(named(row, "name")), intOf(named(row, "pending")), intOf(named(row, "idle"))})
 	}
@@ -86,7 +87,14 @@ func groupPage(v *visit) any {
 			if why == "" { // the next worker gets a message of this key
 				continue
 			}
-			p.Keys = append(p.Keys, waitingKey{textOf(at(row, 0)), cmp.Or(waitWords[why], why), at(row, 0).IsNull(), intOf(at(row, 1)), intOf(at(row, 2)), intOf(at(row, 3))})
+			p.Keys = append(p.Keys, waitingKey{
+				textOf(at(row, 0)),
+				cmp.Or(waitWords[why], why),
+				at(row, 0).IsNull(),
+				intOf(at(row, 1)),
+				intOf(at(row, 2)),
+				intOf(at(row, 3)),
+			})
 		}
 	}
 	return p

@@ -32,10 +32,14 @@ func laterPage(v *visit) any {
 	}
 	for _, key := range keys {
 		for _, row := range v.askIfAllowed(key, "XSCHEDULE", "LIST", key).Elems {
-			p.Schedules = append(p.Schedules, schedule{key, textOf(at(row, 0)), textOf(at(row, 1)), textOf(at(row, 2)), intOf(at(row, 3)), intOf(at(row, 4)), intOf(at(row, 6))})
+			p.Schedules = append(p.Schedules, schedule{
+				key, textOf(at(row, 0)), textOf(at(row, 1)), textOf(at(row, 2)),
+				intOf(at(row, 3)), intOf(at(row, 4)), intOf(at(row, 6)),
+			})
 		}
 		count := max(pageRows/len(keys), 1)
-		for i, row := range v.ask(key, "XDELAYED", key, "FROM", cmp.Or(v.param("from"), "0-0"), "COUNT", strconv.Itoa(count+1), "CUT", strconv.Itoa(listBytes)).Elems {
+		for i, row := range v.ask(key, "XDELAYED", key, "FROM", cmp.Or(v.param("from"), "0-0"),
+			"COUNT", strconv.Itoa(count+1), "CUT", strconv.Itoa(listBytes)).Elems {
 			if i == count && p.One {
 				p.Further = v.Here("from", textOf(at(row, 0)))
 			} else if i < count && textOf(at(row, 3)) == "" { // not the next run of a schedule

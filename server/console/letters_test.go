@@ -104,14 +104,17 @@ func TestErrorsAreGroupedByCause(t *testing.T) {
 		r.do(fmt.Sprintf("XADD s 1-%d f v", i), fmt.Sprintf(`XNACK s g FATAL IDS 1 1-%d FORCE ERROR "%s"`, i, why))
 	}
 	page := r.page("dead")
-	r.wantIn(page, ">no address in order #</span>", ">KeyError: amount</span>", ">TimeoutError</span>", ">TimeoutError</div>", "cause=TimeoutError")
+	r.wantIn(page, ">no address in order #</span>", ">KeyError: amount</span>",
+		">TimeoutError</span>", ">TimeoutError</div>", "cause=TimeoutError")
 	if strings.Contains(page, "Traceback") || strings.Contains(page, "other error") {
 		t.Error(page)
 	}
 	const send = "POST do?do=send-back-all&key={s}:dead&cause=no+address+in+order+%23"
 	r.wantIn(r.request(send, "back=dead").Body.String(), "BYCAUSE COUNT 40")
 	r.request(send, "sure=yes&count=40")
-	if left, rows := intOf(r.do("XLEN {s}:dead")), named(r.do("XSEARCH {s}:dead + TALLY WITHERRORS"), "matches"); left != 2 || len(rows.Elems) != 1 {
+	left := intOf(r.do("XLEN {s}:dead"))
+	rows := named(r.do("XSEARCH {s}:dead + TALLY WITHERRORS"), "matches")
+	if left != 2 || len(rows.Elems) != 1 {
 		t.Errorf("%d letters are left, with the first lines %v", left, rows)
 	}
 }

@@ -36,7 +36,13 @@ func (v *visit) passwordsOf(name string) (hashes string, ok bool) {
 // cookie to all ports of a host.
 func (v *visit) cookie(token string) *http.Cookie {
 	_, port, _ := net.SplitHostPort(v.request.Host) // "" for the usual port
-	return &http.Cookie{Name: "streamd" + port, Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: v.entry.Secure || cameOverHTTPS(v.request)}
+	return &http.Cookie{
+		Name:     "streamd" + port,
+		Value:    token,
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+		Secure:   v.entry.Secure || cameOverHTTPS(v.request),
+	}
 }
 
 func (v *visit) token() string {
@@ -84,7 +90,8 @@ func (v *visit) foreign(user string) (why string) {
 	if hashes, _ := v.passwordsOf(user); hashes != "" || v.entry.LocalName || v.entry.Secure {
 		return ""
 	}
-	return "Without a password the console answers only under an IP address or as localhost. Use one of these, or a user who has a password."
+	return "Without a password the console answers only under an IP address or as localhost. " +
+		"Use one of these, or a user who has a password."
 }
 
 func (v *visit) loginForm(why string) answer {

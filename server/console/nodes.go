@@ -71,7 +71,8 @@ func (v *visit) retry(try func(*session.Topology) error) {
 	for {
 		t := v.topology()
 		err := try(t)
-		again := errors.Is(err, errNoLeader) || errors.Is(err, errUnreached) || slices.Contains([]string{"MOVED", "CLUSTERDOWN", "TRYAGAIN"}, code(err))
+		again := errors.Is(err, errNoLeader) || errors.Is(err, errUnreached) ||
+			slices.Contains([]string{"MOVED", "CLUSTERDOWN", "TRYAGAIN"}, code(err))
 		v.waited = v.waited || again
 		if t == nil || !again || v.console.now().Sub(v.began) > electionTime {
 			return

@@ -100,7 +100,11 @@ func (v *visit) groupsOf(key string) (list []groupFigures, exists bool) {
 	}
 	for _, row := range v.noting(reply, err).Elems {
 		g := groupFigures{
-			textOf(named(row, "name")), textOf(named(row, "last-delivered-id")), intOf(named(row, "pending")), intOf(named(row, "consumers")), intOf(named(row, "lag")),
+			textOf(named(row, "name")),
+			textOf(named(row, "last-delivered-id")),
+			intOf(named(row, "pending")),
+			intOf(named(row, "consumers")),
+			intOf(named(row, "lag")),
 		}
 		if named(row, "lag").IsNull() {
 			g.Unread = -1
@@ -133,7 +137,8 @@ func (v *visit) optionsOf(key string, group ...string) (list []option) {
 	return withUnset(list, policy.OfStreams)
 }
 
-// withUnset adds the options that replies show only where they are set, so that a user can set them.
+// withUnset adds the options that replies show only where they are set, so that a user can set
+// them.
 func withUnset(list []option, scope policy.Scope) []option {
 	for i, o := range policy.Options(scope) {
 		r := o.Row()

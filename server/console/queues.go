@@ -70,9 +70,20 @@ func (v *visit) askQueues(options ...string) (list []*queue) {
 		number := func(name string) int64 { return intOf(named(row, name)) }
 		text := func(name string) string { return textOf(named(row, name)) }
 		list = append(list, &queue{
-			Key: text("key"), Group: text("group"), Grouped: !named(row, "group").IsNull(), Paused: text("paused") == "yes",
-			Unread: number("unread"), Held: number("held"), Retry: number("retry"), Delayed: number("delayed"), Dead: number("dead-letters"),
-			Consumers: number("consumers"), OldestMS: number("oldest-ms"), Trouble: text("trouble"), DLQ: text("dlq"), Warning: text("warning"),
+			Key:           text("key"),
+			Group:         text("group"),
+			Grouped:       !named(row, "group").IsNull(),
+			Paused:        text("paused") == "yes",
+			Unread:        number("unread"),
+			Held:          number("held"),
+			Retry:         number("retry"),
+			Delayed:       number("delayed"),
+			Dead:          number("dead-letters"),
+			Consumers:     number("consumers"),
+			OldestMS:      number("oldest-ms"),
+			Trouble:       text("trouble"),
+			DLQ:           text("dlq"),
+			Warning:       text("warning"),
 			FinishedBytes: number("finished-bytes"),
 		})
 	}

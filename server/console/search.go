@@ -72,7 +72,13 @@ func readFields(texts resp.Value) (fields []messageField, l *letter) {
 	added := resp.Value{Elems: texts.Elems[2*own:]}
 	text := func(name string) string { return textOf(named(added, name)) }
 	return fields[:own], &letter{
-		text("dlq-stream"), text("dlq-group"), text("dlq-consumer"), text("dlq-id"), text("dlq-reason"), intOf(named(added, "dlq-deliveries")), text("dlq-error"),
+		text("dlq-stream"),
+		text("dlq-group"),
+		text("dlq-consumer"),
+		text("dlq-id"),
+		text("dlq-reason"),
+		intOf(named(added, "dlq-deliveries")),
+		text("dlq-error"),
 	}
 }
 
@@ -183,7 +189,8 @@ type progress struct {
 func (v *visit) progressOf(f searchResult, length int64, searching bool) progress {
 	p := progress{Searching: searching, Examined: v.number("seen") + f.Examined, Length: length}
 	if f.Next != "" {
-		p.Further, p.Continues = v.Here("from", f.Next, "at", "", "zone", "", "seen", strconv.FormatInt(p.Examined, 10)), len(f.Messages) == 0
+		p.Further = v.Here("from", f.Next, "at", "", "zone", "", "seen", strconv.FormatInt(p.Examined, 10))
+		p.Continues = len(f.Messages) == 0
 	}
 	return p
 }

@@ -112,7 +112,12 @@ func serverPage(v *visit) any {
 		for _, word := range at(row, 3).Elems {
 			words = append(words, textOf(word))
 		}
-		p.Slow = append(p.Slow, slowCommand{intOf(at(row, 1)) * 1000, intOf(at(row, 2)), cut(commandLine(words), listBytes), textOf(at(row, 4))})
+		p.Slow = append(p.Slow, slowCommand{
+			intOf(at(row, 1)) * 1000,
+			intOf(at(row, 2)),
+			cut(commandLine(words), listBytes),
+			textOf(at(row, 4)),
+		})
 	}
 	lines := slices.DeleteFunc(strings.Split(textOf(ask("CLIENT", "LIST")), "\n"), func(line string) bool {
 		return line == "" || strings.Contains(line, " laddr=in-process")
@@ -124,7 +129,12 @@ func serverPage(v *visit) any {
 	for _, row := range ask("ACL", "LOG", logRows).Elems {
 		text := func(name string) string { return textOf(named(row, name)) }
 		p.Refusals = append(p.Refusals, refusal{
-			intOf(named(row, "timestamp-last-updated")), intOf(named(row, "count")), text("username"), text("reason"), text("object"), readClient(text("client-info"))["addr"],
+			intOf(named(row, "timestamp-last-updated")),
+			intOf(named(row, "count")),
+			text("username"),
+			text("reason"),
+			text("object"),
+			readClient(text("client-info"))["addr"],
 		})
 	}
 	return p
@@ -141,7 +151,14 @@ func (p *serverView) readCluster(v *visit) {
 	byID := map[string]*clusterNode{}
 	for i, n := range status.Nodes {
 		where := net.JoinHostPort(n.IP, strconv.Itoa(n.Port))
-		p.Nodes[i] = clusterNode{ID: n.ID, Name: cmp.Or(n.Name, where), Address: where, Health: n.Health, State: n.State, LogBytes: n.LogBytes}
+		p.Nodes[i] = clusterNode{
+			ID:       n.ID,
+			Name:     cmp.Or(n.Name, where),
+			Address:  where,
+			Health:   n.Health,
+			State:    n.State,
+			LogBytes: n.LogBytes,
+		}
 		byID[n.ID] = &p.Nodes[i]
 	}
 	for _, sh := range status.Shards {

@@ -15,8 +15,17 @@ import (
 
 // textFuncs are the functions that templates use.
 var textFuncs = template.FuncMap{
-	"text": showText, "name": showName, "n": showNumber, "when": showTime, "idTime": idTime,
-	"count": showCount, "deliveries": showDeliveries, "age": age, "size": size, "escape": escape, "list": func(parts ...any) []any { return parts },
+	"text":       showText,
+	"name":       showName,
+	"n":          showNumber,
+	"when":       showTime,
+	"idTime":     idTime,
+	"count":      showCount,
+	"deliveries": showDeliveries,
+	"age":        age,
+	"size":       size,
+	"escape":     escape,
+	"list":       func(parts ...any) []any { return parts },
 }
 
 // isText reports whether a rune of n bytes is shown as it is. The joiners are parts of emoji and of

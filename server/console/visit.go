@@ -40,7 +40,15 @@ type visit struct {
 
 func (c *Console) newVisit(ctx context.Context, r *http.Request, e Entry) *visit {
 	e.Client.RESP3 = true
-	return &visit{console: c, ctx: ctx, request: r, entry: e, began: c.now(), DB: cmp.Or(r.Form.Get("db"), "0"), others: map[string]*remote{}}
+	return &visit{
+		console: c,
+		ctx:     ctx,
+		request: r,
+		entry:   e,
+		began:   c.now(),
+		DB:      cmp.Or(r.Form.Get("db"), "0"),
+		others:  map[string]*remote{},
+	}
 }
 
 func (v *visit) close() {

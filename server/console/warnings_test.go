@@ -19,7 +19,10 @@ func TestPagesShowWarnings(t *testing.T) {
 
 func TestSearchByPath(t *testing.T) {
 	for typed, want := range map[string]string{
-		"d.items[0].sku=A": `.d.items[0].sku == "A"`, `d."service.name" = api`: `.d."service.name" == "api"`, "$.a > 1": "$.a > 1", "'x' in .tags": "'x' in .tags",
+		"d.items[0].sku=A":       `.d.items[0].sku == "A"`,
+		`d."service.name" = api`: `.d."service.name" == "api"`,
+		"$.a > 1":                "$.a > 1",
+		"'x' in .tags":           "'x' in .tags",
 	} {
 		if got := strings.Join(choosers(form{"q": {typed}}), " "); got != "FILTER "+want {
 			t.Errorf("%s: %s, want %s", typed, got, want)

@@ -75,7 +75,10 @@ func (a *audit) record(c *call, refused bool) {
 		return
 	}
 	s, st := c.s, a.node.Settings
-	fields := []any{"command", auditLine(told, c.args, st.HidesUserData()), "user", st.ForLog(s.User), "addr", s.Conn.RemoteAddr(), "client", s.ID}
+	fields := []any{
+		"command", auditLine(told, c.args, st.HidesUserData()),
+		"user", st.ForLog(s.User), "addr", s.Conn.RemoteAddr(), "client", s.ID,
+	}
 	if s.Name != "" {
 		fields = append(fields, "name", st.ForLog(s.Name))
 	}

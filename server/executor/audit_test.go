@@ -56,7 +56,8 @@ func TestChangesOfProtectionAreLogged(t *testing.T) {
 	} {
 		r.say("a", c.command)
 		got := r.logged.take()
-		if !strings.Contains(got, c.logged) || c.logged == "" && got != "" || strings.Contains(got, "s3cret") || strings.Count(got, "\n") > 1 {
+		if !strings.Contains(got, c.logged) || c.logged == "" && got != "" ||
+			strings.Contains(got, "s3cret") || strings.Count(got, "\n") > 1 {
 			t.Errorf("%.100s:\n got %s\nwant %s", c.command, got, c.logged)
 		}
 		if c.logged != "" && !strings.Contains(got, "user=default addr=127.0.0.1:5000 client=1 name=deploy") {
@@ -97,7 +98,10 @@ func TestNamesStayOutOfTheLog(t *testing.T) {
 	r.say("a", "CLIENT SETNAME anna\r\nACL SETUSER bob on nopass +@all -module ~anna:*\r\nCONFIG SET hide-user-data-from-log yes")
 	r.logged.take()
 	for _, c := range []struct{ command, logged string }{
-		{"ACL SETUSER zoe on ~anna:*", `command="ACL SETUSER (redacted) (redacted) (redacted)" user=*redacted* addr=127.0.0.1:5000 client=1 name=*redacted*`},
+		{
+			"ACL SETUSER zoe on ~anna:*",
+			`command="ACL SETUSER (redacted) (redacted) (redacted)" user=*redacted* addr=127.0.0.1:5000 client=1 name=*redacted*`,
+		},
 		{"ACL SETUSER zoe anna", `answer=ERR`},
 		{"ACL DELUSER zoe", `command="ACL DELUSER (redacted)"`},
 		{"CONFIG SET protected-mode no", `command="CONFIG SET protected-mode no" user=*redacted*`},
@@ -106,7 +110,8 @@ func TestNamesStayOutOfTheLog(t *testing.T) {
 	} {
 		r.say("a", c.command)
 		got := r.logged.take()
-		if !strings.Contains(got, c.logged) || strings.Contains(got, "anna") || strings.Contains(got, "bob") || strings.Contains(got, "zoe") {
+		if !strings.Contains(got, c.logged) || strings.Contains(got, "anna") ||
+			strings.Contains(got, "bob") || strings.Contains(got, "zoe") {
 			t.Errorf("%s:\n got %s\nwant %s", c.command, got, c.logged)
 		}
 	}

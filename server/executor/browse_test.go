@@ -12,7 +12,9 @@ func TestRates(t *testing.T) {
 	r := newRig(t)
 	r.say("a", "XGROUP CREATE s g 0 MKSTREAM VISIBILITY 10h")
 	r.tick(60_000)
-	for _, line := range []string{"XADD s 1-0 a b", "XADD s 2-0 a b", "XADD s 3-0 a b", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 1-0"} {
+	for _, line := range []string{
+		"XADD s 1-0 a b", "XADD s 2-0 a b", "XADD s 3-0 a b", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 1-0",
+	} {
 		r.say("a", line)
 	}
 	r.tick(60_000)
@@ -42,7 +44,8 @@ func TestRatesAreBounded(t *testing.T) {
 	}
 	r.say("b", "XRATES s1")
 	r.say("b", "XRATES s0")
-	if got := regexp.MustCompile(`"running-ms", :\d+`).FindAllString(r.client("b").heard(), -1); fmt.Sprint(got) != `["running-ms", :1000 "running-ms", :0]` {
+	got := regexp.MustCompile(`"running-ms", :\d+`).FindAllString(r.client("b").heard(), -1)
+	if fmt.Sprint(got) != `["running-ms", :1000 "running-ms", :0]` {
 		t.Errorf("got %v", got)
 	}
 }
@@ -57,7 +60,11 @@ func TestTroubles(t *testing.T) {
 		ms      int64
 		want    string
 	}{
-		{"PING", 9000, ""}, {"PING", 1000, "no-consumers"}, {"XREADGROUP GROUP g c STREAMS s >", 0, ""}, {"PING", 290_000, "late"}, {"XGROUP CFGSET s g PAUSED yes", 0, "paused"},
+		{"PING", 9000, ""},
+		{"PING", 1000, "no-consumers"},
+		{"XREADGROUP GROUP g c STREAMS s >", 0, ""},
+		{"PING", 290_000, "late"},
+		{"XGROUP CFGSET s g PAUSED yes", 0, "paused"},
 	} {
 		r.say("a", step.command)
 		r.tick(step.ms)
@@ -74,7 +81,8 @@ func TestTroubles(t *testing.T) {
 func manyLetters(r *rig) {
 	r.say("root", "XGROUP CREATE open g 0 MKSTREAM")
 	r.say("root", "XGROUP CREATE secret g 0 MKSTREAM")
-	r.say("root", `EVAL "for i = 1, 30001 do redis.call('XADD', 'mine', i .. '-0', 'n', i, 'dlq-stream', i > 30000 and 'secret' or 'open', 'dlq-group', 'g', `+
+	r.say("root", `EVAL "for i = 1, 30001 do redis.call('XADD', 'mine', i .. `+
+		`'-0', 'n', i, 'dlq-stream', i > 30000 and 'secret' or 'open', 'dlq-group', 'g', `+
 		`'dlq-consumer', 'c', 'dlq-id', i .. '-0', 'dlq-deliveries', 1, 'dlq-reason', 'fatal', 'dlq-at', 1) end" 0`)
 }
 
@@ -87,7 +95,10 @@ func TestRedriveChoosesInPieces(t *testing.T) {
 	for _, step := range [][2]string{
 		{`XREDRIVE mine FILTER ".n % 10000 == 0"`, ":3"},
 		{"XREDRIVE mine STREAM secret", ":0"},
-		{`EVAL "return redis.pcall('XREDRIVE', 'mine', 'STREAM', 'secret')" 0`, "-ERR ACL failure in script: No permissions to access a key"},
+		{
+			`EVAL "return redis.pcall('XREDRIVE', 'mine', 'STREAM', 'secret')" 0`,
+			"-ERR ACL failure in script: No permissions to access a key",
+		},
 		{"XLEN mine", ":29998"},
 	} {
 		r.say("bob", step[0])

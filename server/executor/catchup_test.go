@@ -198,7 +198,8 @@ func TestRestingGroupsCostNothing(t *testing.T) {
 		if steps := r.stepsFor(play) / rounds; steps > groups/10 {
 			t.Errorf("%q: %d steps for each entry", c, steps)
 		}
-		if reply, _ := r.awaitReply("XGROUP CFGGET s g7", 0); c.counter != "" && !strings.Contains(reply, fmt.Sprintf("%q, :%d", c.counter, 2*rounds)) {
+		reply, _ := r.awaitReply("XGROUP CFGGET s g7", 0)
+		if c.counter != "" && !strings.Contains(reply, fmt.Sprintf("%q, :%d", c.counter, 2*rounds)) {
 			t.Errorf("%q: %s", c, reply)
 		}
 		r.checkReplay()

@@ -210,8 +210,12 @@ func TestClientWaitsForTheLog(t *testing.T) {
 			fate error
 			want string
 		}{
-			{nil, "+OK"}, {journal.ErrRefused, "-TRYAGAIN the leader of the shard changed before this was done; nothing was changed"},
-			{journal.ErrInDoubt, "-INDOUBT the leader of the shard changed before this was known to be replicated: it may or may not survive"},
+			{nil, "+OK"},
+			{journal.ErrRefused, "-TRYAGAIN the leader of the shard changed before this was done; nothing was changed"},
+			{
+				journal.ErrInDoubt,
+				"-INDOUBT the leader of the shard changed before this was known to be replicated: it may or may not survive",
+			},
 		} {
 			set := a.start(t.Context(), "SET k v")
 			if !set.waits() {

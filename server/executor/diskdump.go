@@ -25,7 +25,9 @@ func roomForDump(ex *Executor, c *call) error {
 		return resp.ErrStringTooLong
 	}
 	if !ex.memory.HasRoom(int(size)) {
-		return resp.Error(fmt.Sprintf("OOM a DUMP of this stream needs %d MiB, more than the process has left: use MIGRATE or streamd backup", size>>20+1))
+		return resp.Error(
+			fmt.Sprintf("OOM a DUMP of this stream needs %d MiB, more than the process has left: "+
+				"use MIGRATE or streamd backup", size>>20+1))
 	}
 	ex.memory.Freed(int(size))
 	return nil

@@ -26,7 +26,8 @@ func (b *backPressure) drains(c *call) bool {
 	return opSteps[c.op.Kind].drains(b, c.shard.Machine, &c.op)
 }
 
-// startsWorker admits XGROUP CREATE and CREATECONSUMER. Each takes few bytes, but there may be many.
+// startsWorker admits XGROUP CREATE and CREATECONSUMER. Each takes few bytes, but there may be
+// many.
 func startsWorker(b *backPressure, m *machine.Machine, op *machine.Op) bool {
 	o, g := streams.GroupAt(m, op.DB, op.Key, op.Group)
 	switch {

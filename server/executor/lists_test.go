@@ -101,9 +101,21 @@ func TestQueuesAllocateNothing(t *testing.T) {
 		r.say("c", "RPUSH m "+text)
 	}
 	for _, words := range [][]string{
-		{"LPUSH", "l", text}, {"RPOP", "l"}, {"RPUSH", "l", text}, {"LPOP", "l"}, {"BRPOP", "l", "0"}, {"LPOP", "l", "2"}, {"LMPOP", "1", "l", "LEFT"},
-		{"LMOVE", "l", "m", "LEFT", "RIGHT"}, {"BRPOPLPUSH", "m", "l", "0"}, {"LLEN", "l"}, {"LINDEX", "l", "1000"}, {"LRANGE", "l", "0", "9"},
-		{"LPOS", "l", "nos"}, {"LREM", "l", "1", text}, {"LTRIM", "l", "0", "-2"},
+		{"LPUSH", "l", text},
+		{"RPOP", "l"},
+		{"RPUSH", "l", text},
+		{"LPOP", "l"},
+		{"BRPOP", "l", "0"},
+		{"LPOP", "l", "2"},
+		{"LMPOP", "1", "l", "LEFT"},
+		{"LMOVE", "l", "m", "LEFT", "RIGHT"},
+		{"BRPOPLPUSH", "m", "l", "0"},
+		{"LLEN", "l"},
+		{"LINDEX", "l", "1000"},
+		{"LRANGE", "l", "0", "9"},
+		{"LPOS", "l", "nos"},
+		{"LREM", "l", "1", text},
+		{"LTRIM", "l", "0", "-2"},
 	} {
 		in := request(nil, words...)
 		r.endRound()

@@ -12,7 +12,11 @@ import (
 func TestNodeReadsItsData(t *testing.T) {
 	r := newRig(t)
 	for _, loading := range []bool{true, false} {
-		seen, err := session.NewTopology(session.Topology{Nodes: []session.ClusterNode{{ID: strings.Repeat("a", 40)}}, Waiting: "x", Loading: loading})
+		seen, err := session.NewTopology(session.Topology{
+			Nodes:   []session.ClusterNode{{ID: strings.Repeat("a", 40)}},
+			Waiting: "x",
+			Loading: loading,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -39,7 +39,8 @@ func TestGuessing(t *testing.T) {
 		g: EXEC
 		g< +OK +QUEUED *1[-ERR many logins from this address have failed: log in outside of a transaction]
 		tick 100`)
-	if got := r.client("h").heard(); !strings.HasPrefix(got, `%7{"server": "redis"`) || r.client("h").s.User != "bob" || r.client("h").s.Name != "me" {
+	got := r.client("h").heard()
+	if !strings.HasPrefix(got, `%7{"server": "redis"`) || r.client("h").s.User != "bob" || r.client("h").s.Name != "me" {
 		t.Errorf("HELLO with the right password: %s", got)
 	}
 	r.talk(`
@@ -67,7 +68,8 @@ func TestDeletedUser(t *testing.T) {
 func TestDelayedLoginWhileLoading(t *testing.T) {
 	r := newRig(t)
 	serving := r.ex
-	r.ex = executor.NewLoading(executor.Options{Node: r.node, Table: admin.NewTable(), Clock: r.time}, func() (read, all int64) { return 0, 0 })
+	r.ex = executor.NewLoading(executor.Options{Node: r.node, Table: admin.NewTable(), Clock: r.time},
+		func() (read, all int64) { return 0, 0 })
 	r.talk(strings.Repeat("g: AUTH bob wrong\n", 11) + `
 		g: PING
 		g< ` + strings.Repeat(wrongPass+" ", 9) + wrongPass)

@@ -13,8 +13,10 @@ import (
 // does: it serves reads, answers READONLY to writes, and hangs up when it stops being the master.
 
 const (
-	errOnlyMaster   resp.Error = "MASTERDOWN this replica is too far behind, or only the master serves this command: ask Sentinel for the master"
-	errNotForwarded resp.Error = "ERR another node leads this shard, and shard channels and commands with CLIENT TRACKING are not forwarded: use a cluster client"
+	errOnlyMaster resp.Error = "MASTERDOWN this replica is too far behind, or only the master serves this command: " +
+		"ask Sentinel for the master"
+	errNotForwarded resp.Error = "ERR another node leads this shard, " +
+		"and shard channels and commands with CLIENT TRACKING are not forwarded: use a cluster client"
 )
 
 // several reports whether the cluster has more than one shard.

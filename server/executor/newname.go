@@ -37,7 +37,8 @@ func checkNewName(ex *Executor, c *call) error {
 		}
 		dlq := []byte(policy.DeadLetterKey(pattern, string(op.Destination())))
 		if !ex.slots.owns(c.shard, dlq) {
-			err = resp.Error(fmt.Sprintf("ERR the DLQ of group '%s' would be '%s', which is in another shard: change it with XGROUP CFGSET first",
+			err = resp.Error(fmt.Sprintf("ERR the DLQ of group '%s' would be '%s', which is in another shard: "+
+				"change it with XGROUP CFGSET first",
 				command.Shown(g.Name()), command.Shown(dlq))).Safe()
 		}
 		if pattern != policy.DeadLetters.Row().Default {

@@ -51,7 +51,15 @@ func (ex *Executor) makeParts() {
 	ex.warnings = warnings{node: node, clock: clock}
 	ex.holds = keyHolds{file: o.Holds, node: node, warnings: &ex.warnings, sooner: o.Sooner}
 	ex.forward = forwarding{node: node}
-	ex.sentinel = sentinelPort{host: h, node: node, workers: ex.workers, tasks: &ex.tasks, leaderWait: &ex.leaderWait, ticks: &ex.ticks, mayHaveWriters: true}
+	ex.sentinel = sentinelPort{
+		host:           h,
+		node:           node,
+		workers:        ex.workers,
+		tasks:          &ex.tasks,
+		leaderWait:     &ex.leaderWait,
+		ticks:          &ex.ticks,
+		mayHaveWriters: true,
+	}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}
@@ -63,7 +71,15 @@ func (ex *Executor) makeParts() {
 		timed: &ex.timed, memory: ex.memory, spill: ex.spill, cursors: map[*shard.Shard]*machine.SpareCursor{},
 	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
-	ex.slots = slotRules{host: h, node: node, clock: clock, logger: o.Logger, meter: &ex.meter, parked: &ex.parked, replicated: o.Replicated}
+	ex.slots = slotRules{
+		host:       h,
+		node:       node,
+		clock:      clock,
+		logger:     o.Logger,
+		meter:      &ex.meter,
+		parked:     &ex.parked,
+		replicated: o.Replicated,
+	}
 	ex.splits = splits{
 		host: h, node: node, clock: clock, tasks: &ex.tasks, turns: &ex.turns, ticks: &ex.ticks,
 		parked: &ex.parked, slots: &ex.slots, spill: ex.spill, freeSpace: o.FreeSpace,

@@ -291,7 +291,8 @@ func TestPiecesInTheSlowLog(t *testing.T) {
 		r.tick(0)
 	}
 	r.talk("b: SLOWLOG GET 1")
-	if got := r.client("b").heard(); !strings.Contains(got, `*32["XDEL", "s", "1-0", `) || !strings.Contains(got, `"... (4971 more arguments)"`) {
+	got := r.client("b").heard()
+	if !strings.Contains(got, `*32["XDEL", "s", "1-0", `) || !strings.Contains(got, `"... (4971 more arguments)"`) {
 		t.Errorf("the slow log has %.300s", got)
 	}
 }

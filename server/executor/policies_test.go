@@ -14,7 +14,11 @@ import (
 // policy.
 func withPolicies(t *session.Topology, revision uint64) *session.Topology {
 	next := *t
-	next.Policies = policy.List{}.With(policy.Policy{Name: "p", Match: "*", Values: policy.Values{}.With(policy.MaxLen, string(rune('0'+revision)))})
+	next.Policies = policy.List{}.With(policy.Policy{
+		Name:   "p",
+		Match:  "*",
+		Values: policy.Values{}.With(policy.MaxLen, string(rune('0'+revision))),
+	})
 	next.Policies.Revision = revision
 	return &next
 }

@@ -81,7 +81,8 @@ func TestDeliveryWithoutReceiptEndsTheReceipt(t *testing.T) {
 }
 
 func TestOwnDelivery(t *testing.T) {
-	const waits = "\nXDELIVERY s g EXTEND OWN => *1[:0]\ntick 299999\nR => *-1\ntick 1\nXREADGROUP GROUP g w WITHRECEIPTS STREAMS s > => …], "
+	const waits = "\nXDELIVERY s g EXTEND OWN => *1[:0]\ntick 299999\n" +
+		"R => *-1\ntick 1\nXREADGROUP GROUP g w WITHRECEIPTS STREAMS s > => …], "
 	const beat = "tick 900\nXDELIVERY s g EXTEND OWN => *1[:1]\n"
 	for name, script := range map[string]string{
 		"heartbeats keep it":            beat + beat + "tick 999\nR => *-1\ntick 1\nR => …1-0…",
@@ -148,7 +149,8 @@ func TestReceiptsWaitForLevel5(t *testing.T) {
 
 func TestTimes(t *testing.T) {
 	const id = " 1700000000000-"
-	const want = `XRATES s g TIMES => …"waiting", *13[:0, :0, :5, :0, :0, :0, :0, :0,…"working", *13[:1, :0, :0, :0, :4, :1, :0,…"held", :0]`
+	const want = `XRATES s g TIMES => …"waiting", *13[:0, :0, :5, :0, :0, ` +
+		`:0, :0, :0,…"working", *13[:1, :0, :0, :0, :4, :1, :0,…"held", :0]`
 	for _, create := range []string{"G VISIBILITY 1m", "G VISIBILITY 1m MAXPENDING 9", "G\nXRATES s g TIMES"} {
 		r := newRig(t)
 		r.playLines(create + strings.Repeat("\nXADD s * f v", 5) + "\ntick 100\nXREADGROUP GROUP g w COUNT 4 STREAMS s >")

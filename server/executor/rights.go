@@ -62,7 +62,8 @@ func (r *permissions) permitQueued(c *call) error {
 	case acl.Channel:
 		reason = "no permission to access one of the channels used as arguments"
 	}
-	return resp.Error("NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: " + reason)
+	return resp.Error("NOPERM ACLs rules changed between the moment the transaction was accumulated " +
+		"and the EXEC call. This command is no longer allowed for the following reason: " + reason)
 }
 
 // permit checks a command that a script calls.

@@ -161,7 +161,11 @@ func TestNoPermissionAfterWaiting(t *testing.T) {
 // TestNoPermissionToTheDestination: a blocked command that moves elements also needs the right to
 // their destination at the end of its wait.
 func TestNoPermissionToTheDestination(t *testing.T) {
-	for _, wait := range []string{"BLMOVE jobs done LEFT LEFT 0\nroot: RPUSH jobs a", "BRPOPLPUSH jobs done 0\nroot: RPUSH jobs a", "BZMOVE jobs done MIN 0\nroot: ZADD jobs 1 a"} {
+	for _, wait := range []string{
+		"BLMOVE jobs done LEFT LEFT 0\nroot: RPUSH jobs a",
+		"BRPOPLPUSH jobs done 0\nroot: RPUSH jobs a",
+		"BZMOVE jobs done MIN 0\nroot: ZADD jobs 1 a",
+	} {
 		r := newRig(t)
 		r.limit("bob", "+@all ~jobs ~done")
 		before, push, _ := strings.Cut(wait, "\n")
@@ -214,7 +218,8 @@ func TestRedriveTellsNothingOfOthers(t *testing.T) {
 	for _, there := range []string{"PING", "XGROUP CREATE secret g $ MKSTREAM"} {
 		r := newRig(t)
 		r.say("root", there)
-		r.say("root", "XADD mine 1-0 f v dlq-stream secret dlq-group g dlq-consumer c dlq-id 1-0 dlq-deliveries 1 dlq-reason fatal dlq-at 1")
+		r.say("root", "XADD mine 1-0 f v dlq-stream secret dlq-group g "+
+			"dlq-consumer c dlq-id 1-0 dlq-deliveries 1 dlq-reason fatal dlq-at 1")
 		r.limit("bob", "+@all ~mine")
 		r.talk(`
 			bob: XREDRIVE mine
@@ -266,7 +271,8 @@ func sample(s *command.Spec) [][]byte {
 // overAll lists the commands on data that name no key. As in Redis they need only the right to the
 // command itself. Add a new command here only if that is intended. XQUEUES leaves out streams that
 // its user may not read.
-const overAll = " keys scan bless|scan randomkey dbsize lolwut function|delete function|dump function|flush function|list function|load function|restore flushall flushdb swapdb xpolicy|set xpolicy|del xpolicy|list xqueues "
+const overAll = " keys scan bless|scan randomkey dbsize lolwut function|delete function|dump function|flush " +
+	"function|list function|load function|restore flushall flushdb swapdb xpolicy|set xpolicy|del xpolicy|list xqueues "
 
 // TestEveryCommandNeedsRights: each command needs the right to itself, the rights to its keys for
 // the way it uses them, and the right to its channels.
@@ -314,7 +320,8 @@ func TestEveryCommandNeedsRights(t *testing.T) {
 		if s.Flags&(command.Write|command.ReadOnly) != 0 && len(keys) == 0 && !strings.Contains(overAll, " "+s.Name+" ") {
 			t.Errorf("%s is about data, and names no key: whoever may run it reaches all", s.Name)
 		}
-		if s.Flags&command.PubSub != 0 && s.Channels == 0 && !strings.Contains(s.Name, "unsubscribe") && !strings.HasPrefix(s.Name, "pubsub") {
+		if s.Flags&command.PubSub != 0 && s.Channels == 0 &&
+			!strings.Contains(s.Name, "unsubscribe") && !strings.HasPrefix(s.Name, "pubsub") {
 			t.Errorf("%s says of none of its arguments that it is a channel", s.Name)
 		}
 	}

@@ -42,7 +42,8 @@ func (sr *slotRules) checkStray(c *call) error {
 	}
 	op := &c.op
 	if sr.owns(c.shard, op.Key) || c.shard.Machine.UnexpiredAt(op.DB, op.Key, sr.clock.nowMS) == nil {
-		return resp.Error(fmt.Sprintf("ERR the shard of '%s' has no stray key '%s': CLUSTER STRAYS lists such keys, each with a new name that fits",
+		return resp.Error(fmt.Sprintf("ERR the shard of '%s' has no stray key '%s': "+
+			"CLUSTER STRAYS lists such keys, each with a new name that fits",
 			command.Shown(op.Destination()), command.Shown(op.Key))).Safe()
 	}
 	return nil

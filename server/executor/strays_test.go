@@ -20,7 +20,9 @@ func TestScriptsKeepKeysInTheirShards(t *testing.T) {
 		"XACKADD a g w 1-0 b * f v", "XREDRIVE a TO b", "XTOTAL SET {a}s t WINDOW 1s TO b", "XGROUP CREATE {a}s g 0 MKSTREAM DLQ b",
 	} {
 		const eval = `c: EVAL "return redis.pcall(unpack(ARGV))" `
-		for _, form := range []string{"c: %", eval + "1 a %", eval + "0 %", "c: MULTI\nc: %\nc: EXEC", "c: MULTI\n" + eval + "0 %\nc: EXEC"} {
+		for _, form := range []string{
+			"c: %", eval + "1 a %", eval + "0 %", "c: MULTI\nc: %\nc: EXEC", "c: MULTI\n" + eval + "0 %\nc: EXEC",
+		} {
 			said := strings.Replace(form, "%", line, 1)
 			r.talk(said)
 			if got := r.client("c").heard(); !strings.Contains(got, " slot") {

@@ -142,12 +142,15 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 			var say string
 			switch random.IntN(12) {
 			case 0, 1, 2:
-				say = fmt.Sprintf("XREADGROUP GROUP %s %s COUNT 1 BLOCK %s %s STREAMS %s %s > >", pick("g", "h"), name, pick("0", "0", "30"),
+				say = fmt.Sprintf("XREADGROUP GROUP %s %s COUNT 1 BLOCK %s %s STREAMS %s %s > >",
+					pick("g", "h"), name, pick("0", "0", "30"),
 					pick("", "", "CLAIM 20", "CLAIM 50"), key(), key())
 			case 3, 4:
-				say = fmt.Sprintf("XREAD BLOCK %s STREAMS %s %s %d %d", pick("0", "30"), key(), key(), step/2+random.IntN(20), step/2+random.IntN(20))
+				say = fmt.Sprintf("XREAD BLOCK %s STREAMS %s %s %d %d",
+					pick("0", "30"), key(), key(), step/2+random.IntN(20), step/2+random.IntN(20))
 			case 5:
-				say = fmt.Sprintf("XGROUP %s %s %s", pick("DESTROY", "CREATE", "CREATE", "CREATE"), key(), pick("g 0 MKSTREAM", "h 0 MKSTREAM"))
+				say = fmt.Sprintf("XGROUP %s %s %s",
+					pick("DESTROY", "CREATE", "CREATE", "CREATE"), key(), pick("g 0 MKSTREAM", "h 0 MKSTREAM"))
 			case 6:
 				say = pick("DEL "+key(), "FLUSHALL", "SWAPDB 0 1", "RENAME x y", "SET x v", "XGROUP DESTROY x g")
 				if random.IntN(4) > 0 {

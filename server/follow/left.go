@@ -40,7 +40,8 @@ func (l *Left) command(db int, args [][]byte, reason error) {
 		key = l.shown(args[1])
 	}
 	name := string(bytes.ToUpper(command.Shown(args[0])))
-	l.name(fmt.Sprintf("the command %.80q in database %d", name+" "+key, db), reason.Error(), ofModule(name) || machine.Unusable(reason.Error()))
+	l.name(fmt.Sprintf("the command %.80q in database %d", name+" "+key, db),
+		reason.Error(), ofModule(name) || machine.Unusable(reason.Error()))
 	l.note("a command of the source is left out", "db", db, "command", name, "key", key, "reason", reason)
 }
 

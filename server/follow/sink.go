@@ -65,7 +65,15 @@ type mark struct {
 }
 
 func newSink(f *sourceLink, apply Applier) *sink {
-	k := &sink{all: f.all, link: f, apply: apply, restorer: apply.Shard.Machine.NewRestorer(), over: make(chan struct{}), done: make(chan struct{}), filling: &batch{}}
+	k := &sink{
+		all:      f.all,
+		link:     f,
+		apply:    apply,
+		restorer: apply.Shard.Machine.NewRestorer(),
+		over:     make(chan struct{}),
+		done:     make(chan struct{}),
+		filling:  &batch{},
+	}
 	k.changed.L = &k.mu
 	if s := apply.Shard.Machine.Source(); s.ID != "" && !s.Partial {
 		k.stored = []mark{{at: origin.Position{ID: s.ID, Offset: s.Offset, DB: s.DB}}}

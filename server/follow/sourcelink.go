@@ -122,8 +122,14 @@ func (l *sourceLink) mute(on bool) {
 
 func (all *Sources) applier(sh *shard.Shard) Applier {
 	a := Applier{
-		Shard: sh, Table: all.table,
-		Left: Left{Logger: all.logger, ForLog: all.node.Settings.ForLog, Count: sh.Machine.Source().Left, Unusable: sh.Machine.Source().Unusable},
+		Shard: sh,
+		Table: all.table,
+		Left: Left{
+			Logger:   all.logger,
+			ForLog:   all.node.Settings.ForLog,
+			Count:    sh.Machine.Source().Left,
+			Unusable: sh.Machine.Source().Unusable,
+		},
 		Publish: func(channel, message []byte, sharded bool) {
 			if sharded {
 				all.node.PubSub.PublishShard(channel, message)

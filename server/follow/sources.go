@@ -212,7 +212,8 @@ func (all *Sources) Resume() {
 			"source", source.Addr, "keys", keys)
 		all.takeOver(sh)
 	case source.Addr == "" && keys > 0:
-		all.logger.Error("replicaof is set, but this server has keys of its own. It does not follow, and accepts writes", "replicaof", wanted, "keys", keys)
+		all.logger.Error("replicaof is set, but this server has keys of its own. It does not follow, and accepts writes",
+			"replicaof", wanted, "keys", keys)
 		all.node.Settings.SetSource("")
 	default:
 		all.NameSource(sh, wanted, false)

@@ -72,7 +72,10 @@ func (s *Server) admit(r *http.Request) (o executor.ClientOptions, unguarded boo
 	case c.secure != nil && cert == nil && certified:
 		refused = &refusal{http.StatusForbidden, "clients have to show a certificate (tls-auth-clients yes)"}
 	case unguarded && !o.Local:
-		refused = &refusal{http.StatusForbidden, "protected mode: without a password only this machine itself is answered. Set requirepass, or protected-mode no"}
+		refused = &refusal{
+			http.StatusForbidden,
+			"protected mode: without a password only this machine itself is answered. Set requirepass, or protected-mode no",
+		}
 	case cert != nil && st.CertificateUsers():
 		o.Certificate = cert.Subject.CommonName
 	}
@@ -102,7 +105,10 @@ func (s *Server) enter(r *http.Request) (*executor.Client, *refusal) {
 	if unguarded && !named && !isLocalName(r.Host) {
 		// The request may come from a browser on this machine: any web page can make its own host
 		// name resolve to this address (DNS rebinding).
-		return nil, &refusal{http.StatusForbidden, "without a password ask by address or as localhost, not as " + resp.Printable(r.Host, "")}
+		return nil, &refusal{
+			http.StatusForbidden,
+			"without a password ask by address or as localhost, not as " + resp.Printable(r.Host, ""),
+		}
 	}
 	client := s.source.Executor.NewClient(o)
 	if !named {

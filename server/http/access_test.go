@@ -78,7 +78,9 @@ func TestReady(t *testing.T) {
 	r := newRig(t)
 	loaded := r.ex
 	node := session.NewNode(machine.New(1), r.st)
-	loading := executor.NewLoading(executor.Options{Node: node, Table: admin.NewTable()}, func() (read, all int64) { return 30 << 20, 100 << 20 })
+	loading := executor.NewLoading(executor.Options{Node: node, Table: admin.NewTable()}, func() (read, all int64) {
+		return 30 << 20, 100 << 20
+	})
 	r.http.Switch(func() Source { return Source{Executor: loading} })
 	ready := func(from string, code int, want string) {
 		t.Helper()
@@ -112,7 +114,15 @@ func TestMetricsWithoutLogin(t *testing.T) {
 		{[]string{"no"}, request{}, http.StatusForbidden, false}, // protected mode refuses this
 		{[]string{"totals"}, request{}, http.StatusOK, false},
 		{[]string{"totals"}, request{from: "127.0.0.1", host: "localhost"}, http.StatusOK, true},
-		{[]string{"totals", "requirepass", "secret", "port", "0", "tls-port", "1", "tls-cert-file", "a", "tls-key-file", "b", "tls-ca-cert-file", "c"}, request{}, http.StatusOK, false},
+		{
+			[]string{
+				"totals", "requirepass", "secret", "port", "0", "tls-port", "1",
+				"tls-cert-file", "a", "tls-key-file", "b", "tls-ca-cert-file", "c",
+			},
+			request{},
+			http.StatusOK,
+			false,
+		},
 	} {
 		r := newRig(t, append([]string{"metrics-without-login"}, tt.settings...)...)
 		r.do("XADD jobs:a 1-1 a 1", "XGROUP CREATE jobs:a billing 0")

@@ -55,11 +55,14 @@ func alarms() map[string]alarm {
 		}},
 		"StreamdEntryStuck": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c STREAMS jobs >"),
 			doing("XCLAIM jobs g c 0 1-1 IDLE 7200000")},
-		"StreamdKeyStuck": {doing("XADD jobs 1500000000000-1 a 1", "XGROUP CREATE jobs g 0 KEYORDER yes", "XREADGROUP GROUP g c STREAMS jobs >"),
+		"StreamdKeyStuck": {
+			doing("XADD jobs 1500000000000-1 a 1", "XGROUP CREATE jobs g 0 KEYORDER yes",
+				"XREADGROUP GROUP g c STREAMS jobs >"),
 			func(r *rig) {
 				r.do("XADD jobs 1500000000000-2 a 1")
 				r.figures()
-			}},
+			},
+		},
 		"StreamdResultsLost": {doing("XTOTAL SET jobs n WINDOW 10ms TO text"), func(r *rig) {
 			r.do("SET text a")
 			r.do("XADD jobs * a 1")
@@ -72,10 +75,16 @@ func alarms() map[string]alarm {
 			r.do("XLEN jobs")                   // makes the runs that are due
 		}},
 		"StreamdGroupPaused": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), doing("XGROUP CFGSET jobs g PAUSED yes")},
-		"StreamdDeadLetters": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1", "XREADGROUP GROUP g c STREAMS jobs >"),
-			doing("XNACK jobs g FAIL IDS 1 1-1")},
-		"StreamdDeadLettersWaiting": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1 DLQ failed", "XREADGROUP GROUP g c STREAMS jobs >", "RPUSH failed x"),
-			doing("XNACK jobs g FAIL IDS 1 1-1")},
+		"StreamdDeadLetters": {
+			doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1",
+				"XREADGROUP GROUP g c STREAMS jobs >"),
+			doing("XNACK jobs g FAIL IDS 1 1-1"),
+		},
+		"StreamdDeadLettersWaiting": {
+			doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1 DLQ failed",
+				"XREADGROUP GROUP g c STREAMS jobs >", "RPUSH failed x"),
+			doing("XNACK jobs g FAIL IDS 1 1-1"),
+		},
 		"StreamdKeyOnHold": {doing("SET k v"), func(r *rig) {
 			r.node.Machine.SetHolds([]machine.Hold{{Key: "k", Work: machine.WorkExpiry}})
 		}},
@@ -221,10 +230,18 @@ func member(other facts.Health, leader int) func(*rig) {
 	return func(r *rig) {
 		t, err := session.NewTopology(session.Topology{
 			Healthy: true,
-			Nodes:   []session.ClusterNode{{ID: session.ClusterID("a"), Contact: facts.Contact{Connected: true}}, {ID: session.ClusterID("b"), Contact: facts.Contact{Health: other}}},
-			Shards: []session.ClusterShard{{
-				ID: session.ClusterID("0"), Leader: leader, Slots: []facts.SlotRange{{From: 0, To: machine.Slots - 1}}, Replicas: []session.Replica{{Node: 0}, {Node: 1}},
-			}},
+			Nodes: []session.ClusterNode{
+				{ID: session.ClusterID("a"), Contact: facts.Contact{Connected: true}},
+				{ID: session.ClusterID("b"), Contact: facts.Contact{Health: other}},
+			},
+			Shards: []session.ClusterShard{
+				{
+					ID:       session.ClusterID("0"),
+					Leader:   leader,
+					Slots:    []facts.SlotRange{{From: 0, To: machine.Slots - 1}},
+					Replicas: []session.Replica{{Node: 0}, {Node: 1}},
+				},
+			},
 		})
 		if err != nil {
 			r.t.Fatal(err)

@@ -6,8 +6,13 @@ import "github.com/streamd/streamd/server/session"
 func backupMetrics() []metric[session.BackupStatus] {
 	type status = session.BackupStatus
 	return []metric[status]{
-		{"streamd_backup_behind_seconds", gauge, "Age of the newest moment that can be restored. Until one is known, the time since the start.", nil,
-			func(b status, out *values) { out.set(float64(b.BehindMS) / 1000) }},
+		{
+			"streamd_backup_behind_seconds",
+			gauge,
+			"Age of the newest moment that can be restored. Until one is known, the time since the start.",
+			nil,
+			func(b status, out *values) { out.set(float64(b.BehindMS) / 1000) },
+		},
 		{"streamd_backup_failing", gauge, "1 while uploads fail, or the target has the history of another server.", nil,
 			func(b status, out *values) { out.flag(b.Err != nil) }},
 		{"streamd_backup_uploaded_bytes_total", counter, "Bytes that were sent to the target.", nil,

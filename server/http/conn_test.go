@@ -35,7 +35,10 @@ func secured(t *testing.T, pairs ...string) (r *rig, address, dir string) {
 		t.Fatal(err)
 	}
 	file := func(name string) string { return filepath.Join(dir, name) }
-	r = newRig(t, append([]string{"tls-port", "1", "tls-cert-file", file("server.crt"), "tls-key-file", file("server.key"), "tls-ca-cert-file", file("ca.crt")}, pairs...)...)
+	r = newRig(t, append([]string{
+		"tls-port", "1", "tls-cert-file", file("server.crt"),
+		"tls-key-file", file("server.key"), "tls-ca-cert-file", file("ca.crt"),
+	}, pairs...)...)
 	store, err := certs.Open(r.st.TLS(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -91,8 +94,22 @@ func TestEncrypted(t *testing.T) {
 		{[]string{"tls-auth-clients", "no"}, "https", "/metrics", nil, 200, "streamd_ready 1"},
 		{[]string{"port", "0"}, "http", "/metrics", nil, 403, "ask with https"},
 		{[]string{"port", "0"}, "http", "/readyz", nil, 200, "ready"},
-		{[]string{"tls-auth-clients-user", "CN", "user", "alice on nopass +info", "requirepass", "secret"}, "https", "/metrics", []string{"alice"}, 200, "streamd_ready 1"},
-		{[]string{"tls-auth-clients-user", "CN", "user", "alice on nopass +ping", "requirepass", "secret"}, "https", "/metrics", []string{"alice"}, 403, "NOPERM"},
+		{
+			[]string{"tls-auth-clients-user", "CN", "user", "alice on nopass +info", "requirepass", "secret"},
+			"https",
+			"/metrics",
+			[]string{"alice"},
+			200,
+			"streamd_ready 1",
+		},
+		{
+			[]string{"tls-auth-clients-user", "CN", "user", "alice on nopass +ping", "requirepass", "secret"},
+			"https",
+			"/metrics",
+			[]string{"alice"},
+			403,
+			"NOPERM",
+		},
 	} {
 		_, address, dir := secured(t, tt.pairs...)
 		code, body, err := fetch(t, tt.scheme+"://"+address+tt.path, dir, tt.shows...)

@@ -12,7 +12,8 @@ import (
 func TestStreamsAndGroups(t *testing.T) {
 	r := newRig(t)
 	r.do("XADD jobs 1700000000000-0 a 1", "XADD jobs 1700000000001-0 a 2", "XADD jobs 1700000000002-0 a 3", "XADD jobs DELAY 1h * a 4",
-		"XGROUP CREATE jobs mail 0", "XGROUP CREATE jobs idle $", "XREADGROUP GROUP mail ann COUNT 2 STREAMS jobs >", "XACK jobs mail 1700000000000-0",
+		"XGROUP CREATE jobs mail 0", "XGROUP CREATE jobs idle $",
+		"XREADGROUP GROUP mail ann COUNT 2 STREAMS jobs >", "XACK jobs mail 1700000000000-0",
 		"SET note text", "SELECT 3", "XADD other 5-1 a 1")
 	figures := r.figures()
 	r.has(figures,
@@ -105,7 +106,8 @@ func TestNamesCutInACharacter(t *testing.T) {
 func TestFailedAnswer(t *testing.T) {
 	r := newRig(t)
 	r.http.space = func(string) (int64, int64, bool) { panic("a mistake") }
-	if w := r.ask(request{path: "/metrics"}); w.Code != 500 || !strings.Contains(r.log.String(), "level=ERROR") || !strings.Contains(r.log.String(), "a mistake") {
+	if w := r.ask(request{path: "/metrics"}); w.Code != 500 ||
+		!strings.Contains(r.log.String(), "level=ERROR") || !strings.Contains(r.log.String(), "a mistake") {
 		t.Errorf("%d: %s; the log says: %s", w.Code, w.Body, r.log.String())
 	}
 	if w := r.ask(request{path: "/livez"}); w.Code != 200 {

@@ -22,10 +22,18 @@ func names[T any](table []metric[T]) (list []string) {
 // TestMonitoringKnowsMetrics: the dashboard, the alarms and the documentation name only metrics
 // that exist.
 func TestMonitoringKnowsMetrics(t *testing.T) {
-	known := slices.Concat(names(nodeMetrics()), names(diskMetrics()), names(backupMetrics()), names(streamMetrics()), names(clusterMetrics()))
+	known := slices.Concat(names(nodeMetrics()), names(diskMetrics()),
+		names(backupMetrics()), names(streamMetrics()), names(clusterMetrics()))
 	known = append(known, "streamd_cluster") // a label of targets
 	word := regexp.MustCompile(`\bstreamd_[a-z0-9_]+`)
-	for _, pattern := range []string{"packaging/monitoring/*", "docs/monitoring.md", "docs/operations.md", "docs/cluster.md", "docs/reference/alerts.md", "docs/reference/http.md"} {
+	for _, pattern := range []string{
+		"packaging/monitoring/*",
+		"docs/monitoring.md",
+		"docs/operations.md",
+		"docs/cluster.md",
+		"docs/reference/alerts.md",
+		"docs/reference/http.md",
+	} {
 		files, err := filepath.Glob(filepath.Join("..", "..", pattern))
 		if err != nil || len(files) == 0 {
 			t.Fatal(pattern, err)

@@ -68,12 +68,30 @@ func ofSource(value func(*session.Following) float64) func(*view, *values) {
 // nodeMetrics are the metrics that every server has.
 func nodeMetrics() []metric[*view] {
 	return []metric[*view]{
-		{"streamd_build_info", gauge, "Always 1: the labels describe the running program.", []string{"version", "commit", "go"}, func(_ *view, out *values) {
-			commit, _ := command.Revision()
-			out.set(1, command.Version, commit, runtime.Version())
-		}},
-		{"streamd_ready", gauge, "1 if the server is ready to be used, as /readyz says.", nil, func(v *view, out *values) { out.flag(v.Unready() == "") }},
-		{"streamd_findings", gauge, "Findings of each health check, in a cluster for all nodes: streamd status shows them.", []string{"check"}, readFindings},
+		{
+			"streamd_build_info",
+			gauge,
+			"Always 1: the labels describe the running program.",
+			[]string{"version", "commit", "go"},
+			func(_ *view, out *values) {
+				commit, _ := command.Revision()
+				out.set(1, command.Version, commit, runtime.Version())
+			},
+		},
+		{
+			"streamd_ready",
+			gauge,
+			"1 if the server is ready to be used, as /readyz says.",
+			nil,
+			func(v *view, out *values) { out.flag(v.Unready() == "") },
+		},
+		{
+			"streamd_findings",
+			gauge,
+			"Findings of each health check, in a cluster for all nodes: streamd status shows them.",
+			[]string{"check"},
+			readFindings,
+		},
 		{"streamd_loaded_ratio", gauge, "How much of the data was read at the start: 1 is all.", nil, func(v *view, out *values) {
 			switch log := &v.log; {
 			case !log.Loading:
@@ -85,49 +103,168 @@ func nodeMetrics() []metric[*view] {
 			}
 		}},
 
-		{"streamd_source_up", gauge, "With replicaof: 1 if changes of the source arrive.", nil, ofSource(func(f *session.Following) float64 {
-			if f.Up() {
-				return 1
-			}
-			return 0
-		})},
-		{"streamd_source_behind_bytes", gauge, "With replicaof: bytes that the source has sent and that are not stored yet.", nil, ofSource(func(f *session.Following) float64 { return float64(max(f.Received-f.Offset, 0)) })},
-		{"streamd_source_behind_seconds", gauge, "With replicaof: how long the oldest of these bytes has waited; without a connection, the time since it was lost.", nil, ofSource(func(f *session.Following) float64 { return float64(f.BehindMS / 1000) })},
-		{"streamd_source_silent_seconds", gauge, "With replicaof: time since the source sent something, -1 without a connection. It sends something every ten seconds.", nil, ofSource(func(f *session.Following) float64 { return math.Floor(float64(f.HeardMS) / 1000) })},
-		{"streamd_source_left_out", gauge, "With replicaof: keys and commands of the source that could not be copied.", nil, ofSource(func(f *session.Following) float64 { return float64(f.Left) })},
+		{
+			"streamd_source_up",
+			gauge,
+			"With replicaof: 1 if changes of the source arrive.",
+			nil,
+			ofSource(func(f *session.Following) float64 {
+				if f.Up() {
+					return 1
+				}
+				return 0
+			}),
+		},
+		{
+			"streamd_source_behind_bytes",
+			gauge,
+			"With replicaof: bytes that the source has sent and that are not stored yet.",
+			nil,
+			ofSource(func(f *session.Following) float64 {
+				return float64(max(f.Received-f.Offset, 0))
+			}),
+		},
+		{
+			"streamd_source_behind_seconds",
+			gauge,
+			"With replicaof: how long the oldest of these bytes has waited; without a connection, the time since it was lost.",
+			nil,
+			ofSource(func(f *session.Following) float64 {
+				return float64(f.BehindMS / 1000)
+			}),
+		},
+		{
+			"streamd_source_silent_seconds",
+			gauge,
+			"With replicaof: time since the source sent something, -1 without a connection. It sends something every ten seconds.",
+			nil,
+			ofSource(func(f *session.Following) float64 {
+				return math.Floor(float64(f.HeardMS) / 1000)
+			}),
+		},
+		{
+			"streamd_source_left_out",
+			gauge,
+			"With replicaof: keys and commands of the source that could not be copied.",
+			nil,
+			ofSource(func(f *session.Following) float64 { return float64(f.Left) }),
+		},
 
-		{"streamd_clients", gauge, "Clients connected now.", nil, one(func(v *view) int64 { return int64(v.Clients.Count()) - 1 })}, // without the client that asks
-		{"streamd_clients_max", gauge, "Clients that can be connected at a time (maxclients).", nil, one(func(v *view) int64 { return int64(v.Settings.MaxClients()) })},
-		{"streamd_clients_blocked", gauge, "Clients that wait for something, such as new entries.", nil, one(func(v *view) int64 { return int64(v.census.Blocked) })},
-		{"streamd_clients_memory_bytes", gauge, "Memory that clients take for what they send and are sent.", nil, one(func(v *view) int64 { return int64(v.census.Memory) })},
-		{"streamd_connections_total", counter, "Connections that were accepted.", nil, one(func(v *view) int64 { return v.Stats.ConnectionsReceived })},
-		{"streamd_connections_rejected_total", counter, "Connections that were refused: too many, or protected mode.", nil, one(func(v *view) int64 { return v.Stats.ConnectionsRejected })},
+		// without the client that asks
+		{"streamd_clients", gauge, "Clients connected now.", nil, one(func(v *view) int64 {
+			return int64(v.Clients.Count()) - 1
+		})},
+		{"streamd_clients_max", gauge, "Clients that can be connected at a time (maxclients).", nil, one(func(v *view) int64 {
+			return int64(v.Settings.MaxClients())
+		})},
+		{
+			"streamd_clients_blocked",
+			gauge,
+			"Clients that wait for something, such as new entries.",
+			nil,
+			one(func(v *view) int64 {
+				return int64(v.census.Blocked)
+			}),
+		},
+		{
+			"streamd_clients_memory_bytes",
+			gauge,
+			"Memory that clients take for what they send and are sent.",
+			nil,
+			one(func(v *view) int64 {
+				return int64(v.census.Memory)
+			}),
+		},
+		{"streamd_connections_total", counter, "Connections that were accepted.", nil, one(func(v *view) int64 {
+			return v.Stats.ConnectionsReceived
+		})},
+		{
+			"streamd_connections_rejected_total",
+			counter,
+			"Connections that were refused: too many, or protected mode.",
+			nil,
+			one(func(v *view) int64 {
+				return v.Stats.ConnectionsRejected
+			}),
+		},
 		{"streamd_received_bytes_total", counter, "Bytes that clients have sent.", nil, one(func(v *view) int64 { return v.Stats.NetIn })},
 		{"streamd_sent_bytes_total", counter, "Bytes that clients were sent.", nil, one(func(v *view) int64 { return v.Stats.NetOut })},
-		{"streamd_access_denied_total", counter, "Logins that failed and commands that a user may not run, by what was missing.", []string{"reason"}, readDenied},
+		{
+			"streamd_access_denied_total",
+			counter,
+			"Logins that failed and commands that a user may not run, by what was missing.",
+			[]string{"reason"},
+			readDenied,
+		},
 
-		{"streamd_memory_used_bytes", gauge, "Memory of keys and values, which maxmemory limits.", nil, one(func(v *view) int64 { return v.Host.UsedMemory() })},
-		{"streamd_memory_max_bytes", gauge, "Memory that keys and values may take: maxmemory, or what the container or machine leaves them; +Inf without a limit.", nil, func(v *view, out *values) {
-			if limit := v.Host.MostMemory(); limit > 0 {
-				out.set(float64(limit))
-			} else {
-				out.set(math.Inf(1))
-			}
-		}},
+		{
+			"streamd_memory_used_bytes",
+			gauge,
+			"Memory of keys and values, which maxmemory limits.",
+			nil,
+			one(func(v *view) int64 {
+				return v.Host.UsedMemory()
+			}),
+		},
+		{
+			"streamd_memory_max_bytes",
+			gauge,
+			"Memory that keys and values may take: maxmemory, or what the container or machine leaves them; +Inf without a limit.",
+			nil,
+			func(v *view, out *values) {
+				if limit := v.Host.MostMemory(); limit > 0 {
+					out.set(float64(limit))
+				} else {
+					out.set(math.Inf(1))
+				}
+			},
+		},
 		{"streamd_keys", gauge, "Keys by database.", []string{"db"}, readKeys},
-		{"streamd_keys_expired_total", counter, "Keys that were deleted because their time was over.", nil, one(func(v *view) int64 { return v.Stats.ExpiredKeys })},
+		{
+			"streamd_keys_expired_total",
+			counter,
+			"Keys that were deleted because their time was over.",
+			nil,
+			one(func(v *view) int64 {
+				return v.Stats.ExpiredKeys
+			}),
+		},
 
 		{"streamd_commands_total", counter, "Commands that were carried out.", []string{"command"}, func(v *view, out *values) {
 			v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Calls), name) })
 		}},
-		{"streamd_commands_failed_total", counter, "Commands that were carried out and answered an error.", []string{"command"}, func(v *view, out *values) {
-			v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Failed), name) })
-		}},
-		{"streamd_commands_rejected_total", counter, "Commands that were refused before they were carried out.", []string{"command"}, func(v *view, out *values) {
-			v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Rejected), name) })
-		}},
-		{"streamd_command_duration_seconds", histogram, "Time that carrying out a command takes, without waiting for the disk, other nodes or new entries. Needs latency-tracking.", []string{"command"}, readDurations},
-		{"streamd_slow_commands_total", counter, "Commands that took longer than slowlog-log-slower-than.", nil, one(func(v *view) int64 { return v.Stats.SlowCount })},
+		{
+			"streamd_commands_failed_total",
+			counter,
+			"Commands that were carried out and answered an error.",
+			[]string{"command"},
+			func(v *view, out *values) {
+				v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Failed), name) })
+			},
+		},
+		{
+			"streamd_commands_rejected_total",
+			counter,
+			"Commands that were refused before they were carried out.",
+			[]string{"command"},
+			func(v *view, out *values) {
+				v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Rejected), name) })
+			},
+		},
+		{
+			"streamd_command_duration_seconds",
+			histogram,
+			"Time that carrying out a command takes, without waiting for the disk, other nodes or new entries. Needs latency-tracking.",
+			[]string{"command"},
+			readDurations,
+		},
+		{
+			"streamd_slow_commands_total",
+			counter,
+			"Commands that took longer than slowlog-log-slower-than.",
+			nil,
+			one(func(v *view) int64 { return v.Stats.SlowCount }),
+		},
 		{"streamd_error_replies_total", counter, "Error replies, by their first word.", []string{"code"}, func(v *view, out *values) {
 			for _, e := range v.Stats.Errors() {
 				out.set(float64(e.Count), labelText(e.Code))
@@ -135,7 +272,13 @@ func nodeMetrics() []metric[*view] {
 		}},
 
 		{"streamd_log_bytes", gauge, "Size of the log on disk.", nil, one(func(v *view) int64 { return v.log.Size })},
-		{"streamd_log_writable", gauge, "0 if writes are refused: the disk is full, or writing to it has failed.", nil, func(v *view, out *values) { out.flag(v.log.Refuses == nil) }},
+		{
+			"streamd_log_writable",
+			gauge,
+			"0 if writes are refused: the disk is full, or writing to it has failed.",
+			nil,
+			func(v *view, out *values) { out.flag(v.log.Refuses == nil) },
+		},
 		{"streamd_log_syncs_total", counter, "Syncs of the log to disk.", nil, func(v *view, out *values) {
 			if v.syncs != nil {
 				out.set(float64(v.syncs.Count))
@@ -146,11 +289,17 @@ func nodeMetrics() []metric[*view] {
 				out.set(v.syncs.Total.Seconds())
 			}
 		}},
-		{"streamd_log_sync_p99_seconds", gauge, "99th percentile of the log's sync time, over the last one to two minutes.", nil, func(v *view, out *values) {
-			if v.syncs != nil {
-				out.set(v.syncs.P99.Seconds())
-			}
-		}},
+		{
+			"streamd_log_sync_p99_seconds",
+			gauge,
+			"99th percentile of the log's sync time, over the last one to two minutes.",
+			nil,
+			func(v *view, out *values) {
+				if v.syncs != nil {
+					out.set(v.syncs.P99.Seconds())
+				}
+			},
+		},
 		{"streamd_log_sync_max_seconds", gauge, "Longest sync of the log in the last one to two minutes.", nil, func(v *view, out *values) {
 			if v.syncs != nil {
 				out.set(v.syncs.Max.Seconds())
@@ -167,18 +316,58 @@ func nodeMetrics() []metric[*view] {
 			}
 		}},
 		{"streamd_snapshots_total", counter, "Snapshots that were written.", nil, one(func(v *view) int64 { return v.log.Saves })},
-		{"streamd_snapshot_ok", gauge, "0 if the last snapshot could not be written.", nil, func(v *view, out *values) { out.flag(v.log.LastSaveErr == nil) }},
-		{"streamd_snapshot_timestamp_seconds", gauge, "When the last snapshot was written, or the server started.", nil, one(func(v *view) int64 { return v.log.LastSaveUnix })},
+		{
+			"streamd_snapshot_ok",
+			gauge,
+			"0 if the last snapshot could not be written.",
+			nil,
+			func(v *view, out *values) { out.flag(v.log.LastSaveErr == nil) },
+		},
+		{
+			"streamd_snapshot_timestamp_seconds",
+			gauge,
+			"When the last snapshot was written, or the server started.",
+			nil,
+			one(func(v *view) int64 { return v.log.LastSaveUnix }),
+		},
 
-		{"streamd_delivery_timeouts_total", counter, "Deliveries that failed because a consumer did not acknowledge in time (VISIBILITY).", nil, one(func(v *view) int64 { return v.Stats.DeliveryTimeouts })},
-		{"streamd_dead_letters_total", counter, "Entries that were put aside because they always failed.", nil, one(func(v *view) int64 { return v.Stats.DeadLetters })},
-		{"streamd_dead_letters_waiting", gauge, "Entries that always failed and wait in their groups, because the dead-letter stream cannot take them or the memory is full.", nil, one(func(v *view) (n int64) {
-			for _, m := range v.Machines {
-				n += m.NumStuck()
-			}
-			return n
-		})},
-		{"streamd_keys_on_hold", gauge, "Keys whose timed work this node holds back after a panic.", nil, one(func(v *view) int64 { return v.NumOnHold() })},
+		{
+			"streamd_delivery_timeouts_total",
+			counter,
+			"Deliveries that failed because a consumer did not acknowledge in time (VISIBILITY).",
+			nil,
+			one(func(v *view) int64 {
+				return v.Stats.DeliveryTimeouts
+			}),
+		},
+		{
+			"streamd_dead_letters_total",
+			counter,
+			"Entries that were put aside because they always failed.",
+			nil,
+			one(func(v *view) int64 {
+				return v.Stats.DeadLetters
+			}),
+		},
+		{
+			"streamd_dead_letters_waiting",
+			gauge,
+			"Entries that always failed and wait in their groups, because the dead-letter stream cannot take them or the memory is full.",
+			nil,
+			one(func(v *view) (n int64) {
+				for _, m := range v.Machines {
+					n += m.NumStuck()
+				}
+				return n
+			}),
+		},
+		{
+			"streamd_keys_on_hold",
+			gauge,
+			"Keys whose timed work this node holds back after a panic.",
+			nil,
+			one(func(v *view) int64 { return v.NumOnHold() }),
+		},
 	}
 }
 

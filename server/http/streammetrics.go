@@ -46,7 +46,8 @@ func (s *Server) readStreams(ctx context.Context, client *executor.Client, limit
 	return all
 }
 
-// hideDeadLetters takes that trouble from the groups whose DLQ the user may not read, as XQUEUES does.
+// hideDeadLetters takes that trouble from the groups whose DLQ the user may not read, as XQUEUES
+// does.
 func hideDeadLetters(client *executor.Client, groups []streams.GroupFigures) {
 	for i := range groups {
 		if g := &groups[i]; g.DLQ != "" && !client.Allowed("XINFO", "STREAM", g.DLQ) {
@@ -143,12 +144,38 @@ func streamMetrics() []metric[*streamSummary] {
 	ofStream, ofGroup := []string{"db", "stream"}, []string{"db", "stream", "group"}
 	return []metric[*streamSummary]{
 		{"streamd_streams", gauge, "Streams that this node leads.", nil, total(func(all *streamSummary) int64 { return all.Streams })},
-		{"streamd_streams_omitted", gauge, "Streams without metrics of their own, because other streams lag more (metrics-streams).", nil, total(func(all *streamSummary) int64 { return all.Streams - int64(len(all.shown)) })},
+		{
+			"streamd_streams_omitted",
+			gauge,
+			"Streams without metrics of their own, because other streams lag more (metrics-streams).",
+			nil,
+			total(func(all *streamSummary) int64 {
+				return all.Streams - int64(len(all.shown))
+			}),
+		},
 		{"streamd_streams_entries", gauge, "Entries of all streams.", nil, total(func(all *streamSummary) int64 { return all.Entries })},
-		{"streamd_streams_delayed_entries", gauge, "Entries of all streams that were added with a delay and are not due.", nil, total(func(all *streamSummary) int64 { return all.Delayed })},
+		{
+			"streamd_streams_delayed_entries",
+			gauge,
+			"Entries of all streams that were added with a delay and are not due.",
+			nil,
+			total(func(all *streamSummary) int64 { return all.Delayed }),
+		},
 		{"streamd_streams_groups", gauge, "Groups of all streams.", nil, total(func(all *streamSummary) int64 { return all.Groups })},
-		{"streamd_streams_pending_entries", gauge, "Entries that were delivered and not acknowledged, in all groups.", nil, total(func(all *streamSummary) int64 { return all.Pending })},
-		{"streamd_streams_lag_max_entries", gauge, "Undelivered entries of the group with the largest lag.", nil, total(func(all *streamSummary) int64 { return all.Lag })},
+		{
+			"streamd_streams_pending_entries",
+			gauge,
+			"Entries that were delivered and not acknowledged, in all groups.",
+			nil,
+			total(func(all *streamSummary) int64 { return all.Pending }),
+		},
+		{
+			"streamd_streams_lag_max_entries",
+			gauge,
+			"Undelivered entries of the group with the largest lag.",
+			nil,
+			total(func(all *streamSummary) int64 { return all.Lag }),
+		},
 		{"streamd_streams_ready_entries", gauge, "Entries that wait for a worker, in all groups.",
 			nil, total(func(all *streamSummary) int64 { return all.Ready })},
 		{"streamd_streams_stalled_groups", gauge,
@@ -159,22 +186,127 @@ func streamMetrics() []metric[*streamSummary] {
 		{"streamd_streams_paused_groups", gauge, "Groups with PAUSED yes.",
 			nil, total(func(all *streamSummary) int64 { return all.Paused })},
 
-		{"streamd_stream_entries", gauge, "Entries of a stream.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Entries), true })},
-		{"streamd_stream_added_total", counter, "Entries that were ever added to a stream.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Added), true })},
-		{"streamd_stream_memory_bytes", gauge, "Memory of a stream with its groups.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.SizeBytes), true })},
-		{"streamd_stream_disk_bytes", gauge, "Uncompressed size of a stream's entries in bundles. None if it has no bundles.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.DiskBytes), f.DiskBytes > 0 })},
-		{"streamd_stream_oldest_timestamp_seconds", gauge, "When the oldest entry of a stream was added, as its id says.", ofStream, each(func(f *shownStream) (float64, bool) {
-			return float64(f.First.MS) / 1000, f.Entries > 0 && f.First.MS >= earliestMS
+		{"streamd_stream_entries", gauge, "Entries of a stream.", ofStream, each(func(f *shownStream) (float64, bool) {
+			return float64(f.Entries), true
 		})},
-		{"streamd_stream_delayed_entries", gauge, "Entries that were added with a delay and are not due.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Delayed), true })},
-		{"streamd_stream_rejected_total", counter, "Entries that were refused because the stream was full (OVERFLOW REJECT).", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Rejected), true })},
-		{"streamd_stream_expired_total", counter, "Entries whose TTL was over, read or not.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Expired), true })},
-		{"streamd_stream_replaced_total", counter, "Waiting entries that an entry of the same name has replaced.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Replaced), true })},
-		{"streamd_stream_deduplicated_total", counter, "Entries that were not added, because an entry of the same name waited.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Deduplicated), true })},
-		{"streamd_stream_missed_runs_total", counter, "Runs of schedules that were left out: they were too late, the last run was not finished, or the stream or the memory was full.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Missed), true })},
-		{"streamd_stream_filtered_total", counter, "Entries that DELETEACKED removed because they did not match the filters of the groups.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.Filtered), true })},
-		{"streamd_stream_lost_results_total", counter, "Results of totals that were lost, because their key was no stream that could take them.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.Counters.LostResults), true })},
-		{"streamd_stream_trace_bytes", gauge, "Size of the history that TRACE keeps. None if there is no history.", ofStream, each(func(f *shownStream) (float64, bool) { return float64(f.TraceBytes), f.TraceBytes > 0 })},
+		{
+			"streamd_stream_added_total",
+			counter,
+			"Entries that were ever added to a stream.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Added), true
+			}),
+		},
+		{
+			"streamd_stream_memory_bytes",
+			gauge,
+			"Memory of a stream with its groups.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.SizeBytes), true
+			}),
+		},
+		{
+			"streamd_stream_disk_bytes",
+			gauge,
+			"Uncompressed size of a stream's entries in bundles. None if it has no bundles.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.DiskBytes), f.DiskBytes > 0
+			}),
+		},
+		{
+			"streamd_stream_oldest_timestamp_seconds",
+			gauge,
+			"When the oldest entry of a stream was added, as its id says.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.First.MS) / 1000, f.Entries > 0 && f.First.MS >= earliestMS
+			}),
+		},
+		{
+			"streamd_stream_delayed_entries",
+			gauge,
+			"Entries that were added with a delay and are not due.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Delayed), true
+			}),
+		},
+		{
+			"streamd_stream_rejected_total",
+			counter,
+			"Entries that were refused because the stream was full (OVERFLOW REJECT).",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Rejected), true
+			}),
+		},
+		{
+			"streamd_stream_expired_total",
+			counter,
+			"Entries whose TTL was over, read or not.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Expired), true
+			}),
+		},
+		{
+			"streamd_stream_replaced_total",
+			counter,
+			"Waiting entries that an entry of the same name has replaced.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Replaced), true
+			}),
+		},
+		{
+			"streamd_stream_deduplicated_total",
+			counter,
+			"Entries that were not added, because an entry of the same name waited.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Deduplicated), true
+			}),
+		},
+		{
+			"streamd_stream_missed_runs_total",
+			counter,
+			"Runs of schedules that were left out: " +
+				"they were too late, the last run was not finished, or the stream or the memory was full.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Missed), true
+			}),
+		},
+		{
+			"streamd_stream_filtered_total",
+			counter,
+			"Entries that DELETEACKED removed because they did not match the filters of the groups.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.Filtered), true
+			}),
+		},
+		{
+			"streamd_stream_lost_results_total",
+			counter,
+			"Results of totals that were lost, because their key was no stream that could take them.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.Counters.LostResults), true
+			}),
+		},
+		{
+			"streamd_stream_trace_bytes",
+			gauge,
+			"Size of the history that TRACE keeps. None if there is no history.",
+			ofStream,
+			each(func(f *shownStream) (float64, bool) {
+				return float64(f.TraceBytes), f.TraceBytes > 0
+			}),
+		},
 
 		{"streamd_group_lag_entries", gauge, "Entries that a group has not delivered yet.",
 			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Unread), true })},
@@ -189,23 +321,126 @@ func streamMetrics() []metric[*streamSummary] {
 			})},
 		{"streamd_group_trouble", gauge, "1 for each trouble of XQUEUES that a group has. None for other troubles.",
 			[]string{"db", "stream", "group", "trouble"}, readTroubles},
-		{"streamd_group_consumers", gauge, "Consumers of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Consumers), true })},
-		{"streamd_group_pending_entries", gauge, "Entries that a group has delivered and that were not acknowledged.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Pending), true })},
-		{"streamd_group_retrying_entries", gauge, "Pending entries that wait to be delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Retries - g.Stuck), true })},
-		{"streamd_group_dead_letters_waiting", gauge, "Pending entries that failed for good and cannot be moved to a dead-letter stream yet.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Stuck), true })},
-		{"streamd_group_oldest_delivery_timestamp_seconds", gauge, "When a consumer was given the entry that it has held the longest. None if nobody has any.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
-			return float64(g.OldestMS) / 1000, g.OldestMS > 0
-		})},
-		{"streamd_group_oldest_unread_timestamp_seconds", gauge, "When the oldest unread entry was added, in a group with KEYORDER or KEYPENDING that is not paused. The value stands still while a key is stuck.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
-			return float64(g.WaitingMS) / 1000, g.WaitingMS > 0
-		})},
-		{"streamd_group_waiting_seconds", histogram, "Time from the id of an entry to its first delivery.", ofGroup, eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Waiting })},
-		{"streamd_group_working_seconds", histogram, "Time from a delivery until the entry is acknowledged or given back.", ofGroup, eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Working })},
-		{"streamd_group_paused", gauge, "1 for a group with PAUSED yes. None for other groups.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Paused })},
-		{"streamd_group_retried_total", counter, "Entries that a group has delivered again.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Retried), true })},
-		{"streamd_group_timeouts_total", counter, "Deliveries of a group that failed because the time was over.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Timeouts), true })},
-		{"streamd_group_expired_total", counter, "Entries that expired before a group had finished them.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Expired), true })},
-		{"streamd_group_filtered_total", counter, "Entries that did not match the filter of a group.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.Filtered), true })},
-		{"streamd_group_dead_letters_total", counter, "Entries of a group that were put aside because they always failed.", ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.Counters.DeadLetters), true })},
+		{
+			"streamd_group_consumers",
+			gauge,
+			"Consumers of a group.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Consumers), true
+			}),
+		},
+		{
+			"streamd_group_pending_entries",
+			gauge,
+			"Entries that a group has delivered and that were not acknowledged.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Pending), true
+			}),
+		},
+		{
+			"streamd_group_retrying_entries",
+			gauge,
+			"Pending entries that wait to be delivered again.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Retries - g.Stuck), true
+			}),
+		},
+		{
+			"streamd_group_dead_letters_waiting",
+			gauge,
+			"Pending entries that failed for good and cannot be moved to a dead-letter stream yet.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Stuck), true
+			}),
+		},
+		{
+			"streamd_group_oldest_delivery_timestamp_seconds",
+			gauge,
+			"When a consumer was given the entry that it has held the longest. None if nobody has any.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.OldestMS) / 1000, g.OldestMS > 0
+			}),
+		},
+		{
+			"streamd_group_oldest_unread_timestamp_seconds",
+			gauge,
+			"When the oldest unread entry was added, in a group with KEYORDER or KEYPENDING that is not paused. " +
+				"The value stands still while a key is stuck.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.WaitingMS) / 1000, g.WaitingMS > 0
+			}),
+		},
+		{
+			"streamd_group_waiting_seconds",
+			histogram,
+			"Time from the id of an entry to its first delivery.",
+			ofGroup,
+			eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Waiting }),
+		},
+		{
+			"streamd_group_working_seconds",
+			histogram,
+			"Time from a delivery until the entry is acknowledged or given back.",
+			ofGroup,
+			eachTimed(func(t *streams.Timings) *streams.Durations { return &t.Working }),
+		},
+		{
+			"streamd_group_paused",
+			gauge,
+			"1 for a group with PAUSED yes. None for other groups.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Paused }),
+		},
+		{
+			"streamd_group_retried_total",
+			counter,
+			"Entries that a group has delivered again.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Counters.Retried), true
+			}),
+		},
+		{
+			"streamd_group_timeouts_total",
+			counter,
+			"Deliveries of a group that failed because the time was over.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Counters.Timeouts), true
+			}),
+		},
+		{
+			"streamd_group_expired_total",
+			counter,
+			"Entries that expired before a group had finished them.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Counters.Expired), true
+			}),
+		},
+		{
+			"streamd_group_filtered_total",
+			counter,
+			"Entries that did not match the filter of a group.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Counters.Filtered), true
+			}),
+		},
+		{
+			"streamd_group_dead_letters_total",
+			counter,
+			"Entries of a group that were put aside because they always failed.",
+			ofGroup,
+			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
+				return float64(g.Counters.DeadLetters), true
+			}),
+		},
 	}
 }

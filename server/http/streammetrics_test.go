@@ -34,7 +34,12 @@ func TestStreamsAtRestCostLittle(t *testing.T) {
 	commands := []string{"ACL SETUSER some on >secret +@all ~*7"}
 	for i := range streams {
 		key := fmt.Sprint("s", i)
-		all := []string{"XADD " + key + " 1-1 f v", "XGROUP CREATE " + key + " g 0", "XREADGROUP GROUP g c STREAMS " + key + " >", "XACK " + key + " g 1-1"}
+		all := []string{
+			"XADD " + key + " 1-1 f v",
+			"XGROUP CREATE " + key + " g 0",
+			"XREADGROUP GROUP g c STREAMS " + key + " >",
+			"XACK " + key + " g 1-1",
+		}
 		commands = append(commands, all[:1+i%4]...)
 	}
 	r.do(commands...)

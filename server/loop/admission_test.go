@@ -37,10 +37,22 @@ func TestMayConnect(t *testing.T) {
 		{"reserved for this machine", "maxclients=5 maxclients-reserved=2", "10.0.0.2:1*3", "127.0.0.1:1", ""},
 		{"reserved for a unix socket", "maxclients=5 maxclients-reserved=2", "10.0.0.2:1*3", "/run/s:0", ""},
 		{"reserved for operators", "maxclients=5 maxclients-reserved=2 priority-subnets=10.9.0.0/16", "10.0.0.2:1*3", "10.9.1.1:1", ""},
-		{"the reserved are taken too", "maxclients=5 maxclients-reserved=2", "10.0.0.2:1*3 127.0.0.1:1*2", "127.0.0.1:1", resp.ErrMaxClients},
+		{
+			"the reserved are taken too",
+			"maxclients=5 maxclients-reserved=2",
+			"10.0.0.2:1*3 127.0.0.1:1*2",
+			"127.0.0.1:1",
+			resp.ErrMaxClients,
+		},
 		{"an address has its share", "maxclients-per-address=2", "10.0.0.1:1*2", "10.0.0.1:1", errAddressFull},
 		{"another address", "maxclients-per-address=2", "10.0.0.1:1*2", "10.0.0.2:1", ""},
-		{"a network of IPv6", "maxclients-per-address=2", "[2001:db8:0:1::1]:1*1 [2001:db8:0:1::2]:1*1", "[2001:db8:0:1::3]:1", errAddressFull},
+		{
+			"a network of IPv6",
+			"maxclients-per-address=2",
+			"[2001:db8:0:1::1]:1*1 [2001:db8:0:1::2]:1*1",
+			"[2001:db8:0:1::3]:1",
+			errAddressFull,
+		},
 		{"another network of IPv6", "maxclients-per-address=2", "[2001:db8:0:1::1]:1*2", "[2001:db8:0:2::1]:1", ""},
 		{"this machine has no share", "maxclients-per-address=2", "127.0.0.1:1*9", "127.0.0.1:1", ""},
 	} {
@@ -72,7 +84,8 @@ func TestMayConnect(t *testing.T) {
 		}
 		local := !session.Source(c.remote).IsValid()
 		for range 3 {
-			if got := ln.mayConnect(&conn{l: l, remote: c.remote, sentinel: strings.HasPrefix(c.name, "sentinel-port")}, local); got != c.refusal {
+			got := ln.mayConnect(&conn{l: l, remote: c.remote, sentinel: strings.HasPrefix(c.name, "sentinel-port")}, local)
+			if got != c.refusal {
 				t.Errorf("%s: %q, want %q", c.name, got, c.refusal)
 			}
 		}

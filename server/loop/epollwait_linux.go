@@ -87,7 +87,8 @@ func (s *sleeper) wait(timeout int) (n int, err error) {
 
 // sleep waits in the kernel.
 func (s *sleeper) sleep(timeout int) (int, error) {
-	n, _, errno := syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd), uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), uintptr(timeout), 0, 0)
+	n, _, errno := syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.fd),
+		uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), uintptr(timeout), 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}

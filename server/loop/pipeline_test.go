@@ -106,7 +106,10 @@ func TestForwardedPipelineWrittenBeforeRead(t *testing.T) {
 // TestRepliesNobodyTakesAreLimited: a client that writes without end and reads nothing is closed.
 // The limit of its output closes it if there is one, else the limit of its input.
 func TestRepliesNobodyTakesAreLimited(t *testing.T) {
-	for limit, counter := range map[string]string{"normal 0 0 0": "client_query_buffer_limit_disconnections", "normal 1mb 0 0": "client_output_buffer_limit_disconnections"} {
+	for limit, counter := range map[string]string{
+		"normal 0 0 0":   "client_query_buffer_limit_disconnections",
+		"normal 1mb 0 0": "client_output_buffer_limit_disconnections",
+	} {
 		input := "4mb"
 		if strings.HasPrefix(counter, "client_output") {
 			input = "1gb" // so that the output limit is reached first
@@ -116,7 +119,8 @@ func TestRepliesNobodyTakesAreLimited(t *testing.T) {
 		x.want("+OK", "SET", "k", strings.Repeat("v", pipelineValue))
 		block := []byte(strings.Repeat("GET k\r\n", 10_000))
 		for err := error(nil); err == nil; {
-			if _, err = c.conn.Write(block); err != nil && !strings.Contains(err.Error(), "broken pipe") && !strings.Contains(err.Error(), "reset") {
+			_, err = c.conn.Write(block)
+			if err != nil && !strings.Contains(err.Error(), "broken pipe") && !strings.Contains(err.Error(), "reset") {
 				t.Errorf("%s: %v", limit, err)
 			}
 		}

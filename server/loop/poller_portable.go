@@ -55,7 +55,12 @@ type watched struct {
 }
 
 func newPortable() *portable {
-	p := &portable{sockets: make(map[int]*watched), news: make(chan struct{}, 1), timeout: time.NewTimer(time.Hour), bell: time.NewTimer(time.Hour)}
+	p := &portable{
+		sockets: make(map[int]*watched),
+		news:    make(chan struct{}, 1),
+		timeout: time.NewTimer(time.Hour),
+		bell:    time.NewTimer(time.Hour),
+	}
 	p.timeout.Stop()
 	p.bell.Stop()
 	return p

@@ -22,7 +22,11 @@ type pollerRig struct {
 
 // eachPoller runs a test with every poller that this system has.
 func eachPoller(t *testing.T, test func(r *pollerRig)) {
-	for name, kind := range map[string]struct{ asElsewhere, clustered bool }{"own": {}, "in a cluster": {clustered: true}, "as elsewhere": {asElsewhere: true}} {
+	for name, kind := range map[string]struct{ asElsewhere, clustered bool }{
+		"own":          {},
+		"in a cluster": {clustered: true},
+		"as elsewhere": {asElsewhere: true},
+	} {
 		p, err := newPoller(kind.asElsewhere, kind.clustered)
 		if err != nil {
 			t.Fatal(err)

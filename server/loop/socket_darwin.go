@@ -15,7 +15,8 @@ const (
 
 // GiveUpAfter makes the kernel close a connection if sent data is not acknowledged within timeout.
 func GiveUpAfter(fd int, timeout time.Duration) error {
-	return os.NewSyscallError("setsockopt TCP_RXT_CONNDROPTIME", unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_RXT_CONNDROPTIME, int(timeout.Seconds())))
+	return os.NewSyscallError("setsockopt TCP_RXT_CONNDROPTIME",
+		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_RXT_CONNDROPTIME, int(timeout.Seconds())))
 }
 
 // unacknowledged returns how many bytes of output the kernel still has.

@@ -29,7 +29,14 @@ func secured(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return []string{"tls-cert-file", filepath.Join(dir, "server.crt"), "tls-key-file", filepath.Join(dir, "server.key"), "tls-auth-clients", "no"}
+	return []string{
+		"tls-cert-file",
+		filepath.Join(dir, "server.crt"),
+		"tls-key-file",
+		filepath.Join(dir, "server.key"),
+		"tls-auth-clients",
+		"no",
+	}
 }
 
 // tlsClient connects to the rig's TLS port. through may wrap the connection.
@@ -147,7 +154,8 @@ func TestWrongPort(t *testing.T) {
 	}
 	defer func() { _ = other.Close() }()
 	_ = other.SetDeadline(time.Now().Add(patience))
-	if err := tls.Client(other, &tls.Config{InsecureSkipVerify: true}).Handshake(); err == nil || !strings.Contains(err.Error(), "does not look like a TLS handshake") {
+	if err := tls.Client(other, &tls.Config{InsecureSkipVerify: true}).Handshake(); err == nil ||
+		!strings.Contains(err.Error(), "does not look like a TLS handshake") {
 		t.Errorf("TLS at the plain port: %v", err)
 	}
 }

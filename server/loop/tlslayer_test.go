@@ -27,7 +27,11 @@ func storeFor(t testing.TB) (store *certs.Store, authority string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, err = certs.Open(certs.Options{Cert: filepath.Join(dir, "server.crt"), Key: filepath.Join(dir, "server.key"), Tickets: true}, slog.New(slog.DiscardHandler))
+	store, err = certs.Open(certs.Options{
+		Cert:    filepath.Join(dir, "server.crt"),
+		Key:     filepath.Join(dir, "server.key"),
+		Tickets: true,
+	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

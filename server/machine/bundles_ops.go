@@ -25,8 +25,11 @@ var bundleRow = OpSpec{
 }
 
 var rewriteRow = OpSpec{
-	Name: "rewrite", Apply: (*Machine).applyStreamRewrite, Since: BundleLevel,
-	What:   "The bundles of a stream that overlap a range become one, without the deleted entries. BLOCK rewrites the block in memory at the first id instead.",
+	Name:  "rewrite",
+	Apply: (*Machine).applyStreamRewrite,
+	Since: BundleLevel,
+	What: "The bundles of a stream that overlap a range become one, without the deleted entries. " +
+		"BLOCK rewrites the block in memory at the first id instead.",
 	Fits:   func(op *Op) bool { return len(op.IDs) == 2 && !op.IDs[1].Less(op.IDs[0]) },
 	Fields: OpFields{Key: "key", IDs: "first and last id of the range"},
 	Flags5: []OpFlag{{RewriteBlock, "BLOCK"}},

@@ -14,7 +14,11 @@ func TestDelayedEntries(t *testing.T) {
 		{`XADD s DELAY 10s * e f`, `"1010000-1099511627778"`},
 		{`XLEN s`, `:0`},
 		{`XRANGE s - +`, `*0[]`},
-		{`XDELAYED s`, `*3[*2["1010000-1099511627778", *2["e", "f"]], *2["1030000-1099511627776", *2["a", "b"]], *2["1030000-1099511627777", *2["c", "d"]]]`},
+		{
+			`XDELAYED s`,
+			`*3[*2["1010000-1099511627778", *2["e", "f"]], *2["1030000-1099511627776", ` +
+				`*2["a", "b"]], *2["1030000-1099511627777", *2["c", "d"]]]`,
+		},
 		{`XDELAYED s COUNT 1`, `*1[*2["1010000-1099511627778", *2["e", "f"]]]`},
 		{`XDELAYED none`, `*0[]`},
 		{`SLEEP 9999`, ``},
@@ -84,7 +88,10 @@ func TestDelayField(t *testing.T) {
 		{`XADD s * n 1`, `"1000000-0"`},
 		{`XADD s * n 2 after 0`, `"1000000-1"`},
 		{`XADD s * n 3 after 5s`, `"1005000-1099511627776"`},
-		{`XADD s * n 4 after soon`, `-ERR after cannot be 'soon': it takes a duration such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0`},
+		{
+			`XADD s * n 4 after soon`,
+			`-ERR after cannot be 'soon': it takes a duration such as 500ms, 30s, 10m, 12h or 7d, at most 36500d, or 0`,
+		},
 		{`XADD s DELAY 1s * n 5 after 5s`, `"1001000-1099511627777"`},
 		{`XADD s 1000001-* n 6 after 5s`, `-ERR 'after' is the DELAYFIELD of the stream, and can be used only with the ID *`},
 		{`XADD s 1000001-* n 6 after 0`, `"1000001-0"`},

@@ -231,7 +231,9 @@ func TestDraftsAreWhatTheWholeStores(t *testing.T) {
 			t.Fatalf("seed %d: the replica has another state", seed)
 		}
 	}
-	for _, kind := range []Kind{SStore, ZUnionStore, ZInterStore, ZDiffStore, ZRangeStore, ZRemRangeByRank, ZRemRangeByScore, GeoSearchStore} {
+	for _, kind := range []Kind{
+		SStore, ZUnionStore, ZInterStore, ZDiffStore, ZRangeStore, ZRemRangeByRank, ZRemRangeByScore, GeoSearchStore,
+	} {
 		if made[kind] < 3 {
 			t.Errorf("%v took %d drafts", kind, made[kind])
 		}

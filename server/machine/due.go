@@ -212,7 +212,9 @@ func (m *Machine) Expired(nowMS int64, limit int, visit func(db int, key []byte)
 		if d.keys.due.keys == 0 {
 			continue
 		}
-		all = append(all, looked{i, d.keys.expired(nowMS, limit, m.skipsIn(d), func(ms int64, key string) { m.dues = append(m.dues, dueKey{ms, i, key}) })})
+		all = append(all, looked{i, d.keys.expired(nowMS, limit, m.skipsIn(d), func(ms int64, key string) {
+			m.dues = append(m.dues, dueKey{ms, i, key})
+		})})
 	}
 	m.visitSoonest(limit, visit)
 	for _, l := range all {

@@ -107,7 +107,9 @@ func ReadLive[C Expiring](m *Machine, db int, key []byte) (C, error) {
 // elements. The op raises a keyspace event of the given class for them. The node that orders the
 // log proposes such ops, in Shard.ExpireFields. remove must delete the elements and, unless gone is
 // nil, call gone with each.
-func RemoveExpired[C Expiring](class byte, event string, remove func(items C, op *Op, gone func([]byte))) func(*Machine, *Op, *resp.Writer) Result {
+func RemoveExpired[C Expiring](
+	class byte, event string, remove func(items C, op *Op, gone func([]byte)),
+) func(*Machine, *Op, *resp.Writer) Result {
 	return func(m *Machine, op *Op, _ *resp.Writer) Result {
 		o := m.Lookup(op.DB, op.Key)
 		if o == nil {

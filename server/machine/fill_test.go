@@ -109,10 +109,23 @@ func TestRestoreTakesLittleMore(t *testing.T) {
 	}{
 		{"string", []Op{on(Set, "", "value")}, 50},
 		{"stream", []Op{added("", "f", "10000000")}, 150},
-		{"queue", []Op{
-			on(XGroupCreate, "").to("workers").with(GroupMkStream|GroupDollar, -1), added("", "f", "10000000"),
-			{Logged: Logged{Kind: XReadGroup, Group: []byte("workers"), Consumer: []byte("worker-1"), IDs: []stream.ID{stream.MaxID}, N: [4]int64{1, 0, 0, -1}}},
-		}, 200},
+		{
+			"queue",
+			[]Op{
+				on(XGroupCreate, "").to("workers").with(GroupMkStream|GroupDollar, -1),
+				added("", "f", "10000000"),
+				{
+					Logged: Logged{
+						Kind:     XReadGroup,
+						Group:    []byte("workers"),
+						Consumer: []byte("worker-1"),
+						IDs:      []stream.ID{stream.MaxID},
+						N:        [4]int64{1, 0, 0, -1},
+					},
+				},
+			},
+			200,
+		},
 	} {
 		m := New(1)
 		for i := range keys {

@@ -70,7 +70,8 @@ func (x *filterRun) step() {
 		x.entries = append(x.entries, e)
 	case n == 4:
 		x.least[g] = oneOf(x.r, 0, 3, 7)
-		x.do(fmt.Sprintf("XGROUP CFGSET s %s FILTER %s", termGroups[g], map[bool]string{true: "default", false: fmt.Sprint(".n>=", x.least[g])}[x.least[g] == 0]))
+		x.do(fmt.Sprintf("XGROUP CFGSET s %s FILTER %s",
+			termGroups[g], map[bool]string{true: "default", false: fmt.Sprint(".n>=", x.least[g])}[x.least[g] == 0]))
 	case n < 7:
 		var want []string
 		for _, e := range x.entries {
@@ -119,7 +120,11 @@ func TestFilterModel(t *testing.T) {
 		x := filterRun{dialogue: newRealDialogue(t), r: rand.New(rand.NewPCG(seed, 4))}
 		indexGroups(t, seed%4 < 2)
 		options := oneOf(x.r, "", " VISIBILITY 1h", " KEYFIELD n KEYPENDING 1000")
-		x.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM` + options}, {`XGROUP CREATE s h 0` + options}, {`XCFGSET s DELETEACKED yes TRACE 1d`}})
+		x.run([][2]string{
+			{`XGROUP CREATE s g 0 MKSTREAM` + options},
+			{`XGROUP CREATE s h 0` + options},
+			{`XCFGSET s DELETEACKED yes TRACE 1d`},
+		})
 		for step := range 300 {
 			x.when = fmt.Sprintf("seed %d, step %d", seed, step)
 			x.step()
@@ -217,7 +222,11 @@ func TestHistoryEnds(t *testing.T) {
 		{`XADD s TTL 2s 1-0 f v`},
 		{`XREADGROUP GROUP g c STREAMS s >`},
 		{`SLEEP 59999`},
-		{`XTRACE s 1-0`, `*7[*5[:1830297600000, "added", …"delivered", …*5[:1830297601000, "timeout", "g", "c", :1], …"dead-letter", …*5[:1830297602000, "expired", …"deleted", …"moved-to", …`},
+		{
+			`XTRACE s 1-0`,
+			`*7[*5[:1830297600000, "added", …"delivered", …*5[:1830297601000, "timeout", "g", "c", ` +
+				`:1], …"dead-letter", …*5[:1830297602000, "expired", …"deleted", …"moved-to", …`,
+		},
 		{`SLEEP 2001`},
 		{`XTRACE s 1-0`, `*2[*5[:1830297601000, "dead-letter", …"moved-to", …`},
 		{`XCFGGET s`, `…"trace-since", :1830297602001, "trace-bytes", :0, "bytes-memory", …]`},

@@ -451,7 +451,12 @@ func TestFlowModel(t *testing.T) {
 	for seed := range uint64(suite.Scale(25, 100, 300)) {
 		indexGroups(t, seed%4 == 0)
 		d := newDialogue(t)
-		f := &flowRun{dialogue: d, x: &flowModel{nowMS: d.nowMS, turnOf: map[string]flowTurn{}}, r: rand.New(rand.NewPCG(seed, 28)), changes: seed%3 == 0}
+		f := &flowRun{
+			dialogue: d,
+			x:        &flowModel{nowMS: d.nowMS, turnOf: map[string]flowTurn{}},
+			r:        rand.New(rand.NewPCG(seed, 28)),
+			changes:  seed%3 == 0,
+		}
 		f.lines = []string{fmt.Sprint("seed ", seed)}
 		f.begin()
 		for range 200 {

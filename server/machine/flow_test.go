@@ -17,7 +17,16 @@ import (
 func (d *dialogue) addKeyed(n int, key func(i int) string) {
 	for i := range n {
 		d.w.Buf = d.w.Buf[:0]
-		d.apply(&Op{Logged: Logged{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("k", key(i))}})
+		d.apply(&Op{
+			Logged: Logged{
+				Kind:  XAdd,
+				Key:   []byte("s"),
+				Flags: AddAutoID,
+				AtMS:  d.nowMS,
+				IDs:   []stream.ID{{}},
+				Args:  list("k", key(i)),
+			},
+		})
 	}
 }
 
@@ -115,7 +124,16 @@ func TestDelayFieldPath(t *testing.T) {
 		d := newDialogue(t)
 		d.known = level
 		d.do(`XPOLICY SET p MATCH * DELAYFIELD data.in`)
-		d.apply(&Op{Logged: Logged{Kind: XAdd, Key: []byte("s"), Flags: AddAutoID, AtMS: d.nowMS, IDs: []stream.ID{{}}, Args: list("data", `{"in":"1m"}`)}})
+		d.apply(&Op{
+			Logged: Logged{
+				Kind:  XAdd,
+				Key:   []byte("s"),
+				Flags: AddAutoID,
+				AtMS:  d.nowMS,
+				IDs:   []stream.ID{{}},
+				Args:  list("data", `{"in":"1m"}`),
+			},
+		})
 		d.run([][2]string{{`XLEN s`, want}})
 	}
 }
@@ -170,17 +188,24 @@ var flowOptions = []string{
 // randomFlowLine returns a command that may concern the flow of a group of the stream s.
 func randomFlowLine(r *rand.Rand, ids []string) string {
 	g, c, id := oneOf(r, "g", "g", "h"), oneOf(r, "c", "d"), oneOf(r, ids...)
-	read := fmt.Sprintf("XREADGROUP GROUP %s %s COUNT %d %s STREAMS s >", g, c, oneOf(r, 1, 3, 10, 3000), oneOf(r, "", "", "", "NOACK", "CLAIM 20", "MAXSIZE 90"))
+	read := fmt.Sprintf("XREADGROUP GROUP %s %s COUNT %d %s STREAMS s >",
+		g, c, oneOf(r, 1, 3, 10, 3000), oneOf(r, "", "", "", "NOACK", "CLAIM 20", "MAXSIZE 90"))
 	if r.IntN(3) == 0 {
 		return read
 	}
 	return strings.NewReplacer("$g", g, "$c", c, "$id", id).Replace(oneOf(r,
-		"XGROUP CFGSET s $g "+oneOf(r, flowOptions...), "XGROUP CFGSET s $g "+oneOf(r, flowOptions...), "XGROUP CFGSET s $g "+oneOf(r, flowOptions...),
-		"XPOLICY SET p MATCH s "+oneOf(r, "KEYFIELD k KEYORDER yes", "MAXLEN 3000", "DELETEACKED yes", "DELETEACKED yes GROUPIDLE 20ms", "MAXLEN 5 TRIMMODE ACKED GROUPIDLE 20ms"),
-		"XPOLICY DEL p", "XACK s $g $id", "XACK s $g $id", "XACKDEL s $g "+oneOf(r, "ACKED", "DELREF", "KEEPREF")+" IDS 1 $id", "XDEL s $id",
-		"XNACK s $g "+oneOf(r, "FAIL", "SILENT", "FATAL")+" IDS 1 $id"+oneOf(r, "", " FORCE"), "XCLAIM s $g $c 0 $id"+oneOf(r, "", " FORCE", " JUSTID", " LASTID $id"),
-		"XAUTOCLAIM s $g $c 10 0", "XREADGROUP GROUP $g $c COUNT 2 STREAMS s 0", "XGROUP DELCONSUMER s $g $c", "XREDRIVE {s}:dead", "XGROUP KEYS s $g",
-		oneOf(r, "XGROUP SETID s $g $id", "XTRIM s MINID $id", "XTRIM s MAXLEN 2 ACKED", "XTRIM s MAXLEN 0", "XSETID s $id", "XINFO GROUPS s"),
+		"XGROUP CFGSET s $g "+oneOf(r, flowOptions...), "XGROUP CFGSET s $g "+oneOf(r, flowOptions...),
+		"XGROUP CFGSET s $g "+oneOf(r, flowOptions...),
+		"XPOLICY SET p MATCH s "+oneOf(r, "KEYFIELD k KEYORDER yes", "MAXLEN 3000", "DELETEACKED yes",
+			"DELETEACKED yes GROUPIDLE 20ms", "MAXLEN 5 TRIMMODE ACKED GROUPIDLE 20ms"),
+		"XPOLICY DEL p", "XACK s $g $id",
+		"XACK s $g $id", "XACKDEL s $g "+oneOf(r, "ACKED", "DELREF", "KEEPREF")+" IDS 1 $id", "XDEL s $id",
+		"XNACK s $g "+oneOf(r, "FAIL", "SILENT", "FATAL")+" IDS 1 $id"+oneOf(r, "", " FORCE"),
+		"XCLAIM s $g $c 0 $id"+oneOf(r, "", " FORCE", " JUSTID", " LASTID $id"),
+		"XAUTOCLAIM s $g $c 10 0", "XREADGROUP GROUP $g $c COUNT 2 STREAMS s 0",
+		"XGROUP DELCONSUMER s $g $c", "XREDRIVE {s}:dead", "XGROUP KEYS s $g",
+		oneOf(r, "XGROUP SETID s $g $id", "XTRIM s MINID $id", "XTRIM s MAXLEN 2 ACKED",
+			"XTRIM s MAXLEN 0", "XSETID s $id", "XINFO GROUPS s"),
 	))
 }
 

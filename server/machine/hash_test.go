@@ -25,15 +25,18 @@ func (g *randomOps) hashOp(op *Op) {
 	case 2:
 		op.Kind, op.Args = HashIncrFloat, append(op.Args, fmt.Appendf(nil, "%g", g.r.NormFloat64()))
 	case 3, 4:
-		op.Kind, op.Args, op.Flags, op.N[0] = HashExpire, append(op.Args, field()), ElementsAt|g.oneOf(ExpireNX, ExpireXX, ExpireGT, ExpireLT, HashValued), deadline
+		op.Kind, op.Args, op.Flags, op.N[0] = HashExpire, append(op.Args, field()),
+			ElementsAt|g.oneOf(ExpireNX, ExpireXX, ExpireGT, ExpireLT, HashValued), deadline
 	case 5:
 		op.Kind, op.Flags = HashExpire, ElementsPersist|g.oneOf(HashValued)
 	case 6, 7:
 		op.Kind, op.Args, op.N[0] = HashExpired, nil, int64(1+g.r.IntN(5))
 	case 8:
-		op.Kind, op.Args, op.Flags, op.N[0] = HashSet, append(op.Args, g.text(), field(), g.text()), HashTold|ElementsAt|g.oneOf(ElementsNX, ElementsXX, ElementsKeepTTL), deadline
+		op.Kind, op.Args, op.Flags, op.N[0] = HashSet, append(op.Args, g.text(), field(), g.text()),
+			HashTold|ElementsAt|g.oneOf(ElementsNX, ElementsXX, ElementsKeepTTL), deadline
 	default:
-		op.Kind, op.Args, op.Flags = HashSet, append(op.Args, g.text(), field(), g.text()), g.oneOf(HashOK, ElementsNX, ElementsXX, ElementsKeepTTL)
+		op.Kind, op.Args, op.Flags = HashSet, append(op.Args, g.text(), field(), g.text()),
+			g.oneOf(HashOK, ElementsNX, ElementsXX, ElementsKeepTTL)
 	}
 }
 
@@ -159,7 +162,14 @@ func TestEventsNameFields(t *testing.T) {
 func TestLongHashReplies(t *testing.T) {
 	m := New(1)
 	for i := range 5000 {
-		m.Apply(&Op{Logged: Logged{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}}, nil)
+		m.Apply(&Op{
+			Logged: Logged{
+				Kind: HashSet,
+				Key:  []byte("h"),
+				Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)),
+				AtMS: 1,
+			},
+		}, nil)
 	}
 	for _, op := range []Op{
 		on(HashAll, "h").with(HashFields | HashValues), on(HashAll, "h").with(HashFields), on(HashRandom, "h").with(HashCount, 4000),
@@ -191,7 +201,14 @@ func TestLongHashReplies(t *testing.T) {
 				t.Errorf("%+v: a reply of %d bytes is broken", op, len(got))
 			}
 			for i := range 100 {
-				m.Apply(&Op{Logged: Logged{Kind: HashSet, Key: []byte("h"), Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)), AtMS: 1}}, nil)
+				m.Apply(&Op{
+					Logged: Logged{
+						Kind: HashSet,
+						Key:  []byte("h"),
+						Args: list(fmt.Sprint("field", i), strings.Repeat("v", i%100)),
+						AtMS: 1,
+					},
+				}, nil)
 			}
 		}
 	}

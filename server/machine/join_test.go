@@ -129,12 +129,19 @@ func TestJoinedParts(t *testing.T) {
 				image := x.m.Freeze()
 				x.want(op, "+OK")
 				if from > 0 {
-					x.wantHeard("0:k "+map[bool]string{true: "changed dirty ready", false: "changed dirty"}[name != "string" && name != "set" && name != "hash"], "0:k g restore")
+					x.wantHeard("0:k "+
+						map[bool]string{true: "changed dirty ready", false: "changed dirty"}[name != "string" &&
+							name != "set" && name != "hash"], "0:k g restore")
 				}
 				image.Abandon()
 				from = to
 			}
-			for _, query := range []Op{on(Dump, "k"), on(ObjectInfo, "k"), on(TTL, "k").with(TTLInMS), on(XInfoStream, "k").with(InfoFull)} {
+			for _, query := range []Op{
+				on(Dump, "k"),
+				on(ObjectInfo, "k"),
+				on(TTL, "k").with(TTLInMS),
+				on(XInfoStream, "k").with(InfoFull),
+			} {
 				if was, is := whole.do(query), x.do(query); was != is {
 					t.Fatalf("%s, %d, %d elements: %v answers\n%.2000q, in parts\n%.2000q", name, seed, n, query.Kind, was, is)
 				}

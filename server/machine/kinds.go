@@ -73,7 +73,12 @@ type OpFlag = struct {
 	Name string
 }
 
-var paramFields = OpFields{N0: "stream-node-max-bytes", N1: "stream-node-max-entries", N2: "stream-idmp-duration", N3: "stream-idmp-maxsize"}
+var paramFields = OpFields{
+	N0: "stream-node-max-bytes",
+	N1: "stream-node-max-entries",
+	N2: "stream-idmp-duration",
+	N3: "stream-idmp-maxsize",
+}
 
 // QuerySpec describes a kind of op that only reads.
 type QuerySpec struct {
@@ -149,7 +154,9 @@ var firstKinds = map[Kind]OpSpec{
 		Fields: OpFields{N0: "database", N1: "database"},
 	},
 	Expire: {
-		Name: "expired", What: "The key's deadline passed, and this is when it goes: nothing else removes an expired key.", Apply: (*Machine).applyExpire,
+		Name:   "expired",
+		What:   "The key's deadline passed, and this is when it goes: nothing else removes an expired key.",
+		Apply:  (*Machine).applyExpire,
 		Fields: OpFields{Key: "key"},
 	},
 	SetParams: {
@@ -161,13 +168,22 @@ var firstKinds = map[Kind]OpSpec{
 		},
 	},
 	Restore: {
-		Name: "RESTORE", Apply: (*Machine).applyRestore, Words: wordsRestore, Needs: restoreNeeds,
+		Name:  "RESTORE",
+		Apply: (*Machine).applyRestore,
+		Words: wordsRestore,
+		Needs: restoreNeeds,
 		Fits: func(op *Op) bool {
 			return len(op.Args) == 1 && op.N[DeadlineMS] >= 0 && op.Flags&(RestoreReplace|RestoreJoin) != RestoreReplace|RestoreJoin &&
 				op.Flags&(WholeStream|RestoreJoin) != WholeStream|RestoreJoin
 		},
-		Fields: OpFields{Key: "key", Args: "the payload, as DUMP returns it (package `rdb`)", N0: "deadline in Unix ms (0 none)", N1: "IDLETIME in s"},
-		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}}, Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
+		Fields: OpFields{
+			Key:  "key",
+			Args: "the payload, as DUMP returns it (package `rdb`)",
+			N0:   "deadline in Unix ms (0 none)",
+			N1:   "IDLETIME in s",
+		},
+		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}},
+		Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
 		Flags4: []OpFlag{{WholeStream, "the payload is a stream of XIMPORT DUMP"}},
 		Long:   LongSpec{Ahead: restoreAhead, Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
 	},
@@ -198,12 +214,25 @@ var firstKinds = map[Kind]OpSpec{
 		Fields: OpFields{Key: "name", Args: "the text"},
 	},
 	Follow: {
-		Name: "follow", Apply: (*Machine).applyFollow, Since: 3,
-		What:    "The keys are copied from another server, and contain all that it did up to the offset. Without a source they are this server's own. With the flag Corrected, policies have no effect until then.",
-		Fits:    func(op *Op) bool { return op.N[FollowOffset] >= 0 && op.N[FollowDB] >= 0 && op.N[FollowDB] < maxOpDB },
-		Fields:  OpFields{Group: "source: host and port, or a path", Consumer: "its replication id", N0: "offset", N1: "selected database", N2: "how much could not be copied"},
+		Name:  "follow",
+		Apply: (*Machine).applyFollow,
+		Since: 3,
+		What: "The keys are copied from another server, and contain all that it did up to the offset. " +
+			"Without a source they are this server's own. With the flag Corrected, policies have no effect until then.",
+		Fits: func(op *Op) bool { return op.N[FollowOffset] >= 0 && op.N[FollowDB] >= 0 && op.N[FollowDB] < maxOpDB },
+		Fields: OpFields{
+			Group:    "source: host and port, or a path",
+			Consumer: "its replication id",
+			N0:       "offset",
+			N1:       "selected database",
+			N2:       "how much could not be copied",
+		},
 		Fields4: OpFields{N3: "how much of that is damaged or belongs to modules"},
-		Flags:   []OpFlag{{FollowOn, "the same source as before"}, {FollowTyped, "chosen by REPLICAOF"}, {FollowPartial, "a snapshot is being loaded"}},
+		Flags: []OpFlag{
+			{FollowOn, "the same source as before"},
+			{FollowTyped, "chosen by REPLICAOF"},
+			{FollowPartial, "a snapshot is being loaded"},
+		},
 	},
 }
 

@@ -23,9 +23,13 @@ func TestListRest(t *testing.T) {
 	}
 	disturb := func(x *world) {
 		for _, op := range []Op{
-			{Logged: Logged{Kind: ListPop, Args: list("l", "m"), N: [4]int64{1}}}, {Logged: Logged{Kind: ListPop, Flags: ListLeft, Args: list("l", "m"), N: [4]int64{1}}},
-			on(ListPush, "l", strings.Repeat("a", 6000), "b"), on(ListPush, "l", strings.Repeat("c", 3000), "d").with(ListLeft),
-			on(ListRemove, "l", strings.Repeat("x", 50)), on(ListSet, "l", "e").with(0, 1), on(ListPush, "m", long[:6000], "f"),
+			{Logged: Logged{Kind: ListPop, Args: list("l", "m"), N: [4]int64{1}}},
+			{Logged: Logged{Kind: ListPop, Flags: ListLeft, Args: list("l", "m"), N: [4]int64{1}}},
+			on(ListPush, "l", strings.Repeat("a", 6000), "b"),
+			on(ListPush, "l", strings.Repeat("c", 3000), "d").with(ListLeft),
+			on(ListRemove, "l", strings.Repeat("x", 50)),
+			on(ListSet, "l", "e").with(0, 1),
+			on(ListPush, "m", long[:6000], "f"),
 		} {
 			x.do(op)
 		}

@@ -52,10 +52,24 @@ func TestPackedKeys(t *testing.T) {
 	}{
 		{"string", on(Set, "string", "v"), on(Append, "string", "w"), on(Get, "string"), "$1 v", "$2 vw"},
 		{"empty", on(Set, "empty", ""), on(Append, "empty", "w"), on(Get, "empty"), "$0 ", "$1 w"},
-		{"hash", on(HashSet, "hash", "f", "1"), on(HashSet, "hash", "g", "2"), on(HashAll, "hash").with(HashFields | HashValues), "*2 $1 f $1 1", "*4 $1 f $1 1 $1 g $1 2"},
+		{
+			"hash",
+			on(HashSet, "hash", "f", "1"),
+			on(HashSet, "hash", "g", "2"),
+			on(HashAll, "hash").with(HashFields | HashValues),
+			"*2 $1 f $1 1",
+			"*4 $1 f $1 1 $1 g $1 2",
+		},
 		{"ints", on(SAdd, "ints", "5", "70000"), on(SAdd, "ints", "6"), on(SMembers, "ints"), "*2 $1 5 $5 70000", "*3 $1 5 $1 6 $5 70000"},
 		{"texts", on(SAdd, "texts", "a"), on(SAdd, "texts", "b"), on(SMembers, "texts"), "*1 $1 a", "*2 $1 a $1 b"},
-		{"list", on(ListPush, "list", "a", "b"), on(ListPush, "list", "c"), on(LRange, "list").with(0, 0, -1), "*2 $1 a $1 b", "*3 $1 a $1 b $1 c"},
+		{
+			"list",
+			on(ListPush, "list", "a", "b"),
+			on(ListPush, "list", "c"),
+			on(LRange, "list").with(0, 0, -1),
+			"*2 $1 a $1 b",
+			"*3 $1 a $1 b $1 c",
+		},
 		{"stream", added("stream", "f", "1"), added("stream", "f", "2"), on(XLen, "stream"), ":1", ":2"},
 		{"zset", member("zset", "a", 1), member("zset", "b", 2), on(ZRange, "zset").with(0, 0, -1), "*1 $1 a", "*2 $1 a $1 b"},
 	} {
@@ -152,7 +166,15 @@ func TestStreamsInUseAreNotPacked(t *testing.T) {
 		return n
 	}
 	for i := range 50 {
-		m.Apply(&Op{Logged: Logged{Kind: XAdd, Key: fmt.Append(nil, i), Flags: AddAutoID, Args: list("f", "v"), AtMS: 1_700_000_000_000}}, nil)
+		m.Apply(&Op{
+			Logged: Logged{
+				Kind:  XAdd,
+				Key:   fmt.Append(nil, i),
+				Flags: AddAutoID,
+				Args:  list("f", "v"),
+				AtMS:  1_700_000_000_000,
+			},
+		}, nil)
 	}
 	if n := objects(); n != 50 {
 		t.Errorf("%d of 50 streams in use are objects", n)

@@ -28,7 +28,16 @@ var packedNames = [...]string{
 
 // DefaultPacked returns the default limits of Redis.
 func DefaultPacked() PackedLimits {
-	return PackedLimits{ListSize: -2, HashEntries: 512, HashValue: 64, Intset: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128, ZSetValue: 64}
+	return PackedLimits{
+		ListSize:    -2,
+		HashEntries: 512,
+		HashValue:   64,
+		Intset:      512,
+		SetEntries:  128,
+		SetValue:    64,
+		ZSetEntries: 128,
+		ZSetValue:   64,
+	}
 }
 
 func (l *PackedLimits) all() [len(packedNames)]*int64 {

@@ -90,7 +90,8 @@ func (g *randomOps) manyOf() Op {
 		op.Kind, op.IDs, op.N = XClaim, append(ids, g.id()), [4]int64{int64(g.r.IntN(20)), -1}
 		op.Flags = g.flag(ClaimForce) | g.flag(ClaimJustID) | g.flag(ClaimLastID)
 	case 1:
-		op.Kind, op.IDs, op.N[0], op.N[1] = XPendingRange, []stream.ID{{MS: uint64(g.r.IntN(2))}, stream.MaxID}, int64(g.r.IntN(20)), int64(g.r.IntN(20))
+		op.Kind, op.IDs, op.N[0], op.N[1] = XPendingRange,
+			[]stream.ID{{MS: uint64(g.r.IntN(2))}, stream.MaxID}, int64(g.r.IntN(20)), int64(g.r.IntN(20))
 	case 2:
 		op.Kind, op.Args = Keys, list("k*")
 	case 3:

@@ -77,7 +77,8 @@ func TestMergeLosesNoMessage(t *testing.T) {
 				for c := side.Stream.Scan(stream.MinID, stream.MaxID); c.Next(); {
 					id := c.ID()
 					was, is := g.Needs(id), merged.Groups.Get(g.Name()).Needs(id) && merged.Stream.Has(id)
-					if (side == newer) == end.Less(id) && !side.Stream.IsExpired(id) && was != is && (was || side == newer && readTo == end) {
+					if (side == newer) == end.Less(id) && !side.Stream.IsExpired(id) &&
+						was != is && (was || side == newer && readTo == end) {
 						t.Fatalf("%s: %s needed %v: %t, now %t", when, g.Name(), id, was, is)
 					}
 				}

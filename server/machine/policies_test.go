@@ -20,14 +20,25 @@ func TestOptions(t *testing.T) {
 		{`XCFGGET s`, `-ERR no such key`},
 		{`XADD s 1-0 a b`, ``},
 		{`XCFGSET s MAXLEN 1000 OVERFLOW reject`, `+OK`},
-		{`XCFGGET s`, `*58["MAXLEN", "1000", "MAXAGE", "0", "MAXBYTES", "0", "TRIMMODE", "KEEPREF", "DELETEACKED", "no", "GROUPIDLE", "0", ` +
-			`"OVERFLOW", "REJECT", "DELAYFIELD", "", "trimmed", :0, "deleted-acked", :0, "rejected", :0, "delayed", :0, "lost", :0, "TTL", …, "trace-bytes", :0, "bytes-memory", …]`},
+		{
+			`XCFGGET s`,
+			`*58["MAXLEN", "1000", "MAXAGE", "0", "MAXBYTES", "0", "TRIMMODE", "KEEPREF", "DELETEACKED", "no", "GROUPIDLE", "0", ` +
+				`"OVERFLOW", "REJECT", "DELAYFIELD", "", "trimmed", :0, "deleted-acked", :0, "rejected", ` +
+				`:0, "delayed", :0, "lost", :0, "TTL", …, "trace-bytes", :0, "bytes-memory", …]`,
+		},
 		{`XCFGSET s MAXLEN default IDMP-MAXSIZE 5`, `+OK`},
-		{`XPOLICY EXPLAIN s`, `*15[*3["MAXLEN", "0", "default"], …, *3["OVERFLOW", "REJECT", "set"], …, *3["missing", "MAXLEN or MAXBYTES", …]]`},
+		{
+			`XPOLICY EXPLAIN s`,
+			`*15[*3["MAXLEN", "0", "default"], …, *3["OVERFLOW", "REJECT", "set"], …, *3["missing", "MAXLEN or MAXBYTES", …]]`,
+		},
 		{`XGROUP CREATE s g 0 MAXDELIVER 3`, `+OK`},
 		{`XGROUP CFGSET s g VISIBILITY 60s`, `+OK`},
-		{`XGROUP CFGGET s g`, `*46["VISIBILITY", "1m", "BACKOFF", "1s", "MAXDELIVER", "3", "DLQ", "{*}:dead", "CONSUMERTTL", "0", ` +
-			`"retried", :0, "timeouts", :0, "dead-letters", :0, "lost", :0, "dead-letters-waiting", :0, "KEYFIELD", "", …, "filtered", :0]`},
+		{
+			`XGROUP CFGGET s g`,
+			`*46["VISIBILITY", "1m", "BACKOFF", "1s", "MAXDELIVER", "3", "DLQ", "{*}:dead", "CONSUMERTTL", "0", ` +
+				`"retried", :0, "timeouts", :0, "dead-letters", :0, "lost", :0, ` +
+				`"dead-letters-waiting", :0, "KEYFIELD", "", …, "filtered", :0]`,
+		},
 		{`XGROUP CFGSET s nobody VISIBILITY 60s`, `-NOGROUP No such consumer group 'nobody' for key name 's'`},
 		{`XGROUP CFGGET s nobody`, `-NOGROUP No such consumer group 'nobody' for key name 's'`},
 	})
@@ -190,7 +201,8 @@ func TestPoliciesOfACluster(t *testing.T) {
 			t.Errorf("after revision %d: %q, want %q", step.revision, got, step.want)
 		}
 		again := New(1)
-		if err := again.Restore(bytes.NewReader(snapshot(t, x.m))); err != nil || again.Digest() != x.m.Digest() || again.Policies().Revision != x.m.Policies().Revision {
+		err := again.Restore(bytes.NewReader(snapshot(t, x.m)))
+		if err != nil || again.Digest() != x.m.Digest() || again.Policies().Revision != x.m.Policies().Revision {
 			t.Errorf("revision %d is restored as %d: %v", x.m.Policies().Revision, again.Policies().Revision, err)
 		}
 	}

@@ -41,7 +41,8 @@ func (p *restorePlan) Freeze() Plan { return p }
 
 func (p *restorePlan) Same(image Plan) bool {
 	then, ok := image.(*restorePlan)
-	return ok && p.params == then.params && p.joins == then.joins && len(p.payload) == len(then.payload) && (len(p.payload) == 0 || &p.payload[0] == &then.payload[0])
+	return ok && p.params == then.params && p.joins == then.joins &&
+		len(p.payload) == len(then.payload) && (len(p.payload) == 0 || &p.payload[0] == &then.payload[0])
 }
 
 func (p *restorePlan) Changes(Plan, int) (members [][]byte, ok bool) { return nil, false }

@@ -97,7 +97,9 @@ func (k *keptModel) settle() {
 		}
 	}
 	if k.rules.DeleteAcked {
-		k.entries = slices.DeleteFunc(k.entries, func(id stream.ID) bool { return k.received(id) && !k.needed(id) && k.gone(id, &k.count.DeletedAcked) })
+		k.entries = slices.DeleteFunc(k.entries, func(id stream.ID) bool {
+			return k.received(id) && !k.needed(id) && k.gone(id, &k.count.DeletedAcked)
+		})
 	}
 	k.within()
 }

@@ -28,7 +28,12 @@ func TestMaxLenAndTrimMode(t *testing.T) {
 		// commands that name no mode use the TRIMMODE of the stream
 		{`XTRIM s MAXLEN 0`, `:0`},
 		{`XTRIM s MAXLEN 1 KEEPREF`, `:1`},
-		{`XCFGGET s`, `*58[…, "trimmed", :3, …, "lost", :0, "TTL", "0", "TTLFIELD", "", "UNIQUEFIELD", "", "UNIQUEMODE", "KEEP", "UNIQUEWITHIN", "1h", "TRACE", "0", "expired", :0, "replaced", :0, "deduplicated", :0, "missed", :0, "filtered", :0, "lost-results", :0, "trace-since", :0, "trace-bytes", :0, "bytes-memory", …]`},
+		{
+			`XCFGGET s`,
+			`*58[…, "trimmed", :3, …, "lost", :0, "TTL", "0", "TTLFIELD", "", "UNIQUEFIELD", "", "UNIQUEMODE", ` +
+				`"KEEP", "UNIQUEWITHIN", "1h", "TRACE", "0", "expired", :0, "replaced", :0, "deduplicated", :0, ` +
+				`"missed", :0, "filtered", :0, "lost-results", :0, "trace-since", :0, "trace-bytes", :0, "bytes-memory", …]`,
+		},
 	})
 }
 
@@ -158,7 +163,13 @@ func TestGroupIdle(t *testing.T) {
 		{`SLEEP 1`, ``},
 		{`XLEN s`, `:0`},
 		{`XGROUP CFGGET s idle`, `*46[…, "lost", :1, …]`},
-		{`XCFGGET s`, `*58[…, "deleted-acked", :1, "rejected", :0, "delayed", :0, "lost", :1, "TTL", "0", "TTLFIELD", "", "UNIQUEFIELD", "", "UNIQUEMODE", "KEEP", "UNIQUEWITHIN", "1h", "TRACE", "0", "expired", :0, "replaced", :0, "deduplicated", :0, "missed", :0, "filtered", :0, "lost-results", :0, "trace-since", :0, "trace-bytes", :0, "bytes-memory", …]`},
+		{
+			`XCFGGET s`,
+			`*58[…, "deleted-acked", :1, "rejected", :0, "delayed", :0, "lost", :1, "TTL", "0", "TTLFIELD", "", ` +
+				`"UNIQUEFIELD", "", "UNIQUEMODE", "KEEP", "UNIQUEWITHIN", "1h", "TRACE", "0", "expired", :0, ` +
+				`"replaced", :0, "deduplicated", :0, "missed", :0, "filtered", :0, ` +
+				`"lost-results", :0, "trace-since", :0, "trace-bytes", :0, "bytes-memory", …]`,
+		},
 		// a group that asks again keeps entries again
 		{`XREADGROUP GROUP idle c STREAMS s >`, `*-1`},
 		{`XADD s 2-0 f v`, ``},

@@ -30,7 +30,11 @@ func TestRetryExample(t *testing.T) {
 		{`SLEEP 1000`, ``},
 		{`XPENDING s g`, `*4[:0, $-1, $-1, *-1]`},
 		{`XLEN {s}:dead`, `:1`},
-		{`XRANGE {s}:dead - +`, `*1[*2["1004000-0", *16["a", "b", "dlq-stream", "s", "dlq-group", "g", "dlq-consumer", "c2", "dlq-id", "1-0", "dlq-deliveries", "2", "dlq-reason", "maxdeliver", "dlq-at", "1004000"]]]`},
+		{
+			`XRANGE {s}:dead - +`,
+			`*1[*2["1004000-0", *16["a", "b", "dlq-stream", "s", "dlq-group", "g", "dlq-consumer", "c2", ` +
+				`"dlq-id", "1-0", "dlq-deliveries", "2", "dlq-reason", "maxdeliver", "dlq-at", "1004000"]]]`,
+		},
 		{`XACK s g 1-0`, `:0`},
 		{`XREDRIVE {s}:dead`, `:1`},
 		{`XLEN {s}:dead`, `:0`},

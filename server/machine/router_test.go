@@ -19,7 +19,8 @@ func routedLine(r *rand.Rand, ids []string) string {
 	filter := fmt.Sprintf(oneOf(r, ".t==%d", ".t=='%d'", ".t>%d", ".t==%d&&.k==1", ".t==%d||.k==2"), tag)
 	switch n := r.IntN(20); {
 	case n < 10:
-		return fmt.Sprintf("XADD s %s* t %d k %d", oneOf(r, "", "", "", "", "MAXLEN 9 ", "TTL 30ms ", "DELAY 9ms ", "UNIQUE u REPLACE "), tag, r.IntN(3))
+		return fmt.Sprintf("XADD s %s* t %d k %d",
+			oneOf(r, "", "", "", "", "MAXLEN 9 ", "TTL 30ms ", "DELAY 9ms ", "UNIQUE u REPLACE "), tag, r.IntN(3))
 	case n < 13:
 		return "XREADGROUP GROUP " + g + oneOf(r, " a", " b") + oneOf(r, "", " COUNT 1", " NOACK") + " STREAMS s >"
 	case n < 15:

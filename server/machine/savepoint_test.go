@@ -67,7 +67,15 @@ func TestRollback(t *testing.T) {
 				x.do(nextUndone())
 			}
 			if round%4 == 1 {
-				for _, op := range []Op{{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 1}}}, {Logged: Logged{Kind: FlushDB, DB: 1}}, nextUndone(), {Logged: Logged{Kind: SwapDB, N: [4]int64{1, 2}}}, nextUndone(), {Logged: Logged{Kind: FlushAll}}, nextUndone()} {
+				for _, op := range []Op{
+					{Logged: Logged{Kind: SwapDB, N: [4]int64{0, 1}}},
+					{Logged: Logged{Kind: FlushDB, DB: 1}},
+					nextUndone(),
+					{Logged: Logged{Kind: SwapDB, N: [4]int64{1, 2}}},
+					nextUndone(),
+					{Logged: Logged{Kind: FlushAll}},
+					nextUndone(),
+				} {
 					op.AtMS = undone.nowMS
 					x.do(op)
 				}
@@ -121,7 +129,8 @@ func TestRollbackOfElements(t *testing.T) {
 	x.do(on(ListPush, "one", ""))
 	x.fill("s", strings.Repeat("0123456789", minNotedBytes))
 	state := func() string {
-		return fmt.Sprintf("%x %s %s", x.m.Digest(), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("z")}}), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("l")}}))
+		return fmt.Sprintf("%x %s %s", x.m.Digest(), x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("z")}}),
+			x.do(Op{Logged: Logged{Kind: ObjectInfo, Key: []byte("l")}}))
 	}
 	want := state()
 	for round := range 3 {

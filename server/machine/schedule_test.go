@@ -119,7 +119,9 @@ func TestMissedRunsModel(t *testing.T) {
 				d.do(set + oneOf(r, "v", "w"))
 			}
 		}
-		if got, counted := d.runsOf("s"), d.m.StreamAt(0, []byte("s")).Stream.Counted().Missed; !slices.Equal(got, want) || counted != missed {
+		got := d.runsOf("s")
+		counted := d.m.StreamAt(0, []byte("s")).Stream.Counted().Missed
+		if !slices.Equal(got, want) || counted != missed {
 			t.Errorf("seed %d: runs %v, %d missed; want %v, %d", seed, got, counted, want, missed)
 		}
 	}
@@ -134,7 +136,15 @@ func TestReplicasTakeTimesFromTheLog(t *testing.T) {
 	set.Consumer = []byte("Not/Known") // a time zone that only the leader knows
 	set.AtMS, set.Numbers = d.nowMS, []int64{realTimeMS + 5, 0}
 	d.apply(set)
-	d.apply(&Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: d.nowMS + 5, N: [4]int64{10}, Numbers: []int64{realTimeMS + 77, 0}}})
+	d.apply(&Op{
+		Logged: Logged{
+			Kind:    StreamDue,
+			Key:     []byte("s"),
+			AtMS:    d.nowMS + 5,
+			N:       [4]int64{10},
+			Numbers: []int64{realTimeMS + 77, 0},
+		},
+	})
 	d.run([][2]string{{`XSCHEDULE LIST s`, `*1[*7["n", "0 9 * * *", "Not/Known", :1830297600077, :1830297600005, "1830297600005-…", :0]]`}})
 }
 

@@ -11,12 +11,29 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-var sortFlags = []OpFlag{{SortDesc, "DESC"}, {SortAlpha, "ALPHA"}, {SortAsIs, "BY without `*`"}, {SortStore, "STORE"}, {SortScript, "in a script"}}
+var sortFlags = []OpFlag{
+	{SortDesc, "DESC"},
+	{SortAlpha, "ALPHA"},
+	{SortAsIs, "BY without `*`"},
+	{SortStore, "STORE"},
+	{SortScript, "in a script"},
+}
 
 var sortKinds = map[Kind]OpSpec{
 	Sort: {
-		Name: "SORT", Apply: (*Machine).applySort, Words: wordsSort,
-		Fields2: OpFields{Key: "key", Group: "STORE", Consumer: "BY", Args: "GET", N0: "LIMIT offset", N1: "LIMIT count (-1 all)"}, Flags2: sortFlags, Long: longSort,
+		Name:  "SORT",
+		Apply: (*Machine).applySort,
+		Words: wordsSort,
+		Fields2: OpFields{
+			Key:      "key",
+			Group:    "STORE",
+			Consumer: "BY",
+			Args:     "GET",
+			N0:       "LIMIT offset",
+			N1:       "LIMIT count (-1 all)",
+		},
+		Flags2: sortFlags,
+		Long:   longSort,
 	},
 }
 

@@ -8,7 +8,15 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-var exampleSource = Source{Addr: "10.0.0.1 6379", Typed: true, Partial: true, ID: "0123456789abcdef0123456789abcdef01234567", Offset: 1 << 40, DB: 3, Left: 7}
+var exampleSource = Source{
+	Addr:    "10.0.0.1 6379",
+	Typed:   true,
+	Partial: true,
+	ID:      "0123456789abcdef0123456789abcdef01234567",
+	Offset:  1 << 40,
+	DB:      3,
+	Left:    7,
+}
 
 // TestSource: the log and a snapshot bring back where the keys come from, and the digest is that of
 // the keys alone.
@@ -100,8 +108,8 @@ const (
 	goldenFollowed = "5354524d534e4150040180a0abfef962018040c801c801c80100000d31302e302e302e312036333739283031323334353637383961626364656630313233343536373839616263646566303132333435363703808080808040030e06c7e97e44cda42400000000000000000000000000000000000000000000"
 )
 
-// TestImportState has the bytes of the additions to a source. A rollback brings notes back, and they
-// are no part of the digest.
+// TestImportState has the bytes of the additions to a source. A rollback brings notes back, and
+// they are no part of the digest.
 func TestImportState(t *testing.T) {
 	m := New(1)
 	m.Apply(&Op{Logged: Logged{Kind: ImportNote, Key: []byte("n"), Args: [][]byte{[]byte("text")}}}, nil)

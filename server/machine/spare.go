@@ -26,7 +26,8 @@ type SpareCursor struct {
 	from string
 }
 
-// Next returns the next stream and its database. After the last one it returns nil, and begins anew.
+// Next returns the next stream and its database. After the last one it returns nil, and begins
+// anew.
 func (c *SpareCursor) Next(m *Machine) (db int, o *Object) {
 	for c.db < len(m.dbs) {
 		key, found := "", false

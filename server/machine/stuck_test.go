@@ -53,7 +53,8 @@ func TestStuckWithoutAPlace(t *testing.T) {
 
 // TestUnfitDeadLetters: setting a DLQ that cannot take dead letters is an error.
 func TestUnfitDeadLetters(t *testing.T) {
-	const full, text = `-ERR DLQ cannot be 'full': that stream has no ids left`, `-ERR DLQ cannot be 'text': that key is a string. It takes a stream, or a key that does not exist`
+	const full, text = `-ERR DLQ cannot be 'full': that stream has no ids left`,
+		`-ERR DLQ cannot be 'text': that key is a string. It takes a stream, or a key that does not exist`
 	d := newDialogue(t)
 	d.run([][2]string{
 		{`SET text x`, ``},
@@ -92,7 +93,11 @@ func TestStuckGoesOn(t *testing.T) {
 		{`XREADGROUP GROUP g c STREAMS s >`, `*1[*2["s", *1[*2["2-0", …]]]]`},
 		{`DEL failed`, ``},
 		{`SLEEP 1000`, ``},
-		{`XRANGE failed - +`, `*2[…"dlq-id", "2-0", "dlq-deliveries", "2", "dlq-reason", "maxdeliver"…"dlq-id", "3-0", "dlq-deliveries", "1", "dlq-reason", "fatal"…]`},
+		{
+			`XRANGE failed - +`,
+			`*2[…"dlq-id", "2-0", "dlq-deliveries", "2", "dlq-reason", ` +
+				`"maxdeliver"…"dlq-id", "3-0", "dlq-deliveries", "1", "dlq-reason", "fatal"…]`,
+		},
 	})
 }
 

@@ -27,7 +27,8 @@ func TestExpectedKeys(t *testing.T) {
 	for expected, most := range map[int64]uint64{keys: usual * 2 / 3, keys / 2: usual, 1 << 30: usual * 11 / 10} {
 		m, allocated := fill(expected)
 		if m.Digest() != plain.Digest() || allocated > most {
-			t.Errorf("%d keys expected: %d bytes allocated, %d without; equal states: %v", expected, allocated, usual, m.Digest() == plain.Digest())
+			t.Errorf("%d keys expected: %d bytes allocated, %d without; equal states: %v",
+				expected, allocated, usual, m.Digest() == plain.Digest())
 		}
 	}
 }

@@ -178,7 +178,9 @@ func TestTermsModel(t *testing.T) {
 		indexGroups(t, seed%4 < 2)
 		flow := oneOf(x.r, "", " MAXPENDING 1000", " KEYFIELD f KEYTURNS yes")
 		x.run([][2]string{
-			{`XGROUP CREATE s g 0 MKSTREAM VISIBILITY 1h EXPIRED DLQ` + flow}, {`XGROUP CREATE s h 0` + flow}, {fmt.Sprintf("XCFGSET s TTL %dms", x.ttlMS)},
+			{`XGROUP CREATE s g 0 MKSTREAM VISIBILITY 1h EXPIRED DLQ` + flow},
+			{`XGROUP CREATE s h 0` + flow},
+			{fmt.Sprintf("XCFGSET s TTL %dms", x.ttlMS)},
 		})
 		for step := range 300 {
 			x.when = fmt.Sprintf("seed %d, step %d", seed, step)

@@ -46,9 +46,19 @@ func TestStreamTTL(t *testing.T) {
 
 // TestExpiredBeforeItsOp: a reader gets no expired entry even if StreamDue has not come yet.
 func TestExpiredBeforeItsOp(t *testing.T) {
-	for _, line := range []string{`XREADGROUP GROUP g c CLAIM 0 STREAMS s >`, `XREADGROUP GROUP g c STREAMS s 0`, `XCLAIM s g d 0 1-0`, `XAUTOCLAIM s g d 0 0`} {
+	for _, line := range []string{
+		`XREADGROUP GROUP g c CLAIM 0 STREAMS s >`,
+		`XREADGROUP GROUP g c STREAMS s 0`,
+		`XCLAIM s g d 0 1-0`,
+		`XAUTOCLAIM s g d 0 0`,
+	} {
 		d := newRealDialogue(t)
-		d.run([][2]string{{`XADD s TTL 1s 1-0 f secret`}, {`XGROUP CREATE s g 0`}, {`XREADGROUP GROUP g c STREAMS s >`}, {`XADD s TTL 1s 2-0 f secret`}})
+		d.run([][2]string{
+			{`XADD s TTL 1s 1-0 f secret`},
+			{`XGROUP CREATE s g 0`},
+			{`XREADGROUP GROUP g c STREAMS s >`},
+			{`XADD s TTL 1s 2-0 f secret`},
+		})
 		d.nowMS += 1000
 		if got := d.do(line); strings.Contains(got, "secret") {
 			t.Errorf("%s answers %s", line, got)
@@ -59,7 +69,11 @@ func TestExpiredBeforeItsOp(t *testing.T) {
 // TestExpiryEvents: all that leaves by a rule raises an event.
 func TestExpiryEvents(t *testing.T) {
 	d := newRealDialogue(t)
-	d.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM EXPIRED DLQ`}, {`XADD s UNIQUE a * f v`}, {`XSCHEDULE SET s tick EVERY 1s OVERLAP no * f v`}})
+	d.run([][2]string{
+		{`XGROUP CREATE s g 0 MKSTREAM EXPIRED DLQ`},
+		{`XADD s UNIQUE a * f v`},
+		{`XSCHEDULE SET s tick EVERY 1s OVERLAP no * f v`},
+	})
 	for _, c := range [][2]string{{`XADD s UNIQUE a * f v`, "xdeduplicated"}, {`XADD s TTL 5ms UNIQUE a REPLACE * f v`, "xreplaced"}} {
 		d.do(c[0])
 		if !slices.Contains(d.heard, "t:"+c[1]+" s") {
@@ -110,7 +124,11 @@ func TestReadersWaitForExpiry(t *testing.T) {
 func TestTermsAllocations(t *testing.T) {
 	d := &dialogue{t: t, m: New(1), nowMS: realTimeMS}
 	d.do(`XGROUP CREATE s g 0 MKSTREAM`)
-	ops := []*Op{parseLine(t, `XADD s TTL 1h UNIQUE a * f v`), parseLine(t, `XADD s TTL 1h UNIQUE a REPLACE * f v`), parseLine(t, `XREADGROUP GROUP g c NOACK STREAMS s >`)}
+	ops := []*Op{
+		parseLine(t, `XADD s TTL 1h UNIQUE a * f v`),
+		parseLine(t, `XADD s TTL 1h UNIQUE a REPLACE * f v`),
+		parseLine(t, `XREADGROUP GROUP g c NOACK STREAMS s >`),
+	}
 	if n := testing.AllocsPerRun(2000, func() {
 		for _, op := range ops {
 			op.AtMS = d.nowMS
@@ -125,7 +143,8 @@ func randomTermsLine(r *rand.Rand, ids []string) string {
 	if r.IntN(2) == 0 {
 		return randomFlowLine(r, ids)
 	}
-	add := "XADD s " + oneOf(r, "", "TTL 3ms", "TTL 40ms", "TTL 0") + oneOf(r, "", "", " DELAY 5ms") + oneOf(r, "", " UNIQUE a", " UNIQUE b REPLACE") + " * k " + oneOf(r, "1", "2")
+	add := "XADD s " + oneOf(r, "", "TTL 3ms", "TTL 40ms", "TTL 0") + oneOf(r, "", "", " DELAY 5ms") +
+		oneOf(r, "", " UNIQUE a", " UNIQUE b REPLACE") + " * k " + oneOf(r, "1", "2")
 	return oneOf(r, add, add, add, add, add, add,
 		"XCFGSET s "+oneOf(r, "TTL 10ms", "TTL 50ms", "TTL default", "UNIQUEFIELD k", "UNIQUEFIELD default", "UNIQUEMODE REPLACE"),
 		"XGROUP CFGSET s "+oneOf(r, "g", "h")+" EXPIRED "+oneOf(r, "DLQ", "default"),
@@ -139,7 +158,10 @@ func randomTermsLine(r *rand.Rand, ids []string) string {
 func TestDelayKeepsTTL(t *testing.T) {
 	d := newRealDialogue(t)
 	id := strings.Trim(d.do(`XADD s TTL 50ms DELAY 10ms * a b`), `"`)
-	d.run([][2]string{{`XDELAY s ` + id + ` 100ms`}, {`SLEEP 99`}, {`XLEN s`, `:0`}, {`SLEEP 50`}, {`XLEN s`, `:1`}, {`SLEEP 2`}, {`XLEN s`, `:0`}})
+	d.run([][2]string{
+		{`XDELAY s ` + id + ` 100ms`}, {`SLEEP 99`}, {`XLEN s`, `:0`},
+		{`SLEEP 50`}, {`XLEN s`, `:1`}, {`SLEEP 2`}, {`XLEN s`, `:0`},
+	})
 }
 
 // TestTermsAnyCommand: whatever commands come, a replica has the same state, no reader gets an
@@ -178,7 +200,8 @@ func checkExpired(t *testing.T, d *dialogue, when string, answered []string, del
 	unread := map[*groups.Group]int64{}
 	for c := o.Stream.Scan(stream.MinID, stream.MaxID); c.Next(); {
 		id, expired := c.ID(), o.Stream.IsExpired(c.ID())
-		if ms, own := o.Stream.Deadline(id); own && ms <= d.nowMS || expired && (!o.Groups.Pending(id) || delivered && slices.Contains(answered, id.String())) {
+		ms, own := o.Stream.Deadline(id)
+		if own && ms <= d.nowMS || expired && (!o.Groups.Pending(id) || delivered && slices.Contains(answered, id.String())) {
 			t.Fatalf("%s: %v has expired", when, id)
 		}
 		o.Groups.Ascend(func(g *groups.Group) bool {

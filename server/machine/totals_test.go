@@ -21,7 +21,8 @@ type counted struct {
 	amount *big.Rat // nil: no number
 }
 
-// naiveResults computes all results of a total that was set at beganMS from the list of its entries.
+// naiveResults computes all results of a total that was set at beganMS from the list of its
+// entries.
 func naiveResults(entries []counted, beganMS, windowMS, everyMS, nowMS int64) (results []string) {
 	for end := beganMS/everyMS*everyMS + everyMS; end <= nowMS; end += everyMS {
 		rows := map[string][]counted{}
@@ -42,13 +43,15 @@ func naiveResults(entries []counted, beganMS, windowMS, everyMS, nowMS int64) (r
 			if len(amounts) > 0 {
 				least = slices.MinFunc(amounts, (*big.Rat).Cmp).String()
 			}
-			results = append(results, fmt.Sprint(max(end-windowMS, beganMS), end, " "+by+" ", len(rows[by]), sum, " "+least+" ", len(rows[by])-len(amounts)))
+			results = append(results, fmt.Sprint(max(end-windowMS, beganMS), end,
+				" "+by+" ", len(rows[by]), sum, " "+least+" ", len(rows[by])-len(amounts)))
 		}
 	}
 	return results
 }
 
-var totalResult = regexp.MustCompile(`"from", "(\d+)", "to", "(\d+)", "region", "(\w*)", "count", "(\d+)", "sum", "(\S+)", "min", "(\S*)", "avg", "\S*", "skipped", "(\d+)"`)
+var totalResult = regexp.MustCompile(`"from", "(\d+)", "to", "(\d+)", "region", "(\w*)", ` +
+	`"count", "(\d+)", "sum", "(\S+)", "min", "(\S*)", "avg", "\S*", "skipped", "(\d+)"`)
 
 func (d *dialogue) totalResults() (results []string) {
 	for _, m := range totalResult.FindAllStringSubmatch(d.do("XRANGE out - +"), -1) {
@@ -70,14 +73,16 @@ func TestTotalsModel(t *testing.T) {
 		d.nowMS += r.Int64N(100)
 		beganMS, everyMS := d.nowMS, oneOf[int64](r, 10, 25)
 		windowMS := everyMS * oneOf[int64](r, 1, 1, 3, 10)
-		d.do(fmt.Sprintf("XTOTAL SET s n WINDOW %dms EVERY %dms BY region SUM amount MIN amount FILTER .type!='test' TO out", windowMS, everyMS))
+		d.do(fmt.Sprintf("XTOTAL SET s n WINDOW %dms EVERY %dms BY region SUM amount MIN amount FILTER .type!='test' TO out",
+			windowMS, everyMS))
 		var entries []counted
 		for range 200 {
 			switch n := r.IntN(20); {
 			case n < 12:
 				delayMS, kind := oneOf[int64](r, 0, 0, 0, 7, 40), oneOf(r, "paid", "paid", "test")
 				by, amount := oneOf(r, "eu", "us", "ap", ""), oneOf(r, "0.1", "0.20", "-7", "1e3", "9223372036854775807", "many")
-				d.do(fmt.Sprintf("XADD s DELAY %dms * type %s amount %s%s", delayMS, kind, amount, map[bool]string{true: " region " + by}[by != ""]))
+				d.do(fmt.Sprintf("XADD s DELAY %dms * type %s amount %s%s",
+					delayMS, kind, amount, map[bool]string{true: " region " + by}[by != ""]))
 				value, _ := new(big.Rat).SetString(amount)
 				if kind != "test" {
 					entries = append(entries, counted{d.nowMS + delayMS, by, value})
@@ -114,7 +119,11 @@ func TestTotalTimes(t *testing.T) {
 		{`SLEEP 499`},
 		{`XLEN out`, `:0`},
 		{`SLEEP 5000`},
-		{`XRANGE out - +`, `*2[*2["1830297606000-0", …"count", "2"]], *2["1830297610000-0", *6["from", "1830297609000", "to", "1830297610000", "count", "1"]]]`},
+		{
+			`XRANGE out - +`,
+			`*2[*2["1830297606000-0", …"count", "2"]], *2["1830297610000-0", ` +
+				`*6["from", "1830297609000", "to", "1830297610000", "count", "1"]]]`,
+		},
 	})
 }
 

@@ -26,7 +26,9 @@ func BenchmarkTypes(b *testing.B) {
 	var sets, sorted []Op
 	for i := range 1 << 15 {
 		text := fmt.Appendf(nil, "%032d", i*7919)
-		sets = append(sets, Op{Logged: Logged{Kind: SAdd, Key: []byte("set"), Args: [][]byte{text}}}, Op{Logged: Logged{Kind: SPop, Key: []byte("set"), N: [4]int64{1}}})
+		sets = append(sets, Op{
+			Logged: Logged{Kind: SAdd, Key: []byte("set"), Args: [][]byte{text}},
+		}, Op{Logged: Logged{Kind: SPop, Key: []byte("set"), N: [4]int64{1}}})
 		sorted = append(sorted,
 			Op{Logged: Logged{Kind: ZAdd, Key: []byte("zset"), Args: [][]byte{text}, Scores: []float64{float64(i * 7919 % 1_000_003)}}},
 			Op{Logged: Logged{Kind: ZPop, Args: list("zset"), N: [4]int64{-1}}})
@@ -52,7 +54,14 @@ func BenchmarkTypes(b *testing.B) {
 			for i := range 1000 {
 				text := list(fmt.Sprint("member ", i))
 				m.Apply(&Op{Logged: Logged{Kind: SAdd, Key: []byte("set"), Args: text}}, nil)
-				m.Apply(&Op{Logged: Logged{Kind: ZAdd, Key: []byte("zset"), Args: text, Scores: []float64{float64(i * 7919 % 1_000_003)}}}, nil)
+				m.Apply(&Op{
+					Logged: Logged{
+						Kind:   ZAdd,
+						Key:    []byte("zset"),
+						Args:   text,
+						Scores: []float64{float64(i * 7919 % 1_000_003)},
+					},
+				}, nil)
 			}
 			var w resp.Writer
 			var frame []byte

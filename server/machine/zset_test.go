@@ -20,7 +20,8 @@ func (g *randomOps) zsetOp(op *Op) {
 	case 13:
 		op.Kind, op.Args, op.Group, op.Flags, op.N[0] = ZMove, [][]byte{g.key()}, g.key(), g.flag(PopMax), int64(1+g.r.IntN(5))
 		if g.r.IntN(2) == 0 {
-			op.Flags, op.Scores, op.N[0] = RangeByScore|g.flag(RangeAbove)|g.flag(RangeBelow), []float64{g.score(), g.score()}, int64(g.r.IntN(4))
+			op.Flags, op.Scores, op.N[0] = RangeByScore|g.flag(RangeAbove)|g.flag(RangeBelow),
+				[]float64{g.score(), g.score()}, int64(g.r.IntN(4))
 		}
 	case 14:
 		op.Kind, op.Group, op.Args, op.Flags = ZMoveMember, g.key(), [][]byte{g.member(), g.member(), g.member()}, g.oneOf(ScoreNX, ScoreXX)
@@ -37,13 +38,16 @@ func (g *randomOps) zsetOp(op *Op) {
 	case 2:
 		op.Kind, op.Flags, op.Scores = ZRemRangeByScore, RangeByScore|g.flag(RangeAbove)|g.flag(RangeBelow), []float64{g.score(), g.score()}
 	case 3:
-		op.Kind, op.Flags, op.Args = ZRemRangeByLex, RangeByLex, [][]byte{append([]byte("["), g.member()...), append([]byte("("), g.member()...)}
+		op.Kind, op.Flags, op.Args = ZRemRangeByLex, RangeByLex,
+			[][]byte{append([]byte("["), g.member()...), append([]byte("("), g.member()...)}
 	case 4, 5:
 		op.Kind, op.Args, op.Flags, op.N[0] = ZPop, [][]byte{g.key(), g.key()}, g.flag(PopMax)|g.flag(PopKeyed), int64(g.r.IntN(6)-1)
 	case 6:
-		op.Kind, op.Group, op.Flags, op.N = ZRangeStore, g.key(), g.flag(RangeReverse), [4]int64{int64(g.r.IntN(5)), int64(-g.r.IntN(5)), 0, -1}
+		op.Kind, op.Group, op.Flags, op.N = ZRangeStore, g.key(), g.flag(RangeReverse),
+			[4]int64{int64(g.r.IntN(5)), int64(-g.r.IntN(5)), 0, -1}
 		if g.r.IntN(2) == 0 {
-			op.Flags, op.Scores, op.N = op.Flags|RangeByScore, []float64{g.score(), g.score()}, [4]int64{0, 0, int64(g.r.IntN(3)), int64(g.r.IntN(9) - 1)}
+			op.Flags, op.Scores, op.N = op.Flags|RangeByScore, []float64{g.score(), g.score()},
+				[4]int64{0, 0, int64(g.r.IntN(3)), int64(g.r.IntN(9) - 1)}
 		}
 	case 7:
 		op.Kind, op.Args = []Kind{ZUnionStore, ZInterStore, ZDiffStore}[g.r.IntN(3)], [][]byte{g.key(), g.key()}
@@ -75,8 +79,11 @@ func TestSortedSetRest(t *testing.T) {
 	byScore := on(ZRange, "z").with(RangeByScore|RangeReverse, 0, 0, 3, -1)
 	byScore.Scores = []float64{10, math.Inf(1)}
 	for _, op := range []Op{
-		on(ZRange, "z").with(0, 0, -1), on(ZRange, "z").with(RangeScores|RangeReverse, 5, -5), byScore,
-		on(ZRandMember, "z").with(RandomCount|RangeScores, 5000), {Logged: Logged{Kind: ZUnion, Args: list("z", "none"), Flags: RangeScores}},
+		on(ZRange, "z").with(0, 0, -1),
+		on(ZRange, "z").with(RangeScores|RangeReverse, 5, -5),
+		byScore,
+		on(ZRandMember, "z").with(RandomCount|RangeScores, 5000),
+		{Logged: Logged{Kind: ZUnion, Args: list("z", "none"), Flags: RangeScores}},
 	} {
 		for _, resp3 := range []bool{false, true} {
 			whole, pieces := newWorld(t), newWorld(t)

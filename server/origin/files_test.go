@@ -52,16 +52,17 @@ func TestOpen(t *testing.T) {
 		"marked/dump.rdb":    snapshotOfMock + strings.Repeat("6c", 20),
 
 		"new/dump.rdb": snapshotOfMock,
-		"new/appendonlydir/appendonly.aof.manifest":     manifestOfTest,
-		"new/appendonlydir/appendonly.aof.2.base.rdb":   snapshotOfMock,
-		"new/appendonlydir/appendonly.aof.2.incr.aof":   requests("SELECT 3", "SET b 2"),
-		"new/appendonlydir/a b":                         "#TS:1700000000\r\n" + requests("SET c 3", "MULTI", "EXEC", "MULTI", "SET d 4", "SELECT 1", "SET e 5", "EXEC"),
-		"named/one.rdb":                                 snapshotOfMock,
-		"named/logs/two.manifest":                       "file two.1 seq 1 type i\n",
-		"named/logs/two.1":                              log,
-		"nothing/else":                                  "",
-		"empty/dump.rdb":                                "",
-		"packed/dump":                                   "VCS\x01\x00\x00\x00\x00\x00\x00",
+		"new/appendonlydir/appendonly.aof.manifest":   manifestOfTest,
+		"new/appendonlydir/appendonly.aof.2.base.rdb": snapshotOfMock,
+		"new/appendonlydir/appendonly.aof.2.incr.aof": requests("SELECT 3", "SET b 2"),
+		"new/appendonlydir/a b": "#TS:1700000000\r\n" +
+			requests("SET c 3", "MULTI", "EXEC", "MULTI", "SET d 4", "SELECT 1", "SET e 5", "EXEC"),
+		"named/one.rdb":           snapshotOfMock,
+		"named/logs/two.manifest": "file two.1 seq 1 type i\n",
+		"named/logs/two.1":        log,
+		"nothing/else":            "",
+		"empty/dump.rdb":          "",
+		"packed/dump":             "VCS\x01\x00\x00\x00\x00\x00\x00",
 		"lost/appendonlydir/appendonly.aof.manifest":    "file x seq 1 type b\n",
 		"outside/appendonlydir/appendonly.aof.manifest": "file ../x seq 1 type b\n",
 		"twice/appendonly.aof.manifest":                 "file x seq 1 type b\nfile y seq 2 type b\n",
@@ -92,10 +93,19 @@ func TestOpen(t *testing.T) {
 		{"named", named, "2 k"},
 		{"named", namedOn, "0: SET a 1"},
 		{"nothing", FileOptions{}, "DIR/nothing has no data of a Redis, such as a dump.rdb or an appendonlydir: file does not exist"},
-		{"packed/dump", FileOptions{}, "DIR/packed/dump: the RDB file is compressed as a whole, which is not supported: switch the compression off at the server that writes it"},
+		{
+			"packed/dump",
+			FileOptions{},
+			"DIR/packed/dump: the RDB file is compressed as a whole, which is not supported: " +
+				"switch the compression off at the server that writes it",
+		},
 		{"empty", FileOptions{}, "DIR/empty/dump.rdb: read the beginning of the RDB file: unexpected EOF"},
 		{"lost", FileOptions{}, "DIR/lost/appendonlydir/appendonly.aof.manifest names x, which is missing"},
-		{"outside", FileOptions{}, "DIR/outside/appendonlydir/appendonly.aof.manifest, line 1: it lacks a valid file name, or a seq above 0"},
+		{
+			"outside",
+			FileOptions{},
+			"DIR/outside/appendonlydir/appendonly.aof.manifest, line 1: it lacks a valid file name, or a seq above 0",
+		},
 		{"twice", FileOptions{}, "DIR/twice/appendonly.aof.manifest, line 2: it names a second base file"},
 		{"disorder", FileOptions{}, "DIR/disorder/appendonly.aof.manifest, line 2: the increments are not in order"},
 		{"unknown", FileOptions{}, `DIR/unknown/appendonly.aof.manifest, line 1: the type "z" is not known`},
@@ -147,7 +157,12 @@ func TestTornLog(t *testing.T) {
 }
 
 func TestDamagedLog(t *testing.T) {
-	dir := place(t, map[string]string{"zeros": requests("SET a 1") + "\x00\x00\x00", "wrong": "*1\r\n$x\r\n", "text": "SET a 1\r\n", "db": requests("SELECT x")})
+	dir := place(t, map[string]string{
+		"zeros": requests("SET a 1") + "\x00\x00\x00",
+		"wrong": "*1\r\n$x\r\n",
+		"text":  "SET a 1\r\n",
+		"db":    requests("SELECT x"),
+	})
 	for name, want := range map[string]string{
 		"zeros": `/zeros, command 2: it begins with '\x00', not with '*'`,
 		"wrong": "/wrong, command 1: ERR Protocol error: invalid bulk length",
@@ -185,7 +200,8 @@ func TestSinkFails(t *testing.T) {
 
 // TestPositionOfDump: a dump tells where a replica goes on, if nothing is behind it.
 func TestPositionOfDump(t *testing.T) {
-	const notes = "REDIS0009\xfa\x07repl-id\x28" + idOne + "\xfa\x0brepl-offset\xc1\x39\x05\xfa\x0erepl-stream-db\xc0\x02\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	const notes = "REDIS0009\xfa\x07repl-id\x28" + idOne +
+		"\xfa\x0brepl-offset\xc1\x39\x05\xfa\x0erepl-stream-db\xc0\x02\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 	dir := place(t, map[string]string{"dump.rdb": notes, "log": notes + requests("SET a 1"), "no.rdb": snapshotOfMock})
 	for name, want := range map[string]Position{"dump.rdb": {ID: idOne, Offset: 1337, DB: 2}, "log": {}, "no.rdb": {}} {
 		f, err := Open(filepath.Join(dir, name), FileOptions{})

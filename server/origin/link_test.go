@@ -115,7 +115,8 @@ func (m *mock) set(change func()) {
 
 // psync returns all that the mock has to say to PSYNC. The caller holds mu.
 func (m *mock) psync(id, next string) string {
-	if offset, _ := strconv.ParseInt(next, 10, 64); (id == m.id || id == m.before) && offset > m.first && offset <= m.first+int64(len(m.stream))+1 {
+	offset, _ := strconv.ParseInt(next, 10, 64)
+	if (id == m.id || id == m.before) && offset > m.first && offset <= m.first+int64(len(m.stream))+1 {
 		return "+CONTINUE " + m.id + "\r\n" + m.stream[offset-m.first-1:]
 	}
 	answer := "\n+FULLRESYNC " + m.id + " " + strconv.FormatInt(m.first, 10) + "\r\n\n\n"
@@ -143,17 +144,47 @@ func TestRefusals(t *testing.T) {
 		want            string
 	}{
 		{"PING", "-LOADING Redis is loading the dataset in memory", false, "LOADING Redis is loading the dataset in memory"},
-		{"PING", "-DENIED Redis is running in protected mode because …", true, "its protected mode lets nobody in from other machines: set a password there"},
+		{
+			"PING",
+			"-DENIED Redis is running in protected mode because …",
+			true,
+			"its protected mode lets nobody in from other machines: set a password there",
+		},
 		{"PING", "HTTP/1.1 400 Bad Request", true, "this port does not speak the Redis protocol"},
 		{"PING", "-ERR max number of clients reached", false, "ERR max number of clients reached"},
 		{"AUTH", "-WRONGPASS invalid username-password pair or user is disabled.", true, "the user or the password is wrong"},
 		{"AUTH", "-ERR invalid password", true, "the password is wrong"},
-		{"AUTH", "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?", true, "it has no password, and one is given"},
+		{
+			"AUTH",
+			"-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
+			true,
+			"it has no password, and one is given",
+		},
 		{"REPLCONF", "-NOAUTH Authentication required.", true, "it wants a password"},
-		{"REPLCONF", "-NOPERM this user has no permissions to run the 'replconf' command", true, "user u may not copy the data. Run there: ACL SETUSER u +ping +replconf +psync"},
-		{"PSYNC", "-NOPERM this user has no permissions to run the 'psync' command", true, "user u may not copy the data. Run there: ACL SETUSER u +ping +replconf +psync"},
-		{"PSYNC", "-ERR unknown command 'PSYNC', with args beginning with: '?' '-1' ", true, "it has no command PSYNC: the service forbids it, or has another name for it"},
-		{"PSYNC", "-NOMASTERLINK Can't SYNC while not connected with my master", false, "NOMASTERLINK Can't SYNC while not connected with my master"},
+		{
+			"REPLCONF",
+			"-NOPERM this user has no permissions to run the 'replconf' command",
+			true,
+			"user u may not copy the data. Run there: ACL SETUSER u +ping +replconf +psync",
+		},
+		{
+			"PSYNC",
+			"-NOPERM this user has no permissions to run the 'psync' command",
+			true,
+			"user u may not copy the data. Run there: ACL SETUSER u +ping +replconf +psync",
+		},
+		{
+			"PSYNC",
+			"-ERR unknown command 'PSYNC', with args beginning with: '?' '-1' ",
+			true,
+			"it has no command PSYNC: the service forbids it, or has another name for it",
+		},
+		{
+			"PSYNC",
+			"-NOMASTERLINK Can't SYNC while not connected with my master",
+			false,
+			"NOMASTERLINK Can't SYNC while not connected with my master",
+		},
 		{"PSYNC", "+OK", false, `it answers PSYNC with "+OK"`},
 	} {
 		m := newMock(t)
@@ -208,12 +239,15 @@ func TestBrokenResync(t *testing.T) {
 		}
 		m.set(func() { m.cut = -1 })
 		l.SpoolRoom = func(int64) bool { return false }
-		if err := l.Follow(t.Context(), sink.Stored(), sink); err == nil || !strings.Contains(err.Error(), "not enough room") || sink.fulls != 1 {
+		if err := l.Follow(t.Context(), sink.Stored(), sink); err == nil ||
+			!strings.Contains(err.Error(), "not enough room") || sink.fulls != 1 {
 			t.Errorf("without room: %v, %d snapshots have begun", err, sink.fulls)
 		}
 		l.SpoolRoom = nil
 		follow(t, l, sink, func() bool { return sink.at.ID == idTwo })
-		if got := l.Progress(); sink.fulls != 2 || !slices.Equal(sink.keys, []string{"2 k"}) || got.Loaded != int64(len(snapshotOfMock)) || got.Total != got.Loaded {
+		got := l.Progress()
+		if sink.fulls != 2 || !slices.Equal(sink.keys, []string{"2 k"}) ||
+			got.Loaded != int64(len(snapshotOfMock)) || got.Total != got.Loaded {
 			t.Errorf("%d snapshots have begun, keys %q, %+v", sink.fulls, sink.keys, got)
 		}
 	}

@@ -65,7 +65,8 @@ func (l *Link) answered(command, reply string) error {
 		if user == "" {
 			user = "default"
 		}
-		return l.refused("user %s may not copy the data. Run there: ACL SETUSER %[1]s +ping +replconf +%s", user, strings.ToLower(l.psyncName()))
+		return l.refused("user %s may not copy the data. Run there: ACL SETUSER %[1]s +ping +replconf +%s",
+			user, strings.ToLower(l.psyncName()))
 	case strings.HasPrefix(reply, "ERR unknown command"):
 		return l.refused("it has no command %s: the service forbids it, or has another name for it", command)
 	}

@@ -31,7 +31,8 @@ func eachServer(t *testing.T, test func(t *testing.T, path, addr string, client 
 	for path := range strings.SplitSeq(*servers, ",") {
 		for _, diskless := range []string{"no", "yes"} {
 			t.Run(path+" diskless "+diskless, func(t *testing.T) {
-				addr := startServer(t, path, "--repl-diskless-sync", diskless, "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb")
+				addr := startServer(t, path, "--repl-diskless-sync", diskless,
+					"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb")
 				test(t, path, addr, dialServer(t, addr))
 			})
 		}

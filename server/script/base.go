@@ -372,18 +372,36 @@ func mathFunctions() map[string]lua.Go {
 		"min": extreme(func(a, b float64) bool { return a < b }),
 	}
 	for name, f := range map[string]func(float64) float64{
-		"abs": math.Abs, "acos": cmath.Acos, "asin": cmath.Asin, "atan": cmath.Atan, "ceil": math.Ceil, "cos": cmath.Cos, "cosh": cmath.Cosh,
-		"exp": cmath.Exp, "floor": math.Floor, "log": cmath.Log, "log10": cmath.Log10, "sin": cmath.Sin, "sinh": cmath.Sinh, "sqrt": cmath.Sqrt,
-		"tan": cmath.Tan, "tanh": cmath.Tanh,
-		"deg": func(f float64) float64 { return f / (math.Pi / 180) },
-		"rad": func(f float64) float64 { return f * (math.Pi / 180) },
+		"abs":   math.Abs,
+		"acos":  cmath.Acos,
+		"asin":  cmath.Asin,
+		"atan":  cmath.Atan,
+		"ceil":  math.Ceil,
+		"cos":   cmath.Cos,
+		"cosh":  cmath.Cosh,
+		"exp":   cmath.Exp,
+		"floor": math.Floor,
+		"log":   cmath.Log,
+		"log10": cmath.Log10,
+		"sin":   cmath.Sin,
+		"sinh":  cmath.Sinh,
+		"sqrt":  cmath.Sqrt,
+		"tan":   cmath.Tan,
+		"tanh":  cmath.Tanh,
+		"deg":   func(f float64) float64 { return f / (math.Pi / 180) },
+		"rad":   func(f float64) float64 { return f * (math.Pi / 180) },
 	} {
 		functions[name] = func(L *lua.State) int {
 			L.Push(lua.Number(f(L.CheckNumber(1))))
 			return 1
 		}
 	}
-	for name, f := range map[string]func(a, b float64) float64{"atan2": cmath.Atan2, "fmod": cmath.Mod, "mod": cmath.Mod, "pow": cmath.Pow} {
+	for name, f := range map[string]func(a, b float64) float64{
+		"atan2": cmath.Atan2,
+		"fmod":  cmath.Mod,
+		"mod":   cmath.Mod,
+		"pow":   cmath.Pow,
+	} {
 		functions[name] = func(L *lua.State) int {
 			y := L.CheckNumber(2)
 			x := L.CheckNumber(1) // Redis checks the second argument first

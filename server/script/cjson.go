@@ -24,7 +24,15 @@ type jsonSettings struct {
 	markEmpty                bool // [] becomes a table that is written as [] again
 }
 
-var jsonDefaults = jsonSettings{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, invalidDecoded: true, keepBuffer: true}
+var jsonDefaults = jsonSettings{
+	sparseRatio:    2,
+	sparseSafe:     10,
+	encodeDepth:    1000,
+	decodeDepth:    1000,
+	precision:      14,
+	invalidDecoded: true,
+	keepBuffer:     true,
+}
 
 // arrayMark is the metatable field that makes cjson encode a table as a list, even an empty table.
 const arrayMark = "__is_cjson_array"

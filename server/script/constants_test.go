@@ -21,7 +21,10 @@ func TestBoundPrograms(t *testing.T) {
 		{"do local a = 1 end for a = 5, 6 do local function f() return a end if a == 6 then return f() end end", ":6"},
 		{"do local k, v = 1, 2 end for k, v in pairs({7}) do local function f() return v end return f() end", ":7"},
 		{"local t = {} for i = 1, 2 do t[i] = function() end end return tostring(t[1] == t[2])", `"false"`},
-		{"local n, t = 0, {} ::again:: n = n + 1 t[n] = function() end if n < 2 then goto again end return tostring(t[1] == t[2])", `"false"`},
+		{
+			"local n, t = 0, {} ::again:: n = n + 1 t[n] = function() end if n < 2 then goto again end return tostring(t[1] == t[2])",
+			`"false"`,
+		},
 		{"local mine = {encode = function() return 'mine' end} return (ARGV[1] and mine or cjson).encode({})", `"mine"`},
 		{"local mine = {encode = function() return 'mine' end} return (ARGV[9] and mine or cjson).encode({})", `"{}"`},
 		{"local x = {encode = 'mine'} if ARGV[9] then x = cjson end x = x.encode return x", `"mine"`},
@@ -29,11 +32,17 @@ func TestBoundPrograms(t *testing.T) {
 		{"local was = KEYS.x KEYS.x = 'kept' setmetatable(ARGV, {__index = error}) return tostring(was)", `"nil"`},
 		{"local function f() return x end setfenv(f, {x = 'other'}) return f()", `"other"`},
 		{"setfenv(1, {x = 'other'}) local function f() return x end return f()", `"other"`},
-		{"local function f() return type(x) end setfenv(1, {x = 1, type = type, pcall = pcall}) return {pcall(f)}", "[$-1 \"user_script:1: Script attempted to access nonexistent global variable 'x'\"]"},
+		{
+			"local function f() return type(x) end setfenv(1, {x = 1, type = type, pcall = pcall}) return {pcall(f)}",
+			"[$-1 \"user_script:1: Script attempted to access nonexistent global variable 'x'\"]",
+		},
 		{"loadstring('setfenv(2, {x = 5})')() return x", ":5"},
 		{"return redis.nothing()", "-ERR user_script:1: attempt to call field 'nothing' (a nil value)"},
 		{"return type.x", "-ERR user_script:1: attempt to index global 'type' (a function value)"},
-		{"local call = redis.call local function f() return call.x.y end return f()", "-ERR user_script:1: attempt to index upvalue 'call' (a function value)"},
+		{
+			"local call = redis.call local function f() return call.x.y end return f()",
+			"-ERR user_script:1: attempt to index upvalue 'call' (a function value)",
+		},
 		{"return redis.call.x", "-ERR user_script:1: attempt to index field 'call' (a function value)"},
 	} {
 		e := New()

@@ -8,7 +8,8 @@ import (
 // LogLacking logs that after op, an option is set but a second option that it depends on is not. It
 // may be called from any goroutine.
 func (n *Node) LogLacking(op *machine.Op, l policy.Lack) {
-	n.Logger.Warn("an option needs another one", append(n.logAttrsOf(op), "option", l.Option.String(), "missing", l.Need.String(), "reason", l.String())...)
+	n.Logger.Warn("an option needs another one",
+		append(n.logAttrsOf(op), "option", l.Option.String(), "missing", l.Need.String(), "reason", l.String())...)
 }
 
 // LogWarning logs a warning about a setting of op. It may be called from any goroutine.

@@ -55,9 +55,13 @@ func (t *Topology) MayLog(level int) error {
 		switch {
 		case n.Level >= level:
 		case n.Level == 0:
-			return resp.Error(fmt.Sprintf("ERR This needs feature level %d on all nodes, and node %s is not heard: start it, or remove it", level, who)).Safe()
+			return resp.Error(
+				fmt.Sprintf("ERR This needs feature level %d on all nodes, and node %s is not heard: start it, or remove it",
+					level, who)).Safe()
 		default:
-			return resp.Error(fmt.Sprintf("ERR This needs feature level %d on all nodes, and node %s has %d: it must be upgraded first", level, who, n.Level)).Safe()
+			return resp.Error(fmt.Sprintf(
+				"ERR This needs feature level %d on all nodes, and node %s has %d: it must be upgraded first",
+				level, who, n.Level)).Safe()
 		}
 	}
 	return resp.Error("TRYAGAIN The cluster has just begun or been upgraded, and its feature level is about to rise")

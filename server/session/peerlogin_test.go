@@ -70,7 +70,8 @@ func TestPeerLogin(t *testing.T) {
 	if name, pass := publish(here).PeerLogin("here", "ann"); name+pass != "" {
 		t.Error("without a secret there is a password")
 	}
-	if is, err := n.LoginPeer(&Session{}, []byte(user), []byte(password)); !is || err == nil || !strings.HasPrefix(err.Error(), "TRYAGAIN ") {
+	if is, err := n.LoginPeer(&Session{}, []byte(user), []byte(password)); !is ||
+		err == nil || !strings.HasPrefix(err.Error(), "TRYAGAIN ") {
 		t.Errorf("before the secret is known here: %t, %v", is, err)
 	}
 }

@@ -90,7 +90,8 @@ func (n *Node) whyDown(t *Topology) string {
 	for i := range t.Shards {
 		switch sh := &t.Shards[i]; {
 		case sh.Lost:
-			return fmt.Sprintf("the cluster is down: too few of those who vote for shard %d are heard here, %d of %d nodes are silent", i+1, silent, len(t.Nodes))
+			return fmt.Sprintf("the cluster is down: too few of those who vote for shard %d are heard here, "+
+				"%d of %d nodes are silent", i+1, silent, len(t.Nodes))
 		case sh.Leader < 0:
 			return fmt.Sprintf("the cluster is down: shard %d has no leader, %d of %d nodes are silent", i+1, silent, len(t.Nodes))
 		}

@@ -183,7 +183,8 @@ func (n *Node) TakeUsers(list facts.Users) {
 	}
 	all, unread := ReadUsers(n.users.commands, list.Lines)
 	for name, err := range unread {
-		n.Logger.Error("a user of the cluster cannot log in at this node, which does not understand its rules", "user", n.Settings.ForLog(cutName(name)), "err", withoutSecrets(err))
+		n.Logger.Error("a user of the cluster cannot log in at this node, which does not understand its rules",
+			"user", n.Settings.ForLog(cutName(name)), "err", withoutSecrets(err))
 	}
 	n.users.revision = list.Revision
 	n.publishOwnUsers()

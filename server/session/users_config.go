@@ -132,7 +132,9 @@ func (n *Node) RewriteConfig() error {
 
 // Errors of ACL LOAD and ACL SAVE.
 const (
-	errNoUserFile resp.Error = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration."
+	errNoUserFile resp.Error = "ERR This Redis instance is not configured to use an ACL file. " +
+		"You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming " +
+		"you have a Redis configuration file set) in order to store users in the Redis configuration."
 	errNotSaved   resp.Error = "ERR There was an error trying to save the ACLs. Please check the server logs for more information"
 	nothingLoaded            = "WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 )

@@ -38,7 +38,9 @@ func TestLoginDelay(t *testing.T) {
 	if try(other, "wrong") != 0 {
 		t.Error("another address waits")
 	}
-	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "addr=10.0.0.1:6000 user=default") || strings.Contains(text, "wrong") {
+	text := log.String()
+	if strings.Count(text, "\n") != 1 || !strings.Contains(text, "addr=10.0.0.1:6000 user=default") ||
+		strings.Contains(text, "wrong") {
 		t.Errorf("log:\n%s", text)
 	}
 	if d := try(from("10.0.0.1:7000"), "right"); d != 1000 {

@@ -44,7 +44,8 @@ func TestRefusalsMerge(t *testing.T) {
 	want(t, "ten are looked at", show()[:5], "a*1#>")
 	set(t, n, "acllog-max-len", "2")
 	key(strings.Repeat("x", 5000))
-	if got := n.Refusals.Get(100); len(got) != 2 || len(got[0].Object) > 1100 || !strings.HasSuffix(got[0].Object, "... (3976 more bytes)") {
+	got := n.Refusals.Get(100)
+	if len(got) != 2 || len(got[0].Object) > 1100 || !strings.HasSuffix(got[0].Object, "... (3976 more bytes)") {
 		t.Errorf("%d entries, %d bytes", len(got), len(got[0].Object))
 	}
 	n.Refusals.Reset()

@@ -10,7 +10,10 @@ import (
 // connected.
 func TestReturned(t *testing.T) {
 	n := newTestNode()
-	n.TakeUsers(facts.Users{Revision: 1, Lines: []string{"default on nopass ~* &* +@all", "ann on nopass ~a +get", "ben on nopass ~b +get"}})
+	n.TakeUsers(facts.Users{
+		Revision: 1,
+		Lines:    []string{"default on nopass ~* &* +@all", "ann on nopass ~a +get", "ben on nopass ~b +get"},
+	})
 	open, ann, ben := n.testJoin(), joinAs(t, n, "ann", ""), joinAs(t, n, "ben", "")
 	take := func(revision uint64, lines ...string) {
 		n.Returned(func() { n.TakeUsers(facts.Users{Revision: revision, Lines: lines}) })

@@ -184,7 +184,9 @@ func TestClusterUsers(t *testing.T) {
 	if u := n.User("new"); u.Enabled() || u.NoPass() {
 		t.Error("a user whose rules are not understood must not log in")
 	}
-	if text := log.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, "do not apply to its clients") || !strings.Contains(text, "user=new") {
+	text := log.String()
+	if strings.Count(text, "\n") != 2 || !strings.Contains(text, "do not apply to its clients") ||
+		!strings.Contains(text, "user=new") {
 		t.Errorf("log:\n%s", text)
 	}
 	for name, err := range map[string]error{"ACL SAVE": n.SaveUsers(), "ACL LOAD": n.ReloadUsers(nil), "requirepass": n.PasswordChanged()} {
@@ -232,9 +234,17 @@ func TestConfiguredUsers(t *testing.T) {
 	for _, tt := range []struct{ text, users string }{
 		{"", "default on nopass sanitize-payload ~* &* +@all"},
 		{"requirepass foo", "default on sanitize-payload " + hash + " ~* &* +@all"},
-		{"requirepass foo\nuser default on sanitize-payload " + hash + " ~* &* +@all", "default on sanitize-payload " + hash + " ~* &* +@all"},
-		{"requirepass foo\nuser default on nopass ~* +@all", "default on nopass sanitize-payload ~* resetchannels +@all"}, // the user line overrides requirepass
-		{"user default off\nuser bob on >foo (+get ~a)", "bob on sanitize-payload " + hash + " resetchannels -@all (~a resetchannels -@all +get) default off sanitize-payload resetchannels -@all"},
+		{
+			"requirepass foo\nuser default on sanitize-payload " + hash + " ~* &* +@all",
+			"default on sanitize-payload " + hash + " ~* &* +@all",
+		},
+		// the user line overrides requirepass
+		{"requirepass foo\nuser default on nopass ~* +@all", "default on nopass sanitize-payload ~* resetchannels +@all"},
+		{
+			"user default off\nuser bob on >foo (+get ~a)",
+			"bob on sanitize-payload " + hash +
+				" resetchannels -@all (~a resetchannels -@all +get) default off sanitize-payload resetchannels -@all",
+		},
 		{"acl-pubsub-default allchannels\nuser bob on", "bob on sanitize-payload &* -@all default on nopass sanitize-payload ~* &* +@all"},
 	} {
 		n, err := configured(t, t.TempDir(), tt.text)
@@ -250,15 +260,19 @@ func TestConfiguredUsers(t *testing.T) {
 		t.Fatal("wrong rules were taken")
 	}
 	want(t, "wrong rules", strings.ReplaceAll(err.Error(), dir, ""),
-		"/s.conf:2: user a: rule 2: Syntax error\n/s.conf:3: user b: Error in applying operation '+nosuch': Unknown command or category name in ACL")
+		"/s.conf:2: user a: rule 2: Syntax error\n"+
+			"/s.conf:3: user b: Error in applying operation '+nosuch': Unknown command or category name in ACL")
 	_, err = configured(t, dir, "aclfile users.acl")
-	want(t, "no file", strings.ReplaceAll(fmt.Sprint(err), dir, ""), "aclfile: Error loading ACLs, opening file '/users.acl': no such file or directory")
+	want(t, "no file", strings.ReplaceAll(fmt.Sprint(err), dir, ""),
+		"aclfile: Error loading ACLs, opening file '/users.acl': no such file or directory")
 }
 
 func TestUserFile(t *testing.T) {
 	dir := t.TempDir()
 	real, path := filepath.Join(dir, "real"), filepath.Join(dir, "users.acl")
-	if err := errors.Join(os.WriteFile(real, []byte("\ufeff# people\r\n\nuser bob on nopass &news\r\n\t#user eve on\r\n"), 0o644), os.Symlink(real, path)); err != nil {
+	if err := errors.Join(os.WriteFile(real,
+		[]byte("\ufeff# people\r\n\nuser bob on nopass &news\r\n\t#user eve on\r\n"), 0o644),
+		os.Symlink(real, path)); err != nil {
 		t.Fatal(err)
 	}
 	n, err := configured(t, dir, "requirepass foo\naclfile users.acl")
@@ -291,9 +305,10 @@ func TestUserFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = n.ReloadUsers(nil)
-	want(t, "wrong lines", strings.ReplaceAll(fmt.Sprint(err), path, "F"), "ERR WARNING: Duplicate user 'bob' found on line 2. F:3 should start with user keyword followed by the username. "+
-		"F:4: Error in applying operation '+nosuch': Unknown command or category name in ACL. F:5: Syntax error. "+
-		"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+	want(t, "wrong lines", strings.ReplaceAll(fmt.Sprint(err), path, "F"),
+		"ERR WARNING: Duplicate user 'bob' found on line 2. F:3 should start with user keyword followed by the username. "+
+			"F:4: Error in applying operation '+nosuch': Unknown command or category name in ACL. F:5: Syntax error. "+
+			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	if bob.Closed || eve.Closed || !slices.Equal(before, n.Users().Lines()) {
 		t.Error("a file with errors changed something")
 	}

@@ -32,7 +32,14 @@ func TestPrioritySubnets(t *testing.T) {
 	if _, _, err := s.Set([]Pair{{"priority-subnets", "10.1.2.3/8, 192.0.2.7 2001:db8::/32"}}); err != nil {
 		t.Fatal(err)
 	}
-	for addr, want := range map[string]bool{"10.200.0.1": true, "11.0.0.1": false, "192.0.2.7": true, "192.0.2.8": false, "2001:db8:5::1": true, "::1": false} {
+	for addr, want := range map[string]bool{
+		"10.200.0.1":    true,
+		"11.0.0.1":      false,
+		"192.0.2.7":     true,
+		"192.0.2.8":     false,
+		"2001:db8:5::1": true,
+		"::1":           false,
+	} {
 		if got := s.HasPriority(netip.MustParseAddr(addr)); got != want {
 			t.Errorf("%s: %v", addr, got)
 		}

@@ -28,9 +28,14 @@ func diskRows() []Row {
 			Doc: "How new bundles are compressed. `zstd` makes smaller files and takes more CPU.",
 		},
 		{
-			Name: "stream-disk-reserve", Kind: Amount, Default: "auto", Max: maxLong,
-			Doc: "Disk space that is kept free while there are bundles. With less, the commands that `maxmemory` would refuse get OOM, but workers can go on. " +
-				"`auto` is 1 GiB plus twice the size of the snapshots, but at most their size plus an eighth of the space that the server can use.",
+			Name:    "stream-disk-reserve",
+			Kind:    Amount,
+			Default: "auto",
+			Max:     maxLong,
+			Doc: "Disk space that is kept free while there are bundles. " +
+				"With less, the commands that `maxmemory` would refuse get OOM, but workers can go on. " +
+				"`auto` is 1 GiB plus twice the size of the snapshots, " +
+				"but at most their size plus an eighth of the space that the server can use.",
 			word: func(s *Settings) *atomic.Int64 { return &s.diskReserve },
 		},
 	}

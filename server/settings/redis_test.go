@@ -103,7 +103,8 @@ func TestStockFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "without effect here: dual-channel-replication-enabled, and ") || len(warnings[0]) > 150 {
+	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "without effect here: dual-channel-replication-enabled, and ") ||
+		len(warnings[0]) > 150 {
 		t.Errorf("warnings %q", warnings)
 	}
 	if got := get(t, s, "save"); got != "3600 1 300 100 60 10000" {
@@ -167,7 +168,10 @@ func TestRefused(t *testing.T) {
 		{"replicaof 10.0.0.1 6379", ""},
 		{"slaveof 10.0.0.1", "replicaof 10.0.0.1: give a host and a port"},
 		{"slaveof 10.0.0.1 redis", "replicaof 10.0.0.1 redis: give a host and a port"},
-		{"cluster-enabled yes\ncluster-insecure-peers yes\nreplicaof 10.0.0.1 6379", "replicaof 10.0.0.1 6379: a cluster takes its source from the command"},
+		{
+			"cluster-enabled yes\ncluster-insecure-peers yes\nreplicaof 10.0.0.1 6379",
+			"replicaof 10.0.0.1 6379: a cluster takes its source from the command",
+		},
 		{"replicaof no one", ""},
 		{"replicaof 10.0.0.1 6379\nslaveof NO ONE", ""}, // the last line counts
 		{"loadmodule /usr/lib/redis/modules/search.so", "loadmodule: modules cannot be loaded"},
@@ -261,13 +265,15 @@ func TestEmptyVariables(t *testing.T) {
 
 func TestNothingIsEvicted(t *testing.T) {
 	s, warnings, err := read("maxmemory 100mb\nmaxmemory-policy allkeys-lru")
-	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "nothing is ever evicted") || get(t, s, "maxmemory-policy") != "noeviction" {
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "nothing is ever evicted") ||
+		get(t, s, "maxmemory-policy") != "noeviction" {
 		t.Errorf("%q, %v", warnings, err)
 	}
 }
 
 func TestAllProblemsAtOnce(t *testing.T) {
-	_, _, err := read("prot 1\nport x\nloadmodule a.so\nmin-replicas-to-write 1\nhz 10\n", Pair{"maxclients", "0"}, Pair{"rename-command", "A B"})
+	_, _, err := read("prot 1\nport x\nloadmodule a.so\nmin-replicas-to-write 1\nhz 10\n",
+		Pair{"maxclients", "0"}, Pair{"rename-command", "A B"})
 	want := `6 problems in the configuration:
   standard input:1: unknown directive "prot": did you mean port?
   standard input:2: port: argument couldn't be parsed into an integer
@@ -278,7 +284,8 @@ func TestAllProblemsAtOnce(t *testing.T) {
 	if err == nil || err.Error() != want {
 		t.Errorf("got\n%v\nwant\n%s", err, want)
 	}
-	if _, _, err := read(strings.Repeat("this is prose\n", 10000)); err == nil || len(err.Error()) > 4000 || !strings.Contains(err.Error(), "and 9970 more") {
+	if _, _, err := read(strings.Repeat("this is prose\n", 10000)); err == nil ||
+		len(err.Error()) > 4000 || !strings.Contains(err.Error(), "and 9970 more") {
 		t.Errorf("a file that is no configuration: %v", err)
 	}
 }
@@ -299,7 +306,8 @@ func files(t *testing.T, texts map[string]string) {
 
 func TestInclude(t *testing.T) {
 	files(t, map[string]string{
-		"main.conf":            "port 1\ninclude other.conf\ntimeout 1\ninclude conf.d/*.conf\ninclude empty.d/*.conf\nhz 1\ndir data\ninclude near.conf\nsave 1 1",
+		"main.conf": "port 1\ninclude other.conf\ntimeout 1\ninclude conf.d/*.conf\n" +
+			"include empty.d/*.conf\nhz 1\ndir data\ninclude near.conf\nsave 1 1",
 		"other.conf":           "port 2\ntimeout 2\nsave 2 2",
 		"conf.d/10.conf":       "databases 10\nmaxclients 10",
 		"conf.d/20.conf":       "maxclients 20",
@@ -311,7 +319,14 @@ func TestInclude(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"port": "2", "timeout": "1", "databases": "10", "maxclients": "20", "hz": "2", "save": "2 2 1 1"} {
+	for name, want := range map[string]string{
+		"port":       "2",
+		"timeout":    "1",
+		"databases":  "10",
+		"maxclients": "20",
+		"hz":         "2",
+		"save":       "2 2 1 1",
+	} {
 		if got := get(t, s, name); got != want {
 			t.Errorf("%s %s, want %s", name, got, want)
 		}
@@ -405,7 +420,8 @@ func TestComments(t *testing.T) {
 // has the settings that were in force.
 func TestRewriteKeepsTheMeaning(t *testing.T) {
 	files(t, map[string]string{
-		"main.conf":  "port 1\nmaxclients 5 # few\r\ninclude other.conf\nbind 127.0.0.1 ::1\nclient-output-buffer-limit replica 1 2 3\nappendonly no\nhash-max-ziplist-entries 64\nmaxmemory-policy allkeys-lru\nsave 60 1",
+		"main.conf": "port 1\nmaxclients 5 # few\r\ninclude other.conf\nbind 127.0.0.1 ::1\n" +
+			"client-output-buffer-limit replica 1 2 3\nappendonly no\nhash-max-ziplist-entries 64\nmaxmemory-policy allkeys-lru\nsave 60 1",
 		"other.conf": "timeout 5\nsave 30 2\ndatabases 3\nrequirepass 'a b'",
 	})
 	s, _, err := Load("main.conf", nil, []Pair{{"loglevel", "warning"}})
@@ -439,7 +455,10 @@ func TestRewriteKeepsTheMeaning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"port 1\nmaxclients 6 # few\r\ninclude other.conf\nbind 127.0.0.1 ::1\n", "\nmaxmemory-policy allkeys-lru\n"} {
+	for _, want := range []string{
+		"port 1\nmaxclients 6 # few\r\ninclude other.conf\nbind 127.0.0.1 ::1\n",
+		"\nmaxmemory-policy allkeys-lru\n",
+	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("%q is lost:\n%s", want, text)
 		}
@@ -450,7 +469,14 @@ func TestRewriteKeepsTheMeaning(t *testing.T) {
 }
 
 func TestNearest(t *testing.T) {
-	for word, want := range map[string]string{"prot": "port", "maxmemroy": "maxmemory", "port": "port", "zzz": "", "": "", "apendonly": "appendonly"} {
+	for word, want := range map[string]string{
+		"prot":      "port",
+		"maxmemroy": "maxmemory",
+		"port":      "port",
+		"zzz":       "",
+		"":          "",
+		"apendonly": "appendonly",
+	} {
 		if got := Nearest(word, New().names()); got != want {
 			t.Errorf("%q: got %q, want %q", word, got, want)
 		}

@@ -21,7 +21,8 @@ func Find(name string) *Row {
 // Secret reports whether only CONFIG GET may show a value. It must appear neither in a log, nor in
 // MONITOR, nor in a list of processes.
 func (r *Row) Secret() bool {
-	return strings.HasSuffix(r.Name, "pass") || r.Name == "masterauth" || r.Name == "masteruser" || r.Name == "import-user" || r.Name == "import-key"
+	return strings.HasSuffix(r.Name, "pass") || r.Name == "masterauth" ||
+		r.Name == "masteruser" || r.Name == "import-user" || r.Name == "import-key"
 }
 
 // IsSecret reports whether the value of a directive, given by any of its names, is or contains a
@@ -41,5 +42,6 @@ func Tellable(name string) bool {
 // Guards reports whether a setting protects the server, so that its changes are logged.
 func Guards(name string) bool {
 	r := Find(name)
-	return r != nil && (r.Secret() || strings.HasPrefix(r.Name, "tls-") || strings.HasPrefix(r.Name, "acl") || strings.HasPrefix(r.Name, "import-") || r.Name == "protected-mode" || r.Name == "loglevel")
+	return r != nil && (r.Secret() || strings.HasPrefix(r.Name, "tls-") || strings.HasPrefix(r.Name, "acl") ||
+		strings.HasPrefix(r.Name, "import-") || r.Name == "protected-mode" || r.Name == "loglevel")
 }

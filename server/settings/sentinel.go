@@ -12,12 +12,54 @@ import (
 // sentinelRows are the settings of the port that answers as a Redis Sentinel.
 func sentinelRows() []Row {
 	return []Row{
-		{Name: "sentinel-port", Kind: Int, Default: "0", Max: 65535, When: AtStart, Doc: "TCP port that answers as a Redis Sentinel, on the addresses of `bind`; 0 none. With it, a follower answers as a replica of Redis does, not with MOVED: see docs/sentinel.md.", word: func(s *Settings) *atomic.Int64 { return &s.sentinelPort }},
-		{Name: "sentinel-master-name", Kind: String, Default: "mymaster", When: AtStart, Doc: "Name by which clients ask for the master; the same on all nodes."},
-		{Name: "sentinel-requirepass", Kind: String, Doc: "Password of `sentinel-port`; empty: none. Users and `requirepass` do not apply to that port."},
-		{Name: "sentinel-redis-mode", Kind: Choice, Default: "cluster", Values: []string{"cluster", "standalone"}, Doc: "Mode that INFO and HELLO report on the data port of a node with `sentinel-port`. `standalone` also refuses CLUSTER NODES, until the connection has sent another CLUSTER command. StackExchange.Redis needs `standalone`; some cluster clients need `cluster`."},
-		{Name: "sentinel-tls", Kind: Choice, Default: "auto", Values: []string{"auto", "yes", "no"}, When: AtStart, Doc: "Whether `sentinel-port` speaks TLS, with the settings of `tls-port`, and names the TLS ports of the nodes. `auto`: if `tls-port` is set."},
-		{Name: "sentinel-announce-port", Kind: Int, Default: "0", Max: 65535, When: AtStart, Doc: "Port that other nodes name for this one in SENTINEL SENTINELS; 0: `sentinel-port`."},
+		{
+			Name:    "sentinel-port",
+			Kind:    Int,
+			Default: "0",
+			Max:     65535,
+			When:    AtStart,
+			Doc: "TCP port that answers as a Redis Sentinel, on the addresses of `bind`; 0 none. " +
+				"With it, a follower answers as a replica of Redis does, not with MOVED: see docs/sentinel.md.",
+			word: func(s *Settings) *atomic.Int64 { return &s.sentinelPort },
+		},
+		{
+			Name:    "sentinel-master-name",
+			Kind:    String,
+			Default: "mymaster",
+			When:    AtStart,
+			Doc:     "Name by which clients ask for the master; the same on all nodes.",
+		},
+		{
+			Name: "sentinel-requirepass",
+			Kind: String,
+			Doc:  "Password of `sentinel-port`; empty: none. Users and `requirepass` do not apply to that port.",
+		},
+		{
+			Name:    "sentinel-redis-mode",
+			Kind:    Choice,
+			Default: "cluster",
+			Values:  []string{"cluster", "standalone"},
+			Doc: "Mode that INFO and HELLO report on the data port of a node with `sentinel-port`. " +
+				"`standalone` also refuses CLUSTER NODES, until the connection has sent another CLUSTER command. " +
+				"StackExchange.Redis needs `standalone`; some cluster clients need `cluster`.",
+		},
+		{
+			Name:    "sentinel-tls",
+			Kind:    Choice,
+			Default: "auto",
+			Values:  []string{"auto", "yes", "no"},
+			When:    AtStart,
+			Doc: "Whether `sentinel-port` speaks TLS, with the settings of `tls-port`, " +
+				"and names the TLS ports of the nodes. `auto`: if `tls-port` is set.",
+		},
+		{
+			Name:    "sentinel-announce-port",
+			Kind:    Int,
+			Default: "0",
+			Max:     65535,
+			When:    AtStart,
+			Doc:     "Port that other nodes name for this one in SENTINEL SENTINELS; 0: `sentinel-port`.",
+		},
 	}
 }
 

@@ -14,18 +14,74 @@ import (
 // sourceRows are the settings for a Redis or Valkey that this server copies.
 func sourceRows() []Row {
 	return []Row{
-		{Name: "replicaof", Alias: "slaveof", Kind: Master, When: AtStart, Doc: "Host and port of a Redis or Valkey whose keys this server copies, and goes on copying. Clients may only read meanwhile. REPLICAOF changes it."},
+		{
+			Name:  "replicaof",
+			Alias: "slaveof",
+			Kind:  Master,
+			When:  AtStart,
+			Doc: "Host and port of a Redis or Valkey whose keys this server copies, and goes on copying. " +
+				"Clients may only read meanwhile. REPLICAOF changes it.",
+		},
 		{Name: "import-user", Kind: String, Doc: "User to log in as at the `replicaof` source, with `import-pass`; empty: `default`."},
-		{Name: "import-pass", Kind: String, Doc: "Password for the `replicaof` source. Empty: a single server takes `masteruser` and `masterauth`, a node of a cluster does not log in."},
-		{Name: "tls-replication", Kind: Bool, Default: "no", Doc: "Connect to the `replicaof` source with TLS, and present the certificate in `tls-client-cert-file` or `tls-cert-file`."},
-		{Name: "import-cacert", Kind: String, Doc: "CA certificates to verify the `replicaof` source with: a PEM file, or the text of one. Empty: `tls-ca-cert-file`, or else those of the system."},
-		{Name: "import-cert", Kind: String, Doc: "Client certificate for the `replicaof` source, instead of this server's own: a PEM file, or the text of one."},
+		{
+			Name: "import-pass",
+			Kind: String,
+			Doc: "Password for the `replicaof` source. Empty: " +
+				"a single server takes `masteruser` and `masterauth`, a node of a cluster does not log in.",
+		},
+		{
+			Name:    "tls-replication",
+			Kind:    Bool,
+			Default: "no",
+			Doc: "Connect to the `replicaof` source with TLS, " +
+				"and present the certificate in `tls-client-cert-file` or `tls-cert-file`.",
+		},
+		{
+			Name: "import-cacert",
+			Kind: String,
+			Doc: "CA certificates to verify the `replicaof` source with: " +
+				"a PEM file, or the text of one. Empty: `tls-ca-cert-file`, or else those of the system.",
+		},
+		{
+			Name: "import-cert",
+			Kind: String,
+			Doc:  "Client certificate for the `replicaof` source, instead of this server's own: a PEM file, or the text of one.",
+		},
 		{Name: "import-key", Kind: String, Doc: "Private key of `import-cert`: a PEM file, or the text of one."},
-		{Name: "import-sni", Kind: String, Doc: "Name that the certificate of the `replicaof` source must have; empty: its host. With `tls-ca-cert-file` as the authority, any name will do."},
-		{Name: "import-insecure", Kind: Bool, Default: "no", Doc: "Accept any certificate from the `replicaof` source, unless a CA is set."},
-		{Name: "repl-timeout", Kind: Int, Default: "60", Min: 1, Max: maxInt, Doc: "Seconds of silence after which the connection to the `replicaof` source counts as broken."},
-		{Name: "import-accept-skipped", Kind: Bool, Default: "no", When: AtStart, Doc: "Let a first start succeed although keys or commands in the files of a Redis are left out."},
-		{Name: "aof-load-corrupt-tail-max-size", Kind: Memory, Default: "0", Max: maxLong, Doc: "Bytes at the end of the log of a Redis that a first start ignores if they are damaged."},
+		{
+			Name: "import-sni",
+			Kind: String,
+			Doc: "Name that the certificate of the `replicaof` source must have; empty: " +
+				"its host. With `tls-ca-cert-file` as the authority, any name will do.",
+		},
+		{
+			Name:    "import-insecure",
+			Kind:    Bool,
+			Default: "no",
+			Doc:     "Accept any certificate from the `replicaof` source, unless a CA is set.",
+		},
+		{
+			Name:    "repl-timeout",
+			Kind:    Int,
+			Default: "60",
+			Min:     1,
+			Max:     maxInt,
+			Doc:     "Seconds of silence after which the connection to the `replicaof` source counts as broken.",
+		},
+		{
+			Name:    "import-accept-skipped",
+			Kind:    Bool,
+			Default: "no",
+			When:    AtStart,
+			Doc:     "Let a first start succeed although keys or commands in the files of a Redis are left out.",
+		},
+		{
+			Name:    "aof-load-corrupt-tail-max-size",
+			Kind:    Memory,
+			Default: "0",
+			Max:     maxLong,
+			Doc:     "Bytes at the end of the log of a Redis that a first start ignores if they are damaged.",
+		},
 	}
 }
 
@@ -43,7 +99,8 @@ func (s *Settings) checkSource() error {
 		return fmt.Errorf("replicaof %s: give a host and a port", source)
 	}
 	if s.ClusterEnabled() {
-		return errors.New("replicaof " + source + ": a cluster takes its source from the command, not from the settings of its nodes. Type `streamd import HOST:PORT --to NODE --follow`")
+		return errors.New("replicaof " + source + ": a cluster takes its source from the command, " +
+			"not from the settings of its nodes. Type `streamd import HOST:PORT --to NODE --follow`")
 	}
 	return nil
 }

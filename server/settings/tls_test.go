@@ -52,7 +52,8 @@ func TestAnnouncedPorts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if plain, secure, bus := s.AnnouncePort(), s.AnnounceTLSPort(), s.ClusterPort(); plain != tt.plain || secure != tt.tls || bus != tt.bus {
+		if plain, secure, bus := s.AnnouncePort(), s.AnnounceTLSPort(), s.ClusterPort(); plain != tt.plain ||
+			secure != tt.tls || bus != tt.bus {
 			t.Errorf("%q: %d, %d and %d, want %d, %d and %d", tt.text, plain, secure, bus, tt.plain, tt.tls, tt.bus)
 		}
 	}

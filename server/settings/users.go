@@ -11,8 +11,21 @@ import (
 // userRows are the settings about users, besides requirepass.
 func userRows() []Row {
 	return []Row{
-		{Name: "aclfile", Kind: String, When: AtStart, Doc: "File of the users, one a line as `ACL LIST` shows them, instead of `user` lines here. Lines with `#` in front are comments. `ACL SAVE` writes it, without them, and `ACL LOAD` reads it again. A relative path begins at `dir`."},
-		{Name: "acl-pubsub-default", Kind: Choice, Default: "resetchannels", Values: []string{"allchannels", "resetchannels"}, Doc: "Whether new users may use all channels of PUBLISH and SUBSCRIBE, or none, until their rules say so."},
+		{
+			Name: "aclfile",
+			Kind: String,
+			When: AtStart,
+			Doc: "File of the users, one a line as `ACL LIST` shows them, instead of `user` lines here. " +
+				"Lines with `#` in front are comments. `ACL SAVE` writes it, without them, " +
+				"and `ACL LOAD` reads it again. A relative path begins at `dir`.",
+		},
+		{
+			Name:    "acl-pubsub-default",
+			Kind:    Choice,
+			Default: "resetchannels",
+			Values:  []string{"allchannels", "resetchannels"},
+			Doc:     "Whether new users may use all channels of PUBLISH and SUBSCRIBE, or none, until their rules say so.",
+		},
 		{Name: "acllog-max-len", Kind: Int, Default: "128", Max: maxLong, Doc: "Refusals and failed logins remembered for `ACL LOG`."},
 	}
 }
@@ -87,7 +100,8 @@ func (u *Users) rewrite(lines []string, elsewhere []UserLine) ([]string, error) 
 	}
 	for _, o := range elsewhere {
 		if take(o.Name) != u.Line(o.Name, o.Rules) {
-			return nil, fmt.Errorf("user %s is not what %s says any more, in a file that this one includes: change it there, or move the line here", o.Name, o.Where)
+			return nil, fmt.Errorf("user %s is not what %s says any more, in a file that this one includes: "+
+				"change it there, or move the line here", o.Name, o.Where)
 		}
 	}
 	var kept []string

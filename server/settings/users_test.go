@@ -23,9 +23,11 @@ func TestUserLines(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	for text, want := range map[string]string{
-		"user a on\nuser a off":          "standard input:2: user: Duplicate user 'a', see standard input:1",
-		"aclfile users.acl\nuser a on":   "standard input:2: user: the users are in users.acl already (aclfile, standard input:1): name all of them there, or all here",
-		"user a on # c\naclfile u.acl":   "standard input:1: user: the users are in u.acl already (aclfile, standard input:2): name all of them there, or all here",
+		"user a on\nuser a off": "standard input:2: user: Duplicate user 'a', see standard input:1",
+		"aclfile users.acl\nuser a on": "standard input:2: user: " +
+			"the users are in users.acl already (aclfile, standard input:1): name all of them there, or all here",
+		"user a on # c\naclfile u.acl": "standard input:1: user: " +
+			"the users are in u.acl already (aclfile, standard input:2): name all of them there, or all here",
 		"user \"a":                       "standard input:1: unbalanced quotes",
 		"user":                           "standard input:1: user: wrong number of arguments",
 		"aclfile \"\"\nuser a on nopass": "",

@@ -22,10 +22,23 @@ func TestClockWasAhead(t *testing.T) {
 			sh.Propose(&line, &w, nowMS)
 			return strings.TrimSpace(string(w.Buf))
 		}
-		add := machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Flags: machine.AddAutoID, Key: []byte("s"), Args: [][]byte{[]byte("a"), []byte("b")}}}
+		add := machine.Op{
+			Logged: machine.Logged{
+				Kind:  machine.XAdd,
+				Flags: machine.AddAutoID,
+				Key:   []byte("s"),
+				Args:  [][]byte{[]byte("a"), []byte("b")},
+			},
+		}
 		old := add
 		old.Key = []byte("kept")
-		do(machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: []byte("p"), Args: [][]byte{[]byte("kept"), nil, []byte("MAXAGE"), []byte("30s")}}}, now)
+		do(machine.Op{
+			Logged: machine.Logged{
+				Kind: machine.XPolicySet,
+				Key:  []byte("p"),
+				Args: [][]byte{[]byte("kept"), nil, []byte("MAXAGE"), []byte("30s")},
+			},
+		}, now)
 		do(old, now)
 		first := do(add, now+aheadMS)
 		if second := do(add, now); second <= first {

@@ -22,7 +22,10 @@ const (
 
 const (
 	errOverloaded resp.Error = "TRYAGAIN too many writes wait to be replicated"
-	errUnsaved    resp.Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that may modify the data set are disabled, because this instance is configured to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."
+	errUnsaved    resp.Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to " +
+		"persist to disk. Commands that may modify the data set are disabled, because this instance is configured " +
+		"to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). " +
+		"Please check the Redis logs for details about the RDB error."
 )
 
 // Leads reports whether commands are carried out here.

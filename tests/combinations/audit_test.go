@@ -173,7 +173,8 @@ func (b *book) trimmedUnwanted(message body) bool {
 	return b.rise("trimmed") > 0 && len(b.was.groups) > 0 && !slices.ContainsFunc(b.was.groups, wants)
 }
 
-// auditCorrection demands that the group of a letter owes the corrected message, and no other group.
+// auditCorrection demands that the group of a letter owes the corrected message, and no other
+// group.
 func (a *account) auditCorrection(c call, from *book) {
 	for _, it := range from.items {
 		if it.id != parseID(c.args[2]) || it.arrived {

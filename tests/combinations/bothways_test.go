@@ -29,7 +29,8 @@ func newTwins(s setup) twins {
 	return twins{memory, newRun(s)}
 }
 
-// do carries out a step on both servers, and compares the replies to stream commands, and the views.
+// do carries out a step on both servers, and compares the replies to stream commands, and the
+// views.
 func (x twins) do(s step) resp.Value {
 	x.memory.node.timed, x.disk.node.timed = nil, nil
 	reply, onDisk := x.memory.do(s), x.disk.do(s)

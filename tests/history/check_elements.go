@@ -197,7 +197,13 @@ func (c *collection) peek(i int, o *Op) {
 	for _, x := range o.Elements {
 		c.element(x.Value).seen(i, o)
 	}
-	c.views = append(c.views, view{op: i, from: o.Invoke, to: o.Return, shown: o.Elements, limited: o.Count > 0 && int64(len(o.Elements)) >= o.Count})
+	c.views = append(c.views, view{
+		op:      i,
+		from:    o.Invoke,
+		to:      o.Return,
+		shown:   o.Elements,
+		limited: o.Count > 0 && int64(len(o.Elements)) >= o.Count,
+	})
 	if o.Count == 0 {
 		c.last = o
 	}

@@ -122,7 +122,8 @@ func (j *judge) register(f *field) {
 		case v.known < v.sent:
 			j.fail("H1", []int{v.proof}, "%s was %s before that was written", f.name, v.text)
 		case longest.known < v.shown && v.known < longest.shown:
-			j.fail("H1", []int{longest.proof, v.proof, v.last, longest.last}, "%s was %s, then %s, then %s again", f.name, longest.text, v.text, longest.text)
+			j.fail("H1", []int{longest.proof, v.proof, v.last, longest.last}, "%s was %s, then %s, then %s again",
+				f.name, longest.text, v.text, longest.text)
 		}
 		if v.shown > longest.shown {
 			longest = v

@@ -59,7 +59,8 @@ func NewLanes(visibility time.Duration, turns bool) *Lanes {
 func (l *Lanes) Setup(ctx context.Context, c Client) error {
 	turns := map[bool]string{true: "yes", false: "no"}[l.turns]
 	v, class, err := c.Do(ctx, "XGROUP", "CREATE", lanesKey, queueGroup, "0", "MKSTREAM", "VISIBILITY", ms(l.visibility), "BACKOFF", "10ms",
-		"KEYFIELD", "lane", "KEYORDER", "yes", "KEYTURNS", turns, "MAXPENDING", strconv.Itoa(lanesMaxPending), "RATE", fmt.Sprint(lanesRate, "/", ms(lanesPer)))
+		"KEYFIELD", "lane", "KEYORDER", "yes", "KEYTURNS", turns,
+		"MAXPENDING", strconv.Itoa(lanesMaxPending), "RATE", fmt.Sprint(lanesRate, "/", ms(lanesPer)))
 	if class != Done && !bytes.HasPrefix(v.Text, []byte("BUSYGROUP")) {
 		return fmt.Errorf("XGROUP CREATE: %s %w", v, err)
 	}

@@ -129,7 +129,11 @@ func elementPlants() []plant {
 func hashPlants() []plant {
 	register := func(o *Op) bool { return gave("HGET")(o) && o.Field == "r0" }
 	return []plant{
-		{"value that nobody wrote", "H1", func(t *testing.T, r *Run) { r.find(t, 20, register).Elements = []Element{{Value: Value("nobody", 1)}} }},
+		{
+			"value that nobody wrote",
+			"H1",
+			func(t *testing.T, r *Run) { r.find(t, 20, register).Elements = []Element{{Value: Value("nobody", 1)}} },
+		},
 		{"old value", "H1", func(t *testing.T, r *Run) { r.find(t, 60, register).Elements = r.find(t, 20, register).Elements }},
 		{"HSET forgotten", "H1", func(_ *testing.T, r *Run) {
 			for i := range r.Ops {
@@ -149,7 +153,11 @@ func hashPlants() []plant {
 			r.find(t, 20, func(o *Op) bool { return o.Verb == "HINCRBY" && o.Class == Done }).N--
 		}},
 		{"increment lost in the end", "H2", func(_ *testing.T, r *Run) { r.final("jobs:hash", "n0").Elements = []Element{{Value: "7"}} }},
-		{"counted more than was sent", "H2", func(_ *testing.T, r *Run) { r.final("jobs:hash", "n0").Elements = []Element{{Value: "100000"}} }},
+		{
+			"counted more than was sent",
+			"H2",
+			func(_ *testing.T, r *Run) { r.final("jobs:hash", "n0").Elements = []Element{{Value: "100000"}} },
+		},
 		{"counter gone", "H2", func(_ *testing.T, r *Run) { r.final("jobs:hash", "n0").Elements = nil }},
 	}
 }

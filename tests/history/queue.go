@@ -58,7 +58,10 @@ func (q *Queue) Setup(ctx context.Context, c Client) error {
 	q.jobs = map[string]*queueJob{}
 	for _, words := range [][]string{
 		{"XGROUP", "CREATE", q.Key, queueGroup, "0", "MKSTREAM"},
-		{"XGROUP", "CFGSET", q.Key, queueGroup, "VISIBILITY", ms(q.Visibility), "BACKOFF", ms(q.Backoff), "MAXDELIVER", strconv.Itoa(q.MaxDeliver)},
+		{
+			"XGROUP", "CFGSET", q.Key, queueGroup, "VISIBILITY", ms(q.Visibility),
+			"BACKOFF", ms(q.Backoff), "MAXDELIVER", strconv.Itoa(q.MaxDeliver),
+		},
 		{"XCFGSET", q.Key, "DELETEACKED", "yes"},
 	} {
 		if v, class, err := c.Do(ctx, words...); class != Done && !bytes.HasPrefix(v.Text, []byte("BUSYGROUP")) {
@@ -135,7 +138,8 @@ func (q *Queue) deliver(v resp.Value, asked time.Time) (jobs []*queueJob, err er
 		case j.id != e.id:
 			err = errors.Join(err, fmt.Errorf("%s is the entry %s, and was delivered as %s", j.value, j.id, e.id))
 		case !j.acked.IsZero() && j.acked.Before(asked):
-			err = errors.Join(err, fmt.Errorf("%s was acknowledged, and delivered again to who asked %v later", j.value, asked.Sub(j.acked)))
+			err = errors.Join(err, fmt.Errorf("%s was acknowledged, and delivered again to who asked %v later",
+				j.value, asked.Sub(j.acked)))
 		case len(j.given) >= q.MaxDeliver:
 			err = errors.Join(err, fmt.Errorf("%s was delivered more than %d times", j.value, q.MaxDeliver))
 		}
@@ -259,7 +263,10 @@ func (q *Queue) judge(ctx context.Context, c Client) (err error) {
 		case j.deadCount > 0 && !j.acked.IsZero():
 			err = errors.Join(err, fmt.Errorf("%s, entry %s, was acknowledged and is a dead letter", j.value, j.id))
 		case j.added == Done && j.deadCount == 0 && j.acked.IsZero() && !j.maybe:
-			err = errors.Join(err, fmt.Errorf("%s, entry %s, is lost: it was added and delivered %d times, not acknowledged, and is no dead letter", j.value, j.id, len(j.given)))
+			err = errors.Join(err,
+				fmt.Errorf(
+					"%s, entry %s, is lost: it was added and delivered %d times, not acknowledged, and is no dead letter",
+					j.value, j.id, len(j.given)))
 		}
 	}
 	if left, _, _ := c.Do(ctx, "XLEN", q.Key); left.String() != ":0" {

@@ -43,7 +43,12 @@ func (l *lateJob) Do(_ context.Context, args ...string) (resp.Value, Class, erro
 // TestQueueFinish: a job that falls due while Finish looks for further jobs does not count as lost.
 func TestQueueFinish(t *testing.T) {
 	nettest.Bubble(t, func(t *testing.T) {
-		q := Queue{Key: "jobs", Backoff: time.Second, MaxDeliver: 3, jobs: map[string]*queueJob{"job1": {value: "job1", due: time.Now(), added: Done}}}
+		q := Queue{
+			Key:        "jobs",
+			Backoff:    time.Second,
+			MaxDeliver: 3,
+			jobs:       map[string]*queueJob{"job1": {value: "job1", due: time.Now(), added: Done}},
+		}
 		if err := q.Finish(t.Context(), &lateJob{}); err != nil {
 			t.Error(err)
 		}

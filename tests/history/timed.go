@@ -40,7 +40,8 @@ func NewTimed() *Timed { return &Timed{open: map[string]bool{}} }
 
 // Setup makes the group and the schedule.
 func (x *Timed) Setup(ctx context.Context, c Client) error {
-	v, class, err := c.Do(ctx, "XGROUP", "CREATE", codesKey, queueGroup, "0", "MKSTREAM", "VISIBILITY", "300ms", "BACKOFF", "10ms", "EXPIRED", "DLQ")
+	v, class, err := c.Do(ctx, "XGROUP", "CREATE", codesKey, queueGroup, "0",
+		"MKSTREAM", "VISIBILITY", "300ms", "BACKOFF", "10ms", "EXPIRED", "DLQ")
 	if class != Done && !bytes.HasPrefix(v.Text, []byte("BUSYGROUP")) {
 		return fmt.Errorf("XGROUP CREATE: %s %w", v, err)
 	}

@@ -112,7 +112,12 @@ func (k *Worker) register(ctx context.Context) {
 }
 
 func (k *Worker) count(ctx context.Context) {
-	k.perform(ctx, k.main, Op{Kind: Hash, Verb: pick(k, []string{"HINCRBY", "HINCRBY", "HGET"}), Key: jobHash, Field: fmt.Sprint("n", k.rng.IntN(counters))})
+	k.perform(ctx, k.main, Op{
+		Kind:  Hash,
+		Verb:  pick(k, []string{"HINCRBY", "HINCRBY", "HGET"}),
+		Key:   jobHash,
+		Field: fmt.Sprint("n", k.rng.IntN(counters)),
+	})
 }
 
 // lastElements returns the reads that show the final elements of the queues.

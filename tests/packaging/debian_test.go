@@ -86,7 +86,8 @@ func must(t *testing.T, name string, words ...string) string {
 func documentsAreThere(t *testing.T, file string) {
 	t.Helper()
 	files := must(t, "dpkg-deb", "--contents", file)
-	text := must(t, "sh", "-c", "dpkg-deb --extract \"$1\" \"$2\" && cd \"$2\" && zcat usr/share/man/man?/* && cat etc/streamd/streamd.conf usr/share/streamd/monitoring/*.yml", "sh", file, t.TempDir())
+	text := must(t, "sh", "-c", "dpkg-deb --extract \"$1\" \"$2\" && cd \"$2\" && zcat usr/share/man/man?/* "+
+		"&& cat etc/streamd/streamd.conf usr/share/streamd/monitoring/*.yml", "sh", file, t.TempDir())
 	names := regexp.MustCompile(`[\w/-]*\bdocs?/[\w/-]+\.md`).FindAllString(text, -1)
 	for _, name := range names {
 		if !strings.Contains(files, " ."+name+"\n") {

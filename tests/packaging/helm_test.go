@@ -70,7 +70,8 @@ func TestChartRestarts(t *testing.T) {
 	}
 }
 
-// TestChartWithReleasedValues renders as --reuse-values does, with the defaults of the last release.
+// TestChartWithReleasedValues renders as --reuse-values does, with the defaults of the last
+// release.
 func TestChartWithReleasedValues(t *testing.T) {
 	needsParser(t, "helm")
 	t.Parallel()

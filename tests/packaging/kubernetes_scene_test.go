@@ -15,7 +15,8 @@ import (
 	"github.com/streamd/streamd/tests/packaging/internal/box"
 )
 
-// kubeScene is a test in a namespace of its own. Its scripts have the functions of testdata/scene.sh.
+// kubeScene is a test in a namespace of its own. Its scripts have the functions of
+// testdata/scene.sh.
 type kubeScene struct {
 	*testing.T
 	box       *box.Box
@@ -119,7 +120,8 @@ func (s *kubeScene) tlsService() box.Target {
 	return target
 }
 
-// awaitNodes waits until the rollout has ended with n pods, and the cluster has n nodes that all vote.
+// awaitNodes waits until the rollout has ended with n pods, and the cluster has n nodes that all
+// vote.
 func (s *kubeScene) awaitNodes(n int) {
 	s.Helper()
 	s.until(`kubectl rollout status statefulset/streamd --timeout=1m

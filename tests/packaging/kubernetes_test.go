@@ -30,8 +30,8 @@ func startKubernetes(t *testing.T, family, featureGates string) *box.Box {
 	return b
 }
 
-// TestKubernetes runs the chart and the commands of docs/kubernetes.md under a real kubelet, while a
-// client writes. -run 'TestKubernetes$/NAME' runs one scene.
+// TestKubernetes runs the chart and the commands of docs/kubernetes.md under a real kubelet, while
+// a client writes. -run 'TestKubernetes$/NAME' runs one scene.
 func TestKubernetes(t *testing.T) {
 	t.Parallel()
 	b := startKubernetes(t, "IPv4", "MaxUnavailableStatefulSet=false")
@@ -62,8 +62,8 @@ func TestKubernetes(t *testing.T) {
 	running.Wait()
 }
 
-// TestKubernetesIPv6 needs a Kubernetes of its own, which therefore also tries the feature gate that
-// the manual names.
+// TestKubernetesIPv6 needs a Kubernetes of its own, which therefore also tries the feature gate
+// that the manual names.
 func TestKubernetesIPv6(t *testing.T) {
 	t.Parallel()
 	s := newKubeScene(t, startKubernetes(t, "IPv6", "MaxUnavailableStatefulSet=true"), "ipv6")

@@ -44,7 +44,8 @@ func startPrometheus(t *testing.T, targets ...string) *prometheus {
 		}
 		// Set the password as the file's comments say, and a shorter interval.
 		changed := strings.NewReplacer("[127.0.0.1:9121]", "["+strings.Join(targets, ", ")+"]", "interval: 15s", "interval: 1s",
-			"# basic_auth: {username: monitor, password: secret}", fmt.Sprintf("basic_auth: {username: default, password: %q}", password)).Replace(string(text))
+			"# basic_auth: {username: monitor, password: secret}",
+			fmt.Sprintf("basic_auth: {username: default, password: %q}", password)).Replace(string(text))
 		if name == "prometheus.yml" && (strings.Contains(changed, "127.0.0.1:9121") || !strings.Contains(changed, password)) {
 			t.Fatalf("%s has other words than this test knows:\n%s", name, changed)
 		}
@@ -54,7 +55,8 @@ func startPrometheus(t *testing.T, targets ...string) *prometheus {
 	}
 	must(t, "promtool", "check", "config", filepath.Join(dir, "prometheus.yml"))
 	p := &prometheus{t: t, address: freeAddress(t)}
-	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
+	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"),
+		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
 	running := suite.Start(t, cmd)
 	t.Cleanup(func() {
 		running.Kill()

@@ -16,7 +16,8 @@ import (
 	"github.com/streamd/streamd/tests/inprocess"
 )
 
-// TestScalingQuery runs the manual's query for KEDA through the life of a queue, beside other queues.
+// TestScalingQuery runs the manual's query for KEDA through the life of a queue, beside other
+// queues.
 func TestScalingQuery(t *testing.T) {
 	needs(t, "prometheus", "promtool")
 	t.Parallel()

@@ -146,7 +146,12 @@ func workQueue(ctx context.Context, c *redis.Client, handle func()) error {
 // has neither receipts nor heartbeats.
 func workLoop(ctx context.Context, c *redis.Client, handle func()) error {
 	for ctx.Err() == nil {
-		read, err := c.XReadGroup(ctx, &redis.XReadGroupArgs{Group: "g", Consumer: "c", Streams: []string{"jobs", ">"}, Count: slots}).Result()
+		read, err := c.XReadGroup(ctx, &redis.XReadGroupArgs{
+			Group:    "g",
+			Consumer: "c",
+			Streams:  []string{"jobs", ">"},
+			Count:    slots,
+		}).Result()
 		if err != nil {
 			return err
 		}
@@ -175,7 +180,11 @@ func fillAsynq(ctx context.Context, c *redis.Client, n int) error {
 }
 
 func workAsynq(ctx context.Context, c *redis.Client, handle func()) error {
-	server := asynq.NewServerFromRedisClient(c, asynq.Config{Concurrency: slots, LogLevel: asynq.WarnLevel, TaskCheckInterval: 5 * time.Millisecond})
+	server := asynq.NewServerFromRedisClient(c, asynq.Config{
+		Concurrency:       slots,
+		LogLevel:          asynq.WarnLevel,
+		TaskCheckInterval: 5 * time.Millisecond,
+	})
 	err := server.Start(asynq.HandlerFunc(func(context.Context, *asynq.Task) error {
 		handle()
 		return nil

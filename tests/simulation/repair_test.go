@@ -81,7 +81,8 @@ func (b *backlog) spreadWithout(dead *node) (v *cluster.View) {
 					votes[m.Zone]++
 				}
 			}
-			if product := votes["x"] * votes["y"] * votes["z"]; sh.Group == 0 && product != 4 || sh.Group > 0 && (product != 1 || len(sh.Replicas) != 3) {
+			product := votes["x"] * votes["y"] * votes["z"]
+			if sh.Group == 0 && product != 4 || sh.Group > 0 && (product != 1 || len(sh.Replicas) != 3) {
 				return false
 			}
 		}

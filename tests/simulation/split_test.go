@@ -146,7 +146,9 @@ func TestSplitRefusals(t *testing.T) {
 		release := b.holdAt(stepSaving)
 		b.noSplit(one, upperHalf, "the split has begun and goes on")
 		member := one.life().member
-		if s := member.View().Split; s.From != 1 || s.To != 2 || s.Phase != facts.SplitSaving || !strings.HasPrefix(s.WaitingFor, "a snapshot of shard 2 on n") {
+		s := member.View().Split
+		if s.From != 1 || s.To != 2 || s.Phase != facts.SplitSaving ||
+			!strings.HasPrefix(s.WaitingFor, "a snapshot of shard 2 on n") {
 			b.t.Errorf("status %+v", s)
 		}
 		b.noSplit(one, facts.SlotRange{To: 5}, "cannot split: another split or a move of this shard is under way")

@@ -24,8 +24,8 @@ var splitSteps = []step{
 	stepSaving, stepSaved, stepDisk, stepAny,
 }
 
-// splitFaults strike the node that has reached a step, or others. Their number and that of the steps
-// have no common divisor, so consecutive seeds try all pairs.
+// splitFaults strike the node that has reached a step, or others. Their number and that of the
+// steps have no common divisor, so consecutive seeds try all pairs.
 var splitFaults = []string{"kill", "power-cut", "power-cut-all", "isolate", "kill-leader", "isolate-leader", "one-way"}
 
 // ambush waits for a node to pass a step.

@@ -154,7 +154,8 @@ func (l *splitLoad) judge() {
 	b.agreeOnShards()
 }
 
-// agreeOnShards waits until all replicas of each shard have one state, without keys of other shards.
+// agreeOnShards waits until all replicas of each shard have one state, without keys of other
+// shards.
 func (b *backlog) agreeOnShards() {
 	b.t.Helper()
 	var lacking string

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// stallWatch takes the log of an executor, and fails the test at a read that no attempt has covered.
+// stallWatch takes the log of an executor, and fails the test at a read that no attempt has
+// covered.
 type stallWatch struct{ t testing.TB }
 
 func (w stallWatch) Write(line []byte) (int, error) {

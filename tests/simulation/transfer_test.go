@@ -130,7 +130,9 @@ func TestMovedShardFreesItsBundlesAndReturns(t *testing.T) {
 	for _, logReaches := range []bool{true, false} {
 		withBacklog(t, 10, func(b *backlog, leader, one, _ *node) {
 			drain := func(n *node) {
-				b.until(n.name+" is drained", func() bool { return leader.life().member.Drain(context.Background(), n.life().member.ID()) == nil })
+				b.until(n.name+" is drained", func() bool {
+					return leader.life().member.Drain(context.Background(), n.life().member.ID()) == nil
+				})
 			}
 			spare := b.join()
 			<-time.After(time.Second)

@@ -32,7 +32,10 @@ func waiting(seed uint64) load {
 // two seconds it learns where to go, or that there is no leader. It takes none of the elements that
 // others add meanwhile.
 func TestWaitersOfADeposedLeader(t *testing.T) {
-	waits := []string{"BLPOP l 0", "BRPOP l 0", "BLMPOP 0 1 l LEFT", "BLMOVE l m LEFT RIGHT 0", "BZPOPMIN z 0", "BZPOPMAX z 0", "BZMPOP 0 1 z MIN"}
+	waits := []string{
+		"BLPOP l 0", "BRPOP l 0", "BLMPOP 0 1 l LEFT", "BLMOVE l m LEFT RIGHT 0",
+		"BZPOPMIN z 0", "BZPOPMAX z 0", "BZMPOP 0 1 z MIN",
+	}
 	for name, c := range map[string]struct {
 		leave  func(*Cluster, *node)
 		answer string

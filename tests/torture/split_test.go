@@ -88,7 +88,8 @@ func (c *client) insist(args ...string) (string, error) {
 	}
 }
 
-// allShardsLed returns an error unless a node knows all shards that were split off, and their leaders.
+// allShardsLed returns an error unless a node knows all shards that were split off, and their
+// leaders.
 func (c *cluster) allShardsLed(n *node) error {
 	splits := int(c.splits.Load())
 	if splits == 0 {

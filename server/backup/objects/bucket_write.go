@@ -192,7 +192,8 @@ func (u *upload) commit() error {
 			u.bucket.unconditional.Store(true)
 		}
 	}
-	if a := errorResponse(err); a.StatusCode == http.StatusPreconditionFailed || a.StatusCode == http.StatusConflict || err == errDiscarded {
+	a := errorResponse(err)
+	if a.StatusCode == http.StatusPreconditionFailed || a.StatusCode == http.StatusConflict || err == errDiscarded {
 		if ours, failed := u.arrived(); ours || failed != nil {
 			err = failed
 		}

@@ -96,8 +96,8 @@ func (u *Uploader) lostUploads(ctx context.Context) bool {
 	return errors.Is(u.checkPosition(ctx, u.Host.Logs()[0], head.At), journal.ErrDiverged)
 }
 
-// staleCopy reports whether this server has a copy of the owner's disks, and cannot prove that it has
-// all of the owner's uploads.
+// staleCopy reports whether this server has a copy of the owner's disks, and cannot prove that it
+// has all of the owner's uploads.
 func (u *Uploader) staleCopy(ctx context.Context, owner backup.Owner) (bool, error) {
 	origin, err := u.Origin.Get(u.Host.Cluster())
 	if err != nil || owner.ID != u.id() && (u.Host.Cluster() != "" || owner.Origin != origin) {

@@ -119,8 +119,8 @@ func TestBoundsWaitForTheirLevel(t *testing.T) {
 	}
 }
 
-// TestReplicasAgreeAtTheBounds has enough groups for a router. Only one of the replicas restarts and
-// is rolled back, so no cache may show in the state.
+// TestReplicasAgreeAtTheBounds has enough groups for a router. Only one of the replicas restarts
+// and is rolled back, so no cache may show in the state.
 func TestReplicasAgreeAtTheBounds(t *testing.T) {
 	suite.Long(t, "it works through several backlogs")
 	options := []string{"", "KEYFIELD k KEYORDER yes", "KEYFIELD k KEYTURNS yes", "KEYFIELD n KEYORDER yes VISIBILITY 1s"}

@@ -115,19 +115,29 @@ func TestDaysAsInCrontab(t *testing.T) {
 	}
 	all := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}
 	for text, want := range map[string][2][]int{ // stored before feature level 4, and revised
-		"0 0 */1 * 3": {all, {6, 13}}, "0 0 */2 * 3": {{1, 3, 5, 6, 7, 9, 11, 13}, {13}}, "0 0 5 * */1": {all, {5}},
-		"0 0 1-31 * 3": {all, all}, "0 0 */1 * */1": {all, all}, "0 0 * * 6-7": {{2, 3, 9, 10}, {2, 3, 9, 10}},
-		"0 0 * * MON/2": {{1, 3, 4, 6, 8, 10, 11, 13}, {1, 4, 6, 8, 11, 13}}, "0 0 * * */4": {{3, 7, 10, 14}, {3, 7, 10, 14}},
-		"0 0 * * FRI-MON": {nil, {1, 2, 3, 4, 8, 9, 10, 11}}, "0 0 * * sat-mon/2": {nil, {2, 4, 9, 11}}, "55-5 22-2 30-2 nov-feb *": {nil, {1, 2}},
+		"0 0 */1 * 3":              {all, {6, 13}},
+		"0 0 */2 * 3":              {{1, 3, 5, 6, 7, 9, 11, 13}, {13}},
+		"0 0 5 * */1":              {all, {5}},
+		"0 0 1-31 * 3":             {all, all},
+		"0 0 */1 * */1":            {all, all},
+		"0 0 * * 6-7":              {{2, 3, 9, 10}, {2, 3, 9, 10}},
+		"0 0 * * MON/2":            {{1, 3, 4, 6, 8, 10, 11, 13}, {1, 4, 6, 8, 11, 13}},
+		"0 0 * * */4":              {{3, 7, 10, 14}, {3, 7, 10, 14}},
+		"0 0 * * FRI-MON":          {nil, {1, 2, 3, 4, 8, 9, 10, 11}},
+		"0 0 * * sat-mon/2":        {nil, {2, 4, 9, 11}},
+		"55-5 22-2 30-2 nov-feb *": {nil, {1, 2}},
 	} {
-		if old, now := days(text, false), days(text, true); !slices.Equal(old, want[0]) || !slices.Equal(now, want[1]) || Differs(text) == slices.Equal(old, now) {
+		old := days(text, false)
+		now := days(text, true)
+		if !slices.Equal(old, want[0]) || !slices.Equal(now, want[1]) || Differs(text) == slices.Equal(old, now) {
 			t.Errorf("%s: %v and %v, differs %v, want %v", text, old, now, Differs(text), want)
 		}
 	}
 }
 
 func TestZonesInAnyCase(t *testing.T) {
-	for _, want := range strings.Fields("UTC CET Europe/Berlin America/New_York America/Port-au-Prince Etc/GMT+5 US/Eastern Antarctica/McMurdo") {
+	for _, want := range strings.Fields(
+		"UTC CET Europe/Berlin America/New_York America/Port-au-Prince Etc/GMT+5 US/Eastern Antarctica/McMurdo") {
 		if got, _ := ZoneName(strings.ToLower(want)); got != want {
 			t.Errorf("%q, want %s", got, want)
 		}

@@ -94,7 +94,8 @@ func compare(t *T, want []element, encoding string) error {
 	c, soonest := t.Cursor(), int64(0)
 	for i, w := range want {
 		if !c.Next() || !bytes.Equal(c.Field(), w.field) || !bytes.Equal(c.Value(), w.value) || c.DeadlineMS() != w.deadlineMS {
-			return fmt.Errorf("element %d is %q %.20q %d, want %q %.20q %d", i, c.Field(), c.Value(), c.DeadlineMS(), w.field, w.value, w.deadlineMS)
+			return fmt.Errorf("element %d is %q %.20q %d, want %q %.20q %d",
+				i, c.Field(), c.Value(), c.DeadlineMS(), w.field, w.value, w.deadlineMS)
 		}
 		if value, ms, found := t.Get(w.field); !found || !bytes.Equal(value, w.value) || ms != w.deadlineMS {
 			return fmt.Errorf("Get of %q: %v", w.field, found)

@@ -83,7 +83,8 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	}
 	p.full = full
 	if full {
-		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused", "keys", used, "most", p.maxBytes, "limit", limit)
+		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused",
+			"keys", used, "most", p.maxBytes, "limit", limit)
 	} else {
 		w.options.Logger.Info("memory is available again: commands that need more are accepted",
 			"keys", used, "most", p.maxBytes, "limit", limit)

@@ -98,7 +98,8 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	s.reserve.scarce.Store(full && free < wanted/2)
 	switch was := s.reserve.full.Swap(full); {
 	case full && !was:
-		s.options.Logger.Warn("free disk space is below stream-disk-reserve: commands that add data are refused; trim streams or enlarge the disk",
+		s.options.Logger.Warn("free disk space is below stream-disk-reserve: "+
+			"commands that add data are refused; trim streams or enlarge the disk",
 			"free", free, "reserve", wanted)
 	case was && !full:
 		s.options.Logger.Info("stream-disk-reserve no longer refuses commands", "free", free, "reserve", wanted)

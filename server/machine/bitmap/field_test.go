@@ -17,8 +17,15 @@ func TestReadFields(t *testing.T) {
 		{"", nil, nil},
 		{"OVERFLOW sat", nil, nil},
 		{"get u8 5 GET i16 #2", []Field{{Type: u8, At: 5}, {Type: i16, At: 32}}, nil},
-		{"SET u8 0 -1 overflow FAIL OVERFLOW SAT INCRBY i16 #1 7 GET u8 0",
-			[]Field{{Type: u8, Writes: true, N: -1}, {Type: i16, At: 16, Writes: true, Adds: true, N: 7, Overflow: Saturate}, {Type: u8}}, nil},
+		{
+			"SET u8 0 -1 overflow FAIL OVERFLOW SAT INCRBY i16 #1 7 GET u8 0",
+			[]Field{
+				{Type: u8, Writes: true, N: -1},
+				{Type: i16, At: 16, Writes: true, Adds: true, N: 7, Overflow: Saturate},
+				{Type: u8},
+			},
+			nil,
+		},
 		{"GET u64 0", nil, errType},
 		{"GET i65 0", nil, errType},
 		{"GET u0 0", nil, errType},

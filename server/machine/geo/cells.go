@@ -82,7 +82,8 @@ func (a *Area) Ranges() []Range {
 	var all []Range
 	var last cell
 	for i, to := range neighbours {
-		if n > 1 && (to.north < 0 && south < b.south || to.north > 0 && north > b.north || to.east < 0 && west < b.west || to.east > 0 && east > b.east) {
+		if n > 1 && (to.north < 0 && south < b.south || to.north > 0 && north > b.north ||
+			to.east < 0 && west < b.west || to.east > 0 && east > b.east) {
 			continue
 		}
 		next := centre.next(to.east, to.north)

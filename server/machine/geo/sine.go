@@ -80,7 +80,8 @@ func sine(angle float64) float64 {
 	near, rest, sin, cos := split(from.high)
 	main := twoProduct(near.cos.high, rest)
 	all := twoSum(near.sin.high, main.high)
-	all.low += main.low + near.sin.low + float64(near.cos.low*rest) + float64(near.cos.high*from.low) + float64(near.sin.high*cos) + float64(near.cos.high*sin)
+	all.low += main.low + near.sin.low + float64(near.cos.low*rest) +
+		float64(near.cos.high*from.low) + float64(near.sin.high*cos) + float64(near.cos.high*sin)
 	return math.Copysign(all.round(), angle)
 }
 

@@ -21,13 +21,22 @@ func Type() machine.TypeSpec {
 
 var ops = map[machine.Kind]machine.OpSpec{
 	machine.HashSet: {
-		Name: "HSET", Also: "HMSET, HSETNX, HSETEX", Apply: applySet, Words: wordsSet,
+		Name:  "HSET",
+		Also:  "HMSET, HSETNX, HSETEX",
+		Apply: applySet,
+		Words: wordsSet,
 		Fits: func(op *machine.Op) bool {
 			return len(op.Args) >= 2 && len(op.Args)%2 == 0 && machine.AtMostOne(op.Flags&(machine.ElementsNX|machine.ElementsXX))
 		},
 		Fields2: machine.OpFields{Key: "key", Args: "field, value, …", N0: "deadline of the fields in Unix ms"},
-		Flags2: []machine.OpFlag{{machine.ElementsNX, "FNX"}, {machine.ElementsXX, "FXX"}, {machine.ElementsKeepTTL, "KEEPTTL"}, {machine.ElementsAt, "PXAT"}, {machine.HashTold, "HSETNX, HSETEX"},
-			{machine.HashOK, "HMSET"}},
+		Flags2: []machine.OpFlag{
+			{machine.ElementsNX, "FNX"},
+			{machine.ElementsXX, "FXX"},
+			{machine.ElementsKeepTTL, "KEEPTTL"},
+			{machine.ElementsAt, "PXAT"},
+			{machine.HashTold, "HSETNX, HSETEX"},
+			{machine.HashOK, "HMSET"},
+		},
 		Long: machine.LongSpec{Texts: &machine.LongTexts{Without: machine.ElementsXX}},
 	},
 	machine.HashDel: {
@@ -46,13 +55,23 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields2: machine.OpFields{Key: "key", Args: "field, increment"},
 	},
 	machine.HashExpire: {
-		Name: "HPEXPIREAT", Also: "HEXPIRE, HPEXPIRE, HEXPIREAT, HPERSIST, HGETEX", Apply: applyExpire, Words: wordsExpire,
+		Name:  "HPEXPIREAT",
+		Also:  "HEXPIRE, HPEXPIRE, HEXPIREAT, HPERSIST, HGETEX",
+		Apply: applyExpire,
+		Words: wordsExpire,
 		Fits: func(op *machine.Op) bool {
 			return len(op.Args) >= 1 && machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
 		},
 		Fields2: machine.OpFields{Key: "key", Args: "fields", N0: "deadline in Unix ms"},
-		Flags2: []machine.OpFlag{{machine.HashValued, "HGETEX"}, {machine.ElementsPersist, "PERSIST"}, {machine.ElementsAt, "PXAT"}, {machine.ExpireNX, "NX"}, {machine.ExpireXX, "XX"}, {machine.ExpireGT, "GT"},
-			{machine.ExpireLT, "LT"}},
+		Flags2: []machine.OpFlag{
+			{machine.HashValued, "HGETEX"},
+			{machine.ElementsPersist, "PERSIST"},
+			{machine.ElementsAt, "PXAT"},
+			{machine.ExpireNX, "NX"},
+			{machine.ExpireXX, "XX"},
+			{machine.ExpireGT, "GT"},
+			{machine.ExpireLT, "LT"},
+		},
 	},
 	machine.HashImport: {
 		Name: "hash-imported", Apply: applyImport,

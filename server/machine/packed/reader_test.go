@@ -12,7 +12,10 @@ func TestReader(t *testing.T) {
 	long := bytes.Repeat([]byte("x"), 3<<20)
 	b := append(binary.AppendUvarint([]byte{1, 2}, 1<<63), long...)
 	in := NewReader(iotest.HalfReader(bytes.NewReader(append(b, 7))))
-	if form, n, text := in.Head(1, 2), in.Uvarint(), in.Append([]byte("a"), uint64(len(long))); form != 2 || n != 1<<63 || string(text) != "a"+string(long) {
+	form := in.Head(1, 2)
+	n := in.Uvarint()
+	text := in.Append([]byte("a"), uint64(len(long)))
+	if form != 2 || n != 1<<63 || string(text) != "a"+string(long) {
 		t.Errorf("form %d, number %d, %d bytes", form, n, len(text))
 	}
 	if last := in.Byte(); last != 7 || in.Err != nil {

@@ -46,13 +46,20 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags:  addExFlags,
 	},
 	machine.SExpire: {
-		Name: "SPEXPIREAT", Also: "SEXPIRE, SPEXPIRE, SEXPIREAT, SPERSIST", Since: 3, Apply: applyExpire, Words: wordsExpire,
+		Name:  "SPEXPIREAT",
+		Also:  "SEXPIRE, SPEXPIRE, SEXPIREAT, SPERSIST",
+		Since: 3,
+		Apply: applyExpire,
+		Words: wordsExpire,
 		Fits: func(op *machine.Op) bool {
 			return len(op.Args) >= 1 && op.N[machine.DeadlineMS] >= 0 &&
 				machine.AtMostOne(op.Flags&(machine.ElementsAt|machine.ElementsPersist))
 		},
 		Fields: machine.OpFields{Key: "key", Args: "members", N0: "deadline in Unix ms"},
-		Flags:  append([]machine.OpFlag{{machine.ElementsPersist, "SPERSIST"}, {machine.ElementsAt, "with a deadline"}}, machine.ExpiryConditions()...),
+		Flags: append([]machine.OpFlag{
+			{machine.ElementsPersist, "SPERSIST"},
+			{machine.ElementsAt, "with a deadline"},
+		}, machine.ExpiryConditions()...),
 	},
 	machine.SExpired: {
 		Name: "members-expired", Since: 3, Apply: machine.RemoveExpired[*Set]('s', "sexpired", removeExpired),

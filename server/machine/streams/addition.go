@@ -100,7 +100,8 @@ func nameFor(op *machine.Op, rules *policy.StreamRules) ([]byte, error) {
 	}
 	name, _ := rules.UniquePath.In(op.Args)
 	if len(name) > MaxNameBytes {
-		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d", rules.UniqueField, len(name), MaxNameBytes)).Safe()
+		return nil, resp.Error(fmt.Sprintf("ERR %s has %d bytes: as UNIQUEFIELD it takes at most %d",
+			rules.UniqueField, len(name), MaxNameBytes)).Safe()
 	}
 	return name, nil
 }

@@ -14,7 +14,9 @@ func TestTrimLimitDefault(t *testing.T) {
 			t.Errorf("nodes of %d: limit %d, want %d", c.perNode, got, c.want)
 		}
 	}
-	if got := trimLimit(machine.New(1), &machine.Op{Logged: machine.Logged{Flags: machine.TrimApprox | machine.TrimLimit, N: [4]int64{0, 7}}}); got != 7 {
+	if got := trimLimit(machine.New(1), &machine.Op{
+		Logged: machine.Logged{Flags: machine.TrimApprox | machine.TrimLimit, N: [4]int64{0, 7}},
+	}); got != 7 {
 		t.Errorf("LIMIT 7: %d", got)
 	}
 }

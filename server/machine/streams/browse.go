@@ -194,7 +194,8 @@ func (t tally) add(fields [][]byte, op *machine.Op) {
 // write writes a row for each origin, and returns the number of rows.
 func (t tally) write(w *resp.Writer, withErrors bool) int {
 	byName := func(a, b tallyKey) int {
-		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.group, b.group), cmp.Compare(a.reason, b.reason), cmp.Compare(a.line, b.line))
+		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.group, b.group),
+			cmp.Compare(a.reason, b.reason), cmp.Compare(a.line, b.line))
 	}
 	for _, from := range slices.SortedFunc(maps.Keys(t), byName) {
 		w.Array(rowLength(4, withErrors))

@@ -6,7 +6,8 @@ import (
 )
 
 func TestErrorCause(t *testing.T) {
-	const trace = "Traceback (most recent call last):\n  File \"a.py\", line 3, in f\n    g()\n  File \"a.py\", line 9, in g\n    x\n    ^\n"
+	const trace = "Traceback (most recent call last):\n  File \"a.py\", line 3, in f\n" +
+		"    g()\n  File \"a.py\", line 9, in g\n    x\n    ^\n"
 	for text, want := range map[string]string{
 		"": "",
 		"order 4711: bad amount 12,50.\n  at bill.js:7":   "order #: bad amount #.",

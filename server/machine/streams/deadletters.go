@@ -49,7 +49,8 @@ func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
 // addLetter appends the dead letter of p, which has these fields, to the dead-letter stream. It
 // reports whether that stream has taken it.
 func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bool {
-	if from, dead := field.Get(fields, deadStream); dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
+	from, dead := field.Get(fields, deadStream)
+	if dead && string(from) != string(l.key) && (!l.rules.OwnDeadLetters || !l.op.Improved(machine.Strict, 3)) {
 		l.lone = true
 		l.trouble("'" + p.ID.String() + "' is a dead letter already. XGROUP CFGSET key group DLQ key names a stream for it")
 		return false
@@ -70,7 +71,8 @@ func (l *lifeOf) addLetter(p *groups.Pending, fields [][]byte, reason string) bo
 	}
 	fields = append(fields,
 		[]byte(deadStream), l.key, []byte(deadGroup), l.g.Name(), []byte(deadConsumer), owner, []byte(deadID), []byte(p.ID.String()),
-		[]byte(deadDeliveries), strconv.AppendInt(nil, p.Count, 10), []byte(deadReason), []byte(reason), []byte(deadAt), strconv.AppendInt(nil, l.op.AtMS, 10))
+		[]byte(deadDeliveries), strconv.AppendInt(nil, p.Count, 10), []byte(deadReason),
+		[]byte(reason), []byte(deadAt), strconv.AppendInt(nil, l.op.AtMS, 10))
 	if failure := l.g.LastError(p.ID); failure != "" {
 		fields = append(fields, []byte(deadError), []byte(failure))
 	}

@@ -68,7 +68,8 @@ func (a *addition) delay(m *machine.Machine, o *machine.Object, op *machine.Op, 
 }
 
 func delayTooLong(op *machine.Op) error {
-	return resp.Error(fmt.Sprintf("ERR the entry would be delayed by more than %s (stream-max-delay)", policy.FormatDuration(op.MaxDelayMS)))
+	return resp.Error(fmt.Sprintf("ERR the entry would be delayed by more than %s (stream-max-delay)",
+		policy.FormatDuration(op.MaxDelayMS)))
 }
 
 func wordsXDelay(op *machine.Op, w *machine.Words) {
@@ -92,7 +93,9 @@ func applyXDelay(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 	id, hasIDs := o.Stream.PromiseID(uint64(op.ClockMS() + max(op.N[machine.NewDelayMS], 1)))
 	switch {
 	case isRun:
-		return machine.Refuse(w, resp.Error(fmt.Sprintf("ERR the entry is the next run of the schedule '%.128s': use XSCHEDULE RUN or SET", x.Name)).Safe())
+		return machine.Refuse(w,
+			resp.Error(fmt.Sprintf("ERR the entry is the next run of the schedule '%.128s': use XSCHEDULE RUN or SET",
+				x.Name)).Safe())
 	case op.MaxDelayMS > 0 && op.N[machine.NewDelayMS] > op.MaxDelayMS:
 		return machine.Refuse(w, delayTooLong(op))
 	case !hasIDs:
@@ -106,7 +109,8 @@ func applyXDelay(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Res
 }
 
 // trimming has the flags of XADD that are about trimming.
-const trimming = machine.TrimMaxLen | machine.TrimMinID | machine.TrimApprox | machine.TrimLimit | machine.RefDelete | machine.RefAcked | machine.RefKeep
+const trimming = machine.TrimMaxLen | machine.TrimMinID | machine.TrimApprox |
+	machine.TrimLimit | machine.RefDelete | machine.RefAcked | machine.RefKeep
 
 // appendTrim appends the trim options of an XADD, or nothing if it does not trim. They are kept
 // with the delayed entry as its note, and so are in snapshots:

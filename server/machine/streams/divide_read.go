@@ -41,7 +41,8 @@ func progress(p *machine.Pieces) *readProgress {
 // XREADGROUP with MAXSIZE is not divided: Bound limits it. An XREADGROUP is also divided while a
 // filter has many entries to examine.
 func manyDelivered(m *machine.Machine, op *machine.Op, limit int64) bool {
-	few := op.N[machine.ReadCount] > 0 && op.N[machine.ReadCount] <= limit/int64(len(op.Args)) || op.N[machine.ReadMaxCount] > 0 && op.N[machine.ReadMaxCount] <= limit
+	few := op.N[machine.ReadCount] > 0 && op.N[machine.ReadCount] <= limit/int64(len(op.Args)) ||
+		op.N[machine.ReadMaxCount] > 0 && op.N[machine.ReadMaxCount] <= limit
 	searches := filtersBacklog(m, op)
 	if few && !searches || op.N[machine.ReadMaxBytes] > 0 {
 		return false

@@ -206,7 +206,8 @@ func PrepareDue(m *machine.Machine, db int, key []byte) (more bool) {
 	if o.Rules != nil {
 		idleMS, heeds = o.Rules.GroupIdleMS, o.Rules.HeedsGroups()
 	}
-	return (heeds || idleMS > 0 || o.Stream.Timed() || o.Rules != nil && o.Rules.TTLMS > 0 || o.Groups.Ruled()) && o.Groups.Prepare(idleMS, preparedAtOnce)
+	return (heeds || idleMS > 0 || o.Stream.Timed() || o.Rules != nil && o.Rules.TTLMS > 0 || o.Groups.Ruled()) &&
+		o.Groups.Prepare(idleMS, preparedAtOnce)
 }
 
 // WatchesReaders reports whether StreamDue has to know which consumers block in a read of the

@@ -53,8 +53,15 @@ func figuresOf(o *machine.Object, g *groups.Group) GroupFigures {
 		lag = -1
 	}
 	return GroupFigures{
-		Name: string(g.Name()), Consumers: g.NumConsumers(), Lag: lag, Pending: g.NumPending(), Retries: g.NumRetries(), Stuck: g.NumStuck(), Nacked: g.NumNacked(),
-		Counters: o.Groups.Counted(g), Paused: paused(g),
+		Name:      string(g.Name()),
+		Consumers: g.NumConsumers(),
+		Lag:       lag,
+		Pending:   g.NumPending(),
+		Retries:   g.NumRetries(),
+		Stuck:     g.NumStuck(),
+		Nacked:    g.NumNacked(),
+		Counters:  o.Groups.Counted(g),
+		Paused:    paused(g),
 	}
 }
 
@@ -72,7 +79,12 @@ func Measure(m *machine.Machine, db int, key string, maxGroups int, nowMS int64)
 	}
 	s := o.Stream
 	f = Figures{
-		Entries: s.Len(), Delayed: s.NumDelayed(), Added: s.EntriesAdded(), SizeBytes: m.RestingBytes(o), First: s.FirstID(), Counters: s.Counted(),
+		Entries:    s.Len(),
+		Delayed:    s.NumDelayed(),
+		Added:      s.EntriesAdded(),
+		SizeBytes:  m.RestingBytes(o),
+		First:      s.FirstID(),
+		Counters:   s.Counted(),
 		DiskBytes:  s.DiskBytes(),
 		TraceBytes: s.History().DataBytes(),
 	}

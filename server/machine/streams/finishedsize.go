@@ -37,7 +37,8 @@ func countFinished(m *machine.Machine, o *machine.Object, maxGroups int) int64 {
 	return max(s.Len()-max(unfinished, unreceived)-countUpTo(s, began), 0)
 }
 
-// countUpTo counts the entries of s up to id. If a block is missing, it counts all that are on disk.
+// countUpTo counts the entries of s up to id. If a block is missing, it counts all that are on
+// disk.
 func countUpTo(s *stream.Stream, id stream.ID) int64 {
 	n := s.DiskLen()
 	machine.ReadIfPossible.Read(s, func() { n = s.Count(stream.MinID, id) })

@@ -7,7 +7,13 @@ import (
 
 func TestContainsFolded(t *testing.T) {
 	for value, text := range map[string]string{
-		"Müller": "müller", `M\u00FCller`: "MÜLLER", "Straße": "STRASSE", "ΟΔΟΣ": "οδος", `\ud83d\ude00`: "😀", `C:\users\u`: `c:\USERS\U`, "A\xff": "a\xff",
+		"Müller":       "müller",
+		`M\u00FCller`:  "MÜLLER",
+		"Straße":       "STRASSE",
+		"ΟΔΟΣ":         "οδος",
+		`\ud83d\ude00`: "😀",
+		`C:\users\u`:   `c:\USERS\U`,
+		"A\xff":        "a\xff",
 	} {
 		for pad := foldWindow - 20; pad < foldWindow+20; pad++ {
 			long := []byte(strings.Repeat("-", pad) + value)

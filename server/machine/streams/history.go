@@ -127,9 +127,20 @@ func historySince(o *machine.Object, nowMS int64) int64 {
 
 // eventWords are the names of the events in the reply of XTRACE.
 var eventWords = [...]string{
-	stream.Added: traceAdded, stream.Expired: traceExpired, stream.Trimmed: "trimmed", stream.TrimmedRange: "trimmed", stream.Deleted: traceRemoved,
-	stream.Replaced: "replaced", stream.Delivered: traceDelivered, stream.Claimed: "claimed", stream.TimedOut: "timeout", stream.Nacked: traceNack,
-	stream.Acked: traceAcked, stream.Filtered: traceFiltered, stream.Buried: traceDeadLetter, stream.Redriven: "redriven",
+	stream.Added:        traceAdded,
+	stream.Expired:      traceExpired,
+	stream.Trimmed:      "trimmed",
+	stream.TrimmedRange: "trimmed",
+	stream.Deleted:      traceRemoved,
+	stream.Replaced:     "replaced",
+	stream.Delivered:    traceDelivered,
+	stream.Claimed:      "claimed",
+	stream.TimedOut:     "timeout",
+	stream.Nacked:       traceNack,
+	stream.Acked:        traceAcked,
+	stream.Filtered:     traceFiltered,
+	stream.Buried:       traceDeadLetter,
+	stream.Redriven:     "redriven",
 }
 
 // maxEvents bounds the events that XTRACE shows. Of a longer history it shows the first and the

@@ -85,8 +85,8 @@ func deleteFinished(m *machine.Machine, op *machine.Op, o *machine.Object, limit
 	return n
 }
 
-// passFinished moves the mark of KEEP past the id last, and deletes the finished entries on its way.
-// It stops early after about maxBytes, or limit steps. It returns the number of steps.
+// passFinished moves the mark of KEEP past the id last, and deletes the finished entries on its
+// way. It stops early after about maxBytes, or limit steps. It returns the number of steps.
 func passFinished(m *machine.Machine, o *machine.Object, last stream.ID, maxBytes, limit int64) int64 {
 	s, marks := o.Stream, &o.Groups.Marks
 	last = minID(last, s.LastEntryID())

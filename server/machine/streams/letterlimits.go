@@ -152,9 +152,13 @@ func sharedLimits(m *machine.Machine, db int, queue, dlq string) (list []policy.
 	}
 	for _, s := range m.Policies().Explain(policy.OfStreams, dlq, "", own) {
 		if removes[s.Option] && s.AlsoFor(queue) {
-			list = append(list, policy.Warning{About: s.Option.String(), Text: fmt.Sprintf(
-				"%[1]s of %[2]s also deletes the dead letters in '%.128[3]s', which count as lost: set %[1]s 0 for that stream to keep them",
-				s.Option, s.Source(), dlq)})
+			list = append(list, policy.Warning{
+				About: s.Option.String(),
+				Text: fmt.Sprintf(
+					"%[1]s of %[2]s also deletes the dead letters in '%.128[3]s', which count as lost: "+
+						"set %[1]s 0 for that stream to keep them",
+					s.Option, s.Source(), dlq),
+			})
 		}
 	}
 	return list

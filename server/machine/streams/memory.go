@@ -9,8 +9,8 @@ import (
 // This file tells how much memory the ops of workers and timers take. The leader asks the exported
 // functions before it proposes an op, and they read no bundles.
 
-// leftShare is the part of its own size that a dead-letter stream leaves free. So a flood of letters
-// ends while producers, pending entries and the letters of other queues still have room.
+// leftShare is the part of its own size that a dead-letter stream leaves free. So a flood of
+// letters ends while producers, pending entries and the letters of other queues still have room.
 const leftShare = 4
 
 // A letter that replaces its message needs no room if it is at most 1/slightShare larger, or is
@@ -20,8 +20,8 @@ const (
 	fewLetters  = 100
 )
 
-// takeLetterRoom reports whether the op may add the letter of the entry id to the stream `to`, which
-// may be nil.
+// takeLetterRoom reports whether the op may add the letter of the entry id to the stream `to`,
+// which may be nil.
 func (l *lifeOf) takeLetterRoom(id stream.ID, to *machine.Object, messageBytes, letterBytes int64) bool {
 	var letters, leaveBytes int64
 	if to != nil {

@@ -48,7 +48,8 @@ func CheckLimits(m *machine.Machine, op *machine.Op, nowMS int64) (err error) {
 		before, after := m.Policies().StreamRules(o.Key(), o.Stream.Options()), policies.StreamRules(o.Key(), own)
 		for _, x := range limits {
 			if option, _ := policy.Find([]byte(x.Option)); err == nil && deletesAtOnce(o, option, before, after, nowMS) {
-				err = resp.Error(fmt.Sprintf("ERR %s %s would delete entries of '%.128s' at once. %s", x.Option, x.Given, o.Key(), x.Advice())).Safe()
+				err = resp.Error(fmt.Sprintf("ERR %s %s would delete entries of '%.128s' at once. %s",
+					x.Option, x.Given, o.Key(), x.Advice())).Safe()
 			}
 		}
 	}

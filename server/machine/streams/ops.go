@@ -20,8 +20,13 @@ func Type() machine.TypeSpec {
 
 // Flags that several kinds have.
 var (
-	refFlags   = []machine.OpFlag{{machine.RefDelete, "DELREF"}, {machine.RefAcked, "ACKED"}}
-	trimFlags  = append([]machine.OpFlag{{machine.TrimMaxLen, "MAXLEN"}, {machine.TrimMinID, "MINID"}, {machine.TrimApprox, "~"}, {machine.TrimLimit, "LIMIT"}}, refFlags...)
+	refFlags  = []machine.OpFlag{{machine.RefDelete, "DELREF"}, {machine.RefAcked, "ACKED"}}
+	trimFlags = append([]machine.OpFlag{
+		{machine.TrimMaxLen, "MAXLEN"},
+		{machine.TrimMinID, "MINID"},
+		{machine.TrimApprox, "~"},
+		{machine.TrimLimit, "LIMIT"},
+	}, refFlags...)
 	strictFlag = []machine.OpFlag{{machine.Strict, "never more than MAXDELIVER"}}
 )
 
@@ -35,14 +40,37 @@ const behindClock = "by how many ms `at` is ahead of the clock: durations are co
 const plans = "for each run of a schedule that is planned: its time (0 none), and how many runs before it were missed"
 
 var addRow = machine.OpSpec{
-	Name: "XADD", Apply: applyXAdd, Fits: fitsXAdd, Words: wordsXAdd,
-	Traits: machine.MakesIDs, Long: machine.LongSpec{Ahead: machine.EntryAhead},
-	Fields: machine.OpFields{Key: "key", Group: "producer, with IDMP or IDMPAUTO", Consumer: "idempotent id, with IDMP", Args: "field, value, …",
-		IDs: "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID", N0: "MAXLEN", N1: "LIMIT"},
+	Name:   "XADD",
+	Apply:  applyXAdd,
+	Fits:   fitsXAdd,
+	Words:  wordsXAdd,
+	Traits: machine.MakesIDs,
+	Long:   machine.LongSpec{Ahead: machine.EntryAhead},
+	Fields: machine.OpFields{
+		Key:      "key",
+		Group:    "producer, with IDMP or IDMPAUTO",
+		Consumer: "idempotent id, with IDMP",
+		Args:     "field, value, …",
+		IDs:      "the id (0-0 for `*`, ms-0 for `ms-*`), then MINID",
+		N0:       "MAXLEN",
+		N1:       "LIMIT",
+	},
 	Fields3: machine.OpFields{N3: behindClock, Name: "UNIQUE", Numbers: "TTL in ms, then WITHIN in ms"},
-	Flags3:  []machine.OpFlag{{machine.AddPath, "DELAYFIELD is a path"}, {machine.AddTTL, "TTL"}, {machine.AddReplace, "REPLACE"}, {machine.AddWithin, "WITHIN"}},
-	Fields2: machine.OpFields{N2: "DELAY or AT in ms"}, Flags2: []machine.OpFlag{{machine.AddDelay, "DELAY"}, {machine.AddAt, "AT"}, {machine.RefKeep, "KEEPREF"}},
-	Flags: append([]machine.OpFlag{{machine.AddNoMkStream, "NOMKSTREAM"}, {machine.AddAutoID, "*"}, {machine.AddAutoSeq, "ms-*"}, {machine.AddIdmp, "IDMP"}, {machine.AddIdmpAuto, "IDMPAUTO"}}, trimFlags...),
+	Flags3: []machine.OpFlag{
+		{machine.AddPath, "DELAYFIELD is a path"},
+		{machine.AddTTL, "TTL"},
+		{machine.AddReplace, "REPLACE"},
+		{machine.AddWithin, "WITHIN"},
+	},
+	Fields2: machine.OpFields{N2: "DELAY or AT in ms"},
+	Flags2:  []machine.OpFlag{{machine.AddDelay, "DELAY"}, {machine.AddAt, "AT"}, {machine.RefKeep, "KEEPREF"}},
+	Flags: append([]machine.OpFlag{
+		{machine.AddNoMkStream, "NOMKSTREAM"},
+		{machine.AddAutoID, "*"},
+		{machine.AddAutoSeq, "ms-*"},
+		{machine.AddIdmp, "IDMP"},
+		{machine.AddIdmpAuto, "IDMPAUTO"},
+	}, trimFlags...),
 }
 
 // ops describes the stream ops. In the descriptions, "key", "group" and "consumer" mean names, and
@@ -51,9 +79,16 @@ var ops = map[machine.Kind]machine.OpSpec{
 	machine.XAdd:    addRow,
 	machine.XAckAdd: ackAddRow(addRow),
 	machine.XTrim: {
-		Name: "XTRIM", Apply: applyXTrim, Fits: fitsXTrim, Words: wordsXTrim,
-		Fields: machine.OpFields{Key: "key", IDs: "MINID, or 0-0", N0: "MAXLEN", N1: "LIMIT"}, Flags: trimFlags, Flags2: []machine.OpFlag{{machine.RefKeep, "KEEPREF"}},
-		Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyReferred, Next: nextTrim, Took: tookTrim, Answer: machine.AnswerNumber}},
+		Name:   "XTRIM",
+		Apply:  applyXTrim,
+		Fits:   fitsXTrim,
+		Words:  wordsXTrim,
+		Fields: machine.OpFields{Key: "key", IDs: "MINID, or 0-0", N0: "MAXLEN", N1: "LIMIT"},
+		Flags:  trimFlags,
+		Flags2: []machine.OpFlag{{machine.RefKeep, "KEEPREF"}},
+		Long: machine.LongSpec{
+			Pieces: &machine.PieceSpec{Many: manyReferred, Next: nextTrim, Took: tookTrim, Answer: machine.AnswerNumber},
+		},
 	},
 	machine.XDel: {
 		Name: "XDEL", Apply: applyXDel, Fits: func(op *machine.Op) bool { return someIDs(op) && fitsPlans(op) },
@@ -87,14 +122,20 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Long: machine.LongSpec{Pieces: listedIDs},
 	},
 	machine.XNack: {
-		Name: "XNACK", Apply: applyXNack, Words: wordsXNack,
+		Name:  "XNACK",
+		Apply: applyXNack,
+		Words: wordsXNack,
 		Fits: func(op *machine.Op) bool {
 			return len(op.IDs) >= 1 && op.N[machine.NackMode] >= machine.NackSilent && op.N[machine.NackMode] <= machine.NackFatal &&
 				len(op.Failure()) <= groups.MaxErrorBytes
 		},
-		Fields: machine.OpFields{Key: "key", Group: "group", IDs: "ids", N0: "0 SILENT, 1 FAIL, 2 FATAL", N1: "RETRYCOUNT (-1 not given)"},
-		Flags:  []machine.OpFlag{{machine.NackForce, "FORCE"}}, Fields2: machine.OpFields{N2: "DELAY in ms"}, Flags2: []machine.OpFlag{{machine.NackDelay, "DELAY"}}, Flags3: strictFlag,
-		Fields4: machine.OpFields{Consumer: "ERROR"}, Flags4: []machine.OpFlag{{machine.NackError, "ERROR"}},
+		Fields:  machine.OpFields{Key: "key", Group: "group", IDs: "ids", N0: "0 SILENT, 1 FAIL, 2 FATAL", N1: "RETRYCOUNT (-1 not given)"},
+		Flags:   []machine.OpFlag{{machine.NackForce, "FORCE"}},
+		Fields2: machine.OpFields{N2: "DELAY in ms"},
+		Flags2:  []machine.OpFlag{{machine.NackDelay, "DELAY"}},
+		Flags3:  strictFlag,
+		Fields4: machine.OpFields{Consumer: "ERROR"},
+		Flags4:  []machine.OpFlag{{machine.NackError, "ERROR"}},
 		Fields6: roomField,
 		Long:    machine.LongSpec{Pieces: countedIDs},
 	},
@@ -104,8 +145,16 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fits: func(op *machine.Op) bool {
 			return len(op.Args) >= 1 && len(op.IDs) == len(op.Args) && machine.AtMostOne(op.Flags&(machine.ReadNoAck|machine.ReadReceipts))
 		},
-		Fields: machine.OpFields{Group: "group", Consumer: "consumer", Args: "keys", IDs: "one for each key, 2^64-1 twice for `>`",
-			N0: "COUNT", N1: "MAXCOUNT", N2: "MAXSIZE", N3: "CLAIM (-1 not given)"},
+		Fields: machine.OpFields{
+			Group:    "group",
+			Consumer: "consumer",
+			Args:     "keys",
+			IDs:      "one for each key, 2^64-1 twice for `>`",
+			N0:       "COUNT",
+			N1:       "MAXCOUNT",
+			N2:       "MAXSIZE",
+			N3:       "CLAIM (-1 not given)",
+		},
 		Flags: []machine.OpFlag{{machine.ReadNoAck, "NOACK"}}, Flags3: strictFlag,
 		Flags5:  []machine.OpFlag{{machine.ReadReceipts, "WITHRECEIPTS"}},
 		Fields6: roomField,
@@ -116,12 +165,32 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Traits: machine.ReadsStreams | machine.Delivers,
 	},
 	machine.XClaim: {
-		Name: "XCLAIM", Apply: applyXClaim, Fits: fitsXClaim, Words: wordsXClaim, Traits: machine.Delivers,
-		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer", IDs: "ids, then LASTID",
-			N0: "min-idle-time", N1: "RETRYCOUNT (-1 not given)", N2: "IDLE or TIME"},
-		Flags: []machine.OpFlag{{machine.ClaimForce, "FORCE"}, {machine.ClaimJustID, "JUSTID"}, {machine.ClaimLastID, "LASTID"}, {machine.ClaimIdle, "IDLE"}, {machine.ClaimTime, "TIME"}}, Flags3: strictFlag,
+		Name:   "XCLAIM",
+		Apply:  applyXClaim,
+		Fits:   fitsXClaim,
+		Words:  wordsXClaim,
+		Traits: machine.Delivers,
+		Fields: machine.OpFields{
+			Key:      "key",
+			Group:    "group",
+			Consumer: "consumer",
+			IDs:      "ids, then LASTID",
+			N0:       "min-idle-time",
+			N1:       "RETRYCOUNT (-1 not given)",
+			N2:       "IDLE or TIME",
+		},
+		Flags: []machine.OpFlag{
+			{machine.ClaimForce, "FORCE"},
+			{machine.ClaimJustID, "JUSTID"},
+			{machine.ClaimLastID, "LASTID"},
+			{machine.ClaimIdle, "IDLE"},
+			{machine.ClaimTime, "TIME"},
+		},
+		Flags3:  strictFlag,
 		Fields6: roomField,
-		Long:    machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: machine.AnswerList}},
+		Long: machine.LongSpec{
+			Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextIDs, Took: machine.TookList, Answer: machine.AnswerList},
+		},
 	},
 	machine.XAutoClaim: {
 		Name: "XAUTOCLAIM", Apply: applyXAutoClaim, Words: wordsXAutoClaim, Traits: machine.Delivers,
@@ -132,12 +201,17 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Long:    machine.LongSpec{Bound: boundAutoClaim},
 	},
 	machine.XGroupCreate: {
-		Name: "XGROUP CREATE", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXGroupCreate, Words: wordsGroupID,
-		Fields: machine.OpFields{Key: "key", Group: "group", IDs: "the id (0-0 for `$`)", N0: "ENTRIESREAD (-1 unknown)"},
-		Flags:  []machine.OpFlag{{machine.GroupMkStream, "MKSTREAM"}, {machine.GroupDollar, "$"}}, Fields2: machine.OpFields{Args: "option, value, …"},
-		Flags3: []machine.OpFlag{{machine.GroupStart, "behind entries"}},
-		Fits:   func(op *machine.Op) bool { return fitsGroupID(op) && fitsOptions(op) },
-		Traits: machine.SetsOptions,
+		Name:    "XGROUP CREATE",
+		Misfit:  checkOptions,
+		Level:   levelOfOptions,
+		Apply:   applyXGroupCreate,
+		Words:   wordsGroupID,
+		Fields:  machine.OpFields{Key: "key", Group: "group", IDs: "the id (0-0 for `$`)", N0: "ENTRIESREAD (-1 unknown)"},
+		Flags:   []machine.OpFlag{{machine.GroupMkStream, "MKSTREAM"}, {machine.GroupDollar, "$"}},
+		Fields2: machine.OpFields{Args: "option, value, …"},
+		Flags3:  []machine.OpFlag{{machine.GroupStart, "behind entries"}},
+		Fits:    func(op *machine.Op) bool { return fitsGroupID(op) && fitsOptions(op) },
+		Traits:  machine.SetsOptions,
 	},
 	machine.XGroupSetID: {
 		Name: "XGROUP SETID", Apply: applyXGroupSetID, Fits: fitsGroupID, Words: wordsGroupID,
@@ -153,7 +227,9 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer"},
 	},
 	machine.XGroupDelCons: {
-		Name: "XGROUP DELCONSUMER", Apply: applyXGroupDelConsumer, Words: func(op *machine.Op, w *machine.Words) { w.Bytes(op.Key, op.Group, op.Consumer) },
+		Name: "XGROUP DELCONSUMER", Apply: applyXGroupDelConsumer, Words: func(op *machine.Op, w *machine.Words) {
+			w.Bytes(op.Key, op.Group, op.Consumer)
+		},
 		Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "consumer"}, Flags3: strictFlag,
 	},
 	machine.XCfgSet: {
@@ -166,9 +242,11 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Traits:  machine.SetsOptions,
 	},
 	machine.XIdmpRecord: {
-		Name: "XIDMPRECORD", Apply: applyXIdmpRecord,
-		Fits:   func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.StampAheadMS] >= 0 },
-		Fields: machine.OpFields{Key: "key", Group: "producer", Consumer: "idempotent id", IDs: "the entry's id"}, Fields3: machine.OpFields{N3: behindClock},
+		Name:    "XIDMPRECORD",
+		Apply:   applyXIdmpRecord,
+		Fits:    func(op *machine.Op) bool { return len(op.IDs) == 1 && op.N[machine.StampAheadMS] >= 0 },
+		Fields:  machine.OpFields{Key: "key", Group: "producer", Consumer: "idempotent id", IDs: "the entry's id"},
+		Fields3: machine.OpFields{N3: behindClock},
 		Words: func(op *machine.Op, w *machine.Words) {
 			w.Bytes(op.Key, op.Producer(), op.IdempotentID())
 			w.IDs(op.IDs...)
@@ -181,11 +259,18 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Traits:  machine.SetsOptions,
 	},
 	machine.XPolicySet: {
-		Name: "XPOLICY SET", Misfit: checkOptions, Level: levelOfOptions, Apply: applyXPolicySet, Words: wordsXPolicySet,
-		Fits:    fitsPolicy,
-		Fields2: machine.OpFields{Key: "name", Args: "pattern of keys, pattern of groups (empty: options of streams too), option, value, …"},
-		Flags2:  []machine.OpFlag{{machine.PolicyWhole, "in a keyspace of one shard"}},
-		Traits:  machine.SetsOptions,
+		Name:   "XPOLICY SET",
+		Misfit: checkOptions,
+		Level:  levelOfOptions,
+		Apply:  applyXPolicySet,
+		Words:  wordsXPolicySet,
+		Fits:   fitsPolicy,
+		Fields2: machine.OpFields{
+			Key:  "name",
+			Args: "pattern of keys, pattern of groups (empty: options of streams too), option, value, …",
+		},
+		Flags2: []machine.OpFlag{{machine.PolicyWhole, "in a keyspace of one shard"}},
+		Traits: machine.SetsOptions,
 	},
 	machine.XPolicyDel: {
 		Name: "XPOLICY DEL", Apply: applyXPolicyDel, Fits: func(op *machine.Op) bool { return len(op.Key) > 0 },
@@ -204,20 +289,41 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags4:  []machine.OpFlag{{machine.CorrectReplace, "REPLACE"}},
 	},
 	machine.StreamDue: {
-		Name: "due", Apply: applyStreamDue, Words: wordsStreamDue,
+		Name:  "due",
+		Apply: applyStreamDue,
+		Words: wordsStreamDue,
 		Fits: func(op *machine.Op) bool {
 			return len(op.Args)%2 == 0 && op.N[machine.DueLimit] >= 1 && op.N[machine.DueRejected] >= 0 && fitsPlans(op)
 		},
-		What: "What a stream and its groups do by themselves at a time: entries expire, delayed entries arrive, windows end, deliveries fail, old entries go.",
-		Fields2: machine.OpFields{Key: "key", Args: "group, consumer, … that are waiting for entries: they count as seen",
-			N0: "how many entries at most", N1: "XADDs that were refused since they were counted last"},
-		Fields3: machine.OpFields{Numbers: plans}, Flags3: strictFlag,
+		What: "What a stream and its groups do by themselves at a time: " +
+			"entries expire, delayed entries arrive, windows end, deliveries fail, old entries go.",
+		Fields2: machine.OpFields{
+			Key:  "key",
+			Args: "group, consumer, … that are waiting for entries: they count as seen",
+			N0:   "how many entries at most",
+			N1:   "XADDs that were refused since they were counted last",
+		},
+		Fields3: machine.OpFields{Numbers: plans},
+		Flags3:  strictFlag,
 		Fields6: machine.OpFields{N2: "bytes of finished entries to shed", N3: "bytes of history to shed", Room: "room"},
 	},
 	machine.XScheduleSet: {
-		Name: "XSCHEDULE SET", Since: 3, Apply: applyXScheduleSet, Fits: fitsSchedule, Words: wordsXScheduleSet,
-		Fields: machine.OpFields{Key: "key", Group: "CRON", Consumer: "TZ", Args: "field, value, …", N0: "EVERY in ms", N1: "UNTIL (0 not given)", Name: "name", Numbers: plans},
-		Flags:  []machine.OpFlag{{machine.ScheduleNoMissed, "MISSED no"}, {machine.ScheduleNoOverlap, "OVERLAP no"}},
+		Name:  "XSCHEDULE SET",
+		Since: 3,
+		Apply: applyXScheduleSet,
+		Fits:  fitsSchedule,
+		Words: wordsXScheduleSet,
+		Fields: machine.OpFields{
+			Key:      "key",
+			Group:    "CRON",
+			Consumer: "TZ",
+			Args:     "field, value, …",
+			N0:       "EVERY in ms",
+			N1:       "UNTIL (0 not given)",
+			Name:     "name",
+			Numbers:  plans,
+		},
+		Flags: []machine.OpFlag{{machine.ScheduleNoMissed, "MISSED no"}, {machine.ScheduleNoOverlap, "OVERLAP no"}},
 	},
 	machine.XScheduleDel: {
 		Name: "XSCHEDULE DEL", Since: 3, Apply: applyXScheduleDel, Fits: fitsName, Words: wordsNamed,
@@ -240,8 +346,19 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields: machine.OpFields{Key: "key", IDs: "id", N0: "delay in ms"},
 	},
 	machine.XTotalSet: {
-		Name: "XTOTAL SET", Since: 3, Apply: applyXTotalSet, Fits: fitsTotal, Words: wordsXTotalSet,
-		Fields: machine.OpFields{Key: "key", Group: "TO", Args: "BY, SUM, MIN, MAX, FILTER (empty: not given)", N0: "WINDOW in ms", N1: "EVERY in ms", Name: "name"},
+		Name:  "XTOTAL SET",
+		Since: 3,
+		Apply: applyXTotalSet,
+		Fits:  fitsTotal,
+		Words: wordsXTotalSet,
+		Fields: machine.OpFields{
+			Key:   "key",
+			Group: "TO",
+			Args:  "BY, SUM, MIN, MAX, FILTER (empty: not given)",
+			N0:    "WINDOW in ms",
+			N1:    "EVERY in ms",
+			Name:  "name",
+		},
 	},
 	machine.XTotalDel: {
 		Name: "XTOTAL DEL", Since: 3, Apply: applyXTotalDel, Fits: fitsName, Words: wordsNamed,
@@ -256,11 +373,20 @@ var ops = map[machine.Kind]machine.OpSpec{
 }
 
 var queries = map[machine.Kind]machine.QuerySpec{
-	machine.XLen:           {Answer: queryXLen},
-	machine.XRange:         {Answer: queryXRange, Long: machine.LongSpec{Pieces: searchPieces}},
-	machine.XRead:          {Answer: queryXRead, Traits: machine.ReadsStreams, Long: machine.LongSpec{Pieces: searchPieces, Bound: boundRead}},
-	machine.XPendingSum:    {Answer: queryXPendingSum},
-	machine.XPendingRange:  {Answer: queryXPendingRange, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyListed, Next: nextPending, Took: tookPending, Answer: machine.AnswerList}}},
+	machine.XLen:   {Answer: queryXLen},
+	machine.XRange: {Answer: queryXRange, Long: machine.LongSpec{Pieces: searchPieces}},
+	machine.XRead: {
+		Answer: queryXRead,
+		Traits: machine.ReadsStreams,
+		Long:   machine.LongSpec{Pieces: searchPieces, Bound: boundRead},
+	},
+	machine.XPendingSum: {Answer: queryXPendingSum},
+	machine.XPendingRange: {
+		Answer: queryXPendingRange,
+		Long: machine.LongSpec{
+			Pieces: &machine.PieceSpec{Many: manyListed, Next: nextPending, Took: tookPending, Answer: machine.AnswerList},
+		},
+	},
 	machine.XInfoStream:    {Answer: queryXInfoStream},
 	machine.XInfoGroups:    {Answer: queryXInfoGroups},
 	machine.XInfoConsumers: {Answer: queryXInfoConsumers},
@@ -279,8 +405,18 @@ var queries = map[machine.Kind]machine.QuerySpec{
 	machine.XTotalNow:      {Answer: queryXTotalNow, Long: machine.LongSpec{Aside: longXTotalNow}},
 	machine.XPolicyList:    {Answer: queryXPolicyList},
 	machine.XPolicyExplain: {Answer: queryXPolicyExplain},
-	machine.XTrace:         {Answer: queryXTrace, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyLetters, Next: nextLetters, Took: machine.TookList, Answer: answerTrace}}},
-	machine.XQueues:        {Answer: queryXQueues, Long: machine.LongSpec{Pieces: &machine.PieceSpec{Many: always, Next: nextQueues, Took: machine.TookKeys, Answer: answerQueues}}},
+	machine.XTrace: {
+		Answer: queryXTrace,
+		Long: machine.LongSpec{
+			Pieces: &machine.PieceSpec{Many: manyLetters, Next: nextLetters, Took: machine.TookList, Answer: answerTrace},
+		},
+	},
+	machine.XQueues: {
+		Answer: queryXQueues,
+		Long: machine.LongSpec{
+			Pieces: &machine.PieceSpec{Many: always, Next: nextQueues, Took: machine.TookKeys, Answer: answerQueues},
+		},
+	},
 }
 
 func someIDs(op *machine.Op) bool { return len(op.IDs) >= 1 }
@@ -312,7 +448,8 @@ func fitsXTrim(op *machine.Op) bool {
 
 // trimFits reports whether the trim options of XADD and XTRIM are valid. MINID is IDs[at].
 func trimFits(op *machine.Op, at int) bool {
-	return machine.AtMostOne(op.Flags&(machine.TrimMaxLen|machine.TrimMinID)) && machine.AtMostOne(op.Flags&(machine.RefDelete|machine.RefAcked)) &&
+	return machine.AtMostOne(op.Flags&(machine.TrimMaxLen|machine.TrimMinID)) &&
+		machine.AtMostOne(op.Flags&(machine.RefDelete|machine.RefAcked)) &&
 		op.N[machine.TrimLength] >= 0 && op.N[machine.TrimAtMost] >= 0 && (op.Flags&machine.TrimMinID == 0 || len(op.IDs) > at)
 }
 

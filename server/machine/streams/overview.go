@@ -40,7 +40,9 @@ func (v *Overview) Totals() machine.StreamTotals { return v.ranking.Totals }
 
 // Behind returns the streams that are furthest behind, ordered by database and key.
 func (v *Overview) Behind() []Place {
-	return slices.SortedFunc(slices.Values(v.top), func(a, b Place) int { return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key)) })
+	return slices.SortedFunc(slices.Values(v.top), func(a, b Place) int {
+		return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key))
+	})
 }
 
 // Wants implements machine.Ranker.

@@ -190,8 +190,13 @@ func setRules(m *machine.Machine, o *machine.Object, g *groups.Group, rules *pol
 
 // PolicyOf returns the policy that an XPolicySet sets.
 func PolicyOf(op *machine.Op) policy.Policy {
-	return policy.Policy{Name: string(op.Key), Match: string(op.Args[0]), Group: string(op.Args[1]), Whole: op.Flags&machine.PolicyWhole != 0,
-		Values: changeOptions(op, policy.Values{})}
+	return policy.Policy{
+		Name:   string(op.Key),
+		Match:  string(op.Args[0]),
+		Group:  string(op.Args[1]),
+		Whole:  op.Flags&machine.PolicyWhole != 0,
+		Values: changeOptions(op, policy.Values{}),
+	}
 }
 
 // applySetPolicies takes over policies of another shard. It keeps the current policies if their

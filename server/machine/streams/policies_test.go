@@ -16,7 +16,12 @@ func TestLevelOfOptions(t *testing.T) {
 		option policy.Option
 	}{
 		{machine.Op{Logged: machine.Logged{Kind: machine.XCfgSet, Key: key}}, policy.MaxLen},
-		{machine.Op{Logged: machine.Logged{Kind: machine.XGroupCreate, Key: key, Group: group, Flags: machine.GroupDollar}}, policy.MaxDeliver},
+		{
+			machine.Op{
+				Logged: machine.Logged{Kind: machine.XGroupCreate, Key: key, Group: group, Flags: machine.GroupDollar},
+			},
+			policy.MaxDeliver,
+		},
 		{machine.Op{Logged: machine.Logged{Kind: machine.XGroupCfgSet, Key: key, Group: group}}, policy.MaxDeliver},
 		{machine.Op{Logged: machine.Logged{Kind: machine.XPolicySet, Key: key, Args: [][]byte{[]byte("*"), nil}}}, policy.MaxDeliver},
 	} {

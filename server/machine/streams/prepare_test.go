@@ -18,13 +18,36 @@ func TestPrepareDue(t *testing.T) {
 		x.add("s", 1)
 		for i := range many {
 			name := fmt.Appendf(nil, "g%04d", i)
-			x.do(machine.Op{Logged: machine.Logged{Kind: machine.XGroupCreate, Key: []byte("s"), Group: name, IDs: []stream.ID{{}}, N: [4]int64{-1}}})
-			x.do(machine.Op{Logged: machine.Logged{Kind: machine.XReadGroup, Args: list("s"), Group: name, Consumer: []byte("c"), IDs: []stream.ID{stream.MaxID}, N: [4]int64{1}}})
+			x.do(machine.Op{
+				Logged: machine.Logged{
+					Kind:  machine.XGroupCreate,
+					Key:   []byte("s"),
+					Group: name,
+					IDs:   []stream.ID{{}},
+					N:     [4]int64{-1},
+				},
+			})
+			x.do(machine.Op{
+				Logged: machine.Logged{
+					Kind:     machine.XReadGroup,
+					Args:     list("s"),
+					Group:    name,
+					Consumer: []byte("c"),
+					IDs:      []stream.ID{stream.MaxID},
+					N:        [4]int64{1},
+				},
+			})
 		}
 		if PrepareDue(x.m, 0, []byte("s")) || WatchesReaders(x.m, 0, []byte("s")) {
 			t.Fatal("a stream without rules is prepared, or its readers are watched")
 		}
-		x.want(machine.Op{Logged: machine.Logged{Kind: machine.XCfgSet, Key: []byte("s"), Args: list("GROUPIDLE", "1m", "DELETEACKED", "yes")}}, "+OK")
+		x.want(machine.Op{
+			Logged: machine.Logged{
+				Kind: machine.XCfgSet,
+				Key:  []byte("s"),
+				Args: list("GROUPIDLE", "1m", "DELETEACKED", "yes"),
+			},
+		}, "+OK")
 		if !WatchesReaders(x.m, 0, []byte("s")) {
 			t.Error("nobody says who blocks")
 		}

@@ -36,9 +36,16 @@ var deliveryRow = machine.OpSpec{
 		return someIDs(op) && len(op.Numbers) == 2*len(op.IDs) && len(op.Failure()) <= groups.MaxErrorBytes &&
 			uint64(op.N[machine.NackMode]) < uint64(len(DeliveryModes)) && op.N[machine.NackRetryCount] == -1
 	},
-	Fields: machine.OpFields{Key: "key", Group: "group", Consumer: "ERROR", IDs: "ids",
-		N0: "0 SILENT, 1 FAIL, 2 FATAL, 3 ACK, 4 EXTEND", N1: "-1", N2: "DELAY in ms",
-		Numbers: "for each id, the two numbers of its receipt (zeros if it was stale)"},
+	Fields: machine.OpFields{
+		Key:      "key",
+		Group:    "group",
+		Consumer: "ERROR",
+		IDs:      "ids",
+		N0:       "0 SILENT, 1 FAIL, 2 FATAL, 3 ACK, 4 EXTEND",
+		N1:       "-1",
+		N2:       "DELAY in ms",
+		Numbers:  "for each id, the two numbers of its receipt (zeros if it was stale)",
+	},
 	Flags:   append([]machine.OpFlag{{machine.NackDelay, "DELAY"}, {machine.NackError, "ERROR"}}, strictFlag...),
 	Fields6: roomField,
 	Long:    machine.LongSpec{Pieces: &machine.PieceSpec{Many: manyIDs, Next: nextReceipts, Took: machine.TookList, Answer: answerEach(0)}},

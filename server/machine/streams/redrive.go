@@ -94,7 +94,8 @@ func moveLetters(m *machine.Machine, op *machine.Op, o *machine.Object) int64 {
 			planMove(m, op, letter, &find.c, at)
 		}
 		_, anew := slices.BinarySearch(op.Numbers, at)
-		if op.Flags&machine.RedriveTo != 0 && !redriveTo(m, op, letter) || op.Flags&machine.RedriveTo == 0 && redriveBack(m, op, o, letter, anew).IsZero() {
+		if op.Flags&machine.RedriveTo != 0 && !redriveTo(m, op, letter) ||
+			op.Flags&machine.RedriveTo == 0 && redriveBack(m, op, o, letter, anew).IsZero() {
 			continue
 		}
 		removeLetter(m, o, id, letter)

@@ -76,7 +76,9 @@ func lacksLetters(o *machine.Object, op *machine.Op, any bool) error {
 }
 
 func noLetters(key []byte) resp.Error {
-	return resp.Error(fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it", key)).Safe()
+	return resp.Error(
+		fmt.Sprintf("ERR '%.128s' has entries, but no dead letters: name the DLQ of a group, as XGROUP CFGGET shows it",
+			key)).Safe()
 }
 
 // canGo reports whether XREDRIVE can move the dead letter under c out of the stream `from`. A

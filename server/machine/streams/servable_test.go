@@ -14,7 +14,15 @@ func TestClaimDueMS(t *testing.T) {
 	x.add("s", 1)
 	x.add("s", 2)
 	for _, key := range []string{"s", "e"} {
-		x.want(machine.Op{Logged: machine.Logged{Kind: machine.XGroupCreate, Key: []byte(key), Group: []byte("g"), Flags: machine.GroupMkStream | machine.GroupDollar, N: [4]int64{-1}}}, "+OK")
+		x.want(machine.Op{
+			Logged: machine.Logged{
+				Kind:  machine.XGroupCreate,
+				Key:   []byte(key),
+				Group: []byte("g"),
+				Flags: machine.GroupMkStream | machine.GroupDollar,
+				N:     [4]int64{-1},
+			},
+		}, "+OK")
 	}
 	claim := read("g", "d", 50, "e", "s")
 	check := func(due int64, servable bool) {
@@ -33,7 +41,17 @@ func TestClaimDueMS(t *testing.T) {
 	x.do(read("g", "c", -1, "s"))
 	x.nowMS += 20
 	check(1_000_060, false)
-	x.do(machine.Op{Logged: machine.Logged{Kind: machine.XClaim, Key: []byte("s"), Group: []byte("g"), Consumer: []byte("c"), IDs: id(3), N: [4]int64{0, -1}, Flags: machine.ClaimJustID}})
+	x.do(machine.Op{
+		Logged: machine.Logged{
+			Kind:     machine.XClaim,
+			Key:      []byte("s"),
+			Group:    []byte("g"),
+			Consumer: []byte("c"),
+			IDs:      id(3),
+			N:        [4]int64{0, -1},
+			Flags:    machine.ClaimJustID,
+		},
+	})
 	x.want(machine.Op{Logged: machine.Logged{Kind: machine.XDel, Key: []byte("s"), IDs: id(4)}}, ":1")
 	if got, _ := ClaimDueMS(x.m, &claim, x.nowMS); got != 1_000_060 {
 		t.Errorf("due at %d: that there is nothing yet is found when it is looked for", got)
@@ -55,7 +73,14 @@ func TestResolveMarks(t *testing.T) {
 	x.add("s", 1)
 	x.add("s", 2)
 	x.want(machine.Op{Logged: machine.Logged{Kind: machine.XDel, Key: []byte("s"), IDs: id(2)}}, ":1")
-	op := machine.Op{Logged: machine.Logged{Kind: machine.XRead, Args: list("s", "nos", "s", "s"), IDs: []stream.ID{{}, {}, {}, {MS: 7, Seq: 7}}}, Context: machine.Context{Marks: []byte("$$+\x00")}}
+	op := machine.Op{
+		Logged: machine.Logged{
+			Kind: machine.XRead,
+			Args: list("s", "nos", "s", "s"),
+			IDs:  []stream.ID{{}, {}, {}, {MS: 7, Seq: 7}},
+		},
+		Context: machine.Context{Marks: []byte("$$+\x00")},
+	}
 	ResolveMarks(x.m, &op)
 	if want := []stream.ID{{MS: 2}, {}, {}, {MS: 7, Seq: 7}}; !slices.Equal(op.IDs, want) {
 		t.Errorf("ids %v, want %v", op.IDs, want)

@@ -38,14 +38,23 @@ func (x *world) want(op machine.Op, want string) {
 // add appends an entry with the id ms-0 to a stream.
 func (x *world) add(key string, ms uint64) {
 	x.t.Helper()
-	if got := x.do(machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte(key), IDs: id(ms), Args: list("f", "v")}}); got[0] != '$' {
+	got := x.do(machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte(key), IDs: id(ms), Args: list("f", "v")}})
+	if got[0] != '$' {
 		x.t.Fatalf("XADD: %s", got)
 	}
 }
 
 // read is XREADGROUP with `>` for each key.
 func read(group, consumer string, claimMS int64, keys ...string) machine.Op {
-	op := machine.Op{Logged: machine.Logged{Kind: machine.XReadGroup, Group: []byte(group), Consumer: []byte(consumer), Args: list(keys...), N: [4]int64{0, 0, 0, claimMS}}}
+	op := machine.Op{
+		Logged: machine.Logged{
+			Kind:     machine.XReadGroup,
+			Group:    []byte(group),
+			Consumer: []byte(consumer),
+			Args:     list(keys...),
+			N:        [4]int64{0, 0, 0, claimMS},
+		},
+	}
 	for range keys {
 		op.IDs = append(op.IDs, stream.MaxID)
 	}

@@ -80,7 +80,15 @@ func TestKeptTexts(t *testing.T) {
 func TestLongBitOp(t *testing.T) {
 	x := newWorld(t)
 	x.fill("a", strings.Repeat("\x0f", 5<<20), "b", strings.Repeat("\x3c", 4<<20))
-	op := machine.Op{Logged: machine.Logged{Kind: machine.BitOp, AtMS: x.nowMS, Key: []byte("to"), Args: list("a", "b", "none"), N: [4]int64{int64(bitmap.Xor)}}}
+	op := machine.Op{
+		Logged: machine.Logged{
+			Kind: machine.BitOp,
+			AtMS: x.nowMS,
+			Key:  []byte("to"),
+			Args: list("a", "b", "none"),
+			N:    [4]int64{int64(bitmap.Xor)},
+		},
+	}
 	p, stopped, rounds := x.m.InPieces(&op), atomic.Bool{}, 0
 	if p == nil {
 		t.Fatal("long strings are combined with the lock")

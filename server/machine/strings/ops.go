@@ -19,10 +19,19 @@ func Type() machine.TypeSpec {
 
 var ops = map[machine.Kind]machine.OpSpec{
 	machine.Set: {
-		Name: "SET", Also: "SETNX, SETEX, PSETEX, GETSET", Apply: applySet, Fits: fitsSet, Words: wordsSet,
+		Name:   "SET",
+		Also:   "SETNX, SETEX, PSETEX, GETSET",
+		Apply:  applySet,
+		Fits:   fitsSet,
+		Words:  wordsSet,
 		Fields: machine.OpFields{Key: "key", Args: "value, then the value or digest to compare with", N0: "deadline in Unix ms (0 none)"},
-		Flags: append([]machine.OpFlag{{machine.SetNX, "NX"}, {machine.SetXX, "XX"}, {machine.SetGet, "GET"}, {machine.SetKeepTTL, "KEEPTTL"},
-			{machine.SetReplyInt, "SETNX"}}, conditionFlags...),
+		Flags: append([]machine.OpFlag{
+			{machine.SetNX, "NX"},
+			{machine.SetXX, "XX"},
+			{machine.SetGet, "GET"},
+			{machine.SetKeepTTL, "KEEPTTL"},
+			{machine.SetReplyInt, "SETNX"},
+		}, conditionFlags...),
 		Traits: machine.KeepsInput,
 	},
 	machine.GetDel: {
@@ -35,11 +44,19 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Flags:  []machine.OpFlag{{machine.GetExPersist, "PERSIST"}, {machine.GetExExpire, "PXAT"}},
 	},
 	machine.MSet: {
-		Name: "MSET", Also: "MSETNX, MSETEX", Apply: applyMSet, Words: wordsMSet,
+		Name:   "MSET",
+		Also:   "MSETNX, MSETEX",
+		Apply:  applyMSet,
+		Words:  wordsMSet,
 		Fits:   func(op *machine.Op) bool { return len(op.Args) >= 2 && len(op.Args)%2 == 0 },
 		Fields: machine.OpFields{Args: "key, value, …", N0: "deadline in Unix ms (0 none)"},
-		Flags:  []machine.OpFlag{{machine.SetNX, "NX"}, {machine.SetXX, "XX"}, {machine.SetKeepTTL, "KEEPTTL"}, {machine.SetReplyInt, "MSETNX or MSETEX"}},
-		Long:   machine.LongSpec{Texts: &machine.LongTexts{Without: machine.SetXX}},
+		Flags: []machine.OpFlag{
+			{machine.SetNX, "NX"},
+			{machine.SetXX, "XX"},
+			{machine.SetKeepTTL, "KEEPTTL"},
+			{machine.SetReplyInt, "MSETNX or MSETEX"},
+		},
+		Long: machine.LongSpec{Texts: &machine.LongTexts{Without: machine.SetXX}},
 	},
 	machine.Append: {
 		Name: "APPEND", Apply: applyAppend, Fits: machine.OneArg,
@@ -71,8 +88,14 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fits: func(op *machine.Op) bool {
 			return (len(op.Args) == 0 || len(op.Args) == 3) && op.N[machine.DeadlineMS] >= 0
 		},
-		Fields: machine.OpFields{Key: "key", Args: "with BYFLOAT: increment, LBOUND and UBOUND as text, empty for no bound",
-			N0: "deadline in Unix ms (0 none)", N1: "increment", N2: "LBOUND", N3: "UBOUND"},
+		Fields: machine.OpFields{
+			Key:  "key",
+			Args: "with BYFLOAT: increment, LBOUND and UBOUND as text, empty for no bound",
+			N0:   "deadline in Unix ms (0 none)",
+			N1:   "increment",
+			N2:   "LBOUND",
+			N3:   "UBOUND",
+		},
 		Flags: []machine.OpFlag{{machine.IncrSaturate, "SATURATE"}, {machine.IncrPersist, "PERSIST"}, {machine.IncrIfNone, "ENX"}},
 	},
 	machine.SetBit: {

@@ -95,7 +95,15 @@ func (x *world) fill(pairs ...string) {
 // addEntry appends an entry to a stream, a key of another type.
 func (x *world) addEntry(key string, ms uint64) {
 	x.t.Helper()
-	if got := x.do(machine.Op{Logged: machine.Logged{Kind: machine.XAdd, Key: []byte(key), IDs: []stream.ID{{MS: ms, Seq: 1}}, Args: list("f", "v")}}); got[0] != '$' {
+	got := x.do(machine.Op{
+		Logged: machine.Logged{
+			Kind: machine.XAdd,
+			Key:  []byte(key),
+			IDs:  []stream.ID{{MS: ms, Seq: 1}},
+			Args: list("f", "v"),
+		},
+	})
+	if got[0] != '$' {
 		x.t.Fatalf("XADD: %s", got)
 	}
 }

@@ -39,7 +39,14 @@ func TestSearchesFindTheNearest(t *testing.T) {
 	for range 60 {
 		centre := geo.Place{Longitude: 10 + r.NormFloat64(), Latitude: 50 + r.NormFloat64()}
 		far := r.IntN(2) == 0
-		op := machine.Op{Logged: machine.Logged{Kind: machine.GeoSearch, Key: []byte("z"), Flags: machine.GeoNear, N: [4]int64{int64(r.IntN(3) * r.IntN(300))}}}
+		op := machine.Op{
+			Logged: machine.Logged{
+				Kind:  machine.GeoSearch,
+				Key:   []byte("z"),
+				Flags: machine.GeoNear,
+				N:     [4]int64{int64(r.IntN(3) * r.IntN(300))},
+			},
+		}
 		stored := machine.Op{Logged: machine.Logged{Kind: machine.ZRange, Key: []byte("near"), N: [4]int64{0, -1, 0, -1}}}
 		if far {
 			op.Flags, stored.Flags = machine.GeoFar, machine.RangeReverse
@@ -125,7 +132,14 @@ func TestLongSearchOfExpiredKey(t *testing.T) {
 func TestLongReplyOfSearch(t *testing.T) {
 	m := machine.New(1)
 	add := addPlaces(m, 300)
-	search := machine.Op{Logged: machine.Logged{Kind: machine.GeoSearch, Key: []byte("z"), Scores: []float64{1000, 10, 50, 500}, Flags: machine.GeoWithCoord | machine.GeoWithHash}}
+	search := machine.Op{
+		Logged: machine.Logged{
+			Kind:   machine.GeoSearch,
+			Key:    []byte("z"),
+			Scores: []float64{1000, 10, 50, 500},
+			Flags:  machine.GeoWithCoord | machine.GeoWithHash,
+		},
+	}
 	var want resp.Writer
 	m.Query(&search, &want, 1)
 	w := resp.Writer{Piece: 500}

@@ -50,7 +50,8 @@ func (c *combination) freeze() *combination {
 
 func (p *storePlan) Same(image machine.Plan) bool {
 	then, ok := image.(*storePlan)
-	return ok && p.limits == then.limits && p.alike(then) && !slices.ContainsFunc(p.sources, func(s scored) bool { return !s.same(then.source(s.place)) })
+	return ok && p.limits == then.limits && p.alike(then) &&
+		!slices.ContainsFunc(p.sources, func(s scored) bool { return !s.same(then.source(s.place)) })
 }
 
 // alike reports whether two combinations combine the same keys in the same way. If there are

@@ -116,7 +116,8 @@ func (p *searchPlan) Update(result machine.Collection, members [][]byte) {
 }
 
 func fitsSearch(op *machine.Op) bool {
-	if len(op.Scores) < 4 || len(op.Scores) > 5 || len(op.Args) > 1 || !numbers(op.Scores) || geo.UnitName(op.Scores[0]) == "" || min(op.Scores[3], op.Scores[len(op.Scores)-1]) < 0 {
+	if len(op.Scores) < 4 || len(op.Scores) > 5 || len(op.Args) > 1 || !numbers(op.Scores) ||
+		geo.UnitName(op.Scores[0]) == "" || min(op.Scores[3], op.Scores[len(op.Scores)-1]) < 0 {
 		return false
 	}
 	place := geo.Place{Longitude: op.Scores[1], Latitude: op.Scores[2]}

@@ -13,8 +13,15 @@ import (
 
 var (
 	aggregateNames = [...]string{"SUM", "MIN", "MAX", "COUNT"}
-	scoreFlags     = []machine.OpFlag{{machine.ScoreNX, "NX"}, {machine.ScoreXX, "XX"}, {machine.ScoreGT, "GT"}, {machine.ScoreLT, "LT"}, {machine.ScoreChanged, "CH"}, {machine.ScoreIncr, "INCR"}}
-	endFlags       = []machine.OpFlag{{machine.RangeAbove, "without the lower end"}, {machine.RangeBelow, "without the upper end"}}
+	scoreFlags     = []machine.OpFlag{
+		{machine.ScoreNX, "NX"},
+		{machine.ScoreXX, "XX"},
+		{machine.ScoreGT, "GT"},
+		{machine.ScoreLT, "LT"},
+		{machine.ScoreChanged, "CH"},
+		{machine.ScoreIncr, "INCR"},
+	}
+	endFlags = []machine.OpFlag{{machine.RangeAbove, "without the lower end"}, {machine.RangeBelow, "without the upper end"}}
 )
 
 var ops = map[machine.Kind]machine.OpSpec{
@@ -32,38 +39,78 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Long:    machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
 	},
 	machine.ZRemRangeByScore: {
-		Name: "ZREMRANGEBYSCORE", Apply: applyRemoveRange, Words: wordsScoreRange, Fits: fitsRange,
-		Fields2: machine.OpFields{Key: "key", Scores: "lowest and highest"}, Flags2: append(endFlags, machine.OpFlag{machine.RangeByScore, "always"}),
-		Long: machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
+		Name:    "ZREMRANGEBYSCORE",
+		Apply:   applyRemoveRange,
+		Words:   wordsScoreRange,
+		Fits:    fitsRange,
+		Fields2: machine.OpFields{Key: "key", Scores: "lowest and highest"},
+		Flags2:  append(endFlags, machine.OpFlag{machine.RangeByScore, "always"}),
+		Long:    machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
 	},
 	machine.ZRemRangeByLex: {
-		Name: "ZREMRANGEBYLEX", Apply: applyRemoveRange, Fits: fitsRange, Words: wordsLexRange,
-		Fields2: machine.OpFields{Key: "key", Args: "first and last, as in the command"}, Flags2: []machine.OpFlag{{machine.RangeByLex, "always"}},
-		Long: machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
+		Name:    "ZREMRANGEBYLEX",
+		Apply:   applyRemoveRange,
+		Fits:    fitsRange,
+		Words:   wordsLexRange,
+		Fields2: machine.OpFields{Key: "key", Args: "first and last, as in the command"},
+		Flags2:  []machine.OpFlag{{machine.RangeByLex, "always"}},
+		Long:    machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
 	},
 	machine.ZPop: {
-		Name: "ZMPOP", Also: "ZPOPMIN, ZPOPMAX, BZPOPMIN, BZPOPMAX, BZMPOP", Apply: applyPop, Words: wordsPop,
+		Name:    "ZMPOP",
+		Also:    "ZPOPMIN, ZPOPMAX, BZPOPMIN, BZPOPMAX, BZMPOP",
+		Apply:   applyPop,
+		Words:   wordsPop,
 		Fits:    func(op *machine.Op) bool { return len(op.Args) >= 1 && op.N[machine.PopCount] >= -1 },
-		Fields2: machine.OpFields{Args: "keys", N0: "COUNT (-1 not given)"}, Flags2: []machine.OpFlag{{machine.PopMax, "MAX"}, {machine.PopKeyed, "with the key in the reply"}},
-		Awaits: machine.Awaits{Type: machine.TypeZSet},
-		Long:   machine.LongSpec{Pieces: machine.Taking(poppedKey)},
+		Fields2: machine.OpFields{Args: "keys", N0: "COUNT (-1 not given)"},
+		Flags2:  []machine.OpFlag{{machine.PopMax, "MAX"}, {machine.PopKeyed, "with the key in the reply"}},
+		Awaits:  machine.Awaits{Type: machine.TypeZSet},
+		Long:    machine.LongSpec{Pieces: machine.Taking(poppedKey)},
 	},
 	machine.ZRangeStore: {
-		Name: "ZRANGESTORE", Apply: applyRangeStore, Words: wordsRangeStore, Fits: fitsRange,
-		Fields2: machine.OpFields{Key: "key", Group: "destination", Args: "BYLEX: first and last, as in the command", N0: "first rank", N1: "last rank",
-			N2: "LIMIT: offset", N3: "LIMIT: count (-1 none)", Scores: "BYSCORE: lowest and highest"},
-		Flags2: append(endFlags, machine.OpFlag{machine.RangeByScore, "BYSCORE"}, machine.OpFlag{machine.RangeByLex, "BYLEX"}, machine.OpFlag{machine.RangeReverse, "REV"}),
-		Long:   machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
+		Name:  "ZRANGESTORE",
+		Apply: applyRangeStore,
+		Words: wordsRangeStore,
+		Fits:  fitsRange,
+		Fields2: machine.OpFields{
+			Key:    "key",
+			Group:  "destination",
+			Args:   "BYLEX: first and last, as in the command",
+			N0:     "first rank",
+			N1:     "last rank",
+			N2:     "LIMIT: offset",
+			N3:     "LIMIT: count (-1 none)",
+			Scores: "BYSCORE: lowest and highest",
+		},
+		Flags2: append(endFlags, machine.OpFlag{machine.RangeByScore, "BYSCORE"},
+			machine.OpFlag{machine.RangeByLex, "BYLEX"}, machine.OpFlag{machine.RangeReverse, "REV"}),
+		Long: machine.LongSpec{Pieces: machine.StoringKey, Plan: planRange},
 	},
 	machine.ZUnionStore: storeKind("ZUNIONSTORE"),
 	machine.ZInterStore: storeKind("ZINTERSTORE"),
 	machine.ZDiffStore:  storeKind("ZDIFFSTORE"),
 	machine.GeoSearchStore: {
-		Name: "GEOSEARCHSTORE", Also: "GEORADIUS, GEORADIUSBYMEMBER", Since: 3, Apply: applySearchStore, Words: wordsSearch, Fits: fitsSearch,
-		Fields: machine.OpFields{Key: "key", Group: "destination", Args: "the member in the centre", N0: "COUNT (0 none)",
-			Scores: "metres of the unit; longitude and latitude of the centre, if it is no member; then the radius, or width and height of a box, in the unit"},
-		Flags: []machine.OpFlag{{machine.GeoNear, "ASC"}, {machine.GeoFar, "DESC"}, {machine.GeoAny, "ANY"}, {machine.GeoDistances, "STOREDIST"},
-			{machine.GeoRadius, "GEORADIUS or GEORADIUSBYMEMBER"}},
+		Name:  "GEOSEARCHSTORE",
+		Also:  "GEORADIUS, GEORADIUSBYMEMBER",
+		Since: 3,
+		Apply: applySearchStore,
+		Words: wordsSearch,
+		Fits:  fitsSearch,
+		Fields: machine.OpFields{
+			Key:   "key",
+			Group: "destination",
+			Args:  "the member in the centre",
+			N0:    "COUNT (0 none)",
+			Scores: "metres of the unit; longitude and latitude of the centre, if it is no member; " +
+				"then the radius, or width and height of a box, in the unit",
+		},
+		Flags: []machine.OpFlag{
+			{machine.GeoNear, "ASC"},
+			{machine.GeoFar, "DESC"},
+			{machine.GeoAny, "ANY"},
+			{machine.GeoDistances, "STOREDIST"},
+			{machine.GeoRadius, "GEORADIUS or GEORADIUSBYMEMBER"},
+		},
 		Long: machine.LongSpec{Pieces: machine.StoringKey, Plan: planSearch},
 	},
 	machine.ZMove: {
@@ -125,8 +172,10 @@ func storeKind(name string) machine.OpSpec {
 func numbers(scores []float64) bool { return !slices.ContainsFunc(scores, math.IsNaN) }
 
 func fitsAdd(op *machine.Op) bool {
-	return len(op.Args) >= 1 && len(op.Args) == len(op.Scores) && numbers(op.Scores) && machine.AtMostOne(op.Flags&(machine.ScoreNX|machine.ScoreXX)) &&
-		machine.AtMostOne(op.Flags&(machine.ScoreNX|machine.ScoreGT|machine.ScoreLT)) && (len(op.Args) == 1 || op.Flags&machine.ScoreIncr == 0)
+	return len(op.Args) >= 1 && len(op.Args) == len(op.Scores) && numbers(op.Scores) &&
+		machine.AtMostOne(op.Flags&(machine.ScoreNX|machine.ScoreXX)) &&
+		machine.AtMostOne(op.Flags&(machine.ScoreNX|machine.ScoreGT|machine.ScoreLT)) &&
+		(len(op.Args) == 1 || op.Flags&machine.ScoreIncr == 0)
 }
 
 // fitsRange reports whether op has all that memberRange needs.

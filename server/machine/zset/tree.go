@@ -178,7 +178,8 @@ func (x *texts) insertAt(n *node, it item, text []byte) (left, right *node) {
 		return n, nil
 	}
 	*k = low.asKid()
-	n.children, right = insertInto(n.children, i+1, high.asKid(), maxKids, x.epoch, func(r *node, children []childRef) { r.children = children })
+	n.children, right = insertInto(n.children, i+1, high.asKid(), maxKids,
+		x.epoch, func(r *node, children []childRef) { r.children = children })
 	return n, right
 }
 

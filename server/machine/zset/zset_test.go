@@ -233,7 +233,8 @@ func TestNegativeZero(t *testing.T) {
 func TestScores(t *testing.T) {
 	scores := []float64{0, 1.5, math.Inf(1), math.Inf(-1), math.MaxFloat64, 5e-324, 1e18, -1e18}
 	for shift := range 54 {
-		scores = append(scores, float64(int64(1)<<shift), float64(int64(1)<<shift-1), -float64(int64(1)<<shift), -float64(int64(1)<<shift+1))
+		scores = append(scores, float64(int64(1)<<shift), float64(int64(1)<<shift-1),
+			-float64(int64(1)<<shift), -float64(int64(1)<<shift+1))
 	}
 	few, many := New(), New()
 	for i := range 200 {

@@ -148,7 +148,8 @@ func (v *Value) Place(key string, deadlineMS int64, restName string, rest []byte
 	if err == nil {
 		_, err = v.Do(append([]string{"XIMPORT", "PLACE", key, v.Name, restName, fmt.Sprint(deadlineMS)}, options...)...)
 	}
-	if refusal, _ := errors.AsType[resp.Error](err); slices.Contains([]string{"ERR", "WRONGTYPE", "BUSYKEY", "OOM", "NOPERM"}, refusal.Code()) {
+	refusal, _ := errors.AsType[resp.Error](err)
+	if slices.Contains([]string{"ERR", "WRONGTYPE", "BUSYKEY", "OOM", "NOPERM"}, refusal.Code()) {
 		_, _ = v.Do("DEL", restName) // it expires otherwise
 	}
 	if v.deadlineMS != 0 && errors.Is(err, resp.ErrNoSuchKey) { // the value itself has expired

@@ -104,7 +104,8 @@ func ReadNumber(text string) (f float64, size int) {
 	}
 	base, exponent := "0123456789", byte('e')
 	if len(rest) > 2 && rest[0] == '0' && rest[1]|0x20 == 'x' {
-		if hex := "0123456789abcdefABCDEF"; strings.IndexByte(hex, rest[2]) >= 0 || rest[2] == '.' && len(rest) > 3 && strings.IndexByte(hex, rest[3]) >= 0 {
+		hex := "0123456789abcdefABCDEF"
+		if strings.IndexByte(hex, rest[2]) >= 0 || rest[2] == '.' && len(rest) > 3 && strings.IndexByte(hex, rest[3]) >= 0 {
 			base, exponent, i = hex, 'p', i+2
 		}
 	}

@@ -18,7 +18,10 @@ func TestBackupCost(t *testing.T) {
 	const inMS, seconds = 50, 20
 	for _, pipeline := range []int{1, 50} {
 		t.Run(fmt.Sprint("pipeline=", pipeline), func(t *testing.T) {
-			servers := []*kit.Process{kit.StartStreamd(t, kit.PlainBinary), kit.StartStreamd(t, kit.PlainBinary, "--backup-target", t.TempDir())}
+			servers := []*kit.Process{
+				kit.StartStreamd(t, kit.PlainBinary),
+				kit.StartStreamd(t, kit.PlainBinary, "--backup-target", t.TempDir()),
+			}
 			var clients []*kit.Client
 			for _, p := range servers {
 				for range inMS / pipeline {

@@ -106,8 +106,15 @@ func TestRestoreMerges(t *testing.T) {
 	c.RunLines("XREADGROUP GROUP plain old COUNT 2 STREAMS q >", "XACK q plain 1",
 		"XREADGROUP GROUP away old STREAMS q >", "XACK q away 2", "XREADGROUP GROUP away old STREAMS q >", "XACK q away 1 4")
 	makeRichQueue(c, "rich")
-	rich := []string{"XSCHEDULE LIST rich", "XTOTAL NOW rich sum", "XREADGROUP GROUP g worker STREAMS rich 0", "XPOLICY EXPLAIN rich g", "XPOLICY EXPLAIN rich",
-		"XADD rich IDMP producer one * k a n 1", "XADD rich UNIQUE name DELAY 1d * n 4"}
+	rich := []string{
+		"XSCHEDULE LIST rich",
+		"XTOTAL NOW rich sum",
+		"XREADGROUP GROUP g worker STREAMS rich 0",
+		"XPOLICY EXPLAIN rich g",
+		"XPOLICY EXPLAIN rich",
+		"XADD rich IDMP producer one * k a n 1",
+		"XADD rich UNIQUE name DELAY 1d * n 4",
+	}
 	want, args := c.RunLines(rich...), []string{"restore", backedUp(p), "--to", p.Addr, "--match", "*", "--merge"}
 
 	for _, mode := range []string{"NORMAL", "TINY"} {
@@ -149,7 +156,8 @@ func TestRestoreWithOtherShards(t *testing.T) {
 	t.Parallel()
 	p := kit.StartTCP(t, kit.Binary)
 	c, keys := p.Client(), strings.Fields("a b c d e f")
-	c.RunLines("DEBUG BUNDLES TINY", "XPOLICY SET all MATCH * MAXAGE 100d", "XGROUP CREATE far g 0 MKSTREAM DLQ away", "SELECT 1", "SET k v", "SELECT 0")
+	c.RunLines("DEBUG BUNDLES TINY", "XPOLICY SET all MATCH * MAXAGE 100d",
+		"XGROUP CREATE far g 0 MKSTREAM DLQ away", "SELECT 1", "SET k v", "SELECT 0")
 	c.Want(`"l"`, "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('one', function() return 1 end)")
 	for _, key := range keys {
 		makeRichQueue(c, key)
@@ -174,7 +182,8 @@ func TestRestoreWithOtherShards(t *testing.T) {
 			kit.Until(t, "a warning", func() bool { return strings.Contains(p.Log.String(), "cluster-shards is ignored") })
 			p.Eventually(":6", "DBSIZE")
 			kit.Until(t, "the feature level", func() bool { return p.ClusterStatus(t).Level >= 4 })
-			kit.WantRun(t, 1, `restored 1 key.*"far": .*slot`, "restore", far, "--to", p.Addr, "--match", "far", "--match", "a", "--replace")
+			kit.WantRun(t, 1, `restored 1 key.*"far": .*slot`, "restore", far,
+				"--to", p.Addr, "--match", "far", "--match", "a", "--replace")
 		}
 		if got := view(p.Client()); got != want {
 			t.Fatalf("with %q:\n%s\nwant:\n%s", how, got, want)

@@ -137,7 +137,8 @@ func TestMomentsOfCluster(t *testing.T) {
 		client := c.Nodes[0].Client()
 		kit.Until(t, "a split", func() bool { return client.Do("CLUSTER", "SPLIT", "15000", "16383").Err() == nil })
 	}
-	checkMoments(t, target, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.Nodes[0].Addr}}), kill(0), split, kill(1), kill(2))
+	checkMoments(t, target, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.Nodes[0].Addr}}),
+		kill(0), split, kill(1), kill(2))
 	kit.WantRun(t, 0, "with 4 shards", "restore", target, suite.ShortDir(t), "--cluster")
 	kit.WantRun(t, 0, "restored 8 keys", "restore", target, "--match", "*", "--merge", "--to", c.Nodes[0].Addr)
 }
@@ -185,7 +186,8 @@ func TestDeletedQueueComesBack(t *testing.T) {
 	target, args := kit.Continuous(t)
 	p := kit.StartTCP(t, kit.Binary, args...)
 	line := regexp.MustCompile(`restore /backup/orders .*--deleted.*--to `).Find(manual)
-	command := exec.CommandContext(t.Context(), kit.Binary, strings.Fields(strings.Replace(string(line), "/backup/orders", target, 1)+p.Addr)...)
+	command := exec.CommandContext(t.Context(), kit.Binary,
+		strings.Fields(strings.Replace(string(line), "/backup/orders", target, 1)+p.Addr)...)
 	kit.Uploaded(t, target)
 
 	c, sent, done := p.Client(), 0, map[string]int{}

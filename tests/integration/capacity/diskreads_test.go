@@ -161,7 +161,8 @@ func TestDamageChangesNothing(t *testing.T) {
 		kit.Equal(t, commands, got, damaged)
 		kit.Equal(t, "the digest after "+commands, c.Do("DEBUG", "DIGEST").String(), digest)
 	}
-	kit.Equal(t, "entries before", len(c.Do("XREADGROUP", "GROUP", "g", "c", "COUNT", "69", "STREAMS", "s", ">").Elems[0].Elems[1].Elems), 69)
+	kit.Equal(t, "entries before",
+		len(c.Do("XREADGROUP", "GROUP", "g", "c", "COUNT", "69", "STREAMS", "s", ">").Elems[0].Elems[1].Elems), 69)
 	kit.Equal(t, "entries after", len(c.Do("XRANGE", "s", "71", "+").Elems), 30)
 	kit.Equal(t, "queues", len(c.Do("XQUEUES").Elems), 1)
 

@@ -94,7 +94,8 @@ func TestFrameworksRetry(t *testing.T) {
 		q.publish("bad")
 		q.holds(0, 1)
 		letter := kit.Must[[]redis.XMessage](q.t)(q.c.XRange(q.t.Context(), q.dead(), "-", "+").Result())[0].Values
-		kit.Equal(q.t, "the dead letter", kit.Joined(letter["dlq-stream"], letter["dlq-deliveries"], letter["dlq-reason"]), q.stream+" 3 maxdeliver")
+		kit.Equal(q.t, "the dead letter",
+			kit.Joined(letter["dlq-stream"], letter["dlq-deliveries"], letter["dlq-reason"]), q.stream+" 3 maxdeliver")
 		picky.Kill()
 
 		kit.Equal(q.t, "XREDRIVE", kit.Must[int64](q.t)(q.c.Do(q.t.Context(), "XREDRIVE", q.dead()).Int64()), 1)
@@ -122,7 +123,8 @@ func TestFrameworksOrder(t *testing.T) {
 	withFrameworks(t, "VISIBILITY 1h", which, func(q *jobs) {
 		const customers, each = 4, 10
 		path := fieldOf[strings.TrimPrefix(q.stream, "jobs:")] + ".customer"
-		kit.Must[any](q.t)(q.c.Do(q.t.Context(), "XPOLICY", "SET", q.stream, "MATCH", q.stream, "KEYFIELD", path, "KEYORDER", "yes").Result())
+		kit.Must[any](q.t)(q.c.Do(q.t.Context(), "XPOLICY", "SET", q.stream,
+			"MATCH", q.stream, "KEYFIELD", path, "KEYORDER", "yes").Result())
 		out := q.team(3, "slow")
 		kit.Until(q.t, "a group", func() bool { return len(q.c.XInfoGroups(q.t.Context(), q.stream).Val()) == 1 })
 		var texts []string
@@ -195,7 +197,8 @@ func (q *jobs) holds(jobs, dead int64) {
 	q.t.Helper()
 	kit.Until(q.t, fmt.Sprintf("%d jobs, %d dead letters", jobs, dead), func() bool {
 		ctx := q.t.Context()
-		return kit.Must[int64](q.t)(q.c.XLen(ctx, q.stream).Result()) == jobs && kit.Must[int64](q.t)(q.c.XLen(ctx, q.dead()).Result()) == dead
+		return kit.Must[int64](q.t)(q.c.XLen(ctx, q.stream).Result()) == jobs &&
+			kit.Must[int64](q.t)(q.c.XLen(ctx, q.dead()).Result()) == dead
 	})
 }
 

@@ -45,7 +45,11 @@ func watchRedis(t *testing.T) *watched {
 	const server = "appendonly yes\nrepl-diskless-sync-delay 0\n"
 	first := start(server)
 	master := "127.0.0.1 " + kit.PortIn(first.Addr)
-	w := &watched{t: t, control: true, servers: []*kit.Process{first, start(server + "replicaof " + master), start(server + "replicaof " + master)}}
+	w := &watched{
+		t:       t,
+		control: true,
+		servers: []*kit.Process{first, start(server + "replicaof " + master), start(server + "replicaof " + master)},
+	}
 	for range 3 {
 		w.sentinels = append(w.sentinels, start("sentinel monitor mymaster "+master+" 2\n"+
 			"sentinel down-after-milliseconds mymaster 1000\nsentinel failover-timeout mymaster 3000", "--sentinel").Addr)

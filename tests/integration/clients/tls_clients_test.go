@@ -21,8 +21,11 @@ import (
 )
 
 // secureUser makes a user who may only use streams of jobs.
-var secureUser = []string{"ACL", "SETUSER", "worker", "on", ">secret", "~jobs:*", "+@stream", "+@connection", "+command", "+info", "+cluster|slots", "+cluster|info",
-	"+cluster|shards", "+cluster|nodes", "+acl|whoami"}
+var secureUser = []string{
+	"ACL", "SETUSER", "worker", "on", ">secret", "~jobs:*", "+@stream",
+	"+@connection", "+command", "+info", "+cluster|slots", "+cluster|info",
+	"+cluster|shards", "+cluster|nodes", "+acl|whoami",
+}
 
 // secureClients returns programs that do the same work with different libraries, over TLS and as
 // the user of secureUser.
@@ -49,7 +52,8 @@ func TestSecureClients(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary, append(certs.Flags(port), "--tls-auth-clients", "no")...)
 	p.Client().Want("+OK", secureUser...)
 	cli := kit.Tool(t, "redis-cli")
-	got := kit.RunTool(t, "", cli, "-p", port, "--tls", "--cacert", certs.Path("ca.crt"), "--user", "worker", "--pass", "secret", "--no-auth-warning", "XADD", "jobs:cli", "1-1", "a", "b")
+	got := kit.RunTool(t, "", cli, "-p", port, "--tls", "--cacert", certs.Path("ca.crt"),
+		"--user", "worker", "--pass", "secret", "--no-auth-warning", "XADD", "jobs:cli", "1-1", "a", "b")
 	kit.Equal(t, "redis-cli", got, "1-1\n")
 	playSecure(t, certs, []string{addr}, nil, p.GoRedis(3, func(o *redis.Options) {
 		o.Network, o.Addr, o.Username, o.Password, o.TLSConfig = "tcp", addr, "worker", "secret", certs.Client("")
@@ -73,7 +77,8 @@ func TestSecureClientsCluster(t *testing.T) {
 		addr := kit.FreeAddr(t)
 		_, port, _ := net.SplitHostPort(addr)
 		_, peerPort, _ := net.SplitHostPort(peer)
-		p := kit.StartStreamd(t, kit.Binary, append(append(certs.Flags(port), "--tls-auth-clients", "no", "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes",
+		p := kit.StartStreamd(t, kit.Binary, append(append(certs.Flags(port),
+			"--tls-auth-clients", "no", "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes",
 			"--cluster-port", peerPort), begin...)...)
 		p.Addr = addr
 		c.Nodes, addrs = append(c.Nodes, p), append(addrs, addr)

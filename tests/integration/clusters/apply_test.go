@@ -25,7 +25,8 @@ func TestApplyOnShards(t *testing.T) {
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, out := kit.RunStreamd(t, "apply", path, "--prune", "--addr", c.Nodes[0].Addr); code != wantCode || !strings.Contains(out, want) {
+		if code, out := kit.RunStreamd(t, "apply", path, "--prune", "--addr", c.Nodes[0].Addr); code != wantCode ||
+			!strings.Contains(out, want) {
 			t.Fatalf("code %d, want %d and %q: %s", code, wantCode, want, out)
 		}
 	}

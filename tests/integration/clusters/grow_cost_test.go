@@ -18,8 +18,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// pacedLoad has a client for each of eight partitions, which adds, reads and acknowledges batches of
-// entries of 200 bytes.
+// pacedLoad has a client for each of eight partitions, which adds, reads and acknowledges batches
+// of entries of 200 bytes.
 type pacedLoad struct{ batch, perSecond int }
 
 func (l pacedLoad) run(t *testing.T, addr string, d time.Duration) {
@@ -97,8 +97,8 @@ func storedBytes(p *kit.Process) (n int64) {
 	return n
 }
 
-// TestCostOfGrowth prints the figures of docs/benchmarks.md: the data and the CPU of each node, before
-// and after three nodes with one shard become six with eight.
+// TestCostOfGrowth prints the figures of docs/benchmarks.md: the data and the CPU of each node,
+// before and after three nodes with one shard become six with eight.
 func TestCostOfGrowth(t *testing.T) {
 	suite.VeryLong(t, "it measures, and needs the machine for itself")
 	const lasts = 5 * time.Second

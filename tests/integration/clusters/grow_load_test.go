@@ -46,7 +46,8 @@ func openShop(t *testing.T, p *kit.Process, spare ...string) *shop {
 	t.Cleanup(workers.Wait)
 	t.Cleanup(s.producers.Wait)
 	c := p.Client()
-	c.Want("+OK", "XPOLICY", "SET", "orders", "MATCH", "orders:*", "KEYFIELD", "customer", "KEYORDER", "yes", "VISIBILITY", "1s", "BACKOFF", "10ms")
+	c.Want("+OK", "XPOLICY", "SET", "orders", "MATCH", "orders:*", "KEYFIELD",
+		"customer", "KEYORDER", "yes", "VISIBILITY", "1s", "BACKOFF", "10ms")
 	for _, key := range c.Do("XPARTITIONS", "orders", "8").Elems {
 		part := &shopPartition{key: string(key.Text)}
 		s.partitions = append(s.partitions, part)
@@ -151,7 +152,8 @@ func (s *shop) work(p *shopPartition, name, blockMS string) {
 	}
 }
 
-// progress waits until work goes on in all partitions. It returns the errors that clients have seen.
+// progress waits until work goes on in all partitions. It returns the errors that clients have
+// seen.
 func (s *shop) progress() map[string]int {
 	s.t.Helper()
 	var added, done []int64

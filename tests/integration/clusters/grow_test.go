@@ -120,7 +120,12 @@ func TestClientsThroughSplits(t *testing.T) {
 			if mode == "plain" {
 				client = redis.NewClient(&redis.Options{Addr: p.Addr, ReadTimeout: kit.ReplyTimeout})
 			} else {
-				client = redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Addr}, ReadTimeout: kit.ReplyTimeout, PoolSize: 16, MaxRedirects: 16})
+				client = redis.NewClusterClient(&redis.ClusterOptions{
+					Addrs:        []string{p.Addr},
+					ReadTimeout:  kit.ReplyTimeout,
+					PoolSize:     16,
+					MaxRedirects: 16,
+				})
 			}
 			defer func() { _ = client.Close() }()
 			for _, key := range keys {

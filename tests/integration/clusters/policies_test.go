@@ -46,7 +46,8 @@ func TestClusterPolicies(t *testing.T) {
 		t.Helper()
 		p.Client().Want("+OK", "XPOLICY", "SET", "queues", "MATCH", "*", "VISIBILITY", visibility)
 	}
-	c.Nodes[1].Eventually("+OK", "XPOLICY", "SET", "queues", "MATCH", "*", "VISIBILITY", "10s") // the feature level of a new cluster rises soon
+	// the feature level of a new cluster rises soon
+	c.Nodes[1].Eventually("+OK", "XPOLICY", "SET", "queues", "MATCH", "*", "VISIBILITY", "10s")
 	visible(t, c.Nodes, "10s")
 
 	c.Nodes[1].Kill()

@@ -173,7 +173,8 @@ func TestSentinelPortOfCluster(t *testing.T) {
 func TestSentinelPortWithShards(t *testing.T) {
 	t.Parallel()
 	addr := kit.FreeAddr(t)
-	p := kit.StartTCP(t, kit.Binary, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", kit.PortIn(kit.FreeAddr(t)),
+	p := kit.StartTCP(t, kit.Binary, "--cluster-enabled", "yes",
+		"--cluster-insecure-peers", "yes", "--cluster-port", kit.PortIn(kit.FreeAddr(t)),
 		"--cluster-bootstrap", "yes", "--cluster-shards", "2", "--cluster-forward", "yes", "--sentinel-port", kit.PortIn(addr))
 	s := kit.ClientAt(t, addr)
 	kit.Until(t, "a master is named", func() bool { return s.NamedMaster() == p.Addr })

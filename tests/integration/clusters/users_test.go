@@ -76,7 +76,8 @@ func TestForwardedUser(t *testing.T) {
 	if v := ben.Do("GET", "jobs:1"); string(v.Text) != "x" { // ann's connection had selected another database
 		t.Errorf("ben reads %s", v)
 	}
-	if got := ben.Do("EVAL", "return redis.call('SET', KEYS[1], 'z')", "1", "jobs:1").String(); !strings.Contains(got, "has no permissions to run the 'set' command") {
+	if got := ben.Do("EVAL", "return redis.call('SET', KEYS[1], 'z')", "1", "jobs:1").String(); !strings.Contains(got,
+		"has no permissions to run the 'set' command") {
 		t.Errorf("a script of somebody who may only read is answered %s", got)
 	}
 	ben.Send("XREAD", "BLOCK", "0", "STREAMS", "jobs:2", "$")

@@ -79,10 +79,13 @@ func TestBackWithLosses(t *testing.T) {
 	wantParts(t, importing(t, 1, next, old, "--back"), "is empty")
 	wantParts(t, importing(t, 1, old, next, "--back"), "is a streamd")
 	runScript(r, "CONFIG SET min-replicas-to-write 2147483647")
-	runScript(c, "XADD s 1 f v", "XADD s DELAY 1h * f later", "EXPIRE s 1000", "XGROUP CREATE s g 0 VISIBILITY 1h", "XREADGROUP GROUP g ann STREAMS s >",
-		"XADD keyed 1 k a", "XADD keyed 2 k a", "XADD keyed 3 k b", "XGROUP CREATE keyed g 0 KEYFIELD k KEYPENDING 1", "XREADGROUP GROUP g ann STREAMS keyed >",
+	runScript(c, "XADD s 1 f v", "XADD s DELAY 1h * f later", "EXPIRE s 1000",
+		"XGROUP CREATE s g 0 VISIBILITY 1h", "XREADGROUP GROUP g ann STREAMS s >",
+		"XADD keyed 1 k a", "XADD keyed 2 k a", "XADD keyed 3 k b",
+		"XGROUP CREATE keyed g 0 KEYFIELD k KEYPENDING 1", "XREADGROUP GROUP g ann STREAMS keyed >",
 		"XPOLICY SET short MATCH short:* MAXLEN 2", "ACL SETUSER bob on >secret", "SELECT 20", "SET far v", "SELECT 0")
-	wantParts(t, importing(t, 1, next, old, "--back"), `"s" in database 0: delayed entries (1)`, `VISIBILITY of group "g"`, "out of order (1)",
+	wantParts(t, importing(t, 1, next, old, "--back"),
+		`"s" in database 0: delayed entries (1)`, `VISIBILITY of group "g"`, "out of order (1)",
 		"policy short", "user bob", "has no database 20", "--accept-skipped", "nothing was changed")
 	r.Want(`*1["stale"]`, "KEYS", "*")
 
@@ -106,8 +109,17 @@ func TestHandback(t *testing.T) {
 	mover.Want(`*1[""]`, "HANDBACK", "START")
 	c.Want("-ERR another client is handing this server back", "HANDBACK", "START")
 	for _, line := range []string{
-		"XADD s 1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g ann STREAMS s >", "XREADGROUP GROUP g ann STREAMS s 0",
-		"XCLAIM s g bob 0 1", "XAUTOCLAIM s g ann 0 0", "XACK s g 1", "XGROUP SETID s g 0", "XGROUP DESTROY s g", "XSETID s 5", "EXPIRE s 1000",
+		"XADD s 1 f v",
+		"XGROUP CREATE s g 0",
+		"XREADGROUP GROUP g ann STREAMS s >",
+		"XREADGROUP GROUP g ann STREAMS s 0",
+		"XCLAIM s g bob 0 1",
+		"XAUTOCLAIM s g ann 0 0",
+		"XACK s g 1",
+		"XGROUP SETID s g 0",
+		"XGROUP DESTROY s g",
+		"XSETID s 5",
+		"EXPIRE s 1000",
 	} {
 		runScript(c, line)
 		mover.Want(":0", "HANDBACK", "COMMIT", "old:6379")

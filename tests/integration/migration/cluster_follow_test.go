@@ -124,7 +124,9 @@ func TestClusterFollows(t *testing.T) {
 			})
 			stop()
 			for _, p := range c.Nodes {
-				kit.Until(t, "each node has the user", func() bool { return slices.Contains(textsIn(p.Client().Do("ACL", "USERS")), "ann") })
+				kit.Until(t, "each node has the user", func() bool {
+					return slices.Contains(textsIn(p.Client().Do("ACL", "USERS")), "ann")
+				})
 				p.Client().Want("+OK", "AUTH", "ann", "secret")
 			}
 			importing(t, 0, source, c.Nodes[0], append(only, "--verify")...)

@@ -353,7 +353,10 @@ func TestFirstStart(t *testing.T) {
 			}
 			before := filesIn(t, source.Dir)
 			p := &kit.Process{T: t, Path: kit.Binary, Dir: source.Dir, Sock: filepath.Join(suite.ShortDir(t), "s")}
-			p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", source.Dir, "--enable-debug-command", "yes", "--appendonly", logs, "--save", "1 1"}
+			p.Args = []string{
+				"--port", "0", "--unixsocket", p.Sock, "--dir", source.Dir,
+				"--enable-debug-command", "yes", "--appendonly", logs, "--save", "1 1",
+			}
 			p.Launch()
 			sameKeys(t, from, p.Client())
 			source.Kill()

@@ -82,8 +82,8 @@ func TestCopyUnderPolicies(t *testing.T) {
 	}
 }
 
-// TestCopyWhileFollowing: policies wait for the switch, also through a restart, and --verify ignores
-// the changes that Redis keeps from its replicas.
+// TestCopyWhileFollowing: policies wait for the switch, also through a restart, and --verify
+// ignores the changes that Redis keeps from its replicas.
 func TestCopyWhileFollowing(t *testing.T) {
 	t.Parallel()
 	old, to := redisWithPort(t), kit.StartTCP(t, kit.PlainBinary)
@@ -94,7 +94,8 @@ func TestCopyWhileFollowing(t *testing.T) {
 	kit.CaughtUp(t, r, c)
 	doEach(c, "SAVE")
 	doEach(r, "XADD full 1 f v", "XADD full 2 f v", "XADD full 3 f v", "XADD done 1 f v", "XADD done 2 f v",
-		"XREADGROUP GROUP g ann STREAMS done >", "XACK done g 1", "XREADGROUP GROUP g ann STREAMS done 0", "XAUTOCLAIM done g bob 9999999 0",
+		"XREADGROUP GROUP g ann STREAMS done >", "XACK done g 1",
+		"XREADGROUP GROUP g ann STREAMS done 0", "XAUTOCLAIM done g bob 9999999 0",
 		"XREADGROUP GROUP g eve STREAMS done >")
 	kit.CaughtUp(t, r, c)
 	to.Restart()
@@ -116,7 +117,8 @@ func TestCopyFromStreamd(t *testing.T) {
 	r := old.Client()
 	doEach(r, "XPOLICY SET p MATCH jobs VISIBILITY 1h", "XPOLICY SET q MATCH x GROUP g* MAXDELIVER 3", "XADD late DELAY 1d UNIQUE u * f v",
 		"XSCHEDULE SET cron daily EVERY 300d * f v", "XADD limited TTL 1d * f v", "XCFGSET limited MAXLEN 5", "XADD jobs 1 f v",
-		"XGROUP CREATE jobs g 0 MAXDELIVER 4", "XREADGROUP GROUP g ann STREAMS jobs >", "XADD sums 1 f 1", "XTOTAL SET sums n WINDOW 1h", "SET k v")
+		"XGROUP CREATE jobs g 0 MAXDELIVER 4", "XREADGROUP GROUP g ann STREAMS jobs >",
+		"XADD sums 1 f 1", "XTOTAL SET sums n WINDOW 1h", "SET k v")
 	importing(t, 0, old, to, "--scan")
 	importing(t, 0, old, to, "--verify")
 	c := to.Client()

@@ -51,7 +51,8 @@ func TestImportCheck(t *testing.T) {
 			t.Errorf("%q does not differ", want)
 		}
 	}
-	if code := cmd.ProcessState.ExitCode(); code != 4 || strings.Contains(missing, "ann") || !strings.HasSuffix(text, "2 things stand in the way\n") {
+	code := cmd.ProcessState.ExitCode()
+	if code != 4 || strings.Contains(missing, "ann") || !strings.HasSuffix(text, "2 things stand in the way\n") {
 		t.Errorf("exit code %d", code)
 	}
 	if t.Failed() {
@@ -129,8 +130,13 @@ func TestImport(t *testing.T) {
 		c.Do("SET", "list", "text")
 		out := importing(t, 4, old, to, "--verify")
 		for _, want := range []string{
-			`"text1" in database 0: missing`, `"text2" in database 0: a different value`, `"new" in database 0: extra`, `"lock" in database 0: a different expiry time`,
-			`"orders" in database 0: group workers has 8 pending entries instead of 9`, `"list" in database 0: a different type`, "6 of 309 keys differ",
+			`"text1" in database 0: missing`,
+			`"text2" in database 0: a different value`,
+			`"new" in database 0: extra`,
+			`"lock" in database 0: a different expiry time`,
+			`"orders" in database 0: group workers has 8 pending entries instead of 9`,
+			`"list" in database 0: a different type`,
+			"6 of 309 keys differ",
 		} {
 			if !strings.Contains(out, want) {
 				t.Errorf("%s: no %s in\n%s", way, want, out)
@@ -199,7 +205,8 @@ func TestImportFiles(t *testing.T) {
 	}
 	importing(t, 0, old, to, "--verify")
 	r.Want("+OK", "CONFIG", "SET", "appendonly", "yes")
-	for deadline := time.Now().Add(kit.Patience); !strings.Contains(string(r.Do("INFO", "persistence").Text), "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0"); {
+	for deadline := time.Now().Add(kit.Patience); !strings.Contains(string(r.Do("INFO", "persistence").Text),
+		"aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0"); {
 		if time.Now().After(deadline) {
 			t.Fatal("the log was never written")
 		}

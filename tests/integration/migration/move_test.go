@@ -97,7 +97,8 @@ func TestCopyFromStaleReplica(t *testing.T) {
 func wantUnannounced(t *testing.T, old, next *kit.Process) {
 	t.Helper()
 	at := func(p *kit.Process) string { return strings.Join(p.ReplicaOf()[1:], " ") }
-	sentinel := kit.StartFromFile(t, kit.Tool(t, "redis-server"), "sentinel monitor jobs "+at(old)+" 2\nsentinel known-replica jobs "+at(next), "--sentinel")
+	sentinel := kit.StartFromFile(t, kit.Tool(t, "redis-server"),
+		"sentinel monitor jobs "+at(old)+" 2\nsentinel known-replica jobs "+at(next), "--sentinel")
 	defer sentinel.Kill()
 	untilReply(sentinel.Client(), "*0[]", "SENTINEL", "REPLICAS", "jobs")
 }

@@ -148,7 +148,9 @@ func redisFromFile(t *testing.T, config string, args ...string) *kit.Process {
 	p := kit.NewProcess(t, sources(t)[0])
 	p.Addr = kit.LocalAddr(port)
 	file := filepath.Join(p.Dir, "redis.conf")
-	if err := os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %d\nunixsocket %s\ndir %s\n%s\n", port, p.Sock, p.Dir, config), 0o600); err != nil {
+	err := os.WriteFile(file,
+		fmt.Appendf(nil, "bind 127.0.0.1\nport %d\nunixsocket %s\ndir %s\n%s\n", port, p.Sock, p.Dir, config), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	p.Args = append([]string{file}, args...)
@@ -194,7 +196,9 @@ func oldCluster(t *testing.T) *kit.Process {
 	}
 	for _, p := range nodes {
 		c := p.Client()
-		kit.Until(t, "the cluster is whole", func() bool { return strings.Contains(string(c.Do("CLUSTER", "INFO").Text), "cluster_state:ok") })
+		kit.Until(t, "the cluster is whole", func() bool {
+			return strings.Contains(string(c.Do("CLUSTER", "INFO").Text), "cluster_state:ok")
+		})
 	}
 	return nodes[0]
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// fetchRDB runs redis-cli with --rdb or --functions-rdb, and returns the file, alone in a directory.
+// fetchRDB runs redis-cli with --rdb or --functions-rdb, and returns the file, alone in a
+// directory.
 func fetchRDB(p *kit.Process, flag string) string {
 	path := filepath.Join(suite.ShortDir(p.T), "dump.rdb")
 	if out, err := kit.Command(p.T, kit.Tool(p.T, "redis-cli"), "-u", "redis://"+p.Addr, flag, path).CombinedOutput(); err != nil {
@@ -50,7 +51,10 @@ func eachRedisWith(t *testing.T, file string, check func(*kit.Process)) {
 			continue
 		}
 		p := kit.NewProcess(t, path)
-		p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", filepath.Dir(file), "--save", "", "--sanitize-dump-payload", "yes"}
+		p.Args = []string{
+			"--port", "0", "--unixsocket", p.Sock, "--dir", filepath.Dir(file),
+			"--save", "", "--sanitize-dump-payload", "yes",
+		}
 		p.Launch()
 		p.Eventually(":", "DBSIZE")
 		check(p)
@@ -121,7 +125,8 @@ func TestLargeRDBFile(t *testing.T) {
 	imported := kit.StartTCP(t, kit.PlainBinary)
 	kit.WantRun(t, 0, "copied 603 keys", "import", file, "--to", imported.Addr)
 	for _, to := range []*kit.Process{imported, startBeside(t, file)} {
-		wantSameAnswers(t, p, to, append(plain, "XPOLICY EXPLAIN s", "BLESS GET s", "DEBUG DIGEST-VALUE late", "HPEXPIRETIME h FIELDS 2 299 300")...)
+		wantSameAnswers(t, p, to, append(plain, "XPOLICY EXPLAIN s", "BLESS GET s",
+			"DEBUG DIGEST-VALUE late", "HPEXPIRETIME h FIELDS 2 299 300")...)
 	}
 
 	// Clients that do not read keep their moment, and hold up neither writes nor snapshots.

@@ -53,7 +53,8 @@ func TestSwitchUnderSentinel(t *testing.T) {
 		return append([]string{"--user", "mover", "--password", "PASSWORD", "--to", next.Addr, "--to-password", "own"}, args...)
 	}
 
-	if out := importSays(t, 0, with("--check", sentinel.Addr), "1 keys", replica.Addr, sentinel.Addr+" (jobs)"); strings.Contains(out, "not checked") {
+	out := importSays(t, 0, with("--check", sentinel.Addr), "1 keys", replica.Addr, sentinel.Addr+" (jobs)")
+	if strings.Contains(out, "not checked") {
 		t.Error(out)
 	}
 	importSays(t, 1, []string{old.Addr, "--to", next.Addr}, next.Addr+" asks for a password: give --to-password")

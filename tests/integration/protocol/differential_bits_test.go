@@ -17,7 +17,8 @@ func (g *gen) bits() [][]string {
 	case 3:
 		w = append([]string{"BITCOUNT", key()}, g.options(opt(70, edge(), edge()), opt(30, g.pick("BIT", "BYTE")))...)
 	case 4, 5:
-		w = append([]string{"BITPOS", key(), g.pick("0", "1")}, g.options(opt(70, edge()), opt(60, edge()), opt(40, g.pick("BIT", "BYTE")))...)
+		w = append([]string{"BITPOS", key(), g.pick("0", "1")},
+			g.options(opt(70, edge()), opt(60, edge()), opt(40, g.pick("BIT", "BYTE")))...)
 	case 6:
 		w = []string{"BITOP", g.pick("AND", "OR", "XOR", "NOT"), key(), key()}
 		for g.chance(60) {
@@ -31,7 +32,8 @@ func (g *gen) bits() [][]string {
 			w = append(w, g.pick("pf1", "pf2", "pf3", strconv.Itoa(g.IntN(1000))))
 		}
 	case 10:
-		w = append([]string{"LCS", key(), key()}, g.options(opt(30, "IDX"), opt(20, "LEN"), opt(30, "WITHMATCHLEN"), opt(30, "MINMATCHLEN", edge()))...)
+		w = append([]string{"LCS", key(), key()},
+			g.options(opt(30, "IDX"), opt(20, "LEN"), opt(30, "WITHMATCHLEN"), opt(30, "MINMATCHLEN", edge()))...)
 	case 11:
 		w = []string{"OBJECT", "ENCODING", "bits"}
 	}

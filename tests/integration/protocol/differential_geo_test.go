@@ -12,7 +12,8 @@ var geoMakers = []maker{{30, (*gen).geoadd}, {20, (*gen).geolook}, {40, (*gen).g
 // spot returns a longitude and a latitude, mostly near one of a few places.
 func (g *gen) spot() []string {
 	if g.chance(2) {
-		return g.pickWords([]string{"180", "0"}, []string{"-180", "85.05112878"}, []string{"181", "0"}, []string{"0", "-85.06"}, []string{"x", "1"}, []string{"1", "inf"}, []string{"1e400", "1"})
+		return g.pickWords([]string{"180", "0"}, []string{"-180", "85.05112878"}, []string{"181", "0"},
+			[]string{"0", "-85.06"}, []string{"x", "1"}, []string{"1", "inf"}, []string{"1e400", "1"})
 	}
 	near := [][2]float64{{13.4, 38.1}, {13.4, 38.1}, {-179.99, 10}, {179.999, -16}, {0, 0}, {-70, -33}, {25, 69}}[g.IntN(7)]
 	far := math.Pow(10, g.Float64()*5-4)
@@ -89,7 +90,10 @@ func (g *gen) geosearch() [][]string {
 	}
 	w := append(append(from, by...), g.searchOptions()...)
 	if g.chance(20) {
-		return [][]string{g.damage(append(append([]string{"GEOSEARCHSTORE", "found", g.zset()}, w...), g.options(opt(50, "STOREDIST"))...)), {"ZRANGE", "found", "0", "-1", "WITHSCORES"}}
+		return [][]string{
+			g.damage(append(append([]string{"GEOSEARCHSTORE", "found", g.zset()}, w...), g.options(opt(50, "STOREDIST"))...)),
+			{"ZRANGE", "found", "0", "-1", "WITHSCORES"},
+		}
 	}
 	return lineOf(g.damage(append(append([]string{"GEOSEARCH", g.zset()}, w...), g.with()...))...)
 }

@@ -77,10 +77,12 @@ func (g *gen) hashValue(key string) string {
 
 func (g *gen) hashNumber() [][]string {
 	if g.chance(50) {
-		return lineOf("HINCRBY", g.hash(), g.hashField(), g.orBadInt(g.pick("1", "-1", "100", "9223372036854775807", "-9223372036854775808")))
+		return lineOf("HINCRBY", g.hash(), g.hashField(),
+			g.orBadInt(g.pick("1", "-1", "100", "9223372036854775807", "-9223372036854775808")))
 	}
 	key := g.hash()
-	by := g.pick("1", "-1.5", "0.1", "1e3", "-3e-2", "5.0", "abc", "inf", "", "1.0e10", "1e17", "-1e17", "-0", "0x10", "1e-17", "1e-20", "1e5000", "nan",
+	by := g.pick("1", "-1.5", "0.1", "1e3", "-3e-2", "5.0", "abc", "inf", "",
+		"1.0e10", "1e17", "-1e17", "-0", "0x10", "1e-17", "1e-20", "1e5000", "nan",
 		" 1", "1 ", "99999999999999999999", "0.30000000000000004")
 	if strings.HasPrefix(key, "big") && g.chance(5) {
 		by = g.pick("1e400", "-1e400", "1e4000")
@@ -101,7 +103,8 @@ func (g *gen) hashRead() [][]string {
 	case 5:
 		w = []string{"HLEN", key}
 	case 6:
-		return lineOf(append([]string{"HSCAN", key, g.pick("0", "0", "0", "0", "abc")}, g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "f1*", "[f]?", "")))...)...)
+		return lineOf(append([]string{"HSCAN", key, g.pick("0", "0", "0", "0", "abc")},
+			g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "f1*", "[f]?", "")))...)...)
 	case 7:
 		w = []string{"HRANDFIELD", key, g.pick("0", "100000", "abc", "-9223372036854775808")}
 		if g.chance(50) {

@@ -38,13 +38,15 @@ func (g *gen) place() string {
 func (g *gen) side() string { return g.keyword(g.pick("LEFT", "RIGHT")) }
 
 func (g *gen) push() [][]string {
-	return lineOf(append([]string{g.pick("LPUSH", "RPUSH", "LPUSH", "RPUSH", "LPUSHX", "RPUSHX"), g.list()}, g.elements(g.pickInt(1, 1, 2, 3, 3, 300))...)...)
+	return lineOf(append([]string{g.pick("LPUSH", "RPUSH", "LPUSH", "RPUSH", "LPUSHX", "RPUSHX"), g.list()},
+		g.elements(g.pickInt(1, 1, 2, 3, 3, 300))...)...)
 }
 
 func (g *gen) pop() [][]string {
 	switch g.IntN(4) {
 	case 0:
-		return lineOf(g.damage(append([]string{"LMPOP", "2", g.list(), g.list(), g.side()}, g.options(opt(50, "COUNT", g.orBadInt(g.pick("1", "3", "200"))))...))...)
+		return lineOf(g.damage(append([]string{"LMPOP", "2", g.list(), g.list(), g.side()},
+			g.options(opt(50, "COUNT", g.orBadInt(g.pick("1", "3", "200"))))...))...)
 	case 1:
 		return lineOf(g.damage([]string{g.pick("LPOP", "RPOP"), g.list(), g.orBadInt(g.pick("0", "1", "2", "5", "100"))})...)
 	}
@@ -67,7 +69,8 @@ func (g *gen) listLook() [][]string {
 		return lineOf(g.damage([]string{"LINDEX", key, g.place()})...)
 	case 2:
 		w := []string{"LPOS", key, g.element()}
-		return lineOf(g.damage(append(w, g.options(opt(40, "RANK", g.pick("1", "2", "-1", "-3", "0")), opt(40, "COUNT", g.pick("0", "1", "2")), opt(20, "MAXLEN", g.pick("0", "1", "10")))...))...)
+		return lineOf(g.damage(append(w, g.options(opt(40, "RANK", g.pick("1", "2", "-1", "-3", "0")),
+			opt(40, "COUNT", g.pick("0", "1", "2")), opt(20, "MAXLEN", g.pick("0", "1", "10")))...))...)
 	}
 	return lineOf(g.damage([]string{"LRANGE", key, g.place(), g.place()})...)
 }

@@ -55,13 +55,29 @@ func TestDifferentialLuaPrograms(t *testing.T) {
 // block. The first items of each list are used where the program has to end.
 var (
 	luaLeaves    = []string{"0", "V", "V", "V", "7", "'12'", "'a'", "nil", "true", "false", "(...)"}
-	luaCompounds = []string{"num(E) + num(E)", "num(E) % num(E)", "-num(E)", "(E and E)", "(E or E)", "(E and E or E)", "not (E)", "(E == E)", "(num(E) < num(E))", "(E ~= E and E or E)",
-		"text(E) .. text(E)", "{E, E}", "{two(E)}", "{two(E), E}", "{E, k = two(E)}", "#list(E)", "list(E)[num(E)]", "list(E).k", "(two(E))", "count(E, two(E))", "count(E, ...)", "object:method(E)",
-		"(function(N, ...) B return E end)(E, E)"}
-	luaStatements = []string{"out(V, V)", "out(E)", "V = E", "V = E", "V = ...", "V = two(E)", "V, V = V, V", "V, V = E, E", "V, V, V = two(E)", "V, V = E, E, E", "list(V)[num(E)] = E", "V, list(V)[1] = E, E",
-		"local N = E", "local N, N = E, E", "local N, N, N = E, two(E)", "local N = E, E"}
-	luaBlocks = []string{"if E then B end", "if E then B elseif E then B else B end", "for N = 0, 2 do B end", "for N = 2, 0, -1 do B if E then break end end", "for N, N in ipairs(list(E)) do B end", "do B end",
-		"do local i = 0 while i < 3 do i = i + 1 B end end", "do local i = 0 repeat i = i + 1 local last = i > 1 B until last end", "do local function f(N, ...) B return E, E end out(f(E, E)) out(pcall(f, E)) end"}
+	luaCompounds = []string{
+		"num(E) + num(E)", "num(E) % num(E)", "-num(E)", "(E and E)", "(E or E)",
+		"(E and E or E)", "not (E)", "(E == E)", "(num(E) < num(E))", "(E ~= E and E or E)",
+		"text(E) .. text(E)", "{E, E}", "{two(E)}", "{two(E), E}", "{E, k = two(E)}", "#list(E)",
+		"list(E)[num(E)]", "list(E).k", "(two(E))", "count(E, two(E))", "count(E, ...)", "object:method(E)",
+		"(function(N, ...) B return E end)(E, E)",
+	}
+	luaStatements = []string{
+		"out(V, V)", "out(E)", "V = E", "V = E", "V = ...", "V = two(E)", "V, V = V, V", "V, V = E, E",
+		"V, V, V = two(E)", "V, V = E, E, E", "list(V)[num(E)] = E", "V, list(V)[1] = E, E",
+		"local N = E", "local N, N = E, E", "local N, N, N = E, two(E)", "local N = E, E",
+	}
+	luaBlocks = []string{
+		"if E then B end",
+		"if E then B elseif E then B else B end",
+		"for N = 0, 2 do B end",
+		"for N = 2, 0, -1 do B if E then break end end",
+		"for N, N in ipairs(list(E)) do B end",
+		"do B end",
+		"do local i = 0 while i < 3 do i = i + 1 B end end",
+		"do local i = 0 repeat i = i + 1 local last = i > 1 B until last end",
+		"do local function f(N, ...) B return E, E end out(f(E, E)) out(pcall(f, E)) end",
+	}
 )
 
 // luaWriter writes a program that is determined by choices. When these are used up, it always takes

@@ -26,7 +26,8 @@ func (g *gen) members() []string {
 		case integers && g.chance(98):
 			all[i] = n
 		case g.chance(3):
-			all[i] = g.pick("", "007", "+1", "-0", "70000", "9223372036854775807", "-9223372036854775808", strings.Repeat("x", 64), strings.Repeat("y", 65))
+			all[i] = g.pick("", "007", "+1", "-0", "70000", "9223372036854775807",
+				"-9223372036854775808", strings.Repeat("x", 64), strings.Repeat("y", 65))
 		default:
 			all[i] = "m" + n
 		}
@@ -59,11 +60,13 @@ func (g *gen) sets() [][]string {
 	case 14, 15:
 		w = append([]string{g.pick("SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"), key}, keys...)
 	case 16:
-		w = append(append([]string{"SINTERCARD", strconv.Itoa(len(keys))}, keys...), g.options(opt(40, "LIMIT", g.orBadInt(g.pick("0", "1", "5", "-1"))))...)
+		w = append(append([]string{"SINTERCARD", strconv.Itoa(len(keys))}, keys...),
+			g.options(opt(40, "LIMIT", g.orBadInt(g.pick("0", "1", "5", "-1"))))...)
 	case 17:
 		return lineOf(g.pick("SPOP", "SRANDMEMBER"), key, g.orBadInt(g.pick("0", "100000", "100000", "-0")))
 	case 18:
-		w = append([]string{"SSCAN", key, g.pick("0", "0", "0", "abc")}, g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "m*", "*1", "")))...)
+		w = append([]string{"SSCAN", key, g.pick("0", "0", "0", "abc")},
+			g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "m*", "*1", "")))...)
 	case 19:
 		w = []string{g.pick("TYPE", "DEL", "OBJECT", "DUMP"), key}
 		if w[0] == "OBJECT" {

@@ -7,8 +7,9 @@ import (
 )
 
 // typeMakers make commands of all types on keys of all types.
-var typeMakers = slices.Concat(listMakers, hashMakers, zsetMakers, []maker{{80, (*gen).sets}, {80, (*gen).sort}, {60, (*gen).anyKey}, {15, (*gen).text},
-	{10, (*gen).noWaiting}})
+var typeMakers = slices.Concat(listMakers, hashMakers, zsetMakers,
+	[]maker{{80, (*gen).sets}, {80, (*gen).sort}, {60, (*gen).anyKey}, {15, (*gen).text},
+		{10, (*gen).noWaiting}})
 
 // orOtherType returns key, or now and then a key that probably has another type.
 func (g *gen) orOtherType(key string) string {
@@ -48,7 +49,10 @@ func (g *gen) anyKey() [][]string {
 	case 10:
 		return [][]string{{"MOVE", key, "1"}, {"SELECT", "1"}, {g.pick("TYPE", "EXISTS"), key}, {"MOVE", key, "0"}, {"SELECT", "0"}}
 	case 11:
-		return [][]string{{"MULTI"}, {"TYPE", key}, {"DEL", key}, {"RPUSH", key, "1"}, {"HSET", key, "f", "v"}, {"LRANGE", key, "0", "-1"}, {"EXEC"}}
+		return [][]string{
+			{"MULTI"}, {"TYPE", key}, {"DEL", key}, {"RPUSH", key, "1"},
+			{"HSET", key, "f", "v"}, {"LRANGE", key, "0", "-1"}, {"EXEC"},
+		}
 	}
 	return lineOf(g.pick("TTL", "EXPIRETIME"), key)
 }

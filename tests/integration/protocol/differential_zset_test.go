@@ -8,7 +8,8 @@ import (
 // zsetMakers make commands on sorted sets. All releases write the scores that are used in the same
 // way. All members of "lex" keys have the score 0, because ranges of texts need equal scores.
 var zsetMakers = []maker{
-	{30, (*gen).zadd}, {12, (*gen).zremove}, {30, (*gen).zrange}, {12, (*gen).zlook}, {10, (*gen).zpop}, {10, (*gen).zcombine}, {12, (*gen).zlex},
+	{30, (*gen).zadd}, {12, (*gen).zremove}, {30, (*gen).zrange}, {12, (*gen).zlook},
+	{10, (*gen).zpop}, {10, (*gen).zcombine}, {12, (*gen).zlex},
 	{3, (*gen).zkey},
 }
 
@@ -48,7 +49,8 @@ func (g *gen) zadd() [][]string {
 	if g.chance(15) {
 		return lineOf(g.damage([]string{"ZINCRBY", g.zset(), g.score(), g.member()})...)
 	}
-	w := append([]string{"ZADD", g.zset()}, g.options(opt(8, "NX"), opt(8, "XX"), opt(8, "GT"), opt(8, "LT"), opt(20, "CH"), opt(10, "INCR"))...)
+	w := append([]string{"ZADD", g.zset()},
+		g.options(opt(8, "NX"), opt(8, "XX"), opt(8, "GT"), opt(8, "LT"), opt(20, "CH"), opt(10, "INCR"))...)
 	n := 1 + g.IntN(3)
 	if g.chance(5) {
 		n = 200
@@ -97,22 +99,27 @@ func (g *gen) zrange() [][]string {
 	case 0:
 		return lineOf(append([]string{"ZREVRANGE", key, g.rank(), g.rank()}, g.options(scores)...)...)
 	case 1:
-		return lineOf(append([]string{g.pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), key, g.scoreEnd(), g.scoreEnd()}, g.options(scores, g.limit())...)...)
+		return lineOf(append([]string{g.pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), key, g.scoreEnd(), g.scoreEnd()},
+			g.options(scores, g.limit())...)...)
 	case 2:
-		return lineOf(append([]string{"ZRANGE", key, g.scoreEnd(), g.scoreEnd(), "BYSCORE"}, g.options(scores, g.limit(), opt(50, "REV"))...)...)
+		return lineOf(append([]string{"ZRANGE", key, g.scoreEnd(), g.scoreEnd(), "BYSCORE"},
+			g.options(scores, g.limit(), opt(50, "REV"))...)...)
 	case 3:
 		return lineOf(append([]string{"ZRANGESTORE", g.zset(), key, g.rank(), g.rank()}, g.options(opt(50, "REV"))...)...)
 	case 4:
-		return lineOf(append([]string{"ZRANGESTORE", g.zset(), key, g.scoreEnd(), g.scoreEnd(), "BYSCORE"}, g.options(g.limit(), opt(50, "REV"))...)...)
+		return lineOf(append([]string{"ZRANGESTORE", g.zset(), key, g.scoreEnd(), g.scoreEnd(), "BYSCORE"},
+			g.options(g.limit(), opt(50, "REV"))...)...)
 	}
-	return lineOf(g.damage(append([]string{"ZRANGE", key, g.rank(), g.rank()}, g.options(scores, opt(30, "REV"), opt(2, "BYLEX"), opt(2, "LIMIT", "0", "1"))...))...)
+	return lineOf(g.damage(append([]string{"ZRANGE", key, g.rank(), g.rank()},
+		g.options(scores, opt(30, "REV"), opt(2, "BYLEX"), opt(2, "LIMIT", "0", "1"))...))...)
 }
 
 func (g *gen) zlook() [][]string {
 	key := g.zset()
 	switch g.IntN(9) {
 	case 8:
-		return lineOf(append([]string{"ZSCAN", key, g.pick("0", "0", "0", "abc")}, g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "1*", "[m]*", "")))...)...)
+		return lineOf(append([]string{"ZSCAN", key, g.pick("0", "0", "0", "abc")},
+			g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "1*", "[m]*", "")))...)...)
 	case 0:
 		return lineOf("ZCARD", key)
 	case 1:
@@ -137,7 +144,8 @@ func (g *gen) zpop() [][]string {
 	key := g.zset()
 	switch g.IntN(4) {
 	case 0:
-		w := append([]string{"ZMPOP", "2", key, g.zset(), g.pick("MIN", "MAX", "MIN", "MAX", "FOO")}, g.options(opt(50, "COUNT", g.count()))...)
+		w := append([]string{"ZMPOP", "2", key, g.zset(), g.pick("MIN", "MAX", "MIN", "MAX", "FOO")},
+			g.options(opt(50, "COUNT", g.count()))...)
 		return lineOf(g.damage(w)...)
 	case 1:
 		return lineOf(g.pick("ZPOPMIN", "ZPOPMAX"), key, g.count())
@@ -165,9 +173,11 @@ func (g *gen) zcombine() [][]string {
 	case 2:
 		return lineOf(g.damage(append(append([]string{"ZINTERCARD"}, from...), g.options(opt(50, "LIMIT", g.count()))...))...)
 	case 3, 4:
-		return lineOf(g.damage(append(append([]string{g.pick("ZUNIONSTORE", "ZINTERSTORE"), g.zset()}, from...), g.options(weights, aggregate)...))...)
+		return lineOf(g.damage(append(append([]string{g.pick("ZUNIONSTORE", "ZINTERSTORE"), g.zset()}, from...),
+			g.options(weights, aggregate)...))...)
 	}
-	return lineOf(g.damage(append(append([]string{g.pick("ZUNION", "ZINTER")}, from...), g.options(weights, aggregate, opt(50, "WITHSCORES"))...))...)
+	return lineOf(g.damage(append(append([]string{g.pick("ZUNION", "ZINTER")}, from...),
+		g.options(weights, aggregate, opt(50, "WITHSCORES"))...))...)
 }
 
 // zlex makes commands with ranges of texts.
@@ -207,7 +217,13 @@ func (g *gen) zkey() [][]string {
 	case 3:
 		return lineOf("RENAME", key, g.zset())
 	case 4:
-		return [][]string{{"SET", key, "text"}, {"ZADD", key, "1", "m"}, {"ZRANGE", key, "0", "-1"}, {"ZUNION", "1", key, "FOO"}, {"ZUNIONSTORE", key, "1", g.zset()}}
+		return [][]string{
+			{"SET", key, "text"},
+			{"ZADD", key, "1", "m"},
+			{"ZRANGE", key, "0", "-1"},
+			{"ZUNION", "1", key, "FOO"},
+			{"ZUNIONSTORE", key, "1", g.zset()},
+		}
 	}
 	return [][]string{{"EXPIRE", key, "1000"}, {"ZADD", key, "1", "m"}, {"PERSIST", key}}
 }

@@ -18,7 +18,8 @@ func (d dialogue) usesStreams() bool {
 	return false
 }
 
-// playOnDisk plays the transcripts of streams while all entries are in tiny bundles, and none is cached.
+// playOnDisk plays the transcripts of streams while all entries are in tiny bundles, and none is
+// cached.
 func playOnDisk(t *testing.T, st stage, servers ...*kit.Process) {
 	for _, p := range servers {
 		p.Client().Want("+OK", "DEBUG", "BUNDLES", "TINY")

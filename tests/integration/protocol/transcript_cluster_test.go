@@ -13,13 +13,14 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestTranscriptShards plays the transcripts on a node that leads all of three shards, but for those that use keys together which several
-// shards have, or several databases.
+// TestTranscriptShards plays the transcripts on a node that leads all of three shards, but for
+// those that use keys together which several shards have, or several databases.
 func TestTranscriptShards(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
 	_, port, _ := net.SplitHostPort(kit.FreeAddr(t))
-	p := kit.StartTCP(t, kit.PlainBinary, "--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port, "--cluster-bootstrap", "yes",
+	p := kit.StartTCP(t, kit.PlainBinary, "--cluster-enabled", "yes",
+		"--cluster-insecure-peers", "yes", "--cluster-port", port, "--cluster-bootstrap", "yes",
 		"--cluster-shards", "3")
 	for deadline := time.Now().Add(kit.Patience); ; <-time.After(20 * time.Millisecond) {
 		s := p.ClusterStatus(t)
@@ -75,8 +76,8 @@ func parted(d dialogue) bool {
 	return !multi || len(slots) < 2
 }
 
-// TestTranscriptCluster plays every transcript on the leader of three nodes, which then all have the same state. What is about one
-// machine alone says so.
+// TestTranscriptCluster plays every transcript on the leader of three nodes, which then all have
+// the same state. What is about one machine alone says so.
 func TestTranscriptCluster(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()
@@ -85,8 +86,8 @@ func TestTranscriptCluster(t *testing.T) {
 	c.Same()
 }
 
-// TestTranscriptForwarded plays every transcript on a follower that forwards: its clients see one server. What is about the node itself
-// says so.
+// TestTranscriptForwarded plays every transcript on a follower that forwards: its clients see one
+// server. What is about the node itself says so.
 func TestTranscriptForwarded(t *testing.T) {
 	suite.Long(t, "TestTranscriptSocket plays the same transcripts")
 	t.Parallel()

@@ -23,8 +23,8 @@ type calls struct {
 }
 
 // TestCallsOfManuals runs each call of streamd in the code blocks of all released manuals. A scene
-// prepares what its calls assume, and chooses among those that earlier scenes have left. A directory
-// stands for a bucket.
+// prepares what its calls assume, and chooses among those that earlier scenes have left. A
+// directory stands for a bucket.
 func TestCallsOfManuals(t *testing.T) {
 	t.Parallel()
 	c := calls{left: inManuals(t, callPattern)}

@@ -72,7 +72,9 @@ func openServer(t *testing.T, file, policy, digest string) {
 		t.Errorf("check: code %d, %s", code, out)
 	}
 	logs := kit.Segments(t, data)
-	if _, out := kit.RunStreamd(t, "inspect", logs[len(logs)-1]); !strings.Contains(out, ": damaged places in the file: 1\n") { // the incomplete last frame
+	// the incomplete last frame
+	if _, out := kit.RunStreamd(t, "inspect", logs[len(logs)-1]); !strings.Contains(out,
+		": damaged places in the file: 1\n") {
 		t.Errorf("inspect: %s", out)
 	}
 	p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", data, "--enable-debug-command", "yes", "--appendfsync", policy}
@@ -105,8 +107,10 @@ func releaseNodes(t *testing.T) (args [3][]string) {
 		_, port, _ := net.SplitHostPort(addr)
 		name := fmt.Sprintf("node-%d", i+1)
 		peers = append(peers, name+"="+addr)
-		args[i] = []string{"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-forward", "yes", "--cluster-port", port,
-			"--cluster-name", name}
+		args[i] = []string{
+			"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-forward", "yes", "--cluster-port", port,
+			"--cluster-name", name,
+		}
 	}
 	for i := range args {
 		args[i] = append(args[i], "--cluster-peers", strings.Join(peers, ","))
@@ -124,7 +128,9 @@ func openCluster(t *testing.T, dir, digest string) {
 		if code, out := kit.RunStreamd(t, "check", data); code != 0 || !strings.Contains(out, "no damage") {
 			t.Errorf("check: code %d, %s", code, out)
 		}
-		p.Args = append([]string{"--port", kit.FreePort(t), "--unixsocket", p.Sock, "--dir", data, "--enable-debug-command", "yes"}, args...)
+		p.Args = append([]string{
+			"--port", kit.FreePort(t), "--unixsocket", p.Sock, "--dir", data, "--enable-debug-command", "yes",
+		}, args...)
 		c.Nodes = append(c.Nodes, p)
 		p.Launch()
 	}

@@ -132,7 +132,9 @@ func (u *upgrade) run() {
 func (u *upgrade) begin() {
 	u.balance()
 	for _, p := range u.Nodes {
-		kit.Until(u.T, "the cluster has the level of the release", func() bool { return max(p.ClusterStatus(u.T).Level, 1) == u.from.Level })
+		kit.Until(u.T, "the cluster has the level of the release", func() bool {
+			return max(p.ClusterStatus(u.T).Level, 1) == u.from.Level
+		})
 	}
 	u.playLevels(u.from.Level)
 	client := u.Nodes[0].Client()
@@ -218,9 +220,11 @@ func (u *upgrade) balance() {
 // refusesOld checks that the old program ends on the directory of p, and says why. It stops either
 // in the log of the members, or at an op that it does not know in the log of a shard.
 func (u *upgrade) refusesOld(p *kit.Process) {
-	why := fmt.Sprintf(`the cluster has feature level \d+, and this node's program knows %d: start it with a newer streamd|written by a newer streamd`, u.from.Level)
+	why := fmt.Sprintf(`the cluster has feature level \d+, and this node's program knows %d: `+
+		`start it with a newer streamd|written by a newer streamd`, u.from.Level)
 	if u.from.Level == 1 {
-		why = `must be upgraded before it can go on: "raise"|meta group: json: unknown field|apply log entry \d+ of term \d+: machine: malformed operation`
+		why = `must be upgraded before it can go on: "raise"|meta group: json: ` +
+			`unknown field|apply log entry \d+ of term \d+: machine: malformed operation`
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
@@ -242,7 +246,13 @@ func loaded(c *kit.Trio, name string, do func()) {
 	pace := time.NewTicker(10 * time.Millisecond)
 	defer pace.Stop()
 	for i := range 4 {
-		a := &kit.Appender{C: c.GoRedisCluster(kit.NoRetries), Prefix: fmt.Sprint(name, "-", i), Acked: map[string][]string{}, Refused: map[string][]string{}, Pace: pace.C}
+		a := &kit.Appender{
+			C:       c.GoRedisCluster(kit.NoRetries),
+			Prefix:  fmt.Sprint(name, "-", i),
+			Acked:   map[string][]string{},
+			Refused: map[string][]string{},
+			Pace:    pace.C,
+		}
 		load = append(load, a)
 		wait.Go(func() { a.Run(ctx, 20, &done) })
 	}

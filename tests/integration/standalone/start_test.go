@@ -57,7 +57,8 @@ func TestMoreClientsThanDescriptors(t *testing.T) {
 			}
 		}
 		v := first.Do("CONFIG", "SET", "maxclients", "101")
-		if want := "The operating system is not able to handle the specified number of clients, try with "; !strings.Contains(string(v.Text), want) {
+		want := "The operating system is not able to handle the specified number of clients, try with "
+		if !strings.Contains(string(v.Text), want) {
 			t.Errorf("%s: %s", policy, v)
 		}
 		p.InLog("maxclients was lowered")
@@ -243,7 +244,10 @@ func TestClusterFromSingleServer(t *testing.T) {
 	}
 	dir := filepath.Join(p.Dir, "data")
 	_, port, _ := net.SplitHostPort(kit.FreeAddr(t))
-	start := []string{"--cluster", "--insecure-peers", "--port", "0", "--cluster-announce-port", "7000", "--cluster-port", port, "--unixsocket", p.Sock}
+	start := []string{
+		"--cluster", "--insecure-peers", "--port", "0", "--cluster-announce-port", "7000",
+		"--cluster-port", port, "--unixsocket", p.Sock,
+	}
 	code, out := kit.RunOnce(t, append(start, "--bootstrap", "--dir", dir)...)
 	advice := regexp.MustCompile("`streamd (restore --cluster [^`]*)`").FindStringSubmatch(out)
 	if code != 1 || advice == nil {
@@ -301,7 +305,8 @@ func TestStartedByRoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := filepath.Join(p.Dir, "data")
-	if out, want := asUser(data), "belongs to root, and this server runs as 12345: as root, run `chown -R 12345: "+data+"`"; !strings.Contains(out, want) {
+	if out, want := asUser(data), "belongs to root, and this server runs as 12345: as root, run `chown -R 12345: "+
+		data+"`"; !strings.Contains(out, want) {
 		t.Errorf("want %q:\n%s", want, out)
 	}
 	if code, out := kit.RunOnce(t, "restore", data, filepath.Join(theirs, "data")); code != 0 {

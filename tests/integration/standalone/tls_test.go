@@ -102,7 +102,8 @@ func TestChangeTLS(t *testing.T) {
 		{"tls-protocols", "TLSv1.2", "tls-key-file", certs.Path("alice.key")},
 		{"tls-ca-cert-file", "", "tls-auth-clients", "yes"},
 	} {
-		if v := admin.Do(append([]string{"CONFIG", "SET"}, words...)...); !strings.Contains(v.String(), "Unable to update TLS configuration") {
+		v := admin.Do(append([]string{"CONFIG", "SET"}, words...)...)
+		if !strings.Contains(v.String(), "Unable to update TLS configuration") {
 			t.Errorf("%v: %s", words, v)
 		}
 		c := certs.Dial(addr, "")

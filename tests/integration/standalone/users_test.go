@@ -78,14 +78,20 @@ func TestWrongUserStopsTheStart(t *testing.T) {
 	conf, users := filepath.Join(dir, "s.conf"), filepath.Join(dir, "users.acl")
 	for _, tt := range []struct{ conf, users, want string }{
 		{"port 0\nuser alice on secret", "", conf + ":2: user alice: rule 2: Syntax error"},
-		{"port 0\naclfile " + users, "\nuser bob +nosuch\nuser eve secret", users + ":2: Error in applying operation '+nosuch': Unknown command or category name in ACL. " + users + ":3: Syntax error."},
+		{
+			"port 0\naclfile " + users,
+			"\nuser bob +nosuch\nuser eve secret",
+			users + ":2: Error in applying operation '+nosuch': Unknown command or category name in ACL. " +
+				users + ":3: Syntax error.",
+		},
 	} {
 		if err := errors.Join(os.WriteFile(conf, []byte(tt.conf), 0o600), os.WriteFile(users, []byte(tt.users), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		cmd := exec.Command(kit.Binary, conf, "--dir", filepath.Join(dir, "data"))
 		out, err := cmd.CombinedOutput()
-		if err == nil || cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), tt.want) || strings.Contains(string(out), "secret") {
+		if err == nil || cmd.ProcessState.ExitCode() != 2 ||
+			!strings.Contains(string(out), tt.want) || strings.Contains(string(out), "secret") {
 			t.Errorf("%v: %s", err, out)
 		}
 		if _, err := os.Stat(filepath.Join(dir, "data")); !errors.Is(err, os.ErrNotExist) {

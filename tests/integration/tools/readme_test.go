@@ -16,7 +16,12 @@ func TestReadmeExample(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary)
 	alias := fmt.Sprintf("set -e; streamd() { tool=$1; shift; %q $tool --addr %q \"$@\"; }\n", kit.Binary, p.Sock)
 	out := kit.RunTool(t, alias+readmeBlock(t, "sh")+"streamd redrive mail\n", "sh")
-	for _, want := range []string{readmeBlock(t, "text"), `"to":"nobody"`, `"dlq-error":"the address has no @"`, "sent back 1 dead letter\n"} {
+	for _, want := range []string{
+		readmeBlock(t, "text"),
+		`"to":"nobody"`,
+		`"dlq-error":"the address has no @"`,
+		"sent back 1 dead letter\n",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("want %q:\n%s", want, out)
 		}

@@ -42,7 +42,8 @@ func startShell(t *testing.T, addr string, args ...string) *shellRun {
 func (r *shellRun) ends(code int, message string) string {
 	r.t.Helper()
 	err := r.cmd.Wait()
-	if text := r.err.String(); r.cmd.ProcessState.ExitCode() != code || !strings.Contains(text, message) || strings.Contains(text, "DATA RACE") {
+	text := r.err.String()
+	if r.cmd.ProcessState.ExitCode() != code || !strings.Contains(text, message) || strings.Contains(text, "DATA RACE") {
 		r.t.Fatalf("%v: %v, %s", r.cmd.Args, err, text)
 	}
 	return r.out.String()

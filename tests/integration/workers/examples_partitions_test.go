@@ -31,7 +31,8 @@ func (f *exampleFlow) parcels(addrs string, leader *kit.Process) {
 	}
 	for n := range 20 {
 		parcel := fmt.Sprint("parcel-", n)
-		if line := fmt.Sprintf("added %s to %s\n", parcel, keys[crc32.ChecksumIEEE([]byte(parcel))%8].Text); strings.Count(added.String(), line) != 2 {
+		line := fmt.Sprintf("added %s to %s\n", parcel, keys[crc32.ChecksumIEEE([]byte(parcel))%8].Text)
+		if strings.Count(added.String(), line) != 2 {
 			f.t.Fatalf("want %q twice:\n%s", line, added)
 		}
 		kit.Until(f.t, "both steps of "+parcel+", in order", func() bool {

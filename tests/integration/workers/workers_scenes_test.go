@@ -223,8 +223,17 @@ type workerScene struct {
 }
 
 func newWorkerScene(t *testing.T, kind string, leader func() *kit.Process, addrs string) *workerScene {
-	s := &workerScene{t: t, c: kit.NewClient(t, leader().Dial()), leader: leader, kind: kind, addrs: addrs, stream: "orders:" + kind + ":" + filepath.Base(t.Name()),
-		gates: t.TempDir(), user: "worker", password: "workers-password"}
+	s := &workerScene{
+		t:        t,
+		c:        kit.NewClient(t, leader().Dial()),
+		leader:   leader,
+		kind:     kind,
+		addrs:    addrs,
+		stream:   "orders:" + kind + ":" + filepath.Base(t.Name()),
+		gates:    t.TempDir(),
+		user:     "worker",
+		password: "workers-password",
+	}
 	s.set("1h")
 	t.Cleanup(func() {
 		_ = s.c.Conn.Close()

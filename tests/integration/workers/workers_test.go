@@ -26,7 +26,10 @@ func TestQueueFollowsItsStream(t *testing.T) {
 	t.Run("Sentinel", func(t *testing.T) {
 		c := kit.StartSentinelTrio(t, kit.PlainBinary)
 		c.Whole()
-		client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: slices.Collect(maps.Values(c.Ports))})
+		client := redis.NewFailoverClient(&redis.FailoverOptions{
+			MasterName:    "mymaster",
+			SentinelAddrs: slices.Collect(maps.Values(c.Ports)),
+		})
 		queueThrough(t, client, func() {
 			leader := c.Leader()
 			others := slices.DeleteFunc(slices.Clone(c.Nodes), func(p *kit.Process) bool { return p == leader })

@@ -171,7 +171,8 @@ func printAside(w *cli.Printer, dir string, r *aof.CheckReport) {
 	}
 	for _, d := range r.Drops {
 		if d.Frames > 0 {
-			w.Linef("    streamd inspect --commands --after %d %s | redis-cli --pipe", r.LastIndex, cli.Quote(filepath.Join(dir, asideOf(r, d.File))))
+			w.Linef("    streamd inspect --commands --after %d %s | redis-cli --pipe",
+				r.LastIndex, cli.Quote(filepath.Join(dir, asideOf(r, d.File))))
 		}
 	}
 	w.Linef("to undo the repair, before a server runs there: %s", undo)

@@ -126,8 +126,14 @@ func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 	for db, o := range r.state.BundledStreams() {
 		for b := range o.Stream.Bundles(stream.MinID) {
 			if b.Name == damage.Name {
-				drops = append(drops, machine.Logged{Kind: machine.XDamagedDrop, DB: db, AtMS: atMS,
-					Key: []byte(o.Key()), IDs: []stream.ID{b.First}, Numbers: []int64{int64(damage.Block)}})
+				drops = append(drops, machine.Logged{
+					Kind:    machine.XDamagedDrop,
+					DB:      db,
+					AtMS:    atMS,
+					Key:     []byte(o.Key()),
+					IDs:     []stream.ID{b.First},
+					Numbers: []int64{int64(damage.Block)},
+				})
 			}
 		}
 	}

@@ -23,7 +23,8 @@ func TestAmbiguousNodes(t *testing.T) {
 		t.Errorf("found %v, %v", n, err)
 	}
 	s.Nodes[1].Name = "b" // the one that takes its place
-	if _, err := findNode(s, "b"); err == nil || !strings.Contains(err.Error(), "matches several nodes") || !strings.Contains(err.Error(), "b (b1cccccc)") {
+	if _, err := findNode(s, "b"); err == nil || !strings.Contains(err.Error(), "matches several nodes") ||
+		!strings.Contains(err.Error(), "b (b1cccccc)") {
 		t.Errorf("two nodes of a name: %v", err)
 	}
 	s.Nodes[0].Name, s.Nodes[1].Name = "", ""

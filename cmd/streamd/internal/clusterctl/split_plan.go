@@ -83,7 +83,8 @@ func (m shardMap) plan(w SplitRequest) (steps []splitStep, done string, err erro
 	case w.Shard == 0:
 		return nil, "", nil
 	case m[w.Shard-1].Len() == 1:
-		return nil, "", fmt.Errorf("shard %d has only slot %d; XPARTITIONS spreads a queue over several slots", w.Shard, m[w.Shard-1][0].First)
+		return nil, "", fmt.Errorf("shard %d has only slot %d; XPARTITIONS spreads a queue over several slots",
+			w.Shard, m[w.Shard-1][0].First)
 	}
 	return []splitStep{{w.Shard, len(m) + 1, upperHalf(m[w.Shard-1])}}, "", nil
 }
@@ -92,7 +93,9 @@ func (m shardMap) planSlots(w SplitRequest) (steps []splitStep, done string, err
 	step := splitStep{m.owner(w.Slots[0]), len(m) + 1, w.Slots[0]}
 	switch {
 	case step.from == 0:
-		return nil, "", fmt.Errorf("cannot split: the slots are in several shards; `streamd cluster shards` shows where %s are", step.slots())
+		return nil, "", fmt.Errorf(
+			"cannot split: the slots are in several shards; `streamd cluster shards` shows where %s are",
+			step.slots())
 	case slices.Equal(m[step.from-1], w.Slots):
 		return nil, fmt.Sprintf("the slots %s already form shard %d", step.slots(), step.from), nil
 	case w.Shard != 0 && w.Shard != step.from:

@@ -71,7 +71,8 @@ func findNode(s *admin.ClusterStatus, word string) (*admin.ClusterStatusNode, er
 			return n, nil
 		case n.Name == word && word != "":
 			named = append(named, n)
-		case strings.HasPrefix(n.ID, strings.ToLower(word)) || word == ClientAddress(n) || word == net.JoinHostPort(n.Hostname, strconv.Itoa(n.Port)):
+		case strings.HasPrefix(n.ID, strings.ToLower(word)) || word == ClientAddress(n) ||
+			word == net.JoinHostPort(n.Hostname, strconv.Itoa(n.Port)):
 			found = append(found, n)
 		}
 	}

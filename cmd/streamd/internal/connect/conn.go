@@ -152,7 +152,8 @@ func (c *Conn) logIn(ping bool) (err error) {
 	}
 	switch {
 	case aboutPassword.In(err):
-		return fmt.Errorf("%w (its login comes from a URL, --%suser and --%[2]spassword, or %s)", err, e.Login.FlagPrefix, e.Login.Variable())
+		return fmt.Errorf("%w (its login comes from a URL, --%suser and --%[2]spassword, or %s)",
+			err, e.Login.FlagPrefix, e.Login.Variable())
 	case err == nil && c.DB != 0:
 		_, err = c.Do("SELECT", strconv.Itoa(c.DB))
 	}

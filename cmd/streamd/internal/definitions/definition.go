@@ -57,8 +57,8 @@ func optionNames(scope policy.Scope) (names []string) {
 
 func nameOf(o policy.Option) string { return strings.ToLower(o.String()) }
 
-// holdsData reports whether a definition also has messages or a position. Its options change singly,
-// whereas other definitions are replaced whole.
+// holdsData reports whether a definition also has messages or a position. Its options change
+// singly, whereas other definitions are replaced whole.
 func (k kind) holdsData() bool { return k == aStream || k == aGroup }
 
 // id names a definition. A policy has only a name, and a stream has none.
@@ -176,8 +176,13 @@ func (d *definition) results() string { return cmp.Or(d.options["to"], d.usualRe
 func (d *definition) usualResults() string { return policy.Tagged(d.key) + ":" + d.name }
 
 func (d *definition) policy() policy.Policy {
-	return policy.Policy{Name: d.name, Match: d.options["match"], Group: d.options["group"], Whole: true,
-		Values: d.options.values()}
+	return policy.Policy{
+		Name:   d.name,
+		Match:  d.options["match"],
+		Group:  d.options["group"],
+		Whole:  true,
+		Values: d.options.values(),
+	}
 }
 
 var commands = sync.OnceValue(func() *command.Table { return command.NewTable() })

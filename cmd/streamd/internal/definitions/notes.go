@@ -59,7 +59,8 @@ func (p *Plan) findNotes() {
 	p.Notes = notes.lines()
 }
 
-// shortAttemptsMS is the time of an ordinary outage, which the attempts of a message should outlast.
+// shortAttemptsMS is the time of an ordinary outage, which the attempts of a message should
+// outlast.
 const shortAttemptsMS = 5 * 60_000
 
 // shortAttempts returns a note if the attempts of a group end soon only because BACKOFF is unset.

@@ -112,8 +112,12 @@ func (s *Server) readStreams(set Set, db int, keys []string) error {
 			a := id{aStream, db, key, ""}
 			q.ask(a.words("XINFO STREAM"), func(v resp.Value) {
 				d, r := set.add(a), reply(connect.Members(v))
-				d.backlog = backlog{entries: r.number("length"), groups: r.number("groups"),
-					firstID: r.text("recorded-first-entry-id"), lastID: r.text("last-generated-id")}
+				d.backlog = backlog{
+					entries: r.number("length"),
+					groups:  r.number("groups"),
+					firstID: r.text("recorded-first-entry-id"),
+					lastID:  r.text("last-generated-id"),
+				}
 				for _, name := range []string{idmpDuration, idmpMaxSize} {
 					if r.text(name) != s.usual[name] {
 						d.options[name] = r.text(name)

@@ -31,8 +31,12 @@ func Meet(client *connect.Client) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("INFO: %w", err)
 	}
-	s := &Server{client: client, db: client.DB(), nowMS: time.Now().UnixMilli(),
-		usual: options{idmpDuration: "100", idmpMaxSize: "100"}}
+	s := &Server{
+		client: client,
+		db:     client.DB(),
+		nowMS:  time.Now().UnixMilli(),
+		usual:  options{idmpDuration: "100", idmpMaxSize: "100"},
+	}
 	info := connect.ParseInfo(v)
 	s.OtherDatabases = slices.DeleteFunc(info.Databases(), func(db int) bool { return db == s.db })
 	if info["streamd_version"] == "" {

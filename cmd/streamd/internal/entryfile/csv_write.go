@@ -46,8 +46,13 @@ func OpenTable(dir string, separator byte) (*Table, error) {
 	if err := os.Remove(f.Name()); err != nil { // so that no signal leaves it behind
 		return nil, errors.Join(err, f.Close())
 	}
-	return &Table{separator: separator, header: fmt.Appendf(nil, "%s%c%s", idColumn, separator, timeColumn),
-		columns: map[string][]int{}, file: f, spool: bufio.NewWriterSize(f, bufferBytes)}, nil
+	return &Table{
+		separator: separator,
+		header:    fmt.Appendf(nil, "%s%c%s", idColumn, separator, timeColumn),
+		columns:   map[string][]int{},
+		file:      f,
+		spool:     bufio.NewWriterSize(f, bufferBytes),
+	}, nil
 }
 
 func spoolError(err error) error {

@@ -47,7 +47,12 @@ func TestOrdinaryFiles(t *testing.T) {
 		{"a;b\nx;1,250\n", Options{}, "a=x b=1,250 |", `--decimal-point "b" stores 1250, --decimal-comma "b" stores 1.250`},
 		{"a;b\n" + strings.Repeat("x;1\n", 200) + "x;0,250\n", Options{},
 			strings.Repeat("a=x b=1 |", 200) + "a=x b=0,250 |", `number: --decimal-comma "b" stores 0.250`},
-		{"a;b\nx;-1,250.00\ny;1'250\nz;1,25\n", Options{DecimalPoint: []string{"b"}}, "a=x b=-1250.00 |a=y b=1250 |", "not a number like 1,234.50"},
+		{
+			"a;b\nx;-1,250.00\ny;1'250\nz;1,25\n",
+			Options{DecimalPoint: []string{"b"}},
+			"a=x b=-1250.00 |a=y b=1250 |",
+			"not a number like 1,234.50",
+		},
 
 		{`{"n":2,"data":[{"a":1},{"a":2}]}`, Options{}, `n=2 data=[{"a":1},{"a":2}] |`, `jq -c '."data"[]'`},
 		{`{"d":[{"a":1},{"a":2}]} {"d":1}`, Options{}, `d=[{"a":1},{"a":2}] |d=1 |`, ""},

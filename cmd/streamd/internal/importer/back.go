@@ -106,7 +106,8 @@ func (b *Back) checkNotEmpty() error {
 	if err != nil || others == 0 || b.tolerance.Accept {
 		return err
 	}
-	return fmt.Errorf("%s is empty, so the keys of %s would be deleted: if that is right, add --accept-skipped", b.from.Nodes[0].Addr, b.redis.name())
+	return fmt.Errorf("%s is empty, so the keys of %s would be deleted: if that is right, add --accept-skipped",
+		b.from.Nodes[0].Addr, b.redis.name())
 }
 
 // Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
@@ -190,7 +191,9 @@ func (b *Back) Finish(ctx context.Context) (held time.Duration, err error) {
 	}
 	notes, err := LiftFence(b.to)
 	if err != nil {
-		return 0, fmt.Errorf("%w; the copy is complete and %s refuses writes, but %s may refuse them too: run the same command again", err, from, to)
+		return 0, fmt.Errorf(
+			"%w; the copy is complete and %s refuses writes, but %s may refuse them too: run the same command again",
+			err, from, to)
 	}
 	for _, text := range notes {
 		b.note(text)

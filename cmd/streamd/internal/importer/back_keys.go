@@ -95,7 +95,9 @@ func (b *Back) copyBatch(db, other int, keys [][]byte) error {
 				return fmt.Errorf("copy %s: %w", resp.Quote(key), err)
 			}
 		default:
-			writes = append(writes, redisCommand{"RESTORE", string(key), strconv.FormatInt(copied.deadlineMS, 10), string(copied.payload), "REPLACE", "ABSTTL"})
+			writes = append(writes, redisCommand{
+				"RESTORE", string(key), strconv.FormatInt(copied.deadlineMS, 10), string(copied.payload), "REPLACE", "ABSTTL",
+			})
 		}
 		b.noteLosses(dbKey{db, string(key)}, losses)
 	}

@@ -79,7 +79,8 @@ func (b *Back) lostUsers() (left []Left, err error) {
 			return nil, err
 		}
 		for _, u := range own.Elems {
-			if string(u.Text) != "default" && !slices.ContainsFunc(has.Elems, func(v resp.Value) bool { return bytes.Equal(v.Text, u.Text) }) {
+			if string(u.Text) != "default" &&
+				!slices.ContainsFunc(has.Elems, func(v resp.Value) bool { return bytes.Equal(v.Text, u.Text) }) {
 				left = append(left, Left{Reason: fmt.Sprintf("user %s (%s)", u.Text, why)})
 			}
 		}

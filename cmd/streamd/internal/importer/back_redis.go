@@ -115,7 +115,8 @@ func (w *redisWriter) checkUndisturbed(shared bool) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		if now[name] > w.before[name] && !shared {
-			return fmt.Errorf("other clients write to %s (%s): stop them, or choose your keys with --match or --db", w.name(), strings.ToUpper(name))
+			return fmt.Errorf("other clients write to %s (%s): stop them, or choose your keys with --match or --db",
+				w.name(), strings.ToUpper(name))
 		}
 	}
 	return nil

@@ -104,7 +104,11 @@ func (v *Verifier) lostParts(key []byte, i image) (string, error) {
 	if !v.broker || v.from.whole || i.payload == nil || rdb.IsString(i.payload) || rdb.IsCollection(i.payload) {
 		return "", nil
 	}
-	questions := [][]string{{"schedules", "XSCHEDULE", "LIST", string(key)}, {"totals", "XTOTAL", "LIST", string(key)}, {"options", "XPOLICY", "EXPLAIN", string(key)}}
+	questions := [][]string{
+		{"schedules", "XSCHEDULE", "LIST", string(key)},
+		{"totals", "XTOTAL", "LIST", string(key)},
+		{"options", "XPOLICY", "EXPLAIN", string(key)},
+	}
 	value, _ := rdb.Decode(i.payload)
 	if value.Groups != nil {
 		value.Groups.Ascend(func(g *groups.Group) bool {

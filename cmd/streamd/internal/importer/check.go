@@ -75,7 +75,9 @@ func Check(place *Place) (*Report, error) {
 		all = append(all, c)
 	}
 	for _, c := range all {
-		for _, step := range []func() error{c.commands, c.types, c.functions, c.modules, c.settings, c.users, c.databases, c.neighbours, c.switching} {
+		for _, step := range []func() error{
+			c.commands, c.types, c.functions, c.modules, c.settings, c.users, c.databases, c.neighbours, c.switching,
+		} {
 			if err := step(); err != nil {
 				return nil, err
 			}

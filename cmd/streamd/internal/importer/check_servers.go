@@ -10,7 +10,8 @@ import (
 // neighbours names the replicas and Sentinels of a single server.
 func (c *checker) neighbours() error {
 	if len(c.place.Nodes) > 1 {
-		c.add("cluster", some(c.place.Addrs()), "--switch takes a single server: copy with --scan, and stop the writers for its last run", false)
+		c.add("cluster", some(c.place.Addrs()),
+			"--switch takes a single server: copy with --scan, and stop the writers for its last run", false)
 		return nil
 	}
 	if c.info["role"] == "slave" {

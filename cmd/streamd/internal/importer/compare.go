@@ -91,9 +91,10 @@ func valueDifference(a, b *rdb.Value, reads bool) string {
 	case a.Type == rdb.Hash:
 		nowMS := time.Now().UnixMilli()
 		expired := func(f hashField) bool { return f.deadlineMS != 0 && f.deadlineMS <= nowMS }
-		same = slices.EqualFunc(slices.DeleteFunc(hashFields(a), expired), slices.DeleteFunc(hashFields(b), expired), func(a, b hashField) bool {
-			return bytes.Equal(a.name, b.name) && bytes.Equal(a.value, b.value) && a.deadlineMS == b.deadlineMS
-		})
+		same = slices.EqualFunc(slices.DeleteFunc(hashFields(a), expired),
+			slices.DeleteFunc(hashFields(b), expired), func(a, b hashField) bool {
+				return bytes.Equal(a.name, b.name) && bytes.Equal(a.value, b.value) && a.deadlineMS == b.deadlineMS
+			})
 	default:
 		nowMS := time.Now().UnixMilli()
 		same = slices.EqualFunc(members(a, nowMS), members(b, nowMS), func(a, b member) bool {

@@ -120,7 +120,8 @@ func (f *fence) dropWaiting() error {
 	}
 	for line := range strings.Lines(string(v.Text)) {
 		client := attributes(line, " ")
-		if !strings.ContainsAny(client["flags"], "bP") || strings.ContainsAny(client["flags"], "MS") || strings.HasPrefix(client["name"], "sentinel-") {
+		if !strings.ContainsAny(client["flags"], "bP") || strings.ContainsAny(client["flags"], "MS") ||
+			strings.HasPrefix(client["name"], "sentinel-") {
 			continue
 		}
 		if _, err := f.at.ask("CLIENT", "KILL", "ID", client["id"]); err != nil {
@@ -159,7 +160,9 @@ func LiftFence(old *Place) (notes []string, err error) {
 		}
 	}
 	for _, m := range replicas.missed {
-		notes = append(notes, fmt.Sprintf("replica %s may refuse writes once it is promoted (%v). Type there: CONFIG SET %s 0, CONFIG REWRITE", m.addr, m.cause, fenceSetting))
+		notes = append(notes,
+			fmt.Sprintf("replica %s may refuse writes once it is promoted (%v). Type there: CONFIG SET %s 0, CONFIG REWRITE",
+				m.addr, m.cause, fenceSetting))
 	}
 	return notes, nil
 }

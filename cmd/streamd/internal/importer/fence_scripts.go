@@ -37,7 +37,10 @@ func (f *fence) planScripts() error {
 		for _, command := range []string{"eval", "evalsha"} {
 			if id, _ := table.CommandID([]byte(command)); u.rules != nil && u.rules.MayRun(id) {
 				record = append(record, "~"+command+":"+hex.EncodeToString([]byte(u.name)))
-				denials = append(denials, fenceStep{[]string{"ACL", "SETUSER", u.name, "-" + command}, []string{"ACL", "SETUSER", u.name, "+" + command}})
+				denials = append(denials, fenceStep{
+					[]string{"ACL", "SETUSER", u.name, "-" + command},
+					[]string{"ACL", "SETUSER", u.name, "+" + command},
+				})
 			}
 		}
 	}

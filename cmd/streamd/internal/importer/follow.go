@@ -30,7 +30,12 @@ type SourceTLS struct {
 // settings returns the names and values for CONFIG SET.
 func (s *SourceTLS) settings() []string {
 	all := []string{"tls-replication", "yes"}
-	for _, pair := range [][]string{{"import-cacert", s.Authority}, {"import-cert", s.Cert}, {"import-key", s.Key}, {"import-sni", s.Name}} {
+	for _, pair := range [][]string{
+		{"import-cacert", s.Authority},
+		{"import-cert", s.Cert},
+		{"import-key", s.Key},
+		{"import-sni", s.Name},
+	} {
 		if pair[1] != "" {
 			all = append(all, pair...)
 		}
@@ -146,7 +151,8 @@ func (p *Place) CheckLinked() error {
 	if err != nil || f.Addr == "" || f.Up {
 		return err
 	}
-	return fmt.Errorf("%s has no link to its master %s, so %w: read from the master, or promote the replica", p.Nodes[0].Addr, f.Addr, ErrStale)
+	return fmt.Errorf("%s has no link to its master %s, so %w: read from the master, or promote the replica",
+		p.Nodes[0].Addr, f.Addr, ErrStale)
 }
 
 // add merges the status of another leader into f.

@@ -123,7 +123,11 @@ func (c *Copier) checkPolicies() error {
 			for i, key := range keys {
 				counters := connect.Pairs(replies[i]) // none if the key has expired or was refused
 				if slices.ContainsFunc(removalCounters, func(name string) bool { return cmp.Or(counters[name], "0") != "0" }) {
-					c.left(Left{DB: from, Key: key, Reason: "a policy of the target removes entries of its copy: set policies after the move"})
+					c.left(Left{
+						DB:     from,
+						Key:    key,
+						Reason: "a policy of the target removes entries of its copy: set policies after the move",
+					})
 				}
 			}
 		}

@@ -165,8 +165,15 @@ func (x *Run) copyFiles(ctx context.Context, to *Place) error {
 
 // link returns a link to a primary of the source.
 func (x *Run) link(addr string) *origin.Link {
-	return &origin.Link{Addr: addr, Unix: addr == x.Source.Addr && x.Source.Network == "unix",
-		User: x.Source.User, Password: x.Source.Password, TLS: x.Source.TLSConfig, PSYNC: x.PSYNC, SpoolRoom: spoolRoom}
+	return &origin.Link{
+		Addr:      addr,
+		Unix:      addr == x.Source.Addr && x.Source.Network == "unix",
+		User:      x.Source.User,
+		Password:  x.Source.Password,
+		TLS:       x.Source.TLSConfig,
+		PSYNC:     x.PSYNC,
+		SpoolRoom: spoolRoom,
+	}
 }
 
 // freeBytes is how much disk space the temporary files of an import must leave free.

@@ -82,7 +82,9 @@ func (x *Run) identify(ctx context.Context) ([]string, error) {
 	}
 	defer from.Close()
 	if n := len(from.Addrs()); n > 1 {
-		return nil, fmt.Errorf("--follow takes a single server, and %s is one of %d primaries: import without it, or add --scan", x.Source.Addr, n)
+		return nil, fmt.Errorf(
+			"--follow takes a single server, and %s is one of %d primaries: import without it, or add --scan",
+			x.Source.Addr, n)
 	}
 	return from.ReplicationIDs()
 }

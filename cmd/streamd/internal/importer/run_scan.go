@@ -53,7 +53,10 @@ func (x *Run) compare(ctx context.Context, from, to *Place) error {
 	case !slices.ContainsFunc(different, func(d Difference) bool { return d.Key != nil }):
 		return DiffersError{fmt.Errorf("the keys are equal, but %s", all.List())}
 	case skipped.Count > 0:
-		return DiffersError{fmt.Errorf("%d of %d keys differ; a copy has %s, which --accept-skipped allows", all.Count, v.Compared(), skipped)}
+		return DiffersError{
+			fmt.Errorf("%d of %d keys differ; a copy has %s, which --accept-skipped allows",
+				all.Count, v.Compared(), skipped),
+		}
 	default:
 		return DiffersError{fmt.Errorf("%d of %d keys differ", all.Count, v.Compared())}
 	}

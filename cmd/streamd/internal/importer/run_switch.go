@@ -15,7 +15,8 @@ func (x *Run) switchOver(ctx context.Context, old, next *Place) error {
 	for _, note := range done.Notes {
 		x.say("%s", note)
 	}
-	last := fmt.Sprintf("%s has taken over: writes waited for %s, and %s refuses them now", x.Target.Addr, done.Paused.Round(time.Millisecond), x.Source.Addr)
+	last := fmt.Sprintf("%s has taken over: writes waited for %s, and %s refuses them now",
+		x.Target.Addr, done.Paused.Round(time.Millisecond), x.Source.Addr)
 	if done.Skips.Count > 0 {
 		last += "; " + done.Skips.String()
 	}
@@ -67,11 +68,13 @@ func (x *Run) goBack(ctx context.Context, from, to *Place, keepOpen func() bool)
 		err = errInterrupted
 	}
 	if err != nil {
-		return fmt.Errorf("%w; %s has not taken over: keep your clients at %s, and run the same command again", err, x.Target.Addr, x.Source.Addr)
+		return fmt.Errorf("%w; %s has not taken over: keep your clients at %s, and run the same command again",
+			err, x.Target.Addr, x.Source.Addr)
 	}
 	held, err := back.Finish(context.WithoutCancel(ctx))
 	if err == nil {
-		x.say("%s has taken over: writes waited for %s, and %s refuses them now; %s", x.Target.Addr, held.Round(time.Millisecond), x.Source.Addr, back.Skips())
+		x.say("%s has taken over: writes waited for %s, and %s refuses them now; %s",
+			x.Target.Addr, held.Round(time.Millisecond), x.Source.Addr, back.Skips())
 	}
 	return err
 }

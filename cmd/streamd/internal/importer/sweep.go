@@ -103,7 +103,11 @@ func (r *record) deleteCopies(s *Swept, from, db int, keys [][]byte) error {
 			r.forget(keyHash(from, db, key))
 		}
 		for _, key := range changed {
-			s.Left = append(s.Left, Left{DB: db, Key: key, Reason: "the source no longer has it, but its copy was changed on the target, and stays"})
+			s.Left = append(s.Left, Left{
+				DB:     db,
+				Key:    key,
+				Reason: "the source no longer has it, but its copy was changed on the target, and stays",
+			})
 		}
 		s.Deleted, keys = s.Deleted+int64(len(same)), keys[count:]
 	}

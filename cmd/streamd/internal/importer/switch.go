@@ -62,7 +62,8 @@ type switchover struct {
 // on ctx.
 func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switched, error) {
 	if len(old.Nodes) > 1 {
-		return Switched{}, errors.New("--switch takes over from a single server, and this is a cluster: stop the writers, and copy with --scan")
+		return Switched{}, errors.New("--switch takes over from a single server, and this is a cluster: " +
+			"stop the writers, and copy with --scan")
 	}
 	s := &switchover{SwitchOptions: options, old: old, next: next, pause: retryPause, replicas: &replicaSet{}}
 	defer func() { s.replicas.close() }()

@@ -20,7 +20,8 @@ func (s *switchover) finish() {
 			s.note("replica %s refuses writes too, also if it is promoted", f.addr())
 		}
 		if err := s.persistFence(f); err != nil {
-			s.note("%s accepts writes again after a restart (%v): add `%s %s` to its settings, or stop it for good", f.addr(), err, fenceSetting, fenceValue)
+			s.note("%s accepts writes again after a restart (%v): add `%s %s` to its settings, or stop it for good",
+				f.addr(), err, fenceSetting, fenceValue)
 		}
 	}
 	if before := s.master.before; before != "0" && before != fenceValue {
@@ -28,7 +29,8 @@ func (s *switchover) finish() {
 	}
 	s.forgetSource()
 	if s.sentinels.count > 0 {
-		s.note("Sentinels still send their clients to %s: %s. If they know a replica that is down, keep it down. Once you stay with streamd, type at each: SENTINEL REMOVE %s",
+		s.note("Sentinels still send their clients to %s: %s. If they know a replica that is down, keep it down. "+
+			"Once you stay with streamd, type at each: SENTINEL REMOVE %s",
 			s.master.addr(), s.sentinels, cmp.Or(s.sentinels.master, "NAME"))
 	}
 }

@@ -30,7 +30,8 @@ func (s *switchover) plan() (err error) {
 }
 
 // scriptsWrite is the advice for a Redis without ACL whose clients run scripts.
-const scriptsWrite = "Redis before 6.0 cannot refuse the writes of scripts. Stop the programs that send EVAL before --switch --accept-skipped"
+const scriptsWrite = "Redis before 6.0 cannot refuse the writes of scripts. " +
+	"Stop the programs that send EVAL before --switch --accept-skipped"
 
 // checkLink returns an error if the new server does not follow the old one, or has left out more
 // than it may.
@@ -81,7 +82,8 @@ func (s *switchover) planReplicas() (err error) {
 	s.replicas = findReplicas(s.master, own)
 	s.replicas.discount(ports)
 	for _, m := range s.replicas.missed {
-		text := fmt.Sprintf("replica %s accepts writes if it is promoted, and cannot be changed from here (%v). Stop it, or type there: %s", m.addr, m.cause, fenceByHand)
+		text := fmt.Sprintf("replica %s accepts writes if it is promoted, and cannot be changed from here (%v). "+
+			"Stop it, or type there: %s", m.addr, m.cause, fenceByHand)
 		if watched {
 			s.gaps = append(s.gaps, text)
 		} else {

@@ -97,7 +97,9 @@ func planUsers(old, next *Place, login string) (*userCopy, error) {
 	c := &userCopy{old: old, next: next, table: admin.NewTable()}
 	err := c.plan(login)
 	if refused(err) {
-		c.gaps, err = append(c.gaps, fmt.Sprintf("the users cannot be compared (%v): log in as a user who may run ACL LIST and CONFIG GET", err)), nil
+		c.gaps = append(c.gaps,
+			fmt.Sprintf("the users cannot be compared (%v): log in as a user who may run ACL LIST and CONFIG GET", err))
+		err = nil
 	}
 	return c, err
 }
@@ -170,7 +172,8 @@ func (c *userCopy) planUser(u user, has map[string]*acl.User) {
 		if denied := c.denied(u.rules, own); len(denied) > 0 && u.name == acl.DefaultUser {
 			say(&c.notes, "%s keeps its own rules, which are stricter about %s", to, some(denied))
 		} else if len(denied) > 0 {
-			say(&c.gaps, "on %s it has fewer commands, keys or channels (%s), and is never replaced. Change or delete it there", to, some(denied))
+			say(&c.gaps, "on %s it has fewer commands, keys or channels (%s), and is never replaced. "+
+				"Change or delete it there", to, some(denied))
 		}
 	}
 }
@@ -224,7 +227,8 @@ func (c *userCopy) planSave() error {
 }
 
 func (c *userCopy) forgets(cause string) string {
-	return fmt.Sprintf("users %s: %s forgets them at a restart (%s). Start it with an aclfile, or a configuration file of its own, that it can write",
+	return fmt.Sprintf("users %s: %s forgets them at a restart (%s). "+
+		"Start it with an aclfile, or a configuration file of its own, that it can write",
 		c.names(), c.next.Nodes[0].Addr, cause)
 }
 

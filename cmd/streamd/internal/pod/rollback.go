@@ -19,7 +19,8 @@ const (
 	maxReplicas  = 1000
 )
 
-// revision describes a revision of a Helm release. The chart's template "streamd.revision" writes it.
+// revision describes a revision of a Helm release. The chart's template "streamd.revision" writes
+// it.
 type revision struct {
 	Namespace    string
 	Release      string
@@ -64,7 +65,8 @@ func (r *revision) parse(text string) error {
 // Resizes reports whether the rollback changes the number of nodes.
 func (r *Rollback) Resizes() bool { return r.from.Replicas != r.to.Replicas }
 
-// Check returns a usage error if the rollback would harm the running pods. It passes if none answers.
+// Check returns a usage error if the rollback would harm the running pods. It passes if none
+// answers.
 func (r *Rollback) Check(ctx context.Context) error {
 	ready := make([]bool, r.from.Replicas+1)
 	var probes sync.WaitGroup

@@ -75,7 +75,8 @@ func lastUploadMS(dir string) (ms int64) {
 	return min(ms, time.Now().UnixMilli())
 }
 
-// restoredConfig returns the users and settings that an earlier restore has left in a data directory.
+// restoredConfig returns the users and settings that an earlier restore has left in a data
+// directory.
 func restoredConfig(dir string) (c backup.Config, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, settings.RestoredUsers))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -14,7 +14,8 @@ import (
 	"github.com/streamd/streamd/server/backup"
 )
 
-// An orphan is a single backup whose manifest is missing or damaged, so that its lineage is unknown.
+// An orphan is a single backup whose manifest is missing or damaged, so that its lineage is
+// unknown.
 
 // wrappingBytes is about what the file format or the encryption adds to a state.
 const wrappingBytes = 1 << 10
@@ -40,9 +41,9 @@ func (c *Catalog) findOrphans(ctx context.Context) error {
 	return nil
 }
 
-// checkOrphans refuses a plan whose whole lineage is younger than an orphan, because the orphan may be
-// all that is left of the real server. A killed backup leaves no manifest either, so such an orphan
-// counts only if it is much larger than the plan.
+// checkOrphans refuses a plan whose whole lineage is younger than an orphan, because the orphan may
+// be all that is left of the real server. A killed backup leaves no manifest either, so such an
+// orphan counts only if it is much larger than the plan.
 func (c *Catalog) checkOrphans(p *plan, r Request) error {
 	first := p.lineage.records[0]
 	for _, s := range c.orphans {

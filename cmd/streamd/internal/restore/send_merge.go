@@ -87,7 +87,8 @@ func (s *Sender) compare(p outgoingKey) (sameTo, other stream.ID, err error) {
 			id := theirs.ID()
 			// After a deletion in the millisecond of the last id, equal fields prove nothing.
 			madeAgain := p.deleted != nil && uint64(p.deletedMS) <= end.MS && sameTo.IsZero() && id.MS == end.MS
-			if ours := p.Stream.Scan(id, id); madeAgain || !ours.Next() || !slices.EqualFunc(ours.Fields(nil), theirs.Fields(nil), bytes.Equal) {
+			ours := p.Stream.Scan(id, id)
+			if madeAgain || !ours.Next() || !slices.EqualFunc(ours.Fields(nil), theirs.Fields(nil), bytes.Equal) {
 				other = id
 				return false
 			}

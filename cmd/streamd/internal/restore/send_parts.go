@@ -116,7 +116,8 @@ func fingerprint(s *stream.Stream) uint64 {
 
 // sendEntries sends the entries that a temporary stream lacks.
 func (s *Sender) sendEntries(from *stream.Stream, to *upload.Value) error {
-	if _, err := s.client.Do("XIMPORT", "RESTORE", to.Name, "0", string(rdb.Untrimmed(from)), "NX"); err != nil && connect.Code(err) != "BUSYKEY" {
+	if _, err := s.client.Do("XIMPORT", "RESTORE", to.Name, "0", string(rdb.Untrimmed(from)), "NX"); err != nil &&
+		connect.Code(err) != "BUSYKEY" {
 		return err
 	}
 	if err := to.Renew(); err != nil {

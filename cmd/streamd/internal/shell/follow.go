@@ -76,7 +76,8 @@ func (f *follower) step() error {
 
 // await sends XREAD, and returns the number of entries that follow.
 func (f *follower) await() (n int, err error) {
-	err = f.Client.Send(resp.AppendRequest(nil, "XREAD", "COUNT", strconv.Itoa(readAtOnce), "BLOCK", "1000", "STREAMS", f.Key, f.at.String()))
+	err = f.Client.Send(resp.AppendRequest(nil, "XREAD", "COUNT", strconv.Itoa(readAtOnce),
+		"BLOCK", "1000", "STREAMS", f.Key, f.at.String()))
 	for part := 0; part < 4 && n >= 0 && err == nil; part++ { // all streams, this one, its key, its entries
 		_, n, err = f.Client.Next(nil)
 	}

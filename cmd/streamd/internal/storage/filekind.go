@@ -31,9 +31,24 @@ const (
 
 // The files of streamd.
 var (
-	Segment  = Kind{"STREAMDL", 0, "a segment of streamd's log", "`streamd inspect FILE` shows it. To restore it, give `streamd restore` the whole data directory"}
-	Bundle   = Kind{bundles.Magic, 0, "a bundle of streamd, with old entries of one stream", "`streamd inspect FILE` verifies it. To restore it, give `streamd restore` the whole backup"}
-	Snapshot = Kind{"STREAMDS", 0, "a snapshot or backup of streamd", "`streamd inspect FILE` reads all of it, `streamd restore FILE NEW-DIR` makes a data directory of it"}
+	Segment = Kind{
+		"STREAMDL",
+		0,
+		"a segment of streamd's log",
+		"`streamd inspect FILE` shows it. To restore it, give `streamd restore` the whole data directory",
+	}
+	Bundle = Kind{
+		bundles.Magic,
+		0,
+		"a bundle of streamd, with old entries of one stream",
+		"`streamd inspect FILE` verifies it. To restore it, give `streamd restore` the whole backup",
+	}
+	Snapshot = Kind{
+		"STREAMDS",
+		0,
+		"a snapshot or backup of streamd",
+		"`streamd inspect FILE` reads all of it, `streamd restore FILE NEW-DIR` makes a data directory of it",
+	}
 )
 
 // fileKinds lists the kinds of file that users may pass in as their data.
@@ -41,7 +56,12 @@ var fileKinds = []Kind{
 	Segment,
 	Snapshot,
 	Bundle,
-	{"streamd-history ", 0, "one object of an encrypted or continuous backup", "give `streamd restore` or `streamd backup verify` the whole target"},
+	{
+		"streamd-history ",
+		0,
+		"one object of an encrypted or continuous backup",
+		"give `streamd restore` or `streamd backup verify` the whole target",
+	},
 	{"REDIS", 0, "an RDB file of Redis", fromDump},
 	{"VALKEY", 0, "an RDB file of Valkey", fromDump},
 	{"\r\n$", 2, "a log of commands (AOF), as Redis writes it", "if it is the only one, " +

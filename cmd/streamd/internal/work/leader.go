@@ -26,8 +26,12 @@ type leaderClient struct {
 func newLeaderClient(finder *connect.Client, group string) *leaderClient {
 	logging.Disable() // the finder reports outages
 	c, o := &leaderClient{group: group, finder: finder}, finder.Options()
-	c.Client = redis.NewClient(&redis.Options{Addr: o.Addr, DB: o.DB, Protocol: 2,
-		Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx, *c.leader.Load()) }})
+	c.Client = redis.NewClient(&redis.Options{
+		Addr:     o.Addr,
+		DB:       o.DB,
+		Protocol: 2,
+		Dialer:   func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx, *c.leader.Load()) },
+	})
 	return c
 }
 

@@ -46,7 +46,8 @@ func add(client *asynq.Client, queue string, count int, pause time.Duration) {
 		if job%20 == 7 {
 			options = append(options, asynq.ProcessIn(time.Second))
 		}
-		if _, err := client.Enqueue(asynq.NewTask("job", []byte(strconv.Itoa(job))), options...); err != nil && !errors.Is(err, asynq.ErrTaskIDConflict) {
+		_, err := client.Enqueue(asynq.NewTask("job", []byte(strconv.Itoa(job))), options...)
+		if err != nil && !errors.Is(err, asynq.ErrTaskIDConflict) {
 			log.Print(err)
 			continue
 		}

@@ -45,7 +45,8 @@ func (c *Client) Send(words ...string) {
 const (
 	// ReplyTimeout is how long a reply may take before the test fails.
 	ReplyTimeout = time.Minute
-	// Patience is how long a test waits for what has to happen in the end, on a machine that has much else to do.
+	// Patience is how long a test waits for what has to happen in the end, on a machine that has
+	// much else to do.
 	Patience = suite.Timeout
 )
 
@@ -80,8 +81,8 @@ func (c *Client) Want(reply string, words ...string) {
 	}
 }
 
-// Arrived waits until the server has read what was sent, and for a moment in which it can carry it out: with several event loops
-// it may otherwise take what another client sends later before it.
+// Arrived waits until the server has read what was sent, and for a moment in which it can carry it
+// out: with several event loops it may otherwise take what another client sends later before it.
 func (c *Client) Arrived() error {
 	raw, err := c.Conn.(syscall.Conn).SyscallConn()
 	if err != nil {

@@ -43,7 +43,8 @@ func StartNodes(t *testing.T, path string, args ...string) *Trio {
 	return c
 }
 
-// Whole waits until every node knows a leader and two replicas of it that vote, and that all of them understand what this program writes.
+// Whole waits until every node knows a leader and two replicas of it that vote, and that all of
+// them understand what this program writes.
 func (c *Trio) Whole() {
 	c.T.Helper()
 	deadline := time.Now().Add(Patience)
@@ -51,7 +52,8 @@ func (c *Trio) Whole() {
 		client := p.Client()
 		for {
 			info := string(client.Do("CLUSTER", "NODES").Text)
-			if strings.Count(info, "connected\n") == 2 && strings.Contains(info, " connected 0-16383\n") && strings.Count(info, "slave ") == 2 &&
+			if strings.Count(info, "connected\n") == 2 &&
+				strings.Contains(info, " connected 0-16383\n") && strings.Count(info, "slave ") == 2 &&
 				p.ClusterStatus(c.T).Level == cluster.FeatureLevel {
 				break
 			}
@@ -140,7 +142,8 @@ func (p *Process) Adopt(more ...string) (peer string) {
 	return peer
 }
 
-// A long trial is `go test ./tests/integration/clusters -run ClusterKills -kills 30 -every 10s -timeout 20m`.
+// A long trial is `go test ./tests/integration/clusters -run ClusterKills -kills 30 -every 10s
+// -timeout 20m`.
 var (
 	ClusterKills = flag.Int("kills", 0, "how often the cluster's leader is killed under go-redis; 0: as often as there is time for")
 	KillEvery    = flag.Duration("every", 0, "the least time between two of these kills")

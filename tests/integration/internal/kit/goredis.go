@@ -11,7 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// GoRedis returns a client of the server's unix socket as go-redis sets it up by itself, but patient and without retries.
+// GoRedis returns a client of the server's unix socket as go-redis sets it up by itself, but
+// patient and without retries.
 func (p *Process) GoRedis(protocol int, change ...func(*redis.Options)) *redis.Client {
 	o := &redis.Options{
 		Network: "unix", Addr: p.Sock, Protocol: protocol, MaxRetries: -1,
@@ -37,12 +38,19 @@ func IDsOf(entries []redis.XMessage) string {
 	return strings.Join(b, " ")
 }
 
-// GoRedisCluster returns a cluster client as go-redis sets it up by itself, but patient, and for how soon it notices that a leader is dead: it asks
-// for the new one when it is told MOVED, which the dead do not say, and else only now and then.
+// GoRedisCluster returns a cluster client as go-redis sets it up by itself, but patient, and for
+// how soon it notices that a leader is dead: it asks for the new one when it is told MOVED, which
+// the dead do not say, and else only now and then.
 func (c *Trio) GoRedisCluster(change ...func(*redis.ClusterOptions)) *redis.ClusterClient {
-	// Readers that block hold connections, and one node may lead all shards for a moment. On a busy machine an answer takes its time.
-	o := &redis.ClusterOptions{ClusterStateReloadInterval: 500 * time.Millisecond, PoolSize: 64,
-		DialTimeout: ReplyTimeout, ReadTimeout: ReplyTimeout, WriteTimeout: ReplyTimeout}
+	// Readers that block hold connections, and one node may lead all shards for a moment. On a busy
+	// machine an answer takes its time.
+	o := &redis.ClusterOptions{
+		ClusterStateReloadInterval: 500 * time.Millisecond,
+		PoolSize:                   64,
+		DialTimeout:                ReplyTimeout,
+		ReadTimeout:                ReplyTimeout,
+		WriteTimeout:               ReplyTimeout,
+	}
 	for _, p := range c.Nodes {
 		o.Addrs = append(o.Addrs, p.Addr)
 	}
@@ -78,7 +86,8 @@ func (a *Appender) Run(ctx context.Context, streams int, done *atomic.Int64) {
 		case err == nil:
 			a.Acked[key] = append(a.Acked[key], value)
 			done.Add(1)
-		case strings.HasPrefix(err.Error(), "CLUSTERDOWN"), strings.HasPrefix(err.Error(), "TRYAGAIN"), strings.HasPrefix(err.Error(), "MOVED"):
+		case strings.HasPrefix(err.Error(), "CLUSTERDOWN"),
+			strings.HasPrefix(err.Error(), "TRYAGAIN"), strings.HasPrefix(err.Error(), "MOVED"):
 			a.Refused[key] = append(a.Refused[key], value)
 		}
 	}

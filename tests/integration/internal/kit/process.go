@@ -94,7 +94,8 @@ func (p *Process) Serves() bool {
 	return err == nil && v.Err() != resp.ErrLoading
 }
 
-// Kill ends the process as kill -9 does. The test fails if the race detector had something to report.
+// Kill ends the process as kill -9 does. The test fails if the race detector had something to
+// report.
 func (p *Process) Kill() {
 	p.T.Helper()
 	p.Cmd.Kill()
@@ -193,7 +194,9 @@ func StartFromFile(t *testing.T, path, text string, args ...string) *Process {
 	p.Addr = FreeAddr(t)
 	_, port, _ := net.SplitHostPort(p.Addr)
 	file := filepath.Join(suite.ShortDir(t), "conf")
-	if err := os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %s\nunixsocket %s\ndir %s\n%s\n", port, p.Sock, p.Dir, text), 0o600); err != nil {
+	err := os.WriteFile(file,
+		fmt.Appendf(nil, "bind 127.0.0.1\nport %s\nunixsocket %s\ndir %s\n%s\n", port, p.Sock, p.Dir, text), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	p.Args = append([]string{file}, args...)

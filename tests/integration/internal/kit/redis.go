@@ -20,8 +20,11 @@ func StartSource(t *testing.T, path string) *Process {
 	p := NewProcess(t, path)
 	p.Addr = FreeAddr(t)
 	_, port, _ := net.SplitHostPort(p.Addr)
-	p.Args = []string{"--port", port, "--unixsocket", p.Sock, "--dir", p.Dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
-		"--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb"}
+	p.Args = []string{
+		"--port", port, "--unixsocket", p.Sock, "--dir", p.Dir,
+		"--save", "", "--appendonly", "yes", "--appendfsync", "always",
+		"--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb",
+	}
 	return p.Launch()
 }
 

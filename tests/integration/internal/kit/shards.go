@@ -23,7 +23,8 @@ func (p *Process) ClusterStatus(t *testing.T) (s admin.ClusterStatus) {
 	return s
 }
 
-// Spread waits until every node says that each shard has three votes and that each node leads as many shards.
+// Spread waits until every node says that each shard has three votes and that each node leads as
+// many shards.
 func (c *Trio) Spread(shards int) {
 	c.T.Helper()
 	picture := ""
@@ -34,7 +35,8 @@ func (c *Trio) Spread(shards int) {
 			leads := map[string]int{}
 			for _, sh := range s.Shards {
 				leads[sh.Leader]++
-				votes := slices.IndexFunc(sh.Replicas, func(r admin.ClusterStatusReplica) bool { return !r.Votes }) < 0 && len(sh.Replicas) == 3
+				votes := slices.IndexFunc(sh.Replicas, func(r admin.ClusterStatusReplica) bool { return !r.Votes }) < 0 &&
+					len(sh.Replicas) == 3
 				even = even && votes && sh.Leader != ""
 			}
 			for _, n := range leads {
@@ -76,7 +78,8 @@ func (c *Trio) Replicated(shards int) {
 		Until(c.T, "every shard has a leader and three votes", func() bool {
 			s := p.ClusterStatus(c.T)
 			return s.State == "ok" && len(s.Shards) == shards && !slices.ContainsFunc(s.Shards, func(sh admin.ClusterStatusShard) bool {
-				return len(sh.Replicas) != 3 || slices.ContainsFunc(sh.Replicas, func(r admin.ClusterStatusReplica) bool { return !r.Votes })
+				return len(sh.Replicas) != 3 ||
+					slices.ContainsFunc(sh.Replicas, func(r admin.ClusterStatusReplica) bool { return !r.Votes })
 			})
 		})
 	}

@@ -54,8 +54,9 @@ func OpenTerminal(t *testing.T, name string, args ...string) *Terminal {
 // escapes are what a terminal would not show.
 var escapes = regexp.MustCompile("\x1b\\[[0-9;?]*[A-Za-z]|\r")
 
-// Shows waits until the screen has shown text after what was typed last. A prompt is a new one behind a line feed: while somebody types, the
-// old one is drawn again and again. What is typed before the new one is there is lost.
+// Shows waits until the screen has shown text after what was typed last. A prompt is a new one
+// behind a line feed: while somebody types, the old one is drawn again and again. What is typed
+// before the new one is there is lost.
 func (x *Terminal) Shows(text string) {
 	x.t.Helper()
 	for deadline := time.Now().Add(ReplyTimeout); !strings.Contains(escapes.ReplaceAllString(x.Out.String(), ""), text); {

@@ -18,7 +18,8 @@ import (
 )
 
 // mountScript puts the file system of a box together. It runs in the box's folder, as the root of
-// the machine. Its arguments are Debian's folder, firstID, and pairs of a shared path and its place.
+// the machine. Its arguments are Debian's folder, firstID, and pairs of a shared path and its
+// place.
 const mountScript = `
 mount --make-rprivate /
 install -d -o "$2" -g "$2" upper overlay root

@@ -124,8 +124,8 @@ func (b *Box) Reboot(t testing.TB) {
 	b.powerOn(t)
 }
 
-// Command returns a command that runs a script as the root of the box, in bash with -e and pipefail.
-// The script gets args as $1 and so on.
+// Command returns a command that runs a script as the root of the box, in bash with -e and
+// pipefail. The script gets args as $1 and so on.
 func (b *Box) Command(ctx context.Context, script string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "sh", "-e", b.path("enter"), "bash", "-eo", "pipefail", "-c", script, "script")
 	cmd.Args = append(cmd.Args, args...)
