@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,6 +70,15 @@ func TestMatchAgainstNaive(t *testing.T) {
 	}
 }
 
+// cpuTime returns the CPU time of this process, which a busy machine does not stretch.
+func cpuTime(t *testing.T) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano())
+}
+
 func TestMatchHostilePatterns(t *testing.T) {
 	text := bytes.Repeat([]byte("a"), 64<<10)
 	most := 200 * time.Millisecond
@@ -88,12 +98,12 @@ func TestMatchHostilePatterns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			took := time.Hour
-			for try := 0; try < 10 && took > most; try++ { // the machine may be busy with something else
-				start := time.Now()
+			for try := 0; try < 10 && took > most; try++ {
+				start := cpuTime(t)
 				if Match([]byte(pattern), text) {
 					t.Fatal("matched")
 				}
-				took = min(took, time.Since(start))
+				took = min(took, cpuTime(t)-start)
 			}
 			if took > most {
 				t.Errorf("took %v", took)

@@ -134,13 +134,7 @@ func simulate(t *testing.T, seed uint64, l load) {
 	}
 	<-time.After(2 * time.Second) // followers learn what is committed
 	run := c.rec.Run()
-	for i, n := range c.nodes {
-		state, err := work.Collect(context.Background(), n.name, c.Reader(i))
-		if err != nil {
-			t.Fatal(err)
-		}
-		run.Final = append(run.Final, state)
-	}
+	run.Final = finalStates(t, c, work)
 	v := history.Judge(run, l.limits)
 	if err := v.Err(); err != nil {
 		t.Errorf("seed %d, %s: %v", seed, m, err)
@@ -148,6 +142,27 @@ func simulate(t *testing.T, seed uint64, l load) {
 	}
 	t.Logf("seed %d: %d ops, %d done, %d refused, %d uncertain, %d faults, %d bit, %d terms", seed, v.Ops, v.Acked, v.Refused, v.Uncertain,
 		m.Faults, v.Bites, v.TermChanges)
+}
+
+// finalStates reads the state of each node. Tokens go on expiring when no client works, so a
+// follower may lack the newest op. States that still differ after a second go to the judge.
+func finalStates(t *testing.T, c *Cluster, work *history.Workload) []history.NodeState {
+	for attempt := 1; ; attempt++ {
+		var states []history.NodeState
+		digests := map[string]bool{}
+		for i, n := range c.nodes {
+			state, err := work.Collect(context.Background(), n.name, c.Reader(i))
+			if err != nil {
+				t.Fatal(err)
+			}
+			states = append(states, state)
+			digests[state.Digest] = true
+		}
+		if len(digests) == 1 || attempt == 10 {
+			return states
+		}
+		<-time.After(110 * time.Millisecond)
+	}
 }
 
 // setup retries: a leader that is a moment old may not be known to clients yet.
