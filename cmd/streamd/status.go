@@ -96,8 +96,9 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 		return s, err
 	}
 	s.Version, s.Commit, s.UptimeSeconds = info["streamd_version"], info["redis_git_sha1"], info.Int("uptime_in_seconds")
-	s.Clients, s.ClientsMax, s.CommandsPerSecond = info.Int("connected_clients"),
-		info.Int("maxclients"), info.Int("instantaneous_ops_per_sec")
+	s.Clients = info.Int("connected_clients")
+	s.ClientsMax = info.Int("maxclients")
+	s.CommandsPerSecond = info.Int("instantaneous_ops_per_sec")
 	s.MemoryBytes, s.MemoryMaxBytes, s.LogBytes = info.Int("used_memory"), info.Int("maxmemory"), info.Int("aof_current_size")
 	s.DeadLetters, s.Findings = info.Int("dead_letters"), admin.FindingsIn(info)
 	if err := connect.NotStreamd(c.Addr, info); err != nil {

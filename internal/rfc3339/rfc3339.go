@@ -35,11 +35,13 @@ func Scan(text []byte) (t Time, size int) {
 		return Time{}, 0
 	}
 	t.MS, size = t.Day*DayMS, r.at
-	if ms := r.clock(); !r.bad {
-		t.MS, t.HasClock, size = t.MS+ms, true, r.at
+	clockMS := r.clock()
+	if !r.bad {
+		t.MS, t.HasClock, size = t.MS+clockMS, true, r.at
 	}
-	if ms := r.zone(); !r.bad {
-		t.MS, t.HasZone, size = t.MS-ms, true, r.at
+	zoneMS := r.zone()
+	if !r.bad {
+		t.MS, t.HasZone, size = t.MS-zoneMS, true, r.at
 	}
 	return t, size
 }

@@ -73,8 +73,9 @@ func groupPage(v *visit) any {
 	p.Exists, p.groupFigures, p.Rates, p.Options = true, groups[i], v.ratesOf(key, name), v.optionsOf(key, name)
 	p.Times = v.timesOf(key, name, p.Pending)
 	counters := v.askIfAllowed(key, "XGROUP", "CFGGET", key, name)
-	p.Paused, p.Timeouts, p.Dead = textOf(named(counters, "PAUSED")) == "yes",
-		intOf(named(counters, "timeouts")), intOf(named(counters, "dead-letters"))
+	p.Paused = textOf(named(counters, "PAUSED")) == "yes"
+	p.Timeouts = intOf(named(counters, "timeouts"))
+	p.Dead = intOf(named(counters, "dead-letters"))
 	for _, row := range v.askIfAllowed(key, "XINFO", "CONSUMERS", key, name).Elems {
 		p.Members = append(p.Members, consumer{textOf(named(row, "name")), intOf(named(row, "pending")), intOf(named(row, "idle"))})
 	}
