@@ -141,7 +141,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	if whole.acked != 80+2*3 || total < 200 {
 		t.Fatalf("the script acked %d ops in %d file operations", whole.acked, total)
 	}
-	for n := 1; n <= total; n += suite.Pick(7, 1) {
+	for n := 1; n <= total; n += suite.Scale(7, 11, 1) {
 		fs := crashfs.New()
 		fs.CrashAt(n)
 		var h history
@@ -156,7 +156,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 			t.Fatalf("crash at operation %d", n)
 		}
 	}
-	t.Logf("%d crash points, 10 recoveries each", total/suite.Pick(7, 1))
+	t.Logf("%d crash points, 10 recoveries each", total/suite.Scale(7, 11, 1))
 }
 
 // Recovery itself changes files: it too may be stopped anywhere.
@@ -200,7 +200,7 @@ func TestErrorAtEveryOperation(t *testing.T) {
 	total := fs.Ops()
 	failures, runs := 0, 0
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
-		for n := 1; n <= total; n += suite.Pick(7, 1) {
+		for n := 1; n <= total; n += suite.Scale(7, 11, 1) {
 			runs++
 			fs := crashfs.New()
 			var kind crashfs.Kind
@@ -274,7 +274,7 @@ func TestFailureIsFinal(t *testing.T) {
 // Many lives, each ended by a power cut that keeps any part of what was not synced, under every way of syncing.
 func TestRandomPowerCuts(t *testing.T) {
 	lives, cuts := 0, 0
-	for seed := range suite.Pick[uint64](20, 150) {
+	for seed := range suite.Scale[uint64](20, 20, 150) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		fs := crashfs.New()
 		var kept []string

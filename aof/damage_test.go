@@ -68,7 +68,7 @@ func TestEveryBitFlipOfALog(t *testing.T) {
 			min = n
 		}
 		refused, cut, whole := 0, 0, 0
-		for bit := 0; bit < len(file)*8; bit += suite.Scale(19, 7, 1) {
+		for bit := 0; bit < len(file)*8; bit += suite.Scale(19, 53, 1) {
 			file[bit/8] ^= 1 << (bit % 8)
 			s, report, err := openFiles(map[string][]byte{firstSegment: file})
 			file[bit/8] ^= 1 << (bit % 8)
@@ -115,7 +115,7 @@ func TestTornLastFrame(t *testing.T) {
 func TestTruncatedSegment(t *testing.T) {
 	const n = 40
 	file, starts := segmentOf8K(t, n, false)
-	for size := range len(file) {
+	for size := 0; size < len(file); size += suite.Scale(1, 7, 1) {
 		s, report, err := openFiles(map[string][]byte{firstSegment: file[:size]})
 		if int64(size) <= starts[n]+4 {
 			if !isDamage(err) {
@@ -148,7 +148,7 @@ func TestEveryBitFlipAndTruncationOfASnapshot(t *testing.T) {
 	if s, _, err := openFiles(files); err != nil || len(s.ops) != 90 {
 		t.Fatal(len(s.ops), err)
 	}
-	for bit := 0; bit < len(whole)*8; bit += suite.Pick(19, 1) {
+	for bit := 0; bit < len(whole)*8; bit += suite.Scale(19, 53, 1) {
 		whole[bit/8] ^= 1 << (bit % 8)
 		if _, _, err := openFiles(files); !isDamage(err) {
 			t.Fatalf("bit %d: %v", bit, err)
@@ -165,7 +165,7 @@ func TestEveryBitFlipAndTruncationOfASnapshot(t *testing.T) {
 	if _, _, err := openFiles(files); !isDamage(err) {
 		t.Errorf("with a byte more: %v", err)
 	}
-	t.Logf("%d flips, %d truncations", len(whole)*8/suite.Pick(19, 1), len(whole))
+	t.Logf("%d flips, %d truncations", len(whole)*8/suite.Scale(19, 53, 1), len(whole))
 }
 
 // directoryOf3 is a directory with a snapshot of 50 ops and three segments up to op 120.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // damaged is a data directory with one damaged file.
@@ -185,7 +186,7 @@ func TestDamages(t *testing.T) {
 // TestOneWrongByte: a repair restores any single wrong byte in the frames of a log.
 func TestOneWrongByte(t *testing.T) {
 	file, starts := segmentOf8K(t, 20, false)
-	for at := starts[0]; at < starts[19]; at += 5 { // the last frame may not be synced
+	for at := starts[0]; at < starts[19]; at += suite.Scale[int64](5, 23, 5) { // the last frame may not be synced
 		b := bytes.Clone(file)
 		b[at] ^= byte(1 + at%255)
 		fs := crashfs.New()

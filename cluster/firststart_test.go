@@ -93,7 +93,7 @@ func (c *crash) after(t *testing.T, begin map[string]func(*cluster.NodeOptions),
 
 // some returns all crashes, or in a quick run every fourth.
 func some(list []crash) (few []crash) {
-	for i := 0; i < len(list); i += suite.Pick(4, 1) {
+	for i := 0; i < len(list); i += suite.Scale(4, 7, 1) {
 		few = append(few, list[i])
 	}
 	return few

@@ -8,6 +8,7 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // withIndex makes sets with more than few groups use an index.
@@ -41,7 +42,7 @@ func TestIndex(t *testing.T) {
 }
 
 func testIndex(t *testing.T, prepare func(*model)) {
-	for seed := range uint64(8) {
+	for seed := range suite.Pick[uint64](2, 8) {
 		m := newModel(seed)
 		for step := range 600 {
 			prepare(m)

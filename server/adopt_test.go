@@ -43,7 +43,7 @@ func TestAdoptionSurvivesFaults(t *testing.T) {
 	wantAdopted(t, whole, digest)
 	random := rand.New(rand.NewPCG(1, 2))
 	faults := []string{"kill", "power cut", "full disk"}
-	for i := 0; i < whole.Ops()*len(faults); i += suite.Pick(13, 2) {
+	for i := 0; i < whole.Ops()*len(faults); i += suite.Scale(13, 17, 2) {
 		op, fault := i/len(faults), faults[i%len(faults)]
 		t.Run(fmt.Sprint(fault, op), func(t *testing.T) {
 			fs := d.fs.Killed()

@@ -82,7 +82,7 @@ func TestBundleCrashes(t *testing.T) {
 			if op.Kind == crashfs.Remove && strings.HasSuffix(op.Name, ".bundle") {
 				removed.Add(1)
 			}
-			if op.Kind == crashfs.Read || op.N%suite.Pick(5, 1) != 0 {
+			if op.Kind == crashfs.Read || op.N%suite.Scale(5, 7, 1) != 0 {
 				return nil
 			}
 			mu.Lock()
@@ -113,7 +113,7 @@ func TestBundleCrashes(t *testing.T) {
 
 func TestBundleErrors(t *testing.T) {
 	states, r := lifeStates(t), rand.New(rand.NewPCG(1, 2))
-	for n, more := 1, true; more; n += suite.Pick(17, 1) {
+	for n, more := 1, true; more; n += suite.Scale(17, 13, 1) {
 		var answered atomic.Int64
 		d := onDisk(t, crashfs.New(), tiny, "appendfsync always")
 		at := d.fs.Ops() + n
@@ -294,7 +294,7 @@ func TestLostBundle(t *testing.T) {
 	d.do("XADD s 4 f d", "SAVE")
 	saved := d.fs.Fork()
 	d.do("XDEL s 2")
-	for at := -1; at < len(saved.ReadFile(path)); at += suite.Pick(40, 3) {
+	for at := -1; at < len(saved.ReadFile(path)); at += suite.Scale(40, 31, 3) {
 		spoil := func(fs *crashfs.FS) *crashfs.FS {
 			fs = fs.Fork()
 			b := fs.ReadFile(path)

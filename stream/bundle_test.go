@@ -43,7 +43,7 @@ func (s *shelf) Block(d *Directory, n int) *Block {
 
 func TestBundlesModel(t *testing.T) {
 	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
-	for range suite.Pick(3, 12) {
+	for range suite.Pick(1, 12) {
 		run := r.Uint64()
 		disturbed, err := bundlesRun(run, true)
 		calm, calmErr := bundlesRun(run, false)

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // detached is a walk interrupted by Detach, and what it has still to give.
@@ -16,7 +18,7 @@ type detached struct {
 
 // TestDetach interrupts walks in both directions while a stream changes, and ends them when it has changed much.
 func TestDetach(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range suite.Pick[uint64](3, 12) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		lim := Limits{NodeMaxBytes: int64(r.IntN(3)) * 300, NodeMaxEntries: int64(r.IntN(4)) * 5}
 		f := follower{New(), &model{}}

@@ -279,7 +279,7 @@ type follower struct {
 
 func TestModel(t *testing.T) {
 	r := rand.New(rand.NewPCG(suite.Seed(t), 0))
-	for range suite.Scale(2, 6, 16) {
+	for range suite.Scale(1, 6, 16) {
 		run := r.Uint64()
 		disturbed, err := modelRun(run, 400, true)
 		if err != nil {

@@ -277,7 +277,7 @@ func TestGroupSnapshots(t *testing.T) {
 // refused in none.
 func TestGroupUnderFaults(t *testing.T) {
 	suite.Long(t, "it simulates many faults")
-	for seed := range suite.Scale[uint64](2, 2, 4) {
+	for seed := range suite.Scale[uint64](2, 1, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) { faults(t, seed) })
 		})

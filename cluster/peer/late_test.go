@@ -27,7 +27,7 @@ type lateKit struct {
 }
 
 func everyPhase(t *testing.T, test func(t *testing.T, k *lateKit)) {
-	for i := range suite.Pick(1, (retrySeconds+2)/3) {
+	for i := range suite.Scale(1, 1, (retrySeconds+2)/3) {
 		phase := 3 * i
 		t.Run(fmt.Sprint(phase), func(t *testing.T) {
 			nettest.Bubble(t, func(t *testing.T) {

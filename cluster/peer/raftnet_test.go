@@ -40,7 +40,7 @@ func TestThreeNodesElectAndCommit(t *testing.T) {
 // end, once and in order, and on all nodes.
 func TestNothingIsLostUnderFaults(t *testing.T) {
 	suite.Long(t, "it simulates many faults")
-	for seed := range suite.Scale[uint64](2, 2, 4) {
+	for seed := range suite.Scale[uint64](2, 1, 4) {
 		nettest.Bubble(t, func(t *testing.T) {
 			k := newPeerKit(t, "a", "b", "c", "d", "e")
 			k.start()

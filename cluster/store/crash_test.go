@@ -374,7 +374,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 		t.Fatalf("the script ended with %+v after %d operations", d, total)
 	}
 	verify(t, fs.Killed(), d)
-	step := suite.Pick(17, 1)
+	step := suite.Scale(17, 29, 1)
 	for n := 1; n <= total; n += step {
 		fs, d := crashfs.New(), newDisk()
 		fs.CrashAt(n)
@@ -402,7 +402,7 @@ func TestErrorAtEveryOperation(t *testing.T) {
 	script(fs, newDisk())
 	total := fs.Ops()
 	fatal, tried := 0, 0
-	for n := 1; n <= total; n += suite.Pick(17, 1) {
+	for n := 1; n <= total; n += suite.Scale(17, 29, 1) {
 		tried++
 		fs, d := crashfs.New(), newDisk()
 		fs.FailAt(n, syscall.EIO)

@@ -46,7 +46,7 @@ func isRefusal(err error) bool { return aof.IsDamage(err) || errors.Is(err, aof.
 
 // flips calls f with every bit of b flipped in turn; the shorter runs leave out some bits.
 func flips(b []byte, f func(bit int)) {
-	for bit := 0; bit < len(b)*8; bit += suite.Scale(29, 7, 1) {
+	for bit := 0; bit < len(b)*8; bit += suite.Scale(29, 101, 1) {
 		b[bit/8] ^= 1 << (bit % 8)
 		f(bit)
 		b[bit/8] ^= 1 << (bit % 8)

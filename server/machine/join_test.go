@@ -106,7 +106,7 @@ func randomTexts(r *rand.Rand, n int) [][]byte {
 // TestJoinedParts: a value that comes in parts is the same as if it had come at once.
 func TestJoinedParts(t *testing.T) {
 	for name, parts := range joinedTypes {
-		for seed := range uint64(60) {
+		for seed := range suite.Pick[uint64](10, 60) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			n := 1 + r.IntN([]int{20, 300, 2000}[seed%3])
 			payload := parts(r, n)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // From these lengths on, package streams writes a list from an image.
@@ -107,7 +108,7 @@ func TestRest(t *testing.T) {
 			x.do(op)
 			want, digest := string(x.w.Buf), x.m.Digest()
 			put := 0
-			for _, piece := range []int{1, 500, 6000, 1 << 20} {
+			for _, piece := range suite.Pick([]int{6000}, []int{1, 500, 6000, 1 << 20}) {
 				x := busyWorld(t)
 				x.w = resp.Writer{RESP3: resp3, Piece: piece}
 				x.do(op)

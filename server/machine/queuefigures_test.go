@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // observed is a machine that takes commands, and whose figures a test reads.
@@ -68,6 +69,7 @@ func (x *observed) totals() machine.StreamTotals {
 // TestTotalsAgreeWithGroups: sketches and remembered summaries give the same totals as a look at
 // each group, while only time passes.
 func TestTotalsAgreeWithGroups(t *testing.T) {
+	suite.Long(t, "it compares hundreds of queues many times")
 	const keys = 300
 	x := newObserved(t)
 	r := rand.New(rand.NewPCG(1, 2))

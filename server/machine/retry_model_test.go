@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // retryModel is a simple model of a group with VISIBILITY, written after the documentation: a list
@@ -228,7 +230,7 @@ func (m *retryModel) idle(e *retryEntry) int64 {
 // TestRetryModel compares a group with the model, command by command. At the end, the log and a
 // snapshot must lead to the same state.
 func TestRetryModel(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range suite.Pick[uint64](10, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			indexGroups(t, seed%2 == 1)
 			r := rand.New(rand.NewPCG(seed, 1))

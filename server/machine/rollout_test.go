@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestRollOut compares two machines: in one, streams catch up with new policies over time, in the
 // other at once. Replies, images made meanwhile, and what falls due must be the same.
 func TestRollOut(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range suite.Pick[uint64](2, 8) {
 		slow, prompt := newWorld(t), newWorld(t)
 		gen := newRandomOps(seed)
 		step := func() {

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // dueItems returns all items of the due queues as texts.
@@ -30,7 +32,7 @@ func restingSize(m *Machine) (n int64) {
 // must be no difference: not in the state, nor in what later ops do and answer, nor in an image
 // that is being walked.
 func TestRollback(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range suite.Pick[uint64](3, 12) {
 		x, plain := newWorld(t), newWorld(t)
 		x.m, plain.m = NewSeeded(4, seed), NewSeeded(4, seed)
 		x.m.Observer, plain.m.Observer = x, plain

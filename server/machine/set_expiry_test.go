@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/rdb"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // setOp makes an op on sets, many of them about deadlines.
@@ -222,7 +223,7 @@ func TestMembersAgainstModel(t *testing.T) {
 	for seed, entries := range []string{"128", "6", "0"} {
 		x, k, g := newWorld(t), setModel{}, newRandomOps(uint64(seed))
 		x.do(Op{Logged: Logged{Kind: SetParams, N: x.m.params.list(), Args: list("set-max-listpack-entries", entries)}})
-		for step := 0; step < 1200 && !t.Failed(); step++ {
+		for step := 0; step < suite.Pick(300, 1200) && !t.Failed(); step++ {
 			g.nowMS += int64(g.r.IntN(3) * 5)
 			x.nowMS = g.nowMS
 			op := Op{Logged: Logged{AtMS: g.nowMS}}

@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 
 	"github.com/streamd/streamd/internal/btrees"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // snapshot returns the machine's image, encoded.
@@ -78,7 +79,7 @@ func checkSize(t testing.TB, m *Machine) {
 // Equal ops make equal states: live, replayed from the log, restored from a snapshot, and restored from an earlier snapshot
 // with the rest of the log.
 func TestDeterminism(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range suite.Pick[uint64](4, 20) {
 		x := newWorld(t)
 		x.m = NewSeeded(4, seed)
 		gen := newRandomOps(seed)
@@ -139,7 +140,7 @@ func replay(t testing.TB, m *Machine, log []byte) {
 
 // An image is the state at Freeze, whatever happens while it is walked and encoded.
 func TestImageWhileChanging(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range suite.Pick[uint64](3, 30) {
 		x := newWorld(t)
 		x.m = NewSeeded(4, seed)
 		gen := newRandomOps(seed)
@@ -292,7 +293,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	step := max(1, len(good)/2000)
+	step := max(1, len(good)/suite.Pick(200, 2000))
 	for i := 0; i < len(good); i += step {
 		refuse(fmt.Sprint("cut to ", i), good[:i])
 		damaged := bytes.Clone(good)

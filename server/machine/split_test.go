@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func init() { splitStepKeys = 3 }
@@ -53,7 +54,7 @@ func countsOf(machines ...*Machine) string {
 // TestSplitLosesNothing splits amid an image and rollouts. Both parts must then behave like
 // replicas that got them as snapshots.
 func TestSplitLosesNothing(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range suite.Pick[uint64](4, 40) {
 		x, whole, gen := newWorld(t), newWorld(t), newRandomOps(seed)
 		x.m.IndexSlots()
 		whole.m.IndexSlots()

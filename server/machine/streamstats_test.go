@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestStreamStats compares the histograms with a count, while random ops change the streams: during
@@ -12,7 +13,7 @@ import (
 func TestStreamStats(t *testing.T) {
 	before := groups.FewGroups
 	t.Cleanup(func() { groups.FewGroups = before })
-	for seed := range uint64(6) {
+	for seed := range suite.Pick[uint64](2, 6) {
 		groups.FewGroups = []int{before, 1}[seed%2]
 		x, gen := newWorld(t), newRandomOps(seed)
 		some := func(n int) {

@@ -4,11 +4,14 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestExpectedKeys: a table that knows its size leaves little garbage, and a wrong size wastes
 // nothing.
 func TestExpectedKeys(t *testing.T) {
+	suite.Long(t, "it loads 100,000 keys several times")
 	const keys = 100_000
 	fill := func(expected int64) (*Machine, uint64) {
 		m := New(1)

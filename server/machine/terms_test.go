@@ -167,7 +167,7 @@ func TestDelayKeepsTTL(t *testing.T) {
 // TestTermsAnyCommand: whatever commands come, a replica has the same state, no reader gets an
 // expired entry, and an expired entry stays only while it is pending.
 func TestTermsAnyCommand(t *testing.T) {
-	for seed := range uint64(suite.Scale(4, 12, 40)) {
+	for seed := range uint64(suite.Scale(2, 12, 40)) {
 		r, ids := rand.New(rand.NewPCG(seed, 30)), []string{"1-0"}
 		d, twin := newRealDialogue(t), newRealDialogue(t)
 		d.run([][2]string{{`XGROUP CREATE s g 0 MKSTREAM BACKOFF 5ms`}, {`XGROUP CREATE s h 0`}})

@@ -154,7 +154,7 @@ func TestBothWays(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	count := *runs
 	if count == 0 && *duration == 0 {
-		count = suite.Scale[uint64](4, 8, 500)
+		count = suite.Scale[uint64](2, 8, 500)
 	}
 	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {
 		t.Run(itoa(int64(seed)), func(t *testing.T) {

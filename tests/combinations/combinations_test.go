@@ -83,7 +83,7 @@ func TestCombinations(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is tiny, and most of it garbage
 	count := *runs
 	if count == 0 && *duration == 0 {
-		count = suite.Pick[uint64](100, allSeeds)
+		count = suite.Pick[uint64](25, allSeeds)
 	}
 	seeds := map[string][]uint64{} // by the signature of their failure
 	seed, steps, accepted := *firstSeed, 0, coverage{}

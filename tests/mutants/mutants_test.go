@@ -190,7 +190,7 @@ func execute(ctx context.Context, within time.Duration, dir, name string, args .
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
-	cmd.Env = append(cmd.Environ(), suite.Full) // a quick run tries some places only, and may miss a mistake
+	cmd.Env = append(cmd.Environ(), "TESTS=suites") // a shorter run tries some places only, and may miss a mistake
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -116,7 +116,7 @@ func TestClusterServesWhenAllClocksDiffer(t *testing.T) {
 
 func TestWrongClockBesideFaults(t *testing.T) {
 	suite.Long(t, "it restarts nodes many times")
-	someSeeds(t, 2, func(t *testing.T, seed uint64) {
+	someSeeds(t, suite.Scale(1, 1, 2), func(t *testing.T, seed uint64) {
 		c := New(t, seed, 3, 1)
 		defer c.Close()
 		a := newAging(&backlog{Cluster: c, t: t, client: c.Client()})

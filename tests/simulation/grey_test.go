@@ -16,8 +16,8 @@ import (
 
 // TestGreyFailures draws what ails one node, and planned actions beside it.
 func TestGreyFailures(t *testing.T) {
-	suite.Long(t, "it simulates many minutes")
-	someSeeds(t, suite.Scale(1, 2, 20), func(t *testing.T, seed uint64) {
+	suite.VeryLong(t, "TestSlowLeader and TestSlowFollower have fixed cases")
+	someSeeds(t, 20, func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		withLoad(t, seed, 1+rnd.IntN(4), func(g *greyCluster) {
 			for range 2 {
@@ -102,6 +102,9 @@ func (g *greyCluster) restartAfterBurst(n *node) {
 // greyCase runs a subtest under load. leader and follower are those of the first shard.
 func greyCase(t *testing.T, name string, shards int, test func(g *greyCluster, leader, follower *node)) {
 	t.Run(name, func(t *testing.T) {
+		if shards > 1 && name != "disk hangs" {
+			suite.VeryLong(t, "CI has the cases with one shard, and one with several")
+		}
 		nettest.Bubble(t, func(t *testing.T) {
 			withLoad(t, 1, shards, func(g *greyCluster) { test(g, g.Leader(), g.others(g.Leader())[0]) })
 		})

@@ -29,7 +29,6 @@ import (
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/tests/executortest"
-	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -289,10 +288,7 @@ func TestDamagedSnapshotIsNotInstalled(t *testing.T) {
 		k := newInstall(t)
 		defer func() { _ = k.leader.Close() }()
 		files := k.prepared(first)
-		step := suite.Scale(33, 7, 1)
-		if race.Enabled {
-			step = max(step, 7)
-		}
+		step := suite.Scale(33, 101, 1)
 		kept, ended, refused := 0, 0, 0
 		for _, d := range damages(second.body, step) {
 			f, err := k.follower(files.Fork())

@@ -58,7 +58,7 @@ func queue(t *testing.T, seed uint64) {
 	}
 	m := c.NewNemesis(seed)
 	m.Steady = true
-	m.Run(*timeFlag)
+	m.Run(troubleTime())
 	stop()
 	wait.Wait()
 	most, cancel := context.WithTimeout(context.Background(), 10*time.Minute)

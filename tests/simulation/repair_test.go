@@ -16,7 +16,7 @@ import (
 // before, during or after them. Then another zone fails, and all nodes come back.
 func TestRepairsBesideSplits(t *testing.T) {
 	suite.Long(t, "six nodes wait for a repair")
-	someSeeds(t, 3, func(t *testing.T, seed uint64) {
+	someSeeds(t, suite.Scale(1, 1, 3), func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 0x2E))
 		upTo := func(ms int) time.Duration { return time.Duration(rnd.IntN(ms)) * time.Millisecond }
 		c := planCluster(t, seed, 6, 1, seed%2 == 0 || *tinyFlag)

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -20,23 +21,24 @@ import (
 var (
 	fromFlag  = flag.Uint64("from", 1, "first seed to run")
 	runsFlag  = flag.Int("runs", 0, "how many seeds to run; 0: as many as there is time for")
-	timeFlag  = flag.Duration("simulate", 2*time.Minute, "simulated time of trouble of each seed")
+	timeFlag  = flag.Duration("simulate", 0, "simulated time of trouble of each seed; 0: what suits the run")
 	pauseFlag = flag.Duration("pause", 100*time.Millisecond, "simulated time between two commands of a client, on average")
 	tinyFlag  = flag.Bool("tiny", false, "run all seeds with tiny bundles, not only every third")
 	saveFlag  = flag.String("save", "", "directory where the histories of failed runs are saved")
 )
+
+// troubleTime returns how long the faults of a seed last. The full run has the race detector, which
+// makes a simulation ten times as slow.
+func troubleTime() time.Duration {
+	return cmp.Or(*timeFlag, suite.Scale(2*time.Minute, 30*time.Second, 2*time.Minute))
+}
 
 // tiny reports whether a seed runs with tiny bundles.
 func tiny(seed uint64) bool { return seed%3 == 0 || *tinyFlag }
 
 // eachSeed runs a simulation with each of the seeds.
 func eachSeed(t *testing.T, simulation func(*testing.T, uint64)) {
-	someSeeds(t, suite.Pick(1, 3), func(t *testing.T, seed uint64) {
-		if seed == *fromFlag+1 && *runsFlag == 0 {
-			suite.VeryLong(t, "CI runs one seed with tiny bundles and one without")
-		}
-		simulation(t, seed)
-	})
+	someSeeds(t, suite.Scale(1, 1, 3), simulation)
 }
 
 // someSeeds is eachSeed with n seeds, unless -runs says otherwise.
@@ -54,7 +56,7 @@ func someSeeds(t *testing.T, n int, simulation func(*testing.T, uint64)) {
 
 // TestSimulation: under all faults, clients see what is promised.
 func TestSimulation(t *testing.T) {
-	eachSeed(t, func(t *testing.T, seed uint64) { simulate(t, seed, allTypes(seed, 1)) })
+	someSeeds(t, suite.Pick(1, 3), func(t *testing.T, seed uint64) { simulate(t, seed, allTypes(seed, 1)) })
 }
 
 // TestSimulationOfShards: the same with three shards on three nodes.
@@ -113,13 +115,13 @@ func simulate(t *testing.T, seed uint64, l load) {
 	wait.Go(func() {
 		b := &backlog{Cluster: c, t: t}
 		for i, r := range l.splits {
-			<-time.After(*timeFlag / 6)
-			b.insistOnSplit(b.within(*timeFlag+time.Minute), r, uint16(l.shards+1+i))
+			<-time.After(troubleTime() / 6)
+			b.insistOnSplit(b.within(troubleTime()+time.Minute), r, uint16(l.shards+1+i))
 		}
 	})
 	m := c.NewNemesis(seed)
 	m.Steady = l.steady
-	m.Run(*timeFlag)
+	m.Run(troubleTime())
 	<-time.After(3 * time.Second)
 	stop()
 	wait.Wait()

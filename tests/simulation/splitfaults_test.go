@@ -68,7 +68,7 @@ func (a *ambush) passes(n *node, s step) {
 // TestSplitsUnderFaults: whatever fails at whichever step, nothing answered is lost or doubled, no
 // slot has two writers, and every split ends.
 func TestSplitsUnderFaults(t *testing.T) {
-	someSeeds(t, suite.Pick(3, 36), func(t *testing.T, seed uint64) {
+	someSeeds(t, suite.Scale(3, 6, 36), func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 0x5B))
 		b := newSplittable(t, seed, []int{1, 3, 3, 3, 3, 3, 4, 5}[rnd.IntN(8)], rnd.IntN(3) == 0 || *tinyFlag)
 		defer b.Close()

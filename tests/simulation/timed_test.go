@@ -42,7 +42,7 @@ func TestTimed(t *testing.T) {
 			})
 		}
 		m := c.NewNemesis(seed)
-		m.Run(*timeFlag)
+		m.Run(troubleTime())
 		stop()
 		wait.Wait()
 		most, cancel := context.WithTimeout(context.Background(), 10*time.Minute)

@@ -170,7 +170,7 @@ func TestTransferSurvivesDiskFaults(t *testing.T) {
 		<-time.After(time.Minute)
 		b.add(1)
 		before := one.fs
-		for at, reached := 1, true; reached; at += suite.Pick(9, 1) {
+		for at, reached := 1, true; reached; at += suite.Scale(9, 11, 1) {
 			for _, fault := range []error{nil, syscall.EIO, syscall.ENOSPC} {
 				one.fs = before.Fork()
 				reached = b.returnWithFault(one, at, fault)

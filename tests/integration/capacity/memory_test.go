@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestMaxMemory fills a server to its maxmemory and empties it, again and again: what was deleted is free at once, and what takes memory until
 // it is collected is little (P-R1).
 func TestMaxMemory(t *testing.T) {
+	suite.Long(t, "it fills 96 MiB several times")
 	const limit = 96 << 20
 	p := kit.StartStreamd(t, kit.PlainBinary, "--appendonly", "no", "--maxmemory", "96mb")
 	w, err := kit.DialWire(p)
