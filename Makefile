@@ -1,4 +1,4 @@
-.PHONY: run build dist clients test suites check fuzz torture bench bench-suite bench-cluster scale microbench profile pictures docs
+.PHONY: run build dist clients test suites check fuzz torture bench bench-release bench-workers bench-suite bench-cluster scale microbench profile pictures docs
 
 # The servers to compare with: make bench REDIS=path/redis-server,path/valkey-server NATS=path/nats-server
 # Without them, the installed ones. ONLY is a pattern for the names of the rows to renew.
@@ -17,7 +17,7 @@ dist: ## bin/dist: programs, packages and checksums for amd64 and arm64
 clients: ## bin/clients: the wheel for Python and the tarball for Node; needs pip and npm
 	packaging/clients
 
-test: ## the full run, with the race detector on what has goroutines: a quarter of an hour
+test: ## the full run, with the race detector on what has goroutines
 	tests/full
 
 # SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
@@ -26,8 +26,7 @@ suites: build ## all that is too long for CI, and the tests that other projects 
 	tests/others/run bin/streamd "$(SOURCES)" $(SUITES)
 
 check: ## what a change must pass before it is sent
-	@test -z "$$(gofmt -l .)" || { gofmt -l .; exit 1; }
-	go vet ./...
+	tests/lint
 	go test ./...
 
 # FUZZTIME for each target. PACKAGES chooses some: PACKAGES=tests/combinations
@@ -46,6 +45,13 @@ bench: ## compare a plain build with Redis and NATS, into docs/benchmarks.md and
 	$(if $(filter file,$(origin REDIS)),packaging/install-bench-tools)
 	bin/streamd-plain bench summary --redis "$(REDIS)" --nats "$(NATS)" $(if $(ONLY),--only '$(ONLY)' --update) \
 		--out docs/benchmarks.md --readme README.md --json bin/benchmarks-summary.json
+
+bench-release: ## the cost of a write beside the last release: needs valgrind and an idle machine
+	packaging/bench-release
+
+bench-workers: build ## the speed of the worker libraries beside asynq, BullMQ and Celery
+	go run -C tests/queuebench . $(CURDIR)/bin/streamd redis-server
+	go test -C tests/integration/clients -run '^$$' -bench Libraries -benchtime 5x
 
 bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux
 	packaging/install-bench-tools

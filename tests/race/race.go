@@ -1,5 +1,5 @@
-// Package race has tests that the race detector has nothing to say about run without it. What one goroutine does in millions of steps takes
-// ten times as long with it.
+// Package race reports whether tests have the race detector. Its functions let a test escape the
+// detector, and remain only because earlier releases exported them.
 package race
 
 import (
@@ -18,6 +18,8 @@ import (
 //	if race.Aside(t) {
 //		return
 //	}
+//
+// Deprecated: Keep the detector, and choose less work with suite.Scale.
 func Aside(t *testing.T) bool {
 	t.Helper()
 	if !Enabled {
@@ -43,11 +45,15 @@ func Aside(t *testing.T) bool {
 	return true
 }
 
-// Everywhere reports whether RACE=all is set, as in the suite "race" of `make suites`.
+// Everywhere reports whether RACE=all is set.
+//
+// Deprecated: Keep the detector, and choose less work with suite.Scale.
 func Everywhere() bool { return os.Getenv("RACE") == "all" }
 
 // AsideInCI is Aside for a test that the race detector slows down too much for CI. With RACE=all
 // the test keeps the detector.
+//
+// Deprecated: Keep the detector, and choose less work with suite.Scale.
 func AsideInCI(t *testing.T) bool {
 	t.Helper()
 	return !Everywhere() && Aside(t)
@@ -56,6 +62,8 @@ func AsideInCI(t *testing.T) bool {
 // Rounds returns how many of n rounds a test with several goroutines runs in this process. With the
 // race detector that is one, and all n run aside. The detector judges the order of what goroutines
 // do, so further seeds tell it little.
+//
+// Deprecated: Keep the detector, and choose less work with suite.Scale.
 func Rounds[N int | uint64](t *testing.T, n N) N {
 	t.Helper()
 	if n > 1 && Aside(t) {
@@ -65,6 +73,8 @@ func Rounds[N int | uint64](t *testing.T, n N) N {
 }
 
 // Binary returns the path of the tests of the calling package, built without the race detector.
+//
+// Deprecated: Keep the detector, and choose less work with suite.Scale.
 func Binary(t *testing.T) string {
 	t.Helper()
 	path, err := build()
