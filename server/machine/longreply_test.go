@@ -108,7 +108,7 @@ func TestRest(t *testing.T) {
 			x.do(op)
 			want, digest := string(x.w.Buf), x.m.Digest()
 			put := 0
-			for _, piece := range suite.Pick([]int{6000}, []int{1, 500, 6000, 1 << 20}) {
+			for _, piece := range suite.Pick([]int{1}, []int{1, 500, 6000, 1 << 20}) {
 				x := busyWorld(t)
 				x.w = resp.Writer{RESP3: resp3, Piece: piece}
 				x.do(op)
