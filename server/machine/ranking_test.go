@@ -159,11 +159,12 @@ func TestRankingAsTimePasses(t *testing.T) {
 				d.do(randomQueueLine(r, fmt.Sprint(d.nowMS, "-99")))
 			}
 			key := fmt.Sprint("q", r.IntN(70))
-			if step%10 == 0 {
+			switch step % 10 {
+			case 0:
 				op := on(ExpireAt, key).with(0, d.nowMS+30_000)
 				op.AtMS = d.nowMS
 				d.apply(&op)
-			} else if step%10 == 5 {
+			case 5:
 				d.m.SetHolds([]Hold{{Key: key}})
 			}
 			pattern, count := oneOf(r, "*", "*", "q*1"), oneOf(r, 1, 3, 10, 30)

@@ -241,9 +241,9 @@ func TestGoRedisCluster(t *testing.T) {
 			ctx := t.Context()
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Addr}, Protocol: protocol,
 				DialTimeout: kit.ReplyTimeout, ReadTimeout: kit.ReplyTimeout, WriteTimeout: kit.ReplyTimeout})
-			defer c.Close()
+			defer func() { _ = c.Close() }()
 			kit.Must[string](t)(c.FlushAll(ctx).Result())
-			slots := kit.Must[[]redis.ClusterSlot](t)(c.ClusterSlots(ctx).Result())
+			slots := kit.Must[[]redis.ClusterSlot](t)(c.ClusterSlots(ctx).Result()) //nolint:staticcheck // clients still send it
 			if len(slots) != 1 || slots[0].Start != 0 || slots[0].End != 16383 || len(slots[0].Nodes) != 1 {
 				t.Fatalf("CLUSTER SLOTS: got %+v", slots)
 			}
@@ -268,7 +268,7 @@ func TestGoRedisCluster(t *testing.T) {
 			})
 			kit.Equal(t, "EXEC", err, error(nil))
 			sub := c.Subscribe(ctx, "news")
-			defer sub.Close()
+			defer func() { _ = sub.Close() }()
 			kit.Must[any](t)(sub.ReceiveTimeout(ctx, kit.ReplyTimeout))
 			kit.Must[int64](t)(c.Publish(ctx, "news", "x").Result())
 			if m, ok := kit.Must[any](t)(sub.ReceiveTimeout(ctx, kit.ReplyTimeout)).(*redis.Message); !ok || m.Payload != "x" {
@@ -279,7 +279,7 @@ func TestGoRedisCluster(t *testing.T) {
 	// Without the setting a cluster client is told what Redis tells it.
 	plain := kit.StartTCP(t, kit.Binary)
 	c := plain.GoRedis(3)
-	if err := c.ClusterSlots(t.Context()).Err(); err == nil || err.Error() != "ERR This instance has cluster support disabled" {
+	if err := c.ClusterSlots(t.Context()).Err(); err == nil || err.Error() != "ERR This instance has cluster support disabled" { //nolint:staticcheck // clients still send it
 		t.Errorf("CLUSTER SLOTS: %v", err)
 	}
 	if err := c.Do(t.Context(), "NOSUCH", "x").Err(); err == nil || errors.Is(err, redis.Nil) ||

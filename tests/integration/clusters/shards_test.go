@@ -21,7 +21,7 @@ func sumOf(c *kit.Trio, words ...string) (n int64) {
 	for _, p := range c.Nodes {
 		client := kit.NewClient(c.T, p.Dial())
 		one, ok := client.Do(words...).Int()
-		client.Conn.Close()
+		_ = client.Conn.Close()
 		if !ok {
 			c.T.Fatalf("%v is no number", words)
 		}

@@ -22,7 +22,7 @@ import (
 func rawConn(p *kit.Process) net.Conn {
 	p.T.Helper()
 	conn := p.Dial()
-	p.T.Cleanup(func() { conn.Close() })
+	p.T.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
 
@@ -457,7 +457,7 @@ func TestMaxClients(t *testing.T) {
 	if n, _ := strconv.Atoi(kit.InfoField(first, "stats", "rejected_connections")); n != 50 {
 		t.Errorf("rejected_connections:%d", n)
 	}
-	clients[0].Conn.Close()
+	_ = clients[0].Conn.Close()
 	for deadline := time.Now().Add(kit.ReplyTimeout); ; time.Sleep(time.Millisecond) {
 		if got := answer(t, rawConn(p), "QUIT\r\n"); got == "+OK\r\n" {
 			break

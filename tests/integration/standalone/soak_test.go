@@ -73,7 +73,7 @@ func TestSoak(t *testing.T) {
 	}
 	for _, c := range idle {
 		c.Want("+PONG", "PING")
-		c.Conn.Close()
+		_ = c.Conn.Close()
 	}
 	for deadline := time.Now().Add(kit.ReplyTimeout); kit.InfoField(admin, "clients", "connected_clients") != "1"; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {

@@ -30,7 +30,7 @@ func NewClient(t testing.TB, conn net.Conn) *Client {
 func (p *Process) Client() *Client {
 	p.T.Helper()
 	c := NewClient(p.T, p.Dial())
-	p.T.Cleanup(func() { c.Conn.Close() })
+	p.T.Cleanup(func() { _ = c.Conn.Close() })
 	return c
 }
 

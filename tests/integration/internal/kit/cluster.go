@@ -74,7 +74,7 @@ func (c *Trio) Whole() {
 // replication is what the leader tells of its replicas.
 func (c *Trio) replication() string {
 	client := NewClient(c.T, c.Leader().Dial())
-	defer client.Conn.Close()
+	defer func() { _ = client.Conn.Close() }()
 	return string(client.Do("INFO", "replication").Text)
 }
 

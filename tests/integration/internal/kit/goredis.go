@@ -22,7 +22,7 @@ func (p *Process) GoRedis(protocol int, change ...func(*redis.Options)) *redis.C
 		f(o)
 	}
 	c := redis.NewClient(o)
-	p.T.Cleanup(func() { c.Close() })
+	p.T.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
@@ -58,7 +58,7 @@ func (c *Trio) GoRedisCluster(change ...func(*redis.ClusterOptions)) *redis.Clus
 		f(o)
 	}
 	r := redis.NewClusterClient(o)
-	c.T.Cleanup(func() { r.Close() })
+	c.T.Cleanup(func() { _ = r.Close() })
 	return r
 }
 

@@ -17,7 +17,7 @@ import (
 func (p *Process) Eventually(want string, words ...string) {
 	p.T.Helper()
 	c := NewClient(p.T, p.Dial())
-	defer c.Conn.Close()
+	defer func() { _ = c.Conn.Close() }()
 	got := ""
 	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); <-time.After(20 * time.Millisecond) {
 		if got = c.Do(words...).String(); strings.Contains(got, want) {
@@ -30,7 +30,7 @@ func (p *Process) Eventually(want string, words ...string) {
 // Digest is that of the state, but for numbers that differ from one machine to another.
 func (p *Process) Digest() string {
 	c := NewClient(p.T, p.Dial())
-	defer c.Conn.Close()
+	defer func() { _ = c.Conn.Close() }()
 	return c.Do("DEBUG", "DIGEST").String()
 }
 

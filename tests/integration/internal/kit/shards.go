@@ -14,7 +14,7 @@ import (
 func (p *Process) ClusterStatus(t *testing.T) (s admin.ClusterStatus) {
 	t.Helper()
 	c := NewClient(t, p.Dial())
-	defer c.Conn.Close()
+	defer func() { _ = c.Conn.Close() }()
 	if v := c.Do("CLUSTER", "STATUS"); v.Err() == nil {
 		if err := json.Unmarshal(v.Text, &s); err != nil {
 			t.Fatal(err)
@@ -62,7 +62,7 @@ func (c *Trio) SameAll() {
 			client := NewClient(c.T, p.Dial())
 			client.Want("+OK", "READONLY")
 			digests = append(digests, string(client.Do("DEBUG", "DIGEST").Text))
-			client.Conn.Close()
+			_ = client.Conn.Close()
 		}
 		if len(slices.Compact(slices.Clone(digests))) == 1 {
 			return
