@@ -112,7 +112,8 @@ func checkBackup(s *server, found report) {
 	for id := range strings.FieldsFuncSeq(b.Abandoned, func(r rune) bool { return r == ',' }) {
 		found("the data went back to an earlier state: history "+id+" in backup-target has changes that it lacks",
 			"`streamd restore TARGET DIR --history "+id+"` gets them; if they are not needed, "+
-				"`streamd backup forget TARGET --history "+id+" --yes` deletes that history")
+				"`streamd backup forget TARGET --history "+id+" --yes` deletes that history, "+
+				"with its earlier moments and single backups")
 	}
 	switch {
 	case b.Err != nil:
