@@ -62,9 +62,24 @@ func fillLarge(c *kit.Client, n int) {
 
 // describeLarge returns the state of the stream, as every release of Redis since 7.0 shows it.
 func describeLarge(c *kit.Client) string {
-	full := c.Do("XINFO", "STREAM", "large", "FULL", "COUNT", "2000").String()
-	varying := regexp.MustCompile(`"(radix-tree|idmp|pids|iids|nacked|active|lag)[a-z-]*", [^,]+, |\*\d+\[`)
-	return varying.ReplaceAllString(full, "") + c.Do("XREVRANGE", "large", "+", "-", "COUNT", "3").String()
+	full := appendStable(nil, c.Do("XINFO", "STREAM", "large", "FULL", "COUNT", "2000"))
+	return string(appendStable(full, c.Do("XREVRANGE", "large", "+", "-", "COUNT", "3")))
+}
+
+// varyingField matches the fields of XINFO that depend on the server or its release.
+var varyingField = regexp.MustCompile(`^(radix-tree|idmp|pids|iids|nacked|active|lag)[a-z-]*$`)
+
+// appendStable appends the texts in a reply, without the varying fields and their values.
+func appendStable(text []byte, v resp.Value) []byte {
+	text = append(append(text, v.Kind), v.Text...)
+	for i := 0; i < len(v.Elems); i++ {
+		if varyingField.Match(v.Elems[i].Text) {
+			i++
+			continue
+		}
+		text = appendStable(text, v.Elems[i])
+	}
+	return append(text, ' ')
 }
 
 // wantLarge checks that a server has the stream with its time to live, and no other key.
@@ -76,7 +91,7 @@ func wantLarge(c *kit.Client, want string) {
 			at++
 		}
 		at = max(at-50, 0)
-		c.T.Errorf("the copy has %.200s\nwant %.200s", got[at:], want[at:])
+		c.T.Errorf("the copy has %.200q\nwant %.200q", got[at:], want[at:])
 	}
 	if ttl, _ := c.Do("TTL", "large").Int(); ttl < 90_000 {
 		c.T.Errorf("the copy has the TTL %d", ttl)
