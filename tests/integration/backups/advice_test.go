@@ -34,7 +34,7 @@ func inEachVenue(t *testing.T, test func(*testing.T, *venue)) {
 		s3 := s3test.Start(t)
 		recipient, identity := newBackupKey(t)
 		v := &venue{t: t, target: s3.Target("orders"), access: s3.Flags()}
-		v.mode, _ = kit.NodeSettings(t, "--shards", "2")
+		v.mode, _ = kit.NodeSettings(t, "--cluster-bootstrap", "yes", "--shards", "2")
 		v.writing = append(s3.Flags(), "--backup-recipient", recipient)
 		v.reading = append(s3.Flags(), "--identity", identity)
 		test(t, v)
