@@ -3,6 +3,7 @@ package uploader
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 
@@ -108,7 +109,13 @@ func (u *Uploader) staleCopy(ctx context.Context, owner backup.Owner) (bool, err
 		if err != nil && !errors.As(err, new(*backup.ObjectError)) {
 			return false, err
 		}
-		if proven := err == nil && u.checkPosition(ctx, log, head.At) == nil; !proven {
+		if err == nil {
+			err = u.checkPosition(ctx, log, head.At)
+		}
+		if errors.Is(err, errLater) && log.Last() >= head.At.Index {
+			return false, fmt.Errorf("shard %d needs a leader to compare its log with the target: try again", log.Group())
+		}
+		if err != nil {
 			return true, nil
 		}
 	}

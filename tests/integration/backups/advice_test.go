@@ -25,26 +25,37 @@ type venue struct {
 	reading []string
 }
 
-// inEachVenue runs a test for a server with a plain directory, and a node with an encrypted bucket.
+// inEachVenue runs a test for a server with a plain directory, and a node with an encrypted one.
+// In the suites the node has a bucket, whose server takes long to start.
 func inEachVenue(t *testing.T, test func(*testing.T, *venue)) {
 	suite.Long(t, "waits for uploads")
 	t.Parallel()
 	t.Run("server", func(t *testing.T) { test(t, &venue{t: t, target: suite.ShortDir(t)}) })
 	t.Run("cluster", func(t *testing.T) {
-		s3 := s3test.Start(t)
 		recipient, identity := newBackupKey(t)
-		v := &venue{t: t, target: s3.Target("orders"), access: s3.Flags()}
+		v := &venue{t: t, target: suite.ShortDir(t)}
+		if suite.Suites() {
+			s3 := s3test.Start(t)
+			v.target = s3.Target("orders")
+			v.access = s3.Flags()
+		}
 		v.mode, _ = kit.NodeSettings(t, "--cluster-bootstrap", "yes", "--shards", "2")
-		v.writing = append(s3.Flags(), "--backup-recipient", recipient)
-		v.reading = append(s3.Flags(), "--identity", identity)
+		v.writing = append([]string{"--backup-recipient", recipient}, v.access...)
+		v.reading = append([]string{"--identity", identity}, v.access...)
 		test(t, v)
 	})
 }
 
 func (v *venue) start(program string, more ...string) *kit.Process {
 	p := kit.StartTCP(v.t, program, append(more, v.mode...)...)
-	p.Eventually(":", "DEL", "{s}none")
+	awaitLeaders(p)
 	return p
+}
+
+// awaitLeaders waits until both halves of the slots take writes.
+func awaitLeaders(p *kit.Process) {
+	p.Eventually(":", "DEL", "{s}none")
+	p.Eventually(":", "DEL", "{a}none")
 }
 
 func (v *venue) startUploading(program string) *kit.Process {
@@ -93,6 +104,7 @@ func startOnOldImage(p *kit.Process, save func(*kit.Process)) {
 	p.StopCleanly()
 	kit.RunTool(p.T, "", "cp", "-a", dir, dir+".image")
 	p.Start()
+	awaitLeaders(p)
 	p.Eventually(":10", "XLEN", "s")
 	for range 10 {
 		addEntries(p, 69)
@@ -102,6 +114,7 @@ func startOnOldImage(p *kit.Process, save func(*kit.Process)) {
 	kit.RunTool(p.T, "", "mv", dir, dir+".lost")
 	kit.RunTool(p.T, "", "mv", dir+".image", dir)
 	p.Start()
+	awaitLeaders(p)
 	p.Eventually(":10", "XLEN", "s")
 }
 
@@ -246,9 +259,11 @@ func TestDeletionInAGap(t *testing.T) {
 		addEntries(p, 600)
 		awaitBackup(p)
 		p.Restart("--backup-target", "")
+		awaitLeaders(p)
 		p.Eventually(":1", "DEL", "s")
 		backedUp(p) // its snapshot replaces the log
 		p.Restart()
+		awaitLeaders(p)
 		p.Eventually("are sent", "XBACKUP", "REPAIR", "FORCE")
 		awaitBackup(p)
 		commands := printedCommands(v.restore(1, "in the gap.*", "--match", "s", "--deleted", "--replace", "--to", p.Addr)[0])
