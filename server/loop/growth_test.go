@@ -171,7 +171,7 @@ func TestTooLargeForTheProcess(t *testing.T) {
 func TestLargeRequestsCountOnce(t *testing.T) {
 	suite.Long(t, "it sends much data")
 	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
-	r := newRig(t, 1)
+	r := newRig(t, 1, "dir", t.TempDir()) // a log in memory would outgrow the limit
 	x, c := r.client(), r.client()
 	text := largeText(5)
 	r.memory.Store(1 << 20)

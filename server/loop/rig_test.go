@@ -47,7 +47,8 @@ func newRig(t *testing.T, loops int, pairs ...string) *rig {
 	return newRigOf(t, loops, false, pairs...)
 }
 
-// newRigOf is newRig; a replicated shard has no journal before a group joins it.
+// newRigOf is newRig; a replicated shard has no journal before a group joins it. With an absolute
+// dir among the settings, the log is on the real disk.
 func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "loop") // t.TempDir is too long for a socket's path
@@ -59,7 +60,12 @@ func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 	r := &rig{t: t, fs: crashfs.New(), sock: filepath.Join(dir, "s"), exit: make(chan struct{})}
 	fsync, _ := st.Get("appendfsync")
 	policy, _ := aof.ParsePolicy(fsync)
-	log := executortest.OpenLog(t, aof.Options{FS: r.fs, Policy: policy, Spawn: func(f func()) { f() }}) // so only the log itself syncs
+	options := aof.Options{FS: r.fs, Policy: policy, Spawn: func(f func()) { f() }} // so only the log itself syncs
+	if filepath.IsAbs(st.Dir()) {
+		options.FS = aof.OS()
+		options.Dir = st.Dir()
+	}
+	log := executortest.OpenLog(t, options)
 	r.log = log
 	var all []*loop.Loop
 	wake := func() {

@@ -34,10 +34,12 @@ func Node(st *settings.Settings) *session.Node {
 	return session.NewNode(machine.New(st.Databases()), st)
 }
 
-// OpenLog opens an empty log in /data on o.FS.
+// OpenLog opens an empty log on o.FS. o.Dir is /data by default.
 func OpenLog(t testing.TB, o aof.Options) *aof.Log {
 	t.Helper()
-	o.Dir = "/data"
+	if o.Dir == "" {
+		o.Dir = "/data"
+	}
 	log, _, err := aof.Open(o, func(io.Reader, uint64) error { return nil }, func([]byte, uint64) error { return nil })
 	if err != nil {
 		t.Fatal(err)
