@@ -83,7 +83,10 @@ func TestTLS(t *testing.T) {
 		{secure, &tls.Config{RootCAs: roots}, "certificate"}, // the system may lose what the server said,
 		{secure, &tls.Config{Certificates: both.Certificates}, "its certificate is not valid here"},
 	} {
-		l := &Link{Addr: test.addr, TLS: test.config, Timeout: time.Second}
+		l := &Link{Addr: test.addr, TLS: test.config, Timeout: suite.Timeout}
+		if test.addr == plain {
+			l.Timeout = time.Second // only this case ends by its timeout
+		}
 		if err := l.Follow(t.Context(), Position{}, newCollector()); !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v, want %s", err, test.want)
 		}
