@@ -36,7 +36,7 @@ func TestContinuousBackupLetsBundlesExpire(t *testing.T) {
 	}
 	run := func(args ...string) {
 		t.Helper()
-		if code, out := kit.RunOnce(t, args...); code != 0 {
+		if code, out := kit.RunStreamd(t, args...); code != 0 {
 			t.Fatalf("%v: exit code %d, %s", args, code, out)
 		}
 	}

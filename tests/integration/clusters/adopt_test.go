@@ -19,7 +19,7 @@ func TestAdoption(t *testing.T) {
 	c.Want("+OK", "XGROUP", "CREATE", "jobs", "workers", "0", "MKSTREAM")
 	digest, single, dir := p.Digest(), p.Args, filepath.Join(p.Dir, "data")
 	args, _ := kit.NodeSettings(t, "--cluster-adopt", "yes", "--port", kit.FreePort(t), "--dir", dir)
-	if code, out := kit.RunOnce(t, args...); code != 1 || !strings.Contains(out, "another process") {
+	if code, out := kit.RunStreamd(t, args...); code != 1 || !strings.Contains(out, "another process") {
 		t.Errorf("while the server runs: exit code %d, %s", code, out)
 	}
 	p.Kill()
@@ -28,7 +28,7 @@ func TestAdoption(t *testing.T) {
 		"--join " + kit.FreeAddr(t): "A joining node cannot bring data",
 		"--cluster-name a --peers a=" + kit.FreeAddr(t): "A joining node cannot bring data",
 	} {
-		code, out := kit.RunOnce(t, slices.Concat(args, strings.Fields(more))...)
+		code, out := kit.RunStreamd(t, slices.Concat(args, strings.Fields(more))...)
 		if code != 2 || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d, %s", more, code, out)
 		}
@@ -55,7 +55,7 @@ func TestAdoption(t *testing.T) {
 	}
 	kit.StartRestored(t, target).Eventually(digest, "DEBUG", "DIGEST")
 	p.Kill()
-	if code, out := kit.RunOnce(t, single...); code != 1 || !strings.Contains(out, "start it with --cluster") {
+	if code, out := kit.RunStreamd(t, single...); code != 1 || !strings.Contains(out, "start it with --cluster") {
 		t.Errorf("as a single server: exit code %d, %s", code, out)
 	}
 }

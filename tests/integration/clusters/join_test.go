@@ -57,7 +57,7 @@ func TestJoinAfterRunningAlone(t *testing.T) {
 	for _, data := range [][2]string{{"SET mine 1", "DEL mine"}, {"XPOLICY SET p MATCH * MAXLEN 5", "XPOLICY DEL p"}} {
 		b.Client().Want("+OK", strings.Fields(data[0])...)
 		b.Stop()
-		if code, out := kit.RunOnce(t, slices.Concat(b.Args, args)...); code != 1 || !strings.Contains(out, "`mv "+dir) {
+		if code, out := kit.RunStreamd(t, slices.Concat(b.Args, args)...); code != 1 || !strings.Contains(out, "`mv "+dir) {
 			t.Errorf("after %s: exit code %d, %s", data[0], code, out)
 		}
 		b.Start()

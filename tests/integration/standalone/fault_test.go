@@ -245,7 +245,7 @@ func TestFullDisk(t *testing.T) {
 // refusedStart tries to start a second server on a directory. It must refuse.
 func refusedStart(t *testing.T, dir string) string {
 	t.Helper()
-	code, out := kit.RunOnce(t, "--port", "0", "--unixsocket", filepath.Join(suite.ShortDir(t), "s"), "--dir", dir)
+	code, out := kit.RunStreamd(t, "--port", "0", "--unixsocket", filepath.Join(suite.ShortDir(t), "s"), "--dir", dir)
 	if code != 1 || strings.Contains(out, "goroutine ") {
 		t.Errorf("exit code %d, want 1:\n%s", code, out)
 	}
@@ -259,14 +259,14 @@ func TestSecondServerOnTheSameDirectory(t *testing.T) {
 	if out := refusedStart(t, dir); !strings.Contains(out, "in use by another process") || !strings.Contains(out, dir) {
 		t.Errorf("the message is not clear:\n%s", out)
 	}
-	if code, out := kit.RunOnce(t, "check", dir); code == 0 || !strings.Contains(out, "in use by another process") {
+	if code, out := kit.RunStreamd(t, "check", dir); code == 0 || !strings.Contains(out, "in use by another process") {
 		t.Errorf("check of a directory in use: %d\n%s", code, out)
 	}
 	p.Client().Want("+OK", "SET", "a", "b")
 	if code := p.Stop(); code != 0 {
 		t.Fatal(code)
 	}
-	if code, out := kit.RunOnce(t, "check", dir); code != 0 || !strings.Contains(out, "no damage") {
+	if code, out := kit.RunStreamd(t, "check", dir); code != 0 || !strings.Contains(out, "no damage") {
 		t.Errorf("check: %d\n%s", code, out)
 	}
 	p.Start()
@@ -313,7 +313,7 @@ func TestDamagedLog(t *testing.T) {
 	if offset, _ := strconv.Atoi(m[1]); offset > used/2 || offset < used/2-200 {
 		t.Errorf("damaged at %d, said to be at %d", used/2, offset)
 	}
-	code, out := kit.RunOnce(t, "check", dir)
+	code, out := kit.RunStreamd(t, "check", dir)
 	if code != 1 || said.FindStringSubmatch(out) == nil || !strings.Contains(out, "a repair drops: "+filepath.Base(path)) ||
 		!strings.Contains(out, "a repair keeps 0 entries in 1 key, and loses ") {
 		t.Errorf("check: %d\n%s", code, out)
@@ -321,10 +321,10 @@ func TestDamagedLog(t *testing.T) {
 	if now, _ := os.ReadFile(path); !bytes.Equal(now, b) {
 		t.Error("check changed the file")
 	}
-	if code, out = kit.RunOnce(t, "check", "--repair", dir); code != 0 || !strings.Contains(out, "dropped: ") {
+	if code, out = kit.RunStreamd(t, "check", "--repair", dir); code != 0 || !strings.Contains(out, "dropped: ") {
 		t.Errorf("check --repair: %d\n%s", code, out)
 	}
-	if code, out = kit.RunOnce(t, "check", dir); code != 0 || !strings.Contains(out, "no damage") {
+	if code, out = kit.RunStreamd(t, "check", dir); code != 0 || !strings.Contains(out, "no damage") {
 		t.Errorf("check after the repair: %d\n%s", code, out)
 	}
 	p.Start()
@@ -399,7 +399,7 @@ func TestRestoreFromSnapshot(t *testing.T) {
 	if out := refusedStart(t, dir); !strings.Contains(out, "streamd check DIR --repair") {
 		t.Errorf("no advice:\n%s", out)
 	}
-	if code, out := kit.RunOnce(t, "check", "--repair", dir); code != 0 {
+	if code, out := kit.RunStreamd(t, "check", "--repair", dir); code != 0 {
 		t.Errorf("check --repair: %d\n%s", code, out)
 	}
 	_ = os.Remove(p.Sock)
@@ -426,7 +426,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	if !strings.Contains(out, "newer version of streamd") || !strings.Contains(out, "999") {
 		t.Errorf("the message is not clear:\n%s", out)
 	}
-	if code, out := kit.RunOnce(t, "check", "--repair", dir); code == 0 || !strings.Contains(out, "newer version") {
+	if code, out := kit.RunStreamd(t, "check", "--repair", dir); code == 0 || !strings.Contains(out, "newer version") {
 		t.Errorf("check --repair: %d\n%s", code, out)
 	}
 	if now, _ := os.ReadFile(path); !bytes.Equal(now, b) {

@@ -212,7 +212,7 @@ func TestDirectoryWithOtherFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	refusedStart(t, foreign)
-	if code, out := kit.RunOnce(t, "check", foreign); code == 0 {
+	if code, out := kit.RunStreamd(t, "check", foreign); code == 0 {
 		t.Errorf("check: %s", out)
 	}
 	if entries, err := os.ReadDir(foreign); err != nil || len(entries) != 1 {
@@ -225,7 +225,7 @@ func TestDirectoryWithOtherFiles(t *testing.T) {
 	defer func() { _ = taken.Close() }()
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
 	data := filepath.Join(suite.ShortDir(t), "data")
-	if code, out := kit.RunOnce(t, "--port", port, "--dir", data); code != 1 || !strings.Contains(out, "127.0.0.1:"+port) {
+	if code, out := kit.RunStreamd(t, "--port", port, "--dir", data); code != 1 || !strings.Contains(out, "127.0.0.1:"+port) {
 		t.Errorf("a port in use: %d\n%s", code, out)
 	}
 	if _, err := os.Stat(data); err == nil {
@@ -248,13 +248,13 @@ func TestClusterFromSingleServer(t *testing.T) {
 		"--cluster", "--insecure-peers", "--port", "0", "--cluster-announce-port", "7000",
 		"--cluster-port", port, "--unixsocket", p.Sock,
 	}
-	code, out := kit.RunOnce(t, append(start, "--bootstrap", "--dir", dir)...)
+	code, out := kit.RunStreamd(t, append(start, "--bootstrap", "--dir", dir)...)
 	advice := regexp.MustCompile("`streamd (restore --cluster [^`]*)`").FindStringSubmatch(out)
 	if code != 1 || advice == nil {
 		t.Fatalf("exit code %d, no advice:\n%s", code, out)
 	}
 	words := strings.Fields(advice[1])
-	if code, out := kit.RunOnce(t, words...); code != 0 {
+	if code, out := kit.RunStreamd(t, words...); code != 0 {
 		t.Fatalf("%v: %d\n%s", words, code, out)
 	}
 	p.Args = append(start, "--dir", words[len(words)-1])
@@ -309,7 +309,7 @@ func TestStartedByRoot(t *testing.T) {
 		data+"`"; !strings.Contains(out, want) {
 		t.Errorf("want %q:\n%s", want, out)
 	}
-	if code, out := kit.RunOnce(t, "restore", data, filepath.Join(theirs, "data")); code != 0 {
+	if code, out := kit.RunStreamd(t, "restore", data, filepath.Join(theirs, "data")); code != 0 {
 		t.Fatal(out)
 	}
 	err := filepath.WalkDir(theirs, func(path string, d os.DirEntry, err error) error {

@@ -33,17 +33,6 @@ func RunStreamd(t *testing.T, args ...string) (code int, printed string) {
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// RunOnce runs streamd with arguments of its own and returns its exit code and output.
-func RunOnce(t *testing.T, args ...string) (int, string) {
-	t.Helper()
-	cmd := exec.Command(Binary, args...)
-	out, err := cmd.CombinedOutput()
-	if err != nil && cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return cmd.ProcessState.ExitCode(), string(out)
-}
-
 // Operate runs `streamd cluster LINE` at a node, and checks its exit code and a part of its output.
 // It repeats a split that is refused because a node is late.
 func (p *Process) Operate(line string, code int, want string) {
