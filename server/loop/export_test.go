@@ -1,6 +1,9 @@
 package loop
 
-import "runtime"
+import (
+	"runtime"
+	"time"
+)
 
 // RefusalPause is the shortest pause after which input may be an answer to a refusal.
 const RefusalPause = refusalPause
@@ -19,4 +22,21 @@ func (l *Loop) WatchRests(gone func()) int {
 		}
 	}
 	return n
+}
+
+// AwaitReports lets the goroutines of a portable poller report n sockets, as epoll does at once. It
+// gives up after a second, because the loop may have taken some reports already.
+func (l *Loop) AwaitReports(n int) {
+	p, ok := l.poller.(*portable)
+	if !ok {
+		return
+	}
+	for end := time.Now().Add(time.Second); time.Now().Before(end); <-time.After(time.Millisecond) {
+		p.mu.Lock()
+		reported := len(p.stirred)
+		p.mu.Unlock()
+		if reported >= n {
+			return
+		}
+	}
 }

@@ -120,6 +120,7 @@ func TestCrowdIsAnsweredInParts(t *testing.T) {
 		for _, c := range all {
 			c.send("SET", "k", "v")
 		}
+		r.all[0].AwaitReports(len(all) - 1) // the first one has woken the loop
 		r.ex.Unlock()
 		for _, c := range all {
 			c.want("+OK")
