@@ -17,8 +17,8 @@ func dueLoads() []Load {
 			Name:    "due",
 			make:    newDue,
 			Summary: "make many entries due at once, and measure the latency of another client",
-			Details: `The entries are in one stream. From that instant on, until all are served, a connection appends to another stream at a fixed rate.
-Latency is that of these XADDs, and an op is one of them.`,
+			Details: `The entries are in one stream. From that instant on, until all are served, a connection appends to
+another stream at a fixed rate. Latency is that of these XADDs, and an op is one of them.`,
 			Entries: "entries that fall due",
 			Kinds:   dueNames(),
 			Uses:    []string{"kind", "rate", "shape", "entries"},

@@ -19,10 +19,12 @@ func keyLoads() []Load {
 			Name:    "keys",
 			make:    newKeys,
 			Summary: `take entries with a field "key" through a queue, for options such as KEYORDER, KEYTURNS and RATE`,
-			Details: `Like cycle, but each connection appends as many entries as it got, and its read may block. Run it with and without --options, such as
-"KEYFIELD key KEYORDER yes"; with KEYORDER the order of each key is checked. An op is an acknowledged entry. Latency is that of a turn. With
---rate, a further connection appends entries of new keys, and latency is from when such an entry is due until a consumer has it. Bytes for
-an entry are the growth of used_memory when the group is created over the backlog.`,
+			Details: `Like cycle, but each connection appends as many entries as it got, and its read may block. Run it
+with and without --options, such as "KEYFIELD key KEYORDER yes"; with KEYORDER the order of each key
+is checked. An op is an acknowledged entry. Latency is that of a turn. With --rate, a further
+connection appends entries of new keys, and latency is from when such an entry is due until a
+consumer has it. Bytes for an entry are the growth of used_memory when the group is created over the
+backlog.`,
 			Entries: "entries of the backlog; with a backlog, half of all entries have the same key",
 			Uses:    []string{"conns", "turn", "shape", "keys", "entries", "rate", "options"},
 			Default: defaults(func(s *Spec) { s.Conns, s.Turn, s.Keys = 50, 16, 10_000 }),

@@ -18,8 +18,9 @@ func scheduleLoads() []Load {
 			Name:    "schedules",
 			make:    func(j *job) (work, error) { return &schedules{job: *j}, nil },
 			Summary: "run many schedules EVERY 1s, and measure how late their entries reach a reader",
-			Details: `The schedules are those of one stream. A connection waits in XREAD, and checks that no run is missing or there twice. An op is a
-run. Latency counts from the time of a run, so the server must have the same clock.`,
+			Details: `The schedules are those of one stream. A connection waits in XREAD, and checks that no run is
+missing or there twice. An op is a run. Latency counts from the time of a run, so the server must
+have the same clock.`,
 			Entries: "schedules",
 			Uses:    []string{"entries", "count"},
 			Default: defaults(func(s *Spec) {

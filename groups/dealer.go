@@ -249,7 +249,7 @@ func (d *Dealer) lookAhead() {
 	for d.steps > 0 && d.advance() {
 		key, steps := d.keyOf(&d.ahead)
 		d.f.Add(d.ahead.ID(), key)
-		d.steps = d.steps - steps
+		d.steps -= steps
 		d.changed = true
 		if d.hasEnough() {
 			return

@@ -257,7 +257,8 @@ func (s *Store) awaitRepair(ctx context.Context, part Part, deadline time.Time) 
 		if s.Damage(part) != nil {
 			waitCtx, cancel := context.WithDeadline(ctx, deadline)
 			defer cancel()
-			if err := s.await(waitCtx, m.done); s.ctx.Err() != nil {
+			err := s.await(waitCtx, m.done)
+			if s.ctx.Err() != nil {
 				return cmp.Or(err, ErrClosed)
 			}
 		}

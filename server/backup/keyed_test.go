@@ -35,7 +35,9 @@ func newKey(s objects.Store) (writer, reader objects.Store) {
 }
 
 func TestKeysAreParsed(t *testing.T) {
-	a, b, quantum := sure(age.GenerateX25519Identity()), sure(age.GenerateX25519Identity()), sure(age.GenerateHybridIdentity()) //nolint:staticcheck // most keys in use are of this kind
+	//nolint:staticcheck // most keys in use are of this kind
+	a, b := sure(age.GenerateX25519Identity()), sure(age.GenerateX25519Identity())
+	quantum := sure(age.GenerateHybridIdentity())
 	publicA, publicB := a.Recipient().String(), b.Recipient().String()
 	both := sure(ParseRecipients(publicA + " " + publicB))
 	if both.ID() != sure(ParseRecipients(publicB+","+publicA+"\n"+publicB)).ID() || both.ID() == sure(ParseRecipients(publicA)).ID() {

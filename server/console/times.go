@@ -37,8 +37,8 @@ func (v *visit) timesOf(key, group string, pending int64) *times {
 		if i < len(bounds) {
 			b.Label = "up to " + boundText(intOf(bounds[i]))
 		}
-		t.Waiting = t.Waiting + b.Waiting
-		t.Working = t.Working + b.Working
+		t.Waiting += b.Waiting
+		t.Working += b.Working
 		if t.Waiting+t.Working > 0 {
 			all = append(all, b)
 		}

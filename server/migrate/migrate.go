@@ -45,9 +45,13 @@ const (
 const removeScript = `local results = {}
 for i, key in ipairs(KEYS) do
   local now = redis.call('DUMP', key)
-  if not now then results[i] = -1
-  elseif redis.sha1hex(now) == ARGV[i] and redis.call('PEXPIRETIME', key) == tonumber(ARGV[#KEYS + i]) then results[i] = redis.call('DEL', key)
-  else results[i] = 0 end
+  if not now then
+    results[i] = -1
+  elseif redis.sha1hex(now) == ARGV[i] and redis.call('PEXPIRETIME', key) == tonumber(ARGV[#KEYS + i]) then
+    results[i] = redis.call('DEL', key)
+  else
+    results[i] = 0
+  end
 end
 return results`
 

@@ -251,12 +251,14 @@ func (a *account) noteGroup(name string, b *book, c call) {
 		g := b.group(c.args[2])
 		g.acked = append(g.acked, idsIn(c.args)...)
 	case "xackadd":
-		if g := b.group(c.args[2]); !c.reply.IsNull() {
+		g := b.group(c.args[2])
+		if !c.reply.IsNull() {
 			g.acked = append(g.acked, parseID(c.args[4]))
 		}
 	case "xdelivery":
 		for _, at := range accepted(c) {
-			if g := b.group(c.args[2]); c.args[3] == "ACK" {
+			g := b.group(c.args[2])
+			if c.args[3] == "ACK" {
 				g.acked = append(g.acked, parseID(c.args[at]))
 			}
 		}

@@ -159,7 +159,8 @@ func (u *Uploader) run() {
 			u.report(err)
 		}
 		if due := time.Now().Add(-2 * tick).Truncate(u.Interval); others && !due.Equal(looked) {
-			if err := u.round(u.ctx, pass{look: true}); led == 0 {
+			err := u.round(u.ctx, pass{look: true})
+			if led == 0 {
 				u.report(err)
 			}
 			looked = due

@@ -69,7 +69,7 @@ func (c *calendar) follow(dueMS, nowMS int64) (next, missed int64) {
 	}
 	for next = c.after(dueMS); late(next); next = c.after(dueMS) {
 		dueMS = next
-		missed = missed + 1
+		missed++
 		if missed == missedAtOnce {
 			return dueMS, missed
 		}

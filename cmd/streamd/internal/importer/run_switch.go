@@ -55,7 +55,8 @@ func (x *Run) goBack(ctx context.Context, from, to *Place, keepOpen func() bool)
 	}
 	step := func(what string, run func(context.Context) error) error {
 		defer x.watchKeys(what, total, func() int64 { return min(back.Compared(), total) })()
-		if err := run(ctx); ctx.Err() == nil {
+		err := run(ctx)
+		if ctx.Err() == nil {
 			return err
 		}
 		return errInterrupted

@@ -170,7 +170,7 @@ func (s *Sender) send(keys []*Key) error {
 			err = s.recordOutcome(p, s.sendLarge(p))
 		default:
 			small = append(small, p)
-			size = size + p.Bytes
+			size += p.Bytes
 			if size > maxAtOnce {
 				small, size, err = nil, 0, s.sendWhole(small)
 			}

@@ -123,7 +123,7 @@ func (s *Sender) plainGroups(p outgoingKey, moved func(stream.ID) stream.ID) (_ 
 	p.Groups.Ascend(func(g *groups.Group) bool {
 		unread := g.NumUnread(p.Stream)
 		skipped, exists, err := s.skipped(p.name, g, moved(end), room-unread)
-		unread = unread + int64(len(skipped))
+		unread += int64(len(skipped))
 		failed = err
 		if exists && unread <= room {
 			room -= unread
