@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +13,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-var pairsFlag = flag.Int("pairs", 2, "pairs of seeds that TestHours simulates for ten minutes each")
+// hourSeeds is how many seeds TestHours simulates, for ten minutes each.
+const hourSeeds = 4
 
 // faultsOfSeed is the least average number of faults in the ten minutes of a seed.
 const faultsOfSeed = 115
@@ -22,7 +22,6 @@ const faultsOfSeed = 115
 // TestHours simulates long stretches of a cluster's life, in two processes.
 func TestHours(t *testing.T) {
 	suite.VeryLong(t, "simulated hours take minutes")
-	hourSeeds := 2 * *pairsFlag
 	minFaults := faultsOfSeed * hourSeeds
 	var wait sync.WaitGroup
 	var mu sync.Mutex

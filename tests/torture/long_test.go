@@ -97,7 +97,7 @@ func TestTorture(t *testing.T) {
 func (y *tally) one(t *testing.T, sc scene) {
 	t.Run(fmt.Sprintf("%s/seed=%d", sc.name, y.last), func(t *testing.T) {
 		y.histories++
-		r, err := sc.run(t, y.last, *timeFlag)
+		r, err := sc.run(t, y.last, time.Minute)
 		if r != nil && r.verdict != nil {
 			v := r.verdict
 			y.ops, y.acked, y.terms = y.ops+v.Ops, y.acked+v.Acked, y.terms+v.TermChanges

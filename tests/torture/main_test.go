@@ -24,10 +24,7 @@ import (
 var (
 	hoursFlag = flag.Float64("hours", 0, "run the long torture for so many hours")
 	sceneFlag = flag.String("scene", "", "run only this scene in the long torture")
-	timeFlag  = flag.Duration("trouble", time.Minute, "time of trouble of each run of the long torture")
-	saveFlag  = flag.String("save", "", "directory for the histories and logs of failed runs; empty: a new one in the temporary directory")
 	ledger    = flag.String("ledger", "", "file to append a line about the long torture to")
-	binFlag   = flag.String("streamd", "", "use this program instead of building one")
 )
 
 // prefix begins the names of all that a process of these tests makes outside of itself.
@@ -50,9 +47,6 @@ var scratch = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", f
 var streamd = sync.OnceValues(func() (string, error) { return build() })
 
 func build(flags ...string) (string, error) {
-	if *binFlag != "" && len(flags) == 0 {
-		return filepath.Abs(*binFlag)
-	}
 	dir, err := scratch()
 	if err != nil {
 		return "", err

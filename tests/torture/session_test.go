@@ -437,11 +437,7 @@ func unanswered(run *history.Run) (list []*history.Op) {
 
 // save keeps the history and the logs of a run that failed.
 func (s *session) save(run *history.Run, name string, why error) (string, error) {
-	dir := *saveFlag
-	if dir == "" {
-		dir = filepath.Join(os.TempDir(), "streamd-torture")
-	}
-	dir = filepath.Join(dir, fmt.Sprintf("%s-%s", time.Now().Format("20060102-150405"), name))
+	dir := filepath.Join(os.TempDir(), "streamd-torture", fmt.Sprintf("%s-%s", time.Now().Format("20060102-150405"), name))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}

@@ -1,7 +1,6 @@
 package clusters
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -17,9 +16,9 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// restartMB is the size of the logs when nodes are restarted. By default a low limit makes the
-// nodes write a snapshot at once. From 65 on, the test uses the server's default limit.
-var restartMB = flag.Int("restart-mb", 6, "how many MB TestClusterStartsAgain writes before each restart")
+// restartMB is the size of the logs when nodes are restarted. A lower limit then makes the nodes
+// write a snapshot at once.
+const restartMB = 6
 
 const valueBytes = 8 << 10
 
@@ -103,11 +102,7 @@ func TestClusterStartsAgain(t *testing.T) {
 	suite.Long(t, "it waits for elections")
 	t.Parallel()
 	c := kit.StartTrio(t, kit.Binary, "--auto-aof-rewrite-percentage", "0")
-	limit := "1mb"
-	if *restartMB > 64 {
-		limit = "64mb"
-	}
-	again := []string{"--auto-aof-rewrite-percentage", "1000", "--auto-aof-rewrite-min-size", limit}
+	again := []string{"--auto-aof-rewrite-percentage", "1000", "--auto-aof-rewrite-min-size", "1mb"}
 	keys := 0
 	for _, round := range []struct {
 		name  string
@@ -116,7 +111,7 @@ func TestClusterStartsAgain(t *testing.T) {
 		{"all", [][]*kit.Process{c.Nodes}},
 		{"one after the other", [][]*kit.Process{c.Nodes[:1], c.Nodes[1:2], c.Nodes[2:]}},
 	} {
-		keys = fill(c, *restartMB, keys)
+		keys = fill(c, restartMB, keys)
 		for _, nodes := range round.nodes {
 			var all sync.WaitGroup
 			stop := make(chan struct{})

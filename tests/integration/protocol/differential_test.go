@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,6 @@ import (
 var (
 	diffCommands = flag.Int("commands", 0, "commands that the differential test sends; 0: as many as there is time for")
 	diffSession  = flag.Int("session", -1, "the one session of the seed to play, -1 all")
-	diffShape    = flag.String("shape", "", "play only the sessions whose shape this regular expression matches")
 	diffServer   = flag.String("redis", "redis-server", "the Redis that the differential test compares with")
 )
 
@@ -43,12 +41,9 @@ func TestDifferential(t *testing.T) {
 	if *diffSession >= 0 {
 		first, last = *diffSession, *diffSession+1
 	}
-	started, shapes, wanted := time.Now(), map[string]int{}, regexp.MustCompile(*diffShape)
+	started, shapes := time.Now(), map[string]int{}
 	for n := first; n < last && commands < *diffCommands; n++ {
 		s := newSession(seed, n, d.release)
-		if !wanted.MatchString(s.shape) {
-			continue
-		}
 		sessions++
 		commands += s.size()
 		shapes[s.shape] += s.size()
