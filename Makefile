@@ -40,7 +40,7 @@ torture: ## break clusters of real processes for HOURS, a line for bin/torture.m
 	@mkdir -p bin
 	CI=true SEED=$(or $(SEED),new) go test ./tests/torture -run 'TestTorture$$' -v -timeout 0 -hours $(HOURS) -scene '$(SCENE)' -ledger $(CURDIR)/bin/torture.md
 
-bench: ## compare a plain build with Redis and NATS, into docs/benchmarks.md and the README: a quarter of an hour, Linux
+bench: ## compare a plain build with Redis and NATS, into docs/benchmarks.md and the README: 25 minutes, Linux
 	go build -o bin/streamd-plain ./cmd/streamd
 	$(if $(filter file,$(origin REDIS)),packaging/install-bench-tools)
 	bin/streamd-plain bench summary --redis "$(REDIS)" --nats "$(NATS)" $(if $(ONLY),--only '$(ONLY)' --update) \

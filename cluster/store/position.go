@@ -50,7 +50,7 @@ func ReadPosition(r io.Reader) (Position, error) {
 		return Position{}, fmt.Errorf("read the head of the snapshot: %w", err)
 	}
 	if string(b[:8]) != positionMagic {
-		return Position{}, errors.New("the snapshot is not of a group: bad magic")
+		return Position{}, errors.New("the file is not a cluster snapshot: bad magic")
 	}
 	le := binary.LittleEndian
 	if crc32.Checksum(b[:positionCovered], castagnoli) != le.Uint32(b[positionCovered:]) {

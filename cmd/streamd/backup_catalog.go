@@ -94,7 +94,7 @@ func (f *catalogRun) setMaxAge(text string) error {
 		f.maxAge, err = time.ParseDuration(text)
 	}
 	if err != nil || f.maxAge <= 0 {
-		return errors.New("it takes a duration above 0, like 10m or 2d")
+		return errors.New("give a duration above 0, such as 10m or 2d")
 	}
 	return nil
 }
@@ -102,7 +102,8 @@ func (f *catalogRun) setMaxAge(text string) error {
 // run returns no summary if the target cannot be read.
 func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker) (*restore.Summary, error) {
 	if !storage.IsTarget(path) {
-		return nil, fmt.Errorf("%s is no target of backups. `streamd inspect` verifies a file, `streamd check` a data directory", path)
+		return nil, fmt.Errorf("%s is not a backup target: verify a file with `streamd inspect`, "+
+			"or a data directory with `streamd check`", path)
 	}
 	target, number, err := f.storage.Open(path)
 	if err != nil {
@@ -125,7 +126,8 @@ func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker
 		err = fmt.Errorf("%s has %s", target, cli.Count(int64(problems), "fault", "faults"))
 	case f.maxAge == 0:
 	case s.NewestMS == 0:
-		err = fmt.Errorf("%s has no whole state, or --max-age needs the --history of one", target)
+		err = fmt.Errorf("--max-age finds no complete backup in %s: if it has several histories, "+
+			"choose one with --history", target)
 	case age > f.maxAge:
 		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}

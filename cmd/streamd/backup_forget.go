@@ -26,7 +26,8 @@ streamd backup list shows their ids. Without --yes it only says what it would de
 			}
 			defer target.Close()
 			if id == "" || number != 0 {
-				return cli.Usagef("give a whole target, and --history with an id from `streamd backup list`")
+				return cli.Usagef("give the target without the number of a backup, " +
+					"and --history with an id from `streamd backup list`")
 			}
 			about, err := restore.Forget(cmd.Context(), target, id, !confirmed)
 			if err != nil {

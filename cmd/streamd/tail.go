@@ -26,7 +26,7 @@ and says so if entries were deleted before it could read them.`,
 			case f.read.Follow && given("until"):
 				return cli.Usagef("-f never ends, so it cannot be used with --until")
 			case f.read.Follow && f.output.Format == "csv":
-				return cli.Usagef("the columns of CSV are known only at the end: with -f, take jsonl or text")
+				return cli.Usagef("-f cannot write CSV, whose columns are known only at the end: use --format jsonl or text")
 			case given("since") && !given("lines"):
 				f.read.Last = shell.All
 			}

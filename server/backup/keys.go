@@ -88,8 +88,8 @@ func ReadIdentities(paths ...string) (all Identities, err error) {
 		}
 		keys, err := age.ParseIdentities(strings.NewReader(strings.TrimSpace(text)))
 		if err != nil {
-			return all, fmt.Errorf("%s is no file of age-keygen with private keys (%s…), or is "+
-				"damaged. If it has a passphrase, decrypt it with `age -d`", path, secretKeyPrefix)
+			return all, fmt.Errorf("cannot read private keys (%s…) from %s: give the file that age-keygen wrote. "+
+				"If it has a passphrase, decrypt it with `age -d`", secretKeyPrefix, path)
 		}
 		all.add(keys...)
 	}

@@ -79,7 +79,8 @@ func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	if why == http.ErrAbortHandler { // the handler ends the connection on purpose
 		panic(why)
 	}
-	s.options.Logger.Error("an answer over HTTP failed", "path", r.URL.Path, "err", why, "stack", string(debug.Stack()))
+	s.options.Logger.Error("an HTTP request has panicked; please report this bug",
+		"path", r.URL.Path, "err", why, "stack", string(debug.Stack()))
 	say(w, http.StatusInternalServerError, "the server failed to answer; its log says more\n")
 }
 

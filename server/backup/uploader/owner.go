@@ -65,7 +65,7 @@ func (u *Uploader) checkOwner(ctx context.Context) (err error) {
 	owner, err := backup.FindOwner(ctx, u.Target, known)
 	damaged := errors.As(err, new(*backup.ObjectError))
 	if damaged && owner.Era == u.owner.Era && u.newest == u.owner && u.owner.Restate(ctx, u.Target) == nil {
-		u.Logger.Warn("an object of the backup was sent again", "err", err)
+		u.Logger.Warn("a damaged object in backup-target was uploaded again", "err", err)
 		owner, damaged, err = u.owner, false, nil
 	}
 	if err != nil && !damaged {

@@ -57,7 +57,7 @@ func (p *Plan) Apply() error {
 	}
 	for _, ph := range phases {
 		if err := s.run(ph); err != nil {
-			return fmt.Errorf("%w. Only a part of the changes was made: --dry-run shows the rest", err)
+			return fmt.Errorf("%w. Only some changes were made: --dry-run shows the rest", err)
 		}
 	}
 	return nil

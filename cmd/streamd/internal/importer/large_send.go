@@ -110,7 +110,7 @@ func (c *Copier) takeLarge(from int, key []byte, i image) error {
 	case ofOneKey(err), damaged(err):
 		c.left(Left{DB: from, Key: key, Reason: err.Error()})
 	default:
-		return fmt.Errorf("%w; this was within the large value %s: import once more", err, resp.Quote(key))
+		return fmt.Errorf("%w while copying the large value %s: run the import again", err, resp.Quote(key))
 	}
 	return nil
 }

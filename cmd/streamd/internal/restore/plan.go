@@ -43,7 +43,7 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 	newer, serious := c.newerThan(p, r)
 	if serious && r.Number == 0 && r.UntilMS == 0 && !r.EachShard {
 		return nil, c.refuse(p.lineage, r,
-			fmt.Errorf("%s has traces of newer data than it can restore in full:%s", c.target, listed(newer)))
+			fmt.Errorf("%s has newer data that cannot be restored completely:%s", c.target, listed(newer)))
 	}
 	if r.Number == 0 && r.UntilMS == 0 && r.History == "" {
 		if err := c.checkOrphans(p, r); err != nil {
@@ -153,7 +153,7 @@ func (l *lineage) planSingle(matches func(*backup.Single) bool) *plan {
 
 func (l *lineage) planMoment(ms int64) (*plan, error) {
 	if l.history == nil {
-		return nil, fmt.Errorf("%v: %w, which the setting backup-target begins", l, backup.ErrNoHistory)
+		return nil, fmt.Errorf("%v: %w; only a server with backup-target writes one", l, backup.ErrNoHistory)
 	}
 	p, err := l.history.Plan(ms)
 	if err != nil {

@@ -132,4 +132,4 @@ func (w *writer) readQueued(n int) error {
 	return err
 }
 
-var errUnexpected = errors.New("the server has answered in an unexpected way")
+var errUnexpected = errors.New("the server sent an unexpected reply")

@@ -50,7 +50,7 @@ func Seal(w io.Writer, file *aof.SnapshotFile, path string) error {
 	}
 	defer func() { _ = r.Close() }() // it was only read
 	if err := r.Verify(); err != nil {
-		return fmt.Errorf("%s is not what was written: %w", path, err)
+		return fmt.Errorf("%s was written, but failed verification: %w", path, err)
 	}
 	_, _ = fmt.Fprintf(w, "%s: %d bytes, read back and verified; "+
 		"`streamd restore %s DIR` makes a data directory of it\n", path, info.Size, path)

@@ -106,7 +106,8 @@ func (h *handler) couldNotRun(m *queue.Message, v verdict, err error) error {
 	case v == blameMessage:
 		return err
 	default:
-		h.log.Warn("the program cannot run a command, so the message waits", "stream", m.Stream, "id", m.ID, "error", err)
+		h.log.Warn("a command in the program failed to start, so the message waits",
+			"stream", m.Stream, "id", m.ID, "error", err)
 	}
 	return queue.Later(suspectDelay)
 }
