@@ -83,13 +83,13 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	c.mayLackMemory = true
 	m := &memoryRun{memoryLoad: load, leaderClient: c, limitBytes: l.bytes}
 	m.fill()
-	l.check(t, nodes, "the producers")
+	m.check(nodes, "the producers")
 	roomy := c.Number("memory", "used_memory") < l.bytes/4 && m.Queues*m.Groups == 1 && !m.Schedule && !m.Total
 	m.deployBadly()
 	if roomy && m.Outcome == "FAIL" { // the errors of one group must not stop other streams
 		m.mustRun("XADD other * f v")
 	}
-	l.check(t, nodes, "the bad deployment")
+	m.check(nodes, "the bad deployment")
 	for _, p := range nodes {
 		p.Kill()
 	}
@@ -97,7 +97,7 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 		p.Start()
 	}
 	c.Client = c.leader().Client()
-	l.check(t, nodes, "the restart")
+	m.check(nodes, "the restart")
 
 	for queue := range m.groups {
 		kit.Until(t, "the last bad deliveries time out", func() bool {
@@ -120,16 +120,26 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	kit.Until(t, "the server takes writes again", func() bool {
 		return m.run("SETRANGE ballast %d x", l.bytes/32).Err() == nil && m.run("XADD other * f v").Err() == nil
 	})
-	l.check(t, nodes, "the good deployment")
+	m.check(nodes, "the good deployment")
 }
 
-// check fails if a server is gone, or far above maxmemory. Pending entries may exceed that.
-func (l memoryLimit) check(t *testing.T, nodes []*kit.Process, after string) {
+// pendingBytes is the memory of a pending entry that has a key of its own and a time for its retry.
+const pendingBytes = 300
+
+// check fails if a server is gone, or far above maxmemory. Workers go on at that limit, so their
+// pending entries come on top.
+func (m *memoryRun) check(nodes []*kit.Process, after string) {
+	pending := 0
+	for queue, group := range m.groups {
+		n, _ := m.run("XPENDING %s %s", queue, group).Elems[0].Int()
+		pending += int(n)
+	}
+	allowed := max(m.limitBytes*3/2, m.limitBytes*5/4+pending*pendingBytes)
 	for _, p := range nodes {
 		used := p.Client().Number("memory", "used_memory")
-		t.Logf("after %s: %d MiB of data, the process had up to %d MiB", after, used>>20, p.Status("VmHWM")>>10)
-		if used > l.bytes*3/2 {
-			t.Fatalf("the data exceeds the limit of %d MiB", l.bytes>>20)
+		m.T.Logf("after %s: %d MiB of data, the process had up to %d MiB", after, used>>20, p.Status("VmHWM")>>10)
+		if used > allowed {
+			m.T.Fatalf("the data takes %d bytes with %d pending entries, want at most %d", used, pending, allowed)
 		}
 	}
 }
@@ -159,7 +169,7 @@ func TestQueueOutlastsItsMemory(t *testing.T) {
 				m.runTogether(adds)
 				m.work("queue:0", "g", "ACK")
 			}
-			l.check(t, nodes, "all jobs")
+			m.check(nodes, "all jobs")
 		})
 	}
 }
