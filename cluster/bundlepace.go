@@ -7,11 +7,11 @@ import (
 )
 
 // A follower with bundles may wait for its disk, or for a file from a peer. Meanwhile Raft would
-// queue 128 batches of committed entries in memory, up to a gigabyte, and then stop answering
-// heartbeats. So Raft learns of commits only as fast as they are applied, and the other entries
-// wait in the log. If many wait there, the leader is slowed down.
+// queue 128 batches of committed entries, and then stop answering heartbeats. So Raft learns of
+// commits only as fast as they are applied, and the other entries wait in the log. If many wait
+// there, the leader is slowed down.
 const (
-	// queueBytes bounds the entries that Raft queues.
+	// queueBytes bounds the entries that Raft queues, by their size in the log.
 	queueBytes = 16 << 20
 	// queueEntries is the length at which Raft's queue gets no further entries.
 	queueEntries = 64

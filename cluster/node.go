@@ -499,7 +499,7 @@ func (n *Node) openGroup(id uint16, host journal.Host, settled func(), begin boo
 	options := group.Options{
 		Node: raft.ServerID(n.identity.NodeID), Logs: log, Stable: stable, Snapshots: snapshots, Peers: transport, Timing: timing,
 		Host: host, Settled: settled, Fatal: n.fatal, Logger: n.logger.With("group", id), Small: id == metaGroup,
-		Unloaded: n.placed.elsewhere(id, n.identity.NodeID),
+		Unloaded: n.placed.elsewhere(id, n.identity.NodeID), LeanLogs: log.Lean(),
 	}
 	if id != metaGroup {
 		options.ClockChecked = o.Clock.Checked

@@ -82,6 +82,13 @@ func (f fsm) ApplyBatch(logs []*raft.Log) []any {
 
 // apply takes one committed entry.
 func (g *Group) apply(log *raft.Log) error {
+	if log.Data == nil { // see Options.LeanLogs
+		whole := new(raft.Log) // the batch would keep the data of log in memory
+		if err := g.logs.GetLog(log.Index, whole); err != nil {
+			return err
+		}
+		log = whole
+	}
 	e, err := store.DecodeEntry(log.Data)
 	if err != nil {
 		return err

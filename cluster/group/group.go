@@ -108,6 +108,9 @@ type Options struct {
 	// ClockChecked reports whether the host's clock was compared with those of other nodes. A new
 	// leader waits for that, at most for clockTimeout. It may be nil.
 	ClockChecked func() bool
+	// LeanLogs is what Raft reads in place of Logs: see store.GroupLog.Lean. Peers must then fill in
+	// the data of the entries that it sends. It may be nil.
+	LeanLogs raft.LogStore
 
 	// Splitter is the Host, if it can be split. Family is required then.
 	Splitter journal.Splitter
@@ -202,7 +205,11 @@ func Open(o Options) (*Group, error) {
 			return nil, err
 		}
 	}
-	r, err := raft.NewRaft(g.config(), fsm{g}, o.Logs, o.Stable, o.Snapshots, o.Peers)
+	logs := o.LeanLogs
+	if logs == nil {
+		logs = o.Logs
+	}
+	r, err := raft.NewRaft(g.config(), fsm{g}, logs, o.Stable, o.Snapshots, o.Peers)
 	if cause := g.Err(); err != nil && cause != nil {
 		err = cause // Raft only says that it failed
 	}

@@ -15,10 +15,13 @@ const (
 func wireSize(e *raft.Log) int { return entryHeadBytes + len(e.Data) + len(e.Extensions) }
 
 // batch returns the entries of one request: at least one, and else at most Limits.AppendBytes. It
-// may read further entries from the log, so the caller must check the term afterwards.
+// may read entries from the log, so the caller must check the term afterwards.
 func (t *Transport) batch(entries []*raft.Log) ([]*raft.Log, error) {
 	room := t.net.limits.AppendBytes
 	for i, e := range entries {
+		if err := t.fillData(e); err != nil {
+			return nil, err
+		}
 		room -= wireSize(e)
 		if i > 0 && room < 0 || i == maxEntriesPerFrame {
 			return entries[:i], nil
@@ -41,6 +44,14 @@ func (t *Transport) batch(entries []*raft.Log) ([]*raft.Log, error) {
 		entries = append(entries, e)
 	}
 	return entries, nil
+}
+
+// fillData reads a command again if Raft got it without its data: see store.GroupLog.Lean.
+func (t *Transport) fillData(e *raft.Log) error {
+	if e.Type != raft.LogCommand || e.Data != nil || t.log == nil {
+		return nil
+	}
+	return t.log.GetLog(e.Index, e)
 }
 
 // placeholder reports whether an entry may be the log's placeholder for the end of a snapshot. A

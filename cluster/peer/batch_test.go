@@ -2,6 +2,7 @@ package peer
 
 import (
 	"errors"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,14 @@ func TestBatch(t *testing.T) {
 			got, err := transport.batch(given)
 			if len(got) != c.want || (err != nil) != (c.want == 0) || c.want > 0 && got[c.want-1].Index != all[c.want-1].Index {
 				t.Errorf("%s: %d entries, want %d: %v", name, len(got), c.want, err)
+			}
+
+			for i := range given { // as a lean log had them, before any compaction
+				given[i] = &raft.Log{Index: all[i].Index, Term: all[i].Term}
+			}
+			filled, err := transport.batch(given)
+			if !reflect.DeepEqual(filled, got) || (err != nil) != (c.want == 0) {
+				t.Errorf("%s: lean entries become %d others: %v", name, len(filled), err)
 			}
 		}
 	})

@@ -12,7 +12,7 @@
 // latesync.go lets a leader send entries to its followers before they are synced here. begin.go and
 // fromstates.go make the directory of a cluster's first node; reconcile.go checks at each start
 // that log, vote and snapshot belong together. offline.go, check.go and describe.go read the
-// directory of a stopped node.
+// directory of a stopped node. leanlog.go keeps the data of entries out of Raft's queue.
 //
 // # Failures
 //

@@ -119,7 +119,10 @@ func (g *GroupLog) LastIndex() (uint64, error) {
 }
 
 // GetLog implements raft.LogStore. Data and Extensions are not the caller's to change.
-func (g *GroupLog) GetLog(index uint64, out *raft.Log) error {
+func (g *GroupLog) GetLog(index uint64, out *raft.Log) error { return g.read(index, out, nil) }
+
+// read is GetLog with a buffer. An entry from the disk refers to buf if it fits.
+func (g *GroupLog) read(index uint64, out *raft.Log, buf []byte) error {
 	if err := g.logs.fail.Err(); err != nil {
 		return err
 	}
@@ -130,7 +133,7 @@ func (g *GroupLog) GetLog(index uint64, out *raft.Log) error {
 	if !ok || out.Index == index {
 		return notFoundUnless(ok)
 	}
-	h, payload, err := g.logs.log.Read(at, nil)
+	h, payload, err := g.logs.log.Read(at, buf)
 	var r record
 	if err == nil {
 		if r, err = decodeRecord(&h, payload); err == nil && (h.Group != g.id || r.kind == recordTrim || r.log.Index != index) {
@@ -140,7 +143,7 @@ func (g *GroupLog) GetLog(index uint64, out *raft.Log) error {
 	if err != nil {
 		// Dropped while it was read, which Raft's goroutines may do to each other.
 		if now, ok := g.find(index, out); ok && now != at {
-			return g.GetLog(index, out) // it was written again elsewhere
+			return g.read(index, out, buf) // it was written again elsewhere
 		} else if !ok || errors.Is(err, aof.ErrDropped) {
 			return raft.ErrLogNotFound
 		}
