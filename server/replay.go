@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -47,6 +48,7 @@ func (p *player) run() {
 }
 
 func (p *player) apply(b *machine.Batch) error {
+	memwatch.AwaitCollector()
 	_, err := p.machine.ReplayBatch(b)
 	return err
 }

@@ -58,7 +58,7 @@ server/machine, aof < server/holdfile
 server/machine < server/obstacles
 server/obstacles < server/executor
 server/machine, server/settings, server/script, server/acl, cluster/facts < server/session
-server/machine/streams, server/settings, aof/bundles < server/shard
+server/machine/streams, server/internal/memwatch, aof/bundles < server/shard
 server/machine < server/partitions
 server/partitions < server/command
 NONE < server/internal/timedlock

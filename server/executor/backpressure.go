@@ -140,6 +140,7 @@ const snapshotPoll = 2 * time.Millisecond
 // awaitsSnapshot parks a command that may add data if its client outruns a snapshot, and reports
 // whether it did. cost is the size of the arguments.
 func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
+	b.memory.CollectIfFull()
 	adds := c.spec.Flags&command.DenyOOM != 0 || c.spec.Step == command.StepEval && c.spec.Flags&command.ReadOnly == 0
 	if c.s.InProcess || c.s.Task != 0 {
 		return false
@@ -157,6 +158,7 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 // delaysPiece reports whether the next piece of a long command has to wait for a snapshot, or for
 // entries to move to disk.
 func (b *backPressure) delaysPiece(spec *command.Spec) bool {
+	b.memory.CollectIfFull()
 	return spec.Flags&command.Write != 0 && b.memory.SnapshotFills(b.clock.uptime) ||
 		spec.MayDrain && b.spill.Active() && !b.admitEntries(streams.RedrivePieceBytes)
 }

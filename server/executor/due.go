@@ -138,6 +138,7 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 // awaitsMemory puts off the timed work of a stream if its dead letters would take the last memory
 // of the process. It reports whether it did.
 func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
+	tw.memory.CollectIfFull()
 	fills := tw.memory.SnapshotFills(tw.clock.uptime)
 	if !tw.memory.Critical() {
 		return false

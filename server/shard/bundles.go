@@ -8,6 +8,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )
@@ -51,10 +52,11 @@ func AwaitWriter(store *bundles.Store) {
 	}
 }
 
-// PaceReplica throttles a replica as AwaitWriter does. It runs without the lock. If the disk fails,
-// it returns a journal.LackError, because the leader continues and the unwritten bundles would fill
-// the memory.
+// PaceReplica makes a replica wait for the garbage collector and the writer of bundles. It runs
+// without the lock. If the disk fails, it returns a journal.LackError, because the leader continues
+// and the unwritten bundles would fill the memory.
 func (s *Shard) PaceReplica() error {
+	memwatch.AwaitCollector()
 	AwaitWriter(s.bundles)
 	if s.bundles == nil || s.bundles.PendingBytes() <= maxUnwritten {
 		return nil

@@ -18,8 +18,15 @@ const fullShare = 80
 // runtime and a start need about as much in a small process as in a large one.
 const minHeadroom = 48 << 20
 
+// The rest grows by 1/scannedShare of the bytes that a collection has to scan. Those are mostly
+// small objects, for which the runtime needs 7 % on top. They also make a collection slow, so much
+// garbage arises while it runs. Entries lie in blocks without pointers, and add almost nothing.
+const scannedShare = 8
+
 // fullBytes returns the live bytes from which a process with a limit refuses commands.
-func fullBytes(limit int64) int64 { return min(limit/100*fullShare, max(limit-minHeadroom, limit/2)) }
+func fullBytes(limit, scanned int64) int64 {
+	return min(limit/100*fullShare-scanned/scannedShare, max(limit-minHeadroom, limit/2))
+}
 
 // inputShare is the percentage of the process's memory limit up to which large requests are
 // accepted. Above it, they are refused before they have arrived completely.
@@ -30,6 +37,7 @@ const inputShare = 90
 type processMemory struct {
 	limit    int64 // bytes that the process may use; 0: unknown
 	live     int64 // live bytes after the last run of the garbage collector
+	scanned  int64 // those of them that may contain pointers
 	used     int64 // bytes of keys and values at the last run of the garbage collector
 	maxBytes int64 // bytes that keys and values may use; 0: the process has no known limit
 	full     bool  // keys and values use more than maxBytes, and the log has said so
@@ -67,10 +75,11 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	p, limit := &w.process, w.options.Limit()
 	if h.live != p.live {
 		p.live, p.used, p.held = h.live, used, p.input.Load()
+		p.scanned = min(h.scanned, h.live)
 	}
 	p.maxBytes = 0
 	if limit > 0 {
-		p.maxBytes = max(fullBytes(limit)-max(p.live-p.used, 0), 1)
+		p.maxBytes = max(fullBytes(limit, p.scanned)-max(p.live-p.used, 0), 1)
 		p.room.Store(max(limit/100*inputShare-max(p.live-p.held, 0)-max(used-p.used, 0), 1))
 	} else {
 		p.room.Store(0)

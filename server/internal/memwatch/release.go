@@ -82,9 +82,10 @@ func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
 
 // goHeap holds Go's figures about its heap.
 type goHeap struct {
-	all  int64 // bytes on the heap, garbage included
-	live int64 // live bytes after the last run of the garbage collector
-	free int64 // bytes that could be returned to the system
+	all     int64 // bytes on the heap, garbage included
+	live    int64 // live bytes after the last run of the garbage collector
+	free    int64 // bytes that could be returned to the system
+	scanned int64 // bytes on the heap that may contain pointers
 }
 
 // more returns how much was allocated since the last run of the garbage collector, garbage
@@ -96,9 +97,15 @@ func readHeap() goHeap {
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/scan/heap:bytes"},
 	}
 	metrics.Read(s)
-	return goHeap{int64(s[0].Value.Uint64()), int64(s[1].Value.Uint64()), int64(s[2].Value.Uint64())}
+	return goHeap{
+		all:     int64(s[0].Value.Uint64()),
+		live:    int64(s[1].Value.Uint64()),
+		free:    int64(s[2].Value.Uint64()),
+		scanned: int64(s[3].Value.Uint64()),
+	}
 }
 
 // LiveHeap returns the bytes that were live after the last run of the garbage collector.

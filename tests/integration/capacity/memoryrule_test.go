@@ -60,6 +60,15 @@ func TestMemoryRuleInCgroup(t *testing.T) {
 	t.Run("cluster", func(t *testing.T) {
 		memoryLimit{bytes: 256 << 20, cgroup: true, cluster: true}.trySeeds(t, 6)
 	})
+	// Tokens and pending entries are small objects, which make collections slow.
+	for _, saved := range []bool{false, true} {
+		t.Run(fmt.Sprint("small objects, saved ", saved), func(t *testing.T) {
+			memoryLimit{bytes: 256 << 20, cgroup: true}.try(t, memoryLoad{
+				Queues: 1, Groups: 1, MessageBytes: 500, Retention: "KEEP 1d", Outcome: "FATAL",
+				ErrorBytes: 20, Tokens: true, OnDisk: true, Saved: saved,
+			})
+		})
+	}
 }
 
 func (l memoryLimit) trySeeds(t *testing.T, count int) {
@@ -90,6 +99,11 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 		m.mustRun("XADD other * f v")
 	}
 	m.check(nodes, "the bad deployment")
+	for _, p := range nodes {
+		if load.Saved {
+			kit.Rewrite(t, p.Client())
+		}
+	}
 	for _, p := range nodes {
 		p.Kill()
 	}
@@ -123,7 +137,8 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	m.check(nodes, "the good deployment")
 }
 
-// pendingBytes is the memory of a pending entry that has a key of its own and a time for its retry.
+// pendingBytes is about the memory of a pending entry that has a key of its own, a time for its
+// retry and a short error: see docs/reference/storage.md.
 const pendingBytes = 300
 
 // check fails if a server is gone, or far above maxmemory. Workers go on at that limit, so their

@@ -24,6 +24,7 @@ type memoryLoad struct {
 	Tokens, Delays, Schedule, Total, Trace bool
 	LateGroups                             bool // the groups are created on the full server
 	OnDisk                                 bool
+	Saved                                  bool // the restart finds all data in a snapshot
 }
 
 func drawFrom[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
