@@ -139,6 +139,7 @@ func TestMoveIntoClusterUnderSentinel(t *testing.T) {
 	suite.Long(t, "it starts a cluster")
 	t.Parallel()
 	old, c := redisWithPort(t), kit.StartNodes(t, kit.PlainBinary, "--cluster-forward", "yes")
+	c.Replicated(1)
 	untilReply(c.Nodes[0].Client(), ":0", "DEL", "k")
 	runScript(old.Client(), "MSET a v b v", "CONFIG SET notify-keyspace-events Ex repl-diskless-sync no")
 	followBy(t, old, c.Nodes[0])
