@@ -81,12 +81,18 @@ func (l *link) connect(ctx context.Context, fallback string, quit <-chan struct{
 	}
 }
 
-// attempt returns what is closed when the attempt under way ends. It starts one unless it is too early.
+// attempt returns what is closed when the attempt under way ends. It starts one unless it is too
+// early, or there is a connection.
 func (l *link) attempt(fallback string) (<-chan struct{}, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.dialing != nil {
 		return l.dialing, nil
+	}
+	if l.current() != nil { // a dial has ended since the caller looked
+		done := make(chan struct{})
+		close(done)
+		return done, nil
 	}
 	if wait := time.Until(l.retryAt); wait > 0 {
 		return nil, fmt.Errorf("%s: %w: %w (next attempt in %v)", l.key, errNotConnected, l.failure, wait.Round(time.Millisecond))
