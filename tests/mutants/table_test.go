@@ -80,6 +80,14 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/peer/batch.go", "if e.Type != raft.LogNoop || t.log == nil {", "if e != nil {"}},
 		},
 		{
+			name: "a follower gets a command without its data", pkg: "cluster/peer", test: "TestBatch",
+			edits: []edit{{"cluster/peer/batch.go", "return t.log.GetLog(e.Index, e)", "return nil"}},
+		},
+		{
+			name: "a queued command refers to a reused buffer", pkg: "cluster/store", test: "TestLeanLog",
+			edits: []edit{{"cluster/store/leanlog.go", "out.Data = bytes.Clone(out.Data)", ""}},
+		},
+		{
 			name: "heartbeats past the main loop", pkg: "cluster/peer", test: "TestDeposedLeaderAppendsNothing",
 			edits: []edit{
 				{"cluster/peer/transport.go", "type Transport struct {", "type Transport struct {\n\tfast atomic.Pointer[func(raft.RPC)]"},
