@@ -67,7 +67,8 @@ func DecodeEntry(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("log entry of %d bytes, less than its header", len(b))
 	}
 	if b[0] != entryVersion {
-		return Entry{}, fmt.Errorf("log entry of version %d, this node knows %d: it must be upgraded before it can go on", b[0], entryVersion)
+		return Entry{}, fmt.Errorf("log entry of version %d, this node knows %d: it must be upgraded before it can go on",
+			b[0], entryVersion)
 	}
 	e := Entry{Kind: b[1], Ops: b[EntryHeader:]}
 	for _, zero := range b[2:8] {

@@ -51,7 +51,8 @@ const (
 
 // GiveUpAfter makes the kernel close a connection if sent data is not acknowledged within timeout.
 func GiveUpAfter(fd int, timeout time.Duration) error {
-	return os.NewSyscallError("setsockopt TCP_USER_TIMEOUT", unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds())))
+	return os.NewSyscallError("setsockopt TCP_USER_TIMEOUT",
+		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds())))
 }
 
 // acknowledge makes the kernel acknowledge received data at once. Otherwise the kernel would wait

@@ -207,7 +207,10 @@ func (v *Saver) end(err error, changes int64) {
 	v.baseSize = v.logSize()
 	v.saved = changes
 	if v.options.Log != nil {
-		v.options.Logger.Info("snapshot written", "index", v.options.Log.Snapshot().Index, "bytes", v.options.Log.Snapshot().Size, "seconds", now.Sub(v.started).Seconds())
+		v.options.Logger.Info("snapshot written",
+			"index", v.options.Log.Snapshot().Index,
+			"bytes", v.options.Log.Snapshot().Size,
+			"seconds", now.Sub(v.started).Seconds())
 	}
 	if !v.rewrite && v.hasBundles() {
 		v.options.Logger.Warn("the snapshot alone is not a backup, because old entries are in bundles: " +
@@ -331,9 +334,20 @@ func (v *Saver) Status() session.LogStatus {
 		buffered += sh.FrameBytes()
 	}
 	st := session.LogStatus{
-		Enabled: v.host.Shards()[0].Logged(), Size: v.logSize(), BaseSize: v.baseSize, BufferLength: int64(buffered),
-		SnapshotBusy: v.running && !v.rewrite, LastSaveUnix: v.last.Unix(), LastSaveErr: v.lastErr, LastSaveSecs: v.lastSecs,
-		RewriteBusy: v.running && v.rewrite, RewriteWaits: v.wantRewrite, SaveSecs: -1, Saves: v.saves, Rewrites: v.rewrites, ChangesSince: v.changes() - v.saved,
+		Enabled:      v.host.Shards()[0].Logged(),
+		Size:         v.logSize(),
+		BaseSize:     v.baseSize,
+		BufferLength: int64(buffered),
+		SnapshotBusy: v.running && !v.rewrite,
+		LastSaveUnix: v.last.Unix(),
+		LastSaveErr:  v.lastErr,
+		LastSaveSecs: v.lastSecs,
+		RewriteBusy:  v.running && v.rewrite,
+		RewriteWaits: v.wantRewrite,
+		SaveSecs:     -1,
+		Saves:        v.saves,
+		Rewrites:     v.rewrites,
+		ChangesSince: v.changes() - v.saved,
 	}
 	if v.options.Log != nil {
 		st.LastWriteErr, st.FsyncedIndex, st.WrittenIndex = v.host.Shards()[0].Refuses(), v.options.Log.Synced(), v.options.Log.Written()

@@ -339,7 +339,8 @@ func (l *lifeOf) nack(p groups.Pending, failure string) {
 // giveBack makes p a retry, a NACKed entry or a dead letter.
 func (l *lifeOf) giveBack(op *machine.Op, p groups.Pending) {
 	mode := op.N[machine.NackMode]
-	if l.rules != nil && mode == machine.NackFatal && (l.bury(&p, reasonFatal) || l.rules.DeadLetters != "" && l.stick(&p, groups.StuckFatal)) {
+	if l.rules != nil && mode == machine.NackFatal &&
+		(l.bury(&p, reasonFatal) || l.rules.DeadLetters != "" && l.stick(&p, groups.StuckFatal)) {
 		return
 	}
 	p.Count = nackCount(op, p.Count)

@@ -44,7 +44,8 @@ func checkNode(w *cli.Printer, dir string, flags Options) error {
 			what += fmt.Sprintf(", voted for %q in term %d", g.Vote, g.VoteTerm)
 		}
 		if g.Snapshot != "" {
-			what += fmt.Sprintf("; snapshot %s, index %d, term %d, state of %d bytes", g.Snapshot, g.SnapshotIndex, g.SnapshotTerm, g.SnapshotBytes)
+			what += fmt.Sprintf("; snapshot %s, index %d, term %d, state of %d bytes",
+				g.Snapshot, g.SnapshotIndex, g.SnapshotTerm, g.SnapshotBytes)
 		}
 		if g.Last > 0 {
 			what += fmt.Sprintf("; log entries %d to %d", g.First, g.Last)
