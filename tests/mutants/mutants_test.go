@@ -21,7 +21,7 @@ const (
 	// atATime is how many mutants are built and tested at a time: each build takes a core.
 	atATime = 2
 	// buildWithin and testWithin are generous: they are there for mutants that hang.
-	buildWithin = 3 * time.Minute
+	buildWithin = 15 * time.Minute
 	testWithin  = 3 * time.Minute
 )
 
