@@ -6,7 +6,9 @@ import (
 	"math"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/suite"
@@ -171,16 +173,25 @@ func TestTooLargeForTheProcess(t *testing.T) {
 func TestLargeRequestsCountOnce(t *testing.T) {
 	suite.Long(t, "it sends much data")
 	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
-	r := newRig(t, 1, "dir", t.TempDir()) // a log in memory would outgrow the limit
+	// After ten seconds of its clock the server collects garbage, and would find the request under
+	// way among the live bytes. So the test moves the clock, by less than that.
+	var uptime atomic.Int64
+	started := time.Now()
+	clock := func() time.Time { return started.Add(time.Duration(uptime.Load())) }
+	pass := func(d time.Duration) { uptime.Add(int64(d)) }
+	r := newRigOf(t, rigOptions{loops: 1, clock: clock}, "dir", t.TempDir()) // a log in memory would outgrow the limit
 	x, c := r.client(), r.client()
 	text := largeText(5)
 	r.memory.Store(1 << 20)
+	pass(time.Second)
 	x.until(full, "SET", "other", "v")
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	r.memory.Store(int64(heap()*5/4) + 32<<20)
+	pass(time.Second)
 	x.until("+OK", "SET", "other", "v")
 	for range 8 {
 		for _, request := range [][]string{{"SET", "k", text}, {"RPUSH", "l", text}, {"DEL", "k", "l"}} {
+			pass(100 * time.Millisecond) // a tick
 			c.send(request...)
 			if v, err := c.in.Read(); err != nil || v.Err() != nil {
 				t.Fatalf("%s: %v %v", request[0], v.Err(), err)

@@ -26,7 +26,7 @@ func (g *crowdedGroup) Ready() error {
 // refused because of load. So the commands after it must be refused too, even if there is room
 // again. Commands that the client sends after it has read the refusal are carried out.
 func TestPipelineIsRefusedAsAWhole(t *testing.T) {
-	r := newRigOf(t, 1, true)
+	r := newRigOf(t, rigOptions{loops: 1, replicated: true})
 	g := &crowdedGroup{}
 	r.ex.Join(g)
 	r.ex.Replica(0).Lead(true)

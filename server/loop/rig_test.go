@@ -44,12 +44,18 @@ type rig struct {
 
 func newRig(t *testing.T, loops int, pairs ...string) *rig {
 	t.Helper()
-	return newRigOf(t, loops, false, pairs...)
+	return newRigOf(t, rigOptions{loops: loops}, pairs...)
 }
 
-// newRigOf is newRig; a replicated shard has no journal before a group joins it. With an absolute
-// dir among the settings, the log is on the real disk.
-func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
+type rigOptions struct {
+	loops      int
+	replicated bool             // the shard has no journal before a group joins it
+	clock      func() time.Time // nil: the real one
+}
+
+// newRigOf is newRig with more options. With an absolute dir among the settings, the log is on the
+// real disk.
+func newRigOf(t *testing.T, o rigOptions, pairs ...string) *rig {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "loop") // t.TempDir is too long for a socket's path
 	if err != nil {
@@ -76,9 +82,9 @@ func newRigOf(t *testing.T, loops int, replicated bool, pairs ...string) *rig {
 	logger := slog.New(slog.DiscardHandler)
 	journal := aof.NewLocal(log, func(uint64) { wake() }, func(error) { wake() })
 	r.node = executortest.Node(st)
-	r.ex = executortest.New(executor.Options{Node: r.node, Log: log, Journal: journal, Logger: logger, Replicated: replicated,
-		Exit: func() { close(r.exit) }, Sooner: func() { all[0].Sooner() }, MemoryLimit: r.memory.Load})
-	for i := range loops {
+	r.ex = executortest.New(executor.Options{Node: r.node, Log: log, Journal: journal, Logger: logger, Replicated: o.replicated,
+		Clock: o.clock, Exit: func() { close(r.exit) }, Sooner: func() { all[0].Sooner() }, MemoryLimit: r.memory.Load})
+	for i := range o.loops {
 		l, err := loop.New(r.ex, r.node, st, logger, i == 0)
 		if err != nil {
 			t.Fatal(err)

@@ -46,7 +46,7 @@ func (g *group) DelayedFsyncs() int64         { return 0 }
 // TestRoundIsOneFrame has many clients ask while the shard is held, so that the loop finds all of them in one round, or two when it was on its
 // way already. In a cluster each round is one frame, and what only reads one confirmation.
 func TestRoundIsOneFrame(t *testing.T) {
-	r := newRigOf(t, 1, true)
+	r := newRigOf(t, rigOptions{loops: 1, replicated: true})
 	g := &group{}
 	r.ex.Join(g)
 	r.ex.Replica(0).Lead(true)
@@ -133,7 +133,7 @@ func TestCrowdIsAnsweredInParts(t *testing.T) {
 
 // TestNothingIsAheadOfTheGroup takes the lock again and again while clients make keys: those that are there were appended.
 func TestNothingIsAheadOfTheGroup(t *testing.T) {
-	r := newRigOf(t, 2, true)
+	r := newRigOf(t, rigOptions{loops: 2, replicated: true})
 	g := &group{}
 	r.ex.Join(g)
 	r.ex.Replica(0).Lead(true)
@@ -193,7 +193,7 @@ func TestServedClientTakesNoRound(t *testing.T) {
 
 // TestWorkEndsATurn: a short pipeline with much work in it takes several rounds.
 func TestWorkEndsATurn(t *testing.T) {
-	r := newRigOf(t, 1, true)
+	r := newRigOf(t, rigOptions{loops: 1, replicated: true})
 	g := &group{}
 	r.ex.Join(g)
 	r.ex.Replica(0).Lead(true)
