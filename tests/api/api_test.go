@@ -15,7 +15,7 @@ import (
 const (
 	module  = "github.com/streamd/streamd/"
 	root    = "../.."
-	release = "7260954" // 0.5.0
+	release = "3a86288" // 0.6.0
 )
 
 var (
