@@ -100,7 +100,9 @@ func checkFile(t *testing.T, allowed map[string]map[string]bool, path, rel strin
 	for _, imp := range f.Imports {
 		name := strings.Trim(imp.Path.Value, `"`)
 		if own, ok := strings.CutPrefix(name, module); ok {
-			own = strings.TrimSuffix(own, "/internal/kit")
+			if strings.HasPrefix(own, "tests/integration/") {
+				own = "tests/integration"
+			}
 			if !test && layerOf(own) > layerOf(pkg) {
 				t.Errorf("%s imports %s from a folder above its own", rel, own)
 			}

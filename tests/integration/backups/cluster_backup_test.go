@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -73,7 +74,7 @@ func TestBackupOfSeveralShards(t *testing.T) {
 	t.Parallel()
 	c := kit.StartNodes(t, kit.Binary, "--cluster-shards", "3")
 	c.Spread(3)
-	load := c.GoRedisCluster()
+	load := goredis.Cluster(c)
 	for i := range 300 {
 		kit.Must[string](t)(load.Set(t.Context(), fmt.Sprint("key", i), i, 0).Result())
 	}
@@ -98,7 +99,7 @@ func TestSalvageOfSeveralShards(t *testing.T) {
 	t.Parallel()
 	c := kit.StartNodes(t, kit.Binary, "--cluster-shards", "3")
 	c.Spread(3)
-	load := c.GoRedisCluster()
+	load := goredis.Cluster(c)
 	set := func(what string) {
 		for i := range 300 {
 			kit.Must[string](t)(load.Set(t.Context(), fmt.Sprint("key", i), what, 0).Result())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 )
 
@@ -213,7 +214,7 @@ func TestGoRedisAuth(t *testing.T) {
 			{"", "wrong", "WRONGPASS "},
 			{"nobody", "secret", "WRONGPASS "},
 		} {
-			c := p.GoRedis(protocol, func(o *redis.Options) { o.Username, o.Password = test.user, test.password })
+			c := goredis.Client(p, protocol, func(o *redis.Options) { o.Username, o.Password = test.user, test.password })
 			if err := c.Ping(t.Context()).Err(); !strings.HasPrefix(fmt.Sprint(err), test.want) {
 				t.Errorf("RESP%d %q %q: got %v, want %s", protocol, test.user, test.password, err, test.want)
 			}
@@ -225,12 +226,12 @@ func TestGoRedisDatabasesAndNames(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary)
 	for _, protocol := range []int{2, 3} {
 		ctx := t.Context()
-		c := p.GoRedis(protocol, func(o *redis.Options) { o.DB, o.ClientName = 5, "worker" })
+		c := goredis.Client(p, protocol, func(o *redis.Options) { o.DB, o.ClientName = 5, "worker" })
 		kit.Must[string](t)(c.Set(ctx, "k", "five", 0).Result())
 		kit.Equal(t, "CLIENT GETNAME", kit.Must[string](t)(c.ClientGetName(ctx).Result()), "worker")
 		info := kit.Must[*redis.ClientInfo](t)(c.ClientInfo(ctx).Result())
 		kit.Equal(t, "CLIENT INFO", kit.Joined(info.Name, info.DB, info.Resp, info.LibName != ""), kit.Joined("worker", 5, protocol, true))
-		kit.Equal(t, "database 0", p.GoRedis(protocol).Get(ctx, "k").Err(), error(redis.Nil))
+		kit.Equal(t, "database 0", goredis.Client(p, protocol).Get(ctx, "k").Err(), error(redis.Nil))
 	}
 }
 
@@ -278,7 +279,7 @@ func TestGoRedisCluster(t *testing.T) {
 	}
 	// Without the setting a cluster client is told what Redis tells it.
 	plain := kit.StartTCP(t, kit.Binary)
-	c := plain.GoRedis(3)
+	c := goredis.Client(plain, 3)
 	if err := c.ClusterSlots(t.Context()).Err(); err == nil || err.Error() != "ERR This instance has cluster support disabled" { //nolint:staticcheck // clients still send it
 		t.Errorf("CLUSTER SLOTS: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 )
 
@@ -18,7 +19,7 @@ import (
 func bothProtocols(t *testing.T, f func(t *testing.T, c *redis.Client), args ...string) {
 	p := kit.StartStreamd(t, kit.Binary, args...)
 	for _, protocol := range []int{2, 3} {
-		c := p.GoRedis(protocol)
+		c := goredis.Client(p, protocol)
 		t.Run(fmt.Sprintf("RESP%d", protocol), func(t *testing.T) { f(t, c) })
 		if err := c.FlushAll(t.Context()).Err(); err != nil {
 			t.Fatal(err)
@@ -42,10 +43,10 @@ func TestGoRedisAppendAndRange(t *testing.T) {
 		addEntries(t, c, "s", 5)
 		entries := kit.Must[[]redis.XMessage]
 		kit.Equal(t, "XLEN", kit.Must[int64](t)(c.XLen(ctx, "s").Result()), 5)
-		kit.Equal(t, "XRANGE", kit.IDsOf(entries(t)(c.XRange(ctx, "s", "(1-0", "+").Result())), "2-0 3-0 4-0 5-0")
-		kit.Equal(t, "XRANGE COUNT", kit.IDsOf(entries(t)(c.XRangeN(ctx, "s", "-", "+", 2).Result())), "1-0 2-0")
-		kit.Equal(t, "XREVRANGE", kit.IDsOf(entries(t)(c.XRevRange(ctx, "s", "4", "2").Result())), "4-0 3-0 2-0")
-		kit.Equal(t, "XREVRANGE COUNT", kit.IDsOf(entries(t)(c.XRevRangeN(ctx, "s", "+", "-", 1).Result())), "5-0")
+		kit.Equal(t, "XRANGE", goredis.IDsOf(entries(t)(c.XRange(ctx, "s", "(1-0", "+").Result())), "2-0 3-0 4-0 5-0")
+		kit.Equal(t, "XRANGE COUNT", goredis.IDsOf(entries(t)(c.XRangeN(ctx, "s", "-", "+", 2).Result())), "1-0 2-0")
+		kit.Equal(t, "XREVRANGE", goredis.IDsOf(entries(t)(c.XRevRange(ctx, "s", "4", "2").Result())), "4-0 3-0 2-0")
+		kit.Equal(t, "XREVRANGE COUNT", goredis.IDsOf(entries(t)(c.XRevRangeN(ctx, "s", "+", "-", 1).Result())), "5-0")
 		kit.Equal(t, "XDEL", kit.Must[int64](t)(c.XDel(ctx, "s", "2-0", "9-0").Result()), 1)
 		kit.Equal(t, "XDELEX", fmt.Sprint(kit.Must[[]any](t)(c.XDelEx(ctx, "s", "KEEPREF", "3-0", "9-0").Result())), "[1 -1]")
 
@@ -80,7 +81,7 @@ func TestGoRedisTrim(t *testing.T) {
 		kit.Equal(t, "MINID ACKED", n(t)(c.XTrimMinIDMode(ctx, "s", "8-0", "ACKED").Result()), 2)
 		kit.Equal(t, "MINID ~ ACKED", n(t)(c.XTrimMinIDApproxMode(ctx, "s", "9-0", 5, "ACKED").Result()), 0)
 		id := kit.Must[string](t)(c.XAdd(ctx, &redis.XAddArgs{Stream: "s", MaxLen: 2, Mode: "DELREF", Values: []string{"a", "b"}}).Result())
-		kit.Equal(t, "XADD MAXLEN", kit.IDsOf(kit.Must[[]redis.XMessage](t)(c.XRange(ctx, "s", "-", "+").Result())), "20-0 "+id)
+		kit.Equal(t, "XADD MAXLEN", goredis.IDsOf(kit.Must[[]redis.XMessage](t)(c.XRange(ctx, "s", "-", "+").Result())), "20-0 "+id)
 	})
 }
 
@@ -95,13 +96,13 @@ func TestGoRedisRead(t *testing.T) {
 		if len(got) != 2 || got[0].Stream != "s2" || got[1].Stream != "s1" {
 			t.Fatalf("XREAD: got %v", got)
 		}
-		kit.Equal(t, "XREAD s2", kit.IDsOf(got[0].Messages), "1-0 2-0")
-		kit.Equal(t, "XREAD s1", kit.IDsOf(got[1].Messages), "2-0 3-0")
+		kit.Equal(t, "XREAD s2", goredis.IDsOf(got[0].Messages), "1-0 2-0")
+		kit.Equal(t, "XREAD s1", goredis.IDsOf(got[1].Messages), "2-0 3-0")
 		kit.Equal(t, "value", got[1].Messages[0].Values["n"], any("2"))
 		got = streams(t)(c.XRead(ctx, &redis.XReadArgs{Streams: []string{"s1", "s2", "0", "0"}, Count: 2, MaxCount: 3, Block: -1}).Result())
-		kit.Equal(t, "MAXCOUNT", kit.IDsOf(got[0].Messages)+"|"+kit.IDsOf(got[1].Messages), "1-0 2-0|1-0")
+		kit.Equal(t, "MAXCOUNT", goredis.IDsOf(got[0].Messages)+"|"+goredis.IDsOf(got[1].Messages), "1-0 2-0|1-0")
 		got = streams(t)(c.XRead(ctx, &redis.XReadArgs{Streams: []string{"s1", "+"}, Block: -1}).Result())
-		kit.Equal(t, "+", kit.IDsOf(got[0].Messages), "3-0")
+		kit.Equal(t, "+", goredis.IDsOf(got[0].Messages), "3-0")
 		kit.Equal(t, "nothing", c.XRead(ctx, &redis.XReadArgs{Streams: []string{"s1", "9"}, Block: -1}).Err(), error(redis.Nil))
 		kit.Equal(t, "nothing in time", c.XRead(ctx, &redis.XReadArgs{Streams: []string{"s1", "$"}, Block: 10 * time.Millisecond}).Err(), error(redis.Nil))
 	})
@@ -120,7 +121,7 @@ func TestGoRedisGroups(t *testing.T) {
 			t.Helper()
 			got := kit.Must[[]redis.XStream](t)(c.XReadGroup(ctx, &redis.XReadGroupArgs{
 				Group: "g", Consumer: consumer, Streams: []string{"s", from}, Count: count, NoAck: noAck, Block: -1}).Result())
-			return kit.IDsOf(got[0].Messages)
+			return goredis.IDsOf(got[0].Messages)
 		}
 		kit.Equal(t, "alice", read("alice", ">", 4, false), "1-0 2-0 3-0 4-0")
 		kit.Equal(t, "NOACK", read("bob", ">", 1, true), "5-0")
@@ -159,7 +160,7 @@ func checkInfo(t *testing.T, c *redis.Client) {
 	kit.Equal(t, "XINFO STREAM", kit.Joined(s.Length, s.Groups, s.LastGeneratedID, s.MaxDeletedEntryID, s.EntriesAdded,
 		s.FirstEntry.ID, s.LastEntry.ID, s.RecordedFirstEntryID), "5 1 6-0 2-0 6 1-0 6-0 1-0")
 	full := kit.Must[*redis.XInfoStreamFull](t)(c.XInfoStreamFull(ctx, "s", 2).Result())
-	kit.Equal(t, "XINFO FULL", kit.Joined(full.Length, kit.IDsOf(full.Entries), len(full.Groups)), "5 1-0 3-0 1")
+	kit.Equal(t, "XINFO FULL", kit.Joined(full.Length, goredis.IDsOf(full.Entries), len(full.Groups)), "5 1-0 3-0 1")
 	g := full.Groups[0]
 	kit.Equal(t, "its group", kit.Joined(g.Name, g.LastDeliveredID, g.EntriesRead, g.Lag, g.PelCount, len(g.Pending)), "g 5-0 5 1 3 2")
 	alice := g.Consumers[0]
@@ -180,7 +181,7 @@ func checkClaims(t *testing.T, c *redis.Client) {
 	t.Helper()
 	ctx := t.Context()
 	claim := &redis.XClaimArgs{Stream: "s", Group: "g", Consumer: "bob", Messages: []string{"3-0"}}
-	kit.Equal(t, "XCLAIM", kit.IDsOf(kit.Must[[]redis.XMessage](t)(c.XClaim(ctx, claim).Result())), "3-0")
+	kit.Equal(t, "XCLAIM", goredis.IDsOf(kit.Must[[]redis.XMessage](t)(c.XClaim(ctx, claim).Result())), "3-0")
 	kit.Equal(t, "JUSTID", fmt.Sprint(kit.Must[[]string](t)(c.XClaimJustID(ctx, claim).Result())), "[3-0]")
 	claim.MinIdle = time.Hour
 	kit.Equal(t, "MinIdle", len(kit.Must[[]redis.XMessage](t)(c.XClaim(ctx, claim).Result())), 0)
@@ -191,20 +192,20 @@ func checkClaims(t *testing.T, c *redis.Client) {
 	kit.Equal(t, "XAUTOCLAIM of a deleted entry", kit.Joined(len(claimed), next, deleted, err), "0 3-0 [2-0] <nil>")
 	auto.Count = 10
 	claimed, next, err = c.XAutoClaim(ctx, auto).Result()
-	kit.Equal(t, "XAUTOCLAIM", kit.Joined(kit.IDsOf(claimed), next, err), "3-0 4-0 0-0 <nil>")
+	kit.Equal(t, "XAUTOCLAIM", kit.Joined(goredis.IDsOf(claimed), next, err), "3-0 4-0 0-0 <nil>")
 
 	kit.Equal(t, "XNACK", kit.Must[int64](t)(c.XNack(ctx, &redis.XNackArgs{Stream: "s", Group: "g", Mode: redis.XNackModeFail, IDs: []string{"3-0"}}).Result()), 1)
 	got := kit.Must[[]redis.XStream](t)(c.XReadGroup(ctx, &redis.XReadGroupArgs{
 		Group: "g", Consumer: "carol", Streams: []string{"s", ">"}, Count: 1, Claim: time.Hour, Block: -1}).Result())
 	entry := got[0].Messages[0]
-	kit.Equal(t, "XREADGROUP CLAIM", kit.Joined(kit.IDsOf(got[0].Messages), entry.DeliveredCount > 0), "3-0 true")
+	kit.Equal(t, "XREADGROUP CLAIM", kit.Joined(goredis.IDsOf(got[0].Messages), entry.DeliveredCount > 0), "3-0 true")
 	kit.Equal(t, "XACKDEL", fmt.Sprint(kit.Must[[]any](t)(c.XAckDel(ctx, "s", "g", "DELREF", "3-0", "4-0", "9-0").Result())), "[1 1 -1]")
 }
 
 // TestGoRedisMaps sees the replies as they are: maps in RESP3, flat arrays in RESP2.
 func TestGoRedisMaps(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary)
-	c2, c3 := p.GoRedis(2), p.GoRedis(3)
+	c2, c3 := goredis.Client(p, 2), goredis.Client(p, 3)
 	ctx := t.Context()
 	addEntries(t, c2, "s", 2)
 	kit.Must[string](t)(c2.XGroupCreate(ctx, "s", "g", "0").Result())
@@ -266,7 +267,7 @@ func TestGoRedisBlockingReads(t *testing.T) {
 					results <- result{err: err}
 					return
 				}
-				results <- result{ids: kit.IDsOf(got[0].Messages)}
+				results <- result{ids: goredis.IDsOf(got[0].Messages)}
 			}()
 		}
 		go func() {
@@ -275,7 +276,7 @@ func TestGoRedisBlockingReads(t *testing.T) {
 				results <- result{err: err}
 				return
 			}
-			results <- result{ids: kit.IDsOf(got[0].Messages)}
+			results <- result{ids: goredis.IDsOf(got[0].Messages)}
 		}()
 		blocked(4)
 		kit.Must[string](t)(c.XAdd(ctx, &redis.XAddArgs{Stream: "s", ID: "7-7", Values: []string{"a", "b"}}).Result())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 )
 
@@ -23,11 +24,11 @@ func TestGoRedisWorkers(t *testing.T) {
 			defer cancel()
 			p := kit.StartStreamd(t, kit.Binary)
 			f := &flow{t: t, total: 1000, acked: map[string]int64{}, died: make(chan struct{})}
-			kit.Must[string](t)(p.GoRedis(protocol).XGroupCreateMkStream(ctx, "orders", "billing", "0").Result())
+			kit.Must[string](t)(goredis.Client(p, protocol).XGroupCreateMkStream(ctx, "orders", "billing", "0").Result())
 			var all sync.WaitGroup
-			all.Go(func() { f.produce(ctx, p.GoRedis(protocol)) })
-			all.Go(func() { f.work(ctx, p.GoRedis(protocol), "alice", f.total/4) })
-			all.Go(func() { f.work(ctx, p.GoRedis(protocol), "bob", 0) })
+			all.Go(func() { f.produce(ctx, goredis.Client(p, protocol)) })
+			all.Go(func() { f.work(ctx, goredis.Client(p, protocol), "alice", f.total/4) })
+			all.Go(func() { f.work(ctx, goredis.Client(p, protocol), "bob", 0) })
 			select {
 			case <-f.died:
 			case <-ctx.Done():
@@ -38,7 +39,7 @@ func TestGoRedisWorkers(t *testing.T) {
 			if t.Failed() {
 				t.Logf("streamd:\n%s", p.Log)
 			}
-			f.check(p.GoRedis(protocol))
+			f.check(goredis.Client(p, protocol))
 		})
 	}
 }

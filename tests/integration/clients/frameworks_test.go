@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -76,7 +77,7 @@ func withFrameworks(t *testing.T, options string, which func(f framework) bool, 
 			if f.long {
 				suite.VeryLong(t, "its dependencies take minutes to fetch and build")
 			}
-			do(&jobs{t: t, program: f.program(t, f.name), addr: p.Addr, stream: "jobs:" + f.name, c: p.GoRedis(3)})
+			do(&jobs{t: t, program: f.program(t, f.name), addr: p.Addr, stream: "jobs:" + f.name, c: goredis.Client(p, 3)})
 		})
 	}
 }

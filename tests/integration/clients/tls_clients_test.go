@@ -16,6 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -55,7 +56,7 @@ func TestSecureClients(t *testing.T) {
 	got := kit.RunTool(t, "", cli, "-p", port, "--tls", "--cacert", certs.Path("ca.crt"),
 		"--user", "worker", "--pass", "secret", "--no-auth-warning", "XADD", "jobs:cli", "1-1", "a", "b")
 	kit.Equal(t, "redis-cli", got, "1-1\n")
-	playSecure(t, certs, []string{addr}, nil, p.GoRedis(3, func(o *redis.Options) {
+	playSecure(t, certs, []string{addr}, nil, goredis.Client(p, 3, func(o *redis.Options) {
 		o.Network, o.Addr, o.Username, o.Password, o.TLSConfig = "tcp", addr, "worker", "secret", certs.Client("")
 	}))
 }
@@ -85,7 +86,7 @@ func TestSecureClientsCluster(t *testing.T) {
 	}
 	c.Whole()
 	c.Leader().Client().Want("+OK", secureUser...)
-	playSecure(t, certs, addrs, func() { c.Leader().Kill() }, c.GoRedisCluster(func(o *redis.ClusterOptions) {
+	playSecure(t, certs, addrs, func() { c.Leader().Kill() }, goredis.Cluster(c, func(o *redis.ClusterOptions) {
 		o.Username, o.Password, o.TLSConfig = "worker", "secret", certs.Client("")
 	}))
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -285,7 +286,7 @@ func (s *told) delivered(t *testing.T, worker string, entries []redis.XMessage) 
 }
 
 func (r *rush) acknowledge(ctx context.Context, c *redis.ClusterClient, s *told, worker string, entries []redis.XMessage) {
-	ids := strings.Fields(kit.IDsOf(entries))
+	ids := strings.Fields(goredis.IDsOf(entries))
 	for ctx.Err() == nil {
 		began := time.Now()
 		n, err := c.XAck(ctx, s.key, group, ids...).Result()
@@ -316,18 +317,18 @@ func (r *rush) stop() {
 func startRush(ctx context.Context, c *kit.Trio) *rush {
 	c.T.Helper()
 	r := &rush{t: c.T, c: c}
-	ours := c.GoRedisCluster()
+	ours := goredis.Cluster(c)
 	jobs, events := r.stream(ctx, ours, "jobs"), r.stream(ctx, ours, "events")
 	for i, s := range r.streams {
 		for range 2 {
 			name := fmt.Sprint(s.key, len(r.names))
-			r.work(ctx, c.GoRedisCluster(func(o *redis.ClusterOptions) { o.Protocol = 2 + i }), s, "w"+name)
+			r.work(ctx, goredis.Cluster(c, func(o *redis.ClusterOptions) { o.Protocol = 2 + i }), s, "w"+name)
 		}
 	}
 	r.idempotent(ctx, ours, jobs, "a")
 	r.idempotent(ctx, ours, jobs, "b")
-	r.plain(ctx, c.GoRedisCluster(kit.NoRetries), events, "c")
-	r.plain(ctx, c.GoRedisCluster(kit.NoRetries, func(o *redis.ClusterOptions) { o.Protocol = 2 }), events, "d")
+	r.plain(ctx, goredis.Cluster(c, goredis.NoRetries), events, "c")
+	r.plain(ctx, goredis.Cluster(c, goredis.NoRetries, func(o *redis.ClusterOptions) { o.Protocol = 2 }), events, "d")
 	return r
 }
 
@@ -365,7 +366,7 @@ func TestGoRedisClusterKills(t *testing.T) {
 	r.stop()
 	c.Same()
 	for _, s := range r.streams {
-		s.check(t, c.GoRedisCluster())
+		s.check(t, goredis.Cluster(c))
 	}
 	t.Logf("%d errors reached the clients", r.errors.Load())
 	if t.Failed() {
@@ -383,10 +384,10 @@ func TestGoRedisClusterRolling(t *testing.T) {
 	// A machine with much to do takes longer than the default allows for.
 	c := kit.StartTrio(t, kit.Binary, "--cluster-hold-timeout", "25000")
 	r := &rush{t: t, c: c, strict: true}
-	client := c.GoRedisCluster()
+	client := goredis.Cluster(c)
 	jobs, events := r.stream(ctx, client, "jobs"), r.stream(ctx, client, "events")
-	r.work(ctx, c.GoRedisCluster(), jobs, "w1")
-	r.work(ctx, c.GoRedisCluster(), events, "w2")
+	r.work(ctx, goredis.Cluster(c), jobs, "w1")
+	r.work(ctx, goredis.Cluster(c), events, "w2")
 	r.idempotent(ctx, client, jobs, "a")
 	r.plain(ctx, client, events, "b")
 	left := map[*kit.Process]bool{c.Nodes[0]: true, c.Nodes[1]: true, c.Nodes[2]: true}

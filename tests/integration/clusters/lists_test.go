@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -87,9 +88,9 @@ func TestListJobsKills(t *testing.T) {
 	for i := range 4 {
 		client := func() redis.Cmdable {
 			if i%2 == 0 {
-				return c.GoRedisCluster(kit.NoRetries)
+				return goredis.Cluster(c, goredis.NoRetries)
 			}
-			return home.GoRedis(3)
+			return goredis.Client(home, 3)
 		}
 		adder, worker := client(), client()
 		adding.Go(func() { q.add(ctx, adder, fmt.Sprint("a", i, "-")) })

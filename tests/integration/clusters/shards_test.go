@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -40,9 +41,9 @@ func TestSeveralShards(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	var wait sync.WaitGroup
 	var done atomic.Int64
-	var load []*kit.Appender
+	var load []*goredis.Appender
 	for i := range 4 {
-		a := &kit.Appender{C: c.GoRedisCluster(kit.NoRetries), Prefix: fmt.Sprint("load", i), Acked: map[string][]string{}, Refused: map[string][]string{}}
+		a := &goredis.Appender{C: goredis.Cluster(c, goredis.NoRetries), Prefix: fmt.Sprint("load", i), Acked: map[string][]string{}, Refused: map[string][]string{}}
 		load = append(load, a)
 		wait.Go(func() { a.Run(ctx, 20, &done) })
 	}
@@ -60,7 +61,7 @@ func TestSeveralShards(t *testing.T) {
 	c.Spread(3)
 	stop()
 	wait.Wait()
-	reader := c.GoRedisCluster()
+	reader := goredis.Cluster(c)
 	for _, a := range load {
 		a.Check(t, reader)
 	}
@@ -87,7 +88,7 @@ func TestSeveralShards(t *testing.T) {
 // checkRules checks what is special about several shards.
 func checkRules(c *kit.Trio) {
 	t, ctx := c.T, context.Background()
-	r := c.GoRedisCluster()
+	r := goredis.Cluster(c)
 	seen := map[string]bool{}
 	var mu sync.Mutex
 	err := r.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
@@ -139,7 +140,7 @@ func TestBlockingAcrossShards(t *testing.T) {
 	t.Parallel()
 	c := kit.StartNodes(t, kit.Binary, "--cluster-shards", "6")
 	c.Spread(6)
-	r := c.GoRedisCluster()
+	r := goredis.Cluster(c)
 	ctx := context.Background()
 	var wait sync.WaitGroup
 	for i := range 12 {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/tests/integration/internal/goredis"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -242,12 +243,12 @@ func loaded(c *kit.Trio, name string, do func()) {
 	defer stop()
 	var wait sync.WaitGroup
 	var done atomic.Int64
-	var load []*kit.Appender
+	var load []*goredis.Appender
 	pace := time.NewTicker(10 * time.Millisecond)
 	defer pace.Stop()
 	for i := range 4 {
-		a := &kit.Appender{
-			C:       c.GoRedisCluster(kit.NoRetries),
+		a := &goredis.Appender{
+			C:       goredis.Cluster(c, goredis.NoRetries),
 			Prefix:  fmt.Sprint(name, "-", i),
 			Acked:   map[string][]string{},
 			Refused: map[string][]string{},
@@ -262,7 +263,7 @@ func loaded(c *kit.Trio, name string, do func()) {
 	stop()
 	wait.Wait()
 	for _, a := range load {
-		a.Check(c.T, c.GoRedisCluster())
+		a.Check(c.T, goredis.Cluster(c))
 	}
 }
 

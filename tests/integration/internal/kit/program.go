@@ -11,8 +11,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redis/go-redis/v9/logging"
-
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -34,7 +32,6 @@ func Main(m *testing.M) {
 
 func runTests(m *testing.M) error {
 	flag.Parse()
-	logging.Disable() // go-redis would log each attempt to reach a server that a test has killed
 	dir, err := os.MkdirTemp("", "streamd-test")
 	if err != nil {
 		return err

@@ -1,4 +1,6 @@
-package kit
+// Package goredis connects go-redis to the servers of package kit. It is a package of its own,
+// because each package that sees the type of a go-redis client takes seconds longer to compile.
+package goredis
 
 import (
 	"context"
@@ -9,14 +11,20 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/streamd/streamd/tests/integration/internal/kit"
 )
 
-// GoRedis returns a client of the server's unix socket as go-redis sets it up by itself, but
+// go-redis would log each attempt to reach a server that a test has killed.
+func init() { logging.Disable() }
+
+// Client returns a client of the server's unix socket as go-redis sets it up by itself, but
 // patient and without retries.
-func (p *Process) GoRedis(protocol int, change ...func(*redis.Options)) *redis.Client {
+func Client(p *kit.Process, protocol int, change ...func(*redis.Options)) *redis.Client {
 	o := &redis.Options{
 		Network: "unix", Addr: p.Sock, Protocol: protocol, MaxRetries: -1,
-		DialTimeout: ReplyTimeout, ReadTimeout: ReplyTimeout, WriteTimeout: ReplyTimeout,
+		DialTimeout: kit.ReplyTimeout, ReadTimeout: kit.ReplyTimeout, WriteTimeout: kit.ReplyTimeout,
 	}
 	for _, f := range change {
 		f(o)
@@ -38,18 +46,18 @@ func IDsOf(entries []redis.XMessage) string {
 	return strings.Join(b, " ")
 }
 
-// GoRedisCluster returns a cluster client as go-redis sets it up by itself, but patient, and for
+// Cluster returns a cluster client as go-redis sets it up by itself, but patient, and for
 // how soon it notices that a leader is dead: it asks for the new one when it is told MOVED, which
 // the dead do not say, and else only now and then.
-func (c *Trio) GoRedisCluster(change ...func(*redis.ClusterOptions)) *redis.ClusterClient {
+func Cluster(c *kit.Trio, change ...func(*redis.ClusterOptions)) *redis.ClusterClient {
 	// Readers that block hold connections, and one node may lead all shards for a moment. On a busy
 	// machine an answer takes its time.
 	o := &redis.ClusterOptions{
 		ClusterStateReloadInterval: 500 * time.Millisecond,
 		PoolSize:                   64,
-		DialTimeout:                ReplyTimeout,
-		ReadTimeout:                ReplyTimeout,
-		WriteTimeout:               ReplyTimeout,
+		DialTimeout:                kit.ReplyTimeout,
+		ReadTimeout:                kit.ReplyTimeout,
+		WriteTimeout:               kit.ReplyTimeout,
 	}
 	for _, p := range c.Nodes {
 		o.Addrs = append(o.Addrs, p.Addr)
