@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // trio are three nodes that were told they are a cluster. Nothing is replicated between them.
@@ -73,10 +74,7 @@ func (r *rig) locked(do func()) {
 // cli runs redis-cli, which asks a node at first.
 func cli(t *testing.T, words ...string) string {
 	t.Helper()
-	path, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("redis-cli is not installed")
-	}
+	path := suite.Tool(t, "redis-cli")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, path, words...).CombinedOutput()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -42,13 +41,7 @@ func eachServer(t *testing.T, test func(t *testing.T, path, addr string, client 
 // startServer starts a Redis or Valkey on a free port and returns its address.
 func startServer(t *testing.T, path string, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath(path)
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip(err)
-	}
+	path = suite.Tool(t, path)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

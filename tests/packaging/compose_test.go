@@ -49,7 +49,7 @@ func needsParser(t *testing.T, program string) {
 	t.Helper()
 	suite.Long(t, "it needs "+program)
 	if _, err := exec.LookPath(program); err != nil {
-		missing(t, program+" is not installed")
+		suite.Missing(t, program+" is not installed")
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const chart = "../../packaging/helm/streamd"
@@ -76,7 +78,7 @@ func TestChartWithReleasedValues(t *testing.T) {
 	needsParser(t, "helm")
 	t.Parallel()
 	if err := lastRelease.Missing(); err != nil {
-		missing(t, err.Error())
+		suite.Missing(t, err.Error())
 	}
 	mixed := filepath.Join(t.TempDir(), "streamd")
 	must(t, "cp", "-rL", chart, mixed)

@@ -19,6 +19,7 @@ var firstRelease = suite.Releases[0]
 const patience = time.Minute
 
 func TestMain(m *testing.M) {
+	suite.CleanEnvironment()
 	// With the recorded profile, packaging/dist would compile for minutes longer.
 	if err := os.Setenv("PGO", "off"); err != nil {
 		panic(err)
@@ -69,24 +70,16 @@ func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	suite.Long(t, "it builds static programs and starts clusters")
 	if os.Geteuid() != 0 {
-		missing(t, "this takes root")
+		suite.Missing(t, "this takes root")
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			missing(t, name+" is not installed")
+			suite.Missing(t, name+" is not installed")
 		}
 	}
 	if err := firstRelease.Missing(); err != nil {
-		missing(t, err.Error())
+		suite.Missing(t, err.Error())
 	}
-}
-
-func missing(t *testing.T, what string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(what)
-	}
-	t.Skip(what)
 }
 
 // until waits until a condition holds.

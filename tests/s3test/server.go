@@ -46,9 +46,7 @@ type command func(t testing.TB, dir string) (cmd *exec.Cmd, addr string)
 
 func start(t testing.TB, program string, prepare command) *Server {
 	t.Helper()
-	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "" {
-		t.Skip(program + " is not in PATH")
-	}
+	suite.Tool(t, program)
 	s := &Server{CredentialsFile: writeCredentials(t)}
 	for tries := 1; ; tries++ { // another process may take a port first
 		addr, err := launch(t, prepare)

@@ -14,6 +14,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // diskKind is what a node writes to.
@@ -57,7 +59,7 @@ func newDisk(t testing.TB, kind diskKind, root, name string) *disk {
 		}
 	}
 	if err := d.mount(); err != nil {
-		missing(t, fmt.Sprintf("file systems cannot be mounted here: %v", err))
+		suite.Missing(t, fmt.Sprintf("file systems cannot be mounted here: %v", err))
 	}
 	t.Cleanup(d.unmount)
 	return d

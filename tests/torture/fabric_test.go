@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // fabric is a network of this test alone: hosts at a bridge, which drops what it is told to drop.
@@ -49,7 +51,7 @@ func newFabric(t testing.TB, n int) *fabric {
 		f.hosts = append(f.hosts, f.add(t, fmt.Sprint(i), fmt.Sprintf("10.77.0.%d", i)))
 	}
 	if err := f.rules(nil); err != nil {
-		missing(t, fmt.Sprintf("nft cannot filter here: %v", err))
+		suite.Missing(t, fmt.Sprintf("nft cannot filter here: %v", err))
 	}
 	return f
 }
@@ -58,7 +60,7 @@ func (f *fabric) add(t testing.TB, name, ip string) *host {
 	t.Helper()
 	h := &host{space: f.name + "-" + name, port: "p" + name, ip: ip}
 	if _, err := run("", "ip", "netns", "add", h.space); err != nil {
-		missing(t, fmt.Sprintf("network namespaces cannot be made here: %v", err))
+		suite.Missing(t, fmt.Sprintf("network namespaces cannot be made here: %v", err))
 	}
 	fd, err := unix.Open(filepath.Join("/run/netns", h.space), unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -85,7 +85,7 @@ func TestGreyRollingUpgrade(t *testing.T) {
 	program := greyProgram(t)
 	release := suite.Releases[len(suite.Releases)-1]
 	if err := release.Missing(); err != nil {
-		missing(t, err.Error())
+		suite.Missing(t, err.Error())
 	}
 	old, err := release.Build(t.TempDir())
 	if err != nil {

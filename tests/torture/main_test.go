@@ -31,6 +31,7 @@ var (
 const prefix = "sdt"
 
 func TestMain(m *testing.M) {
+	suite.CleanEnvironment()
 	flag.Parse()
 	sweep()
 	code := m.Run()
@@ -65,21 +66,13 @@ func needs(t testing.TB, programs ...string) {
 		suite.Long(t, "torture takes minutes")
 	}
 	if os.Getuid() != 0 {
-		missing(t, "network namespaces need root")
+		suite.Missing(t, "network namespaces need root")
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			missing(t, name+" is not installed")
+			suite.Missing(t, name+" is not installed")
 		}
 	}
-}
-
-func missing(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(what)
-	}
-	t.Skip(what)
 }
 
 // run carries out a program and returns its output.

@@ -18,15 +18,13 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server/backup/objects"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestMain hides the credentials and endpoints of the user who runs the tests.
 func TestMain(m *testing.M) {
-	for _, pair := range os.Environ() {
-		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "AWS_") || name == "HOME" {
-			_ = os.Unsetenv(name)
-		}
-	}
+	suite.CleanEnvironment()
+	_ = os.Unsetenv("HOME")
 	os.Exit(m.Run())
 }
 

@@ -16,9 +16,9 @@ import (
 )
 
 // sources returns the servers that tests follow: the installed Redis, and those whose paths stand
-// in STREAMD_SOURCES, with colons between them.
+// in FOLLOW_SOURCES, with colons between them.
 func sources(t *testing.T) []string {
-	return append(filepath.SplitList(os.Getenv("STREAMD_SOURCES")), kit.Tool(t, "redis-server"))
+	return append(filepath.SplitList(os.Getenv("FOLLOW_SOURCES")), kit.Tool(t, "redis-server"))
 }
 
 // eachSource runs a test with each source, which listens on a TCP port.

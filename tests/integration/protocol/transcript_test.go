@@ -83,11 +83,13 @@ func TestTranscriptRestart(t *testing.T) {
 // TestTranscriptRedis plays every transcript on a real Redis, as far as its release goes.
 func TestTranscriptRedis(t *testing.T) {
 	t.Parallel()
-	p := kit.StartRedis(t)
-	info := string(p.Client().Do("INFO", "server").Text)
-	_, rest, _ := strings.Cut(info, "redis_version:")
-	version, _, _ := strings.Cut(rest, "\r\n")
-	playAll(t, stage{dial: p.Client, version: version})
+	kit.EachRedis(t, func(t *testing.T, path string) {
+		p := kit.StartRedisAt(t, path)
+		info := string(p.Client().Do("INFO", "server").Text)
+		_, rest, _ := strings.Cut(info, "redis_version:")
+		version, _, _ := strings.Cut(rest, "\r\n")
+		playAll(t, stage{dial: p.Client, version: version})
+	})
 }
 
 // TestEveryCommandHasATranscript refuses a row of the command table that no transcript uses.

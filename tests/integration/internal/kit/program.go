@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -32,6 +31,7 @@ func Main(m *testing.M) {
 
 func runTests(m *testing.M) error {
 	flag.Parse()
+	suite.CleanEnvironment()
 	dir, err := os.MkdirTemp("", "streamd-test")
 	if err != nil {
 		return err
@@ -61,24 +61,11 @@ func runTests(m *testing.M) error {
 	return nil
 }
 
-// Tool returns the path of a program the test needs. Without it the test skips, but in CI it fails.
-func Tool(t testing.TB, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		Missing(t, name+" is not installed")
-	}
-	return path
-}
-
-// Missing skips a test that lacks a tool. In CI the test fails.
-func Missing(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(what)
-	}
-	t.Skip(what)
-}
+// Tool and Missing are those of package suite.
+var (
+	Tool    = suite.Tool
+	Missing = suite.Missing
+)
 
 // ReleasePrograms has, by version, a function that builds a release once and returns its path.
 var ReleasePrograms = func() map[string]func() (string, error) {

@@ -2,14 +2,46 @@ package kit
 
 import (
 	"net"
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
 )
+
+// EachRedis runs a subtest with each Redis that judges our replies: the one in PATH, and in the full
+// run the newest, which the variable NEW_REDIS names. An untried version judges nothing.
+func EachRedis(t *testing.T, test func(t *testing.T, path string)) {
+	t.Run("installed", func(t *testing.T) {
+		path := suite.Tool(t, "redis-server")
+		if err := suite.CheckVersion("redis-server", path); err != nil {
+			t.Skip(err)
+		}
+		test(t, path)
+	})
+	t.Run("new", func(t *testing.T) {
+		suite.Long(t, "the installed Redis gets the same commands")
+		path := os.Getenv("NEW_REDIS")
+		if path == "" {
+			suite.Missing(t, "NEW_REDIS does not name the program of Redis 8.8")
+		}
+		if err := suite.CheckVersion("redis-server", path); err != nil {
+			suite.Missing(t, err.Error())
+		}
+		test(t, path)
+	})
+}
 
 // StartRedis starts a real redis-server.
 func StartRedis(t *testing.T) *Process {
 	t.Helper()
-	p := NewProcess(t, Tool(t, "redis-server"))
+	return StartRedisAt(t, suite.Tool(t, "redis-server"))
+}
+
+// StartRedisAt starts the Redis at path.
+func StartRedisAt(t *testing.T, path string) *Process {
+	t.Helper()
+	p := NewProcess(t, path)
 	p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", p.Dir, "--save", "", "--appendonly", "no",
 		"--enable-debug-command", "yes"}
 	return p.Launch()

@@ -1,0 +1,12 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/streamd/streamd/tests/suite"
+)
+
+func TestMain(m *testing.M) {
+	suite.CleanEnvironment()
+	m.Run()
+}
