@@ -321,7 +321,7 @@ func sortScore(text []byte) (score float64, ok bool) {
 	}
 	digits := bytes.TrimPrefix(text, []byte("-"))
 	// ParseFloat accepts more than C does.
-	if bytes.ContainsAny(digits, "_xXpP") || digits[:min(1, len(digits))][0] == '+' {
+	if bytes.ContainsAny(digits, "_xXpP") || bytes.HasPrefix(digits, []byte("+")) {
 		return 0, false
 	}
 	score, err := strconv.ParseFloat(string(text), 64)
