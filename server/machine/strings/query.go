@@ -56,14 +56,15 @@ func queryGetRange(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 		return 0
 	}
 	start, end, n := op.N[machine.RangeFirst], op.N[machine.RangeLast], int64(len(o.Text()))
+	reversed := end < start && start < 0
 	if start < 0 {
 		start += n
 	}
 	if end < 0 {
-		end += n
+		end = max(end+n, 0) // as in Redis, an end before the string means its first byte
 	}
 	start, end = max(start, 0), min(end, n-1)
-	if start > end {
+	if reversed || start > end {
 		w.Bulk(nil)
 		return 0
 	}
