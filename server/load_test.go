@@ -125,7 +125,7 @@ func TestLoading(t *testing.T) {
 		{"XLEN s", refused},
 		{"EXEC", "-EXECABORT Transaction discarded because of previous errors."},
 		{"WATCH s", "+OK"},
-		{"nosuch", "-ERR unknown command 'nosuch', with args beginning with: "},
+		{"nosuch", "-ERR unknown command 'nosuch'"},
 	} {
 		if test.request != "" {
 			c.send(test.request)

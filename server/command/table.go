@@ -209,7 +209,10 @@ func UnknownCommand(args [][]byte) resp.Error {
 	text := make([]byte, 0, 320)
 	text = append(text, "ERR unknown command '"...)
 	text = append(text, Shown(args[0])...)
-	text = append(text, "', with args beginning with: "...)
+	text = append(text, '\'')
+	if len(args) > 1 {
+		text = append(text, ", with args beginning with: "...)
+	}
 	from := len(text)
 	for _, arg := range args[1:] {
 		used := len(text) - from

@@ -77,7 +77,7 @@ func TestClientDo(t *testing.T) {
 	b.want("_", "GET k")
 	b.want("+OK", "SELECT 0")
 	b.want(`"2"`, "GET k")
-	a.want("-ERR unknown command 'NONSENSE', with args beginning with: ", "NONSENSE")
+	a.want("-ERR unknown command 'NONSENSE'", "NONSENSE")
 	a.want("+OK", "WATCH k")
 	a.want("+OK", "MULTI")
 	a.want("+QUEUED", "GET k")

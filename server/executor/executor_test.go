@@ -110,7 +110,7 @@ func TestDialogues(t *testing.T) {
 			a: MULTI
 			a: NOSUCH
 			a: EXEC
-			a< +OK -ERR unknown command 'NOSUCH', with args beginning with:  -EXECABORT Transaction discarded because of previous errors.
+			a< +OK -ERR unknown command 'NOSUCH' -EXECABORT Transaction discarded because of previous errors.
 			a: MULTI
 			a: EXEC 1
 			a: EXEC
