@@ -10,9 +10,10 @@ import (
 // codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about
 // the kind from it.
 //
-// A new option of a command is an entry in Fields6 or Flags6 of its row. A new kind has Since: 6.
+// A new option of a command needs version 7, and a new kind has Since: 7.
+// docs/internals/format/README.md says how to begin that version.
 //
-// The other fields and flags are frozen, because released programs write and read them. A program
+// The fields and flags below are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each
 // op has a version, and a program refuses the versions that it does not know:
 //

@@ -16,6 +16,7 @@ import (
 // -update writes the list of a new release, and never changes an existing one.
 func TestReleasedVocabulary(t *testing.T) {
 	byLevel := vocabulary()
+	nextLevel := suite.LastRelease().Level + 1
 	for _, release := range suite.Releases {
 		path := "testdata/released/" + release.Version + ".txt"
 		today := byLevel[release.Level]
@@ -30,7 +31,7 @@ func TestReleasedVocabulary(t *testing.T) {
 		released := slices.Collect(strings.Lines(string(golden)))
 		for _, line := range today {
 			if !slices.Contains(released, line) {
-				t.Errorf("release %s does not know this, so it needs level %d: %s", release.Version, NewestLevel, line)
+				t.Errorf("release %s does not know this, so it needs level %d: %s", release.Version, nextLevel, line)
 			}
 		}
 		for _, line := range released {

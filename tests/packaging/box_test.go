@@ -6,28 +6,25 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/streamd/streamd/tests/packaging/internal/box"
 	"github.com/streamd/streamd/tests/suite"
 )
 
-var lastRelease = suite.Releases[len(suite.Releases)-1]
+var (
+	lastRelease = suite.LastRelease()
+	// release050 is the last release whose chart and Debian package need special care in an upgrade.
+	release050 = suite.Releases[4]
+)
 
 // The names of our images in a box.
 var (
 	todaysImage      = "docker.io/library/streamd:latest"
-	lastReleaseImage = "docker.io/library/streamd:" + lastRelease.Version
+	lastReleaseImage = imageOf(lastRelease)
 )
 
-var lastReleaseProgram = sync.OnceValues(func() (string, error) {
-	dir, err := scratch()
-	if err != nil {
-		return "", err
-	}
-	return lastRelease.Build(dir)
-})
+func imageOf(r suite.Release) string { return "docker.io/library/streamd:" + r.Version }
 
 // startBox boots a box that has the repository at /src, and the named programs of this machine.
 func startBox(t *testing.T, programs ...string) *box.Box {
@@ -72,11 +69,12 @@ func buildTodaysImage(t *testing.T, b *box.Box) {
 	b.BuildImage(t, todaysImage, todaysFile(t, "Dockerfile"), built(t, todaysProgram))
 }
 
-func buildLastReleaseImage(t *testing.T, b *box.Box) {
+func buildReleaseImage(t *testing.T, b *box.Box, r suite.Release) {
 	t.Helper()
 	// Debian 12's podman does not know this flag.
-	dockerfile := strings.Replace(releasedFile(t, lastRelease, "Dockerfile"), " --start-interval=1s", "", 1)
-	b.BuildImage(t, lastReleaseImage, dockerfile, built(t, lastReleaseProgram))
+	dockerfile := strings.Replace(releasedFile(t, r, "Dockerfile"), " --start-interval=1s", "", 1)
+	program := built(t, func() (string, error) { return r.Build(t.TempDir()) })
+	b.BuildImage(t, imageOf(r), dockerfile, program)
 }
 
 // prints checks the whole output of a script that must succeed.

@@ -129,7 +129,7 @@ func TestComposeUpgrade(t *testing.T) {
 	b := startCompose(t)
 	const firstImage = "docker.io/library/streamd:first"
 	b.BuildImage(t, firstImage, releasedFile(t, firstRelease, "Dockerfile"), built(t, releaseProgram))
-	buildLastReleaseImage(t, b)
+	buildReleaseImage(t, b, lastRelease)
 	buildTodaysImage(t, b)
 	for _, old := range []string{firstImage, lastReleaseImage} {
 		b.Run(t, "cluster down --volumes; STREAMD_IMAGE=$1 cluster up -d --wait", old)

@@ -13,24 +13,27 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/tests/packaging/internal/box"
+	"github.com/streamd/streamd/tests/suite"
 )
 
-// These build the files of a release, and return their folder.
-var (
-	todaysDist      = sync.OnceValues(func() (string, error) { return makeDist("../..", "deb", "tar") })
-	lastReleaseDist = sync.OnceValues(func() (string, error) {
+// todaysDist builds the files of a release from this checkout, and returns their folder.
+var todaysDist = sync.OnceValues(func() (string, error) { return makeDist("../..", "deb", "tar") })
+
+// distOf returns the same function for an earlier release.
+func distOf(r suite.Release) func() (string, error) {
+	return func() (string, error) {
 		dir, err := scratch()
 		if err != nil {
 			return "", err
 		}
 		clone := filepath.Join(dir, "clone")
 		const script = `git clone -q --shared --no-checkout ../.. "$0" && git -C "$0" checkout -q "$1"`
-		if out, err := exec.Command("sh", "-c", script, clone, lastRelease.Commit).CombinedOutput(); err != nil {
-			return "", fmt.Errorf("check out the last release: %w\n%s", err, out)
+		if out, err := exec.Command("sh", "-c", script, clone, r.Commit).CombinedOutput(); err != nil {
+			return "", fmt.Errorf("check out release %s: %w\n%s", r.Version, err, out)
 		}
 		return makeDist(clone, "deb")
-	})
-)
+	}
+}
 
 func makeDist(checkout string, formats ...string) (string, error) {
 	if out, err := exec.Command(checkout+"/packaging/dist", append(formats, runtime.GOARCH)...).CombinedOutput(); err != nil {
@@ -142,10 +145,11 @@ func TestDebianPackage(t *testing.T) {
 func TestDebianUpgrade(t *testing.T) {
 	t.Parallel()
 	b := startDebian(t)
-	b.CopyFile(t, "/old.deb", debOf(t, lastReleaseDist))
+	b.CopyFile(t, "/old.deb", debOf(t, distOf(lastRelease)))
+	b.CopyFile(t, "/0.5.0.deb", debOf(t, distOf(release050)))
 
-	// The old package waits for the port of a Redis. The upgrade ends that.
-	b.Run(t, "systemctl start redis-server; dpkg -i /old.deb")
+	// The package of 0.5.0 waits for the port of a Redis. The upgrade ends that.
+	b.Run(t, "systemctl start redis-server; dpkg -i /0.5.0.deb")
 	mentions(t, b, installDeb, "stopped and disabled")
 	prints(t, b, unitState, "stopped disabled")
 

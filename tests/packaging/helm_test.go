@@ -72,22 +72,23 @@ func TestChartRestarts(t *testing.T) {
 	}
 }
 
-// TestChartWithReleasedValues renders as --reuse-values does, with the defaults of the last
-// release.
+// TestChartWithReleasedValues renders as --reuse-values does, with the defaults of releases.
 func TestChartWithReleasedValues(t *testing.T) {
 	needsParser(t, "helm")
 	t.Parallel()
-	if err := lastRelease.Missing(); err != nil {
-		suite.Missing(t, err.Error())
-	}
-	mixed := filepath.Join(t.TempDir(), "streamd")
-	must(t, "cp", "-rL", chart, mixed)
-	values := releasedFile(t, lastRelease, "packaging/helm/streamd/values.yaml")
-	if err := os.WriteFile(filepath.Join(mixed, "values.yaml"), []byte(values), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := render(t, mixed, "--is-upgrade"); got != render(t, chart, "--is-upgrade") {
-		t.Errorf("the old defaults give other manifests than today's:\n%s", got)
+	for _, r := range []suite.Release{release050, lastRelease} {
+		if err := r.Missing(); err != nil {
+			suite.Missing(t, err.Error())
+		}
+		mixed := filepath.Join(t.TempDir(), "streamd")
+		must(t, "cp", "-rL", chart, mixed)
+		values := releasedFile(t, r, "packaging/helm/streamd/values.yaml")
+		if err := os.WriteFile(filepath.Join(mixed, "values.yaml"), []byte(values), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := render(t, mixed, "--is-upgrade"); got != render(t, chart, "--is-upgrade") {
+			t.Errorf("the defaults of %s give other manifests than today's:\n%s", r.Version, got)
+		}
 	}
 }
 

@@ -20,11 +20,12 @@ func startKubernetes(t *testing.T, family, featureGates string) *box.Box {
 		return b
 	}
 	buildTodaysImage(t, b)
-	buildLastReleaseImage(t, b)
+	buildReleaseImage(t, b, lastRelease)
+	buildReleaseImage(t, b, release050)
 	b.CopyFile(t, "/usr/local/bin/streamd", built(t, todaysProgram))
 	b.Run(t, "chmod +x /usr/local/bin/streamd")
 	b.Run(t, ". /src/tests/packaging/testdata/start-kubernetes.sh", family, featureGates)
-	for _, image := range []string{box.PauseImage, todaysImage, lastReleaseImage} {
+	for _, image := range []string{box.PauseImage, todaysImage, lastReleaseImage, imageOf(release050)} {
 		b.Run(t, "podman save -q $1 | ctr -n k8s.io images import -", image)
 	}
 	return b
@@ -41,7 +42,8 @@ func TestKubernetes(t *testing.T) {
 		name string
 		play func(*kubeScene)
 	}{
-		{"last-release", upgradeLastRelease},
+		{"last-release", func(s *kubeScene) { upgradeRelease(s, lastRelease) }},
+		{"first-chart", func(s *kubeScene) { upgradeRelease(s, release050) }},
 		{"broken-pod", upgradeBesideBrokenPod},
 		{"rollback", rollBackImageAndTLS},
 		{"scale", scaleWithHelm},

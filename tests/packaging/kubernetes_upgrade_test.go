@@ -5,26 +5,34 @@ package packaging
 import (
 	"path/filepath"
 	"strings"
+
+	"github.com/streamd/streamd/tests/suite"
 )
 
-// upgradeLastRelease installs the chart and the image of the last release. It rolls a failed
-// upgrade back. Then it upgrades the chart while a pod is broken, and at last the image.
-func upgradeLastRelease(s *kubeScene) {
+// upgradeRelease installs the chart and the image of a release. It rolls a failed upgrade back.
+// Then it upgrades the chart while a pod is broken, and at last the image.
+func upgradeRelease(s *kubeScene, from suite.Release) {
 	archive := filepath.Join(s.TempDir(), "packaging.tar")
-	must(s.T, "git", "-C", "../..", "archive", "-o", archive, lastRelease.Commit, "packaging")
+	must(s.T, "git", "-C", "../..", "archive", "-o", archive, from.Commit, "packaging")
 	s.box.CopyFile(s, s.run("pwd")+"/packaging.tar", archive)
 	s.run("mv packaging today; tar -xf packaging.tar")
-	w := s.install("--set shards=2,storage.size=1.5Gi,settings.maxclients=777,image=" + lastReleaseImage)
+	w := s.install("--set shards=2,storage.size=1.5Gi,settings.maxclients=777,image=" + imageOf(from))
 	const identities = "kubectl get statefulsets,pvc,services -o jsonpath={..uid}"
 	before := s.run(identities)
 
 	s.run("rm -r packaging; mv today packaging; upgrade --set image=streamd:typo")
 	s.awaitMissingImage("streamd-2")
-	s.run("helm rollback streamd --no-hooks")
+	if from == release050 {
+		s.run("helm rollback streamd --no-hooks")
+	} else {
+		s.run("helm rollback streamd")
+	}
 	s.awaitNodes(3)
 
 	s.run("break_first_pod")
-	s.run(s.refuses("upgrade --set rollout.hold=4", advisedCommands))
+	if from == release050 {
+		s.run(s.refuses("upgrade --set rollout.hold=4", advisedCommands))
+	}
 	repairFirstPod(s)
 	s.run("helm rollback streamd 5") // today's jobs with the old image
 	s.run("upgrade --set image=" + todaysImage)

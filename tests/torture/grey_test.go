@@ -83,7 +83,7 @@ func TestGreyDistantFollower(t *testing.T) {
 // entries than the others keep, so it gets snapshots of at least 1 GB over a slow link.
 func TestGreyRollingUpgrade(t *testing.T) {
 	program := greyProgram(t)
-	release := suite.Releases[len(suite.Releases)-1]
+	release := suite.LastRelease()
 	if err := release.Missing(); err != nil {
 		suite.Missing(t, err.Error())
 	}

@@ -80,6 +80,7 @@ func (c *calls) each(pattern, script string) {
 func (c *calls) eachUntil(pattern, ready string) {
 	c.t.Helper()
 	for _, line := range c.take(pattern) {
+		c.write("output", "") // or ready could see that of the previous call
 		p := c.start(line+" > output", ready)
 		if code := p.Stop(syscall.SIGINT); code != 0 {
 			c.t.Errorf("%s: exit code %d\n%s", line, code, p.Log)
@@ -102,12 +103,15 @@ func (c *calls) queues() {
 	c.talksTo(p)
 	p.Client().RunLines("XGROUP CREATE orders billing 0 MKSTREAM MAXDELIVER 1", "XADD orders * amount 500")
 	c.write("orders.csv", "item,amount\npen,150\n")
-	c.write("bill.py", "#!/bin/sh\necho bank does not answer >&2; exit 1\n")
-	c.run("chmod +x bill.py")
+	c.write("bill.py", "#!/bin/sh\necho ran >> output; echo bank does not answer >&2; exit 1\n")
+	c.write("send.py", "#!/bin/sh\ncat >> sent\n")
+	c.run("chmod +x bill.py send.py")
 	c.each(`streamd (add|ping|status$|queues)`, "CALL")
 	c.each(`export`, "rm -f orders.jsonl; CALL; grep pen orders.jsonl")
 	c.eachUntil(`tail .* -f`, "redis-cli XADD orders '*' amount 101; grep 101 output")
-	c.eachUntil(`work`, "redis-cli XRANGE '{orders}:dead' - + | grep pen")
+	c.eachUntil(`work orders`, "redis-cli XADD orders '*' item pen; test -s output; "+
+		"redis-cli XRANGE '{orders}:dead' - + | grep pen")
+	c.eachUntil(`work '\{mail`, "redis-cli XADD '{mail}:low' '*' to ann; grep ann sent")
 	c.each(`tail`, "CALL | grep pen")
 	c.each(`redrive`, "CALL")
 	c.each(`definitions`, "CALL; grep billing queues.yaml")

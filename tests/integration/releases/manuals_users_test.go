@@ -51,6 +51,8 @@ var userJobs = []userJob{
 	{rules: `xpolicy`, besides: "~*",
 		script: "streamd definitions LOGIN > q.yaml; redis-cli FLUSHALL; streamd apply q.yaml LOGIN"},
 	{rules: `xadd \+multi`, besides: "~*", script: `echo '{"item": "ink"}' | streamd add orders LOGIN`},
+	{rules: `^\+eval \+xtrace`, besides: "~orders", script: `USER-CLI EVAL "redis.call('XTRACE', KEYS[1], '1-0')
+		return redis.call('XDEL', KEYS[1], '1-0')" 1 orders | grep -x 1`},
 	{rules: `xdelivery`, script: `streamd work orders:eu g LOGIN -- touch worked &
 		until test -e worked; do kill -0 $!; done; kill $!; wait $!; redis-cli XACK orders:eu g 1 | grep 0`},
 	{rules: `xreadgroup`, script: `USER-CLI XREADGROUP GROUP g ann STREAMS orders:eu '>'; USER-CLI XPENDING orders:eu g

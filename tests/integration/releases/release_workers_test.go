@@ -15,14 +15,6 @@ XSCHEDULE RESET runs{t}
 XADD reminder{t} IDMP p k DELAY 26000d * f v
 `
 
-// keepOps has the options that came with 0.6.0.
-const keepOps = `
-XGROUP CREATE kept{t} g 0 MKSTREAM
-XCFGSET kept{t} KEEP 36500d
-XADD kept{t} * f v
-XREADGROUP GROUP g a NOACK STREAMS kept{t} >
-`
-
 // playReceipts settles a delivery in each way that takes a receipt.
 func playReceipts(c *kit.Client, tag string) {
 	c.T.Helper()

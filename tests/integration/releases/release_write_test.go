@@ -274,7 +274,7 @@ CONFIG SET stream-node-max-entries 50
 CONFIG SET stream-node-max-entries 100
 `
 
-// opNames are the kinds of ops as shown by inspect.
+// opNames are patterns for the kinds of ops as shown by inspect.
 var opNames = []string{
 	"XADD", "XTRIM", "XDEL", "XDELEX", "XSETID", "XACK", "XACKDEL", "XNACK", "XREADGROUP", "XCLAIM", "XAUTOCLAIM",
 	"XGROUP CREATE", "XGROUP SETID", "XGROUP DESTROY", "XGROUP CREATECONSUMER", "XGROUP DELCONSUMER", "XCFGSET", "XIDMPRECORD",
@@ -291,6 +291,7 @@ var opNames = []string{
 	"SETBIT", "BITFIELD", "BITOP", "PFADD", "PFMERGE", "BLESS SET",
 	"FUNCTION", "XCORRECT", "XIMPORT NOTE", "bundle", "rewrite",
 	"XDELIVERY",
+	"due .* SHED-FINISHED", "due .* SHED-HISTORY",
 }
 
 // TestWriteReleaseData makes the data of a release, which TestReleaseData will always have to open.
@@ -318,8 +319,11 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 	target, args := kit.Continuous(t)
 	p := kit.StartTCP(t, *releaseBuild, append(args, "--appendfsync", policy, "--stream-max-delay", farAway)...)
 	c := p.Client()
-	playAll := func() {
+	playAll := func(last bool) {
 		c.Play(databaseOps, "")
+		if last { // it takes seconds, and a server that runs for long frees bundles with a snapshot
+			playAtLimit(c, "", p)
+		}
 		c.Play(policyOps, "")
 		c.Play(keyOps, "")
 		c.Play(brokerOps, "")
@@ -330,12 +334,14 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 		playOnDisk(c, "", p)
 		c.Play(workerOps, "")
 		playReceipts(c, "")
+		c.Play(keepOps+dropTokens, "")
 	}
-	playAll()
+	playAll(!snapshot)
 	if snapshot {
 		digests = packSingle(t, p, strings.TrimSuffix(file, ".tgz"))
+		c.Play(addToken, "")
 		kit.Rewrite(t, c)
-		playAll() // all ops again, after the snapshot
+		playAll(true) // all ops again, after the snapshot
 		digests += packHistory(t, p, target, strings.TrimSuffix(file, ".tgz"))
 	}
 	digest := p.Digest()
@@ -413,6 +419,7 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		playTimes(client, tag)
 		client.Play(workerOps, tag)
 		playReceipts(client, tag)
+		client.Play(keepOps+dropTokens, tag)
 	}
 	kit.Uploaded(t, target)
 	runRelease(t, "cluster", "slot-rules", "on", "--addr", c.Nodes[0].Addr)
@@ -429,9 +436,13 @@ func writeCluster(t *testing.T, to string) (digests string) {
 	for range 1100 { // a leader logs a check every thousand frames
 		client.Do("INCR", "checked{a}")
 	}
+	client.Play(addToken, "{a}")
+	c.SameAll()
 	for _, p := range c.Nodes[:2] {
 		runRelease(t, "cluster", "snapshot", "--addr", p.Addr)
 	}
+	client.Play(dropTokens, "{a}")
+	playAtLimit(client, "{b}", c.Nodes...)
 	playOnDisk(client, "{b}", c.Nodes...)
 	for _, tag := range []string{"{a}", "{b}"} {
 		client.Play(keyOps, tag+"later")
@@ -440,6 +451,7 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		client.Play(correctedOps, tag+"later")
 		client.Play(workerOps, tag+"later")
 		playReceipts(client, tag+"later")
+		client.Play(keepOps+dropTokens, tag+"later")
 	}
 	c.SameAll()
 	digests += digestLine(c.Nodes[0], "cluster") + packHistory(t, c.Nodes[0], target, filepath.Join(to, "cluster"))

@@ -20,7 +20,7 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-var lastRelease = suite.Releases[len(suite.Releases)-1]
+var lastRelease = suite.LastRelease()
 
 // shardTags has a hash tag for each of three shards.
 var shardTags = []string{"{a}", "{b}", "{c}"}
@@ -62,6 +62,12 @@ XGROUP CREATE tokens{t} g 0 MKSTREAM RETRY yes
 XCFGSET tokens{t} IDMP-DURATION 3
 XADD tokens{t} IDMP p k * f v
 XREADGROUP GROUP g a WITHRECEIPTS STREAMS tokens{t} >`,
+	6: `
+XGROUP CREATE brief{t} g 0 MKSTREAM
+XCFGSET brief{t} KEEP 3s IDMP-DURATION 3
+XADD brief{t} * f v
+XADD brief{t} IDMP p k DELAY 2s * f v
+XREADGROUP GROUP g a NOACK STREAMS brief{t} >`,
 }
 
 // TestEveryReleaseIsUpgraded: a release whose data is kept is also among those that are upgraded.
@@ -85,7 +91,7 @@ type upgrade struct {
 // TestRollingUpgrade upgrades a cluster of each release to today's program, node by node and under
 // load. Leaders with both programs write every kind of op that the release has, replicas with both
 // programs apply them, and all replicas are equal. A node can go back to the old program until the
-// last one was upgraded.
+// last one was upgraded, and later too if both programs have the same feature level.
 func TestRollingUpgrade(t *testing.T) {
 	suite.Long(t, "it builds the program of a release")
 	t.Parallel()
@@ -112,6 +118,11 @@ func (u *upgrade) run() {
 	older := fmt.Sprintf(`\w+, whose streamd knows %d`, u.from.Level)
 	heldByOne := fmt.Sprintf(`level +%d, held back by %s`, u.from.Level, older)
 	heldByTwo, risen := heldByOne+"; "+older, fmt.Sprintf(`level +%d`, cluster.FeatureLevel)
+	sameLevel := u.from.Level == cluster.FeatureLevel
+	if sameLevel {
+		heldByOne = risen
+		heldByTwo = risen
+	}
 	u.begin()
 	u.step(heldByTwo, func() { a.StopCleanly(); a.StartWith(kit.PlainBinary) })
 	restoreUnsummed(u.Trio)
@@ -125,7 +136,11 @@ func (u *upgrade) run() {
 	u.step(heldByOne, func() { b.Path = kit.PlainBinary; u.KillAll() })
 	u.step(risen, func() { c.StopCleanly(); c.StartWith(kit.PlainBinary) })
 	b.StopCleanly()
-	u.refusesOld(b)
+	if sameLevel {
+		b.StartWith(u.old)
+	} else {
+		u.refusesOld(b)
+	}
 	u.step(risen, u.KillAll)
 }
 
