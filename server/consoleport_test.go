@@ -1,39 +1,37 @@
 package server
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"strconv"
 	"testing"
 
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestConsolePort: the console gets its usual port only where clients come in at 127.0.0.1 too, and
 // a port that is taken is no error.
 func TestConsolePort(t *testing.T) {
-	listen := func() (net.Listener, int) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = l.Close() })
-		return l, l.Addr().(*net.TCPAddr).Port
-	}
 	for _, tt := range []struct {
 		bind          string
 		taken, served bool
 	}{{"127.0.0.1", false, true}, {"0.0.0.0", false, true}, {"127.0.0.1", true, false}, {"::1", false, false}} {
-		clients, port := listen()
-		console, consolePort := listen()
+		port := suite.FreePort(t)
+		consolePort := suite.FreePort(t)
+		console := fmt.Sprint("127.0.0.1:", consolePort)
+		if tt.taken {
+			l, err := net.Listen("tcp", console)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = l.Close() })
+		}
 		st, _, err := settings.Load("", nil, []settings.Pair{
 			{Name: "dir", Value: t.TempDir()}, {Name: "port", Value: strconv.Itoa(port)}, {Name: "bind", Value: "-" + tt.bind},
-			{Name: "unixsocket", Value: t.TempDir() + "/s"},
+			{Name: "unixsocket", Value: suite.ShortDir(t) + "/s"},
 		})
-		_ = clients.Close()
-		if !tt.taken {
-			_ = console.Close()
-		}
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +39,7 @@ func TestConsolePort(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.ConsoleAddr(); (got == console.Addr().String()) != tt.served || !tt.served && got != "" {
+		if got := s.ConsoleAddr(); (got == console) != tt.served || !tt.served && got != "" {
 			t.Errorf("%+v: the console is at %q", tt, got)
 		}
 		if err := s.Close(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestPanicEndsTheProcess: a process ends at a panic even if the caller would recover, as an HTTP
@@ -32,7 +33,7 @@ func TestPanicEndsTheProcess(t *testing.T) {
 		return
 	}
 	for command, keys := range map[string]string{"GET k": ":2", "DEL other": ":1"} {
-		dir := t.TempDir()
+		dir := suite.ShortDir(t)
 		child := exec.Command(os.Args[0], "-test.run=^TestPanicEndsTheProcess$")
 		child.Env = append(os.Environ(), "PANIC_IN_DIR="+dir, "PANIC_AT="+command)
 		if out, err := child.CombinedOutput(); err == nil || !strings.Contains(string(out), "panic: a bug") {

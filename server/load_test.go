@@ -16,6 +16,7 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // client is a connection whose replies are compared as they are on the wire.
@@ -65,7 +66,7 @@ type loading struct {
 
 func openSlowly(ctx context.Context, t *testing.T, fs *crashfs.FS) *loading {
 	t.Helper()
-	l := &loading{socket: filepath.Join(t.TempDir(), "s"), opened: make(chan error, 1)}
+	l := &loading{socket: filepath.Join(suite.ShortDir(t), "s"), opened: make(chan error, 1)}
 	st, _, err := settings.Load("", nil, []settings.Pair{
 		{Name: "port", Value: "0"},
 		{Name: "dir", Value: "/data"},

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestProgramOfRelease010 runs a program written for release 0.1.0. It uses every name that the
@@ -26,7 +27,7 @@ func TestProgramOfRelease010(t *testing.T) {
 	var warnings []string
 	var err error
 	st, warnings, err = settings.Load(path, []string{settings.EnvPrefix + "TIMEOUT=9"}, []settings.Pair{
-		{Name: "port", Value: "0"}, {Name: "unixsocket", Value: filepath.Join(t.TempDir(), "s")}, {Name: "dir", Value: "/data"},
+		{Name: "port", Value: "0"}, {Name: "unixsocket", Value: filepath.Join(suite.ShortDir(t), "s")}, {Name: "dir", Value: "/data"},
 	})
 	if err != nil || len(warnings) != 0 {
 		t.Fatal(warnings, err)

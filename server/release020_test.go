@@ -17,6 +17,7 @@ import (
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/certs"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestProgramOfRelease020 runs a program written for release 0.2.0. It uses every name that the
@@ -36,7 +37,7 @@ func TestProgramOfRelease020(t *testing.T) {
 		Stdin:    strings.NewReader("user ann on nopass\n"),
 		Environ:  []string{settings.EnvPrefix + "TIMEOUT=9", settings.PollerVariable + "="},
 		Flags: []settings.Pair{
-			{Name: "port", Value: "0"}, {Name: "unixsocket", Value: filepath.Join(t.TempDir(), "s")}, {Name: "dir", Value: "/data"},
+			{Name: "port", Value: "0"}, {Name: "unixsocket", Value: filepath.Join(suite.ShortDir(t), "s")}, {Name: "dir", Value: "/data"},
 		},
 	})
 	if err != nil {

@@ -57,11 +57,7 @@ type rigOptions struct {
 // real disk.
 func newRigOf(t *testing.T, o rigOptions, pairs ...string) *rig {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "loop") // t.TempDir is too long for a socket's path
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := suite.ShortDir(t)
 	st := executortest.Settings(t, pairs...)
 	r := &rig{t: t, fs: crashfs.New(), sock: filepath.Join(dir, "s"), exit: make(chan struct{})}
 	fsync, _ := st.Get("appendfsync")

@@ -42,13 +42,8 @@ func eachServer(t *testing.T, test func(t *testing.T, path, addr string, client 
 func startServer(t *testing.T, path string, args ...string) string {
 	t.Helper()
 	path = suite.Tool(t, path)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
-	_, port, _ := net.SplitHostPort(addr)
+	port := strconv.Itoa(suite.FreePort(t))
+	addr := "127.0.0.1:" + port
 	cmd := exec.Command(path, append([]string{"--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--save", ""}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	t.Cleanup(suite.Start(t, cmd).Kill)

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -54,13 +55,8 @@ func certificate(t *testing.T, dir string) (certFile, keyFile string) {
 func TestTLS(t *testing.T) {
 	suite.Long(t, "it follows a real Redis")
 	certFile, keyFile := certificate(t, t.TempDir())
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	secure := l.Addr().String()
-	_ = l.Close()
-	_, port, _ := net.SplitHostPort(secure)
+	port := strconv.Itoa(suite.FreePort(t))
+	secure := "127.0.0.1:" + port
 	plain := startServer(t, "redis-server", "--tls-port", port, "--tls-cert-file", certFile,
 		"--tls-key-file", keyFile, "--tls-ca-cert-file", certFile,
 		"--repl-diskless-sync-delay", "0")

@@ -13,18 +13,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestOtherSystems checks the types of the program's sources for the systems on which no tests run.
+// TestOtherSystems checks the types of the sources and their tests for the systems that CI lacks.
 // That takes seconds. Builds for these systems take minutes, and are left to `make suites`.
 func TestOtherSystems(t *testing.T) {
 	suite.Long(t, "it reads the sources of all dependencies")
 	for system, arch := range map[string]string{"darwin": "arm64", "freebsd": "amd64"} {
 		t.Run(system, func(t *testing.T) {
-			list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "../../cmd/streamd")
+			list := exec.Command("go", "list", "-deps", "-test", "-json=ImportPath,ForTest,Dir,GoFiles,ImportMap,Module", "../../...")
 			list.Env, list.Stderr = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0"), os.Stderr
 			out, err := list.Output()
 			if err != nil {
@@ -36,7 +37,7 @@ func TestOtherSystems(t *testing.T) {
 				if err := decoder.Decode(&p); err != nil {
 					t.Fatal(err)
 				}
-				if checked[p.ImportPath] == nil {
+				if checked[p.ImportPath] == nil && !strings.HasSuffix(p.ImportPath, ".test") {
 					checked[p.ImportPath] = p.check(t, positions)
 				}
 			}
@@ -47,6 +48,7 @@ func TestOtherSystems(t *testing.T) {
 // listedPackage is a package as `go list -deps` prints it, after all packages that it imports.
 type listedPackage struct {
 	ImportPath, Dir string
+	ForTest         string // the package for whose tests this is a variant
 	GoFiles         []string
 	ImportMap       map[string]string
 	Module          struct{ Main bool }
@@ -69,8 +71,10 @@ func (p listedPackage) check(t *testing.T, positions *token.FileSet) *types.Pack
 		}
 		files = append(files, file)
 	}
-	config := types.Config{Importer: p, IgnoreFuncBodies: !p.Module.Main}
-	result, err := config.Check(p.ImportPath, positions, files, nil)
+	path, _, _ := strings.Cut(p.ImportPath, " ")
+	repeated := p.ForTest != "" && p.ForTest != strings.TrimSuffix(path, "_test")
+	config := types.Config{Importer: p, IgnoreFuncBodies: !p.Module.Main || repeated}
+	result, err := config.Check(path, positions, files, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

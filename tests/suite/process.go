@@ -107,10 +107,18 @@ func (p *Process) Stop(signal os.Signal) int {
 	return p.ProcessState.ExitCode()
 }
 
+// maxTempDir is the length of the longest TMPDIR that ShortDir uses. On macOS the path of a socket
+// has at most 103 bytes, and the usual TMPDIR has 49.
+const maxTempDir = 60
+
 // ShortDir is t.TempDir with a path that leaves room for the name of a unix socket.
 func ShortDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sd")
+	parent := os.TempDir()
+	if len(parent) > maxTempDir {
+		parent = "/tmp"
+	}
+	dir, err := os.MkdirTemp(parent, "sd")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -65,11 +65,3 @@ func Missing(t testing.TB, what string) {
 	}
 	t.Skip(what)
 }
-
-// NeedProc skips a test on a system without Linux's /proc.
-func NeedProc(t testing.TB) {
-	t.Helper()
-	if _, err := os.Stat("/proc/self/stat"); err != nil {
-		t.Skip("this system has no /proc")
-	}
-}

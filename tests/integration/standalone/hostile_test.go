@@ -102,6 +102,7 @@ func TestHostileLengths(t *testing.T) {
 
 // TestPartialGiants: many clients begin a huge command and stop. What they announced costs nothing.
 func TestPartialGiants(t *testing.T) {
+	suite.NeedFiles(t, 2500)
 	for name, flags := range map[string][]string{"before AUTH": {"--requirepass", "x"}, "without password": nil} {
 		p := kit.StartStreamd(t, kit.PlainBinary, flags...)
 		before := p.Status("VmRSS")

@@ -166,6 +166,7 @@ func TestSecretsStaySecret(t *testing.T) {
 // commandLine is what ps shows of the process. The server hides secrets there before it does anything else.
 func commandLine(p *kit.Process) string {
 	p.T.Helper()
+	suite.NeedProc(p.T)
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.Cmd.Process.Pid))
 	if err != nil || !strings.Contains(string(b), "--requirepass") {
 		p.T.Fatalf("the command line: %q, %v", b, err)

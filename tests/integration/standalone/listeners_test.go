@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // listening returns the TCP ports on which a process listens.
 func listening(p *kit.Process) (ports []string) {
 	p.T.Helper()
+	suite.NeedProc(p.T)
 	sockets := map[string]bool{}
 	proc := fmt.Sprintf("/proc/%d", p.Cmd.Process.Pid)
 	files, err := filepath.Glob(proc + "/fd/*")

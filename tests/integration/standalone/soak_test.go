@@ -31,6 +31,7 @@ type usage struct{ rss, threads, files int }
 
 func usageOf(p *kit.Process) usage {
 	p.T.Helper()
+	suite.NeedProc(p.T)
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.Cmd.Process.Pid))
 	if err != nil {
 		p.T.Fatal(err)

@@ -151,6 +151,7 @@ func Segments(t *testing.T, dir string) []string {
 // Status returns a figure of /proc/PID/status: VmRSS in KiB, Threads.
 func (p *Process) Status(name string) int {
 	p.T.Helper()
+	suite.NeedProc(p.T)
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
 	if err != nil {
 		p.T.Fatal(err)
@@ -166,6 +167,7 @@ func (p *Process) Status(name string) int {
 // CPU is the processor time that the process has used.
 func (p *Process) CPU() time.Duration {
 	p.T.Helper()
+	suite.NeedProc(p.T)
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Cmd.Process.Pid))
 	if err != nil {
 		p.T.Fatal(err)
