@@ -332,7 +332,7 @@ func TestConfirmationsComeDespiteReplyOff(t *testing.T) {
 	}...)
 }
 
-// The rows are what clients and ACL rules see, so they must be Redis's (spec §20).
+// The rows are what clients and ACL rules see, so they must be Redis's.
 func TestConnectionRows(t *testing.T) {
 	table := NewTable()
 	pubsub, listen := command.CatPubSub|command.CatSlow, command.PubSub|command.NoScript|command.Loading|command.Stale

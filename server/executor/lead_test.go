@@ -59,7 +59,7 @@ func TestHeldWhileTheStateIsBuilt(t *testing.T) {
 	r.talk("a: GET k\na<")
 }
 
-// TestRestEndsWithAnOffice: who waits for data is told in time that this node leads no more, though ticks were rare before (P-B1).
+// TestRestEndsWithAnOffice: who waits for data is told in time that this node leads no more, though ticks were rare before.
 func TestRestEndsWithAnOffice(t *testing.T) {
 	r, _ := newReplica(t)
 	r.ex.Replica(0).Lead(true)

@@ -10,7 +10,7 @@ import (
 )
 
 // TestMaxMemory fills a server to its maxmemory and empties it, again and again: what was deleted is free at once, and what takes memory until
-// it is collected is little (P-R1).
+// it is collected is little.
 func TestMaxMemory(t *testing.T) {
 	suite.Long(t, "it fills 96 MiB several times")
 	const limit = 96 << 20

@@ -230,7 +230,7 @@ func (v *verdict) deletions(s string) {
 }
 
 // group: what XPENDING, XINFO and each consumer's history say agrees; what was delivered is pending unless it was
-// acknowledged (P-G4); what was acknowledged is not pending (P-G3); nothing goes back (P-G5).
+// acknowledged; what was acknowledged is not pending; nothing goes back.
 func (v *verdict) group(s string) {
 	groups := v.c.Do("XINFO", "GROUPS", s)
 	if len(groups.Elems) != 1 {

@@ -132,7 +132,7 @@ func (y *tally) audit(c *kit.Client, n int) {
 }
 
 // TestLogWriteFailsEverysec: a write of the log fails. From then on writes are refused with MISCONF while reads go on; what
-// was answered is there after a restart; what was under way was answered INDOUBT, never OK (P-S4, P-E2).
+// was answered is there after a restart; what was under way was answered INDOUBT, never OK.
 func TestLogWriteFailsEverysec(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary, "--appendfsync", "everysec")
 	reader, blocked := p.Client(), p.Client()
@@ -203,7 +203,7 @@ func TestLogWriteFailsAlways(t *testing.T) {
 }
 
 // TestFullDisk fills a small file system. Writes are refused before anything is half done, and go on by themselves once there
-// is room again (P-R2).
+// is room again.
 func TestFullDisk(t *testing.T) {
 	if os.Getuid() != 0 {
 		kit.Missing(t, "mounting a file system needs root")

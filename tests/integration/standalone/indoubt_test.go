@@ -38,7 +38,7 @@ func wantInDoubt(c *kit.Client, what string) {
 }
 
 // TestRoundInDoubt: when a round cannot be logged, each command of it is answered INDOUBT, those of clients that it woke
-// included, and no answer is missing or too many (P-E2, P-E3).
+// included, and no answer is missing or too many.
 func TestRoundInDoubt(t *testing.T) {
 	h := kit.Host(t, crashfs.New(), server.Options{})
 	c := h.Client()
