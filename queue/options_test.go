@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/streamd/streamd/queue"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 func (r *rig) streamOption(name string) any { return r.do("XCFGGET", "s").(map[any]any)[name] }
@@ -82,7 +83,7 @@ func TestPasswordInAddress(t *testing.T) {
 			redis.NewClient(&redis.Options{Addr: addr}),
 			redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}}),
 		} {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), suite.Timeout)
 			q := queue.New(client, "s")
 			_, one := q.Add(ctx, queue.Fields{"a": "b"})
 			_, many := q.AddMany(ctx, []queue.Fields{{"a": "b"}})

@@ -165,7 +165,7 @@ func dribble(t *testing.T, in []byte, want int) {
 	t.Helper()
 	var p Parser
 	var lim Limits
-	start := time.Now()
+	start := cpuTime(t)
 	for i := 1; i < len(in); i++ {
 		if _, n, err := p.Parse(in[:i], &lim); n != 0 || err != nil {
 			t.Fatalf("after %d bytes: consumed %d, error %v", i, n, err)
@@ -175,8 +175,8 @@ func dribble(t *testing.T, in []byte, want int) {
 	if err != nil || n != len(in) || len(args) != want {
 		t.Fatalf("got %d arguments, %d bytes, error %v", len(args), n, err)
 	}
-	if d := time.Since(start); d > 2*time.Second {
-		t.Errorf("took %v", d)
+	if d := cpuTime(t) - start; d > 2*time.Second {
+		t.Errorf("took %v of the processor", d)
 	}
 }
 

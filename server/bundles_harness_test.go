@@ -142,7 +142,7 @@ func (d *diskServer) info(name string) int64 {
 // until lets seconds pass on the server's clock until something is the case.
 func (d *diskServer) until(what string, is func() bool) {
 	d.t.Helper()
-	for end := time.Now().Add(15 * time.Second); !is(); {
+	for end := time.Now().Add(suite.Timeout); !is(); {
 		if time.Now().After(end) {
 			d.t.Fatalf("it never happens that %s\n%s\n%s", what, d.do("INFO disk"), d.logged())
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 	"github.com/streamd/streamd/tests/inprocess"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const segment = "/data/00000000000000000001.log"
@@ -112,7 +113,7 @@ func TestABadOpStopsTheStart(t *testing.T) {
 			if err == nil || err.Error() != want.Error() {
 				t.Errorf("got %v, want %v", err, want)
 			}
-			for end := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before; runtime.Gosched() {
+			for end := time.Now().Add(suite.Timeout); runtime.NumGoroutine() > before; runtime.Gosched() {
 				if time.Now().After(end) {
 					t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
 				}

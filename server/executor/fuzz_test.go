@@ -13,6 +13,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // FuzzSessions gives arbitrary bytes to three clients: "client (1 byte), length (2 bytes), bytes" again and again, each a
@@ -75,7 +76,7 @@ func FuzzSessions(f *testing.F) {
 			defer r.ex.Unlock()
 			return r.node.Clients.Count() != 0 || r.node.PubSub.Len(0) != 0 || r.node.Watches.Keys() != 0
 		}
-		for end := time.Now().Add(10 * time.Second); left(); time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(suite.Timeout); left(); time.Sleep(time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatal("something is left of clients that are gone")
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // alarm describes how to cause an alarm of packaging/monitoring/alerts.yml. before runs first, and
@@ -183,7 +184,7 @@ func TestFullDiskIsTold(t *testing.T) {
 		t.Errorf("/readyz: %d, %s", w.Code, w.Body)
 	}
 	r.disk.SetSpace(0)
-	for deadline := time.Now().Add(10 * time.Second); r.ask(request{path: "/readyz"}).Code != 200; {
+	for deadline := time.Now().Add(suite.Timeout); r.ask(request{path: "/readyz"}).Code != 200; {
 		if time.Now().After(deadline) {
 			t.Fatal("there is room again, and it is not ready")
 		}

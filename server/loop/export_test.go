@@ -31,7 +31,8 @@ func (l *Loop) AwaitReports(n int) {
 	if !ok {
 		return
 	}
-	for end := time.Now().Add(time.Second); time.Now().Before(end); <-time.After(time.Millisecond) {
+	for range 1000 { // a pause of the machine counts once
+		<-time.After(time.Millisecond)
 		p.mu.Lock()
 		reported := len(p.stirred)
 		p.mu.Unlock()
@@ -40,3 +41,13 @@ func (l *Loop) AwaitReports(n int) {
 		}
 	}
 }
+
+// DivertAlarms makes a loop that has not started call set instead of setting its alarm.
+func (l *Loop) DivertAlarms(set func(due time.Time)) { l.poller = divertedAlarms{l.poller, set} }
+
+type divertedAlarms struct {
+	poller
+	set func(due time.Time)
+}
+
+func (d divertedAlarms) alarm(now time.Time, wait time.Duration) { d.set(now.Add(wait)) }

@@ -106,24 +106,6 @@ func TestBlockedHangsUp(t *testing.T) {
 	c.want(`*1[*2["s", *1[*2["1-1", *2["f", "v"]]]]]`)
 }
 
-// TestDeadlinesOnAnyLoop: a short wait ends on time, whichever loop the client belongs to and whatever the timer slept for.
-func TestDeadlinesOnAnyLoop(t *testing.T) {
-	r := newRig(t, 3)
-	for range 3 {
-		c := r.client()
-		c.want("+PONG", "PING")
-		fastest := time.Hour
-		for range 10 {
-			start := time.Now()
-			c.want("*-1", "XREAD", "BLOCK", "10", "STREAMS", "s", "$")
-			fastest = min(fastest, time.Since(start))
-		}
-		if fastest < 10*time.Millisecond || fastest > 40*time.Millisecond {
-			t.Errorf("a wait of 10 ms took %v at best", fastest)
-		}
-	}
-}
-
 // TestBigReply: a client that reads 64 MiB slowly gets them all, and others go on meanwhile.
 func TestBigReply(t *testing.T) {
 	r := newRig(t, 1)

@@ -25,7 +25,7 @@ import (
 )
 
 // patience is how long a test waits for what must come.
-const patience = 20 * time.Second
+const patience = suite.Timeout
 
 // rig is a shard with loops, on a unix socket and a TCP port, and files in memory.
 type rig struct {
@@ -51,6 +51,7 @@ type rigOptions struct {
 	loops      int
 	replicated bool             // the shard has no journal before a group joins it
 	clock      func() time.Time // nil: the real one
+	prepare    func(*loop.Loop) // if set, it gets each loop before the loop starts
 }
 
 // newRigOf is newRig with more options. With an absolute dir among the settings, the log is on the
@@ -84,6 +85,9 @@ func newRigOf(t *testing.T, o rigOptions, pairs ...string) *rig {
 		l, err := loop.New(r.ex, r.node, st, logger, i == 0)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if o.prepare != nil {
+			o.prepare(l)
 		}
 		all = append(all, l)
 	}

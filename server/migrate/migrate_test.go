@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // source has one key and records the commands that it gets.
@@ -29,15 +30,36 @@ func (s *source) Do(_ context.Context, args ...string) (resp.Value, error) {
 
 func (s *source) Large(string) Large { return nil }
 
+// TestOtherServerIsSilent: the timeout ends the wait for an answer, and the key stays here.
+func TestOtherServerIsSilent(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, and nobody reads them
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	s := &source{}
+	order := Order{Addr: l.Addr().String(), Timeout: 100 * time.Millisecond, Keys: []string{"k"}}
+	found, err := order.Run(t.Context(), s)
+	for (errors.Is(err, errConnecting) || errors.Is(err, errWriting)) && order.Timeout < suite.Timeout {
+		order.Timeout *= 2 // the machine was too slow to send the request
+		found, err = order.Run(t.Context(), s)
+	}
+	if !found || !errors.Is(err, errReading) {
+		t.Errorf("%v, %v, want %v", found, err, errReading)
+	}
+	if slices.Contains(s.asked, "EVAL") {
+		t.Error("the key was deleted")
+	}
+}
+
 // TestOtherServerFails: a key that the other server has not confirmed stays here.
 func TestOtherServerFails(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		answers string // answer to every command, before the server hangs up; "" means no answer
+		answers string // answer to every command, before the server hangs up
 		want    error
 		deleted bool
 	}{
-		{"it is silent", "", errReading, false},
 		{"it hangs up", "+OK\r\n", errReading, false},
 		{"it refuses", "+OK\r\n-ERR no\r\n", resp.Error("ERR Target instance replied with error: ERR no"), false},
 		{"it takes the key", "+OK\r\n+OK\r\n", nil, true},
@@ -56,12 +78,9 @@ func TestOtherServerFails(t *testing.T) {
 				_, _ = conn.Read(make([]byte, 1000))
 				_, _ = io.WriteString(conn, answer)
 			}
-			if test.answers == "" {
-				_, _ = io.Copy(io.Discard, conn) // until the order gives up
-			}
 		}()
 		s := &source{}
-		order := Order{Addr: l.Addr().String(), Timeout: 100 * time.Millisecond, Keys: []string{"k"}}
+		order := Order{Addr: l.Addr().String(), Timeout: suite.Timeout, Keys: []string{"k"}}
 		if found, err := order.Run(t.Context(), s); !found || !errors.Is(err, test.want) {
 			t.Errorf("%s: %v, %v, want %v", test.name, found, err, test.want)
 		}

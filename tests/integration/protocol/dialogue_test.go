@@ -2,12 +2,14 @@ package protocol
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -20,6 +22,8 @@ import (
 //	2< reply       client 2 reads; (nothing): nothing comes
 //	2! close       client 2 hangs up
 //	@wait 100      milliseconds
+//	@within 400    the replies up to @end hold only for so many milliseconds; a wrong one after that
+//	               time plays these steps again, so they must be repeatable
 //	@since 7.2     the next exchange needs this release, when a real Redis is asked; @since-all for the whole file
 //	@streamd-only reason    not for a real Redis
 //	@alone reason  the next exchange is about one machine alone; @alone-all for the whole file
@@ -50,8 +54,11 @@ type step struct {
 	leader  bool   // not for a node that forwards
 	since   string
 	waitMS  int
-	restart bool // a restart before this step loses nothing that the dialogue relies on
+	restart bool       // a restart before this step loses nothing that the dialogue relies on
+	within  *timeLimit // shared by the steps of one @within; nil outside
 }
+
+type timeLimit struct{ limit time.Duration }
 
 func readDialogues(t *testing.T) []dialogue {
 	t.Helper()
@@ -89,6 +96,9 @@ func readDialogue(path string) (dialogue, error) {
 	if p.open != nil {
 		return d, fmt.Errorf("line %d: a command without its reply", p.open.line)
 	}
+	if p.within != nil {
+		return d, errors.New("@within without @end")
+	}
 	return d, lines.Err()
 }
 
@@ -102,6 +112,7 @@ type dialogueParser struct {
 	alone   bool
 	leader  bool
 	restart bool
+	within  *timeLimit
 }
 
 func (p *dialogueParser) line(text string) error {
@@ -141,6 +152,7 @@ func (p *dialogueParser) line(text string) error {
 }
 
 func (p *dialogueParser) add(s step) {
+	s.within = p.within
 	p.d.steps = append(p.d.steps, s)
 	p.since, p.cluster, p.forward, p.alone, p.leader = "", "", "", false, false
 }
@@ -170,6 +182,12 @@ func (p *dialogueParser) directive(text string) error {
 		p.restart = false
 	case "restart-ok":
 		p.restart = true
+	case "within":
+		ms, err := strconv.Atoi(value)
+		p.within = &timeLimit{time.Duration(ms) * time.Millisecond}
+		return err
+	case "end":
+		p.within = nil
 	case "wait":
 		ms, err := strconv.Atoi(value)
 		p.add(step{line: p.n, kind: 'w', waitMS: ms, restart: p.restart})

@@ -29,6 +29,12 @@ type stage struct {
 	cluster bool                  // of several nodes
 	forward bool                  // at a node that forwards
 	update  bool                  // replies that differ are written to the transcripts of our own commands
+	clock   *pausingClock         // of the server; nil: the real one
+}
+
+// omits reports whether a step is not for this stage.
+func (st stage) omits(s step) bool {
+	return st.version != "" && older(st.version, s.since) || st.cluster && s.alone || st.forward && s.leader
 }
 
 // TestTranscriptMemory plays every transcript on a server inside the test's process that keeps no log, with one event loop and
@@ -199,14 +205,8 @@ func play(t *testing.T, st stage, d dialogue) {
 		p.hearAll()
 	}
 	changes := 0
-	for i := range d.steps {
-		s := &d.steps[i]
-		if st.version != "" && older(st.version, s.since) {
-			continue
-		}
-		if st.cluster && s.alone || st.forward && s.leader {
-			continue
-		}
+	for steps := slices.DeleteFunc(slices.Clone(d.steps), st.omits); len(steps) > 0; {
+		s := &steps[0]
 		if st.restart != nil && s.restart && s.kind == '>' && p.changed && len(p.unheard) == 0 && len(p.inTransaction) == 0 {
 			if changes++; changes%suite.Scale(4, 4, 1) == 0 {
 				p.closeAll()
@@ -214,14 +214,27 @@ func play(t *testing.T, st stage, d dialogue) {
 			}
 			p.changed = false
 		}
-		// A dialogue goes on after its first failure, because its last steps remove its policies,
-		// users and settings.
-		if err := p.step(s); err != nil && !t.Failed() {
-			t.Errorf("%s.txt:%d: %s: %v", d.name, s.line, strings.Join(s.words, " "), err)
+		n := 1
+		if s.within == nil {
+			p.report(s, p.step(s))
+		} else {
+			for n < len(steps) && steps[n].within == s.within {
+				n++
+			}
+			p.within(steps[:n])
 		}
+		steps = steps[n:]
 		if st.forward && changesUsers.MatchString(strings.Join(s.words, " ")) {
 			p.awaitUsers()
 		}
+	}
+}
+
+// report fails the test at the first wrong step. The dialogue goes on, because its last steps remove
+// its policies, users and settings.
+func (p *player) report(s *step, err error) {
+	if err != nil && !p.t.Failed() {
+		p.t.Errorf("%s.txt:%d: %s: %v", p.d.name, s.line, strings.Join(s.words, " "), err)
 	}
 }
 
@@ -297,10 +310,11 @@ func (p *player) closeAll() {
 }
 
 func (p *player) step(s *step) error {
+	p.st.clock.beforeStep()
 	switch s.kind {
 	case 'w':
 		p.changed = true // keys expire
-		<-time.After(time.Duration(s.waitMS) * time.Millisecond)
+		wait(time.Duration(s.waitMS) * time.Millisecond)
 		return nil
 	case '!':
 		_ = p.client(s.client).Conn.Close()
@@ -364,7 +378,7 @@ func (p *player) step(s *step) error {
 	}
 	compare := func(want, got resp.Value) error { return resp.Compare(want, got, p.resp3[s.client], p.captured) }
 	err = compare(want, got)
-	if err != nil && p.st.update && p.d.streamdOnly {
+	if err != nil && p.st.update && p.d.streamdOnly && s.within == nil {
 		return rewriteReply(p.d.path, s, updatedReply(want, got, compare).String())
 	}
 	return err

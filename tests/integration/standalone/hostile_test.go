@@ -7,12 +7,15 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
@@ -84,14 +87,14 @@ func TestHostileLengths(t *testing.T) {
 		"SET \"a b\r\n":                                     "-ERR Protocol error: unbalanced quotes in request\r\n",
 		"*1\r\n$4\r\nPING\r\n*1\r\n$-9\r\n*1\r\n$4\r\nPING": "+PONG\r\n-ERR Protocol error: invalid bulk length\r\n",
 	} {
-		start := time.Now()
+		start := p.CPU()
 		got := answer(t, rawConn(p), send)
 		// Redis shows the byte it got as it is; a control byte must not get into the reply.
 		if got != want && !(strings.HasPrefix(want, "-ERR Protocol error: expected") && strings.HasPrefix(got, "-ERR Protocol error: expected '$', got '")) {
 			t.Errorf("%.40q: got %q, want %q", send, got, want)
 		}
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("%.40q took %v", send, took)
+		if took := p.CPU() - start; took > time.Second {
+			t.Errorf("%.40q took %v of the processor", send, took)
 		}
 		other.Want("+PONG", "PING")
 	}
@@ -505,27 +508,19 @@ func TestOutOfDescriptors(t *testing.T) {
 // TestIdleTimeout: who says nothing for too long is closed; subscribers and blocked clients stay.
 func TestIdleTimeout(t *testing.T) {
 	t.Parallel()
-	p := kit.StartStreamd(t, kit.Binary, "--timeout", "2")
+	var seconds atomic.Int64
+	clock := func() time.Time { return time.Unix(1e9+seconds.Load(), 0) }
+	p := kit.Host(t, crashfs.New(), server.Options{Clock: clock}, "timeout 2").Process
 	idle, blocked, subscriber, busy := p.Client(), p.Client(), p.Client(), p.Client()
 	idle.Want("+PONG", "PING")
 	subscriber.Want(`*3["subscribe", "ch", :1]`, "SUBSCRIBE", "ch")
 	blocked.Send("XREAD", "BLOCK", "0", "STREAMS", "s", "$")
-	closed := make(chan string, 1)
-	go func() {
-		_ = idle.Conn.SetReadDeadline(time.Now().Add(kit.ReplyTimeout))
-		b, _ := io.ReadAll(idle.Conn)
-		closed <- string(b)
-	}()
-	for done := false; !done; {
-		select {
-		case got := <-closed:
-			if got != "" {
-				t.Errorf("the idle client was told %q", got)
-			}
-			done = true
-		case <-time.After(50 * time.Millisecond):
-			busy.Want("+PONG", "PING")
-		}
+	kit.Until(t, "the reader is blocked", func() bool { return busy.Number("clients", "blocked_clients") == 1 })
+	seconds.Add(2)
+	busy.Want("+PONG", "PING")
+	seconds.Add(2)
+	if got := answer(t, idle.Conn, ""); got != "" {
+		t.Errorf("the idle client was told %q", got)
 	}
 	p.InLog(`client closed.*idle`)
 	busy.Want(":1", "PUBLISH", "ch", "still there")

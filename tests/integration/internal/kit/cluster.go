@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cluster"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // Trio are three processes that are one cluster.
@@ -38,7 +39,7 @@ func StartNodes(t *testing.T, path string, args ...string) *Trio {
 		}
 		_, port, _ := net.SplitHostPort(peer)
 		all := append([]string{"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port}, begin...)
-		c.Nodes = append(c.Nodes, StartTCP(t, path, append(all, args...)...))
+		c.Nodes = append(c.Nodes, StartTCP(t, path, slices.Concat(all, timing(), args)...))
 	}
 	return c
 }
@@ -128,7 +129,7 @@ func (c *Trio) Same() {
 func NodeSettings(t *testing.T, more ...string) (args []string, peer string) {
 	peer = FreeAddr(t)
 	_, port, _ := net.SplitHostPort(peer)
-	return append([]string{"--cluster", "--insecure-peers", "--cluster-port", port}, more...), peer
+	return slices.Concat([]string{"--cluster", "--insecure-peers", "--cluster-port", port}, timing(), more), peer
 }
 
 // Adopt restarts a single server as the first node of a cluster, and returns its address for other
@@ -182,6 +183,10 @@ func Without(nodes []*Process, dead *Process) []*Process {
 func PatientNodes() []string {
 	return []string{"--cluster-timing", "slow", "--cluster-hold-timeout", "60000"}
 }
+
+// timing returns the settings of nodes whose test chooses none. The quick run must pass on a machine
+// that pauses, and the full run tests the defaults.
+func timing() []string { return suite.Pick(PatientNodes(), nil) }
 
 // LeadElsewhere makes another node than p the leader.
 func (c *Trio) LeadElsewhere(p *Process) {
