@@ -39,6 +39,7 @@ func TestBenchAdvice(t *testing.T) {
 }
 
 func TestBenchCommand(t *testing.T) {
+	suite.NeedProc(t) // bench runs on Linux only
 	sock := serveBench(t)
 	code, stdout, stderr := streamd("bench")
 	for _, l := range bench.Loads() {
@@ -81,6 +82,7 @@ func TestBenchCommand(t *testing.T) {
 }
 
 func TestBenchCommandRefuses(t *testing.T) {
+	suite.NeedProc(t) // bench runs on Linux only
 	sock := serveBench(t)
 	for _, tt := range []struct {
 		args []string

@@ -13,6 +13,7 @@ import (
 // sent their writes elsewhere. When it continues, it forwards neither the write that it had read
 // nor the one that waited in the kernel.
 func TestLateWriteIsNotForwarded(t *testing.T) {
+	suite.NeedLinux(t, "it asks the kernel whether the loop has read a socket")
 	suite.Long(t, "it waits in real time")
 	f := newForwarding(t, 1, "cluster-hold-timeout", "0")
 	c := f.client()

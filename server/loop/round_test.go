@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // group is an journal.Group in which everything is settled at once.
@@ -89,6 +90,7 @@ func TestRoundIsOneFrame(t *testing.T) {
 
 // TestSyncIsShared: who comes while a round is carried out that ends with a sync is a part of it.
 func TestSyncIsShared(t *testing.T) {
+	suite.NeedLinux(t, "it asks the kernel whether the loop has read a socket")
 	r := newRig(t, 1, "appendfsync", "always")
 	a, b := r.client(), r.client()
 	a.want("+PONG", "PING")
@@ -165,6 +167,7 @@ func TestNothingIsAheadOfTheGroup(t *testing.T) {
 // TestServedClientTakesNoRound: serving a blocked client is part of the round of the command that
 // brought the data. If that client has sent more, it needs the next round.
 func TestServedClientTakesNoRound(t *testing.T) {
+	suite.NeedLinux(t, "it asks the kernel whether the loop has read a socket")
 	r := newRig(t, 1, "appendonly", "no")
 	waiter, pusher := r.client(), r.client()
 	rounds := func() int64 {

@@ -3,9 +3,18 @@ package suite
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"syscall"
 	"testing"
 )
+
+// NeedLinux skips a test on other systems.
+func NeedLinux(t testing.TB, why string) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the test needs Linux: " + why)
+	}
+}
 
 // NeedProc skips a test on a system without Linux's /proc.
 func NeedProc(t testing.TB) {

@@ -97,6 +97,7 @@ func TestBenchSuiteRefuses(t *testing.T) {
 
 // TestBenchSuiteInterrupted stops a suite in the middle: its servers are gone with it, and so are their files.
 func TestBenchSuiteInterrupted(t *testing.T) {
+	suite.NeedProc(t) // bench runs on Linux only
 	dir := t.TempDir()
 	cmd := suite.Start(t, kit.Command(t, kit.PlainBinary, "bench", "suite", "--redis", kit.PlainBinary, "--only", "^XADD", "--dir", dir))
 	cmd.Until("two servers run", func() bool {

@@ -35,6 +35,7 @@ func brief(s bench.Spec) bench.Spec {
 
 func benchTarget(t *testing.T) bench.Target {
 	t.Helper()
+	suite.NeedProc(t) // bench runs on Linux only
 	h := kit.Host(t, crashfs.New(), server.Options{})
 	target, err := bench.Locate(bench.Target{Addr: h.Sock})
 	if err != nil {
