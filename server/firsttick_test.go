@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestTimedWorkNeedsNoClient: a server does its timed work although no client has ever connected.
@@ -19,7 +20,7 @@ func TestTimedWorkNeedsNoClient(t *testing.T) {
 	ended := make(chan error)
 	go func() { ended <- s.Serve() }()
 	left := true
-	for end := time.Now().Add(20 * time.Second); left && time.Now().Before(end); <-time.After(time.Millisecond) {
+	for end := time.Now().Add(suite.Timeout); left && time.Now().Before(end); <-time.After(time.Millisecond) {
 		s.executor.Look(func(n *session.Node) { left = n.Machine.Len(0) > 0 })
 	}
 	s.Stop()

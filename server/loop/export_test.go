@@ -8,6 +8,9 @@ import (
 // RefusalPause is the shortest pause after which input may be an answer to a refusal.
 const RefusalPause = refusalPause
 
+// MaxRefusalTime is the time after which a refusal ends in any case.
+const MaxRefusalTime = maxRefusalTime
+
 // Unacknowledged is how many bytes that were written to a socket the other side has not taken.
 func Unacknowledged(fd int) (int, error) { return unacknowledged(fd) }
 

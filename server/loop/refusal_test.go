@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,6 +27,15 @@ func (g *crowdedGroup) Ready() error {
 // refused because of load. So the commands after it must be refused too, even if there is room
 // again. Commands that the client sends after it has read the refusal are carried out.
 func TestPipelineIsRefusedAsAWhole(t *testing.T) {
+	for hang := time.Now().Add(patience); !refuseAsAWhole(t); {
+		if time.Now().After(hang) {
+			t.Fatal("no pipeline was answered within the time of a refusal")
+		}
+	}
+}
+
+// refuseAsAWhole reports false if the machine was so slow that the refusal may have expired.
+func refuseAsAWhole(t *testing.T) (judged bool) {
 	r := newRigOf(t, rigOptions{loops: 1, replicated: true})
 	g := &crowdedGroup{}
 	r.ex.Join(g)
@@ -34,15 +44,25 @@ func TestPipelineIsRefusedAsAWhole(t *testing.T) {
 	c := r.client()
 	const full = "-TRYAGAIN too many writes wait to be replicated"
 	first, rest := requests("INCR n"), requests("INCR n", "GET n", "MULTI", "INCR n", "EXEC", "PUBLISH c m", "INCR n")
+	began := time.Now()
 	c.raw(first + rest[:5])
 	c.want(full)
 	g.full.Store(false)
 	time.Sleep(2 * loop.RefusalPause) // a pause in the middle of a request does not count
 	c.raw(rest[5:])
-	for _, want := range []string{full, "$-1", "+OK", "+QUEUED", full, full, full} {
-		c.want(want)
+	want := []string{full, "$-1", "+OK", "+QUEUED", full, full, full}
+	var got []string
+	for range want {
+		got = append(got, c.read())
+	}
+	if time.Since(began) >= loop.MaxRefusalTime {
+		return false
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := c.again("INCR", "n"); got != ":1" {
 		t.Errorf("sent again: %s", got)
 	}
+	return true
 }

@@ -13,8 +13,6 @@ import (
 // triedVersions has the programs that the quick run may use. Each pattern matches the output of
 // --version for the versions with which the tests are known to pass.
 var triedVersions = map[string]*regexp.Regexp{
-	"bash":         regexp.MustCompile(`^GNU bash, version 5\.2\.`),
-	"node":         regexp.MustCompile(`^v20\.`),
 	"redis-cli":    regexp.MustCompile(`^redis-cli (7\.0|8\.8)\.`),
 	"redis-server": regexp.MustCompile(`^Redis server v=(7\.0|8\.8)\.`),
 }
@@ -45,7 +43,6 @@ func CheckVersion(name, path string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, "--version")
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	out, err := cmd.Output()
 	if err != nil {
 		return fmt.Errorf("%s --version: %w", path, err)

@@ -162,7 +162,6 @@ func (r *rush) wentOn() (first, last time.Duration) {
 	}
 	for deadline := time.Now().Add(kit.ReplyTimeout); !goesOn(); <-time.After(loadPause) {
 		if time.Now().After(deadline) {
-			r.c.Logs()
 			r.t.Fatalf("not all of %v went on within %v: %v", r.names, kit.ReplyTimeout, r.again)
 		}
 	}
@@ -369,9 +368,6 @@ func TestGoRedisClusterKills(t *testing.T) {
 		s.check(t, goredis.Cluster(c))
 	}
 	t.Logf("%d errors reached the clients", r.errors.Load())
-	if t.Failed() {
-		c.Logs()
-	}
 }
 
 // TestGoRedisClusterRolling stops and starts the nodes one after the other, the leader of the moment first: no command fails that
@@ -418,7 +414,4 @@ func TestGoRedisClusterRolling(t *testing.T) {
 	c.Same()
 	jobs.check(t, client)
 	events.check(t, client)
-	if t.Failed() {
-		c.Logs()
-	}
 }

@@ -13,11 +13,43 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestClusterWait: WAIT for all replicas waits for all, and does not count one that cannot have the write; what the leader tells operators
 // says the same.
 func TestClusterWait(t *testing.T) {
+	t.Parallel()
+	t.Run("killed", func(t *testing.T) {
+		waitWithout(t, func(p *kit.Process) func() {
+			p.Kill()
+			return func() { p.Restart() }
+		})
+	})
+	t.Run("stopped", func(t *testing.T) {
+		suite.Long(t, "a user who suspends and continues the tests would continue the follower too")
+		waitWithout(t, suspend)
+	})
+}
+
+// suspend returns when the process stands still.
+func suspend(p *kit.Process) (resume func()) {
+	signal := func(s syscall.Signal) {
+		if err := p.Cmd.Process.Signal(s); err != nil {
+			p.T.Fatal(err)
+		}
+	}
+	signal(syscall.SIGSTOP)
+	kit.Until(p.T, "the process stands still", func() bool { // its threads run on until one takes the signal
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(p.Cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)
+		return err == nil && pid > 0
+	})
+	return func() { signal(syscall.SIGCONT) }
+}
+
+// waitWithout checks WAIT before, while and after a fault keeps a follower away.
+func waitWithout(t *testing.T, fault func(*kit.Process) (end func())) {
 	t.Parallel()
 	c := kit.StartTrio(t, kit.Binary)
 	leader := c.Leader()
@@ -27,19 +59,7 @@ func TestClusterWait(t *testing.T) {
 	client.Want("*2[:1, :2]", "WAITAOF", "1", "2", "0")
 	client.Want(":2", "WAIT", "3", "20")
 
-	stopped := c.Nodes[(slices.Index(c.Nodes, leader)+1)%3]
-	stop := func(s syscall.Signal) {
-		if err := stopped.Cmd.Process.Signal(s); err != nil {
-			t.Fatal(err)
-		}
-	}
-	stop(syscall.SIGSTOP)
-	t.Cleanup(func() { _ = stopped.Cmd.Process.Signal(syscall.SIGCONT) })
-	kit.Until(t, "the follower stands still", func() bool { // its threads run on until one takes the signal
-		var status syscall.WaitStatus
-		pid, err := syscall.Wait4(stopped.Cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)
-		return err == nil && pid > 0
-	})
+	endFault := fault(c.Follower())
 	other := leader.Client()
 	other.Want(":1", "STRLEN", "k")
 	client.Want("+OK", "SET", "k", "2")
@@ -59,7 +79,7 @@ func TestClusterWait(t *testing.T) {
 	kit.Until(t, "a waiter", func() bool {
 		return strings.Contains(string(other.Do("INFO", "clients").Text), "blocked_clients:1\r\n")
 	})
-	stop(syscall.SIGCONT)
+	endFault()
 	if v := client.Read(); v.String() != ":2" {
 		t.Errorf("WAIT for a follower that went on answers %s", v)
 	}

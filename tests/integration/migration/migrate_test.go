@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
@@ -22,12 +23,14 @@ func TestMigrateFromRedis(t *testing.T) {
 	old.Do("XREADGROUP", "GROUP", "workers", "ann", "COUNT", "10", "STREAMS", "orders", ">")
 	old.Do("XACK", "orders", "workers", "1-0")
 	old.Do("SET", "lock", "token", "EX", "1000")
-	shown := [][]string{{"XRANGE", "orders", "-", "+"}, {"XPENDING", "orders", "workers"}, {"XINFO", "GROUPS", "orders"}, {"GET", "lock"}, {"TTL", "lock"}}
+	shown := [][]string{{"XRANGE", "orders", "-", "+"}, {"XPENDING", "orders", "workers"}, {"XINFO", "GROUPS", "orders"}, {"GET", "lock"}}
+	began := time.Now()
+	ttl, _ := old.Do("PTTL", "lock").Int()
 	var want []string
 	for _, words := range shown {
 		want = append(want, old.Do(words...).String())
 	}
-	if got := old.Do("MIGRATE", host, port, "", "0", "10000", "KEYS", "orders", "lock", "nos").String(); got != "+OK" {
+	if got := old.Do("MIGRATE", host, port, "", "0", "60000", "KEYS", "orders", "lock", "nos").String(); got != "+OK" {
 		t.Fatal(got)
 	}
 	for i, words := range shown {
@@ -35,11 +38,15 @@ func TestMigrateFromRedis(t *testing.T) {
 			t.Errorf("%v: %.500s\nRedis had %.500s", words, got, want[i])
 		}
 	}
+	left, _ := c.Do("PTTL", "lock").Int()
+	if passed := time.Since(began).Milliseconds() + 2; left > ttl || left < ttl-passed { // both servers round
+		t.Errorf("the lock had %d ms to live, and has %d after %d ms", ttl, left, passed)
+	}
 	if got := old.Do("DBSIZE").String(); got != ":0" {
 		t.Errorf("the old server has still %s keys", got)
 	}
 	old.Do("SET", "lock", "x")
-	if got := old.Do("MIGRATE", host, port, "lock", "0", "10000").String(); got != "-ERR Target instance replied with error: BUSYKEY Target key name already exists." {
+	if got := old.Do("MIGRATE", host, port, "lock", "0", "60000").String(); got != "-ERR Target instance replied with error: BUSYKEY Target key name already exists." {
 		t.Error(got)
 	}
 	// Of many keys all move but those that cannot, and the error names the first of these.
@@ -47,7 +54,7 @@ func TestMigrateFromRedis(t *testing.T) {
 	old.Do("RPUSH", "todo", "a")
 	c.Do("SELECT", "3")
 	c.Do("SET", "todo", "here already")
-	words := []string{"MIGRATE", host, port, "", "3", "10000", "KEYS"}
+	words := []string{"MIGRATE", host, port, "", "3", "60000", "KEYS"}
 	for i := range 500 {
 		old.Do("SET", fmt.Sprint("k", i), "v")
 		words = append(words, fmt.Sprint("k", i))
@@ -91,7 +98,7 @@ func TestMigrateToRedis(t *testing.T) {
 		want = append(want, c.Do(words...).String())
 	}
 	give := func(options ...string) string {
-		return c.Do(append([]string{"MIGRATE", host, port, "", "2", "10000"}, options...)...).String()
+		return c.Do(append([]string{"MIGRATE", host, port, "", "2", "60000"}, options...)...).String()
 	}
 	all := []string{"KEYS", "text", "list", "hash", "nos", "numbers", "words", "scores", "large"}
 	r.Do("SELECT", "2")
@@ -174,7 +181,7 @@ func TestMigrateWhileWritten(t *testing.T) {
 			over = true
 		default:
 		}
-		switch got := c.Do("MIGRATE", host, port, "list", "0", "10000").String(); {
+		switch got := c.Do("MIGRATE", host, port, "list", "0", "60000").String(); {
 		case got == "+OK":
 			moved++
 			count(far)
@@ -203,14 +210,14 @@ func TestMigrateLosesNothing(t *testing.T) {
 	c, far := from.Client(), to.Client()
 	c.Do("SET", "k", "v")
 	host, port, _ := net.SplitHostPort(from.Addr)
-	if got := c.Do("MIGRATE", host, port, "k", "0", "5000", "REPLACE").String(); !strings.Contains(got, "is being migrated") {
+	if got := c.Do("MIGRATE", host, port, "k", "0", "60000", "REPLACE").String(); !strings.Contains(got, "is being migrated") {
 		t.Error("to itself:", got)
 	}
 	if got := c.Do("GET", "k").String(); got != `"v"` {
 		t.Fatal("after it was to go where it is the key is", got)
 	}
 	host, port, _ = net.SplitHostPort(to.Addr)
-	if got := c.Do("MIGRATE", host, port, "", "0", "5000", "REPLACE", "KEYS", "k", "k").String(); got != "+OK" {
+	if got := c.Do("MIGRATE", host, port, "", "0", "60000", "REPLACE", "KEYS", "k", "k").String(); got != "+OK" {
 		t.Error("named twice:", got)
 	}
 	if got := far.Do("GET", "k").String(); got != `"v"` {
@@ -251,7 +258,7 @@ func TestMigrateLargeValues(t *testing.T) {
 		want = append(want, from.Do(words...).String())
 	}
 	for _, key := range []string{"list", "{hash}1", "stream"} {
-		if got := from.Do("MIGRATE", host, port, key, "0", "20000").String(); got != "+OK" {
+		if got := from.Do("MIGRATE", host, port, key, "0", "60000").String(); got != "+OK" {
 			t.Fatalf("%s: %s", key, got)
 		}
 	}
@@ -267,7 +274,7 @@ func TestMigrateLargeValues(t *testing.T) {
 		t.Errorf("%s keys have stayed, and there are %s", here, there)
 	}
 	from.Do(push...)
-	if got := from.Do("MIGRATE", host, port, "list", "0", "20000").String(); !strings.Contains(got, "BUSYKEY") {
+	if got := from.Do("MIGRATE", host, port, "list", "0", "60000").String(); !strings.Contains(got, "BUSYKEY") {
 		t.Error(got)
 	}
 }

@@ -131,6 +131,7 @@ func openCluster(t *testing.T, dir, digest string) {
 		p.Args = append([]string{
 			"--port", kit.FreePort(t), "--unixsocket", p.Sock, "--dir", data, "--enable-debug-command", "yes",
 		}, args...)
+		p.Args = append(p.Args, kit.Timing()...)
 		c.Nodes = append(c.Nodes, p)
 		p.Launch()
 	}

@@ -20,6 +20,7 @@ import (
 // onEachDiskCall runs a test for each system call by which the log waits for the disk. The servers
 // have one processor, so a call that kept it would stop them.
 func onEachDiskCall(t *testing.T, test func(t *testing.T, program, call string)) {
+	suite.Long(t, "it needs strace")
 	program := suite.ShortDir(t) + "/streamd"
 	script := fmt.Sprintf("#!/bin/sh\nGOMAXPROCS=1 exec %q \"$@\"\n", kit.PlainBinary)
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {

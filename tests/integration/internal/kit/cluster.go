@@ -30,6 +30,11 @@ func StartTrio(t *testing.T, path string, args ...string) *Trio {
 func StartNodes(t *testing.T, path string, args ...string) *Trio {
 	t.Helper()
 	c := &Trio{T: t}
+	t.Cleanup(func() {
+		if t.Failed() {
+			c.Logs()
+		}
+	})
 	first := FreeAddr(t)
 	for i := range 3 {
 		peer := first
@@ -39,7 +44,7 @@ func StartNodes(t *testing.T, path string, args ...string) *Trio {
 		}
 		_, port, _ := net.SplitHostPort(peer)
 		all := append([]string{"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port}, begin...)
-		c.Nodes = append(c.Nodes, StartTCP(t, path, slices.Concat(all, timing(), args)...))
+		c.Nodes = append(c.Nodes, StartTCP(t, path, slices.Concat(all, Timing(), args)...))
 	}
 	return c
 }
@@ -129,7 +134,7 @@ func (c *Trio) Same() {
 func NodeSettings(t *testing.T, more ...string) (args []string, peer string) {
 	peer = FreeAddr(t)
 	_, port, _ := net.SplitHostPort(peer)
-	return slices.Concat([]string{"--cluster", "--insecure-peers", "--cluster-port", port}, timing(), more), peer
+	return slices.Concat([]string{"--cluster", "--insecure-peers", "--cluster-port", port}, Timing(), more), peer
 }
 
 // Adopt restarts a single server as the first node of a cluster, and returns its address for other
@@ -184,9 +189,9 @@ func PatientNodes() []string {
 	return []string{"--cluster-timing", "slow", "--cluster-hold-timeout", "60000"}
 }
 
-// timing returns the settings of nodes whose test chooses none. The quick run must pass on a machine
+// Timing returns the settings of nodes whose test chooses none. The quick run must pass on a machine
 // that pauses, and the full run tests the defaults.
-func timing() []string { return suite.Pick(PatientNodes(), nil) }
+func Timing() []string { return suite.Pick(PatientNodes(), nil) }
 
 // LeadElsewhere makes another node than p the leader.
 func (c *Trio) LeadElsewhere(p *Process) {

@@ -20,10 +20,10 @@ func StartSentinelTrio(t *testing.T, path string, args ...string) *SentinelTrio 
 	peers := []string{FreeAddr(t), FreeAddr(t), FreeAddr(t)}
 	for i, name := range []string{"a", "b", "c"} {
 		addr := FreeAddr(t)
-		p := StartTCP(t, path, append([]string{
+		p := StartTCP(t, path, slices.Concat([]string{
 			"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-name", name, "--cluster-port", PortIn(peers[i]),
 			"--cluster-peers", "a=" + peers[0] + ",b=" + peers[1] + ",c=" + peers[2], "--sentinel-port", PortIn(addr),
-		}, args...)...)
+		}, Timing(), args)...)
 		c.Nodes, c.Ports[p] = append(c.Nodes, p), addr
 	}
 	return c
