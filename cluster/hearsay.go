@@ -71,7 +71,7 @@ func (n *Node) reportedLeader(group uint16) (id string, term uint64) {
 	w := &n.watch
 	w.mu.Lock()
 	w.eachReport(func(o *otherNode, silent time.Duration) {
-		if t := o.Leads[group]; t > term && silent < suspectAfter && o.Node != n.identity.NodeID {
+		if t := o.Leads[group]; t > term && silent < n.watch.quorumTimeout && o.Node != n.identity.NodeID {
 			id, term = o.Node, t
 		}
 	})

@@ -268,7 +268,7 @@ func OpenNode(ctx context.Context, o NodeOptions) (*Node, error) {
 		o.Fatal(err)
 	})
 	n.host = newMetaHost(n.options.Level, n.learned)
-	n.watch.init()
+	n.watch.init(n.options.Timing.Election)
 	n.monitor.node = n
 	n.failover.init()
 	n.splits.init(n)

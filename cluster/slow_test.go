@@ -54,6 +54,29 @@ func TestLateLeader(t *testing.T) {
 	}
 }
 
+// TestSlowTimingServesThroughSilence: while Raft keeps its leader, no node reports the shard as down.
+// That would end the waits of blocked readers.
+func TestSlowTimingServesThroughSilence(t *testing.T) {
+	in(t, func(k *nodeKit) {
+		names := k.startTimed(group.SlowTiming())
+		<-time.After(2 * time.Second)
+		k.net.Partition(names[:1], names[1:2], names[2:])
+		began := time.Now()
+		for _, step := range []struct {
+			at      time.Duration
+			healthy bool
+		}{{1400 * time.Millisecond, true}, {2500 * time.Millisecond, false}} {
+			<-time.After(time.Until(began.Add(step.at)))
+			for _, name := range names {
+				if got := k.get(name).node.View().Healthy; got != step.healthy {
+					t.Errorf("after %v of silence, %s reports healthy: %v", step.at, name, got)
+				}
+			}
+		}
+		k.net.HealAll()
+	})
+}
+
 // TestSlowTimingAndADeadLeader: a leader whose process has died is replaced at once, whatever the
 // timing.
 func TestSlowTimingAndADeadLeader(t *testing.T) {

@@ -189,6 +189,7 @@ func (n *Node) lookAt(p Placement, members []Member) ShardView {
 	fit := n.assess(p.Group, sh.servers())
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
+	timeout := n.watch.quorumTimeout
 	voters, heard := 0, 0
 	for i := range sh.Replicas {
 		r := &sh.Replicas[i]
@@ -196,8 +197,8 @@ func (n *Node) lookAt(p Placement, members []Member) ShardView {
 		if r.Votes {
 			voters++
 			// What is led here is committed with those that this node hears itself.
-			if w := n.watch.peers[r.Node]; r.Node == n.identity.NodeID || w != nil && time.Since(w.heardAt) < suspectAfter ||
-				sh.Leader != n.identity.NodeID && n.watch.silence(r.Node) < suspectAfter {
+			if w := n.watch.peers[r.Node]; r.Node == n.identity.NodeID || w != nil && time.Since(w.heardAt) < timeout ||
+				sh.Leader != n.identity.NodeID && n.watch.silence(r.Node) < timeout {
 				heard++
 			}
 		}

@@ -73,6 +73,10 @@ func (s *nodeStatus) of(group uint16) *groupState {
 
 // watch is what this node hears of the others.
 type watch struct {
+	// quorumTimeout is how long a silent node still counts as a leader, or towards a quorum. It is no
+	// shorter than Raft's timeout, so that a shard is not reported down while it keeps its leader.
+	quorumTimeout time.Duration
+
 	mu       sync.Mutex // guards what follows: handlers of calls write, everybody reads
 	began    time.Time  // since when this node has listened without a pause
 	listened time.Time  // last
@@ -129,7 +133,8 @@ func (w *watch) drainedIn(id string, life uint64) bool {
 	return life != 0 && w.drained[id] == life
 }
 
-func (w *watch) init() {
+func (w *watch) init(election time.Duration) {
+	w.quorumTimeout = max(suspectAfter, election)
 	now := time.Now()
 	w.began, w.listened, w.peers, w.changed, w.drained = now, now, map[string]*peerWatch{}, make(chan struct{}), map[string]uint64{}
 }
@@ -254,7 +259,7 @@ func (w *watch) leader(group uint16) (id string, state groupState) {
 	defer w.mu.Unlock()
 	for node, p := range w.peers {
 		g := p.status.of(group)
-		if g != nil && g.Leads && g.Term > state.Term && time.Since(p.heardAt) < suspectAfter {
+		if g != nil && g.Leads && g.Term > state.Term && time.Since(p.heardAt) < w.quorumTimeout {
 			id, state = node, *g
 		}
 	}
