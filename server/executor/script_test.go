@@ -127,7 +127,9 @@ const endless = " while true do end"
 // whatever it has changed.
 func TestEndedScriptLeavesNothing(t *testing.T) {
 	for _, logged := range []string{"yes", "no"} {
-		r := newRig(t, "busy-reply-threshold", "1", "appendonly", logged, "notify-keyspace-events", "KEA")
+		// With everysec, a timer would change INFO persistence.
+		r := newRig(t, "busy-reply-threshold", "1", "appendonly", logged, "appendfsync", "no",
+			"notify-keyspace-events", "KEA")
 		r.talk(`
 			a: MSET old 1 n 5 other{x} z
 			a: RPUSH l a b c

@@ -73,11 +73,6 @@ func TestRedisCLICluster(t *testing.T) {
 	t.Parallel()
 	cli := kit.Tool(t, "redis-cli")
 	c := kit.StartTrio(t, kit.Binary)
-	t.Cleanup(func() {
-		if t.Failed() {
-			c.Logs()
-		}
-	})
 	port := func(p *kit.Process) string {
 		_, port, _ := net.SplitHostPort(p.Addr)
 		return port
