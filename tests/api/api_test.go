@@ -1,5 +1,6 @@
-// Package api compares the exported Go names of the working tree with those of the last release. It
-// is a module of its own, so that programs which embed the server do not depend on apidiff.
+// Package api compares the public names of the Go packages and of the libraries for Python and Node
+// with those of the last release. It is a module of its own, so that programs which embed the
+// server do not depend on apidiff.
 package api
 
 import (
@@ -25,11 +26,17 @@ var (
 	describesRelease = regexp.MustCompile(`^(cluster: FeatureLevel|server/machine: NewestLevel|server/command: Version): value changed`)
 )
 
-func TestCompatibleWithRelease(t *testing.T) {
+// extract returns a new directory with the files of a commit that are below path.
+func extract(t *testing.T, commit, path string) string {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "release.tar")
-	run(t, root, "git", "archive", "--output", archive, release)
+	run(t, root, "git", "archive", "--output", archive, commit, path)
 	run(t, dir, "tar", "-xf", archive)
+	return dir
+}
+
+func TestCompatibleWithRelease(t *testing.T) {
+	dir := extract(t, release, ".")
 	kept := importable(t, dir)
 	for _, change := range breaks(load(t, dir, kept), load(t, root, kept), kept) {
 		if !describesRelease.MatchString(change) {
