@@ -2,11 +2,8 @@ package machine
 
 import (
 	"bytes"
-	"errors"
 	"iter"
-	"math"
 	"slices"
-	"strconv"
 
 	"github.com/streamd/streamd/resp"
 )
@@ -216,7 +213,7 @@ func (m *Machine) weigh(op *Op, all []sortable, by []byte, alpha bool) error {
 		case alpha:
 			all[i].weight = weight
 		default:
-			score, ok := sortScore(weight)
+			score, ok := sortScore(weight, op.Flags&SortStore != 0)
 			all[i].score, failed = score, failed || !ok
 		}
 	}
@@ -307,9 +304,10 @@ func (m *Machine) lookupPattern(op *Op, pattern, text []byte) (value []byte, fou
 	return append([]byte{}, value...), true
 }
 
-// sortScore reads a number to sort by, as Redis does. The text ends at the first zero byte, and an
-// empty text is 0. Numbers that are too large become infinite.
-func sortScore(text []byte) (score float64, ok bool) {
+// sortScore reads a number to sort by. The text ends at the first zero byte, and an empty text is
+// 0. Numbers that are too large become infinite. A stored result is replicated, so it allows no
+// plus sign and no hexadecimal number: replicas of release 0.6.0 refuse them.
+func sortScore(text []byte, stored bool) (score float64, ok bool) {
 	if n, isInt := resp.ParseInt(text); isInt { // nearly all texts are integers
 		return float64(n), true
 	}
@@ -319,11 +317,8 @@ func sortScore(text []byte) (score float64, ok bool) {
 	if len(text) == 0 {
 		return 0, true
 	}
-	digits := bytes.TrimPrefix(text, []byte("-"))
-	// ParseFloat accepts more than C does.
-	if bytes.ContainsAny(digits, "_xXpP") || bytes.HasPrefix(digits, []byte("+")) {
+	if stored && (text[0] == '+' || bytes.ContainsAny(text, "xX")) {
 		return 0, false
 	}
-	score, err := strconv.ParseFloat(string(text), 64)
-	return score, (err == nil || errors.Is(err, strconv.ErrRange)) && !math.IsNaN(score)
+	return resp.ParseDouble(text)
 }
