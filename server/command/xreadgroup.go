@@ -151,7 +151,7 @@ func parseIDsBlock(c ArgReader, op *machine.Op) error {
 				continue
 			}
 		}
-		if ids != nil || !c.Keyword("IDS", 1) {
+		if !c.Keyword("IDS", 1) {
 			return resp.ErrSyntax
 		}
 		n, err := c.positive(errNumIDs)
@@ -200,7 +200,7 @@ func parseNack(args [][]byte, op *machine.Op) error {
 	var ids [][]byte
 	for c := ReadArgs(args, 4); c.More(); {
 		switch {
-		case ids == nil && c.Keyword("IDS", 1):
+		case c.Keyword("IDS", 1):
 			n, err := c.positive(errNackNumIDs)
 			if err != nil {
 				return err
