@@ -89,6 +89,9 @@ func (g *gen) session() *session {
 	case n < 93:
 		s.shape = "events"
 		s.settings[5] = g.pick("KEA", "KEA", "Kt", "Eg$t", "KEt")
+		if g.newer("8.8") && g.chance(50) {
+			s.settings[5] = "EAnoc"
+		}
 		g.events()
 	case n < 96 && g.newer("8.0"): // before, coordinates had more digits, and searches another order
 		s.shape, zsetEntries = "places", g.pick("0", "8", "128")
@@ -368,6 +371,7 @@ func (g *gen) keyword(word string) string {
 func (g *gen) options(all ...option) []string {
 	g.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	var out []string
+	wasCut := false
 	for _, o := range all {
 		if !g.chance(o.percent) {
 			continue
@@ -379,9 +383,10 @@ func (g *gen) options(all ...option) []string {
 			out = append(out, o.words...)
 		case g.chance(1):
 			out = out[:len(out)-1]
+			wasCut = true
 		}
 	}
-	if g.chance(1) {
+	if g.chance(1) && !wasCut { // a cut PX would take the 5 as its time
 		out = append(out, g.pick("FOO", "COUNT", "LIMIT", "5"))
 	}
 	return out

@@ -10,7 +10,10 @@ import (
 
 // hashMakers make commands on hashes. Hashes whose name begins with "big" are large, and list their
 // fields in another order than in Redis.
-var hashMakers = []maker{{30, (*gen).hashWrite}, {25, (*gen).hashRead}, {8, (*gen).hashNumber}, {5, (*gen).hashKey}}
+var hashMakers = []maker{
+	{30, (*gen).hashWrite}, {25, (*gen).hashRead}, {8, (*gen).hashNumber}, {5, (*gen).hashKey},
+	since8(20, (*gen).fieldExpiry, (*gen).hashRead),
+}
 
 func (g *gen) hash() string {
 	if g.manyFields {
@@ -104,7 +107,7 @@ func (g *gen) hashRead() [][]string {
 		w = []string{"HLEN", key}
 	case 6:
 		return lineOf(append([]string{"HSCAN", key, g.pick("0", "0", "0", "0", "abc")},
-			g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "f1*", "[f]?", "")))...)...)
+			g.options(opt(100, "COUNT", "100000"), opt(30, "MATCH", g.pick("*", "f1*", "[f]?", "")), g.opt8(20, "NOVALUES"))...)...)
 	case 7:
 		w = []string{"HRANDFIELD", key, g.pick("0", "100000", "abc", "-9223372036854775808")}
 		if g.chance(50) {

@@ -9,7 +9,8 @@ import (
 // mixedMakers make everything that is no subscription and does not block.
 var mixedMakers = append(slices.Clone(streamMakers),
 	maker{14, (*gen).keyspace}, maker{12, (*gen).expiry}, maker{30, (*gen).text}, maker{6, (*gen).transaction},
-	maker{30, (*gen).sets}, maker{20, (*gen).bits}, maker{2, (*gen).looseTransaction}, maker{3, (*gen).listing}, maker{5, (*gen).connection}, maker{4, (*gen).database})
+	maker{30, (*gen).sets}, maker{20, (*gen).bits}, maker{2, (*gen).looseTransaction}, maker{3, (*gen).listing}, maker{5, (*gen).connection}, maker{4, (*gen).database},
+	since8(20, (*gen).newerText, (*gen).text))
 
 func (g *gen) keyspace() [][]string {
 	key, other := g.key(), g.key()
@@ -155,7 +156,7 @@ func (g *gen) text() [][]string {
 	case 12:
 		w = []string{"INCRBYFLOAT", key, g.pick("1", "-1", "0.5", "0.1", "1e3", "abc", "nan", "inf", "3.14", "-2.25", "1e400", "", " 1", "10000000000")}
 	case 13:
-		w = []string{g.pick("GETRANGE", "SUBSTR"), key, at, g.orBadInt(g.pick("-1", "0", "3", "100", "-2"))}
+		w = []string{g.pick("GETRANGE", "SUBSTR"), key, at, g.orBadInt(g.pick("-1", "0", "3", "100", "-2", "-50", "-200"))}
 	case 14:
 		w = []string{"SETRANGE", key, at, g.value()}
 	case 15:

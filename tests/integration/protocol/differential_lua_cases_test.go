@@ -657,10 +657,11 @@ var newLuaScripts = []string{
 	"redis.set_repl()",
 	"return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', KEYS[1], '$')",
 	"return redis.pcall('XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', 10, 'STREAMS', KEYS[1], '>')",
-	"local t = {} for k in pairs(_G) do if not ('__redis__err__handler newproxy coroutine'):find(k, " +
-		"1, true) then t[#t + 1] = k end end table.sort(t) return table.concat(t, ' ')",
+	"local t = {} for k in pairs(_G) do if not (' __redis__err__handler newproxy coroutine server getfenv setfenv ')" +
+		":find(' ' .. k .. ' ', 1, true) then t[#t + 1] = k end end table.sort(t) return table.concat(t, ' ')",
 	"local t = {} for _, lib in ipairs({'string', 'table', 'math', 'redis', 'cjson', 'bit', 'struct', 'cmsgpack', " +
 		"'os'}) do for k in pairs(_G[lib]) do if k:sub(1, 1) ~= '_' and k ~= 'decode_array_with_array_mt' " +
+		"and k ~= 'SERVER_NAME' and not k:find('^VALKEY_') " +
 		"then t[#t + 1] = lib .. '.' .. k end end end table.sort(t) return table.concat(t, ' ')",
 	"return {redis.call('ECHO', 0.1), redis.call('ECHO', 1/3), redis.call('ECHO', -2.5), redis.call('ECHO', 3), " +
 		"redis.call('ECHO', -0.0), redis.call('ECHO', 1e15), redis.call('ECHO', 1e18), redis.call('ECHO', 2^62), redis.call('ECHO', 2^63)}",

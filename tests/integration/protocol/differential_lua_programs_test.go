@@ -16,8 +16,10 @@ var luaPrograms = flag.Int("programs", 500, "how many random programs TestDiffer
 
 // TestDifferentialLuaPrograms runs random programs on streamd and on a real Redis. SEED repeats a
 // run.
-func TestDifferentialLuaPrograms(t *testing.T) {
-	theirs := newSide(t, startRedisAt(t, kit.Tool(t, *diffServer)))
+func TestDifferentialLuaPrograms(t *testing.T) { eachRedis(t, compareLuaPrograms) }
+
+func compareLuaPrograms(t *testing.T, path string) {
+	theirs := newSide(t, kit.StartRedisAt(t, path))
 	ours := newSide(t, kit.StartStreamd(t, kit.Binary))
 	differs := func(choices []uint32) (program, a, b string, yes bool) {
 		program = newLuaProgram(choices)

@@ -10,8 +10,10 @@ import (
 
 // TestDifferentialLua runs scripts on streamd and on a real Redis, and compares the results and
 // errors. It tries each operator and library function with values of every type, and whole scripts.
-func TestDifferentialLua(t *testing.T) {
-	theirs := newSide(t, startRedisAt(t, kit.Tool(t, *diffServer)))
+func TestDifferentialLua(t *testing.T) { eachRedis(t, compareLua) }
+
+func compareLua(t *testing.T, path string) {
+	theirs := newSide(t, kit.StartRedisAt(t, path))
 	ours := newSide(t, kit.StartStreamd(t, kit.Binary))
 	release := theirs.release()
 	both := func(words ...string) (a, b resp.Value) {

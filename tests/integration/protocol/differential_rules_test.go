@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/tests/integration/internal/kit"
 )
 
 // judge compares the replies of one session.
@@ -45,6 +48,9 @@ func (j *judge) sameAll(queued [][]string, ours, theirs resp.Value) bool {
 	for i, words := range queued {
 		if !j.sameReply(words, ours.Elems[i], theirs.Elems[i]) {
 			return false
+		}
+		if j.stop {
+			break
 		}
 	}
 	return true
@@ -94,7 +100,7 @@ func equalReplies(a, b resp.Value) bool {
 	if a.Kind == nearly {
 		x, ok1 := a.Int()
 		y, ok2 := b.Int()
-		return ok1 && ok2 && (x < 0) == (y < 0) && max(x-y, y-x) < 60_000
+		return ok1 && ok2 && min(x, 0) == min(y, 0) && max(x-y, y-x) < 60_000
 	}
 	if !bytes.Equal(a.Text, b.Text) && !(generatedID.Match(a.Text) && generatedID.Match(b.Text)) {
 		return false
@@ -163,10 +169,17 @@ var masks = []struct {
 		each(v, func(row *resp.Value) { drop(row, "entries-read", "lag") })
 		each(field(v, "groups"), func(group *resp.Value) { drop(group, "entries-read", "lag") })
 	}},
+	{name: "the lag is never negative", until: never, applies: is("XINFO"), mask: func(v *resp.Value) {
+		each(v, clampLag)
+		each(field(v, "groups"), clampLag)
+	}},
 	{name: "times to live pass", until: never, applies: is("PTTL"), mask: timed},
 	{name: "deadlines were set at another time", until: never, applies: is("PEXPIRETIME"), mask: timed},
 	{name: "times to live pass", until: never, applies: is("TTL"), mask: timed},
 	{name: "deadlines were set at another time", until: never, applies: is("EXPIRETIME"), mask: timed},
+	{name: "times of fields pass", until: never, applies: isOneOf("HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME"),
+		mask: func(v *resp.Value) { each(v, timed) }},
+	{name: "idle times order claimed entries", until: never, applies: readsClaiming, mask: sortedClaims},
 	{name: "order of keys", until: never, applies: is("KEYS"), mask: sorted},
 	{name: "order of names", until: never, applies: is("CONFIG", "GET"), mask: sorted},
 	{name: "pages of keys", until: never, applies: is("SCAN"), mask: func(v *resp.Value) {
@@ -188,7 +201,8 @@ var masks = []struct {
 	{name: "idle time of keys, wrong for shared integers", until: never, applies: is("OBJECT", "IDLETIME"), mask: shapeOnly},
 	{name: "help texts are free", until: never, applies: is("XGROUP", "HELP"), mask: firstLine},
 	{name: "help texts are free", until: never, applies: is("XINFO", "HELP"), mask: firstLine},
-	{name: "versions and ids", until: never, applies: is("HELLO"), mask: func(v *resp.Value) { drop(v, "version", "id") }},
+	{name: "versions, ids and modules", until: never, applies: is("HELLO"),
+		mask: func(v *resp.Value) { drop(v, "version", "id", "modules") }},
 	{name: "clocks", until: never, applies: is("TIME"), mask: func(v *resp.Value) { each(v, shapeOnly) }},
 }
 
@@ -235,14 +249,15 @@ var explanations = []struct {
 		}},
 	{name: "7.2 serves a waiting reader from all its keys, not only from the one that woke it", until: "7.2", stop: true, applies: servesMore},
 	{name: "7.2 serves who waits for elements from the first of its keys that has any, not from the one that woke it", until: "7.2", stop: true, applies: servesFirst},
-	{name: "7.4 an end before the first byte is no byte", until: "7.4", applies: func(words []string, ours, theirs resp.Value) bool {
-		return (words[0] == "GETRANGE" || words[0] == "SUBSTR") && len(ours.Text) == 0 && len(theirs.Text) == 1
-	}},
 	{name: "7.2 judges a range of bits before it looks at the key", until: "7.2", applies: func(words []string, ours, _ resp.Value) bool {
 		return (words[0] == "BITCOUNT" || words[0] == "BITPOS") && ours.Kind == '-'
 	}},
 	{name: "8.2 finds the keys of XREAD as its parser does", until: "8.2", applies: func(words []string, _, _ resp.Value) bool {
 		return is("COMMAND", "GETKEYS", "XREAD")(words) || is("COMMAND", "GETKEYS", "XREADGROUP")(words)
+	}},
+	{name: "COMMAND GETKEYS finds no keys in a malformed read", until: never, applies: func(words []string, ours, _ resp.Value) bool {
+		reads := is("COMMAND", "GETKEYS", "XREAD")(words) || is("COMMAND", "GETKEYS", "XREADGROUP")(words)
+		return reads && ours.Kind == '-' && isMalformed(words[2:])
 	}},
 	{name: "a star matches the empty name too", until: never, applies: func(words []string, ours, theirs resp.Value) bool {
 		if !is("SCAN")(words) && !is("KEYS")(words) {
@@ -259,13 +274,30 @@ var explanations = []struct {
 		return strings.HasPrefix(words[0], "SORT") && slices.Contains(words, "ALPHA") && len(ours.Elems) == len(theirs.Elems) &&
 			strings.Contains(ours.String()+theirs.String(), `\x00`)
 	}},
-	{name: "SORT of Redis fails where an earlier command met a number out of range, whose errno is still there", until: never, stop: true,
+	{name: "SORT of Redis fails where an earlier command met a number out of range, whose errno is still there", until: "8.8", stop: true,
 		applies: func(words []string, ours, theirs resp.Value) bool {
-			return strings.HasPrefix(words[0], "SORT") && ours.Kind != '-' && string(theirs.Text) == "ERR One or more scores can't be converted into double"
+			return strings.HasPrefix(words[0], "SORT") && ours.Kind != '-' && string(theirs.Text) == errSortScore
 		}},
-	{name: "8.0 sorts no numbers with a plus sign or in hexadecimal", until: "8.0", stop: true, applies: func(words []string, ours, theirs resp.Value) bool {
-		return strings.HasPrefix(words[0], "SORT") && theirs.Kind != '-' && string(ours.Text) == "ERR One or more scores can't be converted into double"
+	{name: "SORT takes an empty text as 0, and ends a number at a zero byte", until: never, stop: true,
+		applies: func(words []string, ours, theirs resp.Value) bool {
+			if ours.Kind == '-' || string(theirs.Text) != errSortScore {
+				return false
+			}
+			hidesNumbers := func(w string) bool { return w == "BY" || w == "GET" || w == "LIMIT" || w == "STORE" }
+			isOdd := func(v resp.Value) bool { return len(v.Text) == 0 || bytes.IndexByte(v.Text, 0) >= 0 }
+			return slices.ContainsFunc(words, hidesNumbers) || slices.ContainsFunc(ours.Elems, isOdd)
+		}},
+	{name: "SORT stores no numbers with a plus sign or in hexadecimal", until: never, stop: true,
+		applies: func(words []string, ours, theirs resp.Value) bool {
+			return slices.Contains(words, "STORE") && theirs.Kind == ':' && string(ours.Text) == errSortScore
+		}},
+	{name: "8.8 sorts no numbers that follow a blank", until: "8.8", applies: func(_ []string, ours, theirs resp.Value) bool {
+		return theirs.Kind == '*' && string(ours.Text) == errSortScore
 	}},
+	{name: "CONFIG GET shows the classes of events that A does not include", until: never,
+		applies: func(words []string, ours, theirs resp.Value) bool {
+			return is("CONFIG", "GET")(words) && strings.Replace(ours.String(), "AnEoc", "AE", 1) == theirs.String()
+		}},
 	{name: "COPY knows the number of databases only after its syntax", until: never,
 		applies: func(words []string, ours, theirs resp.Value) bool {
 			return words[0] == "COPY" && ours.Kind == '-' && string(theirs.Text) == string(resp.ErrDBIndex)
@@ -278,17 +310,96 @@ var explanations = []struct {
 	}},
 	{name: "7.2 packs small sets of texts", until: "7.2", applies: texts("listpack", "hashtable")},
 	{name: "7.2 sees that a timeout is too long before it is negative", until: "7.2", applies: texts("ERR timeout is out of range", "ERR timeout is negative")},
+	{name: "a command that sets no deadline leaves the encoding of a hash alone", until: never, applies: texts("listpack", "listpackex")},
+	{name: "XSETID lowers entries-read", until: never, stop: true, applies: func(words []string, ours, theirs resp.Value) bool {
+		return is("XINFO", "STREAM")(words) && readsTooMany(theirs) && !readsTooMany(ours)
+	}},
+	{name: "8.10 reads all 64 bits of the index of LSET", until: "8.10", stop: true,
+		applies: func(words []string, ours, theirs resp.Value) bool {
+			return words[0] == "LSET" && texts("ERR index out of range", "OK")(words, ours, theirs) && len(words[2]) > 9
+		}},
+	{name: "8.10 refuses NX and XX after a condition of SET", until: "8.10", stop: true,
+		applies: func(words []string, ours, _ resp.Value) bool {
+			at := slices.IndexFunc(words, func(w string) bool { return strings.HasPrefix(w, "IF") })
+			return words[0] == "SET" && at > 0 && string(ours.Text) == string(resp.ErrSyntax) &&
+				(slices.Contains(words[at:], "NX") || slices.Contains(words[at:], "XX"))
+		}},
+	{name: "8.8 mentions no arguments of an unknown command that has none", until: "8.8",
+		applies: func(_ []string, ours, theirs resp.Value) bool {
+			return ours.Kind == '-' && string(theirs.Text) == string(ours.Text)+", with args beginning with: "
+		}},
 	{name: "7.2 packs small lists", until: "7.2", applies: texts("listpack", "quicklist")},
-	{name: "small integers are shared, and values with the command that set them", until: never, applies: func(words []string, ours, theirs resp.Value) bool {
+	{name: "small integers are shared, and values with the command that set them", until: "8.8", applies: func(words []string, ours, theirs resp.Value) bool {
 		return is("OBJECT", "REFCOUNT")(words) && ours.Kind == ':' && theirs.Kind == ':'
 	}},
 }
+
+const errSortScore = "ERR One or more scores can't be converted into double"
 
 // is tells whether a command begins with words.
 func is(words ...string) func([]string) bool {
 	return func(command []string) bool {
 		return len(command) >= len(words) && slices.Equal(command[:len(words)], words)
 	}
+}
+
+// isOneOf reports whether a command has one of the names.
+func isOneOf(names ...string) func([]string) bool {
+	return func(command []string) bool { return slices.Contains(names, command[0]) }
+}
+
+// readsTooMany reports whether XINFO STREAM FULL shows a group that read more than was added.
+func readsTooMany(info resp.Value) bool {
+	added, groups := field(&info, "entries-added"), field(&info, "groups")
+	if added == nil || groups == nil {
+		return false
+	}
+	limit, _ := added.Int()
+	return slices.ContainsFunc(groups.Elems, func(group resp.Value) bool {
+		read := field(&group, "entries-read")
+		if read == nil {
+			return false
+		}
+		n, _ := read.Int()
+		return n > limit
+	})
+}
+
+// isMalformed reports whether streamd's parser refuses a command.
+func isMalformed(words []string) bool {
+	args := kit.ToArgs(words)
+	row, err := kit.Commands.Find(args)
+	if err != nil {
+		return true
+	}
+	var op machine.Op
+	_, err = row.Parse(args, &op)
+	return err != nil || op.Err != nil
+}
+
+func clampLag(group *resp.Value) {
+	if lag := field(group, "lag"); lag != nil && bytes.HasPrefix(lag.Text, []byte("-")) {
+		lag.Text = []byte("0")
+	}
+}
+
+func readsClaiming(words []string) bool {
+	return words[0] == "XREADGROUP" && slices.Contains(words, "CLAIM")
+}
+
+// sortedClaims orders the entries in a reply of XREADGROUP with CLAIM by id, and masks their idle
+// times.
+func sortedClaims(v *resp.Value) {
+	if len(v.Elems) == 0 || len(v.Elems[0].Elems) != 4 {
+		each(v, sortedClaims)
+		return
+	}
+	each(v, func(entry *resp.Value) { timedAt(entry, 2) })
+	slices.SortStableFunc(v.Elems, func(a, b resp.Value) int {
+		aMS, aSeq, _ := strings.Cut(string(a.Elems[0].Text), "-")
+		bMS, bSeq, _ := strings.Cut(string(b.Elems[0].Text), "-")
+		return cmp.Or(len(aMS)-len(bMS), strings.Compare(aMS, bMS), len(aSeq)-len(bSeq), strings.Compare(aSeq, bSeq))
+	})
 }
 
 func texts(ours, theirs string) func([]string, resp.Value, resp.Value) bool {
@@ -438,6 +549,9 @@ func (u unit) movesCounters() bool {
 func sameNumbers(ours, theirs resp.Value) bool {
 	if ours.Kind != theirs.Kind || !slices.EqualFunc(ours.Elems, theirs.Elems, sameNumbers) {
 		return false
+	}
+	if ours.Kind == ':' {
+		return bytes.Equal(ours.Text, theirs.Text)
 	}
 	a, err := strconv.ParseFloat(string(ours.Text), 64)
 	b, also := strconv.ParseFloat(string(theirs.Text), 64)

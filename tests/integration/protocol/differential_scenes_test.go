@@ -18,6 +18,7 @@ func (g *gen) events() {
 			for range 3 {
 				g.units = append(g.units, g.unit(mixedMakers))
 			}
+			g.units = append(g.units, g.unit(hashMakers))
 		}
 		g.subscriber("(drain)")
 	}

@@ -14,13 +14,16 @@ var streamOnly = []maker{
 	{30, (*gen).xadd}, {4, (*gen).xtrim}, {6, (*gen).xdel}, {3, (*gen).xlen}, {7, (*gen).xrange}, {6, (*gen).xread},
 	{16, (*gen).xreadgroup}, {7, (*gen).xack}, {7, (*gen).xclaim}, {5, (*gen).xautoclaim}, {7, (*gen).xpending},
 	{5, (*gen).xgroup}, {9, (*gen).xinfo}, {2, (*gen).xsetid}, {1, (*gen).del}, {1, (*gen).dump},
+	since8(6, (*gen).xdelex, (*gen).xack), since8(5, (*gen).xnack, (*gen).xclaim),
+	since8(3, (*gen).readClaiming, (*gen).xreadgroup), since8(6, (*gen).idempotent, (*gen).xadd),
 }
 
 func (g *gen) xadd() [][]string {
 	key := g.key()
 	w := []string{g.keyword("XADD"), key}
 	if g.chance(25) {
-		w = append(w, g.options(opt(20, "NOMKSTREAM"), opt(85, g.trim(key)...))...)
+		trim := g.trim(key)
+		w = append(w, g.options(opt(20, "NOMKSTREAM"), opt(85, trim...), g.trimReferences(trim))...)
 	}
 	w = append(w, g.newID(key))
 	return lineOf(g.damage(append(w, g.fields()...))...)
@@ -71,6 +74,7 @@ func (g *gen) xtrim() [][]string {
 	if g.chance(3) {
 		w = append(w, g.trim(key)...)
 	}
+	w = append(w, g.options(g.trimReferences(w[2:]))...)
 	return lineOf(g.damage(w)...)
 }
 
@@ -212,10 +216,7 @@ func (g *gen) xpending() [][]string {
 
 func (g *gen) xgroup() [][]string {
 	key, group := g.groupKey(), g.group()
-	read := opt(0, "ENTRIESREAD")
-	if !g.newer("8.0") { // 8.2.2 lowers a count that is too high
-		read = opt(15, "ENTRIESREAD", g.orBadInt(g.pick("0", "1", "3", "100", "-1", "-2")))
-	}
+	read := opt(15, "ENTRIESREAD", g.orBadInt(g.pick("0", "1", "3", "100", "-1", "-2")))
 	w := []string{"XGROUP"}
 	switch g.IntN(14) {
 	case 0, 1, 2, 3:
@@ -265,7 +266,10 @@ func (g *gen) xsetid() [][]string {
 	}
 	w := append([]string{"XSETID", key, g.orBadID(id)}, g.options(opt(40, "ENTRIESADDED", g.orBadInt(g.pick("0", "1", "10", "50", "100", "-1"))),
 		opt(40, "MAXDELETEDID", g.orBadID(g.pick("0-0", "1-0", g.id(key)))))...)
-	return lineOf(g.damage(w)...)
+	if len(w) == 3 {
+		return lineOf(g.damage(w)...)
+	}
+	return [][]string{g.tail(w), {"XINFO", "STREAM", key, "FULL", "COUNT", "1"}} // see readsTooMany
 }
 
 // del deletes a key; mostly ids begin anew, and the group is created again.

@@ -17,7 +17,8 @@ import (
 var (
 	diffCommands = flag.Int("commands", 0, "commands that the differential test sends; 0: as many as there is time for")
 	diffSession  = flag.Int("session", -1, "the one session of the seed to play, -1 all")
-	diffServer   = flag.String("redis", "redis-server", "the Redis that the differential test compares with")
+	diffFailures = flag.Int("failures", 1, "how many sessions may differ before the differential test ends")
+	diffServer   = flag.String("redis", "", "the only Redis that the differential tests compare with")
 )
 
 // TestDifferential plays generated sessions on streamd and on a real Redis and compares every reply. What may differ, because
@@ -28,8 +29,12 @@ var (
 //	go test ./tests/integration/protocol -run Differential -commands 2000000 -timeout 1h
 func TestDifferential(t *testing.T) {
 	t.Parallel()
+	eachRedis(t, compareSessions)
+}
+
+func compareSessions(t *testing.T, path string) {
 	seed := suite.Seed(t)
-	theirs := startRedisAt(t, kit.Tool(t, *diffServer))
+	theirs := kit.StartRedisAt(t, path)
 	ours := kit.StartStreamd(t, kit.PlainBinary) // the transcripts run these commands with the race detector
 	d := &duel{ours: newSide(t, ours), theirs: newSide(t, theirs)}
 	d.release = d.theirs.release()
@@ -42,13 +47,15 @@ func TestDifferential(t *testing.T) {
 		first, last = *diffSession, *diffSession+1
 	}
 	started, shapes := time.Now(), map[string]int{}
-	for n := first; n < last && commands < *diffCommands; n++ {
+	failures := 0
+	for n := first; n < last && commands < *diffCommands && failures < *diffFailures; n++ {
 		s := newSession(seed, n, d.release)
 		sessions++
 		commands += s.size()
 		shapes[s.shape] += s.size()
 		if diff := d.play(s, s.units); diff != nil {
-			t.Fatalf("seed %d, session %d (%s): %s", seed, n, s.shape, d.report(s, diff))
+			t.Errorf("seed %d, session %d (%s): %s", seed, n, s.shape, d.report(s, diff))
+			failures++
 		}
 	}
 	t.Logf("%d commands in %d sessions %v, %.1f s; explained: %v", commands, sessions, shapes, time.Since(started).Seconds(), d.explained)
@@ -258,10 +265,11 @@ func cut(s string) string {
 	return s
 }
 
-// startRedisAt starts the real redis-server at path.
-func startRedisAt(t *testing.T, path string) *kit.Process {
-	t.Helper()
-	p := kit.NewProcess(t, path)
-	p.Args = []string{"--port", "0", "--unixsocket", p.Sock, "--dir", p.Dir, "--save", "", "--appendonly", "no"}
-	return p.Launch()
+// eachRedis runs test with the Redis of the flag -redis, or else with each one that the kit knows.
+func eachRedis(t *testing.T, test func(t *testing.T, path string)) {
+	if *diffServer != "" {
+		test(t, kit.Tool(t, *diffServer))
+		return
+	}
+	kit.EachRedis(t, test)
 }

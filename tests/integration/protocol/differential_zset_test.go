@@ -163,6 +163,9 @@ func (g *gen) zcombine() [][]string {
 	}
 	weights := opt(40, append([]string{"WEIGHTS"}, "2", g.score())...)
 	aggregate := opt(40, "AGGREGATE", g.pick("SUM", "MIN", "MAX", "FOO"))
+	if g.newer("8.8") && g.chance(20) {
+		aggregate = opt(40, "AGGREGATE", "COUNT")
+	}
 	switch g.IntN(8) {
 	case 7:
 		return lineOf(append([]string{g.pick("SADD", "SADD", "SREM"), "set"}, g.someMembers()...)...)
