@@ -17,7 +17,7 @@ import (
 // TestMemoryLimitOfCgroup2 reads the limit from files like those of cgroup v2. A process in a mount
 // namespace of its own sees them in place of the real ones.
 func TestMemoryLimitOfCgroup2(t *testing.T) {
-	const where = "STREAMD_TEST_CGROUP"
+	const where = "TEST_CGROUP"
 	if dir := os.Getenv(where); dir != "" {
 		if err := showCgroup(dir); err != nil {
 			fmt.Println("no namespace:", err)
