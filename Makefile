@@ -21,6 +21,7 @@ test: ## the full run, with the race detector on what has goroutines
 	tests/full
 
 # SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
+# TIER=quick limits the suite last-release to the quick tests of that release.
 SOURCES ?= .
 suites: build ## all that is too long for CI, and the tests that other projects have for a Redis (port 6379)
 	tests/others/run bin/streamd "$(SOURCES)" $(SUITES)

@@ -128,7 +128,7 @@ cmd/streamd/internal/sysmon < cmd/streamd
 
 # Tests and tools
 NONE < packaging/nestprofile
-NONE < tests/mutants, tests/race, tests/suite
+NONE < tests/lastrelease, tests/mutants, tests/race, tests/suite
 aof < aof/crashfs
 server/backup/uploader < cmd/streamd/internal/restore
 server/backup/objects, tests/suite < tests/s3test

@@ -1,0 +1,42 @@
+package lastrelease
+
+// correction replaces a text with which a released test expects a wrong result. The test must pass
+// with the correction, and fail without it.
+type correction struct {
+	wrong     string // what the release did wrong
+	pkg, test string
+	files     string // a glob, from the root of the repository
+	old, new  string // every old in the files is replaced
+}
+
+// corrections has the expected failures, by the version of the release. Only those of the last
+// release are used.
+var corrections = map[string][]correction{
+	"0.6.0": {
+		inTranscripts("the error for an unknown command announced arguments although there were none",
+			"errors", ", with args beginning with: \n", "\n"),
+		inTranscripts("a GETRANGE that ends before the string gave nothing; Redis gives the first byte",
+			"set", "GETRANGE ap -200 -100\n\"\"", "GETRANGE ap -200 -100\n\"h\""),
+	},
+}
+
+// inTranscripts corrects a text in all transcripts. failing names one that has it.
+func inTranscripts(wrong, failing, old, new string) correction {
+	return correction{
+		wrong: wrong,
+		pkg:   "./tests/integration/protocol",
+		test:  "TestTranscriptSocket/" + failing,
+		files: "tests/integration/testdata/transcripts/*.txt",
+		old:   old,
+		new:   new,
+	}
+}
+
+// leftOut lists the tests that do not judge today's behaviour.
+var leftOut = []string{
+	"TestTranscriptRedis",            // tests the transcripts, without a streamd
+	"TestEveryCommandHasATranscript", // fails for each new command
+	"TestEveryOptionHasATranscript",  // fails for each new option
+	"TestWriteReleaseData",           // needs -write-release
+	"TestTorture",                    // needs -hours
+}
