@@ -37,6 +37,9 @@ type mutant struct {
 	edits []edit
 	pkg   string // of the test, from the root of the repository
 	test  string
+	// builds has the flags of a test that builds the sources itself. It gets -overlay too.
+	builds []string
+	says   string // a text that the failure must have
 }
 
 // Why a mutant proves nothing, or the tests do not.
@@ -171,14 +174,20 @@ func (m *mutant) kill(ctx context.Context, root, dir string) (output string, err
 	if err != nil {
 		return out, fmt.Errorf("%w: %w", errBuild, err)
 	}
-	out, err = execute(ctx, testWithin+10*time.Second, filepath.Join(root, m.pkg), binary,
-		"-test.run", "^"+m.test+"$", "-test.timeout", testWithin.String(), "-test.failfast")
+	args := []string{"-test.run", "^" + m.test + "$", "-test.failfast"}
+	within := testWithin
+	if m.builds != nil {
+		args = slices.Concat(args, m.builds, []string{"-overlay", list})
+		within += buildWithin
+	}
+	args = append(args, "-test.timeout", within.String())
+	out, err = execute(ctx, within+10*time.Second, filepath.Join(root, m.pkg), binary, args...)
 	_ = os.Remove(binary)
 	failed := slices.ContainsFunc(strings.Split(out, "\n"), func(line string) bool { return strings.HasPrefix(line, "--- FAIL: "+m.test+" ") })
 	switch {
 	case err == nil:
 		return out, errSurvived
-	case !failed || strings.Contains(out, "panic: test timed out"):
+	case !failed || !strings.Contains(out, m.says) || strings.Contains(out, "panic: test timed out"):
 		return out, fmt.Errorf("%w: %w", errOther, err)
 	}
 	return out, nil

@@ -3,7 +3,7 @@ package mutants
 // mutants are the mistakes. The first of each kind is tried in CI; what is long, with -all.
 func mutants() []mutant {
 	var list []mutant
-	for _, part := range [][]mutant{storage(), raftRules(), answers(), state()} {
+	for _, part := range [][]mutant{storage(), raftRules(), answers(), state(), promises()} {
 		list = append(list, part...)
 	}
 	return list
@@ -277,6 +277,18 @@ func state() []mutant {
 			name: "delayed entries are not in snapshots", pkg: "server/machine", test: "TestSnapshotBringsBackAll",
 			edits: []edit{{"stream/extcodec.go", "e.num(uint64(x.delayed.n))", "e.num(0)"},
 				{"stream/extcodec.go", "if q.n == 0 {", "if q.n >= 0 {"}},
+		},
+	}
+}
+
+// promises are changes of behaviour that users of the last release rely on.
+func promises() []mutant {
+	return []mutant{
+		{
+			name: "another exit code for wrong usage", pkg: "tests/lastrelease", test: "TestLastRelease",
+			edits:  []edit{{"cmd/streamd/advice.go", "exitUsage    = 2", "exitUsage    = 64"}},
+			builds: []string{"-tier=quick", "-packages=./tests/integration/tools", "-tests=^TestBenchSuiteRefuses$"},
+			says:   "exit status 64, want exit code 2",
 		},
 	}
 }
