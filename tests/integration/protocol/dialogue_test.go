@@ -25,6 +25,7 @@ import (
 //	@within 400    the replies up to @end hold only for so many milliseconds; a wrong one after that
 //	               time plays these steps again, so they must be repeatable
 //	@since 7.2     the next exchange needs this release, when a real Redis is asked; @since-all for the whole file
+//	@until 8.8     from this release on Redis answers the next exchange differently: see docs/compatibility.md
 //	@streamd-only reason    not for a real Redis
 //	@alone reason  the next exchange is about one machine alone; @alone-all for the whole file
 //	@leader reason the next exchange is about the node that carries commands out, not one that forwards them; @leader-all
@@ -53,6 +54,7 @@ type step struct {
 	alone   bool   // not for a cluster
 	leader  bool   // not for a node that forwards
 	since   string
+	until   string
 	waitMS  int
 	restart bool       // a restart before this step loses nothing that the dialogue relies on
 	within  *timeLimit // shared by the steps of one @within; nil outside
@@ -107,6 +109,7 @@ type dialogueParser struct {
 	n       int
 	open    *step // waits for its reply line
 	since   string
+	until   string
 	cluster string
 	forward string
 	alone   bool
@@ -153,6 +156,8 @@ func (p *dialogueParser) line(text string) error {
 
 func (p *dialogueParser) add(s step) {
 	s.within = p.within
+	s.until = p.until
+	p.until = ""
 	p.d.steps = append(p.d.steps, s)
 	p.since, p.cluster, p.forward, p.alone, p.leader = "", "", "", false, false
 }
@@ -162,6 +167,8 @@ func (p *dialogueParser) directive(text string) error {
 	switch name {
 	case "since":
 		p.since = value
+	case "until":
+		p.until = value
 	case "since-all":
 		p.d.since = value
 	case "streamd-only":

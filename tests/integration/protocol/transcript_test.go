@@ -34,7 +34,10 @@ type stage struct {
 
 // omits reports whether a step is not for this stage.
 func (st stage) omits(s step) bool {
-	return st.version != "" && older(st.version, s.since) || st.cluster && s.alone || st.forward && s.leader
+	if st.version != "" {
+		return older(st.version, s.since) || s.until != "" && !older(st.version, s.until)
+	}
+	return st.cluster && s.alone || st.forward && s.leader
 }
 
 // TestTranscriptMemory plays every transcript on a server inside the test's process that keeps no log, with one event loop and
