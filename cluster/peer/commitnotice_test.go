@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -142,6 +143,7 @@ func TestHeartbeatsLeaveTogether(t *testing.T) {
 			return time.Since(began)
 		}
 		beat(groups[0]) // connects
+		synctest.Wait() // a writer that is still at work would take the next heartbeat along
 		took := make(chan time.Duration, len(groups))
 		for i, g := range groups {
 			go func() {
