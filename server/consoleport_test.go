@@ -14,6 +14,7 @@ import (
 // TestConsolePort: the console gets its usual port only where clients come in at 127.0.0.1 too, and
 // a port that is taken is no error.
 func TestConsolePort(t *testing.T) {
+	suite.NeedFiles(t, minConsoleFiles)
 	for _, tt := range []struct {
 		bind          string
 		taken, served bool

@@ -257,6 +257,9 @@ func TestClusterErrorsOnTheCommandLine(t *testing.T) {
 }
 
 func TestDemoRefusesPortsInUse(t *testing.T) {
+	if _, err := os.Executable(); err != nil {
+		t.Skipf("the demo cannot find its program: %v", err)
+	}
 	n := newFakeNode(t)
 	dir := filepath.Join(t.TempDir(), "demo")
 	code, stdout, stderr := streamd("cluster", "demo", "--dir", dir, "--port", strconv.Itoa(n.port(t)))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // TestMain runs the tests with the poller of Linux, and in a second process with the poller of
@@ -18,6 +19,7 @@ func TestMain(m *testing.M) { os.Exit(runBoth(m)) }
 
 func runBoth(m *testing.M) int {
 	flag.Parse()
+	suite.CleanEnvironment(settings.PollerVariable)
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
 	if runtime.GOOS != "linux" || os.Getenv(settings.PollerVariable) != "" || value("bench")+value("fuzz")+value("list") != "" {
 		return m.Run()

@@ -32,6 +32,6 @@ func NeedFiles(t testing.TB, n uint32) {
 		t.Fatal(err)
 	}
 	if uint64(limit.Cur) < uint64(n) {
-		Missing(t, fmt.Sprintf("the test opens up to %d files, and the limit is %d", n, limit.Cur))
+		Missing(t, fmt.Sprintf("the test needs a limit of %d open files, and has %d", n, limit.Cur))
 	}
 }

@@ -19,8 +19,8 @@ func TestUntriedToolsAreSkipped(t *testing.T) {
 		{"unlisted", "", "ruby", "echo ruby 3.1.2", false},
 		{"full run", "all", "redis-server", "echo Redis server v=9.0.0", !testing.Short()},
 	} {
-		used := false
 		t.Run(c.name, func(t *testing.T) {
+			used := false // Tool does not return if it skips
 			dir := t.TempDir()
 			path := filepath.Join(dir, c.program)
 			if err := os.WriteFile(path, []byte("#!/bin/sh\n"+c.script), 0o700); err != nil {

@@ -3,6 +3,7 @@ package migration
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,7 +18,8 @@ import (
 func followBy(t *testing.T, source, node *kit.Process, more ...string) {
 	t.Helper()
 	cmd := suite.Start(t, kit.Command(t, kit.Binary, append([]string{"import", source.Addr, "--to", node.Addr, "--follow"}, more...)...))
-	kit.Until(t, "progress is shown", func() bool { return cmd.Log.String() != "" })
+	warning := regexp.MustCompile(`^streamd: ps shows the passwords.*\n`) // without /proc
+	kit.Until(t, "progress is shown", func() bool { return warning.ReplaceAllString(cmd.Log.String(), "") != "" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

@@ -48,6 +48,7 @@ func listening(p *kit.Process) (ports []string) {
 // TestNoOtherPorts: besides the console, which can be switched off, the server opens no port unless
 // it is configured.
 func TestNoOtherPorts(t *testing.T) {
+	suite.NeedFiles(t, 1024) // with fewer the console stays off
 	for _, args := range [][]string{{"--http-port", "0"}, {"--console", "no"}, nil} {
 		p := kit.StartTCP(t, kit.Binary, args...)
 		p.InLog(`\bready\b`) // what it says about the console comes before
