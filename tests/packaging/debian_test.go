@@ -26,7 +26,7 @@ func distOf(r suite.Release) func() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		clone := filepath.Join(dir, "clone")
+		clone := filepath.Join(dir, "clone-"+r.Version)
 		const script = `git clone -q --shared --no-checkout ../.. "$0" && git -C "$0" checkout -q "$1"`
 		if out, err := exec.Command("sh", "-c", script, clone, r.Commit).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("check out release %s: %w\n%s", r.Version, err, out)
