@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof/crashfs"
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -152,7 +153,7 @@ func TestDiskReserve(t *testing.T) {
 	d.do("XGROUP CREATE s g 0", "SAVE")
 	d.do(fmt.Sprint("CONFIG SET stream-disk-reserve ", d.info("disk_free_bytes")+1<<30))
 	for _, command := range []string{"XADD s * f v", "SET k v", "EVAL redis.call('set','k','v') 0"} {
-		d.refuses(command, "OOM command not allowed when free disk space < 'stream-disk-reserve'.")
+		d.refuses(command, "OOM command not allowed when free disk space < 'stream-disk-reserve'."+string(oom.Quote))
 	}
 	files := d.files() // another one may be on its way, so their number need not fall
 	d.do("XREADGROUP GROUP g c COUNT 1 STREAMS s >", "XACK s g 1-0", "XTRIM s MAXLEN 700")

@@ -10,7 +10,8 @@ internal/slots < internal/journal, server/machine
 server/internal/budget, internal/decimal, internal/field, internal/rfc3339 < internal/filter
 resp, internal/filter < internal/policy
 internal/btrees, internal/filter < internal/totals
-resp < internal/library
+resp < internal/library, internal/oom
+internal/oom < server/machine, cmd/streamd/internal/connect
 
 # Values
 pages, internal/policy, internal/totals < stream

@@ -16,6 +16,7 @@ import (
 
 	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -37,7 +38,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return 0
 	}
-	text := strings.TrimSuffix(err.Error()+"\n"+advice(err), "\n")
+	text := strings.TrimSuffix(oom.Unquoted(err.Error())+"\n"+advice(err), "\n")
 	text = connect.HidePasswords(text, inputsOf(args))
 	_, _ = fmt.Fprintln(printable{stderr}, "streamd:", text) // there is nobody else to tell
 	return exitCode(err)

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -92,7 +93,7 @@ func act(v *visit) answer {
 	}
 	reply, err := v.carryOut(a, f, words)
 	if err != nil {
-		return v.report(notice{Text: err.Error(), Command: shownCommand(words), Failed: true})
+		return v.report(notice{Text: oom.Unquoted(err.Error()), Command: shownCommand(words), Failed: true})
 	}
 	return v.report(notice{Text: a.done(f, reply), Command: shownCommand(words)})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/streamd/streamd/groups"
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
@@ -101,5 +102,5 @@ func dueRetries(g *groups.Group, nowMS int64) (n int64) {
 
 func errCritical(key []byte, g *groups.Group, why string) error {
 	const text = "OOM the process takes nearly all memory of its container or machine, and in group '%.128s' of '%.128s' %s"
-	return resp.Error(fmt.Sprintf(text, g.Name(), key, why)).Safe()
+	return resp.Error(fmt.Sprintf(text, g.Name(), key, why)).Safe() + oom.Quote
 }

@@ -3,12 +3,15 @@ package executor_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/internal/oom"
 )
 
 // TestProcessMemory: commands that add data are refused before the system ends the process.
 // Commands that free memory or read are not.
 func TestProcessMemory(t *testing.T) {
-	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
+	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine." +
+		string(oom.Quote)
 	r := newRig(t)
 	r.talk("a: SET k v\na< +OK")
 	r.memory = 1 << 20

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/script"
@@ -42,9 +43,10 @@ type runningScript struct {
 	allowOOM bool
 	// wrote is true once the script may have written. From then on its commands are not refused for
 	// lack of memory.
-	wrote  bool
-	run    script.Run
-	output resp.Writer // the session's writer, while the session has one for replies to the script
+	wrote   bool
+	changed bool // a command of the script has written or published without an error
+	run     script.Run
+	output  resp.Writer // the session's writer, while the session has one for replies to the script
 
 	// Values of the session before the script's first change.
 	lastWrite uint64
@@ -98,6 +100,7 @@ func (ex *Executor) eval(c *call) {
 	}
 	r := ex.nextScript()
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
+	r.changed = false
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
@@ -112,11 +115,15 @@ func (ex *Executor) eval(c *call) {
 	if ex.replicated {
 		r.slots.begin(sc.Name(), r.run.Keys)
 	}
+	replyAt := s.W.Len()
 	r.output, r.run.Replies = s.W, &s.W // commands write their replies to the session
 	ended := ex.node.Scripts.Run(sc, &r.run, &r.output)
 	s.W, r.output = r.output, resp.Writer{}
 	r.run.Keys, r.run.Args, r.run.Replies = nil, nil, nil
 	r.end(ended)
+	if r.changed && !ended {
+		unquoteOOM(&s.W, replyAt)
+	}
 	if r.slots.crossed && ex.disk.scriptErr == nil {
 		ex.node.Stats.CrossSlotScripts++
 	}
@@ -125,6 +132,14 @@ func (ex *Executor) eval(c *call) {
 		ex.end(c)
 	}
 	c.spec, c.args = spec, args
+}
+
+// unquoteOOM removes the invitation to retry from the last reply, which begins at replyAt, if that
+// reply is an error.
+func unquoteOOM(w *resp.Writer, replyAt int) {
+	if reply := w.Buf[replyAt:]; len(reply) > 0 && reply[0] == '-' {
+		w.Buf = append(w.Buf[:replyAt], oom.Unquoted(string(reply))...)
+	}
 }
 
 // prepareScript returns the script of a command and how many keys it names, or an error if it
@@ -224,6 +239,8 @@ func (r *runningScript) call(args [][]byte) {
 	if failed {
 		ex.node.Stats.Error(s.W.LastError.Code())
 		r.mayGoOn()
+	} else if spec.Flags&command.Write != 0 || spec.Traits.Has(command.Publishes) {
+		r.changed = true
 	}
 	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {

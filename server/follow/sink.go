@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
@@ -371,7 +372,7 @@ func (k *sink) room(grows bool) error {
 func (k *sink) logBlocked(err error) {
 	if now := time.Now(); now.Sub(k.complained) >= time.Minute && err != resp.ErrClusterDown {
 		k.complained = now
-		k.all.logger.Error("cannot apply data from the source; replication is paused", "reason", err)
+		k.all.logger.Error("cannot apply data from the source; replication is paused", "reason", oom.Unquoted(err.Error()))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -149,7 +150,8 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 // TestTooLargeForTheProcess: a request for which there is no memory is refused while it arrives,
 // and the connection continues with the next request.
 func TestTooLargeForTheProcess(t *testing.T) {
-	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
+	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine." +
+		string(oom.Quote)
 	r := newRig(t, 1)
 	x, c := r.client(), r.client()
 	text := largeText(5)
@@ -172,7 +174,8 @@ func TestTooLargeForTheProcess(t *testing.T) {
 // value now, does not count against the next one, even before garbage is collected.
 func TestLargeRequestsCountOnce(t *testing.T) {
 	suite.Long(t, "it sends much data")
-	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine."
+	const full = "-OOM command not allowed when the process takes nearly all memory of its container or machine." +
+		string(oom.Quote)
 	// After ten seconds of its clock the server collects garbage, and would find the request under
 	// way among the live bytes. So the test moves the clock, by less than that.
 	var uptime atomic.Int64

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/internal/oom"
 )
 
 func TestMaxLenAndTrimMode(t *testing.T) {
@@ -215,14 +217,14 @@ func TestOverflowReject(t *testing.T) {
 		{`XADD s 1-0 f v`, ``},
 		{`XADD s 2-0 f v`, ``},
 		{`XADD s 2-0 f v`, `-ERR The ID specified in XADD is equal or smaller than the target stream top item`},
-		{`XADD s 3-0 f v`, `-OOM stream 's' is full (MAXLEN 2)`},
+		{`XADD s 3-0 f v`, `-OOM stream 's' is full (MAXLEN 2)` + string(oom.Quote)},
 		{`XCFGGET s`, `*58[…, "rejected", :1, …]`},
 		{`SLEEP 2000`, ``},
 		{`XCFGGET s`, `*58[…, "rejected", :1, …]`},
 		{`XDEL s 1-0`, ``},
 		{`XADD s 3-0 f v`, `"3-0"`},
 		{`XCFGSET s MAXLEN 0 MAXBYTES 64`, ``},
-		{`XADD s 4-0 f 0123456789012345678901234567890123456789012345678901234567890123`, `-OOM stream 's' is full (MAXBYTES 64)`},
+		{`XADD s 4-0 f 0123456789012345678901234567890123456789012345678901234567890123`, `-OOM stream 's' is full (MAXBYTES 64)` + string(oom.Quote)},
 		{`XLEN s`, `:2`},
 	})
 }

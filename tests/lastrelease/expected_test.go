@@ -17,6 +17,10 @@ var corrections = map[string][]correction{
 			"errors", ", with args beginning with: \n", "\n"),
 		inTranscripts("a GETRANGE that ends before the string gave nothing; Redis gives the first byte",
 			"set", "GETRANGE ap -200 -100\n\"\"", "GETRANGE ap -200 -100\n\"h\""),
+		quotesOOM("retention", "-OOM stream 'full' is full (MAXLEN 1)"),
+		quotesOOM("retention", "-OOM stream 'full' is full (MAXBYTES 4)"),
+		quotesOOM("xackadd", "-OOM stream '{s}out' is full (MAXLEN 1)"),
+		quotesOOM("xadd-unique", "-OOM stream 's' is full (MAXLEN 4)"),
 	},
 }
 
@@ -30,6 +34,12 @@ func inTranscripts(wrong, failing, old, new string) correction {
 		old:   old,
 		new:   new,
 	}
+}
+
+// quotesOOM adds Redis's sentence to an OOM reply in a transcript.
+func quotesOOM(failing, reply string) correction {
+	return inTranscripts("an OOM reply lacked the sentence after which clients of Redis retry", failing,
+		reply+"\n", reply+" [retry as for: OOM command not allowed when used memory > 'maxmemory'.]\n")
 }
 
 // leftOut lists the tests that do not judge today's behaviour.

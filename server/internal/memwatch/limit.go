@@ -3,11 +3,13 @@ package memwatch
 import (
 	"sync/atomic"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 )
 
 // ErrProcessFull answers commands that could make the system kill the process.
-const ErrProcessFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine."
+const ErrProcessFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine." +
+	oom.Quote
 
 // fullShare is the percentage of the process's memory limit up to which commands may add data. The
 // rest is for garbage until it is collected, for snapshots, and for the kernel's buffers of

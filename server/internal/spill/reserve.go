@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
@@ -11,7 +12,7 @@ import (
 )
 
 // ErrReserve is the reply, while disk space is short, to the commands that maxmemory would refuse.
-const ErrReserve resp.Error = "OOM command not allowed when free disk space < 'stream-disk-reserve'."
+const ErrReserve resp.Error = "OOM command not allowed when free disk space < 'stream-disk-reserve'." + oom.Quote
 
 // autoReserve returns the default reserve. usable is the free space plus the server's own files,
 // which is less than the volume if others share it.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -243,7 +244,7 @@ func overflow(m *machine.Machine, o *machine.Object, fields [][]byte, leaving st
 	}
 	o.Rejected++
 	m.Schedule(o)
-	return resp.Error(fmt.Sprintf("OOM stream '%.128s' is full (%s)", o.Key(), limit))
+	return resp.Error(fmt.Sprintf("OOM stream '%.128s' is full (%s)", o.Key(), limit)) + oom.Quote
 }
 
 // lacksRoom returns the option that keeps an entry out of o, "" if there is room. The entries

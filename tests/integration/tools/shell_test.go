@@ -138,6 +138,9 @@ func TestShellRefusals(t *testing.T) {
 		c.Do("XPOLICY", "SET", "p", "MATCH", key, key, limit, "OVERFLOW", "REJECT")
 		add := startShell(t, p.Sock, "add", key, file)
 		add.ends(1, "is full")
+		if strings.Contains(add.err.String(), "maxmemory") {
+			t.Errorf("add blames maxmemory: %s", add.err.String())
+		}
 		c.Do("XPOLICY", "DEL", "p")
 		skip := regexp.MustCompile(`--skip (\d+)`).FindStringSubmatch(add.err.String())[1]
 		startShell(t, p.Sock, "add", key, file, "--skip", skip).ends(0, "")
@@ -147,7 +150,7 @@ func TestShellRefusals(t *testing.T) {
 	c.Do("XGROUP", "CREATE", "queue", "g", "$", "MKSTREAM")
 	c.Do("XCFGSET", "queue", "MAXLEN", "10", "OVERFLOW", "REJECT")
 	add := startShell(t, p.Sock, "add", "queue", file)
-	add.shows("waiting for its consumers")
+	add.shows("(MAXLEN 10); waiting for its consumers")
 	c.Do("XCFGSET", "queue", "MAXLEN", "5000")
 	add.ends(0, "")
 	countsTo(t, startShell(t, p.Sock, "export", "queue").ends(0, ""), 3000)

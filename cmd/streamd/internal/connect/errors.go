@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -86,7 +87,7 @@ func (c *Conn) ReplyError(v resp.Value) error {
 			c.Addr, e.Login.FlagPrefix, e.Login.Variable(), resp.Error("NOAUTH"))
 	default:
 		text, _, _ := strings.Cut(err.Error(), ", with args beginning with") // they may be passwords
-		return fmt.Errorf("%s answered: %w", c.Addr, resp.Error(text))
+		return fmt.Errorf("%s answered: %w", c.Addr, resp.Error(oom.Unquoted(text)))
 	}
 }
 

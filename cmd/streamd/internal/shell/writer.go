@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
 )
@@ -102,7 +103,7 @@ func (w *writer) awaitRoom(refusal error, since time.Time) bool {
 		return false
 	}
 	if !w.toldFull {
-		w.Note(strings.TrimPrefix(refusal.Error(), "OOM ") + "; waiting for its consumers")
+		w.Note(strings.TrimPrefix(oom.Unquoted(refusal.Error()), "OOM ") + "; waiting for its consumers")
 		w.toldFull = true
 	}
 	time.Sleep(min(time.Since(since)+5*time.Millisecond, 200*time.Millisecond))
