@@ -31,7 +31,7 @@ func headline(text []byte) []byte {
 }
 
 // ErrorCause returns the headline of an error, with each word that contains a digit or an @
-// replaced by #. Status codes stay, because they tell causes apart.
+// replaced by #. Status codes stay, because they tell causes apart. So does a lone @.
 func ErrorCause(text []byte) []byte {
 	line := headline(CutError(text))
 	cause, before := make([]byte, 0, min(len(line), errorLineBytes)), []byte(nil)
@@ -41,7 +41,7 @@ func ErrorCause(text []byte) []byte {
 		case n == 0:
 			cause, line = append(cause, line[0]), line[1:]
 			continue
-		case varies && (n > 3 || !namesCode(before)):
+		case varies && len(bytes.Trim(line[:n], "@")) > 0 && (n > 3 || !namesCode(before)):
 			cause = append(cause, '#')
 		default:
 			cause = append(cause, line[:n]...)

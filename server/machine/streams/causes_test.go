@@ -13,6 +13,8 @@ func TestErrorCause(t *testing.T) {
 		"order 4711: bad amount 12,50.\n  at bill.js:7":   "order #: bad amount #.",
 		"no user ann.lee@example.com in ab-12f-c, Müller": "no user # in #, Müller",
 		"HTTP 503 for order 503":                          "HTTP 503 for order #",
+		"the address has no @":                            "the address has no @",
+		"no '@' or @@ in @ann, ann@ or 7":                 "no '@' or @@ in #, # or #",
 		"exit status 2":                                   "exit status 2",
 		trace + "KeyError: 'amount'\nmore":                "KeyError: 'amount'",
 		trace + "KeyError: 1\n\nDuring handling…\n\n" + trace + "ValueError: order 7\n": "ValueError: order #",
