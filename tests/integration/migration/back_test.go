@@ -95,7 +95,8 @@ func TestBackWithLosses(t *testing.T) {
 	c.Want("+OK", "SET", "k", "v")
 
 	runScript(r, "ACL SETUSER default +restore -eval")
-	wantParts(t, importing(t, 0, next, old, "--back", "--accept-skipped"), "left out 5: ")
+	wantParts(t, importing(t, 0, next, old, "--back", "--accept-skipped"), "left out 5: ",
+		"pausing writes for about ", "has saved")
 	r.Want(":3", "DBSIZE")
 	r.Want(c.Do("PEXPIRETIME", "s").String(), "PEXPIRETIME", "s")
 	r.Want(":1", "XACK", "s", "g", "1-0")

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,7 +15,7 @@ import (
 // this order, then Close. Before Finish, nothing lasting happens to the streamd: if this program
 // dies, its connections close, and the streamd serves on.
 type Back struct {
-	*Verifier // from the streamd to the Redis; Compared counts the keys of the current step
+	*Verifier // from the streamd to the Redis; Compared counts the keys of all steps
 	source    *handback
 	redis     *redisWriter
 	earlier   takeover // the result of earlier runs
@@ -25,6 +26,9 @@ type Back struct {
 	keysLeft   map[dbKey]Left // what the copy of each key lacks
 	othersLeft []Left
 	dry        bool // Check is running, so nothing is written
+
+	rounds int // begun so far
+	step   atomic.Pointer[backStep]
 }
 
 // dbKey is a key of the streamd.
@@ -113,20 +117,21 @@ func (b *Back) checkNotEmpty() error {
 // Copy copies all keys while clients write, then the keys that have changed meanwhile. Then it
 // pauses writes, copies the last changes, and has the Redis save them.
 func (b *Back) Copy(ctx context.Context) error {
-	b.compared.Store(0)
 	b.source.all = true
 	before := time.Duration(math.MaxInt64)
+	var took time.Duration
 	for range maxRounds {
 		began := time.Now()
 		if err := b.round(ctx); err != nil {
 			return err
 		}
-		took := time.Since(began)
+		took = time.Since(began)
 		if took < shortRound || took >= before/4*3 {
 			break
 		}
 		before = took
 	}
+	b.announcePause(took)
 	b.source.pausedSince = time.Now()
 	return b.finalRound(ctx)
 }
@@ -136,6 +141,7 @@ func (b *Back) finalRound(ctx context.Context) error {
 	if err := b.round(ctx); err != nil {
 		return err
 	}
+	b.beginStep(backStep{saving: true})
 	return b.save()
 }
 
@@ -145,11 +151,15 @@ func (b *Back) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.rounds++
 	if all {
+		b.beginStep(backStep{changed: allKeys})
 		if err := b.copyAll(ctx); err != nil {
 			return err
 		}
+		return b.endRound()
 	}
+	b.beginStep(backStep{changed: b.keepChosen(changed)})
 	for _, db := range slices.Sorted(maps.Keys(changed)) {
 		if err := b.copyChanged(db, changed[db]); err != nil {
 			return err

@@ -27,10 +27,19 @@ func (b *Back) copyAll(ctx context.Context) error {
 	return sweep(b.note)
 }
 
-// copyChanged copies those of the changed keys that are in the selection.
+// keepChosen drops the changed keys that are not in the selection, and counts the others.
+func (b *Back) keepChosen(changed map[int][][]byte) (count int64) {
+	for db, keys := range changed {
+		_, chosen := b.choice.target(db)
+		changed[db] = slices.DeleteFunc(keys, func(key []byte) bool { return !chosen || !b.choice.matches(key) })
+		count += int64(len(changed[db]))
+	}
+	return count
+}
+
+// copyChanged copies chosen keys again.
 func (b *Back) copyChanged(db int, keys [][]byte) error {
-	other, chosen := b.choice.target(db)
-	keys = slices.DeleteFunc(keys, func(key []byte) bool { return !chosen || !b.choice.matches(key) })
+	other, _ := b.choice.target(db)
 	for some := range slices.Chunk(keys, keysAtOnce) {
 		if err := b.copyKeys(db, other, some); err != nil {
 			return err

@@ -53,18 +53,22 @@ func (x *Run) goBack(ctx context.Context, from, to *Place, keepOpen func() bool)
 	if err != nil {
 		return err
 	}
-	step := func(what string, run func(context.Context) error) error {
-		defer x.watchKeys(what, total, func() int64 { return min(back.Compared(), total) })()
+	step := func(run func(context.Context) error) error {
 		err := run(ctx)
 		if ctx.Err() == nil {
 			return err
 		}
 		return errInterrupted
 	}
-	if err := step("looked at", back.Check); err != nil {
+	stop := x.watchKeys("looked at", total, func() int64 { return min(back.Compared(), total) })
+	err = step(back.Check)
+	stop()
+	if err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
-	err = step("copied", back.Copy)
+	stop = x.Line.Watch(func(time.Duration) string { return back.progress(total) })
+	defer stop()
+	err = step(back.Copy)
 	if !keepOpen() {
 		err = errInterrupted
 	}
@@ -73,6 +77,7 @@ func (x *Run) goBack(ctx context.Context, from, to *Place, keepOpen func() bool)
 			err, x.Target.Addr, x.Source.Addr)
 	}
 	held, err := back.Finish(context.WithoutCancel(ctx))
+	stop()
 	if err == nil {
 		x.say("%s has taken over: writes waited for %s, and %s refuses them now; %s",
 			x.Target.Addr, held.Round(time.Millisecond), x.Source.Addr, back.Skips())
