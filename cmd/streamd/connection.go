@@ -97,6 +97,7 @@ func (c *connection) once(ctx context.Context, at connect.Endpoint, run func(*co
 // --addr, or the one that a configuration file describes.
 func probing(cmd *cobra.Command, timeout time.Duration, run func(*connect.Conn) error) *cobra.Command {
 	var c connection
+	c.Probe = cmd.Name() == "ping" || cmd.Name() == "status"
 	c.defineServer(cmd, timeout, deadlineUsage)
 	cmd.Args = usage(cobra.MaximumNArgs(1))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

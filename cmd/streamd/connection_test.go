@@ -154,3 +154,21 @@ func TestHelpAndVersion(t *testing.T) {
 		t.Error(version)
 	}
 }
+
+// TestURLInTheImage uses a malformed URL, which a tool refuses if it reads it.
+func TestURLInTheImage(t *testing.T) {
+	t.Setenv("STREAMD_URL", "ann:s3cret@host:1")
+	t.Setenv("STREAMD_TLS_AUTH_CLIENTS", "wrong") // a tool that looks for the local server ends here
+	for bind, wildcard := range map[string]bool{"* -::*": true, "0.0.0.0": true, "127.0.0.1": false, "::1 *": false} {
+		t.Setenv("STREAMD_BIND", bind)
+		for _, line := range []string{"add s", "queues", "cluster status", "ping", "status --check"} {
+			want := "STREAMD_TLS_AUTH_CLIENTS"
+			if wildcard && line != "ping" && line != "status --check" {
+				want = "STREAMD_URL"
+			}
+			if code, _, stderr := streamd(strings.Fields(line)...); code != exitUsage || !strings.Contains(stderr, want) {
+				t.Errorf("%s with bind %s: exit code %d, want an error about %s: %s", line, bind, code, want, stderr)
+			}
+		}
+	}
+}

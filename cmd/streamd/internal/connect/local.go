@@ -24,12 +24,21 @@ var addressVariable = regexp.MustCompile(`^STREAMD_(PORT|BIND|UNIXSOCKET|REQUIRE
 // URLVariable names the server for all tools, in any form that ParseAddress reads.
 const URLVariable = "STREAMD_URL"
 
-// settingsNameServer reports whether variables of a server's settings give an address.
-func settingsNameServer() bool {
+// settingsNameServer reports whether variables of a server's settings give an address. Our image
+// always binds to wildcards, also where it runs only a tool, so these count only for a probe.
+func settingsNameServer(probe bool) bool {
 	return slices.ContainsFunc([]string{"PORT", "TLS_PORT", "BIND", "UNIXSOCKET"}, func(name string) bool {
 		value := strings.TrimSpace(os.Getenv(settings.EnvPrefix + name))
+		if name == "BIND" && !probe {
+			return slices.ContainsFunc(strings.Fields(value), namesHost)
+		}
 		return value != "" && !strings.HasPrefix(value, "tcp://") // Kubernetes sets these for a service "streamd"
 	})
+}
+
+// namesHost reports whether an address of the bind setting is not a wildcard.
+func namesHost(address string) bool {
+	return reachable([]string{address}) == strings.TrimPrefix(address, "-")
 }
 
 // findLocal finds the server that the settings describe.

@@ -14,6 +14,7 @@ import (
 // Login holds the TLS and authentication flags of a tool. They have the names of redis-cli's.
 type Login struct {
 	FlagPrefix             string // if a tool has two servers
+	Probe                  bool   // the tool is a health check, which asks the server of its own container
 	User, Password         string
 	TLS, Insecure          bool
 	CACert, Cert, Key, SNI string
@@ -32,7 +33,7 @@ func (l Login) Variable() string {
 // else the one in STREAMD_URL. The file may be "".
 func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	var lastPassword string
-	if url := os.Getenv(URLVariable); url != "" && addr == "" && file == "" && !settingsNameServer() {
+	if url := os.Getenv(URLVariable); url != "" && addr == "" && file == "" && !settingsNameServer(l.Probe) {
 		if e.Address, err = ParseAddress(url); err != nil {
 			return e, cli.Usagef("%s: %v", URLVariable, err)
 		}
