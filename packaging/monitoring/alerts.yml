@@ -33,6 +33,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The check {{ $labels.check }} fails on {{ $labels.instance }}: streamd status says what to do"
+      - alert: StreamdSourceAway
+        expr: streamd_source_up{job!=""} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gets no changes from the server that it follows: streamd status says why"
       - alert: StreamdWritesRefused
         expr: streamd_log_writable{job!=""} == 0
         labels: {severity: critical}

@@ -89,6 +89,7 @@ func alarms() map[string]alarm {
 		"StreamdKeyOnHold": {doing("SET k v"), func(r *rig) {
 			r.node.Machine.SetHolds([]machine.Hold{{Key: "k", Work: machine.WorkExpiry}})
 		}},
+		"StreamdSourceAway":    {sourceIn("connected"), sourceIn("connecting")},
 		"StreamdNoQuorum":      {member(facts.Online, 0), member(facts.Online, -1)},
 		"StreamdNodeAway":      {member(facts.Online, 0), member(facts.Suspect, 0)},
 		"StreamdReplicaBehind": {member(facts.Online, 0), countsAs(counted{lagMS: 11_000})},
@@ -104,6 +105,20 @@ func alarms() map[string]alarm {
 		"StreamdBackupFailing": backupWith(session.BackupStatus{Err: os.ErrPermission}),
 		"StreamdBackupGap":     backupWith(session.BackupStatus{Gaps: 1}),
 	}
+}
+
+// fixedSource reports the state of a link.
+type fixedSource struct {
+	session.Host
+	state string
+}
+
+func (s fixedSource) Following() *session.Following {
+	return &session.Following{State: s.state, Shards: []int{0}}
+}
+
+func sourceIn(state string) func(*rig) {
+	return func(r *rig) { r.ex.Look(func(n *session.Node) { n.Host = fixedSource{n.Host, state} }) }
 }
 
 // fixedDisk reports a status.

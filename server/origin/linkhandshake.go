@@ -2,6 +2,7 @@ package origin
 
 import (
 	"errors"
+	"io"
 	"strconv"
 	"strings"
 
@@ -79,6 +80,9 @@ func (c *conversation) psync(from Position) error {
 	}
 	words := strings.Fields(answer)
 	switch {
+	case strings.HasPrefix(answer, "-ERR unknown command") && c.isStreamd():
+		return c.link.refused("it is a streamd, and replication between streamd servers needs a cluster: " +
+			"see `streamd cluster --help`. `streamd import --scan` copies its keys once")
 	case strings.HasPrefix(answer, "-"):
 		return c.link.answered(command, answer)
 	case words[0] == "+CONTINUE" && from.ID != "":
@@ -95,6 +99,22 @@ func (c *conversation) psync(from Position) error {
 		}
 	}
 	return c.link.unavailable("it answers %s with %q", command, answer)
+}
+
+// isStreamd reports whether the source says that it is a streamd. The conversation cannot go on
+// afterwards.
+func (c *conversation) isStreamd() bool {
+	const maxInfoBytes = 64 << 10
+	if c.send(resp.AppendRequest(nil, "INFO", "server")) != nil {
+		return false
+	}
+	head, _ := c.in.line() // empty after an error
+	size, err := strconv.ParseInt(strings.TrimPrefix(head, "$"), 10, 64)
+	if err != nil {
+		return false
+	}
+	info, err := io.ReadAll(io.LimitReader(&c.in, min(size, maxInfoBytes)))
+	return err == nil && strings.Contains(string(info), "\nstreamd_version:")
 }
 
 // ask sends a request and returns the answer, one line.

@@ -40,6 +40,7 @@ var checks = []check{
 	{name: "dead-letters", server: checkDeadLetters},
 	{name: "data", server: checkData},
 	{name: "backup", server: checkBackup},
+	{name: "source", server: checkSource},
 	{name: "certificates", server: checkCertificates},
 	{name: "password", server: checkPassword},
 	{name: "schedules", server: checkSchedules},

@@ -28,12 +28,15 @@ type rig struct {
 	disk   fixedDisk
 	backup fixedUploader
 	used   int64
+	source *session.Following
 }
 
 func (*rig) NowMS() int64                   { return now.UnixMilli() }
 func (*rig) MostMemory() int64              { return 100 }
 func (r *rig) UsedMemory() int64            { return r.used }
 func (r *rig) LogStatus() session.LogStatus { return r.log }
+
+func (r *rig) Following() *session.Following { return r.source }
 
 type fixedDisk struct {
 	session.Disk
@@ -120,6 +123,10 @@ func TestFindings(t *testing.T) {
 		{"data", "snapshot failed", func(r *rig) { r.log.LastSaveErr = os.ErrPermission }},
 		{"backup", "restore first", func(r *rig) { r.backup.Err = errors.New("restore first") }},
 		{"backup", "has not reached", func(r *rig) { r.backup.Enabled = true }},
+		{"source", "refused", func(r *rig) { r.source = &session.Following{Trouble: "refused"} }},
+		{"source", "for 1m0s", func(r *rig) { r.source = &session.Following{ID: "a", Trouble: "silent", LostMS: 60_000} }},
+		{"", "", func(r *rig) { r.source = &session.Following{ID: "a", Trouble: "broke", LostMS: 1000} }},
+		{"", "", func(r *rig) { r.source = &session.Following{State: "sync", LostMS: 60_000} }},
 		{"certificates", "expires at 2027-01-21", func(r *rig) { r.env.PeerCertExpiry = now.AddDate(0, 0, 20) }},
 		{"certificates", "clients expired", func(r *rig) { r.env.ClientCertExpiry = now.Add(-time.Hour) }},
 	} {
