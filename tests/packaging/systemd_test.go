@@ -78,6 +78,13 @@ echo "billing as $(id -u)" >&2
 while [ -e /opt/shop/hold ]; do sleep 0.1; done
 `
 
+// TestWorkerUnitSurvivesOOM: by default, systemd stops a unit if the kernel kills any of its processes.
+func TestWorkerUnitSurvivesOOM(t *testing.T) {
+	if !strings.Contains(todaysFile(t, "packaging/streamd-work@.service"), "\nOOMPolicy=continue\n") {
+		t.Error("one program that runs out of memory stops the worker")
+	}
+}
+
 func TestSystemdWorker(t *testing.T) {
 	t.Parallel()
 	b := startDebian(t)
