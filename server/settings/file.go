@@ -39,6 +39,7 @@ func (l *loader) text(name string, data []byte) {
 		l.problem(name, err)
 		return
 	}
+	earlier := map[int]fileLine{}
 	for n, line := range strings.Split(text, "\n") {
 		l.order++
 		where := fmt.Sprintf("%s:%d", name, n+1)
@@ -51,6 +52,8 @@ func (l *loader) text(name string, data []byte) {
 				err = fmt.Errorf("%w (the line has a no-break space, which only looks like a blank)", err)
 			}
 			l.problem(where, err)
+		} else if len(words) > 0 {
+			l.noteOverride(earlier, where, n+1, words[0])
 		}
 	}
 }

@@ -445,6 +445,9 @@ func TestRewriteKeepsTheMeaning(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if warnings := overridesOf(t, "main.conf"); warnings != "" {
+			t.Errorf("after %v: %s", pairs, warnings)
+		}
 		for i, r := range s.rows {
 			if again.values[i] != s.values[i] {
 				t.Errorf("after %v: %s is %q, was %q", pairs, r.Name, again.values[i], s.values[i])

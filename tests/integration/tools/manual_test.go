@@ -43,14 +43,20 @@ func TestProductionChecklist(t *testing.T) {
 func followChecklist(t *testing.T, page string) {
 	dir := suite.ShortDir(t)
 	page = strings.ReplaceAll(page, " /", " "+dir+"/")
-	if err := os.WriteFile(filepath.Join(dir, "streamd.conf"), []byte(fenced(t, page, "conf")), 0o600); err != nil {
+	// The page's lines come first, where the packaged ones could override them.
+	conf := fenced(t, page, "conf") + strings.ReplaceAll(kit.ReadText(t, "../../../streamd.conf.example"), " /", " "+dir+"/")
+	if err := os.WriteFile(filepath.Join(dir, "streamd.conf"), []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const start = `mkdir -p backup/orders
 streamd streamd.conf --backup-interval 200ms --stream-disk-reserve 1mb &
 until streamd ping streamd.conf; do sleep 1; done
 `
-	out := paste(t, dir, start+fenced(t, page, "sh")+"kill $!; wait", fmt.Sprint("STREAMD_PORT=", kit.FreePorts(t)))
+	end := kit.Tool(t, "redis-cli") + " -p $STREAMD_PORT config get appendfsync; kill $!; wait"
+	out := paste(t, dir, start+fenced(t, page, "sh")+end, fmt.Sprint("STREAMD_PORT=", kit.FreePorts(t)))
+	if !strings.Contains(out, "appendfsync\nalways") || strings.Contains(out, " overrides ") {
+		t.Error("the packaged file overrides the checklist")
+	}
 	if !regexp.MustCompile(`1 key\b.*1 entry`).MatchString(out) {
 		t.Error("the restore lacks the message")
 	}
