@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/streamd/streamd/server"
+	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -19,13 +21,14 @@ import (
 // that only CONFIG SET has changed, because log rotation sends the same signal (SIGHUP) every
 // night.
 type reloader struct {
-	read      func() (*settings.Settings, error)
+	read      func() (st *settings.Settings, warnings []string, err error)
 	reopenLog func()
 	logger    *slog.Logger
 	server    atomic.Pointer[server.Server] // nil while the server loads
 
-	mu   sync.Mutex // guards last, because a signal and systemd may ask at once
-	last configured
+	mu     sync.Mutex // guards the fields below, because a signal and systemd may ask at once
+	last   configured
+	warned []string // the warnings of last
 }
 
 // configured has the contents of a configuration.
@@ -81,12 +84,21 @@ func (r *reloader) reload() error {
 }
 
 func (r *reloader) apply(srv *server.Server) error {
-	st, err := r.read()
+	st, warnings, err := r.read()
 	if err != nil {
 		return err
 	}
+	for _, w := range warnings {
+		if !slices.Contains(r.warned, w) {
+			r.logger.Warn(w)
+		}
+	}
 	next := configuredBy(st)
 	now, later := r.last.changesTo(next, st.Rows())
+	if at := slices.Index(now, settings.Pair{Name: "requirepass"}); at >= 0 && needsLogin(st) {
+		now = slices.Delete(now, at, at+1) // CONFIG SET would also remove the saved passwords
+		later = append(later, "requirepass")
+	}
 	if len(now) > 0 {
 		if err := srv.Configure(now); err != nil {
 			return err
@@ -97,7 +109,15 @@ func (r *reloader) apply(srv *server.Server) error {
 		r.logger.Warn("some changed settings take effect only after a restart", "settings", strings.Join(later, " "))
 	}
 	r.last = next
+	r.warned = warnings
 	return nil
+}
+
+// needsLogin reports whether the default user of a configuration has to give a password. It reports
+// true if the users cannot be read.
+func needsLogin(st *settings.Settings) bool {
+	users, err := session.ConfiguredUsers(admin.NewTable(), st)
+	return err != nil || !users[session.DefaultUser].NoPass()
 }
 
 func names(pairs []settings.Pair) string {

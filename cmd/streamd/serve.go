@@ -28,13 +28,12 @@ func serve(cmd *cobra.Command, args []string) error {
 		return cli.Usage(err)
 	}
 	defer closeLog()
-	again := &reloader{last: configuredBy(st), logger: logger, reopenLog: reopenLog}
-	again.read = func() (*settings.Settings, error) {
+	again := &reloader{last: configuredBy(st), warned: warnings, logger: logger, reopenLog: reopenLog}
+	again.read = func() (*settings.Settings, []string, error) {
 		if err := checkReadable(args); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		st, _, err := load(cmd, args)
-		return st, err
+		return load(cmd, args)
 	}
 	defer surviveHangup(func() { _ = again.reload() })() // reload logs its error
 	path, _ := cmd.Flags().GetString("cpuprofile")

@@ -106,16 +106,52 @@ func (n *Node) PasswordChanged() error {
 	return n.ChangeUsers(nil, UserSet{DefaultUser: u})
 }
 
-// RewriteConfig carries out CONFIG REWRITE.
+// RewriteConfig carries out CONFIG REWRITE. It drops a stale requirepass.
 func (n *Node) RewriteConfig() error {
-	if n.ClusterHasUsers() || n.Settings.ACLFile() != "" {
-		return n.Settings.Rewrite(nil)
-	}
-	unsaid, err := implicitDefault(n.users.commands, n.Settings)
+	users, err := n.usersToRewrite()
 	if err != nil {
 		return err
 	}
-	return n.Settings.Rewrite(&settings.Users{
+	if !n.passwordIsStale() {
+		return n.Settings.Rewrite(users)
+	}
+	_, undo, err := n.Settings.Set([]settings.Pair{{Name: "requirepass"}})
+	if err != nil {
+		return err
+	}
+	if err := n.Settings.Rewrite(users); err != nil {
+		undo()
+		return err
+	}
+	n.Logger.Warn("CONFIG REWRITE has dropped requirepass, because the saved default user overrides it")
+	return nil
+}
+
+// passwordIsStale reports whether requirepass has no effect, now and at a start after CONFIG
+// REWRITE. A node of a cluster still needs it whenever it starts without the cluster's users.
+func (n *Node) passwordIsStale() bool {
+	password := []byte(n.Settings.RequirePass())
+	overrides := func(u *acl.User) bool { return u.Enabled() && (u.NoPass() || !u.Accepts(password)) }
+	if len(password) == 0 || n.ClusterHasUsers() || !overrides(n.users.all[DefaultUser]) {
+		return false
+	}
+	if n.Settings.ACLFile() == "" {
+		return true
+	}
+	saved, err := ConfiguredUsers(n.users.commands, n.Settings)
+	return err == nil && overrides(saved[DefaultUser])
+}
+
+// usersToRewrite returns the users for the configuration file, nil if they are kept elsewhere.
+func (n *Node) usersToRewrite() (*settings.Users, error) {
+	if n.ClusterHasUsers() || n.Settings.ACLFile() != "" {
+		return nil, nil
+	}
+	unsaid, err := implicitDefault(n.users.commands, n.Settings)
+	if err != nil {
+		return nil, err
+	}
+	return &settings.Users{
 		Lines: n.users.all.Lines(), Plain: unsaid.String(),
 		Line: func(name string, rules []string) string {
 			u, err := acl.New(n.users.commands, name, n.Settings.AllChannels())
@@ -127,7 +163,7 @@ func (n *Node) RewriteConfig() error {
 			}
 			return u.String()
 		},
-	})
+	}, nil
 }
 
 // Errors of ACL LOAD and ACL SAVE.

@@ -140,6 +140,7 @@ func (s *Settings) updated(lines []string) []string {
 		switch {
 		case !known || said.values[i] == s.values[i] || s.rows[i].When == Once:
 			out = append(out, line)
+		case s.rows[i].Name == "requirepass" && s.values[i] == "": // a user line may have the password
 		case !written[i]:
 			updated := s.line(i)
 			if comment != "" {

@@ -18,14 +18,17 @@ func checkPassword(s *server, found report) {
 	}
 	source := "a user line or ACL SETUSER"
 	save := " and `CONFIG REWRITE`"
+	keep := "send `CONFIG REWRITE`, which drops requirepass from the file, and remove any such flag or variable"
 	switch {
 	case s.ClusterHasUsers():
 		source = "the cluster's list of users"
 		save = ""
+		keep = "set requirepass to the password in use"
 	case s.Settings.ACLFile() != "":
 		source = "the aclfile or ACL SETUSER"
 		save = " and `ACL SAVE`"
+		keep = "send `ACL SAVE`, then " + keep
 	}
 	found("requirepass has no effect, because "+source+" overrides it: the default user "+state,
-		"send `ACL SETUSER default resetpass >PASSWORD`"+save+", or set requirepass to the password in use")
+		"to change the password, send `ACL SETUSER default resetpass >PASSWORD`"+save+". To keep the login as it is, "+keep)
 }
