@@ -88,7 +88,9 @@ func (s *source) join(ctx context.Context, l *link) error {
 		return err
 	}
 	s.warnOfQuickAttempts(ctx, l)
-	s.keeper.check(func(args ...any) (any, error) { return l.do(ctx, args...) })
+	do := func(args ...any) (any, error) { return l.do(ctx, args...) }
+	s.keeper.check(do)
+	s.keeper.warnOfRetention(do)
 	return nil
 }
 
@@ -204,7 +206,7 @@ func (s *source) warnOfQuickAttempts(ctx context.Context, l *link) {
 		}
 	}
 	s.log.Warn("attempts end within seconds", "attempts", c.attempts, "backoff", "1s",
-		"fix", fmt.Sprintf("XGROUP CFGSET %s %s RETRY yes", s.stream, s.group))
+		"fix", fmt.Sprintf("XGROUP CFGSET %s %s RETRY yes", quoteWord(s.stream), quoteWord(s.group)))
 }
 
 // isEmpty reports whether the group has neither unread nor pending messages. Call it after a read

@@ -2,6 +2,7 @@ package queue_test
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,6 +23,8 @@ func TestKeep(t *testing.T) {
 		{"XPOLICY SET p MATCH s KEEP 0", queue.Forever, "[forever 1 0]"},
 		{"XPOLICY SET p MATCH s DELETEACKED yes", time.Hour, "[1h 0 1]"},
 		{"XPOLICY SET p MATCH s KEEP 60m; ACL SETUSER w -xcfgset", time.Hour, "[1h 1 0]"},
+		{"XPOLICY SET p MATCH s KEEP 1d; ACL SETUSER w -xcfgset", 0, "[1d 1 1]"},
+		{"XGROUP CREATE s other 0 MKSTREAM; ACL SETUSER w -xcfgget", queue.Forever, "[forever 1 0]"},
 		{"ACL SETUSER w -xcfgget", 0, "[0 0 0]"},
 		{"ACL SETUSER w -xcfgget -xcfgset", 0, "[<nil> 1 1]"},
 	} {
@@ -57,4 +60,45 @@ func TestKeepOfAStreamThatIsMadeAgain(t *testing.T) {
 	busy.Store(false)
 	stop()
 	r.want("Work, and the operator's value", []any{<-ended, r.streamOption("KEEP")}, "[<nil> forever]")
+}
+
+// TestKeepOfServicesThatStartAtOnce lets another service act between a worker's read and its write.
+func TestKeepOfServicesThatStartAtOnce(t *testing.T) {
+	for _, c := range []struct{ before, read, meanwhile string }{
+		{"", "xcfgget", "XGROUP CREATE s other 0; XCFGSET s KEEP 30d"},
+		{"XPOLICY SET p MATCH s KEEP 30d", "xinfo", "XGROUP CREATE s other 0"},
+	} {
+		t.Run(c.read, func(t *testing.T) {
+			var r *rig
+			r = newRig(t, intercepting(c.read, sync.OnceValue(func() error {
+				r.run(c.meanwhile)
+				return nil
+			})))
+			r.run(c.before)
+			r.workOff(succeed, queue.Keep(0))
+			r.want("KEEP, warnings", []any{r.streamOption("KEEP"), r.logged("did not shorten KEEP")}, "[30d 1]")
+		})
+	}
+}
+
+// TestKeepIsNotShortenedLater takes away the reason for which a running worker has left KEEP alone.
+func TestKeepIsNotShortenedLater(t *testing.T) {
+	for change, want := range map[string]string{"XGROUP DESTROY s other": "[30d 1]", "XCFGSET s KEEP default": "[<nil> 1]"} {
+		t.Run(change, func(t *testing.T) {
+			var checks atomic.Int64
+			r := newRig(t, intercepting("xcfgget", func() error {
+				checks.Add(1)
+				return nil
+			}))
+			r.run("XPOLICY SET p MATCH s VISIBILITY 20ms; XGROUP CREATE s other 0 MKSTREAM; XCFGSET s KEEP 30d")
+			stop, ended := r.start(succeed, queue.Keep(time.Hour))
+			r.awaitLog("worker started")
+			r.run(change)
+			before := checks.Load()
+			r.until("further checks", func() bool { return checks.Load() > before+1 })
+			stop()
+			r.want("Work", <-ended, "<nil>")
+			r.want("KEEP, warnings", []any{r.streamOption("KEEP"), r.logged("did not shorten KEEP")}, want)
+		})
+	}
 }

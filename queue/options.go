@@ -46,6 +46,8 @@ const Forever time.Duration = math.MaxInt64
 // Keep sets the stream's option KEEP, which wins over a policy. The server then deletes messages
 // that all groups have finished, once they are d old, or sooner if its memory runs short. With 0 it
 // deletes them at once. If the server refuses the option, the worker warns and goes on.
+//
+// If the stream has other groups, the worker leaves a longer KEEP in force, and warns.
 func Keep(d time.Duration) WorkOption { return func(o *workOptions) { o.keep = &d } }
 
 // Attempts sets the group's option MAXDELIVER, which wins over a policy: a message becomes a dead

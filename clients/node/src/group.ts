@@ -1,6 +1,7 @@
+import { Keeper } from "./keep";
 import { code, isError, type Retrier } from "./link";
 import type { Logger, Settings } from "./options";
-import { pairs, parseMs } from "./values";
+import { pairs, parseMs, quoteWord } from "./values";
 
 export type Details = Record<string, string | number | Error>;
 
@@ -14,15 +15,14 @@ export class Group {
   /** The number of the worker's unsettled deliveries in this stream. */
   unsettled = 0;
   #options: Record<string, string> = {};
-  #keepDue = 0;
-  #keepSet = false;
-  #keepRefused = false;
+  readonly #keeper?: Keeper;
 
   constructor(
     readonly stream: string,
     private readonly settings: Settings,
   ) {
     this.where = [stream, settings.group];
+    if (settings.keep) this.#keeper = new Keeper(this, settings.keep);
   }
 
   log(level: keyof Logger, event: string, details: Details = {}): void {
@@ -64,7 +64,7 @@ export class Group {
       }
       this.log("info", "switched RETRY on");
     }
-    if (this.settings.keep && performance.now() >= this.#keepDue) await this.#setKeep(server, this.settings.keep);
+    await this.#keeper?.check(server);
   }
 
   /** Takes the reply of XGROUP CFGGET. */
@@ -99,22 +99,6 @@ export class Group {
     await this.#fetch(server);
   }
 
-  /** Replaces another value only once, so that two workers do not take turns. */
-  async #setKeep(server: Retrier, keep: string): Promise<void> {
-    const options = await server.ask("XCFGGET", this.stream);
-    const from = isError(options) ? "" : (pairs(options).KEEP ?? "");
-    const needed = !from || (!this.#keepSet && inMs(from) !== inMs(keep));
-    const reply = needed ? await server.ask("XCFGSET", this.stream, "KEEP", keep) : undefined;
-    this.#keepDue = [options, reply].map(code).includes("NOPERM") ? Infinity : performance.now() + 60_000;
-    if (isError(reply)) {
-      if (!this.#keepRefused) this.log("warn", "cannot set KEEP", { error: reply });
-      this.#keepRefused = true;
-    } else {
-      if (needed) this.log("info", "changed an option", { option: "KEEP", from, to: keep });
-      this.#keepSet = true;
-    }
-  }
-
   async #warnOfRetention(server: Retrier): Promise<void> {
     const reply = await server.ask("XCFGGET", this.stream);
     if (isError(reply)) return; // a worker needs no permission for XCFGGET
@@ -122,7 +106,7 @@ export class Group {
     if (this.settings.keep) {
       if (this.settings.keep !== "0ms" && options.DELETEACKED === "yes") this.log("warn", "DELETEACKED wins over KEEP");
     } else if (!options.KEEP && RETENTION.every((name) => ["no", "0", ""].includes(options[name]))) {
-      const fix = `pass { keep: 86_400_000 }, or send XCFGSET ${quote(this.stream)} KEEP 1d`;
+      const fix = `pass { keep: 86_400_000 }, or send XCFGSET ${quoteWord(this.stream)} KEEP 1d`;
       this.log("warn", "finished messages are never deleted", { fix });
     }
   }
@@ -134,7 +118,7 @@ export class Group {
     const reply = await server.ask("XPOLICY", "EXPLAIN", ...this.where);
     const rows = isError(reply) ? [] : (reply as Buffer[][]);
     if (rows.some(([name, , source]) => String(name) === "BACKOFF" && String(source) !== "default")) return;
-    const fix = `XGROUP CFGSET ${this.where.map(quote).join(" ")} RETRY yes`;
+    const fix = `XGROUP CFGSET ${this.where.map(quoteWord).join(" ")} RETRY yes`;
     this.log("warn", "attempts end within seconds", { fix });
   }
 }

@@ -30,7 +30,7 @@ export type Logger = Record<"info" | "warn" | "error", (line: string) => unknown
 export interface WorkOptions {
   /** So many handlers run at once. The default is 1. */
   concurrency?: number;
-  /** The stream deletes finished messages after so long. */
+  /** The stream deletes finished messages after so long. A longer KEEP stays if it has other groups. */
   keep?: number | "forever";
   /** More streams for the same slots. Each is read only while those before it have nothing. */
   lowerPriority?: string[];

@@ -70,3 +70,11 @@ export function pairs(reply: unknown): Record<string, string> {
   for (let i = 0; i < list.length; i += 2) entries.push([list[i].toString(), list[i + 1]?.toString() ?? ""]);
   return Object.fromEntries(entries);
 }
+
+/** Quotes a name for the prompt of redis-cli. A shell reads it the same way, unless it needs escapes. */
+export function quoteWord(word: string): string {
+  if (/^[\w.:/-]+$/.test(word)) return word;
+  if (!/['\\\p{C}]/u.test(word)) return `'${word}'`;
+  const escape = (text: string) => Buffer.from(text).toString("hex").replace(/../g, "\\x$&");
+  return `"${word.replace(/[^ -~]|["\\$`!]/gu, escape)}"`;
+}

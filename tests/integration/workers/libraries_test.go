@@ -53,9 +53,12 @@ func TestLibraries(t *testing.T) {
 // TestLibrariesAgree checks the texts that each language has its own copy of.
 func TestLibrariesAgree(t *testing.T) {
 	script := regexp.MustCompile("(?s)cancelScript = `(.*?)`").FindStringSubmatch(kit.ReadText(t, "../../../queue/cancel.go"))[1]
+	keep := regexp.MustCompile("(?s)keepScript = `(.*?)`").FindStringSubmatch(kit.ReadText(t, "../../../queue/keep.go"))[1]
 	for file, text := range map[string]string{
 		"python/src/streamd/_cancel.py": script,
 		"node/src/cancel.ts":            script,
+		"python/src/streamd/_keep.py":   keep,
+		"node/src/keep.ts":              keep,
 		"python/pyproject.toml":         fmt.Sprintf("version = %q", spec.Version),
 		"node/package.json":             fmt.Sprintf(`"version": %q`, spec.Version),
 	} {

@@ -52,6 +52,7 @@ var workerScenes = [][]struct {
 		{"slow link", (*workerScene).slowLink, libraryKinds}, // a shell reads its input byte by byte
 	},
 	{
+		{"shared KEEP", (*workerScene).sharedKeep, workerKinds},
 		{"blocked", (*workerScene).blocked, []string{"python", "asyncio", "node"}},
 		{"blocked too long", (*workerScene).blockedTooLong, []string{"python", "node"}},
 		{"busy", (*workerScene).busy, []string{"node"}},

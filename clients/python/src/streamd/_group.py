@@ -4,16 +4,16 @@ import json
 import math
 import random
 import re
-import time
 from contextlib import suppress
 from logging import INFO, WARNING
 from typing import Any
 
 from redis import ResponseError
 
+from ._keep import Keeper
 from ._link import Retrier, code
 from ._options import Settings
-from ._values import pairs, parse_ms
+from ._values import pairs, parse_ms, quote_word
 
 _RETENTION = "DELETEACKED", "MAXLEN", "MAXAGE", "MAXBYTES", "TTL", "TTLFIELD"
 
@@ -25,9 +25,7 @@ class Group:
         self.lease = math.inf  # seconds for which a delivery lasts without a heartbeat
         self._settings = settings
         self._options: dict[str, str] = {}
-        self._keep_due = 0.0
-        self._keep_set = False
-        self._keep_refused = False
+        self._keeper = Keeper(stream, settings.keep, self.log) if settings.keep else None
 
     def log(self, level: int, event: str, exc_info: BaseException | None = None, **details: object) -> None:
         details = {"stream": self.stream, "group": self._settings.group, **details}
@@ -61,8 +59,8 @@ class Group:
             if self._options["VISIBILITY"] == "0":
                 raise ValueError("the group or its policy sets VISIBILITY 0, so no message would be retried")
             self.log(WARNING, "switched RETRY on")
-        if self._settings.keep is not None and time.monotonic() >= self._keep_due:
-            self._set_keep(server, self._settings.keep)
+        if self._keeper:
+            self._keeper.check(server)
 
     def update(self, reply: list[Any]) -> None:
         """Takes the reply of XGROUP CFGGET."""
@@ -99,27 +97,6 @@ class Group:
             raise
         self._fetch(server)
 
-    def _set_keep(self, server: Retrier, keep: str) -> None:
-        """Replaces another value only once, so that two workers do not take turns."""
-        self._keep_due = time.monotonic() + 60
-        old = None
-        try:
-            old = pairs(server.call("XCFGGET", self.stream)).get("KEEP")
-        except ResponseError as error:
-            if code(error) == "NOPERM":
-                self._keep_due = math.inf
-        try:
-            if old is None or (not self._keep_set and _in_ms(old) != _in_ms(keep)):
-                server.call("XCFGSET", self.stream, "KEEP", keep)
-                self.log(INFO, "changed an option", None, **{"option": "KEEP", "from": old or "", "to": keep})
-            self._keep_set = True
-        except ResponseError as error:
-            if not self._keep_refused:
-                self.log(WARNING, "cannot set KEEP", error=error)
-            self._keep_refused = True
-            if code(error) == "NOPERM":
-                self._keep_due = math.inf
-
     def _warn_of_retention(self, server: Retrier) -> None:
         with suppress(ResponseError):  # a worker needs no permission for XCFGGET
             options = pairs(server.call("XCFGGET", self.stream))
@@ -127,7 +104,7 @@ class Group:
                 if self._settings.keep != "0ms" and options["DELETEACKED"] == "yes":
                     self.log(WARNING, "DELETEACKED wins over KEEP")
             elif "KEEP" not in options and all(options[name] in ("no", "0", "") for name in _RETENTION):
-                fix = f"pass keep=timedelta(days=1), or send XCFGSET {_quote(self.stream)} KEEP 1d"
+                fix = f"pass keep=timedelta(days=1), or send XCFGSET {quote_word(self.stream)} KEEP 1d"
                 self.log(WARNING, "finished messages are never deleted", fix=fix)
 
     def _warn_of_quick_attempts(self, server: Retrier) -> None:
@@ -140,7 +117,7 @@ class Group:
                 row[0] == "BACKOFF" and row[2] != "default" for row in server.call("XPOLICY", "EXPLAIN", *self.where)
             ):
                 return
-        fix = f"XGROUP CFGSET {' '.join(map(_quote, self.where))} RETRY yes"
+        fix = f"XGROUP CFGSET {' '.join(map(quote_word, self.where))} RETRY yes"
         self.log(WARNING, "attempts end within seconds", fix=fix)
 
 
@@ -151,4 +128,4 @@ def _in_ms(value: str) -> str:
 
 def _quote(value: object) -> str:
     text = str(value)
-    return text if re.fullmatch(r"[\w.,:{}/-]+", text) else json.dumps(text)
+    return text if re.fullmatch(r"[\w.,:{}/-]+", text) else json.dumps(text, ensure_ascii=not text.isprintable())

@@ -1,6 +1,7 @@
 """Checks the caller's values, and converts them to and from the words of commands."""
 
 import math
+import re
 from collections.abc import Mapping
 from datetime import timedelta
 from decimal import Decimal
@@ -65,3 +66,13 @@ def _encode(value: object) -> bytes:
 
 def pairs(reply: list[Any]) -> dict[str, Any]:
     return dict(zip(reply[::2], reply[1::2], strict=True))
+
+
+def quote_word(word: str) -> str:
+    """Quotes a name for the prompt of redis-cli. A shell reads it the same way, unless it needs escapes."""
+    if re.fullmatch(r"[\w.:/-]+", word, re.ASCII):
+        return word
+    if word.isprintable() and not re.search(r"['\\]", word):
+        return f"'{word}'"
+    escaped = re.sub(rb'[^ -~]|["\\$`!]', lambda match: rb"\x%02x" % match[0][0], _encode(word))
+    return f'"{escaped.decode()}"'
