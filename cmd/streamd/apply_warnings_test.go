@@ -107,3 +107,33 @@ func TestApplyKeep(t *testing.T) {
 		t.Errorf("the old KEEP has left %s of the entries that the new filter finishes", left)
 	}
 }
+
+func TestApplyPointsOutShortKeep(t *testing.T) {
+	for option, undercut := range map[string]string{
+		"keep: 30d":     "KEEP 30d of policy p",
+		"keep: forever": "KEEP forever of policy p",
+		"maxage: 30d":   "MAXAGE 30d of policy p",
+	} {
+		s := newDefinedServer(t, "XADD q * f v", "XCFGSET q KEEP 1d", "ACL SETUSER u on >p ~* +@all -scan")
+		file := "policies: {p: {match: 'q*', " + option + "}}\n"
+		text := "\n  stream q: its own KEEP 1d deletes finished entries sooner than " + undercut
+		s.apply(file, exitDiffers, "Warnings:"+text, "--dry-run")
+		s.apply(file, 0, "Warnings:"+text)
+		s.apply(file, 0, "Warnings:"+text, "--dry-run") // the policy is unchanged from here on
+		s.apply(file, exitFailure, "Warnings:"+text, "--strict")
+		s.apply("streams: {q: }", exitFailure, "Warnings:"+text, "--strict")
+		s.apply(file, 0, "could not be compared", "--strict", "--user", "u", "--password", "p")
+		s.apply("policies: {z: {match: '*', maxlen: 9}}", 0, "made 1", "--strict")
+		s.apply(file+"streams: {q: {keep: 1d}}", 0, "Notes:"+text, "--strict")
+		s.apply(file+"streams: {q: {keep: 1d}}", 0, "Notes:"+text, "--strict", "--check")
+		s.apply(file+"streams: {q: {keep: default}}", 0, "made 1", "--strict")
+		s.send("XCFGSET q KEEP 0")
+		s.apply(file, exitFailure, "its own KEEP 0", "--strict")
+		s.apply(file, 0, "made 2", "--strict", "--prune")
+	}
+	s := newDefinedServer(t, "XADD q * f v", "XCFGSET q KEEP 1d")
+	s.apply("streams: {q: {maxage: 7d}}", exitFailure, "sooner than MAXAGE 7d;", "--strict")
+	for _, options := range []string{"keep: 1d", "keep: 1h, maxage: 30d", "keep: 30d, maxage: 1h"} {
+		s.apply("policies: {p: {match: q, "+options+"}}", 0, "made 1", "--strict")
+	}
+}

@@ -20,7 +20,8 @@ type Plan struct {
 	Unlisted []string
 	// Ended names the file's schedules that have no run left.
 	Ended []string
-	// Warnings has what XPOLICY EXPLAIN would warn of after the changes.
+	// Warnings has what XPOLICY EXPLAIN would warn of after the changes, and each KEEP that
+	// undercuts the retention in the file.
 	Warnings []string
 	// Notes points out options whose absence may be an oversight. Unlike warnings, they stop nothing.
 	Notes []string
@@ -69,6 +70,11 @@ func (s *Server) NewPlan(file Set, prune bool) (p *Plan, err error) {
 		}
 	}
 	p.findNotes()
+	others, err := p.readOtherKeeps(file)
+	if err != nil {
+		return nil, err
+	}
+	p.findShortKeeps(file, append(p.next.sorted(), others...))
 	return p, nil
 }
 

@@ -25,6 +25,7 @@ func Check(file Set) (warnings, notes []string, err error) {
 	p.compare()
 	err = cmp.Or(p.rehearse(), p.findWarnings())
 	p.findNotes()
+	p.findShortKeeps(file, p.next.sorted())
 	return p.Warnings, p.Notes, err
 }
 
