@@ -34,10 +34,13 @@ func (d *delivery) log() *slog.Logger { return d.source.log.With("id", d.id, "at
 
 func (d *delivery) hasResult() bool { return d.verb == acknowledge && d.message.result != nil }
 
-// needsHeartbeats reports whether the handler runs within its Timeout, or its outcome is under way.
-func (d *delivery) needsHeartbeats() bool {
-	timedOut := errors.Is(context.Cause(d.ctx), context.DeadlineExceeded)
-	return !d.lost.Load() && (!timedOut || d.done.Load())
+// stuckFor returns how long ago the handler had to return after its Timeout. It is not positive
+// before that.
+func (d *delivery) stuckFor() time.Duration {
+	if deadline, ok := d.ctx.Deadline(); ok && d.ctx.Err() != nil {
+		return time.Since(deadline) - lastWait
+	}
+	return 0
 }
 
 func (d *delivery) leaseIsOver(uptime time.Duration) bool {

@@ -69,6 +69,27 @@ func TestStuckHandlers(t *testing.T) {
 	r.want("logged, dead, left", []any{r.logged("handler is stuck"), r.do("XLEN", "{s}:dead"), r.rest()}, "[2 2 [unread1]]")
 }
 
+// TestLateResult ends a stuck handler while its slot is taken. That must free no second slot.
+func TestLateResult(t *testing.T) {
+	suite.Long(t, "the worker waits for the handler")
+	r := newRig(t, redis.Options{})
+	r.add("late", "next", "last")
+	var replaced atomic.Bool
+	r.workOff(func(_ context.Context, m *queue.Message) error {
+		switch m.Fields["name"] {
+		case "late":
+			r.until("the next job", replaced.Load)
+			m.SetResult("out", m.Fields)
+		case "next":
+			replaced.Store(true)
+			r.until("the outcome", func() bool { return r.do("EXISTS", "out", "{s}:dead") != int64(0) })
+			r.want("unread", r.admin.XInfoGroups(r.ctx, "s").Val()[0].Lag, "1")
+		}
+		return nil
+	}, queue.Timeout(time.Millisecond), queue.Attempts(1))
+	r.want("results, dead", []any{r.do("XLEN", "out"), r.do("XLEN", "{s}:dead")}, "[1 0]")
+}
+
 // TestSentinelWithoutLeader fails to dial as go-redis does after the null reply of a Sentinel.
 func TestSentinelWithoutLeader(t *testing.T) {
 	var elected atomic.Bool

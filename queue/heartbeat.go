@@ -2,7 +2,6 @@ package queue
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -69,7 +68,7 @@ func (w *worker) extend(ctx context.Context, l *link) (configs []*redis.Cmd, err
 	}
 	var batches batchesBySource
 	for _, d := range w.slots.all() {
-		if d.needsHeartbeats() {
+		if !d.lost.Load() {
 			batches.add(d, 1)
 		}
 	}
@@ -100,8 +99,6 @@ func (w *worker) extend(ctx context.Context, l *link) (configs []*redis.Cmd, err
 // likelyCause says why the server has ended a delivery.
 func (w *worker) likelyCause(d *delivery) string {
 	switch {
-	case errors.Is(context.Cause(d.ctx), context.DeadlineExceeded):
-		return "the handler exceeded its timeout"
 	case w.failedAt.Load() > d.confirmedAt.Load():
 		return "the server was unreachable"
 	case d.leaseIsOver(w.uptime()):

@@ -30,7 +30,8 @@ type workLists struct {
 }
 
 // Concurrency lets n handlers run at once. The default is 1. A worker never has more than n
-// messages at a time, apart from those whose results wait for room (see [ResultTimeout]).
+// messages at a time, apart from those whose results wait for room (see [ResultTimeout]) and those
+// of stuck handlers (see [MaxStuck]).
 func Concurrency(n int) WorkOption { return func(o *workOptions) { o.concurrency = n } }
 
 // LowerPriority lets the worker serve further streams, with the same group name, handler, slots and
@@ -60,14 +61,15 @@ func Backoff(waits ...time.Duration) WorkOption {
 	return func(o *workOptions) { o.backoff = append([]time.Duration{}, waits...) }
 }
 
-// Timeout ends the context of a handler after d. Its heartbeats end too, so the attempt fails even
-// if the handler never returns (see [MaxStuck]). The default is 0, no limit.
+// Timeout ends the context of a handler after d. A handler that runs on keeps its message for 4
+// seconds plus the group's VISIBILITY. In that time no retry starts, and its outcome counts. Then
+// the attempt fails (see also [MaxStuck]). The default is 0, no limit.
 func Timeout(d time.Duration) WorkOption { return func(o *workOptions) { o.timeout = d } }
 
 // MaxStuck stops the worker with an error when more than n handlers are stuck. A handler is stuck
-// if it still runs 4 seconds after its [Timeout]. The worker then fails its attempt, and gives its
-// slot to the next message. The default is the [Concurrency], but at least 10. With 0, no handler
-// ever takes the slot of a stuck one.
+// if it still runs 4 seconds after its [Timeout]. The worker then gives its slot to the next
+// message. The default is the [Concurrency], but at least 10. With 0, no handler ever takes the
+// slot of a stuck one.
 func MaxStuck(n int) WorkOption { return func(o *workOptions) { o.maxStuck = &n } }
 
 // ResultTimeout is how long the worker retries a result (see [Message.SetResult]) for which the

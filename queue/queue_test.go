@@ -209,6 +209,7 @@ func TestLostDelivery(t *testing.T) {
 }
 
 func TestTimeoutOfStuckHandler(t *testing.T) {
+	suite.Long(t, "the worker waits for the handler")
 	r := newRig(t, redis.Options{})
 	r.do("XPOLICY", "SET", "p", "MATCH", "s", "VISIBILITY", "100ms", "MAXDELIVER", 1)
 	r.add("a")

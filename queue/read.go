@@ -24,6 +24,8 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		// A running handler could add its result to a stream that isEmpty has passed.
+		mayEnd := w.untilEmpty && (len(w.sources) == 1 || len(w.slots.all()) == 0)
 		reply, err := l.do(ctx, w.readCommand(sources, free, "BLOCK", blockMS)...)
 		if code(err) == "OOM" { // the server delivers again once workers have settled enough
 			if refusals == 0 {
@@ -37,8 +39,6 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 			return explain(err)
 		}
 		refusals = 0
-		// A running handler could add its result to a stream that isEmpty has passed.
-		mayEnd := w.untilEmpty && (len(w.sources) == 1 || free == w.concurrency)
 		if w.start(reply) == 0 && mayEnd {
 			if empty, err := w.isEmpty(ctx, l); empty || err != nil {
 				return err

@@ -16,7 +16,7 @@ func (w *worker) finish(d *delivery, o outcome) {
 	if !d.done.Swap(true) {
 		d.cancel(nil)
 		d.outcome = o
-		w.finished <- d
+		w.finished.put(d)
 	}
 }
 
@@ -30,8 +30,10 @@ func (w *worker) settleAll(ctx context.Context) {
 	for {
 		var batch []*delivery
 		select {
-		case d := <-w.finished:
-			batch = append(batch, d)
+		case <-w.finished.filled:
+			if !w.finished.moveTo(&batch) {
+				continue
+			}
 		case <-retryParked:
 			batch = parked
 			parked = nil
@@ -40,10 +42,9 @@ func (w *worker) settleAll(ctx context.Context) {
 			return
 		}
 		// Yielding lets quick handlers of the same read join the batch.
-		for runtime.Gosched(); len(w.finished) > 0; runtime.Gosched() {
-			for range len(w.finished) {
-				batch = append(batch, <-w.finished)
-			}
+		runtime.Gosched()
+		for w.finished.moveTo(&batch) {
+			runtime.Gosched()
 		}
 		if err := w.settle(ctx, l, batch); err != nil && ctx.Err() == nil {
 			w.fail(err)
@@ -59,8 +60,8 @@ func (w *worker) settleAll(ctx context.Context) {
 // of the batch in the same round trip. If that read fails, readAll gets the slots and the error.
 func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err error) {
 	var refill []any
-	if w.slots.full() && w.reading.Err() == nil {
-		refill = w.readCommand(w.sources, len(batch))
+	if n := w.slots.refillable(batch); n > 0 && w.reading.Err() == nil {
+		refill = w.readCommand(w.sources, n)
 	}
 	for len(batch) > 0 && err == nil {
 		err = l.retry(ctx, func() (err error) {

@@ -13,7 +13,7 @@ var errStuck = errors.New("the handler ignores its timeout")
 // watchdog carries out MaxStuck and CancelWhenCutOff. It never waits for the network.
 type watchdog struct {
 	w     *worker
-	stuck []*delivery // abandoned; their handlers may still run
+	stuck []*delivery // their handlers may still run, with or without their messages
 }
 
 func (dog *watchdog) run(ctx context.Context) {
@@ -21,8 +21,8 @@ func (dog *watchdog) run(ctx context.Context) {
 	for sleep(ctx, min(w.heartbeatInterval(), 100*time.Millisecond)) {
 		dog.stuck = slices.DeleteFunc(dog.stuck, func(d *delivery) bool { return d.returned.Load() })
 		for _, d := range w.slots.running() {
-			if deadline, ok := d.ctx.Deadline(); ok && time.Since(deadline) > lastWait {
-				dog.abandon(d)
+			if d.stuckFor() > 0 {
+				dog.watchStuck(d)
 			} else if w.cancelWhenCutOff && d.ctx.Err() == nil && d.leaseIsOver(w.uptime()) {
 				d.lose("the server was unreachable, or the process was paused or blocked")
 			}
@@ -30,13 +30,23 @@ func (dog *watchdog) run(ctx context.Context) {
 	}
 }
 
-// abandon fails the attempt of a stuck handler, and frees its slot.
-func (dog *watchdog) abandon(d *delivery) {
-	dog.stuck = append(dog.stuck, d)
-	n := len(dog.stuck)
-	d.log().Error("handler is stuck", "stuck", n, "limit", *dog.w.maxStuck)
-	if n > *dog.w.maxStuck {
-		dog.w.fail(fmt.Errorf("too many stuck handlers: %d still run after their timeout", n))
+// watchStuck frees the slot of a stuck handler. The handler keeps its message for one VISIBILITY,
+// so that no retry runs beside it, and its outcome counts.
+func (dog *watchdog) watchStuck(d *delivery) {
+	w := dog.w
+	if !slices.Contains(dog.stuck, d) {
+		dog.stuck = append(dog.stuck, d)
+		n := len(dog.stuck)
+		d.log().Error("handler is stuck", "stuck", n, "limit", *w.maxStuck)
+		if n > *w.maxStuck {
+			w.fail(fmt.Errorf("too many stuck handlers: %d still run after their timeout", n))
+		}
+		w.slots.vacate(d)
 	}
-	dog.w.finish(d, d.outcomeOf(errStuck))
+	left := d.source.config.Load().visibility - d.stuckFor()
+	if left <= 0 || d.lost.Load() || w.stopTimedOut.Load() || len(dog.stuck) > *w.maxStuck {
+		o := d.outcomeOf(errStuck)
+		o.delay = max(o.delay, left) // the handler may outlive a worker that stops
+		w.finish(d, o)
+	}
 }

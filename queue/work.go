@@ -24,7 +24,7 @@ type worker struct {
 	handler         Handler
 	sources         []*source // the most urgent first
 	slots           *slots
-	finished        chan *delivery // deliveries with an outcome; has room for all slots
+	finished        outbox
 	started         time.Time
 
 	reading      context.Context // ends when the worker must take no more messages
@@ -59,7 +59,7 @@ func (q *Queue) Work(ctx context.Context, group string, handler Handler, options
 	w := &worker{
 		Queue: q, workOptions: o, group: group, handler: handler,
 		consumer: fmt.Sprintf("%s-%d-%.6s", host, os.Getpid(), rand.Text()),
-		finished: make(chan *delivery, o.concurrency),
+		finished: outbox{filled: make(chan struct{}, 1)},
 		started:  time.Now(),
 	}
 	for _, stream := range o.streams {

@@ -28,6 +28,8 @@ export class Delivery {
   timedOutAt?: number;
   /** When its result first found no room. */
   refusedAt?: number;
+  /** Its handler got stuck, so it counts against no slot. */
+  vacated = false;
   lost = false;
   cancelledBy?: keyof typeof REASONS;
   outcome?: Outcome;
@@ -69,8 +71,8 @@ export class Delivery {
     return thrown instanceof Permanent ? { verb: "FATAL", error } : this.failure(error);
   }
 
-  failure(error: string): Outcome {
-    return { verb: "FAIL", delay: this.group.retryDelay(this.message.attempt), error };
+  failure(error: string, minDelay = 0): Outcome {
+    return { verb: "FAIL", delay: Math.max(this.group.retryDelay(this.message.attempt), minDelay), error };
   }
 }
 

@@ -12,7 +12,7 @@ export class Group {
   readonly where: [stream: string, group: string];
   /** A delivery lasts so many milliseconds without a heartbeat. */
   lease = Infinity;
-  /** The number of the worker's unsettled deliveries in this stream. */
+  /** The number of the worker's unsettled deliveries in this stream, but for the vacated ones. */
   unsettled = 0;
   #options: Record<string, string> = {};
   readonly #keeper?: Keeper;
@@ -72,6 +72,10 @@ export class Group {
     this.#options = pairs(reply);
     const { VISIBILITY, SINGLE = "0" } = this.#options;
     this.lease = Math.min(parseMs(VISIBILITY) || Infinity, parseMs(SINGLE) || Infinity);
+  }
+
+  get visibility(): number {
+    return parseMs(this.#options.VISIBILITY);
   }
 
   /** Adds jitter to BACKOFF, so that messages that failed together come back apart. */

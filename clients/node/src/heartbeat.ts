@@ -35,7 +35,7 @@ export class Heartbeats {
 
   async #beat(): Promise<void> {
     const { state } = this;
-    const parts = byGroup([...state.unsettled].filter((d) => d.outcome || !(d.lost || d.timedOutAt)));
+    const parts = byGroup([...state.unsettled].filter((d) => d.outcome || !d.lost));
     const commands = parts.map((part) => deliveryCommand("EXTEND", part));
     for (const group of state.groups) commands.push(["XGROUP", "CFGGET", ...group.where]);
     // The deadline leaves time for another try. It grows, so that a slow network still works.

@@ -38,7 +38,10 @@ export interface WorkOptions {
   attempts?: number;
   /** Sets the group's BACKOFF: the waits before the retries. The last one repeats. */
   backoff?: number[];
-  /** Aborts a handler's signal after so long. The default is 0, no limit. */
+  /**
+   * Aborts a handler's signal after so long. The default is 0, no limit. A handler that runs on
+   * keeps its message for 4 seconds plus the group's VISIBILITY.
+   */
   timeout?: number;
   /** The worker fails if more handlers ignore their timeout. The default is max(concurrency, 10). */
   maxStuck?: number;

@@ -101,7 +101,7 @@ export class Reader {
     } catch (error) {
       outcome = delivery.outcome ?? delivery.outcomeOf(error);
     }
-    if (delivery.outcome) this.state.stuck.delete(delivery);
-    else this.settler.finish(delivery, outcome);
+    this.state.stuck.delete(delivery);
+    if (!delivery.outcome) this.settler.finish(delivery, outcome);
   }
 }

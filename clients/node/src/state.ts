@@ -19,13 +19,13 @@ export class State {
   readonly groups: Group[];
   readonly consumer = `${hostname()}-${process.pid}-${randomBytes(3).toString("hex")}`;
   readonly unsettled = new Set<Delivery>();
-  /** These deliveries were abandoned, and their handlers still run. */
+  /** The handlers of these deliveries still run, with or without their messages. */
   readonly stuck = new Set<Delivery>();
   joined = false;
   stopping = false;
   ended = false;
   error?: Error;
-  readonly #inSlots = new Set<Delivery>(); // unsettled, but for results that wait for room
+  readonly #inSlots = new Set<Delivery>(); // unsettled, but for stuck handlers and results that wait for room
   #wakeReader?: (value: void) => void;
   #offline = false;
   #failedAt = 0;
@@ -84,9 +84,17 @@ export class State {
     this.#wakeReader = undefined;
   }
 
+  /** Frees the slot of a stuck handler, also for messages of its own stream. */
+  vacate(delivery: Delivery): void {
+    delivery.vacated = true;
+    delivery.group.unsettled--;
+    this.stuck.add(delivery);
+    this.freeSlot(delivery);
+  }
+
   release(delivery: Delivery): void {
     this.unsettled.delete(delivery);
-    delivery.group.unsettled--;
+    if (!delivery.vacated) delivery.group.unsettled--;
     this.freeSlot(delivery);
   }
 
@@ -98,8 +106,7 @@ export class State {
     delivery.cancel("loss");
   }
 
-  #causeOfLoss({ timedOutAt, confirmedAt, group }: Delivery): string {
-    if (timedOutAt) return "the handler exceeded its timeout";
+  #causeOfLoss({ confirmedAt, group }: Delivery): string {
     if (this.#failedAt > confirmedAt) return "the server was unreachable";
     if (performance.now() - confirmedAt < group.lease) return "another client took or ended it";
     return "the process was paused or blocked, perhaps by a synchronous call on the event loop";

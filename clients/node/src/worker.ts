@@ -21,6 +21,7 @@ export class Worker {
   readonly #links: Record<"read" | "heartbeat" | "settle", Link>;
   readonly #settler: Settler;
   readonly #reader: Reader;
+  #stopTimedOut = false;
 
   /** @internal */
   constructor(server: Server, settings: Settings, handler: Handler) {
@@ -71,7 +72,7 @@ export class Worker {
   #checkDeadlines(delivery: Delivery, now: number): void {
     const { timeout, cancelWhenCutOff } = this.#state.settings;
     if (delivery.timedOutAt) {
-      if (now >= delivery.timedOutAt + GRACE) this.#abandon(delivery);
+      if (now >= delivery.timedOutAt + GRACE) this.#watchStuck(delivery, now - delivery.timedOutAt - GRACE);
     } else if (now >= delivery.startedAt + timeout) {
       delivery.timedOutAt = now;
       delivery.cancel("timeout");
@@ -80,12 +81,20 @@ export class Worker {
     }
   }
 
-  #abandon(delivery: Delivery): void {
+  /** Frees the slot. The handler keeps its message for one VISIBILITY, so that no retry runs beside it. */
+  #watchStuck(delivery: Delivery, ms: number): void {
     const { stuck, settings, fail } = this.#state;
-    delivery.log("error", "handler is stuck");
-    stuck.add(delivery);
-    this.#settler.finish(delivery, delivery.failure("the handler ignores its timeout"));
-    if (stuck.size > settings.maxStuck) fail(new Error(`too many stuck handlers: ${stuck.size} ignore their timeout`));
+    if (!delivery.vacated) {
+      delivery.log("error", "handler is stuck");
+      this.#state.vacate(delivery);
+    }
+    const tooMany = stuck.size > settings.maxStuck;
+    if (tooMany) fail(new Error(`too many stuck handlers: ${stuck.size} ignore their timeout`));
+    const left = Math.ceil(delivery.group.visibility - ms);
+    if (left <= 0 || delivery.lost || this.#stopTimedOut || tooMany) {
+      // The retry waits for the rest, because the handler may outlive a worker that stops.
+      this.#settler.finish(delivery, delivery.failure("the handler ignores its timeout", left));
+    }
   }
 
   /** Finishes or gives back the unsettled deliveries. */
@@ -93,6 +102,7 @@ export class Worker {
     const { unsettled, settings, fail } = this.#state;
     const idle = () => !this.#reader.active && !unsettled.size;
     if (await this.#watch(idle, settings.stopTimeout)) return;
+    this.#stopTimedOut = true;
     for (const delivery of unsettled) delivery.cancel("stop");
     if (await this.#watch(idle, GRACE)) return;
     for (const delivery of unsettled) {

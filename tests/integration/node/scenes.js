@@ -23,15 +23,15 @@ async function handle(m) {
   if (name === "block") await sleep(100); // the next read is under way then
   console.log(`start ${name} ${m.attempt}`);
   if (name.startsWith("result")) return m.setResult(`${stream}:results`, { name });
-  if (name.startsWith("hang")) await new Promise(() => {});
   if (name === "poison") throw new Error(`poisoned ${data}`);
   if (name === "hopeless" || m.raw("data")?.toString("hex") !== "ff00fe") throw new Permanent("hopeless");
   if (name === "later") throw new Later(3600e3);
   if (name === "busy") return block(700);
+  const hangs = name.startsWith("hang");
   while (!existsSync(`${env.SCENE_GATES}/${name}`)) {
     if (name === "block") block(50);
-    else await sleep(50);
-    if (m.signal.aborted) {
+    else await sleep(50, null, { ref: !hangs });
+    if (m.signal.aborted && !hangs) {
       console.log(`cancelled ${name}`);
       throw new Permanent("cancelled");
     }

@@ -82,8 +82,8 @@ def begin(m: Message) -> str:
 
 def handle(m: Message) -> None:
     name = begin(m)
-    if name.startswith("hang"):
-        time.sleep(3600)
+    while name.startswith("hang") and closed(name):
+        time.sleep(0.05)
     while closed(name):
         if m.cancelled.wait(0.05):
             say(f"cancelled {name}")
@@ -92,7 +92,7 @@ def handle(m: Message) -> None:
 
 async def handle_async(m: Message) -> None:
     name = begin(m)
-    if name.startswith("hang"):
+    if name.startswith("hang") and closed(name):
         with suppress(asyncio.CancelledError):
             await asyncio.sleep(3600)
     while closed(name):

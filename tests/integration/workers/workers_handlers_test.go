@@ -114,7 +114,7 @@ func sceneHandler(ctx context.Context, m *queue.Message) error {
 	case name == "" || name == "payload":
 		return queue.Typed(printPayload)(ctx, m)
 	case strings.HasPrefix(name, "hang"):
-		select {}
+		ctx = context.WithoutCancel(ctx)
 	case strings.HasPrefix(name, "result"):
 		m.SetResult(sceneStreams()[0]+":results", queue.Fields{"name": name})
 		return nil

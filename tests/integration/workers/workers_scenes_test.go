@@ -48,6 +48,14 @@ var workerScenes = [][]struct {
 		{"result goes back", (*workerScene).resultGoesBack, libraryKinds},
 	},
 	{
+		{"late success", (*workerScene).lateSuccess, libraryKinds},
+		{"late success at a stop", (*workerScene).lateSuccessAtStop, libraryKinds},
+	},
+	{
+		{"stuck at a stop", (*workerScene).stuckAtStop, libraryKinds},
+		{"stuck too long", (*workerScene).stuckTooLong, libraryKinds},
+	},
+	{
 		{"silent drop", (*workerScene).silentDrop, workerKinds},
 		{"slow link", (*workerScene).slowLink, libraryKinds}, // a shell reads its input byte by byte
 	},

@@ -67,6 +67,9 @@ class Group:
         self._options = pairs(reply)
         self.lease = min(parse_ms(self._options.get(name, "0")) or math.inf for name in ("VISIBILITY", "SINGLE")) / 1000
 
+    def visibility_ms(self) -> int:
+        return parse_ms(self._options["VISIBILITY"])
+
     def retry_delay_ms(self, attempt: int) -> int:
         """Adds jitter to BACKOFF, so that messages that failed together come back apart."""
         wait = self._options["BACKOFF"].split(",")[: max(attempt, 1)][-1]

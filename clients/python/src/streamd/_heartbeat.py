@@ -26,7 +26,7 @@ def send_heartbeats(state: State, link: Link) -> None:
 
 def _beat(state: State, link: Link, timeout: float) -> Exception | None:
     """Returns an error if another try may succeed."""
-    parts = by_group(d for d in state.unsettled() if d.outcome or not (d.lost or d.timed_out_at))
+    parts = by_group(d for d in state.unsettled() if d.outcome or not d.lost)
     commands = [delivery_command("EXTEND", part) for part in parts]
     commands += [["XGROUP", "CFGGET", *group.where] for group in state.groups.values()]
     sent_at = time.monotonic()

@@ -20,7 +20,10 @@ class WorkOptions(TypedDict, total=False):
     backoff: Sequence[Duration]
     """Sets the group's BACKOFF: the waits before the retries. The last one repeats."""
     timeout: Duration
-    """Cancels a handler after so long. The default is 0, no limit."""
+    """Cancels a handler after so long. The default is 0, no limit.
+
+    A handler that runs on keeps its message for 4 seconds plus the group's VISIBILITY.
+    """
     max_stuck: int
     """The worker fails if more handlers ignore their timeout. The default is max(concurrency, 10)."""
     stop_timeout: Duration

@@ -53,6 +53,7 @@ class Delivery:
         self.confirmed_at = asked_at  # when the read, or the last confirmed heartbeat, was sent
         self.timed_out_at: float | None = None
         self.refused_at: float | None = None  # when its result first found no room
+        self.vacated = False  # its handler got stuck, so it counts against no slot
         self.lost = False
         self.cancelled_by: Literal["timeout", "loss", "stop"] | None = None
         self.on_cancel: Callable[[], None] | None = None
@@ -98,11 +99,11 @@ class State:
         self.ended = threading.Event()
         self.error: WorkerError | None = None
         self.finished: SimpleQueue[Delivery] = SimpleQueue()
-        self.stuck: set[Delivery] = set()  # abandoned, and their handlers still run
+        self.stuck: set[Delivery] = set()  # their handlers still run, with or without their messages
         self._changed = threading.Condition()  # guards the fields below, `stuck` and first outcomes
         self._unsettled: set[Delivery] = set()
-        self._counts: Counter[Group] = Counter()  # of _unsettled
-        self._in_slots: set[Delivery] = set()  # _unsettled, but for results that wait for room
+        self._counts: Counter[Group] = Counter()  # of _unsettled, but for the vacated ones
+        self._in_slots: set[Delivery] = set()  # the same, but for results that wait for room
         self._offline = False
         self._failed_at = 0.0
 
@@ -156,22 +157,33 @@ class State:
     def finish(self, delivery: Delivery, outcome: Outcome, *, abandon: bool = False) -> bool:
         """Passes a delivery to the settler, and reports whether this is its first outcome."""
         with self._changed:
+            if not abandon:
+                self.stuck.discard(delivery)
             if delivery.outcome:
-                if not abandon:
-                    self.stuck.discard(delivery)
                 return False
             delivery.outcome = outcome
-            if abandon:
-                self.stuck.add(delivery)
         self.finished.put(delivery)
         return True
+
+    def vacate(self, delivery: Delivery) -> int:
+        """Frees the slot of a stuck handler. Returns the number of stuck ones, or 0 if this is no new one."""
+        with self._changed:
+            if delivery.outcome or delivery.vacated:
+                return 0
+            delivery.vacated = True
+            self.stuck.add(delivery)
+            self._counts[delivery.group] -= 1
+            if len(self.stuck) <= self.settings.max_stuck:  # else the worker is about to stop
+                self._in_slots.discard(delivery)
+                self._changed.notify()
+            return len(self.stuck)
 
     def release(self, settled: list[Delivery], waiting: list[Delivery]) -> None:
         """Frees slots. Deliveries whose results are waiting keep their heartbeats."""
         with self._changed:
             self._in_slots.difference_update(settled, waiting)
             self._unsettled.difference_update(settled)
-            self._counts.subtract(delivery.group for delivery in settled)
+            self._counts.subtract(delivery.group for delivery in settled if not delivery.vacated)
             self._changed.notify()
 
     def lose(self, delivery: Delivery) -> None:
@@ -180,9 +192,7 @@ class State:
             if delivery.lost:
                 return
             delivery.lost = True
-        if delivery.timed_out_at:
-            cause = "the handler exceeded its timeout"
-        elif self._failed_at > delivery.confirmed_at:
+        if self._failed_at > delivery.confirmed_at:
             cause = "the server was unreachable"
         elif time.monotonic() - delivery.confirmed_at >= delivery.group.lease:
             cause = "the process was paused or blocked, perhaps by a call that keeps the GIL"

@@ -40,6 +40,7 @@ class Worker:
         self._state = State(settings)
         self._handlers = Handlers(self._state, handler, loop)
         self._emptied = False
+        self._stop_timed_out = False
         self._end: futures.Future[None] = futures.Future()
         self._end.set_running_or_notify_cancel()  # so a cancelled `await` cannot cancel it
         self._reader = self._spawn("read", self._join_and_read)
@@ -151,20 +152,25 @@ class Worker:
         lease_end = max(delivery.confirmed_at, delivery.started_at) + delivery.group.lease
         if delivery.timed_out_at:
             if now >= delivery.timed_out_at + _GRACE:
-                self._abandon(delivery)
+                self._watch_stuck(delivery, now - delivery.timed_out_at - _GRACE)
         elif now >= delivery.started_at + self._settings.timeout:
             delivery.timed_out_at = now
             delivery.cancel("timeout")
         elif self._settings.cancel_when_cut_off and now >= lease_end:
             self._state.lose(delivery)
 
-    def _abandon(self, delivery: Delivery) -> None:
+    def _watch_stuck(self, delivery: Delivery, seconds: float) -> None:
+        """Frees the slot. The handler keeps its message for one VISIBILITY, so that no retry runs beside it."""
         state = self._state
-        outcome = Outcome("FAIL", delivery.group.retry_delay_ms(delivery.attempt), "the handler ignores its timeout")
-        if state.finish(delivery, outcome, abandon=True):
+        if stuck := state.vacate(delivery):
             delivery.log(ERROR, "handler is stuck")
-        if len(state.stuck) > self._settings.max_stuck:
-            state.fail(TimeoutError(f"too many stuck handlers: {len(state.stuck)} ignore their timeout"))
+            if stuck > self._settings.max_stuck:
+                state.fail(TimeoutError(f"too many stuck handlers: {stuck} ignore their timeout"))
+        left_ms = delivery.group.visibility_ms() - int(seconds * 1000)
+        if left_ms <= 0 or delivery.lost or self._stop_timed_out or len(state.stuck) > self._settings.max_stuck:
+            # The handler may outlive a worker that stops.
+            delay_ms = max(delivery.group.retry_delay_ms(delivery.attempt), left_ms)
+            state.finish(delivery, Outcome("FAIL", delay_ms, "the handler ignores its timeout"), abandon=True)
 
     def _drain(self) -> None:
         """Finishes or gives back the unsettled deliveries."""
@@ -175,6 +181,7 @@ class Worker:
 
         if self._watch(idle, self._settings.stop_timeout):
             return
+        self._stop_timed_out = True
         for delivery in state.unsettled():
             delivery.cancel("stop")
         if self._watch(idle, _GRACE):
