@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -49,6 +51,38 @@ func TestChartRefusesValues(t *testing.T) {
 		out, err := helmTemplate(chart, "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v, want an error with %q:\n%s", values, err, want, out)
+		}
+	}
+}
+
+// TestChartNamesAreUnique: kustomize refuses two objects of the same kind and name, also hooks.
+func TestChartNamesAreUnique(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
+	// This copy believes that six nodes run, as a post-renderer sees it during an upgrade.
+	shrinking := filepath.Join(t.TempDir(), "streamd")
+	must(t, "cp", "-rL", chart, shrinking)
+	must(t, "sed", "-i", `s/"replicas" 3 $set/"replicas" 6 $set/`, shrinking+"/templates/_live.tpl")
+	all := "--set=replicas=5,nodeCertificates.certManager=true,tls.secret=tls,tls.issuerRef.name=ca," +
+		"monitoring.prometheusOperator=true"
+	for jobs, manifests := range map[int]string{2: render(t, chart), 3: render(t, chart, all), 4: render(t, shrinking, all)} {
+		if got := strings.Count(manifests, "\nkind: Job\n"); got != jobs {
+			t.Errorf("%d jobs, want %d", got, jobs)
+		}
+		seen := map[string]bool{}
+		for document := range strings.SplitSeq(manifests, "\n---\n") {
+			var object struct {
+				Kind     string
+				Metadata struct{ Name string }
+			}
+			if err := yaml.Unmarshal([]byte(document), &object); err != nil {
+				t.Fatal(err)
+			}
+			id := object.Kind + " " + object.Metadata.Name
+			if seen[id] {
+				t.Errorf("with %d jobs, %s comes twice", jobs, id)
+			}
+			seen[id] = true
 		}
 	}
 }

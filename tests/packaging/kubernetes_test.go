@@ -124,6 +124,6 @@ func installSubchart(s *kubeScene) {
 	// These values need cert-manager and three zones, so only the API server sees them.
 	s.run(`helm template other packaging/helm/streamd --kube-version 1.35.0 -s templates/statefulset.yaml \
 		--set zones=required,nodeCertificates.certManager=true | kubectl apply --dry-run=server --warnings-as-errors -f -`)
-	s.run("helm uninstall shop")
+	s.run("helm uninstall shop; kubectl delete configmap streamd-finished-revision")
 	s.mentions("kubectl get configmaps,jobs,statefulsets -l app.kubernetes.io/name=streamd", "No resources found")
 }

@@ -5,18 +5,23 @@ on a cluster that is down.
 
 A rollback is not rendered again, and always runs both. They compare their own revision with the one
 in a ConfigMap, and leave the cluster alone if the number of nodes is the same.
+
+kustomize needs unique names. A rollback's job gets a name of its own only if it must: under the
+usual name, it replaces the job of an upgrade that has timed out.
 */}}
 {{- $name := include "streamd.name" . }}
 {{- $replicas := int .Values.replicas }}
 {{- $live := include "streamd.live" . | fromJson }}
 {{- $revision := include "streamd.revision" . }}
+{{- $shrinks := lt $replicas (int $live.replicas) }}
+{{- $resizes := or (ne $replicas (int $live.replicas)) (ne $replicas (int $live.releasedReplicas)) }}
 {{- $hooks := list
-  (dict "job" "remove" "events" "pre-rollback" "record" "revision")
-  (dict "job" "rebalance" "events" "post-rollback" "record" "finished-revision") }}
-{{- if lt $replicas (int $live.replicas) }}
+  (dict "job" "remove" "events" "pre-rollback" "record" "revision" "name" (ternary "pre-undo" "" $shrinks))
+  (dict "job" "rebalance" "events" "post-rollback" "record" "finished-revision" "name" (ternary "post-undo" "" $resizes)) }}
+{{- if $shrinks }}
 {{- $hooks = append $hooks (dict "job" "remove" "events" "pre-upgrade") }}
 {{- end }}
-{{- if or (ne $replicas (int $live.replicas)) (ne $replicas (int $live.releasedReplicas)) }}
+{{- if $resizes }}
 {{- $hooks = append $hooks (dict "job" "rebalance" "events" "post-install,post-upgrade") }}
 {{- end }}
 {{- range $hook := $hooks }}
@@ -25,7 +30,7 @@ in a ConfigMap, and leave the cluster alone if the number of nodes is the same.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ $job }}
+  name: {{ $name }}-{{ $hook.name | default $job }}
   labels: {{ include "streamd.labels" $ }}
   annotations:
     helm.sh/hook: {{ $hook.events }}

@@ -9,21 +9,17 @@ metadata:
   labels: {{ $labels }}
 data:
   revision: {{ quote $revision }}
-{{- range $events, $deletion := dict
-  "post-install,post-upgrade,post-rollback" "before-hook-creation"
-  "post-delete" "before-hook-creation,hook-succeeded" }}
 ---
-# The job after a rollback reads this copy, which changes only after that job. The hook post-delete
-# deletes it with the release.
+# The job after a rollback reads this copy, which changes only after that job. As a hook, it
+# outlives the release; the next install replaces it.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-finished-revision
   labels: {{ $labels }}
   annotations:
-    helm.sh/hook: {{ $events }}
+    helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-weight: "1"
-    helm.sh/hook-delete-policy: {{ $deletion }}
+    helm.sh/hook-delete-policy: before-hook-creation
 data:
   revision: {{ quote $revision }}
-{{- end }}
