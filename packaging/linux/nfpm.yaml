@@ -34,6 +34,14 @@ contents:
     dst: /etc/streamd/streamd.conf
     type: config|noreplace
     file_info: {mode: 0640}
+    packager: rpm
+  # postinstall copies this file. If it were a conffile, each change of ours would stop an upgrade
+  # with a question, and one answer would discard the password.
+  - src: ${WORK}/streamd.conf
+    expand: true
+    dst: /usr/share/streamd/streamd.conf
+    file_info: {mode: 0644}
+    packager: deb
   - src: ${WORK}/streamd.1.gz
     expand: true
     dst: /usr/share/man/man1/streamd.1.gz

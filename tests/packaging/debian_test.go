@@ -66,7 +66,7 @@ func startDebian(t *testing.T) *box.Box {
 
 // Scripts for a box of startDebian.
 const (
-	installDeb = "dpkg --force-confold -i /src/bin/dist/*.deb"
+	installDeb = "dpkg -i /src/bin/dist/*.deb"
 	// unitState prints, for example, "running enabled". A unit that is retried is not "stopped".
 	unitState = `for name in SubState UnitFileState; do systemctl show -P $name streamd; done |
 		sed -E 's/^(dead|failed)$/stopped/' | xargs`
@@ -90,7 +90,7 @@ func documentsAreThere(t *testing.T, file string) {
 	t.Helper()
 	files := must(t, "dpkg-deb", "--contents", file)
 	text := must(t, "sh", "-c", "dpkg-deb --extract \"$1\" \"$2\" && cd \"$2\" && zcat usr/share/man/man?/* "+
-		"&& cat etc/streamd/streamd.conf usr/share/streamd/monitoring/*.yml", "sh", file, t.TempDir())
+		"&& cat usr/share/streamd/streamd.conf usr/share/streamd/monitoring/*.yml", "sh", file, t.TempDir())
 	names := regexp.MustCompile(`[\w/-]*\bdocs?/[\w/-]+\.md`).FindAllString(text, -1)
 	for _, name := range names {
 		if !strings.Contains(files, " ."+name+"\n") {
@@ -140,6 +140,20 @@ func TestDebianPackage(t *testing.T) {
 	prints(t, b, unitState, "stopped disabled")
 	b.Run(t, "dpkg --purge streamd; systemctl mask streamd; "+installDeb)
 	prints(t, b, unitState, "stopped masked")
+}
+
+// TestDebianChecklist follows the production checklist under the real unit.
+func TestDebianChecklist(t *testing.T) {
+	t.Parallel()
+	b := startDebian(t)
+	b.Run(t, installDeb+"\n"+firstBlock(t, "production.md", "Configure"))
+	_, conf, _ := strings.Cut(todaysFile(t, "docs/production.md"), "```conf\n")
+	conf, _, _ = strings.Cut(conf, "```")
+	b.Run(t, `echo "$1" >>/etc/streamd/streamd.conf; systemctl restart streamd`, conf+"stream-disk-reserve 1mb")
+	const login = "export REDISCLI_AUTH=operators-password; "
+	prints(t, b, login+"redis-cli config get appendfsync", "appendfsync\nalways")
+	b.Run(t, login+"redis-cli -e xadd drill '*' a 1")
+	b.Until(t, "streamd backup verify /backup/orders --max-age 10m")
 }
 
 func TestDebianUpgrade(t *testing.T) {
