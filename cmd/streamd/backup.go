@@ -58,7 +58,7 @@ The exit code is 0 only if the backup is complete. After an interruption, run th
 	cmd.Annotations = map[string]string{ifInterrupted: "the next backup reuses the bundles that were already copied"}
 	cmd.Flags().BoolVar(&quick, "quick", false, "check only the length of the bundles that TARGET has already (for s3:// the default)")
 	cmd.Flags().StringVar(&users, "backup-users", "", "`yes|no`: include users and settings (default: yes if the backup is encrypted)")
-	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupForgetCommand())
+	cmd.AddCommand(backupListCommand(), backupVerifyCommand(), backupSettleCommand(), backupForgetCommand())
 	return cmd
 }
 

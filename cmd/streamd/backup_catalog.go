@@ -82,7 +82,7 @@ func (f *catalogRun) catalogCommand(examine targetChecker) *cobra.Command {
 		})
 	}}
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
-	cmd.Flags().StringVar(&f.request.History, "history", "", "if there are several histories, apply --max-age to the one with this `ID`")
+	cmd.Flags().StringVar(&f.request.History, "history", "", "apply --max-age to the history with this `ID`, not to the current one")
 	cmd.Flags().Func("max-age", "fail if the newest complete state is older than this `DURATION`, like 10m or 2d", f.setMaxAge)
 	return cmd
 }
@@ -127,7 +127,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker
 	case f.maxAge == 0:
 	case s.NewestMS == 0:
 		err = fmt.Errorf("--max-age finds no complete backup in %s: if it has several histories, "+
-			"choose one with --history", target)
+			"choose one with --history, or confirm that of its owner with `streamd backup settle`", target)
 	case age > f.maxAge:
 		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}

@@ -27,8 +27,8 @@ cluster, which others join. DIR must be empty or not exist. After a break, run t
 With --match and --to instead of DIR, it brings keys into a running server or cluster. If one of
 them exists there, it changes nothing without --merge, --replace or --skip-existing.
 
-If a target has several histories, or newer data that cannot be restored in full, restore fails
-and prints a command for each choice.
+restore reads the current history of a target. If another one competes with it, or if newer data
+cannot be restored in full, restore fails and prints a command for each choice.
 
 restore verifies all that it reads, and changes none of it. BACKUP is one of these:
 
@@ -113,7 +113,8 @@ func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir 
 		r.Note(fmt.Sprintf("%s has the state of %v: start it with streamd --dir %s", dir, from, cli.Quote(dir)))
 	}
 	if err == nil && from.Continuous() {
-		r.Note("if it replaces the original, send it XBACKUP TAKEOVER, so that it may use the same backup-target")
+		r.Note("if it replaces the original, stop the original and then send the new server XBACKUP TAKEOVER, " +
+			"so that it may use the same backup-target")
 	}
 	if err == nil {
 		r.Note(fmt.Sprintf("restored %s with %s%s",

@@ -47,7 +47,7 @@ func (r *restoreRun) define(cmd *cobra.Command) {
 	flags.SortFlags = false
 	flags.StringVar(&r.until, "until", "",
 		"point-in-time recovery: the state just before this `MOMENT`: 10m, 14:02, 2027-03-01T14:02:00Z, a day or an id")
-	flags.StringVar(&r.request.History, "history", "", "if the target has several histories, use the one with this `ID`")
+	flags.StringVar(&r.request.History, "history", "", "use the history with this `ID`, not the current one")
 	flags.BoolVar(&r.request.EachShard, "each-shard", false, "the newest state of each shard, even if their moments differ")
 	flags.BoolVar(&r.Strict, "strict", false, "fail if MAXLEN, MAXAGE, MAXBYTES or a TTL would remove restored data at once")
 	flags.BoolVar(&r.KeepAll, "keep-all", false, "turn such limits off, and print how to set them again")

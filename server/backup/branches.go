@@ -71,6 +71,10 @@ func (e *Era) findBranch(earlier, later []Era, ends []*branchEnd) *branchEnd {
 			return ends[at]
 		}
 	}
+	resumed := func(b *branchEnd) bool { return b.era != nil && b.era.Number == e.takeover.Resumes }
+	if at := slices.IndexFunc(ends, resumed); at >= 0 && !e.pinned() && !e.lacks(ends[at].era) && !e.lacks(ends[at].single) {
+		return ends[at]
+	}
 	b := ends[e.parent(earlier)]
 	if b.era != nil && (e.pinned() || e.diverged) || e.lacks(b.era) || e.lacks(b.single) {
 		return nil
@@ -116,6 +120,8 @@ func (e *Era) lacks(earlier *Era) bool {
 		return false
 	case e.Number == 0 && earlier.Number > 0 && e.FromMS < earlier.FromMS: // its beginning has expired
 		return earlier.lacks(e)
+	case e.takeover.Restored && earlier.Number > 0 && e.Origin == earlier.Origin: // one moment, restored twice
+		return true
 	case e.sameWriter(earlier):
 		return e.beginsBehind(earlier)
 	case e.Lineage == "": // release 0.4.0

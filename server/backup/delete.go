@@ -24,6 +24,9 @@ func Delete(ctx context.Context, s objects.Store, singles []int, h *History, era
 	}
 	err := deleteAll(ctx, s, names...)
 	if err == nil && len(eras) > 0 {
+		err = h.dropSettlements(ctx, eras)
+	}
+	if err == nil && len(eras) > 0 {
 		err = h.deleteMatching(ctx, func(_ string, l Line, _ []uint64) bool { return slices.Contains(eras, l.Era) })
 	}
 	if err != nil {

@@ -25,6 +25,8 @@ type History struct {
 	pins    map[int]Branch // by era
 	objects []objects.Info
 	faults  []*ObjectError
+
+	settlements []settlement // the stored ones
 }
 
 // era has the shards of one era, by group. So a parent comes before its children.
@@ -114,6 +116,8 @@ func (h *History) add(ctx context.Context, info objects.Info, listed map[string]
 	kind, l, n := parseName(info.Name)
 	if kind != "" {
 		h.objects = append(h.objects, info)
+	} else if s, ok := parseSettlement(info.Name); ok {
+		h.settlements = append(h.settlements, s)
 	}
 	switch kind {
 	case ownerKind:

@@ -12,9 +12,10 @@ type Era struct {
 	FromMS int64   // the time of its oldest base or head
 	Shards []Reach // by group
 
-	token    string // Owner.Token
-	diverged bool   // Owner.Diverged
-	pin      Branch // zero if the era has no pin
+	token    string   // Owner.Token
+	diverged bool     // Owner.Diverged
+	takeover Takeover // Owner.Takeover
+	pin      Branch   // zero if the era has no pin
 }
 
 // SinceMS returns FromMS, or the beginning of the era's branch if that is recorded.
@@ -57,7 +58,7 @@ func (h *History) Eras() (list []Era) {
 		owner, known := h.owners[e[0].Era]
 		d := Era{
 			Number: e[0].Era, Author: Author{Origin: owner.Origin, Owner: owner.ID},
-			token: owner.Token, diverged: owner.Diverged, pin: h.pins[e[0].Era],
+			token: owner.Token, diverged: owner.Diverged, takeover: owner.Takeover, pin: h.pins[e[0].Era],
 		}
 		if e[0].Group > 0 {
 			d.Cluster = owner.ID

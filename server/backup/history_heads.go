@@ -20,9 +20,22 @@ type Owner struct {
 	Origin
 
 	// Diverged reports whether the owner has the same logs as the last one, but lacks their end.
+	// A takeover by a copy sets it too if the last owner still runs.
 	Diverged bool `json:"diverged,omitempty"`
 	// Recheck reports whether the first base of each shard must verify the bundles in the target.
 	Recheck bool `json:"recheck,omitempty"`
+
+	Takeover Takeover `json:"takeover,omitzero"`
+}
+
+// Takeover describes the XBACKUP TAKEOVER that began an era. Releases up to 0.6.0 recorded none.
+type Takeover struct {
+	// Restored reports whether a restore made the owner's data, which has had no era since.
+	Restored bool `json:"restored,omitempty"`
+	// Contested reports whether a restored or outdated copy took over while the owner might run.
+	Contested bool `json:"contested,omitempty"`
+	// Resumes is the era that reaches furthest of those whose uploads are all in the owner's logs.
+	Resumes int `json:"resumes,omitempty"`
 }
 
 // version returns a version that keeps nodes of release 0.4.0 from adding plain data to an
@@ -76,6 +89,8 @@ type Head struct {
 
 	Writer  string `json:"writer"`  // identifies a data directory on a running machine
 	Stopped bool   `json:"stopped"` // the writer was about to stop
+
+	IntervalMS int64 `json:"interval_ms,omitempty"` // backup-interval of the writer; 0 up to 0.6.0
 
 	Footprint Footprint `json:"footprint,omitzero"`
 	Idle      []Idle    `json:"idle,omitempty"` // other lines of the era; never changed in place

@@ -50,9 +50,10 @@ func (a Abandoned) Exists(ctx context.Context, s objects.Store) (bool, error) {
 }
 
 // PinBranches pins the eras of all lineages that have ever had two branches, up to the era with
-// this number. It returns the other branches of that era's lineage. The caller must own that era,
-// and it must have its bases.
+// this number. It returns the other branches of that era's lineage that are not settled. The caller
+// must own that era, and it must have its bases.
 func (h *History) PinBranches(ctx context.Context, number int) (others []Abandoned, err error) {
+	standing := h.Standing()
 	for _, eras := range h.byLineage() {
 		eras = slices.DeleteFunc(eras, func(e Era) bool { return e.Number > number })
 		branches := Branches(eras)
@@ -67,10 +68,10 @@ func (h *History) PinBranches(ctx context.Context, number int) (others []Abandon
 					return nil, err
 				}
 			}
-			if own && e.Number != number && !slices.Contains(branches[at+1:], branches[at]) {
+			if own && e.Number != number && !slices.Contains(branches[at+1:], branches[at]) && !standing.Settled(e.Number, 0) {
 				others = append(others, Abandoned{branches[at], e.Number})
 			}
 		}
 	}
-	return others, nil
+	return others, h.storeSettlements(ctx, standing, number)
 }

@@ -32,7 +32,7 @@ type BackupStatus struct {
 	Errors, Gaps  int64
 
 	// Abandoned has the ids of the histories in the target that the server has gone back from,
-	// separated by commas. Only the leader of the first shard knows them.
+	// separated by commas, until they are settled. Only the leader of the first shard knows them.
 	Abandoned string
 }
 

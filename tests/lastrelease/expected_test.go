@@ -13,6 +13,12 @@ type correction struct {
 // release are used.
 var corrections = map[string][]correction{
 	"0.6.0": {
+		inBackupAdvice("the finding on an abandoned history advised to forget it",
+			"*--history[^", "*(?:--history|settle)[^"),
+		inBackupAdvice("that advice deleted restore points", `0, "deleted"`, `0, "is current"`),
+		inBackupAdvice("after a start from an old disk image, the abandoned history was the first choice",
+			"700, 10)\n\tfill", "map[bool][]int{false: {10, 700}, true: {700, 10}}"+
+				"[strings.Contains(v.t.Name(), `Drill`)]...)\n\tfill"),
 		inTranscripts("the error for an unknown command announced arguments although there were none",
 			"errors", ", with args beginning with: \n", "\n"),
 		inTranscripts("a GETRANGE that ends before the string gave nothing; Redis gives the first byte",
@@ -40,6 +46,18 @@ func inTranscripts(wrong, failing, old, new string) correction {
 func quotesOOM(failing, reply string) correction {
 	return inTranscripts("an OOM reply lacked the sentence after which clients of Redis retry", failing,
 		reply+"\n", reply+" [retry as for: OOM command not allowed when used memory > 'maxmemory'.]\n")
+}
+
+// inBackupAdvice corrects a text in the tests that follow the finding on an abandoned history.
+func inBackupAdvice(wrong, old, new string) correction {
+	return correction{
+		wrong: wrong,
+		pkg:   "./tests/integration/backups",
+		test:  "TestOldDiskImage/server",
+		files: "tests/integration/backups/advice_test.go",
+		old:   old,
+		new:   new,
+	}
 }
 
 // leftOut lists the tests that do not judge today's behaviour.

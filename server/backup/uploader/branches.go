@@ -3,7 +3,6 @@ package uploader
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync/atomic"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/streamd/streamd/server/backup"
 )
 
-// branchWatch knows the branches of the target that this server has abandoned. Only its task uses
+// branchWatch knows the abandoned branches of the target that are not settled. Only its task uses
 // owner and found.
 type branchWatch struct {
 	task
@@ -39,15 +38,15 @@ func (u *Uploader) whole(logs []Log) bool {
 	return true
 }
 
-// update lists the history once in each era, and again when an abandoned branch has been deleted.
+// update lists the history once in each era, and again when a branch has been settled or deleted.
 func (w *branchWatch) update(ctx context.Context, o *Options, owner backup.Owner) error {
 	current := w.owner == owner
 	for _, branch := range w.found {
-		exists, err := branch.Exists(ctx, o.Target)
+		unsettled, err := branch.Unsettled(ctx, o.Target)
 		if err != nil {
 			return err
 		}
-		current = current && exists
+		current = current && unsettled
 	}
 	if current {
 		return nil
@@ -95,29 +94,4 @@ func (u *Uploader) lostUploads(ctx context.Context) bool {
 	}
 	_, head, _ := u.shard(0)
 	return errors.Is(u.checkPosition(ctx, u.Host.Logs()[0], head.At), journal.ErrDiverged)
-}
-
-// staleCopy reports whether this server has a copy of the owner's disks, and cannot prove that it
-// has all of the owner's uploads.
-func (u *Uploader) staleCopy(ctx context.Context, owner backup.Owner) (bool, error) {
-	origin, err := u.Origin.Get(u.Host.Cluster())
-	if err != nil || owner.ID != u.id() && (u.Host.Cluster() != "" || owner.Origin != origin) {
-		return false, err
-	}
-	for _, log := range u.Host.Logs() {
-		head, err := backup.ListHead(ctx, u.Target, backup.Line{Era: owner.Era, Group: log.Group()}, 0)
-		if err != nil && !errors.As(err, new(*backup.ObjectError)) {
-			return false, err
-		}
-		if err == nil {
-			err = u.checkPosition(ctx, log, head.At)
-		}
-		if errors.Is(err, errLater) && log.Last() >= head.At.Index {
-			return false, fmt.Errorf("shard %d needs a leader to compare its log with the target: try again", log.Group())
-		}
-		if err != nil {
-			return true, nil
-		}
-	}
-	return false, nil
 }

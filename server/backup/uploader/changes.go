@@ -77,6 +77,7 @@ func (up *upload) run(ctx context.Context) error {
 			}
 		}
 		up.head.Writer, up.head.Stopped = up.identity.writer, up.stops
+		up.head.IntervalMS = up.Interval.Milliseconds()
 		if err := up.head.Put(ctx, up.Target); errors.Is(err, objects.ErrExists) {
 			return errLater // another node was first
 		} else if err != nil {

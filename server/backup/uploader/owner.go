@@ -250,11 +250,11 @@ func (u *Uploader) TakeOver(ctx context.Context) error {
 
 // replaceOwner begins the era of a takeover.
 func (u *Uploader) replaceOwner(ctx context.Context) error {
-	stale, err := u.staleCopy(ctx, u.newest)
+	next, err := u.describeTakeover(ctx)
 	if err != nil {
 		return err
 	}
-	if err := u.claim(ctx, backup.Owner{Era: u.newest.Era + 1, Diverged: stale}, true); err != nil {
+	if err := u.claim(ctx, next, true); err != nil {
 		return err
 	}
 	u.Logger.Warn("this server now owns the history in backup-target", "target", u.Target.String())

@@ -111,9 +111,9 @@ func checkBackup(s *server, found report) {
 	b := s.BackupStatus()
 	for id := range strings.FieldsFuncSeq(b.Abandoned, func(r rune) bool { return r == ',' }) {
 		found("the data went back to an earlier state: history "+id+" in backup-target has changes that it lacks",
-			"`streamd restore TARGET DIR --history "+id+"` gets them; if they are not needed, "+
-				"`streamd backup forget TARGET --history "+id+" --yes` deletes that history, "+
-				"with its earlier moments and single backups")
+			"`streamd restore TARGET DIR --history "+id+"` gets them. If this is a drill, "+
+				"send `XBACKUP TAKEOVER` to the original server. If this server has the right data, "+
+				"`streamd backup settle TARGET` ends this finding, and deletes nothing")
 	}
 	switch {
 	case b.Err != nil:

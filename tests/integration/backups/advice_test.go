@@ -131,19 +131,21 @@ func resumeBackup(p *kit.Process) {
 }
 
 // followFinding runs both commands of the finding on an abandoned history, which must then end.
-func (v *venue) followFinding(p *kit.Process) {
+func (v *venue) followFinding(p *kit.Process, choices ...int) {
 	var advice [][]string
 	ask := func() int {
 		_, out := kit.RunStreamd(v.t, "status", "--json", "--addr", p.Addr)
-		advice = regexp.MustCompile("`streamd ([^`]*--history[^`]*)`").FindAllStringSubmatch(out, 2)
+		advice = regexp.MustCompile("`streamd ([^`]*(?:--history|settle)[^`]*)`").FindAllStringSubmatch(out, 2)
 		return len(advice)
 	}
 	kit.Until(v.t, "there is a finding", func() bool { return ask() == 2 })
-	v.wantChoices("diverging", 700, 10)
+	v.wantChoices("diverging", choices...)
+	_, abandoned, _ := strings.Cut(advice[0][1], "--history ")
 	fill := strings.NewReplacer("TARGET", v.target, "DIR", suite.ShortDir(v.t))
 	kit.WantRun(v.t, 0, "with 700 entries", append(strings.Fields(fill.Replace(advice[0][1])), v.reading...)...)
-	kit.WantRun(v.t, 0, "deleted", append(strings.Fields(fill.Replace(advice[1][1])), v.access...)...)
+	kit.WantRun(v.t, 0, "is current", append(strings.Fields(fill.Replace(advice[1][1])), v.access...)...)
 	kit.Until(v.t, "the finding ends", func() bool { return ask() == 0 })
+	v.restore(0, "with 700 entries", suite.ShortDir(v.t), "--history", abandoned)
 	v.restore(0, "with 10 entries", suite.ShortDir(v.t))
 }
 
@@ -152,7 +154,7 @@ func TestOldDiskImage(t *testing.T) {
 		p := v.startUploading(kit.Binary)
 		startOnOldImage(p, awaitBackup)
 		resumeBackup(p)
-		v.followFinding(p)
+		v.followFinding(p, 10, 700)
 	})
 }
 
@@ -166,9 +168,9 @@ func TestOldDiskImageInEarlierReleases(t *testing.T) {
 			startOnOldImage(p, awaitBackup)
 			resumeBackup(p)
 			p.StopCleanly()
-			v.wantChoices("diverging", 700, 10)
+			v.wantChoices("diverging", 10, 700)
 			p.StartWith(kit.Binary)
-			v.followFinding(p)
+			v.followFinding(p, 10, 700)
 		})
 	}
 }
@@ -195,7 +197,7 @@ func TestTakeoverInADrill(t *testing.T) {
 		v.mode = []string{"--dir", dir}
 		drill := v.start(kit.Binary, append([]string{"--backup-target", v.target, "--backup-interval", "100ms"}, v.writing...)...)
 		resumeBackup(drill)
-		v.followFinding(drill)
+		v.followFinding(drill, 700, 10)
 	})
 }
 
@@ -321,7 +323,7 @@ func TestOldDiskImagesOfThreeNodes(t *testing.T) {
 	resumeBackup(c.Leader())
 	c.LeadElsewhere(c.Leader())
 	v := &venue{t: t, target: target}
-	v.followFinding(c.Follower())
+	v.followFinding(c.Follower(), 10, 700)
 }
 
 // Without a password for the user default, restored.acl has only the other users.

@@ -50,6 +50,7 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 		return nil, err
 	}
 	c.lineages = lineagesOf(c.history, c.singles)
+	c.markCurrent()
 	return c, c.findOrphans(ctx)
 }
 

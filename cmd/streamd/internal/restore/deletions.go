@@ -127,9 +127,16 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 		})
 		baseMS = search.plan.newestBaseMS(&d.Choice)
 		if _, more := l.history.WholeBefore(baseMS - 1); !more {
+			if err := s.stopAtRecovery(b, l, wanted); err != nil {
+				return nil, err
+			}
 			break
 		}
-		search = s.catalog.only(l).source(Request{History: s.request.History, UntilMS: baseMS - 1})
+		earlier := Request{History: s.request.History, UntilMS: baseMS - 1}
+		if len(s.catalog.lineages) > 1 {
+			earlier.History = l.shortID() // the request may name a descendant
+		}
+		search = s.catalog.only(l).source(earlier)
 	}
 	if lacking := wanted.unmatched(d.keys()); lacking != nil {
 		return nil, fmt.Errorf("nothing was changed: no stream that matches '%s' was deleted in the backup, up to %s",
@@ -144,6 +151,18 @@ func (s *Source) deleted(b *builder) ([]*Key, error) {
 		b.note("%v was deleted at %s, with a length of %d", x.keyName, ShowMoment(x.atMS), x.image.Stream.Len())
 	}
 	return d.keys(), nil
+}
+
+// stopAtRecovery ends the search at the beginning of a lineage. If a pattern has no deletion yet,
+// it offers the moment of the ancestor that was restored.
+func (s *Source) stopAtRecovery(b *builder, l *lineage, wanted Choice) error {
+	endMS := l.records[0].FromMS - 1
+	offers := s.catalog.offerLine(l, Request{UntilMS: endMS})
+	if len(offers) == 0 || len(b.deletions.Patterns) == 0 {
+		return nil
+	}
+	err := b.deletions.stopAtGap(b.Report, l.history, endMS, &UnsureError{Offers: offers})
+	return s.offerStreams(b, wanted, b.deletions.openAt(endMS), err)
 }
 
 // openAt returns the patterns without a deletion after a time.

@@ -70,7 +70,7 @@ func (s *Source) chooseHistory(ids []string) error {
 		others = nil
 		for _, l := range s.catalog.lineages {
 			if l.hasID(id) {
-				s.request.History = id
+				s.request.History = s.catalog.narrowID(id)
 				return nil
 			}
 			others = append(others, l.String())
@@ -81,6 +81,18 @@ func (s *Source) chooseHistory(ids []string) error {
 	}
 	return fmt.Errorf("%v is not a backup of this cluster. To use it anyway, give --history with one of these:%s",
 		s, listed(others))
+}
+
+// narrowID returns the id of the only lineage that a cluster has written, or else the given id. The
+// id of a cluster also names all that were restored from it, of which another may be current.
+func (c *Catalog) narrowID(id string) string {
+	written := slices.DeleteFunc(c.named(id), func(l *lineage) bool {
+		return l.last(func(r *record) bool { return r.Cluster == id }) == nil
+	})
+	if len(written) == 1 {
+		return written[0].id
+	}
+	return id
 }
 
 // keepSlots replaces the built shards by the wanted ones.

@@ -20,7 +20,7 @@ func Forget(ctx context.Context, target objects.Store, id string, dryRun bool) (
 	if err != nil {
 		return "", err
 	}
-	l, err := c.chooseLineage(Request{History: id})
+	l, err := c.exactlyOne(c.named(id), Request{History: id})
 	if err != nil {
 		return "", err
 	}
@@ -38,6 +38,12 @@ func Forget(ctx context.Context, target objects.Store, id string, dryRun bool) (
 	about := l.String()
 	if p := l.planNewest(math.MaxInt64); p != nil {
 		about += fmt.Sprintf(", whose newest state has %d bytes of snapshots and changes", p.bytes())
+	}
+	if !l.current && c.inLine(c.current(), l.records[0].FromMS) == l {
+		about += ", and with it restore points of the current history from before its recovery"
+	}
+	if dryRun && !l.settled && c.history != nil {
+		about += ". `streamd backup settle` ends a finding or a choice, and deletes nothing"
 	}
 	if dryRun {
 		return about, nil

@@ -47,6 +47,9 @@ func Open(ctx context.Context, target objects.Store, r Request, report Report) (
 			return s, p.checkIdentity(ctx)
 		}
 		l, _ := c.chooseLineage(r) // the restore reports an error
+		if l == nil && r.UntilMS != 0 {
+			l = c.owned() // the choices must include a moment that is on its way
+		}
 		if r.Number != 0 || l == nil || l.history == nil || r.UntilMS > began.UnixMilli() {
 			return s, nil
 		}

@@ -17,6 +17,9 @@ type lineage struct {
 	branch  string
 	records []*record       // in the order in which they began
 	history *backup.History // a view of its eras; nil if it has none
+
+	current bool // see backup.Standing
+	settled bool // it was given up on purpose, so a restore does not ask about it
 }
 
 // record is an era or a single backup.

@@ -57,6 +57,9 @@ func (c *Catalog) plan(r Request) (*plan, error) {
 		p.notes = append(p.notes, "passed over: "+text)
 	}
 	p.notes = append(p.notes, c.caveats(p)...)
+	if err := c.leavesLine(p.lineage, r); err != nil {
+		p.notes = append(p.notes, "warning: "+err.Error())
+	}
 	return p, nil
 }
 
@@ -86,54 +89,13 @@ func (c *Catalog) choose(r Request) (p *plan, err error) {
 		}
 	}
 	if err != nil {
-		return nil, c.refuse(l, r, err)
+		unsure := c.refuse(l, r, err)
+		if c.leavesLine(l, r) != nil {
+			unsure.Offers = c.offerSides(l, r)
+		}
+		return nil, unsure
 	}
 	return p, nil
-}
-
-// chooseLineage returns the only lineage that a request can mean.
-func (c *Catalog) chooseLineage(r Request) (*lineage, error) {
-	if len(c.lineages) == 0 {
-		faults := append(c.Faults(), fmt.Errorf("%s has no complete backup", c.target))
-		return nil, c.offerOrphan(0, errors.Join(faults...))
-	}
-	var found []*lineage
-	for at, l := range c.lineages {
-		begun := at == 0 || r.History != "" || l.records[0].FromMS <= r.limitMS()
-		if begun && l.hasID(r.History) {
-			found = append(found, l)
-		}
-	}
-	if len(found) == 1 {
-		return found[0], nil
-	}
-	text := "has unrelated histories, as after a start with an empty data directory"
-	if !slices.ContainsFunc(found, func(l *lineage) bool { return l.root != found[0].root }) {
-		text = "has diverging histories: a server went back to an earlier state, as after a restore or " +
-			"a start from an old disk"
-	}
-	if found == nil {
-		found, text = c.lineages, fmt.Sprintf("has no history %q, only", r.History)
-	}
-	unsure, names := new(UnsureError), []string(nil)
-	for _, l := range found {
-		names = append(names, l.String())
-		r.History = l.shortID()
-		if r.History == "" {
-			continue
-		}
-		offers, about := []Offer(nil), "history "+r.History
-		if p, err := c.only(l).plan(r); err == nil {
-			offers = []Offer{{Request: r, About: p.String()}}
-		} else {
-			offers, about = l.offers(r), about+", which is incomplete"
-		}
-		for _, o := range offers {
-			unsure.Offers = append(unsure.Offers, Offer{Request: o.Request, About: about + ": " + o.About})
-		}
-	}
-	unsure.Reason = fmt.Errorf("%s %s:%s", c.target, text, listed(names))
-	return nil, unsure
 }
 
 func (c *Catalog) only(l *lineage) *Catalog {

@@ -90,9 +90,9 @@ func (c *Catalog) caveats(p *plan) (notes []string) {
 		switch {
 		case l == p.lineage:
 		case l.root == p.lineage.root:
-			notes = append(notes, fmt.Sprintf("passed over: the diverging %v", l))
+			notes = append(notes, fmt.Sprintf("passed over: the diverging %v%s", l, l.role()))
 		default:
-			notes = append(notes, fmt.Sprintf("passed over: the unrelated %v", l))
+			notes = append(notes, fmt.Sprintf("passed over: the unrelated %v%s", l, l.role()))
 		}
 	}
 	if p.lineage.guessed() {

@@ -46,7 +46,7 @@ func TestPlans(t *testing.T) {
 		{"a kill", 3, (*story).step, "", "^$", 0},
 		{"a backup of an empty server", 1, emptyBackup.do, "unrelated.*real.*empty", "unrelated history empty", 0},
 		{"a takeover by an empty cluster", 3, emptyTakeover.do, "unrelated.*real.*empty", "unrelated history empty", 0},
-		{"a takeover by a restored cluster", 3, (*story).goBack, "diverging", "diverging history", 0},
+		{"a takeover by a restored cluster", 3, func(s *story) { s.recoverTo(s.notePoint()) }, "", "diverging history", 0},
 		{"a lagging shard", 3, (*story).lag, "shards 1, 2 .*shard 3 lags", "shard 3 at", 2},
 		{"a lagging shard beside idle ones", 3, func(s *story) {
 			s.nodes[2].access.denied.Store(true)

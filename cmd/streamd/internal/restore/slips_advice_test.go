@@ -3,6 +3,7 @@ package restore
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -84,10 +85,20 @@ func (s *story) choices(r Request) map[Request]outcome {
 	return all
 }
 
-// checkNothingIsLost wants each uploaded write from a plain restore, or from one of its choices.
+// checkNothingIsLost wants each uploaded write from a plain restore, from one of its choices, or
+// from a history that it names.
 func (s *story) checkNothingIsLost() {
 	lost := slices.Clone(s.safe)
 	all := s.choices(Request{})
+	var notes string
+	for _, o := range all {
+		notes += o.notes
+	}
+	for _, id := range s.histories() {
+		if strings.Contains(notes, "history "+id) {
+			maps.Copy(all, s.choices(Request{History: id}))
+		}
+	}
 	for r, o := range all {
 		if o.err != nil {
 			s.failf("%+v: %v", r, o.err)
@@ -131,6 +142,7 @@ func (s *story) startOldImage() {
 	}
 	s.start()
 	s.resume()
+	s.deleteAndRestore()
 }
 
 // cutPower loses a write that was not synced, and so not uploaded. That must need no operator.
@@ -150,10 +162,10 @@ func (s *story) cutPower() {
 	}
 }
 
-// recoverAll replaces a lost deployment by one with its newest state, which must add no choice.
+// recoverAll replaces a lost deployment by one with its newest state, which must add no history.
 func (s *story) recoverAll() {
 	s.resume()
-	choices := len(s.choices(Request{}))
+	histories := len(s.histories())
 	origin := backup.Origin{Lineage: "real", RestoredMS: s.momentsIn(s.restore(s.present()).about)[0]}
 	s.kill()
 	pass(time.Minute)
@@ -161,26 +173,40 @@ func (s *story) recoverAll() {
 	s.authors = append(s.authors, s.deployment)
 	s.start()
 	s.resume()
-	if len(s.choices(Request{})) != choices {
+	if len(s.histories()) != histories {
 		s.failf("a complete recovery counts as going back")
 	}
+	s.liveOn()
 }
 
-// followFindings restores and then forgets each abandoned history. A plain restore must then work.
+// followFindings settles the findings, which must delete nothing.
 func (s *story) followFindings() {
 	s.resume()
-	for id := range strings.FieldsSeq(strings.ReplaceAll(s.nodes[0].uploader.Status().Abandoned, ",", " ")) {
+	if s.findings() != "" {
+		_, err := Settle(s.t.Context(), s.target)
+		must(s.t, err)
+		s.resume()
+	}
+	s.liveOn()
+}
+
+// forgetOthers restores and then forgets each history but that of the running deployment.
+func (s *story) forgetOthers() {
+	s.resume()
+	for _, id := range s.histories() {
+		if o := s.restore(Request{History: id}); !slices.ContainsFunc(slices.Concat(s.logs...), o.lacks) {
+			continue
+		}
 		for _, o := range s.choices(Request{History: id}) {
 			must(s.t, o.err)
 			s.safe = slices.DeleteFunc(s.safe, func(w write) bool { return !o.lacks(w) })
 		}
 		_, err := Forget(s.t.Context(), s.target, id, false)
 		must(s.t, err)
+		s.points = nil
 	}
 	s.resume()
-	if left := s.nodes[0].uploader.Status().Abandoned; left != "" || s.present() != (Request{}) {
-		s.failf("the findings %q or a choice remain: %v", left, s.restore(Request{}).err)
-	}
+	s.liveOn()
 }
 
 // drill restores the present beside the running deployment. The copy later takes the target over.
@@ -200,8 +226,16 @@ func (s *story) drill() *deployment {
 }
 
 func (s *story) drillAndReturn() {
+	s.resume()
+	before := s.findings()
 	s.drill().stop()
 	s.resume()
+	if s.findings() != before {
+		s.failf("the findings were %q before the drill, and are %q", before, s.findings())
+	}
+	if before == "" {
+		s.liveOn()
+	}
 }
 
 func (s *story) drillAndDie() {
@@ -223,6 +257,7 @@ func (s *story) age() {
 
 // spoilBundle changes a byte in a bundle that all snapshots in the target need.
 func (s *story) spoilBundle() {
+	s.damaged = true
 	move := machine.Logged{Kind: machine.StreamBundle, Flags: machine.BundleTail}
 	move.N[machine.BundleMostBytes] = 1000
 	old := s.names(`\.bundle$`)
@@ -243,6 +278,7 @@ func (s *story) spoilBundle() {
 // deleteInGap loses the object with the last change of a stream that ends up deleted. The first
 // command that restore --deleted prints must give the newest entries that the target has.
 func (s *story) deleteInGap() {
+	s.damaged = true
 	s.resume()
 	keys := s.newKeys()
 	length := 0

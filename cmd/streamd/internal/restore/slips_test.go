@@ -32,6 +32,11 @@ type story struct {
 	earlier     map[string][]byte  // the target at an earlier time
 	safe        []write            // the writes that a healthy backup has uploaded
 	told        string             // the slips so far
+
+	points    []point  // restore points of the real data
+	damaged   bool     // a slip has left a fault that verify may find
+	streams   []string // the keys of deleteStream
+	deletions int      // calls of deleteStream
 }
 
 func newStory(t *testing.T, seed uint64, shards int) *story {
@@ -119,21 +124,6 @@ func (s *story) replacement() *deployment {
 	return deploy(s.t, s.site, "empty", backup.Origin{Lineage: "empty"}, make([][]write, len(s.logs)))
 }
 
-// goBack replaces the deployment with one that was restored from an earlier moment.
-func (s *story) goBack() {
-	s.kill()
-	pass(time.Minute)
-	n, logs := 1+s.random.IntN(len(s.logs[0])), slices.Clone(s.logs)
-	for at := range logs {
-		logs[at] = slices.Clone(logs[at][:n])
-	}
-	origin := backup.Origin{Lineage: "real", RestoredMS: logs[0][n-1].ms + 1 + int64(len(s.authors))}
-	s.deployment = deploy(s.t, s.site, fmt.Sprint("restored", len(s.authors)), origin, logs)
-	s.authors = append(s.authors, s.deployment)
-	s.upload()
-	s.work()
-}
-
 func (s *story) rollBack(prefix string) {
 	s.remove(s.names("^" + prefix)...)
 	for name, data := range s.earlier {
@@ -182,6 +172,7 @@ var (
 		{"a power cut", (*story).cutPower}, {"backup-keep passes", (*story).age},
 		{"changed bytes in a bundle", (*story).spoilBundle}, {"a deletion in a gap", (*story).deleteInGap},
 		{"a recovery", (*story).recoverAll}, {"the advice of the findings", (*story).followFindings},
+		{"forget", (*story).forgetOthers},
 	}
 	endings = []slip{
 		quickStop, emptyBackup, emptyTakeover, {"a drill that goes on", (*story).drillAndDie},
@@ -285,7 +276,7 @@ func TestSlips(t *testing.T) {
 }
 
 func TestManySlips(t *testing.T) {
-	suite.VeryLong(t, "takes three minutes")
+	suite.VeryLong(t, "takes several minutes")
 	drawSlips(t, 50, 1000)
 }
 

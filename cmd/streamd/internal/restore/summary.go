@@ -24,6 +24,7 @@ type Summary struct {
 
 type historySummary struct {
 	ID      string          `json:"id"`
+	Current bool            `json:"current"`
 	Backups []backupSummary `json:"backups"`
 	Spans   []backup.Span   `json:"spans"`
 	Shards  []shardSummary  `json:"shards"` // shards of the newest era
@@ -65,7 +66,7 @@ func (c *Catalog) Summary(history string, now time.Time) Summary {
 }
 
 func (l *lineage) summary() historySummary {
-	h := historySummary{l.id, []backupSummary{}, []backup.Span{}, []shardSummary{}}
+	h := historySummary{l.id, l.current, []backupSummary{}, []backup.Span{}, []shardSummary{}}
 	for _, r := range l.records {
 		if !r.isEra() && r.single.Fault == nil {
 			h.Backups = append(h.Backups, backupSummary{r.single.Number, r.FromMS, r.Cluster})
@@ -109,6 +110,11 @@ func (s Summary) Print(w io.Writer, now time.Time) error {
 		}
 		if endMS == 0 && len(h.Shards) > 0 {
 			text += new(backup.GapError).Error() + "\n"
+		}
+	}
+	for _, h := range s.Histories {
+		if h.Current && len(s.Histories) > 1 {
+			text += fmt.Sprintf("history %.8s is current\n", h.ID)
 		}
 	}
 	if s.Encrypted {

@@ -37,6 +37,11 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 
 // findKeys fills b.keys with those of b.choice.
 func (s *Source) findKeys(b *builder) (err error) {
+	if s.catalog != nil && s.request.UntilMS != 0 {
+		if err := s.catalog.refuseAbandoned(s.request); err != nil {
+			return err
+		}
+	}
 	if b.choice.Deleted {
 		b.keys, err = s.deleted(b)
 		return err

@@ -1,0 +1,39 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/streamd/streamd/server/backup"
+	"github.com/streamd/streamd/server/backup/objects"
+)
+
+// Settle makes the lineage of the target's owner current, so that no restore asks about the others.
+// It deletes nothing, and describes the result.
+func Settle(ctx context.Context, target objects.Store) (string, error) {
+	c, err := readCatalog(ctx, target, 0)
+	if err != nil {
+		return "", err
+	}
+	owned := c.owned()
+	if owned == nil {
+		return "", fmt.Errorf("%s: %w, so no history is current: choose one with `streamd restore --history`",
+			target, backup.ErrNoHistory)
+	}
+	if owned.planNewest(math.MaxInt64) == nil {
+		return "", fmt.Errorf("history %s of the target's owner has no complete state: "+
+			"wait until its `INFO backup` shows the state ok", owned.shortID())
+	}
+	about := fmt.Sprintf("%v, is current", owned)
+	for _, l := range c.lineages {
+		if l != owned {
+			about += fmt.Sprintf("\n%v, is abandoned, and can still be restored with --history", l)
+		}
+	}
+	if c.find(func(l *lineage) bool { return l != owned && !l.settled }) == nil {
+		return about, nil
+	}
+	return about, c.history.Settle(ctx, owned.last((*record).isEra).Number, time.Now())
+}
