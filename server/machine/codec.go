@@ -158,6 +158,8 @@ func laterVersion(op *Op, present uint64) byte {
 		version = 4
 	case used&^r.fifth == 0:
 		version = 5
+	case used&^r.sixth == 0:
+		version = 6
 	}
 	if r.level != nil {
 		version = max(version, r.level(op))
@@ -166,7 +168,7 @@ func laterVersion(op *Op, present uint64) byte {
 }
 
 // newestVersion is the highest that an op can have.
-const newestVersion = 6
+const newestVersion = 7
 
 // Encodable reports whether op has only fields that the log has for its kind. A command may bring
 // others, which Apply resolves and removes.

@@ -21,8 +21,12 @@ const Corrected5 Flags = 1 << 21
 // Corrected6 is Corrected for feature level 6. Op.UseLevel6 sets it.
 const Corrected6 Flags = 1 << 20
 
-// corrections has the flags that an op of any kind may have.
-const corrections = Corrected | Corrected5 | Corrected6
+// Corrected7 is Corrected for feature level 7. Op.UseLevel7 sets it. No bit was free in all kinds,
+// so the kinds with SetReplyInt cannot have it.
+const Corrected7 Flags = 1 << 28
+
+// corrections has the flags that an op may have although its OpSpec does not list them.
+const corrections = Corrected | Corrected5 | Corrected6 | Corrected7
 
 // RefDelete and RefAcked are DELREF and ACKED in XADD, XTRIM, XDELEX and XACKDEL. At most one is
 // set; without them the op does what KEEPREF does.

@@ -11,7 +11,7 @@ import (
 // the kind from it.
 //
 // A new option of a command needs version 7, and a new kind has Since: 7.
-// docs/internals/format/README.md says how to begin that version.
+// docs/internals/format/README.md says how to extend that version.
 //
 // The fields and flags below are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each
@@ -23,6 +23,7 @@ import (
 // - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
 // - version 5: the same for Fields5 and Flags5, or it has the flag Corrected5
 // - version 6: the same for Fields6 and Flags6, or it has the flag Corrected6
+// - version 7: it has the flag Corrected7
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -250,6 +251,7 @@ type opRule struct {
 	third  uint64 // the same mask for the versions up to 3
 	fourth uint64 // the same mask for the versions up to 4
 	fifth  uint64 // the same mask for the versions up to 5
+	sixth  uint64 // the same mask for the versions up to 6
 	fits   func(*Op) bool
 	needs  func(*Op) int
 	level  func(*Op) int                            // nil: 1 or 2
@@ -285,6 +287,9 @@ func (k *OpSpec) rule(number Kind) opRule {
 	fields6, flags6 := allowed(&k.Fields6, k.Flags6)
 	r.fields |= fields6
 	r.flags |= flags6
+	if k.Since < 7 {
+		r.sixth = uint64(r.flags|Corrected|Corrected5|Corrected6)<<16 | uint64(r.fields|hasFlags) | anyOp
+	}
 	return r
 }
 

@@ -275,7 +275,7 @@ func TestGoldenCommands(t *testing.T) {
 			t.Errorf("%s: encoded as %x, want %x", g.command, got, src)
 		}
 		c := covered[op.Kind]
-		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&^corrections}
+		covered[op.Kind] = seen{c.fields | uint16(op.present()), c.flags | op.Flags&opRules[op.Kind].flags}
 	}
 	covered[XAckAdd] = seen{covered[XAdd].fields, covered[XAdd].flags | covered[XAckAdd].flags} // it has the row of XADD
 	for i := range opKinds {

@@ -43,6 +43,9 @@ func (op *Op) UseLevel5() bool { return op.Improved(Corrected5, 5) }
 // UseLevel6 is UseLevel4 for feature level 6.
 func (op *Op) UseLevel6() bool { return op.Improved(Corrected6, 6) }
 
+// UseLevel7 is UseLevel4 for feature level 7.
+func (op *Op) UseLevel7() bool { return op.Improved(Corrected7, 7) }
+
 // Corrects is the released name of UseLevel4, by which package groups calls it.
 func (op *Op) Corrects() bool { return op.UseLevel4() }
 

@@ -213,7 +213,7 @@ func (m *Machine) weigh(op *Op, all []sortable, by []byte, alpha bool) error {
 		case alpha:
 			all[i].weight = weight
 		default:
-			score, ok := sortScore(weight, op.Flags&SortStore != 0)
+			score, ok := sortScore(op, weight)
 			all[i].score, failed = score, failed || !ok
 		}
 	}
@@ -305,9 +305,9 @@ func (m *Machine) lookupPattern(op *Op, pattern, text []byte) (value []byte, fou
 }
 
 // sortScore reads a number to sort by. The text ends at the first zero byte, and an empty text is
-// 0. Numbers that are too large become infinite. A stored result is replicated, so it allows no
-// plus sign and no hexadecimal number: replicas of release 0.6.0 refuse them.
-func sortScore(text []byte, stored bool) (score float64, ok bool) {
+// 0. Numbers that are too large become infinite. A stored result is replicated, so a plus sign
+// and a hexadecimal number need feature level 7 there.
+func sortScore(op *Op, text []byte) (score float64, ok bool) {
 	if n, isInt := resp.ParseInt(text); isInt { // nearly all texts are integers
 		return float64(n), true
 	}
@@ -317,7 +317,7 @@ func sortScore(text []byte, stored bool) (score float64, ok bool) {
 	if len(text) == 0 {
 		return 0, true
 	}
-	if stored && (text[0] == '+' || bytes.ContainsAny(text, "xX")) {
+	if op.Flags&SortStore != 0 && (text[0] == '+' || bytes.ContainsAny(text, "xX")) && !op.UseLevel7() {
 		return 0, false
 	}
 	return resp.ParseDouble(text)

@@ -287,10 +287,6 @@ var explanations = []struct {
 			isOdd := func(v resp.Value) bool { return len(v.Text) == 0 || bytes.IndexByte(v.Text, 0) >= 0 }
 			return slices.ContainsFunc(words, hidesNumbers) || slices.ContainsFunc(ours.Elems, isOdd)
 		}},
-	{name: "SORT stores no numbers with a plus sign or in hexadecimal", until: never, stop: true,
-		applies: func(words []string, ours, theirs resp.Value) bool {
-			return slices.Contains(words, "STORE") && theirs.Kind == ':' && string(ours.Text) == errSortScore
-		}},
 	{name: "8.8 sorts no numbers that follow a blank", until: "8.8", applies: func(_ []string, ours, theirs resp.Value) bool {
 		return theirs.Kind == '*' && string(ours.Text) == errSortScore
 	}},
