@@ -42,7 +42,9 @@ import (
 // its tagged fields.
 //
 // Version 5 has the layout of 4. It is written only if a group has returned entries (ReturnedMS).
-const codecVersion = 5
+//
+// Version 6 is written only if the set has a Keeping. Its fields follow the marks, in their order.
+const codecVersion = 6
 
 // ErrCorrupt says that bytes are no encoding of a set.
 var ErrCorrupt = errors.New("groups: corrupt encoding")
@@ -107,6 +109,9 @@ func (e *encoder) set(x *Set) {
 	if e.version >= 2 {
 		e.id(x.Marks.HeldTo)
 		e.id(x.Marks.Review)
+	}
+	if e.version >= 6 {
+		e.keeping(x.Keeping())
 	}
 }
 
@@ -258,6 +263,9 @@ func (d *decoder) set(x *Set) {
 		d.groups(x)
 		if d.version >= 2 {
 			x.Marks = Marks{HeldTo: d.id(), Review: d.id()}
+		}
+		if d.version >= 6 {
+			x.SetKeeping(d.keeping())
 		}
 		if d.err == nil && d.version != x.version() {
 			d.fail("nothing needs this version")

@@ -10,6 +10,9 @@ import (
 
 // version returns the lowest version of the encoding that can represent all of x.
 func (x *Set) version() byte {
+	if x.keeping != nil {
+		return 6
+	}
 	version := byte(1)
 	if x.Marks != (Marks{}) || x.askedFrom != 0 && x.Len() > 0 {
 		version = 2
@@ -25,7 +28,7 @@ func (x *Set) version() byte {
 		case g.ext != nil && g.ext.hasState():
 			version = max(version, 2)
 		}
-		return version < codecVersion
+		return version < 5
 	})
 	return version
 }

@@ -23,6 +23,8 @@ type Set struct {
 
 	// Marks are for whoever removes entries; see there.
 	Marks Marks
+	// keeping is nil for the zero value. Images share it, so it is replaced and never changed.
+	keeping *Keeping
 
 	sizeBytes int64
 
@@ -290,6 +292,7 @@ func (x *Set) share() *Set {
 		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
 	}
 	c.tallied, c.passes, c.verifies, c.leftovers = x.tallied, x.passes, x.verifies, x.leftovers
+	c.keeping = x.keeping
 	if x.filtering != nil {
 		c.filtering = btrees.Copy(x.filtering)
 	}

@@ -255,9 +255,7 @@ func (x *Set) PendingBesides(g *Group, id stream.ID) bool {
 
 // Received reports whether some group has read the entry id, or passed over it.
 func (x *Set) Received(id stream.ID) bool {
-	return x.anyConcerned(receivedBy, id, func(g *Group) bool {
-		return g.Began().Less(id) && (!g.last.Less(id) || g.ReadAhead(id))
-	})
+	return x.anyConcerned(receivedBy, id, func(g *Group) bool { return g.Passed(id) })
 }
 
 // EachBurying visits the groups that make dead letters of expired entries, for reading.
